@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/binary"
+	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
@@ -108,7 +109,12 @@ func (n *Node) applyConfChange(e *pb.Entry) {
 	if err := proto.Unmarshal(e.GetData(), &cc); err != nil {
 		panic(invariant("conf change at %d: %v", e.GetIndex(), err))
 	}
+	was := n.confState
 	n.confState = n.raw.ApplyConfChange(&cc)
+	votersChanged := len(was.GetVotersOutgoing()) > 0 || !slices.Equal(was.GetVoters(), n.confState.GetVoters())
+	if votersChanged && n.lead == n.cfg.RaftID && !planted.ChangeReportedEarly.On() {
+		n.unconfirmed = e.GetIndex()
+	}
 	n.rememberCommitted()
 	n.membersChanged(&cc)
 }

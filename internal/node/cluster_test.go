@@ -237,7 +237,7 @@ func (c *cluster) settle() {
 				c.t.Fatal(err)
 			}
 			for _, m := range c.members {
-				if !m.dead && (m.id == msg.To || msg.To == 0 && m.id != msg.From) {
+				if !m.dead && (m.id == msg.To || msg.To == member.MakeID(m.id.Server(), 0) || msg.To == 0 && m.id != msg.From) {
 					m.node.Deliver(msg)
 				}
 			}

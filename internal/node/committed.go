@@ -3,6 +3,7 @@ package node
 import (
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/member"
 	"gopherwood/internal/raftlog"
 )
 
@@ -23,6 +24,30 @@ func (n *Node) rememberCommitted() {
 	r := &raftlog.Record{HardState: n.hard, Commit: true}
 	n.appending = append(n.appending, appendJob{record: r})
 	n.host.Append(r)
+}
+
+// joint reports whether the voters of the previous configuration may still be needed.
+func (n *Node) joint() bool { return len(n.confState.GetVotersOutgoing()) > 0 || n.unconfirmed != 0 }
+
+// confirmVoters completes a change of voters once a majority of the new ones has it on disk as committed: then every
+// quorum has a member that goes by it. While only the leader knows, the others still need the old voters, and after
+// growing from one voter to three the leader's loss would be that of the quorum. Members that send no reports can't be
+// waited for.
+func (n *Node) confirmVoters() {
+	if n.unconfirmed == 0 || n.restoring {
+		return
+	}
+	confirmed := n.majority(func(id member.ID) bool {
+		if id == n.cfg.RaftID {
+			return n.durableCommit >= n.unconfirmed
+		}
+		r, reports := n.reports.from[id]
+		return r.commit >= n.unconfirmed || !reports && n.connected[id]
+	})
+	if confirmed || n.lead != 0 && n.lead != n.cfg.RaftID {
+		n.unconfirmed = 0
+		n.TellMembers()
+	}
 }
 
 // asked is the last request for a vote, for the refusal that may follow.

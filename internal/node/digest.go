@@ -3,19 +3,34 @@ package node
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/planted"
 )
 
 // Replicas compare their states. Now and then the leader puts a check into the log: an entry whose only segment has
-// origin 0 and carries the digest that the leader's state had at the check before. Every replica remembers its own
-// digest of that place and compares. One that differs reports it (Host.Diverged) and must not serve any more; which
-// side is wrong is for a person to find out, so nothing is thrown away.
+// origin 0. Every replica computes its digest there and reports it to the others (report.go). A replica that a majority
+// of the voters contradicts must not serve any more (Host.Diverged), leader or not.
+//
+// Without such a majority the leader counts as right: a follower that differs from it waits disputeTimeouts for more
+// votes, and then stops. For members that send no reports, each check also carries the leader's digest of the check
+// before. That one may be from a leader that was outvoted later, so it only opens a dispute, too.
 type digests struct {
-	index  uint64 // of the last check that was applied
-	digest uint64 // of the state at that index
-	at     uint64 // commands applied when the leader made its last check
+	own        []digest // of the last keptDigests checks, oldest first
+	at         uint64   // commands applied when the leader made its last check
+	requested  bool     // leader: a member has asked for a check
+	unverified bool     // the state was loaded from disk, and there was no check since
+
+	dispute *DivergedError // with a leader; nil: none
+	waited  int            // ticks of the dispute under the present leader
+	stopped bool           // Host.Diverged was called
 }
+
+// digest is that of a replica's state at an index.
+type digest struct{ index, sum uint64 }
 
 // digestTicks is the time between checks.
 const digestTicks = 250
@@ -23,40 +38,126 @@ const digestTicks = 250
 // checkOrigin marks the segment of a check; no server has number 0.
 const checkOrigin = 0
 
-// DivergedError says that this replica's state is not the leader's.
+// DivergedError says that this replica's state differs from the majority's, or from the leader's.
 type DivergedError struct {
-	Index         uint64 // of the log
-	Mine, Leaders uint64 // digests of the state there
+	Index        uint64 // of the log
+	Mine, Theirs uint64 // digests of the state there
+	Outvoted     bool   // Theirs is the digest of a majority of the voters; otherwise the leader's
 }
 
 // Error names the place and both digests, and says what to do.
 func (e *DivergedError) Error() string {
-	return fmt.Sprintf("node: the state at index %d has digest %016x here and %016x at the leader: this replica or the leader is wrong; "+
-		"compare the members' digests, and let the odd one rejoin with an empty data directory", e.Index, e.Mine, e.Leaders)
+	if e.Outvoted {
+		return fmt.Sprintf("node: this server's state has diverged: at index %d its digest is %016x, and that of a majority of the voters is %016x; "+
+			"check its hardware, move its data directory aside, and start it with an empty one", e.Index, e.Mine, e.Theirs)
+	}
+	return fmt.Sprintf("node: the state at index %d has digest %016x here and %016x at the leader, and no majority says which is wrong; "+
+		"start all voters and then this server again, or compare the members' digests and let the odd one rejoin with an empty data directory", e.Index, e.Mine, e.Theirs)
 }
 
-// proposeCheck makes a check if there is something new to compare.
-func (n *Node) proposeCheck() {
-	if n.digester == nil || !n.intake.ready || n.commands == n.digests.at {
+func (d *digests) wantsCheck() bool { return d.unverified || d.dispute != nil }
+
+// find returns the digest at index.
+func find(all []digest, index uint64) (digest, bool) {
+	i := slices.IndexFunc(all, func(d digest) bool { return d.index == index })
+	if i < 0 {
+		return digest{}, false
+	}
+	return all[i], true
+}
+
+// leaderHas compares a leader's digest with this replica's, which opens or settles a dispute.
+func (d *digests) leaderHas(theirs digest) {
+	switch mine, ok := find(d.own, theirs.index); {
+	case !ok, d.dispute != nil && theirs.index < d.dispute.Index:
+	case mine == theirs:
+		d.dispute = nil
+	default:
+		d.dispute = &DivergedError{Index: mine.index, Mine: mine.sum, Theirs: theirs.sum}
+	}
+}
+
+// tickDigests proposes the checks that are due, and ends a dispute that no majority settles.
+func (n *Node) tickDigests() {
+	d := &n.digests
+	if n.ticks%digestTicks == 0 && n.commands != d.at || d.requested && n.ticks%uint64(n.cfg.ElectionTicks) == 0 {
+		n.proposeCheck()
+	}
+	if n.intake.ready {
+		d.dispute = nil
+	}
+	if d.dispute == nil || n.leadTick == n.ticks-1 {
+		d.waited = 0
 		return
 	}
-	n.digests.at = n.commands
-	data := binary.LittleEndian.AppendUint64([]byte{8}, n.digests.digest)
-	s := segment{origin: checkOrigin, first: max(n.digests.index, 1), count: 1, data: data}
+	_, leaderReports := n.reports.from[n.lead]
+	if !n.Current() || leaderReports && n.agreed(digest{d.dispute.Index, d.dispute.Mine}) {
+		return // a later check may settle it, or the leader is about to stop
+	}
+	if d.waited++; d.waited > disputeTimeouts*n.cfg.ElectionTicks {
+		n.diverged(d.dispute)
+	}
+}
+
+func (n *Node) proposeCheck() {
+	if n.digester == nil || !n.intake.ready {
+		return
+	}
+	n.digests.at, n.digests.requested = n.commands, false
+	last := digest{index: BootstrapIndex} // where no check is
+	if own := n.digests.own; len(own) > 0 {
+		last = own[len(own)-1]
+	}
+	s := segment{origin: checkOrigin, first: last.index, count: 1, data: binary.LittleEndian.AppendUint64([]byte{8}, last.sum)}
 	b := appendSegment(appendBatchHeader(nil, max(n.nowMs, n.intake.lastMs)), &s)
 	if err := n.raw.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: &n.own, Entries: []*pb.Entry{{Data: b}}}); err == nil {
 		n.intake.inflight++
 	}
 }
 
-// applyCheck compares and then remembers the digest of this place. A replica that was restored since the check before
-// has nothing to compare.
+// applyCheck computes the digest at this index and compares it with what is known of the others.
 func (n *Node) applyCheck(index uint64, s *segment) {
 	if n.digester == nil || len(s.data) != 9 {
 		return
 	}
-	if theirs := binary.LittleEndian.Uint64(s.data[1:]); s.first == n.digests.index && theirs != n.digests.digest {
-		n.host.Diverged(&DivergedError{Index: s.first, Mine: n.digests.digest, Leaders: theirs})
+	d := &n.digests
+	d.leaderHas(digest{s.first, binary.LittleEndian.Uint64(s.data[1:])})
+	d.own = append(d.own[max(0, len(d.own)-keptDigests+1):], digest{index, n.digester.Digest()})
+	d.unverified, n.reports.due = false, true
+	n.compareDigests()
+}
+
+// compareDigests goes by the newest check on which a majority agrees.
+func (n *Node) compareDigests() {
+	for _, theirs := range n.reports.from[n.lead].digests {
+		n.digests.leaderHas(theirs)
 	}
-	n.digests.index, n.digests.digest = index, n.digester.Digest()
+	for _, mine := range slices.Backward(n.digests.own) {
+		if n.agreed(mine) {
+			return
+		}
+		for id := range ids(n.confState.GetVoters()) {
+			if theirs, ok := find(n.reports.from[id].digests, mine.index); ok && n.agreed(theirs) {
+				n.diverged(&DivergedError{Index: mine.index, Mine: mine.sum, Theirs: theirs.sum, Outvoted: true})
+				return
+			}
+		}
+	}
+}
+
+// agreed reports whether a majority of the voters has this digest.
+func (n *Node) agreed(d digest) bool {
+	return !planted.LeaderDigestWins.On() && n.majority(func(id member.ID) bool {
+		if id == n.cfg.RaftID {
+			return slices.Contains(n.digests.own, d)
+		}
+		return slices.Contains(n.reports.from[id].digests, d)
+	})
+}
+
+func (n *Node) diverged(err *DivergedError) {
+	if !n.digests.stopped {
+		n.digests.stopped = true
+		n.host.Diverged(err)
+	}
 }

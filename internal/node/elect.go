@@ -47,18 +47,7 @@ func (n *Node) onlyVoter() bool {
 
 // quorumConnected says whether this member and those connected to it are a majority of each half of the configuration.
 func (n *Node) quorumConnected() bool {
-	for _, half := range [][]uint64{n.confState.GetVoters(), n.confState.GetVotersOutgoing()} {
-		up := 0
-		for id := range ids(half) {
-			if id == n.cfg.RaftID || n.connected[id] {
-				up++
-			}
-		}
-		if len(half) > 0 && up <= len(half)/2 {
-			return false
-		}
-	}
-	return true
+	return n.majority(func(id member.ID) bool { return id == n.cfg.RaftID || n.connected[id] })
 }
 
 // tryEager campaigns when it is this member's turn.
@@ -88,7 +77,7 @@ func (n *Node) campaign() {
 
 // PeerUp says that messages from a member arrive again.
 func (n *Node) PeerUp(id member.ID) {
-	n.connected[id] = true
+	n.connected[id], n.reports.due = true, true
 	if id == n.lead {
 		n.origin.rewind(n.origin.acked, n.ticks)
 		n.origin.patience = 0

@@ -143,7 +143,7 @@ func (n *Node) Status() Status {
 		RaftID: n.cfg.RaftID, Origin: n.cfg.Origin, Leadership: n.Leadership(), Role: n.role(s.RaftState),
 		Applied: n.applied.index, Commit: s.GetCommit(), LastIndex: last, SnapshotIndex: n.snap.index,
 		LogBytes: n.storage.BytesSince(n.snap.index), TimeMs: n.state.timeMs, Commands: n.commands,
-		Pending: int(n.origin.next - 1 - n.origin.acked), Joint: len(n.confState.GetVotersOutgoing()) > 0,
+		Pending: int(n.origin.next - 1 - n.origin.acked), Joint: n.joint(),
 	}
 	for _, m := range n.state.members {
 		ms := MemberStatus{Member: m, Connected: n.connected[m.RaftID] || m.RaftID == n.cfg.RaftID}

@@ -27,6 +27,12 @@ const (
 	maxBarrierWaiters = 1 << 16
 	// maxMembers bounds the members of an ensemble.
 	maxMembers = 64
+	// maxReports bounds the reports that are kept: those of members, and of servers that this member does not know yet.
+	maxReports = 2 * maxMembers
+	// keptDigests is how many of its last digests a member keeps and reports.
+	keptDigests = 4
+	// disputeTimeouts is for how many election timeouts a member that differs from the leader waits for a majority.
+	disputeTimeouts = 4
 	// maxGuests bounds the learners that nobody has made a part of the ensemble yet.
 	maxGuests = 16
 	// guestGoneTicks is how long such a one may be silent before it is forgotten.

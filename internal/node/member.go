@@ -173,7 +173,7 @@ func (n *Node) proposeConfChange(cc *pb.ConfChangeV2) bool {
 
 // Changed says whether the last change of members is complete, and is on this replica's disk as complete.
 func (n *Node) Changed() bool {
-	return !n.changing() && !slices.ContainsFunc(n.appending, func(j appendJob) bool { return !j.done && j.record.Commit })
+	return !n.changing() && !n.joint() && !slices.ContainsFunc(n.appending, func(j appendJob) bool { return !j.done && j.record.Commit })
 }
 
 // changing says whether a change of members is not complete.
@@ -261,6 +261,7 @@ func (n *Node) membersChanged(cc *pb.ConfChangeV2) {
 		id := member.ID(ch.GetNodeId())
 		if ch.GetType() == pb.ConfChangeRemoveNode {
 			n.state.removeMember(id)
+			delete(n.reports.from, id)
 			continue
 		}
 		was, _ := n.state.member(id)

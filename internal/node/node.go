@@ -33,7 +33,7 @@ type Host interface {
 	Acked(c *Chunk)
 	// MembersChanged says who the members are now; the slice is not to be changed or kept.
 	MembersChanged(m []peer.Member)
-	// Diverged says that this replica's state differs from the leader's. It must not serve any more.
+	// Diverged says that this replica's state differs from the majority's or the leader's. It must not serve any more.
 	Diverged(err *DivergedError)
 }
 
@@ -137,7 +137,12 @@ type Node struct {
 	applied   position      // raft's applied <= committed
 	commands  uint64        // applied since New
 
+	durableCommit uint64 // the commit index on this member's disk
+	unconfirmed   uint64 // index of this leader's last change of voters, until confirmVoters; 0: none
+	fault         error  // see Fault
+
 	state         *State
+	reports       reports
 	origin        origin
 	intake        intake
 	barriers      barriers
@@ -181,6 +186,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		applied:   position{snap.GetMetadata().GetIndex(), snap.GetMetadata().GetTerm()},
 		origin:    origin{id: cfg.Origin, next: 1},
 		connected: make(map[member.ID]bool),
+		reports:   reports{from: make(map[member.ID]report)}, durableCommit: hard.GetCommit(),
 	}
 	n.snap.index, n.snap.bytes = n.applied.index, cfg.LoadedBytes
 	n.batcher, _ = sm.(Batcher)
@@ -189,6 +195,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 	n.handler, _ = sm.(MessageHandler)
 	n.digester, _ = sm.(Digester)
 	n.watcher, _ = sm.(MembersObserver)
+	n.digests.unverified = state != nil
 	if n.state == nil {
 		n.state = bootstrapState(conf)
 	}
@@ -255,10 +262,10 @@ func (n *Node) Tick() {
 	}
 	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 {
 		n.leaveJoint()
+		n.reports.due = true
 	}
-	if n.ticks%digestTicks == 0 {
-		n.proposeCheck()
-	}
+	n.confirmVoters()
+	n.tickDigests()
 	if n.ticker != nil {
 		n.ticker.Tick(n.nowMs)
 	}
@@ -266,6 +273,13 @@ func (n *Node) Tick() {
 
 // Deliver takes a message from another member; it is the node's from then on.
 func (n *Node) Deliver(m *peer.Message) {
+	if n.fault != nil {
+		return
+	}
+	if body, ok := m.Notice(peer.TopicProgress); ok {
+		n.receiveReport(m.From, body)
+		return
+	}
 	if m.To != n.cfg.RaftID && m.Kind != peer.KindJoin {
 		return // to an earlier incarnation of this server
 	}
@@ -314,6 +328,7 @@ func (n *Node) receiveRaft(m *peer.Message) {
 	case pb.MsgPreVote:
 		n.asked = asked{r.GetFrom(), r.GetIndex()}
 		n.countercampaign(r)
+		n.reports.due = true // the candidate and its voters may not know what it lacks
 	case pb.MsgVote:
 		n.asked = asked{r.GetFrom(), r.GetIndex()}
 		n.yield(r)
@@ -322,6 +337,9 @@ func (n *Node) receiveRaft(m *peer.Message) {
 	case pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgTimeoutNow, pb.MsgReadIndexResp:
 	default:
 		n.refuse(m, "it is of a type that members do not send")
+		return
+	}
+	if !n.admissible(r) {
 		return
 	}
 	if member.ID(r.GetFrom()) == n.lead {
@@ -363,7 +381,7 @@ func (n *Node) ToMember(to member.ID, data []byte) {
 func (n *Node) TellMembers() {
 	n.host.MembersChanged(n.state.members)
 	if n.watcher != nil {
-		n.watcher.MembersChanged(n.state.members, len(n.confState.GetVotersOutgoing()) > 0)
+		n.watcher.MembersChanged(n.state.members, n.joint())
 	}
 }
 
@@ -383,6 +401,9 @@ func (n *Node) Flush() {
 			n.dispatch(m)
 		}
 		n.pump()
+	}
+	if n.reports.due {
+		n.sendReports()
 	}
 	n.maybeSnapshot()
 }
@@ -482,6 +503,8 @@ func (n *Node) Persisted(r *raftlog.Record) {
 		}
 		job.done = true
 		n.storage.Stable(r)
+		n.durableCommit = r.HardState.GetCommit()
+		n.reports.due = n.reports.due || r.Commit
 		if r.Snapshot != nil {
 			n.storage.SetSnapshot(r.Snapshot)
 			n.snap.index, n.snap.bytes = r.Snapshot.GetIndex(), 0 // what is being written is older (SnapshotTaken)
@@ -491,6 +514,7 @@ func (n *Node) Persisted(r *raftlog.Record) {
 		break
 	}
 	n.finishAppends()
+	n.confirmVoters()
 }
 
 // finishAppends delivers, in order, the responses of all that is durable. While a snapshot is being loaded they wait:

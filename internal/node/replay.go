@@ -45,3 +45,15 @@ func Replay(log Log, state *State, sm StateMachine) (last uint64, err error) {
 	}
 	return last, nil
 }
+
+// Portable returns an entry as the log of another ensemble can have it: a change of members or a digest check becomes
+// an empty entry. timeMs is the entry's time stamp, 0 if it has none.
+func Portable(e *pb.Entry) (portable *pb.Entry, timeMs int64) {
+	if r, err := readBatch(e.GetData()); err == nil && e.GetType() == pb.EntryNormal {
+		var s segment
+		if _, err := r.next(&s); err != nil || s.origin != checkOrigin {
+			return e, r.timeMs
+		}
+	}
+	return &pb.Entry{Index: e.Index, Term: e.Term}, 0
+}

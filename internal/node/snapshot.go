@@ -265,7 +265,7 @@ func (n *Node) SnapshotSent(to member.ID, index uint64, ok bool) {
 // (etcd-io/etcd#18055 is what happens otherwise).
 func (n *Node) SnapshotReceived(m *pb.Message) {
 	installing := n.restoring || slices.ContainsFunc(n.appending, func(j appendJob) bool { return j.record != nil && j.record.Snapshot != nil })
-	if m.GetTo() == n.own && !installing {
+	if m.GetTo() == n.own && !installing && n.fault == nil {
 		n.step(m)
 	}
 }
@@ -287,6 +287,7 @@ func (n *Node) Restored(index uint64, state *State, bytes int64) {
 	n.applied = position{index, snap.GetMetadata().GetTerm()}
 	n.confState = snap.GetMetadata().GetConfState()
 	n.snap.index, n.snap.bytes, n.snap.at = index, bytes, n.commands
+	n.reports.due = true
 	n.skipTo(state.last(n.origin.id))
 	n.TellMembers()
 	n.finishAppends()

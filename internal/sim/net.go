@@ -257,6 +257,9 @@ func (p *process) receive(frame []byte) {
 	switch {
 	case p.node != nil:
 		p.node.Deliver(m)
+		if err := p.node.Fault(); err != nil {
+			panic(err) // a violation, unless the disk has lost writes (guarded)
+		}
 	case m.Kind == peer.KindJoinReply && m.To == p.srv.raftID && m.Join.OK:
 		s.log(p.srv.id, "may join", 0, 0, 0)
 		p.ioDone("start a node after it has joined", p.boot())

@@ -1,0 +1,113 @@
+package node
+
+import (
+	"encoding/binary"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/peer"
+	"gopherwood/internal/planted"
+)
+
+// report is what every member tells every other one once per election timeout, and at once when it matters
+// (peer.TopicProgress, docs/format/peer.md). Raft's followers only talk to the leader and trust it; reports let them
+// outvote a wrong state (digest.go), notice a log that went back in time (rollback.go), and confirm a change of voters
+// (committed.go). Members of versions up to 0.2.0 send none.
+type report struct {
+	to         member.ID
+	applied    position // committed, and on the sender's disk
+	commit     uint64   // the commit index on the sender's disk
+	witnessed  uint64   // the highest applied index that the receiver has reported to the sender
+	wantsCheck bool     // the sender asks the leader for a digest check
+	digests    []digest // of its last checks, oldest first
+}
+
+func (r *report) append(b []byte) []byte {
+	flags := uint64(0)
+	if r.wantsCheck {
+		flags = 1
+	}
+	b = binary.LittleEndian.AppendUint64(b, uint64(r.to))
+	for _, v := range []uint64{r.applied.index, r.applied.term, r.commit, r.witnessed, flags, uint64(len(r.digests))} {
+		b = binary.AppendUvarint(b, v)
+	}
+	for _, d := range r.digests {
+		b = binary.LittleEndian.AppendUint64(binary.AppendUvarint(b, d.index), d.sum)
+	}
+	return b
+}
+
+// decodeReport ignores trailing bytes and unknown flags, which later versions may add.
+func decodeReport(b []byte) (r report, ok bool) {
+	d := decoder{b: b}
+	r = report{to: d.id(), applied: position{d.uvarint(), d.uvarint()}, commit: d.uvarint(), witnessed: d.uvarint(), wantsCheck: d.uvarint()&1 != 0}
+	for range min(d.count(9), keptDigests) {
+		r.digests = append(r.digests, digest{d.uvarint(), d.uint64()})
+	}
+	return r, !d.bad
+}
+
+// reports holds the last report of each member. Its applied position is the highest ever reported.
+type reports struct {
+	from      map[member.ID]report
+	committed position // the highest applied position in any report
+	due       bool     // this member's own report is sent by the next Flush
+}
+
+func (rs *reports) add(from member.ID, r report) {
+	was, known := rs.from[from]
+	if rs.committed.before(r.applied) {
+		rs.committed = r.applied
+	}
+	if r.applied.index < was.applied.index { // it has restarted, and is replaying its log
+		r.applied = was.applied
+	}
+	if known || len(rs.from) < maxReports {
+		rs.from[from] = r
+	}
+}
+
+func (n *Node) sendReports() {
+	n.reports.due = false
+	r := report{applied: n.applied, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own}
+	for _, m := range n.state.members {
+		if m.ServerID != n.cfg.RaftID.Server() {
+			r.to, r.witnessed = m.RaftID, n.reports.from[m.RaftID].applied.index
+			n.host.Send(peer.NewNotice(n.cfg.RaftID, m.ServerID, peer.TopicProgress, r.append(nil)))
+		}
+	}
+}
+
+func (n *Node) receiveReport(from member.ID, body []byte) {
+	r, ok := decodeReport(body)
+	if !ok || r.to != n.cfg.RaftID {
+		return
+	}
+	n.reports.add(from, r)
+	if !planted.OldDirectoryTrusted.On() {
+		n.checkRollback(from, r.witnessed)
+	}
+	n.digests.requested = n.digests.requested || r.wantsCheck && n.intake.ready
+	n.compareDigests()
+	n.confirmVoters()
+}
+
+// majority reports whether the voters for which holds is true are a majority of each half of the configuration.
+func (n *Node) majority(holds func(member.ID) bool) bool {
+	for _, half := range [][]uint64{n.confState.GetVoters(), n.confState.GetVotersOutgoing()} {
+		count := 0
+		for id := range ids(half) {
+			if holds(id) {
+				count++
+			}
+		}
+		if len(half) > 0 && count <= len(half)/2 {
+			return false
+		}
+	}
+	return true
+}
+
+// Current reports whether this member has a leader and has applied what that leader last reported as applied.
+func (n *Node) Current() bool {
+	return n.lead != 0 && n.applied.term == n.term && n.applied.index >= n.reports.from[n.lead].applied.index
+}
