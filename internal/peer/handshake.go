@@ -74,6 +74,11 @@ const (
 	RefusedPurpose  Refusal = 5 // an unknown purpose
 	RefusedBusy     Refusal = 6 // as many snapshots as allowed are arriving
 	RefusedTwin     Refusal = 7 // a member with the same server id is connected
+
+	// These refine RefusedCluster (Config.Foreign).
+	RefusedReplaced Refusal = 8  // the accepting side's cluster has replaced the dialling side's
+	RefusedActive   Refusal = 9  // the accepting side's cluster has a quorum
+	RefusedInactive Refusal = 10 // it has none
 )
 
 // RefusedError is the other side's answer to a handshake that did not fit.

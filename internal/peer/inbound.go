@@ -93,6 +93,9 @@ func (t *Transport) serveInbound(conn net.Conn) {
 	}
 	if err == nil {
 		if refused := h.check(t.cfg.ServerID, *t.own.Load()); refused != nil {
+			if refused.Refusal == RefusedCluster && t.cfg.Foreign != nil {
+				t.cfg.Foreign(h.from, h.clusterID, refused)
+			}
 			err = refused
 		}
 	}
@@ -200,7 +203,7 @@ func (t *Transport) locate(m *Message, remote net.Addr) {
 			continue
 		}
 		if p := (*t.peers.Load())[m.From.Server()]; p != nil && (p.connected() || !member.IsIP(p.address())) {
-			told[i].PeerAddr = p.address()
+			told[i].PeerAddr = p.whereabouts()
 		} else if tcp, ok := remote.(*net.TCPAddr); ok {
 			if _, port, err := net.SplitHostPort(told[i].PeerAddr); err == nil {
 				told[i].PeerAddr = net.JoinHostPort(tcp.IP.String(), port)

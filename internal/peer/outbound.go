@@ -29,18 +29,20 @@ type outbound struct {
 	cancel context.CancelFunc
 	retry  chan struct{} // capacity 1: dial now and do not wait
 
-	mu      sync.Mutex
-	addr    string
-	was     string    // its address before that, where it may still listen: it has not heard of its move yet; "" once addr has answered
-	filled  sync.Cond // pending is no longer empty, or conn is another
-	stopped bool
-	conn    net.Conn // after the handshake; nil while there is none
-	greeted identity // what the other side of conn was told
-	opening net.Conn // before and during the handshake
-	cause   error    // why the last conn ended
-	pending []byte   // frames
-	writing int      // bytes that the writer took from pending and has not written yet
-	spare   []byte
+	mu         sync.Mutex
+	addr       string
+	was        string    // its address before that, where it may still listen: it has not heard of its move yet; "" once addr has answered
+	alternates []string  // see SetAlternates
+	found      string    // where it answered last; "" after a move
+	filled     sync.Cond // pending is no longer empty, or conn is another
+	stopped    bool
+	conn       net.Conn // after the handshake; nil while there is none
+	greeted    identity // what the other side of conn was told
+	opening    net.Conn // before and during the handshake
+	cause      error    // why the last conn ended
+	pending    []byte   // frames
+	writing    int      // bytes that the writer took from pending and has not written yet
+	spare      []byte
 	// smallWrites counts, of the writes from large buffers, those in a row that were small.
 	smallWrites int
 
@@ -63,7 +65,7 @@ func newOutbound(t *Transport, server uint16, addr string) *outbound {
 func (p *outbound) move(addr string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.was, p.addr = p.addr, addr
+	p.was, p.addr, p.found = p.addr, addr, ""
 	p.retryNow()
 }
 
@@ -72,25 +74,6 @@ func (p *outbound) address() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.addr
-}
-
-// next is where to dial: in turns, while it is not known whether the peer has moved.
-func (p *outbound) next() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.was != "" && p.attempts%2 == 0 {
-		return p.was
-	}
-	return p.addr
-}
-
-// answered notes that the peer is at addr.
-func (p *outbound) answered(addr string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if addr == p.addr {
-		p.was = ""
-	}
 }
 
 func (p *outbound) send(m *Message) bool {
@@ -176,6 +159,9 @@ func (p *outbound) run() {
 		p.attempts++
 		addr := p.next()
 		conn, err := p.connect(addr)
+		if p.t.cfg.Dialled != nil {
+			p.t.cfg.Dialled(p.server, err)
+		}
 		if err != nil {
 			p.logFailure(addr, err)
 			continue

@@ -64,7 +64,7 @@ func (t *Transport) dialAndSend(ctx context.Context, to uint16, h SnapshotHeader
 	}
 	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	addr := p.address()
+	addr := p.whereabouts()
 	dialled, err := t.cfg.Dial(dialCtx, addr)
 	if err != nil {
 		return err

@@ -63,8 +63,10 @@ func (t *Transport) checkName(conn net.Conn, h hello) *RefusedError {
 	}
 	var hosts []string
 	if p := (*t.peers.Load())[h.from]; p != nil {
-		if host, _, err := net.SplitHostPort(p.address()); err == nil {
-			hosts = append(hosts, host)
+		for _, addr := range p.candidates() {
+			if host, _, err := net.SplitHostPort(addr); err == nil {
+				hosts = append(hosts, host)
+			}
 		}
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, t.cfg.HandshakeTimeout)

@@ -25,6 +25,10 @@ type Options struct {
 	FirstSegmentBytes int64
 	// NoDirect writes through the page cache and syncs, even where direct writes are possible.
 	NoDirect bool
+	// RetainSnapshots is how many snapshot files are kept; at least two are.
+	RetainSnapshots int
+
+	salvage bool // see Inspect
 }
 
 func (o Options) withDefaults() (Options, error) {
@@ -89,6 +93,8 @@ type Recovery struct {
 	Clean   bool   // the log was closed, not abandoned
 	// FellBack is where a newer snapshot is that could not be read, or the directory if it is gone; empty if there was none.
 	FellBack string
+	// Corrupt says where a log from Inspect ends although more was durable; nil if it is whole.
+	Corrupt error
 }
 
 // fellBack notes the newest of them.
@@ -110,7 +116,10 @@ func Open(fsys vfs.FS, dir string, o Options) (*Log, error) {
 	}
 	l := &Log{o: o, segs: &segments{fs: fsys, dir: dir, o: o}, first: 1}
 	l.terms.reset(position{})
-	l.snaps = &snapshots{fs: fsys, dir: dir, trash: l.segs.discard}
+	l.snaps = &snapshots{fs: fsys, dir: dir, trash: l.segs.discard, older: max(1, o.RetainSnapshots-1)}
+	if planted.RetentionIgnored.On() {
+		l.snaps.older = 1
+	}
 	l.writer = &Writer{segs: l.segs, seed: o.Identity.seed()}
 	if err := l.recover(); err != nil {
 		return nil, errors.Join(err, l.segs.close(), l.mark.close())
@@ -232,7 +241,7 @@ func (l *Log) Compact(index uint64) {
 	l.segs.release(l.extents[0].seg.seq)
 }
 
-// SetSnapshot says that a snapshot made by CreateSnapshot is committed and is now the newest. Older ones are removed by the next Prepare, except the
+// SetSnapshot says that a snapshot made by CreateSnapshot is committed and is now the newest. Older ones are removed by the next Prepare, except those to be retained and the
 // one before: with it and the segments after it, which are kept even if they are compacted, the next Open goes on if the newest one is damaged.
 func (l *Log) SetSnapshot(m *pb.SnapshotMetadata) {
 	if m.GetIndex() < l.snapshot.GetIndex() {

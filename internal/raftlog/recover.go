@@ -81,7 +81,10 @@ func (r *recovery) follow() (found bool, err error) {
 	if err := r.chain(); err != nil {
 		return false, err
 	}
-	if err := r.judge(); err != nil {
+	err = r.judge()
+	if _, corrupt := errors.AsType[*CorruptError](err); corrupt && r.l.o.salvage {
+		r.l.report.Corrupt = err
+	} else if err != nil {
 		return false, err
 	}
 	found, unread, err := r.l.snaps.load(r.l)

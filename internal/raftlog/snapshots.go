@@ -26,6 +26,7 @@ type snapshots struct {
 	fs      vfs.FS
 	dir     string
 	trash   func(names ...string) // has files removed later
+	older   int                   // how many are kept besides the newest
 	partial atomic.Uint64         // numbers files that are being written
 
 	mu   sync.Mutex
@@ -57,15 +58,15 @@ func (s *snapshots) has(index uint64) bool {
 	return found
 }
 
-// keep has those older than index removed, except the newest of them.
+// keep has those older than index removed, except the newest s.older of them.
 func (s *snapshots) keep(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i, _ := slices.BinarySearch(s.have, index)
-	for _, old := range s.have[:max(0, i-1)] {
+	for _, old := range s.have[:max(0, i-s.older)] {
 		s.trash(seqName(old, snapSuffix))
 	}
-	s.have = slices.Delete(s.have, 0, max(0, i-1))
+	s.have = slices.Delete(s.have, 0, max(0, i-s.older))
 }
 
 // load finds the snapshot that the recovered log goes on from: the newest one that can be read and that the log reaches back to. It is also found if the log
@@ -74,6 +75,13 @@ func (s *snapshots) load(l *Log) (found bool, unread, err error) {
 	for _, index := range slices.Backward(slices.Clone(s.have)) {
 		if index+1 < l.first {
 			break // too old to go on from
+		}
+		if index > l.terms.last && l.report.Corrupt != nil { // it has more than what is left of the log
+			if m, err := s.verify(index); err == nil {
+				l.restart(m)
+				l.terms.reset(position{index, m.GetTerm()})
+				return true, unread, nil
+			}
 		}
 		if index > l.terms.last { // received, but the log was never told
 			if err := s.forget(index); err != nil {

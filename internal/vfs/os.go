@@ -147,9 +147,23 @@ func (fsys osFS) Lock(name, owner string) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	var held io.Closer = f
+	held, err := fsys.lockFile(f, unix.LOCK_EX)
+	if err != nil {
+		return nil, err
+	}
+	// The file is never removed: a second process could hold a lock on the removed one while a third makes it anew.
+	if err := writeOwner(f, owner); err != nil {
+		held.Close()
+		return nil, fmt.Errorf("vfs: write owner of %s: %w", name, err)
+	}
+	return held, nil
+}
+
+// lockFile locks f, exclusively or shared, or closes it.
+func (fsys osFS) lockFile(f *os.File, how int) (held io.Closer, err error) {
+	held = f
 	if err = fsys.refuse.ask(callLock); err == nil {
-		err = flock(f)
+		err = flock(f, how)
 	}
 	if isRefusal(err) || errors.Is(err, unix.ENOLCK) { // network filesystems that were mounted without locks
 		held, err = lockByName(f, err)
@@ -157,16 +171,11 @@ func (fsys osFS) Lock(name, owner string) (io.Closer, error) {
 	if err != nil {
 		defer f.Close()
 		if !errors.Is(err, unix.EWOULDBLOCK) {
-			return nil, &os.PathError{Op: "lock", Path: name, Err: err}
+			return nil, &os.PathError{Op: "lock", Path: f.Name(), Err: err}
 		}
 		b := make([]byte, maxOwner)
 		n, _ := f.ReadAt(b, 0)
-		return nil, &LockedError{Name: name, Owner: strings.TrimSpace(string(b[:n]))}
-	}
-	// The file is never removed: a second process could hold a lock on the removed one while a third makes it anew.
-	if err := writeOwner(f, owner); err != nil {
-		held.Close()
-		return nil, fmt.Errorf("vfs: write owner of %s: %w", name, err)
+		return nil, &LockedError{Name: f.Name(), Owner: strings.TrimSpace(string(b[:n]))}
 	}
 	return held, nil
 }
@@ -180,9 +189,9 @@ func writeOwner(f *os.File, owner string) error {
 }
 
 // flock takes the lock or fails with EWOULDBLOCK.
-func flock(f *os.File) error {
+func flock(f *os.File, how int) error {
 	for {
-		err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
+		err := unix.Flock(int(f.Fd()), how|unix.LOCK_NB)
 		if !errors.Is(err, unix.EINTR) {
 			return err
 		}

@@ -1,0 +1,55 @@
+package peer
+
+import "slices"
+
+// SetAlternates gives the peers of the last SetPeers further addresses, which are dialled in turn while the first one
+// fails: during a rolling change of hosts or ports, nobody knows for certain where a server listens. The handshake
+// rejects any other server found there.
+func (t *Transport) SetAlternates(alternates map[uint16][]string) {
+	for server, p := range *t.peers.Load() {
+		p.mu.Lock()
+		if !slices.Equal(p.alternates, alternates[server]) {
+			p.alternates = alternates[server]
+			p.retryNow()
+		}
+		p.mu.Unlock()
+	}
+}
+
+// candidates are all addresses that the peer may have, the most likely one first.
+func (p *outbound) candidates() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	all := []string{p.addr}
+	for _, addr := range append([]string{p.was}, p.alternates...) {
+		if addr != "" && !slices.Contains(all, addr) {
+			all = append(all, addr)
+		}
+	}
+	return all
+}
+
+// next is where to dial.
+func (p *outbound) next() string {
+	all := p.candidates()
+	return all[(p.attempts-1)%len(all)]
+}
+
+// answered notes that the peer is at addr.
+func (p *outbound) answered(addr string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.found = addr; addr == p.addr {
+		p.was = ""
+	}
+}
+
+// whereabouts is where the peer has answered since it last moved, or else where it should be.
+func (p *outbound) whereabouts() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.conn != nil && p.found != "" {
+		return p.found
+	}
+	return p.addr
+}

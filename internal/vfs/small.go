@@ -1,0 +1,37 @@
+package vfs
+
+import (
+	"io"
+	"path/filepath"
+)
+
+// ReadFile returns up to limit bytes of a file.
+func ReadFile(fsys FS, name string, limit int64) ([]byte, error) {
+	f, err := fsys.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return io.ReadAll(io.LimitReader(f, limit))
+}
+
+// WriteFile replaces a file atomically and durably, by way of name + ".tmp".
+func WriteFile(fsys FS, name string, data []byte) error {
+	f, err := fsys.Create(name + ".tmp")
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(data); err == nil {
+		err = f.Sync()
+	}
+	if cerr := f.Close(); err == nil {
+		err = cerr
+	}
+	if err == nil {
+		err = fsys.Rename(name+".tmp", name)
+	}
+	if err != nil {
+		return err
+	}
+	return fsys.SyncDir(filepath.Dir(name))
+}
