@@ -22,7 +22,7 @@ const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
 0 ground    internal/waiter  internal/sasl  internal/audit  internal/figures  internal/planted  internal/textfile
 1 core      internal/sasl/krb5  internal/login  internal/lease  internal/names  internal/turns
-1 core      internal/tree  internal/watch
+1 core      internal/tree  internal/watch  internal/membership
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/crew
 1 core      internal/ark/placement  internal/ark/fleet  internal/ark/chain  internal/ark/names  internal/ark/buffer
 2 edges     internal/ark/wire
@@ -32,7 +32,7 @@ const lattice = `
 3 node      internal/node  internal/lead  internal/zab
 4 drivers   replica  client  internal/follow  internal/standby
 5 services  internal/server  internal/operator  internal/doctor  internal/server/zoocfg  internal/bench
-5 services  replica/admin  internal/migrate  internal/image  client/recipe  internal/directory  internal/directory/feeds  internal/directory/dnsd  internal/directory/locks  internal/console
+5 services  replica/admin  internal/migrate  internal/recovery  internal/image  client/recipe  internal/directory  internal/directory/feeds  internal/directory/dnsd  internal/directory/locks  internal/console
 6 programs  examples/kv
 1 core      examples/fsmaster/core
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
@@ -58,6 +58,7 @@ may internal/image  internal/server/zoocfg
 may internal/directory/feeds  internal/directory
 may internal/directory/dnsd  internal/directory
 may internal/directory/locks  internal/directory
+may internal/recovery  replica/admin
 may internal/operator  internal/migrate  internal/server  replica/admin
 may internal/doctor  internal/operator  replica/admin
 may internal/console  internal/directory  internal/directory/locks  internal/doctor  internal/operator  internal/server  replica/admin
@@ -77,7 +78,7 @@ may e2e  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/in
 
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
-var pure = []string{"internal/tree", "internal/watch", "internal/node", "internal/lead", "internal/zab", "internal/lease", "internal/names", "internal/turns",
+var pure = []string{"internal/tree", "internal/watch", "internal/node", "internal/membership", "internal/lead", "internal/zab", "internal/lease", "internal/names", "internal/turns",
 	"internal/ark/placement", "internal/ark/fleet", "internal/ark/chain", "internal/ark/names", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.

@@ -9,15 +9,10 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"log/slog"
-	"maps"
-	"os"
-	"slices"
 	"time"
 
-	"gopherwood/internal/member"
 	"gopherwood/internal/node"
-	"gopherwood/internal/peer"
+	"gopherwood/internal/planted"
 	"gopherwood/internal/raftlog"
 	"gopherwood/internal/vfs"
 )
@@ -35,11 +30,51 @@ type BackupInfo struct {
 	Machine  string    `json:"machine"`  // Go type of the state machine
 	Time     time.Time `json:"time"`
 	Size     int64     `json:"size"` // of the snapshot file in it, bytes
+	// Complete says that it holds every command that was acknowledged before it began, and Stale that it is from
+	// BackupStale and may not. Snapshot files, and backups of versions up to 0.2.0, have neither.
+	Complete bool `json:"complete,omitempty"`
+	Stale    bool `json:"stale,omitempty"`
 }
 
-// Backup writes a backup of the state as of now, or of a moment later, to w. Any member can make one, preferably a
-// follower: it writes a snapshot, as it does now and then anyway, and copies the file. Commands do not wait for it.
+// ErrNoQuorum says that a member can't confirm that its state is current.
+var ErrNoQuorum = errors.New("this server has no quorum, so its state may lack acknowledged writes")
+
+// Backup writes a backup to w that holds every command acknowledged anywhere before the call. Any member can make one,
+// preferably a follower: it writes a snapshot, as it does now and then anyway, and copies the file. Commands do not wait
+// for it. After some seconds without a leader it fails with ErrNoQuorum; see Recover and BackupStale.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
+	if !planted.BackupWithoutQuorum.On() {
+		if err := r.syncOrGiveUp(ctx); err != nil {
+			return BackupInfo{}, err
+		}
+	}
+	return r.backup(ctx, w, BackupInfo{Complete: true})
+}
+
+// BackupStale is Backup without a quorum. It holds what this member has applied, which may lack acknowledged commands,
+// even some that are in its own log.
+func (r *Replica) BackupStale(ctx context.Context, w io.Writer) (BackupInfo, error) {
+	return r.backup(ctx, w, BackupInfo{Stale: true})
+}
+
+// syncOrGiveUp is Sync that waits out an election, or a member's catching up, but not the loss of the quorum.
+func (r *Replica) syncOrGiveUp(ctx context.Context) error {
+	for {
+		try, cancel := context.WithTimeout(ctx, backupQuorumTicks*r.cfg.Tick)
+		err := r.Sync(try)
+		cancel()
+		if !errors.Is(err, context.DeadlineExceeded) {
+			return err
+		}
+		if ctx.Err() != nil || r.Status().Leadership.Leader == 0 {
+			return errors.Join(fmt.Errorf(`replica: no backup was made: %w. Start the other servers; %s; or accept a possibly stale backup with "gopherwood cluster backup --allow-stale"`,
+				ErrNoQuorum, recoverHint), ctx.Err())
+		}
+	}
+}
+
+// backup writes the state as of now. Of promise, Complete and Stale count.
+func (r *Replica) backup(ctx context.Context, w io.Writer, promise BackupInfo) (BackupInfo, error) {
 	if err := r.Snapshot(ctx); err != nil {
 		return BackupInfo{}, err
 	}
@@ -51,6 +86,7 @@ func (r *Replica) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 		return BackupInfo{}, err
 	}
 	defer f.Close()
+	info.Complete, info.Stale = promise.Complete, promise.Stale
 	head, err := json.Marshal(info)
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("replica: backup: %w", err)
@@ -104,97 +140,18 @@ func (c *contextWriter) Write(b []byte) (int, error) {
 	return c.w.Write(b)
 }
 
-// RestoreConfig says where a backup is restored to. Dir and ServerID are required.
-type RestoreConfig struct {
-	Dir      string       // an empty directory, or one that is not there
-	ServerID uint16       // of the server that will use it
-	Keep     []string     // names of files that may be in Dir, and stay
-	Logger   *slog.Logger // default slog.Default()
-
-	// Change, if not nil, reads the state in the backup, as the state machine's View wrote it, and writes the state that
-	// takes its place: with what your clients have to find changed after a step back in time.
-	Change func(backup BackupInfo, state io.Reader, changed io.Writer) error
-}
-
-// take makes the directory that c names this process's own, and sees that nothing is in it.
-func (c *RestoreConfig) take(what string) (*directory, error) {
-	if c.Dir == "" || c.ServerID == 0 {
-		return nil, fmt.Errorf("replica: %s: Dir and ServerID are required", what)
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
-	d := &directory{fs: vfs.OS(), path: c.Dir, server: c.ServerID, alone: true, logger: c.Logger}
-	if err := d.take(fmt.Sprintf("%s, process %d", what, os.Getpid())); err != nil {
-		return nil, err
-	}
-	if err := d.mustBeEmpty(c.Keep); err != nil {
-		d.release()
-		return nil, err
-	}
-	return d, nil
-}
-
-// Restore makes a data directory out of a backup, for a server that is not running. Started with it, the server is the
-// only member of a new ensemble that has the old state.
-//
-// To restore an ensemble of several: stop all of its servers and put their directories aside; Restore to one server;
-// start all, the others with empty directories, configured as ever. The others join the restored one, get the state,
-// and become voters as soon as all of them are there.
-//
-// Indexes, terms and time stamps go on from those of the backup. Servers of the former ensemble are refused: they hold
-// a history that this one left.
-func Restore(c RestoreConfig, backup io.Reader) (BackupInfo, error) {
-	info, s, err := readBackup(backup)
-	if err != nil {
-		return BackupInfo{}, err
-	}
-	defer s.Close()
-	d, err := c.take("restore")
-	if err != nil {
-		return BackupInfo{}, err
-	}
-	defer d.release()
-	state := func(w io.Writer) error {
-		if c.Change != nil {
-			return c.Change(info, s, w)
-		}
-		_, err := io.Copy(w, s)
-		return err
-	}
-	replicas, err := node.ReadState(s)
-	if err == nil {
-		err = d.begins(replicas, s.Meta().GetIndex(), s.Meta().GetTerm(), state)
-	}
-	if err != nil {
-		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
-	}
-	c.Logger.Info("the backup is restored", "dir", c.Dir, "server", member.Number(c.ServerID), "index", info.Index)
-	return info, nil
-}
-
-// Seed makes a data directory whose state machine begins with a state of your own, for a server that is not running:
-// one that has moved here from another service, say. state writes what the state machine's Restore will read. The rest
-// is as after Restore.
-func Seed(c RestoreConfig, state func(io.Writer) error) error {
-	d, err := c.take("seed")
-	if err != nil {
-		return err
-	}
-	defer d.release()
-	if err := d.begins(&node.State{}, node.BootstrapIndex+1, node.BootstrapTerm, state); err != nil {
-		return fmt.Errorf("replica: seed: %w", err)
-	}
-	c.Logger.Info("the directory has its first state", "dir", c.Dir, "server", member.Number(c.ServerID))
-	return nil
-}
-
-// readBackup reads the head of a backup.
+// readBackup reads the head of a backup, or of a bare snapshot file.
 func readBackup(backup io.Reader) (info BackupInfo, s *raftlog.SnapshotReader, err error) {
 	b := bufio.NewReaderSize(backup, maxBackupHead)
+	if head, _ := b.Peek(len(backupMagic)); raftlog.IsSnapshot(head) { // if it is short, the next read fails
+		if s, err = raftlog.ReadSnapshot(b, "the snapshot"); err != nil {
+			return info, nil, fmt.Errorf("replica: the snapshot file is corrupt: %w", err)
+		}
+		return BackupInfo{Index: s.Meta().GetIndex(), Term: s.Meta().GetTerm()}, s, nil
+	}
 	magic := make([]byte, len(backupMagic))
 	if _, err := io.ReadFull(b, magic); err != nil || string(magic) != backupMagic {
-		return info, nil, errors.New("replica: this is not a backup, or one of a format that this version does not know")
+		return info, nil, errors.New("replica: this is not a backup or a .snap file, or one of a format that this version does not know")
 	}
 	head, err := b.ReadSlice('\n')
 	if err == nil {
@@ -224,41 +181,4 @@ func VerifyBackup(backup io.Reader) (BackupInfo, error) {
 		return info, fmt.Errorf("replica: the backup is damaged: %w", err)
 	}
 	return info, nil
-}
-
-// reform makes the servers that were configured voters again, once all of them have joined the one that was restored
-// and leads. A call of Reconfigure ends it, and another voter does for good: from then on the server is a member like
-// any other.
-func (r *Replica) reform() {
-	if len(r.node.ConfState().GetVoters()) > 1 {
-		r.reformed()
-		return
-	}
-	if r.shaped || !r.node.Leadership().Mine || len(r.cfg.Peers) == 1 {
-		return
-	}
-	var target []peer.Member
-	for _, m := range r.ensemble() { // others may have joined since
-		if _, ok := r.cfg.Peers[m.ServerID]; !ok {
-			target = append(target, peerMembers([]Member{m})...)
-		}
-	}
-	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {
-		target = append(target, peer.Member{ServerID: server, PeerAddr: r.cfg.Peers[server], Observer: r.cfg.observes(server)})
-	}
-	switch err := r.node.Reconfigure(target); {
-	case err != nil:
-	case r.node.Changed(): // nothing is left to be changed: the others only observe
-		r.reformed()
-	default:
-		r.log.Info("all servers have joined the restored one; it makes them voters again", "servers", len(target))
-	}
-}
-
-// reformed makes a server that was restored a member like any other.
-func (r *Replica) reformed() {
-	r.dir.id.Restored, r.dir.id.Bootstrap = false, nil
-	if err := r.dir.save(); err != nil {
-		r.log.Warn("the ensemble is complete again after the restore, but the identity file could not be updated; the next start tries again", "error", err)
-	}
 }

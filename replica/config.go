@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -48,8 +49,12 @@ type Config struct {
 	// admin port, so that it stands for server 0 where servers are numbered from 0.
 	ServerID uint16
 	// Peers are all servers of the ensemble with the addresses that members talk on, this one included. Empty: this
-	// server alone.
+	// server alone. The members follow it: once a majority of the voters has restarted with the same edited list, and
+	// the new servers have caught up, the leader makes the change. A list that was not edited changes nothing.
 	Peers map[uint16]string
+	// ManualMembership leaves it to Reconfigure who votes and observes, whatever Peers says after the first start. Edited
+	// addresses still take effect.
+	ManualMembership bool
 	// Joinable lets other servers join this one although Peers names no other: it listens at its address in Peers, and
 	// forms an ensemble of one that grows as Reconfigure says. Without it a server that is alone in Peers stays alone.
 	Joinable bool
@@ -61,6 +66,8 @@ type Config struct {
 	// Listener, if not nil, is used in Listen's place and becomes the replica's to close.
 	Listener net.Listener
 
+	// Dial connects to another member. Default: TCP.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Strangers, if not nil, is offered each connection to Listen that does not begin as another server's, with its first bytes,
 	// which it reads again. true: it has served the connection to its end.
 	Strangers func(conn net.Conn, first []byte) (taken bool)
@@ -74,6 +81,8 @@ type Config struct {
 	// SnapshotBytes is how much log there is before a new snapshot is written, or the size of the last snapshot if that
 	// is larger. After a burst of commands a sixteenth of it is enough. Default 64 MiB.
 	SnapshotBytes int64
+	// RetainSnapshots is how many snapshot files are kept in Dir, for RestoreFile. Default and minimum 2.
+	RetainSnapshots int
 	// BufferedLog makes the log go through the page cache with an fdatasync per batch, rather than past it.
 	BufferedLog bool
 	// Observer, if not nil, is told how long the stages of commands take.

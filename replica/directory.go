@@ -18,6 +18,7 @@ import (
 //
 //	LOCK        from take to release, nobody else uses the directory
 //	identity    who the server is: id, as it was last saved
+//	local       what it remembers of its configuration: local
 //	log/        its log and its snapshots: log
 //
 // The identity decides what the rest is worth. A log counts only once the identity names an ensemble, so a new log is
@@ -37,11 +38,15 @@ type directory struct {
 	alone    bool   // no other server has what is in it
 	joinable bool   // it is the first, and others may join it
 	buffered bool   // Config.BufferedLog
+	retain   int    // Config.RetainSnapshots
+	machine  string // Go type of the state machine
+	dryRun   bool   // RestoreConfig.DryRun
 	logger   *slog.Logger
 
-	lock io.Closer // nil: not taken
-	id   identity
-	log  *raftlog.Log
+	lock  io.Closer // nil: not taken
+	id    identity
+	local localState
+	log   *raftlog.Log
 }
 
 // lockName is the file in the directory that says who uses it.
@@ -65,13 +70,16 @@ func (d *directory) take(owner string) (err error) {
 // identify reads who the server is, or makes it up, and names the stream of this start. voters is how many servers are
 // to form the ensemble.
 func (d *directory) identify(voters int) error {
+	if err := d.mayStart(); err != nil {
+		return err
+	}
 	id, err := readIdentity(d.fs, d.path)
 	if err != nil {
 		return err
 	}
 	if id == nil {
 		if names, err := d.fs.List(d.logPath()); err == nil && len(names) > 0 { // a new log would take its place
-			return fmt.Errorf("replica: %s holds a log, but the file %q, which says whose log it is, is missing; restore that file, too, or move the directory away to start with an empty one", d.path, identityFile)
+			return fmt.Errorf("replica: %s holds a log, but the file %q, which says whose log it is, is missing; restore that file, too, or move the directory away to start with an empty one; %s", d.path, identityFile, recoverHint)
 		}
 		if id, err = newIdentity(d.server); err != nil {
 			return err
@@ -81,14 +89,17 @@ func (d *directory) identify(voters int) error {
 		return fmt.Errorf("replica: the data in %s belongs to server %d, this is server %d; check the server id and the data directory", d.path, member.Number(have), member.Number(d.server))
 	}
 	if len(id.Bootstrap) == 1 && voters > 1 && !id.Restored {
-		return fmt.Errorf("replica: the data in %s belongs to a server that was started alone; to make it one of several, start it alone once more, take a backup, restore that to a new directory, and start all servers, "+
-			"the others with empty directories (gopherwood cluster backup, gopherwood cluster restore)", d.path)
+		return fmt.Errorf("replica: the data in %s belongs to a server that was started alone; to make it one of several, make a new directory from it and start all servers, "+
+			"the others with empty directories (gopherwood cluster recover; or gopherwood cluster backup, gopherwood cluster restore)", d.path)
 	}
 	if len(id.Bootstrap) == 1 && d.joinable {
 		id.Restored = true // it was alone, and now others may join it
 	}
 	if id.formed() && len(id.Bootstrap) != 1 && d.alone {
-		return fmt.Errorf("replica: the data in %s belongs to an ensemble of several servers, but only this one is configured; list all of them, or use another directory", d.path)
+		return fmt.Errorf("replica: the data in %s belongs to an ensemble of several servers, but only this one is configured; list all of them, or use another directory; %s", d.path, recoverHint)
+	}
+	if err := d.loadLocal(id); err != nil {
+		return err
 	}
 	id.newOrigin(time.Now().UnixMilli())
 	d.id = *id
@@ -96,7 +107,12 @@ func (d *directory) identify(voters int) error {
 }
 
 // save writes the identity down.
-func (d *directory) save() error { return d.id.write(d.fs, d.path) }
+func (d *directory) save() error {
+	if err := d.saveLocal(); err != nil { // first: see localState.Origin
+		return err
+	}
+	return d.id.write(d.fs, d.path)
+}
 
 func (d *directory) logPath() string { return filepath.Join(d.path, "log") }
 
@@ -107,6 +123,9 @@ func (d *directory) open() error {
 	if !d.id.formed() {
 		return nil
 	}
+	if err := d.retireStale(); err != nil {
+		return err
+	}
 	was := d.id.RaftID
 	if err := d.openLog(); err != nil || !d.log.Empty() || d.id.RaftID != was {
 		return err
@@ -116,7 +135,7 @@ func (d *directory) open() error {
 	}
 	d.log = nil
 	if d.alone || d.id.first() {
-		return fmt.Errorf("replica: the log in %s is missing; restore it, or empty %s to start without data", d.logPath(), d.path)
+		return fmt.Errorf("replica: the log in %s is missing; put it back, rebuild the directory (gopherwood cluster restore, gopherwood cluster recover), or empty %s to start without data", d.logPath(), d.path)
 	}
 	if len(d.id.Bootstrap) > 0 {
 		d.logger.Error("the log is gone; this server rejoins as a new member", "dir", d.logPath())
@@ -130,13 +149,16 @@ func (d *directory) open() error {
 // openLog opens the log of a member. A log that is damaged where it can't be by a crash is put aside: the member comes
 // back as another incarnation.
 func (d *directory) openLog() error {
-	o := raftlog.Options{NoDirect: d.buffered}
+	o := raftlog.Options{NoDirect: d.buffered, RetainSnapshots: d.retain}
 	binary.LittleEndian.PutUint64(o.Identity[:], d.id.ClusterID)
 	binary.LittleEndian.PutUint64(o.Identity[8:], uint64(d.id.RaftID))
 	l, err := raftlog.Open(d.fs, d.logPath(), o)
 	var damage *raftlog.CorruptError
 	if errors.As(err, &damage) && !d.alone && !d.id.first() {
 		return d.condemn(damage)
+	}
+	if damage != nil {
+		return fmt.Errorf(`replica: %w; "gopherwood cluster recover" salvages what precedes the corruption, and "gopherwood cluster restore" takes a backup`, err)
 	}
 	if err != nil {
 		return fmt.Errorf("replica: %w", err)
@@ -148,17 +170,19 @@ func (d *directory) openLog() error {
 	return nil
 }
 
+// splitOwner takes apart the identity that openLog gives a log.
+func splitOwner(id raftlog.Identity) (cluster uint64, server uint16) {
+	return binary.LittleEndian.Uint64(id[:]), member.ID(binary.LittleEndian.Uint64(id[8:])).Server()
+}
+
 // condemn moves a damaged log aside and gives the server a new incarnation, which will join its ensemble as a learner.
 // If the process dies in between, open finds no log under the old one.
 func (d *directory) condemn(damage error) error {
-	aside := fmt.Sprintf("%s.damaged-%d", d.logPath(), time.Now().UnixMilli())
+	aside, err := d.moveLogAside(damagedSuffix)
+	if err != nil {
+		return errors.Join(damage, err)
+	}
 	d.logger.Error("the log is damaged in the middle; this server moves it aside and rejoins as a new member: check the disk", "error", damage, "kept", aside)
-	if err := d.fs.Rename(d.logPath(), aside); err != nil {
-		return fmt.Errorf("replica: move the damaged log aside: %w", err)
-	}
-	if err := d.fs.SyncDir(d.path); err != nil {
-		return fmt.Errorf("replica: move the damaged log aside: %w", err)
-	}
 	if err := d.renew(); err != nil {
 		return err
 	}

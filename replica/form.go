@@ -16,8 +16,9 @@ import (
 //
 //   - a peer belongs to an ensemble that was formed with this very incarnation: the server starts as one of its first
 //     voters. It never voted, since it would have written that it had started;
-//   - a peer belongs to an ensemble formed without it: this is a replacement for a lost disk. It asks to join, and the
-//     leader adds it as a learner and later swaps it for its predecessor;
+//   - a peer belongs to an ensemble formed without it: this is a replacement for a lost disk. Once that ensemble has a
+//     leader it asks to join, and the leader adds it as a learner and later swaps it for its predecessor. Until then it
+//     commits to nothing, because the ensemble may have to be recovered, and it helps to form no new, empty one;
 //   - no peer belongs to any, and ALL that vote have answered and name the same voters: the incarnations make the
 //     ensemble, the same wherever it is computed. An observer waits until it is formed, and joins. A majority is not
 //     enough here: the servers that are missing might be the ones that hold the data.
@@ -39,11 +40,13 @@ func (r *Replica) form() error {
 	var work batchOfEvents
 	known := make(map[uint16]peer.Probe)
 	var lastLog time.Time
+	toldOfEnsemble := false
 	for {
 		select {
 		case <-ask.C:
 			r.probe()
-			if time.Since(lastLog) > formLogEvery {
+			if time.Since(lastLog) > formLogEvery || r.info.Load().Established && !toldOfEnsemble {
+				toldOfEnsemble = r.info.Load().Established
 				lastLog = time.Now()
 				r.waitsFor(known)
 			}
@@ -77,6 +80,12 @@ func (r *Replica) probe() {
 
 // waitsFor says, in the log and in the status, which servers have not been heard of.
 func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
+	if r.info.Load().Established {
+		const why = "its data directory is empty, and the existing ensemble has no leader that could add it"
+		r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why})
+		r.log.Warn("this server waits: " + why + "; start the other voters with their data directories; " + recoverHint)
+		return
+	}
 	var missing []string
 	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {
 		if server == r.cfg.ServerID || r.cfg.observes(server) {
@@ -84,6 +93,8 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 		}
 		if p, ok := known[server]; !ok {
 			missing = append(missing, fmt.Sprintf("%d (%s)", member.Number(server), r.cfg.Peers[server]))
+		} else if p.ClusterID == 0 && p.Established {
+			missing = append(missing, fmt.Sprintf("%d (%s), which has seen an earlier ensemble with data (restore that, or restart all servers to begin empty)", member.Number(server), r.cfg.Peers[server]))
 		} else if p.ClusterID == 0 && !r.agrees(&p) {
 			missing = append(missing, fmt.Sprintf("%d (%s), whose list of servers differs from this one's", member.Number(server), r.cfg.Peers[server]))
 		}
@@ -99,7 +110,7 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 
 // decide applies the three rules to what the peers said. Replies are looked at in the order of server ids.
 func (r *Replica) decide(known map[uint16]peer.Probe) (bool, error) {
-	join := uint64(0)
+	join, exists := uint64(0), r.info.Load().Established
 	fresh := []member.ID{r.dir.id.RaftID}
 	for _, server := range slices.Sorted(maps.Keys(known)) {
 		p := known[server]
@@ -116,6 +127,14 @@ func (r *Replica) decide(known map[uint16]peer.Probe) (bool, error) {
 		if slices.Contains(ids, r.dir.id.RaftID) {
 			return true, r.admitted(r.dir.found(ids))
 		}
+		if p.Leader == 0 {
+			if info := *r.info.Load(); p.Established {
+				info.Established = true
+				r.info.Store(&info)
+			}
+			exists = true
+			continue
+		}
 		if join != 0 && join != p.ClusterID {
 			return false, fmt.Errorf("replica: the servers in the list belong to different ensembles, %016x and %016x; correct the list", join, p.ClusterID)
 		}
@@ -124,7 +143,7 @@ func (r *Replica) decide(known map[uint16]peer.Probe) (bool, error) {
 	if join != 0 {
 		return true, r.admitted(r.dir.join(join))
 	}
-	if len(fresh) == r.cfg.voters() && !r.cfg.observes(r.cfg.ServerID) {
+	if !exists && len(fresh) == r.cfg.voters() && !r.cfg.observes(r.cfg.ServerID) {
 		slices.Sort(fresh)
 		return true, r.admitted(r.dir.found(fresh))
 	}

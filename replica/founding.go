@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"io/fs"
 	"slices"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -42,48 +44,78 @@ func (d *directory) join(cluster uint64) error {
 	return d.save()
 }
 
-// mustBeEmpty refuses a directory in which there is anything but the lock and what is to be kept: to make a new log is
-// to remove what is in its place.
+// mustBeEmpty refuses a directory in which there is anything but the lock, what is to be kept, and what an interrupted
+// begins has left: to make a new log is to remove what is in its place.
 func (d *directory) mustBeEmpty(keep []string) error {
-	if have, err := readIdentity(d.fs, d.path); err != nil || have != nil {
-		return errors.Join(fmt.Errorf("replica: %s holds a server's data; move that away, or restore to an empty directory", d.path), err)
-	}
 	names, err := d.fs.List(d.path)
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("replica: data directory: %w", err)
 	}
+	allowed := append([]string{lockName, "lost+found", incompleteFile + ".tmp"}, keep...)
+	if slices.Contains(names, incompleteFile) {
+		allowed = append(allowed, incompleteFile, "log", identityFile, identityFile+".tmp", localFile, localFile+".tmp")
+	} else if slices.Contains(names, identityFile) {
+		return fmt.Errorf("replica: %s holds a server's data; move that away, or restore to an empty directory", d.path)
+	}
 	for _, name := range names {
-		if name != lockName && !slices.Contains(keep, name) {
+		if !slices.Contains(allowed, name) {
 			return fmt.Errorf("replica: %s is not empty (%s is in it); restore to an empty directory, or to a new one", d.path, name)
 		}
 	}
 	return nil
 }
 
-// begins makes the server the only founder of a new ensemble, which begins with a state at an index: the replicas' part
-// of it, and what state writes. The log is closed again.
-func (d *directory) begins(replicas *node.State, index, term uint64, state func(io.Writer) error) error {
+// beginning is what the log of a new ensemble begins with.
+type beginning struct {
+	replaces    uint64                                        // the ensemble that the data are from; 0: none, or not known
+	index, term uint64                                        // of the snapshot
+	replicas    *node.State                                   // the replicas' part of it
+	state       func(io.Writer) error                         // writes the state machine's; nil: the empty state at node.BootstrapIndex
+	entries     func(write func(*raftlog.Record) error) error // what follows it; nil: nothing
+}
+
+// begins makes the server the only founder of a new ensemble. The log is closed again. Unless it succeeds, the directory
+// stays marked as incomplete: a server started with it must not take it for a new, empty one.
+func (d *directory) begins(b *beginning) error {
+	if d.dryRun {
+		if b.state == nil {
+			return nil
+		}
+		return b.state(io.Discard)
+	}
 	id, err := newIdentity(d.server)
 	if err != nil {
 		return err
 	}
 	id.Bootstrap, id.ClusterID, id.Restored = []member.ID{id.RaftID}, clusterOf([]member.ID{id.RaftID}), true
+	if b.replaces != 0 {
+		id.ClusterID = successorOf(b.replaces, time.Now().UnixMilli(), uint64(id.RaftID))
+	}
 	d.id = *id
 	if err := d.freshLog(); err != nil {
 		return err
 	}
-	first := &pb.SnapshotMetadata{Index: &index, Term: &term, ConfState: founders(d.id.Bootstrap)}
-	err = d.writeFirst(first, replicas.Refound(d.id.RaftID), state)
-	if cerr := d.closeLog(); err == nil {
-		err = cerr
-	}
-	if err == nil {
+	if err = errors.Join(d.fill(b), d.closeLog()); err == nil {
 		err = d.save()
 	}
-	if err != nil { // leave the directory as it was, to be tried again
+	if err != nil {
 		return errors.Join(err, d.clearLog(), d.fs.Remove(d.logPath()))
 	}
-	return nil
+	return d.unmark(incompleteFile)
+}
+
+// fill writes a beginning into an empty log.
+func (d *directory) fill(b *beginning) (err error) {
+	first := &pb.SnapshotMetadata{Index: &b.index, Term: &b.term, ConfState: founders(d.id.Bootstrap)}
+	if b.state == nil {
+		err = d.begin(first)
+	} else {
+		err = d.writeFirst(first, b.replicas.Refound(d.id.RaftID), b.state)
+	}
+	if err != nil || b.entries == nil {
+		return err
+	}
+	return b.entries(d.write)
 }
 
 // writeFirst writes a log that begins with a snapshot.
@@ -106,18 +138,22 @@ func (d *directory) writeFirst(first *pb.SnapshotMetadata, replicas []byte, stat
 
 // begin writes the first record of a log: all before it is in that snapshot.
 func (d *directory) begin(snapshot *pb.SnapshotMetadata) error {
-	first := &raftlog.Record{
+	return d.write(&raftlog.Record{
 		Snapshot:  snapshot,
 		HardState: &pb.HardState{Term: snapshot.Term, Vote: new(uint64(0)), Commit: snapshot.Index},
-	}
+	})
+}
+
+// write appends a record durably.
+func (d *directory) write(r *raftlog.Record) error {
 	w := d.log.Writer()
-	if err := w.Write([]*raftlog.Record{first}); err != nil {
+	if err := w.Write([]*raftlog.Record{r}); err != nil {
 		return err
 	}
 	if err := w.Sync(); err != nil {
 		return err
 	}
-	d.log.Stable(first)
+	d.log.Stable(r)
 	return nil
 }
 

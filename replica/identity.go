@@ -64,7 +64,7 @@ func readIdentity(fsys vfs.FS, dir string) (*identity, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&id); err != nil {
-		return nil, fmt.Errorf("replica: %s is damaged (%w); restore that file, or empty the directory, and this server rejoins as a new member", filepath.Join(dir, identityFile), err)
+		return nil, fmt.Errorf("replica: %s is damaged (%w); restore that file, or empty the directory, and this server rejoins as a new member; %s", filepath.Join(dir, identityFile), err, recoverHint)
 	}
 	if id.Format != identityFormat {
 		return nil, fmt.Errorf("replica: %s has format %d, and this version reads only %d; start the version that wrote it, or a newer one", filepath.Join(dir, identityFile), id.Format, identityFormat)
@@ -79,25 +79,7 @@ func (id *identity) write(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return fmt.Errorf("replica: encode identity: %w", err)
 	}
-	name, tmp := filepath.Join(dir, identityFile), filepath.Join(dir, identityFile+".tmp")
-	f, err := fsys.Create(tmp)
-	if err != nil {
-		return fmt.Errorf("replica: write identity: %w", err)
-	}
-	_, err = f.Write(append(b, '\n'))
-	if err == nil {
-		err = f.Sync()
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = fsys.Rename(tmp, name)
-	}
-	if err == nil {
-		err = fsys.SyncDir(dir)
-	}
-	if err != nil {
+	if err := vfs.WriteFile(fsys, filepath.Join(dir, identityFile), append(b, '\n')); err != nil {
 		return fmt.Errorf("replica: write identity: %w", err)
 	}
 	return nil

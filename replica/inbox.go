@@ -175,8 +175,9 @@ func (p *peerHandler) Deliver(m *peer.Message) {
 	}
 }
 
-func (p *peerHandler) PeerUp(_ uint16, id member.ID) {
+func (p *peerHandler) PeerUp(server uint16, id member.ID) {
 	r := (*Replica)(p)
+	r.fencing.admitted(server)
 	r.call(func() {
 		if r.node != nil {
 			r.node.PeerUp(id)

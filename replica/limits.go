@@ -46,6 +46,24 @@ const (
 	// backupTries is how often a backup looks for the newest snapshot: each time a newer one may take its place before
 	// it is open.
 	backupTries = 5
+	// backupQuorumTicks is how long a backup waits for a leader: more than two elections.
+	backupQuorumTicks = 250
+	// scanBytes is how much of a survivor's log is read at a time.
+	scanBytes = 4 << 20
+	// maxLocalBytes bounds the file "local", and a server list from another member.
+	maxLocalBytes = 256 << 10
+	// foreignMemory is how long the status names a server of another ensemble after it has tried to connect.
+	foreignMemory = time.Minute
+	// noQuorumAfter is how long a member is without a leader before its log names the remedies, and noQuorumEvery how
+	// often it does.
+	noQuorumAfter = 5 * time.Second
+	noQuorumEvery = time.Minute
+	// Server lists are looked at in rounds of joinEvery, or every quietListRounds while no edit is pending. Another
+	// server's list counts for listExpiryRounds. A difference is logged after listWarnRounds, then every ten minutes.
+	quietListRounds     = 4
+	listExpiryRounds    = 4 * quietListRounds
+	listWarnRounds      = 8
+	listWarnAgainRounds = 2000
 	// maxStrangers bounds the servers that are neither configured nor members and are answered nevertheless.
 	maxStrangers = 16
 	// joinEvery is how often a server that is not yet a member asks to become one.

@@ -96,8 +96,8 @@ type MessageHandler interface {
 
 // Digester may be implemented by a state machine that can say in one number, cheaply, what its state is: a sum over
 // hashes of its parts, for example, brought up to date by each command. Members compare their digests every few
-// seconds. A member whose digest differs from the leader's logs an error and stops: one of the two is wrong, and it
-// must not go on serving.
+// seconds. A member whose digest differs from that of a majority of the voters logs an error and stops, also if it
+// leads. If no majority agrees within some seconds, those stop that differ from the leader.
 type Digester interface {
 	Digest() uint64
 }

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/internal/member"
+	"gopherwood/internal/membership"
 	"gopherwood/internal/node"
 	"gopherwood/internal/peer"
 )
@@ -18,19 +20,10 @@ import (
 // book is where the servers are: those of the configuration, the members, whose addresses may be newer, and strangers
 // who have said where they are, so that they can be answered. It belongs to the loop goroutine.
 type book struct {
-	members    map[uint16]string
+	members    []peer.Member // those with an address
 	strangers  map[uint16]string
 	failedPort string // that this server should listen on and can't
 	told       string // members, as the log has them last
-}
-
-// peers are all addresses that are known.
-func (r *Replica) peers() map[uint16]string {
-	all := maps.Clone(r.cfg.Peers)
-	for _, more := range []map[uint16]string{r.book.strangers, r.book.members} {
-		maps.Copy(all, more)
-	}
-	return all
 }
 
 // introduction is what this server's probes say of members: those who formed its ensemble; before that, with whom it
@@ -99,7 +92,7 @@ func (r *Replica) agrees(p *peer.Probe) bool {
 		}
 		voters++
 	}
-	return voters == r.cfg.voters()
+	return voters == r.cfg.voters() && !p.Established
 }
 
 // meet notes where a server says it is, if nobody has said so before. It is called on the transport's goroutines.
@@ -111,7 +104,7 @@ func (r *Replica) meet(from member.ID, told []peer.Member) {
 	}
 	addr := told[i].PeerAddr
 	r.call(func() {
-		if _, ok := r.book.members[server]; ok {
+		if slices.ContainsFunc(r.book.members, func(m peer.Member) bool { return m.RaftID == from }) {
 			return
 		}
 		if _, ok := r.book.strangers[server]; !ok && len(r.book.strangers) >= maxStrangers {
@@ -122,7 +115,7 @@ func (r *Replica) meet(from member.ID, told []peer.Member) {
 			r.book.strangers = make(map[uint16]string)
 		}
 		r.book.strangers[server] = addr
-		r.transport.SetPeers(r.peers())
+		r.dialPeers()
 	}, nil)
 }
 
@@ -154,10 +147,11 @@ func (r *Replica) membersChanged(members []peer.Member) {
 		r.book.told = text
 		r.log.Info("the members are now", "members", text)
 	}
-	r.book.members = make(map[uint16]string, len(members))
+	r.lists.membersChanged()
+	r.book.members = nil
 	for _, m := range members {
 		if !member.Nowhere(m.PeerAddr) {
-			r.book.members[m.ServerID] = m.PeerAddr
+			r.book.members = append(r.book.members, m)
 			delete(r.book.strangers, m.ServerID)
 		}
 	}
@@ -167,48 +161,18 @@ func (r *Replica) membersChanged(members []peer.Member) {
 			ids[i] = m.RaftID
 		}
 		r.transport.SetMembers(ids)
-		r.transport.SetPeers(r.peers())
+		r.dialPeers()
 	}
 	r.followPort()
-}
-
-// followPort listens on the port that the ensemble has for this server, if a reconfiguration has changed it. Until that
-// succeeds the others can't connect, and so it is tried again.
-func (r *Replica) followPort() {
-	port := portOf(r.book.members[r.cfg.ServerID])
-	if r.transport == nil || !r.cfg.ownPort || port == "" || port == r.listening {
-		return
-	}
-	host, _, err := net.SplitHostPort(r.cfg.Listen)
-	if err == nil {
-		err = r.transport.Relisten(net.JoinHostPort(host, port))
-	}
-	if err != nil {
-		if r.book.failedPort != port { // told once
-			r.book.failedPort = port
-			r.log.Error("a reconfig has changed this server's port for the other servers, but the new port can't be opened; free it, or change it back", "port", port, "error", err)
-		}
-		return
-	}
-	r.log.Info("a reconfig has changed this server's port for the other servers", "from", r.listening, "to", port)
-	r.listening, r.book.failedPort = port, ""
-}
-
-// portOf is the port of host:port; "" of anything else.
-func portOf(addr string) string {
-	_, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return ""
-	}
-	return port
 }
 
 // askToJoin asks everybody to be let in: when this server is no member, and now and then when it has been without a
 // leader for long, for it may have been removed and not know. Only the leader acts on it.
 func (r *Replica) askToJoin() {
 	if r.node.Leadership().Leader != 0 {
-		r.leaderTick = r.tick
+		r.leaderTick, r.warnedTick = r.tick, 0
 	}
+	r.warnOfNoQuorum()
 	isMember := slices.ContainsFunc(r.node.State().Members(), func(m peer.Member) bool { return m.RaftID == r.dir.id.RaftID })
 	if isMember && r.tick-r.leaderTick < uint64(joinAnyway/r.cfg.Tick) {
 		return
@@ -226,6 +190,16 @@ func (r *Replica) askToJoin() {
 	}
 }
 
+// warnOfNoQuorum says what to do when there has been no leader for long.
+func (r *Replica) warnOfNoQuorum() {
+	since := func(tick uint64) time.Duration { return time.Duration(r.tick-tick) * r.cfg.Tick }
+	if since(r.leaderTick) >= noQuorumAfter && (r.warnedTick == 0 || since(r.warnedTick) >= noQuorumEvery) {
+		r.warnedTick = r.tick
+		r.log.Warn("no quorum: start the other voters with their data directories, and check the network; "+recoverHint,
+			"for", since(r.leaderTick).Round(time.Second), "members", r.book.told)
+	}
+}
+
 // Reconfigure makes target the ensemble, all of it, and waits until the change is complete: a server that is a member
 // and not named leaves, except for guests, who may stay. Of each member of target ServerID, PeerAddr, ClientAddr and
 // Observer count; empty addresses stay as they were. The servers that are to become voters must have joined and caught
@@ -237,7 +211,7 @@ func (r *Replica) askToJoin() {
 func (r *Replica) Reconfigure(ctx context.Context, target []Member) error {
 	begun := make(chan error, 1)
 	r.BeginReconfigure(target, func(err error) { begun <- err })
-	return r.changed(ctx, begun)
+	return r.changed(ctx, begun, &target)
 }
 
 // ChangeMembers calls change with the present ensemble, each server once and without guests, and then does what
@@ -245,18 +219,20 @@ func (r *Replica) Reconfigure(ctx context.Context, target []Member) error {
 // goroutine and must not block; if it returns an error, nothing is changed.
 func (r *Replica) ChangeMembers(ctx context.Context, change func(present []Member) ([]Member, error)) error {
 	begun := make(chan error, 1)
+	var target []Member
 	r.call(func() {
 		if r.node == nil || !r.node.Leadership().Mine {
 			begun <- r.notLeader()
 			return
 		}
-		target, err := change(r.ensemble())
+		var err error
+		target, err = change(r.ensemble())
 		if err == nil {
 			err = r.reconfigure(target)
 		}
 		begun <- err
 	}, func() { begun <- ErrClosed })
-	return r.changed(ctx, begun)
+	return r.changed(ctx, begun, &target)
 }
 
 // ensemble is every server that is not a guest, once: as a voter if one of its incarnations is. Loop goroutine.
@@ -273,8 +249,8 @@ func (r *Replica) ensemble() []Member {
 	return all
 }
 
-// changed waits until a change of members has begun, and then until it is complete.
-func (r *Replica) changed(ctx context.Context, begun <-chan error) error {
+// changed waits until a change of members has begun, and then until it is complete. target is read after begun.
+func (r *Replica) changed(ctx context.Context, begun <-chan error, target *[]Member) error {
 	select {
 	case err := <-begun:
 		if err != nil {
@@ -283,12 +259,13 @@ func (r *Replica) changed(ctx context.Context, begun <-chan error) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
+	want := listOfMembers(*target)
 	poll := time.NewTicker(r.cfg.Tick)
 	defer poll.Stop()
 	for {
-		complete, err := ask(ctx, r, func() bool { return r.node.Changed() })
-		if complete || err != nil {
-			return err
+		outcome, err := ask(ctx, r, func() error { return r.changeOutcome(want) })
+		if err != nil || outcome != ErrReconfigInProgress {
+			return cmp.Or(err, outcome)
 		}
 		select {
 		case <-poll.C:
@@ -296,6 +273,20 @@ func (r *Replica) changed(ctx context.Context, begun <-chan error) error {
 			return ctx.Err()
 		}
 	}
+}
+
+// changeOutcome is ErrReconfigInProgress while the last change is open. A leader that is deposed may lose the change that
+// it has proposed. Loop goroutine.
+func (r *Replica) changeOutcome(want membership.List) error {
+	switch l := r.node.Leadership(); {
+	case !r.node.Changed():
+		return ErrReconfigInProgress
+	case l.Mine && l.Term == r.shapedIn, want.SameRoles(r.lists.members):
+		return nil
+	case !r.node.Current():
+		return ErrReconfigInProgress
+	}
+	return r.notLeader()
 }
 
 // BeginReconfigure is the first half of Reconfigure: it does not wait for the change. done is called once, with nil if
@@ -316,7 +307,7 @@ func (r *Replica) BeginReconfigure(target []Member, done func(error)) {
 func (r *Replica) reconfigure(target []Member) error {
 	err := r.node.Reconfigure(peerMembers(target))
 	if err == nil {
-		r.shaped = true
+		r.shapedIn = r.node.Leadership().Term
 	}
 	return r.explained(err)
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 
 	"gopherwood/internal/node"
+	"gopherwood/internal/raftlog"
 	"gopherwood/internal/vfs"
 )
 
@@ -39,26 +40,37 @@ func Read(dir string, sm StateMachine) (index uint64, err error) {
 
 // replay applies all that the log has.
 func (d *directory) replay(sm *reader) (index uint64, err error) {
-	first, err := d.log.Snapshot()
+	state, err := loadNewest(d.log, sm)
 	if err != nil {
-		return 0, fmt.Errorf("replica: %w", err)
-	}
-	var state *node.State
-	if at := first.GetMetadata().GetIndex(); at > node.BootstrapIndex {
-		f, err := d.log.OpenSnapshot(at)
-		if err != nil {
-			return 0, fmt.Errorf("replica: open snapshot %d: %w", at, err)
-		}
-		defer f.Close()
-		if state, err = sm.load(f); err != nil {
-			return 0, fmt.Errorf("replica: load snapshot %d: %w", at, err)
-		}
+		return 0, err
 	}
 	index, err = node.Replay(d.log, state, sm)
 	if err != nil {
 		return 0, fmt.Errorf("replica: %w", err)
 	}
 	return index, nil
+}
+
+// loadNewest brings sm to the log's newest snapshot.
+func loadNewest(log *raftlog.Log, sm *reader) (*node.State, error) {
+	first, err := log.Snapshot()
+	if err != nil {
+		return nil, fmt.Errorf("replica: %w", err)
+	}
+	at := first.GetMetadata().GetIndex()
+	if at <= node.BootstrapIndex {
+		return &node.State{}, nil
+	}
+	f, err := log.OpenSnapshot(at)
+	if err != nil {
+		return nil, fmt.Errorf("replica: open snapshot %d: %w", at, err)
+	}
+	defer f.Close()
+	state, err := sm.load(f)
+	if err != nil {
+		return nil, fmt.Errorf("replica: load snapshot %d: %w", at, err)
+	}
+	return state, nil
 }
 
 // ReadBackup brings a state machine to the state that is in a backup.

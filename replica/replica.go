@@ -42,6 +42,7 @@ type Replica struct {
 	origin    atomic.Uint64              // dir.id.Origin, for everybody
 	progress  progress
 	terms     terms
+	fencing   fencing
 	calm      atomic.Bool // node.Calm, for the writer of a snapshot
 
 	dir       directory       // the loop's, but for what its type allows others
@@ -54,13 +55,15 @@ type Replica struct {
 	early     []Waiter           // barriers from before there was a node
 	calls     []call             // taken from the inbox and not run yet; some are left when the state machine panics
 	book      book
+	lists     lists
 	listening string // port for members
 	timing    timing
 	following following
-	broken    bool // the state machine has panicked
-	shaped    bool // somebody has called Reconfigure; see reform
+	broken    bool   // the state machine has panicked
+	shapedIn  uint64 // term of the last Reconfigure; 0: there was none. See reform
 	// leaderTick is the last tick at which a leader was known, as far as askToJoin has looked.
 	leaderTick uint64
+	warnedTick uint64 // of the last warnOfNoQuorum since
 }
 
 // Start opens the data directory and starts the member. It returns before there is a leader, and before the ensemble is
@@ -75,6 +78,8 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	r := &Replica{cfg: cfg, log: cfg.Logger, stopped: make(chan struct{}), up: make(map[member.ID]bool)}
 	r.machine = r.adapt(sm)
 	r.dir = directory{fs: cfg.fs, path: cfg.Dir, server: cfg.ServerID, alone: cfg.alone(), joinable: cfg.Joinable && len(cfg.Peers) == 1, buffered: cfg.BufferedLog, logger: cfg.Logger}
+	r.dir.retain, r.dir.machine = cfg.RetainSnapshots, r.machine.name
+	r.fencing.init(r)
 	r.terms.ch = make(chan *Term, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
 	r.proposals.room.L = &r.proposals.mu
@@ -123,6 +128,9 @@ func (r *Replica) open() error {
 		r.origin.Store(uint64(r.dir.id.Origin))
 		err = r.dir.open()
 	}
+	if err == nil {
+		err = r.lists.open(r)
+	}
 	if err != nil {
 		return err
 	}
@@ -133,6 +141,7 @@ func (r *Replica) open() error {
 		return nil
 	}
 	r.info.Store(&peer.Probe{ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
+	r.fencing.checking.Store(r.dir.id.first() && len(r.cfg.Peers) > 1 && !r.dir.local.Checked)
 	var protect *peer.TLS
 	if protect, r.certs, err = r.cfg.TLS.open(r.log); err != nil {
 		return err
@@ -140,13 +149,13 @@ func (r *Replica) open() error {
 	r.transport, err = peer.New(peer.Config{
 		ServerID: r.cfg.ServerID, RaftID: r.dir.id.RaftID, ClusterID: r.dir.id.ClusterID,
 		Handler: (*peerHandler)(r), Listen: r.cfg.Listen, Listener: r.cfg.Listener, Logger: r.log,
-		TLS: protect, Strangers: r.cfg.Strangers,
+		TLS: protect, Strangers: r.cfg.Strangers, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.fencing.dialled,
 	})
 	if err != nil {
 		return fmt.Errorf("replica: listen for members: %w", err)
 	}
 	r.listening = portOf(r.cfg.Listen)
-	r.transport.SetPeers(r.cfg.Peers)
+	r.dialPeers()
 	return nil
 }
 
@@ -171,6 +180,9 @@ func (r *Replica) run() {
 // work is run without its end. It also ends when the state machine panics.
 func (r *Replica) work() error {
 	defer r.panicked()
+	if err := r.fencing.checkFirstStart(); err != nil {
+		return err
+	}
 	if err := r.form(); err != nil {
 		return err
 	}
@@ -270,6 +282,9 @@ func (r *Replica) loop() {
 		}
 		r.inbox.take(&work)
 		for _, m := range work.messages {
+			if body, ok := m.Notice(peer.TopicList); ok {
+				r.lists.receive(m.From, body)
+			}
 			r.following.heard(r, m)
 			r.node.Deliver(m)
 		}
@@ -284,6 +299,10 @@ func (r *Replica) loop() {
 			f := r.calls[0]
 			r.calls = r.calls[1:]
 			f.run()
+		}
+		if fault := r.node.Fault(); fault != nil {
+			r.fatal(r.dir.faulted(fault))
+			return
 		}
 		chunks, passes = r.takeChunks(chunks, passes)
 		for _, b := range passes { // before the commands that come behind them
@@ -348,6 +367,7 @@ func (r *Replica) everyTick() {
 		r.reform()
 	}
 	l := r.node.Leadership()
+	r.fencing.quorum.Store(l.Leader != 0 || len(r.lists.members) > 0 && r.node.QuorumConnected())
 	applied, term := r.node.Applied()
 	r.info.Store(&peer.Probe{
 		Established: applied > node.BootstrapIndex, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID,
@@ -356,6 +376,7 @@ func (r *Replica) everyTick() {
 	if r.tick%uint64(joinEvery/r.cfg.Tick+1) == 0 {
 		r.askToJoin()
 		r.followPort()
+		r.lists.step()
 	}
 }
 

@@ -32,6 +32,37 @@ type Status struct {
 	SnapshotError string
 	// DiskFull is true while writes wait for space.
 	DiskFull bool
+	// Lists compares the members with Config.Peers of this server and of those connected to it.
+	Lists []ListStatus
+	// Foreign are servers of another ensemble that have tried to connect within the last minute.
+	Foreign []uint16
+}
+
+// ListStatus compares one server's configured list with the members.
+type ListStatus struct {
+	ServerID uint16 // whose list it is
+	// State is "edited" while an edit of its roles waits to be applied, "applied" if the members have matched the list at
+	// some time, and otherwise "unconfirmed".
+	State       string
+	Moving      bool // an edited address waits to be applied
+	Differences []ListDifference
+}
+
+// ListDifference is a server that a list describes otherwise than the ensemble does.
+type ListDifference struct {
+	ServerID               uint16
+	Listed, Actual         string // "voter", "observer", or "" for neither
+	ListedAddr, ActualAddr string
+}
+
+// OwnList is the entry of Lists for the server that was asked.
+func (s *Status) OwnList() ListStatus {
+	for _, l := range s.Lists {
+		if l.ServerID == member.ID(s.RaftID).Server() {
+			return l
+		}
+	}
+	return ListStatus{}
 }
 
 // MemberStatus is what the leader knows of a member; on other members only Member and Connected are set.
@@ -57,6 +88,7 @@ func (r *Replica) Status() Status {
 			s.SnapshotError = err.Error()
 		}
 		s.Ensemble = r.dir.id.ClusterID
+		s.Lists, s.Foreign = r.lists.status(), r.fencing.strangers()
 		s.DiskFull = r.writer.noSpace.Load()
 		return s
 	})

@@ -8,7 +8,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,7 +19,6 @@ import (
 
 	"gopherwood/internal/doctor"
 	numbers "gopherwood/internal/member"
-	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )
 
@@ -65,7 +63,7 @@ func newClusterCmd() *cobra.Command {
 	}
 	log := &cobra.Command{Use: "log", Short: "Look into the replicated log", RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 	log.AddCommand(c.logDump())
-	cmd.AddCommand(c.members(), c.add(), c.promote(), c.remove(), c.transfer(), c.snapshot(), c.backup(), newRestoreCmd(), c.doctor(), log)
+	cmd.AddCommand(c.members(), c.add(), c.promote(), c.remove(), c.transfer(), c.snapshot(), c.backup(), newRestoreCmd(), newRecoverCmd(), c.doctor(), log)
 	return cmd
 }
 
@@ -431,68 +429,4 @@ func (c *cluster) snapshot() *cobra.Command {
 			}
 			return failed
 		})
-}
-
-func (c *cluster) backup() *cobra.Command {
-	return c.command("backup FILE", "Write a backup of the state to a file", "It is made by a follower if one is among those asked, and nobody waits for it. The file is verified as it arrives, and has its name only when it is whole.\n"+
-		`"-" writes to standard output: keep it only if the command ends with code 0.`,
-		cobra.ExactArgs(1), func(ctx context.Context, cmd *cobra.Command, args []string) error {
-			if args[0] == "" {
-				return usagef("the name of the file is empty")
-			}
-			all, err := c.askEach(ctx)
-			if err != nil {
-				return err
-			}
-			from, err := best(all)
-			if err != nil {
-				return err
-			}
-			for _, a := range all {
-				if a.err == nil && a.Status.Role == "follower" {
-					from = a
-				}
-			}
-			told, name := cmd.OutOrStdout(), args[0]
-			var info replica.BackupInfo
-			switch {
-			case name != "-":
-				info, err = writeBackup(ctx, from.client, name)
-			case isTerminal(told):
-				return usagef("a backup is nothing for a terminal; name a file, or send standard output somewhere")
-			default:
-				info, err = from.client.Backup(ctx, told)
-				told, name = cmd.ErrOrStderr(), "standard output"
-			}
-			if err != nil {
-				return err
-			}
-			s := shell{json: c.json}
-			return s.emit(told, jsonBackup{info, numbers.Number(info.Server)}, func(w io.Writer) error {
-				_, err := fmt.Fprintf(w, "%s holds the state of %s at index %d, from server %d, %d bytes\n", name, info.Machine, info.Index, numbers.Number(info.Server), info.Size)
-				return err
-			})
-		})
-}
-
-// writeBackup writes to another name first.
-func writeBackup(ctx context.Context, cl *admin.Client, name string) (replica.BackupInfo, error) {
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part") // of its own, should two write at a time
-	if err != nil {
-		return replica.BackupInfo{}, usageError{err}
-	}
-	info, err := cl.Backup(ctx, f)
-	if err == nil {
-		err = f.Sync()
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), name)
-	}
-	if err != nil {
-		return info, errors.Join(err, os.Remove(f.Name()))
-	}
-	return info, nil
 }

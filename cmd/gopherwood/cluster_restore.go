@@ -2,98 +2,107 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
-	"log/slog"
+	"io"
 	"os"
-	"path/filepath"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
 
 	numbers "gopherwood/internal/member"
-	"gopherwood/internal/migrate"
+	"gopherwood/internal/recovery"
 	"gopherwood/internal/server"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 
-func newRestoreCmd() *cobra.Command {
-	var dir string
-	var id uint16
-	var asJSON bool
-	cmd := &cobra.Command{
-		Use:   "restore FILE --data-dir DIR --id ID",
-		Short: "Make a data directory out of a backup, for a server that is not running",
-		Long: `Make a data directory out of a backup, for a server that is not running.
+const restoreHelp = `Make a data directory from a backup, or from a .snap file that a server has retained.
 
-To restore an ensemble: stop all of its servers and put their data directories aside; restore to one server; start all,
-the others with empty directories, configured as ever. The others join the restored one and become voters as soon as all
-of them are there. What is written between the backup and now is lost. The server's number is written into DIR/myid,
-where serve looks for it when DIR is the dataDir of its zoo.cfg.
+Everything written after the backup is lost; if a data directory has survived, "gopherwood cluster recover" keeps more.
+All sessions end, and zxids continue above the old ones.
 
-It works for every service that embeds package replica; give the directory that the service gives to it.
+  1. Stop all servers, and move their data directories aside.
+  2. Restore on ONE server. Its ID is written to DIR/myid.
+  3. Start it, and then the others with empty directories. They vote once all of them have joined.
+
+Old servers that return with their data are fenced. To replace one lost disk, don't restore: start that server with an
+empty directory. It works for every service that embeds package replica; give the directory that the service gives to it.
 "-" reads the backup from standard input.
 
-Exit codes: 0 done, 1 any other failure, 2 wrong usage.`,
-		Args: usageArgs(cobra.ExactArgs(1)),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			if dir == "" || !cmd.Flags().Changed("id") {
+Exit codes: 0 done, 1 any other failure, 2 wrong usage.`
+
+// rebuildFlags are those of restore and recover.
+type rebuildFlags struct {
+	recovery.Options
+	id   uint16
+	json bool
+}
+
+func (f *rebuildFlags) declare(cmd *cobra.Command, idUsage string) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.Dir, "data-dir", "", "the data directory to make; it may hold nothing but myid and the source")
+	flags.Uint16Var(&f.id, "id", 0, idUsage)
+	flags.BoolVar(&f.DryRun, "dry-run", false, "verify and describe the source, and write nothing")
+	flags.BoolVar(&f.json, "json", false, "print JSON")
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
+}
+
+func (f *rebuildFlags) options(cmd *cobra.Command) recovery.Options {
+	o := f.Options
+	if o.Tree = server.TreeOptions; cmd.Flags().Changed("id") {
+		o.ServerID = numbers.Inside(uint64(f.id))
+	}
+	return o
+}
+
+func (f *rebuildFlags) print(cmd *cobra.Command, v any, text string) error {
+	if f.json {
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(v)
+	}
+	_, err := io.WriteString(cmd.OutOrStdout(), text)
+	return err
+}
+
+func newRestoreCmd() *cobra.Command {
+	var f rebuildFlags
+	cmd := &cobra.Command{
+		Use:   "restore FILE --data-dir DIR --id ID",
+		Short: "Make a data directory from a backup or a snapshot, for a server that is not running",
+		Long:  restoreHelp,
+		Args:  usageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			o := f.options(cmd)
+			if !o.DryRun && (o.Dir == "" || o.ServerID == 0) {
 				return usagef("--data-dir and --id are required: where the state goes, and the number of the server that will have it")
 			}
-			from := cmd.InOrStdin()
-			if args[0] != "-" {
-				f, err := os.Open(args[0])
-				if err != nil {
-					return usageError{err}
-				}
-				defer f.Close()
-				from = f
+			var info replica.BackupInfo
+			if args[0] == "-" {
+				info, err = recovery.Restore(o, cmd.InOrStdin())
+			} else if err = readableFile(args[0]); err == nil {
+				info, err = recovery.RestoreFile(o, args[0])
 			}
-			info, err := replica.Restore(replica.RestoreConfig{
-				Dir: dir, ServerID: numbers.Inside(uint64(id)), Keep: []string{"myid"}, Logger: slog.New(slog.DiscardHandler),
-				Change: migrate.GoOn(server.TreeOptions),
-			}, from)
 			if err != nil {
 				return err
 			}
-			if err := writeMyID(dir, id); err != nil {
-				return fmt.Errorf("the backup is restored, but the server's number could not be written (%w); write %d into that file", err, id)
-			}
-			if asJSON {
-				return json.NewEncoder(cmd.OutOrStdout()).Encode(jsonBackup{info, numbers.Number(info.Server)})
-			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s holds the state of %s at index %d; start server %d with it, and the others with empty directories\n", dir, info.Machine, info.Index, id)
-			return err
+			return f.print(cmd, jsonBackup{info, numbers.Number(info.Server)}, recovery.DescribeRestore(o, info))
 		},
 	}
-	f := cmd.Flags()
-	f.StringVar(&dir, "data-dir", "", "the data directory to make; it must be empty, but for a file myid, or not be there")
-	f.Uint16Var(&id, "id", 0, "the number of the server that will use it")
-	f.BoolVar(&asJSON, "json", false, "print JSON")
-	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
+	f.declare(cmd, "the ID of the server that will use it")
 	return cmd
+}
+
+// readableFile checks the argument of restore without opening it, for it may be a pipe.
+func readableFile(name string) error {
+	if err := unix.Access(name, unix.R_OK); err != nil {
+		return usageError{&os.PathError{Op: "open", Path: name, Err: err}}
+	}
+	if st, err := os.Stat(name); err == nil && st.IsDir() {
+		return fmt.Errorf(`%s is a directory; name a backup or a .snap file, or use "gopherwood cluster recover" for a data directory`, name)
+	}
+	return nil
 }
 
 // jsonBackup is a replica.BackupInfo as --json prints it: with the server's number as people know it.
 type jsonBackup struct {
 	replica.BackupInfo
 	Server uint64 `json:"server"`
-}
-
-// writeMyID writes a server's number to where it is looked for when serve reads a zoo.cfg. What another server left there
-// would keep this one from starting.
-func writeMyID(dir string, id uint16) error {
-	disk, name := vfs.OS(), filepath.Join(dir, "myid")
-	f, err := disk.Create(name)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintln(f, id)
-	if err == nil {
-		err = f.Sync()
-	}
-	if err = errors.Join(err, f.Close()); err != nil {
-		return err
-	}
-	return disk.SyncDir(dir)
 }

@@ -16,6 +16,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/client"
+	"gopherwood/replica"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )
@@ -73,6 +74,7 @@ func exitCode(err error) int {
 		{zk.ErrSessionExpired, exitNoServer},
 		{context.DeadlineExceeded, exitNoServer},
 		{errNoQuorum, exitNoServer},
+		{replica.ErrDataLoss, exitRefused},
 		{errUnhealthy, exitUnhealthy},
 		{fs.ErrNotExist, exitNoNode},
 		{syscall.ENOTEMPTY, exitNotEmpty}, // which is an fs.ErrExist, too

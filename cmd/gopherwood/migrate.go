@@ -15,6 +15,7 @@ import (
 
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/migrate"
+	"gopherwood/internal/recovery"
 	"gopherwood/internal/server"
 	"gopherwood/internal/tree"
 	"gopherwood/internal/vfs"
@@ -115,8 +116,8 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		if err := writeMyID(f.dir, f.id); err != nil {
-			return fmt.Errorf("the data are there, but the server's number could not be written (%w); write %d into that file", err, f.id)
+		if err := recovery.WriteMyID(vfs.OS(), f.dir, uint64(f.id)); err != nil {
+			return err
 		}
 	}
 	if f.json {

@@ -122,7 +122,7 @@ func (f *backFlags) write(ctx context.Context, version migrate.Version) (*migrat
 		}
 		defer os.Remove(file.Name())
 		defer file.Close()
-		if _, err := cl.Backup(ctx, file); err != nil {
+		if _, err := cl.BackupStale(ctx, file); err != nil { // nothing is written after "returned", so it needs no quorum
 			return nil, err
 		}
 		if _, err := file.Seek(0, io.SeekStart); err != nil {

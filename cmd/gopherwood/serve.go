@@ -186,7 +186,7 @@ func (p *prepared) run(ctx context.Context, stop func(), replicas replica.Config
 	p.clients.serve(srv, failed)
 	p.mover.start(srv, failed)
 	defer p.mover.close()
-	p.files.start()
+	p.files.start(rep)
 	defer p.files.close()
 	p.electing.start(srv)
 	defer p.electing.close()
@@ -300,17 +300,13 @@ func (s *settings) shutDown(srv *server.Server, rep *replica.Replica, log *slog.
 
 func (s *settings) replicaConfig(log *slog.Logger, srv *server.Server) replica.Config {
 	c := replica.Config{Dir: s.dataDir, ServerID: numbers.Inside(s.id), BufferedLog: s.buffered, Logger: log, Listen: s.peerListen, SnapshotBytes: s.file.SnapshotBytes}
+	c.RetainSnapshots = s.file.RetainSnapshots
 	if s.observe {
 		c.Observer = srv
 	}
 	if len(s.members) > 1 || len(s.members) == 1 && s.file.StandaloneOff {
-		c.Peers, c.Joinable = map[uint16]string{}, s.file.StandaloneOff
-		for _, m := range s.members {
-			c.Peers[numbers.Inside(m.ID)] = m.PeerAddr
-			if m.Observer {
-				c.Observers = append(c.Observers, numbers.Inside(m.ID))
-			}
-		}
+		c.Peers, c.Observers = peersOf(s.members)
+		c.Joinable, c.ManualMembership = s.file.StandaloneOff, s.reconfig
 		if _, port, err := net.SplitHostPort(s.self().PeerAddr); err == nil && s.file.QuorumOnAllIPs && c.Listen == "" {
 			c.Listen = ":" + port
 		}

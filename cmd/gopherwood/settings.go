@@ -179,12 +179,8 @@ func (s *settings) resolveMembers() error {
 		}
 		s.members = members
 	} else {
+		s.members = membersInFile(s.file, s.id)
 		for _, f := range s.file.Servers {
-			m := server.Member{ID: f.ID, PeerAddr: f.PeerAddr(), ClientAddr: f.ClientAddr(), Observer: f.Observer || s.file.Observer && f.ID == s.id}
-			if f.ElectPort != 0 {
-				m.ElectPort = strconv.Itoa(f.ElectPort)
-			}
-			s.members = append(s.members, m)
 			if f.ID == s.id && f.ClientPort != 0 && !s.file.Has("clientPort") && !s.given("client-port") {
 				s.clientPort, s.plainGiven = f.ClientPort, true
 			}

@@ -19,20 +19,28 @@ type Member struct {
 	At      time.Time     // of the answer
 }
 
-// Best is the leader's answer, or else anybody's; nil: there is none.
+// Best is the leader's answer, or else that of a member with a leader, or with an ensemble, or anybody's; nil: there is none.
 func Best(all []Member) *Member {
 	var one *Member
 	for i := range all {
 		switch m := &all[i]; {
 		case m.Status == nil:
-		case m.Status.Leads:
-			return m
-		case one == nil:
+		case one == nil || knowsMore(m.Status, one.Status):
 			one = m
 		}
 	}
 	return one
 }
+
+func knowsMore(a, b *admin.Status) bool {
+	if a.Leads || b.Leads {
+		return a.Leads && (!b.Leads || a.Term > b.Term)
+	}
+	return a.Leader != 0 && b.Leader == 0 || len(a.Members) > 0 && len(b.Members) == 0
+}
+
+// recoverRemedy is for an ensemble without a quorum.
+const recoverRemedy = "if a majority of the voters has lost its data for good, stop all servers and rebuild the ensemble from a survivor: gopherwood cluster recover"
 
 // Examine looks at what the members said. A Status may be made from less than a member's own: without ClockMs its clock
 // is not looked at, and only the leader's says of a member with Match 0 how far behind it is.
@@ -65,7 +73,9 @@ func Examine(all []Member) *Report {
 	}
 	if m := Best(all); m != nil {
 		r.ensemble(m.Status)
+		r.lists(m.Status)
 	}
+	r.foreign(all)
 	return r
 }
 
@@ -75,9 +85,9 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	case s.Stopped != "":
 		r.Add("error", s.Server, "read its log, put the cause right, and start it again", "it has stopped: %s", s.Stopped)
 	case s.Forming != "":
-		r.Add("error", s.Server, "start the servers that it waits for, or correct its list", "it looks for its ensemble: %s", s.Forming)
+		r.Add("error", s.Server, "start the servers that it waits for, or correct its list; "+recoverRemedy, "it looks for its ensemble: %s", s.Forming)
 	case s.Leader == 0:
-		r.Add("error", s.Server, "see that a majority of the voters runs and can be reached", "it knows no leader")
+		r.Add("error", s.Server, "see that a majority of the voters runs and can be reached; "+recoverRemedy, "it knows no leader")
 	}
 	if s.DiskFull {
 		r.Add("error", s.Server, "free space on its data directory's filesystem", "its disk is full, writes wait")
@@ -101,7 +111,7 @@ func (r *Report) ensemble(s *admin.Status) {
 	voters, there := 0, 0
 	var away []uint16
 	for _, m := range s.Members {
-		connected := m.Connected || m.Server == s.Server
+		connected := connected(s, m)
 		if m.Kind == "voter" {
 			voters++
 			if connected {
@@ -112,6 +122,8 @@ func (r *Report) ensemble(s *admin.Status) {
 		}
 		known := s.Leads || m.Match != 0 // how far the member is
 		switch lag := s.Last - min(s.Last, m.Match); {
+		case !connected && m.Kind != "guest" && s.Leader == 0: // no command works
+			r.Add("error", m.Server, "start it with its data directory; with an empty one it has no vote", "server %d has no connection to this %s", member.Number(s.Server), m.Kind)
 		case !connected && m.Kind != "guest":
 			r.Add("error", m.Server, fmt.Sprintf("start it, or remove it: gopherwood cluster remove %d", member.Number(m.Server)), "server %d has no connection to this %s", member.Number(s.Server), m.Kind)
 		case known && lag > maxHealthyLag:
@@ -120,7 +132,7 @@ func (r *Report) ensemble(s *admin.Status) {
 	}
 	switch {
 	case voters > 0 && there <= voters/2:
-		r.Add("error", 0, fmt.Sprintf("start %s: nothing can be written", list(away)), "%d of %d voters are connected, which is no majority", there, voters)
+		r.Add("error", 0, fmt.Sprintf("start %s: nothing can be written; %s", list(away), recoverRemedy), "%d of %d voters are connected, which is no majority", there, voters)
 	case voters > 1 && there == voters/2+1 && there < voters:
 		r.Add("warning", 0, fmt.Sprintf("start %s soon", list(away)), "%d of %d voters are connected: the loss of one more stops all writes", there, voters)
 	}
@@ -130,6 +142,11 @@ func (r *Report) ensemble(s *admin.Status) {
 	if s.Joint {
 		r.Add("warning", 0, "wait; keep the disks of all members until it is over", "one set of voters is taking over from another")
 	}
+}
+
+// connected reports whether s has a connection to m, or is m. A server that has lost its disk is not its predecessor.
+func connected(s *admin.Status, m admin.Member) bool {
+	return m.Connected || m.Server == s.Server && m.RaftID == s.RaftID
 }
 
 // list names servers.

@@ -1,10 +1,8 @@
 package migrate
 
 import (
-	"bufio"
 	"fmt"
 	"io"
-	"time"
 
 	"gopherwood/internal/tree"
 	"gopherwood/replica"
@@ -44,26 +42,4 @@ func ReadBackup(r io.Reader, o tree.Options) (*tree.Tree, error) {
 	m := &machine{tree: tree.New(o)}
 	_, err := replica.ReadBackup(r, m)
 	return m.tree, err
-}
-
-// GoOn is for replica.RestoreConfig.Change: it lets the zxids of a backup's state go on above all that clients can have seen
-// since. A client that has seen more than a server is sent away. The state of another program stays as it is.
-func GoOn(o tree.Options) func(replica.BackupInfo, io.Reader, io.Writer) error {
-	return func(backup replica.BackupInfo, state io.Reader, changed io.Writer) error {
-		in := bufio.NewReader(state)
-		if !tree.IsSnapshot(in) {
-			_, err := io.Copy(changed, in)
-			return err
-		}
-		t := tree.New(o)
-		if err := t.Restore(in); err != nil {
-			return err
-		}
-		t.Detach()
-		t.SkipZxids(int64(max(0, time.Since(backup.Time)).Seconds() * maxZxidsPerSecond))
-		v := t.View()
-		defer v.Close()
-		_, err := v.WriteTo(changed)
-		return err
-	}
 }

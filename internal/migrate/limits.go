@@ -12,6 +12,3 @@ const (
 	defaultMaxBuffer = 1<<20 - 1 // jute.maxbuffer, if nobody has set it
 	maxServerID      = 254
 )
-
-// maxZxidsPerSecond is more transactions than any ensemble carries out in a second.
-const maxZxidsPerSecond = 1 << 21

@@ -10,12 +10,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"gopherwood/internal/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/internal/wire"
-	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
@@ -245,31 +243,6 @@ func TestParseVersion(t *testing.T) {
 	for _, bad := range []string{"", "3", "4.0", "3.3.6", "3.x", "3.9.x", "3.9.5.1", "3.-1", "v3.9"} {
 		if v, err := ParseVersion(bad); err == nil {
 			t.Errorf("%q is %v", bad, v)
-		}
-	}
-}
-
-// TestGoOn: after a restore, zxids are above those that clients can have seen since the backup; other services' states stay.
-func TestGoOn(t *testing.T) {
-	old := tree.New(tree.Options{})
-	v := old.View()
-	defer v.Close()
-	var state, changed bytes.Buffer
-	if _, err := v.WriteTo(&state); err != nil {
-		t.Fatal(err)
-	}
-	hour := replica.BackupInfo{Time: time.Now().Add(-time.Hour)}
-	if err := GoOn(tree.Options{})(hour, &state, &changed); err != nil {
-		t.Fatal(err)
-	}
-	again := tree.New(tree.Options{})
-	if err := again.Restore(&changed); err != nil || again.LastZxid() < 3600*1_000_000 || uint32(again.LastZxid()) != 0 {
-		t.Errorf("zxid 0x%x, %v", again.LastZxid(), err)
-	}
-	for _, other := range []string{"", "x", "another service's state"} {
-		changed.Reset()
-		if err := GoOn(tree.Options{})(hour, strings.NewReader(other), &changed); err != nil || changed.String() != other {
-			t.Errorf("%q became %q, %v", other, changed.String(), err)
 		}
 	}
 }

@@ -227,6 +227,7 @@ func (o *Operator) quorum(a *server.Account) []sample {
 		{"raft_commit_index", int64(st.Commit), gauge, "Raft index up to which the log is committed."},
 		{"raft_applied_index", int64(st.Applied), gauge, "Raft index up to which this server has applied the log."},
 		{"raft_log_bytes", st.LogBytes, gauge, "Bytes of log since the last snapshot."},
+		{"server_list_differences", int64(len(st.OwnList().Differences)), gauge, "Servers in which this server's configured list differs from the ensemble's members."},
 		{"disk_full", boolean(st.DiskFull), gauge, "1 while writes and new sessions wait for space on the disk."},
 	}
 	if len(o.limits.Members) > 0 {

@@ -143,7 +143,16 @@ func (c *Client) Remove(ctx context.Context, server uint16) (*Status, error) {
 
 // Backup copies a backup from the member to w, and verifies it on its way.
 func (c *Client) Backup(ctx context.Context, w io.Writer) (replica.BackupInfo, error) {
-	resp, err := c.do(ctx, http.MethodGet, Prefix+"backup", nil, nil)
+	return c.backup(ctx, w, nil)
+}
+
+// BackupStale is Backup from a member that may have no quorum (replica.Replica.BackupStale).
+func (c *Client) BackupStale(ctx context.Context, w io.Writer) (replica.BackupInfo, error) {
+	return c.backup(ctx, w, url.Values{"stale": {"true"}})
+}
+
+func (c *Client) backup(ctx context.Context, w io.Writer, query url.Values) (replica.BackupInfo, error) {
+	resp, err := c.do(ctx, http.MethodGet, Prefix+"backup", query, nil)
 	if err != nil {
 		return replica.BackupInfo{}, err
 	}

@@ -10,6 +10,7 @@
 //	GET  metrics                     for Prometheus
 //	GET  log?from=INDEX&n=COUNT      a part of this member's log, as JSON            guarded
 //	GET  backup                      a backup (replica.Backup), a stream             guarded
+//	GET  backup?stale=true           the same without a quorum (BackupStale)         guarded
 //	POST snapshot                    write a snapshot now                            guarded
 //	POST transfer?to=ID              hand leadership over                            guarded, the leader only
 //	POST add?id=ID&observer=BOOL     make a server a voter or an observer            guarded, the leader only

@@ -197,9 +197,16 @@ func (h *handler) backup(w http.ResponseWriter, req *http.Request) {
 	if err := http.NewResponseController(w).SetWriteDeadline(time.Time{}); err != nil && !errors.Is(err, http.ErrNotSupported) { // as long as its reader takes
 		h.o.Logger.Debug("the deadline of a backup could not be set", "error", err)
 	}
+	backup := h.r.Backup
+	if stale, err := strconv.ParseBool(orFalse(req.URL.Query().Get("stale"))); err != nil {
+		fail(w, badf("stale must be true or false"))
+		return
+	} else if stale {
+		backup = h.r.BackupStale
+	}
 	w.Header().Set("Content-Type", "application/octet-stream")
 	body := &started{w: w}
-	info, err := h.r.Backup(req.Context(), body)
+	info, err := backup(req.Context(), body)
 	h.o.Logger.Info("an operator has taken a backup", "client", req.RemoteAddr, "index", info.Index, "error", err)
 	switch {
 	case err != nil && !body.began:

@@ -3,6 +3,7 @@ package admin
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
 	"gopherwood/internal/member"
@@ -30,6 +31,8 @@ func (h *handler) metrics(w http.ResponseWriter, _ *http.Request) {
 	one("gauge", "disk_full", "1 while writes wait for space", bit(s.DiskFull))
 	one("gauge", "snapshot_failed", "1 if the last attempt to write a snapshot failed", bit(s.SnapshotError != ""))
 	one("gauge", "stopped", "1 when the replica has stopped", bit(s.Stopped != ""))
+	own := slices.DeleteFunc(s.Differences, func(d Difference) bool { return d.ListOf != member.Number(s.Server) })
+	one("gauge", "server_list_differences", "servers in which this server's configured list differs from the members", len(own))
 	fmt.Fprintf(&b, "# HELP replica_member_connected 1 for members that this one is connected with\n# TYPE replica_member_connected gauge\n")
 	for _, m := range s.Members {
 		fmt.Fprintf(&b, "replica_member_connected{server=\"%d\",kind=%q} %d\n", member.Number(m.Server), m.Kind, bit(m.Connected))

@@ -42,6 +42,31 @@ type Status struct {
 	ClockMs int64    `json:"clock_ms"` // this server's, when it was asked
 	Go      string   `json:"go"`
 	Members []Member `json:"members"`
+
+	// Differences are those between the members and the configured lists of this server and of the ones connected to it.
+	Differences []Difference `json:"list_differences,omitempty"`
+	// Foreign are the numbers of servers of another ensemble that have tried to connect within the last minute.
+	Foreign []uint64 `json:"foreign,omitempty"`
+}
+
+// Difference is a replica.ListDifference with the list that it is in. Servers have the numbers that people know.
+type Difference struct {
+	ListOf     uint64 `json:"list_of"`
+	ListState  string `json:"list_state"` // replica.ListStatus.State
+	Server     uint64 `json:"server"`
+	Listed     string `json:"listed"`
+	Actual     string `json:"actual"`
+	ListedAddr string `json:"listed_addr,omitempty"`
+	ActualAddr string `json:"actual_addr,omitempty"`
+}
+
+func differencesOf(lists []replica.ListStatus) (all []Difference) {
+	for _, l := range lists {
+		for _, d := range l.Differences {
+			all = append(all, Difference{member.Number(l.ServerID), l.State, member.Number(d.ServerID), d.Listed, d.Actual, d.ListedAddr, d.ActualAddr})
+		}
+	}
+	return all
 }
 
 // Member is one of the ensemble.
@@ -65,6 +90,7 @@ func StatusOf(r *replica.Replica) *Status {
 		Pending: s.Pending, Joint: s.Joint, Forming: s.Forming, Machine: r.Machine(), Phase: p.Phase.String(), Done: p.Done, Total: p.Total,
 		LeftSeconds: p.Left.Seconds(), DiskFull: s.DiskFull, SnapshotError: s.SnapshotError, ClockMs: time.Now().UnixMilli(), Go: runtime.Version(),
 	}
+	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	if s.Ensemble != 0 {
 		out.Ensemble = hex(s.Ensemble)
 	}

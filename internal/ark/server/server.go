@@ -125,6 +125,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	return masters.Start(masters.Config{
 		Replica: replica.Config{
 			Dir: filepath.Join(s.cfg.Dir, "master"), ServerID: s.cfg.ID, Peers: peers, Joinable: len(peers) == 1, Listen: listen, TLS: s.cfg.TLS, Logger: s.cfg.Logger,
+			ManualMembership: true, // a server that is listed for its disks does not get a vote
 		},
 		Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
 	})

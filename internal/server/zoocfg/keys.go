@@ -109,6 +109,7 @@ var keys = map[string]setter{
 	"clientTcpKeepAlive":            boolean(func(c *Config, on bool) { c.KeepAlive = on }),
 	"datadir.autocreate":            boolean(func(c *Config, on bool) { c.DataDirMustExist = !on }),
 	"nio.sessionlessCnxnTimeout":    within(1, math.MaxInt32, "in milliseconds", func(c *Config, n int64) { c.HandshakeMs = n }),
+	"autopurge.snapRetainCount":     within(math.MinInt32, math.MaxInt32, "of snapshots", func(c *Config, n int64) { c.RetainSnapshots = max(minRetainSnapshots, int(n)) }),
 	"snapSizeLimitInKb":             within(-1, math.MaxInt32, "of KiB, -1 for the default", func(c *Config, n int64) { c.SnapshotBytes = max(0, n) << 10 }),
 	"reconfigEnabled":               boolean(func(c *Config, on bool) { c.ReconfigEnabled = on }),
 	"localSessionsEnabled":          boolean(func(c *Config, on bool) { c.LocalSessions = on }),
@@ -339,3 +340,6 @@ func (c *Config) setServer(p property, number string) (bad string) {
 	c.Servers = append(c.Servers, s)
 	return ""
 }
+
+// minRetainSnapshots is what ZooKeeper makes of a lower autopurge.snapRetainCount.
+const minRetainSnapshots = 3

@@ -16,7 +16,7 @@ const (
 	whyNetty       = "there is no Netty here"
 	whyPathStats   = "requests by path are counted in a sketch of fixed size that decays (docs/operations.md)"
 	whyPipeline    = "there is no chain of request processors here: reads don't queue, and writes are batched as they come"
-	whyPurge       = "snapshots and log segments that are not needed any more are removed as soon as that is so"
+	whyPurge       = "old log segments, and snapshots beyond autopurge.snapRetainCount, are removed after each snapshot"
 	whyReplyCache  = "replies are encoded from the tree faster than a cache would find them"
 	whySnapshotDo  = "snapshots are written by the bytes of log since the last one, compressed with zstd and checked by the state's digest"
 	whyStale       = "what a connection has waiting is always dropped with it"
@@ -31,7 +31,6 @@ var meaningless = map[string]string{
 	"audit.impl.class":                           "the server writes its audit log itself, in the form of Slf4jAuditLogger",
 	"authProvider":                               "the schemes that there are are built in",
 	"autopurge.purgeInterval":                    whyPurge,
-	"autopurge.snapRetainCount":                  whyPurge,
 	"bitHashCacheSize":                           whyWatchTables,
 	"client.secure":                              whyClientSide,
 	"clientCnxnSocket":                           whyClientSide,

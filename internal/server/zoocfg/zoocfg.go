@@ -60,6 +60,7 @@ type Config struct {
 	DataDirMustExist  bool   // it is not made if it is missing
 	HandshakeMs       int64  // for a connection to get its session
 	Follow            string // where clients reach a ZooKeeper ensemble to follow
+	RetainSnapshots   int    // snapshot files to keep
 	SnapshotBytes     int64  // log that makes a new snapshot
 	Secure            Secure
 	PathDepth         int           // elements of a path that top talkers go by

@@ -1,0 +1,94 @@
+package recovery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"gopherwood/replica"
+	"gopherwood/replica/admin"
+)
+
+// Member is one that has answered with its status.
+type Member struct {
+	Client *admin.Client
+	Status *admin.Status
+}
+
+// Backup writes a backup from one of the members to w. It tries followers first, to spare the leader. If none can make a
+// complete one it fails, unless allowStale is set: then it takes the state of the member that has applied most.
+func Backup(ctx context.Context, members []Member, allowStale bool, w io.Writer) (info replica.BackupInfo, err error) {
+	if members, err = rank(members); err != nil {
+		return info, err
+	}
+	to := &notingWriter{w: w}
+	for i, m := range members {
+		if m.Status.Leader == 0 && (i > 0 || allowStale) {
+			break // one wait for an election is enough
+		}
+		if info, err = m.Client.Backup(ctx, to); err == nil && !info.Complete {
+			return checkUnconfirmed(info, m, members, allowStale)
+		}
+		if err == nil || to.written || ctx.Err() != nil {
+			return info, err
+		}
+	}
+	if !allowStale {
+		return info, err
+	}
+	newest := slices.MaxFunc(members, func(a, b Member) int { return cmp.Compare(a.Status.Applied, b.Status.Applied) })
+	info, err = newest.Client.BackupStale(ctx, w)
+	info.Stale = true
+	return info, err
+}
+
+// rank orders the members by how well they serve as the source.
+func rank(members []Member) ([]Member, error) {
+	ensemble := ""
+	for _, m := range members {
+		if ensemble = cmp.Or(ensemble, m.Status.Ensemble); m.Status.Ensemble != "" && m.Status.Ensemble != ensemble {
+			return nil, errors.New(`the servers belong to different ensembles; name only those of one in --admin ("gopherwood cluster doctor" shows them)`)
+		}
+	}
+	cost := func(s *admin.Status) int {
+		switch {
+		case s.Ensemble == "":
+			return 4
+		case s.Leader == 0:
+			return 3
+		case s.Role == "follower" && s.Phase == replica.Running.String() && !s.DiskFull:
+			return 0
+		case s.Leads:
+			return 1
+		}
+		return 2
+	}
+	return slices.SortedStableFunc(slices.Values(members), func(a, b Member) int { return cmp.Compare(cost(a.Status), cost(b.Status)) }), nil
+}
+
+// checkUnconfirmed judges a backup from a server of a version up to 0.2.0, which asks no quorum, by what the members said
+// before.
+func checkUnconfirmed(info replica.BackupInfo, from Member, members []Member, allowStale bool) (replica.BackupInfo, error) {
+	info.Stale = from.Status.Leader == 0 || slices.ContainsFunc(members, func(m Member) bool { return m.Status.Commit > info.Index })
+	if info.Stale && !allowStale {
+		return info, &admin.Error{Status: http.StatusServiceUnavailable, Text: fmt.Sprintf(
+			`%s has no quorum or lags, so its backup may lack acknowledged writes; ask the leader, accept it with --allow-stale, or, if the quorum is lost for good, use "gopherwood cluster recover"`,
+			from.Client.Addr)}
+	}
+	return info, nil
+}
+
+// notingWriter notes whether anything was written, after which no other member can be tried.
+type notingWriter struct {
+	w       io.Writer
+	written bool
+}
+
+func (n *notingWriter) Write(b []byte) (int, error) {
+	n.written = true
+	return n.w.Write(b)
+}

@@ -1,0 +1,109 @@
+package recovery
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"gopherwood/internal/tree"
+	"gopherwood/replica"
+)
+
+// zxidsPerMs is more transactions than any ensemble applies in a millisecond. Zxids derived from the clock at this rate
+// stay below 2^53, which JSON and Prometheus represent exactly, until 2109.
+const zxidsPerMs = 2048
+
+// zxidFloor returns a zxid above all that an ensemble can have given out which was at zxid at the time then.
+//
+// It comes from the wall clock, because the state alone can't tell of earlier rebuilds: the same backup may be restored
+// twice, or an older one after a newer one. The state decides only where it is ahead of the clock.
+func zxidFloor(zxid int64, then, now time.Time) int64 {
+	clock, since := now.UnixMilli()*zxidsPerMs, int64(0)
+	if !then.IsZero() {
+		since = max(0, now.Sub(then).Milliseconds()) * zxidsPerMs
+	}
+	if zxid >= clock {
+		since += 1 << 32 // the clock can't be trusted
+	}
+	return max(clock, zxid+since)
+}
+
+// newHistory is a replica.RestoreConfig.Change that applies tree.BeginHistory.
+func newHistory(o tree.Options) func(replica.BackupInfo, io.Reader, io.Writer) error {
+	return func(backup replica.BackupInfo, state io.Reader, changed io.Writer) error {
+		in := bufio.NewReader(state)
+		if !tree.IsSnapshot(in) {
+			_, err := io.Copy(changed, in)
+			return err
+		}
+		t := tree.New(o)
+		if err := t.Restore(in); err != nil {
+			return err
+		}
+		tree.BeginHistory(t, zxidFloor(t.LastZxid(), backup.Time, time.Now()))
+		v := t.View()
+		defer v.Close()
+		_, err := v.WriteTo(changed)
+		return err
+	}
+}
+
+// serverMachine is the coordination service's state machine, as package replica records it.
+const serverMachine = "*server.Server"
+
+// errOtherService says that a log is not the coordination service's.
+var errOtherService = errors.New("the data are another service's")
+
+// replayer applies a survivor's log to a tree. Its View is the beginning of the new history.
+type replayer struct {
+	tree      *tree.Tree
+	lastWrite time.Time
+	ours      bool  // the data are known to be a tree's: older data directories don't say
+	err       error // of the first command that could not be read
+	summary   TreeSummary
+
+	cmd tree.Command
+	res tree.Result
+}
+
+// Restore implements replica.StateMachine.
+func (r *replayer) Restore(state io.Reader) error {
+	in := bufio.NewReader(state)
+	if r.ours = r.ours || tree.IsSnapshot(in); !r.ours {
+		return errOtherService
+	}
+	return r.tree.Restore(in)
+}
+
+// Apply implements replica.StateMachine.
+func (r *replayer) Apply(c replica.Command) any {
+	if r.err != nil {
+		return nil
+	}
+	if err := r.cmd.Decode(c.Data); err != nil {
+		r.err = fmt.Errorf("this version can't read entry %d; use the version that the server ran: %w", c.Index, err)
+		return nil
+	}
+	switch r.cmd.Kind {
+	case tree.KindCreateSession, tree.KindConfig, tree.KindFollow, tree.KindRestore:
+		r.ours = true
+	}
+	r.tree.Apply(tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: c.Origin}, &r.cmd, &r.res)
+	return nil
+}
+
+// View implements replica.StateMachine.
+func (r *replayer) View() (replica.View, error) {
+	if !r.ours {
+		return nil, errOtherService
+	}
+	if r.err != nil {
+		return nil, r.err
+	}
+	last := r.tree.LastZxid()
+	sessions := tree.BeginHistory(r.tree, zxidFloor(last, r.lastWrite, time.Now()))
+	r.summary = TreeSummary{LastZxid: fmt.Sprintf("%#x", last), Znodes: r.tree.NodeCount(), SessionsEnded: sessions}
+	return r.tree.View(), nil
+}

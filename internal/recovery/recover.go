@@ -1,0 +1,96 @@
+package recovery
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/tree"
+	"gopherwood/internal/vfs"
+	"gopherwood/replica"
+)
+
+// Recover builds a new ensemble from the best of the survivors: data directories of stopped servers. All of them must be
+// readable, for the one that is not might be the best. If the survey has succeeded, there is a report even with an error.
+func Recover(o Options, sources []string) (*Report, error) {
+	report, err := survey(&o, sources)
+	if err != nil {
+		return report, err
+	}
+	best := report.Survivors[0].Survivor
+	if o.Dir == "" && o.DryRun { // only a comparison, whose report shows any loss
+		o.AllowDataLoss = true
+	} else {
+		if o.ServerID, err = o.serverID(report.Survivors); err != nil {
+			return report, err
+		}
+		report.Dir, report.Server = o.Dir, new(member.Number(o.ServerID))
+	}
+	c := o.config(sources...)
+	err = errOtherService
+	if best.Machine == "" || best.Machine == serverMachine {
+		r := &replayer{tree: tree.New(o.Tree), lastWrite: best.Time, ours: best.Machine != ""}
+		if err = replica.Recover(best.Dir, c, r); err == nil {
+			report.Tree = &r.summary
+		}
+	}
+	if errors.Is(err, errOtherService) {
+		err = replica.Recover(best.Dir, c, nil)
+	}
+	if errors.Is(err, replica.ErrDataLoss) {
+		err = fmt.Errorf("%w. Use another survivor, or accept the loss with --allow-data-loss", err)
+	}
+	return report, o.finish(err)
+}
+
+// survey ranks the survivors.
+func survey(o *Options, sources []string) (*Report, error) {
+	report := &Report{DryRun: o.DryRun}
+	for _, dir := range sources {
+		if o.Dir != "" && topInside(dir, o.Dir) != "" {
+			return nil, fmt.Errorf("--data-dir %s is, or lies in, the survivor %s, which stays unchanged; move the survivor aside first, or name another directory", o.Dir, dir)
+		}
+		s, err := replica.Survey(dir, o.config())
+		if err != nil {
+			return nil, err
+		}
+		report.Survivors = append(report.Survivors, Survivor{s, member.Number(s.Server)})
+	}
+	if len(report.Survivors) == 0 {
+		return nil, errors.New("name the data directory of at least one survivor")
+	}
+	slices.SortStableFunc(report.Survivors, func(a, b Survivor) int {
+		return cmp.Or(b.Compare(a.Survivor), cmp.Compare(len(a.Loss), len(b.Loss)))
+	})
+	best := report.Survivors[0]
+	for _, s := range report.Survivors[1:] {
+		switch {
+		case s.Ensemble != best.Ensemble:
+			return report, fmt.Errorf("%s and %s belong to different ensembles, whose logs can't be compared; name only those of the ensemble that served last", best.Dir, s.Dir)
+		case s.Commit > best.Index:
+			return report, fmt.Errorf("%s and %s each have committed entries that the other lacks; name only the one to keep", best.Dir, s.Dir)
+		}
+	}
+	report.Chosen = best.Dir
+	return report, nil
+}
+
+// serverID is that of the server which gets the new directory.
+func (o *Options) serverID(survivors []Survivor) (uint16, error) {
+	if o.ServerID != 0 {
+		return o.ServerID, nil
+	}
+	if text, err := vfs.ReadFile(vfs.ReadOnly(o.disk()), filepath.Join(o.Dir, myIDFile), maxMyIDBytes); err == nil {
+		if number, ok := member.ParseNumber(strings.TrimSpace(string(text))); ok {
+			return member.Inside(number), nil
+		}
+	}
+	if len(survivors) > 1 {
+		return 0, errors.New("with several survivors, --id has to say which server gets the new data directory")
+	}
+	return survivors[0].Survivor.Server, nil
+}

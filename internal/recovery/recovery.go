@@ -1,0 +1,101 @@
+// Package recovery is what "gopherwood cluster backup", "restore" and "recover" do on top of package replica: it chooses
+// the member to back up and the survivor to recover from, and makes sure that ZooKeeper clients learn of the rebuild.
+// The state of any other service that embeds replica passes through unchanged.
+package recovery
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"strings"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/tree"
+	"gopherwood/internal/vfs"
+	"gopherwood/replica"
+)
+
+// Options say where the new data directory goes.
+type Options struct {
+	FS            vfs.FS // nil: the operating system's
+	Dir           string
+	ServerID      uint16 // as in package replica. For Recover 0 is the one in Dir/myid, or else that of the only survivor
+	DryRun        bool
+	AllowDataLoss bool
+	Tree          tree.Options
+}
+
+// myIDFile is where a server with a zoo.cfg finds its number.
+const myIDFile = "myid"
+
+// maxMyIDBytes bounds that file.
+const maxMyIDBytes = 64
+
+func (o *Options) disk() vfs.FS {
+	if o.FS == nil {
+		return vfs.OS()
+	}
+	return o.FS
+}
+
+// config lets the sources lie inside the target, which may be the mount point of the only volume.
+func (o *Options) config(sources ...string) replica.RestoreConfig {
+	c := replica.RestoreConfig{
+		Dir: o.Dir, ServerID: o.ServerID, Keep: []string{myIDFile}, DryRun: o.DryRun, AllowDataLoss: o.AllowDataLoss, Logger: slog.New(slog.DiscardHandler),
+	}
+	c.KeepOn(o.disk())
+	for _, source := range sources {
+		if top := topInside(o.Dir, source); top != "" && top != "log" { // the new log would take that one's place
+			c.Keep = append(c.Keep, top)
+		}
+	}
+	return c
+}
+
+// topInside returns the entry of dir that path is or lies in; "" if there is none.
+func topInside(dir, path string) string {
+	dir, dirErr := filepath.Abs(dir)
+	path, pathErr := filepath.Abs(path)
+	rel, err := filepath.Rel(dir, path)
+	if errors.Join(dirErr, pathErr, err) != nil || !filepath.IsLocal(rel) {
+		return ""
+	}
+	top, _, _ := strings.Cut(rel, string(filepath.Separator))
+	return top
+}
+
+// Restore makes a data directory from a backup, or from a snapshot file.
+func Restore(o Options, backup io.Reader) (replica.BackupInfo, error) {
+	c := o.config()
+	c.Change = newHistory(o.Tree)
+	info, err := replica.Restore(c, backup)
+	return info, o.finish(err)
+}
+
+// RestoreFile is Restore by file name (replica.RestoreFile).
+func RestoreFile(o Options, name string) (replica.BackupInfo, error) {
+	c := o.config(name)
+	c.Change = newHistory(o.Tree)
+	info, err := replica.RestoreFile(c, name)
+	return info, o.finish(err)
+}
+
+// finish completes a directory unless making it has failed.
+func (o *Options) finish(err error) error {
+	if err != nil || o.DryRun {
+		return err
+	}
+	return WriteMyID(o.disk(), o.Dir, member.Number(o.ServerID))
+}
+
+// WriteMyID writes a server's number to where a server with a zoo.cfg looks for it. What another server left there would
+// keep this one from starting.
+func WriteMyID(fsys vfs.FS, dir string, number uint64) error {
+	name := filepath.Join(dir, myIDFile)
+	if err := vfs.WriteFile(fsys, name, fmt.Appendln(nil, number)); err != nil {
+		return fmt.Errorf("the data directory is complete, except for the server ID (%w); write %d into %s", err, number, name)
+	}
+	return nil
+}

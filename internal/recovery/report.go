@@ -1,0 +1,97 @@
+package recovery
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"gopherwood/internal/member"
+	"gopherwood/replica"
+)
+
+// Report says what Recover has found and done.
+type Report struct {
+	Survivors []Survivor   `json:"survivors"` // the best one first
+	Chosen    string       `json:"chosen"`    // its directory
+	Tree      *TreeSummary `json:"tree,omitempty"`
+	Dir       string       `json:"data_dir,omitempty"`
+	Server    *uint64      `json:"server,omitempty"`
+	DryRun    bool         `json:"dry_run"`
+}
+
+// Survivor is a replica.Survivor with the server's number as people know it.
+type Survivor struct {
+	replica.Survivor
+	Server uint64 `json:"server"`
+}
+
+// TreeSummary describes the coordination service's recovered state.
+type TreeSummary struct {
+	LastZxid      string `json:"last_zxid"` // of the old ensemble
+	Znodes        int    `json:"znodes"`
+	SessionsEnded int    `json:"sessions_ended"`
+}
+
+// Table lists the survivors.
+func (r *Report) Table() string {
+	var b strings.Builder
+	t := tabwriter.NewWriter(&b, 0, 4, 2, ' ', 0)
+	fmt.Fprintln(t, "SERVER\tENSEMBLE\tTERM\tINDEX\tLAST WRITE\tDIRECTORY")
+	for _, s := range r.Survivors {
+		fmt.Fprintf(t, "%d\t%s\t%d\t%d\t%s\t%q\n", s.Server, s.Ensemble, s.Term, s.Index, stamp(s.Time), s.Dir)
+	}
+	t.Flush() // into a Builder, which never fails
+	for _, s := range r.Survivors {
+		if s.Loss != "" {
+			fmt.Fprintf(&b, "warning: %q lacks acknowledged writes: %q\n", s.Dir, s.Loss)
+		}
+	}
+	return b.String()
+}
+
+// String is the report of a Recover that has succeeded, with the next steps.
+func (r *Report) String() string {
+	var b strings.Builder
+	best := r.Survivors[0]
+	fmt.Fprintf(&b, "%s\nSource: %q, with its whole log up to index %d.\n", r.Table(), best.Dir, best.Index)
+	if t := r.Tree; t != nil {
+		fmt.Fprintf(&b, "State: %d znodes, last zxid %s. All sessions (%d) end, and their ephemeral nodes are deleted.\n", t.Znodes, t.LastZxid, t.SessionsEnded)
+	}
+	fmt.Fprintf(&b, "May be missing: writes after %s that reached only servers not listed above.\n", stamp(best.Time))
+	b.WriteString("If other disks have survived, compare them with --dry-run: the highest TERM wins, then the highest INDEX.\n")
+	if r.DryRun {
+		return b.String() + dryRunNote
+	}
+	return b.String() + nextSteps(r.Dir, *r.Server)
+}
+
+// DescribeRestore says what Restore has done, and the next steps.
+func DescribeRestore(o Options, info replica.BackupInfo) string {
+	text := fmt.Sprintf("Source: the state of %s at index %d.\nMissing: all writes after %s.\n", cmp.Or(info.Machine, "a snapshot"), info.Index, stamp(info.Time))
+	if info.Stale {
+		text += "warning: the backup was taken with --allow-stale, so earlier writes may be missing, too.\n"
+	}
+	if info.Ensemble == "" {
+		text += "warning: a snapshot outside its log directory does not name its ensemble, so the old servers can't be fenced; make sure that none starts with its old data.\n"
+	}
+	text += "If a data directory has survived and its later writes are wanted, use \"gopherwood cluster recover\" instead.\n"
+	if o.DryRun {
+		return text + dryRunNote
+	}
+	return text + nextSteps(o.Dir, member.Number(o.ServerID))
+}
+
+const dryRunNote = "Dry run: nothing was written.\n"
+
+func nextSteps(dir string, server uint64) string {
+	return fmt.Sprintf("%q holds a new ensemble. Stop all old servers; start server %d with it, and the others with empty directories; then run \"gopherwood cluster doctor\".\n", dir, server)
+}
+
+func stamp(t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	return t.UTC().Format("2006-01-02T15:04:05.000Z")
+}

@@ -1,0 +1,94 @@
+package replica
+
+import (
+	"net"
+	"slices"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/peer"
+)
+
+// addresses are all places where each server may listen, the most likely one first. Loop goroutine.
+func (r *Replica) addresses() map[uint16][]string {
+	all := make(map[uint16][]string)
+	add := func(server uint16, addr string) {
+		if !member.Nowhere(addr) && !slices.Contains(all[server], addr) {
+			all[server] = append(all[server], addr)
+		}
+	}
+	own := r.lists.own
+	for _, server := range own.Moved {
+		add(server, r.cfg.Peers[server])
+	}
+	for _, m := range r.book.members {
+		add(m.ServerID, m.PeerAddr)
+	}
+	for _, more := range []map[uint16]string{r.book.strangers, r.cfg.Peers, own.Former} {
+		for server, addr := range more {
+			add(server, addr)
+		}
+	}
+	// What a server says of itself counts only if it is news: lists may differ on purpose, for proxies or NAT.
+	for server, h := range r.lists.heard {
+		addr, known := h.List[server].Addr, all[server]
+		if len(known) > 0 && !slices.Contains(h.Moved, server) {
+			continue
+		}
+		if len(known) > 0 && member.Nowhere(addr) {
+			host, _, _ := net.SplitHostPort(known[0]) // if that fails, add drops the result
+			addr = net.JoinHostPort(host, portOf(addr))
+		}
+		add(server, addr)
+	}
+	return all
+}
+
+// peers is the most likely address of each server that is known.
+func (r *Replica) peers() map[uint16]string {
+	first := make(map[uint16]string)
+	for server, addrs := range r.addresses() {
+		first[server] = addrs[0]
+	}
+	return first
+}
+
+// dialPeers tells the transport where the servers are.
+func (r *Replica) dialPeers() {
+	r.transport.SetPeers(r.peers())
+	r.transport.SetAlternates(r.addresses())
+}
+
+// followPort listens on the port that the ensemble has for this server, if a reconfiguration has changed it. Until that
+// succeeds the others can't connect, and so it is tried again.
+func (r *Replica) followPort() {
+	i := slices.IndexFunc(r.book.members, func(m peer.Member) bool { return m.RaftID == r.dir.id.RaftID })
+	if applied, _ := r.node.Applied(); r.transport == nil || !r.cfg.ownPort || i < 0 || applied < r.lists.own.Since {
+		return
+	}
+	port := portOf(r.book.members[i].PeerAddr)
+	if port == "" || port == r.listening || slices.Contains(r.lists.own.Moved, r.cfg.ServerID) { // an edit is newer
+		return
+	}
+	host, _, err := net.SplitHostPort(r.cfg.Listen)
+	if err == nil {
+		err = r.transport.Relisten(net.JoinHostPort(host, port))
+	}
+	if err != nil {
+		if r.book.failedPort != port { // told once
+			r.book.failedPort = port
+			r.log.Error("a reconfig has changed this server's port for the other servers, but the new port can't be opened; free it, or change it back", "port", port, "error", err)
+		}
+		return
+	}
+	r.log.Info("a reconfig has changed this server's port for the other servers", "from", r.listening, "to", port)
+	r.listening, r.book.failedPort = port, ""
+}
+
+// portOf is the port of host:port; "" of anything else.
+func portOf(addr string) string {
+	_, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return ""
+	}
+	return port
+}

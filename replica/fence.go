@@ -1,0 +1,146 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/peer"
+	"gopherwood/internal/planted"
+)
+
+// fencing keeps two ensembles from serving at the same addresses after a restore or a recovery.
+//
+//   - Before its first start with other servers, a rebuilt server asks each of them. If one belongs to an ensemble that
+//     has a quorum, the rebuild was a mistake, and the rebuilt server is fenced.
+//   - From then on the new ensemble refuses members of the old one with peer.RefusedReplaced, which fences them. Two old
+//     members that return would otherwise elect a leader and serve.
+//
+// Only an answer from an address that a server dials can fence it. So a restore drill elsewhere never stops production.
+// Any goroutine may use it.
+type fencing struct {
+	r        *Replica
+	checking atomic.Bool // the first start's question is open
+	quorum   atomic.Bool // this member has a leader, or is connected to a quorum
+
+	mu      sync.Mutex
+	answers map[uint16]peer.Refusal // while checking: by server; 0 for any other outcome
+	foreign map[uint16]time.Time    // when servers of other ensembles last tried to connect; at most maxPeers
+}
+
+func (f *fencing) init(r *Replica) {
+	f.r, f.answers, f.foreign = r, make(map[uint16]peer.Refusal), make(map[uint16]time.Time)
+}
+
+// refuse is peer.Config.Foreign.
+func (f *fencing) refuse(server uint16, cluster uint64, e *peer.RefusedError) {
+	own := f.r.info.Load().ClusterID
+	switch {
+	case !f.checking.Load() && replaces(own, cluster) && !planted.OldMembersNotFenced.On():
+		e.Refusal = peer.RefusedReplaced
+		e.Reason = fmt.Sprintf(`ensemble %x was replaced by %x with "gopherwood cluster recover" or "cluster restore"; start server %d with an empty data directory`,
+			cluster, own, member.Number(server))
+	case f.checking.Load() || f.quorum.Load():
+		e.Refusal = peer.RefusedActive
+	default:
+		e.Refusal = peer.RefusedInactive
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if _, known := f.foreign[server]; known || len(f.foreign) < maxPeers {
+		f.foreign[server] = time.Now()
+	}
+}
+
+// admitted notes that a server has connected, and so belongs to no other ensemble.
+func (f *fencing) admitted(server uint16) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	delete(f.foreign, server)
+}
+
+// strangers are the servers of other ensembles that have tried to connect lately.
+func (f *fencing) strangers() []uint16 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(f.foreign, func(_ uint16, at time.Time) bool { return time.Since(at) > foreignMemory })
+	return slices.Sorted(maps.Keys(f.foreign))
+}
+
+// dialled is peer.Config.Dialled.
+func (f *fencing) dialled(server uint16, err error) {
+	refusal := peer.Refusal(0)
+	if e, ok := errors.AsType[*peer.RefusedError](err); ok {
+		refusal = e.Refusal
+	}
+	if f.checking.Load() {
+		f.mu.Lock()
+		f.answers[server] = cmp.Or(refusal, f.answers[server])
+		f.mu.Unlock()
+	} else if r := f.r; refusal == peer.RefusedReplaced {
+		r.call(func() {
+			if r.ctx.Err() == nil {
+				r.fatal(r.dir.fence(fmt.Sprintf("its ensemble was replaced by a restore or a recovery, and server %d belongs to the new one", member.Number(server))))
+			}
+		}, nil)
+	}
+}
+
+// checkFirstStart waits until every listed server was dialled once. Loop goroutine, before there is a node.
+func (f *fencing) checkFirstStart() error {
+	if !f.checking.Load() {
+		return nil
+	}
+	r := f.r
+	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: "checking that the other servers run no other ensemble"})
+	for {
+		active, done := f.rivals()
+		if len(active) > 0 {
+			return r.dir.fence(fmt.Sprintf("its data directory begins a new ensemble, but another one is running on servers %d", member.Numbers(active)))
+		}
+		if done {
+			break
+		}
+		select {
+		case <-time.After(r.cfg.Tick):
+		case <-r.ctx.Done():
+			return ErrClosed
+		}
+	}
+	r.status.Store(nil)
+	f.quorum.Store(true)
+	f.checking.Store(false)
+	r.dir.local.Checked = true
+	return r.dir.saveLocal()
+}
+
+// rivals are the servers that run an ensemble with a quorum. Older versions don't say whether theirs has one: they
+// count if they are a majority.
+func (f *fencing) rivals() (active []uint16, done bool) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	cfg := &f.r.cfg
+	var older []uint16
+	done = true
+	for _, server := range slices.Sorted(maps.Keys(cfg.Peers)) {
+		switch answer, ok := f.answers[server]; {
+		case server == cfg.ServerID, member.Nowhere(cfg.Peers[server]):
+		case !ok:
+			done = false
+		case answer == peer.RefusedActive, answer == peer.RefusedReplaced:
+			active = append(active, server)
+		case answer == peer.RefusedCluster && !cfg.observes(server):
+			older = append(older, server)
+		}
+	}
+	if len(older) > cfg.voters()/2 {
+		active = append(active, older...)
+	}
+	return active, done
+}

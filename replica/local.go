@@ -1,0 +1,69 @@
+package replica
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/membership"
+	"gopherwood/internal/vfs"
+)
+
+// localState is what a server remembers of its own configuration: the file "local" (docs/format/identity.md). It is
+// apart from the identity, whose unknown fields older versions refuse. Losing it only makes an edit count as none.
+type localState struct {
+	Format int `json:"format"`
+	// Origin is at least the identity's. If it is less, a version that does not keep this file has run since.
+	Origin  member.ID          `json:"origin"`
+	Machine string             `json:"machine"`           // Go type of the state machine
+	Checked bool               `json:"checked,omitempty"` // see fencing.checkFirstStart
+	Servers membership.Tracker `json:"servers"`
+
+	saved []byte // the file's content
+}
+
+const (
+	localFormat = 1
+	localFile   = "local"
+)
+
+// readLocal returns the zero value for a file that is missing, corrupt, or of another format.
+func readLocal(fsys vfs.FS, dir string) (l localState, err error) {
+	b, err := vfs.ReadFile(fsys, filepath.Join(dir, localFile), maxLocalBytes)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return l, fmt.Errorf("replica: data directory: %w", err)
+	}
+	if json.Unmarshal(b, &l) != nil || l.Format != localFormat {
+		return localState{}, nil
+	}
+	return l, nil
+}
+
+// loadLocal reads what the last start of id has left.
+func (d *directory) loadLocal(id *identity) (err error) {
+	if d.local, err = readLocal(d.fs, d.path); !id.formed() {
+		d.local = localState{}
+	} else if d.local.Origin < id.Origin {
+		d.local.Servers = membership.Tracker{}
+	}
+	return err
+}
+
+// saveLocal writes the file if anything has changed.
+func (d *directory) saveLocal() error {
+	l := &d.local
+	l.Format, l.Origin, l.Machine = localFormat, d.id.Origin, d.machine
+	b, err := json.Marshal(l)
+	if err == nil && !bytes.Equal(b, l.saved) {
+		err = vfs.WriteFile(d.fs, filepath.Join(d.path, localFile), b)
+	}
+	if err != nil {
+		return fmt.Errorf("replica: write %s: %w", localFile, err)
+	}
+	l.saved = b
+	return nil
+}

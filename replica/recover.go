@@ -1,0 +1,166 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/node"
+	"gopherwood/internal/planted"
+	"gopherwood/internal/raftlog"
+)
+
+// ErrDataLoss says that a recovery would lose writes which are known to exist, and RestoreConfig.AllowDataLoss is not set.
+var ErrDataLoss = errors.New("acknowledged writes would be lost")
+
+// Survivor describes the log of a stopped server.
+type Survivor struct {
+	Dir      string    `json:"dir"`
+	Server   uint16    `json:"server"`
+	Ensemble string    `json:"ensemble"`
+	Machine  string    `json:"machine,omitempty"` // Go type of the state machine; versions up to 0.2.0 don't record it
+	Index    uint64    `json:"index"`             // of the last entry
+	Term     uint64    `json:"term"`              // of the last entry
+	Commit   uint64    `json:"commit"`            // on this disk; later entries may be acknowledged all the same
+	Time     time.Time `json:"time,omitzero"`     // of the last command
+	// Loss is the evidence that this log lacks acknowledged writes; "" if there is none.
+	Loss string `json:"loss,omitempty"`
+}
+
+// Compare orders the survivors of one ensemble as a Raft election does. The greatest has every acknowledged write that
+// any of them has, even if another log is longer.
+func (s Survivor) Compare(o Survivor) int {
+	return cmp.Or(cmp.Compare(s.Term, o.Term), cmp.Compare(s.Index, o.Index))
+}
+
+// Survey describes what Recover would find in from, to choose among several survivors. It changes nothing, and c may be
+// empty.
+func Survey(from string, c RestoreConfig) (Survivor, error) {
+	s, err := openSource(c.disk(), from)
+	if err != nil {
+		return Survivor{}, err
+	}
+	return s.Survivor, s.close()
+}
+
+// Recover builds a new ensemble from one stopped server of an ensemble that has lost its quorum for good. from is that
+// server's data directory, or a log directory in it, and stays unchanged. The rest is as after Restore.
+//
+// The new state has the survivor's whole log, including entries that it did not know to be committed: any of them may
+// have been acknowledged. Writes that reached only the lost servers are gone.
+//
+// sm is an empty state machine, which replays the log. With nil the log is copied, and the first start replays it;
+// c.Change can't be used then.
+func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
+	if sm == nil && c.Change != nil {
+		return errors.New("replica: recover: Change needs a state machine")
+	}
+	if c.Dir != "" && filepath.Clean(from) == filepath.Clean(c.Dir) {
+		return fmt.Errorf("replica: recover: %s is both source and target; the source stays unchanged, so move it aside first, or name another target", from)
+	}
+	s, err := openSource(c.disk(), from)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.close()) }()
+	if s.Loss != "" && !c.AllowDataLoss {
+		return fmt.Errorf("replica: recover from %s: %w: %s", from, ErrDataLoss, s.Loss)
+	}
+	d, err := c.take("recover")
+	if err != nil {
+		return err
+	}
+	defer d.release()
+	if d.machine = s.Machine; sm == nil {
+		err = s.copyTo(d)
+	} else {
+		err = s.replayTo(d, &c, sm)
+	}
+	if err != nil {
+		return fmt.Errorf("replica: recover from %s: %w", from, err)
+	}
+	c.Logger.Info("the ensemble is recovered", "from", from, "dir", c.Dir, "index", s.Index, "dry_run", c.DryRun)
+	return nil
+}
+
+// replayTo begins d with a snapshot of the state at the end of the log.
+func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine) error {
+	var log node.Log = s.log
+	if planted.RecoverCommittedOnly.On() {
+		log = shortLog{s.log, s.Commit}
+	}
+	replicas, err := loadNewest(s.log, newReader(sm))
+	if err == nil {
+		_, err = node.Replay(log, replicas, newReader(sm))
+	}
+	if err != nil {
+		return err
+	}
+	view, err := sm.View()
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	state := func(w io.Writer) error {
+		_, err := view.WriteTo(w)
+		return err
+	}
+	if c.Change != nil {
+		state = changed(state, func(r io.Reader, w io.Writer) error {
+			return c.Change(BackupInfo{Index: s.Index, Term: s.Term, Ensemble: s.Ensemble, Server: s.Server, Machine: s.Machine, Time: s.Time}, r, w)
+		})
+	}
+	return d.begins(&beginning{replaces: s.cluster, replicas: replicas, index: s.Index, term: s.currentTerm, state: state})
+}
+
+// shortLog is for a planted bug.
+type shortLog struct {
+	node.Log
+	last uint64
+}
+
+func (l shortLog) LastIndex() (uint64, error) { return l.last, nil }
+
+// changed streams what state writes through change.
+func changed(state func(io.Writer) error, change func(io.Reader, io.Writer) error) func(io.Writer) error {
+	return func(w io.Writer) error {
+		r, to := io.Pipe()
+		var writer sync.WaitGroup
+		writer.Go(func() { to.CloseWithError(state(to)) })
+		defer writer.Wait()
+		defer r.Close()
+		return change(r, w)
+	}
+}
+
+// copyTo begins d with the newest snapshot and the entries after it.
+func (s *source) copyTo(d *directory) error {
+	b := &beginning{replaces: s.cluster, index: s.base.GetIndex(), term: s.base.GetTerm()}
+	if b.index > node.BootstrapIndex {
+		f, err := s.log.OpenSnapshot(b.index)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if b.replicas, err = node.ReadState(f); err != nil {
+			return err
+		}
+		b.state = func(w io.Writer) error {
+			_, err := io.Copy(w, f)
+			return err
+		}
+	}
+	b.entries = func(write func(*raftlog.Record) error) error {
+		return s.scan(func(entries []*pb.Entry) error {
+			hard := &pb.HardState{Term: &s.currentTerm, Vote: new(uint64(0)), Commit: entries[len(entries)-1].Index}
+			return write(&raftlog.Record{Entries: entries, HardState: hard})
+		})
+	}
+	return d.begins(b)
+}

@@ -1,0 +1,199 @@
+package replica
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/membership"
+	"gopherwood/internal/node"
+	"gopherwood/internal/peer"
+	"gopherwood/internal/raftlog"
+	"gopherwood/internal/vfs"
+)
+
+// RestoreConfig says where Restore, Recover or Seed makes a data directory. Dir and ServerID are required.
+type RestoreConfig struct {
+	Dir      string       // an empty directory, or one that is not there
+	ServerID uint16       // of the server that will use it
+	Keep     []string     // names of files that may be in Dir, and stay
+	Logger   *slog.Logger // default slog.Default()
+
+	// Change, if not nil, reads the state in the backup, as the state machine's View wrote it, and writes the state that
+	// takes its place: with what your clients have to find changed after a step back in time.
+	Change func(backup BackupInfo, state io.Reader, changed io.Writer) error
+	// DryRun checks the source, and Dir if there is one, and writes nothing.
+	DryRun bool
+	// AllowDataLoss lets Recover use a survivor that is known to lack acknowledged writes (Survivor.Loss).
+	AllowDataLoss bool
+
+	fs vfs.FS // nil: the operating system's
+}
+
+// KeepOn is like Config.KeepOn, for source and target.
+func (c *RestoreConfig) KeepOn(fs vfs.FS) { c.fs = fs }
+
+func (c *RestoreConfig) disk() vfs.FS {
+	if c.fs == nil {
+		return vfs.OS()
+	}
+	return c.fs
+}
+
+// take makes the directory that c names this process's own, sees that nothing is in it, and marks it as
+// incomplete until begins has succeeded.
+func (c *RestoreConfig) take(what string) (*directory, error) {
+	if (c.Dir == "" || c.ServerID == 0) && !c.DryRun {
+		return nil, fmt.Errorf("replica: %s: Dir and ServerID are required", what)
+	}
+	if c.Logger == nil {
+		c.Logger = slog.Default()
+	}
+	d := &directory{fs: c.disk(), path: c.Dir, server: c.ServerID, alone: true, dryRun: c.DryRun, logger: c.Logger}
+	if c.Dir == "" {
+		return d, nil
+	}
+	if err := d.mustBeEmpty(c.Keep); err != nil || c.DryRun { // before the lock, too: a wrong target stays untouched
+		return d, err
+	}
+	if err := d.take(fmt.Sprintf("%s, process %d", what, os.Getpid())); err != nil {
+		return nil, err
+	}
+	err := d.mustBeEmpty(c.Keep)
+	if err == nil {
+		err = d.mark(incompleteFile, "an interrupted "+what+" has left it incomplete")
+	}
+	if err != nil {
+		d.release()
+		return nil, err
+	}
+	return d, nil
+}
+
+// Restore makes a data directory out of a backup, for a server that is not running. Started with it, the server is the
+// only member of a new ensemble that has the old state.
+//
+// To restore an ensemble of several: stop all of its servers and put their directories aside; Restore to one server;
+// start all, the others with empty directories, configured as ever. The others join the restored one, get the state,
+// and become voters as soon as all of them are there.
+//
+// Indexes, terms and time stamps go on from those of the backup. Servers of the former ensemble hold a history that this
+// one left: they stop with ErrFenced when they reach it. So does the restored server, at its first start, if the former
+// ensemble still has a quorum. An interrupted Restore leaves a directory that Start refuses and Restore accepts.
+func Restore(c RestoreConfig, backup io.Reader) (BackupInfo, error) {
+	return restore(c, backup, raftlog.Identity{})
+}
+
+// RestoreFile is Restore from a backup file, or from a snapshot file that a server has retained (Config.RetainSnapshots).
+// Leave a snapshot file in its log directory: that says which ensemble is to be fenced.
+func RestoreFile(c RestoreConfig, name string) (BackupInfo, error) {
+	f, err := vfs.ReadOnly(c.disk()).Open(name)
+	if err != nil {
+		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
+	}
+	defer f.Close()
+	owner, _ := raftlog.Owner(c.disk(), filepath.Dir(name)) // zero outside a log directory
+	return restore(c, f, owner)
+}
+
+// restore goes by owner if the file does not say whose it is.
+func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupInfo, error) {
+	info, s, err := readBackup(backup)
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	defer s.Close()
+	if cluster, server := splitOwner(owner); info.Ensemble == "" && cluster != 0 {
+		info.Ensemble, info.Server = fmt.Sprintf("%016x", cluster), server
+	}
+	old, _ := strconv.ParseUint(info.Ensemble, 16, 64) // 0: not known
+	d, err := c.take("restore")
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	defer d.release()
+	state := func(w io.Writer) error {
+		if c.Change != nil {
+			if err := c.Change(info, s, w); err != nil {
+				return err
+			}
+			w = io.Discard // the end mark carries the check of the whole
+		}
+		_, err := io.Copy(w, s)
+		return err
+	}
+	replicas, err := node.ReadState(s)
+	if err == nil {
+		if d.machine = info.Machine; info.Time.IsZero() {
+			info.Time = timeOf(replicas.TimeMs())
+		}
+		err = d.begins(&beginning{replaces: old, replicas: replicas, index: s.Meta().GetIndex(), term: s.Meta().GetTerm(), state: state})
+	}
+	if err != nil {
+		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
+	}
+	c.Logger.Info("the backup is restored", "dir", c.Dir, "server", member.Number(c.ServerID), "index", info.Index, "dry_run", c.DryRun)
+	return info, nil
+}
+
+// Seed makes a data directory whose state machine begins with a state of your own, for a server that is not running:
+// one that has moved here from another service, say. state writes what the state machine's Restore will read. The rest
+// is as after Restore.
+func Seed(c RestoreConfig, state func(io.Writer) error) error {
+	d, err := c.take("seed")
+	if err != nil {
+		return err
+	}
+	defer d.release()
+	if err := d.begins(&beginning{replicas: &node.State{}, index: node.BootstrapIndex + 1, term: node.BootstrapTerm, state: state}); err != nil {
+		return fmt.Errorf("replica: seed: %w", err)
+	}
+	c.Logger.Info("the directory has its first state", "dir", c.Dir, "server", member.Number(c.ServerID))
+	return nil
+}
+
+// reform makes the servers that were configured voters again, once all of them have joined the one that was restored
+// and leads. A call of Reconfigure ends it, and another voter does for good: from then on the server is a member like
+// any other.
+func (r *Replica) reform() {
+	if len(r.node.ConfState().GetVoters()) > 1 {
+		r.reformed()
+		return
+	}
+	if r.shapedIn != 0 || !r.node.Leadership().Mine || len(r.cfg.Peers) == 1 {
+		return
+	}
+	var target []peer.Member
+	for _, m := range r.ensemble() { // others may have joined since
+		if _, ok := r.cfg.Peers[m.ServerID]; !ok {
+			target = append(target, peerMembers([]Member{m})...)
+		}
+	}
+	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {
+		if r.cfg.observes(server) && r.lists.members[server].Role == membership.None && r.cfg.voters() > 1 {
+			continue // the voters don't wait for it
+		}
+		target = append(target, peer.Member{ServerID: server, PeerAddr: r.cfg.Peers[server], Observer: r.cfg.observes(server)})
+	}
+	switch err := r.node.Reconfigure(target); {
+	case err != nil:
+	case r.node.Changed(): // nothing is left to be changed: the others only observe
+		r.reformed()
+	default:
+		r.log.Info("all servers have joined the restored one; it makes them voters again", "servers", len(target))
+	}
+}
+
+// reformed makes a server that was restored a member like any other.
+func (r *Replica) reformed() {
+	r.dir.id.Restored, r.dir.id.Bootstrap = false, nil
+	if err := r.dir.save(); err != nil {
+		r.log.Warn("the ensemble is complete again after the restore, but the identity file could not be updated; the next start tries again", "error", err)
+	}
+}

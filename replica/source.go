@@ -1,0 +1,154 @@
+package replica
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/node"
+	"gopherwood/internal/raftlog"
+	"gopherwood/internal/vfs"
+)
+
+// source is a survivor's log, open for reading. It goes by the log alone, so the identity file may be lost.
+type source struct {
+	Survivor
+	log         *raftlog.Log
+	lock        io.Closer
+	cluster     uint64
+	currentTerm uint64               // the highest that the survivor has seen
+	base        *pb.SnapshotMetadata // the newest snapshot
+}
+
+func openSource(fsys vfs.FS, from string) (*source, error) {
+	d := &directory{fs: vfs.ReadOnly(fsys), path: from}
+	names, err := fsys.List(from)
+	if err != nil {
+		return nil, fmt.Errorf(`replica: %s is not a readable data directory (for a backup or a snapshot file use "gopherwood cluster restore"): %v`, from, err)
+	}
+	logPath := d.logPath()
+	if _, err := raftlog.Owner(fsys, from); err == nil {
+		d.path, logPath = filepath.Join(from, ".."), from
+	}
+	if err := d.take("recover"); errors.Is(err, vfs.ErrLocked) {
+		return nil, fmt.Errorf("%w; stop that server first", err)
+	} else if err != nil {
+		return nil, err
+	}
+	log, owner, err := raftlog.Inspect(fsys, logPath)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, errors.Join(noData(from, names), d.release())
+	}
+	if err != nil {
+		return nil, errors.Join(fmt.Errorf(`replica: the log in %s can't be read; use another survivor, or "gopherwood cluster restore" with a backup or a .snap file: %w`, from, err), d.release())
+	}
+	s := &source{log: log, lock: d.lock}
+	s.cluster, s.Server = splitOwner(owner)
+	s.Dir, s.Ensemble = from, fmt.Sprintf("%016x", s.cluster)
+	if err = errors.Join(s.readDirectory(d, logPath), s.readLog()); err == nil && s.Index <= node.BootstrapIndex {
+		err = noData(from, names)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.close())
+	}
+	return s, nil
+}
+
+// noData is the error for a directory without entries. It points to logs that were moved aside.
+func noData(dir string, names []string) error {
+	for _, name := range slices.Backward(names) {
+		if strings.HasPrefix(name, "log"+damagedSuffix) || strings.HasPrefix(name, "log"+staleSuffix) {
+			return fmt.Errorf("replica: %s holds no data, except for a log that was moved aside; if no better survivor exists, name %s", dir, filepath.Join(dir, name))
+		}
+	}
+	return fmt.Errorf("replica: %s holds no data; name the data directory of a server that kept its disk", dir)
+}
+
+func (s *source) close() error { return errors.Join(s.log.Close(), s.lock.Close()) }
+
+// readDirectory notes what the files beside the log say.
+func (s *source) readDirectory(d *directory, logPath string) error {
+	local, err := readLocal(d.fs, d.path)
+	s.Machine = local.Machine
+	if strings.Contains(filepath.Base(logPath), staleSuffix) {
+		s.Loss = "the log is an old copy"
+	}
+	for _, marker := range []string{staleFile, fencedFile, incompleteFile} {
+		why, merr := d.marked(marker)
+		s.Loss, err = cmp.Or(why, s.Loss), errors.Join(err, merr)
+	}
+	if corrupt := s.log.Recovered().Corrupt; corrupt != nil {
+		s.Loss = fmt.Sprintf("the log is corrupt, and only the part before the corruption can be used (%v)", corrupt)
+	}
+	return err
+}
+
+// readLog finds where the log ends, and when.
+func (s *source) readLog() error {
+	hard, _, err := s.log.InitialState()
+	if err != nil {
+		return err
+	}
+	snap, err := s.log.Snapshot()
+	if err != nil {
+		return err
+	}
+	if s.Index, err = s.log.LastIndex(); err != nil {
+		return err
+	}
+	if s.Term, err = s.log.Term(s.Index); err != nil {
+		return err
+	}
+	s.base, s.Commit, s.currentTerm = snap.GetMetadata(), min(hard.GetCommit(), s.Index), max(hard.GetTerm(), s.Term)
+	if s.base.GetIndex() > node.BootstrapIndex {
+		f, err := s.log.OpenSnapshot(s.base.GetIndex())
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		state, err := node.ReadState(f)
+		if err != nil {
+			return err
+		}
+		s.Time = timeOf(state.TimeMs())
+	}
+	return s.scan(func([]*pb.Entry) error { return nil })
+}
+
+// scan reads the entries after the snapshot, as another ensemble can have them, and notes the time of the last command.
+func (s *source) scan(visit func([]*pb.Entry) error) error {
+	for next := s.base.GetIndex() + 1; next <= s.Index; {
+		entries, err := s.log.Entries(next, s.Index+1, scanBytes)
+		if err != nil {
+			return fmt.Errorf("read the log at %d: %w", next, err)
+		}
+		portable := make([]*pb.Entry, len(entries))
+		for i, e := range entries {
+			var timeMs int64
+			if portable[i], timeMs = node.Portable(e); timeMs != 0 {
+				s.Time = timeOf(timeMs)
+			}
+		}
+		if err := visit(portable); err != nil {
+			return err
+		}
+		next += uint64(len(entries))
+	}
+	return nil
+}
+
+// timeOf is a time stamp of the log; the zero time for none.
+func timeOf(ms int64) time.Time {
+	if ms == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(ms).UTC()
+}
