@@ -39,7 +39,7 @@ type rebuildFlags struct {
 
 func (f *rebuildFlags) declare(cmd *cobra.Command, idUsage string) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.Dir, "data-dir", "", "the data directory to make; it may hold nothing but myid and the source")
+	flags.StringVar(&f.Dir, "data-dir", "", "the data directory to make; it may hold nothing but myid, the source, and entries named old*")
 	flags.Uint16Var(&f.id, "id", 0, idUsage)
 	flags.BoolVar(&f.DryRun, "dry-run", false, "verify and describe the source, and write nothing")
 	flags.BoolVar(&f.json, "json", false, "print JSON")

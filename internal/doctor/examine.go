@@ -34,7 +34,7 @@ func Best(all []Member) *Member {
 
 func knowsMore(a, b *admin.Status) bool {
 	if a.Leads || b.Leads {
-		return a.Leads && (!b.Leads || a.Term > b.Term)
+		return !b.Leads
 	}
 	return a.Leader != 0 && b.Leader == 0 || len(a.Members) > 0 && len(b.Members) == 0
 }
