@@ -25,7 +25,8 @@
 // for a laptop for example.
 //
 // A new ensemble is formed once, when all of its servers have seen each other. A server that comes later, with an empty
-// directory and the ensemble in its Peers, joins as a guest, which follows; Reconfigure makes it a voter. One that lost
+// directory and the ensemble in its Peers, joins as a guest, which follows; Reconfigure makes it a voter, and so
+// does a rolling restart with edited Peers. One that lost
 // its disk is started with an empty directory under its old ServerID and takes its old place by itself.
 //
 // # What is promised
@@ -52,7 +53,8 @@
 //	                    not done         Reconfigure refuses the change
 //	*MachineError                        the state machine has panicked, or could not write or restore its state
 //
-// A replica that can't go on closes Done; Err says why. Its process should end then, and be started again.
+// A replica that can't go on closes Done; Err says why. Its process should end then, and be started again. With
+// ErrFenced it needs an operator first.
 //
 // # Leadership
 //
@@ -70,7 +72,8 @@
 // Config.SnapshotBytes and that one, and earlier once a burst of commands is over, so that a restart finds little log.
 // A member that was away for long gets one from the leader. Backup writes one to a file elsewhere, on any member,
 // without anybody waiting. Restore turns that into a data directory, with all servers stopped. Seed does so with a state
-// that comes from another service, and Read looks at what a stopped server has.
+// that comes from another service, and Read looks at what a stopped server has. A backup needs a quorum; when that is
+// lost for good, Recover builds a new ensemble from a survivor's whole log, and Survey helps to choose the survivor.
 //
 // While a member starts, Progress says how far it is with its snapshot and its log, and how long it should take.
 //
