@@ -262,8 +262,8 @@ func (n *Node) Tick() {
 	}
 	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 {
 		n.leaveJoint()
-		n.reports.due = true
 	}
+	n.tickReports()
 	n.confirmVoters()
 	n.tickDigests()
 	if n.ticker != nil {

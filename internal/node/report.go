@@ -8,7 +8,7 @@ import (
 	"gopherwood/internal/planted"
 )
 
-// report is what every member tells every other one once per election timeout, and at once when it matters
+// report is what every member tells every other one once per election timeout, and sooner when it matters
 // (peer.TopicProgress, docs/format/peer.md). Raft's followers only talk to the leader and trust it; reports let them
 // outvote a wrong state (digest.go), notice a log that went back in time (rollback.go), and confirm a change of voters
 // (committed.go). Members of versions up to 0.2.0 send none.
@@ -50,6 +50,7 @@ func decodeReport(b []byte) (r report, ok bool) {
 type reports struct {
 	from      map[member.ID]report
 	committed position // the highest applied position in any report
+	sent      position // applied, in this member's own last report
 	due       bool     // this member's own report is sent by the next Flush
 }
 
@@ -66,8 +67,15 @@ func (rs *reports) add(from member.ID, r report) {
 	}
 }
 
+// tickReports has progress reported with each heartbeat, so that the witnesses of a rollback are at most that far behind.
+func (n *Node) tickReports() {
+	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 || n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 && n.applied != n.reports.sent {
+		n.reports.due = true
+	}
+}
+
 func (n *Node) sendReports() {
-	n.reports.due = false
+	n.reports.due, n.reports.sent = false, n.applied
 	r := report{applied: n.applied, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own}
 	for _, m := range n.state.members {
 		if m.ServerID != n.cfg.RaftID.Server() {

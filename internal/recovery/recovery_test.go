@@ -1,0 +1,158 @@
+package recovery
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"gopherwood/internal/migrate"
+	"gopherwood/internal/tree"
+	"gopherwood/replica"
+	"gopherwood/replica/admin"
+	"gopherwood/zk"
+)
+
+// recorder takes any command. Like an older version's, its directories don't say whose they are (see survivor).
+type recorder struct{ commands int }
+
+func (r *recorder) Apply(replica.Command) any   { r.commands++; return nil }
+func (r *recorder) View() (replica.View, error) { return nil, errors.ErrUnsupported }
+func (r *recorder) Restore(io.Reader) error     { return errors.ErrUnsupported }
+
+// survivor appends commands to the log in dir.
+func survivor(t *testing.T, dir string, commands ...[]byte) string {
+	t.Helper()
+	r, err := replica.Start(replica.Config{Dir: dir, ServerID: 2, Logger: slog.New(slog.DiscardHandler)}, &recorder{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range commands {
+		if _, err := r.Do(t.Context(), c); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(r.Close(), os.Remove(filepath.Join(dir, "local"))); err != nil {
+		t.Fatal(err)
+	}
+	return dir
+}
+
+// lockAndData opens a session that creates an ephemeral and a persistent node.
+func lockAndData() (commands [][]byte) {
+	commands = append(commands, (&tree.Command{Kind: tree.KindCreateSession, Session: 7, Timeout: 4000}).Append(nil))
+	for path, mode := range map[string]zk.CreateMode{"/lock": zk.ModeEphemeral, "/data": zk.ModePersistent} {
+		op := tree.Op{Code: zk.OpCreate, Path: path, Mode: mode, ACL: []zk.ACL{{Perms: zk.PermAll, ID: zk.WorldAnyone}}}
+		commands = append(commands, (&tree.Command{Kind: tree.KindWrite, Session: 7, Ops: []tree.Op{op}}).Append(nil))
+	}
+	return commands
+}
+
+func TestRecoverEndsSessionsAndKeepsData(t *testing.T) {
+	dir := t.TempDir()
+	from := []string{survivor(t, filepath.Join(dir, "old"), lockAndData()...)}
+	report, err := Recover(Options{Dir: dir, DryRun: true}, from)
+	if left, _ := os.ReadDir(dir); err != nil || len(left) != 1 || report.Tree.SessionsEnded != 1 {
+		t.Fatalf("dry run: %v, %v, %v", report, left, err)
+	}
+	if _, err := Recover(Options{Dir: dir}, from); err != nil {
+		t.Fatal(err)
+	}
+	state, err := migrate.ReadData(dir, tree.Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, _, _, locked := state.WatchState("/lock")
+	_, changed, _, kept := state.WatchState("/data")
+	if id, _ := os.ReadFile(filepath.Join(dir, myIDFile)); locked || !kept || changed < 1<<50 || state.SessionCount() != 0 || string(id) != "2\n" {
+		t.Errorf("lock %v, data %v, changed at %#x, %d sessions, myid %q", locked, kept, changed, state.SessionCount(), id)
+	}
+}
+
+func TestRecoverChoosesAmongAnotherServicesSurvivors(t *testing.T) {
+	ahead, behind := survivor(t, t.TempDir(), []byte("one")), t.TempDir()
+	if err := os.CopyFS(behind, os.DirFS(ahead)); err != nil {
+		t.Fatal(err)
+	}
+	survivor(t, ahead, []byte("two"))
+	o := Options{Dir: t.TempDir()}
+	for want, sources := range map[string][]string{
+		"--id":                {behind, ahead},
+		"different ensembles": {ahead, survivor(t, t.TempDir(), []byte("other"))},
+		"holds no data":       {ahead, t.TempDir()},
+		"stays unchanged":     {o.Dir},
+	} {
+		if _, err := Recover(o, sources); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+	}
+	o.ServerID = 1
+	if report, err := Recover(o, []string{behind, ahead}); err != nil || report.Chosen != ahead || report.Tree != nil {
+		t.Fatal(report, err)
+	}
+	var sm recorder
+	if _, err := replica.Read(o.Dir, &sm); err != nil || sm.commands != 2 {
+		t.Errorf("%d commands, %v", sm.commands, err)
+	}
+}
+
+func TestRecoverRefusesALogThatItCannotReadWhole(t *testing.T) {
+	from := survivor(t, t.TempDir(), append(lockAndData(), []byte{0xff})...)
+	if _, err := Recover(Options{Dir: t.TempDir()}, []string{from}); err == nil || !strings.Contains(err.Error(), "can't read entry") {
+		t.Error(err)
+	}
+}
+
+func TestRestoreLeavesOtherStatesAlone(t *testing.T) {
+	for _, state := range []string{"", "x", "another service's state"} {
+		var changed bytes.Buffer
+		if err := newHistory(tree.Options{})(replica.BackupInfo{}, strings.NewReader(state), &changed); err != nil || changed.String() != state {
+			t.Errorf("%q became %q, %v", state, &changed, err)
+		}
+	}
+}
+
+// Backups are taken and restored in any order, with a million writes a second in between.
+func TestZxidsNeverGoBack(t *testing.T) {
+	type backup struct {
+		zxid int64
+		at   time.Time
+	}
+	chance := rand.New(rand.NewPCG(1, 2))
+	now, zxid := time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), int64(40<<32)
+	var backups []backup
+	for range 1000 {
+		backups = append(backups, backup{zxid, now})
+		ms := 1 + chance.Int64N(1<<chance.IntN(28))
+		now, zxid = now.Add(time.Duration(ms)*time.Millisecond), zxid+ms*1000
+		b := backups[chance.IntN(len(backups))]
+		next := zxidFloor(b.zxid, b.at, now)
+		if next <= zxid || next >= 1<<53 {
+			t.Fatalf("%#x after %#x", next, zxid)
+		}
+		zxid = next + 1
+	}
+	if next := zxidFloor(zxid, now, now.Add(-time.Hour)); next < zxid+1<<32 {
+		t.Errorf("with a clock that is behind: %#x after %#x", next, zxid)
+	}
+}
+
+func TestBackupOfAnOlderServerIsChecked(t *testing.T) {
+	member := func(leader uint16, commit uint64) Member {
+		return Member{&admin.Client{}, &admin.Status{Leader: leader, Commit: commit}}
+	}
+	for name, members := range map[string][]Member{"current": {member(1, 9)}, "cut off": {member(0, 9)}, "lagging": {member(1, 9), member(1, 10)}} {
+		for _, allow := range []bool{false, true} {
+			info, err := checkUnconfirmed(replica.BackupInfo{Index: 9}, members[0], members, allow)
+			if stale := name != "current"; info.Stale != stale || (err != nil) != (stale && !allow) {
+				t.Errorf("%s, allowed %v: %+v, %v", name, allow, info, err)
+			}
+		}
+	}
+}

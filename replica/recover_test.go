@@ -1,0 +1,311 @@
+package replica
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gopherwood/internal/vfs"
+)
+
+func waitUntil(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for ctx := within(t); !holds(); time.Sleep(5 * time.Millisecond) {
+		if ctx.Err() != nil {
+			t.Fatalf("timed out waiting until %s", what)
+		}
+	}
+}
+
+func (s *server) waitVoters(want ...uint16) {
+	s.t.Helper()
+	waitUntil(s.t, fmt.Sprintf("server %d knows the connected voters %d", s.id, want), func() bool {
+		status := s.r.Status()
+		var voters []uint16
+		for _, m := range status.Members {
+			if !m.Learner {
+				if voters = append(voters, m.ServerID); !m.Connected {
+					return false
+				}
+			}
+		}
+		return slices.Equal(voters, want) && !status.Joint
+	})
+}
+
+func (s *server) waitStopped(want error) {
+	s.t.Helper()
+	waitUntil(s.t, "the server stops", func() bool { return s.r.Err() != nil })
+	if err := s.r.Err(); !errors.Is(err, want) || !strings.Contains(err.Error(), "cluster recover") {
+		s.t.Fatalf("server %d: %v, want %v", s.id, err, want)
+	}
+	s.r.Close()
+}
+
+func checksums(t *testing.T, dir string) map[string][32]byte {
+	sums := map[string][32]byte{}
+	err := filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		b, err := os.ReadFile(name)
+		sums[name] = sha256.Sum256(b)
+		return err
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return sums
+}
+
+func TestRecoverKeepsTheWholeLogAndFencesOldMembers(t *testing.T) {
+	for name, sm := range map[string]StateMachine{"replayed": &sum{}, "copied": nil, "copied after a snapshot": nil} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			servers := ensemble(t, 3)
+			s := leaderOf(t, servers...)
+			s.add(1)
+			if strings.Contains(name, "snapshot") && s.r.Snapshot(within(t)) != nil {
+				t.Fatal("no snapshot")
+			}
+			others := []*server{servers[s.id%3], servers[(s.id+1)%3]}
+			reconfigure(t, servers, voting(s.id, others[0].id)) // a change that the new ensemble must not apply
+			s.add(2)
+			for _, o := range servers {
+				o.wantSum(3, 2)
+			}
+			for _, o := range servers {
+				o.r.Close()
+			}
+			from, before := s.dir, checksums(t, s.dir)
+			s.dir = t.TempDir()
+			if err := Recover(from, RestoreConfig{Dir: s.dir, ServerID: s.id}, sm); err != nil {
+				t.Fatal(err)
+			}
+			if !maps.Equal(before, checksums(t, from)) {
+				t.Error("the source has changed")
+			}
+			s.start()
+			s.wantSum(3, 2)
+			for _, o := range others {
+				o.start()
+				o.waitStopped(ErrFenced)
+				if _, err := Start(Config{Dir: o.dir, ServerID: o.id, Peers: o.peers}, &sum{}); !errors.Is(err, ErrFenced) {
+					t.Fatalf("a second start: %v", err)
+				}
+				if err := Recover(o.dir, RestoreConfig{DryRun: true}, nil); !errors.Is(err, ErrDataLoss) {
+					t.Errorf("recovery from a fenced server: %v", err)
+				}
+				if foreign := s.r.Status().Foreign; !slices.Contains(foreign, o.id) {
+					t.Errorf("foreign servers: %d", foreign)
+				}
+				o.dir = t.TempDir()
+				o.start()
+				o.wantSum(3, 2)
+			}
+			s.waitVoters(1, 2, 3)
+		})
+	}
+}
+
+func TestEmptyServersWaitForTheRecovery(t *testing.T) {
+	t.Parallel()
+	servers := ensemble(t, 3)
+	s := servers[0]
+	s.add(7)
+	servers[1].r.Close()
+	servers[2].r.Close()
+	if _, err := s.r.Backup(within(t), io.Discard); !errors.Is(err, ErrNoQuorum) {
+		t.Errorf("a backup without a quorum: %v", err)
+	}
+	if info, err := s.r.BackupStale(within(t), io.Discard); err != nil || !info.Stale || info.Complete {
+		t.Errorf("a stale backup: %+v, %v", info, err)
+	}
+	for _, o := range servers[1:] {
+		o.dir = t.TempDir()
+		o.start()
+		waitUntil(t, "it has seen the ensemble", func() bool { return strings.Contains(o.r.Status().Forming, "no leader") })
+	}
+	c := RestoreConfig{Dir: t.TempDir(), ServerID: 1}
+	if err := Recover(s.dir, c, &sum{}); !errors.Is(err, vfs.ErrLocked) {
+		t.Errorf("recovery from a running server: %v", err)
+	}
+	s.r.Close()
+	if err := Recover(s.dir, c, &sum{}); err != nil {
+		t.Fatal(err)
+	}
+	s.dir = c.Dir
+	s.start()
+	s.waitVoters(1, 2, 3)
+	servers[2].wantSum(7, 1)
+}
+
+func TestRestoreOnOneServerSparesARunningEnsemble(t *testing.T) {
+	t.Parallel()
+	servers := ensemble(t, 3)
+	s := servers[0]
+	servers[1].add(1)
+	var backup bytes.Buffer
+	if info, err := s.r.Backup(within(t), &backup); err != nil || !info.Complete {
+		t.Fatal(info, err)
+	}
+	s.r.Close()
+	servers[1].add(2)
+	s.dir = t.TempDir()
+	if _, err := Restore(RestoreConfig{Dir: s.dir, ServerID: 1}, &backup); err != nil {
+		t.Fatal(err)
+	}
+	s.start()
+	s.waitStopped(ErrFenced)
+	servers[2].wantSum(3, 2)
+}
+
+func TestOldCopyOfADirectoryRejoinsAsANewMember(t *testing.T) {
+	t.Parallel()
+	servers := ensemble(t, 3)
+	s, old := servers[0], t.TempDir()
+	s.add(1)
+	was := s.r.Status().RaftID
+	s.r.Close()
+	if err := os.CopyFS(old, os.DirFS(s.dir)); err != nil {
+		t.Fatal(err)
+	}
+	s.start()
+	s.add(2)
+	s.add(4)
+	if s.r.Status().Leadership.Mine && s.r.TransferLeadership(within(t)) != nil {
+		t.Fatal("it still leads")
+	}
+	has := s.r.Status().Applied
+	waitUntil(t, "the leader knows what it has", func() bool { return leaderOf(t, servers[1:]...).r.Status().Members[0].Match >= has })
+	s.r.Close()
+	s.dir = old
+	s.start()
+	s.waitStopped(ErrRolledBack)
+	s.start()
+	s.waitVoters(1, 2, 3)
+	s.wantSum(7, 3)
+	if kept, _ := filepath.Glob(filepath.Join(old, "log.stale-*")); len(kept) != 1 || s.r.Status().RaftID == was {
+		t.Errorf("kept %q, raft id %x", kept, was)
+	}
+}
+
+// onMemory starts a standalone server, applies commands, and returns the sum after them.
+func onMemory(t *testing.T, fsys vfs.FS, dir string, commands ...uint64) (uint64, error) {
+	sm := &sum{}
+	r, err := Start(Config{Dir: dir, ServerID: 1, Tick: time.Millisecond, Logger: slog.New(slog.DiscardHandler), fs: fsys}, sm)
+	if err != nil {
+		return 0, err
+	}
+	defer r.Close()
+	for _, n := range append(commands, 0) {
+		if _, err := r.Do(within(t), number(n)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	total, _ := sm.get()
+	return total, nil
+}
+
+func TestInterruptedRecoveryCanBeRepeated(t *testing.T) {
+	base, chance := vfs.NewMem(1), rand.New(rand.NewPCG(1, 2))
+	if _, err := onMemory(t, base, "old", 1, 2, 4); err != nil {
+		t.Fatal(err)
+	}
+	for step, done := int64(0), false; !done; step++ {
+		disk := base.Crash(chance)
+		c := RestoreConfig{Dir: "new", ServerID: 1, Logger: slog.New(slog.DiscardHandler), fs: disk}
+		disk.CutPower(step)
+		done = Recover("old", c, &sum{}) == nil
+		disk = disk.Crash(chance)
+		if _, begun := disk.List("new/log"); begun == nil {
+			if total, err := onMemory(t, disk.Crash(chance), "new"); err == nil && total != 7 {
+				t.Fatalf("step %d: a server starts with %d", step, total)
+			}
+		}
+		c.fs = disk
+		if err := Recover("old", c, nil); done && err == nil {
+			t.Fatal("a complete directory was overwritten")
+		}
+		if total, err := onMemory(t, disk, "new"); total != 7 {
+			t.Fatalf("step %d: %d, %v", step, total, err)
+		}
+	}
+}
+
+func TestCorruptSurvivorTakesConsent(t *testing.T) {
+	disk := vfs.NewMem(1)
+	const victim = 0x1122334455667788
+	if _, err := onMemory(t, disk, "old", 1, 2, victim, 8); err != nil {
+		t.Fatal(err)
+	}
+	const segment = "old/log/0000000000000001.log"
+	b, err := vfs.ReadFile(disk, segment, 1<<20)
+	if err := errors.Join(err, disk.FlipBit(segment, int64(bytes.Index(b, number(victim))), 0), disk.Remove("old/identity")); err != nil {
+		t.Fatal(err)
+	}
+	c := RestoreConfig{Dir: "new", ServerID: 1, fs: disk}
+	if err := Recover("old", c, &sum{}); !errors.Is(err, ErrDataLoss) {
+		t.Fatalf("without consent: %v", err)
+	}
+	c.AllowDataLoss = true
+	if err := Recover("old", c, &sum{}); err != nil {
+		t.Fatal(err)
+	}
+	if total, err := onMemory(t, disk, "new"); total != 3 {
+		t.Errorf("salvaged %d, %v", total, err)
+	}
+}
+
+func TestRetainedSnapshotsCanBeRestored(t *testing.T) {
+	dir := t.TempDir()
+	r, err := Start(Config{Dir: dir, ServerID: 1, RetainSnapshots: 4}, &sum{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	for range 6 {
+		if _, err := r.Do(within(t), number(1)); errors.Join(err, r.Snapshot(within(t))) != nil {
+			t.Fatal("no snapshot", err)
+		}
+	}
+	var kept []string
+	waitUntil(t, "four are left", func() bool {
+		kept, _ = filepath.Glob(filepath.Join(dir, "log", "*.snap"))
+		return len(kept) == 4
+	})
+	c := RestoreConfig{Dir: t.TempDir(), ServerID: 1}
+	if info, err := RestoreFile(c, kept[0]); err != nil || info.Ensemble != fmt.Sprintf("%016x", r.Status().Ensemble) || info.Time.IsZero() {
+		t.Fatal(info, err)
+	}
+	if total, err := onMemory(t, nil, c.Dir); total != 3 {
+		t.Errorf("the oldest has %d, %v", total, err)
+	}
+}
+
+func TestLineage(t *testing.T) {
+	const original, unrelated, now = 0xabcdef0123456789, 0x1234567812345679, stampEpochMs + 1e9
+	first := successorOf(original, now, math.MaxUint64)
+	sibling := successorOf(original, now+1000, 0)
+	ids := []uint64{original, first, sibling, successorOf(sibling, 0, 0)} // the last by a wrong clock
+	for i, a := range ids {
+		for j, b := range ids {
+			if replaces(a, b) != (i > j) || replaces(a, unrelated) {
+				t.Errorf("%x replaces %x: %v", a, b, replaces(a, b))
+			}
+		}
+	}
+}
