@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"sync"
 
 	"gopherwood/internal/member"
@@ -155,7 +156,13 @@ func (h *host) Acked(c *node.Chunk) {
 
 func (h *host) MembersChanged(members []peer.Member) { (*Replica)(h).membersChanged(members) }
 
-func (h *host) Diverged(err *node.DivergedError) { (*Replica)(h).fatal(err) }
+func (h *host) Diverged(err *node.DivergedError) {
+	var marking error
+	if err.OnDisk { // otherwise each restart would serve the wrong state until the next check
+		marking = h.dir.mark(staleFile, "its snapshot differs from the majority's state")
+	}
+	(*Replica)(h).fatal(errors.Join(err, marking))
+}
 
 // peerHandler is what the transport delivers to, on its goroutines.
 type peerHandler Replica

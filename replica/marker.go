@@ -16,7 +16,7 @@ import (
 // Markers are files in the data directory that decide about the next start. Each holds a sentence for people.
 const (
 	fencedFile     = "FENCED"     // the server must not run; only an operator removes it
-	staleFile      = "STALE"      // the log went back in time; the next start moves it aside
+	staleFile      = "STALE"      // the log went back in time, or its snapshot is wrong; the next start moves it aside
 	incompleteFile = "INCOMPLETE" // a restore or a recovery is writing the directory, or was interrupted
 )
 
@@ -84,20 +84,20 @@ func (d *directory) faulted(fault error) error {
 		d.mark(staleFile, fault.Error()))
 }
 
-// retireStale replaces a log that was found to be an old copy, and the incarnation with it.
+// retireStale replaces a log that was marked as stale, and the incarnation with it.
 func (d *directory) retireStale() error {
 	why, err := d.marked(staleFile)
 	if err != nil || why == "" {
 		return err
 	}
 	if d.alone {
-		return fmt.Errorf("replica: %w: %s; list the other servers, and it rejoins them; %s", ErrRolledBack, why, recoverHint)
+		return fmt.Errorf("replica: the log in %s can't be trusted: %s; list the other servers, and it rejoins them; %s", d.path, why, recoverHint)
 	}
 	aside, err := d.moveLogAside(staleSuffix)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // an interrupted start may have moved it
 		return err
 	}
-	d.logger.Warn("the log is an old copy; this server moves it aside and rejoins as a new member", "reason", why, "kept", aside)
+	d.logger.Warn("the log can't be trusted; this server moves it aside and rejoins as a new member", "reason", why, "kept", aside)
 	if err := d.renew(); err != nil {
 		return err
 	}

@@ -309,3 +309,38 @@ func TestLineage(t *testing.T) {
 		}
 	}
 }
+
+type digestedSum struct{ *sum }
+
+func (d digestedSum) Digest() uint64 {
+	total, _ := d.get()
+	return total
+}
+
+func TestDivergedSnapshotIsReplaced(t *testing.T) {
+	t.Parallel()
+	servers := ensemble(t, 3)
+	restart := func(s *server) {
+		s.r.Close()
+		s.sm = &sum{}
+		r, err := Start(Config{Dir: s.dir, ServerID: s.id, Peers: s.peers, Tick: 5 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)}, digestedSum{s.sm})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.r = r
+		t.Cleanup(func() { r.Close() })
+	}
+	s := servers[0]
+	s.add(1)
+	s.sm.Apply(Command{Data: number(100)})
+	if err := s.r.Snapshot(within(t)); err != nil {
+		t.Fatal(err)
+	}
+	for _, o := range slices.Backward(servers) {
+		restart(o)
+	}
+	waitUntil(t, "it is outvoted", func() bool { return s.r.Err() != nil })
+	restart(s)
+	s.waitVoters(1, 2, 3)
+	s.wantSum(1, 1)
+}

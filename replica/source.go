@@ -79,7 +79,7 @@ func (s *source) readDirectory(d *directory, logPath string) error {
 	local, err := readLocal(d.fs, d.path)
 	s.Machine = local.Machine
 	if strings.Contains(filepath.Base(logPath), staleSuffix) {
-		s.Loss = "the log is an old copy"
+		s.Loss = "the log was moved aside as an old copy, or for a diverged snapshot"
 	}
 	for _, marker := range []string{staleFile, fencedFile, incompleteFile} {
 		why, merr := d.marked(marker)

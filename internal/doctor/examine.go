@@ -52,7 +52,11 @@ func Examine(all []Member) *Report {
 		m := &all[i]
 		s := m.Status
 		if s == nil {
-			r.Add("error", 0, "start it, or correct --admin", "%s does not answer: %s", m.Addr, m.Problem)
+			do := "start it, or correct --admin"
+			if Best(all) == nil && i == len(all)-1 {
+				do += "; " + recoverRemedy
+			}
+			r.Add("error", 0, do, "%s does not answer: %s", m.Addr, m.Problem)
 			continue
 		}
 		r.member(s, m.At)

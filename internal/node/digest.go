@@ -23,6 +23,7 @@ type digests struct {
 	at         uint64   // commands applied when the leader made its last check
 	requested  bool     // leader: a member has asked for a check
 	unverified bool     // the state was loaded from disk, and there was no check since
+	suspect    bool     // likewise, and no majority has agreed with it since
 
 	dispute *DivergedError // with a leader; nil: none
 	waited  int            // ticks of the dispute under the present leader
@@ -43,13 +44,18 @@ type DivergedError struct {
 	Index        uint64 // of the log
 	Mine, Theirs uint64 // digests of the state there
 	Outvoted     bool   // Theirs is the digest of a majority of the voters; otherwise the leader's
+	OnDisk       bool   // it is outvoted ever since it loaded its snapshot, so a restart would not correct it
 }
 
 // Error names the place and both digests, and says what to do.
 func (e *DivergedError) Error() string {
 	if e.Outvoted {
+		remedy := "start it again to rebuild its state from its log, or with an empty data directory"
+		if e.OnDisk {
+			remedy = "start it again, and it moves its log aside and rejoins as a new member"
+		}
 		return fmt.Sprintf("node: this server's state has diverged: at index %d its digest is %016x, and that of a majority of the voters is %016x; "+
-			"check its hardware, move its data directory aside, and start it with an empty one", e.Index, e.Mine, e.Theirs)
+			"check its hardware; %s", e.Index, e.Mine, e.Theirs, remedy)
 	}
 	return fmt.Sprintf("node: the state at index %d has digest %016x here and %016x at the leader, and no majority says which is wrong; "+
 		"start all voters and then this server again, or compare the members' digests and let the odd one rejoin with an empty data directory", e.Index, e.Mine, e.Theirs)
@@ -134,11 +140,12 @@ func (n *Node) compareDigests() {
 	}
 	for _, mine := range slices.Backward(n.digests.own) {
 		if n.agreed(mine) {
+			n.digests.suspect = false
 			return
 		}
 		for id := range ids(n.confState.GetVoters()) {
 			if theirs, ok := find(n.reports.from[id].digests, mine.index); ok && n.agreed(theirs) {
-				n.diverged(&DivergedError{Index: mine.index, Mine: mine.sum, Theirs: theirs.sum, Outvoted: true})
+				n.diverged(&DivergedError{Index: mine.index, Mine: mine.sum, Theirs: theirs.sum, Outvoted: true, OnDisk: n.digests.suspect})
 				return
 			}
 		}

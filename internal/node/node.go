@@ -195,7 +195,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 	n.handler, _ = sm.(MessageHandler)
 	n.digester, _ = sm.(Digester)
 	n.watcher, _ = sm.(MembersObserver)
-	n.digests.unverified = state != nil
+	n.digests = digests{unverified: state != nil, suspect: state != nil}
 	if n.state == nil {
 		n.state = bootstrapState(conf)
 	}
