@@ -86,14 +86,14 @@ func (c *Console) overview(v *visit) (any, error) {
 		c.addStandby(m, now)
 		view.Move = m
 	}
-	c.examine(view, own, now)
+	c.examine(v, view, own, now)
 	c.serverRows(v, view, own, now, earlier)
 	c.busiest(v, view)
 	return view, nil
 }
 
 // examine has the doctor look at what is known here of all members.
-func (c *Console) examine(view *overviewView, own *admin.Status, now map[uint64]answer[said]) {
+func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, now map[uint64]answer[said]) {
 	if !own.Leads { // only the leader knows how far the others are, but they say it themselves, all at about the same time
 		own.Last = newest(now)
 		for i := range own.Members {
@@ -126,6 +126,7 @@ func (c *Console) examine(view *overviewView, own *admin.Status, now map[uint64]
 	if m := view.Move; m != nil {
 		report.Standby(m)
 	}
+	report.Sequences(visibleSequences(c.Server, v))
 	view.Findings, view.Halted = report.WorstFirst(), own.Leader == 0
 	for _, f := range view.Findings {
 		if f.Level == "error" {

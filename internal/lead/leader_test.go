@@ -29,6 +29,7 @@ type stage struct {
 	ms    int64
 	hears [4][]int64           // by server: the sessions that it hears from; nil: it reports nothing
 	wants [4]int               // by server: a level; -1: it knows none
+	knows [4]byte              // by server: its highest level; 0: this program's
 	busy  bool                 // the replica takes no commands
 	begun func(zk.Code, error) // of the change of members that is asked for
 	out   strings.Builder
@@ -51,6 +52,7 @@ type stage struct {
 //	busy, free                   the replica takes no commands, or does again
 //	config                       shows /zookeeper/config
 //	wants SERVER LEVEL, older SERVER    a server wants a level; another does not know what a level is
+//	knows SERVER LEVEL           the highest level that a server supports
 //	followers SERVER …           who gets the log
 func TestStories(t *testing.T) {
 	files, err := filepath.Glob("testdata/scripts/*.txt")
@@ -162,6 +164,8 @@ func (s *stage) run(f []string) {
 		s.l.Message(s.server(f[1]), AddressReport(f[2]))
 	case "wants":
 		s.wants[s.number(f[1])] = int(s.number(f[2]))
+	case "knows":
+		s.knows[s.number(f[1])] = byte(s.number(f[2]))
 	case "older":
 		s.wants[s.number(f[1])] = -1
 	case "followers":
@@ -221,6 +225,8 @@ func (s *stage) tick(ms int64) {
 			for data := range SessionReports(heard, max(0, s.wants[id])) {
 				if s.wants[id] < 0 {
 					data = data[:len(data)-2]
+				} else if s.knows[id] != 0 {
+					data[len(data)-2] = s.knows[id]
 				}
 				s.l.Message(member.MakeID(uint16(id), 1), data)
 			}

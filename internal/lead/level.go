@@ -40,13 +40,16 @@ func (l *Leader) levelSaid(from member.ID, rest []byte) {
 	}
 }
 
-// raiseLevel proposes a level that somebody wants, if it can be.
+// raiseLevel proposes a level that somebody wants, if it can be. The lowest goes first, so that it does not wait for a
+// higher one that some server does not support.
 func (l *Leader) raiseLevel() {
 	v, wanted := &l.levels, 0
 	for _, id := range v.everybody {
-		wanted = max(wanted, min(v.said[id.Server()].wants, tree.MaxLevel))
+		if w := min(v.said[id.Server()].wants, tree.MaxLevel); w > l.state.Level() && (wanted == 0 || w < wanted) {
+			wanted = w
+		}
 	}
-	if wanted <= l.state.Level() {
+	if wanted == 0 {
 		return
 	}
 	var behind []uint16
@@ -75,7 +78,10 @@ func (l *Leader) tellBehind(wanted int, behind []uint16) {
 	v.toldMs = l.nowMs
 	slices.Sort(behind)
 	what := "requests of more than 4 MB are refused (jute.maxbuffer)"
-	if wanted >= tree.LevelFollow {
+	switch wanted {
+	case tree.LevelSequence:
+		what = "a sequence counter is high, and clients of older servers can get negative sequential names"
+	case tree.LevelFollow:
 		what = "no ZooKeeper is followed, nor given its data back,"
 	}
 	l.opts.Log.Warn(what+" until all servers run a version that knows this; some are down or older", "servers", behind)

@@ -12,6 +12,9 @@ const (
 	// maxListed bounds the sessions, paths or watches that one answer lists.
 	maxListed = 100_000
 
+	// maxPathLabelBytes bounds a path in a metric's label.
+	maxPathLabelBytes = 256
+
 	// maxEcho bounds what an answer repeats of its request.
 	maxEcho = 128
 

@@ -45,6 +45,7 @@ func New(cfg Config, srv *server.Server) *Operator {
 //	/healthz              200 while the process runs
 //	/readyz               200 while the server takes requests; else 503 and why not
 //	/metrics              for Prometheus
+//	/sequences            the highest sequence counters, as JSON
 //	/commands             the names of the commands (admin.commandURL)
 //	/commands/NAME        one of them, as JSON like ZooKeeper's AdminServer (server.admin.Commands)
 //
@@ -56,6 +57,7 @@ func (o *Operator) Handler() http.Handler {
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { reply(w, http.StatusOK, "ok\n") })
 	mux.HandleFunc("GET /readyz", o.serveReady)
 	mux.Handle("GET /metrics", o.metricsHandler())
+	mux.Handle("GET "+SequencesPath, sequenceReport{o.srv})
 	mux.HandleFunc("GET /migration", o.migration)
 	mux.HandleFunc("POST /migration/switch", o.migrationStep(o.takeOver))
 	mux.HandleFunc("POST /migration/rest", o.migrationStep(o.takeOverRest))

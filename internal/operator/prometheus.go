@@ -41,6 +41,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	for _, m := range c.o.samples(a) {
 		collectSample(ch, &m)
 	}
+	sequenceReport{c.o.srv}.collect(ch)
 	if a.Stages != nil {
 		collectLatencies(ch, a)
 	}

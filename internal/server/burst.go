@@ -299,6 +299,9 @@ func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replic
 	if err != nil {
 		return r.malformed(h, err)
 	}
+	if c.srv.sequences.refuse(r, h) {
+		return nil
+	}
 	if c.local && c.srv.cfg.LocalUpgrade && wantsEphemeral(&r.enc.cmd) {
 		if err := c.upgrade(); err != nil {
 			return err

@@ -52,6 +52,7 @@ func (s *Server) Housekeep(age time.Duration) {
 		s.keepLocals(age, h.locals)
 	}
 	s.slow.Write(s.log)
+	s.sequences.warn(s.log, age)
 	if s.top != nil && age-h.paced >= time.Second {
 		s.top.Pace(s.stats.Received.Load(), (age - h.paced).Seconds())
 		h.paced = age

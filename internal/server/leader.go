@@ -205,7 +205,7 @@ func (s *Server) report(heard []int64) {
 	if planted.ReportIncomplete.On() && len(heard) > 0 {
 		heard = heard[1:]
 	}
-	for data := range lead.SessionReports(heard, s.wantedLevel()) {
+	for data := range lead.SessionReports(heard, s.sequences.wantedLevel(s.wantedLevel())) {
 		s.rep.ToLeader(data)
 	}
 	if data := lead.AddressReport(s.clientAddr()); data != nil {

@@ -84,7 +84,11 @@ func (h *led) command(e *encoder, r *standby.Request) ([]byte, error) {
 			return nil, d.Err()
 		}
 	case classOf(r.Op) == classWrite:
-		return e.command(&h.cfg, asker{session: r.Session, auth: r.Auth}, r.Op, r.Body)
+		data, err := e.command(&h.cfg, asker{session: r.Session, auth: r.Auth}, r.Op, r.Body)
+		if err == nil && h.sequences.refuseForwarded(&e.cmd) {
+			data = e.cmd.Append(nil)
+		}
+		return data, err
 	default:
 		return nil, errNoRequest
 	}

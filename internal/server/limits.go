@@ -64,6 +64,9 @@ const (
 	// DefaultMaxReap bounds the nodes that one such look deletes (znode.container.maxPerMinute).
 	DefaultMaxReap = 10000
 
+	// MaxReportedSequences bounds the sequence counters in the log, in metrics and in findings.
+	MaxReportedSequences = 10
+
 	// DefaultTopDepth is how many elements of a path the top talkers go by.
 	DefaultTopDepth = 2
 )
@@ -136,6 +139,15 @@ const (
 
 	// maxContacts bounds the questions without an answer by which a server knows whether it is in touch with the ensemble.
 	maxContacts = 128
+
+	// sequenceMargin is how many of a znode's last sequence numbers are refused below tree.LevelSequence. It has to exceed
+	// the creates that are proposed anywhere and not yet applied here; each server has under a million in flight.
+	sequenceMargin = 1 << 24
+
+	// sequenceCheckInterval is how often high sequence counters are checked for the log, and sequenceWarnInterval how
+	// often the same warning is repeated.
+	sequenceCheckInterval = 10 * time.Second
+	sequenceWarnInterval  = time.Hour
 
 	// maxLoggedPath is how much of a path a log line has.
 	maxLoggedPath = 256

@@ -81,6 +81,7 @@ func (s *Server) EndBatch() {
 		c.mu.Unlock()
 	}
 	s.zxid.Store(s.tree.LastZxid())
+	s.sequences.update(s.tree)
 	l.inBatch = false
 	s.treeMu.Unlock()
 	if s.standby.may {

@@ -53,6 +53,7 @@ type Server struct {
 	following following
 	standby   standingBy
 	returns   returns
+	sequences sequenceGuard
 	registry  // what is open
 	pools
 
@@ -138,6 +139,7 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.standing.served = s.countAway
 	s.standby.init(s)
+	s.sequences.srv = s
 	s.lead = s.newLeader()
 	s.awaySinceNs.Store(1)
 	s.nextSession.Store(s.start.UnixMilli() << 16)

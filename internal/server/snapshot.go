@@ -58,6 +58,7 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 		clients = s.killAll("this server was behind and took over a snapshot")
 	}
 	s.zxid.Store(s.tree.LastZxid())
+	s.sequences.update(s.tree)
 	s.followChanged(true)
 	if s.cfg.Changed != nil {
 		s.cfg.Changed(zk.Root, true)

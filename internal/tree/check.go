@@ -10,7 +10,7 @@ import (
 // table, memory. It is for tests and takes about a microsecond for every node. Only the writer may call it.
 func (t *Tree) Check() error {
 	c := checker{t: t, acls: make(map[uint32]uint32), owned: make(map[int64]uint32), blobs: make(map[place]uint32)}
-	for _, f := range []func() error{c.walk, c.totals, c.free, c.index, c.table, c.lists, c.reap, c.memory, c.quotas} {
+	for _, f := range []func() error{c.walk, c.totals, c.free, c.index, c.table, c.lists, c.reap, c.memory, c.quotas, c.counters} {
 		if err := f(); err != nil {
 			return fmt.Errorf("tree: check: %w", err)
 		}
@@ -286,4 +286,21 @@ func (c *checker) quotas() error {
 
 func (d *quotaDir) equals(o *quotaDir) bool {
 	return d.limits == o.limits && d.stats == o.stats && maps.EqualFunc(d.below, o.below, (*quotaDir).equals)
+}
+
+// counters compares the index of sequence counters with the nodes.
+func (c *checker) counters() error {
+	var want counterIndex
+	got := &c.t.counters
+	for p, records := range c.t.nodes.pages {
+		peak := pagePeak(records)
+		if indexed := got.peak(uint32(p)); indexed != peak {
+			return fmt.Errorf("the highest sequence counter of page %d is %d, but the index says %d", p, peak, indexed)
+		}
+		want.count(peak, +1)
+	}
+	if got.high != want.high || got.exhausted != want.exhausted {
+		return fmt.Errorf("%d pages with high and %d with exhausted counters, but %d and %d counted", want.high, want.exhausted, got.high, got.exhausted)
+	}
+	return nil
 }

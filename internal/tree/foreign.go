@@ -179,6 +179,7 @@ func (t *Tree) Foreign(to ForeignSink) error {
 			path = t.appendPath(path[:0], id)
 		}
 		t.fillForeign(&n, id, alias(path))
+		n.Stat.Cversion = foreignCounter(n.Stat.Cversion)
 		if err := to.Node(&n); err != nil {
 			return err
 		}
@@ -227,6 +228,7 @@ func (v *View) Foreign(to ForeignSink) error {
 			owner = v.reap.at(uint32(r.owner)).ttl
 		}
 		n.fill(alias(path), r, data, v.acls[r.acl].list, r.foreignOwner(owner))
+		n.Stat.Cversion = foreignCounter(n.Stat.Cversion)
 		if err := to.Node(&n); err != nil {
 			return err
 		}

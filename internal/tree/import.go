@@ -113,6 +113,7 @@ func (im *Importer) add(parent uint32, path, name string, s *zk.Stat, data []byt
 	r := t.nodes.edit(id)
 	*r = record{acl: openID}
 	r.adopt(s)
+	t.counters.raise(id, r.cversion)
 	t.acls.hold(openID)
 	im.setACL(id, r, acl)
 	t.putBlob(r, name, data)
@@ -167,7 +168,9 @@ func tooLarge(path string, data []byte) error {
 // change lets do change a node, and keeps both digests right.
 func (im *Importer) change(path string, id uint32, do func(r *record)) {
 	im.count(path, id, -1)
+	counter := im.t.nodes.at(id).cversion
 	do(im.t.nodes.edit(id))
+	im.t.counters.changed(&im.t.nodes, id, counter)
 	im.count(path, id, +1)
 }
 

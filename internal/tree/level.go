@@ -14,9 +14,11 @@ const (
 	LevelPieces = 1
 	// LevelFollow has KindFollow, KindImport, KindAnswer, KindLead and KindSync, and what follow.go keeps.
 	LevelFollow = 2
+	// LevelSequence fails a sequential create whose parent's counter is exhausted (sequence.go).
+	LevelSequence = 3
 
 	// MaxLevel is the highest level that this program knows.
-	MaxLevel = LevelFollow
+	MaxLevel = LevelSequence
 )
 
 // ErrTooNew is what a program says that meets a higher level than it knows.

@@ -21,6 +21,9 @@ const (
 	// MaxEnded bounds the sessions of one expire command and the paths of one reap command. Beyond it the command does not decode.
 	MaxEnded = 1 << 16
 
+	// SequenceLimit is how many sequence numbers a znode has for its children. Beyond it: NODEEXISTS.
+	SequenceLimit = 1 << 31
+
 	// MaxStagedBytes bounds a snapshot that is staged to become the state: every server has it in memory beside the state, and so has every
 	// snapshot of its own. Beyond it: BADARGUMENTS.
 	MaxStagedBytes = 2 << 30
@@ -50,3 +53,6 @@ const (
 	// maxIndexDepth bounds the index directory at 2^maxIndexDepth segments; beyond it a segment grows instead of splitting.
 	maxIndexDepth = 21
 )
+
+// SequenceHigh is the sequence counter from which servers warn and request LevelSequence. No command's result depends on it.
+const SequenceHigh = SequenceLimit / 4 * 3

@@ -39,7 +39,7 @@ func (t *Tree) importTxn(x *txn, c *Command) {
 	for len(f.proposed) > 0 && f.proposed[0].zxid <= in.Zxid {
 		f.proposed = f.proposed[1:]
 	}
-	if !fits || in.HasDigest && in.Digest != t.sum.foreign {
+	if !fits || in.HasDigest && in.Digest != t.sum.foreign && !x.overflows {
 		f.wrong = in.Zxid
 	}
 	t.sum.digest += f.digest()
@@ -158,8 +158,12 @@ func (t *Tree) importCreate(x *txn, op *TxnOp) (OpResult, bool) {
 			return OpResult{}, false
 		}
 	}
+	counter, pzxid := t.nodes.at(parent).cversion, t.nodes.at(parent).pzxid
 	id := t.insert(x, n)
-	if p := t.nodes.at(parent); op.ParentCversion > p.cversion {
+	if counter == SequenceLimit-1 && t.level >= LevelSequence { // ZooKeeper no longer updates this parent (DataTree.createNode)
+		t.importEdit(parentPath, parent, func(r *record) { r.cversion, r.pzxid = counter, pzxid })
+		x.overflows = true
+	} else if p := t.nodes.at(parent); op.ParentCversion > p.cversion {
 		t.importEdit(parentPath, parent, func(r *record) { r.cversion = op.ParentCversion })
 	}
 	stat := t.nodes.at(id).stat()
@@ -212,7 +216,9 @@ func (t *Tree) importEdit(path string, id uint32, do func(r *record)) {
 	t.foreignSum(path, id, -1)
 	r := t.nodes.edit(id)
 	t.sum.digest -= terms(r)
+	counter := r.cversion
 	do(r)
+	t.counters.changed(&t.nodes, id, counter)
 	t.sum.digest += terms(r)
 	t.foreignSum(path, id, +1)
 }

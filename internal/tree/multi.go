@@ -176,5 +176,7 @@ func (t *Tree) undoDelete(u *undo) {
 
 func (t *Tree) undoParent(id uint32, u *undo) {
 	p := t.nodes.edit(id)
+	was := p.cversion
 	p.cversion, p.pzxid = u.cversion, u.pzxid
+	t.counters.changed(&t.nodes, id, was)
 }

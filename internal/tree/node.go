@@ -158,7 +158,12 @@ func (t *Tree) newRecord() uint32 {
 }
 
 func (t *Tree) freeRecord(id uint32) {
-	*t.nodes.edit(id) = record{next: t.freeNode, place: uint32(freed) << 24}
+	r := t.nodes.edit(id)
+	counter := r.cversion
+	*r = record{next: t.freeNode, place: uint32(freed) << 24}
+	if counter != 0 {
+		t.counters.changed(&t.nodes, id, counter)
+	}
 	t.freeNode = id
 }
 

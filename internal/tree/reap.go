@@ -57,7 +57,7 @@ func (t *Tree) isReapable(id uint32, nowMs int64) bool {
 	}
 	switch r.kind() {
 	case container:
-		return r.cversion > 0
+		return r.cversion > 0 || r.cversion < 0 && t.level >= LevelSequence
 	case ttl:
 		return nowMs-r.mtime > t.reap.at(uint32(r.owner)).ttl
 	}

@@ -290,6 +290,7 @@ func (d *loader) node(parent *level) error {
 	if err := d.register(id, value); err != nil {
 		return err
 	}
+	t.counters.raise(id, r.cversion)
 	sum := pathDigest(alias(d.path))
 	t.sum.digest += bodyDigest(sum, r, value, data) + tailDigest(sum, r) + t.nodeGuard(sum, r)
 	t.sum.count++

@@ -43,13 +43,14 @@ type Tree struct {
 	left      []*ask       // to be carried out by NextAsk
 
 	views    []*View
-	kept     []keptBlob // replaced blobs that a live View shows
-	reclaim  []keptBlob // those of closed Views, to be released bit by bit
-	undo     []undo     // of the command being applied
-	quotas   quotaTrie  // follows from the nodes below /zookeeper/quota
-	fixed    []zk.ACL   // scratch of fixACL
-	doomed   []doomed   // scratch of endSession
-	quotaBuf []byte     // scratch of putFigures
+	kept     []keptBlob   // replaced blobs that a live View shows
+	reclaim  []keptBlob   // those of closed Views, to be released bit by bit
+	undo     []undo       // of the command being applied
+	quotas   quotaTrie    // follows from the nodes below /zookeeper/quota
+	counters counterIndex // follows from the nodes; see sequence.go
+	fixed    []zk.ACL     // scratch of fixACL
+	doomed   []doomed     // scratch of endSession
+	quotaBuf []byte       // scratch of putFigures
 }
 
 // totals are the figures that a failed multi puts back at once.
@@ -215,6 +216,10 @@ type txn struct {
 	local   bool // the session is not in the table
 	zxid    int64
 	r       *Result
+
+	// overflows marks an imported create at the end of a sequence counter. ZooKeeper computes that transaction's digest
+	// from a wrapped counter that it does not store, so the digest matches no tree.
+	overflows bool
 }
 
 // begin gives the transaction its zxid.

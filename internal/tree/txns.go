@@ -18,7 +18,7 @@ func (t *Tree) Txns(before int64, env *Env, c *Command, r *Result, do func(*Txn)
 	x := &Txn{Session: c.Session, Cxid: r.Cxid, TimeMs: env.TimeMs, Zxid: before}
 	next := func() {
 		x.Zxid = t.nextZxid(x.Zxid)
-		if x.Zxid == t.zxid && t.standby != nil {
+		if x.Zxid == t.zxid && t.standby != nil && t.counters.exhausted == 0 { // ZooKeeper stores an exhausted counter differently
 			x.HasDigest, x.Digest = true, t.sum.foreign
 		}
 		do(x)

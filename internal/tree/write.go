@@ -127,7 +127,7 @@ func (t *Tree) create(x *txn, op *Op) OpResult {
 	if !isValidPath(path) {
 		return failed(zk.ErrBadArguments)
 	}
-	if path == zk.Root {
+	if path == zk.Root || p.cversion < 0 && op.Mode.IsSequential() && t.level >= LevelSequence {
 		return failed(zk.ErrNodeExists)
 	}
 	tag := t.hash.tag(path)
@@ -178,7 +178,9 @@ func (t *Tree) insert(x *txn, n newNode) uint32 {
 	p := t.nodes.edit(n.parent)
 	t.undo = append(t.undo, undo{op: zk.OpCreate, id: id, tag: n.tag, cversion: p.cversion, pzxid: p.pzxid})
 	t.sum.digest -= tailDigest(pp, p)
-	p.cversion++
+	was := p.cversion
+	p.cversion = nextCounter(was, t.level)
+	t.counters.changed(&t.nodes, n.parent, was)
 	p.pzxid = x.zxid
 	t.sum.digest += tailDigest(pp, p)
 

@@ -103,6 +103,24 @@ tests:
       - {expr: *firing, eval_time: 3m}
       - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="GopherwoodFilesLow", job="j", instance="bad"}', value: 1}]}
 
+  - name: GopherwoodSequenceHigh
+    interval: 15s
+    input_series:
+      - {series: 'sequence_counter{job="bad", instance="a", path="/log"}', values: 1610612735x20 1610612736x40}
+      - {series: 'sequence_counter{job="j", instance="a", path="/log"}', values: 1000x60}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m}
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="GopherwoodSequenceHigh", job="bad"}', value: 1}]}
+
+  - name: GopherwoodSequenceExhausted
+    interval: 15s
+    input_series:
+      - {series: 'sequence_counter{job="bad", instance="a", path="/log"}', values: 1610612735x20 2147483648x40}
+      - {series: 'sequence_counter{job="j", instance="a", path="/log"}', values: 1000x60}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m}
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="GopherwoodSequenceExhausted", job="bad"}', value: 1}]}
+
   - name: GopherwoodSecondZooKeeper
     interval: 15s
     input_series:

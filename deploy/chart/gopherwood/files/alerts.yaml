@@ -93,6 +93,24 @@ groups:
           summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its open files."
           description: Raise the limit (LimitNOFILE= of its unit, or ulimit -n) and restart it, or find the clients that don't close their connections.
 
+      - alert: GopherwoodSequenceHigh
+        # A znode has 2^31 sequence numbers. Every create of a child uses one, sequential or not.
+        expr: max by (job, path) (sequence_counter) / 2^31 >= 0.75 < 0.99
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.path }} in {{ $labels.job }} has used {{ $value | humanizePercentage }} of its sequence numbers."
+          description: >-
+            At 100% sequential creates under it fail. Move the application to a new parent znode, or stop it and delete and recreate this one.
+
+      - alert: GopherwoodSequenceExhausted
+        expr: max by (job, path) (sequence_counter) / 2^31 >= 0.99
+        labels: {severity: critical}
+        annotations:
+          summary: "Sequential creates under {{ $labels.path }} in {{ $labels.job }} fail, or are about to."
+          description: >-
+            Its sequence counter is at {{ $value | humanizePercentage }}. Move the application to a new parent znode, or stop it and delete and
+            recreate this one.
+
       - alert: GopherwoodSecondZooKeeper
         # After a move from ZooKeeper. The leader asks the old servers every 30 seconds.
         expr: max by (job, key) (standby_rival) == 1

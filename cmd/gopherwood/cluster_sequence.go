@@ -1,0 +1,36 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"gopherwood/internal/operator"
+	"gopherwood/internal/tree"
+	"gopherwood/replica/admin"
+)
+
+// examineSequences checks the sequence counters of the leader, or else of the first member that reports them.
+func examineSequences(ctx context.Context, report *checkup) {
+	first, err := best(report.Asked)
+	if err != nil { // no member answers, and the report says so
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, wordTimeout)
+	defer cancel()
+	for _, a := range append([]*answered{first}, report.Asked...) {
+		if a.err != nil {
+			continue
+		}
+		var all []tree.Sequence
+		err := a.client.Ask(ctx, http.MethodGet, operator.SequencesPath, nil, &all)
+		if e, ok := errors.AsType[*admin.Error](err); ok && e.Status == http.StatusNotFound {
+			continue // an older release, or another service
+		}
+		if err != nil {
+			report.Add("warning", 0, "try again", "%s does not report its sequence counters: %s", a.Addr, explain(err))
+		}
+		report.Sequences(all)
+		return
+	}
+}

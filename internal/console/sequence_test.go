@@ -1,0 +1,28 @@
+package console
+
+import (
+	"strings"
+	"testing"
+
+	"gopherwood/internal/server"
+	"gopherwood/internal/tree"
+	"gopherwood/internal/tree/treetest"
+)
+
+func TestSequenceFinding(t *testing.T) {
+	snapshot := treetest.WithCounters(t, map[string]int32{"/busy-queue": tree.SequenceHigh})
+	for _, hidden := range []bool{false, true} {
+		r := newRig(t, 1, func(_ *server.Config, c *Config) { c.Certified = hidden })
+		s := r.sites[0]
+		for _, c := range []tree.Command{{Kind: tree.KindStage, Stage: 1, Data: snapshot}, {Kind: tree.KindRestore, Stage: 1, Offset: uint64(len(snapshot))}} {
+			if err := s.Replica.Propose(c.Append(nil), nil); err != nil {
+				t.Fatal(err)
+			}
+		}
+		r.Until("the snapshot is restored", func() bool { return s.Server.Account().Zxid > 0 })
+		page := s.browser(t).get("/ui/").main()
+		if !strings.Contains(page, "is at 75%") || strings.Contains(page, "/busy-queue") == hidden {
+			t.Errorf("path hidden: %v\n%s", hidden, page)
+		}
+	}
+}
