@@ -171,6 +171,11 @@ func (l *Leader) present(old *config) (lines member.Lines, missing int) {
 		lines[id] = member.Line{ID: id, Observer: line.Observer}
 	}
 	for id, line := range lines {
+		m := l.member(id)
+		given, wildcard := l.wildcardLine(id, old)
+		if wildcard {
+			line.Host, line.PeerPort, line.ElectPort = given.Host, given.PeerPort, given.ElectPort
+		}
 		for _, from := range []member.Line{l.asked[id], old.lines[id], l.opts.Configured[id]} {
 			if line.Host == "" && !from.Unspecified() {
 				line.Host, line.PeerPort, line.ElectPort = from.Host, from.PeerPort, from.ElectPort
@@ -179,10 +184,12 @@ func (l *Leader) present(old *config) (lines member.Lines, missing int) {
 				line.ClientHost, line.ClientPort = from.ClientHost, from.ClientPort
 			}
 		}
-		m := l.member(id)
-		if m != nil && !member.Nowhere(m.PeerAddr) && m.PeerAddr != line.PeerAddr() {
+		if m != nil && !wildcard && !member.Nowhere(m.PeerAddr) && m.PeerAddr != line.PeerAddr() {
 			line.SetPeerAddr(m.PeerAddr)
 			line.ElectPort = 0
+			if configured := l.opts.Configured[id]; configured.PeerAddr() == m.PeerAddr {
+				line.ElectPort = configured.ElectPort
+			}
 		}
 		// What a reconfig said of a client's address holds for good; before one, members say it themselves.
 		switch {
@@ -202,4 +209,21 @@ func (l *Leader) present(old *config) (lines member.Lines, missing int) {
 		lines[id] = line
 	}
 	return lines, missing
+}
+
+// wildcardLine returns the line with a wildcard host (0.0.0.0) by which a reconfig added a server. It is published as
+// given, as in ZooKeeper, until the server gets another port. A wildcard never replaces a member's reachable address.
+func (l *Leader) wildcardLine(id uint64, old *config) (line member.Line, ok bool) {
+	published, listed := old.lines[id]
+	if line, ok = l.asked[id]; !ok {
+		line = published
+	}
+	m := l.member(id)
+	if m == nil || !line.Unspecified() {
+		return line, line.Unspecified()
+	}
+	var actual member.Line
+	actual.SetPeerAddr(m.PeerAddr)
+	moved := actual.PeerPort != 0 && actual.PeerPort != line.PeerPort
+	return line, !moved && (!listed || published.Unspecified())
 }

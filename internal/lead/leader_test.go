@@ -52,6 +52,7 @@ type stage struct {
 //	busy, free                   the replica takes no commands, or does again
 //	config                       shows /zookeeper/config
 //	wants SERVER LEVEL, older SERVER    a server wants a level; another does not know what a level is
+//	configured LINE …            the server.N lines of the leader's configuration
 //	knows SERVER LEVEL           the highest level that a server supports
 //	followers SERVER …           who gets the log
 func TestStories(t *testing.T) {
@@ -164,6 +165,8 @@ func (s *stage) run(f []string) {
 		s.l.Message(s.server(f[1]), AddressReport(f[2]))
 	case "wants":
 		s.wants[s.number(f[1])] = int(s.number(f[2]))
+	case "configured":
+		s.l.opts.Configured, _ = member.ParseConfig(strings.Join(f[1:], "\n"))
 	case "knows":
 		s.knows[s.number(f[1])] = byte(s.number(f[2]))
 	case "older":

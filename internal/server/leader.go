@@ -57,7 +57,11 @@ func (h *leaderHost) Reconfigure(target member.Lines, done func(zk.Code, error))
 	var members []replica.Member
 	for _, id := range target.IDs() {
 		line := target[id]
-		members = append(members, replica.Member{ServerID: member.Inside(id), PeerAddr: line.PeerAddr(), ClientAddr: line.ClientListen(), Observer: line.Observer})
+		addr := line.PeerAddr()
+		if line.Unspecified() {
+			addr = "" // keep the address at which the server is reached
+		}
+		members = append(members, replica.Member{ServerID: member.Inside(id), PeerAddr: addr, ClientAddr: line.ClientListen(), Observer: line.Observer})
 	}
 	h.rep.BeginReconfigure(members, func(err error) {
 		code := reconfigCode(err)
