@@ -99,6 +99,7 @@ type conn struct {
 	followed      bool    // the one that it takes its session from has ended
 	quietNs       int64   // readOnly: the server's age when its client was last heard
 	stats         connStats
+	stallLimit    time.Duration // of its handshake (stall.go); 0: none
 
 	removed bool // guarded by Server.mu
 }

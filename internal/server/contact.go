@@ -13,11 +13,13 @@ import (
 type contact struct {
 	askedNs atomic.Int64 // now() when the latest question was asked that has been answered
 	open    atomic.Int32 // questions without an answer
+	stall   stallClock
 }
 
 // renew asks once more. An answer proves no more than that its question has arrived; so one is asked each time, and not
 // only after the one before was answered.
 func (c *contact) renew(s *Server, now time.Duration) {
+	c.stall.probed(now)
 	if c.open.Load() >= maxContacts {
 		return
 	}
@@ -47,6 +49,7 @@ func (q *question) Done(result any, err error) {
 	c := &q.s.contact
 	c.open.Add(-1)
 	if err == nil {
+		c.stall.reset()
 		c.askedNs.Store(max(c.askedNs.Load(), q.askedNs)) // answers come one at a time
 	}
 }

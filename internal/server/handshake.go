@@ -40,6 +40,9 @@ func (c *conn) handshake() error {
 		c.srv.stats.Rejected.Add(1)
 		return c.refuse("no leader is known, or this server has not caught up with it yet")
 	}
+	if err := c.limitStall(req.TimeOut); err != nil {
+		return err
+	}
 	if !c.mayOpen(req.SessionID != 0) {
 		return c.refuse("too many sessions are being opened (connection_throttle_tokens)")
 	}
@@ -117,13 +120,15 @@ func (c *conn) catchUp(zxid int64) error {
 	if c.srv.leader.Load() == 0 {
 		return c.refuse("no leader is known, and it has seen more than this server")
 	}
-	b := &barrier{s: c.srv, done: make(chan barrierDone, 1)}
+	b := newBarrier(c.srv)
 	c.srv.reach(0, b)
 	switch d, ok := receive(&c.srv.runner, b.done, c.srv.cfg.HandshakeTimeout); {
 	case !ok:
 		return c.refuse("no majority answered within the time for a handshake")
 	case d.err != nil:
 		return d.err
+	case c.isDead(): // it must not end a newer connection of its session
+		return errEnded
 	case zxid > d.zxid:
 		c.srv.noisy.info("sent a client away: it has seen more than this server, so it must try another one",
 			"client", c, "seen", hex(zxid), "here", hex(d.zxid))
@@ -223,8 +228,12 @@ func (c *conn) openSession(req *wire.ConnectRequest) error {
 	return nil
 }
 
-// hasGivenUp says whether the client has hung up while it waited for its session. Its reader would notice only later.
+// hasGivenUp says whether the client has hung up, or was disconnected, while it waited for its session. Its reader would
+// notice only later.
 func (c *conn) hasGivenUp() (gone bool) {
+	if c.isDead() {
+		return true
+	}
 	sc, ok := c.nc.(syscall.Conn)
 	if !ok || c.srv.now()-c.acceptNs < int64(impatience) {
 		return false
@@ -247,6 +256,7 @@ func (o *opening) Done(result any, err error) {
 		c.kill("its session could not be opened: " + err.Error())
 		return
 	}
+	s.contact.stall.reset()
 	s.stats.ops[slotCreateSession].Add(1)
 	if o.attach {
 		s.stats.Reopened.Add(1)

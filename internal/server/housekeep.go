@@ -82,6 +82,10 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 	case c.state != stateOpen && age-time.Duration(c.acceptNs) > s.cfg.HandshakeTimeout:
 		c.srv.stats.LateHands.Add(1)
 		c.killLocked("it has not finished its handshake in time")
+	case c.state == stateHandshake && !c.closing && !slept && s.contact.stall.exceeds(c.stallLimit, age):
+		s.stats.Rejected.Add(1)
+		c.killLocked(reasonStalled)
+		s.spawn(c.hangUp) // its reader may be blocked in a barrier or in Propose, which a kill does not interrupt
 	case c.state == stateOpen && c.readOnly:
 		c.inspectReadOnlyLocked(age, heard, away == 0)
 	case c.state == stateOpen && c.takesReadOnly && s.IsReadOnly():

@@ -119,6 +119,11 @@ const (
 	// server.
 	impatience = 100 * time.Millisecond
 
+	// handshakeStallDivisor: a handshake is closed when no quorum has responded for this fraction of its session's
+	// timeout. Short sessions wait for up to minHandshakeStall, which is enough for the failover from a crashed leader.
+	handshakeStallDivisor = 5
+	minHandshakeStall     = 500 * time.Millisecond
+
 	// maxLinger and lingerTimeout bound what is read and thrown away after a last reply, so that closing does not
 	// destroy it.
 	maxLinger     = 1 << 20

@@ -50,16 +50,15 @@ func (s *Server) recentNs() int64 { return int64(ms(s.cfg.MinSessionTimeoutMs) /
 // reclaim takes a session over for the leader to know, unless it knows already.
 func (c *conn) reclaim(cmd *tree.Command) error {
 	s := c.srv
-	if cmd.Kind != tree.KindAttachSession || s.returns.isRecent(cmd.Session, s.now(), s.recentNs()) {
+	if cmd.Kind != tree.KindAttachSession {
 		return nil
 	}
-	b := &barrier{s: s, done: make(chan barrierDone, 1)}
+	if err := c.confirmQuorum(); err != nil || s.returns.isRecent(cmd.Session, s.now(), s.recentNs()) {
+		return err
+	}
+	b := newBarrier(s)
 	if err := s.rep.Propose(cmd.Append(nil), b); err != nil {
 		return err
 	}
-	d, ok := receive(&s.runner, b.done, s.cfg.HandshakeTimeout)
-	if !ok {
-		return c.refuse("no majority answered within the time for a handshake")
-	}
-	return d.err
+	return c.awaitStep(b)
 }

@@ -16,7 +16,8 @@ func TestEndOnItsWay(t *testing.T) {
 	end := tree.Command{Kind: tree.KindExpire, Term: testTerm, Sessions: []int64{c.session}}
 	e.hold()
 	go func() {
-		e.await(1) // the takeover
+		e.step(1, 1) // the quorum check
+		e.await(1)   // the takeover
 		if err := e.members[0].Propose(end.Append(nil), nil); err != nil {
 			t.Error(err)
 		}

@@ -137,7 +137,10 @@ func New(cfg Config) (*Server, error) {
 	if s.isMember() {
 		s.stats.Looked.Store(1)
 	}
-	s.standing.served = s.countAway
+	s.standing.served = func(away, since time.Duration) {
+		s.contact.stall.reset()
+		s.countAway(away, since)
+	}
 	s.standby.init(s)
 	s.sequences.srv = s
 	s.lead = s.newLeader()

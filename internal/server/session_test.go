@@ -124,7 +124,8 @@ func TestMove(t *testing.T) {
 	b, mark := wire.BeginFrame(nil)
 	req := wire.ConnectRequest{TimeOut: 10_000, SessionID: old.session, Passwd: old.passwd}
 	moved.write(endFrame(req.Append(b), mark))
-	e.await(1) // the attach is in the log
+	e.step(1, 1) // the quorum check
+	e.await(1)   // the attach is in the log
 	old.send(zk.OpSetData, setReq("/a", "late"))
 	e.step(2, 2)
 	e.release()

@@ -1,0 +1,76 @@
+package server
+
+import (
+	"io"
+	"sync/atomic"
+	"time"
+)
+
+// reasonStalled ends a handshake so that its client can try another server.
+const reasonStalled = "no quorum responds to this server, so the client should try another one"
+
+// stallClock measures how long this server has waited for a quorum without any response. Unlike contact.silence it does
+// not grow with latency: a slow ensemble that keeps responding is not stalled, however long a handshake queues.
+type stallClock struct {
+	sinceNs atomic.Int64 // now() plus one at the first probe since the last response; 0: none
+}
+
+// probed records that a request which needs a quorum is outstanding.
+func (c *stallClock) probed(now time.Duration) { c.sinceNs.CompareAndSwap(0, int64(now)+1) }
+
+// reset records progress.
+func (c *stallClock) reset() { c.sinceNs.Store(0) }
+
+// exceeds reports whether the stall is longer than limit; 0 is no limit.
+func (c *stallClock) exceeds(limit, now time.Duration) bool {
+	since := c.sinceNs.Load()
+	return limit != 0 && since != 0 && now-time.Duration(since-1) > limit
+}
+
+// handshakeStallLimit is the longest stall that a handshake waits out, given the session timeout that its client
+// requested. A standalone server has no limit: its clients have no other server to try.
+func handshakeStallLimit(cfg *Config, timeoutMs int32) time.Duration {
+	if cfg.alone() {
+		return 0
+	}
+	timeout := ms(min(max(timeoutMs, cfg.MinSessionTimeoutMs), cfg.MaxSessionTimeoutMs))
+	return max(timeout/handshakeStallDivisor, min(minHandshakeStall, timeout*2/3))
+}
+
+// limitStall sets how long c's handshake waits for a quorum, and refuses it if the server has already waited longer.
+func (c *conn) limitStall(timeoutMs int32) error {
+	s := c.srv
+	limit := handshakeStallLimit(&s.cfg, timeoutMs)
+	if s.contact.stall.exceeds(limit, s.Age()) {
+		s.stats.Rejected.Add(1)
+		return c.refuse(reasonStalled)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stallLimit = limit
+	return nil
+}
+
+// confirmQuorum precedes the attach of a session. A proposal can't be withdrawn: one made without a quorum would commit
+// when the partition heals, and take the session from the server that its client has found meanwhile.
+func (c *conn) confirmQuorum() error {
+	if c.srv.cfg.alone() {
+		return nil
+	}
+	b := newBarrier(c.srv)
+	c.srv.rep.ReadIndex(b)
+	return c.awaitStep(b)
+}
+
+// awaitStep waits for a step of the handshake, and fails if the connection has ended meanwhile.
+func (c *conn) awaitStep(b *barrier) error {
+	switch d, ok := receive(&c.srv.runner, b.done, c.srv.cfg.HandshakeTimeout); {
+	case !ok:
+		return c.refuse("no majority answered within the time for a handshake")
+	case d.err != nil:
+		return d.err
+	case c.hasGivenUp():
+		return io.EOF
+	}
+	return nil
+}
