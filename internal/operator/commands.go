@@ -36,7 +36,7 @@ var commands = []command{
 	{names: []string{"ruok"}, serving: true, run: func(*Operator, *call) {}},
 	{names: []string{"server_stats", "srvr"}, serving: true, run: func(o *Operator, c *call) { o.putSrvr(c) }},
 	{names: []string{"set_trace_mask", "stmk"}, run: (*Operator).setTraceMask},
-	{names: []string{"snapshot", "snap"}, serving: true, run: (*Operator).snapshot, auth: true},
+	{names: []string{"snapshot", "snap"}, run: (*Operator).snapshot, auth: true}, // checks for a quorum itself
 	{names: []string{"stat_reset", "srst"}, serving: true, run: func(o *Operator, _ *call) { o.srv.ResetStats() }},
 	{names: []string{"stats", "stat"}, serving: true, run: (*Operator).putStat},
 	{names: []string{"system_properties", "sysp"}, run: (*Operator).putProperties},

@@ -29,6 +29,9 @@ const (
 	restoreStall = 30 * time.Second
 	stageRetry   = 10 * time.Millisecond
 
+	// snapshotBarrierTimeout is how long the snapshot command waits for a quorum: enough for a failover.
+	snapshotBarrierTimeout = 5 * time.Second
+
 	// rivalEvery is how often ZooKeeper's old servers are asked whether one leads again, and rivalTimeout how long one may take to
 	// answer. One that did lead counts as leading until it has not answered rivalSilences times in a row: it may be busy.
 	rivalEvery    = 30 * time.Second

@@ -7,7 +7,13 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"gopherwood/internal/server"
 )
+
+// noQuorumRemedy is what to do when a snapshot fails for lack of a quorum.
+const noQuorumRemedy = "retry when the ensemble has a quorum. If the quorum is lost for good, run `gopherwood cluster recover`; " +
+	"for a possibly stale copy, run `gopherwood cluster backup --allow-stale`"
 
 // gate admits one snapshot at a time, and one per interval.
 type gate struct {
@@ -35,9 +41,18 @@ func (g *gate) leave() {
 
 // snapshot is a command that streams the server's state in the format of docs/format/tree-snapshot.md (ZOOKEEPER-4570).
 // The state is that of one moment; taking it stops nobody for longer than it takes to note which pages there are.
+// It is used as a backup, so it holds every write that was acknowledged before the request.
 func (o *Operator) snapshot(c *call) {
 	if o.cfg.NoSnapshot {
 		c.fail(http.StatusServiceUnavailable, "the command is switched off by admin.snapshot.enabled")
+		return
+	}
+	if err := server.ReadBarrier(o.srv, snapshotBarrierTimeout); err != nil { // first, so that a retry is not rate limited
+		o.snapshotErrors.Add(1)
+		c.fail(http.StatusServiceUnavailable, "a snapshot could miss acknowledged writes: "+err.Error()+"; "+noQuorumRemedy)
+		return
+	}
+	if !o.mayAll(c) { // again: the first check may have seen a stale ACL, or the empty tree of a server that is starting
 		return
 	}
 	if !o.snapshots.enter(o.cfg.Interval) {
