@@ -134,6 +134,12 @@ func (b *bottle) disembark(s *stage, c *crew) *history.History {
 // play is one round.
 func (b *bottle) play(p Plan) {
 	b.Logf("round %d of seed %d:\n%v", b.round, b.seed, p)
+	stop := watchFreezes()
+	defer func() {
+		if f := stop(); f.total > 0 || b.Failed() {
+			b.Logf("round %d: %v", b.round, f)
+		}
+	}()
 	s := b.newStage()
 	c := b.embark(s)
 	if err := b.d.carryOut(p); err != nil {

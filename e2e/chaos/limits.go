@@ -17,6 +17,9 @@ const (
 	giveUpLimit = 2 * time.Second
 	// maxAhead is how far ahead another monotonic clock is at most.
 	maxAhead = 30 * 24 * time.Hour
+	// freezeTick is how often the test process checks that it runs; a gap of minFreeze or more is reported.
+	freezeTick = 100 * time.Millisecond
+	minFreeze  = time.Second
 	// perPath bounds porcupine's search for one path.
 	perPath = 5 * time.Second
 
