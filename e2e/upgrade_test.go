@@ -125,14 +125,24 @@ func equal(t *testing.T, e *ensemble.Ensemble) {
 	t.Fatalf("the servers have different states: %q", seen)
 }
 
-// TestUpgrade exchanges the servers of an ensemble one by one, from the released version to today's and back, while clients work: no session ends, no write is lost,
+// TestUpgrade exchanges the servers of an ensemble one by one, from each released version to today's and back, while clients work: no session ends, no write is lost,
 // and all states are equal. GOPHERWOOD_E2E_ROUNDS is how often.
 func TestUpgrade(t *testing.T) {
+	forEachRelease(t, upgradeAndDowngrade)
+}
+
+func forEachRelease(t *testing.T, test func(*testing.T, ensemble.Target)) {
 	need(t)
 	if target() != ensemble.Gopherwood {
 		t.Skip("there is one way only, from Gopherwood to Gopherwood")
 	}
-	e := ensemble.Start(t, ensemble.Options{Target: ensemble.Released, Servers: 3})
+	for _, release := range []ensemble.Target{ensemble.FirstRelease, ensemble.Released} {
+		t.Run(string(release), func(t *testing.T) { test(t, release) })
+	}
+}
+
+func upgradeAndDowngrade(t *testing.T, release ensemble.Target) {
+	e := ensemble.Start(t, ensemble.Options{Target: release, Servers: 3})
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Minute)
 	defer cancel()
 	first, err := client.Connect(ctx, e.Connect(), client.Options{})
@@ -160,7 +170,7 @@ func TestUpgrade(t *testing.T) {
 		})
 	}
 	for round := range rounds(t) {
-		for _, next := range []ensemble.Target{ensemble.Gopherwood, ensemble.Released} {
+		for _, next := range []ensemble.Target{ensemble.Gopherwood, release} {
 			for _, s := range e.Servers {
 				if err := s.Terminate(); err != nil {
 					t.Error(err)
@@ -192,5 +202,57 @@ func TestUpgrade(t *testing.T) {
 		}
 		longest, acked = max(longest, w.longest), acked+w.acked
 	}
-	t.Logf("FIGURE upgrade: %d servers exchanged, %d writes acknowledged, none lost; the longest took %v", 6*rounds(t), acked, longest)
+	t.Logf("FIGURE upgrade from %s: %d servers exchanged, %d writes acknowledged, none lost; the longest took %v", release, 6*rounds(t), acked, longest)
+}
+
+// TestUpgradeKeepsMembers changes the voters by command under a released binary. The server lists are never edited, so
+// neither the upgrade nor a later restart may undo that.
+func TestUpgradeKeepsMembers(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release ensemble.Target) {
+		for _, c := range []struct {
+			command         string
+			joiners, voters int
+		}{{"add", 1, 4}, {"remove", 0, 3}} {
+			t.Run(c.command, func(t *testing.T) {
+				t.Parallel()
+				e := ensemble.Start(t, ensemble.Options{Target: release, Servers: 4, Joiners: c.joiners})
+				voters := e.Servers[:c.voters]
+				eventually(t, "cluster "+c.command, func() error {
+					_, err := clusterCommand(t, e.Servers, c.command, "4")
+					if differs := checkVoters(t, voters); differs != nil {
+						return errors.Join(err, differs)
+					}
+					return nil
+				})
+				if c.command == "remove" { // it returns as a learner, which the leader could promote
+					e.Servers[3].Kill()
+					removeDisk(t, e.Servers[3])
+				}
+				for _, s := range e.Servers {
+					noError(t, s.Use(ensemble.Gopherwood))
+				}
+				for range 2 { // the first start records the list, and the second compares with it
+					for _, s := range e.Servers {
+						restartServers(t, s)
+					}
+					for end := time.Now().Add(unchangedFor); time.Now().Before(end); time.Sleep(retryEvery) {
+						noError(t, checkVoters(t, voters))
+					}
+				}
+				eventually(t, "the difference is reported", func() error {
+					if metric(t, e.Servers[0], "server_list_differences") == 0 {
+						return errors.New("server_list_differences is 0")
+					}
+					return nil
+				})
+			})
+		}
+	})
+}
+
+// TestUpgradeByRecovery follows the runbook with the current binary after a released one has lost its quorum.
+func TestUpgradeByRecovery(t *testing.T) {
+	forEachRelease(t, func(t *testing.T, release ensemble.Target) {
+		quorumLoss{from: release, killSurvivor: true}.run(t, readRunbook(t))
+	})
 }

@@ -49,7 +49,7 @@ func packReleased() error {
 	if err != nil {
 		return err
 	}
-	program, err := ensemble.Binary(ensemble.Released)
+	program, err := ensemble.Binary(ensemble.FirstRelease)
 	if err != nil {
 		return err
 	}

@@ -154,7 +154,7 @@ func (e *Ensemble) prepare(s *Server, o Options) error {
 			return err
 		}
 	}
-	config := filepath.Join(s.Dir, "zoo.cfg")
+	config := s.ConfigPath()
 	if err := os.WriteFile(config, []byte(e.config(s, o)), 0o644); err != nil {
 		return err
 	}

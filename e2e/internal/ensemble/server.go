@@ -51,6 +51,9 @@ func (s *Server) AdminURL() string { return fmt.Sprintf("http://%s:%d", s.Host, 
 // LogPath is the file that holds what the server printed, over all its starts.
 func (s *Server) LogPath() string { return filepath.Join(s.Dir, "log") }
 
+// ConfigPath is the server's zoo.cfg.
+func (s *Server) ConfigPath() string { return filepath.Join(s.Dir, "zoo.cfg") }
+
 // DataDir is where the server keeps its data.
 func (s *Server) DataDir() string { return filepath.Join(s.Dir, "data") }
 

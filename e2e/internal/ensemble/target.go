@@ -18,7 +18,9 @@ const (
 	Gopherwood Target = "gopherwood"
 	// GopherwoodRace is the same built with the race detector.
 	GopherwoodRace Target = "gopherwood-race"
-	// Released is the server as it was released last, built from the repository's history.
+	// FirstRelease is the first released server, built from the repository's history.
+	FirstRelease Target = "gopherwood-first-release"
+	// Released is the latest released server, built likewise.
 	Released Target = "gopherwood-released"
 	// ZooKeeper is Apache ZooKeeper from the libraries of the Java suites.
 	ZooKeeper Target = "zookeeper"
@@ -70,8 +72,8 @@ func Binary(target Target) (string, error) {
 		return "", err
 	}
 	path := filepath.Join(root, ".cache", "bin", string(target))
-	if target == Released {
-		if root, err = releasedSources(root); err != nil {
+	if commit, ok := releaseCommits[target]; ok {
+		if root, err = releasedSources(root, commit); err != nil {
 			return "", err
 		}
 	}
@@ -79,7 +81,7 @@ func Binary(target Target) (string, error) {
 	switch target {
 	case GopherwoodRace:
 		args, cgo = append(args, "-race"), "CGO_ENABLED=1"
-	case Released:
+	case FirstRelease, Released:
 		args = append(args, "-pgo=off") // it need not be fast, but soon there
 	}
 	cmd := exec.Command("go", append(args, "./cmd/gopherwood")...)
@@ -94,25 +96,25 @@ func Binary(target Target) (string, error) {
 	return path, nil
 }
 
-// releasedCommit is what the Released target is built from.
-const releasedCommit = "c9c0059"
+// releaseCommits are what the released targets are built from.
+var releaseCommits = map[Target]string{FirstRelease: "c9c0059", Released: "88874ed"}
 
 // releasedSources lays the released sources into the cache and returns their folder.
-func releasedSources(root string) (string, error) {
-	dir := filepath.Join(root, ".cache", "released", releasedCommit)
+func releasedSources(root, commit string) (string, error) {
+	dir := filepath.Join(root, ".cache", "released", commit)
 	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
 		return dir, nil
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", err
 	}
-	lay := exec.Command("sh", "-c", `git archive "$1" | tar -x -C "$2"`, "sh", releasedCommit, dir)
+	lay := exec.Command("sh", "-c", `git archive "$1" | tar -x -C "$2"`, "sh", commit, dir)
 	lay.Dir = root
 	if out, err := lay.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("ensemble: the released sources: %w\n%s", err, out)
 	}
 	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err != nil {
-		return "", fmt.Errorf("ensemble: this clone does not have commit %s; fetch the whole history", releasedCommit)
+		return "", fmt.Errorf("ensemble: this clone does not have commit %s; fetch the whole history", commit)
 	}
 	return dir, nil
 }
