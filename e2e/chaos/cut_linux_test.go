@@ -1,6 +1,7 @@
 package chaos
 
 import (
+	"os"
 	"testing"
 	"time"
 
@@ -11,6 +12,9 @@ import (
 // TestLongCut: all links between the servers are cut for so long that the kernel sends again only now and then. When they are whole, the ensemble serves at
 // once, and not after the next of those pauses.
 func TestLongCut(t *testing.T) {
+	if os.Getenv("GOPHERWOOD_E2E") == "" {
+		t.Skip("end-to-end tests run with `make e2e` (GOPHERWOOD_E2E=1)")
+	}
 	if noSandbox != nil {
 		t.Skip(noSandbox)
 	}
