@@ -90,6 +90,11 @@ func (n *Node) receiveReport(from member.ID, body []byte) {
 	if !ok || r.to != n.cfg.RaftID {
 		return
 	}
+	if r.applied.term != n.applied.term {
+		// Only entries of one term prove that two logs share a prefix. The last member with writes that the others lost
+		// must stop as forked, and not be told that its state is wrong.
+		r.digests = nil
+	}
 	n.reports.add(from, r)
 	if !planted.OldDirectoryTrusted.On() {
 		n.checkRollback(from, r.witnessed)
