@@ -58,6 +58,19 @@ func (r *Replica) dialPeers() {
 	r.transport.SetAlternates(r.addresses())
 }
 
+// dialled is peer.Config.Dialled. What was sent to the server before the connection was open has been dropped.
+func (r *Replica) dialled(server uint16, err error) {
+	if r.fencing.dialled(server, err); err != nil {
+		return
+	}
+	r.call(func() {
+		if r.node != nil {
+			r.node.PeerReachable()
+			r.lists.send()
+		}
+	}, nil)
+}
+
 // followPort listens on the port that the ensemble has for this server, if a reconfiguration has changed it. Until that
 // succeeds the others can't connect, and so it is tried again.
 func (r *Replica) followPort() {

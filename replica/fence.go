@@ -73,7 +73,7 @@ func (f *fencing) strangers() []uint16 {
 	return slices.Sorted(maps.Keys(f.foreign))
 }
 
-// dialled is peer.Config.Dialled.
+// dialled takes the outcome of an attempt to connect.
 func (f *fencing) dialled(server uint16, err error) {
 	refusal := peer.Refusal(0)
 	if e, ok := errors.AsType[*peer.RefusedError](err); ok {

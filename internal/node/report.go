@@ -74,6 +74,10 @@ func (n *Node) tickReports() {
 	}
 }
 
+// PeerReachable says that messages to some member are no longer dropped. That may be later than PeerUp, and the member
+// needs a report before it votes or accepts entries.
+func (n *Node) PeerReachable() { n.reports.due = true }
+
 func (n *Node) sendReports() {
 	n.reports.due, n.reports.sent = false, n.applied
 	r := report{applied: n.applied, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own}
