@@ -54,6 +54,8 @@ const (
 	// defaultHandshakeTimeout bounds the handshake, from the first byte to the last, on both sides.
 	defaultHandshakeTimeout = 5 * time.Second
 	dialTimeout             = 3 * time.Second
+	// redialAfter is how long a dial runs before a sign of life from the peer restarts it.
+	redialAfter = 20 * time.Millisecond
 	// backoffMin and backoffMax bound the pause between attempts to connect; the first follows a loss at once.
 	backoffMin = 10 * time.Millisecond
 	backoffMax = 500 * time.Millisecond

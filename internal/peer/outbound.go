@@ -206,9 +206,7 @@ func backoff(attempts int) time.Duration {
 
 // connect dials, greets and makes the connection the one that Send uses.
 func (p *outbound) connect(addr string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(p.ctx, dialTimeout)
-	defer cancel()
-	conn, err := p.t.cfg.Dial(ctx, addr)
+	conn, err := p.dial(addr)
 	if err != nil {
 		return nil, err
 	}
