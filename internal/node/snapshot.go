@@ -81,7 +81,7 @@ func (n *Node) maybeSnapshot() {
 	if n.Calm() && n.snap.err == nil && n.commands-n.snap.at >= uint64(limit/bytesPerCalmCommand) {
 		limit /= calmShare
 	}
-	if n.storage.BytesSince(n.snap.index) > limit {
+	if n.storage.BytesSince(n.snap.index) > limit || n.snap.err != nil { // only a success clears a reported failure
 		if err := n.TakeSnapshot(); err != nil {
 			n.log.Error("a snapshot is due, but can't be taken now", "error", err)
 		}
