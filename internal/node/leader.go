@@ -149,6 +149,7 @@ func (n *Node) Status() Status {
 		ms := MemberStatus{Member: m, Connected: n.connected[m.RaftID] || m.RaftID == n.cfg.RaftID}
 		if p, ok := s.Progress[uint64(m.RaftID)]; ok {
 			ms.Match, ms.Active = p.Match, p.RecentActive || m.RaftID == n.cfg.RaftID
+			ms.Connected = ms.Connected && (ms.Active || n.heardOf(m.RaftID)) // a frozen process keeps its sockets open
 		}
 		st.Members = append(st.Members, ms)
 	}
