@@ -75,18 +75,31 @@ func (n *Node) observes(m *peer.Member) bool {
 	return m.Observer
 }
 
-// forgetGuests proposes to remove a guest that has not been heard of for long.
+// superseded reports whether m is a silent observer whose server has come back as another one. addLearner leaves it in
+// place if the successor joins at once, or right after an election.
+func (n *Node) superseded(m *peer.Member) bool {
+	return m.Observer && !n.heardOf(m.RaftID) && slices.ContainsFunc(n.state.members, func(k peer.Member) bool {
+		return k.ServerID == m.ServerID && k.Observer && n.heardOf(k.RaftID)
+	})
+}
+
+// forgetGuests proposes to remove a guest that has not been heard of for long, or a superseded observer.
 func (n *Node) forgetGuests() {
 	if !n.intake.ready || n.changing() {
 		return
 	}
 	for i := range n.state.members {
 		m := &n.state.members[i]
-		if n.isGuest(m) && n.ticks-max(n.active[m.RaftID], n.leadTick) > guestGoneTicks {
+		switch {
+		case n.isGuest(m) && n.ticks-max(n.active[m.RaftID], n.leadTick) > guestGoneTicks:
 			n.log.Info("a server that followed the ensemble as a guest is gone, and is removed", "server", m.RaftID.Number(), "raft", m.RaftID.String())
-			n.proposeConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{change(pb.ConfChangeRemoveNode, m.RaftID)}})
-			return
+		case n.superseded(m):
+			n.log.Info("an observer has rejoined with a new data directory; its former incarnation is removed", "server", m.RaftID.Number(), "raft", m.RaftID.String())
+		default:
+			continue
 		}
+		n.proposeConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{change(pb.ConfChangeRemoveNode, m.RaftID)}})
+		return
 	}
 }
 
