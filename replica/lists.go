@@ -183,6 +183,9 @@ func (l *lists) apply() {
 	if plan == nil {
 		return
 	}
+	if plan[l.r.cfg.ServerID].Role == membership.None && l.handOver(plan) {
+		return
+	}
 	var target []peer.Member
 	for _, id := range plan.IDs() {
 		target = append(target, peer.Member{ServerID: id, PeerAddr: plan[id].Addr, Observer: plan[id].Role == membership.Observer})
@@ -195,6 +198,15 @@ func (l *lists) apply() {
 		l.obstacle = err.Error()
 		l.r.log.Info("a majority of the voters has an edited server list, but the change has to wait", "members", describe(target), "reason", err)
 	}
+}
+
+// handOver transfers leadership to a voter that stays. A leader that is to leave can't wait for new servers first: it is
+// not in their lists, so they never ask it to let them join.
+func (l *lists) handOver(plan membership.List) bool {
+	return slices.ContainsFunc(plan.IDs(), func(id uint16) bool {
+		_, current := l.reports(l.changed)[id]
+		return current && plan[id].Role == membership.Voter && l.r.node.TransferTo(id)
+	})
 }
 
 // warn logs differences between the own list and the members once they have lasted for a moment, and again now and then.
