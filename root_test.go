@@ -40,7 +40,7 @@ const lattice = `
 6 programs  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain
 6 programs  cmd/gopherwood  scripts/module-path
 6 judges    internal/history
-7 proofs    internal/ark/codec/codectest  internal/fakezk  internal/sim  internal/sim/move  internal/sim/ark  internal/certs/certtest  internal/textfile/texttest  internal/sock/socktest  internal/tree/treetest
+7 proofs    internal/ark/codec/codectest  internal/fakezk  internal/sim  internal/sim/move  internal/sim/ark  internal/sim/ops  internal/certs/certtest  internal/textfile/texttest  internal/sock/socktest  internal/tree/treetest
 7 proofs    internal/server/servertest
 8 kits      replica/replicatest
 7 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw

@@ -14,6 +14,8 @@ const (
 	OldDirectoryTrusted  Bug = "old-directory-trusted"  // a data directory that went back in time votes and campaigns
 	ChangeReportedEarly  Bug = "change-reported-early"  // a membership change counts as complete when only the leader knows it
 	RetentionIgnored     Bug = "retention-ignored"      // two snapshots are kept, whatever is configured
+	SequenceWraps        Bug = "sequence-wraps"         // an exhausted sequence counter gives negative names
+	HandshakeUnanswered  Bug = "handshake-unanswered"   // a server without quorum leaves handshakes waiting
 )
 
 // Recovery lists them.
@@ -21,5 +23,6 @@ func Recovery() []Bug {
 	return []Bug{
 		BackupWithoutQuorum, RecoverCommittedOnly, RestoreKeepsSessions, RestoreReusesZxids, OldMembersNotFenced, LeaderDigestWins,
 		EditedListsIgnored, UneditedListsCount, DoctorIgnoresLists, OldDirectoryTrusted, ChangeReportedEarly, RetentionIgnored,
+		SequenceWraps, HandshakeUnanswered,
 	}
 }

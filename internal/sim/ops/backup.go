@@ -1,0 +1,151 @@
+package ops
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"time"
+
+	"gopherwood/internal/raftlog"
+	"gopherwood/internal/recovery"
+	"gopherwood/replica"
+)
+
+// backup is a file and the writes that it must hold.
+type backup struct {
+	data     []byte
+	required []string
+}
+
+// tryBackup may fail, but a backup that succeeds is complete.
+func (op *operator) tryBackup(id uint16) error {
+	p := op.hosts[id].process
+	if p == nil {
+		return errKilled
+	}
+	required := op.ledger.required(op.ensemble)
+	var file bytes.Buffer
+	err := op.call(func(ctx context.Context) error {
+		_, err := p.replica.Backup(ctx, &file)
+		return err
+	})
+	op.trace.printf("backup of server %d: error %v", id, err)
+	if err == nil {
+		op.keep(backup{file.Bytes(), required})
+	}
+	return err
+}
+
+func (op *operator) keep(b backup) {
+	op.checkBackup(b)
+	op.backups = append(op.backups, b)
+}
+
+func (op *operator) takeBackup() {
+	id := pick(op.rng, op.members.ids())
+	op.until(func() bool { return op.tryBackup(id) == nil }, "a backup of server %d succeeds", id)
+}
+
+func backUpUnderLoad(op *operator) {
+	for range 3 {
+		op.pause(2 * time.Second)
+		op.takeBackup()
+	}
+}
+
+// backUpWithoutQuorum asks a member that is cut off, or the only one that was restarted after all have crashed.
+func backUpWithoutQuorum(op *operator) {
+	op.faults.limit(mildFaults)
+	id := pick(op.rng, op.members.ids())
+	if op.oneIn(2) {
+		op.count("backup: cut off", id)
+		defer op.net.isolate(id)()
+		op.awaitWrites()
+	} else {
+		op.count("backup: sole survivor", id)
+		op.awaitWrites()
+		op.crash(op.members.ids()...)
+		op.start(id)
+		op.pause(time.Second)
+	}
+	if err := op.tryBackup(id); !errors.Is(err, replica.ErrNoQuorum) {
+		op.fatalf("a backup without quorum returned %v", err)
+	}
+	p, applied := op.hosts[id].process, op.hosts[id].status().Applied
+	var file bytes.Buffer
+	op.must(op.call(func(ctx context.Context) error {
+		_, err := p.replica.BackupStale(ctx, &file)
+		return err
+	}), "stale backup")
+	op.keep(backup{file.Bytes(), op.requiredUpTo(applied)})
+}
+
+func (op *operator) requiredUpTo(index uint64) []string {
+	return op.ledger.requiredAt(op.ensemble, func(at position) bool { return at.index <= index })
+}
+
+func (b backup) restore(o recovery.Options) error {
+	_, err := recovery.Restore(o, bytes.NewReader(b.data))
+	return err
+}
+
+// restoreBackup goes back to one of the run's backups, and perhaps a second time: to the same or another one.
+func restoreBackup(op *operator) {
+	for range 1 + op.rng.IntN(2) {
+		op.takeBackup()
+		op.awaitWrites()
+	}
+	for round := range 1 + op.rng.IntN(2) {
+		if round > 0 {
+			op.count("restore: twice")
+			op.awaitMembers()
+			op.awaitWrites()
+		}
+		b, id := pick(op.rng, op.backups), pick(op.rng, op.members.voters())
+		op.crash(op.members.ids()...)
+		op.replaceEnsemble(id, op.rebuild(id, op.newDisk(), b.restore), b.required)
+	}
+}
+
+// restoreSnapshot goes back to one of the snapshot files that a server retains.
+func restoreSnapshot(op *operator) {
+	resume := op.faults.limit(noFaults)
+	h := op.hosts[pick(op.rng, op.members.voters())]
+	for range op.retain + 1 {
+		op.verify() // which writes, so that the next snapshot is a new one
+		op.must(op.call(h.process.replica.Snapshot), "snapshot")
+	}
+	op.awaitWrites()
+	op.until(func() bool { return len(filesIn(h.disk, logDir, ".snap")) == op.retain },
+		"server %d retains %d snapshots", h.id, op.retain)
+	op.stop(op.members.ids()...)
+	resume()
+
+	disk := op.newDisk()
+	op.copyData(h.disk, disk, sourcesDir) // the log next to a snapshot says which ensemble is to be fenced
+	name := pick(op.rng, filesIn(disk, sourcesDir+"/log", ".snap"))
+	snapshot, err := raftlog.ReadSnapshot(bytes.NewReader(op.readFile(disk, name)), name)
+	op.must(err, "read a snapshot")
+	defer snapshot.Close()
+	disk = op.rebuild(h.id, disk, func(o recovery.Options) error {
+		_, err := recovery.RestoreFile(o, name)
+		return err
+	})
+	op.replaceEnsemble(h.id, disk, op.requiredUpTo(snapshot.Meta().GetIndex()))
+}
+
+// restoreByMistake restores a backup on one server while the others are healthy. It has to stop, and they must not.
+func restoreByMistake(op *operator) {
+	op.takeBackup()
+	op.settle() // without a quorum among the others it would be a legitimate restore
+	h := op.hosts[pick(op.rng, op.members.voters())]
+	op.stop(h.id)
+	op.awaitWrites()
+	op.setDisk(h.id, op.rebuild(h.id, op.newDisk(), pick(op.rng, op.backups).restore))
+	op.ledger.forbid(ensembleOn(h.disk), "a server that was restored next to a healthy ensemble")
+	h.mayExit = isFenced
+	for range 2 {
+		op.start(h.id)
+		op.awaitExit("its ensemble is still running", h.id)
+	}
+}

@@ -1,0 +1,125 @@
+package ops
+
+import (
+	"bytes"
+	"slices"
+	"time"
+
+	"gopherwood/internal/vfs"
+)
+
+// replaceDisk gives one member an empty disk, and perhaps another while it rejoins.
+func replaceDisk(op *operator) {
+	id := pick(op.rng, op.members.ids())
+	for range 1 + op.rng.IntN(2) {
+		op.crash(id)
+		op.pause(time.Second)
+		op.startEmpty(op.members, id)
+		op.pause(3 * time.Second)
+	}
+}
+
+// corruptDisk flips a bit of a synced write in a stopped member's log.
+func corruptDisk(op *operator) {
+	resume := op.faults.limit(noFaults)
+	h := op.hosts[pick(op.rng, op.members.ids())]
+	next := len(op.ledger.required(op.ensemble))
+	op.awaitWrites()
+	path := op.ledger.required(op.ensemble)[next]
+	op.stop(h.id)
+	for _, name := range filesIn(h.disk, logDir, ".log") {
+		if at := bytes.Index(op.readFile(h.disk, name), []byte(path)); at >= 0 {
+			op.count("corrupt: log", name)
+			op.must(h.disk.FlipBit(name, int64(at), 0), "flip a bit")
+		}
+	}
+	resume()
+	op.start(h.id)
+	op.pause(3 * time.Second)
+}
+
+// corruptState makes one member apply a write wrongly. That member has to stop, and no other.
+func corruptState(op *operator) {
+	op.faults.limit(mildFaults) // it takes a running majority to outvote it
+	h := op.awaitLeader()
+	if op.oneIn(2) {
+		op.count("corrupt: leader", h.id)
+	} else {
+		h = op.hosts[pick(op.rng, except(op.members.ids(), h.id))]
+		op.count("corrupt: follower", h.id)
+	}
+	h.mayExit = isDiverged
+	h.process.corruptNext.Store(true)
+	op.awaitExit("its state has diverged", h.id)
+	op.awaitWrites()
+}
+
+// revert gives a stopped server an earlier copy of its disk.
+func (op *operator) revert(id uint16, old *vfs.Mem) {
+	op.trace.printf("give server %d an old copy of its disk", id)
+	op.setDisk(id, old)
+	op.hosts[id].mayExit = isRolledBack
+}
+
+// oldCopy brings back an old copy of one data directory while the other members run.
+func oldCopy(op *operator) { op.startOldCopy(pick(op.rng, op.members.voters())) }
+
+func (op *operator) startOldCopy(id uint16) {
+	old := clone(op.hosts[id].disk)
+	op.awaitWrites()
+	op.settle()
+	op.wait(2 * time.Second) // members report their progress once a second
+	op.crash(id)
+	op.pause(2 * time.Second)
+	op.revert(id, old)
+	op.start(id)
+	op.awaitExit("its directory went back in time", id)
+}
+
+// loseMajorityOfCopies has writes acknowledged by a bare majority, crashes all servers, and reverts one of that
+// majority. So the stale voters could elect a leader, and only the witnesses have the writes.
+func (op *operator) loseMajorityOfCopies() (stale, witnesses []uint16) {
+	op.faults.limit(noFaults)
+	voters := op.shuffled(op.members.voters())
+	stale, witnesses = voters[:len(voters)/2+1], voters[len(voters)/2+1:]
+	old := clone(op.hosts[stale[0]].disk)
+	op.stop(except(op.members.ids(), append([]uint16{stale[0]}, witnesses...)...)...)
+	op.awaitWrites()
+	op.awaitWrites()
+	op.crash(op.members.ids()...)
+	op.revert(stale[0], old)
+	return stale, witnesses
+}
+
+// oldCopyInMajority starts the witnesses together with the stale majority. No write may be lost.
+func oldCopyInMajority(op *operator) {
+	stale, witnesses := op.loseMajorityOfCopies()
+	op.start(witnesses...)
+	op.pause(time.Second)
+	op.start(stale...)
+	if leader := op.awaitLeader().id; slices.Contains(stale, leader) {
+		op.fatalf("server %d was elected although it lacks acknowledged writes", leader)
+	}
+	op.awaitWrites()
+}
+
+// oldCopyWithoutWitness lets the stale majority elect a leader, which nothing can prevent. The witness has to stop when
+// it returns, and a recovery from its disk brings the lost writes back.
+func oldCopyWithoutWitness(op *operator) {
+	stale, witnesses := op.loseMajorityOfCopies()
+	op.wait(time.Second)
+	op.ledger.update(op.ensemble, func(h *history) { h.forked = true })
+	witness := op.hosts[witnesses[0]]
+	held := op.heldOn(witness.disk)
+	op.start(stale...)
+	op.awaitReady(stale...)
+	op.pause(quietTime)
+	witness.mayExit = isFenced
+	op.start(witness.id)
+	op.awaitExit("the leader lacks its writes", witness.id)
+	if now := op.heldOn(witness.disk); len(now) < len(held) {
+		op.fatalf("the only server with %d acknowledged writes has given them up", len(held)-len(now))
+	}
+	op.stop(stale...)
+	op.recoverOn(witness.id, witnesses)
+}

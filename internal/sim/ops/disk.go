@@ -1,0 +1,155 @@
+package ops
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"path"
+	"strings"
+	"time"
+
+	"gopherwood/internal/server"
+	"gopherwood/internal/vfs"
+)
+
+// Where a server keeps its data.
+const (
+	dataDir = "/data"
+	logDir  = dataDir + "/log"
+)
+
+// slowDisk delays the appends to a process's Raft log. Other writes take no time: some are made under a mutex, and
+// virtual time stands still while a goroutine waits for one.
+type slowDisk struct {
+	vfs.FS
+	p *process
+}
+
+// OpenLog implements vfs.FS.
+func (d slowDisk) OpenLog(name string, create bool) (vfs.File, bool, error) {
+	f, direct, err := d.FS.OpenLog(name, create)
+	if err == nil && !strings.Contains(strings.ToLower(name), "watermark") {
+		f = slowFile{f, d.p}
+	}
+	return f, direct, err
+}
+
+// Open implements vfs.FS.
+func (d slowDisk) Open(name string) (vfs.File, error) {
+	f, err := d.FS.Open(name)
+	if err == nil && strings.HasSuffix(name, ".log") {
+		f = slowFile{f, d.p}
+	}
+	return f, err
+}
+
+type slowFile struct {
+	vfs.File
+	p *process
+}
+
+// WriteAt implements vfs.File. The header and the zeros of a new segment are not appends.
+func (f slowFile) WriteAt(b []byte, off int64) (int, error) {
+	if off > 0 && !isZero(b[:min(len(b), vfs.SectorSize)]) {
+		sleep(f.p.ctx, time.Duration(f.p.diskLatency.Load()))
+	}
+	return f.File.WriteAt(b, off)
+}
+
+// ReadAt implements vfs.File. A process outlives a power cut until the next step, and Raft panics if it can't read its
+// log. So the process is disconnected, and the power returns for this read.
+func (f slowFile) ReadAt(b []byte, off int64) (int, error) {
+	n, err := f.File.ReadAt(b, off)
+	for errors.Is(err, vfs.ErrPowerOff) {
+		f.p.disconnect()
+		f.p.disk.CutPower(1)
+		n, err = f.File.ReadAt(b, off)
+		f.p.disk.CutPower(0)
+	}
+	return n, err
+}
+
+func isZero(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
+
+func (w *world) newDisk() *vfs.Mem {
+	disk := vfs.NewMem(w.rng.Uint64())
+	disk.SetDirect(w.rng.IntN(2) == 0)
+	return disk
+}
+
+// keepAll is the crash in which nothing is lost.
+type keepAll struct{}
+
+// IntN implements vfs.Chooser.
+func (keepAll) IntN(n int) int { return n - 1 }
+
+// clone is an atomic copy of a disk, like a snapshot of a volume.
+func clone(disk *vfs.Mem) *vfs.Mem { return disk.Crash(keepAll{}) }
+
+func powerIsOff(disk *vfs.Mem) bool {
+	_, err := disk.List("/")
+	return errors.Is(err, vfs.ErrPowerOff)
+}
+
+// filesIn lists the files below dir whose names end in suffix, sorted.
+func filesIn(disk vfs.FS, dir, suffix string) (files []string) {
+	names, _ := disk.List(dir) // a missing directory has none
+	for _, name := range names {
+		name = path.Join(dir, name)
+		if _, err := disk.Stat(name); err != nil {
+			files = append(files, filesIn(disk, name, suffix)...)
+		} else if strings.HasSuffix(name, suffix) {
+			files = append(files, name)
+		}
+	}
+	return files
+}
+
+func (w *world) readFile(disk vfs.FS, name string) []byte {
+	size, err := disk.Stat(name)
+	w.must(err, "stat")
+	f, err := disk.Open(name)
+	w.must(err, "open")
+	defer f.Close()
+	data := make([]byte, size)
+	_, err = io.ReadFull(f, data)
+	w.must(err, "read")
+	return data
+}
+
+// copyData copies a server's data directory to dir on another disk.
+func (w *world) copyData(from, to vfs.FS, dir string) {
+	for _, name := range filesIn(from, dataDir, "") {
+		target := dir + strings.TrimPrefix(name, dataDir)
+		w.must(to.MkdirAll(path.Dir(target)), "copy")
+		data := w.readFile(from, name)
+		if path.Base(name) == "local" { // a recovery goes by the state machine's Go type, and ours is a wrapper
+			data = bytes.Replace(data, fmt.Appendf(nil, "%T", &process{}), fmt.Appendf(nil, "%T", &server.Server{}), 1)
+		}
+		w.must(vfs.WriteFile(to, target, data), "copy")
+	}
+}
+
+// checksums has one for each file below dir.
+func (w *world) checksums(disk vfs.FS, dir string) map[string]uint32 {
+	sums := make(map[string]uint32)
+	for _, name := range filesIn(disk, dir, "") {
+		sums[name] = crc32.ChecksumIEEE(w.readFile(disk, name))
+	}
+	return sums
+}
+
+// ensembleOn reads the ensemble's ID from the identity file (docs/format/identity.md); 0 if there is none.
+func ensembleOn(disk *vfs.Mem) uint64 {
+	var identity struct {
+		Ensemble uint64 `json:"cluster_id"`
+	}
+	data, err := vfs.ReadFile(clone(disk), dataDir+"/identity", maxFileBytes) // the clone has power
+	if err != nil || json.Unmarshal(data, &identity) != nil {
+		return 0
+	}
+	return identity.Ensemble
+}

@@ -1,0 +1,24 @@
+// Package ops simulates an operator: backups, restores, recoveries and membership changes, under client load and
+// faults. Package sim steps the consensus core, and leaves out what an operator touches. Here the real replica, server,
+// client, recovery and doctor run in a testing/synctest bubble, in virtual time, on a network and disks in memory.
+//
+//	seed ─▶ operator ── actions ──▶ hosts: replica + server on vfs.Mem ◀── background faults
+//	           │                        ▲ network
+//	           ▼ verifies               │
+//	         ledger ◀── acknowledged ── clients: unique creates, a lock, a watch
+//
+// A run bootstraps an ensemble and performs a few actions (actionTable) while faults come and go (faultTable). After
+// each action the faults end, the operator follows the doctor's remedies until it reports a healthy ensemble, and all
+// members and clients are compared with the ledger. docs/testing.md lists the checks.
+//
+// # Repeatability
+//
+// A seed fixes the ensemble, the actions, the random numbers behind faults and clients, and crypto/rand. It does not
+// fix the order of goroutines that are ready at the same instant, of select cases, or of map iteration. So a failing
+// seed may need several runs to fail again, and every failure comes with the actions and the servers' logs.
+//
+// # What is not simulated
+//
+// Command lines, configuration parsing, HTTP, TLS, wildcard addresses, mixed versions and TCP back-pressure. All hosts
+// share one clock. A pause stops the replica's loop, not the whole process. Only log appends take disk time.
+package ops

@@ -1,0 +1,56 @@
+package ops
+
+import "time"
+
+// The size of a run.
+const (
+	// maxHosts is how many machines there are: five voters, and spares for swaps and observers.
+	maxHosts = 7
+	// clientCount is how many clients generate load.
+	clientCount = 3
+	// actionsPerSeed is how many operator actions a seed draws.
+	actionsPerSeed = 3
+	// maxBurst bounds the creates that a client pipelines.
+	maxBurst = 4
+	// maxFaults bounds the background faults that are active at a time.
+	maxFaults = 2
+	// maxInterruptions bounds the power cuts during one restore or recovery.
+	maxInterruptions = 3
+	// maxSegmentsPerStep is far more network traffic than this load can cause.
+	maxSegmentsPerStep = 5000
+	// maxFileBytes bounds a file that the simulator reads whole.
+	maxFileBytes = 128 << 20
+	// maxLogLines is how many lines of server logs a failure prints.
+	maxLogLines = 3000
+)
+
+// Durations, all in virtual time.
+const (
+	// stepEvery is how often processes are supervised and faults begin or end.
+	stepEvery = 50 * time.Millisecond
+	// minLatency keeps two servers that answer each other endlessly from stopping virtual time.
+	minLatency = 200 * time.Microsecond
+	// restartDelay is the supervisor's pause before it restarts a process that has exited.
+	restartDelay = 500 * time.Millisecond
+	// maxFaultGap and maxFaultTime bound the time between background faults, and their duration.
+	maxFaultGap  = 2 * time.Second
+	maxFaultTime = 4 * time.Second
+	// faultBudget is how long the operator waits for something under faults before they are suspended.
+	faultBudget = 6 * time.Second
+	// convergeWithin is how long anything may take without faults.
+	convergeWithin = 40 * time.Second
+	// commandTimeout bounds one command of the operator.
+	commandTimeout = 8 * time.Second
+	// quietTime is how long the operator watches for something that must not happen.
+	quietTime = 4 * time.Second
+	// sessionTimeout is that of all clients.
+	sessionTimeout = 6 * time.Second
+	// maxThinkTime bounds a client's pause between requests.
+	maxThinkTime = 800 * time.Millisecond
+	// unackedTimeout and keepAliveTimeout end a stalled connection with and without data in flight, as the socket
+	// options of package peer do.
+	unackedTimeout   = 3 * time.Second
+	keepAliveTimeout = 10 * time.Second
+	// detectWithin is how long a fault may last before the doctor has to see it.
+	detectWithin = keepAliveTimeout + 2*time.Second
+)

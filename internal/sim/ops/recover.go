@@ -1,0 +1,182 @@
+package ops
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"gopherwood/internal/recovery"
+	"gopherwood/internal/server"
+	"gopherwood/internal/vfs"
+	"gopherwood/replica"
+)
+
+// sourcesDir is where the operator collects the survivors' data directories.
+const sourcesDir = "/survivors"
+
+// recoverFromSurvivors destroys a majority under load, and rebuilds the ensemble from the rest.
+func recoverFromSurvivors(op *operator) {
+	op.pause(3 * time.Second)
+	voters := op.shuffled(op.members.voters())
+	lost := voters[1+op.rng.IntN(len(voters)/2):]
+	survivors := except(op.members.ids(), lost...)
+	if len(survivors) > 1 && op.oneIn(2) {
+		op.crash(pick(op.rng, survivors)) // so that they differ
+	}
+	op.awaitWrites()
+	if op.oneIn(2) {
+		op.crash(survivors...)
+	}
+	op.crash(lost...)
+	if op.oneIn(2) {
+		op.start(survivors...)
+		op.until(func() bool {
+			report := op.examine(survivors...)
+			return !report.Healthy && advises(report, "cluster recover")
+		}, "the doctor names cluster recover")
+		op.count("remedy: cluster recover")
+	}
+	op.stop(survivors...)
+	op.recoverOn(pick(op.rng, voters), survivors)
+}
+
+// recoverOn is "gopherwood cluster recover" on one server, with copies of the survivors' directories.
+func (op *operator) recoverOn(id uint16, survivors []uint16) {
+	resume := op.faults.limit(noFaults)
+	op.wait(time.Second) // for acknowledgements in flight
+	if len(survivors) > 1 {
+		op.count("recover: several survivors", survivors)
+	}
+	disk := op.newDisk()
+	var sources, required []string
+	for _, survivor := range op.shuffled(survivors) {
+		dir := fmt.Sprintf("%s/%d", sourcesDir, survivor)
+		op.copyData(op.hosts[survivor].disk, disk, dir)
+		sources, required = append(sources, dir), append(required, op.heldOn(op.hosts[survivor].disk)...)
+	}
+	consent := false
+	command := func(o recovery.Options) error {
+		o.AllowDataLoss = consent
+		_, err := recovery.Recover(o, sources)
+		return err
+	}
+	before, steps := op.checksums(disk, sourcesDir), disk.Steps()
+	dryRun := rebuildOptions(id, disk)
+	dryRun.DryRun = true
+	if isFenced(op.hosts[survivors[0]].exit) { // the other side's writes are given up
+		if err := command(dryRun); !errors.Is(err, replica.ErrDataLoss) {
+			op.fatalf("a recovery from a fenced server does not ask for consent: %v", err)
+		}
+		consent = true
+	}
+	if op.must(command(dryRun), "dry run"); disk.Steps() != steps {
+		op.fatalf("a dry run has written to the disk")
+	}
+	disk = op.rebuild(id, disk, command)
+	if !maps.Equal(before, op.checksums(disk, sourcesDir)) {
+		op.fatalf("a recovery has changed its source")
+	}
+	resume()
+	slices.Sort(required)
+	op.replaceEnsemble(id, disk, slices.Compact(required))
+}
+
+func rebuildOptions(id uint16, disk vfs.FS) recovery.Options {
+	return recovery.Options{FS: disk, Dir: dataDir, ServerID: id, Tree: server.TreeOptions}
+}
+
+// rebuild runs a restore or a recovery for a stopped server, with power cuts in between and one right after its
+// success. It returns the disk with the new data directory.
+func (w *world) rebuild(id uint16, disk *vfs.Mem, command func(recovery.Options) error) *vfs.Mem {
+	complete := false
+	for cuts := w.rng.IntN(maxInterruptions + 1); cuts > 0 && !complete; cuts-- {
+		rehearsal := clone(disk)
+		w.must(command(rebuildOptions(id, rehearsal)), "rebuild")
+		step := w.cutPoint(rehearsal.Steps())
+		disk.CutPower(step)
+		err := command(rebuildOptions(id, disk))
+		w.count("rebuild: interrupted", "at step ", step, " of ", rehearsal.Steps(), ": ", err)
+		disk = disk.Crash(nil)
+		complete = err == nil || w.startsWithData(id, disk)
+	}
+	if !complete {
+		w.must(command(rebuildOptions(id, disk)), "rebuild")
+		disk = disk.Crash(nil)
+	}
+	if w.oneIn(2) {
+		w.count("rebuild: repeated")
+		before := w.checksums(disk, dataDir)
+		if command(rebuildOptions(id, disk)) == nil || !maps.Equal(before, w.checksums(disk, dataDir)) {
+			w.fatalf("a repeated command has overwritten a complete data directory")
+		}
+	}
+	return disk
+}
+
+// cutPoint draws one of a command's disk steps. Most of those in the middle only fill a segment with zeros, so both
+// ends are preferred.
+func (w *world) cutPoint(steps int64) int64 {
+	const edgeSteps = 24
+	edge := w.rng.Int64N(min(steps, edgeSteps))
+	return pick(w.rng, []int64{edge, steps - 1 - edge, w.rng.Int64N(steps)})
+}
+
+// startsWithData reports whether a server accepts what an interrupted command has left. The operator then takes the
+// directory as complete, and it has to be.
+func (w *world) startsWithData(id uint16, disk *vfs.Mem) bool {
+	if len(filesIn(disk, logDir, "")) == 0 && ensembleOn(disk) == 0 {
+		return false
+	}
+	defer w.net.isolate(id)()
+	p, err := w.spawn(&host{id: id, disk: clone(disk), list: w.hosts[id].list})
+	if err == nil {
+		p.kill()
+	}
+	return err == nil
+}
+
+// replaceEnsemble starts a rebuilt server after all members have stopped. Some of the others come back with their old
+// disks first, and have to be fenced.
+func (op *operator) replaceEnsemble(id uint16, disk *vfs.Mem, required []string) {
+	resume := op.faults.limit(noFaults)
+	op.wait(sessionTimeout) // lock holders that can't reach any server give up
+	op.ledger.forbid(op.ensemble, "an ensemble that was replaced")
+	op.ensemble = ensembleOn(disk)
+	op.ledger.update(op.ensemble, func(h *history) { h.required = slices.Clone(required) })
+	op.setDisk(id, disk)
+	others := op.shuffled(except(op.members.ids(), id))
+	old := others[:op.rng.IntN(len(others)+1)]
+	if len(old) <= len(op.members.voters())/2 {
+		resume() // an old majority is only fenced if it can reach the new ensemble
+	}
+	empty := others[len(old):]
+	early := op.rng.IntN(len(empty) + 1)
+	op.startEmpty(op.members, empty[:early]...)
+	op.pause(time.Second)
+	op.start(id)
+	op.awaitReady(id)
+	op.startEmpty(op.members, empty[early:]...)
+	if len(old) > 0 {
+		op.bringBack(old)
+	}
+	resume()
+	op.startEmpty(op.members, old...)
+	op.pause(2 * time.Second)
+}
+
+// bringBack starts members of a replaced ensemble.
+func (op *operator) bringBack(old []uint16) {
+	op.count("rebuild: old members return", old)
+	for _, id := range old {
+		op.hosts[id].mayExit = isFenced
+	}
+	op.start(old...)
+	op.awaitExit("its ensemble was replaced", old...)
+	if op.faults.allowed < allFaults { // their disks could record it
+		defer op.net.isolate(old...)()
+		op.start(old...)
+		op.awaitExit("it was fenced before", old...)
+	}
+}

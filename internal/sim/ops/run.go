@@ -1,0 +1,154 @@
+package ops
+
+import (
+	"context"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"testing"
+	"testing/cryptotest"
+	"testing/synctest"
+	"time"
+)
+
+// Options select a run. What they leave open is drawn from the seed.
+type Options struct {
+	Seed     uint64
+	Voters   int      // at the start: 1, 3 or 5
+	Actions  []string // names from the action table, in order
+	NoFaults bool     // no background faults, only those that are part of an action
+
+	script func(*operator) // runs before the actions
+}
+
+// Result is the outcome of a run.
+type Result struct {
+	Failure string         // the first broken promise; empty if there is none
+	Trace   string         // server logs, actions and faults
+	Counts  map[string]int // how often each action, variant and fault has occurred
+	Elapsed time.Duration  // virtual
+}
+
+// Run simulates one ensemble. It replaces crypto/rand's source, so t must not be parallel.
+func Run(t *testing.T, o Options) (r Result) {
+	cryptotest.SetGlobalRandom(t, o.Seed)
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // faster, and fewer schedules per seed
+	// Two collections empty every sync.Pool. Pooled compressors have channels, which must not leave their bubble.
+	runtime.GC()
+	runtime.GC()
+	synctest.Test(t, func(*testing.T) {
+		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))) // restored zxids depend on the date
+		w := newWorld(o.Seed)
+		w.tasks.Go(func() { (&operator{world: w}).run(o) })
+		w.tasks.Wait()
+		r = Result{Failure: w.trace.failure, Trace: w.trace.String(), Counts: w.counts, Elapsed: time.Since(w.trace.began)}
+	})
+	return r
+}
+
+// operator is the person who looks after the ensemble. Between actions the ensemble is healthy, exactly the members
+// run, and their files list exactly the members.
+type operator struct {
+	*world
+	members  serverList // as intended
+	ensemble uint64     // ID of the current one
+	backups  []backup
+	clients  []*application
+}
+
+func (op *operator) run(o Options) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer func() {
+		cancel()
+		for _, h := range op.hosts[1:] {
+			op.kill(h)
+		}
+	}()
+	if o.Voters == 0 {
+		o.Voters = pick(op.rng, []int{1, 3, 3, 3, 3, 5})
+	}
+	op.bootstrap(ctx, o.Voters)
+	if o.script != nil {
+		o.script(op)
+		op.settle()
+	}
+	if o.Actions == nil {
+		o.Actions = make([]string, actionsPerSeed)
+	}
+	for i, name := range o.Actions {
+		// Each action has its own random numbers, so a different schedule in one does not change the next.
+		op.rng = rand.New(rand.NewPCG(o.Seed, uint64(i+1)))
+		op.faults.rng = rand.New(rand.NewPCG(op.rng.Uint64(), 0))
+		a := op.choose(name)
+		if !o.NoFaults {
+			op.faults.allowed = pick(op.rng, []severity{noFaults, mildFaults, allFaults, allFaults, allFaults})
+		}
+		op.count(a.name, "on ", op.members)
+		a.do(op)
+		op.settle()
+	}
+}
+
+func (op *operator) bootstrap(ctx context.Context, voters int) {
+	op.trace.printf("settings: %+v, network latency %v", op.settings, op.net.latency)
+	op.members = serverList{}.with(allHosts()[:voters]...)
+	for _, id := range op.members.ids() {
+		op.startEmpty(op.members, id)
+		op.pause(stepEvery)
+	}
+	for i := range clientCount {
+		a := &application{world: op.world, name: string(rune('a' + i)), rng: rand.New(rand.NewPCG(op.rng.Uint64(), 0))}
+		op.clients = append(op.clients, a)
+		op.tasks.Go(func() { a.run(ctx) })
+	}
+	op.awaitReady(op.members.ids()...)
+	op.ensemble = ensembleOn(op.hosts[1].disk)
+	op.awaitWrites()
+	op.settle()
+}
+
+// choose returns the named action, or for "" a random one that suits the ensemble.
+func (op *operator) choose(name string) action {
+	voters := len(op.members.voters())
+	suitable := slices.DeleteFunc(slices.Clone(actionTable), func(a action) bool {
+		return name != "" && a.name != name || voters < a.minVoters || voters > a.maxVoters
+	})
+	if len(suitable) == 0 {
+		op.fatalf("there is no action %q for %d voters", name, voters)
+	}
+	return pick(op.rng, suitable)
+}
+
+// action is something that an operator does to a healthy ensemble with a suitable number of voters.
+type action struct {
+	name                 string
+	minVoters, maxVoters int
+	do                   func(*operator)
+}
+
+var actionTable = []action{
+	{"backup", 1, 5, backUpUnderLoad},
+	{"backup-without-quorum", 3, 5, backUpWithoutQuorum},
+	{"restore", 1, 5, restoreBackup},
+	{"restore-snapshot", 1, 5, restoreSnapshot},
+	{"restore-by-mistake", 3, 5, restoreByMistake},
+	{"recover", 3, 5, recoverFromSurvivors},
+	{"grow", 1, 3, grow},
+	{"grow-and-stop", 1, 1, growAndStop},
+	{"grow-manually", 3, 3, growManually},
+	{"shrink", 5, 5, shrink},
+	{"swap", 3, 5, swap},
+	{"observer", 3, 5, toggleObserver},
+	{"change-addresses", 3, 5, changeAddresses},
+	{"wrong-file", 3, 5, wrongFile},
+	{"add-or-remove", 3, 5, addOrRemove},
+	{"replace-disk", 3, 5, replaceDisk},
+	{"corrupt-disk", 3, 5, corruptDisk},
+	{"corrupt-state", 3, 5, corruptState},
+	{"old-copy", 3, 5, oldCopy},
+	{"old-copy-in-majority", 3, 5, oldCopyInMajority},
+	{"old-copy-without-witness", 3, 3, oldCopyWithoutWitness},
+	{"connect-without-quorum", 3, 5, connectWithoutQuorum},
+	{"exhaust-sequence", 3, 3, exhaustSequence},
+	{"diagnose", 1, 5, diagnose},
+}

@@ -1,0 +1,159 @@
+package ops
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"slices"
+	"sync"
+	"testing/synctest"
+	"time"
+)
+
+// world is the machines of one run. One goroutine, the operator's, owns it: faults begin and end, and servers are
+// restarted, whenever the operator waits.
+type world struct {
+	settings
+	rng    *rand.Rand // the operator's choices
+	trace  *trace
+	ledger *ledger
+	net    *network
+	hosts  [maxHosts + 1]*host // by server ID
+	faults injector
+	tasks  sync.WaitGroup
+	counts map[string]int // Result.Counts
+}
+
+// settings are the same for all servers.
+type settings struct {
+	diskLatency   time.Duration
+	snapshotBytes int64
+	retain        int
+	manual        bool // replica.Config.ManualMembership
+}
+
+func newWorld(seed uint64) *world {
+	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), trace: &trace{began: time.Now()}, counts: map[string]int{}}
+	w.ledger = newLedger(w.trace)
+	w.net = &network{latency: minLatency + upTo(w.rng, 3*time.Millisecond), listeners: map[string]*listener{}}
+	w.settings = settings{
+		diskLatency:   upTo(w.rng, 8*time.Millisecond),
+		snapshotBytes: pick(w.rng, []int64{256 << 10, 1 << 20, 64 << 20}),
+		retain:        3 + w.rng.IntN(2),
+	}
+	w.faults.world = w
+	for id := uint16(1); id <= maxHosts; id++ {
+		w.hosts[id] = &host{id: id, disk: w.newDisk()}
+	}
+	return w
+}
+
+// step lets stepEvery pass.
+func (w *world) step() {
+	time.Sleep(stepEvery)
+	w.tend()
+}
+
+// tend does what is due after each step.
+func (w *world) tend() {
+	synctest.Wait()
+	if w.trace.failed() {
+		runtime.Goexit()
+	}
+	if sent := w.net.expire(); sent > maxSegmentsPerStep {
+		w.fatalf("message storm: %d segments in one step", sent)
+	}
+	for _, h := range w.hosts[1:] {
+		w.supervise(h)
+	}
+	w.faults.step()
+}
+
+func (w *world) wait(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		w.step()
+	}
+}
+
+// pause waits for a random time, which does not end on a tick.
+func (w *world) pause(limit time.Duration) {
+	w.wait(upTo(w.rng, limit))
+	time.Sleep(upTo(w.rng, stepEvery))
+}
+
+// within reports whether holds becomes true in time.
+func (w *world) within(d time.Duration, holds func() bool) bool {
+	for end := time.Now().Add(d); !holds(); w.step() {
+		if time.Now().After(end) {
+			return false
+		}
+	}
+	return true
+}
+
+// until waits for something that has to happen, at the latest once the background faults are suspended.
+func (w *world) until(holds func() bool, format string, args ...any) {
+	if w.within(faultBudget, holds) {
+		return
+	}
+	defer w.faults.limit(noFaults)()
+	if !w.within(convergeWithin, holds) {
+		w.fatalf("timed out waiting until "+format, args...)
+	}
+}
+
+// call runs a blocking command while the world goes on, and returns the moment that it does.
+func (w *world) call(command func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(context.Background(), commandTimeout)
+	defer cancel()
+	done := make(chan error, 1)
+	w.tasks.Go(func() { done <- command(ctx) })
+	for end := time.Now().Add(convergeWithin); time.Now().Before(end); w.tend() {
+		select {
+		case err := <-done:
+			return err
+		case <-time.After(stepEvery):
+		}
+	}
+	w.fatalf("a command ignores its deadline")
+	return nil
+}
+
+// fatalf ends the run with a failure, after adding the state of every server to the trace.
+func (w *world) fatalf(format string, args ...any) {
+	for _, h := range w.hosts[1:] {
+		if s := h.status(); s != nil {
+			w.trace.printf("status: %+v", *s)
+		}
+	}
+	w.trace.failf(format, args...)
+	runtime.Goexit()
+}
+
+func (w *world) must(err error, what string) {
+	if err != nil {
+		w.fatalf("%s: %v", what, err)
+	}
+}
+
+// count records that something has occurred, for the trace and for Result.Counts.
+func (w *world) count(kind string, details ...any) {
+	w.counts[kind]++
+	w.trace.printf("%s %s", kind, fmt.Sprint(details...))
+}
+
+func (w *world) oneIn(n int) bool { return w.rng.IntN(n) == 0 }
+
+func (w *world) shuffled(ids []uint16) []uint16 {
+	ids = slices.Clone(ids)
+	w.rng.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	return ids
+}
+
+func pick[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
+
+// upTo draws a positive duration.
+func upTo(rng *rand.Rand, limit time.Duration) time.Duration {
+	return 1 + time.Duration(rng.Int64N(int64(limit)))
+}
