@@ -78,8 +78,9 @@ func (n *Node) observes(m *peer.Member) bool {
 // superseded reports whether m is a silent observer whose server has come back as another one. addLearner leaves it in
 // place if the successor joins at once, or right after an election.
 func (n *Node) superseded(m *peer.Member) bool {
-	return m.Observer && !n.heardOf(m.RaftID) && slices.ContainsFunc(n.state.members, func(k peer.Member) bool {
-		return k.ServerID == m.ServerID && k.Observer && n.heardOf(k.RaftID)
+	gone := !n.heardOf(m.RaftID) && !n.connected[m.RaftID] // one that was just added is connected, but has not answered yet
+	return m.Observer && gone && slices.ContainsFunc(n.state.members, func(k peer.Member) bool {
+		return k.ServerID == m.ServerID && k.Observer && n.heardOf(k.RaftID) && n.connected[k.RaftID]
 	})
 }
 
