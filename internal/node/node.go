@@ -342,7 +342,7 @@ func (n *Node) receiveRaft(m *peer.Message) {
 	if !n.admissible(r) {
 		return
 	}
-	if member.ID(r.GetFrom()) == n.lead {
+	if member.ID(r.GetFrom()) == n.lead && r.GetType() != pb.MsgReadIndexResp { // which a removed member gets, too
 		n.heardLeader = n.ticks
 	}
 	n.step(r)

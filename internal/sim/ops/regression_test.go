@@ -3,6 +3,8 @@ package ops
 import (
 	"testing"
 	"time"
+
+	"gopherwood/replica"
 )
 
 // scenario runs a script on three voters, without background faults.
@@ -47,6 +49,24 @@ func TestObserverThatRejoinsAtOnceReplacesItsPredecessor(t *testing.T) {
 	scenario(t, func(op *operator) {
 		toggleObserver(op)
 		op.startEmpty(op.members, except(op.members.ids(), op.members.voters()...)...)
+	})
+}
+
+func TestObserverThatMissedItsRemovalRejoins(t *testing.T) {
+	scenario(t, func(op *operator) {
+		toggleObserver(op)
+		id := except(op.members.ids(), op.members.voters()...)[0]
+		heal := op.net.block(func(_, to uint16) bool { return to == id })
+		op.clusterRemove(id)
+		op.net.change(func() { // only the entries are lost: the observer does not see its leader go
+			for _, c := range op.net.conns {
+				if c.to == id && c.from != clientHost {
+					c.in = nil
+				}
+			}
+		})
+		heal()
+		op.changeMembers([]uint16{id}, replica.Member{ServerID: id, Observer: true})
 	})
 }
 
