@@ -52,6 +52,11 @@ func corruptState(op *operator) {
 	h.process.corruptNext.Store(true)
 	op.awaitExit("its state has diverged", h.id)
 	op.awaitWrites()
+	if op.oneIn(2) { // that corrects it, or it stops again because the error has reached a snapshot
+		op.count("corrupt: restarted", h.id)
+		op.start(h.id)
+		op.wait(2 * quietTime)
+	}
 }
 
 // revert gives a stopped server an earlier copy of its disk.

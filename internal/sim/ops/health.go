@@ -118,7 +118,7 @@ func (op *operator) follow(f doctor.Finding) {
 		named := f.Server == id || strings.Contains(f.What, clientAddr(id))
 		switch {
 		case h.enabled || !named || !strings.Contains(f.Do, "start"):
-		case h.exit == nil:
+		case h.exit == nil, strings.Contains(h.exit.Error(), "start it again, and it moves its log aside"):
 			op.count("remedy: start", f.What)
 			op.start(id)
 		case strings.Contains(h.exit.Error(), "empty"): // the last line of its log

@@ -28,7 +28,7 @@ var variants = []string{
 	"backup: cut off", "backup: sole survivor", "restore: twice", "recover: several survivors",
 	"rebuild: interrupted", "rebuild: repeated", "rebuild: old members return",
 	"edit: repeated restart", "edit: removed servers return", "edit: addresses after a disk replacement",
-	"command: add", "command: remove", "corrupt: log", "corrupt: leader", "corrupt: follower",
+	"command: add", "command: remove", "corrupt: log", "corrupt: leader", "corrupt: follower", "corrupt: restarted",
 	"remedy: start", "remedy: empty directory", "remedy: cluster add", "remedy: cluster recover",
 	"verdict: healthy", "verdict: unhealthy",
 }
