@@ -151,8 +151,9 @@ func TestGrow(t *testing.T) {
 	for i := range 3 {
 		pods = append(pods, c.run(set, i, l, hosts))
 	}
-	pods[0].until("gopherwood", "cluster", "add", "2")
-	pods[0].until("gopherwood", "cluster", "add", "3")
+	for _, p := range pods {
+		p.until("sh", "-c", `[ "$(gopherwood cluster members | grep -c ' voter ')" = 3 ]`)
+	}
 	pods[0].stop()
 	pods[2].until("zkCli.sh", "set", "/first", "again")
 }

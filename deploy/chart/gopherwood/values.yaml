@@ -1,6 +1,6 @@
 # How to install, scale, upgrade and move from ZooKeeper's charts: docs/kubernetes.md.
 
-# Servers of the ensemble: 1, 3 or 5. A majority has to run. To change it later takes a second command.
+# Servers of the ensemble: 1, 3 or 5. A majority has to run. Before lowering it, see "Scaling" on that page.
 replicaCount: 3
 
 image:

@@ -161,6 +161,11 @@ func (c *cluster) claim(name, pod string) string { return filepath.Join(c.dir, n
 
 // volume is the folder with a volume's files.
 func (c *cluster) volume(p *pod, name string) (string, error) {
+	for _, v := range p.spec.Volumes {
+		if v.Name == name && v.PersistentVolumeClaim != nil { // one that the set has made
+			return filepath.Join(c.dir, v.PersistentVolumeClaim.ClaimName), nil
+		}
+	}
 	for _, claim := range c.objects.StatefulSet.Spec.VolumeClaimTemplates {
 		if claim.Name == name {
 			dir := c.claim(name, p.name)

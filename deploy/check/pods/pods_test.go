@@ -96,25 +96,23 @@ func TestThree(t *testing.T) {
 	c.pods[0].want("standard output holds the state", "sh", "-c", "gopherwood cluster backup - --admin localhost:8080 >/dev/null")
 }
 
-// One server, which becomes three, five, three and five again.
+// One server, which becomes three, five, three and five again by replicaCount alone, and then one.
 func TestScale(t *testing.T) {
 	c := newCluster(t)
 	c.render(object{"replicaCount": 1})
 	c.apply()
 	w := c.write()
-	for _, size := range []int{3, 5, 3, 5} {
+	for _, size := range []int{3, 5, 3, 5, 1} {
 		if old := len(c.pods); old > size { // the worst case: the leader is among those that go
 			c.change("transfer", old-1)
 		}
-		for n := len(c.pods) - 1; n >= size; n-- {
-			c.change("remove", n)
+		if size <= len(c.pods)/2 { // no majority stays
+			for n := len(c.pods) - 1; n >= size; n-- {
+				c.change("remove", n)
+			}
 		}
-		old := len(c.pods)
 		c.render(object{"replicaCount": size})
 		c.apply()
-		for n := old; n < size; n++ {
-			c.change("add", n)
-		}
 		c.voters(size)
 		c.leader().want("healthy", "gopherwood", "cluster", "doctor")
 	}
@@ -135,9 +133,16 @@ func (c *cluster) change(command string, server int) {
 	c.t.Errorf("cluster %s %d: %v: %s", command, server, err, out)
 }
 
+// voters waits until the ensemble has so many.
 func (c *cluster) voters(want int) {
 	c.t.Helper()
-	if out, err := c.leader().exec("gopherwood", "cluster", "members"); err != nil || strings.Count(out, " voter ") != want {
-		c.t.Errorf("want %d voters: %v\n%s", want, err, out)
+	for end := time.Now().Add(readyLimit); ; time.Sleep(100 * time.Millisecond) {
+		out, err := c.leader().exec("gopherwood", "cluster", "members")
+		if err == nil && strings.Count(out, " voter ") == want {
+			return
+		}
+		if time.Now().After(end) {
+			c.t.Fatalf("want %d voters: %v\n%s", want, err, out)
+		}
 	}
 }

@@ -39,6 +39,16 @@ tests:
       - {expr: *firing, eval_time: 5m}
       - {expr: *firing, eval_time: 9m, exp_samples: [{labels: '{alertname="GopherwoodServerMissing", job="bad"}', value: 1}]}
 
+  - name: GopherwoodServerListDiffers
+    interval: 1m
+    input_series:
+      - {series: 'server_list_differences{job="bad", instance="a"}', values: 2x40}
+      - {series: 'server_list_differences{job="bad", instance="b"}', values: 0x40}
+      - {series: 'server_list_differences{job="resized", instance="a"}', values: 0x15 2x20 0x5}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 25m}
+      - {expr: *firing, eval_time: 35m, exp_samples: [{labels: '{alertname="GopherwoodServerListDiffers", job="bad"}', value: 1}]}
+
   - name: GopherwoodLeaderChanges
     interval: 15s
     input_series:

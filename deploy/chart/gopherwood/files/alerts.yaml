@@ -23,7 +23,8 @@ groups:
           summary: "{{ $labels.job }} has no leader: nobody can write."
           description: >-
             A majority of its {{ $value }} voters has to run and to reach each other. Start those that are down; "gopherwood cluster doctor" says
-            which. If a majority has lost its disks, see "An ensemble from a backup" in docs/operations.md.
+            which. If a majority has lost its disks, rebuild the ensemble from a survivor with "gopherwood cluster recover":
+            see docs/disaster-recovery.md.
 
       - alert: GopherwoodServerMissing
         expr: max by (job) (quorum_size) - max by (job) (synced_followers) - 1 > 0
@@ -34,6 +35,16 @@ groups:
           description: >-
             Clients notice nothing, but if a majority is lost nobody can write. "gopherwood cluster members" names the server. Start it again; if its
             disk is lost, with an empty data directory. If it will not come back: "gopherwood cluster remove".
+
+      - alert: GopherwoodServerListDiffers
+        expr: max by (job) (server_list_differences) > 0
+        for: 30m # lists differ during the rolling restart of a resize
+        labels: {severity: warning}
+        annotations:
+          summary: A configured server list of {{ $labels.job }} differs from the ensemble's members.
+          description: >-
+            The ensemble may tolerate fewer failures than its configuration suggests. "gopherwood cluster doctor" names each difference and the
+            command that resolves it; see docs/membership.md.
 
       - alert: GopherwoodLeaderChanges
         # A rolling restart of five servers makes up to five elections.
