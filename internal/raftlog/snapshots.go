@@ -29,8 +29,9 @@ type snapshots struct {
 	older   int                   // how many are kept besides the newest
 	partial atomic.Uint64         // numbers files that are being written
 
-	mu   sync.Mutex
-	have []uint64 // indexes, sorted
+	mu    sync.Mutex
+	have  []uint64 // indexes, sorted
+	stray []uint64 // of files whose names could not be made durable
 }
 
 func (s *snapshots) path(index uint64) string { return path.Join(s.dir, seqName(index, snapSuffix)) }
@@ -40,6 +41,15 @@ func (s *snapshots) add(index uint64) {
 	defer s.mu.Unlock()
 	if i, found := slices.BinarySearch(s.have, index); !found {
 		s.have = slices.Insert(s.have, i, index)
+	}
+}
+
+// addStray has a file removed once there is a newer one. Until then another writer may commit the same index.
+func (s *snapshots) addStray(index uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !slices.Contains(s.stray, index) {
+		s.stray = append(s.stray, index)
 	}
 }
 
@@ -62,6 +72,12 @@ func (s *snapshots) has(index uint64) bool {
 func (s *snapshots) keep(index uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.stray = slices.DeleteFunc(s.stray, func(stray uint64) bool {
+		if stray < index && !slices.Contains(s.have, stray) {
+			s.trash(seqName(stray, snapSuffix))
+		}
+		return stray < index
+	})
 	i, _ := slices.BinarySearch(s.have, index)
 	for _, old := range s.have[:max(0, i-s.older)] {
 		s.trash(seqName(old, snapSuffix))

@@ -67,7 +67,9 @@ func (p *partFile) commit() error {
 		err = p.snaps.fs.Rename(p.name, p.snaps.path(p.index))
 	}
 	if err == nil {
-		err = p.snaps.fs.SyncDir(p.snaps.dir)
+		if err = p.snaps.fs.SyncDir(p.snaps.dir); err != nil {
+			p.snaps.addStray(p.index)
+		}
 	}
 	p.f = nil
 	if p.failed(err) != nil {

@@ -1,9 +1,11 @@
 package ops
 
 import (
+	"syscall"
 	"testing"
 	"time"
 
+	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 
@@ -43,6 +45,17 @@ func TestSnapshotErrorClearsOnceThereIsSpace(t *testing.T) {
 			op.fatalf("a snapshot was written to a full disk")
 		}
 	})
+}
+
+func TestSnapshotWhoseDirectorySyncFailedIsPurged(t *testing.T) {
+	mustPass(t, Options{Voters: 1, Actions: []string{"restore-snapshot"}, NoFaults: true, script: func(op *operator) {
+		p := op.hosts[1].process
+		p.diskFailed = true
+		p.files.Add(&vfs.Rule{Ops: vfs.OpSyncDir, Path: logDir, Err: syscall.EIO})
+		if op.call(p.replica.Snapshot) == nil {
+			op.fatalf("a failed sync was ignored")
+		}
+	}})
 }
 
 func TestObserverThatRejoinsAtOnceReplacesItsPredecessor(t *testing.T) {
