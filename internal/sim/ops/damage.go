@@ -2,9 +2,9 @@ package ops
 
 import (
 	"bytes"
-	"slices"
 	"time"
 
+	"gopherwood/internal/tree"
 	"gopherwood/internal/vfs"
 )
 
@@ -101,10 +101,12 @@ func oldCopyInMajority(op *operator) {
 	stale, witnesses := op.loseMajorityOfCopies()
 	op.start(witnesses...)
 	op.pause(time.Second)
+	required := op.ledger.required(op.ensemble)
 	op.start(stale...)
-	if leader := op.awaitLeader().id; slices.Contains(stale, leader) {
-		op.fatalf("server %d was elected although it lacks acknowledged writes", leader)
-	}
+	leader := op.awaitLeader()
+	var err error
+	leader.process.Read(func(t *tree.Tree) { err = holdsAll(t, required) })
+	op.must(err, "the elected leader lacks acknowledged writes")
 	op.awaitWrites()
 }
 
