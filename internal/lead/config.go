@@ -191,6 +191,11 @@ func (l *Leader) present(old *config) (lines member.Lines, missing int) {
 				line.ElectPort = configured.ElectPort
 			}
 		}
+		// Raft does not record election ports. A leader whose list lacked this address has published the default one.
+		isDefault := line.ElectionPort() == member.Line{PeerPort: line.PeerPort}.ElectionPort()
+		if listed := l.opts.Configured[id]; isDefault && l.asked[id].ElectPort == 0 && listed.PeerAddr() == line.PeerAddr() {
+			line.ElectPort = listed.ElectPort
+		}
 		// What a reconfig said of a client's address holds for good; before one, members say it themselves.
 		switch {
 		case l.asked[id].ClientPort != 0:
