@@ -143,9 +143,24 @@ func (h *handler) add(ctx context.Context, req *http.Request) error {
 	if err != nil {
 		return badf("observer must be true or false")
 	}
-	return h.r.ChangeMembers(ctx, func(present []replica.Member) ([]replica.Member, error) {
+	return h.changeMembers(ctx, func(present []replica.Member) ([]replica.Member, error) {
 		return append(without(present, id), replica.Member{ServerID: id, Observer: observer}), nil
 	})
+}
+
+// changeMembers waits out the changes that the ensemble makes by itself, as when a removed server rejoins as a learner.
+func (h *handler) changeMembers(ctx context.Context, change func([]replica.Member) ([]replica.Member, error)) error {
+	for try := 1; ; try++ {
+		err := h.r.ChangeMembers(ctx, change)
+		if !errors.Is(err, replica.ErrReconfigInProgress) || try == changeTries {
+			return err
+		}
+		select {
+		case <-time.After(changePauseMs * time.Millisecond):
+		case <-ctx.Done():
+			return err
+		}
+	}
 }
 
 // without is the members but for one.
@@ -165,7 +180,7 @@ func (h *handler) remove(ctx context.Context, req *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return h.r.ChangeMembers(ctx, func(present []replica.Member) ([]replica.Member, error) {
+	return h.changeMembers(ctx, func(present []replica.Member) ([]replica.Member, error) {
 		rest := without(slices.Clone(present), id)
 		if len(rest) == len(present) {
 			return nil, badf("server %d is not a member; nothing was changed", member.Number(id))
