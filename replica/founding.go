@@ -174,3 +174,12 @@ func clusterOf(ids []member.ID) uint64 {
 	}
 	return h.Sum64() | 1
 }
+
+// clusterOfVoters is the name of the ensemble with this configuration, if its voters are still those that formed it.
+func clusterOfVoters(cs *pb.ConfState) uint64 {
+	var ids []member.ID
+	for _, id := range slices.Sorted(slices.Values(cs.GetVoters())) {
+		ids = append(ids, member.ID(id))
+	}
+	return clusterOf(ids)
+}

@@ -294,6 +294,14 @@ func TestRetainedSnapshotsCanBeRestored(t *testing.T) {
 	if total, err := onMemory(t, nil, c.Dir); total != 3 {
 		t.Errorf("the oldest has %d, %v", total, err)
 	}
+	copied, _ := os.ReadFile(kept[0])
+	c.Dir = t.TempDir()
+	if _, err := Restore(c, bytes.NewReader(copied)); err != nil {
+		t.Fatal(err)
+	}
+	if id, err := readIdentity(vfs.OS(), c.Dir); err != nil || !replaces(id.ClusterID, r.Status().Ensemble) {
+		t.Errorf("a snapshot outside its directory does not fence its ensemble: %+v, %v", id, err)
+	}
 }
 
 func TestLineage(t *testing.T) {

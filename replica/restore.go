@@ -112,7 +112,10 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupI
 	if cluster, server := splitOwner(owner); info.Ensemble == "" && cluster != 0 {
 		info.Ensemble, info.Server = fmt.Sprintf("%016x", cluster), server
 	}
-	old, _ := strconv.ParseUint(info.Ensemble, 16, 64) // 0: not known
+	old, err := strconv.ParseUint(info.Ensemble, 16, 64)
+	if err != nil {
+		old = clusterOfVoters(s.Meta().GetConfState())
+	}
 	d, err := c.take("restore")
 	if err != nil {
 		return BackupInfo{}, err

@@ -74,7 +74,7 @@ func DescribeRestore(o Options, info replica.BackupInfo) string {
 		text += "warning: the backup was taken with --allow-stale, so earlier writes may be missing, too.\n"
 	}
 	if info.Ensemble == "" {
-		text += "warning: a snapshot outside its log directory does not name its ensemble, so the old servers can't be fenced; make sure that none starts with its old data.\n"
+		text += "warning: a snapshot outside its log directory does not name its ensemble, so the old servers may not get fenced; make sure that none starts with its old data.\n"
 	}
 	text += "If a data directory has survived and its later writes are wanted, use \"gopherwood cluster recover\" instead.\n"
 	if o.DryRun {
