@@ -18,7 +18,8 @@ import (
 // fencing keeps two ensembles from serving at the same addresses after a restore or a recovery.
 //
 //   - Before its first start with other servers, a rebuilt server asks each of them. If one belongs to an ensemble that
-//     has a quorum, the rebuild was a mistake, and the rebuilt server is fenced.
+//     has a quorum, or a majority still has its data, the rebuild was a mistake,
+//     and the rebuilt server is fenced.
 //   - From then on the new ensemble refuses members of the old one with peer.RefusedReplaced, which fences them. Two old
 //     members that return would otherwise elect a leader and serve.
 //
@@ -28,6 +29,7 @@ type fencing struct {
 	r        *Replica
 	checking atomic.Bool // the first start's question is open
 	quorum   atomic.Bool // this member has a leader, or is connected to a quorum
+	empty    atomic.Bool // its log has nothing
 
 	mu      sync.Mutex
 	answers map[uint16]peer.Refusal // while checking: by server; 0 for any other outcome
@@ -48,8 +50,8 @@ func (f *fencing) refuse(server uint16, cluster uint64, e *peer.RefusedError) {
 			cluster, own, member.Number(server))
 	case f.checking.Load() || f.quorum.Load():
 		e.Refusal = peer.RefusedActive
-	default:
-		e.Refusal = peer.RefusedInactive
+	case f.empty.Load():
+		e.Refusal = peer.RefusedEmpty
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -99,8 +101,8 @@ func (f *fencing) checkFirstStart() error {
 	}
 	r := f.r
 	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: "checking that the other servers run no other ensemble"})
-	for {
-		active, done := f.rivals()
+	for tick := 0; ; tick++ {
+		active, done := f.rivals(tick < absentTicks && stampOf(r.dir.id.ClusterID) != 0)
 		if len(active) > 0 {
 			return r.dir.fence(fmt.Sprintf("its data directory begins a new ensemble, but another one is running on servers %d", member.Numbers(active)))
 		}
@@ -120,13 +122,14 @@ func (f *fencing) checkFirstStart() error {
 	return r.dir.saveLocal()
 }
 
-// rivals are the servers that run an ensemble with a quorum. Older versions don't say whether theirs has one: they
-// count if they are a majority.
-func (f *fencing) rivals() (active []uint16, done bool) {
+// rivals are the servers that run an ensemble with a quorum, or are a majority with another ensemble's data. While
+// patient, it is not done if servers that may be just starting could make such a majority.
+func (f *fencing) rivals(patient bool) (active []uint16, done bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	cfg := &f.r.cfg
-	var older []uint16
+	var withData []uint16
+	absent := 0
 	done = true
 	for _, server := range slices.Sorted(maps.Keys(cfg.Peers)) {
 		switch answer, ok := f.answers[server]; {
@@ -136,11 +139,13 @@ func (f *fencing) rivals() (active []uint16, done bool) {
 		case answer == peer.RefusedActive, answer == peer.RefusedReplaced:
 			active = append(active, server)
 		case answer == peer.RefusedCluster && !cfg.observes(server):
-			older = append(older, server)
+			withData = append(withData, server)
+		case answer == 0 && patient && !cfg.observes(server) && !f.r.transport.Connected(server):
+			absent++
 		}
 	}
-	if len(older) > cfg.voters()/2 {
-		active = append(active, older...)
+	if len(withData) > cfg.voters()/2 {
+		active = append(active, withData...)
 	}
-	return active, done
+	return active, done && len(withData)+absent <= cfg.voters()/2
 }

@@ -40,7 +40,7 @@ func (r *Replica) form() error {
 	var work batchOfEvents
 	known := make(map[uint16]peer.Probe)
 	var lastLog time.Time
-	toldOfEnsemble := false
+	toldOfEnsemble, began := false, time.Now()
 	for {
 		select {
 		case <-ask.C:
@@ -64,7 +64,7 @@ func (r *Replica) form() error {
 				r.hear(m.Probe.Members)
 			}
 		}
-		if done, err := r.decide(known); done || err != nil {
+		if done, err := r.decide(known, time.Since(began)); done || err != nil {
 			return err
 		}
 	}
@@ -109,7 +109,7 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 }
 
 // decide applies the three rules to what the peers said. Replies are looked at in the order of server ids.
-func (r *Replica) decide(known map[uint16]peer.Probe) (bool, error) {
+func (r *Replica) decide(known map[uint16]peer.Probe, waited time.Duration) (bool, error) {
 	join, exists := uint64(0), r.info.Load().Established
 	fresh := []member.ID{r.dir.id.RaftID}
 	for _, server := range slices.Sorted(maps.Keys(known)) {
@@ -142,6 +142,10 @@ func (r *Replica) decide(known map[uint16]peer.Probe) (bool, error) {
 	}
 	if join != 0 {
 		return true, r.admitted(r.dir.join(join))
+	}
+	silent := slices.ContainsFunc(r.cfg.Observers, func(server uint16) bool { return known[server].RaftID == 0 })
+	if silent && waited < absentTicks*r.cfg.Tick {
+		return false, nil // an observer may be the one that has the data
 	}
 	if !exists && len(fresh) == r.cfg.voters() && !r.cfg.observes(r.cfg.ServerID) {
 		slices.Sort(fresh)

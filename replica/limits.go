@@ -48,6 +48,8 @@ const (
 	backupTries = 5
 	// backupQuorumTicks is how long a backup waits for a leader: more than two elections.
 	backupQuorumTicks = 250
+	// absentTicks is how long a server that may have an ensemble's data gets to answer before another ensemble begins.
+	absentTicks = 100
 	// scanBytes is how much of a survivor's log is read at a time.
 	scanBytes = 4 << 20
 	// maxLocalBytes bounds the file "local", and a server list from another member.

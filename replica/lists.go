@@ -71,8 +71,8 @@ func (l *lists) open(r *Replica) error {
 	}
 	switch {
 	case r.dir.id.first() && len(r.cfg.Peers) > 1 && !r.dir.local.Checked: // a rebuilt ensemble grows to its list
-		l.own.State = membership.Edited
-	case r.cfg.ManualMembership && l.own.State == membership.Edited && !r.dir.id.first():
+		l.own.State, l.own.Rebuilt = membership.Edited, true
+	case r.cfg.ManualMembership && l.own.State == membership.Edited && !l.own.Rebuilt:
 		l.own.State = membership.Unconfirmed
 	case l.own.State == membership.Unconfirmed && l.own.List.SameRoles(founders):
 		l.own.State = membership.Applied

@@ -72,7 +72,7 @@ func (d *directory) fence(why string) error {
 
 func (d *directory) fencedError(why string) error {
 	return fmt.Errorf("replica: %w: %s. To join the other servers, move %s aside and start with an empty directory. "+
-		`To continue from this server's data instead, stop all servers and run "gopherwood cluster recover" on it`, ErrFenced, why, d.path)
+		`This server may hold writes that they lack: to continue from its data instead, stop all servers and run "gopherwood cluster recover --allow-data-loss" on it`, ErrFenced, why, d.path)
 }
 
 // faulted records a node.Fault, and returns the error to stop the server with.

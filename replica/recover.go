@@ -17,7 +17,7 @@ import (
 )
 
 // ErrDataLoss says that a recovery would lose writes which are known to exist, and RestoreConfig.AllowDataLoss is not set.
-var ErrDataLoss = errors.New("acknowledged writes would be lost")
+var ErrDataLoss = errors.New("acknowledged writes may be lost")
 
 // Survivor describes the log of a stopped server.
 type Survivor struct {

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"maps"
 	"math"
 	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -351,4 +353,65 @@ func TestDivergedSnapshotIsReplaced(t *testing.T) {
 	restart(s)
 	s.waitVoters(1, 2, 3)
 	s.wantSum(1, 1)
+}
+
+// restoredOn stops an ensemble whose sum is 3, and restores a backup with the sum 1 on one of its servers.
+func restoredOn(t *testing.T, i int) []*server {
+	servers := ensemble(t, 3)
+	servers[0].add(1)
+	var backup bytes.Buffer
+	if _, err := servers[0].r.Backup(within(t), &backup); err != nil {
+		t.Fatal(err)
+	}
+	servers[0].add(2)
+	for _, s := range servers {
+		s.wantSum(3, 2)
+	}
+	for _, s := range servers {
+		s.r.Close()
+	}
+	s := servers[i]
+	s.dir = t.TempDir()
+	if _, err := Restore(RestoreConfig{Dir: s.dir, ServerID: s.id}, &backup); err != nil {
+		t.Fatal(err)
+	}
+	return servers
+}
+
+func TestIntactMajorityWinsBeforeItHasAQuorum(t *testing.T) {
+	t.Parallel()
+	servers := restoredOn(t, 2)
+	for _, s := range servers[:2] {
+		unreachable := func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }
+		r, err := Start(Config{Dir: s.dir, ServerID: s.id, Peers: s.peers, Dial: unreachable, Logger: slog.New(slog.DiscardHandler)}, &sum{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer r.Close()
+	}
+	servers[2].start()
+	servers[2].waitStopped(ErrFenced)
+}
+
+func TestRebuiltEnsembleKeepsGrowingAfterAnEarlyAdd(t *testing.T) {
+	t.Parallel()
+	servers := restoredOn(t, 0)
+	servers[1].dir, servers[2].dir = t.TempDir(), t.TempDir()
+	servers[0].start()
+	servers[1].start()
+	reconfigure(t, servers[:1], voting(1, 2))
+	servers[2].start()
+	servers[0].waitVoters(1, 2, 3)
+}
+
+func TestEmptyVoterJoinsARebuiltObserver(t *testing.T) {
+	t.Parallel()
+	servers := restoredOn(t, 0)[:2]
+	servers[1].dir = t.TempDir()
+	for _, s := range servers {
+		s.peers, s.observers = map[uint16]string{1: s.peers[1], 2: s.peers[2]}, []uint16{1}
+		s.start()
+		s.wantSum(1, 1)
+	}
+	servers[1].waitVoters(2)
 }

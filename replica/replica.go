@@ -141,6 +141,7 @@ func (r *Replica) open() error {
 		return nil
 	}
 	r.info.Store(&peer.Probe{ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
+	r.fencing.empty.Store(r.dir.log == nil || r.dir.log.Empty())
 	r.fencing.checking.Store(r.dir.id.first() && len(r.cfg.Peers) > 1 && !r.dir.local.Checked)
 	var protect *peer.TLS
 	if protect, r.certs, err = r.cfg.TLS.open(r.log); err != nil {
@@ -367,6 +368,7 @@ func (r *Replica) everyTick() {
 		r.reform()
 	}
 	l := r.node.Leadership()
+	r.fencing.empty.Store(len(r.lists.members) == 0)
 	r.fencing.quorum.Store(l.Leader != 0 || len(r.lists.members) > 0 && r.node.QuorumConnected())
 	applied, term := r.node.Applied()
 	r.info.Store(&peer.Probe{

@@ -69,7 +69,8 @@ func noData(dir string, names []string) error {
 			return fmt.Errorf("replica: %s holds no data, except for a log that was moved aside; if no better survivor exists, name %s", dir, filepath.Join(dir, name))
 		}
 	}
-	return fmt.Errorf("replica: %s holds no data; name the data directory of a server that kept its disk", dir)
+	return fmt.Errorf("replica: %s holds no data; name the data directory of a server that kept its disk, or where its files were set aside; "+
+		`a .snap file alone takes "gopherwood cluster restore"`, dir)
 }
 
 func (s *source) close() error { return errors.Join(s.log.Close(), s.lock.Close()) }

@@ -74,6 +74,9 @@ func newRestoreCmd() *cobra.Command {
 			if !o.DryRun && (o.Dir == "" || o.ServerID == 0) {
 				return usagef("--data-dir and --id are required: where the state goes, and the number of the server that will have it")
 			}
+			if err := o.CheckID(); err != nil {
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; restoring replaces that file\n", err)
+			}
 			var info replica.BackupInfo
 			if args[0] == "-" {
 				info, err = recovery.Restore(o, cmd.InOrStdin())

@@ -69,7 +69,7 @@ func (f *listFollower) start(rep *replica.Replica) {
 			}
 			status := rep.Status()
 			list := status.OwnList()
-			if unwritten != "" && !f.wouldLoseEdit(unwritten, list) {
+			if unwritten != "" && !f.wouldLoseEdit(unwritten, &status) {
 				f.write(unwritten)
 				unwritten = ""
 			}
@@ -81,12 +81,14 @@ func (f *listFollower) start(rep *replica.Replica) {
 }
 
 // wouldLoseEdit reports whether the files hold a list that is still to be applied, and must not be overwritten.
-func (f *listFollower) wouldLoseEdit(config string, list replica.ListStatus) bool {
+func (f *listFollower) wouldLoseEdit(config string, status *replica.Status) bool {
+	list := status.OwnList()
+	pending := slices.ContainsFunc(status.Lists, func(l replica.ListStatus) bool { return l.State == string(membership.Edited) })
 	lines, _ := numbers.ParseConfig(config)
 	if _, listed := lines[f.settings.id]; !listed && list.State != string(membership.Applied) {
 		return true // this server is about to be added, and could not start from a list without it
 	}
-	if list.State == string(membership.Edited) || list.Moving {
+	if pending && list.State != string(membership.Applied) || list.Moving {
 		return true
 	}
 	file := f.reread()

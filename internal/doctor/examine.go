@@ -47,7 +47,7 @@ const recoverRemedy = "if a majority of the voters has lost its data for good, s
 func Examine(all []Member) *Report {
 	r := &Report{Healthy: true, Findings: []Finding{}}
 	leaders := map[uint64][]uint16{} // by term
-	ensembles := map[string]bool{}
+	ensembles := map[string][]*admin.Status{}
 	for i := range all {
 		m := &all[i]
 		s := m.Status
@@ -64,22 +64,23 @@ func Examine(all []Member) *Report {
 			leaders[s.Term] = append(leaders[s.Term], s.Server)
 		}
 		if s.Ensemble != "" {
-			ensembles[s.Ensemble] = true
+			ensembles[s.Ensemble] = append(ensembles[s.Ensemble], s)
 		}
 	}
 	for _, term := range slices.Sorted(maps.Keys(leaders)) {
-		if who := leaders[term]; len(who) > 1 {
+		if who := leaders[term]; len(who) > 1 && len(ensembles) <= 1 {
 			r.Add("error", 0, "stop them all and report this: it must not happen", "servers %d lead in the same term, %d", member.Numbers(who), term)
 		}
 	}
 	if len(ensembles) > 1 {
-		r.Add("error", 0, "name the members of one ensemble in --admin, or start the odd ones with empty directories", "the members belong to %d different ensembles", len(ensembles))
+		r.split(ensembles)
+	} else {
+		r.foreign(all)
 	}
 	if m := Best(all); m != nil {
 		r.ensemble(m.Status)
 		r.lists(m.Status)
 	}
-	r.foreign(all)
 	return r
 }
 

@@ -2,7 +2,9 @@ package doctor
 
 import (
 	"fmt"
+	"maps"
 	"slices"
+	"strings"
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/membership"
@@ -30,18 +32,41 @@ func (r *Report) lists(s *admin.Status) {
 		}
 	}
 	for _, f := range groupDifferences(s.Differences) {
-		level, do := "warning", "finish the rolling restart, or correct the address in the server list and restart"
-		if command := f.Command(); command != "" {
-			do = "finish the rolling restart, or correct the server list; to make the ensemble match the list: " + command
-		}
-		if f.Listed.Role != membership.None && !slices.ContainsFunc(s.Members, func(m admin.Member) bool { return m.Server == f.Server && connected(s, m) }) {
-			do = fmt.Sprintf("start server %d if it belongs to the ensemble; %s", member.Number(f.Server), do)
-		}
+		level := "warning"
 		if f.Listed.Role == membership.Voter && f.Actual.Role != membership.Voter && voters.Majority(func(id uint16) bool { return slices.Contains(f.unapplied, id) }) {
 			level = "error"
 		}
-		r.Add(level, f.Server, do, "in the configuration of %s, %v", list(f.in), f.Difference)
+		r.Add(level, f.Server, f.remedy(s), "in the configuration of %s, %v", list(f.in), f.Difference)
 	}
+}
+
+// remedy puts first what the operator most likely intends.
+func (f *listFinding) remedy(s *admin.Status) string {
+	command, number := f.Command(), member.Number(f.Server)
+	running := slices.ContainsFunc(s.Members, func(m admin.Member) bool { return m.Server == f.Server && connected(s, m) })
+	switch {
+	case command == "":
+		return "finish the rolling restart, or correct the address in the server list and restart"
+	case len(f.unapplied) == 0:
+		return "the members have changed since: correct the server list, and stop the servers that have left; only to undo that change: " + command
+	case f.Listed.Role != membership.None && !running:
+		return fmt.Sprintf("start server %d, or correct the server list; if it runs and nothing changes: %s", number, command)
+	}
+	return "start all listed servers and finish any rolling restart, or correct the server list; to make the ensemble match the list now: " + command
+}
+
+// split reports members of several ensembles, and which are in which.
+func (r *Report) split(ensembles map[string][]*admin.Status) {
+	var groups []string
+	for _, id := range slices.Sorted(maps.Keys(ensembles)) {
+		var servers []uint16
+		for _, s := range ensembles[id] {
+			servers = append(servers, s.Server)
+		}
+		groups = append(groups, list(servers)+" in "+id)
+	}
+	r.Add("error", 0, "name the members of one ensemble in --admin; if these should be one, each side may have writes of its own: back up both, "+
+		"choose one, and start the other side's servers with empty directories", "the members belong to %d different ensembles: %s", len(ensembles), strings.Join(groups, "; "))
 }
 
 func groupDifferences(all []admin.Difference) (groups []listFinding) {

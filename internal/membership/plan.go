@@ -13,6 +13,7 @@ import (
 type Report struct {
 	List    List     `json:"list"`
 	State   State    `json:"state"`
+	Rebuilt bool     `json:"rebuilt,omitempty"`
 	Moved   []uint16 `json:"moved,omitempty"`
 	Applied uint64   `json:"applied"` // State and Moved account for all changes up to this index
 }
@@ -43,7 +44,8 @@ func agreedRoles(members List, reports map[uint16]Report) List {
 	for _, server := range members.IDs() {
 		list := reports[server].List
 		if list == nil || !members.Majority(func(id uint16) bool {
-			return (reports[id].State == Edited || planted.UneditedListsCount.On()) && reports[id].List.SameRoles(list)
+			edited := reports[id].State == Edited || reports[server].Rebuilt && reports[id].State == Unconfirmed
+			return (edited || planted.UneditedListsCount.On()) && reports[id].List.SameRoles(list)
 		}) {
 			continue
 		}

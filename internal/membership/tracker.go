@@ -24,6 +24,9 @@ const (
 type Tracker struct {
 	List  List  `json:"list"`
 	State State `json:"state"`
+	// Rebuilt marks the edit by which a restored or recovered server grows to its list. The other servers have no earlier
+	// list, so theirs agree with it unedited.
+	Rebuilt bool `json:"rebuilt,omitempty"`
 	// Base is the list before a pending edit. Going back to it withdraws the edit, and is no edit itself.
 	Base      List  `json:"base,omitempty"`
 	BaseState State `json:"base_state,omitempty"`
@@ -71,7 +74,7 @@ func (t *Tracker) addressEdited(id uint16, was string, now Entry) {
 	}
 }
 
-func (t *Tracker) settle(s State) { t.State, t.Base, t.BaseState = s, nil, "" }
+func (t *Tracker) settle(s State) { t.State, t.Base, t.BaseState, t.Rebuilt = s, nil, "", false }
 
 // Changed takes a change of the members that was applied at index, also by replay or by a snapshot.
 func (t *Tracker) Changed(index uint64, before, after List) {
@@ -140,5 +143,5 @@ func (t *Tracker) Pending() bool { return t.State == Edited || len(t.Moved) > 0 
 
 // Report is what the server tells the others, having applied the log up to index.
 func (t *Tracker) Report(index uint64) Report {
-	return Report{List: t.List, State: t.State, Moved: slices.Clone(t.Moved), Applied: index}
+	return Report{List: t.List, State: t.State, Rebuilt: t.Rebuilt, Moved: slices.Clone(t.Moved), Applied: index}
 }

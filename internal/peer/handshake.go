@@ -78,7 +78,7 @@ const (
 	// These refine RefusedCluster (Config.Foreign).
 	RefusedReplaced Refusal = 8  // the accepting side's cluster has replaced the dialling side's
 	RefusedActive   Refusal = 9  // the accepting side's cluster has a quorum
-	RefusedInactive Refusal = 10 // it has none
+	RefusedEmpty    Refusal = 10 // it has none, and the accepting side has no data
 )
 
 // RefusedError is the other side's answer to a handshake that did not fit.

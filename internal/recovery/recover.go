@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/tree"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 
@@ -30,6 +27,11 @@ func Recover(o Options, sources []string) (*Report, error) {
 		}
 		report.Dir, report.Server = o.Dir, new(member.Number(o.ServerID))
 	}
+	for _, s := range report.Survivors { // one that is corrupt or fenced may have ranked too low
+		if s.Loss != "" && !o.AllowDataLoss {
+			return report, fmt.Errorf("%w: %s: %s. To go on with %s all the same, add --allow-data-loss", replica.ErrDataLoss, s.Dir, s.Loss, best.Dir)
+		}
+	}
 	c := o.config(sources...)
 	err = errOtherService
 	if best.Machine == "" || best.Machine == serverMachine {
@@ -41,10 +43,7 @@ func Recover(o Options, sources []string) (*Report, error) {
 	if errors.Is(err, errOtherService) {
 		err = replica.Recover(best.Dir, c, nil)
 	}
-	if errors.Is(err, replica.ErrDataLoss) {
-		err = fmt.Errorf("%w. Use another survivor, or accept the loss with --allow-data-loss", err)
-	}
-	return report, o.finish(err)
+	return report, o.finish(c, err)
 }
 
 // survey ranks the survivors.
@@ -81,13 +80,11 @@ func survey(o *Options, sources []string) (*Report, error) {
 
 // serverID is that of the server which gets the new directory.
 func (o *Options) serverID(survivors []Survivor) (uint16, error) {
-	if o.ServerID != 0 {
-		return o.ServerID, nil
+	if err := o.CheckID(); err != nil {
+		return 0, fmt.Errorf("%w; correct one of them", err)
 	}
-	if text, err := vfs.ReadFile(vfs.ReadOnly(o.disk()), filepath.Join(o.Dir, myIDFile), maxMyIDBytes); err == nil {
-		if number, ok := member.ParseNumber(strings.TrimSpace(string(text))); ok {
-			return member.Inside(number), nil
-		}
+	if id := cmp.Or(o.ServerID, o.myID()); id != 0 {
+		return id, nil
 	}
 	if len(survivors) > 1 {
 		return 0, errors.New("with several survivors, --id has to say which server gets the new data directory")

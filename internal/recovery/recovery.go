@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
 	"strings"
@@ -80,7 +81,7 @@ func Restore(o Options, backup io.Reader) (replica.BackupInfo, error) {
 	c := o.config()
 	c.Change = newHistory(o.Tree)
 	info, err := replica.Restore(c, backup)
-	return info, o.finish(err)
+	return info, o.finish(c, err)
 }
 
 // RestoreFile is Restore by file name (replica.RestoreFile).
@@ -88,15 +89,38 @@ func RestoreFile(o Options, name string) (replica.BackupInfo, error) {
 	c := o.config(name)
 	c.Change = newHistory(o.Tree)
 	info, err := replica.RestoreFile(c, name)
-	return info, o.finish(err)
+	return info, o.finish(c, err)
 }
 
 // finish completes a directory unless making it has failed.
-func (o *Options) finish(err error) error {
+func (o *Options) finish(c replica.RestoreConfig, err error) error {
 	if err != nil || o.DryRun {
 		return err
 	}
-	return WriteMyID(o.disk(), o.Dir, member.Number(o.ServerID))
+	if err := WriteMyID(o.disk(), o.Dir, member.Number(o.ServerID)); err != nil || o.FS != nil {
+		return err
+	}
+	if err := inheritOwner(o.Dir, c.Keep); err != nil && !errors.Is(err, fs.ErrPermission) { // some filesystems have fixed owners
+		return fmt.Errorf("the data directory is complete, but belongs to root (%w); give it to the server's user with chown -R", err)
+	}
+	return nil
+}
+
+// myID is the server that the target directory names; 0: none.
+func (o *Options) myID() uint16 {
+	text, err := vfs.ReadFile(vfs.ReadOnly(o.disk()), filepath.Join(o.Dir, myIDFile), maxMyIDBytes)
+	if number, ok := member.ParseNumber(strings.TrimSpace(string(text))); ok && err == nil && o.Dir != "" {
+		return member.Inside(number)
+	}
+	return 0
+}
+
+// CheckID reports a ServerID that contradicts the target's myid.
+func (o *Options) CheckID() error {
+	if have := o.myID(); have != 0 && o.ServerID != 0 && have != o.ServerID {
+		return fmt.Errorf("--id is %d, but %s says %d", member.Number(o.ServerID), filepath.Join(o.Dir, myIDFile), member.Number(have))
+	}
+	return nil
 }
 
 // WriteMyID writes a server's number to where a server with a zoo.cfg looks for it. What another server left there would

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"log/slog"
@@ -9,11 +10,13 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
 	"gopherwood/internal/migrate"
 	"gopherwood/internal/tree"
+	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
@@ -153,6 +156,41 @@ func TestBackupOfAnOlderServerIsChecked(t *testing.T) {
 			if stale := name != "current"; info.Stale != stale || (err != nil) != (stale && !allow) {
 				t.Errorf("%s, allowed %v: %+v, %v", name, allow, info, err)
 			}
+		}
+	}
+}
+
+func TestSurvivorThatIsPassedOverMayTakeConsent(t *testing.T) {
+	ahead, fenced := survivor(t, t.TempDir(), []byte("one")), t.TempDir()
+	if err := errors.Join(os.CopyFS(fenced, os.DirFS(ahead)), os.WriteFile(filepath.Join(fenced, "FENCED"), nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	o := Options{Dir: t.TempDir(), ServerID: 1}
+	if _, err := Recover(o, []string{fenced, ahead}); !errors.Is(err, replica.ErrDataLoss) {
+		t.Errorf("without consent: %v", err)
+	}
+	o.AllowDataLoss = true
+	if report, err := Recover(o, []string{fenced, ahead}); err != nil || report.Chosen != ahead {
+		t.Errorf("with consent: %v", err)
+	}
+}
+
+func TestRecoverRespectsTheTargetsIDAndOwner(t *testing.T) {
+	from, o := []string{survivor(t, t.TempDir(), []byte("one"))}, Options{Dir: t.TempDir(), ServerID: 1}
+	owner := cmp.Or(os.Geteuid(), 1000)
+	if err := errors.Join(WriteMyID(vfs.OS(), o.Dir, 3), os.Chown(o.Dir, owner, -1)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Recover(o, from); err == nil || !strings.Contains(err.Error(), "says 3") {
+		t.Errorf("with another ID: %v", err)
+	}
+	o.ServerID = 0
+	if report, err := Recover(o, from); err != nil || *report.Server != 3 {
+		t.Fatal(err)
+	}
+	for _, name := range []string{myIDFile, "identity", "log/watermark"} {
+		if info, err := os.Stat(filepath.Join(o.Dir, name)); err != nil || int(info.Sys().(*syscall.Stat_t).Uid) != owner {
+			t.Errorf("%s does not belong to user %d (%v)", name, owner, err)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func (r *Report) Table() string {
 	t.Flush() // into a Builder, which never fails
 	for _, s := range r.Survivors {
 		if s.Loss != "" {
-			fmt.Fprintf(&b, "warning: %q lacks acknowledged writes: %q\n", s.Dir, s.Loss)
+			fmt.Fprintf(&b, "warning: %q and the other servers may not have the same acknowledged writes: %q\n", s.Dir, s.Loss)
 		}
 	}
 	return b.String()
@@ -59,7 +59,7 @@ func (r *Report) String() string {
 	if t := r.Tree; t != nil {
 		fmt.Fprintf(&b, "State: %d znodes, last zxid %s. All sessions (%d) end, and their ephemeral nodes are deleted.\n", t.Znodes, t.LastZxid, t.SessionsEnded)
 	}
-	fmt.Fprintf(&b, "May be missing: writes after %s that reached only servers not listed above.\n", stamp(best.Time))
+	fmt.Fprintf(&b, "May be missing: writes after %s that reached only servers not listed above, or listed with a warning.\n", stamp(best.Time))
 	b.WriteString("If other disks have survived, compare them with --dry-run: the highest TERM wins, then the highest INDEX.\n")
 	if r.DryRun {
 		return b.String() + dryRunNote
@@ -86,7 +86,7 @@ func DescribeRestore(o Options, info replica.BackupInfo) string {
 const dryRunNote = "Dry run: nothing was written.\n"
 
 func nextSteps(dir string, server uint64) string {
-	return fmt.Sprintf("%q holds a new ensemble. Stop all old servers; start server %d with it, and the others with empty directories; then run \"gopherwood cluster doctor\".\n", dir, server)
+	return fmt.Sprintf("%q holds a new ensemble. To replace the old one, stop all of its servers; start server %d with it, and the others with empty directories; then run \"gopherwood cluster doctor\".\n", dir, server)
 }
 
 func stamp(t time.Time) string {
