@@ -81,7 +81,10 @@ func (r *Replica) probe() {
 // waitsFor says, in the log and in the status, which servers have not been heard of.
 func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 	if r.info.Load().Established {
-		const why = "its data directory is empty, and the existing ensemble has no leader that could add it"
+		why := "its data directory is empty, and the existing ensemble has no leader that could add it"
+		if aside := r.dir.dataSetAside(); aside != "" {
+			why += " (to begin without the data in " + aside + ", move those elsewhere and restart)"
+		}
 		r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why})
 		r.log.Warn("this server waits: " + why + "; start the other voters with their data directories; " + recoverHint)
 		return

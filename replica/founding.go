@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -44,8 +45,8 @@ func (d *directory) join(cluster uint64) error {
 	return d.save()
 }
 
-// mustBeEmpty refuses a directory in which there is anything but the lock, what is to be kept, and what an interrupted
-// begins has left: to make a new log is to remove what is in its place.
+// mustBeEmpty refuses a directory in which there is anything but the lock, what is to be kept or was set aside, and
+// what an interrupted begins has left: to make a new log is to remove what is in its place.
 func (d *directory) mustBeEmpty(keep []string) error {
 	names, err := d.fs.List(d.path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -58,7 +59,7 @@ func (d *directory) mustBeEmpty(keep []string) error {
 		return fmt.Errorf("replica: %s holds a server's data; move that away, or restore to an empty directory", d.path)
 	}
 	for _, name := range names {
-		if !slices.Contains(allowed, name) {
+		if !slices.Contains(allowed, name) && !strings.HasPrefix(name, asidePrefix) {
 			return fmt.Errorf("replica: %s is not empty (%s is in it); restore to an empty directory, or to a new one", d.path, name)
 		}
 	}

@@ -120,3 +120,21 @@ func (d *directory) moveLogAside(suffix string) (aside string, err error) {
 	}
 	return aside, nil
 }
+
+// asidePrefix begins the names of subdirectories in which an operator has set old data aside (docs/disaster-recovery.md).
+const asidePrefix = "old"
+
+// dataSetAside returns such a subdirectory with the data of an ensemble of several servers; "" if there is none.
+func (d *directory) dataSetAside() string {
+	names, _ := d.fs.List(d.path) // open has just used the directory
+	for _, name := range names {
+		if !strings.HasPrefix(name, asidePrefix) {
+			continue
+		}
+		dir := filepath.Join(d.path, name)
+		if id, _ := readIdentity(vfs.ReadOnly(d.fs), dir); id != nil && id.formed() && len(id.Bootstrap) != 1 {
+			return dir
+		}
+	}
+	return ""
+}

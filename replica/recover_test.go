@@ -415,3 +415,21 @@ func TestEmptyVoterJoinsARebuiltObserver(t *testing.T) {
 	}
 	servers[1].waitVoters(2)
 }
+
+func TestDataSetAsidePreventsAnEmptyEnsemble(t *testing.T) {
+	t.Parallel()
+	servers := restoredOn(t, 0)
+	old := servers[1].dir
+	for _, s := range servers {
+		s.dir = t.TempDir()
+	}
+	if err := os.Rename(old, filepath.Join(servers[1].dir, "old")); err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range servers {
+		s.start()
+	}
+	waitUntil(t, "they say why they wait", func() bool {
+		return strings.Contains(servers[1].r.Status().Forming, "move those") && strings.Contains(servers[0].r.Status().Forming, "earlier ensemble")
+	})
+}

@@ -140,7 +140,8 @@ func (r *Replica) open() error {
 		}
 		return nil
 	}
-	r.info.Store(&peer.Probe{ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
+	hadData := !r.dir.id.formed() && r.dir.dataSetAside() != "" // then it helps to form no empty ensemble
+	r.info.Store(&peer.Probe{Established: hadData, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
 	r.fencing.empty.Store(r.dir.log == nil || r.dir.log.Empty())
 	r.fencing.checking.Store(r.dir.id.first() && len(r.cfg.Peers) > 1 && !r.dir.local.Checked)
 	var protect *peer.TLS

@@ -4,11 +4,12 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"strings"
 	"syscall"
 )
 
 // inheritOwner gives the files that root has made in a data directory to the directory's owner, who runs the server.
-// Entries named in keep were there before, and stay as they are.
+// Entries named in keep, and data set aside, were there before, and stay as they are.
 func inheritOwner(dir string, keep []string) error {
 	if os.Geteuid() != 0 {
 		return nil
@@ -27,7 +28,7 @@ func inheritOwner(dir string, keep []string) error {
 		return nil
 	}
 	return fs.WalkDir(root.FS(), ".", func(name string, e fs.DirEntry, err error) error {
-		switch kept := name == "lost+found" || name != myIDFile && slices.Contains(keep, name); {
+		switch kept := name == "lost+found" || strings.HasPrefix(name, "old") || name != myIDFile && slices.Contains(keep, name); {
 		case err != nil:
 			return err
 		case kept && e.IsDir():

@@ -31,9 +31,6 @@ type Options struct {
 // myIDFile is where a server with a zoo.cfg finds its number.
 const myIDFile = "myid"
 
-// asidePrefix begins the names of old data that an operator has set aside inside the data directory.
-const asidePrefix = "old"
-
 // maxMyIDBytes bounds myIDFile.
 const maxMyIDBytes = 64
 
@@ -44,18 +41,12 @@ func (o *Options) disk() vfs.FS {
 	return o.FS
 }
 
-// config lets the sources and other old data lie inside the target, which may be the mount point of the only volume.
+// config lets the sources lie inside the target, which may be the mount point of the only volume.
 func (o *Options) config(sources ...string) replica.RestoreConfig {
 	c := replica.RestoreConfig{
 		Dir: o.Dir, ServerID: o.ServerID, Keep: []string{myIDFile}, DryRun: o.DryRun, AllowDataLoss: o.AllowDataLoss, Logger: slog.New(slog.DiscardHandler),
 	}
 	c.KeepOn(o.disk())
-	names, _ := o.disk().List(o.Dir) // package replica reports a directory that can't be read
-	for _, name := range names {
-		if strings.HasPrefix(name, asidePrefix) {
-			c.Keep = append(c.Keep, name)
-		}
-	}
 	for _, source := range sources {
 		if top := topInside(o.Dir, source); top != "" && top != "log" { // the new log would take that one's place
 			c.Keep = append(c.Keep, top)
