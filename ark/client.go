@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,8 @@ type Config struct {
 	TLS *TLS
 	// Timeout is for how long an operation is tried again when servers don't answer, up to a minute. Default: a minute.
 	Timeout time.Duration
+	// Dial connects to a server. Default: TCP.
+	Dial func(ctx context.Context, addr string) (net.Conn, error)
 }
 
 // TLS has the names of PEM files: a certificate, its key (empty: with it), and the authorities that sign everybody's.
@@ -63,7 +66,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 	}
 	cfg.Timeout = min(cmp.Or(cfg.Timeout, defaultTimeout), maxTimeout)
 	c := &Client{cfg: cfg, orders: make(chan *channel, orders), begins: make(chan struct{}, 1)}
-	d := &wire.Dialer{}
+	d := &wire.Dialer{Dial: cfg.Dial}
 	if cfg.TLS != nil {
 		var err error
 		if c.source, err = wire.Certs(cfg.TLS.CertFile, cfg.TLS.KeyFile, cfg.TLS.CAFile, slog.New(slog.DiscardHandler)); err != nil {

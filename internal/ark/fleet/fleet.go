@@ -25,7 +25,7 @@ type Server struct {
 	Addr  string   `cbor:"2,keyasint"` // host:port for clients and other servers
 	Disks []uint64 `cbor:"3,keyasint"` // the newest number of each
 	Rev   uint64   `cbor:"4,keyasint"`
-	Level uint16   `cbor:"5,keyasint,omitempty"` // what its program understands; see the masters' commands
+	Level uint16   `cbor:"5,keyasint,omitempty"` // highest feature level that it supports
 }
 
 // Table is a list of chains for the chunks of files. It never changes.
@@ -43,6 +43,8 @@ type Fleet struct {
 	Servers []Server `cbor:"4,keyasint,omitempty"` // by ID
 	Tables  []Table  `cbor:"5,keyasint,omitempty"`
 	Chains  []Chain  `cbor:"6,keyasint,omitempty"` // by ID, from 0
+	Level   uint16   `cbor:"7,keyasint,omitempty"` // feature level in use
+	Epoch   uint64   `cbor:"8,keyasint,omitempty"` // grows with every restore of the metadata; 0: there was none
 }
 
 // The reasons to refuse a server.
@@ -135,7 +137,7 @@ func (f *Fleet) Change(next Chain) bool {
 
 // Since is what has changed after a revision: all servers, tables and chains that are newer.
 func (f *Fleet) Since(rev uint64) Fleet {
-	n := Fleet{ID: f.ID, Rev: f.Rev}
+	n := Fleet{ID: f.ID, Rev: f.Rev, Level: f.Level, Epoch: f.Epoch}
 	for _, s := range f.Servers {
 		if s.Rev > rev {
 			n.Servers = append(n.Servers, s)
@@ -177,5 +179,5 @@ func (f *Fleet) Merge(n Fleet) {
 			chains = append(chains, c)
 		}
 	}
-	*f = Fleet{ID: n.ID, Rev: n.Rev, Servers: servers, Tables: append(slices.Clip(f.Tables), tables...), Chains: chains}
+	*f = Fleet{ID: n.ID, Rev: n.Rev, Level: n.Level, Epoch: n.Epoch, Servers: servers, Tables: append(slices.Clip(f.Tables), tables...), Chains: chains}
 }

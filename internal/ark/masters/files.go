@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// file carries out a command about files and directories.
+// file carries out a command about files and directories. It returns nil for an unknown one.
 func (s *State) file(now int64, c *wire.Command) *wire.Done {
 	var a names.Attr
 	var err error
@@ -46,7 +46,7 @@ func (s *State) file(now int64, c *wire.Command) *wire.Done {
 			_ = s.names.Forget(id) // it may have been forgotten before
 		}
 	default:
-		panic("masters: a command of a later version") // the service takes none from clients
+		return nil
 	}
 	if a.ID != 0 {
 		d.Files = []names.Attr{a}
@@ -73,11 +73,7 @@ func (s *State) drafts(now int64, c *wire.Command) *wire.Done {
 	}
 	d := &wire.Done{}
 	for range min(max(c.Count, 1), MaxDrafts) {
-		table := s.files % uint64(len(s.fleet.Tables))
-		chains := uint64(len(s.fleet.Tables[table].Chains))
-		a, err := s.names.Draft(now, names.Session(c.Session), names.Attr{Mode: c.Mode, Layout: names.Layout{
-			Table: uint32(table), ChunkBytes: ChunkBytes, First: uint32(s.files / uint64(len(s.fleet.Tables)) % chains), Stripe: uint32(min(chains, names.MaxStripe)),
-		}})
+		a, err := s.names.Draft(now, names.Session(c.Session), names.Attr{Mode: c.Mode, Layout: s.layout()})
 		if err == nil && c.Do == wire.Create {
 			var dir names.Inode
 			var name string

@@ -190,6 +190,9 @@ func (l *leader) found() {
 	if len(f.Servers) < want || !there {
 		return
 	}
+	if f.Level < fleet.MaxLevel && !slices.ContainsFunc(f.Servers, func(s fleet.Server) bool { return s.Level < fleet.MaxLevel }) {
+		l.propose(&wire.Command{Do: wire.Upgrade, Level: fleet.MaxLevel})
+	}
 	ctx, cancel := context.WithTimeout(l.term.Context(), answerWait)
 	defer cancel()
 	var all [][]fleet.Slot
@@ -212,7 +215,7 @@ func (l *leader) chains(servers []fleet.Server, disk uint8) (chains [][]fleet.Sl
 	if len(slots) < l.m.cfg.Copies {
 		return nil
 	}
-	t, _, err := placement.New(len(slots), (chainsPerDisk*len(slots)+l.m.cfg.Copies-1)/l.m.cfg.Copies, l.m.cfg.Copies, rand.New(rand.NewPCG(rand.Uint64(), 1)))
+	t, _, err := placement.New(len(slots), (l.m.cfg.ChainsPerDisk*len(slots)+l.m.cfg.Copies-1)/l.m.cfg.Copies, l.m.cfg.Copies, rand.New(rand.NewPCG(rand.Uint64(), 1)))
 	if err != nil {
 		l.m.cfg.Logger.Error("no chains can be made", "err", err)
 		return nil

@@ -22,6 +22,8 @@ const (
 	MaxChannels = 1 << 16
 	// SessionTimeout is after how much silence a session ends.
 	SessionTimeout = time.Minute
+	// DefaultQuarantine is how long chunks are kept that a restore or a resync has left without a file.
+	DefaultQuarantine = 7 * 24 * time.Hour
 
 	copies        = 3  // of data, if there are as many servers
 	chainsPerDisk = 24 // so that the load of a lost one, and later of new ones, spreads

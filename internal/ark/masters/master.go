@@ -1,11 +1,11 @@
 package masters
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
-	"path"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,8 +23,16 @@ type Config struct {
 	Servers int
 	// Copies is how many there are of all data. Default: 3, or as many as there are servers.
 	Copies int
-	Dialer *wire.Dialer // to storage
-	Logger *slog.Logger
+	// MinCopies is how many up-to-date replicas a write needs, 1 or 2. Default: 2, or 1 where there is one copy.
+	MinCopies int
+	// ChunkBytes is the chunk size of new files, the same on all masters. Default: [ChunkBytes]. For tests.
+	ChunkBytes uint32
+	// ChainsPerDisk is how many chains a disk is in at bootstrap. Default 24. For tests.
+	ChainsPerDisk int
+	// Quarantine is how long orphaned chunks are kept. Default: [DefaultQuarantine].
+	Quarantine time.Duration
+	Dialer     *wire.Dialer // to storage
+	Logger     *slog.Logger
 }
 
 // Master is one of them. Any goroutine may use it.
@@ -49,7 +57,10 @@ func Start(cfg Config) (*Master, error) {
 	if cfg.Copies > cfg.Servers {
 		return nil, fmt.Errorf("%d copies need as many servers, and %d are expected", cfg.Copies, cfg.Servers)
 	}
+	cfg.ChainsPerDisk = cmp.Or(cfg.ChainsPerDisk, chainsPerDisk)
+	cfg.Quarantine = cmp.Or(cfg.Quarantine, DefaultQuarantine)
 	m := &Master{cfg: cfg, state: NewState()}
+	m.state.chunkBytes = cmp.Or(cfg.ChunkBytes, ChunkBytes)
 	m.ctx, m.end = context.WithCancel(context.Background())
 	var err error
 	if m.r, err = replica.Start(cfg.Replica, m.state); err != nil {
@@ -104,16 +115,6 @@ func (m *Master) Serve(r *wire.Request) {
 	}
 }
 
-func checkPath(p string) error {
-	switch {
-	case len(p) > MaxPath:
-		return wire.Refused(wire.Invalid, "a path has %d bytes; up to %d are possible", len(p), MaxPath)
-	case p == "" || p[0] != '/' || path.Clean(p) != p:
-		return wire.Refused(wire.Invalid, "%q is no path: it begins with / and has no empty part, . or ..", p)
-	}
-	return nil
-}
-
 // ask answers when everything is applied here that was acknowledged before.
 func (m *Master) ask(r *wire.Request) error {
 	q := &wire.Query{}
@@ -146,7 +147,7 @@ func (m *Master) do(r *wire.Request) error {
 	if err := r.Decode(c); err != nil {
 		return err
 	}
-	if err := m.check(c); err != nil {
+	if err := validate(c); err != nil {
 		return err
 	}
 	err := m.r.TryPropose(codec.Append(nil, c), replica.WaiterFunc(func(result any, err error) {
@@ -160,28 +161,6 @@ func (m *Master) do(r *wire.Request) error {
 		return wire.Refused(wire.NotReady, "the masters can't do it now: %v", err)
 	}
 	return err
-}
-
-// check refuses what a client can't have done.
-func (m *Master) check(c *wire.Command) error {
-	known := c.Do == wire.Begin || c.Do == wire.Join && c.Server != nil || c.Do >= wire.End && c.Do <= wire.Rename && c.Session != 0
-	if !known {
-		return wire.Refused(wire.Unknown, "masters don't know command %d; is the client of a later version?", c.Do)
-	}
-	c.Term = 0
-	if c.Do == wire.End {
-		c.ID = c.Session
-	}
-	if c.Channel >= MaxChannels || c.Count > MaxDrafts || c.Length < 0 {
-		return wire.Refused(wire.Invalid, "channel %d, count %d or length %d is out of range", c.Channel, c.Count, c.Length)
-	}
-	switch c.Do {
-	case wire.MakeDir, wire.Create, wire.Place, wire.Open, wire.Remove:
-		return checkPath(c.Path)
-	case wire.Rename:
-		return errors.Join(checkPath(c.Path), checkPath(c.To))
-	}
-	return nil
 }
 
 // follow answers with what has changed in the fleet, once something has.

@@ -19,6 +19,8 @@ import (
 
 // State is what the masters agree on. It is a replica.StateMachine.
 type State struct {
+	chunkBytes uint32 // of new files
+
 	mu sync.RWMutex // what follows
 	value
 	changed chan struct{} // closed when the fleet changes
@@ -51,7 +53,7 @@ type last struct {
 
 // NewState returns an empty one.
 func NewState() *State {
-	return &State{value: value{names: names.New(0), sessions: make(map[uint64]*session)}, changed: make(chan struct{})}
+	return &State{chunkBytes: ChunkBytes, value: value{names: names.New(0), sessions: make(map[uint64]*session)}, changed: make(chan struct{})}
 }
 
 // BeginBatch implements replica.Batcher.
@@ -139,11 +141,18 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	case wire.Turn:
 		s.fleet.Change(*c.Chain)
 		return &wire.Done{}
+	case wire.Upgrade:
+		s.fleet.Level = max(s.fleet.Level, c.Level)
+		s.fleet.Rev++
+		return &wire.Done{}
 	case wire.Clock:
 		s.until = max(s.until, c.Until)
 		return &wire.Done{}
 	}
-	return s.file(now, c)
+	if d := s.file(now, c); d != nil {
+		return d
+	}
+	panic("masters: a command of a later version") // the service takes none from clients
 }
 
 // tables makes a table of the chains of each place among servers' disks: those with the same one come together.

@@ -49,6 +49,8 @@ type Attr struct {
 	// last time.
 	Cuts uint64 `cbor:"13,keyasint,omitempty"`
 	Open uint32 `cbor:"14,keyasint,omitempty"` // how often sessions have it open: so long it stays, whatever happens to its names
+	// Sealed says that the file was written in full before it got its name, and has not been opened for writing since.
+	Sealed bool `cbor:"15,keyasint,omitempty"`
 }
 
 // Layout says on which chains of a table a file's chunks are. It never changes.

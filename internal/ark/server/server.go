@@ -14,12 +14,14 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/ark/chart"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/storage"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
+	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 
@@ -35,6 +37,30 @@ type Config struct {
 	Copies  int               // of all data; default: 3, or as many as there are servers
 	TLS     *replica.TLS      // for all connections; nil: they are plain
 	Logger  *slog.Logger      // nil: slog.Default()
+
+	MinCopies  int           // up-to-date replicas that a write needs; see masters.Config
+	ScrubRate  int64         // see storage.Config
+	Quarantine time.Duration // how long orphaned and displaced chunks are kept; default: masters.DefaultQuarantine
+
+	Env Env
+}
+
+// Env is what a simulation replaces. The zero value is the real machine, with the usual sizes.
+type Env struct {
+	FS      func(dir string) vfs.FS // of Config.Dir, and of each disk
+	Listen  func(addr string) (net.Listener, error)
+	Dial    func(ctx context.Context, addr string) (net.Conn, error)
+	Replica func(*replica.Config) // adjusts the master's
+
+	ChunkBytes    uint32
+	ChainsPerDisk int
+}
+
+func (e *Env) listen(addr string) (net.Listener, error) {
+	if e.Listen != nil {
+		return e.Listen(addr)
+	}
+	return net.Listen("tcp", addr)
 }
 
 // Server is a running server.
@@ -77,14 +103,14 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 }
 
 func (s *Server) start(ctx context.Context, isMaster bool) (err error) {
-	dialer := &wire.Dialer{}
+	dialer := &wire.Dialer{Dial: s.cfg.Env.Dial}
 	if s.cfg.TLS != nil {
 		if s.source, err = wire.Certs(s.cfg.TLS.CertFile, s.cfg.TLS.KeyFile, s.cfg.TLS.CAFile, s.cfg.Logger); err != nil {
 			return err
 		}
 		dialer.TLS = s.source
 	}
-	if s.listen, err = net.Listen("tcp", s.cfg.Listen); err != nil {
+	if s.listen, err = s.cfg.Env.listen(s.cfg.Listen); err != nil {
 		return fmt.Errorf("listen for clients and other servers: %w", err)
 	}
 	if isMaster {
@@ -102,7 +128,10 @@ func (s *Server) start(ctx context.Context, isMaster bool) (err error) {
 	following, end := context.WithCancel(context.Background())
 	s.end = end
 	s.tasks.Go(func() { s.chart.Run(following) })
-	disks, err := storage.Start(ctx, storage.Config{Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, Chart: s.chart, Logger: s.cfg.Logger})
+	disks, err := storage.Start(ctx, storage.Config{
+		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, Chart: s.chart, Logger: s.cfg.Logger,
+		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine,
+	})
 	if err == nil {
 		s.storage.Store(disks)
 	}
@@ -122,11 +151,25 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	if err != nil {
 		return nil, err
 	}
+	env := &s.cfg.Env
+	rc := replica.Config{
+		Dir: filepath.Join(s.cfg.Dir, "master"), ServerID: s.cfg.ID, Peers: peers, Joinable: len(peers) == 1, Listen: listen, TLS: s.cfg.TLS, Logger: s.cfg.Logger,
+		ManualMembership: true, // a server that is listed for its disks does not get a vote
+		Dial:             env.Dial,
+	}
+	if env.FS != nil {
+		rc.KeepOn(env.FS(s.cfg.Dir))
+	}
+	if env.Listen != nil {
+		if rc.Listener, err = env.Listen(listen); err != nil {
+			return nil, err
+		}
+	}
+	if env.Replica != nil {
+		env.Replica(&rc)
+	}
 	return masters.Start(masters.Config{
-		Replica: replica.Config{
-			Dir: filepath.Join(s.cfg.Dir, "master"), ServerID: s.cfg.ID, Peers: peers, Joinable: len(peers) == 1, Listen: listen, TLS: s.cfg.TLS, Logger: s.cfg.Logger,
-			ManualMembership: true, // a server that is listed for its disks does not get a vote
-		},
+		Replica: rc, MinCopies: s.cfg.MinCopies, Quarantine: s.cfg.Quarantine, ChunkBytes: env.ChunkBytes, ChainsPerDisk: env.ChainsPerDisk,
 		Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
 	})
 }

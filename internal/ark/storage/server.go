@@ -19,6 +19,7 @@ import (
 	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/store"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/vfs"
 )
 
 // Config describes a server.
@@ -28,6 +29,10 @@ type Config struct {
 	Dirs   []string // a directory on each disk
 	Chart  *chart.Chart
 	Logger *slog.Logger
+	FS     func(dir string) vfs.FS // of each of Dirs; nil: the machine's
+
+	ScrubRate  int64         // bytes a second that the scrub reads from each disk; 0: DefaultScrubRate, negative: no scrub
+	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
 }
 
 // Server is a server's disks. Any goroutine may use it.
@@ -62,6 +67,9 @@ type disk struct {
 
 // Start opens the disks, and takes part in the fleet. It waits for the masters.
 func Start(ctx context.Context, cfg Config) (*Server, error) {
+	if cfg.FS == nil {
+		cfg.FS = func(string) vfs.FS { return vfs.OS() }
+	}
 	s := &Server{
 		cfg: cfg, began: time.Now(), room: semaphore.NewWeighted(writeBytes), reads: semaphore.NewWeighted(readBytes), copies: semaphore.NewWeighted(copiesAtOnce), urgent: semaphore.NewWeighted(copiesAtOnce), crew: crew.New(),
 		beats: make(chan struct{}, beatsAtOnce), targets: make(map[uint32]*target), copying: make(map[copyKey]bool),
@@ -69,7 +77,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	s.ctx, s.end = context.WithCancel(context.Background())
 	s.full.Store(&map[uint32]bool{})
 	for _, dir := range cfg.Dirs {
-		d, err := store.Open(ctx, store.Config{Dir: dir, Logger: quiet(cfg.Logger), Lost: s.lost})
+		d, err := store.Open(ctx, store.Config{Dir: dir, FS: cfg.FS(dir), Logger: quiet(cfg.Logger), Lost: s.lost})
 		if err != nil {
 			return nil, errors.Join(err, s.closeDisks())
 		}
@@ -123,7 +131,7 @@ func (s *Server) join(ctx context.Context) error {
 	if err := s.sort(); err != nil {
 		return err
 	}
-	me := fleet.Server{ID: s.cfg.Server, Addr: s.cfg.Addr}
+	me := fleet.Server{ID: s.cfg.Server, Addr: s.cfg.Addr, Level: fleet.MaxLevel}
 	for _, d := range s.disks {
 		me.Disks = append(me.Disks, d.number)
 	}

@@ -16,18 +16,29 @@ import (
 
 // Dialer makes connections.
 type Dialer struct {
-	TLS *certs.Source // nil: they are plain
+	TLS  *certs.Source                                            // nil: they are plain
+	Dial func(ctx context.Context, addr string) (net.Conn, error) // nil: TCP
+}
+
+func (d *Dialer) connect(ctx context.Context, addr string) (net.Conn, error) {
+	if d.Dial != nil {
+		return d.Dial(ctx, addr)
+	}
+	return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 }
 
 func (d *Dialer) dial(ctx context.Context, addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	c, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+	c, err := d.connect(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
 	deadline, _ := ctx.Deadline()
-	if err = errors.Join(sock.GiveUpAfter(c.(*net.TCPConn), stalled), c.SetDeadline(deadline)); err != nil {
+	if tcp, ok := c.(*net.TCPConn); ok {
+		err = sock.GiveUpAfter(tcp, stalled)
+	}
+	if err = errors.Join(err, c.SetDeadline(deadline)); err != nil {
 		c.Close()
 		return nil, err
 	}

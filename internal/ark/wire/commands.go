@@ -1,0 +1,116 @@
+package wire
+
+import (
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+)
+
+// Op is what a command does. The numbers are on disks.
+type Op uint8
+
+// Commands of clients. Each of a client's channels has one under way at a time, and counts them: one that comes again
+// gets the same answer.
+const (
+	Begin   Op = iota + 1 // a session
+	End                   // the session, and closes its files
+	Alive                 // the session goes on
+	MakeDir               // Path, with its parents if All
+	Create                // a file at Path, in place of one that is there; the session has it open
+	Draft                 // Count files without a name, which the session has open
+	Place                 // the draft Inode at Path, in place of a file that is there, with its Length; the session closes it
+	Open                  // the file at Path
+	Grow                  // Inode is at least Length long, as of Cuts
+	Close                 // the same, and the session closes it
+	Remove                // Path, with all that is in it if All
+	Rename                // Path to To
+)
+
+// Commands of servers and of the master that leads.
+const (
+	Join        Op = iota + 64 // Server has these disks
+	Found                      // the file system ID
+	Table                      // tables of new Chains, one for each place among servers' disks
+	Turn                       // Chain has a new version
+	Clock                      // no time from Until on has been told to anybody
+	Empty                      // takes the removed directory Inode apart
+	Forget                     // the chunks of the removed Inodes are gone
+	Upgrade                    // the cluster uses Level from now on; ID is the metadata ensemble's
+	NewEpoch                   // the metadata were restored into ensemble ID: Epoch begins
+	Watermark                  // disks have reached Marks
+	NoteWritten                // the chains were seen to hold these Files' ranges
+	NoteOrphans                // orphaned chunks are quarantined since Until; 0: there are none
+)
+
+// Command changes what the masters agree on.
+type Command struct {
+	Do      Op     `cbor:"1,keyasint"`
+	Session uint64 `cbor:"2,keyasint,omitempty"`
+	Channel uint32 `cbor:"3,keyasint,omitempty"`
+	Seq     uint64 `cbor:"4,keyasint,omitempty"`
+	Term    uint64 `cbor:"5,keyasint,omitempty"` // of the master that gives it: void in another; 0: any
+
+	Path   string      `cbor:"6,keyasint,omitempty"`
+	To     string      `cbor:"7,keyasint,omitempty"`
+	All    bool        `cbor:"8,keyasint,omitempty"`
+	Mode   uint32      `cbor:"9,keyasint,omitempty"`
+	Count  int         `cbor:"10,keyasint,omitempty"`
+	Inode  names.Inode `cbor:"11,keyasint,omitempty"`
+	Length int64       `cbor:"12,keyasint,omitempty"`
+	Cuts   uint64      `cbor:"13,keyasint,omitempty"`
+
+	// Level is the feature level that the command needs. It is refused in a cluster with a lower one.
+	Level   uint16        `cbor:"14,keyasint,omitempty"`
+	Written []names.Range `cbor:"15,keyasint,omitempty"` // with Grow and Close: acknowledged since the last one
+
+	Server *fleet.Server     `cbor:"32,keyasint,omitempty"`
+	ID     uint64            `cbor:"33,keyasint,omitempty"`
+	Chains [][]fleet.Slot    `cbor:"34,keyasint,omitempty"`
+	Chain  *fleet.Chain      `cbor:"35,keyasint,omitempty"`
+	Until  int64             `cbor:"36,keyasint,omitempty"`
+	Inodes []names.Inode     `cbor:"37,keyasint,omitempty"`
+	Epoch  uint64            `cbor:"38,keyasint,omitempty"`
+	Marks  map[uint64]uint64 `cbor:"39,keyasint,omitempty"` // by disk number
+	Files  []FileRange       `cbor:"40,keyasint,omitempty"`
+}
+
+// FileRange is a range of a file that had been truncated Cuts times.
+type FileRange struct {
+	_     struct{} `cbor:",toarray"`
+	Inode names.Inode
+	Cuts  uint64
+	Range names.Range
+}
+
+// Done is what came of a command.
+type Done struct {
+	Error   names.Error  `cbor:"1,keyasint,omitempty"`
+	Text    string       `cbor:"2,keyasint,omitempty"` // of another error
+	Files   []names.Attr `cbor:"3,keyasint,omitempty"`
+	Session uint64       `cbor:"4,keyasint,omitempty"`
+	Time    int64        `cbor:"5,keyasint,omitempty"` // the masters', in microseconds
+	Fleet   uint64       `cbor:"6,keyasint,omitempty"` // the file system's ID
+	Disks   []uint64     `cbor:"7,keyasint,omitempty"` // numbers of the server's
+	Gone    bool         `cbor:"8,keyasint,omitempty"` // there is no such session
+	More    bool         `cbor:"9,keyasint,omitempty"`
+}
+
+// Query asks for what is at Path, or in the directory there.
+type Query struct {
+	Path  string `cbor:"1,keyasint"`
+	List  bool   `cbor:"2,keyasint,omitempty"`
+	After string `cbor:"3,keyasint,omitempty"` // with List: names that come after it
+	Count int    `cbor:"4,keyasint,omitempty"` // up to so many
+	// Inode asks for that one in place of what is at Path: it is there as long as its chunks certainly are.
+	Inode names.Inode  `cbor:"5,keyasint,omitempty"`
+	Range *names.Range `cbor:"6,keyasint,omitempty"` // with Inode: asks whether this part of one chunk is a hole
+}
+
+// Answer is what a Query finds.
+type Answer struct {
+	Error names.Error  `cbor:"1,keyasint,omitempty"`
+	Attr  names.Attr   `cbor:"2,keyasint"`
+	Names []string     `cbor:"3,keyasint,omitempty"` // with List
+	Attrs []names.Attr `cbor:"4,keyasint,omitempty"` // theirs
+	// WrittenTo is where the written bytes in Query.Range end; 0 if it has none.
+	WrittenTo int64 `cbor:"5,keyasint,omitempty"`
+}
