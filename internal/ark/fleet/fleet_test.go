@@ -68,7 +68,7 @@ func change(r *rand.Rand, f *Fleet) {
 func follow(t *testing.T, f *Fleet, news Fleet) {
 	t.Helper()
 	old := *f
-	copied := Fleet{old.ID, old.Rev, old.Disks, slices.Clone(old.Servers), slices.Clone(old.Tables), slices.Clone(old.Chains)}
+	copied := Fleet{ID: old.ID, Rev: old.Rev, Disks: old.Disks, Servers: slices.Clone(old.Servers), Tables: slices.Clone(old.Tables), Chains: slices.Clone(old.Chains)}
 	f.Merge(news)
 	if !reflect.DeepEqual(normal(old), normal(copied)) {
 		t.Fatal("a fleet that somebody has got changes")
