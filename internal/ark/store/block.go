@@ -31,7 +31,8 @@ type block struct {
 // classOf is the class of the smallest blocks that take so many bytes.
 func classOf(n int64) int { return max(0, bits.Len64(uint64(n-1))-bits.Len64(smallestBlock-1)) }
 
-// blocks are all blocks of a disk. Guarded by mu, but for the files, which guard themselves.
+// blocks are all blocks of a disk. Guarded by mu, but for the files, which guard themselves. mu is never held during
+// I/O, because Disk.mu is held while waiting for it.
 type blocks struct {
 	fs  vfs.FS
 	dir string
@@ -49,7 +50,9 @@ type class struct {
 	next  uint64 // no block from here on has been used
 	free  *btree.BTreeG[uint64]
 	holes *btree.BTreeG[uint64] // free ones without space
-	files []*blockFile
+
+	filesMu sync.Mutex // held while a file is opened
+	files   []*blockFile
 }
 
 func openBlocks(fs vfs.FS, dir string) (*blocks, error) {
@@ -168,8 +171,8 @@ func (b *blocks) file(p place) (f *blockFile, off int64, err error) {
 	c := &b.class[p.class()]
 	n := c.fileOf(p.number())
 	off = int64(p.number()%uint64(fileBytes/c.size)) * c.size
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	c.filesMu.Lock()
+	defer c.filesMu.Unlock()
 	for len(c.files) <= n {
 		name := fmt.Sprintf("%dk.%d", c.size>>10, len(c.files))
 		if c.size >= 1<<20 {
