@@ -24,7 +24,8 @@ import (
 //
 // io_submit may block in its turn, on the file's metadata or for room in the device's queue. So it is first asked not
 // to (RWF_NOWAIT), in a call that the scheduler is not told of, and where it would have to, once more in an ordinary
-// one.
+// one. RWF_NOWAIT does not cover a frozen filesystem, where the unannounced call blocks the garbage collector and with
+// it every goroutine. A process that has to outlive a hung disk therefore makes only ordinary calls: see Watch.
 //
 // O_DSYNC holds as for a plain write: the kernel completes the request only when the bytes are durable.
 //
@@ -217,7 +218,7 @@ func (a *aioFile) submit() (int, error) {
 	}
 	for {
 		var errno unix.Errno
-		if a.request.rwFlags&rwfNoWait != 0 {
+		if a.request.rwFlags&rwfNoWait != 0 && !watching.Load() {
 			_, _, errno = unix.RawSyscall(unix.SYS_IO_SUBMIT, a.context, 1, uintptr(unsafe.Pointer(&a.list)))
 		} else {
 			_, _, errno = unix.Syscall(unix.SYS_IO_SUBMIT, a.context, 1, uintptr(unsafe.Pointer(&a.list)))

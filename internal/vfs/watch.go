@@ -2,6 +2,7 @@ package vfs
 
 import (
 	"io"
+	"sync/atomic"
 	"time"
 )
 
@@ -14,8 +15,17 @@ type Watched struct {
 	reads, writes pending
 }
 
+// watching is set by the first Watch. It is process-wide because the scheduler is: one blocked raw system call, on any
+// file, stops every goroutine at the next garbage collection.
+var watching atomic.Bool
+
 // Watch wraps a filesystem and the files opened through it.
+//
+// From the first call on, no file of this process, watched or not, uses raw system calls, so that a hung disk blocks
+// only its callers. That costs up to 20 µs of CPU time per direct read or write, which a server that is of no use
+// without its one disk need not pay.
 func Watch(fsys FS) *Watched {
+	watching.Store(true)
 	now := time.Now()
 	return &Watched{fs: fsys, reads: pending{epoch: now}, writes: pending{epoch: now}}
 }
