@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/raftlog"
 	"gopherwood/internal/recovery"
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica"
 )
 
@@ -29,7 +30,7 @@ func (op *operator) tryBackup(id uint16) error {
 		_, err := p.replica.Backup(ctx, &file)
 		return err
 	})
-	op.trace.printf("backup of server %d: error %v", id, err)
+	op.trace.Printf("backup of server %d: error %v", id, err)
 	if err == nil {
 		op.keep(backup{file.Bytes(), required})
 	}
@@ -42,7 +43,7 @@ func (op *operator) keep(b backup) {
 }
 
 func (op *operator) takeBackup() {
-	id := pick(op.rng, op.members.ids())
+	id := bubble.Pick(op.rng, op.members.ids())
 	op.until(func() bool { return op.tryBackup(id) == nil }, "a backup of server %d succeeds", id)
 }
 
@@ -56,10 +57,10 @@ func backUpUnderLoad(op *operator) {
 // backUpWithoutQuorum asks a member that is cut off, or the only one that was restarted after all have crashed.
 func backUpWithoutQuorum(op *operator) {
 	op.faults.limit(mildFaults)
-	id := pick(op.rng, op.members.ids())
+	id := bubble.Pick(op.rng, op.members.ids())
 	if op.oneIn(2) {
 		op.count("backup: cut off", id)
-		defer op.net.isolate(id)()
+		defer op.net.Isolate(id)()
 		op.awaitWrites()
 	} else {
 		op.count("backup: sole survivor", id)
@@ -101,7 +102,7 @@ func restoreBackup(op *operator) {
 			op.awaitMembers()
 			op.awaitWrites()
 		}
-		b, id := pick(op.rng, op.backups), pick(op.rng, op.members.voters())
+		b, id := bubble.Pick(op.rng, op.backups), bubble.Pick(op.rng, op.members.voters())
 		op.crash(op.members.ids()...)
 		op.replaceEnsemble(id, op.rebuild(id, op.newDisk(), b.restore), b.required)
 	}
@@ -110,20 +111,20 @@ func restoreBackup(op *operator) {
 // restoreSnapshot goes back to one of the snapshot files that a server retains.
 func restoreSnapshot(op *operator) {
 	resume := op.faults.limit(noFaults)
-	h := op.hosts[pick(op.rng, op.members.voters())]
+	h := op.hosts[bubble.Pick(op.rng, op.members.voters())]
 	for range op.retain + 1 {
 		op.verify() // which writes, so that the next snapshot is a new one
 		op.must(op.call(h.process.replica.Snapshot), "snapshot")
 	}
 	op.awaitWrites()
-	op.until(func() bool { return len(filesIn(h.disk, logDir, ".snap")) == op.retain },
+	op.until(func() bool { return len(bubble.FilesIn(h.disk, logDir, ".snap")) == op.retain },
 		"server %d retains %d snapshots", h.id, op.retain)
 	op.stop(op.members.ids()...)
 	resume()
 
 	disk := op.newDisk()
 	op.copyData(h.disk, disk, sourcesDir) // the log next to a snapshot says which ensemble is to be fenced
-	name := pick(op.rng, filesIn(disk, sourcesDir+"/log", ".snap"))
+	name := bubble.Pick(op.rng, bubble.FilesIn(disk, sourcesDir+"/log", ".snap"))
 	snapshot, err := raftlog.ReadSnapshot(bytes.NewReader(op.readFile(disk, name)), name)
 	op.must(err, "read a snapshot")
 	defer snapshot.Close()
@@ -138,10 +139,10 @@ func restoreSnapshot(op *operator) {
 func restoreByMistake(op *operator) {
 	op.takeBackup()
 	op.settle() // without a quorum among the others it would be a legitimate restore
-	h := op.hosts[pick(op.rng, op.members.voters())]
+	h := op.hosts[bubble.Pick(op.rng, op.members.voters())]
 	op.stop(h.id)
 	op.awaitWrites()
-	op.setDisk(h.id, op.rebuild(h.id, op.newDisk(), pick(op.rng, op.backups).restore))
+	op.setDisk(h.id, op.rebuild(h.id, op.newDisk(), bubble.Pick(op.rng, op.backups).restore))
 	op.ledger.forbid(ensembleOn(h.disk), "a server that was restored next to a healthy ensemble")
 	h.mayExit = isFenced
 	for range 2 {

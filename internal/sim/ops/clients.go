@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/recovery"
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -23,15 +24,15 @@ import (
 // still has time to try the others.
 func connectWithoutQuorum(op *operator) {
 	op.faults.limit(noFaults)
-	id := pick(op.rng, op.members.ids())
-	defer op.net.isolate(id)()
+	id := bubble.Pick(op.rng, op.members.ids())
+	defer op.net.Isolate(id)()
 	op.pause(time.Second)
-	sockets := &endpoint{net: op.net, host: clientHost}
+	sockets := op.net.Endpoint(bubble.ClientHost, nil)
 	began := time.Now()
 	err := op.call(func(ctx context.Context) error {
 		c, err := client.Connect(ctx, clientAddr(id), client.Options{
 			SessionTimeout: sessionTimeout, ConnectRounds: 1,
-			Dial: func(ctx context.Context, _, addr string) (net.Conn, error) { return sockets.dial(ctx, addr) },
+			Dial: func(ctx context.Context, _, addr string) (net.Conn, error) { return sockets.Dial(ctx, addr) },
 		})
 		if err == nil {
 			c.Detach()
@@ -48,7 +49,7 @@ func exhaustSequence(op *operator) {
 	const parent, left = "/queue", 3
 	op.takeBackup()
 	op.crash(op.members.ids()...)
-	id := pick(op.rng, op.members.voters())
+	id := bubble.Pick(op.rng, op.members.voters())
 	node := &tree.Foreign{Path: parent, ACL: zk.OpenACL(), Stat: zk.Stat{Cversion: math.MaxInt32 - left}}
 	op.replaceEnsemble(id, op.rebuild(id, op.newDisk(), op.restoreOnly(node)), nil)
 	op.settle()
@@ -86,7 +87,7 @@ func (op *operator) restoreOnly(node *tree.Foreign) func(recovery.Options) error
 		return err
 	}
 	return func(o recovery.Options) error {
-		c := replica.RestoreConfig{Dir: o.Dir, ServerID: o.ServerID, Change: change, Logger: op.trace.logger(o.ServerID)}
+		c := replica.RestoreConfig{Dir: o.Dir, ServerID: o.ServerID, Change: change, Logger: op.trace.Logger(o.ServerID)}
 		c.KeepOn(o.FS)
 		_, err := replica.Restore(c, bytes.NewReader(op.backups[len(op.backups)-1].data))
 		return err

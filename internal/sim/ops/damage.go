@@ -4,13 +4,14 @@ import (
 	"bytes"
 	"time"
 
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/tree"
 	"gopherwood/internal/vfs"
 )
 
 // replaceDisk gives one member an empty disk, and perhaps another while it rejoins.
 func replaceDisk(op *operator) {
-	id := pick(op.rng, op.members.ids())
+	id := bubble.Pick(op.rng, op.members.ids())
 	for range 1 + op.rng.IntN(2) {
 		op.crash(id)
 		op.pause(time.Second)
@@ -22,12 +23,12 @@ func replaceDisk(op *operator) {
 // corruptDisk flips a bit of a synced write in a stopped member's log.
 func corruptDisk(op *operator) {
 	resume := op.faults.limit(noFaults)
-	h := op.hosts[pick(op.rng, op.members.ids())]
+	h := op.hosts[bubble.Pick(op.rng, op.members.ids())]
 	next := len(op.ledger.required(op.ensemble))
 	op.awaitWrites()
 	path := op.ledger.required(op.ensemble)[next]
 	op.stop(h.id)
-	for _, name := range filesIn(h.disk, logDir, ".log") {
+	for _, name := range bubble.FilesIn(h.disk, logDir, ".log") {
 		if at := bytes.Index(op.readFile(h.disk, name), []byte(path)); at >= 0 {
 			op.count("corrupt: log", name)
 			op.must(h.disk.FlipBit(name, int64(at), 0), "flip a bit")
@@ -45,7 +46,7 @@ func corruptState(op *operator) {
 	if op.oneIn(2) {
 		op.count("corrupt: leader", h.id)
 	} else {
-		h = op.hosts[pick(op.rng, except(op.members.ids(), h.id))]
+		h = op.hosts[bubble.Pick(op.rng, except(op.members.ids(), h.id))]
 		op.count("corrupt: follower", h.id)
 	}
 	h.mayExit = isDiverged
@@ -61,16 +62,16 @@ func corruptState(op *operator) {
 
 // revert gives a stopped server an earlier copy of its disk.
 func (op *operator) revert(id uint16, old *vfs.Mem) {
-	op.trace.printf("give server %d an old copy of its disk", id)
+	op.trace.Printf("give server %d an old copy of its disk", id)
 	op.setDisk(id, old)
 	op.hosts[id].mayExit = isRolledBack
 }
 
 // oldCopy brings back an old copy of one data directory while the other members run.
-func oldCopy(op *operator) { op.startOldCopy(pick(op.rng, op.members.voters())) }
+func oldCopy(op *operator) { op.startOldCopy(bubble.Pick(op.rng, op.members.voters())) }
 
 func (op *operator) startOldCopy(id uint16) {
-	old := clone(op.hosts[id].disk)
+	old := bubble.Clone(op.hosts[id].disk)
 	op.awaitWrites()
 	op.settle()
 	op.wait(2 * time.Second) // members report their progress once a second
@@ -87,7 +88,7 @@ func (op *operator) loseMajorityOfCopies() (stale, witnesses []uint16) {
 	op.faults.limit(noFaults)
 	voters := op.shuffled(op.members.voters())
 	stale, witnesses = voters[:len(voters)/2+1], voters[len(voters)/2+1:]
-	old := clone(op.hosts[stale[0]].disk)
+	old := bubble.Clone(op.hosts[stale[0]].disk)
 	op.stop(except(op.members.ids(), append([]uint16{stale[0]}, witnesses...)...)...)
 	op.awaitWrites()
 	op.awaitWrites()

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/internal/server"
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
 )
 
@@ -53,8 +54,8 @@ type slowFile struct {
 
 // WriteAt implements vfs.File. The header and the zeros of a new segment are not appends.
 func (f slowFile) WriteAt(b []byte, off int64) (int, error) {
-	if off > 0 && !isZero(b[:min(len(b), vfs.SectorSize)]) {
-		sleep(f.p.ctx, time.Duration(f.p.diskLatency.Load()))
+	if off > 0 && !bubble.IsZero(b[:min(len(b), vfs.SectorSize)]) {
+		bubble.Sleep(f.p.ctx, time.Duration(f.p.diskLatency.Load()))
 	}
 	return f.File.WriteAt(b, off)
 }
@@ -72,40 +73,15 @@ func (f slowFile) ReadAt(b []byte, off int64) (int, error) {
 	return n, err
 }
 
-func isZero(b []byte) bool { return bytes.Count(b, []byte{0}) == len(b) }
-
 func (w *world) newDisk() *vfs.Mem {
 	disk := vfs.NewMem(w.rng.Uint64())
 	disk.SetDirect(w.rng.IntN(2) == 0)
 	return disk
 }
 
-// keepAll is the crash in which nothing is lost.
-type keepAll struct{}
-
-// IntN implements vfs.Chooser.
-func (keepAll) IntN(n int) int { return n - 1 }
-
-// clone is an atomic copy of a disk, like a snapshot of a volume.
-func clone(disk *vfs.Mem) *vfs.Mem { return disk.Crash(keepAll{}) }
-
 func powerIsOff(disk *vfs.Mem) bool {
 	_, err := disk.List("/")
 	return errors.Is(err, vfs.ErrPowerOff)
-}
-
-// filesIn lists the files below dir whose names end in suffix, sorted.
-func filesIn(disk vfs.FS, dir, suffix string) (files []string) {
-	names, _ := disk.List(dir) // a missing directory has none
-	for _, name := range names {
-		name = path.Join(dir, name)
-		if _, err := disk.Stat(name); err != nil {
-			files = append(files, filesIn(disk, name, suffix)...)
-		} else if strings.HasSuffix(name, suffix) {
-			files = append(files, name)
-		}
-	}
-	return files
 }
 
 func (w *world) readFile(disk vfs.FS, name string) []byte {
@@ -122,7 +98,7 @@ func (w *world) readFile(disk vfs.FS, name string) []byte {
 
 // copyData copies a server's data directory to dir on another disk.
 func (w *world) copyData(from, to vfs.FS, dir string) {
-	for _, name := range filesIn(from, dataDir, "") {
+	for _, name := range bubble.FilesIn(from, dataDir, "") {
 		target := dir + strings.TrimPrefix(name, dataDir)
 		w.must(to.MkdirAll(path.Dir(target)), "copy")
 		data := w.readFile(from, name)
@@ -136,7 +112,7 @@ func (w *world) copyData(from, to vfs.FS, dir string) {
 // checksums has one for each file below dir.
 func (w *world) checksums(disk vfs.FS, dir string) map[string]uint32 {
 	sums := make(map[string]uint32)
-	for _, name := range filesIn(disk, dir, "") {
+	for _, name := range bubble.FilesIn(disk, dir, "") {
 		sums[name] = crc32.ChecksumIEEE(w.readFile(disk, name))
 	}
 	return sums
@@ -147,7 +123,7 @@ func ensembleOn(disk *vfs.Mem) uint64 {
 	var identity struct {
 		Ensemble uint64 `json:"cluster_id"`
 	}
-	data, err := vfs.ReadFile(clone(disk), dataDir+"/identity", maxFileBytes) // the clone has power
+	data, err := vfs.ReadFile(bubble.Clone(disk), dataDir+"/identity", maxFileBytes) // the clone has power
 	if err != nil || json.Unmarshal(data, &identity) != nil {
 		return 0
 	}

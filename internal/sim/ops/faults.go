@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
 )
 
@@ -30,7 +31,7 @@ type fault struct {
 
 var faultTable = []fault{
 	{"delay", mildFaults, (*injector).delay},
-	{"broken connections", mildFaults, func(in *injector, h *host) func() { in.world.net.reset(h.id); return nil }},
+	{"broken connections", mildFaults, func(in *injector, h *host) func() { in.world.net.Reset(h.id); return nil }},
 	{"slow disk", mildFaults, func(in *injector, h *host) func() { return in.slowDisk(h, 100*time.Millisecond) }},
 	{"snapshot", mildFaults, func(in *injector, h *host) func() { return in.command(h.process.replica.Snapshot) }},
 	{"leadership transfer", mildFaults, (*injector).transfer},
@@ -39,7 +40,7 @@ var faultTable = []fault{
 	{"power loss everywhere", allFaults, (*injector).blackout},
 	{"torn write", allFaults, (*injector).tornWrite},
 	{"power loss during startup", allFaults, func(in *injector, h *host) func() { in.world.kill(h); return in.tornWrite(h) }},
-	{"partition", allFaults, func(in *injector, h *host) func() { return in.world.net.isolate(h.id, in.anyHost()) }},
+	{"partition", allFaults, func(in *injector, h *host) func() { return in.world.net.Isolate(h.id, in.anyHost()) }},
 	{"one-way partition", allFaults, (*injector).oneWay},
 	{"pause", allFaults, (*injector).pause},
 	{"hanging disk", allFaults, func(in *injector, h *host) func() { return in.slowDisk(h, maxFaultTime) }},
@@ -69,10 +70,10 @@ func (in *injector) step() {
 	if in.allowed == noFaults || now.Before(in.next) || len(in.active) >= maxFaults {
 		return
 	}
-	f, h := pick(in.rng, faultTable), in.world.hosts[in.anyHost()]
+	f, h := bubble.Pick(in.rng, faultTable), in.world.hosts[in.anyHost()]
 	if f.severity <= in.allowed && h.process != nil {
-		in.begin(f, h, upTo(in.rng, maxFaultTime))
-		in.next = now.Add(upTo(in.rng, maxFaultGap))
+		in.begin(f, h, bubble.UpTo(in.rng, maxFaultTime))
+		in.next = now.Add(bubble.UpTo(in.rng, maxFaultGap))
 	}
 }
 
@@ -88,7 +89,7 @@ func (in *injector) end(due func(activeFault) bool) {
 		if !due(f) {
 			return false
 		}
-		in.world.trace.printf("end of fault: %s", f.name)
+		in.world.trace.Printf("end of fault: %s", f.name)
 		f.undo()
 		return true
 	})
@@ -130,16 +131,14 @@ func (in *injector) tornWrite(h *host) func() {
 }
 
 func (in *injector) delay(h *host) func() {
-	n, d := in.world.net, upTo(in.rng, 100*time.Millisecond)
-	n.change(func() { n.delay[h.id] += d })
-	return func() { n.change(func() { n.delay[h.id] -= d }) }
+	return in.world.net.Delay(h.id, bubble.UpTo(in.rng, 100*time.Millisecond))
 }
 
 func (in *injector) oneWay(h *host) func() {
 	if in.rng.IntN(2) == 0 {
-		return in.world.net.block(func(from, _ uint16) bool { return from == h.id })
+		return in.world.net.Block(func(from, _ uint16) bool { return from == h.id })
 	}
-	return in.world.net.block(func(_, to uint16) bool { return to == h.id })
+	return in.world.net.Block(func(_, to uint16) bool { return to == h.id })
 }
 
 func (in *injector) pause(h *host) func() {
@@ -150,7 +149,7 @@ func (in *injector) pause(h *host) func() {
 
 func (in *injector) slowDisk(h *host, limit time.Duration) func() {
 	p := h.process
-	p.diskLatency.Store(int64(upTo(in.rng, limit)))
+	p.diskLatency.Store(int64(bubble.UpTo(in.rng, limit)))
 	return func() { p.diskLatency.Store(int64(in.world.diskLatency)) }
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/doctor"
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica/admin"
 )
 
@@ -144,7 +145,7 @@ func diagnose(op *operator) {
 	// A disk that takes seconds per write is neither up nor down, so either verdict would be right.
 	lasting := slices.DeleteFunc(slices.Clone(faultTable), func(f fault) bool { return f.name == "hanging disk" })
 	for range 1 + op.rng.IntN(maxFaults) {
-		if f, h := pick(op.rng, lasting), op.hosts[pick(op.rng, op.members.voters())]; h.process != nil {
+		if f, h := bubble.Pick(op.rng, lasting), op.hosts[bubble.Pick(op.rng, op.members.voters())]; h.process != nil {
 			op.faults.begin(f, h, time.Hour)
 		}
 	}

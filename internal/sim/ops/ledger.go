@@ -5,11 +5,13 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"gopherwood/internal/sim/bubble"
 )
 
 // ledger is what the clients were told, which no server can forget. Any goroutine may use it.
 type ledger struct {
-	trace *trace
+	trace *bubble.Trace
 
 	mu        sync.Mutex
 	histories map[uint64]*history // by ensemble ID
@@ -29,7 +31,7 @@ type history struct {
 // position is a place in the Raft log.
 type position struct{ index, term uint64 }
 
-func newLedger(t *trace) *ledger { return &ledger{trace: t, histories: map[uint64]*history{}} }
+func newLedger(t *bubble.Trace) *ledger { return &ledger{trace: t, histories: map[uint64]*history{}} }
 
 // update calls f with the ledger locked.
 func (l *ledger) update(ensemble uint64, f func(*history)) {
@@ -47,7 +49,7 @@ func (l *ledger) applied(ensemble uint64, path string, at position) {
 		if was, ok := h.positions[path]; !ok {
 			h.positions[path] = at
 		} else if was != at && !h.forked {
-			l.trace.failf("%s was applied at %v and at %v", path, was, at)
+			l.trace.Failf("%s was applied at %v and at %v", path, was, at)
 		}
 	})
 }
@@ -58,9 +60,9 @@ func (l *ledger) acknowledged(ensemble uint64, path string, zxid, floor int64) {
 		switch l.zxid = max(l.zxid, zxid); {
 		case h.forked:
 		case h.forbidden != "":
-			l.trace.failf("split brain: %s was acknowledged by %s", path, h.forbidden)
+			l.trace.Failf("split brain: %s was acknowledged by %s", path, h.forbidden)
 		case zxid <= floor:
-			l.trace.failf("zxids went back: %s has %#x, after %#x was acknowledged", path, zxid, floor)
+			l.trace.Failf("zxids went back: %s has %#x, after %#x was acknowledged", path, zxid, floor)
 		default:
 			h.required = append(h.required, path)
 		}
@@ -73,9 +75,9 @@ func (l *ledger) locked(held context.Context, ensemble uint64, token int64) {
 		switch {
 		case h.forked, held.Err() != nil:
 		case l.holder != nil && l.holder.Err() == nil:
-			l.trace.failf("two clients hold the lock, with tokens %#x and %#x", l.token, token)
+			l.trace.Failf("two clients hold the lock, with tokens %#x and %#x", l.token, token)
 		case token <= l.token:
-			l.trace.failf("zxids went back: fencing token %#x follows %#x", token, l.token)
+			l.trace.Failf("zxids went back: fencing token %#x follows %#x", token, l.token)
 		default:
 			l.holder, l.token = held, token
 		}

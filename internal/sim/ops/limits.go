@@ -1,11 +1,15 @@
 package ops
 
-import "time"
+import (
+	"time"
+
+	"gopherwood/internal/sim/bubble"
+)
 
 // The size of a run.
 const (
 	// maxHosts is how many machines there are: five voters, and spares for swaps and observers.
-	maxHosts = 7
+	maxHosts = bubble.MaxHosts
 	// clientCount is how many clients generate load.
 	clientCount = 3
 	// actionsPerSeed is how many operator actions a seed draws.
@@ -20,14 +24,12 @@ const (
 	maxSegmentsPerStep = 5000
 	// maxFileBytes bounds a file that the simulator reads whole.
 	maxFileBytes = 128 << 20
-	// maxLogLines is how many lines of server logs a failure prints.
-	maxLogLines = 3000
 )
 
 // Durations, all in virtual time.
 const (
 	// stepEvery is how often processes are supervised and faults begin or end.
-	stepEvery = 50 * time.Millisecond
+	stepEvery = bubble.StepEvery
 	// minLatency keeps two servers that answer each other endlessly from stopping virtual time.
 	minLatency = 200 * time.Microsecond
 	// restartDelay is the supervisor's pause before it restarts a process that has exited.
@@ -47,10 +49,6 @@ const (
 	sessionTimeout = 6 * time.Second
 	// maxThinkTime bounds a client's pause between requests.
 	maxThinkTime = 800 * time.Millisecond
-	// unackedTimeout and keepAliveTimeout end a stalled connection with and without data in flight, as the socket
-	// options of package peer do.
-	unackedTimeout   = 3 * time.Second
-	keepAliveTimeout = 10 * time.Second
 	// detectWithin is how long a fault may last before the doctor has to see it.
-	detectWithin = keepAliveTimeout + 2*time.Second
+	detectWithin = bubble.KeepAliveTimeout + 2*time.Second
 )

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"gopherwood/client"
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/zk"
 )
 
@@ -32,11 +33,11 @@ func (w *world) connect(ctx context.Context, seed uint64, ids ...uint16) (s *ses
 		addrs = append(addrs, clientAddr(id))
 	}
 	s = new(session)
-	sockets := &endpoint{net: w.net, host: clientHost}
+	sockets := w.net.Endpoint(bubble.ClientHost, nil)
 	dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
-		c, err := sockets.dial(ctx, addr)
+		c, err := sockets.Dial(ctx, addr)
 		if err == nil {
-			s.server.Store(c.(*conn).peer.owner.process)
+			s.server.Store(bubble.PeerProcess(c).(*process))
 		}
 		return c, err
 	}
@@ -60,14 +61,14 @@ type application struct {
 }
 
 func (a *application) run(ctx context.Context) {
-	for sleep(ctx, upTo(a.rng, maxThinkTime)) {
+	for bubble.Sleep(ctx, bubble.UpTo(a.rng, maxThinkTime)) {
 		s, err := a.world.connect(ctx, a.rng.Uint64(), allHosts()...)
 		if err != nil {
 			continue
 		}
 		a.work(ctx, s)
 		if errors.Is(s.Err(), zk.ErrSessionExpired) {
-			a.world.trace.printf("the session of client %s has expired", a.name)
+			a.world.trace.Printf("the session of client %s has expired", a.name)
 			a.expired.Add(1)
 		}
 		s.Detach()
@@ -81,11 +82,11 @@ func (a *application) work(ctx context.Context, s *session) {
 		states, _ := s.States() // closed with the session
 		for change := range states {
 			if change.State == zk.StateSyncConnected && s.ensemble() != home {
-				a.world.trace.failf("session %#x has survived a restore or recovery", change.SessionID)
+				a.world.trace.Failf("session %#x has survived a restore or recovery", change.SessionID)
 			}
 		}
 	})
-	for s.Err() == nil && sleep(ctx, upTo(a.rng, maxThinkTime)) {
+	for s.Err() == nil && bubble.Sleep(ctx, bubble.UpTo(a.rng, maxThinkTime)) {
 		switch a.rng.IntN(8) {
 		case 0:
 			a.lock(ctx, s, home)
@@ -109,7 +110,7 @@ func (a *application) create(ctx context.Context, s *session, ensemble uint64) {
 		if node, err := pending.Wait(ctx); err == nil {
 			a.world.ledger.acknowledged(ensemble, node.Path, node.Stat.Czxid, floor)
 		} else if errors.Is(err, zk.ErrNodeExists) {
-			a.world.trace.failf("a create was applied twice: %v", err)
+			a.world.trace.Failf("a create was applied twice: %v", err)
 		}
 	}
 }
@@ -130,7 +131,7 @@ func (a *application) lock(ctx context.Context, s *session, ensemble uint64) {
 	}
 	defer release(nil)
 	a.world.ledger.locked(held, ensemble, stat.Czxid)
-	for sleep(held, upTo(a.rng, maxThinkTime)) && a.rng.IntN(4) > 0 {
+	for bubble.Sleep(held, bubble.UpTo(a.rng, maxThinkTime)) && a.rng.IntN(4) > 0 {
 		a.create(ctx, s, ensemble)
 	}
 }
@@ -142,13 +143,13 @@ func unlock(ctx context.Context, s *session) {
 		if err == nil && (stat.EphemeralOwner != s.SessionID() || s.Delete(ctx, lockPath, -1) == nil) {
 			return
 		}
-		sleep(ctx, stepEvery)
+		bubble.Sleep(ctx, stepEvery)
 	}
 }
 
 // watch reads the value again only when its watch fires, so a lost event leaves the cache stale.
 func (a *application) watch(ctx context.Context, s *session) {
-	for s.Err() == nil && sleep(ctx, stepEvery) {
+	for s.Err() == nil && bubble.Sleep(ctx, stepEvery) {
 		if _, stat, watch, err := s.GetW(ctx, watchedPath); err == nil {
 			a.cached.Store(stat.Mzxid)
 			<-watch.Events()

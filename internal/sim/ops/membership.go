@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica"
 )
 
@@ -89,7 +90,7 @@ func shrink(op *operator) {
 }
 
 func swap(op *operator) {
-	op.editKeepingSessions(op.members.with(op.spares(1)...).without(pick(op.rng, op.members.voters())))
+	op.editKeepingSessions(op.members.with(op.spares(1)...).without(bubble.Pick(op.rng, op.members.voters())))
 }
 
 // toggleObserver removes the observer, or adds one.
@@ -111,7 +112,7 @@ func changeAddresses(op *operator) {
 	}
 	list := maps.Clone(op.members)
 	for _, id := range op.shuffled(list.ids())[op.rng.IntN(len(list)):] {
-		addr := fmt.Sprintf("s%d%s.test:%d", id, pick(op.rng, []string{"", "-new"}), 3000+op.rng.IntN(1000))
+		addr := fmt.Sprintf("s%d%s.test:%d", id, bubble.Pick(op.rng, []string{"", "-new"}), 3000+op.rng.IntN(1000))
 		list[id] = listEntry{addr, list[id].observer}
 	}
 	for _, id := range op.shuffled(list.ids()) {
@@ -125,7 +126,7 @@ func changeAddresses(op *operator) {
 // wrongFile restarts one voter with a list that no other has, and corrects it later.
 func wrongFile(op *operator) {
 	voters, spare := op.shuffled(op.members.voters()), op.spares(1)[0]
-	wrong := pick(op.rng, []serverList{
+	wrong := bubble.Pick(op.rng, []serverList{
 		op.members.without(voters[1]), op.members.without(voters[1:]...), op.members.with(spare),
 	})
 	if _, ok := wrong[spare]; ok {
@@ -191,7 +192,7 @@ func growAndStop(op *operator) {
 		op.restartWith(op.members, first)
 		op.awaitMembers()
 	}
-	if op.net.reset(first); op.oneIn(2) {
+	if op.net.Reset(first); op.oneIn(2) {
 		op.crash(op.members.ids()...)
 		op.start(added...)
 	} else {
@@ -217,5 +218,5 @@ func (op *operator) changeMembers(drop []uint16, add ...replica.Member) {
 		leader := op.awaitLeader().process
 		return op.call(func(ctx context.Context) error { return leader.replica.ChangeMembers(ctx, change) }) == nil
 	}, "the membership change for %v succeeds", drop)
-	op.trace.printf("the membership change for %v is complete", drop)
+	op.trace.Printf("the membership change for %v is complete", drop)
 }

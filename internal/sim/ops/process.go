@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/server"
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -23,7 +24,7 @@ type process struct {
 	*server.Server
 	replica  *replica.Replica
 	ledger   *ledger
-	sockets  *endpoint
+	sockets  *bubble.Endpoint
 	disk     *vfs.Mem
 	files    *vfs.Errors
 	ensemble func() uint64   // may be called once the server has joined one
@@ -41,15 +42,15 @@ type process struct {
 func (w *world) spawn(h *host) (*process, error) {
 	p := &process{ledger: w.ledger, disk: h.disk, files: vfs.WithErrors(h.disk)}
 	p.ensemble = sync.OnceValue(func() uint64 { return ensembleOn(p.disk) })
-	p.sockets = &endpoint{net: w.net, host: h.id, process: p}
+	p.sockets = w.net.Endpoint(h.id, p)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.diskLatency.Store(int64(w.diskLatency))
 
-	log := w.trace.logger(h.id)
+	log := w.trace.Logger(h.id)
 	sc := server.Config{ID: uint64(h.id), ClientAddr: clientAddr(h.id), StandaloneOff: true, Unobserved: true, Log: log}
 	rc := replica.Config{
 		Dir: dataDir, ServerID: h.id, Peers: map[uint16]string{}, Joinable: true, Logger: log,
-		Listener: p.sockets.listen(h.list[h.id].addr), Dial: p.sockets.dial,
+		Listener: p.sockets.Listen(h.list[h.id].addr), Dial: p.sockets.Dial,
 		SnapshotBytes: w.snapshotBytes, RetainSnapshots: w.retain, ManualMembership: w.manual,
 	}
 	rc.KeepOn(slowDisk{p.files, p})
@@ -68,14 +69,14 @@ func (w *world) spawn(h *host) (*process, error) {
 		return nil, err
 	}
 	p.Attach(p.replica)
-	clients := p.sockets.listen(clientAddr(h.id))
+	clients := p.sockets.Listen(clientAddr(h.id))
 	w.tasks.Go(func() { _ = p.Serve(clients) }) // until Close
 	return p, nil
 }
 
 // disconnect takes away the process's sockets and its right to write, so that nothing it does has an effect any more.
 func (p *process) disconnect() {
-	p.sockets.close()
+	p.sockets.Close()
 	p.files.Add(&vfs.Rule{Ops: vfs.OpChange, Last: -1, Err: errKilled})
 }
 
@@ -114,6 +115,6 @@ func (p *process) Apply(c replica.Command) any {
 // Tick implements replica.Ticker. A pause blocks the replica's loop here, where it holds no lock.
 func (p *process) Tick(nowMs int64) {
 	p.Server.Tick(nowMs)
-	for p.paused.Load() && sleep(p.ctx, stepEvery) {
+	for p.paused.Load() && bubble.Sleep(p.ctx, stepEvery) {
 	}
 }

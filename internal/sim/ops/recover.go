@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/recovery"
 	"gopherwood/internal/server"
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
@@ -23,7 +24,7 @@ func recoverFromSurvivors(op *operator) {
 	lost := voters[1+op.rng.IntN(len(voters)/2):]
 	survivors := except(op.members.ids(), lost...)
 	if len(survivors) > 1 && op.oneIn(2) {
-		op.crash(pick(op.rng, survivors)) // so that they differ
+		op.crash(bubble.Pick(op.rng, survivors)) // so that they differ
 	}
 	op.awaitWrites()
 	if op.oneIn(2) {
@@ -39,7 +40,7 @@ func recoverFromSurvivors(op *operator) {
 		op.count("remedy: cluster recover")
 	}
 	op.stop(survivors...)
-	op.recoverOn(pick(op.rng, voters), survivors)
+	op.recoverOn(bubble.Pick(op.rng, voters), survivors)
 }
 
 // recoverOn is "gopherwood cluster recover" on one server, with copies of the survivors' directories.
@@ -92,7 +93,7 @@ func rebuildOptions(id uint16, disk vfs.FS) recovery.Options {
 func (w *world) rebuild(id uint16, disk *vfs.Mem, command func(recovery.Options) error) *vfs.Mem {
 	complete := false
 	for cuts := w.rng.IntN(maxInterruptions + 1); cuts > 0 && !complete; cuts-- {
-		rehearsal := clone(disk)
+		rehearsal := bubble.Clone(disk)
 		w.must(command(rebuildOptions(id, rehearsal)), "rebuild")
 		step := w.cutPoint(rehearsal.Steps())
 		disk.CutPower(step)
@@ -120,17 +121,17 @@ func (w *world) rebuild(id uint16, disk *vfs.Mem, command func(recovery.Options)
 func (w *world) cutPoint(steps int64) int64 {
 	const edgeSteps = 24
 	edge := w.rng.Int64N(min(steps, edgeSteps))
-	return pick(w.rng, []int64{edge, steps - 1 - edge, w.rng.Int64N(steps)})
+	return bubble.Pick(w.rng, []int64{edge, steps - 1 - edge, w.rng.Int64N(steps)})
 }
 
 // startsWithData reports whether a server accepts what an interrupted command has left. The operator then takes the
 // directory as complete, and it has to be.
 func (w *world) startsWithData(id uint16, disk *vfs.Mem) bool {
-	if len(filesIn(disk, logDir, "")) == 0 && ensembleOn(disk) == 0 {
+	if len(bubble.FilesIn(disk, logDir, "")) == 0 && ensembleOn(disk) == 0 {
 		return false
 	}
-	defer w.net.isolate(id)()
-	p, err := w.spawn(&host{id: id, disk: clone(disk), list: w.hosts[id].list})
+	defer w.net.Isolate(id)()
+	p, err := w.spawn(&host{id: id, disk: bubble.Clone(disk), list: w.hosts[id].list})
 	if err == nil {
 		p.kill()
 	}
@@ -175,7 +176,7 @@ func (op *operator) bringBack(old []uint16) {
 	op.start(old...)
 	op.awaitExit("its ensemble was replaced", old...)
 	if op.faults.allowed < allFaults { // their disks could record it
-		defer op.net.isolate(old...)()
+		defer op.net.Isolate(old...)()
 		op.start(old...)
 		op.awaitExit("it was fenced before", old...)
 	}

@@ -69,15 +69,9 @@ func TestObserverThatMissedItsRemovalRejoins(t *testing.T) {
 	scenario(t, func(op *operator) {
 		toggleObserver(op)
 		id := except(op.members.ids(), op.members.voters()...)[0]
-		heal := op.net.block(func(_, to uint16) bool { return to == id })
+		heal := op.net.Block(func(_, to uint16) bool { return to == id })
 		op.clusterRemove(id)
-		op.net.change(func() { // only the entries are lost: the observer does not see its leader go
-			for _, c := range op.net.conns {
-				if c.to == id && c.from != clientHost {
-					c.in = nil
-				}
-			}
-		})
+		op.net.DropInFlight(id) // only the entries are lost: the observer does not see its leader go
 		heal()
 		op.changeMembers([]uint16{id}, replica.Member{ServerID: id, Observer: true})
 	})

@@ -3,12 +3,11 @@ package ops
 import (
 	"context"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"testing"
-	"testing/cryptotest"
-	"testing/synctest"
 	"time"
+
+	"gopherwood/internal/sim/bubble"
 )
 
 // Options select a run. What they leave open is drawn from the seed.
@@ -31,17 +30,11 @@ type Result struct {
 
 // Run simulates one ensemble. It replaces crypto/rand's source, so t must not be parallel.
 func Run(t *testing.T, o Options) (r Result) {
-	cryptotest.SetGlobalRandom(t, o.Seed)
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // faster, and fewer schedules per seed
-	// Two collections empty every sync.Pool. Pooled compressors have channels, which must not leave their bubble.
-	runtime.GC()
-	runtime.GC()
-	synctest.Test(t, func(*testing.T) {
-		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))) // restored zxids depend on the date
+	bubble.Run(t, o.Seed, func() {
 		w := newWorld(o.Seed)
 		w.tasks.Go(func() { (&operator{world: w}).run(o) })
 		w.tasks.Wait()
-		r = Result{Failure: w.trace.failure, Trace: w.trace.String(), Counts: w.counts, Elapsed: time.Since(w.trace.began)}
+		r = Result{Failure: w.trace.Failure(), Trace: w.trace.String(), Counts: w.counts, Elapsed: w.trace.Elapsed()}
 	})
 	return r
 }
@@ -65,7 +58,7 @@ func (op *operator) run(o Options) {
 		}
 	}()
 	if o.Voters == 0 {
-		o.Voters = pick(op.rng, []int{1, 3, 3, 3, 3, 5})
+		o.Voters = bubble.Pick(op.rng, []int{1, 3, 3, 3, 3, 5})
 	}
 	op.bootstrap(ctx, o.Voters)
 	if o.script != nil {
@@ -81,7 +74,7 @@ func (op *operator) run(o Options) {
 		op.faults.rng = rand.New(rand.NewPCG(op.rng.Uint64(), 0))
 		a := op.choose(name)
 		if !o.NoFaults {
-			op.faults.allowed = pick(op.rng, []severity{noFaults, mildFaults, allFaults, allFaults, allFaults})
+			op.faults.allowed = bubble.Pick(op.rng, []severity{noFaults, mildFaults, allFaults, allFaults, allFaults})
 		}
 		op.count(a.name, "on ", op.members)
 		a.do(op)
@@ -90,7 +83,7 @@ func (op *operator) run(o Options) {
 }
 
 func (op *operator) bootstrap(ctx context.Context, voters int) {
-	op.trace.printf("settings: %+v, network latency %v", op.settings, op.net.latency)
+	op.trace.Printf("settings: %+v, network latency %v", op.settings, op.net.Latency())
 	op.members = serverList{}.with(allHosts()[:voters]...)
 	for _, id := range op.members.ids() {
 		op.startEmpty(op.members, id)
@@ -116,7 +109,7 @@ func (op *operator) choose(name string) action {
 	if len(suitable) == 0 {
 		op.fatalf("there is no action %q for %d voters", name, voters)
 	}
-	return pick(op.rng, suitable)
+	return bubble.Pick(op.rng, suitable)
 }
 
 // action is something that an operator does to a healthy ensemble with a suitable number of voters.

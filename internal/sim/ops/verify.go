@@ -6,6 +6,7 @@ import (
 
 	"gopherwood/internal/raftlog"
 	"gopherwood/internal/server"
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -14,7 +15,7 @@ import (
 
 // verify checks that every member holds every acknowledged write, and that every client's watch works.
 func (op *operator) verify() {
-	required, via := op.ledger.required(op.ensemble), pick(op.rng, op.members.ids())
+	required, via := op.ledger.required(op.ensemble), bubble.Pick(op.rng, op.members.ids())
 	var zxid int64
 	op.until(func() bool { zxid, _ = op.probe(via); return zxid != 0 }, "a write through server %d succeeds", via)
 	for _, id := range op.members.ids() {
@@ -30,7 +31,7 @@ func (op *operator) verify() {
 	for _, a := range op.clients {
 		op.until(func() bool { return a.cached.Load() >= zxid }, "the watch of client %s shows zxid %#x", a.name, zxid)
 	}
-	op.trace.printf("verified %d writes", len(required))
+	op.trace.Printf("verified %d writes", len(required))
 }
 
 func holdsAll(t *tree.Tree, paths []string) error {
@@ -48,7 +49,7 @@ func holdsAll(t *tree.Tree, paths []string) error {
 
 // checkBackup checks that a backup holds what it has to.
 func (w *world) checkBackup(b backup) {
-	state, err := server.New(server.Config{Manual: true, Unobserved: true, Log: w.trace.logger(clientHost)})
+	state, err := server.New(server.Config{Manual: true, Unobserved: true, Log: w.trace.Logger(bubble.ClientHost)})
 	w.must(err, "configure a server")
 	defer state.Close()
 	_, err = replica.ReadBackup(bytes.NewReader(b.data), state)
@@ -60,7 +61,7 @@ func (w *world) checkBackup(b backup) {
 // heldOn returns the acknowledged writes on a stopped server's disk. It shares no logic with a recovery: a write is
 // there if the log has an entry with the index and term at which some server applied it.
 func (w *world) heldOn(disk *vfs.Mem) []string {
-	disk = clone(disk) // opening a log repairs it
+	disk = bubble.Clone(disk) // opening a log repairs it
 	owner, err := raftlog.Owner(disk, logDir)
 	w.must(err, "identify a survivor's log")
 	log, err := raftlog.Open(disk, logDir, raftlog.Options{Identity: owner})

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing/synctest"
 	"time"
+
+	"gopherwood/internal/sim/bubble"
 )
 
 // world is the machines of one run. One goroutine, the operator's, owns it: faults begin and end, and servers are
@@ -16,9 +18,9 @@ import (
 type world struct {
 	settings
 	rng    *rand.Rand // the operator's choices
-	trace  *trace
+	trace  *bubble.Trace
 	ledger *ledger
-	net    *network
+	net    *bubble.Network
 	hosts  [maxHosts + 1]*host // by server ID
 	faults injector
 	tasks  sync.WaitGroup
@@ -34,12 +36,12 @@ type settings struct {
 }
 
 func newWorld(seed uint64) *world {
-	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), trace: &trace{began: time.Now()}, counts: map[string]int{}}
+	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), trace: bubble.NewTrace(), counts: map[string]int{}}
 	w.ledger = newLedger(w.trace)
-	w.net = &network{latency: minLatency + upTo(w.rng, 3*time.Millisecond), listeners: map[string]*listener{}}
+	w.net = bubble.NewNetwork(minLatency + bubble.UpTo(w.rng, 3*time.Millisecond))
 	w.settings = settings{
-		diskLatency:   upTo(w.rng, 8*time.Millisecond),
-		snapshotBytes: pick(w.rng, []int64{256 << 10, 1 << 20, 64 << 20}),
+		diskLatency:   bubble.UpTo(w.rng, 8*time.Millisecond),
+		snapshotBytes: bubble.Pick(w.rng, []int64{256 << 10, 1 << 20, 64 << 20}),
 		retain:        3 + w.rng.IntN(2),
 	}
 	w.faults.world = w
@@ -58,10 +60,10 @@ func (w *world) step() {
 // tend does what is due after each step.
 func (w *world) tend() {
 	synctest.Wait()
-	if w.trace.failed() {
+	if w.trace.Failure() != "" {
 		runtime.Goexit()
 	}
-	if sent := w.net.expire(); sent > maxSegmentsPerStep {
+	if sent := w.net.Expire(); sent > maxSegmentsPerStep {
 		w.fatalf("message storm: %d segments in one step", sent)
 	}
 	for _, h := range w.hosts[1:] {
@@ -78,8 +80,8 @@ func (w *world) wait(d time.Duration) {
 
 // pause waits for a random time, which does not end on a tick.
 func (w *world) pause(limit time.Duration) {
-	w.wait(upTo(w.rng, limit))
-	time.Sleep(upTo(w.rng, stepEvery))
+	w.wait(bubble.UpTo(w.rng, limit))
+	time.Sleep(bubble.UpTo(w.rng, stepEvery))
 }
 
 // within reports whether holds becomes true in time.
@@ -124,10 +126,10 @@ func (w *world) call(command func(context.Context) error) error {
 func (w *world) fatalf(format string, args ...any) {
 	for _, h := range w.hosts[1:] {
 		if s := h.status(); s != nil {
-			w.trace.printf("status: %+v", *s)
+			w.trace.Printf("status: %+v", *s)
 		}
 	}
-	w.trace.failf(format, args...)
+	w.trace.Failf(format, args...)
 	runtime.Goexit()
 }
 
@@ -140,7 +142,7 @@ func (w *world) must(err error, what string) {
 // count records that something has occurred, for the trace and for Result.Counts.
 func (w *world) count(kind string, details ...any) {
 	w.counts[kind]++
-	w.trace.printf("%s %s", kind, fmt.Sprint(details...))
+	w.trace.Printf("%s %s", kind, fmt.Sprint(details...))
 }
 
 func (w *world) oneIn(n int) bool { return w.rng.IntN(n) == 0 }
@@ -149,11 +151,4 @@ func (w *world) shuffled(ids []uint16) []uint16 {
 	ids = slices.Clone(ids)
 	w.rng.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	return ids
-}
-
-func pick[T any](rng *rand.Rand, from []T) T { return from[rng.IntN(len(from))] }
-
-// upTo draws a positive duration.
-func upTo(rng *rand.Rand, limit time.Duration) time.Duration {
-	return 1 + time.Duration(rng.Int64N(int64(limit)))
 }

@@ -1,4 +1,4 @@
-package ops
+package bubble
 
 import (
 	"fmt"
@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// trace records a run until its first failure. Any goroutine may use it.
-type trace struct {
+// Trace records a run until its first failure. Any goroutine may use it.
+type Trace struct {
 	began time.Time
 
 	mu      sync.Mutex
@@ -18,11 +18,23 @@ type trace struct {
 	failure string
 }
 
-func (t *trace) printf(format string, args ...any) {
+// NewTrace begins a trace.
+func NewTrace() *Trace { return &Trace{began: time.Now()} }
+
+// Elapsed is the virtual time since the trace began.
+func (t *Trace) Elapsed() time.Duration { return time.Since(t.began) }
+
+// Logf adds a line to the logs only.
+func (t *Trace) Logf(source, format string, args ...any) {
+	t.add(source, fmt.Sprintf(format, args...), &t.lines)
+}
+
+// Printf records an action or a fault.
+func (t *Trace) Printf(format string, args ...any) {
 	t.add("--", fmt.Sprintf(format, args...), &t.actions, &t.lines)
 }
 
-func (t *trace) add(source, text string, to ...*[]string) {
+func (t *Trace) add(source, text string, to ...*[]string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.failure != "" {
@@ -33,9 +45,9 @@ func (t *trace) add(source, text string, to ...*[]string) {
 	}
 }
 
-// failf records a broken promise. The operator stops at its next step.
-func (t *trace) failf(format string, args ...any) {
-	t.printf("FAILED: "+format, args...)
+// Failf records a broken promise. The operator stops at its next step.
+func (t *Trace) Failf(format string, args ...any) {
+	t.Printf("FAILED: "+format, args...)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.failure == "" {
@@ -43,21 +55,23 @@ func (t *trace) failf(format string, args ...any) {
 	}
 }
 
-func (t *trace) failed() bool {
+// Failure is the first failure; empty if there is none.
+func (t *Trace) Failure() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.failure != ""
+	return t.failure
 }
 
 // String is the end of the logs, and all actions.
-func (t *trace) String() string {
+func (t *Trace) String() string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return "server logs:\n" + strings.Join(t.lines[max(0, len(t.lines)-maxLogLines):], "\n") +
 		"\n\nactions and faults:\n" + strings.Join(t.actions, "\n")
 }
 
-func (t *trace) logger(server uint16) *slog.Logger {
+// Logger returns the logger of a server.
+func (t *Trace) Logger(server uint16) *slog.Logger {
 	withoutTime := func(_ []string, a slog.Attr) slog.Attr {
 		if a.Key == slog.TimeKey {
 			return slog.Attr{}
@@ -69,7 +83,7 @@ func (t *trace) logger(server uint16) *slog.Logger {
 }
 
 type serverLog struct {
-	trace  *trace
+	trace  *Trace
 	source string
 }
 

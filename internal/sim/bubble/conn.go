@@ -1,4 +1,4 @@
-package ops
+package bubble
 
 import (
 	"bytes"
@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// conn is one end of a connection. Writes never block. All of it is guarded by network.mu.
+// conn is one end of a connection. Writes never block. All of it is guarded by Network.mu.
 type conn struct {
-	owner    *endpoint
+	owner    *Endpoint
 	peer     *conn
 	from, to uint16 // the route: who dialled whom
 
@@ -29,8 +29,8 @@ type segment struct {
 	data []byte
 }
 
-func newConnPair(from, to *endpoint) (near, far *conn) {
-	end := func(owner *endpoint) *conn {
+func newConnPair(from, to *Endpoint) (near, far *conn) {
+	end := func(owner *Endpoint) *conn {
 		c := &conn{owner: owner, from: from.host, to: to.host, ready: sync.NewCond(&owner.net.mu)}
 		c.timer = time.AfterFunc(0, func() {
 			c.ready.L.Lock()
