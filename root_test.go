@@ -23,7 +23,7 @@ const lattice = `
 0 ground    internal/waiter  internal/sasl  internal/audit  internal/figures  internal/planted  internal/textfile
 1 core      internal/sasl/krb5  internal/login  internal/lease  internal/names  internal/turns
 1 core      internal/tree  internal/watch  internal/membership
-0 ground    internal/ark/codec  internal/ark/sum  internal/ark/crew
+0 ground    internal/ark/codec  internal/ark/sum  internal/ark/crew  internal/ark/unixmode
 1 core      internal/ark/placement  internal/ark/fleet  internal/ark/chain  internal/ark/names  internal/ark/buffer
 2 edges     internal/ark/wire
 4 drivers   internal/ark/chart

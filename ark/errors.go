@@ -40,6 +40,8 @@ func is(e names.Error) error {
 		return syscall.EISDIR
 	case names.NotEmpty:
 		return syscall.ENOTEMPTY
+	case names.Loop:
+		return syscall.ELOOP
 	}
 	return e
 }

@@ -4,9 +4,12 @@ import (
 	"io"
 	"io/fs"
 	"path"
+
+	"gopherwood/internal/ark/names"
 )
 
-// FS is a directory as package io/fs has it, for reading: an fs.ReadDirFS, fs.ReadFileFS, fs.StatFS and fs.SubFS.
+// FS is a directory as package io/fs has it, for reading: an fs.ReadDirFS, fs.ReadFileFS, fs.ReadLinkFS, fs.StatFS and
+// fs.SubFS. As with os.DirFS, symbolic links may lead out of the directory.
 func (c *Client) FS(dir string) fs.FS { return dirFS{c, clean(dir)} }
 
 type dirFS struct {
@@ -33,6 +36,9 @@ func (d dirFS) Open(name string) (fs.File, error) {
 	}
 	if i.IsDir() {
 		return &openDir{d: d, name: name, info: i}, nil
+	}
+	if !i.Mode().IsRegular() {
+		return nil, pathError("open", name, names.NotRegular)
 	}
 	return d.c.file(name, i.(info).attr, false), nil
 }
@@ -76,6 +82,29 @@ func (d dirFS) Stat(name string) (fs.FileInfo, error) {
 		return nil, renamed(err, name)
 	}
 	return i, nil
+}
+
+// Lstat implements fs.ReadLinkFS.
+func (d dirFS) Lstat(name string) (fs.FileInfo, error) {
+	if name == "." { // the directory may have been named by a link
+		return d.Stat(name)
+	}
+	p, err := d.at("lstat", name)
+	if err != nil {
+		return nil, err
+	}
+	i, err := d.c.Lstat(d.c.ctx, p)
+	return i, renamed(err, name)
+}
+
+// ReadLink implements fs.ReadLinkFS.
+func (d dirFS) ReadLink(name string) (string, error) {
+	p, err := d.at("readlink", name)
+	if err != nil {
+		return "", err
+	}
+	target, err := d.c.Readlink(d.c.ctx, p)
+	return target, renamed(err, name)
 }
 
 // Sub implements fs.SubFS.

@@ -6,48 +6,31 @@ import (
 	"errors"
 	"io/fs"
 	"path"
-	"time"
 
-	"gopherwood/internal/ark/names"
 	"gopherwood/internal/ark/wire"
 )
 
 // clean is a path as the masters want it: from the root, whatever it begins with.
 func clean(p string) string { return path.Clean("/" + p) }
 
-// info is an fs.FileInfo and an fs.DirEntry.
-type info struct {
-	name string
-	attr names.Attr
-}
-
-func (i info) Name() string       { return i.name }
-func (i info) Size() int64        { return i.attr.Length }
-func (i info) ModTime() time.Time { return time.UnixMilli(i.attr.Modified) }
-func (i info) IsDir() bool        { return i.attr.Kind == names.Dir }
-func (i info) Sys() any           { return nil }
-func (i info) Type() fs.FileMode  { return i.Mode().Type() }
-
-func (i info) Info() (fs.FileInfo, error) { return i, nil }
-
-func (i info) Mode() fs.FileMode {
-	m := fs.FileMode(i.attr.Mode) & fs.ModePerm
-	switch i.attr.Kind {
-	case names.Dir:
-		m |= fs.ModeDir
-	case names.Link:
-		m |= fs.ModeSymlink
-	}
-	return m
-}
-
-// Stat says what is at a path.
+// Stat says what is at a path. It follows symbolic links. The result's Sys method returns an [*Inode].
 func (c *Client) Stat(ctx context.Context, name string) (fs.FileInfo, error) {
-	a, err := c.ask(ctx, &wire.Query{Path: clean(name)})
+	return c.stat(ctx, name, &wire.Query{Special: c.hasAttributes()})
+}
+
+// Lstat is like Stat, but describes a symbolic link at the end of the path itself.
+func (c *Client) Lstat(ctx context.Context, name string) (fs.FileInfo, error) {
+	supported := c.hasAttributes()
+	return c.stat(ctx, name, &wire.Query{Special: supported, NoFollow: supported})
+}
+
+func (c *Client) stat(ctx context.Context, name string, q *wire.Query) (fs.FileInfo, error) {
+	q.Path = clean(name)
+	a, err := c.ask(ctx, q)
 	if err != nil {
 		return nil, pathError("stat", name, err)
 	}
-	return info{path.Base(clean(name)), a.Attr}, nil
+	return info{path.Base(q.Path), a.Attr}, nil
 }
 
 // ReadDir returns what is in a directory, by name.

@@ -7,13 +7,21 @@ import (
 	"io/fs"
 
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/names"
 	"gopherwood/internal/ark/wire"
 )
 
-// place gives a draft that is written its name.
-func (c *Client) place(ctx context.Context, a *names.Attr, name string, length int64) error {
-	_, err := c.do(ctx, &wire.Command{Do: wire.Place, Inode: a.ID, Path: clean(name), Length: length})
+// place gives a draft that is written its name and, unless set is nil, its attributes.
+func (c *Client) place(ctx context.Context, a *names.Attr, name string, length int64, set *names.Update) error {
+	if err := ctx.Err(); err != nil { // the cancellation may be why the input ended
+		return err
+	}
+	cmd := &wire.Command{Do: wire.Place, Inode: a.ID, Path: clean(name), Length: length}
+	if set != nil {
+		cmd.Set, cmd.Level = set, fleet.LevelIntegrity
+	}
+	_, err := c.do(ctx, cmd)
 	return err
 }
 
@@ -41,7 +49,7 @@ func (c *Client) writeFile(ctx context.Context, name string, data []byte) error 
 		err = f.WriteRanges(ctx, wholeChunks(data, int(size)))
 	}
 	if err == nil {
-		err = c.place(ctx, &a, name, int64(len(data)))
+		err = c.place(ctx, &a, name, int64(len(data)), nil)
 	}
 	if err != nil {
 		c.abandon(ctx, &a)
@@ -65,7 +73,13 @@ func wholeChunks(data []byte, size int) (all []Range) {
 
 // Put is WriteFile for data of any length. It returns how many there were.
 func (c *Client) Put(ctx context.Context, name string, r io.Reader) (int64, error) {
-	a, err := c.draft(ctx)
+	return c.PutWith(ctx, name, r, Attributes{})
+}
+
+// PutWith is like Put, and publishes the file atomically with its attributes. Anything but permission bits needs
+// [Client.SupportsAttributes].
+func (c *Client) PutWith(ctx context.Context, name string, r io.Reader, attrs Attributes) (int64, error) {
+	a, set, err := c.draftWith(ctx, attrs)
 	if err != nil {
 		return 0, pathError("write", name, err)
 	}
@@ -76,7 +90,7 @@ func (c *Client) Put(ctx context.Context, name string, r io.Reader) (int64, erro
 		err = flushed
 	}
 	if err == nil {
-		err = c.place(ctx, &a, name, n)
+		err = c.place(ctx, &a, name, n, set)
 	}
 	if err != nil {
 		c.abandon(ctx, &a)
@@ -86,6 +100,44 @@ func (c *Client) Put(ctx context.Context, name string, r io.Reader) (int64, erro
 		return n, err
 	}
 	return n, pathError("write", name, err)
+}
+
+// draftWith returns a draft, and the attributes that remain to be set when it is placed.
+func (c *Client) draftWith(ctx context.Context, attrs Attributes) (names.Attr, *names.Update, error) {
+	set := attrs.update()
+	supported, err := c.SupportsAttributes(ctx)
+	switch {
+	case err != nil:
+		return names.Attr{}, nil, err
+	case supported || set == nil:
+		a, err := c.draft(ctx)
+		return a, set, err
+	case *set != (names.Update{Mode: set.Mode}) || *set.Mode > uint32(fs.ModePerm):
+		return names.Attr{}, nil, ErrUpgradeNeeded
+	case *set.Mode == mode(0):
+		a, err := c.draft(ctx)
+		return a, nil, err
+	}
+	// At the initial level a file keeps the permissions of its draft.
+	d, err := c.do(ctx, &wire.Command{Do: wire.Draft, Count: 1, Mode: *set.Mode})
+	if err != nil {
+		return names.Attr{}, nil, err
+	}
+	return d.Files[0], nil, nil
+}
+
+// Get writes all data of a file to w, and describes the file that it has read. It stops when ctx ends.
+func (c *Client) Get(ctx context.Context, name string, w io.Writer) (fs.FileInfo, error) {
+	f, err := c.Open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	f.ctx = ctx
+	if _, err := f.WriteTo(w); err != nil {
+		return nil, err
+	}
+	return f.Stat()
 }
 
 // ReadFile returns all data of a file.

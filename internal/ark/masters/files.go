@@ -39,6 +39,12 @@ func (s *State) file(now int64, c *wire.Command) *wire.Done {
 		}
 	case wire.Rename:
 		err = s.rename(now, c.Path, c.To)
+	case wire.MakeNode:
+		a, err = s.makeNode(now, c)
+	case wire.HardLink:
+		a, err = s.hardLink(now, c)
+	case wire.SetAttr:
+		a, err = s.setAttr(now, c)
 	case wire.Empty:
 		d.More, err = s.names.Empty(now, c.Inode, emptyNames)
 	case wire.Forget:
@@ -107,6 +113,9 @@ func (s *State) place(now int64, c *wire.Command) (names.Attr, error) {
 		return names.Attr{}, err
 	}
 	a, err := s.names.Grow(now, c.Inode, c.Length, 0)
+	if err == nil && c.Set != nil {
+		a, err = s.names.Set(now, c.Inode, c.Set.Apply)
+	}
 	if err == nil {
 		err = s.names.Close(names.Session(c.Session), c.Inode)
 	}
@@ -126,6 +135,11 @@ func (s *State) makeDir(now int64, p string, mode uint32, parents bool) (names.A
 	for i, name := range parts {
 		a, err := s.names.Lookup(at, name)
 		last := i == len(parts)-1
+		if a.Kind == names.Link && (!last || parents) {
+			if a, err = s.names.Resolve(at, name); err != nil {
+				return a, err
+			}
+		}
 		switch {
 		case errors.Is(err, names.NotFound) && (last || parents):
 			if a, err = s.names.Make(now, at, name, names.Attr{Kind: names.Dir, Mode: mode}); err != nil {
@@ -155,17 +169,8 @@ func (s *State) rename(now int64, from, to string) error {
 	return s.names.Rename(now, dir, name, toDir, toName)
 }
 
-// find returns what is at a path.
-func (s *State) find(p string) (names.Attr, error) {
-	a, err := s.names.Stat(names.Root)
-	for name := range strings.SplitSeq(strings.Trim(p, "/"), "/") {
-		if name == "" || err != nil {
-			break
-		}
-		a, err = s.names.Lookup(a.ID, name)
-	}
-	return a, err
-}
+// find returns what a path leads to.
+func (s *State) find(p string) (names.Attr, error) { return s.names.Resolve(names.Root, p) }
 
 // parent returns the directory of a path, and the name in it. The root has neither.
 func (s *State) parent(p string) (names.Inode, string, error) {
@@ -179,6 +184,9 @@ func (s *State) parent(p string) (names.Inode, string, error) {
 
 // asked is what a query is about.
 func (s *State) asked(q *wire.Query) (names.Attr, error) {
+	if q.Inode == 0 && q.NoFollow {
+		return s.names.ResolveNoFollow(names.Root, q.Path)
+	}
 	if q.Inode == 0 {
 		return s.find(q.Path)
 	}
@@ -195,6 +203,9 @@ func (s *State) answer(q *wire.Query) *wire.Answer {
 	defer s.mu.RUnlock()
 	r := &wire.Answer{}
 	a, err := s.asked(q)
+	if a.Kind.Special() && q.Inode == 0 && !q.Special && !q.List {
+		return &wire.Answer{Error: names.NotRegular}
+	}
 	if err == nil && q.List {
 		var list []names.Entry
 		list, err = s.names.List(a.ID, q.After, min(max(q.Count, 1), MaxList))

@@ -3,13 +3,16 @@ package masters
 import (
 	"errors"
 	"path"
+	"strings"
 
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
 	"gopherwood/internal/ark/wire"
 )
 
 // validate refuses what a client can't have done.
 func validate(c *wire.Command) error {
-	known := c.Do == wire.Begin || c.Do == wire.Join && c.Server != nil || c.Do >= wire.End && c.Do <= wire.Rename && c.Session != 0
+	known := c.Do == wire.Begin || c.Do == wire.Join && c.Server != nil || c.Do >= wire.End && c.Do <= wire.SetAttr && c.Session != 0
 	if !known {
 		return wire.Refused(wire.Unknown, "masters don't know command %d; is the client of a later version?", c.Do)
 	}
@@ -20,11 +23,52 @@ func validate(c *wire.Command) error {
 	if c.Channel >= MaxChannels || c.Count > MaxDrafts || c.Length < 0 {
 		return wire.Refused(wire.Invalid, "channel %d, count %d or length %d is out of range", c.Channel, c.Count, c.Length)
 	}
+	if need := levelOf(c); c.Level < need {
+		return wire.Refused(wire.Invalid, "command %d uses feature level %d, but declares level %d", c.Do, need, c.Level)
+	}
+	if c.Set != nil && !c.Set.Valid() {
+		return wire.Refused(wire.Invalid, "the mode or the modification time is out of range")
+	}
 	switch c.Do {
 	case wire.MakeDir, wire.Create, wire.Place, wire.Open, wire.Remove:
 		return checkPath(c.Path)
 	case wire.Rename:
 		return errors.Join(checkPath(c.Path), checkPath(c.To))
+	case wire.MakeNode:
+		return errors.Join(checkPath(c.Path), checkNode(c.Node))
+	case wire.HardLink:
+		return errors.Join(checkSubject(c), checkPath(c.To))
+	case wire.SetAttr:
+		return checkSubject(c)
+	}
+	return nil
+}
+
+// levelOf is the lowest feature level at which every server applies a client's command in the same way.
+func levelOf(c *wire.Command) uint16 {
+	newOp := c.Do >= wire.MakeNode && c.Do <= wire.SetAttr
+	if newOp || c.Set != nil || c.Node != nil || c.Replace || c.NoFollow || len(c.Written) > 0 {
+		return fleet.LevelIntegrity
+	}
+	return fleet.LevelInitial
+}
+
+// checkSubject checks a command that takes an inode or a path.
+func checkSubject(c *wire.Command) error {
+	if c.Inode != 0 {
+		return nil
+	}
+	return checkPath(c.Path)
+}
+
+func checkNode(n *wire.Node) error {
+	switch {
+	case n == nil || n.Kind == names.File || n.Kind > names.BlockDevice:
+		return wire.Refused(wire.Invalid, "a node must be a directory, a symbolic link or a special file")
+	case n.Kind != names.Link && n.Target != "":
+		return wire.Refused(wire.Invalid, "only a symbolic link has a target")
+	case n.Kind == names.Link && (n.Target == "" || len(n.Target) > names.MaxTarget || strings.Contains(n.Target, "\x00")):
+		return wire.Refused(wire.Invalid, "the target of a symbolic link must have 1 to %d bytes, and no NUL", names.MaxTarget)
 	}
 	return nil
 }

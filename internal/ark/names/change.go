@@ -6,19 +6,20 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// Make makes a file, directory or link: a has its kind, mode, owner, target and layout.
+// Make makes an inode of any kind: a has its kind, mode, owner, target, device numbers and layout.
 func (t *Tree) Make(now int64, dir Inode, name string, a Attr) (Attr, error) {
 	if err := t.free(dir, name); err != nil {
 		return Attr{}, err
 	}
 	switch {
-	case a.Kind > Link, a.Kind == File && !a.Layout.valid():
+	case a.Kind > BlockDevice, a.Kind == File && !a.Layout.valid():
 		return Attr{}, Invalid
 	case len(a.Target) > MaxTarget:
 		return Attr{}, TooLong
 	}
 	t.last++
 	made := Attr{ID: t.last, Kind: a.Kind, Mode: a.Mode, UID: a.UID, GID: a.GID, Target: a.Target, Layout: a.Layout, Modified: now}
+	made.Major, made.Minor = a.Major, a.Minor
 	t.inodes.Set(&made)
 	t.enter(now, dir, name, made.ID)
 	return t.Stat(made.ID)
@@ -127,7 +128,7 @@ func (t *Tree) Rename(now int64, dir Inode, name string, to Inode, newName strin
 	}
 	t.entries.Delete(Entry{Dir: dir, Name: name})
 	t.edit(a.ID, func(a *Attr) { a.Names-- })
-	t.edit(dir, func(d *Attr) { d.Modified, d.Changed = now, now })
+	t.edit(dir, func(d *Attr) { d.touch(now) })
 	t.enter(now, to, newName, a.ID)
 	return nil
 }
@@ -141,6 +142,7 @@ func (t *Tree) Set(now int64, id Inode, change func(a *Attr)) (Attr, error) {
 	a := old
 	change(&a)
 	old.Mode, old.UID, old.GID, old.Modified, old.Changed = a.Mode, a.UID, a.GID, a.Modified, now
+	old.ModifiedNs = a.ModifiedNs
 	t.inodes.Set(&old)
 	return old, nil
 }
@@ -149,7 +151,10 @@ func (t *Tree) Set(now int64, id Inode, change func(a *Attr)) (Attr, error) {
 func (t *Tree) Grow(now int64, id Inode, length int64, cuts uint64) (Attr, error) {
 	a, err := t.file(id)
 	if err == nil && cuts == a.Cuts {
-		t.edit(id, func(a *Attr) { a.Length, a.Modified, a.Changed = max(a.Length, length), now, now })
+		t.edit(id, func(a *Attr) {
+			a.Length = max(a.Length, length)
+			a.touch(now)
+		})
 		return t.Stat(id)
 	}
 	return a, err
@@ -168,7 +173,8 @@ func (t *Tree) Cut(now int64, id Inode, length int64) (Attr, error) {
 		if length < a.Length {
 			a.Cuts++
 		}
-		a.Length, a.Modified, a.Changed = length, now, now
+		a.Length = length
+		a.touch(now)
 	})
 	return t.Stat(id)
 }
@@ -278,7 +284,7 @@ func (t *Tree) forget(id Inode) {
 func (t *Tree) enter(now int64, dir Inode, name string, id Inode) {
 	t.entries.Set(Entry{dir, name, id})
 	t.removed.Delete(Removed{ID: id})
-	t.edit(dir, func(d *Attr) { d.Modified, d.Changed = now, now })
+	t.edit(dir, func(d *Attr) { d.touch(now) })
 	t.edit(id, func(a *Attr) {
 		a.Names++
 		a.Changed = now
@@ -291,7 +297,7 @@ func (t *Tree) enter(now int64, dir Inode, name string, id Inode) {
 // leave takes an entry away, and notes when it was an inode's last.
 func (t *Tree) leave(now int64, dir Inode, name string, id Inode) {
 	t.entries.Delete(Entry{Dir: dir, Name: name})
-	t.edit(dir, func(d *Attr) { d.Modified, d.Changed = now, now })
+	t.edit(dir, func(d *Attr) { d.touch(now) })
 	t.edit(id, func(a *Attr) {
 		a.Names--
 		a.Changed = now
@@ -307,6 +313,9 @@ func (t *Tree) leave(now int64, dir Inode, name string, id Inode) {
 // file returns a file.
 func (t *Tree) file(id Inode) (Attr, error) {
 	a, err := t.noDirectory(id)
+	if a.Kind.Special() {
+		return a, NotRegular
+	}
 	if err == nil && a.Kind != File {
 		err = Invalid
 	}

@@ -29,13 +29,20 @@ const (
 	File Kind = iota
 	Dir
 	Link // symbolic
+	FIFO
+	Socket
+	CharDevice
+	BlockDevice
 )
+
+// Special reports whether k is a FIFO, a socket or a device. Such an inode has attributes, but no data.
+func (k Kind) Special() bool { return k >= FIFO && k <= BlockDevice }
 
 // Attr is what is known of an inode. Times are in milliseconds.
 type Attr struct {
 	ID       Inode  `cbor:"1,keyasint"`
 	Kind     Kind   `cbor:"2,keyasint,omitempty"`
-	Mode     uint32 `cbor:"3,keyasint,omitempty"` // permissions
+	Mode     uint32 `cbor:"3,keyasint,omitempty"` // within ModeBits
 	UID      uint32 `cbor:"4,keyasint,omitempty"`
 	GID      uint32 `cbor:"5,keyasint,omitempty"`
 	Names    uint32 `cbor:"6,keyasint,omitempty"`  // entries that lead to it; of the root and of what is removed none
@@ -51,7 +58,14 @@ type Attr struct {
 	Open uint32 `cbor:"14,keyasint,omitempty"` // how often sessions have it open: so long it stays, whatever happens to its names
 	// Sealed says that the file was written in full before it got its name, and has not been opened for writing since.
 	Sealed bool `cbor:"15,keyasint,omitempty"`
+
+	ModifiedNs uint32 `cbor:"16,keyasint,omitempty"` // nanoseconds after Modified, less than a millisecond
+	Major      uint32 `cbor:"17,keyasint,omitempty"` // of a device
+	Minor      uint32 `cbor:"18,keyasint,omitempty"`
 }
+
+// touch records a change of the data, or of a directory's entries.
+func (a *Attr) touch(now int64) { a.Modified, a.ModifiedNs, a.Changed = now, 0, now }
 
 // Layout says on which chains of a table a file's chunks are. It never changes.
 type Layout struct {
@@ -80,6 +94,8 @@ const (
 	NotEmpty
 	Invalid // a name, or a directory that would be in itself
 	TooLong
+	Loop       // more than MaxFollow symbolic links in a path
+	NotRegular // a special file, where data are needed
 )
 
 // Error says it in words.
@@ -99,6 +115,10 @@ func (e Error) Error() string {
 		return "no valid name, or a directory can't be moved into itself"
 	case TooLong:
 		return "the name is too long"
+	case Loop:
+		return "too many levels of symbolic links"
+	case NotRegular:
+		return "not a regular file: FIFOs, sockets and devices have no data"
 	}
 	return fmt.Sprintf("error %d", uint8(e))
 }

@@ -23,6 +23,12 @@ const (
 	Close                 // the same, and the session closes it
 	Remove                // Path, with all that is in it if All
 	Rename                // Path to To
+
+	// These need fleet.LevelIntegrity.
+
+	MakeNode // Node at Path, with the attributes in Set
+	HardLink // To becomes another name of Inode, or of what is at Path
+	SetAttr  // applies Set to Inode, or to what is at Path
 )
 
 // Commands of servers and of the master that leads.
@@ -62,6 +68,11 @@ type Command struct {
 	Level   uint16        `cbor:"14,keyasint,omitempty"`
 	Written []names.Range `cbor:"15,keyasint,omitempty"` // with Grow and Close: acknowledged since the last one
 
+	Set      *names.Update `cbor:"16,keyasint,omitempty"` // with Place, MakeNode and SetAttr
+	Node     *Node         `cbor:"17,keyasint,omitempty"`
+	Replace  bool          `cbor:"18,keyasint,omitempty"` // with MakeNode and HardLink: replaces anything but a directory
+	NoFollow bool          `cbor:"19,keyasint,omitempty"` // with HardLink and SetAttr: see Query.NoFollow
+
 	Server *fleet.Server     `cbor:"32,keyasint,omitempty"`
 	ID     uint64            `cbor:"33,keyasint,omitempty"`
 	Chains [][]fleet.Slot    `cbor:"34,keyasint,omitempty"`
@@ -79,6 +90,14 @@ type FileRange struct {
 	Inode names.Inode
 	Cuts  uint64
 	Range names.Range
+}
+
+// Node is an inode without data: a directory, a symbolic link or a special file.
+type Node struct {
+	Kind   names.Kind `cbor:"1,keyasint"`
+	Target string     `cbor:"2,keyasint,omitempty"` // of a symbolic link
+	Major  uint32     `cbor:"3,keyasint,omitempty"` // of a device
+	Minor  uint32     `cbor:"4,keyasint,omitempty"`
 }
 
 // Done is what came of a command.
@@ -103,6 +122,11 @@ type Query struct {
 	// Inode asks for that one in place of what is at Path: it is there as long as its chunks certainly are.
 	Inode names.Inode  `cbor:"5,keyasint,omitempty"`
 	Range *names.Range `cbor:"6,keyasint,omitempty"` // with Inode: asks whether this part of one chunk is a hole
+	// NoFollow asks for a symbolic link at the end of Path itself, not for its target.
+	NoFollow bool `cbor:"7,keyasint,omitempty"`
+	// Special accepts a special file at Path. Without it the answer is names.NotRegular, because clients of the initial
+	// level would read it as an empty file.
+	Special bool `cbor:"8,keyasint,omitempty"`
 }
 
 // Answer is what a Query finds.

@@ -1,0 +1,94 @@
+package ark
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/wire"
+)
+
+// ErrUpgradeNeeded says that the cluster's feature level is too low for an operation. It matches errors.ErrUnsupported.
+var ErrUpgradeNeeded = fmt.Errorf("%w until all servers of the cluster are upgraded", errors.ErrUnsupported)
+
+// Attributes are values to set on a file. A zero field leaves its attribute unchanged, or at its default in a new file.
+// Modes and owners are stored, not enforced.
+type Attributes struct {
+	Mode     *fs.FileMode // permission, setuid, setgid and sticky bits; others are ignored
+	UID, GID *uint32
+	ModTime  time.Time // stored to the nanosecond
+}
+
+// update returns nil if there is nothing to set.
+func (a Attributes) update() *names.Update {
+	u := names.Update{UID: a.UID, GID: a.GID}
+	if a.Mode != nil {
+		u.Mode = new(unixmode.Bits(*a.Mode))
+	}
+	if !a.ModTime.IsZero() {
+		u.Modified, u.ModifiedNs = new(a.ModTime.UnixMilli()), uint32(a.ModTime.Nanosecond()%int(time.Millisecond))
+	}
+	if u == (names.Update{}) {
+		return nil
+	}
+	return &u
+}
+
+// SupportsAttributes reports whether the cluster can set attributes and store links and special files. Until all its
+// servers can, those operations return [ErrUpgradeNeeded]. It waits for a new cluster to bootstrap.
+func (c *Client) SupportsAttributes(ctx context.Context) (bool, error) {
+	if c.hasAttributes() {
+		return true, nil
+	}
+	ctx, cancel := c.within(ctx)
+	defer cancel()
+	err := c.ready(ctx)
+	return c.hasAttributes(), err
+}
+
+func (c *Client) hasAttributes() bool {
+	f, _ := c.chart.Fleet()
+	return f.Level >= fleet.LevelIntegrity
+}
+
+// changeInode is change for a command that needs SupportsAttributes.
+func (c *Client) changeInode(ctx context.Context, op, name string, cmd *wire.Command) error {
+	switch supported, err := c.SupportsAttributes(ctx); {
+	case err != nil:
+		return pathError(op, name, err)
+	case !supported:
+		return pathError(op, name, ErrUpgradeNeeded)
+	}
+	cmd.Level = fleet.LevelIntegrity
+	return c.change(ctx, op, name, cmd)
+}
+
+// SetAttributes changes several attributes atomically. It follows symbolic links.
+func (c *Client) SetAttributes(ctx context.Context, name string, a Attributes) error {
+	return c.changeInode(ctx, "setattr", name, &wire.Command{Do: wire.SetAttr, Set: a.update()})
+}
+
+// LsetAttributes is like SetAttributes, but changes a symbolic link at the end of the path itself.
+func (c *Client) LsetAttributes(ctx context.Context, name string, a Attributes) error {
+	return c.changeInode(ctx, "setattr", name, &wire.Command{Do: wire.SetAttr, Set: a.update(), NoFollow: true})
+}
+
+// Chmod sets the permission, setuid, setgid and sticky bits.
+func (c *Client) Chmod(ctx context.Context, name string, mode fs.FileMode) error {
+	return c.SetAttributes(ctx, name, Attributes{Mode: &mode})
+}
+
+// Chown sets the numeric owner and group.
+func (c *Client) Chown(ctx context.Context, name string, uid, gid uint32) error {
+	return c.SetAttributes(ctx, name, Attributes{UID: &uid, GID: &gid})
+}
+
+// Chtimes sets the modification time. Access times are not stored.
+func (c *Client) Chtimes(ctx context.Context, name string, modified time.Time) error {
+	return c.SetAttributes(ctx, name, Attributes{ModTime: modified})
+}

@@ -1,0 +1,63 @@
+package ark
+
+import (
+	"io/fs"
+	"time"
+
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/unixmode"
+)
+
+// Inode is what the Sys method of this package's fs.FileInfo values returns, as a pointer.
+type Inode struct {
+	Number       uint64 // the same for all hard links to a file
+	Links        uint32 // how many names it has
+	UID, GID     uint32 // stored, not enforced; 0 unless they were set
+	Target       string // of a symbolic link
+	Major, Minor uint32 // of a device
+}
+
+// fileTypes has the type bits of each kind of inode.
+var fileTypes = [...]fs.FileMode{
+	names.File:        0,
+	names.Dir:         fs.ModeDir,
+	names.Link:        fs.ModeSymlink,
+	names.FIFO:        fs.ModeNamedPipe,
+	names.Socket:      fs.ModeSocket,
+	names.CharDevice:  fs.ModeDevice | fs.ModeCharDevice,
+	names.BlockDevice: fs.ModeDevice,
+}
+
+// info is an fs.FileInfo and an fs.DirEntry.
+type info struct {
+	name string
+	attr names.Attr
+}
+
+func (i info) Name() string               { return i.name }
+func (i info) IsDir() bool                { return i.attr.Kind == names.Dir }
+func (i info) Mode() fs.FileMode          { return i.Type() | unixmode.FromBits(i.attr.Mode) }
+func (i info) Info() (fs.FileInfo, error) { return i, nil }
+
+func (i info) Size() int64 {
+	if i.attr.Kind == names.Link {
+		return int64(len(i.attr.Target))
+	}
+	return i.attr.Length
+}
+
+func (i info) ModTime() time.Time {
+	return time.UnixMilli(i.attr.Modified).Add(time.Duration(i.attr.ModifiedNs))
+}
+
+func (i info) Type() fs.FileMode {
+	if int(i.attr.Kind) >= len(fileTypes) {
+		return fs.ModeIrregular
+	}
+	return fileTypes[i.attr.Kind]
+}
+
+func (i info) Sys() any {
+	a := i.attr
+	return &Inode{Number: uint64(a.ID), Links: a.Names, UID: a.UID, GID: a.GID, Target: a.Target, Major: a.Major, Minor: a.Minor}
+}

@@ -1,0 +1,74 @@
+package ark
+
+import (
+	"context"
+	"io/fs"
+	"slices"
+
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+)
+
+// Node describes a file without data: a symbolic link, a FIFO, a socket, a device or a directory.
+type Node struct {
+	Type         fs.FileMode // as fs.FileMode.Type returns it
+	Target       string      // of a symbolic link
+	Major, Minor uint32      // of a device
+	Attributes   Attributes  // the default mode is 0777 for a link, 0755 for a directory, and otherwise 0644
+	Replace      bool        // atomically replace what has the name, unless that is a directory
+}
+
+// Mknod creates a node, atomically with its attributes.
+func (c *Client) Mknod(ctx context.Context, name string, n Node) error {
+	kind := slices.Index(fileTypes[:], n.Type)
+	if kind < 0 || n.Type.IsRegular() {
+		return pathError("create", name, fs.ErrInvalid)
+	}
+	if n.Attributes.Mode == nil {
+		n.Attributes.Mode = new(n.defaultMode())
+	}
+	return c.changeInode(ctx, "create", name, &wire.Command{
+		Do: wire.MakeNode, Set: n.Attributes.update(), Replace: n.Replace,
+		Node: &wire.Node{Kind: names.Kind(kind), Target: n.Target, Major: n.Major, Minor: n.Minor},
+	})
+}
+
+func (n Node) defaultMode() fs.FileMode {
+	switch n.Type {
+	case fs.ModeSymlink:
+		return 0o777
+	case fs.ModeDir:
+		return 0o755
+	}
+	return 0o644
+}
+
+// Symlink creates name as a symbolic link to target, which need not exist. An absolute target starts at Ark's root.
+//
+// A path may lead through up to 40 links; more give syscall.ELOOP. A link at the end of a path is followed by operations
+// that read or edit, but replaced by Create, Put, WriteFile and Rename. ".." in a caller's path is removed lexically.
+func (c *Client) Symlink(ctx context.Context, target, name string) error {
+	return c.Mknod(ctx, name, Node{Type: fs.ModeSymlink, Target: target})
+}
+
+// Readlink returns the target of a symbolic link.
+func (c *Client) Readlink(ctx context.Context, name string) (string, error) {
+	a, err := c.ask(ctx, &wire.Query{Path: clean(name), NoFollow: c.hasAttributes(), Special: c.hasAttributes()})
+	if err == nil && a.Attr.Kind != names.Link {
+		err = fs.ErrInvalid
+	}
+	if err != nil {
+		return "", pathError("readlink", name, err)
+	}
+	return a.Attr.Target, nil
+}
+
+// Link creates name as a hard link to existing, which is not followed if it is a symbolic link.
+func (c *Client) Link(ctx context.Context, existing, name string) error {
+	return c.changeInode(ctx, "link", existing, &wire.Command{Do: wire.HardLink, To: clean(name), NoFollow: true})
+}
+
+// ReplaceWithLink is like Link, but atomically replaces what has the name, unless that is a directory.
+func (c *Client) ReplaceWithLink(ctx context.Context, existing, name string) error {
+	return c.changeInode(ctx, "link", existing, &wire.Command{Do: wire.HardLink, To: clean(name), NoFollow: true, Replace: true})
+}
