@@ -3,17 +3,23 @@ package ark
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"slices"
-	"time"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/names"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/wire"
+)
+
+// Why an attempt has failed.
+var (
+	errNoReplica = errors.New("no replica is available")
+	errEvicted   = errors.New("the replica was taken out of its chain")
+	errChecksum  = errors.New("the data were corrupted in transit: check the network and the memory of both machines")
+	errLate      = errors.New("the write expired in transit: the network must carry a chunk within two minutes")
 )
 
 // chain is where a chunk of a file is now. What comes with it is closed when the fleet changes.
@@ -26,48 +32,11 @@ func (c *Client) chain(l names.Layout, index uint32) (fleet.Chain, <-chan struct
 	return f.Chains[t[l.Chain(uint64(index), len(t))]], changed
 }
 
-// retry waits before a request is sent again: until the fleet changes, or a little longer each time. Now and then it
-// makes sure that the client is not the one who is behind.
-type retry struct {
-	c     *Client
-	until time.Time // then it gives up
-	wait  time.Duration
-	last  error
-}
-
-func (c *Client) retry() retry { return retry{c: c, until: time.Now().Add(c.cfg.Timeout)} }
-
-func (r *retry) again(ctx context.Context, changed <-chan struct{}, why error) error {
-	if why != nil {
-		r.last = why
-	}
-	r.wait = min(max(2*r.wait, firstWait), longWait)
-	if r.wait == longWait {
-		one, cancel := context.WithDeadline(ctx, r.until)
-		_ = r.c.chart.Refresh(one) // then there is nothing new
-		cancel()
-	}
-	select {
-	case <-changed:
-		r.wait = 0 // its servers hear of it in a moment, too
-	case <-time.After(r.wait + rand.N(r.wait)):
-	case <-ctx.Done():
-	case <-r.c.ctx.Done():
-		return errClosed
-	}
-	if ctx.Err() != nil || time.Now().After(r.until) {
-		if r.last == nil {
-			r.last = errors.New("its servers are not there")
-		}
-		return fmt.Errorf("%w (%w)", ErrUnknown, r.last)
-	}
-	return nil
-}
-
 // write changes a chunk, once.
-func (c *Client) write(ctx context.Context, a *names.Attr, index uint32, change chain.Change) error {
-	ctx, cancel := c.within(ctx)
+func (c *Client) write(parent context.Context, a *names.Attr, index uint32, change chain.Change) error {
+	ctx, cancel := c.within(parent)
 	defer cancel()
+	ctx.ReportTo(&c.uploads.progress)
 	session, err := c.begin(ctx)
 	if err != nil {
 		return err
@@ -78,47 +47,68 @@ func (c *Client) write(ctx context.Context, a *names.Attr, index uint32, change 
 	}
 	defer func() { ch.free <- struct{}{} }()
 	w := &wire.Writing{
-		Request: chain.Request{Client: session<<16 | uint64(ch.number), Seq: ch.seq, Born: c.time.Load()}, Chunk: wire.ChunkID(a.ID, index), Change: change,
+		Request: chain.Request{Client: session<<16 | uint64(ch.number), Seq: ch.seq}, Chunk: wire.ChunkID(a.ID, index), Change: change,
 		Sum: sum.Of(change.Data),
 	}
-	r := c.retry()
+	r := retry{c: c}
 	for sent := 0; ; {
-		at, changed := c.chain(a.Layout, index)
-		link := c.chart.Server(at.Head().Slot().Server())
-		if at.Head() == 0 || link == nil {
-			if err := r.again(ctx, changed, nil); err != nil {
-				return err
+		var at fleet.Chain
+		var changed <-chan struct{}
+		var answer wire.Wrote
+		if err := r.attempt(ctx, &c.uploads, len(change.Data), func() int {
+			if sent == 0 { // as late as possible: storage refuses requests older than it remembers
+				w.Request.Born = c.time.Load()
 			}
-			continue
+			at, changed = c.chain(a.Layout, index)
+			w.Chain, w.Version = at.ID, at.Version
+			if _, err = c.callTarget(ctx, at.Head(), wire.Write, w, change.Data, &answer, nil); err != nil || answer.Outcome != chain.OK {
+				return 0
+			}
+			return len(change.Data)
+		}); err != nil {
+			return err
 		}
-		w.Chain, w.Version = at.ID, at.Version
-		one, cancel := context.WithTimeout(ctx, writeTry)
-		answer := &wire.Wrote{}
-		_, err := link.Call(one, wire.Write, w, change.Data, answer, nil)
-		cancel()
-		sent++
+		if !errors.Is(err, wire.ErrNotSent) && !errors.Is(err, errNoReplica) {
+			sent++
+		}
 		c.hear(answer.Time)
 		var refusal *wire.Refusal
 		switch {
 		case errors.As(err, &refusal) && refusal.Code != wire.NotReady:
 			return err
 		case err != nil || answer.Outcome == chain.Moved || answer.Outcome == chain.Busy:
-			if err := r.again(ctx, changed, err); err != nil {
-				return err
-			}
 		case answer.NoSpace:
 			return ErrNoSpace
 		case answer.Lost:
 			return ErrDamaged
 		case answer.Outcome == chain.Late && sent == 1: // it has certainly not been done
 			ch.seq++
-			w.Request.Seq, w.Request.Born, sent = ch.seq, c.time.Load(), 0
+			w.Request.Seq, sent, err = ch.seq, 0, errLate
 		case answer.Outcome == chain.Late:
 			return ErrUnknown
 		default:
 			return nil
 		}
+		if err := r.again(ctx, changed, err); err != nil {
+			return err
+		}
 	}
+}
+
+// callTarget is wire.Link.Call to a target, which may be 0. The call fails when the target stops serving.
+func (c *Client) callTarget(ctx context.Context, t fleet.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+	link := c.chart.Server(t.Slot().Server())
+	if t == 0 || link == nil {
+		return 0, errNoReplica
+	}
+	one, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer context.AfterFunc(c.chart.WhileServing(t), func() { cancel(errEvicted) })()
+	n, err := link.Call(one, k, v, data, answer, into)
+	if errors.Is(err, context.Canceled) {
+		err = context.Cause(one)
+	}
+	return n, err
 }
 
 // hear keeps the masters' time.
@@ -128,44 +118,51 @@ func (c *Client) hear(time int64) {
 }
 
 // read reads from a chunk into p. What the chunk doesn't have is zero.
-func (c *Client) read(ctx context.Context, a *names.Attr, index uint32, off int64, p []byte) error {
+func (c *Client) read(parent context.Context, a *names.Attr, index uint32, off int64, p []byte) error {
+	ctx, cancel := c.within(parent)
+	defer cancel()
+	ctx.ReportTo(&c.downloads.progress)
 	q := &wire.Reading{Chunk: wire.ChunkID(a.ID, index), Offset: off, Bytes: len(p)}
-	r := c.retry()
+	// A short Config.Timeout must leave time for another replica.
+	r, patience := retry{c: c}, min(readTry, c.cfg.Timeout/2)
 	var avoid, damaged []fleet.TargetID
 	for {
-		at, changed := c.chain(a.Layout, index)
-		var from []fleet.TargetID
-		for _, m := range at.Members {
-			if m.State == fleet.Serving && !slices.Contains(avoid, m.Target) {
-				from = append(from, m.Target)
+		var (
+			at      fleet.Chain
+			changed <-chan struct{}
+			t       fleet.TargetID
+			answer  wire.Shown
+			n       int
+			err     error
+		)
+		if err := r.attempt(ctx, &c.downloads, len(p), func() int {
+			at, changed = c.chain(a.Layout, index)
+			t, q.Chain, q.Version = c.pickReplica(at, avoid), at.ID, at.Version
+			one := wire.WithIdleTimeout(ctx, patience)
+			defer one.Cancel()
+			if n, err = c.callTarget(one, t, wire.Read, q, nil, &answer, p); err != nil {
+				return 0
 			}
+			return n
+		}); err != nil {
+			return err
 		}
-		if len(from) == 0 {
-			if len(damaged) > 0 && len(damaged) == len(avoid) {
-				return ErrDamaged
+		c.hear(answer.Time)
+		switch {
+		case t == 0 && len(damaged) > 0 && len(damaged) == len(avoid):
+			return ErrDamaged
+		case t == 0:
+			if len(avoid) > 0 && errors.Is(r.last, context.DeadlineExceeded) { // all replicas may just be slow
+				patience = min(2*patience, c.cfg.Timeout)
 			}
 			avoid, damaged = nil, nil
 			if err := r.again(ctx, changed, nil); err != nil {
 				return err
 			}
-			continue
-		}
-		t := from[rand.IntN(len(from))]
-		link := c.chart.Server(t.Slot().Server())
-		if link == nil {
-			avoid = append(avoid, t)
-			continue
-		}
-		q.Chain, q.Version = at.ID, at.Version
-		one, cancel := context.WithTimeout(ctx, readTry)
-		answer := &wire.Shown{}
-		n, err := link.Call(one, wire.Read, q, nil, answer, p)
-		cancel()
-		c.hear(answer.Time)
-		switch {
 		case err != nil:
-			r.last = err
-			avoid = append(avoid, t)
+			if r.last, avoid = err, append(avoid, t); ctx.Err() != nil {
+				return r.timedOut()
+			}
 		case answer.Lost:
 			avoid, damaged = append(avoid, t), append(damaged, t)
 		case answer.Outcome != chain.OK:
@@ -173,15 +170,31 @@ func (c *Client) read(ctx context.Context, a *names.Attr, index uint32, off int6
 				return err
 			}
 		case sum.Of(p[:n]) != answer.Sum:
-			r.last = errors.New("data were damaged on their way")
+			r.last, avoid = errChecksum, append(avoid, t)
 		case answer.Version == (chain.Version{}):
 			clear(p[n:])
-			return c.exists(ctx, a.ID)
+			return c.exists(parent, a.ID)
 		default:
 			clear(p[n:])
 			return nil
 		}
 	}
+}
+
+// pickReplica returns a random serving target that is not to be avoided, or 0. Servers that were silent come last.
+func (c *Client) pickReplica(at fleet.Chain, avoid []fleet.TargetID) fleet.TargetID {
+	var suspect fleet.TargetID
+	for _, i := range rand.Perm(len(at.Members)) {
+		m := at.Members[i]
+		if m.State != fleet.Serving || slices.Contains(avoid, m.Target) {
+			continue
+		}
+		if link := c.chart.Server(m.Target.Slot().Server()); link != nil && !link.Suspect() {
+			return m.Target
+		}
+		suspect = m.Target
+	}
+	return suspect
 }
 
 // exists makes sure that a chunk which is not there is a hole in its file: it may have been removed with that.

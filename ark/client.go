@@ -23,7 +23,8 @@ type Config struct {
 	Servers []string
 	// TLS protects all connections; nil: they are plain. The servers need this client's certificate, and it theirs.
 	TLS *TLS
-	// Timeout is for how long an operation is tried again when servers don't answer, up to a minute. Default: a minute.
+	// Timeout is for how long an operation may make no progress, up to a minute. A slow transfer may take longer: use
+	// a context to limit the total time. Default: a minute.
 	Timeout time.Duration
 	// Dial connects to a server. Default: TCP.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
@@ -44,6 +45,8 @@ type Client struct {
 	end    context.CancelFunc
 	tasks  sync.WaitGroup
 	begins chan struct{} // has one while a session is being made
+
+	uploads, downloads window
 
 	mu      sync.Mutex // what follows
 	closed  bool
@@ -83,9 +86,9 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 		c.writes[i] = &channel{number: uint32(orders + i), free: make(chan struct{}, 1)}
 		c.writes[i].free <- struct{}{}
 	}
-	ctx, cancel := context.WithTimeout(ctx, dialTime)
-	defer cancel()
-	if err := c.chart.Refresh(ctx); err != nil {
+	first := wire.WithIdleTimeout(ctx, dialTime)
+	defer first.Cancel()
+	if err := c.chart.Refresh(first); err != nil {
 		c.shut()
 		return nil, fmt.Errorf("ark: %w", err)
 	}
@@ -119,32 +122,31 @@ func (c *Client) Close() error {
 	return err
 }
 
-// within is the time for an operation. It is over when the client is closed.
-func (c *Client) within(ctx context.Context) (context.Context, context.CancelFunc) {
-	own := ctx == c.ctx // as for all that a File does by itself
-	ctx, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
-	if own {
-		return ctx, cancel
+// within returns the context of an operation. It ends after Config.Timeout without progress, or when the client is closed.
+func (c *Client) within(parent context.Context) (*wire.IdleContext, context.CancelFunc) {
+	ctx := wire.WithIdleTimeout(parent, c.cfg.Timeout)
+	if parent == c.ctx { // as for all that a File does by itself
+		return ctx, ctx.Cancel
 	}
-	stop := context.AfterFunc(c.ctx, cancel)
+	stop := context.AfterFunc(c.ctx, ctx.Cancel)
 	return ctx, func() {
 		stop()
-		cancel()
+		ctx.Cancel()
 	}
 }
 
 // stayAlive says now and then that the session goes on.
 func (c *Client) stayAlive() {
+	clock := time.NewTicker(aliveEvery)
+	defer clock.Stop()
 	for {
 		select {
-		case <-time.After(aliveEvery):
+		case <-clock.C:
 		case <-c.ctx.Done():
 			return
 		}
 		if session, err := c.present(); session != 0 && err == nil {
-			ctx, cancel := context.WithTimeout(c.ctx, aliveEvery)
-			_, _ = c.do(ctx, &wire.Command{Do: wire.Alive}) // the next one may come through
-			cancel()
+			_, _ = c.do(c.ctx, &wire.Command{Do: wire.Alive}) // the next one may come through
 		}
 	}
 }
@@ -199,15 +201,13 @@ func (c *Client) gone(session uint64) {
 
 // channelOf waits for the channel for a chunk's writes. It is always the same one, as disks remember each that has
 // written a chunk lately.
-func (c *Client) channelOf(ctx context.Context, id names.Inode, index uint32) (*channel, error) {
+func (c *Client) channelOf(ctx *wire.IdleContext, id names.Inode, index uint32) (*channel, error) {
 	ch := c.writes[(uint64(id)*31+uint64(index))%channels]
-	select {
-	case <-ch.free:
-		ch.seq++
-		return ch, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
+	if err := c.uploads.await(ctx, ch.free); err != nil {
+		return nil, err
 	}
+	ch.seq++
+	return ch, nil
 }
 
 // ready waits until the file system has disks.

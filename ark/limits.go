@@ -19,9 +19,14 @@ const (
 	writing    = 4       // chunks of a file that are on their way while Write takes more
 	maxDrafts  = 64      // files that are made ahead for WriteFile
 
-	writeTry  = 5 * time.Second // for an answer, before a request is sent again
-	readTry   = 2 * time.Second // before another copy is asked
-	firstWait = 5 * time.Millisecond
-	longWait  = 200 * time.Millisecond
-	listNames = 1000
+	minWindow    = 256 << 10       // bytes of bulk data in flight below which another transfer may always start
+	windowTime   = 3 * time.Second // in which the data in flight should arrive
+	stuckTime    = 2 * time.Second // without moving a byte, after which a transfer no longer counts as in flight
+	windowGrowth = 8               // bytes by which a window grows at most for each byte delivered
+
+	slowAttempts = 3               // that may fail, however long each takes, before an operation does
+	readTry      = 2 * time.Second // without progress, before another replica is asked
+	firstWait    = 5 * time.Millisecond
+	longWait     = 200 * time.Millisecond
+	listNames    = 1000
 )

@@ -53,6 +53,25 @@ func GiveUpAfter(c *net.TCPConn, d time.Duration) error {
 	return errors.Join(failed, err)
 }
 
+// Traffic returns two counters without a unit: sent changes when the peer acknowledges data, and received when data
+// arrive, in order or not. ok is false if the system does not report them for c.
+func Traffic(c net.Conn) (sent, received uint64, ok bool) {
+	tcp, isTCP := c.(*net.TCPConn)
+	if !isTCP {
+		return 0, 0, false
+	}
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return 0, 0, false
+	}
+	_ = raw.Control(func(fd uintptr) { // ok stays false if c is closed
+		if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+			sent, received, ok = info.Bytes_acked+uint64(info.Delivered), uint64(info.Data_segs_in), info.Segs_out > 0
+		}
+	})
+	return sent, received, ok
+}
+
 // processorNs is the processor time that this process has used.
 func processorNs() int64 {
 	const processClock = 2 // CLOCK_PROCESS_CPUTIME_ID

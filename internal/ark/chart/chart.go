@@ -4,8 +4,6 @@ package chart
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,13 +11,6 @@ import (
 
 	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/wire"
-)
-
-const (
-	tryTime  = 2 * time.Second       // for one master's answer
-	pause    = 20 * time.Millisecond // after all masters have been tried
-	longest  = 500 * time.Millisecond
-	pollTime = 10 * time.Second // after which a master answers though the fleet has not changed
 )
 
 // Chart is what a process knows. Any goroutine may use it.
@@ -33,12 +24,13 @@ type Chart struct {
 	links   map[string]*wire.Link
 	fleet   fleet.Fleet
 	changed chan struct{} // closed when the fleet changes
+	tenures map[fleet.TargetID]tenure
 	closed  bool
 }
 
 // New returns a chart that knows the masters' addresses.
 func New(masters []string, d *wire.Dialer) *Chart {
-	return &Chart{masters: masters, dialer: d, links: make(map[string]*wire.Link), changed: make(chan struct{})}
+	return &Chart{masters: masters, dialer: d, links: make(map[string]*wire.Link), changed: make(chan struct{}), tenures: make(map[fleet.TargetID]tenure)}
 }
 
 // Run follows the fleet until ctx ends. It asks two masters: one that is cut off says nothing, like one that has no
@@ -56,9 +48,9 @@ func (c *Chart) follow(ctx context.Context, at int) {
 	for ctx.Err() == nil {
 		f, _ := c.Fleet()
 		var n fleet.Fleet
-		one, cancel := context.WithTimeout(ctx, pollTime+tryTime)
-		_, err := c.Link(c.masters[at]).Call(one, wire.Follow, &wire.Since{Rev: f.Rev, WaitMs: pollTime.Milliseconds()}, nil, &n, nil)
-		cancel()
+		one := wire.WithIdleTimeout(ctx, pollTime+tryTime)
+		err := c.Link(c.masters[at]).Poll(one, wire.Follow, &wire.Since{Rev: f.Rev, WaitMs: pollTime.Milliseconds()}, &n, pollTime)
+		one.Cancel()
 		if err == nil {
 			c.merge(n)
 			continue
@@ -84,10 +76,11 @@ func (c *Chart) merge(n fleet.Fleet) {
 	if n.Rev > c.fleet.Rev {
 		for _, id := range left(&c.fleet, n.Chains) {
 			if s, ok := c.fleet.Server(id); ok && c.links[s.Addr] != nil {
-				go c.links[s.Addr].Interrupt() // it may be cut off: who waits for it is to ask another one
+				go c.links[s.Addr].Probe() // it may be cut off, or only have lost one disk
 			}
 		}
 		c.fleet.Merge(n)
+		c.endTenuresLocked()
 		close(c.changed)
 		c.changed = make(chan struct{})
 	}
@@ -156,66 +149,12 @@ func (c *Chart) Close() {
 }
 
 // Call asks one master after the other until one has answered, or ctx ends. A command has to be one that may come
-// twice.
+// twice. answer is nil, or points to a zero value.
 func (c *Chart) Call(ctx context.Context, k wire.Kind, v, answer any) error {
-	return c.try(ctx, &c.at, k, v, answer)
+	return search{chart: c, at: &c.at, hedgeAfter: callHedge, kind: k, request: v}.run(ctx, c.at.Load(), answer)
 }
 
 // Lead is Call for what only the master can answer that leads.
 func (c *Chart) Lead(ctx context.Context, k wire.Kind, v, answer any) error {
-	return c.try(ctx, &c.leads, k, v, answer)
-}
-
-// untold is the link to a master that this process was not told of; the others have their turn anyway.
-func (c *Chart) untold(master uint16) *wire.Link {
-	f, _ := c.Fleet()
-	s, ok := f.Server(master)
-	if !ok || slices.Contains(c.masters, s.Addr) {
-		return nil
-	}
-	return c.Link(s.Addr)
-}
-
-// ask gives a master some time to answer.
-func ask(ctx context.Context, l *wire.Link, k wire.Kind, v, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, tryTime)
-	defer cancel()
-	_, err := l.Call(ctx, k, v, nil, answer, nil)
-	return err
-}
-
-func (c *Chart) try(ctx context.Context, at *atomic.Uint32, k wire.Kind, v, answer any) error {
-	wait, first := pause, at.Load()
-	var last error
-	for n := uint32(0); ; n++ {
-		i := (first + n) % uint32(len(c.masters))
-		err := ask(ctx, c.Link(c.masters[i]), k, v, answer)
-		var refusal *wire.Refusal
-		if errors.As(err, &refusal) {
-			if l := c.untold(refusal.Leader); l != nil && ask(ctx, l, k, v, answer) == nil {
-				return nil
-			}
-		}
-		switch {
-		case err == nil:
-			at.Store(i)
-			return nil
-		case errors.As(err, &refusal) && refusal.Code != wire.NotLeader && refusal.Code != wire.NotReady:
-			return err
-		case refusal == nil || last == nil || refusal.Code != wire.NotLeader:
-			last = fmt.Errorf("%s: %w", c.masters[i], err)
-		}
-		if refusal == nil { // ctx may be over, and the next call is not to wait for that one again
-			at.CompareAndSwap(i, (i+1)%uint32(len(c.masters)))
-		}
-		if (n+1)%uint32(len(c.masters)) > 0 && ctx.Err() == nil {
-			continue
-		}
-		select {
-		case <-time.After(wait):
-			wait = min(2*wait, longest)
-		case <-ctx.Done():
-			return fmt.Errorf("no master has answered: %w (%w)", last, ctx.Err())
-		}
-	}
+	return search{chart: c, at: &c.leads, hedgeAfter: leadHedge, kind: k, request: v}.run(ctx, c.leads.Load(), answer)
 }

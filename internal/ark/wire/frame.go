@@ -93,12 +93,14 @@ func (r *reader) data(c net.Conn, n int) (b []byte, err error) {
 	}
 	b = buffer.Get(n)
 	waits := n > r.Buffered()
-	for at := 0; at < n && err == nil; at += stepBytes {
+	for at := 0; at < n && err == nil; {
 		if waits {
 			err = c.SetReadDeadline(time.Now().Add(stalled))
 		}
 		if err == nil {
-			_, err = io.ReadFull(r, b[at:min(at+stepBytes, n)])
+			var k int
+			k, err = io.ReadAtLeast(r, b[at:], min(stepBytes, n-at))
+			at += k
 		}
 	}
 	if waits && err == nil {
@@ -239,4 +241,5 @@ func Refused(c Code, format string, args ...any) *Refusal {
 const (
 	answered Kind = 1
 	refused  Kind = 2
+	ping     Kind = 3 // nothing → nothing: answered by Server itself
 )

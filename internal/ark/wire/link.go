@@ -4,125 +4,131 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"net"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/certs"
 	"gopherwood/internal/sock"
 )
 
-// Dialer makes connections.
-type Dialer struct {
-	TLS  *certs.Source                                            // nil: they are plain
-	Dial func(ctx context.Context, addr string) (net.Conn, error) // nil: TCP
-}
+var (
+	// ErrSilent says that a server has neither moved data nor answered pings.
+	ErrSilent = errors.New("timed out: the server does not respond")
+	// ErrNotSent is matched by errors of calls whose request has certainly not reached the server.
+	ErrNotSent = errors.New("cannot connect")
+)
 
-func (d *Dialer) connect(ctx context.Context, addr string) (net.Conn, error) {
-	if d.Dial != nil {
-		return d.Dial(ctx, addr)
-	}
-	return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
-}
-
-func (d *Dialer) dial(ctx context.Context, addr string) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	c, err := d.connect(ctx, addr)
-	if err != nil {
-		return nil, err
-	}
-	deadline, _ := ctx.Deadline()
-	if tcp, ok := c.(*net.TCPConn); ok {
-		err = sock.GiveUpAfter(tcp, stalled)
-	}
-	if err = errors.Join(err, c.SetDeadline(deadline)); err != nil {
-		c.Close()
-		return nil, err
-	}
-	if d.TLS != nil {
-		host, _, err := net.SplitHostPort(addr)
-		if err != nil {
-			return nil, err
-		}
-		secure := d.TLS.Client(c, host)
-		if err := secure.Handshake(); err != nil {
-			c.Close()
-			return nil, fmt.Errorf("%s: %s: %w", addr, certs.Explain(err), err)
-		}
-		c = secure
-	}
-	if _, err = io.WriteString(c, greeting); err == nil {
-		err = c.SetDeadline(time.Time{})
-	}
-	if err != nil {
-		c.Close()
-		return nil, err
-	}
-	return c, nil
-}
+// IsBulk says whether a request or an answer with so many bytes of data gets a connection of its own.
+func IsBulk(n int) bool { return n > smallBytes }
 
 // Link leads to one server. Connections are made when they are needed. Any goroutine may use it.
 type Link struct {
 	addr    string
 	dialer  *Dialer
-	lanes   chan *lane    // that are not in use; nil: not connected
-	dialing chan struct{} // has one while shared is being made
+	lanes   chan *lane // that are not in use; nil: not connected
+	control sharedSlot // for calls without data, which must not queue behind data
+	writes  sharedSlot // for calls that send small data, and all small posts
+	reads   sharedSlot // for calls that receive small data, which must not queue behind writes
+	monitor monitor
 
-	mu     sync.Mutex
-	shared *shared
-	failed error     // the last attempt to connect did, at the time
-	at     time.Time // at
-	closed bool
-	busy   map[*lane]struct{} // lanes in use
-	posted map[any]struct{}   // what waits for a lane
+	mu       sync.Mutex
+	failed   error     // the last attempt to connect did, at the time
+	at       time.Time // at
+	silentAt time.Time // when the server was last found silent
+	closed   bool
+	busy     map[*lane]struct{} // lanes in use
+	posted   map[any]struct{}   // what waits for a lane or is being sent
+}
+
+// sharedSlot holds a shared connection.
+type sharedSlot struct {
+	conn    atomic.Pointer[shared]
+	dialing chan struct{} // has one while conn is being made
 }
 
 // NewLink returns a link to an address.
 func NewLink(addr string, d *Dialer) *Link {
-	l := &Link{addr: addr, dialer: d, lanes: make(chan *lane, lanes), dialing: make(chan struct{}, 1), busy: make(map[*lane]struct{}), posted: make(map[any]struct{})}
+	l := &Link{addr: addr, dialer: d, lanes: make(chan *lane, lanes), busy: make(map[*lane]struct{}), posted: make(map[any]struct{})}
+	for _, slot := range []*sharedSlot{&l.control, &l.writes, &l.reads} {
+		slot.dialing = make(chan struct{}, 1)
+	}
+	l.monitor.link, l.monitor.transfers = l, make(map[*transfer]struct{})
+	l.monitor.epoch, l.monitor.endEpoch = context.WithCancelCause(context.Background())
 	for range lanes {
 		l.lanes <- nil
 	}
 	return l
 }
 
-// Call sends a request and waits for the answer, whose record goes to answer and whose data to into. An error that is
-// no *Refusal leaves open whether the request has arrived. The data must not change meanwhile.
+// Call sends a request and waits for the answer, whose record goes to answer and whose data to into. An error other
+// than a *Refusal or ErrNotSent leaves open whether the request has arrived. The data must not change meanwhile.
+//
+// Until ctx ends, Call waits for as long as data move or the server answers pings. Otherwise it fails with ErrSilent
+// after silenceLimit, plus an allowance for measured congestion. See also [IdleContext].
 func (l *Link) Call(ctx context.Context, k Kind, v any, data []byte, answer any, into []byte) (int, error) {
-	if len(data) <= smallBytes && len(into) <= smallBytes {
-		s, err := l.small(ctx)
+	t := l.monitor.begin(ctx, data, into)
+	defer l.monitor.end(t)
+	if t.bulk {
+		c, err := l.lane(ctx, t)
 		if err != nil {
-			return 0, err
+			return 0, fmt.Errorf("%w: %w", ErrNotSent, t.explain(err))
 		}
-		return s.call(ctx, k, v, data, answer, into)
+		n, err := c.call(ctx, t, k, v, data, answer, into)
+		l.back(c, isAnswer(err))
+		return n, t.explain(err)
 	}
-	c, err := l.lane(ctx)
+	slot := &l.control
+	if len(data) > 0 {
+		slot = &l.writes
+	} else if len(into) > 0 {
+		slot = &l.reads
+	}
+	s, err := l.shared(ctx, slot)
 	if err != nil {
-		return 0, err
+		return 0, fmt.Errorf("%w: %w", ErrNotSent, t.explain(err))
 	}
-	n, err := c.call(ctx, k, v, data, answer, into)
-	var refusal *Refusal
-	l.back(c, err == nil || errors.As(err, &refusal))
-	return n, err
+	t.shared.Store(s)
+	n, err := s.call(ctx, k, v, data, answer, into)
+	return n, t.explain(err)
+}
+
+// Poll is Call for a request without data that the server holds for up to wait. The server is not pinged during that
+// time, so that idle clients cost nothing.
+func (l *Link) Poll(ctx context.Context, k Kind, v, answer any, wait time.Duration) error {
+	s, err := l.shared(ctx, &l.control)
+	if err != nil {
+		return err
+	}
+	overdue := make(chan *transfer, 1)
+	timer := time.AfterFunc(wait, func() {
+		t := l.monitor.begin(ctx, nil, nil)
+		t.shared.Store(s)
+		overdue <- t
+	})
+	_, err = s.call(ctx, k, v, nil, answer, nil)
+	if !timer.Stop() {
+		l.monitor.end(<-overdue)
+	}
+	return err
 }
 
 // Post sends a request without an answer, if it can, and calls sent, if it is not nil, when the data are not needed any
-// more. It does not wait. A large one that is equal by key to one that still waits for a connection is left out.
+// more. It does not wait. A large one that is equal by key to one that is still waiting or being sent is left out.
 func (l *Link) Post(k Kind, v any, data []byte, key any, sent func()) {
 	if sent == nil {
 		sent = func() {}
 	}
-	if len(data) <= smallBytes {
-		if s := l.connected(); s != nil {
+	if !IsBulk(len(data)) {
+		if s := l.writes.conn.Load(); s != nil {
 			s.out.add(k, 0, v, data, sent)
 			return
 		}
 		go func() {
 			defer sent()
-			if s, err := l.small(context.Background()); err == nil {
+			if s, err := l.shared(context.Background(), &l.writes); err == nil {
 				done := make(chan struct{})
 				s.out.add(k, 0, v, data, func() { close(done) })
 				<-done
@@ -140,14 +146,14 @@ func (l *Link) Post(k Kind, v any, data []byte, key any, sent func()) {
 	}
 	go func() {
 		defer sent()
-		c, err := l.lane(context.Background())
-		l.mu.Lock()
-		delete(l.posted, key)
-		l.mu.Unlock()
-		if err != nil {
-			return
+		t := l.monitor.begin(context.Background(), data, nil)
+		defer l.monitor.end(t)
+		if c, err := l.lane(context.Background(), t); err == nil {
+			l.back(c, c.send(k, 0, v, data) == nil)
 		}
-		l.back(c, c.send(k, 0, v, data) == nil)
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		delete(l.posted, key)
 	}()
 }
 
@@ -160,21 +166,57 @@ func (l *Link) Close() {
 }
 
 // Interrupt has all calls fail that are under way, as if the server had hung up.
-func (l *Link) Interrupt() {
+func (l *Link) Interrupt() { l.interrupt(net.ErrClosed) }
+
+// Probe interrupts the link unless the server soon shows a sign of life. It is for a server that others have lost
+// contact with, and returns when it knows.
+func (l *Link) Probe() {
+	start := time.Now()
+	ctx := WithIdleTimeout(context.Background(), probeTime)
+	defer ctx.Cancel()
+	// The first sample may still report bytes from before the start.
+	if since := start.Add(sampleEvery); !l.ping(ctx) && !l.monitor.heard.after(since).After(since) {
+		l.interrupt(ErrSilent)
+	}
+}
+
+// Suspect says whether the server was recently found silent and has not been heard from since.
+func (l *Link) Suspect() bool {
 	l.mu.Lock()
-	s := l.shared
-	for c := range l.busy {
-		c.conn.Close()
-	}
+	at := l.silentAt
 	l.mu.Unlock()
-	if s != nil {
-		s.out.end(net.ErrClosed)
+	return !at.IsZero() && time.Since(at) < suspectTime && !l.monitor.heard.after(at).After(at)
+}
+
+// ping says whether the server answers. One that does not know pings refuses them, which serves as well.
+func (l *Link) ping(ctx context.Context) bool {
+	_, err := l.Call(ctx, ping, nil, nil, nil, nil)
+	return isAnswer(err)
+}
+
+func (l *Link) interrupt(cause error) {
+	l.mu.Lock()
+	if errors.Is(cause, ErrSilent) {
+		l.silentAt = time.Now()
 	}
+	conns := []*shared{l.control.conn.Swap(nil), l.writes.conn.Swap(nil), l.reads.conn.Swap(nil)}
+	busy := slices.Collect(maps.Keys(l.busy))
+	l.mu.Unlock()
 	l.closeIdle()
+	l.monitor.interrupt(cause)
+	for _, c := range busy {
+		c.abort()
+	}
+	for _, s := range conns {
+		if s != nil {
+			s.raw.Close()
+			s.out.end(cause)
+		}
+	}
 }
 
 // connect makes a connection, unless that has just failed.
-func (l *Link) connect(ctx context.Context) (net.Conn, error) {
+func (l *Link) connect(ctx context.Context, t *transfer) (conn, error) {
 	l.mu.Lock()
 	failed, closed := l.failed, l.closed
 	if time.Since(l.at) > dialPause {
@@ -182,11 +224,14 @@ func (l *Link) connect(ctx context.Context) (net.Conn, error) {
 	}
 	l.mu.Unlock()
 	if closed {
-		return nil, net.ErrClosed
+		return conn{}, net.ErrClosed
 	}
 	if failed != nil {
-		return nil, failed
+		return conn{}, failed
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(t.epoch, cancel)()
 	c, err := l.dialer.dial(ctx, l.addr)
 	if err != nil && ctx.Err() == nil {
 		l.mu.Lock()
@@ -196,55 +241,44 @@ func (l *Link) connect(ctx context.Context) (net.Conn, error) {
 	return c, err
 }
 
-// small returns the connection for small requests. One caller makes it, and the others wait for that.
-func (l *Link) small(ctx context.Context) (*shared, error) {
-	if s := l.connected(); s != nil {
+// shared returns the connection of a slot. One caller makes it, and the others wait for that.
+func (l *Link) shared(ctx context.Context, slot *sharedSlot) (*shared, error) {
+	if s := slot.conn.Load(); s != nil {
 		return s, nil
 	}
+	t := l.monitor.begin(ctx, nil, nil)
+	defer l.monitor.end(t)
 	select {
-	case l.dialing <- struct{}{}:
-		defer func() { <-l.dialing }()
+	case slot.dialing <- struct{}{}:
+		defer func() { <-slot.dialing }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
+	case <-t.epoch.Done():
+		return nil, context.Cause(t.epoch)
 	}
-	if s := l.connected(); s != nil {
+	if s := slot.conn.Load(); s != nil {
 		return s, nil
 	}
-	c, err := l.connect(ctx)
+	c, err := l.connect(ctx, t)
 	if err != nil {
-		return nil, err
+		return nil, t.explain(err)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
-		c.Close()
+		c.raw.Close()
 		return nil, net.ErrClosed
 	}
-	c = sock.Wrap(c)
-	s := &shared{out: newOutbox(c), plain: l.dialer.TLS == nil, calls: make(map[uint64]*call)}
-	l.shared = s
+	s := &shared{out: newOutbox(sock.Wrap(c.Conn)), raw: c.raw, plain: l.dialer.TLS == nil, calls: make(map[uint64]*call)}
+	slot.conn.Store(s)
 	go s.out.run()
 	go func() {
-		s.read(newReader(c))
-		l.lost(s)
+		s.read(&l.monitor)
+		if slot.conn.CompareAndSwap(s, nil) {
+			l.closeIdle() // the server has probably closed those, too
+		}
 	}()
 	return s, nil
-}
-
-func (l *Link) connected() *shared {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.shared
-}
-
-// lost forgets connections to a server that has closed one.
-func (l *Link) lost(s *shared) {
-	l.mu.Lock()
-	if l.shared == s {
-		l.shared = nil
-	}
-	l.mu.Unlock()
-	l.closeIdle()
 }
 
 func (l *Link) closeIdle() {
@@ -252,7 +286,7 @@ func (l *Link) closeIdle() {
 		select {
 		case c := <-l.lanes:
 			if c != nil {
-				c.conn.Close()
+				c.conn.raw.Close()
 			}
 			l.lanes <- nil // who waits finds out by itself how things are
 		default:
@@ -262,29 +296,32 @@ func (l *Link) closeIdle() {
 }
 
 // lane returns a connection for one large request; it has to be given back.
-func (l *Link) lane(ctx context.Context) (*lane, error) {
+func (l *Link) lane(ctx context.Context, t *transfer) (*lane, error) {
 	var c *lane
 	select {
 	case c = <-l.lanes:
+	case <-t.epoch.Done():
+		return nil, context.Cause(t.epoch)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 	if c == nil {
-		nc, err := l.connect(ctx)
+		nc, err := l.connect(ctx, t)
 		if err != nil {
 			l.lanes <- nil
 			return nil, err
 		}
-		c = &lane{conn: nc, in: newReader(nc)}
+		c = newLane(nc, &l.monitor)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
-		c.conn.Close()
+		c.conn.raw.Close()
 		l.lanes <- nil
 		return nil, net.ErrClosed
 	}
 	l.busy[c] = struct{}{}
+	t.lane.Store(c)
 	return c, nil
 }
 
@@ -294,172 +331,17 @@ func (l *Link) back(c *lane, good bool) {
 	delete(l.busy, c)
 	good = good && !l.closed
 	l.mu.Unlock()
-	if !good {
-		c.conn.Close()
+	if good {
+		l.monitor.lanesDone.Store(true)
+	} else {
+		c.conn.raw.Close()
 		c = nil
 	}
 	l.lanes <- c
 }
 
-// shared is a connection with many requests under way.
-type shared struct {
-	out   *outbox
-	plain bool // no TLS
-
-	mu    sync.Mutex
-	last  uint64
-	calls map[uint64]*call
-	err   error
-}
-
-type call struct {
-	answer any
-	into   []byte
-	n      int
-	err    error
-	done   chan struct{}
-}
-
-func (s *shared) call(ctx context.Context, k Kind, v any, data []byte, answer any, into []byte) (int, error) {
-	c := &call{answer: answer, into: into, done: make(chan struct{})}
-	s.mu.Lock()
-	if s.err != nil {
-		s.mu.Unlock()
-		return 0, s.err
-	}
-	s.last++
-	number := s.last
-	s.calls[number] = c
-	s.mu.Unlock()
-	if len(data) > copyBytes { // the caller may give up before they are sent
-		data = append([]byte(nil), data...)
-	}
-	s.out.add(k, number, v, data, nil)
-	select {
-	case <-c.done:
-		return c.n, c.err
-	case <-ctx.Done():
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.calls[number] == nil { // it has just come
-		return c.n, c.err
-	}
-	delete(s.calls, number)
-	return 0, ctx.Err()
-}
-
-// read takes answers until the connection ends.
-func (s *shared) read(in *reader) {
-	var err error
-	answers := false
-	for err == nil {
-		var f frame
-		var data []byte
-		if f, err = in.next(); err != nil {
-			break
-		}
-		answers = true
-		if f.data <= readBytes {
-			data, err = in.Peek(f.data)
-		} else {
-			data, err = in.take(nil, f.data)
-		}
-		if err != nil {
-			break
-		}
-		s.mu.Lock()
-		if c := s.calls[f.number]; c != nil {
-			delete(s.calls, f.number)
-			c.take(f, data)
-			close(c.done)
-		}
-		s.mu.Unlock()
-		if f.data <= readBytes {
-			_, err = in.Discard(f.data)
-		}
-	}
-	s.out.end(err)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.err = fmt.Errorf("%s: %w", s.ended(answers), err)
-	for n, c := range s.calls {
-		delete(s.calls, n)
-		c.err = s.err
-		close(c.done)
-	}
-}
-
-// ended says why a connection is over. Who is refused for his certificate, or for having none, learns no more than that
-// nobody answers.
-func (s *shared) ended(answers bool) string {
-	switch {
-	case answers:
-		return "the connection has ended"
-	case s.plain:
-		return "the connection has ended without an answer; perhaps the server wants TLS"
-	}
-	return "the connection has ended without an answer; perhaps the server does not trust the certificate that it was shown"
-}
-
-// take reads an answer.
-func (c *call) take(f frame, data []byte) {
-	c.n, c.err = accept(f, c.answer, c.into)
-	copy(c.into, data)
-}
-
-// accept reads the record of an answer, and returns how many data there are.
-func accept(f frame, answer any, into []byte) (int, error) {
-	switch {
-	case f.kind == refused:
-		r := &Refusal{}
-		if err := codec.Decode(f.record, r); err != nil {
-			return 0, errFrame
-		}
-		return 0, r
-	case f.kind != answered || f.data > len(into):
-		return 0, errFrame
-	case answer != nil:
-		if err := codec.Decode(f.record, answer); err != nil {
-			return 0, fmt.Errorf("%w: %w", errFrame, err)
-		}
-	}
-	return f.data, nil
-}
-
-// lane is a connection with one request at a time.
-type lane struct {
-	conn net.Conn
-	in   *reader
-	head []byte
-	last uint64
-}
-
-func (c *lane) send(k Kind, number uint64, v any, data []byte) error {
-	c.head = appendHead(c.head[:0], k, number, v, len(data))
-	parts := net.Buffers{c.head, data}
-	_, err := parts.WriteTo(c.conn)
-	return err
-}
-
-func (c *lane) call(ctx context.Context, k Kind, v any, data []byte, answer any, into []byte) (n int, err error) {
-	stop := context.AfterFunc(ctx, func() { _ = c.conn.SetDeadline(time.Unix(1, 0)) }) // the connection is closed then
-	defer func() {
-		if !stop() && err == nil {
-			err = ctx.Err()
-		}
-	}()
-	c.last++
-	if err := c.send(k, c.last, v, data); err != nil {
-		return 0, err
-	}
-	f, err := c.in.next()
-	if err != nil {
-		return 0, err
-	}
-	if n, err = accept(f, answer, into); err != nil {
-		return 0, err
-	}
-	_, err = io.ReadFull(c.in, into[:n])
-	return n, err
+// isAnswer says whether a call that returned err was answered by the server.
+func isAnswer(err error) bool {
+	_, refused := errors.AsType[*Refusal](err)
+	return err == nil || refused
 }

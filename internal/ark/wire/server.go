@@ -177,6 +177,10 @@ func (s *Server) requests(in *reader, out *outbox) error {
 		if err != nil {
 			return err
 		}
+		if f.kind == ping && f.data == 0 {
+			out.add(answered, f.number, nil, nil, nil)
+			continue
+		}
 		room := func() {}
 		if s.Room != nil && f.data > 0 {
 			if room, err = s.Room(ctx, f.kind, f.data); err != nil {

@@ -1,4 +1,4 @@
-// Package socktest has ports for tests.
+// Package socktest has ports and an in-memory network for tests.
 package socktest
 
 import (

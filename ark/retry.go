@@ -1,0 +1,63 @@
+package ark
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"gopherwood/internal/ark/wire"
+)
+
+// retry paces the attempts of one read or write of a chunk, and ends them. The operation's context expires without
+// progress. Attempts that make progress and then fail would go on for ever, so their time is limited as well.
+type retry struct {
+	c     *Client
+	spent time.Duration // on failed attempts and pauses
+	wait  time.Duration
+	last  error
+}
+
+// attempt runs try when the window has room for n bytes. try returns how many it has delivered. It should look up the
+// chain itself, because the wait may be long.
+func (r *retry) attempt(ctx *wire.IdleContext, w *window, n int, try func() int) error {
+	p, err := w.acquire(ctx, n)
+	if err != nil {
+		return r.timedOut()
+	}
+	start := time.Now()
+	w.release(p, try())
+	r.spent += min(time.Since(start), r.c.cfg.Timeout/slowAttempts)
+	return nil
+}
+
+// again waits before a request is sent again: until the fleet changes, or a little longer each time. Now and then it
+// makes sure that the client's view of the fleet is current.
+func (r *retry) again(ctx context.Context, changed <-chan struct{}, why error) error {
+	if why != nil {
+		r.last = why
+	}
+	start := time.Now()
+	r.wait = min(max(2*r.wait, firstWait), longWait)
+	if r.wait == longWait {
+		_ = r.c.chart.Refresh(ctx) // then there is nothing new
+	}
+	select {
+	case <-changed:
+		r.wait = 0 // its servers hear of it in a moment, too
+	case <-time.After(r.wait + rand.N(r.wait)):
+	case <-ctx.Done():
+	}
+	if r.spent += time.Since(start); ctx.Err() != nil || r.spent > r.c.cfg.Timeout {
+		return r.timedOut()
+	}
+	return nil
+}
+
+func (r *retry) timedOut() error {
+	if r.c.ctx.Err() != nil {
+		return errClosed
+	}
+	return fmt.Errorf("%w (%w)", ErrUnknown, cmp.Or(r.last, errNoReplica))
+}

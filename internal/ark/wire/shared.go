@@ -1,0 +1,167 @@
+package wire
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/ark/codec"
+)
+
+// shared is a connection with many requests under way.
+type shared struct {
+	out   *outbox
+	raw   net.Conn // below TLS
+	plain bool     // no TLS
+
+	// traffic counts data and long records as they arrive. Short answers, such as refusals and those to pings, are
+	// no progress for other calls.
+	traffic atomic.Uint64
+
+	mu     sync.Mutex
+	last   uint64
+	calls  map[uint64]*call
+	err    error
+	newest time.Time // the latest start of an answered call
+}
+
+type call struct {
+	start  time.Time
+	answer any
+	into   []byte
+	n      int
+	err    error
+	done   chan struct{}
+}
+
+func (s *shared) call(ctx context.Context, k Kind, v any, data []byte, answer any, into []byte) (int, error) {
+	c := &call{start: time.Now(), answer: answer, into: into, done: make(chan struct{})}
+	s.mu.Lock()
+	if s.err != nil {
+		s.mu.Unlock()
+		return 0, s.err
+	}
+	s.last++
+	number := s.last
+	s.calls[number] = c
+	s.mu.Unlock()
+	if len(data) > copyBytes { // the caller may give up before they are sent
+		data = append([]byte(nil), data...)
+	}
+	s.out.add(k, number, v, data, nil)
+	select {
+	case <-c.done:
+		return c.n, c.err
+	case <-ctx.Done():
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.calls[number] == nil { // it has just come
+		return c.n, c.err
+	}
+	delete(s.calls, number)
+	return 0, ctx.Err()
+}
+
+// read takes answers until the connection ends.
+func (s *shared) read(m *monitor) {
+	var err error
+	answers, inFrame := false, false
+	in := newReader(meter{s.out.conn, func() {
+		m.reads.Add(1)
+		if inFrame {
+			s.traffic.Add(1)
+		}
+		inFrame = true
+	}})
+	for err == nil {
+		var f frame
+		var data []byte
+		inFrame = in.Buffered() > 0
+		if f, err = in.next(); err != nil {
+			break
+		}
+		answers = true
+		if f.data > 0 {
+			s.traffic.Add(1)
+		}
+		if f.data <= readBytes {
+			data, err = in.Peek(f.data)
+		} else {
+			data, err = in.take(nil, f.data)
+		}
+		if err != nil {
+			break
+		}
+		s.mu.Lock()
+		if c := s.calls[f.number]; c != nil {
+			delete(s.calls, f.number)
+			if c.start.After(s.newest) {
+				s.newest = c.start
+			}
+			c.take(f, data)
+			close(c.done)
+		}
+		s.mu.Unlock()
+		if f.data <= readBytes {
+			_, err = in.Discard(f.data)
+		}
+	}
+	s.out.end(err)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.err = fmt.Errorf("%s: %w", s.ended(answers), err)
+	for n, c := range s.calls {
+		delete(s.calls, n)
+		c.err = s.err
+		close(c.done)
+	}
+}
+
+// overtaken says whether a call that began well after start has been answered. Then a call that began at start waits
+// for the server, not for the network.
+func (s *shared) overtaken(start time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.newest.Sub(start) > reorderTime
+}
+
+// ended says why a connection is over. Who is refused for his certificate, or for having none, learns no more than that
+// nobody answers.
+func (s *shared) ended(answers bool) string {
+	switch {
+	case answers:
+		return "the connection has ended"
+	case s.plain:
+		return "the connection has ended without an answer; perhaps the server wants TLS"
+	}
+	return "the connection has ended without an answer; perhaps the server does not trust the certificate that it was shown"
+}
+
+// take reads an answer.
+func (c *call) take(f frame, data []byte) {
+	c.n, c.err = accept(f, c.answer, c.into)
+	copy(c.into, data)
+}
+
+// accept reads the record of an answer, and returns how many data there are.
+func accept(f frame, answer any, into []byte) (int, error) {
+	switch {
+	case f.kind == refused:
+		r := &Refusal{}
+		if err := codec.Decode(f.record, r); err != nil {
+			return 0, errFrame
+		}
+		return 0, r
+	case f.kind != answered || f.data > len(into):
+		return 0, errFrame
+	case answer != nil:
+		if err := codec.Decode(f.record, answer); err != nil {
+			return 0, fmt.Errorf("%w: %w", errFrame, err)
+		}
+	}
+	return f.data, nil
+}
