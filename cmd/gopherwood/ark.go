@@ -68,15 +68,15 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 			if err := checkTimeout(s.timeout); err != nil {
 				return err
 			}
-			ctx, stop := until(cmd.Context())
-			defer stop()
-			c, err := s.dial(ctx)
-			if err != nil {
+			return runUntilSignal(cmd.Context(), func(ctx context.Context) error {
+				c, err := s.dial(ctx)
+				if err != nil {
+					return err
+				}
+				err = run(ctx, cmd, c, args)
+				_ = c.Close() // what it has written is told by then
 				return err
-			}
-			err = run(ctx, cmd, c, args)
-			_ = c.Close() // what it has written is told by then
-			return err
+			})
 		},
 	}
 	f := cmd.Flags()

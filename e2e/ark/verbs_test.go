@@ -2,7 +2,9 @@ package ark
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -26,6 +28,8 @@ func TestDev(t *testing.T) {
 	s.env = []string{strings.TrimPrefix(said.await(t, "export "), "export ")}
 
 	s.verbs()
+	s.links()
+	s.interrupts()
 
 	if err := dev.Process.Signal(syscall.SIGINT); err != nil {
 		t.Fatal(err)
@@ -83,6 +87,61 @@ func (s *shell) verbs() {
 	if got := s.ok("ls"); got != "" {
 		s.Errorf("ls prints %q when all is removed", got)
 	}
+}
+
+// links checks how the commands treat symbolic links and special files.
+func (s *shell) links() {
+	s.write("model/v1/weights", []byte("weights"))
+	dir := filepath.Join(s.dir, "model")
+	if err := errors.Join(os.Symlink("v1", dir+"/latest"), os.Symlink("loop", dir+"/loop"), syscall.Mkfifo(dir+"/fifo", 0o600)); err != nil {
+		s.Fatal(err)
+	}
+	if got := s.ok("put", "-r", "model", "/m"); got != "" {
+		s.Errorf("put prints %q", got)
+	}
+	for args, want := range map[string]string{
+		"cat /m/latest/weights": "weights", "get /m/v1/weights /dev/fd/1": "weights", "ls /m/latest": "weights", "ls /m/loop": "loop",
+		"ls -l /m/latest": "latest -> v1", "ls -l /m": "prw-------", "stat /m/loop": "target = loop", "stat -L /m/latest": "type = directory",
+	} {
+		if got := s.ok(strings.Fields(args)...); !strings.Contains(got, want) {
+			s.Errorf("%s prints %q, want %q", args, got, want)
+		}
+	}
+	s.refused(1, "too many levels of symbolic links", "cat", "/m/loop")
+	s.refused(1, "not a regular file", "cat", "/m/fifo")
+	s.refused(3, "missing: no such file", "put", "missing", "model/v1/weights", "/m")
+	s.ok("rm", "/m/loop", "/m/fifo", "/m/latest", "/m/weights", "/m/v1/weights")
+}
+
+// interrupts signals commands that are blocked on a pipe.
+func (s *shell) interrupts() {
+	data := make([]byte, 2<<20) // more than a pipe holds
+	s.write("large", data)
+	s.ok("put", "large", "/large")
+	for sig, args := range map[syscall.Signal][]string{syscall.SIGINT: {"put", "-", "/partial"}, syscall.SIGTERM: {"cat", "/large"}} {
+		ctx, cancel := context.WithTimeout(s.Context(), stepLimit)
+		defer cancel()
+		c := s.command(ctx, args...)
+		in, inErr := c.StdinPipe()
+		out, outErr := c.StdoutPipe()
+		err := errors.Join(inErr, outErr, c.Start())
+		if err != nil {
+			s.Fatal(err)
+		}
+		if args[0] == "put" {
+			_, err = in.Write(data)
+		} else {
+			_, err = out.Read(data[:1])
+		}
+		if err := errors.Join(err, c.Process.Signal(sig)); err != nil {
+			s.Fatal(err)
+		}
+		err = c.Wait()
+		if status := c.ProcessState.Sys().(syscall.WaitStatus); status.Signal() != sig && status.ExitStatus() != 128+int(sig) {
+			s.Errorf("%s after %v: %v", args[0], sig, err)
+		}
+	}
+	s.refused(3, "does not exist", "stat", "/partial")
 }
 
 // write makes a file in the shell's directory.

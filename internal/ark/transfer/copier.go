@@ -1,0 +1,169 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// destination is the file system that is written. Its methods are called concurrently, for different entries.
+type destination interface {
+	lstat(ctx context.Context, l location) (metadata, error)
+	// makeDir ensures that e is a directory, not a link to one, and that it can be filled.
+	makeDir(ctx context.Context, e *entry) error
+	// create copies anything but a directory, atomically replacing anything but a directory.
+	create(ctx context.Context, e *entry) error
+	// link makes e a hard link to first, replacing as create does. errors.ErrUnsupported asks for a copy instead.
+	link(ctx context.Context, first, e *entry) error
+	// setAttributes updates an existing directory or regular file.
+	setAttributes(ctx context.Context, e *entry) error
+}
+
+// copier runs one copy, in three phases: directories and files, then further names of hard-linked files, then the
+// attributes of directories, which the other phases would change or be hindered by.
+type copier struct {
+	source      source
+	destination destination
+	options     Options
+	report      *report
+	progress    *Progress
+	workers     errgroup.Group
+
+	// Owned by the goroutine that calls run.
+	firstNames map[fileID]*entry // of files with several
+	links      []*entry          // their other names
+	dirs       []*entry          // parents before children
+}
+
+// newCopier returns a copier that still needs its destination.
+func newCopier(s source, o Options, r *report) *copier {
+	c := &copier{source: s, options: o, report: r, progress: cmp.Or(o.Progress, &Progress{}), firstNames: make(map[fileID]*entry)}
+	c.workers.SetLimit(filesAtOnce)
+	return c
+}
+
+func (c *copier) run(ctx context.Context, roots []entry) {
+	if c.options.Progress != nil {
+		ctx, cancel := context.WithCancel(ctx)
+		var measuring sync.WaitGroup
+		measuring.Go(func() { measure(ctx, c.source, c.options.Follow, roots, c.progress) })
+		defer measuring.Wait()
+		defer cancel()
+	}
+	w := walker{
+		source: c.source, follow: c.options.Follow,
+		visit: func(e *entry) bool { return c.visit(ctx, e) },
+		fail:  func(name string, err error) { c.report.fail(ctx, name, err) },
+	}
+	taken := make(map[location]*entry)
+	for _, root := range roots {
+		if other := taken[root.to]; other != nil {
+			if !root.mode.IsDir() && other.id != root.id {
+				w.fail(root.from, fmt.Errorf("skipped: it would overwrite the copy of %s", other.from))
+				continue
+			}
+			c.finish(ctx) // directories are merged in the order of the arguments
+		}
+		taken[root.to] = &root
+		w.walk(ctx, &root, nil)
+	}
+	c.finish(ctx)
+}
+
+func (c *copier) visit(ctx context.Context, e *entry) (descend bool) {
+	switch {
+	case ctx.Err() != nil:
+	case e.mode.IsDir():
+		if err := c.destination.makeDir(ctx, e); err != nil {
+			c.report.fail(ctx, e.from, fmt.Errorf("skipped with its contents: %w", err))
+			return false
+		}
+		c.dirs = append(c.dirs, e)
+		return true
+	case c.firstNames[e.id] != nil:
+		c.links = append(c.links, e)
+	default:
+		if e.links > 1 && !e.stream {
+			c.firstNames[e.id] = e
+		}
+		c.start(ctx, e, func() error { return c.copyFile(ctx, e) })
+	}
+	return false
+}
+
+// finish completes everything that has been visited.
+func (c *copier) finish(ctx context.Context) {
+	_ = c.workers.Wait() // workers report their errors
+	for _, e := range c.links {
+		first := c.firstNames[e.id]
+		c.start(ctx, e, func() error { return c.link(ctx, first, e) })
+	}
+	_ = c.workers.Wait()
+	for _, e := range slices.Backward(c.dirs) {
+		if ctx.Err() == nil {
+			c.report.fail(ctx, e.from, c.destination.setAttributes(ctx, e))
+		}
+	}
+	c.links, c.dirs = nil, nil
+	clear(c.firstNames)
+}
+
+// start waits for a free worker, and has it copy e.
+func (c *copier) start(ctx context.Context, e *entry, work func() error) {
+	c.workers.Go(func() error {
+		if ctx.Err() == nil {
+			err := work()
+			e.copied = err == nil
+			c.progress.Files.Add(1)
+			c.report.fail(ctx, e.from, err)
+		}
+		return nil
+	})
+}
+
+func (c *copier) copyFile(ctx context.Context, e *entry) error {
+	if c.options.Resume && e.mode.IsRegular() && !e.stream {
+		old, err := c.destination.lstat(ctx, e.to)
+		if timedOut(err) {
+			return err
+		}
+		if err == nil && old.mode.IsRegular() && old.size == e.size && old.modified.Equal(e.modified) {
+			c.progress.Bytes.Add(e.size)
+			if old.mode == e.mode && old.uid == e.uid && old.gid == e.gid {
+				return nil
+			}
+			return c.destination.setAttributes(ctx, e)
+		}
+	}
+	err := c.destination.create(ctx, e)
+	if err == nil && e.size > 0 {
+		c.report.dataCopied()
+	}
+	return err
+}
+
+// link falls back to a separate copy, so that the data arrive in any case.
+func (c *copier) link(ctx context.Context, first, e *entry) error {
+	if !first.copied {
+		return c.copyFile(ctx, e)
+	}
+	linkErr := c.destination.link(ctx, first, e)
+	if linkErr == nil || timedOut(linkErr) {
+		c.progress.Bytes.Add(e.size)
+		return linkErr
+	}
+	if err := c.copyFile(ctx, e); err != nil {
+		return err
+	}
+	err := fmt.Errorf("copied, but not as a hard link to %s: %w", first.to.path(), linkErr)
+	if errors.Is(linkErr, errors.ErrUnsupported) {
+		c.report.warn(about(e.from, err))
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,58 @@
+package transfer
+
+import (
+	"io/fs"
+	"strings"
+	"time"
+)
+
+// metadata describe a file at either end.
+type metadata struct {
+	id           fileID
+	mode         fs.FileMode
+	size         int64 // of a regular file; otherwise 0
+	modified     time.Time
+	uid, gid     uint32
+	links        uint64
+	target       string // of a symbolic link
+	major, minor uint32 // of a device
+}
+
+// fileID is the same for all hard links to a file.
+type fileID struct{ device, inode uint64 }
+
+// entry is one file to copy.
+type entry struct {
+	metadata // of the source
+	from     string
+	to       location
+	followed bool // from may be a symbolic link, and the metadata are its target's
+	stream   bool // from is a pipe or a device whose data are copied
+	copied   bool // set by the goroutine that copies it
+}
+
+// location is a path at the destination.
+type location struct {
+	root string // derived from the caller's arguments; if it ends with "/.", a link to a directory is followed
+	rel  string // below root, through no symbolic link; empty for root itself
+}
+
+func (l location) child(name string) location { return location{l.root, join(l.rel, name)} }
+
+func (l location) path() string {
+	if l.rel != "" && strings.HasSuffix(l.root, "/.") {
+		return strings.TrimSuffix(l.root, ".") + l.rel
+	}
+	return join(l.root, l.rel)
+}
+
+// join does not clean the result: on a local file system, "link/.." is not ".".
+func join(dir, name string) string {
+	if dir == "" || name == "" || strings.HasSuffix(dir, "/") {
+		return dir + name
+	}
+	return dir + "/" + name
+}
+
+// isStream reports whether a file of this mode is a pipe or a device.
+func isStream(m fs.FileMode) bool { return m&(fs.ModeNamedPipe|fs.ModeDevice) != 0 }

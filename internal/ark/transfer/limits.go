@@ -1,0 +1,19 @@
+package transfer
+
+import "time"
+
+const (
+	filesAtOnce = 8
+
+	// After a timeout the copy stops, unless a metadata server responds within probeTimeout. It also stops after
+	// maxTimeouts with no data copied in between: then more than a few chains are unavailable.
+	probeTimeout = 2 * time.Second
+	maxTimeouts  = 2 * filesAtOnce
+
+	// The end of a stream is accepted after settleSteps pauses of settleStep; see settle.
+	settleSteps = 10
+	settleStep  = 5 * time.Millisecond
+
+	streamBytes = 1 << 20 // read from a stream at a time
+	holeBytes   = 4096    // an aligned block of so many zeros becomes a hole in a local file
+)

@@ -1,0 +1,95 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"sync"
+
+	"gopherwood/ark"
+)
+
+// report collects the failures of a copy, and stops it when the cluster is unavailable.
+type report struct {
+	options Options
+	probe   func(context.Context) error // makes a request to the metadata servers
+	stop    context.CancelFunc
+
+	mu       sync.Mutex // guards what follows, and the callbacks in options
+	outcome  IncompleteError
+	timeouts int // since data were last copied
+}
+
+// newReport also returns the context of the copy, which ends with stop.
+func newReport(ctx context.Context, client *ark.Client, o Options) (context.Context, *report) {
+	ctx, stop := context.WithCancel(ctx)
+	return ctx, &report{options: o, stop: stop, probe: func(ctx context.Context) error {
+		ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+		_, err := client.Stat(ctx, "/")
+		return err
+	}}
+}
+
+// fail records the failure of a file, unless err is nil or the copy has been stopped.
+func (r *report) fail(ctx context.Context, name string, err error) {
+	if err == nil || ctx.Err() != nil {
+		return
+	}
+	unreachable := timedOut(err) && r.probe(ctx) != nil && ctx.Err() == nil
+	err = about(name, err)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.options.Failed != nil {
+		r.options.Failed(err)
+	}
+	if r.outcome.Failures++; r.outcome.Cause == nil {
+		r.outcome.Cause = err
+	}
+	if !timedOut(err) {
+		return
+	}
+	if r.timeouts++; unreachable || r.timeouts >= maxTimeouts {
+		r.outcome.Stopped, r.outcome.Cause = true, err
+		r.stop()
+	}
+}
+
+func (r *report) warn(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.options.Warn != nil {
+		r.options.Warn(err)
+	}
+}
+
+func (r *report) dataCopied() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.timeouts = 0
+}
+
+// result is the error of the whole copy, once all workers have ended.
+func (r *report) result(ctx context.Context) error {
+	switch {
+	case ctx.Err() != nil && !r.outcome.Stopped:
+		return context.Cause(ctx)
+	case r.outcome.Failures > 0:
+		return &r.outcome
+	}
+	return nil
+}
+
+func timedOut(err error) bool {
+	return errors.Is(err, ark.ErrUnknown) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// about makes an error name its source file, once.
+func about(name string, err error) error {
+	_, usage := errors.AsType[UsageError](err)
+	if e, ok := errors.AsType[*fs.PathError](err); usage || ok && e.Path == name {
+		return err
+	}
+	return fmt.Errorf("%s: %w", name, err)
+}

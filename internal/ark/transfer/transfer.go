@@ -1,0 +1,72 @@
+// Package transfer copies files and trees between the local file system and Ark, as cp -a does.
+//
+//	walker ── entries ──▶ copier ──▶ destination        Put: localSource, arkDestination
+//	(source)                                            Get: arkSource, localDestination
+//
+// It preserves modes, modification times, owners where permitted, symbolic links, hard links and special files, but
+// not access times, extended attributes or ACLs. Each file is published atomically with its attributes; a tree is not.
+// A file that fails is reported, and the copy continues.
+package transfer
+
+import (
+	"fmt"
+	"sync/atomic"
+)
+
+// Follow says which symbolic links of the source are copied as what they lead to.
+type Follow int
+
+const (
+	// FollowArguments follows the sources that the caller names, and reads them if they are pipes or devices.
+	FollowArguments Follow = iota
+	// FollowNone copies every link and special file as it is.
+	FollowNone
+	// FollowAll also follows links inside directories.
+	FollowAll
+)
+
+// Options control a copy. The zero value copies single files.
+type Options struct {
+	Recursive bool // copy directories
+	Exact     bool // the destination is the name of the copy, even if it is an existing directory
+	Resume    bool // keep the data of files that have the source's size and modification time
+	Follow    Follow
+
+	// Failed is told of each file that was not copied in full, and Warn of what the destination cannot preserve. Calls
+	// do not overlap. Either may be nil.
+	Failed, Warn func(error)
+	// Progress is updated during the copy, which costs a second walk of the source. It may be nil.
+	Progress *Progress
+}
+
+// Progress counts the work of a copy. Any goroutine may read it.
+type Progress struct {
+	Files, Bytes           atomic.Int64 // so far; directories do not count
+	TotalFiles, TotalBytes atomic.Int64 // 0 until they are known
+}
+
+// UsageError is a mistake in the arguments of a copy.
+type UsageError struct{ error }
+
+// Unwrap returns the cause.
+func (e UsageError) Unwrap() error { return e.error }
+
+func usagef(format string, args ...any) error { return UsageError{fmt.Errorf(format, args...)} }
+
+// IncompleteError is the result of a copy with failures. [Options.Failed] has been told of each.
+type IncompleteError struct {
+	Failures int
+	Stopped  bool  // the cluster is unavailable, so the remaining files were not tried
+	Cause    error // the failure that stopped the copy, or else the first
+}
+
+// Error summarizes the failures.
+func (e *IncompleteError) Error() string {
+	if e.Stopped {
+		return "the copy stopped because the cluster is unavailable; check gopherwood ark status, then repeat it with --resume"
+	}
+	return fmt.Sprintf("the copy is incomplete: %d of its files failed", e.Failures)
+}
+
+// Unwrap returns the cause.
+func (e *IncompleteError) Unwrap() error { return e.Cause }
