@@ -26,6 +26,8 @@ type Status struct {
 	Joint bool
 	// Ensemble is the number of the ensemble, 0 before there is one.
 	Ensemble uint64
+	// Rebuilt says that the ensemble was made by Restore or Recover, so its state may be older than what clients have seen.
+	Rebuilt bool
 	// Forming is not empty while the server has not found its ensemble yet, and says what it waits for.
 	Forming string
 	// SnapshotError is why the last attempt to write a snapshot failed; empty if it did not.
@@ -87,7 +89,7 @@ func (r *Replica) Status() Status {
 		if _, _, err := r.node.SnapshotStatus(); err != nil {
 			s.SnapshotError = err.Error()
 		}
-		s.Ensemble = r.dir.id.ClusterID
+		s.Ensemble, s.Rebuilt = r.dir.id.ClusterID, stampOf(r.dir.id.ClusterID) != 0
 		s.Lists, s.Foreign = r.lists.status(), r.fencing.strangers()
 		s.DiskFull = r.writer.noSpace.Load()
 		return s
