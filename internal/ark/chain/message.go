@@ -26,6 +26,7 @@ const (
 	Differs               // the other answer to Compare
 	Complete              // to a syncing target: it has been sent all chunks
 	Completed             // the answer to that
+	Slow                  // to the target before: the version has arrived, and is still in transit further down the chain
 )
 
 // Message goes from one target of a chain to its neighbour. Messages may be lost, late and repeated; what has no answer
@@ -66,10 +67,11 @@ type Answer struct {
 // Write is a client's request for a change.
 type Write struct {
 	Request
-	Chain  uint64 // the version of the chain that the client knows
-	Chunk  ChunkID
-	Change Change
-	From   any // whom to answer; the host knows
+	Chain     uint64 // the version of the chain that the client knows
+	Chunk     ChunkID
+	Change    Change
+	IfVersion *Version // if not nil, the write is Late unless the chunk has this version
+	From      any      // whom to answer; the host knows
 }
 
 // Read is a client's request for a chunk's present version.

@@ -205,7 +205,8 @@ func (t *Target) follow(c fleet.Chain) {
 		v.written, v.told, v.sent, v.tries, v.since = false, false, 0, 0, 0
 		if c.Head() == t.id {
 			v.safe = true
-		} else {
+		}
+		if c.Head() != t.id || !c.Writable() {
 			t.refuse(b)
 		}
 		t.push(b)
@@ -222,6 +223,9 @@ func (t *Target) follow(c fleet.Chain) {
 func (t *Target) able(chain uint64) bool {
 	return chain == t.chain.Version && t.state <= fleet.Syncing && (t.now <= t.leased || planted.NoLease.On())
 }
+
+// Current says whether the target is serving and within its lease, so that it has every acknowledged write.
+func (t *Target) Current(now int64) bool { return t.state == fleet.Serving && now <= t.leased }
 
 // Tick is to be called several times in Times.Resend.
 func (t *Target) Tick(now int64) {

@@ -10,7 +10,7 @@ import (
 // Write takes a client's request.
 func (t *Target) Write(now int64, w Write) {
 	t.now = now
-	if !t.able(w.Chain) || t.chain.Head() != t.id {
+	if !t.able(w.Chain) || t.chain.Head() != t.id || !t.chain.Writable() {
 		t.host.Answer(w.From, Answer{Outcome: Moved})
 		return
 	}
@@ -40,7 +40,7 @@ func (t *Target) accept(c *chunk, w Write) {
 		t.wait(c, w)
 		return
 	}
-	if w.Born < last.Since || last.Removed && w.Born <= last.At {
+	if w.Born < last.Since || last.Removed && w.Born <= last.At || w.IfVersion != nil && *w.IfVersion != last.base() {
 		t.host.Answer(w.From, Answer{Outcome: Late, Time: max(t.time, last.Since, last.At+1)})
 		return
 	}
@@ -111,6 +111,10 @@ func (t *Target) push(c *chunk) {
 	next := t.chain.After(t.id)
 	safe := v.kept && v.safe || planted.CommitUnsafe.On()
 	if safe && (v.copy || next.Target == 0 || v.written) {
+		if t.state == fleet.Serving && !t.chain.Writable() {
+			t.hold(c)
+			return
+		}
 		t.commit(c, next.State == fleet.Syncing && v.written)
 		return
 	}
@@ -132,6 +136,39 @@ func (t *Target) push(c *chunk) {
 	case safe && !v.told:
 		v.told = true
 		t.send(&Message{Kind: Safe, To: next.Target, Chunk: c.id, Record: Record{Version: v.Version}})
+	}
+}
+
+// hold leaves a version uncommitted while the chain is read-only: the members that are away count as current, and may
+// not have it. The resync that makes the chain writable again does not wait for it.
+func (t *Target) hold(c *chunk) {
+	if c.new.written {
+		c.copied = t.chain.Version
+		t.sync.done(c)
+	}
+}
+
+// InTransit is told, several times in Times.Resend, that a version's data are still on their way down the chain. They
+// are not sent again meanwhile, and during the first attempt the next target does not count as silent.
+func (t *Target) InTransit(now int64, id ChunkID, version Version) {
+	t.now = now
+	c := t.chunks[id]
+	if c == nil || c.new == nil || c.new.Version != version || c.new.sent == 0 {
+		return
+	}
+	v := c.new
+	v.sent = now
+	if v.tries > 1 {
+		return
+	}
+	if v.since > 0 {
+		v.since = now
+	}
+	if t.sync != nil {
+		t.sync.heard = now
+	}
+	if before := t.chain.Before(t.id); before != 0 && v.safe && t.chain.Min > 0 { // Min: all members know the message
+		t.send(&Message{Kind: Slow, To: before, Chunk: id, Record: Record{Version: version}})
 	}
 }
 
@@ -289,6 +326,8 @@ func (t *Target) fromAfter(c *chunk, m *Message) {
 			c.new.written = true
 			t.push(c)
 		}
+	case Slow:
+		t.InTransit(t.now, c.id, v)
 	case Same, Differs:
 		if t.sync != nil && c.new == nil && c.inEffect.Version == v {
 			t.compared(c, m.Kind == Same)

@@ -6,8 +6,8 @@
 //	            └─────────┴──────────┴─▶     is brought    its disk or process is gone,
 //	                                 reads   up to date    or it waits for its turn
 //
-// When no serving target is left, those that were serving until then are [Last]: the chain waits for one of them, as
-// nobody else is certain to have the last writes.
+// When too few serving targets are left for writes, those that were serving until then are [Last]: they have every
+// acknowledged write. A chain without a serving target waits for one of them.
 //
 // Every change makes a new version of the chain, and messages of other versions are refused. The leading master decides
 // with a [Judge], from what the targets report.
@@ -34,7 +34,7 @@ type State uint8
 const (
 	Serving State = iota // its copy is whole: it answers reads
 	Syncing              // it gets all writes, and copies of what was written before
-	Last                 // it was serving when nobody was left
+	Last                 // it is away, and no write has been acknowledged without it
 	Out                  // its copy may be old
 )
 
@@ -58,7 +58,24 @@ type Chain struct {
 	Version uint64   `cbor:"2,keyasint"`           // of this list; the first is 1
 	Members []Member `cbor:"3,keyasint"`           // by state; the serving ones in the order in which writes go through them
 	Rev     uint64   `cbor:"4,keyasint,omitempty"` // of the Fleet that had this version first
+	// Min is how many serving members a write needs; 0, at the initial feature level, stands for 1.
+	Min int `cbor:"5,keyasint,omitempty"`
+	// Restored is the version that restored metadata had, until the chain has been reconciled with its disks.
+	Restored uint64 `cbor:"6,keyasint,omitempty"`
 }
+
+// Serving is how many members are up to date.
+func (c *Chain) Serving() (n int) {
+	for _, m := range c.Members {
+		if m.State == Serving {
+			n++
+		}
+	}
+	return n
+}
+
+// Writable says whether enough members are serving for a write.
+func (c *Chain) Writable() bool { return c.Serving() >= max(c.Min, 1) }
 
 // Member returns a target's entry.
 func (c *Chain) Member(t TargetID) (Member, bool) {

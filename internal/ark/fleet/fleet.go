@@ -59,7 +59,13 @@ func (f *Fleet) Join(s Server) ([]uint64, error) {
 	if len(s.Disks) == 0 || len(s.Disks) > MaxDisks {
 		return nil, ErrManyDisk
 	}
+	if s.Level < f.Level {
+		return nil, fmt.Errorf("the cluster uses feature level %d, and this server supports up to %d: upgrade it", f.Level, s.Level)
+	}
 	s.Disks = slices.Clone(s.Disks)
+	if f.Level >= LevelIntegrity { // the disks may be newer than restored metadata
+		f.Disks = max(f.Disks, slices.Max(s.Disks))
+	}
 	for i, n := range s.Disks {
 		if n > f.Disks {
 			return nil, ErrForeign
@@ -118,6 +124,11 @@ func (f *Fleet) Server(id uint16) (Server, bool) {
 	return f.Servers[i], true
 }
 
+// InUse says whether a disk is in any chain.
+func (f *Fleet) InUse(s Slot) bool {
+	return slices.ContainsFunc(f.Chains, func(c Chain) bool { return c.index(TargetOf(c.ID, s)) >= 0 })
+}
+
 // Change makes next the version of its chain, if it is the one after the present, and says whether it was. See
 // [Judge.Decide] for when it may.
 func (f *Fleet) Change(next Chain) bool {
@@ -158,7 +169,7 @@ func (f *Fleet) Since(rev uint64) Fleet {
 
 // Merge takes in what [Fleet.Since] returned for this fleet's revision, or for an earlier one.
 func (f *Fleet) Merge(n Fleet) {
-	if n.Rev <= f.Rev {
+	if n.Rev <= f.Rev || f.ID != 0 && n.ID != f.ID {
 		return
 	}
 	servers, chains := slices.Clone(f.Servers), slices.Clone(f.Chains)

@@ -14,6 +14,9 @@ type Report struct {
 	Chain  uint64   `cbor:"4,keyasint,omitempty"` // version of the chain that it knows
 	Whole  uint64   `cbor:"5,keyasint,omitempty"` // version in which it was told that its copy is whole; 0: none
 	Silent TargetID `cbor:"6,keyasint,omitempty"` // has not answered its writes for long; 0: none
+
+	Fresh   Freshness `cbor:"7,keyasint,omitzero"`
+	Corrupt int       `cbor:"8,keyasint,omitempty"` // chunks that are known to be corrupt
 }
 
 // Times are in milliseconds.
@@ -24,6 +27,8 @@ type Times struct {
 	// HoldOff is how long a target stays out that others can't reach though the masters can. It doubles each time, up
 	// to 32 times.
 	HoldOff int64
+	// Gather is how long a chain that has lost all serving members waits for the others once one is back.
+	Gather int64
 }
 
 // Judge decides who is in a chain, by what the leading master hears. It lasts for one leadership: a new leader knows
@@ -35,6 +40,9 @@ type Times struct {
 //   - It answers none about a chain for which it has proposed a change that has not been made yet, and no new process that the chain
 //     takes for the old one: see [Judge.Answers].
 type Judge struct {
+	// MinCopies is what [Chain.Min] is to be, in chains that have so many members.
+	MinCopies int
+
 	times    Times
 	began    int64
 	heard    map[TargetID]*heard
@@ -97,7 +105,8 @@ func (j *Judge) Decide(now int64, c *Chain) (next Chain, changed bool) {
 		return Chain{}, false
 	}
 	j.complaints(now, c)
-	m := slices.Clone(c.Members)
+	next = j.successor(c)
+	m := next.Members
 	serving, latest, gone := 0, j.began-1, j.began-1 // how many are, when one of them was heard last, and when the last one went
 	for i := range m {
 		h := j.heard[m[i].Target]
@@ -121,24 +130,46 @@ func (j *Judge) Decide(now int64, c *Chain) (next Chain, changed bool) {
 	}
 	for i := range m {
 		switch gone := !j.there(now, m[i]); {
-		case m[i].State == Serving && gone && serving == 0:
+		case m[i].State == Serving && gone && serving < max(next.Min, 1):
 			m[i].State = Last
 		case m[i].State == Serving && gone, m[i].State == Syncing && (gone || serving == 0):
 			m[i].State = Out
 		}
 	}
 	if serving == 0 {
-		serving = j.back(now, m)
+		j.resume(now, &next)
 	}
-	if serving > 0 {
-		j.admit(now, m)
+	if next.Writable() || next.Serving() > 0 && !j.demoteStale(now, &next) {
+		j.admit(now, &next)
 	}
-	if slices.Equal(m, c.Members) {
+	if slices.Equal(m, c.Members) && next.Min == c.Min {
 		return Chain{}, false
 	}
+	sortByState(m)
+	j.proposed[c.ID] = next.Version
+	return next, true
+}
+
+// successor is the next version of a chain, with the same members.
+func (j *Judge) successor(c *Chain) Chain {
+	return Chain{ID: c.ID, Version: c.Version + 1, Members: slices.Clone(c.Members), Min: min(j.MinCopies, len(c.Members)), Restored: c.Restored}
+}
+
+func sortByState(m []Member) {
 	slices.SortStableFunc(m, func(a, b Member) int { return int(a.State) - int(b.State) })
-	j.proposed[c.ID] = c.Version + 1
-	return Chain{ID: c.ID, Version: c.Version + 1, Members: m}, true
+}
+
+// LastReport returns what a target has reported last in this leadership.
+func (j *Judge) LastReport(t TargetID) (Report, bool) {
+	if h := j.heard[t]; h != nil {
+		return h.Report, true
+	}
+	return Report{}, false
+}
+
+// Confirmed says whether the process that has a member's state has reported lately.
+func (j *Judge) Confirmed(now int64, m Member) bool {
+	return j.heard[m.Target] != nil && j.there(now, m)
 }
 
 // there says whether the process that had the state is alive.
@@ -162,27 +193,16 @@ func (j *Judge) gone(m Member) int64 {
 	return h.at + j.times.Evict/2
 }
 
-// back has one of the last go on alone. A new process may, a new disk may not.
-func (j *Judge) back(now int64, m []Member) (serving int) {
-	for i := range m {
-		h := j.heard[m[i].Target]
-		if m[i].State == Last && h != nil && now-h.at <= j.times.Evict && (h.Disk == m[i].Disk || planted.EmptyDiskServes.On()) {
-			m[i].State, m[i].Disk, m[i].Life = Serving, h.Disk, h.Life
-			return 1
-		}
-	}
-	return 0
-}
-
-// admit lets in one that is out and lives, if none is being brought up to date. Nobody has to wait for the last ones
-// any more.
-func (j *Judge) admit(now int64, m []Member) {
+// admit starts the resync of a live member, unless one is under way. Once writes are possible, those that are away are
+// no longer current.
+func (j *Judge) admit(now int64, c *Chain) {
+	m, writable := c.Members, c.Writable()
 	busy := slices.ContainsFunc(m, func(m Member) bool { return m.State == Syncing })
 	for i := range m {
-		if m[i].State == Last {
+		if m[i].State == Last && writable {
 			m[i].State = Out
 		}
-		if h := j.heard[m[i].Target]; m[i].State == Out && !busy && h != nil && now-h.at <= j.times.Evict {
+		if h := j.alive(now, m[i]); m[i].State >= Last && !busy && h != nil {
 			m[i].State, m[i].Disk, m[i].Life, busy = Syncing, h.Disk, h.Life, true
 		}
 	}

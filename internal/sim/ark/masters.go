@@ -39,6 +39,7 @@ func (m *masters) elect() {
 	w.Leaders++
 	l := &master{speed: 0.8 + 0.4*w.r.Float64(), ahead: w.between(0, 200)}
 	l.judge = fleet.NewJudge(masterTimes, l.clock(w))
+	l.judge.MinCopies = w.minCopies
 	m.leader = l
 }
 

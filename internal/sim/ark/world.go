@@ -24,22 +24,23 @@ const (
 var masterTimes = fleet.Times{Evict: evict, HoldOff: 100}
 
 type world struct {
-	r       *rand.Rand
-	now     int64
-	n       uint64
-	events  events
-	times   chain.Times
-	chains  []fleet.Chain // as the masters have agreed
-	masters masters
-	nodes   []*node
-	clients []*client
-	cuts    map[link]int // how often each link is cut
-	history history
-	trouble int64 // until then something is broken
-	spared  int64 // until then nothing more breaks
-	bad     string
-	trace   []string // if it is wanted
-	tracing bool
+	r         *rand.Rand
+	now       int64
+	n         uint64
+	events    events
+	times     chain.Times
+	minCopies int
+	chains    []fleet.Chain // as the masters have agreed
+	masters   masters
+	nodes     []*node
+	clients   []*client
+	cuts      map[link]int // how often each link is cut
+	history   history
+	trouble   int64 // until then something is broken
+	spared    int64 // until then nothing more breaks
+	bad       string
+	trace     []string // if it is wanted
+	tracing   bool
 	Stats
 }
 
@@ -137,7 +138,7 @@ func (w *world) cut(from, to int, d int64) {
 
 // Run runs one seed, and returns what went wrong; empty if nothing did. The trace is only made if it is wanted.
 func Run(seed uint64, traced bool) (violation string, trace []string, stats Stats) {
-	w := &world{r: rand.New(rand.NewPCG(seed, 23)), now: 1, cuts: make(map[link]int), history: newHistory(), tracing: traced}
+	w := &world{r: rand.New(rand.NewPCG(seed, 23)), now: 1, cuts: make(map[link]int), history: newHistory(), tracing: traced, minCopies: int(seed % 3)}
 	w.times = chain.Times{Lease: evict / 2, Resend: resend, Patience: 60, Remember: w.between(150, 1500)}
 	nodes := 3 + w.r.IntN(4)
 	copies := min(nodes, 2+w.r.IntN(3))
