@@ -17,6 +17,9 @@ const maxElements = 1 << 20
 var (
 	encoding = must(cbor.EncOptions{Sort: cbor.SortBytewiseLexical, String: cbor.StringToByteString, NilContainers: cbor.NilContainerAsEmpty}.UserBufferEncMode())
 	decoding = must(cbor.DecOptions{MaxArrayElements: maxElements, MaxMapPairs: maxElements, ByteStringToString: cbor.ByteStringToStringAllowed}.DecMode())
+	strict   = must(cbor.DecOptions{
+		MaxArrayElements: maxElements, MaxMapPairs: maxElements, ByteStringToString: cbor.ByteStringToStringAllowed, ExtraReturnErrors: cbor.ExtraDecErrorUnknownField,
+	}.DecMode())
 )
 
 func must[T any](v T, err error) T {
@@ -36,7 +39,16 @@ func Append(b []byte, v any) []byte {
 }
 
 // Decode reads a record; v is a pointer to a zero value.
-func Decode(b []byte, v any) error { return decoding.Unmarshal(b, v) }
+func Decode(b []byte, v any) error {
+	if e, ok := v.(Exact); ok {
+		return strict.Unmarshal(b, e.V)
+	}
+	return decoding.Unmarshal(b, v)
+}
+
+// Exact wraps the argument of [Decode] for a record that changes something: a field that is not known is an error then,
+// as it may alter what the others mean.
+type Exact struct{ V any }
 
 // Next reads the first of several records, and returns the others.
 func Next(b []byte, v any) (rest []byte, err error) { return decoding.UnmarshalFirst(b, v) }
