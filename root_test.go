@@ -26,7 +26,7 @@ const lattice = `
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/crew  internal/ark/unixmode
 1 core      internal/ark/placement  internal/ark/fleet  internal/ark/chain  internal/ark/names  internal/ark/buffer
 2 edges     internal/ark/wire
-4 drivers   internal/ark/chart
+4 drivers   internal/ark/chart  internal/ark/fsck
 5 services  ark  internal/ark/store  internal/ark/masters  internal/ark/storage  internal/ark/server
 5 services  internal/ark/transfer
 2 edges     internal/wire  internal/raftlog  internal/peer  internal/zkdata

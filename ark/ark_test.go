@@ -8,8 +8,10 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -17,7 +19,10 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/chart"
+	"gopherwood/internal/ark/names"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/sock/socktest"
 )
 
@@ -222,4 +227,16 @@ func TestWrites(t *testing.T) {
 	if got, err := c.ReadFile(ctx, "/f"); err != nil || !bytes.Equal(got, want) {
 		t.Errorf("%d bytes, want %d: %v", len(got), len(want), err)
 	}
+}
+
+// attr is what the metadata servers know of a file.
+func (f *fleet) attr(path string) names.Attr {
+	f.Helper()
+	known := chart.New(slices.Collect(maps.Values(f.configs[0].Masters)), &wire.Dialer{})
+	defer known.Close()
+	var a wire.Answer
+	if err := known.Call(f.Context(), wire.Ask, &wire.Query{Path: path}, &a); err != nil || a.Error != 0 {
+		f.Fatalf("%s: %v, %v", path, err, a.Error)
+	}
+	return a.Attr
 }

@@ -3,7 +3,6 @@ package ark
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"math/rand/v2"
 	"slices"
 
@@ -16,7 +15,9 @@ import (
 
 // Why an attempt has failed.
 var (
-	errNoReplica = errors.New("no replica is available")
+	errNoReplica = errors.New("no replica is available: see gopherwood ark status")
+	errReadOnly  = errors.New("only one replica is up to date, and a write needs two: start the missing servers, see gopherwood ark status")
+	errShort     = errors.New("the chunk ends before the write begins")
 	errEvicted   = errors.New("the replica was taken out of its chain")
 	errChecksum  = errors.New("the data were corrupted in transit: check the network and the memory of both machines")
 	errLate      = errors.New("the write expired in transit: the network must carry a chunk within two minutes")
@@ -32,8 +33,22 @@ func (c *Client) chain(l names.Layout, index uint32) (fleet.Chain, <-chan struct
 	return f.Chains[t[l.Chain(uint64(index), len(t))]], changed
 }
 
-// write changes a chunk, once.
-func (c *Client) write(parent context.Context, a *names.Attr, index uint32, change chain.Change) error {
+// level is the cluster's feature level, as last heard.
+func (c *Client) level() uint16 {
+	f, _ := c.chart.Fleet()
+	return f.Level
+}
+
+// fileSystem is the ID for requests to storage servers; 0 while some may not know the field.
+func (c *Client) fileSystem() uint64 {
+	if f, _ := c.chart.Fleet(); f.Level >= fleet.LevelIntegrity {
+		return f.ID
+	}
+	return 0
+}
+
+// write changes a chunk, once. It returns errShort if that has less than minLength bytes.
+func (c *Client) write(parent context.Context, a *names.Attr, index uint32, change chain.Change, minLength int64) error {
 	ctx, cancel := c.within(parent)
 	defer cancel()
 	ctx.ReportTo(&c.uploads.progress)
@@ -48,7 +63,7 @@ func (c *Client) write(parent context.Context, a *names.Attr, index uint32, chan
 	defer func() { ch.free <- struct{}{} }()
 	w := &wire.Writing{
 		Request: chain.Request{Client: session<<16 | uint64(ch.number), Seq: ch.seq}, Chunk: wire.ChunkID(a.ID, index), Change: change,
-		Sum: sum.Of(change.Data),
+		Sum: sum.Of(change.Data), FileSystem: c.fileSystem(), MinLength: minLength,
 	}
 	r := retry{c: c}
 	for sent := 0; ; {
@@ -61,6 +76,10 @@ func (c *Client) write(parent context.Context, a *names.Attr, index uint32, chan
 			}
 			at, changed = c.chain(a.Layout, index)
 			w.Chain, w.Version = at.ID, at.Version
+			if at.Head() != 0 && !at.Writable() {
+				err = errReadOnly
+				return 0
+			}
 			if _, err = c.callTarget(ctx, at.Head(), wire.Write, w, change.Data, &answer, nil); err != nil || answer.Outcome != chain.OK {
 				return 0
 			}
@@ -68,7 +87,7 @@ func (c *Client) write(parent context.Context, a *names.Attr, index uint32, chan
 		}); err != nil {
 			return err
 		}
-		if !errors.Is(err, wire.ErrNotSent) && !errors.Is(err, errNoReplica) {
+		if !errors.Is(err, wire.ErrNotSent) && !errors.Is(err, errNoReplica) && !errors.Is(err, errReadOnly) {
 			sent++
 		}
 		c.hear(answer.Time)
@@ -81,6 +100,8 @@ func (c *Client) write(parent context.Context, a *names.Attr, index uint32, chan
 			return ErrNoSpace
 		case answer.Lost:
 			return ErrDamaged
+		case answer.Short:
+			return errShort
 		case answer.Outcome == chain.Late && sent == 1: // it has certainly not been done
 			ch.seq++
 			w.Request.Seq, sent, err = ch.seq, 0, errLate
@@ -117,12 +138,12 @@ func (c *Client) hear(time int64) {
 	}
 }
 
-// read reads from a chunk into p. What the chunk doesn't have is zero.
-func (c *Client) read(parent context.Context, a *names.Attr, index uint32, off int64, p []byte) error {
+// read reads from a chunk into p. It returns fewer bytes where the chunk ends, and whether there is one.
+func (c *Client) read(parent context.Context, a *names.Attr, index uint32, off int64, p []byte) (n int, found bool, err error) {
 	ctx, cancel := c.within(parent)
 	defer cancel()
 	ctx.ReportTo(&c.downloads.progress)
-	q := &wire.Reading{Chunk: wire.ChunkID(a.ID, index), Offset: off, Bytes: len(p)}
+	q := &wire.Reading{Chunk: wire.ChunkID(a.ID, index), Offset: off, Bytes: len(p), FileSystem: c.fileSystem()}
 	// A short Config.Timeout must leave time for another replica.
 	r, patience := retry{c: c}, min(readTry, c.cfg.Timeout/2)
 	var avoid, damaged []fleet.TargetID
@@ -132,8 +153,6 @@ func (c *Client) read(parent context.Context, a *names.Attr, index uint32, off i
 			changed <-chan struct{}
 			t       fleet.TargetID
 			answer  wire.Shown
-			n       int
-			err     error
 		)
 		if err := r.attempt(ctx, &c.downloads, len(p), func() int {
 			at, changed = c.chain(a.Layout, index)
@@ -145,38 +164,34 @@ func (c *Client) read(parent context.Context, a *names.Attr, index uint32, off i
 			}
 			return n
 		}); err != nil {
-			return err
+			return 0, false, err
 		}
 		c.hear(answer.Time)
 		switch {
 		case t == 0 && len(damaged) > 0 && len(damaged) == len(avoid):
-			return ErrDamaged
+			return 0, false, ErrDamaged
 		case t == 0:
 			if len(avoid) > 0 && errors.Is(r.last, context.DeadlineExceeded) { // all replicas may just be slow
 				patience = min(2*patience, c.cfg.Timeout)
 			}
 			avoid, damaged = nil, nil
 			if err := r.again(ctx, changed, nil); err != nil {
-				return err
+				return 0, false, err
 			}
 		case err != nil:
 			if r.last, avoid = err, append(avoid, t); ctx.Err() != nil {
-				return r.timedOut()
+				return 0, false, r.timedOut()
 			}
 		case answer.Lost:
 			avoid, damaged = append(avoid, t), append(damaged, t)
 		case answer.Outcome != chain.OK:
 			if err := r.again(ctx, changed, nil); err != nil {
-				return err
+				return 0, false, err
 			}
 		case sum.Of(p[:n]) != answer.Sum:
 			r.last, avoid = errChecksum, append(avoid, t)
-		case answer.Version == (chain.Version{}):
-			clear(p[n:])
-			return c.exists(parent, a.ID)
 		default:
-			clear(p[n:])
-			return nil
+			return n, answer.Version != chain.Version{}, nil
 		}
 	}
 }
@@ -195,13 +210,4 @@ func (c *Client) pickReplica(at fleet.Chain, avoid []fleet.TargetID) fleet.Targe
 		suspect = m.Target
 	}
 	return suspect
-}
-
-// exists makes sure that a chunk which is not there is a hole in its file: it may have been removed with that.
-func (c *Client) exists(ctx context.Context, id names.Inode) error {
-	_, err := c.ask(ctx, &wire.Query{Inode: id})
-	if errors.Is(err, fs.ErrNotExist) {
-		return ErrRemoved
-	}
-	return err
 }

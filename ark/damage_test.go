@@ -9,7 +9,6 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/chart"
-	"gopherwood/internal/ark/names"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/wire"
 )
@@ -37,6 +36,7 @@ func TestDamage(t *testing.T) {
 	}
 	f.Close()
 
+	inode := servers.attr("/f").ID
 	known := chart.New([]string{servers.configs[0].Masters[1]}, &wire.Dialer{})
 	defer known.Close()
 	whole := func(index int) bool { // says whether the first server has a chunk as it was written
@@ -47,7 +47,7 @@ func TestDamage(t *testing.T) {
 		for _, one := range now.Chains { // the chunk is on one of them
 			var a wire.Shown
 			p := make([]byte, chunk)
-			q := &wire.Reading{Chain: one.ID, Version: one.Version, Chunk: wire.ChunkID(names.Root+1, uint32(index)), Bytes: chunk}
+			q := &wire.Reading{Chain: one.ID, Version: one.Version, Chunk: wire.ChunkID(inode, uint32(index)), Bytes: chunk}
 			if _, err := known.Server(1).Call(ctx, wire.Read, q, nil, &a, p); err != nil {
 				return false // it has just left the chain, to come back with what it has lost
 			}

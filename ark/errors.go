@@ -2,6 +2,7 @@ package ark
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"syscall"
 
@@ -14,7 +15,9 @@ var (
 	// ErrNoSpace says that a disk is full.
 	ErrNoSpace = errors.New("the disks are full: remove something, and wait for half a minute")
 	// ErrDamaged says that all copies of some data are damaged.
-	ErrDamaged = errors.New("no server has these data undamaged")
+	ErrDamaged = errors.New("no replica has these data intact: run gopherwood ark fsck")
+	// ErrMissing says that data which were written are on no replica. It matches ErrDamaged.
+	ErrMissing = fmt.Errorf("part of the file is missing: %w", ErrDamaged)
 	// ErrRemoved says that a file was removed or replaced while it was read. That can go on for half a minute.
 	ErrRemoved = errors.New("the file was removed or replaced more than half a minute ago")
 	// ErrSession says that the client was cut off or asleep for more than a minute: files that it was writing are

@@ -27,14 +27,15 @@ type File struct {
 	closed atomic.Bool
 	edits  atomic.Uint64 // by WriteAt: what was read ahead may be old
 
-	in  reader
-	out writer
+	data extents
+	in   reader
+	out  writer
 }
 
 func (c *Client) file(name string, a names.Attr, writes bool) *File {
 	f := &File{c: c, name: name, attr: a, ctx: c.ctx, writes: writes}
 	f.length.Store(a.Length)
-	f.in.f, f.out.f = f, f
+	f.in.f, f.out.f, f.data.c, f.data.attr = f, f, c, &f.attr
 	return f
 }
 
@@ -182,7 +183,7 @@ func (f *File) readRange(ctx context.Context, r *Range) error {
 // read reads all of p, which the file has.
 func (f *File) read(ctx context.Context, p []byte, off int64) (int, error) {
 	if size := int64(f.attr.Layout.ChunkBytes); len(p) > 0 && len(p) <= pieceBytes && off/size == (off+int64(len(p))-1)/size {
-		if err := f.c.read(ctx, &f.attr, uint32(off/size), off%size, p); err != nil {
+		if err := f.data.read(ctx, uint32(off/size), off%size, p); err != nil {
 			return 0, err
 		}
 		return len(p), nil
@@ -193,7 +194,7 @@ func (f *File) read(ctx context.Context, p []byte, off int64) (int, error) {
 	g.SetLimit(atOnce)
 	for i, one := range all {
 		g.Go(func() error {
-			errs[i] = f.c.read(ctx, &f.attr, one.index, one.off, one.data)
+			errs[i] = f.data.read(ctx, one.index, one.off, one.data)
 			return nil
 		})
 	}
@@ -242,7 +243,7 @@ func (f *File) WriteRanges(ctx context.Context, ranges []Range) error {
 		r := &ranges[i]
 		g.Go(func() error {
 			for _, p := range f.pieces(r.Data, r.Offset, int(f.attr.Layout.ChunkBytes)) {
-				if err := f.c.write(ctx, &f.attr, p.index, chain.Change{Offset: p.off, Data: p.data}); err != nil {
+				if err := f.data.write(ctx, p.index, chain.Change{Offset: p.off, Data: p.data}); err != nil {
 					r.Err = err
 					return pathError("write", f.name, err)
 				}
@@ -280,7 +281,7 @@ func (f *File) tell(op wire.Op) error {
 	if err != nil && op == wire.Grow {
 		return err
 	}
-	d, told := f.c.do(f.ctx, &wire.Command{Do: op, Inode: f.attr.ID, Length: f.out.known(), Cuts: f.attr.Cuts})
+	d, told := f.data.report(f.ctx, op, f.out.known())
 	if told == nil && len(d.Files) > 0 {
 		f.reaches(d.Files[0].Length)
 	}

@@ -43,7 +43,7 @@ func (c *Client) writeFile(ctx context.Context, name string, data []byte) error 
 	f := c.file(name, a, true)
 	if size := int64(a.Layout.ChunkBytes); int64(len(data)) <= size {
 		if len(data) > 0 {
-			err = c.write(ctx, &a, 0, chain.Change{Whole: true, Data: data})
+			err = c.write(ctx, &a, 0, chain.Change{Whole: true, Data: data}, 0)
 		}
 	} else {
 		err = f.WriteRanges(ctx, wholeChunks(data, int(size)))

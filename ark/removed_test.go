@@ -37,6 +37,7 @@ func TestRemovedWhileRead(t *testing.T) {
 	if err := c.WriteFile(ctx, "/f", some(1, 1000)); err != nil {
 		t.Fatal(err)
 	}
+	old := servers.attr("/f").ID
 	f, err := c.Open(ctx, "/f")
 	if err != nil {
 		t.Fatal(err)
@@ -44,7 +45,7 @@ func TestRemovedWhileRead(t *testing.T) {
 	if err := c.WriteFile(ctx, "/f", some(2, 1000)); err != nil { // in place of it
 		t.Fatal(err)
 	}
-	servers.purge(2)
+	servers.purge(old)
 	if n, err := f.ReadAt(make([]byte, 1000), 0); !errors.Is(err, ark.ErrRemoved) {
 		t.Errorf("a file that is gone has %d bytes, %v", n, err)
 	}

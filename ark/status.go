@@ -2,7 +2,6 @@ package ark
 
 import (
 	"context"
-	"slices"
 
 	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/wire"
@@ -17,16 +16,23 @@ type Status struct {
 	Files   int            `json:"files"`   // with directories
 	Clients int            `json:"clients"` // that have changed something lately
 	Removed int            `json:"removed"` // files and directories whose space is about to be given back; 1000 stands for that and more
+
+	Deferred     int          `json:"deferred"`                    // removed files whose space waits for a chain that takes no writes
+	FeatureLevel int          `json:"feature_level"`               // in use; it rises when all servers support a higher one
+	UpgradeWaits []uint16     `json:"upgrade_waits_for,omitempty"` // servers that are down or run an earlier version
+	Epoch        uint64       `json:"epoch,omitempty"`             // grows with every restore of the metadata
+	LastCheck    CheckSummary `json:"last_check,omitzero"`         // by [Client.Check] or in the background
 }
 
 // ServerStatus is how a server with disks is.
 type ServerStatus struct {
-	ID      uint16       `json:"id"`
-	Addr    string       `json:"address"`
-	AgoMs   int64        `json:"ago_ms"` // when it was heard last; negative: not since the present master leads
-	Disks   []DiskStatus `json:"disks"`
-	Serving int          `json:"serving"` // chains that it has whole copies of
-	Behind  int          `json:"behind"`  // and others
+	ID           uint16       `json:"id"`
+	Addr         string       `json:"address"`
+	AgoMs        int64        `json:"ago_ms"` // when it was heard last; negative: not since the present master leads
+	Disks        []DiskStatus `json:"disks"`
+	Serving      int          `json:"serving"`       // chains that it has whole copies of
+	Behind       int          `json:"behind"`        // and others
+	FeatureLevel int          `json:"feature_level"` // highest that it supports
 }
 
 // DiskStatus is how a disk is.
@@ -34,6 +40,12 @@ type DiskStatus struct {
 	FreeBytes uint64 `json:"free_bytes"`
 	Full      bool   `json:"full,omitempty"`
 	Bad       string `json:"bad,omitempty"` // why it can't be used
+
+	Warning          string `json:"warning,omitempty"` // why it is being refilled
+	Serving          int    `json:"serving"`           // as in ServerStatus; a disk with neither is unused
+	Behind           int    `json:"behind"`
+	CorruptChunks    int    `json:"corrupt_chunks"`
+	QuarantinedBytes int64  `json:"quarantined_bytes"`
 }
 
 // ChainStatus counts chains. A file is spread over many of them.
@@ -43,6 +55,10 @@ type ChainStatus struct {
 	Whole   int `json:"whole"`   // have all copies
 	Fewer   int `json:"fewer"`   // go on with fewer while others are brought up to date, or away
 	Waiting int `json:"waiting"` // can't be read or written: all of their servers are away
+
+	ReadOnly     int `json:"read_only"`     // those of Fewer that have less than MinCopies
+	MinCopies    int `json:"min_copies"`    // that a write needs
+	FewestCopies int `json:"fewest_copies"` // of any chain; a replica with a corrupt chunk does not count
 }
 
 // Status asks the master that leads how the file system is.
@@ -53,42 +69,34 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	if err := c.chart.Lead(ctx, wire.Look, nil, w); err != nil {
 		return nil, err
 	}
-	s := &Status{Leader: w.Leader, Waits: w.Waits, Servers: []ServerStatus{}, Files: w.Inodes, Clients: w.Sessions, Removed: w.Removed}
-	for i, one := range w.Fleet.Servers {
-		o := ServerStatus{ID: one.ID, Addr: one.Addr, AgoMs: w.Seen[i].AgoMs, Disks: make([]DiskStatus, len(one.Disks))}
-		for k, d := range w.Seen[i].Disks {
-			if k < len(o.Disks) {
-				o.Disks[k] = DiskStatus{d.Free, d.Full, d.Bad}
-			}
-		}
-		s.Servers = append(s.Servers, o)
+	h := w.Health()
+	s := &Status{
+		Leader: w.Leader, Waits: w.Waits, Servers: []ServerStatus{}, Files: w.Inodes, Clients: w.Sessions, Removed: w.Removed,
+		Deferred: w.Deferred, FeatureLevel: int(w.Fleet.Level), UpgradeWaits: w.UpgradeWaits, Epoch: w.Fleet.Epoch, LastCheck: summaryOf(w.Checked),
+		Chains: ChainStatus{All: len(w.Fleet.Chains), Whole: h.Whole, Fewer: h.Degraded, Waiting: h.Unavailable, ReadOnly: h.ReadOnly, FewestCopies: h.Fewest},
 	}
-	s.Chains.All = len(w.Fleet.Chains)
-	for i := range w.Fleet.Chains {
-		s.count(&w.Fleet.Chains[i])
+	for i, one := range w.Fleet.Servers {
+		s.Servers = append(s.Servers, serverStatus(one, w.Seen[i], h.Disks))
+	}
+	for _, c := range w.Fleet.Chains {
+		s.Chains.Copies, s.Chains.MinCopies = max(s.Chains.Copies, len(c.Members)), max(s.Chains.MinCopies, c.Min, 1)
 	}
 	return s, nil
 }
 
-func (s *Status) count(c *fleet.Chain) {
-	serving := 0
-	for _, m := range c.Members {
-		i := slices.IndexFunc(s.Servers, func(o ServerStatus) bool { return o.ID == m.Target.Slot().Server() })
-		switch {
-		case m.State == fleet.Serving:
-			serving++
-			s.Servers[i].Serving++
-		default:
-			s.Servers[i].Behind++
+func serverStatus(s fleet.Server, seen wire.Seen, health map[fleet.Slot]wire.DiskHealth) ServerStatus {
+	o := ServerStatus{ID: s.ID, Addr: s.Addr, AgoMs: seen.AgoMs, FeatureLevel: int(s.Level)}
+	for i := range s.Disks {
+		var d wire.Room
+		if i < len(seen.Disks) {
+			d = seen.Disks[i]
 		}
+		h := health[fleet.SlotOf(s.ID, uint8(i))]
+		o.Serving, o.Behind = o.Serving+h.Intact, o.Behind+h.Behind
+		o.Disks = append(o.Disks, DiskStatus{
+			FreeBytes: d.Free, Full: d.Full, Bad: d.Bad, Warning: d.Warning,
+			Serving: h.Intact, Behind: h.Behind, CorruptChunks: h.CorruptChunks, QuarantinedBytes: d.Quarantined,
+		})
 	}
-	s.Chains.Copies = max(s.Chains.Copies, len(c.Members))
-	switch serving {
-	case 0:
-		s.Chains.Waiting++
-	case len(c.Members):
-		s.Chains.Whole++
-	default:
-		s.Chains.Fewer++
-	}
+	return o
 }

@@ -81,10 +81,13 @@ func (w *writer) room(at int64) ([]byte, error) {
 
 // took notes that so many bytes are there. A whole chunk is sent.
 func (w *writer) took(n int) {
+	if n == 0 {
+		return
+	}
 	w.buf = w.buf[:len(w.buf)+n]
 	at := w.off + int64(len(w.buf))
 	w.f.reaches(at)
-	if n > 0 && at%int64(w.f.attr.Layout.ChunkBytes) == 0 {
+	if at%int64(w.f.attr.Layout.ChunkBytes) == 0 {
 		w.send()
 	}
 }
@@ -105,7 +108,7 @@ func (w *writer) send() {
 	w.free <- struct{}{}
 	w.wg.Go(func() {
 		defer func() { <-w.free }()
-		err := w.f.c.write(w.f.ctx, &w.f.attr, uint32(off/size), chain.Change{Whole: int64(len(data)) == size, Offset: off % size, Data: data})
+		err := w.f.data.write(w.f.ctx, uint32(off/size), chain.Change{Whole: int64(len(data)) == size, Offset: off % size, Data: data})
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if err != nil {

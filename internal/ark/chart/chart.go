@@ -49,7 +49,7 @@ func (c *Chart) follow(ctx context.Context, at int) {
 		f, _ := c.Fleet()
 		var n fleet.Fleet
 		one := wire.WithIdleTimeout(ctx, pollTime+tryTime)
-		err := c.Link(c.masters[at]).Poll(one, wire.Follow, &wire.Since{Rev: f.Rev, WaitMs: pollTime.Milliseconds()}, &n, pollTime)
+		err := c.Link(c.masters[at]).Poll(one, wire.Follow, &wire.Since{FileSystem: f.ID, Rev: f.Rev, WaitMs: pollTime.Milliseconds()}, &n, pollTime)
 		one.Cancel()
 		if err == nil {
 			c.merge(n)
@@ -106,7 +106,7 @@ func left(old *fleet.Fleet, now []fleet.Chain) (servers []uint16) {
 func (c *Chart) Refresh(ctx context.Context) error {
 	f, _ := c.Fleet()
 	var n fleet.Fleet
-	if err := c.Call(ctx, wire.Follow, &wire.Since{Rev: f.Rev}, &n); err != nil {
+	if err := c.Call(ctx, wire.Follow, &wire.Since{FileSystem: f.ID, Rev: f.Rev}, &n); err != nil {
 		return err
 	}
 	c.merge(n)

@@ -2,65 +2,114 @@ package masters
 
 import (
 	"context"
-	"fmt"
+	"errors"
+	"maps"
 	"math/rand/v2"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/placement"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 )
 
 // leader is what the master that leads knows and the others don't. It lasts for one term.
 type leader struct {
-	m     *Master
-	term  *replica.Term
-	began time.Time
+	m        *Master
+	term     *replica.Term
+	began    time.Time
+	ensemble *ensemble
+	peers    *peers
+	checks   *checks
+	sweeper  sweeper
 
-	mu    sync.Mutex // what follows
-	judge *fleet.Judge
-	seen  map[uint16]*seen
-	time  int64  // last told, in microseconds
-	waits string // why there are no chains
+	// rolledBack says that the state is older than the disks. Nothing is decided until a new epoch has begun.
+	rolledBack atomic.Bool
+
+	mu           sync.Mutex // what follows
+	judge        *fleet.Judge
+	base         []fleet.Chain // as the judge found them
+	newest       evidence
+	seen         map[uint16]*seen
+	marks        map[uint64]uint64 // highest watermarks, by disk
+	unsaved      map[uint64]uint64 // those that have not been proposed
+	time         int64             // last told, in microseconds
+	waits        string            // why there are no chains
+	upgradeWaits []uint16
+	upgrading    bool // it has proposed the next feature level
 }
 
-// seen is what a storage server has said last.
-type seen struct {
-	at    time.Time
-	disks []wire.Room
+func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
+	l := &leader{
+		m: m, term: term, began: time.Now(), ensemble: e, peers: newPeers(m), judge: fleet.NewJudge(Times, 0),
+		seen: make(map[uint16]*seen), marks: make(map[uint64]uint64), unsaved: make(map[uint64]uint64),
+	}
+	l.checks, l.sweeper.l = newChecks(l), l
+	m.state.mu.RLock()
+	defer m.state.mu.RUnlock()
+	l.time, l.base = m.state.until, m.state.fleet.Chains
+	maps.Copy(l.marks, m.state.lineage.Marks)
+	l.rolledBack.Store(e.restored(&m.state.value))
+	return l
 }
 
 // lead does what only one master does, until the term is over.
 func (m *Master) lead(term *replica.Term) {
-	l := &leader{m: m, term: term, began: time.Now(), judge: fleet.NewJudge(Times, 0), seen: make(map[uint16]*seen)}
-	m.state.mu.RLock()
-	l.time = m.state.until
-	m.state.mu.RUnlock()
+	ctx := term.Context()
+	for m.ensemble() == nil {
+		if !sleep(ctx, decideEvery) {
+			return
+		}
+	}
+	l := newLeader(m, term, m.ensemble())
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	defer l.peers.close()
 	m.leads.Store(l)
 	defer m.leads.Store(nil)
-	var sweeps sync.WaitGroup
-	defer sweeps.Wait()
-	sweeps.Go(func() { l.sweep(term.Context()) })
-	tick := time.NewTicker(decideEvery)
-	defer tick.Stop()
-	looked := time.Time{}
-	for {
+	l.propose(&wire.Command{Do: wire.Clock}) // the first command of a term skips identifiers
+	tasks.Go(func() { l.sweeper.run(ctx) })
+	tasks.Go(func() { l.checks.run(ctx) })
+	tasks.Go(func() { newMonitor(l).run(ctx) })
+	for looked := (time.Time{}); m.state.Err() == nil; {
 		l.decide()
 		if time.Since(looked) >= lookEvery {
 			looked = time.Now()
-			l.extendClock()
-			l.found()
-			l.expire()
+			l.maintain()
 		}
-		select {
-		case <-tick.C:
-		case <-term.Context().Done():
+		if !sleep(ctx, decideEvery) {
 			return
 		}
+	}
+}
+
+// maintain does what is less urgent than failover.
+func (l *leader) maintain() {
+	l.extendClock()
+	switch f, _ := l.m.state.now(); {
+	case f.ID == 0:
+		l.propose(&wire.Command{Do: wire.Found, ID: rand.Uint64N(1<<63-1) + 1})
+	case l.rolledBack.Load():
+		l.beginEpoch()
+	case len(f.Tables) == 0:
+		l.found()
+		l.expire()
+	default:
+		l.upgrade()
+		l.saveMarks()
+		l.expire()
+	}
+}
+
+// sleep returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
 	}
 }
 
@@ -80,7 +129,11 @@ func (l *leader) call(ctx context.Context, c *wire.Command) (*wire.Done, error) 
 	if err != nil {
 		return nil, err
 	}
-	return d.(*wire.Done), nil
+	done := d.(*wire.Done)
+	if done.Text != "" {
+		return nil, errors.New(done.Text)
+	}
+	return done, nil
 }
 
 // decide changes chains whose members have come or gone.
@@ -88,7 +141,10 @@ func (l *leader) decide() {
 	f, _ := l.m.state.now()
 	var next []fleet.Chain
 	l.mu.Lock()
-	for i := range f.Chains {
+	if f.Level >= fleet.LevelIntegrity {
+		l.judge.MinCopies = l.m.cfg.MinCopies
+	}
+	for i := 0; i < len(f.Chains) && !l.rolledBack.Load(); i++ {
 		if c, changed := l.judge.Decide(l.now(), &f.Chains[i]); changed {
 			next = append(next, c)
 		}
@@ -98,52 +154,6 @@ func (l *leader) decide() {
 		l.m.cfg.Logger.Debug("a chain changes", "chain", next[i].ID, "version", next[i].Version, "members", next[i].Members)
 		l.propose(&wire.Command{Do: wire.Turn, Chain: &next[i]})
 	}
-}
-
-// hear takes what a storage server says, and returns which of its reports may be answered.
-func (l *leader) hear(p *wire.Pulse) []bool {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.seen[p.Server] = &seen{time.Now(), p.Disks}
-	heard := make([]bool, len(p.Reports))
-	for i, r := range p.Reports {
-		heard[i] = l.judge.Heard(l.now(), r)
-	}
-	return heard
-}
-
-// answer tells a server what its targets may do. ok is false while the leader has no right to tell the time yet.
-func (l *leader) answer(p *wire.Pulse, heard []bool) (a *wire.Heard, ok bool) {
-	f, _ := l.m.state.now()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	a = &wire.Heard{}
-	if a.Time, ok = l.tell(); !ok {
-		return nil, false
-	}
-	for i, r := range p.Reports {
-		if !heard[i] || int(r.Target.Chain()) >= len(f.Chains) {
-			continue
-		}
-		c := &f.Chains[r.Target.Chain()]
-		if l.judge.Answers(c, r.Target) {
-			if c.Version == r.Chain {
-				a.Same = append(a.Same, r.Target)
-			} else {
-				a.Chains = append(a.Chains, *c)
-			}
-		}
-		if slices.ContainsFunc(c.Members, l.isFull) {
-			a.Full = append(a.Full, c.ID)
-		}
-	}
-	return a, true
-}
-
-// isFull says whether a member's disk takes no more. l.mu is held.
-func (l *leader) isFull(m fleet.Member) bool {
-	s, disk := l.seen[m.Target.Slot().Server()], int(m.Target.Slot().Disk())
-	return m.State <= fleet.Syncing && s != nil && disk < len(s.disks) && s.disks[disk].Full
 }
 
 // tell returns the masters' time, if it may be told. l.mu is held.
@@ -172,64 +182,6 @@ func (l *leader) extendClock() {
 	}
 }
 
-// found gives the file system an ID, and its first chains when all servers are there.
-func (l *leader) found() {
-	f, _ := l.m.state.now()
-	if f.ID == 0 {
-		l.propose(&wire.Command{Do: wire.Found, ID: rand.Uint64N(1<<63-1) + 1})
-		return
-	}
-	if len(f.Tables) > 0 {
-		return
-	}
-	want := l.m.cfg.Servers
-	l.mu.Lock()
-	l.waits = fmt.Sprintf("%d of the %d servers with disks have come", len(f.Servers), want)
-	there := !slices.ContainsFunc(f.Servers, func(s fleet.Server) bool { return l.seen[s.ID] == nil })
-	l.mu.Unlock()
-	if len(f.Servers) < want || !there {
-		return
-	}
-	if f.Level < fleet.MaxLevel && !slices.ContainsFunc(f.Servers, func(s fleet.Server) bool { return s.Level < fleet.MaxLevel }) {
-		l.propose(&wire.Command{Do: wire.Upgrade, Level: fleet.MaxLevel})
-	}
-	ctx, cancel := context.WithTimeout(l.term.Context(), answerWait)
-	defer cancel()
-	var all [][]fleet.Slot
-	for disk := range fleet.MaxDisks {
-		all = append(all, l.chains(f.Servers, uint8(disk))...)
-	}
-	if d, err := l.call(ctx, &wire.Command{Do: wire.Table, Chains: all}); err == nil && d.Text == "" {
-		l.m.cfg.Logger.Info("the file system has new chains", "chains", len(all), "copies", l.m.cfg.Copies)
-	}
-}
-
-// chains spreads chains over the disks of all servers that have this place among theirs; nil if there are too few.
-func (l *leader) chains(servers []fleet.Server, disk uint8) (chains [][]fleet.Slot) {
-	var slots []fleet.Slot
-	for _, s := range servers {
-		if int(disk) < len(s.Disks) {
-			slots = append(slots, fleet.SlotOf(s.ID, disk))
-		}
-	}
-	if len(slots) < l.m.cfg.Copies {
-		return nil
-	}
-	t, _, err := placement.New(len(slots), (l.m.cfg.ChainsPerDisk*len(slots)+l.m.cfg.Copies-1)/l.m.cfg.Copies, l.m.cfg.Copies, rand.New(rand.NewPCG(rand.Uint64(), 1)))
-	if err != nil {
-		l.m.cfg.Logger.Error("no chains can be made", "err", err)
-		return nil
-	}
-	for _, c := range t {
-		var one []fleet.Slot
-		for _, d := range c {
-			one = append(one, slots[d])
-		}
-		chains = append(chains, one)
-	}
-	return chains
-}
-
 // expire ends sessions that have been silent for too long.
 func (l *leader) expire() {
 	var over []uint64
@@ -244,27 +196,4 @@ func (l *leader) expire() {
 		l.m.cfg.Logger.Debug("a session has ended: nothing was heard of it", "session", id)
 		l.propose(&wire.Command{Do: wire.End, ID: id})
 	}
-}
-
-// status says how the file system is.
-func (l *leader) status() *wire.Status {
-	l.m.state.mu.RLock()
-	s := &wire.Status{
-		Leader: l.m.r.ServerID(), Fleet: l.m.state.fleet, Inodes: l.m.state.names.Names(), Sessions: len(l.m.state.sessions),
-		Removed: len(l.m.state.names.Removed(0, sweepInodes)),
-	}
-	l.m.state.mu.RUnlock()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if len(s.Fleet.Tables) == 0 {
-		s.Waits = l.waits
-	}
-	for _, one := range s.Fleet.Servers {
-		seen := wire.Seen{AgoMs: -1}
-		if o := l.seen[one.ID]; o != nil {
-			seen = wire.Seen{AgoMs: time.Since(o.at).Milliseconds(), Disks: o.disks}
-		}
-		s.Seen = append(s.Seen, seen)
-	}
-	return s
 }

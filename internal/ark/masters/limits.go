@@ -7,7 +7,7 @@ import (
 )
 
 // Times are the leader's rules for chains. Storage acts for half of Evict after it has asked.
-var Times = fleet.Times{Evict: 600, HoldOff: 5000}
+var Times = fleet.Times{Evict: 600, HoldOff: 5000, Gather: 1500}
 
 const (
 	// ChunkBytes is how files are cut.
@@ -22,6 +22,10 @@ const (
 	MaxChannels = 1 << 16
 	// SessionTimeout is after how much silence a session ends.
 	SessionTimeout = time.Minute
+	// MaxMinCopies is the default, and the highest, of Config.MinCopies.
+	MaxMinCopies = 2
+	// SilentAfter is after how long without a heartbeat a server counts as down.
+	SilentAfter = 2 * time.Second
 	// DefaultQuarantine is how long chunks are kept that a restore or a resync has left without a file.
 	DefaultQuarantine = 7 * 24 * time.Hour
 
@@ -31,6 +35,17 @@ const (
 	decideEvery = 20 * time.Millisecond
 	lookEvery   = 100 * time.Millisecond // for sessions that are over, and new servers
 	clockAhead  = 10 * time.Second       // for which a leader may tell the time before the masters agree on more
+
+	settleTime = 500 * time.Millisecond // for which new files wait after a chain without writes has changed
+	epochGap   = 1024                   // between a new epoch and the last known one, if the clock is behind
+
+	checkEvery   = time.Hour              // for the comparison of the namespace with the disks, if nothing has happened
+	recheckEvery = 30 * time.Second       // while it finds something
+	checkPause   = time.Second            // between two, at least
+	checkDuty    = 10                     // and so many times as long as the last one took
+	maxChecks    = 16                     // of operators, running or waiting
+	pollWait     = 200 * time.Millisecond // for the end of one, before its progress is reported
+	abandonAfter = 10 * time.Second       // without a poll it is cancelled
 
 	sweepEvery  = 500 * time.Millisecond // for removed files
 	sweepInodes = 1000                   // at a time

@@ -41,6 +41,7 @@ type Master struct {
 	r     *replica.Replica
 	state *State
 	leads atomic.Pointer[leader] // nil while another one does
+	known atomic.Pointer[ensemble]
 	done  sync.WaitGroup
 	ctx   context.Context
 	end   context.CancelFunc
@@ -56,6 +57,9 @@ func Start(cfg Config) (*Master, error) {
 	}
 	if cfg.Copies > cfg.Servers {
 		return nil, fmt.Errorf("%d copies need as many servers, and %d are expected", cfg.Copies, cfg.Servers)
+	}
+	if cfg.MinCopies = cmp.Or(cfg.MinCopies, MaxMinCopies); cfg.MinCopies < 1 || cfg.MinCopies > MaxMinCopies {
+		return nil, fmt.Errorf("the minimum of replicas for a write is 1 or %d, not %d", MaxMinCopies, cfg.MinCopies)
 	}
 	cfg.ChainsPerDisk = cmp.Or(cfg.ChainsPerDisk, chainsPerDisk)
 	cfg.Quarantine = cmp.Or(cfg.Quarantine, DefaultQuarantine)
@@ -76,6 +80,17 @@ func Start(cfg Config) (*Master, error) {
 
 // Replica is for those who look after it.
 func (m *Master) Replica() *replica.Replica { return m.r }
+
+// Err says why the master can't go on; nil: it works.
+func (m *Master) Err() error { return cmp.Or(m.state.Err(), m.r.Err()) }
+
+// Status is the cluster's if this master leads, and otherwise nil. It is not confirmed by a quorum.
+func (m *Master) Status() *wire.Status {
+	if l := m.leads.Load(); l != nil {
+		return l.status()
+	}
+	return nil
+}
 
 // Shutdown hands leadership over, and stops.
 func (m *Master) Shutdown(ctx context.Context) error {
@@ -107,6 +122,8 @@ func (m *Master) Serve(r *wire.Request) {
 		err = m.beat(r)
 	case wire.Look:
 		err = m.look(r)
+	case wire.Check:
+		err = m.check(r)
 	default:
 		err = wire.Refused(wire.Unknown, "masters don't know request %d; is the client of a later version?", r.Kind)
 	}
@@ -126,14 +143,21 @@ func (m *Master) ask(r *wire.Request) error {
 			return err
 		}
 	}
-	m.after(r, func() { r.Answer(m.state.answer(q), nil, nil) })
+	m.after(r, func() {
+		a := m.state.answer(q)
+		if err := m.state.explainGap(q, a); err != nil {
+			r.Refuse(err)
+			return
+		}
+		r.Answer(a, nil, nil)
+	})
 	return nil
 }
 
 // after has something done when all is applied here that was committed anywhere before.
 func (m *Master) after(r *wire.Request, do func()) {
 	m.r.ReadIndex(replica.WaiterFunc(func(_ any, err error) {
-		if err != nil {
+		if err = cmp.Or(err, m.state.Err()); err != nil {
 			r.Refuse(wire.Refused(wire.NotReady, "the masters have no majority now: %v", err))
 			return
 		}
@@ -144,14 +168,17 @@ func (m *Master) after(r *wire.Request, do func()) {
 // do has a command carried out.
 func (m *Master) do(r *wire.Request) error {
 	c := &wire.Command{}
-	if err := r.Decode(c); err != nil {
+	if err := r.Decode(codec.Exact{V: c}); err != nil {
 		return err
 	}
 	if err := validate(c); err != nil {
 		return err
 	}
+	if err := m.admit(c); err != nil {
+		return err
+	}
 	err := m.r.TryPropose(codec.Append(nil, c), replica.WaiterFunc(func(result any, err error) {
-		if err != nil {
+		if err = cmp.Or(err, m.state.Err()); err != nil {
 			r.Refuse(wire.Refused(wire.NotReady, "the masters can't do it now: %v", err))
 			return
 		}
@@ -167,6 +194,9 @@ func (m *Master) do(r *wire.Request) error {
 func (m *Master) follow(r *wire.Request) error {
 	var s wire.Since
 	if err := r.Decode(&s); err != nil {
+		return err
+	}
+	if err := m.foreign(s.FileSystem); err != nil {
 		return err
 	}
 	answer := func() {
@@ -219,7 +249,13 @@ func (m *Master) beat(r *wire.Request) error {
 	if err := r.Decode(p); err != nil {
 		return err
 	}
-	heard := l.hear(p)
+	if err := m.foreign(p.FileSystem); err != nil {
+		return err
+	}
+	heard, err := l.hear(p)
+	if err != nil {
+		return err
+	}
 	m.after(r, func() {
 		if l.term.Context().Err() != nil {
 			r.Refuse(wire.Refused(wire.NotLeader, "this master doesn't lead any more"))
@@ -241,6 +277,34 @@ func (m *Master) look(r *wire.Request) error {
 	if err != nil {
 		return err
 	}
-	m.after(r, func() { r.Answer(l.status(), nil, nil) })
+	m.after(r, func() {
+		s := l.status()
+		if len(s.Unconfirmed) > 0 && l.now() <= Times.Evict {
+			r.Refuse(wire.Refused(wire.NotReady, "the new leader has not heard from all servers yet"))
+			return
+		}
+		r.Answer(s, nil, nil)
+	})
+	return nil
+}
+
+// check starts a comparison of the namespace with the disks, or says how far it is.
+func (m *Master) check(r *wire.Request) error {
+	l, err := m.leader()
+	if err != nil {
+		return err
+	}
+	q := wire.CheckRequest{}
+	if err := r.Decode(codec.Exact{V: &q}); err != nil {
+		return err
+	}
+	m.after(r, func() {
+		report, err := l.checks.poll(q)
+		if err != nil {
+			r.Refuse(err)
+			return
+		}
+		r.Answer(report, nil, nil)
+	})
 	return nil
 }

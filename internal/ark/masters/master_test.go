@@ -78,7 +78,7 @@ func TestRequests(t *testing.T) {
 		{wire.Ask, &wire.Query{Path: "/"}, 99},
 		{wire.Ask, &wire.Query{Path: "//"}, wire.Invalid},
 		{wire.Ask, "no record", wire.Unknown},
-		{wire.Look + 1, nil, wire.Unknown},
+		{wire.Write - 1, nil, wire.Unknown},
 	} {
 		if got := code(t, link, tt.k, tt.v); got != tt.want {
 			t.Errorf("%d %+v: code %d, want %d", tt.k, tt.v, got, tt.want)

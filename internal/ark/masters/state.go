@@ -1,13 +1,11 @@
 package masters
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
-	"io"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/fleet"
@@ -23,9 +21,13 @@ type State struct {
 
 	mu sync.RWMutex // what follows
 	value
-	changed chan struct{} // closed when the fleet changes
+	changed   chan struct{} // closed when the fleet changes
+	layouts   layouts
+	unmapped  uint64    // commands of clients that do not report what they have written
+	unsettled time.Time // when a chain that takes no writes changed last; not replicated
 
 	leader atomic.Uint32 // server that leads; 0: none is known
+	halted atomic.Pointer[error]
 }
 
 // value is the state itself.
@@ -36,6 +38,8 @@ type value struct {
 	last     uint64 // session
 	files    uint64 // made; the next one's first chunk is on the next chain
 	until    int64  // no later time has been told, in microseconds
+	written  names.Written
+	lineage  lineage
 }
 
 // session is a client.
@@ -53,7 +57,7 @@ type last struct {
 
 // NewState returns an empty one.
 func NewState() *State {
-	return &State{chunkBytes: ChunkBytes, value: value{names: names.New(0), sessions: make(map[uint64]*session)}, changed: make(chan struct{})}
+	return &State{chunkBytes: ChunkBytes, value: value{names: names.New(0), written: names.NewWritten(), sessions: make(map[uint64]*session)}, changed: make(chan struct{})}
 }
 
 // BeginBatch implements replica.Batcher.
@@ -70,11 +74,18 @@ func (s *State) LeaderChanged(l replica.Leadership) {
 // Apply implements replica.StateMachine. The result is a *wire.Done.
 func (s *State) Apply(c replica.Command) any {
 	var cmd wire.Command
-	if err := codec.Decode(c.Data, &cmd); err != nil {
-		panic(fmt.Sprintf("masters: a command can't be read: %v", err))
+	if err := cmp.Or(s.Err(), codec.Decode(c.Data, codec.Exact{V: &cmd})); err != nil {
+		return s.halt(err)
 	}
 	if cmd.Term != 0 && cmd.Term != c.Term {
 		return &wire.Done{Text: "another master leads now"}
+	}
+	if cmd.Level > fleet.MaxLevel {
+		return s.halt(fmt.Errorf("it has feature level %d", cmd.Level))
+	}
+	if s.fleet.Level >= fleet.LevelIntegrity && s.lineage.Term != c.Term {
+		s.lineage.Term = c.Term
+		s.skipTo(uint64(c.TimeMs))
 	}
 	rev := s.fleet.Rev
 	d := s.once(c.TimeMs, &cmd)
@@ -122,6 +133,9 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	case wire.Alive:
 		return &wire.Done{Time: now * microseconds}
 	case wire.End:
+		if s.fleet.Level >= fleet.LevelIntegrity {
+			names.RecoveryOf(s.names).Touch(now, names.Session(c.ID), closeFiles)
+		}
 		more := s.names.End(names.Session(c.ID), closeFiles)
 		if !more {
 			delete(s.sessions, c.ID)
@@ -139,20 +153,40 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	case wire.Table:
 		return &wire.Done{Text: text(s.tables(c.Chains))}
 	case wire.Turn:
-		s.fleet.Change(*c.Chain)
-		return &wire.Done{}
-	case wire.Upgrade:
-		s.fleet.Level = max(s.fleet.Level, c.Level)
-		s.fleet.Rev++
+		if s.fleet.Change(*c.Chain) && !c.Chain.Writable() {
+			s.unsettled = time.Now()
+		}
 		return &wire.Done{}
 	case wire.Clock:
 		s.until = max(s.until, c.Until)
 		return &wire.Done{}
 	}
-	if d := s.file(now, c); d != nil {
+	if d := s.integrity(now, c); d != nil {
 		return d
 	}
-	panic("masters: a command of a later version") // the service takes none from clients
+	d := s.file(now, c)
+	if d == nil {
+		return s.halt(fmt.Errorf("command %d is unknown", c.Do))
+	}
+	if s.fleet.Level >= fleet.LevelIntegrity && d.Error == 0 && d.Text == "" {
+		s.noteWritten(c, d)
+	}
+	return d
+}
+
+// halt stops applying commands: after one that it does not understand this server would have a state of its own.
+func (s *State) halt(why error) *wire.Done {
+	err := fmt.Errorf("the metadata log is from a later version (%w): upgrade this server", why)
+	s.halted.CompareAndSwap(nil, &err)
+	return &wire.Done{Text: err.Error()}
+}
+
+// Err says why the state no longer follows the log; nil: it does.
+func (s *State) Err() error {
+	if err := s.halted.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // tables makes a table of the chains of each place among servers' disks: those with the same one come together.
@@ -175,96 +209,6 @@ func text(err error) string {
 		return ""
 	}
 	return err.Error()
-}
-
-// view is a picture of the state.
-type view struct{ value }
-
-// format is that of snapshots: what a reader doesn't know it would skip.
-const format = 1
-
-// head begins a snapshot; sessions and names follow.
-type head struct {
-	Fleet    fleet.Fleet `cbor:"1,keyasint"`
-	Last     uint64      `cbor:"2,keyasint,omitempty"`
-	Files    uint64      `cbor:"3,keyasint,omitempty"`
-	Until    int64       `cbor:"4,keyasint,omitempty"`
-	Sessions int         `cbor:"5,keyasint,omitempty"`
-	Format   int         `cbor:"6,keyasint"`
-}
-
-// View implements replica.StateMachine.
-func (s *State) View() (replica.View, error) {
-	v := view{s.value}
-	v.names = s.names.View()
-	v.sessions = make(map[uint64]*session, len(s.sessions))
-	for id, one := range s.sessions {
-		v.sessions[id] = &session{one.ID, one.Seen, maps.Clone(one.Last)}
-	}
-	return v, nil
-}
-
-// WriteTo implements replica.View.
-func (v view) WriteTo(w io.Writer) (int64, error) {
-	out := codec.Writer{W: w}
-	err := out.Write(head{v.fleet, v.last, v.files, v.until, len(v.sessions), format})
-	for _, id := range slices.Sorted(maps.Keys(v.sessions)) {
-		if err == nil {
-			err = out.Write(v.sessions[id])
-		}
-	}
-	v.names.Parts(func(p names.Part) bool {
-		if err == nil {
-			err = out.Write(p)
-		}
-		return err == nil
-	})
-	return out.N, err
-}
-
-// Close implements replica.View.
-func (view) Close() {}
-
-// Restore implements replica.StateMachine.
-func (s *State) Restore(r io.Reader) error {
-	in := codec.NewReader(r)
-	var h head
-	if err := in.Read(&h); err != nil {
-		return fmt.Errorf("masters: a snapshot begins wrongly: %w", err)
-	}
-	if h.Format > format {
-		return fmt.Errorf("masters: a snapshot has format %d, and this version reads up to %d: use the version that wrote it, or a later one", h.Format, format)
-	}
-	v := value{fleet: h.Fleet, last: h.Last, files: h.Files, until: h.Until, sessions: make(map[uint64]*session)}
-	for range h.Sessions {
-		one := &session{}
-		if err := in.Read(one); err != nil {
-			return fmt.Errorf("masters: a session in a snapshot can't be read: %w", err)
-		}
-		v.sessions[one.ID] = one
-	}
-	var failed error
-	v.names = names.FromParts(func(yield func(names.Part) bool) {
-		for more := true; more; {
-			var p names.Part
-			if err := in.Read(&p); err != nil {
-				if !errors.Is(err, io.EOF) {
-					failed = fmt.Errorf("masters: a name in a snapshot can't be read: %w", err)
-				}
-				return
-			}
-			more = yield(p)
-		}
-	})
-	if failed != nil {
-		return failed
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.value = v
-	close(s.changed)
-	s.changed = make(chan struct{})
-	return nil
 }
 
 // now is the fleet, and what is closed when it changes.

@@ -2,9 +2,9 @@ package masters
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/fleet"
@@ -12,92 +12,101 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// sweep has the chunks of removed files removed, and takes removed directories apart.
-func (l *leader) sweep(ctx context.Context) {
-	links := make(map[string]*wire.Link)
-	defer func() {
-		for _, link := range links {
-			link.Close()
-		}
-	}()
-	var from names.Inode
-	for {
-		more, err := l.sweepOnce(ctx, links, &from)
-		if err != nil && ctx.Err() == nil {
-			l.m.cfg.Logger.Debug("removed files keep their space for now", "err", err)
-		}
-		if more && err == nil {
-			continue
-		}
-		select {
-		case <-time.After(sweepEvery):
-		case <-ctx.Done():
-			return
+// sweeper is the garbage collection: it has the chunks of removed files removed, and takes removed directories apart.
+// A chain that takes no writes delays only its own part of that.
+type sweeper struct {
+	l        *leader
+	left     map[names.Inode][]uint32 // chains that may still have chunks, of files that all others have purged
+	deferred atomic.Int64             // len(left)
+}
+
+func (s *sweeper) run(ctx context.Context) {
+	s.left = make(map[names.Inode][]uint32)
+	for sleep(ctx, sweepEvery) {
+		for from, more := names.Inode(0), true; more && ctx.Err() == nil && !s.l.rolledBack.Load(); {
+			var err error
+			if from, more, err = s.sweep(ctx, from); err != nil {
+				s.l.m.cfg.Logger.Debug("garbage collection is delayed", "err", err)
+			}
 		}
 	}
 }
 
-// sweepOnce does so with some, from an inode on, and says whether there are more.
-func (l *leader) sweepOnce(ctx context.Context, links map[string]*wire.Link, from *names.Inode) (more bool, err error) {
-	var dirs, files []names.Inode
-	before := time.Now().Add(-keepRemoved).UnixMilli()
-	l.m.state.mu.RLock()
-	all := l.m.state.names.Removed(*from, sweepInodes)
-	if *from = 0; len(all) == sweepInodes {
-		*from = all[len(all)-1].ID + 1
-	}
+// sweep collects some, from an inode on. It returns where to go on, and whether to do that at once.
+func (s *sweeper) sweep(ctx context.Context, from names.Inode) (next names.Inode, more bool, err error) {
+	var dirs []names.Inode
+	var files []names.Attr
+	before, state := time.Now().Add(-keepRemoved).UnixMilli(), s.l.m.state
+	state.mu.RLock()
+	all := state.names.Removed(from, sweepInodes)
 	for _, r := range all {
-		switch a, _ := l.m.state.names.Stat(r.ID); {
+		switch a, _ := state.names.Stat(r.ID); {
 		case a.Kind == names.Dir:
 			dirs = append(dirs, r.ID)
 		case r.At < before:
-			files = append(files, r.ID)
+			files = append(files, a)
 		}
 	}
-	f := l.m.state.fleet
-	l.m.state.mu.RUnlock()
+	f := state.fleet
+	state.mu.RUnlock()
+	if len(all) == sweepInodes {
+		next = all[len(all)-1].ID + 1
+	}
 	for _, id := range dirs {
 		for more := true; more; {
-			d, err := l.call(ctx, &wire.Command{Do: wire.Empty, Inode: id})
+			d, err := s.l.call(ctx, &wire.Command{Do: wire.Empty, Inode: id})
 			if err != nil {
-				return false, err
+				return 0, false, err
 			}
 			more = d.More
 		}
 	}
-	if len(files) == 0 {
-		return len(dirs) > 0, nil
+	if purged := s.purge(ctx, &f, files); len(purged) > 0 {
+		_, err = s.l.call(ctx, &wire.Command{Do: wire.Forget, Inodes: purged})
 	}
-	if err := l.purge(ctx, &f, links, files); err != nil {
-		return false, err
-	}
-	_, err = l.call(ctx, &wire.Command{Do: wire.Forget, Inodes: files})
-	return err == nil, err
+	return next, err == nil && (next != 0 || len(dirs) > 0), err
 }
 
-// purge has all chains remove the chunks of files.
-func (l *leader) purge(ctx context.Context, f *fleet.Fleet, links map[string]*wire.Link, files []names.Inode) error {
-	ctx, cancel := context.WithTimeout(ctx, purgeWait)
-	defer cancel()
-	errs := make([]error, len(f.Chains))
+// purge has the chunks of files removed, and returns the files that have none any more.
+func (s *sweeper) purge(ctx context.Context, f *fleet.Fleet, files []names.Attr) (purged []names.Inode) {
+	byChain := make(map[uint32][]names.Inode)
+	for i := range files {
+		a := &files[i]
+		if s.left[a.ID] == nil {
+			s.left[a.ID] = chainsOf(f, a)
+		}
+		for _, c := range s.left[a.ID] {
+			byChain[c] = append(byChain[c], a.ID)
+		}
+	}
+	done := make([]bool, len(f.Chains))
 	var wg sync.WaitGroup
-	for i := range f.Chains {
-		c := &f.Chains[i]
-		head, ok := f.Server(c.Head().Slot().Server())
-		if c.Head() == 0 || !ok {
-			return fmt.Errorf("chain %d stands still", c.ID)
-		}
-		if links[head.Addr] == nil {
-			links[head.Addr] = wire.NewLink(head.Addr, l.m.cfg.Dialer)
-		}
-		link := links[head.Addr]
-		wg.Go(func() {
-			_, errs[i] = link.Call(ctx, wire.Purge, &wire.Purging{Chain: c.ID, Inodes: files}, nil, nil, nil)
-		})
+	for c, ids := range byChain {
+		wg.Go(func() { done[c] = s.l.peers.Purge(ctx, c, ids) == nil })
 	}
 	wg.Wait()
-	if i := slices.IndexFunc(errs, func(err error) bool { return err != nil }); i >= 0 {
-		return fmt.Errorf("chain %d: %w", i, errs[i])
+	for i := range files {
+		id := files[i].ID
+		if s.left[id] = slices.Clone(slices.DeleteFunc(s.left[id], func(c uint32) bool { return done[c] })); len(s.left[id]) == 0 {
+			delete(s.left, id)
+			purged = append(purged, id)
+		}
 	}
-	return nil
+	s.deferred.Store(int64(len(s.left)))
+	return purged
+}
+
+// chainsOf returns the chains that may have chunks of a file. Only a sealed one has none beyond its length.
+func chainsOf(f *fleet.Fleet, a *names.Attr) (chains []uint32) {
+	if a.Kind != names.File {
+		return nil
+	}
+	table, n := f.Tables[a.Layout.Table].Chains, uint64(a.Layout.Stripe)
+	if size := uint64(a.Layout.ChunkBytes); a.Sealed && uint64(a.ID) > f.Epoch<<names.EpochShift { // a restore may have forgotten appends
+		n = min(n, (uint64(a.Length)+size-1)/size)
+	}
+	for i := range n {
+		chains = append(chains, table[a.Layout.Chain(i, len(table))])
+	}
+	return chains
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chart"
+	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/storage"
 	"gopherwood/internal/ark/wire"
@@ -78,6 +79,18 @@ type Server struct {
 
 // Start starts a server. It returns when its disks take part, which needs a majority of the masters.
 func Start(ctx context.Context, cfg Config) (*Server, error) {
+	s, err := Open(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.Join(ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// Open is the first half of Start: it listens and starts the master, and waits for nobody.
+func Open(cfg Config) (*Server, error) {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
 	}
@@ -95,14 +108,14 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		cfg.Listen = cfg.Addr
 	}
 	s := &Server{cfg: cfg}
-	err := s.start(ctx, isMaster)
+	err := s.start(isMaster)
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
 }
 
-func (s *Server) start(ctx context.Context, isMaster bool) (err error) {
+func (s *Server) start(isMaster bool) (err error) {
 	dialer := &wire.Dialer{Dial: s.cfg.Env.Dial}
 	if s.cfg.TLS != nil {
 		if s.source, err = wire.Certs(s.cfg.TLS.CertFile, s.cfg.TLS.KeyFile, s.cfg.TLS.CAFile, s.cfg.Logger); err != nil {
@@ -128,6 +141,11 @@ func (s *Server) start(ctx context.Context, isMaster bool) (err error) {
 	following, end := context.WithCancel(context.Background())
 	s.end = end
 	s.tasks.Go(func() { s.chart.Run(following) })
+	return nil
+}
+
+// Join is the second half of Start: it opens the disks, and waits until they take part.
+func (s *Server) Join(ctx context.Context) error {
 	disks, err := storage.Start(ctx, storage.Config{
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, Chart: s.chart, Logger: s.cfg.Logger,
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine,
@@ -211,10 +229,19 @@ func (s *Server) room(ctx context.Context, k wire.Kind, n int) (func(), error) {
 // Master is the master here, or nil.
 func (s *Server) Master() *masters.Master { return s.master }
 
+// Storage is the disks here; nil before Join has returned.
+func (s *Server) Storage() *storage.Server { return s.storage.Load() }
+
+// Fleet is the topology as last heard.
+func (s *Server) Fleet() fleet.Fleet {
+	f, _ := s.chart.Fleet()
+	return f
+}
+
 // Err says why the server is of no use any more; nil: it works.
 func (s *Server) Err() error {
-	if s.master != nil && s.master.Replica().Err() != nil {
-		return s.master.Replica().Err()
+	if s.master != nil { // its vote counts even if all disks have failed
+		return s.master.Err()
 	}
 	if disks := s.storage.Load(); disks != nil {
 		return disks.Err()

@@ -2,10 +2,12 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/planted"
 )
 
 // beat tells the master that leads how the targets are, again and again. An answer lets them go on for a lease, counted
@@ -13,11 +15,12 @@ import (
 func (s *Server) beat() {
 	clock := time.NewTicker(beatEvery)
 	defer clock.Stop()
+	beats := make(chan struct{}, beatsAtOnce)
 	for {
 		select {
-		case s.beats <- struct{}{}:
+		case beats <- struct{}{}:
 			s.tasks.Go(func() {
-				defer func() { <-s.beats }()
+				defer func() { <-beats }()
 				s.report()
 			})
 		default: // nobody answers
@@ -31,10 +34,10 @@ func (s *Server) beat() {
 }
 
 func (s *Server) report() {
-	p := &wire.Pulse{Server: s.cfg.Server, Disks: s.rooms()}
+	p := s.pulse()
 	for _, t := range s.all() {
-		if r := t.report(); t.disk.Err() == nil {
-			p.Reports = append(p.Reports, r)
+		if t.disk.trouble() == nil {
+			p.Reports = append(p.Reports, t.report())
 		}
 	}
 	sent := s.now()
@@ -44,17 +47,19 @@ func (s *Server) report() {
 	if s.cfg.Chart.Lead(ctx, wire.Beat, p, a) != nil {
 		return // the next one may be answered
 	}
+	s.answeredAt.Store(sent)
+	s.checkMarks(a.Marks)
 	reports := make(map[fleet.TargetID]fleet.Report, len(p.Reports))
 	for _, r := range p.Reports {
 		reports[r.Target] = r
 	}
 	for _, id := range a.Same {
-		if t := s.target(id.Chain()); t != nil {
+		if t := s.usable(id.Chain()); t != nil {
 			t.answered(sent, reports[id], nil, a.Time)
 		}
 	}
 	for i := range a.Chains {
-		if t := s.target(a.Chains[i].ID); t != nil {
+		if t := s.usable(a.Chains[i].ID); t != nil {
 			t.answered(sent, reports[t.id], &a.Chains[i], a.Time)
 		}
 	}
@@ -65,17 +70,30 @@ func (s *Server) report() {
 	s.full.Store(&full)
 }
 
-// rooms is the space on the disks.
-func (s *Server) rooms() []wire.Room {
-	all := make([]wire.Room, len(s.disks))
-	for i, d := range s.disks {
-		free, err := d.Free()
-		switch {
-		case d.Err() != nil:
-			all[i].Bad = d.Err().Error()
-		case err == nil:
-			all[i] = wire.Room{Free: free, Full: free < reserveBytes}
+// pulse is a heartbeat without the targets' reports.
+func (s *Server) pulse() *wire.Pulse {
+	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: fleet.MaxLevel}
+	for _, d := range s.disks {
+		if p.Disks = append(p.Disks, d.state()); d.Err() != nil {
+			continue
+		}
+		sum := d.Summary()
+		if sum.Upgraded {
+			p.DiskLevel = fleet.LevelIntegrity
+		}
+		if sum.Highest != "" {
+			inode, _ := wire.SplitChunkID(sum.Highest)
+			p.Inode = max(p.Inode, inode)
 		}
 	}
-	return all
+	return p
+}
+
+// checkMarks fails the disks that are behind their watermarks while the server runs.
+func (s *Server) checkMarks(marks map[uint64]uint64) {
+	for _, d := range s.disks {
+		if mark := marks[d.number]; mark > 0 && d.Err() == nil && mark > d.Summary().Mark && !planted.StaleDiskTrusted.On() {
+			d.fail(errors.New("it has gone back in time, as when a virtual machine is reverted; a restart refills it"))
+		}
+	}
 }

@@ -11,6 +11,7 @@
 // Several times in every lease the server tells the leading master how its targets are. Those that are answered may go
 // on.
 //
-// A target that finds data damaged leaves its chain, if that has others, and comes back as if its process had started
-// anew: its neighbour then sends what it has lost.
+// Each disk is watched, scrubbed and repaired by goroutines of its own. One that fails or hangs is left out of the
+// reports; one that has gone back in time joins as a replacement. A corrupt chunk is replaced in place, from any replica
+// with the same version, while its target stays in the chain.
 package storage

@@ -16,6 +16,9 @@ var beatTime = time.Duration(times.Lease) * time.Millisecond
 // RetryTime is how long a client may repeat a request.
 const RetryTime = time.Minute
 
+// DefaultScrubRate is how many bytes a second the scrub reads from each disk.
+const DefaultScrubRate = 16 << 20
+
 const (
 	tick        = 50 * time.Millisecond // of targets
 	beatEvery   = 60 * time.Millisecond // reports to the master that leads
@@ -26,6 +29,33 @@ const (
 	copiesAtOnce = 8         // chunks that are on their way to other targets' disks, and as many with a client's write
 	callTime     = 30 * time.Second
 	purgesAtOnce = 64
+
+	postBytes   = 64 << 10        // of data, above which the sender learns when they have arrived
+	movedLately = time.Second     // data that have moved within it are in transit, not lost
+	copyWait    = 2 * time.Second // for a copy to be written, before its sender may use the connection for others
+	lifeShift   = 20              // of a disk's life in reports; version 0.2.0 counts restarts of a target in the bits below
+
+	hungAfter   = 2 * time.Second  // without progress a disk leaves its chains
+	hungAtStart = 10 * time.Second // and a server starts without it
+
+	scrubPause       = 30 * time.Second   // before a pass, at least
+	scrubDuty        = 20                 // and so many times as long as the last one took
+	scrubEvery       = 7 * 24 * time.Hour // but a pass begins at least so often
+	seekBytes        = 128 << 10          // that a smaller chunk counts as for the rate
+	saveScrubEvery   = time.Minute
+	maxPositionBytes = 4096
+
+	repairEvery = 250 * time.Millisecond // corrupt chunks are looked for
+	retryRepair = 5 * time.Second        // those without a source, if no chain has changed
+	repairTries = 3                      // of a chunk that is being written
+	pauseWrites = 500 * time.Millisecond // for each of these
+	fetchTime   = 5 * time.Second        // without progress
+
+	listChunks   = 10_000                 // in a page of an inventory
+	verifyChunks = 1000                   // if they are read
+	verifyTime   = 500 * time.Millisecond // after which that page ends
+	checksAtOnce = 2                      // such pages of one disk
+	expireEvery  = time.Hour              // quarantines are looked at
 
 	goneAfter    = 2 * time.Second // a server that was told to stop says nothing more by then
 	waitQuietly  = 3 * time.Second // for the masters, at the start

@@ -2,11 +2,11 @@ package storage
 
 import (
 	"context"
-	"sync"
-	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/store"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/wire"
@@ -35,6 +35,12 @@ func (s *Server) Serve(r *wire.Request) {
 		err = s.pass(r)
 	case wire.Purge:
 		err = s.purge(r)
+	case wire.List:
+		err = inspector{s}.list(r)
+	case wire.Fetch:
+		err = inspector{s}.fetch(r)
+	case wire.Release:
+		err = inspector{s}.release(r)
 	default:
 		err = wire.Refused(wire.Unknown, "storage doesn't know request %d; is the client of a later version?", r.Kind)
 	}
@@ -47,7 +53,7 @@ var moved = chain.Answer{Outcome: chain.Moved}
 
 func (s *Server) write(r *wire.Request) error {
 	w := &wire.Writing{}
-	if err := r.Decode(w); err != nil {
+	if err := r.Decode(codec.Exact{V: w}); err != nil {
 		return err
 	}
 	if err := check(w.Chunk, w.Change.Offset, len(r.Data)); err != nil {
@@ -57,30 +63,51 @@ func (s *Server) write(r *wire.Request) error {
 	if sum.All(w.Change.Offset, len(r.Data), w.Change.Sums) != w.Sum {
 		return wire.Refused(wire.NotReady, "the data were damaged on their way")
 	}
-	t := s.target(w.Chain)
+	if s.foreign(w.FileSystem) {
+		return wire.ErrForeign
+	}
+	t := s.usable(w.Chain)
 	switch {
 	case t == nil:
 		r.Answer(&wire.Wrote{Answer: moved}, nil, nil)
-	case !w.Change.Remove && !w.Change.Whole && t.isLost(w.Chunk):
-		r.Answer(&wire.Wrote{Lost: true}, nil, nil)
 	case !w.Change.Remove && (*s.full.Load())[w.Chain]:
 		r.Answer(&wire.Wrote{NoSpace: true}, nil, nil)
 	default:
-		t.ask(func(a chain.Answer) { r.Answer(&wire.Wrote{Answer: a}, nil, nil) }, func(core *chain.Target, now int64, from any) {
-			core.Write(now, chain.Write{Request: w.Request, Chain: w.Version, Chunk: w.Chunk, Change: w.Change, From: from})
-		})
+		t.write(r, w)
 	}
 	return nil
 }
 
-// isLost says whether nothing can be added to a chunk, as its data are damaged.
-func (t *target) isLost(id chain.ChunkID) bool {
-	c := t.disk.InEffect(t.id, id)
-	if c == nil {
-		return false
+// foreign says whether a request is meant for another file system.
+func (s *Server) foreign(id uint64) bool { return id != 0 && id != s.fileSystem }
+
+func (t *target) write(r *wire.Request, w *wire.Writing) {
+	var wrote wire.Wrote
+	t.ask(func(a chain.Answer) {
+		wrote.Answer = a
+		r.Answer(&wrote, nil, nil)
+	}, func(core *chain.Target, now int64, from any) {
+		if core.Current(now) && !w.Change.Remove && !w.Change.Whole {
+			if wrote = t.refusePartial(w); wrote != (wire.Wrote{}) {
+				t.reply(from.(*call), wrote.Answer)
+				return
+			}
+		}
+		core.Write(now, chain.Write{Request: w.Request, Chain: w.Version, Chunk: w.Chunk, Change: w.Change, IfVersion: w.IfVersion, From: from})
+	})
+}
+
+// refusePartial says why a write into a chunk's present data can't be done now; zero: it can. t.mu is held.
+func (t *target) refusePartial(w *wire.Writing) wire.Wrote {
+	c := t.disk.Describe(t.id, w.Chunk)
+	_, paused := t.paused[w.Chunk]
+	switch {
+	case c.Corrupt && t.irreparable[w.Chunk] == c.Version:
+		return wire.Wrote{Lost: true}
+	case c.Corrupt || paused:
+		return wire.Wrote{Answer: chain.Answer{Outcome: chain.Busy}}
 	}
-	defer c.Release()
-	return c.Lost()
+	return wire.Wrote{Short: max(c.Length, c.Pending) < w.MinLength}
 }
 
 // check refuses what no chunk can have.
@@ -102,7 +129,10 @@ func (s *Server) read(r *wire.Request) error {
 	if q.Offset < 0 || q.Bytes < 0 || q.Bytes > store.MaxChunkBytes {
 		return wire.Refused(wire.Invalid, "a read has up to %d bytes, not %d at %d", store.MaxChunkBytes, q.Bytes, q.Offset)
 	}
-	t := s.target(q.Chain)
+	if s.foreign(q.FileSystem) {
+		return wire.ErrForeign
+	}
+	t := s.usable(q.Chain)
 	if t == nil {
 		r.Answer(&wire.Shown{Answer: moved}, nil, nil)
 		return nil
@@ -116,7 +146,7 @@ func (s *Server) read(r *wire.Request) error {
 			r.Answer(&wire.Shown{Answer: a}, nil, nil)
 			return
 		}
-		s.crew.Do(func() { s.show(r, q, a, c) })
+		s.crew.Do(func() { t.disk.show(r, q, a, c) })
 	}, func(core *chain.Target, now int64, from any) {
 		core.Read(now, chain.Read{Chain: q.Version, Chunk: q.Chunk, From: from})
 	})
@@ -124,29 +154,30 @@ func (s *Server) read(r *wire.Request) error {
 }
 
 // show answers a read with data, when there is room for them.
-func (s *Server) show(r *wire.Request, q *wire.Reading, a chain.Answer, c *store.Chunk) {
+func (d *disk) show(r *wire.Request, q *wire.Reading, a chain.Answer, c *store.Chunk) {
 	defer c.Release()
 	n := int64(q.Bytes)
-	if s.reads.Acquire(s.ctx, n) != nil {
+	if d.reads.Acquire(d.s.ctx, n) != nil {
 		r.Answer(&wire.Shown{Answer: moved}, nil, nil)
 		return
 	}
 	data, err := c.Read(q.Offset, q.Bytes)
 	if err != nil {
-		s.reads.Release(n)
+		d.reads.Release(n)
 		r.Answer(&wire.Shown{Answer: a, Lost: true}, nil, nil)
 		return
 	}
+	d.counters.read.Add(int64(len(data.Bytes)))
 	r.Answer(&wire.Shown{Answer: a, Sum: data.Sum}, data.Bytes, func() {
 		buffer.Put(data.Bytes)
-		s.reads.Release(n)
+		d.reads.Release(n)
 	})
 }
 
 // pass takes a message of another target.
 func (s *Server) pass(r *wire.Request) error {
 	p := &wire.Passed{}
-	if err := r.Decode(p); err != nil {
+	if err := r.Decode(codec.Exact{V: p}); err != nil {
 		return err
 	}
 	m := &p.Message
@@ -156,13 +187,14 @@ func (s *Server) pass(r *wire.Request) error {
 		}
 	}
 	m.Change.Data, m.Change.Sums = r.Data, sum.Pages(m.Change.Offset, r.Data)
-	t := s.target(m.To.Chain())
+	t := s.usable(m.To.Chain())
 	if t != nil && t.id == m.To && sum.All(m.Change.Offset, len(r.Data), m.Change.Sums) == p.Sum { // if not it comes again
 		t.receive(m)
 		if m.Kind == chain.Copy { // who brings this target up to date sends no more than its disk takes
 			s.tasks.Go(func() {
 				select {
 				case <-t.disk.Written(t.id, m.Chunk):
+				case <-time.After(copyWait):
 				case <-s.ctx.Done():
 				}
 				r.Answer(nil, nil, nil)
@@ -172,51 +204,4 @@ func (s *Server) pass(r *wire.Request) error {
 	}
 	r.Answer(nil, nil, nil)
 	return nil
-}
-
-// purge removes the chunks of files, as the head of their chain.
-func (s *Server) purge(r *wire.Request) error {
-	p := &wire.Purging{}
-	if err := r.Decode(p); err != nil {
-		return err
-	}
-	t := s.target(p.Chain)
-	if t == nil {
-		return wire.Refused(wire.NotReady, "chain %d is not here", p.Chain)
-	}
-	s.tasks.Go(func() {
-		var failed atomic.Bool
-		var wg sync.WaitGroup
-		free := make(chan struct{}, purgesAtOnce)
-		for _, id := range p.Inodes {
-			for _, chunk := range t.disk.Chunks(t.id, wire.Chunks(id)) {
-				free <- struct{}{}
-				wg.Add(1)
-				t.remove(s, chunk, func(ok bool) {
-					if !ok {
-						failed.Store(true)
-					}
-					<-free
-					wg.Done()
-				})
-			}
-		}
-		wg.Wait()
-		if failed.Load() {
-			r.Refuse(wire.Refused(wire.NotReady, "chain %d has changed", p.Chain))
-			return
-		}
-		r.Answer(nil, nil, nil)
-	})
-	return nil
-}
-
-// remove has a chunk removed by its chain.
-func (t *target) remove(s *Server, chunk chain.ChunkID, done func(ok bool)) {
-	t.ask(func(a chain.Answer) { done(a.Outcome == chain.OK) }, func(core *chain.Target, now int64, from any) {
-		core.Write(now, chain.Write{
-			Request: chain.Request{Client: 1<<63 | t.disk.number, Seq: s.seq.Add(1), Born: t.time}, Chain: t.chain.Version, Chunk: chunk,
-			Change: chain.Change{Remove: true}, From: from,
-		})
-	})
 }

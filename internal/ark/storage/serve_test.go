@@ -14,11 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"golang.org/x/sync/semaphore"
-
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/chart"
-	"gopherwood/internal/ark/crew"
 	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/names"
 	"gopherwood/internal/ark/store"
@@ -47,18 +44,11 @@ const patience = 20 * time.Second
 func begin(t testing.TB) *alone {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
-	s := &Server{
-		cfg: Config{Server: 1, Logger: log, Chart: chart.New(nil, &wire.Dialer{})}, began: time.Now(), room: semaphore.NewWeighted(writeBytes), reads: semaphore.NewWeighted(readBytes),
-		copies: semaphore.NewWeighted(copiesAtOnce), urgent: semaphore.NewWeighted(copiesAtOnce), crew: crew.New(), targets: make(map[uint32]*target), copying: make(map[copyKey]bool),
-	}
-	s.ctx, s.end = context.WithCancel(context.Background())
-	s.full.Store(&map[uint32]bool{})
 	fs := vfs.WithErrors(vfs.NewMem(1))
-	d, err := store.Open(t.Context(), store.Config{Dir: "/d", FS: fs, Logger: log, Lost: s.lost})
-	if err != nil {
+	s := newServer(Config{Server: 1, Dirs: []string{"/d"}, FS: func(string) vfs.FS { return fs }, Logger: log, Chart: chart.New(nil, &wire.Dialer{})})
+	if err := errors.Join(s.openDisks(t.Context()), s.Err()); err != nil {
 		t.Fatal(err)
 	}
-	s.disks = []*disk{{Disk: d, number: 1, life: d.Life()}}
 	s.open(id)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -193,22 +183,6 @@ func TestMeanRequests(t *testing.T) {
 	refused("a read before the beginning", err)
 	if err := a.write(chunk, chain.Change{}, []byte{1}); err != nil || a.Err() != nil {
 		t.Errorf("after all that: %v, %v", err, a.Err())
-	}
-}
-
-// TestBeginAnew: an answer to a report from before a target has begun anew is not for what it is now.
-func TestBeginAnew(t *testing.T) {
-	a := begin(t)
-	target := a.target(0)
-	old := target.report()
-	target.mu.Lock()
-	target.begin()
-	target.mu.Unlock()
-	next := *a.chain.Load()
-	next.Version++
-	target.answered(a.now(), old, &next, time.Now().UnixMicro())
-	if r := target.report(); r.Chain == next.Version || r.Life == old.Life {
-		t.Errorf("%+v, after %+v", r, old)
 	}
 }
 

@@ -7,7 +7,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/fleet"
@@ -46,7 +45,7 @@ func TestLostStays(t *testing.T) {
 func TestBadPage(t *testing.T) {
 	fs := vfs.WithErrors(vfs.NewMem(1))
 	lost := make(chan fleet.TargetID, 9)
-	d, err := Open(t.Context(), Config{Dir: "/d", FS: fs, Logger: slog.New(slog.DiscardHandler), Lost: func(t fleet.TargetID) { lost <- t }})
+	d, err := Open(t.Context(), Config{Dir: "/d", FS: fs, Logger: slog.New(slog.DiscardHandler), Lost: func(t fleet.TargetID, _ chain.ChunkID) { lost <- t }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -83,39 +82,5 @@ func TestViewAtStart(t *testing.T) {
 			t.Error(err)
 		}
 		wg.Wait()
-	}
-}
-
-// TestStoredGivesUp: who asks what a target has does not wait for a disk that is full, and what was under way doesn't
-// come later.
-func TestStoredGivesUp(t *testing.T) {
-	fs := vfs.WithErrors(vfs.NewMem(1))
-	d := mustOpen(t, fs)
-	defer mustClose(t, d)
-	commitIt(t, d, "a", 1, chain.Change{Data: some(1, 100)})
-	fs.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: "blocks", Last: -1, Err: syscall.ENOSPC})
-	record := &chain.Record{Version: chain.Version{Chain: 1, Seq: 2}}
-	d.Keep(target, "a", record, chain.Change{Whole: true, Data: some(2, 100_000)}, func() { t.Error("it is kept") })
-	d.Keep(target, "b", record, chain.Change{Whole: true, Data: some(2, 100_000)}, func() { t.Error("it is kept") })
-	asked := make(chan []chain.Stored)
-	go func() {
-		all, _ := d.Stored(target)
-		asked <- all
-	}()
-	select {
-	case all := <-asked:
-		if len(all) != 1 || all[0].New != nil {
-			t.Errorf("there are %+v", all)
-		}
-	case <-time.After(5 * time.Second):
-		t.Error("no answer while the disk is full")
-	}
-	fs.Clear()
-	commitIt(t, d, "c", 1, chain.Change{Data: some(1, 100)})
-	settled := make(chan struct{})
-	d.Settle(target, 0, func() { close(settled) })
-	<-settled
-	if all, _ := d.Stored(target); len(all) != 2 || all[0].New != nil {
-		t.Errorf("later there are %+v", all)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/crew"
 	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/vfs"
@@ -22,8 +21,8 @@ type Config struct {
 	Dir    string
 	FS     vfs.FS // nil: the machine's
 	Logger *slog.Logger
-	// Lost is told of a target that has found one of its chunks damaged. It may be called again for the same one.
-	Lost func(fleet.TargetID)
+	// Lost is told of a chunk that was found to be corrupt. It must not block, and may be called again for the same one.
+	Lost func(fleet.TargetID, chain.ChunkID)
 }
 
 // Disk is an open disk. Any goroutine may use it.
@@ -42,17 +41,20 @@ type Disk struct {
 	order    sync.Mutex // changes are made in live and proposed in one order; it guards what follows
 	gathered []*change  // that are in live and not proposed yet
 	scratch  []byte     // their records
+	backlog  []proposal // bounded by the writes that the server lets in
 	late     *time.Timer
 
-	mu       sync.Mutex  // what follows, and block.uses
-	live     table       // with all that was asked for
-	durable  table       // as after a loss of power
-	running  bool        // the log has been read
-	proposed [][]*change // that are in live and not in durable, as they were proposed
-	writing  map[key]*write
-	small    small // data that are not in their blocks yet
-	failed   error
-	broken   chan struct{} // closed when failed is set
+	mu         sync.Mutex  // what follows, and block.uses
+	live       table       // with all that was asked for
+	durable    table       // as after a loss of power
+	running    bool        // the log has been read
+	proposed   [][]*change // that are in live and not in durable, as they were proposed
+	writing    map[key]*write
+	small      small                   // data that are not in their blocks yet
+	torn       map[fleet.TargetID]bool // see fleet.Freshness
+	unreadable error                   // why the log could not be replayed
+	failed     error
+	broken     chan struct{} // closed when failed is set
 }
 
 // Open opens the disk in a directory, which may be empty.
@@ -62,13 +64,10 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 	}
 	d := &Disk{
 		cfg: cfg, fs: cfg.FS, durable: newTable(), writing: make(map[key]*write), broken: make(chan struct{}), closed: make(chan struct{}), crew: crew.New(),
+		torn: make(map[fleet.TargetID]bool),
 	}
 	d.small.more.L = &d.mu
-	d.late = time.AfterFunc(gatherTime, func() {
-		d.order.Lock()
-		defer d.order.Unlock()
-		d.propose(nil)
-	})
+	d.late = time.AfterFunc(gatherTime, d.flush)
 	if err := d.readIdentity(); err != nil {
 		return nil, err
 	}
@@ -79,6 +78,9 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 		return nil, fmt.Errorf("open the disk in %s: %w", cfg.Dir, err)
 	}
 	if err = d.r.Sync(ctx); err == nil {
+		err = d.validate()
+	}
+	if err == nil {
 		d.blocks, err = openBlocks(cfg.FS, path.Join(cfg.Dir, "blocks"))
 	}
 	if err != nil {
@@ -89,7 +91,7 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 	}
 	d.settle()
 	d.calls.start()
-	d.check()
+	d.dropTorn()
 	d.tasks.Go(d.blocks.punch)
 	d.tasks.Go(d.land)
 	d.tasks.Go(func() {
@@ -171,58 +173,8 @@ func (d *Disk) use(i *item, by int) {
 	}
 }
 
-// log makes a change in the live table, and then durable. done, if it is not nil, is called after that; otherwise there
-// is no hurry, and the change goes with the next one. d.order is held.
-func (d *Disk) log(c *change, done func()) {
-	d.mu.Lock()
-	d.live.apply(c, d.use)
-	d.mu.Unlock()
-	d.scratch = codec.Append(d.scratch, c)
-	d.gathered = append(d.gathered, c)
-	if done != nil || len(d.gathered) == gatherChanges {
-		d.propose(done)
-	} else if len(d.gathered) == 1 {
-		d.late.Reset(gatherTime)
-	}
-}
-
-// propose has what has gathered made durable. d.order is held.
-func (d *Disk) propose(done func()) {
-	if len(d.gathered) == 0 {
-		return
-	}
-	d.mu.Lock()
-	d.proposed = append(d.proposed, d.gathered)
-	d.mu.Unlock()
-	var w replica.Waiter
-	if done != nil {
-		w = replica.WaiterFunc(func(_ any, err error) {
-			if err == nil {
-				d.calls.add(done)
-			}
-		})
-	}
-	if err := d.r.Propose(d.scratch, w); err != nil {
-		d.fail(err)
-	}
-	d.scratch, d.gathered = d.scratch[:0], nil
-}
-
-// sync waits until all that was asked for is durable.
-func (d *Disk) sync(ctx context.Context) error {
-	d.order.Lock()
-	d.propose(nil)
-	d.order.Unlock()
-	return d.r.Sync(ctx)
-}
-
-// Stored is what a target has, and what Settle was told last: all of it durable. Versions that are still being written
-// are given up.
+// Stored is what a target has, and what Settle was told last. It comes before the target's first change.
 func (d *Disk) Stored(t fleet.TargetID) (all []chain.Stored, since int64) {
-	d.giveUp(t)
-	if err := d.sync(context.Background()); err != nil {
-		d.fail(err)
-	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.live.of(t, "", func(r row) bool {
@@ -278,20 +230,6 @@ func (d *Disk) forget(k kind, at key) {
 	d.mu.Unlock()
 	if r.New != nil || k == remove && r.InEffect != nil {
 		d.log(&change{Kind: k, Target: at.target, Chunk: at.chunk}, nil)
-	}
-}
-
-func (d *Disk) giveUp(t fleet.TargetID) {
-	d.order.Lock()
-	defer d.order.Unlock()
-	for _, w := range d.under(t) {
-		d.mu.Lock()
-		delete(d.writing, w.key)
-		r := d.live.get(w.key)
-		d.mu.Unlock()
-		if r.New != nil && r.New.Record.Version == w.record.Version { // and not the one before
-			d.log(&change{Kind: drop, Target: t, Chunk: w.key.chunk}, nil)
-		}
 	}
 }
 

@@ -266,7 +266,7 @@ func life(t *testing.T, mem *vfs.Mem) (durable, under map[chain.ChunkID][]byte, 
 func TestDamage(t *testing.T) {
 	mem := vfs.NewMem(1)
 	lost := make(chan fleet.TargetID, 9)
-	d, err := Open(t.Context(), Config{Dir: "/d", FS: mem, Logger: slog.New(slog.DiscardHandler), Lost: func(t fleet.TargetID) { lost <- t }})
+	d, err := Open(t.Context(), Config{Dir: "/d", FS: mem, Logger: slog.New(slog.DiscardHandler), Lost: func(t fleet.TargetID, _ chain.ChunkID) { lost <- t }})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -324,7 +324,7 @@ func TestSpace(t *testing.T) {
 func TestIdentity(t *testing.T) {
 	mem := vfs.NewMem(1)
 	d := mustOpen(t, mem)
-	want := Identity{Format: format, FileSystem: 5, Disk: 3, Server: 2}
+	want := Identity{Format: 1, FileSystem: 5, Disk: 3, Server: 2}
 	if err := d.Name(want); err != nil || d.Life() != 1 {
 		t.Errorf("%v, life %d", err, d.Life())
 	}

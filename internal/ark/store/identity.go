@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"strings"
 
 	"gopherwood/internal/vfs"
 )
@@ -19,10 +20,16 @@ type Identity struct {
 	Place      int    `json:"place"` // among the server's disks
 }
 
+// ScrubFile is where, in a disk's directory, the scrub keeps its position.
+const ScrubFile = "scrub.json"
+
 const (
 	identityName = "disk.json"
-	format       = 1
+	format       = 2 // the highest; a disk has format 1 until Upgrade
 )
+
+// ConfigError says that a directory can't be used because of how the server was started, not because a disk has failed.
+type ConfigError struct{ error }
 
 // readIdentity reads whose disk this is. A directory with other things is refused: it may be somebody's.
 func (d *Disk) readIdentity() error {
@@ -49,8 +56,8 @@ func (d *Disk) readIdentity() error {
 	if err := json.Unmarshal(b, &d.id); err != nil {
 		return fmt.Errorf("%s can't be read (%w); if the disk is new, remove it, and if it has data, put the file back from a copy", name, err)
 	}
-	if d.id.Format != format {
-		return fmt.Errorf("%s has format %d, and this version reads %d: use the version that wrote it, or a later one", name, d.id.Format, format)
+	if d.id.Format < 1 || d.id.Format > format {
+		return ConfigError{fmt.Errorf("%s has format %d, and this version reads up to %d: use the version that wrote it, or a later one", name, d.id.Format, format)}
 	}
 	return nil
 }
@@ -62,8 +69,8 @@ func (d *Disk) isEmpty() error {
 		return err
 	}
 	for _, n := range names {
-		if n != "table" && n != "blocks" && n != identityName+".new" && n != "lost+found" {
-			return fmt.Errorf("%s has %q in it and is no disk of a file system: give an empty directory", d.cfg.Dir, n)
+		if n != "table" && n != "blocks" && n != identityName+".new" && n != "lost+found" && !strings.HasPrefix(n, ScrubFile) {
+			return ConfigError{fmt.Errorf("%s has %q in it and is no disk of a file system: give an empty directory", d.cfg.Dir, n)}
 		}
 	}
 	return nil
@@ -74,7 +81,24 @@ func (d *Disk) Identity() Identity { return d.id }
 
 // Name notes whose disk this is from now on. It comes before the disk is used by others.
 func (d *Disk) Name(id Identity) error {
+	id.Format = max(d.id.Format, 1)
+	return d.writeIdentity(id)
+}
+
+// Upgrade gives the disk format 2, which version 0.2.0 refuses. It comes after Name; one goroutine at a time may call it.
+func (d *Disk) Upgrade() error {
+	id := d.id
 	id.Format = format
+	if err := d.writeIdentity(id); err != nil || d.Summary().Upgraded {
+		return err
+	}
+	d.order.Lock()
+	defer d.order.Unlock()
+	d.log(&change{Kind: upgrade}, nil)
+	return nil
+}
+
+func (d *Disk) writeIdentity(id Identity) error {
 	if id == d.id {
 		return nil
 	}

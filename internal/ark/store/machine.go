@@ -7,6 +7,7 @@ import (
 	"maps"
 
 	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/fleet"
 	"gopherwood/replica"
 )
 
@@ -30,11 +31,12 @@ func (m machine) Apply(cmd replica.Command) any {
 		m.proposed = m.proposed[1:]
 		return nil
 	}
-	for rest := cmd.Data; len(rest) > 0; {
+	for rest := cmd.Data; len(rest) > 0 && m.unreadable == nil; {
 		var c change
 		var err error
-		if rest, err = codec.Next(rest, &c); err != nil {
-			panic(fmt.Sprintf("store: a change of the table can't be read: %v", err)) // a later version's, or the log is not this table's
+		if rest, err = codec.Next(rest, &c); err != nil || c.Kind < keep || c.Kind > damage {
+			m.unreadable = fmt.Errorf("entry %d of the chunk table has a change that this version does not know: use the version that wrote it", cmd.Index)
+			break
 		}
 		m.durable.apply(&c, func(*item, int) {})
 		m.small.take(c.Item, c.Small)
@@ -52,6 +54,10 @@ type view struct {
 type head struct {
 	Lives uint64  `cbor:"1,keyasint"`
 	Since []since `cbor:"2,keyasint,omitempty"`
+
+	Upgraded bool                       `cbor:"3,keyasint,omitempty"` // to format 2, which has what follows
+	Mark     uint64                     `cbor:"4,keyasint,omitempty"`
+	History  map[fleet.TargetID]history `cbor:"5,keyasint,omitempty"`
 }
 
 // savedRow is a row as snapshots have it: with the data of its items that are not in their blocks yet.
@@ -65,13 +71,17 @@ type savedRow struct {
 func (m machine) View() (replica.View, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return view{m.durable.clone(), maps.Clone(m.small.data)}, nil
+	return view{m.durable.clone(), maps.Clone(m.small.data)}, m.unreadable
 }
 
 // WriteTo implements replica.View.
 func (v view) WriteTo(w io.Writer) (int64, error) {
 	out := codec.Writer{W: w}
-	err := out.Write(head{v.lives, v.since.Items()})
+	h := head{Lives: v.lives, Since: v.since.Items()}
+	if v.upgraded {
+		h.Upgraded, h.Mark, h.History = true, v.mark, v.history
+	}
+	err := out.Write(h)
 	v.rows.Scan(func(r row) bool {
 		if err == nil {
 			err = out.Write(savedRow{r, v.small[r.InEffect], v.small[r.New]})
@@ -91,7 +101,8 @@ func (m machine) Restore(r io.Reader) error {
 	if err := in.Read(&h); err != nil {
 		return fmt.Errorf("store: a snapshot of the table begins wrongly: %w", err)
 	}
-	t.lives = h.Lives
+	t.lives, t.upgraded, t.mark = h.Lives, h.Upgraded, h.Mark
+	maps.Copy(t.history, h.History)
 	for _, s := range h.Since {
 		t.since.Set(s)
 	}
@@ -108,6 +119,7 @@ func (m machine) Restore(r io.Reader) error {
 		}
 		s.take(one.InEffect, one.Small)
 		s.take(one.New, one.SmallNew)
+		t.account(row{}, one.row)
 		t.rows.Set(one.row)
 	}
 }

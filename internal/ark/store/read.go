@@ -42,6 +42,9 @@ func (d *Disk) Version(t fleet.TargetID, id chain.ChunkID, v chain.Version) *Chu
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	r := d.live.get(k)
+	if w := d.writing[k]; w != nil && w.record.Version == v {
+		r.New = nil
+	}
 	for _, i := range []*item{r.New, r.InEffect} {
 		if i != nil && i.Record.Version == v {
 			d.use(i, 1)
@@ -73,6 +76,9 @@ func (c *Chunk) Release() {
 // Length is how many bytes the chunk has.
 func (c *Chunk) Length() int64 { return c.item.Length }
 
+// Version is the version that can be read.
+func (c *Chunk) Version() chain.Version { return c.item.Record.Version }
+
 // Lost says whether the data are known to be damaged.
 func (c *Chunk) Lost() bool { return c.item.Lost }
 
@@ -85,7 +91,7 @@ type Data struct {
 // Read returns up to n bytes from an offset on, fewer if the chunk ends before. ErrLost says that they are damaged;
 // another disk has to give them.
 func (c *Chunk) Read(off int64, n int) (Data, error) {
-	if c.item.Lost {
+	if c.item.Lost && c.item.Place == 0 { // otherwise the checksums tell which parts are intact
 		return Data{}, ErrLost
 	}
 	n = int(min(int64(n), c.item.Length-off))
@@ -106,11 +112,18 @@ func (c *Chunk) Read(off int64, n int) (Data, error) {
 
 // lose notes that the data are damaged.
 func (c *Chunk) lose() {
+	if c.item.Lost {
+		return
+	}
+	k := lose
+	if c.d.Summary().Upgraded {
+		k = damage
+	}
 	c.d.order.Lock()
-	c.d.log(&change{Kind: lose, Target: c.key.target, Chunk: c.key.chunk, Version: c.item.Record.Version}, nil)
+	c.d.log(&change{Kind: k, Target: c.key.target, Chunk: c.key.chunk, Version: c.item.Record.Version}, nil)
 	c.d.order.Unlock()
-	if c.d.cfg.Lost != nil {
-		go c.d.cfg.Lost(c.key.target) // it may wait for the disk
+	if c.d.cfg.Lost != nil && c.key.target&quarantineBit == 0 {
+		c.d.cfg.Lost(c.key.target, c.key.chunk)
 	}
 }
 

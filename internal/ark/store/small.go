@@ -80,7 +80,12 @@ func (d *Disk) landing() (items []*item) {
 			d.small.more.Wait()
 		}
 	}
+	items = make([]*item, 0, len(d.small.data))
 	for i := range d.small.data {
+		if i.block.uses == 0 { // another item, in quarantine, was the last to use its block
+			d.small.forget(i)
+			continue
+		}
 		items = append(items, i)
 		d.use(i, 1)
 	}

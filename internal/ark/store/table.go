@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"maps"
 
 	"github.com/tidwall/btree"
 
@@ -19,6 +20,18 @@ type item struct {
 
 	block *block // of Place; nil while a log is read
 }
+
+// damaged returns the item marked as corrupt, if it is that version.
+func (i *item) damaged(v chain.Version) *item {
+	if i == nil || i.Record.Version != v {
+		return i
+	}
+	marked := *i
+	marked.Lost = true
+	return &marked
+}
+
+func (i *item) hasData() bool { return i != nil && !i.Record.Removed }
 
 type key struct {
 	target fleet.TargetID
@@ -44,6 +57,12 @@ const (
 	settle                 // see chain.Host
 	begin                  // a process has opened the disk
 	lose                   // the data of the one in effect, if it is Version, are damaged
+
+	// Format 2.
+
+	upgrade // the table has format 2 from here on
+	serve   // the target is up to date in version Version.Chain of its chain
+	damage  // the data of Version are corrupt; unlike after lose they keep their block
 )
 
 // change is a command of the table.
@@ -62,6 +81,13 @@ type table struct {
 	rows  *btree.BTreeG[row]
 	since *btree.BTreeG[since]
 	lives uint64 // times that the disk was opened
+
+	upgraded            bool   // to format 2
+	mark                uint64 // changes of data since then
+	history             map[fleet.TargetID]history
+	corrupt             *btree.BTreeG[key]
+	stored, quarantined Usage
+	highest             chain.ChunkID
 }
 
 // since is what chain.Host.Settle was told last.
@@ -77,11 +103,19 @@ func newTable() table {
 			return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Chunk, b.Chunk)) < 0
 		}, options),
 		since: btree.NewBTreeGOptions(func(a, b since) bool { return a.Target < b.Target }, options),
+		corrupt: btree.NewBTreeGOptions(func(a, b key) bool {
+			return cmp.Or(cmp.Compare(a.target, b.target), cmp.Compare(a.chunk, b.chunk)) < 0
+		}, options),
+		history: make(map[fleet.TargetID]history),
 	}
 }
 
 // clone costs next to nothing.
-func (t *table) clone() table { return table{t.rows.Copy(), t.since.Copy(), t.lives} }
+func (t *table) clone() table {
+	c := *t
+	c.rows, c.since, c.corrupt, c.history = t.rows.Copy(), t.since.Copy(), t.corrupt.Copy(), maps.Clone(t.history)
+	return c
+}
 
 func (t *table) get(k key) row {
 	r, _ := t.rows.Get(row{Target: k.target, Chunk: k.chunk})
@@ -92,6 +126,10 @@ func (t *table) get(k key) row {
 // apply makes a change. use is told which blocks the table uses once more, or once less.
 func (t *table) apply(c *change, use func(*item, int)) {
 	r := t.get(key{c.Target, c.Chunk})
+	old := r
+	if t.upgraded && (c.Kind == keep || c.Kind == commit || c.Kind == settle || c.Kind == serve) {
+		t.mark++
+	}
 	switch c.Kind {
 	case keep:
 		use(c.Item, 1)
@@ -116,6 +154,16 @@ func (t *table) apply(c *change, use func(*item, int)) {
 		}
 		use(r.InEffect, -1)
 		r.InEffect = &item{Record: r.InEffect.Record, Length: r.InEffect.Length, Lost: true}
+	case damage:
+		r.InEffect, r.New = r.InEffect.damaged(c.Version), r.New.damaged(c.Version)
+	case serve:
+		h := t.history[c.Target]
+		h.Served = c.Version.Chain
+		t.history[c.Target] = h
+		return
+	case upgrade:
+		t.upgraded = true
+		return
 	case settle:
 		old, _ := t.since.Get(since{Target: c.Target})
 		t.since.Set(since{c.Target, max(old.Time, c.Since)})
@@ -124,6 +172,7 @@ func (t *table) apply(c *change, use func(*item, int)) {
 		t.lives++
 		return
 	}
+	t.account(old, r)
 	if r.New == nil && r.InEffect == nil {
 		t.rows.Delete(r)
 		return

@@ -306,26 +306,3 @@ func (w *write) behind() error {
 	i.Sums = append(i.Sums, sums...)
 	return nil
 }
-
-// check drops new versions whose data had not all been written when the power failed: nobody has been told of them. It
-// comes first.
-func (d *Disk) check() {
-	var torn []key
-	d.mu.Lock()
-	all := d.live.clone()
-	d.mu.Unlock()
-	all.rows.Scan(func(r row) bool {
-		if r.New != nil && r.New.Place != 0 && d.smallOf(r.New) == nil {
-			c := &Chunk{d, key{r.Target, r.Chunk}, r.New}
-			if data, err := c.read(0, int(r.New.Length)); err != nil {
-				torn = append(torn, c.key)
-			} else {
-				buffer.Put(data.Bytes)
-			}
-		}
-		return true
-	})
-	for _, k := range torn {
-		d.forget(drop, k)
-	}
-}

@@ -45,6 +45,7 @@ const (
 	Watermark                  // disks have reached Marks
 	NoteWritten                // the chains were seen to hold these Files' ranges
 	NoteOrphans                // orphaned chunks are quarantined since Until; 0: there are none
+	Adopt                      // the orphaned chunks of Orphans become files in /lost+found
 )
 
 // Command changes what the masters agree on.
@@ -82,6 +83,8 @@ type Command struct {
 	Epoch  uint64            `cbor:"38,keyasint,omitempty"`
 	Marks  map[uint64]uint64 `cbor:"39,keyasint,omitempty"` // by disk number
 	Files  []FileRange       `cbor:"40,keyasint,omitempty"`
+
+	Orphans []names.Attr `cbor:"41,keyasint,omitempty"`
 }
 
 // FileRange is a range of a file that had been truncated Cuts times.
@@ -137,4 +140,5 @@ type Answer struct {
 	Attrs []names.Attr `cbor:"4,keyasint,omitempty"` // theirs
 	// WrittenTo is where the written bytes in Query.Range end; 0 if it has none.
 	WrittenTo int64 `cbor:"5,keyasint,omitempty"`
+	Mapped    bool  `cbor:"6,keyasint,omitempty"` // with Query.Range: the file has written ranges on record
 }

@@ -21,6 +21,11 @@ func Chunks(id names.Inode) chain.ChunkID {
 	return chain.ChunkID(binary.BigEndian.AppendUint64(nil, uint64(id)))
 }
 
+// SplitChunkID is the inverse of [ChunkID]. id has ChunkIDBytes.
+func SplitChunkID(id chain.ChunkID) (names.Inode, uint32) {
+	return names.Inode(binary.BigEndian.Uint64([]byte(id))), binary.BigEndian.Uint32([]byte(id[8:]))
+}
+
 // Requests to masters. The numbers are part of the protocol.
 const (
 	Ask    Kind = 16 // Query → Found: any master answers, with all that was acknowledged before
@@ -28,14 +33,18 @@ const (
 	Follow Kind = 18 // Since → fleet.Fleet: what has changed, when something has
 	Beat   Kind = 19 // Pulse → Heard: by storage to the master that leads
 	Look   Kind = 20 // nothing → Status: of the master that leads
+	Check  Kind = 21 // CheckRequest → CheckReport: of the master that leads
 )
 
 // Requests to storage.
 const (
-	Write Kind = 32 // Writing → chain.Answer
-	Read  Kind = 33 // Reading → Shown, with data
-	Pass  Kind = 34 // Passed, without an answer: between the targets of a chain
-	Purge Kind = 35 // Purging → nothing
+	Write   Kind = 32 // Writing → chain.Answer
+	Read    Kind = 33 // Reading → Shown, with data
+	Pass    Kind = 34 // Passed, without an answer: between the targets of a chain
+	Purge   Kind = 35 // Purging → nothing
+	List    Kind = 36 // ListRequest → Inventory
+	Fetch   Kind = 37 // FetchRequest → Fetched, with data
+	Release Kind = 38 // ReleaseRequest → nothing
 )
 
 // Writing is a client's write.
@@ -46,6 +55,11 @@ type Writing struct {
 	Chunk   chain.ChunkID `cbor:"4,keyasint"`
 	Change  chain.Change  `cbor:"5,keyasint"`
 	Sum     uint32        `cbor:"6,keyasint,omitempty"` // of the data
+
+	FileSystem uint64 `cbor:"7,keyasint,omitempty"` // that the sender means; 0: any
+	// MinLength is how long the chunk must be already. A shorter one is not padded with zeros: it may have lost data.
+	MinLength int64          `cbor:"8,keyasint,omitempty"`
+	IfVersion *chain.Version `cbor:"9,keyasint,omitempty"` // see chain.Write
 }
 
 // Wrote answers it.
@@ -53,6 +67,7 @@ type Wrote struct {
 	chain.Answer
 	NoSpace bool `cbor:"9,keyasint,omitempty"`  // a disk of the chain is full
 	Lost    bool `cbor:"10,keyasint,omitempty"` // the chunk's data are damaged, and the write needs them
+	Short   bool `cbor:"11,keyasint,omitempty"` // the chunk is shorter than Writing.MinLength
 }
 
 // Reading is a client's read.
@@ -62,6 +77,8 @@ type Reading struct {
 	Chunk   chain.ChunkID `cbor:"3,keyasint"`
 	Offset  int64         `cbor:"4,keyasint,omitempty"`
 	Bytes   int           `cbor:"5,keyasint"`
+
+	FileSystem uint64 `cbor:"6,keyasint,omitempty"` // that the sender means; 0: any
 }
 
 // Shown answers it. There are fewer data than asked for where the chunk ends.
@@ -81,6 +98,8 @@ type Passed struct {
 type Purging struct {
 	Chain  uint32        `cbor:"1,keyasint,omitempty"`
 	Inodes []names.Inode `cbor:"2,keyasint"`
+
+	FileSystem uint64 `cbor:"3,keyasint,omitempty"` // that the sender means; 0: any
 }
 
 // Pulse is how a storage server is, several times in every lease.
@@ -88,27 +107,40 @@ type Pulse struct {
 	Server  uint16         `cbor:"1,keyasint"`
 	Disks   []Room         `cbor:"2,keyasint"`
 	Reports []fleet.Report `cbor:"3,keyasint"`
+
+	FileSystem uint64      `cbor:"4,keyasint,omitempty"` // that the sender means; 0: any
+	Level      uint16      `cbor:"5,keyasint,omitempty"` // highest feature level that the server supports
+	DiskLevel  uint16      `cbor:"6,keyasint,omitempty"` // highest one that its disks have been used at
+	Inode      names.Inode `cbor:"7,keyasint,omitempty"` // highest that they have stored chunks of
 }
 
-// Room is a disk's space in bytes.
+// Room is a disk's state. Space is in bytes.
 type Room struct {
 	Free uint64 `cbor:"1,keyasint,omitempty"`
 	Full bool   `cbor:"2,keyasint,omitempty"` // no more data are to be written
 	Bad  string `cbor:"3,keyasint,omitempty"` // why the disk can't be used
+
+	Disk        uint64 `cbor:"4,keyasint,omitempty"` // its number
+	Mark        uint64 `cbor:"5,keyasint,omitempty"` // its watermark: how many changes are durable
+	Quarantined int64  `cbor:"6,keyasint,omitempty"` // space of chunks that a resync has displaced
+	Warning     string `cbor:"7,keyasint,omitempty"` // why it is being refilled
 }
 
 // Heard answers it.
 type Heard struct {
-	Time   int64            `cbor:"1,keyasint"`           // the masters', in microseconds
-	Same   []fleet.TargetID `cbor:"2,keyasint,omitempty"` // these may go on in the version of the chain that they know
-	Chains []fleet.Chain    `cbor:"3,keyasint,omitempty"` // and these in another one: the report's target is a member
-	Full   []uint32         `cbor:"4,keyasint,omitempty"` // chains with a full disk
+	Time   int64             `cbor:"1,keyasint"`           // the masters', in microseconds
+	Same   []fleet.TargetID  `cbor:"2,keyasint,omitempty"` // these may go on in the version of the chain that they know
+	Chains []fleet.Chain     `cbor:"3,keyasint,omitempty"` // and these in another one: the report's target is a member
+	Full   []uint32          `cbor:"4,keyasint,omitempty"` // chains with a full disk
+	Marks  map[uint64]uint64 `cbor:"5,keyasint,omitempty"` // by disk: watermarks that are higher than the reported ones
 }
 
 // Since asks for what has changed in the fleet after a revision.
 type Since struct {
 	Rev    uint64 `cbor:"1,keyasint,omitempty"`
 	WaitMs int64  `cbor:"2,keyasint,omitempty"` // for a change; 0: answer at once, with all that was agreed on before
+
+	FileSystem uint64 `cbor:"3,keyasint,omitempty"` // that the sender means; 0: any
 }
 
 // Status is how the file system is, as the master that leads sees it.
@@ -120,6 +152,12 @@ type Status struct {
 	Sessions int         `cbor:"5,keyasint,omitempty"`
 	Removed  int         `cbor:"6,keyasint,omitempty"` // files and directories whose space is to be given back
 	Waits    string      `cbor:"7,keyasint,omitempty"` // why there are no chains yet
+
+	Unconfirmed  []fleet.TargetID       `cbor:"8,keyasint,omitempty"`  // serving, and not heard from lately
+	Corrupt      map[fleet.TargetID]int `cbor:"9,keyasint,omitempty"`  // chunks
+	UpgradeWaits []uint16               `cbor:"10,keyasint,omitempty"` // servers that keep the feature level from rising
+	Deferred     int                    `cbor:"11,keyasint,omitempty"` // removed files whose space waits for an unavailable chain
+	Checked      CheckSummary           `cbor:"12,keyasint,omitzero"`  // the last comparison of the namespace with the disks
 }
 
 // Seen is what a server has said of itself.
@@ -127,3 +165,6 @@ type Seen struct {
 	AgoMs int64  `cbor:"1,keyasint"` // negative: never
 	Disks []Room `cbor:"2,keyasint,omitempty"`
 }
+
+// ErrForeign refuses a request with the ID of another file system.
+var ErrForeign = Refused(NotReady, "this address belongs to another file system")

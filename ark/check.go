@@ -1,0 +1,147 @@
+package ark
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"gopherwood/internal/ark/wire"
+)
+
+// CheckOptions says what [Client.Check] does. The zero value reads every replica, and deletes nothing.
+type CheckOptions struct {
+	// Quick compares the namespace with the disks' chunk tables, and reads no data.
+	Quick bool
+	// Salvage turns orphaned chunks into files in /lost+found, and puts quarantined chunks back where a file's own are
+	// lost or older. Their contents may not be the last that were written.
+	Salvage bool
+	// DeleteOrphans ends the quarantine of orphaned chunks, and of displaced chunks of healthy files.
+	DeleteOrphans bool
+	// Progress, if not nil, is called several times a second.
+	Progress func(CheckSummary)
+}
+
+// PromoteOptions says what [Client.Promote] does. The zero value changes nothing.
+type PromoteOptions struct {
+	Apply bool
+}
+
+// Report is the result of [Client.Check] or [Client.Promote]. It lists up to 100,000 files and as many orphans.
+type Report struct {
+	CheckSummary
+	Files      []FileProblem `json:"files"`
+	Orphans    []Orphan      `json:"orphans"`
+	Promotions []Promotion   `json:"promotions,omitempty"`
+}
+
+// CheckSummary is the totals of a check.
+type CheckSummary struct {
+	Finished          time.Time `json:"finished"`
+	CheckedFiles      int64     `json:"checked_files"`
+	CheckedChunks     int64     `json:"checked_chunks"` // each replica counts
+	CheckedBytes      int64     `json:"checked_bytes"`
+	AffectedFiles     int64     `json:"affected_files"`  // with any problem
+	DamagedFiles      int64     `json:"damaged_files"`   // with missing or corrupt data
+	AbsentReplicas    int64     `json:"absent_replicas"` // of chains: not serving, so not checked
+	RepairedChunks    int64     `json:"repaired_chunks"`
+	SalvagedChunks    int64     `json:"salvaged_chunks"`
+	DeletedChunks     int64     `json:"deleted_chunks"`
+	OrphanedChunks    int64     `json:"orphaned_chunks"` // that belong to no file
+	OrphanedBytes     int64     `json:"orphaned_bytes"`
+	OrphansExpire     time.Time `json:"orphans_expire,omitzero"` // then they are deleted
+	QuarantinedChunks int64     `json:"quarantined_chunks"`      // that resyncs have displaced
+}
+
+// FileProblem is the worst that is wrong with a file.
+type FileProblem struct {
+	Path string `json:"path"`
+	// Problem is, from worst to least: "missing" (no serving replica has some written data), "corrupt" (none has them
+	// intact), "unavailable" (no replica is serving), "outdated" (it may lack writes that were made in place), or
+	// "degraded" (it is readable, but a replica is corrupt).
+	Problem string `json:"problem"`
+	Offset  int64  `json:"offset"` // of the first chunk with that problem
+	Chunks  int64  `json:"chunks"`
+}
+
+// Orphan is the chunks of a file that the metadata don't have, usually because it is newer than a restored backup.
+type Orphan struct {
+	Inode   uint64    `json:"inode"`
+	Chunks  int64     `json:"chunks"`
+	Bytes   int64     `json:"bytes"`
+	Written time.Time `json:"written"`
+}
+
+// Promotion is how an unavailable chain can go on.
+type Promotion struct {
+	Chain    uint32   `json:"chain"`
+	Server   uint16   `json:"server"` // with the newest remaining replica; 0: none of the chain's disks is running
+	Disk     int      `json:"disk"`
+	WaitsFor []uint16 `json:"waits_for"` // servers whose original disks would let it go on without loss
+	Applied  bool     `json:"applied"`
+}
+
+// Check compares all files with the disks while the file system is in use, and repairs corrupt replicas. It runs on the
+// metadata leader, for as long as it takes or until ctx ends.
+func (c *Client) Check(ctx context.Context, o CheckOptions) (*Report, error) {
+	return c.check(ctx, &wire.CheckRequest{Verify: !o.Quick, Salvage: o.Salvage, DeleteOrphans: o.DeleteOrphans}, o.Progress)
+}
+
+// Promote is for chains whose current replicas are lost for good. It reports the files that would lose data if each
+// went on from its newest remaining replica, and with o.Apply makes them do so.
+func (c *Client) Promote(ctx context.Context, o PromoteOptions) (*Report, error) {
+	return c.check(ctx, &wire.CheckRequest{Promote: true, Apply: o.Apply}, nil)
+}
+
+func (c *Client) check(ctx context.Context, q *wire.CheckRequest, progress func(CheckSummary)) (*Report, error) {
+	for q.ID = rand.Uint64(); ; {
+		r := &wire.CheckReport{}
+		one, cancel := c.within(ctx)
+		err := c.chart.Lead(one, wire.Check, q, r)
+		cancel()
+		if refusal, ok := errors.AsType[*wire.Refusal](err); ok && refusal.Code == wire.Unknown {
+			return nil, errors.New("this needs all servers upgraded, and a metadata server runs an earlier version")
+		}
+		if err != nil {
+			return nil, err
+		}
+		if r.Summary.AtMs != 0 {
+			return reportOf(r), nil
+		}
+		if progress != nil {
+			progress(summaryOf(r.Summary))
+		}
+	}
+}
+
+func reportOf(w *wire.CheckReport) *Report {
+	r := &Report{CheckSummary: summaryOf(w.Summary), Files: []FileProblem{}, Orphans: []Orphan{}}
+	for _, f := range w.Files {
+		r.Files = append(r.Files, FileProblem{f.Path, f.Problem.String(), f.Offset, f.Chunks})
+	}
+	for _, o := range w.Orphans {
+		r.Orphans = append(r.Orphans, Orphan{uint64(o.Inode), o.Chunks, o.Bytes, time.UnixMicro(o.At)})
+	}
+	for _, p := range w.Promotions {
+		one := Promotion{Chain: p.Chain, Server: p.Source.Slot().Server(), Disk: int(p.Source.Slot().Disk()), Applied: p.Applied}
+		for _, t := range p.Awaited {
+			one.WaitsFor = append(one.WaitsFor, t.Slot().Server())
+		}
+		r.Promotions = append(r.Promotions, one)
+	}
+	return r
+}
+
+func summaryOf(w wire.CheckSummary) CheckSummary {
+	at := func(ms int64) (t time.Time) {
+		if ms != 0 {
+			t = time.UnixMilli(ms)
+		}
+		return t
+	}
+	return CheckSummary{
+		Finished: at(w.AtMs), CheckedFiles: w.Files, CheckedChunks: w.Chunks, CheckedBytes: w.Bytes, AffectedFiles: w.Affected, DamagedFiles: w.Damaged,
+		AbsentReplicas: w.Unchecked, RepairedChunks: w.Repaired, SalvagedChunks: w.Salvaged, DeletedChunks: w.Deleted,
+		OrphanedChunks: w.OrphanChunks, OrphanedBytes: w.OrphanBytes, OrphansExpire: at(w.OrphansUntilMs), QuarantinedChunks: w.Quarantined,
+	}
+}

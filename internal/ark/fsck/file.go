@@ -1,0 +1,163 @@
+package fsck
+
+import (
+	"context"
+
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+)
+
+// file is the check of one file.
+type file struct {
+	*names.Attr
+	scan   *scan
+	batch  *batch
+	chunks map[place]*chunk
+	worst  wire.FileProblem
+}
+
+func (f *file) size() int64 { return int64(f.Layout.ChunkBytes) }
+
+// count is how many chunks the file's length spans.
+func (f *file) count() int64 { return (f.Length + f.size() - 1) / f.size() }
+
+func (f *file) place(index int64) place {
+	table := f.scan.Fleet.Tables[f.Layout.Table].Chains
+	return place{table[f.Layout.Chain(uint64(index), len(table))], uint32(index)}
+}
+
+// need is how long a chunk must be.
+func (f *file) need(at place) int64 {
+	start := int64(at.index) * f.size()
+	return max(0, f.scan.Written.End(f.ID, names.Range{Start: start, End: start + f.size()})-start)
+}
+
+func (f *file) present(at place) bool { return f.chunks[at] != nil && len(f.chunks[at].replicas) > 0 }
+
+// examined says whether a chain is part of this check.
+func (f *file) examined(at place) bool {
+	_, ok := f.scan.Sources[at.chain]
+	return ok || f.scan.Sources == nil
+}
+
+func (f *file) note(p wire.Problem, at place) {
+	switch offset := int64(at.index) * f.size(); {
+	case p > f.worst.Problem:
+		f.worst = wire.FileProblem{Problem: p, Offset: offset, Chunks: 1}
+	case p == f.worst.Problem:
+		f.worst.Offset = min(f.worst.Offset, offset)
+		f.worst.Chunks++
+	}
+}
+
+// record has the first bytes of a chunk recorded as written.
+func (f *file) record(at place, n int64) {
+	start := int64(at.index) * f.size()
+	f.scan.seen = append(f.scan.seen, wire.FileRange{Inode: f.ID, Cuts: f.Cuts, Range: names.Range{Start: start, End: start + n}})
+}
+
+func (f *file) check(ctx context.Context) error {
+	found := false
+	for at, c := range f.chunks {
+		if at != f.place(int64(at.index)) {
+			continue
+		}
+		if err := f.salvage(ctx, at, c); err != nil {
+			return err
+		}
+		if len(c.replicas) == 0 {
+			continue
+		}
+		found = true
+		f.note(f.judge(at, c), at)
+		if n := c.newest().Length; n > f.need(at) && f.scan.Sources == nil {
+			f.record(at, n)
+		}
+	}
+	f.findGaps()
+	if !f.Sealed {
+		f.checkUnrecorded(found)
+	}
+	if f.worst.Problem != 0 {
+		f.scan.problems[f.ID] = f.worst
+	}
+	f.releaseQuarantined()
+	return nil
+}
+
+// judge returns the problem of a chunk on a chain that has answered; 0 if it has none.
+func (f *file) judge(at place, c *chunk) wire.Problem {
+	need, good, corrupt := f.need(at), 0, 0
+	for _, r := range c.replicas {
+		switch {
+		case r.Corrupt:
+			corrupt++
+		case max(r.Length, r.Pending) >= need:
+			good++
+		}
+	}
+	switch {
+	case good == 0 && corrupt > 0:
+		return wire.Corrupt
+	case good == 0:
+		return wire.Missing
+	case corrupt > 0, need > 0 && good < f.batch.replicas[at.chain]:
+		return wire.Degraded
+	}
+	return 0
+}
+
+// findGaps looks for written ranges without a chunk.
+func (f *file) findGaps() {
+	gaps := 0
+	for r := range f.scan.Written.Within(f.ID, names.Range{End: f.size() << 32}) {
+		for i := r.Start / f.size(); i*f.size() < r.End && gaps < maxGaps; i++ {
+			at := f.place(i)
+			if f.present(at) || !f.examined(at) {
+				continue
+			}
+			if gaps++; f.batch.replicas[at.chain] == 0 {
+				f.note(wire.Unavailable, at)
+			} else {
+				f.note(wire.Missing, at)
+			}
+		}
+	}
+}
+
+// checkUnrecorded looks at what the record of written ranges can't tell: writes in place, and those of clients that
+// reported none.
+func (f *file) checkUnrecorded(found bool) {
+	s := f.scan
+	for i := range min(f.count(), int64(f.Layout.Stripe)) {
+		switch at := f.place(i); {
+		case !f.examined(at):
+		case f.batch.replicas[at.chain] == 0:
+			if f.need(at) == 0 {
+				f.note(wire.Unavailable, at)
+			}
+		case s.Sources != nil && (f.Open > 0 || (f.Changed+clockSkew.Milliseconds())*1000 >= f.batch.servedAt[at.chain]):
+			f.note(wire.Outdated, at)
+			if f.ID.Legacy() {
+				f.assumeWritten(i)
+			}
+		}
+	}
+	if s.Sources == nil && !found && f.Length > 0 && f.worst.Problem == 0 { // even a sparse file has some data
+		f.note(wire.Missing, f.place(f.count()-1))
+	}
+}
+
+// assumeWritten treats what a promoted replica lacks of a file as lost, where it can't be told from a hole because the
+// chain has been unavailable since before the upgrade.
+func (f *file) assumeWritten(first int64) {
+	for i := first; i < min(f.count(), maxGaps); i += int64(f.Layout.Stripe) {
+		at, n := f.place(i), min(f.size(), f.Length-i*f.size())
+		if f.need(at) > 0 || f.present(at) && f.chunks[at].newest().Length >= n {
+			continue
+		}
+		if f.note(wire.Missing, at); f.scan.Apply {
+			f.record(at, n)
+		}
+	}
+}

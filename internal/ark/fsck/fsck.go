@@ -1,0 +1,154 @@
+// Package fsck compares the namespace with the chunks on the disks, while the file system is in use.
+//
+// The namespace is a view from before the disks are asked. So a range that it has as written must be on every serving
+// replica, unless the file was removed since, and a chunk of an inode that it has passed and does not have is an orphan.
+// Files are compared in batches, in the order of their inode numbers, which is also the order of chunks on a disk.
+//
+// A check also records the written ranges that it sees, for files whose writers did not report them, and empties the
+// quarantine of what is certainly garbage.
+package fsck
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+)
+
+// Cluster is the running file system.
+type Cluster interface {
+	// Call sends a request to the server of a target; see wire.Link.Call.
+	Call(ctx context.Context, t fleet.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error)
+	// Purge has a chain remove all chunks of files.
+	Purge(ctx context.Context, chain uint32, files []names.Inode) error
+	// Do has the metadata servers carry out a command.
+	Do(ctx context.Context, c *wire.Command) error
+	// Now is the present topology.
+	Now() fleet.Fleet
+	// Named says whether a file still has a name.
+	Named(names.Inode) bool
+}
+
+// View is the metadata at one moment.
+type View struct {
+	Fleet      fleet.Fleet
+	Names      *names.Tree
+	Written    names.Written
+	ChunkBytes uint32 // of new files
+}
+
+// Options says what a check does besides comparing.
+type Options struct {
+	Verify        bool  // read every replica
+	Salvage       bool  // put quarantined chunks back where they are better than the chain's, and orphans into /lost+found
+	DeleteOrphans bool  // all, and the quarantined chunks of files without a problem
+	ExpiredBefore int64 // orphans that were last written before this time, in microseconds, are deleted
+
+	// Sources, if not nil, limits the check to these chains, as they would be with one replica each; 0: none.
+	Sources map[uint32]fleet.TargetID
+	Apply   bool // those are about to be promoted
+
+	Progress func(wire.CheckSummary) // may be nil
+}
+
+// scan is one check.
+type scan struct {
+	View
+	Options
+	cluster  Cluster
+	problems map[names.Inode]wire.FileProblem
+	seen     []wire.FileRange                  // to be recorded as written
+	garbage  map[fleet.TargetID][]chain.Listed // to be released from the quarantine
+
+	mu        sync.Mutex // while targets are asked: what follows, and the batch
+	report    wire.CheckReport
+	unchecked map[fleet.TargetID]bool
+}
+
+// Run checks all files.
+func Run(ctx context.Context, c Cluster, v View, o Options) (wire.CheckReport, error) {
+	s := &scan{
+		View: v, Options: o, cluster: c, problems: make(map[names.Inode]wire.FileProblem),
+		garbage: make(map[fleet.TargetID][]chain.Listed), unchecked: make(map[fleet.TargetID]bool),
+	}
+	tree := names.RecoveryOf(v.Names)
+	for from := names.Inode(0); from <= tree.Last(); {
+		var files []*names.Attr
+		to, chunks := tree.Last()+1, int64(0)
+		for a := range tree.Files(from) {
+			if chunks >= batchChunks {
+				to = a.ID
+				break
+			}
+			files, chunks = append(files, a), chunks+1+a.Length/int64(a.Layout.ChunkBytes)
+		}
+		if err := s.compare(ctx, files, from, to); err != nil {
+			return wire.CheckReport{}, err
+		}
+		from = to
+	}
+	s.name()
+	s.report.Summary.Unchecked, s.report.Summary.AtMs = int64(len(s.unchecked)), time.Now().UnixMilli()
+	return s.report, nil
+}
+
+// compare checks the files, and finds the orphans, in a range of inode numbers.
+func (s *scan) compare(ctx context.Context, files []*names.Attr, from, to names.Inode) error {
+	b, err := s.collect(ctx, from, to)
+	if err != nil {
+		return err
+	}
+	for _, a := range files {
+		if a.Names > 0 {
+			s.report.Summary.Files++
+			f := &file{scan: s, batch: b, Attr: a, chunks: b.inodes[a.ID]}
+			if err := f.check(ctx); err != nil {
+				return err
+			}
+		}
+		delete(b.inodes, a.ID)
+	}
+	for some := range slices.Chunk(s.seen, wire.MaxRanges) {
+		if err := s.cluster.Do(ctx, &wire.Command{Do: wire.NoteWritten, Files: some}); err != nil {
+			return err
+		}
+	}
+	if s.seen = nil; s.Sources != nil {
+		return nil
+	}
+	if err := s.orphans(ctx, b); err != nil {
+		return err
+	}
+	s.release(ctx)
+	return nil
+}
+
+// name puts the paths of the affected files into the report.
+func (s *scan) name() {
+	if len(s.problems) == 0 {
+		return
+	}
+	r, bytes := &s.report, 0
+	affected := func(id names.Inode) bool { return s.problems[id].Problem != 0 && s.cluster.Named(id) }
+	for id, path := range names.RecoveryOf(s.Names).Paths(affected) {
+		p := s.problems[id]
+		p.Path = path
+		if r.Summary.Affected++; p.Problem >= wire.Corrupt {
+			r.Summary.Damaged++
+		}
+		if bytes += len(path); len(r.Files) < maxListed && bytes <= maxPathBytes {
+			r.Files = append(r.Files, p)
+		}
+	}
+}
+
+func (s *scan) call(ctx context.Context, t fleet.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTime)
+	defer cancel()
+	return s.cluster.Call(ctx, t, k, v, data, answer, into)
+}

@@ -1,0 +1,152 @@
+package fsck
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+)
+
+// batch is what the disks have of a range of inodes.
+type batch struct {
+	inodes   map[names.Inode]map[place]*chunk
+	replicas map[uint32]int   // by chain: how many have listed their chunks
+	servedAt map[uint32]int64 // by chain: see wire.Inventory
+}
+
+// place is a chunk of a file on a chain.
+type place struct{ chain, index uint32 }
+
+// chunk is what a chain's replicas have of it.
+type chunk struct {
+	replicas    []chain.Listed
+	quarantined []displaced
+}
+
+type displaced struct {
+	chain.Listed
+	target fleet.TargetID
+}
+
+// newest is the replica with the latest version, the longest of several; zero if there is none.
+func (c *chunk) newest() (l chain.Listed) {
+	for i, r := range c.replicas {
+		if i == 0 || cmp.Or(r.Version.Compare(l.Version), cmp.Compare(r.Length, l.Length)) > 0 {
+			l = r
+		}
+	}
+	return l
+}
+
+// collect asks the serving replicas, or the sources of a promotion.
+func (s *scan) collect(ctx context.Context, from, to names.Inode) (*batch, error) {
+	b := &batch{make(map[names.Inode]map[place]*chunk), make(map[uint32]int), make(map[uint32]int64)}
+	var g errgroup.Group
+	g.SetLimit(listsAtOnce)
+	for _, c := range s.Fleet.Chains {
+		for _, m := range c.Members {
+			if s.Sources != nil && s.Sources[c.ID] != m.Target {
+				continue
+			}
+			g.Go(func() error {
+				all, err := s.list(ctx, &wire.ListRequest{Target: m.Target, From: wire.Chunks(from), To: wire.Chunks(to), Verify: s.Verify})
+				s.mu.Lock()
+				defer s.mu.Unlock()
+				switch {
+				case err == nil:
+					s.report.Summary.Quarantined += b.add(m.Target, all)
+				case s.Sources != nil:
+					return fmt.Errorf("server %d did not list chain %d, so nothing was promoted; try again: %w", m.Target.Slot().Server(), c.ID, err)
+				default:
+					s.unchecked[m.Target] = true
+				}
+				return nil
+			})
+		}
+	}
+	return b, cmp.Or(g.Wait(), ctx.Err())
+}
+
+// add takes in a target's chunks, and returns how many of them are quarantined.
+func (b *batch) add(t fleet.TargetID, all *wire.Inventory) (quarantined int64) {
+	b.replicas[t.Chain()]++
+	b.servedAt[t.Chain()] = all.ServedAt
+	for _, l := range all.Chunks {
+		if len(l.Chunk) != wire.ChunkIDBytes {
+			continue
+		}
+		id, index := wire.SplitChunkID(l.Chunk)
+		at := place{t.Chain(), index}
+		if b.inodes[id] == nil {
+			b.inodes[id] = make(map[place]*chunk)
+		}
+		if b.inodes[id][at] == nil {
+			b.inodes[id][at] = &chunk{}
+		}
+		if c := b.inodes[id][at]; l.Quarantined != 0 {
+			c.quarantined = append(c.quarantined, displaced{l, t})
+			quarantined++
+		} else {
+			c.replicas = append(c.replicas, l)
+		}
+	}
+	return quarantined
+}
+
+// list gets all pages of a target's inventory.
+func (s *scan) list(ctx context.Context, q *wire.ListRequest) (*wire.Inventory, error) {
+	all := &wire.Inventory{}
+	for q.From != "" {
+		page, err := s.page(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		all.Chunks, all.ServedAt, q.From = append(all.Chunks, page.Chunks...), page.ServedAt, page.Next
+		s.count(page)
+	}
+	return all, nil
+}
+
+var errNotServing = errors.New("the replica is not serving")
+
+func (s *scan) page(ctx context.Context, q *wire.ListRequest) (page *wire.Inventory, err error) {
+	for range listTries {
+		if m, _ := s.cluster.Now().Chains[q.Target.Chain()].Member(q.Target); m.State != fleet.Serving && s.Sources == nil {
+			break
+		}
+		page = &wire.Inventory{}
+		if _, err = s.call(ctx, q.Target, wire.List, q, nil, page, nil); err == nil && (page.Current || s.Sources != nil) {
+			return page, nil
+		}
+		select {
+		case <-time.After(listPause):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return nil, cmp.Or(err, errNotServing)
+}
+
+func (s *scan) count(page *wire.Inventory) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	total := &s.report.Summary
+	total.Repaired += int64(page.Repaired)
+	for _, l := range page.Chunks {
+		if l.Quarantined == 0 {
+			total.Chunks++
+			total.Bytes += l.Length
+		}
+	}
+	if s.Progress != nil {
+		s.Progress(*total)
+	}
+}

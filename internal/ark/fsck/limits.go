@@ -1,0 +1,17 @@
+package fsck
+
+import "time"
+
+const (
+	batchChunks = 50_000 // of files that are compared at a time, by their lengths
+	listsAtOnce = 16     // targets that are asked at a time
+	listTries   = 8      // to get a page from a target that is between two leases
+	listPause   = 100 * time.Millisecond
+	callTime    = time.Minute      // for one request to a storage server
+	clockSkew   = 10 * time.Second // by which the time of chunks may be ahead of that of files
+
+	maxGaps      = 1 << 20  // absent chunks of one file that are looked at
+	maxListed    = 100_000  // files, and orphaned inodes, that a report names; it counts all
+	maxPathBytes = 32 << 20 // of those files together
+	inodesAtOnce = 1000     // in a request that deletes or adopts orphans
+)

@@ -1,0 +1,90 @@
+package fsck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+)
+
+// orphans reports, deletes or adopts the chunks that are left in a batch when its files have been checked.
+func (s *scan) orphans(ctx context.Context, b *batch) error {
+	purge, total := make(map[uint32][]names.Inode), &s.report.Summary
+	var adopt []names.Attr
+	for _, id := range slices.Sorted(maps.Keys(b.inodes)) {
+		chunks := b.inodes[id]
+		if s.inEpoch(id) || s.DeleteOrphans { // the file was deleted while that replica was away
+			s.discard(chunks)
+		}
+		maps.DeleteFunc(chunks, func(_ place, c *chunk) bool { return len(c.replicas) == 0 })
+		o, chains := wire.Orphan{Inode: id, Chunks: int64(len(chunks))}, make(map[uint32]bool)
+		for at, c := range chunks {
+			l := c.newest()
+			o.Bytes, o.At, chains[at.chain] = o.Bytes+l.Length, max(o.At, l.At), true
+		}
+		if o.Chunks == 0 {
+			continue
+		}
+		if s.Salvage {
+			if len(b.replicas) < len(s.Fleet.Chains) {
+				return errors.New("some chains are unavailable, so salvaged files could be incomplete: start their servers, or see gopherwood ark promote")
+			}
+			if a, ok := s.rebuild(o, chunks); ok {
+				adopt, total.Salvaged = append(adopt, a), total.Salvaged+o.Chunks
+				continue
+			}
+		}
+		if s.DeleteOrphans || o.At < s.ExpiredBefore {
+			for c := range chains {
+				purge[c] = append(purge[c], id)
+			}
+			total.Deleted += o.Chunks
+			continue
+		}
+		total.OrphanChunks, total.OrphanBytes = total.OrphanChunks+o.Chunks, total.OrphanBytes+o.Bytes
+		if len(s.report.Orphans) < maxListed {
+			s.report.Orphans = append(s.report.Orphans, o)
+		}
+	}
+	return s.dispose(ctx, adopt, purge)
+}
+
+func (s *scan) dispose(ctx context.Context, adopt []names.Attr, purge map[uint32][]names.Inode) (err error) {
+	for some := range slices.Chunk(adopt, inodesAtOnce) {
+		if err := s.cluster.Do(ctx, &wire.Command{Do: wire.Adopt, Orphans: some}); err != nil {
+			return fmt.Errorf("salvage orphaned chunks: %w", err)
+		}
+	}
+	for c, ids := range purge {
+		for some := range slices.Chunk(ids, inodesAtOnce) {
+			if failed := s.cluster.Purge(ctx, c, some); failed != nil {
+				err = fmt.Errorf("not all orphaned chunks were deleted: %w", failed)
+			}
+		}
+	}
+	return err
+}
+
+// rebuild finds the length of an orphaned file, and the widest layout that has its chunks where they are.
+func (s *scan) rebuild(o wire.Orphan, chunks map[place]*chunk) (names.Attr, bool) {
+	a := names.Attr{ID: o.Inode, Modified: o.At / 1000}
+	places := slices.Collect(maps.Keys(chunks))
+	for at, c := range chunks {
+		a.Length = max(a.Length, int64(at.index)*int64(s.ChunkBytes)+max(c.newest().Length, c.newest().Pending))
+	}
+	for table, t := range s.Fleet.Tables {
+		n, position := len(t.Chains), slices.Index(t.Chains, places[0].chain)
+		for stripe := uint32(min(n, names.MaxStripe)); position >= 0 && stripe > 0; stripe-- {
+			first := (position + n - int(places[0].index%stripe)) % n
+			a.Layout = names.Layout{Table: uint32(table), ChunkBytes: s.ChunkBytes, First: uint32(first), Stripe: stripe}
+			if !slices.ContainsFunc(places, func(at place) bool { return t.Chains[a.Layout.Chain(uint64(at.index), n)] != at.chain }) {
+				return a, true
+			}
+		}
+	}
+	return a, false
+}

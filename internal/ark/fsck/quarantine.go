@@ -1,0 +1,109 @@
+package fsck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/ark/wire"
+)
+
+// salvageClient is the client number of writes that put quarantined chunks back. No session or disk has it.
+const salvageClient = 1 << 63
+
+// best is the newest intact version in quarantine.
+func (c *chunk) best() (d displaced, ok bool) {
+	for _, q := range c.quarantined {
+		if !q.Corrupt && (!ok || q.Version.Compare(d.Version) > 0) {
+			d, ok = q, true
+		}
+	}
+	return d, ok
+}
+
+// immutable says whether the file has only ever had one content. A restore may have forgotten that it was edited.
+func (f *file) immutable() bool { return f.Sealed && f.scan.inEpoch(f.ID) }
+
+// inEpoch says whether an inode was made since the last restore, so that the metadata know its whole history.
+func (s *scan) inEpoch(id names.Inode) bool { return uint64(id) > s.Fleet.Epoch<<names.EpochShift }
+
+// salvage puts a quarantined version back if the chain's is lost or older. That needs the operator's consent unless the
+// file is immutable: the version may not be the last one.
+func (f *file) salvage(ctx context.Context, at place, c *chunk) error {
+	s := f.scan
+	q, ok := c.best()
+	if !ok || s.Sources != nil {
+		return nil
+	}
+	have := c.newest().Version
+	lost, older := f.judge(at, c) >= wire.Corrupt, have.Compare(q.Version) < 0
+	if !lost && (!older || f.immutable()) {
+		return nil
+	}
+	if !s.Salvage && !(f.immutable() && q.Length >= f.need(at)) {
+		f.note(wire.Outdated, at)
+		return nil
+	}
+	if err := s.putBack(ctx, q, have); err != nil {
+		if s.Salvage {
+			return fmt.Errorf("salvage a chunk on chain %d: %w; run the command again", at.chain, err)
+		}
+		return nil // the next check tries again
+	}
+	s.report.Summary.Salvaged++
+	c.replicas = slices.Repeat([]chain.Listed{q.Listed}, f.batch.replicas[at.chain])
+	return nil
+}
+
+// putBack writes a quarantined version through its chain, if the chunk still has the version that the check saw.
+func (s *scan) putBack(ctx context.Context, q displaced, have chain.Version) error {
+	data, got := make([]byte, q.Length), &wire.Fetched{}
+	if _, err := s.call(ctx, q.target, wire.Fetch, &wire.FetchRequest{Target: q.target, Chunk: q.Chunk, Version: q.Version, Bytes: len(data)}, nil, got, data); err != nil {
+		return err
+	}
+	if !got.OK || got.Sum != sum.Of(data) {
+		return errors.New("the quarantined copy is corrupt")
+	}
+	c, now, wrote := s.cluster.Now().Chains[q.target.Chain()], time.Now().UnixMicro(), &wire.Wrote{}
+	_, err := s.call(ctx, c.Head(), wire.Write, &wire.Writing{
+		Request: chain.Request{Client: salvageClient, Seq: uint64(now), Born: now}, Chain: c.ID, Version: c.Version, Chunk: q.Chunk,
+		Change: chain.Change{Whole: true}, Sum: got.Sum, FileSystem: s.Fleet.ID, IfVersion: &have,
+	}, data, wrote, nil)
+	if err == nil && (wrote.Outcome != chain.OK || wrote.NoSpace) {
+		err = errors.New("the chain is full or takes no writes, or the chunk has just been written")
+	}
+	return err
+}
+
+// releaseQuarantined gives up the quarantined chunks of a healthy file, if they can't differ from the chain's or the
+// operator wants that.
+func (f *file) releaseQuarantined() {
+	if f.worst.Problem == 0 && (f.immutable() || f.scan.DeleteOrphans) {
+		f.scan.discard(f.chunks)
+	}
+}
+
+func (s *scan) discard(chunks map[place]*chunk) {
+	for _, c := range chunks {
+		for _, q := range c.quarantined {
+			s.garbage[q.target] = append(s.garbage[q.target], q.Listed)
+		}
+	}
+}
+
+// release has what was discarded deleted. What fails is found again by the next check.
+func (s *scan) release(ctx context.Context) {
+	for t, all := range s.garbage {
+		for some := range slices.Chunk(all, wire.MaxRanges) {
+			if _, err := s.call(ctx, t, wire.Release, &wire.ReleaseRequest{Target: t, Chunks: some}, nil, nil, nil); err == nil {
+				s.report.Summary.Quarantined -= int64(len(some))
+			}
+		}
+	}
+	clear(s.garbage)
+}

@@ -1,0 +1,63 @@
+package masters
+
+import (
+	"time"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/wire"
+)
+
+// ensemble identifies the replica's, which never changes while it runs.
+type ensemble struct {
+	id      uint64
+	rebuilt bool
+}
+
+// ensemble returns nil before there is one.
+func (m *Master) ensemble() *ensemble {
+	if m.known.Load() == nil {
+		if s := m.r.Status(); s.Ensemble != 0 {
+			m.known.Store(&ensemble{s.Ensemble, s.Rebuilt})
+		}
+	}
+	return m.known.Load()
+}
+
+// restored says whether a state has come from a backup and has no new epoch yet.
+func (e *ensemble) restored(v *value) bool {
+	return v.lineage.Ensemble != e.id && (v.lineage.Ensemble != 0 || e.rebuilt)
+}
+
+var errRestored = wire.Refused(wire.NotReady, "the metadata have been restored, and are not yet reconciled with the disks: see gopherwood ark status")
+
+// admit refuses a valid command that must not be logged now.
+func (m *Master) admit(c *wire.Command) error {
+	if len(c.Written) > wire.MaxRanges {
+		return wire.Refused(wire.Invalid, "a command has up to %d written ranges, not %d", wire.MaxRanges, len(c.Written))
+	}
+	e, l := m.ensemble(), m.leads.Load()
+	s := m.state
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	switch {
+	case c.Level > fleet.MaxLevel:
+		return wire.Refused(wire.Unknown, "the request needs feature level %d, and this server supports up to %d: upgrade the servers", c.Level, fleet.MaxLevel)
+	case e == nil:
+		return wire.Refused(wire.NotReady, "the metadata servers have not formed a quorum yet")
+	case e.restored(&s.value) || l != nil && l.rolledBack.Load():
+		return errRestored
+	case c.Level > s.fleet.Level: // this server may only be lagging
+		return wire.Refused(wire.NotReady, "the request needs feature level %d, and the cluster is at %d: upgrade all servers", c.Level, s.fleet.Level)
+	case (c.Do == wire.Draft || c.Do == wire.Create) && time.Since(s.unsettled) < settleTime && !allWritable(&s.fleet):
+		return wire.Refused(wire.NotReady, "chains are failing over") // a file would be confined to the first that are back
+	}
+	return nil
+}
+
+// foreign refuses a request that is meant for another file system.
+func (m *Master) foreign(id uint64) error {
+	if f, _ := m.state.now(); id != 0 && f.ID != 0 && id != f.ID {
+		return wire.ErrForeign
+	}
+	return nil
+}

@@ -1,0 +1,64 @@
+package masters
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/placement"
+	"gopherwood/internal/ark/wire"
+)
+
+// found gives the file system its first chains when all servers are there.
+func (l *leader) found() {
+	f, _ := l.m.state.now()
+	if len(f.Tables) > 0 {
+		return
+	}
+	want := l.m.cfg.Servers
+	l.mu.Lock()
+	l.waits = fmt.Sprintf("%d of the %d servers with disks have come", len(f.Servers), want)
+	there := !slices.ContainsFunc(f.Servers, func(s fleet.Server) bool { return l.seen[s.ID] == nil })
+	l.mu.Unlock()
+	if len(f.Servers) < want || !there {
+		return
+	}
+	l.upgrade()
+	ctx, cancel := context.WithTimeout(l.term.Context(), answerWait)
+	defer cancel()
+	var all [][]fleet.Slot
+	for disk := range fleet.MaxDisks {
+		all = append(all, l.chains(f.Servers, uint8(disk))...)
+	}
+	if _, err := l.call(ctx, &wire.Command{Do: wire.Table, Chains: all}); err == nil {
+		l.m.cfg.Logger.Info("the file system has new chains", "chains", len(all), "copies", l.m.cfg.Copies)
+	}
+}
+
+// chains spreads chains over the disks of all servers that have this place among theirs; nil if there are too few.
+func (l *leader) chains(servers []fleet.Server, disk uint8) (chains [][]fleet.Slot) {
+	var slots []fleet.Slot
+	for _, s := range servers {
+		if int(disk) < len(s.Disks) {
+			slots = append(slots, fleet.SlotOf(s.ID, disk))
+		}
+	}
+	if len(slots) < l.m.cfg.Copies {
+		return nil
+	}
+	t, _, err := placement.New(len(slots), (l.m.cfg.ChainsPerDisk*len(slots)+l.m.cfg.Copies-1)/l.m.cfg.Copies, l.m.cfg.Copies, rand.New(rand.NewPCG(rand.Uint64(), 1)))
+	if err != nil {
+		l.m.cfg.Logger.Error("no chains can be made", "err", err)
+		return nil
+	}
+	for _, c := range t {
+		var one []fleet.Slot
+		for _, d := range c {
+			one = append(one, slots[d])
+		}
+		chains = append(chains, one)
+	}
+	return chains
+}

@@ -1,0 +1,224 @@
+package masters
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/fsck"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+)
+
+// checks compares the namespace with the disks (package fsck), for operators and in the background, one at a time.
+type checks struct {
+	*peers
+	l     *leader
+	queue chan *job
+
+	mu      sync.Mutex // what follows, and the reports of jobs
+	jobs    map[uint64]*job
+	summary wire.CheckSummary
+}
+
+// job is an operator's check.
+type job struct {
+	request wire.CheckRequest
+	ctx     context.Context
+	abandon *time.Timer
+	done    chan struct{}
+	report  wire.CheckReport
+	err     error
+}
+
+func newChecks(l *leader) *checks {
+	return &checks{peers: l.peers, l: l, queue: make(chan *job, maxChecks), jobs: make(map[uint64]*job)}
+}
+
+func (c *checks) last() wire.CheckSummary {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.summary
+}
+
+// poll returns the result of a check, or its progress.
+func (c *checks) poll(q wire.CheckRequest) (*wire.CheckReport, error) {
+	if f, _ := c.state.now(); f.Level < fleet.LevelIntegrity {
+		return nil, wire.Refused(wire.Invalid, "this needs all servers upgraded: gopherwood ark status names those that are not")
+	}
+	if c.l.rolledBack.Load() || c.l.now() <= Times.Evict {
+		return nil, wire.Refused(wire.NotReady, "the leader has not heard from all servers yet")
+	}
+	j, err := c.job(q)
+	if err != nil {
+		return nil, err
+	}
+	select {
+	case <-j.done:
+	case <-time.After(pollWait):
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if j.err != nil && c.l.term.Context().Err() != nil {
+		return nil, wire.Refused(wire.NotLeader, "the leader has changed")
+	}
+	if j.err != nil {
+		return nil, wire.Refused(wire.Invalid, "%v", j.err)
+	}
+	report := j.report
+	return &report, nil
+}
+
+// job returns the job of a request, which it queues if it is new.
+func (c *checks) job(q wire.CheckRequest) (*job, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if j := c.jobs[q.ID]; j != nil {
+		j.abandon.Reset(abandonAfter)
+		return j, nil
+	}
+	if len(c.queue) == maxChecks {
+		return nil, wire.Refused(wire.Invalid, "%d checks are waiting already: try again when they have ended", maxChecks)
+	}
+	ctx, cancel := context.WithCancel(c.l.term.Context())
+	j := &job{request: q, ctx: ctx, done: make(chan struct{}), abandon: time.AfterFunc(abandonAfter, func() {
+		cancel()
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		delete(c.jobs, q.ID)
+	})}
+	c.jobs[q.ID] = j
+	c.queue <- j
+	return j, nil
+}
+
+// trigger changes when something has happened that a background check should look at.
+type trigger struct {
+	rev, unmapped uint64
+	corrupt       int
+	quarantined   int64
+}
+
+func (c *checks) trigger() (t trigger, possible bool) {
+	s := c.l.status()
+	for _, n := range s.Corrupt {
+		t.corrupt += n
+	}
+	for _, seen := range s.Seen {
+		for _, d := range seen.Disks {
+			t.quarantined += d.Quarantined
+		}
+	}
+	c.state.mu.RLock()
+	defer c.state.mu.RUnlock()
+	t.rev, t.unmapped = s.Fleet.Rev, c.state.unmapped
+	return t, s.Fleet.Level >= fleet.LevelIntegrity && s.Waits == ""
+}
+
+func (c *checks) run(ctx context.Context) {
+	var checked trigger
+	var earliest, latest time.Time
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case j := <-c.queue:
+			c.serve(j)
+			continue
+		case <-time.After(checkPause):
+		}
+		began := time.Now()
+		t, possible := c.trigger()
+		if !possible || began.Before(earliest) || t == checked && began.Before(latest) {
+			continue
+		}
+		r, err := c.check(ctx, fsck.Options{})
+		checked, earliest, latest = t, time.Now().Add(checkDuty*time.Since(began)), time.Now().Add(checkEvery)
+		if s := r.Summary; err != nil || s.Affected+s.OrphanChunks+s.Quarantined+s.Unchecked > 0 {
+			latest = time.Now().Add(recheckEvery)
+		}
+	}
+}
+
+func (c *checks) serve(j *job) {
+	defer close(j.done)
+	q := j.request
+	o := fsck.Options{Verify: q.Verify, DeleteOrphans: q.DeleteOrphans, Salvage: q.Salvage, Progress: func(s wire.CheckSummary) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		j.report.Summary = s
+	}}
+	var report wire.CheckReport
+	var err error
+	if q.Promote {
+		o.Apply = q.Apply
+		report, err = c.promote(j.ctx, o)
+	} else {
+		report, err = c.check(j.ctx, o)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	j.report, j.err = report, err
+}
+
+// view is the state as of now, and when the quarantine of orphans began.
+func (c *checks) view() (v fsck.View, orphansSince int64) {
+	s := c.state
+	s.mu.Lock() // taking a view of a tree changes it
+	defer s.mu.Unlock()
+	return fsck.View{Fleet: s.fleet, Names: s.names.View(), Written: s.written.View(), ChunkBytes: s.chunkBytes}, s.lineage.OrphansSince
+}
+
+// check runs a check, and starts or ends the quarantine of the orphans that it finds.
+func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, error) {
+	v, since := c.view()
+	quarantine := c.l.m.cfg.Quarantine
+	if since != 0 && time.Since(time.UnixMicro(since)) > quarantine {
+		o.ExpiredBefore = since
+	}
+	r, err := fsck.Run(ctx, c, v, o)
+	if err != nil {
+		return r, err
+	}
+	s, next := &r.Summary, since
+	switch {
+	case s.OrphanChunks == 0 && (s.Unchecked == 0 || o.ExpiredBefore != 0):
+		next = 0
+	case s.OrphanChunks > 0 && (since == 0 || o.ExpiredBefore != 0):
+		next = time.Now().UnixMicro()
+	}
+	if next != since {
+		err = c.Do(ctx, &wire.Command{Do: wire.NoteOrphans, Until: next})
+	}
+	if s.OrphanChunks > 0 {
+		s.OrphansUntilMs = time.UnixMicro(next).Add(quarantine).UnixMilli()
+	}
+	if s.Deleted+s.Salvaged > 0 {
+		c.l.m.cfg.Logger.Info("chunks have left the quarantine", "deleted", s.Deleted, "salvaged", s.Salvaged)
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.summary = *s
+	return r, err
+}
+
+// Do implements fsck.Cluster.
+func (c *checks) Do(ctx context.Context, cmd *wire.Command) error {
+	_, err := c.l.call(ctx, cmd)
+	return err
+}
+
+// Now implements fsck.Cluster.
+func (c *checks) Now() fleet.Fleet {
+	f, _ := c.state.now()
+	return f
+}
+
+// Named implements fsck.Cluster.
+func (c *checks) Named(id names.Inode) bool {
+	c.state.mu.RLock()
+	defer c.state.mu.RUnlock()
+	a, err := c.state.names.Stat(id)
+	return err == nil && a.Names > 0
+}

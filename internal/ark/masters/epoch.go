@@ -1,0 +1,85 @@
+package masters
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+)
+
+// evidence is the newest that disks have shown of a history which the state does not have.
+type evidence struct {
+	version uint64 // of a chain
+	level   uint16
+	// deferred says that the new epoch waits for the end of a rolling upgrade: an earlier version has restored the
+	// metadata, and is still running on them.
+	deferred bool
+}
+
+// detectRollback notices when a server knows more than the state does: that is then an old copy. l.mu is held.
+func (l *leader) detectRollback(f *fleet.Fleet, p *wire.Pulse) {
+	l.m.state.mu.RLock()
+	skipped := l.m.state.lineage.Skipped
+	l.m.state.mu.RUnlock()
+	ahead := p.DiskLevel > f.Level && !l.upgrading || p.Inode != 0 && skipped[0] <= p.Inode && p.Inode <= skipped[1]
+	l.newest.level = max(l.newest.level, p.DiskLevel)
+	for _, r := range p.Reports {
+		id := int(r.Target.Chain())
+		if id >= len(f.Chains) {
+			continue
+		}
+		known := f.Chains[id].Version
+		if _, heard := l.judge.LastReport(r.Target); !heard && id < len(l.base) {
+			known = l.base[id].Version // it can't have learned a later one from this leader
+		}
+		if v := max(r.Chain, r.Fresh.Served, r.Fresh.Stored[0]); v > known {
+			ahead, l.newest.version = true, max(l.newest.version, v)
+		}
+	}
+	if ahead && !l.newest.deferred { // or this leader has been deposed: then its new epoch is void
+		l.rolledBack.Store(true)
+	}
+}
+
+// beginEpoch has the masters agree on a new epoch, as soon as the feature level allows that.
+func (l *leader) beginEpoch() {
+	if f, _ := l.m.state.now(); f.Level < fleet.LevelIntegrity && !l.upgradable(&f) {
+		l.deferEpoch()
+		return
+	}
+	l.mu.Lock()
+	used := l.newest.version
+	l.mu.Unlock()
+	s := l.m.state
+	s.mu.RLock()
+	used = max(max(used, s.last, s.fleet.Rev)>>fleet.EpochShift, uint64(names.RecoveryOf(s.names).Last()>>names.EpochShift))
+	s.mu.RUnlock()
+	epoch := max(uint64(time.Now().Unix()), used) + 1
+	if used > uint64(time.Now().Add(clockAhead).Unix()) {
+		epoch += epochGap + rand.Uint64N(epochGap)
+	}
+	if _, err := l.call(l.term.Context(), &wire.Command{Do: wire.NewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: fleet.LevelIntegrity}); err != nil {
+		return
+	}
+	l.m.cfg.Logger.Warn("the metadata were restored or are an old copy: sessions have ended, and chains restart from their newest replicas; run gopherwood ark fsck", "epoch", epoch)
+	f, _ := s.now()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.judge, l.base, l.newest.deferred = fleet.NewJudge(Times, l.now()), f.Chains, false
+	l.judge.MinCopies = l.m.cfg.MinCopies
+	l.rolledBack.Store(false)
+}
+
+// deferEpoch keeps a rolling upgrade from becoming an outage; see evidence.deferred.
+func (l *leader) deferEpoch() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, s := range l.seen {
+		if s.up() && s.level < fleet.LevelIntegrity && !l.ensemble.rebuilt && l.newest.level == fleet.LevelInitial {
+			l.newest.deferred = true
+			l.rolledBack.Store(false)
+		}
+	}
+}

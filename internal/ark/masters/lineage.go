@@ -1,0 +1,103 @@
+package masters
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/planted"
+)
+
+// lineage is the part of the state by which it, or a disk, is found to have gone back in time.
+type lineage struct {
+	Ensemble uint64            `cbor:"1,keyasint,omitempty"` // in which the state was last known to be current
+	Term     uint64            `cbor:"2,keyasint,omitempty"` // of the last command
+	Marks    map[uint64]uint64 `cbor:"3,keyasint,omitempty"` // watermarks, by disk number
+	// OrphansSince is when the quarantine of orphaned chunks began, in microseconds; 0: none are known.
+	OrphansSince int64          `cbor:"4,keyasint,omitempty"`
+	Skipped      [2]names.Inode `cbor:"5,keyasint"` // the first and last inode number that the last term has skipped
+}
+
+// lostAndFound is the directory of files that were rebuilt from orphaned chunks.
+const lostAndFound = "/lost+found"
+
+// skipTo leaves the inode, session and disk numbers before a time unused. Every term does that, so that a state from an
+// old copy reuses none, even before anybody has noticed that it is old.
+func (v *value) skipTo(ms uint64) {
+	if planted.EpochNotAdvanced.On() {
+		return
+	}
+	skip := func(last uint64, shift int) uint64 {
+		if first := ms << shift / 1000; first > last {
+			return first
+		}
+		return last + 1<<shift // the clock is behind
+	}
+	tree := names.RecoveryOf(v.names)
+	from := tree.Last()
+	tree.Skip(names.Inode(skip(uint64(from), names.EpochShift)))
+	v.lineage.Skipped = [2]names.Inode{from + 1, tree.Last()}
+	v.last, v.fleet.Disks = skip(v.last, fleet.EpochShift), skip(v.fleet.Disks, fleet.EpochShift)
+}
+
+// integrity carries out the leader's commands of fleet.LevelIntegrity. It returns nil for any other.
+func (s *State) integrity(now int64, c *wire.Command) *wire.Done {
+	switch c.Do {
+	case wire.Upgrade:
+		s.fleet.Level = max(s.fleet.Level, c.Level)
+		s.fleet.Rev++
+		s.lineage.Ensemble = cmp.Or(s.lineage.Ensemble, c.ID)
+	case wire.NewEpoch:
+		s.beginEpoch(now, c)
+	case wire.Watermark:
+		if s.lineage.Marks == nil {
+			s.lineage.Marks = make(map[uint64]uint64)
+		}
+		for disk, mark := range c.Marks {
+			s.lineage.Marks[disk] = max(s.lineage.Marks[disk], mark)
+		}
+	case wire.NoteWritten:
+		for _, f := range c.Files {
+			if a, err := s.names.Stat(f.Inode); err == nil && a.Cuts == f.Cuts {
+				s.written.Add(f.Inode, f.Range)
+			}
+		}
+	case wire.NoteOrphans:
+		s.lineage.OrphansSince = c.Until
+	case wire.Adopt:
+		return &wire.Done{Text: text(s.adopt(now, c.Orphans))}
+	default:
+		return nil
+	}
+	return &wire.Done{}
+}
+
+// beginEpoch separates a restored state from the history that it has lost.
+func (v *value) beginEpoch(now int64, c *wire.Command) {
+	v.fleet.Level = max(v.fleet.Level, c.Level)
+	v.fleet.BeginEpoch(c.Epoch)
+	v.skipTo(c.Epoch * 1000)
+	v.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: v.lineage.Marks}
+	for _, id := range names.RecoveryOf(v.names).CloseAll(now) {
+		v.written.Forget(id)
+	}
+	clear(v.sessions)
+}
+
+func (s *State) adopt(now int64, orphans []names.Attr) error {
+	dir, err := s.makeDir(now, lostAndFound, 0o700, true)
+	if err != nil {
+		return fmt.Errorf("%s: %w", lostAndFound, err)
+	}
+	for _, a := range orphans {
+		name := strconv.FormatUint(uint64(a.ID), 10)
+		if err := names.RecoveryOf(s.names).Adopt(now, dir.ID, name, a); err != nil {
+			return fmt.Errorf("%s/%s: %w", lostAndFound, name, err)
+		}
+		s.written.Add(a.ID, names.Range{End: a.Length}) // nobody knows whether a gap was a hole
+	}
+	return nil
+}

@@ -1,0 +1,73 @@
+package masters
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/wire"
+)
+
+// monitor logs when servers, disks and chains get into trouble, and out of it.
+type monitor struct {
+	l       *leader
+	log     *slog.Logger
+	trouble map[any]string // the last warning, by server, disk or topic
+}
+
+func newMonitor(l *leader) *monitor { return &monitor{l, l.m.cfg.Logger, make(map[any]string)} }
+
+func (m *monitor) run(ctx context.Context) {
+	for wait := SilentAfter; sleep(ctx, wait); wait = SilentAfter / 2 {
+		s := m.l.status()
+		h := s.Health()
+		for i, server := range s.Fleet.Servers {
+			m.server(server, s.Seen[i], &h)
+		}
+		warning := ""
+		switch {
+		case h.Unavailable > 0:
+			warning = "data are unavailable: start the missing servers, or see gopherwood ark promote"
+		case h.ReadOnly > 0:
+			warning = "some data have one replica left and are read-only"
+		case h.Degraded > 0:
+			warning = "some data have fewer replicas than configured"
+		}
+		m.note("chains", warning, "all chains have all their replicas again", "unavailable", h.Unavailable, "read_only", h.ReadOnly, "degraded", h.Degraded)
+		m.note("files", when(s.Checked.Damaged > 0, "files have missing or corrupt data: gopherwood ark fsck names them"), "no file has missing or corrupt data any more", "files", s.Checked.Damaged)
+		m.note("orphans", when(s.Checked.OrphanChunks > 0, "orphaned chunks are quarantined: see gopherwood ark fsck"), "no orphaned chunks are left", "chunks", s.Checked.OrphanChunks)
+	}
+}
+
+func (m *monitor) server(s fleet.Server, seen wire.Seen, h *wire.Health) {
+	down := seen.AgoMs < 0 || seen.AgoMs > SilentAfter.Milliseconds()
+	m.note(s.ID, when(down, "a storage server is down"), "a storage server is back", "id", s.ID, "address", s.Addr)
+	for i := 0; i < len(seen.Disks) && !down; i++ {
+		d, slot := seen.Disks[i], fleet.SlotOf(s.ID, uint8(i))
+		_, used := h.Disks[slot]
+		warning := cmp.Or(
+			when(d.Bad != "", "a disk has failed"), when(d.Warning != "", "a disk has lost its data"), when(d.Full, "a disk is full"),
+			when(!used && len(h.Disks) > 0, "a disk is unused: it is in none of the chains, which are fixed at bootstrap"))
+		m.note(slot, warning, "a disk is healthy again", "id", s.ID, "disk", i, "detail", cmp.Or(d.Bad, d.Warning))
+	}
+}
+
+// note logs a warning that is new, or that the last one no longer holds.
+func (m *monitor) note(topic any, warning, over string, args ...any) {
+	switch warning {
+	case m.trouble[topic]:
+	case "":
+		m.log.Info(over, args...)
+	default:
+		m.log.Warn(warning, args...)
+	}
+	m.trouble[topic] = warning
+}
+
+func when(condition bool, text string) string {
+	if condition {
+		return text
+	}
+	return ""
+}

@@ -1,0 +1,48 @@
+package masters
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"gopherwood/internal/ark/chart"
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+)
+
+// peers are the leader's links to storage servers.
+type peers struct {
+	state *State
+	links *chart.Chart
+}
+
+func newPeers(m *Master) *peers { return &peers{m.state, chart.New(nil, m.cfg.Dialer)} }
+
+func (p *peers) close() { p.links.Close() }
+
+// Call sends a request to the server of a target; see wire.Link.Call.
+func (p *peers) Call(ctx context.Context, t fleet.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+	f, _ := p.state.now()
+	s, ok := f.Server(t.Slot().Server())
+	if !ok {
+		return 0, errors.New("the chain is unavailable")
+	}
+	return p.links.Link(s.Addr).Call(ctx, k, v, data, answer, into)
+}
+
+// Purge has a chain remove all chunks of files.
+func (p *peers) Purge(ctx context.Context, chain uint32, files []names.Inode) error {
+	f, _ := p.state.now()
+	c, q := &f.Chains[chain], &wire.Purging{Chain: chain, Inodes: files}
+	if !c.Writable() {
+		return fmt.Errorf("chain %d takes no writes", chain)
+	}
+	if f.Level >= fleet.LevelIntegrity {
+		q.FileSystem = f.ID
+	}
+	ctx, cancel := context.WithTimeout(ctx, purgeWait)
+	defer cancel()
+	_, err := p.Call(ctx, c.Head(), wire.Purge, q, nil, nil, nil)
+	return err
+}

@@ -1,0 +1,61 @@
+package masters
+
+import (
+	"context"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/fsck"
+	"gopherwood/internal/ark/wire"
+)
+
+// promote lists what would be lost if every unavailable chain went on from its freshest live replica, and with o.Apply
+// has them do so.
+func (c *checks) promote(ctx context.Context, o fsck.Options) (wire.CheckReport, error) {
+	l := c.l
+	v, _ := c.view()
+	var promotions []wire.Promotion
+	versions := make(map[uint32]*fleet.Chain)
+	o.Sources = make(map[uint32]fleet.TargetID)
+	l.mu.Lock()
+	for _, chain := range v.Fleet.Chains {
+		if chain.Head() != 0 {
+			continue
+		}
+		p := wire.Promotion{Chain: chain.ID}
+		if next, ok := l.judge.Promotion(l.now(), &chain); ok {
+			p.Source, versions[chain.ID] = next.Head(), &next
+		}
+		for _, m := range chain.Members {
+			if m.State == fleet.Last || chain.Restored != 0 {
+				p.Awaited = append(p.Awaited, m.Target)
+			}
+		}
+		promotions, o.Sources[chain.ID] = append(promotions, p), p.Source
+	}
+	l.mu.Unlock()
+	r, err := fsck.Run(ctx, c, v, o)
+	r.Promotions = promotions
+	for i := 0; i < len(promotions) && o.Apply && err == nil; i++ {
+		if next := versions[promotions[i].Chain]; next != nil {
+			promotions[i].Applied, err = l.promote(next)
+		}
+	}
+	return r, err
+}
+
+// promote makes a promotion the next version of its chain, unless that or its disks have changed since.
+func (l *leader) promote(next *fleet.Chain) (bool, error) {
+	l.mu.Lock()
+	f, _ := l.m.state.now()
+	ok := !l.rolledBack.Load() && l.judge.Propose(l.now(), &f.Chains[next.ID], next)
+	l.mu.Unlock()
+	if !ok {
+		return false, nil
+	}
+	if _, err := l.call(l.term.Context(), &wire.Command{Do: wire.Turn, Chain: next}); err != nil {
+		return false, err
+	}
+	slot := next.Head().Slot()
+	l.m.cfg.Logger.Warn("an operator has promoted an older replica", "chain", next.ID, "id", slot.Server(), "disk", slot.Disk())
+	return true, nil
+}

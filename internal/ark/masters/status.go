@@ -1,0 +1,50 @@
+package masters
+
+import (
+	"fmt"
+	"time"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/wire"
+)
+
+// status says how the file system is.
+func (l *leader) status() *wire.Status {
+	deferred := int(l.sweeper.deferred.Load())
+	s := &wire.Status{Leader: l.m.r.ServerID(), Deferred: deferred, Checked: l.checks.last(), Corrupt: make(map[fleet.TargetID]int)}
+	state := l.m.state
+	state.mu.RLock()
+	s.Fleet, s.Inodes, s.Sessions = state.fleet, state.names.Names(), len(state.sessions)
+	s.Removed = max(0, len(state.names.Removed(0, sweepInodes+deferred))-deferred)
+	state.mu.RUnlock()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	s.UpgradeWaits = l.upgradeWaits
+	switch {
+	case l.rolledBack.Load() && len(l.upgradeWaits) > 0:
+		s.Waits = fmt.Sprintf("the metadata were restored; start servers %v with this version to reconcile them with the disks", l.upgradeWaits)
+	case l.rolledBack.Load():
+		s.Waits = "the metadata were restored, and a new epoch is beginning"
+	case len(s.Fleet.Tables) == 0:
+		s.Waits = l.waits
+	}
+	for _, one := range s.Fleet.Servers {
+		seen := wire.Seen{AgoMs: -1}
+		if o := l.seen[one.ID]; o != nil {
+			seen = wire.Seen{AgoMs: time.Since(o.at).Milliseconds(), Disks: o.disks}
+		}
+		s.Seen = append(s.Seen, seen)
+	}
+	for i := range s.Fleet.Chains {
+		for _, m := range s.Fleet.Chains[i].Members {
+			switch r, _ := l.judge.LastReport(m.Target); {
+			case m.State != fleet.Serving:
+			case !l.judge.Confirmed(l.now(), m):
+				s.Unconfirmed = append(s.Unconfirmed, m.Target)
+			case r.Corrupt > 0:
+				s.Corrupt[m.Target] = r.Corrupt
+			}
+		}
+	}
+	return s
+}

@@ -1,0 +1,58 @@
+package masters
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/wire"
+)
+
+// upgrade raises the feature level when all servers support a higher one.
+func (l *leader) upgrade() {
+	f, _ := l.m.state.now()
+	if f.Level >= fleet.MaxLevel || !l.upgradable(&f) || l.rolledBack.Load() {
+		return
+	}
+	l.mu.Lock()
+	deferred := l.newest.deferred
+	l.upgrading = !deferred
+	l.mu.Unlock()
+	if deferred {
+		l.rolledBack.Store(true) // the new epoch raises the level, too
+		return
+	}
+	_, err := l.call(l.term.Context(), &wire.Command{Do: wire.Upgrade, Level: fleet.MaxLevel, ID: l.ensemble.id})
+	if err == nil && len(f.Tables) > 0 {
+		l.m.cfg.Logger.Info("all servers are upgraded; earlier versions can no longer open their data", "feature_level", fleet.MaxLevel)
+	}
+}
+
+// upgradable says whether every server that matters is running with this version's feature level.
+func (l *leader) upgradable(f *fleet.Fleet) bool {
+	needed := make(map[uint16]bool)
+	for _, m := range l.m.r.Status().Members {
+		needed[m.ServerID] = true
+	}
+	if len(needed) == 0 {
+		return false // the replica has not answered
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.newest.level < fleet.MaxLevel { // otherwise all had been upgraded after the backup
+		for i := range f.Chains {
+			for _, m := range f.Chains[i].Members {
+				needed[m.Target.Slot().Server()] = true
+			}
+		}
+		for _, s := range f.Servers {
+			if l.seen[s.ID].up() || len(f.Chains) == 0 || time.Since(l.began) < SilentAfter {
+				needed[s.ID] = true
+			}
+		}
+	}
+	maps.DeleteFunc(needed, func(id uint16, _ bool) bool { return l.seen[id].up() && l.seen[id].level >= fleet.MaxLevel })
+	l.upgradeWaits = slices.Sorted(maps.Keys(needed))
+	return len(needed) == 0
+}

@@ -1,0 +1,56 @@
+package masters
+
+import (
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+)
+
+// noteWritten records what a command that has succeeded says about a file's data.
+func (s *State) noteWritten(c *wire.Command, d *wire.Done) {
+	switch c.Do {
+	case wire.Place:
+		s.written.Add(c.Inode, names.Range{End: c.Length})
+		names.RecoveryOf(s.names).Seal(c.Inode, true)
+	case wire.Open:
+		names.RecoveryOf(s.names).Seal(d.Files[0].ID, false)
+	case wire.Grow, wire.Close:
+		if d.Files[0].Cuts != c.Cuts {
+			return
+		}
+		for _, r := range c.Written {
+			s.written.Add(c.Inode, r)
+		}
+		if c.Level < fleet.LevelIntegrity && c.Length > 0 && !s.written.Covers(c.Inode, names.Range{End: c.Length}) {
+			s.unmapped++
+		}
+	case wire.Forget:
+		for _, id := range c.Inodes {
+			if _, err := s.names.Stat(id); err != nil {
+				s.written.Forget(id)
+			}
+		}
+	}
+}
+
+// explainGap completes the answer to a client that has found no data in a file.
+func (s *State) explainGap(q *wire.Query, a *wire.Answer) error {
+	if q.Inode == 0 || a.Error != 0 || a.Attr.Kind != names.File {
+		return nil
+	}
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if _, err := s.names.Stat(q.Inode); err != nil { // it has just been collected
+		a.Error = names.NotFound
+		return nil
+	}
+	if q.Range != nil {
+		a.WrittenTo, a.Mapped = s.written.End(q.Inode, *q.Range), s.written.Has(q.Inode)
+		return nil
+	}
+	// Clients of the initial level ask this way about an absent chunk, and take it for a hole unless they get an error.
+	if a.Attr.Open == 0 && s.written.Covers(q.Inode, names.Range{End: a.Attr.Length}) {
+		return wire.Refused(wire.Invalid, "data are missing from this file: run gopherwood ark fsck")
+	}
+	return nil
+}

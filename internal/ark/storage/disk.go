@@ -1,0 +1,237 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"math"
+	"slices"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/vfs"
+)
+
+// disk is one of a server's. Whatever may wait for it has a goroutine or a budget of its own, so that it fails alone.
+type disk struct {
+	*store.Disk // nil: it could not be opened
+	s           *Server
+	dir         string
+	fs          *vfs.Watched
+	log         *slog.Logger
+
+	// Constant once the server has joined.
+	slot   fleet.Slot
+	number uint64
+	life   uint64
+
+	reads   *semaphore.Weighted // for data that are read for clients
+	copies  *semaphore.Weighted // that bring others up to date
+	urgent  *semaphore.Weighted // chunks with a client's write, which don't wait for those
+	checks  *semaphore.Weighted // inventories that read the data
+	corrupt chan struct{}       // wakes the repair
+
+	failed   atomic.Pointer[error] // for good
+	hung     atomic.Bool           // for now
+	free     atomic.Uint64
+	warning  atomic.Pointer[string] // until it has been refilled
+	counters counters
+}
+
+var errHung = errors.New("it does not complete reads or writes")
+
+func newDisk(s *Server, dir string) *disk {
+	return &disk{
+		s: s, dir: dir, fs: vfs.Watch(s.cfg.FS(dir)), log: s.cfg.Logger.With("dir", dir), corrupt: make(chan struct{}, 1),
+		reads:  semaphore.NewWeighted(max(readBytes/int64(len(s.cfg.Dirs)), store.MaxChunkBytes)),
+		copies: semaphore.NewWeighted(copiesAtOnce), urgent: semaphore.NewWeighted(copiesAtOnce), checks: semaphore.NewWeighted(checksAtOnce),
+	}
+}
+
+// open opens the disk, or marks it as failed.
+func (d *disk) open(ctx context.Context) {
+	var opened *store.Disk
+	err := d.guard(func() (err error) {
+		opened, err = store.Open(ctx, store.Config{Dir: d.dir, FS: d.fs, Logger: quiet(d.log), Lost: d.found})
+		if err == nil {
+			d.free.Store(freeOf(opened))
+		}
+		return err
+	}, func() { _ = opened.Close() }) // nobody has used it
+	if err != nil {
+		d.failed.Store(&err)
+		return
+	}
+	d.Disk, d.number, d.life = opened, opened.Identity().Disk, opened.Life()
+	if d.number == 0 && d.Summary().Stored.Chunks > 0 {
+		err := errors.New("it has chunks but no disk.json, so they may be another cluster's: put that file back, or empty the directory")
+		d.failed.Store(&err)
+	}
+}
+
+// guard runs do, and gives up waiting if the disk hangs. undo is called if do succeeds after that.
+func (d *disk) guard(do func() error, undo func()) error {
+	result, abandoned := make(chan error), make(chan struct{})
+	go func() {
+		err := do()
+		select {
+		case result <- err:
+		case <-abandoned:
+			if err == nil {
+				undo()
+			}
+		}
+	}()
+	for d.fs.Stalled() < hungAtStart {
+		select {
+		case err := <-result:
+			return err
+		case <-time.After(tick):
+		}
+	}
+	close(abandoned)
+	return errHung
+}
+
+// Err is why the disk has failed for good, or nil.
+func (d *disk) Err() error {
+	if err := d.failed.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// trouble is why the disk can't be used now, or nil.
+func (d *disk) trouble() error {
+	if err := d.Err(); err != nil || !d.hung.Load() {
+		return err
+	}
+	return errHung
+}
+
+func (d *disk) fail(err error) {
+	if d.failed.CompareAndSwap(nil, &err) {
+		d.logFailure()
+	}
+}
+
+func (d *disk) logFailure() {
+	d.log.Error("a disk has failed and is out of service: repair or replace it, then restart this server", "err", d.Err())
+}
+
+// watch notices when the disk fails, hangs or recovers. The targets of a disk in trouble are not reported, so their
+// chains go on without them.
+func (d *disk) watch() {
+	if d.Err() != nil {
+		return
+	}
+	if err := d.Disk.Err(); err != nil {
+		d.fail(err)
+		return
+	}
+	switch hung := d.fs.Stalled() >= hungAfter; {
+	case hung == d.hung.Swap(hung):
+	case hung:
+		d.log.Warn("a disk hangs, and is out of service until it responds again", "after", hungAfter)
+	default:
+		d.log.Info("a disk responds again")
+	}
+}
+
+// found is told of a corrupt chunk.
+func (d *disk) found(t fleet.TargetID, id chain.ChunkID) {
+	inode, index := wire.SplitChunkID(id)
+	d.log.Error("a chunk is corrupt, and will be repaired from another replica", "chain", t.Chain(), "inode", uint64(inode), "chunk", index)
+	d.counters.corruptions.Add(1)
+	select {
+	case d.corrupt <- struct{}{}:
+	default:
+	}
+}
+
+// follow upgrades the disk's format with the cluster, and opens the targets that the masters have placed here.
+func (d *disk) follow() {
+	for {
+		f, changed := d.s.cfg.Chart.Fleet()
+		if f.Level >= fleet.LevelIntegrity {
+			if err := d.Upgrade(); err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
+				d.fail(err)
+				return
+			}
+		}
+		for i := range f.Chains {
+			if m, ok := f.Chains[i].Member(fleet.TargetOf(f.Chains[i].ID, d.slot)); ok {
+				d.s.open(m.Target)
+			}
+		}
+		select {
+		case <-changed:
+		case <-d.s.ctx.Done():
+			return
+		}
+	}
+}
+
+// measure keeps the free space up to date for heartbeats, which must not wait for a disk.
+func (d *disk) measure() {
+	for d.s.sleep(beatEvery) && d.Err() == nil {
+		d.free.Store(freeOf(d.Disk))
+	}
+}
+
+// unknownSpace stands for the free space of a file system that does not tell.
+const unknownSpace = math.MaxUint64
+
+func freeOf(d *store.Disk) uint64 {
+	n, err := d.Free()
+	if err != nil {
+		return unknownSpace
+	}
+	return n
+}
+
+// targets are those on this disk, in order.
+func (d *disk) targets() []*target {
+	all := slices.DeleteFunc(d.s.all(), func(t *target) bool { return t.disk != d })
+	slices.SortFunc(all, func(a, b *target) int { return cmp.Compare(a.id, b.id) })
+	return all
+}
+
+// state is what the masters are told.
+func (d *disk) state() wire.Room {
+	if err := d.trouble(); err != nil {
+		return wire.Room{Bad: err.Error()}
+	}
+	sum := d.Summary()
+	r := wire.Room{Disk: d.number, Mark: sum.Mark, Quarantined: sum.Quarantined.Bytes}
+	if free := d.free.Load(); free != unknownSpace {
+		r.Free, r.Full = free, free < reserveBytes
+	}
+	if w := d.warning.Load(); w != nil {
+		if all := d.targets(); len(all) == 0 || slices.ContainsFunc(all, func(t *target) bool { return !t.current() }) {
+			r.Warning = *w
+		} else {
+			d.warning.Store(nil)
+		}
+	}
+	return r
+}
+
+// quiet leaves out what a table's replica says of itself.
+func quiet(l *slog.Logger) *slog.Logger { return slog.New(leveled{l.Handler()}) }
+
+type leveled struct{ slog.Handler }
+
+func (l leveled) Enabled(ctx context.Context, v slog.Level) bool {
+	return v >= slog.LevelWarn && l.Handler.Enabled(ctx, v)
+}
+func (l leveled) WithAttrs(a []slog.Attr) slog.Handler { return leveled{l.Handler.WithAttrs(a)} }
+func (l leveled) WithGroup(n string) slog.Handler      { return leveled{l.Handler.WithGroup(n)} }

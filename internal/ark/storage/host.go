@@ -1,0 +1,67 @@
+package storage
+
+import (
+	"context"
+	"time"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/ark/wire"
+)
+
+// host does what a target decides; see chain.Host. It is called with the target's lock.
+type host struct{ *target }
+
+// later has the target told of something that the disk has done.
+func (h host) later(tell func(now int64)) func() {
+	return func() {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		tell(h.s.now())
+	}
+}
+
+func (h host) Keep(ticket uint64, id chain.ChunkID, r *chain.Record, c chain.Change) {
+	if h.is(fleet.Syncing) && (c.Lost || h.disk.Describe(h.id, id).Version.Compare(r.Version) > 0) {
+		h.disk.Quarantine(h.id).Add(id, time.Now()) // what is here may be better than what replaces it
+	}
+	h.disk.counters.written.Add(int64(len(c.Data)))
+	h.disk.Keep(h.id, id, r, c, h.later(func(now int64) { h.core.Kept(now, ticket, id) }))
+}
+
+func (h host) Commit(id chain.ChunkID, v chain.Version) { h.disk.Commit(h.id, id, v) }
+func (h host) Drop(id chain.ChunkID)                    { h.disk.Drop(h.id, id) }
+
+// Remove is for the record of a removed chunk, and for what the source of a resync does not have. Only the namespace
+// can tell whether that was deleted or lost.
+func (h host) Remove(id chain.ChunkID) {
+	h.disk.Quarantine(h.id).Add(id, time.Now())
+	h.disk.Remove(h.id, id)
+}
+
+func (h host) Settle(version uint64, since int64) {
+	var done func()
+	if version != 0 {
+		done = h.later(func(now int64) { h.core.Settled(now, version) })
+	}
+	h.disk.Settle(h.id, since, done)
+}
+
+func (h host) Answer(from any, a chain.Answer) { h.reply(from.(*call), a) }
+
+func (h host) Send(m *chain.Message) {
+	link := h.s.cfg.Chart.Server(m.To.Slot().Server())
+	if link == nil {
+		return
+	}
+	p := &wire.Passed{Message: *m, Sum: sum.All(m.Change.Offset, len(m.Change.Data), m.Change.Sums)}
+	switch {
+	case m.Change.Whole && !m.Change.Remove && m.Change.Data == nil && (m.Kind == chain.Copy || m.Kind == chain.Update):
+		h.transfer(m, func(ctx context.Context) { h.sendStored(ctx, link, p) })
+	case len(m.Change.Data) > postBytes:
+		h.transfer(m, func(ctx context.Context) { _, _ = link.Call(ctx, wire.Pass, p, m.Change.Data, nil, nil) })
+	default:
+		link.Post(wire.Pass, p, m.Change.Data, nil, nil)
+	}
+}

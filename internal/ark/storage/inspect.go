@@ -1,0 +1,128 @@
+package storage
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/buffer"
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/wire"
+)
+
+// inspector answers the requests of checks and repairs, which are about one replica and not about its chain.
+type inspector struct{ s *Server }
+
+// serve decodes a request into q, which has id, and runs do on another goroutine.
+func (in inspector) serve(r *wire.Request, q any, id *fleet.TargetID, do func(*target)) error {
+	if err := r.Decode(codec.Exact{V: q}); err != nil {
+		return err
+	}
+	t := in.s.usable(id.Chain())
+	if t == nil || t.id != *id {
+		return wire.Refused(wire.NotReady, "this server has no working replica of chain %d", id.Chain())
+	}
+	in.s.tasks.Go(func() { do(t) })
+	return nil
+}
+
+func (in inspector) list(r *wire.Request) error {
+	q := &wire.ListRequest{}
+	return in.serve(r, q, &q.Target, func(t *target) {
+		limit := listChunks
+		if q.Verify {
+			limit = verifyChunks
+		}
+		t.mu.Lock()
+		a := &wire.Inventory{Current: t.core.Current(in.s.now()), Chunks: t.disk.List(t.id, q.From, q.To, limit), ServedAt: t.disk.SummaryOf(t.id).ServedAt}
+		t.mu.Unlock()
+		more := len(a.Chunks) == limit
+		if q.Verify {
+			n := in.verify(t, a)
+			a.Chunks, more = a.Chunks[:n], more || n < len(a.Chunks)
+		}
+		if more {
+			a.Next = after(a.Chunks[len(a.Chunks)-1].Chunk)
+		}
+		quarantined := t.disk.Quarantine(t.id).List(q.From, cmp.Or(a.Next, q.To), listChunks)
+		if len(quarantined) == listChunks {
+			a.Next = after(quarantined[listChunks-1].Chunk)
+			a.Chunks = slices.DeleteFunc(a.Chunks, func(l chain.Listed) bool { return l.Chunk > a.Next })
+		}
+		a.Chunks = append(a.Chunks, quarantined...)
+		r.Answer(a, nil, nil)
+	})
+}
+
+// after sorts behind a chunk and its quarantined versions, and before the next chunk.
+func after(id chain.ChunkID) chain.ChunkID { return id + "\xff" }
+
+// verify reads and repairs the first chunks of an inventory, for about verifyTime. It returns how many.
+func (in inspector) verify(t *target, a *wire.Inventory) int {
+	if t.disk.checks.Acquire(in.s.ctx, 1) != nil {
+		a.Current = false
+		return len(a.Chunks)
+	}
+	defer t.disk.checks.Release(1)
+	began := time.Now()
+	for i, l := range a.Chunks {
+		if !t.verify(l.Chunk) {
+			_ = (&repair{t: t, id: l.Chunk, pause: true}).run() // the table says whether it, or another one, has worked
+			now := t.disk.Describe(t.id, l.Chunk)
+			if a.Chunks[i].Corrupt = now.Corrupt; !now.Corrupt {
+				a.Chunks[i] = now
+				a.Repaired++
+			}
+		}
+		if time.Since(began) > verifyTime {
+			return i + 1
+		}
+	}
+	return len(a.Chunks)
+}
+
+func (in inspector) fetch(r *wire.Request) error {
+	q := &wire.FetchRequest{}
+	return in.serve(r, q, &q.Target, func(t *target) {
+		if err := check(q.Chunk, q.Offset, max(q.Bytes, 0)); err != nil {
+			r.Refuse(err)
+			return
+		}
+		a, data := t.fetch(q)
+		r.Answer(&a, data, func() { buffer.Put(data) })
+	})
+}
+
+// fetch reads a version of a chunk from the chain's copy or from the quarantine. The data are a buffer's.
+func (t *target) fetch(q *wire.FetchRequest) (a wire.Fetched, data []byte) {
+	if q.Pause {
+		t.mu.Lock()
+		t.paused[q.Chunk] = time.Now().Add(pauseWrites)
+		t.mu.Unlock()
+	}
+	copies := t.disk.Quarantine(t.id).Versions(q.Chunk, q.Version)
+	if c := t.disk.Version(t.id, q.Chunk, q.Version); c != nil {
+		copies = append(copies, c)
+	}
+	for _, c := range slices.Backward(copies) {
+		if !a.OK {
+			if got, err := c.Read(q.Offset, q.Bytes); err == nil {
+				a, data = wire.Fetched{OK: true, Length: c.Length(), Sum: got.Sum}, got.Bytes
+			}
+		}
+		c.Release()
+	}
+	return a, data
+}
+
+func (in inspector) release(r *wire.Request) error {
+	q := &wire.ReleaseRequest{}
+	return in.serve(r, q, &q.Target, func(t *target) {
+		for _, l := range q.Chunks {
+			t.disk.Quarantine(t.id).Delete(l)
+		}
+		r.Answer(nil, nil, nil)
+	})
+}

@@ -1,0 +1,60 @@
+package storage
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/wire"
+)
+
+// purge removes the chunks of files, as the head of their chain.
+func (s *Server) purge(r *wire.Request) error {
+	p := &wire.Purging{}
+	if err := r.Decode(codec.Exact{V: p}); err != nil {
+		return err
+	}
+	if s.foreign(p.FileSystem) {
+		return wire.ErrForeign
+	}
+	t := s.usable(p.Chain)
+	if t == nil || !t.current() {
+		return wire.Refused(wire.NotReady, "chain %d is not here", p.Chain)
+	}
+	s.tasks.Go(func() {
+		var failed atomic.Bool
+		var wg sync.WaitGroup
+		free := make(chan struct{}, purgesAtOnce)
+		for _, id := range p.Inodes {
+			for _, chunk := range t.disk.Chunks(t.id, wire.Chunks(id)) {
+				free <- struct{}{}
+				wg.Add(1)
+				t.remove(s, chunk, func(ok bool) {
+					if !ok {
+						failed.Store(true)
+					}
+					<-free
+					wg.Done()
+				})
+			}
+		}
+		wg.Wait()
+		if failed.Load() {
+			r.Refuse(wire.Refused(wire.NotReady, "chain %d has changed", p.Chain))
+			return
+		}
+		r.Answer(nil, nil, nil)
+	})
+	return nil
+}
+
+// remove has a chunk removed by its chain.
+func (t *target) remove(s *Server, chunk chain.ChunkID, done func(ok bool)) {
+	t.ask(func(a chain.Answer) { done(a.Outcome == chain.OK) }, func(core *chain.Target, now int64, from any) {
+		core.Write(now, chain.Write{
+			Request: chain.Request{Client: 1<<63 | t.disk.number, Seq: s.seq.Add(1), Born: t.time}, Chain: t.chain.Version, Chunk: chunk,
+			Change: chain.Change{Remove: true}, From: from,
+		})
+	})
+}

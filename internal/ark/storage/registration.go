@@ -1,0 +1,233 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/planted"
+)
+
+// registration makes a server and its disks known to the masters.
+type registration struct {
+	s     *Server
+	epoch uint64 // in which it has done so
+}
+
+// join makes sure that the disks belong here and are current, and has the masters take them in.
+func (r *registration) join(ctx context.Context) error {
+	s := r.s
+	waits := time.AfterFunc(waitQuietly, func() { s.cfg.Logger.Info("waiting for a majority of the masters") })
+	defer waits.Stop()
+	f, err := r.fleet(ctx)
+	if err != nil {
+		return err
+	}
+	s.fileSystem = f.ID
+	if err := r.checkOwner(&f); err != nil {
+		return err
+	}
+	if err := r.arrange(&f); err != nil {
+		return err
+	}
+	if err := r.alone(ctx, &f); err != nil {
+		return err
+	}
+	heard := &wire.Heard{}
+	if err := s.cfg.Chart.Lead(ctx, wire.Beat, s.pulse(), heard); err != nil {
+		return err
+	}
+	if f, err = r.fleet(ctx); err != nil { // there may be a new epoch now
+		return err
+	}
+	for _, d := range s.disks {
+		r.vet(d, &f, heard.Marks[d.number])
+	}
+	numbers, err := r.register(ctx, &f)
+	if err != nil {
+		return err
+	}
+	for i, d := range s.disks {
+		if d.number = numbers[i]; d.Err() != nil {
+			continue
+		}
+		id := store.Identity{FileSystem: f.ID, Disk: d.number, Server: s.cfg.Server, Place: i}
+		if err := d.guard(func() error { return d.Name(id) }, func() {}); err != nil {
+			d.fail(err)
+		}
+	}
+	return nil
+}
+
+// fleet returns the current topology, once the file system has been created.
+func (r *registration) fleet(ctx context.Context) (fleet.Fleet, error) {
+	for {
+		err := r.s.cfg.Chart.Refresh(ctx)
+		if f, _ := r.s.cfg.Chart.Fleet(); err != nil || f.ID != 0 {
+			return f, err
+		}
+		if !sleep(ctx, 10*time.Millisecond) {
+			return fleet.Fleet{}, ctx.Err()
+		}
+	}
+}
+
+func (r *registration) checkOwner(f *fleet.Fleet) error {
+	server := r.s.cfg.Server
+	_, known := f.Server(server)
+	for _, d := range r.s.disks {
+		if d.Err() != nil && !known {
+			return d.Err() // a new server begins with disks that work
+		}
+		if d.Disk == nil {
+			continue
+		}
+		switch id := d.Identity(); {
+		case id.FileSystem == 0:
+		case id.FileSystem != f.ID:
+			return fmt.Errorf("the disk in %s belongs to another file system; start this server with that one's masters (if they have lost their data, restore their backup), or give an empty directory", d.dir)
+		case id.Server != server:
+			return fmt.Errorf("the disk in %s is server %d's, and this is server %d: start it with that number, or give an empty directory", d.dir, id.Server, server)
+		}
+	}
+	return nil
+}
+
+// arrange puts known disks into their places, in whatever order they are given, and the others in between. A place that
+// is in use and has no directory gets a failed disk.
+func (r *registration) arrange(f *fleet.Fleet) error {
+	s := r.s
+	placed := make([]*disk, len(s.disks))
+	var others []*disk
+	for _, d := range s.disks {
+		if d.number == 0 {
+			others = append(others, d)
+			continue
+		}
+		switch p := d.Identity().Place; {
+		case p < 0 || p >= len(placed):
+			return fmt.Errorf("%s is disk %d of this server, and one before it is missing: name the directories of all its disks, an empty one for a lost disk", d.dir, p)
+		case placed[p] != nil:
+			return fmt.Errorf("%s and %s are both disk %d of this server: leave out the older one", placed[p].dir, d.dir, p)
+		default:
+			placed[p] = d
+		}
+	}
+	for len(placed) < fleet.MaxDisks && f.InUse(fleet.SlotOf(s.cfg.Server, uint8(len(placed)))) {
+		err := fmt.Errorf("disk %d of this server has no --disk: name its directory, or an empty one", len(placed))
+		d := &disk{s: s, log: s.cfg.Logger}
+		d.failed.Store(&err)
+		placed = append(placed, d)
+	}
+	for i := range placed {
+		if placed[i] == nil {
+			placed[i], others = others[0], others[1:]
+		}
+		placed[i].slot = fleet.SlotOf(s.cfg.Server, uint8(i))
+	}
+	s.disks = placed
+	return nil
+}
+
+// vet compares a disk with what the masters remember. One that has gone back in time gives up its number: to masters of
+// every version it is then a replacement, which is refilled and never a source.
+func (r *registration) vet(d *disk, f *fleet.Fleet, mark uint64) {
+	var warning string
+	switch {
+	case d.Err() != nil:
+		d.logFailure()
+		if known, _ := f.Server(d.slot.Server()); int(d.slot.Disk()) < len(known.Disks) {
+			d.number = known.Disks[d.slot.Disk()]
+		}
+		return
+	case !f.InUse(d.slot):
+		return
+	case d.number == 0:
+		warning = "it is unexpectedly empty (replaced, or not mounted?)"
+	case planted.StaleDiskTrusted.On(), mark <= d.Summary().Mark && !d.knownLife(f):
+		return
+	case d.life == 1:
+		warning = "its chunk table was lost"
+	default:
+		warning = "it is an old copy, and lacks acknowledged writes"
+	}
+	d.log.Warn("a disk will be refilled from the other replicas: " + warning)
+	d.warning.Store(&warning)
+	d.number = 0
+}
+
+// knownLife says whether the masters have seen the disk opened as often as it has been only now.
+func (d *disk) knownLife(f *fleet.Fleet) bool {
+	return slices.ContainsFunc(f.Chains, func(c fleet.Chain) bool {
+		m, _ := c.Member(fleet.TargetOf(c.ID, d.slot))
+		return m.Disk == d.number && m.Life>>lifeShift >= d.life
+	})
+}
+
+// register returns the numbers of the disks.
+func (r *registration) register(ctx context.Context, f *fleet.Fleet) ([]uint64, error) {
+	cfg := &r.s.cfg
+	me := fleet.Server{ID: cfg.Server, Addr: cfg.Addr, Level: fleet.MaxLevel}
+	for _, d := range r.s.disks {
+		me.Disks = append(me.Disks, d.number)
+	}
+	done := &wire.Done{}
+	if err := cfg.Chart.Call(ctx, wire.Do, &wire.Command{Do: wire.Join, Server: &me}, done); err != nil {
+		return nil, err
+	}
+	if done.Text != "" {
+		return nil, errors.New(done.Text)
+	}
+	r.epoch = f.Epoch
+	return done.Disks, nil
+}
+
+// renew registers again after each restore, as the backup may have an old address or no entry at all.
+func (r *registration) renew() {
+	s := r.s
+	for {
+		f, changed := s.cfg.Chart.Fleet()
+		if f.Epoch != r.epoch {
+			if _, err := r.register(s.ctx, &f); err != nil && s.ctx.Err() == nil {
+				s.cfg.Logger.Error("the restored metadata servers refuse this server", "err", err)
+			}
+		}
+		select {
+		case <-changed:
+		case <-s.ctx.Done():
+			return
+		}
+	}
+}
+
+// alone makes sure that no other server has this one's number: it would lose its place.
+func (r *registration) alone(ctx context.Context, f *fleet.Fleet) error {
+	s := r.s
+	other, ok := f.Server(s.cfg.Server)
+	if !ok || other.Addr == s.cfg.Addr {
+		return nil // both can't listen there
+	}
+	for until := time.Now().Add(goneAfter); ; {
+		w := &wire.Status{}
+		if err := s.cfg.Chart.Lead(ctx, wire.Look, nil, w); err != nil {
+			return err
+		}
+		i := slices.IndexFunc(w.Fleet.Servers, func(o fleet.Server) bool { return o.ID == s.cfg.Server })
+		if i < 0 || w.Seen[i].AgoMs < 0 || w.Seen[i].AgoMs > goneAfter.Milliseconds()/2 {
+			return nil
+		}
+		if time.Now().After(until) {
+			return fmt.Errorf("server %d is running at %s: stop that one, or give this one another number", s.cfg.Server, other.Addr)
+		}
+		select {
+		case <-time.After(beatEvery):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}

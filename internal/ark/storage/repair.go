@@ -1,0 +1,172 @@
+package storage
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/planted"
+)
+
+var errNoIntactReplica = errors.New("no reachable replica has the chunk intact")
+
+// repairer repairs the corrupt chunks of a disk, and tries again until it has.
+type repairer struct{ d *disk }
+
+func (r *repairer) run() {
+	d := r.d
+	var rev uint64
+	var due time.Time
+	known := 0
+	for !planted.CorruptReplicaCounted.On() {
+		select {
+		case <-d.corrupt:
+			due = time.Time{}
+		case <-time.After(repairEvery):
+		case <-d.s.ctx.Done():
+			return
+		}
+		f, _ := d.s.cfg.Chart.Fleet()
+		n, began := d.Summary().Corrupt, time.Now()
+		if n == 0 || d.trouble() != nil || n == known && f.Rev == rev && began.Before(due) {
+			continue
+		}
+		rev, known = f.Rev, r.pass()
+		due = time.Now().Add(max(retryRepair, scrubDuty*time.Since(began)))
+	}
+}
+
+// pass tries each corrupt chunk, and returns for how many it has found no source.
+func (r *repairer) pass() (irreparable int) {
+	for target, id := range r.d.Corrupt {
+		t := r.d.s.usable(target.Chain())
+		if t == nil || r.d.s.ctx.Err() != nil {
+			continue
+		}
+		err := (&repair{t: t, id: id}).run()
+		for try := 0; errors.Is(err, store.ErrChanged) && try < repairTries && r.d.s.sleep(tick); try++ {
+			err = (&repair{t: t, id: id, pause: true}).run()
+		}
+		if errors.Is(err, errNoIntactReplica) {
+			irreparable++
+		}
+	}
+	return irreparable
+}
+
+// repair is one attempt at one chunk. Equal versions have equal data, so any member of the chain is a source, in
+// whatever state, and so are the intact parts of corrupt replicas.
+type repair struct {
+	t     *target
+	id    chain.ChunkID
+	pause bool // see wire.FetchRequest
+
+	version chain.Version
+	chain   fleet.Chain
+	sources []fleet.TargetID
+}
+
+func (r *repair) run() error {
+	t := r.t
+	c := t.disk.InEffect(t.id, r.id)
+	if c == nil {
+		return nil
+	}
+	defer c.Release()
+	if !c.Lost() {
+		return nil
+	}
+	f, _ := t.s.cfg.Chart.Fleet()
+	r.version, r.chain = c.Version(), f.Chains[t.id.Chain()]
+	for _, m := range r.chain.Members { // the head first
+		r.sources = append(r.sources, m.Target)
+	}
+	gather := r.assemble
+	if f.Level < fleet.LevelIntegrity {
+		gather = r.read
+	}
+	err := errNoIntactReplica
+	if data, ok := gather(); ok {
+		err = c.Repair(data)
+	} else if now := t.disk.Describe(t.id, r.id); now.Version != r.version || now.Pending > 0 {
+		err = store.ErrChanged
+	}
+	r.record(err)
+	return err
+}
+
+func (r *repair) record(err error) {
+	t := r.t
+	inode, index := wire.SplitChunkID(r.id)
+	log := t.disk.log.With("chain", t.id.Chain(), "inode", uint64(inode), "chunk", index)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case err == nil:
+		delete(t.irreparable, r.id)
+		t.disk.counters.repairs.Add(1)
+		log.Info("a corrupt chunk is repaired")
+	case !errors.Is(err, store.ErrChanged) && t.irreparable[r.id] != r.version && t.s.ctx.Err() == nil:
+		t.irreparable[r.id] = r.version
+		log.Error("a corrupt chunk can't be repaired for now: gopherwood ark fsck names its file", "err", err)
+	}
+}
+
+// assemble gets the chunk from one source if it can, and otherwise part by part.
+func (r *repair) assemble() ([]byte, bool) {
+	length, ok := r.fetch(0, nil)
+	if !ok || length < 0 || length > store.MaxChunkBytes {
+		return nil, false
+	}
+	data := make([]byte, length)
+	if _, ok := r.fetch(0, data); ok {
+		return data, true
+	}
+	for at := int64(0); at < length; at += sum.PartBytes {
+		if _, ok := r.fetch(at, data[at:min(at+sum.PartBytes, length)]); !ok {
+			return nil, false
+		}
+	}
+	return data, true
+}
+
+// fetch fills p from the first source that can, and returns the chunk's length.
+func (r *repair) fetch(offset int64, p []byte) (int64, bool) {
+	for _, source := range r.sources {
+		a, q := wire.Fetched{}, &wire.FetchRequest{Target: source, Chunk: r.id, Version: r.version, Offset: offset, Bytes: len(p), Pause: r.pause}
+		if n, ok := r.call(source, wire.Fetch, q, &a, p); ok && a.OK && n == len(p) && a.Sum == sum.Of(p) {
+			return a.Length, true
+		}
+	}
+	return 0, false
+}
+
+// read gets the chunk as a client would, which servers of the initial level understand.
+func (r *repair) read() ([]byte, bool) {
+	p := make([]byte, store.MaxChunkBytes)
+	for _, source := range r.sources {
+		a, q := wire.Shown{}, &wire.Reading{Chain: r.chain.ID, Version: r.chain.Version, Chunk: r.id, Bytes: len(p)}
+		if n, ok := r.call(source, wire.Read, q, &a, p); ok && !a.Lost && a.Version == r.version && a.Sum == sum.Of(p[:n]) {
+			return p[:n], true
+		}
+	}
+	return nil, false
+}
+
+// call asks a source. One that can't be reached is not asked again.
+func (r *repair) call(source fleet.TargetID, k wire.Kind, q, answer any, into []byte) (int, bool) {
+	ctx := wire.WithIdleTimeout(r.t.s.ctx, fetchTime)
+	defer ctx.Cancel()
+	if link := r.t.s.cfg.Chart.Server(source.Slot().Server()); link != nil {
+		if n, err := link.Call(ctx, k, q, nil, answer, into); err == nil {
+			return n, true
+		}
+	}
+	r.sources = slices.DeleteFunc(slices.Clone(r.sources), func(t fleet.TargetID) bool { return t == source })
+	return 0, false
+}

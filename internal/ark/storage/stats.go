@@ -1,0 +1,57 @@
+package storage
+
+import (
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/wire"
+)
+
+// counters are a disk's, since the server started.
+type counters struct {
+	read, written, scrubbed atomic.Int64 // bytes
+	corruptions, repairs    atomic.Int64 // chunks
+	scrubbedAt              atomic.Int64 // end of the last pass, in seconds since 1970
+}
+
+// Stats is a server's account of its disks.
+type Stats struct {
+	HeartbeatAge time.Duration // since the last one that the metadata leader has answered
+	Disks        []DiskStats   // by place
+}
+
+// DiskStats describes a disk. Totals count from the start of the server.
+type DiskStats struct {
+	Dir   string
+	State wire.Room
+	store.Summary
+	Replicas int // of chains
+	Serving  int // those that are up to date and have a lease
+
+	ReadBytes, WrittenBytes, ScrubbedBytes int64
+	Corruptions, Repairs                   int64
+	ScrubCompleted                         int64 // seconds since 1970; 0: never
+}
+
+// Stats never waits for a disk.
+func (s *Server) Stats() Stats {
+	all := Stats{HeartbeatAge: time.Duration(s.now()-s.answeredAt.Load()) * time.Millisecond}
+	for _, d := range s.disks {
+		c := &d.counters
+		one := DiskStats{
+			Dir: d.dir, State: d.state(), ReadBytes: c.read.Load(), WrittenBytes: c.written.Load(), ScrubbedBytes: c.scrubbed.Load(),
+			Corruptions: c.corruptions.Load(), Repairs: c.repairs.Load(), ScrubCompleted: c.scrubbedAt.Load(),
+		}
+		if d.Disk != nil {
+			one.Summary = d.Summary()
+		}
+		for _, t := range d.targets() {
+			if one.Replicas++; t.current() {
+				one.Serving++
+			}
+		}
+		all.Disks = append(all.Disks, one)
+	}
+	return all
+}

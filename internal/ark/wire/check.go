@@ -1,0 +1,131 @@
+package wire
+
+import (
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+)
+
+// MaxRanges is how many written ranges a command carries.
+const MaxRanges = 16384
+
+// ListRequest asks a target for its chunks whose names are at least From and less than To.
+type ListRequest struct {
+	Target fleet.TargetID `cbor:"1,keyasint"`
+	From   chain.ChunkID  `cbor:"2,keyasint,omitempty"`
+	To     chain.ChunkID  `cbor:"3,keyasint,omitempty"`
+	Verify bool           `cbor:"4,keyasint,omitempty"` // read each from the disk, and repair it if it is corrupt
+}
+
+// Inventory answers it.
+type Inventory struct {
+	Chunks   []chain.Listed `cbor:"1,keyasint,omitempty"` // with quarantined ones
+	Next     chain.ChunkID  `cbor:"2,keyasint,omitempty"` // From of the next page; empty: there is none
+	Current  bool           `cbor:"3,keyasint,omitempty"` // the target had every acknowledged write
+	ServedAt int64          `cbor:"4,keyasint,omitempty"` // it has those before this time, in microseconds
+	Repaired int            `cbor:"5,keyasint,omitempty"`
+}
+
+// FetchRequest asks a target, in whatever state, for data of one version of a chunk.
+type FetchRequest struct {
+	Target  fleet.TargetID `cbor:"1,keyasint"`
+	Chunk   chain.ChunkID  `cbor:"2,keyasint"`
+	Version chain.Version  `cbor:"3,keyasint"`
+	Offset  int64          `cbor:"4,keyasint,omitempty"`
+	Bytes   int            `cbor:"5,keyasint,omitempty"`
+	// Pause has the head refuse writes to the chunk for a moment, so that a repair can catch up with them.
+	Pause bool `cbor:"6,keyasint,omitempty"`
+}
+
+// Fetched answers it.
+type Fetched struct {
+	OK     bool   `cbor:"1,keyasint,omitempty"` // the data are there and intact
+	Length int64  `cbor:"2,keyasint,omitempty"` // of the whole chunk
+	Sum    uint32 `cbor:"3,keyasint,omitempty"` // of the data
+}
+
+// ReleaseRequest has a target delete quarantined chunks.
+type ReleaseRequest struct {
+	Target fleet.TargetID `cbor:"1,keyasint"`
+	Chunks []chain.Listed `cbor:"2,keyasint"`
+}
+
+// CheckRequest starts a check, or asks how far it is. A check that nobody asks about is cancelled.
+type CheckRequest struct {
+	ID            uint64 `cbor:"1,keyasint"` // chosen by the client
+	Verify        bool   `cbor:"2,keyasint,omitempty"`
+	DeleteOrphans bool   `cbor:"3,keyasint,omitempty"`
+	Salvage       bool   `cbor:"4,keyasint,omitempty"`
+	Promote       bool   `cbor:"5,keyasint,omitempty"` // check what promoting older replicas would lose
+	Apply         bool   `cbor:"6,keyasint,omitempty"` // and promote them
+}
+
+// Problem is what is wrong with a file. Higher ones are worse.
+type Problem uint8
+
+// The problems.
+const (
+	Degraded    Problem = iota + 1 // readable, but a serving replica is corrupt
+	Outdated                       // may lack writes that were made in place
+	Unavailable                    // on a chain without a serving replica
+	Corrupt                        // on every serving replica
+	Missing                        // no serving replica has a written range
+)
+
+// String names the problem.
+func (p Problem) String() string {
+	if p < Degraded || p > Missing {
+		return "unknown"
+	}
+	return [...]string{"degraded", "outdated", "unavailable", "corrupt", "missing"}[p-Degraded]
+}
+
+// CheckSummary is the totals of a check.
+type CheckSummary struct {
+	AtMs           int64 `cbor:"1,keyasint,omitempty"` // when it ended; 0: it has not
+	Files          int64 `cbor:"2,keyasint,omitempty"`
+	Chunks         int64 `cbor:"3,keyasint,omitempty"` // each replica counts
+	Bytes          int64 `cbor:"4,keyasint,omitempty"` // of those
+	Affected       int64 `cbor:"5,keyasint,omitempty"` // files with any problem
+	Damaged        int64 `cbor:"6,keyasint,omitempty"` // those that are Corrupt or Missing
+	Repaired       int64 `cbor:"7,keyasint,omitempty"` // replicas of chunks
+	Salvaged       int64 `cbor:"8,keyasint,omitempty"` // chunks
+	Deleted        int64 `cbor:"9,keyasint,omitempty"` // orphaned chunks
+	OrphanChunks   int64 `cbor:"10,keyasint,omitempty"`
+	OrphanBytes    int64 `cbor:"11,keyasint,omitempty"`
+	OrphansUntilMs int64 `cbor:"12,keyasint,omitempty"` // end of their quarantine
+	Quarantined    int64 `cbor:"13,keyasint,omitempty"` // chunks that resyncs have displaced
+	Unchecked      int64 `cbor:"14,keyasint,omitempty"` // replicas of chains that are not serving, or did not answer
+}
+
+// CheckReport is the result of a check, or its progress.
+type CheckReport struct {
+	Summary    CheckSummary  `cbor:"1,keyasint"`
+	Files      []FileProblem `cbor:"2,keyasint,omitempty"`
+	Orphans    []Orphan      `cbor:"3,keyasint,omitempty"`
+	Promotions []Promotion   `cbor:"4,keyasint,omitempty"`
+}
+
+// FileProblem is a file's worst problem.
+type FileProblem struct {
+	Path    string  `cbor:"1,keyasint"`
+	Problem Problem `cbor:"2,keyasint"`
+	Offset  int64   `cbor:"3,keyasint,omitempty"` // of the first chunk that has it
+	Chunks  int64   `cbor:"4,keyasint,omitempty"` // that have it
+}
+
+// Orphan is the chunks of an inode that the namespace does not have.
+type Orphan struct {
+	Inode  names.Inode `cbor:"1,keyasint"`
+	Chunks int64       `cbor:"2,keyasint"`
+	Bytes  int64       `cbor:"3,keyasint"`
+	At     int64       `cbor:"4,keyasint"` // of the last write, in microseconds
+}
+
+// Promotion is how an unavailable chain can go on.
+type Promotion struct {
+	Chain   uint32           `cbor:"1,keyasint,omitempty"`
+	Source  fleet.TargetID   `cbor:"2,keyasint,omitempty"` // 0: none of its disks is running
+	Awaited []fleet.TargetID `cbor:"3,keyasint,omitempty"` // whose original disks may have newer data
+	Applied bool             `cbor:"4,keyasint,omitempty"`
+}

@@ -1,0 +1,60 @@
+package wire
+
+import "gopherwood/internal/ark/fleet"
+
+// Health counts chains and replicas by their state.
+type Health struct {
+	Whole       int                       // chains with all replicas up to date and intact
+	Degraded    int                       // readable chains with fewer
+	ReadOnly    int                       // those of them with too few for writes
+	Unavailable int                       // chains without a serving replica
+	Fewest      int                       // intact replicas of the chain that has the fewest
+	Disks       map[fleet.Slot]DiskHealth // those that are in a chain
+}
+
+// DiskHealth counts the replicas on a disk.
+type DiskHealth struct {
+	Intact, Behind int // a replica with a corrupt chunk is behind
+	CorruptChunks  int
+}
+
+// Health counts the chains and replicas.
+func (s *Status) Health() Health {
+	h := Health{Disks: make(map[fleet.Slot]DiskHealth)}
+	unconfirmed := make(map[fleet.TargetID]bool, len(s.Unconfirmed))
+	for _, t := range s.Unconfirmed {
+		unconfirmed[t] = true
+	}
+	for i, c := range s.Fleet.Chains {
+		serving, intact := 0, 0
+		for _, m := range c.Members {
+			d, serves := h.Disks[m.Target.Slot()], m.State == fleet.Serving && !unconfirmed[m.Target]
+			if serves {
+				serving++
+			}
+			if serves && s.Corrupt[m.Target] == 0 {
+				intact++
+				d.Intact++
+			} else {
+				d.Behind++
+			}
+			d.CorruptChunks += s.Corrupt[m.Target]
+			h.Disks[m.Target.Slot()] = d
+		}
+		switch {
+		case serving == 0:
+			h.Unavailable++
+		case intact == len(c.Members):
+			h.Whole++
+		case serving < c.Min:
+			h.ReadOnly++
+			fallthrough
+		default:
+			h.Degraded++
+		}
+		if i == 0 || intact < h.Fewest {
+			h.Fewest = intact
+		}
+	}
+	return h
+}
