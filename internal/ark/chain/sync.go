@@ -98,13 +98,14 @@ func (t *Target) compared(c *chunk, same bool) {
 // The other side.
 
 // touch makes a syncing target forget what it has of a chunk when it first gets it in this version of the chain: that
-// may be newer by its number, and still be wrong.
-func (t *Target) touch(c *chunk) {
+// may be newer by its number, and still be wrong. What it has of the very version that it gets stays, so that an
+// interrupted resync takes nothing away.
+func (t *Target) touch(c *chunk, v Version) {
 	if t.state != fleet.Syncing || c.touched == t.chain.Version {
 		return
 	}
 	c.touched = t.chain.Version
-	if planted.OldCopyTrusted.On() {
+	if planted.OldCopyTrusted.On() || c.pending(v) || !c.lost && c.new == nil && c.inEffect.Version == v {
 		return
 	}
 	c.inEffect, c.lost = Record{}, false
@@ -114,6 +115,9 @@ func (t *Target) touch(c *chunk) {
 	}
 }
 
+// pending says whether the chunk has that version under way, intact.
+func (c *chunk) pending(v Version) bool { return !c.lost && c.new != nil && c.new.Version == v }
+
 // synced takes what the target before sends to bring this one up to date.
 func (t *Target) synced(m *Message) {
 	switch m.Kind {
@@ -121,8 +125,11 @@ func (t *Target) synced(m *Message) {
 		t.asked(m)
 	case Copy:
 		c := t.chunk(m.Chunk)
-		t.touch(c)
+		t.touch(c, m.Record.Version)
 		switch {
+		case c.pending(m.Record.Version):
+			c.new.copy, c.new.safe = true, true
+			t.push(c)
 		case c.inEffect.Version.Compare(m.Record.Version) >= 0:
 			t.send(&Message{Kind: Same, To: m.From, Chunk: c.id, Record: Record{Version: m.Record.Version}})
 		case c.new == nil || c.new.Version.Compare(m.Record.Version) < 0:

@@ -111,7 +111,7 @@ func (t *Target) push(c *chunk) {
 	next := t.chain.After(t.id)
 	safe := v.kept && v.safe || planted.CommitUnsafe.On()
 	if safe && (v.copy || next.Target == 0 || v.written) {
-		if t.state == fleet.Serving && !t.chain.Writable() {
+		if !v.copy && !t.chain.Writable() {
 			t.hold(c)
 			return
 		}
@@ -142,7 +142,11 @@ func (t *Target) push(c *chunk) {
 // hold leaves a version uncommitted while the chain is read-only: the members that are away count as current, and may
 // not have it. The resync that makes the chain writable again does not wait for it.
 func (t *Target) hold(c *chunk) {
-	if c.new.written {
+	switch v := c.new; {
+	case t.state == fleet.Syncing && !v.told:
+		v.told = true
+		t.send(&Message{Kind: Written, To: t.chain.Before(t.id), Chunk: c.id, Record: Record{Version: v.Version}})
+	case v.written:
 		c.copied = t.chain.Version
 		t.sync.done(c)
 	}
@@ -294,7 +298,7 @@ func (t *Target) update(m *Message) {
 		return
 	}
 	c := t.chunk(m.Chunk)
-	t.touch(c)
+	t.touch(c, m.Record.Version)
 	safe := m.Safe
 	if v, ok := t.safe[c.id]; ok && v.Compare(m.Record.Version) <= 0 {
 		safe = safe || v == m.Record.Version
@@ -306,6 +310,7 @@ func (t *Target) update(m *Message) {
 		t.send(&Message{Kind: Written, To: m.From, Chunk: c.id, Record: Record{Version: m.Record.Version}})
 	case v != nil && !v.copy && v.Version == m.Record.Version:
 		v.safe = v.safe || safe
+		v.told = v.told && t.state != fleet.Syncing // see hold: its answer may have been lost
 		t.push(c)
 	case v != nil && v.Version.Compare(m.Record.Version) >= 0:
 		// a late copy of an older one

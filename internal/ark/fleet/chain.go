@@ -50,6 +50,16 @@ type Member struct {
 	// higher Life.
 	Disk uint64 `cbor:"3,keyasint"`
 	Life uint64 `cbor:"4,keyasint,omitempty"`
+	// WasLast says of a syncing member of a read-only chain that it has every acknowledged write already. It is Last
+	// again if the resync is interrupted.
+	WasLast bool `cbor:"5,keyasint,omitempty"`
+}
+
+// interrupt ends the resync of a member.
+func (m *Member) interrupt() {
+	if m.State = Out; m.WasLast {
+		m.State, m.WasLast = Last, false
+	}
 }
 
 // Chain is a list of targets with the same data.

@@ -27,7 +27,7 @@ func (f *Fleet) BeginEpoch(epoch uint64) {
 			case Serving:
 				m.State = Last
 			case Syncing:
-				m.State = Out
+				m.interrupt()
 			}
 		}
 		sortByState(c.Members)

@@ -111,7 +111,7 @@ func (j *Judge) Decide(now int64, c *Chain) (next Chain, changed bool) {
 	for i := range m {
 		h := j.heard[m[i].Target]
 		if m[i].State == Syncing && j.there(now, m[i]) && h != nil && h.Chain == c.Version && (h.Whole == c.Version || h.Whole > 0 && planted.OldWholeCounts.On()) {
-			m[i].State = Serving
+			m[i].State, m[i].WasLast = Serving, false
 		}
 		if m[i].State == Serving {
 			switch {
@@ -132,8 +132,10 @@ func (j *Judge) Decide(now int64, c *Chain) (next Chain, changed bool) {
 		switch gone := !j.there(now, m[i]); {
 		case m[i].State == Serving && gone && serving < max(next.Min, 1):
 			m[i].State = Last
-		case m[i].State == Serving && gone, m[i].State == Syncing && (gone || serving == 0):
+		case m[i].State == Serving && gone:
 			m[i].State = Out
+		case m[i].State == Syncing && (gone || serving == 0):
+			m[i].interrupt()
 		}
 	}
 	if serving == 0 {
@@ -202,7 +204,9 @@ func (j *Judge) admit(now int64, c *Chain) {
 		if m[i].State == Last && writable {
 			m[i].State = Out
 		}
+		m[i].WasLast = m[i].WasLast && !writable
 		if h := j.alive(now, m[i]); m[i].State >= Last && !busy && h != nil {
+			m[i].WasLast = m[i].State == Last && h.Disk == m[i].Disk
 			m[i].State, m[i].Disk, m[i].Life, busy = Syncing, h.Disk, h.Life, true
 		}
 	}

@@ -231,7 +231,7 @@ func (n *node) loseDisk() {
 			return
 		}
 	}
-	if w.oneIn(2) {
+	if w.oneIn(2) && w.minCopies < 2 { // with 2 it may serve again without a resync, and repair is not simulated here
 		n.rot()
 		return
 	}
