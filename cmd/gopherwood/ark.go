@@ -55,7 +55,7 @@ func newArkCmd() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	cmd.AddCommand(newArkServeCmd(), newArkDevCmd(), newArkStatusCmd())
+	cmd.AddCommand(newArkServeCmd(), newArkDevCmd(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd())
 	cmd.AddCommand(arkFileCommands()...)
 	return cmd
 }

@@ -31,6 +31,7 @@ type arkServeFlags struct {
 	listen    string
 	servers   int
 	copies    int
+	integrity arkIntegrityFlags
 	tls       pemFiles
 	admin     string
 	adminPort int
@@ -75,6 +76,7 @@ SIGTERM and Ctrl-C end it with exit code 0. Exit codes: 0 told to stop, 1 it cou
 	f.IntVar(&s.adminPort, "admin-port", arkPort+2, "port for gopherwood cluster, /healthz and the masters' metrics; 0 for none")
 	f.StringVar(&s.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&s.logFormat, "log-format", "text", "text or json")
+	s.integrity.define(f)
 	s.tls.arkFlags(f)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
 	return cmd
@@ -146,7 +148,8 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	if s.tls.cert != "" {
 		c.TLS = &replica.TLS{CertFile: s.tls.cert, KeyFile: s.tls.key, CAFile: s.tls.ca}
 	}
-	return c, nil
+	err = s.integrity.apply(&c)
+	return c, err
 }
 
 func (s *arkServeFlags) run(ctx context.Context) error {
