@@ -1,0 +1,201 @@
+package fsck
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/ark/wire"
+)
+
+const chunkBytes, chains = 100, 3
+
+// fake is a cluster whose chains have two replicas, and list two chunks on a page.
+type fake struct {
+	*testing.T
+	View
+	disks             map[fleet.TargetID][]chain.Listed
+	commands          []*wire.Command
+	purged            []names.Inode
+	released, written int
+}
+
+func replicaOf(chain uint32, server uint16) fleet.TargetID {
+	return fleet.TargetOf(chain, fleet.SlotOf(server, 0))
+}
+
+func newFake(t *testing.T) *fake {
+	f := &fake{T: t, View: View{Names: names.New(0), Written: names.NewWritten(), ChunkBytes: chunkBytes}, disks: make(map[fleet.TargetID][]chain.Listed)}
+	f.Fleet.Tables = []fleet.Table{{Chains: []uint32{0, 1, 2}}}
+	for c := range uint32(chains) {
+		f.Fleet.Chains = append(f.Fleet.Chains, fleet.Chain{ID: c, Members: []fleet.Member{{Target: replicaOf(c, 1)}, {Target: replicaOf(c, 2)}}})
+	}
+	return f
+}
+
+// file adds a file without ranges on record, and whole chunks of it.
+func (f *fake) file(name string, length int64, chunks ...uint32) names.Inode {
+	a, err := f.Names.Make(0, names.Root, name, names.Attr{Layout: names.Layout{ChunkBytes: chunkBytes, Stripe: chains}})
+	if err == nil {
+		_, err = f.Names.Grow(0, a.ID, length, 0)
+	}
+	if err != nil {
+		f.Fatal(err)
+	}
+	for _, index := range chunks {
+		f.store(a.ID, index, chain.Listed{}, 1, 2)
+	}
+	return a.ID
+}
+
+// put is file for one that was written in full.
+func (f *fake) put(name string, length int64, chunks ...uint32) names.Inode {
+	id := f.file(name, length, chunks...)
+	f.Written.Add(id, names.Range{End: length})
+	names.RecoveryOf(f.Names).Seal(id, true)
+	return id
+}
+
+func (f *fake) store(id names.Inode, index uint32, l chain.Listed, servers ...uint16) {
+	l.Chunk, l.Length, l.Version.Chain = wire.ChunkID(id, index), cmp.Or(l.Length, chunkBytes), 1
+	for _, s := range servers {
+		t := replicaOf(index%chains, s)
+		f.disks[t] = append(f.disks[t], l)
+	}
+}
+
+func (f *fake) Call(_ context.Context, t fleet.TargetID, _ wire.Kind, v any, _ []byte, answer any, into []byte) (int, error) {
+	switch q := v.(type) {
+	case *wire.ListRequest:
+		a := answer.(*wire.Inventory)
+		a.Current, a.Chunks = true, slices.DeleteFunc(slices.Clone(f.disks[t]), func(l chain.Listed) bool { return l.Chunk < q.From || l.Chunk >= q.To })
+		if len(a.Chunks) > 2 && a.Chunks[1].Chunk != a.Chunks[2].Chunk {
+			a.Chunks, a.Next = a.Chunks[:2], a.Chunks[2].Chunk
+		}
+	case *wire.FetchRequest:
+		*answer.(*wire.Fetched) = wire.Fetched{OK: true, Sum: sum.Of(into)}
+	case *wire.Writing:
+		f.written++
+	case *wire.ReleaseRequest:
+		f.released += len(q.Chunks)
+	}
+	return len(into), nil
+}
+
+func (f *fake) Purge(_ context.Context, _ uint32, files []names.Inode) error {
+	f.purged = append(f.purged, files...)
+	return nil
+}
+
+func (f *fake) Do(_ context.Context, c *wire.Command) error {
+	f.commands = append(f.commands, c)
+	return nil
+}
+
+func (f *fake) Now() fleet.Fleet       { return f.Fleet }
+func (f *fake) Named(names.Inode) bool { return true }
+
+// run checks, and compares the problems of files.
+func (f *fake) run(o Options, want ...string) wire.CheckReport {
+	f.Helper()
+	f.commands, f.purged, f.released, f.written = nil, nil, 0, 0
+	r, err := Run(f.Context(), f, f.View, o)
+	var got []string
+	for _, p := range r.Files {
+		got = append(got, fmt.Sprint(p.Path, " ", p.Problem, " ", p.Offset))
+	}
+	if err != nil || !slices.Equal(got, want) {
+		f.Errorf("%q, %v; want %q", got, err, want)
+	}
+	return r
+}
+
+func TestProblems(t *testing.T) {
+	f := newFake(t)
+	f.put("empty", 0)
+	f.put("healthy", 400, 0, 1, 2, 3)
+	sparse := f.file("sparse", (batchChunks+2)*chunkBytes, batchChunks+1) // the next file is in another batch
+	f.put("gap", 300, 0, 2)
+	f.store(f.put("short", 100), 0, chain.Listed{Length: 99}, 1, 2)
+	f.store(f.put("corrupt", 200, 0), 1, chain.Listed{Corrupt: true}, 1, 2)
+	degraded := f.put("degraded", 100)
+	f.store(degraded, 0, chain.Listed{Corrupt: true}, 1)
+	f.store(degraded, 0, chain.Listed{}, 2)
+	f.file("unrecorded", 100)
+	r := f.run(Options{}, "/corrupt corrupt 100", "/degraded degraded 0", "/gap missing 100", "/short missing 0", "/unrecorded missing 0")
+	if r.Summary.Files != 8 || r.Summary.Damaged != 4 || r.Summary.OrphanChunks != 0 {
+		t.Errorf("%+v", r.Summary)
+	}
+	want := []wire.FileRange{{Inode: sparse, Range: names.Range{Start: (batchChunks + 1) * chunkBytes, End: (batchChunks + 2) * chunkBytes}}}
+	if len(f.commands) != 1 || !slices.Equal(f.commands[0].Files, want) {
+		t.Errorf("recorded: %+v", f.commands)
+	}
+}
+
+func TestPromotionLists(t *testing.T) {
+	f := newFake(t)
+	f.put("elsewhere", 100, 0)
+	f.put("old", 200, 0, 1)
+	f.put("new", 200, 0)
+	f.file("edited", 200, 0, 1)
+	legacy := f.file("legacy", 200, 0)
+	for i := range 2 {
+		f.Fleet.Chains[1].Members[i].State = fleet.Out
+	}
+	f.run(Options{}, "/edited unavailable 100", "/legacy unavailable 100", "/new unavailable 100", "/old unavailable 100")
+	o := Options{Sources: map[uint32]fleet.TargetID{1: replicaOf(1, 2)}}
+	want := []string{"/edited outdated 100", "/legacy missing 100", "/new missing 100"}
+	if f.run(o, want...); len(f.commands) != 0 {
+		t.Errorf("a dry run changes something: %+v", f.commands[0])
+	}
+	o.Apply = true
+	if f.run(o, want...); len(f.commands) != 1 || f.commands[0].Files[0].Inode != legacy {
+		t.Errorf("what the file lacks would read as a hole: %+v", f.commands)
+	}
+}
+
+func TestOrphans(t *testing.T) {
+	f := newFake(t)
+	names.RecoveryOf(f.Names).Skip(20)
+	f.store(10, 4, chain.Listed{At: 5, Length: 30}, 1, 2)
+	f.store(11, 0, chain.Listed{At: 9}, 1, 2)
+	f.store(21, 0, chain.Listed{}, 1, 2) // of a file that is newer than the view
+	if r := f.run(Options{}); len(r.Orphans) != 2 || r.Summary.OrphanBytes != 130 || f.purged != nil {
+		t.Errorf("%+v, purged %v", r, f.purged)
+	}
+	if f.run(Options{ExpiredBefore: 7}); !slices.Equal(f.purged, []names.Inode{10}) {
+		t.Errorf("expired: %v", f.purged)
+	}
+	if f.run(Options{DeleteOrphans: true}); len(f.purged) != 2 {
+		t.Errorf("deleted: %v", f.purged)
+	}
+	f.run(Options{Salvage: true})
+	if a := f.commands[0].Orphans[0]; a.Length != 430 || a.Layout.Chain(4, chains) != 1 || f.purged != nil {
+		t.Errorf("salvaged: %+v", a)
+	}
+}
+
+func TestQuarantined(t *testing.T) {
+	f := newFake(t)
+	newer := chain.Listed{Quarantined: 1, Version: chain.Version{Seq: 9}}
+	f.store(f.put("immutable", 100), 0, newer, 1)
+	f.store(f.file("edited", 100, 0), 0, newer, 1)
+	names.RecoveryOf(f.Names).Skip(20)
+	f.store(10, 0, newer, 1) // of a deleted file
+	if f.run(Options{}, "/edited outdated 0"); f.written != 1 || f.released != 2 {
+		t.Errorf("%d put back, %d released", f.written, f.released)
+	}
+	f.Fleet.Epoch = 1 // after a restore, the metadata may not know what happened to these files
+	if f.run(Options{}, "/edited outdated 0", "/immutable missing 0"); f.written != 0 || f.released != 0 {
+		t.Errorf("after a restore: %d put back, %d released", f.written, f.released)
+	}
+	if f.run(Options{Salvage: true}); f.written != 2 {
+		t.Errorf("%d salvaged", f.written)
+	}
+}
