@@ -28,7 +28,7 @@ const lattice = `
 2 edges     internal/ark/wire
 4 drivers   internal/ark/chart  internal/ark/fsck
 5 services  ark  internal/ark/store  internal/ark/masters  internal/ark/storage  internal/ark/server
-5 services  internal/ark/transfer
+5 services  internal/ark/transfer  internal/ark/admin
 2 edges     internal/wire  internal/raftlog  internal/peer  internal/zkdata
 3 node      internal/node  internal/lead  internal/zab
 4 drivers   replica  client  internal/follow  internal/standby
@@ -52,6 +52,7 @@ may internal/certs  internal/textfile
 may internal/ark/chain  internal/ark/fleet
 may internal/ark/storage  internal/ark/masters  internal/ark/store
 may internal/ark/server  internal/ark/masters  internal/ark/storage
+may internal/ark/admin  ark  internal/ark/masters  internal/ark/server  internal/ark/storage  replica/admin
 may internal/ark/transfer  ark
 may internal/sasl  internal/textfile
 may internal/zkdata  internal/wire

@@ -13,7 +13,7 @@ deploy: ## make the plain manifests out of the Helm chart, and Grafana's board
 # deploy-test has it.
 deploy-check: $(PROMETHEUS)/promtool ## look at the chart, the manifests, the alert rules and the board without running a server
 	go -C deploy/check test -count=1 -vet=off ./...
-	$(PROMETHEUS)/promtool test rules deploy/check/testdata/alerts.yaml
+	$(PROMETHEUS)/promtool test rules deploy/check/testdata/alerts.yaml deploy/check/testdata/ark-alerts.yaml
 
 $(PROMETHEUS)/promtool:
 	deploy/check/prometheus $(PROMETHEUS)

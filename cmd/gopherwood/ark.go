@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"strings"
-	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -111,54 +110,11 @@ func (s *arkShell) dial(ctx context.Context) (*ark.Client, error) {
 	return ark.Dial(ctx, config)
 }
 
-func newArkStatusCmd() *cobra.Command {
-	s := &arkShell{}
-	cmd := s.command("status", "Show the servers, their disks, and whether all data have all copies", "", cobra.NoArgs,
-		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
-			st, err := c.Status(ctx)
-			if err != nil {
-				return err
-			}
-			return s.emit(cmd.OutOrStdout(), st, func(w io.Writer) error { return writeArkStatus(w, st) })
-		})
-	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
-	return cmd
-}
-
 func (s *arkShell) emit(w io.Writer, v any, text func(w io.Writer) error) error {
 	if s.json {
 		return json.NewEncoder(w).Encode(v)
 	}
 	return text(w)
-}
-
-func writeArkStatus(w io.Writer, s *ark.Status) error {
-	fmt.Fprintf(w, "master %d leads; %d files and directories\n", s.Leader, s.Files)
-	switch c := s.Chains; {
-	case s.Waits != "":
-		fmt.Fprintf(w, "no data can be kept yet: %s\n", s.Waits)
-	case c.Whole == c.All:
-		fmt.Fprintf(w, "all data have %d copies\n", c.Copies)
-	default:
-		fmt.Fprintf(w, "of %d chains %d have all %d copies, %d have fewer, %d wait for a server\n", c.All, c.Whole, c.Copies, c.Fewer, c.Waiting)
-	}
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "SERVER\tADDRESS\tDISK\tSTATE\tFREE\tWHOLE\tBEHIND")
-	for _, one := range s.Servers {
-		for i, d := range one.Disks {
-			state := "up"
-			switch {
-			case one.AgoMs < 0 || one.AgoMs > 2000:
-				state = "away"
-			case d.Bad != "":
-				state = "broken: " + printable(d.Bad)
-			case d.Full:
-				state = "full"
-			}
-			fmt.Fprintf(t, "%d\t%s\t%d\t%s\t%s\t%d\t%d\n", one.ID, printable(one.Addr), i, state, bytesOf(d.FreeBytes), one.Serving, one.Behind)
-		}
-	}
-	return t.Flush()
 }
 
 // bytesOf is a size for people.

@@ -15,10 +15,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
-	replicaadmin "gopherwood/replica/admin"
 )
 
 // arkServeFlags is what a server of the file system was told.
@@ -73,7 +73,7 @@ SIGTERM and Ctrl-C end it with exit code 0. Exit codes: 0 told to stop, 1 it cou
 	f.IntVar(&s.servers, "wait-for", 0, "servers that have to be there before the first data can be kept (default: as many as masters)")
 	f.IntVar(&s.copies, "copies", 0, "of all data (default: 3, or as many as --wait-for)")
 	f.StringVar(&s.admin, "admin-address", "", "interface for --admin-port (default: all)")
-	f.IntVar(&s.adminPort, "admin-port", arkPort+2, "port for gopherwood cluster, /healthz and the masters' metrics; 0 for none")
+	f.IntVar(&s.adminPort, "admin-port", arkPort+2, "port for gopherwood cluster, /healthz, /readyz and /metrics; 0 for none")
 	f.StringVar(&s.logLevel, "log-level", "info", "debug, info, warn or error")
 	f.StringVar(&s.logFormat, "log-format", "text", "text or json")
 	s.integrity.define(f)
@@ -164,16 +164,18 @@ func (s *arkServeFlags) run(ctx context.Context) error {
 	c.Logger = log.With("server", s.id)
 	ctx, stop := until(ctx)
 	defer stop()
-	srv, err := server.Start(ctx, c)
+	srv, err := server.Open(c)
 	if err != nil {
+		return s.explain(err)
+	}
+	stopAdmin := s.serveAdmin(srv, c.Logger)
+	if err := srv.Join(ctx); err != nil {
+		stopAdmin()
+		_ = closeWithin(closeTimeout, srv.Close) // err says more
 		if ctx.Err() != nil {
 			return nil // told to stop while it waited for the others
 		}
 		return s.explain(err)
-	}
-	admin, err := s.serveAdmin(srv, c.Logger)
-	if err != nil {
-		return errors.Join(err, srv.Close())
 	}
 	c.Logger.Info("serving", "version", buildVersion().Version, "address", cmp.Or(c.Addr, c.Masters[c.ID]), "data", s.dataDir)
 	look := time.NewTicker(time.Second)
@@ -184,7 +186,7 @@ func (s *arkServeFlags) run(ctx context.Context) error {
 		case <-look.C:
 		}
 	}
-	_ = admin.Close() // nobody asks any more
+	stopAdmin()
 	if err := srv.Err(); err != nil {
 		return errors.Join(fmt.Errorf("the server stops because it can't go on: %w", err), closeWithin(closeTimeout, srv.Close))
 	}
@@ -205,28 +207,24 @@ func (s *arkServeFlags) explain(err error) error {
 	return err
 }
 
-// serveAdmin opens the port for people.
-func (s *arkServeFlags) serveAdmin(srv *server.Server, log *slog.Logger) (*http.Server, error) {
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
-		if err := srv.Err(); err != nil {
-			http.Error(w, err.Error(), http.StatusServiceUnavailable)
-			return
-		}
-		fmt.Fprintln(w, "ok")
-	})
-	if m := srv.Master(); m != nil {
-		mux.Handle(replicaadmin.Prefix, replicaadmin.Handler(m.Replica(), replicaadmin.Options{Logger: log}))
-	}
-	h := &http.Server{Handler: mux, ReadHeaderTimeout: drainTimeout}
+// serveAdmin opens the admin port, and returns what closes it.
+func (s *arkServeFlags) serveAdmin(srv *server.Server, log *slog.Logger) (stop func()) {
 	if s.adminPort == 0 {
-		return h, nil
+		return func() {}
 	}
 	l, err := net.Listen("tcp", net.JoinHostPort(s.admin, strconv.Itoa(s.adminPort)))
 	if err != nil {
 		log.Warn("the admin port can't be opened; give another one with --admin-port, or 0 for none", "err", err)
-		return h, nil
+		return func() {}
 	}
-	go func() { _ = h.Serve(l) }() // until it is closed
-	return h, nil
+	if a, ok := l.Addr().(*net.TCPAddr); ok && !a.IP.IsLoopback() && srv.TLS() == nil {
+		log.Warn("the admin port listens without TLS: anybody who can reach it sees status and metrics; see --admin-address and --tls-cert", "address", a.String())
+	}
+	routes := arkadmin.New(srv)
+	h := &http.Server{Handler: knowTLS(routes), ConnContext: rememberConn, ReadHeaderTimeout: drainTimeout, IdleTimeout: time.Minute}
+	go func() { _ = h.Serve(adminListener{Listener: l, config: srv.TLS(), mixed: true}) }() // until it is closed
+	return func() {
+		_ = h.Close() // nobody asks any more
+		routes.Close()
+	}
 }

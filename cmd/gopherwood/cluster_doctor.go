@@ -31,6 +31,7 @@ func (c *cluster) doctor() *cobra.Command {
 			report := &checkup{doctor.Examine(toDoctor(all)), all}
 			c.examineStandby(ctx, report)
 			examineSequences(ctx, report)
+			examineArk(ctx, report)
 			if err := c.emit(cmd, report, report.writeText); err != nil {
 				return err
 			}

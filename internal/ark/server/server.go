@@ -3,7 +3,9 @@
 package server
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -126,6 +128,9 @@ func (s *Server) start(isMaster bool) (err error) {
 	if s.listen, err = s.cfg.Env.listen(s.cfg.Listen); err != nil {
 		return fmt.Errorf("listen for clients and other servers: %w", err)
 	}
+	if a, ok := s.listen.Addr().(*net.TCPAddr); ok && s.source == nil && !a.IP.IsLoopback() {
+		s.cfg.Logger.Warn("listening without TLS: anybody who can reach this address can read, change and delete all files; see --tls-cert", "address", a.String())
+	}
 	if isMaster {
 		if s.master, err = s.startMaster(dialer); err != nil {
 			return err
@@ -146,14 +151,26 @@ func (s *Server) start(isMaster bool) (err error) {
 
 // Join is the second half of Start: it opens the disks, and waits until they take part.
 func (s *Server) Join(ctx context.Context) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if s.master != nil {
+		go func() { // a master that has stopped may be the one that the disks wait for
+			select {
+			case <-s.master.Replica().Done():
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
+	}
 	disks, err := storage.Start(ctx, storage.Config{
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, Chart: s.chart, Logger: s.cfg.Logger,
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine,
 	})
-	if err == nil {
-		s.storage.Store(disks)
+	if err != nil {
+		return cmp.Or(s.Err(), err)
 	}
-	return err
+	s.storage.Store(disks)
+	return nil
 }
 
 func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
@@ -231,6 +248,17 @@ func (s *Server) Master() *masters.Master { return s.master }
 
 // Storage is the disks here; nil before Join has returned.
 func (s *Server) Storage() *storage.Server { return s.storage.Load() }
+
+// Config is the server's, with the defaults filled in.
+func (s *Server) Config() Config { return s.cfg }
+
+// TLS is for other listeners that are to ask for the same certificates; nil without TLS.
+func (s *Server) TLS() *tls.Config {
+	if s.source == nil {
+		return nil
+	}
+	return s.source.ServerConfig()
+}
 
 // Fleet is the topology as last heard.
 func (s *Server) Fleet() fleet.Fleet {

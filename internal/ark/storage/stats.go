@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/store"
 	"gopherwood/internal/ark/wire"
 )
@@ -27,7 +28,7 @@ type DiskStats struct {
 	State wire.Room
 	store.Summary
 	Replicas int // of chains
-	Serving  int // those that are up to date and have a lease
+	Serving  int // those that are up to date
 
 	ReadBytes, WrittenBytes, ScrubbedBytes int64
 	Corruptions, Repairs                   int64
@@ -47,7 +48,9 @@ func (s *Server) Stats() Stats {
 			one.Summary = d.Summary()
 		}
 		for _, t := range d.targets() {
-			if one.Replicas++; t.current() {
+			c := t.knownChain()
+			m, member := c.Member(t.id)
+			if one.Replicas++; member && m.State == fleet.Serving && one.State.Bad == "" {
 				one.Serving++
 			}
 		}

@@ -1,0 +1,108 @@
+# Alerts for Ark: name this file under rule_files in prometheus.yml. Scrape /metrics on the admin port of every server,
+# with one job for each cluster.
+groups:
+  - name: ark
+    rules:
+      - alert: ArkSilent
+        expr: group by (job) (present_over_time(ark_ready[1d])) unless on (job) ark_ready
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'No server of {{ $labels.job }} answers Prometheus.'
+          description: 'Check that the servers run, and that Prometheus reaches their admin ports. With TLS it needs a client certificate.'
+
+      - alert: ArkNoLeader
+        expr: max by (job) (ark_metadata_leader) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.job }} has no metadata leader: no file can be read or written.'
+          description: 'Start a majority of the servers in --masters. "gopherwood cluster doctor" says which are missing.'
+
+      - alert: ArkDataUnavailable
+        expr: max by (job) (ark_chains_unavailable) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} chains of {{ $labels.job }} have no serving replica.'
+          description: 'Start the missing servers with their original disks. If those are lost for good, see "gopherwood ark promote".'
+
+      - alert: ArkDataReadOnly
+        expr: max by (job) (ark_chains_read_only) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} chains of {{ $labels.job }} have one replica left, and take no writes.'
+          description: 'Start the missing servers, with empty disks if need be. "gopherwood ark status" names them.'
+
+      - alert: ArkFilesDamaged
+        expr: max by (job) (ark_damaged_files) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} files of {{ $labels.job }} have missing or corrupt data.'
+          description: '"gopherwood ark fsck" names them. Start any server that is down; otherwise put the files again.'
+
+      - alert: ArkDataDegraded
+        expr: max by (job) (ark_chains_degraded) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} chains of {{ $labels.job }} lack a replica.'
+          description: '"gopherwood ark status" says why. Stop no other server meanwhile.'
+
+      - alert: ArkServerDown
+        expr: max by (job, server) (ark_server_up) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Server {{ $labels.server }} of {{ $labels.job }} is down.'
+          description: 'Start it. If its disks are lost, give it empty directories and the same --id.'
+
+      - alert: ArkDiskFailed
+        expr: ark_disk_up == 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.dir }} on {{ $labels.instance }} has failed or hangs.'
+          description: 'Repair the disk, or replace it with an empty one, and restart the server.'
+
+      - alert: ArkDiskRefilling
+        expr: ark_disk_refilling == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.dir }} on {{ $labels.instance }} was empty or stale when its server started.'
+          description: 'This is expected after a replacement. Otherwise check that the right disk is mounted there.'
+
+      - alert: ArkDiskCorrupting
+        expr: increase(ark_disk_corruptions_total[1h]) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.dir }} on {{ $labels.instance }} has corrupted chunks.'
+          description: 'They are repaired from other replicas. Check the drive and the kernel log, and replace the drive if it happens again.'
+
+      - alert: ArkDiskFilling
+        expr: ark_disk_full == 1 or ark_disk_free_bytes < 0.1 * (ark_disk_free_bytes + ark_disk_stored_bytes)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.dir }} on {{ $labels.instance }} is full, or over 90 % full.'
+          description: 'Remove files. Writes are refused when less than 256 MiB are free.'
+
+      - alert: ArkScrubOverdue
+        expr: time() - (ark_disk_last_scrub_timestamp_seconds != 0) > 30 * 86400
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.dir }} on {{ $labels.instance }} has not been scrubbed in full for 30 days.'
+          description: 'Raise --scrub-rate.'
+
+      - alert: ArkOrphansQuarantined
+        expr: max by (job) (ark_orphaned_bytes) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} has data without a file, which will be deleted when their quarantine ends.'
+          description: '"gopherwood ark fsck --salvage" keeps them, and --delete-orphans frees their space now.'

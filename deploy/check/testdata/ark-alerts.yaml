@@ -1,0 +1,110 @@
+# Each alert of Ark has to fire for the job called bad, and none for the other.
+# For: promtool test rules
+rule_files: [../../ark/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: ArkSilent
+    interval: 1m
+    input_series:
+      - {series: 'ark_ready{job="bad"}', values: 1x4 stale _x90}
+      - {series: 'ark_ready{job="good"}', values: 1x95}
+    promql_expr_test:
+      - {expr: &firing 'count by (alertname, job) (ALERTS{alertstate="firing"})', eval_time: 90m, exp_samples: [{labels: '{alertname="ArkSilent", job="bad"}', value: 1}]}
+
+  - name: ArkNoLeader
+    interval: 1m
+    input_series:
+      - {series: 'ark_metadata_leader{job="bad"}', values: 0x95}
+      - {series: 'ark_metadata_leader{job="good"}', values: 1x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkNoLeader", job="bad"}', value: 1}]}
+
+  - name: ArkDataUnavailable
+    interval: 1m
+    input_series:
+      - {series: 'ark_chains_unavailable{job="bad"}', values: 2x95}
+      - {series: 'ark_chains_unavailable{job="good"}', values: 0x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkDataUnavailable", job="bad"}', value: 1}]}
+
+  - name: ArkDataReadOnly
+    interval: 1m
+    input_series:
+      - {series: 'ark_chains_read_only{job="bad"}', values: 2x95}
+      - {series: 'ark_chains_read_only{job="good"}', values: 0x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkDataReadOnly", job="bad"}', value: 1}]}
+
+  - name: ArkFilesDamaged
+    interval: 1m
+    input_series:
+      - {series: 'ark_damaged_files{job="bad"}', values: 1x95}
+      - {series: 'ark_damaged_files{job="good"}', values: 0x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkFilesDamaged", job="bad"}', value: 1}]}
+
+  - name: ArkDataDegraded
+    interval: 1m
+    input_series:
+      - {series: 'ark_chains_degraded{job="bad"}', values: 8x95}
+      - {series: 'ark_chains_degraded{job="good"}', values: 0x85 8x9}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkDataDegraded", job="bad"}', value: 1}]}
+
+  - name: ArkServerDown
+    interval: 1m
+    input_series:
+      - {series: 'ark_server_up{job="bad"}', values: 0x95}
+      - {series: 'ark_server_up{job="good"}', values: 1x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkServerDown", job="bad"}', value: 1}]}
+
+  - name: ArkDiskFailed
+    interval: 1m
+    input_series:
+      - {series: 'ark_disk_up{job="bad"}', values: 0x95}
+      - {series: 'ark_disk_up{job="good"}', values: 1x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkDiskFailed", job="bad"}', value: 1}]}
+
+  - name: ArkDiskRefilling
+    interval: 1m
+    input_series:
+      - {series: 'ark_disk_refilling{job="bad"}', values: 1x95}
+      - {series: 'ark_disk_refilling{job="good"}', values: 0x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkDiskRefilling", job="bad"}', value: 1}]}
+
+  - name: ArkDiskCorrupting
+    interval: 1m
+    input_series:
+      - {series: 'ark_disk_corruptions_total{job="bad"}', values: 0x70 1x24}
+      - {series: 'ark_disk_corruptions_total{job="good"}', values: 3x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkDiskCorrupting", job="bad"}', value: 1}]}
+
+  - name: ArkDiskFilling
+    interval: 1m
+    input_series:
+      - {series: 'ark_disk_free_bytes{job="bad"}', values: 5x95}
+      - {series: 'ark_disk_free_bytes{job="good"}', values: 50x95}
+      - {series: 'ark_disk_stored_bytes{job="bad"}', values: 95x95}
+      - {series: 'ark_disk_stored_bytes{job="good"}', values: 50x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkDiskFilling", job="bad"}', value: 1}]}
+
+  - name: ArkScrubOverdue
+    interval: 1m
+    input_series:
+      - {series: 'ark_disk_last_scrub_timestamp_seconds{job="bad"}', values: -3000000x95}
+      - {series: 'ark_disk_last_scrub_timestamp_seconds{job="good"}', values: 0x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkScrubOverdue", job="bad"}', value: 1}]}
+
+  - name: ArkOrphansQuarantined
+    interval: 1m
+    input_series:
+      - {series: 'ark_orphaned_bytes{job="bad"}', values: 9x95}
+      - {series: 'ark_orphaned_bytes{job="good"}', values: 0x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkOrphansQuarantined", job="bad"}', value: 1}]}

@@ -1,0 +1,109 @@
+// Package admin is the HTTP interface of an Ark server, for operators and monitors.
+//
+//	/healthz      the process has started and works
+//	/readyz       its replicas are up to date and can be read
+//	/metrics      for Prometheus: its disks and, on the metadata leader, the cluster
+//	/ark/health   the cluster's status, and what is wrong with it
+//	/replica/…    on metadata servers: package replica/admin
+//
+// With TLS, everything but the two probes needs a client certificate.
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/server"
+	replicaadmin "gopherwood/replica/admin"
+)
+
+// HealthPath answers with a [Health].
+const HealthPath = "/ark/health"
+
+// statusTimeout is how long that waits for the metadata leader.
+const statusTimeout = 1500 * time.Millisecond
+
+// Health is the cluster's state.
+type Health struct {
+	Status   *ark.Status `json:"status,omitempty"` // nil if no metadata leader answers
+	Findings []Finding   `json:"findings"`
+}
+
+// Handler serves the routes. The caller's listener does TLS, and sets http.Request.TLS.
+type Handler struct {
+	s      *server.Server
+	mux    *http.ServeMux
+	client chan *ark.Client // has it, or nil before the first use, unless it is being dialled
+}
+
+// New returns the handler of a server, which need not have joined yet.
+func New(s *server.Server) *Handler {
+	h := &Handler{s: s, mux: http.NewServeMux(), client: make(chan *ark.Client, 1)}
+	h.client <- nil
+	h.mux.Handle("GET /healthz", probe(func() error { return alive(s) }))
+	h.mux.Handle("GET /readyz", probe(func() error { return ready(s) }))
+	h.mux.Handle("GET /metrics", metricsHandler(s))
+	h.mux.HandleFunc("GET "+HealthPath, h.health)
+	if m := s.Master(); m != nil {
+		h.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler(m.Replica(), replicaadmin.Options{Logger: s.Config().Logger}))
+	}
+	return h
+}
+
+// ServeHTTP implements http.Handler.
+func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	certified := r.TLS != nil && len(r.TLS.PeerCertificates) > 0
+	if h.s.Config().TLS != nil && !certified && r.URL.Path != "/healthz" && r.URL.Path != "/readyz" {
+		http.Error(w, "this server uses TLS: connect with HTTPS and a client certificate (--tls-cert, --tls-key, --tls-ca)", http.StatusForbidden)
+		return
+	}
+	h.mux.ServeHTTP(w, r)
+}
+
+// Close ends the handler's connections.
+func (h *Handler) Close() {
+	c := <-h.client
+	if h.client <- nil; c != nil {
+		_ = c.Close() // it has no session
+	}
+}
+
+func (h *Handler) health(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+	defer cancel()
+	var health Health
+	c, err := h.dial(ctx)
+	if err == nil {
+		health.Status, err = c.Status(ctx)
+	}
+	if err == nil {
+		health.Findings = Examine(health.Status)
+	} else {
+		health.Findings = []Finding{{Level: Error, What: "no metadata leader answers, so no file can be read or written", Do: "start a majority of the servers in --masters"}}
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(health) // the client has gone
+}
+
+func (h *Handler) dial(ctx context.Context) (c *ark.Client, err error) {
+	select {
+	case c = <-h.client:
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if c == nil {
+		own := h.s.Config()
+		config := ark.Config{Servers: slices.Sorted(maps.Values(own.Masters)), Dial: own.Env.Dial}
+		if own.TLS != nil {
+			config.TLS = &ark.TLS{CertFile: own.TLS.CertFile, KeyFile: own.TLS.KeyFile, CAFile: own.TLS.CAFile}
+		}
+		c, err = ark.Dial(ctx, config)
+	}
+	h.client <- c
+	return c, err
+}

@@ -1,0 +1,105 @@
+package admin
+
+import (
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/storage"
+	"gopherwood/internal/ark/wire"
+)
+
+func metricsHandler(s *server.Server) http.Handler {
+	r := prometheus.NewRegistry()
+	r.MustRegister(collector{s}, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	return promhttp.HandlerFor(r, promhttp.HandlerOpts{Registry: r})
+}
+
+// collector computes the metrics when it is asked.
+type collector struct{ s *server.Server }
+
+// Describe implements prometheus.Collector. It describes nothing, as the metrics depend on the server's role.
+func (collector) Describe(chan<- *prometheus.Desc) {}
+
+// Collect implements prometheus.Collector.
+func (c collector) Collect(to chan<- prometheus.Metric) {
+	e := emitter{to: to}
+	var cluster *wire.Status
+	if m := c.s.Master(); m != nil {
+		cluster = m.Status()
+	}
+	e.emit("ready", flag(ready(c.s) == nil), "1 if /readyz succeeds.")
+	e.emit("metadata_leader", flag(cluster != nil), "1 on the metadata leader, which has the cluster's metrics.")
+	e.emit("feature_level", int64(c.s.Fleet().Level), "Feature level that the cluster uses.")
+	if disks := c.s.Storage(); disks != nil {
+		for i, d := range disks.Stats().Disks {
+			emitter{to, prometheus.Labels{"disk": strconv.Itoa(i), "dir": strings.ToValidUTF8(d.Dir, "?")}}.disk(d)
+		}
+	}
+	if cluster != nil {
+		e.cluster(cluster)
+	}
+}
+
+type emitter struct {
+	to     chan<- prometheus.Metric
+	labels prometheus.Labels
+}
+
+func (e emitter) emit(name string, value int64, help string) {
+	kind := prometheus.GaugeValue
+	if strings.HasSuffix(name, "_total") {
+		kind = prometheus.CounterValue
+	}
+	e.to <- prometheus.MustNewConstMetric(prometheus.NewDesc("ark_"+name, help, nil, e.labels), kind, float64(value))
+}
+
+func flag(b bool) int64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+func (e emitter) disk(d storage.DiskStats) {
+	if e.emit("disk_up", flag(d.State.Bad == ""), "0 if the disk has failed or hangs."); d.State.Bad == "" {
+		e.emit("disk_free_bytes", int64(d.State.Free), "Free space.")
+	}
+	e.emit("disk_full", flag(d.State.Full), "1 if writes are refused for lack of space.")
+	e.emit("disk_refilling", flag(d.State.Warning != ""), "1 while a disk that was empty or stale at the start is refilled.")
+	e.emit("disk_stored_bytes", d.Stored.Bytes, "Data in chunks.")
+	e.emit("disk_chunks", d.Stored.Chunks, "Stored chunks.")
+	e.emit("disk_corrupt_chunks", int64(d.Corrupt), "Corrupt chunks that are not repaired yet.")
+	e.emit("disk_quarantined_bytes", d.Quarantined.Bytes, "Data that a resync has displaced.")
+	e.emit("disk_replicas", int64(d.Replicas), "Chains that the disk is in.")
+	e.emit("disk_replicas_serving", int64(d.Serving), "Chains in which it is up to date.")
+	e.emit("disk_read_bytes_total", d.ReadBytes, "Data read for clients.")
+	e.emit("disk_written_bytes_total", d.WrittenBytes, "Data written for clients and resyncs.")
+	e.emit("disk_scrubbed_bytes_total", d.ScrubbedBytes, "Data verified by the scrub.")
+	e.emit("disk_corruptions_total", d.Corruptions, "Chunks found to be corrupt.")
+	e.emit("disk_repairs_total", d.Repairs, "Chunks repaired from other replicas.")
+	e.emit("disk_last_scrub_timestamp_seconds", d.ScrubCompleted, "End of the last complete scrub; 0 if there was none.")
+}
+
+func (e emitter) cluster(s *wire.Status) {
+	h := s.Health()
+	e.emit("chains", int64(len(s.Fleet.Chains)), "All chains.")
+	e.emit("chains_degraded", int64(h.Degraded), "Readable chains with a replica that is down, resyncing or corrupt.")
+	e.emit("chains_read_only", int64(h.ReadOnly), "Degraded chains with too few replicas for a write.")
+	e.emit("chains_unavailable", int64(h.Unavailable), "Chains without a serving replica.")
+	e.emit("fewest_replicas", int64(h.Fewest), "Intact replicas of the chain that has the fewest.")
+	e.emit("files", int64(s.Inodes), "Files and directories.")
+	e.emit("sessions", int64(s.Sessions), "Clients that have changed something lately.")
+	e.emit("damaged_files", s.Checked.Damaged, "Files with missing or corrupt data at the last check.")
+	e.emit("orphaned_bytes", s.Checked.OrphanBytes, "Data without a file at the last check.")
+	e.emit("gc_deferred_files", int64(s.Deferred), "Removed files whose space waits for a chain that takes no writes.")
+	e.emit("upgrade_waiting_servers", int64(len(s.UpgradeWaits)), "Servers that keep the feature level from rising.")
+	for i, one := range s.Fleet.Servers {
+		emitter{e.to, prometheus.Labels{"server": strconv.Itoa(int(one.ID))}}.emit("server_up", flag(!Down(s.Seen[i].AgoMs)), "0 if the server sends no heartbeats.")
+	}
+}
