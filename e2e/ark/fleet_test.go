@@ -2,7 +2,10 @@ package ark
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -127,5 +130,69 @@ func (f *fleet) until(what string, holds func() (bool, string)) {
 		if time.Now().After(end) {
 			f.Fatalf("%s: not within %v; %s", what, stepLimit, how)
 		}
+	}
+}
+
+func (f *fleet) must(errs ...error) {
+	f.Helper()
+	if err := errors.Join(errs...); err != nil {
+		f.Fatal(err)
+	}
+}
+
+func (f *fleet) awaitStatus(c *ark.Client, what string, holds func(*ark.Status) bool) {
+	f.Helper()
+	f.until(what, func() (bool, string) {
+		s, err := c.Status(f.Context())
+		return err == nil && holds(s), fmt.Sprintf("%+v, %v", s, err)
+	})
+}
+
+// awaitHTTP waits until a route of the admin port answers with a status, and returns the body.
+func (f *fleet) awaitHTTP(s *ensemble.Server, path string, status int) (body string) {
+	f.Helper()
+	f.until(fmt.Sprintf("%s of server %d answers %d", path, s.ID, status), func() (bool, string) {
+		resp, err := http.Get(s.AdminURL() + path)
+		if err != nil {
+			return false, err.Error()
+		}
+		defer resp.Body.Close()
+		b, err := io.ReadAll(resp.Body)
+		body = string(b)
+		return err == nil && resp.StatusCode == status, body
+	})
+	return body
+}
+
+func diskDir(s *ensemble.Server) string { return filepath.Join(dataDir(s), "disk") }
+
+// replaceDisks restarts all servers, some of them with empty disks, and waits until no chain can go on. The disks
+// that they had are kept with the suffix ".old".
+func (f *fleet) replaceDisks(servers ...*ensemble.Server) {
+	f.Helper()
+	f.restart(func() {
+		for _, s := range servers {
+			f.must(os.Rename(diskDir(s), diskDir(s)+".old"))
+		}
+	})
+	s := newShell(f.T, "GOPHERWOOD_ARK="+f.Connect())
+	f.until("all chains can be promoted", func() (bool, string) {
+		out, _ := s.run("promote")
+		return strings.Count(out, "would promote") == 24, out
+	})
+}
+
+// restart kills all servers, and starts them after a change.
+func (f *fleet) restart(change func()) {
+	f.Helper()
+	for _, s := range f.Servers {
+		s.Kill()
+	}
+	change()
+	for _, s := range f.Servers {
+		f.must(s.Start())
+	}
+	for _, s := range f.Servers {
+		f.awaitHTTP(s, "/healthz", http.StatusOK)
 	}
 }

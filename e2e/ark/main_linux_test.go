@@ -17,18 +17,23 @@ func TestMain(m *testing.M) {
 	if os.Getenv("GOPHERWOOD_E2E") == "" {
 		os.Exit(m.Run())
 	}
-	path, err := ensemble.Binary(ensemble.Gopherwood) // out here, where modules can be fetched
-	if err == nil {
-		err = os.Setenv("GOPHERWOOD_E2E_BINARY", path)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
+	build("GOPHERWOOD_E2E_RELEASED", ensemble.Released) // out here, where modules can be fetched
+	build("GOPHERWOOD_E2E_BINARY", ensemble.Gopherwood)
 	code, isInside, err := lan.Sandbox()
 	if isInside || err != nil {
 		noSandbox = err
 		code = m.Run()
 	}
 	os.Exit(code)
+}
+
+func build(variable string, target ensemble.Target) {
+	path, err := ensemble.Binary(target)
+	if err == nil {
+		err = os.Setenv(variable, path)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
 }

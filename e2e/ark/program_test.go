@@ -109,3 +109,21 @@ func (l *lines) await(t *testing.T, what string) string {
 		}
 	}
 }
+
+// cluster runs a command of gopherwood cluster that has to end with a code, and to print something.
+func (s *shell) cluster(code int, says string, args ...string) {
+	s.Helper()
+	c := s.command(s.Context(), args...)
+	c.Args[1] = "cluster"
+	if out, _ := c.CombinedOutput(); c.ProcessState.ExitCode() != code || !strings.Contains(string(out), says) {
+		s.Errorf("cluster %q: %v, want %d and %q: %s", args, c.ProcessState, code, says, out)
+	}
+}
+
+// prints runs a command that has to end with a code, and to print something.
+func (s *shell) prints(code int, says string, args ...string) {
+	s.Helper()
+	if out, got := s.run(args...); got != code || !strings.Contains(out, says) {
+		s.Errorf("ark %q: exit code %d, want %d and %q: %s", args, got, code, says, out)
+	}
+}

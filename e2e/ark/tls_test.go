@@ -1,6 +1,8 @@
 package ark
 
 import (
+	"net/http"
+	"strings"
 	"testing"
 
 	"gopherwood/ark"
@@ -26,6 +28,15 @@ func TestTLS(t *testing.T) {
 	s.ok(append([]string{"put", "file", "/file"}, with...)...)
 	s.ok(append([]string{"get", "/file", "back"}, with...)...)
 	s.same("file", "back")
+
+	one := f.Servers[0]
+	admin := strings.TrimPrefix(one.AdminURL(), "http://")
+	f.awaitHTTP(one, "/readyz", http.StatusOK)
+	f.awaitHTTP(one, "/metrics", http.StatusForbidden)
+	s.cluster(5, "HTTPS only", "backup", "backup", "--admin", admin)
+	s.cluster(8, "certificate", "backup", "backup", "--admin", admin, "--tls-ca", ca)
+	s.cluster(0, "", append([]string{"backup", "backup", "--admin", admin}, with...)...)
+	s.cluster(0, "healthy", append([]string{"doctor", "--admin", admin}, with...)...)
 
 	stranger, itsKey := theirs.Issue(t, certtest.Leaf{Name: "stranger"}).Files(t, s.dir, "stranger")
 	s.refused(8, "perhaps the server wants TLS", "cat", "/file", "--timeout", "1s")

@@ -57,8 +57,11 @@ var built struct {
 }
 
 // Binary builds cmd/gopherwood once per process and flavour and returns the program's path. GOPHERWOOD_E2E_BINARY names one that
-// is there already.
+// is there already, and GOPHERWOOD_E2E_RELEASED one of the last release.
 func Binary(target Target) (string, error) {
+	if path := os.Getenv("GOPHERWOOD_E2E_RELEASED"); path != "" && target == Released {
+		return path, nil
+	}
 	if path := os.Getenv("GOPHERWOOD_E2E_BINARY"); path != "" {
 		return path, nil
 	}
