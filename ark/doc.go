@@ -14,8 +14,11 @@
 // Close. Whoever reads after that sees it, from whichever copy. Of two writes to the same place at once one wins, on
 // all copies; a write that crosses the end of a chunk (4 MiB) may win in one of the two only.
 //
+// A read returns the right bytes or an error. A hole reads as zeros; written data that no replica has intact give an
+// error that matches [ErrDamaged]. [Client.Check] names such files.
+//
 // When a server dies, requests wait for about a second and go on. Each is carried out once, however often it had to be
-// sent. One that could not be answered within [Config.Timeout] returns an error that matches [ErrUnknown]: it may have
+// sent. One that makes no progress for [Config.Timeout] returns an error that matches [ErrUnknown]: it may have
 // been done, or be done yet.
 //
 // A file that is removed or replaced while others read it can be read for half a minute more; then they get
@@ -23,6 +26,6 @@
 //
 // # Limits
 //
-// Names have up to 255 bytes and paths 4096. There are no owners, locks, or extended attributes. Any goroutine may use
+// Names have up to 255 bytes and paths 4096. There are no locks or extended attributes. Any goroutine may use
 // a [Client]; a [File]'s ReadAt and WriteAt may be called at the same time, its Read, Write and Seek not.
 package ark

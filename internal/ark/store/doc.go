@@ -17,7 +17,7 @@
 //
 // All that is read has been checked. The table has a checksum for each 64 KiB of a chunk. Those of pages, for smaller
 // reads, are in memory for what was written or read lately; the first small read of anything else reads 64 KiB. A chunk
-// that is damaged is marked as lost; the caller gets it from another disk.
+// that is corrupt is marked as lost, and keeps its block until the caller repairs it from another disk.
 //
 // The methods of a [Disk] that a target's host needs don't wait for the disk. What they were given to call comes from a
 // goroutine of its own, one at a time.
