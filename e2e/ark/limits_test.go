@@ -29,5 +29,4 @@ const (
 	standsEvery = 5               // kills are four, and then a server stands still
 	standstill  = 3 * time.Second // longer than others wait for it
 	longRun     = 60              // seconds from which on there is time for that, and for slow things
-	keptFree    = 256 << 20       // bytes of each size of blocks whose space a disk does not give back
 )

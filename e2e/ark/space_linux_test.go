@@ -32,7 +32,7 @@ func TestKilledClient(t *testing.T) {
 	}
 	many := int64(32 << 20)
 	if isLong {
-		many = 3 * keptFree
+		many = 256 << 20
 	}
 	piece := make([]byte, chunkBytes)
 	for off := int64(0); off < many; off += chunkBytes {
@@ -54,7 +54,7 @@ func TestKilledClient(t *testing.T) {
 		return
 	}
 	killed := time.Now()
-	f.until("the space is back, but for what a disk keeps for the next ones", func() (bool, string) { n := used(t, disk); return n < 2*keptFree, size(n) })
+	f.until("the space is back", func() (bool, string) { n := used(t, disk); return n < chunkBytes, size(n) })
 	t.Logf("FIGURE the space of a killed client was back after %.0f s", time.Since(killed).Seconds())
 }
 

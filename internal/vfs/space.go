@@ -34,6 +34,14 @@ func Punch(f File, off, n int64) error {
 	return nil
 }
 
+// Allocated returns the bytes that a file takes on its disk where the filesystem reports that, and otherwise its length.
+func Allocated(f File) (int64, error) {
+	if s, ok := f.(interface{ allocated() (int64, error) }); ok {
+		return s.allocated()
+	}
+	return f.Size()
+}
+
 // Fetcher may be implemented by a [File] that can be read without a thread that waits for the disk.
 type Fetcher interface {
 	// Fetch is ReadAt. It waits for a WriteAt or Fetch of the same File that is under way.

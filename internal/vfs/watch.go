@@ -139,6 +139,11 @@ func (f *watchedFile) Size() (int64, error) {
 	return f.f.Size()
 }
 
+func (f *watchedFile) allocated() (int64, error) {
+	defer f.w.reads.begin().end()
+	return Allocated(f.f)
+}
+
 func (f *watchedFile) Write(b []byte) (int, error) {
 	defer f.endWrite(f.w.writes.begin())
 	return f.f.Write(b)

@@ -97,6 +97,9 @@ func (t *target) answered(sent int64, to fleet.Report, c *fleet.Chain, time int6
 	if c.Version > t.chain.Version {
 		t.chain = *c
 	}
+	if t.is(fleet.Serving) {
+		t.disk.Reclaim()
+	}
 	if t.served != t.chain.Version && t.is(fleet.Serving) && t.chain.Writable() && t.disk.Serve(t.id, t.chain.Version) {
 		t.served = t.chain.Version
 	}

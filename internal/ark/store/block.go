@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"math/bits"
 	"path"
 	"slices"
@@ -37,46 +38,85 @@ type blocks struct {
 	fs  vfs.FS
 	dir string
 
-	mu     sync.Mutex
-	idle   sync.Cond // some class has too many free blocks, or closed
-	closed bool
-	keep   int64 // bytes of free blocks in each class whose space is not given back
-	class  [classes]class
+	reclaim func()        // closes allowed
+	allowed chan struct{} // closed when space may be returned to the file system
+	full    chan struct{} // a write has found the disk full
+	stop    func()        // closes stopped, which ends punch
+	stopped chan struct{}
+
+	mu       sync.Mutex
+	class    [classes]class
+	slack    btree.Map[place, int64] // used blocks that may have space after their data, and where the data end
+	trimming place                   // whose slack is being punched
+	given    bool                    // it has been freed meanwhile
 }
 
-// class is the blocks of one size.
+// class is the blocks of one size. Each block below next is in use, in free, in holes, or being punched.
 type class struct {
-	size  int64
-	next  uint64 // no block from here on has been used
-	free  *btree.BTreeG[uint64]
-	holes *btree.BTreeG[uint64] // free ones without space
+	size     int64
+	next     uint64
+	free     *btree.BTreeG[uint64] // with space, which makes them faster to write
+	holes    *btree.BTreeG[uint64] // free ones that have been punched
+	unused   int                   // the fewest blocks in free during this reclaimEvery
+	surplus  int                   // blocks in free that are to be punched
+	shrink   bool                  // the files may reach beyond next
+	atOpen   int64                 // bytes that the files took when the disk was opened
+	stranded int64                 // bytes that holes still take, on a file system that cannot punch
 
-	filesMu sync.Mutex // held while a file is opened
+	filesMu ioLock
 	files   []*blockFile
 }
 
+// openBlocks opens the files that exist. It changes none.
 func openBlocks(fs vfs.FS, dir string) (*blocks, error) {
 	if err := fs.MkdirAll(dir); err != nil {
 		return nil, err
 	}
-	b := &blocks{fs: fs, dir: dir, keep: idleBytes}
-	b.idle.L = &b.mu
+	names, err := fs.List(dir)
+	if err != nil {
+		return nil, err
+	}
+	b := &blocks{fs: fs, dir: dir, allowed: make(chan struct{}), full: make(chan struct{}, 1), stopped: make(chan struct{})}
+	b.reclaim = sync.OnceFunc(func() { close(b.allowed) })
+	b.stop = sync.OnceFunc(func() { close(b.stopped) })
+	numbers := func() *btree.BTreeG[uint64] {
+		return btree.NewBTreeGOptions(cmp.Less[uint64], btree.Options{NoLocks: true})
+	}
 	for i := range b.class {
-		numbers := func() *btree.BTreeG[uint64] {
-			return btree.NewBTreeGOptions(cmp.Less[uint64], btree.Options{NoLocks: true})
+		c := &b.class[i]
+		*c = class{size: smallestBlock << i, free: numbers(), holes: numbers(), filesMu: newIOLock()}
+		for err == nil && slices.Contains(names, c.fileName(len(c.files))) {
+			err = b.addFile(c)
 		}
-		b.class[i] = class{size: smallestBlock << i, free: numbers(), holes: numbers()}
+		if err == nil {
+			c.atOpen, err = c.allocated()
+		}
+		if err != nil {
+			return nil, errors.Join(err, b.close())
+		}
+		c.shrink = len(c.files) > 0
 	}
 	return b, nil
 }
 
 // claim notes the blocks that are in use; all others are free. It comes before all else.
-func (b *blocks) claim(used []place) {
-	slices.Sort(used)
-	for _, p := range used {
+//
+// Which parts of the files have space is not recorded. If a class takes more than its data need, all its free blocks and
+// all slack are punched again.
+func (b *blocks) claim(used map[place]*block) {
+	var needed [classes]int64
+	for p, one := range used {
+		needed[p.class()] += roundUp(one.end, vfs.BlockSize)
+	}
+	for _, p := range slices.Sorted(maps.Keys(used)) {
 		c := &b.class[p.class()]
+		free := c.holes
+		if n := needed[p.class()]; c.atOpen > n+n/slackShare {
+			free = c.free
+			b.noteSlackLocked(p, used[p].end)
+		}
 		for ; c.next < p.number(); c.next++ {
-			c.free.Set(c.next)
+			free.Set(c.next)
 		}
 		c.next = p.number() + 1
 	}
@@ -88,103 +128,102 @@ func (b *blocks) take(n int64) place {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c := &b.class[i]
-	for _, free := range []*btree.BTreeG[uint64]{c.free, c.holes} {
-		if number, ok := free.PopMin(); ok {
-			return placeOf(i, number)
+	number, hasSpace := c.free.PopMin()
+	c.unused, c.surplus = min(c.unused, c.free.Len()), min(c.surplus, c.free.Len())
+	if !hasSpace {
+		var ok bool
+		if number, ok = c.holes.PopMin(); !ok {
+			number, hasSpace = c.next, c.shrink
+			c.next++
 		}
 	}
-	c.next++
-	return placeOf(i, c.next-1)
+	p := placeOf(i, number)
+	if hasSpace {
+		b.noteSlackLocked(p, n)
+	}
+	return p
+}
+
+// extend says whether a block's data may grow to end, and then keeps those bytes from being punched.
+func (b *blocks) extend(p place, end int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if p == b.trimming || end > b.class[p.class()].size {
+		return false
+	}
+	if _, ok := b.slack.Delete(p); ok {
+		b.noteSlackLocked(p, end)
+	}
+	return true
+}
+
+func (b *blocks) noteSlackLocked(p place, end int64) {
+	size, end := b.class[p.class()].size, roundUp(end, vfs.BlockSize)
+	if size > zeroedBlock && size-end > end/slackShare {
+		b.slack.Set(p, end)
+	}
 }
 
 // give takes a block back.
 func (b *blocks) give(p place) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	c := &b.class[p.class()]
-	c.free.Set(p.number())
-	if b.tooMany(c) {
-		b.idle.Signal()
+	if p == b.trimming {
+		b.given = true
+		return
 	}
-}
-
-func (b *blocks) tooMany(c *class) bool { return int64(c.free.Len())*c.size > b.keep }
-
-// squeeze gives back the space of all free blocks: the disk is full, and blocks of another size need it.
-func (b *blocks) squeeze() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.keep = 0
-	b.idle.Signal()
-}
-
-// freeBytes is the space in free blocks.
-func (b *blocks) freeBytes() (n uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for i := range b.class {
-		n += uint64(int64(b.class[i].free.Len()) * b.class[i].size)
-	}
-	return n
-}
-
-// punch gives back the space of free blocks where there are too many, until close.
-func (b *blocks) punch() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for !b.closed {
-		i := 0
-		for i < classes && !b.tooMany(&b.class[i]) {
-			i++
-		}
-		if i == classes {
-			b.keep = idleBytes
-			b.idle.Wait()
-			continue
-		}
-		c := &b.class[i]
-		last, _ := c.free.PopMax()
-		first := last
-		for b.tooMany(c) && last-first+1 < punchAtOnce && first > 0 && c.fileOf(first-1) == c.fileOf(first) {
-			if _, ok := c.free.Delete(first - 1); !ok {
-				break
-			}
-			first--
-		}
-		b.mu.Unlock()
-		f, off, err := b.file(placeOf(i, first))
-		if err == nil {
-			err = f.with(func(f vfs.File) error { return vfs.Punch(f, off, int64(last-first+1)*c.size) })
-		}
-		b.mu.Lock() // an error leaves the space where it is; a write that meets it says so
-		_ = err
-		for n := first; n <= last; n++ {
-			c.holes.Set(n)
-		}
-	}
+	b.slack.Delete(p)
+	b.class[p.class()].free.Set(p.number())
 }
 
 func (c *class) fileOf(number uint64) int { return int(number / uint64(fileBytes/c.size)) }
+
+func (c *class) fileName(n int) string {
+	if c.size >= 1<<20 {
+		return fmt.Sprintf("%dm.%d", c.size>>20, n)
+	}
+	return fmt.Sprintf("%dk.%d", c.size>>10, n)
+}
+
+func (c *class) openFiles() []*blockFile {
+	c.filesMu.lock()
+	defer c.filesMu.unlock()
+	return c.files
+}
+
+// allocated is the space that the files take.
+func (c *class) allocated() (total int64, err error) {
+	for _, f := range c.openFiles() {
+		err = errors.Join(err, f.with(func(h vfs.File) error {
+			n, err := vfs.Allocated(h)
+			total += n
+			return err
+		}))
+	}
+	return total, err
+}
 
 // file returns where a block is.
 func (b *blocks) file(p place) (f *blockFile, off int64, err error) {
 	c := &b.class[p.class()]
 	n := c.fileOf(p.number())
 	off = int64(p.number()%uint64(fileBytes/c.size)) * c.size
-	c.filesMu.Lock()
-	defer c.filesMu.Unlock()
+	c.filesMu.lock()
+	defer c.filesMu.unlock()
 	for len(c.files) <= n {
-		name := fmt.Sprintf("%dk.%d", c.size>>10, len(c.files))
-		if c.size >= 1<<20 {
-			name = fmt.Sprintf("%dm.%d", c.size>>20, len(c.files))
-		}
-		f, err := openBlockFile(b.fs, path.Join(b.dir, name), c.size)
-		if err != nil {
+		if err := b.addFile(c); err != nil {
 			return nil, 0, err
 		}
-		c.files = append(c.files, f)
 	}
 	return c.files[n], off, nil
+}
+
+func (b *blocks) addFile(c *class) error {
+	f, err := openBlockFile(b.fs, path.Join(b.dir, c.fileName(len(c.files))), c.size)
+	if err == nil {
+		c.files = append(c.files, f)
+	}
+	return err
 }
 
 // follows says whether a block is right behind another one, in the same file.
@@ -208,14 +247,6 @@ func (b *blocks) read(p place, data []byte, off int64) error {
 		return err
 	}
 	return f.read(data, at+off)
-}
-
-// stop ends punch.
-func (b *blocks) stop() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.closed = true
-	b.idle.Broadcast()
 }
 
 // close closes the files. Nobody may use a block any more.

@@ -47,7 +47,11 @@ func TestBlocks(t *testing.T) {
 				if b, err = openBlocks(fs, "/b"); err != nil {
 					t.Fatal(err)
 				}
-				b.claim(slices.Clone(used))
+				claimed := make(map[place]*block)
+				for _, p := range used {
+					claimed[p] = &block{place: p, end: 1}
+				}
+				b.claim(claimed)
 			}
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"path"
-	"sync"
 	"syscall"
 
 	"gopherwood/internal/vfs"
@@ -19,12 +18,12 @@ type blockFile struct {
 	direct  bool
 	handles chan vfs.File // that are not in use; nil: not opened yet
 
-	mu   sync.Mutex
+	mu   ioLock
 	size int64 // of the file; guarded by mu
 }
 
 func openBlockFile(fs vfs.FS, name string, block int64) (*blockFile, error) {
-	f := &blockFile{fs: fs, name: name, block: block, handles: make(chan vfs.File, writesAtOnce), readers: make(chan vfs.File, readsAtOnce)}
+	f := &blockFile{fs: fs, name: name, block: block, mu: newIOLock(), handles: make(chan vfs.File, writesAtOnce), readers: make(chan vfs.File, readsAtOnce)}
 	first, direct, err := fs.OpenLog(name, true)
 	if err != nil {
 		return nil, err
@@ -82,31 +81,52 @@ func (f *blockFile) write(data []byte, off int64) error {
 	})
 }
 
-// grow makes the file long enough, and a little longer.
+// grow makes the file long enough, and a little longer, because writes that extend a file run one at a time. Files of
+// large blocks are sparse: only what is written takes space.
 func (f *blockFile) grow(h vfs.File, end int64) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	f.mu.lock()
+	defer f.mu.unlock()
 	if end <= f.size {
 		return nil
 	}
 	if f.direct && f.block <= zeroedBlock {
-		size := (end + zeroStep - 1) / zeroStep * zeroStep
+		size := roundUp(end+min(end/zeroShare, zeroStep), zeroedBlock)
 		if _, err := h.WriteAt(vfs.AlignedBuffer(int(size-f.size)), f.size); err == nil {
 			f.size = size
 			return nil
 		}
 	}
-	size := (end + allocateStep - 1) / allocateStep * allocateStep
-	err := vfs.Allocate(h, f.size, size-f.size)
-	if errors.Is(err, syscall.ENOSPC) { // for the whole step
+	size := roundUp(end, extendStep)
+	err := vfs.Extend(h, size)
+	if errors.Is(err, syscall.ENOSPC) { // a file system without sparse files
 		size = end
-		err = vfs.Allocate(h, f.size, size-f.size)
+		err = vfs.Extend(h, size)
 	}
 	if err != nil {
 		return fmt.Errorf("store: make room for more blocks: %w", err)
 	}
 	f.size = size
 	return nil
+}
+
+// shrink truncates the file by up to releaseBytes, and says whether it is now no longer than needed. needed is called
+// while no write can start, so a block that is taken afterwards grows the file again.
+func (f *blockFile) shrink(needed func() int64) (done bool, err error) {
+	err = f.with(func(h vfs.File) error {
+		f.mu.lock()
+		defer f.mu.unlock()
+		want := needed()
+		size := max(want, f.size-releaseBytes)
+		if done = size == want; size >= f.size {
+			return nil
+		}
+		if err := h.Truncate(size); err != nil {
+			return err
+		}
+		f.size = size
+		return h.Sync()
+	})
+	return done, err
 }
 
 // close waits for what is under way.
@@ -121,3 +141,12 @@ func (f *blockFile) close() error {
 	}
 	return errors.Join(errs...)
 }
+
+// ioLock is a mutex that is held during I/O. Unlike with sync.Mutex, simulated time passes while a goroutine waits for it.
+type ioLock chan struct{}
+
+func newIOLock() ioLock  { return make(ioLock, 1) }
+func (l ioLock) lock()   { l <- struct{}{} }
+func (l ioLock) unlock() { <-l }
+
+func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }

@@ -9,15 +9,19 @@ const (
 	smallestBlock = 4 << 10
 	classes       = 13 // sizes of blocks: smallestBlock, twice that …
 
-	fileBytes    = 1 << 40 // of a file of blocks, as file systems have limits; then comes another one
-	writesAtOnce = 8       // to a file of blocks
-	readsAtOnce  = 32      // likewise
-	zeroStep     = 4 << 20 // by which a file of small blocks grows, written with zeros: the first write to new space is slow
-	allocateStep = 64 << 20
-	zeroedBlock  = 64 << 10  // the largest size for which files are written with zeros
-	idleBytes    = 256 << 20 // free blocks of each size whose space is kept, for they are faster than new ones
-	punchAtOnce  = 1024      // blocks in a row whose space is given back by one call
-	readAgain    = 2         // times that something is read before it is taken for damaged
+	fileBytes    = 1 << 40  // of a file of blocks, as file systems have limits; then comes another one
+	writesAtOnce = 8        // to a file of blocks
+	readsAtOnce  = 32       // likewise
+	zeroStep     = 4 << 20  // by which a file of small blocks grows at most, written with zeros: the first write to new space is slow
+	zeroShare    = 4        // and by at most this fraction of its length
+	extendStep   = 64 << 20 // by which other files grow, without taking space
+	zeroedBlock  = 64 << 10 // the largest size for which files are written with zeros
+	readAgain    = 2        // times that something is read before it is taken for damaged
+
+	reclaimEvery = 2 * time.Second // a free block that was not needed for that long is punched
+	releaseBytes = 64 << 20        // that one call punches or truncates, so that it does not look like a hung disk
+	slackShare   = 64              // unused space up to this fraction of the data is not worth a punch
+	trimPause    = 9               // times as long as punching a block's slack took, before the next
 
 	gatherTime    = 20 * time.Millisecond // for which a change waits for others that nobody waits for
 	gatherChanges = 1000

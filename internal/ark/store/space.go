@@ -26,17 +26,21 @@ func (d *Disk) settle() {
 			d.small.forget(i)
 		}
 	}
-	places := make([]place, 0, len(used))
-	for p := range used {
-		places = append(places, p)
-	}
-	d.blocks.claim(places)
+	d.blocks.claim(used)
 	d.live = d.durable.clone()
 	d.running = true
 }
 
-// Free is how many bytes of data there is room for.
+// Reclaim lets the disk return unused space to the file system from now on. It does not block, and may be called again.
+//
+// Until then no block is punched or truncated: if the table was lost or is old, blocks that it does not list may hold
+// the only replica of some data.
+func (d *Disk) Reclaim() { d.blocks.reclaim() }
+
+// Free is how many bytes can be written, to blocks of any size or to the table's log. Freed blocks count once the file
+// system has their space back, a few seconds later. If it cannot punch holes they count all the same, although only
+// chunks of their size fit: a full disk would otherwise stay full.
 func (d *Disk) Free() (uint64, error) {
 	n, err := d.fs.Free(d.cfg.Dir)
-	return n + d.blocks.freeBytes(), err
+	return n + d.blocks.strandedBytes(), err
 }

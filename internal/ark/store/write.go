@@ -264,7 +264,7 @@ func (w *write) extends(end int64) bool {
 		return false
 	}
 	b := w.base.block
-	if b.end != w.base.Length || d.small.data[w.base] != nil || end > smallestBlock<<b.place.class() {
+	if b.end != w.base.Length || d.small.data[w.base] != nil || !d.blocks.extend(b.place, end) {
 		return false
 	}
 	b.end = end
