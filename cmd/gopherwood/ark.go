@@ -72,9 +72,8 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 				if err != nil {
 					return err
 				}
-				err = run(ctx, cmd, c, args)
-				_ = c.Close() // what it has written is told by then
-				return err
+				defer closeClient(c)
+				return run(ctx, cmd, c, args)
 			})
 		},
 	}

@@ -7,6 +7,8 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+
+	"gopherwood/ark"
 )
 
 // interruptGrace is how long an interrupted command may take to remove temporary files and end its session. It is used
@@ -45,4 +47,14 @@ func runUntilSignal(ctx context.Context, run func(context.Context) error) error 
 		err.signal = received
 	}
 	return err
+}
+
+// closeClient ends a command's session, but does not keep the process waiting for an unavailable cluster.
+func closeClient(c *ark.Client) {
+	closed := make(chan error, 1)
+	go func() { closed <- c.Close() }()
+	select {
+	case <-closed: // all writes have been acknowledged or reported by now
+	case <-time.After(interruptGrace):
+	}
 }
