@@ -32,16 +32,17 @@ import (
 // use log as far as a raftlog.Log allows, and read id.RaftID and id.ClusterID, which are constant by then.
 type directory struct {
 	// Constant.
-	fs       vfs.FS
-	path     string
-	server   uint16 // that it belongs to
-	alone    bool   // no other server has what is in it
-	joinable bool   // it is the first, and others may join it
-	buffered bool   // Config.BufferedLog
-	retain   int    // Config.RetainSnapshots
-	machine  string // Go type of the state machine
-	dryRun   bool   // RestoreConfig.DryRun
-	logger   *slog.Logger
+	fs           vfs.FS
+	path         string
+	server       uint16 // that it belongs to
+	alone        bool   // no other server has what is in it
+	joinable     bool   // it is the first, and others may join it
+	buffered     bool   // Config.BufferedLog
+	segmentBytes int64  // of the log; 0: the default
+	retain       int    // Config.RetainSnapshots
+	machine      string // Go type of the state machine
+	dryRun       bool   // RestoreConfig.DryRun
+	logger       *slog.Logger
 
 	lock  io.Closer // nil: not taken
 	id    identity
@@ -149,7 +150,7 @@ func (d *directory) open() error {
 // openLog opens the log of a member. A log that is damaged where it can't be by a crash is put aside: the member comes
 // back as another incarnation.
 func (d *directory) openLog() error {
-	o := raftlog.Options{NoDirect: d.buffered, RetainSnapshots: d.retain}
+	o := raftlog.Options{NoDirect: d.buffered, RetainSnapshots: d.retain, SegmentBytes: d.segmentBytes}
 	binary.LittleEndian.PutUint64(o.Identity[:], d.id.ClusterID)
 	binary.LittleEndian.PutUint64(o.Identity[8:], uint64(d.id.RaftID))
 	l, err := raftlog.Open(d.fs, d.logPath(), o)

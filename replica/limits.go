@@ -1,6 +1,9 @@
 package replica
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // The bounds of the driver.
 const (
@@ -78,3 +81,11 @@ const (
 	// snapshotBytesPerSecond bounds a snapshot on its way to another member.
 	snapshotBytesPerSecond = 256 << 20
 )
+
+// The bounds of a log segment.
+const minSegmentBytes, maxSegmentBytes = 16 << 20, 64 << 20
+
+// segmentBytesFor keeps a log small whose snapshots are frequent: it takes several segments, however little is in them.
+func segmentBytesFor(snapshotBytes int64) int64 {
+	return min(max(cmp.Or(snapshotBytes, maxSegmentBytes), minSegmentBytes), maxSegmentBytes)
+}

@@ -79,6 +79,7 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	r.machine = r.adapt(sm)
 	r.dir = directory{fs: cfg.fs, path: cfg.Dir, server: cfg.ServerID, alone: cfg.alone(), joinable: cfg.Joinable && len(cfg.Peers) == 1, buffered: cfg.BufferedLog, logger: cfg.Logger}
 	r.dir.retain, r.dir.machine = cfg.RetainSnapshots, r.machine.name
+	r.dir.segmentBytes = segmentBytesFor(cfg.SnapshotBytes)
 	r.fencing.init(r)
 	r.terms.ch = make(chan *Term, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())

@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"github.com/tidwall/btree"
+	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/vfs"
 )
@@ -251,11 +252,11 @@ func (b *blocks) read(p place, data []byte, off int64) error {
 
 // close closes the files. Nobody may use a block any more.
 func (b *blocks) close() error {
-	var errs []error
+	var g errgroup.Group
 	for i := range b.class {
 		for _, f := range b.class[i].files {
-			errs = append(errs, f.close())
+			g.Go(f.close)
 		}
 	}
-	return errors.Join(errs...)
+	return g.Wait()
 }

@@ -71,7 +71,7 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 	if err := d.readIdentity(); err != nil {
 		return nil, err
 	}
-	rc := replica.Config{Dir: path.Join(cfg.Dir, "table"), ServerID: 1, Logger: cfg.Logger}
+	rc := replica.Config{Dir: path.Join(cfg.Dir, "table"), ServerID: 1, SnapshotBytes: tableLogBytes, Logger: cfg.Logger}
 	rc.KeepOn(cfg.FS)
 	var err error
 	if d.r, err = replica.Start(rc, machine{d}); err != nil {

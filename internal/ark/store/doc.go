@@ -12,8 +12,8 @@
 // Small data are in the table's log with their record, so that a write waits for one thing only. They go to their
 // blocks later, many at a time.
 //
-// Blocks have no marks of their own: the table says which are in use. Free ones are used again; of those that are too
-// many the space is given back to the file system.
+// Blocks have no marks of their own: the table says which are in use. The files are sparse, so a block takes only
+// the space of its data. Free blocks are used again, or their space is returned after a few seconds.
 //
 // All that is read has been checked. The table has a checksum for each 64 KiB of a chunk. Those of pages, for smaller
 // reads, are in memory for what was written or read lately; the first small read of anything else reads 64 KiB. A chunk

@@ -6,6 +6,8 @@ import (
 	"path"
 	"syscall"
 
+	"golang.org/x/sync/errgroup"
+
 	"gopherwood/internal/vfs"
 )
 
@@ -131,15 +133,15 @@ func (f *blockFile) shrink(needed func() int64) (done bool, err error) {
 
 // close waits for what is under way.
 func (f *blockFile) close() error {
-	var errs []error
+	var g errgroup.Group // the kernel takes tens of milliseconds for each handle with asynchronous I/O
 	for _, handles := range []chan vfs.File{f.handles, f.readers} {
 		for range cap(handles) {
 			if h := <-handles; h != nil {
-				errs = append(errs, h.Close())
+				g.Go(h.Close)
 			}
 		}
 	}
-	return errors.Join(errs...)
+	return g.Wait()
 }
 
 // ioLock is a mutex that is held during I/O. Unlike with sync.Mutex, simulated time passes while a goroutine waits for it.
