@@ -87,7 +87,7 @@ type Target struct {
 	no     uint64              // of its last message
 	ticket uint64              // of the last Keep
 	heard  marks               // of the messages from before
-	early  []*Message          // from a version of the chain that the masters have not told this target yet
+	early  []*Message          // from a version of the chain that the masters have not told this target yet, or between two leases
 	safe   map[ChunkID]Version // on the disks of all before, and not arrived here yet
 	odd    int
 }
@@ -190,6 +190,11 @@ func (t *Target) Answered(now, sent int64, c fleet.Chain, time int64) {
 	if c.Version > t.chain.Version {
 		t.follow(c)
 	}
+	early := t.early
+	t.early = nil
+	for _, m := range early {
+		t.Receive(t.now, m)
+	}
 }
 
 // follow goes on in a new version of the chain.
@@ -212,11 +217,6 @@ func (t *Target) follow(c fleet.Chain) {
 		t.push(b)
 	}
 	t.copies()
-	early := t.early
-	t.early = nil
-	for _, m := range early {
-		t.Receive(t.now, m)
-	}
 }
 
 // able says whether the target may do anything for a message of that version of the chain.

@@ -243,7 +243,7 @@ func (t *Target) Kept(now int64, ticket uint64, id ChunkID) {
 // Receive takes a message from a neighbour.
 func (t *Target) Receive(now int64, m *Message) {
 	t.now = now
-	if m.Chain > t.chain.Version && len(t.early) < maxEarly {
+	if (m.Chain > t.chain.Version || m.Chain == t.chain.Version && now > t.leased && !planted.NoLease.On()) && len(t.early) < maxEarly {
 		t.early = append(t.early, m)
 		return
 	}

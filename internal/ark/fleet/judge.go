@@ -63,6 +63,9 @@ func NewJudge(times Times, now int64) *Judge {
 	return &Judge{times: times, began: now, heard: make(map[TargetID]*heard), proposed: make(map[uint32]uint64)}
 }
 
+// SetEvict changes [Times.Evict]. It may be lowered only when all longer leases are over.
+func (j *Judge) SetEvict(ms int64) { j.times.Evict = ms }
+
 // Heard takes a report, and says whether it may be answered. Times are of one clock that never goes back.
 func (j *Judge) Heard(now int64, r Report) bool {
 	h := j.heard[r.Target]

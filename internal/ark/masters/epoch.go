@@ -68,6 +68,7 @@ func (l *leader) beginEpoch() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.judge, l.base, l.newest.deferred = fleet.NewJudge(Times, l.now()), f.Chains, false
+	l.judge.SetEvict(l.leases.evict())
 	l.judge.MinCopies = l.m.cfg.MinCopies
 	l.rolledBack.Store(false)
 }

@@ -10,9 +10,10 @@ import (
 
 // seen is what a storage server has said last.
 type seen struct {
-	at    time.Time
-	disks []wire.Room
-	level uint16
+	at      time.Time
+	disks   []wire.Room
+	level   uint16
+	delayMs int64
 }
 
 func (s *seen) up() bool { return s != nil && time.Since(s.at) < SilentAfter }
@@ -25,7 +26,7 @@ func (l *leader) hear(p *wire.Pulse) ([]bool, error) {
 	if p.Level < f.Level {
 		return nil, wire.Refused(wire.Invalid, "the cluster uses feature level %d: upgrade server %d", f.Level, p.Server)
 	}
-	l.seen[p.Server] = &seen{time.Now(), p.Disks, p.Level}
+	l.seen[p.Server] = &seen{time.Now(), p.Disks, p.Level, p.DelayMs}
 	if l.detectRollback(&f, p); l.rolledBack.Load() {
 		return nil, errRestored
 	}
@@ -57,7 +58,7 @@ func (l *leader) answer(p *wire.Pulse, heard []bool) (a *wire.Heard, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f, _ := l.m.state.now()
-	a = &wire.Heard{}
+	a = &wire.Heard{ExtraLeaseMs: l.leases.granted}
 	if a.Time, ok = l.tell(); !ok || l.rolledBack.Load() {
 		return nil, false
 	}

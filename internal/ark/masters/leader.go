@@ -31,6 +31,7 @@ type leader struct {
 	mu           sync.Mutex // what follows
 	judge        *fleet.Judge
 	base         []fleet.Chain // as the judge found them
+	leases       leases
 	newest       evidence
 	seen         map[uint16]*seen
 	marks        map[uint64]uint64 // highest watermarks, by disk
@@ -50,6 +51,8 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 	m.state.mu.RLock()
 	defer m.state.mu.RUnlock()
 	l.time, l.base = m.state.until, m.state.fleet.Chains
+	l.leases = leases{agreed: m.state.extraLeaseMs, granted: m.state.extraLeaseMs, needed: l.began}
+	l.judge.SetEvict(l.leases.evict())
 	maps.Copy(l.marks, m.state.lineage.Marks)
 	l.rolledBack.Store(e.restored(&m.state.value))
 	return l
@@ -99,6 +102,7 @@ func (l *leader) maintain() {
 	default:
 		l.upgrade()
 		l.saveMarks()
+		l.adaptLeases()
 		l.expire()
 	}
 }

@@ -24,6 +24,8 @@ const (
 	SessionTimeout = time.Minute
 	// MaxMinCopies is the default, and the highest, of Config.MinCopies.
 	MaxMinCopies = 2
+	// MaxLease is how long leases get on a congested network. Failover takes twice the lease.
+	MaxLease = 2400 * time.Millisecond
 	// SilentAfter is after how long without a heartbeat a server counts as down.
 	SilentAfter = 2 * time.Second
 	// DefaultQuarantine is how long chunks are kept that a restore or a resync has left without a file.
@@ -35,6 +37,9 @@ const (
 	decideEvery = 20 * time.Millisecond
 	lookEvery   = 100 * time.Millisecond // for sessions that are over, and new servers
 	clockAhead  = 10 * time.Second       // for which a leader may tell the time before the masters agree on more
+
+	leaseTrips = 3                // round trips of a heartbeat that a lease should last
+	leaseCalm  = 30 * time.Second // without congestion, before leases get shorter
 
 	settleTime = 500 * time.Millisecond // for which new files wait after a chain without writes has changed
 	epochGap   = 1024                   // between a new epoch and the last known one, if the clock is behind

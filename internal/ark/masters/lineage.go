@@ -67,6 +67,8 @@ func (s *State) integrity(now int64, c *wire.Command) *wire.Done {
 		}
 	case wire.NoteOrphans:
 		s.lineage.OrphansSince = c.Until
+	case wire.ExtendLeases:
+		s.extraLeaseMs = c.Until
 	case wire.Adopt:
 		return &wire.Done{Text: text(s.adopt(now, c.Orphans))}
 	default:

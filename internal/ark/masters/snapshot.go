@@ -29,8 +29,9 @@ type head struct {
 	Sessions int         `cbor:"5,keyasint,omitempty"`
 	Format   int         `cbor:"6,keyasint"`
 
-	Lineage lineage `cbor:"7,keyasint,omitzero"`
-	Ranges  int     `cbor:"8,keyasint,omitempty"`
+	Lineage      lineage `cbor:"7,keyasint,omitzero"`
+	Ranges       int     `cbor:"8,keyasint,omitempty"`
+	ExtraLeaseMs int64   `cbor:"9,keyasint,omitempty"`
 }
 
 // View implements replica.StateMachine.
@@ -52,7 +53,7 @@ func (s *State) View() (replica.View, error) {
 // WriteTo implements replica.View.
 func (v view) WriteTo(w io.Writer) (int64, error) {
 	out := codec.Writer{W: w}
-	err := out.Write(head{v.fleet, v.last, v.files, v.until, len(v.sessions), int(v.fleet.Level) + 1, v.lineage, v.written.Len()})
+	err := out.Write(head{v.fleet, v.last, v.files, v.until, len(v.sessions), int(v.fleet.Level) + 1, v.lineage, v.written.Len(), v.extraLeaseMs})
 	for _, id := range slices.Sorted(maps.Keys(v.sessions)) {
 		if err == nil {
 			err = out.Write(v.sessions[id])
@@ -85,7 +86,7 @@ func (s *State) Restore(r io.Reader) error {
 	if h.Format > format {
 		return fmt.Errorf("masters: a snapshot has format %d, and this version reads up to %d: use the version that wrote it, or a later one", h.Format, format)
 	}
-	v := value{fleet: h.Fleet, last: h.Last, files: h.Files, until: h.Until, sessions: make(map[uint64]*session), lineage: h.Lineage, written: names.NewWritten()}
+	v := value{fleet: h.Fleet, last: h.Last, files: h.Files, until: h.Until, sessions: make(map[uint64]*session), lineage: h.Lineage, extraLeaseMs: h.ExtraLeaseMs, written: names.NewWritten()}
 	for range h.Sessions {
 		one := &session{}
 		if err := in.Read(one); err != nil {

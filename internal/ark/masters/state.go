@@ -32,14 +32,15 @@ type State struct {
 
 // value is the state itself.
 type value struct {
-	fleet    fleet.Fleet
-	names    *names.Tree
-	sessions map[uint64]*session
-	last     uint64 // session
-	files    uint64 // made; the next one's first chunk is on the next chain
-	until    int64  // no later time has been told, in microseconds
-	written  names.Written
-	lineage  lineage
+	fleet        fleet.Fleet
+	names        *names.Tree
+	sessions     map[uint64]*session
+	last         uint64 // session
+	files        uint64 // made; the next one's first chunk is on the next chain
+	until        int64  // no later time has been told, in microseconds
+	written      names.Written
+	lineage      lineage
+	extraLeaseMs int64 // see leases
 }
 
 // session is a client.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/planted"
 )
@@ -15,15 +16,22 @@ import (
 func (s *Server) beat() {
 	clock := time.NewTicker(beatEvery)
 	defer clock.Stop()
-	beats := make(chan struct{}, beatsAtOnce)
-	for {
+	usual, patient := make(chan struct{}, beatsAtOnce), make(chan struct{}, 1)
+	start := func(slots chan struct{}, timeout time.Duration) bool {
 		select {
-		case beats <- struct{}{}:
+		case slots <- struct{}{}:
 			s.tasks.Go(func() {
-				defer func() { <-beats }()
-				s.report()
+				defer func() { <-slots }()
+				s.report(timeout)
 			})
+			return true
 		default: // nobody answers
+			return false
+		}
+	}
+	for {
+		if !start(patient, 2*masters.MaxLease) { // one outlasts its lease, to find out that leases are too short
+			start(usual, s.trips.lease())
 		}
 		select {
 		case <-clock.C:
@@ -33,7 +41,7 @@ func (s *Server) beat() {
 	}
 }
 
-func (s *Server) report() {
+func (s *Server) report(timeout time.Duration) {
 	p := s.pulse()
 	for _, t := range s.all() {
 		if t.disk.trouble() == nil {
@@ -41,13 +49,14 @@ func (s *Server) report() {
 		}
 	}
 	sent := s.now()
-	ctx, cancel := context.WithTimeout(s.ctx, beatTime)
+	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
 	a := &wire.Heard{}
 	if s.cfg.Chart.Lead(ctx, wire.Beat, p, a) != nil {
 		return // the next one may be answered
 	}
-	s.answeredAt.Store(sent)
+	s.trips.add(sent, s.now(), a.ExtraLeaseMs)
+	sent += a.ExtraLeaseMs
 	s.checkMarks(a.Marks)
 	reports := make(map[fleet.TargetID]fleet.Report, len(p.Reports))
 	for _, r := range p.Reports {
@@ -72,7 +81,7 @@ func (s *Server) report() {
 
 // pulse is a heartbeat without the targets' reports.
 func (s *Server) pulse() *wire.Pulse {
-	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: fleet.MaxLevel}
+	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: fleet.MaxLevel, DelayMs: s.trips.delay()}
 	for _, d := range s.disks {
 		if p.Disks = append(p.Disks, d.state()); d.Err() != nil {
 			continue

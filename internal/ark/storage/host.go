@@ -59,9 +59,9 @@ func (h host) Send(m *chain.Message) {
 	switch {
 	case m.Change.Whole && !m.Change.Remove && m.Change.Data == nil && (m.Kind == chain.Copy || m.Kind == chain.Update):
 		h.transfer(m, func(ctx context.Context) { h.sendStored(ctx, link, p) })
-	case len(m.Change.Data) > postBytes:
+	case wire.IsBulk(len(m.Change.Data)):
 		h.transfer(m, func(ctx context.Context) { _, _ = link.Call(ctx, wire.Pass, p, m.Change.Data, nil, nil) })
 	default:
-		link.Post(wire.Pass, p, m.Change.Data, nil, nil)
+		link.Post(wire.Pass, p, m.Change.Data)
 	}
 }

@@ -10,9 +10,6 @@ import (
 // times are the targets' rules.
 var times = chain.Times{Lease: masters.Times.Evict / 2, Resend: 500, Patience: 3000, Remember: 2 * 60_000}
 
-// beatTime is for the answer to a report: a later one is worth nothing, as the lease is over.
-var beatTime = time.Duration(times.Lease) * time.Millisecond
-
 // RetryTime is how long a client may repeat a request.
 const RetryTime = time.Minute
 
@@ -22,7 +19,8 @@ const DefaultScrubRate = 16 << 20
 const (
 	tick        = 50 * time.Millisecond // of targets
 	beatEvery   = 60 * time.Millisecond // reports to the master that leads
-	beatsAtOnce = 8                     // that are not answered
+	tripWindow  = 500                   // milliseconds over which their delay is measured
+	beatsAtOnce = 40                    // that are not answered
 
 	writeBytes   = 256 << 20 // of clients' data that are on their way to disks
 	readBytes    = 256 << 20 // of data that are on their way to clients
@@ -30,7 +28,7 @@ const (
 	callTime     = 30 * time.Second
 	purgesAtOnce = 64
 
-	postBytes   = 64 << 10        // of data, above which the sender learns when they have arrived
+	parkTime    = 2000            // milliseconds that a large write waits for its target's next lease
 	movedLately = time.Second     // data that have moved within it are in transit, not lost
 	copyWait    = 2 * time.Second // for a copy to be written, before its sender may use the connection for others
 	lifeShift   = 20              // of a disk's life in reports; version 0.2.0 counts restarts of a target in the bits below

@@ -81,35 +81,6 @@ func (s *Server) write(r *wire.Request) error {
 // foreign says whether a request is meant for another file system.
 func (s *Server) foreign(id uint64) bool { return id != 0 && id != s.fileSystem }
 
-func (t *target) write(r *wire.Request, w *wire.Writing) {
-	var wrote wire.Wrote
-	t.ask(func(a chain.Answer) {
-		wrote.Answer = a
-		r.Answer(&wrote, nil, nil)
-	}, func(core *chain.Target, now int64, from any) {
-		if core.Current(now) && !w.Change.Remove && !w.Change.Whole {
-			if wrote = t.refusePartial(w); wrote != (wire.Wrote{}) {
-				t.reply(from.(*call), wrote.Answer)
-				return
-			}
-		}
-		core.Write(now, chain.Write{Request: w.Request, Chain: w.Version, Chunk: w.Chunk, Change: w.Change, IfVersion: w.IfVersion, From: from})
-	})
-}
-
-// refusePartial says why a write into a chunk's present data can't be done now; zero: it can. t.mu is held.
-func (t *target) refusePartial(w *wire.Writing) wire.Wrote {
-	c := t.disk.Describe(t.id, w.Chunk)
-	_, paused := t.paused[w.Chunk]
-	switch {
-	case c.Corrupt && t.irreparable[w.Chunk] == c.Version:
-		return wire.Wrote{Lost: true}
-	case c.Corrupt || paused:
-		return wire.Wrote{Answer: chain.Answer{Outcome: chain.Busy}}
-	}
-	return wire.Wrote{Short: max(c.Length, c.Pending) < w.MinLength}
-}
-
 // check refuses what no chunk can have.
 func check(chunk chain.ChunkID, offset int64, n int) error {
 	switch {

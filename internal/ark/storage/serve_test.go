@@ -195,7 +195,7 @@ func TestCloseWhilePurging(t *testing.T) {
 	a.chain.Store(&fleet.Chain{Version: 2, Members: []fleet.Member{{Target: id}, {Target: fleet.TargetOf(0, fleet.SlotOf(2, 0))}}}) // the other one is away
 	a.await("the target hears of it", func() bool { return a.target(0).report().Chain == 2 })
 	a.await("somebody waits", func() bool {
-		a.Post(wire.Purge, &wire.Purging{Inodes: []names.Inode{7}}, nil, nil, nil) // again, if it was sent away
+		a.Post(wire.Purge, &wire.Purging{Inodes: []names.Inode{7}}, nil) // again, if it was sent away
 		target := a.target(0)
 		target.mu.Lock()
 		defer target.mu.Unlock()

@@ -45,7 +45,7 @@ type Server struct {
 	crew       *crew.Crew          // for reads
 	seq        atomic.Uint64       // of its own requests
 	full       atomic.Pointer[map[uint32]bool]
-	answeredAt atomic.Int64 // when the last answered heartbeat was sent
+	trips      roundTrips
 	ctx        context.Context
 	end        context.CancelFunc
 	tasks      sync.WaitGroup

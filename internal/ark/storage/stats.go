@@ -37,7 +37,7 @@ type DiskStats struct {
 
 // Stats never waits for a disk.
 func (s *Server) Stats() Stats {
-	all := Stats{HeartbeatAge: time.Duration(s.now()-s.answeredAt.Load()) * time.Millisecond}
+	all := Stats{HeartbeatAge: s.trips.age(s.now())}
 	for _, d := range s.disks {
 		c := &d.counters
 		one := DiskStats{

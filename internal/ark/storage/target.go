@@ -23,6 +23,7 @@ type target struct {
 	time        int64       // the masters'
 	served      uint64      // version of the chain that the disk was last told it serves in
 	calls       map[*call]struct{}
+	parked      []*clientWrite
 	sending     map[transfer]*wire.IdleContext
 	noted       int64                           // when the chain was last told of those
 	moving      int64                           // when data were last known to be in transit down the chain
@@ -56,6 +57,7 @@ func (t *target) tick() {
 		return
 	}
 	now := t.s.now()
+	t.unpark()
 	t.noteTransfers(now)
 	t.core.Tick(now)
 	for c := range t.calls {
@@ -96,8 +98,11 @@ func (t *target) answered(sent int64, to fleet.Report, c *fleet.Chain, time int6
 	}
 	if c.Version > t.chain.Version {
 		t.chain = *c
+		for _, ctx := range t.sending {
+			ctx.Cancel() // nobody takes what is from the last version
+		}
 	}
-	if t.is(fleet.Serving) {
+	if t.chain.Writes(t.id) {
 		t.disk.Reclaim()
 	}
 	if t.served != t.chain.Version && t.is(fleet.Serving) && t.chain.Writable() && t.disk.Serve(t.id, t.chain.Version) {
@@ -105,6 +110,7 @@ func (t *target) answered(sent int64, to fleet.Report, c *fleet.Chain, time int6
 	}
 	t.time = max(t.time, time)
 	t.core.Answered(t.s.now(), sent, *c, time)
+	t.unpark()
 }
 
 // knownChain is the chain as the master has told it last.
@@ -135,6 +141,7 @@ func (t *target) ask(answer func(chain.Answer), f func(core *chain.Target, now i
 
 // sendAway answers all who wait.
 func (t *target) sendAway() {
+	t.parked = nil
 	for c := range t.calls {
 		t.reply(c, moved)
 	}

@@ -33,19 +33,20 @@ const (
 
 // Commands of servers and of the master that leads.
 const (
-	Join        Op = iota + 64 // Server has these disks
-	Found                      // the file system ID
-	Table                      // tables of new Chains, one for each place among servers' disks
-	Turn                       // Chain has a new version
-	Clock                      // no time from Until on has been told to anybody
-	Empty                      // takes the removed directory Inode apart
-	Forget                     // the chunks of the removed Inodes are gone
-	Upgrade                    // the cluster uses Level from now on; ID is the metadata ensemble's
-	NewEpoch                   // the metadata were restored into ensemble ID: Epoch begins
-	Watermark                  // disks have reached Marks
-	NoteWritten                // the chains were seen to hold these Files' ranges
-	NoteOrphans                // orphaned chunks are quarantined since Until; 0: there are none
-	Adopt                      // the orphaned chunks of Orphans become files in /lost+found
+	Join         Op = iota + 64 // Server has these disks
+	Found                       // the file system ID
+	Table                       // tables of new Chains, one for each place among servers' disks
+	Turn                        // Chain has a new version
+	Clock                       // no time from Until on has been told to anybody
+	Empty                       // takes the removed directory Inode apart
+	Forget                      // the chunks of the removed Inodes are gone
+	Upgrade                     // the cluster uses Level from now on; ID is the metadata ensemble's
+	NewEpoch                    // the metadata were restored into ensemble ID: Epoch begins
+	Watermark                   // disks have reached Marks
+	NoteWritten                 // the chains were seen to hold these Files' ranges
+	NoteOrphans                 // orphaned chunks are quarantined since Until; 0: there are none
+	Adopt                       // the orphaned chunks of Orphans become files in /lost+found
+	ExtendLeases                // no lease is longer than usual by more than Until milliseconds
 )
 
 // Command changes what the masters agree on.

@@ -40,7 +40,6 @@ type Link struct {
 	silentAt time.Time // when the server was last found silent
 	closed   bool
 	busy     map[*lane]struct{} // lanes in use
-	posted   map[any]struct{}   // what waits for a lane or is being sent
 }
 
 // sharedSlot holds a shared connection.
@@ -51,7 +50,7 @@ type sharedSlot struct {
 
 // NewLink returns a link to an address.
 func NewLink(addr string, d *Dialer) *Link {
-	l := &Link{addr: addr, dialer: d, lanes: make(chan *lane, lanes), busy: make(map[*lane]struct{}), posted: make(map[any]struct{})}
+	l := &Link{addr: addr, dialer: d, lanes: make(chan *lane, lanes), busy: make(map[*lane]struct{})}
 	for _, slot := range []*sharedSlot{&l.control, &l.writes, &l.reads} {
 		slot.dialing = make(chan struct{}, 1)
 	}
@@ -115,45 +114,16 @@ func (l *Link) Poll(ctx context.Context, k Kind, v, answer any, wait time.Durati
 	return err
 }
 
-// Post sends a request without an answer, if it can, and calls sent, if it is not nil, when the data are not needed any
-// more. It does not wait. A large one that is equal by key to one that is still waiting or being sent is left out.
-func (l *Link) Post(k Kind, v any, data []byte, key any, sent func()) {
-	if sent == nil {
-		sent = func() {}
-	}
-	if !IsBulk(len(data)) {
-		if s := l.writes.conn.Load(); s != nil {
-			s.out.add(k, 0, v, data, sent)
-			return
-		}
-		go func() {
-			defer sent()
-			if s, err := l.shared(context.Background(), &l.writes); err == nil {
-				done := make(chan struct{})
-				s.out.add(k, 0, v, data, func() { close(done) })
-				<-done
-			}
-		}()
-		return
-	}
-	l.mu.Lock()
-	_, waits := l.posted[key]
-	l.posted[key] = struct{}{}
-	l.mu.Unlock()
-	if waits {
-		sent()
+// Post sends a small request without an answer, if it can. It does not wait, and the data must not change any more.
+func (l *Link) Post(k Kind, v any, data []byte) {
+	if s := l.writes.conn.Load(); s != nil {
+		s.out.add(k, 0, v, data, nil)
 		return
 	}
 	go func() {
-		defer sent()
-		t := l.monitor.begin(context.Background(), data, nil)
-		defer l.monitor.end(t)
-		if c, err := l.lane(context.Background(), t); err == nil {
-			l.back(c, c.send(k, 0, v, data) == nil)
+		if s, err := l.shared(context.Background(), &l.writes); err == nil {
+			s.out.add(k, 0, v, data, nil)
 		}
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		delete(l.posted, key)
 	}()
 }
 

@@ -41,22 +41,6 @@ func TestSentAfterAll(t *testing.T) {
 	}
 }
 
-// TestPostAfterClose: a link that is closed keeps no data either.
-func TestPostAfterClose(t *testing.T) {
-	own, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer own.Close()
-	for _, size := range []int{10, 1 << 20} {
-		l := NewLink(own.Addr().String(), &Dialer{})
-		l.Close()
-		sent := make(chan struct{})
-		l.Post(Pass, nil, make([]byte, size), size, func() { close(sent) })
-		soon(t, "given back", sent)
-	}
-}
-
 // TestOneConnection: many who have something to say at once don't each make a connection.
 func TestOneConnection(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -112,6 +112,7 @@ type Pulse struct {
 	Level      uint16      `cbor:"5,keyasint,omitempty"` // highest feature level that the server supports
 	DiskLevel  uint16      `cbor:"6,keyasint,omitempty"` // highest one that its disks have been used at
 	Inode      names.Inode `cbor:"7,keyasint,omitempty"` // highest that they have stored chunks of
+	DelayMs    int64       `cbor:"8,keyasint,omitempty"` // that even its fastest heartbeats have taken lately
 }
 
 // Room is a disk's state. Space is in bytes.
@@ -128,11 +129,12 @@ type Room struct {
 
 // Heard answers it.
 type Heard struct {
-	Time   int64             `cbor:"1,keyasint"`           // the masters', in microseconds
-	Same   []fleet.TargetID  `cbor:"2,keyasint,omitempty"` // these may go on in the version of the chain that they know
-	Chains []fleet.Chain     `cbor:"3,keyasint,omitempty"` // and these in another one: the report's target is a member
-	Full   []uint32          `cbor:"4,keyasint,omitempty"` // chains with a full disk
-	Marks  map[uint64]uint64 `cbor:"5,keyasint,omitempty"` // by disk: watermarks that are higher than the reported ones
+	Time         int64             `cbor:"1,keyasint"`           // the masters', in microseconds
+	Same         []fleet.TargetID  `cbor:"2,keyasint,omitempty"` // these may go on in the version of the chain that they know
+	Chains       []fleet.Chain     `cbor:"3,keyasint,omitempty"` // and these in another one: the report's target is a member
+	Full         []uint32          `cbor:"4,keyasint,omitempty"` // chains with a full disk
+	Marks        map[uint64]uint64 `cbor:"5,keyasint,omitempty"` // by disk: watermarks that are higher than the reported ones
+	ExtraLeaseMs int64             `cbor:"6,keyasint,omitempty"` // by which the lease is longer than usual
 }
 
 // Since asks for what has changed in the fleet after a revision.

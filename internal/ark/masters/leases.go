@@ -1,0 +1,65 @@
+package masters
+
+import (
+	"time"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/wire"
+)
+
+// leases adapts the length of leases to the network: one that is over before its answer arrives is of no use. The
+// masters agree on a longer one before it is granted, and on a shorter one after the longer ones are over, so that the
+// next leader waits long enough.
+type leases struct {
+	agreed, granted int64     // milliseconds more than usual; granted <= agreed
+	needed          time.Time // when a server last needed what is granted
+	shortened       time.Time
+}
+
+func (s *leases) evict() int64 { return Times.Evict + 2*s.agreed }
+
+// plan returns what the masters should agree on, given the slowest server's round trip.
+func (s *leases) plan(now time.Time, delayMs int64) int64 {
+	usual := Times.Evict / 2
+	lease := usual
+	for lease/leaseTrips < delayMs && lease < MaxLease.Milliseconds() {
+		lease *= 2
+	}
+	switch want := lease - usual; {
+	case want >= s.granted:
+		s.needed, s.granted = now, min(want, s.agreed)
+		if want >= s.agreed {
+			return want
+		}
+	case now.Sub(s.needed) > leaseCalm:
+		s.needed, s.shortened, s.granted = now, now, want
+	}
+	if now.Sub(s.shortened).Milliseconds() > s.evict() {
+		return s.granted
+	}
+	return s.agreed
+}
+
+// adaptLeases carries out the plan.
+func (l *leader) adaptLeases() {
+	var delay int64
+	l.mu.Lock()
+	for _, s := range l.seen {
+		if s.up() {
+			delay = max(delay, s.delayMs)
+		}
+	}
+	agreed, next := l.leases.agreed, l.leases.plan(time.Now(), delay)
+	l.mu.Unlock()
+	if f, _ := l.m.state.now(); next == agreed || f.Level < fleet.LevelIntegrity {
+		return
+	}
+	if _, err := l.call(l.term.Context(), &wire.Command{Do: wire.ExtendLeases, Until: next}); err != nil {
+		return
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.leases.agreed, l.leases.granted = next, next
+	l.judge.SetEvict(l.leases.evict())
+	l.m.cfg.Logger.Info("the failover time follows the delay of heartbeats", "delay_ms", delay, "failover_ms", l.leases.evict())
+}

@@ -1,0 +1,44 @@
+package storage
+
+import (
+	"sync"
+	"time"
+)
+
+// roundTrips measures answered heartbeats. Times are in milliseconds.
+type roundTrips struct {
+	mu         sync.Mutex
+	answered   int64 // the last one
+	extraLease int64 // that came with it
+	began      int64 // the present window: its first answer
+	fastest    int64 // in that window
+	last       int64 // fastest of the window before: a standing queue shows in it, and a pause or an election does not
+}
+
+func (r *roundTrips) add(sent, now, extraLease int64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.answered, r.extraLease, r.fastest = now, extraLease, min(r.fastest, now-sent)
+	if sent-r.began >= tripWindow {
+		r.last, r.began, r.fastest = r.fastest, now, now-sent
+	}
+}
+
+func (r *roundTrips) delay() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.last
+}
+
+// lease is also how long an answer is worth waiting for.
+func (r *roundTrips) lease() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Duration(times.Lease+r.extraLease) * time.Millisecond
+}
+
+func (r *roundTrips) age(now int64) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return time.Duration(now-r.answered) * time.Millisecond
+}

@@ -1,0 +1,63 @@
+package storage
+
+import (
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/wire"
+)
+
+// clientWrite is a write at the head of its chain.
+type clientWrite struct {
+	*wire.Writing
+	call  *call
+	wrote wire.Wrote
+}
+
+func (t *target) write(r *wire.Request, q *wire.Writing) {
+	w := &clientWrite{Writing: q}
+	t.ask(func(a chain.Answer) {
+		w.wrote.Answer = a
+		r.Answer(&w.wrote, nil, nil)
+	}, func(_ *chain.Target, now int64, from any) {
+		w.call = from.(*call)
+		t.submit(now, w)
+	})
+}
+
+// submit hands a write to the chain. Its data may have taken long to come, so they are not refused only because the
+// chain has a new version with the same head, or because the next lease is late. t.mu is held.
+func (t *target) submit(now int64, w *clientWrite) {
+	current := t.core.Current(now)
+	early := w.Version > t.chain.Version || !current && t.chain.Head() == t.id
+	if early && wire.IsBulk(len(w.Change.Data)) && now-w.call.at < parkTime {
+		t.parked = append(t.parked, w)
+		return
+	}
+	if current && !w.Change.Remove && !w.Change.Whole {
+		if w.wrote = t.refusePartial(w.Writing); w.wrote != (wire.Wrote{}) {
+			t.reply(w.call, w.wrote.Answer)
+			return
+		}
+	}
+	t.core.Write(now, chain.Write{Request: w.Request, Chain: max(w.Version, t.chain.Version), Chunk: w.Chunk, Change: w.Change, IfVersion: w.IfVersion, From: w.call})
+}
+
+func (t *target) unpark() {
+	parked := t.parked
+	t.parked = nil
+	for _, w := range parked {
+		t.submit(t.s.now(), w)
+	}
+}
+
+// refusePartial says why a write into a chunk's present data can't be done now; zero: it can. t.mu is held.
+func (t *target) refusePartial(w *wire.Writing) wire.Wrote {
+	c := t.disk.Describe(t.id, w.Chunk)
+	_, paused := t.paused[w.Chunk]
+	switch {
+	case c.Corrupt && t.irreparable[w.Chunk] == c.Version:
+		return wire.Wrote{Lost: true}
+	case c.Corrupt || paused:
+		return wire.Wrote{Answer: chain.Answer{Outcome: chain.Busy}}
+	}
+	return wire.Wrote{Short: max(c.Length, c.Pending) < w.MinLength}
+}
