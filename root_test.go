@@ -42,7 +42,7 @@ const lattice = `
 6 programs  cmd/gopherwood  scripts/module-path
 6 judges    internal/history
 7 proofs    internal/ark/codec/codectest  internal/fakezk  internal/sim  internal/sim/move  internal/sim/ark  internal/sim/ops  internal/certs/certtest  internal/textfile/texttest  internal/sock/socktest  internal/tree/treetest
-7 proofs    internal/server/servertest  internal/sim/bubble
+7 proofs    internal/server/servertest  internal/sim/bubble  internal/sim/arkfs
 8 kits      replica/replicatest
 7 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw
 7 proofs    e2e/ark  e2e/systems  e2e/migrate  e2e/chaos  e2e/packages  e2e/recipes  e2e/names  e2e/console  e2e/internal/lan  e2e/internal/baddisk
@@ -66,6 +66,7 @@ may internal/operator  internal/migrate  internal/server  replica/admin
 may internal/doctor  internal/operator  replica/admin
 may internal/console  internal/directory  internal/directory/locks  internal/doctor  internal/operator  internal/server  replica/admin
 may internal/sim/ops  internal/sim/bubble
+may internal/sim/arkfs  internal/sim/bubble
 may e2e/internal/ensemble  internal/sock/socktest
 may e2e/internal/load  e2e/internal/raw
 may e2e/chaos  e2e/internal/baddisk  e2e/internal/ensemble  e2e/internal/lan  e2e/internal/raw

@@ -29,6 +29,8 @@ type Config struct {
 	ChunkBytes uint32
 	// ChainsPerDisk is how many chains a disk is in at bootstrap. Default 24. For tests.
 	ChainsPerDisk int
+	// KeepRemoved is how long the chunks of a removed file stay. Default 30 s. For tests.
+	KeepRemoved time.Duration
 	// Quarantine is how long orphaned chunks are kept. Default: [DefaultQuarantine].
 	Quarantine time.Duration
 	Dialer     *wire.Dialer // to storage
@@ -62,6 +64,7 @@ func Start(cfg Config) (*Master, error) {
 		return nil, fmt.Errorf("the minimum of replicas for a write is 1 or %d, not %d", MaxMinCopies, cfg.MinCopies)
 	}
 	cfg.ChainsPerDisk = cmp.Or(cfg.ChainsPerDisk, chainsPerDisk)
+	cfg.KeepRemoved = cmp.Or(cfg.KeepRemoved, keepRemoved)
 	cfg.Quarantine = cmp.Or(cfg.Quarantine, DefaultQuarantine)
 	m := &Master{cfg: cfg, state: NewState()}
 	m.state.chunkBytes = cmp.Or(cfg.ChunkBytes, ChunkBytes)

@@ -36,7 +36,7 @@ func (s *sweeper) run(ctx context.Context) {
 func (s *sweeper) sweep(ctx context.Context, from names.Inode) (next names.Inode, more bool, err error) {
 	var dirs []names.Inode
 	var files []names.Attr
-	before, state := time.Now().Add(-keepRemoved).UnixMilli(), s.l.m.state
+	before, state := time.Now().Add(-s.l.m.cfg.KeepRemoved).UnixMilli(), s.l.m.state
 	state.mu.RLock()
 	all := state.names.Removed(from, sweepInodes)
 	for _, r := range all {

@@ -57,6 +57,7 @@ type Env struct {
 
 	ChunkBytes    uint32
 	ChainsPerDisk int
+	KeepRemoved   time.Duration
 }
 
 func (e *Env) listen(addr string) (net.Listener, error) {
@@ -205,7 +206,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	}
 	return masters.Start(masters.Config{
 		Replica: rc, MinCopies: s.cfg.MinCopies, Quarantine: s.cfg.Quarantine, ChunkBytes: env.ChunkBytes, ChainsPerDisk: env.ChainsPerDisk,
-		Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
+		KeepRemoved: env.KeepRemoved, Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
 	})
 }
 

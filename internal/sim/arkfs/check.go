@@ -1,0 +1,44 @@
+package arkfs
+
+import (
+	"fmt"
+
+	"gopherwood/ark"
+)
+
+// check runs a full Check of a healed cluster, and returns the files that it reports as lost.
+func (op *operator) check() (lost []string) {
+	var r *ark.Report
+	op.until("Check reaches all replicas", func() (err error) {
+		if r, err = op.own.client.Check(op.ctx, ark.CheckOptions{}); err == nil && r.AbsentReplicas > 0 {
+			err = fmt.Errorf("%d replicas are absent", r.AbsentReplicas)
+		}
+		return err
+	})
+	op.trace.Printf("Check: %+v", *r)
+	for _, f := range r.Files {
+		switch f.Problem {
+		case "missing", "corrupt":
+			lost = append(lost, f.Path)
+		default:
+			op.fatalf("Check names a file that should be healthy: %+v", f)
+		}
+	}
+	return lost
+}
+
+// promote restarts the unavailable chains. Only the files that it lists beforehand may lose anything.
+func (op *operator) promote() {
+	defer op.pauseClients()()
+	for _, apply := range []bool{false, true} {
+		r, err := op.own.client.Promote(op.ctx, ark.PromoteOptions{Apply: apply})
+		op.must(err, "promote")
+		op.trace.Printf("Promote: %+v", *r)
+		for _, f := range r.Files {
+			if !apply && op.allowed == lossyPromotion {
+				op.model.each(f.Path, func(f *file) { f.mayLose(0) })
+			}
+		}
+	}
+	op.count(map[remedy]string{losslessPromotion: "remedy: lossless promotion", lossyPromotion: "remedy: lossy promotion"}[op.allowed])
+}

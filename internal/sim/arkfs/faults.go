@@ -1,0 +1,67 @@
+package arkfs
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"gopherwood/internal/sim/bubble"
+)
+
+// injector causes background faults, one at a time. None of them destroys durable data.
+type injector struct {
+	world   *world
+	rng     *rand.Rand
+	enabled bool
+	next    time.Time // when the current fault ends, or the next begins
+	undo    func()    // nil: there is nothing to end
+}
+
+type fault struct {
+	name  string
+	begin func(in *injector, h *host) (undo func())
+}
+
+var faultTable = []fault{
+	{"kill", func(in *injector, h *host) func() { in.world.kill(h); return nil }},
+	{"power cut", func(in *injector, h *host) func() { in.world.powerOff(h); return nil }},
+	{"broken connections", func(in *injector, h *host) func() { in.world.net.Reset(h.id); return nil }},
+	{"slow network", func(in *injector, h *host) func() {
+		return in.world.net.Delay(h.id, bubble.UpTo(in.rng, maxDelay))
+	}},
+	{"partition", func(in *injector, h *host) func() {
+		return in.world.net.Isolate(h.id, bubble.Pick(in.rng, in.world.hosts).id)
+	}},
+	{"one-way partition", func(in *injector, h *host) func() {
+		return in.world.net.Block(func(from, to uint16) bool { return to == h.id && from != to })
+	}},
+}
+
+func (in *injector) step() {
+	if !in.enabled || time.Now().Before(in.next) {
+		return
+	}
+	if in.undo != nil {
+		in.heal()
+		in.next = time.Now().Add(bubble.UpTo(in.rng, maxFaultGap))
+		return
+	}
+	f, h := bubble.Pick(in.rng, faultTable), bubble.Pick(in.rng, in.world.hosts)
+	in.world.count("fault: "+f.name, "server ", h.id, " (background)")
+	in.undo, in.next = f.begin(in, h), time.Now().Add(bubble.UpTo(in.rng, maxFaultTime))
+}
+
+func (in *injector) heal() {
+	if in.undo != nil {
+		in.world.trace.Printf("the background fault ends")
+		in.undo()
+		in.undo = nil
+	}
+}
+
+// suspend ends the current fault, and begins no other until resume.
+func (in *injector) suspend() (resume func()) {
+	was := in.enabled
+	in.enabled = false
+	in.heal()
+	return func() { in.enabled = was }
+}

@@ -1,0 +1,86 @@
+package arkfs
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"slices"
+
+	"gopherwood/internal/ark/names"
+)
+
+// moment orders the events of the model.
+type moment uint64
+
+// never is later than all events.
+const never = moment(math.MaxUint64)
+
+// file is the model of one inode. It has one writer at a time. Guarded by model.mu.
+type file struct {
+	initial []byte // what it had when it got its name
+	writes  []*write
+	synced  int // the length that all readers see at least
+
+	attr     names.Attr // zero until it has been looked up
+	atRisk   bool       // a fault may have destroyed data of it
+	leftOpen bool       // an Edit or Close has failed, so the session may keep the file from being collected
+}
+
+// write is a WriteAt. One that has failed may take effect at any time, or in part.
+type write struct {
+	off   int
+	data  []byte
+	acked moment
+}
+
+func newFile(data []byte) *file { return &file{initial: data, synced: len(data)} }
+
+// maxLength is the length if all writes take effect.
+func (f *file) maxLength() int {
+	n := len(f.initial)
+	for _, w := range f.writes {
+		n = max(n, w.off+len(w.data))
+	}
+	return n
+}
+
+// contents is the result of the writes that were acknowledged before a moment, padded to maxLength.
+func (f *file) contents(at moment) []byte {
+	data := make([]byte, f.maxLength())
+	copy(data, f.initial)
+	for _, w := range f.writes {
+		if w.acked < at {
+			copy(data[w.off:], w.data)
+		}
+	}
+	return data
+}
+
+// compare judges the bytes of a read. Each is from the last write that was acknowledged when the read began, or from
+// one that was not acknowledged by then.
+func (f *file) compare(began moment, off int, got []byte) error {
+	want := f.contents(began)[off:][:len(got)]
+	if bytes.Equal(got, want) {
+		return nil
+	}
+	for i, b := range got {
+		explains := func(w *write) bool {
+			k := off + i - w.off
+			return w.acked >= began && k >= 0 && k < len(w.data) && w.data[k] == b
+		}
+		if b != want[i] && !slices.ContainsFunc(f.writes, explains) {
+			return fmt.Errorf("inode %d has %.8x at offset %d, want %.8x", f.attr.ID, got[i:], off+i, want[i:])
+		}
+	}
+	return nil
+}
+
+// mayLose accepts read errors, and the loss of the writes that were acknowledged after a moment.
+func (f *file) mayLose(after moment) {
+	f.atRisk = true
+	for _, w := range f.writes {
+		if w.acked > after {
+			w.acked = never
+		}
+	}
+}

@@ -1,0 +1,90 @@
+package arkfs
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/fleet"
+)
+
+// remedy is what the operator may have to do about unavailable chains.
+type remedy int
+
+const (
+	noPromotion       remedy = iota // they recover by themselves
+	losslessPromotion               // a remaining replica has all acknowledged writes
+	lossyPromotion                  // the files that Promote lists may lose writes
+)
+
+// heal ends all faults, waits until all replicas serve, and pauses the clients.
+func (op *operator) heal() (resumeClients func()) {
+	op.faults.suspend()
+	op.start(op.hosts...)
+	op.awaitServing()
+	return op.pauseClients()
+}
+
+func (op *operator) pauseClients() (resume func()) {
+	set := func(paused bool) {
+		for _, a := range op.clients {
+			a.paused.Store(paused)
+		}
+	}
+	set(true)
+	op.until("all operations have returned", func() error {
+		for _, a := range op.clients {
+			if a.busy.Load() {
+				return fmt.Errorf("client %s is busy", a.name)
+			}
+		}
+		return nil
+	})
+	return func() { set(false) }
+}
+
+// awaitServing waits until all replicas serve, and promotes if that is needed and allowed.
+func (op *operator) awaitServing() {
+	since := time.Now()
+	op.until("all replicas serve", func() error {
+		for _, h := range op.hosts {
+			if h.server() == nil {
+				since = time.Now()
+				return fmt.Errorf("server %d has not started", h.id)
+			}
+		}
+		f, err := op.probe.topology()
+		if err != nil {
+			return err
+		}
+		unavailable := slices.ContainsFunc(f.Chains, func(c fleet.Chain) bool { return c.Head() == 0 })
+		if unavailable && op.allowed != noPromotion && time.Since(since) > promoteAfter {
+			op.promote()
+			since = time.Now()
+		}
+		return op.probe.allServe(f)
+	})
+}
+
+func (op *operator) awaitWhole() {
+	op.until("all chains are reported whole", func() error {
+		s, err := op.own.client.Status(op.ctx)
+		if err == nil && s.Chains.Whole != s.Chains.All {
+			err = fmt.Errorf("%+v", s.Chains)
+		}
+		return err
+	})
+}
+
+// writeNewFile writes a file with several chunks, which has to succeed before long.
+func (op *operator) writeNewFile() (e entry) {
+	op.until("a new file can be written", func() error {
+		e.path = op.own.newName("/op")
+		if err := op.own.client.MkdirAll(op.ctx, "/op", 0o755); err != nil {
+			return err
+		}
+		return op.own.put(op.ctx, e.path, op.own.fill((maxChunks-1)*op.chunkBytes))
+	})
+	op.model.each(e.path, func(f *file) { e.file = f })
+	return e
+}

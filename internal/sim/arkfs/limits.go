@@ -1,0 +1,63 @@
+package arkfs
+
+import "time"
+
+// The size of a run.
+const (
+	// metadataServers is how many of the servers, from ID 1 on, keep metadata.
+	metadataServers = 3
+	// maxServers and maxDisks bound the servers, and the disks of each.
+	maxServers = 5
+	maxDisks   = 2
+	// diskBytes is the capacity of a disk, which no run fills.
+	diskBytes = 1 << 40
+	// replicas is the replication factor.
+	replicas = 3
+	// clientCount is how many clients generate load.
+	clientCount = 3
+	// actionsPerSeed is how many actions a seed draws.
+	actionsPerSeed = 2
+	// maxFiles bounds the files that one client keeps changing.
+	maxFiles = 6
+	// maxChunks bounds the length of a file.
+	maxChunks = 4
+	// maxEdits bounds the writes through one open file.
+	maxEdits = 4
+	// readsInARow is how many reads a client makes without a pause.
+	readsInARow = 3
+	// maxVictims bounds the files that one action corrupts.
+	maxVictims = 4
+	// patternBytes is how many random bytes identify a place in a file.
+	patternBytes = 16
+	// scanBytes is how much of a block file is searched at a time. So many zeros mark the end of its used part.
+	scanBytes = 1 << 20
+)
+
+// Durations, all in virtual time.
+const (
+	// minLatency keeps two servers that answer each other endlessly from stopping virtual time.
+	minLatency = 200 * time.Microsecond
+	// restartDelay is the supervisor's pause before it restarts a process that has exited.
+	restartDelay = 500 * time.Millisecond
+	// maxFaultGap and maxFaultTime bound the time between background faults, and their duration.
+	maxFaultGap  = 1500 * time.Millisecond
+	maxFaultTime = 2 * time.Second
+	// maxDelay bounds the latency that a slow network adds.
+	maxDelay = 200 * time.Millisecond
+	// maxPause bounds the time between the steps of an action. It is enough to evict a server and write without it.
+	maxPause = 2500 * time.Millisecond
+	// maxThinkTime bounds a client's pause between operations.
+	maxThinkTime = 300 * time.Millisecond
+	// commandTimeout bounds one request of the operator.
+	commandTimeout = 10 * time.Second
+	// convergeWithin is how long anything may take without faults.
+	convergeWithin = 90 * time.Second
+	// promoteAfter is how long a chain is unavailable, with all servers running, before the operator promotes.
+	promoteAfter = 4 * time.Second
+	// reportWithin is how long the metadata servers may take to learn what a storage server knows.
+	reportWithin = time.Second
+	// scrubWithin is enough for a complete scrub pass to begin and end.
+	scrubWithin = 35 * time.Second
+	// keepRemoved is the delay of garbage collection.
+	keepRemoved = 2 * time.Second
+)

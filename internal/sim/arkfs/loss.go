@@ -1,0 +1,158 @@
+package arkfs
+
+import (
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/sim/bubble"
+	"gopherwood/internal/vfs"
+)
+
+// crashServers crashes some or all servers, at once or one after the other.
+func crashServers(op *operator) {
+	hosts := shuffled(op.rng, op.hosts)
+	if op.oneIn(2) {
+		hosts = hosts[:1+op.rng.IntN(len(hosts))]
+	}
+	for _, h := range hosts {
+		if op.crash(h); op.oneIn(3) {
+			op.pause()
+		}
+	}
+	op.stagger(shuffled(op.rng, hosts)...)
+}
+
+// badDisk lets a disk fail or hang. Writes have to go on without it.
+func badDisk(op *operator) {
+	resume := op.faults.suspend()
+	h, d := op.anyDisk()
+	fault, name := &d.failed, "fault: failed disk"
+	if op.oneIn(2) {
+		fault, name = &d.hung, "fault: hung disk"
+	}
+	op.count(name, d.dir)
+	fault.Store(true)
+	op.writeNewFile()
+	resume()
+	op.pause()
+	op.crash(h)
+	if fault.Store(false); op.oneIn(2) {
+		op.wipe(d)
+	}
+}
+
+func wipeDisk(op *operator) {
+	h, d := op.anyDisk()
+	op.whileDown(h, func() { op.wipe(d) })
+}
+
+// unmounted starts a server with an empty directory in place of a disk, which returns later.
+func unmounted(op *operator) {
+	h, d := op.anyDisk()
+	var original *vfs.Mem
+	op.whileDown(h, func() {
+		original = d.mem
+		op.exchange(d, op.emptyDisk(), "unmounted disk")
+	})
+	op.pause()
+	op.whileDown(h, func() { op.exchange(d, original, "remounted disk") })
+}
+
+func lostTable(op *operator) {
+	h, d := op.anyDisk()
+	op.whileDown(h, func() {
+		op.must(removeAll(d.mem, d.dir+"/table"), "remove the chunk table")
+		op.exchange(d, d.mem, "lost chunk table")
+	})
+}
+
+// staleDisk puts an old image of a disk back.
+func staleDisk(op *operator) {
+	h, d := op.anyDisk()
+	resume := op.faults.suspend()
+	var image *vfs.Mem
+	kind := "stale image of a running disk"
+	if op.oneIn(2) {
+		image = d.image()
+		op.wait(reportWithin)
+	} else {
+		op.crash(h)
+		image, kind = d.image(), "stale image of a stopped disk"
+		op.start(h)
+		op.awaitServing()
+	}
+	op.writeNewFile()
+	resume()
+	op.pause()
+	op.whileDown(h, func() { op.exchange(d, image, kind) })
+}
+
+// lastCopyLost shrinks a chain to one replica, and loses that. A write needs two, so no data may be lost.
+func lastCopyLost(op *operator) {
+	hosts, disks := op.anyChain()
+	for _, h := range hosts[1:] {
+		if op.crash(h); op.oneIn(2) {
+			op.pause()
+		}
+	}
+	op.pause()
+	op.crash(hosts[0])
+	op.wipe(disks[0])
+	op.allowed = losslessPromotion
+	op.stagger(shuffled(op.rng, hosts)...)
+}
+
+// currentReplicasLost writes without one replica of a chain, and loses the two others.
+func currentReplicasLost(op *operator) {
+	hosts, disks := op.anyChain()
+	op.crash(hosts[0])
+	op.pause()
+	op.pause()
+	op.crash(hosts[1:]...)
+	for _, d := range disks[1:] {
+		op.wipe(d)
+	}
+	op.allowed = lossyPromotion
+	op.stagger(shuffled(op.rng, hosts)...)
+}
+
+// whileDown crashes a server, or all, and calls tamper. That server returns first, and so competes to be the source.
+func (op *operator) whileDown(h *host, tamper func()) {
+	down := []*host{h}
+	if !op.oneIn(3) {
+		down = shuffled(op.rng, op.hosts)
+	}
+	op.crash(down...)
+	tamper()
+	op.start(h)
+	op.stagger(down...)
+}
+
+func (op *operator) wipe(d *disk) { op.exchange(d, op.emptyDisk(), "wiped disk") }
+
+// exchange replaces the contents of a stopped server's disk.
+func (op *operator) exchange(d *disk, mem *vfs.Mem, fault string) {
+	op.count("fault: "+fault, d.dir)
+	d.mem = mem
+	if op.faults.enabled { // they may have left it as the last serving replica
+		op.allowed = max(op.allowed, losslessPromotion)
+	}
+}
+
+func (op *operator) anyDisk() (*host, *disk) {
+	h := bubble.Pick(op.rng, op.hosts)
+	return h, bubble.Pick(op.rng, h.disks)
+}
+
+// anyChain returns the members of a chain in random order.
+func (op *operator) anyChain() ([]*host, []*disk) {
+	f, err := op.probe.topology()
+	op.must(err, "get the topology")
+	return op.membersOf(&f.Chains[op.rng.IntN(len(f.Chains))])
+}
+
+func (op *operator) membersOf(c *fleet.Chain) (hosts []*host, disks []*disk) {
+	for _, m := range shuffled(op.rng, c.Members) {
+		h := op.hosts[m.Target.Slot().Server()-1]
+		hosts, disks = append(hosts, h), append(disks, h.disks[m.Target.Slot().Disk()])
+	}
+	return hosts, disks
+}

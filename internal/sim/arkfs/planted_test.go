@@ -1,0 +1,42 @@
+//go:build planted
+
+package arkfs
+
+import (
+	"regexp"
+	"testing"
+
+	"gopherwood/internal/planted"
+)
+
+// plantedSeeds bounds the search for one bug.
+const plantedSeeds = 200
+
+// symptoms say which action shows each bug, and how. Any other failure does not count as finding it.
+var symptoms = map[planted.Bug]struct{ action, failure string }{
+	planted.StaleDiskTrusted:      {"stale-disk", "wrong read|data loss"},
+	planted.EpochNotAdvanced:      {"restore", "wrong read|data loss|has not survived its quarantine"},
+	planted.MissingChunkIsHole:    {"current-replicas-lost", "wrong read.* has (00)+ at"},
+	planted.CorruptReplicaCounted: {"corrupt", "a bad replica is counted"},
+}
+
+func TestPlanted(t *testing.T) {
+	for _, bug := range planted.ArkIntegrity() {
+		t.Run(string(bug), func(t *testing.T) {
+			symptom, ok := symptoms[bug]
+			if !ok {
+				t.Fatal("the bug is missing from symptoms")
+			}
+			o := Options{Actions: []string{symptom.action}, NoFaults: true}
+			planted.Plant(string(bug))
+			defer planted.Plant("")
+			for o.Seed = 1; o.Seed <= plantedSeeds; o.Seed++ {
+				if r := Run(t, o); regexp.MustCompile(symptom.failure).MatchString(r.Failure) {
+					t.Logf("found by seed %d: %s", o.Seed, r.Failure)
+					return
+				}
+			}
+			t.Errorf("not found in %d seeds", plantedSeeds)
+		})
+	}
+}

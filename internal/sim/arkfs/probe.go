@@ -1,0 +1,128 @@
+package arkfs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/chart"
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/sim/bubble"
+)
+
+// probe inspects the cluster at the protocol level, past the client's logic. Any goroutine may use it.
+type probe struct {
+	ctx   context.Context
+	chart *chart.Chart
+}
+
+func newProbe(w *world) *probe {
+	return &probe{w.ctx, chart.New(metadataAddresses(), &wire.Dialer{Dial: w.net.Endpoint(bubble.ClientHost, nil).Dial})}
+}
+
+func (p *probe) lookup(path string) (names.Attr, error) {
+	ctx, cancel := context.WithTimeout(p.ctx, commandTimeout)
+	defer cancel()
+	var a wire.Answer
+	err := p.chart.Call(ctx, wire.Ask, &wire.Query{Path: path}, &a)
+	if err == nil && a.Error != 0 {
+		err = a.Error
+	}
+	return a.Attr, err
+}
+
+func (p *probe) topology() (*fleet.Fleet, error) {
+	ctx, cancel := context.WithTimeout(p.ctx, commandTimeout)
+	defer cancel()
+	var s wire.Status
+	err := p.chart.Lead(ctx, wire.Look, nil, &s)
+	return &s.Fleet, err
+}
+
+func chainOf(f *fleet.Fleet, l names.Layout, index int) *fleet.Chain {
+	table := f.Tables[l.Table].Chains
+	return &f.Chains[table[l.Chain(uint64(index), len(table))]]
+}
+
+// chunkReplica is what one disk has of a chunk.
+type chunkReplica struct {
+	target  fleet.TargetID
+	off     int    // in the file
+	data    []byte // padded with zeros
+	exists  bool
+	corrupt bool
+}
+
+// String is for failures.
+func (r chunkReplica) String() string {
+	return fmt.Sprintf("the chunk at offset %d (chain %d, server %d)", r.off, r.target.Chain(), r.target.Slot().Server())
+}
+
+// readReplicas reads every replica of the first length bytes of a file, ordered by chunk.
+func (p *probe) readReplicas(f *fleet.Fleet, a names.Attr, length int) (all []chunkReplica, err error) {
+	ctx, cancel := context.WithTimeout(p.ctx, commandTimeout)
+	defer cancel()
+	size := int(a.Layout.ChunkBytes)
+	for off := 0; off < length; off += size {
+		c := chainOf(f, a.Layout, off/size)
+		for _, m := range c.Members {
+			r := chunkReplica{target: m.Target, off: off, data: make([]byte, min(size, length-off))}
+			q := &wire.Reading{Chain: c.ID, Version: c.Version, Chunk: wire.ChunkID(a.ID, uint32(off/size)), Bytes: len(r.data)}
+			var shown wire.Shown
+			if _, err := p.chart.Link(address(m.Target.Slot().Server())).Call(ctx, wire.Read, q, nil, &shown, r.data); err != nil {
+				return nil, fmt.Errorf("read %v: %w", r, err)
+			}
+			if shown.Outcome != chain.OK && !shown.Lost {
+				return nil, fmt.Errorf("read %v: outcome %v", r, shown.Outcome)
+			}
+			r.exists, r.corrupt = shown.Version != chain.Version{}, shown.Lost
+			all = append(all, r)
+		}
+	}
+	return all, nil
+}
+
+// replicasOf is readReplicas, repeated while chains change. Any goroutine may call it.
+func (op *operator) replicasOf(a names.Attr, length int) []chunkReplica {
+	for end := time.Now().Add(convergeWithin); ; time.Sleep(bubble.StepEvery) {
+		var all []chunkReplica
+		f, err := op.probe.topology()
+		if err == nil {
+			all, err = op.probe.readReplicas(f, a, length)
+		}
+		if err == nil || time.Now().After(end) {
+			op.must(err, fmt.Sprint("read the replicas of inode ", a.ID))
+			return all
+		}
+	}
+}
+
+// allServe asks the replicas themselves, as the topology may not reflect a restart yet.
+func (p *probe) allServe(f *fleet.Fleet) error {
+	if len(f.Chains) == 0 {
+		return errors.New("there are no chains")
+	}
+	for _, c := range f.Chains {
+		if slices.ContainsFunc(c.Members, func(m fleet.Member) bool { return m.State != fleet.Serving }) {
+			return fmt.Errorf("chain %+v", c)
+		}
+	}
+	var g errgroup.Group
+	for table, t := range f.Tables {
+		for i := range t.Chains {
+			layout := names.Layout{Table: uint32(table), First: uint32(i), Stripe: 1, ChunkBytes: 1}
+			g.Go(func() error {
+				_, err := p.readReplicas(f, names.Attr{ID: names.Root, Layout: layout}, 1)
+				return err
+			})
+		}
+	}
+	return g.Wait()
+}

@@ -1,0 +1,91 @@
+package arkfs
+
+import (
+	"bytes"
+	"context"
+
+	"gopherwood/internal/sim/bubble"
+	"gopherwood/internal/vfs"
+	"gopherwood/replica"
+)
+
+// restoreMetadata restores a backup that is older than the disks, perhaps twice.
+func restoreMetadata(op *operator) {
+	var backup bytes.Buffer
+	s := op.model.snapshot(func() {
+		ctx, cancel := context.WithTimeout(op.ctx, commandTimeout)
+		defer cancel()
+		_, err := bubble.Pick(op.rng, op.metadataHosts()).server().Master().Replica().Backup(ctx, &backup)
+		op.must(err, "back up the metadata")
+	})
+	op.goBack(s, "restored metadata", func() {
+		for _, h := range op.metadataHosts() {
+			h.state.mem = op.emptyDisk()
+		}
+		h := bubble.Pick(op.rng, op.metadataHosts())
+		c := replica.RestoreConfig{Dir: stateDir + "/master", ServerID: h.id, Logger: op.trace.Logger(h.id)}
+		c.KeepOn(h.state.mem)
+		_, err := replica.Restore(c, bytes.NewReader(backup.Bytes()))
+		op.must(err, "restore the metadata")
+		op.start(h)
+	})
+}
+
+// rollBackMetadata puts old copies of all metadata directories back, perhaps twice.
+func rollBackMetadata(op *operator) {
+	var images []*vfs.Mem
+	s := op.model.snapshot(func() {
+		for _, h := range op.metadataHosts() {
+			images = append(images, h.state.image())
+		}
+	})
+	op.goBack(s, "rolled-back metadata", func() {
+		for i, h := range op.metadataHosts() {
+			h.state.mem = clone(images[i])
+		}
+	})
+}
+
+// goBack lets the cluster move on from a snapshot, and has replace return the stopped metadata servers to it. Clients
+// keep running, and so may the servers that only have disks.
+func (op *operator) goBack(s snapshot, fault string, replace func()) {
+	for round := range 1 + op.rng.IntN(2) {
+		if round > 0 {
+			op.count("fault: " + fault + " again")
+		}
+		op.diverge()
+		down := bubble.Pick(op.rng, [][]*host{op.hosts, op.metadataHosts()})
+		op.crash(down...)
+		op.count("fault: " + fault)
+		op.orphans = append(op.orphans, op.model.restore(s)...)
+		resume := op.faults.suspend() // empty metadata servers that can't reach the restored one start a new cluster
+		replace()
+		op.stagger(shuffled(op.rng, op.hosts)...)
+		op.awaitServing()
+		resume()
+	}
+	op.pause()
+	if op.oneIn(2) {
+		op.wait(keepRemoved + reportWithin) // garbage collection has to spare the orphans
+	}
+}
+
+// diverge changes files, and perhaps chains and disks.
+func (op *operator) diverge() {
+	op.writeNewFile()
+	switch h, d := op.anyDisk(); op.rng.IntN(4) {
+	case 0:
+		op.crash(h) // its replicas are outdated, which the old metadata don't know
+	case 1:
+		resume := op.faults.suspend()
+		op.awaitServing()
+		op.crash(h)
+		op.wipe(d)
+		op.start(h)
+		op.awaitServing()
+		resume()
+	case 2:
+		op.wait(keepRemoved) // files of the snapshot lose their chunks
+	}
+	op.pause()
+}

@@ -1,0 +1,119 @@
+package arkfs
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"gopherwood/internal/sim/bubble"
+)
+
+// Options select a run. What they leave open is drawn from the seed.
+type Options struct {
+	Seed     uint64
+	Actions  []string // names from the action table, in order
+	NoFaults bool     // no background faults, only those that are part of an action
+}
+
+// Result is the outcome of a run.
+type Result struct {
+	Failure string         // the first violated property; empty if there is none
+	Trace   string         // server logs, client operations, actions and faults
+	Counts  map[string]int // how often each action, fault, operation and check has occurred
+	Elapsed time.Duration  // virtual
+}
+
+// Run simulates one cluster. It replaces crypto/rand's source, so t must not be parallel.
+func Run(t *testing.T, o Options) (r Result) {
+	bubble.Run(t, o.Seed, func() {
+		ctx, cancel := context.WithCancel(context.Background())
+		w := newWorld(ctx, o.Seed)
+		op := &operator{world: w, probe: newProbe(w)}
+		w.tasks.Go(func() {
+			defer cancel()
+			defer func() { r = Result{Failure: w.trace.Failure(), Trace: w.trace.String(), Elapsed: w.trace.Elapsed()} }()
+			op.run(o)
+		})
+		w.tasks.Wait()
+		op.probe.chart.Close()
+		time.Sleep(convergeWithin) // for connection attempts to time out
+		r.Counts = w.counts.byKind
+	})
+	return r
+}
+
+// operator causes the faults that need a repair, repairs them, and verifies the result. Between actions the cluster is
+// healthy.
+type operator struct {
+	*world
+	probe   *probe
+	own     *application // its files are never edited
+	clients []*application
+	orphans []*file // whose chunks are in quarantine
+	allowed remedy  // for the current action
+}
+
+func (op *operator) run(o Options) {
+	op.bootstrap()
+	if o.Actions == nil {
+		o.Actions = make([]string, actionsPerSeed)
+	}
+	for i, name := range o.Actions {
+		// Each action has its own random numbers, so a different schedule in one does not change the next.
+		op.rng = rand.New(rand.NewPCG(o.Seed, uint64(i+1)))
+		a := op.choose(name)
+		op.faults.rng, op.faults.enabled = op.newRand(), op.oneIn(2) && !o.NoFaults
+		op.allowed = noPromotion
+		op.count("action: " + a.name)
+		a.do(op)
+		op.settle()
+	}
+}
+
+func (op *operator) bootstrap() {
+	op.start(op.hosts...)
+	op.awaitServing()
+	op.own = op.newApplication("op", commandTimeout)
+	for i := range clientCount {
+		// With short timeouts many outcomes are unknown; with long ones requests outlast the faults.
+		timeout := bubble.Pick(op.rng, []time.Duration{time.Second / 2, 2 * time.Second, commandTimeout})
+		a := op.newApplication(string(rune('a'+i)), timeout)
+		op.clients = append(op.clients, a)
+		op.tasks.Go(func() { a.run(op.ctx) })
+	}
+	op.writeNewFile()
+	op.pause()
+}
+
+// choose returns the named action, or for "" a random one.
+func (op *operator) choose(name string) action {
+	suitable := slices.DeleteFunc(slices.Clone(actionTable), func(a action) bool { return name != "" && a.name != name })
+	if len(suitable) == 0 {
+		op.fatalf("there is no action %q", name)
+	}
+	return bubble.Pick(op.rng, suitable)
+}
+
+// action is something that happens to a healthy cluster. It may leave servers down.
+type action struct {
+	name string
+	do   func(*operator)
+}
+
+var actionTable = []action{
+	{"crash", crashServers},
+	{"bad-disk", badDisk},
+	{"wipe-disk", wipeDisk},
+	{"unmounted", unmounted},
+	{"lost-table", lostTable},
+	{"stale-disk", staleDisk},
+	{"last-copy-lost", lastCopyLost},
+	{"current-replicas-lost", currentReplicasLost},
+	{"corrupt", corruptReplicas},
+	{"corrupt-and-new-disk", corruptAndNewDisk},
+	{"restore", restoreMetadata},
+	{"roll-back", rollBackMetadata},
+	{"collect", collectGarbage},
+}

@@ -1,0 +1,73 @@
+package arkfs
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	seeds   = flag.Uint64("arkfs.seeds", 2, "how many seeds to run")
+	start   = flag.Uint64("arkfs.start", 1, "the first seed")
+	actions = flag.String("arkfs.actions", "", "comma-separated actions; empty: drawn from the seed")
+	verbose = flag.Bool("arkfs.trace", false, "print the trace of runs that pass, too")
+)
+
+// coverageSeeds is how many seeds are enough for every action, fault and check to occur.
+const coverageSeeds = 500
+
+// variants are the branches within actions.
+var variants = []string{
+	"fault: failed disk", "fault: hung disk", "fault: bit flip",
+	"fault: stale image of a running disk", "fault: stale image of a stopped disk",
+	"fault: restored metadata again", "fault: rolled-back metadata again", "remedy: lossy promotion",
+	"check: scrub", "check: lost file", "check: corrupt chain", "check: collected file", "check: quarantined file",
+}
+
+func TestSeeds(t *testing.T) {
+	var o Options
+	if *actions != "" {
+		o.Actions = strings.Split(*actions, ",")
+	}
+	counts, elapsed := map[string]int{}, time.Duration(0)
+	for o.Seed = *start; o.Seed < *start+*seeds; o.Seed++ {
+		t.Run(fmt.Sprint(o.Seed), func(t *testing.T) {
+			r := Run(t, o)
+			if r.Failure != "" {
+				t.Errorf("%s\n\nseed %d: %s", r.Trace, o.Seed, r.Failure)
+			} else if *verbose {
+				t.Log(r.Trace)
+			}
+			elapsed += r.Elapsed
+			for kind, n := range r.Counts {
+				counts[kind] += n
+			}
+		})
+	}
+	t.Logf("%d seeds, %v of virtual time", *seeds, elapsed.Round(time.Second))
+	for _, kind := range slices.Sorted(maps.Keys(counts)) {
+		t.Logf("%8d %s", counts[kind], kind)
+	}
+	if *seeds >= coverageSeeds && *actions == "" {
+		checkCoverage(t, counts)
+	}
+}
+
+func checkCoverage(t *testing.T, counts map[string]int) {
+	kinds := slices.Clone(variants)
+	for _, a := range actionTable {
+		kinds = append(kinds, "action: "+a.name)
+	}
+	for _, f := range faultTable {
+		kinds = append(kinds, "fault: "+f.name)
+	}
+	for _, kind := range kinds {
+		if counts[kind] == 0 {
+			t.Errorf("%q never occurred", kind)
+		}
+	}
+}

@@ -1,0 +1,71 @@
+package arkfs
+
+import "maps"
+
+// snapshot is what a backup of the metadata may contain.
+type snapshot struct {
+	began  moment
+	paths  map[string][]*file
+	synced map[*file]int
+}
+
+// snapshot describes the backup that take makes.
+func (m *model) snapshot(take func()) snapshot {
+	s := snapshot{paths: map[string][]*file{}, synced: map[*file]int{}}
+	s.began = m.locked(func() {
+		for _, f := range m.files {
+			s.synced[f] = f.synced
+		}
+	})
+	take()
+	m.locked(func() {
+		for path := range m.paths {
+			s.paths[path] = m.candidatesLocked(path, s.began)
+		}
+	})
+	return s
+}
+
+// restore takes names and lengths back to a snapshot. Chunks keep their newest contents, but those of files that were
+// removed since may be gone. It returns the files that lose their names.
+func (m *model) restore(s snapshot) (orphans []*file) {
+	m.locked(func() {
+		existed := map[*file]bool{}
+		for _, e := range m.certainLocked("") {
+			existed[e.file] = true
+		}
+		results := maps.Clone(s.paths)
+		for path := range m.paths {
+			if results[path] == nil {
+				results[path] = []*file{nil}
+			}
+		}
+		m.restored = m.now
+		m.replaceLocked(results)
+		for c := range m.pending {
+			m.allowLocked((*c)())
+		}
+		named := m.namedLocked()
+		for _, f := range m.files {
+			f.synced = s.synced[f]
+			switch {
+			case named[f] && !existed[f]:
+				f.mayLose(s.began)
+			case !named[f] && existed[f] && !f.atRisk:
+				orphans = append(orphans, f)
+			}
+		}
+	})
+	return orphans
+}
+
+// namedLocked is the files that may have a name.
+func (m *model) namedLocked() map[*file]bool {
+	named := map[*file]bool{}
+	for path := range m.paths {
+		for _, f := range m.candidatesLocked(path, m.now) {
+			named[f] = true
+		}
+	}
+	return named
+}
