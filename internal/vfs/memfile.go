@@ -127,6 +127,9 @@ func (f *memFile) truncate(m *Mem, size int64) error {
 // zeroFrom makes the bytes in [size, end) zero, so that a file that grows again doesn't have them.
 func (f *memFile) zeroFrom(size, end int64) {
 	for n := size / SectorSize; n*SectorSize < end; n++ {
+		if f.sectorAt(n) == nil && len(f.stuck) == 0 { // a hole
+			continue
+		}
 		var b sector
 		copy(b[:], f.sectorAt(n))
 		if keep := size - n*SectorSize; keep < SectorSize {

@@ -91,6 +91,7 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 	}
 	d.settle()
 	d.calls.start()
+	d.markTruncated()
 	d.dropTorn()
 	d.tasks.Go(d.blocks.punch)
 	d.tasks.Go(d.land)

@@ -77,13 +77,14 @@ type Summary struct {
 	Stored, Quarantined Usage
 	Corrupt             int           // chunks
 	Highest             chain.ChunkID // name of a chunk; empty if there has been none
+	Witnessed           uint64        // see Disk.Witness
 }
 
 // Summary describes the disk's contents.
 func (d *Disk) Summary() Summary {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return Summary{d.durable.mark, d.live.upgraded, d.live.stored, d.live.quarantined, d.live.corrupt.Len(), d.live.highest}
+	return Summary{d.durable.mark, d.live.upgraded, d.live.stored, d.live.quarantined, d.live.corrupt.Len(), d.live.highest, d.live.witnessed}
 }
 
 // TargetSummary describes one target's contents.
@@ -116,4 +117,13 @@ func (d *Disk) Serve(t fleet.TargetID, version uint64) bool {
 		d.log(&change{Kind: serve, Target: t, Version: chain.Version{Chain: version}}, nil)
 	}
 	return upgraded
+}
+
+// Witness records how many changes the metadata have had, so that an older copy of them can be recognized.
+func (d *Disk) Witness(changes uint64) {
+	d.order.Lock()
+	defer d.order.Unlock()
+	if s := d.Summary(); s.Upgraded && changes > s.Witnessed {
+		d.log(&change{Kind: witness, Version: chain.Version{Seq: changes}}, nil)
+	}
 }

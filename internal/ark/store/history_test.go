@@ -23,7 +23,7 @@ func TestFormat2(t *testing.T) {
 	}
 	var b strings.Builder
 	id := first[1].Target
-	for _, c := range []*change{{Kind: upgrade}, {Kind: serve, Target: id, Version: chain.Version{Chain: 3}}, {Kind: damage, Target: id, Chunk: first[1].Chunk, Version: first[2].Version}} {
+	for _, c := range []*change{{Kind: upgrade}, {Kind: witness, Version: chain.Version{Seq: 8}}, {Kind: serve, Target: id, Version: chain.Version{Chain: 3}}, {Kind: damage, Target: id, Chunk: first[1].Chunk, Version: first[2].Version}} {
 		m.Apply(replica.Command{Data: codec.Append(nil, c)})
 		fmt.Fprintf(&b, "%x\n", codec.Append(nil, c))
 	}
@@ -32,10 +32,10 @@ func TestFormat2(t *testing.T) {
 	if err := restored.Restore(bytes.NewReader(snapshot)); err != nil {
 		t.Fatal(err)
 	}
-	if got := restored.durable; got.mark != 1 || !maps.Equal(got.history, m.durable.history) || got.history[id].corrupt != 1 {
+	if got := restored.durable; got.mark != 1 || got.witnessed != 8 || !maps.Equal(got.history, m.durable.history) || got.history[id].corrupt != 1 {
 		t.Errorf("mark %d, %+v; want %+v", got.mark, got.history, m.durable.history)
 	}
-	m.Apply(replica.Command{Data: codec.Append(nil, &change{Kind: damage + 1})})
+	m.Apply(replica.Command{Data: codec.Append(nil, &change{Kind: witness + 1})})
 	if m.validate() == nil {
 		t.Error("an unknown change is skipped")
 	}
@@ -126,5 +126,38 @@ func TestQuarantine(t *testing.T) {
 			t.Errorf("%+v", d.Summary())
 		}
 		mustClose(t, d)
+	}
+}
+
+// TestBlockOfDroppedVersion: a block is not reused while the durable table has yet to see it come and go, which would
+// free it a second time.
+func TestBlockOfDroppedVersion(t *testing.T) {
+	d := mustOpen(t, vfs.NewMem(1))
+	defer mustClose(t, d)
+	d.order.Lock() // nothing becomes durable
+	defer d.order.Unlock()
+	first, second := &write{d: d, item: &item{}}, &write{d: d, item: &item{}}
+	first.fresh(some(1, 10), nil)
+	d.stage(&change{Kind: keep, Target: target, Chunk: "a", Item: first.item})
+	(&Chunk{d: d, item: first.item}).Release()
+	d.stage(&change{Kind: drop, Target: target, Chunk: "a"})
+	if second.fresh(some(2, 10), nil); second.item.Place == first.item.Place {
+		t.Error("the block is reused")
+	}
+}
+
+func TestBlockFileLost(t *testing.T) {
+	mem := vfs.NewMem(1)
+	d := openUpgraded(t, mem)
+	commitIt(t, d, "a", 1, chain.Change{Data: some(1, 100_000)})
+	commitIt(t, d, "b", 2, chain.Change{Data: some(1, 50_000)})
+	mustClose(t, d)
+	if err := mem.Remove("/d/blocks/128k.0"); err != nil {
+		t.Fatal(err)
+	}
+	d = mustOpen(t, mem)
+	defer mustClose(t, d)
+	if a, b := d.Describe(target, "a"), d.Describe(target, "b"); !a.Corrupt || b.Corrupt {
+		t.Errorf("%+v, %+v", a, b)
 	}
 }

@@ -27,6 +27,7 @@ func (d *Disk) log(c *change, done func()) {
 // stage makes a change that becomes durable together with the next one that is logged. d.order is held.
 func (d *Disk) stage(c *change) {
 	d.mu.Lock()
+	d.use(c.Item, 1) // until the durable table has it: the live one may drop it before that
 	d.live.apply(c, d.use)
 	d.mu.Unlock()
 	d.scratch = codec.Append(d.scratch, c)

@@ -26,6 +26,7 @@ func (m machine) Apply(cmd replica.Command) any {
 	if m.running {
 		for _, c := range m.proposed[0] {
 			m.durable.apply(c, m.use)
+			m.use(c.Item, -1) // see stage
 		}
 		m.proposed[0] = nil
 		m.proposed = m.proposed[1:]
@@ -34,7 +35,7 @@ func (m machine) Apply(cmd replica.Command) any {
 	for rest := cmd.Data; len(rest) > 0 && m.unreadable == nil; {
 		var c change
 		var err error
-		if rest, err = codec.Next(rest, &c); err != nil || c.Kind < keep || c.Kind > damage {
+		if rest, err = codec.Next(rest, &c); err != nil || c.Kind < keep || c.Kind > witness {
 			m.unreadable = fmt.Errorf("entry %d of the chunk table has a change that this version does not know: use the version that wrote it", cmd.Index)
 			break
 		}
@@ -55,9 +56,10 @@ type head struct {
 	Lives uint64  `cbor:"1,keyasint"`
 	Since []since `cbor:"2,keyasint,omitempty"`
 
-	Upgraded bool                       `cbor:"3,keyasint,omitempty"` // to format 2, which has what follows
-	Mark     uint64                     `cbor:"4,keyasint,omitempty"`
-	History  map[fleet.TargetID]history `cbor:"5,keyasint,omitempty"`
+	Upgraded  bool                       `cbor:"3,keyasint,omitempty"` // to format 2, which has what follows
+	Mark      uint64                     `cbor:"4,keyasint,omitempty"`
+	History   map[fleet.TargetID]history `cbor:"5,keyasint,omitempty"`
+	Witnessed uint64                     `cbor:"6,keyasint,omitempty"`
 }
 
 // savedRow is a row as snapshots have it: with the data of its items that are not in their blocks yet.
@@ -79,7 +81,7 @@ func (v view) WriteTo(w io.Writer) (int64, error) {
 	out := codec.Writer{W: w}
 	h := head{Lives: v.lives, Since: v.since.Items()}
 	if v.upgraded {
-		h.Upgraded, h.Mark, h.History = true, v.mark, v.history
+		h.Upgraded, h.Mark, h.History, h.Witnessed = true, v.mark, v.history, v.witnessed
 	}
 	err := out.Write(h)
 	v.rows.Scan(func(r row) bool {
@@ -101,7 +103,7 @@ func (m machine) Restore(r io.Reader) error {
 	if err := in.Read(&h); err != nil {
 		return fmt.Errorf("store: a snapshot of the table begins wrongly: %w", err)
 	}
-	t.lives, t.upgraded, t.mark = h.Lives, h.Upgraded, h.Mark
+	t.lives, t.upgraded, t.mark, t.witnessed = h.Lives, h.Upgraded, h.Mark, h.Witnessed
 	maps.Copy(t.history, h.History)
 	for _, s := range h.Since {
 		t.since.Set(s)

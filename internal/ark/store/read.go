@@ -115,6 +115,13 @@ func (c *Chunk) lose() {
 	if c.item.Lost {
 		return
 	}
+	c.mark()
+	if c.d.cfg.Lost != nil && c.key.target&quarantineBit == 0 {
+		c.d.cfg.Lost(c.key.target, c.key.chunk)
+	}
+}
+
+func (c *Chunk) mark() {
 	k := lose
 	if c.d.Summary().Upgraded {
 		k = damage
@@ -122,9 +129,6 @@ func (c *Chunk) lose() {
 	c.d.order.Lock()
 	c.d.log(&change{Kind: k, Target: c.key.target, Chunk: c.key.chunk, Version: c.item.Record.Version}, nil)
 	c.d.order.Unlock()
-	if c.d.cfg.Lost != nil && c.key.target&quarantineBit == 0 {
-		c.d.cfg.Lost(c.key.target, c.key.chunk)
-	}
 }
 
 // read reads whole parts, or only pages if they are of one part whose pages have known checksums.

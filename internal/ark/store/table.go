@@ -63,6 +63,7 @@ const (
 	upgrade // the table has format 2 from here on
 	serve   // the target is up to date in version Version.Chain of its chain
 	damage  // the data of Version are corrupt; unlike after lose they keep their block
+	witness // the metadata have had Version.Seq changes
 )
 
 // change is a command of the table.
@@ -87,6 +88,7 @@ type table struct {
 	history             map[fleet.TargetID]history
 	corrupt             *btree.BTreeG[key]
 	stored, quarantined Usage
+	witnessed           uint64
 	highest             chain.ChunkID
 }
 
@@ -160,6 +162,9 @@ func (t *table) apply(c *change, use func(*item, int)) {
 		h := t.history[c.Target]
 		h.Served = c.Version.Chain
 		t.history[c.Target] = h
+		return
+	case witness:
+		t.witnessed = c.Version.Seq
 		return
 	case upgrade:
 		t.upgraded = true

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 	"slices"
+	"syscall"
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/sum"
@@ -16,7 +17,31 @@ func (d *Disk) validate() error {
 	return d.unreadable
 }
 
-// dropTorn drops uncommitted versions whose data had not all been written when the power failed. It comes first.
+// markTruncated marks the chunks as corrupt whose block files are absent or too short, which a scrub would take long to
+// find. It comes before anything is written.
+func (d *Disk) markTruncated() {
+	d.mu.Lock()
+	all := d.live.clone()
+	d.mu.Unlock()
+	if !all.upgraded {
+		return // format 1 would give up their blocks, and the files may yet be put back
+	}
+	n := 0
+	all.rows.Scan(func(r row) bool {
+		if i := r.InEffect; i != nil && i.Place != 0 && !i.Lost && d.smallOf(i) == nil {
+			if f, off, err := d.blocks.file(i.Place); err == nil && f.size < off+i.Length {
+				(&Chunk{d, key{r.Target, r.Chunk}, i}).mark()
+				n++
+			}
+		}
+		return true
+	})
+	if n > 0 {
+		d.cfg.Logger.Error("files in blocks/ are missing or truncated; their chunks will be repaired from other replicas", "chunks", n)
+	}
+}
+
+// dropTorn drops uncommitted versions whose data had not all been written when the power failed.
 func (d *Disk) dropTorn() {
 	d.mu.Lock()
 	all := d.live.clone()
@@ -79,6 +104,9 @@ func (c *Chunk) Repair(data []byte) error {
 	}
 	if w.pages != nil {
 		if err := d.blocks.write(w.item.Place, w.pages, 0); err != nil {
+			if !errors.Is(err, syscall.ENOSPC) {
+				d.fail(err)
+			}
 			return err
 		}
 	}
@@ -90,7 +118,9 @@ func (c *Chunk) Repair(data []byte) error {
 	if busy || r.New != nil || r.InEffect == nil || r.InEffect.Record.Version != c.Version() {
 		return ErrChanged
 	}
-	d.insert(c.key, w.item)
+	if r.InEffect.Lost { // otherwise another repair was faster
+		d.insert(c.key, w.item)
+	}
 	return nil
 }
 
