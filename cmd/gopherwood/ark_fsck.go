@@ -61,6 +61,8 @@ type arkReport struct{ *ark.Report }
 
 func (r arkReport) checkVerdict() error {
 	switch {
+	case r.AffectedFiles > 0 && r.QuarantinedChunks > 0 && r.AbsentReplicas == 0:
+		return &codeError{code: exitUnhealthy, error: fmt.Errorf("%d files have problems, and the quarantine may have their data: try --salvage before you remove them", r.AffectedFiles)}
 	case r.DamagedFiles > 0 && r.AbsentReplicas == 0:
 		return &codeError{code: exitUnhealthy, error: fmt.Errorf("%d files have lost data: put them again, or remove them", r.DamagedFiles)}
 	case r.AbsentReplicas > 0:

@@ -128,7 +128,7 @@ func (j *Judge) demoteStale(now int64, c *Chain) bool {
 		if h == nil {
 			return true // there is nothing to compare yet
 		}
-		if h.Fresh.behind(j.heard[c.Members[i].Target].Fresh) {
+		if o := j.heard[c.Members[i].Target].Fresh; h.Fresh.behind(o) || h.Fresh.Torn && !o.Torn && h.Fresh.before(o) {
 			h.deaf = h.at + 2*j.times.Evict
 			return true
 		}

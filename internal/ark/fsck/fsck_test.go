@@ -195,7 +195,7 @@ func TestQuarantined(t *testing.T) {
 	if f.run(Options{}, "/edited outdated 0", "/immutable missing 0"); f.written != 0 || f.released != 0 {
 		t.Errorf("after a restore: %d put back, %d released", f.written, f.released)
 	}
-	if f.run(Options{Salvage: true}); f.written != 2 {
+	if f.run(Options{Salvage: true}); f.written != 3 || f.commands[len(f.commands)-1].Orphans[0].ID != 10 {
 		t.Errorf("%d salvaged", f.written)
 	}
 }

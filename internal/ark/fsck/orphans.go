@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/names"
 	"gopherwood/internal/ark/wire"
 )
@@ -19,6 +20,8 @@ func (s *scan) orphans(ctx context.Context, b *batch) error {
 		chunks := b.inodes[id]
 		if s.inEpoch(id) || s.DeleteOrphans { // the file was deleted while that replica was away
 			s.discard(chunks)
+		} else if err := s.reinstate(ctx, chunks); err != nil {
+			return err
 		}
 		maps.DeleteFunc(chunks, func(_ place, c *chunk) bool { return len(c.replicas) == 0 })
 		o, chains := wire.Orphan{Inode: id, Chunks: int64(len(chunks))}, make(map[uint32]bool)
@@ -51,6 +54,19 @@ func (s *scan) orphans(ctx context.Context, b *batch) error {
 		}
 	}
 	return s.dispose(ctx, adopt, purge)
+}
+
+// reinstate puts the quarantined chunks of an orphan back into their chains, if it is to be salvaged.
+func (s *scan) reinstate(ctx context.Context, chunks map[place]*chunk) error {
+	for at, c := range chunks {
+		if q, ok := c.best(); ok && s.Salvage && len(c.replicas) == 0 {
+			if err := s.putBack(ctx, q, chain.Version{}); err != nil {
+				return fmt.Errorf("salvage a chunk on chain %d: %w; run the command again", at.chain, err)
+			}
+			c.replicas = []chain.Listed{q.Listed}
+		}
+	}
+	return nil
 }
 
 func (s *scan) dispose(ctx context.Context, adopt []names.Attr, purge map[uint32][]names.Inode) (err error) {

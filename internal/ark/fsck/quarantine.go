@@ -45,6 +45,12 @@ func (f *file) salvage(ctx context.Context, at place, c *chunk) error {
 	if !lost && (!older || f.immutable()) {
 		return nil
 	}
+	if !older && !f.immutable() && f.batch.replicas[at.chain] < len(s.Fleet.Chains[at.chain].Members) {
+		return nil // an absent replica may have the later version intact
+	}
+	if !s.Salvage && len(c.replicas) == 0 && f.need(at) == 0 {
+		return nil // no writer has synced it
+	}
 	if !s.Salvage && !(f.immutable() && q.Length >= f.need(at)) {
 		f.note(wire.Outdated, at)
 		return nil

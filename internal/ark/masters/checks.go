@@ -136,7 +136,7 @@ func (c *checks) run(ctx context.Context) {
 		r, err := c.check(ctx, fsck.Options{})
 		checked, earliest, latest = t, time.Now().Add(checkDuty*time.Since(began)), time.Now().Add(checkEvery)
 		if s := r.Summary; err != nil || s.Affected+s.OrphanChunks+s.Quarantined+s.Unchecked > 0 {
-			latest = time.Now().Add(recheckEvery)
+			latest = time.Now().Add(min(max(recheckEvery, recheckDuty*time.Since(began)), checkEvery))
 		}
 	}
 }

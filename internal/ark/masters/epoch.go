@@ -2,6 +2,7 @@ package masters
 
 import (
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"gopherwood/internal/ark/fleet"
@@ -20,10 +21,14 @@ type evidence struct {
 
 // detectRollback notices when a server knows more than the state does: that is then an old copy. l.mu is held.
 func (l *leader) detectRollback(f *fleet.Fleet, p *wire.Pulse) {
-	l.m.state.mu.RLock()
-	skipped := l.m.state.lineage.Skipped
-	l.m.state.mu.RUnlock()
-	ahead := p.DiskLevel > f.Level && !l.upgrading || p.Inode != 0 && skipped[0] <= p.Inode && p.Inode <= skipped[1]
+	changes, skipped := l.m.state.age()
+	if l.seen[p.Server] == nil {
+		changes = l.baseChanges // it can't have learned more from this leader
+	}
+	ahead := p.DiskLevel > f.Level && !l.upgrading || slices.ContainsFunc(skipped, func(r [2]names.Inode) bool { return r[0] <= p.Inode && p.Inode <= r[1] })
+	if p.Changes > changes {
+		ahead, l.newest.version = true, max(l.newest.version, p.Changes>>names.EpochShift<<fleet.EpochShift)
+	}
 	l.newest.level = max(l.newest.level, p.DiskLevel)
 	for _, r := range p.Reports {
 		id := int(r.Target.Chain())
@@ -68,6 +73,7 @@ func (l *leader) beginEpoch() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.judge, l.base, l.newest.deferred = fleet.NewJudge(Times, l.now()), f.Chains, false
+	l.baseChanges, _ = s.age()
 	l.judge.SetEvict(l.leases.evict())
 	l.judge.MinCopies = l.m.cfg.MinCopies
 	l.rolledBack.Store(false)

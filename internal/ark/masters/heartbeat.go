@@ -26,8 +26,9 @@ func (l *leader) hear(p *wire.Pulse) ([]bool, error) {
 	if p.Level < f.Level {
 		return nil, wire.Refused(wire.Invalid, "the cluster uses feature level %d: upgrade server %d", f.Level, p.Server)
 	}
+	l.detectRollback(&f, p)
 	l.seen[p.Server] = &seen{time.Now(), p.Disks, p.Level, p.DelayMs}
-	if l.detectRollback(&f, p); l.rolledBack.Load() {
+	if l.rolledBack.Load() {
 		return nil, errRestored
 	}
 	for _, d := range p.Disks {
@@ -59,6 +60,7 @@ func (l *leader) answer(p *wire.Pulse, heard []bool) (a *wire.Heard, ok bool) {
 	defer l.mu.Unlock()
 	f, _ := l.m.state.now()
 	a = &wire.Heard{ExtraLeaseMs: l.leases.granted}
+	a.Changes, _ = l.m.state.age()
 	if a.Time, ok = l.tell(); !ok || l.rolledBack.Load() {
 		return nil, false
 	}

@@ -31,6 +31,7 @@ type leader struct {
 	mu           sync.Mutex // what follows
 	judge        *fleet.Judge
 	base         []fleet.Chain // as the judge found them
+	baseChanges  uint64        // likewise; see lineage
 	leases       leases
 	newest       evidence
 	seen         map[uint16]*seen
@@ -50,7 +51,7 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 	l.checks, l.sweeper.l = newChecks(l), l
 	m.state.mu.RLock()
 	defer m.state.mu.RUnlock()
-	l.time, l.base = m.state.until, m.state.fleet.Chains
+	l.time, l.base, l.baseChanges = m.state.until, m.state.fleet.Chains, m.state.lineage.Changes
 	l.leases = leases{agreed: m.state.extraLeaseMs, granted: m.state.extraLeaseMs, needed: l.began}
 	l.judge.SetEvict(l.leases.evict())
 	maps.Copy(l.marks, m.state.lineage.Marks)

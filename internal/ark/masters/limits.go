@@ -42,10 +42,12 @@ const (
 	leaseCalm  = 30 * time.Second // without congestion, before leases get shorter
 
 	settleTime = 500 * time.Millisecond // for which new files wait after a chain without writes has changed
+	maxSkipped = 256                    // terms whose skipped inode numbers are remembered
 	epochGap   = 1024                   // between a new epoch and the last known one, if the clock is behind
 
 	checkEvery   = time.Hour              // for the comparison of the namespace with the disks, if nothing has happened
 	recheckEvery = 30 * time.Second       // while it finds something
+	recheckDuty  = 100                    // or so many times as long as it takes
 	checkPause   = time.Second            // between two, at least
 	checkDuty    = 10                     // and so many times as long as the last one took
 	maxChecks    = 16                     // of operators, running or waiting

@@ -3,6 +3,7 @@ package masters
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"gopherwood/internal/ark/fleet"
@@ -17,8 +18,16 @@ type lineage struct {
 	Term     uint64            `cbor:"2,keyasint,omitempty"` // of the last command
 	Marks    map[uint64]uint64 `cbor:"3,keyasint,omitempty"` // watermarks, by disk number
 	// OrphansSince is when the quarantine of orphaned chunks began, in microseconds; 0: none are known.
-	OrphansSince int64          `cbor:"4,keyasint,omitempty"`
-	Skipped      [2]names.Inode `cbor:"5,keyasint"` // the first and last inode number that the last term has skipped
+	OrphansSince int64            `cbor:"4,keyasint,omitempty"`
+	Skipped      [][2]names.Inode `cbor:"5,keyasint,omitempty"` // the first and last inode number that each recent term has skipped
+	Changes      uint64           `cbor:"6,keyasint,omitempty"` // of files by clients; disks record it
+}
+
+// age returns the lineage's Changes and Skipped.
+func (s *State) age() (changes uint64, skipped [][2]names.Inode) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.lineage.Changes, s.lineage.Skipped
 }
 
 // lostAndFound is the directory of files that were rebuilt from orphaned chunks.
@@ -39,7 +48,7 @@ func (v *value) skipTo(ms uint64) {
 	tree := names.RecoveryOf(v.names)
 	from := tree.Last()
 	tree.Skip(names.Inode(skip(uint64(from), names.EpochShift)))
-	v.lineage.Skipped = [2]names.Inode{from + 1, tree.Last()}
+	v.lineage.Skipped = append(slices.Clone(v.lineage.Skipped[max(0, len(v.lineage.Skipped)-maxSkipped+1):]), [2]names.Inode{from + 1, tree.Last()})
 	v.last, v.fleet.Disks = skip(v.last, fleet.EpochShift), skip(v.fleet.Disks, fleet.EpochShift)
 }
 
@@ -82,7 +91,7 @@ func (v *value) beginEpoch(now int64, c *wire.Command) {
 	v.fleet.Level = max(v.fleet.Level, c.Level)
 	v.fleet.BeginEpoch(c.Epoch)
 	v.skipTo(c.Epoch * 1000)
-	v.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: v.lineage.Marks}
+	v.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: v.lineage.Marks, Changes: c.Epoch << names.EpochShift}
 	for _, id := range names.RecoveryOf(v.names).CloseAll(now) {
 		v.written.Forget(id)
 	}

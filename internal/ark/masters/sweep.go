@@ -16,6 +16,7 @@ import (
 // A chain that takes no writes delays only its own part of that.
 type sweeper struct {
 	l        *leader
+	epoch    uint64
 	left     map[names.Inode][]uint32 // chains that may still have chunks, of files that all others have purged
 	deferred atomic.Int64             // len(left)
 }
@@ -49,6 +50,10 @@ func (s *sweeper) sweep(ctx context.Context, from names.Inode) (next names.Inode
 	}
 	f := state.fleet
 	state.mu.RUnlock()
+	if s.epoch != f.Epoch { // which has forgotten those files
+		s.epoch = f.Epoch
+		clear(s.left)
+	}
 	if len(all) == sweepInodes {
 		next = all[len(all)-1].ID + 1
 	}

@@ -8,6 +8,9 @@ import (
 
 // noteWritten records what a command that has succeeded says about a file's data.
 func (s *State) noteWritten(c *wire.Command, d *wire.Done) {
+	if c.Session != 0 {
+		s.lineage.Changes++
+	}
 	switch c.Do {
 	case wire.Place:
 		s.written.Add(c.Inode, names.Range{End: c.Length})

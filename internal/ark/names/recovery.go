@@ -31,12 +31,14 @@ func (r Recovery) Touch(now int64, s Session, limit int) {
 	}
 }
 
-// CloseAll closes the files of all sessions. Those without a name are forgotten, not removed, and returned: in a
+// CloseAll closes the files of all sessions. All files without a name are forgotten, not removed, and returned: in a
 // restored tree they may be files that were completed after the backup, whose chunks must not be collected.
 func (r Recovery) CloseAll(now int64) (forgotten []Inode) {
 	for _, o := range r.t.opened.Items() {
 		r.t.close(o, o.Times)
 		r.t.edit(o.ID, func(a *Attr) { a.Changed = now })
+	}
+	for _, o := range r.t.removed.Items() {
 		if r.t.Forget(o.ID) == nil {
 			forgotten = append(forgotten, o.ID)
 		}

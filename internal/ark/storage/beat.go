@@ -58,6 +58,11 @@ func (s *Server) report(timeout time.Duration) {
 	s.trips.add(sent, s.now(), a.ExtraLeaseMs)
 	sent += a.ExtraLeaseMs
 	s.checkMarks(a.Marks)
+	for _, d := range s.disks {
+		if d.trouble() == nil {
+			d.Witness(a.Changes)
+		}
+	}
 	reports := make(map[fleet.TargetID]fleet.Report, len(p.Reports))
 	for _, r := range p.Reports {
 		reports[r.Target] = r
@@ -87,6 +92,7 @@ func (s *Server) pulse() *wire.Pulse {
 			continue
 		}
 		sum := d.Summary()
+		p.Changes = max(p.Changes, sum.Witnessed)
 		if sum.Upgraded {
 			p.DiskLevel = fleet.LevelIntegrity
 		}

@@ -68,7 +68,7 @@ func (in inspector) verify(t *target, a *wire.Inventory) int {
 	defer t.disk.checks.Release(1)
 	began := time.Now()
 	for i, l := range a.Chunks {
-		if !t.verify(l.Chunk) {
+		if l.Corrupt || !t.verify(l.Chunk) {
 			_ = (&repair{t: t, id: l.Chunk, pause: true}).run() // the table says whether it, or another one, has worked
 			now := t.disk.Describe(t.id, l.Chunk)
 			if a.Chunks[i].Corrupt = now.Corrupt; !now.Corrupt {

@@ -41,8 +41,8 @@ func (r *repairer) run() {
 	}
 }
 
-// pass tries each corrupt chunk, and returns for how many it has found no source.
-func (r *repairer) pass() (irreparable int) {
+// pass tries each corrupt chunk, and returns how many are left.
+func (r *repairer) pass() (left int) {
 	for target, id := range r.d.Corrupt {
 		t := r.d.s.usable(target.Chain())
 		if t == nil || r.d.s.ctx.Err() != nil {
@@ -52,11 +52,11 @@ func (r *repairer) pass() (irreparable int) {
 		for try := 0; errors.Is(err, store.ErrChanged) && try < repairTries && r.d.s.sleep(tick); try++ {
 			err = (&repair{t: t, id: id, pause: true}).run()
 		}
-		if errors.Is(err, errNoIntactReplica) {
-			irreparable++
+		if err != nil {
+			left++
 		}
 	}
-	return irreparable
+	return left
 }
 
 // repair is one attempt at one chunk. Equal versions have equal data, so any member of the chain is a source, in

@@ -113,6 +113,7 @@ type Pulse struct {
 	DiskLevel  uint16      `cbor:"6,keyasint,omitempty"` // highest one that its disks have been used at
 	Inode      names.Inode `cbor:"7,keyasint,omitempty"` // highest that they have stored chunks of
 	DelayMs    int64       `cbor:"8,keyasint,omitempty"` // that even its fastest heartbeats have taken lately
+	Changes    uint64      `cbor:"9,keyasint,omitempty"` // the highest Heard.Changes that its disks have recorded
 }
 
 // Room is a disk's state. Space is in bytes.
@@ -135,6 +136,7 @@ type Heard struct {
 	Full         []uint32          `cbor:"4,keyasint,omitempty"` // chains with a full disk
 	Marks        map[uint64]uint64 `cbor:"5,keyasint,omitempty"` // by disk: watermarks that are higher than the reported ones
 	ExtraLeaseMs int64             `cbor:"6,keyasint,omitempty"` // by which the lease is longer than usual
+	Changes      uint64            `cbor:"7,keyasint,omitempty"` // of the namespace
 }
 
 // Since asks for what has changed in the fleet after a revision.

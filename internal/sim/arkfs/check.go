@@ -35,10 +35,10 @@ func (op *operator) promote() {
 		op.must(err, "promote")
 		op.trace.Printf("Promote: %+v", *r)
 		for _, f := range r.Files {
-			if !apply && op.allowed == lossyPromotion {
+			if !apply {
 				op.model.each(f.Path, func(f *file) { f.mayLose(0) })
 			}
 		}
 	}
-	op.count(map[remedy]string{losslessPromotion: "remedy: lossless promotion", lossyPromotion: "remedy: lossy promotion"}[op.allowed])
+	op.count("remedy: promotion")
 }

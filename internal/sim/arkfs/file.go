@@ -28,9 +28,10 @@ type file struct {
 
 // write is a WriteAt. One that has failed may take effect at any time, or in part.
 type write struct {
-	off   int
-	data  []byte
-	acked moment
+	off    int
+	data   []byte
+	acked  moment
+	synced moment // when the metadata got to know of it
 }
 
 func newFile(data []byte) *file { return &file{initial: data, synced: len(data)} }
@@ -75,11 +76,21 @@ func (f *file) compare(began moment, off int, got []byte) error {
 	return nil
 }
 
-// mayLose accepts read errors, and the loss of the writes that were acknowledged after a moment.
+// sync notes a Sync or Close of the handle that was opened at a moment.
+func (f *file) sync(opened, now moment, length int) {
+	f.synced = max(f.synced, length)
+	for _, w := range f.writes {
+		if w.acked > opened {
+			w.synced = min(w.synced, now)
+		}
+	}
+}
+
+// mayLose accepts read errors, and the loss of the writes that were synced after a moment.
 func (f *file) mayLose(after moment) {
 	f.atRisk = true
 	for _, w := range f.writes {
-		if w.acked > after {
+		if w.synced > after {
 			w.acked = never
 		}
 	}

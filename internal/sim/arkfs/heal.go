@@ -8,15 +8,6 @@ import (
 	"gopherwood/internal/ark/fleet"
 )
 
-// remedy is what the operator may have to do about unavailable chains.
-type remedy int
-
-const (
-	noPromotion       remedy = iota // they recover by themselves
-	losslessPromotion               // a remaining replica has all acknowledged writes
-	lossyPromotion                  // the files that Promote lists may lose writes
-)
-
 // heal ends all faults, waits until all replicas serve, and pauses the clients.
 func (op *operator) heal() (resumeClients func()) {
 	op.faults.suspend()
@@ -58,7 +49,7 @@ func (op *operator) awaitServing() {
 			return err
 		}
 		unavailable := slices.ContainsFunc(f.Chains, func(c fleet.Chain) bool { return c.Head() == 0 })
-		if unavailable && op.allowed != noPromotion && time.Since(since) > promoteAfter {
+		if unavailable && op.mayPromote && time.Since(since) > promoteAfter {
 			op.promote()
 			since = time.Now()
 		}

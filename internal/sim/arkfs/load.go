@@ -153,7 +153,7 @@ func (a *application) writeAndClose(ctx context.Context, handle *ark.File, e ent
 	length := lengthOf(handle)
 	synced := func(operation string, err error) error {
 		if err == nil {
-			a.model.unlessRestored(opened, func() { e.file.synced = max(e.file.synced, length) })
+			a.model.unlessRestored(opened, func() { e.file.sync(opened, a.model.now, length) })
 		}
 		return a.log(operation, e.path, err)
 	}

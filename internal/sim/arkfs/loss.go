@@ -96,7 +96,6 @@ func lastCopyLost(op *operator) {
 	op.pause()
 	op.crash(hosts[0])
 	op.wipe(disks[0])
-	op.allowed = losslessPromotion
 	op.stagger(shuffled(op.rng, hosts)...)
 }
 
@@ -110,7 +109,7 @@ func currentReplicasLost(op *operator) {
 	for _, d := range disks[1:] {
 		op.wipe(d)
 	}
-	op.allowed = lossyPromotion
+	op.mayPromote = true
 	op.stagger(shuffled(op.rng, hosts)...)
 }
 
@@ -132,9 +131,6 @@ func (op *operator) wipe(d *disk) { op.exchange(d, op.emptyDisk(), "wiped disk")
 func (op *operator) exchange(d *disk, mem *vfs.Mem, fault string) {
 	op.count("fault: "+fault, d.dir)
 	d.mem = mem
-	if op.faults.enabled { // they may have left it as the last serving replica
-		op.allowed = max(op.allowed, losslessPromotion)
-	}
 }
 
 func (op *operator) anyDisk() (*host, *disk) {

@@ -117,7 +117,7 @@ func (m *model) remove(root string, operation func() error) error {
 }
 
 func (m *model) write(f *file, off int, data []byte, operation func() error) error {
-	w := &write{off, data, never}
+	w := &write{off, data, never, never}
 	m.locked(func() { f.writes = append(f.writes, w) })
 	err := operation()
 	if err == nil {

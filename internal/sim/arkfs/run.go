@@ -48,11 +48,11 @@ func Run(t *testing.T, o Options) (r Result) {
 // healthy.
 type operator struct {
 	*world
-	probe   *probe
-	own     *application // its files are never edited
-	clients []*application
-	orphans []*file // whose chunks are in quarantine
-	allowed remedy  // for the current action
+	probe      *probe
+	own        *application // its files are never edited
+	clients    []*application
+	orphans    []*file // whose chunks are in quarantine
+	mayPromote bool    // the current action has destroyed all current replicas of a chain
 }
 
 func (op *operator) run(o Options) {
@@ -65,7 +65,7 @@ func (op *operator) run(o Options) {
 		op.rng = rand.New(rand.NewPCG(o.Seed, uint64(i+1)))
 		a := op.choose(name)
 		op.faults.rng, op.faults.enabled = op.newRand(), op.oneIn(2) && !o.NoFaults
-		op.allowed = noPromotion
+		op.mayPromote = false
 		op.count("action: " + a.name)
 		a.do(op)
 		op.settle()

@@ -24,7 +24,7 @@ const coverageSeeds = 500
 var variants = []string{
 	"fault: failed disk", "fault: hung disk", "fault: bit flip",
 	"fault: stale image of a running disk", "fault: stale image of a stopped disk",
-	"fault: restored metadata again", "fault: rolled-back metadata again", "remedy: lossy promotion",
+	"fault: restored metadata again", "fault: rolled-back metadata again", "remedy: promotion",
 	"check: scrub", "check: lost file", "check: corrupt chain", "check: collected file", "check: quarantined file",
 }
 
