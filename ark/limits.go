@@ -11,6 +11,9 @@ const (
 	aliveEvery = 15 * time.Second // a session ends after a minute of silence
 	dialTime   = 10 * time.Second
 
+	relocateAfter = 3 * time.Second // a new file that waits for its chains begins again on others, once
+	replayBytes   = 1 << 20         // of a stream that are kept for that
+
 	abandonTime = time.Second // to tell the masters of a file that could not be written
 
 	pieceBytes = 1 << 20 // of a large read, each from whichever server has it

@@ -1,6 +1,7 @@
 package ark
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -28,26 +29,26 @@ func (c *Client) place(ctx context.Context, a *names.Attr, name string, length i
 // WriteFile makes a file with these data, in place of one that is there: whole, or not at all. Whoever reads the old
 // one goes on with it.
 func (c *Client) WriteFile(ctx context.Context, name string, data []byte) error {
-	err := c.writeFile(ctx, name, data)
-	if errors.Is(err, ErrSession) { // there is nothing of it, and all data are here
-		err = c.writeFile(ctx, name, data)
+	err := c.writeFile(ctx, name, data, func() bool { return true })
+	if errors.Is(err, ErrSession) || errors.Is(err, errRelocate) { // there is nothing of it, and all data are here
+		err = c.writeFile(ctx, name, data, lastAttempt)
 	}
 	return err
 }
 
-func (c *Client) writeFile(ctx context.Context, name string, data []byte) error {
+func lastAttempt() bool { return false }
+
+func (c *Client) writeFile(ctx context.Context, name string, data []byte, restart func() bool) error {
 	a, err := c.draft(ctx)
 	if err != nil {
 		return pathError("write", name, err)
 	}
-	f := c.file(name, a, true)
-	if size := int64(a.Layout.ChunkBytes); int64(len(data)) <= size {
-		if len(data) > 0 {
-			err = c.write(ctx, &a, 0, chain.Change{Whole: true, Data: data}, 0)
+	err = c.writeDraft(ctx, &a, restart, func(ctx context.Context) error {
+		if size := int(a.Layout.ChunkBytes); len(data) == 0 || len(data) > size {
+			return c.file(name, a, true).WriteRanges(ctx, wholeChunks(data, size))
 		}
-	} else {
-		err = f.WriteRanges(ctx, wholeChunks(data, int(size)))
-	}
+		return c.write(ctx, &a, 0, chain.Change{Whole: true, Data: data}, 0)
+	})
 	if err == nil {
 		err = c.place(ctx, &a, name, int64(len(data)), nil)
 	}
@@ -79,16 +80,26 @@ func (c *Client) Put(ctx context.Context, name string, r io.Reader) (int64, erro
 // PutWith is like Put, and publishes the file atomically with its attributes. Anything but permission bits needs
 // [Client.SupportsAttributes].
 func (c *Client) PutWith(ctx context.Context, name string, r io.Reader, attrs Attributes) (int64, error) {
+	input := &replay{r: r}
+	n, err := c.put(ctx, name, input, attrs, input.pin)
+	if errors.Is(err, errRelocate) {
+		input.rewind()
+		return c.put(ctx, name, input, attrs, lastAttempt)
+	}
+	return n, err
+}
+
+func (c *Client) put(ctx context.Context, name string, r io.Reader, attrs Attributes, restart func() bool) (n int64, err error) {
 	a, set, err := c.draftWith(ctx, attrs)
 	if err != nil {
 		return 0, pathError("write", name, err)
 	}
-	f := c.file(name, a, true)
-	f.ctx = ctx
-	n, err := f.ReadFrom(r)
-	if flushed := f.out.flush(); err == nil {
-		err = flushed
-	}
+	err = c.writeDraft(ctx, &a, restart, func(ctx context.Context) (err error) {
+		f := c.file(name, a, true)
+		f.ctx = ctx
+		n, err = f.ReadFrom(r)
+		return cmp.Or(err, f.out.flush())
+	})
 	if err == nil {
 		err = c.place(ctx, &a, name, n, set)
 	}

@@ -77,6 +77,9 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	}
 	for i, one := range w.Fleet.Servers {
 		s.Servers = append(s.Servers, serverStatus(one, w.Seen[i], h.Disks))
+		if len(w.UpgradeWaits) == 0 && w.Fleet.Level < fleet.MaxLevel && one.Level < fleet.MaxLevel { // an earlier leader does not tell
+			s.UpgradeWaits = append(s.UpgradeWaits, one.ID)
+		}
 	}
 	for _, c := range w.Fleet.Chains {
 		s.Chains.Copies, s.Chains.MinCopies = max(s.Chains.Copies, len(c.Members)), max(s.Chains.MinCopies, c.Min, 1)

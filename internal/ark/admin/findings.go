@@ -36,7 +36,7 @@ func Examine(s *ark.Status) []Finding {
 	f, c, checked := findings{}, s.Chains, s.LastCheck
 	f.add(s.Waits != "", Error, "start the remaining servers", "no data can be stored yet: %q", s.Waits)
 	f.add(checked.DamagedFiles > 0, Error, "gopherwood ark fsck names them", "%d files have missing or corrupt data", checked.DamagedFiles)
-	f.add(c.Waiting > 0, Error, "start their servers with their original disks; if those are lost for good, see gopherwood ark promote",
+	f.add(c.Waiting > 0, Error, "start their servers with their original disks; if that is impossible or does not help, see gopherwood ark promote",
 		"%d of %d chains are unavailable", c.Waiting, c.All)
 	f.add(c.ReadOnly > 0, Error, "start the missing servers, with empty disks if need be", "%d of %d chains have one replica left, and are read-only", c.ReadOnly, c.All)
 	f.add(c.Fewer > c.ReadOnly, Error, "start missing servers, replace failed disks, and stop no other server until the resync has ended",
@@ -69,8 +69,8 @@ func (f *findings) server(s ark.ServerStatus, bootstrapped bool) {
 		f.add(d.Bad != "", Error, "repair it, or replace it with an empty one, and restart the server", "%s has failed: %q", disk, d.Bad)
 		f.add(d.Full, Error, "remove files; their space is free after half a minute", "%s is full", disk)
 		f.add(d.CorruptChunks > 0, Error, "they are repaired when an intact replica is reachable; gopherwood ark fsck names the files", "%s has %d corrupt chunks", disk, d.CorruptChunks)
-		f.add(d.Warning != "", Warning, "it is refilled from the other replicas; if the right disk is only not mounted, mount it and restart the server", "%s lost its data: %q", disk, d.Warning)
-		f.add(d.QuarantinedBytes > 0, Warning, "gopherwood ark fsck says whether files need them", "%s keeps %d bytes in quarantine that a resync displaced", disk, d.QuarantinedBytes)
+		f.add(d.Warning != "", Warning, "it is refilled from the other replicas, if there are any; if the right disk is only not mounted, mount it and restart the server", "%s lost its data: %q", disk, d.Warning)
+		f.add(d.QuarantinedBytes > 0, Warning, "gopherwood ark fsck says whether files need them; after a restore, --salvage recovers files from them", "%s keeps %d bytes in quarantine that a resync displaced", disk, d.QuarantinedBytes)
 		f.add(bootstrapped && d.Serving+d.Behind == 0, Warning, "only disks that were there at bootstrap get data, and only as many on each server as enough others have", "%s is unused", disk)
 	}
 }

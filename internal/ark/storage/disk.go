@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io/fs"
 	"log/slog"
 	"math"
 	"slices"
@@ -62,7 +64,7 @@ func (d *disk) open(ctx context.Context) {
 	err := d.guard(func() (err error) {
 		opened, err = store.Open(ctx, store.Config{Dir: d.dir, FS: d.fs, Logger: quiet(d.log), Lost: d.found})
 		if err == nil {
-			d.free.Store(freeOf(opened))
+			d.noteFree(opened.Free())
 		}
 		return err
 	}, func() { _ = opened.Close() }) // nobody has used it
@@ -71,8 +73,8 @@ func (d *disk) open(ctx context.Context) {
 		return
 	}
 	d.Disk, d.number, d.life = opened, opened.Identity().Disk, opened.Life()
-	if d.number == 0 && d.Summary().Stored.Chunks > 0 {
-		err := errors.New("it has chunks but no disk.json, so they may be another cluster's: put that file back, or empty the directory")
+	if d.Identity().FileSystem == 0 && d.Summary().Stored.Chunks > 0 {
+		err := errors.New("it has chunks but no disk.json, so they may be another cluster's: rebuild that file (docs/ark-operations.md), or empty the directory if gopherwood ark fsck names no files")
 		d.failed.Store(&err)
 	}
 }
@@ -183,19 +185,22 @@ func (d *disk) follow() {
 // measure keeps the free space up to date for heartbeats, which must not wait for a disk.
 func (d *disk) measure() {
 	for d.s.sleep(beatEvery) && d.Err() == nil {
-		d.free.Store(freeOf(d.Disk))
+		n, err := d.Free()
+		if errors.Is(err, fs.ErrNotExist) {
+			d.fail(fmt.Errorf("its directory is gone: %w", err))
+		}
+		d.noteFree(n, err)
 	}
 }
 
 // unknownSpace stands for the free space of a file system that does not tell.
 const unknownSpace = math.MaxUint64
 
-func freeOf(d *store.Disk) uint64 {
-	n, err := d.Free()
+func (d *disk) noteFree(n uint64, err error) {
 	if err != nil {
-		return unknownSpace
+		n = unknownSpace
 	}
-	return n
+	d.free.Store(n)
 }
 
 // targets are those on this disk, in order.

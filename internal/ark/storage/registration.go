@@ -80,6 +80,7 @@ func (r *registration) fleet(ctx context.Context) (fleet.Fleet, error) {
 func (r *registration) checkOwner(f *fleet.Fleet) error {
 	server := r.s.cfg.Server
 	_, known := f.Server(server)
+	own := slices.ContainsFunc(r.s.disks, func(d *disk) bool { return d.number != 0 && d.checkOwner(f.ID, server) == nil })
 	for _, d := range r.s.disks {
 		if d.Err() != nil && !known {
 			return d.Err() // a new server begins with disks that work
@@ -87,13 +88,24 @@ func (r *registration) checkOwner(f *fleet.Fleet) error {
 		if d.Disk == nil {
 			continue
 		}
-		switch id := d.Identity(); {
-		case id.FileSystem == 0:
-		case id.FileSystem != f.ID:
-			return fmt.Errorf("the disk in %s belongs to another file system; start this server with that one's masters (if they have lost their data, restore their backup), or give an empty directory", d.dir)
-		case id.Server != server:
-			return fmt.Errorf("the disk in %s is server %d's, and this is server %d: start it with that number, or give an empty directory", d.dir, id.Server, server)
+		if err := d.checkOwner(f.ID, server); err != nil && !own {
+			return err
+		} else if err != nil { // the other disks show that the server's settings are right
+			err = fmt.Errorf("its disk.json names file system %d and server %d, not %d and %d: it is the wrong disk, or that file is corrupt", d.Identity().FileSystem, d.Identity().Server, f.ID, server)
+			d.number = 0
+			d.failed.Store(&err)
 		}
+	}
+	return nil
+}
+
+func (d *disk) checkOwner(fileSystem uint64, server uint16) error {
+	switch id := d.Identity(); {
+	case id.FileSystem == 0:
+	case id.FileSystem != fileSystem:
+		return fmt.Errorf("the disk in %s belongs to another file system; start this server with that one's masters (if they have lost their data, restore their backup into DATA-DIR/master), or give an empty directory", d.dir)
+	case id.Server != server:
+		return fmt.Errorf("the disk in %s is server %d's, and this is server %d: start it with that number, or give an empty directory", d.dir, id.Server, server)
 	}
 	return nil
 }
@@ -147,6 +159,8 @@ func (r *registration) vet(d *disk, f *fleet.Fleet, mark uint64) {
 		return
 	case !f.InUse(d.slot):
 		return
+	case d.number == 0 && d.Identity().FileSystem != 0:
+		warning = "its disk.json has no disk number"
 	case d.number == 0:
 		warning = "it is unexpectedly empty (replaced, or not mounted?)"
 	case planted.StaleDiskTrusted.On(), mark <= d.Summary().Mark && !d.knownLife(f):

@@ -1,0 +1,88 @@
+package ark
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/names"
+)
+
+// errRelocate ends the writing of a draft whose chains have gone away, so that it can begin again on others.
+var errRelocate = errors.New("the file's chains take no writes")
+
+// writeDraft runs write, and returns errRelocate instead of waiting for chains that other drafts would avoid. restart
+// is asked first whether the data can be written again.
+func (c *Client) writeDraft(parent context.Context, a *names.Attr, restart func() bool, write func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(parent)
+	defer cancel(nil)
+	wait := min(relocateAfter, c.cfg.Timeout/2)
+	defer time.AfterFunc(wait, func() {
+		for ctx.Err() == nil {
+			f, _ := c.chart.Fleet()
+			others := f.Level >= fleet.LevelIntegrity && slices.ContainsFunc(f.Chains, func(c fleet.Chain) bool { return c.Writable() })
+			if others && !c.writable(a.Layout) && restart() {
+				cancel(errRelocate)
+			}
+			select {
+			case <-time.After(wait):
+			case <-ctx.Done():
+			}
+		}
+	}).Stop()
+	err := write(ctx)
+	if err != nil && errors.Is(context.Cause(ctx), errRelocate) {
+		return errRelocate
+	}
+	return err
+}
+
+// replay is a reader that can begin again as long as it has read no more than replayBytes.
+type replay struct {
+	r   io.Reader
+	err error // with which r has ended
+	at  int   // in kept
+
+	mu      sync.Mutex // what follows
+	kept    []byte
+	dropped bool
+	pinned  bool // a restart is coming, so all is kept
+}
+
+func (r *replay) Read(p []byte) (n int, err error) {
+	if r.at < len(r.kept) {
+		n = copy(p, r.kept[r.at:])
+		r.at += n
+		return n, nil
+	}
+	if r.err == nil {
+		n, r.err = r.r.Read(p)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.dropped = r.dropped || !r.pinned && len(r.kept)+n > replayBytes; r.dropped {
+		r.kept = nil
+	} else {
+		r.kept = append(r.kept, p[:n]...)
+	}
+	r.at = len(r.kept)
+	return n, r.err
+}
+
+// pin says whether rewind will work. Any goroutine may call it.
+func (r *replay) pin() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.pinned = !r.dropped
+	return r.pinned
+}
+
+func (r *replay) rewind() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.at, r.pinned = 0, false
+}
