@@ -76,11 +76,12 @@ type config struct {
 	lines   member.Lines
 	version int64
 	expects bool // a line that raft has no member for is of a server that is expected
+	recent  bool // it was written since this server started
 }
 
 func (l *Leader) config() config {
-	data, _, _ := l.state.Get(ConfigPath, everything)
-	c := config{expects: strings.HasSuffix(string(data), expecting)}
+	data, stat, _ := l.state.Get(ConfigPath, everything)
+	c := config{expects: strings.HasSuffix(string(data), expecting), recent: stat.Mtime >= l.opts.StartedMs}
 	c.text, _, _ = strings.Cut(string(data), member.VersionKey)
 	c.lines, c.version = member.ParseConfig(string(data))
 	return c
@@ -192,8 +193,9 @@ func (l *Leader) present(old *config) (lines member.Lines, missing int) {
 			}
 		}
 		// Raft does not record election ports. A leader whose list lacked this address has published the default one.
+		// That is corrected only in the course of a change: a restart or an upgrade alone must not raise the version.
 		isDefault := line.ElectionPort() == member.Line{PeerPort: line.PeerPort}.ElectionPort()
-		if listed := l.opts.Configured[id]; isDefault && l.asked[id].ElectPort == 0 && listed.PeerAddr() == line.PeerAddr() {
+		if listed := l.opts.Configured[id]; old.recent && isDefault && l.asked[id].ElectPort == 0 && listed.PeerAddr() == line.PeerAddr() {
 			line.ElectPort = listed.ElectPort
 		}
 		// What a reconfig said of a client's address holds for good; before one, members say it themselves.

@@ -13,6 +13,7 @@ import (
 // Options are constant.
 type Options struct {
 	Configured member.Lines // the ensemble as it was configured; empty for a server that is alone
+	StartedMs  int64        // when this server started, since the Unix epoch
 	TickMs     int64        // sessions expire at multiples of it (tickTime); 0: DefaultTickMs
 	PauseMs    int64        // a longer time between two Ticks is a pause of the leader itself; 0: half a tick
 	ReportMs   int64        // how often every server reports

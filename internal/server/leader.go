@@ -21,7 +21,8 @@ import (
 // newLeader makes the part that decides.
 func (s *Server) newLeader() *lead.Leader {
 	o := lead.Options{
-		Configured: s.configured, TickMs: s.cfg.TickMs, PauseMs: int64(s.cfg.MinSessionTimeoutMs) / 4, ReportMs: s.reportEvery().Milliseconds(),
+		Configured: s.configured, StartedMs: s.start.UnixMilli(),
+		TickMs: s.cfg.TickMs, PauseMs: int64(s.cfg.MinSessionTimeoutMs) / 4, ReportMs: s.reportEvery().Milliseconds(),
 		Heard: s.following.note, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), Log: s.log, Often: s.noisy.info,
 	}
 	return lead.New(o, (*leaderHost)(s), s.tree)
