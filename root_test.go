@@ -22,15 +22,15 @@ const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
 0 ground    internal/waiter  internal/sasl  internal/audit  internal/figures  internal/planted  internal/textfile
 1 core      internal/sasl/krb5  internal/login  internal/lease  internal/names  internal/turns
-1 core      internal/tree  internal/watch  internal/membership
+1 core      internal/tree  internal/watch  internal/engine/membership
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/crew  internal/ark/unixmode
 1 core      internal/ark/placement  internal/ark/fleet  internal/ark/chain  internal/ark/names  internal/ark/buffer
 2 edges     internal/ark/wire
 4 drivers   internal/ark/chart  internal/ark/fsck
 5 services  ark  internal/ark/store  internal/ark/masters  internal/ark/storage  internal/ark/server
 5 services  internal/ark/transfer  internal/ark/admin
-2 edges     internal/wire  internal/raftlog  internal/peer  internal/zkdata
-3 node      internal/node  internal/lead  internal/zab
+2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/zkdata
+3 node      internal/engine/node  internal/lead  internal/zab
 4 drivers   replica  client  internal/follow  internal/standby
 5 services  internal/server  internal/operator  internal/doctor  internal/server/zoocfg  internal/bench
 5 services  replica/admin  internal/migrate  internal/recovery  internal/image  client/recipe  internal/directory  internal/directory/feeds  internal/directory/dnsd  internal/directory/locks  internal/console
@@ -83,7 +83,7 @@ may e2e  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/in
 
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
-var pure = []string{"internal/tree", "internal/watch", "internal/node", "internal/membership", "internal/lead", "internal/zab", "internal/lease", "internal/names", "internal/turns",
+var pure = []string{"internal/tree", "internal/watch", "internal/engine/node", "internal/engine/membership", "internal/lead", "internal/zab", "internal/lease", "internal/names", "internal/turns",
 	"internal/ark/placement", "internal/ark/fleet", "internal/ark/chain", "internal/ark/names", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.

@@ -5,13 +5,13 @@ import (
 	"io"
 	"runtime/debug"
 
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
-	"gopherwood/internal/peer"
 )
 
 // machine is the user's state machine as the stepped core knows one. The contract is declared twice, for readers in
-// this package and for the core in internal/node: one call through an interface more per command, which is no part in a
+// this package and for the core in internal/engine/node: one call through an interface more per command, which is no part in a
 // thousand of what a command costs. It belongs to the loop goroutine but for Restore, during which the loop calls
 // nothing of it, and the views' WriteTo.
 type machine struct {

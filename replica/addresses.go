@@ -4,8 +4,8 @@ import (
 	"net"
 	"slices"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
 )
 
 // addresses are all places where each server may listen, the most likely one first. Loop goroutine.

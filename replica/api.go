@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 )
 
 // ErrTooLarge says that a command is over MaxCommandBytes.

@@ -11,9 +11,9 @@ import (
 	"io/fs"
 	"time"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/raftlog"
 	"gopherwood/internal/vfs"
 )
 

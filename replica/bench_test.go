@@ -3,7 +3,7 @@ package replica
 import (
 	"testing"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 )
 
 // nothing is the smallest state machine.

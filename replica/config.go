@@ -9,8 +9,8 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
 	"gopherwood/internal/vfs"
 )
 

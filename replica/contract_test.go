@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 )
 
 // faulty is a sum that goes wrong where it is told to.
@@ -597,7 +597,7 @@ func TestNothingOfZooKeeperComesAlong(t *testing.T) {
 	seen := false
 	for dep := range strings.Lines(string(out)) {
 		dep = strings.TrimSpace(dep)
-		seen = seen || dep == "gopherwood/internal/node"
+		seen = seen || dep == "gopherwood/internal/engine/node"
 		for _, zookeeper := range []string{"zk", "client", "internal/tree", "internal/wire", "internal/watch", "internal/lead", "internal/server", "internal/operator", "internal/sasl"} {
 			if dep == "gopherwood/"+zookeeper || strings.HasPrefix(dep, "gopherwood/"+zookeeper+"/") {
 				t.Errorf("%s comes along", dep)

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/raftlog"
 	"gopherwood/internal/vfs"
 )
 

@@ -92,7 +92,7 @@
 //
 // # Goroutines
 //
-// One loop goroutine per Replica owns the stepped core (internal/node) and calls the state machine's Apply, View, Tick,
+// One loop goroutine per Replica owns the stepped core (internal/engine/node) and calls the state machine's Apply, View, Tick,
 // Message, LeaderChanged and every Waiter. Beside it run one goroutine that writes the log, one that prepares log
 // segments, one for each snapshot that is being written, sent, received or loaded, one that watches the disk, and those
 // of the transport. All end before Close returns.

@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
-	"gopherwood/internal/peer"
-	"gopherwood/internal/raftlog"
 	"gopherwood/internal/vfs"
 )
 

@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
 	"gopherwood/internal/planted"
 )
 

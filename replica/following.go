@@ -5,9 +5,9 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
-	"gopherwood/internal/raftlog"
 )
 
 // FollowObserver may be implemented by an Observer that wants to know how the other members follow while this one

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
 )
 
 // How a server finds its ensemble. An empty directory gets a random incarnation, written down before anybody hears of

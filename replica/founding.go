@@ -13,9 +13,9 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
-	"gopherwood/internal/raftlog"
 )
 
 // A directory comes to belong to an ensemble in one of three ways: found, join and begins. Each makes a log, and then

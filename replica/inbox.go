@@ -4,10 +4,10 @@ import (
 	"errors"
 	"sync"
 
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
-	"gopherwood/internal/peer"
-	"gopherwood/internal/raftlog"
 )
 
 // inbox is where everything waits that happens to the loop. Messages are bounded: whoever delivers waits for room. The

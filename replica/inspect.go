@@ -3,7 +3,7 @@ package replica
 import (
 	"context"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 )
 
 // LogEntry is an entry of the log, taken apart for people.

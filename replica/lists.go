@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/engine/membership"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/membership"
-	"gopherwood/internal/peer"
 )
 
 // lists drives package membership: it exchanges the servers' configured lists, has the leader apply edited ones, and

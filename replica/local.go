@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/member"
-	"gopherwood/internal/membership"
 	"gopherwood/internal/vfs"
 )
 

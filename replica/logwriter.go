@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/raftlog"
+	"gopherwood/internal/engine/raftlog"
 )
 
 // logWriter is the queue in front of the goroutine that owns the raftlog.Writer. Everything that is queued while a

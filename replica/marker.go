@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/vfs"
 )
 

@@ -11,10 +11,10 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/engine/membership"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/membership"
-	"gopherwood/internal/node"
-	"gopherwood/internal/peer"
 )
 
 // book is where the servers are: those of the configuration, the members, whose addresses may be newer, and strangers

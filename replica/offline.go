@@ -7,8 +7,8 @@ import (
 	"log/slog"
 	"os"
 
-	"gopherwood/internal/node"
-	"gopherwood/internal/raftlog"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/vfs"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/raftlog"
 )
 
 // ErrDataLoss says that a recovery would lose writes which are known to exist, and RestoreConfig.AllowDataLoss is not set.

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"gopherwood/internal/certs"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
-	"gopherwood/internal/peer"
 )
 
 // Replica is one member at work. Its methods may be called from any goroutine unless they say otherwise.

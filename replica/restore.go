@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strconv"
 
+	"gopherwood/internal/engine/membership"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/membership"
-	"gopherwood/internal/node"
-	"gopherwood/internal/peer"
-	"gopherwood/internal/raftlog"
 	"gopherwood/internal/vfs"
 )
 

@@ -9,9 +9,9 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
-	"gopherwood/internal/peer"
 )
 
 // Snapshot makes a snapshot of the present state, or of a later one, and waits until it is written.

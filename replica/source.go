@@ -13,8 +13,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/node"
-	"gopherwood/internal/raftlog"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/vfs"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
 )
 
 // Status is a replica's account of itself.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"sync"
 
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
 )
 
 // Term is a term in which this member leads.

@@ -3,7 +3,7 @@ package replica
 import (
 	"time"
 
-	"gopherwood/internal/raftlog"
+	"gopherwood/internal/engine/raftlog"
 )
 
 // Observer is told how long the stages of a command take. It costs a look at the clock per batch, not per command. Its

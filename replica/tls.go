@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"gopherwood/internal/certs"
-	"gopherwood/internal/peer"
+	"gopherwood/internal/engine/peer"
 )
 
 // TLS protects the connections between members. Each member shows a certificate for its host's name or address, signed

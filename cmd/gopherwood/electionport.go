@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/internal/engine/peer"
 	hosts "gopherwood/internal/member"
-	"gopherwood/internal/peer"
 	"gopherwood/internal/server"
 )
 

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"gopherwood/internal/certs"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/follow"
 	"gopherwood/internal/login"
 	hosts "gopherwood/internal/member" // member is a type here
 	"gopherwood/internal/migrate"
-	"gopherwood/internal/peer"
 	"gopherwood/internal/sasl"
 	"gopherwood/internal/standby"
 )

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/internal/engine/membership"
 	numbers "gopherwood/internal/member"
-	"gopherwood/internal/membership"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/zoocfg"
 	"gopherwood/replica"

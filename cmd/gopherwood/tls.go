@@ -12,7 +12,7 @@ import (
 
 	"gopherwood/internal/certs"
 	"gopherwood/internal/certs/keystore"
-	"gopherwood/internal/peer"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/server"
 )
 

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/member"
-	"gopherwood/internal/membership"
 	"gopherwood/internal/planted"
 	"gopherwood/replica/admin"
 )

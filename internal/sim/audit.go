@@ -8,8 +8,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
 	"gopherwood/replica"
 )
 

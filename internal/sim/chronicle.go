@@ -6,7 +6,7 @@ import (
 	"sort"
 	"strings"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/tree"
 	"gopherwood/zk"
 )

@@ -6,7 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 )
 
 // client is one of those who use a server; it ends with the server's process.

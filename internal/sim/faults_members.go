@@ -1,6 +1,6 @@
 package sim
 
-import "gopherwood/internal/peer"
+import "gopherwood/internal/engine/peer"
 
 func (s *simulation) faultTransfer(*server) bool {
 	any := false

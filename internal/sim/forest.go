@@ -7,7 +7,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/tree"
 	"gopherwood/zk"
 )

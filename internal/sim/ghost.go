@@ -6,8 +6,8 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
 )
 
 // ghost is what the simulator knows and no server does: everything that was ever submitted and applied anywhere. The checks

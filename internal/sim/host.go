@@ -8,11 +8,11 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
-	"gopherwood/internal/peer"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/raftlog"
 	"gopherwood/internal/vfs"
 )
 

@@ -7,7 +7,7 @@ import (
 	"io"
 	"slices"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/planted"
 )
 

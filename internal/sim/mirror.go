@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gopherwood/internal/raftlog"
+	"gopherwood/internal/engine/raftlog"
 )
 
 // mirror is the simulator's own account of one raft id's log on disk: what is durable, and what was written after that and

@@ -6,7 +6,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/peer"
+	"gopherwood/internal/engine/peer"
 )
 
 // link is the connection that one server has dialled to another: messages go one way. As with the real transport, the dialler's

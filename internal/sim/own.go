@@ -6,7 +6,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 )
 
 // Own is a state machine from outside as the machine under test, in place of the ledger and the tree. What is checked of it is that all replicas

@@ -9,9 +9,9 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
-	"gopherwood/internal/raftlog"
 )
 
 // process is one run of the program on a server, from start to death. It is the node's owner and what package replica is in production.

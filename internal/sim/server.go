@@ -7,9 +7,9 @@ import (
 	"math"
 	mrand "math/rand/v2"
 
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/raftlog"
 	"gopherwood/internal/vfs"
 )
 

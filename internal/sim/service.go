@@ -10,9 +10,9 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/node"
-	"gopherwood/internal/peer"
 	front "gopherwood/internal/server"
 	"gopherwood/internal/tree"
 	"gopherwood/replica"

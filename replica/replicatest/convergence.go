@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"gopherwood/internal/node"
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/sim"
 	"gopherwood/replica"
 )

@@ -6,7 +6,7 @@ import (
 	"errors"
 	"time"
 
-	"gopherwood/internal/raftlog"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/recovery"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica"

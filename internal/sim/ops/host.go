@@ -5,8 +5,8 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/node"
-	"gopherwood/internal/raftlog"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )

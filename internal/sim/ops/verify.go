@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"gopherwood/internal/raftlog"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/server"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/tree"

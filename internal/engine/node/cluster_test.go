@@ -14,9 +14,9 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
-	"gopherwood/internal/raftlog"
 )
 
 // memoryLog is a Log over raft's own MemoryStorage.

@@ -7,7 +7,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/raftlog"
+	"gopherwood/internal/engine/raftlog"
 )
 
 // follower returns some member that does not lead.

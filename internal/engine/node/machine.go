@@ -4,8 +4,8 @@ import (
 	"errors"
 	"io"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
 )
 
 // Command is one replicated command as the state machine gets it.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
 )
 
 func (c *cluster) askToJoin(id member.ID) {

@@ -1,8 +1,8 @@
 package node
 
 import (
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
 	"gopherwood/internal/planted"
 )
 

@@ -3,8 +3,8 @@ package node
 import (
 	"encoding/binary"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
 	"gopherwood/internal/planted"
 )
 

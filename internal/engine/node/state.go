@@ -8,8 +8,8 @@ import (
 	"io"
 	"slices"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
 )
 
 // originState is how far one server's stream has been applied.

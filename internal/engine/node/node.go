@@ -8,10 +8,10 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
-	"gopherwood/internal/peer"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/raftlog"
 )
 
 // Host carries out the effects. It is called from within the Node's methods, on their goroutine, and must not call

@@ -5,7 +5,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/peer"
+	"gopherwood/internal/engine/peer"
 )
 
 // What no member sends must not reach raft, which panics on some of it, nor start a restore of a file that is not

@@ -10,8 +10,8 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/peer"
-	"gopherwood/internal/raftlog"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
 )
 
 func (c *cluster) followers() (all []*replica) {

@@ -8,7 +8,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"gopherwood/internal/peer"
+	"gopherwood/internal/engine/peer"
 )
 
 // Slow disks, narrow links, and links that work one way.
