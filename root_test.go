@@ -22,7 +22,7 @@ const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
 0 ground    internal/waiter  internal/sasl  internal/audit  internal/figures  internal/planted  internal/textfile
 1 core      internal/sasl/krb5  internal/login  internal/lease  internal/names  internal/turns
-1 core      internal/tree  internal/watch  internal/engine/membership
+1 core      internal/state/tree  internal/state/watch  internal/engine/membership
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/crew  internal/ark/unixmode
 1 core      internal/ark/placement  internal/ark/fleet  internal/ark/chain  internal/ark/names  internal/ark/buffer
 2 edges     internal/ark/wire
@@ -30,7 +30,7 @@ const lattice = `
 5 services  ark  internal/ark/store  internal/ark/masters  internal/ark/storage  internal/ark/server
 5 services  internal/ark/transfer  internal/ark/admin
 2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/zkdata
-3 node      internal/engine/node  internal/lead  internal/zab
+3 node      internal/engine/node  internal/state/leadership  internal/zab
 4 drivers   replica  client  internal/follow  internal/standby
 5 services  internal/server  internal/operator  internal/doctor  internal/server/zoocfg  internal/bench
 5 services  replica/admin  internal/migrate  internal/recovery  internal/image  client/recipe  internal/directory  internal/directory/feeds  internal/directory/dnsd  internal/directory/locks  internal/console
@@ -41,7 +41,7 @@ const lattice = `
 6 programs  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain
 6 programs  cmd/gopherwood  scripts/module-path
 6 judges    internal/history
-7 proofs    internal/ark/codec/codectest  internal/fakezk  internal/sim  internal/sim/move  internal/sim/ark  internal/sim/ops  internal/certs/certtest  internal/textfile/texttest  internal/sock/socktest  internal/tree/treetest
+7 proofs    internal/ark/codec/codectest  internal/fakezk  internal/sim  internal/sim/move  internal/sim/ark  internal/sim/ops  internal/certs/certtest  internal/textfile/texttest  internal/sock/socktest  internal/state/tree/treetest
 7 proofs    internal/server/servertest  internal/sim/bubble  internal/sim/arkfs
 8 kits      replica/replicatest
 7 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw
@@ -83,7 +83,7 @@ may e2e  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/in
 
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
-var pure = []string{"internal/tree", "internal/watch", "internal/engine/node", "internal/engine/membership", "internal/lead", "internal/zab", "internal/lease", "internal/names", "internal/turns",
+var pure = []string{"internal/state/tree", "internal/state/watch", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/zab", "internal/lease", "internal/names", "internal/turns",
 	"internal/ark/placement", "internal/ark/fleet", "internal/ark/chain", "internal/ark/names", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.
@@ -94,7 +94,7 @@ var (
 
 // impureAllowed are the exceptions, each with its reason.
 var impureAllowed = map[string]string{
-	"internal/tree rand.Uint64": "the key of the path index's hash, against chosen collisions; it shows in no result, digest or snapshot",
+	"internal/state/tree rand.Uint64": "the key of the path index's hash, against chosen collisions; it shows in no result, digest or snapshot",
 }
 
 // module is the import path of this repository.

@@ -6,7 +6,7 @@ import (
 	"net/http"
 
 	"gopherwood/internal/operator"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica/admin"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/operator"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // The leader runs an older release, so the counters come from a follower.

@@ -17,7 +17,7 @@ import (
 	"gopherwood/internal/migrate"
 	"gopherwood/internal/recovery"
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )

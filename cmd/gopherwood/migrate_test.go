@@ -10,7 +10,7 @@ import (
 
 	"gopherwood/internal/migrate"
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 )
 

@@ -13,7 +13,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/internal/zab"
 	"gopherwood/internal/zkdata"

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"gopherwood/internal/directory/locks"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/turns"
 	"gopherwood/zk"
 )

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/names"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

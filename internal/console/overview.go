@@ -15,7 +15,7 @@ import (
 	"gopherwood/internal/member"
 	"gopherwood/internal/operator"
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -2,7 +2,7 @@ package console
 
 import (
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // visibleSequences are the highest sequence counters, without the paths that the visitor may not see.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
-	"gopherwood/internal/tree/treetest"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/tree/treetest"
 )
 
 func TestSequenceFinding(t *testing.T) {

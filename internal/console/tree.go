@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gopherwood/internal/directory"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/turns"
 	"gopherwood/zk"
 )

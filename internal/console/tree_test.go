@@ -11,7 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"gopherwood/client"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 
 	"gopherwood/client"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

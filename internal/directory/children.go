@@ -1,7 +1,7 @@
 package directory
 
 import (
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

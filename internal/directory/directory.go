@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gopherwood/internal/names"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"gopherwood/internal/names"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

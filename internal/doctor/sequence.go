@@ -3,7 +3,7 @@ package doctor
 import (
 	"fmt"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // resetSequence is the remedy for a sequence counter that is running out.

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"gopherwood/internal/planted"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zab"
 	"gopherwood/zk"
 )

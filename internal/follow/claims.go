@@ -2,7 +2,7 @@ package follow
 
 import (
 	"gopherwood/internal/planted"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // A session at ZooKeeper belongs to the connection that has spoken for it last, and what others ask for it is refused. That is

@@ -1,5 +1,5 @@
 // Package follow makes an ensemble follow a live ZooKeeper ensemble: the leader observes ZooKeeper's leader, and what it
-// gets goes through the log, so that all servers have ZooKeeper's tree (internal/tree/follow.go has what the state keeps).
+// gets goes through the log, so that all servers have ZooKeeper's tree (internal/state/tree/follow.go has what the state keeps).
 //
 //	ZooKeeper's leader ══ link ═▶ reader: packets ─▶ zab.Learner ─▶ Ensemble.Propose: transactions, answers
 //	                          ◀═ sender: what clients ask for, in the order of the log; acknowledgements, pings

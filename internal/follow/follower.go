@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zab"
 	"gopherwood/internal/zkdata"
 	"gopherwood/zk"

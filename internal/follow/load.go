@@ -7,7 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zab"
 	"gopherwood/internal/zkdata"
 )

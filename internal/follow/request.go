@@ -3,7 +3,7 @@ package follow
 import (
 	"fmt"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -8,7 +8,7 @@ import (
 	"io"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // A ZooKeeper that is alone commits by itself until it stops, so the link never says that all has come. Its own log does:

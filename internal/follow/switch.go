@@ -9,7 +9,7 @@ import (
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // The switch by stopping. What keeps two ensembles from deciding is that a majority of ZooKeeper's servers is down, and

@@ -9,13 +9,13 @@ import (
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zab"
 	"gopherwood/internal/zkdata"
 	"gopherwood/zk"
 )
 
-// While this ensemble joins (internal/tree/join.go), each of its servers is a follower of ZooKeeper's leader, too, whose word does
+// While this ensemble joins (internal/state/tree/join.go), each of its servers is a follower of ZooKeeper's leader, too, whose word does
 // not count yet. It says that it has a transaction when the ensemble's log has it: by the link of the one that leads, or by
 // KindPropose if it is the change of members, or may never be committed without this side.
 

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 )
 

@@ -1,7 +1,7 @@
 package migrate
 
 import (
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

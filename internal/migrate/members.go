@@ -12,8 +12,8 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/follow"
-	"gopherwood/internal/lead"
 	"gopherwood/internal/member"
+	"gopherwood/internal/state/leadership"
 	"gopherwood/zk"
 )
 
@@ -60,13 +60,13 @@ func configured(ctx context.Context, servers string) (member.Lines, error) {
 		return nil, fmt.Errorf("asking ZooKeeper for its members: %w", err)
 	}
 	defer c.Close()
-	err = c.Sync(ctx, lead.ConfigPath) // the server may be behind
+	err = c.Sync(ctx, leadership.ConfigPath) // the server may be behind
 	var data []byte
 	if err == nil {
-		data, _, err = c.Get(ctx, lead.ConfigPath)
+		data, _, err = c.Get(ctx, leadership.ConfigPath)
 	}
 	if errors.Is(err, zk.ErrNoAuth) {
-		return nil, fmt.Errorf("%s may not be read by everybody; let it be, with setAcl, as ZooKeeper has it at first", lead.ConfigPath)
+		return nil, fmt.Errorf("%s may not be read by everybody; let it be, with setAcl, as ZooKeeper has it at first", leadership.ConfigPath)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("asking ZooKeeper for its members: %w", err)
@@ -110,7 +110,7 @@ func plain(config string, lines member.Lines) error {
 		}
 	}
 	if servers != len(lines) {
-		return fmt.Errorf("%w: %d of %d server lines in %s can't be read, such as those with several addresses", follow.ErrUncertain, servers-len(lines), servers, lead.ConfigPath)
+		return fmt.Errorf("%w: %d of %d server lines in %s can't be read, such as those with several addresses", follow.ErrUncertain, servers-len(lines), servers, leadership.ConfigPath)
 	}
 	return nil
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"

@@ -7,7 +7,7 @@ import (
 	"os"
 	"strings"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zkdata"
 	"gopherwood/zk"
 )

@@ -4,7 +4,7 @@ import (
 	"io"
 
 	"gopherwood/internal/follow"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zkdata"
 )
 

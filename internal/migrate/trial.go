@@ -10,7 +10,7 @@ import (
 
 	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zab"
 	"gopherwood/internal/zkdata"
 )

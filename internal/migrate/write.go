@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/internal/zkdata"
 	"gopherwood/zk"

@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"strings"
 
-	"gopherwood/internal/lead"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
 )
@@ -25,7 +25,7 @@ func (o *Operator) Authorize(r *http.Request) error {
 	if !o.mayAll(c) {
 		return fmt.Errorf("%v: a request from another machine has to prove an identity that the root's ACL gives all permissions (--auth)", c.err)
 	}
-	if r.Method == http.MethodGet || o.permits(lead.ConfigPath, zk.PermWrite, o.identities(r)) {
+	if r.Method == http.MethodGet || o.permits(leadership.ConfigPath, zk.PermWrite, o.identities(r)) {
 		return nil
 	}
 	return errors.New("a request from another machine that changes the ensemble has to prove an identity that may write /zookeeper/config, as for reconfig (--auth)")

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

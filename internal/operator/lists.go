@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // What dump, wchc and wchp list, as text and over HTTP. Each list is bounded by maxListed.

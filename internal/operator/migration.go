@@ -12,7 +12,7 @@ import (
 	"gopherwood/internal/member"
 	"gopherwood/internal/migrate"
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica/admin"
 )
 

@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
 // The admin port's restore: a snapshot that somebody sends becomes the state of the whole ensemble. It is read to its
 // end and tried before anything is proposed; then its bytes go through the log in pieces, and one more command makes
-// them the state everywhere (internal/tree/stage.go). ZooKeeper's own restore replaces the state of one server, and has
+// them the state everywhere (internal/state/tree/stage.go). ZooKeeper's own restore replaces the state of one server, and has
 // to be run on every server in turn with nobody writing.
 
 // restore answers restore with what ZooKeeper does: the last zxid, or a status and why nothing was changed.

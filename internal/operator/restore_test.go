@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )

@@ -7,7 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // SequencesPath is where the admin port lists the highest sequence counters, as a JSON array of tree.Sequence.

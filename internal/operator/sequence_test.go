@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/tree"
-	"gopherwood/internal/tree/treetest"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/tree/treetest"
 )
 
 // A live restore of high counters activates the level and shows in the metrics. The ensemble's snapshots can still be

@@ -7,7 +7,7 @@ import (
 	"gopherwood/internal/figures"
 	"gopherwood/internal/member"
 	"gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // standby is the figures of a move from ZooKeeper, and of the ZooKeepers that follow after it; none, if there was no move.

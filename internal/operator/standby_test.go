@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/tree"
-	"gopherwood/internal/tree/treetest"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/tree/treetest"
 	"gopherwood/internal/zab"
 	"gopherwood/internal/zkdata"
 	"gopherwood/zk"

@@ -7,7 +7,7 @@ import (
 	"io"
 	"time"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 )
 

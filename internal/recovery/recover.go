@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 )
 

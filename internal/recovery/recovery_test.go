@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"gopherwood/internal/migrate"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"

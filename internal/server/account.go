@@ -4,10 +4,10 @@ import (
 	"time"
 
 	"gopherwood/internal/figures"
-	"gopherwood/internal/lead"
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/watch"
 )
 
 // What a server tells people and monitors of itself; package operator puts it into words. Nothing here is called by the
@@ -58,7 +58,7 @@ func (s *Server) Account() *Account {
 	}
 	s.Read(func(t *tree.Tree) {
 		a.Zxid, a.DataBytes, a.Nodes, a.Ephemerals, a.Sessions = t.LastZxid(), t.ApproximateDataSize(), t.NodeCount(), t.EphemeralCount(), t.SessionCount()
-		data, _, _ := t.Get(lead.ConfigPath, superAuth)
+		data, _, _ := t.Get(leadership.ConfigPath, superAuth)
 		a.Members, _ = member.ParseConfig(string(data))
 	})
 	if len(a.Members) == 0 {
@@ -257,7 +257,7 @@ func (s *Server) ResetStats() {
 // EnsembleConfig is the data of /zookeeper/config.
 func (s *Server) EnsembleConfig() (data string) {
 	s.Read(func(t *tree.Tree) {
-		b, _, _ := t.Get(lead.ConfigPath, superAuth)
+		b, _, _ := t.Get(leadership.ConfigPath, superAuth)
 		data = string(b)
 	})
 	return data

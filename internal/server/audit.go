@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"gopherwood/internal/audit"
-	"gopherwood/internal/lead"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
@@ -75,7 +75,7 @@ func (s *Server) auditOp(e audit.Event, o *tree.Op, made string) {
 func (s *Server) auditReconfig(c *conn, code zk.Code) {
 	e := audit.Event{Session: c.session, User: auditUsers(c.auth), IP: c.auth[0].ID, Operation: audit.OpReconfig, Result: audit.Failure}
 	if code == zk.OK {
-		e.Znode, e.Result = lead.ConfigPath, audit.Success
+		e.Znode, e.Result = leadership.ConfigPath, audit.Success
 	}
 	s.cfg.Audit.Add(&e)
 }

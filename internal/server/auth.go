@@ -13,7 +13,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

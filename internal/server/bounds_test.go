@@ -10,7 +10,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -9,10 +9,10 @@ import (
 
 	"gopherwood/internal/audit"
 	"gopherwood/internal/follow"
-	"gopherwood/internal/lead"
 	"gopherwood/internal/member"
 	"gopherwood/internal/standby"
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
 )
 
@@ -122,7 +122,7 @@ type Config struct {
 
 // withDefaults fills in what is zero.
 func (c Config) withDefaults() Config {
-	def(&c.TickMs, lead.DefaultTickMs)
+	def(&c.TickMs, leadership.DefaultTickMs)
 	def(&c.MinSessionTimeoutMs, int32(2*c.TickMs))
 	def(&c.MaxSessionTimeoutMs, int32(20*c.TickMs))
 	def(&c.MaxFrame, wire.DefaultMaxFrame)

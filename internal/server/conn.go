@@ -15,7 +15,7 @@ import (
 	"gopherwood/internal/planted"
 	"gopherwood/internal/sasl"
 	"gopherwood/internal/sock"
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"

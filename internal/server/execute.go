@@ -1,7 +1,7 @@
 package server
 
 import (
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"testing"
 
-	"gopherwood/internal/lead"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -111,7 +111,7 @@ func TestOutstandingAuth(t *testing.T) {
 func TestConfigChangeIsNotMissed(t *testing.T) {
 	e := newEnsemble(t, 1, nil)
 	config := func(data string) {
-		cmd := tree.Command{Kind: tree.KindConfig, Ops: []tree.Op{{Code: zk.OpSetData, Path: lead.ConfigPath, Data: []byte(data), Version: -1}}}
+		cmd := tree.Command{Kind: tree.KindConfig, Ops: []tree.Op{{Code: zk.OpSetData, Path: leadership.ConfigPath, Data: []byte(data), Version: -1}}}
 		if err := e.members[0].Propose(cmd.Append(nil), nil); err != nil {
 			t.Fatal(err)
 		}
@@ -119,13 +119,13 @@ func TestConfigChangeIsNotMissed(t *testing.T) {
 	}
 	config("one")
 	c := e.client(0)
-	h, _ := c.call(zk.OpGetData, &wire.GetDataRequest{Path: lead.ConfigPath, Watch: true})
+	h, _ := c.call(zk.OpGetData, &wire.GetDataRequest{Path: leadership.ConfigPath, Watch: true})
 	c.nc.Close()
 	config("two")
 	again := newClient(t, e.dial(0))
 	again.session, again.passwd = c.session, c.passwd
 	again.connect()
-	again.must(zk.OpSetWatches, &wire.SetWatches{RelativeZxid: h.Zxid, DataWatches: []string{lead.ConfigPath}})
+	again.must(zk.OpSetWatches, &wire.SetWatches{RelativeZxid: h.Zxid, DataWatches: []string{leadership.ConfigPath}})
 	if got, want := again.seen(), "NodeDataChanged /zookeeper/config @-1"; got != want {
 		t.Errorf("told %q, want %q", got, want)
 	}

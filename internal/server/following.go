@@ -8,13 +8,13 @@ import (
 
 	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
 // While a ZooKeeper ensemble has the say, clients are served as ever: reads here, and what they write goes through the log
-// as an ask, whose waiter is kept here until ZooKeeper's transaction comes (internal/tree/follow.go, package follow).
+// as an ask, whose waiter is kept here until ZooKeeper's transaction comes (internal/state/tree/follow.go, package follow).
 
 // following is what a server has for that.
 type following struct {

@@ -7,7 +7,7 @@ import (
 
 	"gopherwood/internal/certs"
 	"gopherwood/internal/sock"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"

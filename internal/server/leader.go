@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/lead"
 	"gopherwood/internal/member"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
@@ -19,13 +19,13 @@ import (
 // what it says. All methods but report belong to the loop goroutine.
 
 // newLeader makes the part that decides.
-func (s *Server) newLeader() *lead.Leader {
-	o := lead.Options{
+func (s *Server) newLeader() *leadership.Leader {
+	o := leadership.Options{
 		Configured: s.configured, StartedMs: s.start.UnixMilli(),
 		TickMs: s.cfg.TickMs, PauseMs: int64(s.cfg.MinSessionTimeoutMs) / 4, ReportMs: s.reportEvery().Milliseconds(),
 		Heard: s.following.note, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), Log: s.log, Often: s.noisy.info,
 	}
-	return lead.New(o, (*leaderHost)(s), s.tree)
+	return leadership.New(o, (*leaderHost)(s), s.tree)
 }
 
 // leastVotes is how many voters a reconfig has to leave.
@@ -67,7 +67,7 @@ func (h *leaderHost) Reconfigure(target member.Lines, done func(zk.Code, error))
 	h.rep.BeginReconfigure(members, func(err error) {
 		code := reconfigCode(err)
 		if absent, ok := errors.AsType[*replica.NotSyncedError](err); ok {
-			err = &lead.AbsentError{Servers: member.Numbers(absent.Servers), Err: err}
+			err = &leadership.AbsentError{Servers: member.Numbers(absent.Servers), Err: err}
 		}
 		done(code, err)
 	})
@@ -80,7 +80,7 @@ func reconfigCode(err error) zk.Code {
 	case err == nil:
 		return zk.OK
 	case errors.Is(err, replica.ErrNotLeader):
-		return lead.AskAgain
+		return leadership.AskAgain
 	case errors.Is(err, replica.ErrReconfigInProgress):
 		return zk.ErrReconfigInProgress
 	case errors.As(err, &absent):
@@ -109,7 +109,7 @@ func (h *leaderHost) Tell(to member.ID, data []byte) {
 // LeaderChanged implements replica.LeaderObserver.
 func (s *Server) LeaderChanged(l replica.Leadership) {
 	was := s.lead.Leadership()
-	now := lead.Leadership{Leader: member.ID(l.Leader), Term: l.Term, Mine: l.Mine}
+	now := leadership.Leadership{Leader: member.ID(l.Leader), Term: l.Term, Mine: l.Mine}
 	s.noteElection(was.Leader, now.Leader)
 	s.setLeader(now.Leader)
 	defer s.standby.LeaderChanged()
@@ -154,7 +154,7 @@ func (s *Server) noteElection(was, now member.ID) {
 
 // MembersChanged implements replica.MembersObserver.
 func (s *Server) MembersChanged(members []replica.Member, joint bool) {
-	var known []lead.Member
+	var known []leadership.Member
 	everybody := make([]member.ID, 0, len(members))
 	s.observes.Store(!slices.ContainsFunc(members, func(m replica.Member) bool { return member.Number(m.ServerID) == s.cfg.ID && !m.Learner }))
 	for _, m := range members {
@@ -163,11 +163,11 @@ func (s *Server) MembersChanged(members []replica.Member, joint bool) {
 		if m.Learner && voted {
 			continue // it is about to take its lost predecessor's place
 		}
-		known = append(known, lead.Member{Server: member.Number(m.ServerID), PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr, Observer: m.Observer, Guest: m.Learner && !m.Observer})
+		known = append(known, leadership.Member{Server: member.Number(m.ServerID), PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr, Observer: m.Observer, Guest: m.Learner && !m.Observer})
 	}
 	s.lead.FollowersChanged(everybody)
 	s.lead.MembersChanged(known, joint)
-	i := slices.IndexFunc(known, func(m lead.Member) bool { return m.Server == s.cfg.ID && !m.Guest })
+	i := slices.IndexFunc(known, func(m leadership.Member) bool { return m.Server == s.cfg.ID && !m.Guest })
 	if i < 0 || known[i].ClientAddr == "" || known[i].ClientAddr == s.clientAddr() {
 		return
 	}
@@ -210,10 +210,10 @@ func (s *Server) report(heard []int64) {
 	if planted.ReportIncomplete.On() && len(heard) > 0 {
 		heard = heard[1:]
 	}
-	for data := range lead.SessionReports(heard, s.sequences.wantedLevel(s.wantedLevel())) {
+	for data := range leadership.SessionReports(heard, s.sequences.wantedLevel(s.wantedLevel())) {
 		s.rep.ToLeader(data)
 	}
-	if data := lead.AddressReport(s.clientAddr()); data != nil {
+	if data := leadership.AddressReport(s.clientAddr()); data != nil {
 		s.rep.ToLeader(data)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"gopherwood/internal/member"
 	"gopherwood/internal/planted"
 	"gopherwood/internal/standby"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"

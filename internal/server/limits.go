@@ -3,7 +3,7 @@ package server
 import (
 	"time"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 )
 

@@ -4,7 +4,7 @@ import (
 	"crypto/subtle"
 	"time"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

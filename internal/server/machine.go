@@ -6,8 +6,8 @@ import (
 
 	"gopherwood/internal/figures"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/tree"
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/watch"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )

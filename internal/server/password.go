@@ -3,7 +3,7 @@ package server
 import (
 	"crypto/rand"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // Passwords says which passwords new sessions get. A client shows its session's when it comes back.

@@ -4,14 +4,14 @@ import (
 	"time"
 
 	"gopherwood/internal/planted"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
 // A write whose request is longer than Config.MaxEntry goes through the log in pieces, and is applied as one write when
-// the last one is (internal/tree/piece.go). Few pieces are under way at a time, so that those of other clients find
+// the last one is (internal/state/tree/piece.go). Few pieces are under way at a time, so that those of other clients find
 // room between them, and one such write at a time, so that all servers together hold no more than one for each of them.
 // Its waiter is that of the last piece: order, reply and events are those of any write.
 //

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"

@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"gopherwood/internal/figures"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // What a server says about quotas, which package tree keeps: lines in the log, and figures per namespace, the first

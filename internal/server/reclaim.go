@@ -3,7 +3,7 @@ package server
 import (
 	"sync"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // A client comes back to its session while the leader may have proposed the session's end a moment before, and that may

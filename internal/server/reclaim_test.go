@@ -3,7 +3,7 @@ package server
 import (
 	"testing"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // TestEndOnItsWay: a client comes back while its session's end is in the log already. It is told that the session is gone,

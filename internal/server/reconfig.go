@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"gopherwood/internal/lead"
+	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -44,7 +44,7 @@ func (o *outcomes) forget(number uint64) {
 
 // take takes the leader's answer, if that is what the datagram is.
 func (o *outcomes) take(data []byte) {
-	number, code, ok := lead.ParseOutcome(data)
+	number, code, ok := leadership.ParseOutcome(data)
 	if !ok {
 		return
 	}
@@ -78,7 +78,7 @@ func (r *run) reconfig(h *wire.RequestHeader, body []byte) error {
 		r.decided(h, code, moreReplies)
 		return nil
 	}
-	get := wire.GetDataRequest{Path: lead.ConfigPath}
+	get := wire.GetDataRequest{Path: leadership.ConfigPath}
 	r.hold()
 	out := c.outLocked()
 	out.b = c.execute(out.b, zk.OpGetData, h.Xid, get.Append(nil), superAuth)
@@ -100,12 +100,12 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 		return zk.ErrUnimplemented
 	}
 	s.treeMu.RLock()
-	may := s.tree.Permits(lead.ConfigPath, zk.PermWrite, c.auth)
-	config, _, _ := s.tree.Get(lead.ConfigPath, superAuth)
+	may := s.tree.Permits(leadership.ConfigPath, zk.PermWrite, c.auth)
+	config, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
 	config = slices.Clone(config)
 	s.treeMu.RUnlock()
 	if !may {
-		if code := lead.CheckReconfig(req, config, s.leastVotes()); code != zk.OK {
+		if code := leadership.CheckReconfig(req, config, s.leastVotes()); code != zk.OK {
 			return code
 		}
 		return zk.ErrNoAuth
@@ -113,13 +113,13 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 	number, outcome := s.reconfigs.expect()
 	defer s.reconfigs.forget(number)
 	late := s.now() + int64(s.cfg.ReconfigTimeout)
-	message := lead.ReconfigMessage(number, body)
+	message := leadership.ReconfigMessage(number, body)
 	var code zk.Code
 	for {
 		s.rep.ToLeader(slices.Clone(message))
 		c.heard.Store(true) // its pings wait behind this
 		answer, ok := receive(&s.runner, outcome, reconfigRetry)
-		if ok && answer != lead.AskAgain {
+		if ok && answer != leadership.AskAgain {
 			code = answer
 			break
 		}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/watch"
 )
 
 // registry is what is open: listeners, connections by handle, and those that have a session by its id. Its mutex is

@@ -3,7 +3,7 @@ package server
 import (
 	"errors"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/sasl"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

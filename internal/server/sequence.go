@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

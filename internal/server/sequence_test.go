@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"gopherwood/internal/standby"
-	"gopherwood/internal/tree"
-	"gopherwood/internal/tree/treetest"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/tree/treetest"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -13,11 +13,11 @@ import (
 
 	"gopherwood/internal/audit"
 	"gopherwood/internal/figures"
-	"gopherwood/internal/lead"
 	"gopherwood/internal/member"
 	"gopherwood/internal/sock"
-	"gopherwood/internal/tree"
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/watch"
 	"gopherwood/replica"
 )
 
@@ -77,7 +77,7 @@ type Server struct {
 
 	// owned by the loop goroutine
 	loop loopState
-	lead *lead.Leader
+	lead *leadership.Leader
 
 	// atomic
 	draining     atomic.Bool            // Drain was called
@@ -215,7 +215,7 @@ func (s *Server) tellListed() {
 	if s.cfg.Listed == nil || !s.caughtUp.Load() || s.tree.Follows() {
 		return
 	}
-	if data, _, _ := s.tree.Get(lead.ConfigPath, superAuth); len(data) > 0 {
+	if data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth); len(data) > 0 {
 		s.cfg.Listed(string(data))
 	}
 }
@@ -224,7 +224,7 @@ func (s *Server) tellListed() {
 // which clients would read an empty one, while ZooKeeper's always have it. The leader writes it in any case after
 // configWaitMs.
 func (s *Server) lacksConfig() bool {
-	data, _, _ := s.tree.Get(lead.ConfigPath, superAuth)
+	data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
 	return !s.cfg.alone() && len(data) == 0 && !s.tree.Follows()
 }
 

@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/lead"
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -354,7 +354,7 @@ func TestServesOnceConfigIsWritten(t *testing.T) {
 			t.Errorf("server %d does not serve", i+1)
 		}
 	}
-	if data, _, _ := e.client(0).get(lead.ConfigPath, false); !strings.Contains(data, "host2:2181") {
+	if data, _, _ := e.client(0).get(leadership.ConfigPath, false); !strings.Contains(data, "host2:2181") {
 		t.Errorf("config %q", data)
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"io"
 	"time"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )

@@ -7,10 +7,10 @@ import (
 	"sync/atomic"
 
 	"gopherwood/internal/follow"
-	"gopherwood/internal/lead"
 	"gopherwood/internal/member"
 	"gopherwood/internal/standby"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
 )
 
 // standingBy is what a server has for the ZooKeepers that follow it (package standby). For the state each of them is a server of
@@ -94,7 +94,7 @@ func (s *Server) Standby() (all []standby.Follower, source string, may bool) {
 func (s *Server) Listed() string {
 	s.treeMu.RLock()
 	defer s.treeMu.RUnlock()
-	data, _, _ := s.tree.Get(lead.ConfigPath, superAuth)
+	data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
 	if len(data) == 0 && !s.cfg.alone() {
 		return s.configured.String()
 	}
@@ -124,7 +124,7 @@ func LinesAfter(source string, ours member.Lines) member.Lines {
 // up to date by which they find their leader. Those that were started with a list keep that.
 func (s *Server) tellMembers() {
 	handed, _ := member.ParseConfig(s.tree.Members())
-	data, _, _ := s.tree.Get(lead.ConfigPath, superAuth)
+	data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
 	if len(handed) == 0 || len(data) == 0 {
 		return
 	}

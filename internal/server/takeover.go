@@ -8,7 +8,7 @@ import (
 
 	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/internal/certs"
 	"gopherwood/internal/sock"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

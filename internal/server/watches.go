@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/lead"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/tree"
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -91,7 +91,7 @@ func (c *conn) setWatches(b []byte, op zk.OpCode, body []byte) ([]byte, zk.Code)
 		switch _, mzxid, _, exists := t.WatchState(path); {
 		case !exists:
 			missed(zk.EventNodeDeleted, path)
-		case mzxid > since, mzxid == since && path == lead.ConfigPath: // whose changes take no zxid: better told twice than not
+		case mzxid > since, mzxid == since && path == leadership.ConfigPath: // whose changes take no zxid: better told twice than not
 			missed(zk.EventNodeDataChanged, path)
 		default:
 			c.leave(path, watch.Data)

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"gopherwood/internal/figures"
-	"gopherwood/internal/lead"
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
@@ -126,7 +126,7 @@ func (s *Server) countWritten(cmd *tree.Command, res *tree.Result) {
 	to, l := &s.stats.Written, &s.loop
 	switch cmd.Kind {
 	case tree.KindConfig:
-		l.written.AddString(to, lead.ConfigPath, len(cmd.Ops[0].Data))
+		l.written.AddString(to, leadership.ConfigPath, len(cmd.Ops[0].Data))
 	case tree.KindWrite, tree.KindMulti:
 		if res.Code != zk.OK || cmd.Kind == tree.KindMulti && res.Failed() != zk.OK {
 			return

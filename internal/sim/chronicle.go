@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

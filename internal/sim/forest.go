@@ -8,12 +8,12 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"gopherwood/internal/engine/node"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 
 // forest is the real tree as the machine under test. The checks compare every field of every result and the digest after every entry
-// among replicas; what the results have to be is internal/tree's own tests' matter.
+// among replicas; what the results have to be is internal/state/tree's own tests' matter.
 type forest struct {
 	sim     *simulation
 	tree    *tree.Tree

@@ -14,7 +14,7 @@ import (
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
 	front "gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 )
 

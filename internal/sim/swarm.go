@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	front "gopherwood/internal/server"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"fmt"
 
-	"gopherwood/internal/tree"
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -5,7 +5,7 @@ import (
 
 	"gopherwood/internal/lease"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

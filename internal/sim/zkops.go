@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"gopherwood/internal/history"
-	"gopherwood/internal/tree"
-	"gopherwood/internal/watch"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"gopherwood/internal/history"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

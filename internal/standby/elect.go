@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/sasl"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zab"
 )
 

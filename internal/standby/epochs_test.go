@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // TestNewEpoch: a ZooKeeper that has everything when an epoch begins goes on with that, also before something is written in it.

@@ -3,7 +3,7 @@ package standby
 import (
 	"slices"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zkdata"
 	"gopherwood/zk"
 )

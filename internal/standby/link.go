@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zab"
 	"gopherwood/internal/zkdata"
 )

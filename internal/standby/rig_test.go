@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/tree"
-	"gopherwood/internal/tree/treetest"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/tree/treetest"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

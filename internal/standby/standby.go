@@ -15,7 +15,7 @@ import (
 
 	"gopherwood/internal/login"
 	"gopherwood/internal/sasl"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zab"
 	"gopherwood/zk"
 )

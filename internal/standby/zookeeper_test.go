@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing/synctest"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/internal/zab"
 	"gopherwood/internal/zkdata"

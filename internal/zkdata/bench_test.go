@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"testing"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zkdata"
 	"gopherwood/zk"
 )

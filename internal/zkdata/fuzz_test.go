@@ -11,7 +11,7 @@ import (
 	"reflect"
 	"testing"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zkdata"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/internal/zkdata"
 	"gopherwood/zk"

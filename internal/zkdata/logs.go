@@ -10,7 +10,7 @@ import (
 	"math"
 	"os"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // A record of a log: long Adler-32 of the payload │ int length │ payload │ 'B'.

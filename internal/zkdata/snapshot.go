@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/internal/zkdata"
 	"gopherwood/zk"

@@ -1,7 +1,7 @@
 package zkdata
 
 import (
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -6,7 +6,7 @@ import (
 	"os"
 	"testing"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zkdata"
 )
 

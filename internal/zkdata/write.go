@@ -7,7 +7,7 @@ import (
 	"hash/adler32"
 	"io"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

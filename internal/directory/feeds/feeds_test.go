@@ -13,7 +13,7 @@ import (
 
 	"gopherwood/internal/directory"
 	"gopherwood/internal/names"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // MaxFrame is the highest jute.maxbuffer: what a znode may hold.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/internal/zab"
 	"gopherwood/internal/zkdata"

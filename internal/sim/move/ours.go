@@ -15,7 +15,7 @@ import (
 
 	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )

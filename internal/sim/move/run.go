@@ -13,7 +13,7 @@ import (
 
 	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // lines are ZooKeeper's servers as its configuration names them.

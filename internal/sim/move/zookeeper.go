@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/zkdata"
 	"gopherwood/zk"
 )

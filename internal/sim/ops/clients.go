@@ -13,7 +13,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/recovery"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )

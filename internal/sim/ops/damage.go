@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/internal/server"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )

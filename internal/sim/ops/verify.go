@@ -7,7 +7,7 @@ import (
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/server"
 	"gopherwood/internal/sim/bubble"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 	"gopherwood/zk"

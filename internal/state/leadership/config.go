@@ -1,11 +1,11 @@
-package lead
+package leadership
 
 import (
 	"slices"
 	"strings"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sort"
 	"strings"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

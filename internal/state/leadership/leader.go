@@ -1,4 +1,4 @@
-package lead
+package leadership
 
 import (
 	"iter"
@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

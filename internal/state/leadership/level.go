@@ -1,10 +1,10 @@
-package lead
+package leadership
 
 import (
 	"slices"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 )
 
 // levels is what the leader knows of what the others can read (tree.Level). Every report says which level its server

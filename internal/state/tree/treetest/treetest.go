@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

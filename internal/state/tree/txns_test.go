@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
-	"gopherwood/internal/tree"
-	"gopherwood/internal/tree/treetest"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/tree/treetest"
 	"gopherwood/zk"
 )
 

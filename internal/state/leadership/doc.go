@@ -1,4 +1,4 @@
-// Package lead is what a server does for the whole ensemble while it leads: it expires sessions, deletes container and
+// Package leadership is what a server does for the whole ensemble while it leads: it expires sessions, deletes container and
 // TTL nodes that are due, keeps /zookeeper/config up to date, and makes the changes of members that clients ask for.
 //
 //	Clock, Tick, LeaderChanged, MembersChanged, Message,             Host: Propose, Reconfigure, Tell
@@ -31,4 +31,4 @@
 // (message.go). If a server tells nothing, because it has died or is too busy, that says nothing about its clients:
 // they have their full timeout again, from when the leader notices. So in the reconnect storm after a server's death
 // its clients have a whole timeout to get through, and not what was left of it.
-package lead
+package leadership

@@ -1,4 +1,4 @@
-package lead
+package leadership
 
 const (
 	// DefaultTickMs is ZooKeeper's default tickTime.

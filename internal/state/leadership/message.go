@@ -1,11 +1,11 @@
-package lead
+package leadership
 
 import (
 	"encoding/binary"
 	"iter"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"gopherwood/internal/tree"
+	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
 

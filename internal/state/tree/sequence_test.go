@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"gopherwood/internal/tree"
-	"gopherwood/internal/tree/treetest"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/tree/treetest"
 	"gopherwood/zk"
 )
 
