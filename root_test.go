@@ -20,7 +20,7 @@ import (
 // first.
 const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
-0 ground    internal/waiter  internal/sasl  internal/audit  internal/figures  internal/planted  internal/textfile
+0 ground    internal/waiter  internal/sasl  internal/server/audit  internal/server/metrics  internal/planted  internal/textfile
 1 core      internal/sasl/krb5  internal/login  internal/lease  internal/names  internal/turns
 1 core      internal/state/tree  internal/state/watch  internal/engine/membership
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/crew  internal/ark/unixmode
@@ -32,7 +32,7 @@ const lattice = `
 2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/zkdata
 3 node      internal/engine/node  internal/state/leadership  internal/zab
 4 drivers   replica  client  internal/follow  internal/standby
-5 services  internal/server  internal/operator  internal/doctor  internal/server/zoocfg  internal/bench
+5 services  internal/server  internal/operator  internal/doctor  internal/zoocfg  internal/bench
 5 services  replica/admin  internal/migrate  internal/recovery  internal/image  client/recipe  internal/directory  internal/directory/feeds  internal/directory/dnsd  internal/directory/locks  internal/console
 6 programs  examples/kv
 1 core      examples/fsmaster/core
@@ -56,8 +56,8 @@ may internal/ark/admin  ark  internal/ark/masters  internal/ark/server  internal
 may internal/ark/transfer  ark
 may internal/sasl  internal/textfile
 may internal/zkdata  internal/wire
-may internal/migrate  internal/server/zoocfg
-may internal/image  internal/server/zoocfg
+may internal/migrate  internal/zoocfg
+may internal/image  internal/zoocfg
 may internal/directory/feeds  internal/directory
 may internal/directory/dnsd  internal/directory
 may internal/directory/locks  internal/directory

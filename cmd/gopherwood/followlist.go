@@ -11,7 +11,7 @@ import (
 	"gopherwood/internal/engine/membership"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/server"
-	"gopherwood/internal/server/zoocfg"
+	"gopherwood/internal/zoocfg"
 	"gopherwood/replica"
 )
 

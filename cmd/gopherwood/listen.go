@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/server/zoocfg"
+	"gopherwood/internal/zoocfg"
 )
 
 // keepAliveEvery is how often a silent client's connection is probed if clientTcpKeepAlive asks for it. Sessions have

@@ -16,7 +16,7 @@ import (
 	hosts "gopherwood/internal/member" // member is a type here
 	"gopherwood/internal/migrate"
 	"gopherwood/internal/server"
-	"gopherwood/internal/server/zoocfg"
+	"gopherwood/internal/zoocfg"
 )
 
 // preflight is what migrate check has found.

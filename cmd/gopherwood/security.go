@@ -12,10 +12,10 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"gopherwood/internal/audit"
 	"gopherwood/internal/sasl"
 	"gopherwood/internal/sasl/krb5"
 	"gopherwood/internal/server"
+	"gopherwood/internal/server/audit"
 	"gopherwood/internal/textfile"
 )
 

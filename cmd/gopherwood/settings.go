@@ -18,7 +18,7 @@ import (
 	hosts "gopherwood/internal/member" // member is a type here
 	"gopherwood/internal/operator"
 	"gopherwood/internal/server"
-	"gopherwood/internal/server/zoocfg"
+	"gopherwood/internal/zoocfg"
 )
 
 const (

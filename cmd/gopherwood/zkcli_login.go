@@ -12,8 +12,8 @@ import (
 	"gopherwood/internal/certs"
 	"gopherwood/internal/certs/keystore"
 	"gopherwood/internal/sasl"
-	"gopherwood/internal/server/zoocfg"
 	"gopherwood/internal/textfile"
+	"gopherwood/internal/zoocfg"
 )
 
 // zkLogin is how ZooKeeper's shell connects: it has no flags for that, but system properties.

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"gopherwood/internal/doctor"
-	"gopherwood/internal/figures"
 	"gopherwood/internal/member"
 	"gopherwood/internal/operator"
 	"gopherwood/internal/server"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
@@ -30,7 +30,7 @@ type overviewView struct {
 	Rate             float64             // requests a second of all that say it; -1: none does yet
 	Move             *operator.Migration // nil: none is under way
 	Account          *server.Account
-	Top              *figures.Top
+	Top              *metrics.Top
 	Clients          []talker
 	Paths            []talker
 	Slow             []slowRow
@@ -251,7 +251,7 @@ func consoleOf(r *http.Request, l member.Line, f said) string {
 func (c *Console) busiest(v *visit, view *overviewView) {
 	view.SlowTotal = view.Account.SlowRequests
 	slow := c.Server.SlowRequests()
-	var top *figures.Top
+	var top *metrics.Top
 	if t := c.Server.Talkers(); t != nil {
 		top = t.Top(talkersShown, int64(c.Server.Age()))
 		view.Top = top
@@ -280,6 +280,6 @@ func (c *Console) busiest(v *visit, view *overviewView) {
 	}
 }
 
-func talkerOf(t figures.Talker) talker {
+func talkerOf(t metrics.Talker) talker {
 	return talker{What: t.Key, Requests: t.Requests, Writes: t.Writes, Percent: int(t.Share*100 + 0.5)}
 }

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/audit"
 	"gopherwood/internal/server"
+	"gopherwood/internal/server/audit"
 	"gopherwood/zk"
 )
 

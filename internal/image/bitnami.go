@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/server/zoocfg"
 	"gopherwood/internal/textfile"
+	"gopherwood/internal/zoocfg"
 )
 
 // Where Bitnami's image has its files.

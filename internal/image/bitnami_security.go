@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/server/zoocfg"
+	"gopherwood/internal/zoocfg"
 	"gopherwood/zk"
 )
 

@@ -12,7 +12,7 @@ import (
 	"syscall"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/server/zoocfg"
+	"gopherwood/internal/zoocfg"
 )
 
 // line is a line of a zoo.cfg, and the variable that it comes from, for errors.

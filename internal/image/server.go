@@ -17,7 +17,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/certs"
 	"gopherwood/internal/certs/keystore"
-	"gopherwood/internal/server/zoocfg"
+	"gopherwood/internal/zoocfg"
 )
 
 const (

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"os"
 
-	"gopherwood/internal/server/zoocfg"
 	"gopherwood/internal/zkdata"
+	"gopherwood/internal/zoocfg"
 )
 
 // A Source is what a ZooKeeper has left.

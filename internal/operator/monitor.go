@@ -5,9 +5,9 @@ import (
 	"strconv"
 	"time"
 
-	"gopherwood/internal/figures"
 	"gopherwood/internal/member"
 	"gopherwood/internal/server"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
@@ -170,8 +170,8 @@ func proposals(a *server.Account) []sample {
 	}
 	if a.Stages != nil {
 		all = append(all,
-			sample{"prep_processor_queue_time_ms", a.Stages[figures.StageQueue].Summary(), gauge, "Time that a write of this server's clients waits until it is on its way to the leader, in ms."},
-			sample{"write_final_proc_time_ms", a.Stages[figures.StageApply].Summary(), gauge, "Time to apply the batch that a write of this server's clients is in, in ms."})
+			sample{"prep_processor_queue_time_ms", a.Stages[metrics.StageQueue].Summary(), gauge, "Time that a write of this server's clients waits until it is on its way to the leader, in ms."},
+			sample{"write_final_proc_time_ms", a.Stages[metrics.StageApply].Summary(), gauge, "Time to apply the batch that a write of this server's clients is in, in ms."})
 	}
 	return all
 }
@@ -203,8 +203,8 @@ func (o *Operator) startup() []sample {
 	if p.Phase != replica.Running {
 		return nil
 	}
-	once := func(v float64) figures.Summary {
-		return figures.Summary{Count: 1, Sum: v, Low: v, High: v, Quantile: func(float64) float64 { return v }, Basic: true}
+	once := func(v float64) metrics.Summary {
+		return metrics.Summary{Count: 1, Sum: v, Low: v, High: v, Quantile: func(float64) float64 { return v }, Basic: true}
 	}
 	const ms = float64(time.Millisecond)
 	return []sample{
@@ -241,10 +241,10 @@ func (o *Operator) quorum(a *server.Account) []sample {
 	if a.Mode != "leader" {
 		return all
 	}
-	queues := figures.ByKey[figures.Summary]{}
+	queues := metrics.ByKey[metrics.Summary]{}
 	for _, m := range st.Members {
 		if m.RaftID != st.RaftID {
-			queues[strconv.FormatUint(member.Number(m.ServerID), 10)] = figures.Summary{}
+			queues[strconv.FormatUint(member.Number(m.ServerID), 10)] = metrics.Summary{}
 		}
 	}
 	known, synced := followers(&st)
@@ -273,8 +273,8 @@ func boolean(b bool) int {
 const neverQueues = "Always 0: what a member is to get does not wait in a queue of packets."
 
 // basic is a set of summaries shown with their medians alone.
-func basic(all figures.ByKey[figures.Summary]) figures.ByKey[figures.Summary] {
-	some := make(figures.ByKey[figures.Summary], len(all))
+func basic(all metrics.ByKey[metrics.Summary]) metrics.ByKey[metrics.Summary] {
+	some := make(metrics.ByKey[metrics.Summary], len(all))
 	for key, v := range all {
 		v.Basic = true
 		some[key] = v

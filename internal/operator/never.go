@@ -3,7 +3,7 @@ package operator
 import (
 	"strings"
 
-	"gopherwood/internal/figures"
+	"gopherwood/internal/server/metrics"
 )
 
 // neverCounters, neverSummaries and neverAdvanced are figures of ZooKeeper that are always 0 here, since there is
@@ -51,7 +51,7 @@ func withNever(all []sample) []sample {
 		value any
 		kind  kind
 	}{
-		{neverCounters, int64(0), counter}, {neverSummaries, figures.Summary{Basic: true}, gauge}, {neverAdvanced, figures.Summary{}, gauge},
+		{neverCounters, int64(0), counter}, {neverSummaries, metrics.Summary{Basic: true}, gauge}, {neverAdvanced, metrics.Summary{}, gauge},
 		{unownedCounters, int64(0), counter}, {unownedGauges, int64(0), gauge},
 	} {
 		for name := range strings.FieldsSeq(g.names) {

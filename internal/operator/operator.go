@@ -5,8 +5,8 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"gopherwood/internal/figures"
 	"gopherwood/internal/server"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/replica"
 )
 
@@ -24,7 +24,7 @@ type Operator struct {
 	authFails                      atomic.Int64 // requests with an identity that was not proved
 	snapshotErrors, restoreErrors  atomic.Int64
 	snapshotsLimited, restsLimited atomic.Int64 // asked for too often
-	restoreTimes                   figures.Latency
+	restoreTimes                   metrics.Latency
 }
 
 // New makes the Operator of a server that does not serve yet, and has it answer the server's four-letter words.

@@ -9,8 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
-	"gopherwood/internal/figures"
 	"gopherwood/internal/server"
+	"gopherwood/internal/server/metrics"
 )
 
 // metricsHandler is /metrics: the server's figures, the process's and the runtime's.
@@ -66,13 +66,13 @@ func collectSample(ch chan<- prometheus.Metric, m *sample) {
 	}
 	desc, byKey := prometheus.NewDesc(m.name, m.help, nil, nil), prometheus.NewDesc(m.name, m.help, []string{"key"}, nil)
 	switch v := m.value.(type) {
-	case figures.Summary:
+	case metrics.Summary:
 		ch <- prometheus.MustNewConstSummary(desc, uint64(v.Count), v.Sum, quantilesOf(&v))
-	case figures.ByKey[figures.Summary]:
-		v.Each(func(key string, s figures.Summary) {
+	case metrics.ByKey[metrics.Summary]:
+		v.Each(func(key string, s metrics.Summary) {
 			ch <- prometheus.MustNewConstSummary(byKey, uint64(s.Count), s.Sum, quantilesOf(&s), label(key))
 		})
-	case figures.Keyed:
+	case metrics.Keyed:
 		v.Each(func(key string, value int64) {
 			ch <- prometheus.MustNewConstMetric(byKey, kind, float64(value), label(key))
 		})
@@ -89,7 +89,7 @@ func collectSample(ch chan<- prometheus.Metric, m *sample) {
 func label(key string) string { return strings.ToValidUTF8(key, "\uFFFD") }
 
 // quantilesOf are the quantiles that ZooKeeper shows of a summary, NaN if there was no value.
-func quantilesOf(v *figures.Summary) map[float64]float64 {
+func quantilesOf(v *metrics.Summary) map[float64]float64 {
 	shown := quantiles
 	if v.Basic {
 		shown = quantiles[:1]
@@ -108,7 +108,7 @@ var histogramBounds = []float64{50e-6, 100e-6, 250e-6, 500e-6, 1e-3, 2.5e-3, 5e-
 
 // collectLatencies shows how long operations and the stages of writes take.
 func collectLatencies(ch chan<- prometheus.Metric, a *server.Account) {
-	histogram := func(l *figures.Latency, desc *prometheus.Desc, label string) {
+	histogram := func(l *metrics.Latency, desc *prometheus.Desc, label string) {
 		n, upTo := l.Cumulative(histogramBounds)
 		ch <- prometheus.MustNewConstHistogram(desc, n, l.Sum().Seconds(), upTo, label)
 	}
@@ -120,6 +120,6 @@ func collectLatencies(ch chan<- prometheus.Metric, a *server.Account) {
 	}
 	stages := prometheus.NewDesc("stage_seconds", "Time that a write of this server's clients spends in a stage; together they are its latency.", []string{"stage"}, nil)
 	for i := range a.Stages {
-		histogram(&a.Stages[i], stages, figures.Stage(i).String())
+		histogram(&a.Stages[i], stages, metrics.Stage(i).String())
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/figures"
 	"gopherwood/internal/member"
+	"gopherwood/internal/server/metrics"
 )
 
 // Rival is an old server of ZooKeeper's that leads again although this ensemble has the say: somebody has started it with its old
@@ -146,10 +146,10 @@ func (o *Operator) Rivals() (all []Rival) {
 }
 
 // keyed says of each server that was asked whether it is a rival.
-func (r *rivals) keyed() figures.Keyed {
+func (r *rivals) keyed() metrics.Keyed {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	all := figures.Keyed{}
+	all := metrics.Keyed{}
 	for id, a := range r.asked {
 		all[strconv.FormatUint(id, 10)] = int64(boolean(a.Mode != ""))
 	}

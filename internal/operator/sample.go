@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/figures"
+	"gopherwood/internal/server/metrics"
 )
 
 // sample is one figure with its name.
@@ -37,11 +37,11 @@ var mntrQuantiles = []struct {
 // AvgMinMaxPercentileCounter), and with a key in front of the name.
 func (m *sample) each(yield func(name string, value any)) {
 	switch v := m.value.(type) {
-	case figures.Keyed:
+	case metrics.Keyed:
 		v.Each(func(key string, value int64) { yield(key+"_"+m.name, value) })
-	case figures.ByKey[figures.Summary]:
-		v.Each(func(key string, s figures.Summary) { eachOf(&s, key+"_"+m.name, yield) })
-	case figures.Summary:
+	case metrics.ByKey[metrics.Summary]:
+		v.Each(func(key string, s metrics.Summary) { eachOf(&s, key+"_"+m.name, yield) })
+	case metrics.Summary:
 		eachOf(&v, m.name, yield)
 	case float64:
 		yield(m.name, decimal(v))
@@ -51,7 +51,7 @@ func (m *sample) each(yield func(name string, value any)) {
 }
 
 // eachOf yields a summary. Its extremes and its sum are whole numbers, rounded so that the mean lies between them.
-func eachOf(v *figures.Summary, name string, yield func(name string, value any)) {
+func eachOf(v *metrics.Summary, name string, yield func(name string, value any)) {
 	yield("avg_"+name, decimal(v.Mean()))
 	yield("min_"+name, int64(v.Low))
 	yield("max_"+name, int64(math.Ceil(v.High)))
@@ -72,7 +72,7 @@ func eachOf(v *figures.Summary, name string, yield func(name string, value any))
 // eachDecimal yields a sample as mntr shows it with ZooKeeper's Prometheus provider: under the names that /metrics has,
 // and every number as a decimal one. all says that it has no other names without that provider.
 func (m *sample) eachDecimal(yield func(name string, value any)) (all bool) {
-	summary := func(key string, v *figures.Summary) {
+	summary := func(key string, v *metrics.Summary) {
 		quantiles := quantilesOf(v)
 		for _, q := range slices.Sorted(maps.Keys(quantiles)) {
 			yield(fmt.Sprintf("%s{%squantile=\"%v\"}", m.name, key, q), decimal(quantiles[q]))
@@ -89,13 +89,13 @@ func (m *sample) eachDecimal(yield func(name string, value any)) (all bool) {
 		yield(m.name, decimal(v))
 	case int64:
 		yield(m.name, decimal(v))
-	case figures.Summary:
+	case metrics.Summary:
 		summary("", &v)
 		return false
-	case figures.ByKey[figures.Summary]:
-		v.Each(func(key string, s figures.Summary) { summary(`key="`+key+`",`, &s) })
+	case metrics.ByKey[metrics.Summary]:
+		v.Each(func(key string, s metrics.Summary) { summary(`key="`+key+`",`, &s) })
 		return false
-	case figures.Keyed:
+	case metrics.Keyed:
 		v.Each(func(key string, value int64) { yield(m.name+`{key="`+key+`"}`, decimal(value)) })
 		return false
 	default:

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/figures"
+	"gopherwood/internal/server/metrics"
 )
 
 func TestSampleEach(t *testing.T) {
-	v := figures.Summary{Count: 3, Sum: 12, Low: 1, High: 7, Basic: true}
+	v := metrics.Summary{Count: 3, Sum: 12, Low: 1, High: 7, Basic: true}
 	var got []string
-	for _, m := range []sample{{name: "n", value: 3}, {name: "k", value: figures.Keyed{"b": 2, "a": 1}}, {name: "s", value: v}} {
+	for _, m := range []sample{{name: "n", value: 3}, {name: "k", value: metrics.Keyed{"b": 2, "a": 1}}, {name: "s", value: v}} {
 		m.each(func(name string, value any) { got = append(got, fmt.Sprintf("%s=%v", name, value)) })
 	}
 	if want := "n=3 a_k=1 b_k=2 avg_s=4.0 min_s=1 max_s=7 cnt_s=3 sum_s=12"; strings.Join(got, " ") != want {

@@ -4,9 +4,9 @@ import (
 	"strconv"
 	"time"
 
-	"gopherwood/internal/figures"
 	"gopherwood/internal/member"
 	"gopherwood/internal/server"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/state/tree"
 )
 
@@ -18,7 +18,7 @@ func (o *Operator) standby(a *server.Account) []sample {
 	}
 	followers, source, may := o.srv.Standby()
 	all := []sample{
-		{"migration_state", figures.Keyed{state: 1}, gauge, "1 for the state of the move from ZooKeeper: following, elected, leading or returned."},
+		{"migration_state", metrics.Keyed{state: 1}, gauge, "1 for the state of the move from ZooKeeper: following, elected, leading or returned."},
 		{"standby_allowed", boolean(may), gauge, "1 while ZooKeepers may follow this ensemble, as a standby."},
 	}
 	if !may {
@@ -31,7 +31,7 @@ func (o *Operator) standby(a *server.Account) []sample {
 			old++
 		}
 	}
-	follows, behind, silent := figures.Keyed{}, figures.Keyed{}, figures.Keyed{}
+	follows, behind, silent := metrics.Keyed{}, metrics.Keyed{}, metrics.Keyed{}
 	for i := range followers {
 		f := &followers[i]
 		key, lag := strconv.Itoa(int(f.Number)), between(f.Zxid, a.Zxid)

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"gopherwood/internal/figures"
 	"gopherwood/internal/server"
+	"gopherwood/internal/server/metrics"
 )
 
 // The commands that tell of the server, its clients and their sessions.
@@ -78,7 +78,7 @@ func (o *Operator) putSrvr(c *call) {
 }
 
 // bufferStats is what ZooKeeper calls a BufferStats.
-func bufferStats(z *figures.Sizes) *object {
+func bufferStats(z *metrics.Sizes) *object {
 	last, low, high := z.Get()
 	o := &object{}
 	o.put("last_buffer_size", last)
@@ -191,7 +191,7 @@ func (o *Operator) setTraceMask(c *call) {
 // times is the latency of all requests, in ms: the shortest rounded down and the longest up, so that the mean lies
 // between them.
 func times(a *server.Account) (minMs int64, avgMs float64, maxMs int64) {
-	var all figures.Latency
+	var all metrics.Latency
 	all.Merge(a.Reads)
 	all.Merge(a.Writes)
 	v := all.Summary()

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gopherwood/internal/figures"
+	"gopherwood/internal/server/metrics"
 )
 
 // putTop is the command top: requests per second, faded over about a minute and a half.
@@ -18,8 +18,8 @@ func (o *Operator) putTop(c *call) {
 	n := topShown
 	if q := c.request.URL.Query(); q.Has("n") {
 		v, err := strconv.Atoi(q.Get("n"))
-		if err != nil || v < 1 || v > figures.MaxTalkers {
-			c.fail(http.StatusBadRequest, "n must be a number from 1 to "+strconv.Itoa(figures.MaxTalkers)+", got "+short(q.Get("n")))
+		if err != nil || v < 1 || v > metrics.MaxTalkers {
+			c.fail(http.StatusBadRequest, "n must be a number from 1 to "+strconv.Itoa(metrics.MaxTalkers)+", got "+short(q.Get("n")))
 			return
 		}
 		n = v
@@ -30,7 +30,7 @@ func (o *Operator) putTop(c *call) {
 	c.put("requests_per_second", top.RequestsPerSecond)
 	for _, list := range []struct {
 		name, key string
-		talkers   []figures.Talker
+		talkers   []metrics.Talker
 	}{{"clients", "client", top.Clients}, {"path_prefixes", "path", top.Prefixes}, {"operations", "operation", top.Operations}, {"combinations", "", top.Combinations}} {
 		shown := []*object{}
 		for _, t := range list.talkers {

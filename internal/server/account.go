@@ -3,8 +3,8 @@ package server
 import (
 	"time"
 
-	"gopherwood/internal/figures"
 	"gopherwood/internal/member"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/watch"
@@ -33,20 +33,20 @@ type Account struct {
 	Outstanding int64 // writes and syncs that are not answered yet
 	Watches     watch.Counts
 	DropChance  float64         // share of new connections that are dropped at random
-	Deficit     figures.Summary // tokens that were gone from the bucket when a connection took some
+	Deficit     metrics.Summary // tokens that were gone from the bucket when a connection took some
 
 	Stats         *Stats
 	SlowRequests  int64
-	Reads, Writes *figures.Latency
+	Reads, Writes *metrics.Latency
 	Operations    []Operation
-	Stages        *[figures.StageCount]figures.Latency // of writes; nil if they are not observed
+	Stages        *[metrics.StageCount]metrics.Latency // of writes; nil if they are not observed
 }
 
 // Operation is the figures of one kind of request.
 type Operation struct {
 	Name    string
 	Count   int64
-	Latency *figures.Latency // nil if it is not observed
+	Latency *metrics.Latency // nil if it is not observed
 }
 
 // Account may take as long as a batch of the log, and as an answer of the replica.
@@ -120,10 +120,10 @@ func (s *Server) Replica() Replicator {
 func (s *Server) Config() Config { return s.cfg }
 
 // Talkers says who asks for what; nil if nobody counts it.
-func (s *Server) Talkers() *figures.Talkers { return s.top }
+func (s *Server) Talkers() *metrics.Talkers { return s.top }
 
 // SlowRequests are the last requests that took long, the newest first.
-func (s *Server) SlowRequests() []figures.LoggedRequest { return s.slow.Recent() }
+func (s *Server) SlowRequests() []metrics.LoggedRequest { return s.slow.Recent() }
 
 // Age is the time since the server was made, as the top talkers count it.
 func (s *Server) Age() time.Duration { return time.Duration(s.now()) }

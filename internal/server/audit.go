@@ -3,7 +3,7 @@ package server
 import (
 	"strings"
 
-	"gopherwood/internal/audit"
+	"gopherwood/internal/server/audit"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"

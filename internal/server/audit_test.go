@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/audit"
+	"gopherwood/internal/server/audit"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"gopherwood/internal/figures"
 	"gopherwood/internal/planted"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -39,8 +39,8 @@ type run struct {
 	left     int // reads until the lock is let go
 	received int
 	reads    int
-	size     figures.Span // bytes of the replies to reads
-	seen     figures.NamespaceSpan
+	size     metrics.Span // bytes of the replies to reads
+	seen     metrics.NamespaceSpan
 	enc      *encoder
 	ops      opCounts
 

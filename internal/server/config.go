@@ -7,9 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"gopherwood/internal/audit"
 	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
+	"gopherwood/internal/server/audit"
 	"gopherwood/internal/standby"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/watch"

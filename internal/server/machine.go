@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"gopherwood/internal/figures"
 	"gopherwood/internal/planted"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/watch"
 	"gopherwood/replica"
@@ -41,9 +41,9 @@ type loopState struct {
 
 	// of this batch, added to the counters at its end
 	sent, answered, writes, eventBytes, applied int64
-	proposal                                    figures.Span // bytes of commands
-	reply                                       figures.Span // bytes of replies to writes
-	written                                     figures.NamespaceSpan
+	proposal                                    metrics.Span // bytes of commands
+	reply                                       metrics.Span // bytes of replies to writes
+	written                                     metrics.NamespaceSpan
 }
 
 // touch notes that c has something to be sent at the end of the batch.
@@ -167,7 +167,7 @@ func (f *flush) send() {
 // observeFlush measures how long it took until n connections had been sent what they have.
 func (s *Server) observeFlush(n int, endNs int64) {
 	if endNs != 0 && n > 0 {
-		s.observed.stages[figures.StageReply].Add(int64(n), time.Duration(s.now()-endNs))
+		s.observed.stages[metrics.StageReply].Add(int64(n), time.Duration(s.now()-endNs))
 	}
 }
 

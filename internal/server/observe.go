@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"time"
 
-	"gopherwood/internal/figures"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
@@ -12,8 +12,8 @@ import (
 // observing is what a server measures beyond ZooKeeper's counters. on is constant; without it nothing is measured.
 type observing struct {
 	on     bool
-	stages [figures.StageCount]figures.Latency
-	ops    [opSlots]*figures.Latency // by slotOf; nil for what is no operation
+	stages [metrics.StageCount]metrics.Latency
+	ops    [opSlots]*metrics.Latency // by slotOf; nil for what is no operation
 	timer  interface {
 		Times(index uint64) replica.Times
 	}
@@ -25,17 +25,17 @@ func (o *observing) start(on bool) {
 	}
 	for slot := range opTable {
 		if opTable[slot].metric != "" {
-			o.ops[slot] = new(figures.Latency)
+			o.ops[slot] = new(metrics.Latency)
 		}
 	}
 }
 
 // latencies is how long reads and writes take, as of now.
-func (s *Server) latencies() (reads, writes *figures.Latency) {
+func (s *Server) latencies() (reads, writes *metrics.Latency) {
 	if !s.observed.on {
 		return &s.stats.reads, &s.stats.writes
 	}
-	reads, writes = new(figures.Latency), new(figures.Latency)
+	reads, writes = new(metrics.Latency), new(metrics.Latency)
 	for slot, l := range s.observed.ops {
 		switch {
 		case l == nil:
@@ -61,7 +61,7 @@ func (o *observing) reset() {
 
 // Taken implements replica.Observer.
 func (s *Server) Taken(count int, wait time.Duration) {
-	s.observed.stages[figures.StageQueue].Add(int64(count), wait)
+	s.observed.stages[metrics.StageQueue].Add(int64(count), wait)
 }
 
 // Synced implements replica.Observer.
@@ -76,7 +76,7 @@ type entryStages struct {
 	asked  bool // measureEntry was called
 	known  bool // times is of index
 	writes int64
-	times  figures.StageTimes
+	times  metrics.StageTimes
 }
 
 // nextEntry is called for each command; it hands in what the entry before it was.
@@ -100,7 +100,7 @@ func (s *Server) settleEntry() {
 		s.measureWay(e.index, &s.loop.way)
 	}
 	if e.writes > 0 && e.known {
-		for i := figures.StageForward; i <= figures.StageCommit; i++ {
+		for i := metrics.StageForward; i <= metrics.StageCommit; i++ {
 			s.observed.stages[i].Add(e.writes, e.times[i])
 		}
 	}
@@ -112,7 +112,7 @@ func (s *Server) observeWrite(r *request, total time.Duration) {
 	e := &s.loop.entry
 	if !e.asked {
 		e.asked = true
-		e.times = figures.StageTimes{}
+		e.times = metrics.StageTimes{}
 		if s.observed.timer != nil {
 			s.measureEntry(e)
 		}
@@ -135,7 +135,7 @@ func (s *Server) observeWrite(r *request, total time.Duration) {
 		known += d
 	}
 	if e.known { // what is left was before the loop took it
-		entry.Stages[figures.StageQueue] = max(0, total-known)
+		entry.Stages[metrics.StageQueue] = max(0, total-known)
 	}
 	s.slow.Add(entry)
 }
@@ -148,13 +148,13 @@ func (s *Server) measureEntry(e *entryStages) {
 	}
 	e.known = true
 	began := s.start.Add(time.Duration(s.loop.nowNs)) // of the batch, but for its first command: one look at the clock less
-	e.times[figures.StageForward] = t.Logged.Sub(t.Taken)
+	e.times[metrics.StageForward] = t.Logged.Sub(t.Taken)
 	if t.Synced.IsZero() || t.Synced.After(began) {
-		e.times[figures.StageCommit] = max(0, began.Sub(t.Logged)) // by the disks of others
+		e.times[metrics.StageCommit] = max(0, began.Sub(t.Logged)) // by the disks of others
 		return
 	}
-	e.times[figures.StageSync] = t.Synced.Sub(t.Logged)
-	e.times[figures.StageCommit] = max(0, began.Sub(t.Synced))
+	e.times[metrics.StageSync] = t.Synced.Sub(t.Logged)
+	e.times[metrics.StageCommit] = max(0, began.Sub(t.Synced))
 }
 
 // observeBatch is called at the end of a batch, when the lock was let go.
@@ -163,7 +163,7 @@ func (s *Server) observeBatch(writes int64) (endNs int64) {
 	endNs = s.now()
 	s.measureBatch(writes, endNs)
 	if writes > 0 {
-		s.observed.stages[figures.StageApply].Add(writes, time.Duration(endNs-s.loop.nowNs))
+		s.observed.stages[metrics.StageApply].Add(writes, time.Duration(endNs-s.loop.nowNs))
 	}
 	return endNs
 }
@@ -242,8 +242,8 @@ func (c *conn) observeQueued(r *request, lat time.Duration) {
 }
 
 // slow is what the log of slow requests says of one, but for its path.
-func (c *conn) slow(op zk.OpCode, xid int32, total time.Duration) figures.SlowRequest {
-	return figures.SlowRequest{Client: c, Session: c.session, Op: opTable[slotOf(op)].metric, Xid: xid, Total: total}
+func (c *conn) slow(op zk.OpCode, xid int32, total time.Duration) metrics.SlowRequest {
+	return metrics.SlowRequest{Client: c, Session: c.session, Op: opTable[slotOf(op)].metric, Xid: xid, Total: total}
 }
 
 // sample looks at a request for the top talkers, if it is its turn.
@@ -257,7 +257,7 @@ func (c *conn) sample(op zk.OpCode, body []byte) {
 	c.untilSample = c.passed
 	info := &opTable[slotOf(op)]
 	path, _ := requestPath(op, body)
-	t.Look(&figures.Request{Client: c.remote.Addr(), Op: info.metric, Path: path, Bytes: len(body), Write: info.class == classWrite}, c.srv.now(), weight)
+	t.Look(&metrics.Request{Client: c.remote.Addr(), Op: info.metric, Path: path, Bytes: len(body), Write: info.class == classWrite}, c.srv.now(), weight)
 }
 
 // requestPath is the path that a request's record starts with; that of a multi is its first member's.

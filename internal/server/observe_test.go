@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/figures"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -66,7 +66,7 @@ func TestSlowLog(t *testing.T) {
 		t.Error("the data is in the log")
 	}
 	for i, name := range []string{"forward", "sync", "commit"} {
-		if n := s.observed.stages[int(figures.StageForward)+i].Count(); n != 1 {
+		if n := s.observed.stages[int(metrics.StageForward)+i].Count(); n != 1 {
 			t.Errorf("%s was counted %d times", name, n)
 		}
 	}
@@ -97,7 +97,7 @@ func TestUnobserved(t *testing.T) {
 	s := e.members[0].server
 	s.Housekeep(0)
 	a := s.Account()
-	if log.Len() > 0 || a.Stages != nil || s.observed.stages[figures.StageApply].Count() > 0 {
+	if log.Len() > 0 || a.Stages != nil || s.observed.stages[metrics.StageApply].Count() > 0 {
 		t.Errorf("%s\n%+v", log, a)
 	}
 	if a.Reads.Count() != 1 || !slices.Contains(a.Operations, Operation{Name: "get_data", Count: 1}) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"gopherwood/internal/figures"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/state/tree"
 )
 
@@ -71,13 +71,13 @@ func namespaceOf(path string) string {
 // QuotaFigures are the quotas' figures by namespace: nested quotas are added up, as in ZooKeeper, and a limit is the
 // hard one if there is one; -1 each that allows any number.
 type QuotaFigures struct {
-	CountLimits, ByteLimits figures.Keyed
-	Counts, Bytes           figures.Keyed
-	Refused                 figures.Keyed // writes of this server's clients
+	CountLimits, ByteLimits metrics.Keyed
+	Counts, Bytes           metrics.Keyed
+	Refused                 metrics.Keyed // writes of this server's clients
 }
 
 func (s *Server) quotaFigures() QuotaFigures {
-	f := QuotaFigures{CountLimits: figures.Keyed{}, ByteLimits: figures.Keyed{}, Counts: figures.Keyed{}, Bytes: figures.Keyed{}, Refused: s.quotaRefused.counts()}
+	f := QuotaFigures{CountLimits: metrics.Keyed{}, ByteLimits: metrics.Keyed{}, Counts: metrics.Keyed{}, Bytes: metrics.Keyed{}, Refused: s.quotaRefused.counts()}
 	s.treeMu.RLock()
 	defer s.treeMu.RUnlock()
 	s.tree.Quotas(func(q tree.Quota) bool {

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/audit"
-	"gopherwood/internal/figures"
 	"gopherwood/internal/member"
+	"gopherwood/internal/server/audit"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/sock"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
@@ -65,8 +65,8 @@ type Server struct {
 	words      map[string]func() []byte // see AnswerWords
 	rep        Replicator
 	auditUser  string // who the server is in its audit log
-	slow       *figures.SlowLog
-	top        *figures.Talkers // nil: off
+	slow       *metrics.SlowLog
+	top        *metrics.Talkers // nil: off
 
 	// guarded by treeMu: written by the loop between BeginBatch and EndBatch
 	treeMu sync.RWMutex
@@ -125,10 +125,10 @@ func New(cfg Config) (*Server, error) {
 	s.turns.limit, s.openings.limit, s.long.limit = cfg.Throttle.MaxRequests, maxOpenings, 1
 	s.loop.clock = s.now
 	s.observed.start(!cfg.Unobserved)
-	s.slow = figures.NewSlowLog(0)
+	s.slow = metrics.NewSlowLog(0)
 	if !cfg.Unobserved {
-		s.slow = figures.NewSlowLog(cfg.SlowRequest)
-		s.top = figures.NewTalkers(cfg.TopDepth, 0)
+		s.slow = metrics.NewSlowLog(cfg.SlowRequest)
+		s.top = metrics.NewTalkers(cfg.TopDepth, 0)
 	}
 	s.configured = make(member.Lines)
 	for i := range cfg.Members {

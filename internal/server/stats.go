@@ -3,7 +3,7 @@ package server
 import (
 	"sync/atomic"
 
-	"gopherwood/internal/figures"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/zk"
 )
 
@@ -25,7 +25,7 @@ type Stats struct {
 
 	ThrottledOps  atomic.Int64 // requests that waited too long for their turn
 	LargeRejected atomic.Int64
-	Throttled     figures.Latency // how long requests waited for their turn
+	Throttled     metrics.Latency // how long requests waited for their turn
 
 	EnsembleOK, EnsembleFail, EnsembleSkip atomic.Int64 // clients that named this ensemble, another, or none
 
@@ -41,26 +41,26 @@ type Stats struct {
 	Followed   atomic.Int64                                         // and while it followed
 	Voted      atomic.Int64                                         // and had a vote
 	Looked     atomic.Int64                                         // times that it looked for a leader
-	Elections  figures.Latency                                      // times without a leader, of a server with a vote
-	Snapshots  figures.Latency                                      // times to write a snapshot
-	Syncs      figures.Latency                                      // times to write and sync a batch of the log
+	Elections  metrics.Latency                                      // times without a leader, of a server with a vote
+	Snapshots  metrics.Latency                                      // times to write a snapshot
+	Syncs      metrics.Latency                                      // times to write and sync a batch of the log
 	EventBytes atomic.Int64                                         // of watch events
-	Fired      [int(zk.EventNodeChildrenChanged) + 1]figures.Spread // connections told, by event type
+	Fired      [int(zk.EventNodeChildrenChanged) + 1]metrics.Spread // connections told, by event type
 
 	Way           Way             // of the ensemble's commands
 	Followers     Followers       // of this server when it leads
-	Away          figures.Latency // times in which it took no requests for want of a leader, or to catch up with one
-	LeaderAway    figures.Latency // of them those after which it led
-	FollowerSyncs figures.Latency // times to catch up with a leader, with a vote
-	ObserverSyncs figures.Latency // and without
+	Away          metrics.Latency // times in which it took no requests for want of a leader, or to catch up with one
+	LeaderAway    metrics.Latency // of them those after which it led
+	FollowerSyncs metrics.Latency // times to catch up with a leader, with a vote
+	ObserverSyncs metrics.Latency // and without
 
-	Read, Written figures.Namespaces // bytes
+	Read, Written metrics.Namespaces // bytes
 
-	Replies   figures.Sizes // of single replies
-	Proposals figures.Sizes // of the commands that this server has applied
+	Replies   metrics.Sizes // of single replies
+	Proposals metrics.Sizes // of the commands that this server has applied
 
-	reads  figures.Latency // of a server that does not observe its operations one by one; see Server.latencies
-	writes figures.Latency
+	reads  metrics.Latency // of a server that does not observe its operations one by one; see Server.latencies
+	writes metrics.Latency
 
 	ops [opSlots]atomic.Int64
 }

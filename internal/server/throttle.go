@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/figures"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -86,7 +86,7 @@ type tokens struct {
 	filledMs int64
 	frozenMs int64
 	drop     float64
-	deficit  figures.Spread
+	deficit  metrics.Spread
 }
 
 func newTokens(cfg Throttle, local bool) *tokens {

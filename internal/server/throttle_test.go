@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/figures"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -252,8 +252,8 @@ func TestQuotasOfAServer(t *testing.T) {
 	}
 	free.create("/app/b", "", zk.ModePersistent)
 	e.quiet()
-	want := QuotaFigures{CountLimits: figures.Keyed{"app": 2}, ByteLimits: figures.Keyed{"app": -1}, Counts: figures.Keyed{"app": 3}, Bytes: figures.Keyed{"app": 5},
-		Refused: figures.Keyed{"app": 1}}
+	want := QuotaFigures{CountLimits: metrics.Keyed{"app": 2}, ByteLimits: metrics.Keyed{"app": -1}, Counts: metrics.Keyed{"app": 3}, Bytes: metrics.Keyed{"app": 5},
+		Refused: metrics.Keyed{"app": 1}}
 	if got := e.members[0].server.Account().Quotas; !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, not %+v", got, want)
 	}

@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/figures"
 	"gopherwood/internal/member"
+	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
@@ -17,14 +17,14 @@ import (
 // Way is how long commands take from the leader's stamp, by the leader's clock in whole ms, to each stage on this
 // server, and from there on. Commands from before the server had caught up are left out.
 type Way struct {
-	Received  figures.Latency // into this server's log; not as the leader
-	Synced    figures.Latency // onto this server's disk
-	Quorum    figures.Latency // as the leader: until they are committed
-	Committed figures.Latency // until this server knows that they are committed; not as the leader
-	Applied   figures.Latency // until this server applies them
+	Received  metrics.Latency // into this server's log; not as the leader
+	Synced    metrics.Latency // onto this server's disk
+	Quorum    metrics.Latency // as the leader: until they are committed
+	Committed metrics.Latency // until this server knows that they are committed; not as the leader
+	Applied   metrics.Latency // until this server applies them
 
-	Own, Others figures.Latency // from there to the end of their batch: of this server's clients, and of others
-	Batches     figures.Latency // likewise, once for each batch
+	Own, Others metrics.Latency // from there to the end of their batch: of this server's clients, and of others
+	Batches     metrics.Latency // likewise, once for each batch
 }
 
 // entryWay is what the loop goroutine knows of the entry that it applies.
@@ -41,7 +41,7 @@ func (s *Server) measureWay(index uint64, e *entryWay) {
 	}
 	w, began := &s.stats.Way, s.loop.began
 	sinceStamp := func(t time.Time) time.Duration { return ms(t.UnixMilli() - e.stampMs) }
-	add := func(l *figures.Latency, d time.Duration) {
+	add := func(l *metrics.Latency, d time.Duration) {
 		if d >= 0 { // clocks differ
 			l.Add(n, d)
 		}
@@ -147,7 +147,7 @@ func (s *Server) countWritten(cmd *tree.Command, res *tree.Result) {
 
 // countLooked counts what a read has seen that is not one of a burst (DataTree.updateReadStat).
 func (c *conn) countLooked(path []byte) {
-	var one figures.NamespaceSpan
+	var one metrics.NamespaceSpan
 	one.Add(&c.srv.stats.Read, path, c.looked)
 	one.Flush(&c.srv.stats.Read)
 	c.looked = 0
@@ -159,11 +159,11 @@ const statBytes = 6*8 + 5*4
 // Followers is how the other members follow this server when it leads.
 type Followers struct {
 	Diffs, Snaps atomic.Int64   // times that one began to follow: from the log, or with a snapshot
-	Sending      figures.Spread // snapshots under way when one began to be sent
+	Sending      metrics.Spread // snapshots under way when one began to be sent
 
 	mu sync.Mutex
 	// guarded by mu, by the member's number
-	acks  map[uint16]*figures.Latency
+	acks  map[uint16]*metrics.Latency
 	since map[uint16]time.Time
 }
 
@@ -175,10 +175,10 @@ func (f *Followers) Since(server uint16) time.Time {
 }
 
 // Acks is how long it takes until a member has an entry on its disk, by the member's number.
-func (f *Followers) Acks() figures.ByKey[figures.Summary] {
+func (f *Followers) Acks() metrics.ByKey[metrics.Summary] {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	all := figures.ByKey[figures.Summary]{}
+	all := metrics.ByKey[metrics.Summary]{}
 	for id, l := range f.acks {
 		all[strconv.FormatUint(member.Number(id), 10)] = l.Summary()
 	}
@@ -210,10 +210,10 @@ func (s *Server) Acked(server uint16, d time.Duration) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.acks == nil {
-		f.acks = make(map[uint16]*figures.Latency)
+		f.acks = make(map[uint16]*metrics.Latency)
 	}
 	if f.acks[server] == nil {
-		f.acks[server] = new(figures.Latency)
+		f.acks[server] = new(metrics.Latency)
 	}
 	f.acks[server].Add(1, d)
 }

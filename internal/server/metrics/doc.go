@@ -1,4 +1,4 @@
-// Package figures counts and measures: latencies, sizes, who asks for what most, which requests were slow.
+// Package metrics counts and measures: latencies, sizes, who asks for what most, which requests were slow.
 //
 //	Latency           a histogram of durations, in fixed memory
 //	Sizes, Spread     last and extremes; extremes, sum and quantiles
@@ -9,4 +9,4 @@
 //	SlowLog           requests that took long, for the log
 //
 // Whoever measures adds without waiting for anybody; any goroutine reads. The package knows no server.
-package figures
+package metrics

@@ -1,4 +1,4 @@
-package figures
+package metrics
 
 const (
 	// topKept is how many keys each list of the top talkers keeps.
