@@ -21,7 +21,7 @@ import (
 const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
 0 ground    internal/waiter  internal/sasl  internal/server/audit  internal/server/metrics  internal/planted  internal/textfile
-1 core      internal/sasl/krb5  internal/login  internal/lease  internal/names  internal/turns
+1 core      internal/sasl/krb5  internal/migration/quorumauth  internal/lease  internal/names  internal/turns
 1 core      internal/state/tree  internal/state/watch  internal/engine/membership
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/crew  internal/ark/unixmode
 1 core      internal/ark/placement  internal/ark/fleet  internal/ark/chain  internal/ark/names  internal/ark/buffer
@@ -29,11 +29,11 @@ const lattice = `
 4 drivers   internal/ark/chart  internal/ark/fsck
 5 services  ark  internal/ark/store  internal/ark/masters  internal/ark/storage  internal/ark/server
 5 services  internal/ark/transfer  internal/ark/admin
-2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/zkdata
-3 node      internal/engine/node  internal/state/leadership  internal/zab
-4 drivers   replica  client  internal/follow  internal/standby
+2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/migration/zkdata
+3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
+4 drivers   replica  client  internal/migration/follow  internal/migration/standby
 5 services  internal/server  internal/operator  internal/doctor  internal/zoocfg  internal/bench
-5 services  replica/admin  internal/migrate  internal/recovery  internal/image  client/recipe  internal/directory  internal/directory/feeds  internal/directory/dnsd  internal/directory/locks  internal/console
+5 services  replica/admin  internal/migration/migrate  internal/recovery  internal/image  client/recipe  internal/directory  internal/directory/feeds  internal/directory/dnsd  internal/directory/locks  internal/console
 6 programs  examples/kv
 1 core      examples/fsmaster/core
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
@@ -55,14 +55,14 @@ may internal/ark/server  internal/ark/masters  internal/ark/storage
 may internal/ark/admin  ark  internal/ark/masters  internal/ark/server  internal/ark/storage  replica/admin
 may internal/ark/transfer  ark
 may internal/sasl  internal/textfile
-may internal/zkdata  internal/wire
-may internal/migrate  internal/zoocfg
+may internal/migration/zkdata  internal/wire
+may internal/migration/migrate  internal/zoocfg
 may internal/image  internal/zoocfg
 may internal/directory/feeds  internal/directory
 may internal/directory/dnsd  internal/directory
 may internal/directory/locks  internal/directory
 may internal/recovery  replica/admin
-may internal/operator  internal/migrate  internal/server  replica/admin
+may internal/operator  internal/migration/migrate  internal/server  replica/admin
 may internal/doctor  internal/operator  replica/admin
 may internal/console  internal/directory  internal/directory/locks  internal/doctor  internal/operator  internal/server  replica/admin
 may internal/sim/ops  internal/sim/bubble
@@ -83,7 +83,7 @@ may e2e  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/in
 
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
-var pure = []string{"internal/state/tree", "internal/state/watch", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/zab", "internal/lease", "internal/names", "internal/turns",
+var pure = []string{"internal/state/tree", "internal/state/watch", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/names", "internal/turns",
 	"internal/ark/placement", "internal/ark/fleet", "internal/ark/chain", "internal/ark/names", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.

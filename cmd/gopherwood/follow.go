@@ -11,12 +11,12 @@ import (
 
 	"gopherwood/internal/certs"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/follow"
-	"gopherwood/internal/login"
 	hosts "gopherwood/internal/member" // member is a type here
-	"gopherwood/internal/migrate"
+	"gopherwood/internal/migration/follow"
+	"gopherwood/internal/migration/migrate"
+	"gopherwood/internal/migration/quorumauth"
+	"gopherwood/internal/migration/standby"
 	"gopherwood/internal/sasl"
-	"gopherwood/internal/standby"
 )
 
 // followed says whom serve follows; nil: nobody.
@@ -128,7 +128,7 @@ func (d *door) dial(addr string) (net.Conn, error) {
 }
 
 func (d *door) prove(nc net.Conn) error {
-	return login.Prove(nc, d.login.Option("username"), d.login.Option("password"), followTimeout)
+	return quorumauth.Prove(nc, d.login.Option("username"), d.login.Option("password"), followTimeout)
 }
 
 // standby is the same for ZooKeepers that follow.

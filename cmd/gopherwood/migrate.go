@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	numbers "gopherwood/internal/member"
-	"gopherwood/internal/migrate"
+	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/recovery"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"

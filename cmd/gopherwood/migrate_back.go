@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/migrate"
+	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/server"
 	"gopherwood/internal/vfs"
 )

@@ -14,7 +14,7 @@ import (
 
 	"gopherwood/client"
 	hosts "gopherwood/internal/member" // member is a type here
-	"gopherwood/internal/migrate"
+	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/server"
 	"gopherwood/internal/zoocfg"
 )

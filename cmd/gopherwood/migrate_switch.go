@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	hosts "gopherwood/internal/member" // member is a type here
-	"gopherwood/internal/migrate"
+	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/operator"
 )
 

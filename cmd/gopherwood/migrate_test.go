@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/migrate"
+	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"

@@ -13,10 +13,10 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/migration/zkdata"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
-	"gopherwood/internal/zab"
-	"gopherwood/internal/zkdata"
 	"gopherwood/zk"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/migrate"
+	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica/admin"

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/migration/zkdata"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
-	"gopherwood/internal/zab"
-	"gopherwood/internal/zkdata"
 	"gopherwood/zk"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"time"
 
-	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
+	"gopherwood/internal/migration/follow"
+	"gopherwood/internal/migration/standby"
 	"gopherwood/internal/server/audit"
-	"gopherwood/internal/standby"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"

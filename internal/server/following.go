@@ -6,8 +6,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
+	"gopherwood/internal/migration/follow"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"

@@ -5,10 +5,10 @@ import (
 	"net"
 	"time"
 
-	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
+	"gopherwood/internal/migration/follow"
+	"gopherwood/internal/migration/standby"
 	"gopherwood/internal/planted"
-	"gopherwood/internal/standby"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"

@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"gopherwood/internal/standby"
+	"gopherwood/internal/migration/standby"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
 	"gopherwood/internal/wire"

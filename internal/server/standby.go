@@ -6,9 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
-	"gopherwood/internal/standby"
+	"gopherwood/internal/migration/follow"
+	"gopherwood/internal/migration/standby"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 )

@@ -6,8 +6,8 @@ import (
 	"io"
 	"time"
 
-	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
+	"gopherwood/internal/migration/follow"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )

@@ -8,10 +8,10 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/migration/zkdata"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
-	"gopherwood/internal/zab"
-	"gopherwood/internal/zkdata"
 	"gopherwood/zk"
 )
 

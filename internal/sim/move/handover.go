@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"slices"
 
-	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
+	"gopherwood/internal/migration/follow"
+	"gopherwood/internal/migration/zab"
 	"gopherwood/internal/state/tree"
-	"gopherwood/internal/zab"
 	"gopherwood/zk"
 )
 

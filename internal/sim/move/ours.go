@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"time"
 
-	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
+	"gopherwood/internal/migration/follow"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"

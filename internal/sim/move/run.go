@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/follow"
 	"gopherwood/internal/member"
+	"gopherwood/internal/migration/follow"
 	"gopherwood/internal/state/tree"
 )
 

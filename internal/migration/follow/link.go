@@ -1,0 +1,283 @@
+package follow
+
+import (
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/migration/zkdata"
+	"gopherwood/internal/state/tree"
+	"gopherwood/zk"
+)
+
+// link is one connection to ZooKeeper's leader.
+type link struct {
+	f     *Follower
+	e     Ensemble
+	nc    net.Conn
+	term  uint64 // in which this server leads
+	line  member.Line
+	lines member.Lines // of ZooKeeper's servers, as far as they are known
+	bell  *Bell        // of the sender
+
+	switching *Bell // of a switch
+
+	// owned by the reader
+	learner *zab.Learner
+	joined  bool     // it is the leader
+	loading *loading // a whole state that comes; nil: the tree goes on from where it is
+	dec     zkdata.TxnDecoder
+	txn     tree.Txn
+
+	early    [][]byte      // transactions of a leader that may not have a majority yet, and so may never be committed
+	exact    bool          // it has
+	follows  bool          // the state is complete, and what comes is new
+	patience time.Duration // how long nothing may come
+	pingedAt time.Time     // when the last ping came
+
+	log  work // what goes into the log
+	asks asks // owned by the sender, but for what it says
+
+	mu sync.Mutex
+	// guarded by mu
+	out     []byte
+	zxid    int64     // of the last transaction that has come
+	cameAt  time.Time // when it came
+	failed  error
+	closed  bool
+	endedAt time.Time // once it is closed
+	byThem  bool      // and not by this side
+}
+
+func newLink(f *Follower, nc net.Conn, term uint64, s stand, line member.Line, lines member.Lines) *link {
+	l := &link{f: f, e: f.e, nc: nc, term: term, line: line, lines: lines, bell: NewBell(), switching: NewBell(), patience: joinTimeout, log: work{todo: NewBell(), room: NewBell()}}
+	l.learner = zab.Join(zab.Options{SID: int64(Number(f.o.Number, lines)), Zxid: s.zxid, Epoch: s.follows.Epoch}, l)
+	return l
+}
+
+// Number is the number under which one of our servers goes at ZooKeeper: none of theirs, and another for each of
+// ours. Session ids of our clients have it in their top byte, too.
+func Number(ours uint64, theirs member.Lines) uint64 {
+	free := uint64(maxSID)
+	for n := ours % (maxSID / 2); ; free-- {
+		if _, taken := theirs[free]; taken {
+			continue
+		}
+		if n == 0 {
+			return free
+		}
+		n--
+	}
+}
+
+// maxSID is the highest number of a server whose session ids are positive, or at least no TTL.
+const maxSID = 254
+
+// run reads until the link ends.
+func (l *link) run() error {
+	l.e.Go(l.send)
+	l.e.Go(l.propose)
+	err := l.read()
+	l.mu.Lock()
+	l.closed, l.endedAt = true, l.e.Now()
+	failed := l.failed
+	l.byThem = errors.Is(err, io.EOF) // a reset may have thrown away what had come
+	l.mu.Unlock()
+	l.f.unlink(l)
+	l.log.close(l.e)
+	l.e.Ring(l.bell)
+	return errors.Join(failed, err, ignoreClosed(l.nc.Close()))
+}
+
+func ignoreClosed(err error) error {
+	if errors.Is(err, net.ErrClosed) {
+		return nil
+	}
+	return err
+}
+
+func (l *link) read() error {
+	r := zab.NewReader((*patient)(l))
+	for {
+		var p zab.Packet
+		if err := r.Read(&p); err != nil {
+			return err
+		}
+		if term, leads := l.e.Leads(); !leads || term != l.term {
+			return nil
+		}
+		if err := l.learner.Receive(&p); err != nil {
+			return err
+		}
+		if !l.joined {
+			l.joined = true
+			l.f.linked(l)
+		}
+		if l.learner.Loads() {
+			if err := l.load(r, p.Zxid); err != nil {
+				return err
+			}
+			l.learner.Loaded()
+		}
+	}
+}
+
+// patient is what comes over a link, as long as it comes: a machine that has gone says nothing.
+type patient link
+
+// Read implements io.Reader.
+func (l *patient) Read(b []byte) (int, error) {
+	if err := l.nc.SetReadDeadline(l.e.Now().Add(l.patience)); err != nil {
+		return 0, err
+	}
+	return l.nc.Read(b)
+}
+
+// Send implements zab.Host.
+func (l *link) Send(p *zab.Packet) {
+	l.mu.Lock()
+	l.out = p.Append(l.out)
+	l.mu.Unlock()
+	l.e.Ring(l.bell)
+}
+
+// send sends what there is, until the link ends.
+func (l *link) send() {
+	var b []byte
+	for {
+		l.mu.Lock()
+		b, l.out = l.out, b[:0]
+		closed := l.closed
+		l.mu.Unlock()
+		if closed {
+			return
+		}
+		if len(b) > 0 {
+			if _, err := l.nc.Write(b); err != nil {
+				return // what has come is still to be read, and then the reader says what there is to say
+			}
+		}
+		more, wait := l.pass(), idle
+		if len(l.asks.waiting) > 0 {
+			wait = claimPoll
+		}
+		if !more && !l.e.Wait(l.bell, wait) {
+			l.fail(nil)
+			return
+		}
+	}
+}
+
+// backlog is how much waits to be sent.
+func (l *link) backlog() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.out)
+}
+
+// fail ends the link from the sender.
+func (l *link) fail(err error) {
+	l.mu.Lock()
+	if !l.closed {
+		l.failed = err
+	}
+	l.mu.Unlock()
+	_ = l.nc.Close() // the reader says what there is to say
+}
+
+// Txn implements zab.Host.
+func (l *link) Txn(zxid int64, data []byte) error {
+	if err := l.dec.Decode(&l.txn, data); err != nil {
+		return err
+	}
+	l.mu.Lock()
+	l.zxid, l.cameAt = zxid, l.e.Now()
+	l.mu.Unlock()
+	l.f.note(func(a *Account) {
+		a.Zxid, a.HeardAt, a.Txns = zxid, l.e.Now(), a.Txns+1
+		if l.txn.HasDigest {
+			a.Digests++
+		}
+	})
+	if l.loading != nil {
+		return l.loading.apply(&l.txn)
+	}
+	c := &tree.Command{Kind: tree.KindImport, Txn: &l.txn}
+	if !l.exact {
+		l.early = append(l.early, c.Append(nil))
+		return nil
+	}
+	err := l.propagate(c.Append(nil)) // also the one by which this ensemble gets the say
+	if err == nil && l.txn.Type == zk.OpReconfig && l.follows {
+		err = errMembers // who decides is noted when a link begins
+	}
+	return err
+}
+
+// errMembers ends a link so that the next one brings the members.
+var errMembers = errors.New("ZooKeeper's members have changed")
+
+// Exact implements zab.Host: what comes from here on is new.
+func (l *link) Exact(config string) error {
+	l.asks.setOld(config == "") // up to 3.4
+	if lines, _ := member.ParseConfig(config); len(lines) > 0 {
+		for id, line := range lines {
+			if was := l.lines[id]; line.ClientPort == 0 && was.ClientPort != 0 { // it is in the server's own file
+				line.ClientHost, line.ClientPort = was.ClientHost, was.ClientPort
+				lines[id] = line
+			}
+		}
+		l.lines = lines
+	}
+	l.exact = true
+	for _, b := range l.early {
+		if err := l.propagate(b); err != nil {
+			return err
+		}
+	}
+	l.early = nil
+	c := tree.Command{Kind: tree.KindFollow, Term: l.term, Epoch: l.learner.Epoch(), Source: l.lines.String()}
+	state := l.loading
+	l.loading = nil
+	return l.log.add(l.e, 0, func() error {
+		if state != nil {
+			return l.stage(state, &c)
+		}
+		return l.settle(c.Append(nil))
+	})
+}
+
+// Follows implements zab.Host.
+func (l *link) Follows() {
+	l.follows, l.patience = true, silence // until there are pings to go by
+	l.f.note(func(a *Account) { a.Follows, a.Problem, a.HeardAt = true, "", l.e.Now() })
+	l.f.o.Log.Info("following ZooKeeper", "leader", l.line.PeerAddr(), "epoch", l.learner.Epoch())
+	_ = l.log.add(l.e, 0, func() error { // behind what begins the link
+		l.asks.start()
+		l.e.Ring(l.bell)
+		return nil
+	})
+}
+
+// patienceAt is how long nothing may come behind a ping, as with ZooKeeper's own servers: they give up after syncLimit ticks. last is
+// when the ping before came.
+func patienceAt(last, now time.Time, before time.Duration) time.Duration {
+	if last.IsZero() {
+		return before
+	}
+	return min(max(silentPings*now.Sub(last), leastSilence), silence)
+}
+
+// Heard implements zab.Host.
+func (l *link) Heard(proposed int64, add func(session int64, timeoutMs int32)) {
+	now := l.e.Now()
+	l.patience, l.pingedAt = patienceAt(l.pingedAt, now, l.patience), now
+	l.f.note(func(a *Account) { a.HeardAt, a.Proposed = now, proposed })
+	for id, timeoutMs := range l.e.Heard() {
+		add(id, timeoutMs)
+	}
+}

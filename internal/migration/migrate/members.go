@@ -1,0 +1,158 @@
+package migrate
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"gopherwood/client"
+	"gopherwood/internal/member"
+	"gopherwood/internal/migration/follow"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/zk"
+)
+
+// Members asks a live ZooKeeper ensemble which servers it has, and where they listen for each other. servers are where
+// clients reach some of them, as "host:port,host:port".
+//
+// From 3.5 on each of them has that in /zookeeper/config. Up to 3.4 each says it of itself alone, when asked for conf, so
+// there servers have to be all of them.
+func Members(ctx context.Context, servers string) (member.Lines, error) {
+	lines, err := configured(ctx, servers)
+	if err == nil || errors.Is(err, errAlone) || errors.Is(err, follow.ErrUncertain) {
+		return lines, err
+	}
+	lines = make(member.Lines)
+	why := []error{err}
+	silent := 0
+	for addr := range strings.SplitSeq(servers, ",") {
+		addr = strings.TrimSpace(addr)
+		line, err := ownLine(ctx, addr)
+		if err != nil {
+			why, silent = append(why, err), silent+1
+			continue
+		}
+		lines[line.ID] = line
+	}
+	switch {
+	case len(lines) == 0:
+		return nil, errors.Join(why...)
+	case len(lines)+silent == 1:
+		return nil, fmt.Errorf("%s is one of several servers, and those of ZooKeeper 3.4 know only themselves: name all of them", servers)
+	case silent > 0:
+		return lines, fmt.Errorf("%w: %d of those that were named do not say who they are, and the others of ZooKeeper 3.4 know only themselves: start them, or name only those that there are: %w",
+			follow.ErrUncertain, silent, errors.Join(why[1:]...))
+	}
+	return lines, nil
+}
+
+// configured reads /zookeeper/config.
+func configured(ctx context.Context, servers string) (member.Lines, error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	c, err := client.Connect(ctx, servers, client.Options{SessionTimeout: askTimeout})
+	if err != nil {
+		return nil, fmt.Errorf("asking ZooKeeper for its members: %w", err)
+	}
+	defer c.Close()
+	err = c.Sync(ctx, leadership.ConfigPath) // the server may be behind
+	var data []byte
+	if err == nil {
+		data, _, err = c.Get(ctx, leadership.ConfigPath)
+	}
+	if errors.Is(err, zk.ErrNoAuth) {
+		return nil, fmt.Errorf("%s may not be read by everybody; let it be, with setAcl, as ZooKeeper has it at first", leadership.ConfigPath)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("asking ZooKeeper for its members: %w", err)
+	}
+	lines, _ := member.ParseConfig(string(data))
+	if len(lines) == 0 {
+		return nil, errAlone
+	}
+	nameClientPorts(lines, servers)
+	return lines, plain(string(data), lines)
+}
+
+// nameClientPorts adds the ports for clients that the lines of an ordinary zoo.cfg do not have.
+func nameClientPorts(lines member.Lines, servers string) {
+	for addr := range strings.SplitSeq(servers, ",") {
+		host, _, err := net.SplitHostPort(strings.TrimSpace(addr))
+		var found []uint64
+		for id, l := range lines {
+			if err == nil && l.Host == host {
+				found = append(found, id)
+			}
+		}
+		if len(found) != 1 || lines[found[0]].ClientPort != 0 {
+			continue
+		}
+		l := lines[found[0]]
+		l.SetClientAddr(strings.TrimSpace(addr))
+		lines[found[0]] = l
+	}
+}
+
+// plain says whether a majority of the lines decides, and all lines are there.
+func plain(config string, lines member.Lines) error {
+	servers := 0
+	for line := range strings.Lines(config) {
+		switch {
+		case strings.HasPrefix(line, "server."):
+			servers++
+		case strings.HasPrefix(line, "group."), strings.HasPrefix(line, "weight."):
+			return fmt.Errorf("%w: they have groups or weights", follow.ErrUncertain)
+		}
+	}
+	if servers != len(lines) {
+		return fmt.Errorf("%w: %d of %d server lines in %s can't be read, such as those with several addresses", follow.ErrUncertain, servers-len(lines), servers, leadership.ConfigPath)
+	}
+	return nil
+}
+
+// errAlone is a ZooKeeper without a port for others.
+var errAlone = errors.New("this ZooKeeper is alone and has no port for other servers, so that nobody can follow it: " +
+	`restart it as an ensemble of one (in place of clientPort=2181: standaloneEnabled=false and server.1=HOST:2888:3888;2181, and 1 in the file myid), or stop it and use "gopherwood migrate import"`)
+
+// ownLine is what a server of 3.4 says of itself.
+func ownLine(ctx context.Context, addr string) (l member.Line, err error) {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	text, err := client.FourLetterWord(ctx, addr, "conf")
+	if err != nil {
+		return l, fmt.Errorf("asking %s for conf: %w", addr, err)
+	}
+	said := make(map[string]string)
+	for s := bufio.NewScanner(strings.NewReader(text)); s.Scan(); {
+		if key, value, ok := strings.Cut(s.Text(), "="); ok {
+			said[key] = value
+		}
+	}
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return l, fmt.Errorf("%s is not host:port", addr)
+	}
+	if said["serverId"] == "" {
+		return l, fmt.Errorf("%s does not say which server it is: %.80q", addr, text)
+	}
+	if said["quorumPort"] == "" {
+		return l, fmt.Errorf("%s: %w", addr, errAlone)
+	}
+	id, err := strconv.ParseUint(said["serverId"], 10, 64)
+	if err != nil {
+		return l, fmt.Errorf("%s says that it is server %q", addr, said["serverId"])
+	}
+	l = member.Line{ID: id, Observer: said["peerType"] == "1"}
+	l.SetPeerAddr(net.JoinHostPort(host, said["quorumPort"]))
+	l.ElectPort, _ = strconv.Atoi(said["electionPort"]) // missing: nobody needs it
+	l.SetClientAddr(addr)
+	return l, nil
+}
+
+// askTimeout bounds each question to a ZooKeeper that is asked about itself.
+const askTimeout = 5 * time.Second

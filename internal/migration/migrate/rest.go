@@ -1,0 +1,24 @@
+package migrate
+
+import (
+	"io"
+
+	"gopherwood/internal/migration/follow"
+	"gopherwood/internal/migration/zkdata"
+	"gopherwood/internal/state/tree"
+)
+
+// Rest writes what a ZooKeeper's log has from a transaction on, for an ensemble that has followed it up to there
+// (follow.Follower.Finish), and says which is the last.
+func Rest(src *Source, from int64, w io.Writer) (last int64, err error) {
+	var b []byte
+	end, err := zkdata.ReadLogs(src.Files.Logs, from-1, func(x *tree.Txn) error {
+		b = follow.AppendRest(b[:0], x)
+		_, err := w.Write(b)
+		return err
+	})
+	if err == nil {
+		_, err = w.Write(follow.AppendRest(nil, nil))
+	}
+	return end.Zxid, err
+}

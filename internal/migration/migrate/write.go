@@ -1,0 +1,185 @@
+package migrate
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/migration/zkdata"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/vfs"
+	"gopherwood/zk"
+)
+
+// Version is a version of ZooKeeper's, such as 3.9.5.
+type Version struct{ minor, patch int }
+
+// ParseVersion reads "3.9.5" or "3.9", which stands for the last of that line.
+func ParseVersion(s string) (v Version, err error) {
+	parts := strings.Split(s, ".")
+	v.patch = anyPatch
+	ok := (len(parts) == 2 || len(parts) == 3) && parts[0] == "3"
+	if ok {
+		v.minor, err = strconv.Atoi(parts[1])
+		ok = err == nil && v.minor >= 4
+	}
+	if ok && len(parts) == 3 {
+		v.patch, err = strconv.Atoi(parts[2])
+		ok = err == nil && v.patch >= 0
+	}
+	if !ok {
+		return v, fmt.Errorf("%q is no version of ZooKeeper that is known here: give one from 3.4 on, such as 3.9.5", s)
+	}
+	return v, nil
+}
+
+// IsBefore says whether a version is older than another.
+func (v Version) IsBefore(o Version) bool {
+	return v.minor < o.minor || v.minor == o.minor && v.patch < o.patch
+}
+
+// anyPatch is the last release of a line.
+const anyPatch = 1 << 30
+
+// since says whether v is that version or a later one.
+func (v Version) since(minor, patch int) bool {
+	return v.minor > minor || v.minor == minor && v.patch >= patch
+}
+
+// Exported is what Write has written.
+type Exported struct {
+	Zxid  int64    `json:"-"`
+	Dirs  []string `json:"dirs"` // one for each server
+	Nodes int      `json:"nodes"`
+	Notes []string `json:"notes,omitempty"`
+}
+
+// Write writes the directories from which a stock ZooKeeper of a version goes on with t: out itself for a server that is alone,
+// else out/server.N for each member. noDigest leaves out the digest, which a 3.9 with digest.enabled=false can't read.
+func Write(fsys vfs.FS, t *tree.Tree, v Version, out string, noDigest bool) (*Exported, error) {
+	e := export{tree: t, version: v}
+	s := zkdata.Snapshot{Zxid: t.LastZxid(), HasDigest: v.since(6, 0) && !noDigest}
+	if err := e.give(&s.Digest); err != nil {
+		return nil, err
+	}
+	s.State = func(sink zkdata.Sink) error { return t.Foreign(&converter{export: &e, to: sink}) }
+	done := &Exported{Zxid: s.Zxid, Nodes: e.nodes, Notes: e.notes()}
+	servers := serversIn(t)
+	if len(servers) < 2 {
+		done.Dirs = []string{out}
+		return done, zkdata.WriteDir(fsys, out, zkdata.Absent, &s)
+	}
+	for _, id := range servers {
+		dir := filepath.Join(out, fmt.Sprintf("server.%d", id))
+		if err := zkdata.WriteDir(fsys, dir, int64(id), &s); err != nil {
+			return nil, err
+		}
+		done.Dirs = append(done.Dirs, dir)
+		if id > maxServerID {
+			done.Notes = append(done.Notes, fmt.Sprintf("server %d: ZooKeeper's numbers end at %d; write another one into its myid and zoo.cfg", id, maxServerID))
+		}
+	}
+	return done, nil
+}
+
+// serversIn are the numbers of the servers in /zookeeper/config.
+func serversIn(t *tree.Tree) (ids []uint64) {
+	data, _, _ := t.Get(configPath, anybody)
+	lines, _ := member.ParseConfig(string(data))
+	for id := range lines {
+		ids = append(ids, id)
+	}
+	slices.Sort(ids)
+	return ids
+}
+
+const configPath = "/zookeeper/config"
+
+// export is a state on its way to a ZooKeeper.
+type export struct {
+	tree    *tree.Tree
+	version Version
+
+	nodes, large, ttls int
+	plain              int // containers and TTL nodes that become persistent
+	lost               int // sessions whose clients can't come back
+}
+
+// give counts, and computes the digest.
+func (e *export) give(digest *uint64) error {
+	return e.tree.Foreign(&converter{export: e, to: &counter{e, digest}})
+}
+
+// counter is the tree.ForeignSink behind give.
+type counter struct {
+	*export
+	digest *uint64
+}
+
+// Session implements tree.ForeignSink.
+func (c *counter) Session(id int64, _ int32) error {
+	if !c.tree.HasForeignPassword(id) {
+		c.lost++
+	}
+	return nil
+}
+
+// Node implements tree.ForeignSink.
+func (c *counter) Node(n *tree.Foreign) error {
+	c.nodes++
+	*c.digest += tree.ForeignDigest(n)
+	if len(n.Path)+len(n.Data) > defaultMaxBuffer {
+		c.large++
+	}
+	if tree.ForeignOwner(n.Stat.EphemeralOwner).TTL() != 0 {
+		c.ttls++
+	}
+	return nil
+}
+
+// converter passes nodes on as the version can hold them.
+type converter struct {
+	*export
+	to tree.ForeignSink
+}
+
+// Session implements tree.ForeignSink.
+func (c *converter) Session(id int64, timeoutMs int32) error { return c.to.Session(id, timeoutMs) }
+
+// Node implements tree.ForeignSink.
+func (c *converter) Node(n *tree.Foreign) error {
+	if n.Path == configPath {
+		if !c.version.since(5, 0) {
+			return nil
+		}
+		n.Data = []byte{} // each server writes its own
+		n.Stat = zk.Stat{Version: n.Stat.Version, Aversion: n.Stat.Aversion}
+	}
+	owner := tree.ForeignOwner(n.Stat.EphemeralOwner)
+	if owner.Container() && !c.version.since(5, 0) || owner.TTL() != 0 && !c.version.since(5, 4) {
+		n.Stat.EphemeralOwner = 0
+		if _, first := c.to.(*counter); first {
+			c.plain++
+		}
+	}
+	return c.to.Node(n)
+}
+
+// notes says what the version can't hold, and what it has to be told.
+func (e *export) notes() (notes []string) {
+	note := func(n int, format string, args ...any) {
+		if n > 0 {
+			notes = append(notes, fmt.Sprintf("%d ", n)+fmt.Sprintf(format, args...))
+		}
+	}
+	note(e.plain, "containers and znodes with a TTL are ordinary znodes there: this version doesn't know them, and nobody deletes them")
+	note(e.ttls, "znodes have a TTL: start each server with -Dzookeeper.extendedTypesEnabled=true (SERVER_JVMFLAGS), or the leader takes them "+
+		"for those of a lost session and deletes them, and the others keep them")
+	note(e.large, "znodes have more than 1 MiB: start servers and clients with a larger jute.maxbuffer")
+	note(e.lost, "sessions have passwords that ZooKeeper refuses: their clients get new sessions, and their ephemeral znodes go when the old "+
+		"ones time out. With serve --session-passwords=zookeeper new ones have passwords that it takes")
+	return notes
+}

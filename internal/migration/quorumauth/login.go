@@ -1,0 +1,105 @@
+// Package quorumauth is how ZooKeeper's servers let each other in if quorum.auth.enableSasl is true: with DIGEST-MD5, on each new
+// connection between them. Who connects follows the section QuorumLearner of its JAAS file, and who is connected to the section
+// QuorumServer.
+package quorumauth
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"gopherwood/internal/sasl"
+)
+
+// What each side sends is a QuorumAuthPacket: int64 authMagic, int32 status, int32 length, token.
+const (
+	authMagic  = 0x5f2435013501edcc
+	authHeader = 8 + 4 + 4
+	maxToken   = 4096
+
+	authGoesOn  = 0
+	authDone    = 1
+	authRefused = -1
+)
+
+// Starts says whether a connection that begins with first, of 4 bytes, begins with a login.
+func Starts(first []byte) bool { return binary.BigEndian.Uint32(first) == authMagic>>32 }
+
+// Prove proves to a server of ZooKeeper's, on a new connection, to be one of its ensemble. The connection is of no use any more after
+// an error.
+func Prove(nc net.Conn, name, password string, patience time.Duration) error {
+	c, err := sasl.NewLearner(name, password)
+	if err != nil {
+		return err
+	}
+	if err := nc.SetDeadline(time.Now().Add(patience)); err != nil {
+		return err
+	}
+	var challenge []byte
+	for asked := false; ; asked = true {
+		token, err := c.Step(challenge)
+		if err != nil {
+			return fmt.Errorf("the login at ZooKeeper's leader has failed: %w", err)
+		}
+		if c.Done() {
+			return nc.SetDeadline(time.Time{})
+		}
+		if _, err := nc.Write(packet(authGoesOn, token)); err != nil {
+			return err
+		}
+		status, got, err := read(nc)
+		switch {
+		case err != nil && !asked:
+			return fmt.Errorf("ZooKeeper's leader does not answer a login (%w): its servers want TLS from each other (sslQuorum), so give the same settings here; or they want none of the login, so give a JAAS file without the section QuorumLearner", err)
+		case err != nil || status != authGoesOn && status != authDone:
+			return fmt.Errorf("ZooKeeper's leader does not accept the user %q of the section QuorumLearner", name)
+		}
+		challenge = got
+	}
+}
+
+// Check has a server of ZooKeeper's that has connected prove to be one of its ensemble; r reads from nc. The deadlines are the
+// caller's. The connection is of no use any more after an error.
+func Check(nc io.Writer, r io.Reader, users sasl.Mechanism) error {
+	for x := sasl.NewExchange([]sasl.Mechanism{users}); ; {
+		_, token, err := read(r)
+		if err != nil {
+			return fmt.Errorf("it has not finished its login: %w", err)
+		}
+		answer, user, refused := x.Step(token)
+		status := int32(authGoesOn)
+		switch {
+		case refused != nil:
+			status = authRefused
+		case user != "":
+			status = authDone
+		}
+		if _, err := nc.Write(packet(status, answer)); err != nil || refused != nil || user != "" {
+			return errors.Join(refused, err)
+		}
+	}
+}
+
+func packet(status int32, token []byte) []byte {
+	b := binary.BigEndian.AppendUint64(nil, authMagic)
+	b = binary.BigEndian.AppendUint32(b, uint32(status))
+	b = binary.BigEndian.AppendUint32(b, uint32(len(token)))
+	return append(b, token...)
+}
+
+func read(r io.Reader) (status int32, token []byte, err error) {
+	var h [authHeader]byte
+	if _, err := io.ReadFull(r, h[:]); err != nil {
+		return 0, nil, err
+	}
+	n := binary.BigEndian.Uint32(h[12:])
+	if binary.BigEndian.Uint64(h[:]) != authMagic || n > maxToken {
+		return 0, nil, errors.New("not an answer to a login")
+	}
+	token = make([]byte, n)
+	_, err = io.ReadFull(r, token)
+	return int32(binary.BigEndian.Uint32(h[8:])), token, err
+}

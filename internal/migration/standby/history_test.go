@@ -1,0 +1,83 @@
+package standby
+
+import (
+	"strings"
+	"testing"
+
+	"gopherwood/internal/migration/zkdata"
+	"gopherwood/internal/state/tree"
+	"gopherwood/zk"
+)
+
+// add adds transactions of about so many bytes, the first behind a zxid.
+func (h *History) add(before int64, size int, count int) {
+	x := tree.Txn{Type: zk.OpCloseSession, Closed: []string{strings.Repeat("x", size)}}
+	for range count {
+		x.Zxid = before + 1
+		h.Add(before, &x)
+		before++
+	}
+}
+
+// wantFrom says whether the transactions behind from up to last are there, and nothing else.
+func (h *History) wantFrom(t *testing.T, from, last int64) {
+	t.Helper()
+	for zxid := from - 2; zxid <= last+2; zxid++ {
+		if has, want := h.Has(zxid), zxid >= from && zxid <= last; has != want {
+			t.Errorf("of %d to %d it has %d: %t", from, last, zxid, has)
+		}
+	}
+	var dec zkdata.TxnDecoder
+	var x tree.Txn
+	next := from
+	for txns := h.after(next); len(txns) > 0; txns = h.after(next) {
+		for _, txn := range txns {
+			if next++; txn.zxid != next || dec.Decode(&x, txn.data) != nil || x.Zxid != next {
+				t.Fatalf("transaction %d comes as %d in place of %d", x.Zxid, txn.zxid, next)
+			}
+		}
+	}
+	if next != last {
+		t.Errorf("the last transaction is %d, want %d", next, last)
+	}
+}
+
+func TestHistory(t *testing.T) {
+	var h History
+	for zxid := range int64(3) {
+		if h.Has(zxid) {
+			t.Errorf("an empty history has %d", zxid)
+		}
+	}
+	h.add(10, 1, 5)
+	h.wantFrom(t, 10, 15)
+	h.add(15, 1, 1)
+	h.wantFrom(t, 10, 16)
+	h.add(20, 1, 2) // nobody knows what was between
+	h.wantFrom(t, 20, 22)
+	h.add(5, 1, 1) // the state is another one
+	h.wantFrom(t, 5, 6)
+}
+
+// TestHistoryForgets: it is bounded, and forgets the oldest.
+func TestHistoryForgets(t *testing.T) {
+	const size = historyBytes*3/8 - 100
+	var h History
+	h.add(10, size, 2)
+	h.wantFrom(t, 10, 12)
+	h.add(12, size, 1)
+	h.wantFrom(t, 11, 13) // three quarters are left
+	h.bytes += historyBytes
+	h.add(13, 1, 1) // it stays whatever its length is: those who follow have to get it
+	h.wantFrom(t, 13, 14)
+}
+
+// TestHistoryInTurns: what is sent at a time is bounded, too.
+func TestHistoryInTurns(t *testing.T) {
+	var h History
+	h.add(10, turnBytes/2, 6)
+	if txns := h.after(10); len(txns) != 2 {
+		t.Errorf("%d of 6 transactions come at once", len(txns))
+	}
+	h.wantFrom(t, 10, 16)
+}

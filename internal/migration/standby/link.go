@@ -1,0 +1,321 @@
+package standby
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"time"
+
+	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/migration/zkdata"
+	"gopherwood/internal/state/tree"
+)
+
+// link is the connection of a ZooKeeper that follows. One goroutine reads it, and another one writes.
+type link struct {
+	s     *Standby
+	e     Ensemble
+	nc    net.Conn
+	bell  chan struct{} // of the writer
+	epoch int64         // constant, as for ZooKeeper a leader has one
+
+	// owned by the reader
+	then   func() error // what a packet has left to do
+	number uint8
+
+	// owned by the writer
+	at       int64 // the last transaction that was sent
+	brought  bool  // it was sent what it had lacked when it came
+	pingedAt time.Time
+
+	mu sync.Mutex
+	// guarded by mu
+	h       *zab.Handler
+	out     []byte
+	behind  int64 // the last transaction that it has
+	asks    bool  // behind is known
+	answers []answer
+	account Follower
+	failed  error
+	closed  bool
+}
+
+// answer is to be given behind a transaction, and in front of the next. Up to 3.5 a ZooKeeper has one queue for the requests of all
+// its clients: one whose answer comes before that to an earlier request is forgotten, and the server hangs.
+type answer struct {
+	zxid int64
+	give func(*zab.Handler)
+}
+
+var (
+	errEpoch  = errors.New("the ensemble begins a new epoch, with which it has to join again")
+	errLost   = errors.New("it is too far behind, and has to get the whole state")
+	errAlone  = errors.New("this server is out of touch with its ensemble")
+	errSecond = errors.New("it has connected again")
+
+	errMembers = errors.New("the members of this ensemble have changed, which it has to know to find its leader")
+)
+
+// lead serves a ZooKeeper that joins.
+func (s *Standby) lead(nc net.Conn, r *zab.Reader) error {
+	l := &link{s: s, e: s.e, nc: nc, bell: make(chan struct{}, 1)}
+	l.e.Look(func(t *tree.Tree, _ *History) { l.epoch = t.LastZxid() >> 32 })
+	l.h = zab.Handle(l.epoch, l)
+	over := make(chan struct{}, 1)
+	l.e.Go(func() {
+		if err := l.write(); err != nil {
+			l.fail(err)
+		}
+		l.e.Ring(over)
+	})
+	err := l.read(r)
+	l.mu.Lock()
+	l.closed = true
+	if l.failed != nil { // the rest follows from that
+		err = l.failed
+	}
+	l.mu.Unlock()
+	s.mu.Lock()
+	if s.links[l.number] == l {
+		delete(s.links, l.number)
+	}
+	s.mu.Unlock()
+	_ = nc.Close() // err says what was wrong
+	l.e.Ring(l.bell)
+	l.e.Wait(over, writeTimeout)
+	if l.number == 0 {
+		return err
+	}
+	return fmt.Errorf("server %d: %w", l.number, err)
+}
+
+// fail ends the link from elsewhere.
+func (l *link) fail(err error) {
+	l.mu.Lock()
+	if l.failed == nil && !l.closed {
+		l.failed = err
+	}
+	l.mu.Unlock()
+	_ = l.nc.Close() // the reader says what there is to say
+}
+
+func (l *link) read(r *zab.Reader) error {
+	for {
+		var p zab.Packet
+		if err := r.Read(&p); err != nil {
+			return err
+		}
+		now := l.e.Now()
+		l.mu.Lock()
+		l.account.HeardAt = now
+		err := l.h.Receive(&p)
+		then, follows := l.then, l.account.Follows
+		l.then = nil
+		l.mu.Unlock()
+		if then != nil {
+			err = errors.Join(err, then())
+		}
+		if err != nil {
+			return err
+		}
+		patience := loadTimeout
+		if follows {
+			patience = silence
+		}
+		if err := l.nc.SetReadDeadline(now.Add(patience)); err != nil {
+			return err
+		}
+	}
+}
+
+// write sends what there is, until the link ends.
+func (l *link) write() error {
+	for {
+		l.mu.Lock()
+		closed, asks, behind := l.closed, l.asks, l.behind
+		l.mu.Unlock()
+		switch {
+		case closed:
+			return nil
+		case asks && !l.brought:
+			if err := l.bring(behind); err != nil {
+				return err
+			}
+		}
+		more, err := false, error(nil)
+		if l.brought {
+			more, err = l.advance()
+		}
+		if err == nil {
+			err = l.ping()
+		}
+		if err == nil {
+			err = l.flush()
+		}
+		if err != nil {
+			return err
+		}
+		if !more && !l.e.Wait(l.bell, pingEvery) {
+			return net.ErrClosed
+		}
+	}
+}
+
+// flush writes what has gathered.
+func (l *link) flush() error {
+	l.mu.Lock()
+	b := l.out
+	l.out = nil
+	l.mu.Unlock()
+	if len(b) == 0 {
+		return nil
+	}
+	_, err := (*punctual)(l).Write(b)
+	return err
+}
+
+// punctual is a link that ends when nobody reads it.
+type punctual link
+
+// Write implements io.Writer.
+func (l *punctual) Write(b []byte) (int, error) {
+	if err := l.nc.SetWriteDeadline(l.e.Now().Add(writeTimeout)); err != nil {
+		return 0, err
+	}
+	return l.nc.Write(b)
+}
+
+var _ io.Writer = (*punctual)(nil)
+
+// bring sends what a ZooKeeper lacks that has everything up to zxid: transactions, or else the whole state.
+func (l *link) bring(zxid int64) error {
+	known, last := false, int64(0)
+	l.e.Look(func(t *tree.Tree, h *History) { known, last = h.Has(zxid), t.LastZxid() })
+	if known {
+		l.at = zxid
+		l.mu.Lock()
+		l.h.Diff(last)
+		l.mu.Unlock()
+	} else if err := l.snapshot(); err != nil {
+		return err
+	}
+	for {
+		more, err := l.advance()
+		if err == nil {
+			err = l.flush()
+		}
+		if err != nil {
+			return err
+		}
+		if !more {
+			break
+		}
+	}
+	l.brought = true
+	config := l.e.Config()
+	l.e.Look(func(t *tree.Tree, _ *History) {
+		if handed, _, zxid := t.Handed(); handed != "" && l.at >= zxid { // else it would vote before it has written down what it lacked
+			config = handed
+		}
+	})
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.account.Whole = !known
+	return l.h.CaughtUp(config)
+}
+
+func (l *link) snapshot() error {
+	v, done := l.e.View()
+	defer done()
+	l.mu.Lock()
+	l.h.Snap(v.Zxid())
+	l.mu.Unlock()
+	if err := l.flush(); err != nil {
+		return err
+	}
+	w := (*punctual)(l)
+	if err := zkdata.WriteState(w, func(to zkdata.Sink) error { return v.Foreign(to) }); err != nil {
+		return err
+	}
+	l.at = v.Zxid()
+	_, err := w.Write(zab.AppendEndOfState(nil))
+	return err
+}
+
+// advance sends some of the transactions that are new, and the answers behind them. more: there are others.
+func (l *link) advance() (more bool, err error) {
+	var txns []txn
+	var heir uint8
+	l.e.Look(func(t *tree.Tree, h *History) {
+		var handed int64
+		_, heir, handed = t.Handed()
+		if handed != 0 && l.at >= handed {
+			return // what comes is ZooKeeper's own
+		}
+		switch last := t.LastZxid(); {
+		case last>>32 != l.epoch:
+			err = errEpoch
+		case last == l.at:
+		case !h.Has(l.at):
+			err = errLost
+		default:
+			txns = h.after(l.at)
+		}
+	})
+	if err != nil {
+		return false, err
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for i := range txns {
+		if txns[i].last && !l.account.Follows { // it keeps what it gets before that in its memory, and would vote without it
+			txns = txns[:i]
+			break
+		}
+		l.giveAnswers(txns[i].zxid - 1)
+		switch {
+		case txns[i].data == nil:
+		case txns[i].last:
+			l.h.Activate(txns[i].zxid, txns[i].data, int64(heir))
+		default:
+			l.h.Txn(txns[i].zxid, txns[i].data)
+		}
+		l.at = txns[i].zxid
+	}
+	l.giveAnswers(l.at)
+	return len(txns) > 0, nil
+}
+
+// giveAnswers gives the answers that belong in front of all transactions behind zxid.
+func (l *link) giveAnswers(zxid int64) {
+	for len(l.answers) > 0 && l.answers[0].zxid <= zxid {
+		l.answers[0].give(l.h)
+		l.answers = l.answers[1:]
+	}
+}
+
+// ping asks for a sign of life, if it is time. A server that leads nobody has to let go: its ZooKeepers find another one.
+func (l *link) ping() error {
+	now := l.e.Now()
+	if now.Sub(l.pingedAt) < pingEvery {
+		return nil
+	}
+	l.pingedAt = now
+	if _, known := l.e.Leader(); !known {
+		return errAlone
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.h.Ping(l.at)
+	return nil
+}
+
+// later has an answer given behind a transaction.
+func (l *link) later(zxid int64, give func(*zab.Handler)) {
+	l.mu.Lock()
+	l.answers = append(l.answers, answer{zxid, give})
+	l.mu.Unlock()
+	l.e.Ring(l.bell)
+}

@@ -1,0 +1,104 @@
+package standby
+
+import (
+	"fmt"
+
+	"gopherwood/internal/migration/zab"
+	"gopherwood/zk"
+)
+
+// What a ZooKeeper that follows says.
+var _ zab.Leader = (*link)(nil)
+
+// Send implements zab.Leader.
+func (l *link) Send(p *zab.Packet) {
+	l.out = p.Append(l.out)
+	l.e.Ring(l.bell)
+}
+
+// Joins implements zab.Leader.
+func (l *link) Joins(sid, epoch int64) error {
+	if sid < 1 || sid > maxNumber {
+		return fmt.Errorf("a ZooKeeper with the number %d (myid) can't follow: they are from 1 to %d", sid, maxNumber)
+	}
+	l.number = uint8(sid)
+	if epoch > l.epoch { // it follows nobody below that
+		l.then = func() error { return l.e.Begin(epoch) }
+		return errEpoch
+	}
+	l.account = Follower{Number: l.number, Addr: l.nc.RemoteAddr().String(), Since: l.e.Now(), HeardAt: l.e.Now()}
+	l.then = func() error {
+		l.s.mu.Lock()
+		old := l.s.links[l.number]
+		l.s.links[l.number] = l
+		l.s.mu.Unlock()
+		if old != nil {
+			old.fail(errSecond)
+		}
+		return nil
+	}
+	return nil
+}
+
+// Behind implements zab.Leader.
+func (l *link) Behind(zxid int64) error {
+	l.asks, l.behind = true, zxid
+	l.then = func() error { return l.e.Promised(l.number) }
+	l.e.Ring(l.bell)
+	return nil
+}
+
+// Follows implements zab.Leader.
+func (l *link) Follows() {
+	l.account.Follows = true
+	l.s.o.Log.Info("a ZooKeeper follows", "number", l.number, "from", l.account.Addr, "whole", l.account.Whole)
+}
+
+// Alive implements zab.Leader.
+func (l *link) Alive(zxid int64) { l.account.Zxid = zxid }
+
+// Heard implements zab.Leader.
+func (l *link) Heard(session int64, _ int32) { l.e.Heard(session) }
+
+// Revalidate implements zab.Leader.
+func (l *link) Revalidate(session int64, timeoutMs int32) {
+	l.then = func() error {
+		return l.e.Pass(&Request{Via: l.number, Session: session, Timeout: timeoutMs}, func(code zk.Code, zxid int64, err error) {
+			if err != nil {
+				l.fail(err)
+				return
+			}
+			switch code {
+			case zk.OK, zk.ErrSessionExpired, zk.ErrAuthFailed:
+				l.later(zxid, func(h *zab.Handler) { h.Revalidated(session, code == zk.OK) })
+			default: // ZooKeeper is to have it, so nobody may tell the client that it has ended: it finds another server
+			}
+		})
+	}
+}
+
+// Request implements zab.Leader. The answer is the transaction.
+func (l *link) Request(session int64, cxid int32, op zk.OpCode, body []byte, auth []zk.ID) error {
+	l.then = func() error {
+		r := &Request{Via: l.number, Session: session, Cxid: cxid, Op: op, Body: body, Auth: auth}
+		return l.e.Pass(r, func(_ zk.Code, _ int64, err error) {
+			if err != nil {
+				l.fail(err)
+			}
+		})
+	}
+	return nil
+}
+
+// Sync implements zab.Leader.
+func (l *link) Sync() {
+	l.then = func() error {
+		return l.e.Barrier(func(zxid int64, err error) {
+			if err != nil {
+				l.fail(err)
+				return
+			}
+			l.later(zxid, (*zab.Handler).Synced)
+		})
+	}
+}
