@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/certs"
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 )
 
 // adminTimeout bounds a request to the admin port; profiles take long.
@@ -96,7 +96,7 @@ func (a *adminPorts) close() {
 }
 
 // openAdmin serves the admin port, and ZooKeeper's port for Prometheus, always without TLS, if the file has one.
-func (s *settings) openAdmin(op *operator.Operator, log *slog.Logger) (*adminPorts, error) {
+func (s *settings) openAdmin(op *adminserver.Operator, log *slog.Logger) (*adminPorts, error) {
 	mux := http.NewServeMux()
 	mux.Handle("/", op.Handler())
 	if s.pprof {

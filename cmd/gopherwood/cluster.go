@@ -17,8 +17,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/doctor"
 	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/doctor"
 	"gopherwood/replica/admin"
 )
 

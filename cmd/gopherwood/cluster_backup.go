@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	numbers "gopherwood/internal/member"
-	"gopherwood/internal/recovery"
+	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )

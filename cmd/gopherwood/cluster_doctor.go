@@ -8,8 +8,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/doctor"
 	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/doctor"
 )
 
 // errUnhealthy is the outcome of doctor when something is wrong.

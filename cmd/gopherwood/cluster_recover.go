@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/recovery"
+	"gopherwood/internal/ops/recovery"
 )
 
 const recoverHelp = `Rebuild an ensemble that has lost its quorum for good, from a survivor's data directory.

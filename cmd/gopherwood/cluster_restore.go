@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	numbers "gopherwood/internal/member"
-	"gopherwood/internal/recovery"
+	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/server"
 	"gopherwood/replica"
 )

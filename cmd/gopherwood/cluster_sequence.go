@@ -5,7 +5,7 @@ import (
 	"errors"
 	"net/http"
 
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica/admin"
 )
@@ -23,7 +23,7 @@ func examineSequences(ctx context.Context, report *checkup) {
 			continue
 		}
 		var all []tree.Sequence
-		err := a.client.Ask(ctx, http.MethodGet, operator.SequencesPath, nil, &all)
+		err := a.client.Ask(ctx, http.MethodGet, adminserver.SequencesPath, nil, &all)
 		if e, ok := errors.AsType[*admin.Error](err); ok && e.Status == http.StatusNotFound {
 			continue // an older release, or another service
 		}

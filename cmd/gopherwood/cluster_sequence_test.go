@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/state/tree"
 )
 
@@ -26,7 +26,7 @@ func TestDoctorReportsSequences(t *testing.T) {
 	} {
 		mux := http.NewServeMux()
 		mux.Handle("/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: adminOf(t, 2, nil)}))
-		mux.HandleFunc(operator.SequencesPath, func(w http.ResponseWriter, _ *http.Request) {
+		mux.HandleFunc(adminserver.SequencesPath, func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprintf(w, `[{"path":"/q","used":%d}]`, tc.used)
 		})
 		follower := httptest.NewServer(mux)

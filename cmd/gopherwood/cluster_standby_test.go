@@ -8,20 +8,20 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 	"gopherwood/replica/admin"
 )
 
 // aMove is how a member tells of a move after which all of ZooKeeper's old servers follow.
-func aMove() *operator.Migration {
-	return &operator.Migration{
+func aMove() *adminserver.Migration {
+	return &adminserver.Migration{
 		State: "leading", MayFollow: true, Servers: "server.1=zk1:2888:3888:participant;2181\nserver.2=zk2:2888:3888:participant;2181\nserver.3=zk3:2888:3888:observer;2181\n",
-		Standby: []operator.Standby{{ID: 1, Follows: true, HeardMs: 400}, {ID: 2, Follows: true, Behind: 20, HeardMs: 400}},
+		Standby: []adminserver.Standby{{ID: 1, Follows: true, HeardMs: 400}, {ID: 2, Follows: true, Behind: 20, HeardMs: 400}},
 	}
 }
 
 // adminOf is an admin port that tells of a healthy ensemble of one, and of a move unless that is nil.
-func adminOf(t *testing.T, server uint16, move *operator.Migration) string {
+func adminOf(t *testing.T, server uint16, move *adminserver.Migration) string {
 	mux := http.NewServeMux()
 	answer := func(path string, v func() any) {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(v()) })
@@ -51,7 +51,7 @@ func TestDoctorAsksForTheStandby(t *testing.T) {
 			t.Errorf("%s: %+v, want %q", addrs, got, want)
 		}
 	}
-	leader.Rivals = []operator.Rival{{ID: 2, Addr: "zk2:2181", Mode: "leader"}}
+	leader.Rivals = []adminserver.Rival{{ID: 2, Addr: "zk2:2181", Mode: "leader"}}
 	if got := run(t.Context(), "", "cluster", "doctor", "--admin", one); got.code != exitUnhealthy || !strings.Contains(got.out, "error: ensemble: ZooKeeper's old server 2 at zk2:2181 leads again (leader)\n    stop that server") {
 		t.Errorf("doctor: %+v", got)
 	}

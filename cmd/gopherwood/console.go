@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"gopherwood/internal/console"
 	"gopherwood/internal/directory"
-	"gopherwood/internal/directory/locks"
+	"gopherwood/internal/ops/console"
+	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/server"
 )
 

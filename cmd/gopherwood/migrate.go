@@ -15,7 +15,7 @@ import (
 
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/recovery"
+	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"

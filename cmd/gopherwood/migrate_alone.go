@@ -13,7 +13,7 @@ import (
 
 	hosts "gopherwood/internal/member" // member is a type here
 	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 	"gopherwood/replica/admin"
 )
 
@@ -24,7 +24,7 @@ const aloneHelp = "this ZooKeeper is alone, so only its log says what came last:
 	`or stop it and use "gopherwood migrate import"`
 
 // fromAlone takes over from a ZooKeeper that is alone.
-func (f *switchFlags) fromAlone(ctx context.Context, cmd *cobra.Command, s *operator.Migration, zk hosts.Line) error {
+func (f *switchFlags) fromAlone(ctx context.Context, cmd *cobra.Command, s *adminserver.Migration, zk hosts.Line) error {
 	if f.log == "" {
 		return usageError{errors.New(aloneHelp)}
 	}
@@ -81,19 +81,19 @@ func (f *switchFlags) untilDown(ctx context.Context, zk hosts.Line) error {
 }
 
 // sendRest gives the leader what the log has from a transaction on, and has it take over.
-func (f *switchFlags) sendRest(ctx context.Context, from int64) (*operator.Migration, error) {
+func (f *switchFlags) sendRest(ctx context.Context, from int64) (*adminserver.Migration, error) {
 	src, err := migrate.Open(f.log) // there may be a new file
 	if err != nil {
 		return nil, err
 	}
-	return onLeader(ctx, &f.cluster, func(ctx context.Context, cl *admin.Client) (*operator.Migration, error) {
+	return onLeader(ctx, &f.cluster, func(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
 		r, w := io.Pipe()
 		go func() {
 			_, err := migrate.Rest(src, from, w)
 			w.CloseWithError(err)
 		}()
 		defer r.Close()
-		s := &operator.Migration{}
+		s := &adminserver.Migration{}
 		return s, cl.Send(ctx, http.MethodPost, "/migration/rest", nil, r, s)
 	})
 }

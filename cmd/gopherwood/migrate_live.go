@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/doctor"
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/doctor"
 	"gopherwood/replica/admin"
 )
 
@@ -35,13 +35,13 @@ func (m *mover) command(use, short, long string, args cobra.PositionalArgs, run 
 }
 
 // ask sends a request to one member.
-func (m *mover) ask(ctx context.Context, cl *admin.Client, method, step string, query url.Values) (*operator.Migration, error) {
-	s := &operator.Migration{}
+func (m *mover) ask(ctx context.Context, cl *admin.Client, method, step string, query url.Values) (*adminserver.Migration, error) {
+	s := &adminserver.Migration{}
 	return s, cl.Ask(ctx, method, "/migration"+step, query, s)
 }
 
 // status is the leader's account, or else anybody's.
-func (m *mover) status(ctx context.Context) (*operator.Migration, error) {
+func (m *mover) status(ctx context.Context) (*adminserver.Migration, error) {
 	alive, err := m.alive(ctx)
 	if err != nil {
 		return nil, err
@@ -62,24 +62,24 @@ func (m *mover) status(ctx context.Context) (*operator.Migration, error) {
 }
 
 // addStandby adds the ZooKeepers that follow over other members: they stay where they are when another one leads.
-func (m *mover) addStandby(ctx context.Context, s *operator.Migration, others []*admin.Client) {
+func (m *mover) addStandby(ctx context.Context, s *adminserver.Migration, others []*admin.Client) {
 	for _, cl := range others {
 		if o, err := m.askShortly(ctx, cl); err == nil { // one that does not answer has none
 			s.Standby = append(s.Standby, o.Standby...)
 		}
 	}
-	slices.SortFunc(s.Standby, func(a, b operator.Standby) int { return cmp.Compare(a.ID, b.ID) })
+	slices.SortFunc(s.Standby, func(a, b adminserver.Standby) int { return cmp.Compare(a.ID, b.ID) })
 }
 
-func (m *mover) askShortly(ctx context.Context, cl *admin.Client) (*operator.Migration, error) {
+func (m *mover) askShortly(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
 	ctx, cancel := context.WithTimeout(ctx, wordTimeout)
 	defer cancel()
 	return m.ask(ctx, cl, http.MethodGet, "", nil)
 }
 
 // onLeader has the member that leads take a step.
-func (m *mover) onLeader(ctx context.Context, step string, query url.Values) (*operator.Migration, error) {
-	return onLeader(ctx, &m.cluster, func(ctx context.Context, cl *admin.Client) (*operator.Migration, error) {
+func (m *mover) onLeader(ctx context.Context, step string, query url.Values) (*adminserver.Migration, error) {
+	return onLeader(ctx, &m.cluster, func(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
 		return m.ask(ctx, cl, http.MethodPost, step, query)
 	})
 }
@@ -98,7 +98,7 @@ func newStatusOfMoveCmd() *cobra.Command {
 }
 
 // writeMigration prints an account for people.
-func writeMigration(w io.Writer, s *operator.Migration) error {
+func writeMigration(w io.Writer, s *adminserver.Migration) error {
 	line := func(format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
 	switch s.State {
 	case "following":
@@ -126,7 +126,7 @@ func writeMigration(w io.Writer, s *operator.Migration) error {
 	return nil
 }
 
-func writeStandby(line func(string, ...any), s *operator.Migration) {
+func writeStandby(line func(string, ...any), s *adminserver.Migration) {
 	for _, r := range s.Rivals {
 		line("  ERROR: ZooKeeper's old server %d at %s leads again (%s)\n    %s", r.ID, r.Addr, r.Mode, doctor.StopRival)
 	}
@@ -146,7 +146,7 @@ func writeStandby(line func(string, ...any), s *operator.Migration) {
 	}
 }
 
-func writeLink(line func(string, ...any), s *operator.Migration) {
+func writeLink(line func(string, ...any), s *adminserver.Migration) {
 	if s.Problem != "" {
 		line("  no link: %s", s.Problem)
 	}

@@ -13,7 +13,7 @@ import (
 
 	"gopherwood/client"
 	hosts "gopherwood/internal/member" // member is a type here
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 	"gopherwood/zk"
 )
 
@@ -78,7 +78,7 @@ func (f *switchFlags) byReconfig(ctx context.Context, cmd *cobra.Command) error 
 }
 
 // newMembers are ZooKeeper's members after the change, with the ports on which clients reach the servers here.
-func (f *switchFlags) newMembers(ctx context.Context, s *operator.Migration) (string, error) {
+func (f *switchFlags) newMembers(ctx context.Context, s *adminserver.Migration) (string, error) {
 	lines, _ := hosts.ParseConfig(s.Lines)
 	alive, err := f.alive(ctx)
 	if err != nil {
@@ -134,7 +134,7 @@ func (f *switchFlags) leave(ctx context.Context) error {
 }
 
 // reconfigure asks ZooKeeper for the change, as a client.
-func (f *switchFlags) reconfigure(ctx context.Context, s *operator.Migration) error {
+func (f *switchFlags) reconfigure(ctx context.Context, s *adminserver.Migration) error {
 	ctx, cancel := context.WithTimeout(ctx, reconfigTimeout)
 	defer cancel()
 	theirs, _ := hosts.ParseConfig(s.Servers)

@@ -16,7 +16,7 @@ import (
 	"gopherwood/client"
 	hosts "gopherwood/internal/member" // member is a type here
 	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 )
 
 // handsBack is the first version whose observers keep all when they become voters without a restart (ZOOKEEPER-4925).
@@ -30,7 +30,7 @@ func (f *backFlags) toStandby(ctx context.Context, cmd *cobra.Command) error {
 	}
 	lines, _ := hosts.ParseConfig(s.Servers)
 	voters := lines.Voters()
-	var heir *operator.Standby
+	var heir *adminserver.Standby
 	ready := 0
 	for i := range s.Standby {
 		z := &s.Standby[i]

@@ -17,7 +17,7 @@ import (
 
 	hosts "gopherwood/internal/member" // member is a type here
 	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 )
 
 // switchFlags are those of migrate switch.
@@ -141,7 +141,7 @@ func (f *switchFlags) mayStart(ctx context.Context, why error) error {
 
 // stopOrder are ZooKeeper's servers that have to be stopped first, so that its leader can decide nothing, and tell nobody; and the
 // leader.
-func stopOrder(s *operator.Migration) (first, last []hosts.Line) {
+func stopOrder(s *adminserver.Migration) (first, last []hosts.Line) {
 	lines, _ := hosts.ParseConfig(s.Servers)
 	for _, id := range lines.IDs() {
 		if l := lines[id]; l.PeerAddr() == s.Leader {
@@ -169,9 +169,9 @@ func (f *switchFlags) tell(w io.Writer, first, last []hosts.Line) {
 }
 
 // takeOver has the leader wait for the stopped servers, and stops them.
-func (f *switchFlags) takeOver(ctx context.Context, out io.Writer, first, last []hosts.Line) (*operator.Migration, error) {
+func (f *switchFlags) takeOver(ctx context.Context, out io.Writer, first, last []hosts.Line) (*adminserver.Migration, error) {
 	type answer struct {
-		s   *operator.Migration
+		s   *adminserver.Migration
 		err error
 	}
 	done := make(chan answer, 1)
@@ -182,7 +182,7 @@ func (f *switchFlags) takeOver(ctx context.Context, out io.Writer, first, last [
 		s, err := f.onLeader(waiting, "/switch", url.Values{"seconds": {strconv.Itoa(max(1, seconds))}, "gone": {f.gone}})
 		done <- answer{s, err}
 	}()
-	for s := (&operator.Migration{}); !s.Ready; { // nobody is stopped for a switch that does not begin
+	for s := (&adminserver.Migration{}); !s.Ready; { // nobody is stopped for a switch that does not begin
 		select {
 		case a := <-done:
 			return a.s, a.err

@@ -15,7 +15,7 @@ import (
 	"gopherwood/internal/directory/dnsd"
 	"gopherwood/internal/directory/feeds"
 	"gopherwood/internal/names"
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
 )
@@ -194,17 +194,17 @@ func (n *nameServer) handle(mux *http.ServeMux) {
 }
 
 // figures are what monitors are told.
-func (n *nameServer) figures(srv *server.Server) func() []operator.Figure {
+func (n *nameServer) figures(srv *server.Server) func() []adminserver.Figure {
 	if n == nil {
 		return nil
 	}
-	return func() []operator.Figure {
+	return func() []adminserver.Figure {
 		a := n.dir.Account()
 		full := int64(0)
 		if a.Full {
 			full = 1
 		}
-		all := []operator.Figure{
+		all := []adminserver.Figure{
 			{Name: "names_services", Value: int64(a.Services), Help: "Services that can be found."},
 			{Name: "names_znodes", Value: int64(a.Nodes), Help: "Znodes in the subtrees whose services can be found."},
 			{Name: "names_incomplete", Value: full, Help: "1 if there are more of those than are kept, so that some services are missing."},
@@ -215,11 +215,11 @@ func (n *nameServer) figures(srv *server.Server) func() []operator.Figure {
 		}
 		c := &n.dns.Counts
 		return append(all,
-			operator.Figure{Name: "dns_queries", Value: c.Queries.Load(), Counter: true, Help: "DNS queries."},
-			operator.Figure{Name: "dns_unknown_names", Value: c.Unknown.Load(), Counter: true, Help: "DNS queries for names that there are not (NXDOMAIN)."},
-			operator.Figure{Name: "dns_refused", Value: c.Refused.Load(), Counter: true, Help: "DNS queries for other zones."},
-			operator.Figure{Name: "dns_failures", Value: c.Failed.Load(), Counter: true, Help: "DNS queries that could not be answered yet, or were malformed."},
-			operator.Figure{Name: "dns_truncated", Value: c.Cut.Load(), Counter: true, Help: "DNS answers that did not fit, so that whoever asked has to ask again over TCP."},
+			adminserver.Figure{Name: "dns_queries", Value: c.Queries.Load(), Counter: true, Help: "DNS queries."},
+			adminserver.Figure{Name: "dns_unknown_names", Value: c.Unknown.Load(), Counter: true, Help: "DNS queries for names that there are not (NXDOMAIN)."},
+			adminserver.Figure{Name: "dns_refused", Value: c.Refused.Load(), Counter: true, Help: "DNS queries for other zones."},
+			adminserver.Figure{Name: "dns_failures", Value: c.Failed.Load(), Counter: true, Help: "DNS queries that could not be answered yet, or were malformed."},
+			adminserver.Figure{Name: "dns_truncated", Value: c.Cut.Load(), Counter: true, Help: "DNS answers that did not fit, so that whoever asked has to ask again over TCP."},
 		)
 	}
 }

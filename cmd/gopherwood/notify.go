@@ -10,7 +10,7 @@ import (
 
 	"github.com/coreos/go-systemd/v22/daemon"
 
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 	"gopherwood/replica"
 )
 
@@ -39,7 +39,7 @@ type serviceManager struct {
 }
 
 // followServer tells the service manager how the server is, until stopping.
-func followServer(op *operator.Operator, rep *replica.Replica, log *slog.Logger) *serviceManager {
+func followServer(op *adminserver.Operator, rep *replica.Replica, log *slog.Logger) *serviceManager {
 	var done int64
 	return startFollowing(startPatience, log, func() condition {
 		ready, text := op.Ready()

@@ -17,9 +17,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/console"
 	numbers "gopherwood/internal/member"
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/console"
 	"gopherwood/internal/server"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -139,10 +139,10 @@ func (s *settings) serve(ctx context.Context) error {
 }
 
 // operate opens the admin port, with what people and monitors find there.
-func (s *settings) operate(srv *server.Server, clients *clientPorts, naming *nameServer, pages *webConsole, log *slog.Logger) (*operator.Operator, *adminPorts, error) {
+func (s *settings) operate(srv *server.Server, clients *clientPorts, naming *nameServer, pages *webConsole, log *slog.Logger) (*adminserver.Operator, *adminPorts, error) {
 	config := s.operatorConfig(clients.secureAddr(), log)
 	config.More = naming.figures(srv)
-	op := operator.New(config, srv)
+	op := adminserver.New(config, srv)
 	admin, err := s.openAdmin(op, log)
 	if err != nil {
 		return nil, nil, err
@@ -158,7 +158,7 @@ type prepared struct {
 	log     *slog.Logger
 	clients *clientPorts
 	srv     *server.Server
-	op      *operator.Operator
+	op      *adminserver.Operator
 	admin   *adminPorts
 	mover   *portMover
 	files   *listFollower

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/pflag"
 
 	hosts "gopherwood/internal/member" // member is a type here
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
 	"gopherwood/internal/zoocfg"
 )
@@ -376,9 +376,9 @@ func (s *settings) serverConfig(port int, log *slog.Logger) server.Config {
 
 // operatorConfig is what people and monitors may ask, and are shown. secure is where clients with TLS are served, if
 // they are.
-func (s *settings) operatorConfig(secure string, log *slog.Logger) operator.Config {
+func (s *settings) operatorConfig(secure string, log *slog.Logger) adminserver.Config {
 	f := s.file
-	return operator.Config{
+	return adminserver.Config{
 		FourLetterWords: f.Whitelist, CommandURL: f.AdminURL, Interval: time.Duration(f.AdminIntervalMs) * time.Millisecond,
 		NoSnapshot: f.NoAdminSnapshot, NoRestore: f.NoAdminRestore, NoRuntimeStats: f.NoRuntimeMetrics, ForwardedFor: f.ForwardedFor,
 		Version: buildVersion().Version, SecureClientAddr: secure, AdminPort: s.adminPort, DataDir: s.dataDir, DirBytes: func() int64 { return dirBytes(s.dataDir) },

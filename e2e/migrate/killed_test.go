@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 )
 
 // victims are processes of each kind that may die while the say moves.
@@ -133,7 +133,7 @@ func movedThough(t *testing.T, ours *ensemble.Ensemble, victim *ensemble.Server,
 	}
 }
 
-func unchanged(s operator.Migration, state string) bool {
+func unchanged(s adminserver.Migration, state string) bool {
 	if state == "leading" {
 		return s.State == "following" && s.Follows && !s.InDoubt
 	}

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/operator"
+	"gopherwood/internal/ops/adminserver"
 )
 
 // janitor stops and starts ZooKeepers for commands that only know their numbers.
@@ -72,7 +72,7 @@ func admins(e *ensemble.Ensemble) string {
 }
 
 // moveStatus is what "migrate status" says.
-func moveStatus(t *testing.T, ours *ensemble.Ensemble) (s operator.Migration) {
+func moveStatus(t *testing.T, ours *ensemble.Ensemble) (s adminserver.Migration) {
 	t.Helper()
 	binary, err := ensemble.Binary(ensemble.Gopherwood)
 	if err != nil {

@@ -84,7 +84,7 @@ func alerts(t *testing.T) (names []string) {
 var word = regexp.MustCompile(`([a-z]+(?:_[a-z]+)+)(\()?`)
 
 // checkRules looks whether there are all metrics that the alert rules name. Their own tests would not notice. Those that begin with
-// standby are there only after a move from ZooKeeper; the tests of internal/operator name them.
+// standby are there only after a move from ZooKeeper; the tests of internal/ops/adminserver name them.
 func checkRules(t *testing.T) {
 	t.Helper()
 	var names []string

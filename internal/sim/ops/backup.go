@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/raftlog"
-	"gopherwood/internal/recovery"
+	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica"
 )

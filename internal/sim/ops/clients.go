@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"gopherwood/client"
-	"gopherwood/internal/recovery"
+	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"

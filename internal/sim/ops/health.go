@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/doctor"
+	"gopherwood/internal/ops/doctor"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/replica/admin"
 )

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/recovery"
+	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/server"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"

@@ -1,0 +1,71 @@
+package adminserver
+
+import (
+	"log/slog"
+	"time"
+)
+
+// Config is what is shown, and what may be asked. A zero field means its default.
+type Config struct {
+	FourLetterWords []string // allowed words, "*" for all; nil: DefaultFourLetterWords. srvr is always allowed
+
+	CommandURL     string        // path of the commands over HTTP (admin.commandURL); "": /commands
+	Interval       time.Duration // shortest time between two snapshots, and between two restores; 0: DefaultInterval
+	NoSnapshot     bool          // the command snapshot is switched off
+	NoRestore      bool          // the command restore is switched off
+	Prometheus     bool          // mntr and monitor speak as with ZooKeeper's Prometheus provider, too (metricsProvider.className)
+	NoRuntimeStats bool          // /metrics leaves the process and its runtime out (metricsProvider.exportJvmInfo)
+	ForwardedFor   bool          // a client's address is taken from X-Forwarded-For (IPAuthenticationProvider.usexforwardedfor)
+
+	Version          string       // of this program; "" is "dev"
+	SecureClientAddr string       // "host:port" for clients with TLS; "" none
+	AdminPort        int          // where the console is, told to the others' consoles; 0 none
+	DataDir          string       // where the data is
+	DirBytes         func() int64 // size of DataDir; nil: 0
+	InitLimit        int          // shown by conf; means nothing here
+	SyncLimit        int          // likewise
+	ListenBacklog    int          // clientPortListenBacklog; 0: -1, the system's default
+	ConfigText       string       // the configuration file, shown by initial_configuration without its secrets; "" there was none
+
+	// More are figures of what else the process does; nil: nothing.
+	More func() []Figure
+
+	Log *slog.Logger // nil: slog.Default()
+}
+
+// Figure is one of somebody else's.
+type Figure struct {
+	Name, Help string
+	Value      int64
+	Counter    bool // it only grows
+}
+
+// DefaultFourLetterWords are answered unless 4lw.commands.whitelist says otherwise. (ZooKeeper's own default is srvr
+// alone.)
+var DefaultFourLetterWords = []string{"ruok", "srvr", "stat", "mntr", "conf", "cons", "isro", "envi", "dirs", "wchs"}
+
+// withDefaults fills in what is zero.
+func (c Config) withDefaults() Config {
+	if c.FourLetterWords == nil {
+		c.FourLetterWords = DefaultFourLetterWords
+	}
+	if c.CommandURL == "" {
+		c.CommandURL = "/commands"
+	}
+	if c.Interval == 0 {
+		c.Interval = DefaultInterval
+	}
+	if c.ListenBacklog == 0 {
+		c.ListenBacklog = -1
+	}
+	if c.Version == "" {
+		c.Version = "dev"
+	}
+	if c.DirBytes == nil {
+		c.DirBytes = func() int64 { return 0 }
+	}
+	if c.Log == nil {
+		c.Log = slog.Default()
+	}
+	return c
+}

@@ -1,0 +1,40 @@
+package adminserver
+
+import "time"
+
+// DefaultInterval: the admin port gives out one snapshot in this time (admin.rateLimiterIntervalInMS).
+const DefaultInterval = 5 * time.Minute
+
+const (
+	// topShown is how many of each list of the top talkers are shown if the request does not say.
+	topShown = 10
+
+	// maxListed bounds the sessions, paths or watches that one answer lists.
+	maxListed = 100_000
+
+	// maxPathLabelBytes bounds a path in a metric's label.
+	maxPathLabelBytes = 256
+
+	// maxEcho bounds what an answer repeats of its request.
+	maxEcho = 128
+
+	// stageBytes is how much of a snapshot that is restored goes into one command, and stagesInFlight how many such
+	// commands are under way: the origin stream has room for more than that, so that the server's clients go on
+	// writing.
+	stageBytes     = 256 << 10
+	stagesInFlight = 4
+
+	// restoreStall is how long a restore waits for a step: more of its snapshot to come, or a command to be applied.
+	// stageRetry is the pause while the replica takes no commands.
+	restoreStall = 30 * time.Second
+	stageRetry   = 10 * time.Millisecond
+
+	// snapshotBarrierTimeout is how long the snapshot command waits for a quorum: enough for a failover.
+	snapshotBarrierTimeout = 5 * time.Second
+
+	// rivalEvery is how often ZooKeeper's old servers are asked whether one leads again, and rivalTimeout how long one may take to
+	// answer. One that did lead counts as leading until it has not answered rivalSilences times in a row: it may be busy.
+	rivalEvery    = 30 * time.Second
+	rivalTimeout  = 2 * time.Second
+	rivalSilences = 3
+)

@@ -1,0 +1,233 @@
+package adminserver
+
+import (
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/migration/migrate"
+	"gopherwood/internal/server"
+	"gopherwood/internal/state/tree"
+	"gopherwood/replica/admin"
+)
+
+// Migration is how it goes with a move from ZooKeeper: the admin port's /migration, which "gopherwood migrate status" reads.
+// Zxids are hexadecimal.
+type Migration struct {
+	// State is "following": ZooKeeper has the say; "elected": it has handed over, and a majority of its old voters has to agree, until
+	// when nobody writes; "leading": this ensemble has it, with ZooKeeper's data; "returned": its
+	// data go back to ZooKeeper, and it serves nobody; "none": it has nothing of a ZooKeeper's.
+	State     string `json:"state"`
+	Leads     bool   `json:"leads"`             // this server does; the others know less
+	Servers   string `json:"servers,omitempty"` // ZooKeeper's, as /zookeeper/config has them
+	Leader    string `json:"leader,omitempty"`  // ZooKeeper's that the link goes to
+	Follows   bool   `json:"follows"`           // the link is there, and the state complete
+	Switching bool   `json:"switching"`         // a switch has begun, and its outcome is not known
+	Ready     bool   `json:"ready"`             // ZooKeeper's servers may be stopped for it
+	Problem   string `json:"problem,omitempty"`
+	Zxid      string `json:"zxid"`                // of the last transaction that is here
+	Proposed  string `json:"proposed,omitempty"`  // of ZooKeeper's last one, when it last said so
+	Behind    int64  `json:"behind"`              // how many that is
+	HeardMs   int64  `json:"heardMs"`             // how long ago ZooKeeper's leader was last heard
+	Txns      int64  `json:"transactions"`        // taken over since this server started
+	Digests   int64  `json:"digests"`             // of which were compared with ZooKeeper's digest
+	Links     int64  `json:"links"`               // to ZooKeeper's leaders since then
+	Snapshots int64  `json:"snapshots"`           // ZooKeeper's whole states since then
+	Differs   string `json:"differs,omitempty"`   // since which transaction the tree is not ZooKeeper's
+	Waiting   int    `json:"waiting"`             // writes of clients here that ZooKeeper has not answered
+	Here      int    `json:"sessionsHere"`        // sessions of clients that came to this ensemble
+	Elsewhere int    `json:"sessionsAtZooKeeper"` // and of all others
+
+	Number    uint64    `json:"number"`                 // this server's among ZooKeeper's
+	Client    string    `json:"client,omitempty"`       // where clients reach it
+	Joining   bool      `json:"joining"`                // the servers here are about to be ZooKeeper's voters
+	InDoubt   bool      `json:"inDoubt"`                // they may be, and it will show
+	Votes     bool      `json:"votes"`                  // this server takes part in deciding there already
+	Promised  []uint8   `json:"promised,omitempty"`     // ZooKeeper's old voters that have agreed
+	CanFollow bool      `json:"canFollow"`              // this server was told whom to follow
+	MayFollow bool      `json:"mayFollow"`              // ZooKeepers may, as a standby
+	Handed    bool      `json:"handedOver"`             // they do by a change of their members, and can have the say again by one
+	Standby   []Standby `json:"standby,omitempty"`      // those that follow over this server
+	Lines     string    `json:"standbyLines,omitempty"` // the server.N lines with which they find their leader
+	Rivals    []Rival   `json:"rivals,omitempty"`       // ZooKeeper's old servers that lead again; the leader knows them
+}
+
+// Standby is a ZooKeeper that follows this ensemble.
+type Standby struct {
+	ID      uint64 `json:"id"`
+	Addr    string `json:"address"`
+	Follows bool   `json:"follows"` // it has everything, and serves clients
+	Zxid    string `json:"zxid"`    // of the last transaction that it has said that it has
+	Behind  int64  `json:"behind"`  // how many came since
+	HeardMs int64  `json:"heardMs"` // how long ago it was heard
+}
+
+// migration answers /migration.
+func (o *Operator) migration(w http.ResponseWriter, _ *http.Request) {
+	answerJSON(w, http.StatusOK, o.Migration())
+}
+
+// Migration is how it goes now.
+func (o *Operator) Migration() *Migration {
+	a, state, on := o.srv.Following()
+	m := Migration{
+		State: o.moveState(), Leads: o.srv.IsLeading(), Leader: a.Leader, Follows: a.Follows, Problem: a.Problem, Switching: a.Switching, Ready: a.Ready, Txns: a.Txns, Digests: a.Digests, Links: a.Links,
+		Snapshots: a.Snapshots, Waiting: state.Asks, Servers: state.Source, Joining: state.Joining, InDoubt: state.Change != 0, Votes: a.Votes, Promised: state.Promised,
+	}
+	m.Number, m.Client, m.CanFollow = o.srv.NumberThere(), o.srv.Client(), o.srv.CanFollow()
+	var zxid int64
+	o.srv.Read(func(t *tree.Tree) {
+		zxid = t.LastZxid()
+		t.Sessions(func(s tree.SessionInfo) bool {
+			if s.Owner != 0 {
+				m.Here++
+			} else {
+				m.Elsewhere++
+			}
+			return true
+		})
+	})
+	m.Zxid = hex(zxid)
+	if on && !state.Returned && !state.Elected {
+		m.Lines = server.LinesAfter(state.Source, o.srv.Configured()).String()
+	}
+	if state.Wrong != 0 {
+		m.Differs = hex(state.Wrong)
+	}
+	if a.Proposed != 0 {
+		m.Proposed = hex(a.Proposed)
+		m.Behind = between(zxid, a.Proposed)
+	}
+	if !a.HeardAt.IsZero() {
+		m.HeardMs = time.Since(a.HeardAt).Milliseconds()
+	}
+	o.addStandby(&m, zxid)
+	return &m
+}
+
+// addStandby adds what there is to know of ZooKeepers that follow.
+func (o *Operator) addStandby(m *Migration, zxid int64) {
+	followers, source, may := o.srv.Standby()
+	if m.MayFollow = may; !may {
+		return
+	}
+	m.Rivals = o.Rivals()
+	if m.Servers == "" {
+		m.Servers = source
+	}
+	o.srv.Read(func(t *tree.Tree) { m.Handed = t.Members() != "" })
+	for i := range followers {
+		f := &followers[i]
+		m.Standby = append(m.Standby, Standby{
+			ID: uint64(f.Number), Addr: f.Addr, Follows: f.Follows, Zxid: hex(f.Zxid), Behind: between(f.Zxid, zxid), HeardMs: time.Since(f.HeardAt).Milliseconds(),
+		})
+	}
+	ours, _ := member.ParseConfig(o.srv.Listed())
+	m.Lines = server.LinesAfter(source, ours).String()
+}
+
+// migrationStep is a POST that changes who has the say.
+func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if r.Header.Get(admin.Header) == "" {
+			answerJSON(w, http.StatusForbidden, admin.Error{Text: "the header " + admin.Header + " is missing"})
+			return
+		}
+		if err := o.Authorize(r); err != nil {
+			answerJSON(w, http.StatusForbidden, admin.Error{Text: err.Error()})
+			return
+		}
+		rc := http.NewResponseController(w)
+		_ = rc.SetWriteDeadline(time.Time{}) // a switch waits for people, for as long as whoever has asked for it does
+		_ = rc.SetReadDeadline(time.Time{})
+		body := r.Body
+		r.Body = io.NopCloser(readerFunc(func(p []byte) (int, error) {
+			_ = rc.SetReadDeadline(time.Now().Add(restoreStall))
+			defer func() { _ = rc.SetReadDeadline(time.Time{}) }()
+			return body.Read(p)
+		}))
+		err := do(r)
+		o.cfg.Log.Info("an operator has sent a request", "what", r.URL.RequestURI(), "client", r.RemoteAddr, "error", err)
+		switch {
+		case errors.Is(err, server.ErrNotLeader):
+			answerJSON(w, http.StatusMisdirectedRequest, admin.Error{Text: err.Error(), Leader: o.leader()})
+		case err != nil:
+			answerJSON(w, http.StatusConflict, admin.Error{Text: err.Error()})
+		default:
+			o.migration(w, r)
+		}
+	}
+}
+
+// leader is who leads, as package replica counts; 0: nobody does.
+func (o *Operator) leader() uint16 {
+	if n := o.srv.Account().Leader; n >= 0 {
+		return member.Inside(uint64(n))
+	}
+	return 0
+}
+
+// takeOver waits for as long as the request says, at most maxSwitch.
+func (o *Operator) takeOver(r *http.Request) error {
+	patience := maxSwitch
+	if text := r.URL.Query().Get("seconds"); text != "" {
+		n, err := strconv.Atoi(text)
+		if err != nil || n < 1 || n > int(maxSwitch/time.Second) {
+			return errors.New("seconds is not a number from 1 to " + strconv.Itoa(int(maxSwitch/time.Second)))
+		}
+		patience = time.Duration(n) * time.Second
+	}
+	gone := make(map[uint64]bool)
+	for text := range strings.FieldsFuncSeq(r.URL.Query().Get("gone"), func(c rune) bool { return c == ',' }) {
+		id, err := strconv.ParseUint(text, 10, 64)
+		if err != nil {
+			return errors.New("gone is not a list of ZooKeeper's server numbers, as 1,2")
+		}
+		gone[id] = true
+	}
+	_, state, _ := o.srv.Following()
+	lines, _ := member.ParseConfig(state.Source)
+	w := migrate.NewWatch(r.Context())
+	defer w.Close()
+	w.Begin(lines, gone)
+	return o.srv.TakeOver(r.Context(), patience, w)
+}
+
+// takeOverRest takes over from a ZooKeeper that was alone; what it had not sent is the request's body.
+func (o *Operator) takeOverRest(r *http.Request) error {
+	return o.srv.TakeOverRest(r.Body, migrate.IsDown)
+}
+
+// giveBack gives the say back; to the ZooKeeper heir at once, if the request names one.
+func (o *Operator) giveBack(r *http.Request) error {
+	text := r.URL.Query().Get("heir")
+	if text == "" {
+		return o.srv.GiveBack("", 0)
+	}
+	heir, err := strconv.ParseUint(text, 10, 8)
+	_, source, may := o.srv.Standby()
+	lines, _ := member.ParseConfig(source)
+	handed := false
+	o.srv.Read(func(t *tree.Tree) { handed = t.Members() != "" })
+	if !handed { // they would take no notice
+		return errors.New("ZooKeeper has not handed over by a change of its members, so it can't have the say again by one")
+	}
+	if l, there := lines[heir]; err != nil || !may || !there || l.Observer {
+		return errors.New("heir is not the number of a ZooKeeper that was a voter and follows")
+	}
+	return o.srv.GiveBack(source, uint8(heir))
+}
+
+// maxSwitch is how long a switch may wait for ZooKeeper's servers to be stopped.
+const maxSwitch = time.Hour
+
+func answerJSON(w http.ResponseWriter, status int, v any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(v) // the client may have gone
+}

@@ -1,0 +1,157 @@
+package adminserver
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"gopherwood/client"
+	"gopherwood/internal/member"
+	"gopherwood/internal/server/metrics"
+)
+
+// Rival is an old server of ZooKeeper's that leads again although this ensemble has the say: somebody has started it with its old
+// configuration and data. Clients that find it write what nobody else will see.
+type Rival struct {
+	ID   uint64 `json:"id"`
+	Addr string `json:"address"` // for clients
+	Mode string `json:"mode"`    // "leader" or "standalone"
+}
+
+// rivals are ZooKeeper's old servers, as they have answered.
+type rivals struct {
+	mu    sync.Mutex
+	asked map[uint64]answered // by number; guarded by mu
+}
+
+type answered struct {
+	Rival      // without a Mode it is none
+	silent int // how often it has not answered since then
+}
+
+// WatchRivals asks ZooKeeper's old servers now and then whether one leads again, until stop is called, which waits for the end. Only
+// the server that leads asks, and only while there may be a standby.
+func (o *Operator) WatchRivals() (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		t := time.NewTicker(rivalEvery)
+		defer t.Stop()
+		for {
+			select {
+			case <-t.C:
+				o.lookForRivals(ctx)
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// oldServers are ZooKeeper's that may not lead; none if it is not for this server to look, or if ZooKeeper is to have the say again.
+func (o *Operator) oldServers() member.Lines {
+	_, source, may := o.srv.Standby()
+	if _, _, on := o.srv.Following(); on || !may || !o.srv.IsLeading() {
+		return nil
+	}
+	lines, _ := member.ParseConfig(source) // it was written here
+	return lines
+}
+
+// lookForRivals asks each of them once, one after the other.
+func (o *Operator) lookForRivals(ctx context.Context) {
+	lines := o.oldServers()
+	o.rivals.keep(lines)
+	for _, id := range lines.IDs() {
+		l := lines[id]
+		if l.ClientAddr() == "" { // the line does not say the port
+			continue
+		}
+		mode, err := rivalMode(ctx, l.ClientAddr())
+		if ctx.Err() != nil || len(o.oldServers()) == 0 { // it may lead by now
+			return
+		}
+		switch was, is := o.rivals.note(l, mode, err); {
+		case was != "" && is == "":
+			o.cfg.Log.Info("ZooKeeper's old server leads no more", "number", l.ID, "address", l.ClientAddr())
+		case was != is:
+			o.cfg.Log.Error("an old server of ZooKeeper's leads again, with old data, and what clients write there is lost: stop it",
+				"number", l.ID, "address", l.ClientAddr(), "mode", is)
+		}
+	}
+}
+
+var leads = regexp.MustCompile(`(?m)^Mode: (leader|standalone)\r?$`)
+
+// rivalMode is the mode of a ZooKeeper that leads, or is alone, and "" of any other. One of this program's servers is no ZooKeeper:
+// it may have got the old address, so that clients find it.
+func rivalMode(ctx context.Context, addr string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, rivalTimeout)
+	defer cancel()
+	text, err := client.FourLetterWord(ctx, addr, "srvr")
+	found := leads.FindStringSubmatch(text)
+	if err != nil || found == nil || strings.Contains(text, brand) {
+		return "", err
+	}
+	return found[1], nil
+}
+
+// keep forgets all servers but these.
+func (r *rivals) keep(lines member.Lines) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.asked, func(id uint64, _ answered) bool { return lines[id].ID != id })
+}
+
+// note notes what a server has answered, and returns the mode in which it led before, and leads.
+func (r *rivals) note(l member.Line, mode string, err error) (was, is string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	old := r.asked[l.ID]
+	a := answered{Rival: Rival{ID: l.ID, Addr: l.ClientAddr(), Mode: mode}}
+	if err != nil && !errors.Is(err, syscall.ECONNREFUSED) && old.silent+1 < rivalSilences {
+		a.Mode, a.silent = old.Mode, old.silent+1
+	}
+	if r.asked == nil {
+		r.asked = make(map[uint64]answered)
+	}
+	r.asked[l.ID] = a
+	return old.Mode, a.Mode
+}
+
+// Rivals are ZooKeeper's old servers that lead again, as far as this server knows: the one that leads looks for them.
+func (o *Operator) Rivals() (all []Rival) {
+	if len(o.oldServers()) == 0 {
+		return nil
+	}
+	o.rivals.mu.Lock()
+	defer o.rivals.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(o.rivals.asked)) {
+		if a := o.rivals.asked[id]; a.Mode != "" {
+			all = append(all, a.Rival)
+		}
+	}
+	return all
+}
+
+// keyed says of each server that was asked whether it is a rival.
+func (r *rivals) keyed() metrics.Keyed {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	all := metrics.Keyed{}
+	for id, a := range r.asked {
+		all[strconv.FormatUint(id, 10)] = int64(boolean(a.Mode != ""))
+	}
+	return all
+}

@@ -1,0 +1,106 @@
+package adminserver
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/server"
+	"gopherwood/internal/server/servertest"
+)
+
+// old is an old server of ZooKeeper's: a port that answers srvr.
+type old struct {
+	net.Listener
+	says atomic.Value // string; "" hangs up without a word
+}
+
+func startOld(t *testing.T, says string) *old {
+	z := &old{Listener: servertest.Listen(t)}
+	z.says.Store(says)
+	t.Cleanup(func() { z.Close() })
+	go func() {
+		for {
+			nc, err := z.Accept()
+			if err != nil {
+				return
+			}
+			if _, err := io.ReadFull(nc, make([]byte, len("srvr"))); err == nil {
+				_, _ = io.WriteString(nc, z.says.Load().(string))
+			}
+			nc.Close()
+		}
+	}()
+	return z
+}
+
+const srvrText = "Zookeeper version: %s, built on 2025-01-01 00:00 UTC\nZxid: 0x1\nMode: %s\nNode count: 5\n"
+
+// TestRivals: an old server that leads again is an error in the log, once, and shown until it ends.
+func TestRivals(t *testing.T) {
+	var log bytes.Buffer // the handler guards it, and the test reads it when nobody looks for rivals
+	r := newRig(t, 3, func(_ *server.Config, c *Config) { c.Log = slog.New(slog.NewTextHandler(&log, nil)) })
+	z := startOld(t, fmt.Sprintf(srvrText, "3.9.5-1", "observer"))
+	_, port, _ := net.SplitHostPort(z.Addr().String())
+	leader := r.takeOver(fmt.Sprintf(oldServers, port))
+	const metric = `standby_rival{key="1"}`
+	for _, step := range []struct{ version, mode, log string }{
+		{"3.9.5-1", "observer", ""},
+		{"3.9.5-1", "leader", "level=ERROR"},
+		{"3.9.5-1", "leader", ""},
+		{"3.9.5-1", "standalone", "level=ERROR"},
+		{"3.9.5-1", "follower", "leads no more"},
+		{"3.9.5-gopherwood-1.0", "leader", ""},
+		{"3.4.14-1", "standalone", "level=ERROR"},
+	} {
+		z.says.Store(fmt.Sprintf(srvrText, step.version, step.mode))
+		log.Reset()
+		leader.op.lookForRivals(t.Context())
+		if got := log.String(); !strings.Contains(got, step.log) || step.log == "" && got != "" {
+			t.Errorf("%+v: the log has %q", step, got)
+		}
+		leads := !strings.Contains(step.version, "gopherwood") && (step.mode == "leader" || step.mode == "standalone")
+		if got := r.metric(leader, metric); got != float64(boolean(leads)) {
+			t.Errorf("%+v: the metric is %v", step, got)
+		}
+		if got := leader.get("/migration"); strings.Contains(got, `"rivals":[{"id":1,"address":"`+z.Addr().String()+`","mode":"`+step.mode+`"}]`) != leads {
+			t.Errorf("%+v: %s", step, got)
+		}
+	}
+	other := r.follower()
+	if other.op.lookForRivals(t.Context()); strings.Contains(other.get("/metrics"), "standby_rival") {
+		t.Error("a server that does not lead has asked")
+	}
+	_ = z.Close() // as good as stopped: the port refuses
+	if leader.op.lookForRivals(t.Context()); r.metric(leader, metric) != 0 {
+		t.Error("one that is stopped still leads")
+	}
+	if err := leader.srv.EndStandby(); err != nil {
+		t.Fatal(err)
+	}
+	if leader.op.lookForRivals(t.Context()); len(leader.op.rivals.asked) != 0 {
+		t.Error("it looks for rivals without a standby")
+	}
+}
+
+// TestSilentRival: one that is too busy to answer still leads, for a while.
+func TestSilentRival(t *testing.T) {
+	var r rivals
+	l := member.Line{ID: 1, Host: "127.0.0.1", ClientPort: 1}
+	r.note(l, "leader", nil)
+	for i := range rivalSilences {
+		want := "leader"
+		if i == rivalSilences-1 {
+			want = ""
+		}
+		if _, is := r.note(l, "", io.ErrUnexpectedEOF); is != want {
+			t.Errorf("after %d silences: %q", i+1, is)
+		}
+	}
+}

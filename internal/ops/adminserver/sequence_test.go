@@ -1,0 +1,39 @@
+package adminserver
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/state/tree/treetest"
+)
+
+// A live restore of high counters activates the level and shows in the metrics. The ensemble's snapshots can still be
+// restored into one at a lower level.
+func TestSequenceMetrics(t *testing.T) {
+	long := "/" + strings.Repeat("é", maxPathLabelBytes)
+	snapshot := treetest.WithCounters(t, map[string]int32{`/a"b`: -1, long + "1": tree.SequenceHigh, long + "2": tree.SequenceHigh, "/low": 7})
+	for _, servers := range []int{3, 1} {
+		r := newRig(t, servers, often)
+		m := r.members[0]
+		if w := m.ask("POST", "/commands/restore", anyBody, bytes.NewReader(snapshot)); w.Code != 200 {
+			t.Fatal(w.Code, w.Body)
+		}
+		r.until("the level is active", func() (active bool) {
+			m.srv.Read(func(t *tree.Tree) { active = t.Level() == tree.LevelSequence })
+			return active
+		})
+		got := m.get("/metrics")
+		if !strings.Contains(got, `sequence_counter{path="/a\"b"} 2.147483648e+09`) || strings.Count(got, "sequence_counter{") != 2 || strings.Contains(got, long) {
+			t.Error(got)
+		}
+		if got := m.op.Figures()["sequence_counter_max"]; got != "2147483648" {
+			t.Error(got)
+		}
+		if got := m.get(SequencesPath); !strings.Contains(got, long+`2","used":1610612736}`) {
+			t.Error(got)
+		}
+		snapshot = r.backup(m)
+	}
+}

@@ -1,0 +1,141 @@
+package console
+
+import (
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"sync/atomic"
+
+	"gopherwood/internal/directory"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/locks"
+	"gopherwood/internal/server"
+)
+
+// Config is what the pages are about.
+type Config struct {
+	Server   *server.Server
+	Operator *adminserver.Operator
+	Locks    *locks.Locks
+	// Names are the services that have registered; nil: nobody reads them.
+	Names *directory.Directory
+	// DNSPort and Zone are where they can be asked for; 0: nowhere.
+	DNSPort int
+	Zone    string
+	// Certified says that clients have to show a certificate: then nobody sees anything of the tree here who has not
+	// shown one, or a SASL user's password. The scheme digest proves nothing.
+	Certified bool
+	// Write lets whoever is logged in change nodes, within his rights.
+	Write bool
+	Log   *slog.Logger
+}
+
+// Console serves the pages.
+type Console struct {
+	Config  // constant
+	pages   []page
+	members ensemble
+	logins  logins
+	streams atomic.Int64  // open ones
+	guesses chan struct{} // has one for each log-in that is being checked
+	writing chan struct{} // and this one for each change
+	quit    chan struct{} // closed at the end
+}
+
+// New makes the pages of a server.
+func New(cfg Config) *Console {
+	c := &Console{Config: cfg, pages: allPages(), guesses: make(chan struct{}, maxGuesses), writing: make(chan struct{}, maxWrites), quit: make(chan struct{})}
+	c.members.init(cfg.Operator, cfg.Server)
+	return c
+}
+
+// Close ends the open streams, and the questions to other members.
+func (c *Console) Close() {
+	close(c.quit)
+	c.members.close()
+}
+
+// Handler serves everything below /ui/, and /ui.
+func (c *Console) Handler() http.Handler {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /ui", func(w http.ResponseWriter, _ *http.Request) { redirect(w, "ui/") })
+	for i := range c.pages {
+		mux.HandleFunc("GET /ui/"+c.pages[i].pattern, func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, &c.pages[i]) })
+	}
+	mux.HandleFunc("GET /ui/data", c.download)
+	mux.HandleFunc("POST /ui/login", c.login)
+	mux.HandleFunc("POST /ui/logout", c.logout)
+	mux.HandleFunc("POST /ui/write", c.write)
+	mux.Handle("GET /ui/static/", http.StripPrefix("/ui", assets()))
+	mux.HandleFunc("/ui/", func(w http.ResponseWriter, r *http.Request) {
+		c.fail(w, r, trouble{status: http.StatusNotFound, text: "There is no such page. The links above lead to those that there are."})
+	})
+	foreign := http.NewCrossOriginProtection()
+	foreign.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		c.fail(w, r, trouble{status: http.StatusForbidden, text: "This request came from another site's page, so nothing was done. Open the console by itself and try again. Behind a proxy, that has to pass the header Host on as it is."})
+	}))
+	protected := foreign.Handler(mux)
+	return secured(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if name := lure(r); name != "" {
+			c.fail(w, r, trouble{status: http.StatusForbidden, text: visible(name) + " is no name of this machine, as far as it knows. Open the console by the machine's address or as localhost. If there is a proxy on this machine, it has to add the header X-Forwarded-For."})
+			return
+		}
+		protected.ServeHTTP(w, r)
+	}))
+}
+
+// lure is the name by which a browser on this machine has asked, if that may be a stranger's: a page of his can have a
+// name that leads here, and then counts as one of ours. "": there is no danger.
+func lure(r *http.Request) string {
+	from, _, _ := net.SplitHostPort(r.RemoteAddr)
+	if ip := net.ParseIP(from); ip == nil || !ip.IsLoopback() {
+		return ""
+	}
+	for _, header := range []string{"X-Forwarded-For", "Forwarded", "Via", "X-Real-Ip"} {
+		if r.Header.Get(header) != "" {
+			return ""
+		}
+	}
+	name := r.Host
+	if host, _, err := net.SplitHostPort(name); err == nil {
+		name = host
+	}
+	name = strings.ToLower(strings.Trim(name, "[]."))
+	own, _ := os.Hostname() // "": it has none
+	own = strings.ToLower(own)
+	if net.ParseIP(name) != nil || name == "localhost" || strings.HasSuffix(name, ".localhost") || own != "" && (name == own || strings.HasPrefix(name, own+".")) {
+		return ""
+	}
+	return name
+}
+
+// secured adds the headers that every answer has: nothing from elsewhere is shown, run or told.
+func secured(h http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		to := w.Header()
+		to.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
+		to.Set("X-Content-Type-Options", "nosniff")
+		to.Set("Referrer-Policy", "same-origin")
+		to.Set("Cache-Control", "no-store")
+		h.ServeHTTP(w, r)
+	})
+}
+
+// Lead leads browsers from the admin port's root to the pages, and everybody else to index.
+func Lead(index http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.Header.Get("Accept"), "text/html") {
+			redirect(w, "ui/")
+			return
+		}
+		index.ServeHTTP(w, r)
+	})
+}
+
+// redirect sends a browser to a relative address, which http.Redirect would make absolute.
+func redirect(w http.ResponseWriter, to string) {
+	w.Header().Set("Location", to)
+	w.WriteHeader(http.StatusSeeOther)
+}

@@ -1,0 +1,339 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"gopherwood/client"
+	"gopherwood/internal/member"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/server"
+)
+
+// ensemble is what all members say of themselves. The others are asked for it over their ports for clients, by the
+// four-letter words that monitors use, when somebody looks.
+type ensemble struct {
+	srv     *server.Server
+	figures poll[said]
+	clients poll[[]connection]
+	rounds  rounds
+}
+
+// rounds are the questions under way.
+type rounds struct {
+	ctx    context.Context
+	cancel context.CancelFunc
+	wg     sync.WaitGroup
+}
+
+// said is what mntr says, without zk_.
+type said map[string]string
+
+// int is a whole number; with ZooKeeper's Prometheus provider it has a point.
+func (s said) int(name string) int64 { return int64(s.float(name)) }
+
+func (s said) float(name string) float64 {
+	v, _ := strconv.ParseFloat(s[name], 64) // "": it doesn't say
+	return v
+}
+
+// keyed is a figure that there is for each of several, by their numbers.
+func (s said) keyed(name string) map[uint64]int64 {
+	all := map[uint64]int64{}
+	for key := range s {
+		text, ok := strings.CutSuffix(key, "_"+name)
+		if !ok {
+			text, _ = strings.CutPrefix(key, name+`{key="`)
+			text, _ = strings.CutSuffix(text, `"}`)
+		}
+		if id, err := strconv.ParseUint(text, 10, 64); err == nil {
+			all[id] = s.int(key)
+		}
+	}
+	return all
+}
+
+// connection is a line of cons.
+type connection struct {
+	Client       string // its address
+	Session      int64
+	Server       uint64
+	Received     int64
+	Queued       int
+	Watches      int // -1: only its own server knows
+	Since        time.Time
+	Op           string // the last one
+	AvgMs, MaxMs int64
+	Rate         float64 // requests a second: lately, or since it came
+}
+
+func (e *ensemble) init(op *adminserver.Operator, srv *server.Server) {
+	e.srv = srv
+	e.rounds.ctx, e.rounds.cancel = context.WithCancel(context.Background())
+	e.figures.rounds, e.clients.rounds = &e.rounds, &e.rounds
+	e.figures.ask = func(ctx context.Context, id uint64, addr string) (said, error) {
+		if id == srv.Config().ID {
+			return op.Figures(), nil
+		}
+		text, err := word(ctx, addr, "mntr")
+		return parseFigures(text), err
+	}
+	e.clients.ask = func(ctx context.Context, id uint64, addr string) ([]connection, error) {
+		if id == srv.Config().ID {
+			return e.own(), nil
+		}
+		text, err := word(ctx, addr, "cons")
+		return parseConnections(text, id), err
+	}
+}
+
+func (e *ensemble) close() {
+	e.rounds.cancel()
+	e.rounds.wg.Wait()
+}
+
+// word asks a member a four-letter word, or says why it has no answer.
+func word(ctx context.Context, addr, name string) (text string, err error) {
+	if addr == "" {
+		return "", errors.New("/zookeeper/config does not say where its clients go")
+	}
+	text, err = client.FourLetterWord(ctx, addr, name)
+	_, unreachable := errors.AsType[*net.OpError](err)
+	switch {
+	case ctx.Err() != nil || unreachable && !errors.Is(err, syscall.ECONNRESET): // a port with TLS hangs up
+		return "", silence{addr}
+	case err != nil || text == "":
+		return "", errors.New("it does not answer " + name + " at " + addr + "; a port with TLS does not")
+	case strings.Contains(text, "whitelist"):
+		return "", errors.New("it does not answer " + name + " (4lw.commands.whitelist)")
+	case strings.HasPrefix(text, "This ZooKeeper instance is not currently serving"):
+		return "", errNotServing
+	}
+	return text, nil
+}
+
+var errNotServing = errors.New("it takes no requests at the moment")
+
+// silence is a member whose clients can't reach it either.
+type silence struct{ addr string }
+
+func (s silence) Error() string { return "its clients get no answer at " + s.addr }
+
+// lines say where all servers are. While a ZooKeeper is followed, /zookeeper/config is about its servers.
+func (e *ensemble) lines() member.Lines {
+	if _, _, follows := e.srv.Following(); !follows {
+		if lines, _ := member.ParseConfig(e.srv.EnsembleConfig()); len(lines) > 0 {
+			return lines
+		}
+	}
+	return e.srv.Configured()
+}
+
+// members are all servers, with where their clients go.
+func (e *ensemble) members() map[uint64]string {
+	all := map[uint64]string{e.srv.Config().ID: ""}
+	for id, l := range e.lines() {
+		all[id] = l.ClientAddr()
+	}
+	return all
+}
+
+// answer is what a member has said.
+type answer[T any] struct {
+	at   time.Time
+	what T
+	err  error // why it has said nothing
+}
+
+// poll asks all members the same now and then, while somebody wants to know.
+type poll[T any] struct {
+	ask    func(ctx context.Context, id uint64, addr string) (T, error)
+	rounds *rounds
+
+	mu      sync.Mutex
+	asking  chan struct{} // closed when all have answered, or had their time; nil: nobody asks
+	at      time.Time     // of the last round's end
+	now     map[uint64]answer[T]
+	earlier map[uint64]answer[T] // the answer before it, for what has changed since
+}
+
+// get is the newest answers, and those before them. Nobody waits for new ones but who has none, and not for a member
+// that hangs.
+func (p *poll[T]) get(members map[uint64]string) (now, earlier map[uint64]answer[T]) {
+	p.mu.Lock()
+	old := time.Since(p.at) > 2*askEvery // nobody has looked for a while
+	if p.asking == nil && time.Since(p.at) >= askEvery && p.rounds.ctx.Err() == nil {
+		if old {
+			p.now, p.earlier = map[uint64]answer[T]{}, map[uint64]answer[T]{}
+		}
+		p.asking = make(chan struct{})
+		p.rounds.wg.Go(func() { p.round(members) })
+	}
+	asking := p.asking
+	p.mu.Unlock()
+	if asking != nil && old {
+		select {
+		case <-asking:
+		case <-time.After(askPatience):
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return maps.Clone(p.now), maps.Clone(p.earlier)
+}
+
+// round asks each member once.
+func (p *poll[T]) round(members map[uint64]string) {
+	ctx, cancel := context.WithTimeout(p.rounds.ctx, askTimeout)
+	defer cancel()
+	var wg sync.WaitGroup
+	for id, addr := range members {
+		wg.Go(func() {
+			what, err := p.ask(ctx, id, addr)
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			if was, there := p.now[id]; there && was.err == nil {
+				p.earlier[id] = was
+			}
+			p.now[id] = answer[T]{time.Now(), what, err}
+		})
+	}
+	wg.Wait()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	maps.DeleteFunc(p.now, func(id uint64, _ answer[T]) bool { _, there := members[id]; return !there })
+	p.at = time.Now()
+	close(p.asking)
+	p.asking = nil
+}
+
+func parseFigures(text string) said {
+	f := said{}
+	for line := range strings.Lines(text) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), "\t")
+		f[strings.TrimPrefix(name, "zk_")] = value
+	}
+	return f
+}
+
+// parseConnections reads lines such as
+//
+//	/192.0.2.7:4242[1](queued=0,recved=5,sent=5,sid=0x1,lop=GETD,est=1767225600000,to=10000,…)
+func parseConnections(text string, server uint64) (all []connection) {
+	for line := range strings.Lines(text) {
+		addr, rest, ok := strings.Cut(strings.TrimSpace(line), "(")
+		if !ok {
+			continue
+		}
+		addr, _, _ = strings.Cut(strings.TrimPrefix(addr, "/"), "[1]")
+		addr, _, _ = strings.Cut(addr, "[5]")
+		c := connection{Client: addr, Server: server, Watches: -1}
+		for field := range strings.SplitSeq(strings.TrimSuffix(rest, ")"), ",") {
+			key, value, _ := strings.Cut(field, "=")
+			n, _ := strconv.ParseInt(value, 10, 64) // some are no numbers
+			switch key {
+			case "queued":
+				c.Queued = int(n)
+			case "recved":
+				c.Received = n
+			case "sid":
+				id, _ := strconv.ParseUint(strings.TrimPrefix(value, "0x"), 16, 64)
+				c.Session = int64(id)
+			case "lop":
+				c.Op = value
+			case "est":
+				c.Since = time.UnixMilli(n)
+			case "avglat":
+				c.AvgMs = n
+			case "maxlat":
+				c.MaxMs = n
+			}
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+// own are this server's connections.
+func (e *ensemble) own() []connection {
+	var all []connection
+	for _, o := range e.srv.Connections() {
+		all = append(all, connection{
+			Client: o.Client, Session: o.Session, Server: e.srv.Config().ID, Received: o.Received, Queued: o.Queued, Watches: o.Watches, Since: o.Accepted,
+			Op: o.LastOp, AvgMs: o.AvgNs / 1e6, MaxMs: o.MaxNs / 1e6,
+		})
+	}
+	return all
+}
+
+// connections are those of all members, and why some are missing.
+func (e *ensemble) connections() (all []connection, missing []string) {
+	members := e.members()
+	now, earlier := e.clients.get(members)
+	for _, id := range slices.Sorted(maps.Keys(members)) {
+		if _, there := now[id]; !there {
+			missing = append(missing, fmt.Sprintf("The clients of server %d are missing: it has not answered yet.", id))
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(now)) {
+		a := now[id]
+		if a.err != nil {
+			missing = append(missing, fmt.Sprintf("The clients of server %d are missing: %v.", id, a.err))
+			continue
+		}
+		before := map[int64]int64{}
+		for _, c := range earlier[id].what {
+			before[c.Session] = c.Received
+		}
+		for _, c := range a.what {
+			if c.Session == 0 { // it has asked a question like these, or is about to get one
+				continue
+			}
+			if was, there := before[c.Session]; there && c.Received >= was {
+				c.Rate = float64(c.Received-was) / a.at.Sub(earlier[id].at).Seconds()
+			} else {
+				c.Rate = float64(c.Received) / max(1, a.at.Sub(c.Since).Seconds())
+			}
+			all = append(all, c)
+		}
+	}
+	return all, missing
+}
+
+// places is where the clients of sessions are.
+type places struct {
+	by  map[int64]connection
+	all bool // every member has said it: a session that isn't there has no connection
+}
+
+func (e *ensemble) places() places {
+	all, missing := e.connections()
+	p := places{by: make(map[int64]connection, len(all)), all: len(missing) == 0}
+	for _, c := range all {
+		p.by[c.Session] = c
+	}
+	return p
+}
+
+// of is a session's client in words.
+func (p places) of(session int64) string {
+	switch c, there := p.by[session]; {
+	case session == 0:
+		return ""
+	case there:
+		return c.Client
+	case p.all:
+		return "a session without a connection"
+	default:
+		return "session " + sessionID(session)
+	}
+}

@@ -1,0 +1,165 @@
+package console
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"gopherwood/internal/ops/locks"
+	"gopherwood/internal/ops/lockstate"
+	"gopherwood/internal/state/tree"
+	"gopherwood/zk"
+)
+
+// locksView is every lock, election and office, or one with all who stand in line.
+type locksView struct {
+	Find    string
+	Rows    []lockRow
+	Total   int
+	Loading bool
+	Full    bool
+	One     *lockView
+}
+
+type lockRow struct {
+	Path string
+	locks.Held
+	Holder holder
+}
+
+// holder is a node that holds something or waits for it, with its client.
+type holder struct {
+	Path    string
+	Session int64
+	Client  string // address, or what else there is to say
+	Says    string // beginning of the node's data, if that may be read
+	Made    time.Time
+}
+
+type lockView struct {
+	Path string
+	locks.Held
+	Holders []holder
+	Waiting []holder
+	Left    int // who wait behind those
+}
+
+func (c *Console) locks(v *visit) (any, error) {
+	if err := v.may(); err != nil {
+		return nil, err
+	}
+	if path := v.query.Get("path"); path != "" {
+		return c.lock(v, path)
+	}
+	view := &locksView{Find: v.query.Get("find")}
+	loaded, full := c.Locks.Each(func(path string, h *locks.Held) { view.Rows = append(view.Rows, lockRow{Path: path, Held: *h}) })
+	view.Loading, view.Full = !loaded, full
+	at := c.members.places()
+	find := strings.ToLower(view.Find)
+	c.keep(view, func(t *tree.Tree, r *lockRow) bool {
+		if !v.sees(t, r.Path) || r.Office == "" && !t.Permits(r.Path, zk.PermRead, v.auth) {
+			return false
+		}
+		if find != "" {
+			r.describe(t, v, at)
+		}
+		return strings.Contains(strings.ToLower(r.Path+"\n"+r.Office+"\n"+r.Holder.Says+"\n"+r.Holder.Client), find)
+	})
+	view.Total = len(view.Rows)
+	slices.SortFunc(view.Rows, func(a, b lockRow) int {
+		return cmp.Or(cmp.Compare(len(b.Problems), len(a.Problems)), cmp.Compare(b.Waiting, a.Waiting), strings.Compare(a.Path, b.Path))
+	})
+	view.Rows = view.Rows[:min(len(view.Rows), rowsShown)]
+	c.keep(view, func(t *tree.Tree, r *lockRow) bool {
+		r.describe(t, v, at)
+		return true
+	})
+	return view, nil
+}
+
+// keep leaves out the rows that are not wanted, some at a time, so that nobody waits long for the tree.
+func (c *Console) keep(view *locksView, wanted func(*tree.Tree, *lockRow) bool) {
+	kept := view.Rows[:0]
+	for some := range slices.Chunk(view.Rows, childrenShown) {
+		c.Server.Read(func(t *tree.Tree) {
+			for _, r := range some {
+				if wanted(t, &r) {
+					kept = append(kept, r)
+				}
+			}
+		})
+	}
+	view.Rows = kept
+}
+
+// describe says who the first holder is.
+func (r *lockRow) describe(t *tree.Tree, v *visit, at places) {
+	path := r.Path
+	if r.Office == "" {
+		path = zk.Join(r.Path, r.Head)
+	}
+	r.Holder = describe(t, v, path, r.Session, at)
+}
+
+// describe says who is behind a node.
+func describe(t *tree.Tree, v *visit, path string, session int64, at places) holder {
+	h := holder{Path: path, Session: session, Client: at.of(session)}
+	if data, _, code := t.Get(path, v.auth); code == zk.OK {
+		h.Says = visible(beginning(data))
+	}
+	return h
+}
+
+// beginning is as much of some data as a list has room for, without a part of a character.
+func beginning(data []byte) string {
+	if len(data) <= previewBytes {
+		return string(data)
+	}
+	n := previewBytes
+	for n > previewBytes-utf8.UTFMax && !utf8.RuneStart(data[n]) {
+		n--
+	}
+	return string(data[:n]) + "…"
+}
+
+// lock is one of them, whole.
+func (c *Console) lock(v *visit, path string) (any, error) {
+	var code zk.Code
+	c.Server.Read(func(t *tree.Tree) {
+		if _, code = t.Exists(path, super); code == zk.OK && !t.Permits(path, zk.PermRead, v.auth) {
+			code = zk.ErrNoAuth
+		}
+	})
+	switch code {
+	case zk.OK:
+	case zk.ErrNoAuth:
+		return nil, trouble{status: http.StatusForbidden, text: "You may not list what is below " + visible(path) + "."}
+	default:
+		return nil, trouble{status: http.StatusNotFound, text: "There is no node " + visible(path) + " any more, so nobody holds it."}
+	}
+	one := &lockView{Path: path, Held: c.Locks.At(path)}
+	line, ok := lockstate.Read(locks.Places(c.Server, path))
+	if ok {
+		one.Kind, one.By, one.Problems = line.Kind, line.By, line.Problems
+	}
+	if !ok && one.Office == "" {
+		return nil, trouble{status: http.StatusNotFound, text: "Nobody holds a lock or waits for one at " + visible(path) + "."}
+	}
+	one.Left = max(0, len(line.Waiting)-rowsShown)
+	at := c.members.places()
+	c.Server.Read(func(t *tree.Tree) {
+		list := func(nodes []lockstate.Node) (all []holder) {
+			for _, n := range nodes[:min(len(nodes), rowsShown)] {
+				h := describe(t, v, zk.Join(path, n.Name), n.Session, at)
+				h.Made = time.UnixMilli(n.MadeMs)
+				all = append(all, h)
+			}
+			return all
+		}
+		one.Holders, one.Waiting = list(line.Holders), list(line.Waiting)
+	})
+	return &locksView{One: one}, nil
+}

@@ -1,0 +1,285 @@
+package console
+
+import (
+	"errors"
+	"maps"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/doctor"
+	"gopherwood/internal/server"
+	"gopherwood/internal/server/metrics"
+	"gopherwood/internal/state/tree"
+	"gopherwood/replica"
+	"gopherwood/replica/admin"
+)
+
+// overviewView says whether the ensemble is well.
+type overviewView struct {
+	Halted           bool // nobody leads
+	Errors, Warnings int
+	Findings         []doctor.Finding
+	Unknown          string // why it can't be said
+	Servers          []serverRow
+	Rate             float64                // requests a second of all that say it; -1: none does yet
+	Move             *adminserver.Migration // nil: none is under way
+	Account          *server.Account
+	Top              *metrics.Top
+	Clients          []talker
+	Paths            []talker
+	Slow             []slowRow
+	SlowTotal        int64
+}
+
+// serverRow is a member.
+type serverRow struct {
+	ID          uint64
+	Self        bool
+	Console     string // address of its pages; "": this one's, or not known
+	Addr        string
+	Role        string
+	Leads       bool
+	LeadsFor    string
+	State       string // what is the matter; "": nothing
+	Note        string // why it says nothing, though nothing may be the matter
+	Asked       bool   // it has answered
+	Lag         int64  // entries; -1: not known
+	Rate        float64
+	AvgMs       float64
+	Connections int64
+	Version     string
+}
+
+type talker struct {
+	What     string
+	Requests float64
+	Writes   float64
+	Percent  int
+}
+
+type slowRow struct {
+	At      time.Time
+	Took    time.Duration
+	Op      string
+	Path    string // "": it has none
+	Hidden  bool   // whoever looks may not know it
+	Client  string
+	Session int64
+}
+
+func (c *Console) overview(v *visit) (any, error) {
+	view := &overviewView{Account: c.Server.Account(), Rate: -1}
+	now, earlier := c.members.figures.get(c.members.members())
+	rep, _ := c.Server.Replica().(*replica.Replica)
+	if rep == nil {
+		view.Unknown = "This server has not read its data yet."
+		return view, nil
+	}
+	own := admin.StatusOf(rep)
+	if m := c.Operator.Migration(); m.State != "none" && (m.State != "leading" || m.MayFollow) {
+		c.addStandby(m, now)
+		view.Move = m
+	}
+	c.examine(v, view, own, now)
+	c.serverRows(v, view, own, now, earlier)
+	c.busiest(v, view)
+	return view, nil
+}
+
+// examine has the doctor look at what is known here of all members.
+func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, now map[uint64]answer[said]) {
+	if !own.Leads { // only the leader knows how far the others are, but they say it themselves, all at about the same time
+		own.Last = newest(now)
+		for i := range own.Members {
+			m := &own.Members[i]
+			if a := now[member.Number(m.Server)]; a.err == nil {
+				m.Match = uint64(a.what.int("raft_applied_index"))
+			}
+		}
+	}
+	all := []doctor.Member{{Status: own, At: time.Now()}}
+	for i := range own.Members {
+		m := &own.Members[i]
+		if a, there := now[member.Number(m.Server)]; m.Server != own.Server && there && a.err == nil {
+			all = append(all, doctor.Member{Status: c.statusBy(a.what, m, own), At: a.at})
+		}
+	}
+	report := doctor.Examine(all)
+	for i := range own.Members {
+		m := &own.Members[i]
+		err := now[member.Number(m.Server)].err
+		if !m.Connected { // the doctor has said so
+			continue
+		}
+		if silent, ok := errors.AsType[silence](err); ok {
+			report.Add("warning", m.Server, "see whether it is overloaded, or a firewall is in the way", "%v", silent)
+		} else if errors.Is(err, errNotServing) {
+			report.Add("warning", m.Server, "wait; if it lasts, its log says why", "%v", err)
+		}
+	}
+	if m := view.Move; m != nil {
+		report.Standby(m)
+	}
+	report.Sequences(visibleSequences(c.Server, v))
+	view.Findings, view.Halted = report.WorstFirst(), own.Leader == 0
+	for _, f := range view.Findings {
+		if f.Level == "error" {
+			view.Errors++
+		} else {
+			view.Warnings++
+		}
+	}
+}
+
+// statusBy is as much of another member's account as its figures tell.
+func (c *Console) statusBy(f said, m *admin.Member, own *admin.Status) *admin.Status {
+	s := &admin.Status{
+		Server: m.Server, RaftID: m.RaftID, Ensemble: own.Ensemble, Role: f["server_state"], Leader: own.Leader, Term: uint64(f.int("raft_term")), Applied: uint64(f.int("raft_applied_index")),
+		Commit: uint64(f.int("raft_commit_index")), LogBytes: f.int("raft_log_bytes"), DiskFull: f.int("disk_full") == 1, Phase: replica.Running.String(),
+	}
+	if s.Role == "looking" {
+		s.Leader = 0
+	}
+	return s
+}
+
+// addStandby adds the ZooKeepers that follow over other members, and what the leader knows of those that lead again.
+func (c *Console) addStandby(m *adminserver.Migration, now map[uint64]answer[said]) {
+	lines, _ := member.ParseConfig(m.Servers)
+	for _, id := range slices.Sorted(maps.Keys(now)) {
+		f := now[id].what
+		if id == c.Server.Config().ID {
+			continue
+		}
+		follows, behind, silent := f.keyed("standby_follows"), f.keyed("standby_behind"), f.keyed("standby_silence_seconds")
+		for _, n := range slices.Sorted(maps.Keys(follows)) {
+			m.Standby = append(m.Standby, adminserver.Standby{ID: n, Addr: lines[n].ClientAddr(), Follows: follows[n] == 1, Behind: behind[n], HeardMs: silent[n] * 1000})
+		}
+		for n, leads := range f.keyed("standby_rival") {
+			if leads == 1 {
+				m.Rivals = append(m.Rivals, adminserver.Rival{ID: n, Addr: lines[n].ClientAddr(), Mode: "leader"})
+			}
+		}
+	}
+}
+
+// serverRows are the members, as they say and as this server sees them.
+func (c *Console) serverRows(v *visit, view *overviewView, own *admin.Status, now, earlier map[uint64]answer[said]) {
+	lines := c.members.lines()
+	commit := int64(newest(now))
+	for i := range own.Members {
+		m := &own.Members[i]
+		id := member.Number(m.Server)
+		a, there := now[id]
+		r := rowOf(id, a, earlier[id])
+		r.Self, r.Addr = m.Server == own.Server, lines[id].ClientAddr()
+		if r.Self && r.Addr == "" {
+			r.Addr = view.Account.ClientAddr
+		} else if !r.Self {
+			r.Console = consoleOf(v.request, lines[id], a.what)
+		}
+		if at := a.what.int("raft_applied_index"); at > 0 {
+			r.Lag = max(0, commit-at)
+		}
+		if m.Kind != "voter" {
+			r.Role = m.Kind
+		}
+		switch _, silent := errors.AsType[silence](a.err); {
+		case !m.Connected && !r.Self && r.Asked:
+			r.State = "no connection from server " + strconv.FormatUint(member.Number(own.Server), 10)
+		case !m.Connected && !r.Self:
+			r.State = "away"
+		case !there:
+			r.Role, r.Note = "connected", "it has not answered yet"
+		case silent || errors.Is(a.err, errNotServing):
+			r.State = a.err.Error()
+		case a.err != nil:
+			r.Role, r.Note = "connected", a.err.Error()
+		}
+		if r.Rate >= 0 {
+			view.Rate = max(0, view.Rate) + r.Rate
+		}
+		view.Servers = append(view.Servers, r)
+	}
+}
+
+// newest is the last entry that was committed when the members were asked.
+func newest(now map[uint64]answer[said]) (commit uint64) {
+	for _, a := range now {
+		commit = max(commit, uint64(a.what.int("raft_commit_index")))
+	}
+	return commit
+}
+
+// rowOf is what a member has said.
+func rowOf(id uint64, a, was answer[said]) serverRow {
+	f := a.what
+	r := serverRow{ID: id, Role: f["server_state"], Asked: f != nil && a.err == nil, Lag: -1, Rate: -1, AvgMs: f.float("avg_latency"), Connections: f.int("num_alive_connections"), Version: adminserver.ProgramVersion(f["version"])}
+	if r.Role == "looking" {
+		r.Role = "looking for a leader"
+	}
+	if r.Leads = r.Role == "leader"; r.Leads {
+		r.LeadsFor = ago(time.Now().Add(-time.Duration(f.int("leader_uptime")) * time.Millisecond))
+	}
+	if n := f.int("packets_received") - was.what.int("packets_received"); r.Asked && was.what != nil && n >= 0 {
+		r.Rate = float64(n) / a.at.Sub(was.at).Seconds()
+	}
+	return r
+}
+
+// consoleOf is where another member's pages are, as far as can be told: on its host, with the same scheme.
+func consoleOf(r *http.Request, l member.Line, f said) string {
+	port := f.int("admin_port")
+	host, _, err := net.SplitHostPort(l.ClientAddr())
+	if port == 0 || err != nil {
+		return ""
+	}
+	u := url.URL{Scheme: "http", Host: net.JoinHostPort(host, strconv.FormatInt(port, 10)), Path: "/ui/"}
+	if r.TLS != nil {
+		u.Scheme = "https"
+	}
+	return u.String()
+}
+
+// busiest is who asks most of this server, for what, and which requests took long.
+func (c *Console) busiest(v *visit, view *overviewView) {
+	view.SlowTotal = view.Account.SlowRequests
+	slow := c.Server.SlowRequests()
+	var top *metrics.Top
+	if t := c.Server.Talkers(); t != nil {
+		top = t.Top(talkersShown, int64(c.Server.Age()))
+		view.Top = top
+	}
+	c.Server.Read(func(t *tree.Tree) {
+		for _, s := range slow[:min(len(slow), talkersShown)] {
+			row := slowRow{At: s.At, Took: s.Total, Op: s.Op, Client: s.Client, Session: s.Session}
+			if row.Path = s.Path; s.Path != "" && !(v.allowed && v.sees(t, s.Path)) {
+				row.Path, row.Hidden = "", true
+			}
+			view.Slow = append(view.Slow, row)
+		}
+		if top == nil {
+			return
+		}
+		for _, p := range top.Prefixes {
+			if v.allowed && v.sees(t, p.Key) {
+				view.Paths = append(view.Paths, talkerOf(p))
+			}
+		}
+	})
+	if top != nil {
+		for _, p := range top.Clients {
+			view.Clients = append(view.Clients, talkerOf(p))
+		}
+	}
+}
+
+func talkerOf(t metrics.Talker) talker {
+	return talker{What: t.Key, Requests: t.Requests, Writes: t.Writes, Percent: int(t.Share*100 + 0.5)}
+}

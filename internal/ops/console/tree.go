@@ -1,0 +1,264 @@
+package console
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"gopherwood/internal/directory"
+	"gopherwood/internal/ops/lockstate"
+	"gopherwood/internal/state/tree"
+	"gopherwood/zk"
+)
+
+// treeView is a node with its children.
+type treeView struct {
+	Path      string
+	Above     []crumb
+	Stat      zk.Stat
+	Made      time.Time
+	Changed   time.Time
+	Owner     int64  // session of an ephemeral node
+	Client    string // and its address
+	ACL       []string
+	Data      dataView
+	Queue     bool // its children wait for a lock
+	Children  []child
+	Find      string
+	Found     int // children that are looked for, all in all
+	First     int // number of the first one that is shown
+	Last      int
+	Before    string // link to those before, "" for none
+	After     string
+	MayChange bool
+	MayLogIn  bool   // and change it then
+	Here      string // address of this page
+	Done      string // what has just been done here
+}
+
+// crumb is a node above.
+type crumb struct{ Name, Path string }
+
+type child struct {
+	Name, Path string
+	Hidden     bool // it may not be read
+	Stat       zk.Stat
+	Changed    time.Time
+}
+
+func (c *Console) tree(v *visit) (any, error) {
+	if err := v.may(); err != nil {
+		return nil, err
+	}
+	path := cmp.Or(v.query.Get("path"), typedPath(v.query.Get("go")))
+	if err := zk.ValidatePath(path); err != nil {
+		return nil, trouble{status: http.StatusBadRequest, text: "This is no path of a node: " + reason(err) + ". Paths look like /app/workers.", path: path}
+	}
+	view := &treeView{Path: path, Above: crumbs(path), Find: v.query.Get("find"), Here: v.here(), Done: done[v.query.Get("done")]}
+	w := window{find: view.Find, after: v.query.Get("after"), before: v.query.Get("before")}
+	var data []byte
+	var code zk.Code
+	c.Server.Read(func(t *tree.Tree) {
+		if data, view.Stat, code = t.Get(path, v.auth); code != zk.OK {
+			return
+		}
+		data = slices.Clone(data)
+		acl, _, _ := t.ACL(path, v.auth) // who may read may see it
+		for _, a := range acl {
+			view.ACL = append(view.ACL, rights(a))
+		}
+	})
+	switch code {
+	case zk.OK:
+		view.Children = w.collect(c.Server, path, v.auth)
+	case zk.ErrNoAuth:
+		return nil, trouble{status: http.StatusForbidden, text: "You may not read " + visible(path) + ". Log in above as somebody who may.", path: path}
+	default:
+		return nil, trouble{status: http.StatusNotFound, text: "There is no node " + visible(path) + ".", path: path}
+	}
+	view.Made, view.Changed, view.Owner = time.UnixMilli(view.Stat.Ctime), time.UnixMilli(view.Stat.Mtime), view.Stat.EphemeralOwner
+	if view.Owner != 0 {
+		view.Client = c.members.places().of(view.Owner)
+	}
+	view.Data = dataOf(data, v.query.Get("as"))
+	view.Queue = slices.ContainsFunc(w.names, lockstate.IsPlace)
+	view.MayChange, view.MayLogIn = c.Write && len(v.ids) > 1, c.Write && len(v.ids) < 2
+	view.place(&w)
+	return view, nil
+}
+
+// typedPath is a path as somebody means it who types one.
+func typedPath(text string) string { return "/" + strings.Trim(strings.TrimSpace(text), "/") }
+
+// reason is what is wrong with a path.
+func reason(err error) string {
+	if e, ok := errors.AsType[*zk.PathError](err); ok {
+		return visible(e.Reason)
+	}
+	return visible(err.Error())
+}
+
+// treeStill is the state of a node that has more children than a page: to find those that are shown, all of them are
+// looked at.
+func (c *Console) treeStill(v *visit) (state string) {
+	c.Server.Read(func(t *tree.Tree) {
+		if s, code := t.Exists(v.query.Get("path"), v.auth); code == zk.OK && s.NumChildren > childrenShown {
+			state = fmt.Sprint(s)
+		}
+	})
+	return state
+}
+
+func crumbs(path string) (all []crumb) {
+	for path != zk.Root {
+		path = zk.Parent(path)
+		all = append(all, crumb{zk.Base(path), path})
+	}
+	slices.Reverse(all)
+	return all
+}
+
+func childOf(t *tree.Tree, path, name string, auth []zk.ID) child {
+	s, code := t.Exists(path, auth)
+	return child{Name: name, Path: path, Hidden: code != zk.OK, Stat: s, Changed: time.UnixMilli(s.Mtime)}
+}
+
+// place says which of the children are shown, and leads to the others.
+func (view *treeView) place(w *window) {
+	view.Found, view.First, view.Last = w.found, w.skipped+1, w.skipped+len(w.names)
+	link := func(key, name string) string {
+		q := url.Values{"path": {view.Path}, key: {name}}
+		if view.Find != "" {
+			q.Set("find", view.Find)
+		}
+		return "tree?" + q.Encode()
+	}
+	if len(w.names) > 0 && w.skipped > 0 {
+		view.Before = link("before", w.names[0])
+	}
+	if len(w.names) > 0 && view.Last < w.found {
+		view.After = link("after", w.names[len(w.names)-1])
+	}
+}
+
+// window is those children of a node that a page shows: the first ones behind a name, or the last ones before one.
+type window struct {
+	find, after, before string
+
+	names   []string // sorted
+	found   int      // children whose names have find in them
+	skipped int      // of these, in front of names
+	edge    string   // beyond it no name is kept any more
+}
+
+// collect looks at each child once and keeps no more of them than a page or two, however many there are.
+func (w *window) collect(src directory.Source, path string, auth []zk.ID) (children []child) {
+	asked := *w
+	directory.EachChild(src, path, auth, func() { *w = asked }, func(name []byte) { w.take(string(name)) })
+	w.cut()
+	if w.before != "" {
+		slices.Reverse(w.names)
+		w.skipped -= len(w.names)
+	}
+	src.Read(func(t *tree.Tree) {
+		for _, name := range w.names {
+			children = append(children, childOf(t, zk.Join(path, name), name, auth))
+		}
+	})
+	return children
+}
+
+// take looks at one child.
+func (w *window) take(name string) {
+	if w.find != "" && !strings.Contains(name, w.find) {
+		return
+	}
+	w.found++
+	switch {
+	case w.before != "" && name >= w.before:
+		return
+	case w.before != "":
+		w.skipped++
+	case w.after != "" && name <= w.after:
+		w.skipped++
+		return
+	}
+	if w.edge != "" && w.order(name, w.edge) > 0 {
+		return
+	}
+	if w.names = append(w.names, strings.Clone(name)); len(w.names) >= 2*childrenShown {
+		w.cut()
+	}
+}
+
+// order is that of names, from where the page begins.
+func (w *window) order(a, b string) int {
+	if w.before != "" {
+		return strings.Compare(b, a)
+	}
+	return strings.Compare(a, b)
+}
+
+// cut keeps a page of names.
+func (w *window) cut() {
+	slices.SortFunc(w.names, w.order)
+	if len(w.names) >= childrenShown {
+		w.names = w.names[:childrenShown]
+		w.edge = w.names[childrenShown-1]
+	}
+}
+
+// rights is an ACL entry in words.
+func rights(a zk.ACL) string {
+	who := a.ID.Scheme + ":" + nameOf(a.ID)
+	if a.ID == zk.WorldAnyone {
+		who = "anyone"
+	}
+	if a.Perms == zk.PermAll {
+		return visible(who) + ": everything"
+	}
+	var may []string
+	for _, p := range []struct {
+		perm zk.Perms
+		what string
+	}{{zk.PermRead, "read"}, {zk.PermWrite, "write"}, {zk.PermCreate, "make nodes below"}, {zk.PermDelete, "delete nodes below"}, {zk.PermAdmin, "change the rights"}} {
+		if a.Perms&p.perm != 0 {
+			may = append(may, p.what)
+		}
+	}
+	return visible(who) + ": " + strings.Join(may, ", ")
+}
+
+// download sends a node's data as they are.
+func (c *Console) download(w http.ResponseWriter, r *http.Request) {
+	v := c.visit(r)
+	path := v.query.Get("path")
+	code := zk.ErrNoAuth
+	var data []byte
+	if v.allowed && zk.ValidatePath(path) == nil {
+		c.Server.Read(func(t *tree.Tree) {
+			data, _, code = t.Get(path, v.auth)
+			data = slices.Clone(data)
+		})
+	}
+	if code != zk.OK {
+		c.fail(w, r, trouble{status: http.StatusNotFound, text: "There is no such node, or you may not read it."})
+		return
+	}
+	name := strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' || strings.ContainsRune(`"\/%`, r) {
+			return '_'
+		}
+		return r
+	}, zk.Base(path))
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Content-Disposition", `attachment; filename="`+name+`"`)
+	w.Header().Set("Content-Length", strconv.Itoa(len(data)))
+	_, _ = w.Write(data) // the browser may have gone
+}

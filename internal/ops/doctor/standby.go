@@ -1,0 +1,51 @@
+package doctor
+
+import (
+	"slices"
+	"time"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/ops/adminserver"
+)
+
+// StopRival is what to do about an old server of ZooKeeper's that leads again.
+const StopRival = "stop that server: it is a second ZooKeeper with old data, and what clients write there is lost"
+
+// startStandby is what to do about one that does not follow.
+const startStandby = `start it; if it finds no leader, give it the server.N lines in standbyLines of "gopherwood migrate status --json". If you will not go back to ZooKeeper: gopherwood migrate finish`
+
+// Standby looks at ZooKeepers that follow the ensemble. It takes the leader's account, to which the caller has added
+// those that follow over other members. Unless the ensemble has the say, and ZooKeepers may follow, there is nothing to
+// find.
+func (r *Report) Standby(m *adminserver.Migration) {
+	if m.State != "leading" || !m.MayFollow {
+		return
+	}
+	for _, rival := range m.Rivals {
+		r.Add("error", 0, StopRival, "ZooKeeper's old server %d at %s leads again (%s)", rival.ID, rival.Addr, rival.Mode)
+	}
+	lines, _ := member.ParseConfig(m.Servers)
+	if len(m.Standby) == 0 && len(m.Rivals) == 0 {
+		r.Add("warning", 0, startStandby, "no old server of ZooKeeper's follows over those that were asked: without a majority of them the way back is by files")
+		return
+	}
+	for _, l := range lines.Voters() {
+		if slices.ContainsFunc(m.Rivals, func(rival adminserver.Rival) bool { return rival.ID == l.ID }) {
+			continue
+		}
+		i := slices.IndexFunc(m.Standby, func(z adminserver.Standby) bool { return z.ID == l.ID })
+		if i < 0 {
+			r.Add("warning", 0, startStandby, "ZooKeeper's old server %d at %s follows none of the servers that were asked", l.ID, l.Host)
+			continue
+		}
+		z := &m.Standby[i]
+		switch silent := time.Duration(z.HeardMs) * time.Millisecond; {
+		case silent > maxHealthySilence:
+			r.Add("warning", 0, "see whether it runs, and whether the network lets it through", "ZooKeeper's old server %d at %s was last heard %v ago", l.ID, l.Host, silent.Round(time.Second))
+		case !z.Follows:
+			r.Add("warning", 0, "wait", "ZooKeeper's old server %d at %s is being brought up to date", l.ID, l.Host)
+		case z.Behind > maxHealthyLag:
+			r.Add("warning", 0, "wait, or see what keeps its disk or network busy", "ZooKeeper's old server %d at %s is %d transactions behind", l.ID, l.Host, z.Behind)
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package doctor
+
+import (
+	"testing"
+
+	"gopherwood/internal/ops/adminserver"
+)
+
+// TestStandby: each thing that can be wrong with it, with what to do.
+func TestStandby(t *testing.T) {
+	for _, c := range []struct {
+		name   string
+		change func(*adminserver.Migration)
+		want   []Finding
+	}{
+		{"healthy", func(*adminserver.Migration) {}, nil},
+		{"rival", func(m *adminserver.Migration) {
+			m.Rivals, m.Standby = []adminserver.Rival{{ID: 1, Addr: "zk1:2181", Mode: "standalone"}}, m.Standby[1:]
+		}, []Finding{{"error", 0, "server 1 at zk1:2181 leads again (standalone)", "stop that server"}}},
+		{"none", func(m *adminserver.Migration) { m.Standby = nil }, []Finding{{"warning", 0, "no old server of ZooKeeper's follows", "migrate finish"}}},
+		{"one missing", func(m *adminserver.Migration) { m.Standby = m.Standby[:1] }, []Finding{{"warning", 0, "server 2 at zk2 follows none", "start it"}}},
+		{"silent", func(m *adminserver.Migration) { m.Standby[1].HeardMs = 60_000 }, []Finding{{"warning", 0, "server 2 at zk2 was last heard 1m0s ago", "the network"}}},
+		{"not there yet", func(m *adminserver.Migration) { m.Standby[1].Follows = false }, []Finding{{"warning", 0, "server 2 at zk2 is being brought up to date", "wait"}}},
+		{"behind", func(m *adminserver.Migration) { m.Standby[1].Behind = 20_000 }, []Finding{{"warning", 0, "server 2 at zk2 is 20000 transactions behind", "disk or network"}}},
+		{"not moved yet", func(m *adminserver.Migration) { m.State, m.Standby = "following", nil }, nil},
+		{"over", func(m *adminserver.Migration) { m.MayFollow, m.Standby = false, nil }, nil},
+	} {
+		m := &adminserver.Migration{ // after a move, all of ZooKeeper's old voters follow
+			State: "leading", MayFollow: true, Servers: "server.1=zk1:2888:3888:participant;2181\nserver.2=zk2:2888:3888:participant;2181\nserver.3=zk3:2888:3888:observer;2181\n",
+			Standby: []adminserver.Standby{{ID: 1, Follows: true, HeardMs: 400}, {ID: 2, Follows: true, Behind: 20, HeardMs: 400}},
+		}
+		c.change(m)
+		r := Examine(nil)
+		r.Standby(m)
+		expect(t, c.name, r, c.want...)
+	}
+}
