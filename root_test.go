@@ -20,8 +20,8 @@ import (
 // first.
 const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
-0 ground    internal/waiter  internal/sasl  internal/server/audit  internal/server/metrics  internal/planted  internal/textfile
-1 core      internal/sasl/krb5  internal/migration/quorumauth  internal/lease  internal/names  internal/ops/lockstate
+0 ground    internal/locknode  internal/sasl  internal/server/audit  internal/server/metrics  internal/planted  internal/textfile
+1 core      internal/sasl/krb5  internal/migration/quorumauth  internal/lease  internal/discovery/catalog  internal/ops/lockstate
 1 core      internal/state/tree  internal/state/watch  internal/engine/membership
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/crew  internal/ark/unixmode
 1 core      internal/ark/placement  internal/ark/fleet  internal/ark/chain  internal/ark/names  internal/ark/buffer
@@ -33,7 +33,7 @@ const lattice = `
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
 4 drivers   replica  client  internal/migration/follow  internal/migration/standby
 5 services  internal/server  internal/ops/adminserver  internal/ops/doctor  internal/zoocfg  internal/bench
-5 services  replica/admin  internal/migration/migrate  internal/ops/recovery  internal/image  client/recipe  internal/directory  internal/directory/feeds  internal/directory/dnsd  internal/ops/locks  internal/ops/console
+5 services  replica/admin  internal/migration/migrate  internal/ops/recovery  internal/image  client/recipe  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd  internal/ops/locks  internal/ops/console
 6 programs  examples/kv
 1 core      examples/fsmaster/core
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
@@ -58,13 +58,13 @@ may internal/sasl  internal/textfile
 may internal/migration/zkdata  internal/wire
 may internal/migration/migrate  internal/zoocfg
 may internal/image  internal/zoocfg
-may internal/directory/feeds  internal/directory
-may internal/directory/dnsd  internal/directory
-may internal/ops/locks  internal/directory
+may internal/discovery/feeds  internal/discovery
+may internal/discovery/dnsd  internal/discovery
+may internal/ops/locks  internal/discovery
 may internal/ops/recovery  replica/admin
 may internal/ops/adminserver  internal/migration/migrate  internal/server  replica/admin
 may internal/ops/doctor  internal/ops/adminserver  replica/admin
-may internal/ops/console  internal/directory  internal/ops/locks  internal/ops/doctor  internal/ops/adminserver  internal/server  replica/admin
+may internal/ops/console  internal/discovery  internal/ops/locks  internal/ops/doctor  internal/ops/adminserver  internal/server  replica/admin
 may internal/sim/ops  internal/sim/bubble
 may internal/sim/arkfs  internal/sim/bubble
 may e2e/internal/ensemble  internal/sock/socktest
@@ -83,7 +83,7 @@ may e2e  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/in
 
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
-var pure = []string{"internal/state/tree", "internal/state/watch", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/names", "internal/ops/lockstate",
+var pure = []string{"internal/state/tree", "internal/state/watch", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/discovery/catalog", "internal/ops/lockstate",
 	"internal/ark/placement", "internal/ark/fleet", "internal/ark/chain", "internal/ark/names", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.

@@ -5,7 +5,7 @@ import (
 	"errors"
 
 	"gopherwood/client"
-	"gopherwood/internal/waiter"
+	"gopherwood/internal/locknode"
 	"gopherwood/zk"
 )
 
@@ -121,9 +121,9 @@ func (l *line) wait(ctx context.Context, p *place, patient bool) error {
 }
 
 // front is who has to go before it is one's turn, "" if it is; the last of them, so that not all wake at once.
-func (l *line) front(all []waiter.Waiter, name string) (front string, there bool) {
-	own, _ := waiter.Parse(name)
-	var last *waiter.Waiter
+func (l *line) front(all []locknode.Waiter, name string) (front string, there bool) {
+	own, _ := locknode.Parse(name)
+	var last *locknode.Waiter
 	for i := range all {
 		w := &all[i]
 		if w.Name == name {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"gopherwood/internal/waiter"
+	"gopherwood/internal/locknode"
 )
 
 // Names says how the nodes of a lock are called. Programs share a lock if they agree on that.
@@ -50,9 +50,9 @@ var families = []family{
 }
 
 // waiters are those among a node's children. They have to see each other.
-func waiters(children []string) (all []waiter.Waiter, err error) {
+func waiters(children []string) (all []locknode.Waiter, err error) {
 	for _, name := range children {
-		if w, ok := waiter.Parse(name); ok {
+		if w, ok := locknode.Parse(name); ok {
 			if len(all) > 0 && all[0].Group != w.Group {
 				return nil, fmt.Errorf("%w: %q and %q", ErrMixed, all[0].Name, name)
 			}
@@ -63,7 +63,7 @@ func waiters(children []string) (all []waiter.Waiter, err error) {
 }
 
 // base is the beginning of a name for a new node, up to its number, and what in it is one's own. all are those that wait there.
-func (n Names) base(u use, all []waiter.Waiter) (base, own string, err error) {
+func (n Names) base(u use, all []locknode.Waiter) (base, own string, err error) {
 	var id [16]byte
 	_, _ = rand.Read(id[:])                         // crypto/rand never returns an error
 	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // a random UUID
@@ -73,7 +73,7 @@ func (n Names) base(u use, all []waiter.Waiter) (base, own string, err error) {
 			continue
 		}
 		if len(all) > 0 {
-			if w, _ := waiter.Parse(part + "0000000000"); w.Group != all[0].Group {
+			if w, _ := locknode.Parse(part + "0000000000"); w.Group != all[0].Group {
 				continue
 			}
 		}

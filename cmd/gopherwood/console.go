@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"gopherwood/internal/directory"
+	"gopherwood/internal/discovery"
 	"gopherwood/internal/ops/console"
 	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/server"
@@ -28,7 +28,7 @@ func (c *consoleFlags) flags(f *pflag.FlagSet) {
 type webConsole struct {
 	pages *console.Console
 	locks *locks.Locks
-	names *directory.Directory // the usual services, once somebody looks; nil: the server reads them in any case
+	names *discovery.Directory // the usual services, once somebody looks; nil: the server reads them in any case
 	quit  chan struct{}
 	done  chan struct{}
 }
@@ -49,7 +49,7 @@ func (w *webConsole) changed(naming *nameServer) func(string, bool) {
 	names := naming.changed()
 	if names == nil {
 		roots, _ := (&nameFlags{subtrees: usualNames}).roots() // they are well-formed
-		w.names = directory.New(roots)
+		w.names = discovery.New(roots)
 		names = w.names.Changed
 	}
 	return func(path string, deep bool) {

@@ -11,10 +11,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"gopherwood/internal/directory"
-	"gopherwood/internal/directory/dnsd"
-	"gopherwood/internal/directory/feeds"
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery"
+	"gopherwood/internal/discovery/catalog"
+	"gopherwood/internal/discovery/dnsd"
+	"gopherwood/internal/discovery/feeds"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
@@ -51,12 +51,12 @@ func (n *nameFlags) flags(f *pflag.FlagSet) {
 }
 
 // roots are the subtrees; none: nothing has a name.
-func (n *nameFlags) roots() ([]names.Root, error) {
+func (n *nameFlags) roots() ([]catalog.Root, error) {
 	text := n.subtrees
 	if text == "" && n.port != 0 {
 		text = usualNames
 	}
-	var roots []names.Root
+	var roots []catalog.Root
 	for part := range strings.SplitSeq(text, ",") {
 		if part = strings.TrimSpace(part); part == "" {
 			continue
@@ -65,17 +65,17 @@ func (n *nameFlags) roots() ([]names.Root, error) {
 		if err := zk.ValidatePath(path); err != nil {
 			return nil, usagef("--names: %w", err)
 		}
-		if labelled && names.Label(label) != label {
+		if labelled && catalog.Label(label) != label {
 			return nil, usagef("--names %s: %q can't end a name; give small letters, digits and -", part, label)
 		}
-		roots = append(roots, names.Root{Path: path, Label: label})
+		roots = append(roots, catalog.Root{Path: path, Label: label})
 	}
 	return roots, nil
 }
 
 // nameServer tells where services are. Nil: nobody does.
 type nameServer struct {
-	dir  *directory.Directory
+	dir  *discovery.Directory
 	dns  *dnsd.Server // nil: none
 	quit chan struct{}
 	done chan struct{}
@@ -95,7 +95,7 @@ func (s *settings) openNames(log *slog.Logger) (*nameServer, error) {
 	case len(roots) == 0:
 		return nil, nil
 	}
-	n := &nameServer{dir: directory.New(roots), quit: make(chan struct{}), done: make(chan struct{})}
+	n := &nameServer{dir: discovery.New(roots), quit: make(chan struct{}), done: make(chan struct{})}
 	if f.port == 0 {
 		return n, nil
 	}

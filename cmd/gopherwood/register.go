@@ -18,7 +18,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/client/recipe"
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery/catalog"
 	"gopherwood/zk"
 )
 
@@ -101,7 +101,7 @@ func (r *registration) parse(name, address string) error {
 		return usagef("%q is no address; give host:port, or :port for this machine's", address)
 	}
 	for _, t := range r.tags {
-		if names.Label(t) != t {
+		if catalog.Label(t) != t {
 			return usagef("--tag %q: a tag is a label of a host name: give small letters, digits and -", t)
 		}
 	}

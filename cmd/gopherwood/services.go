@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/client"
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery/catalog"
 	"gopherwood/zk"
 )
 
@@ -39,7 +39,7 @@ func (f *servicesFlags) plan(cmd *cobra.Command, args []string) (action, error) 
 		return nil, err
 	}
 	return func(ctx context.Context, c *client.Client) error {
-		book := names.NewBook(roots)
+		book := catalog.NewBook(roots)
 		for _, r := range roots {
 			if err := readInto(ctx, c, book, r.Path); err != nil {
 				return err
@@ -48,7 +48,7 @@ func (f *servicesFlags) plan(cmd *cobra.Command, args []string) (action, error) 
 		if len(args) > 0 {
 			return f.one(cmd.OutOrStdout(), book, strings.ToLower(args[0]))
 		}
-		services := []*names.Service{}
+		services := []*catalog.Service{}
 		for _, name := range book.Names() {
 			services = append(services, book.Service(name))
 		}
@@ -57,7 +57,7 @@ func (f *servicesFlags) plan(cmd *cobra.Command, args []string) (action, error) 
 }
 
 // readInto reads a subtree; one that is not there has no services.
-func readInto(ctx context.Context, c *client.Client, book *names.Book, root string) error {
+func readInto(ctx context.Context, c *client.Client, book *catalog.Book, root string) error {
 	paths, err := walk(ctx, c, root)
 	if errors.Is(err, zk.ErrNoNode) {
 		return nil
@@ -84,7 +84,7 @@ func readInto(ctx context.Context, c *client.Client, book *names.Book, root stri
 	return nil
 }
 
-func (f *servicesFlags) list(w io.Writer, services []*names.Service) error {
+func (f *servicesFlags) list(w io.Writer, services []*catalog.Service) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tUP\tALL\tAS")
 	for _, s := range services {
@@ -103,7 +103,7 @@ func (f *servicesFlags) list(w io.Writer, services []*names.Service) error {
 	return nil
 }
 
-func problems(w io.Writer, s *names.Service) error {
+func problems(w io.Writer, s *catalog.Service) error {
 	for _, p := range s.Problems {
 		if _, err := fmt.Fprintf(w, "%s can't be read: %s\n", printable(p.Path), p.Why); err != nil {
 			return err
@@ -118,13 +118,13 @@ func printable(path string) string {
 	return q[1 : len(q)-1]
 }
 
-func (f *servicesFlags) one(w io.Writer, book *names.Book, name string) error {
+func (f *servicesFlags) one(w io.Writer, book *catalog.Book, name string) error {
 	s := book.Service(name)
 	if s == nil && !book.Known(name) {
 		return fmt.Errorf("no service is called %s: %w", name, zk.ErrNoNode)
 	}
 	if s == nil {
-		s = &names.Service{Name: name, Instances: []names.Instance{}}
+		s = &catalog.Service{Name: name, Instances: []catalog.Instance{}}
 	}
 	return f.emit(w, s, func(w io.Writer) error {
 		t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"gopherwood/internal/directory"
+	"gopherwood/internal/discovery"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/server"
@@ -20,7 +20,7 @@ type Config struct {
 	Operator *adminserver.Operator
 	Locks    *locks.Locks
 	// Names are the services that have registered; nil: nobody reads them.
-	Names *directory.Directory
+	Names *discovery.Directory
 	// DNSPort and Zone are where they can be asked for; 0: nowhere.
 	DNSPort int
 	Zone    string

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
@@ -37,12 +37,12 @@ type serviceView struct {
 	Formats  []string
 	Rows     []instanceRow
 	Left     int // instances beyond those
-	Problems []names.Problem
+	Problems []catalog.Problem
 	Ask      []string // commands that find it
 }
 
 type instanceRow struct {
-	names.Instance
+	catalog.Instance
 	Since time.Time
 }
 
@@ -94,10 +94,10 @@ func (r *serviceRow) health() int {
 // Health is how a service's row is marked.
 func (r serviceRow) Health() string { return [...]string{"bad", "poor", "poor", "good"}[r.health()] }
 
-func (c *Console) service(s *names.Service) *serviceView {
+func (c *Console) service(s *catalog.Service) *serviceView {
 	one := &serviceView{Name: s.Name, Up: s.Up(), Formats: s.Formats, Problems: s.Problems[:min(len(s.Problems), rowsShown)], Left: max(0, len(s.Instances)-rowsShown)}
 	worst := slices.Clone(s.Instances)
-	slices.SortStableFunc(worst, func(a, b names.Instance) int { return cmp.Compare(b.State, a.State) })
+	slices.SortStableFunc(worst, func(a, b catalog.Instance) int { return cmp.Compare(b.State, a.State) })
 	c.Server.Read(func(t *tree.Tree) {
 		for _, in := range worst[:len(worst)-one.Left] {
 			row := instanceRow{Instance: in}

@@ -15,8 +15,8 @@ import (
 	"golang.org/x/net/html"
 
 	"gopherwood/client"
-	"gopherwood/internal/directory"
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery"
+	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/server"
@@ -54,8 +54,8 @@ func newRig(t *testing.T, n int, change func(*server.Config, *Config)) *rig {
 	r.Ensemble = servertest.Start(t, servertest.Options{
 		Servers: n,
 		Config: func(sc *server.Config) {
-			cfg = Config{Locks: locks.New(), Names: directory.New([]names.Root{{Path: "/services"}}), DNSPort: 8600, Zone: "zk", Log: sc.Log}
-			sc.Changed = func(held *locks.Locks, services *directory.Directory) func(string, bool) {
+			cfg = Config{Locks: locks.New(), Names: discovery.New([]catalog.Root{{Path: "/services"}}), DNSPort: 8600, Zone: "zk", Log: sc.Log}
+			sc.Changed = func(held *locks.Locks, services *discovery.Directory) func(string, bool) {
 				return func(path string, deep bool) {
 					held.Changed(path, deep)
 					services.Changed(path, deep)

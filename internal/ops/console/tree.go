@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/directory"
+	"gopherwood/internal/discovery"
 	"gopherwood/internal/ops/lockstate"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
@@ -158,9 +158,9 @@ type window struct {
 }
 
 // collect looks at each child once and keeps no more of them than a page or two, however many there are.
-func (w *window) collect(src directory.Source, path string, auth []zk.ID) (children []child) {
+func (w *window) collect(src discovery.Source, path string, auth []zk.ID) (children []child) {
 	asked := *w
-	directory.EachChild(src, path, auth, func() { *w = asked }, func(name []byte) { w.take(string(name)) })
+	discovery.EachChild(src, path, auth, func() { *w = asked }, func(name []byte) { w.take(string(name)) })
 	w.cut()
 	if w.before != "" {
 		slices.Reverse(w.names)

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/directory"
+	"gopherwood/internal/discovery"
 	"gopherwood/internal/ops/lockstate"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
@@ -47,7 +47,7 @@ type Held struct {
 
 // Locks are those of one server's tree.
 type Locks struct {
-	notes *directory.Notes
+	notes *discovery.Notes
 
 	mu sync.RWMutex
 	// guarded by mu
@@ -58,7 +58,7 @@ type Locks struct {
 
 // New is empty.
 func New() *Locks {
-	return &Locks{notes: directory.NewNotes(maxKnown, pause, share), known: map[string]Held{}}
+	return &Locks{notes: discovery.NewNotes(maxKnown, pause, share), known: map[string]Held{}}
 }
 
 // Changed notes a node that was made, changed or deleted, if it matters; deep with the root: everything may be another.
@@ -81,7 +81,7 @@ func whose(path string) (at string, matters bool) {
 }
 
 // Start looks at everything, and from then on at what changes, until Close.
-func (l *Locks) Start(src directory.Source) {
+func (l *Locks) Start(src discovery.Source) {
 	l.notes.Start(func(paths []string, all bool) { l.refresh(src, paths, all) })
 }
 
@@ -89,7 +89,7 @@ func (l *Locks) Start(src directory.Source) {
 func (l *Locks) Close() { l.notes.Close() }
 
 // refresh looks at what has changed.
-func (l *Locks) refresh(src directory.Source, paths []string, all bool) {
+func (l *Locks) refresh(src discovery.Source, paths []string, all bool) {
 	if all {
 		paths = inUse(src)
 		l.mu.Lock()
@@ -113,7 +113,7 @@ func (l *Locks) refresh(src directory.Source, paths []string, all bool) {
 }
 
 // inUse is where sessions have ephemeral nodes that hold something, or wait for it.
-func inUse(src directory.Source) []string {
+func inUse(src discovery.Source) []string {
 	var sessions []int64
 	src.Read(func(t *tree.Tree) {
 		t.Sessions(func(s tree.SessionInfo) bool {
@@ -140,7 +140,7 @@ func inUse(src directory.Source) []string {
 }
 
 // look finds out who holds what is at a path now.
-func (l *Locks) look(src directory.Source, path string) {
+func (l *Locks) look(src discovery.Source, path string) {
 	h, there := officer(src, path)
 	if !there {
 		h, there = first(src, path)
@@ -166,7 +166,7 @@ func (l *Locks) look(src directory.Source, path string) {
 }
 
 // officer is who has an office, which is a node of its own.
-func officer(src directory.Source, path string) (h Held, there bool) {
+func officer(src discovery.Source, path string) (h Held, there bool) {
 	what, ok := lockstate.Office(path)
 	if !ok {
 		return h, false
@@ -181,7 +181,7 @@ func officer(src directory.Source, path string) (h Held, there bool) {
 }
 
 // first is who is first below a node.
-func first(src directory.Source, path string) (h Held, there bool) {
+func first(src discovery.Source, path string) (h Held, there bool) {
 	line, ok := lockstate.Read(Places(src, path))
 	if !ok {
 		return h, false
@@ -199,9 +199,9 @@ var super = []zk.ID{{Scheme: tree.SchemeSuper}}
 
 // Places are the nodes below one, as package turns takes them: those that hold something or wait, the oldest MaxPlaces
 // of them, and one of the others, if there are any.
-func Places(src directory.Source, path string) (all []lockstate.Node) {
+func Places(src discovery.Source, path string) (all []lockstate.Node) {
 	stranger := ""
-	directory.EachChild(src, path, super, func() { all, stranger = nil, "" }, func(name []byte) { // the newest first
+	discovery.EachChild(src, path, super, func() { all, stranger = nil, "" }, func(name []byte) { // the newest first
 		if !lockstate.IsPlace(string(name)) {
 			if stranger == "" {
 				stranger = string(name)

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/waiter"
+	"gopherwood/internal/locknode"
 )
 
 const (
@@ -155,7 +155,7 @@ func TestWaiter(t *testing.T) {
 		r := &recipes[i]
 		for _, number := range []string{"0000000012", "-2147483648", "-000000003"} {
 			name := "a" + r.text + number
-			w, ok := waiter.Parse(name)
+			w, ok := locknode.Parse(name)
 			if !ok {
 				continue
 			}

@@ -1,8 +1,8 @@
-// Package waiter reads the names of nodes that wait for a lock or an office, whichever library has made them: Apache Curator and
+// Package locknode reads the names of nodes that wait for a lock or an office, whichever library has made them: Apache Curator and
 // go-zookeeper, kazoo, or package recipe.
 //
 //	_c_0f8fad5b-d9cb-469f-a165-70867728950e-lock-0000000012      somebody's own part, what it is for, and the order
-package waiter
+package locknode
 
 import (
 	"strconv"

@@ -1,4 +1,4 @@
-// Package names turns what programs write into znodes to be found into services and their instances, whoever writes it: Apache
+// Package catalog turns what programs write into znodes to be found into services and their instances, whoever writes it: Apache
 // Curator and Spring Cloud, Dubbo, serversets, nerve, Patroni, Kafka, HBase, Solr, APISIX's seed, and elections.
 //
 //	(path, data) ──Read──▶ Record ──Book──▶ Service{Instances} ──▶ DNS, HTTP, the shell
@@ -11,4 +11,4 @@
 // A service is called by the path of the node above its instances, below its subtree, the way DNS has it: /services/prod/billing is
 // billing.prod. Capitals become small letters, and what no host name may have becomes "-". Dots stay, so that Dubbo's interface
 // org.acme.Billing is org.acme.billing.
-package names
+package catalog

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/directory"
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery"
+	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
@@ -61,7 +61,7 @@ func TestFeeds(t *testing.T) {
 	s.put(t, "/services/web/b", `{"address":"::1","sslPort":443,"enabled":false}`)
 	s.put(t, "/services/web/c", `{"address":"web.example.org","port":80}`)
 	s.put(t, "/services/web/d", `{`)
-	d := directory.New([]names.Root{{Path: "/services"}})
+	d := discovery.New([]catalog.Root{{Path: "/services"}})
 	h := Handler(d)
 	if code, _ := ask(t, h, "GET", "/names/prometheus", ""); code != http.StatusServiceUnavailable {
 		t.Errorf("code %d before the tree was read", code)

@@ -1,4 +1,4 @@
-package directory
+package discovery
 
 import (
 	"fmt"
@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
@@ -50,7 +50,7 @@ func (s *source) do(code zk.OpCode, path, data string, acl []zk.ACL) {
 
 func TestDirectory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &source{t: t, tree: tree.New(tree.Options{}), d: New([]names.Root{{Path: "/services"}})}
+		s := &source{t: t, tree: tree.New(tree.Options{}), d: New([]catalog.Root{{Path: "/services"}})}
 		s.tree.Apply(tree.Env{}, &tree.Command{Kind: tree.KindCreateSession, Session: 1, Timeout: 4000}, new(tree.Result))
 		open, secret := zk.OpenACL(), []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "digest", ID: "u:x"}}}
 		record := func(i int) string { return fmt.Sprintf(`{"address":"10.0.0.%d","port":80}`, i) }

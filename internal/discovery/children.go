@@ -1,4 +1,4 @@
-package directory
+package discovery
 
 import (
 	"gopherwood/internal/state/tree"

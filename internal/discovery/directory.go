@@ -1,18 +1,18 @@
-// Package directory keeps the services of a server's tree (package names) up to date, for whoever asks for them: DNS (dnsd), and
+// Package discovery keeps the services of a server's tree (package names) up to date, for whoever asks for them: DNS (dnsd), and
 // feeds over HTTP (feeds).
 //
 //	the server's loop ── Changed(path) ──▶ what to read again ──▶ one goroutine reads the tree ──▶ names.Book
 //
 // Writes are held up by no question: the loop only notes a path, and questions are answered from the Book. A node that not everybody
 // may read (world:anyone), and list, is none.
-package directory
+package discovery
 
 import (
 	"slices"
 	"sync"
 	"time"
 
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
@@ -40,13 +40,13 @@ type Source interface {
 
 // Directory is the services of one server's tree.
 type Directory struct {
-	roots []names.Root // constant
+	roots []catalog.Root // constant
 
 	notes *Notes // of what is to be read again
 
 	mu sync.RWMutex
 	// guarded by mu
-	book   *names.Book
+	book   *catalog.Book
 	loaded bool
 	full   bool          // there are more nodes than maxNodes
 	index  uint64        // grows with each change
@@ -54,8 +54,8 @@ type Directory struct {
 }
 
 // New is an empty one.
-func New(roots []names.Root) *Directory {
-	return &Directory{roots: roots, notes: NewNotes(maxNodes, restBetween, restShare), book: names.NewBook(roots), index: 1, news: make(chan struct{})}
+func New(roots []catalog.Root) *Directory {
+	return &Directory{roots: roots, notes: NewNotes(maxNodes, restBetween, restShare), book: catalog.NewBook(roots), index: 1, news: make(chan struct{})}
 }
 
 // Changed notes a node that was made, changed or deleted; deep: all below it may have been, too. It does not wait.
@@ -63,8 +63,8 @@ func (d *Directory) Changed(path string, deep bool) {
 	if !d.notes.Wanted() {
 		return
 	}
-	above := names.Root{Path: path}
-	if !slices.ContainsFunc(d.roots, func(r names.Root) bool { return r.Has(path) || deep && above.Has(r.Path) }) {
+	above := catalog.Root{Path: path}
+	if !slices.ContainsFunc(d.roots, func(r catalog.Root) bool { return r.Has(path) || deep && above.Has(r.Path) }) {
 		return
 	}
 	if deep {
@@ -110,7 +110,7 @@ func (d *Directory) read(src Source, paths []string, below *[]string) []node {
 			if code != zk.OK || !d.isShown(t, path) {
 				continue
 			}
-			found[i].data, found[i].there = slices.Clone(data[:min(len(data), names.MaxRecordBytes+1)]), true
+			found[i].data, found[i].there = slices.Clone(data[:min(len(data), catalog.MaxRecordBytes+1)]), true
 			if below != nil {
 				n := len(*below)
 				t.Children(path, nil, func(name []byte) bool {
@@ -125,7 +125,7 @@ func (d *Directory) read(src Source, paths []string, below *[]string) []node {
 
 // isShown says whether everybody may list all that is between a node and its subtree's root.
 func (d *Directory) isShown(t *tree.Tree, path string) bool {
-	for !slices.ContainsFunc(d.roots, func(r names.Root) bool { return r.Path == path }) {
+	for !slices.ContainsFunc(d.roots, func(r catalog.Root) bool { return r.Path == path }) {
 		if path = zk.Parent(path); !t.Permits(path, zk.PermRead, nil) {
 			return false
 		}
@@ -135,7 +135,7 @@ func (d *Directory) isShown(t *tree.Tree, path string) bool {
 
 // load reads everything anew. What is asked meanwhile is answered as before.
 func (d *Directory) load(src Source) {
-	book, full := names.NewBook(d.roots), false
+	book, full := catalog.NewBook(d.roots), false
 	var todo []string
 	for _, r := range d.roots {
 		todo = append(todo, r.Path)
@@ -196,7 +196,7 @@ func (d *Directory) Loaded() bool {
 }
 
 // Service is a service; nil: there is none, or it has no records. Nobody may change it.
-func (d *Directory) Service(name string) *names.Service {
+func (d *Directory) Service(name string) *catalog.Service {
 	d.mu.RLock()
 	s, made := d.book.Made(name)
 	d.mu.RUnlock()

@@ -9,7 +9,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery/catalog"
 )
 
 // Labels of a zone that stand for no service.
@@ -184,9 +184,9 @@ func (r *reply) inZone(name string) {
 type found struct {
 	known     bool // it is not wrong, whatever it stands for now
 	addrs     []netip.Addr
-	instances []*names.Instance // in any order
-	port      string            // of a port that has a name; "": the usual one
-	named     bool              // they are at names, and others know the addresses
+	instances []*catalog.Instance // in any order
+	port      string              // of a port that has a name; "": the usual one
+	named     bool                // they are at names, and others know the addresses
 }
 
 // find finds out what a name stands for. Consul's spelling is tried last: a service may be called "service".
@@ -239,7 +239,7 @@ func (r *reply) look(labels []string) found {
 	case labels[0] == labelAny:
 		return found{known: true, instances: r.any(s), named: s.Named}
 	}
-	known = known || isRole || slices.ContainsFunc(s.Instances, func(i names.Instance) bool { return i.HasTag(labels[0]) || names.Label(i.ID) == labels[0] })
+	known = known || isRole || slices.ContainsFunc(s.Instances, func(i catalog.Instance) bool { return i.HasTag(labels[0]) || catalog.Label(i.ID) == labels[0] })
 	return found{known: known, instances: r.up(s, labels[0]), named: s.Named}
 }
 
@@ -255,15 +255,15 @@ func (r *reply) byProtocol(first, protocol string, rest []string) found {
 	}
 	behind := strings.Join(rest, ".")
 	if s := r.cfg.Names.Service(behind); s != nil {
-		known := slices.ContainsFunc(s.Instances, func(i names.Instance) bool { return i.Ports[first] != 0 })
+		known := slices.ContainsFunc(s.Instances, func(i catalog.Instance) bool { return i.Ports[first] != 0 })
 		return found{known: known, instances: r.up(s, tag), port: first}
 	}
 	return found{known: r.cfg.Names.Known(name) || len(rest) > 0 && r.cfg.Names.Known(behind)}
 }
 
 // fits says whether an instance takes clients, has the tag or the ID, and an address of the kind that is asked for.
-func (r *reply) fits(s *names.Service, in *names.Instance, which string) bool {
-	if in.State != names.Up || which != "" && !in.HasTag(which) && names.Label(in.ID) != which {
+func (r *reply) fits(s *catalog.Service, in *catalog.Instance, which string) bool {
+	if in.State != catalog.Up || which != "" && !in.HasTag(which) && catalog.Label(in.ID) != which {
 		return false
 	}
 	if s.Named || r.q.Qtype != dns.TypeA && r.q.Qtype != dns.TypeAAAA {
@@ -274,8 +274,8 @@ func (r *reply) fits(s *names.Service, in *names.Instance, which string) bool {
 }
 
 // up are the instances that fit, in an order of chance. Of more than an answer has room for it is as many as it has, from any one on.
-func (r *reply) up(s *names.Service, which string) []*names.Instance {
-	var all []*names.Instance
+func (r *reply) up(s *catalog.Service, which string) []*catalog.Instance {
+	var all []*catalog.Instance
 	n := len(s.Instances)
 	for i, from := 0, rand.IntN(max(n, 1)); i < n; i++ {
 		in := &s.Instances[(from+i)%n]
@@ -293,16 +293,16 @@ func (r *reply) up(s *names.Service, which string) []*names.Instance {
 }
 
 // any is one instance that fits, each as likely as the others.
-func (r *reply) any(s *names.Service) []*names.Instance {
+func (r *reply) any(s *catalog.Service) []*catalog.Instance {
 	for range anyTries { // most of them do
 		if len(s.Instances) == 0 {
 			return nil
 		}
 		if in := &s.Instances[rand.IntN(len(s.Instances))]; r.fits(s, in, "") {
-			return []*names.Instance{in}
+			return []*catalog.Instance{in}
 		}
 	}
-	var one *names.Instance
+	var one *catalog.Instance
 	seen := 0
 	for i := range s.Instances {
 		if in := &s.Instances[i]; r.fits(s, in, "") {
@@ -314,7 +314,7 @@ func (r *reply) any(s *names.Service) []*names.Instance {
 	if one == nil {
 		return nil
 	}
-	return []*names.Instance{one}
+	return []*catalog.Instance{one}
 }
 
 // addresses answers for A and AAAA. Of instances that are at a name somebody else knows the addresses: one of them is named.

@@ -21,14 +21,14 @@ import (
 
 	"github.com/miekg/dns"
 
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery/catalog"
 )
 
 // Names are the services that there are (directory.Directory).
 type Names interface {
 	Loaded() bool
 	Known(name string) bool
-	Service(name string) *names.Service
+	Service(name string) *catalog.Service
 	At(addr string) []string
 	Next() (index uint64, news <-chan struct{})
 }

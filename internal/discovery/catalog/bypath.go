@@ -1,4 +1,4 @@
-package names
+package catalog
 
 import (
 	"encoding/json"
@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"gopherwood/internal/waiter"
+	"gopherwood/internal/locknode"
 )
 
 // What a node's path says.
@@ -75,7 +75,7 @@ func hbaseServer(n *node) (r Record, ok bool) {
 
 // election is a node that waits in line for an office, or a lock, and says in its data where it is.
 func election(n *node) (r Record, ok bool) {
-	w, ok := waiter.Parse(n.base)
+	w, ok := locknode.Parse(n.base)
 	if !ok {
 		return r, false
 	}

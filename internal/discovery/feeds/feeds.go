@@ -18,8 +18,8 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"gopherwood/internal/directory"
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery"
+	"gopherwood/internal/discovery/catalog"
 )
 
 const (
@@ -30,10 +30,10 @@ const (
 )
 
 // feeds is a Handler's directory.
-type feeds struct{ d *directory.Directory }
+type feeds struct{ d *discovery.Directory }
 
 // Handler answers.
-func Handler(d *directory.Directory) http.Handler {
+func Handler(d *discovery.Directory) http.Handler {
 	f := &feeds{d}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /names", f.names)
@@ -75,7 +75,7 @@ type List struct {
 // One is one service.
 type One struct {
 	Index uint64 `json:"index"`
-	*names.Service
+	*catalog.Service
 }
 
 func (f *feeds) names(w http.ResponseWriter, r *http.Request) {
@@ -90,7 +90,7 @@ func (f *feeds) names(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		if s == nil {
-			s = &names.Service{Name: name, Instances: []names.Instance{}}
+			s = &catalog.Service{Name: name, Instances: []catalog.Instance{}}
 		}
 		answer(w, One{index, s})
 		return
@@ -105,7 +105,7 @@ func (f *feeds) names(w http.ResponseWriter, r *http.Request) {
 	answer(w, l)
 }
 
-func summary(s *names.Service) Summary {
+func summary(s *catalog.Service) Summary {
 	return Summary{s.Name, s.Up(), len(s.Instances), s.Formats, len(s.Problems)}
 }
 
@@ -141,12 +141,12 @@ func (f *feeds) wait(w http.ResponseWriter, r *http.Request) bool {
 }
 
 // chosen are the services that a request is about.
-func (f *feeds) chosen(r *http.Request) []*names.Service {
+func (f *feeds) chosen(r *http.Request) []*catalog.Service {
 	all, _ := f.d.Names()
 	if text := r.URL.Query().Get("service"); text != "" {
 		all = strings.Split(text, ",")
 	}
-	var services []*names.Service
+	var services []*catalog.Service
 	for _, name := range all {
 		if s := f.d.Service(name); s != nil {
 			services = append(services, s)
@@ -156,12 +156,12 @@ func (f *feeds) chosen(r *http.Request) []*names.Service {
 }
 
 // chosenOf are the instances of a service that a request is about.
-func chosenOf(r *http.Request, s *names.Service) []names.Instance {
+func chosenOf(r *http.Request, s *catalog.Service) []catalog.Instance {
 	tag := r.URL.Query().Get("tag")
 	if tag == "" {
 		return s.Instances
 	}
-	return slices.DeleteFunc(slices.Clone(s.Instances), func(i names.Instance) bool { return !i.HasTag(tag) })
+	return slices.DeleteFunc(slices.Clone(s.Instances), func(i catalog.Instance) bool { return !i.HasTag(tag) })
 }
 
 // target is one of Prometheus's.
@@ -189,7 +189,7 @@ func (f *feeds) prometheus(w http.ResponseWriter, r *http.Request) {
 				labels["__scheme__"] = "https"
 			}
 			for key, value := range in.Meta { // into a map
-				labels["__meta_gopherwood_meta_"+strings.ReplaceAll(names.Label(key), "-", "_")] = value
+				labels["__meta_gopherwood_meta_"+strings.ReplaceAll(catalog.Label(key), "-", "_")] = value
 			}
 			targets = append(targets, target{[]string{in.Endpoint()}, labels})
 		}
@@ -208,7 +208,7 @@ func (f *feeds) traefik(w http.ResponseWriter, r *http.Request) {
 	for _, s := range f.chosen(r) {
 		var servers []object
 		for _, in := range chosenOf(r, s) {
-			if in.State != names.Up || in.Port == 0 {
+			if in.State != catalog.Up || in.Port == 0 {
 				continue
 			}
 			scheme := "http://"
@@ -250,7 +250,7 @@ func (f *feeds) envoy(w http.ResponseWriter, r *http.Request) {
 	if !f.ready(w) {
 		return
 	}
-	health := map[names.State]string{names.Up: "HEALTHY", names.Draining: "DRAINING", names.Down: "UNHEALTHY"}
+	health := map[catalog.State]string{catalog.Up: "HEALTHY", catalog.Draining: "DRAINING", catalog.Down: "UNHEALTHY"}
 	resources := []object{}
 	for _, name := range q.ResourceNames {
 		endpoints := []object{}

@@ -1,4 +1,4 @@
-package names
+package catalog
 
 const (
 	// MaxRecordBytes is the most that a record may have; they have some hundred bytes. Of a longer one a byte more is enough to know.

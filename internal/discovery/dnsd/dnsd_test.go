@@ -10,17 +10,17 @@ import (
 
 	"github.com/miekg/dns"
 
-	"gopherwood/internal/names"
+	"gopherwood/internal/discovery/catalog"
 )
 
 // book is Names that don't change.
 type book struct {
-	*names.Book
+	*catalog.Book
 	mu    sync.Mutex // of Service, which makes what it returns
 	empty bool
 }
 
-func (b *book) Service(name string) *names.Service {
+func (b *book) Service(name string) *catalog.Service {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.Book.Service(name)
@@ -31,7 +31,7 @@ func (b *book) Next() (uint64, <-chan struct{}) { return 7, nil }
 
 func someServer(t testing.TB) *Server {
 	t.Helper()
-	b := &book{Book: names.NewBook([]names.Root{{Path: "/services"}, {Path: "/service"}})}
+	b := &book{Book: catalog.NewBook([]catalog.Root{{Path: "/services"}, {Path: "/service"}})}
 	put := func(path, format string, args ...any) { b.Put(path, fmt.Appendf(nil, format, args...)) }
 	put("/services/billing/a", `{"address":"10.1.2.3","port":8080,"payload":{"metadata":{"version":"v2"}}}`)
 	put("/services/billing/b", `{"address":"10.1.2.4","port":8081,"sslPort":null}`)
