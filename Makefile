@@ -45,7 +45,7 @@ staticcheck: ## staticcheck, in the version go.mod names
 
 unit: ## all Go tests under the race detector, with fuzz seeds, the fixed simulation seeds, and planted bugs that the simulator must find
 	go test -pgo=off -race -timeout 15m ./...
-	go test -pgo=off -count=1 -tags planted -run 'Planted|Shrink' ./internal/sim ./internal/sim/move ./internal/sim/ark ./internal/sim/ops ./internal/sim/arkfs
+	go test -pgo=off -count=1 -tags planted -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/arkfs
 
 sim-ops: ## simulate an operator's backups, recoveries and membership changes under faults (five minutes); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/ops -ops.seeds $(or $(SEEDS),2000) -ops.start $(or $(START),$(shell date +%s))

@@ -33,15 +33,15 @@ const lattice = `
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
 4 drivers   replica  client  internal/migration/follow  internal/migration/standby
 5 services  internal/server  internal/ops/adminserver  internal/ops/doctor  internal/zoocfg  internal/bench
-5 services  replica/admin  internal/migration/migrate  internal/ops/recovery  internal/image  client/recipe  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd  internal/ops/locks  internal/ops/console
+5 services  replica/admin  internal/migration/migrate  internal/ops/recovery  internal/cli/entrypoint  client/recipe  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd  internal/ops/locks  internal/ops/console
 6 programs  examples/kv
 1 core      examples/fsmaster/core
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
 6 programs  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain
 6 programs  cmd/gopherwood  scripts/module-path
-6 judges    internal/history
-7 proofs    internal/ark/codec/codectest  internal/fakezk  internal/sim  internal/sim/move  internal/sim/ark  internal/sim/ops  internal/certs/certtest  internal/textfile/texttest  internal/sock/socktest  internal/state/tree/treetest
+6 judges    internal/sim/history
+7 proofs    internal/ark/codec/codectest  internal/fakezk  internal/sim  internal/sim/migration  internal/sim/ark  internal/sim/ops  internal/certs/certtest  internal/textfile/texttest  internal/sock/socktest  internal/state/tree/treetest
 7 proofs    internal/server/servertest  internal/sim/bubble  internal/sim/arkfs
 8 kits      replica/replicatest
 7 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw
@@ -57,7 +57,7 @@ may internal/ark/transfer  ark
 may internal/sasl  internal/textfile
 may internal/migration/zkdata  internal/wire
 may internal/migration/migrate  internal/zoocfg
-may internal/image  internal/zoocfg
+may internal/cli/entrypoint  internal/zoocfg
 may internal/discovery/feeds  internal/discovery
 may internal/discovery/dnsd  internal/discovery
 may internal/ops/locks  internal/discovery

@@ -26,10 +26,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/image"
+	"gopherwood/internal/cli/entrypoint"
 )
 
-func main() { os.Exit(image.Main(os.Args, execute)) }
+func main() { os.Exit(entrypoint.Main(os.Args, execute)) }
 
 // execute carries out a command line and returns the exit code.
 func execute(args []string) int {

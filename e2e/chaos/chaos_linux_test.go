@@ -11,7 +11,7 @@ import (
 
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/history"
+	"gopherwood/internal/sim/history"
 )
 
 // noSandbox is why there is none; nil in the sandbox.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/raw"
-	"gopherwood/internal/history"
+	"gopherwood/internal/sim/history"
 	"gopherwood/zk"
 )
 

@@ -1,5 +1,5 @@
 // Package chaos runs real servers on a network that fails, with processes that die and disks that fill, and asks the checks of
-// internal/history about everything that the clients saw.
+// internal/sim/history about everything that the clients saw.
 //
 //	   seed ─▶ plan: faults with times
 //	             │

@@ -9,7 +9,7 @@ import (
 
 	gozk "github.com/go-zookeeper/zk"
 
-	"gopherwood/internal/history"
+	"gopherwood/internal/sim/history"
 	"gopherwood/zk"
 )
 

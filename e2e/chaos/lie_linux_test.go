@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/baddisk"
-	"gopherwood/internal/history"
+	"gopherwood/internal/sim/history"
 )
 
 // TestLyingDisks is the test's own test. All disks say that all is durable when nothing is, and then all lose power: acknowledged writes are lost, and

@@ -10,7 +10,7 @@ import (
 
 	"gopherwood/e2e/internal/baddisk"
 	"gopherwood/e2e/internal/ensemble"
-	"gopherwood/internal/history"
+	"gopherwood/internal/sim/history"
 )
 
 // recover ends all faults and waits until everything works: servers serve, and every client has a write answered.

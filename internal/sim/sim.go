@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/internal/history"
+	"gopherwood/internal/sim/history"
 )
 
 // Options say which simulation to run. The zero value, with a seed, works.

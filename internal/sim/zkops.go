@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"gopherwood/internal/history"
+	"gopherwood/internal/sim/history"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"

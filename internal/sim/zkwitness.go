@@ -3,7 +3,7 @@ package sim
 import (
 	"time"
 
-	"gopherwood/internal/history"
+	"gopherwood/internal/sim/history"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"

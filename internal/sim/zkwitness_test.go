@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/history"
+	"gopherwood/internal/sim/history"
 	"gopherwood/zk"
 )
 

@@ -1,4 +1,4 @@
-// Package move runs the move from ZooKeeper from a seed, in one goroutine and in simulated time: a ZooKeeper ensemble, an
+// Package migration runs the move from ZooKeeper from a seed, in one goroutine and in simulated time: a ZooKeeper ensemble, an
 // ensemble of ours that follows it, clients of both, and faults; then the switch, by stopping or by a change of ZooKeeper's members
 // while servers of both sides die.
 //
@@ -20,4 +20,4 @@
 //   - Nothing that ZooKeeper has acknowledged is missing after the switch, and it acknowledges nothing from then on.
 //   - The switch succeeds, or has changed nothing. Whether the members have changed is certain once a majority of both sides is back.
 //   - This ensemble has the say only with the promises of a majority of the old voters, some of which may take no notice of the change.
-package move
+package migration

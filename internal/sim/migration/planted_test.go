@@ -1,6 +1,6 @@
 //go:build planted
 
-package move
+package migration
 
 import (
 	"testing"

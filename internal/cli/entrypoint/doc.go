@@ -1,4 +1,4 @@
-// Package image lets the program take ZooKeeper's place in a container. Called by a name that ZooKeeper's images have, it
+// Package entrypoint lets the program take ZooKeeper's place in a container. Called by a name that ZooKeeper's images have, it
 // does what that name does there:
 //
 //	zkServer.sh             ZooKeeper's script for its server                              server.go
@@ -10,7 +10,7 @@
 //
 // An entry point makes a zoo.cfg of the variables of its image, unless there is one, writes myid, and starts the server with
 // them. It takes over no data of a ZooKeeper: the server says how that is done.
-package image
+package entrypoint
 
 import (
 	"fmt"
