@@ -23,11 +23,11 @@ const lattice = `
 0 ground    internal/locknode  internal/sasl  internal/server/audit  internal/server/metrics  internal/planted  internal/textfile
 1 core      internal/sasl/krb5  internal/migration/quorumauth  internal/lease  internal/discovery/catalog  internal/ops/lockstate
 1 core      internal/state/tree  internal/state/watch  internal/engine/membership
-0 ground    internal/ark/codec  internal/ark/sum  internal/ark/crew  internal/ark/unixmode
-1 core      internal/ark/placement  internal/ark/fleet  internal/ark/chain  internal/ark/names  internal/ark/buffer
+0 ground    internal/ark/codec  internal/ark/sum  internal/ark/workerpool  internal/ark/unixmode
+1 core      internal/ark/placement  internal/ark/topology  internal/ark/chain  internal/ark/namespace  internal/ark/buffer
 2 edges     internal/ark/wire
-4 drivers   internal/ark/chart  internal/ark/fsck
-5 services  ark  internal/ark/store  internal/ark/masters  internal/ark/storage  internal/ark/server
+4 drivers   internal/ark/routing  internal/ark/fsck
+5 services  ark  internal/ark/chunkstore  internal/ark/masters  internal/ark/storage  internal/ark/server
 5 services  internal/ark/transfer  internal/ark/admin
 2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/migration/zkdata
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
@@ -49,8 +49,8 @@ const lattice = `
 8 programs  cmd/gopherwood-sim  e2e/ark/compare
 
 may internal/certs  internal/textfile
-may internal/ark/chain  internal/ark/fleet
-may internal/ark/storage  internal/ark/masters  internal/ark/store
+may internal/ark/chain  internal/ark/topology
+may internal/ark/storage  internal/ark/masters  internal/ark/chunkstore
 may internal/ark/server  internal/ark/masters  internal/ark/storage
 may internal/ark/admin  ark  internal/ark/masters  internal/ark/server  internal/ark/storage  replica/admin
 may internal/ark/transfer  ark
@@ -84,7 +84,7 @@ may e2e  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/in
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
 var pure = []string{"internal/state/tree", "internal/state/watch", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/discovery/catalog", "internal/ops/lockstate",
-	"internal/ark/placement", "internal/ark/fleet", "internal/ark/chain", "internal/ark/names", "examples/fsmaster/core"}
+	"internal/ark/placement", "internal/ark/topology", "internal/ark/chain", "internal/ark/namespace", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.
 var (

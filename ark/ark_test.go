@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/chart"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/sock/socktest"
@@ -230,9 +230,9 @@ func TestWrites(t *testing.T) {
 }
 
 // attr is what the metadata servers know of a file.
-func (f *fleet) attr(path string) names.Attr {
+func (f *fleet) attr(path string) namespace.Attr {
 	f.Helper()
-	known := chart.New(slices.Collect(maps.Values(f.configs[0].Masters)), &wire.Dialer{})
+	known := routing.New(slices.Collect(maps.Values(f.configs[0].Masters)), &wire.Dialer{})
 	defer known.Close()
 	var a wire.Answer
 	if err := known.Call(f.Context(), wire.Ask, &wire.Query{Path: path}, &a); err != nil || a.Error != 0 {

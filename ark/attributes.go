@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
@@ -25,15 +25,15 @@ type Attributes struct {
 }
 
 // update returns nil if there is nothing to set.
-func (a Attributes) update() *names.Update {
-	u := names.Update{UID: a.UID, GID: a.GID}
+func (a Attributes) update() *namespace.Update {
+	u := namespace.Update{UID: a.UID, GID: a.GID}
 	if a.Mode != nil {
 		u.Mode = new(unixmode.Bits(*a.Mode))
 	}
 	if !a.ModTime.IsZero() {
 		u.Modified, u.ModifiedNs = new(a.ModTime.UnixMilli()), uint32(a.ModTime.Nanosecond()%int(time.Millisecond))
 	}
-	if u == (names.Update{}) {
+	if u == (namespace.Update{}) {
 		return nil
 	}
 	return &u
@@ -53,7 +53,7 @@ func (c *Client) SupportsAttributes(ctx context.Context) (bool, error) {
 
 func (c *Client) hasAttributes() bool {
 	f, _ := c.chart.Fleet()
-	return f.Level >= fleet.LevelIntegrity
+	return f.Level >= topology.LevelIntegrity
 }
 
 // changeInode is change for a command that needs SupportsAttributes.
@@ -64,7 +64,7 @@ func (c *Client) changeInode(ctx context.Context, op, name string, cmd *wire.Com
 	case !supported:
 		return pathError(op, name, ErrUpgradeNeeded)
 	}
-	cmd.Level = fleet.LevelIntegrity
+	cmd.Level = topology.LevelIntegrity
 	return c.change(ctx, op, name, cmd)
 }
 

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -24,10 +24,10 @@ var (
 )
 
 // chain is where a chunk of a file is now. What comes with it is closed when the fleet changes.
-func (c *Client) chain(l names.Layout, index uint32) (fleet.Chain, <-chan struct{}) {
+func (c *Client) chain(l namespace.Layout, index uint32) (topology.Chain, <-chan struct{}) {
 	f, changed := c.chart.Fleet()
 	if int(l.Table) >= len(f.Tables) {
-		return fleet.Chain{}, changed
+		return topology.Chain{}, changed
 	}
 	t := f.Tables[l.Table].Chains
 	return f.Chains[t[l.Chain(uint64(index), len(t))]], changed
@@ -41,14 +41,14 @@ func (c *Client) level() uint16 {
 
 // fileSystem is the ID for requests to storage servers; 0 while some may not know the field.
 func (c *Client) fileSystem() uint64 {
-	if f, _ := c.chart.Fleet(); f.Level >= fleet.LevelIntegrity {
+	if f, _ := c.chart.Fleet(); f.Level >= topology.LevelIntegrity {
 		return f.ID
 	}
 	return 0
 }
 
 // write changes a chunk, once. It returns errShort if that has less than minLength bytes.
-func (c *Client) write(parent context.Context, a *names.Attr, index uint32, change chain.Change, minLength int64) error {
+func (c *Client) write(parent context.Context, a *namespace.Attr, index uint32, change chain.Change, minLength int64) error {
 	ctx, cancel := c.within(parent)
 	defer cancel()
 	ctx.ReportTo(&c.uploads.progress)
@@ -67,7 +67,7 @@ func (c *Client) write(parent context.Context, a *names.Attr, index uint32, chan
 	}
 	r := retry{c: c}
 	for sent := 0; ; {
-		var at fleet.Chain
+		var at topology.Chain
 		var changed <-chan struct{}
 		var answer wire.Wrote
 		if err := r.attempt(ctx, &c.uploads, len(change.Data), func() int {
@@ -117,7 +117,7 @@ func (c *Client) write(parent context.Context, a *names.Attr, index uint32, chan
 }
 
 // callTarget is wire.Link.Call to a target, which may be 0. The call fails when the target stops serving.
-func (c *Client) callTarget(ctx context.Context, t fleet.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+func (c *Client) callTarget(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
 	link := c.chart.Server(t.Slot().Server())
 	if t == 0 || link == nil {
 		return 0, errNoReplica
@@ -139,19 +139,19 @@ func (c *Client) hear(time int64) {
 }
 
 // read reads from a chunk into p. It returns fewer bytes where the chunk ends, and whether there is one.
-func (c *Client) read(parent context.Context, a *names.Attr, index uint32, off int64, p []byte) (n int, found bool, err error) {
+func (c *Client) read(parent context.Context, a *namespace.Attr, index uint32, off int64, p []byte) (n int, found bool, err error) {
 	ctx, cancel := c.within(parent)
 	defer cancel()
 	ctx.ReportTo(&c.downloads.progress)
 	q := &wire.Reading{Chunk: wire.ChunkID(a.ID, index), Offset: off, Bytes: len(p), FileSystem: c.fileSystem()}
 	// A short Config.Timeout must leave time for another replica.
 	r, patience := retry{c: c}, min(readTry, c.cfg.Timeout/2)
-	var avoid, damaged []fleet.TargetID
+	var avoid, damaged []topology.TargetID
 	for {
 		var (
-			at      fleet.Chain
+			at      topology.Chain
 			changed <-chan struct{}
-			t       fleet.TargetID
+			t       topology.TargetID
 			answer  wire.Shown
 		)
 		if err := r.attempt(ctx, &c.downloads, len(p), func() int {
@@ -197,11 +197,11 @@ func (c *Client) read(parent context.Context, a *names.Attr, index uint32, off i
 }
 
 // pickReplica returns a random serving target that is not to be avoided, or 0. Servers that were silent come last.
-func (c *Client) pickReplica(at fleet.Chain, avoid []fleet.TargetID) fleet.TargetID {
-	var suspect fleet.TargetID
+func (c *Client) pickReplica(at topology.Chain, avoid []topology.TargetID) topology.TargetID {
+	var suspect topology.TargetID
 	for _, i := range rand.Perm(len(at.Members)) {
 		m := at.Members[i]
-		if m.State != fleet.Serving || slices.Contains(avoid, m.Target) {
+		if m.State != topology.Serving || slices.Contains(avoid, m.Target) {
 			continue
 		}
 		if link := c.chart.Server(m.Target.Slot().Server()); link != nil && !link.Suspect() {

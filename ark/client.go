@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/chart"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
 )
@@ -36,7 +36,7 @@ type TLS struct{ CertFile, KeyFile, CAFile string }
 // Client is a connection to the file system.
 type Client struct {
 	cfg    Config
-	chart  *chart.Chart
+	chart  *routing.Chart
 	source *certs.Source
 	orders chan *channel // for the masters, that have nothing under way
 	writes [channels]*channel
@@ -51,7 +51,7 @@ type Client struct {
 	mu      sync.Mutex // what follows
 	closed  bool
 	session uint64 // 0: none yet
-	drafts  []names.Attr
+	drafts  []namespace.Attr
 	more    int // drafts to be made the next time
 }
 
@@ -77,7 +77,7 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 		}
 		d.TLS = c.source
 	}
-	c.chart = chart.New(cfg.Servers, d)
+	c.chart = routing.New(cfg.Servers, d)
 	c.ctx, c.end = context.WithCancel(context.Background())
 	for i := range uint32(orders) {
 		c.orders <- &channel{number: i}
@@ -201,7 +201,7 @@ func (c *Client) gone(session uint64) {
 
 // channelOf waits for the channel for a chunk's writes. It is always the same one, as disks remember each that has
 // written a chunk lately.
-func (c *Client) channelOf(ctx *wire.IdleContext, id names.Inode, index uint32) (*channel, error) {
+func (c *Client) channelOf(ctx *wire.IdleContext, id namespace.Inode, index uint32) (*channel, error) {
 	ch := c.writes[(uint64(id)*31+uint64(index))%channels]
 	if err := c.uploads.await(ctx, ch.free); err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/chart"
+	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/wire"
 )
@@ -37,7 +37,7 @@ func TestDamage(t *testing.T) {
 	f.Close()
 
 	inode := servers.attr("/f").ID
-	known := chart.New([]string{servers.configs[0].Masters[1]}, &wire.Dialer{})
+	known := routing.New([]string{servers.configs[0].Masters[1]}, &wire.Dialer{})
 	defer known.Close()
 	whole := func(index int) bool { // says whether the first server has a chunk as it was written
 		if err := known.Refresh(ctx); err != nil {

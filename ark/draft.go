@@ -3,15 +3,15 @@ package ark
 import (
 	"context"
 
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
 
 // draft returns a file without a name. Who needs many gets them many at a time.
-func (c *Client) draft(ctx context.Context) (names.Attr, error) {
+func (c *Client) draft(ctx context.Context) (namespace.Attr, error) {
 	for fresh := false; ; {
 		if _, err := c.begin(ctx); err != nil {
-			return names.Attr{}, err
+			return namespace.Attr{}, err
 		}
 		c.mu.Lock()
 		if n := len(c.drafts); n > 0 {
@@ -30,7 +30,7 @@ func (c *Client) draft(ctx context.Context) (names.Attr, error) {
 		c.mu.Unlock()
 		d, err := c.do(ctx, &wire.Command{Do: wire.Draft, Count: n, Mode: mode(0)})
 		if err != nil {
-			return names.Attr{}, err
+			return namespace.Attr{}, err
 		}
 		fresh = true
 		c.mu.Lock()
@@ -42,7 +42,7 @@ func (c *Client) draft(ctx context.Context) (names.Attr, error) {
 }
 
 // writable says whether all chains of a layout take writes.
-func (c *Client) writable(l names.Layout) bool {
+func (c *Client) writable(l namespace.Layout) bool {
 	f, _ := c.chart.Fleet()
 	for i := uint64(0); i < uint64(l.Stripe) && int(l.Table) < len(f.Tables); i++ {
 		if t := f.Tables[l.Table].Chains; !f.Chains[t[l.Chain(i, len(t))]].Writable() {

@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"syscall"
 
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 )
 
 var (
@@ -29,21 +29,21 @@ var (
 )
 
 // is gives the masters' errors the names that Go's programs know.
-func is(e names.Error) error {
+func is(e namespace.Error) error {
 	switch e {
 	case 0:
 		return nil
-	case names.NotFound:
+	case namespace.NotFound:
 		return fs.ErrNotExist
-	case names.Exists:
+	case namespace.Exists:
 		return fs.ErrExist
-	case names.NotDir:
+	case namespace.NotDir:
 		return syscall.ENOTDIR
-	case names.IsDir:
+	case namespace.IsDir:
 		return syscall.EISDIR
-	case names.NotEmpty:
+	case namespace.NotEmpty:
 		return syscall.ENOTEMPTY
-	case names.Loop:
+	case namespace.Loop:
 		return syscall.ELOOP
 	}
 	return e

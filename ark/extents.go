@@ -9,8 +9,8 @@ import (
 	"sync"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/planted"
 )
@@ -19,7 +19,7 @@ import (
 // this file; the metadata servers know what everybody had written at their last Sync or Close.
 type extents struct {
 	c    *Client
-	attr *names.Attr
+	attr *namespace.Attr
 
 	mu         sync.Mutex
 	ends       map[uint32]int64 // by chunk: where acknowledged writes end
@@ -27,9 +27,9 @@ type extents struct {
 }
 
 // span is a part of a chunk as a range of the file.
-func (e *extents) span(index uint32, from, to int64) names.Range {
+func (e *extents) span(index uint32, from, to int64) namespace.Range {
 	start := int64(index) * int64(e.attr.Layout.ChunkBytes)
-	return names.Range{Start: start + from, End: start + to}
+	return namespace.Range{Start: start + from, End: start + to}
 }
 
 // expected returns where the written bytes in a part of a chunk end; at most from if it has none.
@@ -84,7 +84,7 @@ func (e *extents) read(ctx context.Context, index uint32, off int64, p []byte) e
 // write changes a chunk. Storage pads a chunk with zeros up to the offset of a write, which must not hide lost data.
 func (e *extents) write(ctx context.Context, index uint32, change chain.Change) error {
 	var need int64
-	if e.c.level() >= fleet.LevelIntegrity {
+	if e.c.level() >= topology.LevelIntegrity {
 		need = change.Offset
 	}
 	err := e.c.write(ctx, e.attr, index, change, need)
@@ -117,7 +117,7 @@ func (e *extents) add(index uint32, end int64) {
 }
 
 // pending returns the ranges that the metadata servers have not been told of, and what to call when they have.
-func (e *extents) pending() (ranges []names.Range, reported func()) {
+func (e *extents) pending() (ranges []namespace.Range, reported func()) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	sent := make(map[uint32]int64, len(e.unreported))
@@ -140,10 +140,10 @@ func (e *extents) pending() (ranges []names.Range, reported func()) {
 // report sends a Grow or Close with the file's length and the ranges written since the last one.
 func (e *extents) report(ctx context.Context, op wire.Op, length int64) (*wire.Done, error) {
 	cmd := wire.Command{Do: op, Inode: e.attr.ID, Length: length, Cuts: e.attr.Cuts}
-	if e.c.level() < fleet.LevelIntegrity {
+	if e.c.level() < topology.LevelIntegrity {
 		return e.c.do(ctx, &cmd)
 	}
-	cmd.Level = fleet.LevelIntegrity
+	cmd.Level = topology.LevelIntegrity
 	ranges, reported := e.pending()
 	for ; len(ranges) > wire.MaxRanges; ranges = ranges[wire.MaxRanges:] {
 		part := cmd

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -19,8 +19,8 @@ import (
 type File struct {
 	c      *Client
 	name   string
-	attr   names.Attr   // as it was opened
-	length atomic.Int64 // as this client knows it
+	attr   namespace.Attr // as it was opened
+	length atomic.Int64   // as this client knows it
 	ctx    context.Context
 
 	writes bool // the session has it open
@@ -32,7 +32,7 @@ type File struct {
 	out  writer
 }
 
-func (c *Client) file(name string, a names.Attr, writes bool) *File {
+func (c *Client) file(name string, a namespace.Attr, writes bool) *File {
 	f := &File{c: c, name: name, attr: a, ctx: c.ctx, writes: writes}
 	f.length.Store(a.Length)
 	f.in.f, f.out.f, f.data.c, f.data.attr = f, f, c, &f.attr
@@ -42,8 +42,8 @@ func (c *Client) file(name string, a names.Attr, writes bool) *File {
 // Open opens a file for reading.
 func (c *Client) Open(ctx context.Context, name string) (*File, error) {
 	a, err := c.ask(ctx, &wire.Query{Path: clean(name)})
-	if err == nil && a.Attr.Kind == names.Dir {
-		err = is(names.IsDir)
+	if err == nil && a.Attr.Kind == namespace.Dir {
+		err = is(namespace.IsDir)
 	}
 	if err != nil {
 		return nil, pathError("open", name, err)

@@ -4,7 +4,7 @@ import (
 	"io/fs"
 	"time"
 
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/unixmode"
 )
 
@@ -19,28 +19,28 @@ type Inode struct {
 
 // fileTypes has the type bits of each kind of inode.
 var fileTypes = [...]fs.FileMode{
-	names.File:        0,
-	names.Dir:         fs.ModeDir,
-	names.Link:        fs.ModeSymlink,
-	names.FIFO:        fs.ModeNamedPipe,
-	names.Socket:      fs.ModeSocket,
-	names.CharDevice:  fs.ModeDevice | fs.ModeCharDevice,
-	names.BlockDevice: fs.ModeDevice,
+	namespace.File:        0,
+	namespace.Dir:         fs.ModeDir,
+	namespace.Link:        fs.ModeSymlink,
+	namespace.FIFO:        fs.ModeNamedPipe,
+	namespace.Socket:      fs.ModeSocket,
+	namespace.CharDevice:  fs.ModeDevice | fs.ModeCharDevice,
+	namespace.BlockDevice: fs.ModeDevice,
 }
 
 // info is an fs.FileInfo and an fs.DirEntry.
 type info struct {
 	name string
-	attr names.Attr
+	attr namespace.Attr
 }
 
 func (i info) Name() string               { return i.name }
-func (i info) IsDir() bool                { return i.attr.Kind == names.Dir }
+func (i info) IsDir() bool                { return i.attr.Kind == namespace.Dir }
 func (i info) Mode() fs.FileMode          { return i.Type() | unixmode.FromBits(i.attr.Mode) }
 func (i info) Info() (fs.FileInfo, error) { return i, nil }
 
 func (i info) Size() int64 {
-	if i.attr.Kind == names.Link {
+	if i.attr.Kind == namespace.Link {
 		return int64(len(i.attr.Target))
 	}
 	return i.attr.Length

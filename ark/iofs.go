@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"path"
 
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 )
 
 // FS is a directory as package io/fs has it, for reading: an fs.ReadDirFS, fs.ReadFileFS, fs.ReadLinkFS, fs.StatFS and
@@ -38,7 +38,7 @@ func (d dirFS) Open(name string) (fs.File, error) {
 		return &openDir{d: d, name: name, info: i}, nil
 	}
 	if !i.Mode().IsRegular() {
-		return nil, pathError("open", name, names.NotRegular)
+		return nil, pathError("open", name, namespace.NotRegular)
 	}
 	return d.c.file(name, i.(info).attr, false), nil
 }

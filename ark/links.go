@@ -5,7 +5,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -29,7 +29,7 @@ func (c *Client) Mknod(ctx context.Context, name string, n Node) error {
 	}
 	return c.changeInode(ctx, "create", name, &wire.Command{
 		Do: wire.MakeNode, Set: n.Attributes.update(), Replace: n.Replace,
-		Node: &wire.Node{Kind: names.Kind(kind), Target: n.Target, Major: n.Major, Minor: n.Minor},
+		Node: &wire.Node{Kind: namespace.Kind(kind), Target: n.Target, Major: n.Major, Minor: n.Minor},
 	})
 }
 
@@ -54,7 +54,7 @@ func (c *Client) Symlink(ctx context.Context, target, name string) error {
 // Readlink returns the target of a symbolic link.
 func (c *Client) Readlink(ctx context.Context, name string) (string, error) {
 	a, err := c.ask(ctx, &wire.Query{Path: clean(name), NoFollow: c.hasAttributes(), Special: c.hasAttributes()})
-	if err == nil && a.Attr.Kind != names.Link {
+	if err == nil && a.Attr.Kind != namespace.Link {
 		err = fs.ErrInvalid
 	}
 	if err != nil {

@@ -8,19 +8,19 @@ import (
 	"io/fs"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
 // place gives a draft that is written its name and, unless set is nil, its attributes.
-func (c *Client) place(ctx context.Context, a *names.Attr, name string, length int64, set *names.Update) error {
+func (c *Client) place(ctx context.Context, a *namespace.Attr, name string, length int64, set *namespace.Update) error {
 	if err := ctx.Err(); err != nil { // the cancellation may be why the input ended
 		return err
 	}
 	cmd := &wire.Command{Do: wire.Place, Inode: a.ID, Path: clean(name), Length: length}
 	if set != nil {
-		cmd.Set, cmd.Level = set, fleet.LevelIntegrity
+		cmd.Set, cmd.Level = set, topology.LevelIntegrity
 	}
 	_, err := c.do(ctx, cmd)
 	return err
@@ -59,7 +59,7 @@ func (c *Client) writeFile(ctx context.Context, name string, data []byte, restar
 }
 
 // abandon gives up a file that has got no name, or its data would stay as long as the session.
-func (c *Client) abandon(ctx context.Context, a *names.Attr) {
+func (c *Client) abandon(ctx context.Context, a *namespace.Attr) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonTime)
 	defer cancel()
 	_, _ = c.do(ctx, &wire.Command{Do: wire.Close, Inode: a.ID}) // if not they go with that
@@ -114,17 +114,17 @@ func (c *Client) put(ctx context.Context, name string, r io.Reader, attrs Attrib
 }
 
 // draftWith returns a draft, and the attributes that remain to be set when it is placed.
-func (c *Client) draftWith(ctx context.Context, attrs Attributes) (names.Attr, *names.Update, error) {
+func (c *Client) draftWith(ctx context.Context, attrs Attributes) (namespace.Attr, *namespace.Update, error) {
 	set := attrs.update()
 	supported, err := c.SupportsAttributes(ctx)
 	switch {
 	case err != nil:
-		return names.Attr{}, nil, err
+		return namespace.Attr{}, nil, err
 	case supported || set == nil:
 		a, err := c.draft(ctx)
 		return a, set, err
-	case *set != (names.Update{Mode: set.Mode}) || *set.Mode > uint32(fs.ModePerm):
-		return names.Attr{}, nil, ErrUpgradeNeeded
+	case *set != (namespace.Update{Mode: set.Mode}) || *set.Mode > uint32(fs.ModePerm):
+		return namespace.Attr{}, nil, ErrUpgradeNeeded
 	case *set.Mode == mode(0):
 		a, err := c.draft(ctx)
 		return a, nil, err
@@ -132,7 +132,7 @@ func (c *Client) draftWith(ctx context.Context, attrs Attributes) (names.Attr, *
 	// At the initial level a file keeps the permissions of its draft.
 	d, err := c.do(ctx, &wire.Command{Do: wire.Draft, Count: 1, Mode: *set.Mode})
 	if err != nil {
-		return names.Attr{}, nil, err
+		return namespace.Attr{}, nil, err
 	}
 	return d.Files[0], nil, nil
 }

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 )
 
 // errRelocate ends the writing of a draft whose chains have gone away, so that it can begin again on others.
@@ -17,14 +17,14 @@ var errRelocate = errors.New("the file's chains take no writes")
 
 // writeDraft runs write, and returns errRelocate instead of waiting for chains that other drafts would avoid. restart
 // is asked first whether the data can be written again.
-func (c *Client) writeDraft(parent context.Context, a *names.Attr, restart func() bool, write func(context.Context) error) error {
+func (c *Client) writeDraft(parent context.Context, a *namespace.Attr, restart func() bool, write func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	wait := min(relocateAfter, c.cfg.Timeout/2)
 	defer time.AfterFunc(wait, func() {
 		for ctx.Err() == nil {
 			f, _ := c.chart.Fleet()
-			others := f.Level >= fleet.LevelIntegrity && slices.ContainsFunc(f.Chains, func(c fleet.Chain) bool { return c.Writable() })
+			others := f.Level >= topology.LevelIntegrity && slices.ContainsFunc(f.Chains, func(c topology.Chain) bool { return c.Writable() })
 			if others && !c.writable(a.Layout) && restart() {
 				cancel(errRelocate)
 			}

@@ -8,15 +8,15 @@ import (
 	"testing"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/chart"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/wire"
 )
 
 // purge removes the chunks of files at once, as the masters do half a minute after somebody has removed them.
-func (f *fleet) purge(ids ...names.Inode) {
+func (f *fleet) purge(ids ...namespace.Inode) {
 	f.Helper()
-	c := chart.New(slices.Collect(maps.Values(f.configs[0].Masters)), &wire.Dialer{})
+	c := routing.New(slices.Collect(maps.Values(f.configs[0].Masters)), &wire.Dialer{})
 	defer c.Close()
 	if err := c.Refresh(f.Context()); err != nil {
 		f.Fatal(err)

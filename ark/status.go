@@ -3,7 +3,7 @@ package ark
 import (
 	"context"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -77,7 +77,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	}
 	for i, one := range w.Fleet.Servers {
 		s.Servers = append(s.Servers, serverStatus(one, w.Seen[i], h.Disks))
-		if len(w.UpgradeWaits) == 0 && w.Fleet.Level < fleet.MaxLevel && one.Level < fleet.MaxLevel { // an earlier leader does not tell
+		if len(w.UpgradeWaits) == 0 && w.Fleet.Level < topology.MaxLevel && one.Level < topology.MaxLevel { // an earlier leader does not tell
 			s.UpgradeWaits = append(s.UpgradeWaits, one.ID)
 		}
 	}
@@ -87,14 +87,14 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	return s, nil
 }
 
-func serverStatus(s fleet.Server, seen wire.Seen, health map[fleet.Slot]wire.DiskHealth) ServerStatus {
+func serverStatus(s topology.Server, seen wire.Seen, health map[topology.Slot]wire.DiskHealth) ServerStatus {
 	o := ServerStatus{ID: s.ID, Addr: s.Addr, AgoMs: seen.AgoMs, FeatureLevel: int(s.Level)}
 	for i := range s.Disks {
 		var d wire.Room
 		if i < len(seen.Disks) {
 			d = seen.Disks[i]
 		}
-		h := health[fleet.SlotOf(s.ID, uint8(i))]
+		h := health[topology.SlotOf(s.ID, uint8(i))]
 		o.Serving, o.Behind = o.Serving+h.Intact, o.Behind+h.Behind
 		o.Disks = append(o.Disks, DiskStatus{
 			FreeBytes: d.Free, Full: d.Full, Bad: d.Bad, Warning: d.Warning,

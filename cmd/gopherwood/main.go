@@ -11,7 +11,7 @@
 //	ark        the distributed file system                  ark.go and the files beside it
 //	zkcli      ZooKeeper's own shell                        zkcli.go and the files beside it
 //
-// Called by a name that ZooKeeper's images have, it does what that name does there (package image).
+// Called by a name that ZooKeeper's images have, it does what that name does there (package entrypoint).
 //
 // It decides nothing itself: it reads flags and files, starts packages, and turns errors into one sentence and an exit
 // code (exit.go).

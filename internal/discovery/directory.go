@@ -1,7 +1,7 @@
-// Package discovery keeps the services of a server's tree (package names) up to date, for whoever asks for them: DNS (dnsd), and
+// Package discovery keeps the services of a server's tree (package catalog) up to date, for whoever asks for them: DNS (dnsd), and
 // feeds over HTTP (feeds).
 //
-//	the server's loop ── Changed(path) ──▶ what to read again ──▶ one goroutine reads the tree ──▶ names.Book
+//	the server's loop ── Changed(path) ──▶ what to read again ──▶ one goroutine reads the tree ──▶ catalog.Book
 //
 // Writes are held up by no question: the loop only notes a path, and questions are answered from the Book. A node that not everybody
 // may read (world:anyone), and list, is none.

@@ -10,7 +10,7 @@ import (
 	"gopherwood/internal/state/watch"
 )
 
-// What a server tells people and monitors of itself; package operator puts it into words. Nothing here is called by the
+// What a server tells people and monitors of itself; package adminserver puts it into words. Nothing here is called by the
 // loop goroutine.
 
 // Account is a server's figures at one moment. Stats and Operations go on counting.

@@ -44,6 +44,6 @@
 // # What it does not do
 //
 // It decides nothing about znodes (package tree), nothing about consensus (package replica), and nothing for the
-// ensemble: when sessions expire and who belongs to it is package lead's, which leader.go carries out. What people and
-// monitors are told is package operator's, which reads Account.
+// ensemble: when sessions expire and who belongs to it is package leadership's, which leader.go carries out. What people and
+// monitors are told is package adminserver's, which reads Account.
 package server

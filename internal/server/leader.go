@@ -15,7 +15,7 @@ import (
 	"gopherwood/zk"
 )
 
-// What this server does for the ensemble: package lead decides it, and this file tells it what happens and carries out
+// What this server does for the ensemble: package leadership decides it, and this file tells it what happens and carries out
 // what it says. All methods but report belong to the loop goroutine.
 
 // newLeader makes the part that decides.
@@ -39,7 +39,7 @@ func (s *Server) leastVotes() int {
 // leaderHost is the server as its leader's part sees it.
 type leaderHost Server
 
-// Propose implements lead.Host.
+// Propose implements leadership.Host.
 func (h *leaderHost) Propose(c *tree.Command, done func()) error {
 	if done == nil {
 		return h.rep.TryPropose(c.Append(nil), nil)
@@ -53,7 +53,7 @@ type afterwards func()
 // Done implements replica.Waiter.
 func (f afterwards) Done(any, error) { f() }
 
-// Reconfigure implements lead.Host.
+// Reconfigure implements leadership.Host.
 func (h *leaderHost) Reconfigure(target member.Lines, done func(zk.Code, error)) {
 	var members []replica.Member
 	for _, id := range target.IDs() {
@@ -89,7 +89,7 @@ func reconfigCode(err error) zk.Code {
 	return zk.ErrBadArguments
 }
 
-// Reached implements lead.Host.
+// Reached implements leadership.Host.
 func (h *leaderHost) Reached() string {
 	if r, ok := h.rep.(interface{ Reached() string }); ok {
 		return r.Reached()
@@ -97,7 +97,7 @@ func (h *leaderHost) Reached() string {
 	return ""
 }
 
-// Tell implements lead.Host.
+// Tell implements leadership.Host.
 func (h *leaderHost) Tell(to member.ID, data []byte) {
 	if l := h.lead.Leadership(); l.Mine && to == l.Leader {
 		h.reconfigs.take(data)

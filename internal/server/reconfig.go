@@ -10,7 +10,7 @@ import (
 )
 
 // A client's reconfig, on the server that it is connected to: this server checks whether the client may, asks the
-// leader again and again until it is answered (package lead), and keeps the session's later requests waiting meanwhile.
+// leader again and again until it is answered (package leadership), and keeps the session's later requests waiting meanwhile.
 
 // outcomes are what the leader answers to the requests of this server's clients.
 type outcomes struct {

@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/topology"
 )
 
 func probe(check func() error) http.HandlerFunc {
@@ -44,7 +44,7 @@ func ready(s *server.Server) error {
 			continue
 		}
 		working++
-		if f.InUse(fleet.SlotOf(s.Config().ID, uint8(i))) {
+		if f.InUse(topology.SlotOf(s.Config().ID, uint8(i))) {
 			behind += max(d.Replicas, 1) - d.Serving // they may not have been opened yet
 		}
 	}

@@ -1,6 +1,6 @@
 package chain
 
-import "gopherwood/internal/ark/fleet"
+import "gopherwood/internal/ark/topology"
 
 // Change is what a write does to a chunk.
 type Change struct {
@@ -32,17 +32,17 @@ const (
 // Message goes from one target of a chain to its neighbour. Messages may be lost, late and repeated; what has no answer
 // is sent again.
 type Message struct {
-	Kind   Kind           `cbor:"1,keyasint"`
-	Chain  uint64         `cbor:"2,keyasint"` // version
-	From   fleet.TargetID `cbor:"3,keyasint"`
-	To     fleet.TargetID `cbor:"4,keyasint"`
-	No     uint64         `cbor:"5,keyasint"` // grows with each message of a sender
-	Chunk  ChunkID        `cbor:"6,keyasint,omitempty"`
-	Record Record         `cbor:"7,keyasint"`
-	Base   Version        `cbor:"8,keyasint"`
-	Change Change         `cbor:"9,keyasint"`            // of Copy, and of an Update to a syncing target, the host fills in the whole data
-	Safe   bool           `cbor:"10,keyasint,omitempty"` // with Update: as the message Safe
-	Since  int64          `cbor:"11,keyasint,omitempty"` // with Complete: see Target.since
+	Kind   Kind              `cbor:"1,keyasint"`
+	Chain  uint64            `cbor:"2,keyasint"` // version
+	From   topology.TargetID `cbor:"3,keyasint"`
+	To     topology.TargetID `cbor:"4,keyasint"`
+	No     uint64            `cbor:"5,keyasint"` // grows with each message of a sender
+	Chunk  ChunkID           `cbor:"6,keyasint,omitempty"`
+	Record Record            `cbor:"7,keyasint"`
+	Base   Version           `cbor:"8,keyasint"`
+	Change Change            `cbor:"9,keyasint"`            // of Copy, and of an Update to a syncing target, the host fills in the whole data
+	Safe   bool              `cbor:"10,keyasint,omitempty"` // with Update: as the message Safe
+	Since  int64             `cbor:"11,keyasint,omitempty"` // with Complete: see Target.since
 }
 
 // Outcome is how a client's request ended.

@@ -3,7 +3,7 @@ package chain
 import (
 	"slices"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/planted"
 )
 
@@ -42,7 +42,7 @@ func (s *syncing) end() {
 // copies goes on with it.
 func (t *Target) copies() {
 	next := t.chain.After(t.id)
-	if t.state != fleet.Serving || next.Target == 0 || next.State != fleet.Syncing || !t.able(t.chain.Version) {
+	if t.state != topology.Serving || next.Target == 0 || next.State != topology.Syncing || !t.able(t.chain.Version) {
 		return
 	}
 	if t.sync == nil {
@@ -101,7 +101,7 @@ func (t *Target) compared(c *chunk, same bool) {
 // may be newer by its number, and still be wrong. What it has of the very version that it gets stays, so that an
 // interrupted resync takes nothing away.
 func (t *Target) touch(c *chunk, v Version) {
-	if t.state != fleet.Syncing || c.touched == t.chain.Version {
+	if t.state != topology.Syncing || c.touched == t.chain.Version {
 		return
 	}
 	c.touched = t.chain.Version

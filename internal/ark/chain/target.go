@@ -23,7 +23,7 @@ package chain
 import (
 	"slices"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/planted"
 )
 
@@ -49,7 +49,7 @@ type Host interface {
 
 // Times are in milliseconds of the target's own clock.
 type Times struct {
-	Lease    int64 // half of fleet.Times.Evict
+	Lease    int64 // half of topology.Times.Evict
 	Resend   int64 // what has no answer is sent again
 	Patience int64 // after that the masters are told that the next target is silent
 	Remember int64 // for how long clients may repeat a request
@@ -65,15 +65,15 @@ type Stored struct {
 
 // Target is one copy of a chain's chunks.
 type Target struct {
-	id    fleet.TargetID
+	id    topology.TargetID
 	times Times
 	host  Host
 
 	now    int64
 	leased int64 // until then it may act
 	time   int64 // the masters' time, as last heard
-	chain  fleet.Chain
-	state  fleet.State // its own in the chain
+	chain  topology.Chain
+	state  topology.State // its own in the chain
 	chunks map[ChunkID]*chunk
 	list   []*chunk // the same, in an order that is the same in each run
 	busy   []*chunk // with a new version
@@ -135,8 +135,8 @@ type grave struct {
 }
 
 // New returns a target with what its process found. It does nothing before the masters have answered a report.
-func New(id fleet.TargetID, times Times, host Host, stored []Stored, since int64) *Target {
-	t := &Target{id: id, times: times, host: host, chunks: make(map[ChunkID]*chunk), state: fleet.Out, since: since}
+func New(id topology.TargetID, times Times, host Host, stored []Stored, since int64) *Target {
+	t := &Target{id: id, times: times, host: host, chunks: make(map[ChunkID]*chunk), state: topology.Out, since: since}
 	for _, s := range stored {
 		c := t.chunk(s.ID)
 		c.inEffect, c.lost = s.InEffect, s.Lost
@@ -151,8 +151,8 @@ func New(id fleet.TargetID, times Times, host Host, stored []Stored, since int64
 }
 
 // Report is what to tell the masters; the caller adds Disk and Life.
-func (t *Target) Report() fleet.Report {
-	r := fleet.Report{Target: t.id, Chain: t.chain.Version, Whole: t.whole}
+func (t *Target) Report() topology.Report {
+	r := topology.Report{Target: t.id, Chain: t.chain.Version, Whole: t.whole}
 	next := t.chain.After(t.id).Target
 	if next == 0 || !t.able(t.chain.Version) {
 		return r
@@ -171,7 +171,7 @@ func (t *Target) Report() fleet.Report {
 
 // Answered takes the leading master's answer to a report that was sent at the time sent: the chain, and the masters'
 // time in microseconds.
-func (t *Target) Answered(now, sent int64, c fleet.Chain, time int64) {
+func (t *Target) Answered(now, sent int64, c topology.Chain, time int64) {
 	if t.time == 0 {
 		for i := range t.graves { // that it has found on the disk
 			t.graves[i].at = now
@@ -198,8 +198,8 @@ func (t *Target) Answered(now, sent int64, c fleet.Chain, time int64) {
 }
 
 // follow goes on in a new version of the chain.
-func (t *Target) follow(c fleet.Chain) {
-	t.chain, t.state, t.heard, t.safe = c, fleet.Out, marks{}, make(map[ChunkID]Version)
+func (t *Target) follow(c topology.Chain) {
+	t.chain, t.state, t.heard, t.safe = c, topology.Out, marks{}, make(map[ChunkID]Version)
 	t.sync.end()
 	t.sync = nil
 	if m, ok := c.Member(t.id); ok {
@@ -221,11 +221,11 @@ func (t *Target) follow(c fleet.Chain) {
 
 // able says whether the target may do anything for a message of that version of the chain.
 func (t *Target) able(chain uint64) bool {
-	return chain == t.chain.Version && t.state <= fleet.Syncing && (t.now <= t.leased || planted.NoLease.On())
+	return chain == t.chain.Version && t.state <= topology.Syncing && (t.now <= t.leased || planted.NoLease.On())
 }
 
 // Current says whether the target is serving and within its lease, so that it has every acknowledged write.
-func (t *Target) Current(now int64) bool { return t.state == fleet.Serving && now <= t.leased }
+func (t *Target) Current(now int64) bool { return t.state == topology.Serving && now <= t.leased }
 
 // Tick is to be called several times in Times.Resend.
 func (t *Target) Tick(now int64) {

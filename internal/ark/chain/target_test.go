@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 )
 
 var times = Times{Lease: 500, Resend: 50, Patience: 200, Remember: 10_000}
@@ -15,8 +15,8 @@ var times = Times{Lease: 500, Resend: 50, Patience: 200, Remember: 10_000}
 type line struct {
 	testing.TB
 	now     int64
-	chain   fleet.Chain
-	targets map[fleet.TargetID]*Target
+	chain   topology.Chain
+	targets map[topology.TargetID]*Target
 	mail    []*Message
 	disks   []func()
 	log     []string // what is in effect where, and the answers
@@ -24,11 +24,11 @@ type line struct {
 	answer  Answer // the last one
 }
 
-func newLine(t testing.TB, states ...fleet.State) *line {
-	l := &line{TB: t, now: 1000, chain: fleet.Chain{Version: 1}, targets: map[fleet.TargetID]*Target{}, sent: map[Kind]int{}}
+func newLine(t testing.TB, states ...topology.State) *line {
+	l := &line{TB: t, now: 1000, chain: topology.Chain{Version: 1}, targets: map[topology.TargetID]*Target{}, sent: map[Kind]int{}}
 	for i, s := range states {
-		id := fleet.TargetID(i + 1)
-		l.chain.Members = append(l.chain.Members, fleet.Member{Target: id, State: s})
+		id := topology.TargetID(i + 1)
+		l.chain.Members = append(l.chain.Members, topology.Member{Target: id, State: s})
 		l.targets[id] = New(id, times, &host{l, id}, nil, 0)
 	}
 	l.tell()
@@ -36,7 +36,7 @@ func newLine(t testing.TB, states ...fleet.State) *line {
 }
 
 // become makes the next version of the chain.
-func (l *line) become(states ...fleet.State) {
+func (l *line) become(states ...topology.State) {
 	l.chain.Version++
 	l.chain.Members = slices.Clone(l.chain.Members)
 	for i, s := range states {
@@ -46,7 +46,7 @@ func (l *line) become(states ...fleet.State) {
 }
 
 func (l *line) tell() {
-	for id := fleet.TargetID(1); int(id) <= len(l.targets); id++ {
+	for id := topology.TargetID(1); int(id) <= len(l.targets); id++ {
 		l.targets[id].Answered(l.now, l.now, l.chain, l.time())
 	}
 }
@@ -93,7 +93,7 @@ func (l *line) want(want ...string) {
 
 type host struct {
 	*line
-	id fleet.TargetID
+	id topology.TargetID
 }
 
 func (h *host) Keep(ticket uint64, id ChunkID, _ *Record, _ Change) {
@@ -125,7 +125,7 @@ func (h *host) Answer(from any, a Answer) {
 // TestInEffect: a write goes down the chain while it is written, and comes into effect from the last target on, when
 // all have it.
 func TestInEffect(t *testing.T) {
-	l := newLine(t, fleet.Serving, fleet.Serving, fleet.Serving)
+	l := newLine(t, topology.Serving, topology.Serving, topology.Serving)
 	l.write(1, 1, "a")
 	l.deliver()
 	if len(l.disks) != 3 {
@@ -145,7 +145,7 @@ func TestInEffect(t *testing.T) {
 
 // TestOutcomes has the answers to requests that are not simply done.
 func TestOutcomes(t *testing.T) {
-	l := newLine(t, fleet.Serving, fleet.Serving)
+	l := newLine(t, topology.Serving, topology.Serving)
 	l.write(1, 1, "a")
 	l.run()
 	l.log = nil
@@ -177,7 +177,7 @@ func TestOutcomes(t *testing.T) {
 
 // TestEarly: who hears last of a new version of the chain has nobody wait for longer than that.
 func TestEarly(t *testing.T) {
-	l := newLine(t, fleet.Serving, fleet.Serving)
+	l := newLine(t, topology.Serving, topology.Serving)
 	l.chain.Version++
 	l.targets[1].Answered(l.now, l.now, l.chain, l.time())
 	l.write(1, 1, "a")
@@ -190,7 +190,7 @@ func TestEarly(t *testing.T) {
 
 // TestOvertaken: a small message is there before the data that it is about, and counts.
 func TestOvertaken(t *testing.T) {
-	l := newLine(t, fleet.Serving, fleet.Serving)
+	l := newLine(t, topology.Serving, topology.Serving)
 	l.write(1, 1, "a")
 	update := l.mail
 	l.mail = nil
@@ -206,7 +206,7 @@ func TestOvertaken(t *testing.T) {
 
 // TestForgotten: what was removed is remembered as long as requests may be repeated, and not longer.
 func TestForgotten(t *testing.T) {
-	l := newLine(t, fleet.Serving)
+	l := newLine(t, topology.Serving)
 	born := l.time()
 	l.request(Write{Request: Request{Client: 1, Seq: 1, Born: born}, Chain: 1, Chunk: "a", Change: Change{Remove: true}})
 	l.run()
@@ -224,7 +224,7 @@ func TestForgotten(t *testing.T) {
 
 // TestBusy: what is beyond the limits is refused, and works later.
 func TestBusy(t *testing.T) {
-	l := newLine(t, fleet.Serving)
+	l := newLine(t, topology.Serving)
 	for i := range uint64(maxWaiting + 2) {
 		l.write(i+1, 1, "a")
 	}
@@ -247,18 +247,18 @@ func TestBusy(t *testing.T) {
 // TestShortAbsence: a target that was away for a moment gets what was written meanwhile, and loses what was removed;
 // the rest is compared.
 func TestShortAbsence(t *testing.T) {
-	l := newLine(t, fleet.Serving, fleet.Serving)
+	l := newLine(t, topology.Serving, topology.Serving)
 	for i := range 1000 {
 		l.write(1, uint64(i+1), fmt.Sprintf("c%03d", i))
 	}
 	l.run()
-	l.become(fleet.Serving, fleet.Out)
+	l.become(topology.Serving, topology.Out)
 	l.write(1, 1001, "c500")
 	l.write(1, 1002, "new")
 	l.request(Write{Request: Request{Client: 1, Seq: 1003, Born: l.time()}, Chain: 2, Chunk: "c7xx", Change: Change{Remove: true}})
 	l.run()
 	l.log, l.sent = nil, map[Kind]int{}
-	l.become(fleet.Serving, fleet.Syncing)
+	l.become(topology.Serving, topology.Syncing)
 	l.run()
 	l.want("2 has c500 in 2.1001", "2 has new in 2.1002", "2 has c7xx in 2.1003")
 	if l.sent[Copy] != 3 || l.sent[Compare] != 1002 {
@@ -272,9 +272,9 @@ func TestShortAbsence(t *testing.T) {
 // TestSilent: a target that waits for the next one says so, the last of those who wait first, and only for the time in
 // which it could act itself.
 func TestSilent(t *testing.T) {
-	l := newLine(t, fleet.Serving, fleet.Serving, fleet.Serving)
+	l := newLine(t, topology.Serving, topology.Serving, topology.Serving)
 	l.write(1, 1, "a")
-	without := func(id fleet.TargetID) { // what is for that one is lost
+	without := func(id topology.TargetID) { // what is for that one is lost
 		for _, m := range l.mail {
 			if m.To != id {
 				l.targets[m.To].Receive(l.now, m)
@@ -285,14 +285,14 @@ func TestSilent(t *testing.T) {
 			done()
 		}
 		l.disks = nil
-		for id := fleet.TargetID(1); id <= 3; id++ {
+		for id := topology.TargetID(1); id <= 3; id++ {
 			l.targets[id].Tick(l.now)
 		}
 	}
-	says := func(want ...fleet.TargetID) {
+	says := func(want ...topology.TargetID) {
 		t.Helper()
 		for i, silent := range want {
-			if r := l.targets[fleet.TargetID(i+1)].Report(); r.Silent != silent {
+			if r := l.targets[topology.TargetID(i+1)].Report(); r.Silent != silent {
 				t.Errorf("%d says that %d is silent, want %d", i+1, r.Silent, silent)
 			}
 		}
@@ -312,7 +312,7 @@ func TestSilent(t *testing.T) {
 	without(3)
 	says(0, 0, 0)
 
-	l.become(fleet.Serving, fleet.Serving, fleet.Syncing)
+	l.become(topology.Serving, topology.Serving, topology.Syncing)
 	l.run()
 	wait(2 * times.Patience) // there is nothing to copy, and it has to answer all the same
 	says(0, 3, 0)
@@ -321,7 +321,7 @@ func TestSilent(t *testing.T) {
 // TestClock: a client that writes without a pause does not move the chunk's time ahead of the masters', or others would
 // come too late.
 func TestClock(t *testing.T) {
-	l := newLine(t, fleet.Serving)
+	l := newLine(t, topology.Serving)
 	born := l.time()
 	for i := range uint64(5000) {
 		l.request(Write{Request: Request{Client: 1, Seq: i, Born: born}, Chain: 1, Chunk: "a"})
@@ -335,7 +335,7 @@ func TestClock(t *testing.T) {
 
 // TestRestart: a process that finds a chunk removed remembers that as long as any other.
 func TestRestart(t *testing.T) {
-	l := newLine(t, fleet.Serving)
+	l := newLine(t, topology.Serving)
 	gone := Record{Version: Version{1, 1}, Removed: true, At: 5}
 	l.targets[1] = New(1, times, &host{l, 1}, []Stored{{ID: "a", InEffect: gone}}, 0)
 	l.tell()
@@ -350,14 +350,14 @@ func TestRestart(t *testing.T) {
 
 // TestLost: a target whose disk has lost a chunk says that it differs, and so does one that got it from such a disk.
 func TestLost(t *testing.T) {
-	l := newLine(t, fleet.Serving, fleet.Serving)
+	l := newLine(t, topology.Serving, topology.Serving)
 	l.write(1, 1, "a")
 	l.write(1, 2, "b")
 	l.run()
 	restart := func(lost bool) {
 		l.targets[2] = New(2, times, &host{l, 2}, []Stored{{ID: "a", InEffect: l.targets[1].chunks["a"].inEffect, Lost: lost}, {ID: "b", InEffect: l.targets[1].chunks["b"].inEffect}}, 0)
 		l.log, l.sent = nil, map[Kind]int{}
-		l.become(fleet.Serving, fleet.Syncing)
+		l.become(topology.Serving, topology.Syncing)
 	}
 	restart(false)
 	l.run()
@@ -383,17 +383,17 @@ func TestLost(t *testing.T) {
 		}
 	}
 	l.want("2 has a in 1.1")
-	l.become(fleet.Serving, fleet.Syncing) // now it has: another target may have come before this one
+	l.become(topology.Serving, topology.Syncing) // now it has: another target may have come before this one
 	l.run()
 	l.want("2 has a in 1.1")
-	l.become(fleet.Serving, fleet.Syncing)
+	l.become(topology.Serving, topology.Syncing)
 	l.run()
 	l.want()
 }
 
 // BenchmarkWrite is three targets' part in a write, without disks and network.
 func BenchmarkWrite(b *testing.B) {
-	l := newLine(b, fleet.Serving, fleet.Serving, fleet.Serving)
+	l := newLine(b, topology.Serving, topology.Serving, topology.Serving)
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
 		l.write(1, uint64(i+1), "a")
@@ -404,14 +404,14 @@ func BenchmarkWrite(b *testing.B) {
 
 // BenchmarkReturn is what a target costs that was away for a moment, for each of its chunks.
 func BenchmarkReturn(b *testing.B) {
-	l := newLine(b, fleet.Serving, fleet.Serving)
+	l := newLine(b, topology.Serving, topology.Serving)
 	for i := range b.N {
 		l.write(1, uint64(i+1), fmt.Sprint(i))
 	}
 	l.run()
-	l.become(fleet.Serving, fleet.Out)
+	l.become(topology.Serving, topology.Out)
 	b.ResetTimer()
-	l.become(fleet.Serving, fleet.Syncing)
+	l.become(topology.Serving, topology.Syncing)
 	l.run()
 	if r := l.targets[2].Report(); r.Whole != 3 {
 		b.Fatalf("its copy is whole in version %d", r.Whole)

@@ -3,7 +3,7 @@ package chain
 import (
 	"slices"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/planted"
 )
 
@@ -74,7 +74,7 @@ func (t *Target) Read(now int64, r Read) {
 	t.now = now
 	c := t.chunks[r.Chunk]
 	switch {
-	case !t.able(r.Chain) || t.state != fleet.Serving:
+	case !t.able(r.Chain) || t.state != topology.Serving:
 		t.host.Answer(r.From, Answer{Outcome: Moved})
 	case c == nil:
 		t.host.Answer(r.From, Answer{Time: t.time})
@@ -99,7 +99,7 @@ func (t *Target) done(from any, r *Record) {
 // push does what is next for a chunk's new version, if anything is.
 func (t *Target) push(c *chunk) {
 	v := c.new
-	if v == nil || !t.able(t.chain.Version) || t.state == fleet.Syncing && c.touched != t.chain.Version {
+	if v == nil || !t.able(t.chain.Version) || t.state == topology.Syncing && c.touched != t.chain.Version {
 		return
 	}
 	if planted.NumberReused.On() && v.sent > 0 && t.chain.Head() == t.id && t.now-v.since > 4*t.times.Resend && v.since > 0 {
@@ -115,7 +115,7 @@ func (t *Target) push(c *chunk) {
 			t.hold(c)
 			return
 		}
-		t.commit(c, next.State == fleet.Syncing && v.written)
+		t.commit(c, next.State == topology.Syncing && v.written)
 		return
 	}
 	if next.Target == 0 || v.copy {
@@ -127,7 +127,7 @@ func (t *Target) push(c *chunk) {
 	switch {
 	case v.sent == 0 || t.now-v.sent >= min(t.times.Resend<<min(v.tries, 5), t.times.Patience/2): // a slow one is not to get more to do for that
 		m := &Message{Kind: Update, To: next.Target, Chunk: c.id, Record: v.Record, Base: v.base, Change: v.change, Safe: safe}
-		if next.State == fleet.Syncing {
+		if next.State == topology.Syncing {
 			m.Change = Change{Whole: true, Remove: v.Removed}
 		}
 		v.sent, v.told = t.now, safe
@@ -143,7 +143,7 @@ func (t *Target) push(c *chunk) {
 // not have it. The resync that makes the chain writable again does not wait for it.
 func (t *Target) hold(c *chunk) {
 	switch v := c.new; {
-	case t.state == fleet.Syncing && !v.told:
+	case t.state == topology.Syncing && !v.told:
 		v.told = true
 		t.send(&Message{Kind: Written, To: t.chain.Before(t.id), Chunk: c.id, Record: Record{Version: v.Version}})
 	case v.written:
@@ -223,7 +223,7 @@ func (t *Target) refuse(c *chunk) {
 		t.host.Answer(w.From, Answer{Outcome: Moved})
 	}
 	c.new.askers, c.writes = nil, nil
-	if t.state != fleet.Serving {
+	if t.state != topology.Serving {
 		for _, r := range c.reads {
 			t.host.Answer(r.From, Answer{Outcome: Moved})
 		}
@@ -272,7 +272,7 @@ func (t *Target) fromBefore(m *Message) {
 	case Safe:
 		t.isSafe(m)
 	case Compare, Copy, Complete:
-		if t.state == fleet.Syncing {
+		if t.state == topology.Syncing {
 			t.synced(m)
 		}
 	}
@@ -293,7 +293,7 @@ func (t *Target) isSafe(m *Message) {
 
 // update takes a new version from the target before.
 func (t *Target) update(m *Message) {
-	if t.state == fleet.Syncing && !m.Change.Whole {
+	if t.state == topology.Syncing && !m.Change.Whole {
 		t.odd++
 		return
 	}
@@ -304,17 +304,17 @@ func (t *Target) update(m *Message) {
 		safe = safe || v == m.Record.Version
 		delete(t.safe, c.id)
 	}
-	forgotten := t.state == fleet.Serving && c.new == nil && c.inEffect.Version == (Version{}) && m.Record.Removed && m.Base != (Version{}) // it has been removed here
+	forgotten := t.state == topology.Serving && c.new == nil && c.inEffect.Version == (Version{}) && m.Record.Removed && m.Base != (Version{}) // it has been removed here
 	switch v := c.new; {
 	case c.inEffect.Version.Compare(m.Record.Version) >= 0 || forgotten:
 		t.send(&Message{Kind: Written, To: m.From, Chunk: c.id, Record: Record{Version: m.Record.Version}})
 	case v != nil && !v.copy && v.Version == m.Record.Version:
 		v.safe = v.safe || safe
-		v.told = v.told && t.state != fleet.Syncing // see hold: its answer may have been lost
+		v.told = v.told && t.state != topology.Syncing // see hold: its answer may have been lost
 		t.push(c)
 	case v != nil && v.Version.Compare(m.Record.Version) >= 0:
 		// a late copy of an older one
-	case v != nil && !v.copy, t.state == fleet.Serving && c.inEffect.base() != m.Base:
+	case v != nil && !v.copy, t.state == topology.Serving && c.inEffect.base() != m.Base:
 		t.odd++
 	default:
 		t.keep(c, &version{Record: m.Record, base: m.Base, change: m.Change, safe: safe})

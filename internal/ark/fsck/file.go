@@ -3,13 +3,13 @@ package fsck
 import (
 	"context"
 
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
 
 // file is the check of one file.
 type file struct {
-	*names.Attr
+	*namespace.Attr
 	scan   *scan
 	batch  *batch
 	chunks map[place]*chunk
@@ -29,7 +29,7 @@ func (f *file) place(index int64) place {
 // need is how long a chunk must be.
 func (f *file) need(at place) int64 {
 	start := int64(at.index) * f.size()
-	return max(0, f.scan.Written.End(f.ID, names.Range{Start: start, End: start + f.size()})-start)
+	return max(0, f.scan.Written.End(f.ID, namespace.Range{Start: start, End: start + f.size()})-start)
 }
 
 func (f *file) present(at place) bool { return f.chunks[at] != nil && len(f.chunks[at].replicas) > 0 }
@@ -53,7 +53,7 @@ func (f *file) note(p wire.Problem, at place) {
 // record has the first bytes of a chunk recorded as written.
 func (f *file) record(at place, n int64) {
 	start := int64(at.index) * f.size()
-	f.scan.seen = append(f.scan.seen, wire.FileRange{Inode: f.ID, Cuts: f.Cuts, Range: names.Range{Start: start, End: start + n}})
+	f.scan.seen = append(f.scan.seen, wire.FileRange{Inode: f.ID, Cuts: f.Cuts, Range: namespace.Range{Start: start, End: start + n}})
 }
 
 func (f *file) check(ctx context.Context) error {
@@ -110,7 +110,7 @@ func (f *file) judge(at place, c *chunk) wire.Problem {
 // findGaps looks for written ranges without a chunk.
 func (f *file) findGaps() {
 	gaps := 0
-	for r := range f.scan.Written.Within(f.ID, names.Range{End: f.size() << 32}) {
+	for r := range f.scan.Written.Within(f.ID, namespace.Range{End: f.size() << 32}) {
 		for i := r.Start / f.size(); i*f.size() < r.End && gaps < maxGaps; i++ {
 			at := f.place(i)
 			if f.present(at) || !f.examined(at) {

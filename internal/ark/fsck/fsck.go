@@ -15,30 +15,30 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
 // Cluster is the running file system.
 type Cluster interface {
 	// Call sends a request to the server of a target; see wire.Link.Call.
-	Call(ctx context.Context, t fleet.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error)
+	Call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error)
 	// Purge has a chain remove all chunks of files.
-	Purge(ctx context.Context, chain uint32, files []names.Inode) error
+	Purge(ctx context.Context, chain uint32, files []namespace.Inode) error
 	// Do has the metadata servers carry out a command.
 	Do(ctx context.Context, c *wire.Command) error
 	// Now is the present topology.
-	Now() fleet.Fleet
+	Now() topology.Fleet
 	// Named says whether a file still has a name.
-	Named(names.Inode) bool
+	Named(namespace.Inode) bool
 }
 
 // View is the metadata at one moment.
 type View struct {
-	Fleet      fleet.Fleet
-	Names      *names.Tree
-	Written    names.Written
+	Fleet      topology.Fleet
+	Names      *namespace.Tree
+	Written    namespace.Written
 	ChunkBytes uint32 // of new files
 }
 
@@ -50,7 +50,7 @@ type Options struct {
 	ExpiredBefore int64 // orphans that were last written before this time, in microseconds, are deleted
 
 	// Sources, if not nil, limits the check to these chains, as they would be with one replica each; 0: none.
-	Sources map[uint32]fleet.TargetID
+	Sources map[uint32]topology.TargetID
 	Apply   bool // those are about to be promoted
 
 	Progress func(wire.CheckSummary) // may be nil
@@ -61,24 +61,24 @@ type scan struct {
 	View
 	Options
 	cluster  Cluster
-	problems map[names.Inode]wire.FileProblem
-	seen     []wire.FileRange                  // to be recorded as written
-	garbage  map[fleet.TargetID][]chain.Listed // to be released from the quarantine
+	problems map[namespace.Inode]wire.FileProblem
+	seen     []wire.FileRange                     // to be recorded as written
+	garbage  map[topology.TargetID][]chain.Listed // to be released from the quarantine
 
 	mu        sync.Mutex // while targets are asked: what follows, and the batch
 	report    wire.CheckReport
-	unchecked map[fleet.TargetID]bool
+	unchecked map[topology.TargetID]bool
 }
 
 // Run checks all files.
 func Run(ctx context.Context, c Cluster, v View, o Options) (wire.CheckReport, error) {
 	s := &scan{
-		View: v, Options: o, cluster: c, problems: make(map[names.Inode]wire.FileProblem),
-		garbage: make(map[fleet.TargetID][]chain.Listed), unchecked: make(map[fleet.TargetID]bool),
+		View: v, Options: o, cluster: c, problems: make(map[namespace.Inode]wire.FileProblem),
+		garbage: make(map[topology.TargetID][]chain.Listed), unchecked: make(map[topology.TargetID]bool),
 	}
-	tree := names.RecoveryOf(v.Names)
-	for from := names.Inode(0); from <= tree.Last(); {
-		var files []*names.Attr
+	tree := namespace.RecoveryOf(v.Names)
+	for from := namespace.Inode(0); from <= tree.Last(); {
+		var files []*namespace.Attr
 		to, chunks := tree.Last()+1, int64(0)
 		for a := range tree.Files(from) {
 			if chunks >= batchChunks {
@@ -98,7 +98,7 @@ func Run(ctx context.Context, c Cluster, v View, o Options) (wire.CheckReport, e
 }
 
 // compare checks the files, and finds the orphans, in a range of inode numbers.
-func (s *scan) compare(ctx context.Context, files []*names.Attr, from, to names.Inode) error {
+func (s *scan) compare(ctx context.Context, files []*namespace.Attr, from, to namespace.Inode) error {
 	b, err := s.collect(ctx, from, to)
 	if err != nil {
 		return err
@@ -134,8 +134,8 @@ func (s *scan) name() {
 		return
 	}
 	r, bytes := &s.report, 0
-	affected := func(id names.Inode) bool { return s.problems[id].Problem != 0 && s.cluster.Named(id) }
-	for id, path := range names.RecoveryOf(s.Names).Paths(affected) {
+	affected := func(id namespace.Inode) bool { return s.problems[id].Problem != 0 && s.cluster.Named(id) }
+	for id, path := range namespace.RecoveryOf(s.Names).Paths(affected) {
 		p := s.problems[id]
 		p.Path = path
 		if r.Summary.Affected++; p.Problem >= wire.Corrupt {
@@ -147,7 +147,7 @@ func (s *scan) name() {
 	}
 }
 
-func (s *scan) call(ctx context.Context, t fleet.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+func (s *scan) call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTime)
 	defer cancel()
 	return s.cluster.Call(ctx, t, k, v, data, answer, into)

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -20,28 +20,28 @@ const chunkBytes, chains = 100, 3
 type fake struct {
 	*testing.T
 	View
-	disks             map[fleet.TargetID][]chain.Listed
+	disks             map[topology.TargetID][]chain.Listed
 	commands          []*wire.Command
-	purged            []names.Inode
+	purged            []namespace.Inode
 	released, written int
 }
 
-func replicaOf(chain uint32, server uint16) fleet.TargetID {
-	return fleet.TargetOf(chain, fleet.SlotOf(server, 0))
+func replicaOf(chain uint32, server uint16) topology.TargetID {
+	return topology.TargetOf(chain, topology.SlotOf(server, 0))
 }
 
 func newFake(t *testing.T) *fake {
-	f := &fake{T: t, View: View{Names: names.New(0), Written: names.NewWritten(), ChunkBytes: chunkBytes}, disks: make(map[fleet.TargetID][]chain.Listed)}
-	f.Fleet.Tables = []fleet.Table{{Chains: []uint32{0, 1, 2}}}
+	f := &fake{T: t, View: View{Names: namespace.New(0), Written: namespace.NewWritten(), ChunkBytes: chunkBytes}, disks: make(map[topology.TargetID][]chain.Listed)}
+	f.Fleet.Tables = []topology.Table{{Chains: []uint32{0, 1, 2}}}
 	for c := range uint32(chains) {
-		f.Fleet.Chains = append(f.Fleet.Chains, fleet.Chain{ID: c, Members: []fleet.Member{{Target: replicaOf(c, 1)}, {Target: replicaOf(c, 2)}}})
+		f.Fleet.Chains = append(f.Fleet.Chains, topology.Chain{ID: c, Members: []topology.Member{{Target: replicaOf(c, 1)}, {Target: replicaOf(c, 2)}}})
 	}
 	return f
 }
 
 // file adds a file without ranges on record, and whole chunks of it.
-func (f *fake) file(name string, length int64, chunks ...uint32) names.Inode {
-	a, err := f.Names.Make(0, names.Root, name, names.Attr{Layout: names.Layout{ChunkBytes: chunkBytes, Stripe: chains}})
+func (f *fake) file(name string, length int64, chunks ...uint32) namespace.Inode {
+	a, err := f.Names.Make(0, namespace.Root, name, namespace.Attr{Layout: namespace.Layout{ChunkBytes: chunkBytes, Stripe: chains}})
 	if err == nil {
 		_, err = f.Names.Grow(0, a.ID, length, 0)
 	}
@@ -55,14 +55,14 @@ func (f *fake) file(name string, length int64, chunks ...uint32) names.Inode {
 }
 
 // put is file for one that was written in full.
-func (f *fake) put(name string, length int64, chunks ...uint32) names.Inode {
+func (f *fake) put(name string, length int64, chunks ...uint32) namespace.Inode {
 	id := f.file(name, length, chunks...)
-	f.Written.Add(id, names.Range{End: length})
-	names.RecoveryOf(f.Names).Seal(id, true)
+	f.Written.Add(id, namespace.Range{End: length})
+	namespace.RecoveryOf(f.Names).Seal(id, true)
 	return id
 }
 
-func (f *fake) store(id names.Inode, index uint32, l chain.Listed, servers ...uint16) {
+func (f *fake) store(id namespace.Inode, index uint32, l chain.Listed, servers ...uint16) {
 	l.Chunk, l.Length, l.Version.Chain = wire.ChunkID(id, index), cmp.Or(l.Length, chunkBytes), 1
 	for _, s := range servers {
 		t := replicaOf(index%chains, s)
@@ -70,7 +70,7 @@ func (f *fake) store(id names.Inode, index uint32, l chain.Listed, servers ...ui
 	}
 }
 
-func (f *fake) Call(_ context.Context, t fleet.TargetID, _ wire.Kind, v any, _ []byte, answer any, into []byte) (int, error) {
+func (f *fake) Call(_ context.Context, t topology.TargetID, _ wire.Kind, v any, _ []byte, answer any, into []byte) (int, error) {
 	switch q := v.(type) {
 	case *wire.ListRequest:
 		a := answer.(*wire.Inventory)
@@ -88,7 +88,7 @@ func (f *fake) Call(_ context.Context, t fleet.TargetID, _ wire.Kind, v any, _ [
 	return len(into), nil
 }
 
-func (f *fake) Purge(_ context.Context, _ uint32, files []names.Inode) error {
+func (f *fake) Purge(_ context.Context, _ uint32, files []namespace.Inode) error {
 	f.purged = append(f.purged, files...)
 	return nil
 }
@@ -98,8 +98,8 @@ func (f *fake) Do(_ context.Context, c *wire.Command) error {
 	return nil
 }
 
-func (f *fake) Now() fleet.Fleet       { return f.Fleet }
-func (f *fake) Named(names.Inode) bool { return true }
+func (f *fake) Now() topology.Fleet        { return f.Fleet }
+func (f *fake) Named(namespace.Inode) bool { return true }
 
 // run checks, and compares the problems of files.
 func (f *fake) run(o Options, want ...string) wire.CheckReport {
@@ -132,7 +132,7 @@ func TestProblems(t *testing.T) {
 	if r.Summary.Files != 8 || r.Summary.Damaged != 4 || r.Summary.OrphanChunks != 0 {
 		t.Errorf("%+v", r.Summary)
 	}
-	want := []wire.FileRange{{Inode: sparse, Range: names.Range{Start: (batchChunks + 1) * chunkBytes, End: (batchChunks + 2) * chunkBytes}}}
+	want := []wire.FileRange{{Inode: sparse, Range: namespace.Range{Start: (batchChunks + 1) * chunkBytes, End: (batchChunks + 2) * chunkBytes}}}
 	if len(f.commands) != 1 || !slices.Equal(f.commands[0].Files, want) {
 		t.Errorf("recorded: %+v", f.commands)
 	}
@@ -146,10 +146,10 @@ func TestPromotionLists(t *testing.T) {
 	f.file("edited", 200, 0, 1)
 	legacy := f.file("legacy", 200, 0)
 	for i := range 2 {
-		f.Fleet.Chains[1].Members[i].State = fleet.Out
+		f.Fleet.Chains[1].Members[i].State = topology.Out
 	}
 	f.run(Options{}, "/edited unavailable 100", "/legacy unavailable 100", "/new unavailable 100", "/old unavailable 100")
-	o := Options{Sources: map[uint32]fleet.TargetID{1: replicaOf(1, 2)}}
+	o := Options{Sources: map[uint32]topology.TargetID{1: replicaOf(1, 2)}}
 	want := []string{"/edited outdated 100", "/legacy missing 100", "/new missing 100"}
 	if f.run(o, want...); len(f.commands) != 0 {
 		t.Errorf("a dry run changes something: %+v", f.commands[0])
@@ -162,14 +162,14 @@ func TestPromotionLists(t *testing.T) {
 
 func TestOrphans(t *testing.T) {
 	f := newFake(t)
-	names.RecoveryOf(f.Names).Skip(20)
+	namespace.RecoveryOf(f.Names).Skip(20)
 	f.store(10, 4, chain.Listed{At: 5, Length: 30}, 1, 2)
 	f.store(11, 0, chain.Listed{At: 9}, 1, 2)
 	f.store(21, 0, chain.Listed{}, 1, 2) // of a file that is newer than the view
 	if r := f.run(Options{}); len(r.Orphans) != 2 || r.Summary.OrphanBytes != 130 || f.purged != nil {
 		t.Errorf("%+v, purged %v", r, f.purged)
 	}
-	if f.run(Options{ExpiredBefore: 7}); !slices.Equal(f.purged, []names.Inode{10}) {
+	if f.run(Options{ExpiredBefore: 7}); !slices.Equal(f.purged, []namespace.Inode{10}) {
 		t.Errorf("expired: %v", f.purged)
 	}
 	if f.run(Options{DeleteOrphans: true}); len(f.purged) != 2 {
@@ -186,7 +186,7 @@ func TestQuarantined(t *testing.T) {
 	newer := chain.Listed{Quarantined: 1, Version: chain.Version{Seq: 9}}
 	f.store(f.put("immutable", 100), 0, newer, 1)
 	f.store(f.file("edited", 100, 0), 0, newer, 1)
-	names.RecoveryOf(f.Names).Skip(20)
+	namespace.RecoveryOf(f.Names).Skip(20)
 	f.store(10, 0, newer, 1) // of a deleted file
 	if f.run(Options{}, "/edited outdated 0"); f.written != 1 || f.released != 2 {
 		t.Errorf("%d put back, %d released", f.written, f.released)

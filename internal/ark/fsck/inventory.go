@@ -10,14 +10,14 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
 // batch is what the disks have of a range of inodes.
 type batch struct {
-	inodes   map[names.Inode]map[place]*chunk
+	inodes   map[namespace.Inode]map[place]*chunk
 	replicas map[uint32]int   // by chain: how many have listed their chunks
 	servedAt map[uint32]int64 // by chain: see wire.Inventory
 }
@@ -33,7 +33,7 @@ type chunk struct {
 
 type displaced struct {
 	chain.Listed
-	target fleet.TargetID
+	target topology.TargetID
 }
 
 // newest is the replica with the latest version, the longest of several; zero if there is none.
@@ -47,8 +47,8 @@ func (c *chunk) newest() (l chain.Listed) {
 }
 
 // collect asks the serving replicas, or the sources of a promotion.
-func (s *scan) collect(ctx context.Context, from, to names.Inode) (*batch, error) {
-	b := &batch{make(map[names.Inode]map[place]*chunk), make(map[uint32]int), make(map[uint32]int64)}
+func (s *scan) collect(ctx context.Context, from, to namespace.Inode) (*batch, error) {
+	b := &batch{make(map[namespace.Inode]map[place]*chunk), make(map[uint32]int), make(map[uint32]int64)}
 	var g errgroup.Group
 	g.SetLimit(listsAtOnce)
 	for _, c := range s.Fleet.Chains {
@@ -76,7 +76,7 @@ func (s *scan) collect(ctx context.Context, from, to names.Inode) (*batch, error
 }
 
 // add takes in a target's chunks, and returns how many of them are quarantined.
-func (b *batch) add(t fleet.TargetID, all *wire.Inventory) (quarantined int64) {
+func (b *batch) add(t topology.TargetID, all *wire.Inventory) (quarantined int64) {
 	b.replicas[t.Chain()]++
 	b.servedAt[t.Chain()] = all.ServedAt
 	for _, l := range all.Chunks {
@@ -119,7 +119,7 @@ var errNotServing = errors.New("the replica is not serving")
 
 func (s *scan) page(ctx context.Context, q *wire.ListRequest) (page *wire.Inventory, err error) {
 	for range listTries {
-		if m, _ := s.cluster.Now().Chains[q.Target.Chain()].Member(q.Target); m.State != fleet.Serving && s.Sources == nil {
+		if m, _ := s.cluster.Now().Chains[q.Target.Chain()].Member(q.Target); m.State != topology.Serving && s.Sources == nil {
 			break
 		}
 		page = &wire.Inventory{}

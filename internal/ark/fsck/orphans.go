@@ -8,14 +8,14 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
 
 // orphans reports, deletes or adopts the chunks that are left in a batch when its files have been checked.
 func (s *scan) orphans(ctx context.Context, b *batch) error {
-	purge, total := make(map[uint32][]names.Inode), &s.report.Summary
-	var adopt []names.Attr
+	purge, total := make(map[uint32][]namespace.Inode), &s.report.Summary
+	var adopt []namespace.Attr
 	for _, id := range slices.Sorted(maps.Keys(b.inodes)) {
 		chunks := b.inodes[id]
 		if s.inEpoch(id) || s.DeleteOrphans { // the file was deleted while that replica was away
@@ -69,7 +69,7 @@ func (s *scan) reinstate(ctx context.Context, chunks map[place]*chunk) error {
 	return nil
 }
 
-func (s *scan) dispose(ctx context.Context, adopt []names.Attr, purge map[uint32][]names.Inode) (err error) {
+func (s *scan) dispose(ctx context.Context, adopt []namespace.Attr, purge map[uint32][]namespace.Inode) (err error) {
 	for some := range slices.Chunk(adopt, inodesAtOnce) {
 		if err := s.cluster.Do(ctx, &wire.Command{Do: wire.Adopt, Orphans: some}); err != nil {
 			return fmt.Errorf("salvage orphaned chunks: %w", err)
@@ -86,17 +86,17 @@ func (s *scan) dispose(ctx context.Context, adopt []names.Attr, purge map[uint32
 }
 
 // rebuild finds the length of an orphaned file, and the widest layout that has its chunks where they are.
-func (s *scan) rebuild(o wire.Orphan, chunks map[place]*chunk) (names.Attr, bool) {
-	a := names.Attr{ID: o.Inode, Modified: o.At / 1000}
+func (s *scan) rebuild(o wire.Orphan, chunks map[place]*chunk) (namespace.Attr, bool) {
+	a := namespace.Attr{ID: o.Inode, Modified: o.At / 1000}
 	places := slices.Collect(maps.Keys(chunks))
 	for at, c := range chunks {
 		a.Length = max(a.Length, int64(at.index)*int64(s.ChunkBytes)+max(c.newest().Length, c.newest().Pending))
 	}
 	for table, t := range s.Fleet.Tables {
 		n, position := len(t.Chains), slices.Index(t.Chains, places[0].chain)
-		for stripe := uint32(min(n, names.MaxStripe)); position >= 0 && stripe > 0; stripe-- {
+		for stripe := uint32(min(n, namespace.MaxStripe)); position >= 0 && stripe > 0; stripe-- {
 			first := (position + n - int(places[0].index%stripe)) % n
-			a.Layout = names.Layout{Table: uint32(table), ChunkBytes: s.ChunkBytes, First: uint32(first), Stripe: stripe}
+			a.Layout = namespace.Layout{Table: uint32(table), ChunkBytes: s.ChunkBytes, First: uint32(first), Stripe: stripe}
 			if !slices.ContainsFunc(places, func(at place) bool { return t.Chains[a.Layout.Chain(uint64(at.index), n)] != at.chain }) {
 				return a, true
 			}

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/wire"
 )
@@ -30,7 +30,9 @@ func (c *chunk) best() (d displaced, ok bool) {
 func (f *file) immutable() bool { return f.Sealed && f.scan.inEpoch(f.ID) }
 
 // inEpoch says whether an inode was made since the last restore, so that the metadata know its whole history.
-func (s *scan) inEpoch(id names.Inode) bool { return uint64(id) > s.Fleet.Epoch<<names.EpochShift }
+func (s *scan) inEpoch(id namespace.Inode) bool {
+	return uint64(id) > s.Fleet.Epoch<<namespace.EpochShift
+}
 
 // salvage puts a quarantined version back if the chain's is lost or older. That needs the operator's consent unless the
 // file is immutable: the version may not be the last one.

@@ -3,7 +3,7 @@ package masters
 import (
 	"time"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -40,8 +40,8 @@ func (m *Master) admit(c *wire.Command) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	switch {
-	case c.Level > fleet.MaxLevel:
-		return wire.Refused(wire.Unknown, "the request needs feature level %d, and this server supports up to %d: upgrade the servers", c.Level, fleet.MaxLevel)
+	case c.Level > topology.MaxLevel:
+		return wire.Refused(wire.Unknown, "the request needs feature level %d, and this server supports up to %d: upgrade the servers", c.Level, topology.MaxLevel)
 	case e == nil:
 		return wire.Refused(wire.NotReady, "the metadata servers have not formed a quorum yet")
 	case e.restored(&s.value) || l != nil && l.rolledBack.Load():

@@ -6,8 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/placement"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -20,7 +20,7 @@ func (l *leader) found() {
 	want := l.m.cfg.Servers
 	l.mu.Lock()
 	l.waits = fmt.Sprintf("%d of the %d servers with disks have come", len(f.Servers), want)
-	there := !slices.ContainsFunc(f.Servers, func(s fleet.Server) bool { return l.seen[s.ID] == nil })
+	there := !slices.ContainsFunc(f.Servers, func(s topology.Server) bool { return l.seen[s.ID] == nil })
 	l.mu.Unlock()
 	if len(f.Servers) < want || !there {
 		return
@@ -28,8 +28,8 @@ func (l *leader) found() {
 	l.upgrade()
 	ctx, cancel := context.WithTimeout(l.term.Context(), answerWait)
 	defer cancel()
-	var all [][]fleet.Slot
-	for disk := range fleet.MaxDisks {
+	var all [][]topology.Slot
+	for disk := range topology.MaxDisks {
 		all = append(all, l.chains(f.Servers, uint8(disk))...)
 	}
 	if _, err := l.call(ctx, &wire.Command{Do: wire.Table, Chains: all}); err == nil {
@@ -38,11 +38,11 @@ func (l *leader) found() {
 }
 
 // chains spreads chains over the disks of all servers that have this place among theirs; nil if there are too few.
-func (l *leader) chains(servers []fleet.Server, disk uint8) (chains [][]fleet.Slot) {
-	var slots []fleet.Slot
+func (l *leader) chains(servers []topology.Server, disk uint8) (chains [][]topology.Slot) {
+	var slots []topology.Slot
 	for _, s := range servers {
 		if int(disk) < len(s.Disks) {
-			slots = append(slots, fleet.SlotOf(s.ID, disk))
+			slots = append(slots, topology.SlotOf(s.ID, disk))
 		}
 	}
 	if len(slots) < l.m.cfg.Copies {
@@ -54,7 +54,7 @@ func (l *leader) chains(servers []fleet.Server, disk uint8) (chains [][]fleet.Sl
 		return nil
 	}
 	for _, c := range t {
-		var one []fleet.Slot
+		var one []topology.Slot
 		for _, d := range c {
 			one = append(one, slots[d])
 		}

@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/fsck"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -44,7 +44,7 @@ func (c *checks) last() wire.CheckSummary {
 
 // poll returns the result of a check, or its progress.
 func (c *checks) poll(q wire.CheckRequest) (*wire.CheckReport, error) {
-	if f, _ := c.state.now(); f.Level < fleet.LevelIntegrity {
+	if f, _ := c.state.now(); f.Level < topology.LevelIntegrity {
 		return nil, wire.Refused(wire.Invalid, "this needs all servers upgraded: gopherwood ark status names those that are not")
 	}
 	if c.l.rolledBack.Load() || c.l.now() <= Times.Evict {
@@ -113,7 +113,7 @@ func (c *checks) trigger() (t trigger, possible bool) {
 	c.state.mu.RLock()
 	defer c.state.mu.RUnlock()
 	t.rev, t.unmapped = s.Fleet.Rev, c.state.unmapped
-	return t, s.Fleet.Level >= fleet.LevelIntegrity && s.Waits == ""
+	return t, s.Fleet.Level >= topology.LevelIntegrity && s.Waits == ""
 }
 
 func (c *checks) run(ctx context.Context) {
@@ -210,13 +210,13 @@ func (c *checks) Do(ctx context.Context, cmd *wire.Command) error {
 }
 
 // Now implements fsck.Cluster.
-func (c *checks) Now() fleet.Fleet {
+func (c *checks) Now() topology.Fleet {
 	f, _ := c.state.now()
 	return f
 }
 
 // Named implements fsck.Cluster.
-func (c *checks) Named(id names.Inode) bool {
+func (c *checks) Named(id namespace.Inode) bool {
 	c.state.mu.RLock()
 	defer c.state.mu.RUnlock()
 	a, err := c.state.names.Stat(id)

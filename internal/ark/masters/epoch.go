@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -20,14 +20,14 @@ type evidence struct {
 }
 
 // detectRollback notices when a server knows more than the state does: that is then an old copy. l.mu is held.
-func (l *leader) detectRollback(f *fleet.Fleet, p *wire.Pulse) {
+func (l *leader) detectRollback(f *topology.Fleet, p *wire.Pulse) {
 	changes, skipped := l.m.state.age()
 	if l.seen[p.Server] == nil {
 		changes = l.baseChanges // it can't have learned more from this leader
 	}
-	ahead := p.DiskLevel > f.Level && !l.upgrading || slices.ContainsFunc(skipped, func(r [2]names.Inode) bool { return r[0] <= p.Inode && p.Inode <= r[1] })
+	ahead := p.DiskLevel > f.Level && !l.upgrading || slices.ContainsFunc(skipped, func(r [2]namespace.Inode) bool { return r[0] <= p.Inode && p.Inode <= r[1] })
 	if p.Changes > changes {
-		ahead, l.newest.version = true, max(l.newest.version, p.Changes>>names.EpochShift<<fleet.EpochShift)
+		ahead, l.newest.version = true, max(l.newest.version, p.Changes>>namespace.EpochShift<<topology.EpochShift)
 	}
 	l.newest.level = max(l.newest.level, p.DiskLevel)
 	for _, r := range p.Reports {
@@ -50,7 +50,7 @@ func (l *leader) detectRollback(f *fleet.Fleet, p *wire.Pulse) {
 
 // beginEpoch has the masters agree on a new epoch, as soon as the feature level allows that.
 func (l *leader) beginEpoch() {
-	if f, _ := l.m.state.now(); f.Level < fleet.LevelIntegrity && !l.upgradable(&f) {
+	if f, _ := l.m.state.now(); f.Level < topology.LevelIntegrity && !l.upgradable(&f) {
 		l.deferEpoch()
 		return
 	}
@@ -59,20 +59,20 @@ func (l *leader) beginEpoch() {
 	l.mu.Unlock()
 	s := l.m.state
 	s.mu.RLock()
-	used = max(max(used, s.last, s.fleet.Rev)>>fleet.EpochShift, uint64(names.RecoveryOf(s.names).Last()>>names.EpochShift))
+	used = max(max(used, s.last, s.fleet.Rev)>>topology.EpochShift, uint64(namespace.RecoveryOf(s.names).Last()>>namespace.EpochShift))
 	s.mu.RUnlock()
 	epoch := max(uint64(time.Now().Unix()), used) + 1
 	if used > uint64(time.Now().Add(clockAhead).Unix()) {
 		epoch += epochGap + rand.Uint64N(epochGap)
 	}
-	if _, err := l.call(l.term.Context(), &wire.Command{Do: wire.NewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: fleet.LevelIntegrity}); err != nil {
+	if _, err := l.call(l.term.Context(), &wire.Command{Do: wire.NewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: topology.LevelIntegrity}); err != nil {
 		return
 	}
 	l.m.cfg.Logger.Warn("the metadata were restored or are an old copy: sessions have ended, and chains restart from their newest replicas; run gopherwood ark fsck", "epoch", epoch)
 	f, _ := s.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.judge, l.base, l.newest.deferred = fleet.NewJudge(Times, l.now()), f.Chains, false
+	l.judge, l.base, l.newest.deferred = topology.NewJudge(Times, l.now()), f.Chains, false
 	l.baseChanges, _ = s.age()
 	l.judge.SetEvict(l.leases.evict())
 	l.judge.MinCopies = l.m.cfg.MinCopies
@@ -84,7 +84,7 @@ func (l *leader) deferEpoch() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range l.seen {
-		if s.up() && s.level < fleet.LevelIntegrity && !l.ensemble.rebuilt && l.newest.level == fleet.LevelInitial {
+		if s.up() && s.level < topology.LevelIntegrity && !l.ensemble.rebuilt && l.newest.level == topology.LevelInitial {
 			l.newest.deferred = true
 			l.rolledBack.Store(false)
 		}

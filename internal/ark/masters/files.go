@@ -5,16 +5,16 @@ import (
 	"path"
 	"strings"
 
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
 
 // file carries out a command about files and directories. It returns nil for an unknown one.
 func (s *State) file(now int64, c *wire.Command) *wire.Done {
-	var a names.Attr
+	var a namespace.Attr
 	var err error
 	d := &wire.Done{}
-	session := names.Session(c.Session)
+	session := namespace.Session(c.Session)
 	switch c.Do {
 	case wire.MakeDir:
 		a, err = s.makeDir(now, c.Path, c.Mode, c.All)
@@ -32,7 +32,7 @@ func (s *State) file(now int64, c *wire.Command) *wire.Done {
 			err = s.names.Close(session, c.Inode)
 		}
 	case wire.Remove:
-		var dir names.Inode
+		var dir namespace.Inode
 		var name string
 		if dir, name, err = s.parent(c.Path); err == nil {
 			err = s.names.Remove(now, dir, name, c.All)
@@ -55,15 +55,15 @@ func (s *State) file(now int64, c *wire.Command) *wire.Done {
 		return nil
 	}
 	if a.ID != 0 {
-		d.Files = []names.Attr{a}
+		d.Files = []namespace.Attr{a}
 	}
 	d.Error, d.Text = split(err)
 	return d
 }
 
 // split returns an error as the one or the other.
-func split(err error) (names.Error, string) {
-	var e names.Error
+func split(err error) (namespace.Error, string) {
+	var e namespace.Error
 	if errors.As(err, &e) {
 		return e, ""
 	}
@@ -79,18 +79,18 @@ func (s *State) drafts(now int64, c *wire.Command) *wire.Done {
 	}
 	d := &wire.Done{}
 	for range min(max(c.Count, 1), MaxDrafts) {
-		a, err := s.names.Draft(now, names.Session(c.Session), names.Attr{Mode: c.Mode, Layout: s.layout()})
+		a, err := s.names.Draft(now, namespace.Session(c.Session), namespace.Attr{Mode: c.Mode, Layout: s.layout()})
 		if err == nil && c.Do == wire.Create {
-			var dir names.Inode
+			var dir namespace.Inode
 			var name string
 			if dir, name, err = s.parent(c.Path); err == nil {
-				var made names.Attr
+				var made namespace.Attr
 				if made, err = s.names.Place(now, a.ID, dir, name); err == nil {
 					a = made
 				}
 			}
 			if err != nil {
-				_ = s.names.Close(names.Session(c.Session), a.ID) // it is open
+				_ = s.names.Close(namespace.Session(c.Session), a.ID) // it is open
 			}
 		}
 		if err != nil {
@@ -104,53 +104,53 @@ func (s *State) drafts(now int64, c *wire.Command) *wire.Done {
 }
 
 // place gives a draft that is whole its name.
-func (s *State) place(now int64, c *wire.Command) (names.Attr, error) {
+func (s *State) place(now int64, c *wire.Command) (namespace.Attr, error) {
 	dir, name, err := s.parent(c.Path)
 	if err != nil {
-		return names.Attr{}, err
+		return namespace.Attr{}, err
 	}
 	if _, err = s.names.Place(now, c.Inode, dir, name); err != nil {
-		return names.Attr{}, err
+		return namespace.Attr{}, err
 	}
 	a, err := s.names.Grow(now, c.Inode, c.Length, 0)
 	if err == nil && c.Set != nil {
 		a, err = s.names.Set(now, c.Inode, c.Set.Apply)
 	}
 	if err == nil {
-		err = s.names.Close(names.Session(c.Session), c.Inode)
+		err = s.names.Close(namespace.Session(c.Session), c.Inode)
 	}
 	return a, err
 }
 
-func (s *State) makeDir(now int64, p string, mode uint32, parents bool) (names.Attr, error) {
+func (s *State) makeDir(now int64, p string, mode uint32, parents bool) (namespace.Attr, error) {
 	if p = strings.Trim(p, "/"); p == "" {
-		a, _ := s.names.Stat(names.Root) // it is there
+		a, _ := s.names.Stat(namespace.Root) // it is there
 		if !parents {
-			return a, names.Exists
+			return a, namespace.Exists
 		}
 		return a, nil
 	}
-	at, made := names.Root, names.Attr{}
+	at, made := namespace.Root, namespace.Attr{}
 	parts := strings.Split(p, "/")
 	for i, name := range parts {
 		a, err := s.names.Lookup(at, name)
 		last := i == len(parts)-1
-		if a.Kind == names.Link && (!last || parents) {
+		if a.Kind == namespace.Link && (!last || parents) {
 			if a, err = s.names.Resolve(at, name); err != nil {
 				return a, err
 			}
 		}
 		switch {
-		case errors.Is(err, names.NotFound) && (last || parents):
-			if a, err = s.names.Make(now, at, name, names.Attr{Kind: names.Dir, Mode: mode}); err != nil {
+		case errors.Is(err, namespace.NotFound) && (last || parents):
+			if a, err = s.names.Make(now, at, name, namespace.Attr{Kind: namespace.Dir, Mode: mode}); err != nil {
 				return a, err
 			}
 		case err != nil:
 			return a, err
 		case last && !parents:
-			return a, names.Exists
-		case a.Kind != names.Dir:
-			return a, names.NotDir
+			return a, namespace.Exists
+		case a.Kind != namespace.Dir:
+			return a, namespace.NotDir
 		}
 		at, made = a.ID, a
 	}
@@ -170,29 +170,29 @@ func (s *State) rename(now int64, from, to string) error {
 }
 
 // find returns what a path leads to.
-func (s *State) find(p string) (names.Attr, error) { return s.names.Resolve(names.Root, p) }
+func (s *State) find(p string) (namespace.Attr, error) { return s.names.Resolve(namespace.Root, p) }
 
 // parent returns the directory of a path, and the name in it. The root has neither.
-func (s *State) parent(p string) (names.Inode, string, error) {
+func (s *State) parent(p string) (namespace.Inode, string, error) {
 	dir, name := path.Split(p)
 	if name == "" {
-		return 0, "", names.Invalid
+		return 0, "", namespace.Invalid
 	}
 	a, err := s.find(dir)
 	return a.ID, name, err
 }
 
 // asked is what a query is about.
-func (s *State) asked(q *wire.Query) (names.Attr, error) {
+func (s *State) asked(q *wire.Query) (namespace.Attr, error) {
 	if q.Inode == 0 && q.NoFollow {
-		return s.names.ResolveNoFollow(names.Root, q.Path)
+		return s.names.ResolveNoFollow(namespace.Root, q.Path)
 	}
 	if q.Inode == 0 {
 		return s.find(q.Path)
 	}
 	a, err := s.names.Stat(q.Inode)
-	if err == nil && a.ID != names.Root && a.Names == 0 && a.Open == 0 {
-		return names.Attr{}, names.NotFound
+	if err == nil && a.ID != namespace.Root && a.Names == 0 && a.Open == 0 {
+		return namespace.Attr{}, namespace.NotFound
 	}
 	return a, err
 }
@@ -204,10 +204,10 @@ func (s *State) answer(q *wire.Query) *wire.Answer {
 	r := &wire.Answer{}
 	a, err := s.asked(q)
 	if a.Kind.Special() && q.Inode == 0 && !q.Special && !q.List {
-		return &wire.Answer{Error: names.NotRegular}
+		return &wire.Answer{Error: namespace.NotRegular}
 	}
 	if err == nil && q.List {
-		var list []names.Entry
+		var list []namespace.Entry
 		list, err = s.names.List(a.ID, q.After, min(max(q.Count, 1), MaxList))
 		for _, e := range list {
 			one, _ := s.names.Stat(e.ID) // it is there

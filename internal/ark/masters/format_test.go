@@ -9,8 +9,8 @@ import (
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/codec/codectest"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 )
@@ -20,12 +20,12 @@ const state1 = "testdata/state-1"
 
 // chapters has each command once, and all fields.
 func chapters() []*wire.Command {
-	slot := fleet.SlotOf(1, 0)
+	slot := topology.SlotOf(1, 0)
 	return []*wire.Command{
 		{Do: wire.Found, Term: 2, ID: 5},
-		{Do: wire.Join, Server: &fleet.Server{ID: 1, Addr: "a:7400", Disks: []uint64{0}}},
-		{Do: wire.Table, Term: 2, Chains: [][]fleet.Slot{{slot}, {slot}}},
-		{Do: wire.Turn, Term: 2, Chain: &fleet.Chain{ID: 1, Version: 2, Members: []fleet.Member{{Target: fleet.TargetOf(1, slot), State: fleet.Serving, Disk: 1, Life: 1 << 20}}}},
+		{Do: wire.Join, Server: &topology.Server{ID: 1, Addr: "a:7400", Disks: []uint64{0}}},
+		{Do: wire.Table, Term: 2, Chains: [][]topology.Slot{{slot}, {slot}}},
+		{Do: wire.Turn, Term: 2, Chain: &topology.Chain{ID: 1, Version: 2, Members: []topology.Member{{Target: topology.TargetOf(1, slot), State: topology.Serving, Disk: 1, Life: 1 << 20}}}},
 		{Do: wire.Clock, Term: 2, Until: 9_000_000},
 		{Do: wire.Begin},
 		{Do: wire.MakeDir, Session: 1, Seq: 1, Path: "/a/b", All: true, Mode: 0o755},
@@ -42,7 +42,7 @@ func chapters() []*wire.Command {
 		{Do: wire.Begin},
 		{Do: wire.End, Session: 2, Seq: 1, ID: 2},
 		{Do: wire.Remove, Session: 1, Seq: 8, Path: "/c"},
-		{Do: wire.Forget, Term: 2, Inodes: []names.Inode{5}},
+		{Do: wire.Forget, Term: 2, Inodes: []namespace.Inode{5}},
 	}
 }
 

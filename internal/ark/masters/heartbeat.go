@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -92,7 +92,7 @@ func (l *leader) answer(p *wire.Pulse, heard []bool) (a *wire.Heard, ok bool) {
 }
 
 // isFull says whether a member's disk takes no more. l.mu is held.
-func (l *leader) isFull(m fleet.Member) bool {
+func (l *leader) isFull(m topology.Member) bool {
 	s, disk := l.seen[m.Target.Slot().Server()], int(m.Target.Slot().Disk())
-	return m.State <= fleet.Syncing && s != nil && disk < len(s.disks) && s.disks[disk].Full
+	return m.State <= topology.Syncing && s != nil && disk < len(s.disks) && s.disks[disk].Full
 }

@@ -3,19 +3,19 @@ package masters
 import (
 	"slices"
 
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 )
 
 // layouts are the choices for new files while some chains take no writes. They depend on the fleet alone.
 type layouts struct {
-	rev     uint64         // of the fleet that they are for
-	choices []names.Layout // empty: every chain is writable, or none
+	rev     uint64             // of the fleet that they are for
+	choices []namespace.Layout // empty: every chain is writable, or none
 }
 
 // layout chooses the chains of the next file.
-func (s *State) layout() names.Layout {
-	if s.layouts.rev != s.fleet.Rev && s.fleet.Level >= fleet.LevelIntegrity {
+func (s *State) layout() namespace.Layout {
+	if s.layouts.rev != s.fleet.Rev && s.fleet.Level >= topology.LevelIntegrity {
 		s.layouts = layouts{s.fleet.Rev, writableLayouts(&s.fleet)}
 	}
 	if n := uint64(len(s.layouts.choices)); n > 0 {
@@ -25,16 +25,16 @@ func (s *State) layout() names.Layout {
 	}
 	table := s.files % uint64(len(s.fleet.Tables))
 	chains := uint64(len(s.fleet.Tables[table].Chains))
-	return names.Layout{Table: uint32(table), ChunkBytes: s.chunkBytes, First: uint32(s.files / uint64(len(s.fleet.Tables)) % chains), Stripe: uint32(min(chains, names.MaxStripe))}
+	return namespace.Layout{Table: uint32(table), ChunkBytes: s.chunkBytes, First: uint32(s.files / uint64(len(s.fleet.Tables)) % chains), Stripe: uint32(min(chains, namespace.MaxStripe))}
 }
 
-func allWritable(f *fleet.Fleet) bool {
-	return !slices.ContainsFunc(f.Chains, func(c fleet.Chain) bool { return !c.Writable() })
+func allWritable(f *topology.Fleet) bool {
+	return !slices.ContainsFunc(f.Chains, func(c topology.Chain) bool { return !c.Writable() })
 }
 
 // writableLayouts returns runs of writable chains, which clients of every version can follow. Those under half of the
 // longest are left out: a large file would have too few disks.
-func writableLayouts(f *fleet.Fleet) (all []names.Layout) {
+func writableLayouts(f *topology.Fleet) (all []namespace.Layout) {
 	if allWritable(f) {
 		return nil
 	}
@@ -46,10 +46,10 @@ func writableLayouts(f *fleet.Fleet) (all []names.Layout) {
 				run = 0
 			}
 			if i < n && run > 0 {
-				l := names.Layout{Table: uint32(table), First: uint32(i), Stripe: uint32(min(run, n, names.MaxStripe))}
+				l := namespace.Layout{Table: uint32(table), First: uint32(i), Stripe: uint32(min(run, n, namespace.MaxStripe))}
 				all, longest = append(all, l), max(longest, l.Stripe)
 			}
 		}
 	}
-	return slices.DeleteFunc(all, func(l names.Layout) bool { return 2*l.Stripe < longest })
+	return slices.DeleteFunc(all, func(l namespace.Layout) bool { return 2*l.Stripe < longest })
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 )
@@ -29,9 +29,9 @@ type leader struct {
 	rolledBack atomic.Bool
 
 	mu           sync.Mutex // what follows
-	judge        *fleet.Judge
-	base         []fleet.Chain // as the judge found them
-	baseChanges  uint64        // likewise; see lineage
+	judge        *topology.Judge
+	base         []topology.Chain // as the judge found them
+	baseChanges  uint64           // likewise; see lineage
 	leases       leases
 	newest       evidence
 	seen         map[uint16]*seen
@@ -45,7 +45,7 @@ type leader struct {
 
 func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 	l := &leader{
-		m: m, term: term, began: time.Now(), ensemble: e, peers: newPeers(m), judge: fleet.NewJudge(Times, 0),
+		m: m, term: term, began: time.Now(), ensemble: e, peers: newPeers(m), judge: topology.NewJudge(Times, 0),
 		seen: make(map[uint16]*seen), marks: make(map[uint64]uint64), unsaved: make(map[uint64]uint64),
 	}
 	l.checks, l.sweeper.l = newChecks(l), l
@@ -144,9 +144,9 @@ func (l *leader) call(ctx context.Context, c *wire.Command) (*wire.Done, error) 
 // decide changes chains whose members have come or gone.
 func (l *leader) decide() {
 	f, _ := l.m.state.now()
-	var next []fleet.Chain
+	var next []topology.Chain
 	l.mu.Lock()
-	if f.Level >= fleet.LevelIntegrity {
+	if f.Level >= topology.LevelIntegrity {
 		l.judge.MinCopies = l.m.cfg.MinCopies
 	}
 	for i := 0; i < len(f.Chains) && !l.rolledBack.Load(); i++ {

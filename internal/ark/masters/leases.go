@@ -3,7 +3,7 @@ package masters
 import (
 	"time"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -51,7 +51,7 @@ func (l *leader) adaptLeases() {
 	}
 	agreed, next := l.leases.agreed, l.leases.plan(time.Now(), delay)
 	l.mu.Unlock()
-	if f, _ := l.m.state.now(); next == agreed || f.Level < fleet.LevelIntegrity {
+	if f, _ := l.m.state.now(); next == agreed || f.Level < topology.LevelIntegrity {
 		return
 	}
 	if _, err := l.call(l.term.Context(), &wire.Command{Do: wire.ExtendLeases, Until: next}); err != nil {

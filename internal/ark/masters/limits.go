@@ -3,11 +3,11 @@ package masters
 import (
 	"time"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 )
 
 // Times are the leader's rules for chains. Storage acts for half of Evict after it has asked.
-var Times = fleet.Times{Evict: 600, HoldOff: 5000, Gather: 1500}
+var Times = topology.Times{Evict: 600, HoldOff: 5000, Gather: 1500}
 
 const (
 	// ChunkBytes is how files are cut.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/planted"
 )
@@ -18,13 +18,13 @@ type lineage struct {
 	Term     uint64            `cbor:"2,keyasint,omitempty"` // of the last command
 	Marks    map[uint64]uint64 `cbor:"3,keyasint,omitempty"` // watermarks, by disk number
 	// OrphansSince is when the quarantine of orphaned chunks began, in microseconds; 0: none are known.
-	OrphansSince int64            `cbor:"4,keyasint,omitempty"`
-	Skipped      [][2]names.Inode `cbor:"5,keyasint,omitempty"` // the first and last inode number that each recent term has skipped
-	Changes      uint64           `cbor:"6,keyasint,omitempty"` // of files by clients; disks record it
+	OrphansSince int64                `cbor:"4,keyasint,omitempty"`
+	Skipped      [][2]namespace.Inode `cbor:"5,keyasint,omitempty"` // the first and last inode number that each recent term has skipped
+	Changes      uint64               `cbor:"6,keyasint,omitempty"` // of files by clients; disks record it
 }
 
 // age returns the lineage's Changes and Skipped.
-func (s *State) age() (changes uint64, skipped [][2]names.Inode) {
+func (s *State) age() (changes uint64, skipped [][2]namespace.Inode) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.lineage.Changes, s.lineage.Skipped
@@ -45,14 +45,14 @@ func (v *value) skipTo(ms uint64) {
 		}
 		return last + 1<<shift // the clock is behind
 	}
-	tree := names.RecoveryOf(v.names)
+	tree := namespace.RecoveryOf(v.names)
 	from := tree.Last()
-	tree.Skip(names.Inode(skip(uint64(from), names.EpochShift)))
-	v.lineage.Skipped = append(slices.Clone(v.lineage.Skipped[max(0, len(v.lineage.Skipped)-maxSkipped+1):]), [2]names.Inode{from + 1, tree.Last()})
-	v.last, v.fleet.Disks = skip(v.last, fleet.EpochShift), skip(v.fleet.Disks, fleet.EpochShift)
+	tree.Skip(namespace.Inode(skip(uint64(from), namespace.EpochShift)))
+	v.lineage.Skipped = append(slices.Clone(v.lineage.Skipped[max(0, len(v.lineage.Skipped)-maxSkipped+1):]), [2]namespace.Inode{from + 1, tree.Last()})
+	v.last, v.fleet.Disks = skip(v.last, topology.EpochShift), skip(v.fleet.Disks, topology.EpochShift)
 }
 
-// integrity carries out the leader's commands of fleet.LevelIntegrity. It returns nil for any other.
+// integrity carries out the leader's commands of topology.LevelIntegrity. It returns nil for any other.
 func (s *State) integrity(now int64, c *wire.Command) *wire.Done {
 	switch c.Do {
 	case wire.Upgrade:
@@ -91,24 +91,24 @@ func (v *value) beginEpoch(now int64, c *wire.Command) {
 	v.fleet.Level = max(v.fleet.Level, c.Level)
 	v.fleet.BeginEpoch(c.Epoch)
 	v.skipTo(c.Epoch * 1000)
-	v.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: v.lineage.Marks, Changes: c.Epoch << names.EpochShift}
-	for _, id := range names.RecoveryOf(v.names).CloseAll(now) {
+	v.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: v.lineage.Marks, Changes: c.Epoch << namespace.EpochShift}
+	for _, id := range namespace.RecoveryOf(v.names).CloseAll(now) {
 		v.written.Forget(id)
 	}
 	clear(v.sessions)
 }
 
-func (s *State) adopt(now int64, orphans []names.Attr) error {
+func (s *State) adopt(now int64, orphans []namespace.Attr) error {
 	dir, err := s.makeDir(now, lostAndFound, 0o700, true)
 	if err != nil {
 		return fmt.Errorf("%s: %w", lostAndFound, err)
 	}
 	for _, a := range orphans {
 		name := strconv.FormatUint(uint64(a.ID), 10)
-		if err := names.RecoveryOf(s.names).Adopt(now, dir.ID, name, a); err != nil {
+		if err := namespace.RecoveryOf(s.names).Adopt(now, dir.ID, name, a); err != nil {
 			return fmt.Errorf("%s/%s: %w", lostAndFound, name, err)
 		}
-		s.written.Add(a.ID, names.Range{End: a.Length}) // nobody knows whether a gap was a hole
+		s.written.Add(a.ID, namespace.Range{End: a.Length}) // nobody knows whether a gap was a hole
 	}
 	return nil
 }

@@ -9,8 +9,8 @@ import (
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/codec/codectest"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 )
@@ -50,24 +50,24 @@ func (h *timeline) fork(later time.Duration) *timeline {
 func (h *timeline) identifiers() [3]uint64 {
 	session := h.apply(&wire.Command{Do: wire.Begin}).Session
 	file := h.apply(&wire.Command{Do: wire.Draft, Session: session, Seq: 1}).Files[0]
-	disks := h.apply(&wire.Command{Do: wire.Join, Server: &fleet.Server{ID: 9, Level: fleet.MaxLevel, Disks: []uint64{0}}}).Disks
+	disks := h.apply(&wire.Command{Do: wire.Join, Server: &topology.Server{ID: 9, Level: topology.MaxLevel, Disks: []uint64{0}}}).Disks
 	return [3]uint64{session, uint64(file.ID), disks[0]}
 }
 
-var upgradeCommand = &wire.Command{Do: wire.Upgrade, Level: fleet.LevelIntegrity, ID: 77}
+var upgradeCommand = &wire.Command{Do: wire.Upgrade, Level: topology.LevelIntegrity, ID: 77}
 
 func TestFormat2(t *testing.T) {
 	h := newTimeline(t)
 	var b strings.Builder
 	for _, c := range []*wire.Command{
 		upgradeCommand,
-		{Do: wire.Grow, Session: 1, Seq: 9, Level: 1, Inode: 4, Length: 9 << 20, Written: []names.Range{{End: 10}, {Start: 8 << 20, End: 9 << 20}}},
+		{Do: wire.Grow, Session: 1, Seq: 9, Level: 1, Inode: 4, Length: 9 << 20, Written: []namespace.Range{{End: 10}, {Start: 8 << 20, End: 9 << 20}}},
 		{Do: wire.Place, Session: 1, Seq: 10, Inode: 6, Path: "/p", Length: 3},
-		{Do: wire.NoteWritten, Files: []wire.FileRange{{Inode: 6, Range: names.Range{End: 5}}}},
+		{Do: wire.NoteWritten, Files: []wire.FileRange{{Inode: 6, Range: namespace.Range{End: 5}}}},
 		{Do: wire.Watermark, Marks: map[uint64]uint64{1: 40}},
 		{Do: wire.NewEpoch, Term: 2, Level: 1, ID: 78, Epoch: 1_800_000_001},
 		{Do: wire.NoteOrphans, Until: 5},
-		{Do: wire.Adopt, Orphans: []names.Attr{{ID: 50, Length: 7, Layout: names.Layout{ChunkBytes: ChunkBytes, Stripe: 2}}}},
+		{Do: wire.Adopt, Orphans: []namespace.Attr{{ID: 50, Length: 7, Layout: namespace.Layout{ChunkBytes: ChunkBytes, Stripe: 2}}}},
 	} {
 		if d := h.apply(c); d.Error != 0 || d.Text != "" || d.Gone {
 			t.Errorf("command %d: %+v", c.Do, d)
@@ -76,7 +76,7 @@ func TestFormat2(t *testing.T) {
 	}
 	fmt.Fprintf(&b, "%x\n", codectest.Snapshot(t, h))
 	codectest.Lines(t, "testdata/state-2", b.String())
-	if o := h.fork(0); !bytes.Equal(codectest.Snapshot(t, o), codectest.Snapshot(t, h)) || !o.written.Covers(50, names.Range{End: 7}) || o.lineage.Marks[1] != 40 {
+	if o := h.fork(0); !bytes.Equal(codectest.Snapshot(t, o), codectest.Snapshot(t, h)) || !o.written.Covers(50, namespace.Range{End: 7}) || o.lineage.Marks[1] != 40 {
 		t.Error("the restored state differs")
 	}
 }
@@ -103,7 +103,7 @@ func TestEpochKeepsDrafts(t *testing.T) {
 	h := newTimeline(t)
 	ids := h.identifiers()
 	h.apply(&wire.Command{Do: wire.NewEpoch, Level: 1, ID: 78, Epoch: 1_800_000_001})
-	if _, err := h.names.Stat(names.Inode(ids[1])); err == nil {
+	if _, err := h.names.Stat(namespace.Inode(ids[1])); err == nil {
 		t.Error("the draft is left for the garbage collection")
 	}
 	if !h.apply(&wire.Command{Do: wire.Alive, Session: ids[0], Seq: 2}).Gone {
@@ -114,7 +114,7 @@ func TestEpochKeepsDrafts(t *testing.T) {
 func TestUnknownCommandHalts(t *testing.T) {
 	for name, c := range map[string]any{
 		"command": &wire.Command{Do: 200},
-		"level":   &wire.Command{Do: wire.Upgrade, Level: fleet.MaxLevel + 1},
+		"level":   &wire.Command{Do: wire.Upgrade, Level: topology.MaxLevel + 1},
 		"field":   map[int]any{1: wire.MakeDir, 6: "/x", 99: true},
 	} {
 		h := newTimeline(t)
@@ -134,8 +134,8 @@ func TestLaterRequestsAreRefused(t *testing.T) {
 		want    wire.Code
 	}{
 		{map[int]any{1: wire.Begin, 99: true}, wire.Unknown},
-		{&wire.Command{Do: wire.Begin, Level: fleet.MaxLevel + 1}, wire.Unknown},
-		{&wire.Command{Do: wire.Begin, Level: fleet.MaxLevel}, wire.NotReady},
+		{&wire.Command{Do: wire.Begin, Level: topology.MaxLevel + 1}, wire.Unknown},
+		{&wire.Command{Do: wire.Begin, Level: topology.MaxLevel}, wire.NotReady},
 	} {
 		if got := code(t, link, wire.Do, tt.command); got != tt.want {
 			t.Errorf("%+v: code %d, want %d", tt.command, got, tt.want)
@@ -146,7 +146,7 @@ func TestLaterRequestsAreRefused(t *testing.T) {
 func TestEarlierServerIsRefused(t *testing.T) {
 	h := newTimeline(t)
 	h.apply(upgradeCommand)
-	if d := h.apply(&wire.Command{Do: wire.Join, Server: &fleet.Server{ID: 4, Disks: []uint64{0}}}); !strings.Contains(d.Text, "upgrade it") {
+	if d := h.apply(&wire.Command{Do: wire.Join, Server: &topology.Server{ID: 4, Disks: []uint64{0}}}); !strings.Contains(d.Text, "upgrade it") {
 		t.Errorf("%+v", d)
 	}
 }
@@ -154,10 +154,10 @@ func TestEarlierServerIsRefused(t *testing.T) {
 func TestWritableLayouts(t *testing.T) {
 	const n = 6
 	for up := 1; up < 1<<n-1; up++ {
-		f := fleet.Fleet{Tables: make([]fleet.Table, 1)}
+		f := topology.Fleet{Tables: make([]topology.Table, 1)}
 		for i := range n {
 			f.Tables[0].Chains = append(f.Tables[0].Chains, uint32(i))
-			f.Chains = append(f.Chains, fleet.Chain{Min: 2, Members: make([]fleet.Member, 1+up>>i&1)})
+			f.Chains = append(f.Chains, topology.Chain{Min: 2, Members: make([]topology.Member, 1+up>>i&1)})
 		}
 		all := writableLayouts(&f)
 		if len(all) == 0 {

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 )
@@ -84,7 +84,7 @@ func TestRequests(t *testing.T) {
 			t.Errorf("%d %+v: code %d, want %d", tt.k, tt.v, got, tt.want)
 		}
 	}
-	if a := m.state.answer(&wire.Query{Path: "/", List: true, Count: 9}); a.Error != 0 || len(a.Names) != 0 || a.Attr.ID != names.Root {
+	if a := m.state.answer(&wire.Query{Path: "/", List: true, Count: 9}); a.Error != 0 || len(a.Names) != 0 || a.Attr.ID != namespace.Root {
 		t.Errorf("%+v", a)
 	}
 	if err := m.Close(); err != nil {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"log/slog"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -40,11 +40,11 @@ func (m *monitor) run(ctx context.Context) {
 	}
 }
 
-func (m *monitor) server(s fleet.Server, seen wire.Seen, h *wire.Health) {
+func (m *monitor) server(s topology.Server, seen wire.Seen, h *wire.Health) {
 	down := seen.AgoMs < 0 || seen.AgoMs > SilentAfter.Milliseconds()
 	m.note(s.ID, when(down, "a storage server is down"), "a storage server is back", "id", s.ID, "address", s.Addr)
 	for i := 0; i < len(seen.Disks) && !down; i++ {
-		d, slot := seen.Disks[i], fleet.SlotOf(s.ID, uint8(i))
+		d, slot := seen.Disks[i], topology.SlotOf(s.ID, uint8(i))
 		_, used := h.Disks[slot]
 		warning := cmp.Or(
 			when(d.Bad != "", "a disk has failed"), when(d.Warning != "", "a disk has lost its data"), when(d.Full, "a disk is full"),

@@ -1,29 +1,29 @@
 package masters
 
 import (
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
 
 // makeNode creates a directory, a symbolic link or a special file with its attributes.
-func (s *State) makeNode(now int64, c *wire.Command) (names.Attr, error) {
+func (s *State) makeNode(now int64, c *wire.Command) (namespace.Attr, error) {
 	if checkNode(c.Node) != nil { // Make must not fail after the old entry is removed
-		return names.Attr{}, names.Invalid
+		return namespace.Attr{}, namespace.Invalid
 	}
 	dir, name, err := s.parent(c.Path)
 	if err != nil {
-		return names.Attr{}, err
+		return namespace.Attr{}, err
 	}
 	if old, err := s.names.Lookup(dir, name); err == nil && c.Replace {
-		if old.Kind == names.Dir {
-			return names.Attr{}, names.IsDir
+		if old.Kind == namespace.Dir {
+			return namespace.Attr{}, namespace.IsDir
 		}
 		if err := s.names.Remove(now, dir, name, false); err != nil {
-			return names.Attr{}, err
+			return namespace.Attr{}, err
 		}
 	}
 	n := c.Node
-	a, err := s.names.Make(now, dir, name, names.Attr{Kind: n.Kind, Target: n.Target, Major: n.Major, Minor: n.Minor})
+	a, err := s.names.Make(now, dir, name, namespace.Attr{Kind: n.Kind, Target: n.Target, Major: n.Major, Minor: n.Minor})
 	if err != nil {
 		return a, err
 	}
@@ -31,14 +31,14 @@ func (s *State) makeNode(now int64, c *wire.Command) (names.Attr, error) {
 }
 
 // hardLink gives an inode another name.
-func (s *State) hardLink(now int64, c *wire.Command) (names.Attr, error) {
+func (s *State) hardLink(now int64, c *wire.Command) (namespace.Attr, error) {
 	a, err := s.subject(c)
 	if err != nil {
 		return a, err
 	}
 	dir, name, err := s.parent(c.To)
 	if err != nil {
-		return names.Attr{}, err
+		return namespace.Attr{}, err
 	}
 	if c.Replace && a.Names > 0 { // Link refuses a draft, which Place would publish
 		return s.names.Place(now, a.ID, dir, name)
@@ -46,7 +46,7 @@ func (s *State) hardLink(now int64, c *wire.Command) (names.Attr, error) {
 	return s.names.Link(now, a.ID, dir, name)
 }
 
-func (s *State) setAttr(now int64, c *wire.Command) (names.Attr, error) {
+func (s *State) setAttr(now int64, c *wire.Command) (namespace.Attr, error) {
 	a, err := s.subject(c)
 	if err != nil {
 		return a, err
@@ -55,6 +55,6 @@ func (s *State) setAttr(now int64, c *wire.Command) (names.Attr, error) {
 }
 
 // subject is the inode that a command names by number or by path.
-func (s *State) subject(c *wire.Command) (names.Attr, error) {
+func (s *State) subject(c *wire.Command) (namespace.Attr, error) {
 	return s.asked(&wire.Query{Inode: c.Inode, Path: c.Path, NoFollow: c.NoFollow})
 }

@@ -7,28 +7,28 @@ import (
 	"testing"
 
 	"gopherwood/internal/ark/codec/codectest"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
-// namespace is an upgraded state with a session, and the file /d/sub/f.
-type namespace struct {
+// fixture is an upgraded state with a session, and the file /d/sub/f.
+type fixture struct {
 	*history
 	t       *testing.T
 	session uint64
 }
 
-func newNamespace(t *testing.T) *namespace {
+func newFixture(t *testing.T) *fixture {
 	h := newHistory()
-	h.fleet.Level = fleet.LevelIntegrity
-	n := &namespace{h, t, h.do(&wire.Command{Do: wire.Begin}).Session}
+	h.fleet.Level = topology.LevelIntegrity
+	n := &fixture{h, t, h.do(&wire.Command{Do: wire.Begin}).Session}
 	n.expect(0, wire.Command{Do: wire.MakeDir, Path: "/d/sub", All: true})
 	n.expect(0, wire.Command{Do: wire.Create, Path: "/d/sub/f", Mode: 0o644})
 	return n
 }
 
-func (n *namespace) expect(want names.Error, c wire.Command) []names.Attr {
+func (n *fixture) expect(want namespace.Error, c wire.Command) []namespace.Attr {
 	n.t.Helper()
 	c.Session, c.Level = n.session, levelOf(&c)
 	d := n.do(&c)
@@ -38,31 +38,31 @@ func (n *namespace) expect(want names.Error, c wire.Command) []names.Attr {
 	return d.Files
 }
 
-func (n *namespace) symlink(target, name string) {
+func (n *fixture) symlink(target, name string) {
 	n.t.Helper()
-	n.expect(0, wire.Command{Do: wire.MakeNode, Path: name, Node: &wire.Node{Kind: names.Link, Target: target}})
+	n.expect(0, wire.Command{Do: wire.MakeNode, Path: name, Node: &wire.Node{Kind: namespace.Link, Target: target}})
 }
 
-func (n *namespace) lstat(name string) names.Attr {
+func (n *fixture) lstat(name string) namespace.Attr {
 	return n.answer(&wire.Query{Path: name, NoFollow: true, Special: true}).Attr
 }
 
 // A query of the initial level gets a link's target or an error, never something that looks like an empty file.
 func TestPathsThroughLinks(t *testing.T) {
-	n := newNamespace(t)
+	n := newFixture(t)
 	for name, target := range map[string]string{
 		"/rel": "d//./sub/", "/d/abs": "/d/sub/f", "/up": "../../rel/../sub/f", "/slash": "d/sub/f/",
 		"/loop": "loop", "/dangling": "none", "/to-fifo": "fifo", "/1": "d/sub/f",
 	} {
 		n.symlink(target, name)
 	}
-	for i := 1; i <= names.MaxFollow; i++ {
+	for i := 1; i <= namespace.MaxFollow; i++ {
 		n.symlink(fmt.Sprint(i), fmt.Sprint("/", i+1))
 	}
-	n.expect(0, wire.Command{Do: wire.MakeNode, Path: "/fifo", Node: &wire.Node{Kind: names.FIFO}})
-	for name, want := range map[string]names.Error{
-		"/rel/f": 0, "/d/abs": 0, "/up": 0, "/40": 0, "/41": names.Loop, "/loop/x": names.Loop, "/slash": names.NotDir,
-		"/dangling": names.NotFound, "/fifo": names.NotRegular, "/to-fifo": names.NotRegular, "/fifo/x": names.NotDir,
+	n.expect(0, wire.Command{Do: wire.MakeNode, Path: "/fifo", Node: &wire.Node{Kind: namespace.FIFO}})
+	for name, want := range map[string]namespace.Error{
+		"/rel/f": 0, "/d/abs": 0, "/up": 0, "/40": 0, "/41": namespace.Loop, "/loop/x": namespace.Loop, "/slash": namespace.NotDir,
+		"/dangling": namespace.NotFound, "/fifo": namespace.NotRegular, "/to-fifo": namespace.NotRegular, "/fifo/x": namespace.NotDir,
 	} {
 		if a := n.answer(&wire.Query{Path: name}); a.Error != want || want == 0 && a.Attr.ID != n.lstat("/d/sub/f").ID {
 			t.Errorf("%s: got %+v, want %v", name, a, want)
@@ -70,23 +70,23 @@ func TestPathsThroughLinks(t *testing.T) {
 		n.expect(want, wire.Command{Do: wire.Open, Path: name})
 	}
 	n.expect(0, wire.Command{Do: wire.MakeDir, Path: "/rel/a/b", All: true})
-	n.expect(names.Exists, wire.Command{Do: wire.MakeDir, Path: "/dangling"})
-	n.expect(names.Invalid, wire.Command{Do: wire.Rename, Path: "/d", To: "/rel/d"})
+	n.expect(namespace.Exists, wire.Command{Do: wire.MakeDir, Path: "/dangling"})
+	n.expect(namespace.Invalid, wire.Command{Do: wire.Rename, Path: "/d", To: "/rel/d"})
 	n.expect(0, wire.Command{Do: wire.Remove, Path: "/rel", All: true})
 	n.expect(0, wire.Command{Do: wire.Remove, Path: "/d/sub/a/b"})
 }
 
 func TestReplacingNames(t *testing.T) {
-	n := newNamespace(t)
-	fifo, file := &wire.Node{Kind: names.FIFO}, n.lstat("/d/sub/f").ID
+	n := newFixture(t)
+	fifo, file := &wire.Node{Kind: namespace.FIFO}, n.lstat("/d/sub/f").ID
 	draft := n.expect(0, wire.Command{Do: wire.Draft})[0].ID
 	n.expect(0, wire.Command{Do: wire.HardLink, Inode: file, To: "/g"})
 	n.expect(0, wire.Command{Do: wire.HardLink, Path: "/g", To: "/g", Replace: true})
-	n.expect(names.Exists, wire.Command{Do: wire.HardLink, Inode: file, To: "/g"})
-	n.expect(names.NotFound, wire.Command{Do: wire.HardLink, Inode: draft, To: "/g", Replace: true})
-	n.expect(names.IsDir, wire.Command{Do: wire.HardLink, Path: "/d", To: "/g", Replace: true})
-	n.expect(names.Exists, wire.Command{Do: wire.MakeNode, Path: "/g", Node: fifo})
-	n.expect(names.IsDir, wire.Command{Do: wire.MakeNode, Path: "/d", Node: fifo, Replace: true})
+	n.expect(namespace.Exists, wire.Command{Do: wire.HardLink, Inode: file, To: "/g"})
+	n.expect(namespace.NotFound, wire.Command{Do: wire.HardLink, Inode: draft, To: "/g", Replace: true})
+	n.expect(namespace.IsDir, wire.Command{Do: wire.HardLink, Path: "/d", To: "/g", Replace: true})
+	n.expect(namespace.Exists, wire.Command{Do: wire.MakeNode, Path: "/g", Node: fifo})
+	n.expect(namespace.IsDir, wire.Command{Do: wire.MakeNode, Path: "/d", Node: fifo, Replace: true})
 	n.expect(0, wire.Command{Do: wire.MakeNode, Path: "/d/sub/f", Node: fifo, Replace: true})
 	if a := n.lstat("/g"); a.ID != file || a.Names != 1 {
 		t.Errorf("the remaining link is %+v", a)
@@ -94,8 +94,8 @@ func TestReplacingNames(t *testing.T) {
 }
 
 func TestAttributesSurviveSnapshots(t *testing.T) {
-	n := newNamespace(t)
-	set := &names.Update{Mode: new(uint32(0)), UID: new(uint32(7)), Modified: new(int64(0)), ModifiedNs: 9}
+	n := newFixture(t)
+	set := &namespace.Update{Mode: new(uint32(0)), UID: new(uint32(7)), Modified: new(int64(0)), ModifiedNs: 9}
 	n.expect(0, wire.Command{Do: wire.SetAttr, Path: "/d/sub/f", Set: set})
 	if err := n.Restore(bytes.NewReader(codectest.Snapshot(t, n.State))); err != nil {
 		t.Fatal(err)
@@ -115,19 +115,19 @@ func TestValidateNewCommands(t *testing.T) {
 		return validate(&c) == nil
 	}
 	link := func(target string) wire.Command {
-		return wire.Command{Do: wire.MakeNode, Node: &wire.Node{Kind: names.Link, Target: target}}
+		return wire.Command{Do: wire.MakeNode, Node: &wire.Node{Kind: namespace.Link, Target: target}}
 	}
-	for _, c := range []wire.Command{link("b"), {Do: wire.HardLink, To: "/b"}, {Do: wire.SetAttr}, {Do: wire.Place, Set: &names.Update{}}} {
-		if accepted(c, fleet.LevelInitial) || !accepted(c, fleet.LevelIntegrity) {
+	for _, c := range []wire.Command{link("b"), {Do: wire.HardLink, To: "/b"}, {Do: wire.SetAttr}, {Do: wire.Place, Set: &namespace.Update{}}} {
+		if accepted(c, topology.LevelInitial) || !accepted(c, topology.LevelIntegrity) {
 			t.Errorf("%+v must be accepted with its level only", c)
 		}
 	}
 	for _, c := range []wire.Command{
-		link(""), link("a\x00"), link(strings.Repeat("a", names.MaxTarget+1)), {Do: wire.HardLink, To: "b"},
+		link(""), link("a\x00"), link(strings.Repeat("a", namespace.MaxTarget+1)), {Do: wire.HardLink, To: "b"},
 		{Do: wire.MakeNode}, {Do: wire.MakeNode, Node: &wire.Node{}}, {Do: wire.MakeNode, Node: &wire.Node{Kind: 99}},
-		{Do: wire.SetAttr, Set: &names.Update{Mode: new(uint32(0o10000))}}, {Do: wire.Place, Set: &names.Update{ModifiedNs: 1e6}},
+		{Do: wire.SetAttr, Set: &namespace.Update{Mode: new(uint32(0o10000))}}, {Do: wire.Place, Set: &namespace.Update{ModifiedNs: 1e6}},
 	} {
-		if accepted(c, fleet.LevelIntegrity) {
+		if accepted(c, topology.LevelIntegrity) {
 			t.Errorf("%+v is accepted", c)
 		}
 	}

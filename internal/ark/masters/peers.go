@@ -5,24 +5,24 @@ import (
 	"errors"
 	"fmt"
 
-	"gopherwood/internal/ark/chart"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
 // peers are the leader's links to storage servers.
 type peers struct {
 	state *State
-	links *chart.Chart
+	links *routing.Chart
 }
 
-func newPeers(m *Master) *peers { return &peers{m.state, chart.New(nil, m.cfg.Dialer)} }
+func newPeers(m *Master) *peers { return &peers{m.state, routing.New(nil, m.cfg.Dialer)} }
 
 func (p *peers) close() { p.links.Close() }
 
 // Call sends a request to the server of a target; see wire.Link.Call.
-func (p *peers) Call(ctx context.Context, t fleet.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+func (p *peers) Call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
 	f, _ := p.state.now()
 	s, ok := f.Server(t.Slot().Server())
 	if !ok {
@@ -32,13 +32,13 @@ func (p *peers) Call(ctx context.Context, t fleet.TargetID, k wire.Kind, v any, 
 }
 
 // Purge has a chain remove all chunks of files.
-func (p *peers) Purge(ctx context.Context, chain uint32, files []names.Inode) error {
+func (p *peers) Purge(ctx context.Context, chain uint32, files []namespace.Inode) error {
 	f, _ := p.state.now()
 	c, q := &f.Chains[chain], &wire.Purging{Chain: chain, Inodes: files}
 	if !c.Writable() {
 		return fmt.Errorf("chain %d takes no writes", chain)
 	}
-	if f.Level >= fleet.LevelIntegrity {
+	if f.Level >= topology.LevelIntegrity {
 		q.FileSystem = f.ID
 	}
 	ctx, cancel := context.WithTimeout(ctx, purgeWait)

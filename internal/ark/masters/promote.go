@@ -3,8 +3,8 @@ package masters
 import (
 	"context"
 
-	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/fsck"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -14,8 +14,8 @@ func (c *checks) promote(ctx context.Context, o fsck.Options) (wire.CheckReport,
 	l := c.l
 	v, _ := c.view()
 	var promotions []wire.Promotion
-	versions := make(map[uint32]*fleet.Chain)
-	o.Sources = make(map[uint32]fleet.TargetID)
+	versions := make(map[uint32]*topology.Chain)
+	o.Sources = make(map[uint32]topology.TargetID)
 	l.mu.Lock()
 	for _, chain := range v.Fleet.Chains {
 		if chain.Head() != 0 {
@@ -26,7 +26,7 @@ func (c *checks) promote(ctx context.Context, o fsck.Options) (wire.CheckReport,
 			p.Source, versions[chain.ID] = next.Head(), &next
 		}
 		for _, m := range chain.Members {
-			if m.State == fleet.Last || chain.Restored != 0 {
+			if m.State == topology.Last || chain.Restored != 0 {
 				p.Awaited = append(p.Awaited, m.Target)
 			}
 		}
@@ -44,7 +44,7 @@ func (c *checks) promote(ctx context.Context, o fsck.Options) (wire.CheckReport,
 }
 
 // promote makes a promotion the next version of its chain, unless that or its disks have changed since.
-func (l *leader) promote(next *fleet.Chain) (bool, error) {
+func (l *leader) promote(next *topology.Chain) (bool, error) {
 	l.mu.Lock()
 	f, _ := l.m.state.now()
 	ok := !l.rolledBack.Load() && l.judge.Propose(l.now(), &f.Chains[next.ID], next)

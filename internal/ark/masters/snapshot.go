@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 )
@@ -18,16 +18,16 @@ import (
 type view struct{ value }
 
 // format is the highest of snapshots. Each has the lowest that can hold it: its feature level plus one.
-const format = int(fleet.MaxLevel) + 1
+const format = int(topology.MaxLevel) + 1
 
 // head begins a snapshot; sessions, written ranges and names follow.
 type head struct {
-	Fleet    fleet.Fleet `cbor:"1,keyasint"`
-	Last     uint64      `cbor:"2,keyasint,omitempty"`
-	Files    uint64      `cbor:"3,keyasint,omitempty"`
-	Until    int64       `cbor:"4,keyasint,omitempty"`
-	Sessions int         `cbor:"5,keyasint,omitempty"`
-	Format   int         `cbor:"6,keyasint"`
+	Fleet    topology.Fleet `cbor:"1,keyasint"`
+	Last     uint64         `cbor:"2,keyasint,omitempty"`
+	Files    uint64         `cbor:"3,keyasint,omitempty"`
+	Until    int64          `cbor:"4,keyasint,omitempty"`
+	Sessions int            `cbor:"5,keyasint,omitempty"`
+	Format   int            `cbor:"6,keyasint"`
 
 	Lineage      lineage `cbor:"7,keyasint,omitzero"`
 	Ranges       int     `cbor:"8,keyasint,omitempty"`
@@ -64,7 +64,7 @@ func (v view) WriteTo(w io.Writer) (int64, error) {
 			err = out.Write(wire.FileRange{Inode: id, Range: r})
 		}
 	}
-	v.names.Parts(func(p names.Part) bool {
+	v.names.Parts(func(p namespace.Part) bool {
 		if err == nil {
 			err = out.Write(p)
 		}
@@ -86,7 +86,7 @@ func (s *State) Restore(r io.Reader) error {
 	if h.Format > format {
 		return fmt.Errorf("masters: a snapshot has format %d, and this version reads up to %d: use the version that wrote it, or a later one", h.Format, format)
 	}
-	v := value{fleet: h.Fleet, last: h.Last, files: h.Files, until: h.Until, sessions: make(map[uint64]*session), lineage: h.Lineage, extraLeaseMs: h.ExtraLeaseMs, written: names.NewWritten()}
+	v := value{fleet: h.Fleet, last: h.Last, files: h.Files, until: h.Until, sessions: make(map[uint64]*session), lineage: h.Lineage, extraLeaseMs: h.ExtraLeaseMs, written: namespace.NewWritten()}
 	for range h.Sessions {
 		one := &session{}
 		if err := in.Read(one); err != nil {
@@ -102,9 +102,9 @@ func (s *State) Restore(r io.Reader) error {
 		v.written.Add(r.Inode, r.Range)
 	}
 	var failed error
-	v.names = names.FromParts(func(yield func(names.Part) bool) {
+	v.names = namespace.FromParts(func(yield func(namespace.Part) bool) {
 		for more := true; more; {
-			var p names.Part
+			var p namespace.Part
 			if err := in.Read(&p); err != nil {
 				if !errors.Is(err, io.EOF) {
 					failed = fmt.Errorf("masters: a name in a snapshot can't be read: %w", err)

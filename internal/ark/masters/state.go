@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/member"
 	"gopherwood/replica"
@@ -32,13 +32,13 @@ type State struct {
 
 // value is the state itself.
 type value struct {
-	fleet        fleet.Fleet
-	names        *names.Tree
+	fleet        topology.Fleet
+	names        *namespace.Tree
 	sessions     map[uint64]*session
 	last         uint64 // session
 	files        uint64 // made; the next one's first chunk is on the next chain
 	until        int64  // no later time has been told, in microseconds
-	written      names.Written
+	written      namespace.Written
 	lineage      lineage
 	extraLeaseMs int64 // see leases
 }
@@ -58,7 +58,7 @@ type last struct {
 
 // NewState returns an empty one.
 func NewState() *State {
-	return &State{chunkBytes: ChunkBytes, value: value{names: names.New(0), written: names.NewWritten(), sessions: make(map[uint64]*session)}, changed: make(chan struct{})}
+	return &State{chunkBytes: ChunkBytes, value: value{names: namespace.New(0), written: namespace.NewWritten(), sessions: make(map[uint64]*session)}, changed: make(chan struct{})}
 }
 
 // BeginBatch implements replica.Batcher.
@@ -81,10 +81,10 @@ func (s *State) Apply(c replica.Command) any {
 	if cmd.Term != 0 && cmd.Term != c.Term {
 		return &wire.Done{Text: "another master leads now"}
 	}
-	if cmd.Level > fleet.MaxLevel {
+	if cmd.Level > topology.MaxLevel {
 		return s.halt(fmt.Errorf("it has feature level %d", cmd.Level))
 	}
-	if s.fleet.Level >= fleet.LevelIntegrity && s.lineage.Term != c.Term {
+	if s.fleet.Level >= topology.LevelIntegrity && s.lineage.Term != c.Term {
 		s.lineage.Term = c.Term
 		s.skipTo(uint64(c.TimeMs))
 	}
@@ -134,10 +134,10 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	case wire.Alive:
 		return &wire.Done{Time: now * microseconds}
 	case wire.End:
-		if s.fleet.Level >= fleet.LevelIntegrity {
-			names.RecoveryOf(s.names).Touch(now, names.Session(c.ID), closeFiles)
+		if s.fleet.Level >= topology.LevelIntegrity {
+			namespace.RecoveryOf(s.names).Touch(now, namespace.Session(c.ID), closeFiles)
 		}
-		more := s.names.End(names.Session(c.ID), closeFiles)
+		more := s.names.End(namespace.Session(c.ID), closeFiles)
 		if !more {
 			delete(s.sessions, c.ID)
 		}
@@ -169,7 +169,7 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	if d == nil {
 		return s.halt(fmt.Errorf("command %d is unknown", c.Do))
 	}
-	if s.fleet.Level >= fleet.LevelIntegrity && d.Error == 0 && d.Text == "" {
+	if s.fleet.Level >= topology.LevelIntegrity && d.Error == 0 && d.Text == "" {
 		s.noteWritten(c, d)
 	}
 	return d
@@ -191,7 +191,7 @@ func (s *State) Err() error {
 }
 
 // tables makes a table of the chains of each place among servers' disks: those with the same one come together.
-func (s *State) tables(chains [][]fleet.Slot) error {
+func (s *State) tables(chains [][]topology.Slot) error {
 	for len(chains) > 0 {
 		n := 1
 		for n < len(chains) && chains[n][0].Disk() == chains[0][0].Disk() {
@@ -213,7 +213,7 @@ func text(err error) string {
 }
 
 // now is the fleet, and what is closed when it changes.
-func (s *State) now() (fleet.Fleet, <-chan struct{}) {
+func (s *State) now() (topology.Fleet, <-chan struct{}) {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	return s.fleet, s.changed

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 	"gopherwood/replica/replicatest"
@@ -24,7 +24,7 @@ func random(r *rand.Rand) *wire.Command {
 		}
 		return p
 	}
-	file, session := names.Inode(2+r.IntN(200)), 1+r.Uint64N(30)
+	file, session := namespace.Inode(2+r.IntN(200)), 1+r.Uint64N(30)
 	c := &wire.Command{Session: session, Channel: r.Uint32N(1000), Seq: 1 + r.Uint64N(3), Path: path(), All: r.IntN(3) == 0, Inode: file, Mode: r.Uint32N(0o777)}
 	switch r.IntN(41) {
 	case 0, 40:
@@ -34,11 +34,11 @@ func random(r *rand.Rand) *wire.Command {
 			c.Do = wire.Alive
 		}
 	case 2:
-		return &wire.Command{Do: wire.Join, Server: &fleet.Server{ID: 1 + uint16(r.IntN(4)), Addr: "s:" + path(), Disks: make([]uint64, 1+r.IntN(2))}}
+		return &wire.Command{Do: wire.Join, Server: &topology.Server{ID: 1 + uint16(r.IntN(4)), Addr: "s:" + path(), Disks: make([]uint64, 1+r.IntN(2))}}
 	case 3:
 		return &wire.Command{Do: wire.Found, ID: 1 + r.Uint64N(9)}
 	case 4:
-		return &wire.Command{Do: wire.Table, Chains: [][]fleet.Slot{{fleet.SlotOf(1, 0), fleet.SlotOf(2, 0)}, {fleet.SlotOf(3, 0)}}}
+		return &wire.Command{Do: wire.Table, Chains: [][]topology.Slot{{topology.SlotOf(1, 0), topology.SlotOf(2, 0)}, {topology.SlotOf(3, 0)}}}
 	case 5, 6, 7:
 		return leaders(r, file)
 	case 8, 9, 10, 11, 12, 13:
@@ -64,17 +64,17 @@ func random(r *rand.Rand) *wire.Command {
 }
 
 // leaders is a command of the master that leads; sometimes it comes after its term.
-func leaders(r *rand.Rand, file names.Inode) *wire.Command {
+func leaders(r *rand.Rand, file namespace.Inode) *wire.Command {
 	c := &wire.Command{Term: r.Uint64N(2) * 2}
 	switch r.IntN(4) {
 	case 0:
-		c.Do, c.Chain = wire.Turn, &fleet.Chain{ID: r.Uint32N(4), Version: 1 + r.Uint64N(5), Members: []fleet.Member{{Target: 1, Disk: 1}}}
+		c.Do, c.Chain = wire.Turn, &topology.Chain{ID: r.Uint32N(4), Version: 1 + r.Uint64N(5), Members: []topology.Member{{Target: 1, Disk: 1}}}
 	case 1:
 		c.Do, c.Until = wire.Clock, r.Int64N(1<<50)
 	case 2:
 		c.Do, c.Inode = wire.Empty, file
 	case 3:
-		c.Do, c.Inodes = wire.Forget, []names.Inode{file, file + 1}
+		c.Do, c.Inodes = wire.Forget, []namespace.Inode{file, file + 1}
 	}
 	return c
 }
@@ -96,8 +96,8 @@ type history struct {
 func newHistory() *history {
 	h := &history{State: NewState()}
 	h.do(&wire.Command{Do: wire.Found, ID: 5})
-	h.do(&wire.Command{Do: wire.Join, Server: &fleet.Server{ID: 1, Addr: "a:1", Disks: []uint64{0}}})
-	h.do(&wire.Command{Do: wire.Table, Chains: [][]fleet.Slot{{fleet.SlotOf(1, 0)}, {fleet.SlotOf(1, 0)}}})
+	h.do(&wire.Command{Do: wire.Join, Server: &topology.Server{ID: 1, Addr: "a:1", Disks: []uint64{0}}})
+	h.do(&wire.Command{Do: wire.Table, Chains: [][]topology.Slot{{topology.SlotOf(1, 0)}, {topology.SlotOf(1, 0)}}})
 	return h
 }
 
@@ -123,7 +123,7 @@ func TestOnce(t *testing.T) {
 	if again := h.do(create); !reflect.DeepEqual(again, first) {
 		t.Errorf("%+v, and then %+v", first, again)
 	}
-	if a := h.answer(&wire.Query{Path: "/f"}); a.Error != names.NotFound {
+	if a := h.answer(&wire.Query{Path: "/f"}); a.Error != namespace.NotFound {
 		t.Errorf("the file has been made twice: %+v", a)
 	}
 	if d := h.do(&wire.Command{Do: wire.Remove, Session: s, Channel: 1, Seq: 8, Path: "/g"}); d.Error != 0 {
@@ -162,12 +162,12 @@ func TestSessionEnds(t *testing.T) {
 	if a := h.answer(&wire.Query{Path: "/placed"}); a.Error != 0 || a.Attr.Open != 0 {
 		t.Errorf("%+v", a)
 	}
-	for i, want := range []names.Error{0, names.NotFound} {
+	for i, want := range []namespace.Error{0, namespace.NotFound} {
 		if a := h.answer(&wire.Query{Inode: drafts[i].ID}); a.Error != want {
 			t.Errorf("file %d: %+v", i, a)
 		}
 	}
-	if d := h.do(&wire.Command{Do: wire.Place, Session: other, Seq: 1, Inode: drafts[1].ID, Path: "/late"}); d.Error != names.NotFound {
+	if d := h.do(&wire.Command{Do: wire.Place, Session: other, Seq: 1, Inode: drafts[1].ID, Path: "/late"}); d.Error != namespace.NotFound {
 		t.Errorf("a file that goes gets a name: %+v", d)
 	}
 	if d := h.do(&wire.Command{Do: wire.Alive, Session: s, Seq: 4}); !d.Gone {
@@ -181,7 +181,7 @@ func TestSessionEnds(t *testing.T) {
 // TestDeposed: the words of a master that doesn't lead any more change nothing.
 func TestDeposed(t *testing.T) {
 	h := newHistory()
-	turn := &wire.Command{Do: wire.Turn, Chain: &fleet.Chain{Version: 2}}
+	turn := &wire.Command{Do: wire.Turn, Chain: &topology.Chain{Version: 2}}
 	for _, tt := range []struct{ term, version uint64 }{{1, 1}, {3, 1}, {2, 2}} {
 		turn.Term = tt.term
 		h.do(turn)
@@ -199,29 +199,29 @@ func TestPaths(t *testing.T) {
 		do       wire.Op
 		path, to string
 		all      bool
-		want     names.Error
+		want     namespace.Error
 	}{
-		{wire.MakeDir, "/a/b", "", false, names.NotFound},
+		{wire.MakeDir, "/a/b", "", false, namespace.NotFound},
 		{wire.MakeDir, "/a/b", "", true, 0},
 		{wire.MakeDir, "/a/b", "", true, 0},
-		{wire.MakeDir, "/a/b", "", false, names.Exists},
+		{wire.MakeDir, "/a/b", "", false, namespace.Exists},
 		{wire.MakeDir, "/", "", true, 0},
-		{wire.MakeDir, "/", "", false, names.Exists},
+		{wire.MakeDir, "/", "", false, namespace.Exists},
 		{wire.Create, "/a/b/f", "", false, 0},
 		{wire.Create, "/a/b/f", "", false, 0},
-		{wire.Create, "/a/b", "", false, names.IsDir},
-		{wire.Create, "/none/f", "", false, names.NotFound},
-		{wire.MakeDir, "/a/b/f/g", "", true, names.NotDir},
-		{wire.MakeDir, "/a/b/f", "", true, names.NotDir},
-		{wire.Open, "/a/b", "", false, names.IsDir},
-		{wire.Rename, "/a", "/a/b/c", false, names.Invalid},
+		{wire.Create, "/a/b", "", false, namespace.IsDir},
+		{wire.Create, "/none/f", "", false, namespace.NotFound},
+		{wire.MakeDir, "/a/b/f/g", "", true, namespace.NotDir},
+		{wire.MakeDir, "/a/b/f", "", true, namespace.NotDir},
+		{wire.Open, "/a/b", "", false, namespace.IsDir},
+		{wire.Rename, "/a", "/a/b/c", false, namespace.Invalid},
 		{wire.Rename, "/a/b/f", "/g", false, 0},
-		{wire.Rename, "/a/b/f", "/g", false, names.NotFound},
-		{wire.Rename, "/", "/r", false, names.Invalid},
-		{wire.Remove, "/a", "", false, names.NotEmpty},
+		{wire.Rename, "/a/b/f", "/g", false, namespace.NotFound},
+		{wire.Rename, "/", "/r", false, namespace.Invalid},
+		{wire.Remove, "/a", "", false, namespace.NotEmpty},
 		{wire.Remove, "/a", "", true, 0},
-		{wire.Remove, "/a", "", true, names.NotFound},
-		{wire.Remove, "/", "", true, names.Invalid},
+		{wire.Remove, "/a", "", true, namespace.NotFound},
+		{wire.Remove, "/", "", true, namespace.Invalid},
 	} {
 		seq++
 		if d := h.do(&wire.Command{Do: tt.do, Session: s, Seq: seq, Path: tt.path, To: tt.to, All: tt.all}); d.Error != tt.want || d.Text != "" {

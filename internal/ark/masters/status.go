@@ -4,14 +4,14 @@ import (
 	"fmt"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
 // status says how the file system is.
 func (l *leader) status() *wire.Status {
 	deferred := int(l.sweeper.deferred.Load())
-	s := &wire.Status{Leader: l.m.r.ServerID(), Deferred: deferred, Checked: l.checks.last(), Corrupt: make(map[fleet.TargetID]int)}
+	s := &wire.Status{Leader: l.m.r.ServerID(), Deferred: deferred, Checked: l.checks.last(), Corrupt: make(map[topology.TargetID]int)}
 	state := l.m.state
 	state.mu.RLock()
 	s.Fleet, s.Inodes, s.Sessions = state.fleet, state.names.Names(), len(state.sessions)
@@ -38,7 +38,7 @@ func (l *leader) status() *wire.Status {
 	for i := range s.Fleet.Chains {
 		for _, m := range s.Fleet.Chains[i].Members {
 			switch r, _ := l.judge.LastReport(m.Target); {
-			case m.State != fleet.Serving:
+			case m.State != topology.Serving:
 			case !l.judge.Confirmed(l.now(), m):
 				s.Unconfirmed = append(s.Unconfirmed, m.Target)
 			case r.Corrupt > 0:

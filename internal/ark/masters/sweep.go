@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -17,14 +17,14 @@ import (
 type sweeper struct {
 	l        *leader
 	epoch    uint64
-	left     map[names.Inode][]uint32 // chains that may still have chunks, of files that all others have purged
-	deferred atomic.Int64             // len(left)
+	left     map[namespace.Inode][]uint32 // chains that may still have chunks, of files that all others have purged
+	deferred atomic.Int64                 // len(left)
 }
 
 func (s *sweeper) run(ctx context.Context) {
-	s.left = make(map[names.Inode][]uint32)
+	s.left = make(map[namespace.Inode][]uint32)
 	for sleep(ctx, sweepEvery) {
-		for from, more := names.Inode(0), true; more && ctx.Err() == nil && !s.l.rolledBack.Load(); {
+		for from, more := namespace.Inode(0), true; more && ctx.Err() == nil && !s.l.rolledBack.Load(); {
 			var err error
 			if from, more, err = s.sweep(ctx, from); err != nil {
 				s.l.m.cfg.Logger.Debug("garbage collection is delayed", "err", err)
@@ -34,15 +34,15 @@ func (s *sweeper) run(ctx context.Context) {
 }
 
 // sweep collects some, from an inode on. It returns where to go on, and whether to do that at once.
-func (s *sweeper) sweep(ctx context.Context, from names.Inode) (next names.Inode, more bool, err error) {
-	var dirs []names.Inode
-	var files []names.Attr
+func (s *sweeper) sweep(ctx context.Context, from namespace.Inode) (next namespace.Inode, more bool, err error) {
+	var dirs []namespace.Inode
+	var files []namespace.Attr
 	before, state := time.Now().Add(-s.l.m.cfg.KeepRemoved).UnixMilli(), s.l.m.state
 	state.mu.RLock()
 	all := state.names.Removed(from, sweepInodes)
 	for _, r := range all {
 		switch a, _ := state.names.Stat(r.ID); {
-		case a.Kind == names.Dir:
+		case a.Kind == namespace.Dir:
 			dirs = append(dirs, r.ID)
 		case r.At < before:
 			files = append(files, a)
@@ -73,8 +73,8 @@ func (s *sweeper) sweep(ctx context.Context, from names.Inode) (next names.Inode
 }
 
 // purge has the chunks of files removed, and returns the files that have none any more.
-func (s *sweeper) purge(ctx context.Context, f *fleet.Fleet, files []names.Attr) (purged []names.Inode) {
-	byChain := make(map[uint32][]names.Inode)
+func (s *sweeper) purge(ctx context.Context, f *topology.Fleet, files []namespace.Attr) (purged []namespace.Inode) {
+	byChain := make(map[uint32][]namespace.Inode)
 	for i := range files {
 		a := &files[i]
 		if s.left[a.ID] == nil {
@@ -102,12 +102,12 @@ func (s *sweeper) purge(ctx context.Context, f *fleet.Fleet, files []names.Attr)
 }
 
 // chainsOf returns the chains that may have chunks of a file. Only a sealed one has none beyond its length.
-func chainsOf(f *fleet.Fleet, a *names.Attr) (chains []uint32) {
-	if a.Kind != names.File {
+func chainsOf(f *topology.Fleet, a *namespace.Attr) (chains []uint32) {
+	if a.Kind != namespace.File {
 		return nil
 	}
 	table, n := f.Tables[a.Layout.Table].Chains, uint64(a.Layout.Stripe)
-	if size := uint64(a.Layout.ChunkBytes); a.Sealed && uint64(a.ID) > f.Epoch<<names.EpochShift { // a restore may have forgotten appends
+	if size := uint64(a.Layout.ChunkBytes); a.Sealed && uint64(a.ID) > f.Epoch<<namespace.EpochShift { // a restore may have forgotten appends
 		n = min(n, (uint64(a.Length)+size-1)/size)
 	}
 	for i := range n {

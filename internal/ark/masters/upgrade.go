@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
 // upgrade raises the feature level when all servers support a higher one.
 func (l *leader) upgrade() {
 	f, _ := l.m.state.now()
-	if f.Level >= fleet.MaxLevel || !l.upgradable(&f) || l.rolledBack.Load() {
+	if f.Level >= topology.MaxLevel || !l.upgradable(&f) || l.rolledBack.Load() {
 		return
 	}
 	l.mu.Lock()
@@ -23,14 +23,14 @@ func (l *leader) upgrade() {
 		l.rolledBack.Store(true) // the new epoch raises the level, too
 		return
 	}
-	_, err := l.call(l.term.Context(), &wire.Command{Do: wire.Upgrade, Level: fleet.MaxLevel, ID: l.ensemble.id})
+	_, err := l.call(l.term.Context(), &wire.Command{Do: wire.Upgrade, Level: topology.MaxLevel, ID: l.ensemble.id})
 	if err == nil && len(f.Tables) > 0 {
-		l.m.cfg.Logger.Info("all servers are upgraded; earlier versions can no longer open their data", "feature_level", fleet.MaxLevel)
+		l.m.cfg.Logger.Info("all servers are upgraded; earlier versions can no longer open their data", "feature_level", topology.MaxLevel)
 	}
 }
 
 // upgradable says whether every server that matters is running with this version's feature level.
-func (l *leader) upgradable(f *fleet.Fleet) bool {
+func (l *leader) upgradable(f *topology.Fleet) bool {
 	needed := make(map[uint16]bool)
 	for _, m := range l.m.r.Status().Members {
 		needed[m.ServerID] = true
@@ -40,7 +40,7 @@ func (l *leader) upgradable(f *fleet.Fleet) bool {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.newest.level < fleet.MaxLevel { // otherwise all had been upgraded after the backup
+	if l.newest.level < topology.MaxLevel { // otherwise all had been upgraded after the backup
 		for i := range f.Chains {
 			for _, m := range f.Chains[i].Members {
 				needed[m.Target.Slot().Server()] = true
@@ -52,7 +52,7 @@ func (l *leader) upgradable(f *fleet.Fleet) bool {
 			}
 		}
 	}
-	maps.DeleteFunc(needed, func(id uint16, _ bool) bool { return l.seen[id].up() && l.seen[id].level >= fleet.MaxLevel })
+	maps.DeleteFunc(needed, func(id uint16, _ bool) bool { return l.seen[id].up() && l.seen[id].level >= topology.MaxLevel })
 	l.upgradeWaits = slices.Sorted(maps.Keys(needed))
 	return len(needed) == 0
 }

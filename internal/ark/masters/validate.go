@@ -5,8 +5,8 @@ import (
 	"path"
 	"strings"
 
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -48,9 +48,9 @@ func validate(c *wire.Command) error {
 func levelOf(c *wire.Command) uint16 {
 	newOp := c.Do >= wire.MakeNode && c.Do <= wire.SetAttr
 	if newOp || c.Set != nil || c.Node != nil || c.Replace || c.NoFollow || len(c.Written) > 0 {
-		return fleet.LevelIntegrity
+		return topology.LevelIntegrity
 	}
-	return fleet.LevelInitial
+	return topology.LevelInitial
 }
 
 // checkSubject checks a command that takes an inode or a path.
@@ -63,12 +63,12 @@ func checkSubject(c *wire.Command) error {
 
 func checkNode(n *wire.Node) error {
 	switch {
-	case n == nil || n.Kind == names.File || n.Kind > names.BlockDevice:
+	case n == nil || n.Kind == namespace.File || n.Kind > namespace.BlockDevice:
 		return wire.Refused(wire.Invalid, "a node must be a directory, a symbolic link or a special file")
-	case n.Kind != names.Link && n.Target != "":
+	case n.Kind != namespace.Link && n.Target != "":
 		return wire.Refused(wire.Invalid, "only a symbolic link has a target")
-	case n.Kind == names.Link && (n.Target == "" || len(n.Target) > names.MaxTarget || strings.Contains(n.Target, "\x00")):
-		return wire.Refused(wire.Invalid, "the target of a symbolic link must have 1 to %d bytes, and no NUL", names.MaxTarget)
+	case n.Kind == namespace.Link && (n.Target == "" || len(n.Target) > namespace.MaxTarget || strings.Contains(n.Target, "\x00")):
+		return wire.Refused(wire.Invalid, "the target of a symbolic link must have 1 to %d bytes, and no NUL", namespace.MaxTarget)
 	}
 	return nil
 }

@@ -1,8 +1,8 @@
 package masters
 
 import (
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -13,10 +13,10 @@ func (s *State) noteWritten(c *wire.Command, d *wire.Done) {
 	}
 	switch c.Do {
 	case wire.Place:
-		s.written.Add(c.Inode, names.Range{End: c.Length})
-		names.RecoveryOf(s.names).Seal(c.Inode, true)
+		s.written.Add(c.Inode, namespace.Range{End: c.Length})
+		namespace.RecoveryOf(s.names).Seal(c.Inode, true)
 	case wire.Open:
-		names.RecoveryOf(s.names).Seal(d.Files[0].ID, false)
+		namespace.RecoveryOf(s.names).Seal(d.Files[0].ID, false)
 	case wire.Grow, wire.Close:
 		if d.Files[0].Cuts != c.Cuts {
 			return
@@ -24,7 +24,7 @@ func (s *State) noteWritten(c *wire.Command, d *wire.Done) {
 		for _, r := range c.Written {
 			s.written.Add(c.Inode, r)
 		}
-		if c.Level < fleet.LevelIntegrity && c.Length > 0 && !s.written.Covers(c.Inode, names.Range{End: c.Length}) {
+		if c.Level < topology.LevelIntegrity && c.Length > 0 && !s.written.Covers(c.Inode, namespace.Range{End: c.Length}) {
 			s.unmapped++
 		}
 	case wire.Forget:
@@ -38,13 +38,13 @@ func (s *State) noteWritten(c *wire.Command, d *wire.Done) {
 
 // explainGap completes the answer to a client that has found no data in a file.
 func (s *State) explainGap(q *wire.Query, a *wire.Answer) error {
-	if q.Inode == 0 || a.Error != 0 || a.Attr.Kind != names.File {
+	if q.Inode == 0 || a.Error != 0 || a.Attr.Kind != namespace.File {
 		return nil
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
 	if _, err := s.names.Stat(q.Inode); err != nil { // it has just been collected
-		a.Error = names.NotFound
+		a.Error = namespace.NotFound
 		return nil
 	}
 	if q.Range != nil {
@@ -52,7 +52,7 @@ func (s *State) explainGap(q *wire.Query, a *wire.Answer) error {
 		return nil
 	}
 	// Clients of the initial level ask this way about an absent chunk, and take it for a hole unless they get an error.
-	if a.Attr.Open == 0 && s.written.Covers(q.Inode, names.Range{End: a.Attr.Length}) {
+	if a.Attr.Open == 0 && s.written.Covers(q.Inode, namespace.Range{End: a.Attr.Length}) {
 		return wire.Refused(wire.Invalid, "data are missing from this file: run gopherwood ark fsck")
 	}
 	return nil

@@ -18,10 +18,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/chart"
-	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/storage"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
 	"gopherwood/internal/vfs"
@@ -74,7 +74,7 @@ type Server struct {
 	listen  net.Listener
 	master  *masters.Master // nil: it is none
 	storage atomic.Pointer[storage.Server]
-	chart   *chart.Chart
+	chart   *routing.Chart
 	source  *certs.Source // nil: no TLS
 	end     context.CancelFunc
 	tasks   sync.WaitGroup
@@ -143,7 +143,7 @@ func (s *Server) start(isMaster bool) (err error) {
 	for _, id := range slices.Sorted(maps.Keys(s.cfg.Masters)) {
 		all = append(all, s.cfg.Masters[id])
 	}
-	s.chart = chart.New(all, dialer)
+	s.chart = routing.New(all, dialer)
 	following, end := context.WithCancel(context.Background())
 	s.end = end
 	s.tasks.Go(func() { s.chart.Run(following) })
@@ -262,7 +262,7 @@ func (s *Server) TLS() *tls.Config {
 }
 
 // Fleet is the topology as last heard.
-func (s *Server) Fleet() fleet.Fleet {
+func (s *Server) Fleet() topology.Fleet {
 	f, _ := s.chart.Fleet()
 	return f
 }

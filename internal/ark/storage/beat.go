@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/planted"
 )
@@ -63,7 +63,7 @@ func (s *Server) report(timeout time.Duration) {
 			d.Witness(a.Changes)
 		}
 	}
-	reports := make(map[fleet.TargetID]fleet.Report, len(p.Reports))
+	reports := make(map[topology.TargetID]topology.Report, len(p.Reports))
 	for _, r := range p.Reports {
 		reports[r.Target] = r
 	}
@@ -86,7 +86,7 @@ func (s *Server) report(timeout time.Duration) {
 
 // pulse is a heartbeat without the targets' reports.
 func (s *Server) pulse() *wire.Pulse {
-	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: fleet.MaxLevel, DelayMs: s.trips.delay()}
+	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay()}
 	for _, d := range s.disks {
 		if p.Disks = append(p.Disks, d.state()); d.Err() != nil {
 			continue
@@ -94,7 +94,7 @@ func (s *Server) pulse() *wire.Pulse {
 		sum := d.Summary()
 		p.Changes = max(p.Changes, sum.Witnessed)
 		if sum.Upgraded {
-			p.DiskLevel = fleet.LevelIntegrity
+			p.DiskLevel = topology.LevelIntegrity
 		}
 		if sum.Highest != "" {
 			inode, _ := wire.SplitChunkID(sum.Highest)

@@ -16,22 +16,22 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/vfs"
 )
 
 // disk is one of a server's. Whatever may wait for it has a goroutine or a budget of its own, so that it fails alone.
 type disk struct {
-	*store.Disk // nil: it could not be opened
-	s           *Server
-	dir         string
-	fs          *vfs.Watched
-	log         *slog.Logger
+	*chunkstore.Disk // nil: it could not be opened
+	s                *Server
+	dir              string
+	fs               *vfs.Watched
+	log              *slog.Logger
 
 	// Constant once the server has joined.
-	slot   fleet.Slot
+	slot   topology.Slot
 	number uint64
 	life   uint64
 
@@ -53,16 +53,16 @@ var errHung = errors.New("it does not complete reads or writes")
 func newDisk(s *Server, dir string) *disk {
 	return &disk{
 		s: s, dir: dir, fs: vfs.Watch(s.cfg.FS(dir)), log: s.cfg.Logger.With("dir", dir), corrupt: make(chan struct{}, 1),
-		reads:  semaphore.NewWeighted(max(readBytes/int64(len(s.cfg.Dirs)), store.MaxChunkBytes)),
+		reads:  semaphore.NewWeighted(max(readBytes/int64(len(s.cfg.Dirs)), chunkstore.MaxChunkBytes)),
 		copies: semaphore.NewWeighted(copiesAtOnce), urgent: semaphore.NewWeighted(copiesAtOnce), checks: semaphore.NewWeighted(checksAtOnce),
 	}
 }
 
 // open opens the disk, or marks it as failed.
 func (d *disk) open(ctx context.Context) {
-	var opened *store.Disk
+	var opened *chunkstore.Disk
 	err := d.guard(func() (err error) {
-		opened, err = store.Open(ctx, store.Config{Dir: d.dir, FS: d.fs, Logger: quiet(d.log), Lost: d.found})
+		opened, err = chunkstore.Open(ctx, chunkstore.Config{Dir: d.dir, FS: d.fs, Logger: quiet(d.log), Lost: d.found})
 		if err == nil {
 			d.noteFree(opened.Free())
 		}
@@ -149,7 +149,7 @@ func (d *disk) watch() {
 }
 
 // found is told of a corrupt chunk.
-func (d *disk) found(t fleet.TargetID, id chain.ChunkID) {
+func (d *disk) found(t topology.TargetID, id chain.ChunkID) {
 	inode, index := wire.SplitChunkID(id)
 	d.log.Error("a chunk is corrupt, and will be repaired from another replica", "chain", t.Chain(), "inode", uint64(inode), "chunk", index)
 	d.counters.corruptions.Add(1)
@@ -163,14 +163,14 @@ func (d *disk) found(t fleet.TargetID, id chain.ChunkID) {
 func (d *disk) follow() {
 	for {
 		f, changed := d.s.cfg.Chart.Fleet()
-		if f.Level >= fleet.LevelIntegrity {
+		if f.Level >= topology.LevelIntegrity {
 			if err := d.Upgrade(); err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
 				d.fail(err)
 				return
 			}
 		}
 		for i := range f.Chains {
-			if m, ok := f.Chains[i].Member(fleet.TargetOf(f.Chains[i].ID, d.slot)); ok {
+			if m, ok := f.Chains[i].Member(topology.TargetOf(f.Chains[i].ID, d.slot)); ok {
 				d.s.open(m.Target)
 			}
 		}

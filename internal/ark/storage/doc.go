@@ -3,7 +3,7 @@
 //	clients ── Write, Read ──▶ target ◀── Pass ──▶ targets of other servers
 //	                             │
 //	                             ▼
-//	                        store.Disk
+//	                        chunkstore.Disk
 //
 // A target has a lock, and is stepped by whoever has news for it: a connection, the disk, or the clock. What it wants
 // sent or written is done by others, so nobody waits with the lock.

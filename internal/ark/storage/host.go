@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -23,7 +23,7 @@ func (h host) later(tell func(now int64)) func() {
 }
 
 func (h host) Keep(ticket uint64, id chain.ChunkID, r *chain.Record, c chain.Change) {
-	if h.is(fleet.Syncing) && (c.Lost || h.disk.Describe(h.id, id).Version.Compare(r.Version) > 0) {
+	if h.is(topology.Syncing) && (c.Lost || h.disk.Describe(h.id, id).Version.Compare(r.Version) > 0) {
 		h.disk.Quarantine(h.id).Add(id, time.Now()) // what is here may be better than what replaces it
 	}
 	h.disk.counters.written.Add(int64(len(c.Data)))

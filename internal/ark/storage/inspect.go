@@ -8,7 +8,7 @@ import (
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -16,7 +16,7 @@ import (
 type inspector struct{ s *Server }
 
 // serve decodes a request into q, which has id, and runs do on another goroutine.
-func (in inspector) serve(r *wire.Request, q any, id *fleet.TargetID, do func(*target)) error {
+func (in inspector) serve(r *wire.Request, q any, id *topology.TargetID, do func(*target)) error {
 	if err := r.Decode(codec.Exact{V: q}); err != nil {
 		return err
 	}

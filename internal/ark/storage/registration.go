@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/planted"
 )
@@ -56,7 +56,7 @@ func (r *registration) join(ctx context.Context) error {
 		if d.number = numbers[i]; d.Err() != nil {
 			continue
 		}
-		id := store.Identity{FileSystem: f.ID, Disk: d.number, Server: s.cfg.Server, Place: i}
+		id := chunkstore.Identity{FileSystem: f.ID, Disk: d.number, Server: s.cfg.Server, Place: i}
 		if err := d.guard(func() error { return d.Name(id) }, func() {}); err != nil {
 			d.fail(err)
 		}
@@ -65,19 +65,19 @@ func (r *registration) join(ctx context.Context) error {
 }
 
 // fleet returns the current topology, once the file system has been created.
-func (r *registration) fleet(ctx context.Context) (fleet.Fleet, error) {
+func (r *registration) fleet(ctx context.Context) (topology.Fleet, error) {
 	for {
 		err := r.s.cfg.Chart.Refresh(ctx)
 		if f, _ := r.s.cfg.Chart.Fleet(); err != nil || f.ID != 0 {
 			return f, err
 		}
 		if !sleep(ctx, 10*time.Millisecond) {
-			return fleet.Fleet{}, ctx.Err()
+			return topology.Fleet{}, ctx.Err()
 		}
 	}
 }
 
-func (r *registration) checkOwner(f *fleet.Fleet) error {
+func (r *registration) checkOwner(f *topology.Fleet) error {
 	server := r.s.cfg.Server
 	_, known := f.Server(server)
 	own := slices.ContainsFunc(r.s.disks, func(d *disk) bool { return d.number != 0 && d.checkOwner(f.ID, server) == nil })
@@ -112,7 +112,7 @@ func (d *disk) checkOwner(fileSystem uint64, server uint16) error {
 
 // arrange puts known disks into their places, in whatever order they are given, and the others in between. A place that
 // is in use and has no directory gets a failed disk.
-func (r *registration) arrange(f *fleet.Fleet) error {
+func (r *registration) arrange(f *topology.Fleet) error {
 	s := r.s
 	placed := make([]*disk, len(s.disks))
 	var others []*disk
@@ -130,7 +130,7 @@ func (r *registration) arrange(f *fleet.Fleet) error {
 			placed[p] = d
 		}
 	}
-	for len(placed) < fleet.MaxDisks && f.InUse(fleet.SlotOf(s.cfg.Server, uint8(len(placed)))) {
+	for len(placed) < topology.MaxDisks && f.InUse(topology.SlotOf(s.cfg.Server, uint8(len(placed)))) {
 		err := fmt.Errorf("disk %d of this server has no --disk: name its directory, or an empty one", len(placed))
 		d := &disk{s: s, log: s.cfg.Logger}
 		d.failed.Store(&err)
@@ -140,7 +140,7 @@ func (r *registration) arrange(f *fleet.Fleet) error {
 		if placed[i] == nil {
 			placed[i], others = others[0], others[1:]
 		}
-		placed[i].slot = fleet.SlotOf(s.cfg.Server, uint8(i))
+		placed[i].slot = topology.SlotOf(s.cfg.Server, uint8(i))
 	}
 	s.disks = placed
 	return nil
@@ -148,7 +148,7 @@ func (r *registration) arrange(f *fleet.Fleet) error {
 
 // vet compares a disk with what the masters remember. One that has gone back in time gives up its number: to masters of
 // every version it is then a replacement, which is refilled and never a source.
-func (r *registration) vet(d *disk, f *fleet.Fleet, mark uint64) {
+func (r *registration) vet(d *disk, f *topology.Fleet, mark uint64) {
 	var warning string
 	switch {
 	case d.Err() != nil:
@@ -176,17 +176,17 @@ func (r *registration) vet(d *disk, f *fleet.Fleet, mark uint64) {
 }
 
 // knownLife says whether the masters have seen the disk opened as often as it has been only now.
-func (d *disk) knownLife(f *fleet.Fleet) bool {
-	return slices.ContainsFunc(f.Chains, func(c fleet.Chain) bool {
-		m, _ := c.Member(fleet.TargetOf(c.ID, d.slot))
+func (d *disk) knownLife(f *topology.Fleet) bool {
+	return slices.ContainsFunc(f.Chains, func(c topology.Chain) bool {
+		m, _ := c.Member(topology.TargetOf(c.ID, d.slot))
 		return m.Disk == d.number && m.Life>>lifeShift >= d.life
 	})
 }
 
 // register returns the numbers of the disks.
-func (r *registration) register(ctx context.Context, f *fleet.Fleet) ([]uint64, error) {
+func (r *registration) register(ctx context.Context, f *topology.Fleet) ([]uint64, error) {
 	cfg := &r.s.cfg
-	me := fleet.Server{ID: cfg.Server, Addr: cfg.Addr, Level: fleet.MaxLevel}
+	me := topology.Server{ID: cfg.Server, Addr: cfg.Addr, Level: topology.MaxLevel}
 	for _, d := range r.s.disks {
 		me.Disks = append(me.Disks, d.number)
 	}
@@ -220,7 +220,7 @@ func (r *registration) renew() {
 }
 
 // alone makes sure that no other server has this one's number: it would lose its place.
-func (r *registration) alone(ctx context.Context, f *fleet.Fleet) error {
+func (r *registration) alone(ctx context.Context, f *topology.Fleet) error {
 	s := r.s
 	other, ok := f.Server(s.cfg.Server)
 	if !ok || other.Addr == s.cfg.Addr {
@@ -231,7 +231,7 @@ func (r *registration) alone(ctx context.Context, f *fleet.Fleet) error {
 		if err := s.cfg.Chart.Lead(ctx, wire.Look, nil, w); err != nil {
 			return err
 		}
-		i := slices.IndexFunc(w.Fleet.Servers, func(o fleet.Server) bool { return o.ID == s.cfg.Server })
+		i := slices.IndexFunc(w.Fleet.Servers, func(o topology.Server) bool { return o.ID == s.cfg.Server })
 		if i < 0 || w.Seen[i].AgoMs < 0 || w.Seen[i].AgoMs > goneAfter.Milliseconds()/2 {
 			return nil
 		}

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/planted"
 )
@@ -49,7 +49,7 @@ func (r *repairer) pass() (left int) {
 			continue
 		}
 		err := (&repair{t: t, id: id}).run()
-		for try := 0; errors.Is(err, store.ErrChanged) && try < repairTries && r.d.s.sleep(tick); try++ {
+		for try := 0; errors.Is(err, chunkstore.ErrChanged) && try < repairTries && r.d.s.sleep(tick); try++ {
 			err = (&repair{t: t, id: id, pause: true}).run()
 		}
 		if err != nil {
@@ -67,8 +67,8 @@ type repair struct {
 	pause bool // see wire.FetchRequest
 
 	version chain.Version
-	chain   fleet.Chain
-	sources []fleet.TargetID
+	chain   topology.Chain
+	sources []topology.TargetID
 }
 
 func (r *repair) run() error {
@@ -87,14 +87,14 @@ func (r *repair) run() error {
 		r.sources = append(r.sources, m.Target)
 	}
 	gather := r.assemble
-	if f.Level < fleet.LevelIntegrity {
+	if f.Level < topology.LevelIntegrity {
 		gather = r.read
 	}
 	err := errNoIntactReplica
 	if data, ok := gather(); ok {
 		err = c.Repair(data)
 	} else if now := t.disk.Describe(t.id, r.id); now.Version != r.version || now.Pending > 0 {
-		err = store.ErrChanged
+		err = chunkstore.ErrChanged
 	}
 	r.record(err)
 	return err
@@ -111,7 +111,7 @@ func (r *repair) record(err error) {
 		delete(t.irreparable, r.id)
 		t.disk.counters.repairs.Add(1)
 		log.Info("a corrupt chunk is repaired")
-	case !errors.Is(err, store.ErrChanged) && t.irreparable[r.id] != r.version && t.s.ctx.Err() == nil:
+	case !errors.Is(err, chunkstore.ErrChanged) && t.irreparable[r.id] != r.version && t.s.ctx.Err() == nil:
 		t.irreparable[r.id] = r.version
 		log.Error("a corrupt chunk can't be repaired for now: gopherwood ark fsck names its file", "err", err)
 	}
@@ -120,7 +120,7 @@ func (r *repair) record(err error) {
 // assemble gets the chunk from one source if it can, and otherwise part by part.
 func (r *repair) assemble() ([]byte, bool) {
 	length, ok := r.fetch(0, nil)
-	if !ok || length < 0 || length > store.MaxChunkBytes {
+	if !ok || length < 0 || length > chunkstore.MaxChunkBytes {
 		return nil, false
 	}
 	data := make([]byte, length)
@@ -148,7 +148,7 @@ func (r *repair) fetch(offset int64, p []byte) (int64, bool) {
 
 // read gets the chunk as a client would, which servers of the initial level understand.
 func (r *repair) read() ([]byte, bool) {
-	p := make([]byte, store.MaxChunkBytes)
+	p := make([]byte, chunkstore.MaxChunkBytes)
 	for _, source := range r.sources {
 		a, q := wire.Shown{}, &wire.Reading{Chain: r.chain.ID, Version: r.chain.Version, Chunk: r.id, Bytes: len(p)}
 		if n, ok := r.call(source, wire.Read, q, &a, p); ok && !a.Lost && a.Version == r.version && a.Sum == sum.Of(p[:n]) {
@@ -159,7 +159,7 @@ func (r *repair) read() ([]byte, bool) {
 }
 
 // call asks a source. One that can't be reached is not asked again.
-func (r *repair) call(source fleet.TargetID, k wire.Kind, q, answer any, into []byte) (int, bool) {
+func (r *repair) call(source topology.TargetID, k wire.Kind, q, answer any, into []byte) (int, bool) {
 	ctx := wire.WithIdleTimeout(r.t.s.ctx, fetchTime)
 	defer ctx.Cancel()
 	if link := r.t.s.cfg.Chart.Server(source.Slot().Server()); link != nil {
@@ -167,6 +167,6 @@ func (r *repair) call(source fleet.TargetID, k wire.Kind, q, answer any, into []
 			return n, true
 		}
 	}
-	r.sources = slices.DeleteFunc(slices.Clone(r.sources), func(t fleet.TargetID) bool { return t == source })
+	r.sources = slices.DeleteFunc(slices.Clone(r.sources), func(t topology.TargetID) bool { return t == source })
 	return 0, false
 }

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/vfs"
 )
 
@@ -23,9 +23,9 @@ type scrubber struct {
 
 // scrubPosition is kept in a file, so that a large disk is scrubbed to its end however often its server restarts.
 type scrubPosition struct {
-	Target    fleet.TargetID `json:"target,omitempty"`
-	Chunk     []byte         `json:"chunk,omitempty"`     // the next one is at least this
-	Completed int64          `json:"completed,omitempty"` // the last pass, in seconds since 1970
+	Target    topology.TargetID `json:"target,omitempty"`
+	Chunk     []byte            `json:"chunk,omitempty"`     // the next one is at least this
+	Completed int64             `json:"completed,omitempty"` // the last pass, in seconds since 1970
 }
 
 func (s *scrubber) run() {
@@ -76,7 +76,7 @@ func (s *scrubber) scrub(t *target) bool {
 	return false
 }
 
-func (s *scrubber) file() string { return path.Join(s.d.dir, store.ScrubFile) }
+func (s *scrubber) file() string { return path.Join(s.d.dir, chunkstore.ScrubFile) }
 
 // save also probes an idle disk, which would otherwise count as a replica long after it has died.
 func (s *scrubber) save() {

@@ -6,8 +6,8 @@ import (
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/codec"
-	"gopherwood/internal/ark/store"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/wire"
 )
@@ -86,8 +86,8 @@ func check(chunk chain.ChunkID, offset int64, n int) error {
 	switch {
 	case len(chunk) != wire.ChunkIDBytes:
 		return wire.Refused(wire.Invalid, "the name of a chunk has %d bytes, not %d", wire.ChunkIDBytes, len(chunk))
-	case offset < 0 || offset > store.MaxChunkBytes-int64(n):
-		return wire.Refused(wire.Invalid, "a chunk has up to %d bytes: %d at %d can't be written", store.MaxChunkBytes, n, offset)
+	case offset < 0 || offset > chunkstore.MaxChunkBytes-int64(n):
+		return wire.Refused(wire.Invalid, "a chunk has up to %d bytes: %d at %d can't be written", chunkstore.MaxChunkBytes, n, offset)
 	}
 	return nil
 }
@@ -97,8 +97,8 @@ func (s *Server) read(r *wire.Request) error {
 	if err := r.Decode(q); err != nil {
 		return err
 	}
-	if q.Offset < 0 || q.Bytes < 0 || q.Bytes > store.MaxChunkBytes {
-		return wire.Refused(wire.Invalid, "a read has up to %d bytes, not %d at %d", store.MaxChunkBytes, q.Bytes, q.Offset)
+	if q.Offset < 0 || q.Bytes < 0 || q.Bytes > chunkstore.MaxChunkBytes {
+		return wire.Refused(wire.Invalid, "a read has up to %d bytes, not %d at %d", chunkstore.MaxChunkBytes, q.Bytes, q.Offset)
 	}
 	if s.foreign(q.FileSystem) {
 		return wire.ErrForeign
@@ -109,7 +109,7 @@ func (s *Server) read(r *wire.Request) error {
 		return nil
 	}
 	t.ask(func(a chain.Answer) {
-		var c *store.Chunk
+		var c *chunkstore.Chunk
 		if a.Outcome == chain.OK && a.Version != (chain.Version{}) {
 			c = t.disk.InEffect(t.id, q.Chunk) // that of the answer: the target is locked
 		}
@@ -125,7 +125,7 @@ func (s *Server) read(r *wire.Request) error {
 }
 
 // show answers a read with data, when there is room for them.
-func (d *disk) show(r *wire.Request, q *wire.Reading, a chain.Answer, c *store.Chunk) {
+func (d *disk) show(r *wire.Request, q *wire.Reading, a chain.Answer, c *chunkstore.Chunk) {
 	defer c.Release()
 	n := int64(q.Bytes)
 	if d.reads.Acquire(d.s.ctx, n) != nil {

@@ -15,23 +15,23 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/chart"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
-	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/vfs"
 )
 
-var id = fleet.TargetOf(0, fleet.SlotOf(1, 0))
+var id = topology.TargetOf(0, topology.SlotOf(1, 0))
 
 // alone is a server with one disk and one target, whose masters are the test.
 type alone struct {
 	testing.TB
 	*Server
 	*wire.Link
-	chain atomic.Pointer[fleet.Chain]
+	chain atomic.Pointer[topology.Chain]
 	seq   uint64
 	disk  *vfs.Errors
 	stop  func()
@@ -45,7 +45,7 @@ func begin(t testing.TB) *alone {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	fs := vfs.WithErrors(vfs.NewMem(1))
-	s := newServer(Config{Server: 1, Dirs: []string{"/d"}, FS: func(string) vfs.FS { return fs }, Logger: log, Chart: chart.New(nil, &wire.Dialer{})})
+	s := newServer(Config{Server: 1, Dirs: []string{"/d"}, FS: func(string) vfs.FS { return fs }, Logger: log, Chart: routing.New(nil, &wire.Dialer{})})
 	if err := errors.Join(s.openDisks(t.Context()), s.Err()); err != nil {
 		t.Fatal(err)
 	}
@@ -57,7 +57,7 @@ func begin(t testing.TB) *alone {
 	w := &wire.Server{Serve: s.Serve, Room: s.Room, Logger: log}
 	go func() { _ = w.Listen(l) }()
 	a := &alone{TB: t, Server: s, disk: fs, Link: wire.NewLink(l.Addr().String(), &wire.Dialer{})}
-	a.chain.Store(&fleet.Chain{Version: 1, Members: []fleet.Member{{Target: id}}})
+	a.chain.Store(&topology.Chain{Version: 1, Members: []topology.Member{{Target: id}}})
 	s.tasks.Go(s.step)
 	s.tasks.Go(func() {
 		for s.ctx.Err() == nil {
@@ -138,7 +138,7 @@ func (a *alone) read(chunk chain.ChunkID, off int64, n int) ([]byte, error) {
 // TestEdges writes and reads where chunks, pages and numbers end.
 func TestEdges(t *testing.T) {
 	a := begin(t)
-	const full = store.MaxChunkBytes
+	const full = chunkstore.MaxChunkBytes
 	chunk, want := wire.ChunkID(7, 0), []byte(nil)
 	for i, tt := range []struct {
 		off int64
@@ -174,7 +174,7 @@ func TestMeanRequests(t *testing.T) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
-	refused("a write behind the end", a.write(chunk, chain.Change{Offset: store.MaxChunkBytes}, []byte{1}))
+	refused("a write behind the end", a.write(chunk, chain.Change{Offset: chunkstore.MaxChunkBytes}, []byte{1}))
 	refused("a write before the beginning", a.write(chunk, chain.Change{Offset: -1}, []byte{1}))
 	refused("a write at the end of all numbers", a.write(chunk, chain.Change{Offset: math.MaxInt64}, []byte{1}))
 	refused("a chunk without a name", a.write("", chain.Change{}, []byte{1}))
@@ -192,10 +192,10 @@ func TestCloseWhilePurging(t *testing.T) {
 	if err := a.write(wire.ChunkID(7, 0), chain.Change{}, []byte{1}); err != nil {
 		t.Fatal(err)
 	}
-	a.chain.Store(&fleet.Chain{Version: 2, Members: []fleet.Member{{Target: id}, {Target: fleet.TargetOf(0, fleet.SlotOf(2, 0))}}}) // the other one is away
+	a.chain.Store(&topology.Chain{Version: 2, Members: []topology.Member{{Target: id}, {Target: topology.TargetOf(0, topology.SlotOf(2, 0))}}}) // the other one is away
 	a.await("the target hears of it", func() bool { return a.target(0).report().Chain == 2 })
 	a.await("somebody waits", func() bool {
-		a.Post(wire.Purge, &wire.Purging{Inodes: []names.Inode{7}}, nil) // again, if it was sent away
+		a.Post(wire.Purge, &wire.Purging{Inodes: []namespace.Inode{7}}, nil) // again, if it was sent away
 		target := a.target(0)
 		target.mu.Lock()
 		defer target.mu.Unlock()
@@ -232,8 +232,8 @@ func TestDiskFails(t *testing.T) {
 // disk takes.
 func TestCopyWaits(t *testing.T) {
 	a := begin(t)
-	from := fleet.TargetOf(0, fleet.SlotOf(2, 0))
-	a.chain.Store(&fleet.Chain{Version: 2, Members: []fleet.Member{{Target: from}, {Target: id, State: fleet.Syncing}}})
+	from := topology.TargetOf(0, topology.SlotOf(2, 0))
+	a.chain.Store(&topology.Chain{Version: 2, Members: []topology.Member{{Target: from}, {Target: id, State: topology.Syncing}}})
 	a.await("the target hears of it", func() bool { return a.target(0).report().Chain == 2 })
 	a.disk.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: "blocks", Last: -1, Err: syscall.ENOSPC}) // then it tries again
 	before := a.disk.Count(vfs.OpWrite)

@@ -14,11 +14,11 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"gopherwood/internal/ark/chart"
-	"gopherwood/internal/ark/crew"
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/masters"
-	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/workerpool"
 	"gopherwood/internal/vfs"
 )
 
@@ -27,7 +27,7 @@ type Config struct {
 	Server uint16
 	Addr   string   // where others reach it
 	Dirs   []string // a directory on each disk
-	Chart  *chart.Chart
+	Chart  *routing.Chart
 	Logger *slog.Logger
 	FS     func(dir string) vfs.FS // of each of Dirs; nil: the machine's
 
@@ -42,7 +42,7 @@ type Server struct {
 	fileSystem uint64
 	disks      []*disk             // by place
 	room       *semaphore.Weighted // for clients' writes
-	crew       *crew.Crew          // for reads
+	crew       *workerpool.Crew    // for reads
 	seq        atomic.Uint64       // of its own requests
 	full       atomic.Pointer[map[uint32]bool]
 	trips      roundTrips
@@ -59,7 +59,7 @@ func newServer(cfg Config) *Server {
 		cfg.FS = func(string) vfs.FS { return vfs.OS() }
 	}
 	cfg.ScrubRate, cfg.Quarantine = cmp.Or(cfg.ScrubRate, DefaultScrubRate), cmp.Or(cfg.Quarantine, masters.DefaultQuarantine)
-	s := &Server{cfg: cfg, began: time.Now(), room: semaphore.NewWeighted(writeBytes), crew: crew.New(), targets: make(map[uint32]*target)}
+	s := &Server{cfg: cfg, began: time.Now(), room: semaphore.NewWeighted(writeBytes), crew: workerpool.New(), targets: make(map[uint32]*target)}
 	s.ctx, s.end = context.WithCancel(context.Background())
 	s.full.Store(&map[uint32]bool{})
 	s.seq.Store(uint64(s.began.UnixNano()))
@@ -103,7 +103,7 @@ func (s *Server) openDisks(ctx context.Context) error {
 	}
 	wg.Wait()
 	for _, d := range s.disks {
-		if _, ok := errors.AsType[store.ConfigError](d.Err()); ok || errors.Is(d.Err(), vfs.ErrLocked) {
+		if _, ok := errors.AsType[chunkstore.ConfigError](d.Err()); ok || errors.Is(d.Err(), vfs.ErrLocked) {
 			return d.Err()
 		}
 	}
@@ -163,7 +163,7 @@ func (s *Server) closeDisks() error {
 	return errors.Join(errs...)
 }
 
-func (s *Server) open(id fleet.TargetID) {
+func (s *Server) open(id topology.TargetID) {
 	if s.target(id.Chain()) != nil {
 		return
 	}

@@ -4,8 +4,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/store"
+	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -26,7 +26,7 @@ type Stats struct {
 type DiskStats struct {
 	Dir   string
 	State wire.Room
-	store.Summary
+	chunkstore.Summary
 	Replicas int // of chains
 	Serving  int // those that are up to date
 
@@ -50,7 +50,7 @@ func (s *Server) Stats() Stats {
 		for _, t := range d.targets() {
 			c := t.knownChain()
 			m, member := c.Member(t.id)
-			if one.Replicas++; member && m.State == fleet.Serving && one.State.Bad == "" {
+			if one.Replicas++; member && m.State == topology.Serving && one.State.Bad == "" {
 				one.Serving++
 			}
 		}

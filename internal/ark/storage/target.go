@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/planted"
 )
@@ -14,14 +14,14 @@ import (
 // target is one of the server's targets, and its host.
 type target struct {
 	s    *Server
-	id   fleet.TargetID
+	id   topology.TargetID
 	disk *disk
 
 	mu          sync.Mutex // what follows
 	core        *chain.Target
-	chain       fleet.Chain // as the master has told it last
-	time        int64       // the masters'
-	served      uint64      // version of the chain that the disk was last told it serves in
+	chain       topology.Chain // as the master has told it last
+	time        int64          // the masters'
+	served      uint64         // version of the chain that the disk was last told it serves in
 	calls       map[*call]struct{}
 	parked      []*clientWrite
 	sending     map[transfer]*wire.IdleContext
@@ -38,7 +38,7 @@ type call struct {
 }
 
 // newTarget takes up what is on the disk.
-func newTarget(s *Server, id fleet.TargetID) *target {
+func newTarget(s *Server, id topology.TargetID) *target {
 	t := &target{
 		s: s, id: id, disk: s.disks[id.Slot().Disk()],
 		calls: make(map[*call]struct{}), sending: make(map[transfer]*wire.IdleContext), paused: make(map[chain.ChunkID]time.Time),
@@ -68,7 +68,7 @@ func (t *target) tick() {
 	maps.DeleteFunc(t.paused, func(_ chain.ChunkID, until time.Time) bool { return time.Now().After(until) })
 }
 
-func (t *target) report() fleet.Report {
+func (t *target) report() topology.Report {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r, sum := t.core.Report(), t.disk.SummaryOf(t.id)
@@ -87,7 +87,7 @@ func (t *target) current() bool {
 }
 
 // answered takes the master's answer to a report: another version of the chain, or that the one it had may go on.
-func (t *target) answered(sent int64, to fleet.Report, c *fleet.Chain, time int64) {
+func (t *target) answered(sent int64, to topology.Report, c *topology.Chain, time int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if c == nil {
@@ -105,7 +105,7 @@ func (t *target) answered(sent int64, to fleet.Report, c *fleet.Chain, time int6
 	if t.chain.Writes(t.id) {
 		t.disk.Reclaim()
 	}
-	if t.served != t.chain.Version && t.is(fleet.Serving) && t.chain.Writable() && t.disk.Serve(t.id, t.chain.Version) {
+	if t.served != t.chain.Version && t.is(topology.Serving) && t.chain.Writable() && t.disk.Serve(t.id, t.chain.Version) {
 		t.served = t.chain.Version
 	}
 	t.time = max(t.time, time)
@@ -114,14 +114,14 @@ func (t *target) answered(sent int64, to fleet.Report, c *fleet.Chain, time int6
 }
 
 // knownChain is the chain as the master has told it last.
-func (t *target) knownChain() fleet.Chain {
+func (t *target) knownChain() topology.Chain {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.chain
 }
 
 // is says whether the target has a state. t.mu is held.
-func (t *target) is(state fleet.State) bool {
+func (t *target) is(state topology.State) bool {
 	m, ok := t.chain.Member(t.id)
 	return ok && m.State == state
 }

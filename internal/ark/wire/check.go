@@ -2,8 +2,8 @@ package wire
 
 import (
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 )
 
 // MaxRanges is how many written ranges a command carries.
@@ -11,10 +11,10 @@ const MaxRanges = 16384
 
 // ListRequest asks a target for its chunks whose names are at least From and less than To.
 type ListRequest struct {
-	Target fleet.TargetID `cbor:"1,keyasint"`
-	From   chain.ChunkID  `cbor:"2,keyasint,omitempty"`
-	To     chain.ChunkID  `cbor:"3,keyasint,omitempty"`
-	Verify bool           `cbor:"4,keyasint,omitempty"` // read each from the disk, and repair it if it is corrupt
+	Target topology.TargetID `cbor:"1,keyasint"`
+	From   chain.ChunkID     `cbor:"2,keyasint,omitempty"`
+	To     chain.ChunkID     `cbor:"3,keyasint,omitempty"`
+	Verify bool              `cbor:"4,keyasint,omitempty"` // read each from the disk, and repair it if it is corrupt
 }
 
 // Inventory answers it.
@@ -28,11 +28,11 @@ type Inventory struct {
 
 // FetchRequest asks a target, in whatever state, for data of one version of a chunk.
 type FetchRequest struct {
-	Target  fleet.TargetID `cbor:"1,keyasint"`
-	Chunk   chain.ChunkID  `cbor:"2,keyasint"`
-	Version chain.Version  `cbor:"3,keyasint"`
-	Offset  int64          `cbor:"4,keyasint,omitempty"`
-	Bytes   int            `cbor:"5,keyasint,omitempty"`
+	Target  topology.TargetID `cbor:"1,keyasint"`
+	Chunk   chain.ChunkID     `cbor:"2,keyasint"`
+	Version chain.Version     `cbor:"3,keyasint"`
+	Offset  int64             `cbor:"4,keyasint,omitempty"`
+	Bytes   int               `cbor:"5,keyasint,omitempty"`
 	// Pause has the head refuse writes to the chunk for a moment, so that a repair can catch up with them.
 	Pause bool `cbor:"6,keyasint,omitempty"`
 }
@@ -46,8 +46,8 @@ type Fetched struct {
 
 // ReleaseRequest has a target delete quarantined chunks.
 type ReleaseRequest struct {
-	Target fleet.TargetID `cbor:"1,keyasint"`
-	Chunks []chain.Listed `cbor:"2,keyasint"`
+	Target topology.TargetID `cbor:"1,keyasint"`
+	Chunks []chain.Listed    `cbor:"2,keyasint"`
 }
 
 // CheckRequest starts a check, or asks how far it is. A check that nobody asks about is cancelled.
@@ -116,16 +116,16 @@ type FileProblem struct {
 
 // Orphan is the chunks of an inode that the namespace does not have.
 type Orphan struct {
-	Inode  names.Inode `cbor:"1,keyasint"`
-	Chunks int64       `cbor:"2,keyasint"`
-	Bytes  int64       `cbor:"3,keyasint"`
-	At     int64       `cbor:"4,keyasint"` // of the last write, in microseconds
+	Inode  namespace.Inode `cbor:"1,keyasint"`
+	Chunks int64           `cbor:"2,keyasint"`
+	Bytes  int64           `cbor:"3,keyasint"`
+	At     int64           `cbor:"4,keyasint"` // of the last write, in microseconds
 }
 
 // Promotion is how an unavailable chain can go on.
 type Promotion struct {
-	Chain   uint32           `cbor:"1,keyasint,omitempty"`
-	Source  fleet.TargetID   `cbor:"2,keyasint,omitempty"` // 0: none of its disks is running
-	Awaited []fleet.TargetID `cbor:"3,keyasint,omitempty"` // whose original disks may have newer data
-	Applied bool             `cbor:"4,keyasint,omitempty"`
+	Chain   uint32              `cbor:"1,keyasint,omitempty"`
+	Source  topology.TargetID   `cbor:"2,keyasint,omitempty"` // 0: none of its disks is running
+	Awaited []topology.TargetID `cbor:"3,keyasint,omitempty"` // whose original disks may have newer data
+	Applied bool                `cbor:"4,keyasint,omitempty"`
 }

@@ -1,8 +1,8 @@
 package wire
 
 import (
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 )
 
 // Op is what a command does. The numbers are on disks.
@@ -24,7 +24,7 @@ const (
 	Remove                // Path, with all that is in it if All
 	Rename                // Path to To
 
-	// These need fleet.LevelIntegrity.
+	// These need topology.LevelIntegrity.
 
 	MakeNode // Node at Path, with the attributes in Set
 	HardLink // To becomes another name of Inode, or of what is at Path
@@ -57,64 +57,64 @@ type Command struct {
 	Seq     uint64 `cbor:"4,keyasint,omitempty"`
 	Term    uint64 `cbor:"5,keyasint,omitempty"` // of the master that gives it: void in another; 0: any
 
-	Path   string      `cbor:"6,keyasint,omitempty"`
-	To     string      `cbor:"7,keyasint,omitempty"`
-	All    bool        `cbor:"8,keyasint,omitempty"`
-	Mode   uint32      `cbor:"9,keyasint,omitempty"`
-	Count  int         `cbor:"10,keyasint,omitempty"`
-	Inode  names.Inode `cbor:"11,keyasint,omitempty"`
-	Length int64       `cbor:"12,keyasint,omitempty"`
-	Cuts   uint64      `cbor:"13,keyasint,omitempty"`
+	Path   string          `cbor:"6,keyasint,omitempty"`
+	To     string          `cbor:"7,keyasint,omitempty"`
+	All    bool            `cbor:"8,keyasint,omitempty"`
+	Mode   uint32          `cbor:"9,keyasint,omitempty"`
+	Count  int             `cbor:"10,keyasint,omitempty"`
+	Inode  namespace.Inode `cbor:"11,keyasint,omitempty"`
+	Length int64           `cbor:"12,keyasint,omitempty"`
+	Cuts   uint64          `cbor:"13,keyasint,omitempty"`
 
 	// Level is the feature level that the command needs. It is refused in a cluster with a lower one.
-	Level   uint16        `cbor:"14,keyasint,omitempty"`
-	Written []names.Range `cbor:"15,keyasint,omitempty"` // with Grow and Close: acknowledged since the last one
+	Level   uint16            `cbor:"14,keyasint,omitempty"`
+	Written []namespace.Range `cbor:"15,keyasint,omitempty"` // with Grow and Close: acknowledged since the last one
 
-	Set      *names.Update `cbor:"16,keyasint,omitempty"` // with Place, MakeNode and SetAttr
-	Node     *Node         `cbor:"17,keyasint,omitempty"`
-	Replace  bool          `cbor:"18,keyasint,omitempty"` // with MakeNode and HardLink: replaces anything but a directory
-	NoFollow bool          `cbor:"19,keyasint,omitempty"` // with HardLink and SetAttr: see Query.NoFollow
+	Set      *namespace.Update `cbor:"16,keyasint,omitempty"` // with Place, MakeNode and SetAttr
+	Node     *Node             `cbor:"17,keyasint,omitempty"`
+	Replace  bool              `cbor:"18,keyasint,omitempty"` // with MakeNode and HardLink: replaces anything but a directory
+	NoFollow bool              `cbor:"19,keyasint,omitempty"` // with HardLink and SetAttr: see Query.NoFollow
 
-	Server *fleet.Server     `cbor:"32,keyasint,omitempty"`
+	Server *topology.Server  `cbor:"32,keyasint,omitempty"`
 	ID     uint64            `cbor:"33,keyasint,omitempty"`
-	Chains [][]fleet.Slot    `cbor:"34,keyasint,omitempty"`
-	Chain  *fleet.Chain      `cbor:"35,keyasint,omitempty"`
+	Chains [][]topology.Slot `cbor:"34,keyasint,omitempty"`
+	Chain  *topology.Chain   `cbor:"35,keyasint,omitempty"`
 	Until  int64             `cbor:"36,keyasint,omitempty"`
-	Inodes []names.Inode     `cbor:"37,keyasint,omitempty"`
+	Inodes []namespace.Inode `cbor:"37,keyasint,omitempty"`
 	Epoch  uint64            `cbor:"38,keyasint,omitempty"`
 	Marks  map[uint64]uint64 `cbor:"39,keyasint,omitempty"` // by disk number
 	Files  []FileRange       `cbor:"40,keyasint,omitempty"`
 
-	Orphans []names.Attr `cbor:"41,keyasint,omitempty"`
+	Orphans []namespace.Attr `cbor:"41,keyasint,omitempty"`
 }
 
 // FileRange is a range of a file that had been truncated Cuts times.
 type FileRange struct {
 	_     struct{} `cbor:",toarray"`
-	Inode names.Inode
+	Inode namespace.Inode
 	Cuts  uint64
-	Range names.Range
+	Range namespace.Range
 }
 
 // Node is an inode without data: a directory, a symbolic link or a special file.
 type Node struct {
-	Kind   names.Kind `cbor:"1,keyasint"`
-	Target string     `cbor:"2,keyasint,omitempty"` // of a symbolic link
-	Major  uint32     `cbor:"3,keyasint,omitempty"` // of a device
-	Minor  uint32     `cbor:"4,keyasint,omitempty"`
+	Kind   namespace.Kind `cbor:"1,keyasint"`
+	Target string         `cbor:"2,keyasint,omitempty"` // of a symbolic link
+	Major  uint32         `cbor:"3,keyasint,omitempty"` // of a device
+	Minor  uint32         `cbor:"4,keyasint,omitempty"`
 }
 
 // Done is what came of a command.
 type Done struct {
-	Error   names.Error  `cbor:"1,keyasint,omitempty"`
-	Text    string       `cbor:"2,keyasint,omitempty"` // of another error
-	Files   []names.Attr `cbor:"3,keyasint,omitempty"`
-	Session uint64       `cbor:"4,keyasint,omitempty"`
-	Time    int64        `cbor:"5,keyasint,omitempty"` // the masters', in microseconds
-	Fleet   uint64       `cbor:"6,keyasint,omitempty"` // the file system's ID
-	Disks   []uint64     `cbor:"7,keyasint,omitempty"` // numbers of the server's
-	Gone    bool         `cbor:"8,keyasint,omitempty"` // there is no such session
-	More    bool         `cbor:"9,keyasint,omitempty"`
+	Error   namespace.Error  `cbor:"1,keyasint,omitempty"`
+	Text    string           `cbor:"2,keyasint,omitempty"` // of another error
+	Files   []namespace.Attr `cbor:"3,keyasint,omitempty"`
+	Session uint64           `cbor:"4,keyasint,omitempty"`
+	Time    int64            `cbor:"5,keyasint,omitempty"` // the masters', in microseconds
+	Fleet   uint64           `cbor:"6,keyasint,omitempty"` // the file system's ID
+	Disks   []uint64         `cbor:"7,keyasint,omitempty"` // numbers of the server's
+	Gone    bool             `cbor:"8,keyasint,omitempty"` // there is no such session
+	More    bool             `cbor:"9,keyasint,omitempty"`
 }
 
 // Query asks for what is at Path, or in the directory there.
@@ -124,21 +124,21 @@ type Query struct {
 	After string `cbor:"3,keyasint,omitempty"` // with List: names that come after it
 	Count int    `cbor:"4,keyasint,omitempty"` // up to so many
 	// Inode asks for that one in place of what is at Path: it is there as long as its chunks certainly are.
-	Inode names.Inode  `cbor:"5,keyasint,omitempty"`
-	Range *names.Range `cbor:"6,keyasint,omitempty"` // with Inode: asks whether this part of one chunk is a hole
+	Inode namespace.Inode  `cbor:"5,keyasint,omitempty"`
+	Range *namespace.Range `cbor:"6,keyasint,omitempty"` // with Inode: asks whether this part of one chunk is a hole
 	// NoFollow asks for a symbolic link at the end of Path itself, not for its target.
 	NoFollow bool `cbor:"7,keyasint,omitempty"`
-	// Special accepts a special file at Path. Without it the answer is names.NotRegular, because clients of the initial
+	// Special accepts a special file at Path. Without it the answer is namespace.NotRegular, because clients of the initial
 	// level would read it as an empty file.
 	Special bool `cbor:"8,keyasint,omitempty"`
 }
 
 // Answer is what a Query finds.
 type Answer struct {
-	Error names.Error  `cbor:"1,keyasint,omitempty"`
-	Attr  names.Attr   `cbor:"2,keyasint"`
-	Names []string     `cbor:"3,keyasint,omitempty"` // with List
-	Attrs []names.Attr `cbor:"4,keyasint,omitempty"` // theirs
+	Error namespace.Error  `cbor:"1,keyasint,omitempty"`
+	Attr  namespace.Attr   `cbor:"2,keyasint"`
+	Names []string         `cbor:"3,keyasint,omitempty"` // with List
+	Attrs []namespace.Attr `cbor:"4,keyasint,omitempty"` // theirs
 	// WrittenTo is where the written bytes in Query.Range end; 0 if it has none.
 	WrittenTo int64 `cbor:"5,keyasint,omitempty"`
 	Mapped    bool  `cbor:"6,keyasint,omitempty"` // with Query.Range: the file has written ranges on record

@@ -1,15 +1,15 @@
 package wire
 
-import "gopherwood/internal/ark/fleet"
+import "gopherwood/internal/ark/topology"
 
 // Health counts chains and replicas by their state.
 type Health struct {
-	Whole       int                       // chains with all replicas up to date and intact
-	Degraded    int                       // readable chains with fewer
-	ReadOnly    int                       // those of them with too few for writes
-	Unavailable int                       // chains without a serving replica
-	Fewest      int                       // intact replicas of the chain that has the fewest
-	Disks       map[fleet.Slot]DiskHealth // those that are in a chain
+	Whole       int                          // chains with all replicas up to date and intact
+	Degraded    int                          // readable chains with fewer
+	ReadOnly    int                          // those of them with too few for writes
+	Unavailable int                          // chains without a serving replica
+	Fewest      int                          // intact replicas of the chain that has the fewest
+	Disks       map[topology.Slot]DiskHealth // those that are in a chain
 }
 
 // DiskHealth counts the replicas on a disk.
@@ -20,15 +20,15 @@ type DiskHealth struct {
 
 // Health counts the chains and replicas.
 func (s *Status) Health() Health {
-	h := Health{Disks: make(map[fleet.Slot]DiskHealth)}
-	unconfirmed := make(map[fleet.TargetID]bool, len(s.Unconfirmed))
+	h := Health{Disks: make(map[topology.Slot]DiskHealth)}
+	unconfirmed := make(map[topology.TargetID]bool, len(s.Unconfirmed))
 	for _, t := range s.Unconfirmed {
 		unconfirmed[t] = true
 	}
 	for i, c := range s.Fleet.Chains {
 		serving, intact := 0, 0
 		for _, m := range c.Members {
-			d, serves := h.Disks[m.Target.Slot()], m.State == fleet.Serving && !unconfirmed[m.Target]
+			d, serves := h.Disks[m.Target.Slot()], m.State == topology.Serving && !unconfirmed[m.Target]
 			if serves {
 				serving++
 			}

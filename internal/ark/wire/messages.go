@@ -4,33 +4,33 @@ import (
 	"encoding/binary"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 )
 
 // ChunkIDBytes is how long the name of a chunk is.
 const ChunkIDBytes = 12
 
 // ChunkID names a chunk of a file.
-func ChunkID(id names.Inode, index uint32) chain.ChunkID {
+func ChunkID(id namespace.Inode, index uint32) chain.ChunkID {
 	return chain.ChunkID(binary.BigEndian.AppendUint32([]byte(Chunks(id)), index))
 }
 
 // Chunks is what the names of a file's chunks begin with.
-func Chunks(id names.Inode) chain.ChunkID {
+func Chunks(id namespace.Inode) chain.ChunkID {
 	return chain.ChunkID(binary.BigEndian.AppendUint64(nil, uint64(id)))
 }
 
 // SplitChunkID is the inverse of [ChunkID]. id has ChunkIDBytes.
-func SplitChunkID(id chain.ChunkID) (names.Inode, uint32) {
-	return names.Inode(binary.BigEndian.Uint64([]byte(id))), binary.BigEndian.Uint32([]byte(id[8:]))
+func SplitChunkID(id chain.ChunkID) (namespace.Inode, uint32) {
+	return namespace.Inode(binary.BigEndian.Uint64([]byte(id))), binary.BigEndian.Uint32([]byte(id[8:]))
 }
 
 // Requests to masters. The numbers are part of the protocol.
 const (
 	Ask    Kind = 16 // Query → Found: any master answers, with all that was acknowledged before
 	Do     Kind = 17 // Command → Done
-	Follow Kind = 18 // Since → fleet.Fleet: what has changed, when something has
+	Follow Kind = 18 // Since → topology.Fleet: what has changed, when something has
 	Beat   Kind = 19 // Pulse → Heard: by storage to the master that leads
 	Look   Kind = 20 // nothing → Status: of the master that leads
 	Check  Kind = 21 // CheckRequest → CheckReport: of the master that leads
@@ -96,24 +96,24 @@ type Passed struct {
 
 // Purging asks a chain's head to remove all chunks of some files.
 type Purging struct {
-	Chain  uint32        `cbor:"1,keyasint,omitempty"`
-	Inodes []names.Inode `cbor:"2,keyasint"`
+	Chain  uint32            `cbor:"1,keyasint,omitempty"`
+	Inodes []namespace.Inode `cbor:"2,keyasint"`
 
 	FileSystem uint64 `cbor:"3,keyasint,omitempty"` // that the sender means; 0: any
 }
 
 // Pulse is how a storage server is, several times in every lease.
 type Pulse struct {
-	Server  uint16         `cbor:"1,keyasint"`
-	Disks   []Room         `cbor:"2,keyasint"`
-	Reports []fleet.Report `cbor:"3,keyasint"`
+	Server  uint16            `cbor:"1,keyasint"`
+	Disks   []Room            `cbor:"2,keyasint"`
+	Reports []topology.Report `cbor:"3,keyasint"`
 
-	FileSystem uint64      `cbor:"4,keyasint,omitempty"` // that the sender means; 0: any
-	Level      uint16      `cbor:"5,keyasint,omitempty"` // highest feature level that the server supports
-	DiskLevel  uint16      `cbor:"6,keyasint,omitempty"` // highest one that its disks have been used at
-	Inode      names.Inode `cbor:"7,keyasint,omitempty"` // highest that they have stored chunks of
-	DelayMs    int64       `cbor:"8,keyasint,omitempty"` // that even its fastest heartbeats have taken lately
-	Changes    uint64      `cbor:"9,keyasint,omitempty"` // the highest Heard.Changes that its disks have recorded
+	FileSystem uint64          `cbor:"4,keyasint,omitempty"` // that the sender means; 0: any
+	Level      uint16          `cbor:"5,keyasint,omitempty"` // highest feature level that the server supports
+	DiskLevel  uint16          `cbor:"6,keyasint,omitempty"` // highest one that its disks have been used at
+	Inode      namespace.Inode `cbor:"7,keyasint,omitempty"` // highest that they have stored chunks of
+	DelayMs    int64           `cbor:"8,keyasint,omitempty"` // that even its fastest heartbeats have taken lately
+	Changes    uint64          `cbor:"9,keyasint,omitempty"` // the highest Heard.Changes that its disks have recorded
 }
 
 // Room is a disk's state. Space is in bytes.
@@ -130,13 +130,13 @@ type Room struct {
 
 // Heard answers it.
 type Heard struct {
-	Time         int64             `cbor:"1,keyasint"`           // the masters', in microseconds
-	Same         []fleet.TargetID  `cbor:"2,keyasint,omitempty"` // these may go on in the version of the chain that they know
-	Chains       []fleet.Chain     `cbor:"3,keyasint,omitempty"` // and these in another one: the report's target is a member
-	Full         []uint32          `cbor:"4,keyasint,omitempty"` // chains with a full disk
-	Marks        map[uint64]uint64 `cbor:"5,keyasint,omitempty"` // by disk: watermarks that are higher than the reported ones
-	ExtraLeaseMs int64             `cbor:"6,keyasint,omitempty"` // by which the lease is longer than usual
-	Changes      uint64            `cbor:"7,keyasint,omitempty"` // of the namespace
+	Time         int64               `cbor:"1,keyasint"`           // the masters', in microseconds
+	Same         []topology.TargetID `cbor:"2,keyasint,omitempty"` // these may go on in the version of the chain that they know
+	Chains       []topology.Chain    `cbor:"3,keyasint,omitempty"` // and these in another one: the report's target is a member
+	Full         []uint32            `cbor:"4,keyasint,omitempty"` // chains with a full disk
+	Marks        map[uint64]uint64   `cbor:"5,keyasint,omitempty"` // by disk: watermarks that are higher than the reported ones
+	ExtraLeaseMs int64               `cbor:"6,keyasint,omitempty"` // by which the lease is longer than usual
+	Changes      uint64              `cbor:"7,keyasint,omitempty"` // of the namespace
 }
 
 // Since asks for what has changed in the fleet after a revision.
@@ -149,19 +149,19 @@ type Since struct {
 
 // Status is how the file system is, as the master that leads sees it.
 type Status struct {
-	Leader   uint16      `cbor:"1,keyasint"`
-	Fleet    fleet.Fleet `cbor:"2,keyasint"`
-	Seen     []Seen      `cbor:"3,keyasint,omitempty"` // by server, as in Fleet
-	Inodes   int         `cbor:"4,keyasint,omitempty"`
-	Sessions int         `cbor:"5,keyasint,omitempty"`
-	Removed  int         `cbor:"6,keyasint,omitempty"` // files and directories whose space is to be given back
-	Waits    string      `cbor:"7,keyasint,omitempty"` // why there are no chains yet
+	Leader   uint16         `cbor:"1,keyasint"`
+	Fleet    topology.Fleet `cbor:"2,keyasint"`
+	Seen     []Seen         `cbor:"3,keyasint,omitempty"` // by server, as in Fleet
+	Inodes   int            `cbor:"4,keyasint,omitempty"`
+	Sessions int            `cbor:"5,keyasint,omitempty"`
+	Removed  int            `cbor:"6,keyasint,omitempty"` // files and directories whose space is to be given back
+	Waits    string         `cbor:"7,keyasint,omitempty"` // why there are no chains yet
 
-	Unconfirmed  []fleet.TargetID       `cbor:"8,keyasint,omitempty"`  // serving, and not heard from lately
-	Corrupt      map[fleet.TargetID]int `cbor:"9,keyasint,omitempty"`  // chunks
-	UpgradeWaits []uint16               `cbor:"10,keyasint,omitempty"` // servers that keep the feature level from rising
-	Deferred     int                    `cbor:"11,keyasint,omitempty"` // removed files whose space waits for an unavailable chain
-	Checked      CheckSummary           `cbor:"12,keyasint,omitzero"`  // the last comparison of the namespace with the disks
+	Unconfirmed  []topology.TargetID       `cbor:"8,keyasint,omitempty"`  // serving, and not heard from lately
+	Corrupt      map[topology.TargetID]int `cbor:"9,keyasint,omitempty"`  // chunks
+	UpgradeWaits []uint16                  `cbor:"10,keyasint,omitempty"` // servers that keep the feature level from rising
+	Deferred     int                       `cbor:"11,keyasint,omitempty"` // removed files whose space waits for an unavailable chain
+	Checked      CheckSummary              `cbor:"12,keyasint,omitzero"`  // the last comparison of the namespace with the disks
 }
 
 // Seen is what a server has said of itself.

@@ -24,7 +24,7 @@ import (
 	"gopherwood/internal/discovery/catalog"
 )
 
-// Names are the services that there are (directory.Directory).
+// Names are the services that there are (discovery.Directory).
 type Names interface {
 	Loaded() bool
 	Known(name string) bool

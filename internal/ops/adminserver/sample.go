@@ -13,7 +13,7 @@ import (
 // sample is one figure with its name.
 type sample struct {
 	name  string
-	value any // int64, int, float64, string, figures.Summary, or figures.ByKey of int64 or of figures.Summary
+	value any // int64, int, float64, string, metrics.Summary, or metrics.ByKey of int64 or of metrics.Summary
 	kind  kind
 	help  string
 }

@@ -1,6 +1,6 @@
 // Package locks keeps who holds every lock, election and office of a server's tree, and since when, which no node says.
 //
-//	the server's loop ── Changed(path) ──▶ directory.Notes ──▶ one goroutine reads the tree ──▶ Held
+//	the server's loop ── Changed(path) ──▶ discovery.Notes ──▶ one goroutine reads the tree ──▶ Held
 //
 // At the start it looks at the ephemeral nodes of all sessions: each lock that a living program uses has one. Whom
 // others may know of is up to whoever asks: it reads everything.
@@ -197,7 +197,7 @@ func first(src discovery.Source, path string) (h Held, there bool) {
 // super may read everything.
 var super = []zk.ID{{Scheme: tree.SchemeSuper}}
 
-// Places are the nodes below one, as package turns takes them: those that hold something or wait, the oldest MaxPlaces
+// Places are the nodes below one, as package lockstate takes them: those that hold something or wait, the oldest MaxPlaces
 // of them, and one of the others, if there are any.
 func Places(src discovery.Source, path string) (all []lockstate.Node) {
 	stranger := ""

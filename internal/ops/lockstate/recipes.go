@@ -43,7 +43,7 @@ type recipe struct {
 	*family
 }
 
-// recipes begins with what package waiter knows.
+// recipes begins with what package locknode knows.
 var recipes = [...]recipe{
 	{text: "-lock-", kind: lock, family: curatorLock}, // LeaderSelector and go-zookeeper, too
 	{text: "-latch-", kind: election, family: curatorLatch},

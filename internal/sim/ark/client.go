@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 )
 
 const chunksOf = 6 // of each chain
@@ -16,7 +16,7 @@ type client struct {
 	w      *world
 	id     int
 	writes bool
-	chains []fleet.Chain
+	chains []topology.Chain
 	seq    uint64
 	time   int64 // the masters', as it knows it
 	done   int64 // when it had its last answer
@@ -124,9 +124,9 @@ func (c *client) write(i int, id chain.ChunkID) {
 func (c *client) read(i int, id chain.ChunkID) {
 	done, floor := false, c.w.history.shown(i, id)
 	c.try(func(refresh func()) {
-		var serving []fleet.TargetID
+		var serving []topology.TargetID
 		for _, m := range c.chains[i].Members {
-			if m.State == fleet.Serving {
+			if m.State == topology.Serving {
 				serving = append(serving, m.Target)
 			}
 		}

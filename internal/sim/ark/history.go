@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 )
 
 // history is everything that was ever in effect.
@@ -58,7 +58,7 @@ func (i *item) like(o *item) bool {
 }
 
 // inEffect is told when a target puts a version into effect.
-func (h *history) inEffect(w *world, t fleet.TargetID, id chain.ChunkID, i *item) {
+func (h *history) inEffect(w *world, t topology.TargetID, id chain.ChunkID, i *item) {
 	c := h.of(chainOf(t), id)
 	if n := c.place[i.Version]; n > 0 {
 		if !c.versions[n-1].like(i) {
@@ -91,7 +91,7 @@ func (h *history) acknowledged(w *world, c int, id chain.ChunkID, q chain.Reques
 }
 
 // read is told what a client is shown that began to ask when floor had been shown.
-func (h *history) read(w *world, c int, id chain.ChunkID, t fleet.TargetID, v chain.Version, data []byte, floor int) {
+func (h *history) read(w *world, c int, id chain.ChunkID, t topology.TargetID, v chain.Version, data []byte, floor int) {
 	k := h.of(c, id)
 	n := k.place[v]
 	if v == (chain.Version{}) {

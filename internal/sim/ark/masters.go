@@ -3,7 +3,7 @@ package ark
 import (
 	"slices"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/planted"
 )
 
@@ -13,14 +13,14 @@ type masters struct {
 	leader  *master // nil between two
 	old     *master // still thinks that it leads
 	time    int64   // theirs, in microseconds: it never goes back
-	pending []fleet.Chain
+	pending []topology.Chain
 }
 
 type master struct {
-	judge  *fleet.Judge
-	speed  float64       // of its clock
-	ahead  int64         // of its wall clock
-	chains []fleet.Chain // as it knew them when it was deposed
+	judge  *topology.Judge
+	speed  float64          // of its clock
+	ahead  int64            // of its wall clock
+	chains []topology.Chain // as it knew them when it was deposed
 }
 
 func (m *masters) begin(w *world) {
@@ -38,7 +38,7 @@ func (m *masters) elect() {
 	w := m.w
 	w.Leaders++
 	l := &master{speed: 0.8 + 0.4*w.r.Float64(), ahead: w.between(0, 200)}
-	l.judge = fleet.NewJudge(masterTimes, l.clock(w))
+	l.judge = topology.NewJudge(masterTimes, l.clock(w))
 	l.judge.MinCopies = w.minCopies
 	m.leader = l
 }
@@ -70,7 +70,7 @@ func (m *masters) change() {
 	m.w.after(d, m.elect)
 }
 
-func clone(chains []fleet.Chain) []fleet.Chain {
+func clone(chains []topology.Chain) []topology.Chain {
 	chains = slices.Clone(chains)
 	for i := range chains {
 		chains[i].Members = slices.Clone(chains[i].Members)
@@ -78,7 +78,7 @@ func clone(chains []fleet.Chain) []fleet.Chain {
 	return chains
 }
 
-func (m *masters) take(next fleet.Chain) {
+func (m *masters) take(next topology.Chain) {
 	if m.w.chains[next.ID].Take(next) {
 		m.w.Versions++
 		m.w.note("chain %d: version %d %v", next.ID, next.Version, next.Members)
@@ -102,7 +102,7 @@ func (m *masters) decide() {
 			d += m.w.between(0, 100)
 		}
 		m.w.after(d, func() {
-			if i := slices.IndexFunc(m.pending, func(c fleet.Chain) bool { return c.ID == next.ID }); m.leader == l && i >= 0 {
+			if i := slices.IndexFunc(m.pending, func(c topology.Chain) bool { return c.ID == next.ID }); m.leader == l && i >= 0 {
 				m.pending = slices.Delete(m.pending, i, i+1)
 				m.take(next)
 			}
@@ -112,13 +112,13 @@ func (m *masters) decide() {
 
 // answer is what a node learns about one of its targets.
 type answer struct {
-	target fleet.TargetID
-	chain  fleet.Chain
+	target topology.TargetID
+	chain  topology.Chain
 	time   int64
 }
 
 // heard takes a node's reports, and answers once the leader knows that it still leads.
-func (m *masters) heard(reports []fleet.Report, reply func([]answer)) {
+func (m *masters) heard(reports []topology.Report, reply func([]answer)) {
 	w, l := m.w, m.leader
 	if m.old != nil && w.oneIn(3) {
 		l = m.old
@@ -126,7 +126,7 @@ func (m *masters) heard(reports []fleet.Report, reply func([]answer)) {
 	if l == nil {
 		return
 	}
-	var may []fleet.TargetID
+	var may []topology.TargetID
 	for _, r := range reports {
 		if r.Silent != 0 {
 			w.note("target %d waits for %d", r.Target, r.Silent)
@@ -147,7 +147,7 @@ func (m *masters) heard(reports []fleet.Report, reply func([]answer)) {
 		var answers []answer
 		for _, t := range may {
 			if c := &chains[chainOf(t)]; l.judge.Answers(c, t) {
-				answers = append(answers, answer{t, clone([]fleet.Chain{*c})[0], m.time})
+				answers = append(answers, answer{t, clone([]topology.Chain{*c})[0], m.time})
 			}
 		}
 		reply(answers)

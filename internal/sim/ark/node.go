@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 )
 
 // node is a process and its disk, which has a target of each of some chains.
@@ -19,7 +19,7 @@ type node struct {
 	disk    uint64
 	slow    int64 // until then its disk is
 	speed   float64
-	targets map[fleet.TargetID]*chain.Target
+	targets map[topology.TargetID]*chain.Target
 
 	live    image // what the process sees
 	durable image // what a loss of power leaves
@@ -28,13 +28,13 @@ type node struct {
 
 // change is something done to the disk that is not durable yet.
 type change struct {
-	target fleet.TargetID
+	target topology.TargetID
 	chunk  chain.ChunkID // empty: it concerns them all
 	do     func(image)
 }
 
 // image is what is on a disk.
-type image map[fleet.TargetID]*part
+type image map[topology.TargetID]*part
 
 type part struct {
 	chunks map[chain.ChunkID]slot
@@ -49,7 +49,7 @@ type item struct {
 	lost bool // the disk has lost the data
 }
 
-func (m image) part(t fleet.TargetID) *part {
+func (m image) part(t topology.TargetID) *part {
 	p := m[t]
 	if p == nil {
 		p = &part{chunks: make(map[chain.ChunkID]slot)}
@@ -74,7 +74,7 @@ func newNode(w *world, id int) *node {
 func (n *node) clock() int64 { return int64(float64(n.w.now)*n.speed) + 1 }
 
 // write does something to the disk.
-func (n *node) write(t fleet.TargetID, id chain.ChunkID, do func(image)) *change {
+func (n *node) write(t topology.TargetID, id chain.ChunkID, do func(image)) *change {
 	do(n.live)
 	c := &change{t, id, do}
 	n.log = append(n.log, c)
@@ -115,7 +115,7 @@ func (n *node) settle(chosen func(*change) bool) {
 // lose makes some of the changes durable and forgets the others: after one that is lost, all that depend on it.
 func (n *node) lose() {
 	type key struct {
-		target fleet.TargetID
+		target topology.TargetID
 		chunk  chain.ChunkID
 	}
 	lost, rare := make(map[key]bool), 1+n.w.r.IntN(8)
@@ -133,7 +133,7 @@ func (n *node) start() {
 	n.up = true
 	n.life++
 	n.live, n.log = n.durable.clone(), nil
-	n.targets = make(map[fleet.TargetID]*chain.Target)
+	n.targets = make(map[topology.TargetID]*chain.Target)
 	for _, c := range n.chains {
 		id := targetOf(c, n.id)
 		p := n.live.part(id)
@@ -171,7 +171,7 @@ func (n *node) report(life uint64) {
 	if n.life != life || !n.up {
 		return
 	}
-	var reports []fleet.Report
+	var reports []topology.Report
 	for _, c := range n.chains {
 		r := n.targets[targetOf(c, n.id)].Report()
 		r.Disk, r.Life = n.disk, n.life
@@ -223,7 +223,7 @@ func (n *node) loseDisk() {
 	for _, i := range n.chains {
 		others := 0
 		for _, m := range w.chains[i].Members {
-			if o := w.nodes[nodeOf(m.Target)]; o != n && m.State == fleet.Serving && o.up && m.Disk == o.disk && m.Life == o.life {
+			if o := w.nodes[nodeOf(m.Target)]; o != n && m.State == topology.Serving && o.up && m.Disk == o.disk && m.Life == o.life {
 				others++
 			}
 		}
@@ -264,7 +264,7 @@ func (n *node) rot() {
 // host does what a target decides.
 type host struct {
 	n    *node
-	id   fleet.TargetID
+	id   topology.TargetID
 	life uint64
 }
 

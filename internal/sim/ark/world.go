@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/fleet"
 	"gopherwood/internal/ark/placement"
+	"gopherwood/internal/ark/topology"
 )
 
 // Times in milliseconds.
@@ -21,7 +21,7 @@ const (
 	resend = 15
 )
 
-var masterTimes = fleet.Times{Evict: evict, HoldOff: 100}
+var masterTimes = topology.Times{Evict: evict, HoldOff: 100}
 
 type world struct {
 	r         *rand.Rand
@@ -30,7 +30,7 @@ type world struct {
 	events    events
 	times     chain.Times
 	minCopies int
-	chains    []fleet.Chain // as the masters have agreed
+	chains    []topology.Chain // as the masters have agreed
 	masters   masters
 	nodes     []*node
 	clients   []*client
@@ -150,9 +150,9 @@ func Run(seed uint64, traced bool) (violation string, trace []string, stats Stat
 		w.nodes = append(w.nodes, newNode(w, i))
 	}
 	for i, disks := range table {
-		c := fleet.Chain{ID: uint32(i), Version: 1}
+		c := topology.Chain{ID: uint32(i), Version: 1}
 		for _, d := range disks {
-			c.Members = append(c.Members, fleet.Member{Target: targetOf(i, d), Disk: 1, Life: 1})
+			c.Members = append(c.Members, topology.Member{Target: targetOf(i, d), Disk: 1, Life: 1})
 			w.nodes[d].chains = append(w.nodes[d].chains, i)
 		}
 		w.chains = append(w.chains, c)
@@ -179,9 +179,9 @@ func Run(seed uint64, traced bool) (violation string, trace []string, stats Stat
 	return w.bad, w.trace, w.Stats
 }
 
-func targetOf(chain, node int) fleet.TargetID { return fleet.TargetID(chain*100 + node + 1) }
-func nodeOf(t fleet.TargetID) int             { return int(t-1) % 100 }
-func chainOf(t fleet.TargetID) int            { return int(t-1) / 100 }
+func targetOf(chain, node int) topology.TargetID { return topology.TargetID(chain*100 + node + 1) }
+func nodeOf(t topology.TargetID) int             { return int(t-1) % 100 }
+func chainOf(t topology.TargetID) int            { return int(t-1) / 100 }
 
 // breakSomething does so, again and again until the calm.
 func (w *world) breakSomething() {
@@ -241,7 +241,7 @@ func (w *world) judge() {
 		for _, m := range c.Members {
 			n := w.nodes[nodeOf(m.Target)]
 			t := n.targets[m.Target]
-			if m.State != fleet.Serving || t == nil {
+			if m.State != topology.Serving || t == nil {
 				w.fail("after the calm target %d of chain %d is %v: %v", m.Target, i, m.State, c)
 				return
 			}

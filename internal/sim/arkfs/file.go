@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 )
 
 // moment orders the events of the model.
@@ -21,9 +21,9 @@ type file struct {
 	writes  []*write
 	synced  int // the length that all readers see at least
 
-	attr     names.Attr // zero until it has been looked up
-	atRisk   bool       // a fault may have destroyed data of it
-	leftOpen bool       // an Edit or Close has failed, so the session may keep the file from being collected
+	attr     namespace.Attr // zero until it has been looked up
+	atRisk   bool           // a fault may have destroyed data of it
+	leftOpen bool           // an Edit or Close has failed, so the session may keep the file from being collected
 }
 
 // write is a WriteAt. One that has failed may take effect at any time, or in part.

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 )
 
 // heal ends all faults, waits until all replicas serve, and pauses the clients.
@@ -48,7 +48,7 @@ func (op *operator) awaitServing() {
 		if err != nil {
 			return err
 		}
-		unavailable := slices.ContainsFunc(f.Chains, func(c fleet.Chain) bool { return c.Head() == 0 })
+		unavailable := slices.ContainsFunc(f.Chains, func(c topology.Chain) bool { return c.Head() == 0 })
 		if unavailable && op.mayPromote && time.Since(since) > promoteAfter {
 			op.promote()
 			since = time.Now()

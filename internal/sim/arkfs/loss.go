@@ -1,7 +1,7 @@
 package arkfs
 
 import (
-	"gopherwood/internal/ark/fleet"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
 )
@@ -145,7 +145,7 @@ func (op *operator) anyChain() ([]*host, []*disk) {
 	return op.membersOf(&f.Chains[op.rng.IntN(len(f.Chains))])
 }
 
-func (op *operator) membersOf(c *fleet.Chain) (hosts []*host, disks []*disk) {
+func (op *operator) membersOf(c *topology.Chain) (hosts []*host, disks []*disk) {
 	for _, m := range shuffled(op.rng, c.Members) {
 		h := op.hosts[m.Target.Slot().Server()-1]
 		hosts, disks = append(hosts, h), append(disks, h.disks[m.Target.Slot().Disk()])

@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/chart"
-	"gopherwood/internal/ark/fleet"
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/sim/bubble"
 )
@@ -20,14 +20,14 @@ import (
 // probe inspects the cluster at the protocol level, past the client's logic. Any goroutine may use it.
 type probe struct {
 	ctx   context.Context
-	chart *chart.Chart
+	chart *routing.Chart
 }
 
 func newProbe(w *world) *probe {
-	return &probe{w.ctx, chart.New(metadataAddresses(), &wire.Dialer{Dial: w.net.Endpoint(bubble.ClientHost, nil).Dial})}
+	return &probe{w.ctx, routing.New(metadataAddresses(), &wire.Dialer{Dial: w.net.Endpoint(bubble.ClientHost, nil).Dial})}
 }
 
-func (p *probe) lookup(path string) (names.Attr, error) {
+func (p *probe) lookup(path string) (namespace.Attr, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, commandTimeout)
 	defer cancel()
 	var a wire.Answer
@@ -38,7 +38,7 @@ func (p *probe) lookup(path string) (names.Attr, error) {
 	return a.Attr, err
 }
 
-func (p *probe) topology() (*fleet.Fleet, error) {
+func (p *probe) topology() (*topology.Fleet, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, commandTimeout)
 	defer cancel()
 	var s wire.Status
@@ -46,14 +46,14 @@ func (p *probe) topology() (*fleet.Fleet, error) {
 	return &s.Fleet, err
 }
 
-func chainOf(f *fleet.Fleet, l names.Layout, index int) *fleet.Chain {
+func chainOf(f *topology.Fleet, l namespace.Layout, index int) *topology.Chain {
 	table := f.Tables[l.Table].Chains
 	return &f.Chains[table[l.Chain(uint64(index), len(table))]]
 }
 
 // chunkReplica is what one disk has of a chunk.
 type chunkReplica struct {
-	target  fleet.TargetID
+	target  topology.TargetID
 	off     int    // in the file
 	data    []byte // padded with zeros
 	exists  bool
@@ -66,7 +66,7 @@ func (r chunkReplica) String() string {
 }
 
 // readReplicas reads every replica of the first length bytes of a file, ordered by chunk.
-func (p *probe) readReplicas(f *fleet.Fleet, a names.Attr, length int) (all []chunkReplica, err error) {
+func (p *probe) readReplicas(f *topology.Fleet, a namespace.Attr, length int) (all []chunkReplica, err error) {
 	ctx, cancel := context.WithTimeout(p.ctx, commandTimeout)
 	defer cancel()
 	size := int(a.Layout.ChunkBytes)
@@ -90,7 +90,7 @@ func (p *probe) readReplicas(f *fleet.Fleet, a names.Attr, length int) (all []ch
 }
 
 // replicasOf is readReplicas, repeated while chains change. Any goroutine may call it.
-func (op *operator) replicasOf(a names.Attr, length int) []chunkReplica {
+func (op *operator) replicasOf(a namespace.Attr, length int) []chunkReplica {
 	for end := time.Now().Add(convergeWithin); ; time.Sleep(bubble.StepEvery) {
 		var all []chunkReplica
 		f, err := op.probe.topology()
@@ -105,21 +105,21 @@ func (op *operator) replicasOf(a names.Attr, length int) []chunkReplica {
 }
 
 // allServe asks the replicas themselves, as the topology may not reflect a restart yet.
-func (p *probe) allServe(f *fleet.Fleet) error {
+func (p *probe) allServe(f *topology.Fleet) error {
 	if len(f.Chains) == 0 {
 		return errors.New("there are no chains")
 	}
 	for _, c := range f.Chains {
-		if slices.ContainsFunc(c.Members, func(m fleet.Member) bool { return m.State != fleet.Serving }) {
+		if slices.ContainsFunc(c.Members, func(m topology.Member) bool { return m.State != topology.Serving }) {
 			return fmt.Errorf("chain %+v", c)
 		}
 	}
 	var g errgroup.Group
 	for table, t := range f.Tables {
 		for i := range t.Chains {
-			layout := names.Layout{Table: uint32(table), First: uint32(i), Stripe: 1, ChunkBytes: 1}
+			layout := namespace.Layout{Table: uint32(table), First: uint32(i), Stripe: 1, ChunkBytes: 1}
 			g.Go(func() error {
-				_, err := p.readReplicas(f, names.Attr{ID: names.Root, Layout: layout}, 1)
+				_, err := p.readReplicas(f, namespace.Attr{ID: namespace.Root, Layout: layout}, 1)
 				return err
 			})
 		}

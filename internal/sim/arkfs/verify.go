@@ -7,7 +7,7 @@ import (
 	"slices"
 	"sync"
 
-	"gopherwood/internal/ark/names"
+	"gopherwood/internal/ark/namespace"
 )
 
 // settle heals the cluster, verifies all files, and removes those that the action has destroyed.
@@ -50,7 +50,7 @@ func (op *operator) verifyLost(path string) {
 func (op *operator) verifyReplicas(path string) (exists bool) {
 	judge := op.model.beginRead(path)
 	attr, err := op.probe.lookup(path)
-	if errors.Is(err, names.NotFound) {
+	if errors.Is(err, namespace.NotFound) {
 		op.must(judge(observation{absent: true}), "wrong lookup of "+path)
 		return false
 	}

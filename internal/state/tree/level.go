@@ -5,7 +5,7 @@ import "errors"
 // The servers of an ensemble are upgraded one after the other, so some can't read yet what others know already. A level
 // is a number for what a program knows: each one adds kinds of command, or parts of the state, to the one before it.
 // The log and the state hold nothing of a level before a KindLevel has raised the tree to it, and the leader proposes
-// that only when every server that follows the log has said that it knows the level (package lead).
+// that only when every server that follows the log has said that it knows the level (package leadership).
 //
 // A level never falls. A program that does not know it can't read the command, nor the snapshots that come later, and
 // stops with a sentence.

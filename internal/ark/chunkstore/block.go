@@ -1,0 +1,262 @@
+package chunkstore
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"math/bits"
+	"path"
+	"slices"
+	"sync"
+
+	"github.com/tidwall/btree"
+	"golang.org/x/sync/errgroup"
+
+	"gopherwood/internal/vfs"
+)
+
+// place names a block: its class, and its number there. 0 is none.
+type place uint64
+
+func placeOf(class int, number uint64) place { return place(uint64(class+1)<<56 | number) }
+func (p place) class() int                   { return int(p>>56) - 1 }
+func (p place) number() uint64               { return uint64(p) << 8 >> 8 }
+
+// block is a place that is in use. The fields are guarded by Disk.mu.
+type block struct {
+	place place
+	uses  int   // by the tables, by readers and by writers
+	end   int64 // so many bytes have been written to it, for any item
+}
+
+// classOf is the class of the smallest blocks that take so many bytes.
+func classOf(n int64) int { return max(0, bits.Len64(uint64(n-1))-bits.Len64(smallestBlock-1)) }
+
+// blocks are all blocks of a disk. Guarded by mu, but for the files, which guard themselves. mu is never held during
+// I/O, because Disk.mu is held while waiting for it.
+type blocks struct {
+	fs  vfs.FS
+	dir string
+
+	reclaim func()        // closes allowed
+	allowed chan struct{} // closed when space may be returned to the file system
+	full    chan struct{} // a write has found the disk full
+	stop    func()        // closes stopped, which ends punch
+	stopped chan struct{}
+
+	mu       sync.Mutex
+	class    [classes]class
+	slack    btree.Map[place, int64] // used blocks that may have space after their data, and where the data end
+	trimming place                   // whose slack is being punched
+	given    bool                    // it has been freed meanwhile
+}
+
+// class is the blocks of one size. Each block below next is in use, in free, in holes, or being punched.
+type class struct {
+	size     int64
+	next     uint64
+	free     *btree.BTreeG[uint64] // with space, which makes them faster to write
+	holes    *btree.BTreeG[uint64] // free ones that have been punched
+	unused   int                   // the fewest blocks in free during this reclaimEvery
+	surplus  int                   // blocks in free that are to be punched
+	shrink   bool                  // the files may reach beyond next
+	atOpen   int64                 // bytes that the files took when the disk was opened
+	stranded int64                 // bytes that holes still take, on a file system that cannot punch
+
+	filesMu ioLock
+	files   []*blockFile
+}
+
+// openBlocks opens the files that exist. It changes none.
+func openBlocks(fs vfs.FS, dir string) (*blocks, error) {
+	if err := fs.MkdirAll(dir); err != nil {
+		return nil, err
+	}
+	names, err := fs.List(dir)
+	if err != nil {
+		return nil, err
+	}
+	b := &blocks{fs: fs, dir: dir, allowed: make(chan struct{}), full: make(chan struct{}, 1), stopped: make(chan struct{})}
+	b.reclaim = sync.OnceFunc(func() { close(b.allowed) })
+	b.stop = sync.OnceFunc(func() { close(b.stopped) })
+	numbers := func() *btree.BTreeG[uint64] {
+		return btree.NewBTreeGOptions(cmp.Less[uint64], btree.Options{NoLocks: true})
+	}
+	for i := range b.class {
+		c := &b.class[i]
+		*c = class{size: smallestBlock << i, free: numbers(), holes: numbers(), filesMu: newIOLock()}
+		for err == nil && slices.Contains(names, c.fileName(len(c.files))) {
+			err = b.addFile(c)
+		}
+		if err == nil {
+			c.atOpen, err = c.allocated()
+		}
+		if err != nil {
+			return nil, errors.Join(err, b.close())
+		}
+		c.shrink = len(c.files) > 0
+	}
+	return b, nil
+}
+
+// claim notes the blocks that are in use; all others are free. It comes before all else.
+//
+// Which parts of the files have space is not recorded. If a class takes more than its data need, all its free blocks and
+// all slack are punched again.
+func (b *blocks) claim(used map[place]*block) {
+	var needed [classes]int64
+	for p, one := range used {
+		needed[p.class()] += roundUp(one.end, vfs.BlockSize)
+	}
+	for _, p := range slices.Sorted(maps.Keys(used)) {
+		c := &b.class[p.class()]
+		free := c.holes
+		if n := needed[p.class()]; c.atOpen > n+n/slackShare {
+			free = c.free
+			b.noteSlackLocked(p, used[p].end)
+		}
+		for ; c.next < p.number(); c.next++ {
+			free.Set(c.next)
+		}
+		c.next = p.number() + 1
+	}
+}
+
+// take returns a free block for so many bytes.
+func (b *blocks) take(n int64) place {
+	i := classOf(n)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	c := &b.class[i]
+	number, hasSpace := c.free.PopMin()
+	c.unused, c.surplus = min(c.unused, c.free.Len()), min(c.surplus, c.free.Len())
+	if !hasSpace {
+		var ok bool
+		if number, ok = c.holes.PopMin(); !ok {
+			number, hasSpace = c.next, c.shrink
+			c.next++
+		}
+	}
+	p := placeOf(i, number)
+	if hasSpace {
+		b.noteSlackLocked(p, n)
+	}
+	return p
+}
+
+// extend says whether a block's data may grow to end, and then keeps those bytes from being punched.
+func (b *blocks) extend(p place, end int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if p == b.trimming || end > b.class[p.class()].size {
+		return false
+	}
+	if _, ok := b.slack.Delete(p); ok {
+		b.noteSlackLocked(p, end)
+	}
+	return true
+}
+
+func (b *blocks) noteSlackLocked(p place, end int64) {
+	size, end := b.class[p.class()].size, roundUp(end, vfs.BlockSize)
+	if size > zeroedBlock && size-end > end/slackShare {
+		b.slack.Set(p, end)
+	}
+}
+
+// give takes a block back.
+func (b *blocks) give(p place) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if p == b.trimming {
+		b.given = true
+		return
+	}
+	b.slack.Delete(p)
+	b.class[p.class()].free.Set(p.number())
+}
+
+func (c *class) fileOf(number uint64) int { return int(number / uint64(fileBytes/c.size)) }
+
+func (c *class) fileName(n int) string {
+	if c.size >= 1<<20 {
+		return fmt.Sprintf("%dm.%d", c.size>>20, n)
+	}
+	return fmt.Sprintf("%dk.%d", c.size>>10, n)
+}
+
+func (c *class) openFiles() []*blockFile {
+	c.filesMu.lock()
+	defer c.filesMu.unlock()
+	return c.files
+}
+
+// allocated is the space that the files take.
+func (c *class) allocated() (total int64, err error) {
+	for _, f := range c.openFiles() {
+		err = errors.Join(err, f.with(func(h vfs.File) error {
+			n, err := vfs.Allocated(h)
+			total += n
+			return err
+		}))
+	}
+	return total, err
+}
+
+// file returns where a block is.
+func (b *blocks) file(p place) (f *blockFile, off int64, err error) {
+	c := &b.class[p.class()]
+	n := c.fileOf(p.number())
+	off = int64(p.number()%uint64(fileBytes/c.size)) * c.size
+	c.filesMu.lock()
+	defer c.filesMu.unlock()
+	for len(c.files) <= n {
+		if err := b.addFile(c); err != nil {
+			return nil, 0, err
+		}
+	}
+	return c.files[n], off, nil
+}
+
+func (b *blocks) addFile(c *class) error {
+	f, err := openBlockFile(b.fs, path.Join(b.dir, c.fileName(len(c.files))), c.size)
+	if err == nil {
+		c.files = append(c.files, f)
+	}
+	return err
+}
+
+// follows says whether a block is right behind another one, in the same file.
+func (b *blocks) follows(p, next place) bool {
+	c := &b.class[p.class()]
+	return next == p+1 && c.fileOf(p.number()) == c.fileOf(next.number())
+}
+
+// write writes to a block. What it has written is durable. data and off are in whole pages.
+func (b *blocks) write(p place, data []byte, off int64) error {
+	f, at, err := b.file(p)
+	if err != nil {
+		return err
+	}
+	return f.write(data, at+off)
+}
+
+func (b *blocks) read(p place, data []byte, off int64) error {
+	f, at, err := b.file(p)
+	if err != nil {
+		return err
+	}
+	return f.read(data, at+off)
+}
+
+// close closes the files. Nobody may use a block any more.
+func (b *blocks) close() error {
+	var g errgroup.Group
+	for i := range b.class {
+		for _, f := range b.class[i].files {
+			g.Go(f.close)
+		}
+	}
+	return g.Wait()
+}

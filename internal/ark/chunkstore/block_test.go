@@ -1,0 +1,58 @@
+package chunkstore
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"gopherwood/internal/vfs"
+)
+
+// TestBlocks: no block is given out while somebody has it, and one that comes back is used before the file grows, also
+// after a start.
+func TestBlocks(t *testing.T) {
+	for seed := range uint64(20) {
+		r := rand.New(rand.NewPCG(seed, 1))
+		fs := vfs.NewMem(seed)
+		b, err := openBlocks(fs, "/b")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var used []place
+		most := [classes]int{}
+		for step := range 3000 {
+			if r.IntN(5) < 2 && len(used) > 0 {
+				i := r.IntN(len(used))
+				b.give(used[i])
+				used = slices.Delete(used, i, i+1)
+				continue
+			}
+			n := 1 + r.Int64N(1<<(1+r.IntN(24)))
+			p := b.take(n)
+			size := int64(smallestBlock) << p.class()
+			if n > size || p.class() > 0 && n <= size/2 || slices.Contains(used, p) {
+				t.Fatalf("seed %d, step %d: %d bytes get block %d of class %d; it is in use: %v", seed, step, n, p.number(), p.class(), slices.Contains(used, p))
+			}
+			used = append(used, p)
+			same := 0
+			for _, o := range used {
+				if o.class() == p.class() {
+					same++
+				}
+			}
+			if most[p.class()] = max(most[p.class()], same); int(p.number()) >= most[p.class()] {
+				t.Fatalf("seed %d, step %d: block %d is new, and there were never more than %d in use", seed, step, p.number(), most[p.class()])
+			}
+			if r.IntN(500) == 0 {
+				if b, err = openBlocks(fs, "/b"); err != nil {
+					t.Fatal(err)
+				}
+				claimed := make(map[place]*block)
+				for _, p := range used {
+					claimed[p] = &block{place: p, end: 1}
+				}
+				b.claim(claimed)
+			}
+		}
+	}
+}

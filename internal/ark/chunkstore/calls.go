@@ -1,0 +1,54 @@
+package chunkstore
+
+import "sync"
+
+// calls are made one after the other on a goroutine of their own, for those who must not wait.
+type calls struct {
+	mu   sync.Mutex
+	more sync.Cond
+	list []func()
+	over bool
+	done chan struct{}
+}
+
+func (c *calls) start() {
+	c.more.L, c.done = &c.mu, make(chan struct{})
+	go c.run()
+}
+
+func (c *calls) run() {
+	defer close(c.done)
+	var now []func()
+	for {
+		c.mu.Lock()
+		for len(c.list) == 0 && !c.over {
+			c.more.Wait()
+		}
+		now, c.list = c.list, now[:0]
+		over := c.over
+		c.mu.Unlock()
+		if over {
+			return
+		}
+		for i, f := range now {
+			f()
+			now[i] = nil
+		}
+	}
+}
+
+func (c *calls) add(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.list = append(c.list, f)
+	c.more.Signal()
+}
+
+// stop waits for the one that is under way; the others are not made.
+func (c *calls) stop() {
+	c.mu.Lock()
+	c.over = true
+	c.more.Signal()
+	c.mu.Unlock()
+	<-c.done
+}

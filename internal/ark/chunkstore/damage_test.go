@@ -1,0 +1,86 @@
+package chunkstore
+
+import (
+	"bytes"
+	"errors"
+	"log/slog"
+	"sync"
+	"syscall"
+	"testing"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/vfs"
+)
+
+// commit makes a version and puts it into effect.
+func commitIt(t testing.TB, d *Disk, id chain.ChunkID, seq uint64, c chain.Change) {
+	t.Helper()
+	if !keepIt(d, id, seq, c) {
+		t.Fatal(d.Err())
+	}
+	d.Commit(target, id, chain.Version{Chain: 1, Seq: seq})
+}
+
+// TestLostStays: of a chunk whose data nobody has a part may be written, and is not taken for the whole.
+func TestLostStays(t *testing.T) {
+	d := mustOpen(t, vfs.NewMem(1))
+	defer mustClose(t, d)
+	commitIt(t, d, "a", 1, chain.Change{Whole: true, Lost: true})
+	for seq, c := range []chain.Change{{Data: some(1, 10)}, {Offset: 10, Data: some(1, 10)}} {
+		commitIt(t, d, "a", uint64(seq+2), c)
+		got := d.InEffect(target, "a")
+		if data, err := got.Read(0, 100); !errors.Is(err, ErrLost) {
+			t.Errorf("after %d bytes at %d there are %d, %v", len(c.Data), c.Offset, len(data.Bytes), err)
+		}
+		got.Release()
+	}
+	commitIt(t, d, "a", 9, chain.Change{Whole: true, Data: some(2, 50)})
+	if !bytes.Equal(content(t, d, "a"), some(2, 50)) {
+		t.Error("the whole is not there")
+	}
+}
+
+// TestBadPage: a page that can't be read costs its chunk, not the disk.
+func TestBadPage(t *testing.T) {
+	fs := vfs.WithErrors(vfs.NewMem(1))
+	lost := make(chan topology.TargetID, 9)
+	d, err := Open(t.Context(), Config{Dir: "/d", FS: fs, Logger: slog.New(slog.DiscardHandler), Lost: func(t topology.TargetID, _ chain.ChunkID) { lost <- t }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer mustClose(t, d)
+	for _, id := range []chain.ChunkID{"a", "b"} {
+		commitIt(t, d, id, 1, chain.Change{Data: some(1, 20_000)})
+	}
+	fs.Add(&vfs.Rule{Ops: vfs.OpRead, Path: "blocks", Last: -1, Err: syscall.EIO})
+	commitIt(t, d, "a", 2, chain.Change{Offset: 20_000, Data: some(2, 10)})
+	fs.Clear()
+	if got := <-lost; got != target {
+		t.Errorf("target %d is named", got)
+	}
+	if all, _ := d.Stored(target); len(all) != 2 || !all[0].Lost || all[1].Lost {
+		t.Errorf("%+v", all)
+	}
+	commitIt(t, d, "b", 2, chain.Change{Offset: 20_000, Data: some(2, 10)})
+	if want := append(some(1, 20_000), some(2, 10)...); !bytes.Equal(content(t, d, "b"), want) {
+		t.Error("the other chunk suffers")
+	}
+}
+
+// TestViewAtStart: a snapshot may begin while the disk is being opened.
+func TestViewAtStart(t *testing.T) {
+	b, err := openBlocks(vfs.NewMem(1), "/b")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 5000 {
+		d := &Disk{durable: newTable(), blocks: b}
+		var wg sync.WaitGroup
+		wg.Go(d.settle)
+		if _, err := (machine{d}).View(); err != nil {
+			t.Error(err)
+		}
+		wg.Wait()
+	}
+}

@@ -1,0 +1,270 @@
+package chunkstore
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path"
+	"sync"
+	"time"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/workerpool"
+	"gopherwood/internal/vfs"
+	"gopherwood/replica"
+)
+
+// Config describes a disk.
+type Config struct {
+	Dir    string
+	FS     vfs.FS // nil: the machine's
+	Logger *slog.Logger
+	// Lost is told of a chunk that was found to be corrupt. It must not block, and may be called again for the same one.
+	Lost func(topology.TargetID, chain.ChunkID)
+}
+
+// Disk is an open disk. Any goroutine may use it.
+type Disk struct {
+	cfg    Config
+	fs     vfs.FS
+	id     Identity
+	r      *replica.Replica
+	blocks *blocks
+	pages  pages
+	calls  calls
+	crew   *workerpool.Crew // for writes, which are tasks, too
+	tasks  sync.WaitGroup
+	closed chan struct{} // closed when writes are to give up
+
+	order    sync.Mutex // changes are made in live and proposed in one order; it guards what follows
+	gathered []*change  // that are in live and not proposed yet
+	scratch  []byte     // their records
+	backlog  []proposal // bounded by the writes that the server lets in
+	late     *time.Timer
+
+	mu         sync.Mutex  // what follows, and block.uses
+	live       table       // with all that was asked for
+	durable    table       // as after a loss of power
+	running    bool        // the log has been read
+	proposed   [][]*change // that are in live and not in durable, as they were proposed
+	writing    map[key]*write
+	small      small                      // data that are not in their blocks yet
+	torn       map[topology.TargetID]bool // see topology.Freshness
+	unreadable error                      // why the log could not be replayed
+	failed     error
+	broken     chan struct{} // closed when failed is set
+}
+
+// Open opens the disk in a directory, which may be empty.
+func Open(ctx context.Context, cfg Config) (*Disk, error) {
+	if cfg.FS == nil {
+		cfg.FS = vfs.OS()
+	}
+	d := &Disk{
+		cfg: cfg, fs: cfg.FS, durable: newTable(), writing: make(map[key]*write), broken: make(chan struct{}), closed: make(chan struct{}), crew: workerpool.New(),
+		torn: make(map[topology.TargetID]bool),
+	}
+	d.small.more.L = &d.mu
+	d.late = time.AfterFunc(gatherTime, d.flush)
+	if err := d.readIdentity(); err != nil {
+		return nil, err
+	}
+	rc := replica.Config{Dir: path.Join(cfg.Dir, "table"), ServerID: 1, SnapshotBytes: tableLogBytes, Logger: cfg.Logger}
+	rc.KeepOn(cfg.FS)
+	var err error
+	if d.r, err = replica.Start(rc, machine{d}); err != nil {
+		return nil, fmt.Errorf("open the disk in %s: %w", cfg.Dir, err)
+	}
+	if err = d.r.Sync(ctx); err == nil {
+		err = d.validate()
+	}
+	if err == nil {
+		d.blocks, err = openBlocks(cfg.FS, path.Join(cfg.Dir, "blocks"))
+	}
+	if err != nil {
+		if d.r.Err() != nil {
+			err = d.r.Err()
+		}
+		return nil, errors.Join(fmt.Errorf("open the disk in %s: %w", cfg.Dir, err), d.r.Close())
+	}
+	d.settle()
+	d.calls.start()
+	d.markTruncated()
+	d.dropTorn()
+	d.tasks.Go(d.blocks.punch)
+	d.tasks.Go(d.land)
+	d.tasks.Go(func() {
+		<-d.r.Done()
+		d.fail(d.r.Err())
+	})
+	opened := make(chan struct{})
+	d.order.Lock()
+	d.log(&change{Kind: begin}, func() { close(opened) })
+	d.order.Unlock()
+	select {
+	case <-opened:
+		return d, nil
+	case <-d.broken:
+		err = d.Err()
+	case <-ctx.Done():
+		err = ctx.Err()
+	}
+	return nil, errors.Join(fmt.Errorf("open the disk in %s: %w", cfg.Dir, err), d.Close())
+}
+
+// Life is how often the disk has been opened.
+func (d *Disk) Life() uint64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.live.lives
+}
+
+// Failed is closed when the disk can't be used any more; Err says why.
+func (d *Disk) Failed() <-chan struct{} { return d.broken }
+
+// Err is why the disk has failed, or nil.
+func (d *Disk) Err() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.failed
+}
+
+func (d *Disk) fail(err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.failed == nil {
+		if err == nil {
+			err = replica.ErrClosed
+		}
+		d.failed = err
+		close(d.broken)
+	}
+}
+
+// Close makes everything durable that was asked for, unless the disk takes too long. Nobody may use the disk or have a
+// Chunk any more.
+func (d *Disk) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), closePatience)
+	defer cancel()
+	if d.Err() == nil {
+		_ = d.sync(ctx) // after an error the disk is as after a crash, which is as good
+	}
+	close(d.closed)
+	d.mu.Lock()
+	d.small.more.Broadcast()
+	d.mu.Unlock()
+	err := d.r.Close()
+	d.calls.stop() // whoever is called may ask for more
+	d.blocks.stop()
+	d.tasks.Wait()
+	d.crew.Close()
+	return errors.Join(err, d.blocks.close())
+}
+
+// use counts the uses of an item's block; d.mu is held. Without any the block is free.
+func (d *Disk) use(i *item, by int) {
+	if i == nil || i.block == nil {
+		return
+	}
+	if i.block.uses += by; i.block.uses == 0 {
+		d.blocks.give(i.block.place)
+		d.small.forget(i)
+	}
+}
+
+// Stored is what a target has, and what Settle was told last. It comes before the target's first change.
+func (d *Disk) Stored(t topology.TargetID) (all []chain.Stored, since int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.live.of(t, "", func(r row) bool {
+		s := chain.Stored{ID: r.Chunk}
+		if r.InEffect != nil {
+			s.InEffect, s.Lost = r.InEffect.Record, r.InEffect.Lost
+		}
+		if r.New != nil {
+			s.New = &r.New.Record
+			s.Lost = s.Lost || r.New.Lost
+		}
+		all = append(all, s)
+		return true
+	})
+	s, _ := d.live.since.Get(sinceOf(t))
+	return all, s.Time
+}
+
+func sinceOf(t topology.TargetID) since { return since{Target: t} }
+
+// Chunks are the names of a target's chunks that begin so, with those that are only under way.
+func (d *Disk) Chunks(t topology.TargetID, prefix chain.ChunkID) (all []chain.ChunkID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.live.of(t, prefix, func(r row) bool {
+		if r.New != nil && !r.New.Record.Removed || r.InEffect != nil && !r.InEffect.Record.Removed {
+			all = append(all, r.Chunk)
+		}
+		return true
+	})
+	return all
+}
+
+// Commit puts a chunk's new version into effect; see chain.Host.
+func (d *Disk) Commit(t topology.TargetID, id chain.ChunkID, v chain.Version) {
+	d.order.Lock()
+	defer d.order.Unlock()
+	d.log(&change{Kind: commit, Target: t, Chunk: id, Version: v}, nil)
+}
+
+// Drop forgets a chunk's new version.
+func (d *Disk) Drop(t topology.TargetID, id chain.ChunkID) { d.forget(drop, key{t, id}) }
+
+// Remove forgets a chunk.
+func (d *Disk) Remove(t topology.TargetID, id chain.ChunkID) { d.forget(remove, key{t, id}) }
+
+func (d *Disk) forget(k kind, at key) {
+	d.order.Lock()
+	defer d.order.Unlock()
+	d.mu.Lock()
+	delete(d.writing, at)
+	r := d.live.get(at)
+	d.mu.Unlock()
+	if r.New != nil || k == remove && r.InEffect != nil {
+		d.log(&change{Kind: k, Target: at.target, Chunk: at.chunk}, nil)
+	}
+}
+
+// under is a target's writes that are under way.
+func (d *Disk) under(t topology.TargetID) (all []*write) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for k, w := range d.writing {
+		if k.target == t {
+			all = append(all, w)
+		}
+	}
+	return all
+}
+
+// Settle makes since durable, and with done, if it is not nil, all that was asked for before.
+func (d *Disk) Settle(t topology.TargetID, since int64, done func()) {
+	d.order.Lock()
+	defer d.order.Unlock()
+	c := &change{Kind: settle, Target: t, Since: since}
+	var before []*write
+	if done != nil {
+		before = d.under(t)
+	}
+	if len(before) == 0 {
+		d.log(c, done)
+		return
+	}
+	d.tasks.Go(func() {
+		for _, w := range before {
+			<-w.over
+		}
+		d.order.Lock()
+		defer d.order.Unlock()
+		d.log(c, done)
+	})
+}

@@ -1,0 +1,129 @@
+package chunkstore
+
+import (
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/topology"
+)
+
+// history summarizes what a target has stored over time. It outlasts the chunks themselves.
+type history struct {
+	Served    uint64        `cbor:"1,keyasint,omitempty"` // see topology.Freshness, also for the next two
+	Stored    chain.Version `cbor:"2,keyasint"`
+	Committed chain.Version `cbor:"3,keyasint"`
+	// ServedAt is the time of the last write that it committed while it was up to date, in microseconds.
+	ServedAt int64 `cbor:"4,keyasint,omitempty"`
+
+	corrupt int // chunks
+}
+
+// Usage is an amount of committed chunks.
+type Usage struct{ Chunks, Bytes int64 }
+
+func (u *Usage) add(i *item, sign int64) {
+	if i.hasData() {
+		u.Chunks += sign
+		u.Bytes += sign * i.Length
+	}
+}
+
+func (r *row) isCorrupt() bool {
+	return r.InEffect != nil && r.InEffect.Lost || r.New != nil && r.New.Lost
+}
+
+// account updates the table's summaries for a row that has changed.
+func (t *table) account(old, now row) {
+	if now.Target&quarantineBit != 0 {
+		t.quarantined.add(old.InEffect, -1)
+		t.quarantined.add(now.InEffect, 1)
+		return
+	}
+	t.stored.add(old.InEffect, -1)
+	t.stored.add(now.InEffect, 1)
+	t.highest = max(t.highest, now.Chunk)
+	h := t.history[now.Target]
+	if i := now.New; i != nil {
+		h.Stored = later(h.Stored, i.Record.Version)
+	}
+	if i := now.InEffect; i != nil {
+		h.Stored, h.Committed = later(h.Stored, i.Record.Version), later(h.Committed, i.Record.Version)
+		if i.Record.Version.Chain <= h.Served {
+			h.ServedAt = max(h.ServedAt, i.Record.At)
+		}
+	}
+	switch k := (key{now.Target, now.Chunk}); {
+	case now.isCorrupt() && !old.isCorrupt():
+		h.corrupt++
+		t.corrupt.Set(k)
+	case old.isCorrupt() && !now.isCorrupt():
+		h.corrupt--
+		t.corrupt.Delete(k)
+	}
+	t.history[now.Target] = h
+}
+
+func later(a, b chain.Version) chain.Version {
+	if a.Compare(b) < 0 {
+		return b
+	}
+	return a
+}
+
+// Summary describes a disk's contents.
+type Summary struct {
+	// Mark counts the durable changes of data since the upgrade to format 2. An image of the disk that lacks any of them
+	// has a lower one. Opening the disk does not raise it.
+	Mark                uint64
+	Upgraded            bool // to format 2
+	Stored, Quarantined Usage
+	Corrupt             int           // chunks
+	Highest             chain.ChunkID // name of a chunk; empty if there has been none
+	Witnessed           uint64        // see Disk.Witness
+}
+
+// Summary describes the disk's contents.
+func (d *Disk) Summary() Summary {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return Summary{d.durable.mark, d.live.upgraded, d.live.stored, d.live.quarantined, d.live.corrupt.Len(), d.live.highest, d.live.witnessed}
+}
+
+// TargetSummary describes one target's contents.
+type TargetSummary struct {
+	Fresh    topology.Freshness
+	ServedAt int64 // it has all writes that were acknowledged before this time, in microseconds
+	Corrupt  int   // chunks
+}
+
+// SummaryOf describes a target's contents.
+func (d *Disk) SummaryOf(t topology.TargetID) TargetSummary {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	h := d.live.history[t]
+	return TargetSummary{ServedAt: h.ServedAt, Corrupt: h.corrupt, Fresh: topology.Freshness{
+		Served: h.Served, Stored: [2]uint64{h.Stored.Chain, h.Stored.Seq}, Committed: [2]uint64{h.Committed.Chain, h.Committed.Seq}, Torn: d.torn[t],
+	}}
+}
+
+// Serve records that a target is up to date in a version of its chain. That is durable before any later write is. It
+// returns false on a disk of format 1, which has no place for it.
+func (d *Disk) Serve(t topology.TargetID, version uint64) bool {
+	d.order.Lock()
+	defer d.order.Unlock()
+	d.mu.Lock()
+	upgraded := d.live.upgraded
+	delete(d.torn, t)
+	d.mu.Unlock()
+	if upgraded {
+		d.log(&change{Kind: serve, Target: t, Version: chain.Version{Chain: version}}, nil)
+	}
+	return upgraded
+}
+
+// Witness records how many changes the metadata have had, so that an older copy of them can be recognized.
+func (d *Disk) Witness(changes uint64) {
+	d.order.Lock()
+	defer d.order.Unlock()
+	if s := d.Summary(); s.Upgraded && changes > s.Witnessed {
+		d.log(&change{Kind: witness, Version: chain.Version{Seq: changes}}, nil)
+	}
+}

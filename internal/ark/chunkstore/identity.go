@@ -1,0 +1,133 @@
+package chunkstore
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"strings"
+
+	"gopherwood/internal/vfs"
+)
+
+// Identity says whose disk this is.
+type Identity struct {
+	Format     int    `json:"format"`
+	FileSystem uint64 `json:"file_system"` // 0: none yet
+	Disk       uint64 `json:"disk"`        // the number that the masters gave it
+	Server     uint16 `json:"server"`
+	Place      int    `json:"place"` // among the server's disks
+}
+
+// ScrubFile is where, in a disk's directory, the scrub keeps its position.
+const ScrubFile = "scrub.json"
+
+const (
+	identityName = "disk.json"
+	format       = 2 // the highest; a disk has format 1 until Upgrade
+)
+
+// ConfigError says that a directory can't be used because of how the server was started, not because a disk has failed.
+type ConfigError struct{ error }
+
+// readIdentity reads whose disk this is. A directory with other things is refused: it may be somebody's.
+func (d *Disk) readIdentity() error {
+	if err := d.fs.MkdirAll(d.cfg.Dir); err != nil {
+		return fmt.Errorf("open a disk: %w", err)
+	}
+	name := path.Join(d.cfg.Dir, identityName)
+	f, err := d.fs.Open(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return d.isEmpty()
+	}
+	if err != nil {
+		return fmt.Errorf("open a disk: %w", err)
+	}
+	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
+	b := make([]byte, min(size, 4096))
+	if _, err := f.ReadAt(b, 0); err != nil && size > 0 {
+		return fmt.Errorf("open a disk: %w", err)
+	}
+	if err := json.Unmarshal(b, &d.id); err != nil {
+		return fmt.Errorf("%s can't be read (%w); if the disk is new, remove it, and if it has data, put the file back from a copy", name, err)
+	}
+	if d.id.Format < 1 || d.id.Format > format {
+		return ConfigError{fmt.Errorf("%s has format %d, and this version reads up to %d: use the version that wrote it, or a later one", name, d.id.Format, format)}
+	}
+	return nil
+}
+
+// isEmpty refuses a directory that has other things than a start that was cut short leaves.
+func (d *Disk) isEmpty() error {
+	names, err := d.fs.List(d.cfg.Dir)
+	if err != nil {
+		return err
+	}
+	for _, n := range names {
+		if n != "table" && n != "blocks" && n != identityName+".new" && n != "lost+found" && !strings.HasPrefix(n, ScrubFile) {
+			return ConfigError{fmt.Errorf("%s has %q in it and is no disk of a file system: give an empty directory", d.cfg.Dir, n)}
+		}
+	}
+	return nil
+}
+
+// Identity says whose disk this is.
+func (d *Disk) Identity() Identity { return d.id }
+
+// Name notes whose disk this is from now on. It comes before the disk is used by others.
+func (d *Disk) Name(id Identity) error {
+	id.Format = max(d.id.Format, 1)
+	return d.writeIdentity(id)
+}
+
+// Upgrade gives the disk format 2, which version 0.2.0 refuses. It comes after Name; one goroutine at a time may call it.
+func (d *Disk) Upgrade() error {
+	id := d.id
+	id.Format = format
+	if err := d.writeIdentity(id); err != nil || d.Summary().Upgraded {
+		return err
+	}
+	d.order.Lock()
+	defer d.order.Unlock()
+	d.log(&change{Kind: upgrade}, nil)
+	return nil
+}
+
+func (d *Disk) writeIdentity(id Identity) error {
+	if id == d.id {
+		return nil
+	}
+	b, err := json.Marshal(id)
+	if err != nil {
+		return err
+	}
+	name := path.Join(d.cfg.Dir, identityName)
+	if err := replace(d.fs, name, append(b, '\n')); err != nil {
+		return fmt.Errorf("write %s: %w", name, err)
+	}
+	d.id = id
+	return nil
+}
+
+// replace gives a file new contents, or leaves it as it is.
+func replace(fsys vfs.FS, name string, b []byte) error {
+	f, err := fsys.Create(name + ".new")
+	if err != nil {
+		return err
+	}
+	if _, err = f.Write(b); err == nil {
+		err = f.Sync()
+	}
+	if err = errors.Join(err, f.Close()); err == nil {
+		err = fsys.Rename(name+".new", name)
+	}
+	if err == nil {
+		err = fsys.SyncDir(path.Dir(name))
+	}
+	return err
+}

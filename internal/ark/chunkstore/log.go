@@ -1,0 +1,93 @@
+package chunkstore
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"gopherwood/internal/ark/codec"
+	"gopherwood/replica"
+)
+
+// proposal is a command for the table that waits for room in its log.
+type proposal struct {
+	data   []byte
+	waiter replica.Waiter
+}
+
+// log makes a change in the live table, and then durable. done, if it is not nil, is called after that; otherwise there
+// is no hurry, and the change goes with the next one. d.order is held.
+func (d *Disk) log(c *change, done func()) {
+	d.stage(c)
+	if done != nil || len(d.gathered) >= gatherChanges || len(d.scratch) >= replica.MaxCommandBytes/2 {
+		d.propose(done)
+	}
+}
+
+// stage makes a change that becomes durable together with the next one that is logged. d.order is held.
+func (d *Disk) stage(c *change) {
+	d.mu.Lock()
+	d.use(c.Item, 1) // until the durable table has it: the live one may drop it before that
+	d.live.apply(c, d.use)
+	d.mu.Unlock()
+	d.scratch = codec.Append(d.scratch, c)
+	if d.gathered = append(d.gathered, c); len(d.gathered) == 1 {
+		d.late.Reset(gatherTime)
+	}
+}
+
+// propose has what has gathered made durable. It never waits for the disk, which may hang. d.order is held.
+func (d *Disk) propose(done func()) {
+	if len(d.gathered) == 0 {
+		return
+	}
+	d.mu.Lock()
+	d.proposed = append(d.proposed, d.gathered)
+	d.mu.Unlock()
+	var w replica.Waiter
+	if done != nil {
+		w = replica.WaiterFunc(func(_ any, err error) {
+			if err == nil {
+				d.calls.add(done)
+			}
+		})
+	}
+	if d.drain(); len(d.backlog) > 0 || !d.offer(proposal{d.scratch, w}) {
+		d.backlog = append(d.backlog, proposal{slices.Clone(d.scratch), w})
+	}
+	d.scratch, d.gathered = d.scratch[:0], nil
+}
+
+// offer proposes a command. If there is no room for it, it returns false and has flush called later.
+func (d *Disk) offer(p proposal) bool {
+	err := d.r.TryPropose(p.data, p.waiter)
+	if errors.Is(err, replica.ErrBusy) {
+		d.late.Reset(gatherTime)
+		return false
+	}
+	if err != nil {
+		d.fail(err)
+	}
+	return true
+}
+
+func (d *Disk) drain() {
+	for len(d.backlog) > 0 && d.offer(d.backlog[0]) {
+		d.backlog[0] = proposal{}
+		d.backlog = d.backlog[1:]
+	}
+}
+
+// flush proposes all that there is room for.
+func (d *Disk) flush() {
+	d.order.Lock()
+	defer d.order.Unlock()
+	d.drain()
+	d.propose(nil)
+}
+
+// sync waits until all that there is room for in the log is durable.
+func (d *Disk) sync(ctx context.Context) error {
+	d.flush()
+	return d.r.Sync(ctx)
+}

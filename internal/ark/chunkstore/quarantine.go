@@ -1,0 +1,69 @@
+package chunkstore
+
+import (
+	"encoding/binary"
+	"time"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/topology"
+)
+
+// Quarantined chunks are ordinary rows of a target that no chain has: the real one's number with quarantineBit. Their
+// names end with the time of their arrival.
+const (
+	quarantineBit topology.TargetID = 1 << 31
+	stampBytes                      = 8
+)
+
+// Quarantine holds the chunks of one target that a resync has displaced, in case its source was the stale one.
+type Quarantine struct {
+	d      *Disk
+	target topology.TargetID
+}
+
+// Quarantine returns that of a target.
+func (d *Disk) Quarantine(t topology.TargetID) Quarantine { return Quarantine{d, t} }
+
+func (q Quarantine) key(id chain.ChunkID, at int64) key {
+	return key{q.target | quarantineBit, chain.ChunkID(binary.BigEndian.AppendUint64([]byte(id), uint64(at)))}
+}
+
+// Add keeps the present data of a chunk, if it has any, whatever happens to the chunk. It copies nothing.
+func (q Quarantine) Add(id chain.ChunkID, now time.Time) {
+	d, k := q.d, key{q.target, id}
+	d.order.Lock()
+	defer d.order.Unlock()
+	d.mu.Lock()
+	r := d.live.get(k)
+	i := r.InEffect
+	if i == nil && d.writing[k] == nil {
+		i = r.New // its commit may have been lost in a crash
+	}
+	d.mu.Unlock()
+	if i != nil && i.Place != 0 {
+		d.insert(q.key(id, now.UnixMicro()), i)
+	}
+}
+
+// List is like [Disk.List]. A chunk may be there in several versions.
+func (q Quarantine) List(from, to chain.ChunkID, limit int) []chain.Listed {
+	all := q.d.List(q.target|quarantineBit, from, to, limit)
+	for i, l := range all {
+		n := len(l.Chunk) - stampBytes
+		all[i].Chunk, all[i].Quarantined = l.Chunk[:n], int64(binary.BigEndian.Uint64([]byte(l.Chunk[n:])))
+	}
+	return all
+}
+
+// Versions returns the quarantined copies of a version of a chunk. The caller releases them.
+func (q Quarantine) Versions(id chain.ChunkID, v chain.Version) (all []*Chunk) {
+	for _, name := range q.d.Chunks(q.target|quarantineBit, id) {
+		if c := q.d.Version(q.target|quarantineBit, name, v); c != nil {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// Delete deletes what List has described.
+func (q Quarantine) Delete(l chain.Listed) { q.d.forget(remove, q.key(l.Chunk, l.Quarantined)) }

@@ -1,0 +1,122 @@
+package chunkstore
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"gopherwood/internal/ark/buffer"
+)
+
+// small are the data of items that are in the table's log, and in snapshots, and not yet in their blocks. Guarded by
+// Disk.mu.
+type small struct {
+	data  map[*item][]byte
+	bytes int
+	more  sync.Cond // on Disk.mu: there is something, or the disk is being closed
+}
+
+func (s *small) take(i *item, data []byte) {
+	if len(data) == 0 {
+		return
+	}
+	if s.data == nil {
+		s.data = make(map[*item][]byte)
+	}
+	s.data[i] = data
+	s.bytes += len(data)
+	if s.more.L != nil {
+		s.more.Signal()
+	}
+}
+
+func (s *small) forget(i *item) {
+	s.bytes -= len(s.data[i])
+	delete(s.data, i)
+}
+
+func (d *Disk) smallOf(i *item) []byte {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.small.data[i]
+}
+
+// land writes small data to their blocks, when some have gathered. What has been replaced by then is never written.
+func (d *Disk) land() {
+	for {
+		items := d.landing()
+		if items == nil {
+			return
+		}
+		for len(items) > 0 {
+			n := 1
+			for n < len(items) && d.blocks.follows(items[n-1].Place, items[n].Place) {
+				n++
+			}
+			d.landRun(items[:n])
+			items = items[n:]
+		}
+		select {
+		case <-time.After(landInterval):
+		case <-d.closed:
+			return
+		}
+	}
+}
+
+// landing waits for small data, and returns items with some of them by place; nil if the disk is being closed. They are
+// in use until they have landed.
+func (d *Disk) landing() (items []*item) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for len(d.small.data) == 0 {
+		select {
+		case <-d.closed:
+			return nil
+		default:
+			d.small.more.Wait()
+		}
+	}
+	items = make([]*item, 0, len(d.small.data))
+	for i := range d.small.data {
+		if i.block.uses == 0 { // another item, in quarantine, was the last to use its block
+			d.small.forget(i)
+			continue
+		}
+		items = append(items, i)
+		d.use(i, 1)
+	}
+	slices.SortFunc(items, func(a, b *item) int { return cmp.Compare(a.Place, b.Place) })
+	return items
+}
+
+// landRun writes the data of items whose blocks are next to each other.
+func (d *Disk) landRun(items []*item) {
+	size := smallestBlock << items[0].Place.class()
+	for len(items) > 0 {
+		some := items[:min(len(items), landAtOnce/size)]
+		items = items[len(some):]
+		pages := buffer.Get(len(some) * size)
+		for n, i := range some {
+			block := pages[n*size : (n+1)*size]
+			clear(block[copy(block, d.smallOf(i)):])
+		}
+		err := d.blocks.write(some[0].Place, pages, 0)
+		if err == nil {
+			buffer.Put(pages) // after an error the system may still have it
+		} else if !errors.Is(err, syscall.ENOSPC) {
+			d.fail(err)
+		}
+		d.mu.Lock()
+		for _, i := range some {
+			if err == nil { // otherwise there is another time
+				d.small.forget(i)
+			}
+			d.use(i, -1)
+		}
+		d.mu.Unlock()
+	}
+}

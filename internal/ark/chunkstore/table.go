@@ -1,0 +1,193 @@
+package chunkstore
+
+import (
+	"cmp"
+	"maps"
+
+	"github.com/tidwall/btree"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/topology"
+)
+
+// item is a version of a chunk. It does not change.
+type item struct {
+	Record chain.Record `cbor:"1,keyasint"`
+	Length int64        `cbor:"2,keyasint,omitempty"`
+	Place  place        `cbor:"3,keyasint,omitempty"` // 0: there are no data
+	Sums   []uint32     `cbor:"4,keyasint,omitempty"` // of each part; see package sum
+	Lost   bool         `cbor:"5,keyasint,omitempty"` // the data are damaged
+
+	block *block // of Place; nil while a log is read
+}
+
+// damaged returns the item marked as corrupt, if it is that version.
+func (i *item) damaged(v chain.Version) *item {
+	if i == nil || i.Record.Version != v {
+		return i
+	}
+	marked := *i
+	marked.Lost = true
+	return &marked
+}
+
+func (i *item) hasData() bool { return i != nil && !i.Record.Removed }
+
+type key struct {
+	target topology.TargetID
+	chunk  chain.ChunkID
+}
+
+// row is a chunk.
+type row struct {
+	Target   topology.TargetID `cbor:"1,keyasint"`
+	Chunk    chain.ChunkID     `cbor:"2,keyasint"`
+	InEffect *item             `cbor:"3,keyasint,omitempty"`
+	New      *item             `cbor:"4,keyasint,omitempty"` // beside it
+}
+
+// kind says what a change does. The numbers are on disks.
+type kind uint8
+
+const (
+	keep   kind = iota + 1 // Item is the chunk's new version
+	commit                 // that is in effect now, if it is Version
+	drop                   // there is no new version
+	remove                 // there is no chunk
+	settle                 // see chain.Host
+	begin                  // a process has opened the disk
+	lose                   // the data of the one in effect, if it is Version, are damaged
+
+	// Format 2.
+
+	upgrade // the table has format 2 from here on
+	serve   // the target is up to date in version Version.Chain of its chain
+	damage  // the data of Version are corrupt; unlike after lose they keep their block
+	witness // the metadata have had Version.Seq changes
+)
+
+// change is a command of the table.
+type change struct {
+	Kind    kind              `cbor:"1,keyasint"`
+	Target  topology.TargetID `cbor:"2,keyasint,omitempty"`
+	Chunk   chain.ChunkID     `cbor:"3,keyasint,omitempty"`
+	Item    *item             `cbor:"4,keyasint,omitempty"`
+	Version chain.Version     `cbor:"5,keyasint"`
+	Since   int64             `cbor:"6,keyasint,omitempty"`
+	Small   []byte            `cbor:"7,keyasint,omitempty"` // with keep: the data, which go to the item's block later
+}
+
+// table is what is on the disk.
+type table struct {
+	rows  *btree.BTreeG[row]
+	since *btree.BTreeG[since]
+	lives uint64 // times that the disk was opened
+
+	upgraded            bool   // to format 2
+	mark                uint64 // changes of data since then
+	history             map[topology.TargetID]history
+	corrupt             *btree.BTreeG[key]
+	stored, quarantined Usage
+	witnessed           uint64
+	highest             chain.ChunkID
+}
+
+// since is what chain.Host.Settle was told last.
+type since struct {
+	Target topology.TargetID `cbor:"1,keyasint"`
+	Time   int64             `cbor:"2,keyasint"`
+}
+
+func newTable() table {
+	options := btree.Options{NoLocks: true}
+	return table{
+		rows: btree.NewBTreeGOptions(func(a, b row) bool {
+			return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Chunk, b.Chunk)) < 0
+		}, options),
+		since: btree.NewBTreeGOptions(func(a, b since) bool { return a.Target < b.Target }, options),
+		corrupt: btree.NewBTreeGOptions(func(a, b key) bool {
+			return cmp.Or(cmp.Compare(a.target, b.target), cmp.Compare(a.chunk, b.chunk)) < 0
+		}, options),
+		history: make(map[topology.TargetID]history),
+	}
+}
+
+// clone costs next to nothing.
+func (t *table) clone() table {
+	c := *t
+	c.rows, c.since, c.corrupt, c.history = t.rows.Copy(), t.since.Copy(), t.corrupt.Copy(), maps.Clone(t.history)
+	return c
+}
+
+func (t *table) get(k key) row {
+	r, _ := t.rows.Get(row{Target: k.target, Chunk: k.chunk})
+	r.Target, r.Chunk = k.target, k.chunk
+	return r
+}
+
+// apply makes a change. use is told which blocks the table uses once more, or once less.
+func (t *table) apply(c *change, use func(*item, int)) {
+	r := t.get(key{c.Target, c.Chunk})
+	old := r
+	if t.upgraded && (c.Kind == keep || c.Kind == commit || c.Kind == settle || c.Kind == serve) {
+		t.mark++
+	}
+	switch c.Kind {
+	case keep:
+		use(c.Item, 1)
+		use(r.New, -1)
+		r.New = c.Item
+	case commit:
+		if r.New == nil || r.New.Record.Version != c.Version {
+			return
+		}
+		use(r.InEffect, -1)
+		r.InEffect, r.New = r.New, nil
+	case drop:
+		use(r.New, -1)
+		r.New = nil
+	case remove:
+		use(r.New, -1)
+		use(r.InEffect, -1)
+		r.New, r.InEffect = nil, nil
+	case lose:
+		if r.InEffect == nil || r.InEffect.Record.Version != c.Version {
+			return
+		}
+		use(r.InEffect, -1)
+		r.InEffect = &item{Record: r.InEffect.Record, Length: r.InEffect.Length, Lost: true}
+	case damage:
+		r.InEffect, r.New = r.InEffect.damaged(c.Version), r.New.damaged(c.Version)
+	case serve:
+		h := t.history[c.Target]
+		h.Served = c.Version.Chain
+		t.history[c.Target] = h
+		return
+	case witness:
+		t.witnessed = c.Version.Seq
+		return
+	case upgrade:
+		t.upgraded = true
+		return
+	case settle:
+		old, _ := t.since.Get(since{Target: c.Target})
+		t.since.Set(since{c.Target, max(old.Time, c.Since)})
+		return
+	case begin:
+		t.lives++
+		return
+	}
+	t.account(old, r)
+	if r.New == nil && r.InEffect == nil {
+		t.rows.Delete(r)
+		return
+	}
+	t.rows.Set(r)
+}
+
+// of gives the rows of a target whose chunks' names begin so, until yield returns false.
+func (t *table) of(target topology.TargetID, prefix chain.ChunkID, yield func(row) bool) {
+	t.rows.Ascend(row{Target: target, Chunk: prefix}, func(r row) bool {
+		return r.Target == target && len(r.Chunk) >= len(prefix) && r.Chunk[:len(prefix)] == prefix && yield(r)
+	})
+}

@@ -1,0 +1,131 @@
+package chunkstore
+
+import (
+	"errors"
+	"slices"
+	"syscall"
+
+	"gopherwood/internal/ark/buffer"
+	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/vfs"
+)
+
+// validate refuses a table whose log could not be replayed in full.
+func (d *Disk) validate() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.unreadable
+}
+
+// markTruncated marks the chunks as corrupt whose block files are absent or too short, which a scrub would take long to
+// find. It comes before anything is written.
+func (d *Disk) markTruncated() {
+	d.mu.Lock()
+	all := d.live.clone()
+	d.mu.Unlock()
+	if !all.upgraded {
+		return // format 1 would give up their blocks, and the files may yet be put back
+	}
+	n := 0
+	all.rows.Scan(func(r row) bool {
+		if i := r.InEffect; i != nil && i.Place != 0 && !i.Lost && d.smallOf(i) == nil {
+			if f, off, err := d.blocks.file(i.Place); err == nil && f.size < off+i.Length {
+				(&Chunk{d, key{r.Target, r.Chunk}, i}).mark()
+				n++
+			}
+		}
+		return true
+	})
+	if n > 0 {
+		d.cfg.Logger.Error("files in blocks/ are missing or truncated; their chunks will be repaired from other replicas", "chunks", n)
+	}
+}
+
+// dropTorn drops uncommitted versions whose data had not all been written when the power failed.
+func (d *Disk) dropTorn() {
+	d.mu.Lock()
+	all := d.live.clone()
+	d.mu.Unlock()
+	all.rows.Scan(func(r row) bool {
+		if r.New == nil || r.New.Place == 0 || r.New.Lost {
+			return true
+		}
+		if c := (&Chunk{d, key{r.Target, r.Chunk}, r.New}); !c.intact() {
+			d.torn[r.Target] = true
+			d.forget(drop, c.key)
+		}
+		return true
+	})
+}
+
+// intact reads all data and compares them with their checksums. Unlike Read it leaves the cache of checksums alone.
+func (c *Chunk) intact() bool {
+	if c.item.Place == 0 || c.d.smallOf(c.item) != nil {
+		return true
+	}
+	for range readAgain {
+		b := buffer.Get(int((c.item.Length + vfs.BlockSize - 1) / vfs.BlockSize * vfs.BlockSize))
+		if c.d.blocks.read(c.item.Place, b, 0) != nil {
+			continue // the system may still have the buffer
+		}
+		right := c.right(0, sum.Pages(0, b[:c.item.Length]), nil)
+		buffer.Put(b)
+		if right {
+			return true
+		}
+	}
+	return false
+}
+
+// Verify reads the whole chunk from the disk. If it is corrupt, Verify marks it so and returns false.
+func (c *Chunk) Verify() bool {
+	if c.item.Lost {
+		return false
+	}
+	ok := c.intact()
+	if !ok {
+		c.lose()
+	}
+	return ok
+}
+
+// ErrChanged says that a chunk was not repaired because it has been written or removed meanwhile.
+var ErrChanged = errors.New("the chunk has changed")
+
+// Repair replaces the data of a corrupt chunk with those of the same version from elsewhere. The version stays, so the
+// chain need not know.
+func (c *Chunk) Repair(data []byte) error {
+	d := c.d
+	w := &write{d: d, key: c.key, item: &item{Record: c.item.Record}}
+	w.fresh(data, nil)
+	defer (&Chunk{d, c.key, w.item}).Release()
+	if c.item.Place != 0 && !slices.Equal(w.item.Sums, c.item.Sums) {
+		return errors.New("the other replicas have different data under the same version")
+	}
+	if w.pages != nil {
+		if err := d.blocks.write(w.item.Place, w.pages, 0); err != nil {
+			if !errors.Is(err, syscall.ENOSPC) {
+				d.fail(err)
+			}
+			return err
+		}
+	}
+	d.order.Lock()
+	defer d.order.Unlock()
+	d.mu.Lock()
+	r, busy := d.live.get(c.key), d.writing[c.key] != nil
+	d.mu.Unlock()
+	if busy || r.New != nil || r.InEffect == nil || r.InEffect.Record.Version != c.Version() {
+		return ErrChanged
+	}
+	if r.InEffect.Lost { // otherwise another repair was faster
+		d.insert(c.key, w.item)
+	}
+	return nil
+}
+
+// insert puts an item into effect whose data are durable already. d.order is held.
+func (d *Disk) insert(k key, i *item) {
+	d.stage(&change{Kind: keep, Target: k.target, Chunk: k.chunk, Item: i, Small: d.smallOf(i)})
+	d.log(&change{Kind: commit, Target: k.target, Chunk: k.chunk, Version: i.Record.Version}, nil)
+}

@@ -1,0 +1,308 @@
+package chunkstore
+
+import (
+	"errors"
+	"sync/atomic"
+	"syscall"
+	"time"
+	"unsafe"
+
+	"gopherwood/internal/ark/buffer"
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/sum"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/vfs"
+)
+
+// write is a new version of a chunk on its way to the disk. Its data and what the table says of them are written at the
+// same time. After a loss of power the one may be there without the other: see Disk.check.
+type write struct {
+	d      *Disk
+	key    key
+	record chain.Record
+	change chain.Change
+	base   *item // what it is made from; nil: nothing
+	item   *item
+	pages  []byte // to be written to the item's block; nil: nothing
+	from   int64  // at this offset
+	lent   bool   // pages are a buffer of this write's
+
+	halves atomic.Int32 // that are durable
+	done   func()
+	over   chan struct{} // closed when the data are written, or given up
+}
+
+// Keep makes a new version of a chunk durable, beside the one in effect and instead of another new one, and then calls
+// done; see chain.Host. The data must not change any more. If something newer is asked for the chunk meanwhile, done
+// may not be called.
+func (d *Disk) Keep(t topology.TargetID, id chain.ChunkID, r *chain.Record, c chain.Change, done func()) {
+	w := &write{d: d, key: key{t, id}, record: *r, change: c, done: done, over: make(chan struct{})}
+	w.begin()
+	if c.Remove || c.Lost || c.Whole && len(c.Data) <= smallBytes { // there is nothing to read
+		if w.plan(); !w.enter() || w.pages == nil {
+			w.end() // nor to write: another goroutine would be most of what it costs
+			return
+		}
+		d.crew.Do(w.put)
+		return
+	}
+	d.crew.Do(func() {
+		if w.plan(); w.enter() && w.pages != nil {
+			w.put()
+			return
+		}
+		w.end()
+	})
+}
+
+// begin notes that nothing older is wanted of the chunk.
+func (w *write) begin() {
+	d, c := w.d, &w.change
+	d.order.Lock()
+	defer d.order.Unlock()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if now := d.live.get(w.key).InEffect; now != nil && !now.Record.Removed && !c.Whole && !c.Remove {
+		w.base = now
+		d.use(now, 1)
+	}
+	d.writing[w.key] = w
+	d.tasks.Add(1)
+}
+
+// end lets go of what the write has used.
+func (w *write) end() {
+	d := w.d
+	d.mu.Lock()
+	d.use(w.base, -1)
+	d.use(w.item, -1) // it has been this write's
+	if d.writing[w.key] == w {
+		delete(d.writing, w.key)
+	}
+	d.mu.Unlock()
+	close(w.over)
+	d.tasks.Done()
+}
+
+// put writes the data to their block.
+func (w *write) put() {
+	defer w.end()
+	d := w.d
+	err := d.blocks.write(w.item.Place, w.pages, w.from)
+	for errors.Is(err, syscall.ENOSPC) {
+		d.blocks.squeeze()
+		select {
+		case <-time.After(fullPause):
+		case <-d.closed:
+			return
+		}
+		if !w.wanted() {
+			return
+		}
+		err = d.blocks.write(w.item.Place, w.pages, w.from)
+	}
+	if err != nil {
+		d.fail(err)
+		return
+	}
+	if w.lent {
+		buffer.Put(w.pages)
+	}
+	w.half()
+}
+
+// enter has the item in the table, unless something newer has been asked for.
+func (w *write) enter() bool {
+	d := w.d
+	d.order.Lock()
+	defer d.order.Unlock()
+	wanted := w.wanted()
+	if wanted {
+		c := &change{Kind: keep, Target: w.key.target, Chunk: w.key.chunk, Item: w.item}
+		if w.isSmall() {
+			c.Small = w.change.Data
+		}
+		if w.pages == nil {
+			w.halves.Add(1) // there are no data to be written
+		}
+		d.log(c, w.half)
+	}
+	return wanted
+}
+
+// wanted says whether nothing newer has been asked for.
+func (w *write) wanted() bool {
+	w.d.mu.Lock()
+	defer w.d.mu.Unlock()
+	return w.d.writing[w.key] == w
+}
+
+// isSmall says whether the data are few enough to go into the log, so that the write waits for one thing only. They are
+// written to their block later, many at a time.
+func (w *write) isSmall() bool {
+	d := w.d
+	if !w.change.Whole && w.base != nil || len(w.change.Data) == 0 || len(w.change.Data) > smallBytes || w.change.Offset > 0 || w.item.block == nil {
+		return false
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.small.bytes > smallInAll {
+		return false
+	}
+	d.small.take(w.item, w.change.Data)
+	if w.lent {
+		buffer.Put(w.pages)
+	}
+	w.pages = nil
+	return true
+}
+
+// half is told when the data are durable, and when the table is.
+func (w *write) half() {
+	if w.halves.Add(1) == 2 {
+		w.d.calls.add(w.done)
+	}
+}
+
+// plan finds out what the table is to say, and what is to be written where.
+func (w *write) plan() {
+	c, i := &w.change, &item{Record: w.record}
+	w.item = i
+	var have int64
+	if w.base != nil {
+		have = w.base.Length
+	}
+	end := c.Offset + int64(len(c.Data))
+	switch {
+	case c.Remove:
+		return
+	case c.Lost:
+		i.Lost = true
+		return
+	case c.Whole:
+		w.fresh(c.Data, c.Sums)
+		return
+	case w.base != nil && w.base.Lost:
+		i.Lost, i.Length = true, have
+		return
+	case have == 0 && c.Offset == 0:
+		w.fresh(c.Data, c.Sums)
+		return
+	case len(c.Data) > 0 && c.Offset >= have && w.extends(end):
+		if w.behind() != nil {
+			w.giveUp()
+		}
+		return
+	}
+	all := buffer.Get(int(max(have, end)))
+	if w.base != nil {
+		old := &Chunk{w.d, w.key, w.base}
+		data, err := old.Read(0, int(have))
+		if err != nil { // it is lost
+			buffer.Put(all)
+			i.Lost, i.Length = true, have
+			return
+		}
+		copy(all, data.Bytes)
+		buffer.Put(data.Bytes)
+	}
+	if have < c.Offset {
+		clear(all[have:c.Offset])
+	}
+	copy(all[c.Offset:], c.Data)
+	w.fresh(all, nil)
+	if !w.lent {
+		w.lent = true // the same memory
+	}
+}
+
+// giveUp notes that the page which the data were to go behind can't be read: the chunk is lost, and the disk goes on.
+func (w *write) giveUp() {
+	(&Chunk{w.d, w.key, w.base}).lose()
+	w.d.mu.Lock()
+	defer w.d.mu.Unlock()
+	w.d.use(w.item, -1)
+	w.pages, w.item = nil, &item{Record: w.record, Lost: true, Length: w.base.Length}
+}
+
+// fresh has all data of the chunk go to a free block.
+func (w *write) fresh(data []byte, pages []uint32) {
+	if len(data) == 0 {
+		return
+	}
+	if pages == nil {
+		pages = sum.Pages(0, data)
+	}
+	i := w.item
+	i.Length, i.Sums = int64(len(data)), sum.Parts(0, len(data), pages)
+	w.d.pages.note(i, 0, pages)
+	i.Place = w.d.blocks.take(i.Length)
+	i.block = &block{place: i.Place, uses: 1, end: i.Length}
+	w.pages, w.lent = wholePages(data)
+}
+
+// wholePages returns data with zeros up to the end of a page, aligned for a direct write: the same memory, if it is.
+// lent says that it is not.
+func wholePages(data []byte) (pages []byte, lent bool) {
+	n := (len(data) + vfs.BlockSize - 1) / vfs.BlockSize * vfs.BlockSize
+	if cap(data) >= n && uintptr(unsafe.Pointer(unsafe.SliceData(data)))%vfs.BlockSize == 0 {
+		clear(data[len(data):n])
+		return data[:n], false
+	}
+	pages = buffer.Get(n)
+	clear(pages[copy(pages, data):])
+	return pages, true
+}
+
+// extends says whether data up to an end can go behind those of the base, in its block: then the item has it. Nothing
+// else may have been written there.
+func (w *write) extends(end int64) bool {
+	d, i := w.d, w.item
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if w.base == nil || w.base.block == nil {
+		return false
+	}
+	b := w.base.block
+	if b.end != w.base.Length || d.small.data[w.base] != nil || !d.blocks.extend(b.place, end) {
+		return false
+	}
+	b.end = end
+	i.Place, i.block, i.Length = b.place, b, end
+	d.use(i, 1)
+	return true
+}
+
+// behind has data go behind those of the base. The last page of those is written again, with the same bytes in front.
+func (w *write) behind() error {
+	c, i, have := &w.change, w.item, w.base.Length
+	pages := c.Sums
+	w.from = have / vfs.BlockSize * vfs.BlockSize
+	if w.from == c.Offset {
+		w.pages, w.lent = wholePages(c.Data)
+	} else {
+		w.pages, w.lent = buffer.Get(int((i.Length-w.from+vfs.BlockSize-1)/vfs.BlockSize*vfs.BlockSize)), true
+		if w.from < have {
+			if err := w.d.blocks.read(i.Place, w.pages[:vfs.BlockSize], w.from); err != nil {
+				return err
+			}
+		}
+		clear(w.pages[have-w.from:])
+		copy(w.pages[c.Offset-w.from:], c.Data)
+		if have < c.Offset {
+			pages = nil
+		}
+	}
+	if pages == nil {
+		pages = sum.Pages(have, w.pages[have-w.from:i.Length-w.from])
+	}
+	sums := sum.Parts(have, int(i.Length-have), pages)
+	i.Sums = append(make([]uint32, 0, len(w.base.Sums)+len(sums)), w.base.Sums...)
+	if in := have % sum.PartBytes; in != 0 {
+		last := len(i.Sums) - 1
+		i.Sums[last] = sum.Join(i.Sums[last], sums[0], int(min(sum.PartBytes-in, i.Length-have)))
+		sums = sums[1:]
+	}
+	i.Sums = append(i.Sums, sums...)
+	return nil
+}

@@ -1,4 +1,0 @@
-package fleet
-
-// MaxDisks is how many disks a server has at most.
-const MaxDisks = 128

@@ -1,0 +1,47 @@
+package namespace
+
+// Part is a piece of a tree, as snapshots have them. One of the fields is set.
+type Part struct {
+	Last    Inode    `cbor:"1,keyasint,omitempty"` // the highest number that was given
+	Inode   *Attr    `cbor:"2,keyasint,omitempty"`
+	Entry   *Entry   `cbor:"3,keyasint,omitempty"`
+	Removed *Removed `cbor:"4,keyasint,omitempty"`
+	Opened  *Opened  `cbor:"5,keyasint,omitempty"`
+}
+
+// Parts gives all pieces of the tree, in an order that depends on nothing else, until yield returns false.
+func (t *Tree) Parts(yield func(Part) bool) {
+	more := yield(Part{Last: t.last})
+	if more {
+		t.inodes.Scan(func(a *Attr) bool { more = yield(Part{Inode: a}); return more })
+	}
+	if more {
+		t.entries.Scan(func(e Entry) bool { more = yield(Part{Entry: &e}); return more })
+	}
+	if more {
+		t.removed.Scan(func(r Removed) bool { more = yield(Part{Removed: &r}); return more })
+	}
+	if more {
+		t.opened.Scan(func(o Opened) bool { more = yield(Part{Opened: &o}); return more })
+	}
+}
+
+// FromParts makes a tree of what Parts gave.
+func FromParts(parts func(yield func(Part) bool)) *Tree {
+	t := empty()
+	for p := range parts {
+		switch {
+		case p.Inode != nil:
+			t.inodes.Set(p.Inode)
+		case p.Entry != nil:
+			t.entries.Set(*p.Entry)
+		case p.Removed != nil:
+			t.removed.Set(*p.Removed)
+		case p.Opened != nil:
+			t.opened.Set(*p.Opened)
+		default:
+			t.last = p.Last
+		}
+	}
+	return t
+}

@@ -1,0 +1,39 @@
+package namespace
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+// TestWritten compares the record with a flag for each byte.
+func TestWritten(t *testing.T) {
+	const files, size = 3, 120
+	rng, w := rand.New(rand.NewPCG(1, 2)), NewWritten()
+	var model [files][size]bool
+	pick := func() (Inode, Range) {
+		start := rng.Int64N(size - 10)
+		return Inode(rng.IntN(files)), Range{Start: start, End: start + 1 + rng.Int64N(10)}
+	}
+	for step := range 5000 {
+		id, r := pick()
+		w.Add(id, r)
+		for i := r.Start; i < r.End; i++ {
+			model[id][i] = true
+		}
+		if rng.IntN(20) == 0 {
+			w.Forget(id)
+			clear(model[id][:])
+		}
+		id, r = pick()
+		var end int64
+		for i := r.Start; i < r.End; i++ {
+			if model[id][i] {
+				end = i + 1
+			}
+		}
+		if w.End(id, r) != end || w.Covers(id, r) == slices.Contains(model[id][r.Start:r.End], false) || w.Has(id) != slices.Contains(model[id][:], true) {
+			t.Fatalf("step %d, file %d, %v: the record has %v, want %v", step, id, r, slices.Collect(w.Within(id, r)), model[id][r.Start:r.End])
+		}
+	}
+}

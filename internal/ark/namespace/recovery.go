@@ -1,0 +1,88 @@
+package namespace
+
+import "iter"
+
+// EpochShift turns an epoch, or seconds since 1970, into its first inode number.
+const EpochShift = 20
+
+// Legacy says whether an inode was made at the initial feature level, when numbers were counted from 1.
+func (id Inode) Legacy() bool { return id < 1<<48 }
+
+// Recovery is what checks and restores do with a tree.
+type Recovery struct{ t *Tree }
+
+// RecoveryOf returns those operations for a tree.
+func RecoveryOf(t *Tree) Recovery { return Recovery{t} }
+
+// Last is the highest inode number that was given or skipped.
+func (r Recovery) Last() Inode { return r.t.last }
+
+// Skip leaves all inode numbers up to one unused.
+func (r Recovery) Skip(to Inode) { r.t.last = max(r.t.last, to) }
+
+// Seal sets [Attr.Sealed] of a file that exists.
+func (r Recovery) Seal(id Inode, sealed bool) { r.t.edit(id, func(a *Attr) { a.Sealed = sealed }) }
+
+// Touch notes that up to limit files of a session, those that [Tree.End] closes next, may have been written until now.
+func (r Recovery) Touch(now int64, s Session, limit int) {
+	all, _ := upTo(limit, r.t.opened, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
+	for _, o := range all {
+		r.t.edit(o.ID, func(a *Attr) { a.Changed = now })
+	}
+}
+
+// CloseAll closes the files of all sessions. All files without a name are forgotten, not removed, and returned: in a
+// restored tree they may be files that were completed after the backup, whose chunks must not be collected.
+func (r Recovery) CloseAll(now int64) (forgotten []Inode) {
+	for _, o := range r.t.opened.Items() {
+		r.t.close(o, o.Times)
+		r.t.edit(o.ID, func(a *Attr) { a.Changed = now })
+	}
+	for _, o := range r.t.removed.Items() {
+		if r.t.Forget(o.ID) == nil {
+			forgotten = append(forgotten, o.ID)
+		}
+	}
+	return forgotten
+}
+
+// Adopt makes a file under an inode number that the tree has skipped or forgotten.
+func (r Recovery) Adopt(now int64, dir Inode, name string, a Attr) error {
+	if _, err := r.t.Stat(a.ID); err == nil {
+		return Exists
+	}
+	if a.ID > r.t.last || !a.Layout.valid() {
+		return Invalid
+	}
+	if err := r.t.free(dir, name); err != nil {
+		return err
+	}
+	r.t.inodes.Set(&Attr{ID: a.ID, Mode: 0o600, Layout: a.Layout, Length: a.Length, Modified: a.Modified})
+	r.t.enter(now, dir, name, a.ID)
+	return nil
+}
+
+// Files yields the regular files from an inode number on, with those that have no name. They must not be changed.
+func (r Recovery) Files(from Inode) iter.Seq[*Attr] {
+	return func(yield func(*Attr) bool) {
+		r.t.inodes.Ascend(&Attr{ID: from}, func(a *Attr) bool { return a.Kind != File || yield(a) })
+	}
+}
+
+// Paths yields every path that leads to a wanted inode, depth first and by name.
+func (r Recovery) Paths(wanted func(Inode) bool) iter.Seq2[Inode, string] {
+	return func(yield func(Inode, string) bool) { r.walk(Root, nil, wanted, yield) }
+}
+
+func (r Recovery) walk(dir Inode, prefix []byte, wanted func(Inode) bool, yield func(Inode, string) bool) bool {
+	more := true
+	r.t.entries.Ascend(Entry{Dir: dir}, func(e Entry) bool {
+		if e.Dir != dir {
+			return false
+		}
+		path := append(append(prefix, '/'), e.Name...)
+		more = (!wanted(e.ID) || yield(e.ID, string(path))) && r.walk(e.ID, path, wanted, yield)
+		return more
+	})
+	return more
+}

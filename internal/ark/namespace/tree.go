@@ -1,0 +1,139 @@
+package namespace
+
+import (
+	"cmp"
+
+	"github.com/tidwall/btree"
+)
+
+// Session is a client that has files open.
+type Session uint64
+
+// Tree is the whole of it.
+type Tree struct {
+	inodes  *btree.BTreeG[*Attr] // what is in there does not change: it is replaced
+	entries *btree.BTreeG[Entry]
+	removed *btree.BTreeG[Removed]
+	opened  *btree.BTreeG[Opened]
+	last    Inode // number that was given
+}
+
+// Entry is a name in a directory.
+type Entry struct {
+	Dir  Inode  `cbor:"1,keyasint"`
+	Name string `cbor:"2,keyasint"`
+	ID   Inode  `cbor:"3,keyasint"`
+}
+
+// Removed is an inode that nothing leads to.
+type Removed struct {
+	ID Inode `cbor:"1,keyasint"`
+	At int64 `cbor:"2,keyasint"`
+}
+
+// Opened is how often a session has an inode open.
+type Opened struct {
+	Session Session `cbor:"1,keyasint"`
+	ID      Inode   `cbor:"2,keyasint"`
+	Times   uint32  `cbor:"3,keyasint"`
+}
+
+// New returns a tree with an empty root.
+func New(now int64) *Tree {
+	t := empty()
+	t.last = Root
+	t.inodes.Set(&Attr{ID: Root, Kind: Dir, Mode: 0o755, Modified: now, Changed: now})
+	return t
+}
+
+func empty() *Tree {
+	options := btree.Options{NoLocks: true}
+	return &Tree{
+		inodes: btree.NewBTreeGOptions(func(a, b *Attr) bool { return a.ID < b.ID }, options),
+		entries: btree.NewBTreeGOptions(func(a, b Entry) bool {
+			return a.Dir < b.Dir || a.Dir == b.Dir && a.Name < b.Name
+		}, options),
+		removed: btree.NewBTreeGOptions(func(a, b Removed) bool { return a.ID < b.ID }, options),
+		opened: btree.NewBTreeGOptions(func(a, b Opened) bool {
+			return cmp.Or(cmp.Compare(a.Session, b.Session), cmp.Compare(a.ID, b.ID)) < 0
+		}, options),
+	}
+}
+
+// View is the tree as of now, for a reader that goes on while the tree changes. It costs next to nothing.
+func (t *Tree) View() *Tree {
+	return &Tree{t.inodes.Copy(), t.entries.Copy(), t.removed.Copy(), t.opened.Copy(), t.last}
+}
+
+// Len is how many files, directories and links there are, with those that wait to be taken apart.
+func (t *Tree) Len() int { return t.inodes.Len() }
+
+// Names is how many there are.
+func (t *Tree) Names() int { return t.entries.Len() }
+
+// Stat returns an inode's attributes.
+func (t *Tree) Stat(id Inode) (Attr, error) {
+	if a, ok := t.inodes.Get(&Attr{ID: id}); ok {
+		return *a, nil
+	}
+	return Attr{}, NotFound
+}
+
+// Lookup returns what a name leads to.
+func (t *Tree) Lookup(dir Inode, name string) (Attr, error) {
+	if _, err := t.dir(dir); err != nil {
+		return Attr{}, err
+	}
+	e, ok := t.entries.Get(Entry{Dir: dir, Name: name})
+	if !ok {
+		return Attr{}, NotFound
+	}
+	return t.Stat(e.ID)
+}
+
+// List returns up to limit entries of a directory, in order, that come after a name.
+func (t *Tree) List(dir Inode, after string, limit int) (list []Entry, err error) {
+	if _, err := t.dir(dir); err != nil {
+		return nil, err
+	}
+	t.entries.Ascend(Entry{Dir: dir, Name: after}, func(e Entry) bool {
+		if e.Dir == dir && len(list) < limit && (e.Name != after || after == "") {
+			list = append(list, e)
+		}
+		return e.Dir == dir && len(list) < limit
+	})
+	return list, nil
+}
+
+// Removed returns up to limit inodes that nothing leads to and nobody has open, from a number on: the chunks of files
+// are to be removed, and then [Tree.Forget] called; directories are to be taken apart by [Tree.Empty].
+func (t *Tree) Removed(from Inode, limit int) (list []Removed) {
+	t.removed.Ascend(Removed{ID: from}, func(r Removed) bool {
+		if a, _ := t.Stat(r.ID); a.Open == 0 { // it is there
+			list = append(list, r)
+		}
+		return len(list) < limit
+	})
+	return list
+}
+
+// dir returns a directory that is not removed.
+func (t *Tree) dir(id Inode) (Attr, error) {
+	a, err := t.Stat(id)
+	switch {
+	case err != nil:
+		return a, err
+	case a.Kind != Dir:
+		return a, NotDir
+	case a.Names == 0 && id != Root:
+		return a, NotFound
+	}
+	return a, nil
+}
+
+// edit changes an inode.
+func (t *Tree) edit(id Inode, change func(a *Attr)) {
+	a, _ := t.Stat(id) // the caller has seen it
+	change(&a)
+	t.inodes.Set(&a)
+}

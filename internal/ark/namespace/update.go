@@ -1,0 +1,34 @@
+package namespace
+
+// Update is a change of an inode's attributes. A nil field leaves its attribute as it is.
+type Update struct {
+	Mode       *uint32 `cbor:"1,keyasint,omitempty"`
+	UID        *uint32 `cbor:"2,keyasint,omitempty"`
+	GID        *uint32 `cbor:"3,keyasint,omitempty"`
+	Modified   *int64  `cbor:"4,keyasint,omitempty"`
+	ModifiedNs uint32  `cbor:"5,keyasint,omitempty"` // with Modified
+}
+
+// Valid reports whether all values are in range.
+func (u *Update) Valid() bool {
+	return (u.Mode == nil || *u.Mode <= ModeBits) && u.ModifiedNs <= MaxModifiedNs
+}
+
+// Apply changes a. A nil Update changes nothing.
+func (u *Update) Apply(a *Attr) {
+	if u == nil {
+		return
+	}
+	if u.Mode != nil {
+		a.Mode = *u.Mode
+	}
+	if u.UID != nil {
+		a.UID = *u.UID
+	}
+	if u.GID != nil {
+		a.GID = *u.GID
+	}
+	if u.Modified != nil {
+		a.Modified, a.ModifiedNs = *u.Modified, u.ModifiedNs
+	}
+}

@@ -1,0 +1,13 @@
+package routing
+
+import "time"
+
+const (
+	tryTime    = 2 * time.Second // without progress, before a request to a metadata server is given up; doubles each time
+	maxTryTime = 30 * time.Second
+	callHedge  = 500 * time.Millisecond // without progress, before the other metadata servers are asked as well
+	leadHedge  = 100 * time.Millisecond // the same for the leader: well within a lease, and followers refuse cheaply
+	pause      = 20 * time.Millisecond  // after all metadata servers have been tried; doubles each time
+	longest    = 500 * time.Millisecond // such pause
+	pollTime   = 10 * time.Second       // after which a metadata server answers though the fleet has not changed
+)

@@ -1,0 +1,120 @@
+package routing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/ark/wire"
+)
+
+// search looks for a metadata server that answers a request. Requests are hedged: while one makes no progress, a second
+// search asks the other servers, and the first answer wins. So a silent server costs little, and a slow one is not cut off.
+type search struct {
+	chart      *Chart
+	at         *atomic.Uint32 // the server to ask first next time
+	hedgeAfter time.Duration
+	kind       wire.Kind
+	request    any
+	waiting    []string // servers that the searches around this one are waiting for
+}
+
+// run asks the servers in turn until one answers or refuses for good, or ctx ends.
+func (s search) run(ctx context.Context, first uint32, answer any) error {
+	masters := s.chart.masters
+	count, wait, patience := uint32(len(masters)), pause, tryTime
+	var last error
+	for n := uint32(0); ; n++ {
+		if i := (first + n) % count; !slices.Contains(s.waiting, masters[i]) {
+			err := s.ask(ctx, i, masters[i], patience, answer)
+			refusal, refused := errors.AsType[*wire.Refusal](err)
+			if refused && refusal.Code != wire.NotLeader && refusal.Code != wire.NotReady {
+				return err
+			}
+			if leader := s.unlisted(refusal); leader != "" {
+				err = s.ask(ctx, i, leader, patience, answer)
+			}
+			if err == nil {
+				return nil
+			}
+			if !refused || last == nil || refusal.Code != wire.NotLeader {
+				last = fmt.Errorf("%s: %w", masters[i], err)
+			}
+			if !refused && len(s.waiting) == 0 { // ctx may be over, and the next call is not to wait for that one again
+				s.at.CompareAndSwap(i, (i+1)%count)
+			}
+			if errors.Is(err, context.DeadlineExceeded) {
+				patience = min(2*patience, maxTryTime)
+			}
+		}
+		if (n+1)%count > 0 && ctx.Err() == nil {
+			continue
+		}
+		select {
+		case <-time.After(wait):
+			wait = min(2*wait, longest)
+		case <-ctx.Done():
+			return fmt.Errorf("no master has answered: %w (%w)", last, ctx.Err())
+		}
+	}
+}
+
+// unlisted returns the address of the leader that a refusal names, if that server would not be asked otherwise.
+func (s search) unlisted(refusal *wire.Refusal) string {
+	if refusal == nil {
+		return ""
+	}
+	f, _ := s.chart.Fleet()
+	leader, ok := f.Server(refusal.Leader)
+	if !ok || slices.Contains(s.chart.masters, leader.Addr) || slices.Contains(s.waiting, leader.Addr) {
+		return ""
+	}
+	return leader.Addr
+}
+
+// ask sends a hedged request to addr, which is server i or the leader that it named.
+func (s search) ask(ctx context.Context, i uint32, addr string, patience time.Duration, answer any) error {
+	one := wire.WithIdleTimeout(ctx, patience)
+	var other any
+	won := make(chan bool, 1)
+	timer := time.AfterFunc(s.hedgeAfter, func() {
+		if answer != nil {
+			other = reflect.New(reflect.TypeOf(answer).Elem()).Interface()
+		}
+		won <- s.hedge(one, i, addr, other)
+	})
+	_, err := s.chart.Link(addr).Call(one, s.kind, s.request, nil, answer, nil)
+	one.Cancel()
+	hedgeWon := !timer.Stop() && <-won
+	switch {
+	case err == nil:
+		s.at.Store(i)
+	case !hedgeWon:
+		return err
+	case answer != nil:
+		reflect.ValueOf(answer).Elem().Set(reflect.ValueOf(other).Elem())
+	}
+	return nil
+}
+
+// hedge waits until a request to addr makes no progress, and asks the servers after server i. If one of them answers, it
+// cancels the request and returns true.
+func (s search) hedge(request *wire.IdleContext, i uint32, addr string, answer any) bool {
+	for request.Idle() < s.hedgeAfter {
+		select {
+		case <-time.After(s.hedgeAfter - request.Idle()):
+		case <-request.Done():
+			return false
+		}
+	}
+	s.waiting = append(slices.Clip(s.waiting), addr)
+	if s.run(request, i+1, answer) != nil {
+		return false
+	}
+	request.Cancel()
+	return true
+}

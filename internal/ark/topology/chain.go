@@ -1,0 +1,148 @@
+// Package topology is what the masters of the file system agree on: which targets have copies of what, who of them may
+// answer reads, and who gets writes. A target is the part of a disk that has one chain's copy.
+//
+//	writes ─▶ head ──▶ target ──▶ target ──▶ target      target
+//	         serving   serving    serving    syncing       out
+//	            └─────────┴──────────┴─▶     is brought    its disk or process is gone,
+//	                                 reads   up to date    or it waits for its turn
+//
+// When too few serving targets are left for writes, those that were serving until then are [Last]: they have every
+// acknowledged write. A chain without a serving target waits for one of them.
+//
+// Every change makes a new version of the chain, and messages of other versions are refused. The leading master decides
+// with a [Judge], from what the targets report.
+package topology
+
+import "slices"
+
+// TargetID names a target; 0 is none. It belongs to one chain for ever.
+type TargetID uint64
+
+// TargetOf names the target of a chain on a disk.
+func TargetOf(chain uint32, s Slot) TargetID { return TargetID(chain+1)<<32 | TargetID(s) }
+
+// Chain is the chain's number.
+func (t TargetID) Chain() uint32 { return uint32(t>>32) - 1 }
+
+// Slot is where the target's disk is.
+func (t TargetID) Slot() Slot { return Slot(t) }
+
+// State is what a target may do.
+type State uint8
+
+// The states, in the order in which the members of a chain are.
+const (
+	Serving State = iota // its copy is whole: it answers reads
+	Syncing              // it gets all writes, and copies of what was written before
+	Last                 // it is away, and no write has been acknowledged without it
+	Out                  // its copy may be old
+)
+
+// String names the state as people see it.
+func (s State) String() string { return [...]string{"serving", "syncing", "last", "out"}[s] }
+
+// Member is a target of a chain.
+type Member struct {
+	Target TargetID `cbor:"1,keyasint"`
+	State  State    `cbor:"2,keyasint,omitempty"`
+	// Disk is the number that the masters gave to the target when it was made on its disk, and Life how often a process
+	// has opened it since. Both are those that had this state: a replaced disk has a higher Disk, a restarted process a
+	// higher Life.
+	Disk uint64 `cbor:"3,keyasint"`
+	Life uint64 `cbor:"4,keyasint,omitempty"`
+	// WasLast says of a syncing member of a read-only chain that it has every acknowledged write already. It is Last
+	// again if the resync is interrupted.
+	WasLast bool `cbor:"5,keyasint,omitempty"`
+}
+
+// interrupt ends the resync of a member.
+func (m *Member) interrupt() {
+	if m.State = Out; m.WasLast {
+		m.State, m.WasLast = Last, false
+	}
+}
+
+// Chain is a list of targets with the same data.
+type Chain struct {
+	ID      uint32   `cbor:"1,keyasint,omitempty"`
+	Version uint64   `cbor:"2,keyasint"`           // of this list; the first is 1
+	Members []Member `cbor:"3,keyasint"`           // by state; the serving ones in the order in which writes go through them
+	Rev     uint64   `cbor:"4,keyasint,omitempty"` // of the Fleet that had this version first
+	// Min is how many serving members a write needs; 0, at the initial feature level, stands for 1.
+	Min int `cbor:"5,keyasint,omitempty"`
+	// Restored is the version that restored metadata had, until the chain has been reconciled with its disks.
+	Restored uint64 `cbor:"6,keyasint,omitempty"`
+}
+
+// Serving is how many members are up to date.
+func (c *Chain) Serving() (n int) {
+	for _, m := range c.Members {
+		if m.State == Serving {
+			n++
+		}
+	}
+	return n
+}
+
+// Writable says whether enough members are serving for a write.
+func (c *Chain) Writable() bool { return c.Serving() >= max(c.Min, 1) }
+
+// Member returns a target's entry.
+func (c *Chain) Member(t TargetID) (Member, bool) {
+	if i := c.index(t); i >= 0 {
+		return c.Members[i], true
+	}
+	return Member{}, false
+}
+
+// Writes says whether a target gets writes.
+func (c *Chain) Writes(t TargetID) bool {
+	m, ok := c.Member(t)
+	return ok && m.State <= Syncing
+}
+
+// Head is the target that takes clients' writes; 0 if the chain stands still.
+func (c *Chain) Head() TargetID {
+	if len(c.Members) == 0 || c.Members[0].State != Serving {
+		return 0
+	}
+	return c.Members[0].Target
+}
+
+// Before is the target from which another one gets writes; 0 if it is the head, or gets none.
+func (c *Chain) Before(t TargetID) TargetID {
+	if i := c.index(t); i > 0 && c.Members[i].State <= Syncing {
+		return c.Members[i-1].Target
+	}
+	return 0
+}
+
+// After is the member that a target passes writes on to; its Target is 0 if there is none.
+func (c *Chain) After(t TargetID) Member {
+	if i := c.index(t) + 1; i > 0 && i < len(c.Members) && c.Members[i].State <= Syncing {
+		return c.Members[i]
+	}
+	return Member{}
+}
+
+// Behind is how many get a target's writes after it.
+func (c *Chain) Behind(t TargetID) (n int) {
+	for i := c.index(t) + 1; i > 0 && i < len(c.Members) && c.Members[i].State <= Syncing; i++ {
+		n++
+	}
+	return n
+}
+
+// Take makes next the chain if it is the version after this one, and says whether it was. See [Judge.Decide] for when
+// it may.
+func (c *Chain) Take(next Chain) bool {
+	if next.Version != c.Version+1 {
+		return false
+	}
+	*c = next
+	return true
+}
+
+func (c *Chain) index(t TargetID) int {
+	return slices.IndexFunc(c.Members, func(m Member) bool { return m.Target == t })
+}

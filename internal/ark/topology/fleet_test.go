@@ -1,0 +1,158 @@
+package topology
+
+import (
+	"errors"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+	"testing"
+)
+
+// TestNews: who follows the fleet has the same in the end, whatever news reached it, in whatever order and how often.
+func TestNews(t *testing.T) {
+	for seed := range uint64(50) {
+		r := rand.New(rand.NewPCG(seed, 1))
+		var f Fleet
+		followers := make([]Fleet, 4)
+		late := make([][]Fleet, len(followers)) // news on their way
+		for range 300 {
+			change(r, &f)
+			i := r.IntN(len(followers))
+			who := &followers[i]
+			late[i] = append(late[i], f.Since(who.Rev))
+			if n := len(late[i]); n > 5 {
+				k := r.IntN(n)
+				follow(t, who, late[i][k])
+				if r.IntN(3) > 0 {
+					late[i] = slices.Delete(late[i], k, k+1)
+				}
+			}
+			if r.IntN(10) == 0 {
+				follow(t, who, f.Since(who.Rev))
+				same(t, &f, who)
+			}
+		}
+		for i := range followers {
+			follow(t, &followers[i], f.Since(followers[i].Rev))
+			same(t, &f, &followers[i])
+		}
+	}
+}
+
+// change does something to a fleet.
+func change(r *rand.Rand, f *Fleet) {
+	switch r.IntN(6) {
+	case 0:
+		if f.ID == 0 {
+			f.ID, f.Rev = 7, f.Rev+1
+		}
+	case 1, 2:
+		disks := make([]uint64, 1+r.IntN(3))
+		for i := range disks {
+			disks[i] = r.Uint64N(f.Disks + 1)
+		}
+		_, _ = f.Join(Server{ID: 1 + uint16(r.IntN(6)), Addr: string(rune('a' + r.IntN(3))), Disks: disks}) // it knows of these disks
+	case 3:
+		if len(f.Tables) < 5 {
+			_ = f.Found([][]Slot{{SlotOf(1, 0)}, {SlotOf(2, 0), SlotOf(3, 0)}}) // they may not have come
+		}
+	default:
+		if n := len(f.Chains); n > 0 {
+			c := f.Chains[r.IntN(n)]
+			f.Change(Chain{ID: c.ID, Version: c.Version + uint64(r.IntN(3)), Members: []Member{{Target: 1, Life: r.Uint64N(9)}}})
+		}
+	}
+}
+
+// follow has news merged. What others have got of the fleet must not change.
+func follow(t *testing.T, f *Fleet, news Fleet) {
+	t.Helper()
+	old := *f
+	copied := Fleet{ID: old.ID, Rev: old.Rev, Disks: old.Disks, Servers: slices.Clone(old.Servers), Tables: slices.Clone(old.Tables), Chains: slices.Clone(old.Chains)}
+	f.Merge(news)
+	if !reflect.DeepEqual(normal(old), normal(copied)) {
+		t.Fatal("a fleet that somebody has got changes")
+	}
+	if f.Rev < old.Rev {
+		t.Fatalf("it goes back from %d to %d", old.Rev, f.Rev)
+	}
+}
+
+// same compares all but the count of disks, which nobody follows.
+func same(t *testing.T, f, o *Fleet) {
+	t.Helper()
+	a, b := normal(*f), normal(*o)
+	if a.Disks, b.Disks = 0, 0; !reflect.DeepEqual(a, b) {
+		t.Fatalf("the fleet is\n%+v\nand somebody who follows it has\n%+v", a, b)
+	}
+}
+
+// normal has no empty lists.
+func normal(f Fleet) Fleet {
+	if len(f.Servers) == 0 {
+		f.Servers = nil
+	}
+	if len(f.Tables) == 0 {
+		f.Tables = nil
+	}
+	if len(f.Chains) == 0 {
+		f.Chains = nil
+	}
+	return f
+}
+
+func TestJoin(t *testing.T) {
+	var f Fleet
+	for _, tt := range []struct {
+		id    uint16
+		addr  string
+		disks []uint64
+		want  []uint64
+		err   error
+		rev   uint64
+	}{
+		{2, "b", []uint64{0, 0}, []uint64{1, 2}, nil, 1},
+		{1, "a", []uint64{0}, []uint64{3}, nil, 2},
+		{2, "b", []uint64{1, 2}, []uint64{1, 2}, nil, 2}, // it has been started again
+		{2, "c", []uint64{1, 2}, []uint64{1, 2}, nil, 3}, // elsewhere
+		{2, "c", []uint64{1, 0}, []uint64{1, 4}, nil, 4}, // with an empty disk in the place of a lost one
+		{3, "d", []uint64{9}, nil, ErrForeign, 4},
+		{3, "d", nil, nil, ErrManyDisk, 4},
+		{3, "d", make([]uint64, MaxDisks+1), nil, ErrManyDisk, 4},
+	} {
+		disks, err := f.Join(Server{ID: tt.id, Addr: tt.addr, Disks: tt.disks})
+		if !slices.Equal(disks, tt.want) || !errors.Is(err, tt.err) || f.Rev != tt.rev {
+			t.Errorf("%+v: disks %d, %v, revision %d", tt, disks, err, f.Rev)
+		}
+	}
+	if s, ok := f.Server(2); !ok || s.Addr != "c" || len(f.Servers) != 2 {
+		t.Errorf("%+v", f.Servers)
+	}
+}
+
+func TestFound(t *testing.T) {
+	f := Fleet{}
+	if _, err := f.Join(Server{ID: 1, Disks: []uint64{0}}); err != nil {
+		t.Fatal(err)
+	}
+	before := f
+	if err := f.Found([][]Slot{{SlotOf(1, 0)}, {SlotOf(1, 1)}}); err == nil || !reflect.DeepEqual(f, before) {
+		t.Errorf("a chain on a disk that isn't there: %v, %+v", err, f)
+	}
+	for table := range 2 {
+		if err := f.Found([][]Slot{{SlotOf(1, 0)}, {SlotOf(1, 0)}}); err != nil {
+			t.Fatal(err)
+		}
+		if want := []uint32{uint32(2 * table), uint32(2*table + 1)}; !slices.Equal(f.Tables[table].Chains, want) {
+			t.Errorf("table %d has chains %d", table, f.Tables[table].Chains)
+		}
+	}
+	for i, c := range f.Chains {
+		if int(c.ID) != i || c.Version != 1 || c.Members[0].Target.Chain() != c.ID || c.Members[0].Target.Slot() != SlotOf(1, 0) || c.Members[0].Disk != 1 {
+			t.Errorf("chain %d is %+v", i, c)
+		}
+	}
+	if f.Change(Chain{ID: 1, Version: 3}) || f.Change(Chain{ID: 9, Version: 2}) || !f.Change(Chain{ID: 1, Version: 2}) || f.Change(Chain{ID: 1, Version: 2}) {
+		t.Error("only the next version is one")
+	}
+}

@@ -1,0 +1,240 @@
+package topology
+
+import (
+	"slices"
+
+	"gopherwood/internal/planted"
+)
+
+// Report is what a process says of one of its targets, several times in every lease.
+type Report struct {
+	Target TargetID `cbor:"1,keyasint"`
+	Disk   uint64   `cbor:"2,keyasint"`
+	Life   uint64   `cbor:"3,keyasint"`
+	Chain  uint64   `cbor:"4,keyasint,omitempty"` // version of the chain that it knows
+	Whole  uint64   `cbor:"5,keyasint,omitempty"` // version in which it was told that its copy is whole; 0: none
+	Silent TargetID `cbor:"6,keyasint,omitempty"` // has not answered its writes for long; 0: none
+
+	Fresh   Freshness `cbor:"7,keyasint,omitzero"`
+	Corrupt int       `cbor:"8,keyasint,omitempty"` // chunks that are known to be corrupt
+}
+
+// Times are in milliseconds.
+type Times struct {
+	// Evict is how long a target is silent before others go on without it. For half of that it may answer reads after
+	// the masters last answered: clocks may run at different speeds, up to that factor.
+	Evict int64
+	// HoldOff is how long a target stays out that others can't reach though the masters can. It doubles each time, up
+	// to 32 times.
+	HoldOff int64
+	// Gather is how long a chain that has lost all serving members waits for the others once one is back.
+	Gather int64
+}
+
+// Judge decides who is in a chain, by what the leading master hears. It lasts for one leadership: a new leader knows
+// nothing, and gives everybody the whole time again.
+//
+// Three rules keep a target from answering reads when others write without it:
+//   - A serving target that lives is not put out before it has been silent for [Times.Evict]. If it has to go, it is no longer heard.
+//   - The leader answers a report only when a majority has confirmed, after the report came, that it still leads.
+//   - It answers none about a chain for which it has proposed a change that has not been made yet, and no new process that the chain
+//     takes for the old one: see [Judge.Answers].
+type Judge struct {
+	// MinCopies is what [Chain.Min] is to be, in chains that have so many members.
+	MinCopies int
+
+	times    Times
+	began    int64
+	heard    map[TargetID]*heard
+	proposed map[uint32]uint64 // by chain: version
+}
+
+// heard is what a target has reported.
+type heard struct {
+	Report
+	at    int64
+	since int64 // first report of this process
+	deaf  int64 // until then it is not heard
+	times int   // that this has happened
+}
+
+// NewJudge begins a leadership.
+func NewJudge(times Times, now int64) *Judge {
+	return &Judge{times: times, began: now, heard: make(map[TargetID]*heard), proposed: make(map[uint32]uint64)}
+}
+
+// SetEvict changes [Times.Evict]. It may be lowered only when all longer leases are over.
+func (j *Judge) SetEvict(ms int64) { j.times.Evict = ms }
+
+// Heard takes a report, and says whether it may be answered. Times are of one clock that never goes back.
+func (j *Judge) Heard(now int64, r Report) bool {
+	h := j.heard[r.Target]
+	if h == nil {
+		h = &heard{Report: r, since: now}
+		j.heard[r.Target] = h
+	}
+	earlier := r.Disk < h.Disk || r.Disk == h.Disk && r.Life < h.Life
+	if earlier && now-h.at <= j.times.Evict { // after that it is no late one: somebody has put the old disk back
+		return false
+	}
+	switch {
+	case r.Disk != h.Disk || r.Life != h.Life:
+		h.since, h.deaf = now, 0 // it was another process that others could not reach
+	case now < h.deaf:
+		return false
+	}
+	h.Report, h.at = r, now
+	return true
+}
+
+// Answers says whether a target may be told that this is its chain, after its report.
+func (j *Judge) Answers(c *Chain, t TargetID) bool {
+	m, ok := c.Member(t)
+	if h := j.heard[t]; !ok || h == nil || m.State <= Syncing && (h.Disk != m.Disk || h.Life != m.Life) && !planted.NewProcessAnswered.On() {
+		return false
+	}
+	return !j.deciding(c)
+}
+
+// deciding says whether a change is proposed and not made.
+func (j *Judge) deciding(c *Chain) bool { return j.proposed[c.ID] > c.Version }
+
+// Decide returns the next version of a chain, and whether there has to be one. The masters then have to agree on it
+// while the same one
+// leads: the command carries the number of the leader's term, and is void in another, or a new leader might have answered somebody
+// who is put out by it.
+func (j *Judge) Decide(now int64, c *Chain) (next Chain, changed bool) {
+	if j.deciding(c) {
+		return Chain{}, false
+	}
+	j.complaints(now, c)
+	next = j.successor(c)
+	m := next.Members
+	serving, latest, gone := 0, j.began-1, j.began-1 // how many are, when one of them was heard last, and when the last one went
+	for i := range m {
+		h := j.heard[m[i].Target]
+		if m[i].State == Syncing && j.there(now, m[i]) && h != nil && h.Chain == c.Version && (h.Whole == c.Version || h.Whole > 0 && planted.OldWholeCounts.On()) {
+			m[i].State, m[i].WasLast = Serving, false
+		}
+		if m[i].State == Serving {
+			switch {
+			case !j.there(now, m[i]):
+				gone = max(gone, j.gone(m[i]))
+			case h != nil:
+				latest = max(latest, h.at)
+				fallthrough
+			default:
+				serving++
+			}
+		}
+	}
+	if serving > 0 && gone > latest {
+		return Chain{}, false // perhaps all went at one moment, and the last that was heard of has no more than the others
+	}
+	for i := range m {
+		switch gone := !j.there(now, m[i]); {
+		case m[i].State == Serving && gone && serving < max(next.Min, 1):
+			m[i].State = Last
+		case m[i].State == Serving && gone:
+			m[i].State = Out
+		case m[i].State == Syncing && (gone || serving == 0):
+			m[i].interrupt()
+		}
+	}
+	if serving == 0 {
+		j.resume(now, &next)
+	}
+	if next.Writable() || next.Serving() > 0 && !j.demoteStale(now, &next) {
+		j.admit(now, &next)
+	}
+	if slices.Equal(m, c.Members) && next.Min == c.Min {
+		return Chain{}, false
+	}
+	sortByState(m)
+	j.proposed[c.ID] = next.Version
+	return next, true
+}
+
+// successor is the next version of a chain, with the same members.
+func (j *Judge) successor(c *Chain) Chain {
+	return Chain{ID: c.ID, Version: c.Version + 1, Members: slices.Clone(c.Members), Min: min(j.MinCopies, len(c.Members)), Restored: c.Restored}
+}
+
+func sortByState(m []Member) {
+	slices.SortStableFunc(m, func(a, b Member) int { return int(a.State) - int(b.State) })
+}
+
+// LastReport returns what a target has reported last in this leadership.
+func (j *Judge) LastReport(t TargetID) (Report, bool) {
+	if h := j.heard[t]; h != nil {
+		return h.Report, true
+	}
+	return Report{}, false
+}
+
+// Confirmed says whether the process that has a member's state has reported lately.
+func (j *Judge) Confirmed(now int64, m Member) bool {
+	return j.heard[m.Target] != nil && j.there(now, m)
+}
+
+// there says whether the process that had the state is alive.
+func (j *Judge) there(now int64, m Member) bool {
+	h := j.heard[m.Target]
+	if h == nil {
+		return now-j.began <= j.times.Evict
+	}
+	return now-h.at <= j.times.Evict && h.Disk == m.Disk && h.Life == m.Life
+}
+
+// gone is when a member that is not there was certainly gone.
+func (j *Judge) gone(m Member) int64 {
+	h := j.heard[m.Target]
+	switch {
+	case h == nil:
+		return j.began + j.times.Evict/2
+	case h.Disk != m.Disk || h.Life != m.Life:
+		return h.since
+	}
+	return h.at + j.times.Evict/2
+}
+
+// admit starts the resync of a live member, unless one is under way. Once writes are possible, those that are away are
+// no longer current.
+func (j *Judge) admit(now int64, c *Chain) {
+	m, writable := c.Members, c.Writable()
+	busy := slices.ContainsFunc(m, func(m Member) bool { return m.State == Syncing })
+	for i := range m {
+		if m[i].State == Last && writable {
+			m[i].State = Out
+		}
+		m[i].WasLast = m[i].WasLast && !writable
+		if h := j.alive(now, m[i]); m[i].State >= Last && !busy && h != nil {
+			m[i].WasLast = m[i].State == Last && h.Disk == m[i].Disk
+			m[i].State, m[i].Disk, m[i].Life, busy = Syncing, h.Disk, h.Life, true
+		}
+	}
+}
+
+// complaints stops hearing a target that the one before it can't reach, so that it goes out when it has stopped to
+// answer reads.
+func (j *Judge) complaints(now int64, c *Chain) {
+	for i, m := range c.Members {
+		h := j.heard[m.Target]
+		if h == nil || h.Silent == 0 || h.Chain != c.Version || !j.there(now, m) || c.After(m.Target).Target != h.Silent {
+			continue
+		}
+		s := j.heard[h.Silent]
+		if s == nil || now < s.deaf || !j.there(now, c.Members[i+1]) || s.Silent != 0 { // the one behind is to blame
+			continue
+		}
+		if now-s.deaf > j.times.HoldOff<<6 {
+			s.times = 0 // that was long ago
+		}
+		s.deaf = now + j.times.Evict + j.times.HoldOff<<min(s.times, 5)
+		s.times++
+		if planted.EvictedEarly.On() {
+			s.at = now - j.times.Evict - 1
+		}
+		return
+	}
+}

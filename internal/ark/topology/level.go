@@ -1,0 +1,13 @@
+package topology
+
+// Feature levels. A cluster uses a level only when every server supports it, and never goes back.
+const (
+	// LevelInitial is that of version 0.2.0.
+	LevelInitial uint16 = iota
+	// LevelIntegrity adds epochs, disk watermarks, written ranges, a minimum of replicas for writes, chunk inventories,
+	// and commands for links, special files and attributes.
+	LevelIntegrity
+
+	// MaxLevel is the highest level that this version supports.
+	MaxLevel = LevelIntegrity
+)

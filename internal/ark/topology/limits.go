@@ -1,0 +1,4 @@
+package topology
+
+// MaxDisks is how many disks a server has at most.
+const MaxDisks = 128

@@ -1,0 +1,160 @@
+package topology
+
+import (
+	"slices"
+
+	"gopherwood/internal/planted"
+)
+
+// Freshness is what a target's disk shows about how recent its data are. It is zero from servers of the initial level.
+type Freshness struct {
+	_ struct{} `cbor:",toarray"`
+	// Served is the last version of the chain in which the target was up to date and writes were possible.
+	Served uint64
+	// Stored and Committed are the highest chunk versions that it has stored, and put into effect.
+	Stored, Committed [2]uint64
+	// Torn says that an uncommitted version failed its checksums when the disk was opened, and was dropped.
+	Torn bool
+}
+
+// behind says whether o has committed a write that f has never seen.
+func (f Freshness) behind(o Freshness) bool {
+	return o.Served >= f.Served && slices.Compare(o.Committed[:], f.Stored[:]) > 0 && !planted.StaleDiskTrusted.On()
+}
+
+// before says whether o is the better source for a resync.
+func (f Freshness) before(o Freshness) bool {
+	switch {
+	case planted.StaleDiskTrusted.On():
+		return false
+	case f.Served != o.Served:
+		return f.Served < o.Served
+	case f.behind(o) || o.behind(f):
+		return f.behind(o)
+	case f.Torn != o.Torn:
+		return f.Torn
+	}
+	return slices.Compare(f.Committed[:], o.Committed[:]) < 0
+}
+
+// alive returns a member's last report, from whichever process and disk; nil if there is no recent one.
+func (j *Judge) alive(now int64, m Member) *heard {
+	if h := j.heard[m.Target]; h != nil && now-h.at <= j.times.Evict {
+		return h
+	}
+	return nil
+}
+
+// current says whether a member's disk has every write that the metadata know to be acknowledged. A new process may
+// have, a new disk has not.
+func (c *Chain) current(m Member, h *heard) bool {
+	return m.State == Last && (h.Disk == m.Disk || planted.EmptyDiskServes.On()) || c.Restored != 0 && h.Fresh.Served > c.Restored
+}
+
+// freshest returns the index of the best source among the live members that qualify; -1 if there is none.
+func (j *Judge) freshest(now int64, c *Chain, qualifies func(Member, *heard) bool) int {
+	best := -1
+	for i, m := range c.Members {
+		h := j.alive(now, m)
+		if h != nil && qualifies(m, h) && (best < 0 || j.heard[c.Members[best].Target].Fresh.before(h.Fresh)) {
+			best = i
+		}
+	}
+	return best
+}
+
+// resume restarts a chain without a serving member from its freshest current one. A disk that was reopened may be a
+// very recent image, so the others get some time to come and be compared with it.
+func (j *Judge) resume(now int64, c *Chain) {
+	i := j.freshest(now, c, c.current)
+	if i < 0 {
+		return
+	}
+	h := j.heard[c.Members[i].Target]
+	waited := now-h.since >= j.times.Gather
+	if c.Restored != 0 {
+		if j.reconciled(now, c, h, waited) {
+			j.restartFrom(c, i)
+		}
+		return
+	}
+	absent := slices.ContainsFunc(c.Members, func(m Member) bool { return m.State == Last && j.alive(now, m) == nil })
+	if m := &c.Members[i]; !absent || waited || h.Life == m.Life {
+		m.State, m.Disk, m.Life = Serving, h.Disk, h.Life
+	}
+}
+
+// reconciled says whether enough disks of a restored chain have reported for best to be the newest. Every write is on
+// Min of them, so one fewer than that may be unknown.
+func (j *Judge) reconciled(now int64, c *Chain, best *heard, waited bool) bool {
+	absent, replaced := 0, 0
+	for _, m := range c.Members {
+		switch h := j.alive(now, m); {
+		case h == nil:
+			absent++
+		case c.current(m, h):
+		case best.Fresh.behind(h.Fresh):
+			return false // it has newer data, and may not have all: an operator decides
+		case h.Disk != m.Disk:
+			replaced++
+		}
+	}
+	leasesOver := now-j.began > j.times.Evict
+	return leasesOver && (absent == 0 || waited && absent+replaced < c.Min)
+}
+
+// restartFrom makes one member the only current one.
+func (j *Judge) restartFrom(c *Chain, source int) {
+	for i := range c.Members {
+		c.Members[i].State = Out
+	}
+	m := &c.Members[source]
+	h := j.heard[m.Target]
+	m.State, m.Disk, m.Life, c.Restored = Serving, h.Disk, h.Life, 0
+}
+
+// demoteStale says whether the member that serves a read-only chain is behind one that has returned. It is then no
+// longer heard, and the chain resumes from the better one when its lease is over.
+func (j *Judge) demoteStale(now int64, c *Chain) bool {
+	i := j.freshest(now, c, c.current)
+	if i < 0 {
+		return false
+	}
+	for _, m := range c.Members {
+		if m.State != Serving {
+			continue
+		}
+		h := j.heard[m.Target]
+		if h == nil {
+			return true // there is nothing to compare yet
+		}
+		if o := j.heard[c.Members[i].Target].Fresh; h.Fresh.behind(o) || h.Fresh.Torn && !o.Torn && h.Fresh.before(o) {
+			h.deaf = h.at + 2*j.times.Evict
+			return true
+		}
+	}
+	return false
+}
+
+// Promotion returns the next version of an unavailable chain, in which its freshest live member serves although it may
+// lack writes. It changes nothing; see [Judge.Propose].
+func (j *Judge) Promotion(now int64, c *Chain) (next Chain, ok bool) {
+	i := j.freshest(now, c, func(Member, *heard) bool { return true })
+	if c.Head() != 0 || i < 0 {
+		return Chain{}, false
+	}
+	next = j.successor(c)
+	j.restartFrom(&next, i)
+	sortByState(next.Members)
+	return next, true
+}
+
+// Propose notes that a result of [Judge.Promotion] is about to be proposed. It returns false if that is out of date.
+func (j *Judge) Propose(now int64, c, next *Chain) bool {
+	again, ok := j.Promotion(now, c)
+	if !ok || j.deciding(c) || again.Version != next.Version || again.Members[0] != next.Members[0] {
+		return false
+	}
+	j.proposed[c.ID] = next.Version
+	return true
+}
