@@ -118,7 +118,7 @@ func (p *electionPort) serve(l net.Listener) {
 			p.log.Warn("accepting a ZooKeeper has failed", "error", err)
 			time.Sleep(portRetry)
 		default:
-			p.wg.Go(func() { p.srv.ServeZooKeeper(p.door.accept(nc)) })
+			p.wg.Go(func() { p.srv.Migration().ServeZooKeeper(p.door.accept(nc)) })
 		}
 	}
 }

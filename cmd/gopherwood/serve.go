@@ -133,7 +133,7 @@ func (s *settings) serve(ctx context.Context) error {
 	defer admin.close()
 
 	replicas := s.replicaConfig(log, srv)
-	replicas.TLS, replicas.Strangers = replica.TLSWith(members), srv.TakeZooKeeper
+	replicas.TLS, replicas.Strangers = replica.TLSWith(members), srv.Migration().TakeZooKeeper
 	p := prepared{s, log, clients, srv, op, admin, mover, files, electing, naming, pages}
 	return p.run(ctx, stop, replicas)
 }

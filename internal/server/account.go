@@ -262,3 +262,20 @@ func (s *Server) EnsembleConfig() (data string) {
 	})
 	return data
 }
+
+// Listed is what /zookeeper/config says, or is about to.
+func (s *Server) Listed() string {
+	s.treeMu.RLock()
+	defer s.treeMu.RUnlock()
+	data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
+	if len(data) == 0 && !s.cfg.alone() {
+		return s.configured.String()
+	}
+	return string(data)
+}
+
+// Configured are the members as this server's configuration names them.
+func (s *Server) Configured() member.Lines { return s.configured }
+
+// Client is where clients reach this server; "" if it does not know.
+func (s *Server) Client() string { return s.clientAddr() }

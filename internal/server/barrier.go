@@ -12,11 +12,11 @@ func ReadBarrier(s *Server, timeout time.Duration) error {
 		return errors.New("this server has no leader, or has not caught up with it")
 	}
 	b := newBarrier(s)
-	s.reach(0, b)
+	s.migration.reach(0, b)
 	switch d, ok := receive(&s.runner, b.done, timeout); {
 	case ok:
 		return d.err
-	case s.following.on.Load():
+	case s.migration.following.on.Load():
 		return errors.New("timed out waiting for a quorum, or for the ZooKeeper ensemble that is being followed")
 	}
 	return errors.New("timed out waiting for a quorum")

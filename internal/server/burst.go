@@ -338,7 +338,7 @@ func (r *run) sync(h *wire.RequestHeader, body []byte) error {
 	if taken, err := r.enqueue(h, q, len(body)); !taken {
 		return err
 	}
-	r.c.srv.reach(r.c.session, q)
+	r.c.srv.migration.reach(r.c.session, q)
 	return nil
 }
 
@@ -362,7 +362,7 @@ func (r *run) barrierRead(h *wire.RequestHeader, body []byte) error {
 	if taken, err := r.enqueue(h, q, len(body)); !taken {
 		return err
 	}
-	r.c.srv.reach(r.c.session, q)
+	r.c.srv.migration.reach(r.c.session, q)
 	return nil
 }
 

@@ -24,7 +24,7 @@ func (c *contact) renew(s *Server, now time.Duration) {
 		return
 	}
 	c.open.Add(1)
-	s.reach(0, &question{s, int64(now)})
+	s.migration.reach(0, &question{s, int64(now)})
 }
 
 // silence is for how long nothing proves that a connection's server is in touch: since the latest answered question, or
@@ -43,7 +43,7 @@ var _ replica.Waiter = (*question)(nil)
 
 // Done implements replica.Waiter.
 func (q *question) Done(result any, err error) {
-	if err == nil && q.s.hold(q, result) {
+	if err == nil && q.s.migration.hold(q, result) {
 		return
 	}
 	c := &q.s.contact

@@ -37,62 +37,62 @@ type following struct {
 const reasonReturned = "what is here goes back to ZooKeeper, which is to serve it"
 
 // startFollowing begins once the replica is there.
-func (s *Server) startFollowing() {
-	if s.cfg.Follow == nil {
+func (m *Migration) startFollowing() {
+	if m.srv.cfg.Follow == nil {
 		return
 	}
-	o := *s.cfg.Follow
-	o.Number, o.Log = s.cfg.ID, s.log
-	s.following.follower = follow.New(o, (*followed)(s))
-	s.spawn(s.following.follower.Run)
-	s.spawn(s.following.follower.Vote)
+	o := *m.srv.cfg.Follow
+	o.Number, o.Log = m.srv.cfg.ID, m.srv.log
+	m.following.follower = follow.New(o, (*followed)(m.srv))
+	m.srv.spawn(m.following.follower.Run)
+	m.srv.spawn(m.following.follower.Vote)
 }
 
 // Following says how it goes with the ZooKeeper that is followed; false: none is.
-func (s *Server) Following() (a follow.Account, state tree.Following, on bool) {
-	s.treeMu.RLock()
-	state, on = s.tree.Following()
-	s.treeMu.RUnlock()
-	if s.following.follower != nil {
-		a = s.following.follower.Account()
+func (m *Migration) Following() (a follow.Account, state tree.Following, on bool) {
+	m.srv.treeMu.RLock()
+	state, on = m.srv.tree.Following()
+	m.srv.treeMu.RUnlock()
+	if m.following.follower != nil {
+		a = m.following.follower.Account()
 	}
 	return a, state, on
 }
 
 // awaitsZooKeeper says whether clients would find nothing here, and ZooKeeper's data a moment later.
-func (s *Server) awaitsZooKeeper() bool {
-	return s.cfg.Follow != nil && s.tree.LastZxid() == 0 && !s.tree.Follows()
+func (m *Migration) awaitsZooKeeper() bool {
+	return m.srv.cfg.Follow != nil && m.srv.tree.LastZxid() == 0 && !m.srv.tree.Follows()
 }
 
 // hold keeps the waiter of a command that ZooKeeper has to answer. false: result is the answer.
-func (s *Server) hold(w replica.Waiter, result any) bool {
+func (m *Migration) hold(w replica.Waiter, result any) bool {
 	r, _ := result.(*tree.Result)
 	if r == nil || r.Asked == 0 {
 		return false
 	}
-	if s.following.asked == nil {
-		s.following.asked = make(map[uint64]replica.Waiter)
+	if m.following.asked == nil {
+		m.following.asked = make(map[uint64]replica.Waiter)
 	}
-	s.following.asked[r.Asked] = w
+	m.following.asked[r.Asked] = w
 	return true
 }
 
 // answered gives an answer to who waits for it.
-func (s *Server) answered(res *tree.Result) {
-	if w := s.following.asked[res.Answers]; w != nil {
-		delete(s.following.asked, res.Answers)
-		if s.cfg.Audit != nil && len(res.Command) > 0 {
-			s.auditAsked(res)
+func (m *Migration) answered(res *tree.Result) {
+	if w := m.following.asked[res.Answers]; w != nil {
+		delete(m.following.asked, res.Answers)
+		if m.srv.cfg.Audit != nil && len(res.Command) > 0 {
+			m.srv.auditAsked(res)
 		}
 		w.Done(res, nil)
 	}
 }
 
 // followChanged notes who has the say, behind a command or a snapshot that may have changed it.
-func (s *Server) followChanged(whole bool) {
-	f := &s.following
-	s.standbyChanged(whole)
-	state, on := s.tree.Following()
+func (m *Migration) followChanged(whole bool) {
+	f := &m.following
+	m.standbyChanged(whole)
+	state, on := m.srv.tree.Following()
 	f.on.Store(on)
 	if silent := state.Elected || state.Returned; f.silent.Swap(silent) != silent && silent {
 		for n, w := range f.asked { // in any order: whether this server is in touch is for the ensemble to say from here on
@@ -103,11 +103,11 @@ func (s *Server) followChanged(whole bool) {
 		}
 	}
 	f.number.Store(0)
-	if lines := s.standby.theirs.Load(); lines != nil { // their servers go on giving out ids, too
-		f.number.Store(follow.Number(s.cfg.ID, *lines))
+	if lines := m.standby.theirs.Load(); lines != nil { // their servers go on giving out ids, too
+		f.number.Store(follow.Number(m.srv.cfg.ID, *lines))
 	} else if on {
 		lines, _ := member.ParseConfig(state.Source)
-		f.number.Store(follow.Number(s.cfg.ID, lines))
+		f.number.Store(follow.Number(m.srv.cfg.ID, lines))
 	}
 	if whole { // what was asked is void
 		for n, w := range f.asked { // in any order: their connections end
@@ -117,59 +117,59 @@ func (s *Server) followChanged(whole bool) {
 	}
 	switch {
 	case on && state.Returned:
-		if f.returned = true; s.caughtUp.Load() {
-			s.setCaughtUp(false)
-			s.killAll(reasonReturned)
+		if f.returned = true; m.srv.caughtUp.Load() {
+			m.srv.setCaughtUp(false)
+			m.srv.killAll(reasonReturned)
 		}
 	case f.awaits && on, f.returned:
 		f.awaits, f.returned = false, false
-		s.setCaughtUp(true)
+		m.srv.setCaughtUp(true)
 	}
 }
 
 // carryOut carries out what ZooKeeper has left unanswered when it lost the say.
-func (s *Server) carryOut(c replica.Command) {
+func (m *Migration) carryOut(c replica.Command) {
 	var cmd tree.Command
 	var res tree.Result
 	env := tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs}
-	for before := s.tree.LastZxid(); s.tree.NextAsk(&env, &cmd, &res); before = s.tree.LastZxid() {
-		s.keepTxns(before, &env, &cmd, &res)
+	for before := m.srv.tree.LastZxid(); m.srv.tree.NextAsk(&env, &cmd, &res); before = m.srv.tree.LastZxid() {
+		m.keepTxns(before, &env, &cmd, &res)
 		c.Origin = env.Origin
-		s.applied(&c, &cmd, &res)
-		s.answered(&res)
+		m.srv.applied(&c, &cmd, &res)
+		m.answered(&res)
 	}
-	s.followChanged(false)
-	s.lead.Restored()
-	s.log.Info("this ensemble has the say now; ZooKeeper has none any more", "zxid", hex(s.tree.LastZxid()))
+	m.followChanged(false)
+	m.srv.lead.Restored()
+	m.srv.log.Info("this ensemble has the say now; ZooKeeper has none any more", "zxid", hex(m.srv.tree.LastZxid()))
 }
 
 // carryElected carries out what ZooKeeper had proposed when its voters became this ensemble's servers.
-func (s *Server) carryElected(c replica.Command) {
+func (m *Migration) carryElected(c replica.Command) {
 	var cmd tree.Command
 	var res tree.Result
 	env := tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: c.Origin}
-	last := s.tree.LastZxid()
-	for ; s.tree.NextProposed(env, &cmd, &res); last = s.tree.LastZxid() {
-		s.applied(&c, &cmd, &res)
-		s.answered(&res)
+	last := m.srv.tree.LastZxid()
+	for ; m.srv.tree.NextProposed(env, &cmd, &res); last = m.srv.tree.LastZxid() {
+		m.srv.applied(&c, &cmd, &res)
+		m.answered(&res)
 	}
-	s.standby.continues(last, s.tree.LastZxid())
-	s.followChanged(false)
-	s.log.Info("ZooKeeper has handed over to this ensemble, which has the say once a majority of its old voters has agreed", "zxid", hex(s.tree.LastZxid()))
+	m.standby.continues(last, m.srv.tree.LastZxid())
+	m.followChanged(false)
+	m.srv.log.Info("ZooKeeper has handed over to this ensemble, which has the say once a majority of its old voters has agreed", "zxid", hex(m.srv.tree.LastZxid()))
 }
 
 // imported tells of a transaction of ZooKeeper's what it means to sessions.
-func (s *Server) imported(x *tree.Txn, res *tree.Result) {
+func (m *Migration) imported(x *tree.Txn, res *tree.Result) {
 	if res.Code != zk.OK {
 		return
 	}
 	switch x.Type {
 	case zk.OpCreateSession:
-		s.lead.SessionOpened(x.Session, x.Timeout)
+		m.srv.lead.SessionOpened(x.Session, x.Timeout)
 	case zk.OpCloseSession:
 		for _, e := range res.Closed {
-			s.lead.SessionEnded(e.ID)
-			if c := s.sessionConn(e.ID); c != nil && s.following.asked[res.Answers] == nil {
+			m.srv.lead.SessionEnded(e.ID)
+			if c := m.srv.sessionConn(e.ID); c != nil && m.following.asked[res.Answers] == nil {
 				c.kill("its session has ended at ZooKeeper")
 			}
 		}
@@ -178,13 +178,13 @@ func (s *Server) imported(x *tree.Txn, res *tree.Result) {
 
 // reach tells w when this server has applied everything that was acknowledged to anybody before the call. session is whose
 // question it is; 0: nobody's.
-func (s *Server) reach(session int64, w replica.Waiter) {
-	if !s.following.on.Load() || session == 0 && s.following.silent.Load() {
-		s.rep.ReadIndex(w)
+func (m *Migration) reach(session int64, w replica.Waiter) {
+	if !m.following.on.Load() || session == 0 && m.following.silent.Load() {
+		m.srv.rep.ReadIndex(w)
 		return
 	}
 	cmd := tree.Command{Kind: tree.KindSync, Session: session}
-	if err := s.rep.TryPropose(cmd.Append(nil), w); err != nil {
+	if err := m.srv.rep.TryPropose(cmd.Append(nil), w); err != nil {
 		w.Done(nil, err)
 	}
 }
@@ -238,7 +238,7 @@ func (f *following) note(session int64) {
 
 // Heard implements follow.Ensemble.
 func (h *followed) Heard() iter.Seq2[int64, int32] {
-	f := &h.following
+	f := &h.migration.following
 	f.mu.Lock()
 	heard := f.heard
 	f.heard = nil

@@ -121,7 +121,7 @@ func (c *conn) catchUp(zxid int64) error {
 		return c.refuse("no leader is known, and it has seen more than this server")
 	}
 	b := newBarrier(c.srv)
-	c.srv.reach(0, b)
+	c.srv.migration.reach(0, b)
 	switch d, ok := receive(&c.srv.runner, b.done, c.srv.cfg.HandshakeTimeout); {
 	case !ok:
 		return c.refuse("no majority answered within the time for a handshake")
@@ -151,7 +151,7 @@ type barrierDone struct {
 // Done implements replica.Waiter. The zxid that other goroutines see is that of the last batch, and this one is not
 // over.
 func (b *barrier) Done(result any, err error) {
-	if err == nil && b.s.hold(b, result) {
+	if err == nil && b.s.migration.hold(b, result) {
 		return
 	}
 	d := barrierDone{err: err}
@@ -248,7 +248,7 @@ func (c *conn) hasGivenUp() (gone bool) {
 // Done implements replica.Waiter: the session's command was applied. The reader is woken and sends the answer.
 func (o *opening) Done(result any, err error) {
 	c, s := o.c, o.c.srv
-	if err == nil && s.hold(o, result) {
+	if err == nil && s.migration.hold(o, result) {
 		return
 	}
 	s.openings.leave(1)
@@ -335,7 +335,7 @@ func (s *Server) newSessionID() int64 {
 	const low = 1<<56 - 1
 	n := uint64(s.nextSession.Add(1)) & low
 	id := s.cfg.ID
-	if at := s.following.number.Load(); at != 0 {
+	if at := s.migration.following.number.Load(); at != 0 {
 		id = at
 	}
 	return int64(id<<56 | n ^ id>>8<<48)

@@ -23,7 +23,7 @@ func (s *Server) newLeader() *leadership.Leader {
 	o := leadership.Options{
 		Configured: s.configured, StartedMs: s.start.UnixMilli(),
 		TickMs: s.cfg.TickMs, PauseMs: int64(s.cfg.MinSessionTimeoutMs) / 4, ReportMs: s.reportEvery().Milliseconds(),
-		Heard: s.following.note, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), Log: s.log, Often: s.noisy.info,
+		Heard: s.migration.following.note, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), Log: s.log, Often: s.noisy.info,
 	}
 	return leadership.New(o, (*leaderHost)(s), s.tree)
 }
@@ -112,7 +112,7 @@ func (s *Server) LeaderChanged(l replica.Leadership) {
 	now := leadership.Leadership{Leader: member.ID(l.Leader), Term: l.Term, Mine: l.Mine}
 	s.noteElection(was.Leader, now.Leader)
 	s.setLeader(now.Leader)
-	defer s.standby.LeaderChanged()
+	defer s.migration.standby.LeaderChanged()
 	begins := now.Mine && (!was.Mine || was.Term != now.Term)
 	if begins {
 		s.log.Info("this server leads", "term", now.Term, "sessions", s.tree.SessionCount())

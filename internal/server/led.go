@@ -25,7 +25,7 @@ var _ standby.Ensemble = (*led)(nil)
 
 // Config implements standby.Ensemble.
 func (h *led) Config() string {
-	if config := h.standby.members.Load(); config != nil {
+	if config := h.migration.standby.members.Load(); config != nil {
 		return *config
 	}
 	return ""
@@ -38,7 +38,7 @@ type led Server
 func (h *led) Look(do func(*tree.Tree, *standby.History)) {
 	h.treeMu.RLock()
 	defer h.treeMu.RUnlock()
-	do(h.tree, &h.standby.history)
+	do(h.tree, &h.migration.standby.history)
 }
 
 // View implements standby.Ensemble.
@@ -132,7 +132,7 @@ func (p passed) Done(result any, err error) {
 		p.done(0, 0, err)
 		return
 	}
-	if p.s.hold(p, result) {
+	if p.s.migration.hold(p, result) {
 		return
 	}
 	r, _ := result.(*tree.Result)
@@ -147,15 +147,15 @@ func (h *led) Barrier(done func(int64, error)) error {
 
 // Begin implements standby.Ensemble.
 func (h *led) Begin(epoch int64) error {
-	return (*Server)(h).decide(&tree.Command{Kind: tree.KindStandby, Epoch: epoch + tree.EpochGap})
+	return (*Server)(h).migration.decide(&tree.Command{Kind: tree.KindStandby, Epoch: epoch + tree.EpochGap})
 }
 
 // Joins implements standby.Ensemble.
-func (h *led) Joins() bool { return h.standby.joins.Load() }
+func (h *led) Joins() bool { return h.migration.standby.joins.Load() }
 
 // Members implements standby.Ensemble.
 func (h *led) Members(config string) error {
-	if f := h.following.follower; f != nil {
+	if f := h.migration.following.follower; f != nil {
 		return f.Committed(config)
 	}
 	return nil
@@ -176,7 +176,7 @@ func (h *led) Promised(number uint8) error {
 
 // Heard implements standby.Ensemble.
 func (h *led) Heard(session int64) {
-	b := &h.standby
+	b := &h.migration.standby
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.heard == nil {
@@ -190,7 +190,7 @@ func (h *led) Number() int64 { return h.numberOf(h.cfg.ID) }
 
 // numberOf is the number under which one of our servers goes at ZooKeeper.
 func (h *led) numberOf(server uint64) int64 {
-	lines := h.standby.theirs.Load()
+	lines := h.migration.standby.theirs.Load()
 	if lines == nil {
 		return 0
 	}
@@ -201,7 +201,7 @@ func (h *led) numberOf(server uint64) int64 {
 func (h *led) Leader() (int64, bool) {
 	s := (*Server)(h)
 	leader := member.ID(s.leader.Load())
-	if leader == 0 || !s.IsServing() && !s.following.silent.Load() || s.contact.silence(time.Duration(s.now()), 0) > s.patience(s.cfg.MinSessionTimeoutMs) {
+	if leader == 0 || !s.IsServing() && !s.migration.following.silent.Load() || s.contact.silence(time.Duration(s.now()), 0) > s.patience(s.cfg.MinSessionTimeoutMs) {
 		return 0, false
 	}
 	return h.numberOf(leader.Number()), true

@@ -84,8 +84,8 @@ func (s *Server) EndBatch() {
 	s.sequences.update(s.tree)
 	l.inBatch = false
 	s.treeMu.Unlock()
-	if s.standby.may {
-		s.standby.Committed()
+	if s.migration.standby.may {
+		s.migration.standby.Committed()
 	}
 	if l.long {
 		l.cmd, l.res, l.long = tree.Command{}, tree.Result{}, false
@@ -184,10 +184,10 @@ func (s *Server) Apply(c replica.Command) any {
 	s.loop.long = s.loop.long || cmd.Kind == tree.KindPiece || cmd.Kind == tree.KindImportStaged
 	before, env := s.tree.LastZxid(), tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: c.Origin}
 	s.tree.Apply(env, cmd, res)
-	s.keepTxns(before, &env, cmd, res)
+	s.migration.keepTxns(before, &env, cmd, res)
 	s.lead.Applied(c.TimeMs)
 	if res.Asked != 0 { // ZooKeeper has to answer it
-		if f := s.following.follower; f != nil && s.lead.Leadership().Mine {
+		if f := s.migration.following.follower; f != nil && s.lead.Leadership().Mine {
 			f.Asked()
 		}
 		return res
@@ -195,16 +195,16 @@ func (s *Server) Apply(c replica.Command) any {
 	s.applied(&c, cmd, res)
 	s.auditEnded(doomed, res.Closed)
 	if res.Answers != 0 {
-		s.answered(res)
+		s.migration.answered(res)
 	}
 	switch {
 	case res.Leads:
-		if !s.following.silent.Load() { // else nobody has written since it was elected, or gave everything back
-			s.standby.continues(before, s.tree.LastZxid())
+		if !s.migration.following.silent.Load() { // else nobody has written since it was elected, or gave everything back
+			s.migration.standby.continues(before, s.tree.LastZxid())
 		}
-		s.carryOut(c)
+		s.migration.carryOut(c)
 	case res.Elects:
-		s.carryElected(c)
+		s.migration.carryElected(c)
 	}
 	return res
 }
@@ -244,18 +244,18 @@ func (s *Server) applied(c *replica.Command, cmd *tree.Command, res *tree.Result
 	case tree.KindReap:
 		s.stats.Reaped.Add(int64(len(res.Ops)))
 	case tree.KindImport:
-		s.imported(cmd.Txn, res)
+		s.migration.imported(cmd.Txn, res)
 	case tree.KindAnswer:
 		if res.Session.ID != 0 {
 			s.attached(&res.Session, res.Session.Owner)
 		}
 	case tree.KindReturn, tree.KindStandby, tree.KindJoin:
-		s.followChanged(false)
+		s.migration.followChanged(false)
 	case tree.KindFollow:
 		if res.Code == zk.OK && cmd.Stage != 0 {
 			s.replaced()
 		}
-		s.followChanged(cmd.Stage != 0)
+		s.migration.followChanged(cmd.Stage != 0)
 	}
 }
 
@@ -327,7 +327,7 @@ func (s *Server) configWritten() {
 		s.setCaughtUp(true)
 	}
 	s.tellListed()
-	s.tellMembers()
+	s.migration.tellMembers()
 	for _, o := range s.loop.early {
 		o.finish(zk.OK)
 	}

@@ -21,7 +21,7 @@ import (
 // wantedLevel is the level that all servers have to know for this one to do what it is configured for.
 func (s *Server) wantedLevel() int {
 	switch {
-	case s.cfg.Follow != nil, s.following.wants.Load():
+	case s.cfg.Follow != nil, s.migration.following.wants.Load():
 		return tree.LevelFollow
 	case s.cfg.MaxFrame > s.cfg.MaxEntry:
 		return tree.LevelPieces
@@ -122,3 +122,9 @@ const (
 	levelPatience = 2 * time.Second
 	levelRetry    = 50 * time.Millisecond
 )
+
+func (s *Server) levelNow() int {
+	s.treeMu.RLock()
+	defer s.treeMu.RUnlock()
+	return s.tree.Level()
+}

@@ -93,7 +93,7 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 	case !s.cfg.Reconfig:
 		s.noisy.warn("a client asked for reconfig, which is switched off; set reconfigEnabled=true (--reconfig) on every server to allow it", "client", c)
 		return zk.ErrReconfigDisabled
-	case s.following.on.Load():
+	case s.migration.following.on.Load():
 		s.noisy.warn("a client asked for reconfig, which is up to ZooKeeper for as long as it has the say: ask one of its servers", "client", c)
 		return zk.ErrReconfigDisabled
 	case s.cfg.alone():

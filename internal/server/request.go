@@ -99,7 +99,7 @@ func (p *pools) freeRequest(r *request) {
 // tree's write lock; only an error may come from elsewhere. It answers the request and everything that waited for it.
 func (r *request) Done(result any, err error) {
 	c, s := r.c, r.c.srv
-	if err == nil && s.hold(r, result) {
+	if err == nil && s.migration.hold(r, result) {
 		return
 	}
 	s.large.give(r)
@@ -115,7 +115,7 @@ func (r *request) Done(result any, err error) {
 	case c.dead, c.closing: // nobody waits for it any more; what is in front of it was given up
 		s.freeRequest(r)
 		return
-	case s.following.on.Load() && isRefused(result): // before what it has asked earlier was answered
+	case s.migration.following.on.Load() && isRefused(result): // before what it has asked earlier was answered
 		c.killLocked("its session has ended, or has moved to another server")
 		return
 	case r.class == classSync:

@@ -72,7 +72,7 @@ func (g *sequenceGuard) check(ops []tree.Op) int {
 
 // firstAtRisk finds the first sequential create whose parent's counter is within sequenceMargin of its limit.
 func (g *sequenceGuard) firstAtRisk(ops []tree.Op) (int, tree.Sequence) {
-	if g.srv.following.on.Load() { // ZooKeeper chooses the names
+	if g.srv.migration.following.on.Load() { // ZooKeeper chooses the names
 		return -1, tree.Sequence{}
 	}
 	for i := range ops {

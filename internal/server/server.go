@@ -50,8 +50,7 @@ type Server struct {
 	runner    // goroutines and time
 	standing  // whether it takes requests
 	contact   contact
-	following following
-	standby   standingBy
+	migration Migration
 	returns   returns
 	sequences sequenceGuard
 	registry  // what is open
@@ -141,7 +140,7 @@ func New(cfg Config) (*Server, error) {
 		s.contact.stall.reset()
 		s.countAway(away, since)
 	}
-	s.standby.init(s)
+	s.migration.init(s)
 	s.sequences.srv = s
 	s.lead = s.newLeader()
 	s.awaySinceNs.Store(1)
@@ -162,7 +161,7 @@ func (s *Server) Attach(rep Replicator) {
 	if !s.cfg.Manual {
 		s.spawn(s.housekeeping)
 	}
-	s.startFollowing()
+	s.migration.startFollowing()
 }
 
 // origin is this server's incarnation; 0 before Attach, when it has no clients.
@@ -196,9 +195,9 @@ type catchingUp Server
 func (c *catchingUp) Done(_ any, err error) {
 	s := (*Server)(c)
 	switch {
-	case err == nil && s.following.returned:
-	case err == nil && s.awaitsZooKeeper():
-		s.following.awaits = true
+	case err == nil && s.migration.following.returned:
+	case err == nil && s.migration.awaitsZooKeeper():
+		s.migration.following.awaits = true
 	case err == nil && s.lacksConfig():
 		s.loop.lacksConfig = true
 	case err == nil:
@@ -340,7 +339,7 @@ func (s *Server) Close() error {
 	s.stopAccepting(s.log)
 	s.killAll(reasonQuiet)
 	s.closeAll()
-	s.standby.Close()
+	s.migration.standby.Close()
 	s.wg.Wait()
 	return nil
 }

@@ -59,7 +59,7 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 	}
 	s.zxid.Store(s.tree.LastZxid())
 	s.sequences.update(s.tree)
-	s.followChanged(true)
+	s.migration.followChanged(true)
 	if s.cfg.Changed != nil {
 		s.cfg.Changed(zk.Root, true)
 	}

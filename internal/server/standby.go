@@ -52,53 +52,42 @@ func (b *standingBy) continues(zxid, now int64) {
 }
 
 // keepTxns keeps what a command has done for ZooKeepers that follow.
-func (s *Server) keepTxns(before int64, env *tree.Env, cmd *tree.Command, res *tree.Result) {
-	if s.standby.may && res.Asked == 0 {
-		s.standby.before = before
-		s.tree.Txns(before, env, cmd, res, s.standby.keep)
+func (m *Migration) keepTxns(before int64, env *tree.Env, cmd *tree.Command, res *tree.Result) {
+	if m.standby.may && res.Asked == 0 {
+		m.standby.before = before
+		m.srv.tree.Txns(before, env, cmd, res, m.standby.keep)
 	}
 }
 
 // ServeZooKeeper serves a connection of a ZooKeeper that looks for its leader, or follows, until it ends.
-func (s *Server) ServeZooKeeper(nc net.Conn) {
-	s.mu.Lock()
-	if s.closed {
-		s.mu.Unlock()
+func (m *Migration) ServeZooKeeper(nc net.Conn) {
+	m.srv.mu.Lock()
+	if m.srv.closed {
+		m.srv.mu.Unlock()
 		_ = nc.Close() // nothing was said
 		return
 	}
-	s.wg.Add(1)
-	s.mu.Unlock()
-	defer s.wg.Done()
-	s.standby.Serve(nc)
+	m.srv.wg.Add(1)
+	m.srv.mu.Unlock()
+	defer m.srv.wg.Done()
+	m.standby.Serve(nc)
 }
 
 // TakeZooKeeper is ServeZooKeeper for a port that others have, too. false: the connection is none of a ZooKeeper's.
-func (s *Server) TakeZooKeeper(nc net.Conn, first []byte) bool {
-	if s.standby.theirs.Load() == nil || !standby.Is(first) {
+func (m *Migration) TakeZooKeeper(nc net.Conn, first []byte) bool {
+	if m.standby.theirs.Load() == nil || !standby.Is(first) {
 		return false
 	}
-	s.ServeZooKeeper(nc)
+	m.ServeZooKeeper(nc)
 	return true
 }
 
 // Standby are the ZooKeepers that follow over this server; where they were when they lost the say; and whether any may.
-func (s *Server) Standby() (all []standby.Follower, source string, may bool) {
-	s.treeMu.RLock()
-	source, may = s.tree.Standby()
-	s.treeMu.RUnlock()
-	return s.standby.Followers(), source, may
-}
-
-// Listed is what /zookeeper/config says, or is about to.
-func (s *Server) Listed() string {
-	s.treeMu.RLock()
-	defer s.treeMu.RUnlock()
-	data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
-	if len(data) == 0 && !s.cfg.alone() {
-		return s.configured.String()
-	}
-	return string(data)
+func (m *Migration) Standby() (all []standby.Follower, source string, may bool) {
+	m.srv.treeMu.RLock()
+	source, may = m.srv.tree.Standby()
+	m.srv.treeMu.RUnlock()
+	return m.standby.Followers(), source, may
 }
 
 // LinesAfter are the server.N lines of ZooKeepers that follow this ensemble, whose members are ours; none if it is alone, and so has no
@@ -122,48 +111,42 @@ func LinesAfter(source string, ours member.Lines) member.Lines {
 
 // tellMembers has ZooKeepers that follow by a change of their members join again when the members here have changed: they bring the list
 // up to date by which they find their leader. Those that were started with a list keep that.
-func (s *Server) tellMembers() {
-	handed, _ := member.ParseConfig(s.tree.Members())
-	data, _, _ := s.tree.Get(leadership.ConfigPath, superAuth)
+func (m *Migration) tellMembers() {
+	handed, _ := member.ParseConfig(m.srv.tree.Members())
+	data, _, _ := m.srv.tree.Get(leadership.ConfigPath, superAuth)
 	if len(handed) == 0 || len(data) == 0 {
 		return
 	}
-	source, _ := s.tree.Standby()
+	source, _ := m.srv.tree.Standby()
 	ours, _ := member.ParseConfig(string(data))
 	now := LinesAfter(source, ours)
 	config := ""
 	if !maps.EqualFunc(now, handed, func(a, b member.Line) bool {
 		return a.PeerAddr() == b.PeerAddr() && a.ElectionPort() == b.ElectionPort() && a.Observer == b.Observer
 	}) {
-		config = now.Config(s.tree.LastZxid())
+		config = now.Config(m.srv.tree.LastZxid())
 	}
-	if was := s.standby.members.Swap(&config); was != nil && *was != config {
-		s.standby.Rejoin()
+	if was := m.standby.members.Swap(&config); was != nil && *was != config {
+		m.standby.Rejoin()
 	}
 }
 
-// Configured are the members as this server's configuration names them.
-func (s *Server) Configured() member.Lines { return s.configured }
-
 // NumberThere is this server's number among ZooKeeper's; 0 without a ZooKeeper.
-func (s *Server) NumberThere() uint64 { return s.following.number.Load() }
-
-// Client is where clients reach this server; "" if it does not know.
-func (s *Server) Client() string { return s.clientAddr() }
+func (m *Migration) NumberThere() uint64 { return m.following.number.Load() }
 
 // EndStandby has ZooKeepers follow no more, for good.
-func (s *Server) EndStandby() error { return s.decide(&tree.Command{Kind: tree.KindStandby}) }
+func (m *Migration) EndStandby() error { return m.decide(&tree.Command{Kind: tree.KindStandby}) }
 
 // standbyChanged notes whether ZooKeepers may follow, behind a command or a snapshot that may have changed it.
-func (s *Server) standbyChanged(whole bool) {
-	b := &s.standby
-	source, may := s.tree.Standby()
-	state, _ := s.tree.Following()
+func (m *Migration) standbyChanged(whole bool) {
+	b := &m.standby
+	source, may := m.srv.tree.Standby()
+	state, _ := m.srv.tree.Following()
 	b.joins.Store(state.Joining)
 	if may && b.may && !whole {
-		b.history.Reach(s.tree.LastZxid())
+		b.history.Reach(m.srv.tree.LastZxid())
 	} else {
-		b.history.Begin(s.tree.LastZxid())
+		b.history.Begin(m.srv.tree.LastZxid())
 	}
 	switch {
 	case may:
@@ -180,8 +163,8 @@ func (s *Server) standbyChanged(whole bool) {
 	}
 	b.may = may
 	if open := may || state.Joining; open != b.open {
-		if b.open = open; s.cfg.Standby != nil {
-			s.cfg.Standby(open)
+		if b.open = open; m.srv.cfg.Standby != nil {
+			m.srv.cfg.Standby(open)
 		}
 	}
 	b.LeaderChanged()

@@ -21,58 +21,58 @@ var ErrNotLeader = errors.New("this server does not lead")
 var errNotFollowing = errors.New("this ensemble follows no ZooKeeper; start its servers with --follow (follow), with empty data directories")
 
 // TakeOver has this ensemble decide in ZooKeeper's place, once a majority of ZooKeeper's servers is down (package follow).
-func (s *Server) TakeOver(ctx context.Context, patience time.Duration, p follow.Processes) error {
-	if s.leadsIn.Load() == 0 {
+func (m *Migration) TakeOver(ctx context.Context, patience time.Duration, p follow.Processes) error {
+	if m.srv.leadsIn.Load() == 0 {
 		return ErrNotLeader
 	}
-	if s.following.follower == nil || !s.following.on.Load() {
+	if m.following.follower == nil || !m.following.on.Load() {
 		return errNotFollowing
 	}
-	return s.following.follower.Switch(ctx, patience, p)
+	return m.following.follower.Switch(ctx, patience, p)
 }
 
 // TakeOverRest has this ensemble decide in the place of a ZooKeeper that was alone and is stopped, with what it had not sent.
-func (s *Server) TakeOverRest(rest io.Reader, down func(member.Line) bool) error {
-	if s.leadsIn.Load() == 0 {
+func (m *Migration) TakeOverRest(rest io.Reader, down func(member.Line) bool) error {
+	if m.srv.leadsIn.Load() == 0 {
 		return ErrNotLeader
 	}
-	if s.following.follower == nil || !s.following.on.Load() {
+	if m.following.follower == nil || !m.following.on.Load() {
 		return errNotFollowing
 	}
-	return s.following.follower.Finish(rest, down)
+	return m.following.follower.Finish(rest, down)
 }
 
 // Join has the servers here take part in deciding at ZooKeeper, so that a change of its members can hand over to them; or not.
-func (s *Server) Join(on bool) error {
-	if s.following.follower == nil || !s.following.on.Load() {
+func (m *Migration) Join(on bool) error {
+	if m.following.follower == nil || !m.following.on.Load() {
 		return errNotFollowing
 	}
 	c := tree.Command{Kind: tree.KindJoin}
 	if on {
 		c.Offset = 1
 	}
-	return s.decide(&c)
+	return m.decide(&c)
 }
 
 // CanFollow says whether this server was told whom to follow.
-func (s *Server) CanFollow() bool { return s.following.follower != nil }
+func (m *Migration) CanFollow() bool { return m.following.follower != nil }
 
 // GiveBack ends all writing, so that ZooKeeper can go on with what is here. With its voters as server.N lines those that follow have the
 // say again at once, and heir leads them; clients here only wait. Without them clients are let go, and none is served until somebody
 // leads there who has everything.
-func (s *Server) GiveBack(voters string, heir uint8) error {
-	if heir != 0 && !s.CanFollow() {
+func (m *Migration) GiveBack(voters string, heir uint8) error {
+	if heir != 0 && !m.CanFollow() {
 		return errors.New("this server was started without --follow (follow), so it could not follow ZooKeeper again")
 	}
-	s.following.wants.Store(true)
+	m.following.wants.Store(true)
 	for range giveBackTries { // all servers have to say first that they know what this is
-		if s.levelNow() >= tree.LevelFollow {
-			return s.decide(&tree.Command{Kind: tree.KindReturn, Source: voters, Via: heir})
+		if m.srv.levelNow() >= tree.LevelFollow {
+			return m.decide(&tree.Command{Kind: tree.KindReturn, Source: voters, Via: heir})
 		}
-		if s.leadsIn.Load() == 0 {
+		if m.srv.leadsIn.Load() == 0 {
 			return ErrNotLeader
 		}
-		if !s.pause(levelRetry) {
+		if !m.srv.pause(levelRetry) {
 			return ErrServerClosed
 		}
 	}
@@ -83,34 +83,28 @@ func (s *Server) GiveBack(voters string, heir uint8) error {
 const giveBackTries = 200
 
 // LeadAgain undoes GiveBack.
-func (s *Server) LeadAgain() error {
-	if _, state, on := s.Following(); !on || !state.Returned {
+func (m *Migration) LeadAgain() error {
+	if _, state, on := m.Following(); !on || !state.Returned {
 		return errors.New("this ensemble has not given its data back, so there is nothing to undo")
 	}
-	return s.decide(&tree.Command{Kind: tree.KindLead})
-}
-
-func (s *Server) levelNow() int {
-	s.treeMu.RLock()
-	defer s.treeMu.RUnlock()
-	return s.tree.Level()
+	return m.decide(&tree.Command{Kind: tree.KindLead})
 }
 
 // decide proposes what only a leader may decide, and waits for what comes of it.
-func (s *Server) decide(c *tree.Command) error {
+func (m *Migration) decide(c *tree.Command) error {
 	type result struct {
 		code zk.Code
 		err  error
 	}
-	if c.Term = s.leadsIn.Load(); c.Term == 0 {
+	if c.Term = m.srv.leadsIn.Load(); c.Term == 0 {
 		return ErrNotLeader
 	}
 	done := make(chan result, 1)
-	err := s.rep.Propose(c.Append(nil), outcome(func(code zk.Code, err error) { post(&s.runner, done, result{code, err}) }))
+	err := m.srv.rep.Propose(c.Append(nil), outcome(func(code zk.Code, err error) { post(&m.srv.runner, done, result{code, err}) }))
 	if err != nil {
 		return err
 	}
-	switch r, ok := receive(&s.runner, done, s.cfg.HandshakeTimeout); {
+	switch r, ok := receive(&m.srv.runner, done, m.srv.cfg.HandshakeTimeout); {
 	case !ok:
 		return errors.New("no majority of the servers has answered in time; look at migrate status before you try again")
 	case r.err != nil:

@@ -74,12 +74,12 @@ func (o *Operator) migration(w http.ResponseWriter, _ *http.Request) {
 
 // Migration is how it goes now.
 func (o *Operator) Migration() *Migration {
-	a, state, on := o.srv.Following()
+	a, state, on := o.srv.Migration().Following()
 	m := Migration{
 		State: o.moveState(), Leads: o.srv.IsLeading(), Leader: a.Leader, Follows: a.Follows, Problem: a.Problem, Switching: a.Switching, Ready: a.Ready, Txns: a.Txns, Digests: a.Digests, Links: a.Links,
 		Snapshots: a.Snapshots, Waiting: state.Asks, Servers: state.Source, Joining: state.Joining, InDoubt: state.Change != 0, Votes: a.Votes, Promised: state.Promised,
 	}
-	m.Number, m.Client, m.CanFollow = o.srv.NumberThere(), o.srv.Client(), o.srv.CanFollow()
+	m.Number, m.Client, m.CanFollow = o.srv.Migration().NumberThere(), o.srv.Client(), o.srv.Migration().CanFollow()
 	var zxid int64
 	o.srv.Read(func(t *tree.Tree) {
 		zxid = t.LastZxid()
@@ -112,7 +112,7 @@ func (o *Operator) Migration() *Migration {
 
 // addStandby adds what there is to know of ZooKeepers that follow.
 func (o *Operator) addStandby(m *Migration, zxid int64) {
-	followers, source, may := o.srv.Standby()
+	followers, source, may := o.srv.Migration().Standby()
 	if m.MayFollow = may; !may {
 		return
 	}
@@ -190,27 +190,27 @@ func (o *Operator) takeOver(r *http.Request) error {
 		}
 		gone[id] = true
 	}
-	_, state, _ := o.srv.Following()
+	_, state, _ := o.srv.Migration().Following()
 	lines, _ := member.ParseConfig(state.Source)
 	w := migrate.NewWatch(r.Context())
 	defer w.Close()
 	w.Begin(lines, gone)
-	return o.srv.TakeOver(r.Context(), patience, w)
+	return o.srv.Migration().TakeOver(r.Context(), patience, w)
 }
 
 // takeOverRest takes over from a ZooKeeper that was alone; what it had not sent is the request's body.
 func (o *Operator) takeOverRest(r *http.Request) error {
-	return o.srv.TakeOverRest(r.Body, migrate.IsDown)
+	return o.srv.Migration().TakeOverRest(r.Body, migrate.IsDown)
 }
 
 // giveBack gives the say back; to the ZooKeeper heir at once, if the request names one.
 func (o *Operator) giveBack(r *http.Request) error {
 	text := r.URL.Query().Get("heir")
 	if text == "" {
-		return o.srv.GiveBack("", 0)
+		return o.srv.Migration().GiveBack("", 0)
 	}
 	heir, err := strconv.ParseUint(text, 10, 8)
-	_, source, may := o.srv.Standby()
+	_, source, may := o.srv.Migration().Standby()
 	lines, _ := member.ParseConfig(source)
 	handed := false
 	o.srv.Read(func(t *tree.Tree) { handed = t.Members() != "" })
@@ -220,7 +220,7 @@ func (o *Operator) giveBack(r *http.Request) error {
 	if l, there := lines[heir]; err != nil || !may || !there || l.Observer {
 		return errors.New("heir is not the number of a ZooKeeper that was a voter and follows")
 	}
-	return o.srv.GiveBack(source, uint8(heir))
+	return o.srv.Migration().GiveBack(source, uint8(heir))
 }
 
 // maxSwitch is how long a switch may wait for ZooKeeper's servers to be stopped.

@@ -61,8 +61,8 @@ func (o *Operator) WatchRivals() (stop func()) {
 
 // oldServers are ZooKeeper's that may not lead; none if it is not for this server to look, or if ZooKeeper is to have the say again.
 func (o *Operator) oldServers() member.Lines {
-	_, source, may := o.srv.Standby()
-	if _, _, on := o.srv.Following(); on || !may || !o.srv.IsLeading() {
+	_, source, may := o.srv.Migration().Standby()
+	if _, _, on := o.srv.Migration().Following(); on || !may || !o.srv.IsLeading() {
 		return nil
 	}
 	lines, _ := member.ParseConfig(source) // it was written here

@@ -81,7 +81,7 @@ func TestRivals(t *testing.T) {
 	if leader.op.lookForRivals(t.Context()); r.metric(leader, metric) != 0 {
 		t.Error("one that is stopped still leads")
 	}
-	if err := leader.srv.EndStandby(); err != nil {
+	if err := leader.srv.Migration().EndStandby(); err != nil {
 		t.Fatal(err)
 	}
 	if leader.op.lookForRivals(t.Context()); len(leader.op.rivals.asked) != 0 {

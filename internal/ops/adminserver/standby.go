@@ -16,7 +16,7 @@ func (o *Operator) standby(a *server.Account) []sample {
 	if state == "none" {
 		return nil
 	}
-	followers, source, may := o.srv.Standby()
+	followers, source, may := o.srv.Migration().Standby()
 	all := []sample{
 		{"migration_state", metrics.Keyed{state: 1}, gauge, "1 for the state of the move from ZooKeeper: following, elected, leading or returned."},
 		{"standby_allowed", boolean(may), gauge, "1 while ZooKeepers may follow this ensemble, as a standby."},
@@ -66,7 +66,7 @@ func between(from, to int64) int64 {
 
 // moveState is who has the say, as Migration.State says it.
 func (o *Operator) moveState() string {
-	switch _, state, on := o.srv.Following(); {
+	switch _, state, on := o.srv.Migration().Following(); {
 	case on && state.Returned:
 		return "returned"
 	case on && state.Elected:

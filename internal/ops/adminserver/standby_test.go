@@ -48,7 +48,7 @@ func (r *rig) takeOver(source string) *rigMember {
 	}
 	r.until("all know it", func() bool {
 		for _, m := range r.members {
-			if _, _, may := m.srv.Standby(); !may {
+			if _, _, may := m.srv.Migration().Standby(); !may {
 				return false
 			}
 		}
@@ -64,7 +64,7 @@ type zookeeper struct{ nc net.Conn }
 func (r *rig) follow(m *rigMember, sid int64) {
 	theirs, ours := net.Pipe()
 	r.t.Cleanup(func() { theirs.Close() })
-	go m.srv.ServeZooKeeper(ours)
+	go m.srv.Migration().ServeZooKeeper(ours)
 	go func() {
 		l := zab.Join(zab.Options{SID: sid}, &zookeeper{theirs})
 		for in := zab.NewReader(theirs); ; {
@@ -123,7 +123,7 @@ func TestStandbyMetrics(t *testing.T) {
 	if got := r.word(leader, "mntr"); !strings.Contains(got, "\nzk_1_standby_follows\t1\n") {
 		t.Errorf("mntr lacks who follows:\n%s", got)
 	}
-	if err := leader.srv.EndStandby(); err != nil {
+	if err := leader.srv.Migration().EndStandby(); err != nil {
 		t.Fatal(err)
 	}
 	if got := r.metric(leader, "standby_allowed"); got != 0 || strings.Contains(leader.get("/metrics"), "standby_voters") {

@@ -130,7 +130,7 @@ func (s silence) Error() string { return "its clients get no answer at " + s.add
 
 // lines say where all servers are. While a ZooKeeper is followed, /zookeeper/config is about its servers.
 func (e *ensemble) lines() member.Lines {
-	if _, _, follows := e.srv.Following(); !follows {
+	if _, _, follows := e.srv.Migration().Following(); !follows {
 		if lines, _ := member.ParseConfig(e.srv.EnsembleConfig()); len(lines) > 0 {
 			return lines
 		}
