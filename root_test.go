@@ -33,6 +33,7 @@ const lattice = `
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
 4 drivers   replica  client  internal/migration/follow  internal/migration/standby
 5 services  internal/server  internal/ops/adminserver  internal/ops/doctor  internal/zoocfg  internal/bench
+5 services  internal/ops/cutover
 5 services  replica/admin  internal/migration/migrate  internal/ops/recovery  internal/cli/entrypoint  client/recipe  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd  internal/ops/locks  internal/ops/console
 6 programs  examples/kv
 1 core      examples/fsmaster/core
@@ -64,6 +65,7 @@ may internal/ops/locks  internal/discovery
 may internal/ops/recovery  replica/admin
 may internal/ops/adminserver  internal/migration/migrate  internal/server  replica/admin
 may internal/ops/doctor  internal/ops/adminserver  replica/admin
+may internal/ops/cutover  internal/migration/migrate  internal/ops/adminserver  internal/server
 may internal/ops/console  internal/discovery  internal/ops/locks  internal/ops/doctor  internal/ops/adminserver  internal/server  replica/admin
 may internal/sim/ops  internal/sim/bubble
 may internal/sim/arkfs  internal/sim/bubble

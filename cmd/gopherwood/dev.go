@@ -17,6 +17,8 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/migration/migrate"
+
 	"github.com/spf13/cobra"
 )
 
@@ -282,7 +284,7 @@ func serverMode(ctx context.Context, addr string) string {
 	if err != nil {
 		return ""
 	}
-	return after(string(text), "Mode: ")
+	return migrate.SrvrField(string(text), "Mode: ")
 }
 
 // prefixer writes whole lines of several processes to one place.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -11,8 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/migration/migrate"
-	"gopherwood/internal/server"
-	"gopherwood/internal/vfs"
+	"gopherwood/internal/ops/cutover"
 )
 
 // backFlags are those of migrate back.
@@ -57,21 +55,18 @@ With --undo this ensemble goes on serving. Don't do that once a ZooKeeper has st
 }
 
 func (f *backFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) error {
+	out := cmd.OutOrStdout()
+	m := newMigration(&f.mover, nil, out)
 	if f.undo {
-		if err := f.nobodyLeads(ctx); err != nil {
-			return err
-		}
-		s, err := f.onLeader(ctx, "/lead", nil)
-		if err != nil {
-			return err
-		}
-		return f.emit(cmd, s, func(w io.Writer) error { return writeMigration(w, s) })
+		s, err := m.Undo(ctx, cutover.Gone(f.gone))
+		return printOutcome(&f.mover, cmd, s, err)
 	}
 	if (f.stop == "") != (f.start == "") {
 		return usagef("give --stop-command and --start-command together, or none of them")
 	}
 	if f.byFiles == "" && f.version == "" {
-		return f.toStandby(ctx, cmd)
+		s, err := m.Back(ctx, cutover.BackOptions{Stop: cutover.ShellHook(f.stop, out), Start: cutover.ShellHook(f.start, out)})
+		return printOutcome(&f.mover, cmd, s, err)
 	}
 	if f.byFiles == "" || f.version == "" {
 		return usagef("give --by-files, a directory to write, and --for, the version of ZooKeeper that will start, such as 3.9.5")
@@ -83,16 +78,9 @@ func (f *backFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) err
 	if entries, err := os.ReadDir(f.byFiles); err == nil && len(entries) > 0 {
 		return usagef("--by-files %s is not empty; give a directory that is, or is not there yet", f.byFiles)
 	}
-	if s, err := f.status(ctx); err != nil {
-		return err
-	} else if s.State != "returned" { // or an earlier try has not come further
-		if _, err := f.onLeader(ctx, "/back", nil); err != nil {
-			return err
-		}
-	}
-	done, err := f.write(ctx, version)
+	done, err := m.BackByFiles(ctx, cutover.FilesOptions{Dir: f.byFiles, Version: version, NoDigest: f.noDigest})
 	if err != nil {
-		return fmt.Errorf("%w. Nobody is served meanwhile: try again, or go on here with --undo", err)
+		return err
 	}
 	return f.emit(cmd, done, func(w io.Writer) error {
 		for _, note := range done.Notes {
@@ -102,37 +90,4 @@ func (f *backFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) err
 			done.Nodes, hex(done.Zxid), f.version, strings.Join(done.Dirs, ", "))
 		return err
 	})
-}
-
-// write fetches a backup from a server that serves nobody, and makes ZooKeeper's files of it.
-func (f *backFlags) write(ctx context.Context, version migrate.Version) (*migrate.Exported, error) {
-	clients, err := f.clients()
-	if err != nil {
-		return nil, err
-	}
-	for _, cl := range clients {
-		s, askErr := f.askShortly(ctx, cl)
-		if askErr != nil || s.State != "returned" {
-			err = errors.Join(err, askErr)
-			continue
-		}
-		file, err := os.CreateTemp("", "gopherwood-back-*")
-		if err != nil {
-			return nil, err
-		}
-		defer os.Remove(file.Name())
-		defer file.Close()
-		if _, err := cl.BackupStale(ctx, file); err != nil { // nothing is written after "returned", so it needs no quorum
-			return nil, err
-		}
-		if _, err := file.Seek(0, io.SeekStart); err != nil {
-			return nil, err
-		}
-		t, err := migrate.ReadBackup(file, server.TreeOptions)
-		if err != nil {
-			return nil, err
-		}
-		return migrate.Write(vfs.OS(), t, version, f.byFiles, f.noDigest)
-	}
-	return nil, errors.Join(errors.New("no server has the last state yet"), err)
 }

@@ -7,7 +7,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -167,15 +166,8 @@ func (c *preflight) server(ctx context.Context, l hosts.Line) checkedServer {
 		c.Problems = append(c.Problems, fmt.Sprintf("server %d does not answer at %s: %v", l.ID, s.Addr, err))
 		return s
 	}
-	s.Version, s.Mode = after(text, "Zookeeper version: "), after(text, "Mode: ")
+	s.Version, s.Mode = migrate.SrvrField(text, "Zookeeper version: "), migrate.SrvrField(text, "Mode: ")
 	return s
-}
-
-// after is the rest of the line that begins with key.
-func after(text, key string) string {
-	_, rest, _ := strings.Cut(text, key)
-	line, _, _ := strings.Cut(rest, "\n")
-	return strings.TrimSpace(line)
 }
 
 func (c *preflight) write(w io.Writer) error {
