@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"syscall"
 
 	"gopherwood/internal/sasl"
+	"gopherwood/internal/sock"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -66,7 +66,7 @@ func (c *Client) exchangeToken(nc net.Conn, token []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %w", err, ErrNotServing)
 	}
 	frame, err := readFrame(nc, sasl.MaxTokenBytes)
-	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
+	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) || sock.IsReset(err) {
 		return nil, ErrNotServing
 	}
 	if err != nil {

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"syscall"
 	"time"
 
 	"gopherwood/internal/sock"
@@ -158,7 +157,7 @@ func secure(ctx context.Context, nc net.Conn, config *tls.Config, server string)
 	}
 	tc := tls.Client(nc, config)
 	err := tc.HandshakeContext(ctx)
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
+	if errors.Is(err, io.EOF) || sock.IsReset(err) {
 		err = errNoTLS
 	}
 	return tc, err
@@ -189,7 +188,7 @@ func (c *Client) handshake(nc net.Conn, resp *wire.ConnectResponse) error {
 		return fmt.Errorf("%w: %w", err, ErrNotServing)
 	}
 	frame, err := readFrame(nc, connectResponseBytes)
-	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, syscall.ECONNRESET) {
+	if err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF) || sock.IsReset(err) {
 		return ErrNotServing
 	}
 	if err != nil {

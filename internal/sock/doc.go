@@ -7,5 +7,5 @@
 //
 // In exchange the scheduler can't take the processor away during a call. A call is therefore never longer than copying maxCall bytes.
 //
-// Elsewhere than on Linux the calls are package syscall's.
+// On other Unixes the calls are package syscall's. On Windows there is no Read or Write, and Wrap changes nothing.
 package sock

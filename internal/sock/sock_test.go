@@ -1,3 +1,5 @@
+//go:build unix
+
 package sock
 
 import (
@@ -116,7 +118,7 @@ func TestErrorsOfTheOtherSide(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.Close()
-	if _, err := a.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) {
+	if _, err := a.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNRESET) || !IsReset(err) {
 		t.Errorf("a read after a reset: %v", err)
 	}
 	if _, err := a.Write([]byte{1}); !errors.Is(err, syscall.EPIPE) {
