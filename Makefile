@@ -9,6 +9,8 @@ MIGRATE := $(CACHE)/migrate
 # The ZooKeepers that data comes from and goes to: the last, or a much used one, of each line.
 MIGRATE_VERSIONS := 3.4.14 3.5.10 3.6.4 3.7.2 3.8.0 3.9.5
 RUN   := $(CACHE)/bin/gopherwood
+# The public packages that also compile for Windows and macOS.
+PORTABLE := ./zk ./client/... ./ark
 # Whether the program can know the commit that it is built from: not without git, and not in another user's clone.
 VCS   = $(shell git status --porcelain >/dev/null 2>&1 && echo true || echo false)
 # Without cgo the program is static, so it runs on machines with an older C library than this one, or with none.
@@ -17,7 +19,7 @@ BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 # What the fault tests of the quick run do; `make must-show` takes more.
 export GOPHERWOOD_E2E_ROUNDS ?= 2
 
-.PHONY: ark ark-compare ark-deps console names migrate migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test deps check fmt vet staticcheck unit sim-ops sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
+.PHONY: ark ark-compare console names migrate migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint unit sim-ops sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -32,7 +34,10 @@ run: ## start one server on port 2181 (more arguments: make run ARGS='--client-p
 
 test: deps check unit e2e ## prove everything: format, vet, staticcheck, tests under the race detector, real clients
 
-check: fmt vet staticcheck ## look at the source without running it
+quick: vet ## go vet and go test ./... without the race detector; needs nothing but Go
+	go test -pgo=off ./...
+
+check: fmt vet staticcheck cross lint actionlint ## look at the source without running it
 
 fmt: ## fail if a Go file is not formatted
 	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); if [ -n "$$bad" ]; then echo "gofmt these: $$bad"; exit 1; fi
@@ -42,6 +47,16 @@ vet: ## go vet
 
 staticcheck: ## staticcheck, in the version go.mod names
 	go tool staticcheck ./...
+
+cross: ## compile the client packages for Windows and macOS
+	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -pgo=off $(PORTABLE)
+	CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 go build -pgo=off $(PORTABLE)
+
+lint: ## lint the shell, Python and JavaScript files that scripts/linters/exempt does not list
+	@scripts/lint
+
+actionlint: ## check the GitHub Actions workflows, with the version that scripts/linters/go.mod names
+	go -C scripts/linters tool actionlint $(abspath $(wildcard .github/workflows/*.y*ml))
 
 unit: ## all Go tests under the race detector, with fuzz seeds, the fixed simulation seeds, and planted bugs that the simulator must find
 	go test -pgo=off -race -timeout 15m ./...
@@ -100,7 +115,7 @@ chaos: ## half an hour of failing networks, processes and disks under clients wh
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CHAOS_SECONDS=$(or $(CHAOS_SECONDS),1800) GOPHERWOOD_CHAOS_SEED=$(or $(CHAOS_SEED),$(shell date +%s)) \
 		go test -count=1 -timeout 4h -v ./e2e/chaos | scripts/quiet-tests
 
-ark-compare: ark-deps ## measure the file system, SeaweedFS and the disk under both in turns (up to six minutes; needs root): ARGS='-only disk,ark' leaves SeaweedFS out
+ark-compare: ## measure the file system, SeaweedFS and the disk under both in turns (up to six minutes; needs root): ARGS='-only disk,ark' leaves SeaweedFS out
 	go run ./e2e/ark/compare $(ARGS)
 
 observe-cost: ## what metrics, slow log and top talkers cost (three minutes; on a machine that does nothing else)
@@ -123,8 +138,8 @@ clean: ## remove what was built and fetched here
 
 # What the tests need. Debian's packages are installed only when something is missing.
 
-deps: ## install what the tests need and is missing
-	@scripts/deps
+deps: ## list what make test needs and is missing, and install the Debian packages among it
+	@scripts/deps $(if $(filter test deps,$(MAKECMDGOALS)),test)
 
 e2e-deps: deps $(JAVA)/classes.stamp $(CACHE)/venv.stamp $(CACHE)/c/suite
 
@@ -201,16 +216,6 @@ $(SYSTEMS)/patroni/stamp: e2e/systems/patroni/requirements.txt | systems-tools
 	rm -rf $(@D)
 	mkdir -p $(@D)
 	/usr/bin/python3 -m venv $(@D)
-	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
-	touch $@
-
-# The file system's peer, as a program in a Python package.
-
-ark-deps: deps $(CACHE)/ark/stamp
-
-$(CACHE)/ark/stamp: e2e/ark/compare/requirements.txt
-	rm -rf $(@D)
-	python3 -m venv $(@D)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
