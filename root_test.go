@@ -15,39 +15,50 @@ import (
 	"testing"
 )
 
+// groups are the directories below internal that show the architecture. Each may depend only on those after it, also by
+// way of packages that are in no group. Any package may be used by internal/sim, and no group depends on that.
+var groups = []string{"sim", "cli", "ops", "server", "migration", "discovery", "state", "ark", "engine"}
+
+// ungrouped are the other directories below internal: small packages that several groups use.
+var ungrouped = []string{"bench", "certs", "fakezk", "lease", "locknode", "member", "planted", "sasl", "sock", "textfile", "vfs", "wire", "zoocfg"}
+
 // lattice is who may import whom. A line is a layer: its number, its name, its packages. A package may import those of the
 // layers with smaller numbers, never one of its own layer or above, save what a line "may" says. A new package gets its place here
 // first.
 const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
-0 ground    internal/locknode  internal/sasl  internal/server/audit  internal/server/metrics  internal/planted  internal/textfile
-1 core      internal/sasl/krb5  internal/migration/quorumauth  internal/lease  internal/discovery/catalog  internal/ops/lockstate
-1 core      internal/state/tree  internal/state/watch  internal/engine/membership
+0 ground    internal/locknode  internal/sasl  internal/planted  internal/textfile
+0 ground    internal/server/audit  internal/server/metrics
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/workerpool  internal/ark/unixmode
+1 core      internal/state/tree  internal/state/watch  internal/engine/membership  internal/lease  internal/sasl/krb5
+1 core      internal/migration/quorumauth  internal/discovery/catalog  internal/ops/lockstate
 1 core      internal/ark/placement  internal/ark/topology  internal/ark/chain  internal/ark/namespace  internal/ark/buffer
-2 edges     internal/ark/wire
-4 drivers   internal/ark/routing  internal/ark/fsck
-5 services  ark  internal/ark/chunkstore  internal/ark/masters  internal/ark/storage  internal/ark/server
-5 services  internal/ark/transfer  internal/ark/admin
-2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/migration/zkdata
+1 core      examples/fsmaster/core
+2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/migration/zkdata  internal/ark/wire
+2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
 4 drivers   replica  client  internal/migration/follow  internal/migration/standby
-5 services  internal/server  internal/ops/adminserver  internal/ops/doctor  internal/zoocfg  internal/bench
-5 services  internal/ops/cutover
-5 services  replica/admin  internal/migration/migrate  internal/ops/recovery  internal/cli/entrypoint  client/recipe  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd  internal/ops/locks  internal/ops/console
-6 programs  examples/kv
-1 core      examples/fsmaster/core
-2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
+4 drivers   internal/ark/routing  internal/ark/fsck
+5 services  replica/admin  client/recipe  internal/server  internal/migration/migrate  internal/zoocfg  internal/bench
+5 services  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd
+5 services  internal/ops/adminserver  internal/ops/console  internal/ops/cutover  internal/ops/doctor
+5 services  internal/ops/locks  internal/ops/recovery
+5 services  ark  internal/ark/chunkstore  internal/ark/masters  internal/ark/storage  internal/ark/server
+5 services  internal/ark/transfer  internal/ark/admin
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
-6 programs  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain
-6 programs  cmd/gopherwood  scripts/module-path
+6 support   internal/cli/cliutil  internal/cli/adminport  internal/cli/governor  internal/cli/entrypoint
+6 programs  examples/kv  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain  scripts/module-path
 6 judges    internal/sim/history
-7 proofs    internal/ark/codec/codectest  internal/fakezk  internal/sim  internal/sim/migration  internal/sim/ark  internal/sim/ops  internal/certs/certtest  internal/textfile/texttest  internal/sock/socktest  internal/state/tree/treetest
-7 proofs    internal/server/servertest  internal/sim/bubble  internal/sim/arkfs
-8 kits      replica/replicatest
-7 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw
-7 proofs    e2e/ark  e2e/systems  e2e/migrate  e2e/chaos  e2e/packages  e2e/recipes  e2e/names  e2e/console  e2e/internal/lan  e2e/internal/baddisk
-8 programs  cmd/gopherwood-sim  e2e/ark/compare
+7 commands  internal/cli/serve  internal/cli/shell  internal/cli/zkcli  internal/cli/cluster  internal/cli/migratecmd
+7 commands  internal/cli/dev  internal/cli/arkcmd  internal/cli/benchcmd
+8 programs  cmd/gopherwood
+8 proofs    internal/sim  internal/sim/migration  internal/sim/ark  internal/sim/arkfs  internal/sim/ops  internal/sim/bubble
+8 proofs    internal/fakezk  internal/ark/codec/codectest  internal/certs/certtest  internal/textfile/texttest
+8 proofs    internal/sock/socktest  internal/state/tree/treetest  internal/server/servertest  internal/cli/clitest
+8 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw
+8 proofs    e2e/ark  e2e/systems  e2e/migrate  e2e/chaos  e2e/packages  e2e/recipes  e2e/names  e2e/internal/lan  e2e/internal/baddisk
+9 kits      replica/replicatest
+9 programs  cmd/gopherwood-sim  e2e/ark/compare
 
 may internal/certs  internal/textfile
 may internal/ark/chain  internal/ark/topology
@@ -67,6 +78,10 @@ may internal/ops/adminserver  internal/migration/migrate  internal/server  repli
 may internal/ops/doctor  internal/ops/adminserver  replica/admin
 may internal/ops/cutover  internal/migration/migrate  internal/ops/adminserver  internal/server
 may internal/ops/console  internal/discovery  internal/ops/locks  internal/ops/doctor  internal/ops/adminserver  internal/server  replica/admin
+may internal/cli/zkcli  internal/cli/shell
+may internal/cli/migratecmd  internal/cli/cluster  internal/cli/serve
+may internal/cli/arkcmd  internal/cli/dev
+may internal/cli/clitest  internal/certs/certtest  internal/fakezk  internal/sock/socktest
 may internal/sim/ops  internal/sim/bubble
 may internal/sim/arkfs  internal/sim/bubble
 may e2e/internal/ensemble  internal/sock/socktest
@@ -76,7 +91,6 @@ may e2e/oracle  e2e/internal/ensemble  e2e/internal/raw
 may e2e/systems  e2e/internal/ensemble  internal/sock/socktest
 may e2e/recipes  e2e/internal/ensemble
 may e2e/ark  e2e/internal/ensemble  e2e/internal/lan
-may e2e/console  e2e/internal/ensemble
 may e2e/names  e2e/internal/ensemble  internal/sock/socktest
 may e2e/packages  e2e/internal/ensemble  e2e/internal/lan
 may e2e/migrate  e2e/internal/cutproxy  e2e/internal/ensemble
@@ -191,6 +205,11 @@ func readLattice(t *testing.T) (layer map[string]int, may map[string]bool) {
 func TestImportsGoDown(t *testing.T) {
 	found, _ := packages(t)
 	layer, may := readLattice(t)
+	for dir := range layer {
+		if found[dir] == nil {
+			t.Errorf("the lattice names %s, which does not exist", dir)
+		}
+	}
 	for dir, sources := range found {
 		from, ok := layer[dir]
 		if !ok {
@@ -208,9 +227,82 @@ func TestImportsGoDown(t *testing.T) {
 	}
 }
 
+// topDir is the directory below internal that holds a package; "" for a package elsewhere.
+func topDir(dir string) string {
+	rest, ok := strings.CutPrefix(dir, "internal/")
+	if !ok {
+		return ""
+	}
+	top, _, _ := strings.Cut(rest, "/")
+	return top
+}
+
+// dependencies returns all that a package imports, directly or through this module's packages, each with one importer.
+// This module's packages are named by their directories.
+func dependencies(t *testing.T, found map[string][]source, dir string) map[string]string {
+	t.Helper()
+	importer := make(map[string]string)
+	for todo := []string{dir}; len(todo) > 0; todo = todo[1:] {
+		for _, s := range found[todo[0]] {
+			for _, p := range imports(t, s.file) {
+				to, ours := strings.CutPrefix(p, module)
+				if importer[to] != "" {
+					continue
+				}
+				if importer[to] = s.name; ours {
+					todo = append(todo, to)
+				}
+			}
+		}
+	}
+	return importer
+}
+
+func TestGroupsGoDown(t *testing.T) {
+	found, _ := packages(t)
+	for dir := range found {
+		top := topDir(dir)
+		from := slices.Index(groups, top)
+		if top != "" && from < 0 && !slices.Contains(ungrouped, top) {
+			t.Errorf("package %s is in none of the groups of root_test.go", dir)
+		}
+		for dep, importer := range dependencies(t, found, dir) {
+			if to := slices.Index(groups, topDir(dep)); found[dep] != nil && to >= 0 && to < from {
+				t.Errorf("%s: the group %s may not depend on %s (%s, by %s)", dir, top, groups[to], dep, importer)
+			}
+		}
+	}
+}
+
+// TestCommandsAreOnTop: main only assembles commands, and nothing below them knows the command line.
+func TestCommandsAreOnTop(t *testing.T) {
+	const program = "cmd/gopherwood"
+	found, _ := packages(t)
+	for _, s := range found[program] {
+		for _, p := range imports(t, s.file) {
+			if to, ours := strings.CutPrefix(p, module); ours && topDir(to) != "cli" {
+				t.Errorf("%s imports %s; put the command into a package of internal/cli", s.name, to)
+			}
+		}
+	}
+	for dir := range found {
+		if dir == program || topDir(dir) == "cli" {
+			continue
+		}
+		for dep, importer := range dependencies(t, found, dir) {
+			if strings.HasPrefix(dep, "github.com/spf13/") {
+				t.Errorf("%s depends on %s (by %s); flags belong into internal/cli", dir, dep, importer)
+			}
+		}
+	}
+}
+
 func TestPureStaysPure(t *testing.T) {
 	found, files := packages(t)
 	for _, dir := range pure {
+		if found[dir] == nil {
+			t.Errorf("the pure package %s does not exist", dir)
+		}
 		for _, s := range found[dir] {
 			for _, p := range imports(t, s.file) {
 				if slices.Contains(impureImports, p) {

@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"path/filepath"
@@ -15,6 +14,8 @@ import (
 	"time"
 
 	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/cli/cliutil"
 )
 
 // browser asks an admin port: with TLS it trusts ca, and shows show if there is one.
@@ -24,7 +25,7 @@ func browser(ca *certtest.Authority, show *tls.Certificate) *http.Client {
 	if show != nil {
 		config.Certificates = []tls.Certificate{*show}
 	}
-	return &http.Client{Timeout: patience, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
+	return &http.Client{Timeout: clitest.Patience, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
 }
 
 // fetch is a status, or an error as text, and the serial number of the certificate that was shown.
@@ -67,7 +68,7 @@ func stopAtEnd(t *testing.T, r *running) {
 // TestAdminTLS: HTTPS on the admin port by flags and by ZooKeeper's settings, with and without HTTP beside it, with
 // certificates that have to be shown, which prove an identity, and with files that change.
 func TestAdminTLS(t *testing.T) {
-	dir, ca := tlsDir(t)
+	dir, ca := clitest.TLSDir(t)
 	in := func(name string) string { return filepath.Join(dir, name) }
 	issue := func() {
 		ca.Issue(t, certtest.Leaf{Name: "own"}).Files(t, dir, "own")
@@ -96,12 +97,12 @@ func TestAdminTLS(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			ca.Issue(t, certtest.Leaf{Name: "own"}).File(t, dir, "own.pem")
-			client, admin := unusedPort(t), unusedPort(t)
+			client, admin := clitest.UnusedPort(t), clitest.UnusedPort(t)
 			args := append([]string{"serve", "--log-level", "error", "--client-address", "127.0.0.1", "--client-port", client, "--data-dir", t.TempDir(),
 				"--admin-address", "127.0.0.1", "--admin-port", admin}, tc.args...)
 			if tc.file != "" {
 				text := strings.NewReplacer("OWN", in("own.pem"), "CA", in("ca.crt")).Replace(tc.file) + "\nadmin.rateLimiterIntervalInMS=1"
-				args = append(args, "--config", zooCfg(t, text, ""))
+				args = append(args, "--config", clitest.ZooCfg(t, text, ""))
 			}
 			stopAtEnd(t, launch(t, args...))
 			awaitMode(t, "127.0.0.1:"+client)
@@ -128,12 +129,12 @@ func TestAdminTLS(t *testing.T) {
 // TestAdminTLSReload: new files are used by new connections, and a connection that says nothing, or breaks off its
 // handshake, holds up nobody.
 func TestAdminTLSReload(t *testing.T) {
-	dir, ca := tlsDir(t)
+	dir, ca := clitest.TLSDir(t)
 	issue := func() {
 		ca.Issue(t, certtest.Leaf{Name: "own"}).Files(t, dir, "own")
 	}
 	issue()
-	client, admin := unusedPort(t), unusedPort(t)
+	client, admin := clitest.UnusedPort(t), clitest.UnusedPort(t)
 	stopAtEnd(t, launch(t, "serve", "--log-level", "error", "--client-address", "127.0.0.1", "--client-port", client, "--data-dir", t.TempDir(), "--admin-address", "127.0.0.1",
 		"--admin-port", admin, "--admin-tls-cert", filepath.Join(dir, "own.crt"), "--admin-tls-key", filepath.Join(dir, "own.key")))
 	awaitMode(t, "127.0.0.1:"+client)
@@ -153,14 +154,14 @@ func TestAdminTLSReload(t *testing.T) {
 		t.Fatal(status)
 	}
 	members := []string{"cluster", "members", "--admin", "127.0.0.1:" + admin}
-	if out := run(t.Context(), "", members...); out.code != exitUsage || !strings.Contains(out.err, "use https://127.0.0.1:"+admin) {
+	if out := run(t.Context(), "", members...); out.code != cliutil.ExitUsage || !strings.Contains(out.err, "use https://127.0.0.1:"+admin) {
 		t.Errorf("cluster members without TLS: %+v", out)
 	}
 	if out := run(t.Context(), "", append(members, "--tls-ca", filepath.Join(dir, "ca.crt"))...); out.code != 0 || !strings.Contains(out.out, "voter") {
 		t.Errorf("cluster members with TLS: %+v", out)
 	}
 	issue()
-	deadline := time.Now().Add(patience)
+	deadline := time.Now().Add(clitest.Patience)
 	for {
 		status, serial := fetch(t, ask, "https://127.0.0.1:"+admin+"/readyz", "")
 		if status == "200" && serial != first {
@@ -181,32 +182,5 @@ func TestAdminTLSReload(t *testing.T) {
 	}
 	if line, err := bufio.NewReader(nc).ReadString('\n'); err != nil || !strings.HasPrefix(line, "HTTP/1.1 400") {
 		t.Errorf("HTTP gets %q, %v", line, err)
-	}
-}
-
-// TestAdminTLSMistakes: one sentence that says what to do.
-func TestAdminTLSMistakes(t *testing.T) {
-	for _, tc := range []struct {
-		args []string
-		file string
-		want string
-	}{
-		{[]string{"--admin-tls-ca", "ca.crt"}, "", "are of no use without --admin-tls-cert"},
-		{[]string{"--admin-tls-also-plain"}, "", "are of no use without --admin-tls-cert"},
-		{nil, "admin.needClientAuth=true", "admin.needClientAuth=true is of no use without TLS on the admin port; set admin.forceHttps=true, too"},
-		{nil, "admin.forceHttps=true", "ssl.quorum.keyStore.location is missing"},
-		{nil, "admin.forceHttps=true\nadmin.needClientAuth=true\nssl.quorum.keyStore.location=/k", "ssl.quorum.trustStore.location is missing; it names the authorities of the certificates that the other side has to show (or set admin.needClientAuth to none)"},
-	} {
-		args := tc.args
-		if tc.file != "" {
-			args = append(args, "--config", zooCfg(t, tc.file, ""))
-		}
-		s, err := resolveArgs(t, args...)
-		if err == nil {
-			_, err = s.adminMaterial(slog.New(slog.DiscardHandler))
-		}
-		if err == nil || !strings.Contains(err.Error(), tc.want) || exitCode(err) != exitUsage {
-			t.Errorf("%v %q: %v", tc.args, tc.file, err)
-		}
 	}
 }

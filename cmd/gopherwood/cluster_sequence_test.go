@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/state/tree"
 )
@@ -22,7 +23,7 @@ func TestDoctorReportsSequences(t *testing.T) {
 	}{
 		{tree.SequenceHigh - 1, 0, "0 findings"},
 		{tree.SequenceHigh, 0, `warning: ensemble: the sequence counter of "/q" is at 75%: after 536870912 more`},
-		{tree.SequenceLimit, exitUnhealthy, "is exhausted: sequential creates under it fail\n    move the application"},
+		{tree.SequenceLimit, cliutil.ExitUnhealthy, "is exhausted: sequential creates under it fail\n    move the application"},
 	} {
 		mux := http.NewServeMux()
 		mux.Handle("/", httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: adminOf(t, 2, nil)}))

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/replica/admin"
 )
@@ -52,7 +53,7 @@ func TestDoctorAsksForTheStandby(t *testing.T) {
 		}
 	}
 	leader.Rivals = []adminserver.Rival{{ID: 2, Addr: "zk2:2181", Mode: "leader"}}
-	if got := run(t.Context(), "", "cluster", "doctor", "--admin", one); got.code != exitUnhealthy || !strings.Contains(got.out, "error: ensemble: ZooKeeper's old server 2 at zk2:2181 leads again (leader)\n    stop that server") {
+	if got := run(t.Context(), "", "cluster", "doctor", "--admin", one); got.code != cliutil.ExitUnhealthy || !strings.Contains(got.out, "error: ensemble: ZooKeeper's old server 2 at zk2:2181 leads again (leader)\n    stop that server") {
 		t.Errorf("doctor: %+v", got)
 	}
 	if got := run(t.Context(), "", "migrate", "status", "--admin", one); !strings.Contains(got.out, "ERROR: ZooKeeper's old server 2 at zk2:2181 leads again (leader)\n    stop that server") {

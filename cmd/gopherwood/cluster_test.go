@@ -3,15 +3,15 @@ package main
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/spf13/pflag"
-
+	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/zoocfg"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )
@@ -21,7 +21,7 @@ func TestClusterCommands(t *testing.T) {
 	dir := t.TempDir()
 	client, peer, port := map[string]string{}, map[string]string{}, map[string]string{}
 	for _, id := range []string{"1", "2", "3"} {
-		client[id], peer[id], port[id] = unusedPort(t), unusedPort(t), unusedPort(t)
+		client[id], peer[id], port[id] = clitest.UnusedPort(t), clitest.UnusedPort(t), clitest.UnusedPort(t)
 	}
 	list := func(ids ...string) string {
 		var all []string
@@ -38,7 +38,7 @@ func TestClusterCommands(t *testing.T) {
 		return launch(t, args...)
 	}
 	addrs := "127.0.0.1:" + port["1"] + ",127.0.0.1:" + port["2"] + ",127.0.0.1:" + port["3"]
-	ctx, cancel := context.WithTimeout(t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*clitest.Patience)
 	defer cancel()
 	cluster := func(code int, args ...string) string {
 		t.Helper()
@@ -59,7 +59,7 @@ func TestClusterCommands(t *testing.T) {
 	if text := cluster(0, "members", "--admin", addrs); !strings.Contains(text, "leader") || strings.Count(text, "voter") != 2 {
 		t.Errorf("members: %s", text)
 	}
-	cluster(exitRefused, "add", "3", "--admin", addrs, "--wait", "0s")
+	cluster(cliutil.ExitRefused, "add", "3", "--admin", addrs, "--wait", "0s")
 	three := start("3", "three", list("1", "2", "3"))
 	awaitMode(t, "127.0.0.1:"+client["3"])
 	cluster(0, "add", "3", "--observer", "--admin", addrs)
@@ -70,7 +70,7 @@ func TestClusterCommands(t *testing.T) {
 	}
 	cluster(0, "transfer", "3", "--admin", addrs)
 	awaitLeader(ctx, t, "127.0.0.1:"+port["3"])
-	if text := cluster(exitNotLeader, "transfer", "--admin", "127.0.0.1:"+port["1"]); !strings.Contains(text, "server 3 leads") {
+	if text := cluster(cliutil.ExitNotLeader, "transfer", "--admin", "127.0.0.1:"+port["1"]); !strings.Contains(text, "server 3 leads") {
 		t.Errorf("transfer asked of a follower: %s", text)
 	}
 	if text := cluster(0, "doctor", "--admin", addrs); !strings.Contains(text, "healthy: 3 asked") {
@@ -92,36 +92,33 @@ func TestClusterCommands(t *testing.T) {
 	awaitLeader(ctx, t, "127.0.0.1:"+port["1"])
 	cluster(0, "remove", "3", "--admin", addrs)
 	stop(t, three)
-	if text := cluster(exitNoServer, "snapshot", "--admin", "127.0.0.1:"+port["3"]+","+addrs); strings.Count(text, "has a snapshot at") != 2 || !strings.Contains(text, "refused") {
+	if text := cluster(cliutil.ExitNoServer, "snapshot", "--admin", "127.0.0.1:"+port["3"]+","+addrs); strings.Count(text, "has a snapshot at") != 2 || !strings.Contains(text, "refused") {
 		t.Errorf("snapshot with a dead member: %s", text)
 	}
 	cluster(0, "transfer", "2", "--admin", "127.0.0.1:"+port["3"]+","+addrs)
 	cluster(0, "transfer", "1", "--admin", addrs)
 	awaitLeader(ctx, t, "127.0.0.1:"+port["1"])
 	stop(t, two)
-	if text := cluster(exitUnhealthy, "doctor", "--admin", addrs); !strings.Contains(text, "not healthy") || !strings.Contains(text, "no majority") && !strings.Contains(text, "knows no leader") {
+	if text := cluster(cliutil.ExitUnhealthy, "doctor", "--admin", addrs); !strings.Contains(text, "not healthy") || !strings.Contains(text, "no majority") && !strings.Contains(text, "knows no leader") {
 		t.Errorf("doctor, with one of two servers: %s", text)
 	}
 	stop(t, one)
-	cluster(exitNoServer, "members", "--admin", addrs)
+	cluster(cliutil.ExitNoServer, "members", "--admin", addrs)
 
-	cluster(exitUsage, "restore", "-")
+	cluster(cliutil.ExitUsage, "restore", "-")
 	if err := os.RemoveAll(filepath.Join(dir, "one")); err != nil {
 		t.Fatal(err)
 	}
-	for _, code := range []int{0, exitOther} {
+	for _, code := range []int{0, cliutil.ExitOther} {
 		if got := run(ctx, piped.out, "cluster", "restore", "-", "--data-dir", filepath.Join(dir, "one"), "--id", "1"); got.code != code {
 			t.Fatalf("restore -: %+v, want code %d", got, code)
 		}
 	}
 	restored := filepath.Join(dir, "for a zoo.cfg")
 	cluster(0, "restore", backup, "--data-dir", restored, "--id", "2")
-	var s2 settings
-	f := pflag.NewFlagSet("", pflag.ContinueOnError)
-	s2.flags(f)
-	file := secretFile(t, "dataDir="+restored+"\nserver.1=a:2888:3888;2181\nserver.2=b:2888:3888;2181\n")
-	if err := errors.Join(f.Parse([]string{"--config", file}), s2.resolve()); err != nil || s2.id != 2 {
-		t.Errorf("a zoo.cfg finds server %d in the restored directory, %v", s2.id, err)
+	file := clitest.SecretFile(t, "dataDir="+restored+"\nserver.1=a:2888:3888;2181\nserver.2=b:2888:3888;2181\n")
+	if c, err := zoocfg.Load(file); err != nil || c.MyID != 2 {
+		t.Errorf("a zoo.cfg does not find server 2 in the restored directory: %+v, %v", c, err)
 	}
 	start("1", "one", list("1", "2"))
 	start("2", "two again", list("1", "2"))

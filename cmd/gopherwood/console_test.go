@@ -5,6 +5,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/cli/clitest"
 )
 
 // TestConsole: the admin port's root leads browsers to the console, and gives everybody else the plain list of pages, which is all
@@ -34,7 +36,7 @@ func TestConsole(t *testing.T) {
 		}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			client, admin := unusedPort(t), unusedPort(t)
+			client, admin := clitest.UnusedPort(t), clitest.UnusedPort(t)
 			stopAtEnd(t, launch(t, append([]string{"serve", "--log-level", "error", "--client-address", "127.0.0.1", "--client-port", client, "--data-dir", t.TempDir(),
 				"--admin-address", "127.0.0.1", "--admin-port", admin}, tc.args...)...))
 			awaitMode(t, "127.0.0.1:"+client)

@@ -11,6 +11,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"gopherwood/internal/cli/clitest"
 )
 
 // imageNames are the names by which newContainer has the program.
@@ -83,7 +85,7 @@ func (c *container) command(stdin string, args ...string) *exec.Cmd {
 // TestEntryPoint starts a server as the official image is started, by its entry point with variables, uses it as people use a
 // container, and stops it as an engine does. The image itself is tested by `make image-test`.
 func TestEntryPoint(t *testing.T) {
-	client, admin, peer := unusedPort(t), unusedPort(t), unusedPort(t)
+	client, admin, peer := clitest.UnusedPort(t), clitest.UnusedPort(t), clitest.UnusedPort(t)
 	c := newContainer(t, "ZOO_MY_ID=7", "ZOO_SERVERS=server.7=localhost:"+peer+":3888;"+client, "ZOO_CFG_EXTRA=admin.serverPort="+admin)
 	server := c.command("", "docker-entrypoint.sh", "zkServer.sh", "start-foreground")
 	var log bytes.Buffer
@@ -140,7 +142,7 @@ func TestEntryPoint(t *testing.T) {
 
 // TestBackground: zkServer.sh starts, restarts and stops a server in the background.
 func TestBackground(t *testing.T) {
-	client, admin := unusedPort(t), unusedPort(t)
+	client, admin := clitest.UnusedPort(t), clitest.UnusedPort(t)
 	c := newContainer(t)
 	config := filepath.Join(c.dir, "conf", "zoo.cfg")
 	if err := os.WriteFile(config, []byte("dataDir="+c.dir+"/data\nclientPort="+client+"\nadmin.serverPort="+admin+"\n"), 0o644); err != nil {

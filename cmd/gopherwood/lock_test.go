@@ -13,12 +13,15 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/client/recipe"
+	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cli/shell"
 	"gopherwood/internal/fakezk"
 )
 
 func TestLockCodes(t *testing.T) {
-	s := fake(t)
-	other, err := client.Connect(t.Context(), os.Getenv(serverVariable), client.Options{})
+	s := clitest.FakeServer(t)
+	other, err := client.Connect(t.Context(), os.Getenv(cliutil.ServerVariable), client.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +73,7 @@ func program(t *testing.T, args ...string) *exec.Cmd {
 // codeOf is a process's exit code as a shell has it.
 func codeOf(p *exec.Cmd) int {
 	if s, ok := p.ProcessState.Sys().(syscall.WaitStatus); ok && s.Signaled() {
-		return exitSignal + int(s.Signal())
+		return shell.ExitSignal + int(s.Signal())
 	}
 	return p.ProcessState.ExitCode()
 }
@@ -105,7 +108,7 @@ func TestLockSignals(t *testing.T) {
 		"expired": {func(s *fakezk.Server, _ *os.Process) { s.ExpireAll() }, 125},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := fake(t)
+			s := clitest.FakeServer(t)
 			file := filepath.Join(t.TempDir(), "pids")
 			const watched = `until [ "$(grep -lsx "PPid:.$PPID" /proc/[0-9]*/status | wc -l)" -gt 1 ]; do sleep 0.01; done; ` // the program's watchdog is there
 			p := program(t, "lock", "/l", "--session", "3s", "--", "sh", "-c", "sleep 600 & "+watched+"echo $$ $! > "+file+"; wait")
@@ -130,8 +133,8 @@ func TestLockSignals(t *testing.T) {
 
 // A signal ends the wait for a lock, and leaves nothing behind.
 func TestLockWaitInterrupted(t *testing.T) {
-	fake(t)
-	other, err := client.Connect(t.Context(), os.Getenv(serverVariable), client.Options{})
+	clitest.FakeServer(t)
+	other, err := client.Connect(t.Context(), os.Getenv(cliutil.ServerVariable), client.Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +164,7 @@ func TestLockWaitInterrupted(t *testing.T) {
 }
 
 func TestElectSeen(t *testing.T) {
-	fake(t)
+	clitest.FakeServer(t)
 	p := program(t, "elect", "/e", "--as", "here:1", "--", "sleep", "600")
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
@@ -174,7 +177,7 @@ func TestElectSeen(t *testing.T) {
 		t.Fatal(err)
 	}
 	_ = p.Wait()
-	if got := run(t.Context(), "", "elect", "/e", "--who"); got.code != exitNoNode {
+	if got := run(t.Context(), "", "elect", "/e", "--who"); got.code != cliutil.ExitNoNode {
 		t.Errorf("%+v", got)
 	}
 }

@@ -1,20 +1,8 @@
-// Command gopherwood is the whole of Gopherwood in one program: the server, three of them for a laptop, the shell tool,
-// and the load generator. "gopherwood help" lists the commands; README.md tours them.
+// Command gopherwood is the whole of Gopherwood in one binary: the server, its tools, and the file system Ark.
+// "gopherwood help" lists the commands.
 //
-//	serve      one server of an ensemble, or one alone      serve.go, settings.go, gc.go, procs.go
-//	dev        three servers on this machine                dev.go
-//	get …      the shell tool                               shell.go and the files of its commands
-//	status     members, leader, lag                         status.go
-//	top        who sends the most requests                  top.go
-//	cluster    members, backups, the log, of every service that embeds replica     cluster.go and the files beside it
-//	bench      load                                         bench.go
-//	ark        the distributed file system                  ark.go and the files beside it
-//	zkcli      ZooKeeper's own shell                        zkcli.go and the files beside it
-//
-// Called by a name that ZooKeeper's images have, it does what that name does there (package entrypoint).
-//
-// It decides nothing itself: it reads flags and files, starts packages, and turns errors into one sentence and an exit
-// code (exit.go).
+// This package only assembles the commands of internal/cli, and has help, man pages and the version. Called by a name
+// that ZooKeeper's images have, the binary does what that name does there (package entrypoint).
 package main
 
 import (
@@ -26,7 +14,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"gopherwood/internal/cli/arkcmd"
+	"gopherwood/internal/cli/benchcmd"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cli/cluster"
+	"gopherwood/internal/cli/dev"
 	"gopherwood/internal/cli/entrypoint"
+	"gopherwood/internal/cli/migratecmd"
+	"gopherwood/internal/cli/serve"
+	"gopherwood/internal/cli/shell"
+	"gopherwood/internal/cli/zkcli"
 )
 
 func main() { os.Exit(entrypoint.Main(os.Args, execute)) }
@@ -36,11 +33,11 @@ func execute(args []string) int {
 	root := newRootCmd()
 	root.SetArgs(args)
 	err := root.ExecuteContext(context.Background())
-	if err != nil && !errors.Is(err, errTold) {
-		fmt.Fprintln(os.Stderr, "gopherwood: "+explain(err))
+	if err != nil && !errors.Is(err, cliutil.ErrReported) {
+		fmt.Fprintln(os.Stderr, "gopherwood: "+cliutil.Explain(err))
 	}
-	endBySignal(err)
-	return exitCode(err)
+	cliutil.EndBySignal(err)
+	return cliutil.ExitCode(err)
 }
 
 // newRootCmd is the program with all its commands.
@@ -53,16 +50,16 @@ func newRootCmd() *cobra.Command {
 		SilenceUsage:  true,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
-				return usagef("there is no command %q; gopherwood help lists them", args[0])
+				return cliutil.Usagef("there is no command %q; gopherwood help lists them", args[0])
 			}
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return usageError{err} })
-	root.AddCommand(newServeCmd(), newDevCmd(), newSASLUserCmd(), newACLDigestCmd())
-	root.AddCommand(shellCommands()...)
-	root.AddCommand(newBenchCmd(), newClusterCmd(), newArkCmd(), newMigrateCmd(), newVersionCmd(), newZKCliCmd(), newManCmd())
+	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
+	root.AddCommand(serve.NewCommand(), dev.NewCommand(), serve.NewSASLUserCommand(), shell.NewACLDigestCommand())
+	root.AddCommand(shell.Commands()...)
+	root.AddCommand(benchcmd.NewCommand(), cluster.NewCommand(), arkcmd.NewCommand(), migratecmd.NewCommand(), newVersionCmd(), zkcli.NewCommand(), newManCmd())
 	fitHelp(root)
 	root.InitDefaultHelpCmd() // it completes the names of commands
 	for _, c := range root.Commands() {
@@ -77,7 +74,7 @@ func newRootCmd() *cobra.Command {
 func help(cmd *cobra.Command, args []string) error {
 	about, rest, err := cmd.Root().Find(args)
 	if err != nil || len(rest) > 0 {
-		return usagef("there is no command %q; gopherwood help lists them", strings.Join(args, " "))
+		return cliutil.Usagef("there is no command %q; gopherwood help lists them", strings.Join(args, " "))
 	}
 	about.InitDefaultHelpFlag()
 	return about.Help()

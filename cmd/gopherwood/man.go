@@ -10,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"gopherwood/internal/cli/cliutil"
 )
 
 // newManCmd makes the manual pages for packages. Cobra has a generator, too, but reads the texts of commands as
@@ -19,7 +21,7 @@ func newManCmd() *cobra.Command {
 		Use:    "man FOLDER",
 		Short:  "Write a manual page for each command into a folder",
 		Hidden: true,
-		Args:   usageArgs(cobra.ExactArgs(1)),
+		Args:   cliutil.UsageArgs(cobra.ExactArgs(1)),
 		RunE:   func(cmd *cobra.Command, args []string) error { return writeManual(cmd.Root(), args[0]) },
 	}
 }

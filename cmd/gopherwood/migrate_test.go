@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
@@ -34,12 +35,12 @@ func TestMigrate(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	try(exitUsage, "there is no command migrate \"x\"", "x")
-	try(exitUsage, "usage: ", "import")
-	try(exitUsage, "--data-dir is required", "import", theirs)
-	try(exitUsage, "give the directory that zoo.cfg calls dataDir", "import", theirs+"x", "--dry-run")
-	try(exitUsage, "is empty: give", "import", t.TempDir(), "--dry-run")
-	try(exitOther, "add --no-log", "import", theirs, "--dry-run")
+	try(cliutil.ExitUsage, "there is no command migrate \"x\"", "x")
+	try(cliutil.ExitUsage, "usage: ", "import")
+	try(cliutil.ExitUsage, "--data-dir is required", "import", theirs)
+	try(cliutil.ExitUsage, "give the directory that zoo.cfg calls dataDir", "import", theirs+"x", "--dry-run")
+	try(cliutil.ExitUsage, "is empty: give", "import", t.TempDir(), "--dry-run")
+	try(cliutil.ExitOther, "add --no-log", "import", theirs, "--dry-run")
 	var sum struct {
 		Zxid  string
 		Nodes int
@@ -51,19 +52,19 @@ func TestMigrate(t *testing.T) {
 		t.Error("a look has written something")
 	}
 	try(0, "start server 7", "import", theirs, "--no-log", "--data-dir", ours, "--id", "7")
-	try(exitOther, "empty directory", "import", theirs, "--no-log", "--data-dir", ours)
+	try(cliutil.ExitOther, "empty directory", "import", theirs, "--no-log", "--data-dir", ours)
 
 	back := filepath.Join(dir, "back")
-	try(exitUsage, "give --data-dir", "export", back, "--for", "3.9")
-	try(exitUsage, "--for is required", "export", back, "--data-dir", ours)
-	try(exitUsage, "--for: \"4\" is no version", "export", back, "--data-dir", ours, "--for", "4")
-	try(exitUsage, "no such file", "export", back, "--backup", back, "--for", "3.9")
-	try(exitOther, "is no data directory", "export", back, "--data-dir", dir, "--for", "3.9")
+	try(cliutil.ExitUsage, "give --data-dir", "export", back, "--for", "3.9")
+	try(cliutil.ExitUsage, "--for is required", "export", back, "--data-dir", ours)
+	try(cliutil.ExitUsage, "--for: \"4\" is no version", "export", back, "--data-dir", ours, "--for", "4")
+	try(cliutil.ExitUsage, "no such file", "export", back, "--backup", back, "--for", "3.9")
+	try(cliutil.ExitOther, "is no data directory", "export", back, "--data-dir", dir, "--for", "3.9")
 	try(0, "4 znodes", "export", back, "--data-dir", ours, "--for", "3.9")
-	try(exitOther, "is not empty", "export", back, "--data-dir", ours, "--for", "3.9")
+	try(cliutil.ExitOther, "is not empty", "export", back, "--data-dir", ours, "--for", "3.9")
 
 	got := run(ctx, "", "serve", "--data-dir", theirs)
-	if want := "gopherwood migrate import '" + strings.ReplaceAll(theirs, "'", `'\''`) + "' --data-dir NEW"; got.code != exitUsage || !strings.Contains(got.err, want) {
+	if want := "gopherwood migrate import '" + strings.ReplaceAll(theirs, "'", `'\''`) + "' --data-dir NEW"; got.code != cliutil.ExitUsage || !strings.Contains(got.err, want) {
 		t.Errorf("serve on a ZooKeeper's directory: %+v, want %q", got, want)
 	}
 }

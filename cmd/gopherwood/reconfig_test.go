@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -23,7 +24,7 @@ func reconfig(t *testing.T, addr, joining, leaving string) (string, zk.Code) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if err := conn.SetDeadline(time.Now().Add(patience)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(clitest.Patience)); err != nil {
 		t.Fatal(err)
 	}
 	call := func(body []byte) []byte {
@@ -68,8 +69,8 @@ type host struct {
 }
 
 func newHost(t *testing.T, id int, role string) *host {
-	h := &host{t: t, dir: t.TempDir(), clients: "127.0.0.1:" + unusedPort(t)}
-	h.line = fmt.Sprintf("server.%d=127.0.0.1:%s:%s:%s;%s", id, unusedPort(t), unusedPort(t), role, h.clients)
+	h := &host{t: t, dir: t.TempDir(), clients: "127.0.0.1:" + clitest.UnusedPort(t)}
+	h.line = fmt.Sprintf("server.%d=127.0.0.1:%s:%s:%s;%s", id, clitest.UnusedPort(t), clitest.UnusedPort(t), role, h.clients)
 	h.write("myid", fmt.Sprint(id))
 	h.write("zoo.cfg", "dataDir="+h.dir+"\ndynamicConfigFile="+h.dir+"/servers\nstandaloneEnabled=false\nreconfigEnabled=true\nskipACL=yes\nclientPortAddress=127.0.0.1\nadmin.enableServer=false\n")
 	return h
@@ -87,7 +88,7 @@ func (h *host) start() { h.run = launch(h.t, "serve", "--config", filepath.Join(
 // await waits until srvr says this mode.
 func (h *host) await(mode string) {
 	h.t.Helper()
-	for end := time.Now().Add(patience); awaitMode(h.t, h.clients) != mode; time.Sleep(50 * time.Millisecond) {
+	for end := time.Now().Add(clitest.Patience); awaitMode(h.t, h.clients) != mode; time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(end) {
 			h.t.Fatalf("%s is a %s, want a %s", h.line, awaitMode(h.t, h.clients), mode)
 		}
@@ -122,7 +123,7 @@ func TestReconfigBeforeTheStart(t *testing.T) {
 			t.Fatalf("adding %s: %v\n%s", h.line, code, config)
 		}
 	}
-	for end := time.Now().Add(patience); !strings.Contains(one.listed(), three.line); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(clitest.Patience); !strings.Contains(one.listed(), three.line); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("the file says\n%s", one.listed())
 		}

@@ -8,11 +8,14 @@ import (
 	"syscall"
 	"testing"
 
+	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cli/shell"
 	"gopherwood/zk"
 )
 
 func TestRegister(t *testing.T) {
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	var well atomic.Bool
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		if !well.Load() {
@@ -29,7 +32,7 @@ func TestRegister(t *testing.T) {
 	}
 	list := func() string { return run(t.Context(), "", "services", "web").out }
 	wait(t, "it is looked at", func() bool { return s.Connections() == 1 })
-	if got := run(t.Context(), "", "services", "web"); got.code != exitNoNode {
+	if got := run(t.Context(), "", "services", "web"); got.code != cliutil.ExitNoNode {
 		t.Errorf("it is registered before it is well: %+v", got)
 	}
 	there := func() bool { return strings.Contains(list(), addr+"  up     v2") }
@@ -54,7 +57,7 @@ func TestRegister(t *testing.T) {
 }
 
 func TestRegisterMistakes(t *testing.T) {
-	fake(t)
+	clitest.FakeServer(t)
 	for args, want := range map[string]string{
 		"register web":                             "usage",
 		"register web 1.2.3.4:80 true":             "usage",
@@ -65,14 +68,14 @@ func TestRegisterMistakes(t *testing.T) {
 		"register web 1.2.3.4:80 --check ftp://x":  "tcp://host:port",
 		"register web 1.2.3.4:80 --check /x -- /n": "no such file",
 	} {
-		if got := run(t.Context(), "", strings.Fields(args)...); got.code != exitOwn && got.code != exitNotFound || !strings.Contains(got.err, want) {
+		if got := run(t.Context(), "", strings.Fields(args)...); got.code != shell.ExitOwn && got.code != shell.ExitNotFound || !strings.Contains(got.err, want) {
 			t.Errorf("%s: %+v, want %q", args, got, want)
 		}
 	}
 }
 
 func TestServices(t *testing.T) {
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	for _, path := range []string{"/services", "/services/empty", "/services/web"} {
 		s.Do(zk.OpCreate, path, "")
 	}
@@ -86,7 +89,7 @@ func TestServices(t *testing.T) {
 		"services empty":      "ID  ADDRESS  STATE  TAGS\n",
 		"services nobody":     "",
 	} {
-		if got := run(t.Context(), "", strings.Fields(args)...); got.out != want || got.code != 0 && got.code != exitNoNode {
+		if got := run(t.Context(), "", strings.Fields(args)...); got.out != want || got.code != 0 && got.code != cliutil.ExitNoNode {
 			t.Errorf("%s: %+v\nwant %s", args, got, want)
 		}
 	}

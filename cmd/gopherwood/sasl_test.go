@@ -12,37 +12,39 @@ import (
 	"testing"
 
 	"gopherwood/client"
+	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/cli/cliutil"
 	"gopherwood/zk"
 )
 
 // TestServeSASL: a server that lets nobody in without SASL, and our own client and shell.
 func TestServeSASL(t *testing.T) {
-	port := unusedPort(t)
+	port := clitest.UnusedPort(t)
 	addr := "127.0.0.1:" + port
-	users := secretFile(t, "bob plain sesame\nalice plain sesame\n")
+	users := clitest.SecretFile(t, "bob plain sesame\nalice plain sesame\n")
 	audit := filepath.Join(t.TempDir(), "audit")
 	r := launch(t, "serve", "--log-level", "error", "--client-address", "127.0.0.1", "--admin-port", "0", "--data-dir", t.TempDir(), "--client-port", port,
-		"--sasl-users", users, "--audit-log", audit, "--config", zooCfg(t, "sessionRequireClientSASLAuth=true", ""))
+		"--sasl-users", users, "--audit-log", audit, "--config", clitest.ZooCfg(t, "sessionRequireClientSASLAuth=true", ""))
 	awaitMode(t, addr)
 	for _, test := range []struct {
 		args, env, out string
 		code           int
 	}{
-		{"create /bob x --acl sasl:bob:cdrwa --sasl digest-md5:bob:sesame", "", "/bob\n", exitOK},
-		{"get /bob --sasl scram-sha-256:bob", "sesame", "x", exitOK},
-		{"get /bob --sasl SCRAM-SHA-256:alice", "sesame", "", exitNoAuth},
-		{"get /bob --sasl digest-md5:bob", "wrong", "", exitNoAuth},
-		{"get /bob --sasl scram-sha-256:bob", "wrong", "", exitNoAuth},
-		{"get /bob", "", "", exitOther},
+		{"create /bob x --acl sasl:bob:cdrwa --sasl digest-md5:bob:sesame", "", "/bob\n", cliutil.ExitOK},
+		{"get /bob --sasl scram-sha-256:bob", "sesame", "x", cliutil.ExitOK},
+		{"get /bob --sasl SCRAM-SHA-256:alice", "sesame", "", cliutil.ExitNoAuth},
+		{"get /bob --sasl digest-md5:bob", "wrong", "", cliutil.ExitNoAuth},
+		{"get /bob --sasl scram-sha-256:bob", "wrong", "", cliutil.ExitNoAuth},
+		{"get /bob", "", "", cliutil.ExitOther},
 	} {
-		t.Setenv(passwordVariable, test.env)
+		t.Setenv(cliutil.PasswordVariable, test.env)
 		cmd := newRootCmd()
 		var out, errs bytes.Buffer
 		cmd.SetArgs(append(strings.Fields(test.args), "--server", addr))
 		cmd.SetOut(&out)
 		cmd.SetErr(&errs)
 		err := cmd.ExecuteContext(t.Context())
-		if exitCode(err) != test.code || out.String() != test.out {
+		if cliutil.ExitCode(err) != test.code || out.String() != test.out {
 			t.Errorf("%s: %q %v, want %q and code %d", test.args, out.String(), err, test.out, test.code)
 		}
 		if err != nil && (strings.Contains(err.Error(), "sesame") || strings.Contains(errs.String(), "sesame")) {
@@ -69,7 +71,7 @@ func TestServeSASL(t *testing.T) {
 // reconnects cuts a client's connection: on the next one it is the same user again.
 func reconnects(t *testing.T, addr string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), clitest.Patience)
 	defer cancel()
 	var mu sync.Mutex
 	var last net.Conn

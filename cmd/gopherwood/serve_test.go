@@ -3,32 +3,20 @@ package main
 import (
 	"bytes"
 	"context"
-	"fmt"
 	"io"
 	"net/http"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 	"time"
 
-	"gopherwood/internal/sock/socktest"
+	"gopherwood/client"
+	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/migration/migrate"
 )
-
-// patience ends a test that waits for something that does not come.
-const patience = 20 * time.Second
-
-// unusedPort is a port that was free a moment ago.
-func unusedPort(t *testing.T) string {
-	t.Helper()
-	port, err := socktest.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return strconv.Itoa(port)
-}
 
 // running is a command at work in this process.
 type running struct {
@@ -56,15 +44,21 @@ func launch(t *testing.T, args ...string) *running {
 	return r
 }
 
+// modeOf is the mode that a server reports; "" if it does not answer.
+func modeOf(ctx context.Context, addr string) string {
+	text, _ := client.FourLetterWord(ctx, addr, "srvr")
+	return migrate.SrvrField(text, "Mode: ")
+}
+
 // awaitMode waits until the server at addr says that it serves.
 func awaitMode(t *testing.T, addr string) string {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), clitest.Patience)
 	defer cancel()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		if mode := serverMode(ctx, addr); mode != "" && mode != "looking" {
+		if mode := modeOf(ctx, addr); mode != "" && mode != "looking" {
 			return mode
 		}
 		select {
@@ -78,7 +72,7 @@ func awaitMode(t *testing.T, addr string) string {
 // TestServe starts a server, looks at its ports, and tells it to stop; a second one on its directory, or on its port,
 // says what is wrong.
 func TestServe(t *testing.T) {
-	dir, client, admin := t.TempDir(), unusedPort(t), unusedPort(t)
+	dir, client, admin := t.TempDir(), clitest.UnusedPort(t), clitest.UnusedPort(t)
 	base := []string{"serve", "--log-level", "error", "--client-address", "127.0.0.1", "--admin-address", "127.0.0.1"}
 	r := launch(t, append(base, "--data-dir", dir, "--client-port", client, "--admin-port", admin)...)
 	if mode := awaitMode(t, "127.0.0.1:"+client); mode != "standalone" {
@@ -98,13 +92,13 @@ func TestServe(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"--data-dir", dir, "--client-port", unusedPort(t), "--admin-port", "0"}, "the data directory " + dir + " is in use by another Gopherwood (server 1"},
+		{[]string{"--data-dir", dir, "--client-port", clitest.UnusedPort(t), "--admin-port", "0"}, "the data directory " + dir + " is in use by another Gopherwood (server 1"},
 		{[]string{"--data-dir", t.TempDir(), "--client-port", client}, "port " + client + " is in use by another process; stop it, or give another port with --client-port (clientPort)"},
-		{[]string{"--data-dir", t.TempDir(), "--client-port", unusedPort(t), "--admin-port", admin}, "port " + admin + " is in use by another process; stop it, or give another port with --admin-port"},
-		{[]string{"--data-dir", t.TempDir(), "--client-port", unusedPort(t), "--admin-port", "0", "--client-address", "192.0.2.1"}, "192.0.2.1 is not an address of this machine"},
+		{[]string{"--data-dir", t.TempDir(), "--client-port", clitest.UnusedPort(t), "--admin-port", admin}, "port " + admin + " is in use by another process; stop it, or give another port with --admin-port"},
+		{[]string{"--data-dir", t.TempDir(), "--client-port", clitest.UnusedPort(t), "--admin-port", "0", "--client-address", "192.0.2.1"}, "192.0.2.1 is not an address of this machine"},
 	} {
 		second := launch(t, append(base, tc.args...)...)
-		if err := <-second.done; err == nil || !strings.Contains(explain(err), tc.want) {
+		if err := <-second.done; err == nil || !strings.Contains(cliutil.Explain(err), tc.want) {
 			t.Errorf("%v:\n got %v\nwant %s", tc.args, err, tc.want)
 		}
 	}
@@ -126,8 +120,8 @@ func TestServeThree(t *testing.T) {
 	dir := t.TempDir()
 	var peers, clients []string
 	for i := range 3 {
-		peers = append(peers, strconv.Itoa(i+1)+"=127.0.0.1:"+unusedPort(t))
-		clients = append(clients, unusedPort(t))
+		peers = append(peers, strconv.Itoa(i+1)+"=127.0.0.1:"+clitest.UnusedPort(t))
+		clients = append(clients, clitest.UnusedPort(t))
 	}
 	var servers []*running
 	for i := range 3 {
@@ -135,7 +129,7 @@ func TestServeThree(t *testing.T) {
 			"--client-address", "127.0.0.1", "--client-port", clients[i], "--admin-port", "0", "--data-dir", filepath.Join(dir, strconv.Itoa(i))))
 	}
 	leader := -1
-	for end := time.Now().Add(patience); leader < 0; { // between two looks another one may have taken over
+	for end := time.Now().Add(clitest.Patience); leader < 0; { // between two looks another one may have taken over
 		for i := range 3 {
 			if awaitMode(t, "127.0.0.1:"+clients[i]) == "leader" {
 				leader = i
@@ -151,7 +145,7 @@ func TestServeThree(t *testing.T) {
 	}
 	servers = slices.Delete(servers, leader, leader+1)
 	clients = slices.Delete(clients, leader, leader+1)
-	for end := time.Now().Add(patience); awaitMode(t, "127.0.0.1:"+clients[0]) != "leader" && awaitMode(t, "127.0.0.1:"+clients[1]) != "leader"; {
+	for end := time.Now().Add(clitest.Patience); awaitMode(t, "127.0.0.1:"+clients[0]) != "leader" && awaitMode(t, "127.0.0.1:"+clients[1]) != "leader"; {
 		if time.Now().After(end) {
 			t.Fatal("nobody took over")
 		}
@@ -162,20 +156,6 @@ func TestServeThree(t *testing.T) {
 	for _, s := range servers {
 		if err := <-s.done; err != nil {
 			t.Error(err)
-		}
-	}
-}
-
-// TestExplainDisk: each reason why a server can't write has its own advice.
-func TestExplainDisk(t *testing.T) {
-	s := &settings{dataDir: "/data"}
-	for err, want := range map[error]string{
-		syscall.EROFS:  "is read-only; mount it so that it can be written to",
-		syscall.EACCES: "this user may not write to the data directory /data; change its owner",
-		syscall.ENOSPC: "is full; free space",
-	} {
-		if got := s.explainStart(fmt.Errorf("replica: %w", err)); !strings.Contains(got.Error(), want) {
-			t.Errorf("%v: %v", err, got)
 		}
 	}
 }

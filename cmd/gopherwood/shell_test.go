@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -16,9 +15,9 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/bench"
+	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/fakezk"
-	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
 
@@ -44,27 +43,14 @@ func runTo(ctx context.Context, out, errs io.Writer, stdin string, args ...strin
 	root.SetArgs(args)
 	err := root.ExecuteContext(ctx)
 	if err != nil {
-		fmt.Fprint(errs, explain(err))
+		fmt.Fprint(errs, cliutil.Explain(err))
 	}
-	return exitCode(err)
-}
-
-// fake is an ensemble of one address that GOPHERWOOD_SERVER names.
-func fake(t *testing.T) *fakezk.Server {
-	t.Helper()
-	s := fakezk.New()
-	t.Cleanup(s.Close)
-	addr, err := s.Listen()
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Setenv(serverVariable, addr)
-	return s
+	return cliutil.ExitCode(err)
 }
 
 // Each line is a command on the same tree: what it prints, what it says on standard error, its exit code.
 func TestShell(t *testing.T) {
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	s.Hook(func(r fakezk.Request) (v fakezk.Verdict) {
 		if strings.HasPrefix(r.Path, "/secret") && r.Op != zk.OpExists {
 			v.Code = zk.ErrNoAuth
@@ -85,52 +71,52 @@ func TestShell(t *testing.T) {
 		code  int
 	}{
 		{args: "create /a hello", out: "/a\n"},
-		{args: "create /a hello", err: "create /a: node exists", code: exitExists},
+		{args: "create /a hello", err: "create /a: node exists", code: cliutil.ExitExists},
 		{args: "create -p /a", out: "/a\n"},
 		{args: "get /a", out: "hello"},
 		{args: "get --sync /a", out: "hello"},
-		{args: "get /none", err: "get /none: node does not exist", code: exitNoNode},
-		{args: "get none", err: `bad path "none": no slash at the start`, code: exitUsage},
-		{args: "get", err: "accepts 1 arg(s), received 0; usage: gopherwood get PATH [flags]", code: exitUsage},
-		{args: "get /a --what", err: "unknown flag: --what; --help lists the flags", code: exitUsage},
-		{args: "get /a --timeout soon", err: `invalid argument "soon" for "--timeout" flag: time: invalid duration "soon"`, code: exitUsage},
-		{args: "get /secret", err: "get /secret: not authorised", code: exitNoAuth},
-		{args: "get /a --sasl plain:bob:sesame", err: `--sasl must be mechanism:user or mechanism:user:password, with digest-md5 or scram-sha-256, as in scram-sha-256:bob`, code: exitUsage},
-		{args: "get /a --sasl digest-md5:bob", err: `--sasl has no password; put it into the environment variable GOPHERWOOD_SASL_PASSWORD, or behind the user`, code: exitUsage},
-		{args: "get /a --auth digest", err: `--auth must be scheme:credentials, as in digest:user:password`, code: exitUsage},
+		{args: "get /none", err: "get /none: node does not exist", code: cliutil.ExitNoNode},
+		{args: "get none", err: `bad path "none": no slash at the start`, code: cliutil.ExitUsage},
+		{args: "get", err: "accepts 1 arg(s), received 0; usage: gopherwood get PATH [flags]", code: cliutil.ExitUsage},
+		{args: "get /a --what", err: "unknown flag: --what; --help lists the flags", code: cliutil.ExitUsage},
+		{args: "get /a --timeout soon", err: `invalid argument "soon" for "--timeout" flag: time: invalid duration "soon"`, code: cliutil.ExitUsage},
+		{args: "get /secret", err: "get /secret: not authorised", code: cliutil.ExitNoAuth},
+		{args: "get /a --sasl plain:bob:sesame", err: `--sasl must be mechanism:user or mechanism:user:password, with digest-md5 or scram-sha-256, as in scram-sha-256:bob`, code: cliutil.ExitUsage},
+		{args: "get /a --sasl digest-md5:bob", err: `--sasl has no password; put it into the environment variable GOPHERWOOD_SASL_PASSWORD, or behind the user`, code: cliutil.ExitUsage},
+		{args: "get /a --auth digest", err: `--auth must be scheme:credentials, as in digest:user:password`, code: cliutil.ExitUsage},
 		{args: "get /a --auth digest:u:p", out: "hello"},
 		{args: "set /a - --version 0", stdin: "\x00\x01", out: ""},
 		{args: "get /a", out: "\x00\x01"},
 		{args: "set /a @" + file},
 		{args: "get /a", out: "from a file"},
-		{args: "set /a @/none/such", err: "open /none/such: no such file or directory", code: exitUsage},
-		{args: "set /a x --version 0", err: "set /a: version differs", code: exitBadVersion},
+		{args: "set /a @/none/such", err: "open /none/such: no such file or directory", code: cliutil.ExitUsage},
+		{args: "set /a x --version 0", err: "set /a: version differs", code: cliutil.ExitBadVersion},
 		{args: "create /a/b"},
 		{args: "create -s /a/s- v", out: "/a/s-0000000001\n"},
 		{args: "create -s /a/ v", out: "/a/0000000002\n"},
 		{args: "create -p /p/q/r", out: "/p/q/r\n"},
 		{args: "create -c /a/c", out: "/a/c\n"},
 		{args: "create -t 1m /a/t", out: "/a/t\n"},
-		{args: "create -c -t 1m /a/x", err: "--ephemeral, --container and --ttl exclude each other", code: exitUsage},
-		{args: "create -t -5s /a/x", err: "--ttl -5s: must be at least 1ms", code: exitUsage},
-		{args: "create --acl= /a/x", err: `ACL "": must be scheme:id:perms, as in world:anyone:cdrwa`, code: exitUsage},
-		{args: "create -c -s /a/x", err: "a container node cannot be sequential", code: exitUsage},
-		{args: "create /a/x v --acl world:anyone:z", err: `ACL "world:anyone:z": permission 'z', must be of cdrwa`, code: exitUsage},
+		{args: "create -c -t 1m /a/x", err: "--ephemeral, --container and --ttl exclude each other", code: cliutil.ExitUsage},
+		{args: "create -t -5s /a/x", err: "--ttl -5s: must be at least 1ms", code: cliutil.ExitUsage},
+		{args: "create --acl= /a/x", err: `ACL "": must be scheme:id:perms, as in world:anyone:cdrwa`, code: cliutil.ExitUsage},
+		{args: "create -c -s /a/x", err: "a container node cannot be sequential", code: cliutil.ExitUsage},
+		{args: "create /a/x v --acl world:anyone:z", err: `ACL "world:anyone:z": permission 'z', must be of cdrwa`, code: cliutil.ExitUsage},
 		{args: "ls /a", out: "0000000002\nb\nc\ns-0000000001\nt\n"},
 		{args: "ls -R /p", out: "/p\n/p/q\n/p/q/r\n"},
 		{args: "ls -R /", out: "/\n/a\n/a/0000000002\n/a/b\n/a/c\n/a/s-0000000001\n/a/t\n/p\n/p/q\n/p/q/r\n/zookeeper\n/zookeeper/config\n/zookeeper/quota\n",
-			err: "something is left out, with all that is below it: not authorised to read /secret, /secret2", code: exitNoAuth},
-		{args: "ephemerals", err: "something is left out, with all that is below it: not authorised to read /secret, /secret2", code: exitNoAuth},
-		{args: "deleteall /secret", err: "children /secret: not authorised", code: exitNoAuth},
+			err: "something is left out, with all that is below it: not authorised to read /secret, /secret2", code: cliutil.ExitNoAuth},
+		{args: "ephemerals", err: "something is left out, with all that is below it: not authorised to read /secret, /secret2", code: cliutil.ExitNoAuth},
+		{args: "deleteall /secret", err: "children /secret: not authorised", code: cliutil.ExitNoAuth},
 		{args: "ls", out: "a\np\nsecret\nsecret2\nzookeeper\n"},
-		{args: "ls /none", err: "children /none: node does not exist", code: exitNoNode},
-		{args: "delete /a", err: "delete /a: node has children", code: exitNotEmpty},
-		{args: "rm /a/b --version 3", err: "delete /a/b: version differs", code: exitBadVersion},
+		{args: "ls /none", err: "children /none: node does not exist", code: cliutil.ExitNoNode},
+		{args: "delete /a", err: "delete /a: node has children", code: cliutil.ExitNotEmpty},
+		{args: "rm /a/b --version 3", err: "delete /a/b: version differs", code: cliutil.ExitBadVersion},
 		{args: "delete /a/b --version 0"},
-		{args: "stat /none", err: "stat /none: node does not exist", code: exitNoNode},
-		{args: "deleteall /", err: "deleteall /: refused, because the service needs it; name another node", code: exitUsage},
-		{args: "rmr /zookeeper/config", err: "deleteall /zookeeper/config: refused, because the service needs it; name another node", code: exitUsage},
-		{args: "deleteall /none", err: "children /none: node does not exist", code: exitNoNode},
+		{args: "stat /none", err: "stat /none: node does not exist", code: cliutil.ExitNoNode},
+		{args: "deleteall /", err: "deleteall /: refused, because the service needs it; name another node", code: cliutil.ExitUsage},
+		{args: "rmr /zookeeper/config", err: "deleteall /zookeeper/config: refused, because the service needs it; name another node", code: cliutil.ExitUsage},
+		{args: "deleteall /none", err: "children /none: node does not exist", code: cliutil.ExitNoNode},
 		{args: "deleteall /p --json", out: `{"path":"/p","deleted":3}` + "\n"},
 		{args: "deleteall /a"},
 		{args: "create /acl"},
@@ -138,10 +124,10 @@ func TestShell(t *testing.T) {
 		{args: "acl set /acl world:anyone:r,digest:u:h/=:rw,ip:fe80::1:a"},
 		{args: "acl get /acl", out: "world:anyone:r\ndigest:u:h/=:rw\nip:fe80::1:a\n"},
 		{args: "acl get /acl --json", out: `{"path":"/acl","acl":[{"scheme":"world","id":"anyone","perms":"r"},{"scheme":"digest","id":"u:h/=","perms":"rw"},{"scheme":"ip","id":"fe80::1","perms":"a"}],"aversion":1}` + "\n"},
-		{args: "acl set /acl world:anyone", err: `ACL "world:anyone": must be scheme:id:perms, as in world:anyone:cdrwa`, code: exitUsage},
+		{args: "acl set /acl world:anyone", err: `ACL "world:anyone": must be scheme:id:perms, as in world:anyone:cdrwa`, code: cliutil.ExitUsage},
 		{args: "sync"},
 		{args: "whoami --auth digest:u:p", out: "ip:127.0.0.1\ndigest:u:p\n"},
-		{args: "whoami --auth none:u", err: "scheme none: authentication failed", code: exitNoAuth},
+		{args: "whoami --auth none:u", err: "scheme none: authentication failed", code: cliutil.ExitNoAuth},
 		{args: "multi create|/m|\"a\\x20b\" set|/m|c|0 check|/m|1 delete|/m", out: "/m\n"},
 		{args: "multi -", stdin: "# a comment\ncreate /m x\n\n set /m \"y z\"\n", out: "/m\n"},
 		{args: "get /m", out: "y z"},
@@ -149,44 +135,44 @@ func TestShell(t *testing.T) {
 		{args: "get /m", out: "\xe9"}, // data is stored as it stands
 		{args: "set /m -", stdin: "\ufeffa\r\n"},
 		{args: "get /m", out: "\ufeffa\r\n"},
-		{args: "multi delete|/m create|/none/x", err: "multi: operation 1 (create /none/x): node does not exist", code: exitNoNode},
-		{args: "multi set|/m", err: `operation "set /m": the new data is missing`, code: exitUsage},
-		{args: "multi dig|/m", err: `operation "dig": must be create, set, delete or check`, code: exitUsage},
-		{args: "multi dig|/m|x", err: `operation "dig": must be create, set, delete or check`, code: exitUsage},
-		{args: "multi delete|/m|one", err: `operation "delete /m one": version "one" is not a number`, code: exitUsage},
-		{args: "multi delete|/m|1|2", err: `operation "delete /m 1 2": "2" is one word too many`, code: exitUsage},
-		{args: "multi set|/m|\"x", err: `operation "set /m \"x": must be create, set, delete or check, then a path, then data or a version`, code: exitUsage},
-		{args: "get /m --json --server ,", err: `connect string ",": it names no server`, code: exitUsage},
+		{args: "multi delete|/m create|/none/x", err: "multi: operation 1 (create /none/x): node does not exist", code: cliutil.ExitNoNode},
+		{args: "multi set|/m", err: `operation "set /m": the new data is missing`, code: cliutil.ExitUsage},
+		{args: "multi dig|/m", err: `operation "dig": must be create, set, delete or check`, code: cliutil.ExitUsage},
+		{args: "multi dig|/m|x", err: `operation "dig": must be create, set, delete or check`, code: cliutil.ExitUsage},
+		{args: "multi delete|/m|one", err: `operation "delete /m one": version "one" is not a number`, code: cliutil.ExitUsage},
+		{args: "multi delete|/m|1|2", err: `operation "delete /m 1 2": "2" is one word too many`, code: cliutil.ExitUsage},
+		{args: "multi set|/m|\"x", err: `operation "set /m \"x": must be create, set, delete or check, then a path, then data or a version`, code: cliutil.ExitUsage},
+		{args: "get /m --json --server ,", err: `connect string ",": it names no server`, code: cliutil.ExitUsage},
 		{args: "create /n y|z"},
-		{args: "get /n --server " + os.Getenv(serverVariable) + ",", out: "y z"},
-		{args: "get /n --server " + os.Getenv(serverVariable) + "/n", err: "get /n: node does not exist", code: exitNoNode},
-		{args: "ls --server " + os.Getenv(serverVariable) + "/no/such", err: "the chroot /no/such of --server does not exist: children /: node does not exist", code: exitNoNode},
-		{args: "create /x --server " + os.Getenv(serverVariable) + "/none", err: "the chroot /none of --server does not exist: create /x: node does not exist", code: exitNoNode},
-		{args: "get /n --timeout 0s", err: "--timeout 0s: must be more than 0", code: exitUsage},
+		{args: "get /n --server " + os.Getenv(cliutil.ServerVariable) + ",", out: "y z"},
+		{args: "get /n --server " + os.Getenv(cliutil.ServerVariable) + "/n", err: "get /n: node does not exist", code: cliutil.ExitNoNode},
+		{args: "ls --server " + os.Getenv(cliutil.ServerVariable) + "/no/such", err: "the chroot /no/such of --server does not exist: children /: node does not exist", code: cliutil.ExitNoNode},
+		{args: "create /x --server " + os.Getenv(cliutil.ServerVariable) + "/none", err: "the chroot /none of --server does not exist: create /x: node does not exist", code: cliutil.ExitNoNode},
+		{args: "get /n --timeout 0s", err: "--timeout 0s: must be more than 0", code: cliutil.ExitUsage},
 		{args: "create -p /n other", out: "/n\n", err: "gopherwood: /n existed and keeps its data; gopherwood set replaces it\n"},
 		{args: "create -p /n \"y|z\"", out: "/n\n", err: "gopherwood: /n existed and keeps its data; gopherwood set replaces it\n"},
 		{args: "create -p /n y|z", out: "/n\n"},
 		{args: "create -p /n", out: "/n\n"},
 		{args: "acl-digest super", stdin: "admin\n", out: "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=\n"},
 		{args: "acl-digest super", stdin: "\ufeffadmin\r\n", out: "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=\n"},
-		{args: "acl-digest super", stdin: "adm\xeen", err: "the password on standard input: letters in a legacy code page, which does not say what letters they are; save the file as UTF-8", code: exitUsage},
-		{args: "acl-digest super --algorithm SHA-9", stdin: "admin", err: `--algorithm "SHA-9" is unknown; SHA1, SHA-256 and SHA-512 are some of the known ones`, code: exitUsage},
-		{args: "acl-digest super", err: "there is no password on standard input", code: exitUsage},
-		{args: "acl-digest super:admin", err: `"super:admin" is no user: it must have a name without a colon; the password comes from standard input`, code: exitUsage},
+		{args: "acl-digest super", stdin: "adm\xeen", err: "the password on standard input: letters in a legacy code page, which does not say what letters they are; save the file as UTF-8", code: cliutil.ExitUsage},
+		{args: "acl-digest super --algorithm SHA-9", stdin: "admin", err: `--algorithm "SHA-9" is unknown; SHA1, SHA-256 and SHA-512 are some of the known ones`, code: cliutil.ExitUsage},
+		{args: "acl-digest super", err: "there is no password on standard input", code: cliutil.ExitUsage},
+		{args: "acl-digest super:admin", err: `"super:admin" is no user: it must have a name without a colon; the password comes from standard input`, code: cliutil.ExitUsage},
 		{args: "quota list", out: "NODES  SOFT  HARD  BYTES  SOFT  HARD  PATH\n"},
-		{args: "quota list /m", err: "/m has no quota: node does not exist", code: exitNoNode},
-		{args: "quota delete /m", err: "/m has no quota: node does not exist", code: exitNoNode},
-		{args: "quota set /m", err: "name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes", code: exitUsage},
-		{args: "quota set /m -n 0", err: "--nodes 0: must be at least 1; gopherwood quota delete takes a limit away", code: exitUsage},
-		{args: "quota set /none -n 5", err: "quota /none: node does not exist", code: exitNoNode},
-		{args: "quota set / -n 5", err: "/ can't have a quota; name another node", code: exitUsage},
+		{args: "quota list /m", err: "/m has no quota: node does not exist", code: cliutil.ExitNoNode},
+		{args: "quota delete /m", err: "/m has no quota: node does not exist", code: cliutil.ExitNoNode},
+		{args: "quota set /m", err: "name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes", code: cliutil.ExitUsage},
+		{args: "quota set /m -n 0", err: "--nodes 0: must be at least 1; gopherwood quota delete takes a limit away", code: cliutil.ExitUsage},
+		{args: "quota set /none -n 5", err: "quota /none: node does not exist", code: cliutil.ExitNoNode},
+		{args: "quota set / -n 5", err: "/ can't have a quota; name another node", code: cliutil.ExitUsage},
 		{args: "create -p /q/r/s", out: "/q/r/s\n"},
 		{args: "quota set /q/r -n 5 -B 0"},
 		{args: "get /zookeeper/quota/q/r/zookeeper_limits", out: "count=5,bytes=-1=;byteHardLimit=0;countHardLimit=-1"},
 		{args: "get /zookeeper/quota/q/r/zookeeper_stats", out: "count=0,bytes=0"},
 		{args: "quota set /q/r -N 7"},
-		{args: "quota set /q -n 5", err: "/q can't have a quota, because /q/r has one; delete that first", code: exitOther},
-		{args: "quota set /q/r/s -n 5", err: "/q/r/s can't have a quota, because /q/r has one; delete that first", code: exitOther},
+		{args: "quota set /q -n 5", err: "/q can't have a quota, because /q/r has one; delete that first", code: cliutil.ExitOther},
+		{args: "quota set /q/r/s -n 5", err: "/q/r/s can't have a quota, because /q/r has one; delete that first", code: cliutil.ExitOther},
 		{args: "quota list", out: "NODES  SOFT  HARD  BYTES  SOFT  HARD  PATH\n0      5     7     0      -     0     /q/r\n"},
 		{args: "quota list /q/r --json", out: `[{"path":"/q/r","nodes":0,"bytes":0,"softNodes":5,"hardNodes":7,"softBytes":-1,"hardBytes":0}]` + "\n"},
 		{args: "set /zookeeper/quota/q/r/zookeeper_stats count=9,bytes=3"},
@@ -196,9 +182,9 @@ func TestShell(t *testing.T) {
 		{args: "get /zookeeper/quota/q/r/zookeeper_limits", out: "count=-1,bytes=3=;byteHardLimit=0;countHardLimit=-1"},
 		{args: "quota delete /q/r"},
 		{args: "ls -R /zookeeper/quota", out: "/zookeeper/quota\n"},
-		{args: "quota list --server " + os.Getenv(serverVariable) + "/q", err: "quotas are not inside the chroot /q; leave it out of --server and put it in front of the path", code: exitUsage},
-		{args: "bench dig", err: `operation "dig", must be one of create, set, get, mixed, watch, connect`, code: exitUsage},
-		{args: "bench set --depth 0 --connections -1", err: "-1 connections, must be between 1 and 100000", code: exitUsage},
+		{args: "quota list --server " + os.Getenv(cliutil.ServerVariable) + "/q", err: "quotas are not inside the chroot /q; leave it out of --server and put it in front of the path", code: cliutil.ExitUsage},
+		{args: "bench dig", err: `operation "dig", must be one of create, set, get, mixed, watch, connect`, code: cliutil.ExitUsage},
+		{args: "bench set --depth 0 --connections -1", err: "-1 connections, must be between 1 and 100000", code: cliutil.ExitUsage},
 	} {
 		args := strings.Split(tt.args, " ")
 		for i := range args {
@@ -218,7 +204,7 @@ func TestShell(t *testing.T) {
 }
 
 func TestJSON(t *testing.T) {
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	s.Do(zk.OpCreate, "/a", "text")
 	s.Do(zk.OpCreate, "/s", "")
 	s.Do(zk.OpCreate, "/a/b", "\xff\x00")
@@ -248,7 +234,7 @@ func TestJSON(t *testing.T) {
 }
 
 func TestCannotConnect(t *testing.T) {
-	fake(t)
+	clitest.FakeServer(t)
 	s := fakezk.New()
 	t.Cleanup(s.Close)
 	headless, err := s.Listen()
@@ -258,7 +244,7 @@ func TestCannotConnect(t *testing.T) {
 	s.Refuse(headless, io.EOF)
 	got := run(t.Context(), "", "get", "/a", "--server", "127.0.0.1:1,"+headless)
 	want := "cannot connect: 127.0.0.1:1: connection refused; " + headless + ": the server accepts connections but grants no session (no quorum?)"
-	if got.code != exitNoServer || got.err != want {
+	if got.code != cliutil.ExitNoServer || got.err != want {
 		t.Errorf("%+v", got)
 	}
 	got = run(t.Context(), "", "cluster", "members", "--admin", headless)
@@ -269,7 +255,7 @@ func TestCannotConnect(t *testing.T) {
 	if !strings.Contains(got.err, "the server hung up in the TLS handshake (a port without TLS?)") {
 		t.Errorf("TLS to a plain port: %+v", got)
 	}
-	if got := run(t.Context(), "", "bench", "get", "--server", "127.0.0.1:1"); got.code != exitNoServer {
+	if got := run(t.Context(), "", "bench", "get", "--server", "127.0.0.1:1"); got.code != cliutil.ExitNoServer {
 		t.Errorf("bench: %+v", got)
 	}
 }
@@ -292,7 +278,7 @@ func (l late) Err() error {
 }
 
 func TestNoAnswer(t *testing.T) {
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	ctx := late{t.Context(), make(chan struct{})}
 	end := sync.OnceFunc(func() { close(ctx.over) })
 	s.Hook(func(fakezk.Request) fakezk.Verdict {
@@ -300,21 +286,21 @@ func TestNoAnswer(t *testing.T) {
 		return fakezk.Verdict{Fate: fakezk.Silent}
 	})
 	got := run(ctx, "", "set", "/a", "x")
-	if got.code != exitNoServer || got.err != "set /a: no answer in time (no quorum?) (it may have been carried out)" {
+	if got.code != cliutil.ExitNoServer || got.err != "set /a: no answer in time (no quorum?) (it may have been carried out)" {
 		t.Errorf("%+v", got)
 	}
 }
 
 // TestFullDisk: a command ends when it was told to, and says what the server says is wrong.
 func TestFullDisk(t *testing.T) {
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	s.Word("srvr", srvrOf("standalone", "0x1"))
 	s.Word("mntr", "zk_disk_full\t1\n")
 	s.Hook(func(fakezk.Request) fakezk.Verdict { return fakezk.Verdict{Fate: fakezk.Silent} })
 	began := time.Now()
 	got := run(t.Context(), "", "set", "/a", "x", "--timeout", "1s")
-	want := "set /a: no answer in time: the disk of " + os.Getenv(serverVariable) + " is full, and writes and new sessions wait until there is space (it may have been carried out)"
-	if got.code != exitNoServer || got.err != want {
+	want := "set /a: no answer in time: the disk of " + os.Getenv(cliutil.ServerVariable) + " is full, and writes and new sessions wait until there is space (it may have been carried out)"
+	if got.code != cliutil.ExitNoServer || got.err != want {
 		t.Errorf("%+v", got)
 	}
 	if took := time.Since(began); took >= 3*time.Second { // to wait for the end of the session would take two more
@@ -324,7 +310,7 @@ func TestFullDisk(t *testing.T) {
 
 // TestParentsThatMayNotBeMade: a server answers a create without permission so, even if the node exists.
 func TestParentsThatMayNotBeMade(t *testing.T) {
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	s.Do(zk.OpCreate, "/app", "")
 	s.Hook(func(r fakezk.Request) (v fakezk.Verdict) {
 		if r.Op == zk.OpCreate && r.Path == "/app" {
@@ -340,7 +326,7 @@ func TestParentsThatMayNotBeMade(t *testing.T) {
 }
 
 func TestEphemeral(t *testing.T) {
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	done := make(chan int, 1)
@@ -364,7 +350,7 @@ func TestEphemeral(t *testing.T) {
 }
 
 func TestWatch(t *testing.T) {
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	armed := make(chan struct{}, 1)
 	s.Hook(func(r fakezk.Request) fakezk.Verdict {
 		if r.Op == zk.OpAddWatch {
@@ -406,13 +392,13 @@ func TestWatch(t *testing.T) {
 	if got := <-done; got.code != 0 || got.out != "" {
 		t.Errorf("Ctrl-C: %+v", got)
 	}
-	if got := run(t.Context(), "", "watch", "a"); got.code != exitUsage {
+	if got := run(t.Context(), "", "watch", "a"); got.code != cliutil.ExitUsage {
 		t.Errorf("bad path: %+v", got)
 	}
 }
 
 func TestBench(t *testing.T) {
-	fake(t)
+	clitest.FakeServer(t)
 	got := run(t.Context(), "", "bench", "mixed", "--connections", "2", "--keys", "10", "--duration", "50ms", "--warmup", "0s", "--depth", "2")
 	if got.code != 0 || got.err != "" || !strings.Contains(got.out, "mixed: 2 connections × depth 2, 100 B, 10 keys, 90% reads on 127.0.0.1:") {
 		t.Errorf("%+v", got)
@@ -421,7 +407,7 @@ func TestBench(t *testing.T) {
 	if !json.Valid([]byte(got.out)) || got.code != 0 {
 		t.Errorf("%+v", got)
 	}
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	ctx, enough := context.WithCancel(t.Context()) // as Ctrl-C does: a busy machine may do nothing in a short time
 	defer enough()
 	gets := 0
@@ -435,58 +421,20 @@ func TestBench(t *testing.T) {
 		return v
 	})
 	got = run(ctx, "", "bench", "get", "--connections", "1", "--warmup", "0s")
-	if got.code != exitOther || !strings.Contains(got.out, "not authorised") || !strings.HasSuffix(got.err, "operations failed") {
+	if got.code != cliutil.ExitOther || !strings.Contains(got.out, "not authorised") || !strings.HasSuffix(got.err, "operations failed") {
 		t.Errorf("%+v", got)
-	}
-}
-
-func TestProgressLine(t *testing.T) {
-	for want, p := range map[string]bench.Progress{
-		"prepare 3 s": {Phase: "prepare", Elapsed: 3 * time.Second},
-		"measure 2 of 10 s   500 op/s   p50 1.235ms   p99 2ms":    {Phase: "measure", Elapsed: 2 * time.Second, Of: 10 * time.Second, Operations: 1000, P50: 1234567, P99: 2e6},
-		"measure 1 of 10 s   0 op/s   p50 0s   p99 0s   7 errors": {Phase: "measure", Elapsed: time.Second, Of: 10 * time.Second, Errors: 7},
-	} {
-		if got := progressLine(p); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-	var b bytes.Buffer
-	line := &progress{w: &b}
-	line.show(bench.Progress{Phase: "prepare", Elapsed: 10 * time.Second})
-	line.show(bench.Progress{Phase: "x", Elapsed: time.Second})
-	line.clear()
-	if got := b.String(); got != "\rprepare 10 s\rx 1 s       \r     \r" {
-		t.Errorf("%q", got)
-	}
-	if newProgress(&b) != nil {
-		t.Error("progress where nobody looks")
 	}
 }
 
 func TestHelpKnowsWhatThereIs(t *testing.T) {
 	for args, want := range map[string]outcome{
 		"acl get": {out: "Print a node's ACL."},
-		"nosuch":  {err: `there is no command "nosuch"; gopherwood help lists them`, code: exitUsage},
-		"acl got": {err: `there is no command "acl got"; gopherwood help lists them`, code: exitUsage},
+		"nosuch":  {err: `there is no command "nosuch"; gopherwood help lists them`, code: cliutil.ExitUsage},
+		"acl got": {err: `there is no command "acl got"; gopherwood help lists them`, code: cliutil.ExitUsage},
 	} {
 		got := run(t.Context(), "", append([]string{"help"}, strings.Fields(args)...)...)
 		if !strings.HasPrefix(got.out, want.out) || want.out == "" && got.out != "" || got.err != want.err || got.code != want.code {
 			t.Errorf("help %s: %+v, want %+v", args, got, want)
-		}
-	}
-}
-
-// Only a request that no server takes by default gets the explanation.
-func TestLostWithTooMuchData(t *testing.T) {
-	const more = "jute.maxbuffer"
-	for _, c := range []struct {
-		bytes int
-		err   error
-		want  bool
-	}{{wire.DefaultMaxFrame + 1, zk.ErrConnectionLoss, true}, {100, zk.ErrConnectionLoss, false}, {wire.DefaultMaxFrame + 1, zk.ErrNoNode, false}} {
-		got := lostWith(make([]byte, c.bytes), c.err)
-		if !errors.Is(got, c.err) || strings.Contains(got.Error(), more) != c.want {
-			t.Errorf("%d bytes, %v: %v", c.bytes, c.err, got)
 		}
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/cli/cliutil"
 )
 
 func TestTop(t *testing.T) {
@@ -27,22 +29,22 @@ func TestTop(t *testing.T) {
 	if got := run(t.Context(), "", "top", "--admin", strings.TrimPrefix(admin.URL, "http://"), "-n", "2", "--json"); strings.Count(got.out, "\n") != 1 || !strings.HasPrefix(got.out, `{"requests_per_second":12.5`) {
 		t.Errorf("%+v", got)
 	}
-	t.Setenv(adminVariable, admin.URL+",")
+	t.Setenv(cliutil.AdminVariable, admin.URL+",")
 	if got := run(t.Context(), "", "top", "-n", "2"); got.code != 0 || !strings.Contains(got.out, "10.0.0.1") {
-		t.Errorf("with %s: %+v", adminVariable, got)
+		t.Errorf("with %s: %+v", cliutil.AdminVariable, got)
 	}
-	if got := run(t.Context(), "", "top", "--admin", admin.URL, "-n", "3"); got.code != exitOther || !strings.Contains(got.err, "not the admin port of a Gopherwood server") {
+	if got := run(t.Context(), "", "top", "--admin", admin.URL, "-n", "3"); got.code != cliutil.ExitOther || !strings.Contains(got.err, "not the admin port of a Gopherwood server") {
 		t.Errorf("%+v", got)
 	}
 	for _, bad := range []string{"http://", ",", ":8080", "a:port"} { // before anybody is asked
-		if got := run(t.Context(), "", "cluster", "members", "--admin", bad); got.code != exitUsage || !strings.Contains(got.err, "host:port") {
+		if got := run(t.Context(), "", "cluster", "members", "--admin", bad); got.code != cliutil.ExitUsage || !strings.Contains(got.err, "host:port") {
 			t.Errorf("--admin %s: %+v", bad, got)
 		}
 	}
-	if got := run(t.Context(), "", "top", "-n", "0"); got.code != exitUsage {
+	if got := run(t.Context(), "", "top", "-n", "0"); got.code != cliutil.ExitUsage {
 		t.Errorf("%+v", got)
 	}
-	if got := run(t.Context(), "", "top", "--admin", "http://127.0.0.1:1"); got.code != exitNoServer || !strings.Contains(got.err, "refused") {
+	if got := run(t.Context(), "", "top", "--admin", "http://127.0.0.1:1"); got.code != cliutil.ExitNoServer || !strings.Contains(got.err, "refused") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/cli/clitest"
 	"gopherwood/zk"
 )
 
@@ -16,7 +17,7 @@ import (
 func TestWatchExec(t *testing.T) {
 	const changes = 50
 	const ended = "end\nsh has ended with exit code 5; the next change runs it again\n"
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	s.Do(zk.OpCreate, "/w", "")
 	log, err := os.Create(filepath.Join(t.TempDir(), "log")) // of the command and of who runs it, in the order of what happens
 	if err != nil {
@@ -55,7 +56,7 @@ func TestWatchExec(t *testing.T) {
 }
 
 func TestWatchExecEnds(t *testing.T) {
-	s := fake(t)
+	s := clitest.FakeServer(t)
 	s.Do(zk.OpCreate, "/w", "")
 	for args, want := range map[string]int{
 		"watch /w --exec -- /nowhere": 127,

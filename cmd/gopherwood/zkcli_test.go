@@ -2,13 +2,12 @@ package main
 
 import (
 	"os"
-	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
-	"gopherwood/zk"
+	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/cli/cliutil"
 )
 
 // connected is what ZooKeeper's shell prints before the output of a command.
@@ -16,43 +15,43 @@ const connected = "\nWATCHER::\n\nWatchedEvent state:SyncConnected type:None pat
 
 // Each line is a command on the same tree, with the output that ZooKeeper's own shell has.
 func TestZKCli(t *testing.T) {
-	fake(t)
-	server := os.Getenv(serverVariable)
+	clitest.FakeServer(t)
+	server := os.Getenv(cliutil.ServerVariable)
 	for _, tt := range []struct {
 		args, out, err string
 		code           int
 	}{
 		{args: "create /a hello", err: "Created /a\n"},
-		{args: "create /a hello", err: "Node already exists: /a\n", code: exitOther},
+		{args: "create /a hello", err: "Node already exists: /a\n", code: cliutil.ExitOther},
 		{args: "create -s /a/s- x world:anyone:r", err: "Created /a/s-0000000000\n"},
-		{args: "create -e -t 5 /a/x", err: "--ephemeral, --container and --ttl exclude each other\n", code: exitOther},
-		{args: "create -t soon /a/x", err: "-t soon: give milliseconds from 1 to 1099511627775\n", code: exitOther},
+		{args: "create -e -t 5 /a/x", err: "--ephemeral, --container and --ttl exclude each other\n", code: cliutil.ExitOther},
+		{args: "create -t soon /a/x", err: "-t soon: give milliseconds from 1 to 1099511627775\n", code: cliutil.ExitOther},
 		{args: "get /a", out: "hello\n"},
 		{args: "get -b /a", out: "aGVsbG8=\n"},
 		{args: "get -x /a", out: "00000000  68 65 6c 6c 6f                                    |hello|\n"},
-		{args: "get /none", err: "Node does not exist: /none\n", code: exitOther},
-		{args: "get", err: "usage: get [-s] [-w] [-b] [-x] path\n", code: exitOther},
-		{args: "get -z /a", err: "unrecognized option: -z; usage: get [-s] [-w] [-b] [-x] path\n", code: exitOther},
+		{args: "get /none", err: "Node does not exist: /none\n", code: cliutil.ExitOther},
+		{args: "get", err: "usage: get [-s] [-w] [-b] [-x] path\n", code: cliutil.ExitOther},
+		{args: "get -z /a", err: "unrecognized option: -z; usage: get [-s] [-w] [-b] [-x] path\n", code: cliutil.ExitOther},
 		{args: "set /a -5"},
 		{args: "get /a", out: "-5\n"},
-		{args: "set -v 7 /a x", err: "version No is not valid : /a\n", code: exitOther},
+		{args: "set -v 7 /a x", err: "version No is not valid : /a\n", code: cliutil.ExitOther},
 		{args: "create /b"},
 		{args: "get /b", out: "null\n"},
 		{args: "ls /", out: "[a, b, zookeeper]\n"},
 		{args: "ls -R /a", out: "/a\n/a/s-0000000000\n"},
-		{args: "stat /none", err: "Node does not exist: /none\n", code: exitOther},
-		{args: "delete /a", err: "Node not empty: /a\n", code: exitOther},
+		{args: "stat /none", err: "Node does not exist: /none\n", code: cliutil.ExitOther},
+		{args: "delete /a", err: "Node not empty: /a\n", code: cliutil.ExitOther},
 		{args: "getAcl /a/s-0000000000", out: "'world,'anyone\n: r\n"},
 		{args: "deleteall /a"},
 		{args: "getAllChildrenNumber /b", out: "0\n"},
 		{args: "sync /", out: "Sync is OK\n"},
 		{args: "setquota -n 3 /b", err: ""},
 		{args: "delquota /b"},
-		{args: "reconfig -remove 2", err: "reconfig is not in this shell; gopherwood cluster add and remove change the ensemble, and so does reconfig of ZooKeeper's own shell\n", code: exitOther},
-		{args: "nonsense", err: "command not found: nonsense; help lists the commands\n", code: exitOther},
+		{args: "reconfig -remove 2", err: "reconfig is not in this shell; gopherwood cluster add and remove change the ensemble, and so does reconfig of ZooKeeper's own shell\n", code: cliutil.ExitOther},
+		{args: "nonsense", err: "command not found: nonsense; help lists the commands\n", code: cliutil.ExitOther},
 	} {
 		got := run(t.Context(), "", append([]string{"zkcli", "-server", server, "-timeout", "5000"}, strings.Fields(tt.args)...)...)
-		got.err = strings.TrimSuffix(got.err, errTold.Error())
+		got.err = strings.TrimSuffix(got.err, cliutil.ErrReported.Error())
 		if strings.HasPrefix(tt.args, "create /b") {
 			tt.err = "Created /b\n"
 		}
@@ -69,7 +68,7 @@ func TestZKCliArguments(t *testing.T) {
 		"-secure ls /":                   "there is no option -secure; gopherwood help zkcli lists them",
 		"-client-configuration /no ls /": "-client-configuration /no: no such file or directory",
 	} {
-		if got := run(t.Context(), "", append([]string{"zkcli"}, strings.Fields(args)...)...); got.err != want || got.code != exitUsage {
+		if got := run(t.Context(), "", append([]string{"zkcli"}, strings.Fields(args)...)...); got.err != want || got.code != cliutil.ExitUsage {
 			t.Errorf("%s: %+v, want %q", args, got, want)
 		}
 	}
@@ -77,7 +76,7 @@ func TestZKCliArguments(t *testing.T) {
 
 // TestZKCliScript: commands on standard input, with quotes, a watch that fires, and the history.
 func TestZKCliScript(t *testing.T) {
-	fake(t)
+	clitest.FakeServer(t)
 	script := `create /a "two words"
 get -w /a
 printwatches
@@ -90,8 +89,8 @@ ls /
 connect
 quit
 ls /`
-	got := run(t.Context(), script, "zkcli", "-server", os.Getenv(serverVariable))
-	if got.code != exitOK {
+	got := run(t.Context(), script, "zkcli", "-server", os.Getenv(cliutil.ServerVariable))
+	if got.code != cliutil.ExitOK {
 		t.Errorf("%+v", got)
 	}
 	for _, want := range []string{`(?m)^two words$`, `printwatches is on`, `WatchedEvent state:SyncConnected type:NodeDataChanged path:/a zxid: \d+`, `(?m)^3 - set /a`} {
@@ -101,72 +100,5 @@ ls /`
 	}
 	if want := "Created /a\nnot connected; connect does it again\n"; got.err != want {
 		t.Errorf("%q, want %q", got.err, want)
-	}
-}
-
-func TestZKWords(t *testing.T) {
-	for line, want := range map[string][]string{
-		"":                      nil,
-		"  ls  / ":              {"ls", "/"},
-		`set /a "x 'y' z" ''`:   {"set", "/a", "x 'y' z", ""},
-		`set /a {"k":"a b"}`:    {"set", "/a", `{"k":"a`, `b"}`},
-		`set /a "not closed me`: {"set", "/a", `"not`, "closed", "me"},
-	} {
-		if got := zkWords(line); !slices.Equal(got, want) {
-			t.Errorf("%s: %q, want %q", line, got, want)
-		}
-	}
-}
-
-// TestZKLogin: who logs in, and whether with TLS, is in the places where ZooKeeper's scripts have it.
-func TestZKLogin(t *testing.T) {
-	dir := t.TempDir()
-	write := func(name, text string) string {
-		t.Helper()
-		file := filepath.Join(dir, name)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		return file
-	}
-	jaas := write("jaas.conf", `Client { org.apache.zookeeper.server.auth.DigestLoginModule required username="bob" password="sesame"; };`)
-	write("java.env", `export JVMFLAGS="-Djava.security.auth.login.config=`+jaas+`"`)
-	write("zoo.cfg", "dataDir="+dir)
-	properties := write("client.properties", "# for clients\nzookeeper.client.secure=true\nzookeeper.ssl.trustStore.location=/none\n")
-	for _, tt := range []struct {
-		env       map[string]string
-		file      string
-		user, err string
-	}{
-		{},
-		{env: map[string]string{"CLIENT_JVMFLAGS": "-Djava.security.auth.login.config=" + jaas}, user: "bob"},
-		{env: map[string]string{"ZOOCFGDIR": dir}, user: "bob"},
-		{file: properties, err: "/none"},
-		{env: map[string]string{"JVMFLAGS": "-Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location=/none"}, err: "/none"},
-	} {
-		login, err := findZKLogin(func(name string) string { return tt.env[name] }, tt.file)
-		if (err == nil) != (tt.err == "") || err != nil && !strings.Contains(err.Error(), tt.err) {
-			t.Errorf("%+v: %v", tt, err)
-		}
-		if (login.sasl != nil) != (tt.user != "") || login.sasl != nil && login.sasl.User != tt.user {
-			t.Errorf("%+v: %+v", tt, login.sasl)
-		}
-	}
-}
-
-func TestZKComplete(t *testing.T) {
-	s := fake(t)
-	for _, path := range []string{"/app", "/apple", "/b"} {
-		s.Do(zk.OpCreate, path, "")
-	}
-	z := &zkCli{out: &lockedWriter{w: &strings.Builder{}}, timeout: zkCliTimeout}
-	if err := z.connect(t.Context(), os.Getenv(serverVariable)); err != nil {
-		t.Fatal(err)
-	}
-	defer z.close()
-	for line, want := range map[string]string{"printw": "printwatches ", "ls /a": "ls /app", "ls /b": "ls /b", "ls /x": "ls /x", "get": "get"} {
-		if got := z.complete(t.Context(), line); got != want {
-			t.Errorf("%q: %q, want %q", line, got, want)
-		}
 	}
 }

@@ -1,0 +1,108 @@
+package arkcmd
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/ark"
+	"gopherwood/internal/cli/cliutil"
+)
+
+const arkFsckHelp = `Reads every replica of every file, repairs corrupt ones, and names the files that have a problem:
+
+  missing       no serving replica has some of the data that were written
+  corrupt       no serving replica has them intact
+  unavailable   the data are on servers or disks that are down
+  outdated      a newer version of some data is in quarantine
+  degraded      readable, but a corrupt replica could not be repaired
+
+It also lists orphaned chunks, which belong to no file: usually those written after a backup that was
+restored. The file system stays in use meanwhile. Exit code 11: a file has a problem, or a replica is absent.`
+
+func newArkFsckCmd() *cobra.Command {
+	s := &arkShell{}
+	var o ark.CheckOptions
+	validate := func(cmd *cobra.Command, args []string) error {
+		if o.Salvage && o.DeleteOrphans {
+			return errors.New("--salvage keeps what --delete-orphans deletes: give one of them")
+		}
+		return cobra.NoArgs(cmd, args)
+	}
+	cmd := s.command("fsck", "Check all files against the disks, and name damaged files and orphaned chunks", arkFsckHelp, validate,
+		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
+			display := &copyDisplay{out: cmd.ErrOrStderr()}
+			if cliutil.IsTerminal(display.out) {
+				o.Progress = func(s ark.CheckSummary) {
+					display.replaceBar(fmt.Sprintf("checked %d chunk replicas, %s", s.CheckedChunks, bytesOf(uint64(s.CheckedBytes))))
+				}
+			}
+			r, err := c.Check(ctx, o)
+			if display.replaceBar(""); err != nil {
+				return err
+			}
+			return cmp.Or(s.emit(cmd.OutOrStdout(), r, arkReport{r}.writeCheck), arkReport{r}.checkVerdict())
+		})
+	f := cmd.Flags()
+	f.BoolVar(&o.Quick, "quick", false, "compare with the disks' chunk tables only, and read no data")
+	f.BoolVar(&o.Salvage, "salvage", false, "turn orphaned chunks into files in /lost+found, and put quarantined chunks back where a file's are lost or older")
+	f.BoolVar(&o.DeleteOrphans, "delete-orphans", false, "delete orphaned chunks now, and the quarantined chunks of healthy files")
+	f.BoolVar(&s.json, "json", false, "print JSON")
+	return cmd
+}
+
+// arkReport presents the result of fsck or promote.
+type arkReport struct{ *ark.Report }
+
+func (r arkReport) checkVerdict() error {
+	switch {
+	case r.AffectedFiles > 0 && r.QuarantinedChunks > 0 && r.AbsentReplicas == 0:
+		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have problems, and the quarantine may have their data: try --salvage before you remove them", r.AffectedFiles)}
+	case r.DamagedFiles > 0 && r.AbsentReplicas == 0:
+		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have lost data: put them again, or remove them", r.DamagedFiles)}
+	case r.AbsentReplicas > 0:
+		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d chain replicas are down or resyncing, and were not checked: see gopherwood ark status", r.AbsentReplicas)}
+	case r.AffectedFiles > 0:
+		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have problems", r.AffectedFiles)}
+	}
+	return nil
+}
+
+func (r arkReport) writeFiles(w io.Writer) {
+	for _, f := range r.Files {
+		fmt.Fprintf(w, "%-11s  %s  (%d chunks, from byte %d)\n", f.Problem, cliutil.Printable(f.Path), f.Chunks, f.Offset)
+	}
+	if more := r.AffectedFiles - int64(len(r.Files)); more > 0 {
+		fmt.Fprintf(w, "and %d more files\n", more)
+	}
+}
+
+func (r arkReport) writeCheck(out io.Writer) error {
+	w := bufio.NewWriter(out)
+	r.writeFiles(w)
+	for _, o := range r.Orphans {
+		fmt.Fprintf(w, "%-11s  inode %d  (%d chunks, %s, written %s)\n", "orphaned", o.Inode, o.Chunks, bytesOf(uint64(o.Bytes)), o.Written.Format(time.RFC3339))
+	}
+	fmt.Fprintf(w, "checked %d files and %d chunk replicas (%s): %d files have problems\n", r.CheckedFiles, r.CheckedChunks, bytesOf(uint64(r.CheckedBytes)), r.AffectedFiles)
+	for _, line := range []struct {
+		n    int64
+		text string
+	}{
+		{r.RepairedChunks, "corrupt chunk replicas were repaired"},
+		{r.SalvagedChunks, "chunks were salvaged; those without a file are in /lost+found"},
+		{r.DeletedChunks, "orphaned chunks were deleted"},
+		{r.OrphanedChunks, fmt.Sprintf("orphaned chunks (%s) are quarantined until %s: see --salvage and --delete-orphans", bytesOf(uint64(r.OrphanedBytes)), r.OrphansExpire.Format(time.RFC3339))},
+		{r.QuarantinedChunks, "chunks that a resync displaced are quarantined: see --salvage and --delete-orphans"},
+	} {
+		if line.n > 0 {
+			fmt.Fprintln(w, line.n, line.text)
+		}
+	}
+	return w.Flush()
+}

@@ -1,0 +1,42 @@
+package arkcmd
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/storage"
+	"gopherwood/internal/cli/cliutil"
+)
+
+// maxScrubRate is in MiB a second.
+const maxScrubRate = 1 << 20
+
+// arkIntegrityFlags are the settings of ark serve that protect data.
+type arkIntegrityFlags struct {
+	minCopies  int
+	scrubRate  int64
+	quarantine time.Duration
+}
+
+func (s *arkIntegrityFlags) define(f *pflag.FlagSet) {
+	f.IntVar(&s.minCopies, "min-copies", masters.MaxMinCopies, "up-to-date replicas that a write needs, 1 or 2, at most --copies; give all masters the same")
+	f.Int64Var(&s.scrubRate, "scrub-rate", storage.DefaultScrubRate>>20, "MiB a second that the background scrub reads from each disk; 0 turns it off")
+	f.DurationVar(&s.quarantine, "quarantine", masters.DefaultQuarantine, "how long orphaned chunks, and chunks that a resync displaced, are kept")
+}
+
+func (s *arkIntegrityFlags) apply(c *server.Config) error {
+	switch {
+	case s.minCopies < 1 || s.minCopies > masters.MaxMinCopies:
+		return cliutil.Usagef("--min-copies %d: give 1 or %d", s.minCopies, masters.MaxMinCopies)
+	case s.scrubRate < 0 || s.scrubRate > maxScrubRate:
+		return cliutil.Usagef("--scrub-rate %d: give MiB a second, from 0 to %d", s.scrubRate, maxScrubRate)
+	case s.quarantine < time.Second:
+		return cliutil.Usagef("--quarantine %v: give at least 1s; gopherwood ark fsck --delete-orphans ends it early", s.quarantine)
+	}
+	c.MinCopies, c.ScrubRate, c.Quarantine = s.minCopies, cmp.Or(s.scrubRate<<20, -1), s.quarantine
+	return nil
+}

@@ -1,0 +1,2 @@
+// Package benchcmd is the command bench, the load generator.
+package benchcmd

@@ -1,0 +1,34 @@
+package cliutil
+
+import (
+	"net/url"
+	"strings"
+)
+
+// AdminList is the addresses of --admin; a comma too many does no harm.
+func AdminList(parts []string) (all []string, err error) {
+	for _, a := range parts {
+		if a = strings.TrimSpace(a); a == "" {
+			continue
+		}
+		if u, err := url.Parse(AdminURL(a, false)); err != nil || u.Hostname() == "" {
+			return nil, Usagef("--admin %q is not host:port", a)
+		}
+		all = append(all, a)
+	}
+	if len(all) == 0 {
+		return nil, Usagef("--admin must be host:port,host:port")
+	}
+	return all, nil
+}
+
+// AdminURL is the address of an admin port that may have been given without a scheme.
+func AdminURL(admin string, secure bool) string {
+	switch {
+	case strings.Contains(admin, "://"):
+		return admin
+	case secure:
+		return "https://" + admin
+	}
+	return "http://" + admin
+}

@@ -1,0 +1,149 @@
+package cliutil
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"syscall"
+
+	"github.com/spf13/pflag"
+
+	"gopherwood/ark"
+	"gopherwood/client"
+	"gopherwood/replica"
+	"gopherwood/replica/admin"
+	"gopherwood/zk"
+)
+
+// The exit codes that a script can rely on.
+const (
+	ExitOK         = 0
+	ExitOther      = 1
+	ExitUsage      = 2
+	ExitNoNode     = 3
+	ExitExists     = 4
+	ExitNoAuth     = 5
+	ExitBadVersion = 6
+	ExitNotEmpty   = 7
+	ExitNoServer   = 8
+	ExitNotLeader  = 9  // cluster: none of the servers that were asked leads
+	ExitRefused    = 10 // cluster: the ensemble refuses it as things stand
+	ExitUnhealthy  = 11 // cluster doctor: something is wrong
+)
+
+// ExitCodesHelp ends the help of every command that talks to a server.
+const ExitCodesHelp = `Exit codes: 0 done, 1 any other failure, 2 wrong usage, 3 no such node, 4 the node exists, 5 not authorised, 6 the version differs,
+7 the node has children, 8 cannot connect, no quorum, or no answer in time.`
+
+// UsageError is a mistake on the command line.
+type UsageError struct{ Err error }
+
+func (e UsageError) Error() string { return e.Err.Error() }
+
+func (e UsageError) Unwrap() error { return e.Err }
+
+// Usagef formats a UsageError.
+func Usagef(format string, args ...any) error { return UsageError{Err: fmt.Errorf(format, args...)} }
+
+// ExitCode is the process's exit code for the error of a command.
+func ExitCode(err error) int {
+	if err == nil {
+		return ExitOK
+	}
+	if e, ok := errors.AsType[*CodeError](err); ok {
+		return e.Code
+	}
+	if _, ok := errors.AsType[UsageError](err); ok {
+		return ExitUsage
+	}
+	for _, c := range []struct {
+		is   error
+		code int
+	}{
+		{zk.ErrNoNode, ExitNoNode},
+		{zk.ErrNodeExists, ExitExists},
+		{zk.ErrNoAuth, ExitNoAuth},
+		{zk.ErrAuthFailed, ExitNoAuth},
+		{zk.ErrBadVersion, ExitBadVersion},
+		{zk.ErrNotEmpty, ExitNotEmpty},
+		{zk.ErrBadArguments, ExitUsage},
+		{zk.ErrConnectionLoss, ExitNoServer},
+		{zk.ErrSessionExpired, ExitNoServer},
+		{context.DeadlineExceeded, ExitNoServer},
+		{ErrNoQuorum, ExitNoServer},
+		{replica.ErrDataLoss, ExitRefused},
+		{ErrUnhealthy, ExitUnhealthy},
+		{fs.ErrNotExist, ExitNoNode},
+		{syscall.ENOTEMPTY, ExitNotEmpty}, // which is an fs.ErrExist, too
+		{fs.ErrExist, ExitExists},
+		{ark.ErrUnknown, ExitNoServer},
+		{ark.ErrNoDisks, ExitNoServer},
+	} {
+		if errors.Is(err, c.is) {
+			return c.code
+		}
+	}
+	if _, ok := errors.AsType[*client.ConnectError](err); ok {
+		return ExitNoServer
+	}
+	if e, ok := errors.AsType[*admin.Error](err); ok {
+		return adminExitCode(e)
+	}
+	if _, ok := errors.AsType[*net.OpError](err); ok {
+		return ExitNoServer
+	}
+	return ExitOther
+}
+
+// Explain is the error in one line for the person at the terminal: without the names of our packages, and with the
+// words that help.
+func Explain(err error) string {
+	s := err.Error()
+	late, known := errors.AsType[*LateError](err)
+	if e, ok := errors.AsType[*client.Error](err); ok && errors.Is(err, context.DeadlineExceeded) {
+		why := "no answer in time (no quorum?)"
+		if known {
+			why = "no answer in time: " + late.Why
+		}
+		s = strings.Replace(s, e.Cause.Error(), why, 1)
+	} else if known {
+		s = "no session in time: " + late.Why
+	}
+	for _, late := range []error{context.DeadlineExceeded, os.ErrDeadlineExceeded} {
+		s = strings.ReplaceAll(s, late.Error(), "no answer in time")
+	}
+	if _, ok := errors.AsType[*url.Error](err); ok && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
+		s += ": it hung up without an answer; --admin takes the admin ports of servers, not those for clients"
+	}
+	if _, ok := errors.AsType[*pflag.NotExistError](err); ok {
+		s += "; --help lists the flags"
+	}
+	for _, prefix := range []string{"client: ", "recipe: ", "zk: ", "bench: ", "admin: ", "replica: ", "raftlog: ", "zkdata: ", "ark: "} {
+		s = strings.ReplaceAll(s, prefix, "")
+	}
+	return strings.Join(strings.Fields(s), " ")
+}
+
+// adminExitCode is the exit code for what a member refuses.
+func adminExitCode(e *admin.Error) int {
+	switch e.Status {
+	case http.StatusBadRequest:
+		return ExitUsage
+	case http.StatusForbidden, http.StatusUnauthorized:
+		return ExitNoAuth
+	case http.StatusMisdirectedRequest:
+		return ExitNotLeader
+	case http.StatusConflict:
+		return ExitRefused
+	case http.StatusServiceUnavailable:
+		return ExitNoServer
+	}
+	return ExitOther
+}

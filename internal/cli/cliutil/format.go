@@ -1,0 +1,42 @@
+package cliutil
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"strings"
+)
+
+func Hex(v int64) string { return fmt.Sprintf("%#x", uint64(v)) }
+
+// ShellWord is s as one word of a command that somebody copies into a shell.
+func ShellWord(s string) string {
+	plain := func(r rune) bool {
+		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+:@%,=", r)
+	}
+	if s != "" && strings.IndexFunc(s, func(r rune) bool { return !plain(r) }) < 0 {
+		return s
+	}
+	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
+}
+
+// Printable is a path for a terminal: others have chosen it.
+func Printable(path string) string {
+	q := fmt.Sprintf("%q", path)
+	return q[1 : len(q)-1]
+}
+
+// Emit prints v as one line of JSON if asJSON is set, or else calls text.
+func Emit(w io.Writer, asJSON bool, v any, text func(w io.Writer) error) error {
+	if asJSON {
+		return json.NewEncoder(w).Encode(v)
+	}
+	return text(w)
+}
+
+func OrDash(s string) string {
+	if s == "" {
+		return "-"
+	}
+	return s
+}

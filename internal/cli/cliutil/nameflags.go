@@ -1,0 +1,61 @@
+package cliutil
+
+import (
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"gopherwood/internal/discovery/catalog"
+	"gopherwood/zk"
+)
+
+// DefaultSubtrees are the subtrees in which programs look for each other unless they are told otherwise: Curator and Spring Cloud, Dubbo,
+// Patroni, Kafka, Solr and HBase.
+const DefaultSubtrees = "/services,/dubbo,/service,/brokers,/controller,/live_nodes,/hbase"
+
+const (
+	DefaultZone = "gopherwood"
+	// defaultDNSTTL is what resolvers remember for so long that most lookups end there, and dead servers are soon forgotten.
+	defaultDNSTTL = 5 * time.Second
+)
+
+// NameFlags say which services have names, and where they are told.
+type NameFlags struct {
+	Subtrees string
+	Port     int
+	Host     string
+	Zones    string
+	TTL      time.Duration
+}
+
+func (n *NameFlags) Flags(f *pflag.FlagSet) {
+	f.StringVar(&n.Subtrees, "names", "", "subtrees whose services can be found by DNS and under /names on the admin port, as /services,/staging/services=staging: what is behind = ends their names (with --dns-port: "+DefaultSubtrees+")")
+	f.IntVar(&n.Port, "dns-port", 0, "port for DNS, UDP and TCP, such as 8600; 0 for none")
+	f.StringVar(&n.Host, "dns-address", "", "interface for DNS (default: all)")
+	f.StringVar(&n.Zones, "dns-zone", DefaultZone, "zones that services are found in; with one called consul also as consul has them")
+	f.DurationVar(&n.TTL, "dns-ttl", defaultDNSTTL, "for how long resolvers may remember an answer")
+}
+
+// Roots are the subtrees; none: nothing has a name.
+func (n *NameFlags) Roots() ([]catalog.Root, error) {
+	text := n.Subtrees
+	if text == "" && n.Port != 0 {
+		text = DefaultSubtrees
+	}
+	var roots []catalog.Root
+	for part := range strings.SplitSeq(text, ",") {
+		if part = strings.TrimSpace(part); part == "" {
+			continue
+		}
+		path, label, labelled := strings.Cut(part, "=")
+		if err := zk.ValidatePath(path); err != nil {
+			return nil, Usagef("--names: %w", err)
+		}
+		if labelled && catalog.Label(label) != label {
+			return nil, Usagef("--names %s: %q can't end a name; give small letters, digits and -", part, label)
+		}
+		roots = append(roots, catalog.Root{Path: path, Label: label})
+	}
+	return roots, nil
+}

@@ -1,0 +1,41 @@
+package cliutil
+
+import (
+	"github.com/spf13/pflag"
+
+	"gopherwood/internal/certs"
+)
+
+// ArkFlags are those of TLS, where everybody shows a certificate.
+func (p *PEMFiles) ArkFlags(f *pflag.FlagSet) {
+	f.StringVar(&p.Cert, "tls-cert", "", "certificate to show, in PEM; makes all connections TLS, and needs --tls-ca")
+	f.StringVar(&p.Key, "tls-key", "", "its private key (default: in --tls-cert)")
+	f.StringVar(&p.CA, "tls-ca", "", "authorities (CA) of the certificates of servers and clients")
+}
+
+func (p *PEMFiles) Check() error {
+	if (p.Cert == "") != (p.CA == "") || p.Cert == "" && p.Key != "" {
+		return Usagef("TLS needs both --tls-cert and --tls-ca")
+	}
+	return nil
+}
+
+// PEMFiles are flags for one kind of connection.
+type PEMFiles struct{ Cert, Key, CA string }
+
+// Material is the options of one kind of connections: the flags where there are some, and else the file's.
+func (p *PEMFiles) Material(file certs.Options, keys, flags string) certs.Options {
+	o := file
+	o.Key.Setting, o.Trust.Setting, o.ClientAuthSetting = keys+"keyStore.location", keys+"trustStore.location", keys+"clientAuth"
+	if p.Cert != "" {
+		o.Key = certs.Store{Setting: flags + "cert", File: p.Cert, KeyFile: p.Key}
+		o.ClientAuthSetting = flags + "client-auth"
+		if o.Trust.File == "" {
+			o.Trust.Setting = flags + "ca"
+		}
+	}
+	if p.CA != "" {
+		o.Trust = certs.Store{Setting: flags + "ca", File: p.CA}
+	}
+	return o
+}

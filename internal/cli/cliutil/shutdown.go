@@ -1,0 +1,30 @@
+package cliutil
+
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	// HandoverTimeout bounds how long a leader that is told to stop waits for another to lead. If all are told to stop
+	// at once there is none.
+	HandoverTimeout = 2 * time.Second
+	// DrainTimeout bounds how long a server that is told to stop waits until what is under way is answered.
+	DrainTimeout = 10 * time.Second
+)
+
+// CloseTimeout is how long a server that can't go on may take to close: a write that hangs in the kernel would keep it
+// for ever.
+const CloseTimeout = 3 * time.Second
+
+// CloseWithin runs f and does not wait for it any longer than d; the process ends then anyway.
+func CloseWithin(d time.Duration, f func() error) error {
+	done := make(chan error, 1)
+	go func() { done <- f() }()
+	select {
+	case err := <-done:
+		return err
+	case <-time.After(d):
+		return fmt.Errorf("closing took longer than %v", d)
+	}
+}

@@ -1,0 +1,414 @@
+package cluster
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"text/tabwriter"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/internal/cli/cliutil"
+	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/doctor"
+	"gopherwood/replica/admin"
+)
+
+const (
+	// clusterTimeout is for what may have to wait for an election, or for a snapshot.
+	clusterTimeout = 30 * time.Second
+	// addWait is for a server that was started a moment ago.
+	addWait = 10 * time.Second
+)
+
+const clusterScope = "Works against every service that embeds package replica and mounts its admin endpoint: a Gopherwood server (its admin port), fsmaster, kv, yours.\n"
+
+const clusterHelp = clusterScope + `--admin names one or more members; what only the leader does is asked of each until the leader is found.
+
+Exit codes: 0 done, 1 any other failure, 2 wrong usage, 5 not allowed, 8 no answer, 9 none of those asked leads, 10 refused as things stand,
+11 (doctor) something is wrong.`
+
+// Client is the flags that all cluster commands have.
+type Client struct {
+	addrs   string
+	auth    string
+	json    bool
+	Timeout time.Duration
+	wait    time.Duration // add, promote: for the server to be up to date
+	tls     cliutil.ClientTLS
+}
+
+func NewCommand() *cobra.Command {
+	c := &Client{}
+	cmd := &cobra.Command{
+		Use:   "cluster",
+		Short: "Look after the members of a replicated service: this one, or any other that embeds replica",
+		Long:  "Look after the members of a replicated service.\n\n" + clusterHelp,
+		Args: func(_ *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return cliutil.Usagef("there is no command cluster %q; gopherwood cluster --help lists them", args[0])
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	log := &cobra.Command{Use: "log", Short: "Look into the replicated log", RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	log.AddCommand(c.logDump())
+	cmd.AddCommand(c.members(), c.add(), c.promote(), c.remove(), c.transfer(), c.snapshot(), c.backup(), newRestoreCmd(), newRecoverCmd(), c.doctor(), log)
+	return cmd
+}
+
+// command makes a cluster command.
+func (c *Client) command(use, short, long string, args cobra.PositionalArgs, run func(ctx context.Context, cmd *cobra.Command, args []string) error) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: use, Short: short, Long: strings.TrimSpace(short+".\n\n"+long) + "\n\n" + clusterHelp, Args: cliutil.UsageArgs(args),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cliutil.CheckTimeout(c.Timeout); err != nil {
+				return err
+			}
+			ctx, stop := cliutil.Until(cmd.Context())
+			defer stop()
+			ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+			defer cancel()
+			return run(ctx, cmd, args)
+		},
+	}
+	addr := os.Getenv(cliutil.AdminVariable)
+	if addr == "" {
+		addr = cliutil.DefaultAdmin
+	}
+	f := cmd.Flags()
+	f.StringVar(&c.addrs, "admin", addr, "admin ports of members, as host:port,host:port, or https://host:port; default from "+cliutil.AdminVariable)
+	f.StringVar(&c.auth, "auth", "", "identity to prove, as scheme:credentials (digest:user:password); default from "+cliutil.AuthVariable+"; not needed on the server's own machine")
+	f.BoolVar(&c.json, "json", false, "print JSON")
+	f.DurationVar(&c.Timeout, "timeout", clusterTimeout, "how long to wait in all")
+	c.tls.Flags(f)
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
+	return cmd
+}
+
+// Clients are those of --admin.
+func (c *Client) Clients() ([]*admin.Client, error) {
+	authorization := "ip self" // as much as is known without credentials
+	if auth := cmp.Or(c.auth, os.Getenv(cliutil.AuthVariable)); auth != "" {
+		scheme, secret, ok := strings.Cut(auth, ":")
+		if !ok || scheme == "" {
+			return nil, cliutil.ErrAuthFlag
+		}
+		authorization = scheme + " " + secret
+	}
+	config, err := c.tls.Config()
+	if err != nil {
+		return nil, err
+	}
+	by := &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: config, DisableKeepAlives: true}}
+	addrs, err := cliutil.AdminList(strings.Split(c.addrs, ","))
+	if err != nil {
+		return nil, err
+	}
+	var all []*admin.Client
+	for _, addr := range addrs {
+		all = append(all, &admin.Client{Addr: cliutil.AdminURL(addr, c.tls.Asked()), Authorization: authorization, HTTP: by})
+	}
+	return all, nil
+}
+
+// answered is a member that was asked for its status.
+type answered struct {
+	Addr   string        `json:"admin"`
+	Status *admin.Status `json:"status,omitempty"`
+	Error  string        `json:"error,omitempty"`
+	client *admin.Client
+	err    error
+	at     time.Time // of the answer
+}
+
+// askEach asks all members for their status, at the same time.
+func (c *Client) askEach(ctx context.Context) ([]*answered, error) {
+	clients, err := c.Clients()
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
+	defer cancel()
+	all := make([]*answered, len(clients))
+	var wg sync.WaitGroup
+	for i, cl := range clients {
+		wg.Go(func() {
+			a := &answered{Addr: cl.Addr, client: cl}
+			if a.Status, a.err = cl.Status(ctx); a.err != nil {
+				a.Status, a.Error = nil, cliutil.Explain(a.err)
+			}
+			a.at = time.Now()
+			all[i] = a
+		})
+	}
+	wg.Wait()
+	return all, nil
+}
+
+// toDoctor is what a doctor has to know of them.
+func toDoctor(all []*answered) []doctor.Member {
+	members := make([]doctor.Member, len(all))
+	for i, a := range all {
+		members[i] = doctor.Member{Addr: a.Addr, Status: a.Status, Problem: a.Error, At: a.at}
+	}
+	return members
+}
+
+// best is the one whose answer is the best, and the error if nobody has answered.
+func best(all []*answered) (*answered, error) {
+	if m := doctor.Best(toDoctor(all)); m != nil {
+		return all[slices.IndexFunc(all, func(a *answered) bool { return a.Status == m.Status })], nil
+	}
+	var err error
+	for _, a := range all {
+		err = errors.Join(err, a.err)
+	}
+	return nil, err
+}
+
+// OnLeader asks the members one after the other until one has done it, or refuses for another reason than that it does
+// not lead.
+func OnLeader[T any](ctx context.Context, c *Client, do func(ctx context.Context, cl *admin.Client) (*T, error)) (*T, error) {
+	var refusal *admin.Error
+	var failed error
+	for round := 0; ; round++ {
+		alive, err := c.Alive(ctx)
+		if err != nil {
+			return nil, err
+		}
+		for _, cl := range alive {
+			s, err := do(ctx, cl)
+			var e *admin.Error
+			switch {
+			case err == nil:
+				return s, nil
+			case errors.As(err, &e) && e.NotLeader():
+				refusal = e
+			case errors.As(err, &e):
+				return nil, err
+			default:
+				failed = err
+			}
+		}
+		switch {
+		case refusal == nil:
+			return nil, failed
+		case refusal.Leader != 0 && round > 0: // it may have begun to lead after it was asked
+			return nil, &admin.Error{Status: refusal.Status, Text: fmt.Sprintf("server %d leads, and is not among those asked (%s); add its admin port to --admin", numbers.Number(refusal.Leader), c.addrs)}
+		}
+		select { // there is no leader at the moment
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return nil, refusal
+		}
+	}
+}
+
+// Alive is the members that answer, the leader first; all of them if none does. Nobody waits for a dead one.
+func (c *Client) Alive(ctx context.Context) ([]*admin.Client, error) {
+	all, err := c.askEach(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var answer, silent []*admin.Client
+	for _, a := range all {
+		switch {
+		case a.err != nil:
+			silent = append(silent, a.client)
+		case a.Status.Leads:
+			answer = slices.Insert(answer, 0, a.client)
+		default:
+			answer = append(answer, a.client)
+		}
+	}
+	if len(answer) == 0 {
+		return silent, nil
+	}
+	return answer, nil
+}
+
+// Emit prints JSON if asked to, or else text.
+func (c *Client) Emit(cmd *cobra.Command, v any, text func(w io.Writer) error) error {
+	return cliutil.Emit(cmd.OutOrStdout(), c.json, v, text)
+}
+
+func serverArg(text string) (uint16, error) {
+	id, err := strconv.ParseUint(text, 10, 16)
+	if err != nil {
+		return 0, cliutil.Usagef("%q is not a server's number, 0 to 65535", text)
+	}
+	return numbers.Inside(id), nil
+}
+
+func (c *Client) members() *cobra.Command {
+	return c.command("members", "Show the members and how far each is", "The leader knows how far the others are; ask it, or name it among others.", cobra.NoArgs,
+		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
+			all, err := c.askEach(ctx)
+			if err != nil {
+				return err
+			}
+			a, err := best(all)
+			if err != nil {
+				return err
+			}
+			return c.Emit(cmd, a.Status, func(w io.Writer) error { return writeMembers(w, a.Status) })
+		})
+}
+
+func writeMembers(w io.Writer, s *admin.Status) error {
+	if s.Forming != "" {
+		_, err := fmt.Fprintf(w, "server %d looks for its ensemble: %s\n", numbers.Number(s.Server), s.Forming)
+		return err
+	}
+	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+	fmt.Fprintln(t, "SERVER\tKIND\tROLE\tSTATE\tLAG\tADDRESS")
+	for _, m := range s.Members {
+		role, state, lag := "follower", "away", "-"
+		switch {
+		case m.Server == s.Leader:
+			role = "leader"
+		case m.Kind != "voter":
+			role = "learner"
+		}
+		if m.Connected || m.Active {
+			state = "connected"
+		}
+		if s.Leads {
+			lag = strconv.FormatUint(s.Last-min(s.Last, m.Match), 10)
+		}
+		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\n", numbers.Number(m.Server), m.Kind, role, state, lag, cliutil.OrDash(m.PeerAddr))
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	_, err := fmt.Fprintf(w, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, s.Last, s.Snapshot, s.Phase, s.Machine)
+	return err
+}
+
+// changed prints the members after a change.
+func (c *Client) changed(cmd *cobra.Command, s *admin.Status, err error) error {
+	if err != nil {
+		return err
+	}
+	return c.Emit(cmd, s, func(w io.Writer) error { return writeMembers(w, s) })
+}
+
+func (c *Client) add() *cobra.Command {
+	observer := false
+	cmd := c.command("add ID", "Make a server that follows as a guest a voter, or an observer",
+		"Start the server first, with an empty directory and the present members in its list of servers: it follows as a guest until it is added.", cobra.ExactArgs(1),
+		func(ctx context.Context, cmd *cobra.Command, args []string) error {
+			return c.addServer(ctx, cmd, args[0], observer)
+		})
+	cmd.Flags().BoolVar(&observer, "observer", false, "it does not vote")
+	c.waitFlag(cmd)
+	return cmd
+}
+
+func (c *Client) promote() *cobra.Command {
+	cmd := c.command("promote ID", "Make an observer or a guest a voter", "It has to be connected and up to date.", cobra.ExactArgs(1),
+		func(ctx context.Context, cmd *cobra.Command, args []string) error {
+			return c.addServer(ctx, cmd, args[0], false)
+		})
+	c.waitFlag(cmd)
+	return cmd
+}
+
+func (c *Client) waitFlag(cmd *cobra.Command) {
+	cmd.Flags().DurationVar(&c.wait, "wait", addWait, "how long to wait for the server to be up to date")
+}
+
+func (c *Client) addServer(ctx context.Context, cmd *cobra.Command, arg string, observer bool) error {
+	id, err := serverArg(arg)
+	if err != nil {
+		return err
+	}
+	late := time.Now().Add(c.wait)
+	for {
+		s, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*admin.Status, error) { return cl.Add(ctx, id, observer) })
+		var e *admin.Error
+		if !errors.As(err, &e) || e.Status != http.StatusConflict || time.Now().After(late) {
+			return c.changed(cmd, s, err)
+		}
+		select { // it may be about to catch up, or another change about to be over
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return err
+		}
+	}
+}
+
+func (c *Client) remove() *cobra.Command {
+	return c.command("remove ID", "Take a server out of the ensemble", "A server that runs follows as a guest afterwards; stop it.", cobra.ExactArgs(1),
+		func(ctx context.Context, cmd *cobra.Command, args []string) error {
+			id, err := serverArg(args[0])
+			if err != nil {
+				return err
+			}
+			s, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*admin.Status, error) { return cl.Remove(ctx, id) })
+			return c.changed(cmd, s, err)
+		})
+}
+
+func (c *Client) transfer() *cobra.Command {
+	return c.command("transfer [ID]", "Hand leadership over, to a server or to whoever is furthest", "", cobra.MaximumNArgs(1),
+		func(ctx context.Context, cmd *cobra.Command, args []string) error {
+			to := uint16(0)
+			if len(args) > 0 {
+				var err error
+				if to, err = serverArg(args[0]); err != nil {
+					return err
+				}
+			}
+			s, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*admin.Status, error) {
+				if s, err := cl.Status(ctx); to != 0 && err == nil && s.Leads && s.Server == to {
+					return s, nil
+				}
+				return cl.Transfer(ctx, to)
+			})
+			return c.changed(cmd, s, err)
+		})
+}
+
+func (c *Client) snapshot() *cobra.Command {
+	return c.command("snapshot", "Have the members that are asked write a snapshot now", "A member that does not answer keeps none of the others from it.", cobra.NoArgs,
+		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
+			all, err := c.askEach(ctx)
+			if err != nil {
+				return err
+			}
+			var wg sync.WaitGroup
+			for _, a := range all {
+				if a.err == nil { // who does not even say how it is would keep the others waiting
+					wg.Go(func() { a.Status, a.err = a.client.Snapshot(ctx) })
+				}
+			}
+			wg.Wait()
+			var failed error
+			for _, a := range all {
+				if a.err != nil {
+					failed = errors.Join(failed, fmt.Errorf("%s: %w", a.Addr, a.err))
+					continue
+				}
+				err := c.Emit(cmd, a.Status, func(w io.Writer) error {
+					_, err := fmt.Fprintf(w, "server %d has a snapshot at %d\n", numbers.Number(a.Status.Server), a.Status.Snapshot)
+					return err
+				})
+				if err != nil {
+					return err
+				}
+			}
+			return failed
+		})
+}

@@ -1,0 +1,98 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/internal/cli/cliutil"
+	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/vfs"
+	"gopherwood/replica"
+)
+
+const backupHelp = `The backup holds every write that was acknowledged before it began. That takes a quorum; without one the command fails.
+A follower makes it if one is among those asked, and clients don't wait for it. The file is verified as it arrives, and
+gets its name only when it is complete. "-" writes to standard output: keep that only if the exit code is 0.`
+
+func (c *Client) backup() *cobra.Command {
+	allowStale := false
+	cmd := c.command("backup FILE", "Write a backup of the state to a file", backupHelp, cobra.ExactArgs(1),
+		func(ctx context.Context, cmd *cobra.Command, args []string) error {
+			if args[0] == "" {
+				return cliutil.Usagef("the name of the file is empty")
+			}
+			members, err := c.backupSources(ctx)
+			if err != nil {
+				return err
+			}
+			var info replica.BackupInfo
+			write := func(w io.Writer) (err error) {
+				info, err = recovery.Backup(ctx, members, allowStale, w)
+				return err
+			}
+			told, name := cmd.OutOrStdout(), args[0]
+			switch {
+			case name != "-":
+				err = writeAtomically(name, write)
+			case cliutil.IsTerminal(told):
+				return cliutil.Usagef("a backup is nothing for a terminal; name a file, or send standard output somewhere")
+			default:
+				err = write(told)
+				told, name = cmd.ErrOrStderr(), "standard output"
+			}
+			if err != nil {
+				return err
+			}
+			if info.Stale {
+				fmt.Fprintln(cmd.ErrOrStderr(), `warning: this backup may be stale: it can lack acknowledged writes, even some on that server's disk, which "gopherwood cluster recover" would keep`)
+			}
+			return cliutil.Emit(told, c.json, jsonBackup{info, numbers.Number(info.Server)}, func(w io.Writer) error {
+				_, err := fmt.Fprintf(w, "%s holds the state of %s at index %d, from server %d, %d bytes\n", name, info.Machine, info.Index, numbers.Number(info.Server), info.Size)
+				return err
+			})
+		})
+	cmd.Flags().BoolVar(&allowStale, "allow-stale", false, "without a quorum, take what a member has applied, which may lack acknowledged writes")
+	return cmd
+}
+
+// backupSources are the members that answer.
+func (c *Client) backupSources(ctx context.Context) (members []recovery.Member, err error) {
+	all, err := c.askEach(ctx)
+	if err == nil {
+		_, err = best(all)
+	}
+	for _, a := range all {
+		if a.err == nil {
+			members = append(members, recovery.Member{Client: a.client, Status: a.Status})
+		}
+	}
+	return members, err
+}
+
+// writeAtomically writes to another name first, so that a failure leaves an earlier file as it is.
+func writeAtomically(name string, write func(io.Writer) error) error {
+	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part") // of its own, should two write at a time
+	if err != nil {
+		return cliutil.UsageError{Err: err}
+	}
+	if err = write(f); err == nil {
+		err = f.Sync()
+	}
+	if cerr := f.Close(); err == nil {
+		err = cerr
+	}
+	if err == nil {
+		err = os.Rename(f.Name(), name)
+	}
+	if err != nil {
+		return errors.Join(err, os.Remove(f.Name()))
+	}
+	return vfs.OS().SyncDir(filepath.Dir(name))
+}

@@ -1,0 +1,58 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/internal/cli/cliutil"
+	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/doctor"
+)
+
+// checkup is the report, with those that were asked.
+type checkup struct {
+	*doctor.Report
+	Asked []*answered `json:"asked"`
+}
+
+func (c *Client) doctor() *cobra.Command {
+	return c.command("doctor", "Look for what is wrong, and say what to do about it", "Give the admin ports of all members. Warnings alone leave the exit code 0.", cobra.NoArgs,
+		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
+			all, err := c.askEach(ctx)
+			if err != nil {
+				return err
+			}
+			report := &checkup{doctor.Examine(toDoctor(all)), all}
+			c.examineStandby(ctx, report)
+			examineSequences(ctx, report)
+			examineArk(ctx, report)
+			if err := c.Emit(cmd, report, report.writeText); err != nil {
+				return err
+			}
+			if !report.Healthy {
+				return cliutil.ErrUnhealthy
+			}
+			return nil
+		})
+}
+
+func (c *checkup) writeText(w io.Writer) error {
+	for _, f := range c.Findings {
+		who := "ensemble"
+		if f.Server != 0 {
+			who = fmt.Sprintf("server %d", numbers.Number(f.Server))
+		}
+		if _, err := fmt.Fprintf(w, "%s: %s: %s\n    %s\n", f.Level, who, f.What, f.Do); err != nil {
+			return err
+		}
+	}
+	verdict := "healthy"
+	if !c.Healthy {
+		verdict = "not healthy"
+	}
+	_, err := fmt.Fprintf(w, "%s: %d asked, %d findings\n", verdict, len(c.Asked), len(c.Findings))
+	return err
+}

@@ -1,0 +1,112 @@
+package cluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/sys/unix"
+
+	"gopherwood/internal/cli/cliutil"
+	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/server"
+	"gopherwood/replica"
+)
+
+const restoreHelp = `Make a data directory from a backup, or from a .snap file that a server has retained.
+
+Everything written after the backup is lost; if a data directory has survived, "gopherwood cluster recover" keeps more.
+All sessions end, and zxids continue above the old ones.
+
+  1. Stop all servers, and move their data directories aside.
+  2. Restore on ONE server. Its ID is written to DIR/myid.
+  3. Start it, and then the others with empty directories. They vote once all of them have joined.
+
+Old servers that return with their data are fenced. To replace one lost disk, don't restore: start that server with an
+empty directory. It works for every service that embeds package replica; give the directory that the service gives to it.
+"-" reads the backup from standard input.
+
+Exit codes: 0 done, 1 any other failure, 2 wrong usage.`
+
+// rebuildFlags are those of restore and recover.
+type rebuildFlags struct {
+	recovery.Options
+	id   uint16
+	json bool
+}
+
+func (f *rebuildFlags) declare(cmd *cobra.Command, idUsage string) {
+	flags := cmd.Flags()
+	flags.StringVar(&f.Dir, "data-dir", "", "the data directory to make; it may hold nothing but myid, the source, and entries named old*")
+	flags.Uint16Var(&f.id, "id", 0, idUsage)
+	flags.BoolVar(&f.DryRun, "dry-run", false, "verify and describe the source, and write nothing")
+	flags.BoolVar(&f.json, "json", false, "print JSON")
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
+}
+
+func (f *rebuildFlags) options(cmd *cobra.Command) recovery.Options {
+	o := f.Options
+	if o.Tree = server.TreeOptions; cmd.Flags().Changed("id") {
+		o.ServerID = numbers.Inside(uint64(f.id))
+	}
+	return o
+}
+
+func (f *rebuildFlags) print(cmd *cobra.Command, v any, text string) error {
+	if f.json {
+		return json.NewEncoder(cmd.OutOrStdout()).Encode(v)
+	}
+	_, err := io.WriteString(cmd.OutOrStdout(), text)
+	return err
+}
+
+func newRestoreCmd() *cobra.Command {
+	var f rebuildFlags
+	cmd := &cobra.Command{
+		Use:   "restore FILE --data-dir DIR --id ID",
+		Short: "Make a data directory from a backup or a snapshot, for a server that is not running",
+		Long:  restoreHelp,
+		Args:  cliutil.UsageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) (err error) {
+			o := f.options(cmd)
+			if !o.DryRun && (o.Dir == "" || o.ServerID == 0) {
+				return cliutil.Usagef("--data-dir and --id are required: where the state goes, and the number of the server that will have it")
+			}
+			if err := o.CheckID(); err != nil {
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; restoring replaces that file\n", err)
+			}
+			var info replica.BackupInfo
+			if args[0] == "-" {
+				info, err = recovery.Restore(o, cmd.InOrStdin())
+			} else if err = readableFile(args[0]); err == nil {
+				info, err = recovery.RestoreFile(o, args[0])
+			}
+			if err != nil {
+				return err
+			}
+			return f.print(cmd, jsonBackup{info, numbers.Number(info.Server)}, recovery.DescribeRestore(o, info))
+		},
+	}
+	f.declare(cmd, "the ID of the server that will use it")
+	return cmd
+}
+
+// readableFile checks the argument of restore without opening it, for it may be a pipe.
+func readableFile(name string) error {
+	if err := unix.Access(name, unix.R_OK); err != nil {
+		return cliutil.UsageError{Err: &os.PathError{Op: "open", Path: name, Err: err}}
+	}
+	if st, err := os.Stat(name); err == nil && st.IsDir() {
+		return fmt.Errorf(`%s is a directory; name a backup or a .snap file, or use "gopherwood cluster recover" for a data directory`, name)
+	}
+	return nil
+}
+
+// jsonBackup is a replica.BackupInfo as --json prints it: with the server's number as people know it.
+type jsonBackup struct {
+	replica.BackupInfo
+	Server uint64 `json:"server"`
+}

@@ -1,0 +1,38 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/replica/admin"
+)
+
+// examineStandby looks at the ZooKeepers that follow over the members that have answered.
+func (c *Client) examineStandby(ctx context.Context, report *checkup) {
+	from, err := best(report.Asked)
+	if err != nil { // nobody answers, and report says so
+		return
+	}
+	m := MigrationClient{*c}
+	s, err := m.AskShortly(ctx, from.client)
+	if e, ok := errors.AsType[*admin.Error](err); ok && e.Status == http.StatusNotFound {
+		return // another service than this one, which has no such thing
+	}
+	if err != nil {
+		report.Add("warning", 0, "ask again", "%s does not say whether ZooKeepers follow: %s", from.Addr, cliutil.Explain(err))
+		return
+	}
+	if !s.MayFollow {
+		return
+	}
+	var others []*admin.Client
+	for _, a := range report.Asked {
+		if a != from && a.err == nil {
+			others = append(others, a.client)
+		}
+	}
+	m.addStandby(ctx, s, others)
+	report.Standby(s)
+}

@@ -1,0 +1,125 @@
+package dev
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/ark"
+	"gopherwood/internal/cli/cliutil"
+)
+
+func NewArkCommand() *cobra.Command {
+	var f devFlags
+	cmd := &cobra.Command{
+		Use:   "dev",
+		Short: "Run a file system of three servers on this machine",
+		Long: `Run a file system on this machine, each server a process of its own: to try things, to kill servers and watch.
+
+It prints the addresses and the servers' process ids. Ctrl-C stops all. A server that dies is started again after a few seconds.
+Without --data-dir the data are in a temporary directory that is removed in the end.`,
+		Args: cliutil.UsageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.runArk(cmd) },
+	}
+	f.flags(cmd, "port", "of the first server; each has three, one after the other (default: from 7400 on, or free ones if those are in use)")
+	return cmd
+}
+
+func (f *devFlags) runArk(cmd *cobra.Command) error {
+	if f.servers < 1 || f.servers > maxDevServers {
+		return cliutil.Usagef("--servers %d: give a number from 1 to %d", f.servers, maxDevServers)
+	}
+	binary, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	first, err := f.arkPorts()
+	if err != nil {
+		return err
+	}
+	dir, remove, err := f.dir()
+	if err != nil {
+		return err
+	}
+	defer remove()
+	// The children are told to stop when this thread ends (dev_linux.go), so it must not end before the command.
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	ctx, stop := cliutil.Until(cmd.Context())
+	defer stop()
+	e := &devEnsemble{out: &prefixer{w: cmd.OutOrStdout()}, binary: binary, ctx: ctx}
+	var masters []string
+	for i := range f.servers {
+		e.addrs = append(e.addrs, net.JoinHostPort("127.0.0.1", strconv.Itoa(first+3*i)))
+		masters = append(masters, fmt.Sprintf("%d=%s", i+1, e.addrs[i]))
+	}
+	for i := range f.servers {
+		e.args = append(e.args, []string{
+			"ark", "serve", "--id", strconv.Itoa(i + 1), "--data-dir", filepath.Join(dir, "server-"+strconv.Itoa(i+1)), "--masters", strings.Join(masters, ","),
+			"--admin-address", "127.0.0.1", "--admin-port", strconv.Itoa(first + 3*i + 2), "--log-level", f.level,
+		})
+	}
+	e.out.printf("data in %s; Ctrl-C stops all\n", dir)
+	for i := range e.args {
+		c, err := e.start(i)
+		if err != nil {
+			return err
+		}
+		e.out.printf("server %d is process %d, on %s, admin on http://127.0.0.1:%d\n", i+1, c.Process.Pid, e.addrs[i], first+3*i+2)
+		e.wg.Go(func() { e.keep(i, c) })
+	}
+	e.wg.Go(e.welcomeArk)
+	e.wg.Wait()
+	return nil
+}
+
+// arkPorts is the first of three ports for each server.
+func (f *devFlags) arkPorts() (int, error) {
+	free := func(first int) bool {
+		for p := range 3 * f.servers {
+			if !isFree(first + p) {
+				return false
+			}
+		}
+		return true
+	}
+	switch {
+	case f.port != 0 && (f.port < 1 || f.port > 65535-3*maxDevServers):
+		return 0, cliutil.Usagef("--port %d: give a number from 1 to %d", f.port, 65535-3*maxDevServers)
+	case f.port != 0 && !free(f.port):
+		return 0, fmt.Errorf("not all ports from %d to %d are free; give another --port", f.port, f.port+3*f.servers-1)
+	case f.port != 0:
+		return f.port, nil
+	}
+	for first := cliutil.ArkPort; first < 65535-3*maxDevServers; first += 100 {
+		if free(first) {
+			return first, nil
+		}
+	}
+	return 0, fmt.Errorf("no %d ports in a row are free", 3*f.servers)
+}
+
+// welcomeArk says how to reach the file system, once data can be kept.
+func (e *devEnsemble) welcomeArk() {
+	for e.ctx.Err() == nil {
+		if c, err := ark.Dial(e.ctx, ark.Config{Servers: e.addrs}); err == nil {
+			s, err := c.Status(e.ctx)
+			_ = c.Close()
+			if err == nil && s.Waits == "" && s.Chains.All > 0 && s.Chains.Waiting == 0 {
+				e.out.printf("ready:\n  export %s=%s\n", cliutil.ArkVariable, strings.Join(e.addrs, ","))
+				return
+			}
+		}
+		select {
+		case <-time.After(50 * time.Millisecond):
+		case <-e.ctx.Done():
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package dev is the commands dev and ark dev, which run a local cluster as child processes.
+package dev

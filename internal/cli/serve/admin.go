@@ -1,0 +1,165 @@
+package serve
+
+import (
+	"cmp"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"gopherwood/internal/certs"
+	"gopherwood/internal/cli/adminport"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/ops/adminserver"
+)
+
+// adminTimeout bounds a request to the admin port; profiles take long.
+const adminTimeout = 2 * time.Minute
+
+// adminIdle is how long a connection to the admin port may be idle (admin.idleTimeout).
+const adminIdle = 30 * time.Second
+
+// adminFlags is what serve was told of TLS on the admin port by flags. For what they do not say there is the file.
+type adminFlags struct {
+	files cliutil.PEMFiles
+	mixed bool
+}
+
+func (a *adminFlags) flags(f *pflag.FlagSet) {
+	f.StringVar(&a.files.Cert, "admin-tls-cert", "", "certificate of the admin port, with its chain: PEM, PKCS #12 or JKS; makes it HTTPS")
+	f.StringVar(&a.files.Key, "admin-tls-key", "", "its private key in PEM (default: in --admin-tls-cert)")
+	f.StringVar(&a.files.CA, "admin-tls-ca", "", "authorities (CA); whoever connects to the admin port has to show a certificate of theirs")
+	f.BoolVar(&a.mixed, "admin-tls-also-plain", false, "take HTTP on the admin port, too; the first byte of a connection tells")
+}
+
+// adminMaterial is TLS for the admin port. Nil: there is none. Without flags it is the members' material, as in
+// ZooKeeper.
+func (s *settings) adminMaterial(log *slog.Logger) (*certs.Source, error) {
+	f, flags := &s.file.Secure, &s.admin
+	if !f.AdminTLS && !f.AdminUnified && flags.files.Cert == "" {
+		switch {
+		case *flags != adminFlags{}:
+			return nil, cliutil.Usagef("--admin-tls-key, --admin-tls-ca and --admin-tls-also-plain are of no use without --admin-tls-cert")
+		case f.AdminClientAuth:
+			return nil, cliutil.Usagef("admin.needClientAuth=true is of no use without TLS on the admin port; set admin.forceHttps=true, too")
+		}
+		return nil, nil
+	}
+	if f.QuorumMistake != nil {
+		return nil, cliutil.UsageError{Err: f.QuorumMistake}
+	}
+	o := flags.files.Material(f.QuorumTLS, "ssl.quorum.", "--admin-tls-")
+	o.Name, o.Log, o.CheckClientName = "the admin port", log, false
+	o.ClientAuth, o.ClientAuthSetting = certs.ClientAuthNone, "admin.needClientAuth"
+	if f.AdminClientAuth || flags.files.CA != "" {
+		o.ClientAuth = certs.ClientAuthNeed
+	}
+	return openMaterial(o)
+}
+
+// adminMixed says whether an admin port with TLS takes HTTP, too. admin.forceHttps wins over admin.portUnification.
+func (s *settings) adminMixed() bool {
+	if s.admin.files.Cert != "" {
+		return s.admin.mixed
+	}
+	return !s.file.Secure.AdminTLS
+}
+
+// adminPorts are the HTTP servers for people and monitors.
+type adminPorts struct {
+	mux       *http.ServeMux
+	http      *http.Server
+	metrics   *http.Server // for metricsProvider.httpPort: has nothing else, because it is plain and asks nobody who they are
+	listeners []adminport.Listener
+	source    *certs.Source // nil: no TLS
+}
+
+func (a *adminPorts) close() {
+	for _, h := range []*http.Server{a.http, a.metrics} {
+		if err := h.Close(); err != nil {
+			slog.Debug("closing the admin port", "error", err)
+		}
+	}
+	for _, l := range a.listeners { // those that were not served yet
+		if err := l.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
+			slog.Debug("closing the admin port", "error", err)
+		}
+	}
+	if a.source != nil {
+		a.source.Close()
+	}
+}
+
+// openAdmin serves the admin port, and ZooKeeper's port for Prometheus, always without TLS, if the file has one.
+func (s *settings) openAdmin(op *adminserver.Operator, log *slog.Logger) (*adminPorts, error) {
+	mux := http.NewServeMux()
+	mux.Handle("/", op.Handler())
+	if s.pprof {
+		mux.HandleFunc("/debug/pprof/", pprof.Index)
+		mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
+		mux.HandleFunc("/debug/pprof/profile", pprof.Profile)
+		mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
+		mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
+	}
+	a := &adminPorts{mux: mux, http: &http.Server{
+		Handler: adminport.WithTLSState(mux), ConnContext: adminport.RememberConn,
+		ReadTimeout: adminTimeout, WriteTimeout: adminTimeout, IdleTimeout: cmp.Or(time.Duration(s.file.AdminIdleMs)*time.Millisecond, adminIdle), MaxHeaderBytes: 64 << 10,
+		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
+	}}
+	plain := http.NewServeMux()
+	plain.Handle("GET /metrics", op.Handler())
+	a.metrics = &http.Server{Handler: plain, ReadTimeout: adminTimeout, WriteTimeout: adminTimeout, IdleTimeout: a.http.IdleTimeout, MaxHeaderBytes: a.http.MaxHeaderBytes, ErrorLog: a.http.ErrorLog}
+	if err := s.listenAdmin(a, log); err != nil {
+		a.close()
+		return nil, err
+	}
+	for _, l := range a.listeners {
+		h := a.http
+		if l.Metrics {
+			h = a.metrics
+		}
+		go func() {
+			if err := h.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+				log.Error("the admin port has failed", "error", err)
+			}
+		}()
+	}
+	return a, nil
+}
+
+// listenAdmin takes the ports.
+func (s *settings) listenAdmin(a *adminPorts, log *slog.Logger) (err error) {
+	if a.source, err = s.adminMaterial(log); err != nil {
+		return err
+	}
+	if s.adminPort != 0 {
+		l, err := listen("admin-port", "admin.serverPort", s.adminHost, s.adminPort)
+		switch {
+		case err == nil:
+			a.listeners = append(a.listeners, adminport.Listener{Listener: l, Scheme: "http"})
+			if a.source != nil {
+				a.listeners[0] = adminport.Listener{Listener: l, Scheme: "https", Config: a.source.ServerConfig(), Mixed: s.adminMixed()}
+			}
+		case s.adminGiven:
+			return err
+		default:
+			log.Warn("there is no admin port: "+err.Error(), "port", s.adminPort)
+		}
+	}
+	if f := s.file; f.MetricsPort != 0 && f.MetricsPort != s.adminPort {
+		l, err := listen("config", "metricsProvider.httpPort", f.MetricsAddress, f.MetricsPort)
+		switch {
+		case err == nil:
+			a.listeners = append(a.listeners, adminport.Listener{Listener: l, Scheme: "http", Metrics: true})
+		case f.Has("metricsProvider.httpPort"):
+			return err
+		default:
+			log.Warn("there is no port for Prometheus alone: "+err.Error(), "port", f.MetricsPort)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,105 @@
+package serve
+
+import (
+	"cmp"
+	"net/http"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/discovery"
+	"gopherwood/internal/ops/console"
+	"gopherwood/internal/ops/locks"
+	"gopherwood/internal/server"
+)
+
+// consoleFlags are about the web pages on the admin port.
+type consoleFlags struct {
+	on    bool
+	write bool
+}
+
+func (c *consoleFlags) flags(f *pflag.FlagSet) {
+	f.BoolVar(&c.on, "ui", true, "serve the console, web pages for people, under /ui/ on the admin port")
+	f.BoolVar(&c.write, "ui-write", false, "let whoever is logged in to the console change nodes, within his rights")
+}
+
+// webConsole is the pages, and what they need to know all the time. Nil: there are none.
+type webConsole struct {
+	pages *console.Console
+	locks *locks.Locks
+	names *discovery.Directory // the usual services, once somebody looks; nil: the server reads them in any case
+	quit  chan struct{}
+	done  chan struct{}
+}
+
+// newWebConsole prepares the pages; open gives them a server.
+func (s *settings) newWebConsole() *webConsole {
+	if !s.console.on || s.adminPort == 0 || strings.HasPrefix(s.file.AdminURL+"/", "/ui/") { // admin.commandURL was there first
+		return nil
+	}
+	return &webConsole{locks: locks.New(), quit: make(chan struct{}), done: make(chan struct{})}
+}
+
+// changed is server.Config.Changed: what the names want to know, and the console.
+func (w *webConsole) changed(naming *nameServer) func(string, bool) {
+	if w == nil {
+		return naming.changed()
+	}
+	names := naming.changed()
+	if names == nil {
+		roots, _ := (&cliutil.NameFlags{Subtrees: cliutil.DefaultSubtrees}).Roots() // they are well-formed
+		w.names = discovery.New(roots)
+		names = w.names.Changed
+	}
+	return func(path string, deep bool) {
+		names(path, deep)
+		w.locks.Changed(path, deep)
+	}
+}
+
+// open puts the pages on the admin port. Its root leads browsers there.
+func (w *webConsole) open(s *settings, mux *http.ServeMux, c console.Config, naming *nameServer) {
+	if w == nil {
+		return
+	}
+	c.Locks, c.DNSPort, c.Write = w.locks, s.names.Port, s.console.write
+	c.Zone, _, _ = strings.Cut(s.names.Zones, ",")
+	c.Zone = cmp.Or(strings.Trim(c.Zone, "."), cliutil.DefaultZone)
+	if c.Names = w.names; c.Names == nil {
+		c.Names = naming.dir
+	}
+	w.pages = console.New(c)
+	h := w.pages.Handler()
+	mux.Handle("/ui", h)
+	mux.Handle("/ui/", h)
+	mux.Handle("GET /{$}", console.Lead(c.Operator.Handler()))
+}
+
+// start reads the locks once the server has its data, and follows them from then on.
+func (w *webConsole) start(srv *server.Server) {
+	if w == nil {
+		return
+	}
+	go func() {
+		defer close(w.done)
+		if hasData(srv, w.quit) {
+			w.locks.Start(srv)
+			<-w.quit
+			w.locks.Close()
+		}
+	}()
+}
+
+// close ends what start has begun, and the open pages.
+func (w *webConsole) close() {
+	if w != nil {
+		w.pages.Close()
+		if w.names != nil {
+			w.names.Close()
+		}
+		close(w.quit)
+		<-w.done
+	}
+}

@@ -1,0 +1,124 @@
+package serve
+
+import (
+	"errors"
+	"log/slog"
+	"net"
+	"strconv"
+	"sync"
+	"time"
+
+	"gopherwood/internal/engine/peer"
+	hosts "gopherwood/internal/member"
+	"gopherwood/internal/server"
+)
+
+// electionPort is the second port of this server's server.N line. It is open while ZooKeepers may follow this ensemble: there they
+// ask who leads. They follow at the first port, which is also that of the servers here.
+type electionPort struct {
+	s    *settings
+	door *Door
+	log  *slog.Logger
+	srv  *server.Server
+
+	wants chan bool // whether the port is to be open
+	quit  chan struct{}
+	wg    sync.WaitGroup
+}
+
+func newElectionPort(s *settings, members *peer.TLS, log *slog.Logger) (*electionPort, error) {
+	d, err := s.door(members, log)
+	return &electionPort{s: s, door: d, log: log, wants: make(chan bool, 1), quit: make(chan struct{})}, err
+}
+
+// tell notes whether ZooKeepers may follow. One goroutine calls it.
+func (p *electionPort) tell(may bool) {
+	select {
+	case <-p.wants: // superseded
+	default:
+	}
+	p.wants <- may
+}
+
+// start opens and closes the port as it is told, until close.
+func (p *electionPort) start(srv *server.Server) {
+	p.srv = srv
+	if addr := p.addr(); addr != "" {
+		p.wg.Go(func() { p.run(addr) })
+	}
+}
+
+func (p *electionPort) close() {
+	close(p.quit)
+	p.wg.Wait()
+}
+
+// addr is where the port is to be, beside the one for the other servers; "" if this server has none.
+func (p *electionPort) addr() string {
+	self := p.s.self()
+	if self == nil || len(p.s.members) < 2 && !p.s.file.StandaloneOff {
+		return ""
+	}
+	var line hosts.Line
+	line.SetPeerAddr(self.PeerAddr)
+	line.ElectPort, _ = strconv.Atoi(self.ElectPort) // "": none
+	host := line.Host
+	if listen := p.s.peerListen; listen != "" {
+		host, _, _ = net.SplitHostPort(listen) // it is open already
+	} else if p.s.file.QuorumOnAllIPs {
+		host = ""
+	}
+	return net.JoinHostPort(host, strconv.Itoa(line.ElectionPort()))
+}
+
+func (p *electionPort) run(addr string) {
+	retry := time.NewTicker(portRetry)
+	defer retry.Stop()
+	var open net.Listener
+	defer func() {
+		if open != nil {
+			_ = open.Close() // once
+		}
+	}()
+	want, told := false, false
+	for {
+		select {
+		case want = <-p.wants:
+		case <-retry.C:
+		case <-p.quit:
+			return
+		}
+		switch {
+		case want && open == nil:
+			l, err := net.Listen("tcp", addr)
+			if err != nil {
+				if !told {
+					p.log.Warn("the port on which ZooKeepers that follow ask for their leader can't be opened yet; trying again", "address", addr, "error", err)
+				}
+				told = true
+				continue
+			}
+			open, told = l, false
+			p.log.Info("ZooKeepers may follow this ensemble", "election port", l.Addr())
+			p.wg.Go(func() { p.serve(l) })
+		case !want && open != nil:
+			_ = open.Close() // once
+			open = nil
+		}
+	}
+}
+
+func (p *electionPort) serve(l net.Listener) {
+	for {
+		nc, err := l.Accept()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return
+		case err != nil:
+			p.log.Warn("accepting a ZooKeeper has failed", "error", err)
+			time.Sleep(portRetry)
+		default:
+			p.wg.Go(func() { p.srv.Migration().ServeZooKeeper(p.door.accept(nc)) })
+		}
+	}
+}

@@ -1,0 +1,155 @@
+package serve
+
+import (
+	"log/slog"
+	"os"
+	"slices"
+	"strconv"
+	"sync"
+	"time"
+
+	"gopherwood/internal/engine/membership"
+	numbers "gopherwood/internal/member"
+	"gopherwood/internal/server"
+	"gopherwood/internal/zoocfg"
+	"gopherwood/replica"
+)
+
+// rereadEvery is how often the configuration files are read again while they differ from the ensemble's members.
+const rereadEvery = time.Second
+
+// listFollower connects the server list in the configuration files with the running ensemble: it rewrites dynamic files
+// as the members change, and tells the replica when the files have been brought up to date.
+type listFollower struct {
+	settings *settings
+	files    *zoocfg.Follower // nil: there are none to be changed
+	log      *slog.Logger
+
+	news chan string // what /zookeeper/config said last
+	quit chan struct{}
+	wg   sync.WaitGroup
+
+	// Owned by the goroutine.
+	known  []numbers.Line // the lines at the start, or as last written
+	failed bool           // the last write
+}
+
+func newListFollower(s *settings, log *slog.Logger) *listFollower {
+	return &listFollower{
+		settings: s, files: s.file.Follower(s.config, s.id), log: log, known: s.file.Servers, news: make(chan string, 1), quit: make(chan struct{}),
+	}
+}
+
+// tell notes what /zookeeper/config says. One goroutine calls it.
+func (f *listFollower) tell(config string) {
+	if f.files == nil {
+		return
+	}
+	select {
+	case <-f.news: // superseded
+	default:
+	}
+	f.news <- config
+}
+
+// start begins to work, until close.
+func (f *listFollower) start(rep *replica.Replica) {
+	if s := f.settings; s.config == "" || s.given("peers") || len(s.members) == 0 {
+		return
+	}
+	f.wg.Go(func() {
+		tick := time.NewTicker(rereadEvery)
+		defer tick.Stop()
+		for unwritten := ""; ; {
+			select {
+			case unwritten = <-f.news:
+			case <-tick.C:
+			case <-f.quit:
+				return
+			}
+			status := rep.Status()
+			list := status.OwnList()
+			if unwritten != "" && !f.wouldLoseEdit(unwritten, &status) {
+				f.write(unwritten)
+				unwritten = ""
+			}
+			if len(list.Differences) > 0 {
+				f.note(rep)
+			}
+		}
+	})
+}
+
+// wouldLoseEdit reports whether the files hold a list that is still to be applied, and must not be overwritten.
+func (f *listFollower) wouldLoseEdit(config string, status *replica.Status) bool {
+	list := status.OwnList()
+	pending := slices.ContainsFunc(status.Lists, func(l replica.ListStatus) bool { return l.State == string(membership.Edited) })
+	lines, _ := numbers.ParseConfig(config)
+	if _, listed := lines[f.settings.id]; !listed && list.State != string(membership.Applied) {
+		return true // this server is about to be added, and could not start from a list without it
+	}
+	if pending && list.State != string(membership.Applied) || list.Moving {
+		return true
+	}
+	file := f.reread()
+	return !f.settings.reconfig && file != nil && !slices.Equal(file.Servers, f.known) // it waits for the next start
+}
+
+func (f *listFollower) write(config string) {
+	err := f.files.Follow(config)
+	if err != nil && !f.failed {
+		f.log.Warn("the ensemble has changed, but the list of its servers can't be written to the configuration files, so that scripts that read them see the old one; "+
+			"make them writable for this user, with their directory", "file", f.settings.config, "error", err)
+	}
+	f.failed = err != nil
+	if file := f.reread(); file != nil {
+		f.known = file.Servers
+	}
+}
+
+// note tells the replica what the files list now.
+func (f *listFollower) note(rep *replica.Replica) {
+	if file := f.reread(); file != nil {
+		rep.NotePeers(peersOf(membersInFile(file, f.settings.id)))
+	}
+}
+
+// reread returns nil for files that can't be read, as while they are being edited, and for a pipe.
+func (f *listFollower) reread() *zoocfg.Config {
+	if st, err := os.Stat(f.settings.config); err != nil || !st.Mode().IsRegular() {
+		return nil
+	}
+	file, err := zoocfg.LoadWith(f.settings.config, os.Getenv)
+	if err != nil {
+		return nil
+	}
+	return file
+}
+
+func (f *listFollower) close() {
+	close(f.quit)
+	f.wg.Wait()
+}
+
+// membersInFile are the servers that a configuration lists, for the server self.
+func membersInFile(file *zoocfg.Config, self uint64) (members []server.Member) {
+	for _, l := range file.Servers {
+		m := server.Member{ID: l.ID, PeerAddr: l.PeerAddr(), ClientAddr: l.ClientAddr(), Observer: l.Observer || file.Observer && l.ID == self}
+		if l.ElectPort != 0 {
+			m.ElectPort = strconv.Itoa(l.ElectPort)
+		}
+		members = append(members, m)
+	}
+	return members
+}
+
+// peersOf returns replica.Config's Peers and Observers.
+func peersOf(members []server.Member) (peers map[uint16]string, observers []uint16) {
+	peers = make(map[uint16]string)
+	for _, m := range members {
+		if peers[numbers.Inside(m.ID)] = m.PeerAddr; m.Observer {
+			observers = append(observers, numbers.Inside(m.ID))
+		}
+	}
+	return peers, observers
+}

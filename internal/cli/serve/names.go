@@ -1,0 +1,175 @@
+package serve
+
+import (
+	"log/slog"
+	"net"
+	"net/http"
+	"net/netip"
+	"strconv"
+	"strings"
+	"time"
+
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/discovery"
+	"gopherwood/internal/discovery/dnsd"
+	"gopherwood/internal/discovery/feeds"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/server"
+)
+
+const (
+	maxDNSTTL = time.Hour
+	// servingPoll is how often it is looked whether the server has its data.
+	servingPoll = 50 * time.Millisecond
+)
+
+// nameServer tells where services are. Nil: nobody does.
+type nameServer struct {
+	dir  *discovery.Directory
+	dns  *dnsd.Server // nil: none
+	quit chan struct{}
+	done chan struct{}
+}
+
+// openNames takes the port for DNS. It answers that it can't say yet, until start.
+func (s *settings) openNames(log *slog.Logger) (*nameServer, error) {
+	f := &s.names
+	roots, err := f.Roots()
+	switch {
+	case err != nil:
+		return nil, err
+	case f.Port < 0 || f.Port > 65535:
+		return nil, cliutil.Usagef("--dns-port %d: give a number from 1 to 65535, or 0 for none", f.Port)
+	case f.TTL < 0 || f.TTL > maxDNSTTL:
+		return nil, cliutil.Usagef("--dns-ttl %v: give a time from 0s to %v", f.TTL, maxDNSTTL)
+	case len(roots) == 0:
+		return nil, nil
+	}
+	n := &nameServer{dir: discovery.New(roots), quit: make(chan struct{}), done: make(chan struct{})}
+	if f.Port == 0 {
+		return n, nil
+	}
+	n.dns, err = dnsd.New(dnsd.Config{Names: n.dir, Zones: strings.Split(f.Zones, ","), TTL: uint32(f.TTL / time.Second), Self: s.ownAddrs(), Log: log})
+	if err != nil {
+		return nil, cliutil.Usagef("--dns-zone: %w", err)
+	}
+	addr := net.JoinHostPort(f.Host, strconv.Itoa(f.Port))
+	if err := n.dns.Listen(addr); err != nil {
+		return nil, cliutil.Usagef("the port for DNS can't be opened (--dns-port, --dns-address): %w", err)
+	}
+	log.Info("answering DNS", "address", n.dns.Addr(), "zones", f.Zones, "names", f.Subtrees)
+	return n, nil
+}
+
+// ownAddrs are those by which others know this server, if it was told one.
+func (s *settings) ownAddrs() (addrs []netip.Addr) {
+	for _, text := range []string{s.names.Host, s.listen, hostOf(s.advertise)} {
+		if a, err := netip.ParseAddr(text); err == nil && !a.IsUnspecified() {
+			return []netip.Addr{a.Unmap()}
+		}
+	}
+	return nil
+}
+
+func hostOf(addr string) string {
+	host, _, _ := net.SplitHostPort(addr) // "": none
+	return host
+}
+
+// start reads the tree once the server has it, and follows it from then on.
+func (n *nameServer) start(srv *server.Server) {
+	if n == nil {
+		return
+	}
+	go func() {
+		defer close(n.done)
+		if hasData(srv, n.quit) {
+			n.dir.Start(srv)
+			<-n.quit
+			n.dir.Close()
+		}
+	}()
+}
+
+// hasData waits until a server has its data; false: quit was closed before.
+func hasData(srv *server.Server, quit <-chan struct{}) bool {
+	for !srv.IsServing() && !srv.IsReadOnly() {
+		select {
+		case <-time.After(servingPoll):
+		case <-quit:
+			return false
+		}
+	}
+	return true
+}
+
+// close ends what start has begun.
+func (n *nameServer) close() {
+	if n == nil {
+		return
+	}
+	close(n.quit)
+	<-n.done
+}
+
+// stopDNS lets go of the port.
+func (n *nameServer) stopDNS() {
+	if n != nil && n.dns != nil {
+		n.dns.Close()
+	}
+}
+
+// changed is server.Config.Changed.
+func (n *nameServer) changed() func(string, bool) {
+	if n == nil {
+		return nil
+	}
+	return n.dir.Changed
+}
+
+// handle puts the feeds on the admin port, or a sentence in their place.
+func (n *nameServer) handle(mux *http.ServeMux) {
+	if n == nil {
+		none := func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, "no services have names here; start the server with --names "+cliutil.DefaultSubtrees, http.StatusNotFound)
+		}
+		mux.HandleFunc("/names", none)
+		mux.HandleFunc("/names/", none)
+		return
+	}
+	h := feeds.Handler(n.dir)
+	for _, pattern := range []string{"/names", "/names/", "/v3/discovery:endpoints"} {
+		mux.Handle(pattern, h)
+	}
+}
+
+// figures are what monitors are told.
+func (n *nameServer) figures(srv *server.Server) func() []adminserver.Figure {
+	if n == nil {
+		return nil
+	}
+	return func() []adminserver.Figure {
+		a := n.dir.Account()
+		full := int64(0)
+		if a.Full {
+			full = 1
+		}
+		all := []adminserver.Figure{
+			{Name: "names_services", Value: int64(a.Services), Help: "Services that can be found."},
+			{Name: "names_znodes", Value: int64(a.Nodes), Help: "Znodes in the subtrees whose services can be found."},
+			{Name: "names_incomplete", Value: full, Help: "1 if there are more of those than are kept, so that some services are missing."},
+			{Name: "names_lag_ms", Value: srv.OutOfTouch().Milliseconds(), Help: "For how long nothing has proven that this server knows the newest services, in ms. It answers all the same."},
+		}
+		if n.dns == nil {
+			return all
+		}
+		c := &n.dns.Counts
+		return append(all,
+			adminserver.Figure{Name: "dns_queries", Value: c.Queries.Load(), Counter: true, Help: "DNS queries."},
+			adminserver.Figure{Name: "dns_unknown_names", Value: c.Unknown.Load(), Counter: true, Help: "DNS queries for names that there are not (NXDOMAIN)."},
+			adminserver.Figure{Name: "dns_refused", Value: c.Refused.Load(), Counter: true, Help: "DNS queries for other zones."},
+			adminserver.Figure{Name: "dns_failures", Value: c.Failed.Load(), Counter: true, Help: "DNS queries that could not be answered yet, or were malformed."},
+			adminserver.Figure{Name: "dns_truncated", Value: c.Cut.Load(), Counter: true, Help: "DNS answers that did not fit, so that whoever asked has to ask again over TCP."},
+		)
+	}
+}

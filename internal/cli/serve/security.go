@@ -1,0 +1,232 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/sasl"
+	"gopherwood/internal/sasl/krb5"
+	"gopherwood/internal/server"
+	"gopherwood/internal/server/audit"
+	"gopherwood/internal/textfile"
+)
+
+// identities is where serve was told to find who clients are.
+type identities struct {
+	saslUsers    string
+	auditLog     string
+	jaas         string
+	keytab       string
+	principal    string
+	jaasFromEnv  bool
+	loginSection string
+}
+
+func (i *identities) flags(f *pflag.FlagSet) {
+	f.StringVar(&i.saslUsers, "sasl-users", "", "file of users that authenticate themselves by SASL; gopherwood sasl-user makes its lines")
+	f.StringVar(&i.auditLog, "audit-log", "", "file that gets a line for each change: who, from where, what (default with audit.enable=true: "+defaultAudit+")")
+	f.StringVar(&i.jaas, "jaas", "", "JAAS file as ZooKeeper has it, with the users or the keytab of its section Server (java.security.auth.login.config)")
+	f.StringVar(&i.keytab, "krb5-keytab", "", "keytab with this server's Kerberos key; needs --krb5-principal")
+	f.StringVar(&i.principal, "krb5-principal", "", "this server's Kerberos principal, zookeeper/host.example.com@EXAMPLE.COM")
+}
+
+// defaultAudit is where ZooKeeper's own configuration puts its audit log.
+const defaultAudit = "zookeeper_audit.log"
+
+// openAudit opens the audit log, if one is asked for, and notes the start; nil if none is.
+func (s *settings) openAudit(log *slog.Logger) (*audit.Log, error) {
+	name := s.identities.auditLog
+	if name == "" && s.file.Security.Audit {
+		name = defaultAudit
+	}
+	if name == "" {
+		return nil, nil
+	}
+	l, err := audit.Open(name, log)
+	if err != nil {
+		return nil, cliutil.Usagef("the audit log (--audit-log, audit.enable): %w", err)
+	}
+	log.Info("every change is noted in the audit log", "file", name)
+	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStart, Result: audit.Success})
+	return l, nil
+}
+
+// closeAudit notes the stop. Nothing is lost that was added before.
+func (s *settings) closeAudit(l *audit.Log, log *slog.Logger) {
+	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStop, Result: audit.Invoked})
+	if err := cliutil.CloseWithin(cliutil.CloseTimeout, l.Close); err != nil {
+		log.Error("closing the audit log", "error", err)
+	}
+}
+
+const (
+	jaasProperty   = "java.security.auth.login.config"
+	defaultSection = "Server"
+)
+
+// security is how clients of this server prove who they are. Its errors are usage errors.
+func (s *settings) security(log *slog.Logger) (server.Security, error) {
+	f := &s.file.Security
+	c := server.Security{SASLInACLs: f.SASLProvider, SuperUsers: f.SuperUsers, KeepFailedSASL: f.KeepFailedSASL, DigestAlgorithm: f.DigestAlg, NoDigest: f.NoDigest,
+		SkipACL: f.SkipACL, AnySASLUser: f.AnySASLUser}
+	switch {
+	case f.RequireSASL:
+		c.Enforce = []string{"sasl"}
+	case f.Enforce && len(f.EnforceSchemes) == 0:
+		return c, cliutil.Usagef("enforce.auth.enabled=true needs enforce.auth.schemes, such as sasl,x509")
+	case f.Enforce:
+		c.Enforce = f.EnforceSchemes
+	}
+	if c.SkipACL {
+		log.Warn("skipACL=yes: every client may do everything")
+	}
+	i := s.identities
+	if i.jaas == "" {
+		i.jaas, i.jaasFromEnv = f.JAASFile, f.JAASFromJVM
+	}
+	i.loginSection = f.LoginSection
+	var err error
+	if c.SASL, err = i.mechanisms(s, log); err != nil {
+		return c, cliutil.UsageError{Err: err}
+	}
+	return c, nil
+}
+
+// mechanisms are the SASL mechanisms that there is something for: users, a keytab.
+func (i *identities) mechanisms(s *settings, log *slog.Logger) ([]sasl.Mechanism, error) {
+	f := &s.file.Security
+	users := sasl.NewUsers()
+	if i.saslUsers != "" {
+		text, err := readSecret(i.saslUsers, log)
+		if err == nil {
+			err = users.ReadFile(text)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("--sasl-users %s: %w", i.saslUsers, err)
+		}
+	}
+	if err := i.takeJAAS(users, log); err != nil {
+		return nil, fmt.Errorf("the JAAS file %s (--jaas, %s): %w", i.jaas, jaasProperty, err)
+	}
+	if f.SuperPassword != "" {
+		if err := users.SetPassword("super", f.SuperPassword); err != nil {
+			return nil, fmt.Errorf("SASLAuthenticationProvider.superPassword: %w", err)
+		}
+	}
+	var all []sasl.Mechanism
+	for _, m := range users.Mechanisms() {
+		if m.Name() == "DIGEST-MD5" && f.FIPS {
+			log.Warn("fips-mode=true: no client can authenticate itself by DIGEST-MD5")
+			continue
+		}
+		all = append(all, m)
+	}
+	switch {
+	case (i.keytab == "") != (i.principal == ""):
+		return nil, errors.New("give both --krb5-keytab and --krb5-principal, or neither")
+	case i.keytab != "" && f.BadNameRules != nil:
+		return nil, fmt.Errorf("security.auth_to_local cannot be applied: %w", f.BadNameRules)
+	case i.keytab != "":
+		a, err := krb5.Load(i.keytab, i.principal, sasl.Names{RemoveHost: f.RemoveHost, RemoveRealm: f.RemoveRealm, Rules: f.NameRules})
+		if err != nil {
+			return nil, fmt.Errorf("--krb5-keytab, --krb5-principal (keyTab, principal): %w", err)
+		}
+		all = append(all, a)
+	}
+	var names []string
+	for _, m := range all {
+		names = append(names, m.Name())
+	}
+	if len(names) > 0 {
+		log.Info("clients can authenticate themselves by SASL", "mechanisms", names, "users", users.Len())
+	}
+	return all, nil
+}
+
+// takeJAAS takes the users and the keytab of a JAAS file's section.
+func (i *identities) takeJAAS(users *sasl.Users, log *slog.Logger) error {
+	if i.jaas == "" {
+		return nil
+	}
+	text, err := readSecret(i.jaas, log)
+	if err != nil {
+		return err
+	}
+	sections, err := sasl.ParseJAAS(text)
+	if err != nil {
+		return err
+	}
+	name := i.loginSection
+	if name == "" {
+		name = defaultSection
+	}
+	logins, ok := sections[name]
+	switch {
+	case !ok && (i.jaasFromEnv || sections[learnerSection] != nil): // the file may be there for others
+		log.Warn("the JAAS file has no section for servers, so there is no SASL", "file", i.jaas, "section", name)
+	case !ok:
+		return fmt.Errorf("it has no section %s", name)
+	}
+	for k := range logins {
+		if err := i.takeLogin(&logins[k], users, log); err != nil {
+			return fmt.Errorf("section %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (i *identities) takeLogin(l *sasl.Login, users *sasl.Users, log *slog.Logger) error {
+	switch {
+	case l.IsDigest():
+		return l.AddTo(users)
+	case !l.IsKrb5():
+		log.Warn("the JAAS file has a login module that Gopherwood does not know; it is left out", "module", l.Module)
+		return nil
+	case i.keytab != "" || i.principal != "": // a flag wins
+		return nil
+	}
+	if i.keytab, i.principal = l.Option("keyTab"), l.Option("principal"); i.keytab == "" || i.principal == "" {
+		return errors.New("Krb5LoginModule needs keyTab and principal: a server's key is in a keytab")
+	}
+	return nil
+}
+
+// readSecret reads a file of passwords or verifiers.
+func readSecret(name string, log *slog.Logger) (string, error) {
+	if st, err := os.Stat(name); err == nil && st.Mode().Perm()&0o044 != 0 {
+		log.Warn("a file of passwords can be read by others; take that right away (chmod 600)", "file", name)
+	}
+	return textfile.Read(name, sasl.MaxFileBytes)
+}
+
+func NewSASLUserCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "sasl-user NAME",
+		Short: "Print a user's lines for the file that serve --sasl-users reads",
+		Long: `Print a user's lines for the file that serve --sasl-users reads, one for DIGEST-MD5 and one for SCRAM-SHA-256.
+
+The password is read from standard input, up to the end of its first line. The lines hold verifiers and not the password. Keep them secret all the same: who has the one
+for DIGEST-MD5 can log in with it, and the one for SCRAM-SHA-256 lets passwords be tried.`,
+		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			password, err := cliutil.ReadPassword(cmd.InOrStdin(), cmd.ErrOrStderr())
+			if err != nil {
+				return err
+			}
+			lines, err := sasl.Lines(args[0], password)
+			if err != nil {
+				return cliutil.UsageError{Err: err}
+			}
+			_, err = fmt.Fprint(cmd.OutOrStdout(), lines)
+			return err
+		},
+	}
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
+	return cmd
+}

@@ -1,0 +1,22 @@
+package serve
+
+import (
+	"fmt"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// TestExplainDisk: each reason why a server can't write has its own advice.
+func TestExplainDisk(t *testing.T) {
+	s := &settings{dataDir: "/data"}
+	for err, want := range map[error]string{
+		syscall.EROFS:  "is read-only; mount it so that it can be written to",
+		syscall.EACCES: "this user may not write to the data directory /data; change its owner",
+		syscall.ENOSPC: "is full; free space",
+	} {
+		if got := s.explainStart(fmt.Errorf("replica: %w", err)); !strings.Contains(got.Error(), want) {
+			t.Errorf("%v: %v", err, got)
+		}
+	}
+}

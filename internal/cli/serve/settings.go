@@ -1,0 +1,413 @@
+package serve
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"gopherwood/internal/cli/cliutil"
+	hosts "gopherwood/internal/member"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/server"
+	"gopherwood/internal/zoocfg"
+)
+
+const (
+	defaultDataDir  = "gopherwood-data"
+	defaultPeerPort = 2888
+	defaultSlow     = time.Second
+
+	// ZooKeeper's own defaults, which hold for a zoo.cfg.
+	zooKeeperTickMs = 3000
+	zooKeeperCnxns  = 60
+)
+
+// settings is what serve was told, by flags and by a zoo.cfg; flags win.
+type settings struct {
+	version    string // of the program
+	config     string
+	id         uint64
+	hasID      bool // somebody has said it
+	peers      string
+	dataDir    string
+	listen     string // interface for clients
+	clientPort int
+	advertise  string
+	adminPort  int
+	adminHost  string
+	peerListen string
+	tickMs     int64
+	minMs      int32
+	maxMs      int32
+	perIP      int
+	buffered   bool
+	reconfig   bool
+	readOnly   bool
+	passwords  string // of new sessions: a key of sessionPasswords
+	linear     bool
+	follow     string // where clients reach a ZooKeeper ensemble that has the say
+	followTLS  bool   // its servers speak TLS with each other
+	pprof      bool
+	observe    bool
+	slow       time.Duration
+	logLevel   string
+	logFormat  string
+	identities identities
+	tls        tlsFlags
+	admin      adminFlags
+	names      cliutil.NameFlags
+	console    consoleFlags
+
+	given   func(flag string) bool
+	file    *zoocfg.Config
+	members []server.Member
+	// plainGiven: somebody asked for a port without TLS.
+	plainGiven bool
+	// adminGiven: somebody asked for this admin port, so that it is a mistake if it cannot be had.
+	adminGiven bool
+}
+
+func (s *settings) flags(f *pflag.FlagSet) {
+	f.StringVar(&s.config, "config", "", "a ZooKeeper configuration file, zoo.cfg; other flags win over it, and it over -D in JVMFLAGS")
+	f.Uint64Var(&s.id, "id", 0, "this server's number in the ensemble, 0 to 65534 (default: the file myid)")
+	f.StringVar(&s.peers, "peers", "", "all servers of the ensemble, this one too, as 1=host:2888,2=host:2888; add :observer behind one that never votes, ;2181 for its clients' port")
+	f.StringVar(&s.dataDir, "data-dir", defaultDataDir, "directory for the log and the snapshots")
+	f.StringVar(&s.listen, "client-address", "", "interface on which clients are served (default: all)")
+	f.IntVar(&s.clientPort, "client-port", cliutil.DefaultClientPort, "port for clients")
+	f.StringVar(&s.advertise, "advertise", "", "host:port that clients are told to connect to (default: this server's host in --peers and the client port)")
+	f.IntVar(&s.adminPort, "admin-port", cliutil.DefaultAdminPort, "port for /healthz, /readyz, /metrics and /commands; 0 for none")
+	f.StringVar(&s.adminHost, "admin-address", "", "interface for the admin port (default: all)")
+	f.StringVar(&s.peerListen, "peer-listen", "", "host:port on which the other servers are served (default: this server's address in --peers)")
+	f.Int64Var(&s.tickMs, "tick-ms", 2000, "tickTime: sessions expire in steps of it (with a zoo.cfg that does not say it: 3000)")
+	f.Int32Var(&s.minMs, "min-session-timeout-ms", 0, "shortest session timeout (default: two ticks)")
+	f.Int32Var(&s.maxMs, "max-session-timeout-ms", 0, "longest session timeout (default: twenty ticks)")
+	f.IntVar(&s.perIP, "max-client-cnxns", 0, "connections from one address; 0 for no limit (with a zoo.cfg that does not say it: 60)")
+	f.BoolVar(&s.buffered, "buffered-log", false, "write the log through the page cache, with an fdatasync per batch, rather than past it")
+	f.StringVar(&s.passwords, "session-passwords", "auto", `passwords of new sessions: random; zookeeper, which ZooKeeper takes after "migrate export", and which can be computed from a session's id; auto: the second after "migrate import"`)
+	f.BoolVar(&s.readOnly, "read-only-mode", false, "while there is no majority, serve clients that are content with reading (readonlymode.enabled)")
+	f.StringVar(&s.follow, "follow", "", "a live ZooKeeper ensemble to follow, as zk1:2181,zk2:2181,zk3:2181: this one has its data, and passes on what clients write, until \"gopherwood migrate switch\"")
+	f.BoolVar(&s.followTLS, "follow-tls", false, "whether the servers of --follow speak TLS with each other, sslQuorum (default: as the servers here)")
+	f.BoolVar(&s.linear, "linearizable-reads", false, "make every read show all that was acknowledged before it, at the price of a round trip between the servers")
+	f.BoolVar(&s.reconfig, "reconfig", false, "let clients that may write /zookeeper/config change the ensemble (reconfigEnabled)")
+	f.BoolVar(&s.pprof, "pprof", false, "serve profiles of this process under /debug/pprof on the admin port")
+	f.BoolVar(&s.observe, "observe", true, "measure operations and the stages of writes, and keep top talkers (/metrics and /commands/top)")
+	f.DurationVar(&s.slow, "slow-request", defaultSlow, "log requests that take this long or longer, with the time of each stage; 0 for none")
+	f.StringVar(&s.logLevel, "log-level", "info", "debug, info, warn or error")
+	f.StringVar(&s.logFormat, "log-format", "text", "text or json")
+	s.identities.flags(f)
+	s.tls.flags(f)
+	s.admin.flags(f)
+	s.names.Flags(f)
+	s.console.flags(f)
+	s.given = f.Changed
+}
+
+// resolve reads the file, if there is one, and makes sense of it all. Its errors are usage errors, one sentence each.
+func (s *settings) resolve() error {
+	file, err := zoocfg.LoadWith(s.config, os.Getenv)
+	if err != nil {
+		return cliutil.UsageError{Err: err}
+	}
+	s.file = file
+	s.takeFile()
+	s.readOnly = s.readOnly || s.file.ReadOnlyMode && !s.given("read-only-mode")
+	s.reconfig = s.reconfig || s.file.ReconfigEnabled && !s.given("reconfig")
+	if err := s.resolveMembers(); err != nil {
+		return err
+	}
+	return s.check()
+}
+
+// takeFile lets the file decide where no flag was given.
+func (s *settings) takeFile() {
+	f := s.file
+	take(s, "data-dir", &s.dataDir, f.DataDir)
+	take(s, "client-port", &s.clientPort, f.ClientPort)
+	take(s, "client-address", &s.listen, f.ClientAddress)
+	take(s, "follow", &s.follow, f.Follow)
+	take(s, "admin-port", &s.adminPort, f.AdminPort)
+	take(s, "admin-address", &s.adminHost, f.AdminAddress)
+	if s.config != "" { // what ZooKeeper does with a file that does not say it
+		take(s, "tick-ms", &s.tickMs, zooKeeperTickMs)
+		take(s, "max-client-cnxns", &s.perIP, zooKeeperCnxns)
+	}
+	take(s, "tick-ms", &s.tickMs, f.TickMs)
+	take(s, "min-session-timeout-ms", &s.minMs, f.MinSessionMs)
+	take(s, "max-session-timeout-ms", &s.maxMs, f.MaxSessionMs)
+	if f.Has("maxClientCnxns") && !s.given("max-client-cnxns") {
+		s.perIP = f.MaxClientCnxns
+	}
+	if f.Has("clientPort") && f.ClientPort == 0 && !s.given("client-port") {
+		s.clientPort = 0 // any free one
+	}
+	if s.hasID = s.given("id") || f.HasMyID; !s.given("id") {
+		s.id = f.MyID
+	}
+	if f.AdminDisabled && !s.given("admin-port") {
+		s.adminPort = 0
+	}
+	s.adminGiven = s.given("admin-port") // without a flag the server starts without one, as ZooKeeper does
+	s.plainGiven = s.given("client-port") || f.Has("clientPort")
+	for _, host := range []*string{&s.listen, &s.adminHost, &s.tls.host} {
+		*host = hosts.Host(*host)
+	}
+}
+
+func take[T comparable](s *settings, flag string, v *T, fromFile T) {
+	var zero T
+	if !s.given(flag) && fromFile != zero {
+		*v = fromFile
+	}
+}
+
+// resolveMembers finds out who is in the ensemble and which of them this server is.
+func (s *settings) resolveMembers() error {
+	if s.given("peers") {
+		members, err := parsePeers(s.peers)
+		if err != nil {
+			return err
+		}
+		s.members = members
+	} else {
+		s.members = membersInFile(s.file, s.id)
+		for _, f := range s.file.Servers {
+			if f.ID == s.id && f.ClientPort != 0 && !s.file.Has("clientPort") && !s.given("client-port") {
+				s.clientPort, s.plainGiven = f.ClientPort, true
+			}
+		}
+	}
+	switch {
+	case len(s.members) == 0 && !s.hasID:
+		s.id = 1
+	case len(s.members) == 0:
+	case !s.hasID && s.given("peers"):
+		return cliutil.Usagef("--peers needs --id as well, this server's own number: one of %s", s.numbers())
+	case !s.hasID:
+		return cliutil.Usagef("%s is missing; write this server's number into it, one of %s, or give --id", filepath.Join(s.dataDir, "myid"), s.numbers())
+	case !slices.ContainsFunc(s.members, func(m server.Member) bool { return !m.Observer }):
+		return cliutil.Usagef("all of the servers %s are observers; at least one has to vote", s.numbers())
+	case s.self() == nil:
+		return cliutil.Usagef("this server's number %d is not among the servers %s; correct --id (or myid) or add the server", s.id, s.numbers())
+	}
+	return nil
+}
+
+func (s *settings) numbers() string {
+	var all []string
+	for _, m := range s.members {
+		all = append(all, strconv.FormatUint(m.ID, 10))
+	}
+	return strings.Join(all, ", ")
+}
+
+// self is this server's line, or nil.
+func (s *settings) self() *server.Member {
+	i := slices.IndexFunc(s.members, func(m server.Member) bool { return m.ID == s.id })
+	if i < 0 {
+		return nil
+	}
+	return &s.members[i]
+}
+
+// parsePeers reads "1=host:port,2=host:port;clientPort,3=host:port:observer".
+func parsePeers(text string) ([]server.Member, error) {
+	byID := map[uint64]server.Member{}
+	for part := range strings.SplitSeq(text, ",") {
+		number, addr, ok := strings.Cut(strings.TrimSpace(part), "=")
+		id, isNumber := hosts.ParseNumber(number)
+		if !ok || !isNumber {
+			return nil, cliutil.Usagef("--peers: %q is not number=host:port with a number from 0 to %d", part, hosts.MaxNumber)
+		}
+		peer, client, _ := strings.Cut(addr, ";")
+		peer, observer := strings.CutSuffix(peer, ":observer")
+		if !strings.Contains(strings.TrimPrefix(peer, "["), ":") {
+			peer = net.JoinHostPort(peer, strconv.Itoa(defaultPeerPort))
+		}
+		host, port, err := net.SplitHostPort(peer)
+		if err != nil || host == "" || !isPort(port) {
+			return nil, cliutil.Usagef("--peers: %q has no host:port for server %d", part, id)
+		}
+		if client != "" && !strings.Contains(client, ":") {
+			client = net.JoinHostPort(host, client)
+		}
+		if _, p, err := net.SplitHostPort(client); client != "" && (err != nil || !isPort(p)) {
+			return nil, cliutil.Usagef("--peers: %q has no port for clients behind the semicolon", part)
+		}
+		if _, twice := byID[id]; twice {
+			return nil, cliutil.Usagef("--peers: server %d is there twice", id)
+		}
+		byID[id] = server.Member{ID: id, PeerAddr: peer, ClientAddr: client, Observer: observer}
+	}
+	var members []server.Member
+	for _, id := range slices.Sorted(maps.Keys(byID)) {
+		m := byID[id]
+		if k := slices.IndexFunc(members, func(o server.Member) bool { return o.PeerAddr == m.PeerAddr }); k >= 0 {
+			return nil, cliutil.Usagef("--peers: servers %d and %d have the same address %s", members[k].ID, id, m.PeerAddr)
+		}
+		members = append(members, m)
+	}
+	return members, nil
+}
+
+func isPort(s string) bool {
+	n, err := strconv.Atoi(s)
+	return err == nil && n > 0 && n < 65536
+}
+
+// check looks at what is left.
+func (s *settings) check() error {
+	switch {
+	case s.id > hosts.MaxNumber:
+		return cliutil.Usagef("--id %d: a server's number is from 0 to %d", s.id, hosts.MaxNumber)
+	case s.clientPort < 0 || s.clientPort > 65535:
+		return cliutil.Usagef("--client-port %d is not a port", s.clientPort)
+	case s.tls.port < 0 || s.tls.port > 65535:
+		return cliutil.Usagef("--secure-client-port %d is not a port", s.tls.port)
+	case s.adminPort < 0 || s.adminPort > 65535:
+		return cliutil.Usagef("--admin-port %d is not a port; 0 means none", s.adminPort)
+	case s.tickMs < 1 || s.tickMs > 1<<31/20:
+		return cliutil.Usagef("--tick-ms %d: give milliseconds, such as 2000", s.tickMs)
+	case s.minMs < 0 || s.maxMs < 0 || (s.minMs > 0 && s.maxMs > 0 && s.minMs > s.maxMs):
+		return cliutil.Usagef("session timeouts from %d to %d ms: the shortest must not be above the longest", s.minMs, s.maxMs)
+	case s.slow < 0:
+		return cliutil.Usagef("--slow-request %v: give a time such as 200ms, or 0 for none", s.slow)
+	case s.perIP < 0:
+		return cliutil.Usagef("--max-client-cnxns %d: give a number of connections, or 0 for no limit", s.perIP)
+	}
+	if _, ok := sessionPasswords[s.passwords]; !ok {
+		return cliutil.Usagef("--session-passwords %q: give auto, random or zookeeper", s.passwords)
+	}
+	if _, _, err := net.SplitHostPort(s.advertise); s.advertise != "" && err != nil {
+		return cliutil.Usagef("--advertise %q is not host:port", s.advertise)
+	}
+	if _, _, err := net.SplitHostPort(s.peerListen); s.peerListen != "" && err != nil {
+		return cliutil.Usagef("--peer-listen %q is not host:port", s.peerListen)
+	}
+	if err := s.checkFollow(); err != nil {
+		return err
+	}
+	if _, err := s.logger(); err != nil {
+		return err
+	}
+	if _, err := os.Stat(s.dataDir); s.file.DataDirMustExist && os.IsNotExist(err) {
+		return cliutil.Usagef("the data directory %s is missing, and datadir.autocreate=false forbids making it; make it yourself, or remove that line", s.dataDir)
+	}
+	if st, err := os.Stat(filepath.Join(s.dataDir, "version-2")); err == nil && st.IsDir() {
+		from := s.dataDir
+		if s.config != "" && !s.given("data-dir") {
+			from = s.config // which may say that the log is elsewhere
+		}
+		return cliutil.Usagef("%s holds a ZooKeeper's data (version-2); take them over with: gopherwood migrate import %s --data-dir NEW, and start with NEW as --data-dir or dataDir", s.dataDir, cliutil.ShellWord(from))
+	}
+	return nil
+}
+
+// sessionPasswords are the values of --session-passwords.
+var sessionPasswords = map[string]server.Passwords{
+	"auto": server.PasswordsAuto, "random": server.PasswordsRandom, "zookeeper": server.PasswordsZooKeeper,
+}
+
+func (s *settings) logger() (*slog.Logger, error) { return cliutil.NewLogger(s.logLevel, s.logFormat) }
+
+// clientAddr is what clients of other servers are told to connect to: what was asked for, or this server's host and its
+// port.
+func (s *settings) clientAddr(port int) string {
+	self := s.self()
+	switch {
+	case s.advertise != "":
+		return s.advertise
+	case port == 0:
+		return "" // only with TLS, which clients can't be told of
+	case self == nil:
+		return net.JoinHostPort("", strconv.Itoa(port))
+	case self.ClientAddr != "":
+		return self.ClientAddr
+	}
+	host, _, err := net.SplitHostPort(self.PeerAddr)
+	if ip := net.ParseIP(s.listen); s.listen != "" && (ip == nil || !ip.IsUnspecified()) {
+		host = s.listen
+	}
+	if err != nil {
+		panic(fmt.Sprintf("gopherwood: peer address %q was not checked: %v", self.PeerAddr, err))
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
+}
+
+// serverConfig is the settings as package server wants them; port is the one that clients were given.
+func (s *settings) serverConfig(port int, log *slog.Logger) server.Config {
+	f := s.file
+	return server.Config{
+		ID: s.id, Members: s.members, TickMs: s.tickMs, MinSessionTimeoutMs: s.minSession(), MaxSessionTimeoutMs: s.maxSession(),
+		MaxFrame: f.MaxFrame, MaxConns: f.MaxCnxns, MaxConnsPerIP: s.perIP, HandshakeTimeout: time.Duration(f.HandshakeMs) * time.Millisecond,
+		EnsembleNames: f.EnsembleNames, SuperDigest: f.SuperDigest, Unobserved: !s.observe, SlowRequest: s.slow, TopDepth: f.PathDepth,
+		ReapInterval: time.Duration(f.ReapMs) * time.Millisecond, MaxReap: f.ReapPerMinute, ClientAddr: s.clientAddr(port),
+		Passwords: sessionPasswords[s.passwords], LocalSessions: f.LocalSessions, LocalUpgrade: f.LocalUpgrade, ReadOnly: s.readOnly, LinearizableReads: s.linear,
+		Reconfig: s.reconfig, StandaloneOff: f.StandaloneOff,
+		X509SuperUser: cmp.Or(s.tls.superUser, f.Secure.SuperUser), MaxTLSHandshakes: f.Secure.MaxHandshakes,
+		EnforceQuota: f.EnforceQuota, Throttle: throttle(&f.Throttle), Log: log,
+	}
+}
+
+// operatorConfig is what people and monitors may ask, and are shown. secure is where clients with TLS are served, if
+// they are.
+func (s *settings) operatorConfig(secure string, log *slog.Logger) adminserver.Config {
+	f := s.file
+	return adminserver.Config{
+		FourLetterWords: f.Whitelist, CommandURL: f.AdminURL, Interval: time.Duration(f.AdminIntervalMs) * time.Millisecond,
+		NoSnapshot: f.NoAdminSnapshot, NoRestore: f.NoAdminRestore, NoRuntimeStats: f.NoRuntimeMetrics, ForwardedFor: f.ForwardedFor,
+		Version: s.version, SecureClientAddr: secure, AdminPort: s.adminPort, DataDir: s.dataDir, DirBytes: func() int64 { return dirBytes(s.dataDir) },
+		InitLimit: f.InitLimit, SyncLimit: f.SyncLimit, ListenBacklog: f.Backlog, Prometheus: f.Prometheus, ConfigText: f.Text, Log: log,
+	}
+}
+
+func throttle(t *zoocfg.Throttle) server.Throttle {
+	return server.Throttle{
+		Tokens: t.Tokens, FillTimeMs: t.FillTimeMs, FillCount: t.FillCount, FreezeMs: t.FreezeMs,
+		DropIncrease: t.DropIncrease, DropDecrease: t.DropDecrease, DecreaseRatio: t.DecreaseRatio,
+		Weighted: t.Weighted, NewWeight: t.NewWeight, RenewWeight: t.RenewWeight, LocalWeight: t.LocalWeight,
+		GlobalOutstanding: t.GlobalOutstanding, MaxRequests: t.MaxRequests, OpWait: time.Duration(t.OpWaitMs) * time.Millisecond,
+		LargeThreshold: t.LargeThreshold, LargeMaxBytes: t.LargeMaxBytes,
+	}
+}
+
+// minSession and maxSession are two and twenty ticks, unless one that was given lies beyond the other's default.
+func (s *settings) minSession() int32 {
+	if s.minMs > 0 {
+		return s.minMs
+	}
+	if n := int32(2 * s.tickMs); s.maxMs == 0 || n <= s.maxMs {
+		return n
+	}
+	return s.maxMs
+}
+
+func (s *settings) maxSession() int32 {
+	if s.maxMs > 0 {
+		return s.maxMs
+	}
+	return max(int32(20*s.tickMs), s.minMs)
+}
+
+// dirBytes is the size of the files below a directory; those that vanish meanwhile are left out.
+func dirBytes(dir string) (n int64) {
+	_ = filepath.WalkDir(dir, func(_ string, e os.DirEntry, err error) error {
+		if err != nil || e.IsDir() {
+			return nil
+		}
+		if info, err := e.Info(); err == nil {
+			n += info.Size()
+		}
+		return nil
+	})
+	return n
+}

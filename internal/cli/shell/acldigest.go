@@ -1,0 +1,49 @@
+package shell
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/server"
+)
+
+func NewACLDigestCommand() *cobra.Command {
+	var algorithm string
+	cmd := &cobra.Command{
+		Use:   "acl-digest USER",
+		Short: "Print what an ACL of the scheme digest has for a user and password",
+		Long: `Print what an ACL of the scheme digest has for a user and password: USER:HASH.
+
+The password is read from standard input, up to the end of its first line:
+
+  gopherwood create /secret --acl "digest:$(gopherwood acl-digest bob <password-file):cdrwa"
+  GOPHERWOOD_AUTH=digest:bob:PASSWORD gopherwood get /secret
+
+It is also what DigestAuthenticationProvider.superDigest takes, with the user super.`,
+		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if args[0] == "" || strings.Contains(args[0], ":") {
+				return cliutil.Usagef("%q is no user: it must have a name without a colon; the password comes from standard input", args[0])
+			}
+			password, err := cliutil.ReadPassword(cmd.InOrStdin(), cmd.ErrOrStderr())
+			if err != nil {
+				return err
+			}
+			if password == "" {
+				return cliutil.Usagef("there is no password on standard input")
+			}
+			id, ok := server.DigestID(args[0]+":"+password, algorithm)
+			if !ok {
+				return cliutil.Usagef("--algorithm %q is unknown; SHA1, SHA-256 and SHA-512 are some of the known ones", algorithm)
+			}
+			_, err = fmt.Fprintln(cmd.OutOrStdout(), id)
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&algorithm, "algorithm", "SHA1", "as the servers have it in DigestAuthenticationProvider.digestAlg")
+	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
+	return cmd
+}

@@ -1,0 +1,140 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/client/recipe"
+	"gopherwood/internal/cli/cliutil"
+)
+
+// electFlags are those of elect.
+type electFlags struct {
+	holder
+	as      string
+	who     bool
+	observe bool
+}
+
+func newElectCmd() *cobra.Command {
+	f := &electFlags{}
+	cmd := &cobra.Command{
+		Use:   "elect PATH --as VALUE -- COMMAND [ARGUMENT…]",
+		Short: "Run a command on one machine at a time, and say where",
+		Long: `Run a command on one machine at a time, and say where.
+
+Of all who are started so, one leads and runs its command; the next one does when that has ended, or its machine has died. VALUE is what
+others see of it, such as its address. With --who the leader's is printed, with --observe each new one's, a line each: an empty
+line while nobody leads.
+
+It stops the command, and sets GOPHERWOOD_TOKEN, as "gopherwood lock" does.
+
+` + childCodesHelp + `
+With --who it is 3 if nobody leads.`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if f.who || f.observe {
+				return cliutil.UsageArgs(cobra.ExactArgs(1))(cmd, args)
+			}
+			return childArgs(1)(cmd, args)
+		},
+		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
+	}
+	f.flags(cmd)
+	cmd.Flags().StringVar(&f.as, "as", ownName(), "what others see of the leader")
+	cmd.Flags().Lookup("as").DefValue = "the name of this machine"
+	cmd.Flags().BoolVar(&f.who, "who", false, "print who leads")
+	cmd.Flags().BoolVar(&f.observe, "observe", false, "print who leads, and each one that does from now on, until Ctrl-C")
+	return cmd
+}
+
+// ownName is what people know this machine by.
+func ownName() string {
+	name, err := os.Hostname()
+	if err != nil {
+		return strconv.Itoa(os.Getpid())
+	}
+	return name
+}
+
+// errNobody is the outcome of --who without a leader.
+var errNobody = &cliutil.CodeError{Err: errors.New("nobody leads"), Code: cliutil.ExitNoNode}
+
+func (f *electFlags) run(cmd *cobra.Command, args []string) error {
+	switch {
+	case f.who:
+		return f.with(cmd, func(ctx context.Context, c *client.Client) error {
+			l, err := (&recipe.Election{Client: c, Path: args[0]}).Leader(ctx)
+			if err == nil && l.Token == 0 {
+				return errNobody
+			}
+			if err != nil {
+				return err
+			}
+			return f.print(cmd.OutOrStdout(), l)
+		})
+	case f.observe:
+		return f.follow(cmd, args[0])
+	}
+	names, err := f.library()
+	if err != nil {
+		return err
+	}
+	return f.holder.run(cmd, args, "the office", func(ctx context.Context, c *client.Client) (*recipe.Held, error) {
+		return (&recipe.Election{Client: c, Path: args[0], Names: names}).Campaign(ctx, []byte(f.as))
+	})
+}
+
+func (f *electFlags) print(w io.Writer, l recipe.Leader) error {
+	v := struct {
+		jsonData
+		Token int64 `json:"token"`
+	}{jsonDataOf(l.Value), l.Token}
+	return f.emit(w, v, func(w io.Writer) error {
+		_, err := fmt.Fprintf(w, "%s\n", l.Value)
+		return err
+	})
+}
+
+// follow prints each leader, with one session after the other, until it is told to stop.
+func (f *electFlags) follow(cmd *cobra.Command, path string) error {
+	ctx, cancel := cliutil.Until(cmd.Context())
+	defer cancel()
+	last := int64(-1)
+	for {
+		first, done := context.WithTimeout(ctx, f.timeout)
+		q := f.inquire(first)
+		c, err := f.connect(first, client.Options{})
+		err = q.explain(err)
+		done()
+		if err != nil {
+			if ctx.Err() != nil {
+				return nil
+			}
+			return err
+		}
+		for l, failed := range (&recipe.Election{Client: c, Path: path}).Observe(ctx) {
+			if err = failed; err == nil && l.Token != last {
+				last = l.Token
+				err = f.print(cmd.OutOrStdout(), l)
+			}
+			if err != nil {
+				break
+			}
+		}
+		gone := c.Err() != nil
+		leave(ctx, c)
+		if ctx.Err() != nil {
+			return nil
+		}
+		if !gone {
+			return err
+		}
+	}
+}

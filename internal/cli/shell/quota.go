@@ -1,0 +1,394 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/zk"
+)
+
+// A quota on /a/b is two nodes, as ZooKeeper's shell makes them (Quotas):
+//
+//	/zookeeper/quota/a/b/zookeeper_limits    what the client allows
+//	/zookeeper/quota/a/b/zookeeper_stats     what the server counts
+const (
+	quotaRoot   = "/zookeeper/quota"
+	QuotaLimits = "zookeeper_limits"
+	QuotaStats  = "zookeeper_stats"
+)
+
+// The names of the figures in both nodes (StatsTrack).
+const (
+	softCount = "count"
+	softBytes = "bytes"
+	hardCount = "countHardLimit"
+	hardBytes = "byteHardLimit"
+)
+
+// QuotaFigures is the text of one of a quota's nodes. A name that is not in it is -1: no limit.
+type QuotaFigures map[string]int64
+
+func (f QuotaFigures) get(name string) int64 {
+	if n, ok := f[name]; ok {
+		return n
+	}
+	return -1
+}
+
+// readQuota reads "count=3,bytes=-1=;byteHardLimit=-1;countHardLimit=7"; unknown names are kept.
+func readQuota(text string) (QuotaFigures, error) {
+	f := QuotaFigures{}
+	for pair := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' || r == ';' }) {
+		name, value, _ := strings.Cut(pair, "=")
+		value, _, _ = strings.Cut(value, "=")
+		if value == "" {
+			value = "-1"
+		}
+		n, err := strconv.ParseInt(value, 10, 64)
+		if err != nil {
+			return nil, fmt.Errorf("%q is not a quota as ZooKeeper writes it", text)
+		}
+		f[name] = n
+	}
+	return f, nil
+}
+
+// String is the text in the order that ZooKeeper's older clients need, with the "=" behind the second figure that makes
+// them pass over those that they don't know.
+func (f QuotaFigures) String() string {
+	s := fmt.Sprintf("%s=%d,%s=%d", softCount, f.get(softCount), softBytes, f.get(softBytes))
+	separator := "=;"
+	for _, name := range slices.Sorted(maps.Keys(f)) {
+		if name != softCount && name != softBytes {
+			s += fmt.Sprintf("%s%s=%d", separator, name, f[name])
+			separator = ";"
+		}
+	}
+	return s
+}
+
+// quotaFlags are the limits that a command names, with the flags of ZooKeeper's shell.
+type quotaFlags struct{ limits [4]int64 }
+
+var QuotaLimitFlags = [4]struct{ name, Short, Figure, set, remove string }{
+	{"nodes", "n", softCount, "soft limit of nodes, the node itself among them: beyond it the server writes a line into its log", "the soft limit of nodes"},
+	{"bytes", "b", softBytes, "soft limit of bytes of data", "the soft limit of bytes"},
+	{"hard-nodes", "N", hardCount, "hard limit of nodes: servers with enforceQuota=true refuse more", "the hard limit of nodes"},
+	{"hard-bytes", "B", hardBytes, "hard limit of bytes of data", "the hard limit of bytes"},
+}
+
+func newQuotaCmd() *cobra.Command {
+	parent := &cobra.Command{
+		Use:   "quota",
+		Short: "List, set and delete limits of how many nodes and bytes a subtree may have",
+		Long: `List, set and delete limits of how many nodes and bytes a subtree may have.
+
+They are ZooKeeper's quotas: its own shell (setquota, listquota, delquota) sees and changes the same ones.`,
+		Args: cliutil.UsageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	parent.AddCommand(newQuotaListCmd(), newQuotaSetCmd(), newQuotaDeleteCmd())
+	return parent
+}
+
+// QuotaNode is where the quota of a path is.
+func QuotaNode(path string) string {
+	if path == zk.Root {
+		return quotaRoot
+	}
+	return quotaRoot + path
+}
+
+// FiguresOf reads one of a quota's nodes.
+func FiguresOf(ctx context.Context, c *client.Client, path, name string) (QuotaFigures, int32, error) {
+	data, stat, err := c.Get(ctx, zk.Join(QuotaNode(path), name))
+	if errors.Is(err, zk.ErrNoNode) {
+		return nil, 0, fmt.Errorf("%s has no quota: %w", path, zk.ErrNoNode)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	f, err := readQuota(string(data))
+	return f, stat.Version, err
+}
+
+// quota is one as --json prints it; -1 is no limit.
+type quota struct {
+	Path      string `json:"path"`
+	Nodes     int64  `json:"nodes"`
+	Bytes     int64  `json:"bytes"`
+	SoftNodes int64  `json:"softNodes"`
+	HardNodes int64  `json:"hardNodes"`
+	SoftBytes int64  `json:"softBytes"`
+	HardBytes int64  `json:"hardBytes"`
+}
+
+func newQuotaListCmd() *cobra.Command {
+	s := &Shell{}
+	return s.command("list [PATH]", "Print the quotas, and what they have counted",
+		"Of a node with a quota, or of all such nodes if PATH is left out.", cobra.MaximumNArgs(1),
+		func(cmd *cobra.Command, args []string) (action, error) {
+			if err := s.noChroot(); err != nil {
+				return nil, err
+			}
+			if len(args) > 0 {
+				if err := checkPath(args[0]); err != nil {
+					return nil, err
+				}
+			}
+			return func(ctx context.Context, c *client.Client) error {
+				paths, failed := args, error(nil)
+				if len(args) == 0 {
+					paths, failed = quotaPaths(ctx, c)
+					failed = Partly(failed)
+				}
+				all := []quota{}
+				for _, path := range paths {
+					q, err := readQuotaOf(ctx, c, path)
+					if err != nil { // the others are listed all the same
+						failed = errors.Join(failed, err)
+						continue
+					}
+					all = append(all, q)
+				}
+				if failed != nil && len(all) == 0 {
+					return failed
+				}
+				return errors.Join(s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeQuotas(w, all) }), failed)
+			}, nil
+		})
+}
+
+func readQuotaOf(ctx context.Context, c *client.Client, path string) (quota, error) {
+	limits, _, err := FiguresOf(ctx, c, path, QuotaLimits)
+	if err != nil {
+		return quota{}, err
+	}
+	used, _, err := FiguresOf(ctx, c, path, QuotaStats)
+	if err != nil && !errors.Is(err, zk.ErrNoNode) { // a client may have made the limits alone
+		return quota{}, err
+	}
+	return quota{
+		Path: path, Nodes: used.get(softCount), Bytes: used.get(softBytes),
+		SoftNodes: limits.get(softCount), HardNodes: limits.get(hardCount), SoftBytes: limits.get(softBytes), HardBytes: limits.get(hardBytes),
+	}, nil
+}
+
+// noChroot refuses a chroot: the quotas of all paths are outside of it.
+func (s *Shell) noChroot() error {
+	if _, chroot, err := client.ParseServers(s.Server); err == nil && chroot != "" {
+		return cliutil.Usagef("quotas are not inside the chroot %s; leave it out of --server and put it in front of the path", chroot)
+	}
+	return nil
+}
+
+// quotaPaths are the nodes that have a quota.
+func quotaPaths(ctx context.Context, c *client.Client) ([]string, error) {
+	all, err := Walk(ctx, c, quotaRoot)
+	if errors.Is(err, zk.ErrNoNode) { // nobody has ever set one
+		return nil, nil
+	}
+	var paths []string
+	for _, p := range all {
+		if on, ok := strings.CutSuffix(p, "/"+QuotaLimits); ok {
+			paths = append(paths, strings.TrimPrefix(on, quotaRoot))
+		}
+	}
+	return paths, err
+}
+
+func writeQuotas(w io.Writer, all []quota) error {
+	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+	fmt.Fprintln(t, "NODES\tSOFT\tHARD\tBYTES\tSOFT\tHARD\tPATH")
+	limit := func(n int64) string {
+		if n < 0 {
+			return "-"
+		}
+		return strconv.FormatInt(n, 10)
+	}
+	for _, q := range all {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", limit(q.Nodes), limit(q.SoftNodes), limit(q.HardNodes), limit(q.Bytes), limit(q.SoftBytes), limit(q.HardBytes), q.Path)
+	}
+	return t.Flush()
+}
+
+func newQuotaSetCmd() *cobra.Command {
+	s := &Shell{}
+	f := quotaFlags{}
+	cmd := s.command("set PATH", "Set limits for a node and all that is below it",
+		"Limits that are not named stay as they are. No node above or below may have a quota of its own.", cobra.ExactArgs(1),
+		func(cmd *cobra.Command, args []string) (action, error) {
+			if err := s.CheckQuotaPath(args[0]); err != nil {
+				return nil, err
+			}
+			change := QuotaFigures{}
+			for i, flag := range QuotaLimitFlags {
+				if !cmd.Flags().Changed(flag.name) {
+					continue
+				}
+				least := int64(1 - i%2) // the node itself counts, its data may be empty
+				if f.limits[i] < least {
+					return nil, cliutil.Usagef("--%s %d: must be at least %d; gopherwood quota delete takes a limit away", flag.name, f.limits[i], least)
+				}
+				change[flag.Figure] = f.limits[i]
+			}
+			if len(change) == 0 {
+				return nil, cliutil.Usagef("name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes")
+			}
+			return func(ctx context.Context, c *client.Client) error {
+				return SetQuota(ctx, c, cmd.ErrOrStderr(), args[0], change)
+			}, nil
+		})
+	for i, flag := range QuotaLimitFlags {
+		cmd.Flags().Int64VarP(&f.limits[i], flag.name, flag.Short, 0, flag.set)
+	}
+	return cmd
+}
+
+// CheckQuotaPath refuses what can have no quota.
+func (s *Shell) CheckQuotaPath(path string) error {
+	if err := s.noChroot(); err != nil {
+		return err
+	}
+	if err := checkPath(path); err != nil {
+		return err
+	}
+	if path == zk.Root || path == "/zookeeper" || strings.HasPrefix(path, "/zookeeper/") {
+		return cliutil.Usagef("%s can't have a quota; name another node", path)
+	}
+	return nil
+}
+
+func SetQuota(ctx context.Context, c *client.Client, errs io.Writer, path string, change QuotaFigures) error {
+	if _, ok, err := c.Exists(ctx, path); err != nil || !ok {
+		if err == nil {
+			err = &client.Error{Op: "quota", Path: path, Cause: zk.ErrNoNode}
+		}
+		return err
+	}
+	paths, err := quotaPaths(ctx, c)
+	if err != nil && !errors.Is(err, zk.ErrNoAuth) {
+		return err
+	}
+	for _, other := range paths {
+		if strings.HasPrefix(path, other+"/") || strings.HasPrefix(other, path+"/") {
+			return fmt.Errorf("%s can't have a quota, because %s has one; delete that first", path, other)
+		}
+	}
+	limits, err := ChangeQuota(ctx, c, path, change)
+	if errors.Is(err, zk.ErrNoNode) {
+		limits = QuotaFigures{softCount: -1, softBytes: -1, hardCount: -1, hardBytes: -1}
+		maps.Copy(limits, change)
+		err = createQuota(ctx, c, path, limits)
+	}
+	if err != nil {
+		return err
+	}
+	if used, _, err := FiguresOf(ctx, c, path, QuotaStats); err == nil {
+		warnOfQuota(errs, path, limits, used)
+	}
+	return nil
+}
+
+// ChangeQuota changes limits that there are.
+func ChangeQuota(ctx context.Context, c *client.Client, path string, change QuotaFigures) (QuotaFigures, error) {
+	for {
+		limits, version, err := FiguresOf(ctx, c, path, QuotaLimits)
+		if err != nil {
+			return nil, err
+		}
+		maps.Copy(limits, change)
+		_, err = c.Set(ctx, zk.Join(QuotaNode(path), QuotaLimits), []byte(limits.String()), version)
+		if !errors.Is(err, zk.ErrBadVersion) { // somebody else changed another limit
+			return limits, err
+		}
+	}
+}
+
+func createQuota(ctx context.Context, c *client.Client, path string, limits QuotaFigures) error {
+	node := zk.Join(QuotaNode(path), QuotaLimits)
+	if err := createParents(ctx, c, node); err != nil {
+		return err
+	}
+	if _, err := c.Create(ctx, node, []byte(limits.String()), client.CreateOptions{}); err != nil {
+		return err
+	}
+	stats := QuotaFigures{softCount: 0, softBytes: 0}
+	_, err := c.Create(ctx, zk.Join(QuotaNode(path), QuotaStats), []byte(stats.String()), client.CreateOptions{})
+	return err
+}
+
+// warnOfQuota says which limits are exceeded from the beginning.
+func warnOfQuota(errs io.Writer, path string, limits, used QuotaFigures) {
+	for _, l := range QuotaLimitFlags {
+		figure, unit := softCount, "nodes"
+		if strings.HasPrefix(l.Figure, "byte") {
+			figure, unit = softBytes, "bytes"
+		}
+		if n := limits.get(l.Figure); n >= 0 && used.get(figure) > n {
+			fmt.Fprintf(errs, "gopherwood: %s has %d %s already, more than its limit of %d (--%s)\n", path, used.get(figure), unit, n, l.name)
+		}
+	}
+}
+
+func newQuotaDeleteCmd() *cobra.Command {
+	s := &Shell{}
+	var which [4]bool
+	cmd := s.command("delete PATH", "Take limits away, or the whole quota if none is named", "", cobra.ExactArgs(1),
+		func(_ *cobra.Command, args []string) (action, error) {
+			if err := s.CheckQuotaPath(args[0]); err != nil {
+				return nil, err
+			}
+			change := QuotaFigures{}
+			for i, flag := range QuotaLimitFlags {
+				if which[i] {
+					change[flag.Figure] = -1
+				}
+			}
+			return func(ctx context.Context, c *client.Client) error {
+				if len(change) > 0 {
+					_, err := ChangeQuota(ctx, c, args[0], change)
+					return err
+				}
+				return DeleteQuota(ctx, c, args[0])
+			}, nil
+		})
+	for i, flag := range QuotaLimitFlags {
+		cmd.Flags().BoolVarP(&which[i], flag.name, flag.Short, false, flag.remove)
+	}
+	return cmd
+}
+
+// DeleteQuota removes the two nodes, and those above them that are then empty.
+func DeleteQuota(ctx context.Context, c *client.Client, path string) error {
+	if _, _, err := FiguresOf(ctx, c, path, QuotaLimits); err != nil && errors.Is(err, zk.ErrNoNode) {
+		return err
+	}
+	node := QuotaNode(path)
+	for _, name := range []string{QuotaLimits, QuotaStats} {
+		if err := c.Delete(ctx, zk.Join(node, name), client.AnyVersion); err != nil && !errors.Is(err, zk.ErrNoNode) {
+			return err
+		}
+	}
+	for ; node != quotaRoot; node = zk.Parent(node) {
+		err := c.Delete(ctx, node, client.AnyVersion)
+		if errors.Is(err, zk.ErrNotEmpty) {
+			return nil
+		}
+		if err != nil && !errors.Is(err, zk.ErrNoNode) {
+			return err
+		}
+	}
+	return nil
+}

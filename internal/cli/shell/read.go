@@ -1,0 +1,211 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/zk"
+)
+
+func newGetCmd() *cobra.Command {
+	s := &Shell{}
+	var sync bool
+	cmd := s.command("get PATH", "Print a node's data",
+		"The bytes are printed as they are; on a terminal a newline follows. With --sync the server first catches up with all that\nwas committed before.",
+		cobra.ExactArgs(1), onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+			if sync {
+				if err := c.Sync(ctx, path); err != nil {
+					return err
+				}
+			}
+			data, stat, err := c.Get(ctx, path)
+			if err != nil {
+				return err
+			}
+			v := struct {
+				Path string `json:"path"`
+				jsonData
+				Stat *jsonStat `json:"stat"`
+			}{path, jsonDataOf(data), jsonStatOf(stat)}
+			return s.emit(out, v, func(w io.Writer) error {
+				if cliutil.IsTerminal(w) {
+					data = append(slices.Clip(data), '\n')
+				}
+				_, err := w.Write(data)
+				return err
+			})
+		}))
+	cmd.Flags().BoolVar(&sync, "sync", false, "first wait until this server has caught up with all that is committed")
+	return cmd
+}
+
+func newStatCmd() *cobra.Command {
+	s := &Shell{}
+	return s.command("stat PATH", "Print a node's metadata", "", cobra.ExactArgs(1),
+		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+			stat, ok, err := c.Exists(ctx, path)
+			if err == nil && !ok {
+				err = &client.Error{Op: "stat", Path: path, Cause: zk.ErrNoNode}
+			}
+			if err != nil {
+				return err
+			}
+			v := struct {
+				Path string `json:"path"`
+				*jsonStat
+			}{path, jsonStatOf(stat)}
+			return s.emit(out, v, func(w io.Writer) error { return WriteStat(w, stat) })
+		}))
+}
+
+func newLsCmd() *cobra.Command {
+	s := &Shell{}
+	var recursive, long bool
+	cmd := s.command("ls [PATH]", "List a node's children",
+		"Names are sorted, one a line. With -R the full paths of the node and all below it; what may not be\nread is left out and named in the end (code 5). PATH is / if it is left out.",
+		cobra.MaximumNArgs(1), onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+			names, err := listing(ctx, c, path, recursive)
+			if err != nil && len(names) == 0 {
+				return err
+			}
+			err = Partly(err)
+			if long {
+				return errors.Join(s.long(ctx, c, out, path, names, recursive), err)
+			}
+			v := struct {
+				Path     string   `json:"path"`
+				Children []string `json:"children"`
+			}{path, append([]string{}, names...)}
+			return errors.Join(s.emit(out, v, func(w io.Writer) error {
+				for _, n := range names {
+					if _, err := fmt.Fprintln(w, n); err != nil {
+						return err
+					}
+				}
+				return nil
+			}), err)
+		}))
+	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "list everything below as full paths")
+	cmd.Flags().BoolVarP(&long, "long", "l", false, "with version, length, number of children, time of change and owner")
+	return cmd
+}
+
+func listing(ctx context.Context, c *client.Client, path string, recursive bool) ([]string, error) {
+	if recursive {
+		return Walk(ctx, c, path)
+	}
+	names, _, err := c.Children(ctx, path)
+	slices.Sort(names)
+	return names, err
+}
+
+// long prints a line with metadata for each name.
+func (s *Shell) long(ctx context.Context, c *client.Client, w io.Writer, parent string, names []string, full bool) error {
+	type entry struct {
+		Name string    `json:"name"`
+		Stat *jsonStat `json:"stat"`
+	}
+	entries := []entry{}
+	var denied []string
+	for _, n := range names {
+		path := n
+		if !full {
+			path = zk.Join(parent, n)
+		}
+		switch stat, ok, err := c.Exists(ctx, path); {
+		case errors.Is(err, zk.ErrNoAuth): // its name is all that may be known
+			entries, denied = append(entries, entry{Name: n}), append(denied, path)
+		case err != nil:
+			return err
+		case ok: // or it went meanwhile
+			entries = append(entries, entry{n, jsonStatOf(stat)})
+		}
+	}
+	err := s.emit(w, struct {
+		Path     string  `json:"path"`
+		Children []entry `json:"children"`
+	}{parent, entries}, func(w io.Writer) error {
+		t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+		fmt.Fprintln(t, "VERSION\tBYTES\tCHILDREN\tCHANGED\tOWNER\tNAME")
+		for _, e := range entries {
+			if e.Stat == nil {
+				fmt.Fprintf(t, "-\t-\t-\t-\t-\t%s\n", e.Name)
+				continue
+			}
+			owner := "-"
+			if e.Stat.EphemeralOwner != "0x0" {
+				owner = e.Stat.EphemeralOwner
+			}
+			fmt.Fprintf(t, "%d\t%d\t%d\t%s\t%s\t%s\n", e.Stat.Version, e.Stat.DataLength, e.Stat.NumChildren, e.Stat.Mtime, owner, e.Name)
+		}
+		return t.Flush()
+	})
+	if err == nil && len(denied) > 0 {
+		err = &leftOutError{denied}
+	}
+	return err
+}
+
+func newWhoAmICmd() *cobra.Command {
+	s := &Shell{}
+	return s.command("whoami", "Print the identities that the server sees", "Use --auth to prove more.", cobra.NoArgs,
+		onPath(func(ctx context.Context, c *client.Client, _ string, w io.Writer) error {
+			ids, err := c.WhoAmI(ctx)
+			if err != nil {
+				return err
+			}
+			type identity struct {
+				Scheme string `json:"scheme"`
+				ID     string `json:"id"`
+			}
+			out := []identity{}
+			for _, id := range ids {
+				out = append(out, identity(id))
+			}
+			return s.emit(w, out, func(w io.Writer) error {
+				for _, id := range out {
+					if _, err := fmt.Fprintf(w, "%s:%s\n", id.Scheme, id.ID); err != nil {
+						return err
+					}
+				}
+				return nil
+			})
+		}))
+}
+
+func newEphemeralsCmd() *cobra.Command {
+	s := &Shell{}
+	return s.command("ephemerals [PATH]", "List the ephemeral nodes below a node, of all sessions",
+		"Reads every node below PATH, which is / if it is left out, and passes over what it may not read, which it names in the end (code 5).", cobra.MaximumNArgs(1),
+		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+			type ephemeral struct {
+				Path  string `json:"path"`
+				Owner string `json:"owner"`
+			}
+			found := []ephemeral{}
+			err := walkStats(ctx, c, path, func(path string, stat zk.Stat) {
+				if stat.EphemeralOwner != 0 {
+					found = append(found, ephemeral{path, cliutil.Hex(stat.EphemeralOwner)})
+				}
+			})
+			if err != nil && !errors.Is(err, zk.ErrNoAuth) {
+				return err
+			}
+			return errors.Join(s.emit(out, found, func(w io.Writer) error {
+				for _, e := range found {
+					if _, err := fmt.Fprintf(w, "%s\t%s\n", e.Path, e.Owner); err != nil {
+						return err
+					}
+				}
+				return nil
+			}), Partly(err))
+		}))
+}

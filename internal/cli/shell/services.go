@@ -1,0 +1,136 @@
+package shell
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/discovery/catalog"
+	"gopherwood/zk"
+)
+
+// servicesFlags are those of services.
+type servicesFlags struct {
+	Shell
+	names cliutil.NameFlags
+	all   bool
+}
+
+func newServicesCmd() *cobra.Command {
+	f := &servicesFlags{}
+	cmd := f.command("services [NAME]", "List the services that have registered, or one's instances",
+		`It reads what Apache Curator, Spring Cloud, Dubbo, serversets, nerve, Patroni, Kafka, HBase, Solr and elections write, on any ZooKeeper. The names
+are those that DNS has. With --all it also names the nodes that can't be read, and why.`, cobra.MaximumNArgs(1), f.plan)
+	cmd.Flags().StringVar(&f.names.Subtrees, "names", cliutil.DefaultSubtrees, "subtrees to look in, as for serve")
+	cmd.Flags().BoolVar(&f.all, "all", false, "nodes that can't be read, too")
+	return cmd
+}
+
+func (f *servicesFlags) plan(cmd *cobra.Command, args []string) (action, error) {
+	roots, err := f.names.Roots()
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, c *client.Client) error {
+		book := catalog.NewBook(roots)
+		for _, r := range roots {
+			if err := readInto(ctx, c, book, r.Path); err != nil {
+				return err
+			}
+		}
+		if len(args) > 0 {
+			return f.one(cmd.OutOrStdout(), book, strings.ToLower(args[0]))
+		}
+		services := []*catalog.Service{}
+		for _, name := range book.Names() {
+			services = append(services, book.Service(name))
+		}
+		return f.emit(cmd.OutOrStdout(), services, func(w io.Writer) error { return f.list(w, services) })
+	}, nil
+}
+
+// readInto reads a subtree; one that is not there has no services.
+func readInto(ctx context.Context, c *client.Client, book *catalog.Book, root string) error {
+	paths, err := Walk(ctx, c, root)
+	if errors.Is(err, zk.ErrNoNode) {
+		return nil
+	}
+	if _, ok := errors.AsType[*leftOutError](err); err != nil && !ok { // what one may not read has no name
+		return err
+	}
+	for chunk := range slices.Chunk(paths, walkers*walkers) {
+		pipe := c.Pipeline()
+		answers := make([]*client.Pending[client.Node], len(chunk))
+		for i, path := range chunk {
+			answers[i] = pipe.Get(ctx, path)
+		}
+		for i, path := range chunk {
+			n, err := answers[i].Wait(ctx)
+			switch {
+			case err == nil:
+				book.Put(path, n.Data)
+			case !errors.Is(err, zk.ErrNoNode) && !errors.Is(err, zk.ErrNoAuth):
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (f *servicesFlags) list(w io.Writer, services []*catalog.Service) error {
+	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "NAME\tUP\tALL\tAS")
+	for _, s := range services {
+		if len(s.Instances) > 0 {
+			fmt.Fprintf(t, "%s\t%d\t%d\t%s\n", s.Name, s.Up(), len(s.Instances), strings.Join(s.Formats, ", "))
+		}
+	}
+	if err := t.Flush(); err != nil || !f.all {
+		return err
+	}
+	for _, s := range services {
+		if err := problems(w, s); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func problems(w io.Writer, s *catalog.Service) error {
+	for _, p := range s.Problems {
+		if _, err := fmt.Fprintf(w, "%s can't be read: %s\n", cliutil.Printable(p.Path), p.Why); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *servicesFlags) one(w io.Writer, book *catalog.Book, name string) error {
+	s := book.Service(name)
+	if s == nil && !book.Known(name) {
+		return fmt.Errorf("no service is called %s: %w", name, zk.ErrNoNode)
+	}
+	if s == nil {
+		s = &catalog.Service{Name: name, Instances: []catalog.Instance{}}
+	}
+	return f.emit(w, s, func(w io.Writer) error {
+		t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+		fmt.Fprintln(t, "ID\tADDRESS\tSTATE\tTAGS")
+		for i := range s.Instances {
+			in := &s.Instances[i]
+			fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", cliutil.Printable(in.ID), in.Endpoint(), in.State, strings.Join(in.Tags, " "))
+		}
+		if err := t.Flush(); err != nil || !f.all {
+			return err
+		}
+		return problems(w, s)
+	})
+}

@@ -1,0 +1,367 @@
+package shell
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/wire"
+	"gopherwood/zk"
+)
+
+func newSetCmd() *cobra.Command {
+	s := &Shell{}
+	var version int32
+	cmd := s.command("set PATH DATA", "Replace a node's data", dataHelp, cobra.ExactArgs(2),
+		func(cmd *cobra.Command, args []string) (action, error) {
+			if err := checkPath(args[0]); err != nil {
+				return nil, err
+			}
+			data, err := readData(args[1], cmd.InOrStdin())
+			if err != nil {
+				return nil, err
+			}
+			return func(ctx context.Context, c *client.Client) error {
+				stat, err := c.Set(ctx, args[0], data, version)
+				if err != nil {
+					return lostWith(data, err)
+				}
+				return s.wrote(cmd.OutOrStdout(), args[0], stat)
+			}, nil
+		})
+	cmd.Flags().Int32Var(&version, "version", client.AnyVersion, "only if the data has this version")
+	return cmd
+}
+
+// lostWith says why a connection was probably lost with a request that has so much data: a server hangs up on one that
+// is too long, without a word.
+func lostWith(data []byte, err error) error {
+	if !errors.Is(err, zk.ErrConnectionLoss) || len(data) <= wire.DefaultMaxFrame {
+		return err
+	}
+	return fmt.Errorf("%w: it has %d bytes of data, and servers take requests of up to %d bytes, unless their jute.maxbuffer says otherwise", err, len(data), wire.DefaultMaxFrame)
+}
+
+// wrote prints the outcome of set and acl set.
+func (s *Shell) wrote(w io.Writer, path string, stat zk.Stat) error {
+	v := struct {
+		Path string    `json:"path"`
+		Stat *jsonStat `json:"stat"`
+	}{path, jsonStatOf(stat)}
+	return s.emit(w, v, func(io.Writer) error { return nil })
+}
+
+func newCreateCmd() *cobra.Command {
+	s := &Shell{}
+	var f CreateFlags
+	cmd := s.command("create PATH [DATA]", "Create a node and print its path",
+		dataHelp+" Without DATA the node has none.\nAn ephemeral node is kept until Ctrl-C.\n"+aclHelp,
+		cobra.RangeArgs(1, 2), func(cmd *cobra.Command, args []string) (action, error) { return f.plan(s, cmd, args) })
+	f.register(cmd)
+	return cmd
+}
+
+// OpenACL is what a node has if nothing else is said.
+const OpenACL = "world:anyone:cdrwa"
+
+// CreateFlags is what kind of node to create.
+type CreateFlags struct {
+	Ephemeral, Sequential, Container, parents bool
+	TTL                                       time.Duration
+	ACL                                       string
+}
+
+func (f *CreateFlags) register(cmd *cobra.Command) {
+	fs := cmd.Flags()
+	fs.BoolVarP(&f.Ephemeral, "ephemeral", "e", false, "keep the node until this command ends, and no longer")
+	fs.BoolVarP(&f.Sequential, "sequential", "s", false, "append the parent's counter to the name")
+	fs.BoolVarP(&f.Container, "container", "c", false, "the server deletes the node when its last child is gone")
+	fs.DurationVarP(&f.TTL, "ttl", "t", 0, "the server deletes the node when nobody has changed it for this long")
+	fs.BoolVarP(&f.parents, "parents", "p", false, "create missing parents; no error if the node exists, which then keeps its data")
+	fs.StringVar(&f.ACL, "acl", OpenACL, "access control list")
+}
+
+// Options checks the combination of flags.
+func (f *CreateFlags) Options() (client.CreateOptions, error) {
+	o := client.CreateOptions{TTL: f.TTL}
+	kinds := 0
+	for _, on := range []bool{f.Ephemeral, f.Container, f.TTL != 0} {
+		if on {
+			kinds++
+		}
+	}
+	switch {
+	case f.TTL != 0 && f.TTL < time.Millisecond:
+		return o, cliutil.Usagef("--ttl %v: must be at least 1ms", f.TTL)
+	case kinds > 1:
+		return o, cliutil.Usagef("--ephemeral, --container and --ttl exclude each other")
+	case f.Container && f.Sequential:
+		return o, cliutil.Usagef("a container node cannot be sequential")
+	case f.Ephemeral && f.Sequential:
+		o.Mode = zk.ModeEphemeralSequential
+	case f.Ephemeral:
+		o.Mode = zk.ModeEphemeral
+	case f.Container:
+		o.Mode = zk.ModeContainer
+	case f.TTL != 0 && f.Sequential:
+		o.Mode = zk.ModeTTLSequential
+	case f.TTL != 0:
+		o.Mode = zk.ModeTTL
+	case f.Sequential:
+		o.Mode = zk.ModePersistentSequential
+	}
+	var err error
+	if f.ACL != OpenACL { // an empty one is a mistake, not a node that is open to everybody
+		o.ACL, err = ParseACL(f.ACL)
+	}
+	return o, err
+}
+
+func (f *CreateFlags) plan(s *Shell, cmd *cobra.Command, args []string) (action, error) {
+	o, err := f.Options()
+	if err != nil {
+		return nil, err
+	}
+	validate := checkPath
+	if o.Mode.IsSequential() {
+		validate = zk.ValidateSequentialPath
+	}
+	if err := validate(args[0]); err != nil {
+		return nil, cliutil.UsageError{Err: err}
+	}
+	var data []byte
+	if len(args) > 1 {
+		if data, err = readData(args[1], cmd.InOrStdin()); err != nil {
+			return nil, err
+		}
+	}
+	return func(ctx context.Context, c *client.Client) error {
+		if err := f.create(ctx, c, s, cmd, args[0], data, o); err != nil || !f.Ephemeral {
+			return err
+		}
+		hold, cancel := cliutil.Until(cmd.Context())
+		defer cancel()
+		select {
+		case <-hold.Done():
+			_ = c.Close() // the node goes with the session, at the latest after its timeout
+			return nil
+		case <-c.Done():
+			return c.Err()
+		}
+	}, nil
+}
+
+func (f *CreateFlags) create(ctx context.Context, c *client.Client, s *Shell, cmd *cobra.Command, path string, data []byte, o client.CreateOptions) error {
+	if f.parents {
+		if err := createParents(ctx, c, path); err != nil {
+			return err
+		}
+	}
+	created, err := c.Create(ctx, path, data, o)
+	if f.parents && !o.Mode.IsSequential() && isThere(ctx, c, path, err) {
+		created, err = path, nil
+		f.found(ctx, c, cmd.ErrOrStderr(), path, data)
+	}
+	if err != nil {
+		return lostWith(data, err)
+	}
+	v := struct {
+		Path string `json:"path"`
+	}{created}
+	return s.emit(cmd.OutOrStdout(), v, func(w io.Writer) error {
+		_, err := fmt.Fprintln(w, created)
+		return err
+	})
+}
+
+// isThere says whether a create has failed because the node exists.
+func isThere(ctx context.Context, c *client.Client, path string, err error) bool {
+	if errors.Is(err, zk.ErrNoAuth) { // it may be there all the same
+		there, err := exists(ctx, c, path)
+		return there && err == nil
+	}
+	return errors.Is(err, zk.ErrNodeExists)
+}
+
+// found says what is not as it was asked for, if create -p finds the node.
+func (f *CreateFlags) found(ctx context.Context, c *client.Client, errs io.Writer, path string, data []byte) {
+	if f.Ephemeral {
+		fmt.Fprintf(errs, "gopherwood: %s existed: it is not this command's, and does not end with it\n", path)
+	}
+	if data == nil {
+		return
+	}
+	if there, _, err := c.Get(ctx, path); err != nil || !bytes.Equal(there, data) {
+		fmt.Fprintf(errs, "gopherwood: %s existed and keeps its data; gopherwood set replaces it\n", path)
+	}
+}
+
+// createParents makes what is missing above path. It looks before it creates: where nodes may not be created, a server
+// says that first, even of one that exists.
+func createParents(ctx context.Context, c *client.Client, path string) error {
+	parent := zk.Parent(path)
+	if parent == zk.Root {
+		return nil
+	}
+	if there, err := exists(ctx, c, parent); there || err != nil {
+		return err
+	}
+	if err := createParents(ctx, c, parent); err != nil {
+		return err
+	}
+	_, err := c.Create(ctx, parent, nil, client.CreateOptions{})
+	if errors.Is(err, zk.ErrNodeExists) {
+		return nil
+	}
+	return err
+}
+
+// exists says whether there is a node, which may be one that this client may not read.
+func exists(ctx context.Context, c *client.Client, path string) (bool, error) {
+	_, ok, err := c.Exists(ctx, path)
+	if errors.Is(err, zk.ErrNoAuth) {
+		return true, nil
+	}
+	return ok, err
+}
+
+func newDeleteCmd() *cobra.Command {
+	s := &Shell{}
+	var version int32
+	cmd := s.command("delete PATH", "Delete a node without children", "", cobra.ExactArgs(1),
+		onPath(func(ctx context.Context, c *client.Client, path string, _ io.Writer) error {
+			return c.Delete(ctx, path, version)
+		}))
+	cmd.Aliases = []string{"rm"}
+	cmd.Flags().Int32Var(&version, "version", client.AnyVersion, "only if the data has this version")
+	return cmd
+}
+
+func newDeleteAllCmd() *cobra.Command {
+	s := &Shell{}
+	cmd := s.command("deleteall PATH", "Delete a node and everything below it",
+		"Not atomic: other clients see it happen, and a failure leaves the rest. Refuses / and /zookeeper.", cobra.ExactArgs(1),
+		onPath(func(ctx context.Context, c *client.Client, root string, out io.Writer) error {
+			if root == zk.Root || root == "/zookeeper" || strings.HasPrefix(root, "/zookeeper/") {
+				return cliutil.Usagef("deleteall %s: refused, because the service needs it; name another node", root)
+			}
+			n, err := DeleteAll(ctx, c, root)
+			if err != nil {
+				return err
+			}
+			v := struct {
+				Path    string `json:"path"`
+				Deleted int    `json:"deleted"`
+			}{root, n}
+			return s.emit(out, v, func(io.Writer) error { return nil })
+		}))
+	cmd.Aliases = []string{"rmr"}
+	return cmd
+}
+
+// DeleteAll deletes a subtree, deepest first, many requests in flight. It does it again if nodes were added meanwhile.
+func DeleteAll(ctx context.Context, c *client.Client, root string) (deleted int, err error) {
+	const rounds, window = 3, 1000
+	for range rounds {
+		var paths []string // parents before children
+		if err = walkStats(ctx, c, root, func(path string, _ zk.Stat) { paths = append(paths, path) }); err != nil {
+			if _, ok := errors.AsType[*leftOutError](err); ok {
+				err = fmt.Errorf("deleteall %s: what is below some nodes can't be seen: %w", root, err)
+			}
+			return deleted, err
+		}
+		again := false
+		for len(paths) > 0 {
+			p := c.Pipeline()
+			from := max(0, len(paths)-window)
+			var calls []*client.Pending[struct{}]
+			for i := len(paths) - 1; i >= from; i-- {
+				calls = append(calls, p.Delete(ctx, paths[i], client.AnyVersion))
+			}
+			paths = paths[:from]
+			for _, k := range calls {
+				switch _, err = k.Wait(ctx); {
+				case err == nil:
+					deleted++
+				case errors.Is(err, zk.ErrNoNode):
+				case errors.Is(err, zk.ErrNotEmpty):
+					again = true
+				default:
+					return deleted, err
+				}
+			}
+		}
+		if !again {
+			return deleted, nil
+		}
+	}
+	return deleted, err
+}
+
+func newSyncCmd() *cobra.Command {
+	s := &Shell{}
+	return s.command("sync [PATH]", "Wait until the server has caught up with all that is committed", "", cobra.MaximumNArgs(1),
+		onPath(func(ctx context.Context, c *client.Client, path string, _ io.Writer) error { return c.Sync(ctx, path) }))
+}
+
+func newACLCmd() *cobra.Command {
+	parent := &cobra.Command{
+		Use:   "acl",
+		Short: "Print or replace a node's access control list",
+		Args:  cliutil.UsageArgs(cobra.NoArgs),
+		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+	}
+	get := &Shell{}
+	parent.AddCommand(get.command("get PATH", "Print a node's ACL", aclHelp, cobra.ExactArgs(1),
+		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
+			list, stat, err := c.ACL(ctx, path)
+			if err != nil {
+				return err
+			}
+			type entry struct {
+				Scheme string `json:"scheme"`
+				ID     string `json:"id"`
+				Perms  string `json:"perms"`
+			}
+			entries := []entry{}
+			for _, a := range list {
+				entries = append(entries, entry{a.ID.Scheme, a.ID.ID, PermText(a.Perms)})
+			}
+			v := struct {
+				Path     string  `json:"path"`
+				ACL      []entry `json:"acl"`
+				Aversion int32   `json:"aversion"`
+			}{path, entries, stat.Aversion}
+			return get.emit(out, v, func(w io.Writer) error {
+				_, err := fmt.Fprintln(w, strings.ReplaceAll(aclText(list), ",", "\n"))
+				return err
+			})
+		})))
+	set := &Shell{}
+	var version int32
+	setCmd := set.command("set PATH ACL", "Replace a node's ACL", aclHelp, cobra.ExactArgs(2),
+		func(cmd *cobra.Command, args []string) (action, error) {
+			list, err := ParseACL(args[1])
+			if err == nil {
+				err = checkPath(args[0])
+			}
+			return func(ctx context.Context, c *client.Client) error {
+				stat, err := c.SetACL(ctx, args[0], list, version)
+				if err != nil {
+					return err
+				}
+				return set.wrote(cmd.OutOrStdout(), args[0], stat)
+			}, err
+		})
+	setCmd.Flags().Int32Var(&version, "version", client.AnyVersion, "only if the ACL has this version")
+	parent.AddCommand(setCmd)
+	return parent
+}
