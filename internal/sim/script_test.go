@@ -96,9 +96,6 @@ func TestStepsLeftOut(t *testing.T) {
 // TestPicture draws pictures until everything that they can show has happened, and holds that each is whole, and that the run was not another one for being
 // watched.
 func TestPicture(t *testing.T) {
-	if raceEnabled {
-		t.Skip("one goroutine has no races, and this takes ten times as long to say so")
-	}
 	wanted := map[string]bool{}
 	for _, f := range pictureFormats {
 		wanted[f] = true

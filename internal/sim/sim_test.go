@@ -9,6 +9,12 @@ import (
 	"time"
 )
 
+// How many seeds a plain run of the tests takes: of any workload, and with the real server.
+const (
+	defaultSeeds = 60
+	serverSeeds  = 40
+)
+
 var (
 	seeds    = flag.Uint64("sim.seeds", envUint("GOPHERWOOD_SIM_SEEDS", defaultSeeds), "how many seeds to run")
 	start    = flag.Uint64("sim.start", envUint("GOPHERWOOD_SIM_START", 1), "the first seed")
@@ -45,7 +51,7 @@ func TestServerSeeds(t *testing.T) {
 		}
 	}
 	for _, f := range sum.Swarm.fields() {
-		if *f.n == 0 && serverSeeds >= 40 && f.n != &sum.Swarm.Undecided {
+		if *f.n == 0 && f.n != &sum.Swarm.Undecided {
 			t.Errorf("in %d seeds there are no %s", serverSeeds, f.name)
 		}
 	}
@@ -85,7 +91,7 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	took := time.Since(began)
-	if *seeds == defaultSeeds && ran == defaultSeeds && !raceEnabled && *profile == "" && *workload == "" && *mode == "" {
+	if *seeds == defaultSeeds && ran == defaultSeeds && *profile == "" && *workload == "" && *mode == "" {
 		badWeather(t, &sum)
 	}
 	t.Logf("%d seeds in %.1f s (%.1f a second), %.0f simulated seconds (%.0f a second), %d events\n%s",

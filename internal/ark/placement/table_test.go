@@ -7,6 +7,11 @@ import (
 	"testing"
 )
 
+const (
+	largest = 180 // disks
+	spreads = 100
+)
+
 func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 1)) }
 
 // figures are what a table means when any one disk is lost.
@@ -83,9 +88,6 @@ func TestBest(t *testing.T) {
 		{31, 15, 3.3, 1},
 		{180, 12, 4.2, 1},
 	} {
-		if tt.disks > largest {
-			continue
-		}
 		t.Run(fmt.Sprintf("%dx%d", tt.disks, tt.places), func(t *testing.T) {
 			table, best, err := New(tt.disks, tt.disks*tt.places/3, 3, seeded(1))
 			if err != nil || !best {

@@ -7,6 +7,9 @@ import (
 	"testing"
 )
 
+// defaultSeeds is how many seeds a plain run of the tests takes.
+const defaultSeeds = 100
+
 // TestSeeds runs some seeds; GOPHERWOOD_ARK_SEEDS says how many, GOPHERWOOD_ARK_FIRST from which on, and
 // GOPHERWOOD_ARK_SEED shows one.
 func TestSeeds(t *testing.T) {

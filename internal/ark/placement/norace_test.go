@@ -1,8 +1,0 @@
-//go:build !race
-
-package placement
-
-const (
-	largest = 180
-	spreads = 100
-)
