@@ -7,6 +7,9 @@
 // Each has three servers with three copies of all data, on one disk, and on loopback in a network of its own. So a file
 // system can write a third of what the disk can. It needs Linux and root.
 //
+// SeaweedFS is the program weed on PATH. Without one, micromamba, mamba or conda installs conda-forge's package into
+// .cache/seaweedfs. Its version is printed below the table.
+//
 // A write counts when its data are on the disks of all copies. SeaweedFS answers as soon as the kernels have them. With
 // fsync=true its three servers sync each part of a file first, though the filer never syncs names: so it is measured.
 // Only small files are written in both ways.
@@ -46,6 +49,15 @@ func compare() error {
 	if err != nil {
 		return err
 	}
+	if slices.Contains(o.only, onlySeaweed) {
+		cache, err := ensemble.Cache()
+		if err == nil {
+			o.weed, err = findWeed(cache) // while there is a network to install it from
+		}
+		if err != nil {
+			return err
+		}
+	}
 	if slices.Contains(o.only, onlyArk) && o.profiles == "" {
 		program, err := ensemble.Binary(ensemble.Gopherwood) // while its modules can be fetched
 		if err == nil {
@@ -71,6 +83,9 @@ func compare() error {
 	}
 	if len(t.rows) > 0 {
 		fmt.Print(&t) // what there is, after a failure, too
+		if o.weed.path != "" {
+			fmt.Printf("\nSeaweedFS: %s (%s)\n", o.weed.version, o.weed.path)
+		}
 	}
 	return failed
 }

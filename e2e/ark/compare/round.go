@@ -79,7 +79,7 @@ func (r *round) ark(ctx context.Context, s *stage) error {
 }
 
 func (r *round) seaweed(ctx context.Context, s *stage) error {
-	w, err := startSeaweed(ctx, s)
+	w, err := startSeaweed(ctx, s, r.weed.path)
 	if err != nil {
 		return err
 	}

@@ -10,8 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"time"
-
-	"gopherwood/e2e/internal/ensemble"
 )
 
 // seaweed is SeaweedFS with a master, three servers of volumes and a filer, by the filer's HTTP.
@@ -21,17 +19,13 @@ type seaweed struct {
 	query string
 }
 
-const filer = "http://127.0.0.1:8888"
+const (
+	master = "http://127.0.0.1:9333"
+	filer  = "http://127.0.0.1:8888"
+)
 
-func startSeaweed(ctx context.Context, s *stage) (*seaweed, error) {
-	cache, err := ensemble.Cache()
-	if err != nil {
-		return nil, err
-	}
-	weed := filepath.Join(cache, "ark", "bin", "weed")
-	if _, err := os.Stat(weed); err != nil {
-		return nil, fmt.Errorf("there is no SeaweedFS here; run `make ark-deps`, or leave it out with -only disk,ark: %w", err)
-	}
+func startSeaweed(ctx context.Context, s *stage, weed string) (*seaweed, error) {
+	var err error
 	start := func(name, kind string, args ...string) {
 		dir := filepath.Join(s.dir, name)
 		args = append([]string{kind, "-ip=127.0.0.1", "-ip.bind=127.0.0.1"}, args...)
@@ -61,14 +55,32 @@ func startSeaweed(ctx context.Context, s *stage) (*seaweed, error) {
 	return w, w.ready(ctx)
 }
 
-// ready waits until a file can be written, and removes it.
+// ready creates volumes, waits until a file can be written, and removes it. A master that has just started takes 15
+// seconds to create more than one volume. Writes that wait for that would be measured as slow, or fail.
 func (w *seaweed) ready(ctx context.Context) error {
-	for {
+	err := retry(ctx, func() error {
+		return w.request(ctx, http.MethodGet, master+"/vol/grow?count=3&replication=002", nil, drain)
+	})
+	if err != nil {
+		return err
+	}
+	err = retry(ctx, func() error {
 		try, cancel := context.WithTimeout(ctx, tryTime)
-		err := w.create(try, "first", []byte("here"))
-		cancel()
+		defer cancel()
+		return w.create(try, "first", []byte("here"))
+	})
+	if err != nil {
+		return err
+	}
+	return w.do(ctx, http.MethodDelete, "first", nil, drain)
+}
+
+// retry calls f until it succeeds or ctx ends.
+func retry(ctx context.Context, f func() error) error {
+	for {
+		err := f()
 		if err == nil {
-			return w.do(ctx, http.MethodDelete, "first", nil, drain)
+			return nil
 		}
 		select {
 		case <-time.After(pollEvery):
@@ -84,11 +96,18 @@ func (w *seaweed) Close() error {
 	return nil
 }
 
-// do sends a request, which fill may complete if it isn't nil, and gives the answer to take.
+// do sends the filer a request about a file.
 func (w *seaweed) do(
 	ctx context.Context, method, name string, fill func(*http.Request), take func(io.Reader) error,
 ) error {
-	r, err := http.NewRequestWithContext(ctx, method, filer+"/"+name, nil)
+	return w.request(ctx, method, filer+"/"+name, fill, take)
+}
+
+// request sends a request, which fill may complete if it isn't nil, and gives the answer to take.
+func (w *seaweed) request(
+	ctx context.Context, method, url string, fill func(*http.Request), take func(io.Reader) error,
+) error {
+	r, err := http.NewRequestWithContext(ctx, method, url, nil)
 	if err != nil {
 		return err
 	}

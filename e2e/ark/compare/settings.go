@@ -17,6 +17,7 @@ type settings struct {
 	rounds        int
 	only          []string
 	dir, profiles string
+	weed          weed // not a flag; set if SeaweedFS is measured
 }
 
 // What can be measured, as -only names it.
