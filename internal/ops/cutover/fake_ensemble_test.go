@@ -1,0 +1,285 @@
+package cutover
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"gopherwood/internal/ops/adminserver"
+)
+
+var (
+	errWrongState = errors.New("the ensemble is not in a state for that")
+	errAborted    = errors.New("the takeover was aborted")
+)
+
+// ensembleState is the Gopherwood side of a world. It models adminserver's /migration.
+type ensembleState struct {
+	members   []*fakeMember
+	state     string
+	zxid      int64
+	canFollow bool
+	handed    bool   // the cutover was by reconfig
+	differs   string // as in the status
+	problem   string // not empty: there is no link to ZooKeeper
+	alone     bool   // it has no port for other servers
+	finished  bool   // it has forgotten ZooKeeper's members
+
+	term      int
+	electedAt time.Time // there is no leader before
+	linkedAt  time.Time // nor a link to ZooKeeper
+
+	joining       bool
+	votesAt       time.Time
+	inDoubt       bool // the reconfig is proposed, and its outcome is unknown
+	doubtReported bool
+
+	switching  bool // the leader runs /switch or /rest
+	ready      bool
+	wasReady   bool // since ZooKeeper's servers were last started
+	committing bool // the takeover is proposed and will be applied, whoever leads
+	switchArgs url.Values
+
+	serversText, linesText string // the status's Servers and Lines, computed once
+	backup                 []byte
+}
+
+func (w *world) hasLeader() bool { return !time.Now().Before(w.electedAt) }
+
+func (w *world) isLinked() bool {
+	return w.state == "following" && w.problem == "" && w.hasQuorum() && !time.Now().Before(w.linkedAt)
+}
+
+// loseLeader begins an election. What only the leader knows is lost.
+func (w *world) loseLeader() {
+	w.term++
+	w.switching, w.ready = false, false
+	w.electedAt = time.Now().Add(electionDelay)
+	w.linkedAt = w.electedAt.Add(time.Second)
+}
+
+// status is the leader's, or during an election a follower's.
+func (w *world) status() *adminserver.Migration {
+	if w.serversText == "" && !w.finished {
+		w.serversText = w.lines().String()
+		w.linesText = w.linesAfterCutover()
+	}
+	s := &adminserver.Migration{
+		State: w.state, Leads: w.hasLeader(), Servers: w.serversText, Lines: w.linesText, Follows: w.isLinked(),
+		Switching: w.switching, Ready: w.ready, Problem: w.problem, Differs: w.differs, Joining: w.joining,
+		InDoubt: w.inDoubt, CanFollow: w.canFollow, Handed: w.handed, Zxid: "0x" + strconv.FormatInt(w.zxid, 16),
+	}
+	if s.Follows {
+		s.Leader = w.server(w.zkLeader).PeerAddr()
+	}
+	for _, z := range w.servers {
+		if z.up && z.standby {
+			s.Standby = append(s.Standby, adminserver.Standby{ID: z.ID, Follows: !z.syncing, Behind: w.behind(z)})
+		}
+	}
+	return s
+}
+
+// linesAfterCutover has the old servers as observers, and the new ones as voters without client ports.
+func (w *world) linesAfterCutover() string {
+	if w.alone {
+		return ""
+	}
+	lines := strings.ReplaceAll(w.serversText, "participant", "observer")
+	for i, m := range w.members {
+		lines += fmt.Sprintf("server.%d=new%d:2888:3888:participant\n", m.number, i+1)
+	}
+	return lines
+}
+
+// answer is a call that returns a status.
+func (w *world) answer(ctx context.Context, name string, do func(fault) error) (*adminserver.Migration, error) {
+	var s *adminserver.Migration
+	err := w.call(ctx, name, func(f fault) error {
+		err := do(f)
+		s = w.status()
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+// onLeader is a call that waits for a leader, as the admin client does.
+func (w *world) onLeader(ctx context.Context, name string, do func(fault) error) (*adminserver.Migration, error) {
+	return w.answer(ctx, name, func(f fault) error {
+		for !w.hasLeader() {
+			if !w.wait(ctx, time.Until(w.electedAt)) {
+				return ctx.Err()
+			}
+		}
+		return do(f)
+	})
+}
+
+func (w *world) Status(ctx context.Context) (*adminserver.Migration, error) {
+	return w.answer(ctx, "status", func(fault) error {
+		w.doubtReported = w.inDoubt
+		return nil
+	})
+}
+
+func (w *world) Step(ctx context.Context, step string, query url.Values) (*adminserver.Migration, error) {
+	name := step
+	if step != "/switch" && len(query) > 0 {
+		name += "?" + query.Encode()
+	}
+	return w.onLeader(ctx, name, func(f fault) error {
+		if step != "/join" { // a dry run may join, if it leaves again
+			w.change(name)
+		}
+		switch {
+		case step == "/join" && query.Has("off"):
+			return w.leave()
+		case step == "/join":
+			return w.join()
+		case step == "/switch":
+			return w.takeOver(ctx, query, f)
+		case step == "/back" && query.Has("heir"):
+			return w.backByReconfig(query.Get("heir"))
+		case step == "/back":
+			return w.stopServing()
+		case step == "/lead":
+			return w.leadAgain()
+		}
+		w.violate("unknown step %s", step)
+		return errWrongState
+	})
+}
+
+func (w *world) join() error {
+	if w.state != "following" || w.differs != "" {
+		return errWrongState
+	}
+	w.joining, w.votesAt = true, time.Now().Add(voteDelay)
+	return nil
+}
+
+func (w *world) leave() error {
+	if w.reconfigInFlight || w.inDoubt && w.doubtReported {
+		w.violate("asked to leave the vote while a reconfig may still commit")
+	}
+	if w.state != "following" || w.inDoubt {
+		return errWrongState
+	}
+	w.joining = false
+	return nil
+}
+
+// takeOver is /switch: it waits until ZooKeeper's leader is left without a majority.
+func (w *world) takeOver(ctx context.Context, query url.Values, f fault) error {
+	w.switchArgs = query
+	if !w.isLinked() || w.switching {
+		return errWrongState
+	}
+	seconds, _ := strconv.Atoi(query.Get("seconds"))
+	term, deadline := w.term, time.Now().Add(time.Duration(seconds)*time.Second)
+	w.switching = true
+	for d := readyDelay; ; d = 101 * time.Millisecond {
+		if !w.wait(ctx, d) || w.term != term || time.Now().After(deadline) || !w.server(w.zkLeader).up {
+			w.switching, w.ready = false, false
+			return errAborted
+		}
+		w.ready, w.wasReady = true, true
+		running := w.countVoters(func(z *fakeServer) bool {
+			return z.up || z.unreachable && !strings.Contains(query.Get("gone"), fmt.Sprint(z.ID))
+		})
+		if !w.isMajority(running) {
+			return w.commit(ctx, f)
+		}
+	}
+}
+
+// commit proposes the takeover. From here on it happens, whatever becomes of the request or of the leader.
+func (w *world) commit(ctx context.Context, f fault) error {
+	w.committing = true
+	w.after(commitDelay, func() { w.state, w.committing, w.switching, w.ready = "leading", false, false, false })
+	if f == lateEffect || f == leaderCrash || f == cancelAfter {
+		return errInjected
+	}
+	if !w.wait(ctx, commitDelay+callLatency) {
+		return ctx.Err()
+	}
+	return nil
+}
+
+func (w *world) SendRest(ctx context.Context, write func(io.Writer) error) (*adminserver.Migration, error) {
+	return w.onLeader(ctx, "/rest", func(f fault) error {
+		w.change("/rest")
+		if w.state != "following" || w.switching || w.server(1).up {
+			return errWrongState
+		}
+		var rest strings.Builder
+		w.mu.Unlock()
+		err := write(&rest)
+		w.mu.Lock()
+		if err != nil {
+			return err
+		}
+		if want := logText(w.zxid, w.logEnd); rest.String() != want {
+			w.violate("took over with transactions %s instead of %s", &rest, want)
+		}
+		w.zxid, w.switching = w.logEnd, true
+		return w.commit(ctx, f)
+	})
+}
+
+// backByReconfig is /back with the next leader.
+func (w *world) backByReconfig(next string) error {
+	id, _ := strconv.ParseUint(next, 10, 8)
+	if w.state != "leading" || !w.handed || !w.canFollow {
+		return errWrongState
+	}
+	if !w.server(id).isStandbyVoter() || !w.isMajority(w.countVoters((*fakeServer).isStandbyVoter)) {
+		w.violate("rollback by reconfig to server %d, which does not follow or has no majority", id)
+	}
+	for _, z := range w.servers {
+		if z.isStandbyVoter() && z.version != "3.9.4" && z.version != "3.9.5" && z.version != "3.10.0" {
+			w.violate("rollback by reconfig to version %s, which can lose data", z.version)
+		}
+	}
+	for _, z := range w.servers {
+		z.standby = false
+	}
+	w.state, w.zkLeader, w.linkedAt = "following", id, time.Now().Add(time.Second)
+	return nil
+}
+
+// stopServing is /back without a next leader.
+func (w *world) stopServing() error {
+	if w.state != "leading" {
+		return errWrongState
+	}
+	w.state = "returned"
+	for _, z := range w.servers {
+		if z.up && z.standby && !z.syncing {
+			z.caughtUpAt = time.Now().Add(z.lag)
+		}
+	}
+	return nil
+}
+
+// leadAgain is /lead. Like the real step, it does not look at ZooKeeper.
+func (w *world) leadAgain() error {
+	if w.state != "returned" {
+		return errWrongState
+	}
+	for _, z := range w.servers {
+		if z.up && !z.standby && !z.Observer {
+			w.violate("/lead while ZooKeeper %d runs as a voter", z.ID)
+		}
+	}
+	w.state = "leading"
+	return nil
+}

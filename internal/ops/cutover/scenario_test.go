@@ -1,0 +1,142 @@
+package cutover
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"gopherwood/internal/ops/adminserver"
+)
+
+// scenario is a command in a prepared world, and its outcome if nothing else goes wrong.
+type scenario struct {
+	name    string
+	prepare func(w *world)
+	actions string // the calls that ask for a change, in order
+	state   string // the ensemble's afterwards
+	output  []string
+	check   func(t *testing.T, w *world)
+
+	// The command succeeds if these three are zero.
+	fails   bool
+	errIs   error
+	errText string
+
+	sweep bool // repeat it with every fault at every call
+}
+
+// method is one way to cut over or roll back.
+type method struct {
+	world   func(t *testing.T) *world
+	command func(w *world) command
+	goal    string // the ensemble's state after success
+}
+
+// test runs scenarios, each in a bubble of its own.
+func (m method) test(t *testing.T, scenarios []scenario) {
+	for _, sc := range scenarios {
+		t.Run(sc.name, func(t *testing.T) {
+			var calls []string
+			synctest.Test(t, func(t *testing.T) {
+				w, err := m.play(t, sc, nil)
+				sc.verify(t, w, err)
+				calls = w.calls
+			})
+			if sc.sweep && !t.Failed() {
+				m.sweep(t, sc, calls)
+			}
+		})
+	}
+}
+
+// sweep injects every fault into every call of a scenario, one at a time. The command may then succeed or fail, but it
+// must cause no violation, and may report success only if it has reached its goal.
+func (m method) sweep(t *testing.T, sc scenario, calls []string) {
+	for i, name := range calls {
+		for _, f := range allFaults {
+			synctest.Test(t, func(t *testing.T) {
+				w, _ := m.play(t, sc, map[int]fault{i + 1: f})
+				if len(w.calls) <= i || w.calls[i] != name {
+					t.Errorf("the scenario is not deterministic: %q, then %q", calls, w.calls)
+				}
+				if t.Failed() {
+					t.Logf("with the fault %q at call %d (%s)", f, i+1, name)
+				}
+			})
+		}
+	}
+}
+
+func (m method) play(t *testing.T, sc scenario, faults map[int]fault) (*world, error) {
+	w := m.world(t)
+	w.faultAt = faults
+	if sc.prepare != nil {
+		sc.prepare(w)
+	}
+	s, err := w.run(m.command(w))
+	if err == nil {
+		if problem := m.checkSuccess(w, s); problem != nil {
+			t.Errorf("the command succeeded, but %v; calls: %q", problem, w.calls)
+		}
+	}
+	return w, err
+}
+
+func (m method) checkSuccess(w *world, s *adminserver.Migration) error {
+	switch {
+	case w.dryRun && (s != nil || w.joining || w.state != "following"):
+		return fmt.Errorf("the dry run returned %v, and left state %s, joining %v", s, w.state, w.joining)
+	case w.dryRun:
+		return nil
+	case s == nil || s.State != m.goal || w.state != m.goal:
+		return fmt.Errorf("it returned %+v in state %s", s, w.state)
+	case m.goal == "following" && !s.Follows:
+		return errors.New("the ensemble had no link to ZooKeeper yet")
+	}
+	return nil
+}
+
+func (sc scenario) verify(t *testing.T, w *world, err error) {
+	switch fails := sc.fails || sc.errIs != nil || sc.errText != ""; {
+	case fails != (err != nil):
+		t.Errorf("error = %v, want failure: %v", err, fails)
+	case sc.errIs != nil && !errors.Is(err, sc.errIs):
+		t.Errorf("error = %v, want %v", err, sc.errIs)
+	case sc.errText != "" && !strings.Contains(err.Error(), sc.errText):
+		t.Errorf("error = %v, want one with %q", err, sc.errText)
+	}
+	if w.state != sc.state {
+		t.Errorf("state = %s, want %s", w.state, sc.state)
+	}
+	if sc.actions != anyActions {
+		w.wantActions(sc.actions)
+	}
+	w.wantOutput(sc.output...)
+	if sc.check != nil {
+		sc.check(t, w)
+	}
+}
+
+// anyActions is for a scenario in which several sequences of calls would be right.
+const anyActions = "*"
+
+// inject prepares a fault for the first call of a name.
+func inject(name string, f fault) func(*world) {
+	return func(w *world) { w.faultsOn[name] = f }
+}
+
+func dryRun(w *world) { w.dryRun = true }
+
+func wantZooKeeperQuorum(t *testing.T, w *world) {
+	if !w.hasQuorum() {
+		t.Error("ZooKeeper is left without a quorum")
+	}
+}
+
+func wantLeftVote(t *testing.T, w *world) {
+	if w.joining {
+		t.Error("the new servers are left joining")
+	}
+}
