@@ -27,6 +27,16 @@ func Get(ctx context.Context, client *ark.Client, from, to string, stdout io.Wri
 	case "":
 		return usagef("the destination is empty; write . for the current directory")
 	}
+	from, err := resolve(ctx, client, from)
+	if err != nil {
+		return err
+	}
+	// Creating the missing directory of "missing/../old" would turn a new destination into an existing one.
+	if dir := throughLastDotDot(to); dir != "" {
+		if _, err := os.Stat(dir); err != nil {
+			return UsageError{err}
+		}
+	}
 	ctx, r := newReport(ctx, client, o)
 	defer r.stop()
 	c := newCopier(arkSource{client}, o, r)

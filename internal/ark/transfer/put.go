@@ -36,24 +36,6 @@ func Put(ctx context.Context, client *ark.Client, sources []string, to string, s
 	return d.put(ctx, sources, to, o)
 }
 
-// CopyFile copies the data and the permissions of one file within Ark.
-func CopyFile(ctx context.Context, client *ark.Client, from, to string) error {
-	i, err := client.Stat(ctx, from)
-	if err != nil {
-		return err
-	}
-	f, err := client.Open(ctx, from)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if err := makeParents(ctx, client, to); err != nil {
-		return err
-	}
-	_, err = client.PutWith(ctx, to, f, ark.Attributes{Mode: new(i.Mode().Perm())})
-	return err
-}
-
 // arkDestination writes local files to Ark.
 type arkDestination struct {
 	client   *ark.Client
@@ -64,6 +46,10 @@ type arkDestination struct {
 }
 
 func (d *arkDestination) put(ctx context.Context, sources []string, to string, o Options) error {
+	to, err := resolve(ctx, d.client, to)
+	if err != nil {
+		return err
+	}
 	t, err := d.target(ctx, to, len(sources), o)
 	if err != nil {
 		return err
@@ -75,7 +61,7 @@ func (d *arkDestination) put(ctx context.Context, sources []string, to string, o
 	var roots []entry
 	for _, from := range sources {
 		if from == Stdio {
-			if t.isDir || len(sources) > 1 {
+			if t.isDir || meansDirectory(t.name) {
 				d.report.fail(ctx, from, fmt.Errorf("%s is a directory; standard input needs a file name", to))
 				continue
 			}
@@ -85,6 +71,10 @@ func (d *arkDestination) put(ctx context.Context, sources []string, to string, o
 		e, err := c.argument(ctx, from, t)
 		if err != nil {
 			d.report.fail(ctx, from, err)
+			continue
+		}
+		if !e.mode.IsDir() && !t.isDir && meansDirectory(e.to.root) {
+			d.report.fail(ctx, from, missingDirectory(to))
 			continue
 		}
 		e.stream = e.followed && isStream(e.mode)
@@ -119,6 +109,8 @@ func (d *arkDestination) target(ctx context.Context, to string, sources int, o O
 		t.isDir, t.into = true, !o.Exact
 	case sources > 1:
 		return t, usagef("%s is not a directory: several files need one", to)
+	case meansDirectory(to):
+		return t, &fs.PathError{Op: "stat", Path: to, Err: syscall.ENOTDIR}
 	}
 	return t, nil
 }

@@ -56,11 +56,11 @@ func localMetadata(i fs.FileInfo, err error) (metadata, error) {
 type arkSource struct{ client *ark.Client }
 
 func (s arkSource) stat(ctx context.Context, name string) (metadata, error) {
-	return arkMetadata(s.client.Stat(ctx, name))
+	return arkMetadata(Stat(ctx, s.client, name))
 }
 
 func (s arkSource) lstat(ctx context.Context, name string) (metadata, error) {
-	return arkMetadata(s.client.Lstat(ctx, name))
+	return arkMetadata(Lstat(ctx, s.client, name))
 }
 
 func (s arkSource) list(ctx context.Context, dir string) ([]child, error) {

@@ -11,7 +11,10 @@ import (
 // Cat writes a file to w. It returns when ctx ends, even if a call of w.Write is blocked.
 func Cat(ctx context.Context, client *ark.Client, name string, w io.Writer) error {
 	return interruptible(ctx, func() error {
-		_, err := client.Get(ctx, name, w)
+		name, err := resolveFile(ctx, client, name)
+		if err == nil {
+			_, err = client.Get(ctx, name, w)
+		}
 		return err
 	})
 }

@@ -6,6 +6,9 @@
 // It preserves modes, modification times, owners where permitted, symbolic links, hard links and special files, but
 // not access times, extended attributes or ACLs. Each file is published atomically with its attributes; a tree is not.
 // A file that fails is reported, and the copy continues.
+//
+// The package also has the other file commands, such as [Move] and [Remove]. Unlike package ark, all its functions
+// interpret ".." and trailing slashes as a local file system does.
 package transfer
 
 import (

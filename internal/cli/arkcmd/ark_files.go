@@ -2,7 +2,6 @@ package arkcmd
 
 import (
 	"context"
-	"path"
 
 	"github.com/spf13/cobra"
 
@@ -30,37 +29,15 @@ func arkCp() *cobra.Command {
 	s := &arkShell{}
 	return s.command("cp FROM TO", "Copy a file within the file system", "TO is the new name, or a directory. It is there when it is whole.", cobra.ExactArgs(2),
 		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
-			to, err := within(ctx, c, args[0], args[1])
-			if err != nil {
-				return err
-			}
-			return transfer.CopyFile(ctx, c, args[0], to)
+			return transfer.CopyFile(ctx, c, args[0], args[1])
 		})
-}
-
-// within is the name that something gets in to, if that is a directory, or else to.
-func within(ctx context.Context, c *ark.Client, from, to string) (string, error) {
-	i, err := c.Stat(ctx, to)
-	switch {
-	case leadsNowhere(err):
-		return to, nil
-	case err != nil:
-		return "", err
-	case i.IsDir():
-		return path.Join(to, path.Base(path.Clean("/"+from))), nil
-	}
-	return to, nil
 }
 
 func arkMv() *cobra.Command {
 	s := &arkShell{}
 	return s.command("mv FROM TO", "Give a file or directory another name", "TO is the new name, or a directory. A file that has the name is replaced.", cobra.ExactArgs(2),
 		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
-			to, err := within(ctx, c, args[0], args[1])
-			if err != nil {
-				return err
-			}
-			return c.Rename(ctx, args[0], to)
+			return transfer.Move(ctx, c, args[0], args[1])
 		})
 }
 
@@ -69,14 +46,7 @@ func arkRm() *cobra.Command {
 	cmd := s.command("rm PATH...", "Remove files and empty directories", "Their space is given back after half a minute.", cobra.MinimumNArgs(1),
 		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
 			for _, name := range args {
-				if _, err := c.Lstat(ctx, name); err != nil {
-					return err
-				}
-				remove := c.Remove
-				if all {
-					remove = c.RemoveAll
-				}
-				if err := remove(ctx, name); err != nil {
+				if err := transfer.Remove(ctx, c, name, all); err != nil {
 					return err
 				}
 			}
@@ -90,7 +60,7 @@ func arkMkdir() *cobra.Command {
 	s := &arkShell{}
 	return s.command("mkdir PATH...", "Make directories, and those above them", "", cobra.MinimumNArgs(1), func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
 		for _, name := range args {
-			if err := c.MkdirAll(ctx, name, 0o755); err != nil {
+			if err := transfer.MkdirAll(ctx, c, name); err != nil {
 				return err
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/transfer"
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/cli/cliutil"
 )
@@ -102,7 +103,7 @@ func arkLs() *cobra.Command {
 }
 
 func (s *arkListing) entries(ctx context.Context, c *ark.Client, name string) ([]arkEntry, error) {
-	i, err := arkLstat(ctx, c, name)
+	i, err := transfer.Lstat(ctx, c, name)
 	if err != nil {
 		return nil, err
 	}
@@ -110,8 +111,8 @@ func (s *arkListing) entries(ctx context.Context, c *ark.Client, name string) ([
 	if !i.IsDir() && !follow {
 		return itself, nil
 	}
-	list, err := c.ReadDir(ctx, name)
-	if follow && (leadsNowhere(err) || errors.Is(err, syscall.ENOTDIR)) {
+	list, err := transfer.ReadDir(ctx, c, name)
+	if follow && (transfer.LeadsNowhere(err) || errors.Is(err, syscall.ENOTDIR)) {
 		return itself, nil
 	}
 	all := make([]arkEntry, len(list))
@@ -138,9 +139,9 @@ func arkStat() *cobra.Command {
 	s, follow := &arkShell{}, false
 	cmd := s.command("stat PATH", "Describe a file, directory or link", "", cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
-			i, err := arkLstat(ctx, c, args[0])
+			i, err := transfer.Lstat(ctx, c, args[0])
 			if err == nil && follow {
-				i, err = c.Stat(ctx, args[0])
+				i, err = transfer.Stat(ctx, c, args[0])
 			}
 			if err != nil {
 				return err
@@ -151,17 +152,4 @@ func arkStat() *cobra.Command {
 	cmd.Flags().BoolVarP(&follow, "dereference", "L", false, "describe the target of a symbolic link")
 	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
-}
-
-// arkLstat follows a symbolic link only if a slash comes after it, as lstat(2) does.
-func arkLstat(ctx context.Context, c *ark.Client, name string) (fs.FileInfo, error) {
-	if strings.HasSuffix(name, "/") || strings.HasSuffix(name, "/.") {
-		return c.Stat(ctx, name)
-	}
-	return c.Lstat(ctx, name)
-}
-
-// leadsNowhere reports whether err is that of a missing file, a dangling link or a loop of links.
-func leadsNowhere(err error) bool {
-	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ELOOP)
 }

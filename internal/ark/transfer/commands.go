@@ -1,0 +1,167 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"strings"
+	"syscall"
+
+	"gopherwood/ark"
+)
+
+var (
+	errSameFile  = errors.New("are the same file")
+	errNoName    = errors.New(`refusing a path that is the root or ends with "." or ".."`)
+	errLinkSlash = fmt.Errorf("a symbolic link is %w; omit the trailing slash to name the link", syscall.ENOTDIR)
+)
+
+// CopyFile copies the data and the permissions of one file within Ark. The destination is the name of the copy, or a
+// directory for it; missing directories above it are created.
+func CopyFile(ctx context.Context, client *ark.Client, from, to string) error {
+	from, err := resolveFile(ctx, client, from)
+	if err != nil {
+		return err
+	}
+	f, err := client.Open(ctx, from)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	source, err := arkMetadata(f.Stat())
+	if err != nil {
+		return err
+	}
+	to, old, err := findDestination(ctx, client, to)
+	switch {
+	case err != nil:
+	case old == nil && meansDirectory(to):
+		err = missingDirectory(to)
+	case old == nil:
+		err = makeParents(ctx, client, to)
+	case old.mode.IsDir():
+		to, old, err = findDestination(ctx, client, join(to, path.Base(from)))
+	}
+	if err != nil {
+		return err
+	}
+	if old != nil && old.id == source.id {
+		return sameFile(from, to)
+	}
+	_, err = client.PutWith(ctx, to, f, ark.Attributes{Mode: new(source.mode.Perm())})
+	return err
+}
+
+// Move renames a file or a directory. The destination is its new name, or a directory for it.
+func Move(ctx context.Context, client *ark.Client, from, to string) error {
+	from, err := resolveEntry(ctx, client, "rename", from)
+	if err != nil {
+		return err
+	}
+	to, old, err := findDestination(ctx, client, to)
+	if err != nil {
+		return err
+	}
+	if old == nil && !meansDirectory(to) {
+		return client.Rename(ctx, from, to)
+	}
+	source, err := arkMetadata(client.Lstat(ctx, from))
+	switch {
+	case err != nil:
+		return err
+	case old == nil && (!source.mode.IsDir() || meansContents(to)):
+		return missingDirectory(to)
+	case old != nil && old.mode.IsDir():
+		to = join(to, path.Base(from))
+	}
+	if err := checkDistinct(ctx, client, source, from, to); err != nil {
+		return err
+	}
+	return client.Rename(ctx, from, to)
+}
+
+// checkDistinct refuses to move a symbolic link over the file that it leads to, which would destroy the file, and a
+// hard link over another one to the same file, which would leave both. Moving a file's only name to itself is harmless.
+func checkDistinct(ctx context.Context, client *ark.Client, source metadata, from, to string) error {
+	isLink := source.mode.Type() == fs.ModeSymlink
+	if !isLink && source.links <= 1 {
+		return nil
+	}
+	old, err := arkMetadata(client.Lstat(ctx, to))
+	if err == nil && isLink && old.id != source.id {
+		source, err = arkMetadata(client.Stat(ctx, from))
+	}
+	switch {
+	case LeadsNowhere(err) || errors.Is(err, syscall.ENOTDIR):
+		return nil
+	case err == nil && old.id == source.id:
+		return sameFile(from, to)
+	}
+	return err
+}
+
+// Remove removes a file or an empty directory; if recursive, a directory with its contents. It must exist.
+func Remove(ctx context.Context, client *ark.Client, name string, recursive bool) error {
+	name, err := resolveEntry(ctx, client, "remove", name)
+	if err != nil {
+		return err
+	}
+	if _, err := client.Lstat(ctx, name); err != nil {
+		return err
+	}
+	if recursive {
+		return client.RemoveAll(ctx, name)
+	}
+	return client.Remove(ctx, name)
+}
+
+// MkdirAll creates every missing directory of a path, as mkdir -p does: also one that is followed by "..".
+func MkdirAll(ctx context.Context, client *ark.Client, name string) error {
+	if dir := throughLastDotDot(name); len(dir) > len("/..") {
+		if err := MkdirAll(ctx, client, strings.TrimSuffix(dir, "..")); err != nil {
+			return err
+		}
+	}
+	name, err := resolve(ctx, client, name)
+	if err != nil {
+		return err
+	}
+	return client.MkdirAll(ctx, name, 0o755)
+}
+
+// resolveEntry is resolve for a directory entry that is to be removed or renamed.
+func resolveEntry(ctx context.Context, client *ark.Client, op, name string) (string, error) {
+	if name != "" && meansContents(name) {
+		return "", &fs.PathError{Op: op, Path: name, Err: errNoName}
+	}
+	resolved, err := resolve(ctx, client, name)
+	if err != nil || !meansDirectory(name) {
+		return resolved, err
+	}
+	switch i, err := client.Lstat(ctx, resolved); {
+	case err != nil:
+		return "", err
+	case i.Mode().Type() == fs.ModeSymlink:
+		return "", &fs.PathError{Op: op, Path: name, Err: errLinkSlash}
+	case !i.IsDir():
+		return "", &fs.PathError{Op: op, Path: name, Err: syscall.ENOTDIR}
+	}
+	return resolved, nil
+}
+
+// findDestination resolves the destination of CopyFile or Move, and describes what it leads to: nil if nothing.
+func findDestination(ctx context.Context, client *ark.Client, to string) (string, *metadata, error) {
+	to, err := resolve(ctx, client, to)
+	if err != nil {
+		return "", nil, err
+	}
+	m, err := arkMetadata(Stat(ctx, client, to))
+	if LeadsNowhere(err) {
+		return to, nil, nil
+	}
+	return to, &m, err
+}
+
+func sameFile(from, to string) error { return fmt.Errorf("%s and %s %w", from, to, errSameFile) }
