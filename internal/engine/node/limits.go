@@ -29,6 +29,8 @@ const (
 	maxMembers = 64
 	// maxReports bounds the reports that are kept: those of members, and of servers that this member does not know yet.
 	maxReports = 2 * maxMembers
+	// maxAnchorSearch is how many entries at the end of the log are searched for one with data.
+	maxAnchorSearch = 16
 	// keptDigests is how many of its last digests a member keeps and reports.
 	keptDigests = 4
 	// disputeTimeouts is for how many election timeouts a member that differs from the leader waits for a majority.

@@ -143,6 +143,7 @@ type Node struct {
 
 	state         *State
 	reports       reports
+	forks         forks
 	origin        origin
 	intake        intake
 	barriers      barriers
@@ -188,6 +189,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		connected: make(map[member.ID]bool),
 		reports:   reports{from: make(map[member.ID]report)}, durableCommit: hard.GetCommit(),
 	}
+	n.forks = forks{own: lastAnchor(log), peers: make(map[member.ID]comparison)}
 	n.snap.index, n.snap.bytes = n.applied.index, cfg.LoadedBytes
 	n.batcher, _ = sm.(Batcher)
 	n.observer, _ = sm.(LeaderObserver)

@@ -19,6 +19,8 @@ type report struct {
 	witnessed  uint64   // the highest applied index that the receiver has reported to the sender
 	wantsCheck bool     // the sender asks the leader for a digest check
 	digests    []digest // of its last checks, oldest first
+	anchor     anchor   // the sender's (fork.go)
+	verdict    uint64   // the sum of the receiver's anchor, if the sender has other data there
 }
 
 func (r *report) append(b []byte) []byte {
@@ -33,15 +35,21 @@ func (r *report) append(b []byte) []byte {
 	for _, d := range r.digests {
 		b = binary.LittleEndian.AppendUint64(binary.AppendUvarint(b, d.index), d.sum)
 	}
-	return b
+	b = binary.AppendUvarint(binary.AppendUvarint(b, r.anchor.index), r.anchor.term)
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, r.anchor.sum), r.verdict)
 }
 
 // decodeReport ignores trailing bytes and unknown flags, which later versions may add.
 func decodeReport(b []byte) (r report, ok bool) {
 	d := decoder{b: b}
 	r = report{to: d.id(), applied: position{d.uvarint(), d.uvarint()}, commit: d.uvarint(), witnessed: d.uvarint(), wantsCheck: d.uvarint()&1 != 0}
-	for range min(d.count(9), keptDigests) {
-		r.digests = append(r.digests, digest{d.uvarint(), d.uint64()})
+	for i := range d.count(9) {
+		if next := (digest{d.uvarint(), d.uint64()}); i < keptDigests {
+			r.digests = append(r.digests, next)
+		}
+	}
+	if len(d.b) > 0 {
+		r.anchor, r.verdict = anchor{position{d.uvarint(), d.uvarint()}, d.uint64()}, d.uint64()
 	}
 	return r, !d.bad
 }
@@ -67,6 +75,17 @@ func (rs *reports) add(from member.ID, r report) {
 	}
 }
 
+// forgetReport drops what a member has reported, as it belongs to another history.
+func (n *Node) forgetReport(id member.ID) {
+	delete(n.reports.from, id)
+	n.reports.committed = position{}
+	for _, m := range n.state.members {
+		if r := n.reports.from[m.RaftID]; n.reports.committed.before(r.applied) {
+			n.reports.committed = r.applied
+		}
+	}
+}
+
 // tickReports has progress reported with each heartbeat, so that the witnesses of a rollback are at most that far behind.
 func (n *Node) tickReports() {
 	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 || n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 && n.applied != n.reports.sent {
@@ -80,10 +99,10 @@ func (n *Node) PeerReachable() { n.reports.due = true }
 
 func (n *Node) sendReports() {
 	n.reports.due, n.reports.sent = false, n.applied
-	r := report{applied: n.applied, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own}
+	r := report{applied: n.applied, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own, anchor: n.forks.own}
 	for _, m := range n.state.members {
 		if m.ServerID != n.cfg.RaftID.Server() {
-			r.to, r.witnessed = m.RaftID, n.reports.from[m.RaftID].applied.index
+			r.to, r.witnessed, r.verdict = m.RaftID, n.reports.from[m.RaftID].applied.index, n.forks.verdict(m.RaftID)
 			n.host.Send(peer.NewNotice(n.cfg.RaftID, m.ServerID, peer.TopicProgress, r.append(nil)))
 		}
 	}
@@ -91,7 +110,7 @@ func (n *Node) sendReports() {
 
 func (n *Node) receiveReport(from member.ID, body []byte) {
 	r, ok := decodeReport(body)
-	if !ok || r.to != n.cfg.RaftID {
+	if !ok || r.to != n.cfg.RaftID || n.compareHistories(from, &r) {
 		return
 	}
 	if r.applied.term != n.applied.term {

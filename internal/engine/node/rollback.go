@@ -17,7 +17,7 @@ import (
 //   - a member stops when another one knows that its log was longer (RolledBackError);
 //   - no member supports a candidate, itself included, that lacks an entry which some member reported as applied;
 //   - if such a leader was elected while all witnesses were down, a member that has the lost entries stops rather than
-//     give them up (ForkedError).
+//     give them up (ForkedError), also if the leader has used the same term again (fork.go).
 
 // RolledBackError says that this member's log is shorter than it once was.
 type RolledBackError struct {
@@ -30,15 +30,15 @@ func (e *RolledBackError) Error() string {
 	return fmt.Sprintf("its log ends at index %d, but server %d knows that it had index %d", e.Last, e.Witness.Number(), e.Had)
 }
 
-// ForkedError says that the leader lacks entries which this member has applied.
+// ForkedError says that the leader, or too many voters for a quorum, lack entries which this member has applied.
 type ForkedError struct {
-	Applied uint64 // here
-	Leader  member.ID
+	Applied uint64    // here
+	Other   member.ID // one of them
 }
 
 // Error gives the evidence.
 func (e *ForkedError) Error() string {
-	return fmt.Sprintf("this server has committed entries, up to index %d, that the leader (server %d) lacks", e.Applied, e.Leader.Number())
+	return fmt.Sprintf("this server has committed entries, up to index %d, that server %d lacks", e.Applied, e.Other.Number())
 }
 
 // Fault is a *RolledBackError or a *ForkedError once the node has found one, and nil before. From then on it ignores
@@ -63,12 +63,18 @@ func (n *Node) admissible(m *pb.Message) bool {
 	if planted.OldDirectoryTrusted.On() && m.GetType() != pb.MsgHeartbeat { // on which Raft would panic
 		return true
 	}
+	if n.forks.inConflict(from) {
+		if (m.GetType() == pb.MsgApp || m.GetType() == pb.MsgHeartbeat) && m.GetTerm() >= n.term {
+			n.fault = n.forkedFrom(from)
+		}
+		return false
+	}
 	switch m.GetType() {
 	case pb.MsgHeartbeat: // its commit index is at most what this member has acknowledged
 		n.checkRollback(from, m.GetCommit())
 	case pb.MsgApp:
 		if m.GetTerm() >= n.term && n.contradicts(m) {
-			n.fault = &ForkedError{Applied: n.applied.index, Leader: from}
+			n.fault = &ForkedError{Applied: n.applied.index, Other: from}
 		}
 	case pb.MsgPreVote: // if this member has the entries, Raft rejects the candidate itself
 		return !position{m.GetIndex(), m.GetLogTerm()}.before(n.reports.committed) || !n.lacksCommitted()
