@@ -243,13 +243,16 @@ func (c *Client) do(ctx context.Context, cmd *wire.Command) (*wire.Done, error) 
 		select {
 		case ch = <-c.orders:
 		case <-ctx.Done():
+			c.closeLater(*cmd, session, nil)
 			return nil, ctx.Err()
 		}
 		ch.seq++
 		cmd.Session, cmd.Channel, cmd.Seq = session, ch.number, ch.seq
 		d := &wire.Done{}
 		err = c.chart.Call(ctx, wire.Do, cmd, d)
-		c.orders <- ch
+		if err == nil || ctx.Err() == nil || !c.closeLater(*cmd, session, ch) {
+			c.orders <- ch
+		}
 		c.hear(d.Time)
 		switch {
 		case err != nil && ctx.Err() != nil:

@@ -33,6 +33,8 @@ type ServerStatus struct {
 	Serving      int          `json:"serving"`       // chains that it has whole copies of
 	Behind       int          `json:"behind"`        // and others
 	FeatureLevel int          `json:"feature_level"` // highest that it supports
+
+	DeletedFiles []string `json:"deleted_files,omitempty"` // that it needs at its next start, and that have been deleted
 }
 
 // DiskStatus is how a disk is.
@@ -88,7 +90,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 }
 
 func serverStatus(s topology.Server, seen wire.Seen, health map[topology.Slot]wire.DiskHealth) ServerStatus {
-	o := ServerStatus{ID: s.ID, Addr: s.Addr, AgoMs: seen.AgoMs, FeatureLevel: int(s.Level)}
+	o := ServerStatus{ID: s.ID, Addr: s.Addr, AgoMs: seen.AgoMs, FeatureLevel: int(s.Level), DeletedFiles: seen.Deleted}
 	for i := range s.Disks {
 		var d wire.Room
 		if i < len(seen.Disks) {

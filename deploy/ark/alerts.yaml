@@ -51,6 +51,13 @@ groups:
           summary: '{{ $value }} chains of {{ $labels.job }} lack a replica.'
           description: '"gopherwood ark status" says why. Stop no other server meanwhile.'
 
+      - alert: ArkServerFilesDeleted
+        expr: max by (job, server) (ark_server_deleted_files) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: Files of Ark server {{ $labels.server }} have been deleted, and its data will not survive a restart.
+          description: 'Stop no server before you have read "gopherwood ark status".'
+
       - alert: ArkServerDown
         expr: max by (job, server) (ark_server_up) == 0
         for: 5m

@@ -64,13 +64,17 @@ func (f *findings) server(s ark.ServerStatus, bootstrapped bool) {
 		f.add(true, level, "start it; if its disks are lost, with empty directories and the same --id", "server %d at %q is down", s.ID, s.Addr)
 		return
 	}
+	for _, name := range s.DeletedFiles {
+		f.add(true, Error, "stop no server yet: take a metadata backup, then restart the affected servers one at a time, with the affected directory emptied, and wait for each one's /readyz",
+			"server %d has lost %q while it runs, so what it stores there will not survive a restart", s.ID, name)
+	}
 	for i, d := range s.Disks {
 		disk := fmt.Sprintf("disk %d of server %d", i, s.ID)
 		f.add(d.Bad != "", Error, "repair it, or replace it with an empty one, and restart the server", "%s has failed: %q", disk, d.Bad)
 		f.add(d.Full, Error, "remove files; their space is free after half a minute", "%s is full", disk)
 		f.add(d.CorruptChunks > 0, Error, "they are repaired when an intact replica is reachable; gopherwood ark fsck names the files", "%s has %d corrupt chunks", disk, d.CorruptChunks)
 		f.add(d.Warning != "", Warning, "it is refilled from the other replicas, if there are any; if the right disk is only not mounted, mount it and restart the server", "%s lost its data: %q", disk, d.Warning)
-		f.add(d.QuarantinedBytes > 0, Warning, "gopherwood ark fsck says whether files need them; after a restore, --salvage recovers files from them", "%s keeps %d bytes in quarantine that a resync displaced", disk, d.QuarantinedBytes)
+		f.add(d.QuarantinedBytes > 0, Warning, "gopherwood ark fsck lists the files that need them, and those that have lost their names; --salvage recovers both", "%s keeps %d bytes in quarantine that a resync displaced", disk, d.QuarantinedBytes)
 		f.add(bootstrapped && d.Serving+d.Behind == 0, Warning, "only disks that were there at bootstrap get data, and only as many on each server as enough others have", "%s is unused", disk)
 	}
 }

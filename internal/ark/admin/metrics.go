@@ -100,6 +100,8 @@ func (e emitter) cluster(s *wire.Status) {
 	e.emit("gc_deferred_files", int64(s.Deferred), "Removed files whose space waits for a chain that takes no writes.")
 	e.emit("upgrade_waiting_servers", int64(len(s.UpgradeWaits)), "Servers that keep the feature level from rising.")
 	for i, one := range s.Fleet.Servers {
-		emitter{e.to, prometheus.Labels{"server": strconv.Itoa(int(one.ID))}}.emit("server_up", flag(!Down(s.Seen[i].AgoMs)), "0 if the server sends no heartbeats.")
+		server := emitter{e.to, prometheus.Labels{"server": strconv.Itoa(int(one.ID))}}
+		server.emit("server_up", flag(!Down(s.Seen[i].AgoMs)), "0 if the server sends no heartbeats.")
+		server.emit("server_deleted_files", int64(len(s.Seen[i].Deleted)), "Files that the server needs at its next start, and that have been deleted.")
 	}
 }

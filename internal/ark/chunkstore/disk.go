@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/workerpool"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
@@ -75,6 +76,9 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 	rc.KeepOn(cfg.FS)
 	var err error
 	if d.r, err = replica.Start(rc, machine{d}); err != nil {
+		if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok { // without the remedies for an ensemble
+			err = corrupt
+		}
 		return nil, fmt.Errorf("open the disk in %s: %w", cfg.Dir, err)
 	}
 	if err = d.r.Sync(ctx); err == nil {

@@ -28,6 +28,14 @@ const (
 	format       = 2 // the highest; a disk has format 1 until Upgrade
 )
 
+// VitalFiles are files in a disk's directory that it does not use while it is open, but can't be opened without.
+func VitalFiles(dir string) []string {
+	return []string{path.Join(dir, identityName), ReplicaIdentity(path.Join(dir, "table"))}
+}
+
+// ReplicaIdentity is the file that every data directory of package replica has (docs/format/identity.md).
+func ReplicaIdentity(dir string) string { return path.Join(dir, "identity") }
+
 // ConfigError says that a directory can't be used because of how the server was started, not because a disk has failed.
 type ConfigError struct{ error }
 

@@ -22,6 +22,8 @@ func (s *scan) orphans(ctx context.Context, b *batch) error {
 			s.discard(chunks)
 		} else if err := s.reinstate(ctx, chunks); err != nil {
 			return err
+		} else {
+			s.listDisplaced(id, chunks)
 		}
 		maps.DeleteFunc(chunks, func(_ place, c *chunk) bool { return len(c.replicas) == 0 })
 		o, chains := wire.Orphan{Inode: id, Chunks: int64(len(chunks))}, make(map[uint32]bool)
@@ -56,6 +58,22 @@ func (s *scan) orphans(ctx context.Context, b *batch) error {
 	return s.dispose(ctx, adopt, purge)
 }
 
+// listDisplaced lists an orphan whose chunks are all in quarantine. They may be the last copy of a file.
+func (s *scan) listDisplaced(id namespace.Inode, chunks map[place]*chunk) {
+	o := wire.Orphan{Inode: id}
+	for _, c := range chunks {
+		if len(c.replicas) > 0 {
+			return // it is listed with those
+		}
+		if q, ok := c.best(); ok {
+			o.Chunks, o.Bytes, o.At = o.Chunks+1, o.Bytes+q.Length, max(o.At, q.At)
+		}
+	}
+	if o.Chunks > 0 && len(s.report.Orphans) < maxListed {
+		s.report.Orphans = append(s.report.Orphans, o)
+	}
+}
+
 // reinstate puts the quarantined chunks of an orphan back into their chains, if it is to be salvaged.
 func (s *scan) reinstate(ctx context.Context, chunks map[place]*chunk) error {
 	for at, c := range chunks {
@@ -64,6 +82,7 @@ func (s *scan) reinstate(ctx context.Context, chunks map[place]*chunk) error {
 				return fmt.Errorf("salvage a chunk on chain %d: %w; run the command again", at.chain, err)
 			}
 			c.replicas = []chain.Listed{q.Listed}
+			s.discardVersion(c, q.Version)
 		}
 	}
 	return nil

@@ -64,6 +64,7 @@ func (f *file) salvage(ctx context.Context, at place, c *chunk) error {
 		return nil // the next check tries again
 	}
 	s.report.Summary.Salvaged++
+	s.discardVersion(c, q.Version)
 	c.replicas = slices.Repeat([]chain.Listed{q.Listed}, f.batch.replicas[at.chain])
 	return nil
 }
@@ -96,10 +97,23 @@ func (f *file) releaseQuarantined() {
 	}
 }
 
+// discardVersion gives up the quarantined copies of a version that the chain has again.
+func (s *scan) discardVersion(c *chunk, v chain.Version) {
+	c.quarantined = slices.DeleteFunc(c.quarantined, func(q displaced) bool {
+		if q.Version == v {
+			s.garbage[q.target] = append(s.garbage[q.target], q.Listed)
+		}
+		return q.Version == v
+	})
+}
+
 func (s *scan) discard(chunks map[place]*chunk) {
 	for _, c := range chunks {
 		for _, q := range c.quarantined {
 			s.garbage[q.target] = append(s.garbage[q.target], q.Listed)
+		}
+		if s.DeleteOrphans && len(c.quarantined) > 0 {
+			s.report.Summary.Deleted++
 		}
 	}
 }

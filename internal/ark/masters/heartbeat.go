@@ -14,6 +14,7 @@ type seen struct {
 	disks   []wire.Room
 	level   uint16
 	delayMs int64
+	deleted []string
 }
 
 func (s *seen) up() bool { return s != nil && time.Since(s.at) < SilentAfter }
@@ -27,7 +28,7 @@ func (l *leader) hear(p *wire.Pulse) ([]bool, error) {
 		return nil, wire.Refused(wire.Invalid, "the cluster uses feature level %d: upgrade server %d", f.Level, p.Server)
 	}
 	l.detectRollback(&f, p)
-	l.seen[p.Server] = &seen{time.Now(), p.Disks, p.Level, p.DelayMs}
+	l.seen[p.Server] = &seen{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted}
 	if l.rolledBack.Load() {
 		return nil, errRestored
 	}

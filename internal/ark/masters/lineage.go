@@ -52,6 +52,15 @@ func (v *value) skipTo(ms uint64) {
 	v.last, v.fleet.Disks = skip(v.last, topology.EpochShift), skip(v.fleet.Disks, topology.EpochShift)
 }
 
+// leastVersion is the lowest version that a chain may get at a time. Replicas are compared by versions, so those of a
+// history that a rollback has abandoned must be lower than all later ones.
+func (v *value) leastVersion(ms int64) uint64 {
+	if v.fleet.Level < topology.LevelIntegrity {
+		return 0
+	}
+	return uint64(ms) << topology.EpochShift / 1000
+}
+
 // integrity carries out the leader's commands of topology.LevelIntegrity. It returns nil for any other.
 func (s *State) integrity(now int64, c *wire.Command) *wire.Done {
 	switch c.Do {

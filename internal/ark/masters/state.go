@@ -154,7 +154,7 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	case wire.Table:
 		return &wire.Done{Text: text(s.tables(c.Chains))}
 	case wire.Turn:
-		if s.fleet.Change(*c.Chain) && !c.Chain.Writable() {
+		if s.fleet.Change(*c.Chain, s.leastVersion(now)) && !c.Chain.Writable() {
 			s.unsettled = time.Now()
 		}
 		return &wire.Done{}

@@ -31,7 +31,7 @@ func (l *leader) status() *wire.Status {
 	for _, one := range s.Fleet.Servers {
 		seen := wire.Seen{AgoMs: -1}
 		if o := l.seen[one.ID]; o != nil {
-			seen = wire.Seen{AgoMs: time.Since(o.at).Milliseconds(), Disks: o.disks}
+			seen = wire.Seen{AgoMs: time.Since(o.at).Milliseconds(), Disks: o.disks, Deleted: o.deleted}
 		}
 		s.Seen = append(s.Seen, seen)
 	}

@@ -154,7 +154,9 @@ func (s *Server) start(isMaster bool) (err error) {
 func (s *Server) Join(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	masterDir := ""
 	if s.master != nil {
+		masterDir = s.masterDir()
 		go func() { // a master that has stopped may be the one that the disks wait for
 			select {
 			case <-s.master.Replica().Done():
@@ -164,7 +166,7 @@ func (s *Server) Join(ctx context.Context) error {
 		}()
 	}
 	disks, err := storage.Start(ctx, storage.Config{
-		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, Chart: s.chart, Logger: s.cfg.Logger,
+		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, MasterDir: masterDir, Chart: s.chart, Logger: s.cfg.Logger,
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine,
 	})
 	if err != nil {
@@ -173,6 +175,8 @@ func (s *Server) Join(ctx context.Context) error {
 	s.storage.Store(disks)
 	return nil
 }
+
+func (s *Server) masterDir() string { return filepath.Join(s.cfg.Dir, "master") }
 
 func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	peers := make(map[uint16]string, len(s.cfg.Masters))
@@ -189,7 +193,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	}
 	env := &s.cfg.Env
 	rc := replica.Config{
-		Dir: filepath.Join(s.cfg.Dir, "master"), ServerID: s.cfg.ID, Peers: peers, Joinable: len(peers) == 1, Listen: listen, TLS: s.cfg.TLS, Logger: s.cfg.Logger,
+		Dir: s.masterDir(), ServerID: s.cfg.ID, Peers: peers, Joinable: len(peers) == 1, Listen: listen, TLS: s.cfg.TLS, Logger: s.cfg.Logger,
 		ManualMembership: true, // a server that is listed for its disks does not get a vote
 		Dial:             env.Dial,
 	}
@@ -269,10 +273,12 @@ func (s *Server) Fleet() topology.Fleet {
 
 // Err says why the server is of no use any more; nil: it works.
 func (s *Server) Err() error {
-	if s.master != nil { // its vote counts even if all disks have failed
+	switch disks := s.storage.Load(); {
+	case disks != nil && disks.Replaced() != nil:
+		return disks.Replaced()
+	case s.master != nil: // its vote counts even if all disks have failed
 		return s.master.Err()
-	}
-	if disks := s.storage.Load(); disks != nil {
+	case disks != nil:
 		return disks.Err()
 	}
 	return nil

@@ -86,7 +86,7 @@ func (s *Server) report(timeout time.Duration) {
 
 // pulse is a heartbeat without the targets' reports.
 func (s *Server) pulse() *wire.Pulse {
-	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay()}
+	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay(), Deleted: s.deleted.list()}
 	for _, d := range s.disks {
 		if p.Disks = append(p.Disks, d.state()); d.Err() != nil {
 			continue

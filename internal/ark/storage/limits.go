@@ -22,6 +22,8 @@ const (
 	tripWindow  = 500                   // milliseconds over which their delay is measured
 	beatsAtOnce = 40                    // that are not answered
 
+	lookForFilesEvery = time.Second // see deletedFiles
+
 	writeBytes   = 256 << 20 // of clients' data that are on their way to disks
 	readBytes    = 256 << 20 // of data that are on their way to clients
 	copiesAtOnce = 8         // chunks that are on their way to other targets' disks, and as many with a client's write

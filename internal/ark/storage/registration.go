@@ -201,15 +201,24 @@ func (r *registration) register(ctx context.Context, f *topology.Fleet) ([]uint6
 	return done.Disks, nil
 }
 
-// renew registers again after each restore, as the backup may have an old address or no entry at all.
+// renew registers again after each restore, as the backup may have an old address or no entry at all. It also notices
+// when another process has taken this server's place, while this one was paused or cut off.
 func (r *registration) renew() {
 	s := r.s
-	for {
+	for listed := false; ; { // the topology has shown this address since the last registration
 		f, changed := s.cfg.Chart.Fleet()
-		if f.Epoch != r.epoch {
+		switch me, known := f.Server(s.cfg.Server); {
+		case f.Epoch != r.epoch:
+			listed = false
 			if _, err := r.register(s.ctx, &f); err != nil && s.ctx.Err() == nil {
 				s.cfg.Logger.Error("the restored metadata servers refuse this server", "err", err)
 			}
+		case me.Addr == s.cfg.Addr:
+			listed = true
+		case known && listed:
+			err := fmt.Errorf("another process has joined as server %d, at %s: stop that one before this one is started again", s.cfg.Server, me.Addr)
+			s.replaced.Store(&err)
+			return
 		}
 		select {
 		case <-changed:

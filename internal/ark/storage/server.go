@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -24,12 +25,13 @@ import (
 
 // Config describes a server.
 type Config struct {
-	Server uint16
-	Addr   string   // where others reach it
-	Dirs   []string // a directory on each disk
-	Chart  *routing.Chart
-	Logger *slog.Logger
-	FS     func(dir string) vfs.FS // of each of Dirs; nil: the machine's
+	Server    uint16
+	Addr      string   // where others reach it
+	Dirs      []string // a directory on each disk
+	MasterDir string   // of this server's metadata, if it has any
+	Chart     *routing.Chart
+	Logger    *slog.Logger
+	FS        func(dir string) vfs.FS // of each of Dirs, and of MasterDir's parent; nil: the machine's
 
 	ScrubRate  int64         // bytes a second that the scrub reads from each disk; 0: DefaultScrubRate, negative: no scrub
 	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
@@ -46,6 +48,8 @@ type Server struct {
 	seq        atomic.Uint64       // of its own requests
 	full       atomic.Pointer[map[uint32]bool]
 	trips      roundTrips
+	deleted    deletedFiles
+	replaced   atomic.Pointer[error] // by another process with this server's ID
 	ctx        context.Context
 	end        context.CancelFunc
 	tasks      sync.WaitGroup
@@ -86,6 +90,10 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		s.tasks.Go((&repairer{d: d}).run)
 		s.tasks.Go((&scrubber{d: d}).run)
 		s.tasks.Go(d.expire)
+		s.tasks.Go(func() { s.deleted.watch(s, d.fs, chunkstore.VitalFiles(d.dir)...) })
+	}
+	if dir := s.cfg.MasterDir; dir != "" {
+		s.tasks.Go(func() { s.deleted.watch(s, s.cfg.FS(filepath.Dir(dir)), chunkstore.ReplicaIdentity(dir)) })
 	}
 	s.tasks.Go(r.renew)
 	s.tasks.Go(s.step)
@@ -135,6 +143,14 @@ func (s *Server) Err() error {
 		errs = append(errs, fmt.Errorf("the disk in %s has failed: %w", d.dir, d.Err()))
 	}
 	return errors.Join(errs...)
+}
+
+// Replaced says that another process has joined with this server's ID. Nil: none has.
+func (s *Server) Replaced() error {
+	if err := s.replaced.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // Close stops the server. No requests may come any more.

@@ -130,8 +130,8 @@ func (f *Fleet) InUse(s Slot) bool {
 }
 
 // Change makes next the version of its chain, if it is the one after the present, and says whether it was. See
-// [Judge.Decide] for when it may.
-func (f *Fleet) Change(next Chain) bool {
+// [Judge.Decide] for when it may. The version is then raised to least.
+func (f *Fleet) Change(next Chain, least uint64) bool {
 	if int(next.ID) >= len(f.Chains) {
 		return false
 	}
@@ -141,6 +141,7 @@ func (f *Fleet) Change(next Chain) bool {
 		return false
 	}
 	f.Rev++
+	c.Version = max(c.Version, least)
 	f.Chains = slices.Clone(f.Chains)
 	f.Chains[next.ID] = c
 	return true

@@ -59,7 +59,7 @@ func change(r *rand.Rand, f *Fleet) {
 	default:
 		if n := len(f.Chains); n > 0 {
 			c := f.Chains[r.IntN(n)]
-			f.Change(Chain{ID: c.ID, Version: c.Version + uint64(r.IntN(3)), Members: []Member{{Target: 1, Life: r.Uint64N(9)}}})
+			f.Change(Chain{ID: c.ID, Version: c.Version + uint64(r.IntN(3)), Members: []Member{{Target: 1, Life: r.Uint64N(9)}}}, 0)
 		}
 	}
 }
@@ -152,7 +152,7 @@ func TestFound(t *testing.T) {
 			t.Errorf("chain %d is %+v", i, c)
 		}
 	}
-	if f.Change(Chain{ID: 1, Version: 3}) || f.Change(Chain{ID: 9, Version: 2}) || !f.Change(Chain{ID: 1, Version: 2}) || f.Change(Chain{ID: 1, Version: 2}) {
+	if f.Change(Chain{ID: 1, Version: 3}, 0) || f.Change(Chain{ID: 9, Version: 2}, 0) || !f.Change(Chain{ID: 1, Version: 2}, 0) || f.Change(Chain{ID: 1, Version: 2}, 0) {
 		t.Error("only the next version is one")
 	}
 }

@@ -90,7 +90,7 @@ type CheckSummary struct {
 	Damaged        int64 `cbor:"6,keyasint,omitempty"` // those that are Corrupt or Missing
 	Repaired       int64 `cbor:"7,keyasint,omitempty"` // replicas of chunks
 	Salvaged       int64 `cbor:"8,keyasint,omitempty"` // chunks
-	Deleted        int64 `cbor:"9,keyasint,omitempty"` // orphaned chunks
+	Deleted        int64 `cbor:"9,keyasint,omitempty"` // orphaned chunks, and displaced ones on request
 	OrphanChunks   int64 `cbor:"10,keyasint,omitempty"`
 	OrphanBytes    int64 `cbor:"11,keyasint,omitempty"`
 	OrphansUntilMs int64 `cbor:"12,keyasint,omitempty"` // end of their quarantine

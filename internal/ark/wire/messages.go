@@ -108,12 +108,13 @@ type Pulse struct {
 	Disks   []Room            `cbor:"2,keyasint"`
 	Reports []topology.Report `cbor:"3,keyasint"`
 
-	FileSystem uint64          `cbor:"4,keyasint,omitempty"` // that the sender means; 0: any
-	Level      uint16          `cbor:"5,keyasint,omitempty"` // highest feature level that the server supports
-	DiskLevel  uint16          `cbor:"6,keyasint,omitempty"` // highest one that its disks have been used at
-	Inode      namespace.Inode `cbor:"7,keyasint,omitempty"` // highest that they have stored chunks of
-	DelayMs    int64           `cbor:"8,keyasint,omitempty"` // that even its fastest heartbeats have taken lately
-	Changes    uint64          `cbor:"9,keyasint,omitempty"` // the highest Heard.Changes that its disks have recorded
+	FileSystem uint64          `cbor:"4,keyasint,omitempty"`  // that the sender means; 0: any
+	Level      uint16          `cbor:"5,keyasint,omitempty"`  // highest feature level that the server supports
+	DiskLevel  uint16          `cbor:"6,keyasint,omitempty"`  // highest one that its disks have been used at
+	Inode      namespace.Inode `cbor:"7,keyasint,omitempty"`  // highest that they have stored chunks of
+	DelayMs    int64           `cbor:"8,keyasint,omitempty"`  // that even its fastest heartbeats have taken lately
+	Changes    uint64          `cbor:"9,keyasint,omitempty"`  // the highest Heard.Changes that its disks have recorded
+	Deleted    []string        `cbor:"10,keyasint,omitempty"` // files that it needs at its next start, and that have been deleted
 }
 
 // Room is a disk's state. Space is in bytes.
@@ -168,6 +169,8 @@ type Status struct {
 type Seen struct {
 	AgoMs int64  `cbor:"1,keyasint"` // negative: never
 	Disks []Room `cbor:"2,keyasint,omitempty"`
+
+	Deleted []string `cbor:"3,keyasint,omitempty"` // as in Pulse
 }
 
 // ErrForeign refuses a request with the ID of another file system.

@@ -96,7 +96,7 @@ func (r arkReport) writeCheck(out io.Writer) error {
 	}{
 		{r.RepairedChunks, "corrupt chunk replicas were repaired"},
 		{r.SalvagedChunks, "chunks were salvaged; those without a file are in /lost+found"},
-		{r.DeletedChunks, "orphaned chunks were deleted"},
+		{r.DeletedChunks, "orphaned or displaced chunks were deleted"},
 		{r.OrphanedChunks, fmt.Sprintf("orphaned chunks (%s) are quarantined until %s: see --salvage and --delete-orphans", bytesOf(uint64(r.OrphanedBytes)), r.OrphansExpire.Format(time.RFC3339))},
 		{r.QuarantinedChunks, "chunks that a resync displaced are quarantined: see --salvage and --delete-orphans"},
 	} {

@@ -1,0 +1,52 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+	"sync"
+
+	"gopherwood/internal/vfs"
+)
+
+// deletedFiles are the files that a server needs at its next start, and that have been deleted while it runs. It goes
+// on serving from the files that it has open: if all servers are affected, those are the only data left.
+type deletedFiles struct {
+	mu    sync.Mutex
+	names map[string]bool // guarded by mu
+}
+
+// watch looks for files until the server stops. Each file system needs a goroutine of its own, as it may hang.
+func (d *deletedFiles) watch(s *Server, fsys vfs.FS, names ...string) {
+	for s.sleep(lookForFilesEvery) {
+		for _, name := range names {
+			_, err := fsys.Stat(name)
+			if d.note(name, errors.Is(err, fs.ErrNotExist)) {
+				s.cfg.Logger.Error("a file has been deleted, so its directory will not survive a restart: see gopherwood ark status", "file", name)
+			}
+		}
+	}
+}
+
+// note reports whether a file is newly missing.
+func (d *deletedFiles) note(name string, missing bool) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !missing {
+		delete(d.names, name)
+		return false
+	}
+	if d.names == nil {
+		d.names = make(map[string]bool)
+	}
+	known := d.names[name]
+	d.names[name] = true
+	return !known
+}
+
+func (d *deletedFiles) list() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Sorted(maps.Keys(d.names))
+}
