@@ -8,9 +8,15 @@ SYSTEMS := $(CACHE)/systems
 MIGRATE := $(CACHE)/migrate
 # The ZooKeepers that data comes from and goes to: the last, or a much used one, of each line.
 MIGRATE_VERSIONS := 3.4.14 3.5.10 3.6.4 3.7.2 3.8.0 3.9.5
+# The one that TestCutoverAndRollback uses.
+CUTOVER_VERSION := 3.9.5
 RUN   := $(CACHE)/bin/gopherwood
 # The public packages that also compile for Windows and macOS.
 PORTABLE := ./zk ./client/... ./ark
+# Many tests wait for timeouts, so more packages are tested at once than there are CPUs.
+PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 1)))
+# The race detector has nothing to find in these, and makes them ten times slower. `make quick` runs them in full.
+SINGLE_THREADED := internal/sim|internal/sim/ark|internal/sim/migration|internal/ark/placement|scripts/module-path
 # Whether the program can know the commit that it is built from: not without git, and not in another user's clone.
 VCS   = $(shell git status --porcelain >/dev/null 2>&1 && echo true || echo false)
 # Without cgo the program is static, so it runs on machines with an older C library than this one, or with none.
@@ -19,7 +25,7 @@ BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 # What the fault tests of the quick run do; `make must-show` takes more.
 export GOPHERWOOD_E2E_ROUNDS ?= 2
 
-.PHONY: ark ark-compare console names migrate migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint unit sim-ops sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
+.PHONY: ark ark-compare console names migrate migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-ops sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -32,10 +38,17 @@ run: ## start one server on port 2181 (more arguments: make run ARGS='--client-p
 	$(BUILD) -o $(RUN) ./cmd/gopherwood
 	exec $(RUN) serve $(ARGS)
 
-test: deps check unit e2e ## prove everything: format, vet, staticcheck, tests under the race detector, real clients
+# The end-to-end tests mostly wait, so what needs only CPU time runs beside them, at a low priority.
+test: deps ## everything: quick, check, planted, e2e and race. Lists what it installs, then installs it with apt-get
+	@$(MAKE) --no-print-directory fmt quick e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp
+	@$(MAKE) --no-print-directory -j 2 e2e background
+	@$(MAKE) --no-print-directory race
+
+background:
+	@nice -n 15 $(MAKE) --no-print-directory check planted
 
 quick: vet ## go vet and go test ./... without the race detector; needs nothing but Go
-	go test -pgo=off ./...
+	go test -pgo=off -p $(PACKAGES_AT_ONCE) ./...
 
 check: fmt vet staticcheck cross lint actionlint ## look at the source without running it
 
@@ -46,7 +59,7 @@ vet: ## go vet
 	go vet -pgo=off ./...
 
 staticcheck: ## staticcheck, in the version go.mod names
-	go tool staticcheck ./...
+	GOFLAGS="$$GOFLAGS -pgo=off" go tool staticcheck ./...
 
 cross: ## compile the client packages for Windows and macOS
 	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -pgo=off $(PORTABLE)
@@ -58,8 +71,12 @@ lint: ## lint the shell, Python and JavaScript files that scripts/linters/exempt
 actionlint: ## check the GitHub Actions workflows, with the version that scripts/linters/go.mod names
 	go -C scripts/linters tool actionlint $(abspath $(wildcard .github/workflows/*.y*ml))
 
-unit: ## all Go tests under the race detector, with fuzz seeds, the fixed simulation seeds, and planted bugs that the simulator must find
-	go test -pgo=off -race -timeout 15m ./...
+unit: quick race planted ## all Go tests that need no other programs
+
+race: ## the Go tests under the race detector, except the packages that run in one goroutine
+	go test -pgo=off -race -p $(PACKAGES_AT_ONCE) -timeout 15m $$(go list ./... | grep -vE '/($(SINGLE_THREADED))$$')
+
+planted: ## plant bugs that the simulators must find
 	go test -pgo=off -count=1 -tags planted -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/arkfs
 
 sim-ops: ## simulate an operator's backups, recoveries and membership changes under faults (five minutes); SEEDS, START
@@ -68,13 +85,13 @@ sim-ops: ## simulate an operator's backups, recoveries and membership changes un
 sim-ark: ## simulate Ark's servers and clients under crashes, corruption, stale disks and restores; SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/arkfs -arkfs.seeds $(or $(SEEDS),2000) -arkfs.start $(or $(START),$(shell date +%s))
 
-e2e: e2e-deps upstream-deps ## real servers, real clients in five languages, kills under load, a failing network and failing disks; a few of ZooKeeper's, Curator's and kazoo's own tests
+e2e: e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## real servers, real clients in five languages, kills under load, a failing network and failing disks, a live cutover and rollback; a few of ZooKeeper's, Curator's and kazoo's own tests
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 30m -p 1 -v ./e2e ./e2e/oracle ./e2e/chaos | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 15m -v ./e2e/upstream
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 10m ./e2e/recipes ./e2e/names
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 10m -v ./e2e/ark | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 15m ./examples/fsmaster
-	GOPHERWOOD_E2E=1 go test -count=1 -timeout 5m -run TestRecorded ./e2e/migrate
+	GOPHERWOOD_E2E=1 go test -count=1 -timeout 10m -v -run 'TestRecorded|TestCutoverAndRollback' ./e2e/migrate | scripts/quiet-tests
 
 ark: ## kill one server of the file system after the other while programs write and read, and judge every byte (a quarter of an hour)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_SECONDS=600 go test -count=1 -timeout 60m -v ./e2e/ark | scripts/quiet-tests

@@ -4,7 +4,7 @@
 PROMETHEUS := $(CACHE)/prometheus
 
 .PHONY: deploy deploy-check deploy-test
-test: deploy-check
+check: deploy-check
 
 deploy: ## make the plain manifests out of the Helm chart, and Grafana's board
 	go -C deploy/check run ./render ../chart/gopherwood ../kubernetes/gopherwood.yaml

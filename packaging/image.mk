@@ -1,7 +1,7 @@
 # Container images, made without a container engine: packaging/image says of what, docs/images.md how they are used.
 
 .PHONY: image image-test image-check
-test: image-check
+check: image-check
 
 IMAGE_ARCHES ?= amd64 arm64
 IMAGE_CACHE  := $(CACHE)/image

@@ -1,7 +1,7 @@
 # Packages, and what they lay on a machine. e2e/packages installs them.
 
 .PHONY: install uninstall packages packages-check packages-test
-test: packages-check
+check: packages-check
 
 export PREFIX ?= /usr/local
 export DESTDIR

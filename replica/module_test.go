@@ -98,6 +98,9 @@ func readLesson(page string) lesson {
 
 // The pages that have a service of one's own say what works, word for word.
 func TestPagesWorkAsWritten(t *testing.T) {
+	if err := exec.Command("git", "ls-files", "--error-unmatch", "doc.go").Run(); err != nil {
+		t.Skip("this test needs git and a checkout:", err)
+	}
 	checkout := filepath.Join(t.TempDir(), "gopherwood")
 	shell(t, "..", `
 		mkdir "$CHECKOUT"

@@ -84,6 +84,12 @@ func TestThereAndBack(t *testing.T) {
 	}
 }
 
+// TestCutoverAndRollback is one round of TestThereAndBack, for `make test`.
+func TestCutoverAndRollback(t *testing.T) {
+	need(t)
+	testThereAndBack(t, "3.9.5")
+}
+
 func testThereAndBack(t *testing.T, version string) {
 	theirs, ours := sideBySide(t, version)
 	g := group{servers: theirs.Connect()}

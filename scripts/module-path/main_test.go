@@ -22,7 +22,7 @@ func checkout(t *testing.T) (dir string, files map[string][]byte) {
 	list.Dir = "../.."
 	names, err := list.Output()
 	if err != nil {
-		t.Fatal("git ls-files:", err)
+		t.Skip("this test needs git and a checkout:", err)
 	}
 	all := strings.Split(strings.TrimSuffix(string(names), "\x00"), "\x00")
 	var inner []string // folders with modules of their own

@@ -83,7 +83,7 @@ func Binary(target Target) (string, error) {
 	args, cgo := []string{"build", "-o", path}, "CGO_ENABLED=0" // as make build does it
 	switch target {
 	case GopherwoodRace:
-		args, cgo = append(args, "-race"), "CGO_ENABLED=1"
+		args, cgo = append(args, "-race", "-pgo=off"), "CGO_ENABLED=1"
 	case FirstRelease, Released:
 		args = append(args, "-pgo=off") // it need not be fast, but soon there
 	}

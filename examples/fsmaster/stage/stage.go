@@ -40,7 +40,9 @@ type Stage struct {
 func New(dir string) (*Stage, error) {
 	s := &Stage{Dir: dir, gopherwood: filepath.Join(dir, "gopherwood"), fsmaster: filepath.Join(dir, "fsmaster")}
 	for _, b := range [][2]string{{s.gopherwood, "gopherwood/cmd/gopherwood"}, {s.fsmaster, "gopherwood/examples/fsmaster"}} {
-		if out, err := exec.Command("go", "build", "-o", b[0], b[1]).CombinedOutput(); err != nil {
+		build := exec.Command("go", "build", "-o", b[0], b[1])
+		build.Env = append(os.Environ(), "CGO_ENABLED=0") // as make build does, whose results are cached then
+		if out, err := build.CombinedOutput(); err != nil {
 			return nil, fmt.Errorf("build %s: %w: %s", b[1], err, out)
 		}
 	}
