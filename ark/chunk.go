@@ -118,12 +118,17 @@ func (c *Client) write(parent context.Context, a *namespace.Attr, index uint32, 
 
 // callTarget is wire.Link.Call to a target, which may be 0. The call fails when the target stops serving.
 func (c *Client) callTarget(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+	one, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	return c.callWhileServing(one, cancel, t, k, v, data, answer, into)
+}
+
+// callWhileServing is callTarget with a context that belongs to this call, and that cancel ends.
+func (c *Client) callWhileServing(one context.Context, cancel context.CancelCauseFunc, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
 	link := c.chart.Server(t.Slot().Server())
 	if t == 0 || link == nil {
 		return 0, errNoReplica
 	}
-	one, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
 	defer context.AfterFunc(c.chart.WhileServing(t), func() { cancel(errEvicted) })()
 	n, err := link.Call(one, k, v, data, answer, into)
 	if errors.Is(err, context.Canceled) {
@@ -159,7 +164,7 @@ func (c *Client) read(parent context.Context, a *namespace.Attr, index uint32, o
 			t, q.Chain, q.Version = c.pickReplica(at, avoid), at.ID, at.Version
 			one := wire.WithIdleTimeout(ctx, patience)
 			defer one.Cancel()
-			if n, err = c.callTarget(one, t, wire.Read, q, nil, &answer, p); err != nil {
+			if n, err = c.callWhileServing(one, one.CancelCause, t, wire.Read, q, nil, &answer, p); err != nil {
 				return 0
 			}
 			return n

@@ -62,8 +62,11 @@ func WithIdleTimeout(parent context.Context, limit time.Duration) *IdleContext {
 }
 
 // Cancel ends the context.
-func (c *IdleContext) Cancel() {
-	c.cancel(nil)
+func (c *IdleContext) Cancel() { c.CancelCause(nil) }
+
+// CancelCause ends the context with a cause.
+func (c *IdleContext) CancelCause(cause error) {
+	c.cancel(cause)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.timer.Stop()
