@@ -28,7 +28,7 @@ export GOPHERWOOD_E2E_ROUNDS ?= 2
 .PHONY: ark ark-compare console names migrate migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-ops sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
-	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
+	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
 
 build: ## build ./gopherwood, a static program
 	$(BUILD) -o gopherwood ./cmd/gopherwood
@@ -53,7 +53,7 @@ quick: vet ## go vet and go test ./... without the race detector; needs nothing 
 check: fmt vet staticcheck cross lint actionlint ## look at the source without running it
 
 fmt: ## fail if a Go file is not formatted
-	@bad=$$(git ls-files -co --exclude-standard '*.go' | xargs gofmt -l); if [ -n "$$bad" ]; then echo "gofmt these: $$bad"; exit 1; fi
+	@bad=$$(set -o pipefail; git ls-files -co --exclude-standard '*.go' | xargs gofmt -l) || exit; if [ -n "$$bad" ]; then echo "gofmt these: $$bad"; exit 1; fi
 
 vet: ## go vet
 	go vet -pgo=off ./...

@@ -104,8 +104,9 @@ var pure = []string{"internal/state/tree", "internal/state/watch", "internal/eng
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.
 var (
-	impureImports = []string{"context", "crypto/rand", "net", "net/http", "os", "os/exec", "os/signal", "runtime", "sync", "syscall", "time"}
-	impureCalls   = []string{"rand.Float64", "rand.Int", "rand.Int64", "rand.IntN", "rand.Intn", "rand.N", "rand.Perm", "rand.Shuffle", "rand.Uint32", "rand.Uint64"}
+	impureImports = []string{"context", "crypto/rand", "net", "net/http", "os", "os/exec", "os/signal", "runtime", "sync", "syscall", "time",
+		module + "internal/sock", module + "internal/vfs"}
+	impureCalls = []string{"rand.Float64", "rand.Int", "rand.Int64", "rand.IntN", "rand.Intn", "rand.N", "rand.Perm", "rand.Shuffle", "rand.Uint32", "rand.Uint64"}
 )
 
 // impureAllowed are the exceptions, each with its reason.
@@ -269,6 +270,20 @@ func TestGroupsGoDown(t *testing.T) {
 		for dep, importer := range dependencies(t, found, dir) {
 			if to := slices.Index(groups, topDir(dep)); found[dep] != nil && to >= 0 && to < from {
 				t.Errorf("%s: the group %s may not depend on %s (%s, by %s)", dir, top, groups[to], dep, importer)
+			}
+		}
+	}
+}
+
+// TestLibrariesStayApart: Ark and the engine know nothing of ZooKeeper, and its clients nothing of the servers.
+func TestLibrariesStayApart(t *testing.T) {
+	found, _ := packages(t)
+	for dir := range found {
+		generic := dir == "ark" || dir == "replica" || topDir(dir) == "ark" || topDir(dir) == "engine"
+		client := dir == "zk" || dir == "client" || strings.HasPrefix(dir, "client/")
+		for dep, importer := range dependencies(t, found, dir) {
+			if generic && dep == "zk" || client && slices.Contains(groups, topDir(dep)) && found[dep] != nil {
+				t.Errorf("%s may not depend on %s (by %s)", dir, dep, importer)
 			}
 		}
 	}

@@ -49,7 +49,7 @@ func (f *devFlags) runArk(cmd *cobra.Command) error {
 		return err
 	}
 	defer remove()
-	// The children are told to stop when this thread ends (dev_linux.go), so it must not end before the command.
+	// The children are told to stop when this thread ends (cliutil.DieWithParent), so it must not end before the command.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	ctx, stop := cliutil.Until(cmd.Context())

@@ -96,7 +96,7 @@ func (f *devFlags) run(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	// The children are told to stop when this thread ends (dev_linux.go), so it must not end before the command.
+	// The children are told to stop when this thread ends (cliutil.DieWithParent), so it must not end before the command.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
