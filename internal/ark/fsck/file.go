@@ -136,7 +136,7 @@ func (f *file) checkUnrecorded(found bool) {
 			if f.need(at) == 0 {
 				f.note(wire.Unavailable, at)
 			}
-		case s.Sources != nil && (f.Open > 0 || (f.Changed+clockSkew.Milliseconds())*1000 >= f.batch.servedAt[at.chain]):
+		case s.Sources != nil && (f.Open > 0 || (f.Changed+s.MaxLeadMs+clockSkew.Milliseconds())*1000 >= f.batch.servedAt[at.chain]):
 			f.note(wire.Outdated, at)
 			if f.ID.Legacy() {
 				f.assumeWritten(i)

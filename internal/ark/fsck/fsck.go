@@ -40,6 +40,7 @@ type View struct {
 	Names      *namespace.Tree
 	Written    namespace.Written
 	ChunkBytes uint32 // of new files
+	MaxLeadMs  int64  // by which the time of chunks may have been ahead of that of files
 }
 
 // Options says what a check does besides comparing.

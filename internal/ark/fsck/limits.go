@@ -8,7 +8,7 @@ const (
 	listTries   = 8      // to get a page from a target that is between two leases
 	listPause   = 100 * time.Millisecond
 	callTime    = time.Minute      // for one request to a storage server
-	clockSkew   = 10 * time.Second // by which the time of chunks may be ahead of that of files
+	clockSkew   = 10 * time.Second // between the clocks of metadata servers
 
 	maxGaps      = 1 << 20  // absent chunks of one file that are looked at
 	maxListed    = 100_000  // files, and orphaned inodes, that a report names; it counts all

@@ -21,6 +21,9 @@ type lineage struct {
 	OrphansSince int64                `cbor:"4,keyasint,omitempty"`
 	Skipped      [][2]namespace.Inode `cbor:"5,keyasint,omitempty"` // the first and last inode number that each recent term has skipped
 	Changes      uint64               `cbor:"6,keyasint,omitempty"` // of files by clients; disks record it
+	// MaxLeadMs is the most by which the masters' time may have been ahead of the log's. Every failover adds up to
+	// clockAhead, and the lead shrinks only as real time passes.
+	MaxLeadMs int64 `cbor:"7,keyasint,omitempty"`
 }
 
 // age returns the lineage's Changes and Skipped.
@@ -100,7 +103,7 @@ func (v *value) beginEpoch(now int64, c *wire.Command) {
 	v.fleet.Level = max(v.fleet.Level, c.Level)
 	v.fleet.BeginEpoch(c.Epoch)
 	v.skipTo(c.Epoch * 1000)
-	v.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: v.lineage.Marks, Changes: c.Epoch << namespace.EpochShift}
+	v.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: v.lineage.Marks, Changes: c.Epoch << namespace.EpochShift, MaxLeadMs: v.lineage.MaxLeadMs}
 	for _, id := range namespace.RecoveryOf(v.names).CloseAll(now) {
 		v.written.Forget(id)
 	}

@@ -99,6 +99,18 @@ func TestOldCopyReusesNoIdentifier(t *testing.T) {
 }
 
 // TestEpochKeepsDrafts: a file that was being written at the backup may have been completed, so it is not collected.
+// Promote compares the times of chunks with those of files. Failovers in quick succession move the former far ahead.
+func TestLeadOfTheClockIsRemembered(t *testing.T) {
+	h := newTimeline(t)
+	h.apply(&wire.Command{Do: wire.Upgrade, Level: topology.LevelIntegrity, Term: h.term})
+	h.apply(&wire.Command{Do: wire.Clock, Until: (h.ms + 40_000) * 1000, Term: h.term})
+	h = h.fork(time.Hour)
+	h.apply(&wire.Command{Do: wire.Clock, Until: (h.ms + 10_000) * 1000, Term: h.term})
+	if lead := h.lineage.MaxLeadMs; lead != 40_000 {
+		t.Errorf("the lead is %d ms, want 40000", lead)
+	}
+}
+
 func TestEpochKeepsDrafts(t *testing.T) {
 	h := newTimeline(t)
 	ids := h.identifiers()

@@ -160,6 +160,9 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 		return &wire.Done{}
 	case wire.Clock:
 		s.until = max(s.until, c.Until)
+		if s.fleet.Level >= topology.LevelIntegrity {
+			s.lineage.MaxLeadMs = max(s.lineage.MaxLeadMs, s.until/1000-now)
+		}
 		return &wire.Done{}
 	}
 	if d := s.integrity(now, c); d != nil {

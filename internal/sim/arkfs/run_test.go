@@ -71,3 +71,13 @@ func checkCoverage(t *testing.T, counts map[string]int) {
 		}
 	}
 }
+
+// TestPromoteAfterFailovers: each restart moves the masters' time ahead, and promote must still list the files that
+// were edited while the promoted replica was away. About every other run of this seed comes to that.
+func TestPromoteAfterFailovers(t *testing.T) {
+	for range 4 {
+		if r := Run(t, Options{Seed: 1798238559}); r.Failure != "" {
+			t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
+		}
+	}
+}
