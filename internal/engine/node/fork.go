@@ -1,7 +1,7 @@
 package node
 
 import (
-	"github.com/cespare/xxhash/v2"
+	"hash/fnv"
 
 	"gopherwood/internal/member"
 )
@@ -24,7 +24,9 @@ func anchorAt(log Log, index uint64) anchor {
 	if err != nil || len(entries) == 0 || len(entries[0].GetData()) == 0 {
 		return anchor{}
 	}
-	return anchor{position{index, entries[0].GetTerm()}, xxhash.Sum64(entries[0].GetData()) | 1}
+	h := fnv.New64a()
+	h.Write(entries[0].GetData())
+	return anchor{position{index, entries[0].GetTerm()}, h.Sum64() | 1}
 }
 
 // lastAnchor returns the anchor of the last entry with data.
