@@ -414,6 +414,7 @@ func TestImpatienceIsTyped(t *testing.T) {
 // A backup made on a follower, restored to one server, becomes the whole ensemble again when the others come with empty
 // directories.
 func TestBackupOfAFollowerBecomesAnEnsemble(t *testing.T) {
+	t.Parallel()
 	servers := ensemble(t, 3)
 	for i := range uint64(20) {
 		servers[i%3].add(i)
@@ -485,6 +486,7 @@ func TestBackupOfAFollowerBecomesAnEnsemble(t *testing.T) {
 }
 
 func TestDamagedBackupIsRefused(t *testing.T) {
+	t.Parallel()
 	r := startAlone(t, t.TempDir(), &sum{})
 	if _, err := r.Do(within(t), number(3)); err != nil {
 		t.Fatal(err)

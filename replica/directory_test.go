@@ -28,6 +28,7 @@ func begin(d *directory) error {
 // The power may go at any moment while a server founds or joins an ensemble: the next start finds the server in it, or
 // goes on as if it had never tried.
 func TestDirectoryPowerLoss(t *testing.T) {
+	t.Parallel()
 	enter := map[string]func(*directory) error{
 		"found": func(d *directory) error {
 			return d.found([]member.ID{d.id.RaftID, member.MakeID(2, 7), member.MakeID(3, 7)})

@@ -58,6 +58,7 @@ func (s *server) waitRole(role string) {
 }
 
 func TestEnsembleGrowsAndShrinks(t *testing.T) {
+	t.Parallel()
 	servers := ensemble(t, 3)
 	servers[0].add(1)
 	for id := uint16(4); id <= 5; id++ { // the fifth knows the fourth only if it is told by the others

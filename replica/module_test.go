@@ -98,6 +98,7 @@ func readLesson(page string) lesson {
 
 // The pages that have a service of one's own say what works, word for word.
 func TestPagesWorkAsWritten(t *testing.T) {
+	t.Parallel()
 	if err := exec.Command("git", "ls-files", "--error-unmatch", "doc.go").Run(); err != nil {
 		t.Skip("this test needs git and a checkout:", err)
 	}

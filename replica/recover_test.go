@@ -223,6 +223,7 @@ func onMemory(t *testing.T, fsys vfs.FS, dir string, commands ...uint64) (uint64
 }
 
 func TestInterruptedRecoveryCanBeRepeated(t *testing.T) {
+	t.Parallel()
 	base, chance := vfs.NewMem(1), rand.New(rand.NewPCG(1, 2))
 	if _, err := onMemory(t, base, "old", 1, 2, 4); err != nil {
 		t.Fatal(err)

@@ -14,6 +14,7 @@ import (
 
 // On an old kernel, in a strict container or on an odd filesystem a replica starts, writes, and has it after a restart.
 func TestWhereTheKernelRefuses(t *testing.T) {
+	t.Parallel()
 	refused := map[string][]string{"everything": vfs.Refusable()}
 	for _, call := range vfs.Refusable() {
 		refused[call] = []string{call}

@@ -246,6 +246,7 @@ func (f waiterFunc) Done(v any, err error) { f(v, err) }
 
 // Every server loses its disk, one after the other: the last one meets an ensemble in which nobody is left who formed it.
 func TestWipedServersRejoin(t *testing.T) {
+	t.Parallel()
 	servers := ensemble(t, 3)
 	for i := range 30 {
 		servers[0].add(uint64(i))

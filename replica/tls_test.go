@@ -31,6 +31,7 @@ func secure(t *testing.T, s *server, ca *certtest.Authority, change func(*TLS)) 
 
 // Members change over to TLS one after the other, as the comment of TLS says, and go on all the while.
 func TestMembersChangeOverToTLS(t *testing.T) {
+	t.Parallel()
 	ca := certtest.NewAuthority(t, "CA")
 	servers := ensemble(t, 3)
 	servers[0].add(1)

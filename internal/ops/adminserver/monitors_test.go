@@ -30,6 +30,7 @@ func (r *rig) metric(m *rigMember, name string) float64 {
 
 // TestDashboards: all that public dashboards ask for is there, on one server or another of an ensemble.
 func TestDashboards(t *testing.T) {
+	t.Parallel()
 	r := newRigWith(t, 4, 1, nil)
 	has := map[string]bool{}
 	for _, m := range r.members {
@@ -174,6 +175,7 @@ func TestNamespaces(t *testing.T) {
 
 // TestReadOnlyLine: whoever asks a server without a majority is told what it is good for.
 func TestReadOnlyLine(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, 3, func(c *server.Config, _ *Config) { c.ReadOnly, c.ElectionGrace = true, time.Millisecond })
 	r.create(r.client(r.members[0]), "/a", "", zk.ModePersistent)
 	left := r.members[0]

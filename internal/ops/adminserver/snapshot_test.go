@@ -9,6 +9,7 @@ import (
 // The first request reaches a leader that has not noticed its loss, the second a server without a leader. Neither counts
 // against the rate limit.
 func TestSnapshotNeedsQuorum(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, 3, nil)
 	survivor := r.leader()
 	for _, m := range r.members {

@@ -94,6 +94,7 @@ const oldServers = "server.1=127.0.0.1:1:2:participant;127.0.0.1:%s\nserver.2=12
 
 // TestStandbyMetrics: whoever adds up all servers knows how many of ZooKeeper's old voters are missing.
 func TestStandbyMetrics(t *testing.T) {
+	t.Parallel()
 	r := newRig(t, 3, nil)
 	if text := r.members[0].get("/metrics"); strings.Contains(text, "standby") || strings.Contains(text, "migration") {
 		t.Error("an ensemble without a move has figures of one")
