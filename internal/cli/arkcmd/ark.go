@@ -2,7 +2,6 @@ package arkcmd
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -104,10 +103,7 @@ func (s *arkShell) dial(ctx context.Context) (*ark.Client, error) {
 }
 
 func (s *arkShell) emit(w io.Writer, v any, text func(w io.Writer) error) error {
-	if s.json {
-		return json.NewEncoder(w).Encode(v)
-	}
-	return text(w)
+	return cliutil.Emit(w, s.json, v, text)
 }
 
 // bytesOf is a size for people.
