@@ -27,6 +27,7 @@ type arkShell struct {
 	tls     cliutil.PEMFiles
 }
 
+// NewCommand returns the command ark.
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ark",

@@ -31,6 +31,7 @@ type benchFlags struct {
 	json        bool
 }
 
+// NewCommand returns the command bench.
 func NewCommand() *cobra.Command {
 	var f benchFlags
 	cmd := &cobra.Command{

@@ -8,24 +8,25 @@ import (
 	"time"
 )
 
-// manager is a socket as systemd has it.
-type manager struct {
+// Systemd is a notification socket as systemd has it.
+type Systemd struct {
 	t *testing.T
 	*net.UnixConn
 }
 
-func ListenAsSystemd(t *testing.T, socket string) manager {
+// ListenAsSystemd listens on a notification socket until the test ends.
+func ListenAsSystemd(t *testing.T, socket string) Systemd {
 	t.Helper()
 	conn, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: socket, Net: "unixgram"})
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	return manager{t, conn}
+	return Systemd{t, conn}
 }
 
 // Until returns everything that was told, up to and with the assignment.
-func (m manager) Until(last string) []string {
+func (m Systemd) Until(last string) []string {
 	m.t.Helper()
 	var all []string
 	b := make([]byte, 4096)

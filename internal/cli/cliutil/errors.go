@@ -15,6 +15,7 @@ type CodeError struct {
 	Signal syscall.Signal // that has ended the command, or this program; 0: none
 }
 
+// Error implements error.
 func (e *CodeError) Error() string {
 	if e.Err == nil {
 		return ""
@@ -22,6 +23,7 @@ func (e *CodeError) Error() string {
 	return e.Err.Error()
 }
 
+// Unwrap returns the underlying error.
 func (e *CodeError) Unwrap() error { return e.Err }
 
 // Is says of an error without a text that it has been told.
@@ -49,8 +51,10 @@ type LateError struct {
 	Why string
 }
 
+// Error implements error.
 func (e *LateError) Error() string { return e.Err.Error() }
 
+// Unwrap returns the underlying error.
 func (e *LateError) Unwrap() error { return e.Err }
 
 // ErrAuthFlag is a malformed --auth.

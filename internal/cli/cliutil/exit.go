@@ -45,8 +45,10 @@ const ExitCodesHelp = `Exit codes: 0 done, 1 any other failure, 2 wrong usage, 3
 // UsageError is a mistake on the command line.
 type UsageError struct{ Err error }
 
+// Error implements error.
 func (e UsageError) Error() string { return e.Err.Error() }
 
+// Unwrap returns the underlying error.
 func (e UsageError) Unwrap() error { return e.Err }
 
 // Usagef formats a UsageError.

@@ -7,6 +7,7 @@ import (
 	"strings"
 )
 
+// Hex formats a zxid or session ID as ZooKeeper does.
 func Hex(v int64) string { return fmt.Sprintf("%#x", uint64(v)) }
 
 // ShellWord is s as one word of a command that somebody copies into a shell.
@@ -34,6 +35,7 @@ func Emit(w io.Writer, asJSON bool, v any, text func(w io.Writer) error) error {
 	return text(w)
 }
 
+// OrDash returns s, or "-" if it is empty.
 func OrDash(s string) string {
 	if s == "" {
 		return "-"

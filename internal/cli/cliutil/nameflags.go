@@ -29,6 +29,7 @@ type NameFlags struct {
 	TTL      time.Duration
 }
 
+// Flags adds the flags to a command.
 func (n *NameFlags) Flags(f *pflag.FlagSet) {
 	f.StringVar(&n.Subtrees, "names", "", "subtrees whose services can be found by DNS and under /names on the admin port, as /services,/staging/services=staging: what is behind = ends their names (with --dns-port: "+DefaultSubtrees+")")
 	f.IntVar(&n.Port, "dns-port", 0, "port for DNS, UDP and TCP, such as 8600; 0 for none")

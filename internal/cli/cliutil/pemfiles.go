@@ -13,6 +13,7 @@ func (p *PEMFiles) ArkFlags(f *pflag.FlagSet) {
 	f.StringVar(&p.CA, "tls-ca", "", "authorities (CA) of the certificates of servers and clients")
 }
 
+// Check refuses an incomplete set of files.
 func (p *PEMFiles) Check() error {
 	if (p.Cert == "") != (p.CA == "") || p.Cert == "" && p.Key != "" {
 		return Usagef("TLS needs both --tls-cert and --tls-ca")

@@ -29,6 +29,7 @@ type ClientTLS struct {
 	serverName   string
 }
 
+// Flags adds the flags to a command.
 func (t *ClientTLS) Flags(f *pflag.FlagSet) {
 	f.BoolVar(&t.on, "tls", false, "connect with TLS, and trust the authorities that this machine trusts")
 	f.StringVar(&t.files.CA, "tls-ca", "", "connect with TLS, and trust the authorities in this file: PEM, PKCS #12 or JKS; default from "+tlsCAVariable)

@@ -47,6 +47,7 @@ type Client struct {
 	tls     cliutil.ClientTLS
 }
 
+// NewCommand returns the command cluster.
 func NewCommand() *cobra.Command {
 	c := &Client{}
 	cmd := &cobra.Command{

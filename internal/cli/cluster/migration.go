@@ -63,6 +63,7 @@ func (m *MigrationClient) addStandby(ctx context.Context, s *adminserver.Migrati
 	slices.SortFunc(s.Standby, func(a, b adminserver.Standby) int { return cmp.Compare(a.ID, b.ID) })
 }
 
+// AskShortly returns one member's migration status, within cliutil.WordTimeout.
 func (m *MigrationClient) AskShortly(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
 	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
 	defer cancel()

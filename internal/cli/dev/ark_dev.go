@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/cli/cliutil"
 )
 
+// NewArkCommand returns the command ark dev.
 func NewArkCommand() *cobra.Command {
 	var f devFlags
 	cmd := &cobra.Command{

@@ -42,6 +42,7 @@ type devFlags struct {
 	level   string
 }
 
+// NewCommand returns the command dev.
 func NewCommand() *cobra.Command {
 	var f devFlags
 	cmd := &cobra.Command{

@@ -23,6 +23,7 @@ import (
 	"gopherwood/replica"
 )
 
+// NewCommand returns the command migrate.
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "migrate",

@@ -35,14 +35,17 @@ func printOutcome(m *cluster.MigrationClient, cmd *cobra.Command, s *adminserver
 // ensemble implements cutover.Ensemble over the admin ports.
 type ensemble struct{ api *cluster.MigrationClient }
 
+// Status implements cutover.Ensemble.
 func (e ensemble) Status(ctx context.Context) (*adminserver.Migration, error) {
 	return e.api.Status(ctx)
 }
 
+// Step implements cutover.Ensemble.
 func (e ensemble) Step(ctx context.Context, step string, query url.Values) (*adminserver.Migration, error) {
 	return e.api.OnLeader(ctx, step, query)
 }
 
+// SendRest implements cutover.Ensemble.
 func (e ensemble) SendRest(ctx context.Context, write func(io.Writer) error) (*adminserver.Migration, error) {
 	return cluster.OnLeader(ctx, &e.api.Client, func(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
 		r, w := io.Pipe()
@@ -53,8 +56,10 @@ func (e ensemble) SendRest(ctx context.Context, write func(io.Writer) error) (*a
 	})
 }
 
+// Members implements cutover.Ensemble.
 func (e ensemble) Members() ([]cutover.Member, error) { return e.wrap(e.api.Clients()) }
 
+// Alive implements cutover.Ensemble.
 func (e ensemble) Alive(ctx context.Context) ([]cutover.Member, error) {
 	return e.wrap(e.api.Alive(ctx))
 }
@@ -73,10 +78,12 @@ type ensembleMember struct {
 	client *admin.Client
 }
 
+// Status implements cutover.Member.
 func (m ensembleMember) Status(ctx context.Context) (*adminserver.Migration, error) {
 	return m.api.AskShortly(ctx, m.client)
 }
 
+// Backup implements cutover.Member.
 func (m ensembleMember) Backup(ctx context.Context, w io.Writer) error {
 	_, err := m.client.BackupStale(ctx, w)
 	return err

@@ -205,6 +205,7 @@ func readSecret(name string, log *slog.Logger) (string, error) {
 	return textfile.Read(name, sasl.MaxFileBytes)
 }
 
+// NewSASLUserCommand returns the command sasl-user.
 func NewSASLUserCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sasl-user NAME",

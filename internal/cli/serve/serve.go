@@ -31,6 +31,7 @@ import (
 // signalPause is how long after the first signal a second one is taken for the same.
 const signalPause = time.Second
 
+// NewCommand returns the command serve.
 func NewCommand() *cobra.Command {
 	var s settings
 	cmd := &cobra.Command{

@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/server"
 )
 
+// NewACLDigestCommand returns the command that prints the digest of a user and password for an ACL.
 func NewACLDigestCommand() *cobra.Command {
 	var algorithm string
 	cmd := &cobra.Command{

@@ -69,6 +69,7 @@ const permLetters = "cdrwa"
 
 var permOf = map[byte]zk.Perms{'c': zk.PermCreate, 'd': zk.PermDelete, 'r': zk.PermRead, 'w': zk.PermWrite, 'a': zk.PermAdmin}
 
+// PermText formats permissions as letters, such as cdrwa.
 func PermText(p zk.Perms) string {
 	var b strings.Builder
 	for i := range len(permLetters) {

@@ -270,6 +270,7 @@ func (s *Shell) CheckQuotaPath(path string) error {
 	return nil
 }
 
+// SetQuota sets or changes the quota of an existing znode. It refuses one above or below another quota.
 func SetQuota(ctx context.Context, c *client.Client, errs io.Writer, path string, change QuotaFigures) error {
 	if _, ok, err := c.Exists(ctx, path); err != nil || !ok {
 		if err == nil {

@@ -47,6 +47,7 @@ const (
 	zkCliMaxLine = shell.MaxInputBytes
 )
 
+// NewCommand returns the command zkcli.
 func NewCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "zkcli [-server HOST:PORT] [COMMAND]",
@@ -80,6 +81,7 @@ type lockedWriter struct {
 	w  io.Writer
 }
 
+// Write implements io.Writer.
 func (l *lockedWriter) Write(b []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
