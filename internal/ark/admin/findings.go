@@ -65,7 +65,7 @@ func (f *findings) server(s ark.ServerStatus, bootstrapped bool) {
 		return
 	}
 	for _, name := range s.DeletedFiles {
-		f.add(true, Error, "stop no server yet: take a metadata backup, then restart the affected servers one at a time, with the affected directory emptied, and wait for each one's /readyz",
+		f.add(true, Error, "stop no server yet: take a metadata backup, and copy out data that have no other replica; then restart the affected servers one at a time, with the affected directory set aside, and wait for each one's /readyz",
 			"server %d has lost %q while it runs, so what it stores there will not survive a restart", s.ID, name)
 	}
 	for i, d := range s.Disks {
