@@ -59,7 +59,9 @@ func javaShell(t *testing.T, connect, jaas, commands string, properties ...strin
 	cmd := exec.CommandContext(suiteContext(t), "java", append(args, "-cp", classPath, "org.apache.zookeeper.ZooKeeperMain", "-server", connect)...)
 	cmd.Stdin = strings.NewReader(commands + "\nquit\n")
 	out, err := cmd.CombinedOutput()
-	if err != nil && !strings.Contains(string(out), "WATCHER::") {
+	// The exit code is that of the last command, and callers judge that by the output. Only the banner is certain to be
+	// there: a shell that never connects may exit before it has printed an event.
+	if err != nil && !strings.Contains(string(out), "Welcome to ZooKeeper!") {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	return string(out)
