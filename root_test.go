@@ -42,7 +42,7 @@ const lattice = `
 5 services  replica/admin  client/recipe  internal/server  internal/migration/migrate  internal/zoocfg  internal/bench
 5 services  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd
 5 services  internal/ops/adminserver  internal/ops/console  internal/ops/cutover  internal/ops/doctor
-5 services  internal/ops/locks  internal/ops/recovery
+5 services  internal/ops/locks  internal/ops/recovery  internal/migration/preflight
 5 services  ark  internal/ark/chunkstore  internal/ark/masters  internal/ark/storage  internal/ark/server
 5 services  internal/ark/transfer  internal/ark/admin
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
@@ -74,9 +74,10 @@ may internal/discovery/feeds  internal/discovery
 may internal/discovery/dnsd  internal/discovery
 may internal/ops/locks  internal/discovery
 may internal/ops/recovery  replica/admin
-may internal/ops/adminserver  internal/migration/migrate  internal/server  replica/admin
+may internal/migration/preflight  internal/migration/migrate
+may internal/ops/adminserver  internal/migration/migrate  internal/migration/preflight  internal/server  replica/admin
 may internal/ops/doctor  internal/ops/adminserver  replica/admin
-may internal/ops/cutover  internal/migration/migrate  internal/ops/adminserver  internal/server
+may internal/ops/cutover  internal/migration/migrate  internal/migration/preflight  internal/zoocfg  internal/ops/adminserver  internal/server
 may internal/ops/console  internal/discovery  internal/ops/locks  internal/ops/doctor  internal/ops/adminserver  internal/server  replica/admin
 may internal/cli/zkcli  internal/cli/shell
 may internal/cli/migratecmd  internal/cli/cluster  internal/cli/serve

@@ -55,7 +55,25 @@ type Migration struct {
 	Standby   []Standby `json:"standby,omitempty"`      // those that follow over this server
 	Lines     string    `json:"standbyLines,omitempty"` // the server.N lines with which they find their leader
 	Rivals    []Rival   `json:"rivals,omitempty"`       // ZooKeeper's old servers that lead again; the leader knows them
+
+	// Servers without a Revision leave out the rest.
+	Revision int      `json:"revision"`                  // MigrationRevision
+	ID       uint64   `json:"id"`                        // this server's in its own ensemble
+	Members  []uint64 `json:"members,omitempty"`         // of this ensemble, by ID
+	Original string   `json:"originalServers,omitempty"` // Servers as ZooKeeper has them, without the client addresses that follow has added
+	Blocked  string   `json:"blocked,omitempty"`         // why the migration keeps writes from succeeding
+	Provable bool     `json:"rollbackProvable"`          // a rollback leaves a marker, by which a snapshot proves that it has all data
+	Pending  bool     `json:"rollbackPending"`           // a rollback has ended writes here, and no ZooKeeper has proved yet that it has them all
+	Stale    string   `json:"stale,omitempty"`           // why the ZooKeeper that leads is not followed: it lacks data; the leader knows it
+	// Clients counts the sessions on each old server, by its ID.
+	Clients map[uint64]int `json:"sessionsByServer,omitempty"`
+	// Refused says why an old server may not join the standby over this server, by its ID.
+	Refused map[uint64]string `json:"refused,omitempty"`
 }
+
+// MigrationRevision is that of the migration API. 1 adds /migration/preflight, a lease on /migration/join,
+// /migration/switch in the state "elected", and /migration/lead during a rollback by reconfig.
+const MigrationRevision = 1
 
 // Standby is a ZooKeeper that follows this ensemble.
 type Standby struct {
