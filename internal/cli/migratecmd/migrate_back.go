@@ -60,7 +60,7 @@ func (f *backFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) err
 	out := cmd.OutOrStdout()
 	m := newMigration(&f.MigrationClient, nil, out)
 	if f.undo {
-		s, err := m.Undo(ctx, cutover.Gone(f.gone))
+		s, err := m.Undo(ctx, cutover.UndoOptions{Gone: cutover.Gone(f.gone)})
 		return printOutcome(&f.MigrationClient, cmd, s, err)
 	}
 	if (f.stop == "") != (f.start == "") {

@@ -17,8 +17,8 @@ import (
 	"gopherwood/internal/server"
 )
 
-// preflight is what migrate check has found.
-type preflight struct {
+// checkResult is what migrate check has found.
+type checkResult struct {
 	Servers  []checkedServer  `json:"servers"`
 	Leader   string           `json:"leader,omitempty"`
 	Found    *migrate.Summary `json:"found,omitempty"`
@@ -72,8 +72,8 @@ Exit codes: 0 nothing stands in the way, 1 something does, 2 wrong usage.`,
 // visit is how long migrate check stays: long enough for some transactions with their digests.
 const visit = 3 * time.Second
 
-func checkZooKeeper(ctx context.Context, from string, door *serve.Door) *preflight {
-	c := &preflight{Problems: []string{}}
+func checkZooKeeper(ctx context.Context, from string, door *serve.Door) *checkResult {
+	c := &checkResult{Problems: []string{}}
 	lines, err := migrate.Members(ctx, from)
 	if err != nil {
 		c.Problems = append(c.Problems, err.Error())
@@ -123,7 +123,7 @@ func leastInit(ms int64) time.Duration {
 }
 
 // server asks one server who it is.
-func (c *preflight) server(ctx context.Context, l hosts.Line) checkedServer {
+func (c *checkResult) server(ctx context.Context, l hosts.Line) checkedServer {
 	s := checkedServer{Number: l.ID, Addr: l.ClientAddr()}
 	if s.Addr == "" {
 		return s
@@ -139,7 +139,7 @@ func (c *preflight) server(ctx context.Context, l hosts.Line) checkedServer {
 	return s
 }
 
-func (c *preflight) write(w io.Writer) error {
+func (c *checkResult) write(w io.Writer) error {
 	for _, s := range c.Servers {
 		fmt.Fprintf(w, "server %d at %s: %s, %s\n", s.Number, cliutil.OrDash(s.Addr), cliutil.OrDash(s.Mode), cliutil.OrDash(s.Version))
 	}

@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/cluster"
+	"gopherwood/internal/migration/preflight"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/cutover"
 	"gopherwood/replica/admin"
@@ -59,9 +60,13 @@ func (e ensemble) SendRest(ctx context.Context, write func(io.Writer) error) (*a
 // Members implements cutover.Ensemble.
 func (e ensemble) Members() ([]cutover.Member, error) { return e.wrap(e.api.Clients()) }
 
-// Alive implements cutover.Ensemble.
-func (e ensemble) Alive(ctx context.Context) ([]cutover.Member, error) {
-	return e.wrap(e.api.Alive(ctx))
+// Connected implements cutover.Ensemble.
+func (e ensemble) Connected(context.Context) ([]uint64, error) { return nil, errors.ErrUnsupported }
+
+// Preflight implements cutover.Member.
+func (m ensembleMember) Preflight(ctx context.Context, query url.Values) (*preflight.Report, error) {
+	r := &preflight.Report{}
+	return r, m.client.Ask(ctx, http.MethodPost, "/migration/preflight", query, r)
 }
 
 func (e ensemble) wrap(clients []*admin.Client, err error) ([]cutover.Member, error) {

@@ -17,9 +17,12 @@ import (
 // (ZOOKEEPER-4925).
 const firstReconfigRollback = "3.9.4"
 
-// BackOptions say how to restart ZooKeepers that can't take over by reconfig. Set both hooks or neither.
+// BackOptions say how to roll back. ZooKeepers that can't take over by reconfig need both hooks, or ByHand.
 type BackOptions struct {
 	Stop, Start Hook // they get the original server.N lines as ZK_SERVERS
+	ByHand      bool // the operator restarts the servers when told to: "Stop all of them"
+	Gone        Gone // servers that are neither stopped nor started
+	DryRun      bool
 }
 
 // Back makes the standby ZooKeepers the source of truth again, and returns the ensemble's status once it follows them.

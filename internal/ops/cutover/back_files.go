@@ -14,9 +14,12 @@ import (
 
 // FilesOptions say which files a rollback writes.
 type FilesOptions struct {
-	Dir      string          // empty, or absent
+	FS       vfs.FS          // that has Dir; nil: the machine's
+	Dir      string          // empty, absent, or the output of an earlier attempt
 	Version  migrate.Version // of the ZooKeeper that will start on them
 	NoDigest bool            // for a ZooKeeper with digest.enabled=false
+	Gone     Gone            // servers that can't be asked whether they run
+	DryRun   bool
 }
 
 // BackByFiles has the ensemble stop serving, and writes the files from which stock ZooKeepers start.

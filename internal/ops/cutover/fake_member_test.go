@@ -5,8 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"time"
 
+	"gopherwood/internal/member"
+	"gopherwood/internal/migration/preflight"
 	"gopherwood/internal/ops/adminserver"
 )
 
@@ -55,9 +58,17 @@ func (w *world) Members() ([]Member, error) {
 	return w.list(context.Background(), "members", func(*fakeMember) bool { return true })
 }
 
-func (w *world) Alive(ctx context.Context) ([]Member, error) {
-	return w.list(ctx, "alive", func(m *fakeMember) bool { return !m.down })
+func (w *world) Connected(context.Context) ([]uint64, error) { return nil, nil }
+
+func (m *fakeMember) Preflight(context.Context, url.Values) (*preflight.Report, error) {
+	return nil, nil
 }
+
+func (w *world) Inspect(context.Context, member.Line, time.Duration) (Inspection, error) {
+	return Inspection{}, nil
+}
+
+func (w *world) Access(context.Context, []string) (Access, error) { return Access{}, nil }
 
 func (w *world) list(ctx context.Context, name string, keep func(*fakeMember) bool) (members []Member, err error) {
 	err = w.call(ctx, name, func(fault) error {

@@ -11,12 +11,13 @@ import (
 
 // SwitchOptions say how to cut over. The zero value does it by reconfig.
 type SwitchOptions struct {
-	ByStopping bool // stop ZooKeeper's servers instead; the fields after DryRun apply to this method only
+	ByStopping bool // stop ZooKeeper's servers instead; the fields after Gone apply to this method only
 	DryRun     bool
+	Configs    []ZooKeeperConfig // of the old servers, as far as the operator has given them
+	Gone       Gone              // servers that were gone before the cutover began
 
 	Stop, Start Hook          // Start undoes Stop after a cutover that certainly failed
 	Log         string        // dataDir or zoo.cfg of a standalone ZooKeeper
-	Gone        Gone          // servers that were gone before the cutover began
 	Timeout     time.Duration // how long the servers may take to stop
 }
 
@@ -28,6 +29,12 @@ func (m *Migration) Switch(ctx context.Context, o SwitchOptions) (*adminserver.M
 		return c.byStopping(ctx)
 	}
 	return c.byReconfig(ctx)
+}
+
+// ZooKeeperConfig is the zoo.cfg of an old server.
+type ZooKeeperConfig struct {
+	Name   string
+	Values map[string]string
 }
 
 // switcher is one call of Switch.

@@ -71,7 +71,7 @@ func (c *switcher) awaitOutcome(ctx context.Context, reply error) (*adminserver.
 // newMembers are ZooKeeper's members after the change, with the client ports of the new servers.
 func (c *switcher) newMembers(ctx context.Context, s *adminserver.Migration) (string, error) {
 	lines, _ := member.ParseConfig(s.Lines)
-	alive, err := c.Ensemble.Alive(ctx)
+	alive, err := c.Ensemble.Members()
 	if err != nil {
 		return "", err
 	}
@@ -92,7 +92,7 @@ func (c *switcher) join(ctx context.Context) error {
 		return err
 	}
 	for until := time.Now().Add(joinTimeout); ; {
-		alive, err := c.Ensemble.Alive(ctx)
+		alive, err := c.Ensemble.Members()
 		if err != nil {
 			return err
 		}

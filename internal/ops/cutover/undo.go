@@ -13,9 +13,15 @@ import (
 // AllGone declares every ZooKeeper gone. Only Undo accepts it.
 const AllGone Gone = "all"
 
+// UndoOptions say how to undo a rollback.
+type UndoOptions struct {
+	Gone   Gone // servers that can't be asked whether they run
+	DryRun bool
+}
+
 // Undo has an ensemble that stopped serving for a rollback serve again, unless a ZooKeeper may have taken over.
-func (m *Migration) Undo(ctx context.Context, gone Gone) (*adminserver.Migration, error) {
-	if err := m.nobodyLeads(ctx, gone); err != nil {
+func (m *Migration) Undo(ctx context.Context, o UndoOptions) (*adminserver.Migration, error) {
+	if err := m.nobodyLeads(ctx, o.Gone); err != nil {
 		return nil, err
 	}
 	return m.Ensemble.Step(ctx, "/lead", nil)

@@ -12,7 +12,9 @@ func undoWith(gone Gone) method {
 		goal:  "leading",
 		world: returned,
 		command: func(*world) command {
-			return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) { return m.Undo(ctx, gone) }
+			return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) {
+				return m.Undo(ctx, UndoOptions{Gone: gone})
+			}
 		},
 	}
 }

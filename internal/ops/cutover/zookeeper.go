@@ -2,9 +2,11 @@ package cutover
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
+	"time"
 
 	"gopherwood/client"
 	"gopherwood/internal/member"
@@ -33,6 +35,16 @@ func (z LiveZooKeeper) Reconfig(ctx context.Context, addrs []string, members str
 	defer c.Close()
 	_, _, err = c.Reconfig(ctx, client.Members{All: members})
 	return err
+}
+
+// Inspect implements ZooKeeper.
+func (LiveZooKeeper) Inspect(context.Context, member.Line, time.Duration) (Inspection, error) {
+	return Inspection{}, errors.ErrUnsupported
+}
+
+// Access implements ZooKeeper.
+func (LiveZooKeeper) Access(context.Context, []string) (Access, error) {
+	return Access{}, errors.ErrUnsupported
 }
 
 // Srvr implements ZooKeeper.
