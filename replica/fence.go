@@ -29,6 +29,7 @@ type fencing struct {
 	r        *Replica
 	checking atomic.Bool // the first start's question is open
 	quorum   atomic.Bool // this member has a leader, or is connected to a quorum
+	held     atomic.Bool // it serves nobody, whatever quorum says: see hold
 	empty    atomic.Bool // its log has nothing
 
 	mu      sync.Mutex
@@ -48,6 +49,7 @@ func (f *fencing) refuse(server uint16, cluster uint64, e *peer.RefusedError) {
 		e.Refusal = peer.RefusedReplaced
 		e.Reason = fmt.Sprintf(`ensemble %x was replaced by %x with "gopherwood cluster recover" or "cluster restore"; start server %d with an empty data directory`,
 			cluster, own, member.Number(server))
+	case f.held.Load(): // it has data, and no quorum
 	case f.checking.Load() || f.quorum.Load():
 		e.Refusal = peer.RefusedActive
 	case f.empty.Load():
@@ -143,6 +145,9 @@ func (f *fencing) rivals(patient bool) (active []uint16, done bool) {
 		case answer == 0 && patient && !cfg.observes(server) && !f.r.transport.Connected(server):
 			absent++
 		}
+	}
+	if f.held.Load() { // it can't outvote them, and they may be as many different imports
+		return active, done
 	}
 	if len(withData) > cfg.voters()/2 {
 		active = append(active, withData...)

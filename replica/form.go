@@ -139,7 +139,8 @@ func (r *Replica) decide(known map[uint16]peer.Probe, waited time.Duration) (boo
 			continue
 		}
 		if join != 0 && join != p.ClusterID {
-			return false, fmt.Errorf("replica: the servers in the list belong to different ensembles, %016x and %016x; correct the list", join, p.ClusterID)
+			return false, fmt.Errorf("replica: the servers in the list belong to different ensembles, %016x and %016x; correct the list, or, "+
+				"if data were imported or restored on several servers, keep those of one and restart the others with empty data directories", join, p.ClusterID)
 		}
 		join = p.ClusterID // also from one who does not know the founders, because it joined later itself
 	}

@@ -20,8 +20,11 @@ func successorOf(old uint64, nowMs int64, random uint64) uint64 {
 	return old>>familyShift<<familyShift | stamp<<stampShift | random&(1<<stampShift-2)
 }
 
-// replaces reports whether ensemble a was rebuilt from the same original as b, and later.
-func replaces(a, b uint64) bool { return a>>familyShift == b>>familyShift && stampOf(a) > stampOf(b) }
+// replaces reports whether ensemble a was rebuilt from the same original as b, and later. Between two that were rebuilt
+// at the same time, as by one playbook on every server, the random bits decide.
+func replaces(a, b uint64) bool {
+	return a>>familyShift == b>>familyShift && stampOf(a) != 0 && (stampOf(b) == 0 || a > b)
+}
 
 func stampOf(id uint64) uint64 {
 	if id&1 != 0 {

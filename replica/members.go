@@ -221,7 +221,7 @@ func (r *Replica) ChangeMembers(ctx context.Context, change func(present []Membe
 	begun := make(chan error, 1)
 	var target []Member
 	r.call(func() {
-		if r.node == nil || !r.node.Leadership().Mine {
+		if r.node == nil || r.node.Held() || !r.node.Leadership().Mine {
 			begun <- r.notLeader()
 			return
 		}
@@ -294,7 +294,7 @@ func (r *Replica) changeOutcome(want membership.List) error {
 // closed. A MembersObserver learns when the change is made.
 func (r *Replica) BeginReconfigure(target []Member, done func(error)) {
 	r.call(func() {
-		if r.node == nil {
+		if r.node == nil || r.node.Held() {
 			done(r.notLeader())
 			return
 		}

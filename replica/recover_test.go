@@ -311,7 +311,8 @@ func TestLineage(t *testing.T) {
 	const original, unrelated, now = 0xabcdef0123456789, 0x1234567812345679, stampEpochMs + 1e9
 	first := successorOf(original, now, math.MaxUint64)
 	sibling := successorOf(original, now+1000, 0)
-	ids := []uint64{original, first, sibling, successorOf(sibling, 0, 0)} // the last by a wrong clock
+	twin := successorOf(original, now+1000, 2)                                  // made in the same moment
+	ids := []uint64{original, first, sibling, twin, successorOf(sibling, 0, 0)} // the last by a wrong clock
 	for i, a := range ids {
 		for j, b := range ids {
 			if replaces(a, b) != (i > j) || replaces(a, unrelated) {

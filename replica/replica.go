@@ -59,6 +59,7 @@ type Replica struct {
 	listening string // port for members
 	timing    timing
 	following following
+	hold      hold
 	broken    bool   // the state machine has panicked
 	shapedIn  uint64 // term of the last Reconfigure; 0: there was none. See reform
 	// leaderTick is the last tick at which a leader was known, as far as askToJoin has looked.
@@ -81,6 +82,7 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	r.dir.retain, r.dir.machine = cfg.RetainSnapshots, r.machine.name
 	r.dir.segmentBytes = segmentBytesFor(cfg.SnapshotBytes)
 	r.fencing.init(r)
+	r.hold.r = r
 	r.terms.ch = make(chan *Term, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
 	r.proposals.room.L = &r.proposals.mu
@@ -144,6 +146,7 @@ func (r *Replica) open() error {
 	hadData := !r.dir.id.formed() && r.dir.dataSetAside() != "" // then it helps to form no empty ensemble
 	r.info.Store(&peer.Probe{Established: hadData, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
 	r.fencing.empty.Store(r.dir.log == nil || r.dir.log.Empty())
+	r.fencing.held.Store(r.hold.needed())
 	r.fencing.checking.Store(r.dir.id.first() && len(r.cfg.Peers) > 1 && !r.dir.local.Checked)
 	var protect *peer.TLS
 	if protect, r.certs, err = r.cfg.TLS.open(r.log); err != nil {
@@ -205,6 +208,7 @@ func (r *Replica) start() error {
 	for {
 		r.node, err = node.New(node.Config{
 			RaftID: r.dir.id.RaftID, Origin: r.dir.id.Origin, SnapshotBytes: r.cfg.SnapshotBytes, LoadedBytes: bytes, Logger: r.log,
+			Hold: r.hold.needed(),
 		}, r.dir.log, state, r.machine.core(), (*host)(r))
 		var older *node.OriginError
 		if !errors.As(err, &older) {
@@ -370,6 +374,7 @@ func (r *Replica) everyTick() {
 		r.reform()
 	}
 	l := r.node.Leadership()
+	r.fencing.held.Store(r.node.Held())
 	r.fencing.empty.Store(len(r.lists.members) == 0)
 	r.fencing.quorum.Store(l.Leader != 0 || len(r.lists.members) > 0 && r.node.QuorumConnected())
 	applied, term := r.node.Applied()

@@ -146,8 +146,12 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupI
 }
 
 // Seed makes a data directory whose state machine begins with a state of your own, for a server that is not running:
-// one that has moved here from another service, say. state writes what the state machine's Restore will read. The rest
-// is as after Restore.
+// one that has moved here from another service, say. state writes what the state machine's Restore will read. Seed one
+// server, and start the others with empty directories.
+//
+// If Config.Peers names other voters, the server applies no command and reports no leader until a majority of the
+// configured voters has joined it; Status.Forming says what it waits for. So if several servers were seeded, at most one of
+// the states is ever changed.
 func Seed(c RestoreConfig, state func(io.Writer) error) error {
 	d, err := c.take("seed")
 	if err != nil {
@@ -163,8 +167,12 @@ func Seed(c RestoreConfig, state func(io.Writer) error) error {
 
 // reform makes the servers that were configured voters again, once all of them have joined the one that was restored
 // and leads. A call of Reconfigure ends it, and another voter does for good: from then on the server is a member like
-// any other.
+// any other. A seeded server needs only a majority of them: see hold.
 func (r *Replica) reform() {
+	if r.node.Held() {
+		r.hold.step()
+		return
+	}
 	if len(r.node.ConfState().GetVoters()) > 1 {
 		r.reformed()
 		return

@@ -28,7 +28,8 @@ type Status struct {
 	Ensemble uint64
 	// Rebuilt says that the ensemble was made by Restore or Recover, so its state may be older than what clients have seen.
 	Rebuilt bool
-	// Forming is not empty while the server has not found its ensemble yet, and says what it waits for.
+	// Forming is not empty while the server has not found its ensemble yet, or a majority has yet to join it after Seed. It
+	// says what the server waits for.
 	Forming string
 	// SnapshotError is why the last attempt to write a snapshot failed; empty if it did not.
 	SnapshotError string
@@ -92,6 +93,9 @@ func (r *Replica) Status() Status {
 		s.Ensemble, s.Rebuilt = r.dir.id.ClusterID, stampOf(r.dir.id.ClusterID) != 0
 		s.Lists, s.Foreign = r.lists.status(), r.fencing.strangers()
 		s.DiskFull = r.writer.noSpace.Load()
+		if r.node.Held() {
+			s.Role, s.Forming, s.Leadership = "forming", r.hold.reason(), Leadership{Term: s.Leadership.Term}
+		}
 		return s
 	})
 	if err != nil || s.RaftID == 0 {

@@ -63,8 +63,8 @@ what it writes afterwards is not in the copy. Every znode comes with its data, s
 come back as after a restart.
 
 Of an ensemble give the directories of all members, or of as many as you have. Where they differ is said, and what a
-majority has is taken. Then start the server that has NEW, and the others with empty directories: they join it and become
-voters as soon as all of them are there.
+majority has is taken. Import on ONE server only. Then start it, and the others with empty directories: they join it and
+get the data. It serves once a majority of the configured voters has joined, itself included.
 
 Exit codes: 0 done, 1 any other failure, 2 wrong usage.`,
 		Example: "  gopherwood migrate import /var/lib/zookeeper --dry-run\n  gopherwood migrate import /etc/zookeeper/zoo.cfg --data-dir /var/lib/gopherwood",
@@ -132,7 +132,8 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 	if f.dryRun {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), "nothing was written")
 	} else {
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s holds them; start server %d with it, and others of its ensemble with empty directories\n", f.dir, f.id)
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s holds them; start server %d with it, and others of its ensemble with empty directories\n"+
+			"import on no other server: an ensemble serves once a majority of its voters has joined this one\n", f.dir, f.id)
 	}
 	return err
 }

@@ -115,6 +115,7 @@ func (n *Node) applyConfChange(e *pb.Entry) {
 	if votersChanged && n.lead == n.cfg.RaftID && !planted.ChangeReportedEarly.On() {
 		n.unconfirmed = e.GetIndex()
 	}
+	n.reviewHold()
 	n.rememberCommitted()
 	n.membersChanged(&cc)
 }

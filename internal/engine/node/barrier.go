@@ -99,7 +99,7 @@ func (o *origin) popPassing() {
 // behind its own log after a restart.
 func (n *Node) askBarrier() {
 	b := &n.barriers
-	if len(b.inflight) > 0 || len(b.waiting) == 0 || n.lead == 0 || n.lead == n.cfg.RaftID && !n.intake.ready {
+	if len(b.inflight) > 0 || len(b.waiting) == 0 || n.lead == 0 || n.held || n.lead == n.cfg.RaftID && !n.intake.ready {
 		return
 	}
 	b.inflight, b.waiting = b.waiting, nil

@@ -116,7 +116,7 @@ func (n *Node) becomeReady() {
 // propose makes entries of what waits, as far as the cap on batches in flight allows.
 func (n *Node) propose() {
 	in := &n.intake
-	for in.ready && len(in.queue) > 0 {
+	for in.ready && !n.held && len(in.queue) > 0 {
 		if f := in.inflight; f >= n.cfg.Inflight && (in.bytes < eagerEntryBytes || f >= hardInflightEntries) {
 			return
 		}

@@ -52,6 +52,9 @@ func (n *Node) forgetSilentLeader() {
 // leadershipChanged tells the state machine, once per change.
 func (n *Node) leadershipChanged() {
 	l := n.Leadership()
+	if n.held {
+		l = Leadership{Term: n.term}
+	}
 	if l == n.told {
 		return
 	}

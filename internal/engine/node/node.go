@@ -71,6 +71,8 @@ type Config struct {
 	// KeepBytes is how much log behind a snapshot is kept for a member that lags or is away. Default 256 MiB,
 	// which is some seconds of the heaviest load.
 	KeepBytes int64
+	// Hold keeps the node from taking commands and barriers for as long as no other member has voted; see Populate.
+	Hold bool
 	// Logger takes what an operator should know. Default: nothing.
 	Logger *slog.Logger
 }
@@ -154,6 +156,7 @@ type Node struct {
 	asked         asked
 	candidacy     []*pb.Message // MsgVotes, until the MsgStorageAppend of the same Ready that has the new term and the own vote
 	restoring     bool
+	held          bool // see Config.Hold
 	batchDepth    int
 	active        map[member.ID]uint64 // leader: tick at which a member was last known to answer
 	leadTick      uint64               // tick of the last change of leader or term
@@ -204,6 +207,8 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 	if newer := n.state.originOf(cfg.Origin.Server()); newer >= cfg.Origin {
 		return nil, &OriginError{Known: newer}
 	}
+	n.held = cfg.Hold
+	n.reviewHold()
 	n.intake.reset()
 	n.raw, err = raft.NewRawNode(&raft.Config{
 		ID: n.own, ElectionTick: cfg.ElectionTicks, HeartbeatTick: cfg.HeartbeatTicks,
@@ -324,7 +329,7 @@ func (n *Node) receiveRaft(m *peer.Message) {
 			n.refuse(m, "it carries no request")
 			return
 		}
-		if n.lead == n.cfg.RaftID && !n.intake.ready && n.onlyVoter() {
+		if n.lead == n.cfg.RaftID && (n.held || !n.intake.ready && n.onlyVoter()) {
 			return // as in askBarrier; the asker tries again. Otherwise raft itself waits
 		}
 	case pb.MsgPreVote:

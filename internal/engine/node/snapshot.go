@@ -286,6 +286,7 @@ func (n *Node) Restored(index uint64, state *State, bytes int64) {
 	n.digests = digests{}
 	n.applied = position{index, snap.GetMetadata().GetTerm()}
 	n.confState = snap.GetMetadata().GetConfState()
+	n.reviewHold()
 	n.snap.index, n.snap.bytes, n.snap.at = index, bytes, n.commands
 	n.reports.due = true
 	n.skipTo(state.last(n.origin.id))
