@@ -25,7 +25,7 @@ BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 # What the fault tests of the quick run do; `make must-show` takes more.
 export GOPHERWOOD_E2E_ROUNDS ?= 2
 
-.PHONY: ark ark-compare console names migrate migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-ops sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
+.PHONY: ark ark-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-ops sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -127,6 +127,10 @@ upgrade: ## exchange the servers of an ensemble one by one, from the released ve
 
 migrate: e2e-deps migrate-deps ## move data and clients from real ZooKeepers of six versions to Gopherwood and back (some minutes)
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 60m -v ./e2e/migrate | scripts/quiet-tests
+
+migrate-round-trips: deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## switch and go back five times with 500,000 znodes and 2,000 sessions under load, and once with TLS and SASL; sizes: e2e/migrate/doc.go
+	GOPHERWOOD_E2E=1 GOPHERWOOD_MIGRATE_ROUND_TRIPS=$(or $(GOPHERWOOD_MIGRATE_ROUND_TRIPS),5) \
+		go test -count=1 -timeout 90m -v -run TestRoundTrips ./e2e/migrate
 
 chaos: ## half an hour of failing networks, processes and disks under clients whose histories are judged; CHAOS_SECONDS, CHAOS_SEED (needs root)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CHAOS_SECONDS=$(or $(CHAOS_SECONDS),1800) GOPHERWOOD_CHAOS_SEED=$(or $(CHAOS_SEED),$(shell date +%s)) \

@@ -11,4 +11,10 @@
 //
 //	GOPHERWOOD_MIGRATE_SAMPLES=folder   TestSamples writes directories of all versions there, and what is in them
 //	GOPHERWOOD_MIGRATE_ZNODES=100000    size of TestSize (default 1000000), with a hundredth of that in sessions
+//
+// `make migrate-round-trips` runs TestRoundTrips and TestRoundTripsSecured, which are skipped otherwise:
+//
+//	GOPHERWOOD_MIGRATE_ROUND_TRIPS=5    how often TestRoundTrips switches and goes back
+//	GOPHERWOOD_MIGRATE_ZNODES=10000     a multiple of 1000 (default 500000)
+//	GOPHERWOOD_MIGRATE_SESSIONS=100     connected sessions (default 2000)
 package migrate

@@ -30,6 +30,9 @@ func run(t *testing.T, args ...string) cost {
 		t.Fatal(err)
 	}
 	cmd := exec.Command(binary, args...)
+	if slices.Contains(args, "back") {
+		cmd.Dir = t.TempDir() // for the backup that it writes
+	}
 	began := time.Now()
 	out, err := cmd.CombinedOutput()
 	if err != nil {

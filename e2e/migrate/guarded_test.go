@@ -16,6 +16,9 @@ const quorumJAAS = `QuorumServer { org.apache.zookeeper.server.auth.DigestLoginM
 QuorumLearner { org.apache.zookeeper.server.auth.DigestLoginModule required username="member" password="by \"and\" by"; };
 `
 
+// quorumLogin makes ZooKeeper's servers log in with each other.
+var quorumLogin = []string{"quorum.auth.enableSasl=true", "quorum.auth.learnerRequireSasl=true", "quorum.auth.serverRequireSasl=true", "fips-mode=false"}
+
 // TestGuarded goes there and back with ensembles whose servers don't let everybody in: with a login, with TLS, with both.
 func TestGuarded(t *testing.T) {
 	need(t)
@@ -32,7 +35,7 @@ func TestGuarded(t *testing.T) {
 	if err := os.WriteFile(wrong, []byte(strings.ReplaceAll(quorumJAAS, "and", "or")), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	login := []string{"quorum.auth.enableSasl=true", "quorum.auth.learnerRequireSasl=true", "quorum.auth.serverRequireSasl=true", "fips-mode=false"}
+	login := quorumLogin
 	tls := []string{"sslQuorum=true", "ssl.quorum.keyStore.location=" + key, "ssl.quorum.trustStore.location=" + trust}
 	for _, tt := range []struct {
 		name         string
