@@ -71,6 +71,9 @@ type Config struct {
 	// Strangers, if not nil, is offered each connection to Listen that does not begin as another server's, with its first bytes,
 	// which it reads again. true: it has served the connection to its end.
 	Strangers func(conn net.Conn, first []byte) (taken bool)
+	// StrangerTimeout, if not nil, says how long a connection to Listen may stay silent before its first bytes. It is at least
+	// 5 s.
+	StrangerTimeout func() time.Duration
 
 	// ownPort: Listen has the port that the others know, and so goes with it when a reconfiguration changes that.
 	ownPort bool

@@ -155,7 +155,7 @@ func (r *Replica) open() error {
 	r.transport, err = peer.New(peer.Config{
 		ServerID: r.cfg.ServerID, RaftID: r.dir.id.RaftID, ClusterID: r.dir.id.ClusterID,
 		Handler: (*peerHandler)(r), Listen: r.cfg.Listen, Listener: r.cfg.Listener, Logger: r.log,
-		TLS: protect, Strangers: r.cfg.Strangers, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.dialled,
+		TLS: protect, Strangers: r.cfg.Strangers, StrangerTimeout: r.cfg.StrangerTimeout, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.dialled,
 	})
 	if err != nil {
 		return fmt.Errorf("replica: listen for members: %w", err)

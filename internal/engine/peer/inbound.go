@@ -71,9 +71,13 @@ func (t *Transport) dismiss(conn net.Conn) {
 
 // serveInbound greets an accepted connection and serves its purpose to the end.
 func (t *Transport) serveInbound(conn net.Conn) {
-	tune(conn, stalledTimeout)
+	tcp, first := conn, t.cfg.HandshakeTimeout
+	tune(tcp, 0) // a stranger has timeouts of its own
+	if t.cfg.StrangerTimeout != nil {
+		first = max(first, t.cfg.StrangerTimeout())
+	}
 	conn = sock.Wrap(conn)
-	if err := conn.SetDeadline(time.Now().Add(t.cfg.HandshakeTimeout)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(first)); err != nil {
 		return
 	}
 	conn, err := t.protect(conn)
@@ -85,6 +89,7 @@ func (t *Transport) serveInbound(conn net.Conn) {
 	if taken {
 		return
 	}
+	tune(tcp, stalledTimeout)
 	h, err := readHello(unread)
 	if err == nil {
 		if refused := t.checkName(conn, h); refused != nil {
@@ -123,10 +128,10 @@ func (t *Transport) offer(conn net.Conn) (same net.Conn, taken bool) {
 	first := make([]byte, strangerBytes)
 	n, err := io.ReadFull(conn, first)
 	same = sock.Unread(conn, bytes.Clone(first[:n]))
-	if err != nil || string(first) == greetingMagic[:strangerBytes] || conn.SetDeadline(time.Time{}) != nil {
+	if err != nil {
 		return same, false
 	}
-	if t.cfg.Strangers(same, first) {
+	if string(first) != greetingMagic[:strangerBytes] && conn.SetDeadline(time.Time{}) == nil && t.cfg.Strangers(same, first) {
 		return same, true
 	}
 	return same, conn.SetDeadline(time.Now().Add(t.cfg.HandshakeTimeout)) != nil

@@ -63,6 +63,8 @@ type Config struct {
 	// Strangers is offered each accepted connection that does not begin as a peer's, with the bytes that have come, which it reads
 	// again. true: it has served the connection to its end. Nil: nobody wants them.
 	Strangers func(conn net.Conn, first []byte) (taken bool)
+	// StrangerTimeout, if not nil, says how long a connection may stay silent at first, where that exceeds HandshakeTimeout.
+	StrangerTimeout func() time.Duration
 	// Foreign, if not nil, is told of each connection from another cluster, and may make the refusal more specific.
 	Foreign func(server uint16, clusterID uint64, refusal *RefusedError)
 	// Dialled, if not nil, is told how each attempt to connect to a peer has ended. It must not block.
