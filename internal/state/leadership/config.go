@@ -210,7 +210,7 @@ func (l *Leader) present(old *config) (lines member.Lines, missing int) {
 			line.SetPeerAddr(l.host.Reached())
 			line.ElectPort = own.ElectPort
 		}
-		if _, later := expected[id]; (line.ClientPort == 0 || line.Host == "") && !later {
+		if _, later := expected[id]; (line.ClientPort == 0 && !l.opts.NoClientAddrs || line.Host == "") && !later {
 			missing++
 		}
 		lines[id] = line

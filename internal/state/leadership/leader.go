@@ -21,6 +21,8 @@ type Options struct {
 	MaxReap    int          // how many nodes one such look deletes
 	LeastVotes int          // a reconfig has to leave so many voters
 
+	NoClientAddrs bool // members announce no client addresses
+
 	Heard func(session int64) // told of each session that was heard from, while a ZooKeeper has the say and keeps their clocks
 
 	Log *slog.Logger

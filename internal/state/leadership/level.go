@@ -81,6 +81,8 @@ func (l *Leader) tellBehind(wanted int, behind []uint16) {
 	switch wanted {
 	case tree.LevelSequence:
 		what = "a sequence counter is high, and clients of older servers can get negative sequential names"
+	case tree.LevelRollback:
+		what = "ZooKeeper may not be followed again after a rollback,"
 	case tree.LevelFollow:
 		what = "no ZooKeeper is followed, nor given its data back,"
 	}

@@ -64,6 +64,8 @@ func (f *following) total() uint64 {
 type Following struct {
 	Returned bool  // it goes back to ZooKeeper: until somebody leads there who has all of it, nothing changes here
 	Handed   int64 // the change of ZooKeeper's members by which it has gone back; 0: none
+	Pending  bool  // writes have ended for a rollback, and no link to ZooKeeper has begun since
+	Marked   bool  // that rollback has written a marker (rollback.go)
 	Link     uint32
 	Term     uint64 // in which the link began
 	Epoch    int64
@@ -85,6 +87,8 @@ func (t *Tree) Following() (Following, bool) {
 		return Following{}, false
 	}
 	is := Following{Returned: f.returned, Handed: f.handed, Link: f.link, Term: f.term, Epoch: f.epoch, Source: f.source, Wrong: f.wrong, Asks: len(f.asks), Joining: f.joining, Elected: f.elected, Promised: f.promised}
+	is.Pending = f.returned || f.handed != 0 && f.link == 0
+	is.Marked = is.Pending && t.level >= LevelRollback && RollbackMarker(t) != 0 && RollbackMarker(t) >= f.handed-markerDistance
 	if len(f.proposed) > 0 {
 		is.Proposed = f.proposed[len(f.proposed)-1].zxid
 	}
@@ -135,6 +139,9 @@ func (t *Tree) follow(x *txn, c *Command) {
 			f.wrong, t.sum.foreign = 0, c.Sum
 		}
 	})
+	if t.level >= LevelRollback && !t.follows.joining {
+		listSource(t, x)
+	}
 }
 
 // adopt makes what is staged the state. Sessions of clients that are here stay theirs, if ZooKeeper still has them.
@@ -245,6 +252,9 @@ func (t *Tree) giveBack(x *txn, c *Command) {
 		return
 	}
 	f := &following{returned: c.Source == "", next: 1}
+	if t.level >= LevelRollback {
+		writeMarker(t, x)
+	}
 	if c.Source != "" {
 		t.begin(x)
 		f.source, f.heir = c.Source, c.Via
@@ -257,6 +267,9 @@ func (t *Tree) giveBack(x *txn, c *Command) {
 	f.epoch, f.handed = t.zxid>>32, t.zxid
 	t.follows = f
 	t.sum.digest += f.digest()
+	if config, _, _ := t.Handed(); config != "" && t.level >= LevelRollback {
+		t.setConfig(x, &Command{Ops: []Op{{Data: []byte(config)}}})
+	}
 }
 
 // Detach makes a copy of the state one that follows nobody. What clients had asked for is void: it is none of the copy's.

@@ -16,9 +16,11 @@ const (
 	LevelFollow = 2
 	// LevelSequence fails a sequential create whose parent's counter is exhausted (sequence.go).
 	LevelSequence = 3
+	// LevelRollback marks a rollback in the tree, and keeps /zookeeper/config current while following (rollback.go).
+	LevelRollback = 4
 
 	// MaxLevel is the highest level that this program knows.
-	MaxLevel = LevelSequence
+	MaxLevel = LevelRollback
 )
 
 // ErrTooNew is what a program says that meets a higher level than it knows.

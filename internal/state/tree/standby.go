@@ -140,9 +140,15 @@ func (c *Command) isClients() bool {
 	return false
 }
 
+// throughBit is set in the owners that Through makes, and in no origin.
+const throughBit = 1 << 47
+
+// Via is the ZooKeeper that a session's owner stands for; false: the session is with a server here, or with none.
+func Via(owner uint64) (number uint8, ok bool) { return uint8(owner), owner&throughBit != 0 }
+
 // Through is who owns the sessions of clients that are with a ZooKeeper which follows the server incarnation origin. Like origin it
 // begins with that server's number.
 func Through(origin uint64, via uint8) uint64 {
-	const server, own = 0xffff << 48, 1 << 47
-	return origin&server | own | (origin<<8|uint64(via))&(own-1)
+	const server = 0xffff << 48
+	return origin&server | throughBit | (origin<<8|uint64(via))&(throughBit-1)
 }

@@ -51,6 +51,13 @@ func (t *Tree) Txns(before int64, env *Env, c *Command, r *Result, do func(*Txn)
 			next()
 		}
 	case KindReturn:
+		if t.level >= LevelRollback {
+			x.Type, x.Ops = zk.OpSetData, []TxnOp{markerOp(t)}
+			next()
+		}
+		if c.Source == "" {
+			return
+		}
 		x.Type = zk.OpReconfig
 		config, _, _ := t.Handed()
 		x.Ops = []TxnOp{{Type: zk.OpReconfig, Path: configPath, Data: []byte(config), Version: -1}}
