@@ -94,7 +94,8 @@ type Config struct {
 	// EnforceQuota makes the writes of this server's clients fail that would exceed a hard quota (enforceQuota).
 	EnforceQuota bool
 
-	ClientAddr string // "host:port" where clients reach this server, announced to the ensemble; "" is not announced
+	ClientAddr   string // "host:port" where clients reach this server, announced to the ensemble; "" is not announced
+	NoClientAddr bool   // no server announces one, so /zookeeper/config does not wait for them
 
 	Unobserved  bool          // no times of stages and operations, no top talkers, no slow log
 	SlowRequest time.Duration // requests that take so long are logged; 0: none
@@ -104,9 +105,11 @@ type Config struct {
 
 	Log *slog.Logger // nil: slog.Default()
 
-	// Follow is the ZooKeeper ensemble that has the say until a KindLead; nil: none. A server that has data of its own does
-	// not follow.
+	// Follow is the ZooKeeper ensemble that has the say until a KindLead; nil: none. A server that has data of its own fails
+	// (Migration.Failed).
 	Follow *follow.Options
+	// Rejoin takes the place of a Follow that is nil if the state follows a ZooKeeper nevertheless, or rolls back to one.
+	Rejoin *follow.Options
 
 	// Standby is told, on the loop goroutine, whether ZooKeepers may follow this ensemble, or want its vote, also at the start: then
 	// they come to ServeZooKeeper, by StandbyDoor. Nil: nobody is told, and none comes.

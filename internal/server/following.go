@@ -18,11 +18,10 @@ import (
 
 // following is what a server has for that.
 type following struct {
-	follower *follow.Follower // nil: nobody was ever to be followed
-	on       atomic.Bool      // ZooKeeper has the say
-	silent   atomic.Bool      // or it had, or is to have: nobody answers there
-	wants    atomic.Bool      // an operator has asked for what all servers have to know first
-	number   atomic.Uint64    // this server's among ZooKeeper's, for session ids; 0: its own
+	follower atomic.Pointer[follow.Follower] // nil: nobody was ever to be followed
+	on       atomic.Bool                     // ZooKeeper has the say
+	silent   atomic.Bool                     // or it had, or is to have: nobody answers there
+	number   atomic.Uint64                   // this server's among ZooKeeper's, for session ids; 0: its own
 
 	// owned by the loop
 	asked    map[uint64]replica.Waiter // of this server's clients, by ask
@@ -36,25 +35,13 @@ type following struct {
 // reasonReturned is why clients are let go.
 const reasonReturned = "what is here goes back to ZooKeeper, which is to serve it"
 
-// startFollowing begins once the replica is there.
-func (m *Migration) startFollowing() {
-	if m.srv.cfg.Follow == nil {
-		return
-	}
-	o := *m.srv.cfg.Follow
-	o.Number, o.Log = m.srv.cfg.ID, m.srv.log
-	m.following.follower = follow.New(o, (*followed)(m.srv))
-	m.srv.spawn(m.following.follower.Run)
-	m.srv.spawn(m.following.follower.Vote)
-}
-
 // Following says how it goes with the ZooKeeper that is followed; false: none is.
 func (m *Migration) Following() (a follow.Account, state tree.Following, on bool) {
 	m.srv.treeMu.RLock()
 	state, on = m.srv.tree.Following()
 	m.srv.treeMu.RUnlock()
-	if m.following.follower != nil {
-		a = m.following.follower.Account()
+	if f := m.following.follower.Load(); f != nil {
+		a = f.Account()
 	}
 	return a, state, on
 }
@@ -140,6 +127,9 @@ func (m *Migration) carryOut(c replica.Command) {
 	}
 	m.followChanged(false)
 	m.srv.lead.Restored()
+	if m.srv.caughtUp.Load() { // replaying an old cutover must not prevent a downgrade
+		m.wants.Store(true)
+	}
 	m.srv.log.Info("this ensemble has the say now; ZooKeeper has none any more", "zxid", hex(m.srv.tree.LastZxid()))
 }
 

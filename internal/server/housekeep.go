@@ -47,7 +47,7 @@ func (s *Server) Housekeep(age time.Duration) {
 		s.inspect(c, age, away, heard, slept)
 	}
 	clear(h.conns)
-	h.heard = s.migration.standby.appendHeard(h.heard)
+	h.heard = s.migration.housekeep(h.heard)
 	if s.cfg.LocalSessions {
 		s.keepLocals(age, h.locals)
 	}

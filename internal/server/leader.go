@@ -23,7 +23,8 @@ func (s *Server) newLeader() *leadership.Leader {
 	o := leadership.Options{
 		Configured: s.configured, StartedMs: s.start.UnixMilli(),
 		TickMs: s.cfg.TickMs, PauseMs: int64(s.cfg.MinSessionTimeoutMs) / 4, ReportMs: s.reportEvery().Milliseconds(),
-		Heard: s.migration.following.note, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), Log: s.log, Often: s.noisy.info,
+		Heard: s.migration.following.note, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), NoClientAddrs: s.cfg.NoClientAddr,
+		Log: s.log, Often: s.noisy.info,
 	}
 	return leadership.New(o, (*leaderHost)(s), s.tree)
 }

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"net"
 	"time"
@@ -30,6 +31,27 @@ func (h *led) Config() string {
 	}
 	return ""
 }
+
+// Lines implements standby.Ensemble.
+func (h *led) Lines() string {
+	var source, handed string
+	h.Look(func(t *tree.Tree, _ *standby.History) {
+		source, _ = t.Standby()
+		handed = t.Members()
+	})
+	ours, _ := member.ParseConfig((*Server)(h).Listed())
+	return cmp.Or(h.Config(), handed, LinesAfter(source, ours).String())
+}
+
+// Fences implements standby.Ensemble. A server that is out of touch may have missed a rollback.
+func (h *led) Fences() bool {
+	s := (*Server)(h)
+	_, state, on := s.migration.Following()
+	return (!on || state.Elected) && s.IsServing() && s.contact.silence(time.Duration(s.now()), 0) < fenceSilence
+}
+
+// fenceSilence is how long ago a server that fences may have been in touch with the ensemble.
+const fenceSilence = 2 * time.Second
 
 // led is the server as package standby sees it.
 type led Server
@@ -155,7 +177,7 @@ func (h *led) Joins() bool { return h.migration.standby.joins.Load() }
 
 // Members implements standby.Ensemble.
 func (h *led) Members(config string) error {
-	if f := h.migration.following.follower; f != nil {
+	if f := h.migration.following.follower.Load(); f != nil {
 		return f.Committed(config)
 	}
 	return nil

@@ -187,7 +187,7 @@ func (s *Server) Apply(c replica.Command) any {
 	s.migration.keepTxns(before, &env, cmd, res)
 	s.lead.Applied(c.TimeMs)
 	if res.Asked != 0 { // ZooKeeper has to answer it
-		if f := s.migration.following.follower; f != nil && s.lead.Leadership().Mine {
+		if f := s.migration.following.follower.Load(); f != nil && s.lead.Leadership().Mine {
 			f.Asked()
 		}
 		return res

@@ -20,13 +20,11 @@ import (
 
 // wantedLevel is the level that all servers have to know for this one to do what it is configured for.
 func (s *Server) wantedLevel() int {
-	switch {
-	case s.cfg.Follow != nil, s.migration.following.wants.Load():
-		return tree.LevelFollow
-	case s.cfg.MaxFrame > s.cfg.MaxEntry:
+	level := s.migration.wantedLevel()
+	if level == 0 && s.cfg.MaxFrame > s.cfg.MaxEntry {
 		return tree.LevelPieces
 	}
-	return 0
+	return level
 }
 
 // knowsPieces says whether all servers know what a piece is. In an ensemble that has just begun that takes a moment.

@@ -15,7 +15,7 @@ import (
 
 // IsReadOnly says whether this server takes such clients now, and no others.
 func (s *Server) IsReadOnly() bool {
-	return s.cfg.ReadOnly && s.ready.Load() && s.away() > s.cfg.ElectionGrace && s.lastZxid() > 0
+	return s.cfg.ReadOnly && s.ready.Load() && s.away() > s.cfg.ElectionGrace && s.lastZxid() > 0 && s.held.Load() == nil
 }
 
 // openReadOnly answers a handshake in read-only mode.

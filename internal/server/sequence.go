@@ -44,7 +44,7 @@ func (g *sequenceGuard) update(t *tree.Tree) {
 // members may support it. Only a leader requests tree.LevelSequence: an older leader would respond by activating the
 // highest level that it supports, which prevents a downgrade and protects nothing.
 func (g *sequenceGuard) wantedLevel(configured int) int {
-	if g.needsLevel.Load() && g.srv.IsLeading() && g.srv.levelNow() >= configured {
+	if g.needsLevel.Load() && g.srv.IsLeading() && g.srv.levelNow() >= min(configured, tree.LevelFollow) {
 		return tree.LevelSequence
 	}
 	return configured

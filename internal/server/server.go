@@ -161,7 +161,7 @@ func (s *Server) Attach(rep Replicator) {
 	if !s.cfg.Manual {
 		s.spawn(s.housekeeping)
 	}
-	s.migration.startFollowing()
+	s.migration.start()
 }
 
 // origin is this server's incarnation; 0 before Attach, when it has no clients.
@@ -194,10 +194,14 @@ type catchingUp Server
 // Done implements replica.Waiter.
 func (c *catchingUp) Done(_ any, err error) {
 	s := (*Server)(c)
+	if err == nil {
+		s.migration.guard.replayed.Store(true)
+	}
 	switch {
 	case err == nil && s.migration.following.returned:
 	case err == nil && s.migration.awaitsZooKeeper():
 		s.migration.following.awaits = true
+		s.migration.wants.Store(true) // there is nothing that an older version would have to read
 	case err == nil && s.lacksConfig():
 		s.loop.lacksConfig = true
 	case err == nil:

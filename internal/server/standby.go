@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/follow"
@@ -82,6 +83,21 @@ func (m *Migration) TakeZooKeeper(nc net.Conn, first []byte) bool {
 	return true
 }
 
+// ZooKeeperTimeout is how long a connection to that port may be silent at first: a ZooKeeper connects before it has loaded its
+// database.
+func (m *Migration) ZooKeeperTimeout() time.Duration {
+	if m.standby.theirs.Load() == nil {
+		return 0
+	}
+	return m.srv.cfg.StandbyDoor.InitTimeout()
+}
+
+// OldServers is this server's side of the standby.
+func (m *Migration) OldServers() *standby.Standby { return m.standby.Standby }
+
+// View is the state at this moment, until done is called.
+func (m *Migration) View() (v *tree.View, done func()) { return (*led)(m.srv).View() }
+
 // Standby are the ZooKeepers that follow over this server; where they were when they lost the say; and whether any may.
 func (m *Migration) Standby() (all []standby.Follower, source string, may bool) {
 	m.srv.treeMu.RLock()
@@ -114,7 +130,7 @@ func LinesAfter(source string, ours member.Lines) member.Lines {
 func (m *Migration) tellMembers() {
 	handed, _ := member.ParseConfig(m.srv.tree.Members())
 	data, _, _ := m.srv.tree.Get(leadership.ConfigPath, superAuth)
-	if len(handed) == 0 || len(data) == 0 {
+	if len(handed) == 0 || len(data) == 0 || m.srv.tree.Follows() {
 		return
 	}
 	source, _ := m.srv.tree.Standby()

@@ -20,6 +20,8 @@ type standing struct {
 	leadsIn      atomic.Uint64 // term in which this server leads; 0: it does not
 	leadingSince atomic.Int64  // now() when this server began to lead; 0: it does not
 
+	held atomic.Pointer[string] // why it must not serve in any case; nil: it may
+
 	awayMu sync.Mutex // writers of awaySinceNs
 	ledNs  int64      // now() when a leader was known again; guarded by awayMu
 }
@@ -40,11 +42,29 @@ func (s *standing) setCaughtUp(has bool) {
 	s.noteServing()
 }
 
+// setHeld keeps this server from serving, for a reason; "" ends that.
+func (s *standing) setHeld(reason string) {
+	if reason == "" {
+		s.held.Store(nil)
+	} else {
+		s.held.Store(&reason)
+	}
+	s.noteServing()
+}
+
+// heldFor is that reason.
+func (s *standing) heldFor() string {
+	if reason := s.held.Load(); reason != nil {
+		return *reason
+	}
+	return ""
+}
+
 // noteServing brings awaySinceNs up to date.
 func (s *standing) noteServing() {
 	s.awayMu.Lock()
 	defer s.awayMu.Unlock()
-	if s.leader.Load() != 0 && s.caughtUp.Load() {
+	if s.leader.Load() != 0 && s.caughtUp.Load() && s.held.Load() == nil {
 		if since := s.awaySinceNs.Swap(0); since != 0 {
 			now := s.time.now()
 			s.served(time.Duration(now+1-since), time.Duration(now-s.ledNs))
@@ -66,7 +86,7 @@ func (s *standing) away() time.Duration {
 // isServing says whether a leader is known and this server has caught up with it, or that it was so no longer ago than
 // grace.
 func (s *standing) isServing(grace time.Duration) bool {
-	return s.ready.Load() && s.away() <= grace
+	return s.ready.Load() && s.held.Load() == nil && s.away() <= grace
 }
 
 // setLeading notes whether this server leads.

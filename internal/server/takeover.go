@@ -25,10 +25,14 @@ func (m *Migration) TakeOver(ctx context.Context, patience time.Duration, p foll
 	if m.srv.leadsIn.Load() == 0 {
 		return ErrNotLeader
 	}
-	if m.following.follower == nil || !m.following.on.Load() {
-		return errNotFollowing
+	f, err := m.Follower()
+	if err != nil {
+		return err
 	}
-	return m.following.follower.Switch(ctx, patience, p)
+	if _, state, _ := m.Following(); state.Elected {
+		return f.Conclude(ctx, patience, p)
+	}
+	return f.Switch(ctx, patience, p)
 }
 
 // TakeOverRest has this ensemble decide in the place of a ZooKeeper that was alone and is stopped, with what it had not sent.
@@ -36,17 +40,21 @@ func (m *Migration) TakeOverRest(rest io.Reader, down func(member.Line) bool) er
 	if m.srv.leadsIn.Load() == 0 {
 		return ErrNotLeader
 	}
-	if m.following.follower == nil || !m.following.on.Load() {
-		return errNotFollowing
+	f, err := m.Follower()
+	if err != nil {
+		return err
 	}
-	return m.following.follower.Finish(rest, down)
+	return f.Finish(rest, down)
 }
 
 // Join has the servers here take part in deciding at ZooKeeper, so that a change of its members can hand over to them; or not.
+// It lasts for follow.JoinLease.
 func (m *Migration) Join(on bool) error {
-	if m.following.follower == nil || !m.following.on.Load() {
-		return errNotFollowing
+	f, err := m.Follower()
+	if err != nil {
+		return err
 	}
+	f.RenewJoin()
 	c := tree.Command{Kind: tree.KindJoin}
 	if on {
 		c.Offset = 1
@@ -54,8 +62,16 @@ func (m *Migration) Join(on bool) error {
 	return m.decide(&c)
 }
 
-// CanFollow says whether this server was told whom to follow.
-func (m *Migration) CanFollow() bool { return m.following.follower != nil }
+// Follower is this server's part in following, while ZooKeeper is the source of truth.
+func (m *Migration) Follower() (*follow.Follower, error) {
+	if f := m.following.follower.Load(); f != nil && m.following.on.Load() {
+		return f, nil
+	}
+	return nil, errNotFollowing
+}
+
+// CanFollow says whether this server knows whom to follow.
+func (m *Migration) CanFollow() bool { return m.following.follower.Load() != nil }
 
 // GiveBack ends all writing, so that ZooKeeper can go on with what is here. With its voters as server.N lines those that follow have the
 // say again at once, and heir leads them; clients here only wait. Without them clients are let go, and none is served until somebody
@@ -64,9 +80,12 @@ func (m *Migration) GiveBack(voters string, heir uint8) error {
 	if heir != 0 && !m.CanFollow() {
 		return errors.New("this server was started without --follow (follow), so it could not follow ZooKeeper again")
 	}
-	m.following.wants.Store(true)
-	for range giveBackTries { // all servers have to say first that they know what this is
-		if m.srv.levelNow() >= tree.LevelFollow {
+	if m.srv.leadsIn.Load() == 0 {
+		return ErrNotLeader
+	}
+	m.wants.Store(true)
+	for try := range giveBackTries { // all servers have to say first that they know what this is
+		if level := m.srv.levelNow(); level >= tree.LevelRollback || level >= tree.LevelFollow && try >= giveBackTries/2 {
 			return m.decide(&tree.Command{Kind: tree.KindReturn, Source: voters, Via: heir})
 		}
 		if m.srv.leadsIn.Load() == 0 {
@@ -84,7 +103,7 @@ const giveBackTries = 200
 
 // LeadAgain undoes GiveBack.
 func (m *Migration) LeadAgain() error {
-	if _, state, on := m.Following(); !on || !state.Returned {
+	if _, state, on := m.Following(); !on || !state.Pending {
 		return errors.New("this ensemble has not given its data back, so there is nothing to undo")
 	}
 	return m.decide(&tree.Command{Kind: tree.KindLead})

@@ -59,6 +59,7 @@ type Config struct {
 	Observer          bool   // peerType
 	DataDirMustExist  bool   // it is not made if it is missing
 	HandshakeMs       int64  // for a connection to get its session
+	Advertise         string // where clients are told to connect to, or "none"
 	Follow            string // where clients reach a ZooKeeper ensemble to follow
 	RetainSnapshots   int    // snapshot files to keep
 	SnapshotBytes     int64  // log that makes a new snapshot

@@ -24,15 +24,18 @@ func (c *Client) examineStandby(ctx context.Context, report *checkup) {
 		report.Add("warning", 0, "ask again", "%s does not say whether ZooKeepers follow: %s", from.Addr, cliutil.Explain(err))
 		return
 	}
-	if !s.MayFollow {
-		return
-	}
 	var others []*admin.Client
 	for _, a := range report.Asked {
-		if a != from && a.err == nil {
-			others = append(others, a.client)
+		if a == from || a.err != nil {
+			continue
+		}
+		others = append(others, a.client)
+		if o, err := m.AskShortly(ctx, a.client); err == nil && s.Blocked == "" { // else it is the same cause
+			report.Blocked(o, a.Status.Server)
 		}
 	}
-	m.addStandby(ctx, s, others)
+	if s.MayFollow {
+		m.addStandby(ctx, s, others)
+	}
 	report.Standby(s)
 }

@@ -31,8 +31,17 @@ func (s *settings) followed(members *peer.TLS, log *slog.Logger) (*follow.Option
 	}
 	return &follow.Options{
 		Servers: func() (hosts.Lines, error) { return migrate.Members(context.Background(), s.follow) },
+		Leading: func() string { return migrate.Network{}.Leading(context.Background(), s.follow) },
 		Dial:    door.Dial,
 	}, nil
+}
+
+// rejoin is how a server without --follow goes on following, if its data directory does; nil: it can't.
+func (s *settings) rejoin(d *Door) *follow.Options {
+	if d.other != nil || s.file.LocalSessions {
+		return nil
+	}
+	return &follow.Options{Dial: d.Dial}
 }
 
 // Door is how the servers of a ZooKeeper ensemble let each other in. Each of its settings is what the servers here have: who
@@ -117,7 +126,7 @@ const (
 
 // Dial connects to a server's port for the others.
 func (d *Door) Dial(addr string) (net.Conn, error) {
-	nc, err := d.connect(addr)
+	nc, err := d.connect(func(addr string) (net.Conn, error) { return net.DialTimeout("tcp", addr, followTimeout) }, addr)
 	if err != nil || d.login == nil {
 		return nc, err
 	}
@@ -133,16 +142,20 @@ func (d *Door) prove(nc net.Conn) error {
 }
 
 // standby is the same for ZooKeepers that follow.
-func (d *Door) standby() standby.Door {
-	s := standby.Door{Dial: d.connect, Users: d.users, Asks: d.asks, Closed: d.other}
+func (d *Door) standby(initLimit, syncLimit time.Duration) standby.Door {
+	quick := &quickDialer{}
+	s := standby.Door{
+		Dial: func(addr string) (net.Conn, error) { return d.connect(quick.dial, addr) }, Lookup: quick.lookup,
+		Users: d.users, Asks: d.asks, Closed: d.other, Authenticates: d.asks || d.tls != nil, InitLimit: initLimit, SyncLimit: syncLimit,
+	}
 	if d.login != nil {
 		s.Prove = d.prove
 	}
 	return s
 }
 
-func (d *Door) connect(addr string) (net.Conn, error) {
-	nc, err := net.DialTimeout("tcp", addr, followTimeout)
+func (d *Door) connect(dial func(string) (net.Conn, error), addr string) (net.Conn, error) {
+	nc, err := dial(addr)
 	if err != nil || d.tls == nil {
 		return nc, err
 	}

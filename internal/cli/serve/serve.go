@@ -106,7 +106,8 @@ func (s *settings) serve(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	config.Standby, config.StandbyDoor = electing.tell, electing.door.standby()
+	config.Standby, config.StandbyDoor = electing.tell, electing.door.standby(s.ticks(s.file.InitLimit), s.ticks(s.file.SyncLimit))
+	config.Rejoin = s.rejoin(electing.door)
 	if config.Audit, err = s.openAudit(log); err != nil {
 		return err
 	}
@@ -130,6 +131,7 @@ func (s *settings) serve(ctx context.Context) error {
 
 	replicas := s.replicaConfig(log, srv)
 	replicas.TLS, replicas.Strangers = replica.TLSWith(members), srv.Migration().TakeZooKeeper
+	replicas.StrangerTimeout = srv.Migration().ZooKeeperTimeout
 	p := prepared{s, log, clients, srv, op, admin, mover, files, electing, naming, pages}
 	return p.run(ctx, stop, replicas)
 }
@@ -137,6 +139,7 @@ func (s *settings) serve(ctx context.Context) error {
 // operate opens the admin port, with what people and monitors find there.
 func (s *settings) operate(srv *server.Server, clients *clientPorts, naming *nameServer, pages *webConsole, log *slog.Logger) (*adminserver.Operator, *adminPorts, error) {
 	config := s.operatorConfig(clients.secureAddr(), log)
+	config.ClientTLS = clients.source != nil
 	config.More = naming.figures(srv)
 	op := adminserver.New(config, srv)
 	admin, err := s.openAdmin(op, log)
@@ -194,7 +197,7 @@ func (p *prepared) run(ctx context.Context, stop func(), replicas replica.Config
 	manager := followServer(p.op, rep, log)
 	defer manager.close()
 
-	cause := whyToStop(ctx, rep, failed)
+	cause := whyToStop(ctx, srv, rep, failed)
 	if cause == nil {
 		// Another signal ends the process, but not the second of a pair: Ctrl-C reaches a server under dev twice.
 		defer time.AfterFunc(signalPause, stop).Stop()
@@ -209,12 +212,14 @@ func (p *prepared) run(ctx context.Context, stop func(), replicas replica.Config
 }
 
 // whyToStop waits until a server is told to stop, nil, or can't go on.
-func whyToStop(ctx context.Context, rep *replica.Replica, failed <-chan error) error {
+func whyToStop(ctx context.Context, srv *server.Server, rep *replica.Replica, failed <-chan error) error {
 	select {
 	case <-ctx.Done():
 		return nil
 	case <-rep.Done():
 		return fmt.Errorf("the server stops because it can't go on: %w", rep.Err())
+	case err := <-srv.Migration().Failed():
+		return cliutil.UsageError{Err: err}
 	case err := <-failed:
 		return err
 	}

@@ -84,7 +84,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.dataDir, "data-dir", defaultDataDir, "directory for the log and the snapshots")
 	f.StringVar(&s.listen, "client-address", "", "interface on which clients are served (default: all)")
 	f.IntVar(&s.clientPort, "client-port", cliutil.DefaultClientPort, "port for clients")
-	f.StringVar(&s.advertise, "advertise", "", "host:port that clients are told to connect to (default: this server's host in --peers and the client port)")
+	f.StringVar(&s.advertise, "advertise", "", "host:port that clients are told to connect to (default: this server's host in --peers and the client port); none keeps client ports out of /zookeeper/config")
 	f.IntVar(&s.adminPort, "admin-port", cliutil.DefaultAdminPort, "port for /healthz, /readyz, /metrics and /commands; 0 for none")
 	f.StringVar(&s.adminHost, "admin-address", "", "interface for the admin port (default: all)")
 	f.StringVar(&s.peerListen, "peer-listen", "", "host:port on which the other servers are served (default: this server's address in --peers)")
@@ -134,6 +134,7 @@ func (s *settings) takeFile() {
 	take(s, "data-dir", &s.dataDir, f.DataDir)
 	take(s, "client-port", &s.clientPort, f.ClientPort)
 	take(s, "client-address", &s.listen, f.ClientAddress)
+	take(s, "advertise", &s.advertise, f.Advertise)
 	take(s, "follow", &s.follow, f.Follow)
 	take(s, "admin-port", &s.adminPort, f.AdminPort)
 	take(s, "admin-address", &s.adminHost, f.AdminAddress)
@@ -287,8 +288,8 @@ func (s *settings) check() error {
 	if _, ok := sessionPasswords[s.passwords]; !ok {
 		return cliutil.Usagef("--session-passwords %q: give auto, random or zookeeper", s.passwords)
 	}
-	if _, _, err := net.SplitHostPort(s.advertise); s.advertise != "" && err != nil {
-		return cliutil.Usagef("--advertise %q is not host:port", s.advertise)
+	if err := s.checkAdvertise(); err != nil {
+		return err
 	}
 	if _, _, err := net.SplitHostPort(s.peerListen); s.peerListen != "" && err != nil {
 		return cliutil.Usagef("--peer-listen %q is not host:port", s.peerListen)
@@ -312,6 +313,25 @@ func (s *settings) check() error {
 	return nil
 }
 
+// advertiseNone is the value of --advertise that publishes no client address.
+const advertiseNone = "none"
+
+func (s *settings) checkAdvertise() error {
+	_, _, err := net.SplitHostPort(s.advertise)
+	switch {
+	case s.advertise == advertiseNone && slices.ContainsFunc(s.members, func(m server.Member) bool { return m.ClientAddr != "" }):
+		return cliutil.Usagef("--advertise none (advertise) publishes no client ports, but the list of servers has some; remove them there, and set clientPort (--client-port)")
+	case s.advertise != "" && s.advertise != advertiseNone && err != nil:
+		return cliutil.Usagef("--advertise %q is not host:port, nor none", s.advertise)
+	}
+	return nil
+}
+
+// ticks is a limit of ZooKeeper's as a time.
+func (s *settings) ticks(n int) time.Duration {
+	return time.Duration(int64(n)*s.tickMs) * time.Millisecond
+}
+
 // sessionPasswords are the values of --session-passwords.
 var sessionPasswords = map[string]server.Passwords{
 	"auto": server.PasswordsAuto, "random": server.PasswordsRandom, "zookeeper": server.PasswordsZooKeeper,
@@ -324,6 +344,8 @@ func (s *settings) logger() (*slog.Logger, error) { return cliutil.NewLogger(s.l
 func (s *settings) clientAddr(port int) string {
 	self := s.self()
 	switch {
+	case s.advertise == advertiseNone:
+		return ""
 	case s.advertise != "":
 		return s.advertise
 	case port == 0:
@@ -351,7 +373,8 @@ func (s *settings) serverConfig(port int, log *slog.Logger) server.Config {
 		MaxFrame: f.MaxFrame, MaxConns: f.MaxCnxns, MaxConnsPerIP: s.perIP, HandshakeTimeout: time.Duration(f.HandshakeMs) * time.Millisecond,
 		EnsembleNames: f.EnsembleNames, SuperDigest: f.SuperDigest, Unobserved: !s.observe, SlowRequest: s.slow, TopDepth: f.PathDepth,
 		ReapInterval: time.Duration(f.ReapMs) * time.Millisecond, MaxReap: f.ReapPerMinute, ClientAddr: s.clientAddr(port),
-		Passwords: sessionPasswords[s.passwords], LocalSessions: f.LocalSessions, LocalUpgrade: f.LocalUpgrade, ReadOnly: s.readOnly, LinearizableReads: s.linear,
+		NoClientAddr: s.advertise == advertiseNone,
+		Passwords:    sessionPasswords[s.passwords], LocalSessions: f.LocalSessions, LocalUpgrade: f.LocalUpgrade, ReadOnly: s.readOnly, LinearizableReads: s.linear,
 		Reconfig: s.reconfig, StandaloneOff: f.StandaloneOff,
 		X509SuperUser: cmp.Or(s.tls.superUser, f.Secure.SuperUser), MaxTLSHandshakes: f.Secure.MaxHandshakes,
 		EnforceQuota: f.EnforceQuota, Throttle: throttle(&f.Throttle), Log: log,

@@ -49,7 +49,10 @@ func NewBell() *Bell { return &Bell{C: make(chan struct{}, 1)} }
 type Options struct {
 	// Servers finds the ZooKeeper ensemble's servers, as /zookeeper/config has them. It is asked until a link is there,
 	// whenever one is lost, and before a switch. With ErrUncertain there are some, and it is not certain who decides.
+	// Nil: they are those that the state has followed before.
 	Servers func() (member.Lines, error)
+	// Leading is the address of a server of that ensemble that can commit; "" if none can. Nil: nobody looks.
+	Leading func() string
 	// Dial connects to a server's port for the others (quorum port).
 	Dial func(addr string) (net.Conn, error)
 	// Number is this server's among its own.
@@ -76,6 +79,8 @@ type Follower struct {
 	link    *link
 	account Account
 
+	joinUntil time.Time // when the lease of a join ends; guarded by mu
+
 	// owned by Run
 	strikes int   // how often transactions alone did not do, and a whole state was needed
 	struck  int64 // the last of those transactions
@@ -97,6 +102,7 @@ type Account struct {
 	Switching bool      // a switch has begun, and its outcome is not known
 	Ready     bool      // ZooKeeper's servers may be stopped for it
 	Problem   string    // why there is no link, or why it is of no use; "" if all is well
+	Stale     string    // why the ZooKeeper that leads is not followed (ErrStale); "": it is, or none leads
 	Votes     bool      // this server takes part in deciding at ZooKeeper, to take over
 }
 
@@ -159,15 +165,21 @@ func (f *Follower) Run() {
 		began := f.e.Now()
 		err := f.follow(term, stand)
 		if _, leads := f.e.Leads(); !leads || err == nil {
-			f.note(func(a *Account) { a.Problem = "" })
+			f.note(func(a *Account) { a.Problem, a.Stale = "", "" })
 			continue
 		}
 		if f.e.Now().Sub(began) > retryMost {
 			retry = retryLeast
 		}
+		stale := ""
+		if errors.Is(err, ErrStale) {
+			stale = err.Error()
+		} else if stand.follows.Pending { // clients wait for ZooKeeper to start
+			retry = retryLeast
+		}
 		wait, retry = retry, min(2*retry, retryMost)
 		notBefore = f.e.Now().Add(wait)
-		f.note(func(a *Account) { a.Problem = err.Error() })
+		f.note(func(a *Account) { a.Problem, a.Stale = err.Error(), stale })
 		f.o.Log.Warn("the link to ZooKeeper has ended; trying again", "error", err, "after", wait)
 	}
 }
@@ -178,6 +190,7 @@ type stand struct {
 	decided bool // the ensemble has the say itself, and keeps it
 	follows tree.Following
 	zxid    int64 // 0: a new state is needed
+	marker  int64 // of the last rollback; 0: none
 }
 
 func (f *Follower) stand() (s stand) {
@@ -188,6 +201,7 @@ func (f *Follower) stand() (s stand) {
 			s.decided = t.LastZxid() != 0
 			return
 		}
+		s.marker = tree.RollbackMarker(t)
 		if s.follows.Elected {
 			s.ready = false // there is nobody to be followed any more
 		}
@@ -223,11 +237,11 @@ func (f *Follower) follow(term uint64, s stand) error {
 		why := cmp.Or(f.unread, errNotZooKeepers)
 		return fmt.Errorf("transaction 0x%x could not be taken over, nor could %d before it (%w): look into it, then start this server again", f.struck, maxStrikes, why)
 	}
-	lines, err := f.o.Servers()
+	lines, err := f.servers()
 	if errors.Is(err, ErrUncertain) {
 		err = nil // to follow, some suffice
 	}
-	if known, _ := member.ParseConfig(s.follows.Source); err != nil && len(known) > 0 {
+	if known := member.ParseContacts(s.follows.Source); err != nil && len(known) > 0 {
 		lines, err = known, nil
 	}
 	if err != nil {
@@ -245,8 +259,12 @@ func (f *Follower) follow(term uint64, s stand) error {
 			continue // only the leader has its port open
 		}
 		l := newLink(f, nc, term, s, line, lines)
-		err = l.run()
+		err = s.explain(l.run())
 		f.note(func(a *Account) { a.Leader, a.Follows, a.Since = "", false, time.Time{} })
+		if errors.Is(err, ErrStale) {
+			f.unread = nil // another leader may have a DIFF
+			return err
+		}
 		if l.joined {
 			if _, unread := errors.AsType[*zkdata.CorruptError](err); unread || errors.Is(err, zab.ErrStartOver) {
 				f.unread = err

@@ -23,6 +23,7 @@ type link struct {
 	line  member.Line
 	lines member.Lines // of ZooKeeper's servers, as far as they are known
 	bell  *Bell        // of the sender
+	from  stand        // where the state was when the link began
 
 	switching *Bell // of a switch
 
@@ -54,7 +55,7 @@ type link struct {
 }
 
 func newLink(f *Follower, nc net.Conn, term uint64, s stand, line member.Line, lines member.Lines) *link {
-	l := &link{f: f, e: f.e, nc: nc, term: term, line: line, lines: lines, bell: NewBell(), switching: NewBell(), patience: joinTimeout, log: work{todo: NewBell(), room: NewBell()}}
+	l := &link{f: f, e: f.e, nc: nc, term: term, line: line, lines: lines, from: s, bell: NewBell(), switching: NewBell(), patience: joinTimeout, log: work{todo: NewBell(), room: NewBell()}}
 	l.learner = zab.Join(zab.Options{SID: int64(Number(f.o.Number, lines)), Zxid: s.zxid, Epoch: s.follows.Epoch}, l)
 	return l
 }
@@ -224,15 +225,8 @@ var errMembers = errors.New("ZooKeeper's members have changed")
 // Exact implements zab.Host: what comes from here on is new.
 func (l *link) Exact(config string) error {
 	l.asks.setOld(config == "") // up to 3.4
-	if lines, _ := member.ParseConfig(config); len(lines) > 0 {
-		for id, line := range lines {
-			if was := l.lines[id]; line.ClientPort == 0 && was.ClientPort != 0 { // it is in the server's own file
-				line.ClientHost, line.ClientPort = was.ClientHost, was.ClientPort
-				lines[id] = line
-			}
-		}
-		l.lines = lines
-	}
+	source := sourceOf(config, l.lines, member.ParseContacts(l.from.follows.Source))
+	l.lines = member.ParseContacts(source)
 	l.exact = true
 	for _, b := range l.early {
 		if err := l.propagate(b); err != nil {
@@ -240,7 +234,7 @@ func (l *link) Exact(config string) error {
 		}
 	}
 	l.early = nil
-	c := tree.Command{Kind: tree.KindFollow, Term: l.term, Epoch: l.learner.Epoch(), Source: l.lines.String()}
+	c := tree.Command{Kind: tree.KindFollow, Term: l.term, Epoch: l.learner.Epoch(), Source: source}
 	state := l.loading
 	l.loading = nil
 	return l.log.add(l.e, 0, func() error {
@@ -254,7 +248,7 @@ func (l *link) Exact(config string) error {
 // Follows implements zab.Host.
 func (l *link) Follows() {
 	l.follows, l.patience = true, silence // until there are pings to go by
-	l.f.note(func(a *Account) { a.Follows, a.Problem, a.HeardAt = true, "", l.e.Now() })
+	l.f.note(func(a *Account) { a.Follows, a.Problem, a.Stale, a.HeardAt = true, "", "", l.e.Now() })
 	l.f.o.Log.Info("following ZooKeeper", "leader", l.line.PeerAddr(), "epoch", l.learner.Epoch())
 	_ = l.log.add(l.e, 0, func() error { // behind what begins the link
 		l.asks.start()

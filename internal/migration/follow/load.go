@@ -36,7 +36,10 @@ func (l *link) load(r *zab.Reader, zxid int64) error {
 	t := tree.New(tree.Options{})
 	l.loading = &loading{tree: t, im: t.Import(zxid), from: zxid}
 	l.patience = silence
-	return errors.Join(zkdata.ReadState(r.Reader, l.loading.im), zab.EndOfState(r.Reader))
+	if err := errors.Join(zkdata.ReadState(r.Reader, l.loading.im), zab.EndOfState(r.Reader)); err != nil {
+		return err
+	}
+	return l.from.proves(t)
 }
 
 func (s *loading) apply(x *tree.Txn) error {

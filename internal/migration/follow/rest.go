@@ -68,7 +68,7 @@ func (f *Follower) stopped(down func(member.Line) bool) error {
 		following, _ := t.Following()
 		source = following.Source
 	})
-	lines, _ := member.ParseConfig(source)
+	lines := member.ParseContacts(source)
 	voters := 0
 	for _, id := range lines.IDs() {
 		if lines[id].Observer {

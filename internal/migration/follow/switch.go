@@ -121,8 +121,8 @@ func (f *Follower) whole() (*link, error) {
 
 // knowsMembers looks whether ZooKeeper's members are still those of when the link began: a majority is one of them.
 func (l *link) knowsMembers(ctx context.Context) error {
-	lines, err := l.f.o.Servers()
-	for until := l.e.Now().Add(membersPatience); err != nil; lines, err = l.f.o.Servers() { // some may have started a moment ago
+	lines, err := l.f.servers()
+	for until := l.e.Now().Add(membersPatience); err != nil; lines, err = l.f.servers() { // some may have started a moment ago
 		if ctx.Err() != nil || l.isClosed() || l.e.Now().After(until) || !l.e.Wait(l.switching, time.Second) {
 			return fmt.Errorf("%w: who of its servers decides has to be certain: %w", ErrBeginAgain, err)
 		}

@@ -75,27 +75,8 @@ func configured(ctx context.Context, servers string) (member.Lines, error) {
 	if len(lines) == 0 {
 		return nil, errAlone
 	}
-	nameClientPorts(lines, servers)
+	nameClientPorts(lines, servers, func(addr string) (uint64, bool) { return serverAt(ctx, addr) })
 	return lines, plain(string(data), lines)
-}
-
-// nameClientPorts adds the ports for clients that the lines of an ordinary zoo.cfg do not have.
-func nameClientPorts(lines member.Lines, servers string) {
-	for addr := range strings.SplitSeq(servers, ",") {
-		host, _, err := net.SplitHostPort(strings.TrimSpace(addr))
-		var found []uint64
-		for id, l := range lines {
-			if err == nil && l.Host == host {
-				found = append(found, id)
-			}
-		}
-		if len(found) != 1 || lines[found[0]].ClientPort != 0 {
-			continue
-		}
-		l := lines[found[0]]
-		l.SetClientAddr(strings.TrimSpace(addr))
-		lines[found[0]] = l
-	}
 }
 
 // plain says whether a majority of the lines decides, and all lines are there.
@@ -156,3 +137,6 @@ func ownLine(ctx context.Context, addr string) (l member.Line, err error) {
 
 // askTimeout bounds each question to a ZooKeeper that is asked about itself.
 const askTimeout = 5 * time.Second
+
+// identifyTimeout bounds the wait for one of them that may be down.
+const identifyTimeout = time.Second

@@ -22,6 +22,7 @@ type Watch struct {
 	ctx  context.Context
 	stop context.CancelFunc
 	all  sync.WaitGroup
+	net  Network
 	dial func(addr string) error
 
 	mu sync.Mutex
@@ -37,15 +38,10 @@ type watched struct {
 }
 
 // NewWatch is a Watch that ends with ctx, or with Close.
-func NewWatch(ctx context.Context) *Watch {
+func NewWatch(ctx context.Context, n Network) *Watch {
+	dial := func(addr string) error { return n.Knock(context.Background(), addr, downTimeout) }
 	ctx, stop := context.WithCancel(ctx)
-	return &Watch{ctx: ctx, stop: stop, servers: make(map[uint64]*watched), begun: make(chan struct{}), dial: func(addr string) error {
-		nc, err := net.DialTimeout("tcp", addr, downTimeout)
-		if err == nil {
-			_ = nc.Close() // nothing was said
-		}
-		return err
-	}}
+	return &Watch{ctx: ctx, stop: stop, net: n, servers: make(map[uint64]*watched), begun: make(chan struct{}), dial: dial}
 }
 
 // Begin looks at all servers once, and goes on doing so. gone are those whose processes were gone before, for certain: somebody
@@ -73,7 +69,7 @@ func (w *Watch) IsDown(l member.Line) bool {
 
 // IsUp says whether a server's process answers at this moment.
 func (w *Watch) IsUp(l member.Line) bool {
-	ips, err := net.DefaultResolver.LookupHost(w.ctx, l.Host)
+	ips, err := w.net.Resolve(w.ctx, l.Host)
 	up, _ := w.look(l, &watched{ips: ips, answered: make(map[int]bool)})
 	return err == nil && up
 }
@@ -109,7 +105,7 @@ func (w *Watch) watch(l member.Line, s *watched) {
 
 // update looks at a server once. One goroutine at a time does so.
 func (w *Watch) update(l member.Line, s *watched) {
-	if ips, err := net.DefaultResolver.LookupHost(w.ctx, l.Host); err == nil {
+	if ips, err := w.net.Resolve(w.ctx, l.Host); err == nil {
 		s.ips = ips
 	}
 	up, refused := w.look(l, s)

@@ -16,7 +16,7 @@ func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var answer atomic.Pointer[error]
 		say := func(err error) { answer.Store(&err) }
-		w := NewWatch(t.Context())
+		w := NewWatch(t.Context(), Network{})
 		defer w.Close()
 		w.dial = func(string) error { return *answer.Load() }
 		l := member.Line{ID: 1, Host: "127.0.0.1", PeerPort: 2888, ClientPort: 2181}

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -85,10 +86,12 @@ func Write(fsys vfs.FS, t *tree.Tree, v Version, out string, noDigest bool) (*Ex
 	return done, nil
 }
 
-// serversIn are the numbers of the servers in /zookeeper/config.
+// serversIn are the numbers of the ZooKeepers that a state has come from, or else of the servers in /zookeeper/config.
 func serversIn(t *tree.Tree) (ids []uint64) {
 	data, _, _ := t.Get(configPath, anybody)
-	lines, _ := member.ParseConfig(string(data))
+	source, _ := t.Standby()
+	following, _ := t.Following()
+	lines, _ := member.ParseConfig(cmp.Or(source, following.Source, string(data)))
 	for id := range lines {
 		ids = append(ids, id)
 	}

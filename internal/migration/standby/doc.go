@@ -2,7 +2,8 @@
 // written, serve their clients, and pass on what those write, so that they can have the say again at any time.
 //
 //	History    the last transactions, as ZooKeeper's servers read them
-//	Standby    takes their connections: who asks for the leader is told, and who joins it gets all that it lacks
+//	Standby    takes their connections: who asks for the leader is told, and who joins it gets all that it lacks. It admits only the
+//	           old servers (admit.go), and calls them, which fences those with an outdated configuration (fence.go)
 //
 // It has one port for what ZooKeeper has two for, as the first bytes tell them apart. Any server of this ensemble can have the
 // link of any ZooKeeper; they are sent to the one that leads.

@@ -3,7 +3,6 @@ package standby
 import (
 	"bufio"
 	"errors"
-	"fmt"
 	"net"
 	"time"
 
@@ -12,10 +11,15 @@ import (
 	"gopherwood/internal/state/tree"
 )
 
-// elect tells a ZooKeeper who leads. Of two servers the one with the higher number calls; where it comes from is where it is.
+// elect tells a ZooKeeper who leads. Of two servers the one with the higher number calls. The old server is called at its
+// configured address: it may have connected from another, at which it does not listen.
 func (s *Standby) elect(nc net.Conn, r *bufio.Reader) error {
 	g, err := zab.ReadGreeting(r)
 	if err != nil {
+		return err
+	}
+	line, err := s.oldServer(g.SID)
+	if err != nil || s.called(g.SID, nc.RemoteAddr()) {
 		return err
 	}
 	callsBack := g.SID < s.e.Number()
@@ -26,65 +30,57 @@ func (s *Standby) elect(nc net.Conn, r *bufio.Reader) error {
 			return err
 		}
 	}
-	if !callsBack {
-		return s.answer(nc, r)
-	}
-	host, _, err := net.SplitHostPort(nc.RemoteAddr().String())
-	if err != nil {
-		return err
-	}
-	_, port, err := net.SplitHostPort(g.Addrs[0])
-	if err != nil {
-		return fmt.Errorf("server %d says that it is at %q: %w", g.SID, g.Addrs[0], err)
-	}
-	own := zab.Greeting{SID: s.e.Number(), Addrs: []string{nc.LocalAddr().String()}}
-	_ = nc.Close() // as it expects
-	back, err := s.o.Dial(net.JoinHostPort(host, port))
-	if err != nil {
-		return err
-	}
-	defer s.leave(back)
-	if !s.enter(back) {
-		return net.ErrClosed
-	}
-	if _, err := back.Write(own.Append(nil)); err != nil {
-		return err
-	}
-	if s.o.Prove != nil {
-		if err := s.o.Prove(back); err != nil {
+	s.countElection(line.ID, +1)
+	defer s.countElection(line.ID, -1)
+	if callsBack {
+		if line.Unspecified() {
+			line.Host, _, _ = net.SplitHostPort(nc.RemoteAddr().String()) // it is a TCP address
+		}
+		own := zab.Greeting{SID: s.e.Number(), Addrs: []string{nc.LocalAddr().String()}}
+		_ = nc.Close() // as it expects
+		if nc, err = s.greet(line, own); err != nil {
 			return err
 		}
+		defer s.leave(nc)
+		r = bufio.NewReader(nc)
 	}
-	return s.answer(back, bufio.NewReader(back))
+	_, err = s.answer(line.ID, nc, r, false)
+	return err
 }
 
 // answer says who leads to whoever has asked for it once, and again when another server does: who asks hears several servers, and
-// waits long before it asks again.
-func (s *Standby) answer(nc net.Conn, r *bufio.Reader) error {
+// waits long before it asks again. unasked begins with a vote, to which an outdated server responds.
+func (s *Standby) answer(id uint64, nc net.Conn, r *bufio.Reader, unasked bool) (heard bool, err error) {
 	asked := make(chan zab.Vote, 1)
 	bell, over := make(chan struct{}, 1), make(chan struct{}, 1)
 	s.mu.Lock()
 	s.voters[bell] = true
 	s.mu.Unlock()
 	s.e.Go(func() {
-		s.tell(nc, asked, bell)
+		if a, known := s.word(); !unasked || known && s.write(nc, a.AppendBare(nil)) {
+			s.tell(nc, asked, bell)
+		}
 		_ = nc.Close() // the reader says what was wrong
 		s.e.Ring(over)
 	})
-	err := nc.SetReadDeadline(time.Time{}) // it may have no more questions for days
+	err = nc.SetReadDeadline(time.Time{}) // it may have no more questions for days
 	for err == nil {
 		var v zab.Vote
 		if v, err = zab.ReadVote(r); err == nil && s.e.Joins() {
 			err = s.hear(&v)
 		}
-		if err == nil && v.Role == zab.RoleLooking {
-			select {
-			case <-asked: // superseded
-			default:
-			}
-			asked <- v
-			s.e.Ring(bell)
+		if heard = heard || err == nil; err != nil || v.Role != zab.RoleLooking && !s.isOutdated(&v) {
+			continue
 		}
+		if v.Role == zab.RoleLooking && id <= maxNumber && !s.isLinked(uint8(id)) {
+			s.noteReturning(uint8(id))
+		}
+		select {
+		case <-asked: // superseded
+		default:
+		}
+		asked <- v
+		s.e.Ring(bell)
 	}
 	_ = nc.Close() // err says what was wrong
 	s.mu.Lock()
@@ -92,8 +88,15 @@ func (s *Standby) answer(nc net.Conn, r *bufio.Reader) error {
 	s.mu.Unlock()
 	close(asked)
 	s.e.Ring(bell)
-	s.e.Wait(over, writeTimeout)
-	return err
+	s.e.Wait(over, s.o.InitTimeout())
+	return heard, err
+}
+
+// isLinked reports whether an old server has a link to this one.
+func (s *Standby) isLinked(number uint8) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.links[number] != nil
 }
 
 // tell answers the last question until there are no more.
@@ -110,14 +113,19 @@ func (s *Standby) tell(nc net.Conn, asked <-chan zab.Vote, bell chan struct{}) {
 		default:
 		}
 		if a, known := s.word(); known && question != nil && (a.Role != told.Role || a.Leader != told.Leader || a.Round != told.Round || a.Zxid != told.Zxid) {
-			told = a
-			if a.Config == nil {
+			outdated := !s.e.Joins() && s.isOutdated(question)
+			switch {
+			case outdated:
+				a.Config = s.fence(question)
+			case a.Config == nil:
 				a.Config = question.Config
 			}
-			if nc.SetWriteDeadline(s.e.Now().Add(writeTimeout)) != nil {
-				return
+			if !outdated || a.Config != nil {
+				if told = a; !s.write(nc, a.Append(nil)) {
+					return
+				}
 			}
-			if _, err := nc.Write(a.Append(nil)); err != nil {
+			if outdated && !s.e.Wait(make(chan struct{}, 1), callEvery) { // it responds to each vote
 				return
 			}
 		}
@@ -125,6 +133,14 @@ func (s *Standby) tell(nc net.Conn, asked <-chan zab.Vote, bell chan struct{}) {
 			return
 		}
 	}
+}
+
+func (s *Standby) write(nc net.Conn, b []byte) bool {
+	err := nc.SetWriteDeadline(s.e.Now().Add(s.o.InitTimeout()))
+	if err == nil {
+		_, err = nc.Write(b)
+	}
+	return err == nil
 }
 
 // hear takes part in an election of ZooKeeper's.

@@ -32,7 +32,7 @@ func wantClosed(t *testing.T, nc net.Conn) {
 }
 
 // question is a vote of a ZooKeeper that looks for its leader.
-var question = zab.Vote{Role: zab.RoleLooking, Leader: 9, Zxid: 5, Round: 3, Epoch: 1, Config: []byte("server.9=zk9:2888:3888")}
+var question = zab.Vote{Role: zab.RoleLooking, Leader: 9, Zxid: 5, Round: 3, Epoch: 1, Config: []byte(linesAfter)}
 
 func say(t *testing.T, nc net.Conn, v zab.Vote) {
 	t.Helper()
@@ -100,12 +100,12 @@ func TestNobodyAsked(t *testing.T) {
 	})(t)
 }
 
-// TestCallBack: of two servers the one with the higher number calls. Where the other one says that it is may be known
-// only there.
+// TestCallBack: of two servers the one with the higher number calls. The other one is called at its configured
+// address, whichever it has come from or names.
 func TestCallBack(t *testing.T) {
-	for from, want := range map[string]string{"10.0.0.9:40000": "10.0.0.9:3888", "[fd00::9]:40000": "[fd00::9]:3888"} {
+	for from, want := range map[string]string{"10.0.0.9:40000": "zk9:3888", "[fd00::9]:40000": "zk9:3888"} {
 		t.Run(from, bubble(func(t *testing.T, s *server) {
-			wantClosed(t, s.greet(9, from, "zk9:3888", "other:3889"))
+			wantClosed(t, s.greet(9, from, "alias:3888", "other:3889"))
 			synctest.Wait()
 			if len(s.dialed) == 0 {
 				t.Fatal("nobody calls back")
@@ -124,8 +124,11 @@ func TestCallBack(t *testing.T) {
 			wantLeader(t, d.nc, zab.RoleFollowing, 99)
 		}))
 	}
-	t.Run("no port", bubble(func(t *testing.T, s *server) {
-		wantClosed(t, s.greet(9, "10.0.0.9:40000", "zk9"))
-		s.wantLog(`server 9 says that it is at \"zk9\"`)
+	t.Run("unknown", bubble(func(t *testing.T, s *server) {
+		wantClosed(t, s.greet(8, "10.0.0.8:40000", "zk8:3888"))
+		s.wantLog(errUnknown.Error())
+		if len(s.dialed) != 0 {
+			t.Error("it is called back")
+		}
 	}))
 }

@@ -17,14 +17,23 @@ const (
 	// pingEvery is how often a ZooKeeper is asked for a sign of life, and for the sessions that it has heard from. It gives up
 	// after syncLimit ticks without one.
 	pingEvery = 500 * time.Millisecond
-	// helloTimeout is how long whoever connects may take to say who it is.
-	helloTimeout = 10 * time.Second
-	// loadTimeout is how long a ZooKeeper may take to load a whole state; it gives up itself after initLimit ticks.
+	// leastInitTimeout and leastSyncTimeout are the floors of initLimit and syncLimit: those of the old servers may be higher
+	// than those here, and they give up by themselves.
+	leastInitTimeout = 30 * time.Second
+	leastSyncTimeout = 20 * time.Second
+	// loadTimeout is how long a ZooKeeper may take at least to load a whole state; it gives up itself after initLimit ticks.
 	loadTimeout = 10 * time.Minute
-	// silence is how long one that follows may say nothing. It answers each ping.
-	silence = 20 * time.Second
-	// writeTimeout is how long one may take to read what it is sent.
-	writeTimeout = 30 * time.Second
+	// callEvery is how often an old server is called while its election port is closed, and sent the configuration while it
+	// has an outdated one. It has to be well below the 200 ms that an election takes at least.
+	callEvery = 75 * time.Millisecond
+	// callRetry is the pause after a call that was accepted, and has led to nothing.
+	callRetry = time.Second
+	// callTimeout is how long an old server may take to call back.
+	callTimeout = 5 * time.Second
+	// callerBase keeps the numbers under which calls are asked for away from those that ZooKeeper gives to anonymous observers.
+	callerBase = 1 << 20
+	// refusalShown is how long the reason for a refusal is reported. ZooKeeper tries again within a minute.
+	refusalShown = 90 * time.Second
 	// leaderPoll is how often a server that was asked for the leader looks whether it is in touch with it; it is told of another one.
 	leaderPoll = time.Second
 )

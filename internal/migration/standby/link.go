@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"gopherwood/internal/member"
 	"gopherwood/internal/migration/zab"
 	"gopherwood/internal/migration/zkdata"
 	"gopherwood/internal/state/tree"
@@ -20,10 +21,12 @@ type link struct {
 	nc    net.Conn
 	bell  chan struct{} // of the writer
 	epoch int64         // constant, as for ZooKeeper a leader has one
+	old   member.Lines  // who may join; constant
 
 	// owned by the reader
 	then   func() error // what a packet has left to do
 	number uint8
+	line   member.Line
 
 	// owned by the writer
 	at       int64 // the last transaction that was sent
@@ -36,6 +39,7 @@ type link struct {
 	out     []byte
 	behind  int64 // the last transaction that it has
 	asks    bool  // behind is known
+	ahead   int64 // the epoch that it has accepted, if that is above this ensemble's
 	answers []answer
 	account Follower
 	failed  error
@@ -60,9 +64,9 @@ var (
 
 // lead serves a ZooKeeper that joins.
 func (s *Standby) lead(nc net.Conn, r *zab.Reader) error {
-	l := &link{s: s, e: s.e, nc: nc, bell: make(chan struct{}, 1)}
+	l := &link{s: s, e: s.e, nc: nc, old: s.oldServers(), bell: make(chan struct{}, 1)}
 	l.e.Look(func(t *tree.Tree, _ *History) { l.epoch = t.LastZxid() >> 32 })
-	l.h = zab.Handle(l.epoch, l)
+	l.h = zab.Handle(l)
 	over := make(chan struct{}, 1)
 	l.e.Go(func() {
 		if err := l.write(); err != nil {
@@ -84,7 +88,7 @@ func (s *Standby) lead(nc net.Conn, r *zab.Reader) error {
 	s.mu.Unlock()
 	_ = nc.Close() // err says what was wrong
 	l.e.Ring(l.bell)
-	l.e.Wait(over, writeTimeout)
+	l.e.Wait(over, s.o.InitTimeout())
 	if l.number == 0 {
 		return err
 	}
@@ -120,11 +124,11 @@ func (l *link) read(r *zab.Reader) error {
 		if err != nil {
 			return err
 		}
-		patience := loadTimeout
+		patience := max(loadTimeout, l.s.o.InitTimeout())
 		if follows {
-			patience = silence
+			patience = l.s.o.syncTimeout()
 		}
-		if err := l.nc.SetReadDeadline(now.Add(patience)); err != nil {
+		if err := l.nc.SetReadDeadline(l.e.Now().Add(patience)); err != nil {
 			return err
 		}
 	}
@@ -181,7 +185,7 @@ type punctual link
 
 // Write implements io.Writer.
 func (l *punctual) Write(b []byte) (int, error) {
-	if err := l.nc.SetWriteDeadline(l.e.Now().Add(writeTimeout)); err != nil {
+	if err := l.nc.SetWriteDeadline(l.e.Now().Add(l.s.o.InitTimeout())); err != nil {
 		return 0, err
 	}
 	return l.nc.Write(b)

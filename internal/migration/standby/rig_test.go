@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +22,9 @@ import (
 const (
 	number = 100 // this server's among ZooKeeper's
 	own    = 1   // session of a client of this server's; it was created by the first transaction
+
+	oldLines   = "server.1=zk1:2888:3888\nserver.2=zk2:2888:3888\nserver.3=zk3:2888:3888\nserver.9=zk9:2888:3888\nserver.101=zk101:2888:3888\nserver.255=zk255:2888:3888\n"
+	linesAfter = "server.1=zk1:2888:3888:observer\nserver.100=new1:2888:3888:participant\n"
 )
 
 // server is an Ensemble of one server: a tree, its history, and a log whose entries are carried out at once, or when
@@ -32,6 +36,7 @@ type server struct {
 	closed chan struct{}
 	wg     sync.WaitGroup
 	dialed chan dialed
+	unsure atomic.Bool // that it is the source of truth
 
 	mu sync.RWMutex
 	// guarded by mu
@@ -68,9 +73,13 @@ func bubble(test func(t *testing.T, s *server)) func(*testing.T) {
 // start is a server that leads, and has taken over from a ZooKeeper. It has to be called in a bubble.
 func start(t *testing.T) *server {
 	t.Helper()
-	ours, err := treetest.TakenOver()
+	commands, err := treetest.TakeOver(oldLines, 0)
 	if err != nil {
 		t.Fatal(err)
+	}
+	ours := tree.New(tree.Options{})
+	for i := range commands {
+		ours.Apply(tree.Env{}, &commands[i], new(tree.Result))
 	}
 	s := &server{t: t, closed: make(chan struct{}), dialed: make(chan dialed, 1), tree: ours, leader: number}
 	dial := func(addr string) (net.Conn, error) {
@@ -221,6 +230,10 @@ func (s *server) Members(config string) error {
 	s.members = append(s.members, config)
 	return nil
 }
+
+func (s *server) Lines() string { return linesAfter }
+
+func (s *server) Fences() bool { return !s.unsure.Load() }
 
 func (s *server) Config() string { return "" }
 

@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"errors"
 	"fmt"
 
 	"gopherwood/internal/migration/zab"
@@ -16,41 +17,63 @@ func (l *link) Send(p *zab.Packet) {
 	l.e.Ring(l.bell)
 }
 
-// Joins implements zab.Leader.
-func (l *link) Joins(sid, epoch int64) error {
+// Joins implements zab.Leader. A server that has accepted a higher epoch follows nobody below that. It is offered its own,
+// so that it says which transaction it has.
+func (l *link) Joins(sid, epoch int64) (offer int64, err error) {
 	if sid < 1 || sid > maxNumber {
-		return fmt.Errorf("a ZooKeeper with the number %d (myid) can't follow: they are from 1 to %d", sid, maxNumber)
+		return 0, fmt.Errorf("a ZooKeeper with the number %d (myid) can't follow: they are from 1 to %d", sid, maxNumber)
 	}
-	l.number = uint8(sid)
-	if epoch > l.epoch { // it follows nobody below that
-		l.then = func() error { return l.e.Begin(epoch) }
-		return errEpoch
+	line, known := l.old[uint64(sid)]
+	if !known {
+		return 0, fmt.Errorf("a ZooKeeper with myid %d is refused: %w", sid, errUnknown)
+	}
+	l.number, l.line = uint8(sid), line
+	if epoch > l.epoch {
+		l.ahead = epoch
 	}
 	l.account = Follower{Number: l.number, Addr: l.nc.RemoteAddr().String(), Since: l.e.Now(), HeardAt: l.e.Now()}
-	l.then = func() error {
-		l.s.mu.Lock()
-		old := l.s.links[l.number]
-		l.s.links[l.number] = l
-		l.s.mu.Unlock()
-		if old != nil {
-			old.fail(errSecond)
-		}
-		return nil
-	}
-	return nil
+	return max(epoch, l.epoch), nil
 }
 
 // Behind implements zab.Leader.
 func (l *link) Behind(zxid int64) error {
-	l.asks, l.behind = true, zxid
-	l.then = func() error { return l.e.Promised(l.number) }
-	l.e.Ring(l.bell)
+	ahead := l.ahead
+	l.then = func() error {
+		if err := l.admit(zxid); err != nil {
+			return err
+		}
+		if ahead != 0 {
+			return errors.Join(errEpoch, l.e.Begin(ahead))
+		}
+		l.register(zxid)
+		return l.e.Promised(l.number)
+	}
 	return nil
+}
+
+// register makes the link its server's, and has the writer send what follows zxid.
+func (l *link) register(zxid int64) {
+	l.s.noteReturning(l.number)
+	l.s.mu.Lock()
+	old := l.s.links[l.number]
+	l.s.links[l.number] = l
+	l.s.mu.Unlock()
+	if old != nil {
+		old.fail(errSecond)
+	}
+	l.mu.Lock()
+	l.asks, l.behind = true, zxid
+	l.mu.Unlock()
+	l.e.Ring(l.bell)
 }
 
 // Follows implements zab.Leader.
 func (l *link) Follows() {
 	l.account.Follows = true
+	l.then = func() error {
+		l.s.noteReturned(l.number)
+		return nil
+	}
 	l.s.o.Log.Info("a ZooKeeper follows", "number", l.number, "from", l.account.Addr, "whole", l.account.Whole)
 }
 

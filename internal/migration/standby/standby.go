@@ -2,6 +2,7 @@ package standby
 
 import (
 	"bufio"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -39,6 +40,10 @@ type Ensemble interface {
 	Members(config string) error
 	// Config is the list of members for ZooKeepers that follow; "": they have a good one.
 	Config() string
+	// Lines is the configuration in which the old servers observe this ensemble; "": it has no port for them.
+	Lines() string
+	// Fences says whether it is certain that this ensemble is the source of truth, or about to be.
+	Fences() bool
 	// Promised notes that a ZooKeeper has accepted this ensemble's epoch, and follows no older one any more.
 	Promised(number uint8) error
 	// Heard notes that a session's client is alive.
@@ -72,6 +77,12 @@ type Request struct {
 type Door struct {
 	// Dial connects to a ZooKeeper's election port.
 	Dial func(addr string) (net.Conn, error)
+	// Lookup resolves an old server's name; nil: old servers may come from any address.
+	Lookup func(ctx context.Context, host string) ([]string, error)
+	// Authenticates says that old servers prove who they are, so that their address does not matter.
+	Authenticates bool
+	// InitLimit and SyncLimit are ZooKeeper's settings, as times.
+	InitLimit, SyncLimit time.Duration
 	// Prove logs in there, behind the greeting; nil: nobody asks for it.
 	Prove func(net.Conn) error
 	// Users is how a ZooKeeper that connects logs in here; nil: none can.
@@ -100,6 +111,11 @@ type Standby struct {
 	voters map[chan struct{}]bool // who is told of another leader
 	closed bool
 	polls  zab.Polls // while this ensemble joins
+
+	elections map[uint64]int       // connections with each old server's election port
+	awaited   map[int64][]*awaited // calls that old servers were asked for
+	refused   map[uint8]refusal
+	returning map[uint8]time.Time // since when
 }
 
 // New is the Standby of a server.
@@ -107,7 +123,10 @@ func New(o Options, e Ensemble) *Standby {
 	if o.Log == nil {
 		o.Log = slog.Default()
 	}
-	return &Standby{o: o, e: e, conns: map[net.Conn]bool{}, links: map[uint8]*link{}, voters: map[chan struct{}]bool{}}
+	return &Standby{
+		o: o, e: e, conns: map[net.Conn]bool{}, links: map[uint8]*link{}, voters: map[chan struct{}]bool{},
+		elections: map[uint64]int{}, awaited: map[int64][]*awaited{}, refused: map[uint8]refusal{}, returning: map[uint8]time.Time{},
+	}
 }
 
 // Follower is how it goes with a ZooKeeper that follows.
@@ -219,7 +238,7 @@ func (s *Standby) leave(nc net.Conn) {
 }
 
 func (s *Standby) serve(nc net.Conn) error {
-	if err := nc.SetReadDeadline(s.e.Now().Add(helloTimeout)); err != nil {
+	if err := nc.SetReadDeadline(s.e.Now().Add(s.o.InitTimeout())); err != nil {
 		return err
 	}
 	r := zab.NewReader(nc)
@@ -257,7 +276,7 @@ func (s *Standby) check(nc net.Conn, r *bufio.Reader) error {
 	case !begins:
 		return nil // whoever reads on sees the error
 	}
-	if err := nc.SetWriteDeadline(s.e.Now().Add(helloTimeout)); err != nil {
+	if err := nc.SetWriteDeadline(s.e.Now().Add(s.o.InitTimeout())); err != nil {
 		return err
 	}
 	return quorumauth.Check(nc, r, s.o.Users)

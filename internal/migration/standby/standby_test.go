@@ -241,7 +241,7 @@ func TestRefused(t *testing.T) {
 	}))
 	t.Run("nothing", bubble(func(t *testing.T, s *server) {
 		nc := s.connect("10.0.0.1:40000")
-		time.Sleep(helloTimeout)
+		time.Sleep(leastInitTimeout)
 		wantClosed(t, nc)
 	}))
 }
@@ -273,7 +273,7 @@ func TestSignsOfLife(t *testing.T) {
 		z := newZooKeeper(s, 3)
 		z.join()
 		joined := time.Now()
-		time.Sleep(10 * silence)
+		time.Sleep(10 * leastSyncTimeout)
 		synctest.Wait()
 		if z.ended != nil || !slices.Contains(s.heard, 3) {
 			t.Errorf("it has answered each ping: %v; sessions heard from: %v", z.ended, s.heard)
@@ -283,7 +283,7 @@ func TestSignsOfLife(t *testing.T) {
 			t.Errorf("%+v", f)
 		}
 		z.pause()
-		time.Sleep(silence + pingEvery)
+		time.Sleep(leastSyncTimeout + pingEvery)
 		synctest.Wait()
 		if len(s.Followers()) != 0 {
 			t.Error("it has said nothing for long, and counts as a follower")

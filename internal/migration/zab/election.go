@@ -90,6 +90,13 @@ func (v *Vote) Append(b []byte) []byte {
 	return append(wire.AppendInt32(b, int32(len(v.Config))), v.Config...)
 }
 
+// AppendBare adds the vote in the form of 3.4, without a configuration. ZooKeeper answers whoever is none of its voters with
+// its own vote and configuration.
+func (v *Vote) AppendBare(b []byte) []byte {
+	whole := v.Append(nil)
+	return append(wire.AppendInt32(b, voteBytes), whole[4:4+voteBytes]...)
+}
+
 // voteBytes is a vote without its configuration.
 const voteBytes = 4 + 4*8 + 4
 

@@ -13,8 +13,8 @@ import (
 type Leader interface {
 	// Send sends a packet to the learner, in order. It is valid during the call.
 	Send(p *Packet)
-	// Joins is told who comes, and the last epoch that it has accepted. An error refuses it.
-	Joins(sid, epoch int64) error
+	// Joins is told who comes, and the last epoch that it has accepted. It returns the epoch to offer; an error refuses it.
+	Joins(sid, epoch int64) (offer int64, err error)
 	// Behind is told the last transaction that the learner has. It calls Diff or Snap, Txn for what is missing, and CaughtUp;
 	// or sees to it that this is done later.
 	Behind(zxid int64) error
@@ -53,8 +53,8 @@ const (
 	handlesFollower
 )
 
-// Handle begins with a new connection. epoch is the leader's: above all that any server has accepted.
-func Handle(epoch int64, leader Leader) *Handler { return &Handler{leader: leader, epoch: epoch} }
+// Handle begins with a new connection.
+func Handle(leader Leader) *Handler { return &Handler{leader: leader} }
 
 // Receive takes a packet of the learner's. After an error the connection is of no use.
 func (h *Handler) Receive(p *Packet) error {
@@ -83,7 +83,8 @@ func (h *Handler) greeting(p *Packet) error {
 	if p.Kind != KindObserverInfo && p.Kind != KindFollowerInfo || len(p.Data) < 8 {
 		return strange(p, "who it is")
 	}
-	if err := h.leader.Joins(int64(binary.BigEndian.Uint64(p.Data)), p.Zxid>>32); err != nil {
+	var err error
+	if h.epoch, err = h.leader.Joins(int64(binary.BigEndian.Uint64(p.Data)), p.Zxid>>32); err != nil {
 		return err
 	}
 	h.phase, h.votes = handlesAsking, p.Kind == KindFollowerInfo

@@ -23,9 +23,9 @@ func (l *teacher) Send(p *Packet) {
 	q.Data = bytes.Clone(p.Data)
 	l.out = append(l.out, q)
 }
-func (l *teacher) Joins(sid, epoch int64) error {
+func (l *teacher) Joins(sid, epoch int64) (int64, error) {
 	l.say("%d joins, epoch %d", sid, epoch)
-	return nil
+	return 3, nil
 }
 func (l *teacher) Behind(zxid int64) error {
 	l.say("behind 0x%x", zxid)
@@ -88,7 +88,7 @@ func (p *pupil) Send(q *Packet) {
 func TestHandler(t *testing.T) {
 	for _, snap := range []bool{false, true} {
 		l, p := &teacher{snap: snap}, &pupil{}
-		l.h = Handle(3, l)
+		l.h = Handle(l)
 		learner := Join(Options{SID: 9, Zxid: 0x100000005, Epoch: 2}, p)
 		talk(t, l, learner, &p.out)
 		l.h.Txn(0x200000003, []byte("c"))
@@ -128,7 +128,7 @@ func TestHandlerRefuses(t *testing.T) {
 		"its number, and up": {info, where, where},
 	} {
 		l := &teacher{}
-		l.h = Handle(3, l)
+		l.h = Handle(l)
 		for i := range packets {
 			err := l.h.Receive(&packets[i])
 			if last := i == len(packets)-1; (err != nil) != last {
@@ -139,7 +139,7 @@ func TestHandlerRefuses(t *testing.T) {
 			}
 		}
 	}
-	if err := Handle(3, &teacher{}).CaughtUp(""); err == nil {
+	if err := Handle(&teacher{}).CaughtUp(""); err == nil {
 		t.Error("a learner has caught up before it came")
 	}
 }

@@ -42,6 +42,9 @@ type Host interface {
 // ErrStartOver is what Receive returns if the leader can't go on from where the observer is. Join again with nothing.
 var ErrStartOver = errors.New("zab: the leader wants transactions forgotten that are there: start over with a snapshot")
 
+// ErrOldEpoch is what Receive returns for a leader of an epoch before Options.Epoch.
+var ErrOldEpoch = errors.New("zab: the leader is outdated")
+
 // phase is how far a Learner is. They follow one another.
 type phase uint8
 
@@ -143,7 +146,7 @@ func (l *Learner) leaderInfo(p *Packet) error {
 	}
 	l.epoch = p.Zxid >> 32
 	if l.epoch < l.o.Epoch {
-		return fmt.Errorf("zab: the leader's epoch is %d, and %d was seen already: it leads nobody any more", l.epoch, l.o.Epoch)
+		return fmt.Errorf("%w: its epoch is %d, and %d was seen already", ErrOldEpoch, l.epoch, l.o.Epoch)
 	}
 	// The epoch does not count: an observer has no promise to keep.
 	l.host.Send(&Packet{Kind: KindAckEpoch, Zxid: l.o.Zxid, Data: wire.AppendInt32(nil, -1)})

@@ -3,6 +3,8 @@ package adminserver
 import (
 	"log/slog"
 	"time"
+
+	"gopherwood/internal/migration/migrate"
 )
 
 // Config is what is shown, and what may be asked. A zero field means its default.
@@ -26,6 +28,9 @@ type Config struct {
 	SyncLimit        int          // likewise
 	ListenBacklog    int          // clientPortListenBacklog; 0: -1, the system's default
 	ConfigText       string       // the configuration file, shown by initial_configuration without its secrets; "" there was none
+
+	ClientTLS bool            // clients can show certificates
+	Network   migrate.Network // on which ZooKeeper's servers are probed
 
 	// More are figures of what else the process does; nil: nothing.
 	More func() []Figure

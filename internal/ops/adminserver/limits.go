@@ -32,9 +32,14 @@ const (
 	// snapshotBarrierTimeout is how long the snapshot command waits for a quorum: enough for a failover.
 	snapshotBarrierTimeout = 5 * time.Second
 
-	// rivalEvery is how often ZooKeeper's old servers are asked whether one leads again, and rivalTimeout how long one may take to
-	// answer. One that did lead counts as leading until it has not answered rivalSilences times in a row: it may be busy.
-	rivalEvery    = 30 * time.Second
-	rivalTimeout  = 2 * time.Second
+	// rivalEvery is how often ZooKeeper's old servers are asked whether one leads again. One that did lead counts as leading
+	// until it has not answered rivalSilences times in a row: it may be busy.
+	rivalEvery    = 5 * time.Second
 	rivalSilences = 3
+	// rivalWatch is for how long they are asked after "migrate finish". Their hosts may be reused.
+	rivalWatch = 7 * 24 * time.Hour
+	// maxOldServersBytes bounds the file that lists them.
+	maxOldServersBytes = 256 << 10
+	// preflightBarrier is how long a preflight waits for this server to catch up with ZooKeeper.
+	preflightBarrier = 3 * time.Second
 )

@@ -1,12 +1,12 @@
 package adminserver
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"gopherwood/internal/member"
@@ -95,18 +95,20 @@ func (o *Operator) Migration() *Migration {
 	a, state, on := o.srv.Migration().Following()
 	m := Migration{
 		State: o.moveState(), Leads: o.srv.IsLeading(), Leader: a.Leader, Follows: a.Follows, Problem: a.Problem, Switching: a.Switching, Ready: a.Ready, Txns: a.Txns, Digests: a.Digests, Links: a.Links,
-		Snapshots: a.Snapshots, Waiting: state.Asks, Servers: state.Source, Joining: state.Joining, InDoubt: state.Change != 0, Votes: a.Votes, Promised: state.Promised,
+		Snapshots: a.Snapshots, Waiting: state.Asks, Joining: state.Joining, InDoubt: state.Change != 0, Votes: a.Votes, Promised: state.Promised,
 	}
 	m.Number, m.Client, m.CanFollow = o.srv.Migration().NumberThere(), o.srv.Client(), o.srv.Migration().CanFollow()
+	m.Revision, m.ID, m.Members = MigrationRevision, o.limits.ID, preflighter{o}.memberIDs()
+	m.Blocked, m.Pending, m.Stale, m.Rivals = o.srv.Migration().Blocked(), state.Pending, a.Stale, o.Rivals()
+	_, source, _ := o.srv.Migration().Standby()
+	original, _ := member.ParseConfig(cmp.Or(state.Source, source))
+	m.Original, m.Servers = original.String(), member.ParseContacts(cmp.Or(state.Source, source)).String()
 	var zxid int64
 	o.srv.Read(func(t *tree.Tree) {
 		zxid = t.LastZxid()
+		m.Provable = state.Marked || !state.Pending && (on || t.Level() >= tree.LevelRollback) // a cutover raises the level
 		t.Sessions(func(s tree.SessionInfo) bool {
-			if s.Owner != 0 {
-				m.Here++
-			} else {
-				m.Elsewhere++
-			}
+			m.countSession(s.Owner, on && !state.Elected)
 			return true
 		})
 	})
@@ -128,16 +130,28 @@ func (o *Operator) Migration() *Migration {
 	return &m
 }
 
+// countSession counts a session where its client is. While ZooKeeper leads, its servers don't say which has one.
+func (m *Migration) countSession(owner uint64, follows bool) {
+	via, through := tree.Via(owner)
+	if owner != 0 && !through {
+		m.Here++
+		return
+	}
+	if m.Elsewhere++; through && !follows {
+		if m.Clients == nil {
+			m.Clients = map[uint64]int{}
+		}
+		m.Clients[uint64(via)]++
+	}
+}
+
 // addStandby adds what there is to know of ZooKeepers that follow.
 func (o *Operator) addStandby(m *Migration, zxid int64) {
 	followers, source, may := o.srv.Migration().Standby()
 	if m.MayFollow = may; !may {
 		return
 	}
-	m.Rivals = o.Rivals()
-	if m.Servers == "" {
-		m.Servers = source
-	}
+	m.Refused = o.srv.Migration().OldServers().Refused()
 	o.srv.Read(func(t *tree.Tree) { m.Handed = t.Members() != "" })
 	for i := range followers {
 		f := &followers[i]
@@ -145,24 +159,37 @@ func (o *Operator) addStandby(m *Migration, zxid int64) {
 			ID: uint64(f.Number), Addr: f.Addr, Follows: f.Follows, Zxid: hex(f.Zxid), Behind: between(f.Zxid, zxid), HeardMs: time.Since(f.HeardAt).Milliseconds(),
 		})
 	}
-	ours, _ := member.ParseConfig(o.srv.Listed())
-	m.Lines = server.LinesAfter(source, ours).String()
+	switch ours, _ := member.ParseConfig(o.srv.Listed()); m.State {
+	case "leading", "returned":
+		m.Lines = server.LinesAfter(source, ours).String()
+	case "elected": // /zookeeper/config is ZooKeeper's
+		m.Lines = server.LinesAfter(source, o.srv.Configured()).String()
+	}
+}
+
+// admitStep answers a POST below /migration that is not allowed, or else lets it take as long as its client waits.
+func (o *Operator) admitStep(w http.ResponseWriter, r *http.Request) bool {
+	if r.Header.Get(admin.Header) == "" {
+		answerJSON(w, http.StatusForbidden, admin.Error{Text: "the header " + admin.Header + " is missing"})
+		return false
+	}
+	if err := o.Authorize(r); err != nil {
+		answerJSON(w, http.StatusForbidden, admin.Error{Text: err.Error()})
+		return false
+	}
+	rc := http.NewResponseController(w)
+	_ = rc.SetWriteDeadline(time.Time{}) // a switch waits for people
+	_ = rc.SetReadDeadline(time.Time{})
+	return true
 }
 
 // migrationStep is a POST that changes who has the say.
 func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if r.Header.Get(admin.Header) == "" {
-			answerJSON(w, http.StatusForbidden, admin.Error{Text: "the header " + admin.Header + " is missing"})
-			return
-		}
-		if err := o.Authorize(r); err != nil {
-			answerJSON(w, http.StatusForbidden, admin.Error{Text: err.Error()})
+		if !o.admitStep(w, r) {
 			return
 		}
 		rc := http.NewResponseController(w)
-		_ = rc.SetWriteDeadline(time.Time{}) // a switch waits for people, for as long as whoever has asked for it does
-		_ = rc.SetReadDeadline(time.Time{})
 		body := r.Body
 		r.Body = io.NopCloser(readerFunc(func(p []byte) (int, error) {
 			_ = rc.SetReadDeadline(time.Now().Add(restoreStall))
@@ -200,17 +227,16 @@ func (o *Operator) takeOver(r *http.Request) error {
 		}
 		patience = time.Duration(n) * time.Second
 	}
-	gone := make(map[uint64]bool)
-	for text := range strings.FieldsFuncSeq(r.URL.Query().Get("gone"), func(c rune) bool { return c == ',' }) {
-		id, err := strconv.ParseUint(text, 10, 64)
-		if err != nil {
-			return errors.New("gone is not a list of ZooKeeper's server numbers, as 1,2")
-		}
-		gone[id] = true
+	gone, err := goneIn(r)
+	if err != nil {
+		return err
 	}
 	_, state, _ := o.srv.Migration().Following()
-	lines, _ := member.ParseConfig(state.Source)
-	w := migrate.NewWatch(r.Context())
+	lines := member.ParseContacts(state.Source)
+	for id, l := range lines { // the reconfig has ended their quorum, so those that were stopped earlier count, too
+		gone[id] = gone[id] || state.Elected && o.cfg.Network.IsDown(l)
+	}
+	w := migrate.NewWatch(r.Context(), o.cfg.Network)
 	defer w.Close()
 	w.Begin(lines, gone)
 	return o.srv.Migration().TakeOver(r.Context(), patience, w)
@@ -218,7 +244,7 @@ func (o *Operator) takeOver(r *http.Request) error {
 
 // takeOverRest takes over from a ZooKeeper that was alone; what it had not sent is the request's body.
 func (o *Operator) takeOverRest(r *http.Request) error {
-	return o.srv.Migration().TakeOverRest(r.Body, migrate.IsDown)
+	return o.srv.Migration().TakeOverRest(r.Body, o.cfg.Network.IsDown)
 }
 
 // giveBack gives the say back; to the ZooKeeper heir at once, if the request names one.

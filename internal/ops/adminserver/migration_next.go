@@ -1,22 +1,29 @@
 package adminserver
 
-// Next is what whoever moves does next.
+// Next is the operator's next step.
 func (m *Migration) Next() string {
 	switch {
+	case m.Stale != "" && m.Pending:
+		return `stop ZooKeeper's servers; then "gopherwood migrate back --undo" to serve here again, or "gopherwood migrate back --by-files" to give them all data`
+	case m.Stale != "":
+		return `stop ZooKeeper's servers, and start them on files from "gopherwood cluster backup" and "gopherwood migrate export"; or, to accept their data, empty the data directories here`
+	case m.Pending && m.MayFollow:
+		return `complete the rollback: repeat "gopherwood migrate back", or start ZooKeeper on the files of --by-files; or, to stay, stop ZooKeeper's servers and run "gopherwood migrate back --undo"`
+	case m.Pending || m.State == "returned":
+		return `start ZooKeeper on the files of "gopherwood migrate back --by-files"; or, to stay, "gopherwood migrate back --undo"`
 	case m.State == "following" && (!m.Leads || m.Follows && m.Differs == ""):
-		return `clients may come here, and go back, at any time; then "gopherwood migrate switch", or "gopherwood migrate switch --by-stopping" where ZooKeeper's members can't be changed`
+		return `clients may use either ensemble; then "gopherwood migrate switch", or "gopherwood migrate switch --by-stopping" where ZooKeeper's members can't be changed`
 	case m.State == "following":
-		return "wait until the link is there"
+		return "wait for the link to ZooKeeper's leader"
 	case m.State == "elected":
-		return "wait a moment; if it takes longer, the old servers that have not agreed don't know of the change: restart them with reconfigEnabled=true; or they can't log in here: the logs of the servers here say so"
+		return `wait a moment. If it lasts, let the old servers reach both ports of the servers here (firewall, DNS, TLS, SASL), and restart those without reconfigEnabled=true with it; ` +
+			`or complete the cutover without them: "gopherwood migrate switch --by-stopping"`
 	case m.State == "leading" && len(m.Standby) > 0:
-		return `bring the last clients here, then "gopherwood migrate finish"; the way back is "gopherwood migrate back"`
+		return `move the last clients here, then "gopherwood migrate finish"; to roll back, "gopherwood migrate back"`
 	case m.State == "leading" && !m.MayFollow:
-		return `take follow out of the configuration of the servers here, and restart them one after the other; the way back is "gopherwood migrate back --by-files"`
+		return `stop and disable ZooKeeper, remove follow from the configuration here, and restart the servers one by one; to roll back, "gopherwood migrate back --by-files"`
 	case m.State == "leading":
-		return `bring the last clients here, then "gopherwood migrate finish", and take follow out of the configuration; the way back is "gopherwood migrate back --by-files"`
-	case m.State == "returned":
-		return `start the ZooKeepers on the files; or, to stay, "gopherwood migrate back --undo"`
+		return `move the last clients here, then "gopherwood migrate finish"; to roll back, "gopherwood migrate back --by-files"`
 	}
 	return `start the servers with empty data directories and --follow zk1:2181,zk2:2181,zk3:2181, or "gopherwood migrate import" the files of one that is stopped`
 }

@@ -20,6 +20,7 @@ type Operator struct {
 
 	snapshots, restores gate
 	rivals              rivals
+	oldServers          oldServersRecord
 
 	authFails                      atomic.Int64 // requests with an identity that was not proved
 	snapshotErrors, restoreErrors  atomic.Int64
@@ -30,6 +31,7 @@ type Operator struct {
 // New makes the Operator of a server that does not serve yet, and has it answer the server's four-letter words.
 func New(cfg Config, srv *server.Server) *Operator {
 	o := &Operator{cfg: cfg.withDefaults(), srv: srv, limits: srv.Config()}
+	o.oldServers.dir = cfg.DataDir
 	o.allowed = allowedWords(o.cfg.FourLetterWords, o.limits.ReadOnly)
 	answers := make(map[string]func() []byte, len(words))
 	for name := range words {
@@ -59,6 +61,7 @@ func (o *Operator) Handler() http.Handler {
 	mux.Handle("GET /metrics", o.metricsHandler())
 	mux.Handle("GET "+SequencesPath, sequenceReport{o.srv})
 	mux.HandleFunc("GET /migration", o.migration)
+	mux.Handle("POST /migration/preflight", preflighter{o})
 	mux.HandleFunc("POST /migration/switch", o.migrationStep(o.takeOver))
 	mux.HandleFunc("POST /migration/rest", o.migrationStep(o.takeOverRest))
 	mux.HandleFunc("POST /migration/back", o.migrationStep(o.giveBack))
@@ -99,10 +102,12 @@ func (o *Operator) Ready() (ready bool, text string) {
 	if rep := o.srv.Replica(); rep != nil {
 		st = rep.Status()
 	}
-	serving := o.srv.IsServing()
+	serving, blocked := o.srv.IsServing(), o.srv.Migration().Blocked()
 	switch {
 	case o.srv.IsDraining():
 		return false, "shutting down"
+	case blocked != "":
+		return false, blocked
 	case serving && st.DiskFull:
 		return false, "the disk is full: writes and new sessions wait until there is space"
 	case serving:

@@ -1,18 +1,16 @@
 package adminserver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
 
-	"gopherwood/client"
 	"gopherwood/internal/member"
 	"gopherwood/internal/server/metrics"
 )
@@ -37,7 +35,7 @@ type answered struct {
 }
 
 // WatchRivals asks ZooKeeper's old servers now and then whether one leads again, until stop is called, which waits for the end. Only
-// the server that leads asks, and only while there may be a standby.
+// the server that leads asks, until rivalWatch after "migrate finish".
 func (o *Operator) WatchRivals() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -59,27 +57,33 @@ func (o *Operator) WatchRivals() (stop func()) {
 	}
 }
 
-// oldServers are ZooKeeper's that may not lead; none if it is not for this server to look, or if ZooKeeper is to have the say again.
-func (o *Operator) oldServers() member.Lines {
-	_, source, may := o.srv.Migration().Standby()
-	if _, _, on := o.srv.Migration().Following(); on || !may || !o.srv.IsLeading() {
+// possibleRivals are ZooKeeper's servers that may not lead; none if it is not for this server to look, or if ZooKeeper is to lead.
+func (o *Operator) possibleRivals() member.Lines {
+	_, source, _ := o.srv.Migration().Standby()
+	if _, state, on := o.srv.Migration().Following(); on && !state.Elected || !o.srv.IsLeading() {
 		return nil
 	}
-	lines, _ := member.ParseConfig(source) // it was written here
-	return lines
+	return member.ParseContacts(cmp.Or(source, o.oldServers.servers()))
 }
 
 // lookForRivals asks each of them once, one after the other.
 func (o *Operator) lookForRivals(ctx context.Context) {
-	lines := o.oldServers()
+	if o.srv.IsServing() { // else the state may be of the past
+		_, state, _ := o.srv.Migration().Following()
+		_, source, _ := o.srv.Migration().Standby()
+		if err := o.oldServers.update(cmp.Or(state.Source, source), time.Now()); err != nil {
+			o.cfg.Log.Warn("ZooKeeper's old servers may not be watched after a restart", "error", err)
+		}
+	}
+	lines := o.possibleRivals()
 	o.rivals.keep(lines)
 	for _, id := range lines.IDs() {
 		l := lines[id]
 		if l.ClientAddr() == "" { // the line does not say the port
 			continue
 		}
-		mode, err := rivalMode(ctx, l.ClientAddr())
-		if ctx.Err() != nil || len(o.oldServers()) == 0 { // it may lead by now
+		mode, err := o.cfg.Network.LeadingMode(ctx, l.ClientAddr())
+		if ctx.Err() != nil || len(o.possibleRivals()) == 0 { // it may lead by now
 			return
 		}
 		switch was, is := o.rivals.note(l, mode, err); {
@@ -90,21 +94,6 @@ func (o *Operator) lookForRivals(ctx context.Context) {
 				"number", l.ID, "address", l.ClientAddr(), "mode", is)
 		}
 	}
-}
-
-var leads = regexp.MustCompile(`(?m)^Mode: (leader|standalone)\r?$`)
-
-// rivalMode is the mode of a ZooKeeper that leads, or is alone, and "" of any other. One of this program's servers is no ZooKeeper:
-// it may have got the old address, so that clients find it.
-func rivalMode(ctx context.Context, addr string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, rivalTimeout)
-	defer cancel()
-	text, err := client.FourLetterWord(ctx, addr, "srvr")
-	found := leads.FindStringSubmatch(text)
-	if err != nil || found == nil || strings.Contains(text, brand) {
-		return "", err
-	}
-	return found[1], nil
 }
 
 // keep forgets all servers but these.
@@ -132,7 +121,7 @@ func (r *rivals) note(l member.Line, mode string, err error) (was, is string) {
 
 // Rivals are ZooKeeper's old servers that lead again, as far as this server knows: the one that leads looks for them.
 func (o *Operator) Rivals() (all []Rival) {
-	if len(o.oldServers()) == 0 {
+	if len(o.possibleRivals()) == 0 {
 		return nil
 	}
 	o.rivals.mu.Lock()

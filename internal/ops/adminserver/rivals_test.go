@@ -6,9 +6,13 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/server"
@@ -84,8 +88,27 @@ func TestRivals(t *testing.T) {
 	if err := leader.srv.Migration().EndStandby(); err != nil {
 		t.Fatal(err)
 	}
-	if leader.op.lookForRivals(t.Context()); len(leader.op.rivals.asked) != 0 {
-		t.Error("it looks for rivals without a standby")
+	if leader.op.lookForRivals(t.Context()); len(leader.op.rivals.asked) == 0 {
+		t.Error("it looks for no rivals after finish")
+	}
+}
+
+// TestOldServersRecord: after finish the old servers are watched across restarts, for a bounded time, or until the file is deleted.
+func TestOldServersRecord(t *testing.T) {
+	dir, now := t.TempDir(), time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	after := func(servers string, passed time.Duration) string {
+		r := &oldServersRecord{dir: dir} // as after a restart
+		if err := r.update(servers, now.Add(passed)); err != nil {
+			t.Fatal(err)
+		}
+		return r.servers()
+	}
+	got := []string{after("", 0), after("a", 0), after("", time.Hour), after("", rivalWatch), after("", rivalWatch+2*time.Hour), after("", 0), after("b", 0)}
+	if err := os.Remove(filepath.Join(dir, OldServersFile)); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := append(got, after("", 0)), []string{"", "a", "a", "a", "", "", "b", ""}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 

@@ -21,6 +21,10 @@ func (o *Operator) standby(a *server.Account) []sample {
 		{"migration_state", metrics.Keyed{state: 1}, gauge, "1 for the state of the move from ZooKeeper: following, elected, leading or returned."},
 		{"standby_allowed", boolean(may), gauge, "1 while ZooKeepers may follow this ensemble, as a standby."},
 	}
+	all = append(all, sample{"migration_blocked", boolean(o.srv.Migration().Blocked() != ""), gauge, "1 while the migration keeps writes on this server from succeeding."})
+	if asked := o.rivals.keyed(); len(asked) > 0 && len(o.possibleRivals()) > 0 {
+		all = append(all, sample{"standby_rival", asked, gauge, "1 if this old server of ZooKeeper's leads again, or is alone: a second ZooKeeper, with old data. The leader knows it."})
+	}
 	if !may {
 		return all
 	}
@@ -47,9 +51,6 @@ func (o *Operator) standby(a *server.Account) []sample {
 		sample{"standby_behind", behind, gauge, "Transactions that a ZooKeeper that is linked to this server was not sent yet, by its id."},
 		sample{"standby_silence_seconds", silent, gauge, "Time since a ZooKeeper that is linked to this server was heard, by its id."},
 	)
-	if asked := o.rivals.keyed(); len(asked) > 0 && len(o.oldServers()) > 0 {
-		all = append(all, sample{"standby_rival", asked, gauge, "1 if this old server of ZooKeeper's leads again, or is alone: a second ZooKeeper, with old data. The leader knows it."})
-	}
 	return all
 }
 

@@ -82,8 +82,9 @@ func (c *Console) overview(v *visit) (any, error) {
 		return view, nil
 	}
 	own := admin.StatusOf(rep)
-	if m := c.Operator.Migration(); m.State != "none" && (m.State != "leading" || m.MayFollow) {
-		c.addStandby(m, now)
+	m := c.Operator.Migration()
+	c.addStandby(m, now)
+	if m.State != "none" && (m.State != "leading" || m.MayFollow) || m.Blocked != "" || len(m.Rivals) > 0 {
 		view.Move = m
 	}
 	c.examine(v, view, own, now)

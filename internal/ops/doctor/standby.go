@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -14,18 +15,38 @@ const StopRival = "stop that server: it is a second ZooKeeper with old data, and
 // startStandby is what to do about one that does not follow.
 const startStandby = `start it; if it finds no leader, give it the server.N lines in standbyLines of "gopherwood migrate status --json". If you will not go back to ZooKeeper: gopherwood migrate finish`
 
+// Blocked adds an error if the migration keeps a server's writes from succeeding. server is 0 for the whole ensemble.
+func (r *Report) Blocked(m *adminserver.Migration, server uint16) {
+	switch {
+	case m.Blocked == "":
+	case m.State == "leading" || m.State == "none": // the start guard, whose reason has the remedy
+		r.Add("error", server, "see the server's log, and docs/migrating.md", "no write can succeed: %s", m.Blocked)
+	case m.State == "following" && !m.Pending && m.Stale == "":
+		r.Add("error", server, "see whether ZooKeeper has a leader, and whether the servers here reach its quorum port", "no write can succeed: %s", m.Blocked)
+	default:
+		r.Add("error", server, m.Next(), "no write can succeed: %s", m.Blocked)
+	}
+}
+
 // Standby looks at ZooKeepers that follow the ensemble. It takes the leader's account, to which the caller has added
-// those that follow over other members. Unless the ensemble has the say, and ZooKeepers may follow, there is nothing to
-// find.
+// those that follow over other members. Blocked writes and split brain are errors in any state.
 func (r *Report) Standby(m *adminserver.Migration) {
+	r.Blocked(m, 0)
+	remedy := StopRival
+	if !m.MayFollow {
+		remedy += ". If it is an unrelated one on a reused host, delete the file " + adminserver.OldServersFile + " in each data directory here"
+	}
+	for _, rival := range m.Rivals {
+		r.Add("error", 0, remedy, "ZooKeeper's old server %d at %s leads again (%s)", rival.ID, rival.Addr, rival.Mode)
+	}
 	if m.State != "leading" || !m.MayFollow {
 		return
 	}
-	for _, rival := range m.Rivals {
-		r.Add("error", 0, StopRival, "ZooKeeper's old server %d at %s leads again (%s)", rival.ID, rival.Addr, rival.Mode)
+	for _, id := range slices.Sorted(maps.Keys(m.Refused)) {
+		r.Add("warning", 0, "do that, or run gopherwood migrate finish", "ZooKeeper's old server %d may not join the standby: %s", id, m.Refused[id])
 	}
 	lines, _ := member.ParseConfig(m.Servers)
-	if len(m.Standby) == 0 && len(m.Rivals) == 0 {
+	if len(m.Standby) == 0 && len(m.Rivals) == 0 && len(m.Refused) == 0 {
 		r.Add("warning", 0, startStandby, "no old server of ZooKeeper's follows over those that were asked: without a majority of them the way back is by files")
 		return
 	}
@@ -34,6 +55,9 @@ func (r *Report) Standby(m *adminserver.Migration) {
 			continue
 		}
 		i := slices.IndexFunc(m.Standby, func(z adminserver.Standby) bool { return z.ID == l.ID })
+		if why := m.Refused[l.ID]; i < 0 && why != "" {
+			continue
+		}
 		if i < 0 {
 			r.Add("warning", 0, startStandby, "ZooKeeper's old server %d at %s follows none of the servers that were asked", l.ID, l.Host)
 			continue

@@ -1,0 +1,39 @@
+package follow
+
+import (
+	"errors"
+	"fmt"
+
+	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/planted"
+	"gopherwood/internal/state/tree"
+)
+
+// After a rollback this ensemble may have the only complete copy of the data, so it follows a ZooKeeper only on proof
+// that it has all of them. A DIFF is proof: ZooKeeper sends one only if the observer's last transaction is in its own
+// history. A snapshot has to contain the marker that ended this ensemble's history (tree.RollbackMarker).
+
+// ErrStale is wrapped by the reason why a ZooKeeper that leads is not followed.
+var ErrStale = errors.New("ZooKeeper is not followed, and this ensemble keeps its data")
+
+// proves is nil if ZooKeeper's snapshot may replace the state.
+func (s *stand) proves(snapshot *tree.Tree) error {
+	theirs := tree.RollbackMarker(snapshot)
+	switch {
+	case planted.RollbackAdoptsStale.On():
+	case s.follows.Pending && !s.follows.Marked:
+		return fmt.Errorf("%w: its snapshot can't prove that it has transaction 0x%x, because a server here was down or of an older version at the rollback",
+			ErrStale, s.follows.Handed)
+	case theirs < s.marker, s.follows.Pending && theirs != s.marker:
+		return fmt.Errorf("%w: it lacks writes up to transaction 0x%x, as after a start on old files, or with syncEnabled=false", ErrStale, s.marker)
+	}
+	return nil
+}
+
+// explain adds ErrStale to the refusal of a leader that has never been in this ensemble's epoch.
+func (s *stand) explain(err error) error {
+	if s.follows.Pending && errors.Is(err, zab.ErrOldEpoch) {
+		return fmt.Errorf("%w: it has started on data from before the cutover (%w)", ErrStale, err)
+	}
+	return err
+}

@@ -1,0 +1,38 @@
+package follow
+
+import (
+	"gopherwood/internal/member"
+)
+
+// sourceOf is what the state keeps of ZooKeeper's servers: the lines of its leader's configuration, and the client
+// addresses that they lack, from the first of known that has one. Without a configuration, as up to 3.4, it is the first
+// of known.
+func sourceOf(config string, known ...member.Lines) string {
+	lines, version := member.ParseConfig(config)
+	if len(lines) == 0 {
+		return known[0].String()
+	}
+	contacts := member.Lines{}
+	for id, line := range lines {
+		for _, from := range known {
+			was, listed := from[id]
+			if listed && line.Unspecified() { // a server may list itself as 0.0.0.0
+				line.Host = was.Host
+			}
+			if contacts[id].ClientPort == 0 {
+				contacts[id] = was
+			}
+		}
+		lines[id] = line
+	}
+	return lines.WithContacts(version, contacts)
+}
+
+// servers finds ZooKeeper's servers. Where Options.Servers is nil they are those that the state has.
+func (f *Follower) servers() (member.Lines, error) {
+	if f.o.Servers != nil {
+		return f.o.Servers()
+	}
+	s, _ := f.joins()
+	return member.ParseContacts(s.Source), nil
+}

@@ -1,0 +1,95 @@
+package migrate
+
+import (
+	"context"
+	"io"
+	"net"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Network is how ZooKeeper's servers are probed. The zero value is the real network.
+type Network struct {
+	Dial   func(ctx context.Context, addr string) (net.Conn, error)
+	Lookup func(ctx context.Context, host string) ([]string, error)
+}
+
+const (
+	// srvrTimeout is how long a server may take to answer srvr.
+	srvrTimeout = 2 * time.Second
+	// maxSrvrBytes bounds that answer.
+	maxSrvrBytes = 64 << 10
+	// ownProduct is in the version that Gopherwood answers with.
+	ownProduct = "gopherwood"
+)
+
+// Connect opens a TCP connection.
+func (n Network) Connect(ctx context.Context, addr string) (net.Conn, error) {
+	if n.Dial != nil {
+		return n.Dial(ctx, addr)
+	}
+	return new(net.Dialer).DialContext(ctx, "tcp", addr)
+}
+
+// Resolve returns a host's addresses.
+func (n Network) Resolve(ctx context.Context, host string) ([]string, error) {
+	if n.Lookup != nil {
+		return n.Lookup(ctx, host)
+	}
+	return net.DefaultResolver.LookupHost(ctx, host)
+}
+
+// Knock is nil if a port accepts a connection in time.
+func (n Network) Knock(ctx context.Context, addr string, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	nc, err := n.Connect(ctx, addr)
+	if err == nil {
+		_ = nc.Close() // nothing was said
+	}
+	return err
+}
+
+// LeadingMode is "leader" or "standalone" for a ZooKeeper that can commit, and "" for any other. A Gopherwood server is no
+// ZooKeeper: it may have taken over the old address.
+func (n Network) LeadingMode(ctx context.Context, addr string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, srvrTimeout)
+	defer cancel()
+	nc, err := n.Connect(ctx, addr)
+	if err != nil {
+		return "", err
+	}
+	defer nc.Close()
+	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
+	if _, err := io.WriteString(nc, "srvr"); err != nil {
+		return "", err
+	}
+	b, err := io.ReadAll(io.LimitReader(nc, maxSrvrBytes))
+	if len(b) == 0 { // a reset after the answer is how some servers hang up
+		return "", err
+	}
+	mode := SrvrField(string(b), "\nMode: ")
+	if mode != "leader" && mode != "standalone" || strings.Contains(strings.ToLower(SrvrField(string(b), "version: ")), ownProduct) {
+		return "", nil
+	}
+	return mode, nil
+}
+
+// Leading returns one of servers, "host:port,host:port", at which a ZooKeeper can commit; "" if there is none.
+func (n Network) Leading(ctx context.Context, servers string) string {
+	addrs := strings.Split(servers, ",")
+	modes := make([]string, len(addrs))
+	var asking sync.WaitGroup
+	for i := range addrs {
+		addrs[i] = strings.TrimSpace(addrs[i])
+		asking.Go(func() { modes[i], _ = n.LeadingMode(ctx, addrs[i]) }) // who does not answer is not known to lead
+	}
+	asking.Wait()
+	for i, mode := range modes {
+		if mode != "" {
+			return addrs[i]
+		}
+	}
+	return ""
+}

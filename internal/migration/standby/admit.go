@@ -1,0 +1,114 @@
+package standby
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"time"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/state/tree"
+)
+
+// Joining gives a server all data and lets it write as anybody, and it replaces that server's own data. So only the old
+// servers are admitted, from their own hosts, and only if they have committed nothing since the cutover.
+
+var (
+	errUnknown  = errors.New("it is none of the servers that this ensemble has taken over from")
+	errDiverged = errors.New("it has committed transactions of its own since the cutover, which joining would overwrite; " +
+		"stop it, move version-2 out of its dataDir and dataLogDir, and start it again")
+)
+
+// refusal is why a server was last refused.
+type refusal struct {
+	reason string
+	at     time.Time
+}
+
+// oldServers are those that may join, or are about to hand over.
+func (s *Standby) oldServers() member.Lines {
+	var source string
+	s.e.Look(func(t *tree.Tree, _ *History) {
+		f, _ := t.Following()
+		if source, _ = t.Standby(); source == "" || f.Joining {
+			source = f.Source
+		}
+	})
+	lines, _ := member.ParseConfig(source) // it was written here
+	return lines
+}
+
+// oldServer is the line of a server that calls itself sid.
+func (s *Standby) oldServer(sid int64) (member.Line, error) {
+	line, known := s.oldServers()[uint64(sid)]
+	if !known {
+		return line, fmt.Errorf("a ZooKeeper with myid %d is refused: %w", sid, errUnknown)
+	}
+	return line, nil
+}
+
+// beginsAfter reports whether ZooKeeper has begun an epoch by itself while this ensemble is in ours. It counts up from
+// ours, or from its own last one, which is tree.EpochGap below.
+func beginsAfter(epoch, ours int64) bool {
+	return epoch > ours || epoch > ours-tree.EpochGap && epoch < ours-tree.EpochGap/2
+}
+
+// admit is nil if the server on a link, whose last transaction is zxid, may join.
+func (l *link) admit(zxid int64) error {
+	err := l.s.checkHost(l.line, l.nc.RemoteAddr())
+	if epoch := zxid >> 32; err == nil && beginsAfter(epoch, l.epoch) && (uint32(zxid) != 0 || epoch > l.epoch+1) {
+		err = errDiverged
+	}
+	l.s.mu.Lock()
+	defer l.s.mu.Unlock()
+	if delete(l.s.refused, l.number); err != nil {
+		l.s.refused[l.number] = refusal{err.Error(), l.e.Now()}
+	}
+	return err
+}
+
+// Refused says why old servers could not join here lately, by their numbers.
+func (s *Standby) Refused() map[uint64]string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := map[uint64]string{}
+	for number, r := range s.refused {
+		if s.e.Now().Sub(r.at) < refusalShown {
+			all[uint64(number)] = r.reason
+		}
+	}
+	return all
+}
+
+// checkHost is nil if a connection comes from an old server's host. That may have more addresses than its name, or be
+// behind NAT: then the server at the configured address is asked to call, and has to do so from the same one.
+func (s *Standby) checkHost(line member.Line, from net.Addr) error {
+	if s.o.Lookup == nil || s.o.Authenticates || line.Unspecified() {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+	defer cancel()
+	ips, _ := s.o.Lookup(ctx, line.Host) // the call may work without
+	source := ipOf(from.String())
+	if slices.ContainsFunc(ips, func(ip string) bool { return ipOf(ip) == source || ipOf(ip).IsLoopback() && source.IsLoopback() }) {
+		return nil
+	}
+	own, _ := member.ParseConfig(s.e.Lines())
+	caller, err := s.AskToCall(line, own[uint64(s.e.Number())], false)
+	if err == nil && ipOf(caller.String()) == source {
+		return nil
+	}
+	return errors.Join(fmt.Errorf("it connects from %s, which is not an address of %s; correct its myid, or have the servers authenticate each other by TLS or SASL", source, line.Host), err)
+}
+
+// ipOf is the address in "ip" or "ip:port".
+func ipOf(addr string) netip.Addr {
+	if host, _, err := net.SplitHostPort(addr); err == nil {
+		addr = host
+	}
+	ip, _ := netip.ParseAddr(addr) // the zero value matches no host
+	return ip.Unmap().WithZone("")
+}

@@ -1,0 +1,112 @@
+package standby
+
+import (
+	"bufio"
+	"errors"
+	"syscall"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/migration/zab"
+	"gopherwood/internal/planted"
+	"gopherwood/internal/state/tree"
+)
+
+// Each server keeps a connection to each old server's election port, and makes it again as soon as the port is open.
+//
+// A standby server that has lost its leader asks ever more rarely, up to once a minute; called, it asks at once.
+//
+// An old server that was restarted with its original configuration does not ask at all. Its election takes at least
+// 200 ms, and until then it adopts any configuration of a higher version that it hears of, and so becomes an observer again.
+// With reconfigEnabled=false it only begins its election anew. Once it has a leader it ignores configurations.
+
+// KeepCalling calls the old servers for as long as they may follow, until the server is closed.
+func (s *Standby) KeepCalling() {
+	for bell := make(chan struct{}, 1); s.e.Wait(bell, callEvery); {
+		if !s.calls() {
+			continue
+		}
+		lines := s.oldServers()
+		for _, id := range lines.IDs() {
+			if int64(id) < s.e.Number() && s.beginCall(id) { // ZooKeeper would hang up on a lower number
+				s.e.Go(func() { s.call(lines[id]) })
+			}
+		}
+	}
+}
+
+// calls reports whether the old servers are to follow this server's leader now.
+func (s *Standby) calls() (calls bool) {
+	s.e.Look(func(t *tree.Tree, _ *History) {
+		f, follows := t.Following()
+		_, may := t.Standby()
+		calls = may && (!follows || f.Elected || f.Returned)
+	})
+	if !calls || s.o.Closed != nil {
+		return false
+	}
+	_, known := s.e.Leader()
+	return known
+}
+
+// beginCall counts a connection to an old server's election port, unless there is one.
+func (s *Standby) beginCall(id uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.elections[id] > 0 {
+		return false
+	}
+	s.elections[id]++
+	return true
+}
+
+func (s *Standby) countElection(id uint64, n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.elections[id] += n
+}
+
+// call serves one connection to an old server's election port.
+func (s *Standby) call(line member.Line) {
+	defer s.countElection(line.ID, -1)
+	nc, err := s.greet(line, zab.Greeting{SID: s.e.Number()})
+	heard := false
+	if err == nil {
+		heard, err = s.answer(line.ID, nc, bufio.NewReader(nc), true)
+		s.leave(nc)
+	}
+	if timeout, ok := errors.AsType[interface {
+		error
+		Timeout() bool
+	}](err); heard || errors.Is(err, syscall.ECONNREFUSED) || ok && timeout.Timeout() {
+		return
+	}
+	s.e.Wait(make(chan struct{}, 1), callRetry) // it may log each attempt
+}
+
+// isOutdated reports whether a vote comes from a server in whose configuration old servers are the voters.
+func (s *Standby) isOutdated(v *zab.Vote) bool {
+	theirs, _ := member.ParseConfig(string(v.Config))
+	return len(theirs.Voters()) > 0 && !s.oldServers().ReplacedBy(theirs)
+}
+
+// fence is the configuration to send to an outdated server; nil: none. A server that has had a leader of its own since the
+// cutover may hold the only copy of writes, and is left alone.
+func (s *Standby) fence(v *zab.Vote) []byte {
+	if !s.e.Fences() || planted.FenceOff.On() {
+		return nil
+	}
+	var epoch int64
+	var handed bool
+	s.e.Look(func(t *tree.Tree, _ *History) { epoch, handed = t.LastZxid()>>32, t.Members() != "" })
+	if v.Epoch > epoch || !handed && beginsAfter(v.Epoch, epoch) { // the leader that completes a reconfig may have a new epoch
+		return nil
+	}
+	lines, version := member.ParseConfig(s.e.Lines())
+	if _, theirs := member.ParseConfig(string(v.Config)); version <= theirs {
+		version = epoch << 32 // below that of any rollback
+	}
+	if len(lines) == 0 {
+		return nil
+	}
+	return []byte(lines.Config(version))
+}

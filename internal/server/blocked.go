@@ -1,0 +1,55 @@
+package server
+
+import (
+	"fmt"
+	"time"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/state/tree"
+)
+
+// blockedAfter is how long ZooKeeper may answer nothing before writes count as blocked. Its elections are shorter.
+const blockedAfter = 3 * time.Second
+
+// Blocked says why the migration keeps this server's writes from succeeding; "" if it does not.
+func (m *Migration) Blocked() string {
+	a, state, on := m.Following()
+	held := m.srv.heldFor()
+	switch {
+	case held == reasonStarting && !m.guard.replayed.Load():
+		return "" // it has no quorum yet
+	case held == reasonStarting && a.Problem != "":
+		return held + ": " + a.Problem
+	case held != "":
+		return held
+	case !on:
+		return ""
+	case a.Stale != "":
+		return a.Stale
+	case state.Elected:
+		return fmt.Sprintf("ZooKeeper has handed over, and the cutover waits for a majority of its voters to connect here; missing: %v", unpromised(&state))
+	case state.Pending:
+		return "a rollback has ended writes here, and no ZooKeeper that has all data leads yet"
+	case !m.srv.HasLeader() || m.srv.contact.silence(time.Duration(m.srv.now()), 0) < blockedAfter:
+		return ""
+	case state.Change != 0:
+		return "a cutover's reconfig is in doubt, and ZooKeeper needs a quorum of both ensembles to decide it"
+	case a.Problem != "":
+		return "writes go to ZooKeeper, and there is no link to its leader: " + a.Problem
+	case !m.CanFollow():
+		return "writes go to ZooKeeper, and this server can't reach it without follow (--follow)"
+	}
+	return "writes go to ZooKeeper, and get no answer"
+}
+
+// unpromised are the old voters that have not accepted this ensemble's epoch.
+func unpromised(state *tree.Following) (ids []uint64) {
+	lines, _ := member.ParseConfig(state.Source)
+	for _, id := range state.Promised {
+		delete(lines, uint64(id))
+	}
+	for _, l := range lines.Voters() {
+		ids = append(ids, l.ID)
+	}
+	return ids
+}
