@@ -12,10 +12,10 @@ import (
 // keeps the answers of DNS for a moment, and notices soon when a host has rebooted.
 type quickDialer struct {
 	mu    sync.Mutex
-	hosts map[string]resolved // guarded by mu; one for each old server
+	hosts map[string]lookedUp // guarded by mu; one for each old server
 }
 
-type resolved struct {
+type lookedUp struct {
 	ips []string
 	err error
 	at  time.Time
@@ -40,7 +40,7 @@ func (d *quickDialer) lookup(ctx context.Context, host string) ([]string, error)
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if d.hosts == nil {
-			d.hosts = map[string]resolved{}
+			d.hosts = map[string]lookedUp{}
 		}
 		d.hosts[host] = r
 	}
