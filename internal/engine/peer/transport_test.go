@@ -133,11 +133,12 @@ func TestTwinIsRefused(t *testing.T) {
 	if _, err := greetAs(twin); err != nil {
 		t.Fatal(err) // nobody knows yet who the members are
 	}
+	m.wantEvents(t, "up "+who(2, twin)) // a connection that is replaced at once is never reported
 	m.SetMembers([]member.ID{id2})
 	if _, err := greetAs(id2); err != nil {
 		t.Fatal(err)
 	}
-	m.wantEvents(t, "up "+who(2, twin), "down "+who(2, twin), "up "+who(2, id2))
+	m.wantEvents(t, "down "+who(2, twin), "up "+who(2, id2))
 	_, err := greetAs(twin)
 	var refused *RefusedError
 	if !errors.As(err, &refused) || refused.Refusal != RefusedTwin || !strings.Contains(err.Error(), "server 2 is connected already, from 127.0.0.1:") {
