@@ -211,6 +211,9 @@ func (l *lists) handOver(plan membership.List) bool {
 
 // warn logs differences between the own list and the members once they have lasted for a moment, and again now and then.
 func (l *lists) warn() {
+	if l.r.node.Held() { // the hold says what is missing, and allows none of the commands
+		return
+	}
 	var texts, commands []string
 	for _, d := range l.own.List.Differences(l.members) {
 		if texts = append(texts, d.String()); d.Command() != "" {
