@@ -134,7 +134,7 @@ func (k *keeper) elect(nc net.Conn) error {
 // lead serves a ZooKeeper that follows.
 func (k *keeper) lead(nc net.Conn) error {
 	p := &pupil{k: k, nc: nc, out: bufio.NewWriter(nc)}
-	p.h = zab.Handle(keeperEpoch, p)
+	p.h = zab.Handle(p)
 	r := zab.NewReader(nc)
 	for {
 		var q zab.Packet
@@ -185,9 +185,9 @@ func (k *keeper) create(path string) {
 func (p *pupil) Send(q *zab.Packet) { _, _ = p.out.Write(q.Append(nil)) } // Flush says what is wrong
 
 // Joins implements zab.Leader.
-func (p *pupil) Joins(sid, _ int64) error {
+func (p *pupil) Joins(sid, _ int64) (epoch int64, err error) {
 	p.sid = sid
-	return nil
+	return keeperEpoch, nil
 }
 
 // Behind implements zab.Leader.
