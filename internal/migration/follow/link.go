@@ -229,7 +229,7 @@ func (l *link) Exact(config string) error {
 	l.lines = member.ParseContacts(source)
 	l.exact = true
 	for _, b := range l.early {
-		if err := l.propagate(b); err != nil {
+		if err := l.propagate(withoutVoidHandover(b, config)); err != nil {
 			return err
 		}
 	}
@@ -243,6 +243,21 @@ func (l *link) Exact(config string) error {
 		}
 		return l.settle(c.Append(nil))
 	})
+}
+
+// withoutVoidHandover returns a KindImport, with the leader's members in the place of a handover that the leader does not
+// know of. A ZooKeeper that is restarted with its original zoo.cfg commits a reconfig in its log like any other
+// transaction, and goes on with the members of that file, which it also shows in /zookeeper/config.
+func withoutVoidHandover(command []byte, config string) []byte {
+	var c tree.Command
+	if c.Decode(command) != nil || c.Txn.Type != zk.OpReconfig {
+		return command
+	}
+	if lines, _ := member.ParseConfig(config); len(lines) == 0 || !c.Txn.HandsOver(lines) {
+		return command
+	}
+	c.Txn.Ops[0].Data = []byte(config)
+	return c.Append(nil)
 }
 
 // Follows implements zab.Host.

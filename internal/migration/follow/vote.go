@@ -252,14 +252,16 @@ func (v *voter) NewLeader(zxid int64) {
 }
 
 // UpToDate implements zab.Ballot.
-func (v *voter) UpToDate(string) {
+func (v *voter) UpToDate(config string) {
 	v.steady = true
 	v.f.note(func(a *Account) { a.Votes = true })
 	v.f.o.Log.Info("this server takes part in deciding at ZooKeeper", "leader", v.nc.RemoteAddr())
 	for _, zxid := range v.open { // the leader counts those one by one
 		v.todo = append(v.todo, claimed{zxid: zxid, ack: zxid})
 	}
-	if v.change != 0 { // a leader has found it, and a majority has agreed to all that it has
+	// A leader has found the change, and a majority has agreed to all that it has. One that was restarted with its original
+	// zoo.cfg commits the transaction, too, but keeps its members.
+	if now, _ := member.ParseConfig(config); v.change != 0 && v.lines.ReplacedBy(now) {
 		v.Activated(v.change)
 	}
 }
