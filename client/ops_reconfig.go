@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 
 	"gopherwood/internal/wire"
@@ -12,6 +13,9 @@ type Members struct {
 	Joining string // "server.4=host:2888:3888;2181", and more behind commas
 	Leaving string // "2,3"
 	All     string // in place of both
+
+	// FromVersion makes the change fail with zk.ErrBadVersion unless the configuration has that version. Zero is any.
+	FromVersion int64
 }
 
 // Reconfig changes the ensemble's members, and returns what /zookeeper/config says then. It needs reconfigEnabled at the servers,
@@ -23,7 +27,7 @@ func (c *Client) Reconfig(ctx context.Context, m Members) (config string, s zk.S
 		}
 		return []byte(text)
 	}
-	body := &wire.ReconfigRequest{JoiningServers: given(m.Joining), LeavingServers: given(m.Leaving), NewMembers: given(m.All), CurConfigID: -1}
+	body := &wire.ReconfigRequest{JoiningServers: given(m.Joining), LeavingServers: given(m.Leaving), NewMembers: given(m.All), CurConfigID: cmp.Or(m.FromVersion, -1)}
 	k := newCall(zk.OpReconfig, "/zookeeper/config", body, len(m.Joining)+len(m.Leaving)+len(m.All))
 	got, err := run(ctx, c, op[wire.GetDataResponse]{k, func(d *wire.Decoder) (r wire.GetDataResponse) {
 		r.Decode(d)
