@@ -8,23 +8,36 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/replica/admin"
 )
 
-// MigrationClient asks the admin ports of an ensemble for its move.
+// MigrationClient is the client of an ensemble's migration API.
 type MigrationClient struct{ Client }
 
-// Command is one of cluster's that only a Gopherwood server knows.
+// Command is a cluster command that only Gopherwood servers support.
 func (m *MigrationClient) Command(use, short, long string, args cobra.PositionalArgs, run func(ctx context.Context, cmd *cobra.Command, args []string) error) *cobra.Command {
 	cmd := m.Client.command(use, short, long, args, run)
-	cmd.Long = strings.Replace(cmd.Long, clusterScope, "", 1)
+	cmd.Long = strings.TrimSuffix(cmd.Long, clusterHelp) + migrationHelp
 	return cmd
 }
+
+const migrationHelp = `--admin names one or more new servers. The others are found if their admin ports have the same number.
+
+Exit codes: 0 done, or already done; 1 refused, or any other failure; 2 wrong usage; 5 not allowed; 8 no answer in time;
+9 the leader was not reached; 10 not possible in the ensemble's state.`
+
+// JSON reports whether --json is set.
+func (m *MigrationClient) JSON() bool { return m.json }
+
+// Auth is the value of --auth.
+func (m *MigrationClient) Auth() string { return m.auth }
 
 // ask sends a request to one member.
 func (m *MigrationClient) ask(ctx context.Context, cl *admin.Client, method, step string, query url.Values) (*adminserver.Migration, error) {
@@ -32,35 +45,58 @@ func (m *MigrationClient) ask(ctx context.Context, cl *admin.Client, method, ste
 	return s, cl.Ask(ctx, method, "/migration"+step, query, s)
 }
 
-// Status is the leader's account, or else anybody's.
+// Status is the leader's status, or else that of any member, with the standby servers of all members.
 func (m *MigrationClient) Status(ctx context.Context) (*adminserver.Migration, error) {
 	alive, err := m.Alive(ctx)
 	if err != nil {
 		return nil, err
 	}
-	var why error
+	all, errs := make([]*adminserver.Migration, len(alive)), make([]error, len(alive))
+	var wg sync.WaitGroup
 	for i, cl := range alive {
-		s, err := m.AskShortly(ctx, cl)
-		if err != nil {
-			why = errors.Join(why, err)
-			continue
-		}
-		if s.MayFollow {
-			m.addStandby(ctx, s, alive[i+1:])
-		}
-		return s, nil
+		wg.Go(func() {
+			if all[i], errs[i] = m.AskShortly(ctx, cl); errs[i] != nil {
+				all[i], errs[i] = nil, PlainError(ctx, errs[i])
+			}
+		})
 	}
-	return nil, why
+	wg.Wait()
+	if all = slices.DeleteFunc(all, func(s *adminserver.Migration) bool { return s == nil }); len(all) == 0 {
+		return nil, cmp.Or(ctx.Err(), errors.Join(errs...))
+	}
+	return merge(all), nil
 }
 
-// addStandby adds the ZooKeepers that follow over other members: they stay where they are when another one leads.
+// addStandby adds to s what the other members know of the standby servers. One that does not answer has none.
 func (m *MigrationClient) addStandby(ctx context.Context, s *adminserver.Migration, others []*admin.Client) {
+	all := []*adminserver.Migration{s}
 	for _, cl := range others {
-		if o, err := m.AskShortly(ctx, cl); err == nil { // one that does not answer has none
-			s.Standby = append(s.Standby, o.Standby...)
+		if o, err := m.AskShortly(ctx, cl); err == nil {
+			all = append(all, o)
 		}
 	}
-	slices.SortFunc(s.Standby, func(a, b adminserver.Standby) int { return cmp.Compare(a.ID, b.ID) })
+	merged := merge(all)
+	s.Standby, s.Refused = merged.Standby, merged.Refused
+}
+
+// merge adds to the leader's status what only the other members know: a standby stays with its member when another
+// one leads.
+func merge(all []*adminserver.Migration) *adminserver.Migration {
+	s := *all[max(0, slices.IndexFunc(all, func(s *adminserver.Migration) bool { return s.Leads }))]
+	s.Standby, s.Refused = nil, map[uint64]string{}
+	for _, o := range all {
+		if s.MayFollow {
+			s.Standby = append(s.Standby, o.Standby...)
+		}
+		for id, why := range o.Refused {
+			s.Refused[id] = cmp.Or(s.Refused[id], why)
+		}
+	}
+	slices.SortFunc(s.Standby, func(a, b adminserver.Standby) int {
+		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.HeardMs, b.HeardMs))
+	})
+	s.Standby = slices.CompactFunc(s.Standby, func(a, b adminserver.Standby) bool { return a.ID == b.ID })
+	return &s
 }
 
 // AskShortly returns one member's migration status, within cliutil.WordTimeout.
@@ -72,7 +108,69 @@ func (m *MigrationClient) AskShortly(ctx context.Context, cl *admin.Client) (*ad
 
 // OnLeader has the member that leads take a step.
 func (m *MigrationClient) OnLeader(ctx context.Context, step string, query url.Values) (*adminserver.Migration, error) {
-	return OnLeader(ctx, &m.Client, func(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
+	s, err := OnLeader(ctx, &m.Client, func(ctx context.Context, cl *admin.Client) (*adminserver.Migration, error) {
 		return m.ask(ctx, cl, http.MethodPost, step, query)
 	})
+	return s, PlainError(ctx, err)
 }
+
+// Connected are the IDs of the members that the leader is in contact with, and its own.
+func (m *MigrationClient) Connected(ctx context.Context) (ids []uint64, err error) {
+	a, err := m.bestAnswer(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, o := range a.Status.Members {
+		if o.Server == a.Status.Server || o.Connected || o.Active {
+			ids = append(ids, member.Number(o.Server))
+		}
+	}
+	return ids, nil
+}
+
+// bestAnswer is the leader's replica status, or else that of any member.
+func (m *MigrationClient) bestAnswer(ctx context.Context) (*answered, error) {
+	all, err := m.askEach(ctx)
+	if err != nil {
+		return nil, err
+	}
+	a, err := best(all)
+	return a, PlainError(ctx, err)
+}
+
+// CheckAllowed returns the leader's refusal if it would not accept a step with these credentials. It changes nothing.
+func (m *MigrationClient) CheckAllowed(ctx context.Context) error {
+	a, err := m.bestAnswer(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = a.client.Log(ctx, a.Status.Last, 1) // it is guarded like a step
+	if e, ok := errors.AsType[*admin.Error](err); ok && (e.Status == http.StatusForbidden || e.Status == http.StatusUnauthorized) {
+		return err
+	}
+	return nil
+}
+
+// PlainError words the failure of an HTTP request for an operator, without its method and URL.
+func PlainError(ctx context.Context, err error) error {
+	e, ok := errors.AsType[*url.Error](err)
+	if !ok {
+		return err
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	host := e.URL
+	if u, err := url.Parse(e.URL); err == nil {
+		host = u.Host
+	}
+	return &requestError{host, e}
+}
+
+type requestError struct {
+	host  string
+	cause *url.Error
+}
+
+func (e *requestError) Error() string { return "admin port " + e.host + ": " + e.cause.Err.Error() }
+func (e *requestError) Unwrap() error { return e.cause }

@@ -37,7 +37,7 @@ func NewCommand() *cobra.Command {
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newImportCmd(), newExportCmd())
-	cmd.AddCommand(liveMigration()...)
+	cmd.AddCommand(newCheckCmd(), newStatusCmd(), newSwitchCmd(), newBackCmd(), newFinishCmd())
 	return cmd
 }
 

@@ -4,92 +4,126 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/cli/cluster"
 	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/ops/cutover"
 )
 
+const backHelp = `The standby servers become the source of truth again, with everything written since the cutover, and this ensemble
+follows them. From ZooKeeper 3.9.4 on that is a reconfig, and writes pause for about a second.
+
+Older versions, and servers that were started as a standby, have to be restarted with their original server.N lines.
+All are stopped before the first starts, and no client is served until ZooKeeper has a leader. That needs
+--stop-command and --start-command, or --by-hand. The commands are run by sh for one server at a time, with ZK_ID,
+ZK_HOST, ZK_CLIENT (host:port) and the lines as ZK_SERVERS in the environment. If ZooKeeper then turns out to lack data,
+this ensemble keeps its own, and the commands are used to undo the rollback.
+
+--by-files needs no standby. Stop the old servers first. This ensemble stops serving, and writes the files from which
+ZooKeeper starts: copy one DIR/server.N to each old server, and start them. Clients find their sessions there.
+
+--undo has this ensemble serve again, if ZooKeeper has not taken over and can't.
+
+Preflight checks run first, and a backup is written before anything changes. After an interruption, repeat the command.
+It succeeds if the rollback is already done.`
+
 // backFlags are those of migrate back.
 type backFlags struct {
-	cluster.MigrationClient
+	stepFlags
+	servers  serverFlags
+	byHand   bool
 	byFiles  string
 	version  string
-	undo     bool
-	gone     string
 	noDigest bool
-	stop     string
-	start    string
+	undo     bool
 }
 
 func newBackCmd() *cobra.Command {
 	f := &backFlags{}
-	cmd := f.Command("back", "Give everything back to ZooKeeper",
-		`The ZooKeepers that follow this ensemble have the say again, with all that was written since. From 3.9.4 on they get it by a change
-of their members: clients wait for about a second, those that are here as well, as this ensemble follows ZooKeeper again.
-
-An older one, and one that was started as a standby, has to be stopped and started with its own server.N lines: all are stopped before
-the first starts. This ensemble lets its clients go and serves nobody until ZooKeeper leads. With --stop-command and --start-command
-that is done for you: they are run by sh for one server after the other, with ZK_ID, ZK_HOST, ZK_CLIENT (host:port) and the lines as
-ZK_SERVERS in their environment.
-
-With --by-files no ZooKeeper has to follow. This ensemble lets its clients go and serves nobody any more, so that nothing is written
-behind what goes back. Then it writes the files from which stock ZooKeepers of a version start: copy one of OUT/server.N to each
-server, start them, and the clients find their sessions there. Until then they wait.
-
-With --undo this ensemble goes on serving. Don't do that once a ZooKeeper has started on the files.`, cobra.NoArgs, f.run)
+	cmd := f.command("back", "Roll back: make ZooKeeper the source of truth again", backHelp, f.run)
+	f.allowManualSteps(cmd)
 	fs := cmd.Flags()
-	fs.StringVar(&f.byFiles, "by-files", "", "where to write the files")
-	fs.StringVar(&f.version, "for", "", "the version of ZooKeeper, such as 3.9.5")
-	fs.BoolVar(&f.noDigest, "no-digest", false, "leave out the digest, for a 3.9 with digest.enabled=false: it can't read one")
-	fs.StringVar(&f.stop, "stop-command", "", "what stops one of ZooKeeper's servers")
-	fs.StringVar(&f.start, "start-command", "", "what gives it its own server.N lines, and starts it")
-	fs.Lookup("timeout").DefValue = switchTimeout.String()
-	f.Timeout = switchTimeout
-	fs.BoolVar(&f.undo, "undo", false, "go on serving here")
-	fs.StringVar(&f.gone, "gone", "", "with --undo: numbers of ZooKeeper's servers that can't be asked and are gone for certain, as 2,3, or all")
+	fs.StringVar(&f.backup.Path, "backup", "", "file for the backup; an existing one is kept, and a number added (default: a new file in the working directory)")
+	fs.StringVar(&f.servers.stop, "stop-command", "", "stops one old server")
+	fs.StringVar(&f.servers.start, "start-command", "", "restores the original server.N lines of one old server, and starts it")
+	fs.BoolVar(&f.byHand, "by-hand", false, "if the old servers have to be restarted, stop serving and say when to do that")
+	fs.StringVar(&f.byFiles, "by-files", "", "directory to write ZooKeeper's files to")
+	fs.StringVar(&f.version, "for", "", "with --by-files: the version of ZooKeeper, such as 3.9.5")
+	fs.BoolVar(&f.noDigest, "no-digest", false, "with --by-files: leave out the digest, which a 3.9 with digest.enabled=false can't read")
+	fs.BoolVar(&f.undo, "undo", false, "abandon a rollback, and serve from this ensemble again")
+	fs.StringVar(&f.servers.gone, "gone", "", "IDs of old servers that are certainly not running, such as 2,3; with --undo or --by-files also: all")
+	fs.StringArrayVar(&f.servers.configs, "zookeeper-config", nil, configUsage)
 	return cmd
 }
 
-func (f *backFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) error {
-	out := cmd.OutOrStdout()
-	m := newMigration(&f.MigrationClient, nil, out)
-	if f.undo {
-		s, err := m.Undo(ctx, cutover.UndoOptions{Gone: cutover.Gone(f.gone)})
-		return printOutcome(&f.MigrationClient, cmd, s, err)
-	}
-	if (f.stop == "") != (f.start == "") {
-		return cliutil.Usagef("give --stop-command and --start-command together, or none of them")
-	}
-	if f.byFiles == "" && f.version == "" {
-		s, err := m.Back(ctx, cutover.BackOptions{Stop: cutover.ShellHook(f.stop, out), Start: cutover.ShellHook(f.start, out)})
-		return printOutcome(&f.MigrationClient, cmd, s, err)
-	}
-	if f.byFiles == "" || f.version == "" {
+// validate refuses flags that contradict each other.
+func (f *backFlags) validate() error {
+	switch {
+	case f.undo && f.byFiles != "":
+		return cliutil.Usagef("--undo and --by-files exclude each other")
+	case f.undo:
+		return nil
+	case (f.servers.stop == "") != (f.servers.start == ""):
+		return cliutil.Usagef("give --stop-command and --start-command together, or neither")
+	case f.byHand && f.servers.stop != "":
+		return cliutil.Usagef("--by-hand and --stop-command exclude each other")
+	case (f.byFiles == "") != (f.version == ""):
 		return cliutil.Usagef("give --by-files, a directory to write, and --for, the version of ZooKeeper that will start, such as 3.9.5")
 	}
-	version, err := migrate.ParseVersion(f.version)
-	if err != nil {
-		return cliutil.UsageError{Err: fmt.Errorf("--for: %w", err)}
-	}
-	if entries, err := os.ReadDir(f.byFiles); err == nil && len(entries) > 0 {
-		return cliutil.Usagef("--by-files %s is not empty; give a directory that is, or is not there yet", f.byFiles)
-	}
-	done, err := m.BackByFiles(ctx, cutover.FilesOptions{Dir: f.byFiles, Version: version, NoDigest: f.noDigest})
-	if err != nil {
+	return nil
+}
+
+func (f *backFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) error {
+	if err := f.validate(); err != nil {
 		return err
 	}
-	return f.Emit(cmd, done, func(w io.Writer) error {
-		for _, note := range done.Notes {
-			fmt.Fprintf(w, "note: %s\n", note)
-		}
-		_, err := fmt.Fprintf(w, "%d znodes up to transaction %s, for ZooKeeper %s: %s\nnext: copy one to the dataDir of each server, and start them\n",
-			done.Nodes, cliutil.Hex(done.Zxid), f.version, strings.Join(done.Dirs, ", "))
+	old, err := f.servers.resolve(ctx, f.progress(cmd))
+	switch {
+	case err != nil:
+		return err
+	case f.undo:
+		return f.runUndo(ctx, cmd, old)
+	case f.byFiles != "":
+		return f.runByFiles(ctx, cmd, old)
+	}
+	return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
+		r.Migration, err = m.Back(ctx, cutover.BackOptions{
+			Stop: old.stop, Start: old.start, ByHand: f.byHand, Gone: old.gone, Configs: old.configs, DryRun: f.dryRun,
+		})
 		return err
 	})
+}
+
+func (f *backFlags) runUndo(ctx context.Context, cmd *cobra.Command, old oldServers) error {
+	f.wrongState = cliutil.ExitRefused
+	return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
+		r.Migration, err = m.Undo(ctx, cutover.UndoOptions{Gone: old.gone, DryRun: f.dryRun})
+		return err
+	})
+}
+
+func (f *backFlags) runByFiles(ctx context.Context, cmd *cobra.Command, old oldServers) error {
+	version, err := migrate.ParseVersion(f.version)
+	if err != nil {
+		return cliutil.Usagef("--for: %w", err)
+	}
+	f.wrongState = cliutil.ExitRefused
+	return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
+		r.Exported, err = m.BackByFiles(ctx, cutover.FilesOptions{Dir: f.byFiles, Version: version, NoDigest: f.noDigest, Gone: old.gone, DryRun: f.dryRun})
+		r.version = f.version
+		return err
+	})
+}
+
+// writeExported prints the outcome of a rollback by files.
+func writeExported(w io.Writer, done *migrate.Exported, version string) error {
+	for _, note := range done.Notes {
+		fmt.Fprintf(w, "note: %s\n", cliutil.Printable(note))
+	}
+	_, err := fmt.Fprintf(w, "%d znodes up to transaction %s, for ZooKeeper %s: %s\nnext: copy one to the dataDir of each old server, and start them\n",
+		done.Nodes, cliutil.Hex(done.Zxid), version, cliutil.Printable(strings.Join(done.Dirs, ", ")))
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,8 @@ import (
 	"gopherwood/internal/cli/serve"
 	hosts "gopherwood/internal/member"
 	"gopherwood/internal/migration/migrate"
+	"gopherwood/internal/migration/preflight"
+	"gopherwood/internal/ops/cutover"
 	"gopherwood/internal/server"
 )
 
@@ -24,6 +27,10 @@ type checkResult struct {
 	Found    *migrate.Summary `json:"found,omitempty"`
 	Problems []string         `json:"problems"`
 	ToKnow   []string         `json:"toKnow"`
+	// Findings are those of a cutover by reconfig.
+	Findings []preflight.Finding `json:"findings,omitempty"`
+
+	lines hosts.Lines
 }
 
 // checkedServer is one of ZooKeeper's.
@@ -34,39 +41,85 @@ type checkedServer struct {
 	Mode    string `json:"mode,omitempty"`
 }
 
+const checkHelp = `Check whether a live ZooKeeper ensemble can be followed.
+
+The command connects to ZooKeeper's leader for a few seconds as an unlisted observer, as serve --follow does, and changes
+nothing. Run it where the new servers will run: they have to reach the same ports. If ZooKeeper's servers use TLS or SASL
+with each other, pass what a new server will get: its zoo.cfg, or the flags.
+
+With --zookeeper-auth, --zookeeper-auth-file or --zookeeper-config it also runs the preflight checks of a cutover by
+reconfig that need no new servers: versions, credentials, reconfigEnabled and other settings.
+
+Exit codes: 0 no errors, 1 errors, 2 wrong usage.`
+
+// checkFlags are those of migrate check.
+type checkFlags struct {
+	follow  serve.FollowFlags
+	auth    authFlags
+	configs []string
+	json    bool
+}
+
 func newCheckCmd() *cobra.Command {
-	var s serve.FollowFlags
-	var asJSON bool
+	f := &checkFlags{}
 	cmd := &cobra.Command{
 		Use:   "check --from zk1:2181,zk2:2181,zk3:2181",
-		Short: "Look whether a live ZooKeeper ensemble can be followed, and what stands in the way",
-		Long: `Look whether a live ZooKeeper ensemble can be followed, and what stands in the way.
-
-It visits the ensemble for some seconds as an observer that nobody has listed, as serve --follow does, and changes nothing.
-Run it where the new servers will run: they have to reach the same ports. If ZooKeeper's servers want TLS or a login from each
-other, give what a new server will get: its zoo.cfg, or the flags.
-
-Exit codes: 0 nothing stands in the way, 1 something does, 2 wrong usage.`,
-		Args: cliutil.UsageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			from, door, err := s.Resolve()
-			if err != nil {
-				return err
-			}
-			c := checkZooKeeper(cmd.Context(), from, door)
-			if err := cliutil.Emit(cmd.OutOrStdout(), asJSON, c, c.write); err != nil {
-				return err
-			}
-			if len(c.Problems) > 0 {
-				return errors.New("this ZooKeeper can't be followed as it is: see what is in the way")
-			}
-			return nil
-		},
+		Short: "Check whether a live ZooKeeper ensemble can be followed",
+		Long:  checkHelp,
+		Args:  cliutil.UsageArgs(cobra.NoArgs),
+		RunE:  f.run,
 	}
-	s.Define(cmd.Flags())
-	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
+	fs := cmd.Flags()
+	f.follow.Define(fs)
+	f.auth.define(fs, cliutil.AuthVariable)
+	fs.StringArrayVar(&f.configs, "zookeeper-config", nil, configUsage)
+	fs.BoolVar(&f.json, "json", false, "print JSON")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
+}
+
+func (f *checkFlags) run(cmd *cobra.Command, _ []string) error {
+	from, door, err := f.follow.Resolve()
+	if err != nil {
+		return err
+	}
+	checkCutover, err := f.cutoverCheck()
+	if err != nil {
+		return err
+	}
+	c := checkZooKeeper(cmd.Context(), from, door)
+	if checkCutover != nil && len(c.lines) > 0 {
+		c.Findings = checkCutover(cmd.Context(), c.lines)
+	}
+	if err := cliutil.Emit(cmd.OutOrStdout(), f.json, c, c.write); err != nil {
+		return err
+	}
+	return c.verdict()
+}
+
+// cutoverCheck returns the check of a cutover by reconfig; nil if no flag asks for it.
+func (f *checkFlags) cutoverCheck() (func(context.Context, hosts.Lines) []preflight.Finding, error) {
+	if !f.auth.given() && len(f.configs) == 0 {
+		return nil, nil
+	}
+	auth, badAuth := f.auth.resolve("")
+	configs, badConfig := cutover.ReadConfigs(f.configs)
+	if err := errors.Join(badAuth, badConfig); err != nil {
+		return nil, cliutil.UsageError{Err: err}
+	}
+	return func(ctx context.Context, lines hosts.Lines) []preflight.Finding {
+		return cutover.CheckReconfig(ctx, cutover.LiveZooKeeper{Auth: auth}, lines, configs)
+	}, nil
+}
+
+func (c *checkResult) verdict() error {
+	switch {
+	case len(c.Problems) > 0:
+		return errors.New("this ZooKeeper can't be followed until the errors are fixed")
+	case slices.ContainsFunc(c.Findings, func(x preflight.Finding) bool { return x.Severity == preflight.Error }):
+		return errors.New("this ZooKeeper can be followed, but a cutover by reconfig would be refused until the errors are fixed")
+	}
+	return nil
 }
 
 // visit is how long migrate check stays: long enough for some transactions with their digests.
@@ -78,7 +131,7 @@ func checkZooKeeper(ctx context.Context, from string, door *serve.Door) *checkRe
 	if err != nil {
 		c.Problems = append(c.Problems, err.Error())
 	}
-	if len(lines) == 0 {
+	if c.lines = lines; len(lines) == 0 {
 		return c
 	}
 	for _, id := range lines.IDs() {
@@ -92,20 +145,20 @@ func checkZooKeeper(ctx context.Context, from string, door *serve.Door) *checkRe
 	if found != nil {
 		for scheme, n := range found.Schemes {
 			if !server.KnowsScheme(scheme) {
-				c.Problems = append(c.Problems, fmt.Sprintf("%d znodes have ACLs of the scheme %q, which nobody can prove here: they would be closed to whoever has only that", n, scheme))
+				c.Problems = append(c.Problems, fmt.Sprintf("%d znodes have ACLs of the scheme %q, which the new servers do not support: clients that rely on it would lose access", n, scheme))
 			}
 		}
 	}
 	if found != nil {
-		c.ToKnow = append(c.ToKnow, fmt.Sprintf("the whole state came in %v; its servers get it back when they become a standby, and slower: initLimit × tickTime has to be at least %v on each (initLimit=%d with tickTime=2000)",
+		c.ToKnow = append(c.ToKnow, fmt.Sprintf("the snapshot loaded in %v; an old server that becomes a standby loads one too, more slowly: initLimit × tickTime has to be at least %v on each (initLimit=%d with tickTime=2000)",
 			(time.Duration(found.LoadMs)*time.Millisecond).Round(10*time.Millisecond), leastInit(found.LoadMs)*usualTick, leastInit(found.LoadMs)))
 	}
 	if door.Open() {
-		c.ToKnow = append(c.ToKnow, "whoever reaches ZooKeeper's port for the other servers may do anything there: let only the new servers in besides the old ones")
+		c.ToKnow = append(c.ToKnow, "ZooKeeper's quorum port is unauthenticated and gives full access: open it only to the old and the new servers")
 	}
 	c.ToKnow = append(c.ToKnow,
 		"super users, SASL and TLS for clients are settings of each server: give the new ones the same (a zoo.cfg can be used as it is)",
-		"each start and end of the link writes a stack trace into the log of ZooKeeper's leader; that is its way, and harmless")
+		"ZooKeeper's leader logs a harmless stack trace whenever the link begins or ends")
 	return c
 }
 
@@ -141,19 +194,20 @@ func (c *checkResult) server(ctx context.Context, l hosts.Line) checkedServer {
 
 func (c *checkResult) write(w io.Writer) error {
 	for _, s := range c.Servers {
-		fmt.Fprintf(w, "server %d at %s: %s, %s\n", s.Number, cliutil.OrDash(s.Addr), cliutil.OrDash(s.Mode), cliutil.OrDash(s.Version))
+		fmt.Fprintln(w, cutover.Printable(fmt.Sprintf("server %d at %s: %s, %s", s.Number, cliutil.OrDash(s.Addr), cliutil.OrDash(s.Mode), cliutil.OrDash(s.Version))))
 	}
 	if c.Found != nil {
 		printSummary(w, c.Found)
 	}
-	for _, p := range c.Problems {
-		fmt.Fprintf(w, "IN THE WAY: %s\n", p)
-	}
 	for _, p := range c.ToKnow {
-		fmt.Fprintf(w, "to know: %s\n", p)
+		fmt.Fprintf(w, "note: %s\n", p)
 	}
-	if len(c.Problems) == 0 {
-		fmt.Fprintf(w, "nothing stands in the way; next: start the new servers with empty data directories and --follow\n")
+	cutover.WriteFindings(w, c.Findings)
+	for _, p := range c.Problems {
+		fmt.Fprintf(w, "error: %s\n", cutover.Printable(p))
+	}
+	if c.verdict() == nil {
+		fmt.Fprintln(w, "ZooKeeper can be followed; next: start the new servers with empty data directories and --follow")
 	}
 	return nil
 }

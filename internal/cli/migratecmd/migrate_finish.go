@@ -2,23 +2,35 @@ package migratecmd
 
 import (
 	"context"
-	"io"
 
 	"github.com/spf13/cobra"
 
-	"gopherwood/internal/cli/cluster"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/ops/cutover"
 )
 
+const finishHelp = `The standby servers are disconnected. They serve no client from then on, and can be stopped. After that a rollback is
+possible only with "migrate back --by-files".
+
+Without --force the command is refused while an old server has clients, or is part of a second ensemble. "migrate
+status" shows both. It succeeds if the migration is already finished.`
+
+// finishFlags are those of migrate finish.
+type finishFlags struct {
+	stepFlags
+	force bool
+}
+
 func newFinishCmd() *cobra.Command {
-	m := &cluster.MigrationClient{}
-	return m.Command("finish", "Let ZooKeeper's servers follow no more, and end the move",
-		`ZooKeeper's servers that follow this ensemble are let go: they serve nobody from then on, and can be stopped. The way back is by files
-then. Bring all clients here before.`, cobra.NoArgs,
-		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
-			s, err := m.OnLeader(ctx, "/finish", nil)
-			if err != nil {
-				return err
-			}
-			return m.Emit(cmd, s, func(w io.Writer) error { return writeMigration(w, s) })
-		})
+	f := &finishFlags{stepFlags: stepFlags{wrongState: cliutil.ExitRefused}}
+	cmd := f.command("finish", "End the migration: release the standby servers", finishHelp, f.run)
+	cmd.Flags().BoolVar(&f.force, "force", false, "finish even if that cuts off clients of the old servers, or an old server leads")
+	return cmd
+}
+
+func (f *finishFlags) run(ctx context.Context, cmd *cobra.Command, _ []string) error {
+	return f.execute(ctx, cmd, func(m *cutover.Migration, r *result) (err error) {
+		r.Migration, err = m.Finish(ctx, cutover.FinishOptions{Force: f.force, DryRun: f.dryRun})
+		return err
+	})
 }

@@ -2,58 +2,190 @@ package cutover
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
+	"sync"
+	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
 
-// backupWithNode is a real backup of a tree that has /kept.
-func backupWithNode(t *testing.T) []byte {
-	t.Helper()
+var backupCache sync.Map // by zxid
+
+// backupAt is a real backup of a tree that has /kept, with that last zxid.
+func backupAt(t *testing.T, zxid int64) []byte {
+	if b, ok := backupCache.Load(zxid); ok {
+		return b.([]byte)
+	}
 	state := tree.New(server.TreeOptions)
-	const session = 0x1000abcd12340001
-	for _, c := range []tree.Command{
-		{Kind: tree.KindCreateSession, Session: session, Timeout: 6000, Passwd: tree.ForeignPassword(session)},
-		{Kind: tree.KindWrite, Session: session, Ops: []tree.Op{{Code: zk.OpCreate, Path: "/kept", ACL: zk.OpenACL()}}},
-	} {
+	apply := func(c tree.Command) {
 		var res tree.Result
 		if state.Apply(tree.Env{Index: 1, Term: 1, TimeMs: 5000, Origin: 1}, &c, &res); res.Code != zk.OK {
-			t.Fatal(res.Code)
+			t.Error(res.Code)
 		}
 	}
+	const session = 0x1000abcd12340001
+	state.SkipZxids((zxid>>32 - 1) << 32) // it rounds up to the next epoch
+	apply(tree.Command{Kind: tree.KindCreateSession, Session: session, Timeout: 6000, Passwd: tree.ForeignPassword(session)})
+	for path := "/kept"; state.LastZxid() < zxid; path += "x" {
+		apply(tree.Command{Kind: tree.KindWrite, Session: session, Ops: []tree.Op{{Code: zk.OpCreate, Path: path, ACL: zk.OpenACL()}}})
+	}
 	dir := filepath.Join(t.TempDir(), "data")
-	to := replica.RestoreConfig{Dir: dir, ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
-	err := replica.Seed(to, func(w io.Writer) error {
+	err := replica.Seed(replica.RestoreConfig{Dir: dir, ServerID: 1, Logger: slog.New(slog.DiscardHandler)}, func(w io.Writer) error {
 		_, err := state.View().WriteTo(w)
 		return err
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
 	snapshots, _ := filepath.Glob(filepath.Join(dir, "*", "*.snap"))
-	if len(snapshots) != 1 {
-		t.Fatalf("snapshots: %q", snapshots)
+	if err != nil || len(snapshots) != 1 || state.LastZxid() != zxid {
+		panic(fmt.Sprintf("snapshots %q of %#x: %v", snapshots, state.LastZxid(), err))
 	}
 	backup, err := os.ReadFile(snapshots[0])
 	if err != nil {
-		t.Fatal(err)
+		t.Error(err)
 	}
+	backupCache.Store(zxid, backup)
 	return backup
 }
 
-// wantNodeInFiles reads exported files as an import does, and looks for /kept.
-func wantNodeInFiles(t *testing.T, done *migrate.Exported) {
-	t.Helper()
-	src, err := migrate.Open(done.Dirs[0])
+// byFiles is BackByFiles. The status that it returns only has the state that the files imply.
+func byFiles(w *world, dir string) command {
+	return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) {
+		version, _ := migrate.ParseVersion("3.8.0")
+		done, err := m.BackByFiles(ctx, FilesOptions{FS: w.fs, Dir: dir, Version: version, DryRun: w.dryRun})
+		if done == nil {
+			return nil, err
+		}
+		if _, err := w.fs.Stat(fmt.Sprintf("%s/version-2/snapshot.%x", done.Dirs[0], w.zxid)); err != nil || done.Zxid != w.zxid {
+			w.t.Errorf("files up to %#x, and the last transaction is %#x: %v", done.Zxid, w.zxid, err)
+		}
+		return &adminserver.Migration{State: "returned"}, err
+	}
+}
+
+// withoutStandby is an ensemble that leads, with all old servers stopped.
+func withoutStandby(t *testing.T) *world {
+	w := leading(t, 3, "3.8.0")
+	stopped(1, 2, 3)(w)
+	return w
+}
+
+func TestBackByFiles(t *testing.T) {
+	m := method{goal: "returned", world: withoutStandby, command: func(w *world) command { return byFiles(w, "/out/files") }}
+	m.test(t, []scenario{
+		{name: "normal", sweep: true, actions: "/back", state: "returned"},
+		{
+			name:    "members that are down or lagging are skipped",
+			prepare: func(w *world) { w.members[0].down, w.members[1].lagging = true, true },
+			actions: "/back", state: "returned",
+		}, {
+			name: "no member has the final state",
+			prepare: func(w *world) {
+				w.before["/back"] = func() { w.members[0].down, w.members[1].lagging, w.members[2].lagging = true, true, true }
+			},
+			actions: "/back", state: "returned", errText: "no server that answers has transaction",
+		}, {
+			name: "the final backup is cut short", prepare: func(w *world) { w.before["/back"] = func() { w.truncated = true } },
+			actions: "/back", state: "returned", errText: "--undo",
+		},
+		{name: "an old server runs", prepare: running(2), state: "leading", refused: true, errText: "2 (zk2) is running"},
+		{name: "an old server is silent", prepare: unreachable(2), state: "leading", refused: true, errText: "--gone 2"},
+		{
+			name: "the directory can't be written", state: "leading", refused: true, errText: "can't be written",
+			prepare: func(w *world) { w.fs = vfs.ReadOnly(w.fs) },
+		},
+	})
+}
+
+func TestBackByFilesKeepsOtherFiles(t *testing.T) {
+	for name, prepare := range map[string]func(w *world){
+		"somebody's file": func(w *world) { _ = errors.Join(w.fs.MkdirAll("/out"), vfs.WriteFile(w.fs, "/out/myid", nil)) },
+		"an earlier rollback": func(w *world) {
+			_, _ = w.run(byFiles(w, "/out"))
+			_ = w.leadAgain()
+		},
+		"a log beside an incomplete export": func(w *world) {
+			_ = errors.Join(w.fs.MkdirAll("/out/version-2"), vfs.WriteFile(w.fs, "/out/version-2/log.1", nil), vfs.WriteFile(w.fs, "/out/"+manifestName, []byte("{}")))
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := withoutStandby(t)
+			prepare(w)
+			if _, err := w.run(byFiles(w, "/out")); !isUsage(err) || w.state != "leading" {
+				t.Errorf("%s: error = %v in state %s", name, err, w.state)
+			}
+		})
+	}
+}
+
+func isUsage(err error) bool {
+	_, ok := errors.AsType[UsageError](err)
+	return ok
+}
+
+// dyingFS fails every change after so many, as if the process had been killed.
+type dyingFS struct {
+	vfs.FS
+	left int
+}
+
+func (d *dyingFS) change(do func() error) error {
+	if d.left--; d.left < 0 {
+		return syscall.EIO
+	}
+	return do()
+}
+
+func (d *dyingFS) Create(name string) (f vfs.File, err error) {
+	err = d.change(func() error { f, err = d.FS.Create(name); return err })
+	return f, err
+}
+func (d *dyingFS) Remove(name string) error {
+	return d.change(func() error { return d.FS.Remove(name) })
+}
+func (d *dyingFS) MkdirAll(dir string) error {
+	return d.change(func() error { return d.FS.MkdirAll(dir) })
+}
+func (d *dyingFS) Rename(from, to string) error {
+	return d.change(func() error { return d.FS.Rename(from, to) })
+}
+
+func TestBackByFilesReplacesIncompleteFiles(t *testing.T) {
+	for n, failed := 0, true; failed; n++ {
+		synctest.Test(t, func(t *testing.T) {
+			w := withoutStandby(t)
+			disk := w.fs
+			w.fs = &dyingFS{disk, n}
+			_, err := w.run(byFiles(w, "/out"))
+			failed, w.fs = err != nil, disk
+			if _, err := w.run(byFiles(w, "/out")); err != nil {
+				t.Errorf("killed after %d changes: %v", n, err)
+			}
+		})
+	}
+}
+
+func TestExportedFilesCanBeRead(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "files")
+	synctest.Test(t, func(t *testing.T) {
+		w := withoutStandby(t)
+		w.fs = vfs.OS()
+		if _, err := w.run(byFiles(w, dir)); err != nil {
+			t.Fatal(err)
+		}
+	})
+	src, err := migrate.Open(dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,61 +195,5 @@ func wantNodeInFiles(t *testing.T, done *migrate.Exported) {
 	}
 	if _, _, code := state.Get("/kept", nil); code != zk.OK {
 		t.Errorf("/kept in the files: %v", code)
-	}
-}
-
-func TestBackByFiles(t *testing.T) {
-	backup, out, scratch := backupWithNode(t), t.TempDir(), t.TempDir()
-	t.Setenv("TMPDIR", scratch)
-	version, err := migrate.ParseVersion("3.8.0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	o := FilesOptions{Dir: filepath.Join(out, "files"), Version: version}
-	m := method{
-		goal: "returned",
-		world: func(t *testing.T) *world {
-			w := leading(t, 3, "3.8.0")
-			w.backup = backup
-			return w
-		},
-		command: func(w *world) command {
-			return func(ctx context.Context, m *Migration) (*adminserver.Migration, error) {
-				defer os.RemoveAll(o.Dir)
-				done, err := m.BackByFiles(ctx, o)
-				if err != nil {
-					if _, statErr := os.Stat(o.Dir); statErr == nil {
-						w.t.Errorf("there are files after the error %v", err)
-					}
-					return nil, err
-				}
-				wantNodeInFiles(w.t, done)
-				return &adminserver.Migration{State: "returned"}, nil
-			}
-		},
-	}
-	m.test(t, []scenario{
-		{name: "normal", sweep: true, actions: "/back", state: "returned"},
-		{name: "repeated", prepare: func(w *world) { w.state = "returned" }, state: "returned"},
-		{
-			name:    "members that are down or lagging are skipped",
-			prepare: func(w *world) { w.members[0].down, w.members[1].lagging = true, true },
-			actions: "/back", state: "returned",
-		}, {
-			name: "no member has the final state",
-			prepare: func(w *world) {
-				w.members[0].down, w.members[1].lagging, w.members[2].lagging = true, true, true
-			},
-			actions: "/back", state: "returned", errText: "connection refused",
-		}, {
-			name: "the backup is cut short", prepare: func(w *world) { w.backup = backup[:len(backup)-3] },
-			actions: "/back", state: "returned", errText: "--undo",
-		}, {
-			name: "ZooKeeper is the source of truth", prepare: func(w *world) { w.state = "following" },
-			actions: anyActions, state: "following", fails: true,
-		},
-	})
-	if left, _ := os.ReadDir(scratch); len(left) > 0 {
-		t.Errorf("temporary files are left: %v", left)
 	}
 }

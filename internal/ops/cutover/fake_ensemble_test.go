@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/vfs"
 )
 
 var (
@@ -30,12 +31,24 @@ type ensembleState struct {
 	alone     bool   // it has no port for other servers
 	finished  bool   // it has forgotten ZooKeeper's members
 
+	revision int
+	provable bool
+	pending  bool // a rollback has ended writes
+	stale    string
+	clients  map[uint64]int
+	rivals   []adminserver.Rival
+	phantoms []adminserver.Standby // further entries of the status
+	original string
+	hasRival bool // the test has started a second ensemble
+	firewall bool // the old servers can't connect here
+
 	term      int
 	electedAt time.Time // there is no leader before
 	linkedAt  time.Time // nor a link to ZooKeeper
 
 	joining       bool
 	votesAt       time.Time
+	leaseEnd      time.Time
 	inDoubt       bool // the reconfig is proposed, and its outcome is unknown
 	doubtReported bool
 
@@ -46,13 +59,17 @@ type ensembleState struct {
 	switchArgs url.Values
 
 	serversText, linesText string // the status's Servers and Lines, computed once
-	backup                 []byte
+
+	fs        vfs.FS
+	backupErr error
+	backups   []int64 // the zxid of each that was saved
+	truncated bool    // backups are cut short
 }
 
 func (w *world) hasLeader() bool { return !time.Now().Before(w.electedAt) }
 
 func (w *world) isLinked() bool {
-	return w.state == "following" && w.problem == "" && w.hasQuorum() && !time.Now().Before(w.linkedAt)
+	return w.state == "following" && w.problem == "" && w.hasQuorum() && !w.pending && !w.needsVotes && !time.Now().Before(w.linkedAt)
 }
 
 // loseLeader begins an election. What only the leader knows is lost.
@@ -65,25 +82,35 @@ func (w *world) loseLeader() {
 
 // status is the leader's, or during an election a follower's.
 func (w *world) status() *adminserver.Migration {
-	if w.serversText == "" && !w.finished {
+	if w.finished || w.state == "none" {
+		w.serversText, w.linesText = "", ""
+	} else if w.serversText == "" {
 		w.serversText = w.lines().String()
 		w.linesText = w.linesAfterCutover()
 	}
 	s := &adminserver.Migration{
 		State: w.state, Leads: w.hasLeader(), Servers: w.serversText, Lines: w.linesText, Follows: w.isLinked(),
 		Switching: w.switching, Ready: w.ready, Problem: w.problem, Differs: w.differs, Joining: w.joining,
-		InDoubt: w.inDoubt, CanFollow: w.canFollow, Handed: w.handed, Zxid: "0x" + strconv.FormatInt(w.zxid, 16),
+		InDoubt: w.inDoubt, CanFollow: w.canFollow, Handed: w.handed, Zxid: hex(w.zxid),
+		MayFollow: !w.finished && w.state != "none" && (w.state != "following" || w.pending), Rivals: w.rivals,
+	}
+	if s.Revision = w.revision; w.revision > 0 {
+		s.Members, s.Provable, s.Pending, s.Stale, s.Clients = []uint64{1, 2, 3}, w.provable, w.pending, w.stale, w.clients
+		s.Original = w.original
 	}
 	if s.Follows {
 		s.Leader = w.server(w.zkLeader).PeerAddr()
 	}
 	for _, z := range w.servers {
-		if z.up && z.standby {
-			s.Standby = append(s.Standby, adminserver.Standby{ID: z.ID, Follows: !z.syncing, Behind: w.behind(z)})
+		if z.up && z.standby && !w.firewall && !w.finished { // Behind is 0, as from a member that lags itself
+			s.Standby = append(s.Standby, adminserver.Standby{ID: z.ID, Follows: !z.syncing, Zxid: hex(w.zxid - w.behind(z))})
 		}
 	}
+	s.Standby = append(s.Standby, w.phantoms...)
 	return s
 }
+
+func hex(zxid int64) string { return "0x" + strconv.FormatInt(zxid, 16) }
 
 // linesAfterCutover has the old servers as observers, and the new ones as voters without client ports.
 func (w *world) linesAfterCutover() string {
@@ -147,11 +174,16 @@ func (w *world) Step(ctx context.Context, step string, query url.Values) (*admin
 		case step == "/switch":
 			return w.takeOver(ctx, query, f)
 		case step == "/back" && query.Has("heir"):
+			w.wantBackup()
 			return w.backByReconfig(query.Get("heir"))
 		case step == "/back":
+			w.wantBackup()
 			return w.stopServing()
 		case step == "/lead":
 			return w.leadAgain()
+		case step == "/finish" && w.state == "leading":
+			w.finished = true
+			return nil
 		}
 		w.violate("unknown step %s", step)
 		return errWrongState
@@ -162,8 +194,25 @@ func (w *world) join() error {
 	if w.state != "following" || w.differs != "" {
 		return errWrongState
 	}
-	w.joining, w.votesAt = true, time.Now().Add(voteDelay)
+	if !w.joining {
+		w.joining, w.votesAt = true, time.Now().Add(voteDelay)
+	}
+	if w.needsVotes {
+		w.needsVotes = false
+		w.change("votes for a pending reconfig")
+		w.proposeReconfig()
+	}
+	if w.revision > 0 {
+		w.leaseEnd = time.Now().Add(leaseTime)
+		w.after(leaseTime, func() { w.joining = w.joining && (w.inDoubt || time.Now().Before(w.leaseEnd)) })
+	}
 	return nil
+}
+
+func (w *world) wantBackup() {
+	if len(w.backups) == 0 {
+		w.violate("a rollback began without a backup")
+	}
 }
 
 func (w *world) leave() error {
@@ -180,20 +229,25 @@ func (w *world) leave() error {
 // takeOver is /switch: it waits until ZooKeeper's leader is left without a majority.
 func (w *world) takeOver(ctx context.Context, query url.Values, f fault) error {
 	w.switchArgs = query
-	if !w.isLinked() || w.switching {
+	elected := w.state == "elected" && w.revision > 0
+	if !elected && !w.isLinked() || w.switching {
 		return errWrongState
 	}
 	seconds, _ := strconv.Atoi(query.Get("seconds"))
 	term, deadline := w.term, time.Now().Add(time.Duration(seconds)*time.Second)
+	wasDown := map[uint64]bool{} // such a server has never answered, and counts as running
+	for _, z := range w.servers {
+		wasDown[z.ID] = !z.up
+	}
 	w.switching = true
 	for d := readyDelay; ; d = 101 * time.Millisecond {
-		if !w.wait(ctx, d) || w.term != term || time.Now().After(deadline) || !w.server(w.zkLeader).up {
+		if !w.wait(ctx, d) || w.term != term || time.Now().After(deadline) || !elected && !w.server(w.zkLeader).up {
 			w.switching, w.ready = false, false
 			return errAborted
 		}
 		w.ready, w.wasReady = true, true
 		running := w.countVoters(func(z *fakeServer) bool {
-			return z.up || z.unreachable && !strings.Contains(query.Get("gone"), fmt.Sprint(z.ID))
+			return z.up || (z.unreachable || wasDown[z.ID] && !elected) && !strings.Contains(query.Get("gone"), fmt.Sprint(z.ID))
 		})
 		if !w.isMajority(running) {
 			return w.commit(ctx, f)
@@ -205,7 +259,7 @@ func (w *world) takeOver(ctx context.Context, query url.Values, f fault) error {
 func (w *world) commit(ctx context.Context, f fault) error {
 	w.committing = true
 	w.after(commitDelay, func() { w.state, w.committing, w.switching, w.ready = "leading", false, false, false })
-	if f == lateEffect || f == leaderCrash || f == cancelAfter {
+	if f == lateEffect || f == leaderCrash || f == cancelAfter || f == killAfter {
 		return errInjected
 	}
 	if !w.wait(ctx, commitDelay+callLatency) {
@@ -249,19 +303,26 @@ func (w *world) backByReconfig(next string) error {
 			w.violate("rollback by reconfig to version %s, which can lose data", z.version)
 		}
 	}
-	for _, z := range w.servers {
-		z.standby = false
-	}
-	w.state, w.zkLeader, w.linkedAt = "following", id, time.Now().Add(time.Second)
+	w.state, w.pending, w.zkLeader = "following", true, id
+	w.after(time.Second, func() {
+		if w.pending && w.isMajority(w.countVoters((*fakeServer).isStandbyVoter)) {
+			for _, z := range w.servers {
+				z.standby = false
+			}
+			w.pending = false
+		}
+	})
 	return nil
 }
 
 // stopServing is /back without a next leader.
 func (w *world) stopServing() error {
-	if w.state != "leading" {
+	if w.state != "leading" && w.state != "none" {
 		return errWrongState
 	}
-	w.state = "returned"
+	w.finished = w.finished || w.state == "none"
+	w.state, w.pending = "returned", true
+	w.zxid += 2 // a last write, and the marker
 	for _, z := range w.servers {
 		if z.up && z.standby && !z.syncing {
 			z.caughtUpAt = time.Now().Add(z.lag)
@@ -272,14 +333,15 @@ func (w *world) stopServing() error {
 
 // leadAgain is /lead. Like the real step, it does not look at ZooKeeper.
 func (w *world) leadAgain() error {
-	if w.state != "returned" {
+	if !w.pending {
 		return errWrongState
 	}
 	for _, z := range w.servers {
-		if z.up && !z.standby && !z.Observer {
-			w.violate("/lead while ZooKeeper %d runs as a voter", z.ID)
+		if z.up && (!z.standby || w.state == "following") && !z.Observer {
+			w.violate("/lead while ZooKeeper %d runs as a voter, or is about to", z.ID)
 		}
 	}
-	w.state = "leading"
+	w.state, w.pending, w.stale = "leading", false, ""
+	w.zxid += 1 << 32
 	return nil
 }

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"gopherwood/internal/member"
+	"gopherwood/internal/migration/preflight"
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/vfs"
 )
 
 // How long things take in the fake, in virtual time. None is derived from limits.go: shortening a limit there has to
@@ -26,7 +28,8 @@ const (
 	inFlightDelay  = 9 * time.Second        // of a delayed reconfig
 	diskDelay      = 900 * time.Millisecond // from a standby's acknowledgement to its disk
 	operatorDelay  = 33 * time.Millisecond  // from an instruction to its execution
-	commandTimeout = 45 * time.Second
+	commandTimeout = 100 * time.Second
+	leaseTime      = 30 * time.Second
 )
 
 // fault is what goes wrong with one call. On a hook, failedRequest and lostReply are a nonzero exit status before and
@@ -42,9 +45,11 @@ const (
 	leaderCrash   fault = "leader crash"          // it does so during the call, whose effect survives
 	cancelBefore  fault = "cancelled before call" // the command's context ends
 	cancelAfter   fault = "cancelled after call"
+	killBefore    fault = "killed before call" // no further call has an effect, not even to clean up
+	killAfter     fault = "killed after call"
 )
 
-var allFaults = []fault{failedRequest, lostReply, lateEffect, leaderChange, leaderCrash, cancelBefore, cancelAfter}
+var allFaults = []fault{failedRequest, lostReply, lateEffect, leaderChange, leaderCrash, cancelBefore, cancelAfter, killBefore, killAfter}
 
 var errInjected = errors.New("injected fault")
 
@@ -59,23 +64,35 @@ type world struct {
 	ensembleState
 	zooKeeperState
 
-	dryRun   bool              // the command must not change anything
-	faultAt  map[int]fault     // by the number of the call, from 1
+	dryRun   bool // the command must not change anything
+	faultAt  map[callID]fault
 	faultsOn map[string]fault  // by the name of the call, for its first occurrence
 	before   map[string]func() // runs before every call of that name
 	cancel   context.CancelFunc
 
+	killed      bool
+	stateBefore string
+
 	calls      []string
+	counts     map[string]int
+	findings   []preflight.Finding
 	out        strings.Builder
 	violations []string
 }
 
+// callID is the nth call of a name, from 1. Calls of different names may be concurrent.
+type callID struct {
+	name string
+	n    int
+}
+
 // following is an ensemble of three that follows a ZooKeeper of so many voters, the last of which leads.
 func following(t *testing.T, voters int) *world {
-	w := &world{t: t, faultAt: map[int]fault{}, faultsOn: map[string]fault{}, before: map[string]func(){}}
+	w := &world{t: t, faultAt: map[callID]fault{}, counts: map[string]int{}, faultsOn: map[string]fault{}, before: map[string]func(){}}
 	w.state, w.zxid, w.canFollow = "following", 0x100000010, true
+	w.revision, w.provable, w.fs = adminserver.MigrationRevision, true, vfs.NewMem(1)
 	for i := range uint64(3) {
-		w.members = append(w.members, &fakeMember{w: w, number: 251 + i})
+		w.members = append(w.members, &fakeMember{w: w, number: 251 + i, settings: usualSettings})
 	}
 	for range voters {
 		w.addServer()
@@ -97,7 +114,7 @@ func leading(t *testing.T, voters int, version string) *world {
 // returned is an ensemble that has stopped serving, with all three ZooKeepers stopped.
 func returned(t *testing.T) *world {
 	w := leading(t, 3, "3.8.0")
-	w.state = "returned"
+	_ = w.stopServing()
 	for _, z := range w.servers {
 		z.up, z.standby = false, false
 	}
@@ -111,26 +128,45 @@ type command func(ctx context.Context, m *Migration) (*adminserver.Migration, er
 // mu itself.
 func (w *world) run(do command) (*adminserver.Migration, error) {
 	w.t.Helper()
+	s, err := w.execute(do)
+	time.Sleep(time.Hour)
+	w.checkInvariants(err)
+	return s, err
+}
+
+// execute runs a command as a process of its own. It takes mu itself.
+func (w *world) execute(do command) (*adminserver.Migration, error) {
 	ctx, cancel := context.WithTimeout(w.t.Context(), commandTimeout)
 	defer cancel()
-	w.cancel = cancel
-	s, err := do(ctx, &Migration{Ensemble: w, ZooKeeper: w, Out: w})
-	cancel()
-	time.Sleep(time.Hour)
+	w.mu.Lock()
+	w.cancel, w.killed, w.findings = cancel, false, nil
+	w.mu.Unlock()
+	return do(ctx, &Migration{Ensemble: w, ZooKeeper: w, Backups: w, Out: w, OnFindings: func(f []preflight.Finding) { w.findings = f }})
+}
 
+// checkInvariants checks the state after a command that has ended with err. It takes mu itself.
+func (w *world) checkInvariants(err error) {
+	w.t.Helper()
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.state == "leading" && w.hasQuorum() {
+	if w.state == "leading" && w.hasQuorum() && !w.hasRival {
 		w.violate("both the ensemble and ZooKeeper accept writes")
 	}
-	if err != nil && strings.Contains(err.Error(), "nothing has changed") && (w.state != "following" || w.inDoubt) {
-		w.violate("the error says that nothing has changed, but the state is %s", w.state)
+	if w.joining && w.revision > 0 && w.isLinked() && !w.inDoubt {
+		w.violate("the join outlives its lease")
+	}
+	if text := fmt.Sprint(err); !w.killed {
+		if strings.Contains(text, "ZooKeeper is still the source of truth") && (w.state != "following" || w.inDoubt) {
+			w.violate("the error says that ZooKeeper is the source of truth, but the state is %s", w.state)
+		}
+		if strings.Contains(text, "context canceled") || strings.Contains(text, "context deadline") {
+			w.violate("the error has raw Go words")
+		}
 	}
 	if len(w.violations) > 0 {
 		w.t.Errorf("violations:\n  %s\nerror: %v\ncalls: %q", strings.Join(w.violations, "\n  "), err,
 			slices.Compact(slices.Clone(w.calls)))
 	}
-	return s, err
 }
 
 func (w *world) violate(format string, args ...any) {
@@ -151,14 +187,20 @@ func (w *world) call(ctx context.Context, name string, do func(fault) error) err
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.killed {
+		return errInjected
+	}
 	w.calls = append(w.calls, name)
-	f := w.faultAt[len(w.calls)]
+	w.counts[name]++
+	f := w.faultAt[callID{name, w.counts[name]}]
 	if f == noFault {
 		f = w.faultsOn[name]
 		delete(w.faultsOn, name)
 	}
-	if f == cancelBefore {
+	if f == cancelBefore || f == killBefore {
+		w.killed = f == killBefore
 		w.cancel()
+		return context.Canceled
 	}
 	latency := callLatency
 	if strings.HasPrefix(name, "status") {
@@ -183,9 +225,10 @@ func (w *world) call(ctx context.Context, name string, do func(fault) error) err
 		return errInjected
 	case lostReply, lateEffect:
 		return errInjected
-	case cancelAfter:
+	case cancelAfter, killAfter:
+		w.killed = w.killed || f == killAfter
 		w.cancel()
-		return ctx.Err()
+		return context.Canceled
 	}
 	return err
 }
@@ -216,8 +259,8 @@ func (w *world) Write(p []byte) (int, error) {
 	defer w.mu.Unlock()
 	text := string(p)
 	switch {
-	case w.dryRun || w.operatorAway:
-	case strings.HasPrefix(text, "stop "):
+	case w.dryRun || w.operatorAway || w.killed:
+	case strings.HasPrefix(text, "stop "), strings.HasPrefix(text, "now stop "):
 		for _, z := range w.servers {
 			if strings.Contains(text, fmt.Sprintf("%d (%s)", z.ID, z.Host)) {
 				w.after(operatorDelay, func() { w.stopServer(z) })
@@ -243,6 +286,9 @@ func (w *world) wantActions(want string) {
 		verb, _, _ := strings.Cut(name, " ")
 		return verb[0] != '/' && verb != "reconfig" && verb != "stop" && verb != "start"
 	})
+	if i := slices.Index(actions, "/join"); i >= 0 { // leave out the renewals
+		actions = append(actions[:i+1], slices.DeleteFunc(slices.Clone(actions[i+1:]), func(name string) bool { return name == "/join" })...)
+	}
 	if got := strings.Join(actions, ", "); got != want {
 		w.t.Errorf("actions:\n got %s\nwant %s", got, want)
 	}

@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,11 @@ type zooKeeperState struct {
 	logEnd       int64 // the last zxid in a standalone server's log
 	operatorAway bool  // nobody follows the printed instructions
 
+	access                 Access
+	minSession, maxSession time.Duration // 0: as the new servers'
+	lacksData              bool          // the servers' disks do not have what was written since the cutover
+	needsVotes             bool          // a reconfig is pending, and there is no leader without the new servers
+
 	reconfigErr      error         // the refusal of a reconfig
 	doubtFor         time.Duration // how long a reconfig is in doubt; 0: commitDelay
 	reconfigDropped  bool          // it is then found not to have been committed
@@ -35,6 +41,8 @@ type fakeServer struct {
 	up          bool
 	unreachable bool // from the operator and the ensemble; it may run all the same
 	ignoresStop bool
+	mute        bool // it does not answer srvr
+	noReconfig  bool
 
 	standby    bool          // it is configured as an observer of the ensemble
 	syncing    bool          // and still receives its snapshot
@@ -84,6 +92,9 @@ func (w *world) Reconfig(ctx context.Context, addrs []string, members string) er
 	sent := false
 	err := w.call(ctx, "reconfig", func(f fault) error {
 		w.change("reconfig")
+		if w.state != "following" || w.inDoubt {
+			return zk.ErrReconfigInProgress
+		}
 		w.reconfigAddrs, w.reconfigMembers = addrs, members
 		if slices.ContainsFunc(w.members, func(m *fakeMember) bool { return !m.down && !m.votes() }) {
 			w.violate("reconfig before all new servers vote")
@@ -108,6 +119,9 @@ func (w *world) Reconfig(ctx context.Context, addrs []string, members string) er
 // proposeReconfig is the reconfig's arrival at ZooKeeper's leader: in doubt, then elected, then leading.
 func (w *world) proposeReconfig() {
 	w.reconfigInFlight = false
+	if w.state != "following" || w.inDoubt { // another one was first
+		return
+	}
 	if !w.joining {
 		w.violate("the reconfig arrived after the new servers had left the vote, so ZooKeeper has no quorum")
 		return
@@ -122,7 +136,9 @@ func (w *world) proposeReconfig() {
 		for _, z := range w.servers {
 			z.standby = true
 		}
-		w.after(time.Second, func() { w.state = "leading" })
+		if !w.firewall {
+			w.after(time.Second, func() { w.state = "leading" })
+		}
 	})
 }
 
@@ -130,11 +146,11 @@ func (w *world) Srvr(ctx context.Context, l member.Line) (text string) {
 	err := w.call(ctx, fmt.Sprint("srvr ", l.ID), func(fault) error {
 		z, mode := w.server(l.ID), "follower"
 		switch {
-		case !z.up || z.unreachable:
+		case !z.up || z.unreachable || z.mute:
 			return nil
-		case z.standby || z.Observer:
+		case z.standby && !w.firewall || z.Observer:
 			mode = "observer"
-		case !w.hasQuorum():
+		case !w.hasQuorum() || w.needsVotes:
 			text = "This ZooKeeper instance is not currently serving requests\n"
 			return nil
 		case len(w.servers) == 1:
@@ -149,6 +165,22 @@ func (w *world) Srvr(ctx context.Context, l member.Line) (text string) {
 		return ""
 	}
 	return text
+}
+
+func (w *world) Inspect(ctx context.Context, l member.Line, asked time.Duration) (x Inspection, err error) {
+	err = w.call(ctx, fmt.Sprint("inspect ", l.ID, " ", asked), func(fault) error {
+		x.ReconfigEnabled = !w.server(l.ID).noReconfig
+		x.SessionTimeout = min(max(asked, cmp.Or(w.minSession, 4*time.Second)), cmp.Or(w.maxSession, 40*time.Second))
+		return nil
+	})
+	if err != nil {
+		return Inspection{}, err
+	}
+	return x, nil
+}
+
+func (w *world) Access(ctx context.Context, _ []string) (Access, error) {
+	return w.access, w.call(ctx, "access", func(fault) error { return nil })
 }
 
 func (w *world) IsDown(l member.Line) (down bool) {
@@ -189,7 +221,7 @@ func (w *world) start(ctx context.Context, l member.Line, env ...string) error {
 func (w *world) hook(ctx context.Context, verb string, l member.Line, env []string, do func(*fakeServer)) error {
 	return w.call(ctx, fmt.Sprint(verb, " ", l.ID), func(fault) error {
 		w.change(verb)
-		if w.state == "returned" && !slices.Contains(env, "ZK_SERVERS="+w.lines().String()) {
+		if w.state == "returned" && !slices.Contains(env, "ZK_SERVERS="+cmp.Or(w.original, w.lines().String())) {
 			w.violate("%s %d without the original members: %q", verb, l.ID, env)
 		}
 		if w.server(l.ID).unreachable {
@@ -205,9 +237,15 @@ func (w *world) stopServer(z *fakeServer) {
 		return !z.caughtUpAt.IsZero() && time.Since(z.caughtUpAt) >= diskDelay
 	})
 	switch {
-	case z.standby && !w.isMajority(onDisk):
+	case !z.up:
+	case w.state == "following" && z.standby: // only an operator does that
+	case z.standby && w.state == "leading" && !w.firewall:
+		w.violate("standby %d was stopped while the ensemble serves", z.ID)
+	case z.standby && w.state == "returned" && !w.isMajority(onDisk):
 		w.violate("standby %d was stopped before a majority had everything on disk", z.ID)
-	case w.state != "following":
+	case w.pending && !z.standby && w.hasQuorum() && !w.lacksData:
+		w.violate("server %d was stopped after it had taken over", z.ID)
+	case w.state != "following" || w.pending:
 	case len(w.servers) == 1:
 		if z.up {
 			w.logEnd += 5 // it commits until it stops, in a new log file
@@ -218,6 +256,9 @@ func (w *world) stopServer(z *fakeServer) {
 		w.violate("server %d was stopped before the ensemble was ready", z.ID)
 	}
 	z.up = z.up && z.ignoresStop
+	if !w.hasQuorum() {
+		w.stale = ""
+	}
 }
 
 // startServer starts a server with its original configuration, unless it runs.
@@ -241,8 +282,12 @@ func (w *world) startServer(z *fakeServer) {
 	}
 	w.linkedAt = time.Now().Add(electionDelay + time.Second)
 	w.after(electionDelay, func() {
-		if w.state == "returned" && w.canFollow {
-			w.state = "following"
+		switch {
+		case !w.pending || !w.canFollow || !w.hasQuorum():
+		case w.lacksData:
+			w.stale = "ZooKeeper lacks writes"
+		default:
+			w.state, w.pending = "following", false
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package cutover
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -22,10 +23,21 @@ func ShellHook(command string, out io.Writer) Hook {
 		c.Env = append(os.Environ(), "ZK_ID="+strconv.FormatUint(l.ID, 10), "ZK_HOST="+l.Host, "ZK_CLIENT="+l.ClientAddr())
 		c.Env = append(c.Env, env...)
 		c.Stdout, c.Stderr = out, out
-		fmt.Fprintf(out, "server %d: %s\n", l.ID, command)
+		fmt.Fprintf(out, "server %d: %s\n", l.ID, Printable(command))
 		if err := c.Run(); err != nil {
-			return fmt.Errorf("%q for server %d: %w", command, l.ID, err)
+			return fmt.Errorf("%q for server %d: %w", command, l.ID, cmp.Or(ctx.Err(), err))
 		}
 		return nil
 	}
+}
+
+// CheckShellSyntax returns a UsageError if sh can't parse the command of a flag. It runs nothing.
+func CheckShellSyntax(ctx context.Context, flag, command string) error {
+	if command == "" {
+		return nil
+	}
+	if out, err := exec.CommandContext(ctx, "sh", "-n", "-c", command).CombinedOutput(); err != nil {
+		return usagef("%s can't be run by sh: %s", flag, Printable(cmp.Or(string(out), err.Error())))
+	}
+	return nil
 }

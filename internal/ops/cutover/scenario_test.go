@@ -19,10 +19,11 @@ type scenario struct {
 	output  []string
 	check   func(t *testing.T, w *world)
 
-	// The command succeeds if these three are zero.
+	// The command succeeds if these four are zero.
 	fails   bool
 	errIs   error
 	errText string
+	refused bool
 
 	sweep bool // repeat it with every fault at every call
 }
@@ -54,29 +55,45 @@ func (m method) test(t *testing.T, scenarios []scenario) {
 // sweep injects every fault into every call of a scenario, one at a time. The command may then succeed or fail, but it
 // must cause no violation, and may report success only if it has reached its goal.
 func (m method) sweep(t *testing.T, sc scenario, calls []string) {
-	for i, name := range calls {
-		for _, f := range allFaults {
-			synctest.Test(t, func(t *testing.T) {
-				w, _ := m.play(t, sc, map[int]fault{i + 1: f})
-				if len(w.calls) <= i || w.calls[i] != name {
-					t.Errorf("the scenario is not deterministic: %q, then %q", calls, w.calls)
-				}
-				if t.Failed() {
-					t.Logf("with the fault %q at call %d (%s)", f, i+1, name)
-				}
-			})
+	eachFault(t, calls, func(t *testing.T, faults map[callID]fault) { _, _ = m.play(t, sc, faults) })
+}
+
+// eachFault runs test in a bubble for every fault at every call. Of a long series of polls it takes the first and the
+// last ones.
+func eachFault(t *testing.T, calls []string, test func(*testing.T, map[callID]fault)) {
+	const first, last = 8, 3
+	counts := map[string]int{}
+	for _, name := range calls {
+		counts[name]++
+	}
+	for name, count := range counts {
+		for n := 1; n <= count; n++ {
+			if n > first && n <= count-last {
+				continue
+			}
+			for _, f := range allFaults {
+				synctest.Test(t, func(t *testing.T) {
+					defer func() {
+						if t.Failed() {
+							t.Logf("with the fault %q at call %d of %q", f, n, name)
+						}
+					}()
+					test(t, map[callID]fault{{name, n}: f})
+				})
+			}
 		}
 	}
 }
 
-func (m method) play(t *testing.T, sc scenario, faults map[int]fault) (*world, error) {
+func (m method) play(t *testing.T, sc scenario, faults map[callID]fault) (*world, error) {
 	w := m.world(t)
 	w.faultAt = faults
 	if sc.prepare != nil {
 		sc.prepare(w)
 	}
+	w.stateBefore = w.state
 	s, err := w.run(m.command(w))
-	if err == nil {
+	if err == nil && !w.killed {
 		if problem := m.checkSuccess(w, s); problem != nil {
 			t.Errorf("the command succeeded, but %v; calls: %q", problem, w.calls)
 		}
@@ -86,7 +103,7 @@ func (m method) play(t *testing.T, sc scenario, faults map[int]fault) (*world, e
 
 func (m method) checkSuccess(w *world, s *adminserver.Migration) error {
 	switch {
-	case w.dryRun && (s != nil || w.joining || w.state != "following"):
+	case w.dryRun && (s != nil || w.joining || w.state != w.stateBefore):
 		return fmt.Errorf("the dry run returned %v, and left state %s, joining %v", s, w.state, w.joining)
 	case w.dryRun:
 		return nil
@@ -99,7 +116,7 @@ func (m method) checkSuccess(w *world, s *adminserver.Migration) error {
 }
 
 func (sc scenario) verify(t *testing.T, w *world, err error) {
-	switch fails := sc.fails || sc.errIs != nil || sc.errText != ""; {
+	switch fails := sc.fails || sc.refused || sc.errIs != nil || sc.errText != ""; {
 	case fails != (err != nil):
 		t.Errorf("error = %v, want failure: %v", err, fails)
 	case sc.errIs != nil && !errors.Is(err, sc.errIs):
@@ -109,6 +126,9 @@ func (sc scenario) verify(t *testing.T, w *world, err error) {
 	}
 	if w.state != sc.state {
 		t.Errorf("state = %s, want %s", w.state, sc.state)
+	}
+	if sc.refused && !errors.Is(err, ErrRefused) {
+		t.Errorf("error = %v, want a refusal", err)
 	}
 	if sc.actions != anyActions {
 		w.wantActions(sc.actions)

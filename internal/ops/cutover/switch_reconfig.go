@@ -4,139 +4,159 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
-	"time"
 
 	"gopherwood/client"
 	"gopherwood/internal/member"
+	"gopherwood/internal/migration/preflight"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/zk"
 )
 
 // byReconfig has ZooKeeper hand over by a change of its own members.
-func (c *switcher) byReconfig(ctx context.Context) (*adminserver.Migration, error) {
-	s, err := c.Ensemble.Status(ctx)
+func (c *switcher) byReconfig(ctx context.Context, s *adminserver.Migration) (*adminserver.Migration, error) {
+	j := c.newJoin(s)
+	defer j.release()
+	if !isLinked(s) || s.InDoubt {
+		var err error
+		if s, err = c.resumeReconfig(ctx, j, s); err != nil || c.DryRun || isLeading(s) {
+			return s, err
+		}
+	}
+	if s.Lines == "" {
+		return nil, refusef("a single new server has no quorum port, so it can't vote at ZooKeeper" + orByStopping)
+	}
+	h := &handover{switcher: c, join: j, from: s, joined: s.Joining}
+	if err := h.prepare(ctx); err != nil || c.DryRun {
+		return h.abandon(ctx, err)
+	}
+	c.sayf("%d new servers are ready to vote", len(h.roster.servers)+h.roster.hidden)
+	if ctx.Err() != nil {
+		return h.abandon(ctx, ctx.Err())
+	}
+	reply := h.reconfigure(ctx)
 	switch {
-	case err != nil:
-		return nil, err
-	case s.State != "following" || !s.Leads:
-		return nil, errNotFollowing(s)
-	case !s.Follows || s.Differs != "":
-		return nil, errNotReady(s)
-	case s.Lines == "":
-		return nil, errors.New("a server that is alone can't vote at ZooKeeper; switch with --by-stopping")
-	}
-	members, err := c.newMembers(ctx, s)
-	if err != nil {
-		return nil, err
-	}
-	fmt.Fprintf(c.Out, "ZooKeeper's members will be:\n%s", indent(members))
-	if err := c.join(ctx); err != nil {
-		return nil, errors.Join(err, c.leave(ctx))
-	}
-	if c.DryRun {
-		fmt.Fprintln(c.Out, "all is ready; ZooKeeper was not changed (--dry-run)")
-		return nil, c.leave(ctx)
-	}
-	return c.awaitOutcome(ctx, c.reconfigure(ctx, s.Servers, members))
-}
-
-// awaitOutcome waits until the ensemble leads, or the reconfig that ended with reply has certainly failed.
-func (c *switcher) awaitOutcome(ctx context.Context, reply error) (*adminserver.Migration, error) {
-	settled := time.Now() // a reconfig that has not arrived by then never will
-	switch {
+	case reply == nil:
+		return c.awaitLeading(ctx)
 	case client.OutcomeUnknown(reply):
-		settled = settled.Add(lostReplyWait)
-		fmt.Fprintln(c.Out, "ZooKeeper has closed the connection, as it may when it hands over; looking whether its members have changed")
-	case reply != nil:
-		fmt.Fprintf(c.Out, "%v; looking whether ZooKeeper's members have changed\n", reply)
+		j.expectReconfig()
+		c.sayf("ZooKeeper closed the connection, as it may when it hands over; waiting for the outcome")
+	case ctx.Err() != nil:
+		return h.abandon(ctx, reply)
 	}
-	for {
-		s, err := c.Ensemble.Status(ctx)
-		switch {
-		case err == nil && s.State == "leading":
-			return s, nil
-		case err == nil && reply != nil && s.State == "following" && s.Follows && !s.InDoubt && time.Now().After(settled):
-			if c.leave(ctx) == nil { // it is refused if the reconfig has arrived meanwhile
-				return nil, fmt.Errorf("%w: nothing has changed, so begin again", reply)
-			}
-		}
-		if !sleep(ctx, pollInterval) {
-			return nil, fmt.Errorf("this ensemble has not taken over in time; look at migrate status: %w", ctx.Err())
-		}
-	}
+	return c.outcome(ctx, j, reply)
 }
 
-// newMembers are ZooKeeper's members after the change, with the client ports of the new servers.
-func (c *switcher) newMembers(ctx context.Context, s *adminserver.Migration) (string, error) {
-	lines, _ := member.ParseConfig(s.Lines)
-	alive, err := c.Ensemble.Members()
-	if err != nil {
-		return "", err
-	}
-	for _, m := range alive {
-		if o, err := m.Status(ctx); err == nil && o.Client != "" {
-			if l := lines[o.Number]; l.ClientPort == 0 {
-				l.SetClientAddr(o.Client)
-				lines[o.Number] = l
-			}
-		}
-	}
-	return lines.String(), nil
+// handover is one attempt at a reconfig.
+type handover struct {
+	*switcher
+	join   *join
+	from   *adminserver.Migration
+	joined bool // the new servers may be joining
+
+	roster  roster
+	servers oldServers
+	members member.Lines // ZooKeeper's after the reconfig
 }
 
-// join waits until all new servers are ready to vote at ZooKeeper.
-func (c *switcher) join(ctx context.Context) error {
-	if _, err := c.Ensemble.Step(ctx, "/join", nil); err != nil {
+// prepare runs the preflight checks. Those of the network need the new servers to be joining.
+func (h *handover) prepare(ctx context.Context) (err error) {
+	f := &findings{}
+	if h.roster, err = h.callRoll(ctx, h.from); err != nil {
 		return err
 	}
-	for until := time.Now().Add(joinTimeout); ; {
-		alive, err := c.Ensemble.Members()
-		if err != nil {
-			return err
-		}
-		ready := 0
-		for _, m := range alive {
-			if s, err := m.Status(ctx); err == nil && s.Votes {
-				ready++
-			}
-		}
-		if ready == len(alive) {
-			fmt.Fprintf(c.Out, "%d servers here are ready to vote\n", ready)
-			return nil
-		}
-		if time.Now().After(until) {
-			return fmt.Errorf("only %d of %d servers here are ready to vote at ZooKeeper after %v; look at their logs", ready, len(alive), joinTimeout)
-		}
-		if !sleep(ctx, pollInterval) {
-			return ctx.Err()
-		}
+	h.roster.check(f, preflight.Error)
+	h.servers, h.members = h.look(ctx, h.from, h.Gone), newMembers(h.from, h.roster)
+	seen := h.checkReconfig(ctx, f, h.servers, h.Configs)
+	checkClientPorts(f, h.from, h.members)
+	if f.failed() || ctx.Err() != nil {
+		f.unverifiedf("", "the network between old and new servers, and the new servers' settings: they are tested once the errors are fixed")
+		return h.verdict(ctx, f)
 	}
+	h.sayf("ZooKeeper's members will be:\n%s", indent(h.members.String()))
+	h.joined = true
+	if err := h.join.begin(ctx); err != nil {
+		return err
+	}
+	if err := h.checkJoined(ctx, f, seen); err != nil {
+		return err
+	}
+	if err := h.verdict(ctx, f); err != nil {
+		return err
+	}
+	return h.checkUnchanged(ctx)
 }
 
-func (c *switcher) leave(ctx context.Context) error {
-	_, err := c.Ensemble.Step(ctx, "/join", url.Values{"off": {"1"}})
+// checkJoined runs the members' checks, and waits for their votes unless those have failed.
+func (h *handover) checkJoined(ctx context.Context, f *findings, seen *observed) error {
+	if err := h.join.awaitMembers(ctx, h.roster, "have seen the join", func(s *adminserver.Migration) bool { return s.Joining }); err != nil {
+		return err
+	}
+	gone := h.servers.where(func(z oldServer) bool { return z.gone }).asGone()
+	reports, err := h.askMembers(ctx, f, h.roster, "reconfig", gone)
+	if err != nil {
+		return err
+	}
+	if checkSettings(f, reports, seen, h.Configs); f.failed() {
+		return nil
+	}
+	if h.roster.hidden > 0 { // they can't be asked whether they vote
+		sleep(ctx, memberWait)
+	}
+	return h.join.awaitMembers(ctx, h.roster, "vote at ZooKeeper", func(s *adminserver.Migration) bool { return s.Votes })
+}
+
+// checkUnchanged is nil if nothing has happened during the checks that makes the reconfig a different one.
+func (h *handover) checkUnchanged(ctx context.Context) error {
+	s, err := h.leaderStatus(ctx)
+	if err == nil && (s.State != "following" || !s.Joining || s.InDoubt || s.Lines != h.from.Lines) {
+		return errors.New("the state or the members changed during the preflight checks")
+	}
 	return err
 }
 
-// reconfigure asks the servers of one configuration to change to another.
-func (c *switcher) reconfigure(ctx context.Context, from, to string) error {
-	ctx, cancel := context.WithTimeout(ctx, reconfigTimeout)
-	defer cancel()
-	theirs, _ := member.ParseConfig(from)
-	var addrs []string
-	for _, id := range theirs.IDs() {
-		if a := theirs[id].ClientAddr(); a != "" {
-			addrs = append(addrs, a)
+// newMembers are ZooKeeper's members after the change, with the client ports that the new servers publish.
+func newMembers(s *adminserver.Migration, r roster) member.Lines {
+	lines, _ := member.ParseConfig(s.Lines)
+	for _, n := range r.servers {
+		if l, listed := lines[n.status.Number]; listed && l.ClientPort == 0 && n.status.Client != "" {
+			l.SetClientAddr(n.status.Client)
+			lines[l.ID] = l
 		}
 	}
-	err := c.ZooKeeper.Reconfig(ctx, addrs, strings.ReplaceAll(strings.TrimSpace(to), "\n", ","))
+	return lines
+}
+
+// abandon ends an attempt that has sent no reconfig. why is nil after a dry run that has passed.
+func (h *handover) abandon(ctx context.Context, why error) (*adminserver.Migration, error) {
+	var err error
+	switch {
+	case !h.joined:
+	case h.join.mayLeave() && !(h.DryRun && h.from.Joining):
+		err = h.join.leave(ctx)
+	case !h.DryRun && ctx.Err() == nil: // the reconfig of an earlier command may still arrive
+		return h.outcome(ctx, h.join, why)
+	}
+	if why == nil && err == nil {
+		h.endDryRun("send ZooKeeper this reconfig")
+	}
+	if why != nil {
+		return nil, why
+	}
+	return nil, err
+}
+
+// reconfigure sends the reconfig.
+func (h *handover) reconfigure(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, reconfigTimeout)
+	defer cancel()
+	members := strings.ReplaceAll(strings.TrimSpace(h.members.String()), "\n", ",")
+	err := h.ZooKeeper.Reconfig(ctx, h.servers.where(oldServer.isPresent).clientAddrs(), members)
 	switch {
 	case errors.Is(err, zk.ErrReconfigDisabled):
-		return fmt.Errorf("%w: set reconfigEnabled=true on each of ZooKeeper's servers, and restart them one by one; or switch with --by-stopping", err)
+		return fmt.Errorf("%w (%s)", err, enableReconfig)
 	case errors.Is(err, zk.ErrNoAuth):
-		return fmt.Errorf("%w: whoever changes the members has to be allowed to write /zookeeper/config: give --zookeeper-auth, as digest:super:secret", err)
+		return fmt.Errorf("%w (to write /zookeeper/config, %s)", err, giveAuth)
 	}
 	return err
 }

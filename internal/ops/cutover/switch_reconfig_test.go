@@ -30,7 +30,7 @@ var switchByReconfig = switchWith(3, func(*world) SwitchOptions { return SwitchO
 func TestSwitchByReconfig(t *testing.T) {
 	switchByReconfig.test(t, []scenario{{
 		name: "normal", sweep: true, actions: "/join, reconfig", state: "leading",
-		output: []string{"  server.1=zk1:2888:3888:observer", "3 servers"},
+		output: []string{"  server.1=zk1:2888:3888:observer", "3 new servers are ready to vote"},
 		check: func(t *testing.T, w *world) {
 			if want := []string{"zk1:2181", "zk2:2181", "zk3:2181"}; !slices.Equal(w.reconfigAddrs, want) {
 				t.Errorf("reconfig went to %q, want %q", w.reconfigAddrs, want)
@@ -47,10 +47,10 @@ func TestSwitchByReconfig(t *testing.T) {
 		},
 	}, {
 		name: "dry run", sweep: true, prepare: dryRun,
-		actions: "/join, /join?off=1", state: "following", output: []string{"--dry-run"},
+		actions: "/join, /join?off=1", state: "following", output: []string{"dry run", "unverified: 2"},
 	}, {
 		name:    "a ZooKeeper has no client port",
-		prepare: func(w *world) { w.server(2).ClientPort = 0 },
+		prepare: func(w *world) { w.server(2).ClientPort, w.server(2).mute = 0, true },
 		actions: "/join, reconfig", state: "leading",
 		check: func(t *testing.T, w *world) {
 			if want := []string{"zk1:2181", "zk3:2181"}; !slices.Equal(w.reconfigAddrs, want) {

@@ -2,10 +2,9 @@ package cutover
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"strconv"
+	"time"
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
@@ -13,64 +12,74 @@ import (
 
 // fromStandalone takes over from a standalone ZooKeeper. That one commits until it stops, and what it had not sent by
 // then is only in its log.
-func (c *switcher) fromStandalone(ctx context.Context, s *adminserver.Migration, server member.Line) (*adminserver.Migration, error) {
+func (c *switcher) fromStandalone(ctx context.Context, s *adminserver.Migration, servers oldServers, voter member.Line) (*adminserver.Migration, error) {
 	zxid, err := c.checkLog(s)
+	if err == nil {
+		err = c.checkStopping(ctx, s, servers, true)
+	}
 	if err != nil {
 		return nil, err
 	}
+	server := servers.where(func(z oldServer) bool { return z.ID == voter.ID })
 	if c.Stop == nil || c.DryRun {
-		fmt.Fprintf(c.Out, "stop ZooKeeper's server %d (%s), so that it stays stopped\n", server.ID, server.Host)
+		c.sayf("stop ZooKeeper's server %v, and keep it stopped", server)
 	}
 	if c.DryRun {
+		c.endDryRun("take over once it is stopped")
 		return nil, nil
 	}
-	if c.Stop != nil && !c.ZooKeeper.IsDown(server) {
-		if err := c.Stop(ctx, server); err != nil {
+	s, why := c.stopAndSendRest(ctx, server, zxid)
+	if why != nil {
+		if s, err = c.recoverFrom(ctx, why, server); err != nil {
 			return nil, err
 		}
 	}
-	if err := c.awaitDown(ctx, server); err != nil {
+	if !isLeading(s) {
+		return nil, errRestored(why)
+	}
+	return c.stopLeftovers(ctx, s)
+}
+
+func (c *switcher) stopAndSendRest(ctx context.Context, server oldServers, zxid int64) (*adminserver.Migration, error) {
+	if c.Stop != nil {
+		if err := c.stopAll(ctx, c.Stop, server.where(oldServer.mayRun)); err != nil {
+			return nil, err
+		}
+	}
+	if err := c.awaitDown(ctx, server[0].Line); err != nil {
 		return nil, err
 	}
-	if s, err = c.sendRest(ctx, zxid); err == nil {
-		return s, nil
-	}
-	if c.Start == nil {
-		return nil, err
-	}
-	if unsure := c.mayStart(ctx, err); unsure != nil {
-		return nil, unsure
-	}
-	return nil, errors.Join(err, c.Start(ctx, server))
+	return c.sendRest(ctx, zxid)
 }
 
 // checkLog returns the ensemble's last zxid, if the log reaches that far.
 func (c *switcher) checkLog(s *adminserver.Migration) (int64, error) {
 	if c.Log == "" {
-		return 0, usagef("this ZooKeeper is alone, so only its log says what came last: run this where its files are, with --log DATADIR (or its zoo.cfg), " +
-			`or stop it and use "gopherwood migrate import"`)
+		return 0, usagef("this ZooKeeper is a single server, so only its log has its last transactions: run the command where its files are, " +
+			`with --log DATADIR (or its zoo.cfg); or stop it and use "gopherwood migrate import"`)
 	}
+	zxid, last := parseZxid(s.Zxid), int64(0)
 	log, err := c.ZooKeeper.OpenLog(c.Log)
-	if err != nil {
-		return 0, err
+	if err == nil {
+		last, err = log(zxid, io.Discard)
 	}
-	zxid, err := strconv.ParseInt(s.Zxid, 0, 64)
-	if err != nil {
-		return 0, fmt.Errorf("the ensemble's last transaction: %w", err)
-	}
-	if last, err := log(zxid, io.Discard); err != nil || last < zxid {
-		return 0, errors.Join(fmt.Errorf("%s ends with transaction 0x%x, and this ensemble follows its ZooKeeper up to %s: is it the log of that one?", c.Log, last, s.Zxid), err)
+	switch {
+	case err != nil:
+		return 0, &finalError{"--log: " + err.Error(), []error{err, ErrRefused}}
+	case last < zxid:
+		return 0, refusef("%s ends with transaction 0x%x, but this ensemble has followed ZooKeeper up to %s: pass that server's log", c.Log, last, s.Zxid)
 	}
 	return zxid, nil
 }
 
 // awaitDown waits until a server has stopped.
 func (c *switcher) awaitDown(ctx context.Context, server member.Line) error {
-	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-	defer cancel()
-	for !c.ZooKeeper.IsDown(server) {
+	for until := time.Now().Add(c.Timeout); !c.ZooKeeper.IsDown(server); {
+		if time.Now().After(until) {
+			return fmt.Errorf("ZooKeeper's server %d still runs after %v", server.ID, c.Timeout)
+		}
 		if !sleep(ctx, downPollInterval) {
-			return fmt.Errorf("ZooKeeper's server %d still runs after %v; nothing has changed: stop it, and try again", server.ID, c.Timeout)
+			return fmt.Errorf("waiting for ZooKeeper's server %d to stop: %w", server.ID, ctx.Err())
 		}
 	}
 	return nil

@@ -31,10 +31,10 @@ func TestSwitchFromStandaloneRefuses(t *testing.T) {
 		{name: "short log", prepare: func(w *world) { w.logEnd-- }, state: "following", errText: "0x10000000f"},
 		{
 			name: "the stop hook fails", prepare: inject("stop 1", failedRequest),
-			actions: "stop 1", state: "following", errIs: errInjected,
+			actions: "stop 1, start 1", state: "following", errIs: errInjected,
 		}, {
 			name: "it keeps running", prepare: func(w *world) { w.server(1).ignoresStop = true },
-			actions: "stop 1", state: "following", errText: "still runs after 5s",
+			actions: "stop 1, start 1", state: "following", errText: "still runs after 5s",
 		},
 	})
 }
@@ -57,7 +57,7 @@ func TestSwitchFromStandaloneRecovers(t *testing.T) {
 	for _, f := range []fault{lostReply, lateEffect, leaderCrash} {
 		scenarios = append(scenarios, scenario{
 			name: "it stays stopped after a " + string(f), sweep: true, prepare: inject("/rest", f),
-			actions: "stop 1, /rest", state: "leading", errIs: errInjected, errText: "start none",
+			actions: "stop 1, /rest", state: "leading",
 		})
 	}
 	switchByStopping(1, withLog).test(t, scenarios)

@@ -43,7 +43,7 @@ func TestSwitchByStopping(t *testing.T) {
 		actions: "/switch, stop 1, stop 2, stop 4, stop 3", state: "leading", check: wantAllStopped,
 	}, {
 		name:    "the leader has exited by itself",
-		prepare: func(w *world) { w.before["probe 3"] = func() { w.server(3).up = false } },
+		prepare: func(w *world) { w.before["srvr 3"] = func() { w.server(3).up = w.state != "leading" } },
 		actions: "/switch, stop 1, stop 2", state: "leading",
 	}, {
 		name: "dry run", sweep: true, prepare: dryRun, state: "following",
@@ -72,7 +72,7 @@ func TestSwitchByStopping(t *testing.T) {
 func TestSwitchByStoppingRefuses(t *testing.T) {
 	switchByStopping(3).test(t, []scenario{
 		{name: "no migration", prepare: func(w *world) { w.state = "none" }, state: "none", fails: true},
-		{name: "reconfig begun", prepare: func(w *world) { w.state = "elected" }, state: "elected", fails: true},
+		{name: "reconfig in doubt", prepare: func(w *world) { w.inDoubt = true }, state: "following", errIs: ErrOutOfOrder},
 		{name: "no link", prepare: func(w *world) { w.problem = "refused" }, state: "following", errText: "refused"},
 		{name: "trees differ", prepare: func(w *world) { w.differs = "0x7" }, state: "following", errText: "not ready"},
 	})
@@ -97,7 +97,7 @@ func TestSwitchByStoppingRecovers(t *testing.T) {
 	}, {
 		name:    "a stop hook always fails",
 		prepare: func(w *world) { w.before["stop 1"] = func() { w.faultsOn["stop 2"] = failedRequest } },
-		actions: strings.Repeat(failedTry, maxSwitchTries-1) + "/switch, stop 1, stop 2",
+		actions: strings.TrimSuffix(strings.Repeat(failedTry, maxSwitchTries), ", "),
 		state:   "following", errIs: errInjected, check: wantZooKeeperQuorum,
 	}, {
 		name:    "a start hook fails",
@@ -122,7 +122,7 @@ func TestSwitchByStoppingStartsNothingInDoubt(t *testing.T) {
 	for _, f := range []fault{lostReply, lateEffect, leaderCrash} {
 		scenarios = append(scenarios, scenario{
 			name: string(f), sweep: true, prepare: inject("/switch", f),
-			actions: "/switch, stop 1, stop 2", state: "leading", errIs: errInjected, errText: "start none",
+			actions: "/switch, stop 1, stop 2, stop 3", state: "leading", check: wantAllStopped,
 		})
 	}
 	switchByStopping(3).test(t, scenarios)
@@ -130,20 +130,50 @@ func TestSwitchByStoppingStartsNothingInDoubt(t *testing.T) {
 
 // TestSwitchByStoppingOutlivesFailedHook has the hook of a server fail that the takeover did not have to wait for.
 func TestSwitchByStoppingOutlivesFailedHook(t *testing.T) {
-	switchByStopping(5).test(t, []scenario{{
-		name: "after the takeover",
-		prepare: func(w *world) {
-			w.faultsOn["stop 4"] = failedRequest
-			w.before["stop 4"] = func() { w.wait(context.Background(), 2*commitDelay) }
-		},
-		actions: "/switch, stop 1, stop 2, stop 3, stop 4, stop 5", state: "leading",
-		output: []string{errInjected.Error()},
+	var scenarios []scenario
+	for name, delay := range map[string]time.Duration{"after the takeover": 2 * commitDelay, "during the takeover": commitDelay / 2} {
+		scenarios = append(scenarios, scenario{
+			name: name, actions: "/switch, stop 1, stop 2, stop 3, stop 4, stop 4, stop 5", state: "leading", check: wantAllStopped,
+			prepare: func(w *world) {
+				w.faultsOn["stop 4"] = failedRequest
+				w.before["stop 4"] = func() { w.wait(context.Background(), delay) }
+			},
+		})
+	}
+	switchByStopping(5).test(t, scenarios)
+}
+
+func stopped(ids ...uint64) func(*world) {
+	return func(w *world) {
+		for _, id := range ids {
+			w.server(id).up = false
+		}
+	}
+}
+
+func TestSwitchByStoppingResumes(t *testing.T) {
+	switchByStopping(3).test(t, []scenario{{
+		name: "ZooKeeper has no quorum", prepare: stopped(1, 2),
+		actions: "start 1, start 2, /switch, stop 1, stop 2, stop 3", state: "leading", check: wantAllStopped,
 	}, {
-		name: "during the takeover",
-		prepare: func(w *world) {
-			w.faultsOn["stop 4"] = failedRequest
-			w.before["stop 4"] = func() { w.wait(context.Background(), commitDelay/2) }
-		},
-		actions: "/switch, stop 1, stop 2, stop 3, stop 4", state: "leading", errText: "start none",
+		name: "one is stopped", prepare: func(w *world) { stopped(1)(w) },
+		actions: "stop 1, /switch, stop 2, stop 3", state: "leading", check: wantAllStopped,
+	}, {
+		name: "an interruption starts the stopped servers again", prepare: inject("stop 2", cancelBefore),
+		actions: "/switch, stop 1, stop 2, start 1, start 2", state: "following", errText: "interrupted", check: wantZooKeeperQuorum,
+	}, {
+		name:    "ZooKeeper elects another leader during the checks",
+		prepare: func(w *world) { w.before["access"] = func() { w.zkLeader = 1 } },
+		actions: "/switch, stop 2, stop 3, stop 1", state: "leading", check: wantAllStopped,
+	}, {
+		name:    "a standby is left running",
+		prepare: func(w *world) { w.state, w.server(1).standby, w.server(2).up = "leading", true, false },
+		actions: "stop 3", state: "leading",
+	}, {
+		name: "nothing is stopped after finish", prepare: func(w *world) { w.state, w.finished = "leading", true; stopped(1, 2)(w) }, state: "leading",
 	}})
+	switchByStopping(3, withoutHooks).test(t, []scenario{
+		{name: "one is stopped, by hand", prepare: stopped(1), state: "following", refused: true, errText: "--gone 1"},
+		{name: "no quorum, by hand", prepare: stopped(1, 2), state: "following", refused: true, errText: "start its server 1 (zk1), 2 (zk2)"},
+	})
 }

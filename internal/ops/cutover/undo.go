@@ -2,16 +2,9 @@ package cutover
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
-	"gopherwood/internal/member"
-	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/ops/adminserver"
 )
-
-// AllGone declares every ZooKeeper gone. Only Undo accepts it.
-const AllGone Gone = "all"
 
 // UndoOptions say how to undo a rollback.
 type UndoOptions struct {
@@ -19,35 +12,58 @@ type UndoOptions struct {
 	DryRun bool
 }
 
-// Undo has an ensemble that stopped serving for a rollback serve again, unless a ZooKeeper may have taken over.
+// Undo has an ensemble that stopped serving for a rollback serve again, unless a ZooKeeper may have taken over. A dry
+// run returns no status.
 func (m *Migration) Undo(ctx context.Context, o UndoOptions) (*adminserver.Migration, error) {
-	if err := m.nobodyLeads(ctx, o.Gone); err != nil {
-		return nil, err
+	s, err := m.undo(ctx, o)
+	if err != nil || o.DryRun {
+		return nil, m.conclude(ctx, err)
 	}
-	return m.Ensemble.Step(ctx, "/lead", nil)
+	return s, nil
 }
 
-// nobodyLeads is nil if no ZooKeeper can be leading.
-func (m *Migration) nobodyLeads(ctx context.Context, gone Gone) error {
-	s, err := m.Ensemble.Status(ctx)
-	if err != nil {
-		return err
+func (m *Migration) undo(ctx context.Context, o UndoOptions) (*adminserver.Migration, error) {
+	s, err := m.leaderStatus(ctx)
+	if err == nil {
+		err = o.Gone.check(oldLines(s), true)
 	}
-	lines, _ := member.ParseConfig(s.Servers)
-	if len(lines) == 0 && gone != AllGone {
-		return errors.New(`this ensemble knows no ZooKeeper any more, so it can't see whether one has started on the files: make sure that none runs, and say so with --gone all`)
+	switch {
+	case err != nil:
+		return nil, err
+	case isLeading(s):
+		m.sayf("no rollback is pending")
+		return s, nil
+	case !isPending(s):
+		return nil, outOfOrder("there is no rollback to undo", s, s.Next())
 	}
-	for _, id := range lines.IDs() {
-		l := lines[id]
-		if gone == AllGone || gone.has(id) || m.ZooKeeper.IsDown(l) {
-			continue
+	f := &findings{}
+	checkNobodyLeads(f, s, m.look(ctx, s, o.Gone), o.Gone)
+	f.unverifiedf("", "whether ZooKeeper has accepted writes since the rollback began; undoing it discards those")
+	if err := m.verdict(ctx, f); err != nil {
+		return nil, err
+	}
+	if o.DryRun {
+		m.endDryRun("have this ensemble serve again")
+		return nil, nil
+	}
+	return m.step(ctx, "/lead", nil, isLeading)
+}
+
+// checkNobodyLeads reports each ZooKeeper that may accept writes, now or soon. After a rollback by reconfig that includes
+// standby servers, which become voters when they apply it.
+func checkNobodyLeads(f *findings, s *adminserver.Migration, servers oldServers, gone Gone) {
+	if len(servers) == 0 && gone != AllGone {
+		f.errorf("make sure that none runs, and pass --gone all", "this ensemble does not know the old servers, so it can't see whether one has started on the files")
+	}
+	for _, z := range servers {
+		switch {
+		case z.votes():
+			f.errorf("stop all old servers first", "old server %v serves as %s, so there would be two ensembles", z, z.mode)
+		case !z.mayRun(), s.State == "returned" && (z.mode == "observer" || z.standby && !z.answers):
+		case z.runs():
+			f.errorf("stop all old servers first", "old server %v is running, and may take over", z)
+		default:
+			f.errorf("stop it; if it is gone for certain, pass --gone "+joinIDs([]uint64{z.ID}), "old server %v can't be reached, and may have taken over", z)
 		}
-		switch mode := migrate.SrvrField(m.ZooKeeper.Srvr(ctx, l), "Mode: "); mode {
-		case "leader", "standalone":
-			return fmt.Errorf("ZooKeeper's server %d leads already (%s), and a second ensemble would go on from the same data; stop ZooKeeper's servers first", id, l.ClientAddr())
-		case "":
-			return fmt.Errorf("ZooKeeper's server %d (%s) does not say whether it leads: stop it, or if it is gone for certain say so with --gone %d", id, l.Host, id)
-		}
 	}
-	return nil
 }

@@ -63,7 +63,7 @@ func TestUndo(t *testing.T) {
 func TestUndoRefuses(t *testing.T) {
 	undoWith("").test(t, []scenario{
 		{name: "the last one leads", sweep: true, prepare: running(1, 2, 3), state: "returned", fails: true},
-		{name: "one is electing", sweep: true, prepare: running(2), state: "returned", errText: "--gone 2"},
+		{name: "one is electing", sweep: true, prepare: running(2), state: "returned", errText: "may take over"},
 		{name: "one is unreachable", prepare: unreachable(3), state: "returned", errText: "--gone 3"},
 		{name: "the servers are unknown", prepare: finished, state: "returned", errText: "--gone all"},
 		{
@@ -73,17 +73,18 @@ func TestUndoRefuses(t *testing.T) {
 		}, {
 			name:    "the first one leads",
 			prepare: func(w *world) { running(1, 2)(w); w.zkLeader = 1 },
-			state:   "returned", errText: "server 1 leads",
+			state:   "returned", errText: "1 (zk1) serves as",
 		}, {
 			name: "a standalone server runs", sweep: true,
 			prepare: func(w *world) { running(1)(w); w.servers = w.servers[:1] },
-			state:   "returned", errText: "server 1 leads",
+			state:   "returned", errText: "1 (zk1) serves as",
 		}, {
-			name: "ZooKeeper is followed already", prepare: func(w *world) { w.state = "following" },
+			name: "ZooKeeper is followed already", prepare: func(w *world) { w.state, w.pending = "following", false },
 			actions: anyActions, state: "following", fails: true,
 		},
 	})
-	undoWith("1,13").test(t, []scenario{
+	undoWith("1").test(t, []scenario{
+		{name: "one that is declared gone follows", prepare: func(w *world) { running(1, 3)(w); unreachable(3)(w) }, state: "returned", errText: "serves as follower"},
 		{name: "others are declared gone", prepare: unreachable(1, 3), state: "returned", errText: "--gone 3"},
 		{name: "numbers don't cover unknown servers", prepare: finished, state: "returned", errText: "--gone all"},
 	})

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"gopherwood/client"
 	"gopherwood/internal/fakezk"
@@ -53,7 +54,7 @@ func TestLiveReconfig(t *testing.T) {
 				}
 				return tc.verdict
 			})
-			z := LiveZooKeeper{Auth: []string{"digest:super:secret"}}
+			z := LiveZooKeeper{Auth: []client.Auth{{Scheme: "digest", Auth: []byte("super:secret")}}}
 			err := z.Reconfig(t.Context(), []string{l.ClientAddr()}, members)
 			if !errors.Is(err, tc.want) || client.OutcomeUnknown(err) != tc.unknown {
 				t.Errorf("error = %v, want %v with outcome unknown: %v", err, tc.want, tc.unknown)
@@ -74,11 +75,7 @@ func TestLiveReconfig(t *testing.T) {
 func TestLiveReconfigFailsBeforeSending(t *testing.T) {
 	s, l := listen(t)
 	addrs := []string{l.ClientAddr()}
-	err := LiveZooKeeper{Auth: []string{"no-scheme"}}.Reconfig(t.Context(), addrs, "server.1=a:1:2")
-	if _, ok := errors.AsType[UsageError](err); !ok {
-		t.Errorf("malformed identity: error = %v, want a UsageError", err)
-	}
-	err = LiveZooKeeper{Auth: []string{"unknown:scheme"}}.Reconfig(t.Context(), addrs, "server.1=a:1:2")
+	err := LiveZooKeeper{Auth: []client.Auth{{Scheme: "unknown", Auth: []byte("scheme")}}}.Reconfig(t.Context(), addrs, "server.1=a:1:2")
 	if !errors.Is(err, zk.ErrAuthFailed) || client.OutcomeUnknown(err) {
 		t.Errorf("rejected identity: error = %v, want %v", err, zk.ErrAuthFailed)
 	}
@@ -145,5 +142,66 @@ func TestLiveOpenLog(t *testing.T) {
 	}
 	if tail.Len() <= 1 || tail.Len() >= all.Len() || !bytes.HasSuffix(all.Bytes(), tail.Bytes()) {
 		t.Errorf("from 4: %x\nis not the end of\n%x", tail.Bytes(), all.Bytes())
+	}
+}
+
+func TestLiveAccess(t *testing.T) {
+	auth := []client.Auth{{Scheme: "digest", Auth: []byte("super:secret")}}
+	for _, tc := range []struct {
+		name                        string
+		anonymous, proved, reconfig zk.Code
+		wantWrite, wantReconfig     error
+	}{
+		{"allowed", zk.ErrNoAuth, zk.ErrBadVersion, zk.ErrBadVersion, nil, nil},
+		{"wrong password", zk.ErrNoAuth, zk.ErrNoAuth, zk.ErrBadVersion, zk.ErrNoAuth, nil},
+		{"disabled", zk.ErrNoAuth, zk.ErrBadVersion, zk.ErrReconfigDisabled, nil, zk.ErrReconfigDisabled},
+	} {
+		s, l := listen(t)
+		writes := []zk.Code{tc.anonymous, tc.proved}
+		s.Hook(func(r fakezk.Request) (v fakezk.Verdict) {
+			switch r.Op {
+			case zk.OpSetData:
+				v.Code, writes = writes[0], writes[1:]
+			case zk.OpReconfig:
+				v.Code = tc.reconfig
+			}
+			return v
+		})
+		a, err := LiveZooKeeper{Auth: auth}.Access(t.Context(), []string{l.ClientAddr()})
+		if err != nil || !errors.Is(a.Write, tc.wantWrite) || !errors.Is(a.Reconfig, tc.wantReconfig) || a.SkipACL || a.SkipACLUnknown {
+			t.Errorf("%s: %+v, %v", tc.name, a, err)
+		}
+		if log := s.Log(); log[len(log)-1].Op != zk.OpCloseSession {
+			t.Errorf("%s: the session was not closed", tc.name)
+		}
+	}
+}
+
+func TestLiveInspectAsksForAnyTimeout(t *testing.T) {
+	_, l := listen(t)
+	for _, timeout := range []time.Duration{shortestSession, longestSession} {
+		if x, err := (LiveZooKeeper{}).Inspect(t.Context(), l, timeout); x.SessionTimeout == 0 {
+			t.Errorf("%v: %+v, %v", timeout, x, err)
+		}
+	}
+}
+
+func TestReadConfigs(t *testing.T) {
+	dir := t.TempDir()
+	write := func(text string) []string {
+		name := filepath.Join(dir, "zoo.cfg")
+		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return []string{name}
+	}
+	got, err := ReadConfigs(write("\xef\xbb\xbfsyncEnabled = false\r\ndataDir=/absent\r\ndynamicConfigFile=/absent/zoo.cfg.dynamic.1\r\n"))
+	if err != nil || !got[0].skipsObserverLog() {
+		t.Error(got, err)
+	}
+	for _, paths := range [][]string{write("server.1=a:1:2\n"), {dir}, {filepath.Join(dir, "absent")}} {
+		if _, err := ReadConfigs(paths); !isUsage(err) {
+			t.Errorf("%s: %v", paths, err)
+		}
 	}
 }
