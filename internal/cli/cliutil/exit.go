@@ -9,7 +9,6 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 	"syscall"
 
@@ -114,12 +113,11 @@ func Explain(err error) string {
 		if known {
 			why = "no answer in time: " + late.Why
 		}
-		s = strings.Replace(s, e.Cause.Error(), why, 1)
+		told := *e
+		told.Cause = errors.New(why)
+		s = strings.Replace(s, e.Error(), told.Error(), 1)
 	} else if known {
 		s = "no session in time: " + late.Why
-	}
-	for _, late := range []error{context.DeadlineExceeded, os.ErrDeadlineExceeded} {
-		s = strings.ReplaceAll(s, late.Error(), "no answer in time")
 	}
 	if _, ok := errors.AsType[*url.Error](err); ok && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
 		s += ": it hung up without an answer; --admin takes the admin ports of servers, not those for clients"
@@ -127,10 +125,7 @@ func Explain(err error) string {
 	if _, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		s += "; --help lists the flags"
 	}
-	for _, prefix := range []string{"client: ", "recipe: ", "zk: ", "bench: ", "admin: ", "replica: ", "raftlog: ", "zkdata: ", "ark: "} {
-		s = strings.ReplaceAll(s, prefix, "")
-	}
-	return strings.Join(strings.Fields(s), " ")
+	return tidy(s, err)
 }
 
 // adminExitCode is the exit code for what a member refuses.

@@ -27,8 +27,13 @@ func Printable(path string) string {
 	return q[1 : len(q)-1]
 }
 
-// Emit prints v as one line of JSON if asJSON is set, or else calls text.
+// Emit prints v as one line of JSON if asJSON is set, or else calls text, whose control characters it spells out.
 func Emit(w io.Writer, asJSON bool, v any, text func(w io.Writer) error) error {
+	return EmitData(w, asJSON, v, func(w io.Writer) error { return text(escaping{w}) })
+}
+
+// EmitData is Emit for a node's data, which are printed as they are, like cat does.
+func EmitData(w io.Writer, asJSON bool, v any, text func(w io.Writer) error) error {
 	if asJSON {
 		return json.NewEncoder(w).Encode(v)
 	}

@@ -96,7 +96,7 @@ func (f *electFlags) print(w io.Writer, l recipe.Leader) error {
 		jsonData
 		Token int64 `json:"token"`
 	}{jsonDataOf(l.Value), l.Token}
-	return f.emit(w, v, func(w io.Writer) error {
+	return cliutil.EmitData(w, f.json, v, func(w io.Writer) error {
 		_, err := fmt.Fprintf(w, "%s\n", l.Value)
 		return err
 	})

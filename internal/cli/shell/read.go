@@ -35,7 +35,7 @@ func newGetCmd() *cobra.Command {
 				jsonData
 				Stat *jsonStat `json:"stat"`
 			}{path, jsonDataOf(data), jsonStatOf(stat)}
-			return s.emit(out, v, func(w io.Writer) error {
+			return cliutil.EmitData(out, s.json, v, func(w io.Writer) error {
 				if cliutil.IsTerminal(w) {
 					data = append(slices.Clip(data), '\n')
 				}

@@ -179,7 +179,7 @@ func (a *topAnswer) writeText(out io.Writer, admin string) error {
 	}{{"client", a.Clients}, {"path prefix", a.Prefixes}, {"operation", a.Operations}, {"together", a.Combinations}} {
 		fmt.Fprintf(w, "\n%s\trequests/s\twrites/s\tKiB/s\tshare\n", list.title)
 		for _, l := range list.lines {
-			fmt.Fprintf(w, "%s\t%.1f\t%.1f\t%.1f\t%.0f %%\n", l.name(), l.Rate, l.Writes, l.Bytes/1024, 100*l.Share)
+			fmt.Fprintf(w, "%s\t%.1f\t%.1f\t%.1f\t%.0f %%\n", cliutil.Escaped(l.name()), l.Rate, l.Writes, l.Bytes/1024, 100*l.Share)
 		}
 	}
 	fmt.Fprintln(w)

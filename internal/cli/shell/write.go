@@ -341,7 +341,7 @@ func newACLCmd() *cobra.Command {
 				Aversion int32   `json:"aversion"`
 			}{path, entries, stat.Aversion}
 			return get.emit(out, v, func(w io.Writer) error {
-				_, err := fmt.Fprintln(w, strings.ReplaceAll(aclText(list), ",", "\n"))
+				_, err := fmt.Fprintln(w, aclLines(list))
 				return err
 			})
 		})))
@@ -364,4 +364,13 @@ func newACLCmd() *cobra.Command {
 	setCmd.Flags().Int32Var(&version, "version", client.AnyVersion, "only if the ACL has this version")
 	parent.AddCommand(setCmd)
 	return parent
+}
+
+// aclLines is an ACL with a line for each entry. An identity may have commas, as those of certificates do.
+func aclLines(list []zk.ACL) string {
+	lines := make([]string, len(list))
+	for i := range list {
+		lines[i] = cliutil.Escaped(aclText(list[i : i+1]))
+	}
+	return strings.Join(lines, "\n")
 }
