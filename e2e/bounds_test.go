@@ -87,7 +87,7 @@ func serves(t *testing.T, s *ensemble.Server) {
 func TestBoundsIdleSessions(t *testing.T) {
 	need(t)
 	n := setting(t, "GOPHERWOOD_E2E_SESSIONS", 2000)
-	n = min(n, moreFiles(t, n+1000)-100) // both ends of a session are files, of two processes
+	n = min(n, moreFiles(t, n+2000)-2000) // both ends of a session are files, of two processes
 	// A long tick, so that no session has to ping while the test lasts.
 	e := ensemble.Start(t, ensemble.Options{Target: target(), TickMs: 30_000})
 	s := e.Servers[0]

@@ -31,7 +31,7 @@ const (
 func TestFaultReconnectStorm(t *testing.T) {
 	need(t)
 	n := setting(t, "GOPHERWOOD_E2E_STORM", 500)
-	n = min(n, moreFiles(t, n+1000)-100)
+	n = min(n, moreFiles(t, n+2000)-2000)
 	t.Run("follower", func(t *testing.T) { storm(t, n, "follower") })
 	if n > 1000 { // the quick run has enough of one
 		t.Run("leader", func(t *testing.T) { storm(t, n, "leader") })

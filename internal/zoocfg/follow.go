@@ -25,6 +25,7 @@ type Follower struct {
 	dynamic string // that it names; "": the lines are in zoo.cfg
 	self    uint64
 	own     member.Line  // this server's line, as it was configured
+	bound   string       // the interface to which only that line restricts clients; "": none
 	now     member.Lines // as the files have them
 }
 
@@ -35,6 +36,9 @@ func (c *Config) Follower(path string, self uint64) *Follower {
 		return nil
 	}
 	f := &Follower{path: path, dynamic: c.dynamicConfigFile, self: self, now: make(member.Lines)}
+	if c.ClientAddress == "" {
+		f.bound = c.ClientInterface(self)
+	}
 	for _, l := range c.Servers {
 		if l.ID == self {
 			l.Observer = l.Observer || c.Observer
@@ -62,7 +66,11 @@ func (f *Follower) Follow(config string) error {
 		err = f.point(name, text, own.ClientPort)
 	}
 	if err != nil && f.dynamic != "" {
-		name, err = f.dynamic, replace(f.dynamic, text)
+		if own.ClientPort != 0 && own.ClientHost == lines[f.self].Host && f.bound == "" && !isOwnDynamicFile(f.dynamic) { // its host would become a restriction
+			own.ClientHost = "0.0.0.0"
+			lines[f.self] = own
+		}
+		name, err = f.dynamic, replace(f.dynamic, []byte(lines.String()))
 	}
 	if err != nil {
 		return fmt.Errorf("write the servers' lines: %w", err)
@@ -95,7 +103,11 @@ func (f *Follower) point(name string, lines []byte, clientPort int) error {
 	if err := replace(name, lines); err != nil {
 		return err
 	}
-	if err := replace(f.path, []byte(pointed(old, name, clientPort))); err != nil {
+	text := pointed(old, name, clientPort)
+	if f.bound != "" && !slices.ContainsFunc(properties(old), func(p property) bool { return p.key == "clientPortAddress" }) { // see isOwnDynamicFile
+		text += "clientPortAddress=" + f.bound + "\n"
+	}
+	if err := replace(f.path, []byte(text)); err != nil {
 		return errors.Join(err, os.Remove(name))
 	}
 	return nil

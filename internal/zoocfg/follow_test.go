@@ -71,7 +71,7 @@ func TestFollowInPlace(t *testing.T) {
 	if err := f.Follow(config + "version=2"); err != nil {
 		t.Fatal(err)
 	}
-	if got := fileText(t, dir, "dynamic"); got != config {
+	if got := fileText(t, dir, "dynamic"); got != strings.Replace(config, "a:2181", "0.0.0.0:2181", 1) { // it goes on listening everywhere
 		t.Errorf("the file is\n%s", got)
 	}
 	f.dynamic = filepath.Join(dir, "away", "dynamic")

@@ -69,8 +69,9 @@ var keys = map[string]setter{
 			c.BindRetries = -1
 		}
 	}),
-	"advertise":            text(func(c *Config) *string { return &c.Advertise }), // no key of ZooKeeper's
-	"follow":               text(func(c *Config) *string { return &c.Follow }),    // no key of ZooKeeper's
+	"admin.hostNames":      text(func(c *Config) *string { return &c.AdminHosts }), // no key of ZooKeeper's
+	"advertise":            text(func(c *Config) *string { return &c.Advertise }),  // no key of ZooKeeper's
+	"follow":               text(func(c *Config) *string { return &c.Follow }),     // no key of ZooKeeper's
 	"quorumListenOnAllIPs": boolean(func(c *Config, on bool) { c.QuorumOnAllIPs = on }),
 	"dynamicConfigFile":    text(func(c *Config) *string { return &c.dynamicConfigFile }),
 

@@ -43,6 +43,7 @@ type Config struct {
 	QuorumOnAllIPs    bool
 	AdminIdleMs       int64
 	AdminURL          string // path of the admin port's commands
+	AdminHosts        string // names under which it answers
 	AdminIntervalMs   int64  // shortest time between two snapshots over it
 	NoAdminSnapshot   bool
 	NoAdminRestore    bool

@@ -20,7 +20,7 @@ import (
 
 // Options are the settings of a Handler. The zero value works.
 type Options struct {
-	// Authorize lets a guarded request pass, or says why not. Default: requests from this machine pass.
+	// Authorize lets a guarded request pass, or says why not. Default: those pass that are FromOwner.
 	Authorize func(*http.Request) error
 	// Timeout bounds the waiting for a transfer, a change of members, or a snapshot. Default: a minute.
 	Timeout time.Duration
@@ -83,10 +83,10 @@ func isLoopback(host string) bool {
 	return ip != nil && ip.IsLoopback()
 }
 
-// local lets those pass who ask from this machine.
+// local lets root and this process's user pass, on this machine.
 func local(req *http.Request) error {
-	if !FromHere(req) {
-		return errors.New("only requests from the server's own machine are allowed; send it from there, or let the service authorize others")
+	if !FromOwner(req) {
+		return errors.New("only requests from the server's own machine are allowed, by root or the server's user; send it from there (sudo), or let the service authorize others")
 	}
 	return nil
 }

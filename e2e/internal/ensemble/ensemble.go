@@ -38,6 +38,8 @@ type Options struct {
 	Args []string
 	// Env are further environment variables of the servers, NAME=value.
 	Env []string
+	// Prefix is a command that runs the servers, such as prlimit; it has to exec them.
+	Prefix []string
 	// Hosts are where the servers run, one for each; nil: on loopback.
 	Hosts []Host
 	// Version is which ZooKeeper runs, "3.4.14" and so on, from the libraries of `make migrate-deps`; empty: that of the
@@ -163,7 +165,7 @@ func (e *Ensemble) prepare(s *Server, o Options) error {
 			return err
 		}
 	}
-	s.env = o.Env
+	s.env, s.prefix = o.Env, o.Prefix
 	var err error
 	if e.Target == ZooKeeper {
 		s.path, s.args, err = zookeeperCommand(config, o)

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -28,6 +29,8 @@ type Server struct {
 	path string // program
 	args []string
 	env  []string // added to the test's own
+
+	prefix []string // Options.Prefix
 
 	enter func(func() error) error // Host.Enter; nil: here
 
@@ -68,7 +71,8 @@ func (s *Server) Start() error {
 	}
 	defer log.Close()
 	fmt.Fprintf(log, "--- start %s %s\n", s.path, strings.Join(s.args, " "))
-	cmd := exec.Command(s.path, s.args...)
+	argv := slices.Concat(s.prefix, []string{s.path}, s.args)
+	cmd := exec.Command(argv[0], argv[1:]...)
 	cmd.Dir = s.Dir
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = append(os.Environ(), s.env...)

@@ -24,6 +24,7 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
+	"gopherwood/internal/sock"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
@@ -137,8 +138,8 @@ func (s *Server) start(isMaster bool) (err error) {
 			return err
 		}
 	}
-	s.wire = &wire.Server{Serve: s.serve, Room: s.room, TLS: s.source, Logger: s.cfg.Logger}
-	s.tasks.Go(func() { _ = s.wire.Listen(s.listen) }) // it ends when the listener is closed
+	s.wire = &wire.Server{Serve: s.serve, Room: s.room, TLS: s.source, Logger: s.cfg.Logger, MaxConns: sock.FileLimit() / 2} // the rest is for disks, the log and other ports
+	s.tasks.Go(func() { _ = s.wire.Listen(s.listen) })                                                                       // it ends when the listener is closed
 	var all []string
 	for _, id := range slices.Sorted(maps.Keys(s.cfg.Masters)) {
 		all = append(all, s.cfg.Masters[id])

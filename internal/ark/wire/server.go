@@ -25,9 +25,12 @@ type Server struct {
 	Room   func(ctx context.Context, k Kind, data int) (func(), error)
 	TLS    *certs.Source // nil: connections are plain
 	Logger *slog.Logger
+	// MaxConns bounds the connections; further ones are closed as they come. 0: there is no bound.
+	MaxConns int
 
 	mu     sync.Mutex
 	closed bool
+	fullAt time.Time // when the log was last told of MaxConns
 	conns  map[net.Conn]struct{}
 	wg     sync.WaitGroup
 	ctx    context.Context
@@ -102,6 +105,18 @@ func (s *Server) Listen(l net.Listener) error {
 			s.mu.Unlock()
 			c.Close()
 			return nil
+		}
+		if s.MaxConns > 0 && len(s.conns) >= s.MaxConns {
+			tell := time.Since(s.fullAt) > time.Minute
+			if tell {
+				s.fullAt = time.Now()
+			}
+			s.mu.Unlock()
+			c.Close()
+			if tell {
+				s.Logger.Warn("connections are refused: there are as many as the limit of open files allows; raise it (LimitNOFILE, ulimit -n)", "connections", s.MaxConns)
+			}
+			continue
 		}
 		s.conns[c] = struct{}{}
 		s.wg.Add(1)

@@ -117,13 +117,13 @@ func (c *adminConn) Close() error {
 
 type connKey struct{}
 
-// RememberConn lets a request find its connection.
-func RememberConn(ctx context.Context, c net.Conn) context.Context {
+// rememberConn lets a request find its connection.
+func rememberConn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
-// WithTLSState gives requests that came by TLS their state of it, as the HTTP server itself does for listeners of its own.
-func WithTLSState(next http.Handler) http.Handler {
+// withTLSState gives requests that came by TLS their state of it, as the HTTP server itself does for listeners of its own.
+func withTLSState(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if c, ok := r.Context().Value(connKey{}).(*adminConn); ok {
 			if t := c.secure.Load(); t != nil {

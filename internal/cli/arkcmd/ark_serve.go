@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"strconv"
 	"syscall"
 	"time"
@@ -19,6 +18,7 @@ import (
 	"gopherwood/internal/cli/adminport"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
+	"gopherwood/internal/sock"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
@@ -195,6 +195,9 @@ func (s *arkServeFlags) explain(err error) error {
 	return err
 }
 
+// maxAdminConns bounds the connections to the admin port.
+const maxAdminConns = 256
+
 // serveAdmin opens the admin port, and returns what closes it.
 func (s *arkServeFlags) serveAdmin(srv *server.Server, log *slog.Logger) (stop func()) {
 	if s.adminPort == 0 {
@@ -209,7 +212,7 @@ func (s *arkServeFlags) serveAdmin(srv *server.Server, log *slog.Logger) (stop f
 		log.Warn("the admin port listens without TLS: anybody who can reach it sees status and metrics; see --admin-address and --tls-cert", "address", a.String())
 	}
 	routes := arkadmin.New(srv)
-	h := &http.Server{Handler: adminport.WithTLSState(routes), ConnContext: adminport.RememberConn, ReadHeaderTimeout: cliutil.DrainTimeout, IdleTimeout: time.Minute}
+	h := adminport.NewServer(routes, min(maxAdminConns, sock.FileLimit()/16), time.Minute, log)
 	go func() { _ = h.Serve(adminport.Listener{Listener: l, Config: srv.TLS(), Mixed: true}) }() // until it is closed
 	return func() {
 		_ = h.Close() // nobody asks any more

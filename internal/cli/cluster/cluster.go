@@ -89,7 +89,7 @@ func (c *Client) command(use, short, long string, args cobra.PositionalArgs, run
 	}
 	f := cmd.Flags()
 	f.StringVar(&c.addrs, "admin", addr, "admin ports of members, as host:port,host:port, or https://host:port; default from "+cliutil.AdminVariable)
-	f.StringVar(&c.auth, "auth", "", "identity to prove, as scheme:credentials (digest:user:password); default from "+cliutil.AuthVariable+"; not needed on the server's own machine")
+	f.StringVar(&c.auth, "auth", "", "identity to prove, as scheme:credentials (digest:user:password); default from "+cliutil.AuthVariable+"; not needed by root or the server's user on its machine")
 	f.BoolVar(&c.json, "json", false, "print JSON")
 	f.DurationVar(&c.Timeout, "timeout", clusterTimeout, "how long to wait in all")
 	c.tls.Flags(f)

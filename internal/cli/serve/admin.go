@@ -7,6 +7,8 @@ import (
 	"net"
 	"net/http"
 	"net/http/pprof"
+	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -105,14 +107,9 @@ func (s *settings) openAdmin(op *adminserver.Operator, log *slog.Logger) (*admin
 		mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 		mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	}
-	a := &adminPorts{mux: mux, http: &http.Server{
-		Handler: adminport.WithTLSState(mux), ConnContext: adminport.RememberConn,
-		ReadTimeout: adminTimeout, WriteTimeout: adminTimeout, IdleTimeout: cmp.Or(time.Duration(s.file.AdminIdleMs)*time.Millisecond, adminIdle), MaxHeaderBytes: 64 << 10,
-		ErrorLog: slog.NewLogLogger(log.Handler(), slog.LevelDebug),
-	}}
 	plain := http.NewServeMux()
 	plain.Handle("GET /metrics", op.Handler())
-	a.metrics = &http.Server{Handler: plain, ReadTimeout: adminTimeout, WriteTimeout: adminTimeout, IdleTimeout: a.http.IdleTimeout, MaxHeaderBytes: a.http.MaxHeaderBytes, ErrorLog: a.http.ErrorLog}
+	a := &adminPorts{mux: mux, http: s.newHTTP(adminserver.Guard(op, mux), s.budget.admin, log), metrics: s.newHTTP(plain, s.budget.metrics, log)}
 	if err := s.listenAdmin(a, log); err != nil {
 		a.close()
 		return nil, err
@@ -129,6 +126,31 @@ func (s *settings) openAdmin(op *adminserver.Operator, log *slog.Logger) (*admin
 		}()
 	}
 	return a, nil
+}
+
+func (s *settings) newHTTP(h http.Handler, maxConns int, log *slog.Logger) *http.Server {
+	srv := adminport.NewServer(h, maxConns, cmp.Or(time.Duration(s.file.AdminIdleMs)*time.Millisecond, adminIdle), log)
+	srv.ReadTimeout, srv.WriteTimeout = adminTimeout, adminTimeout
+	return srv
+}
+
+// adminHosts are the names under which the admin port answers.
+func (s *settings) adminHosts() (h adminserver.Hosts) {
+	own, _ := os.Hostname() // "": it has none
+	advertised, _, _ := net.SplitHostPort(s.advertise)
+	h.Own = []string{own, advertised, s.adminHost, s.listen}
+	for _, m := range s.members {
+		host, _, _ := net.SplitHostPort(m.PeerAddr) // it was checked
+		h.Own = append(h.Own, host)
+	}
+	h.Listed = strings.FieldsFunc(s.adminNames, func(r rune) bool { return r == ',' || r == ' ' })
+	return h
+}
+
+// isAdminPrivate says whether the admin port is closed to strangers, by its address or by certificates.
+func (s *settings) isAdminPrivate() bool {
+	certified := (s.file.Secure.AdminClientAuth || s.admin.files.CA != "") && !s.adminMixed()
+	return certified || s.adminHost == "localhost" || net.ParseIP(s.adminHost).IsLoopback()
 }
 
 // listenAdmin takes the ports.

@@ -109,7 +109,7 @@ func (p *electionPort) run(addr string) {
 }
 
 func (p *electionPort) serve(l net.Listener) {
-	for {
+	for room := make(chan struct{}, p.s.budget.election); ; {
 		nc, err := l.Accept()
 		switch {
 		case errors.Is(err, net.ErrClosed):
@@ -117,8 +117,14 @@ func (p *electionPort) serve(l net.Listener) {
 		case err != nil:
 			p.log.Warn("accepting a ZooKeeper has failed", "error", err)
 			time.Sleep(portRetry)
+		case len(room) == cap(room):
+			_ = nc.Close() // nothing was said
 		default:
-			p.wg.Go(func() { p.srv.Migration().ServeZooKeeper(p.door.accept(nc)) })
+			room <- struct{}{}
+			p.wg.Go(func() {
+				defer func() { <-room }()
+				p.srv.Migration().ServeZooKeeper(p.door.accept(nc))
+			})
 		}
 	}
 }

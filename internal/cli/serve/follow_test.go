@@ -41,7 +41,7 @@ func TestDoor(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if there := d.standby(); (there.Prove != nil) != test.logs || there.Asks != test.asks || there.Asks && there.Users == nil || (there.Closed != nil) != (test.why != "") {
+		if there := d.standby(0, 0); (there.Prove != nil) != test.logs || there.Asks != test.asks || there.Asks && there.Users == nil || (there.Closed != nil) != (test.why != "") {
 			t.Errorf("%s: logs in: %v, asks for it: %v, closed: %v", name, there.Prove != nil, there.Asks, there.Closed)
 		}
 		_, err = s.doorThere(nil, slog.New(slog.DiscardHandler))

@@ -5,9 +5,11 @@ import (
 	"log/slog"
 	"net"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
+	"gopherwood/internal/member"
 	"gopherwood/internal/server"
 )
 
@@ -22,13 +24,15 @@ type portMover struct {
 	srv   *server.Server
 	log   *slog.Logger
 
+	host string // the interface of the open port; owned by the goroutine
+
 	moves chan string // the last address that a reconfig has given
 	quit  chan struct{}
 	wg    sync.WaitGroup
 }
 
 func newPortMover(s *settings, ports *clientPorts, log *slog.Logger) *portMover {
-	return &portMover{s: s, ports: ports, log: log, moves: make(chan string, 1), quit: make(chan struct{})}
+	return &portMover{s: s, ports: ports, log: log, host: s.listen, moves: make(chan string, 1), quit: make(chan struct{})}
 }
 
 // tell notes an address. One goroutine calls it.
@@ -78,21 +82,33 @@ func (m *portMover) run(failed chan<- error) {
 	}
 }
 
-// move opens the port of addr and closes the one that was open. The interface stays the one that is configured, and
-// with --advertise the port does, too: then what clients are told is not where this server listens.
+// move opens the port of addr and closes the one that was open. clientPortAddress wins over the interface in addr, and
+// with --advertise nothing moves: then what clients are told is not where this server listens.
 func (m *portMover) move(addr string, failed chan<- error) error {
-	_, p, err := net.SplitHostPort(addr)
+	host, p, err := net.SplitHostPort(addr)
 	if err != nil {
 		return err
+	}
+	switch self := m.s.self(); {
+	case !m.s.lineBinds:
+		host = m.s.listen
+	case member.Nowhere(addr):
+		host = ""
+	case self != nil && strings.HasPrefix(self.PeerAddr, net.JoinHostPort(host, "")): // every reconfig fills that in for lines without a host
+		host = m.host
 	}
 	port, err := strconv.Atoi(p)
-	if err != nil || m.s.advertise != "" || m.ports.port() == 0 || port == m.ports.port() {
+	if err != nil || m.s.advertise != "" || m.ports.port() == 0 || port == m.ports.port() && host == m.host {
 		return err
 	}
-	l, err := m.s.listenClients("client-port", "clientPort", m.s.listen, port)
+	if port == m.ports.port() {
+		return m.rebind(host, port, failed)
+	}
+	l, err := m.s.listenClients("client-port", "clientPort", host, port)
 	if err != nil {
 		return err
 	}
+	m.host = host
 	old := m.ports.replace(l)
 	m.ports.servePlain(m.srv, l, failed)
 	if err := old.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
@@ -100,4 +116,25 @@ func (m *portMover) move(addr string, failed chan<- error) error {
 	}
 	m.log.Info("the port for clients was changed by a reconfig", "from", old.Addr(), "to", l.Addr())
 	return nil
+}
+
+// rebind moves the port to another interface, for which it has to be closed first. If that can't be had, it is opened again
+// where it was.
+func (m *portMover) rebind(host string, port int, failed chan<- error) error {
+	trial, err := listen("client-port", "clientPort", host, 0)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(trial.Close(), m.ports.replace(nil).Close())
+	l, why := m.s.listenClients("client-port", "clientPort", host, port)
+	if why == nil {
+		m.host = host
+		m.log.Info("the interface for clients was changed by a reconfig", "to", l.Addr())
+	} else if l, err = m.s.listenClients("client-port", "clientPort", m.host, port); err != nil {
+		failed <- err
+		return err
+	}
+	m.ports.replace(l)
+	m.ports.servePlain(m.srv, l, failed)
+	return errors.Join(err, why)
 }

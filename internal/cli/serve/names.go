@@ -49,7 +49,7 @@ func (s *settings) openNames(log *slog.Logger) (*nameServer, error) {
 	if f.Port == 0 {
 		return n, nil
 	}
-	n.dns, err = dnsd.New(dnsd.Config{Names: n.dir, Zones: strings.Split(f.Zones, ","), TTL: uint32(f.TTL / time.Second), Self: s.ownAddrs(), Log: log})
+	n.dns, err = dnsd.New(dnsd.Config{Names: n.dir, Zones: strings.Split(f.Zones, ","), TTL: uint32(f.TTL / time.Second), Self: s.ownAddrs(), MaxConns: s.budget.dns, Log: log})
 	if err != nil {
 		return nil, cliutil.Usagef("--dns-zone: %w", err)
 	}

@@ -23,6 +23,7 @@ import (
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/console"
 	"gopherwood/internal/server"
+	"gopherwood/internal/sock"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 	replicaadmin "gopherwood/replica/admin"
@@ -77,6 +78,7 @@ func (s *settings) serve(ctx context.Context) error {
 	defer stop()
 
 	s.explainKeys(log)
+	s.budget.announce(s, sock.FileLimit(), log)
 	security, err := s.security(log)
 	if err != nil {
 		return err

@@ -19,6 +19,7 @@ import (
 	hosts "gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
+	"gopherwood/internal/sock"
 	"gopherwood/internal/zoocfg"
 )
 
@@ -45,6 +46,7 @@ type settings struct {
 	advertise  string
 	adminPort  int
 	adminHost  string
+	adminNames string // under which the admin port answers, besides the server's own
 	peerListen string
 	tickMs     int64
 	minMs      int32
@@ -71,8 +73,11 @@ type settings struct {
 	given   func(flag string) bool
 	file    *zoocfg.Config
 	members []server.Member
+	budget  budget
 	// plainGiven: somebody asked for a port without TLS.
 	plainGiven bool
+	// lineBinds: the server's own line says on which interface clients are served.
+	lineBinds bool
 	// adminGiven: somebody asked for this admin port, so that it is a mistake if it cannot be had.
 	adminGiven bool
 }
@@ -87,6 +92,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.advertise, "advertise", "", "host:port that clients are told to connect to (default: this server's host in --peers and the client port); none keeps client ports out of /zookeeper/config")
 	f.IntVar(&s.adminPort, "admin-port", cliutil.DefaultAdminPort, "port for /healthz, /readyz, /metrics and /commands; 0 for none")
 	f.StringVar(&s.adminHost, "admin-address", "", "interface for the admin port (default: all)")
+	f.StringVar(&s.adminNames, "admin-hosts", "", "host names under which the admin port answers, besides addresses and the servers' own, as a.example.org,b.example.org or *; others are refused (default: only over loopback)")
 	f.StringVar(&s.peerListen, "peer-listen", "", "host:port on which the other servers are served (default: this server's address in --peers)")
 	f.Int64Var(&s.tickMs, "tick-ms", 2000, "tickTime: sessions expire in steps of it (with a zoo.cfg that does not say it: 3000)")
 	f.Int32Var(&s.minMs, "min-session-timeout-ms", 0, "shortest session timeout (default: two ticks)")
@@ -125,6 +131,7 @@ func (s *settings) resolve() error {
 	if err := s.resolveMembers(); err != nil {
 		return err
 	}
+	s.budget = s.newBudget(sock.FileLimit())
 	return s.check()
 }
 
@@ -138,6 +145,7 @@ func (s *settings) takeFile() {
 	take(s, "follow", &s.follow, f.Follow)
 	take(s, "admin-port", &s.adminPort, f.AdminPort)
 	take(s, "admin-address", &s.adminHost, f.AdminAddress)
+	take(s, "admin-hosts", &s.adminNames, f.AdminHosts)
 	if s.config != "" { // what ZooKeeper does with a file that does not say it
 		take(s, "tick-ms", &s.tickMs, zooKeeperTickMs)
 		take(s, "max-client-cnxns", &s.perIP, zooKeeperCnxns)
@@ -185,6 +193,9 @@ func (s *settings) resolveMembers() error {
 			if f.ID == s.id && f.ClientPort != 0 && !s.file.Has("clientPort") && !s.given("client-port") {
 				s.clientPort, s.plainGiven = f.ClientPort, true
 			}
+		}
+		if s.lineBinds = s.listen == "" && !s.given("client-address"); s.lineBinds {
+			s.listen = s.file.ClientInterface(s.id)
 		}
 	}
 	switch {
@@ -370,7 +381,7 @@ func (s *settings) serverConfig(port int, log *slog.Logger) server.Config {
 	f := s.file
 	return server.Config{
 		ID: s.id, Members: s.members, TickMs: s.tickMs, MinSessionTimeoutMs: s.minSession(), MaxSessionTimeoutMs: s.maxSession(),
-		MaxFrame: f.MaxFrame, MaxConns: f.MaxCnxns, MaxConnsPerIP: s.perIP, HandshakeTimeout: time.Duration(f.HandshakeMs) * time.Millisecond,
+		MaxFrame: f.MaxFrame, MaxConns: s.budget.clients, MaxConnsPerIP: s.perIP, HandshakeTimeout: time.Duration(f.HandshakeMs) * time.Millisecond,
 		EnsembleNames: f.EnsembleNames, SuperDigest: f.SuperDigest, Unobserved: !s.observe, SlowRequest: s.slow, TopDepth: f.PathDepth,
 		ReapInterval: time.Duration(f.ReapMs) * time.Millisecond, MaxReap: f.ReapPerMinute, ClientAddr: s.clientAddr(port),
 		NoClientAddr: s.advertise == advertiseNone,
@@ -390,6 +401,7 @@ func (s *settings) operatorConfig(secure string, log *slog.Logger) adminserver.C
 		NoSnapshot: f.NoAdminSnapshot, NoRestore: f.NoAdminRestore, NoRuntimeStats: f.NoRuntimeMetrics, ForwardedFor: f.ForwardedFor,
 		Version: s.version, SecureClientAddr: secure, AdminPort: s.adminPort, DataDir: s.dataDir, DirBytes: func() int64 { return dirBytes(s.dataDir) },
 		InitLimit: f.InitLimit, SyncLimit: f.SyncLimit, ListenBacklog: f.Backlog, Prometheus: f.Prometheus, ConfigText: f.Text, Log: log,
+		Hosts: s.adminHosts(), Private: s.isAdminPrivate(),
 	}
 }
 

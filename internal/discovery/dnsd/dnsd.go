@@ -9,6 +9,7 @@
 package dnsd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -40,6 +41,8 @@ type Config struct {
 	TTL   uint32       // seconds, also of a "no"
 	Self  []netip.Addr // of this server
 	Log   *slog.Logger // nil: slog.Default()
+
+	MaxConns int // over TCP; 0: 1000
 }
 
 // Counts is what a Server has done.
@@ -89,7 +92,7 @@ func (s *Server) Listen(addr string) error {
 		return errors.Join(err, l.Close())
 	}
 	handler := dns.HandlerFunc(s.serve)
-	s.tcp = &dns.Server{Listener: &bounded{Listener: l, room: make(chan struct{}, maxConns)}, Handler: handler, IdleTimeout: func() time.Duration { return connIdle }}
+	s.tcp = &dns.Server{Listener: &bounded{Listener: l, room: make(chan struct{}, cmp.Or(s.cfg.MaxConns, maxConns))}, Handler: handler, IdleTimeout: func() time.Duration { return connIdle }}
 	s.udp = &dns.Server{PacketConn: pc, Handler: handler}
 	for _, srv := range []*dns.Server{s.tcp, s.udp} {
 		ready := make(chan struct{})

@@ -136,14 +136,18 @@ func (o *Operator) environment() [][2]string {
 // withoutSecrets replaces the values of a configuration file's keys that sound like a secret.
 func withoutSecrets(text string) string {
 	var b strings.Builder
+	hidden := false // the line before has a secret, and is continued
 	for line := range strings.Lines(text) {
-		end := strings.IndexAny(line, "=: \t")
-		key := strings.ToLower(line)
-		if end > 0 {
-			key = key[:end]
-		}
-		if end > 0 && !strings.HasPrefix(key, "#") && isSecret(key) {
-			line = line[:end] + "=(not shown)\n"
+		continued := strings.HasSuffix(strings.TrimRight(line, "\r\n"), `\`)
+		start := len(line) - len(strings.TrimLeft(line, " \t\f#!")) // a secret that is commented out may still be valid
+		end := start + strings.IndexAny(line[start:], "=: \t")
+		switch assigned, _, found := strings.Cut(line, "="); {
+		case hidden:
+			line, hidden = "", continued
+		case end > start && isSecret(strings.ToLower(line[start:end])):
+			line, hidden = line[:end]+"=(not shown)\n", continued
+		case found && isSecret(strings.ToLower(assigned)): // as in "# old: password=…"
+			line = assigned + "=(not shown)\n"
 		}
 		b.WriteString(line)
 	}

@@ -13,22 +13,44 @@ import (
 	"gopherwood/zk"
 )
 
-// Authorize says whether a request to the replica's admin endpoint (package replica/admin), which is on the admin port
-// too, may pass. Requests from this machine may, so that an operator on it needs no password. Others need an identity,
-// as the commands snapshot and restore do: one with all permissions on the root to read the state, and one that may
-// write /zookeeper/config, as for reconfig, to change something.
+// Authorize says whether a request may export the state (GET) or change the ensemble. Root and the server's own user may
+// on its machine, so that an operator there needs no password. Others need an identity, as the commands snapshot and
+// restore do.
 func (o *Operator) Authorize(r *http.Request) error {
-	if admin.FromHere(r) {
+	switch {
+	case admin.FromOwner(r):
 		return nil
+	case r.Method == http.MethodGet || r.Method == http.MethodHead:
+		return o.mayExport(r)
 	}
+	return o.mayChange(r)
+}
+
+// strangers are those who have to prove an identity.
+const strangers = "a request from another machine, or from a user other than root and the server's own,"
+
+// mayExport wants admin.snapshot.enabled, and an identity with all permissions on the root.
+func (o *Operator) mayExport(r *http.Request) error {
+	if o.cfg.NoSnapshot {
+		return errors.New("admin.snapshot.enabled=false forbids exporting data; run the command on the server's machine, as root or as the server's user")
+	}
+	return o.ownsRoot(r)
+}
+
+// mayChange wants an identity with all permissions on the root that may write /zookeeper/config, as for reconfig.
+func (o *Operator) mayChange(r *http.Request) error {
+	if err := o.ownsRoot(r); err != nil || o.permits(leadership.ConfigPath, zk.PermWrite, o.identities(r)) {
+		return err
+	}
+	return errors.New(strangers + " that changes the ensemble has to prove an identity that may write /zookeeper/config, as for reconfig (--auth)")
+}
+
+func (o *Operator) ownsRoot(r *http.Request) error {
 	c := &call{request: r}
 	if !o.mayAll(c) {
-		return fmt.Errorf("%v: a request from another machine has to prove an identity that the root's ACL gives all permissions (--auth)", c.err)
+		return fmt.Errorf("%v: %s has to prove an identity that the root's ACL gives all permissions (--auth)", c.err, strangers)
 	}
-	if r.Method == http.MethodGet || o.permits(leadership.ConfigPath, zk.PermWrite, o.identities(r)) {
-		return nil
-	}
-	return errors.New("a request from another machine that changes the ensemble has to prove an identity that may write /zookeeper/config, as for reconfig (--auth)")
+	return nil
 }
 
 // mayAll says whether a request proves an identity that the root's ACL gives every permission
@@ -42,6 +64,11 @@ func (o *Operator) mayAll(c *call) bool {
 	if len(ids) == 0 {
 		o.authFails.Add(1)
 		c.fail(http.StatusUnauthorized, "Not authenticated")
+		return false
+	}
+	if _, admitted := o.srv.Entitled(ids); !admitted {
+		o.authFails.Add(1)
+		c.fail(http.StatusUnauthorized, "Not authenticated by a scheme in enforce.auth.schemes")
 		return false
 	}
 	if !o.permits("/", zk.PermAll, ids) {
@@ -85,6 +112,12 @@ func (o *Operator) identities(r *http.Request) []zk.ID {
 	host := o.host(r)
 	scheme, secret, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	proved, ok := o.srv.Identities(scheme, secret, r.TLS)
+	if name, password, found := strings.Cut(secret, ":"); scheme == "sasl" && found {
+		o.hashing.Lock()
+		defer o.hashing.Unlock()
+		ids, err := o.srv.SASLIdentities(name, password)
+		proved, ok = ids, err == nil
+	}
 	if !ok || host == "" {
 		return nil
 	}

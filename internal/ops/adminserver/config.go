@@ -13,7 +13,7 @@ type Config struct {
 
 	CommandURL     string        // path of the commands over HTTP (admin.commandURL); "": /commands
 	Interval       time.Duration // shortest time between two snapshots, and between two restores; 0: DefaultInterval
-	NoSnapshot     bool          // the command snapshot is switched off
+	NoSnapshot     bool          // exports are switched off
 	NoRestore      bool          // the command restore is switched off
 	Prometheus     bool          // mntr and monitor speak as with ZooKeeper's Prometheus provider, too (metricsProvider.className)
 	NoRuntimeStats bool          // /metrics leaves the process and its runtime out (metricsProvider.exportJvmInfo)
@@ -28,6 +28,9 @@ type Config struct {
 	SyncLimit        int          // likewise
 	ListenBacklog    int          // clientPortListenBacklog; 0: -1, the system's default
 	ConfigText       string       // the configuration file, shown by initial_configuration without its secrets; "" there was none
+
+	Hosts   Hosts // under which the admin port answers
+	Private bool  // it is on loopback, or asks for a certificate
 
 	ClientTLS bool            // clients can show certificates
 	Network   migrate.Network // on which ZooKeeper's servers are probed

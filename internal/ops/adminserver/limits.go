@@ -38,6 +38,8 @@ const (
 	rivalSilences = 3
 	// rivalWatch is for how long they are asked after "migrate finish". Their hosts may be reused.
 	rivalWatch = 7 * 24 * time.Hour
+	// maxExports bounds the backups and log dumps at a time, but for those of the server's owner. Each holds on to a state.
+	maxExports = 4
 	// maxOldServersBytes bounds the file that lists them.
 	maxOldServersBytes = 256 << 10
 	// preflightBarrier is how long a preflight waits for this server to catch up with ZooKeeper.

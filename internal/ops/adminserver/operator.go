@@ -3,6 +3,7 @@ package adminserver
 import (
 	"net/http"
 	"strconv"
+	"sync"
 	"sync/atomic"
 
 	"gopherwood/internal/server"
@@ -21,6 +22,8 @@ type Operator struct {
 	snapshots, restores gate
 	rivals              rivals
 	oldServers          oldServersRecord
+
+	hashing sync.Mutex // SASL passwords are checked one at a time: each costs milliseconds
 
 	authFails                      atomic.Int64 // requests with an identity that was not proved
 	snapshotErrors, restoreErrors  atomic.Int64
@@ -48,6 +51,7 @@ func New(cfg Config, srv *server.Server) *Operator {
 //	/readyz               200 while the server takes requests; else 503 and why not
 //	/metrics              for Prometheus
 //	/sequences            the highest sequence counters, as JSON
+//	/exposure             what the settings leave open, as JSON
 //	/commands             the names of the commands (admin.commandURL)
 //	/commands/NAME        one of them, as JSON like ZooKeeper's AdminServer (server.admin.Commands)
 //
@@ -60,6 +64,7 @@ func (o *Operator) Handler() http.Handler {
 	mux.HandleFunc("GET /readyz", o.serveReady)
 	mux.Handle("GET /metrics", o.metricsHandler())
 	mux.Handle("GET "+SequencesPath, sequenceReport{o.srv})
+	mux.HandleFunc("GET "+ExposurePath, func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, ExposureOf(o)) })
 	mux.HandleFunc("GET /migration", o.migration)
 	mux.Handle("POST /migration/preflight", preflighter{o})
 	mux.HandleFunc("POST /migration/switch", o.migrationStep(o.takeOver))

@@ -1,9 +1,7 @@
 package console
 
 import (
-	"net/http/httptest"
 	"net/url"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -314,35 +312,4 @@ func TestCertified(t *testing.T) {
 	b := r.sites[0].browser(t)
 	b.login("sasl", "alice:secret")
 	b.get("tree?path=/a").has(200, "silver")
-}
-
-// TestLure: a page of a stranger's, whose name leads to this machine, sees nothing here.
-func TestLure(t *testing.T) {
-	own, err := os.Hostname()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, tc := range []struct {
-		from, host, header string
-		lured              bool
-	}{
-		{"127.0.0.1:4711", "stranger.example:8080", "", true},
-		{"[::1]:4711", "stranger.example", "", true},
-		{"127.0.0.1:4711", "stranger.example", "X-Forwarded-For", false}, // a proxy's
-		{"127.0.0.1:4711", "localhost:8080", "", false},
-		{"127.0.0.1:4711", "LocalHost", "", false},
-		{"127.0.0.1:4711", "127.0.0.1:8080", "", false},
-		{"[::1]:4711", "[::1]:8080", "", false},
-		{"127.0.1.1:4711", own + ":8080", "", false},
-		{"192.0.2.7:4711", "zk1.example:8080", "", false},
-	} {
-		r := httptest.NewRequest("GET", "/ui/", nil)
-		r.RemoteAddr, r.Host = tc.from, tc.host
-		if tc.header != "" {
-			r.Header.Set(tc.header, "192.0.2.7")
-		}
-		if name := lure(r); (name != "") != tc.lured {
-			t.Errorf("%s from %s: %q", tc.host, tc.from, name)
-		}
-	}
 }

@@ -2,9 +2,7 @@ package console
 
 import (
 	"log/slog"
-	"net"
 	"net/http"
-	"os"
 	"strings"
 	"sync/atomic"
 
@@ -76,39 +74,7 @@ func (c *Console) Handler() http.Handler {
 	foreign.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.fail(w, r, trouble{status: http.StatusForbidden, text: "This request came from another site's page, so nothing was done. Open the console by itself and try again. Behind a proxy, that has to pass the header Host on as it is."})
 	}))
-	protected := foreign.Handler(mux)
-	return secured(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if name := lure(r); name != "" {
-			c.fail(w, r, trouble{status: http.StatusForbidden, text: visible(name) + " is no name of this machine, as far as it knows. Open the console by the machine's address or as localhost. If there is a proxy on this machine, it has to add the header X-Forwarded-For."})
-			return
-		}
-		protected.ServeHTTP(w, r)
-	}))
-}
-
-// lure is the name by which a browser on this machine has asked, if that may be a stranger's: a page of his can have a
-// name that leads here, and then counts as one of ours. "": there is no danger.
-func lure(r *http.Request) string {
-	from, _, _ := net.SplitHostPort(r.RemoteAddr)
-	if ip := net.ParseIP(from); ip == nil || !ip.IsLoopback() {
-		return ""
-	}
-	for _, header := range []string{"X-Forwarded-For", "Forwarded", "Via", "X-Real-Ip"} {
-		if r.Header.Get(header) != "" {
-			return ""
-		}
-	}
-	name := r.Host
-	if host, _, err := net.SplitHostPort(name); err == nil {
-		name = host
-	}
-	name = strings.ToLower(strings.Trim(name, "[]."))
-	own, _ := os.Hostname() // "": it has none
-	own = strings.ToLower(own)
-	if net.ParseIP(name) != nil || name == "localhost" || strings.HasSuffix(name, ".localhost") || own != "" && (name == own || strings.HasPrefix(name, own+".")) {
-		return ""
-	}
-	return name
+	return secured(foreign.Handler(mux))
 }
 
 // secured adds the headers that every answer has: nothing from elsewhere is shown, run or told.

@@ -127,6 +127,7 @@ func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, now m
 	if m := view.Move; m != nil {
 		report.Standby(m)
 	}
+	report.Exposure(adminserver.ExposureOf(c.Operator), 0)
 	report.Sequences(visibleSequences(c.Server, v))
 	view.Findings, view.Halted = report.WorstFirst(), own.Leader == 0
 	for _, f := range view.Findings {

@@ -284,3 +284,11 @@ func parseAddr(s string) (netip.Addr, bool) {
 	}
 	return netip.AddrFrom4(b), true
 }
+
+// HasUnreadable says whether some node's ACL keeps anonymous clients from reading it.
+func HasUnreadable(t *Tree) bool {
+	public := func(a zk.ACL) bool { return a.ID == zk.WorldAnyone && a.Perms&zk.PermRead != 0 }
+	return slices.ContainsFunc(t.acls.lists, func(l *aclList) bool {
+		return l != nil && l.refs > 0 && len(l.list) > 0 && !slices.ContainsFunc(l.list, public)
+	})
+}
