@@ -119,8 +119,8 @@ func testThereAndBack(t *testing.T, version string) {
 func TestTwice(t *testing.T) {
 	need(t)
 	theirs, ours := sideBySide(t, "3.9.5")
-	there := func() {
-		run(t, "migrate", "switch", "--admin", admins(ours), "--zookeeper-auth", "digest:"+string(super.Auth))
+	there := func(args ...string) {
+		run(t, append([]string{"migrate", "switch", "--admin", admins(ours), "--zookeeper-auth", "digest:" + string(super.Auth)}, args...)...)
 	}
 	write := func(name string) {
 		c := connect(t, ours.Connect())
@@ -138,7 +138,7 @@ func TestTwice(t *testing.T) {
 	away.Kill()
 	run(t, "migrate", "back", "--admin", admins(ours))
 	write("back")
-	there()
+	there("--gone", fmt.Sprint(away.ID))
 	write("there again")
 	if err := away.Start(); err != nil {
 		t.Fatal(err)

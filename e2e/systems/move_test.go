@@ -54,7 +54,9 @@ func migrate(t *testing.T, ours *ensemble.Ensemble, args ...string) {
 	}
 	args = append([]string{"migrate", args[0], "--admin", strings.Join(admins, ",")}, args[1:]...)
 	began := time.Now()
-	out, err := exec.Command(binary, args...).CombinedOutput()
+	cmd := exec.Command(binary, args...)
+	cmd.Dir = t.TempDir() // for the backup of a rollback
+	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("gopherwood %s: %v\n%s", strings.Join(args, " "), err, out)
 	}
