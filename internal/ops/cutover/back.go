@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/url"
 	"strconv"
+	"time"
 
 	"gopherwood/internal/ops/adminserver"
 )
@@ -37,6 +38,9 @@ type rollback struct {
 
 func (b *rollback) run(ctx context.Context) (*adminserver.Migration, error) {
 	s, err := b.statusAfterCutover(ctx)
+	if err == nil && s.Stale != "" {
+		s, err = b.awaitFreshVerdict(ctx)
+	}
 	if err == nil {
 		err = b.Gone.check(oldLines(s), false)
 	}
@@ -83,6 +87,15 @@ func (m *Migration) statusAfterCutover(ctx context.Context) (*adminserver.Migrat
 	}
 	m.sayf("a cutover has begun; waiting up to %v for it to complete or expire", joinExpiry)
 	return m.awaitFor(ctx, joinExpiry, func(s *adminserver.Migration) bool { return !isCuttingOver(s) && s.State != "elected" })
+}
+
+// awaitFreshVerdict is the status after the ensemble's next attempt to follow ZooKeeper. The old servers may have been
+// restarted on the right files since the last one, and have acknowledged writes that an undo would discard.
+func (b *rollback) awaitFreshVerdict(ctx context.Context) (*adminserver.Migration, error) {
+	began := time.Now()
+	return b.await(ctx, func(s *adminserver.Migration) bool {
+		return s.Leads && (s.Stale == "" || s.StaleMs <= time.Since(began).Milliseconds())
+	})
 }
 
 // begin rolls back from an ensemble that serves.

@@ -88,7 +88,7 @@ func (m *Migration) checkReconfig(ctx context.Context, f *findings, servers oldS
 	f.unverifiedf("check that ZooKeeper's user can write the directory of zoo.cfg on each old server, and pause configuration management there",
 		"whether the old servers can rewrite their configuration; one that can't would restart with the old members")
 	for _, z := range servers.where(oldServer.isElecting) {
-		f.errorf("wait until it has joined its ensemble", "old server %v does not serve clients", z)
+		f.errorf("wait until it has joined its ensemble; it may fail to if it alone lacks reconfigEnabled=true", "old server %v does not serve clients", z)
 	}
 	tooOld := servers.where(func(z oldServer) bool { return z.mode != "" && !z.isAtLeast(firstReconfig) })
 	for _, z := range tooOld {
