@@ -259,6 +259,8 @@ func (l *link) advance() (more bool, err error) {
 			return // what comes is ZooKeeper's own
 		}
 		switch last := t.LastZxid(); {
+		case isRolledBack(t):
+			err = errNone
 		case last>>32 != l.epoch:
 			err = errEpoch
 		case last == l.at:

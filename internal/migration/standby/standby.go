@@ -289,9 +289,19 @@ var errNoLogin = errors.New("it has to log in, as this server's JAAS file has th
 var errLogin = errors.New("it logs in, as ZooKeeper's servers do with quorum.auth.enableSasl, and this server knows no users for that: give it the JAAS file with their section QuorumServer")
 
 // errNone is that nobody may follow.
-var errNone = errors.New("no ZooKeeper may follow this ensemble: it has not taken over from one, or migrate finish has ended that")
+var errNone = errors.New("no ZooKeeper may follow this ensemble: it has not taken over from one, or migrate finish or a rollback has ended that")
 
 func (s *Standby) mayFollow() (may bool) {
-	s.e.Look(func(t *tree.Tree, _ *History) { _, may = t.Standby() })
+	s.e.Look(func(t *tree.Tree, _ *History) {
+		_, may = t.Standby()
+		may = may && !isRolledBack(t)
+	})
 	return may
+}
+
+// isRolledBack reports whether the ensemble follows a ZooKeeper that was restarted to take over. An old server that is
+// still configured as a standby would get none of that ZooKeeper's transactions here.
+func isRolledBack(t *tree.Tree) bool {
+	f, follows := t.Following()
+	return follows && !f.Elected && f.Handed == 0
 }
