@@ -103,6 +103,7 @@ type Account struct {
 	Ready     bool      // ZooKeeper's servers may be stopped for it
 	Problem   string    // why there is no link, or why it is of no use; "" if all is well
 	Stale     string    // why the ZooKeeper that leads is not followed (ErrStale); "": it is, or none leads
+	StaleAt   time.Time // when the attempt began that has shown it
 	Votes     bool      // this server takes part in deciding at ZooKeeper, to take over
 }
 
@@ -179,7 +180,7 @@ func (f *Follower) Run() {
 		}
 		wait, retry = retry, min(2*retry, retryMost)
 		notBefore = f.e.Now().Add(wait)
-		f.note(func(a *Account) { a.Problem, a.Stale = err.Error(), stale })
+		f.note(func(a *Account) { a.Problem, a.Stale, a.StaleAt = err.Error(), stale, began })
 		f.o.Log.Warn("the link to ZooKeeper has ended; trying again", "error", err, "after", wait)
 	}
 }

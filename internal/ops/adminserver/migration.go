@@ -65,6 +65,7 @@ type Migration struct {
 	Provable bool     `json:"rollbackProvable"`          // a rollback leaves a marker, by which a snapshot proves that it has all data
 	Pending  bool     `json:"rollbackPending"`           // a rollback has ended writes here, and no ZooKeeper has proved yet that it has them all
 	Stale    string   `json:"stale,omitempty"`           // why the ZooKeeper that leads is not followed: it lacks data; the leader knows it
+	StaleMs  int64    `json:"staleMs,omitempty"`         // how old that verdict is; ZooKeeper may have been restarted since
 	// Clients counts the sessions on each old server, by its ID.
 	Clients map[uint64]int `json:"sessionsByServer,omitempty"`
 	// Refused says why an old server may not join the standby over this server, by its ID.
@@ -122,6 +123,9 @@ func (o *Operator) Migration() *Migration {
 	if a.Proposed != 0 {
 		m.Proposed = hex(a.Proposed)
 		m.Behind = between(zxid, a.Proposed)
+	}
+	if a.Stale != "" {
+		m.StaleMs = time.Since(a.StaleAt).Milliseconds()
 	}
 	if !a.HeardAt.IsZero() {
 		m.HeardMs = time.Since(a.HeardAt).Milliseconds()
