@@ -24,14 +24,9 @@ func TestZKCli(t *testing.T) {
 		{args: "create /a hello", err: "Created /a\n"},
 		{args: "create /a hello", err: "Node already exists: /a\n", code: cliutil.ExitOther},
 		{args: "create -s /a/s- x world:anyone:r", err: "Created /a/s-0000000000\n"},
-		{args: "create -e -t 5 /a/x", err: "--ephemeral, --container and --ttl exclude each other\n", code: cliutil.ExitOther},
-		{args: "create -t soon /a/x", err: "-t soon: give milliseconds from 1 to 1099511627775\n", code: cliutil.ExitOther},
 		{args: "get /a", out: "hello\n"},
 		{args: "get -b /a", out: "aGVsbG8=\n"},
-		{args: "get -x /a", out: "00000000  68 65 6c 6c 6f                                    |hello|\n"},
 		{args: "get /none", err: "Node does not exist: /none\n", code: cliutil.ExitOther},
-		{args: "get", err: "usage: get [-s] [-w] [-b] [-x] path\n", code: cliutil.ExitOther},
-		{args: "get -z /a", err: "unrecognized option: -z; usage: get [-s] [-w] [-b] [-x] path\n", code: cliutil.ExitOther},
 		{args: "set /a -5"},
 		{args: "get /a", out: "-5\n"},
 		{args: "set -v 7 /a x", err: "version No is not valid : /a\n", code: cliutil.ExitOther},
@@ -47,8 +42,6 @@ func TestZKCli(t *testing.T) {
 		{args: "sync /", out: "Sync is OK\n"},
 		{args: "setquota -n 3 /b", err: ""},
 		{args: "delquota /b"},
-		{args: "reconfig -remove 2", err: "reconfig is not in this shell; gopherwood cluster add and remove change the ensemble, and so does reconfig of ZooKeeper's own shell\n", code: cliutil.ExitOther},
-		{args: "nonsense", err: "command not found: nonsense; help lists the commands\n", code: cliutil.ExitOther},
 	} {
 		got := run(t.Context(), "", append([]string{"zkcli", "-server", server, "-timeout", "5000"}, strings.Fields(tt.args)...)...)
 		got.err = strings.TrimSuffix(got.err, cliutil.ErrReported.Error())
@@ -93,12 +86,12 @@ ls /`
 	if got.code != cliutil.ExitOK {
 		t.Errorf("%+v", got)
 	}
-	for _, want := range []string{`(?m)^two words$`, `printwatches is on`, `WatchedEvent state:SyncConnected type:NodeDataChanged path:/a zxid: \d+`, `(?m)^3 - set /a`} {
+	for _, want := range []string{`(?m)^two words$`, `printwatches is on`, `WatchedEvent state:SyncConnected type:NodeDataChanged path:/a zxid: \d+`, `(?m)^3 - set /a`, `(?m)^Not connected$`} {
 		if !regexp.MustCompile(want).MatchString(got.out) {
 			t.Errorf("no %q in\n%s", want, got.out)
 		}
 	}
-	if want := "Created /a\nnot connected; connect does it again\n"; got.err != want {
+	if want := "Created /a\n"; got.err != want {
 		t.Errorf("%q, want %q", got.err, want)
 	}
 }

@@ -284,7 +284,7 @@ func SetQuota(ctx context.Context, c *client.Client, errs io.Writer, path string
 	}
 	for _, other := range paths {
 		if strings.HasPrefix(path, other+"/") || strings.HasPrefix(other, path+"/") {
-			return fmt.Errorf("%s can't have a quota, because %s has one; delete that first", path, other)
+			return &NestedQuotaError{path, other}
 		}
 	}
 	limits, err := ChangeQuota(ctx, c, path, change)
@@ -300,6 +300,14 @@ func SetQuota(ctx context.Context, c *client.Client, errs io.Writer, path string
 		warnOfQuota(errs, path, limits, used)
 	}
 	return nil
+}
+
+// NestedQuotaError is a quota that would lie above or below another.
+type NestedQuotaError struct{ Path, Other string }
+
+// Error implements error.
+func (e *NestedQuotaError) Error() string {
+	return fmt.Sprintf("%s can't have a quota, because %s has one; delete that first", e.Path, e.Other)
 }
 
 // ChangeQuota changes limits that there are.

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -24,7 +25,7 @@ import (
 )
 
 // zkCli is ZooKeeper's shell (ZooKeeperMain): its arguments, commands and output, for scripts and people that are used to
-// them. The commands are in zkcli_commands.go, who logs in is decided in zkcli_login.go.
+// them. The commands are listed in zkcli_commands.go, who logs in is decided in zkcli_login.go.
 type zkCli struct {
 	server  string
 	timeout time.Duration // of the session, and of each command
@@ -37,7 +38,12 @@ type zkCli struct {
 	c         *client.Client
 	auth      []client.Auth // of addauth
 	history   []string
-	noWatches bool // printwatches off
+	watches   watches
+	muted     atomic.Bool // printwatches off
+
+	code  int  // of the last command
+	over  bool // no further one is run
+	typed bool // they come from a terminal
 }
 
 const (
@@ -60,7 +66,7 @@ func NewCommand() *cobra.Command {
   -client-configuration FILE     with keys such as zookeeper.ssl.trustStore.location; CLIENT_JVMFLAGS and JVMFLAGS have them as -D
   COMMAND                        "help" lists them; without one they are read from standard input
 
-Exit codes: 0 done, 1 failed, 2 wrong arguments.`,
+Exit codes, of the last command before quit: 0 done, 1 failed, 127 no such command; 2 wrong arguments of the shell itself.`,
 		DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && (args[0] == "--help" || args[0] == "-h") {
@@ -138,22 +144,21 @@ func (z *zkCli) run(ctx context.Context, in io.Reader) error {
 	if len(z.command) == 0 && isFile && term.IsTerminal(int(f.Fd())) {
 		return z.talk(ctx, f)
 	}
-	if err := z.connect(ctx, z.server); err != nil {
-		return err
+	if z.finish(z.connect(ctx, z.server)); z.code != 0 {
+		return z.outcome()
 	}
 	defer z.close()
 	if len(z.command) > 0 {
-		return z.tell(z.do(ctx, z.command))
+		z.finish(z.do(ctx, z.command))
+		return z.outcome()
 	}
-	var last error
+	fmt.Fprintln(z.out, "Welcome to ZooKeeper!\nJLine support is disabled")
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, zkCliMaxLine)
-	for lines.Scan() {
-		if last = z.line(ctx, lines.Text()); errors.Is(last, errQuit) {
-			return nil
-		}
+	for !z.over && lines.Scan() {
+		z.line(ctx, lines.Text())
 	}
-	return cmp.Or(lines.Err(), last)
+	return cmp.Or(lines.Err(), z.outcome())
 }
 
 // talk reads commands from a terminal, with a history and completion.
@@ -164,7 +169,7 @@ func (z *zkCli) talk(ctx context.Context, f *os.File) error {
 	}
 	defer func() { _ = term.Restore(int(f.Fd()), before) }()
 	t := term.NewTerminal(f, "")
-	z.out, z.errs = t, t
+	z.out, z.errs, z.typed = t, t, true
 	t.AutoCompleteCallback = func(line string, at int, key rune) (string, int, bool) {
 		if key != '\t' {
 			return "", 0, false
@@ -176,32 +181,29 @@ func (z *zkCli) talk(ctx context.Context, f *os.File) error {
 		return err
 	}
 	defer z.close()
-	for {
+	for !z.over {
 		t.SetPrompt(fmt.Sprintf("[zk: %s(%s) %d] ", z.server, z.state(), len(z.history)))
 		text, err := t.ReadLine()
 		if errors.Is(err, io.EOF) { // Ctrl-D, Ctrl-C
-			return nil
+			break
 		}
 		if err != nil {
 			return err
 		}
-		if errors.Is(z.line(ctx, text), errQuit) {
-			return nil
-		}
+		z.line(ctx, text)
 	}
+	return z.outcome()
 }
 
 // errQuit ends the shell.
 var errQuit = errors.New("quit")
 
 // line carries out a line that was typed.
-func (z *zkCli) line(ctx context.Context, text string) error {
-	words := zkWords(text)
-	if len(words) == 0 {
-		return nil
+func (z *zkCli) line(ctx context.Context, text string) {
+	if words := zkWords(text); len(words) > 0 {
+		z.history = append(z.history, text)
+		z.finish(z.do(ctx, words))
 	}
-	z.history = append(z.history, text)
-	return z.tell(z.do(ctx, words))
 }
 
 // zkWords splits a line at spaces outside of quotes. A quote counts at the beginning of a word only, and there are no
@@ -226,32 +228,35 @@ func zkWords(line string) (words []string) {
 	}
 }
 
-// tell says what went wrong, in ZooKeeper's words where it has some (CliWrapperException).
-func (z *zkCli) tell(err error) error {
-	if err == nil || errors.Is(err, errQuit) {
-		return err
+// finish says what went wrong with a command, and notes its exit code. quit leaves that of the command before it.
+func (z *zkCli) finish(err error) {
+	switch {
+	case errors.Is(err, errQuit):
+		z.over = true
+	case err == nil:
+		z.code = 0
+	default:
+		f := failureOf(err)
+		fmt.Fprintln(z.errs, f.text)
+		z.code, z.over = f.code, f.fatal && !z.typed
 	}
-	text := cliutil.Explain(err)
-	if e, ok := errors.AsType[*client.Error](err); ok {
-		for code, words := range map[zk.Code]string{
-			zk.ErrNoNode: "Node does not exist: ", zk.ErrNodeExists: "Node already exists: ", zk.ErrNotEmpty: "Node not empty: ",
-			zk.ErrNoChildrenForEphemerals: "Ephemerals cannot have children: ", zk.ErrInvalidACL: "Acl is not valid : ",
-			zk.ErrNoAuth: "Insufficient permission : ", zk.ErrBadVersion: "version No is not valid : ", zk.ErrQuotaExceeded: "Quota has exceeded : ",
-		} {
-			if errors.Is(err, code) {
-				text = words + e.Path
-			}
-		}
+}
+
+// outcome is what ends the program with the last command's exit code.
+func (z *zkCli) outcome() error {
+	if z.code == 0 {
+		return nil
 	}
-	fmt.Fprintln(z.errs, text)
-	return cliutil.ErrReported
+	return &cliutil.CodeError{Code: z.code}
 }
 
 // connect opens a session, in place of the one that there is.
 func (z *zkCli) connect(ctx context.Context, server string) error {
 	z.close()
 	z.server = server
-	fmt.Fprintln(z.out, "Connecting to "+server)
+	if len(z.history) == 0 {
+		fmt.Fprintln(z.out, "Connecting to "+server)
+	}
 	o := client.Options{SessionTimeout: z.timeout, Auth: z.auth, SASL: z.login.sasl, TLS: z.login.tls, OnState: z.stateChanged}
 	if !z.wait {
 		o.ConnectRounds = shell.ConnectRounds
@@ -260,10 +265,10 @@ func (z *zkCli) connect(ctx context.Context, server string) error {
 	defer cancel()
 	c, err := client.Connect(ctx, server, o)
 	if err != nil {
-		return err
+		return failf("%s: %s", keeperText(zk.ErrConnectionLoss, ""), cliutil.Explain(err))
 	}
 	z.c = c
-	z.printEvent(zk.StateSyncConnected, client.Event{Type: zk.EventNone}) // which scripts look for
+	z.printEvent(zk.StateSyncConnected, "None", "", 0) // which scripts look for
 	return nil
 }
 
@@ -271,6 +276,7 @@ func (z *zkCli) close() {
 	if z.c != nil {
 		_ = z.c.Close() // the session ends by its timeout if the server does not answer
 		z.c = nil
+		z.watches.forget()
 	}
 }
 
@@ -287,20 +293,8 @@ func (z *zkCli) state() string {
 // stateChanged tells of connections that are lost. That there is one again is told by the watches.
 func (z *zkCli) stateChanged(s client.StateChange) {
 	if s.State == zk.StateDisconnected || s.State == zk.StateExpired {
-		z.printEvent(s.State, client.Event{Type: zk.EventNone})
+		z.printEvent(s.State, "None", "", 0)
 	}
-}
-
-// printEvent prints an event as ZooKeeper's shell does.
-func (z *zkCli) printEvent(state zk.KeeperState, e client.Event) {
-	if z.noWatches {
-		return
-	}
-	path, zxid := cmp.Or(e.Path, "null"), e.Zxid
-	if zxid == 0 {
-		zxid = -1
-	}
-	fmt.Fprintf(z.out, "\nWATCHER::\n\nWatchedEvent state:%s type:%s path:%s zxid: %d\n", state, e.Type, path, zxid)
 }
 
 // complete is what a line up to the cursor becomes: the command or the path at its end, as far as only one continues it.
