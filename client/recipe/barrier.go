@@ -89,12 +89,10 @@ const readyNode = "ready"
 
 // Enter waits until as many have come as there are members.
 func (b *DoubleBarrier) Enter(ctx context.Context) error {
-	_, own, err := Names(KazooNames).base(useLock, nil)
-	if err != nil {
-		return err
-	}
-	p := &place{c: b.Client, dir: b.Path, own: own}
-	if err = p.create(ctx, own, nil, client.CreateOptions{Mode: zk.ModeEphemeral, ACL: b.ACL}); err == nil {
+	_, own := kazooLock.base(useLock)
+	p := &place{c: b.Client, dir: b.Path, own: own, parents: KazooNames.parents()}
+	err := p.create(ctx, own, nil, client.CreateOptions{Mode: zk.ModeEphemeral, ACL: b.ACL})
+	if err == nil {
 		err = b.await(ctx)
 	}
 	if err != nil {

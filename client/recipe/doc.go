@@ -20,7 +20,8 @@
 // # Other languages
 //
 // The nodes are called as Apache Curator's and kazoo's are ([Names]), so that programs share locks, semaphores, elections and
-// barriers. The names that are there already decide. A mixture in which two could hold one lock is an error, ErrMixed.
+// barriers. The names that are there already decide. A mixture in which two could hold one lock is ErrMixed: a
+// contender fails with it, and a holder's context ends with it.
 //
 // # Sessions
 //

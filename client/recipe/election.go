@@ -9,8 +9,9 @@ import (
 	"gopherwood/zk"
 )
 
-// Election has one leader at a time. It works together with Curator's LeaderLatch and LeaderSelector and with kazoo's
-// Election.
+// Election has one leader at a time. It works together with Curator's LeaderLatch or LeaderSelector, or with kazoo's
+// Election. These three ignore each other, so set Names to the one in use: a leader that is joined by a recipe which
+// cannot see it loses its office with ErrMixed.
 type Election struct {
 	Client *client.Client
 	Path   string
@@ -26,8 +27,16 @@ type Leader struct {
 
 // Campaign waits until one leads. All see value: who it is, or where. Release of what it returns resigns.
 func (e *Election) Campaign(ctx context.Context, value []byte) (*Held, error) {
-	l := &line{c: e.Client, dir: e.Path, names: e.Names, use: useElection, data: value, acl: e.ACL}
-	return l.enter(ctx, true)
+	return e.line(value).enter(ctx, true)
+}
+
+// Try is Campaign that fails with ErrHeld if somebody else leads, or waits to.
+func (e *Election) Try(ctx context.Context, value []byte) (*Held, error) {
+	return e.line(value).enter(ctx, false)
+}
+
+func (e *Election) line(value []byte) *line {
+	return (&Lock{Client: e.Client, Path: e.Path, Names: e.Names, Data: value, ACL: e.ACL}).line(useElection)
 }
 
 // Leader is who leads now.
@@ -86,11 +95,12 @@ func (e *Election) look(ctx context.Context) (Leader, *client.Watch, error) {
 		if err != nil {
 			return Leader{}, nil, err
 		}
-		all, err := waiters(children)
+		queue, err := countWaiters(children)
 		if err != nil {
 			w.Stop()
 			return Leader{}, nil, err
 		}
+		all := queue.waiters
 		if len(all) == 0 {
 			return Leader{}, w, nil
 		}

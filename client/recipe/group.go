@@ -78,11 +78,7 @@ func (g *Group[T]) take(ctx context.Context, path string, data []byte) error {
 					return nil
 				}
 			default:
-				t := new(client.Txn).Delete(path, stat.Version).Create(path, data, o)
-				if stat.Version == 0 { // by that a predecessor who lives sees that it is another node
-					t.Set(path, data, 0)
-				}
-				_, err = c.Multi(ctx, t)
+				_, err = c.Multi(ctx, replacement(path, stat.Version, data, o))
 				if err == nil {
 					return nil
 				}
@@ -95,6 +91,20 @@ func (g *Group[T]) take(ctx context.Context, path string, data []byte) error {
 			return err
 		}
 	}
+}
+
+// replacement puts a new node in the place of one at the given version. The new one gets the next version, so that the
+// transactions of its predecessors (Held.Txn) fail.
+func replacement(path string, version int32, data []byte, o client.CreateOptions) *client.Txn {
+	t := new(client.Txn).Delete(path, version)
+	if version < 0 || version >= maxInheritedVersion {
+		return t.Create(path, data, o)
+	}
+	t.Create(path, nil, o)
+	for range version {
+		t.Set(path, nil, client.AnyVersion)
+	}
+	return t.Set(path, data, client.AnyVersion)
 }
 
 // Members are those who are there now, by name.

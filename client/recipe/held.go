@@ -25,6 +25,7 @@ type Held struct {
 	Token int64
 
 	place *place
+	turn  *Held // keeps others from taking leases of a semaphore; nil if there is none
 	ctx   context.Context
 	end   context.CancelCauseFunc
 
@@ -32,11 +33,40 @@ type Held struct {
 	watch *client.Watch // on the node; guarded by mu
 }
 
-// Context ends before anybody else can hold it. context.Cause says why.
+// Context ends before anybody else can hold it, or with ErrMixed just after a recipe that ignores this holder has arrived.
+// context.Cause says why.
 func (h *Held) Context() context.Context { return h.ctx }
 
 // Txn begins a transaction that is carried out only while this is held.
-func (h *Held) Txn() *client.Txn { return new(client.Txn).Check(h.Path, client.AnyVersion) }
+//
+// A successor of a Group's member has the same path, so for a member Txn reads the node, and the transaction requires
+// its present version: it also fails if the member's data is changed before it is committed. Commit it promptly. If the node
+// is deleted in between and a new member then takes the free name, their versions may be equal.
+func (h *Held) Txn() *client.Txn { return new(client.Txn).Check(h.Path, h.version()) }
+
+// noVersion is a version that no node has: a check of it fails.
+const noVersion = client.AnyVersion - 1
+
+// version is the version at which the node proves that this is held.
+func (h *Held) version() int32 {
+	if errors.Is(context.Cause(h.ctx), ErrMixed) {
+		return noVersion
+	}
+	if !h.place.named {
+		return client.AnyVersion
+	}
+	for c := h.place.c; h.ctx.Err() == nil; {
+		err := c.Sync(h.ctx, h.Path)
+		if lost(c, err) {
+			continue
+		}
+		if stat, _, failed := statOf(h.ctx, c, h.Path); err == nil && failed == nil && stat.Czxid == h.Token {
+			return stat.Version
+		}
+		break
+	}
+	return noVersion
+}
 
 // Release ends the context, and gives it back. It waits until others can have it, for a short while; an error says that
 // no server has answered yet. It may be called again.
@@ -49,7 +79,11 @@ func (h *Held) Release() error {
 	if w != nil {
 		w.Stop()
 	}
-	return h.place.leave()
+	err := h.place.leave()
+	if h.turn != nil {
+		err = errors.Join(err, h.turn.Release())
+	}
+	return err
 }
 
 // hold begins to hold what the node stands for.
@@ -66,6 +100,35 @@ func (p *place) hold(ctx context.Context) (*Held, error) {
 	}
 	h.Token = stat.Czxid
 	return h, nil
+}
+
+// holdAmong is hold for as long as all users of the lock at dir see nodes of the scheme.
+func (p *place) holdAmong(ctx context.Context, dir string, s *scheme) (*Held, error) {
+	users, err := watchCensus(ctx, p.c, dir, s)
+	if err != nil {
+		return nil, err
+	}
+	h, err := p.hold(ctx)
+	if err != nil {
+		users.stop()
+		return nil, err
+	}
+	go h.guard(users, dir, s) // it ends with the context
+	return h, nil
+}
+
+// guard ends the context when a recipe arrives that cannot see this holder, and so takes the lock as well.
+func (h *Held) guard(users *census, dir string, s *scheme) {
+	for {
+		if users.await(h.ctx); h.ctx.Err() != nil {
+			return
+		}
+		var err error
+		if users, err = watchCensus(h.ctx, h.place.c, dir, s); err != nil {
+			h.end(err)
+			return
+		}
+	}
 }
 
 // look watches one's own node: whoever loses it holds nothing any more.

@@ -29,7 +29,7 @@ func (l *Lock) Acquire(ctx context.Context) (*Held, error) { return l.line(useLo
 func (l *Lock) Try(ctx context.Context) (*Held, error) { return l.line(useLock).enter(ctx, false) }
 
 func (l *Lock) line(u use) *line {
-	return &line{c: l.Client, dir: l.Path, names: l.Names, use: u, data: l.Data, acl: l.ACL}
+	return &line{c: l.Client, dir: l.Path, names: l.Names, use: u, data: l.Data, acl: l.ACL, parents: l.Names.parents()}
 }
 
 // RWLock is a lock that several readers have, or one writer. Who comes later waits behind a writer who waits.
@@ -53,59 +53,56 @@ type line struct {
 	use   use
 	data  []byte
 	acl   []zk.ACL
+
+	parents zk.CreateMode
 }
 
 // enter stands in the line, and waits until it is at its head.
 func (l *line) enter(ctx context.Context, patient bool) (*Held, error) {
-	p := &place{c: l.c, dir: l.dir}
-	err := l.join(ctx, p)
-	if err == nil {
-		err = l.wait(ctx, p, patient)
+	if err := zk.ValidatePath(l.dir); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		var h *Held
-		if h, err = p.hold(ctx); err == nil {
-			return h, nil
-		}
+	there, err := takeCensus(ctx, l.c, l.dir)
+	if err != nil {
+		return nil, err
 	}
-	if p.own != "" {
-		err = errors.Join(err, p.leave())
+	s, err := l.names.choose(l.use, there)
+	if err != nil {
+		return nil, err
 	}
-	return nil, err
+	if s.isSemaphore() {
+		pool := pool{c: l.c, dir: l.dir, scheme: s, data: l.data, acl: l.acl}
+		return pool.takeAll(ctx, patient)
+	}
+	p := &place{c: l.c, dir: l.dir, parents: l.parents}
+	h, err := l.queue(ctx, p, s, patient)
+	if err != nil {
+		return nil, errors.Join(err, p.leave())
+	}
+	return h, nil
 }
 
-func (l *line) join(ctx context.Context, p *place) error {
-	if err := zk.ValidatePath(l.dir); err != nil {
-		return err
+// queue creates the node, and holds it when its turn has come.
+func (l *line) queue(ctx context.Context, p *place, s *scheme, patient bool) (*Held, error) {
+	var base string
+	base, p.own = s.base(l.use)
+	if err := p.create(ctx, base, l.data, client.CreateOptions{Mode: zk.ModeEphemeralSequential, ACL: l.acl}); err != nil {
+		return nil, err
 	}
-	children, err := childrenOf(ctx, l.c, l.dir)
-	if err != nil {
-		return err
+	if err := l.wait(ctx, p, patient); err != nil {
+		return nil, err
 	}
-	all, err := waiters(children)
-	if err != nil {
-		return err
-	}
-	base, own, err := l.names.base(l.use, all)
-	if err != nil {
-		return err
-	}
-	p.own = own
-	return p.create(ctx, base, l.data, client.CreateOptions{Mode: zk.ModeEphemeralSequential, ACL: l.acl})
+	return p.holdAmong(ctx, l.dir, s)
 }
 
 // wait returns when nobody is in front any more.
 func (l *line) wait(ctx context.Context, p *place, patient bool) error {
 	for {
-		children, err := childrenOf(ctx, l.c, l.dir)
+		all, err := takeCensus(ctx, l.c, l.dir)
 		if err != nil {
 			return err
 		}
-		all, err := waiters(children)
-		if err != nil {
-			return err
-		}
-		front, there := l.front(all, p.name)
+		front, there := l.front(all.waiters, p.name)
 		switch {
 		case !there:
 			return ErrRemoved

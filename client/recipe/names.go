@@ -4,25 +4,43 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 
 	"gopherwood/internal/locknode"
+	"gopherwood/zk"
 )
 
 // Names says how the nodes of a lock are called. Programs share a lock if they agree on that.
+//
+// AnyNames, CuratorNames and KazooNames follow the nodes that are there. On an empty path they have to guess, so name the
+// recipe if another library may arrive later.
 type Names int
 
 const (
-	// AnyNames are those of the nodes that are there; Curator's if there are none. If the first to come may be kazoo's,
-	// or some wait for a lock with programs that use it, say so: kazoo takes no notice of other names.
+	// AnyNames are those of the nodes that are there; Curator's if there are none.
 	AnyNames Names = iota
-	// CuratorNames are Apache Curator's, which go-zookeeper has, too.
+	// CuratorNames are those of any recipe of Apache Curator. On an empty path a Lock takes CuratorMutexNames, an RWLock
+	// CuratorReadWriteNames, and an Election CuratorLatchNames.
 	CuratorNames
-	// KazooNames are kazoo's.
+	// KazooNames are those of any recipe of kazoo. On an empty path they are those of its Lock, ReadLock, WriteLock and
+	// Election, or for a Semaphore those of its Semaphore.
 	KazooNames
+	// CuratorMutexNames are those of InterProcessMutex and LeaderSelector, and of go-zookeeper's Lock.
+	CuratorMutexNames
+	// CuratorLatchNames are those of LeaderLatch.
+	CuratorLatchNames
+	// CuratorReadWriteNames are those of InterProcessReadWriteLock. A Lock or an Election is a writer.
+	CuratorReadWriteNames
+	// CuratorSemaphoreNames are those of InterProcessSemaphoreMutex and InterProcessSemaphoreV2. A Lock excludes all
+	// holders of leases, however many the semaphore has. An Election and an RWLock cannot use them.
+	CuratorSemaphoreNames
+	// KazooSemaphoreNames are those of kazoo's Semaphore, with the same rules as CuratorSemaphoreNames.
+	KazooSemaphoreNames
 )
 
-// ErrMixed says that nodes of several libraries wait on one path: each takes no notice of the others', so two could hold it.
-var ErrMixed = errors.New("recipe: the nodes that wait there have names of several libraries, which don't see each other: use one path for each, or names that all know (Names)")
+// ErrMixed says that nodes of several recipes are on one path: each takes no notice of the others', so two could hold it.
+// A contender gets it as an error, a holder as the cause of its context.
+var ErrMixed = errors.New("recipe: the nodes that wait there have names of several libraries or recipes, which don't see each other: use one path for each, or names that all know (Names)")
 
 // use is what a node is for.
 type use int
@@ -32,57 +50,79 @@ const (
 	useRead
 	useWrite
 	useElection
-	uses
+	useLease
 )
 
-// family is names of which a library sees all. A part stands before the number at a node's end; "": the family has no such use.
-type family struct {
-	names Names
-	parts [uses]string
+// scheme is one way to name and place nodes so that another library's recipe respects them.
+type scheme struct {
+	names, library    Names // either selects it
+	family            *locknode.Family
+	exclusive, shared string // what precedes the sequence number; "" for a semaphore
 }
 
-// families are in the order in which one is chosen for a path that has none.
-var families = []family{
-	{CuratorNames, [uses]string{useLock: "-lock-", useElection: "-latch-"}},
-	{CuratorNames, [uses]string{useRead: "-__READ__", useWrite: "-__WRIT__", useLock: "-__WRIT__"}},
-	{CuratorNames, [uses]string{useElection: "-lock-"}}, // LeaderSelector
-	{KazooNames, [uses]string{useLock: "__lock__", useRead: "__rlock__", useWrite: "__lock__", useElection: "__lock__"}},
+// A semaphore's nodes are recognised by their place, so these two families are not in the table of package locknode.
+var (
+	curatorSemaphore = &scheme{names: CuratorSemaphoreNames, library: CuratorNames, family: new(locknode.Family)}
+	kazooSemaphore   = &scheme{names: KazooSemaphoreNames, library: KazooNames, family: new(locknode.Family)}
+
+	curatorMutex = &scheme{CuratorMutexNames, CuratorNames, locknode.CuratorLock, "-lock-", ""}
+	curatorLatch = &scheme{CuratorLatchNames, CuratorNames, locknode.CuratorLatch, "-latch-", ""}
+	curatorRW    = &scheme{CuratorReadWriteNames, CuratorNames, locknode.CuratorReadWrite, "-__WRIT__", "-__READ__"}
+	kazooLock    = &scheme{KazooNames, KazooNames, locknode.Kazoo, "__lock__", "__rlock__"}
+)
+
+// schemes are those that can serve each use, in the order of preference on an empty path.
+var schemes = [...][]*scheme{
+	useLock:     {curatorMutex, curatorRW, curatorLatch, kazooLock, curatorSemaphore, kazooSemaphore},
+	useRead:     {curatorRW, kazooLock},
+	useWrite:    {curatorRW, kazooLock},
+	useElection: {curatorLatch, curatorMutex, curatorRW, kazooLock},
+	useLease:    {curatorSemaphore, kazooSemaphore},
 }
 
-// waiters are those among a node's children. They have to see each other.
-func waiters(children []string) (all []locknode.Waiter, err error) {
-	for _, name := range children {
-		if w, ok := locknode.Parse(name); ok {
-			if len(all) > 0 && all[0].Group != w.Group {
-				return nil, fmt.Errorf("%w: %q and %q", ErrMixed, all[0].Name, name)
-			}
-			all = append(all, w)
+// choose is the scheme for a new contender on a path with the given occupants.
+func (n Names) choose(u use, there *census) (*scheme, error) {
+	if !slices.ContainsFunc(schemes[u], n.allows) {
+		return nil, errors.New("recipe: these names belong to another kind of recipe; the documentation of Names says which fit")
+	}
+	for _, s := range schemes[u] {
+		if n.allows(s) && there.admits(s) == nil {
+			return s, nil
 		}
 	}
-	return all, nil
+	return nil, there.mixed()
 }
 
-// base is the beginning of a name for a new node, up to its number, and what in it is one's own. all are those that wait there.
-func (n Names) base(u use, all []locknode.Waiter) (base, own string, err error) {
+func (n Names) allows(s *scheme) bool { return n == AnyNames || n == s.names || n == s.library }
+
+// parents is the mode of missing parent nodes. A kazoo recipe creates its path once and fails for good if that is later
+// removed, as an empty container is. So containers are used only when the caller has ruled kazoo out.
+func (n Names) parents() zk.CreateMode {
+	switch n {
+	case AnyNames, KazooNames, KazooSemaphoreNames:
+		return zk.ModePersistent
+	}
+	return zk.ModeContainer
+}
+
+func (s *scheme) isSemaphore() bool { return s.exclusive == "" }
+
+// base is a new node's name up to its sequence number, and the unique part of that.
+func (s *scheme) base(u use) (base, own string) {
+	part := s.exclusive
+	switch {
+	case u == useRead:
+		part = s.shared
+	case s == curatorSemaphore:
+		part = "-lease-"
+	}
 	var id [16]byte
 	_, _ = rand.Read(id[:])                         // crypto/rand never returns an error
 	id[6], id[8] = id[6]&0x0f|0x40, id[8]&0x3f|0x80 // a random UUID
-	for _, f := range families {
-		part := f.parts[u]
-		if part == "" || n != AnyNames && n != f.names {
-			continue
-		}
-		if len(all) > 0 {
-			if w, _ := locknode.Parse(part + "0000000000"); w.Group != all[0].Group {
-				continue
-			}
-		}
-		if f.names == KazooNames {
-			own = fmt.Sprintf("%x", id)
-			return own + part, own, nil
-		}
-		own = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
-		return "_c_" + own + part, own, nil
+	if s.library == KazooNames {
+		own = fmt.Sprintf("%x", id)
+		return own + part, own
 	}
-	return "", "", fmt.Errorf("%w: %q waits there", ErrMixed, all[0].Name)
+	own = fmt.Sprintf("%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+	return "_c_" + own + part, own
 }

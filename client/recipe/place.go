@@ -18,7 +18,8 @@ type place struct {
 	own  string // in the node's name: by this it is found if the answer to its creation was lost
 	name string // "" while it is not known whether there is one
 
-	named bool // others may make a node of that name
+	named   bool          // others may make a node of that name
+	parents zk.CreateMode // of dir and the nodes above it, if they are missing
 }
 
 func (p *place) path() string { return zk.Join(p.dir, p.name) }
@@ -42,7 +43,7 @@ func (p *place) create(ctx context.Context, base string, data []byte, o client.C
 		case ctx.Err() != nil:
 			return err // whoever gives up looks for it
 		case errors.Is(err, zk.ErrNoNode):
-			err = makeParents(ctx, p.c, p.dir, o.ACL)
+			err = makePath(ctx, p.c, p.dir, p.parents, o.ACL)
 		case lost(p.c, err):
 			for lost(p.c, err) {
 				err = p.find(ctx)
@@ -88,6 +89,15 @@ func childrenOf(ctx context.Context, c *client.Client, dir string) ([]string, er
 			return nil, nil
 		case !lost(c, err):
 			return children, err
+		}
+	}
+}
+
+// statOf is Exists, repeated if the connection is lost.
+func statOf(ctx context.Context, c *client.Client, path string) (zk.Stat, bool, error) {
+	for {
+		if stat, there, err := c.Exists(ctx, path); !lost(c, err) {
+			return stat, there, err
 		}
 	}
 }
@@ -142,6 +152,11 @@ func (p *place) leave() error {
 
 // makeParents makes a node and all above it, as containers: they go when they have been empty for a while.
 func makeParents(ctx context.Context, c *client.Client, path string, acl []zk.ACL) error {
+	return makePath(ctx, c, path, zk.ModeContainer, acl)
+}
+
+// makePath makes a node and all above it, in the given mode.
+func makePath(ctx context.Context, c *client.Client, path string, mode zk.CreateMode, acl []zk.ACL) error {
 	if path == zk.Root { // that is missing only for a client with a chroot
 		_, there, err := c.Exists(ctx, path)
 		if err == nil && !there {
@@ -149,15 +164,15 @@ func makeParents(ctx context.Context, c *client.Client, path string, acl []zk.AC
 		}
 		return err
 	}
-	for mode := zk.ModeContainer; ; {
-		_, err := c.Create(ctx, path, nil, client.CreateOptions{Mode: mode, ACL: acl})
+	for {
+		_, err := c.Create(ctx, path, []byte{}, client.CreateOptions{Mode: mode, ACL: acl}) // kazoo's Semaphore fails on null data
 		switch {
 		case err == nil || errors.Is(err, zk.ErrNodeExists):
 			return nil
 		case errors.Is(err, zk.ErrUnimplemented) && mode == zk.ModeContainer:
 			mode = zk.ModePersistent // a server before 3.5
 		case errors.Is(err, zk.ErrNoNode):
-			if err := makeParents(ctx, c, zk.Parent(path), acl); err != nil {
+			if err := makePath(ctx, c, zk.Parent(path), mode, acl); err != nil {
 				return err
 			}
 		case !lost(c, err):

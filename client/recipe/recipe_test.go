@@ -284,14 +284,25 @@ func TestNames(t *testing.T) {
 		{"ab__rlock__" + n, AnyNames, useWrite, "__lock__"},
 		{"ab__lock__" + n, CuratorNames, useLock, ""},
 		{"_c_1-__READ__" + n, AnyNames, useLock, "-__WRIT__"},
-		{"_c_1-latch-" + n, AnyNames, useLock, ""},
+		{"_c_1-latch-" + n, AnyNames, useLock, "-latch-"},
+		{"_c_1-latch-" + n, CuratorMutexNames, useElection, ""},
+		{"", CuratorMutexNames, useElection, "-lock-"},
+		{"", CuratorReadWriteNames, useLock, "-__WRIT__"},
+		{"lock-" + n, AnyNames, useElection, "-lock-"},
+		{"x-72057594037927936-" + n, AnyNames, useLock, ""},
+		{"n_" + n, AnyNames, useElection, ""},
+		{"_c_1-lease-" + n, AnyNames, useLock, ""},
 		{"ab__lock__" + n + " _c_1-lock-" + n, AnyNames, useLock, ""},
 		{"config readme-" + n, KazooNames, useElection, "__lock__"},
 	} {
-		all, err := waiters(strings.Fields(tt.there))
+		there, err := countWaiters(strings.Fields(tt.there))
+		var s *scheme
+		if err == nil {
+			s, err = tt.names.choose(tt.use, there)
+		}
 		base := ""
 		if err == nil {
-			base, _, err = tt.names.base(tt.use, all)
+			base, _ = s.base(tt.use)
 		}
 		if (tt.want == "") != errors.Is(err, ErrMixed) || tt.want != "" && !strings.HasSuffix(base, tt.want) {
 			t.Errorf("%q, names %d, use %d: %q, %v, want %q", tt.there, tt.names, tt.use, base, err, tt.want)

@@ -1,50 +1,35 @@
-// Package locknode reads the names of nodes that wait for a lock or an office, whichever library has made them: Apache Curator and
-// go-zookeeper, kazoo, or package recipe.
+// Package locknode reads the names of nodes that hold or wait for a lock or an office, whichever library has made them. Its
+// table is the only one: package recipe and the console both use it.
 //
 //	_c_0f8fad5b-d9cb-469f-a165-70867728950e-lock-0000000012      somebody's own part, what it is for, and the order
 package locknode
 
-import (
-	"strconv"
-	"strings"
-)
-
 // Waiter is a node that waits, or holds.
 type Waiter struct {
-	Name  string
-	Group int  // those with the same see each other
-	Reads bool // it lets others read, too
-	Seq   int32
+	Name string
+	Own  string // the part of the name that identifies the contender
+	Seq  int32
+	*Recipe
 }
 
-// parts stand before the number.
-var parts = []struct {
-	text  string
-	group int
-	reads bool
-}{{"-lock-", 1, false}, {"-latch-", 2, false}, {"-__READ__", 3, true}, {"-__WRIT__", 3, false}, {"__rlock__", 4, true}, {"__lock__", 4, false}}
-
-// sequenceDigits is how long the number at a sequential node's end is, without the minus that it may have.
-const sequenceDigits = 10
-
-// Parse reads a node's name; false: it is no waiter's.
-func Parse(name string) (w Waiter, ok bool) {
-	at := len(name) - sequenceDigits
-	if at <= 0 {
+// Identify reads the name of a node of any known recipe. It does not allocate.
+func Identify(name string) (w Waiter, ok bool) {
+	r, seq, at := parse(name)
+	if r == nil {
 		return w, false
 	}
-	for _, from := range []int{at, at - 1} { // the second one with a minus
-		n, err := strconv.ParseInt(name[from:], 10, 32)
-		if err != nil || name[from] == '+' {
-			continue
-		}
-		for _, p := range parts {
-			if strings.HasSuffix(name[:from], p.text) {
-				return Waiter{name, p.group, p.reads, int32(n)}, true
-			}
+	return Waiter{name, r.own(name[:at]), int32(seq), r}, true
+}
+
+// Parse is Identify for the locks and elections of Curator and kazoo only, in which package recipe can queue.
+func Parse(name string) (w Waiter, ok bool) {
+	if w, ok = Identify(name); ok {
+		switch w.Family {
+		case CuratorLock, CuratorLatch, CuratorReadWrite, Kazoo:
+			return w, true
 		}
 	}
-	return w, false
+	return Waiter{}, false
 }
 
 // Before says whether it came earlier. The numbers begin anew below zero after two billions.

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"gopherwood/internal/locknode"
 )
 
 // seqWarn is the number at which somebody should know that the numbers will end.
@@ -30,7 +32,7 @@ func mixture(lines []line) string {
 	}
 	var whats, firsts []string
 	for _, l := range lines {
-		whats = append(whats, l.what)
+		whats = append(whats, l.What)
 		firsts = append(firsts, fmt.Sprintf("%q", l.first.Name))
 	}
 	return fmt.Sprintf("%s may hold this at the same time: %s take no notice of each other. Use a path of its own for each, or the same names for all.",
@@ -72,18 +74,18 @@ func lasting(places []*place) string {
 // failed. Several threads of a program may well wait for one lock, so a session alone proves it for elections only.
 func twice(places []*place) string {
 	type who struct {
-		*family
+		*locknode.Family
 		own     string
 		session int64
 	}
 	seen := make(map[who]string, len(places))
 	for _, p := range places {
-		w := who{p.family, p.own, p.Session}
+		w := who{p.Family, p.own, p.Session}
 		switch {
 		case p.Session == 0:
 			continue
-		case p.family == solr || p.family == ownLock: // their own part has the session, and Solr's the replica
-		case p.kind == election:
+		case p.Family == locknode.Solr || p.Family == locknode.ZooKeeperLock: // their own part has the session, and Solr's the replica
+		case p.Kind == locknode.Election:
 			w.own = ""
 		case !p.isUUID():
 			continue

@@ -2,9 +2,10 @@ package lockstate
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"strings"
+
+	"gopherwood/internal/locknode"
 )
 
 // Node is one that a lock's or an election's node has below it.
@@ -26,72 +27,15 @@ type Queue struct {
 // place is a node that holds or waits.
 type place struct {
 	Node
-	*recipe
+	*locknode.Recipe
 	own string // the part of its name that is somebody's own
 	seq int32
 }
 
-// seqLen is how long the number at a sequential node's end is: %010d, so a minus is among these bytes unless there
-// are ten digits.
-const seqLen = 10
-
 // IsPlace says whether a node's name is one that holds or waits. It doesn't allocate.
 func IsPlace(name string) bool {
-	r, _, _ := parse(name)
-	return r != nil
-}
-
-// parse reads a name: whose recipe it is, nil for none, the number, and where that begins.
-func parse(name string) (r *recipe, seq int64, at int) {
-	at = len(name) - seqLen
-	if at <= 0 {
-		return nil, 0, 0
-	}
-	for i := len(name) - 1; i > at; i-- { // from the end, where most other names have no digit
-		if name[i] < '0' || name[i] > '9' {
-			return nil, 0, 0
-		}
-	}
-	for i := at + 1; i < len(name); i++ {
-		seq = seq*10 + int64(name[i]-'0')
-	}
-	switch first := name[at]; {
-	case first == '-':
-		return find(name[:at]), -seq, at
-	case first < '0' || first > '9':
-		return nil, 0, 0
-	default:
-		seq += int64(first-'0') * 1e9
-	}
-	if seq <= math.MaxInt32 {
-		if r = find(name[:at]); r != nil {
-			return r, seq, at
-		}
-	}
-	if name[at-1] == '-' && -seq >= math.MinInt32 {
-		return find(name[:at-1]), -seq, at - 1
-	}
-	return nil, 0, 0
-}
-
-// find is the recipe of a name without its number.
-func find(head string) *recipe {
-	if len(head) < 2 {
-		return nil
-	}
-	switch head[len(head)-2:] { // that rules out most other names at once
-	case "k-", "h-", "e-", "n-", "D-", "E-", "__", "n_", "V_", "o_", "sh", "ex":
-	default:
-		if head[0] != 'x' && head[0] != 'z' { // what begins with x- or zlock# has anything there
-			return nil
-		}
-	}
-	for i := range recipes {
-		if r := &recipes[i]; r.has(head) {
-			return r
-		}
-	}
-	return nil
+	_, ok := locknode.Identify(name)
+	return ok
 }
 
 // Read says who holds what is below one parent; ok is false if no name is a place. Give it the other nodes there,
@@ -100,8 +44,8 @@ func Read(nodes []Node) (q Queue, ok bool) {
 	var places []*place
 	stranger := ""
 	for _, n := range nodes {
-		if r, seq, at := parse(n.Name); r != nil {
-			places = append(places, &place{n, r, r.own(n.Name[:at]), int32(seq)})
+		if w, ok := locknode.Identify(n.Name); ok {
+			places = append(places, &place{n, w.Recipe, w.Own, w.Seq})
 		} else if stranger == "" || n.Name < stranger {
 			stranger = n.Name
 		}
@@ -148,9 +92,9 @@ func order(places []*place) []*place {
 // his own.
 func compareReads(a, b *place) int {
 	switch {
-	case a.reads == b.reads:
+	case a.Reads == b.Reads:
 		return 0
-	case b.reads:
+	case b.Reads:
 		return -1
 	}
 	return 1
@@ -158,7 +102,7 @@ func compareReads(a, b *place) int {
 
 // line is the places of one family, which see each other.
 type line struct {
-	*family
+	*locknode.Family
 	kind   string
 	first  *place
 	writer *place // the first one
@@ -167,10 +111,10 @@ type line struct {
 // seat divides the places into those that hold and those that wait. The lines are in the order of their first places.
 func (q *Queue) seat(places []*place) (lines []line) {
 	for _, p := range places {
-		at := slices.IndexFunc(lines, func(l line) bool { return l.family == p.family })
+		at := slices.IndexFunc(lines, func(l line) bool { return l.Family == p.Family })
 		if at < 0 {
 			at = len(lines)
-			lines = append(lines, line{family: p.family, kind: p.kind, first: p})
+			lines = append(lines, line{Family: p.Family, kind: p.Kind, first: p})
 		}
 		if l := &lines[at]; l.admits(p) {
 			q.Holders = append(q.Holders, p.Node)
@@ -184,13 +128,13 @@ func (q *Queue) seat(places []*place) (lines []line) {
 // admits says whether the next place of a line holds. How many leases a semaphore has is in no name, so all that are
 // there count; the last one may still wait, as one at a time does.
 func (l *line) admits(p *place) bool {
-	if p.kind == readWrite {
-		l.kind = readWrite // kazoo's writers alone look like those of a lock
+	if p.Kind == locknode.ReadWrite {
+		l.kind = locknode.ReadWrite // kazoo's writers alone look like those of a lock
 	}
 	switch {
-	case p.kind == semaphore:
+	case p.Kind == locknode.Semaphore:
 		return true
-	case p.reads:
+	case p.Reads:
 		return l.writer == nil || l.writer == l.first && l.writer.seq == p.seq && l.writer.Session == p.Session
 	case l.writer == nil:
 		l.writer = p

@@ -51,64 +51,64 @@ func TestRead(t *testing.T) {
 		problems []string // what the sentences have, in their order
 	}{
 		{"Curator's lock", []string{"_c_" + uuid2 + "-lock-0000000013", "_c_" + uuid1 + "-lock-0000000012"},
-			lock, "Curator Gopherwood", "[1]", "[0]", nil},
+			locknode.Lock, "Curator Gopherwood", "[1]", "[0]", nil},
 		{"go-zookeeper's", []string{"_c_" + hex1 + "-lock-0000000000", "_c_" + hex2 + "-lock-0000000001"},
-			lock, "go-zookeeper", "[0]", "[1]", nil},
+			locknode.Lock, "go-zookeeper", "[0]", "[1]", nil},
 		{"kazoo's with Curator's names", []string{hex1 + "-lock-0000000004", "_c_" + hex2 + "-lock-0000000003"},
-			lock, "go-zookeeper kazoo with Curator's names", "[1]", "[0]", nil},
+			locknode.Lock, "go-zookeeper kazoo with Curator's names", "[1]", "[0]", nil},
 		{"written by hand", []string{"lock-0000000004", "web1-lock-0000000003", "7 web1-lock-0000000005", "7 web1-lock-0000000006"},
-			lock, "a program's own code", "[1]", "[0 2 3]", nil},
+			locknode.Lock, "a program's own code", "[1]", "[0 2 3]", nil},
 		{"LeaderLatch", []string{"_c_" + uuid1 + "-latch-0000000024", "_c_" + uuid2 + "-latch-0000000025"},
-			election, "Curator Gopherwood", "[0]", "[1]", nil},
+			locknode.Election, "Curator Gopherwood", "[0]", "[1]", nil},
 		{"readers before a writer", []string{"_c_a-__READ__0000000001", "_c_b-__READ__0000000002", "_c_c-__WRIT__0000000003", "_c_d-__READ__0000000004"},
-			readWrite, "Curator Gopherwood", "[0 1]", "[2 3]", nil},
+			locknode.ReadWrite, "Curator Gopherwood", "[0 1]", "[2 3]", nil},
 		{"a writer who reads, too", []string{"7 _c_a-__READ__0000000003", "7 _c_b-__WRIT__0000000003", "_c_c-__READ__0000000004"},
-			readWrite, "Curator Gopherwood", "[1 0]", "[2]", nil},
+			locknode.ReadWrite, "Curator Gopherwood", "[1 0]", "[2]", nil},
 		{"Curator's semaphore", []string{"_c_" + uuid1 + "-lease-0000000001", "_c_" + uuid2 + "-lease-0000000002"},
-			semaphore, "Curator Gopherwood", "[0 1]", "[]", nil},
+			locknode.Semaphore, "Curator Gopherwood", "[0 1]", "[]", nil},
 		{"kazoo's lock", []string{hex1 + "__lock__0000000010", hex2 + "__lock__0000000009", "lease_holder"},
-			lock, "kazoo Gopherwood", "[1]", "[0]", nil},
+			locknode.Lock, "kazoo Gopherwood", "[1]", "[0]", nil},
 		{"kazoo's readers", []string{hex1 + "__lock__0000000010", hex2 + "__rlock__0000000011"},
-			readWrite, "kazoo Gopherwood", "[0]", "[1]", nil},
+			locknode.ReadWrite, "kazoo Gopherwood", "[0]", "[1]", nil},
 		{"Solr's overseer", []string{"72057594037927938-10.0.0.2:8983_solr-n_0000000004", "72057594037927937-10.0.0.1:8983_solr-n_0000000003"},
-			election, "Solr", "[1]", "[0]", nil},
+			locknode.Election, "Solr", "[1]", "[0]", nil},
 		{"two replicas of a shard on a server of Solr's", []string{"7 72057594037927937-core_node3-n_0000000001", "7 72057594037927937-core_node5-n_0000000002"},
-			election, "Solr", "[0]", "[1]", nil},
+			locknode.Election, "Solr", "[0]", "[1]", nil},
 		{"ZooKeeper's WriteLock in Java and C", []string{"x-72057594037927937-0000000002", "x--6917529027641081856-0000000001", "x-0100000000000abc-0000000003"},
-			lock, "ZooKeeper's recipes", "[1]", "[0 2]", nil},
+			locknode.Lock, "ZooKeeper's recipes", "[1]", "[0 2]", nil},
 		{"ZooKeeper's LeaderElectionSupport", []string{"n_0000000002", "n_0000000001"},
-			election, "ZooKeeper's recipes", "[1]", "[0]", nil},
+			locknode.Election, "ZooKeeper's recipes", "[1]", "[0]", nil},
 		{"Accumulo", []string{"zlock#" + uuid1 + "#0000000001", "zlock#" + uuid2 + "#0000000000"},
-			lock, "Accumulo", "[1]", "[0]", nil},
-		{"BookKeeper's auditor", []string{"V_0000000001", "V_0000000000"}, election, "BookKeeper", "[1]", "[0]", nil},
-		{"Mesos's masters", []string{"json.info_0000000013", "json.info_0000000012", "log_replicas"}, election, "Mesos", "[1]", "[0]", nil},
-		{"ClickHouse", []string{"leader_election-0000000000"}, election, "ClickHouse", "[0]", "[]", nil},
-		{"Hive", []string{"LOCK-SHARED-0000000000", "LOCK-SHARED-0000000001", "LOCK-EXCLUSIVE-0000000002"}, readWrite, "Hive", "[0 1]", "[2]", nil},
-		{"zk for Ruby", []string{"ex0000000000", "sh0000000001"}, readWrite, "Ruby's zk", "[0]", "[1]", nil},
+			locknode.Lock, "Accumulo", "[1]", "[0]", nil},
+		{"BookKeeper's auditor", []string{"V_0000000001", "V_0000000000"}, locknode.Election, "BookKeeper", "[1]", "[0]", nil},
+		{"Mesos's masters", []string{"json.info_0000000013", "json.info_0000000012", "log_replicas"}, locknode.Election, "Mesos", "[1]", "[0]", nil},
+		{"ClickHouse", []string{"leader_election-0000000000"}, locknode.Election, "ClickHouse", "[0]", "[]", nil},
+		{"Hive", []string{"LOCK-SHARED-0000000000", "LOCK-SHARED-0000000001", "LOCK-EXCLUSIVE-0000000002"}, locknode.ReadWrite, "Hive", "[0 1]", "[2]", nil},
+		{"zk for Ruby", []string{"ex0000000000", "sh0000000001"}, locknode.ReadWrite, "Ruby's zk", "[0]", "[1]", nil},
 
 		{"the numbers end", []string{"a-lock--2147483648", "b-lock-2147483647", "c-lock-2147483646"},
-			lock, "a program's own code", "[2]", "[1 0]", []string{"passed 2147483647"}},
+			locknode.Lock, "a program's own code", "[2]", "[1 0]", []string{"passed 2147483647"}},
 		{"they have ended", []string{"a-lock--999999999", "b-lock--1000000000"},
-			lock, "a program's own code", "[1]", "[0]", []string{"below zero, as in \"b-lock--1000000000\""}},
+			locknode.Lock, "a program's own code", "[1]", "[0]", []string{"below zero, as in \"b-lock--1000000000\""}},
 		{"they begin at 0 again", []string{"a-lock-0000000000", "b-lock--000000001"},
-			lock, "a program's own code", "[1]", "[0]", []string{"below zero"}},
-		{"they will end", []string{"a-lock-2000000000"}, lock, "a program's own code", "[0]", "[]", []string{"are at 2000000000"}},
+			locknode.Lock, "a program's own code", "[1]", "[0]", []string{"below zero"}},
+		{"they will end", []string{"a-lock-2000000000"}, locknode.Lock, "a program's own code", "[0]", "[]", []string{"are at 2000000000"}},
 
 		{"Curator's and kazoo's", []string{"_c_" + uuid1 + "-lock-0000000012", hex1 + "__lock__0000000013", "_c_" + uuid2 + "-lock-0000000014"},
-			lock, "Curator Gopherwood kazoo", "[0 1]", "[2]", []string{"Curator's locks and kazoo's locks take no notice of each other"}},
+			locknode.Lock, "Curator Gopherwood kazoo", "[0 1]", "[2]", []string{"Curator's locks and kazoo's locks take no notice of each other"}},
 		{"a lock and an election", []string{"!_c_" + uuid1 + "-latch-0000000001", "_c_" + uuid2 + "-lock-0000000002", "x-1-0000000003"},
-			election, "Curator Gopherwood ZooKeeper's recipes", "[0 1 2]", "[]",
+			locknode.Election, "Curator Gopherwood ZooKeeper's recipes", "[0 1 2]", "[]",
 			[]string{"Curator's elections, Curator's locks and locks of ZooKeeper's own recipes", "no ephemeral node"}},
 		{"nodes that last", []string{"!a-lock-0000000001", "b-lock-0000000002", "!c-lock-0000000003"},
-			lock, "a program's own code", "[0]", "[1 2]", []string{"2 nodes are not ephemeral, the first is \"a-lock-0000000001\""}},
+			locknode.Lock, "a program's own code", "[0]", "[1 2]", []string{"2 nodes are not ephemeral, the first is \"a-lock-0000000001\""}},
 		{"twice by one creation", []string{"7 _c_" + uuid1 + "-lock-0000000001", "7 _c_" + uuid1 + "-lock-0000000002"},
-			lock, "Curator Gopherwood", "[0]", "[1]", []string{"Session 0x7 stands in line twice"}},
+			locknode.Lock, "Curator Gopherwood", "[0]", "[1]", []string{"Session 0x7 stands in line twice"}},
 		{"two threads", []string{"7 _c_" + uuid1 + "-lock-0000000001", "7 _c_" + uuid2 + "-lock-0000000002"},
-			lock, "Curator Gopherwood", "[0]", "[1]", nil},
+			locknode.Lock, "Curator Gopherwood", "[0]", "[1]", nil},
 		{"twice in an election", []string{"7 _c_" + uuid1 + "-latch-0000000001", "7 _c_" + uuid2 + "-latch-0000000002"},
-			election, "Curator Gopherwood", "[0]", "[1]", []string{"Session 0x7 stands in line twice"}},
+			locknode.Election, "Curator Gopherwood", "[0]", "[1]", []string{"Session 0x7 stands in line twice"}},
 		{"a node in go-zookeeper's way", []string{"_c_" + hex1 + "-lock-0000000000", "notes", "config"},
-			lock, "go-zookeeper", "[0]", "[]", []string{"while there is a node \"config\""}},
+			locknode.Lock, "go-zookeeper", "[0]", "[]", []string{"while there is a node \"config\""}},
 	} {
 		t.Run(c.title, func(t *testing.T) {
 			all := nodes(c.names...)
@@ -145,34 +145,6 @@ func TestOthers(t *testing.T) {
 	}
 	if q, ok := Read(nodes(others...)); ok {
 		t.Errorf("%+v", q)
-	}
-}
-
-// TestWaiter: whom package recipe waits for is known here, in the same order and with the same neighbours.
-func TestWaiter(t *testing.T) {
-	groups := map[int]*family{}
-	for i := range recipes {
-		r := &recipes[i]
-		for _, number := range []string{"0000000012", "-2147483648", "-000000003"} {
-			name := "a" + r.text + number
-			w, ok := locknode.Parse(name)
-			if !ok {
-				continue
-			}
-			p, seq, _ := parse(name)
-			if p != r || int32(seq) != w.Seq || r.reads != w.Reads {
-				t.Errorf("%s: %+v, and here %+v, %d", name, w, p, seq)
-			}
-			if groups[w.Group] == nil {
-				groups[w.Group] = r.family
-			}
-			if groups[w.Group] != r.family {
-				t.Errorf("%s is among %s", name, r.what)
-			}
-		}
-	}
-	if len(groups) != 4 {
-		t.Errorf("%d groups", len(groups))
 	}
 }
 

@@ -1,0 +1,146 @@
+package recipe
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"gopherwood/client"
+	"gopherwood/internal/locknode"
+	"gopherwood/zk"
+)
+
+// census is who uses the path of a lock. They are all of one family.
+type census struct {
+	waiters []locknode.Waiter
+	family  *locknode.Family // nil: nobody uses the path
+	witness string           // a node of that family
+
+	watches []*client.Watch // fire when the census may be out of date
+}
+
+// countWaiters is the census of the queue among a node's children.
+func countWaiters(children []string) (*census, error) {
+	n := new(census)
+	for _, name := range children {
+		if w, ok := locknode.Identify(name); ok {
+			if err := n.add(w.Family, name); err != nil {
+				return nil, err
+			}
+			n.waiters = append(n.waiters, w)
+		}
+	}
+	return n, nil
+}
+
+// add notes a node, and fails if it is of a second family.
+func (n *census) add(f *locknode.Family, name string) error {
+	if n.family != nil && n.family != f {
+		return fmt.Errorf("%w: %q and %q", ErrMixed, n.witness, name)
+	}
+	n.family, n.witness = f, name
+	return nil
+}
+
+// admits fails if the path's users would not see a node of the scheme.
+func (n *census) admits(s *scheme) error {
+	if n.family != nil && n.family != s.family {
+		return n.mixed()
+	}
+	return nil
+}
+
+func (n *census) mixed() error { return fmt.Errorf("%w: %q is there", ErrMixed, n.witness) }
+
+// lister lists a node's children; none if it does not exist.
+type lister func(dir string) ([]string, error)
+
+// takeCensus finds out who uses a path.
+func takeCensus(ctx context.Context, c *client.Client, dir string) (*census, error) {
+	return count(ctx, c, dir, func(dir string) ([]string, error) { return childrenOf(ctx, c, dir) })
+}
+
+// watchCensus is takeCensus with watches, which the caller ends with await or stop. It fails unless all users see s.
+func watchCensus(ctx context.Context, c *client.Client, dir string, s *scheme) (*census, error) {
+	var armed census
+	n, err := count(ctx, c, dir, func(dir string) ([]string, error) {
+		children, w, err := watchChildren(ctx, c, dir)
+		if w != nil {
+			armed.watches = append(armed.watches, w)
+		}
+		return children, err
+	})
+	if err == nil {
+		err = n.admits(s)
+	}
+	if err != nil {
+		armed.stop()
+		return nil, err
+	}
+	n.watches = armed.watches
+	return n, nil
+}
+
+// count takes a census of the queue below dir and of the leases of a semaphore there.
+func count(ctx context.Context, c *client.Client, dir string, list lister) (*census, error) {
+	children, err := list(dir)
+	if err != nil {
+		return nil, err
+	}
+	n, err := countWaiters(children)
+	if err == nil && slices.Contains(children, curatorLeases) {
+		err = n.addCuratorLease(dir, list)
+	}
+	if err == nil {
+		err = n.addKazooLease(ctx, c, dir, children)
+	}
+	return n, err
+}
+
+// addCuratorLease looks into the directory of leases: that alone proves nothing, as it outlives them.
+func (n *census) addCuratorLease(dir string, list lister) error {
+	leases, err := list(zk.Join(dir, curatorLeases))
+	for _, name := range leases {
+		if w, ok := locknode.Identify(name); ok && w.Family == locknode.CuratorLease {
+			return n.add(curatorSemaphore.family, curatorLeases+"/"+name)
+		}
+	}
+	return err
+}
+
+// addKazooLease looks for an ephemeral child named by a UUID. A persistent one may be the path of another lock.
+func (n *census) addKazooLease(ctx context.Context, c *client.Client, dir string, children []string) error {
+	for _, name := range children {
+		if len(name) != kazooLeaseLength || !locknode.IsHex(name) {
+			continue
+		}
+		stat, there, err := statOf(ctx, c, zk.Join(dir, name))
+		switch {
+		case err != nil || there && stat.EphemeralOwner == 0:
+			return err
+		case there:
+			return n.add(kazooSemaphore.family, name)
+		}
+	}
+	return nil
+}
+
+// await returns when the census may be out of date or ctx has ended, and stops the watches.
+func (n *census) await(ctx context.Context) {
+	defer n.stop()
+	var events [2]<-chan client.Event // of the path, and of Curator's leases
+	for i, w := range n.watches {
+		events[i] = w.Events()
+	}
+	select {
+	case <-events[0]:
+	case <-events[1]:
+	case <-ctx.Done():
+	}
+}
+
+func (n *census) stop() {
+	for _, w := range n.watches {
+		w.Stop()
+	}
+}
