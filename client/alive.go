@@ -57,6 +57,15 @@ func (c *Client) Alive(ctx context.Context) (held context.Context, end context.C
 	}, nil
 }
 
+// AliveFor is how long the contexts of Alive last if no further proof arrives; 0 if the session is in doubt. It is for a
+// deadline that another process enforces, in case this one is paused.
+func (c *Client) AliveFor() time.Duration {
+	a := &c.alive
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return time.Duration(a.lease.Left(a.nowLocked()))
+}
+
 // life is one context of Alive.
 type life struct {
 	context.Context

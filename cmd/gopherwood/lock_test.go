@@ -48,6 +48,11 @@ func TestLockCodes(t *testing.T) {
 		"nobody there":       {"lock /l --server 127.0.0.1:1 -- true", 125, "refused"},
 		"taken":              {"lock /taken -n -- true", 124, "somebody else has the lock /taken"},
 		"taken for too long": {"lock /taken -w 100ms -- true", 124, "within 100ms"},
+		"as flock -w 0":      {"lock /taken -w 0 -- true", 124, "somebody else has the lock /taken"},
+		"as flock -w 0.1":    {"lock /taken -w 0.1 -- true", 124, "within 100ms"},
+		"free, and no time":  {"lock /l -w 1ns -- true", 0, ""},
+		"office taken":       {"elect /taken -w 0 -- true", 124, "somebody else has the office /taken"},
+		"unfit names":        {"elect /e --names kazoo-semaphore -- true", 125, "another kind of recipe"},
 		"of another library": {"lock /taken --names kazoo -- true", 125, "several libraries"},
 		"elected":            {"elect /e --as me -- env", 0, "GOPHERWOOD_TOKEN="},
 		"nobody leads":       {"elect /e --who", 3, "nobody leads"},
@@ -93,7 +98,7 @@ func hasGone(pid string) bool {
 	return errors.Is(err, os.ErrNotExist)
 }
 
-// TestLockSignals has the command run a shell that has started another process. Whatever happens, both are gone when the lock is free.
+// TestLockSignals has the command run a shell that has started a daemon. Whatever happens, both are gone when the lock is free.
 func TestLockSignals(t *testing.T) {
 	for name, tt := range map[string]struct {
 		do   func(s *fakezk.Server, p *os.Process)
@@ -102,6 +107,7 @@ func TestLockSignals(t *testing.T) {
 		"terminated":  {func(_ *fakezk.Server, p *os.Process) { _ = p.Signal(syscall.SIGTERM) }, 143},
 		"interrupted": {func(_ *fakezk.Server, p *os.Process) { _ = p.Signal(syscall.SIGINT) }, 130},
 		"killed":      {func(_ *fakezk.Server, p *os.Process) { _ = p.Kill() }, 137},
+		"suspended":   {func(_ *fakezk.Server, p *os.Process) { _ = p.Signal(syscall.SIGSTOP) }, 125},
 		"cut off": {func(s *fakezk.Server, _ *os.Process) {
 			s.Hook(func(fakezk.Request) fakezk.Verdict { return fakezk.Verdict{Fate: fakezk.Silent} })
 		}, 125},
@@ -110,8 +116,7 @@ func TestLockSignals(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := clitest.FakeServer(t)
 			file := filepath.Join(t.TempDir(), "pids")
-			const watched = `until [ "$(grep -lsx "PPid:.$PPID" /proc/[0-9]*/status | wc -l)" -gt 1 ]; do sleep 0.01; done; ` // the program's watchdog is there
-			p := program(t, "lock", "/l", "--session", "3s", "--", "sh", "-c", "sleep 600 & "+watched+"echo $$ $! > "+file+"; wait")
+			p := program(t, "lock", "/l", "--session", "3s", "--", "sh", "-c", `(setsid sh -c "echo $$ \$\$ > $0; exec sleep 600" &); sleep 600`, file)
 			if err := p.Start(); err != nil {
 				t.Fatal(err)
 			}
@@ -122,12 +127,30 @@ func TestLockSignals(t *testing.T) {
 				return len(pids) == 2
 			})
 			tt.do(s, p.Process)
+			wait(t, "both processes are gone", func() bool { return hasGone(pids[0]) && hasGone(pids[1]) })
+			_ = p.Process.Signal(syscall.SIGCONT) // it may have ended
 			_ = p.Wait()
 			if code := codeOf(p); code != tt.code {
 				t.Errorf("exit code %d, want %d", code, tt.code)
 			}
-			wait(t, "both processes are gone", func() bool { return hasGone(pids[0]) && hasGone(pids[1]) })
 		})
+	}
+}
+
+// The command inherits the program's descriptors, and no others.
+func TestLockPassesDescriptors(t *testing.T) {
+	clitest.FakeServer(t)
+	const script = "ls /proc/$$/fd; :"
+	descriptors := func(p *exec.Cmd) string {
+		p.ExtraFiles = []*os.File{os.Stderr, os.Stderr, nil, nil, nil, nil, os.Stderr}
+		out, err := p.Output()
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(out)
+	}
+	if got, want := descriptors(program(t, "lock", "/l", "--", "sh", "-c", script)), descriptors(exec.Command("sh", "-c", script)); got != want {
+		t.Errorf("descriptors %q, without the lock %q", got, want)
 	}
 }
 

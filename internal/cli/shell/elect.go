@@ -36,6 +36,8 @@ line while nobody leads.
 
 It stops the command, and sets GOPHERWOOD_TOKEN, as "gopherwood lock" does.
 
+` + namesHelp + `
+
 ` + childCodesHelp + `
 With --who it is 3 if nobody leads.`,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -82,13 +84,17 @@ func (f *electFlags) run(cmd *cobra.Command, args []string) error {
 	case f.observe:
 		return f.follow(cmd, args[0])
 	}
-	names, err := f.library()
-	if err != nil {
-		return err
+	return f.holder.run(cmd, args, "the office", candidate(args[0], []byte(f.as)))
+}
+
+func candidate(path string, value []byte) contender {
+	return func(ctx context.Context, c *client.Client, names recipe.Names, patient bool) (*recipe.Held, error) {
+		e := &recipe.Election{Client: c, Path: path, Names: names}
+		if patient {
+			return e.Campaign(ctx, value)
+		}
+		return e.Try(ctx, value)
 	}
-	return f.holder.run(cmd, args, "the office", func(ctx context.Context, c *client.Client) (*recipe.Held, error) {
-		return (&recipe.Election{Client: c, Path: args[0], Names: names}).Campaign(ctx, []byte(f.as))
-	})
 }
 
 func (f *electFlags) print(w io.Writer, l recipe.Leader) error {

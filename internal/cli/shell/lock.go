@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strconv"
 	"time"
 
@@ -12,13 +13,13 @@ import (
 	"gopherwood/client"
 	"gopherwood/client/recipe"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cli/watchdog"
 )
 
 // holder runs a command while it holds something.
 type holder struct {
 	Shell
-	wait    time.Duration
-	noWait  bool
+	wait    patience
 	session time.Duration
 	names   string
 }
@@ -26,9 +27,11 @@ type holder struct {
 func (h *holder) flags(cmd *cobra.Command) {
 	h.Shell.flags(cmd)
 	f := cmd.Flags()
-	f.DurationVarP(&h.wait, "wait", "w", 0, "give up after so long; 0: never")
+	f.VarP(waitFlag{&h.wait, true}, "within", "w", "give up after this duration or number of seconds, as flock does; 0: at once")
+	f.Var(waitFlag{&h.wait, false}, "wait", "like --within, but 0: never give up")
+	f.BoolVarP(&h.wait.none, "no-wait", "n", false, "don't wait if somebody has it: exit code 124")
 	f.DurationVar(&h.session, "session", cliutil.DefaultTimeout, "how long others wait at most if this machine dies")
-	f.StringVar(&h.names, "names", "", "whose names the nodes have: curator or kazoo; default: as those that are there")
+	f.StringVar(&h.names, "names", "", "whose names the nodes have: curator, kazoo, or one recipe (see above); default: as those that are there")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return ownError(cliutil.UsageError{Err: err}) })
 }
 
@@ -39,31 +42,35 @@ func newLockCmd() *cobra.Command {
 		Short: "Run a command while nobody else has a lock",
 		Long: `Run a command while nobody else has a lock.
 
-It waits for its turn, runs the command, and gives the lock back when that ends. Programs that use Apache Curator or kazoo can have the
-same lock. Signals go to the command and to all that it has started. If the ensemble can't be reached for so long that somebody
-else may get the lock, they are stopped before that.
+It waits for its turn, runs the command, and gives the lock back when that ends. Signals go to the command and to all that it has
+started, daemons included. They are stopped when the command ends, and before anybody else can get the lock: if the ensemble can't be
+reached, or this program is killed or suspended.
+
+` + namesHelp + `
 
 GOPHERWOOD_TOKEN is a number that grows with each holder: whatever the lock protects can refuse a lower one than it has seen.
 
 ` + childCodesHelp,
 		Args: childArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			names, err := h.library()
-			if err != nil {
-				return err
-			}
-			return h.run(cmd, args, "the lock", func(ctx context.Context, c *client.Client) (*recipe.Held, error) {
-				l := &recipe.Lock{Client: c, Path: args[0], Names: names, Data: []byte(ownName())}
-				if h.noWait {
-					return l.Try(ctx)
-				}
-				return l.Acquire(ctx)
-			})
+			return h.run(cmd, args, "the lock", lockContender(args[0]))
 		},
 	}
 	h.flags(cmd)
-	cmd.Flags().BoolVarP(&h.noWait, "no-wait", "n", false, "don't wait if somebody has it: exit code 124")
 	return cmd
+}
+
+// contender takes a lock or an office. Unless it is patient, it fails with recipe.ErrHeld instead of waiting.
+type contender func(ctx context.Context, c *client.Client, names recipe.Names, patient bool) (*recipe.Held, error)
+
+func lockContender(path string) contender {
+	return func(ctx context.Context, c *client.Client, names recipe.Names, patient bool) (*recipe.Held, error) {
+		l := &recipe.Lock{Client: c, Path: path, Names: names, Data: []byte(ownName())}
+		if patient {
+			return l.Acquire(ctx)
+		}
+		return l.Try(ctx)
+	}
 }
 
 // childArgs wants so many arguments, and a command behind "--".
@@ -78,20 +85,8 @@ func childArgs(n int) cobra.PositionalArgs {
 
 func checkOwnPath(path string) error { return ownError(checkPath(path)) }
 
-func (h *holder) library() (recipe.Names, error) {
-	switch h.names {
-	case "":
-		return recipe.AnyNames, nil
-	case "curator":
-		return recipe.CuratorNames, nil
-	case "kazoo":
-		return recipe.KazooNames, nil
-	}
-	return 0, ownError(cliutil.Usagef("--names %q: there are curator and kazoo", h.names))
-}
-
 // run waits for what hold waits for, and runs the command behind the path while it lasts.
-func (h *holder) run(cmd *cobra.Command, args []string, what string, hold func(context.Context, *client.Client) (*recipe.Held, error)) error {
+func (h *holder) run(cmd *cobra.Command, args []string, what string, hold contender) error {
 	signals, stop := catchSignals()
 	defer stop()
 	ctx, cancel := context.WithCancel(cmd.Context())
@@ -127,26 +122,47 @@ func (h *holder) run(cmd *cobra.Command, args []string, what string, hold func(c
 	case errors.Is(g.err, recipe.ErrHeld):
 		return &cliutil.CodeError{Err: fmt.Errorf("somebody else has %s %s", what, args[0]), Code: exitLate}
 	case errors.Is(g.err, context.DeadlineExceeded) && g.c != nil:
-		return &cliutil.CodeError{Err: fmt.Errorf("%s %s was not to be had within %v", what, args[0], h.wait), Code: exitLate}
+		return &cliutil.CodeError{Err: fmt.Errorf("%s %s was not to be had within %v", what, args[0], h.wait.limit), Code: exitLate}
 	case g.err != nil:
 		return ownError(g.err)
 	}
+	return runHolding(cmd, args[1:], what+" "+args[0], g.c, g.held, signals)
+}
+
+// runHolding runs a command for as long as something is held, and then releases that.
+func runHolding(cmd *cobra.Command, command []string, what string, c *client.Client, held *recipe.Held, signals <-chan os.Signal) error {
 	job := child{
-		args: args[1:], env: []string{"GOPHERWOOD_TOKEN=" + strconv.FormatInt(g.held.Token, 10)}, out: cmd.OutOrStdout(), err: cmd.ErrOrStderr(),
-		grace: g.c.SessionTimeout() / 6, // of the third that is left when the context ends
+		args: command, env: []string{"GOPHERWOOD_TOKEN=" + strconv.FormatInt(held.Token, 10)}, out: cmd.OutOrStdout(), err: cmd.ErrOrStderr(),
+		grace: c.SessionTimeout() / 6, // of the third that is left when the context ends
+		lease: c.AliveFor,
 	}
-	err := job.run(g.held.Context(), signals)
-	if g.held.Context().Err() != nil {
-		err = &cliutil.CodeError{Err: fmt.Errorf("%s %s is lost, so the command was stopped: %w", what, args[0], context.Cause(g.held.Context())), Code: ExitOwn}
+	err := job.run(held.Context(), signals)
+	if cause := whyLost(held, err); cause != nil {
+		err = &cliutil.CodeError{Err: fmt.Errorf("%s is lost, so the command was stopped: %w", what, cause), Code: ExitOwn}
 	}
-	if left := g.held.Release(); left != nil {
+	if left := held.Release(); left != nil {
 		fmt.Fprintln(cmd.ErrOrStderr(), "gopherwood: "+cliutil.Explain(left))
 	}
 	return err
 }
 
+// whyLost is why a command with this outcome lost what it ran under; nil if it did not.
+func whyLost(held *recipe.Held, outcome error) error {
+	switch {
+	case held.Context().Err() != nil:
+		return context.Cause(held.Context())
+	case errors.Is(outcome, watchdog.ErrExpired):
+		return client.ErrInDoubt
+	}
+	return nil
+}
+
 // acquire connects, and waits for what is to be held.
-func (h *holder) acquire(ctx context.Context, hold func(context.Context, *client.Client) (*recipe.Held, error)) (*client.Client, *recipe.Held, error) {
+func (h *holder) acquire(ctx context.Context, hold contender) (*client.Client, *recipe.Held, error) {
+	names, err := parseNames(h.names)
+	if err != nil {
+		return nil, nil, err
+	}
 	first, cancel := context.WithTimeout(ctx, h.timeout)
 	defer cancel()
 	q := h.inquire(first)
@@ -154,11 +170,6 @@ func (h *holder) acquire(ctx context.Context, hold func(context.Context, *client
 	if err != nil {
 		return nil, nil, q.explain(err)
 	}
-	if h.wait > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, h.wait)
-		defer cancel()
-	}
-	held, err := hold(ctx, c)
+	held, err := h.wait.contend(ctx, func(ctx context.Context, patient bool) (*recipe.Held, error) { return hold(ctx, c, names, patient) })
 	return c, held, err
 }

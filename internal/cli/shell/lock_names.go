@@ -1,0 +1,43 @@
+package shell
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"gopherwood/client/recipe"
+	"gopherwood/internal/cli/cliutil"
+)
+
+// recipeNames are the values of --names that select one recipe.
+var recipeNames = map[string]recipe.Names{
+	"curator-mutex":     recipe.CuratorMutexNames,
+	"curator-selector":  recipe.CuratorMutexNames,
+	"curator-latch":     recipe.CuratorLatchNames,
+	"curator-rw":        recipe.CuratorReadWriteNames,
+	"curator-semaphore": recipe.CuratorSemaphoreNames,
+	"kazoo-semaphore":   recipe.KazooSemaphoreNames,
+}
+
+const namesHelp = `Programs that use Apache Curator or kazoo can take part. By default the nodes are named like those that are there. If such a program
+may come second, name its recipe with --names: curator-mutex (InterProcessMutex), curator-selector (LeaderSelector), curator-latch
+(LeaderLatch), curator-rw (InterProcessReadWriteLock), kazoo (Lock, ReadLock, WriteLock, Election), and for lock also curator-semaphore and
+kazoo-semaphore. When a recipe arrives that cannot see the holder, the command is stopped.`
+
+// parseNames reads the value of --names.
+func parseNames(text string) (recipe.Names, error) {
+	switch text {
+	case "":
+		return recipe.AnyNames, nil
+	case "curator":
+		return recipe.CuratorNames, nil
+	case "kazoo":
+		return recipe.KazooNames, nil
+	}
+	names, ok := recipeNames[text]
+	if !ok {
+		single := strings.Join(slices.Sorted(maps.Keys(recipeNames)), ", ")
+		return 0, ownError(cliutil.Usagef("--names %q: there are curator and kazoo, and for single recipes %s", text, single))
+	}
+	return names, nil
+}
