@@ -18,12 +18,17 @@ type newServer struct {
 	status *adminserver.Migration
 }
 
-// String is the server's ID. One without a Revision only tells its ID among ZooKeeper's servers.
+// String is the server's ID. One without a Revision only tells its client address.
 func (n newServer) String() string {
 	if n.status.Revision == 0 {
-		return fmt.Sprintf("%d (as ZooKeeper numbers it)", n.status.Number)
+		return n.status.Client
 	}
 	return fmt.Sprint(n.status.ID)
+}
+
+// isSame reports whether two admin ports are certainly those of one server.
+func (n newServer) isSame(o newServer) bool {
+	return n.status.Revision > 0 && o.status.Revision > 0 && n.status.ID == o.status.ID
 }
 
 // reachable are the members that answer, each once.
@@ -39,8 +44,7 @@ func (m *Migration) reachable(ctx context.Context) ([]newServer, error) {
 		}
 		return newServer{}
 	}) {
-		same := func(o newServer) bool { return o.status.Number == n.status.Number && o.status.ID == n.status.ID }
-		if n.status != nil && !slices.ContainsFunc(servers, same) {
+		if n.status != nil && !slices.ContainsFunc(servers, n.isSame) {
 			servers = append(servers, n)
 		}
 	}

@@ -42,6 +42,12 @@ func (m *fakeMember) Status(ctx context.Context) (s *adminserver.Migration, err 
 		}
 		s = m.w.status()
 		s.ID, s.Number, s.Votes, s.Leads = m.id(), m.number, m.votes(), s.Leads && m.id() == 1
+		if s.Revision == 0 {
+			s.ID = 0
+		}
+		if s.State == "leading" {
+			s.Number = 0
+		}
 		if !m.noPort {
 			s.Client = fmt.Sprintf("new%d:2181", m.id())
 		}
