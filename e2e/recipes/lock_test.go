@@ -92,6 +92,7 @@ func holders(args ...string) (map[string]func() *exec.Cmd, error) {
 // TestOneLock has programs in Go, Python and Java share one lock, two of each. With GOPHERWOOD_LOCK_TURNS some are killed on the way.
 func TestOneLock(t *testing.T) {
 	need(t)
+	t.Parallel()
 	turns, _ := strconv.Atoi(os.Getenv("GOPHERWOOD_LOCK_TURNS"))
 	kills := turns / 100
 	if turns == 0 {

@@ -113,6 +113,7 @@ func goMeetings(c *client.Client, libraries map[string]*library) (all []meeting)
 // TestMatrix has our locks and elections meet each recipe of the real Curator and kazoo, in both orders of arrival.
 func TestMatrix(t *testing.T) {
 	need(t)
+	t.Parallel()
 	e := ensemble.Start(t, ensemble.Options{Target: ensemble.Target(os.Getenv("GOPHERWOOD_E2E_TARGET"))})
 	libraries := startLibraries(t, e.Connect())
 	c, err := client.Connect(t.Context(), e.Connect(), client.Options{})
