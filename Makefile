@@ -25,7 +25,7 @@ BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 # What the fault tests of the quick run do; `make must-show` takes more.
 export GOPHERWOOD_E2E_ROUNDS ?= 2
 
-.PHONY: ark ark-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-ops sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
+.PHONY: ark ark-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -77,10 +77,13 @@ race: ## the Go tests under the race detector, except the packages that run in o
 	go test -pgo=off -race -p $(PACKAGES_AT_ONCE) -timeout 15m $$(go list ./... | grep -vE '/($(SINGLE_THREADED))$$')
 
 planted: ## plant bugs that the simulators must find
-	go test -pgo=off -count=1 -tags planted -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/arkfs
+	go test -pgo=off -count=1 -tags planted -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/cutover ./internal/sim/arkfs
 
 sim-ops: ## simulate an operator's backups, recoveries and membership changes under faults (five minutes); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/ops -ops.seeds $(or $(SEEDS),2000) -ops.start $(or $(START),$(shell date +%s))
+
+sim-migration: ## simulate a migration from ZooKeeper with interrupted, repeated and out-of-order commands (five minutes); SEEDS, START
+	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/cutover -cutover.seeds $(or $(SEEDS),2000) -cutover.start $(or $(START),$(shell date +%s))
 
 sim-ark: ## simulate Ark's servers and clients under crashes, corruption, stale disks and restores; SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/arkfs -arkfs.seeds $(or $(SEEDS),2000) -arkfs.start $(or $(START),$(shell date +%s))
