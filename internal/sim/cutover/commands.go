@@ -129,8 +129,11 @@ func (op *operator) isCalm() bool {
 }
 
 func (op *operator) repeat(c command) {
-	op.count("repeated")
 	before := op.phase()
+	if c.name == backByFiles.name && before == phaseFollowing {
+		return // ZooKeeper has gone on from the files, so they can't be written again
+	}
+	op.count("repeated")
 	if _, err := op.invoke(c, plan{}, false); err != nil && op.isCalm() && op.phase() == before {
 		op.fatalf("%s has succeeded, and fails when it is repeated: %v", c.name, err)
 	}

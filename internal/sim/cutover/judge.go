@@ -54,6 +54,9 @@ func (j *judge) update(s state, applied uint64) {
 			if s.phase == phaseFinished && j.state.phase == phaseLeading {
 				j.finished = time.Now()
 			}
+			if j.state.phase.isRollback() && !s.phase.isRollback() {
+				j.world.ledger.abandonRivalWrites()
+			}
 			j.state, j.applied, j.tookOver = s, applied, j.tookOver && s.phase.isRollback()
 		}
 	})

@@ -84,6 +84,13 @@ func (l *ledger) lastRivalWrite() string {
 	return l.rivalWrite
 }
 
+// abandonRivalWrites records that the end of a rollback has given up what a rival has acknowledged.
+func (l *ledger) abandonRivalWrites() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.rivalWrite = ""
+}
+
 // firstMissing is the first of paths that a server lacks; empty if it has all.
 func firstMissing(server zkmodel.Data, paths []string) string {
 	for _, path := range paths {

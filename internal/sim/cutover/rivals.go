@@ -4,6 +4,9 @@ package cutover
 func (w *world) watchRivalData() {
 	last := w.ledger.lastRivalWrite()
 	for _, h := range w.olds {
+		if last == "" {
+			h.rivalWrite = ""
+		}
 		if last == "" || !h.Running() {
 			continue
 		}
