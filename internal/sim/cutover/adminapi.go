@@ -120,6 +120,7 @@ func (e ensemble) Status(ctx context.Context) (*adminserver.Migration, error) {
 	}
 	for _, other := range all[1:] {
 		all[0].Standby = append(all[0].Standby, other.Standby...)
+		all[0].Departed = append(all[0].Departed, other.Departed...)
 		for id, reason := range other.Refused {
 			if all[0].Refused == nil {
 				all[0].Refused = map[uint64]string{}

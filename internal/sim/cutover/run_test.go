@@ -14,7 +14,7 @@ import (
 )
 
 var (
-	seeds   = flag.Uint64("cutover.seeds", 12, "how many seeds to run")
+	seeds   = flag.Uint64("cutover.seeds", defaultSeeds, "how many seeds to run")
 	start   = flag.Uint64("cutover.start", 1, "the first seed")
 	verbose = flag.Bool("cutover.trace", false, "print the trace of runs that pass, too")
 )
