@@ -28,12 +28,16 @@ func (m *Migration) Blocked() string {
 		return a.Stale
 	case state.Elected:
 		return fmt.Sprintf("ZooKeeper has handed over, and the cutover waits for a majority of its voters to connect here; missing: %v", unpromised(&state))
+	case state.Pending && !m.CanFollow():
+		return "a rollback has ended writes here, and without follow (--follow) this server does not see whether ZooKeeper has taken over"
 	case state.Pending:
 		return "a rollback has ended writes here, and no ZooKeeper that has all data leads yet"
 	case !m.srv.HasLeader() || m.srv.contact.silence(time.Duration(m.srv.now()), 0) < blockedAfter:
 		return ""
 	case state.Change != 0:
 		return "a cutover's reconfig is in doubt, and ZooKeeper needs a quorum of both ensembles to decide it"
+	case state.Joining && a.Problem != "":
+		return "a cutover has begun, and ZooKeeper has no leader that this ensemble reaches (" + a.Problem + "); if it elects none, restart all old servers with their original zoo.cfg"
 	case a.Problem != "":
 		return "writes go to ZooKeeper, and there is no link to its leader: " + a.Problem
 	case !m.CanFollow():

@@ -37,5 +37,6 @@ func (c *Client) examineStandby(ctx context.Context, report *checkup) {
 	if s.MayFollow {
 		m.addStandby(ctx, s, others)
 	}
+	ProbeUnwatched(ctx, s)
 	report.Standby(s)
 }

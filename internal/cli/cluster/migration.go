@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/member"
+	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/replica/admin"
 )
@@ -86,7 +87,7 @@ func merge(all []*adminserver.Migration) *adminserver.Migration {
 	s.Standby, s.Refused = nil, map[uint64]string{}
 	for _, o := range all {
 		if s.MayFollow {
-			s.Standby = append(s.Standby, o.Standby...)
+			s.Standby, s.Departed = append(s.Standby, o.Standby...), append(s.Departed, o.Departed...)
 		}
 		for id, why := range o.Refused {
 			s.Refused[id] = cmp.Or(s.Refused[id], why)
@@ -97,6 +98,17 @@ func merge(all []*adminserver.Migration) *adminserver.Migration {
 	})
 	s.Standby = slices.CompactFunc(s.Standby, func(a, b adminserver.Standby) bool { return a.ID == b.ID })
 	return &s
+}
+
+// ProbeUnwatched asks, from this machine, the old servers that the leader can't reach, and adds those that lead to s.Rivals.
+func ProbeUnwatched(ctx context.Context, s *adminserver.Migration) {
+	asked := slices.Clone(s.Unwatched)
+	var wg sync.WaitGroup
+	for i := range asked {
+		wg.Go(func() { asked[i].Mode, _ = migrate.Network{}.LeadingMode(ctx, asked[i].Addr) }) // it stays unwatched
+	}
+	wg.Wait()
+	s.Rivals = append(s.Rivals, slices.DeleteFunc(asked, func(z adminserver.Rival) bool { return z.Mode == "" })...)
 }
 
 // AskShortly returns one member's migration status, within cliutil.WordTimeout.

@@ -29,6 +29,7 @@ func newStatusCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			cluster.ProbeUnwatched(ctx, s)
 			if !s.Leads {
 				if missing := m.MissingLeader(ctx); missing != nil {
 					fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v\n", missing)
@@ -122,6 +123,11 @@ func (p *statusWriter) problems() {
 	for _, r := range p.Rivals {
 		p.linef("  ERROR: ZooKeeper's old server %d at %s leads again (%s)", r.ID, r.Addr, r.Mode)
 		p.linef("    %s", doctor.StopRival)
+	}
+	for _, z := range p.Unwatched {
+		if p.MayFollow {
+			p.linef("  WARNING: the leader can't reach ZooKeeper's old server %d at %s; %s", z.ID, z.Addr, doctor.ReachOldServer)
+		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(p.Refused)) {
 		p.linef("  WARNING: ZooKeeper's server %d is refused as a standby: %s", id, p.Refused[id])

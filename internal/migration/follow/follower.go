@@ -105,6 +105,7 @@ type Account struct {
 	Stale     string    // why the ZooKeeper that leads is not followed (ErrStale); "": it is, or none leads
 	StaleAt   time.Time // when the attempt began that has shown it
 	Votes     bool      // this server takes part in deciding at ZooKeeper, to take over
+	Handover  int64     // the epoch of the leader that this server has last seen hand over; 0: none
 }
 
 // New is the Follower of a server.

@@ -32,6 +32,7 @@ type voter struct {
 	dec      zkdata.TxnDecoder
 	txn      tree.Txn
 	last     int64         // the last transaction that this side was told of
+	epoch    int64         // of the leader
 	pingedAt time.Time     // when the last ping came
 	patience time.Duration // how long nothing may come
 	steady   bool          // what comes is new
@@ -247,6 +248,7 @@ func (v *voter) Forget(zxid int64) {
 
 // NewLeader implements zab.Ballot.
 func (v *voter) NewLeader(zxid int64) {
+	v.epoch = zxid >> 32
 	v.todo = append(v.todo, claimed{zxid: v.last, ack: zxid})
 	v.e.Ring(v.bell)
 }
@@ -268,6 +270,7 @@ func (v *voter) UpToDate(config string) {
 
 // Activated implements zab.Ballot.
 func (v *voter) Activated(zxid int64) {
+	v.f.note(func(a *Account) { a.Handover = v.epoch })
 	for i := range v.todo { // its old voters have that, too, and with it they lack nothing
 		if c := v.todo[i].command; c != nil {
 			_ = v.e.Propose(c, nil) // a closed server notices by itself

@@ -56,10 +56,16 @@ func beginsAfter(epoch, ours int64) bool {
 	return epoch > ours || epoch > ours-tree.EpochGap && epoch < ours-tree.EpochGap/2
 }
 
+// handedOverIn reports whether a leader that was elected during the reconfig has completed it in that epoch. It goes on logging
+// proposals for a moment, and commits none of them.
+func (s *Standby) handedOverIn(epoch int64) bool {
+	return s.o.HandoverEpoch != nil && s.o.HandoverEpoch() == epoch
+}
+
 // admit is nil if the server on a link, whose last transaction is zxid, may join.
 func (l *link) admit(zxid int64) error {
 	err := l.s.checkHost(l.line, l.nc.RemoteAddr())
-	if epoch := zxid >> 32; err == nil && beginsAfter(epoch, l.epoch) && (uint32(zxid) != 0 || epoch > l.epoch+1) {
+	if epoch := zxid >> 32; err == nil && beginsAfter(epoch, l.epoch) && !l.s.handedOverIn(epoch) && (uint32(zxid) != 0 || epoch > l.epoch+1) {
 		err = errDiverged
 	}
 	l.s.mu.Lock()

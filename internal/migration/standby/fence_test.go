@@ -71,10 +71,10 @@ func TestFence(t *testing.T) {
 	}
 }
 
-// TestDiverged: joining never overwrites what an old server has committed by itself.
+// TestDiverged: joining never overwrites what an old server has committed by itself. The handover was in epoch 3.
 func TestDiverged(t *testing.T) {
 	const ours = 1 + tree.EpochGap
-	for zxid, refused := range map[int64]bool{1<<32 | 9: false, 2 << 32: false, 2<<32 | 1: true, (ours+1)<<32 | 1: true, (ours + 2) << 32: true} {
+	for zxid, refused := range map[int64]bool{1<<32 | 9: false, 2 << 32: false, 2<<32 | 1: true, 3<<32 | 1: false, 4<<32 | 1: true, (ours+1)<<32 | 1: true, (ours + 2) << 32: true} {
 		bubble(func(t *testing.T, s *server) {
 			z := newZooKeeper(s, 1)
 			z.im, z.epoch = z.tree.Import(zxid), zxid>>32

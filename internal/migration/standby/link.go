@@ -80,10 +80,12 @@ func (s *Standby) lead(nc net.Conn, r *zab.Reader) error {
 	if l.failed != nil { // the rest follows from that
 		err = l.failed
 	}
+	account := l.account
 	l.mu.Unlock()
 	s.mu.Lock()
 	if s.links[l.number] == l {
 		delete(s.links, l.number)
+		s.departed[l.number] = account
 	}
 	s.mu.Unlock()
 	_ = nc.Close() // err says what was wrong

@@ -88,7 +88,7 @@ func start(t *testing.T) *server {
 		return ours, nil
 	}
 	s.history.Begin(s.tree.LastZxid())
-	s.Standby = New(Options{Door: Door{Dial: dial}, Log: slog.New(slog.NewTextHandler(&s.log, nil))}, s)
+	s.Standby = New(Options{Door: Door{Dial: dial}, HandoverEpoch: func() int64 { return 3 }, Log: slog.New(slog.NewTextHandler(&s.log, nil))}, s)
 	t.Cleanup(func() {
 		close(s.closed)
 		s.Close()

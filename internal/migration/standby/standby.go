@@ -96,7 +96,9 @@ type Door struct {
 // Options are a Standby's.
 type Options struct {
 	Door
-	Log *slog.Logger
+	// HandoverEpoch is that of the ZooKeeper leader that this server has seen hand over; 0 if it has seen none. It may be nil.
+	HandoverEpoch func() int64
+	Log           *slog.Logger
 }
 
 // Standby is one server's part in leading ZooKeepers.
@@ -115,6 +117,7 @@ type Standby struct {
 	elections map[uint64]int       // connections with each old server's election port
 	awaited   map[int64][]*awaited // calls that old servers were asked for
 	refused   map[uint8]refusal
+	departed  map[uint8]Follower  // as they were when their last link ended
 	returning map[uint8]time.Time // since when
 }
 
@@ -126,6 +129,7 @@ func New(o Options, e Ensemble) *Standby {
 	return &Standby{
 		o: o, e: e, conns: map[net.Conn]bool{}, links: map[uint8]*link{}, voters: map[chan struct{}]bool{},
 		elections: map[uint64]int{}, awaited: map[int64][]*awaited{}, refused: map[uint8]refusal{}, returning: map[uint8]time.Time{},
+		departed: map[uint8]Follower{},
 	}
 }
 
@@ -154,6 +158,16 @@ func (s *Standby) Followers() (all []Follower) {
 		l.mu.Unlock()
 	}
 	slices.SortFunc(all, func(a, b Follower) int { return int(a.Number) - int(b.Number) })
+	return all
+}
+
+// Departed are the ZooKeepers that were linked to this server, as they were when their last link ended.
+func (s *Standby) Departed() (all []Follower) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, number := range slices.Sorted(maps.Keys(s.departed)) {
+		all = append(all, s.departed[number])
+	}
 	return all
 }
 

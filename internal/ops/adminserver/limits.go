@@ -36,6 +36,8 @@ const (
 	// until it has not answered rivalSilences times in a row: it may be busy.
 	rivalEvery    = 5 * time.Second
 	rivalSilences = 3
+	// rivalConfirm is how long after its first answer one has to lead still: more than half of ZooKeeper's usual tickTime.
+	rivalConfirm = 2 * time.Second
 	// rivalWatch is for how long they are asked after "migrate finish". Their hosts may be reused.
 	rivalWatch = 7 * 24 * time.Hour
 	// maxExports bounds the backups and log dumps at a time, but for those of the server's owner. Each holds on to a state.

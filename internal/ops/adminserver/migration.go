@@ -66,6 +66,12 @@ type Migration struct {
 	Pending  bool     `json:"rollbackPending"`           // a rollback has ended writes here, and no ZooKeeper has proved yet that it has them all
 	Stale    string   `json:"stale,omitempty"`           // why the ZooKeeper that leads is not followed: it lacks data; the leader knows it
 	StaleMs  int64    `json:"staleMs,omitempty"`         // how old that verdict is; ZooKeeper may have been restarted since
+	// Unwatched are the old servers whose client port the leader can't reach. They have no Mode.
+	Unwatched []Rival `json:"unwatched,omitempty"`
+	// Former is Servers after "migrate finish", for as long as they are watched.
+	Former string `json:"formerServers,omitempty"`
+	// Departed are the old servers that were a standby over this server, as they were when they left.
+	Departed []Standby `json:"departedStandby,omitempty"`
 	// Clients counts the sessions on each old server, by its ID.
 	Clients map[uint64]int `json:"sessionsByServer,omitempty"`
 	// Refused says why an old server may not join the standby over this server, by its ID.
@@ -104,6 +110,9 @@ func (o *Operator) Migration() *Migration {
 	_, source, _ := o.srv.Migration().Standby()
 	original, _ := member.ParseConfig(cmp.Or(state.Source, source))
 	m.Original, m.Servers = original.String(), member.ParseContacts(cmp.Or(state.Source, source)).String()
+	if m.Unwatched = o.unwatched(); m.Servers == "" {
+		m.Former = member.ParseContacts(o.oldServers.servers()).String()
+	}
 	var zxid int64
 	o.srv.Read(func(t *tree.Tree) {
 		zxid = t.LastZxid()
@@ -162,6 +171,9 @@ func (o *Operator) addStandby(m *Migration, zxid int64) {
 		m.Standby = append(m.Standby, Standby{
 			ID: uint64(f.Number), Addr: f.Addr, Follows: f.Follows, Zxid: hex(f.Zxid), Behind: between(f.Zxid, zxid), HeardMs: time.Since(f.HeardAt).Milliseconds(),
 		})
+	}
+	for _, f := range o.srv.Migration().OldServers().Departed() {
+		m.Departed = append(m.Departed, Standby{ID: uint64(f.Number), Addr: f.Addr, Follows: f.Follows, Zxid: hex(f.Zxid), Behind: between(f.Zxid, zxid), HeardMs: time.Since(f.HeardAt).Milliseconds()})
 	}
 	switch ours, _ := member.ParseConfig(o.srv.Listed()); m.State {
 	case "leading", "returned":

@@ -9,6 +9,8 @@ func (m *Migration) Next() string {
 		return `stop ZooKeeper's servers, and start them on files from "gopherwood cluster backup" and "gopherwood migrate export"; or, to accept their data, empty the data directories here`
 	case m.Pending && m.MayFollow:
 		return `complete the rollback: repeat "gopherwood migrate back", or start ZooKeeper on the files of --by-files; or, to stay, stop ZooKeeper's servers and run "gopherwood migrate back --undo"`
+	case m.State == "returned" && !m.CanFollow:
+		return `start ZooKeeper on the files of "gopherwood migrate back --by-files", and once it serves, stop the servers here; or, to stay, "gopherwood migrate back --undo"`
 	case m.Pending || m.State == "returned":
 		return `start ZooKeeper on the files of "gopherwood migrate back --by-files"; or, to stay, "gopherwood migrate back --undo"`
 	case m.State == "following" && (!m.Leads || m.Follows && m.Differs == ""):

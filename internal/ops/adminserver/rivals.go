@@ -83,6 +83,13 @@ func (o *Operator) lookForRivals(ctx context.Context) {
 			continue
 		}
 		mode, err := o.cfg.Network.LeadingMode(ctx, l.ClientAddr())
+		if mode == "leader" && !o.rivals.leads(id) { // the one that has just handed over says so until its next tick
+			select {
+			case <-time.After(rivalConfirm):
+			case <-ctx.Done():
+			}
+			mode, err = o.cfg.Network.LeadingMode(ctx, l.ClientAddr())
+		}
 		if ctx.Err() != nil || len(o.possibleRivals()) == 0 { // it may lead by now
 			return
 		}
@@ -94,6 +101,13 @@ func (o *Operator) lookForRivals(ctx context.Context) {
 				"number", l.ID, "address", l.ClientAddr(), "mode", is)
 		}
 	}
+}
+
+// leads says whether a server has led when it was last asked.
+func (r *rivals) leads(id uint64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.asked[id].Mode != ""
 }
 
 // keep forgets all servers but these.
@@ -109,8 +123,10 @@ func (r *rivals) note(l member.Line, mode string, err error) (was, is string) {
 	defer r.mu.Unlock()
 	old := r.asked[l.ID]
 	a := answered{Rival: Rival{ID: l.ID, Addr: l.ClientAddr(), Mode: mode}}
-	if err != nil && !errors.Is(err, syscall.ECONNREFUSED) && old.silent+1 < rivalSilences {
-		a.Mode, a.silent = old.Mode, old.silent+1
+	if err != nil && !errors.Is(err, syscall.ECONNREFUSED) {
+		if a.silent = old.silent + 1; a.silent < rivalSilences {
+			a.Mode = old.Mode
+		}
 	}
 	if r.asked == nil {
 		r.asked = make(map[uint64]answered)
@@ -120,14 +136,23 @@ func (r *rivals) note(l member.Line, mode string, err error) (was, is string) {
 }
 
 // Rivals are ZooKeeper's old servers that lead again, as far as this server knows: the one that leads looks for them.
-func (o *Operator) Rivals() (all []Rival) {
+func (o *Operator) Rivals() []Rival {
+	return o.askedWhere(func(a answered) bool { return a.Mode != "" })
+}
+
+// unwatched are the old servers that this one can't reach, so that it would neither fence them nor see them lead.
+func (o *Operator) unwatched() []Rival {
+	return o.askedWhere(func(a answered) bool { return a.silent >= rivalSilences })
+}
+
+func (o *Operator) askedWhere(is func(answered) bool) (all []Rival) {
 	if len(o.possibleRivals()) == 0 {
 		return nil
 	}
 	o.rivals.mu.Lock()
 	defer o.rivals.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(o.rivals.asked)) {
-		if a := o.rivals.asked[id]; a.Mode != "" {
+		if a := o.rivals.asked[id]; is(a) {
 			all = append(all, a.Rival)
 		}
 	}

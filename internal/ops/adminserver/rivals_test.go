@@ -23,6 +23,7 @@ import (
 type old struct {
 	net.Listener
 	says atomic.Value // string; "" hangs up without a word
+	then atomic.Value // string; if not "", it replaces says after the next answer
 }
 
 func startOld(t *testing.T, says string) *old {
@@ -37,6 +38,9 @@ func startOld(t *testing.T, says string) *old {
 			}
 			if _, err := io.ReadFull(nc, make([]byte, len("srvr"))); err == nil {
 				_, _ = io.WriteString(nc, z.says.Load().(string))
+				if then, _ := z.then.Swap("").(string); then != "" {
+					z.says.Store(then)
+				}
 			}
 			nc.Close()
 		}
@@ -54,6 +58,11 @@ func TestRivals(t *testing.T) {
 	_, port, _ := net.SplitHostPort(z.Addr().String())
 	leader := r.takeOver(fmt.Sprintf(oldServers, port))
 	const metric = `standby_rival{key="1"}`
+	z.says.Store(fmt.Sprintf(srvrText, "3.9.5-1", "leader"))
+	z.then.Store(fmt.Sprintf(srvrText, "3.9.5-1", "observer"))
+	if leader.op.lookForRivals(t.Context()); r.metric(leader, metric) != 0 {
+		t.Error("the leader that has just handed over is a rival")
+	}
 	for _, step := range []struct{ version, mode, log string }{
 		{"3.9.5-1", "observer", ""},
 		{"3.9.5-1", "leader", "level=ERROR"},
@@ -77,6 +86,14 @@ func TestRivals(t *testing.T) {
 			t.Errorf("%+v: %s", step, got)
 		}
 	}
+	var silent rivals
+	for i := 1; i <= rivalSilences; i++ {
+		silent.note(member.Line{ID: 1}, "", os.ErrDeadlineExceeded)
+	}
+	leader.op.rivals.asked[1] = silent.asked[1]
+	if m := leader.op.Migration(); len(m.Unwatched) != 1 || len(m.Rivals) != 0 {
+		t.Errorf("after timeouts, unwatched: %v, rivals: %v", m.Unwatched, m.Rivals)
+	}
 	other := r.follower()
 	if other.op.lookForRivals(t.Context()); strings.Contains(other.get("/metrics"), "standby_rival") {
 		t.Error("a server that does not lead has asked")
@@ -90,6 +107,9 @@ func TestRivals(t *testing.T) {
 	}
 	if leader.op.lookForRivals(t.Context()); len(leader.op.rivals.asked) == 0 {
 		t.Error("it looks for no rivals after finish")
+	}
+	if m := leader.op.Migration(); m.Servers != "" || !strings.Contains(m.Former, port) {
+		t.Errorf("after finish the old servers are %q, and were %q", m.Servers, m.Former)
 	}
 }
 

@@ -90,7 +90,11 @@ func (e *exporter) check(ctx context.Context, s *adminserver.Migration) error {
 	if s.State == "elected" {
 		checkLeavesElected(f, s)
 	}
-	if s.State != "returned" {
+	switch {
+	case s.State == "returned":
+	case s.Servers == "" && s.Former != "":
+		checkFormerStopped(f, e.look(ctx, &adminserver.Migration{Servers: s.Former}, ""))
+	default:
 		checkAllStopped(f, e.look(ctx, s, e.Gone))
 	}
 	if s.State != "returned" && s.CanFollow {
@@ -114,6 +118,19 @@ func checkAllStopped(f *findings, servers oldServers) {
 			f.errorf("stop all old servers first: they start again on the files", "old server %v is running", z)
 		case z.mayRun():
 			f.errorf("if it is stopped for certain, pass --gone "+joinIDs([]uint64{z.ID}), "old server %v can't be reached, and may be running", z)
+		}
+	}
+}
+
+// checkFormerStopped is checkAllStopped after migrate finish, when the hosts may be gone for good.
+func checkFormerStopped(f *findings, servers oldServers) {
+	for _, z := range servers {
+		switch {
+		case z.runs():
+			f.errorf("stop it first; if its address belongs to another ensemble now, delete the file "+adminserver.OldServersFile+" in each data directory here",
+				"old server %v is running", z)
+		case z.mayRun():
+			f.unverifiedf("make sure that it does not run", "whether old server %v is stopped: it can't be reached", z)
 		}
 	}
 }

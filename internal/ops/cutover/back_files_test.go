@@ -100,6 +100,8 @@ func TestBackByFiles(t *testing.T) {
 			actions: "/back", state: "returned", errText: "--undo",
 		},
 		{name: "an old server runs", prepare: running(2), state: "leading", refused: true, errText: "2 (zk2) is running"},
+		{name: "one runs after finish", prepare: func(w *world) { running(2)(w); finished(w) }, state: "leading", refused: true, errText: "2 (zk2) is running"},
+		{name: "one is silent after finish", prepare: func(w *world) { unreachable(2)(w); finished(w) }, actions: "/back", state: "returned"},
 		{name: "an old server is silent", prepare: unreachable(2), state: "leading", refused: true, errText: "--gone 2"},
 		{
 			name: "the directory can't be written", state: "leading", refused: true, errText: "can't be written",

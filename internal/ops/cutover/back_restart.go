@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"gopherwood/internal/ops/adminserver"
@@ -43,7 +44,12 @@ func (b *rollback) resumeRestart(ctx context.Context, s *adminserver.Migration) 
 	f := &findings{}
 	b.checkBackups(f)
 	b.checkHooks(f, servers)
-	if !tookOver && !standingBy {
+	switch {
+	case tookOver || standingBy || hadLastTransaction(s, b.Gone):
+	case b.Start != nil && s.Revision > 0: // they would accept writes until the undo, which discards them
+		f.errorf(`keep them stopped, and use "gopherwood migrate back --by-files", or "--undo" to serve here again`,
+			"no quorum of the old servers is known to have the last transaction, so they must not start on their own data")
+	default:
 		f.unverifiedf("if they were stopped before the rollback began, or need the files of --by-files, do not start them on their own data",
 			"whether the old servers have the last transaction: no quorum of them is a standby any more")
 	}
@@ -79,14 +85,29 @@ func (b *rollback) lookAfterElection(ctx context.Context, s *adminserver.Migrati
 	}
 }
 
+func hasLast(s *adminserver.Migration, z adminserver.Standby) bool {
+	last := parseZxid(s.Zxid)
+	return parseZxid(z.Zxid) >= last || uint32(last) == 0 && z.Behind == 0 // an epoch begins without a transaction
+}
+
+// hadLastTransaction reports whether a quorum of the old servers has acknowledged it, though they may be stopped now.
+func hadLastTransaction(s *adminserver.Migration, gone Gone) bool {
+	lines, have := oldLines(s), map[uint64]bool{}
+	for _, z := range slices.Concat(s.Standby, s.Departed) {
+		if l, known := lines[z.ID]; known && !l.Observer && !gone.has(z.ID) && z.Follows && hasLast(s, z) {
+			have[z.ID] = true
+		}
+	}
+	return isQuorum(len(have), lines)
+}
+
 // awaitCaughtUp waits until a quorum of the standby servers has the leader's last transaction.
 func (b *rollback) awaitCaughtUp(ctx context.Context) error {
 	n := 0
 	_, err := b.await(ctx, func(s *adminserver.Migration) bool {
 		n = 0
-		last := parseZxid(s.Zxid)
 		for _, z := range standbyVoters(s, b.Gone) {
-			if parseZxid(z.Zxid) >= last || uint32(last) == 0 && z.Behind == 0 { // an epoch begins without a transaction
+			if hasLast(s, z) {
 				n++
 			}
 		}

@@ -190,6 +190,16 @@ func TestBackToStaleZooKeeper(t *testing.T) {
 	m.test(t, []scenario{{name: "by hand", prepare: lacksData, actions: "/back", state: "returned", errText: "--undo"}})
 }
 
+func TestBackStartsNoServerThatLacksData(t *testing.T) {
+	backTo(3, "3.8.0").test(t, []scenario{{
+		name: "after a rollback by files", state: "returned", refused: true, errText: "must not start on their own data",
+		prepare: func(w *world) {
+			stopped(1, 2, 3)(w)
+			_ = w.stopServing()
+		},
+	}})
+}
+
 func TestBackBacksUpTheFinalState(t *testing.T) {
 	backTo(3, "3.8.0").test(t, []scenario{{
 		name: "with the original lines", prepare: func(w *world) { w.original = "server.1=zk1:2888:3888:participant\n" },

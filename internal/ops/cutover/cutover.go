@@ -25,7 +25,7 @@ type Migration struct {
 
 // Ensemble is the admin API of the Gopherwood servers. After an error a step may have been taken or not.
 type Ensemble interface {
-	// Status is the leader's status, or else that of any member, with Standby and Refused of all members.
+	// Status is the leader's status, or else that of any member, with Standby, Departed and Refused of all members.
 	Status(ctx context.Context) (*adminserver.Migration, error)
 	// Step posts a step to the leader: "/join", "/switch", "/back", "/lead" or "/finish". It waits out an election.
 	Step(ctx context.Context, step string, query url.Values) (*adminserver.Migration, error)

@@ -106,6 +106,14 @@ func (w *world) status() *adminserver.Migration {
 			s.Standby = append(s.Standby, adminserver.Standby{ID: z.ID, Follows: !z.syncing, Zxid: hex(w.zxid - w.behind(z))})
 		}
 	}
+	for _, z := range w.servers {
+		if w.revision > 0 && w.pending && !z.caughtUpAt.IsZero() && w.behind(z) == 0 {
+			s.Departed = append(s.Departed, adminserver.Standby{ID: z.ID, Follows: true, Zxid: hex(w.zxid)})
+		}
+	}
+	if w.revision > 0 && w.finished && w.state != "none" {
+		s.Former = w.lines().String()
+	}
 	s.Standby = append(s.Standby, w.phantoms...)
 	return s
 }

@@ -75,7 +75,7 @@ var matrix = []row{
 	{"returned", with(leading38, func(w *world) { _ = w.stopServing() }), "- - following returned leading -"},
 	{"returned, all stopped", returned, "- - following returned leading -"},
 	{"returned, one restarted", with(returned, running(1)), "- - following returned - -"},
-	{"pending, all stopped", with(leading39, pendingByReconfig, stopped(1, 2, 3)), "- - following returned leading -"},
+	{"pending, all stopped", with(leading39, pendingByReconfig, stopped(1, 2, 3)), "- - - returned leading -"},
 }
 
 // summary is the state, as the matrix names it.

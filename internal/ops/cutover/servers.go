@@ -112,7 +112,11 @@ func (m *Migration) stopAll(ctx context.Context, stop Hook, servers oldServers, 
 func (m *Migration) awaitStopped(ctx context.Context, servers oldServers) error {
 	until := time.Now().Add(stopWait)
 	for _, z := range servers {
-		for !m.ZooKeeper.IsDown(z.Line) && m.ZooKeeper.Srvr(ctx, z.Line) != "" {
+		for announced := false; !m.ZooKeeper.IsDown(z.Line) && m.ZooKeeper.Srvr(ctx, z.Line) != ""; {
+			if !announced && time.Until(until) < stopWait-2*time.Second {
+				announced = true
+				m.sayf("waiting up to %v for ZooKeeper's server %v to stop", stopWait, z)
+			}
 			if time.Now().After(until) {
 				return fmt.Errorf("ZooKeeper's server %v still runs %v after --stop-command", z, stopWait)
 			}

@@ -38,6 +38,10 @@ func TestSwitchByStopping(t *testing.T) {
 		prepare: func(w *world) { w.zkLeader = 1 },
 		actions: "/switch, stop 2, stop 3, stop 1", state: "leading", check: wantAllStopped,
 	}, {
+		name:    "the stop command stops nothing",
+		prepare: func(w *world) { w.server(1).ignoresStop, w.server(2).ignoresStop = true, true },
+		actions: anyActions, state: "following", fails: true, output: []string{"for ZooKeeper's server 1 (zk1) to stop"},
+	}, {
 		name:    "observers are stopped too",
 		prepare: func(w *world) { w.addServer().Observer = true },
 		actions: "/switch, stop 1, stop 2, stop 4, stop 3", state: "leading", check: wantAllStopped,

@@ -34,11 +34,18 @@ func (c *switcher) takeOver(ctx context.Context, gone Gone, choose func(ready *a
 	}()
 	var failed error
 	if ready, ended := c.await(waiting, func(s *adminserver.Migration) bool { return s.Ready }); ended == nil {
-		for _, z := range choose(ready) {
+		chosen := choose(ready)
+		for _, z := range chosen {
 			if c.Stop == nil || waiting.Err() != nil {
 				break
 			}
 			if failed = c.stopAll(ctx, c.Stop, oldServers{z}); failed != nil {
+				giveUp()
+			}
+		}
+		if c.Stop != nil && waiting.Err() == nil {
+			if err := c.awaitStopped(waiting, chosen); waiting.Err() == nil && err != nil {
+				failed = err
 				giveUp()
 			}
 		}

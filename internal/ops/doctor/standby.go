@@ -10,7 +10,10 @@ import (
 )
 
 // StopRival is what to do about an old server of ZooKeeper's that leads again.
-const StopRival = "stop that server: it is a second ZooKeeper with old data, and what clients write there is lost"
+const StopRival = "stop that server and all its followers, and keep them stopped: they are a second ZooKeeper with old data, and what clients write there is lost"
+
+// ReachOldServer is what to do about one that the leader can't reach.
+const ReachOldServer = "let the new servers reach its client port and its election port; if the old servers are gone for good, run gopherwood migrate finish"
 
 // startStandby is what to do about one that does not follow.
 const startStandby = `start it; if it finds no leader, give it the server.N lines in standbyLines of "gopherwood migrate status --json". If you will not go back to ZooKeeper: gopherwood migrate finish`
@@ -42,6 +45,9 @@ func (r *Report) Standby(m *adminserver.Migration) {
 	if m.State != "leading" || !m.MayFollow {
 		return
 	}
+	for _, z := range m.Unwatched {
+		r.Add("warning", 0, ReachOldServer, "the leader can't reach ZooKeeper's old server %d at %s, so a split brain there would be neither prevented nor seen", z.ID, z.Addr)
+	}
 	for _, id := range slices.Sorted(maps.Keys(m.Refused)) {
 		r.Add("warning", 0, "do that, or run gopherwood migrate finish", "ZooKeeper's old server %d may not join the standby: %s", id, m.Refused[id])
 	}
@@ -55,7 +61,7 @@ func (r *Report) Standby(m *adminserver.Migration) {
 			continue
 		}
 		i := slices.IndexFunc(m.Standby, func(z adminserver.Standby) bool { return z.ID == l.ID })
-		if why := m.Refused[l.ID]; i < 0 && why != "" {
+		if why := m.Refused[l.ID]; i < 0 && (why != "" || len(m.Rivals) > 0) { // it may follow the rival
 			continue
 		}
 		if i < 0 {

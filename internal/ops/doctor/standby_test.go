@@ -18,6 +18,7 @@ func TestStandby(t *testing.T) {
 			m.Rivals, m.Standby = []adminserver.Rival{{ID: 1, Addr: "zk1:2181", Mode: "standalone"}}, m.Standby[1:]
 		}, []Finding{{"error", 0, "server 1 at zk1:2181 leads again (standalone)", "stop that server"}}},
 		{"none", func(m *adminserver.Migration) { m.Standby = nil }, []Finding{{"warning", 0, "no old server of ZooKeeper's follows", "migrate finish"}}},
+		{"unwatched", func(m *adminserver.Migration) { m.Unwatched = []adminserver.Rival{{ID: 1, Addr: "zk1:2181"}} }, []Finding{{"warning", 0, "can't reach ZooKeeper's old server 1", "election port"}}},
 		{"one missing", func(m *adminserver.Migration) { m.Standby = m.Standby[:1] }, []Finding{{"warning", 0, "server 2 at zk2 follows none", "start it"}}},
 		{"silent", func(m *adminserver.Migration) { m.Standby[1].HeardMs = 60_000 }, []Finding{{"warning", 0, "server 2 at zk2 was last heard 1m0s ago", "the network"}}},
 		{"not there yet", func(m *adminserver.Migration) { m.Standby[1].Follows = false }, []Finding{{"warning", 0, "server 2 at zk2 is being brought up to date", "wait"}}},
