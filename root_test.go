@@ -38,7 +38,7 @@ const lattice = `
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
 4 drivers   replica  client  internal/migration/follow  internal/migration/standby
-4 drivers   internal/ark/routing  internal/ark/fsck
+4 drivers   internal/ark/routing  internal/ark/fsck  internal/discovery/hosts
 5 services  replica/admin  client/recipe  internal/server  internal/migration/migrate  internal/zoocfg  internal/bench
 5 services  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd
 5 services  internal/ops/adminserver  internal/ops/console  internal/ops/cutover  internal/ops/doctor
@@ -46,13 +46,14 @@ const lattice = `
 5 services  ark  internal/ark/chunkstore  internal/ark/masters  internal/ark/storage  internal/ark/server
 5 services  internal/ark/transfer  internal/ark/admin
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
-6 support   internal/cli/cliutil  internal/cli/adminport  internal/cli/governor  internal/cli/entrypoint
+6 support   internal/cli/cliutil  internal/cli/adminport  internal/cli/governor  internal/cli/entrypoint  internal/cli/watchdog
 6 programs  examples/kv  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain  scripts/module-path
 6 judges    internal/sim/history
 7 commands  internal/cli/serve  internal/cli/shell  internal/cli/zkcli  internal/cli/cluster  internal/cli/migratecmd
 7 commands  internal/cli/dev  internal/cli/arkcmd  internal/cli/benchcmd
 8 programs  cmd/gopherwood
 8 proofs    internal/sim  internal/sim/migration  internal/sim/ark  internal/sim/arkfs  internal/sim/ops  internal/sim/bubble
+8 proofs    internal/sim/cutover  internal/sim/cutover/zkmodel
 8 proofs    internal/fakezk  internal/ark/codec/codectest  internal/certs/certtest  internal/textfile/texttest
 8 proofs    internal/sock/socktest  internal/state/tree/treetest  internal/server/servertest  internal/cli/clitest
 8 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw
@@ -84,6 +85,8 @@ may internal/cli/migratecmd  internal/cli/cluster  internal/cli/serve
 may internal/cli/arkcmd  internal/cli/dev
 may internal/cli/clitest  internal/certs/certtest  internal/fakezk  internal/sock/socktest
 may internal/sim/ops  internal/sim/bubble
+may internal/sim/cutover  internal/sim/bubble  internal/sim/cutover/zkmodel
+may internal/sim/cutover/zkmodel  internal/sim/bubble
 may internal/sim/arkfs  internal/sim/bubble
 may e2e/internal/ensemble  internal/sock/socktest
 may e2e/internal/load  e2e/internal/raw

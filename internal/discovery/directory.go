@@ -239,6 +239,7 @@ func (d *Directory) Next() (index uint64, news <-chan struct{}) {
 // Account is what monitors are told.
 type Account struct {
 	Nodes, Services int
+	Conflicts       int  // names that several services claim
 	Full            bool // some nodes are left out: there are more than maxNodes
 }
 
@@ -246,5 +247,5 @@ type Account struct {
 func (d *Directory) Account() Account {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	return Account{d.book.Len(), d.book.Live(), d.full}
+	return Account{d.book.Len(), d.book.Live(), d.book.Conflicts(), d.full}
 }

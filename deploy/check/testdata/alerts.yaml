@@ -131,6 +131,25 @@ tests:
       - {expr: *firing, eval_time: 4m}
       - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="GopherwoodSequenceExhausted", job="bad"}', value: 1}]}
 
+  - name: GopherwoodNamesStale
+    interval: 15s
+    input_series:
+      - {series: 'names_stale{job="bad", instance="a"}', values: 0x20 1x20 0x20}
+      - {series: 'names_stale{job="bad", instance="b"}', values: 0x60}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m}
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="GopherwoodNamesStale", instance="a", job="bad"}', value: 1}]}
+      - {expr: *firing, eval_time: 14m}
+
+  - name: GopherwoodNameConflict
+    interval: 15s
+    input_series:
+      - {series: 'names_conflicts{job="bad", instance="a"}', values: 0x20 2x20 0x20}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 4m}
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="GopherwoodNameConflict", job="bad"}', value: 1}]}
+      - {expr: *firing, eval_time: 14m}
+
   - name: GopherwoodSecondZooKeeper
     interval: 15s
     input_series:

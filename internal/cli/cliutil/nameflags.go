@@ -18,6 +18,8 @@ const (
 	DefaultZone = "gopherwood"
 	// defaultDNSTTL is what resolvers remember for so long that most lookups end there, and dead servers are soon forgotten.
 	defaultDNSTTL = 5 * time.Second
+	// defaultMaxStale is the default lifetime of Patroni's leader lock.
+	defaultMaxStale = 30 * time.Second
 )
 
 // NameFlags say which services have names, and where they are told.
@@ -27,6 +29,7 @@ type NameFlags struct {
 	Host     string
 	Zones    string
 	TTL      time.Duration
+	MaxStale time.Duration
 }
 
 // Flags adds the flags to a command.
@@ -36,6 +39,7 @@ func (n *NameFlags) Flags(f *pflag.FlagSet) {
 	f.StringVar(&n.Host, "dns-address", "", "interface for DNS (default: all)")
 	f.StringVar(&n.Zones, "dns-zone", DefaultZone, "zones that services are found in; with one called consul also as consul has them")
 	f.DurationVar(&n.TTL, "dns-ttl", defaultDNSTTL, "for how long resolvers may remember an answer")
+	f.DurationVar(&n.MaxStale, "names-max-stale", defaultMaxStale, "after this long without contact with the quorum, DNS fails for roles such as primary, and the HTTP feeds fail; 0 for no limit")
 }
 
 // Roots are the subtrees; none: nothing has a name.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"log/slog"
 
+	"gopherwood/internal/discovery/hosts"
 	"gopherwood/internal/server"
 )
 
@@ -39,6 +40,9 @@ func (s *settings) newBudget(limit int) (b budget) {
 	b.dns = share(s.names.Port != 0, 1000, 16)
 	b.election = share(ensemble, 64, 32)
 	rest := limit - reservedFiles - b.admin - b.metrics - b.dns - b.election
+	if s.names.Port != 0 || s.names.Subtrees != "" {
+		rest -= 2 * hosts.MaxLookups
+	}
 	if ensemble {
 		rest -= peerFiles + oldServerFiles + memberFiles*len(s.members)
 	}

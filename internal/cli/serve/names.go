@@ -7,28 +7,41 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/discovery/dnsd"
 	"gopherwood/internal/discovery/feeds"
+	"gopherwood/internal/discovery/hosts"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
 )
 
 const (
 	maxDNSTTL = time.Hour
+	// minMaxStale outlasts an election.
+	minMaxStale = 2 * time.Second
 	// servingPoll is how often it is looked whether the server has its data.
 	servingPoll = 50 * time.Millisecond
 )
 
 // nameServer tells where services are. Nil: nobody does.
 type nameServer struct {
-	dir  *discovery.Directory
-	dns  *dnsd.Server // nil: none
-	quit chan struct{}
-	done chan struct{}
+	dir      *discovery.Directory
+	dns      *dnsd.Server // nil: none
+	hosts    *hosts.Cache
+	maxStale time.Duration                 // 0: no limit
+	srv      atomic.Pointer[server.Server] // nil until start
+	quit     chan struct{}
+	done     chan struct{}
+}
+
+// stale says whether the server has been cut off from the quorum for longer than its services may be trusted.
+func (n *nameServer) stale() bool {
+	srv := n.srv.Load()
+	return srv != nil && n.maxStale > 0 && srv.OutOfTouch() > n.maxStale
 }
 
 // openNames takes the port for DNS. It answers that it can't say yet, until start.
@@ -42,14 +55,20 @@ func (s *settings) openNames(log *slog.Logger) (*nameServer, error) {
 		return nil, cliutil.Usagef("--dns-port %d: give a number from 1 to 65535, or 0 for none", f.Port)
 	case f.TTL < 0 || f.TTL > maxDNSTTL:
 		return nil, cliutil.Usagef("--dns-ttl %v: give a time from 0s to %v", f.TTL, maxDNSTTL)
+	case f.MaxStale != 0 && f.MaxStale < minMaxStale:
+		return nil, cliutil.Usagef("--names-max-stale %v: give %v or more, or 0 for no limit", f.MaxStale, minMaxStale)
 	case len(roots) == 0:
 		return nil, nil
 	}
-	n := &nameServer{dir: discovery.New(roots), quit: make(chan struct{}), done: make(chan struct{})}
+	self := s.ownAddrs()
+	n := &nameServer{dir: discovery.New(roots), hosts: hosts.New(hosts.Config{Self: self, Log: log}), maxStale: f.MaxStale, quit: make(chan struct{}), done: make(chan struct{})}
 	if f.Port == 0 {
 		return n, nil
 	}
-	n.dns, err = dnsd.New(dnsd.Config{Names: n.dir, Zones: strings.Split(f.Zones, ","), TTL: uint32(f.TTL / time.Second), Self: s.ownAddrs(), MaxConns: s.budget.dns, Log: log})
+	n.dns, err = dnsd.New(dnsd.Config{
+		Names: n.dir, Zones: strings.Split(f.Zones, ","), TTL: uint32(f.TTL / time.Second), Self: self, Hosts: n.hosts, Stale: n.stale,
+		MaxConns: s.budget.dns, Log: log,
+	})
 	if err != nil {
 		return nil, cliutil.Usagef("--dns-zone: %w", err)
 	}
@@ -61,14 +80,23 @@ func (s *settings) openNames(log *slog.Logger) (*nameServer, error) {
 	return n, nil
 }
 
-// ownAddrs are those by which others know this server, if it was told one.
+// ownAddrs are those by which others know this server: the configured one, or else those of its interfaces.
 func (s *settings) ownAddrs() (addrs []netip.Addr) {
 	for _, text := range []string{s.names.Host, s.listen, hostOf(s.advertise)} {
 		if a, err := netip.ParseAddr(text); err == nil && !a.IsUnspecified() {
 			return []netip.Addr{a.Unmap()}
 		}
 	}
-	return nil
+	all, _ := net.InterfaceAddrs() // none: loopback
+	for _, ifaddr := range all {
+		if p, err := netip.ParsePrefix(ifaddr.String()); err == nil && p.Addr().IsGlobalUnicast() {
+			addrs = append(addrs, p.Addr().Unmap())
+		}
+	}
+	if len(addrs) == 0 {
+		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}
+	}
+	return addrs
 }
 
 func hostOf(addr string) string {
@@ -81,6 +109,7 @@ func (n *nameServer) start(srv *server.Server) {
 	if n == nil {
 		return
 	}
+	n.srv.Store(srv)
 	go func() {
 		defer close(n.done)
 		if hasData(srv, n.quit) {
@@ -137,7 +166,7 @@ func (n *nameServer) handle(mux *http.ServeMux) {
 		mux.HandleFunc("/names/", none)
 		return
 	}
-	h := feeds.Handler(n.dir)
+	h := feeds.Handler(feeds.Config{Directory: n.dir, Hosts: n.hosts, Stale: n.stale})
 	for _, pattern := range []string{"/names", "/names/", "/v3/discovery:endpoints"} {
 		mux.Handle(pattern, h)
 	}
@@ -150,15 +179,14 @@ func (n *nameServer) figures(srv *server.Server) func() []adminserver.Figure {
 	}
 	return func() []adminserver.Figure {
 		a := n.dir.Account()
-		full := int64(0)
-		if a.Full {
-			full = 1
-		}
+		gauge := map[bool]int64{true: 1}
 		all := []adminserver.Figure{
 			{Name: "names_services", Value: int64(a.Services), Help: "Services that can be found."},
 			{Name: "names_znodes", Value: int64(a.Nodes), Help: "Znodes in the subtrees whose services can be found."},
-			{Name: "names_incomplete", Value: full, Help: "1 if there are more of those than are kept, so that some services are missing."},
-			{Name: "names_lag_ms", Value: srv.OutOfTouch().Milliseconds(), Help: "For how long nothing has proven that this server knows the newest services, in ms. It answers all the same."},
+			{Name: "names_incomplete", Value: gauge[a.Full], Help: "1 if there are more of those than are kept, so that some services are missing."},
+			{Name: "names_lag_ms", Value: srv.OutOfTouch().Milliseconds(), Help: "For how long nothing has proven that this server knows the newest services, in ms."},
+			{Name: "names_stale", Value: gauge[n.stale()], Help: "1 if that lag exceeds --names-max-stale, so that names of roles and the feeds fail."},
+			{Name: "names_conflicts", Value: int64(a.Conflicts), Help: "Names that several services claim."},
 		}
 		if n.dns == nil {
 			return all

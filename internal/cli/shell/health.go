@@ -2,6 +2,7 @@ package shell
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"net/http"
@@ -21,23 +22,28 @@ type health struct {
 	timeout time.Duration
 	fails   int
 
-	url *url.URL // nil: it is always well
+	url    *url.URL // nil: it is always well
+	client *http.Client
 }
 
 func (h *health) flags(f *pflag.FlagSet) {
-	f.StringVar(&h.check, "check", "", "what has to answer: http://host:port/path with a code from 200 to 299, tcp://host:port, or only /path for the instance's own address")
+	f.StringVar(&h.check, "check", "", "what has to answer: http://host:port/path with a code from 200 to 299, tcp://host:port, or only /path for the instance's own address (HTTPS with --secure)")
 	f.DurationVar(&h.every, "check-every", 10*time.Second, "how often to look")
 	f.DurationVar(&h.timeout, "check-timeout", 5*time.Second, "how long an answer may take")
 	f.IntVar(&h.fails, "check-fails", 2, "so many failures in a row make it unwell; one success makes it well")
 }
 
 // parse makes sense of the flags for an instance at an address.
-func (h *health) parse(address string) (err error) {
+func (h *health) parse(address string, secure bool) (err error) {
 	if h.check == "" {
 		return nil
 	}
 	text := h.check
-	if strings.HasPrefix(text, "/") {
+	h.client = checker(nil)
+	switch own := strings.HasPrefix(text, "/"); {
+	case own && secure: // as in a Kubernetes probe, the certificate is not verified: nothing is sent, and it rarely names the address
+		text, h.client = "https://"+address+text, checker(&tls.Config{InsecureSkipVerify: true})
+	case own:
 		text = "http://" + address + text
 	}
 	h.url, err = url.Parse(text)
@@ -91,9 +97,11 @@ func (h *health) watch(ctx context.Context, tell func(well bool, why error)) {
 }
 
 // checker asks the instance itself: no proxy, and nobody whom a redirect leads to.
-var checker = &http.Client{
-	Transport:     &http.Transport{DisableKeepAlives: true},
-	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+func checker(config *tls.Config) *http.Client {
+	return &http.Client{
+		Transport:     &http.Transport{DisableKeepAlives: true, TLSClientConfig: config},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
 }
 
 func (h *health) look(ctx context.Context) error {
@@ -111,7 +119,7 @@ func (h *health) look(ctx context.Context) error {
 		return err
 	}
 	q.Header.Set("User-Agent", "gopherwood-check")
-	answer, err := checker.Do(q)
+	answer, err := h.client.Do(q)
 	if err != nil {
 		return err
 	}

@@ -127,7 +127,7 @@ func (r *registration) parse(name, address string) error {
 	if r.record, err = json.Marshal(in); err != nil {
 		return err
 	}
-	return r.health.parse(r.address)
+	return r.health.parse(r.address, r.secure)
 }
 
 // ownHost is the address by which this machine reaches the ensemble.

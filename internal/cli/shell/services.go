@@ -47,7 +47,7 @@ func (f *servicesFlags) plan(cmd *cobra.Command, args []string) (action, error) 
 			}
 		}
 		if len(args) > 0 {
-			return f.one(cmd.OutOrStdout(), book, strings.ToLower(args[0]))
+			return f.one(cmd.OutOrStdout(), book, args[0])
 		}
 		services := []*catalog.Service{}
 		for _, name := range book.Names() {
@@ -93,20 +93,27 @@ func (f *servicesFlags) list(w io.Writer, services []*catalog.Service) error {
 			fmt.Fprintf(t, "%s\t%d\t%d\t%s\n", s.Name, s.Up(), len(s.Instances), strings.Join(s.Formats, ", "))
 		}
 	}
-	if err := t.Flush(); err != nil || !f.all {
+	if err := t.Flush(); err != nil {
 		return err
 	}
 	for _, s := range services {
-		if err := problems(w, s); err != nil {
+		if err := f.problems(w, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func problems(w io.Writer, s *catalog.Service) error {
+// problems lists name conflicts, and with --all the nodes that can't be read.
+func (f *servicesFlags) problems(w io.Writer, s *catalog.Service) error {
 	for _, p := range s.Problems {
-		if _, err := fmt.Fprintf(w, "%s can't be read: %s\n", cliutil.Printable(p.Path), p.Why); err != nil {
+		what := "can't be read"
+		if p.Conflict {
+			what = "is left out"
+		} else if !f.all {
+			continue
+		}
+		if _, err := fmt.Fprintf(w, "%s %s: %s\n", cliutil.Printable(p.Path), what, cliutil.Printable(p.Why)); err != nil {
 			return err
 		}
 	}
@@ -114,12 +121,9 @@ func problems(w io.Writer, s *catalog.Service) error {
 }
 
 func (f *servicesFlags) one(w io.Writer, book *catalog.Book, name string) error {
-	s := book.Service(name)
-	if s == nil && !book.Known(name) {
-		return fmt.Errorf("no service is called %s: %w", name, zk.ErrNoNode)
-	}
+	s := catalog.Lookup(book, name)
 	if s == nil {
-		s = &catalog.Service{Name: name, Instances: []catalog.Instance{}}
+		return fmt.Errorf("no service is called %s: %w", name, zk.ErrNoNode)
 	}
 	return f.emit(w, s, func(w io.Writer) error {
 		t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
@@ -128,9 +132,9 @@ func (f *servicesFlags) one(w io.Writer, book *catalog.Book, name string) error 
 			in := &s.Instances[i]
 			fmt.Fprintf(t, "%s\t%s\t%s\t%s\n", cliutil.Printable(in.ID), in.Endpoint(), in.State, strings.Join(in.Tags, " "))
 		}
-		if err := t.Flush(); err != nil || !f.all {
+		if err := t.Flush(); err != nil {
 			return err
 		}
-		return problems(w, s)
+		return f.problems(w, s)
 	})
 }

@@ -17,34 +17,6 @@ func (r *Root) Has(path string) bool {
 	return r.Path == "/" || strings.HasPrefix(path, r.Path) && (len(path) == len(r.Path) || path[len(r.Path)] == '/')
 }
 
-// Service is one service.
-type Service struct {
-	Name      string     `json:"name"`
-	Formats   []string   `json:"formats,omitempty"`
-	Instances []Instance `json:"instances"` // by ID
-	Problems  []Problem  `json:"problems,omitempty"`
-
-	// Named says that all instances are at names, whose addresses others know.
-	Named bool `json:"-"`
-}
-
-// Up is how many instances are up.
-func (s *Service) Up() int {
-	n := 0
-	for i := range s.Instances {
-		if s.Instances[i].State == Up {
-			n++
-		}
-	}
-	return n
-}
-
-// Problem is a node that can't be read.
-type Problem struct {
-	Path string `json:"path"`
-	Why  string `json:"why"`
-}
-
 // Book has the services of some subtrees. It has no lock.
 type Book struct {
 	roots    []Root
@@ -52,8 +24,14 @@ type Book struct {
 	records  map[string]map[string]Record // service ─▶ path ─▶ what the node says
 	services map[string]*Service          // made when somebody asks
 	known    map[string]int               // names, and ends of names, with how many nodes stand for them
-	live     map[string]int               // services ─▶ how many instances their nodes name
+	sources  map[string]map[string]source // name ─▶ path ─▶ a service with instances that has the name
 	places   map[string]map[string]int    // address ─▶ service ─▶ how many instances it has there
+}
+
+// source is a service as it has registered. Several may have one name.
+type source struct {
+	instances int
+	rank      int // index of its subtree
 }
 
 // NewBook is an empty one.
@@ -66,29 +44,31 @@ func NewBook(roots []Root) *Book {
 // Reset forgets everything.
 func (b *Book) Reset() {
 	b.nodes, b.records, b.services, b.known = map[string]string{}, map[string]map[string]Record{}, map[string]*Service{}, map[string]int{}
-	b.places, b.live = map[string]map[string]int{}, map[string]int{}
+	b.places, b.sources = map[string]map[string]int{}, map[string]map[string]source{}
 }
 
 // Roots are its subtrees.
 func (b *Book) Roots() []Root { return b.roots }
 
-// root is the subtree of a node, the smallest of several.
-func (b *Book) root(path string) (r *Root) {
+// root is the index of a node's subtree, the smallest of several; -1: it is in none.
+func (b *Book) root(path string) int {
+	at := -1
 	for i := range b.roots {
-		if o := &b.roots[i]; o.Has(path) && (r == nil || len(o.Path) > len(r.Path)) {
-			r = o
+		if o := &b.roots[i]; o.Has(path) && (at < 0 || len(o.Path) > len(b.roots[at].Path)) {
+			at = i
 		}
 	}
-	return r
+	return at
 }
 
 // Put notes a node that is there, new or changed.
 func (b *Book) Put(path string, data []byte) {
 	b.Drop(path)
-	root := b.root(path)
-	if root == nil {
+	rank := b.root(path)
+	if rank < 0 {
 		return
 	}
+	root := &b.roots[rank]
 	r, ok := Read(root.Path, path, data)
 	if !ok { // a service may have no instances now
 		if path != root.Path {
@@ -97,14 +77,13 @@ func (b *Book) Put(path string, data []byte) {
 		b.note(path, root.under(r.Service))
 		return
 	}
-	r.Service, r.root = root.under(r.Service), root
+	r.Service, r.rank = root.under(r.Service), rank
 	b.note(path, r.Service)
 	if b.records[r.Service] == nil {
 		b.records[r.Service] = map[string]Record{}
 	}
 	b.records[r.Service][path] = r
 	b.place(&r, 1)
-	delete(b.services, r.Service)
 }
 
 // under is a name with the subtree's label.
@@ -122,6 +101,7 @@ func (r *Root) under(name string) string {
 func (b *Book) note(path, name string) {
 	b.nodes[path] = name
 	b.count(name, 1)
+	delete(b.services, name)
 }
 
 func (b *Book) count(name string, by int) {
@@ -154,9 +134,7 @@ func (b *Book) Drop(path string) {
 // place counts the instances of a record, and their addresses.
 func (b *Book) place(r *Record, by int) {
 	if len(r.Instances) > 0 {
-		if b.live[r.Service] += by * len(r.Instances); b.live[r.Service] == 0 {
-			delete(b.live, r.Service)
-		}
+		b.countSource(r, by)
 	}
 	for i := range r.Instances {
 		addr, ok := r.Instances[i].Addr()
@@ -176,6 +154,32 @@ func (b *Book) place(r *Record, by int) {
 			delete(b.places, key)
 		}
 	}
+}
+
+func (b *Book) countSource(r *Record, by int) {
+	sources := b.sources[r.Service]
+	if sources == nil {
+		sources = map[string]source{}
+		b.sources[r.Service] = sources
+	}
+	sources[r.source] = source{sources[r.source].instances + by*len(r.Instances), r.rank}
+	if sources[r.source].instances == 0 {
+		delete(sources, r.source)
+	}
+	if len(sources) == 0 {
+		delete(b.sources, r.Service)
+	}
+}
+
+// Conflicts is how many names are claimed by several services with instances.
+func (b *Book) Conflicts() int {
+	n := 0
+	for _, sources := range b.sources { // in any order
+		if len(sources) > 1 {
+			n++
+		}
+	}
+	return n
 }
 
 // At are the services that have an instance at an address, sorted.
@@ -201,76 +205,9 @@ func (b *Book) Service(name string) *Service {
 	if records == nil {
 		return nil
 	}
-	s := &Service{Name: name, Instances: []Instance{}}
-	leader, first := "", b.first(records)
-	for _, path := range slices.Sorted(maps.Keys(records)) {
-		r := records[path]
-		if r.root != first && len(r.Instances)+len(r.Leader) > 0 {
-			s.Problems = append(s.Problems, Problem{path, "another subtree has a service of that name: give one of them a label, as " + r.root.Path + "=label"})
-			continue
-		}
-		if !slices.Contains(s.Formats, r.Format) {
-			s.Formats = append(s.Formats, r.Format)
-		}
-		if r.Problem != "" {
-			s.Problems = append(s.Problems, Problem{path, r.Problem})
-		}
-		if r.Leader != "" {
-			leader = r.Leader
-		}
-		s.Instances = append(s.Instances, r.Instances...)
-	}
-	s.lead(leader)
-	s.Named = !slices.ContainsFunc(s.Instances, func(i Instance) bool { _, ok := i.Addr(); return ok })
-	slices.SortStableFunc(s.Instances, func(a, b Instance) int { return strings.Compare(a.ID, b.ID) })
+	s := b.assemble(name, records)
 	b.services[name] = s
 	return s
-}
-
-// first is the subtree whose service has a name that several have: the one that was named first.
-func (b *Book) first(records map[string]Record) (first *Root) {
-	for i := range b.roots {
-		for _, r := range records { // in any order
-			if r.root == &b.roots[i] && len(r.Instances) > 0 {
-				return r.root
-			}
-		}
-	}
-	for _, r := range records { // none has instances: they are all the same
-		return r.root
-	}
-	return nil
-}
-
-// lead gives the tags of those who lead, and of those who follow.
-func (s *Service) lead(leader string) {
-	first := -1
-	for i := range s.Instances {
-		in := &s.Instances[i]
-		in.Tags = slices.Clone(in.Tags) // the record keeps its own
-		if in.order != 0 && (first < 0 || in.order < s.Instances[first].order) {
-			first = i
-		}
-		switch {
-		case slices.Contains(s.Formats, "kafka") && in.ID == leader:
-			in.tag("controller")
-		case slices.Contains(s.Formats, "patroni") && in.ID == leader:
-			if in.Meta["role"] == "standby_leader" { // of a cluster that only reads
-				in.tag("standby-leader")
-			} else {
-				in.tag("primary")
-			}
-			in.tag("leader")
-		case slices.Contains(s.Formats, "patroni"):
-			in.tag("replica")
-			if in.quiet && in.State == Up {
-				in.State = Draining
-			}
-		}
-	}
-	if first >= 0 {
-		s.Instances[first].tag("leader")
-	}
 }
 
 // Names are those of all services that have records, sorted.
@@ -280,7 +217,7 @@ func (b *Book) Names() []string { return slices.Sorted(maps.Keys(b.records)) }
 func (b *Book) Len() int { return len(b.nodes) }
 
 // Live is how many services have instances.
-func (b *Book) Live() int { return len(b.live) }
+func (b *Book) Live() int { return len(b.sources) }
 
 // Holds says whether it has a node.
 func (b *Book) Holds(path string) bool {

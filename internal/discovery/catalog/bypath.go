@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"encoding/json"
 	"net/netip"
 	"net/url"
 	"strconv"
@@ -12,12 +11,14 @@ import (
 
 // What a node's path says.
 
+const dubboDefaultWeight = 100
+
 // dubboProvider is /dubbo/INTERFACE/providers/URL, all escaped. Its data means nothing.
 func dubboProvider(n *node) (r Record, ok bool) {
 	if n.parent(1) != "providers" || !strings.Contains(n.base, "%3A%2F%2F") {
 		return r, false
 	}
-	r = Record{Format: "dubbo"}
+	r = n.record("dubbo", 1, "")
 	text, err := url.QueryUnescape(n.base)
 	u, bad := url.Parse(text)
 	if err != nil || bad != nil {
@@ -38,7 +39,11 @@ func dubboProvider(n *node) (r Record, ok bool) {
 	}
 	i.meta("protocol", u.Scheme)
 	i.meta("methods", q.Get("methods"))
-	i.Weight = weight(q.Get("weight"))
+	weight, err := strconv.Atoi(q.Get("weight"))
+	if err != nil {
+		weight = dubboDefaultWeight
+	}
+	i.weigh(weight)
 	if q.Get("enabled") == "false" || q.Get("disabled") == "true" {
 		i.State = Draining
 	}
@@ -50,11 +55,14 @@ func solrNode(n *node) (r Record, ok bool) {
 	if n.parent(1) != "live_nodes" {
 		return r, false
 	}
-	addr, context, _ := strings.Cut(n.base, "_")
-	host, port := hostPort(addr)
+	colon := strings.LastIndexByte(n.base, ':') + 1 // a host name may have underscores, too
+	number, context, _ := strings.Cut(n.base[colon:], "_")
+	host, port := hostPort(n.base[:colon] + number)
 	i := Instance{ID: n.base, Host: host, Port: port}
-	i.meta("context", strings.ReplaceAll(context, "_", "/"))
-	return Record{Service: n.service(1, "solr"), Format: "solr"}.with(i), true
+	if context, err := url.QueryUnescape(context); err == nil {
+		i.meta("context", context)
+	}
+	return n.record("solr", 1, "solr").with(i), true
 }
 
 // hbaseServer is /hbase/rs/HOST,PORT,STARTCODE, and the same below backup-masters.
@@ -70,7 +78,7 @@ func hbaseServer(n *node) (r Record, ok bool) {
 	}
 	i := Instance{ID: n.base, Host: parts[0], Port: uint16(port)}
 	i.tag(role)
-	return Record{Service: n.service(1, "hbase"), Format: "hbase"}.with(i), true
+	return n.record("hbase", 1, "hbase").with(i), true
 }
 
 // election is a node that waits in line for an office, or a lock, and says in its data where it is.
@@ -83,25 +91,7 @@ func election(n *node) (r Record, ok bool) {
 	if host == "" {
 		return r, false
 	}
-	return Record{Service: n.service(0, Label(n.parent(1))), Format: "election"}.with(Instance{ID: n.base, Host: host, Port: port, order: int64(w.Seq) + 1<<32}), true
-}
-
-// kafkaController is /controller, beside /brokers.
-func kafkaController(n *node) (r Record, ok bool) {
-	var c struct{ BrokerID *int }
-	if n.base != "controller" || json.Unmarshal(head(n.data), &c) != nil || c.BrokerID == nil {
-		return r, false
-	}
-	return Record{Service: n.service(0, "kafka"), Format: "kafka", Leader: strconv.Itoa(*c.BrokerID)}, true
-}
-
-// patroniLeader is /service/SCOPE/leader: the name of the member that leads.
-func patroniLeader(n *node) (r Record, ok bool) {
-	leader := string(head(n.data))
-	if n.base != "leader" || len(n.above) == 0 || leader == "" || strings.ContainsAny(leader, "{[\"") {
-		return r, false
-	}
-	return Record{Service: n.service(0, ""), Format: "patroni", Leader: leader}, true
+	return n.record("election", 0, Label(n.parent(1))).with(Instance{ID: n.base, Host: host, Port: port, order: int64(w.Seq) + 1<<32}), true
 }
 
 // with adds an instance, unless its address is none.
@@ -158,12 +148,7 @@ func hostPort(text string) (host string, port uint16) {
 	return host, port
 }
 
-func weight(text string) uint16 {
-	n, _ := strconv.Atoi(text) // 0: none, or nonsense
-	return small(n)
-}
-
-// small is a port or a weight; 0 for what is none.
+// small is a port; 0 for what is none.
 func small(n int) uint16 {
 	if n < 0 || n > 0xffff {
 		return 0

@@ -46,6 +46,11 @@ func TestRead(t *testing.T) {
 		{"/aurora", "/aurora/www/prod/web/member_0000000003", `{"serviceEndpoint":{"host":"10.1.2.3","port":8080},"additionalEndpoints":{"admin":{"host":"10.1.2.3","port":9990}},"status":"ALIVE","shard":3}`, "web.prod.www: 10.1.2.3:8080"},
 		{"/aurora", "/aurora/web/member_0000000003", `{"serviceEndpoint":{"host":"h","port":80},"status":"STARTING"}`, "web: h:80 down"},
 		{"/nerve", "/nerve/billing/services/i-0a1b_0000000001", `{"host":"10.1.2.3","port":8080,"name":"i-0a1b","weight":3}`, "billing: 10.1.2.3:8080 weight 3"},
+		{"/nerve", "/nerve/billing/services/i_0000000001", `{"host":"10.1.2.3","port":"8080","labels":{"az":"eu-1a","n":[1]}}`, "billing: 10.1.2.3:8080 eu-1a"},
+		{"/services", "/services/billing/b-7", spring(`"instance_status":"OUT_OF_SERVICE","n":1`), "billing: 10.1.2.3:8080 draining"},
+		{"/live_nodes", "/live_nodes/solr_1:8983_solr", "", "solr: solr_1:8983"},
+		{"/live_nodes", "/live_nodes/[::1]:8983_solr", "", "solr: [::1]:8983"},
+		{"/brokers", "/brokers/ids/3", `{"jmx_port":-1,"host":"k3","port":9092,"version":1}`, "kafka: k3:9092"},
 		{"/service", "/service/pg1/members/a", `{"conn_url":"postgres://10.1.2.3:5432/postgres","api_url":"http://10.1.2.3:8008/patroni","state":"running","role":"replica","timeline":3,"tags":{}}`, "pg1: 10.1.2.3:5432"},
 		{"/service", "/service/pg1/leader", "a", "pg1 is led by a"},
 		{"/service", "/service/pg1/config", `{"ttl":30}`, ""},
@@ -60,9 +65,9 @@ func TestRead(t *testing.T) {
 		{"/elections", "/elections/scheduler/_c_1-latch-0000000004", "10.1.2.3:7000", "scheduler: 10.1.2.3:7000"},
 		{"/elections", "/elections/scheduler/_c_1-latch-0000000004", "who knows?", ""},
 		{"/services", "/services/billing", "", ""},
-		{"/services", "/services/billing/x", "{not JSON", "billing: it is no JSON that a registry writes: invalid character 'n' looking for beginning of object key string"},
+		{"/services", "/services/billing/x", "{not JSON", "billing: it is not valid JSON: invalid character 'n' looking for beginning of object key string"},
 		{"/services", "/services/billing/x", `{"address":"no host!","port":1}`, "billing: it has no address, or one that is none"},
-		{"/services", "/services/billing/x", `{"address":"a","port":"1"}`, "billing: it is no JSON that a registry writes: json: cannot unmarshal string into Go struct field fields.Port of type int"},
+		{"/services", "/services/billing/x", `{"address":"a","port":"1"}`, "billing: it is not a valid curator record: json: cannot unmarshal string into Go struct field curatorInstance.Port of type int"},
 		{"/services", "/services/billing/x", `{"address":"a","port":-1}`, "billing: a:0"},
 		{"/services", "/services/billing/x", `{"address":"fe80::1%eth0","port":1}`, "billing: it has no address, or one that is none"},
 		{"/services", "/services/billing/x", `{"address":"` + strings.Repeat("a", MaxRecordBytes) + `"}`, "billing: it has more than 65536 bytes, which no record has"},
@@ -131,7 +136,7 @@ func TestBook(t *testing.T) {
 	for path := range b.nodes {
 		b.Drop(path)
 	}
-	if len(b.known)+len(b.records)+len(b.services)+len(b.nodes)+len(b.places)+len(b.live) != 0 {
+	if len(b.known)+len(b.records)+len(b.services)+len(b.nodes)+len(b.places)+len(b.sources) != 0 {
 		t.Errorf("left over: %v", b)
 	}
 }
@@ -141,7 +146,7 @@ func TestBookForgets(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		roots := []Root{{Path: "/s"}, {Path: "/s/l", Label: "l"}}
 		b, nodes := NewBook(roots), map[string]string{}
-		path := rapid.SampledFrom([]string{"/s", "/s/a", "/s/a/1", "/s/a/2", "/s/A/3", "/s/l/a/1", "/s/l", "/s/a/leader", "/s/a/members/x", "/s/a/x-lock-0000000001", "/s/a/x-lock-0000000002"})
+		path := rapid.SampledFrom([]string{"/s", "/s/a", "/s/a/1", "/s/a/2", "/s/A/3", "/s/A", "/s/l/a/1", "/s/l", "/s/a/leader", "/s/a/members/x", "/s/a/x-lock-0000000001", "/s/a/x-lock-0000000002"})
 		data := rapid.SampledFrom([]string{"", "x", "h:1", "{", `{"address":"h"}`, `{"conn_url":"p://h:1","state":"running"}`, `[{"host":"h"}]`})
 		for range rapid.IntRange(1, 30).Draw(t, "steps") {
 			p := path.Draw(t, "path")

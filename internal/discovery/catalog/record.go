@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"net/netip"
 	"strconv"
 	"strings"
@@ -31,20 +32,30 @@ type Instance struct {
 	Port   uint16            `json:"port,omitempty"`
 	Secure bool              `json:"secure,omitempty"` // the port wants TLS
 	Ports  map[string]uint16 `json:"ports,omitempty"`  // others, by name
+	Hosts  map[string]string `json:"hosts,omitempty"`  // of those that are not at Host
 	Tags   []string          `json:"tags,omitempty"`   // by which it can be asked for: role, version, zone; each a label of a host name
 	Meta   map[string]string `json:"meta,omitempty"`
 	Weight uint16            `json:"weight,omitempty"` // 0: as everybody's
 	State  State             `json:"state"`
 	Path   string            `json:"-"` // of the node that says so
 
-	order int64 // in an election: the lowest leads
-	quiet bool  // it takes clients only while it leads
+	order      int64 // in an election: the lowest leads
+	quiet      bool  // it takes clients only while it leads
+	weightless bool  // it has registered with the weight 0
 }
 
 // Addr is the instance's address; false: Host is a name.
 func (i *Instance) Addr() (netip.Addr, bool) {
 	a, err := netip.ParseAddr(i.Host)
 	return a.Unmap(), err == nil
+}
+
+// At is the host and the number of a named port; with "" those of the main one.
+func (i *Instance) At(port string) (host string, number uint16) {
+	if port == "" {
+		return i.Host, i.Port
+	}
+	return cmp.Or(i.Hosts[port], i.Host), i.Ports[port]
 }
 
 // Endpoint is "host:port".
@@ -72,6 +83,34 @@ func (i *Instance) tag(text string) {
 	}
 }
 
+// namedPort adds a port. Without a host it is at the instance's; with an invalid one it is left out.
+func (i *Instance) namedPort(name, host string, port uint16) {
+	name = Label(name)
+	if name == "" || host != "" && !isHost(host) {
+		return
+	}
+	if i.Ports == nil {
+		i.Ports = make(map[string]uint16)
+	}
+	i.Ports[name] = port
+	if host != "" && host != i.Host {
+		if i.Hosts == nil {
+			i.Hosts = make(map[string]string)
+		}
+		i.Hosts[name] = host
+	}
+}
+
+func (i *Instance) weigh(weight int) {
+	i.Weight, i.weightless = uint16(min(max(weight, 0), 0xffff)), weight <= 0
+}
+
+func (i *Instance) drain() {
+	if i.State == Up {
+		i.State = Draining
+	}
+}
+
 func (i *Instance) meta(key, value string) {
 	if value != "" {
 		if i.Meta == nil {
@@ -89,7 +128,8 @@ type Record struct {
 	Leader    string // the ID of the instance that leads, if the node says that and nothing else
 	Problem   string // why it can't be read
 
-	root *Root // it is from; for a Book
+	source string // the path that stands for the service: records with another one are of another service
+	rank   int    // index of its subtree in a Book
 }
 
 // Label makes a label of a host name out of any text; "" if nothing of it can be in one.
@@ -148,12 +188,17 @@ func (n *node) parent(i int) string {
 	return zk.Base(p)
 }
 
-// service is the name by the path without its last skip elements; otherwise if nothing is left.
-func (n *node) service(skip int, otherwise string) string {
-	if len(n.above) <= skip {
-		return otherwise
+// record begins one. Its service is named by the path above the node without the last skip elements, or otherwise if nothing
+// is left.
+func (n *node) record(format string, skip int, otherwise string) Record {
+	r := Record{Service: otherwise, Format: format, source: n.path}
+	for range skip + 1 {
+		r.source = zk.Parent(r.source)
 	}
-	return name(n.above[:len(n.above)-skip])
+	if len(n.above) > skip {
+		r.Service = name(n.above[:len(n.above)-skip])
+	}
+	return r
 }
 
 // Read reads a node below a subtree. false: it says nothing of services; it may have children that do.

@@ -1,5 +1,5 @@
 // Package dnsd answers DNS for the services of a directory: A, AAAA, SRV and PTR, SOA and NS for its zones, and nothing for anybody
-// else's. It asks nobody, and needs no majority: what this server knows is the answer.
+// else's. It needs no quorum, except for names of roles, which fail once this server's data may be stale.
 //
 //	billing.gopherwood             addresses of all instances that are up       v2.billing, primary.pg1: those with a tag
 //	_billing._tcp.gopherwood       their ports                                  _admin._tcp.billing: of a port with a name
@@ -23,6 +23,7 @@ import (
 	"github.com/miekg/dns"
 
 	"gopherwood/internal/discovery/catalog"
+	"gopherwood/internal/discovery/hosts"
 )
 
 // Names are the services that there are (discovery.Directory).
@@ -40,6 +41,8 @@ type Config struct {
 	Zones []string     // "gopherwood", and others that mean the same; the first is in PTR answers
 	TTL   uint32       // seconds, also of a "no"
 	Self  []netip.Addr // of this server
+	Hosts *hosts.Cache // resolves instances' host names
+	Stale func() bool  // whether this server has been cut off from the quorum for too long
 	Log   *slog.Logger // nil: slog.Default()
 
 	MaxConns int // over TCP; 0: 1000
@@ -93,7 +96,7 @@ func (s *Server) Listen(addr string) error {
 	}
 	handler := dns.HandlerFunc(s.serve)
 	s.tcp = &dns.Server{Listener: &bounded{Listener: l, room: make(chan struct{}, cmp.Or(s.cfg.MaxConns, maxConns))}, Handler: handler, IdleTimeout: func() time.Duration { return connIdle }}
-	s.udp = &dns.Server{PacketConn: pc, Handler: handler}
+	s.udp = &dns.Server{PacketConn: pc, Handler: handler, UDPSize: maxUDPBytes}
 	for _, srv := range []*dns.Server{s.tcp, s.udp} {
 		ready := make(chan struct{})
 		srv.NotifyStartedFunc = func() { close(ready) }

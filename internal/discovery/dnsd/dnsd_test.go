@@ -1,7 +1,10 @@
 package dnsd
 
 import (
+	"context"
 	"fmt"
+	"log/slog"
+	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,6 +14,7 @@ import (
 	"github.com/miekg/dns"
 
 	"gopherwood/internal/discovery/catalog"
+	"gopherwood/internal/discovery/hosts"
 )
 
 // book is Names that don't change.
@@ -40,6 +44,13 @@ func someServer(t testing.TB) *Server {
 	put("/services/billing/again", `{"address":"10.1.2.4","port":9081}`)
 	put("/services/six/a", `{"address":"2001:db8::1","port":80}`)
 	put("/services/named/a", `{"address":"web.example.org","port":80}`)
+	put("/services/resolved/a", `{"address":"app.example.org","port":80}`)
+	put("/services/mixed/a", `{"address":"app.example.org","port":80}`)
+	put("/services/mixed/b", `{"address":"10.2.0.2","port":80}`)
+	put("/services/mixed/c", `{"address":"web.example.org","port":80}`)
+	put("/services/org.acme.Pay_v1/a", `{"address":"10.3.0.1","port":80}`)
+	put("/services/订单-x/a", `{"address":"10.3.0.2","port":80}`)
+	put("/services/split/a", `{"serviceEndpoint":{"host":"10.4.0.1","port":80},"additionalEndpoints":{"admin":{"host":"10.4.0.2","port":99}}}`)
 	put("/services/asleep/a", `{"enabled":false,"address":"10.1.2.3","port":80}`)
 	put("/services/empty", "")
 	put("/services/prod/api/a", `{"serviceEndpoint":{"host":"10.9.9.9","port":80},"additionalEndpoints":{"admin":{"host":"10.9.9.9","port":99}},"status":"ALIVE"}`)
@@ -49,7 +60,13 @@ func someServer(t testing.TB) *Server {
 	put("/service/pg1/members/x", `{"conn_url":"postgres://10.7.0.1:5432/postgres","state":"running"}`)
 	put("/service/pg1/members/y", `{"conn_url":"postgres://10.7.0.2:5432/postgres","state":"running"}`)
 	put("/service/pg1/leader", "y")
-	s, err := New(Config{Names: b, Zones: []string{"Gopherwood", "consul"}, TTL: 5, Self: []netip.Addr{netip.MustParseAddr("192.0.2.1")}})
+	resolver := hosts.New(hosts.Config{Log: slog.New(slog.DiscardHandler), Lookup: func(_ context.Context, host string) ([]netip.Addr, error) {
+		if host != "app.example.org" {
+			return nil, &net.DNSError{IsNotFound: true}
+		}
+		return []netip.Addr{netip.MustParseAddr("10.2.0.1")}, nil
+	}})
+	s, err := New(Config{Names: b, Hosts: resolver, Stale: func() bool { return false }, Zones: []string{"Gopherwood", "consul"}, TTL: 5, Self: []netip.Addr{netip.MustParseAddr("192.0.2.1")}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +121,18 @@ func TestAnswers(t *testing.T) {
 		{"A replica.pg1.gopherwood.", "NOERROR A 10.7.0.1", "the others"},
 		{"A controller.pg1.gopherwood.", "NOERROR | SOA", "a role that nobody has now"},
 		{"A x.pg1.gopherwood.", "NOERROR A 10.7.0.1", "an instance by its id"},
-		{"A named.gopherwood.", "NOERROR CNAME web.example.org.", "an instance at a name"},
+		{"A named.gopherwood.", "NOERROR CNAME web.example.org.", "a host name that this server can't resolve"},
+		{"A resolved.gopherwood.", "NOERROR A 10.2.0.1", "others are resolved"},
+		{"AAAA resolved.gopherwood.", "NOERROR | SOA", "and have no CNAME"},
+		{"A any.resolved.gopherwood.", "NOERROR A 10.2.0.1", "likewise"},
+		{"SRV resolved.gopherwood.", "NOERROR SRV 1 1 80 app.example.org. + A 10.2.0.1", "their addresses come with SRV records"},
+		{"A mixed.gopherwood.", "NOERROR A 10.2.0.1, A 10.2.0.2", "an address hides no host name"},
+		{"AAAA mixed.gopherwood.", "NOERROR | SOA", "and no CNAME hides an address"},
+		{"SRV _admin._tcp.split.gopherwood.", "NOERROR SRV 1 1 99 0a040002.addr.gopherwood. + A 10.4.0.2", "a named port has its own host"},
+		{"SRV _org.acme.pay-v1._tcp.gopherwood.", "NOERROR SRV 1 1 80 0a030001.addr.gopherwood. + A 10.3.0.1", "a name with dots"},
+		{"A org.acme.Pay_v1.gopherwood.", "NOERROR A 10.3.0.1", "a name as it was registered"},
+		{`A \232\174\162\229\141\149-x.gopherwood.`, "NOERROR A 10.3.0.2", "likewise"},
+		{`A \231\148\168-x.gopherwood.`, "NXDOMAIN | SOA", "but not another one that DNS would spell the same"},
 		{"SRV _billing._tcp.gopherwood.", "NOERROR SRV 1 1 8080 0a010203.addr.gopherwood., SRV 1 1 8081 0a010204.addr.gopherwood., SRV 1 1 9081 0a010204.addr.gopherwood. + A 10.1.2.3, A 10.1.2.4", "ports, each once, and the addresses of their targets beside them"},
 		{"SRV billing.gopherwood.", "NOERROR SRV 1 1 8080 0a010203.addr.gopherwood., SRV 1 1 8081 0a010204.addr.gopherwood., SRV 1 1 9081 0a010204.addr.gopherwood. + A 10.1.2.3, A 10.1.2.4", "also without underscores"},
 		{"SRV _billing._v2.gopherwood.", "NOERROR SRV 1 1 8080 0a010203.addr.gopherwood. + A 10.1.2.3", "a tag in the protocol's place"},
@@ -237,7 +265,12 @@ func TestListen(t *testing.T) {
 			t.Errorf("%s: %v", network, err)
 		}
 	}
-	if n := s.Counts.Queries.Load(); n != 2 {
+	padded := new(dns.Msg).SetQuestion("billing.gopherwood.", dns.TypeA).SetEdns0(maxUDPBytes, false)
+	padded.IsEdns0().Option = []dns.EDNS0{&dns.EDNS0_PADDING{Padding: make([]byte, 1000)}}
+	if m, err := dns.Exchange(padded, s.Addr().String()); err != nil || len(m.Answer) != 2 {
+		t.Errorf("a query as long as advertised: %v, %v", m, err)
+	}
+	if n := s.Counts.Queries.Load(); n != 3 {
 		t.Errorf("%d queries were counted", n)
 	}
 }

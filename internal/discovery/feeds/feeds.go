@@ -16,25 +16,32 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cespare/xxhash/v2"
-
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/discovery/catalog"
+	"gopherwood/internal/discovery/hosts"
 )
 
 const (
 	// maxWait is how long a question for news may wait; the admin port gives up after twice that.
 	maxWait = time.Minute
-	// maxRequestBytes bounds what Envoy sends: its own description, and the clusters that it wants.
-	maxRequestBytes = 4 << 20
 )
 
-// feeds is a Handler's directory.
-type feeds struct{ d *discovery.Directory }
+// Config is what the feeds need.
+type Config struct {
+	Directory *discovery.Directory
+	Hosts     *hosts.Cache // resolves instances' host names
+	Stale     func() bool  // whether this server has been cut off from the quorum for too long
+}
+
+type feeds struct {
+	d     *discovery.Directory
+	hosts *hosts.Cache
+	stale func() bool
+}
 
 // Handler answers.
-func Handler(d *discovery.Directory) http.Handler {
-	f := &feeds{d}
+func Handler(cfg Config) http.Handler {
+	f := &feeds{cfg.Directory, cfg.Hosts, cfg.Stale}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /names", f.names)
 	mux.HandleFunc("GET /names/prometheus", f.prometheus)
@@ -48,10 +55,14 @@ func answer(w http.ResponseWriter, v any) {
 	_ = json.NewEncoder(w).Encode(v) // the client may have gone
 }
 
-// ready says whether the tree has been read. An empty list would take everything away from whoever reads it.
+// ready says whether the services are known and current. An empty list would take everything away from whoever reads it.
 func (f *feeds) ready(w http.ResponseWriter) bool {
 	if !f.d.Loaded() {
 		http.Error(w, "the services have not been read yet; ask again in a moment", http.StatusServiceUnavailable)
+		return false
+	}
+	if f.stale() {
+		http.Error(w, "this server has lost contact with the quorum, and its services may be stale (--names-max-stale); ask another server", http.StatusServiceUnavailable)
 		return false
 	}
 	return true
@@ -79,18 +90,15 @@ type One struct {
 }
 
 func (f *feeds) names(w http.ResponseWriter, r *http.Request) {
-	if !f.ready(w) || !f.wait(w, r) {
+	if !f.ready(w) || !f.wait(w, r) || !f.ready(w) {
 		return
 	}
 	if name := r.URL.Query().Get("service"); name != "" {
 		index, _ := f.d.Next() // before: news that come meanwhile are told again
-		s := f.d.Service(name)
-		if s == nil && !f.d.Known(name) {
+		s := catalog.Lookup(f.d, name)
+		if s == nil {
 			http.Error(w, "there is no service of that name", http.StatusNotFound)
 			return
-		}
-		if s == nil {
-			s = &catalog.Service{Name: name, Instances: []catalog.Instance{}}
 		}
 		answer(w, One{index, s})
 		return
@@ -147,8 +155,10 @@ func (f *feeds) chosen(r *http.Request) []*catalog.Service {
 		all = strings.Split(text, ",")
 	}
 	var services []*catalog.Service
+	listed := map[string]bool{}
 	for _, name := range all {
-		if s := f.d.Service(name); s != nil {
+		if s := catalog.Lookup(f.d, strings.TrimSpace(name)); s != nil && !listed[s.Name] {
+			listed[s.Name] = true
 			services = append(services, s)
 		}
 	}
@@ -161,7 +171,8 @@ func chosenOf(r *http.Request, s *catalog.Service) []catalog.Instance {
 	if tag == "" {
 		return s.Instances
 	}
-	return slices.DeleteFunc(slices.Clone(s.Instances), func(i catalog.Instance) bool { return !i.HasTag(tag) })
+	label := catalog.Label(tag)
+	return slices.DeleteFunc(slices.Clone(s.Instances), func(i catalog.Instance) bool { return !i.HasTag(label) })
 }
 
 // target is one of Prometheus's.
@@ -230,52 +241,4 @@ func (f *feeds) traefik(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	answer(w, object{"http": object{"services": services}})
-}
-
-// endpointsType is the type of Envoy's resources.
-const endpointsType = "type.googleapis.com/envoy.config.endpoint.v3.ClusterLoadAssignment"
-
-// envoy answers a discovery request. Envoy takes addresses only: for instances at names there is its cluster type STRICT_DNS.
-func (f *feeds) envoy(w http.ResponseWriter, r *http.Request) {
-	var q struct {
-		VersionInfo   string   `json:"version_info"`
-		ResourceNames []string `json:"resource_names"`
-		TypeURL       string   `json:"type_url"`
-	}
-	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(&q)
-	if err != nil || q.TypeURL != "" && q.TypeURL != endpointsType {
-		http.Error(w, "not a request for endpoints (EDS), version 3, as JSON", http.StatusBadRequest)
-		return
-	}
-	if !f.ready(w) {
-		return
-	}
-	health := map[catalog.State]string{catalog.Up: "HEALTHY", catalog.Draining: "DRAINING", catalog.Down: "UNHEALTHY"}
-	resources := []object{}
-	for _, name := range q.ResourceNames {
-		endpoints := []object{}
-		if s := f.d.Service(name); s != nil {
-			for i := range s.Instances {
-				in := &s.Instances[i]
-				if addr, ok := in.Addr(); ok && in.Port != 0 {
-					endpoints = append(endpoints, object{
-						"endpoint":      object{"address": object{"socket_address": object{"address": addr.String(), "port_value": in.Port}}},
-						"health_status": health[in.State], "load_balancing_weight": max(1, in.Weight),
-					})
-				}
-			}
-		}
-		resources = append(resources, object{"@type": endpointsType, "cluster_name": name, "endpoints": []object{{"lb_endpoints": endpoints}}})
-	}
-	text, err := json.Marshal(resources)
-	if err != nil {
-		http.Error(w, err.Error(), http.StatusInternalServerError)
-		return
-	}
-	version := strconv.FormatUint(xxhash.Sum64(text), 16) // the same on all servers
-	if q.VersionInfo == version {
-		w.WriteHeader(http.StatusNotModified)
-		return
-	}
-	answer(w, object{"version_info": version, "type_url": endpointsType, "resources": json.RawMessage(text)})
 }

@@ -1,10 +1,12 @@
 package feeds
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"regexp"
 	"strings"
 	"sync"
@@ -13,6 +15,7 @@ import (
 
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/discovery/catalog"
+	"gopherwood/internal/discovery/hosts"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
@@ -62,7 +65,12 @@ func TestFeeds(t *testing.T) {
 	s.put(t, "/services/web/c", `{"address":"web.example.org","port":80}`)
 	s.put(t, "/services/web/d", `{`)
 	d := discovery.New([]catalog.Root{{Path: "/services"}})
-	h := Handler(d)
+	stale := false
+	h := Handler(Config{Directory: d, Stale: func() bool { return stale }, Hosts: hosts.New(hosts.Config{
+		Lookup: func(context.Context, string) ([]netip.Addr, error) {
+			return []netip.Addr{netip.MustParseAddr("10.1.2.9")}, nil
+		},
+	})})
 	if code, _ := ask(t, h, "GET", "/names/prometheus", ""); code != http.StatusServiceUnavailable {
 		t.Errorf("code %d before the tree was read", code)
 	}
@@ -80,11 +88,12 @@ func TestFeeds(t *testing.T) {
 		{"GET", "/names?service=empty", "", 200, fmt.Sprintf(`{"index":%d,"name":"empty","instances":[]}`, index)},
 		{"GET", "/names?service=nobody", "", 404, "there is no service of that name"},
 		{"GET", "/names?index=x", "", 400, "index is a number that an answer had, and wait a time such as 30s"},
-		{"GET", "/names/prometheus?tag=v2", "", 200, `[{"targets":["10.1.2.3:80"],"labels":{"__meta_gopherwood_id":"a","__meta_gopherwood_meta_owner__b":"me \"\u0026\"","__meta_gopherwood_meta_version":"v2","__meta_gopherwood_state":"up","__meta_gopherwood_tags":",v2,","service":"web"}}]`},
+		{"GET", "/names/prometheus?service=WEB,Web,WEB&tag=V2", "", 200, `[{"targets":["10.1.2.3:80"],"labels":{"__meta_gopherwood_id":"a","__meta_gopherwood_meta_owner__b":"me \"\u0026\"","__meta_gopherwood_meta_version":"v2","__meta_gopherwood_state":"up","__meta_gopherwood_tags":",v2,","service":"web"}}]`},
 		{"GET", "/names/prometheus?service=nobody,empty", "", 200, `[]`},
 		{"GET", "/names/traefik", "", 200, `{"http":{"services":{"web":{"loadBalancer":{"servers":[{"url":"http://10.1.2.3:80"},{"url":"http://web.example.org:80"}]}}}}}`},
 		{"GET", "/names/traefik?service=empty", "", 200, `{}`},
-		{"POST", "/v3/discovery:endpoints", `{"resource_names":["web","nobody"],"node":{"id":"x"}}`, 200, fmt.Sprintf(`{"resources":[{"@type":"%[1]s","cluster_name":"web","endpoints":[{"lb_endpoints":[{"endpoint":{"address":{"socket_address":{"address":"10.1.2.3","port_value":80}}},"health_status":"HEALTHY","load_balancing_weight":1},{"endpoint":{"address":{"socket_address":{"address":"::1","port_value":443}}},"health_status":"DRAINING","load_balancing_weight":1}]}]},{"@type":"%[1]s","cluster_name":"nobody","endpoints":[{"lb_endpoints":[]}]}],"type_url":"%[1]s","version_info":"VERSION"}`, endpointsType)},
+		{"POST", "/v3/discovery:endpoints", `{"resource_names":["web","nobody","web"],"node":{"id":"x"}}`, 200, fmt.Sprintf(`{"resources":[{"@type":"%[1]s","cluster_name":"web","endpoints":[{"lb_endpoints":[{"endpoint":{"address":{"socket_address":{"address":"10.1.2.3","port_value":80}}},"health_status":"HEALTHY","load_balancing_weight":1},{"endpoint":{"address":{"socket_address":{"address":"::1","port_value":443}}},"health_status":"DRAINING","load_balancing_weight":1},{"endpoint":{"address":{"socket_address":{"address":"10.1.2.9","port_value":80}}},"health_status":"HEALTHY","load_balancing_weight":1}]}]},{"@type":"%[1]s","cluster_name":"nobody","endpoints":[{"lb_endpoints":[]}]}],"type_url":"%[1]s","version_info":"VERSION"}`, endpointsType)},
+		{"POST", "/v3/discovery:endpoints", `{"resource_names":["web","Web","wEb","weB","WEB"]}`, 400, "the service web is requested in more than 4 spellings; use that one"},
 		{"POST", "/v3/discovery:endpoints", `[`, 400, "not a request for endpoints (EDS), version 3, as JSON"},
 	} {
 		code, got := ask(t, h, tt.method, tt.url, tt.body)
@@ -110,5 +119,11 @@ func TestFeeds(t *testing.T) {
 	}()
 	if _, got := ask(t, h, "GET", fmt.Sprintf("/names?index=%d", index), ""); !strings.Contains(got, `"up":3`) {
 		t.Errorf("the news are %s", got)
+	}
+	stale = true
+	for url, method := range map[string]string{"/names": "GET", "/names/prometheus": "GET", "/names/traefik": "GET", "/v3/discovery:endpoints": "POST"} {
+		if code, _ := ask(t, h, method, url, "{}"); code != http.StatusServiceUnavailable {
+			t.Errorf("%s: code %d without a quorum", url, code)
+		}
 	}
 }

@@ -59,8 +59,8 @@ func (c *Console) names(v *visit) (any, error) {
 	}
 	view.Loading = !c.Names.Loaded()
 	if name := v.query.Get("service"); name != "" {
-		s := c.Names.Service(strings.ToLower(name))
-		if s == nil {
+		s := catalog.Lookup(c.Names, name)
+		if s == nil || len(s.Formats)+len(s.Problems) == 0 {
 			return nil, trouble{status: http.StatusNotFound, text: fmt.Sprintf("Nothing is registered as %s now.", visible(name))}
 		}
 		view.One = c.service(s)

@@ -122,8 +122,27 @@ groups:
             Its sequence counter is at {{ $value | humanizePercentage }}. Move the application to a new parent znode, or stop it and delete and
             recreate this one.
 
+      - alert: GopherwoodNamesStale
+        expr: max by (job, instance) (names_stale) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} is cut off from the quorum, and its DNS answers may be stale."
+          description: >-
+            It fails names of roles, such as primary, and the HTTP feeds. Other names may lead to instances that are gone. Restore its
+            connection, or stop it.
+
+      - alert: GopherwoodNameConflict
+        expr: max by (job) (names_conflicts) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Several services in {{ $labels.job }} have the same DNS name.
+          description: >-
+            At most one of them can be found. "gopherwood services" lists the others; rename them.
+
       - alert: GopherwoodSecondZooKeeper
-        # After a move from ZooKeeper. The leader asks the old servers every 30 seconds.
+        # After a move from ZooKeeper. The leader asks the old servers every 5 seconds.
         expr: max by (job, key) (standby_rival) == 1
         labels: {severity: critical}
         annotations:
