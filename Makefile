@@ -109,7 +109,7 @@ upstream: upstream-deps ## all of ZooKeeper's, Curator's and kazoo's own tests (
 	rm -f $(UPSTREAM)/summary.txt
 	GOPHERWOOD_E2E=1 GOPHERWOOD_UPSTREAM=all go test -count=1 -timeout 3h -v ./e2e/upstream
 
-systems: systems-deps ## Kafka, HBase, Solr, and PostgreSQL under Patroni, on three servers whose leader dies (some minutes)
+systems: systems-deps ## Kafka, HBase, Solr, Spring Cloud, and PostgreSQL under Patroni, on three servers whose leader dies (some minutes)
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 30m -v ./e2e/systems
 
 must-show: e2e-deps ## the fault tests and figures in full size (about a quarter of an hour)
@@ -223,13 +223,14 @@ $(CACHE)/names/stamp: e2e/names/requirements.txt
 
 # Systems that keep their coordination in ZooKeeper, and a program that loads each.
 
-systems-deps: systems-tools $(SYSTEMS)/kafka/stamp $(SYSTEMS)/hbase/stamp $(SYSTEMS)/solr/stamp $(SYSTEMS)/patroni/stamp
+systems-deps: systems-tools e2e-deps $(SYSTEMS)/spring/stamp $(SYSTEMS)/kafka/stamp $(SYSTEMS)/hbase/stamp $(SYSTEMS)/solr/stamp $(SYSTEMS)/patroni/stamp
 
 .PHONY: systems-tools
 systems-tools:
 	@scripts/deps systems
 
-$(SYSTEMS)/%/stamp: e2e/systems/%/pom.xml e2e/systems/%/Load.java | systems-tools
+.SECONDEXPANSION:
+$(SYSTEMS)/%/stamp: e2e/systems/%/pom.xml $$(wildcard e2e/systems/%/*.java) | systems-tools
 	rm -rf $(@D)
 	mkdir -p $(@D)/classes
 	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(@D)/lib

@@ -83,8 +83,8 @@ func TestServices(t *testing.T) {
 	s.Do(zk.OpCreate, "/services/web/b", `{"address":`)
 	for args, want := range map[string]string{
 		"services":            "NAME  UP  ALL  AS\nweb   1   1    curator, json\n",
-		"services web --json": `{"name":"web","formats":["curator","json"],"instances":[{"id":"a\u001b[31m","host":"10.1.2.3","port":80,"state":"up"}],"problems":[{"path":"/services/web/b","why":"it is no JSON that a registry writes: unexpected end of JSON input"}]}` + "\n",
-		"services --all":      "NAME  UP  ALL  AS\nweb   1   1    curator, json\n" + `/services/web/b can't be read: it is no JSON that a registry writes: unexpected end of JSON input` + "\n",
+		"services web --json": `{"name":"web","formats":["curator","json"],"instances":[{"id":"a\u001b[31m","host":"10.1.2.3","port":80,"state":"up"}],"problems":[{"path":"/services/web/b","why":"it is not valid JSON: unexpected end of JSON input"}]}` + "\n",
+		"services --all":      "NAME  UP  ALL  AS\nweb   1   1    curator, json\n" + `/services/web/b can't be read: it is not valid JSON: unexpected end of JSON input` + "\n",
 		"services web":        "ID         ADDRESS      STATE  TAGS\n" + `a\x1b[31m  10.1.2.3:80  up     ` + "\n",
 		"services empty":      "ID  ADDRESS  STATE  TAGS\n",
 		"services nobody":     "",
@@ -93,4 +93,20 @@ func TestServices(t *testing.T) {
 			t.Errorf("%s: %+v\nwant %s", args, got, want)
 		}
 	}
+}
+
+func TestRegisterChecksSecureInstanceByHTTPS(t *testing.T) {
+	clitest.FakeServer(t)
+	web := httptest.NewTLSServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer web.Close()
+	addr := web.Listener.Addr().String()
+	p := program(t, "register", "web", addr, "--secure", "--check", "/healthz")
+	if err := p.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer func() {
+		_ = p.Process.Signal(syscall.SIGTERM)
+		_ = p.Wait()
+	}()
+	wait(t, "it is registered", func() bool { return strings.Contains(run(t.Context(), "", "services", "web").out, addr) })
 }

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -32,6 +33,11 @@ var patroniNodes = []string{"/service/demo/leader"}
 func (p *patroni) primary() string { return p.b.get("/service/demo/leader") }
 
 func startPatroni(b *stage) *patroni {
+	return startPatroniOn(b, func(string) string { return "127.0.0.1" })
+}
+
+// startPatroniOn has each server advertise a host of its own, which has to lead to 127.0.0.0/8.
+func startPatroniOn(b *stage, host func(name string) string) *patroni {
 	t, p := b.T, &patroni{b: b, servers: map[string]*program{}, ports: map[string]string{}}
 	postgres, err := filepath.Glob("/usr/lib/postgresql/*/bin/postgres")
 	if err != nil || len(postgres) == 0 {
@@ -47,7 +53,7 @@ func startPatroni(b *stage) *patroni {
 	hosts := strings.ReplaceAll(b.servers.Connect(), ",", "', '")
 	var ports []string
 	for _, name := range []string{"a", "b", "c"} {
-		addr, port := freeAddr(t)
+		_, port := freeAddr(t)
 		api, _ := freeAddr(t)
 		ports = append(ports, port)
 		p.ports[name] = port
@@ -60,15 +66,15 @@ bootstrap:
   dcs: {ttl: 20, loop_wait: 2, retry_timeout: 5, synchronous_mode: true, postgresql: {parameters: {shared_buffers: 16MB}}}
   initdb: [{encoding: UTF8}]
 postgresql:
-  listen: '%[4]s'
-  connect_address: '%[4]s'
+  listen: '%[8]s:%[4]s'
+  connect_address: '%[7]s:%[4]s'
   data_dir: '%[5]s/%[1]s'
   bin_dir: '%[6]s'
   pgpass: '%[5]s/%[1]s.pass'
   authentication: {superuser: {username: postgres, password: secret}, replication: {username: replicator, password: secret}}
-  pg_hba: [host all all 127.0.0.1/32 md5, host replication replicator 127.0.0.1/32 md5, local all all trust]
+  pg_hba: [host all all 127.0.0.0/8 md5, host replication replicator 127.0.0.0/8 md5, local all all trust]
   parameters: {unix_socket_directories: '%[5]s'}
-`, name, api, hosts, addr, b.dir, filepath.Dir(postgres[len(postgres)-1])))
+`, name, api, hosts, port, b.dir, filepath.Dir(postgres[len(postgres)-1]), host(name), strings.Join(slices.Compact([]string{"127.0.0.1", host(name)}), ",")))
 		t.Cleanup(func() { killPostgres(b.dir, name) })
 		cmd := exec.Command(python+"patroni", config)
 		cmd.Dir, cmd.SysProcAttr = b.dir, &syscall.SysProcAttr{Credential: become}

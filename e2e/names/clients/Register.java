@@ -4,13 +4,18 @@ import org.apache.curator.retry.RetryForever;
 import org.apache.curator.x.discovery.ServiceDiscovery;
 import org.apache.curator.x.discovery.ServiceDiscoveryBuilder;
 import org.apache.curator.x.discovery.ServiceInstance;
+import org.apache.curator.x.discovery.ServiceInstanceBuilder;
 
-/** Registers a service with Curator until its input ends, and lists its instances: Register SERVERS NAME ADDRESS PORT. */
+/**
+ * Registers a service with Curator until its input ends, and lists its instances: Register SERVERS NAME ADDRESS PORT. With an empty
+ * ADDRESS Curator chooses one.
+ */
 final class Register {
     public static void main(String[] args) throws Exception {
         try (CuratorFramework client = CuratorFrameworkFactory.newClient(args[0], new RetryForever(50))) {
             client.start();
-            ServiceInstance<Void> own = ServiceInstance.<Void>builder().name(args[1]).address(args[2]).port(Integer.parseInt(args[3])).build();
+            ServiceInstanceBuilder<Void> builder = ServiceInstance.<Void>builder().name(args[1]).port(Integer.parseInt(args[3]));
+            ServiceInstance<Void> own = (args[2].isEmpty() ? builder : builder.address(args[2])).build();
             try (ServiceDiscovery<Void> discovery =
                     ServiceDiscoveryBuilder.builder(Void.class).client(client).basePath("/services").thisInstance(own).build()) {
                 discovery.start();
