@@ -226,6 +226,9 @@ var errMembers = errors.New("ZooKeeper's members have changed")
 func (l *link) Exact(config string) error {
 	l.asks.setOld(config == "") // up to 3.4
 	source := sourceOf(config, l.lines, member.ParseContacts(l.from.follows.Source))
+	if isHandedOver(l.from.follows.Source, config, l.f.o.Number) { // a snapshot may come from a leader that has committed the reconfig
+		source = l.from.follows.Source
+	}
 	l.lines = member.ParseContacts(source)
 	l.exact = true
 	for _, b := range l.early {

@@ -28,6 +28,15 @@ func sourceOf(config string, known ...member.Lines) string {
 	return lines.WithContacts(version, contacts)
 }
 
+// isHandedOver reports whether config has this ensemble's servers as voters in the place of those of source. It then says
+// nothing about where ZooKeeper's own servers are.
+func isHandedOver(source, config string, ours uint64) bool {
+	old, _ := member.ParseConfig(source)
+	now, _ := member.ParseConfig(config)
+	line, listed := now[Number(ours, old)]
+	return len(old) > 0 && listed && !line.Observer && old.ReplacedBy(now)
+}
+
 // servers finds ZooKeeper's servers. Where Options.Servers is nil they are those that the state has.
 func (f *Follower) servers() (member.Lines, error) {
 	if f.o.Servers != nil {

@@ -111,7 +111,7 @@ func (b *rollback) awaitCaughtUp(ctx context.Context) error {
 				n++
 			}
 		}
-		return isQuorum(n, oldLines(s))
+		return isQuorum(n, oldLines(s)) || hadLastTransaction(s, b.Gone) // an interrupted stop command may still take effect
 	})
 	if err != nil {
 		return fmt.Errorf("waiting for a quorum of the old servers to get the last transaction, which only %d have (--by-files needs none): %w", n, err)

@@ -81,9 +81,6 @@ func callFinishByForce(ctx context.Context, m *cutover.Migration, in *invocation
 // invoke runs a command once, and checks that it has told the truth if it succeeds.
 func (op *operator) invoke(c command, p plan, dryRun bool) (*invocation, error) {
 	op.trace.Printf("$ migrate %s%s, in phase %q", c.name, map[bool]string{true: " --dry-run"}[dryRun], op.phase())
-	if c.name == back.name && op.phase() == phaseReturned && op.countOld((*oldHost).serves) <= servers/2 {
-		op.judge.meddle() // without a standby, back warns that it can't see what the old servers have on their disks
-	}
 	in := op.newInvocation(p, dryRun)
 	err := in.run(func(ctx context.Context, m *cutover.Migration) error { return c.call(ctx, m, in) })
 	outcome := "succeeds"

@@ -18,8 +18,7 @@
 //
 //   - Old servers were restarted with their original configuration while the new ones could not fence them: without a
 //     quorum, behind a firewall, or after finish.
-//   - A rollback has started them on incomplete data: with syncEnabled=false, without the exported files, by hand, or by
-//     resuming it without a standby.
+//   - A rollback has started them on incomplete data: with syncEnabled=false, without the exported files, or by hand.
 //
 // What such a rival acknowledges is void. The new servers must report it, and must not follow it.
 //
