@@ -76,8 +76,10 @@ func (c *call) withFiles(names ...string) error {
 }
 
 // is says whether a variable is one of Bitnami's words for yes.
-func (c *call) is(name string) bool {
-	return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(c.getenv(name)))
+func (c *call) is(name string) bool { return isYes(c.getenv(name)) }
+
+func isYes(value string) bool {
+	return slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(value))
 }
 
 // truth is such a variable in the words of a zoo.cfg.
@@ -107,14 +109,15 @@ func (c *call) bitnamiSetup() int {
 // bitnamiRun is run.sh.
 func (c *call) bitnamiRun() int {
 	conf, data := c.folder("ZOO_CONF_DIR", bitnamiConf), c.folder("ZOO_DATA_DIR", bitnamiData)
+	file := c.configFile(conf, "zoo.cfg")
 	if os.Getuid() == 0 {
-		if err := becomeUser(bitnamiUser, conf, data); err != nil {
+		if err := becomeUser(bitnamiUser, filepath.Dir(file), data); err != nil {
 			return c.fail(exitFailed, err)
 		}
 	}
-	go c.closeTree(filepath.Join(conf, "zoo.cfg"))
-	serve := []string{"serve", "--config", filepath.Join(conf, "zoo.cfg")}
-	return c.gopherwood(append(append(serve, c.logLevel()...), c.args...))
+	serve := append(c.prepareServe(file), c.args...)
+	go c.closeTree(file)
+	return c.gopherwood(serve)
 }
 
 // bitnamiHealth is healthcheck.sh.
@@ -123,12 +126,12 @@ func (c *call) bitnamiHealth() int {
 	if seconds, err := strconv.Atoi(c.getenv("ZOO_HC_TIMEOUT")); err == nil && seconds > 0 {
 		timeout = time.Duration(seconds) * time.Second
 	}
-	config, err := zoocfg.LoadWith(filepath.Join(c.folder("ZOO_CONF_DIR", bitnamiConf), "zoo.cfg"), c.getenv)
+	config, err := zoocfg.LoadWith(c.configFile(c.folder("ZOO_CONF_DIR", bitnamiConf), "zoo.cfg"), c.getenv)
 	if err != nil {
 		return c.fail(exitFailed, err)
 	}
 	for _, word := range []string{"ruok", "srvr"} { // a list of allowed words may have only one of them
-		answer, err := ask(config, word, timeout)
+		answer, err := c.ask(config, word, timeout)
 		if err != nil {
 			return c.fail(exitFailed, fmt.Errorf("the server does not answer: %w", err))
 		}
@@ -153,16 +156,16 @@ func (c *call) bitnamiFiles(conf, data string) error {
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(conf, "zoo.cfg")
-	if _, err := os.Stat(file); os.IsNotExist(err) {
-		if err := c.strangers(foreignToBitnami); err != nil {
-			return err
-		}
-		l, err := c.bitnamiLines(conf, data)
+	file, err := c.prepareConfig(conf, "zoo.cfg")
+	if err != nil {
+		return err
+	}
+	if !exists(file) {
+		l, err := c.bitnamiLines(filepath.Dir(file), data)
 		if err != nil {
 			return err
 		}
-		if err := l.write(file, id); err != nil {
+		if err := c.writeConfig(file, id, l, foreignToBitnami); err != nil {
 			return err
 		}
 	}
@@ -201,6 +204,9 @@ func (c *call) bitnamiLines(conf, data string) (lines, error) {
 		return nil, err
 	}
 	for _, name := range c.prefixed("ZOO_CFG_") {
+		if name == "ZOO_CFG_EXTRA" { // the official image's
+			continue
+		}
 		l.set(name, strings.ReplaceAll(strings.TrimPrefix(name, "ZOO_CFG_"), "_", "."), c.getenv(name))
 	}
 	return l, nil
@@ -214,6 +220,9 @@ func list(value string) []string {
 // bitnamiServers adds the members. They are numbered from 1 on, or all by "::N" at the end.
 func (c *call) bitnamiServers(l *lines) error {
 	servers := list(c.getenv("ZOO_SERVERS"))
+	if isLoneOfficialServer(servers) {
+		return nil
+	}
 	numbered := strings.Contains(c.getenv("ZOO_SERVERS"), "::")
 	for i, server := range servers {
 		number := strconv.Itoa(i + 1)

@@ -21,7 +21,7 @@ func bitnamiNames() []string {
 		"ZOO_DATA_LOG_DIR", "ZOO_SERVER_ID", "ZOO_SERVERS", "ZOO_ENABLE_ADMIN_SERVER", "ZOO_LOG_LEVEL", "ZOO_RECONFIG_ENABLED",
 		"ZOO_LISTEN_ALLIPS_ENABLED", "ZOO_ENABLE_PROMETHEUS_METRICS", "ZOO_PROMETHEUS_METRICS_PORT_NUMBER", "ZOO_ENABLE_AUTH",
 		"ZOO_CLIENT_USER", "ZOO_CLIENT_PASSWORD", "ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS", "ZOO_ENABLE_QUORUM_AUTH",
-		"ZOO_TLS_CLIENT_ENABLE", "ZOO_TLS_PORT_NUMBER", "ZOO_TLS_QUORUM_ENABLE",
+		"ZOO_TLS_CLIENT_ENABLE", "ZOO_TLS_PORT_NUMBER", "ZOO_TLS_QUORUM_ENABLE", "ALLOW_ANONYMOUS_LOGIN", "ALLOW_EMPTY_PASSWORD",
 	}
 	for _, v := range bitnamiVariables {
 		names = append(names, v.name)
@@ -72,10 +72,8 @@ func (c *call) bitnamiLogins(l *lines, conf string) error {
 			"take it away (auth.quorum.enabled of the chart), and set ZOO_TLS_QUORUM_ENABLE (tls.quorum.enabled)")
 	case len(users) != len(passwords):
 		return fmt.Errorf("ZOO_SERVER_USERS has %d names and ZOO_SERVER_PASSWORDS %d passwords; give each user one", len(users), len(passwords))
-	case !c.is("ZOO_ENABLE_AUTH") && !c.is("ALLOW_ANONYMOUS_LOGIN"):
-		return errors.New("nobody would have to log in; allow that with ALLOW_ANONYMOUS_LOGIN=yes, or set ZOO_ENABLE_AUTH=yes with ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS")
 	case !c.is("ZOO_ENABLE_AUTH"):
-		return nil
+		return c.checkAnonymous()
 	case len(users) == 0:
 		return errors.New("ZOO_ENABLE_AUTH=yes needs users: ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, with commas between")
 	}
@@ -95,6 +93,20 @@ func (c *call) bitnamiLogins(l *lines, conf string) error {
 	}
 	l.set("ZOO_ENABLE_AUTH", "java.security.auth.login.config", file)
 	l.set("ZOO_ENABLE_AUTH", "authProvider.1", "org.apache.zookeeper.server.auth.SASLAuthenticationProvider")
+	return nil
+}
+
+// checkAnonymous refuses a server without users only if a variable forbids one: Bitnami's image needs no consent to it.
+func (c *call) checkAnonymous() error {
+	const remedy = "set ZOO_ENABLE_AUTH=yes with ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS"
+	consent := []string{"ALLOW_ANONYMOUS_LOGIN", "ALLOW_EMPTY_PASSWORD"}
+	if slices.ContainsFunc(consent, c.is) {
+		return nil
+	}
+	if i := slices.IndexFunc(consent, c.isNo); i >= 0 {
+		return fmt.Errorf("nobody would have to log in; allow that with %s=yes, or %s", consent[i], remedy)
+	}
+	c.say("clients do not have to log in; to require that, %s", remedy)
 	return nil
 }
 
@@ -136,7 +148,7 @@ func (c *call) closeTree(config string) {
 		acl = append(acl, zk.ACL{Perms: zk.PermAll, ID: zk.ID{Scheme: "sasl", ID: user}})
 	}
 	for range closeTreeTries {
-		err = setFirstACL(own(loaded.ClientAddress, loaded.ClientPort), acl)
+		err = setFirstACL(own(c.clientHost(loaded), loaded.ClientPort), acl)
 		if err == nil {
 			return
 		}

@@ -55,14 +55,20 @@ func (l lines) text() string {
 	return b.String()
 }
 
-// write makes the file for the server with the number id if all of it is right. Where it isn't, the error names the
-// variable.
-func (l lines) write(file, id string) error {
+// writeConfig makes the file for the server with the number id if all of it is right, and no variable of another image
+// contradicts it. Otherwise the error names the variable.
+func (c *call) writeConfig(file, id string, l lines, others []foreign) error {
 	draft := file + ".new"
 	if err := os.WriteFile(draft, []byte(l.text()), 0o640); err != nil {
-		return cannotWrite(filepath.Dir(file), "or mount a zoo.cfg at "+file, err)
+		return cannotWrite(filepath.Dir(file), "or mount a "+filepath.Base(file)+" at "+file, err)
 	}
-	err := l.check(draft, id)
+	config, err := l.load(draft)
+	if err == nil {
+		err = c.checkForeign(others, outcome{id, l, config})
+	}
+	if err == nil {
+		err = l.checkListed(config, id)
+	}
 	if err != nil {
 		_ = os.Remove(draft)
 		return err
@@ -70,18 +76,20 @@ func (l lines) write(file, id string) error {
 	return os.Rename(draft, file)
 }
 
-// check reads the draft as the server will.
-func (l lines) check(draft, id string) error {
+// load reads the draft as the server will.
+func (l lines) load(draft string) (*zoocfg.Config, error) {
 	config, err := zoocfg.Load(draft)
 	if wrong, ok := errors.AsType[*zoocfg.Error](err); ok && wrong.File == draft {
 		if wrong.Line > 0 {
-			return fmt.Errorf("%s: %s", l[wrong.Line-1].variable, wrong.Text)
+			return nil, fmt.Errorf("%s: %s", l[wrong.Line-1].variable, wrong.Text)
 		}
-		return errors.New(wrong.Text)
+		return nil, errors.New(wrong.Text)
 	}
-	if err != nil {
-		return err
-	}
+	return config, err
+}
+
+// checkListed refuses a list of servers without this one.
+func (l lines) checkListed(config *zoocfg.Config, id string) error {
 	var all []string
 	for _, s := range config.Servers {
 		all = append(all, strconv.FormatUint(s.ID, 10))
@@ -89,7 +97,17 @@ func (l lines) check(draft, id string) error {
 	if len(all) == 0 || slices.Contains(all, id) {
 		return nil
 	}
-	return fmt.Errorf("this is server %s, and ZOO_SERVERS has only %s; correct it, or this server's number", id, strings.Join(all, ", "))
+	variable := "dynamicConfigFile"
+	if i := slices.IndexFunc(l, func(s line) bool { return strings.HasPrefix(s.key, "server.") }); i >= 0 {
+		variable = l[i].variable
+	}
+	return fmt.Errorf("this is server %s, and %s has only %s; correct it, or this server's number", id, variable, strings.Join(all, ", "))
+}
+
+// isLoneOfficialServer says whether a list is a single server in the official image's format. The other images run
+// standalone with one server, whatever its format.
+func isLoneOfficialServer(servers []string) bool {
+	return len(servers) == 1 && strings.HasPrefix(servers[0], "server.") && strings.Contains(servers[0], "=")
 }
 
 // cannotWrite says why a folder can't be written to, and what helps; alternative may add another way.

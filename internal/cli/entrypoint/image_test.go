@@ -41,6 +41,8 @@ func newCall(t *testing.T, name string, env map[string]string, args ...string) *
 	c.call = call{
 		name: name, args: args, in: strings.NewReader(""), out: &c.out, errs: &c.errs,
 		getenv: func(name string) string { return env[name] },
+		setenv: func(name, value string) { env[name] = value },
+		root:   c.dir, readOnly: func(string) bool { return false },
 		environ: func() (all []string) {
 			for k, v := range env {
 				all = append(all, k+"="+v)
@@ -108,8 +110,6 @@ func TestOfficialFiles(t *testing.T) {
 		"Bitnami's":   {env: map[string]string{"ZOO_SERVERS": "zoo1:2888:3888,zoo2:2888:3888"}, err: `ZOO_SERVERS: "zoo1:2888:3888,zoo2:2888:3888" is not a server; the form is server.1=host:2888:3888;2181`},
 		"a bad port":  {env: map[string]string{"ZOO_SERVERS": "server.1=zoo1:two:3888"}, err: "ZOO_SERVERS: server.1=zoo1:two:3888"},
 		"half extra":  {env: map[string]string{"ZOO_CFG_EXTRA": "quorumListenOnAllIPs"}, err: `ZOO_CFG_EXTRA: "quorumListenOnAllIPs" is not a setting; the form is key=value`},
-		"another's":   {env: map[string]string{"ZOO_SERVER_ID": "2"}, err: "ZOO_SERVER_ID is a variable of another image and means nothing here; write ZOO_MY_ID"},
-		"Confluent's": {env: map[string]string{"ZOOKEEPER_CLIENT_PORT": "2181"}, err: "ZOOKEEPER_CLIENT_PORT is a variable of another image"},
 		"a service's": {env: map[string]string{"ZOOKEEPER_CLIENT_PORT": "tcp://10.0.0.1:2181"}, cfg: standard + "server.1=localhost:2888:3888;2181\n", myid: "1\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -155,7 +155,9 @@ func TestBitnamiFiles(t *testing.T) {
 		cfg, myid, jaas, err string
 	}{
 		"open to all":     {env: open(map[string]string{}), cfg: standard, myid: "1\n"},
-		"open by mistake": {err: "nobody would have to log in; allow that with ALLOW_ANONYMOUS_LOGIN=yes, or"},
+		"open by default": {cfg: standard, myid: "1\n"},
+		"no password":     {env: map[string]string{"ALLOW_ANONYMOUS_LOGIN": "no", "ALLOW_EMPTY_PASSWORD": "yes"}, cfg: standard, myid: "1\n"},
+		"open by mistake": {env: map[string]string{"ALLOW_ANONYMOUS_LOGIN": "no"}, err: "nobody would have to log in; allow that with ALLOW_ANONYMOUS_LOGIN=yes, or"},
 		"as the chart has it": {
 			env: open(map[string]string{"ZOO_SERVER_ID": "2", "ZOO_SERVERS": "zk-0.zk:2888:3888::1 zk-1.zk:2888:3888::2 ", "ZOO_INIT_LIMIT": "10", "ZOO_SNAPCOUNT": "100000", "ZOO_DATA_LOG_DIR": ""}),
 			cfg: standard + "server.1=zk-0.zk:2888:3888;2181\nserver.2=zk-1.zk:2888:3888;2181\n", myid: "2\n",
@@ -190,7 +192,6 @@ func TestBitnamiFiles(t *testing.T) {
 		"nobody":                  {env: map[string]string{"ZOO_ENABLE_AUTH": "yes"}, err: "ZOO_ENABLE_AUTH=yes needs users"},
 		"passwords among servers": {env: open(map[string]string{"ZOO_ENABLE_QUORUM_AUTH": "yes"}), err: "ZOO_ENABLE_QUORUM_AUTH asks for passwords between servers"},
 		"no such file":            {env: open(map[string]string{"ZOO_SERVER_ID_FILE": "/none"}), err: "ZOO_SERVER_ID_FILE: /none can't be read"},
-		"the official one's":      {env: open(map[string]string{"ZOO_MY_ID": "2"}), err: "ZOO_MY_ID is a variable of another image and means nothing here; write ZOO_SERVER_ID"},
 		"its servers":             {env: open(map[string]string{"ZOO_SERVERS": three}), err: `ZOO_SERVERS: "server.1=zoo1:2888:3888" is not a server; the form is host:2888:3888`},
 		"half numbered":           {env: open(map[string]string{"ZOO_SERVERS": "a:2888:3888::1,b:2888:3888"}), err: `ZOO_SERVERS: "b:2888:3888" is not a server`},
 	} {
@@ -221,13 +222,22 @@ func TestNames(t *testing.T) {
 		{line: "zkServer.sh start-foreground other.cfg", served: "serve --config DIR/conf/other.cfg"},
 		{line: "zkServer.sh start-foreground /etc/zoo.cfg", env: map[string]string{"ZOO_LOG_LEVEL": "ERROR"}, served: "serve --config /etc/zoo.cfg --log-level error"},
 		{line: "zkServer.sh --config /etc/zk print-cmd", out: "gopherwood serve --config /etc/zk/zoo.cfg\n"},
+		{line: "zkServer.sh start-foreground /z", env: map[string]string{"ZOO_ENABLE_ADMIN_SERVER": "no"}, served: "serve --config /z --admin-port 0"},
+		{
+			line: "zkServer.sh start-foreground /z", env: map[string]string{"ZOOKEEPER_CLIENT_PORT_ADDRESS": "::1", "ZOOKEEPER_ADMIN_SERVER_ADDRESS": "0.0.0.0"},
+			served: "serve --config /z --client-address ::1",
+		},
 		{line: "zkServer.sh version", served: "version"},
 		{line: "zkServer.sh", errs: "zkServer.sh: " + usage + "\n", code: 2},
 		{line: "zkServer.sh begin", errs: "zkServer.sh: " + usage + "\n", code: 2},
 		{line: "zkCli.sh -server a ls /", served: "zkcli -server a ls /"},
 		{line: "docker-entrypoint.sh zkCli.sh ls /", became: "zkCli.sh ls /", code: 1},
 		{line: "entrypoint.sh bash", became: "bash", code: 1},
-		{line: "entrypoint.sh /run.sh", errs: "entrypoint.sh: nobody would have to log in", code: 2},
+		{line: "entrypoint.sh /run.sh", env: map[string]string{"ALLOW_EMPTY_PASSWORD": "no"}, errs: "entrypoint.sh: nobody would have to log in", code: 2},
+		{line: "zookeeper-server-start /z.properties", env: map[string]string{"ZOOKEEPER_LOG4J_ROOT_LOGLEVEL": "WARN"}, served: "serve --config /z.properties --log-level warn"},
+		{line: "zookeeper-shell a:2181 ls /", served: "zkcli -server a:2181 ls /"},
+		{line: "cub kafka-ready 1 30", errs: "cub: this cub has only one command", code: 2},
+		{line: "cub zk-ready 127.0.0.1:1 0", errs: "cub: 127.0.0.1:1 is not ready after 0 s", code: 1},
 		{line: "nc -l 2181", errs: "nc: there is no option -l; this nc does what health checks need", code: 2},
 		{line: "nc localhost", errs: "nc: this nc does", code: 2},
 		{line: "nc -w soon localhost 2181", errs: "nc: -w needs a number of seconds", code: 2},

@@ -90,16 +90,16 @@ func (c *call) officialFiles(conf, data, dataLog string) error {
 	if err != nil {
 		return err
 	}
-	file := filepath.Join(conf, "zoo.cfg")
-	if _, err := os.Stat(file); os.IsNotExist(err) {
-		if err := c.strangers(foreignToOfficial); err != nil {
-			return err
-		}
+	file, err := c.prepareConfig(conf, "zoo.cfg")
+	if err != nil {
+		return err
+	}
+	if !exists(file) {
 		l, err := c.officialLines(id, data, dataLog)
 		if err != nil {
 			return err
 		}
-		if err := l.write(file, id); err != nil {
+		if err := c.writeConfig(file, id, l, foreignToOfficial); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package entrypoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -48,9 +50,9 @@ func (c *call) zkServer() int {
 		file = "zoo.cfg"
 	}
 	if filepath.Base(file) == file { // a bare name is one in that folder
-		file = filepath.Join(dir, file)
+		file = c.configFile(dir, file)
 	}
-	serve := append([]string{"serve", "--config", file}, c.logLevel()...)
+	serve := c.prepareServe(file)
 	switch args[0] {
 	case "start-foreground":
 		return c.gopherwood(serve)
@@ -72,10 +74,24 @@ func (c *call) zkServer() int {
 	return c.fail(exitUsage, errors.New(usage))
 }
 
-// logLevel is the flag for the level that ZOO_LOG_LEVEL names, in the words of Java's loggers.
+// zkCli is zkCli.sh. The shell finds its login beside the server's configuration.
+func (c *call) zkCli() int {
+	if dir := c.getenv("ZOOCFGDIR"); dir != "" {
+		c.setenv("ZOOCFGDIR", filepath.Dir(c.configFile(dir, "zoo.cfg")))
+	}
+	return c.gopherwood(append([]string{"zkcli"}, c.args...))
+}
+
+// prepareServe sets up the server's environment, and returns its arguments.
+func (c *call) prepareServe(config string) []string {
+	c.chooseTempDir(config)
+	return slices.Concat([]string{"serve", "--config", config}, c.logLevel(), c.listenerFlags())
+}
+
+// logLevel is the flag for the level that the variables name, in the words of Java's loggers.
 func (c *call) logLevel() []string {
 	levels := map[string]string{"ALL": "debug", "TRACE": "debug", "DEBUG": "debug", "INFO": "info", "WARN": "warn", "ERROR": "error", "FATAL": "error", "OFF": "error"}
-	if level, ok := levels[strings.ToUpper(c.getenv("ZOO_LOG_LEVEL"))]; ok {
+	if level, ok := levels[strings.ToUpper(cmp.Or(c.getenv("ZOO_LOG_LEVEL"), c.getenv("ZOOKEEPER_LOG4J_ROOT_LOGLEVEL")))]; ok {
 		return []string{"--log-level", level}
 	}
 	return nil
@@ -194,7 +210,7 @@ func (c *call) status(config string) int {
 	if err != nil {
 		return c.fail(exitUsage, err)
 	}
-	answer, err := ask(loaded, "srvr", wordTimeout)
+	answer, err := c.ask(loaded, "srvr", wordTimeout)
 	if err != nil {
 		return c.fail(exitFailed, fmt.Errorf("the server does not answer; it is probably not running: %w", err))
 	}
@@ -208,15 +224,10 @@ func (c *call) status(config string) int {
 }
 
 // ask sends a four-letter word to the server that a configuration is for.
-func ask(config *zoocfg.Config, word string, timeout time.Duration) (string, error) {
+func (c *call) ask(config *zoocfg.Config, word string, timeout time.Duration) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), timeout)
 	defer cancel()
-	host, port := config.ClientAddress, config.ClientPort
-	for _, s := range config.Servers {
-		if port == 0 && config.HasMyID && s.ID == config.MyID {
-			port = s.ClientPort
-		}
-	}
+	host, port := c.clientHost(config), clientPort(config, strconv.FormatUint(config.MyID, 10))
 	if port == 0 && config.Secure.Port != 0 {
 		o := config.Secure.TLS
 		o.DialOnly, o.AnyServerName, o.KeyStores = true, true, keystore.Reader{} // it is ourselves
@@ -230,6 +241,21 @@ func ask(config *zoocfg.Config, word string, timeout time.Duration) (string, err
 		port = defaultClientPort
 	}
 	return client.FourLetterWord(ctx, own(host, port), word)
+}
+
+// clientHost is the address on which the server listens for clients; "" for all.
+func (c *call) clientHost(config *zoocfg.Config) string {
+	return cmp.Or(c.clientAddress(), config.ClientAddress, config.ClientInterface(config.MyID))
+}
+
+// clientPort is the plaintext port that a configuration gives the server with that ID; 0 if it names none.
+func clientPort(config *zoocfg.Config, id string) int {
+	for _, s := range config.Servers {
+		if strconv.FormatUint(s.ID, 10) == id {
+			return cmp.Or(config.ClientPort, s.ClientPort)
+		}
+	}
+	return config.ClientPort
 }
 
 // own is where this machine reaches a port of its own.

@@ -42,7 +42,10 @@ func give(dir string, id int) error {
 		if s, ok := info.Sys().(*syscall.Stat_t); ok && int(s.Uid) == id {
 			return nil
 		}
-		return os.Lchown(path, id, id)
+		if err := os.Lchown(path, id, id); !errors.Is(err, syscall.EROFS) { // whoever has to write there says so
+			return err
+		}
+		return nil
 	})
 	if errors.Is(err, fs.ErrNotExist) { // who needs it says so
 		return nil
