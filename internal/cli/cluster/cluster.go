@@ -35,7 +35,7 @@ const clusterScope = "Works against every service that embeds package replica an
 const clusterHelp = clusterScope + `--admin names one or more members; what only the leader does is asked of each until the leader is found.
 
 Exit codes: 0 done, 1 any other failure, 2 wrong usage, 5 not allowed, 8 no answer, 9 none of those asked leads, 10 refused as things stand,
-11 (doctor) something is wrong.`
+11 (doctor, check-restart) something is wrong.`
 
 // Client is the flags that all cluster commands have.
 type Client struct {
@@ -64,7 +64,7 @@ func NewCommand() *cobra.Command {
 	}
 	log := &cobra.Command{Use: "log", Short: "Look into the replicated log", RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 	log.AddCommand(c.logDump())
-	cmd.AddCommand(c.members(), c.add(), c.promote(), c.remove(), c.transfer(), c.snapshot(), c.backup(), newRestoreCmd(), newRecoverCmd(), c.doctor(), log)
+	cmd.AddCommand(c.members(), c.add(), c.promote(), c.remove(), c.transfer(), c.snapshot(), c.backup(), newRestoreCmd(), newRecoverCmd(), c.doctor(), c.checkRestart(), log)
 	return cmd
 }
 

@@ -1,0 +1,79 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/ops/doctor"
+)
+
+// restartPoll is the time between two attempts of check-restart.
+const restartPoll = 500 * time.Millisecond
+
+const checkRestartHelp = `Changes nothing. It succeeds if the voters that stay are healthy, and keep a quorum while the others are gone and one of
+them restarts. It waits for that until the timeout, and then exits with 11. Give the admin ports of all servers that stay.`
+
+func (c *Client) checkRestart() *cobra.Command {
+	var plan restartPlan
+	cmd := c.command("check-restart", "Check that a rolling restart or a scale-down keeps the quorum", checkRestartHelp, cobra.NoArgs,
+		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
+			report, err := c.awaitRestartable(ctx, plan)
+			if err != nil {
+				return err
+			}
+			if err := c.Emit(cmd, report, func(w io.Writer) error { return plan.writeText(w, report) }); err != nil || report.Healthy {
+				return err
+			}
+			return cliutil.ErrUnhealthy
+		})
+	f := cmd.Flags()
+	f.UintSliceVar(&plan.keep, "keep", nil, "IDs of the servers that stay, as 0,1,2 (default: all)")
+	f.BoolVar(&plan.mayBeAbsent, "allow-absent", false, "succeed if no server answers, as before the first installation")
+	f.StringVar(&plan.override, "override-hint", "", "how to skip this check, printed after a refusal")
+	return cmd
+}
+
+// awaitRestartable examines the ensemble until the plan is safe or ctx ends, and returns the last report.
+func (c *Client) awaitRestartable(ctx context.Context, plan restartPlan) (*doctor.Report, error) {
+	var last *doctor.Report
+	for {
+		all, err := c.askEach(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if last != nil && ctx.Err() != nil { // these answers were cut short
+			return last, nil
+		}
+		last = plan.examine(toDoctor(all))
+		if last.Healthy && doctor.Best(toDoctor(all)) != nil { // silence counts only at the end: the network may not be ready
+			return last, nil
+		}
+		select {
+		case <-time.After(restartPoll):
+		case <-ctx.Done():
+			return last, nil
+		}
+	}
+}
+
+func (p restartPlan) writeText(w io.Writer, r *doctor.Report) error {
+	text := ""
+	for _, f := range r.Findings {
+		text += fmt.Sprintf("%s: %s\n    %s\n", f.Level, f.What, f.Do)
+	}
+	switch {
+	case r.Healthy:
+		text += "the restart can proceed\n"
+	case p.override != "":
+		text += "refused: the restart could lose the quorum; " + p.override + "\n"
+	default:
+		text += "refused: the restart could lose the quorum\n"
+	}
+	_, err := io.WriteString(w, text)
+	return err
+}

@@ -1,0 +1,83 @@
+package cluster
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/doctor"
+	"gopherwood/replica/admin"
+)
+
+// restartPlan is a rolling restart as a StatefulSet does it: the servers that leave stop first, while they still vote,
+// and then the others restart one at a time, whether or not the rest is healthy.
+type restartPlan struct {
+	keep        []uint // IDs of the servers that stay; empty: all
+	mayBeAbsent bool   // no answer at all means that there is no ensemble
+	override    string // how to skip the check
+}
+
+// examine reports an error for each reason why the plan could lose the quorum.
+func (p restartPlan) examine(all []doctor.Member) *doctor.Report {
+	r := &doctor.Report{Healthy: true, Findings: []doctor.Finding{}}
+	switch best := doctor.Best(all); {
+	case best == nil && p.mayBeAbsent:
+		r.Add("warning", 0, "that is expected before the first installation", "no server answers, so nothing was checked")
+	case best == nil:
+		r.Add("error", 0, "check that the servers run, and that their admin ports can be reached from here", "no server answers: %s", all[0].Problem)
+	case len(best.Status.Members) == 0 && best.Status.Forming != "":
+		r.Add("warning", 0, "gopherwood cluster doctor shows what they wait for", "the servers have not formed an ensemble, so there is no quorum to lose")
+	case best.Status.Leader == 0:
+		r.Add("error", 0, "restore the quorum first: gopherwood cluster doctor", "the ensemble has no leader")
+	case best.Status.Joint:
+		r.Add("error", 0, "wait until it is complete", "a membership change is in progress")
+	default:
+		p.examineVoters(r, best.Status, all)
+	}
+	return r
+}
+
+// examineVoters looks at the voters that view names.
+func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []doctor.Member) {
+	voters := 0
+	var removals []string
+	for _, m := range view.Members {
+		if m.Kind != "voter" {
+			continue
+		}
+		voters++
+		id := numbers.Number(m.Server)
+		if len(p.keep) > 0 && !slices.Contains(p.keep, uint(id)) {
+			removals = append(removals, fmt.Sprintf("gopherwood cluster remove %d", id))
+		} else if problem := voterProblem(m, view, all); problem != "" {
+			r.Add("error", m.Server, "repair it first: gopherwood cluster doctor", "server %d %s", id, problem)
+		}
+	}
+	// One or two voters never keep a quorum through a restart; that alone is no reason to refuse.
+	if running, quorum := max(0, voters-len(removals)-1), voters/2+1; len(removals) > 0 && running < quorum {
+		r.Add("error", 0, "remove their votes first, on the leader: "+strings.Join(removals, "; "),
+			"%d of %d voters would leave: %d would run during a restart, and the quorum is %d", len(removals), voters, running, quorum)
+	}
+}
+
+// voterProblem says why a voter can't be counted on; "" if it can.
+func voterProblem(voter admin.Member, view *admin.Status, all []doctor.Member) string {
+	i := slices.IndexFunc(all, func(m doctor.Member) bool { return m.Status != nil && m.Status.Server == voter.Server })
+	if i < 0 {
+		return "does not answer"
+	}
+	switch s := all[i].Status; {
+	case s.Stopped != "":
+		return "has stopped: " + s.Stopped
+	case s.Phase != "running":
+		return "is " + s.Phase
+	case s.RaftID != voter.RaftID:
+		return "has lost its data, and has no vote yet"
+	case s.Leader == 0 || !voter.Connected && voter.Server != view.Server:
+		return "is not connected to the ensemble"
+	case s.DiskFull:
+		return "has a full disk"
+	}
+	return ""
+}

@@ -1,0 +1,64 @@
+package cluster
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+
+	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/doctor"
+	"gopherwood/replica/admin"
+)
+
+// healthyVoters are the answers of servers 0 to n-1, of which 0 leads.
+func healthyVoters(n int) []doctor.Member {
+	members, all := make([]admin.Member, n), make([]doctor.Member, n)
+	for i := range n {
+		id := numbers.Inside(uint64(i))
+		members[i] = admin.Member{Server: id, RaftID: strconv.Itoa(i), Kind: "voter", Connected: i != 0}
+		all[i].Status = &admin.Status{Server: id, RaftID: strconv.Itoa(i), Leader: numbers.Inside(0), Leads: i == 0, Phase: "running", Members: members}
+	}
+	return all
+}
+
+func TestRestartPlan(t *testing.T) {
+	type answers = []doctor.Member
+	keep := func(ids ...uint) restartPlan { return restartPlan{keep: ids} }
+	for name, tt := range map[string]struct {
+		voters  int
+		plan    restartPlan
+		change  func(answers)
+		refusal string
+	}{
+		"healthy":             {voters: 3},
+		"1 to 3":              {voters: 1, plan: keep(0, 1, 2)},
+		"5 to 4":              {voters: 5, plan: keep(0, 1, 2, 3), change: func(a answers) { a[4].Status = nil }},
+		"5 to 3":              {voters: 5, plan: keep(0, 1, 2), refusal: "gopherwood cluster remove 3; gopherwood cluster remove 4"},
+		"3 to 1":              {voters: 3, plan: keep(0), refusal: "2 of 3 voters would leave"},
+		"2 to 1":              {voters: 2, plan: keep(0), refusal: "1 of 2 voters would leave"},
+		"3 to 2, one removed": {voters: 3, plan: keep(0, 1), change: func(a answers) { a[0].Status.Members[2].Kind = "guest" }},
+		"one is down":         {voters: 3, change: func(a answers) { a[0].Status = nil }, refusal: "server 0 does not answer"},
+		"one is cut off":      {voters: 3, change: func(a answers) { a[0].Status.Members[1].Connected = false }, refusal: "server 1 is not connected"},
+		"one is loading":      {voters: 3, change: func(a answers) { a[1].Status.Phase = "loading" }, refusal: "server 1 is loading"},
+		"a new disk":          {voters: 3, change: func(a answers) { a[2].Status.RaftID = "new" }, refusal: "server 2 has lost its data"},
+		"a full disk":         {voters: 3, change: func(a answers) { a[2].Status.DiskFull = true }, refusal: "server 2 has a full disk"},
+		"resizing":            {voters: 3, change: func(a answers) { a[0].Status.Joint = true }, refusal: "a membership change is in progress"},
+		"no leader":           {voters: 1, change: func(a answers) { a[0].Status.Leader = 0 }, refusal: "has no leader"},
+		"never formed":        {voters: 1, change: func(a answers) { a[0].Status = &admin.Status{Forming: "waits for 1"} }},
+		"unreachable":         {voters: 1, change: func(a answers) { a[0].Status = nil }, refusal: "no server answers"},
+		"not installed":       {voters: 1, plan: restartPlan{mayBeAbsent: true}, change: func(a answers) { a[0].Status = nil }},
+	} {
+		all := healthyVoters(tt.voters)
+		if tt.change != nil {
+			tt.change(all)
+		}
+		report := tt.plan.examine(all)
+		var text strings.Builder
+		if err := tt.plan.writeText(&text, report); err != nil {
+			t.Fatal(err)
+		}
+		if report.Healthy != (tt.refusal == "") || !strings.Contains(text.String(), tt.refusal) {
+			t.Errorf("%s: want refusal %q, got:\n%s", name, tt.refusal, &text)
+		}
+	}
+}
