@@ -3,11 +3,13 @@ package check
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"helm.sh/helm/v4/pkg/chart/common"
 	"helm.sh/helm/v4/pkg/chart/v2/lint"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
@@ -59,10 +61,10 @@ func TestValues(t *testing.T) {
 		}},
 		"tls": {"tls: {client: {enabled: true, existingSecret: a, auth: need}, quorum: {enabled: true, existingSecret: b}}",
 			func(o *chart.Objects, _ string) bool {
-				return strings.Contains(args(o), "--tls-ca=") && strings.Contains(args(o), "--peer-tls-ca=") && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 3
+				return strings.Contains(args(o), "--tls-ca=") && strings.Contains(args(o), "--peer-tls-ca=") && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 4
 			}},
 		"no disk": {"persistence: {enabled: false}", func(o *chart.Objects, _ string) bool {
-			return len(o.StatefulSet.Spec.VolumeClaimTemplates) == 0 && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 2
+			return len(o.StatefulSet.Spec.VolumeClaimTemplates) == 0 && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 3
 		}},
 		"disk": {"persistence: {size: 20Gi, storageClass: fast, annotations: {a: b}}", func(o *chart.Objects, _ string) bool {
 			claim := o.StatefulSet.Spec.VolumeClaimTemplates[0]
@@ -80,6 +82,15 @@ func TestValues(t *testing.T) {
 				file := o.ConfigMaps[0].Data["zoo.cfg"]
 				return strings.Contains(file, "\njute.maxbuffer=4194304\n") && strings.Contains(file, "\ntickTime=2000") && strings.HasSuffix(args(o), " --log-format=json")
 			}},
+		"fractions": {"config: {connection_throttle_drop_increase: 0.33, largeRequestMaxBytes: 2000000000}", func(o *chart.Objects, _ string) bool {
+			file := o.ConfigMaps[0].Data["zoo.cfg"]
+			return strings.Contains(file, "_increase=0.33\n") && strings.Contains(file, "Bytes=2000000000\n")
+		}},
+		"an admin port that the probes reach": {"config: {admin.serverAddress: 0.0.0.0, admin.forceHttps: false}\nextraFlags: [--admin-tls-cert=a, --admin-tls-also-plain]",
+			func(o *chart.Objects, _ string) bool { return strings.Contains(args(o), "--admin-tls-cert=a") }},
+		"a temporary directory": {"", func(o *chart.Objects, _ string) bool {
+			return slices.ContainsFunc(o.StatefulSet.Spec.Template.Spec.Containers[0].VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == "/tmp" && !m.ReadOnly })
+		}},
 		"closed": {"networkPolicy: {clients: [{namespaceSelector: {}}], monitors: [{podSelector: {matchLabels: {app: prometheus}}}]}",
 			func(o *chart.Objects, _ string) bool { return len(o.Policy.Spec.Ingress[2].From) == 1 }},
 		"inside another chart": {"global: {a: b}\nenabled: true", func(o *chart.Objects, _ string) bool { return o.StatefulSet != nil }},
@@ -103,16 +114,21 @@ func args(o *chart.Objects) string {
 // Wrong values are refused, and the sentence names them.
 func TestWrongValues(t *testing.T) {
 	for values, want := range map[string]string{
-		"replicas: 3":                            "'replicas' not allowed",
-		"replicaCount: three":                    "/replicaCount",
-		"replicaCount: 0":                        "/replicaCount",
-		"persistence: {size: ten}":               "/persistence/size",
-		"podAntiAffinityPreset: strong":          "'soft', 'hard', 'none'",
-		"tls: {client: {enabled: true}}":         "tls.client.enabled needs tls.client.existingSecret",
-		"config: {dataDir: /x}":                  "config.dataDir is the chart's own to set",
-		"config: {server.1: a}":                  "config.server.1 is the chart's own to set",
-		"extraFlags: [log-level debug]":          "/extraFlags/0",
-		"metrics: {serviceMonitor: {enable: 1}}": "'enable' not allowed",
+		"replicas: 3":                              "'replicas' not allowed",
+		"replicaCount: three":                      "/replicaCount",
+		"replicaCount: 0":                          "/replicaCount",
+		"persistence: {size: ten}":                 "/persistence/size",
+		"podAntiAffinityPreset: strong":            "'soft', 'hard', 'none'",
+		"tls: {client: {enabled: true}}":           "tls.client.enabled needs tls.client.existingSecret",
+		"config: {dataDir: /x}":                    "config.dataDir is the chart's own to set",
+		"config: {server.1: a}":                    "config.server.1 is the chart's own to set",
+		"config: {admin.serverAddress: localhost}": "config.admin.serverAddress would keep the probes from the admin port",
+		"config: {admin.forceHttps: true}":         "config.admin.forceHttps would keep the probes",
+		"extraFlags: [--admin-port=0]":             "--admin-port in extraFlags would keep the probes",
+		"extraFlags: [--admin-address=127.0.0.1]":  "--admin-address in extraFlags would keep the probes",
+		"extraFlags: [--admin-tls-cert=a]":         "--admin-tls-cert in extraFlags would keep the probes",
+		"extraFlags: [log-level debug]":            "/extraFlags/0",
+		"metrics: {serviceMonitor: {enable: 1}}":   "'enable' not allowed",
 	} {
 		if _, _, err := render(t, values); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want it to say %q", values, err, want)

@@ -208,10 +208,14 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: tmp # for an uploaded snapshot, and the backup of gopherwood migrate
+              mountPath: /tmp
             - name: config
               mountPath: /etc/gopherwood
               readOnly: true
       volumes:
+        - name: tmp
+          emptyDir: {}
         - name: config
           configMap:
             name: gopherwood

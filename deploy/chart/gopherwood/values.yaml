@@ -52,6 +52,10 @@ tls:
     enabled: false # between the servers
     existingSecret: "" # certificates have to name the pods: docs/kubernetes.md
 
+# A job before each upgrade refuses it if a voter is unhealthy, or if a lower replicaCount would lose the quorum.
+upgradeCheck:
+  enabled: true # to skip it once: helm upgrade --no-hooks
+
 pdb:
   create: true # one server at a time may be moved elsewhere
 

@@ -19,6 +19,7 @@ import (
 	"helm.sh/helm/v4/pkg/chart/v2/loader"
 	"helm.sh/helm/v4/pkg/engine"
 	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -29,6 +30,17 @@ import (
 
 // Render returns the manifests that the chart in a folder makes of values, in one text, and its notes.
 func Render(folder string, release common.ReleaseOptions, values map[string]any) (manifests, notes string, err error) {
+	return RenderOver(folder, release, values, map[string]any{})
+}
+
+// RenderOver is Render in a cluster where the templates' lookup finds the object live, if its kind and name match.
+func RenderOver(folder string, release common.ReleaseOptions, values, live map[string]any) (manifests, notes string, err error) {
+	lookup := func(_, kind, _, name string) map[string]any {
+		if metadata, _ := live["metadata"].(map[string]any); live["kind"] == kind && metadata["name"] == name {
+			return live
+		}
+		return map[string]any{}
+	}
 	loaded, err := loader.LoadDir(folder)
 	if err != nil {
 		return "", "", err
@@ -37,7 +49,7 @@ func Render(folder string, release common.ReleaseOptions, values map[string]any)
 	if err != nil {
 		return "", "", err
 	}
-	files, err := engine.Engine{Strict: true}.RenderWithContext(context.Background(), loaded, all)
+	files, err := engine.Engine{Strict: true, CustomTemplateFuncs: map[string]any{"lookup": lookup}}.RenderWithContext(context.Background(), loaded, all)
 	if err != nil {
 		return "", "", err
 	}
@@ -57,6 +69,7 @@ func Render(folder string, release common.ReleaseOptions, values map[string]any)
 // Objects are the manifests of one release, by what they are.
 type Objects struct {
 	StatefulSet *appsv1.StatefulSet
+	Check       *batchv1.Job // runs before an upgrade
 	Budget      *policyv1.PodDisruptionBudget
 	Policy      *networkingv1.NetworkPolicy
 	Services    []*corev1.Service
@@ -95,6 +108,9 @@ func (o *Objects) add(kind string, text []byte) error {
 	case "apps/v1 StatefulSet":
 		o.StatefulSet = new(appsv1.StatefulSet)
 		return sigs.UnmarshalStrict(text, o.StatefulSet)
+	case "batch/v1 Job":
+		o.Check = new(batchv1.Job)
+		return sigs.UnmarshalStrict(text, o.Check)
 	case "policy/v1 PodDisruptionBudget":
 		o.Budget = new(policyv1.PodDisruptionBudget)
 		return sigs.UnmarshalStrict(text, o.Budget)

@@ -13,7 +13,7 @@ const header = `# Three servers of Gopherwood, for: kubectl apply -f gopherwood.
 
 // WritePlain renders the chart with its own values, without what only Helm has a use for, into a file.
 func WritePlain(folder, file string) error {
-	manifests, _, err := Render(folder, common.ReleaseOptions{Name: "gopherwood"}, nil)
+	manifests, _, err := Render(folder, common.ReleaseOptions{Name: "gopherwood"}, map[string]any{"upgradeCheck": map[string]any{"enabled": false}})
 	if err != nil {
 		return err
 	}

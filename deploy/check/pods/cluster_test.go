@@ -182,6 +182,9 @@ func (c *cluster) volume(p *pod, name string) (string, error) {
 	for _, v := range p.spec.Volumes {
 		switch {
 		case v.Name != name:
+		case v.EmptyDir != nil:
+			dir := c.t.TempDir()
+			return dir, os.Chmod(dir, 0o777)
 		case v.ConfigMap != nil:
 			for _, m := range c.objects.ConfigMaps {
 				if m.Name == v.ConfigMap.Name {

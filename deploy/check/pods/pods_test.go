@@ -87,8 +87,10 @@ func TestThree(t *testing.T) {
 	if err := os.RemoveAll(c.claim("data", lost.name)); err != nil {
 		t.Fatal(err)
 	}
-	c.create(lost.number).ready()
 	c.render(object{"config": object{"maxClientCnxns": 100}})
+	c.preUpgrade(fmt.Sprintf("server %d does not answer", lost.number))
+	c.create(lost.number).ready()
+	c.preUpgrade("")
 	c.apply()
 
 	w.check()
@@ -96,27 +98,47 @@ func TestThree(t *testing.T) {
 	c.pods[0].want("standard output holds the state", "sh", "-c", "gopherwood cluster backup - --admin localhost:8080 >/dev/null")
 }
 
-// One server, which becomes three, five, three and five again by replicaCount alone, and then one.
+// One server grows by replicaCount alone. The pre-upgrade check refuses each scale-down until the votes are removed.
 func TestScale(t *testing.T) {
 	c := newCluster(t)
 	c.render(object{"replicaCount": 1})
 	c.apply()
 	w := c.write()
 	for _, size := range []int{3, 5, 3, 5, 1} {
+		c.render(object{"replicaCount": size})
 		if old := len(c.pods); old > size { // the worst case: the leader is among those that go
 			c.change("transfer", old-1)
-		}
-		if size <= len(c.pods)/2 { // no majority stays
-			for n := len(c.pods) - 1; n >= size; n-- {
+			c.preUpgrade("voters would leave")
+			for n := old - 1; n >= size; n-- {
 				c.change("remove", n)
 			}
 		}
-		c.render(object{"replicaCount": size})
+		c.preUpgrade("")
 		c.apply()
 		c.voters(size)
 		c.leader().want("healthy", "gopherwood", "cluster", "doctor")
 	}
 	w.check()
+}
+
+// preUpgrade runs the command of the chart's pre-upgrade job, in a server's pod. It has to fail with the refusal, or
+// succeed if that is empty.
+func (c *cluster) preUpgrade(refusal string) {
+	c.t.Helper()
+	job, p := c.objects.Check.Spec.Template.Spec.Containers[0], c.pods[c.numbers()[0]]
+	_, expand := p.environment()
+	words := slices.Concat(job.Command, job.Args)
+	for i := range words {
+		words[i] = expand(words[i])
+	}
+	if refusal != "" {
+		words = append(words, "--timeout=3s")
+	}
+	out, err := p.exec(words...)
+	if (err != nil) != (refusal != "") || !strings.Contains(out, refusal) || strings.Contains(out, "nothing was checked") {
+		c.t.Errorf("the pre-upgrade check: %v: %s; want refusal %q", err, out, refusal)
+	}
+	c.t.Log(out)
 }
 
 // change runs a command of gopherwood cluster about a server in the leader's pod, and once more if another one leads

@@ -18,6 +18,17 @@ app.kubernetes.io/name: {{ include "gopherwood.name" . }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{/* The pod of the pre-upgrade check. */}}
+{{- define "gopherwood.checkSelector" -}}
+app.kubernetes.io/name: {{ include "gopherwood.name" . }}-check
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
+{{/* Not empty if upgrades are checked. With --reuse-values the key may be missing. */}}
+{{- define "gopherwood.checksUpgrades" -}}
+{{- if dig "enabled" true (get .Values "upgradeCheck" | default dict) }}true{{ end }}
+{{- end }}
+
 {{- define "gopherwood.labels" -}}
 {{ include "gopherwood.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
@@ -61,6 +72,26 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- range $key, $_ := .Values.config -}}
 {{- if or (hasPrefix "server." $key) (has $key (list "dataDir" "dataLogDir" "clientPort" "secureClientPort" "admin.serverPort" "admin.enableServer" "quorumListenOnAllIPs" "standaloneEnabled")) -}}
 {{- fail (printf "config.%s is the chart's own to set; remove it" $key) -}}
+{{- end -}}
+{{- end -}}
+{{- include "gopherwood.checkProbes" . -}}
+{{- end }}
+
+{{/* The probes and the pre-upgrade check use plain HTTP on port 8080 of the pod's address. */}}
+{{- define "gopherwood.checkProbes" -}}
+{{- $remedy := "would keep the probes from the admin port; remove it, and restrict access with networkPolicy.monitors" -}}
+{{- $everywhere := list "0.0.0.0" "::" "[::]" -}}
+{{- $alsoPlain := or (has "--admin-tls-also-plain" .Values.extraFlags) (has "--admin-tls-also-plain=true" .Values.extraFlags) -}}
+{{- range $key, $value := .Values.config -}}
+{{- if or (and (eq $key "admin.serverAddress") (not (has $value $everywhere))) (and (eq $key "admin.forceHttps") (eq (toString $value | lower) "true")) -}}
+{{- fail (printf "config.%s %s" $key $remedy) -}}
+{{- end -}}
+{{- end -}}
+{{- range .Values.extraFlags -}}
+{{- $flag := splitList "=" . | first -}}
+{{- $value := splitList "=" . | last -}}
+{{- if or (and (eq $flag "--admin-port") (ne $value "8080")) (and (eq $flag "--admin-address") (not (has $value (concat $everywhere (list "")))) (not (hasPrefix "$(" $value))) (and (eq $flag "--admin-tls-cert") (not $alsoPlain)) -}}
+{{- fail (printf "%s in extraFlags %s" $flag $remedy) -}}
 {{- end -}}
 {{- end -}}
 {{- end }}

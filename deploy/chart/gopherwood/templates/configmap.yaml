@@ -16,5 +16,5 @@ data:
     ssl.quorum.allowReverseDnsLookup=true
     {{- end }}
     {{- range $key, $value := .Values.config }}
-    {{ $key }}={{ if kindIs "float64" $value }}{{ int64 $value }}{{ else }}{{ $value }}{{ end }}
+    {{ $key }}={{ if kindIs "float64" $value }}{{ toJson $value }}{{ else }}{{ $value }}{{ end }}
     {{- end }}

@@ -25,4 +25,11 @@ spec:
       {{- with .Values.networkPolicy.monitors }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
+    {{- if and .Values.networkPolicy.monitors (include "gopherwood.checksUpgrades" .) }}
+    - ports:
+        - port: admin
+      from:
+        - podSelector:
+            matchLabels: {{- include "gopherwood.checkSelector" . | nindent 14 }}
+    {{- end }}
 {{- end }}

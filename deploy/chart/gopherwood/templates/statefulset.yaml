@@ -4,6 +4,10 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{- include "gopherwood.labels" . | nindent 4 }}
+  {{- if include "gopherwood.checksUpgrades" . }}
+  annotations:
+    gopherwood/upgrade-check: "true" # the network policy admits the chart's pre-upgrade job
+  {{- end }}
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $name }}-headless
@@ -80,6 +84,8 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            - name: tmp # for an uploaded snapshot, and the backup of gopherwood migrate
+              mountPath: /tmp
             - name: config
               mountPath: /etc/gopherwood
               readOnly: true
@@ -91,6 +97,8 @@ spec:
             {{- end }}
             {{- end }}
       volumes:
+        - name: tmp
+          emptyDir: {}
         - name: config
           configMap:
             name: {{ $name }}
