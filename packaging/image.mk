@@ -8,7 +8,7 @@ IMAGE_CACHE  := $(CACHE)/image
 IMAGE_EPOCH   = $(or $(SOURCE_DATE_EPOCH),$(shell git log -1 --format=%ct 2>/dev/null || echo 0))
 # Debian's release, and its packages that scripts and probes in a container need. Without install-info grep would bring dpkg.
 IMAGE_DEBIAN   := bookworm
-IMAGE_PACKAGES := bash,coreutils,grep,hostname,sed,install-info
+IMAGE_PACKAGES := bash,coreutils,curl,grep,hostname,sed,wget,install-info
 
 image: $(IMAGE_ARCHES:%=$(IMAGE_CACHE)/base-%.tar) ## build the container images for amd64 and arm64 into dist/image (IMAGE_ARCHES=amd64 for one)
 	@for arch in $(IMAGE_ARCHES); do \
@@ -21,7 +21,7 @@ image: $(IMAGE_ARCHES:%=$(IMAGE_CACHE)/base-%.tar) ## build the container images
 	@du -h dist/image/*.tar
 
 # What Debian has fixed since comes with: rm -r .cache/image
-$(IMAGE_CACHE)/base-%.tar:
+$(IMAGE_CACHE)/base-%.tar: packaging/image.mk
 	@scripts/deps image
 	@mkdir -p $(@D)
 	mmdebstrap --quiet --variant=extract --architectures=$* --include=$(IMAGE_PACKAGES) \

@@ -18,14 +18,14 @@ import (
 
 // TestBitnamiAlone: `docker run -e ALLOW_ANONYMOUS_LOGIN=yes gopherwood:VERSION-bitnami`.
 func TestBitnamiAlone(t *testing.T) {
-	u := unpack(t, true)
+	u := unpack(t, "-bitnami")
 	b := start(t, u, &box{env: []string{"ALLOW_ANONYMOUS_LOGIN=yes", "ZOO_PORT_NUMBER=2199"}, volumes: map[string]string{"/bitnami": volume(t, 1001, 0)}})
 	b.until("/opt/bitnami/scripts/zookeeper/healthcheck.sh")
 	b.until("zkCli.sh", "-server", "localhost:2199", "create", "/first", "write")
 	b.want("write\n", "/opt/bitnami/zookeeper/bin/zkCli.sh", "-server", "localhost:2199", "get", "/first")
 	b.stop()
 
-	b = start(t, u, &box{})
+	b = start(t, u, &box{env: []string{"ALLOW_ANONYMOUS_LOGIN=no"}})
 	if log := b.wait(2); !strings.Contains(log, "allow that with ALLOW_ANONYMOUS_LOGIN=yes") {
 		t.Error(log)
 	}
@@ -34,7 +34,7 @@ func TestBitnamiAlone(t *testing.T) {
 // TestBitnamiPods runs what Bitnami's chart makes of its settings, with its scripts, mounts and probes. GOPHERWOOD_MANIFESTS names
 // manifests to run in place of ours, from `helm template`.
 func TestBitnamiPods(t *testing.T) {
-	u := unpack(t, true)
+	u := unpack(t, "-bitnami")
 	files := strings.Fields(os.Getenv("GOPHERWOOD_MANIFESTS"))
 	if len(files) == 0 {
 		files = []string{"testdata/pods.yaml"}
@@ -134,7 +134,7 @@ func certificates(t *testing.T) map[string]string {
 
 // TestGrow: a chart with one replica gets three, as the manual has it.
 func TestGrow(t *testing.T) {
-	c := readCluster(t, unpack(t, true), "testdata/pods.yaml")
+	c := readCluster(t, unpack(t, "-bitnami"), "testdata/pods.yaml")
 	set := &c.sets[0]
 	l := newLAN(t, "plain-0", "plain-1", "plain-2")
 	hosts := l.hosts(t, "."+set.Spec.ServiceName)

@@ -43,7 +43,7 @@ func images(t *testing.T) layout.Path {
 }
 
 // unpack lays out the image of this machine's kind whose tag ends in suffix.
-func unpack(t *testing.T, bitnami bool) *unpacked {
+func unpack(t *testing.T, suffix string) *unpacked {
 	t.Helper()
 	index, err := images(t).ImageIndex()
 	if err != nil {
@@ -54,7 +54,7 @@ func unpack(t *testing.T, bitnami bool) *unpacked {
 		t.Fatal(err)
 	}
 	for _, d := range manifest.Manifests {
-		if strings.HasSuffix(d.Annotations[refName], "-bitnami") != bitnami {
+		if d.Annotations[refName] != manifest.Manifests[0].Annotations[refName]+suffix { // the first has no suffix
 			continue
 		}
 		one, err := index.ImageIndex(d.Digest)
@@ -208,6 +208,7 @@ func (b *box) spec(u *unpacked) object {
 	mounts := []object{
 		{"destination": "/proc", "type": "proc", "source": "proc"},
 		{"destination": "/dev", "type": "tmpfs", "source": "tmpfs", "options": []string{"nosuid", "mode=755", "size=64k"}},
+		{"destination": "/dev/shm", "type": "tmpfs", "source": "shm", "options": []string{"nosuid", "noexec", "mode=1777", "size=64m"}},
 	}
 	for to, from := range b.volumes {
 		mount := object{"destination": to, "type": "bind", "source": from, "options": []string{"rbind", "rw"}}

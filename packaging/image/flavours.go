@@ -58,6 +58,23 @@ var flavours = []flavour{
 			Env: []string{"PATH=/opt/bitnami/zookeeper/bin:" + path, "HOME=/", "ZOO_LOG_DIR=/opt/bitnami/zookeeper/logs", "ZOOCFGDIR=/opt/bitnami/zookeeper/conf"},
 		},
 	},
+	{
+		suffix: "-confluent", about: "Gopherwood in the place of Confluent's image cp-zookeeper", user: 1000, group: 0,
+		scripts: []string{
+			"etc/confluent/docker/run", "etc/confluent/docker/configure", "etc/confluent/docker/ensure", "etc/confluent/docker/launch",
+			"usr/bin/zookeeper-server-start", "usr/bin/zookeeper-shell",
+		},
+		links: map[string]string{
+			"usr/local/bin/nc": "gopherwood", "usr/local/bin/cub": "gopherwood",
+			"bin/zookeeper-shell": "/" + calledScript, // /bin is /usr/bin in Confluent's image
+		},
+		folders: []string{"etc/kafka/", "etc/zookeeper/secrets/", "var/lib/zookeeper/", "var/lib/zookeeper/data/", "var/lib/zookeeper/log/"},
+		config: v1.Config{
+			Cmd: []string{"/etc/confluent/docker/run"}, User: "1000:1000", WorkingDir: "/",
+			Env:     []string{"PATH=" + path, "HOME=/", "COMPONENT=zookeeper"},
+			Volumes: map[string]struct{}{"/var/lib/zookeeper/data": {}, "/var/lib/zookeeper/log": {}, "/etc/zookeeper/secrets": {}},
+		},
+	},
 }
 
 // files are the flavour's layer.

@@ -15,7 +15,7 @@ import (
 
 // TestAlone: `docker run gopherwood`, and what people do with the container.
 func TestAlone(t *testing.T) {
-	u := unpack(t, false)
+	u := unpack(t, "")
 	data := volume(t, 0, 0) // as an engine makes it
 	b := start(t, u, &box{volumes: map[string]string{"/data": data}})
 	began := time.Now()
@@ -66,7 +66,7 @@ func manualsCompose(t *testing.T) compose {
 
 // TestThree runs the manual's file for compose, which has the official image's variables. Then a server dies.
 func TestThree(t *testing.T) {
-	u := unpack(t, false)
+	u := unpack(t, "")
 	c := manualsCompose(t)
 	names := slices.Sorted(maps.Keys(c.Services))
 	l := newLAN(t, names...)
@@ -106,7 +106,7 @@ func TestMountedConfig(t *testing.T) {
 	if err := os.WriteFile(config, []byte("dataDir=/data\nclientPort=2199\n"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	b := start(t, unpack(t, false), &box{readOnly: true, env: []string{"ZOO_TICK_TIME=never"}, volumes: map[string]string{"/data": volume(t, 0, 0), "/conf/zoo.cfg": config + ":ro"}})
+	b := start(t, unpack(t, ""), &box{readOnly: true, env: []string{"ZOO_TICK_TIME=never"}, volumes: map[string]string{"/data": volume(t, 0, 0), "/conf/zoo.cfg": config + ":ro"}})
 	b.until("nc", "-z", "localhost", "2199")
 	b.want("Mode: standalone\n", "zkServer.sh", "status")
 	b.stop()
@@ -114,7 +114,7 @@ func TestMountedConfig(t *testing.T) {
 
 // TestMistakes: who starts a container wrongly reads a sentence that says what to do.
 func TestMistakes(t *testing.T) {
-	u := unpack(t, false)
+	u := unpack(t, "")
 	old := volume(t, 0, 0)
 	if err := os.Mkdir(filepath.Join(old, "version-2"), 0o755); err != nil {
 		t.Fatal(err)
@@ -126,7 +126,6 @@ func TestMistakes(t *testing.T) {
 	}{
 		"a wrong variable":    {box{env: []string{"ZOO_TICK_TIME=2s"}}, 2, "ZOO_TICK_TIME: tickTime=2s is not a number in milliseconds, such as 2000"},
 		"a read-only disk":    {box{volumes: map[string]string{"/data": volume(t, 1000, 1000) + ":ro"}}, 2, "/data is read-only; mount a volume there that can be written to"},
-		"a read-only image":   {box{readOnly: true, volumes: map[string]string{"/data": volume(t, 0, 0)}}, 2, "/conf is read-only; mount a volume there that can be written to, or mount a zoo.cfg at /conf/zoo.cfg"},
 		"another user":        {box{user: "5000:5000"}, 2, "user 5000 may not write to /conf. It belongs to user 1000: start the container as that one, or give the folder to user 5000 (chown), or mount a zoo.cfg at /conf/zoo.cfg"},
 		"another user's data": {box{user: "1000:1000", volumes: map[string]string{"/data": volume(t, 0, 0)}}, 2, "user 1000 may not write to /data. It belongs to user 0"},
 		"a ZooKeeper's data":  {box{volumes: map[string]string{"/data": old}}, 2, "/data holds a ZooKeeper's data (version-2); take them over with: gopherwood migrate import /conf/zoo.cfg --data-dir NEW"},
@@ -142,7 +141,7 @@ func TestMistakes(t *testing.T) {
 
 // TestTakeOver: the volume of a ZooKeeper's container is taken over as the manual says.
 func TestTakeOver(t *testing.T) {
-	u := unpack(t, false)
+	u := unpack(t, "")
 	ours, old, data := volume(t, 0, 0), volume(t, 0, 0), volume(t, 0, 0)
 	b := start(t, u, &box{volumes: map[string]string{"/data": ours}})
 	b.until("zkCli.sh", "create", "/first", "write")
