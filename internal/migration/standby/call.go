@@ -3,6 +3,7 @@ package standby
 import (
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"strconv"
 
@@ -63,6 +64,10 @@ func (s *Standby) AskToCall(old, own member.Line, election bool) (net.Addr, erro
 	s.mu.Unlock()
 	nc, err := s.greet(old, g)
 	if err == nil {
+		s.e.Go(func() { // it hangs up before it calls, and with TLS it waits for this side to do the same
+			_, _ = io.Copy(io.Discard, nc)
+			_ = nc.Close()
+		})
 		s.e.Wait(call.bell, callTimeout)
 		s.leave(nc)
 	}
