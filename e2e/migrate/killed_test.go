@@ -99,7 +99,6 @@ func movedThough(t *testing.T, ours *ensemble.Ensemble, victim *ensemble.Server,
 	}
 	once := func(then func()) {
 		cmd := exec.Command(binary, append(args, "--admin", admins(ours), "--timeout", "30s")...)
-		cmd.Dir = t.TempDir() // for the backup of a rollback
 		cmd.Dir = t.TempDir() // for the backup that migrate back writes
 		out, err := cmd.StdoutPipe()
 		if err == nil {

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/zk"
@@ -76,26 +78,42 @@ func readTree(ctx context.Context, servers string) ([]node, error) {
 		return nil, err
 	}
 	var nodes []node
-	for todo := []string{zk.Root}; len(todo) > 0; {
-		n := node{Path: todo[0]}
-		todo = todo[1:]
-		if n.Data, n.Stat, err = c.Get(ctx, n.Path); err != nil {
+	for level := []string{zk.Root}; len(level) > 0; {
+		read, children := make([]node, len(level)), make([][]string, len(level))
+		var g errgroup.Group
+		g.SetLimit(readParallel)
+		for i, path := range level {
+			g.Go(func() (err error) {
+				read[i], children[i], err = readNode(ctx, c, path)
+				return err
+			})
+		}
+		if err := g.Wait(); err != nil {
 			return nil, err
 		}
-		if n.ACL, _, err = c.ACL(ctx, n.Path); err != nil {
-			return nil, err
-		}
-		names, _, err := c.Children(ctx, n.Path)
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range names {
-			todo = append(todo, zk.Join(n.Path, name))
-		}
-		nodes = append(nodes, n)
+		nodes, level = append(nodes, read...), slices.Concat(children...)
 	}
 	slices.SortFunc(nodes, func(a, b node) int { return cmp.Compare(a.Path, b.Path) })
 	return nodes, nil
+}
+
+// readParallel is how many nodes readTree reads at a time.
+const readParallel = 256
+
+// readNode reads a node, and the paths of its children.
+func readNode(ctx context.Context, c *client.Client, path string) (n node, children []string, err error) {
+	n.Path = path
+	if n.Data, n.Stat, err = c.Get(ctx, path); err != nil {
+		return n, nil, err
+	}
+	if n.ACL, _, err = c.ACL(ctx, path); err != nil {
+		return n, nil, err
+	}
+	names, _, err := c.Children(ctx, path)
+	for _, name := range names {
+		children = append(children, zk.Join(path, name))
+	}
+	return n, children, err
 }
 
 // ownNode tells whether each server writes the node for itself, so that no two servers agree on it: the membership, and
