@@ -76,6 +76,9 @@ func (s *settings) openNames(log *slog.Logger) (*nameServer, error) {
 	if err := n.dns.Listen(addr); err != nil {
 		return nil, cliutil.Usagef("the port for DNS can't be opened (--dns-port, --dns-address): %w", err)
 	}
+	if s.file.Security.Enforce || s.file.Security.RequireSASL {
+		log.Warn("DNS answers without the authentication that clients need; restrict it with --dns-address or a firewall")
+	}
 	log.Info("answering DNS", "address", n.dns.Addr(), "zones", f.Zones, "names", f.Subtrees)
 	return n, nil
 }

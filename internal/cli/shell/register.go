@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/netip"
 	"os"
 	"strconv"
 	"strings"
@@ -156,6 +157,12 @@ func (r *registration) run(cmd *cobra.Command, command []string) error {
 	o.SessionTimeout = r.session
 	r.say = func(format string, args ...any) {
 		fmt.Fprintf(cmd.ErrOrStderr(), "gopherwood: "+format+"\n", args...)
+	}
+	if catalog.Canonical(zk.Base(r.path)) == "" {
+		r.say("warning: %q can't be a DNS name, which needs an ASCII letter or digit in each part; only ZooKeeper's clients will find it", zk.Base(r.path))
+	}
+	if a, err := netip.ParseAddrPort(r.address); err == nil && a.Addr().IsUnspecified() {
+		r.say("warning: other machines can't reach %s; give :%d for this machine's address", r.address, a.Port())
 	}
 	signals, stop := catchSignals()
 	defer stop()

@@ -53,7 +53,7 @@ func (f *servicesFlags) plan(cmd *cobra.Command, args []string) (action, error) 
 		for _, name := range book.Names() {
 			services = append(services, book.Service(name))
 		}
-		return f.emit(cmd.OutOrStdout(), services, func(w io.Writer) error { return f.list(w, services) })
+		return f.emit(cmd.OutOrStdout(), services, func(w io.Writer) error { return f.list(w, services, book.Shadowing()) })
 	}, nil
 }
 
@@ -85,7 +85,7 @@ func readInto(ctx context.Context, c *client.Client, book *catalog.Book, root st
 	return nil
 }
 
-func (f *servicesFlags) list(w io.Writer, services []*catalog.Service) error {
+func (f *servicesFlags) list(w io.Writer, services []*catalog.Service, shadowing []string) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tUP\tALL\tAS")
 	for _, s := range services {
@@ -95,6 +95,11 @@ func (f *servicesFlags) list(w io.Writer, services []*catalog.Service) error {
 	}
 	if err := t.Flush(); err != nil {
 		return err
+	}
+	for _, name := range shadowing {
+		if _, err := fmt.Fprintf(w, "%s hides a tag of another service: rename it\n", name); err != nil {
+			return err
+		}
 	}
 	for _, s := range services {
 		if err := f.problems(w, s); err != nil {
@@ -121,7 +126,7 @@ func (f *servicesFlags) problems(w io.Writer, s *catalog.Service) error {
 }
 
 func (f *servicesFlags) one(w io.Writer, book *catalog.Book, name string) error {
-	s := catalog.Lookup(book, name)
+	s := catalog.Select(book, name)
 	if s == nil {
 		return fmt.Errorf("no service is called %s: %w", name, zk.ErrNoNode)
 	}

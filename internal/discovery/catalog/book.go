@@ -171,9 +171,30 @@ func (b *Book) countSource(r *Record, by int) {
 	}
 }
 
+// Shadowing are the services, sorted, whose name is also TAG.SERVICE of another one. They hide that tag.
+func (b *Book) Shadowing() (names []string) {
+	for name := range b.sources { // sorted below
+		tag, rest, _ := strings.Cut(name, ".")
+		if b.sources[rest] != nil && (slices.Contains(Roles, tag) || b.hasTag(rest, tag)) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+func (b *Book) hasTag(name, tag string) bool {
+	for _, r := range b.records[name] { // in any order
+		if slices.ContainsFunc(r.Instances, func(i Instance) bool { return i.HasTag(tag) }) {
+			return true
+		}
+	}
+	return false
+}
+
 // Conflicts is how many names are claimed by several services with instances.
 func (b *Book) Conflicts() int {
-	n := 0
+	n := len(b.Shadowing())
 	for _, sources := range b.sources { // in any order
 		if len(sources) > 1 {
 			n++

@@ -171,3 +171,30 @@ func Lookup(in Index, spelling string) *Service {
 	}
 	return s
 }
+
+// Roles are tags that move at a failover. Their names exist even while no instance has them.
+var Roles = []string{"primary", "replica", "leader", "controller", "standby-leader"}
+
+// Select is Lookup that also takes TAG.SERVICE, for the service's instances with that tag.
+func Select(in Index, spelling string) *Service {
+	s := Lookup(in, spelling)
+	tag, rest, _ := strings.Cut(spelling, ".")
+	if s != nil && len(s.Instances) > 0 || rest == "" {
+		return s
+	}
+	whole := Lookup(in, rest)
+	if whole == nil {
+		return s
+	}
+	tag = Label(tag)
+	part := &Service{Name: tag + "." + whole.Name, Formats: whole.Formats, Instances: []Instance{}}
+	for i := range whole.Instances {
+		if whole.Instances[i].HasTag(tag) {
+			part.Instances = append(part.Instances, whole.Instances[i])
+		}
+	}
+	if len(part.Instances) == 0 && !slices.Contains(Roles, tag) {
+		return s
+	}
+	return part
+}

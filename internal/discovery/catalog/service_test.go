@@ -63,3 +63,14 @@ func TestServices(t *testing.T) {
 		}
 	}
 }
+
+func TestShadowing(t *testing.T) {
+	b := NewBook([]Root{{Path: "/s"}})
+	b.Put("/s/b/1", []byte(`{"address":"a","labels":["v2"]}`))
+	for _, name := range []string{"v2.b", "v3.b", "primary.b", "primary.c"} {
+		b.Put("/s/"+name+"/1", []byte(`{"address":"a"}`))
+	}
+	if got := fmt.Sprint(b.Shadowing(), b.Conflicts()); got != "[primary.b v2.b] 2" {
+		t.Error(got)
+	}
+}

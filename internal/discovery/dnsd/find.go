@@ -19,16 +19,13 @@ const (
 	labelConsul  = "consul"  // a zone that begins with it has any data centre
 )
 
-// roles are tags that move at a failover. Their names exist even while no instance has them.
-var roles = []string{"primary", "replica", "leader", "controller", "standby-leader"}
-
 // found is what a name stands for.
 type found struct {
 	known   bool // the name, or one below it, exists (RFC 8020)
 	addrs   []netip.Addr
 	service *catalog.Service // nil: none
 	which   string           // tag or ID of its instances; "": all
-	role    bool             // which is one of roles
+	role    bool             // which is one of catalog.Roles
 	one     bool             // a single instance is wanted
 	port    string           // name of the port; "": the main one
 }
@@ -131,7 +128,7 @@ func selectFrom(s *catalog.Service, label string) found {
 	if label == labelAny {
 		return found{known: true, service: s, one: true}
 	}
-	f := found{service: s, which: label, role: slices.Contains(roles, label)}
+	f := found{service: s, which: label, role: slices.Contains(catalog.Roles, label)}
 	f.known = f.role || slices.ContainsFunc(s.Instances, func(i catalog.Instance) bool { return f.selects(&i) })
 	return f
 }
@@ -149,7 +146,7 @@ func (r *reply) byProtocol(before []string, protocol string, rest []string) foun
 	}
 	f := found{known: s != nil, service: s}
 	if protocol != "tcp" && protocol != "udp" {
-		f.which, f.role = protocol, slices.Contains(roles, protocol)
+		f.which, f.role = protocol, slices.Contains(catalog.Roles, protocol)
 	}
 	if f.exact() || len(before) > 1 {
 		return f

@@ -78,7 +78,7 @@ func (f *feeds) assignments(clusters []string) []object {
 	instances := make([][]catalog.Instance, len(clusters))
 	var hosts []string
 	for i, name := range clusters {
-		if s := catalog.Lookup(f.d, name); s != nil {
+		if s := catalog.Select(f.d, name); s != nil {
 			instances[i] = s.Instances
 			for j := range s.Instances {
 				hosts = append(hosts, s.Instances[j].Host)

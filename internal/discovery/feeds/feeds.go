@@ -95,7 +95,7 @@ func (f *feeds) names(w http.ResponseWriter, r *http.Request) {
 	}
 	if name := r.URL.Query().Get("service"); name != "" {
 		index, _ := f.d.Next() // before: news that come meanwhile are told again
-		s := catalog.Lookup(f.d, name)
+		s := catalog.Select(f.d, name)
 		if s == nil {
 			http.Error(w, "there is no service of that name", http.StatusNotFound)
 			return
@@ -157,7 +157,7 @@ func (f *feeds) chosen(r *http.Request) []*catalog.Service {
 	var services []*catalog.Service
 	listed := map[string]bool{}
 	for _, name := range all {
-		if s := catalog.Lookup(f.d, strings.TrimSpace(name)); s != nil && !listed[s.Name] {
+		if s := catalog.Select(f.d, strings.TrimSpace(name)); s != nil && !listed[s.Name] {
 			listed[s.Name] = true
 			services = append(services, s)
 		}

@@ -29,6 +29,17 @@ func (o *Operator) Authorize(r *http.Request) error {
 // strangers are those who have to prove an identity.
 const strangers = "a request from another machine, or from a user other than root and the server's own,"
 
+// mayRead wants an identity if the client port does.
+func (o *Operator) mayRead(r *http.Request) error {
+	if _, admitted := o.srv.Entitled(o.Visitor(r)); admitted {
+		return nil
+	}
+	if _, admitted := o.srv.Entitled(o.identities(r)); admitted || admin.FromOwner(r) {
+		return nil
+	}
+	return errors.New("authentication is enforced: " + strangers + ` needs a client certificate, or the header "Authorization: SCHEME USER:PASSWORD", of an enforced scheme`)
+}
+
 // mayExport wants admin.snapshot.enabled, and an identity with all permissions on the root.
 func (o *Operator) mayExport(r *http.Request) error {
 	if o.cfg.NoSnapshot {

@@ -17,6 +17,9 @@ const (
 	forAnybody
 	// byACL shows what the ACLs grant to the identities of the request, which its handler checks for each znode.
 	byACL
+	// forClients shows what world:anyone may read, to whoever could have a session: where authentication is enforced, that needs
+	// an identity.
+	forClients
 	// byCommand is ZooKeeper's /commands: for anybody, but for those that need an identity, and answer as ZooKeeper does.
 	byCommand
 	// forExporters is for routes that reveal data whatever their ACLs are (Operator.mayExport).
@@ -36,7 +39,7 @@ func routes(commandURL string) map[string]policy {
 		"GET /debug/pprof/symbol": forAnybody, "POST /debug/pprof/symbol": forAnybody,
 
 		"GET /ui": byACL, "GET /ui/": byACL, "POST /ui/login": byACL, "POST /ui/logout": byACL, "POST /ui/write": byACL,
-		"GET /names": byACL, "GET /names/": byACL, "POST /v3/discovery:endpoints": byACL,
+		"GET /names": forClients, "GET /names/": forClients, "POST /v3/discovery:endpoints": forClients,
 
 		"GET " + commandURL + "/{name}": byCommand, "POST " + commandURL + "/{name}": byCommand,
 
@@ -68,9 +71,11 @@ func Guard(o *Operator, next http.Handler) http.Handler {
 func (g *guard) serve(w http.ResponseWriter, r *http.Request, p policy) {
 	var err error
 	switch name := g.cfg.Hosts.foreign(r); {
-	case p == forProbes:
+	case p == forProbes, r.URL.Path == g.cfg.CommandURL+"/ruok": // ZooKeeper's own probe
 	case name != "":
 		err = fmt.Errorf("%q is not known as a name of this server; use its address, or list the name in --admin-hosts (admin.hostNames)", short(name))
+	case p == forClients:
+		err = g.mayRead(r)
 	case p == forOperators:
 		err = g.Authorize(r)
 	case p == forExporters && !admin.FromOwner(r):

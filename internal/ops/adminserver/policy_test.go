@@ -111,6 +111,11 @@ func TestExports(t *testing.T) {
 					t.Errorf("%s: status %d", path, w.Code)
 				}
 			}
+			mux.HandleFunc("/names/", func(http.ResponseWriter, *http.Request) {})
+			w := httptest.NewRecorder()
+			if Guard(m.op, mux).ServeHTTP(w, httptest.NewRequest("GET", "/names/prometheus", nil)); (w.Code == http.StatusOK) == (name == "enforced authentication") {
+				t.Errorf("a feed: status %d", w.Code)
+			}
 		})
 	}
 }

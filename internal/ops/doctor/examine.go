@@ -53,7 +53,9 @@ func Examine(all []Member) *Report {
 		s := m.Status
 		if s == nil {
 			do := "start it, or correct --admin"
-			if Best(all) == nil && i == len(all)-1 {
+			if strings.Contains(m.Problem, "--admin-hosts") { // it runs, and has refused the name
+				do = "correct --admin"
+			} else if Best(all) == nil && i == len(all)-1 {
 				do += "; " + recoverRemedy
 			}
 			r.Add("error", 0, do, "%s does not answer: %s", m.Addr, m.Problem)
