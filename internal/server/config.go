@@ -105,7 +105,7 @@ type Config struct {
 
 	Log *slog.Logger // nil: slog.Default()
 
-	// Follow is the ZooKeeper ensemble that has the say until a KindLead; nil: none. A server that has data of its own fails
+	// Follow is the ZooKeeper ensemble that is the source of truth until a KindLead; nil: none. A server that has data of its own fails
 	// (Migration.Failed).
 	Follow *follow.Options
 	// Rejoin takes the place of a Follow that is nil if the state follows a ZooKeeper nevertheless, or rolls back to one.

@@ -19,7 +19,7 @@ import (
 // following is what a server has for that.
 type following struct {
 	follower atomic.Pointer[follow.Follower] // nil: nobody was ever to be followed
-	on       atomic.Bool                     // ZooKeeper has the say
+	on       atomic.Bool                     // ZooKeeper is the source of truth
 	silent   atomic.Bool                     // or it had, or is to have: nobody answers there
 	number   atomic.Uint64                   // this server's among ZooKeeper's, for session ids; 0: its own
 
