@@ -114,13 +114,15 @@ func args(o *chart.Objects) string {
 // Wrong values are refused, and the sentence names them.
 func TestWrongValues(t *testing.T) {
 	for values, want := range map[string]string{
-		"replicas: 3":                              "'replicas' not allowed",
-		"replicaCount: three":                      "/replicaCount",
-		"replicaCount: 0":                          "/replicaCount",
-		"persistence: {size: ten}":                 "/persistence/size",
-		"podAntiAffinityPreset: strong":            "'soft', 'hard', 'none'",
-		"tls: {client: {enabled: true}}":           "tls.client.enabled needs tls.client.existingSecret",
-		"config: {dataDir: /x}":                    "config.dataDir is the chart's own to set",
+		"replicas: 3":                            "'replicas' not allowed",
+		"replicaCount: three":                    "/replicaCount",
+		"replicaCount: 0":                        "/replicaCount",
+		"persistence: {size: ten}":               "/persistence/size",
+		"podAntiAffinityPreset: strong":          "'soft', 'hard', 'none'",
+		"tls: {client: {enabled: true}}":         "tls.client.enabled needs tls.client.existingSecret",
+		"config: {dataDir: /x}":                  "config.dataDir is the chart's own to set",
+		"config: {clientPortAddress: 127.0.0.1}": "would keep clients from the pods",
+		"tls: {client: {enabled: true, existingSecret: a, port: 2181}}": "one of the chart's other ports",
 		"config: {server.1: a}":                    "config.server.1 is the chart's own to set",
 		"config: {admin.serverAddress: localhost}": "config.admin.serverAddress would keep the probes from the admin port",
 		"config: {admin.forceHttps: true}":         "config.admin.forceHttps would keep the probes",

@@ -22,8 +22,10 @@ type restartPlan struct {
 func (p restartPlan) examine(all []doctor.Member) *doctor.Report {
 	r := &doctor.Report{Healthy: true, Findings: []doctor.Finding{}}
 	switch best := doctor.Best(all); {
-	case best == nil && p.mayBeAbsent:
-		r.Add("warning", 0, "that is expected before the first installation", "no server answers, so nothing was checked")
+	case mixesEnsembles(all):
+		r.Add("error", 0, "correct --admin; gopherwood cluster doctor shows which is whose", "the addresses belong to different ensembles")
+	case best == nil && p.mayBeAbsent && !slices.ContainsFunc(all, isWrongPort):
+		r.Add("warning", 0, "that is expected before the first installation", "no server answers, so nothing was checked: %s", all[0].Problem)
 	case best == nil:
 		r.Add("error", 0, "check that the servers run, and that their admin ports can be reached from here", "no server answers: %s", all[0].Problem)
 	case len(best.Status.Members) == 0 && best.Status.Forming != "":
@@ -38,6 +40,22 @@ func (p restartPlan) examine(all []doctor.Member) *doctor.Report {
 	return r
 }
 
+// mixesEnsembles reports whether servers of more than one formed ensemble have answered.
+func mixesEnsembles(all []doctor.Member) bool {
+	ensembles := map[string]bool{}
+	for _, m := range all {
+		if m.Status != nil && m.Status.Leader != 0 {
+			ensembles[m.Status.Ensemble] = true
+		}
+	}
+	return len(ensembles) > 1
+}
+
+// isWrongPort reports whether something has answered that is no admin port, or that speaks another protocol.
+func isWrongPort(m doctor.Member) bool {
+	return strings.Contains(m.Problem, "--admin takes") || strings.Contains(m.Problem, "HTTPS")
+}
+
 // examineVoters looks at the voters that view names.
 func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []doctor.Member) {
 	voters := 0
@@ -50,9 +68,15 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 		id := numbers.Number(m.Server)
 		if len(p.keep) > 0 && !slices.Contains(p.keep, uint(id)) {
 			removals = append(removals, fmt.Sprintf("gopherwood cluster remove %d", id))
+		} else if !slices.ContainsFunc(all, func(o doctor.Member) bool { return o.Status == nil || o.Status.Server == m.Server }) {
+			r.Add("error", m.Server, "add its admin port to --admin", "server %d was not asked", id)
 		} else if problem := voterProblem(m, view, all); problem != "" {
 			r.Add("error", m.Server, "repair it first: gopherwood cluster doctor", "server %d %s", id, problem)
 		}
+	}
+	if len(removals) == voters {
+		r.Add("error", 0, "give the IDs that gopherwood cluster status lists", "--keep names none of the voters")
+		return
 	}
 	// One or two voters never keep a quorum through a restart; that alone is no reason to refuse.
 	if running, quorum := max(0, voters-len(removals)-1), voters/2+1; len(removals) > 0 && running < quorum {

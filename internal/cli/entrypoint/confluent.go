@@ -78,7 +78,9 @@ func (c *call) confluentServerStart() int {
 	if len(c.args) != 1 {
 		return c.fail(exitUsage, errors.New("usage: zookeeper-server-start zookeeper.properties"))
 	}
-	c.setenv("SERVER_JVMFLAGS", c.getenv("SERVER_JVMFLAGS")+" "+c.getenv("KAFKA_OPTS")+" "+c.getenv("EXTRA_ARGS"))
+	for _, name := range []string{"KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_OPTS", "EXTRA_ARGS"} {
+		c.setenv("SERVER_JVMFLAGS", c.getenv("SERVER_JVMFLAGS")+" "+c.getenv(name))
+	}
 	return c.gopherwood(c.prepareServe(c.args[0]))
 }
 
@@ -96,14 +98,14 @@ func (c *call) confluentFiles() error {
 	if err != nil {
 		return err
 	}
-	if err := c.writeConfig(file, id, c.confluentLines(data), foreignToConfluent); err != nil || !isNew {
+	if err := c.writeConfig(file, id, c.confluentLines(id, data), foreignToConfluent); err != nil || !isNew {
 		return err
 	}
 	return writeIdentity(data, id)
 }
 
 // confluentLines are the configuration that the variables ask for.
-func (c *call) confluentLines(data string) lines {
+func (c *call) confluentLines(id, data string) lines {
 	l := lines{{variable: confluentData, key: "dataDir", value: data}}
 	if dir := c.root + confluentDataLog; holdsLog(dir) {
 		l.set(confluentDataLog, "dataLogDir", dir)
@@ -124,6 +126,10 @@ func (c *call) confluentLines(data string) lines {
 	for _, family := range [][2]string{{"ZOOKEEPER_SERVERS", "server."}, {"ZOOKEEPER_GROUPS", "group."}, {"ZOOKEEPER_WEIGHTS", "weight."}} {
 		values := c.semicolonList(family[0])
 		if isLoneOfficialServer(values) {
+			continue
+		}
+		if family[1] == "server." && len(values) == 1 { // ZooKeeper runs standalone then, whatever its number
+			l.set(family[0], family[1]+id, values[0])
 			continue
 		}
 		for i, value := range values {

@@ -120,6 +120,9 @@ func (c *call) officialLines(id, data, dataLog string) (lines, error) {
 	if len(servers) == 0 {
 		servers = []string{"server." + id + "=localhost:2888:3888;2181"}
 	}
+	if port := c.getenv("ZOO_PORT"); port != "" && !strings.Contains(strings.Join(servers, ""), ";") { // a file for the image of 3.4
+		l.set("ZOO_PORT", "clientPort", port)
+	}
 	for _, server := range servers {
 		key, value, ok := strings.Cut(server, "=")
 		if !ok || !strings.HasPrefix(key, "server.") {

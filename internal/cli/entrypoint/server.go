@@ -85,6 +85,9 @@ func (c *call) zkCli() int {
 // prepareServe sets up the server's environment, and returns its arguments.
 func (c *call) prepareServe(config string) []string {
 	c.chooseTempDir(config)
+	// Java itself reads these, before and after its command line.
+	c.setenv("SERVER_JVMFLAGS", strings.TrimSpace(c.getenv("JAVA_TOOL_OPTIONS")+" "+c.getenv("JDK_JAVA_OPTIONS")+" "+c.getenv("SERVER_JVMFLAGS")))
+	c.setenv("JVMFLAGS", strings.TrimSpace(c.getenv("JVMFLAGS")+" "+c.getenv("_JAVA_OPTIONS")))
 	return slices.Concat([]string{"serve", "--config", config}, c.logLevel(), c.listenerFlags())
 }
 

@@ -72,6 +72,7 @@ func TestConfluentFiles(t *testing.T) {
 			variables: "ZOOKEEPER_SERVER_ID=2|ZOOKEEPER_SERVERS=a:2888:3888; b:2888:3888;",
 			cfg:       data + "tickTime=3000\nserver.1=a:2888:3888\nserver.2=b:2888:3888\n", myid: "2\n",
 		},
+		{variables: "ZOOKEEPER_SERVER_ID=2|ZOOKEEPER_SERVERS=a:2888:3888", cfg: data + "tickTime=3000\nserver.2=a:2888:3888\n", myid: "2\n"},
 		{variables: "ZOOKEEPER_SERVERS=a:2888:3888;b:2888:3888", err: "ZOOKEEPER_SERVERS needs ZOOKEEPER_SERVER_ID"},
 		{variables: "ZOOKEEPER_SERVER_ID=3|ZOOKEEPER_SERVERS=a:2888:3888;b:2888:3888", err: "this is server 3, and ZOOKEEPER_SERVERS has only 1, 2"},
 		{variables: "ZOOKEEPER_CLIENT_PORT=none", err: "ZOOKEEPER_CLIENT_PORT: clientPort=none is not a port"},
@@ -133,6 +134,26 @@ func TestReadOnlyRoot(t *testing.T) {
 		beside := c.file(strings.TrimPrefix(filepath.Dir(file), c.dir) + "/java.env")
 		if exists(c.dir+conf) || !exists(file) || beside != "mounted" || !strings.HasSuffix(c.getenv("TMPDIR"), "/data") {
 			t.Errorf("%s: configuration in %s, java.env %q, TMPDIR=%s", image, file, beside, c.getenv("TMPDIR"))
+		}
+	}
+}
+
+func TestJavaOwnVariables(t *testing.T) {
+	c := imageCall(t, "JAVA_TOOL_OPTIONS=-Da=1|SERVER_JVMFLAGS=-Db=2|_JAVA_OPTIONS=-Dc=3")
+	c.prepareServe(c.dir + "/conf/zoo.cfg")
+	if got := strings.Join(strings.Fields(c.getenv("SERVER_JVMFLAGS")+" "+c.getenv("JVMFLAGS")), " "); got != "-Da=1 -Db=2 -Dc=3" {
+		t.Errorf("the server gets %q", got)
+	}
+}
+
+func TestPortOfOldOfficialImage(t *testing.T) {
+	for servers, want := range map[string]bool{"server.1=a:2888:3888": true, "server.1=a:2888:3888;2181": false} {
+		c := imageCall(t, "ZOO_PORT=2182|ZOO_SERVERS="+servers)
+		if err := c.configure("official"); err != nil {
+			t.Fatal(err)
+		}
+		if text, _ := os.ReadFile(c.dir + "/conf/zoo.cfg"); strings.Contains(string(text), "clientPort=2182") != want {
+			t.Errorf("with %s:\n%s", servers, text)
 		}
 	}
 }

@@ -74,6 +74,12 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- fail (printf "config.%s is the chart's own to set; remove it" $key) -}}
 {{- end -}}
 {{- end -}}
+{{- if not (has (index .Values.config "clientPortAddress" | default "0.0.0.0") (list "0.0.0.0" "::" "[::]")) -}}
+{{- fail "config.clientPortAddress would keep clients from the pods; remove it, and restrict access with networkPolicy" -}}
+{{- end -}}
+{{- if and .Values.tls.client.enabled (has (int .Values.tls.client.port) (list 2181 2888 3888 8080)) -}}
+{{- fail "tls.client.port is one of the chart's other ports; choose another, such as 2281" -}}
+{{- end -}}
 {{- include "gopherwood.checkProbes" . -}}
 {{- end }}
 
