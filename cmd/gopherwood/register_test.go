@@ -59,14 +59,14 @@ func TestRegister(t *testing.T) {
 func TestRegisterMistakes(t *testing.T) {
 	clitest.FakeServer(t)
 	for args, want := range map[string]string{
-		"register web":                             "usage",
-		"register web 1.2.3.4:80 true":             "usage",
-		"register web 1.2.3.4":                     "is no address",
-		"register web :80":                         "is on this machine",
-		"register a/b 1.2.3.4:80":                  "can't be a service's name",
-		"register web 1.2.3.4:80 --tag V2":         "small letters",
-		"register web 1.2.3.4:80 --check ftp://x":  "tcp://host:port",
-		"register web 1.2.3.4:80 --check /x -- /n": "no such file",
+		"register web":                              "usage",
+		"register web 1.2.3.4:80 true":              "usage",
+		"register web 1.2.3.4":                      "is no address",
+		"register web :80":                          "is on this machine",
+		"register a/b 1.2.3.4:80":                   "can't be a service's name",
+		"register web 1.2.3.4:80 --tag V2":          "small letters",
+		"register web 1.2.3.4:80 --check ftp://x":   "tcp://host:port",
+		"register web 127.0.0.1:1 --check /x -- /n": "no such file",
 	} {
 		if got := run(t.Context(), "", strings.Fields(args)...); got.code != shell.ExitOwn && got.code != shell.ExitNotFound || !strings.Contains(got.err, want) {
 			t.Errorf("%s: %+v, want %q", args, got, want)

@@ -27,9 +27,27 @@ type outcome struct {
 	code     int
 }
 
+// sharedOutput may be written by several goroutines, as os.Stderr may: a command and its child both do.
+type sharedOutput struct {
+	mu   sync.Mutex
+	text bytes.Buffer // guarded by mu
+}
+
+func (o *sharedOutput) Write(p []byte) (int, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.Write(p)
+}
+
+func (o *sharedOutput) String() string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.text.String()
+}
+
 // run executes a command line as main does.
 func run(ctx context.Context, stdin string, args ...string) outcome {
-	var out, errs bytes.Buffer
+	var out, errs sharedOutput
 	code := runTo(ctx, &out, &errs, stdin, args...)
 	return outcome{out.String(), errs.String(), code}
 }
