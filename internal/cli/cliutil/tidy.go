@@ -35,7 +35,7 @@ func tidy(text string, err error) string {
 	users := kept.FindAllString(text, -1)
 	text = kept.ReplaceAllLiteralString(text, placeholder)
 	for _, late := range []error{context.DeadlineExceeded, os.ErrDeadlineExceeded} {
-		text = strings.ReplaceAll(text, late.Error(), "no answer in time")
+		text = strings.ReplaceAll(text, late.Error(), "timed out")
 	}
 	text = withoutPrefixes(text)
 	parts := strings.Split(strings.TrimSpace(spaces.ReplaceAllLiteralString(text, " ")), placeholder)

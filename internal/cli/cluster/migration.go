@@ -31,7 +31,7 @@ func (m *MigrationClient) Command(use, short, long string, args cobra.Positional
 
 const migrationHelp = `--admin names one or more new servers. The others are found if their admin ports have the same number.
 
-Exit codes: 0 done, or already done; 1 refused, or any other failure; 2 wrong usage; 5 not allowed; 8 no answer in time;
+Exit codes: 0 done, or already done; 1 refused, or any other failure; 2 wrong usage; 5 not allowed; 8 timed out;
 9 the leader was not reached; 10 not possible in the ensemble's state.`
 
 // JSON reports whether --json is set.

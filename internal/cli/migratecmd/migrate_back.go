@@ -14,7 +14,7 @@ import (
 )
 
 const backHelp = `The standby servers become the source of truth again, with everything written since the cutover, and this ensemble
-follows them. From ZooKeeper 3.9.4 on that is a reconfig, and writes pause for about a second.
+follows them. From ZooKeeper 3.9.4 on that is a reconfig, and writes pause for a few seconds.
 
 Older versions, and servers that were started as a standby, have to be restarted with their original server.N lines.
 All are stopped before the first starts, and no client is served until ZooKeeper has a leader. That needs

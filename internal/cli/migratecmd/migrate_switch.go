@@ -10,8 +10,8 @@ import (
 )
 
 const switchHelp = `By default ZooKeeper hands over by a reconfig: the new servers become its voters, and the old ones a standby of
-observers. They keep their sessions and receive every write, so a rollback remains possible. Writes pause for about a
-second. This needs ZooKeeper 3.5.3 or later, reconfigEnabled=true on each old server, and an identity that may write
+observers. They keep their sessions and receive every write, so a rollback remains possible. Writes pause for a few
+seconds. This needs ZooKeeper 3.5.3 or later, reconfigEnabled=true on each old server, and an identity that may write
 /zookeeper/config.
 
 With --by-stopping the old servers are stopped instead, the leader last. Once ZooKeeper has lost its quorum and this
