@@ -117,7 +117,7 @@ must-show: e2e-deps ## the fault tests and figures in full size (about a quarter
 		go test -count=1 -timeout 90m -v -run 'TestFault|TestBounds|TestRestart|TestSnapshot|TestSoak' ./e2e | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 GOPHERWOOD_ORACLE_SEEDS=2000 GOPHERWOOD_ORACLE_OPS=300 go test -count=1 -timeout 90m -v ./e2e/oracle | scripts/quiet-tests
 
-names: e2e-deps $(CACHE)/names/stamp ## find registered services with dig, dnsmasq, unbound, CoreDNS, HAProxy, nginx, Envoy and Prometheus, set up as docs/names.md says
+names: e2e-deps $(CACHE)/names/stamp ## find registered services with dig, dnsmasq, unbound, CoreDNS, HAProxy, nginx, Envoy and Prometheus, set up as docs/guides/service-discovery.md says
 	@scripts/deps names
 	PATH="$$PATH:/usr/sbin" GOPHERWOOD_E2E=1 GOPHERWOOD_NAMES=1 go test -count=1 -timeout 5m -v ./e2e/names
 

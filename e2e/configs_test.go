@@ -138,7 +138,7 @@ func TestConfigurationFiles(t *testing.T) {
 			ours := tryConfig(t, text, func(config string) *exec.Cmd { return exec.Command(binary, "serve", "--config", config) })
 			for _, key := range slices.Sorted(maps.Keys(theirs)) {
 				if theirs[key] == "not allowed" && !strings.Contains(text, "\n4lw.commands.whitelist") {
-					continue // without a list more words are answered than there (docs/compatibility.md)
+					continue // without a list more words are answered than there (docs/reference/compatibility.md)
 				}
 				if ours[key] != theirs[key] {
 					t.Errorf("%s: %q, and ZooKeeper: %q", key, ours[key], theirs[key])

@@ -17,7 +17,7 @@ import (
 	"gopherwood/internal/sock/socktest"
 )
 
-// TestRunbook executes every code block of docs/disaster-recovery.md while go-zookeeper clients write.
+// TestRunbook executes every code block of docs/operations/backup-restore.md while go-zookeeper clients write.
 func TestRunbook(t *testing.T) {
 	needGopherwood(t)
 	book := readRunbook(t)

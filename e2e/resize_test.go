@@ -113,7 +113,7 @@ func awaitListed(t *testing.T, servers []*ensemble.Server) {
 	})
 }
 
-// TestEditedListResizes goes from three servers to five and back, as docs/membership.md describes it.
+// TestEditedListResizes goes from three servers to five and back, as docs/operations/membership.md describes it.
 func TestEditedListResizes(t *testing.T) {
 	forEachListFile(t, 5, func(t *testing.T, five []*ensemble.Server, load *goLoad) {
 		three, added := five[:3], five[3:]

@@ -15,7 +15,7 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 )
 
-const runbookPage = "../docs/disaster-recovery.md"
+const runbookPage = "../docs/operations/backup-restore.md"
 
 // step names a block of the runbook by its heading, and by its position below that, from 1.
 type step struct {

@@ -1,4 +1,4 @@
-# Container images, made without a container engine: packaging/image says of what, docs/images.md how they are used.
+# Container images, made without a container engine: packaging/image says of what, docs/install/docker.md how they are used.
 
 .PHONY: image image-test image-check
 check: image-check

@@ -121,7 +121,7 @@ func (d *directory) moveLogAside(suffix string) (aside string, err error) {
 	return aside, nil
 }
 
-// asidePrefix begins the names of subdirectories in which an operator has set old data aside (docs/disaster-recovery.md).
+// asidePrefix begins the names of subdirectories in which an operator has set old data aside (docs/operations/backup-restore.md).
 const asidePrefix = "old"
 
 // dataSetAside returns such a subdirectory with the data of an ensemble of several servers; "" if there is none.

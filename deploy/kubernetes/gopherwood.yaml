@@ -1,5 +1,5 @@
 # Three servers of Gopherwood, for: kubectl apply -f gopherwood.yaml
-# Made from the chart beside this folder by "make deploy"; docs/kubernetes.md says what to set.
+# Made from the chart beside this folder by "make deploy"; docs/install/kubernetes.md says what to set.
 apiVersion: v1
 kind: ConfigMap
 metadata:

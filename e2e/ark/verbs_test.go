@@ -13,7 +13,7 @@ import (
 	"testing"
 )
 
-// TestDev is the tour of docs/ark.md: a file system on this machine, and everything that one does with files.
+// TestDev is the tour of docs/ark/README.md: a file system on this machine, and everything that one does with files.
 func TestDev(t *testing.T) {
 	need(t)
 	s := newShell(t)

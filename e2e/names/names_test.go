@@ -208,16 +208,16 @@ func TestRegistered(t *testing.T) {
 	})
 }
 
-// page is what docs/names.md says for a program, with this test's ports.
+// page is what docs/guides/service-discovery.md says for a program, with this test's ports.
 func (r *rig) page(language string) string {
 	r.Helper()
-	text, err := os.ReadFile("../../docs/names.md")
+	text, err := os.ReadFile("../../docs/guides/service-discovery.md")
 	if err != nil {
 		r.Fatal(err)
 	}
 	m := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindSubmatch(text)
 	if m == nil {
-		r.Fatalf("docs/names.md has nothing for %s", language)
+		r.Fatalf("docs/guides/service-discovery.md has nothing for %s", language)
 	}
 	return strings.NewReplacer("8600", r.dns, "127.0.0.1:8080", r.admin, ":8080", ":"+r.backend).Replace(string(m[1]))
 }

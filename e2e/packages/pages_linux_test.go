@@ -141,9 +141,9 @@ func (f *fleet) makeInstall(arguments string) error {
 	return nil
 }
 
-// TestInstallPage does what docs/install.md says for Debian.
+// TestInstallPage does what docs/install/packages.md says for Debian.
 func TestInstallPage(t *testing.T) {
-	install := steps(t, "install.md", "## Debian and Ubuntu")
+	install := steps(t, "install/packages.md", "## Debian and Ubuntu")
 	t.Run("alone", func(t *testing.T) {
 		f := newFleet(t, 1)
 		for _, p := range install {
@@ -152,7 +152,7 @@ func TestInstallPage(t *testing.T) {
 	})
 	t.Run("from source", func(t *testing.T) {
 		f := newFleet(t, 1)
-		for _, p := range steps(t, "install.md", "## From source") {
+		for _, p := range steps(t, "install/packages.md", "## From source") {
 			if command, ok := strings.CutPrefix(p.command, "sudo make install"); ok { // from outside: there is no make
 				must(t, f.makeInstall(command))
 			} else if p.command != "make build" { // which make install does, too
@@ -172,19 +172,19 @@ func TestInstallPage(t *testing.T) {
 		must(t, os.CopyFS(folder, data))
 		must(t, os.CopyFS(f.systems[0].path("/var/lib/zookeeper"), os.DirFS(filepath.Join(folder, "server.1"))))
 		f.do(install[1])
-		for _, p := range steps(t, "install.md", "## The data of a ZooKeeper") {
+		for _, p := range steps(t, "install/packages.md", "## The data of a ZooKeeper") {
 			f.do(p)
 		}
 		f.systems[0].run("gopherwood stat /deep/down/down") // which that ZooKeeper had
 	})
 }
 
-// TestThreeServers sets three servers up as docs/install.md says, upgrades them one by one as docs/upgrading.md says,
+// TestThreeServers sets three servers up as docs/install/packages.md says, upgrades them one by one as docs/operations/upgrade.md says,
 // and goes back.
 func TestThreeServers(t *testing.T) {
 	f := newFleet(t, 3)
-	f.do(steps(t, "install.md", "## Debian and Ubuntu")[1])
-	for _, p := range steps(t, "install.md", "## Three servers") {
+	f.do(steps(t, "install/packages.md", "## Debian and Ubuntu")[1])
+	for _, p := range steps(t, "install/packages.md", "## Three servers") {
 		f.do(p)
 	}
 	a := f.systems[0]
@@ -194,7 +194,7 @@ func TestThreeServers(t *testing.T) {
 	a.run("gopherwood create /greeting hello")
 	for _, section := range []string{"## Going back", "# Upgrading, and going back"} {
 		for i, s := range f.systems {
-			for _, p := range steps(t, "upgrading.md", section) {
+			for _, p := range steps(t, "operations/upgrade.md", section) {
 				began := time.Now()
 				f.on(i, s, p)
 				t.Logf("server %d, %s: %.1f s", i+1, p.command, time.Since(began).Seconds())

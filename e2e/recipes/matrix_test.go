@@ -26,7 +26,7 @@ const (
 	meetingsAtOnce = 12
 )
 
-// row is a row of the table in docs/locks.md.
+// row is a row of the table in docs/guides/locks.md.
 type row struct {
 	library, recipe, names string
 	cells                  []string // lock second, lock first, elect second, elect first
@@ -34,14 +34,14 @@ type row struct {
 
 // documentedRows reads the table, so that it cannot differ from what is tested.
 func documentedRows(t *testing.T) (rows []row) {
-	text, err := os.ReadFile("../../docs/locks.md")
+	text, err := os.ReadFile("../../docs/guides/locks.md")
 	check(t, err)
 	pattern := regexp.MustCompile("(?m)^\\| (Curator|kazoo) `(\\S+)` \\| `(\\S+)` \\| (.*) \\|$")
 	for _, m := range pattern.FindAllStringSubmatch(string(text), -1) {
 		rows = append(rows, row{m[1], m[2], m[3], strings.Split(m[4], " | ")})
 	}
 	if len(rows) != 12 {
-		t.Fatalf("docs/locks.md has %d recipes in its table, want 12", len(rows))
+		t.Fatalf("docs/guides/locks.md has %d recipes in its table, want 12", len(rows))
 	}
 	return rows
 }

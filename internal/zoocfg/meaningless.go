@@ -14,7 +14,7 @@ const (
 	whyMetrics     = "it is a setting of ZooKeeper's classes for metrics, which are not used"
 	whyNIO         = "one goroutine serves each connection, and the runtime decides on threads"
 	whyNetty       = "there is no Netty here"
-	whyPathStats   = "requests by path are counted in a sketch of fixed size that decays (docs/operations.md)"
+	whyPathStats   = "requests by path are counted in a sketch of fixed size that decays (docs/operations/monitoring.md)"
 	whyPipeline    = "there is no chain of request processors here: reads don't queue, and writes are batched as they come"
 	whyPurge       = "old log segments, and snapshots beyond autopurge.snapRetainCount, are removed after each snapshot"
 	whyReplyCache  = "replies are encoded from the tree faster than a cache would find them"

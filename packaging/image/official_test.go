@@ -51,7 +51,7 @@ type compose struct {
 // manualsCompose is the file that the manual has for three servers.
 func manualsCompose(t *testing.T) compose {
 	t.Helper()
-	manual, err := os.ReadFile("../../docs/images.md")
+	manual, err := os.ReadFile("../../docs/install/docker.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-# How to install, scale, upgrade and move from ZooKeeper's charts: docs/kubernetes.md.
+# How to install, scale, upgrade and move from ZooKeeper's charts: docs/install/kubernetes.md.
 
 # Servers of the ensemble: 1, 3 or 5. A majority has to run. Before lowering it, see "Scaling" on that page.
 replicaCount: 3
@@ -12,7 +12,7 @@ imagePullSecrets: []
 nameOverride: ""
 fullnameOverride: "" # the pods, both services and the volumes are called by it
 
-# Lines of zoo.cfg, as ZooKeeper has them: docs/operations.md. Ports, servers, data and TLS are set elsewhere here.
+# Lines of zoo.cfg, as ZooKeeper has them: docs/operations/monitoring.md. Ports, servers, data and TLS are set elsewhere here.
 config:
   tickTime: 2000
   maxClientCnxns: 0 # connections from one address; 0 for no limit, as many clients may share one
@@ -50,7 +50,7 @@ tls:
     auth: none # or want, need: whether clients show a certificate that ca.crt has signed
   quorum:
     enabled: false # between the servers
-    existingSecret: "" # certificates have to name the pods: docs/kubernetes.md
+    existingSecret: "" # certificates have to name the pods: docs/install/kubernetes.md
 
 # A job before each upgrade refuses it if a voter is unhealthy, or if a lower replicaCount would lose the quorum.
 upgradeCheck:

@@ -103,7 +103,7 @@ var rows = []row{
 		{title: "Writing snapshots", unit: "ms", about: "Time of each second.", queries: each(perSecond("snapshottime_sum"))},
 	}},
 	{"Writes", []panel{
-		{title: "Where they spend their time", unit: "s", about: "The mean of each stage; docs/operations.md says what makes it grow.", queries: []query{
+		{title: "Where they spend their time", unit: "s", about: "The mean of each stage; docs/operations/monitoring.md says what makes it grow.", queries: []query{
 			{"sum by (stage) (rate(stage_seconds_sum{@}[$__rate_interval])) / sum by (stage) (rate(stage_seconds_count{@}[$__rate_interval]))", "{{stage}}"},
 		}},
 		{title: "Until a majority has them", unit: "ms", queries: []query{

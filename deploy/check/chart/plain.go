@@ -8,7 +8,7 @@ import (
 )
 
 const header = `# Three servers of Gopherwood, for: kubectl apply -f gopherwood.yaml
-# Made from the chart beside this folder by "make deploy"; docs/kubernetes.md says what to set.
+# Made from the chart beside this folder by "make deploy"; docs/install/kubernetes.md says what to set.
 `
 
 // WritePlain renders the chart with its own values, without what only Helm has a use for, into a file.

@@ -3,7 +3,7 @@
 //	┌ network namespace of a pod ──────────┐        ┌ the test's own ───────────────┐
 //	│ runc: the manifest's command, user,  │ bridge │ probes, a client that writes, │
 //	│ variables, mounts, with a new        ├────────┤ what a person does by hand    │
-//	│ address each time it is made         │        │ after docs/kubernetes.md      │
+//	│ address each time it is made         │        │ after docs/install/kubernetes.md      │
 //	└──────────────────────────────────────┘        └───────────────────────────────┘
 //
 // It is no Kubernetes. Nothing here decides by itself when a pod is made, restarted or moved: the tests do, in the

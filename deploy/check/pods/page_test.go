@@ -12,28 +12,28 @@ import (
 // elsewhere begin commands of the page that have no business with the pods, or need a cluster.
 var elsewhere = []string{"make image", "skopeo ", "sed ", "for n in ", "kubectl rollout ", "kubectl delete ", "kubectl patch ", "helm template "}
 
-// readPage returns docs/kubernetes.md without the section on disaster recovery, and that section.
+// readPage returns docs/install/kubernetes.md without the section on disaster recovery, and that section.
 func readPage(t *testing.T) (rest, recovery string) {
 	t.Helper()
-	text, err := os.ReadFile("../../../docs/kubernetes.md")
+	text, err := os.ReadFile("../../../docs/install/kubernetes.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	before, recovery, found := strings.Cut(string(text), "\n## Disaster recovery\n")
 	if !found {
-		t.Fatal("docs/kubernetes.md has no section on disaster recovery")
+		t.Fatal("docs/install/kubernetes.md has no section on disaster recovery")
 	}
 	recovery, after, _ := strings.Cut(recovery, "\n## ")
 	return before + "\n## " + after, recovery
 }
 
-// TestPage follows docs/kubernetes.md up to the way from Bitnami's chart: what helm is told is rendered and applied,
+// TestPage follows docs/install/kubernetes.md up to the way from Bitnami's chart: what helm is told is rendered and applied,
 // and what kubectl runs in a pod runs there.
 func TestPage(t *testing.T) {
 	page, _ := readPage(t)
 	page, _, found := strings.Cut(page, "\n## From Bitnami's chart\n")
 	if !found {
-		t.Fatal("docs/kubernetes.md has no such section")
+		t.Fatal("docs/install/kubernetes.md has no such section")
 	}
 	c := newCluster(t)
 	c.secrets["gopherwood-client"] = certificate(t, "gopherwood")

@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// TestPageRecovery follows "Disaster recovery" in docs/kubernetes.md: once from a surviving volume, once from a backup.
+// TestPageRecovery follows "Disaster recovery" in docs/install/kubernetes.md: once from a surviving volume, once from a backup.
 func TestPageRecovery(t *testing.T) {
 	_, section := readPage(t)
 	for _, way := range []struct {

@@ -74,7 +74,7 @@ func (d *disk) open(ctx context.Context) {
 	}
 	d.Disk, d.number, d.life = opened, opened.Identity().Disk, opened.Life()
 	if d.Identity().FileSystem == 0 && d.Summary().Stored.Chunks > 0 {
-		err := errors.New("it has chunks but no disk.json, so they may be another cluster's: rebuild that file (docs/ark-operations.md), or empty the directory if gopherwood ark fsck names no files")
+		err := errors.New("it has chunks but no disk.json, so they may be another cluster's: rebuild that file (docs/ark/operations.md), or empty the directory if gopherwood ark fsck names no files")
 		d.failed.Store(&err)
 	}
 }

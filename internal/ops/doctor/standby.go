@@ -23,7 +23,7 @@ func (r *Report) Blocked(m *adminserver.Migration, server uint16) {
 	switch {
 	case m.Blocked == "":
 	case m.State == "leading" || m.State == "none": // the start guard, whose reason has the remedy
-		r.Add("error", server, "see the server's log, and docs/migrating.md", "no write can succeed: %s", m.Blocked)
+		r.Add("error", server, "see the server's log, and docs/migration/live.md", "no write can succeed: %s", m.Blocked)
 	case m.State == "following" && !m.Pending && m.Stale == "":
 		r.Add("error", server, "see whether ZooKeeper has a leader, and whether the servers here reach its quorum port", "no write can succeed: %s", m.Blocked)
 	default:

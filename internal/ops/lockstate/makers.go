@@ -24,7 +24,7 @@ const goZooKeeper = "go-zookeeper"
 // Others who have Curator's names for their locks.
 var (
 	byGo    = []string{goZooKeeper}
-	byKazoo = []string{"kazoo with Curator's names"} // docs/locks.md says how
+	byKazoo = []string{"kazoo with Curator's names"} // docs/guides/locks.md says how
 	byHand  = []string{"a program's own code"}
 )
 

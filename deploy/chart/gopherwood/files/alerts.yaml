@@ -1,4 +1,4 @@
-# Alerts for Prometheus: name this file under rule_files. Each ensemble needs a job of its own; docs/kubernetes.md has
+# Alerts for Prometheus: name this file under rule_files. Each ensemble needs a job of its own; docs/install/kubernetes.md has
 # an example.
 groups:
   - name: gopherwood
@@ -24,7 +24,7 @@ groups:
           description: >-
             A majority of its {{ $value }} voters has to run and to reach each other. Start those that are down; "gopherwood cluster doctor" says
             which. If a majority has lost its disks, rebuild the ensemble from a survivor with "gopherwood cluster recover":
-            see docs/disaster-recovery.md.
+            see docs/operations/backup-restore.md.
 
       - alert: GopherwoodServerMissing
         expr: max by (job) (quorum_size) - max by (job) (synced_followers) - 1 > 0
@@ -44,7 +44,7 @@ groups:
           summary: A configured server list of {{ $labels.job }} differs from the ensemble's members.
           description: >-
             The ensemble may tolerate fewer failures than its configuration suggests. "gopherwood cluster doctor" names each difference and the
-            command that resolves it; see docs/membership.md.
+            command that resolves it; see docs/operations/membership.md.
 
       - alert: GopherwoodLeaderChanges
         # A rolling restart of five servers makes up to five elections.
@@ -82,7 +82,7 @@ groups:
         annotations:
           summary: One of 100 requests to {{ $labels.instance }} takes longer than {{ printf "%.1f" $value }} s.
           description: >-
-            Its log has lines "slow request" with the time of each stage, and docs/operations.md says what makes each grow. "gopherwood top" shows
+            Its log has lines "slow request" with the time of each stage, and docs/operations/monitoring.md says what makes each grow. "gopherwood top" shows
             who sends the most.
 
       - alert: GopherwoodClientsRejected
