@@ -55,6 +55,24 @@ func fetch(t *testing.T, c *http.Client, url, auth string) (status, serial strin
 	return fmt.Sprint(resp.StatusCode), serial
 }
 
+// alertWithoutCertificate is how a port refuses a TLS client that has no certificate. It writes nothing: in TLS 1.3 the
+// alert follows the handshake, and a request would race with it and with the reset of the connection.
+func alertWithoutCertificate(t *testing.T, ca *certtest.Authority, addr string) string {
+	t.Helper()
+	config := &tls.Config{RootCAs: x509.NewCertPool()}
+	config.RootCAs.AddCert(ca.Cert)
+	c, err := tls.DialWithDialer(&net.Dialer{Timeout: clitest.Patience}, "tcp", addr, config)
+	if err != nil {
+		return err.Error()
+	}
+	defer c.Close()
+	if err := c.SetReadDeadline(time.Now().Add(clitest.Patience)); err != nil {
+		t.Fatal(err)
+	}
+	_, err = c.Read(make([]byte, 1))
+	return fmt.Sprint(err)
+}
+
 // stopAtEnd waits for a server before its directory is removed.
 func stopAtEnd(t *testing.T, r *running) {
 	t.Cleanup(func() {
@@ -118,7 +136,13 @@ func TestAdminTLS(t *testing.T) {
 				{"x509 without a certificate", anybody, secure + snapshot, "x509 x", tc.x509},
 				{"x509 with one", known, secure + snapshot, "x509 x", tc.show},
 			} {
-				if got, _ := fetch(t, ask.by, ask.url, ask.auth); !strings.Contains(got, ask.want) {
+				var got string
+				if ask.want == "certificate required" {
+					got = alertWithoutCertificate(t, ca, "127.0.0.1:"+admin)
+				} else {
+					got, _ = fetch(t, ask.by, ask.url, ask.auth)
+				}
+				if !strings.Contains(got, ask.want) {
 					t.Errorf("%s: %s, want %s", ask.what, got, ask.want)
 				}
 			}
