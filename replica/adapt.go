@@ -221,7 +221,7 @@ func (e *MachineError) Error() string {
 	default:
 		s += " panicked in " + e.Method
 	}
-	return fmt.Sprintf("%s: %v; the command is in the log and is applied again at the next start, so correct the state machine on every member first\n%s", s, e.Panic, e.Stack)
+	return fmt.Sprintf("%s: %v; the command is in the log and is applied again at the next start, so fix the state machine on every member first\n%s", s, e.Panic, e.Stack)
 }
 
 // Unwrap is the error of the method.

@@ -89,11 +89,11 @@ func (r *Replica) followPort() {
 	if err != nil {
 		if r.book.failedPort != port { // told once
 			r.book.failedPort = port
-			r.log.Error("a reconfig has changed this server's port for the other servers, but the new port can't be opened; free it, or change it back", "port", port, "error", err)
+			r.log.Error("a reconfig changed this server's peer port, but the new port can't be opened; free the port or revert the change", "port", port, "error", err)
 		}
 		return
 	}
-	r.log.Info("a reconfig has changed this server's port for the other servers", "from", r.listening, "to", port)
+	r.log.Info("a reconfig changed this server's peer port", "from", r.listening, "to", port)
 	r.listening, r.book.failedPort = port, ""
 }
 

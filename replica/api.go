@@ -230,7 +230,7 @@ func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
 type unknownError struct{ cause error }
 
 func (e *unknownError) Error() string {
-	return "replica: gave up waiting for the result; the command may still be applied: " + e.cause.Error()
+	return "replica: stopped waiting for the result; the command may still be applied: " + e.cause.Error()
 }
 func (e *unknownError) Is(target error) bool { return target == ErrOutcomeUnknown }
 func (e *unknownError) Unwrap() error        { return e.cause }
@@ -244,7 +244,7 @@ func (r *Replica) Sync(ctx context.Context) error {
 	case o := <-w.ch:
 		return o.err
 	case <-ctx.Done():
-		return fmt.Errorf("replica: no majority has answered yet: %w", ctx.Err())
+		return fmt.Errorf("replica: no response from a quorum yet: %w", ctx.Err())
 	}
 }
 

@@ -151,21 +151,21 @@ func readBackup(backup io.Reader) (info BackupInfo, s *raftlog.SnapshotReader, e
 	}
 	magic := make([]byte, len(backupMagic))
 	if _, err := io.ReadFull(b, magic); err != nil || string(magic) != backupMagic {
-		return info, nil, errors.New("replica: this is not a backup or a .snap file, or one of a format that this version does not know")
+		return info, nil, errors.New("replica: not a backup or a .snap file, or its format is not supported by this version")
 	}
 	head, err := b.ReadSlice('\n')
 	if err == nil {
 		err = json.Unmarshal(bytes.TrimSpace(head), &info)
 	}
 	if err != nil {
-		return info, nil, fmt.Errorf("replica: the backup's header is damaged: %w", err)
+		return info, nil, fmt.Errorf("replica: the backup header is corrupt: %w", err)
 	}
 	s, err = raftlog.ReadSnapshot(b, "the backup")
 	if err == nil && s.Meta().GetIndex() != info.Index {
 		err = errors.Join(fmt.Errorf("its header says index %d, but its snapshot is at index %d", info.Index, s.Meta().GetIndex()), s.Close())
 	}
 	if err != nil {
-		return info, nil, fmt.Errorf("replica: the backup is damaged: %w", err)
+		return info, nil, fmt.Errorf("replica: the backup is corrupt: %w", err)
 	}
 	return info, s, nil
 }
@@ -178,7 +178,7 @@ func VerifyBackup(backup io.Reader) (BackupInfo, error) {
 	}
 	defer s.Close()
 	if _, err := io.Copy(io.Discard, s); err != nil {
-		return info, fmt.Errorf("replica: the backup is damaged: %w", err)
+		return info, fmt.Errorf("replica: the backup is corrupt: %w", err)
 	}
 	return info, nil
 }

@@ -108,7 +108,7 @@ func (c *Config) validate() error {
 		return errors.New("replica: ServerID is required, 1 to 65535")
 	}
 	if _, ok := c.Peers[c.ServerID]; len(c.Peers) > 0 && !ok {
-		return fmt.Errorf("replica: Peers lacks this server, %d", member.Number(c.ServerID))
+		return fmt.Errorf("replica: Peers does not include this server (ID %d)", member.Number(c.ServerID))
 	}
 	for _, o := range c.Observers {
 		if _, ok := c.Peers[o]; !ok {

@@ -80,7 +80,7 @@ func (d *directory) identify(voters int) error {
 	}
 	if id == nil {
 		if names, err := d.fs.List(d.logPath()); err == nil && len(names) > 0 { // a new log would take its place
-			return fmt.Errorf("replica: %s holds a log, but the file %q, which says whose log it is, is missing; restore that file, too, or move the directory away to start with an empty one; %s", d.path, identityFile, recoverHint)
+			return fmt.Errorf("replica: %s contains a Raft log, but its identity file %q is missing; restore that file too, or move the directory away to start with an empty one; %s", d.path, identityFile, recoverHint)
 		}
 		if id, err = newIdentity(d.server); err != nil {
 			return err
@@ -90,14 +90,14 @@ func (d *directory) identify(voters int) error {
 		return fmt.Errorf("replica: the data in %s belongs to server %d, this is server %d; check the server id and the data directory", d.path, member.Number(have), member.Number(d.server))
 	}
 	if len(id.Bootstrap) == 1 && voters > 1 && !id.Restored {
-		return fmt.Errorf("replica: the data in %s belongs to a server that was started alone; to make it one of several, make a new directory from it and start all servers, "+
+		return fmt.Errorf("replica: the data in %s belongs to a standalone server; to use it in an ensemble, create a new directory from it and start all servers, "+
 			"the others with empty directories (gopherwood cluster recover; or gopherwood cluster backup, gopherwood cluster restore)", d.path)
 	}
 	if len(id.Bootstrap) == 1 && d.joinable {
 		id.Restored = true // it was alone, and now others may join it
 	}
 	if id.formed() && len(id.Bootstrap) != 1 && d.alone {
-		return fmt.Errorf("replica: the data in %s belongs to an ensemble of several servers, but only this one is configured; list all of them, or use another directory; %s", d.path, recoverHint)
+		return fmt.Errorf("replica: the data in %s belongs to a multi-server ensemble, but only this server is configured; list all of them, or use another directory; %s", d.path, recoverHint)
 	}
 	if err := d.loadLocal(id); err != nil {
 		return err
@@ -139,7 +139,7 @@ func (d *directory) open() error {
 		return fmt.Errorf("replica: the log in %s is missing; put it back, rebuild the directory (gopherwood cluster restore, gopherwood cluster recover), or empty %s to start without data", d.logPath(), d.path)
 	}
 	if len(d.id.Bootstrap) > 0 {
-		d.logger.Error("the log is gone; this server rejoins as a new member", "dir", d.logPath())
+		d.logger.Error("the Raft log is missing; this server rejoins as a new member", "dir", d.logPath())
 	}
 	if err := d.renew(); err != nil {
 		return err
@@ -165,7 +165,7 @@ func (d *directory) openLog() error {
 		return fmt.Errorf("replica: %w", err)
 	}
 	if kept := l.Recovered().FellBack; kept != "" {
-		d.logger.Error("the newest snapshot can't be read; this server starts from the one before, and no data is lost, but check the disk", "snapshot", kept)
+		d.logger.Error("the newest snapshot is unreadable; starting from the previous one with no data loss; check the disk", "snapshot", kept)
 	}
 	d.log = l
 	return nil
@@ -183,7 +183,7 @@ func (d *directory) condemn(damage error) error {
 	if err != nil {
 		return errors.Join(damage, err)
 	}
-	d.logger.Error("the log is damaged in the middle; this server moves it aside and rejoins as a new member: check the disk", "error", damage, "kept", aside)
+	d.logger.Error("the Raft log is corrupt before its tail; this server moves it aside and rejoins as a new member; check the disk", "error", damage, "kept", aside)
 	if err := d.renew(); err != nil {
 		return err
 	}
@@ -205,7 +205,7 @@ func (d *directory) renew() error {
 // freshLog opens an empty log. Files of an earlier try, which never counted, are removed.
 func (d *directory) freshLog() error {
 	if err := d.clearLog(); err != nil {
-		return fmt.Errorf("replica: clear an unfinished log: %w", err)
+		return fmt.Errorf("replica: remove an incomplete log: %w", err)
 	}
 	return d.openLog()
 }

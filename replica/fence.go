@@ -102,11 +102,11 @@ func (f *fencing) checkFirstStart() error {
 		return nil
 	}
 	r := f.r
-	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: "checking that the other servers run no other ensemble"})
+	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: "checking that the other servers do not belong to a different ensemble"})
 	for tick := 0; ; tick++ {
 		active, done := f.rivals(tick < absentTicks && stampOf(r.dir.id.ClusterID) != 0)
 		if len(active) > 0 {
-			return r.dir.fence(fmt.Sprintf("its data directory begins a new ensemble, but another one is running on servers %d", member.Numbers(active)))
+			return r.dir.fence(fmt.Sprintf("its data directory bootstraps a new ensemble, but another ensemble is running on servers %d", member.Numbers(active)))
 		}
 		if done {
 			break

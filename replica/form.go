@@ -83,10 +83,10 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 	if r.info.Load().Established {
 		why := "its data directory is empty, and the existing ensemble has no leader that could add it"
 		if aside := r.dir.dataSetAside(); aside != "" {
-			why += " (to begin without the data in " + aside + ", move those elsewhere and restart)"
+			why += " (to bootstrap without the data in " + aside + ", move that data elsewhere and restart)"
 		}
 		r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why})
-		r.log.Warn("this server waits: " + why + "; start the other voters with their data directories; " + recoverHint)
+		r.log.Warn("this server is waiting: " + why + "; start the other voters with their data directories; " + recoverHint)
 		return
 	}
 	var missing []string
@@ -97,9 +97,9 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 		if p, ok := known[server]; !ok {
 			missing = append(missing, fmt.Sprintf("%d (%s)", member.Number(server), r.cfg.Peers[server]))
 		} else if p.ClusterID == 0 && p.Established {
-			missing = append(missing, fmt.Sprintf("%d (%s), which has seen an earlier ensemble with data (restore that, or restart all servers to begin empty)", member.Number(server), r.cfg.Peers[server]))
+			missing = append(missing, fmt.Sprintf("%d (%s), which has seen an earlier ensemble with data (restore that ensemble, or restart all servers to bootstrap an empty one)", member.Number(server), r.cfg.Peers[server]))
 		} else if p.ClusterID == 0 && !r.agrees(&p) {
-			missing = append(missing, fmt.Sprintf("%d (%s), whose list of servers differs from this one's", member.Number(server), r.cfg.Peers[server]))
+			missing = append(missing, fmt.Sprintf("%d (%s), whose server list differs from this server's", member.Number(server), r.cfg.Peers[server]))
 		}
 	}
 	if len(missing) == 0 {
@@ -108,7 +108,7 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 	s := Status{Forming: "waiting for server " + strings.Join(missing, ", ")}
 	s.RaftID, s.Role = uint64(r.dir.id.RaftID), "forming"
 	r.status.Store(&s)
-	r.log.Info("waiting for other servers: a new ensemble is formed once all of its servers have answered; start those that are missing, or correct the list of servers", "missing", missing)
+	r.log.Info("waiting for other servers: a new ensemble bootstraps once all of its servers have responded; start the missing servers, or correct the server list", "missing", missing)
 }
 
 // decide applies the three rules to what the peers said. Replies are looked at in the order of server ids.
@@ -139,8 +139,8 @@ func (r *Replica) decide(known map[uint16]peer.Probe, waited time.Duration) (boo
 			continue
 		}
 		if join != 0 && join != p.ClusterID {
-			return false, fmt.Errorf("replica: the servers in the list belong to different ensembles, %016x and %016x; correct the list, or, "+
-				"if data were imported or restored on several servers, keep those of one and restart the others with empty data directories", join, p.ClusterID)
+			return false, fmt.Errorf("replica: the servers in the list belong to different ensembles, %016x and %016x; correct the list, or, if data was "+
+				"imported or restored on several servers, keep one server's data and restart the others with empty data directories", join, p.ClusterID)
 		}
 		join = p.ClusterID // also from one who does not know the founders, because it joined later itself
 	}

@@ -31,7 +31,7 @@ func (d *directory) found(ids []member.ID) error {
 	if err := d.begin(first); err != nil {
 		return fmt.Errorf("replica: %w", err)
 	}
-	d.logger.Info("the ensemble is formed", "servers", len(ids), "cluster", fmt.Sprintf("%016x", d.id.ClusterID))
+	d.logger.Info("ensemble bootstrapped", "servers", len(ids), "cluster", fmt.Sprintf("%016x", d.id.ClusterID))
 	return d.save()
 }
 
@@ -41,7 +41,7 @@ func (d *directory) join(cluster uint64) error {
 	if err := d.freshLog(); err != nil {
 		return err
 	}
-	d.logger.Info("the ensemble exists already; this server joins it as a new member", "cluster", fmt.Sprintf("%016x", cluster))
+	d.logger.Info("the ensemble already exists; this server joins it as a new member", "cluster", fmt.Sprintf("%016x", cluster))
 	return d.save()
 }
 
@@ -56,11 +56,11 @@ func (d *directory) mustBeEmpty(keep []string) error {
 	if slices.Contains(names, incompleteFile) {
 		allowed = append(allowed, incompleteFile, "log", identityFile, identityFile+".tmp", localFile, localFile+".tmp")
 	} else if slices.Contains(names, identityFile) {
-		return fmt.Errorf("replica: %s holds a server's data; move that away, or restore to an empty directory", d.path)
+		return fmt.Errorf("replica: %s already contains a server's data; move it away, or restore to an empty directory", d.path)
 	}
 	for _, name := range names {
 		if !slices.Contains(allowed, name) && !strings.HasPrefix(name, asidePrefix) {
-			return fmt.Errorf("replica: %s is not empty (%s is in it); restore to an empty directory, or to a new one", d.path, name)
+			return fmt.Errorf("replica: %s is not empty (it contains %s); restore to an empty directory or a new one", d.path, name)
 		}
 	}
 	return nil

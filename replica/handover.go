@@ -10,7 +10,7 @@ import (
 )
 
 // ErrNoSuccessor says that no other server can take over leadership.
-var ErrNoSuccessor = errors.New("a successor has to be another voter, connected and up to date")
+var ErrNoSuccessor = errors.New("the new leader must be another voter that is connected and up to date")
 
 // TransferLeadership hands leadership to the member whose log is furthest and waits until another leads. It tries
 // again, perhaps with another member, until ctx ends. A member that does not lead returns a *NotLeaderError.

@@ -53,12 +53,12 @@ func (h *hold) voters() (voters []peer.Member) {
 // step ends the hold if enough voters have joined, and otherwise logs why it lasts.
 func (h *hold) step() {
 	if h.r.node.Populate(h.voters()) == nil {
-		h.r.log.Info("a majority of the configured voters has joined this server; the ensemble begins to serve")
+		h.r.log.Info("a majority of the configured voters has joined this server; the ensemble is now serving")
 		return
 	}
 	if why := h.reason(); why != h.logged || time.Since(h.loggedAt) > formLogEvery {
 		h.logged, h.loggedAt = why, time.Now()
-		h.r.log.Warn("this server does not serve yet: " + why)
+		h.r.log.Warn("this server is not serving yet: " + why)
 	}
 }
 
@@ -74,10 +74,10 @@ func (h *hold) reason() string {
 			absent = append(absent, v.ServerID)
 		}
 	}
-	parts := []string{fmt.Sprintf("it has the initial data, and waits until %d of the %d configured voters share them", len(voters)/2+1, len(voters))}
+	parts := []string{fmt.Sprintf("it has the initial data and is waiting until %d of the %d configured voters have replicated it", len(voters)/2+1, len(voters))}
 	if len(rivals) > 0 {
-		parts = append(parts, fmt.Sprintf("servers %d hold another import, or another ensemble's data: "+
-			"keep the data of one server, and restart the others with empty data directories", member.Numbers(rivals)))
+		parts = append(parts, fmt.Sprintf("servers %d hold a different import or another ensemble's data: keep the data of "+
+			"one server, and restart the others with empty data directories", member.Numbers(rivals)))
 	}
 	if len(absent) > 0 {
 		parts = append(parts, fmt.Sprintf("servers %d have not joined: start them with empty data directories", member.Numbers(absent)))

@@ -67,7 +67,7 @@ func TestSeedsOnEveryServerWaitForTheOperator(t *testing.T) {
 	}
 	for i, rivals := range []string{"[2 3]", "[1 3]", "[1 2]"} {
 		s := servers[i]
-		s.waitForming("servers " + rivals + " hold another import")
+		s.waitForming("servers " + rivals + " hold a different import")
 		s.wantNoService()
 		if l := s.r.Status().Leadership; l.Leader != 0 || len(s.r.Terms()) > 0 {
 			t.Errorf("server %d claims to lead: %+v", s.id, l)

@@ -64,7 +64,7 @@ func readIdentity(fsys vfs.FS, dir string) (*identity, error) {
 	d := json.NewDecoder(bytes.NewReader(b))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&id); err != nil {
-		return nil, fmt.Errorf("replica: %s is damaged (%w); restore that file, or empty the directory, and this server rejoins as a new member; %s", filepath.Join(dir, identityFile), err, recoverHint)
+		return nil, fmt.Errorf("replica: %s is corrupt (%w); restore that file, or empty the directory so that this server rejoins as a new member; %s", filepath.Join(dir, identityFile), err, recoverHint)
 	}
 	if id.Format != identityFormat {
 		return nil, fmt.Errorf("replica: %s has format %d, and this version reads only %d; start the version that wrote it, or a newer one", filepath.Join(dir, identityFile), id.Format, identityFormat)

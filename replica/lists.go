@@ -102,7 +102,7 @@ func (l *lists) membersChanged() {
 func (l *lists) save() {
 	err := l.r.dir.saveLocal()
 	if err != nil && !l.unsaved {
-		l.r.log.Warn("the state of the server list could not be saved; trying again", "error", err)
+		l.r.log.Warn("failed to save the server list state; retrying", "error", err)
 	}
 	l.unsaved = err != nil
 }
@@ -196,7 +196,7 @@ func (l *lists) apply() {
 		l.r.log.Info("a majority of the voters has an edited server list; changing the members to match", "members", describe(target))
 	case !errors.Is(err, ErrNotLeader) && err.Error() != l.obstacle:
 		l.obstacle = err.Error()
-		l.r.log.Info("a majority of the voters has an edited server list, but the change has to wait", "members", describe(target), "reason", err)
+		l.r.log.Info("a majority of the voters has an edited server list, but the change is deferred", "members", describe(target), "reason", err)
 	}
 }
 

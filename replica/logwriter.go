@@ -96,7 +96,7 @@ func (r *Replica) writeLog() {
 			return
 		}
 		if r.writer.noSpace.CompareAndSwap(true, false) {
-			r.log.Info("the disk has space again, and writes continue")
+			r.log.Info("disk space is available again; writes resume")
 		}
 		r.writer.moved.Store(true)
 		if r.cfg.Observer != nil {
@@ -123,7 +123,7 @@ func (r *Replica) observedNow() (now time.Time) {
 // waitForSpace pauses a writer that found the disk full, and is false when the replica stops.
 func (r *Replica) waitForSpace() bool {
 	if !r.writer.noSpace.Swap(true) {
-		r.log.Error("the disk is full: writes wait until there is space, and reads continue; free space on the data directory's filesystem", "dir", r.cfg.Dir)
+		r.log.Error("the disk is full: writes are blocked until there is space, and reads continue; free space on the data directory's filesystem", "dir", r.cfg.Dir)
 	}
 	select {
 	case <-time.After(noSpaceRetry):
@@ -183,13 +183,13 @@ func (r *Replica) watchDisk() {
 		}
 		stalled := hang.look(r.writer.busy.Load(), r.writer.noSpace.Load())
 		if stalled >= diskStallExit {
-			r.fatal(errors.New("replica: a log write has been hanging for " + stalled.String() + "; check the disk under " + r.cfg.Dir))
+			r.fatal(errors.New("replica: a log write has been stalled for " + stalled.String() + "; check the disk under " + r.cfg.Dir))
 			return
 		}
 		if full := r.writer.noSpace.Load(); full || stalled >= diskStallHandover {
 			r.call(func() {
 				if r.node.Transfer() {
-					r.log.Warn("the log can't be written; leadership is handed over", "full", full, "hangs for", stalled)
+					r.log.Warn("cannot write the Raft log; transferring leadership", "full", full, "hangs for", stalled)
 				}
 			}, nil)
 		}

@@ -29,7 +29,7 @@ var ErrFenced = errors.New("this server is fenced")
 
 // ErrRolledBack says that a server has stopped because its data directory is an old copy. At the next start it moves
 // its log aside and rejoins as a new member.
-var ErrRolledBack = errors.New("this server's data directory has gone back in time")
+var ErrRolledBack = errors.New("this server's data directory was rolled back to an older state")
 
 func (d *directory) mark(name, why string) error {
 	return vfs.WriteFile(d.fs, filepath.Join(d.path, name), []byte(why+"\n"))

@@ -108,7 +108,7 @@ func (r *Replica) meet(from member.ID, told []peer.Member) {
 			return
 		}
 		if _, ok := r.book.strangers[server]; !ok && len(r.book.strangers) >= maxStrangers {
-			r.log.Warn("too many unknown servers ask to join; this one gets no answer", "server", member.Number(server), "addr", addr)
+			r.log.Warn("too many join requests from unknown servers; ignoring this one", "server", member.Number(server), "addr", addr)
 			return
 		}
 		if r.book.strangers == nil {
@@ -145,7 +145,7 @@ func describe(members []peer.Member) string {
 func (r *Replica) membersChanged(members []peer.Member) {
 	if text := describe(members); text != r.book.told {
 		r.book.told = text
-		r.log.Info("the members are now", "members", text)
+		r.log.Info("ensemble membership changed", "members", text)
 	}
 	r.lists.membersChanged()
 	r.book.members = nil

@@ -24,7 +24,7 @@ func Read(dir string, sm StateMachine) (index uint64, err error) {
 	case err != nil:
 		return 0, err
 	case id == nil || !id.formed():
-		return 0, fmt.Errorf("replica: %s is no data directory of a server that has ever worked", dir)
+		return 0, fmt.Errorf("replica: %s is not an initialized data directory", dir)
 	}
 	d.id, d.server = *id, id.RaftID.Server()
 	if err := d.take(fmt.Sprintf("read, process %d", os.Getpid())); err != nil {
@@ -81,7 +81,7 @@ func ReadBackup(backup io.Reader, sm StateMachine) (BackupInfo, error) {
 	}
 	defer s.Close()
 	if _, err := newReader(sm).load(s); err != nil {
-		return info, fmt.Errorf("replica: the backup is damaged: %w", err)
+		return info, fmt.Errorf("replica: the backup is corrupt: %w", err)
 	}
 	return info, nil
 }

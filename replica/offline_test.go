@@ -95,7 +95,7 @@ func TestOffline(t *testing.T) {
 		if err := made(dir); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Read(dir, &s); err == nil || !strings.Contains(err.Error(), "no data directory") {
+		if _, err := Read(dir, &s); err == nil || !strings.Contains(err.Error(), "not an initialized data directory") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -19,13 +19,13 @@ func ParsePeers(list string) (map[uint16]string, error) {
 		number, addr, ok := strings.Cut(strings.TrimSpace(part), "=")
 		id, err := strconv.ParseUint(number, 10, 16)
 		if !ok || err != nil || id == 0 {
-			return nil, fmt.Errorf("replica: %q has to be like 1=host:port, with a server id from 1 to 65535", part)
+			return nil, fmt.Errorf("replica: %q must have the form 1=host:port, with a server id from 1 to 65535", part)
 		}
 		if _, _, err := net.SplitHostPort(addr); err != nil {
 			return nil, fmt.Errorf("replica: server %d: %w", id, err)
 		}
 		if peers[uint16(id)] != "" {
-			return nil, fmt.Errorf("replica: server %d is in the list twice", id)
+			return nil, fmt.Errorf("replica: server %d is listed twice", id)
 		}
 		peers[uint16(id)] = addr
 	}

@@ -86,7 +86,7 @@ func (p *progress) applied(r *Replica) {
 		p.replayed.Store(int64(took))
 		p.commands.Store(int64(r.node.Status().Commands))
 		p.phase.Store(int32(Running))
-		r.log.Info("the log is replayed", "index", index, "took", took.Round(time.Millisecond))
+		r.log.Info("log replay complete", "index", index, "took", took.Round(time.Millisecond))
 	}
 }
 

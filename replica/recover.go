@@ -85,7 +85,7 @@ func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
 	if err != nil {
 		return fmt.Errorf("replica: recover from %s: %w", from, err)
 	}
-	c.Logger.Info("the ensemble is recovered", "from", from, "dir", c.Dir, "index", s.Index, "dry_run", c.DryRun)
+	c.Logger.Info("ensemble recovered", "from", from, "dir", c.Dir, "index", s.Index, "dry_run", c.DryRun)
 	return nil
 }
 

@@ -432,6 +432,6 @@ func TestDataSetAsidePreventsAnEmptyEnsemble(t *testing.T) {
 		s.start()
 	}
 	waitUntil(t, "they say why they wait", func() bool {
-		return strings.Contains(servers[1].r.Status().Forming, "move those") && strings.Contains(servers[0].r.Status().Forming, "earlier ensemble")
+		return strings.Contains(servers[1].r.Status().Forming, "move that data") && strings.Contains(servers[0].r.Status().Forming, "earlier ensemble")
 	})
 }

@@ -394,13 +394,13 @@ func (r *Replica) everyTick() {
 func (r *Replica) startLater(known member.ID) {
 	r.dir.id.Origin = known
 	err := r.dir.save()
-	r.fatal(errors.Join(fmt.Errorf("replica: start this server again: its clock was ahead before it lost its disk, and it has learned only now by how much: %w",
+	r.fatal(errors.Join(fmt.Errorf("replica: restart this server: its clock was ahead before it lost its disk, and the offset has only now been determined: %w",
 		&node.OriginError{Known: known}), err))
 }
 
 // fatal stops the replica because it can't go on.
 func (r *Replica) fatal(err error) {
-	r.log.Error("this server stops, because it can't go on safely", "server", member.Number(r.cfg.ServerID), "error", err)
+	r.log.Error("fatal error; this server is stopping", "server", member.Number(r.cfg.ServerID), "error", err)
 	r.cancel(err)
 	r.wakeLoop()
 }
@@ -455,7 +455,7 @@ func (r *Replica) Close() error {
 		if r.transport != nil {
 			r.inbox.close() // so that no delivery waits
 			if err := r.transport.Close(); err != nil {
-				r.log.Warn("the connections to the other servers could not be closed in order", "error", err)
+				r.log.Warn("failed to close the peer connections cleanly", "error", err)
 			}
 		}
 		r.tasks.Wait()
@@ -463,10 +463,10 @@ func (r *Replica) Close() error {
 			r.certs.Close()
 		}
 		if err := r.dir.closeLog(); err != nil {
-			r.log.Warn("the log could not be closed in order", "error", err)
+			r.log.Warn("failed to close the Raft log cleanly", "error", err)
 		}
 		if err := r.dir.release(); err != nil {
-			r.log.Warn("the lock on the data directory could not be released", "error", err)
+			r.log.Warn("failed to release the data directory lock", "error", err)
 		}
 	})
 	<-r.stopped
@@ -477,7 +477,7 @@ func (r *Replica) Close() error {
 func (r *Replica) Shutdown(ctx context.Context) error {
 	if len(r.Status().Members) > 1 {
 		if err := r.TransferLeadership(ctx); err != nil && !errors.Is(err, ErrNotLeader) {
-			r.log.Warn("leadership was not handed over; the others will elect a leader", "error", err)
+			r.log.Warn("leadership transfer failed; the other servers will elect a leader", "error", err)
 		}
 	}
 	return r.Close()

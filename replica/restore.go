@@ -67,7 +67,7 @@ func (c *RestoreConfig) take(what string) (*directory, error) {
 	}
 	err := d.mustBeEmpty(c.Keep)
 	if err == nil {
-		err = d.mark(incompleteFile, "an interrupted "+what+" has left it incomplete")
+		err = d.mark(incompleteFile, "an interrupted "+what+" left it incomplete")
 	}
 	if err != nil {
 		d.release()
@@ -141,7 +141,7 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupI
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
 	}
-	c.Logger.Info("the backup is restored", "dir", c.Dir, "server", member.Number(c.ServerID), "index", info.Index, "dry_run", c.DryRun)
+	c.Logger.Info("backup restored", "dir", c.Dir, "server", member.Number(c.ServerID), "index", info.Index, "dry_run", c.DryRun)
 	return info, nil
 }
 
@@ -161,7 +161,7 @@ func Seed(c RestoreConfig, state func(io.Writer) error) error {
 	if err := d.begins(&beginning{replicas: &node.State{}, index: node.BootstrapIndex + 1, term: node.BootstrapTerm, state: state}); err != nil {
 		return fmt.Errorf("replica: seed: %w", err)
 	}
-	c.Logger.Info("the directory has its first state", "dir", c.Dir, "server", member.Number(c.ServerID))
+	c.Logger.Info("data directory seeded with its initial state", "dir", c.Dir, "server", member.Number(c.ServerID))
 	return nil
 }
 
@@ -197,7 +197,7 @@ func (r *Replica) reform() {
 	case r.node.Changed(): // nothing is left to be changed: the others only observe
 		r.reformed()
 	default:
-		r.log.Info("all servers have joined the restored one; it makes them voters again", "servers", len(target))
+		r.log.Info("all servers have joined the restored server; promoting them to voters", "servers", len(target))
 	}
 }
 
@@ -205,6 +205,6 @@ func (r *Replica) reform() {
 func (r *Replica) reformed() {
 	r.dir.id.Restored, r.dir.id.Bootstrap = false, nil
 	if err := r.dir.save(); err != nil {
-		r.log.Warn("the ensemble is complete again after the restore, but the identity file could not be updated; the next start tries again", "error", err)
+		r.log.Warn("the ensemble is complete again after the restore, but the identity file could not be updated; the next start will retry", "error", err)
 	}
 }

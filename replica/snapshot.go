@@ -44,7 +44,7 @@ type snapshotRequest struct {
 }
 
 // errNotFormed says that there is no ensemble yet.
-var errNotFormed = errors.New("replica: the ensemble is not formed yet")
+var errNotFormed = errors.New("replica: the ensemble is not bootstrapped yet")
 
 // advance starts a snapshot when none is being written, for one that was under way already is too old.
 func (r *Replica) advance(s snapshotRequest) snapshotRequest {
@@ -139,7 +139,7 @@ func (h *host) SendSnapshot(m *pb.Message) {
 		defer r.tasks.Done()
 		err := r.streamSnapshot(m)
 		if err != nil {
-			r.log.Warn("a snapshot could not be sent to a member; another attempt follows", "member", to.Number(), "index", index, "error", err)
+			r.log.Warn("failed to send a snapshot to a member; will retry", "member", to.Number(), "index", index, "error", err)
 		}
 		r.call(func() {
 			r.following.sent(to, err == nil)
@@ -164,7 +164,7 @@ func (r *Replica) streamSnapshot(m *pb.Message) error {
 func (p *peerHandler) Snapshot(h peer.SnapshotHeader, src io.Reader) error {
 	r := (*Replica)(p)
 	if h.To != r.dir.id.RaftID || h.Raft == nil || h.Raft.GetSnapshot().GetMetadata().GetIndex() != h.Index {
-		return errors.New("the snapshot is for another raft id than this server has now")
+		return errors.New("the snapshot is for a raft id that this server no longer has")
 	}
 	ready := make(chan bool, 1)
 	r.call(func() { ready <- r.node != nil }, func() { ready <- false })

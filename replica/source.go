@@ -66,11 +66,11 @@ func openSource(fsys vfs.FS, from string) (*source, error) {
 func noData(dir string, names []string) error {
 	for _, name := range slices.Backward(names) {
 		if strings.HasPrefix(name, "log"+damagedSuffix) || strings.HasPrefix(name, "log"+staleSuffix) {
-			return fmt.Errorf("replica: %s holds no data, except for a log that was moved aside; if no better survivor exists, name %s", dir, filepath.Join(dir, name))
+			return fmt.Errorf("replica: %s holds no data, except for a log that was moved aside; if no better survivor exists, specify %s", dir, filepath.Join(dir, name))
 		}
 	}
-	return fmt.Errorf("replica: %s holds no data; name the data directory of a server that kept its disk, or where its files were set aside; "+
-		`a .snap file alone takes "gopherwood cluster restore"`, dir)
+	return fmt.Errorf("replica: %s holds no data; specify the data directory of a server that kept its disk, or where "+
+		"its files were set aside; for a single .snap file use \"gopherwood cluster restore\"", dir)
 }
 
 func (s *source) close() error { return errors.Join(s.log.Close(), s.lock.Close()) }

@@ -24,7 +24,7 @@ type Term struct {
 func (t *Term) Context() context.Context { return t.ctx }
 
 // errTermOver is why a Term's context ends.
-var errTermOver = errors.New("replica: this member does not lead any more")
+var errTermOver = errors.New("replica: this member is no longer the leader")
 
 // terms hands out the terms in which this member leads.
 type terms struct {
@@ -93,9 +93,9 @@ type NotLeaderError struct {
 // Error says whom to ask.
 func (e *NotLeaderError) Error() string {
 	if e.Leader.ServerID == 0 {
-		return "replica: this member does not lead, and no leader is known; wait for an election and try again"
+		return "replica: this member is not the leader, and no leader is known; wait for an election and try again"
 	}
-	return fmt.Sprintf("replica: this member does not lead; server %d does (%s)", member.Number(e.Leader.ServerID), e.Leader.PeerAddr)
+	return fmt.Sprintf("replica: this member is not the leader; the leader is server %d (%s)", member.Number(e.Leader.ServerID), e.Leader.PeerAddr)
 }
 
 // Is makes it an ErrNotLeader.

@@ -92,7 +92,7 @@ func splitAddr(addr string) (host string, port int) {
 func ParseLine(number, value string) (Line, error) {
 	id, ok := ParseNumber(strings.TrimSpace(number))
 	if !ok {
-		return Line{}, errors.New("has no number from 0 to 65534 behind the dot")
+		return Line{}, errors.New("has no server ID from 0 to 65534 after the dot")
 	}
 	peer, client, _ := strings.Cut(value, ";")
 	if strings.Contains(peer, "|") {
@@ -119,7 +119,7 @@ func ParseLine(number, value string) (Line, error) {
 	}
 	for i, dst := range []*int{&l.PeerPort, &l.ElectPort}[:len(parts)] {
 		if *dst, ok = ParsePort(parts[i]); !ok {
-			return Line{}, fmt.Errorf("has %q where a port from 1 to 65535 belongs", parts[i])
+			return Line{}, fmt.Errorf("has %q instead of a port from 1 to 65535", parts[i])
 		}
 	}
 	if client = strings.TrimSpace(client); client != "" { // nothing behind the semicolon is as good as no semicolon
@@ -135,13 +135,13 @@ func (l *Line) parseClient(addr string) error {
 	if strings.Contains(addr, ":") {
 		host, p, err := net.SplitHostPort(addr)
 		if err != nil {
-			return errors.New("has no client address that can be read behind the semicolon")
+			return errors.New("has an invalid client address after the semicolon")
 		}
 		l.ClientHost, port = Host(host), p
 	}
 	n, ok := ParsePort(port)
 	if !ok {
-		return errors.New("has no client port behind the semicolon")
+		return errors.New("has no client port after the semicolon")
 	}
 	l.ClientPort = n
 	return nil

@@ -42,7 +42,7 @@ func TestReconfigLists(t *testing.T) {
 	}{
 		{"2, 9,", "", "server.1=a:2888:3888:participant;0.0.0.0:2181\n", ""},
 		{"", "server.2=b:2888:3888:observer;c:2181,version=3", "server.1=a:2888:3888:participant;0.0.0.0:2181\nserver.2=b:2888:3888:observer;c:2181\n", ""},
-		{"two", "", "", `"two" is not a server's number`},
+		{"two", "", "", `"two" is not a valid server ID`},
 		{"", "b:2888:3888;2181", "", `"b:2888:3888;2181" is not server.N=host:2888:3888;2181`},
 		{"", "server.3=b:2888", "", "server.3=b:2888 needs three ports, as in server.N=host:2888:3888;2181"},
 		{"", "server.3=a:2888:3888;2181", "", "server.3=a:2888:3888;2181 has the address of server 1"},

@@ -94,7 +94,7 @@ func (ls Lines) Remove(leaving string) error {
 		}
 		n, err := strconv.ParseUint(id, 10, 64)
 		if err != nil {
-			return fmt.Errorf("%q is not a server's number", id)
+			return fmt.Errorf("%q is not a valid server ID", id)
 		}
 		delete(ls, n)
 	}

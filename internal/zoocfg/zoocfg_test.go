@@ -161,14 +161,14 @@ func TestMistakes(t *testing.T) {
 		"ssl.authProvider=mine":                          ":1: ssl.authProvider=mine names a class of your own, which can't be loaded here; x509 is the one there is",
 		"quorum.auth.enableSasl=true":                    ":1: quorum.auth.enableSasl=true asks for SASL between servers, which they do not have; remove it",
 		"minSessionTimeout=9000\nmaxSessionTimeout=8000": ": minSessionTimeout=9000 is above maxSessionTimeout=8000; lower the first or raise the second",
-		"server.65535=h:2888:3888":                       ":1: server.65535=h:2888:3888 has no number from 0 to 65534 behind the dot; the form is server.N=host:2888:3888;2181",
-		"server.x=h:1:2":                                 ":1: server.x=h:1:2 has no number from 0 to 65534 behind the dot; the form is server.N=host:2888:3888;2181",
+		"server.65535=h:2888:3888":                       ":1: server.65535=h:2888:3888 has no server ID from 0 to 65534 after the dot; the form is server.N=host:2888:3888;2181",
+		"server.x=h:1:2":                                 ":1: server.x=h:1:2 has no server ID from 0 to 65534 after the dot; the form is server.N=host:2888:3888;2181",
 		"server.1=h":                                     ":1: server.1=h has no host and port; the form is server.N=host:2888:3888;2181",
 		"server.1=:2888:3888":                            ":1: server.1=:2888:3888 has no host and port; the form is server.N=host:2888:3888;2181",
-		"server.1=h:28x:3888":                            `:1: server.1=h:28x:3888 has "28x" where a port from 1 to 65535 belongs; the form is server.N=host:2888:3888;2181`,
+		"server.1=h:28x:3888":                            `:1: server.1=h:28x:3888 has "28x" instead of a port from 1 to 65535; the form is server.N=host:2888:3888;2181`,
 		"server.1=h:1:2:king":                            ":1: server.1=h:1:2:king has a role that is neither participant nor observer; the form is server.N=host:2888:3888;2181",
 		"server.1=h:1:2:3":                               ":1: server.1=h:1:2:3 has too many ports; the form is server.N=host:2888:3888;2181",
-		"server.1=h:1:2;x":                               ":1: server.1=h:1:2;x has no client port behind the semicolon; the form is server.N=host:2888:3888;2181",
+		"server.1=h:1:2;x":                               ":1: server.1=h:1:2;x has no client port after the semicolon; the form is server.N=host:2888:3888;2181",
 		"server.1=h:1:2\nserver.2=h:1:3":                 ": server.1 and server.2 have the same address h:1; every server has its own",
 	} {
 		file := write(t, text)

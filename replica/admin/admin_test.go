@@ -272,7 +272,7 @@ func TestGuard(t *testing.T) {
 	req.RemoteAddr = "192.0.2.1:5"
 	w = httptest.NewRecorder()
 	Handler(s.r, Options{}).ServeHTTP(w, req)
-	if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "own machine") {
+	if w.Code != http.StatusForbidden || !strings.Contains(w.Body.String(), "only local requests") {
 		t.Errorf("from elsewhere: %d %s", w.Code, w.Body)
 	}
 	other := &Client{Addr: httptest.NewServer(http.NotFoundHandler()).URL}

@@ -71,9 +71,9 @@ func (c *Client) do(ctx context.Context, method, path string, query url.Values, 
 	switch {
 	case err == nil && json.Unmarshal(text, e) == nil && e.Text != "":
 	case resp.TLS == nil && strings.Contains(string(text), "HTTPS"): // net/http's answer
-		e.Text = fmt.Sprintf("%s takes HTTPS only: use https://%s, and trust the authority that signed its certificate", c.Addr, req.URL.Host)
+		e.Text = fmt.Sprintf("%s accepts HTTPS only: use https://%s, and trust the CA that signed its certificate", c.Addr, req.URL.Host)
 	default:
-		e.Text = fmt.Sprintf("%s answers %s to %s: is this the admin port of a service that embeds replica?", c.Addr, resp.Status, u)
+		e.Text = fmt.Sprintf("%s returned %s for %s: is this the admin port of a service that embeds replica?", c.Addr, resp.Status, u)
 	}
 	return nil, e
 }
@@ -95,7 +95,7 @@ func (c *Client) Send(ctx context.Context, method, path string, query url.Values
 	}
 	defer resp.Body.Close()
 	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswerBytes)).Decode(answer); err != nil {
-		return fmt.Errorf("admin: the answer of %s is not JSON (%w): is this the admin port of a service that embeds replica?", c.Addr, err)
+		return fmt.Errorf("admin: the response from %s is not JSON (%w): is this the admin port of a service that embeds replica?", c.Addr, err)
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (c *Client) backup(ctx context.Context, w io.Writer, query url.Values) (rep
 		return info, fmt.Errorf("admin: the backup could not be written: %w", to.err)
 	}
 	if err != nil {
-		return info, fmt.Errorf("admin: the backup from %s did not arrive whole: %w", c.Addr, err)
+		return info, fmt.Errorf("admin: the backup from %s is incomplete: %w", c.Addr, err)
 	}
 	return info, nil
 }

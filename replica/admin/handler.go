@@ -86,7 +86,7 @@ func isLoopback(host string) bool {
 // local lets root and this process's user pass, on this machine.
 func local(req *http.Request) error {
 	if !FromOwner(req) {
-		return errors.New("only requests from the server's own machine are allowed, by root or the server's user; send it from there (sudo), or let the service authorize others")
+		return errors.New("only local requests from root or the server's user are allowed; send the request from the server's host (sudo), or configure the service to authorize other clients")
 	}
 	return nil
 }
@@ -112,10 +112,10 @@ func (h *handler) change(do func(ctx context.Context, req *http.Request) error) 
 		ctx, cancel := context.WithTimeout(req.Context(), h.o.Timeout)
 		defer cancel()
 		if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(h.o.Timeout + time.Second)); err != nil && !errors.Is(err, http.ErrNotSupported) {
-			h.o.Logger.Debug("the deadline of an answer could not be set", "error", err)
+			h.o.Logger.Debug("failed to set the response deadline", "error", err)
 		}
 		err := do(ctx, req)
-		h.o.Logger.Info("an operator has sent a request", "what", req.URL.RequestURI(), "client", req.RemoteAddr, "error", err)
+		h.o.Logger.Info("admin request received", "what", req.URL.RequestURI(), "client", req.RemoteAddr, "error", err)
 		if err != nil {
 			fail(w, explain(err))
 			return
@@ -210,7 +210,7 @@ func (h *handler) log(w http.ResponseWriter, req *http.Request) {
 
 func (h *handler) backup(w http.ResponseWriter, req *http.Request) {
 	if err := http.NewResponseController(w).SetWriteDeadline(time.Time{}); err != nil && !errors.Is(err, http.ErrNotSupported) { // as long as its reader takes
-		h.o.Logger.Debug("the deadline of a backup could not be set", "error", err)
+		h.o.Logger.Debug("failed to set the backup deadline", "error", err)
 	}
 	backup := h.r.Backup
 	if stale, err := strconv.ParseBool(orFalse(req.URL.Query().Get("stale"))); err != nil {
@@ -222,7 +222,7 @@ func (h *handler) backup(w http.ResponseWriter, req *http.Request) {
 	w.Header().Set("Content-Type", "application/octet-stream")
 	body := &started{w: w}
 	info, err := backup(req.Context(), body)
-	h.o.Logger.Info("an operator has taken a backup", "client", req.RemoteAddr, "index", info.Index, "error", err)
+	h.o.Logger.Info("backup taken through the admin API", "client", req.RemoteAddr, "index", info.Index, "error", err)
 	switch {
 	case err != nil && !body.began:
 		w.Header().Set("Content-Type", "application/json")

@@ -49,13 +49,13 @@ func (k *Kit) run(commands []replica.Command) (*trace, error) {
 func (k *Kit) compare(a, b *trace, where string, commands []replica.Command) error {
 	for i := range a.results {
 		if i >= len(b.results) || a.results[i] != b.results[i] {
-			return k.failure("is not deterministic: command %d of seed %d (%d bytes: %.40q) has another result %s", i, k.Seed, len(commands[i].Data), commands[i].Data, where)
+			return k.failure("is not deterministic: command %d of seed %d (%d bytes: %.40q) has a different result %s", i, k.Seed, len(commands[i].Data), commands[i].Data, where)
 		}
 	}
 	for i := range a.states {
 		if i >= len(b.states) || a.states[i] != b.states[i] {
 			last := min((i+1)*stateEvery, len(a.results))
-			return k.failure("is not deterministic: after %d commands of seed %d its %s is another one %s", last, k.Seed, describeState(k.New()), where)
+			return k.failure("is not deterministic: after %d commands of seed %d its %s differs %s", last, k.Seed, describeState(k.New()), where)
 		}
 	}
 	return nil
@@ -72,7 +72,7 @@ func determinism(t *testing.T, k *Kit) error {
 	synctest.Test(t, func(*testing.T) {
 		second, err := k.run(commands)
 		if bubble = err; err == nil {
-			bubble = k.compare(first, second, "in a second instance, whose clock stands in the year 2000", commands)
+			bubble = k.compare(first, second, "in a second instance, whose clock is set to the year 2000", commands)
 		}
 	})
 	if bubble != nil {
@@ -110,7 +110,7 @@ func elsewhere(t *testing.T, k *Kit) error {
 	if err != nil {
 		return err
 	}
-	where := fmt.Sprintf("in another process, with another time zone, locale and directory, and one processor in place of %d", runtime.GOMAXPROCS(0))
+	where := fmt.Sprintf("in another process, with a different time zone, locale and directory, and one CPU instead of %d", runtime.GOMAXPROCS(0))
 	return k.compare(here, there, where, commands)
 }
 
@@ -133,7 +133,7 @@ func (k *Kit) writeTrace(name string) error {
 func readTrace(name string, commands int) (*trace, error) {
 	b, err := os.ReadFile(name)
 	if err != nil {
-		return nil, fmt.Errorf("replicatest: the other process has left no trace: %w", err)
+		return nil, fmt.Errorf("replicatest: the other process produced no trace file: %w", err)
 	}
 	tr := &trace{}
 	for ; len(b) >= 8; b = b[8:] {

@@ -251,24 +251,24 @@ func verdict(t *testing.T, k Kit) error {
 // Each planted mistake is found, and the error names the state machine and what is wrong.
 func TestPlantedMistakesAreFound(t *testing.T) {
 	planted := map[string]string{
-		"map order in a result":                 "another result in a second instance",
+		"map order in a result":                 "a different result in a second instance",
 		"map order in the snapshot":             "its snapshot",
-		"a sum of floats in the order of a map": "another result in a second instance",
-		"the local clock":                       "whose clock stands in the year 2000",
-		"a counter that instances share":        "another result",
+		"a sum of floats in the order of a map": "a different result in a second instance",
+		"the local clock":                       "whose clock is set to the year 2000",
+		"a counter that instances share":        "a different result",
 		"random numbers":                        "is not deterministic",
 		"the process's number":                  "in another process",
 		"the local time zone":                   "in another process",
-		"an address":                            "another result",
-		"a command's bytes kept":                "another result in a second instance",
+		"an address":                            "a different result",
+		"a command's bytes kept":                "a different result in a second instance",
 		"a panic":                               "seventy-seven is too much",
 		"a view that fails":                     "no paper left",
 		"a view that changes":                   "Does the view change",
-		"something left out of the snapshot":    "does not go on like the others",
+		"something left out of the snapshot":    "diverges after a restore",
 		"a state that is not cleared":           "an instance that held another state",
-		"a writer's error swallowed":            "swallows the error of the writer",
-		"a reader's error swallowed":            "swallows the error of the reader",
-		"a wrong count of bytes":                "says that its snapshot has",
+		"a writer's error swallowed":            "ignores write errors",
+		"a reader's error swallowed":            "ignores read errors",
+		"a wrong count of bytes":                "reports a snapshot size of",
 	}
 	for _, name := range slices.Sorted(maps.Keys(planted)) {
 		t.Run(name, func(t *testing.T) {

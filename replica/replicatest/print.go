@@ -115,7 +115,7 @@ func (k *Kit) write(sm replica.StateMachine) (b []byte, err error) {
 func (k *Kit) view(sm replica.StateMachine) (v replica.View, err error) {
 	err = k.guard("View", func() error {
 		if v, err = sm.View(); err != nil {
-			return k.failure("can't make a view: %w", err)
+			return k.failure("can't create a view: %w", err)
 		}
 		if v == nil {
 			return k.failure("returns no view and no error")
@@ -133,7 +133,7 @@ func (k *Kit) writeView(v replica.View) (b []byte, err error) {
 		case err != nil:
 			return k.failure("can't write its snapshot: %v", err)
 		case n != int64(len(w.b)):
-			return k.failure("says that its snapshot has %d bytes, and wrote %d", n, len(w.b))
+			return k.failure("reports a snapshot size of %d bytes, but wrote %d", n, len(w.b))
 		}
 		return nil
 	})
@@ -145,5 +145,5 @@ func describeState(sm replica.StateMachine) string {
 	if _, ok := sm.(replica.Digester); ok {
 		return "digest"
 	}
-	return "snapshot (it has no Digest, so that equal states must have equal snapshots)"
+	return "snapshot (it has no Digest, so equal states must have identical snapshots)"
 }

@@ -123,8 +123,8 @@ func (k *Kit) restoreAndGoOn(sm replica.StateMachine, what string, snap []byte, 
 	check := func(at int, when string) error {
 		s, err := k.state(sm)
 		if err == nil && s != ref.states[at] {
-			err = k.failure("is not what was written: %s, after %d commands of seed %d, %s, its %s is another one. "+
-				"Does the view change while commands are applied? Is something left out of the snapshot, or not cleared by Restore?", what, at, k.Seed, when, describeState(sm))
+			err = k.failure("does not restore the state that it wrote: %s, after %d commands of seed %d, %s, its %s differs. Does the view "+
+				"change while commands are applied? Is something left out of the snapshot, or not cleared by Restore?", what, at, k.Seed, when, describeState(sm))
 		}
 		return err
 	}
@@ -138,18 +138,18 @@ func (k *Kit) restoreAndGoOn(sm replica.StateMachine, what string, snap []byte, 
 			return err
 		}
 		if p != ref.results[j] {
-			return k.failure("does not go on like the others when it was restored: %s, from a snapshot after %d commands of seed %d, gives command %d (%.40q) another result",
+			return k.failure("diverges after a restore: %s, from a snapshot after %d commands of seed %d, gives command %d (%.40q) a different result",
 				what, i, k.Seed, j, commands[j].Data)
 		}
 	}
-	return check(end, "going on from there")
+	return check(end, "after applying further commands")
 }
 
 func (k *Kit) restore(sm replica.StateMachine, r io.Reader) error {
 	return k.guard("Restore", func() error { return sm.Restore(r) })
 }
 
-var errPlanted = errors.New("replicatest: this is as far as it goes")
+var errPlanted = errors.New("replicatest: injected I/O error")
 
 // failing gives the machine a writer and a reader that fail half way: it has to say so, or half a state is taken for a whole one.
 func (k *Kit) failing(sm replica.StateMachine, snap []byte) error {
@@ -163,11 +163,11 @@ func (k *Kit) failing(sm replica.StateMachine, snap []byte) error {
 		return err
 	})
 	if len(snap) > 0 && err == nil {
-		return k.failure("swallows the error of the writer that its view is written to: half a snapshot would be taken for a whole one")
+		return k.failure("ignores write errors while writing its view: a truncated snapshot would be accepted as complete")
 	}
 	half := io.MultiReader(bytes.NewReader(snap[:len(snap)/2]), iotest.ErrReader(errPlanted))
 	if err := k.restore(k.New(), half); len(snap) > 0 && err == nil {
-		return k.failure("swallows the error of the reader that it is restored from: half a state would be taken for a whole one")
+		return k.failure("ignores read errors in Restore: a partial state would be accepted as complete")
 	}
 	return nil
 }

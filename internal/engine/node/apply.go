@@ -38,7 +38,7 @@ func (n *Node) apply(entries []*pb.Entry) {
 func (n *Node) applyBatch(e *pb.Entry) {
 	r, err := readBatch(e.GetData())
 	if err != nil {
-		n.log.Error("a committed entry can't be read; it has no effect", "index", e.GetIndex(), "error", err)
+		n.log.Error("cannot decode a committed entry; skipping it", "index", e.GetIndex(), "error", err)
 		return
 	}
 	n.state.timeMs = max(n.state.timeMs, r.timeMs)
@@ -53,7 +53,7 @@ func (n *Node) applyBatch(e *pb.Entry) {
 			err = n.applySegment(&c, &s)
 		}
 		if err != nil {
-			n.log.Error("a committed entry can't be read to its end; the rest has no effect", "index", e.GetIndex(), "error", err)
+			n.log.Error("cannot decode a committed entry completely; skipping the remainder", "index", e.GetIndex(), "error", err)
 			return
 		}
 		if !more || planted.BatchHalf.On() && n.lead != n.cfg.RaftID {

@@ -90,10 +90,10 @@ func (n *Node) learnCommitted(m *pb.Message) {
 	if index <= status.GetCommit() || status.Lead != 0 {
 		return
 	}
-	n.log.Info("another member knows that more of this server's log is committed", "from", m.GetFrom(), "committed", index)
+	n.log.Info("another member reports a higher commit index for this server's log", "from", m.GetFrom(), "committed", index)
 	term := status.GetTerm()
 	n.step(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: m.From, To: &n.own, Term: &term, Commit: &index})
 	if err := n.raw.ForgetLeader(); err != nil {
-		n.log.Error("raft could not be told that there is no leader", "error", err)
+		n.log.Error("failed to notify raft that there is no leader", "error", err)
 	}
 }

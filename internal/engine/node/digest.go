@@ -57,8 +57,8 @@ func (e *DivergedError) Error() string {
 		return fmt.Sprintf("node: this server's state has diverged: at index %d its digest is %016x, and that of a majority of the voters is %016x; "+
 			"check its hardware; %s", e.Index, e.Mine, e.Theirs, remedy)
 	}
-	return fmt.Sprintf("node: the state at index %d has digest %016x here and %016x at the leader, and no majority says which is wrong; "+
-		"start all voters and then this server again, or compare the members' digests and let the odd one rejoin with an empty data directory", e.Index, e.Mine, e.Theirs)
+	return fmt.Sprintf("node: the state at index %d has digest %016x here and %016x at the leader, and there is no majority to decide which is correct; start all "+
+		"voters and then this server again, or compare the members' digests and let the diverged member rejoin with an empty data directory", e.Index, e.Mine, e.Theirs)
 }
 
 func (d *digests) wantsCheck() bool { return d.unverified || d.dispute != nil }

@@ -83,7 +83,7 @@ func (n *Node) compareHistories(from member.ID, r *report) bool {
 		return false
 	}
 	if c != was {
-		n.log.Error("another server has a different history, and is ignored; one side was started from an old copy of its data directory", "other", from.Number())
+		n.log.Error("ignoring a server whose log history has diverged; one side was started from an old copy of its data directory", "other", from.Number())
 		n.forgetReport(from)
 		n.sendReports() // now, as this member may be about to stop
 	}

@@ -73,7 +73,7 @@ func (n *Node) accept(s segment) bool {
 	}
 	if !planted.OriginDuplicate.On() {
 		if err := s.skipTo(want); err != nil {
-			n.log.Error("a member sent a malformed chunk of commands; it is dropped", "origin", uint64(s.origin), "error", err)
+			n.log.Error("dropping a malformed command chunk from a member", "origin", uint64(s.origin), "error", err)
 			return true
 		}
 	}

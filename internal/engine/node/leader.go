@@ -44,7 +44,7 @@ func (n *Node) leaderMayHaveChanged() {
 func (n *Node) forgetSilentLeader() {
 	if n.lead != 0 && n.lead != n.cfg.RaftID && !n.isVoter() && n.ticks-n.heardLeader > 2*uint64(n.cfg.ElectionTicks) {
 		if err := n.raw.ForgetLeader(); err != nil {
-			n.log.Error("raft could not be told that the leader is silent", "error", err)
+			n.log.Error("failed to notify raft that the leader is unresponsive", "error", err)
 		}
 	}
 }
@@ -140,7 +140,7 @@ func (n *Node) Status() Status {
 	s := n.raw.Status()
 	last, err := n.storage.LastIndex()
 	if err != nil {
-		n.log.Error("the log's last index can't be read", "error", err)
+		n.log.Error("cannot read the last log index", "error", err)
 	}
 	st := Status{
 		RaftID: n.cfg.RaftID, Origin: n.cfg.Origin, Leadership: n.Leadership(), Role: n.role(s.RaftState),

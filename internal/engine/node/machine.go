@@ -96,5 +96,5 @@ var (
 	// ErrClosed is the outcome of what was under way when the replica stopped: it may or may not be applied.
 	ErrClosed = errors.New("replica is closed: outcome unknown")
 	// ErrBusy says that a bound is reached and nothing was taken.
-	ErrBusy = errors.New("replica is busy: too much is waiting to be applied")
+	ErrBusy = errors.New("replica is busy: too many commands are waiting to be applied")
 )

@@ -34,7 +34,7 @@ func (n *Node) receiveJoin(m *peer.Message) {
 	case len(n.state.members) >= maxMembers || !n.known(want.RaftID.Server()) && n.guests() >= maxGuests:
 		reply.Join.Reason = "the ensemble is full"
 	case slices.ContainsFunc(n.votersOf(want.RaftID.Server()), n.heardOf):
-		reply.Join.Reason = "a server with this id is alive; give each server an id of its own, or wait a moment if it has just died"
+		reply.Join.Reason = "a server with this id is already running; give each server a unique id, or wait a moment if it has just crashed"
 	default:
 		want.Learner = true
 		want.Observer = n.observes(&want)
@@ -93,9 +93,9 @@ func (n *Node) forgetGuests() {
 		m := &n.state.members[i]
 		switch {
 		case n.isGuest(m) && n.ticks-max(n.active[m.RaftID], n.leadTick) > guestGoneTicks:
-			n.log.Info("a server that followed the ensemble as a guest is gone, and is removed", "server", m.RaftID.Number(), "raft", m.RaftID.String())
+			n.log.Info("removing a learner that is no longer connected", "server", m.RaftID.Number(), "raft", m.RaftID.String())
 		case n.superseded(m):
-			n.log.Info("an observer has rejoined with a new data directory; its former incarnation is removed", "server", m.RaftID.Number(), "raft", m.RaftID.String())
+			n.log.Info("an observer rejoined with a new data directory; removing its previous incarnation", "server", m.RaftID.Number(), "raft", m.RaftID.String())
 		default:
 			continue
 		}
@@ -151,7 +151,7 @@ func (n *Node) joinAnswered(j *peer.Join) {
 		n.refusal = refusal{reason: j.Reason, since: n.ticks}
 	case !n.refusal.told && n.ticks-n.refusal.since > 3*uint64(n.cfg.ElectionTicks):
 		n.refusal.told = true
-		n.log.Error("the ensemble refuses this server", "reason", j.Reason)
+		n.log.Error("the ensemble rejected this server's join request", "reason", j.Reason)
 	}
 }
 
@@ -174,7 +174,7 @@ func (n *Node) proposeConfChange(cc *pb.ConfChangeV2) bool {
 		return false
 	}
 	if err := n.raw.ProposeConfChange(cc); err != nil {
-		n.log.Info("a change of members has to wait", "error", err)
+		n.log.Info("membership change deferred", "error", err)
 		return false
 	}
 	n.changePending = true
@@ -201,7 +201,7 @@ func (n *Node) changing() bool {
 func (n *Node) leaveJoint() {
 	if n.intake.ready && !n.changePending && len(n.confState.GetVotersOutgoing()) > 0 {
 		if err := n.raw.ProposeConfChange(&pb.ConfChangeV2{}); err != nil {
-			n.log.Debug("a change of members is not complete yet", "error", err)
+			n.log.Debug("membership change still in progress", "error", err)
 		}
 	}
 }
@@ -269,7 +269,7 @@ func (n *Node) caughtUp(id member.ID) bool {
 func (n *Node) membersChanged(cc *pb.ConfChangeV2) {
 	told, err := decodeMembers(cc.GetContext())
 	if err != nil {
-		n.log.Error("a change of members is applied, but what it says of their addresses can't be read", "error", err)
+		n.log.Error("membership change applied, but its address list cannot be decoded", "error", err)
 	}
 	for _, ch := range cc.GetChanges() {
 		id := member.ID(ch.GetNodeId())

@@ -82,7 +82,7 @@ func (c *Config) fill() error {
 		return errors.New("node: RaftID and Origin are required")
 	}
 	if c.RaftID.Server() != c.Origin.Server() {
-		return fmt.Errorf("node: origin %x is not of server %d", c.Origin, c.RaftID.Number())
+		return fmt.Errorf("node: origin %x does not belong to server %d", c.Origin, c.RaftID.Number())
 	}
 	setDefault(&c.ElectionTicks, 50)
 	setDefault(&c.HeartbeatTicks, 5)
@@ -313,14 +313,14 @@ func (n *Node) receiveRaft(m *peer.Message) {
 	r := m.Raft
 	forwarded := r.GetType() == pb.MsgReadIndex // by a member that led until a moment ago: it keeps the name of the one who asked
 	if r.GetFrom() != uint64(m.From) && !forwarded || r.GetTo() != uint64(m.To) || m.From == n.cfg.RaftID {
-		n.refuse(m, "its ids contradict each other")
+		n.refuse(m, "its ids are inconsistent")
 		return
 	}
 	switch r.GetType() {
 	case pb.MsgApp:
 		for i, e := range r.GetEntries() {
 			if e.GetIndex() != r.GetIndex()+1+uint64(i) {
-				n.refuse(m, "its entries do not follow from each other")
+				n.refuse(m, "its entries are not consecutive")
 				return
 			}
 		}
@@ -343,7 +343,7 @@ func (n *Node) receiveRaft(m *peer.Message) {
 		n.learnCommitted(r)
 	case pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgTimeoutNow, pb.MsgReadIndexResp:
 	default:
-		n.refuse(m, "it is of a type that members do not send")
+		n.refuse(m, "its type is not valid between members")
 		return
 	}
 	if !n.admissible(r) {
@@ -356,13 +356,13 @@ func (n *Node) receiveRaft(m *peer.Message) {
 }
 
 func (n *Node) refuse(m *peer.Message, why string) {
-	n.log.Error("a message between members is refused", "type", m.Raft.GetType().String(), "from", m.From.String(), "error", why)
+	n.log.Error("rejected a peer message", "type", m.Raft.GetType().String(), "from", m.From.String(), "error", why)
 }
 
 func (n *Node) step(m *pb.Message) {
 	err := n.raw.Step(m)
 	if err != nil && !errors.Is(err, raft.ErrStepPeerNotFound) && !errors.Is(err, raft.ErrProposalDropped) {
-		n.log.Warn("a message between members is refused", "type", m.GetType().String(), "from", m.GetFrom(), "error", err)
+		n.log.Warn("rejected a peer message", "type", m.GetType().String(), "from", m.GetFrom(), "error", err)
 	}
 }
 

@@ -14,13 +14,13 @@ import (
 // The refusals of Reconfigure.
 var (
 	// ErrNotLeader says that another member leads, or is about to: ask that one.
-	ErrNotLeader = errors.New("node: this member does not lead")
+	ErrNotLeader = errors.New("node: this member is not the leader")
 	// ErrReconfigInProgress says that an earlier change of members is not complete.
-	ErrReconfigInProgress = errors.New("node: a change of members is under way")
+	ErrReconfigInProgress = errors.New("node: a membership change is in progress")
 	// ErrNoVoters says that the new ensemble would have no voter.
-	ErrNoVoters = errors.New("node: an ensemble needs a voter")
+	ErrNoVoters = errors.New("node: an ensemble needs at least one voter")
 	// ErrTwice says that the new ensemble names a server twice.
-	ErrTwice = errors.New("node: a server is named twice")
+	ErrTwice = errors.New("node: a server is listed twice")
 )
 
 // NotSyncedError says which servers of a new ensemble are not there, or not up to date.

@@ -83,7 +83,7 @@ func (n *Node) maybeSnapshot() {
 	}
 	if n.storage.BytesSince(n.snap.index) > limit || n.snap.err != nil { // only a success clears a reported failure
 		if err := n.TakeSnapshot(); err != nil {
-			n.log.Error("a snapshot is due, but can't be taken now", "error", err)
+			n.log.Error("a snapshot is due, but cannot be taken now", "error", err)
 		}
 	}
 }
@@ -166,7 +166,7 @@ func (n *Node) SnapshotTaken(s *Snapshot, bytes int64, err error) {
 	}
 	if n.snap.err = err; err != nil {
 		n.snap.failed = n.ticks
-		n.log.Error("a snapshot could not be written; the log grows until one can be", "index", s.Meta.GetIndex(), "error", err)
+		n.log.Error("failed to write a snapshot; the Raft log grows until a snapshot succeeds", "index", s.Meta.GetIndex(), "error", err)
 		return
 	}
 	n.snap.failed = 0
@@ -273,7 +273,7 @@ func (n *Node) SnapshotReceived(m *pb.Message) {
 // Restored says that the snapshot is loaded: state and state machine are those of its index.
 func (n *Node) Restored(index uint64, state *State, bytes int64) {
 	if !n.restoring {
-		panic(invariant("a snapshot was restored that nobody asked for"))
+		panic(invariant("restored a snapshot that was not requested"))
 	}
 	n.beginBatch()
 	n.restoring = false

@@ -28,7 +28,7 @@ func (d *decoder) fail(format string, args ...any) {
 
 func (d *decoder) uint8() uint8 {
 	if len(d.b) < 1 {
-		d.fail("ends early")
+		d.fail("truncated")
 		return 0
 	}
 	v := d.b[0]
@@ -38,7 +38,7 @@ func (d *decoder) uint8() uint8 {
 
 func (d *decoder) uint16() uint16 {
 	if len(d.b) < 2 {
-		d.fail("ends early")
+		d.fail("truncated")
 		return 0
 	}
 	v := binary.LittleEndian.Uint16(d.b)
@@ -48,7 +48,7 @@ func (d *decoder) uint16() uint16 {
 
 func (d *decoder) uint64() uint64 {
 	if len(d.b) < 8 {
-		d.fail("ends early")
+		d.fail("truncated")
 		return 0
 	}
 	v := binary.LittleEndian.Uint64(d.b)
@@ -67,7 +67,7 @@ func (d *decoder) uvarint() uint64 {
 	}
 	v, n := binary.Uvarint(d.b)
 	if n <= 0 {
-		d.fail("a number ends early or is too long")
+		d.fail("a number is truncated or too long")
 		return 0
 	}
 	if d.b[n-1] == 0 {
@@ -121,7 +121,7 @@ func (d *decoder) string(limit int) string {
 // finish reports the first error, or that something follows where the message should end.
 func (d *decoder) finish() error {
 	if d.err == nil && len(d.b) != 0 {
-		d.fail("%d bytes after its end", len(d.b))
+		d.fail("%d trailing bytes", len(d.b))
 	}
 	return d.err
 }

@@ -14,7 +14,7 @@ const frameHeaderBytes = 8
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // errChecksum says that a frame or chunk arrived damaged.
-var errChecksum = errors.New("peer: checksum differs")
+var errChecksum = errors.New("peer: checksum mismatch")
 
 // appendFrame adds m as one frame to b.
 func appendFrame(b []byte, m *Message) []byte {
@@ -36,7 +36,7 @@ func sealFrame(frame []byte) {
 func parseHeader(header []byte, maxBytes int) (length int, sum uint32, err error) {
 	n := binary.LittleEndian.Uint32(header)
 	if n == 0 || n > uint32(maxBytes) {
-		return 0, 0, fmt.Errorf("peer: frame of %d bytes; at most %d fit", n, maxBytes)
+		return 0, 0, fmt.Errorf("peer: frame of %d bytes exceeds the limit of %d", n, maxBytes)
 	}
 	return int(n), binary.LittleEndian.Uint32(header[4:]), nil
 }

@@ -109,7 +109,7 @@ func readGreeting(r io.Reader) (version uint16, body []byte, err error) {
 	}
 	if string(header[:len(greetingMagic)]) != greetingMagic {
 		if certs.IsTLS(header[:]) {
-			return 0, nil, fmt.Errorf("%w: it speaks TLS, which is not configured here for connections between servers (sslQuorum, portUnification)", errNotPeer)
+			return 0, nil, fmt.Errorf("%w: it uses TLS, which is not configured here for connections between servers (sslQuorum, portUnification)", errNotPeer)
 		}
 		return 0, nil, fmt.Errorf("%w: it begins with %q", errNotPeer, header[:len(greetingMagic)])
 	}
@@ -120,7 +120,7 @@ func readGreeting(r io.Reader) (version uint16, body []byte, err error) {
 	version = binary.LittleEndian.Uint16(rest)
 	length := int(binary.LittleEndian.Uint16(rest[2:]))
 	if length > maxGreetingBytes {
-		return 0, nil, fmt.Errorf("%w: greeting of %d bytes", errNotPeer, length)
+		return 0, nil, fmt.Errorf("%w: handshake of %d bytes", errNotPeer, length)
 	}
 	body = make([]byte, length+4)
 	if _, err := io.ReadFull(r, body); err != nil {
@@ -128,7 +128,7 @@ func readGreeting(r io.Reader) (version uint16, body []byte, err error) {
 	}
 	sum := crc32.Update(crc32.Checksum(header[:], castagnoli), castagnoli, body[:length])
 	if binary.LittleEndian.Uint32(body[length:]) != sum {
-		return 0, nil, fmt.Errorf("%w: in the greeting", errChecksum)
+		return 0, nil, fmt.Errorf("%w: in the handshake", errChecksum)
 	}
 	return version, body[:length], nil
 }
@@ -169,11 +169,11 @@ func (h hello) check(server uint16, own identity) *RefusedError {
 	case h.to != server:
 		return refuse(RefusedServer, "this is server %d, not %d: the address of server %d is wrong", member.Number(server), member.Number(h.to), member.Number(h.to))
 	case h.from == 0 || h.raftID != 0 && h.raftID.Server() != h.from:
-		return refuse(RefusedIdentity, "raft id %x is not of server %d", h.raftID, member.Number(h.from))
+		return refuse(RefusedIdentity, "raft id %x does not belong to server %d", h.raftID, member.Number(h.from))
 	case h.from == server:
-		return refuse(RefusedIdentity, "this is server %d, too: two servers have the same id; give each its own", member.Number(server))
+		return refuse(RefusedIdentity, "this is also server %d: two servers have the same id; give each a unique id", member.Number(server))
 	case !own.fits(h.identity):
-		return refuse(RefusedCluster, "this server belongs to ensemble %x, and server %d to ensemble %x; check the list of servers", own.clusterID, member.Number(h.from), h.clusterID)
+		return refuse(RefusedCluster, "this server belongs to ensemble %x, and server %d to ensemble %x; check the server list", own.clusterID, member.Number(h.from), h.clusterID)
 	}
 	return nil
 }
@@ -221,7 +221,7 @@ func greet(conn net.Conn, h hello, timeout time.Duration) error {
 	}
 	if err := readAnswer(conn); err != nil {
 		if err == io.EOF {
-			err = fmt.Errorf("peer: closed without an answer: %w", io.ErrUnexpectedEOF)
+			err = fmt.Errorf("peer: connection closed without a response: %w", io.ErrUnexpectedEOF)
 		}
 		return explainAlert(err)
 	}

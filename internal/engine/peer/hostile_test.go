@@ -224,7 +224,7 @@ func TestInboundIsBounded(t *testing.T) {
 		return len(a.accepted) == 3
 	})
 	wantClosed(t, dialRaw(t, a.addr()))
-	a.log.wantLine(t, "refused", "3 connections from peers already")
+	a.log.wantLine(t, "refused", "connection limit reached (3 peer connections)")
 	idle[0].Close()
 	eventually(t, "room", func() bool {
 		a.mu.Lock()

@@ -55,7 +55,7 @@ func (t *Transport) admit(conn net.Conn) error {
 		return ErrClosed
 	}
 	if len(t.accepted) >= t.cfg.MaxInbound {
-		return fmt.Errorf("peer: there are %d connections from peers already", len(t.accepted))
+		return fmt.Errorf("peer: connection limit reached (%d peer connections)", len(t.accepted))
 	}
 	t.accepted[conn] = struct{}{}
 	return nil
@@ -230,7 +230,7 @@ func (t *Transport) enter(in *inbound) (old *inbound, refused *RefusedError) {
 	}
 	old = t.inbound[in.hello.from]
 	if old != nil && old.hello.raftID != in.hello.raftID && t.isMember(old.hello.raftID) && !t.isMember(in.hello.raftID) {
-		return nil, &RefusedError{Refusal: RefusedTwin, Reason: fmt.Sprintf("server %d is connected already, from %v; give each server an id of its own, or wait some seconds if it has just lost its disk",
+		return nil, &RefusedError{Refusal: RefusedTwin, Reason: fmt.Sprintf("server %d is already connected, from %v; give each server a unique id, or wait a few seconds if it has just lost its disk",
 			member.Number(in.hello.from), old.conn.RemoteAddr())}
 	}
 	t.inbound[in.hello.from] = in

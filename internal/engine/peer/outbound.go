@@ -125,7 +125,7 @@ func (p *outbound) renew() {
 	}
 }
 
-var errRenewed = errors.New("peer: this server's raft id or ensemble has changed, so it connects anew")
+var errRenewed = errors.New("peer: this server's raft id or ensemble changed; reconnecting")
 
 // retryNow ends a pause between two attempts to connect.
 func (p *outbound) retryNow() {
@@ -278,7 +278,7 @@ func (p *outbound) watch(conn net.Conn) {
 	var b [1]byte
 	n, err := conn.Read(b[:])
 	if n > 0 {
-		err = fmt.Errorf("%w: byte %#x on a connection that only sends", ErrMalformed, b[0])
+		err = fmt.Errorf("%w: unexpected byte %#x on a send-only connection", ErrMalformed, b[0])
 	}
 	p.drop(conn, err)
 }
@@ -351,7 +351,7 @@ func (p *outbound) logFailure(addr string, err error) {
 		}
 		p.logged, p.loggedAt, p.warned = key, time.Now(), late
 	}
-	p.t.log.Log(p.ctx, level, "peer: cannot connect; trying again", "to", member.Number(p.server), "addr", addr, "err", err)
+	p.t.log.Log(p.ctx, level, "peer: cannot connect; retrying", "to", member.Number(p.server), "addr", addr, "err", err)
 }
 
 // refusalKey is what makes two failures the same for the log.

@@ -195,7 +195,7 @@ func (t *Transport) serveSnapshot(conn net.Conn, h hello) error {
 	case t.storing <- struct{}{}:
 		defer leave()
 	default:
-		return &RefusedError{Refusal: RefusedBusy, Reason: fmt.Sprintf("%d snapshots are arriving already", t.cfg.MaxSnapshots)}
+		return &RefusedError{Refusal: RefusedBusy, Reason: fmt.Sprintf("already receiving %d snapshots", t.cfg.MaxSnapshots)}
 	}
 	if _, err := conn.Write(appendAnswer(nil)); err != nil {
 		return err
@@ -209,18 +209,18 @@ func (t *Transport) serveSnapshot(conn net.Conn, h hello) error {
 		return err
 	}
 	log := t.log.With("from", member.Number(h.from), "index", header.Index, "term", header.Term, "bytes", header.Size)
-	log.Info("peer: snapshot arriving")
+	log.Info("peer: receiving snapshot")
 	r := &snapshotReader{conn: conn, idle: t.cfg.SnapshotIdle, remaining: header.Size, buf: make([]byte, 0, snapshotChunkBytes)}
 	err = t.cfg.Handler.Snapshot(header, r)
 	leave() // before the sender hears of it, who may have the next one
 	if err != nil {
-		log.Warn("peer: a snapshot could not be stored", "err", err)
+		log.Warn("peer: failed to store a snapshot", "err", err)
 	} else {
 		log.Info("peer: snapshot stored")
 	}
 	_ = conn.SetWriteDeadline(time.Now().Add(t.cfg.HandshakeTimeout))
 	if _, err := conn.Write(appendVerdict(err)); err != nil {
-		log.Warn("peer: the sender of a snapshot has not waited for the answer", "err", err)
+		log.Warn("peer: the snapshot sender did not wait for the response", "err", err)
 	}
 	linger(conn)
 	return nil
@@ -263,7 +263,7 @@ func (r *snapshotReader) fill() {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {
-		r.err = fmt.Errorf("peer: snapshot with %d bytes to come: %w", r.remaining, err)
+		r.err = fmt.Errorf("peer: snapshot with %d bytes remaining: %w", r.remaining, err)
 		return
 	}
 	r.unread = body
@@ -314,7 +314,7 @@ func appendVerdict(err error) []byte {
 func readVerdict(r io.Reader) error {
 	body, err := readFrame(r, nil, maxReasonBytes+16)
 	if err != nil {
-		return fmt.Errorf("peer: no verdict from the receiver: %w", err)
+		return fmt.Errorf("peer: no acknowledgment from the receiver: %w", err)
 	}
 	d := decoder{b: body}
 	ok, reason := d.bool(), d.string(maxReasonBytes)

@@ -30,7 +30,7 @@ func (e *tlsError) Error() string { return "peer: " + certs.Explain(e.err) + ": 
 func (e *tlsError) Unwrap() error { return e.err }
 
 // errPlain says that a connection without TLS came to a member that takes none.
-var errPlain = errors.New("peer: it does not speak TLS, which this server requires of other servers (sslQuorum)")
+var errPlain = errors.New("peer: it does not use TLS, which this server requires for peer connections (sslQuorum)")
 
 // protect is the accepting side's TLS, within the deadline that conn has.
 func (t *Transport) protect(conn net.Conn) (net.Conn, error) {

@@ -82,7 +82,7 @@ func TestTLSRefused(t *testing.T) {
 		{"a foreign authority", withTLS(t, foreign, foreign, nil, nil), "it refused: bad certificate", "no authority in the trust store has signed it", "no authority in the trust store has signed it"},
 		{"a foreign certificate that trusts ours", withTLS(t, foreign, ours, nil, nil), "", "it refused: ", "no authority in the trust store has signed it"},
 		{"another host's certificate", withTLS(t, ours, ours, []string{"zoo9"}, nil), "names neither its address 127.0.0.1 nor its host", "names neither its address", "it does not name 127.0.0.1"},
-		{"no TLS", nil, "it does not speak TLS, which this server requires of other servers", "", "it hung up in the TLS handshake"},
+		{"no TLS", nil, "it does not use TLS, which this server requires for peer connections", "", "it hung up in the TLS handshake"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a, b := start(t, 1, good), start(t, 2, c.other)
@@ -108,7 +108,7 @@ func TestTLSToPlain(t *testing.T) {
 	ca := certtest.NewAuthority(t, "CA")
 	a, b := start(t, 1, withTLS(t, ca, ca, nil, nil)), start(t, 2, nil)
 	a.SetPeers(map[uint16]string{2: b.addr()})
-	b.log.wantLine(t, "refused a connection", "it speaks TLS, which is not configured here")
+	b.log.wantLine(t, "refused a connection", "it uses TLS, which is not configured here")
 }
 
 // TestTLSSilent: a handshake that does not go on ends after the time for it.

@@ -86,7 +86,7 @@ func (c *Config) validate() error {
 	case c.ServerID == 0:
 		return errors.New("peer: Config.ServerID is 0")
 	case c.RaftID != 0 && c.RaftID.Server() != c.ServerID:
-		return fmt.Errorf("peer: Config.RaftID %x is not of server %d", c.RaftID, c.ServerID)
+		return fmt.Errorf("peer: Config.RaftID %x does not belong to server %d", c.RaftID, c.ServerID)
 	case c.Handler == nil:
 		return errors.New("peer: Config.Handler is nil")
 	}

@@ -141,7 +141,7 @@ func TestTwinIsRefused(t *testing.T) {
 	m.wantEvents(t, "down "+who(2, twin), "up "+who(2, id2))
 	_, err := greetAs(twin)
 	var refused *RefusedError
-	if !errors.As(err, &refused) || refused.Refusal != RefusedTwin || !strings.Contains(err.Error(), "server 2 is connected already, from 127.0.0.1:") {
+	if !errors.As(err, &refused) || refused.Refusal != RefusedTwin || !strings.Contains(err.Error(), "server 2 is already connected, from 127.0.0.1:") {
 		t.Errorf("the twin is told %v", err)
 	}
 	select {
@@ -465,7 +465,7 @@ func TestBytesOnTheSendingConnection(t *testing.T) {
 	a.SetPeers(map[uint16]string{2: addr})
 	receive(t, accepted, "connection")
 	receive(t, accepted, "second connection")
-	a.log.wantLine(t, "connection lost", "only sends")
+	a.log.wantLine(t, "connection lost", "send-only connection")
 }
 
 func TestConfigIsChecked(t *testing.T) {
@@ -474,7 +474,7 @@ func TestConfigIsChecked(t *testing.T) {
 		says string
 	}{
 		{Config{Handler: newRecorder()}, "ServerID is 0"},
-		{Config{ServerID: 1, RaftID: id2, Handler: newRecorder()}, "not of server 1"},
+		{Config{ServerID: 1, RaftID: id2, Handler: newRecorder()}, "does not belong to server 1"},
 		{Config{ServerID: 1}, "Handler is nil"},
 		{Config{ServerID: 1, Handler: newRecorder(), Listen: "256.0.0.1:1"}, "listen for peers"},
 	} {

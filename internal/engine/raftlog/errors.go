@@ -8,7 +8,7 @@ import (
 
 // ErrNoSpace is matched by what Prepare, Writer.Write and the snapshot writers return when the disk is full. For Write
 // it is the one error that is not fatal: nothing was written, and the same records may be written again later.
-var ErrNoSpace = errors.New("no space left on the disk of the log")
+var ErrNoSpace = errors.New("no space left on the log's disk")
 
 // ErrClosed is returned after Close.
 var ErrClosed = errors.New("raftlog: closed")

@@ -91,11 +91,11 @@ func (l *Log) collect(extents []extent, ahead int64, c *collector) error {
 	}
 	var h batchHeader
 	if !h.parse(b, l.writer.seed) || h.segment != e.seg.seq || h.size() != e.size {
-		return corrupt("no batch header where one was written")
+		return corrupt("batch header missing")
 	}
 	payload := b[batchHeaderSize:][:h.payloadLen]
 	if crc32.Checksum(payload, castagnoli) != h.payloadCRC {
-		return corrupt("the batch's checksum is wrong")
+		return corrupt("batch checksum mismatch")
 	}
 	if err := decodePayload(payload, c); err != nil {
 		return corrupt(err.Error())

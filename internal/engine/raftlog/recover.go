@@ -114,7 +114,7 @@ func (r *recovery) revive() (found bool, err error) {
 	l.terms.reset(position{})
 	switch found, err = r.follow(); {
 	case err != nil && r.unread != nil:
-		return false, fmt.Errorf("%w; and what was kept for that case can't be used: %v", r.unread, err) // the disk may do better next time
+		return false, fmt.Errorf("%w; the fallback snapshot is unusable too: %v", r.unread, err) // the disk may do better next time
 	case err != nil || !found:
 		return false, err
 	}
@@ -299,7 +299,7 @@ func (r *recovery) goOn(h *batchHeader) error {
 		return nil
 	}
 	if term, ok := l.terms.at(h.prev.index); !ok || term != h.prev.term {
-		return fmt.Errorf("batch %d goes on after entry %d of term %d, but the log ends at %d, and that entry's term is %d",
+		return fmt.Errorf("batch %d continues after entry %d of term %d, but the log ends at %d, and that entry's term is %d",
 			h.seq, h.prev.index, h.prev.term, l.terms.last, term)
 	}
 	return nil

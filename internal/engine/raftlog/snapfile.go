@@ -42,7 +42,7 @@ func (s *snapFrames) corrupt(reason string) error {
 func (s *snapFrames) read(b []byte) error {
 	n, err := io.ReadFull(s.r, b)
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
-		return s.corrupt("the file ends too early")
+		return s.corrupt("the file is truncated")
 	}
 	if err != nil {
 		return fmt.Errorf("raftlog: read snapshot: %w", err)
@@ -68,7 +68,7 @@ func (s *snapFrames) meta() (*pb.SnapshotMetadata, error) {
 	}
 	s.crc = crc32.Checksum(b, castagnoli)
 	if s.crc != le.Uint32(h[8:]) {
-		return nil, s.corrupt("the header's checksum is wrong")
+		return nil, s.corrupt("header checksum mismatch")
 	}
 	d := decoder{b: b}
 	m := d.snapshotMeta()
@@ -101,7 +101,7 @@ func (s *snapFrames) chunk() (compressed []byte, raw int, err error) {
 	}
 	s.crc = crc32.Update(crc32.Update(s.crc, castagnoli, h[:8]), castagnoli, b)
 	if s.crc != le.Uint32(h[8:]) {
-		return nil, 0, s.corrupt("the chunk's checksum is wrong")
+		return nil, 0, s.corrupt("chunk checksum mismatch")
 	}
 	s.chunks++
 	s.total += uint64(rawSize)
@@ -117,12 +117,12 @@ func (s *snapFrames) end(h []byte) error {
 	s.crc = crc32.Update(crc32.Update(s.crc, castagnoli, h[:8]), castagnoli, b[:])
 	switch {
 	case s.crc != le.Uint32(h[8:]):
-		return s.corrupt("the end's checksum is wrong")
+		return s.corrupt("trailer checksum mismatch")
 	case le.Uint64(b[:]) != s.total || le.Uint64(b[8:]) != s.chunks:
-		return s.corrupt(fmt.Sprintf("%d bytes in %d chunks, but the end says %d in %d", s.total, s.chunks, le.Uint64(b[:]), le.Uint64(b[8:])))
+		return s.corrupt(fmt.Sprintf("%d bytes in %d chunks, but the trailer says %d in %d", s.total, s.chunks, le.Uint64(b[:]), le.Uint64(b[8:])))
 	}
 	if _, err := s.r.ReadByte(); err == nil {
-		return s.corrupt("bytes after the end")
+		return s.corrupt("unexpected bytes after the trailer")
 	} else if !errors.Is(err, io.EOF) {
 		return fmt.Errorf("raftlog: read snapshot: %w", err)
 	}
