@@ -33,7 +33,7 @@ const lattice = `
 1 core      internal/state/tree  internal/state/watch  internal/engine/membership  internal/lease  internal/sasl/krb5
 1 core      internal/migration/quorumauth  internal/discovery/catalog  internal/ops/lockstate
 1 core      internal/ark/placement  internal/ark/topology  internal/ark/chain  internal/ark/namespace  internal/ark/buffer
-1 core      examples/fsmaster/core
+1 core      examples/fsmaster/core  internal/ops/trend
 2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/migration/zkdata  internal/ark/wire
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab

@@ -27,11 +27,11 @@ def note_complaints(page: Page, found: list[str]) -> None:
 def edit(page: Page, url: str) -> Iterator[str]:
     """Types into a form while somebody else changes the node: what was typed stays, and does not replace the other's."""
     page.goto(url + "login?back=./tree?path=/config")
-    page.get_by_role("textbox", name="Name").fill("somebody")
+    page.get_by_role("textbox", name="Username").fill("somebody")
     page.get_by_role("textbox", name="Password").fill("secret")
     page.get_by_role("button", name="Log in").click()
     page.locator("#live:visible").wait_for()
-    page.get_by_text("Change the data").click()
+    page.get_by_text("Edit data").click()
     text = page.get_by_label("Data", exact=True).first
     text.fill("mine")
     page.get_by_role("heading", name="config").click()  # the focus is elsewhere now
@@ -40,7 +40,7 @@ def edit(page: Page, url: str) -> Iterator[str]:
     if text.input_value() != "mine":
         yield f"what was typed became {text.input_value()!r}"
     page.get_by_role("button", name="Save").click()
-    page.get_by_role("heading", name="somebody else has changed the node").wait_for()
+    page.get_by_role("heading", name="version conflict").wait_for()
     if not page.get_by_text("mine", exact=True).is_visible():
         yield "what was typed is lost"
 

@@ -77,7 +77,7 @@ func (w *webConsole) open(s *settings, mux *http.ServeMux, c console.Config, nam
 	mux.Handle("GET /{$}", console.Lead(c.Operator.Handler()))
 }
 
-// start reads the locks once the server has its data, and follows them from then on.
+// start follows the locks and samples the counters for the graphs, from when the server has its data.
 func (w *webConsole) start(srv *server.Server) {
 	if w == nil {
 		return
@@ -86,7 +86,7 @@ func (w *webConsole) start(srv *server.Server) {
 		defer close(w.done)
 		if hasData(srv, w.quit) {
 			w.locks.Start(srv)
-			<-w.quit
+			w.pages.Record(w.quit)
 			w.locks.Close()
 		}
 	}()

@@ -71,7 +71,7 @@ func TestAccess(t *testing.T) {
 	}
 	other.get("locks").has(200, "/open")
 	other.get(session).has(200, "/open/x-lock-")
-	other.get("tree").has(200, "vault", "not for you")
+	other.get("tree").has(200, "vault", "no read permission")
 
 	// after the log-out he is anybody, also with the old cookie
 	cookie := him.cookies["gopherwood"]
@@ -176,15 +176,15 @@ func TestLogin(t *testing.T) {
 		sees         string // a node
 	}{
 		{"digest", with, "digest", bob, 303, "", "/digest"},
-		{"a stranger", with, "digest", "bob:guess", 303, "No node’s ACL names bob", ""},
+		{"a stranger", with, "digest", "bob:guess", 303, "No ACL matches bob", ""},
 		{"SASL", with, "sasl", bob, 303, "", "/sasl"},
 		{"a wrong password", with, "sasl", "bob:guess", 401, "wrong", ""},
 		{"an unknown user", with, "sasl", "eve:secret", 401, "wrong", ""},
 		{"no SASL", without, "sasl", bob, 401, "no SASL users", ""},
 		{"no digest", no, "digest", bob, 401, "digest", ""},
-		{"no name", with, "digest", ":secret", 401, "needed", ""},
-		{"no password", with, "digest", "bob:", 401, "needed", ""},
-		{"nothing", with, "sasl", ":", 401, "needed", ""},
+		{"no name", with, "digest", ":secret", 401, "required", ""},
+		{"no password", with, "digest", "bob:", 401, "required", ""},
+		{"nothing", with, "sasl", ":", 401, "required", ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			t.Parallel()
@@ -195,7 +195,7 @@ func TestLogin(t *testing.T) {
 			}
 			if tc.code != 303 {
 				a.has(tc.code, tc.told)
-			} else if all := text(b.get("").doc); !strings.Contains(all, tc.told) || !strings.Contains(all, "bob Log out") || tc.told == "" && strings.Contains(all, "No node’s ACL") {
+			} else if all := text(b.get("").doc); !strings.Contains(all, tc.told) || !strings.Contains(all, "bob Log out") || tc.told == "" && strings.Contains(all, "No ACL matches") {
 				t.Errorf("then: %s", all)
 			}
 			for _, path := range []string{"/digest", "/sasl"} {
@@ -305,7 +305,7 @@ func TestCertified(t *testing.T) {
 	r.Create(r.client(), "/a", "silver", zk.ModePersistent)
 	for _, b := range []*browser{r.sites[0].browser(t), r.sites[0].loggedIn(t, bob)} {
 		for _, page := range []string{"tree?path=/a", "names", "locks", "clients"} {
-			b.get(page).has(401, "proved who they are")
+			b.get(page).has(401, "Authentication required")
 		}
 		b.get("data?path=/a").has(404)
 	}

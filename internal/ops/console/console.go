@@ -9,6 +9,7 @@ import (
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/locks"
+	"gopherwood/internal/ops/trend"
 	"gopherwood/internal/server"
 )
 
@@ -36,6 +37,7 @@ type Console struct {
 	pages   []page
 	members ensemble
 	logins  logins
+	trend   trend.Recorder
 	streams atomic.Int64  // open ones
 	guesses chan struct{} // has one for each log-in that is being checked
 	writing chan struct{} // and this one for each change
@@ -68,11 +70,11 @@ func (c *Console) Handler() http.Handler {
 	mux.HandleFunc("POST /ui/write", c.write)
 	mux.Handle("GET /ui/static/", http.StripPrefix("/ui", assets()))
 	mux.HandleFunc("/ui/", func(w http.ResponseWriter, r *http.Request) {
-		c.fail(w, r, trouble{status: http.StatusNotFound, text: "There is no such page. The links above lead to those that there are."})
+		c.fail(w, r, trouble{status: http.StatusNotFound, text: "Page not found."})
 	})
 	foreign := http.NewCrossOriginProtection()
 	foreign.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		c.fail(w, r, trouble{status: http.StatusForbidden, text: "This request came from another site's page, so nothing was done. Open the console by itself and try again. Behind a proxy, that has to pass the header Host on as it is."})
+		c.fail(w, r, trouble{status: http.StatusForbidden, text: "Cross-origin request rejected; nothing was changed. Open the console directly and try again. A reverse proxy must forward the Host header unchanged."})
 	}))
 	return secured(foreign.Handler(mux))
 }

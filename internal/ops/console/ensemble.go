@@ -104,7 +104,7 @@ func (e *ensemble) close() {
 // word asks a member a four-letter word, or says why it has no answer.
 func word(ctx context.Context, addr, name string) (text string, err error) {
 	if addr == "" {
-		return "", errors.New("/zookeeper/config does not say where its clients go")
+		return "", errors.New("no client address in /zookeeper/config")
 	}
 	text, err = client.FourLetterWord(ctx, addr, name)
 	_, unreachable := errors.AsType[*net.OpError](err)
@@ -112,21 +112,21 @@ func word(ctx context.Context, addr, name string) (text string, err error) {
 	case ctx.Err() != nil || unreachable && !errors.Is(err, syscall.ECONNRESET): // a port with TLS hangs up
 		return "", silence{addr}
 	case err != nil || text == "":
-		return "", errors.New("it does not answer " + name + " at " + addr + "; a port with TLS does not")
+		return "", errors.New("no response to " + name + " at " + addr + "; the port may require TLS")
 	case strings.Contains(text, "whitelist"):
-		return "", errors.New("it does not answer " + name + " (4lw.commands.whitelist)")
+		return "", errors.New(name + " is not in its 4lw.commands.whitelist")
 	case strings.HasPrefix(text, "This ZooKeeper instance is not currently serving"):
 		return "", errNotServing
 	}
 	return text, nil
 }
 
-var errNotServing = errors.New("it takes no requests at the moment")
+var errNotServing = errors.New("not serving requests")
 
 // silence is a member whose clients can't reach it either.
 type silence struct{ addr string }
 
-func (s silence) Error() string { return "its clients get no answer at " + s.addr }
+func (s silence) Error() string { return "no response on client address " + s.addr }
 
 // lines say where all servers are. While a ZooKeeper is followed, /zookeeper/config is about its servers.
 func (e *ensemble) lines() member.Lines {
@@ -281,13 +281,13 @@ func (e *ensemble) connections() (all []connection, missing []string) {
 	now, earlier := e.clients.get(members)
 	for _, id := range slices.Sorted(maps.Keys(members)) {
 		if _, there := now[id]; !there {
-			missing = append(missing, fmt.Sprintf("The clients of server %d are missing: it has not answered yet.", id))
+			missing = append(missing, fmt.Sprintf("Clients of server %d are not listed: no response yet.", id))
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(now)) {
 		a := now[id]
 		if a.err != nil {
-			missing = append(missing, fmt.Sprintf("The clients of server %d are missing: %v.", id, a.err))
+			missing = append(missing, fmt.Sprintf("Clients of server %d are not listed: %v.", id, a.err))
 			continue
 		}
 		before := map[int64]int64{}
@@ -332,7 +332,7 @@ func (p places) of(session int64) string {
 	case there:
 		return c.Client
 	case p.all:
-		return "a session without a connection"
+		return "disconnected session"
 	default:
 		return "session " + sessionID(session)
 	}

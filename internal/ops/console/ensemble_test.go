@@ -74,7 +74,7 @@ func TestEnsemble(t *testing.T) {
 	b := asked.browser(t)
 	r.Until("a follower shows all servers", func() bool {
 		asked.forget()
-		main := b.get("").main()
+		main := text(b.get("").first("table"))
 		return strings.Count(main, " follower ")+strings.Count(main, " leader ") == 3 && strings.Count(main, "1.2.3") == 3 && strings.Contains(main, r.Members[0].Addr) && strings.Contains(main, r.Members[2].Addr)
 	})
 	r.Until("and all clients", func() bool {
@@ -106,7 +106,7 @@ func TestEnsemble(t *testing.T) {
 			began := time.Now()
 			a := b.get(link)
 			if quick = time.Since(began) < 2*time.Second; quick {
-				if all := text(a.doc); a.Code != 200 || !strings.Contains(all, "takes no requests") {
+				if all := text(a.doc); a.Code != 200 || !strings.Contains(all, "is not serving requests") {
 					t.Errorf("%q: %d %s", link, a.Code, all)
 				}
 				break
@@ -119,7 +119,7 @@ func TestEnsemble(t *testing.T) {
 	r.Until("the overview says what is wrong", func() bool {
 		left.forget()
 		main := b.get("").main()
-		return strings.Contains(main, "no majority") && strings.Contains(main, "Server 2") && strings.Contains(main, "Server 3") && !strings.Contains(main, "All is well")
+		return strings.Contains(main, "no majority") && strings.Contains(main, "Server 2") && strings.Contains(main, "Server 3") && !strings.Contains(main, "Healthy")
 	})
 }
 
@@ -144,6 +144,6 @@ func TestSilentMember(t *testing.T) {
 	b := s.browser(t)
 	r.Until("the overview tells of both", func() bool {
 		main := b.get("").main()
-		return strings.Contains(main, "has not answered yet") && strings.Contains(main, "Server 3 : its clients get no answer") && !strings.Contains(main, "All is well")
+		return strings.Contains(main, "no response yet") && strings.Contains(main, "Server 3 : no response on client address") && !strings.Contains(main, "Healthy")
 	})
 }

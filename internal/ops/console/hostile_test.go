@@ -234,6 +234,6 @@ func TestDownload(t *testing.T) {
 		}
 	}
 	for _, path := range []string{"", "x", "/none", "/plain/", "/\x00"} {
-		b.get("data?path="+url.QueryEscape(path)).has(404, "no such node")
+		b.get("data?path="+url.QueryEscape(path)).has(404, "does not exist")
 	}
 }

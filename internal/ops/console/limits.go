@@ -8,6 +8,8 @@ const (
 	childrenShown = 1000
 	// talkersShown is how many of those are shown who ask most, and of slow requests.
 	talkersShown = 8
+	// electionsShown is how many leader changes are listed below the graphs. All are marked in them.
+	electionsShown = 3
 
 	// dataShown is how much of a node's data a page has; the rest can be downloaded. previewBytes is how much a list
 	// shows.

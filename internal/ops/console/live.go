@@ -13,7 +13,7 @@ import (
 func (c *Console) stream(w http.ResponseWriter, v *visit, p *page) {
 	defer c.streams.Add(-1)
 	if c.streams.Add(1) > maxLive {
-		http.Error(w, "too many pages are open; this one is not kept up to date", http.StatusServiceUnavailable)
+		http.Error(w, "too many open pages; live updates are unavailable", http.StatusServiceUnavailable)
 		return
 	}
 	sent := cmp.Or(v.request.Header.Get("Last-Event-ID"), v.query.Get("live")) // the former when a browser connects again

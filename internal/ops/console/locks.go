@@ -136,9 +136,9 @@ func (c *Console) lock(v *visit, path string) (any, error) {
 	switch code {
 	case zk.OK:
 	case zk.ErrNoAuth:
-		return nil, trouble{status: http.StatusForbidden, text: "You may not list what is below " + visible(path) + "."}
+		return nil, trouble{status: http.StatusForbidden, text: "Permission denied: cannot list the children of " + visible(path) + "."}
 	default:
-		return nil, trouble{status: http.StatusNotFound, text: "There is no node " + visible(path) + " any more, so nobody holds it."}
+		return nil, trouble{status: http.StatusNotFound, text: "Znode " + visible(path) + " does not exist, so the lock is not held."}
 	}
 	one := &lockView{Path: path, Held: c.Locks.At(path)}
 	line, ok := lockstate.Read(locks.Places(c.Server, path))
@@ -146,7 +146,7 @@ func (c *Console) lock(v *visit, path string) (any, error) {
 		one.Kind, one.By, one.Problems = line.Kind, line.By, line.Problems
 	}
 	if !ok && one.Office == "" {
-		return nil, trouble{status: http.StatusNotFound, text: "Nobody holds a lock or waits for one at " + visible(path) + "."}
+		return nil, trouble{status: http.StatusNotFound, text: "No lock holders or waiters at " + visible(path) + "."}
 	}
 	one.Left = max(0, len(line.Waiting)-rowsShown)
 	at := c.members.places()

@@ -61,7 +61,7 @@ func (c *Console) names(v *visit) (any, error) {
 	if name := v.query.Get("service"); name != "" {
 		s := catalog.Lookup(c.Names, name)
 		if s == nil || len(s.Formats)+len(s.Problems) == 0 {
-			return nil, trouble{status: http.StatusNotFound, text: fmt.Sprintf("Nothing is registered as %s now.", visible(name))}
+			return nil, trouble{status: http.StatusNotFound, text: fmt.Sprintf("Service %s is not registered.", visible(name))}
 		}
 		view.One = c.service(s)
 		return view, nil

@@ -30,6 +30,7 @@ type overviewView struct {
 	Rate             float64                // requests a second of all that say it; -1: none does yet
 	Move             *adminserver.Migration // nil: none is under way
 	Account          *server.Account
+	Graphs           *graphsView
 	Top              *metrics.Top
 	Clients          []talker
 	Paths            []talker
@@ -78,7 +79,7 @@ func (c *Console) overview(v *visit) (any, error) {
 	now, earlier := c.members.figures.get(c.members.members())
 	rep, _ := c.Server.Replica().(*replica.Replica)
 	if rep == nil {
-		view.Unknown = "This server has not read its data yet."
+		view.Unknown = "This server is still loading its data."
 		return view, nil
 	}
 	own := admin.StatusOf(rep)
@@ -90,6 +91,7 @@ func (c *Console) overview(v *visit) (any, error) {
 	c.examine(v, view, own, now)
 	c.serverRows(v, view, own, now, earlier)
 	c.busiest(v, view)
+	view.Graphs = graphsOf(c.trend.Window(time.Now()))
 	return view, nil
 }
 
@@ -119,9 +121,9 @@ func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, now m
 			continue
 		}
 		if silent, ok := errors.AsType[silence](err); ok {
-			report.Add("warning", m.Server, "see whether it is overloaded, or a firewall is in the way", "%v", silent)
+			report.Add("warning", m.Server, "check whether it is overloaded or blocked by a firewall", "%v", silent)
 		} else if errors.Is(err, errNotServing) {
-			report.Add("warning", m.Server, "wait; if it lasts, its log says why", "%v", err)
+			report.Add("warning", m.Server, "if this persists, check its log", "%v", err)
 		}
 	}
 	if m := view.Move; m != nil {
@@ -196,9 +198,9 @@ func (c *Console) serverRows(v *visit, view *overviewView, own *admin.Status, no
 		case !m.Connected && !r.Self && r.Asked:
 			r.State = "no connection from server " + strconv.FormatUint(member.Number(own.Server), 10)
 		case !m.Connected && !r.Self:
-			r.State = "away"
+			r.State = "unreachable"
 		case !there:
-			r.Role, r.Note = "connected", "it has not answered yet"
+			r.Role, r.Note = "connected", "no response yet"
 		case silent || errors.Is(a.err, errNotServing):
 			r.State = a.err.Error()
 		case a.err != nil:

@@ -34,7 +34,7 @@ type page struct {
 func allPages() []page {
 	return []page{
 		{name: "overview", title: "Overview", pattern: "{$}", view: (*Console).overview},
-		{name: "names", title: "Names", pattern: "names", view: (*Console).names},
+		{name: "names", title: "Services", pattern: "names", view: (*Console).names},
 		{name: "locks", title: "Locks", pattern: "locks", view: (*Console).locks},
 		{name: "tree", title: "Tree", pattern: "tree", view: (*Console).tree, still: (*Console).treeStill},
 		{name: "clients", title: "Clients", pattern: "clients", view: (*Console).clients},
@@ -103,7 +103,7 @@ type menuItem struct {
 
 // templates has one for each page, and the frame.
 var templates = sync.OnceValue(func() map[string]*template.Template {
-	base := template.Must(template.New("").Funcs(functions).ParseFS(files, "pages/frame.html", "pages/parts.html"))
+	base := template.Must(template.New("").Funcs(functions).ParseFS(files, "pages/frame.html", "pages/parts.html", "pages/graphs.html"))
 	all := map[string]*template.Template{}
 	for _, name := range []string{"overview", "names", "locks", "tree", "clients", "login", "trouble"} {
 		all[name] = template.Must(template.Must(base.Clone()).ParseFS(files, "pages/"+name+".html"))
@@ -130,7 +130,7 @@ func (c *Console) content(v *visit, p *page) (html []byte, status int) {
 	if err != nil {
 		t, told := errors.AsType[trouble](err)
 		if !told {
-			t = trouble{status: http.StatusInternalServerError, text: "This page could not be made: " + err.Error()}
+			t = trouble{status: http.StatusInternalServerError, text: "Cannot render this page: " + err.Error()}
 		}
 		name, view, status = "trouble", c.told(v, t), t.status
 	}
@@ -139,8 +139,8 @@ func (c *Console) content(v *visit, p *page) (html []byte, status int) {
 		_ = templates()[name].ExecuteTemplate(&b, "warning", text) // a buffer takes everything
 	}
 	if err := templates()[name].ExecuteTemplate(&b, "content", view); err != nil {
-		c.Log.Error("a page of the console could not be made", "page", p.name, "error", err)
-		return []byte("<p>This page could not be made; the server's log says why.</p>"), http.StatusInternalServerError
+		c.Log.Error("cannot render a console page", "page", p.name, "error", err)
+		return []byte("<p>Cannot render this page; see the server log.</p>"), http.StatusInternalServerError
 	}
 	// A browser takes a bare carriage return for a line's end, and an event stream for the end of a field.
 	return bytes.ReplaceAll(b.Bytes(), []byte("\r"), []byte("&#13;")), status
@@ -203,9 +203,9 @@ func (c *Console) warning() string {
 	case ready && c.Server.HasLeader():
 		return ""
 	case ready:
-		return "This server knows no leader at the moment. What you see may be old."
+		return "This server has no leader. The data shown may be stale."
 	default:
-		return "This server takes no requests: " + text + ". What you see may be old."
+		return "This server is not serving requests: " + text + ". The data shown may be stale."
 	}
 }
 

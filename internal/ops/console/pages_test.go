@@ -90,7 +90,7 @@ func TestPages(t *testing.T) {
 			t.Errorf("no page leads to %s", want)
 		}
 	}
-	b.get("nothing").has(404, "no such page")
+	b.get("nothing").has(404, "Page not found")
 	if to := b.do("GET", "/ui", "", nil); to.Code != 303 || to.Header().Get("Location") != "ui/" {
 		t.Errorf("/ui: %d %v", to.Code, to.Header())
 	}

@@ -58,7 +58,7 @@ func (c *Console) tree(v *visit) (any, error) {
 	}
 	path := cmp.Or(v.query.Get("path"), typedPath(v.query.Get("go")))
 	if err := zk.ValidatePath(path); err != nil {
-		return nil, trouble{status: http.StatusBadRequest, text: "This is no path of a node: " + reason(err) + ". Paths look like /app/workers.", path: path}
+		return nil, trouble{status: http.StatusBadRequest, text: "Invalid znode path: " + reason(err) + ". Example: /app/workers.", path: path}
 	}
 	view := &treeView{Path: path, Above: crumbs(path), Find: v.query.Get("find"), Here: v.here(), Done: done[v.query.Get("done")]}
 	w := window{find: view.Find, after: v.query.Get("after"), before: v.query.Get("before")}
@@ -78,9 +78,9 @@ func (c *Console) tree(v *visit) (any, error) {
 	case zk.OK:
 		view.Children = w.collect(c.Server, path, v.auth)
 	case zk.ErrNoAuth:
-		return nil, trouble{status: http.StatusForbidden, text: "You may not read " + visible(path) + ". Log in above as somebody who may.", path: path}
+		return nil, trouble{status: http.StatusForbidden, text: "Permission denied. Log in as a user with read access to " + visible(path) + ".", path: path}
 	default:
-		return nil, trouble{status: http.StatusNotFound, text: "There is no node " + visible(path) + ".", path: path}
+		return nil, trouble{status: http.StatusNotFound, text: "Znode " + visible(path) + " does not exist.", path: path}
 	}
 	view.Made, view.Changed, view.Owner = time.UnixMilli(view.Stat.Ctime), time.UnixMilli(view.Stat.Mtime), view.Stat.EphemeralOwner
 	if view.Owner != 0 {
@@ -221,13 +221,13 @@ func rights(a zk.ACL) string {
 		who = "anyone"
 	}
 	if a.Perms == zk.PermAll {
-		return visible(who) + ": everything"
+		return visible(who) + ": all"
 	}
 	var may []string
 	for _, p := range []struct {
 		perm zk.Perms
 		what string
-	}{{zk.PermRead, "read"}, {zk.PermWrite, "write"}, {zk.PermCreate, "make nodes below"}, {zk.PermDelete, "delete nodes below"}, {zk.PermAdmin, "change the rights"}} {
+	}{{zk.PermRead, "read"}, {zk.PermWrite, "write"}, {zk.PermCreate, "create"}, {zk.PermDelete, "delete"}, {zk.PermAdmin, "admin"}} {
 		if a.Perms&p.perm != 0 {
 			may = append(may, p.what)
 		}
@@ -248,7 +248,7 @@ func (c *Console) download(w http.ResponseWriter, r *http.Request) {
 		})
 	}
 	if code != zk.OK {
-		c.fail(w, r, trouble{status: http.StatusNotFound, text: "There is no such node, or you may not read it."})
+		c.fail(w, r, trouble{status: http.StatusNotFound, text: "The znode does not exist, or you lack read permission."})
 		return
 	}
 	name := strings.Map(func(r rune) rune {

@@ -146,7 +146,7 @@ func TestSpaces(t *testing.T) {
 	b := r.sites[0].browser(t)
 	b.get("tree?path=/a+").has(200, " with ")
 	b.get("tree?go=+/a+").has(200, "without")
-	b.get("locks?path=/a").has(404, "Nobody holds a lock")
+	b.get("locks?path=/a").has(404, "No lock holders")
 }
 
 // reader is the source of a tree that nobody changes.

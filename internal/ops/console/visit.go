@@ -85,7 +85,7 @@ func (v *visit) here() string {
 // may is an error for whoever may see nothing of the tree.
 func (v *visit) may() error {
 	if !v.allowed {
-		return trouble{status: http.StatusUnauthorized, text: "This server tells its clients nothing before they have proved who they are, and so does the console. Log in above, or show a certificate."}
+		return trouble{status: http.StatusUnauthorized, text: "Authentication required. Log in or present a client certificate."}
 	}
 	return nil
 }
@@ -213,7 +213,7 @@ func back(to string) string {
 func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 	r.Body = http.MaxBytesReader(w, r.Body, maxForm)
 	if err := r.ParseForm(); err != nil {
-		c.fail(w, r, trouble{status: http.StatusBadRequest, text: "This is no log-in: " + err.Error()})
+		c.fail(w, r, trouble{status: http.StatusBadRequest, text: "Invalid login request: " + err.Error()})
 		return
 	}
 	name, password := r.PostForm.Get("name"), r.PostForm.Get("password")
@@ -227,7 +227,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		c.answer(w, v, p, content, http.StatusUnauthorized)
 		return
 	}
-	c.Log.Info("somebody has logged in to the console", "user", name, "scheme", view.Scheme, "client", r.RemoteAddr)
+	c.Log.Info("console login", "user", name, "scheme", view.Scheme, "client", r.RemoteAddr)
 	in := &user{name: name, ids: ids}
 	if view.Scheme != "sasl" {
 		c.Server.Read(func(t *tree.Tree) { in.stranger = !t.HasRights(ids) })
@@ -243,20 +243,20 @@ func (c *Console) prove(r *http.Request, scheme, name, password string) (ids []z
 	case c.guesses <- struct{}{}:
 		defer func() { <-c.guesses }()
 	default:
-		return nil, errors.New("too many people log in at this moment; try again")
+		return nil, errors.New("too many concurrent logins; try again")
 	}
 	switch {
 	case name == "" || password == "":
-		return nil, errors.New("a name and a password are needed")
+		return nil, errors.New("username and password are required")
 	case scheme == "sasl":
 		ids, err = c.Server.SASLIdentities(name, password)
 	default:
 		if strings.Contains(name, ":") {
-			return nil, errors.New("a name can't have a colon")
+			return nil, errors.New("the username must not contain a colon")
 		}
 		var ok bool
 		if ids, ok = c.Server.Identities("digest", name+":"+password, nil); !ok {
-			return nil, errors.New("this server takes no log-ins of the scheme digest; use SASL")
+			return nil, errors.New("digest authentication is disabled on this server; use SASL")
 		}
 	}
 	if err == nil || errors.Is(err, server.ErrNoPasswords) {
@@ -266,8 +266,8 @@ func (c *Console) prove(r *http.Request, scheme, name, password string) (ids []z
 	case <-time.After(loginPause):
 	case <-r.Context().Done():
 	}
-	c.Log.Warn("a log-in to the console failed", "user", visible(name), "scheme", scheme, "client", r.RemoteAddr)
-	return nil, errors.New("wrong name or password: " + err.Error())
+	c.Log.Warn("console login failed", "user", visible(name), "scheme", scheme, "client", r.RemoteAddr)
+	return nil, errors.New("wrong username or password: " + err.Error())
 }
 
 func (c *Console) logout(w http.ResponseWriter, r *http.Request) {

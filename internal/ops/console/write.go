@@ -18,7 +18,7 @@ import (
 )
 
 // done is what a page says after a change.
-var done = map[string]string{"set": "The data are changed.", "made": "The node is made.", "deleted": "The node is deleted."}
+var done = map[string]string{"set": "Data saved.", "made": "Znode created.", "deleted": "Znode deleted."}
 
 // change is what somebody wants to be done to a node.
 type change struct {
@@ -34,7 +34,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 	v := c.visit(r)
 	switch {
 	case !c.Write:
-		c.fail(w, r, trouble{status: http.StatusForbidden, text: "This console changes nothing. Start the server with --ui-write if it should."})
+		c.fail(w, r, trouble{status: http.StatusForbidden, text: "The console is read-only. Start the server with --ui-write to allow changes."})
 		return
 	case len(v.ids) < 2 || !v.allowed:
 		c.fail(w, r, trouble{status: http.StatusUnauthorized, text: "Log in first; nothing was changed."})
@@ -44,7 +44,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 	case c.writing <- struct{}{}:
 		defer func() { <-c.writing }()
 	default:
-		c.fail(w, r, trouble{status: http.StatusServiceUnavailable, text: "Nothing was changed: too many people change something at this moment. Try again."})
+		c.fail(w, r, trouble{status: http.StatusServiceUnavailable, text: "Nothing was changed: too many concurrent changes. Try again."})
 		return
 	}
 	r.Body = http.MaxBytesReader(w, r.Body, int64(3*c.Server.Config().MaxFrame+maxForm)) // each byte may take three in a form
@@ -65,7 +65,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 		c.fail(w, r, t)
 		return
 	}
-	c.Log.Info("a node was changed by the console", "what", ch.do, "path", visible(ch.path), "user", v.name(), "client", r.RemoteAddr)
+	c.Log.Info("znode changed from the console", "what", ch.do, "path", visible(ch.path), "user", v.name(), "client", r.RemoteAddr)
 	to, what := ch.path, "set"
 	switch ch.do {
 	case "delete":
@@ -79,12 +79,12 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 // parseChange takes a form apart.
 func parseChange(r *http.Request) (*change, error) {
 	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) {
-		return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed, as the form did not arrive whole: " + err.Error()}
+		return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed: incomplete form: " + err.Error()}
 	}
 	ch := &change{do: r.PostFormValue("do"), path: r.PostFormValue("path"), name: r.PostFormValue("name")}
 	version, err := strconv.ParseInt(r.PostFormValue("version"), 10, 32)
 	if ch.version = int32(version); ch.do != "make" && (err != nil || version < 0) {
-		return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed: the form does not say which version of the node it is about."}
+		return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed: the znode version is missing or invalid."}
 	}
 	ch.data = []byte(r.PostFormValue("data"))
 	if r.PostFormValue("lines") != "crlf" { // a form has them so in any case
@@ -105,17 +105,17 @@ func parseChange(r *http.Request) (*change, error) {
 // check says what no server would take, which closes a connection without a word.
 func (ch *change) check(maxFrame int) error {
 	if strings.Contains(ch.name, "/") || ch.do == "make" && ch.name == "" {
-		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: a node's name is one word without a slash."}
+		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: a znode name must be non-empty and contain no slash."}
 	}
 	path := ch.path
 	if ch.do == "make" {
 		path = zk.Join(path, ch.name)
 	}
 	if err := zk.ValidatePath(path); err != nil {
-		return trouble{status: http.StatusBadRequest, text: "Nothing was changed, as no node can be called so: " + reason(err) + "."}
+		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: invalid path: " + reason(err) + "."}
 	}
 	if most := maxFrame - len(path) - frameRest; len(ch.data) > most {
-		return trouble{status: http.StatusRequestEntityTooLarge, text: fmt.Sprintf("Nothing was changed: these are %s, and the server takes %s at most (jute.maxbuffer).", byteCount(len(ch.data)), byteCount(most))}
+		return trouble{status: http.StatusRequestEntityTooLarge, text: fmt.Sprintf("Nothing was changed: the data is %s and the limit is %s (jute.maxbuffer).", byteCount(len(ch.data)), byteCount(most))}
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func (c *Console) apply(ctx context.Context, v *visit, ch *change) error {
 		c.Server.Read(func(t *tree.Tree) { acl, _, _ = t.ACL(ch.path, super) })
 		_, err = cl.Create(ctx, zk.Join(ch.path, ch.name), ch.data, client.CreateOptions{ACL: acl})
 	default:
-		err = trouble{status: http.StatusBadRequest, text: "Nothing was changed: the form does not say what is to be done."}
+		err = trouble{status: http.StatusBadRequest, text: "Nothing was changed: unknown action."}
 	}
 	return err
 }
@@ -151,12 +151,12 @@ func (c *Console) apply(ctx context.Context, v *visit, ch *change) error {
 // explained says why nothing was changed, or that it may have been.
 func explained(err error) trouble {
 	for code, t := range map[error]trouble{
-		zk.ErrBadVersion:    {status: http.StatusConflict, text: "Nothing was changed: somebody else has changed the node since you began. Look at it again, and then change it."},
-		zk.ErrNoAuth:        {status: http.StatusForbidden, text: "Nothing was changed: the node's ACL does not allow it to you."},
-		zk.ErrNoNode:        {status: http.StatusNotFound, text: "Nothing was changed: the node is gone."},
-		zk.ErrNodeExists:    {status: http.StatusConflict, text: "Nothing was changed: there is a node of that name."},
-		zk.ErrNotEmpty:      {status: http.StatusConflict, text: "Nothing was changed: the node has children; delete those first."},
-		zk.ErrQuotaExceeded: {status: http.StatusConflict, text: "Nothing was changed: a quota is reached."},
+		zk.ErrBadVersion:    {status: http.StatusConflict, text: "Nothing was changed: version conflict. Another client modified the znode; reload it and try again."},
+		zk.ErrNoAuth:        {status: http.StatusForbidden, text: "Nothing was changed: permission denied by the znode's ACL."},
+		zk.ErrNoNode:        {status: http.StatusNotFound, text: "Nothing was changed: the znode does not exist."},
+		zk.ErrNodeExists:    {status: http.StatusConflict, text: "Nothing was changed: the znode already exists."},
+		zk.ErrNotEmpty:      {status: http.StatusConflict, text: "Nothing was changed: the znode has children; delete them first."},
+		zk.ErrQuotaExceeded: {status: http.StatusConflict, text: "Nothing was changed: quota exceeded."},
 	} {
 		if errors.Is(err, code) {
 			return t
@@ -165,5 +165,5 @@ func explained(err error) trouble {
 	if t, ok := errors.AsType[trouble](err); ok {
 		return t
 	}
-	return trouble{status: http.StatusServiceUnavailable, text: "Whether anything was changed is not known: " + err.Error() + ". Look at the node again."}
+	return trouble{status: http.StatusServiceUnavailable, text: "Outcome unknown: " + err.Error() + ". Reload the znode to see whether the change was applied."}
 }

@@ -89,25 +89,25 @@ func TestWrite(t *testing.T) {
 		told   string
 	}{
 		{"set", []string{"do", "set", "path", "/a", "version", "0", "data", "new"}, 303, ""},
-		{"set an old version", []string{"do", "set", "path", "/a", "version", "0", "data", "newer"}, 409, "somebody else"},
+		{"set an old version", []string{"do", "set", "path", "/a", "version", "0", "data", "newer"}, 409, "version conflict"},
 		{"set any version", []string{"do", "set", "path", "/a", "version", "-1", "data", "newer"}, 400, "version"},
 		{"set no version", []string{"do", "set", "path", "/a", "data", "newer"}, 400, "version"},
 		{"set nothing", []string{"do", "set", "path", "/a", "version", "1"}, 400, "neither data nor a file"},
-		{"set no node", []string{"do", "set", "path", "/none", "version", "0", "data", "new"}, 404, "gone"},
+		{"set no node", []string{"do", "set", "path", "/none", "version", "0", "data", "new"}, 404, "does not exist"},
 		{"set hers", []string{"do", "set", "path", "/hers", "version", "0", "data", "new"}, 403, "ACL"},
 		{"make", []string{"do", "make", "path", "/a", "name", "b <i>", "data", "child"}, 303, ""},
-		{"make it again", []string{"do", "make", "path", "/a", "name", "b <i>"}, 409, "of that name"},
+		{"make it again", []string{"do", "make", "path", "/a", "name", "b <i>"}, 409, "already exists"},
 		{"make without a name", []string{"do", "make", "path", "/a"}, 400, "name"},
 		{"make two", []string{"do", "make", "path", "/a", "name", "c/d"}, 400, "name"},
 		{"make below hers", []string{"do", "make", "path", "/hers", "name", "b"}, 403, "ACL"},
 		{"make in the root", []string{"do", "make", "path", "/", "name", "b"}, 303, ""},
 		{"delete what has children", []string{"do", "delete", "path", "/a", "version", "1"}, 409, "children"},
 		{"delete no version", []string{"do", "delete", "path", "/a/b <i>"}, 400, "version"},
-		{"delete an old version", []string{"do", "delete", "path", "/a/b <i>", "version", "7"}, 409, "somebody else"},
+		{"delete an old version", []string{"do", "delete", "path", "/a/b <i>", "version", "7"}, 409, "version conflict"},
 		{"delete", []string{"do", "delete", "path", "/a/b <i>", "version", "0"}, 303, ""},
 		{"set too much", []string{"do", "set", "path", "/a", "version", "1", "data", strings.Repeat("a", 1<<20)}, 413, "jute.maxbuffer"},
-		{"set no path", []string{"do", "set", "path", "a//b", "version", "1", "data", ""}, 400, "no node can be called so"},
-		{"do something else", []string{"do", "burn", "path", "/a", "version", "1"}, 400, "what is to be done"},
+		{"set no path", []string{"do", "set", "path", "a//b", "version", "1", "data", ""}, 400, "invalid path"},
+		{"do something else", []string{"do", "burn", "path", "/a", "version", "1"}, 400, "unknown action"},
 		{"do nothing", nil, 400, "Nothing was changed"},
 	} {
 		a := b.post("write", tc.fields...)
@@ -158,7 +158,7 @@ func TestSaveUnchanged(t *testing.T) {
 	for name, data := range map[string]string{"mixed": "a\r\nb\nc", "bare": "a\rb", "bytes": "a\xff", "zero": "a\x00b", "backwards": "a\u202eb", "long": strings.Repeat("a", dataShown+1)} {
 		r.Create(c, "/"+name, data, zk.ModePersistent)
 		page := b.get("tree?path=/" + name)
-		if got := page.form()["data"]; strings.Contains(page.main(), "Change the data") && got != "" {
+		if got := page.form()["data"]; strings.Contains(page.main(), "Edit data") && got != "" {
 			t.Errorf("%s can't come back from a form, and is in one: %.100q", name, got)
 		}
 	}
@@ -197,6 +197,6 @@ func TestConflict(t *testing.T) {
 	r.Create(r.client(), "/a", "old", zk.ModePersistent)
 	b := r.sites[0].loggedIn(t, bob)
 	b.post("write", "do", "set", "path", "/a", "version", "0", "data", "theirs")
-	b.post("write", "do", "set", "path", "/a", "version", "0", "data", "mine, <b>at length</b>").has(409, "somebody else", "mine, <b>at length</b>")
+	b.post("write", "do", "set", "path", "/a", "version", "0", "data", "mine, <b>at length</b>").has(409, "version conflict", "mine, <b>at length</b>")
 	b.get("tree?path=/a").has(200, "theirs")
 }

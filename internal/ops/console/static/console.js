@@ -68,7 +68,7 @@ function follow() {
   stream.onopen = () => show("live", "");
   stream.addEventListener("still", listen);
   stream.onerror = () => {
-    show("no answer; trying again", "away");
+    show("disconnected; retrying", "away");
     if (stream.readyState === EventSource.CLOSED) setTimeout(follow, 5000); // after an error of HTTP's a browser gives up
   };
   stream.onmessage = (event) => {
@@ -80,7 +80,7 @@ function follow() {
   };
 }
 
-// listen notes that the server is there, and watch says so when it has not been heard for a while: "All is well" may be over.
+// listen notes that the server is there, and watch says so when it has not been heard for a while: "Healthy" may be over.
 function listen() {
   heard = Date.now();
   watch();
