@@ -121,7 +121,7 @@ names: e2e-deps $(CACHE)/names/stamp ## find registered services with dig, dnsma
 	@scripts/deps names
 	PATH="$$PATH:/usr/sbin" GOPHERWOOD_E2E=1 GOPHERWOOD_NAMES=1 go test -count=1 -timeout 5m -v ./e2e/names
 
-console: e2e-deps $(CACHE)/console/stamp ## take pictures of the console's pages with a million znodes, into .cache/console, and measure what they cost (three minutes; Debian)
+console: e2e-deps $(CACHE)/console/stamp ## screenshot and measure the console's pages (into .cache/console), and retake docs/img/console.png (eight minutes; Debian)
 	@scripts/deps console
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CONSOLE=1 go test -count=1 -timeout 30m -v ./e2e/console | scripts/quiet-tests
 
