@@ -48,6 +48,7 @@ const lattice = `
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
 6 support   internal/cli/cliutil  internal/cli/adminport  internal/cli/governor  internal/cli/entrypoint  internal/cli/watchdog
 6 programs  examples/kv  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain  scripts/module-path
+6 programs  scripts/benchmark-chart
 6 judges    internal/sim/history
 7 commands  internal/cli/serve  internal/cli/shell  internal/cli/zkcli  internal/cli/cluster  internal/cli/migratecmd
 7 commands  internal/cli/dev  internal/cli/arkcmd  internal/cli/benchcmd
