@@ -48,6 +48,9 @@ var (
 	version = regexp.MustCompile(`/v(0[0-9]*|1|[0-9]*\.[0-9.]*)$`)
 )
 
+// majorVersion is the end of a path whose versions must begin with it.
+var majorVersion = regexp.MustCompile(`/(v[0-9]+)$`)
+
 // check says why a path is none that the go command can fetch.
 func check(path string) error {
 	if path == unpublished {
@@ -80,7 +83,7 @@ func rename(root, to string) (changed int, err error) {
 	if from == nil {
 		return 0, errors.New("go.mod does not say what the module's path is")
 	}
-	files, err := list(root)
+	files, err := list(root, string(from[1]))
 	if err != nil {
 		return 0, err
 	}
@@ -107,14 +110,16 @@ func rename(root, to string) (changed int, err error) {
 	return len(texts), nil
 }
 
-// list returns the files of the module in a folder, without those of modules inside it and of folders whose names begin with a dot.
-func list(root string) (files []string, err error) {
+// list returns the files of the module in a folder, without those of folders whose names begin with a dot. Of the
+// modules inside it, only those are included that import it through a replace directive.
+func list(root, module string) (files []string, err error) {
 	err = filepath.WalkDir(root, func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case d.IsDir() && name != root:
-			if _, err := os.Stat(filepath.Join(name, "go.mod")); err == nil || strings.HasPrefix(d.Name(), ".") {
+			mod, err := os.ReadFile(filepath.Join(name, "go.mod"))
+			if err == nil && !bytes.Contains(mod, []byte("replace "+module+" => ")) || strings.HasPrefix(d.Name(), ".") {
 				return filepath.SkipDir
 			}
 		case d.Type().IsRegular():
@@ -130,6 +135,9 @@ func list(root string) (files []string, err error) {
 type move struct {
 	module, pkg *regexp.Regexp // where the module and where a package of it is named: before, path, after
 	to          string
+
+	required *regexp.Regexp // the module's line in the go.mod of a module inside it: before, path and version
+	version  string         // that such a line gives the new path
 }
 
 func newMove(from, to string, files []string) *move {
@@ -140,10 +148,16 @@ func newMove(from, to string, files []string) *move {
 		}
 	}
 	from = regexp.QuoteMeta(from)
+	required := "v0.0.0"
+	if major := majorVersion.FindStringSubmatch(to); major != nil {
+		required = major[1] + ".0.0"
+	}
 	return &move{
-		module: regexp.MustCompile(`(?m)(^module )` + from + `()$|((?:require|replace)[ =])` + from + `(@v| v[0-9]|=| => )`),
-		pkg:    regexp.MustCompile(`(^|[^\w./~-])` + from + `(/(?:(?:` + strings.Join(dirs, "|") + `)\b|"))`),
-		to:     strings.ReplaceAll(to, "$", "$$"),
+		required: regexp.MustCompile(`(?m)^(require |\t)(?:` + from + `|` + regexp.QuoteMeta(to) + `) v[0-9]+\.0\.0$`),
+		version:  required,
+		module:   regexp.MustCompile(`(?m)(^module )` + from + `()$|((?:require|replace)[ =])` + from + `(@v| v[0-9]|=| => )`),
+		pkg:      regexp.MustCompile(`(^|[^\w./~-])` + from + `(/(?:(?:` + strings.Join(dirs, "|") + `)\b|"))`),
+		to:       strings.ReplaceAll(to, "$", "$$"),
 	}
 }
 
@@ -161,6 +175,9 @@ func (m *move) file(name string, text []byte) ([]byte, error) {
 		return text, nil
 	}
 	moved := m.text(text)
+	if filepath.Base(name) == "go.mod" {
+		moved = m.required.ReplaceAll(moved, []byte("${1}"+m.to+" "+m.version))
+	}
 	if filepath.Ext(name) != ".go" || bytes.Equal(moved, text) {
 		return moved, nil
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"go/format"
 	"go/parser"
 	"go/token"
@@ -15,7 +16,7 @@ import (
 )
 
 // checkout copies the module's files that git knows into a folder of their own and returns its name and what is in them.
-// Modules inside it are nobody's to fetch, and keep their paths.
+// Modules inside it are left out; see TestInnerModules.
 func checkout(t *testing.T) (dir string, files map[string][]byte) {
 	t.Helper()
 	list := exec.Command("git", "ls-files", "-z", "--cached", "--others", "--exclude-standard")
@@ -102,6 +103,38 @@ func TestAnotherPathAndBack(t *testing.T) {
 	for name, text := range read(t, dir, before) {
 		if !bytes.Equal(text, before[name]) {
 			t.Errorf("%s is not as before", name)
+		}
+	}
+}
+
+// A module inside this one moves with it if it imports it through a replace directive.
+func TestInnerModules(t *testing.T) {
+	before := map[string][]byte{
+		"go.mod":             []byte("module example.org/old\n\ngo 1.26.0\n"),
+		"lib/lib.go":         []byte("package lib\n"),
+		"lib/one/go.mod":     []byte("module example.org/old/lib/one\n\ngo 1.26.0\n\nrequire example.org/old v0.0.0\n\nreplace example.org/old => ../..\n"),
+		"lib/one/main.go":    []byte("package main\n\nimport _ \"example.org/old/lib\"\n"),
+		"lib/block/go.mod":   []byte("module example.org/old/lib/block\n\ngo 1.26.0\n\nrequire (\n\texample.org/old v0.0.0\n)\n\nreplace example.org/old => ../..\n"),
+		"lib/block/main.go":  []byte("package main\n\nimport _ \"example.org/old/lib\"\n"),
+		"lib/another/go.mod": []byte("module example.org/old/lib/another\n"),
+	}
+	dir := t.TempDir()
+	for name, text := range before {
+		name = filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(name), 0o755), os.WriteFile(name, text, 0o644)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, to := range []string{"example.org/new/v2", "example.org/new", "example.org/old"} {
+		if n, err := rename(dir, to); err != nil || n != 5 {
+			t.Fatalf("%s: %d files changed, want 5: %v", to, n, err)
+		}
+		for _, inner := range []string{"lib/one", "lib/block"} {
+			list := exec.Command("go", "list", "-deps", ".")
+			list.Dir, list.Env = filepath.Join(dir, inner), append(os.Environ(), "GOPROXY=off", "GOWORK=off")
+			if out, err := list.CombinedOutput(); err != nil || !slices.Contains(strings.Fields(string(out)), to+"/lib") {
+				t.Errorf("%s in %s: %v: %s", to, inner, err, out)
+			}
 		}
 	}
 }
