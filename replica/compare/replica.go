@@ -1,0 +1,53 @@
+package main
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"os"
+
+	"gopherwood/replica"
+)
+
+// replicaServer runs package replica with its defaults, which include a snapshot after every 64 MiB of log.
+type replicaServer struct {
+	r     *replica.Replica
+	state replicaMachine
+}
+
+func startReplica(m memberConfig) (server, error) {
+	c := replica.Config{
+		Dir: m.Dir, ServerID: uint16(m.ID), Peers: make(map[uint16]string),
+		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
+	}
+	for i, addr := range m.Addrs {
+		c.Peers[uint16(i+1)] = addr
+	}
+	s := &replicaServer{}
+	var err error
+	s.r, err = replica.Start(c, &s.state)
+	return s, err
+}
+
+func (s *replicaServer) leads() bool { return s.r.Status().Leadership.Mine }
+
+func (s *replicaServer) write(ctx context.Context, command []byte) error {
+	_, err := s.r.Do(ctx, command)
+	return err
+}
+
+func (s *replicaServer) read(ctx context.Context) (uint64, error) {
+	err := s.r.Sync(ctx)
+	return s.state.n.Load(), err
+}
+
+// replicaMachine implements replica.StateMachine.
+type replicaMachine struct{ counter }
+
+func (m *replicaMachine) Apply(replica.Command) any   { return m.n.Add(1) }
+func (m *replicaMachine) View() (replica.View, error) { return replicaView{count(m.n.Load())}, nil }
+func (m *replicaMachine) Restore(r io.Reader) error   { return m.load(r) }
+
+type replicaView struct{ count }
+
+func (replicaView) Close() {}
