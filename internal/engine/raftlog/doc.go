@@ -4,7 +4,7 @@
 // multiple of 4 KiB, so that a sector which is durable is never written again. docs/format/log.md draws the bytes:
 //
 //	<dir>/0000000000000007.log   │segment header│batch 41 ░│batch 42      ░│batch 43 ░│ zeros, or what a recycled file held …
-//	<dir>/0000000000000008.log   │segment header│ prepared: zero-filled or recycled, waiting for the writer
+//	<dir>/0000000000000008.log   │segment header│ prepared: zero-filled, allocated or recycled, waiting for the writer
 //	<dir>/0000000000000006.spare  a segment that the newest snapshot has made superfluous: kept for the case that it is damaged, then recycled
 //	<dir>/watermark              │slot│slot│    │ the newest batch known to be durable, written now and then, in turns
 //	<dir>/000000000001e240.snap  a snapshot at index 123456; docs/format/snapshot-file.md

@@ -18,6 +18,10 @@ const (
 	fillBytes = 256 << 10
 	// fillSyncBytes is how much of it is written between two syncs where writes are not durable at once.
 	fillSyncBytes = 1 << 20
+	// largeBatchBytes is the size of batches from which on new segments are not zeroed. It is compared with a moving
+	// average over about averagedBatches.
+	largeBatchBytes = 128 << 10
+	averagedBatches = 32
 	// maxFree is how many segments are kept to be recycled.
 	maxFree = 2
 	// scanBytes is how much is read at a time when the log is opened.

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"gopherwood/internal/vfs"
 )
@@ -60,6 +61,10 @@ type segments struct {
 	o   Options
 
 	preparing sync.Mutex // held while files are made, recycled or removed; taken before mu
+
+	// Set by the Writer; see reserve.
+	awaited      atomic.Bool // it waits for the next segment
+	largeBatches atomic.Bool // its recent batches have largeBatchBytes on average
 
 	mu    sync.Mutex
 	live  []*segment // by seq; the writer is in the last one
@@ -147,6 +152,8 @@ func (s *segments) take(minSize int64) (*segment, error) {
 	ready := s.next != nil && s.next.size >= minSize
 	s.mu.Unlock()
 	if !ready {
+		s.awaited.Store(true)
+		defer s.awaited.Store(false)
 		if err := s.prepare(minSize); err != nil {
 			return nil, err
 		}
@@ -197,7 +204,7 @@ func (s *segments) make(seq uint64, size int64) (*segment, error) {
 		return nil, err
 	}
 	g := &segment{seq: seq, name: seqName(seq, logSuffix), size: size, file: f, direct: direct}
-	err = s.fill(g, 0, size)
+	err = s.reserve(g)
 	if err == nil {
 		err = s.label(g, tmp)
 	}
@@ -301,6 +308,33 @@ func (s *segments) label(g *segment, from string) error {
 		return err
 	}
 	return s.fs.SyncDir(s.dir)
+}
+
+// reserve gives a new segment its disk space. It writes zeros, which spare each later write an update of the file
+// system's metadata. But they double the bytes written, so the rest is only allocated once that costs more than it saves:
+// when batches are large, or the writer is waiting.
+func (s *segments) reserve(g *segment) error {
+	for off := int64(0); off < g.size; off += fillSyncBytes {
+		if s.awaited.Load() || s.largeBatches.Load() {
+			return s.allocate(g, off)
+		}
+		if err := s.fill(g, off, min(off+fillSyncBytes, g.size)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// allocate takes the space from off on without writing it. Where that leaves a sparse file it writes zeros after all: a
+// full disk must show here, where the writer can wait, and not in an append.
+func (s *segments) allocate(g *segment, off int64) error {
+	if err := vfs.Allocate(g.file, off, g.size-off); err != nil {
+		return err
+	}
+	if taken, err := vfs.Allocated(g.file); err != nil || taken >= g.size {
+		return err
+	}
+	return s.fill(g, off, g.size)
 }
 
 // zeros is what new segments are filled with.

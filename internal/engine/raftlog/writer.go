@@ -33,6 +33,7 @@ type Writer struct {
 	terms    terms     // likewise; those before the commit index may be forgotten
 	deferred bool      // hard.commit is newer than the last batch's
 	unsynced bool      // cur has batches that are not durable
+	average  int64     // size of the recent batches
 	err      error
 
 	durable atomic.Uint64 // the newest batch that is durable; read by Watermark
@@ -139,6 +140,8 @@ func (w *Writer) wrote(recs []*Record, h *batchHeader) {
 		w.terms.addRecord(r)
 	}
 	w.off += size
+	w.average += (size - w.average) / averagedBatches
+	w.segs.largeBatches.Store(w.average >= largeBatchBytes)
 	w.seq, w.prevCRC, w.hard, w.deferred = h.seq, h.headerCRC, h.hard, false
 	if commit := min(w.hard.commit, w.terms.last); len(w.terms.runs) > keepTerms {
 		w.terms.forget(commit)
