@@ -24,19 +24,19 @@ type step struct {
 }
 
 var (
-	stepVariables     = step{"Backups and disaster recovery", 1}
+	stepVariables     = step{"Backup and restore", 1}
 	stepBackup        = step{"Take backups", 1}
 	stepVerifyBackup  = step{"Take backups", 2}
 	stepSetAside      = step{"Set the data aside", 1}
-	stepRejoin        = step{"One disk is lost", 1}
-	stepRejoinDoctor  = step{"One disk is lost", 2}
-	stepCompare       = step{"The quorum is lost", 1}
-	stepRecover       = step{"The quorum is lost", 2}
-	stepStart         = step{"The quorum is lost", 3}
-	stepDoctor        = step{"The quorum is lost", 4}
-	stepRestore       = step{"Everything is lost", 1}
-	stepListSnapshots = step{"Znodes were deleted by mistake", 1}
-	stepOpenSnapshot  = step{"Znodes were deleted by mistake", 2}
+	stepRejoin        = step{"Replace a failed disk", 1}
+	stepRejoinDoctor  = step{"Replace a failed disk", 2}
+	stepCompare       = step{"Recover from quorum loss", 1}
+	stepRecover       = step{"Recover from quorum loss", 2}
+	stepStart         = step{"Recover from quorum loss", 3}
+	stepDoctor        = step{"Recover from quorum loss", 4}
+	stepRestore       = step{"Restore from a backup", 1}
+	stepListSnapshots = step{"Recover deleted znodes", 1}
+	stepOpenSnapshot  = step{"Recover deleted znodes", 2}
 )
 
 // runbook holds the code blocks of the page, and records which of them have been run.

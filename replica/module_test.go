@@ -96,7 +96,7 @@ func readLesson(page string) lesson {
 	return l
 }
 
-// The pages that have a service of one's own say what works, word for word.
+// The example in replica/README.md works as written, from a clone and from a git server.
 func TestPagesWorkAsWritten(t *testing.T) {
 	t.Parallel()
 	if err := exec.Command("git", "ls-files", "--error-unmatch", "doc.go").Run(); err != nil {
@@ -110,26 +110,16 @@ func TestPagesWorkAsWritten(t *testing.T) {
 		git init -q -b main
 		git add .
 		git -c user.name=test -c user.email=test@example.org commit -q --no-gpg-sign --no-verify -m test`, "CHECKOUT="+checkout)
-	for _, name := range []string{"README.md", "replica/README.md"} {
-		t.Run(name, func(t *testing.T) {
-			text, err := os.ReadFile(filepath.Join(checkout, name))
-			if err != nil {
-				t.Fatal(err)
-			}
-			page := string(text)
-			if _, section, ok := strings.Cut(page, "\n## Your own service\n"); ok {
-				page, _, _ = strings.Cut(section, "\n## ")
-			}
-			l := readLesson(page)
-			l.script = "rm -rf ../counter\n" + l.script
-			if out := shell(t, checkout, l.script); out != l.output || out == "" {
-				t.Errorf("it prints %q, the page says %q", out, l.output)
-			}
-			if l.instead != "" {
-				fromGitServer(t, checkout, l)
-			}
-		})
+	page, err := os.ReadFile(filepath.Join(checkout, "replica", "README.md"))
+	if err != nil {
+		t.Fatal(err)
 	}
+	l := readLesson(string(page))
+	l.script = "rm -rf ../counter\n" + l.script
+	if out := shell(t, checkout, l.script); out != l.output || out == "" {
+		t.Errorf("it prints %q, the page says %q", out, l.output)
+	}
+	fromGitServer(t, checkout, l)
 }
 
 // fromGitServer does what the page says up to the program, with the checkout for the git server that it names.

@@ -1,5 +1,5 @@
 // Package packages installs Gopherwood as its users do, and does there what the pages say: Debian's package and the
-// RPM on systems of their own, the program from a git server, and the README's tour on each.
+// RPM on systems of their own, the program from a git server, and the quickstart on each.
 //
 // There is no container engine and no systemd. A system is a folder that Debian's tools made (GOPHERWOOD_SYSTEM), and
 // a server in it is started by the command line of its unit, as the unit's user, and tells a socket of the test that

@@ -11,7 +11,7 @@ import (
 )
 
 // TestFromGit publishes the sources on a git server, as CONTRIBUTING.md says, installs the program from there with Go
-// and from a clone, each in an empty folder, and takes the README's tour.
+// and from a clone, each in an empty folder, and follows the quickstart.
 func TestFromGit(t *testing.T) {
 	need(t)
 	root, err := ensemble.Root()

@@ -172,7 +172,7 @@ func TestInstallPage(t *testing.T) {
 		must(t, os.CopyFS(folder, data))
 		must(t, os.CopyFS(f.systems[0].path("/var/lib/zookeeper"), os.DirFS(filepath.Join(folder, "server.1"))))
 		f.do(install[1])
-		for _, p := range steps(t, "install/packages.md", "## The data of a ZooKeeper") {
+		for _, p := range steps(t, "install/packages.md", "## Import ZooKeeper's data") {
 			f.do(p)
 		}
 		f.systems[0].run("gopherwood stat /deep/down/down") // which that ZooKeeper had
@@ -192,7 +192,7 @@ func TestThreeServers(t *testing.T) {
 		t.Fatalf("there are no three servers:\n%s", got)
 	}
 	a.run("gopherwood create /greeting hello")
-	for _, section := range []string{"## Going back", "# Upgrading, and going back"} {
+	for _, section := range []string{"## Downgrade", "## Rolling upgrade"} {
 		for i, s := range f.systems {
 			for _, p := range steps(t, "operations/upgrade.md", section) {
 				began := time.Now()

@@ -16,7 +16,7 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 )
 
-// TestTourWithNothingElse takes the README's tour on a file system that has the package's files and what the kernel
+// TestTourWithNothingElse takes the quickstart on a file system that has the package's files and what the kernel
 // gives.
 func TestTourWithNothingElse(t *testing.T) {
 	need(t)
@@ -43,18 +43,16 @@ func TestTourWithNothingElse(t *testing.T) {
 	}
 }
 
-// readTour returns the commands of the README's tour up to the servers' start, those after it, and what they print.
+// readTour returns the commands of the quickstart up to the servers' start, those after it, and what they print.
 func readTour(t *testing.T) (first, then, prints []string) {
 	t.Helper()
 	root, err := ensemble.Root()
 	must(t, err)
-	page, err := os.ReadFile(filepath.Join(root, "README.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "quickstart.md"))
 	must(t, err)
-	_, section, _ := strings.Cut(string(page), "\n## A minute's tour\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	blocks := strings.Split(section, "```")
+	blocks := strings.Split(string(page), "```")
 	if len(blocks) < 4 {
-		t.Fatal("the README has no tour")
+		t.Fatal("docs/quickstart.md has fewer than two code blocks")
 	}
 	for line := range strings.Lines(blocks[1]) {
 		if command, ok := strings.CutPrefix(line, "$ "); ok {
@@ -102,7 +100,7 @@ func await(t *testing.T, output func() string, text string) {
 	}
 }
 
-// tour does what the README says, in a folder that has ./gopherwood, or the sources.
+// tour does what the quickstart says, in a folder that has ./gopherwood, or the sources.
 func tour(t *testing.T, folder string) {
 	t.Helper()
 	first, then, prints := readTour(t)
@@ -114,7 +112,7 @@ func tour(t *testing.T, folder string) {
 		}
 	}
 	_, servers := shell(t, folder, first[start])
-	address, _, _ := strings.Cut(then[0], " #") // as the README says that it is printed
+	address, _, _ := strings.Cut(then[0], " #") // as the quickstart says that it is printed
 	await(t, servers, strings.TrimSpace(address))
 
 	cmd, output := shell(t, folder, strings.Join(then, ""))
@@ -124,7 +122,7 @@ func tour(t *testing.T, folder string) {
 	// On a terminal data end with a new line, in a file they don't.
 	plain := func(text string) string { return strings.ReplaceAll(text, "\n", "") }
 	if !strings.HasPrefix(plain(output()), plain(strings.Join(prints, ""))) {
-		t.Errorf("it prints\n%s, the README says\n%s", output(), strings.Join(prints, ""))
+		t.Errorf("it prints\n%s, the quickstart says\n%s", output(), strings.Join(prints, ""))
 	}
 	// watch may come too late for a change that nobody types, and miss one while it looks for another server.
 	seen := func(n int) {
