@@ -7,10 +7,10 @@ section: net
 priority: optional
 maintainer: ${PACKAGER}
 description: |
-  Coordination service for every ZooKeeper client
-  Gopherwood keeps the configuration, locks, elections and membership of
-  distributed systems. Clients of ZooKeeper can't tell it from ZooKeeper. It is
-  one small program, replicated with Raft, and needs no Java.
+  ZooKeeper-compatible coordination service
+  Gopherwood stores the configuration, locks, elections and membership of
+  distributed systems. Existing ZooKeeper clients work unchanged. It is a
+  single static binary, replicated with Raft, and needs no JVM.
 license: Apache-2.0
 changelog: changelog.yaml
 contents:

@@ -22,7 +22,7 @@ packages-check: ## look at what the packages hold: scripts, unit, manual
 	@scripts/deps packages-check
 	packaging/check
 
-packages-test: packages $(CACHE)/packages/debian.tar ## install, upgrade and remove the packages on systems of their own, and take the README's tour there (some minutes, needs root)
+packages-test: packages $(CACHE)/packages/debian.tar ## install, upgrade and remove the packages on systems of their own, and follow the quickstart there (some minutes, needs root)
 	@scripts/deps packages-test
 	lintian --fail-on error,warning dist/gopherwood*.deb
 	GOPHERWOOD_PACKAGES=$(CURDIR)/dist GOPHERWOOD_SYSTEM=$(CURDIR)/$(CACHE)/packages/debian.tar go test -count=1 -timeout 15m -v ./e2e/packages

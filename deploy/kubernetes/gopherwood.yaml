@@ -1,5 +1,5 @@
-# Three servers of Gopherwood, for: kubectl apply -f gopherwood.yaml
-# Made from the chart beside this folder by "make deploy"; docs/install/kubernetes.md says what to set.
+# A three-server Gopherwood ensemble: kubectl apply -f gopherwood.yaml
+# Generated from the Helm chart by "make deploy". See docs/install/kubernetes.md.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -33,7 +33,7 @@ spec:
       app.kubernetes.io/instance: gopherwood
   policyTypes: [Ingress]
   ingress:
-    - from: # the servers among themselves
+    - from: # peer traffic
         - podSelector:
             matchLabels:
               app.kubernetes.io/name: gopherwood
@@ -58,7 +58,7 @@ spec:
       app.kubernetes.io/name: gopherwood
       app.kubernetes.io/instance: gopherwood
 ---
-# For clients: the servers that take requests.
+# Client service: routes to ready servers.
 apiVersion: v1
 kind: Service
 metadata:
@@ -77,7 +77,7 @@ spec:
       port: 2181
       targetPort: client
 ---
-# Gives each server a name of its own, before it is ready: the servers have to find each other to become so.
+# Headless service: publishes each pod before it is ready, because servers must reach each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -115,7 +115,7 @@ metadata:
 spec:
   replicas: 3
   serviceName: gopherwood-headless
-  podManagementPolicy: Parallel # a new ensemble is formed once all have seen each other
+  podManagementPolicy: Parallel # bootstrap needs all servers running
   selector:
     matchLabels:
       app.kubernetes.io/name: gopherwood
@@ -126,7 +126,7 @@ spec:
         app.kubernetes.io/name: gopherwood
         app.kubernetes.io/instance: gopherwood
       annotations:
-        checksum/config: f64800d71a8474ca497bb6a569e3a42a8e41e1bc90bac46f0e6e263136c65760 # new settings, new pods
+        checksum/config: f64800d71a8474ca497bb6a569e3a42a8e41e1bc90bac46f0e6e263136c65760 # restarts the pods when the configuration changes
         prometheus.io/scrape: "true"
         prometheus.io/port: "8080"
         prometheus.io/path: /metrics
@@ -162,7 +162,7 @@ spec:
             - --id=$(POD_INDEX)
             - --peers=0=gopherwood-0.gopherwood-headless.$(POD_NAMESPACE).svc:2888,1=gopherwood-1.gopherwood-headless.$(POD_NAMESPACE).svc:2888,2=gopherwood-2.gopherwood-headless.$(POD_NAMESPACE).svc:2888
           env:
-            - name: POD_INDEX # server 0 is the pod with the number 0
+            - name: POD_INDEX # the pod ordinal is the server ID
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
@@ -170,7 +170,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            - name: GOPHERWOOD_ADMIN # whom gopherwood cluster asks, for kubectl exec
+            - name: GOPHERWOOD_ADMIN # default for gopherwood cluster under kubectl exec
               value: gopherwood-0.gopherwood-headless.$(POD_NAMESPACE).svc:8080,gopherwood-1.gopherwood-headless.$(POD_NAMESPACE).svc:8080,gopherwood-2.gopherwood-headless.$(POD_NAMESPACE).svc:8080
           ports:
             - name: client
@@ -179,7 +179,7 @@ spec:
               containerPort: 2888
             - name: admin
               containerPort: 8080
-          startupProbe: # the process answers from its first second on, while it still reads its data
+          startupProbe: # responds while the data is still loading
             httpGet: {path: /healthz, port: admin}
             periodSeconds: 1
             failureThreshold: 60
@@ -188,7 +188,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          readinessProbe: # in the ensemble, and up to date
+          readinessProbe: # joined and caught up
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 2
             timeoutSeconds: 2

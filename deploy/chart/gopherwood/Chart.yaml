@@ -1,7 +1,7 @@
 apiVersion: v2
 name: gopherwood
-description: A coordination service for every ZooKeeper client, replicated with Raft
+description: A drop-in replacement for Apache ZooKeeper, replicated with Raft
 type: application
 version: 0.2.0
 appVersion: 0.2.0
-kubeVersion: ">=1.28.0-0" # from there on a pod is told its number
+kubeVersion: ">=1.28.0-0" # needs the pod-index label

@@ -1,6 +1,6 @@
-# How to install, scale, upgrade and move from ZooKeeper's charts: docs/install/kubernetes.md.
+# Installation, scaling, upgrades and migration: docs/install/kubernetes.md.
 
-# Servers of the ensemble: 1, 3 or 5. A majority has to run. Before lowering it, see "Scaling" on that page.
+# Number of servers: 1, 3 or 5. Before lowering it, see docs/install/kubernetes.md#scaling.
 replicaCount: 3
 
 image:
@@ -10,15 +10,15 @@ image:
 imagePullSecrets: []
 
 nameOverride: ""
-fullnameOverride: "" # the pods, both services and the volumes are called by it
+fullnameOverride: "" # name of the pods, services and volumes
 
-# Lines of zoo.cfg, as ZooKeeper has them: docs/operations/monitoring.md. Ports, servers, data and TLS are set elsewhere here.
+# zoo.cfg keys (docs/reference/configuration.md). The chart itself sets ports, servers, the data directory and TLS.
 config:
   tickTime: 2000
-  maxClientCnxns: 0 # connections from one address; 0 for no limit, as many clients may share one
+  maxClientCnxns: 0 # connections per client address; 0 is unlimited, since clients may share an address
 
-extraFlags: [] # of gopherwood serve, such as --log-format=json
-extraEnvVars: [] # as in a pod
+extraFlags: [] # flags for gopherwood serve, such as --log-format=json
+extraEnvVars: [] # same format as a container's env
 
 service:
   type: ClusterIP
@@ -27,13 +27,13 @@ service:
   annotations: {}
 
 persistence:
-  enabled: true # without it a pod that is replaced begins with nothing and takes all from the others
+  enabled: true # if false, a replaced pod starts empty and resynchronizes from the leader
   storageClass: "" # default: the cluster's
   size: 8Gi
   accessModes: [ReadWriteOnce]
   annotations: {}
 
-# The tree is in memory: about 275 MiB for a million znodes of 100 bytes, and two of them during a restore.
+# The tree is in memory: about 275 MiB for a million znodes of 100 bytes, and twice that during a restore.
 resources:
   requests:
     cpu: 250m
@@ -41,33 +41,33 @@ resources:
   limits:
     memory: 2Gi
 
-# Secrets as cert-manager makes them, with tls.crt, tls.key and ca.crt.
+# Secrets with tls.crt, tls.key and ca.crt, as created by cert-manager.
 tls:
   client:
-    enabled: false # a second port; that without TLS stays
+    enabled: false # adds a TLS port; the plaintext port stays open
     existingSecret: ""
     port: 2281
-    auth: none # or want, need: whether clients show a certificate that ca.crt has signed
+    auth: none # client certificates signed by ca.crt: none, want or need (mutual TLS)
   quorum:
-    enabled: false # between the servers
-    existingSecret: "" # certificates have to name the pods: docs/install/kubernetes.md
+    enabled: false # mutual TLS between servers
+    existingSecret: "" # the certificate must name the pods: docs/install/kubernetes.md#tls
 
-# A job before each upgrade refuses it if a voter is unhealthy, or if a lower replicaCount would lose the quorum.
+# A pre-upgrade job aborts the upgrade if a voter is unhealthy, or if a lower replicaCount would lose the quorum.
 upgradeCheck:
   enabled: true # to skip it once: helm upgrade --no-hooks
 
 pdb:
-  create: true # one server at a time may be moved elsewhere
+  create: true # allows one eviction at a time
 
-podAntiAffinityPreset: soft # servers on different nodes: soft, if possible; hard, or not at all; none
-affinity: {} # takes the preset's place
+podAntiAffinityPreset: soft # one server per node: soft (preferred), hard (required) or none
+affinity: {} # overrides the preset
 topologySpreadConstraints: []
 nodeSelector: {}
 tolerations: []
 priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
-terminationGracePeriodSeconds: 30 # a server needs up to 12 to hand leadership over and answer what is under way
+terminationGracePeriodSeconds: 30 # a server needs up to 12 to transfer leadership and finish in-flight requests
 
 podSecurityContext:
   runAsNonRoot: true
@@ -83,15 +83,14 @@ containerSecurityContext:
   capabilities:
     drop: [ALL]
 
-# The port between the servers is for them alone. Who may use the others: lists of peers as in a NetworkPolicy, empty
-# for all.
+# Only servers can reach the peer port. clients and monitors are lists of NetworkPolicy peers; empty allows all.
 networkPolicy:
   enabled: true
   clients: []
   monitors: [] # the admin port, with /metrics
 
 metrics:
-  annotations: true # prometheus.io/scrape and so on at the pods, unless there is a ServiceMonitor
+  annotations: true # prometheus.io/* pod annotations, unless the ServiceMonitor is enabled
   serviceMonitor: # these three need the Prometheus operator, or Grafana's sidecar
     enabled: false
     interval: 15s

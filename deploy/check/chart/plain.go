@@ -7,8 +7,8 @@ import (
 	"helm.sh/helm/v4/pkg/chart/common"
 )
 
-const header = `# Three servers of Gopherwood, for: kubectl apply -f gopherwood.yaml
-# Made from the chart beside this folder by "make deploy"; docs/install/kubernetes.md says what to set.
+const header = `# A three-server Gopherwood ensemble: kubectl apply -f gopherwood.yaml
+# Generated from the Helm chart by "make deploy". See docs/install/kubernetes.md.
 `
 
 // WritePlain renders the chart with its own values, without what only Helm has a use for, into a file.

@@ -1,67 +1,68 @@
-# Alerts for Prometheus: name this file under rule_files. Each ensemble needs a job of its own; docs/install/kubernetes.md has
-# an example.
+# Prometheus alert rules. List this file under rule_files, and use one job per ensemble:
+# docs/operations/monitoring.md#prometheus-and-grafana.
 groups:
   - name: gopherwood
     rules:
       - alert: GopherwoodSilent
-        # For a day: from then on the ensemble counts as removed.
+        # Fires for a day; after that the ensemble counts as removed.
         expr: group by (job) (present_over_time(quorum_size[1d])) unless on (job) quorum_size
-        for: 2m # a server alone restarts in seconds
+        for: 2m # a standalone server restarts in seconds
         labels: {severity: critical}
         annotations:
-          summary: No server of {{ $labels.job }} answers Prometheus.
+          summary: Prometheus cannot scrape any server of {{ $labels.job }}.
           description: >-
-            See whether the servers run and what the ends of their logs say; "gopherwood cluster doctor --admin a:8080,b:8080,c:8080" tells more.
-            If they do run, Prometheus can't reach their port for metrics. If they were removed on purpose, silence this for a day.
+            Check that the servers are running, and read their logs. If they are up, Prometheus cannot reach their
+            metrics port. If the ensemble was removed on purpose, silence this alert for a day.
 
       - alert: GopherwoodNoLeader
-        # Servers without a majority still answer. One that is alone has no leader and needs none.
+        # Servers without a quorum still export metrics. A standalone server reports no leader.
         expr: max by (job) (quorum_size) > 1 unless on (job) leader_uptime
         for: 1m # an election takes 1 to 2 seconds, so this is four scrapes in a row
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.job }} has no leader: nobody can write."
+          summary: "{{ $labels.job }} has no leader; writes are failing."
           description: >-
-            A majority of its {{ $value }} voters has to run and to reach each other. Start those that are down; "gopherwood cluster doctor" says
-            which. If a majority has lost its disks, rebuild the ensemble from a survivor with "gopherwood cluster recover":
-            see docs/operations/backup-restore.md.
+            A majority of its {{ $value }} voters must be running and connected. "gopherwood cluster doctor" lists the
+            servers to start. If a majority has lost its disks, see
+            docs/operations/backup-restore.md#recover-from-quorum-loss.
 
       - alert: GopherwoodServerMissing
         expr: max by (job) (quorum_size) - max by (job) (synced_followers) - 1 > 0
         for: 5m # restarts and moves to another node take less
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} of the voters of {{ $labels.job }} are gone or behind."
+          summary: "{{ $value }} voters of {{ $labels.job }} are down or lagging."
           description: >-
-            Clients notice nothing, but if a majority is lost nobody can write. "gopherwood cluster members" names the server. Start it again; if its
-            disk is lost, with an empty data directory. If it will not come back: "gopherwood cluster remove".
+            The ensemble is serving with reduced fault tolerance. "gopherwood cluster members" shows which server is
+            affected. Restart it, or see docs/operations/membership.md#replace-a-dead-server.
 
       - alert: GopherwoodServerListDiffers
         expr: max by (job) (server_list_differences) > 0
         for: 30m # lists differ during the rolling restart of a resize
         labels: {severity: warning}
         annotations:
-          summary: A configured server list of {{ $labels.job }} differs from the ensemble's members.
+          summary: A configured server list of {{ $labels.job }} differs from the ensemble's membership.
           description: >-
-            The ensemble may tolerate fewer failures than its configuration suggests. "gopherwood cluster doctor" names each difference and the
-            command that resolves it; see docs/operations/membership.md.
+            The ensemble may tolerate fewer failures than its configuration suggests. "gopherwood cluster doctor" prints
+            each difference and the command that resolves it; see docs/operations/membership.md.
 
       - alert: GopherwoodLeaderChanges
         # A rolling restart of five servers makes up to five elections.
         expr: max by (job) (changes(raft_term[15m])) > 5
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.job }} had at least {{ $value }} elections in 15 minutes."
+          summary: "{{ $labels.job }} had at least {{ $value }} leader elections in 15 minutes."
           description: >-
-            Writes wait during each. Look for "there is no leader" in the logs, and for what happened just before: a server that restarts again and
-            again, one without processor time or memory, a network that loses packets.
+            Writes pause during each election. Look for a server in a restart loop, CPU or memory starvation, or packet
+            loss.
 
       - alert: GopherwoodDiskFull
-        expr: disk_full == 1 # writes wait already
+        expr: disk_full == 1 # writes are already blocked
         labels: {severity: critical}
         annotations:
           summary: The disk of {{ $labels.instance }} is full.
-          description: Writes and new sessions wait until there is space in its data directory. Make some, or enlarge the volume; it then goes on by itself.
+          description: >-
+            Writes and new sessions are blocked. Free some space or expand the volume; the server resumes automatically.
 
       - alert: GopherwoodDiskSlow
         # An SSD takes 1 ms and a hard disk 10. With 100 a server writes ten batches a second.
@@ -69,10 +70,10 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.instance }} takes {{ printf "%.0f" $value }} ms for a sync.
+          summary: Disk syncs on {{ $labels.instance }} take {{ printf "%.0f" $value }} ms.
           description: >-
-            Each write waits for the disks of a majority. See who else uses this one (iostat -x 1), and whether the volume's operations per second are
-            used up. Until it is better, "gopherwood cluster transfer" makes another server the leader.
+            Every write waits for a disk sync on a quorum. Check for other I/O (iostat -x 1) and for IOPS limits on the
+            volume. If this server is the leader, "gopherwood cluster transfer" moves leadership elsewhere.
 
       - alert: GopherwoodRequestsSlow
         # One second is also what the log calls a slow request.
@@ -80,29 +81,31 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: One of 100 requests to {{ $labels.instance }} takes longer than {{ printf "%.1f" $value }} s.
+          summary: The p99 request latency of {{ $labels.instance }} is {{ printf "%.1f" $value }} s.
           description: >-
-            Its log has lines "slow request" with the time of each stage, and docs/operations/monitoring.md says what makes each grow. "gopherwood top" shows
-            who sends the most.
+            The "slow request" log lines show the time per stage; see docs/operations/monitoring.md#slow-requests.
+            "gopherwood top" shows the busiest clients.
 
       - alert: GopherwoodClientsRejected
         expr: rate(connection_rejected[5m]) > 0
-        for: 10m # an election turns some away, for a moment
+        for: 10m # an election briefly rejects clients
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} turns clients away."
+          summary: "{{ $labels.instance }} is rejecting client connections."
           description: >-
-            Its log says why. Mostly one address has more connections than maxClientCnxns allows: raise it if many clients share the address, else look
-            for one that opens connections and doesn't close them ("gopherwood top").
+            The log has the reason. Usually one address exceeds maxClientCnxns: raise the limit if many clients share
+            that address, or look for a client that leaks connections.
 
       - alert: GopherwoodFilesLow
-        # Each connection is an open file. Beyond the limit no client gets in.
+        # Each connection uses a file descriptor. At the limit, new clients are rejected.
         expr: open_file_descriptor_count / max_file_descriptor_count > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has used {{ $value | humanizePercentage }} of its open files."
-          description: Raise the limit (LimitNOFILE= of its unit, or ulimit -n) and restart it, or find the clients that don't close their connections.
+          summary: "{{ $labels.instance }} is using {{ $value | humanizePercentage }} of its file descriptors."
+          description: >-
+            Raise the limit (LimitNOFILE or ulimit -n) and restart the server, or find the clients that leak
+            connections.
 
       - alert: GopherwoodSequenceHigh
         # A znode has 2^31 sequence numbers. Every create of a child uses one, sequential or not.
@@ -127,10 +130,10 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} is cut off from the quorum, and its DNS answers may be stale."
+          summary: "{{ $labels.instance }} of {{ $labels.job }} is partitioned from the quorum, and its DNS responses may be stale."
           description: >-
-            It fails names of roles, such as primary, and the HTTP feeds. Other names may lead to instances that are gone. Restore its
-            connection, or stop it.
+            Lookups of roles such as primary and the HTTP feeds fail; other names may resolve to instances that no
+            longer exist. Restore its connectivity, or stop it.
 
       - alert: GopherwoodNameConflict
         expr: max by (job) (names_conflicts) > 0
@@ -139,27 +142,27 @@ groups:
         annotations:
           summary: Several services in {{ $labels.job }} have the same DNS name.
           description: >-
-            At most one of them can be found. "gopherwood services" lists the others; rename them.
+            At most one of them resolves. "gopherwood services" lists the conflicts; rename those services.
 
       - alert: GopherwoodSecondZooKeeper
-        # After a move from ZooKeeper. The leader asks the old servers every 5 seconds.
+        # After a migration, the leader probes the old servers every 5 seconds.
         expr: max by (job, key) (standby_rival) == 1
         labels: {severity: critical}
         annotations:
-          summary: ZooKeeper's old server {{ $labels.key }} leads again, beside {{ $labels.job }}.
+          summary: "Split brain: old ZooKeeper server {{ $labels.key }} is a leader again, alongside {{ $labels.job }}."
           description: >-
-            Stop it: it has old data, and what clients write there is lost. "gopherwood migrate status" has its address. Somebody has started it with
-            its old configuration.
+            It was probably restarted with its old configuration. Stop it: its data is stale, and writes to it are lost.
+            "gopherwood migrate status" shows its address.
 
       - alert: GopherwoodStandbyMissing
-        # Only if some have followed within a day: who stops the old servers for good has no standby.
+        # Only if a standby was in sync within the last day, so that it ends after the old servers are decommissioned.
         expr: >-
           max by (job) (standby_voters) - sum by (job) (standby_synced_voters) > 0
           and on (job) max by (job) (max_over_time(standby_synced_voters[1d])) > 0
         for: 5m # a restart that fetches the whole state takes less
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} of ZooKeeper's old voters do not follow {{ $labels.job }}, or are behind."
+          summary: "{{ $value }} ZooKeeper standby voters of {{ $labels.job }} are disconnected or lagging."
           description: >-
-            Clients of the others notice nothing, but the way back to ZooKeeper needs a majority of them. "gopherwood cluster doctor" names them and says
-            what to do. If you will not go back: "gopherwood migrate finish".
+            A live rollback needs a majority of them. "gopherwood cluster doctor" lists them with a remedy. If you no
+            longer need a rollback, run "gopherwood migrate finish".

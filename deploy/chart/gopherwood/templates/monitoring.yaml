@@ -19,7 +19,7 @@ spec:
       relabelings: # the pod's name, not its address, which changes
         - sourceLabels: [__meta_kubernetes_pod_name]
           targetLabel: instance
-        - targetLabel: job # one for each ensemble, for the board and the alerts
+        - targetLabel: job # one job per ensemble, as the dashboard and alerts expect
           replacement: {{ $.Release.Namespace }}/{{ include "gopherwood.fullname" $ }}
 {{- end }}
 {{- if .prometheusRule.enabled }}

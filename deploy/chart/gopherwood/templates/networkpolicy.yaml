@@ -9,7 +9,7 @@ spec:
     matchLabels: {{- include "gopherwood.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
-    - from: # the servers among themselves
+    - from: # peer traffic
         - podSelector:
             matchLabels: {{- include "gopherwood.selector" . | nindent 14 }}
     - ports:

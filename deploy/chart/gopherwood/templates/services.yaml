@@ -1,4 +1,4 @@
-# For clients: the servers that take requests.
+# Client service: routes to ready servers.
 apiVersion: v1
 kind: Service
 metadata:
@@ -20,7 +20,7 @@ spec:
       targetPort: client-tls
     {{- end }}
 ---
-# Gives each server a name of its own, before it is ready: the servers have to find each other to become so.
+# Headless service: publishes each pod before it is ready, because servers must reach each other to become ready.
 apiVersion: v1
 kind: Service
 metadata:

@@ -11,7 +11,7 @@ metadata:
 spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $name }}-headless
-  podManagementPolicy: Parallel # a new ensemble is formed once all have seen each other
+  podManagementPolicy: Parallel # bootstrap needs all servers running
   selector:
     matchLabels: {{- include "gopherwood.selector" . | nindent 6 }}
   template:
@@ -20,7 +20,7 @@ spec:
         {{- include "gopherwood.selector" . | nindent 8 }}
         {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
-        checksum/config: {{ include (print .Template.BasePath "/configmap.yaml") . | sha256sum }} # new settings, new pods
+        checksum/config: {{ include (print .Template.BasePath "/configmap.yaml") . | sha256sum }} # restarts the pods when the configuration changes
         {{- if and .Values.metrics.annotations (not .Values.metrics.serviceMonitor.enabled) }}
         prometheus.io/scrape: "true"
         prometheus.io/port: "8080"
@@ -43,7 +43,7 @@ spec:
           command: [gopherwood, serve]
           args: {{- include "gopherwood.args" . | nindent 12 }}
           env:
-            - name: POD_INDEX # server 0 is the pod with the number 0
+            - name: POD_INDEX # the pod ordinal is the server ID
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
@@ -51,7 +51,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            - name: GOPHERWOOD_ADMIN # whom gopherwood cluster asks, for kubectl exec
+            - name: GOPHERWOOD_ADMIN # default for gopherwood cluster under kubectl exec
               value: {{ include "gopherwood.admin" . }}
             {{- with .Values.extraEnvVars }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
@@ -65,7 +65,7 @@ spec:
               containerPort: 2888
             - name: admin
               containerPort: 8080
-          startupProbe: # the process answers from its first second on, while it still reads its data
+          startupProbe: # responds while the data is still loading
             httpGet: {path: /healthz, port: admin}
             periodSeconds: 1
             failureThreshold: 60
@@ -74,7 +74,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          readinessProbe: # in the ensemble, and up to date
+          readinessProbe: # joined and caught up
             httpGet: {path: /readyz, port: admin}
             periodSeconds: 2
             timeoutSeconds: 2
