@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"gopherwood/internal/cli/clitest"
 )
@@ -42,6 +43,9 @@ func TestConsole(t *testing.T) {
 			awaitMode(t, "127.0.0.1:"+client)
 			stay := &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 			defer stay.CloseIdleConnections()
+			if tc.args == nil {
+				awaitGraphs(t, stay, "http://127.0.0.1:"+admin+"/ui/")
+			}
 			for i := 0; i < len(tc.asks); i += 4 {
 				path, accept, status, want := tc.asks[i], tc.asks[i+1], tc.asks[i+2], tc.asks[i+3]
 				r, err := http.NewRequestWithContext(t.Context(), "GET", "http://127.0.0.1:"+admin+path, nil)
@@ -63,5 +67,24 @@ func TestConsole(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// awaitGraphs waits for the first sample, which a server takes as soon as it has its data.
+func awaitGraphs(t *testing.T, c *http.Client, url string) {
+	t.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+		resp, err := c.Get(url)
+		if err != nil {
+			t.Fatal(err)
+		}
+		b, err := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if strings.Contains(string(b), "Sessions, ensemble: now 0") {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("the overview's graphs have no data: %v, %s", err, b)
+		}
 	}
 }

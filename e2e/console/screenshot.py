@@ -2,7 +2,7 @@
 
 Usage: screenshot.py URL DIRECTORY
 
-It fails unless the ensemble is healthy and the graphs show a leader change.
+It fails unless the ensemble is healthy and the graphs show a leader change and update live.
 """
 
 import sys
@@ -27,6 +27,10 @@ def main(url: str, directory: str) -> None:
                     clip={"x": 0, "y": 0, "width": width, "height": height},
                 )
                 page.close()
+        page = browser.new_page()
+        page.goto(url)
+        drawn = page.locator(".graphs .line").first.get_attribute("d")
+        page.locator(f'.graphs .line[d="{drawn}"]').wait_for(state="detached")
         browser.close()
 
 

@@ -107,3 +107,26 @@ func TestGraphsOfServer(t *testing.T) {
 		}
 	}
 }
+
+// BenchmarkGraphs renders a full hour.
+func BenchmarkGraphs(b *testing.B) {
+	var rec trend.Recorder
+	var r trend.Reading
+	now := time.Now()
+	for i := range int64(trend.Retention / trend.Interval) {
+		n := 1000 + i*i%997
+		r.Requests, r.Sessions = r.Requests+2*n, int(n)
+		r.Writes = trend.Timer{Count: r.Writes.Count + n, Sum: r.Writes.Sum + time.Second, Max: time.Second}
+		r.Reads, now = r.Writes, now.Add(trend.Interval)
+		rec.Add(now, r)
+	}
+	var page bytes.Buffer
+	b.ReportAllocs()
+	for b.Loop() {
+		page.Reset()
+		if err := templates()["overview"].ExecuteTemplate(&page, "graphs", graphsOf(rec.Window(now))); err != nil {
+			b.Fatal(err)
+		}
+	}
+	b.ReportMetric(float64(page.Len()), "B/page")
+}

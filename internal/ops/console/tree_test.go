@@ -144,6 +144,9 @@ func TestSpaces(t *testing.T) {
 	r.Create(c, "/a", "without", zk.ModePersistent)
 	r.Create(c, "/a ", "with", zk.ModePersistent)
 	b := r.sites[0].browser(t)
+	if root := b.get("tree").main(); !strings.Contains(root, " never") || strings.Contains(root, "never ago") { // /zookeeper has no mtime
+		t.Errorf("the root's children: %s", root)
+	}
 	b.get("tree?path=/a+").has(200, " with ")
 	b.get("tree?go=+/a+").has(200, "without")
 	b.get("locks?path=/a").has(404, "No lock holders")
