@@ -17,9 +17,9 @@ import (
 var (
 	errNoReplica = errors.New("no replica is available: see gopherwood ark status")
 	errReadOnly  = errors.New("only one replica is up to date, and a write needs two: start the missing servers, see gopherwood ark status")
-	errShort     = errors.New("the chunk ends before the write begins")
-	errEvicted   = errors.New("the replica was taken out of its chain")
-	errChecksum  = errors.New("the data were corrupted in transit: check the network and the memory of both machines")
+	errShort     = errors.New("the write starts beyond the end of the chunk")
+	errEvicted   = errors.New("the replica was removed from its chain")
+	errChecksum  = errors.New("the data was corrupted in transit: check the network and the memory of both machines")
 	errLate      = errors.New("the write expired in transit: the network must carry a chunk within two minutes")
 )
 

@@ -1,31 +1,32 @@
-// Package ark is the client of Gopherwood's distributed file system: files on many disks, each byte on several of them.
+// Package ark is the client of Ark, Gopherwood's replicated distributed file system.
 //
 //	c, err := ark.Dial(ctx, ark.Config{Servers: []string{"a:7400", "b:7400", "c:7400"}})
-//	err = c.WriteFile(ctx, "/models/one", data)      // whole, or not at all
+//	err = c.WriteFile(ctx, "/models/one", data)      // atomic
 //	f, err := c.Open(ctx, "/models/one")             // io.Reader, io.ReaderAt, io.Seeker
 //	n, err := f.ReadAt(p, 1<<30)
-//	err = fs.WalkDir(c.FS("/models"), ".", …)        // as io/fs has it
+//	err = fs.WalkDir(c.FS("/models"), ".", …)        // an io/fs file system
 //
-// Data go straight between the program and the disks; the masters only know names and who has what.
+// File data flows directly between the client and the storage servers; the metadata servers hold only the namespace and
+// the placement of chunks.
 //
-// # What is promised
+// # Guarantees
 //
-// When a write is acknowledged all live copies have it on their disks: WriteAt when it returns, Write after Sync or
-// Close. Whoever reads after that sees it, from whichever copy. Of two writes to the same place at once one wins, on
-// all copies; a write that crosses the end of a chunk (4 MiB) may win in one of the two only.
+// An acknowledged write is durable on all live replicas: WriteAt when it returns, Write after Sync or Close. Every
+// later read sees it, whichever replica serves the read. Of two concurrent writes to the same range one wins, on all
+// replicas; a write that crosses a chunk boundary (4 MiB) may win in only one of the two chunks.
 //
-// A read returns the right bytes or an error. A hole reads as zeros; written data that no replica has intact give an
-// error that matches [ErrDamaged]. [Client.Check] names such files.
+// A read returns the correct bytes or an error. A hole reads as zeros; reading data of which no replica has an intact
+// copy returns an error that matches [ErrDamaged]. [Client.Check] lists such files.
 //
-// When a server dies, requests wait for about a second and go on. Each is carried out once, however often it had to be
-// sent. One that makes no progress for [Config.Timeout] returns an error that matches [ErrUnknown]: it may have
-// been done, or be done yet.
+// When a server fails, requests stall for about a second and then continue. Each is applied exactly once, however often
+// it is retried. A request that makes no progress for [Config.Timeout] returns an error that matches [ErrUnknown]: it
+// may have been applied, or may still be.
 //
-// A file that is removed or replaced while others read it can be read for half a minute more; then they get
-// [ErrRemoved]. The length of a file that is being written is what its last Sync said.
+// A file that is removed or replaced while it is open stays readable for 30 seconds; after that, reads return
+// [ErrRemoved]. The length of a file that is being written is its length at the last Sync.
 //
 // # Limits
 //
-// Names have up to 255 bytes and paths 4096. There are no locks or extended attributes. Any goroutine may use
-// a [Client]; a [File]'s ReadAt and WriteAt may be called at the same time, its Read, Write and Seek not.
+// File names are limited to 255 bytes and paths to 4096. There are no locks or extended attributes. A [Client] is safe
+// for concurrent use, as are a [File]'s ReadAt and WriteAt; its Read, Write and Seek are not.
 package ark

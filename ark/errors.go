@@ -11,20 +11,20 @@ import (
 
 var (
 	// ErrUnknown says that nobody has answered in time: a change may have been made, or be made yet.
-	ErrUnknown = errors.New("no answer in time; it may have been done, or be done yet")
+	ErrUnknown = errors.New("timed out; outcome unknown")
 	// ErrNoSpace says that a disk is full.
-	ErrNoSpace = errors.New("the disks are full: remove something, and wait for half a minute")
+	ErrNoSpace = errors.New("the disks are full: delete files, and wait 30 seconds")
 	// ErrDamaged says that all copies of some data are damaged.
-	ErrDamaged = errors.New("no replica has these data intact: run gopherwood ark fsck")
+	ErrDamaged = errors.New("no replica has an intact copy of this data: run gopherwood ark fsck")
 	// ErrMissing says that data which were written are on no replica. It matches ErrDamaged.
 	ErrMissing = fmt.Errorf("part of the file is missing: %w", ErrDamaged)
 	// ErrRemoved says that a file was removed or replaced while it was read. That can go on for half a minute.
-	ErrRemoved = errors.New("the file was removed or replaced more than half a minute ago")
+	ErrRemoved = errors.New("the file was removed or replaced more than 30 seconds ago")
 	// ErrSession says that the client was cut off or asleep for more than a minute: files that it was writing are
 	// closed.
-	ErrSession = errors.New("the servers had given this client up: files that it was writing are closed, and those without a name are gone")
+	ErrSession = errors.New("this client's session expired: files that it was writing are closed, and unnamed ones are deleted")
 	// ErrNoDisks says that too few servers have come for data to be kept.
-	ErrNoDisks = errors.New("the file system has no disks yet: gopherwood ark status says what it waits for")
+	ErrNoDisks = errors.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
 	errClosed  = errors.New("the client is closed")
 )
 

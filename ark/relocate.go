@@ -13,7 +13,7 @@ import (
 )
 
 // errRelocate ends the writing of a draft whose chains have gone away, so that it can begin again on others.
-var errRelocate = errors.New("the file's chains take no writes")
+var errRelocate = errors.New("the file's chains are not writable")
 
 // writeDraft runs write, and returns errRelocate instead of waiting for chains that other drafts would avoid. restart
 // is asked first whether the data can be written again.

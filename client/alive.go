@@ -12,7 +12,7 @@ import (
 
 // ErrInDoubt ends the contexts of Client.Alive: no answer has proven in time that the session is alive, so somebody else may
 // get what it held.
-var ErrInDoubt = errors.New("client: nothing has proven in time that the session is alive; somebody else may have what it held")
+var ErrInDoubt = errors.New("client: the session could not be confirmed alive in time; another client may now hold its locks")
 
 // Alive returns a context for what lasts as long as the session does: a lock, leadership, an ephemeral node. It ends before
 // the ensemble can let the session expire and give that to somebody else: when two thirds of the session's timeout are

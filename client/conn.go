@@ -200,7 +200,7 @@ func (c *Client) replied(h *wire.ReplyHeader, body []byte) error {
 	k := c.sent.peek()
 	if k == nil || k.xid != h.Xid {
 		c.mu.Unlock()
-		return fmt.Errorf("client: the server sent a reply with xid %d, for which no request waits", h.Xid)
+		return fmt.Errorf("client: the server sent a reply with xid %d, which matches no pending request", h.Xid)
 	}
 	c.sent.pop()
 	c.lastZxid = max(c.lastZxid, h.Zxid)
@@ -230,7 +230,7 @@ func (c *Client) authenticated(cn *conn, code zk.Code) error {
 	k := c.auths.pop()
 	if k == nil {
 		c.mu.Unlock()
-		return errors.New("client: the server answered an authentication that nobody had asked for")
+		return errors.New("client: the server sent an unsolicited authentication reply")
 	}
 	k.state = callFinished
 	if code == zk.OK && !k.prologue && !slices.ContainsFunc(c.auth, k.auth.equal) {
@@ -281,7 +281,7 @@ func (c *Client) notified(h *wire.ReplyHeader, body []byte) error {
 // they may have missed something.
 func (c *Client) rearmed(cn *conn, code zk.Code) error {
 	if code != zk.OK {
-		return fmt.Errorf("client: the server did not take the watches of the lost connection: %w", code)
+		return fmt.Errorf("client: the server rejected the watches restored from the lost connection: %w", code)
 	}
 	if cn.rearming--; cn.rearming != 0 {
 		return nil

@@ -13,29 +13,28 @@
 //
 // # Requests
 //
-// All methods may be called from any goroutine. Callers share the connection; requests leave in the order in which
-// their calls were made, are answered in that order, and those of one goroutine are never reordered. A request that was
-// not sent when the connection was lost waits for the next one. One that was sent and not answered is sent again if it
-// only reads (a few times; see maxSends in limits.go); if it writes, it fails with zk.ErrConnectionLoss and
-// OutcomeUnknown reports true of the error, because the server may have carried it out. A context that ends takes a
-// request out of the queue, or, when it was sent already, gives up waiting for the answer (OutcomeUnknown again, for a
-// write).
+// All methods are safe for concurrent use. Callers share the connection; requests are sent and answered in the order of
+// their calls, and those of one goroutine are never reordered. A request that was not yet sent when the connection was
+// lost waits for the next connection. A read that was in flight is retried (a few times; see maxSends in limits.go). A
+// write that was in flight fails with zk.ErrConnectionLoss, and OutcomeUnknown reports true for the error, because the
+// server may have applied it. Canceling a context removes a request from the queue or, if it was already sent, stops
+// waiting for the response (for a write, OutcomeUnknown again reports true).
 //
 // # Watches
 //
-// A Watch is a channel of events, or a callback by [Watch.Do]. An event is in the channel before any call returns whose
-// answer shows the change. Watches survive reconnecting: one-shot ones report what was missed; persistent ones get one
-// event of type zk.EventNone, which says that others may have been missed.
+// A Watch delivers events on a channel, or to a callback with [Watch.Do]. An event is in the channel before any call
+// returns whose result reflects the change. Watches survive reconnects: one-shot watches report what was missed;
+// persistent watches get one event of type zk.EventNone, which signals that events may have been missed.
 //
 // # What it does not do
 //
-// It does not cache, does not make a new session when its own has expired (the ephemeral nodes are gone: only the
-// application knows what that means) and does not accept read-only servers. [Options].SASL logs in with a password, by
-// DIGEST-MD5 or SCRAM-SHA-256, not with Kerberos.
+// The client does not cache, does not open a new session after its session has expired (the ephemeral nodes are gone,
+// and only the application knows how to recover) and does not connect to read-only servers. [Options].SASL
+// authenticates with a password, using DIGEST-MD5 or SCRAM-SHA-256; Kerberos is not supported.
 //
 // # Older servers
 //
-// Every ZooKeeper from 3.4 on will do. What a server of 3.4 doesn't know fails with zk.ErrUnimplemented, and the
-// connection stays: Create2, Pipeline.Create, containers and TTLs, AddWatch, RemoveWatches, WhoAmI and MultiRead. A
-// [Txn] works there, without the Stat of the nodes that it makes.
+// ZooKeeper 3.4 and later is supported. Operations that a 3.4 server lacks fail with zk.ErrUnimplemented, and the
+// connection stays open: Create2, Pipeline.Create, containers and TTLs, AddWatch, RemoveWatches, WhoAmI and MultiRead.
+// A [Txn] works there, but does not return the Stat of the nodes that it creates.
 package client

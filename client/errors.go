@@ -38,7 +38,7 @@ func (e *Error) Error() string {
 	}
 	s += ": " + e.Cause.Error()
 	if e.OutcomeUnknown {
-		s += " (it may have been carried out)"
+		s += " (it may have been applied)"
 	}
 	return s
 }

@@ -60,7 +60,7 @@ func (c *Client) learnAge(code zk.Code) {
 }
 
 // errUnread is a transaction with something that came later than the server.
-var errUnread = fmt.Errorf("the server can't read the transaction; containers came with ZooKeeper 3.5, nodes with a TTL with 3.5.3: %w", zk.ErrMarshalling)
+var errUnread = fmt.Errorf("the server cannot decode the transaction; containers require ZooKeeper 3.5, TTL nodes 3.5.3: %w", zk.ErrMarshalling)
 
 // forOldServer is a transaction with plain creates in place of those that also tell the new node's Stat; nil if it has
 // none. Servers before 3.5 can't read those, and carry out nothing of such a transaction. known says that the server is

@@ -158,14 +158,14 @@ func ParseServers(s string) (servers []string, chroot string, err error) {
 		servers = append(servers, addr)
 	}
 	if len(servers) == 0 {
-		return nil, "", fmt.Errorf("client: connect string %q: it names no server", s)
+		return nil, "", fmt.Errorf("client: connect string %q: it lists no server", s)
 	}
 	return servers, chroot, nil
 }
 
 func parseServer(s string) (string, error) {
 	if s == "" {
-		return "", errors.New("a server has no name")
+		return "", errors.New("empty server address")
 	}
 	if name, ok := strings.CutSuffix(s, ":"); ok && !strings.Contains(name, ":") { // as ZooKeeper's clients take it
 		s = name
@@ -178,14 +178,14 @@ func parseServer(s string) (string, error) {
 		} else if i := strings.LastIndexByte(s, ':'); i >= 0 && isIP(s[:i]) { // as Java's client reads it
 			host, port = s[:i], s[i+1:]
 		} else if i >= 0 && !isIP(s) {
-			return "", fmt.Errorf("server %q: IPv6 addresses stand in brackets, as in [::1]:2181", s)
+			return "", fmt.Errorf("server %q: IPv6 addresses must be in brackets, as in [::1]:2181", s)
 		}
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
 		return "", fmt.Errorf("server %q: the port must be a number from 1 to 65535", s)
 	}
 	if host == "" || strings.ContainsAny(host, "[]") || strings.ContainsFunc(host, unicode.IsSpace) {
-		return "", fmt.Errorf("server %q: no host, or one with a bracket or a space in it", s)
+		return "", fmt.Errorf("server %q: the host is empty, or contains a bracket or a space", s)
 	}
 	return net.JoinHostPort(member.Host(host), port), nil
 }

@@ -163,7 +163,7 @@ func secure(ctx context.Context, nc net.Conn, config *tls.Config, server string)
 	return tc, err
 }
 
-var errNoTLS = errors.New("the server hung up in the TLS handshake (a port without TLS?)")
+var errNoTLS = errors.New("the server closed the connection during the TLS handshake (a port without TLS?)")
 
 // handshake sends the ConnectRequest and reads the answer.
 func (c *Client) handshake(nc net.Conn, resp *wire.ConnectResponse) error {

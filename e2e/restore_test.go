@@ -47,7 +47,7 @@ func TestRestore(t *testing.T) {
 			outcome = "restored"
 		case strings.Contains(answer, "nothing was changed"):
 			outcome = "unchanged"
-		case strings.Contains(answer, "is not known"):
+		case strings.Contains(answer, "it is unknown whether"):
 			outcome = "unknown"
 		default:
 			t.Errorf("%d %s", status, answer)

@@ -107,8 +107,8 @@ func TestTLS(t *testing.T) {
 		}
 		logs.Write(b)
 	}
-	shows(t, "the servers' log", logs.String(), "it has shown no certificate, but must show one", "it refused: ",
-		"its certificate is not accepted: no authority in the trust store has signed it (CN=mallory)")
+	shows(t, "the servers' log", logs.String(), "it presented no certificate, but one is required", "it refused: ",
+		"its certificate is not accepted: it is not signed by a CA in the trust store (CN=mallory)")
 }
 
 func javaTLS(t *testing.T, e *ensemble.Ensemble, k *keys) {
@@ -209,12 +209,12 @@ func TestTLSReload(t *testing.T) {
 	}
 	defer old.Close()
 	certtest.Write(t, live, []byte("no key store"))
-	awaitLog(t, e.Servers[0], "the changed files cannot be used, so the certificates from before stay in use")
+	awaitLog(t, e.Servers[0], "the changed files cannot be used; keeping the previous certificates")
 	if !trusts("ca.pem") {
 		t.Error("a bad file put the first certificate out of use")
 	}
 	replace(store("next", "PKCS12"))
-	awaitLog(t, e.Servers[0], "certificates were read again")
+	awaitLog(t, e.Servers[0], "certificates reloaded")
 	if trusts("ca.pem") || !trusts("foreign-ca.pem") {
 		t.Error("the second certificate is not shown")
 	}
@@ -265,7 +265,7 @@ func TestTLSMembers(t *testing.T) {
 	if err := third.Start(); err != nil {
 		t.Fatal(err)
 	}
-	awaitLog(t, e.Servers[0], "no authority in the trust store has signed it (CN=zoo3)")
+	awaitLog(t, e.Servers[0], "it is not signed by a CA in the trust store (CN=zoo3)")
 	awaitLog(t, third, "it refused: ")
 	if mode, err := ensemble.Mode(third.Addr()); err == nil {
 		t.Errorf("the member with a foreign certificate serves as %s", mode)

@@ -50,7 +50,7 @@ func (n *census) admits(s *scheme) error {
 	return nil
 }
 
-func (n *census) mixed() error { return fmt.Errorf("%w: %q is there", ErrMixed, n.witness) }
+func (n *census) mixed() error { return fmt.Errorf("%w: found %q", ErrMixed, n.witness) }
 
 // lister lists a node's children; none if it does not exist.
 type lister func(dir string) ([]string, error)

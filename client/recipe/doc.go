@@ -1,5 +1,5 @@
-// Package recipe has what programs build on a coordination service: locks, elections, barriers, groups, values and caches, for
-// Gopherwood and for any ZooKeeper from 3.4 on.
+// Package recipe implements distributed locks, leader election, barriers, group membership, shared values and caches
+// for Gopherwood and for ZooKeeper 3.4 and later.
 //
 //	lock := recipe.Lock{Client: c, Path: "/locks/billing"}
 //	held, err := lock.Acquire(ctx)
@@ -7,23 +7,26 @@
 //	defer held.Release()
 //	bill(held.Context())
 //
-// # Two holders
+// # Mutual exclusion and fencing
 //
-// What is held has a context that ends before anybody else can hold it ([client.Client.Alive]): at the latest when nothing has
-// proven for two thirds of the session's timeout that the session is alive. Work under that context, and ask its Err before
-// each step: it looks at the clock, so it also tells a process that was paused.
+// A held lock has a context that is canceled before another client can acquire the lock ([client.Client.Alive]): at the
+// latest when the session has not been confirmed alive for two thirds of the session timeout. Work under that context,
+// and check its Err before each step: Err reads the clock, so it also detects that the process was suspended.
 //
-// No clock helps a process that is paused between asking and acting. For that there is [Held.Token], which grows with each
-// holder: hand it to whatever the lock protects, and have that refuse a lower one than it has seen. If what is protected is in
-// the same ensemble, write it by [Held.Txn], which is only carried out while the lock is held.
+// No clock protects a process that is suspended between the check and the action. For that, use the fencing token
+// [Held.Token], which increases with each holder: pass it to the protected resource, and have the resource reject a
+// token lower than one it has seen. If the protected data is in the same ensemble, write it with [Held.Txn], which is
+// applied only while the lock is held.
 //
 // # Other languages
 //
-// The nodes are called as Apache Curator's and kazoo's are ([Names]), so that programs share locks, semaphores, elections and
-// barriers. The names that are there already decide. A mixture in which two could hold one lock is ErrMixed: a
-// contender fails with it, and a holder's context ends with it.
+// Nodes are named like Apache Curator's and kazoo's ([Names]), so that applications in different languages can share
+// locks, semaphores, elections and barriers. The names of the existing nodes determine the convention. A mixture that
+// would allow two holders of one lock is ErrMixed: a contender fails with it, and a holder's context is canceled with
+// it.
 //
 // # Sessions
 //
-// All of this ends with the client's session. [Keep] runs a function with a session, and again with the next one.
+// Every recipe ends with the client's session. [Keep] runs a function with a session, and runs it again with each new
+// session.
 package recipe

@@ -14,7 +14,7 @@ var (
 	// ErrReleased is that it was released.
 	ErrReleased = errors.New("recipe: released")
 	// ErrRemoved is that somebody has deleted its node, or put another one in its place.
-	ErrRemoved = errors.New("recipe: somebody has deleted the node by which this was held")
+	ErrRemoved = errors.New("recipe: the node that held this lock or lease was deleted")
 )
 
 // Held is something that a session has: a lock, a lease, an office, a place in a group.

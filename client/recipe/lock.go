@@ -10,7 +10,7 @@ import (
 )
 
 // ErrHeld says that somebody else has a lock.
-var ErrHeld = errors.New("recipe: somebody else has it")
+var ErrHeld = errors.New("recipe: held by another client")
 
 // Lock is a lock that one at a time has. It is not reentrant. Its methods may be called from any goroutine, also at once:
 // each call is a contender of its own.

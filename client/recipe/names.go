@@ -40,7 +40,7 @@ const (
 
 // ErrMixed says that nodes of several recipes are on one path: each takes no notice of the others', so two could hold it.
 // A contender gets it as an error, a holder as the cause of its context.
-var ErrMixed = errors.New("recipe: the nodes that wait there have names of several libraries or recipes, which don't see each other: use one path for each, or names that all know (Names)")
+var ErrMixed = errors.New("recipe: the waiting nodes were created by different libraries or recipes that ignore each other; use a separate path for each, or node names that all of them recognize (Names)")
 
 // use is what a node is for.
 type use int
@@ -83,7 +83,7 @@ var schemes = [...][]*scheme{
 // choose is the scheme for a new contender on a path with the given occupants.
 func (n Names) choose(u use, there *census) (*scheme, error) {
 	if !slices.ContainsFunc(schemes[u], n.allows) {
-		return nil, errors.New("recipe: these names belong to another kind of recipe; the documentation of Names says which fit")
+		return nil, errors.New("recipe: these node names belong to a different kind of recipe; see the documentation of Names")
 	}
 	for _, s := range schemes[u] {
 		if n.allows(s) && there.admits(s) == nil {

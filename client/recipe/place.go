@@ -61,7 +61,7 @@ func (p *place) create(ctx context.Context, base string, data []byte, o client.C
 // checkData refuses what servers hang up on: that looks like a lost connection, and the call would be repeated for ever.
 func checkData(data []byte) error {
 	if len(data) > maxDataBytes {
-		return fmt.Errorf("recipe: %d bytes of data; a node that stands for somebody has at most %d", len(data), maxDataBytes)
+		return fmt.Errorf("recipe: %d bytes of data exceed the limit of %d for a participant's node", len(data), maxDataBytes)
 	}
 	return nil
 }
@@ -146,7 +146,7 @@ func (p *place) leave() error {
 	case err := <-done:
 		return err
 	case <-time.After(cleanPatience):
-		return fmt.Errorf("recipe: %s is not removed yet, as no server answers; that goes on until it is, or the session ends", p.dir)
+		return fmt.Errorf("recipe: %s is not deleted yet because no server responds; retrying until it is deleted or the session ends", p.dir)
 	}
 }
 

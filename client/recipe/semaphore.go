@@ -22,12 +22,12 @@ type Semaphore struct {
 }
 
 // ErrLeases says that somebody has made the semaphore for another number.
-var ErrLeases = errors.New("recipe: the semaphore was made for another number of leases")
+var ErrLeases = errors.New("recipe: the semaphore was created with a different number of leases")
 
 // Acquire waits for a lease. One at a time waits for the number to go down, and the others for their turn.
 func (s *Semaphore) Acquire(ctx context.Context) (*Held, error) {
 	if s.Leases < 1 {
-		return nil, fmt.Errorf("recipe: a semaphore of %d leases, which nobody could have", s.Leases)
+		return nil, fmt.Errorf("recipe: a semaphore with %d leases can never be acquired", s.Leases)
 	}
 	scheme, err := s.scheme(ctx)
 	if err == nil && scheme == kazooSemaphore {

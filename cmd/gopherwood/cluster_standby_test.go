@@ -45,7 +45,7 @@ func TestDoctorAsksForTheStandby(t *testing.T) {
 	one, two := adminOf(t, 1, leader), adminOf(t, 2, other)
 	for addrs, want := range map[string]string{
 		one + "," + two:    "healthy: 2 asked, 0 findings\n",
-		one:                "server 2 at zk2 follows none",
+		one:                "server 2 at zk2 is not following any",
 		adminOf(t, 1, nil): "healthy: 1 asked, 0 findings\n",
 	} {
 		if got := run(t.Context(), "", "cluster", "doctor", "--admin", addrs); got.code != 0 || !strings.Contains(got.out, want) {
@@ -53,7 +53,7 @@ func TestDoctorAsksForTheStandby(t *testing.T) {
 		}
 	}
 	leader.Rivals = []adminserver.Rival{{ID: 2, Addr: "zk2:2181", Mode: "leader"}}
-	if got := run(t.Context(), "", "cluster", "doctor", "--admin", one); got.code != cliutil.ExitUnhealthy || !strings.Contains(got.out, "error: ensemble: ZooKeeper's old server 2 at zk2:2181 leads again (leader)\n    stop that server") {
+	if got := run(t.Context(), "", "cluster", "doctor", "--admin", one); got.code != cliutil.ExitUnhealthy || !strings.Contains(got.out, "error: ensemble: ZooKeeper's old server 2 at zk2:2181 is a leader again (leader)\n    stop that server") {
 		t.Errorf("doctor: %+v", got)
 	}
 	if got := run(t.Context(), "", "migrate", "status", "--admin", one); !strings.Contains(got.out, "ERROR: ZooKeeper's old server 2 at zk2:2181 leads again (leader)\n    stop that server") {

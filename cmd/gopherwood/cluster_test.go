@@ -99,7 +99,7 @@ func TestClusterCommands(t *testing.T) {
 	cluster(0, "transfer", "1", "--admin", addrs)
 	awaitLeader(ctx, t, "127.0.0.1:"+port["1"])
 	stop(t, two)
-	if text := cluster(cliutil.ExitUnhealthy, "doctor", "--admin", addrs); !strings.Contains(text, "not healthy") || !strings.Contains(text, "no majority") && !strings.Contains(text, "knows no leader") {
+	if text := cluster(cliutil.ExitUnhealthy, "doctor", "--admin", addrs); !strings.Contains(text, "not healthy") || !strings.Contains(text, "no quorum") && !strings.Contains(text, "has no leader") {
 		t.Errorf("doctor, with one of two servers: %s", text)
 	}
 	stop(t, one)

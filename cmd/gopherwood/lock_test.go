@@ -52,8 +52,8 @@ func TestLockCodes(t *testing.T) {
 		"as flock -w 0.1":    {"lock /taken -w 0.1 -- true", 124, "within 100ms"},
 		"free, and no time":  {"lock /l -w 1ns -- true", 0, ""},
 		"office taken":       {"elect /taken -w 0 -- true", 124, "somebody else has the office /taken"},
-		"unfit names":        {"elect /e --names kazoo-semaphore -- true", 125, "another kind of recipe"},
-		"of another library": {"lock /taken --names kazoo -- true", 125, "several libraries"},
+		"unfit names":        {"elect /e --names kazoo-semaphore -- true", 125, "a different kind of recipe"},
+		"of another library": {"lock /taken --names kazoo -- true", 125, "different libraries"},
 		"elected":            {"elect /e --as me -- env", 0, "GOPHERWOOD_TOKEN="},
 		"nobody leads":       {"elect /e --who", 3, "nobody leads"},
 	} {

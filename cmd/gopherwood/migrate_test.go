@@ -38,8 +38,8 @@ func TestMigrate(t *testing.T) {
 	try(cliutil.ExitUsage, "there is no command migrate \"x\"", "x")
 	try(cliutil.ExitUsage, "usage: ", "import")
 	try(cliutil.ExitUsage, "--data-dir is required", "import", theirs)
-	try(cliutil.ExitUsage, "give the directory that zoo.cfg calls dataDir", "import", theirs+"x", "--dry-run")
-	try(cliutil.ExitUsage, "is empty: give", "import", t.TempDir(), "--dry-run")
+	try(cliutil.ExitUsage, "specify the dataDir from zoo.cfg", "import", theirs+"x", "--dry-run")
+	try(cliutil.ExitUsage, "is empty: specify", "import", t.TempDir(), "--dry-run")
 	try(cliutil.ExitOther, "add --no-log", "import", theirs, "--dry-run")
 	var sum struct {
 		Zxid  string
@@ -57,7 +57,7 @@ func TestMigrate(t *testing.T) {
 	back := filepath.Join(dir, "back")
 	try(cliutil.ExitUsage, "give --data-dir", "export", back, "--for", "3.9")
 	try(cliutil.ExitUsage, "--for is required", "export", back, "--data-dir", ours)
-	try(cliutil.ExitUsage, "--for: \"4\" is no version", "export", back, "--data-dir", ours, "--for", "4")
+	try(cliutil.ExitUsage, "--for: \"4\" is not a supported ZooKeeper version", "export", back, "--data-dir", ours, "--for", "4")
 	try(cliutil.ExitUsage, "no such file", "export", back, "--backup", back, "--for", "3.9")
 	try(cliutil.ExitOther, "is not an initialized data directory", "export", back, "--data-dir", dir, "--for", "3.9")
 	try(0, "4 znodes", "export", back, "--data-dir", ours, "--for", "3.9")

@@ -98,7 +98,7 @@ func TestShell(t *testing.T) {
 		{args: "get", err: "accepts 1 arg(s), received 0; usage: gopherwood get PATH [flags]", code: cliutil.ExitUsage},
 		{args: "get /a --what", err: "unknown flag: --what; --help lists the flags", code: cliutil.ExitUsage},
 		{args: "get /a --timeout soon", err: `invalid argument "soon" for "--timeout" flag: time: invalid duration "soon"`, code: cliutil.ExitUsage},
-		{args: "get /secret", err: "get /secret: not authorised", code: cliutil.ExitNoAuth},
+		{args: "get /secret", err: "get /secret: not authorized", code: cliutil.ExitNoAuth},
 		{args: "get /a --sasl plain:bob:sesame", err: `--sasl must be mechanism:user or mechanism:user:password, with digest-md5 or scram-sha-256, as in scram-sha-256:bob`, code: cliutil.ExitUsage},
 		{args: "get /a --sasl digest-md5:bob", err: `--sasl has no password; put it into the environment variable GOPHERWOOD_SASL_PASSWORD, or behind the user`, code: cliutil.ExitUsage},
 		{args: "get /a --auth digest", err: `--auth must be scheme:credentials, as in digest:user:password`, code: cliutil.ExitUsage},
@@ -108,7 +108,7 @@ func TestShell(t *testing.T) {
 		{args: "set /a @" + file},
 		{args: "get /a", out: "from a file"},
 		{args: "set /a @/none/such", err: "open /none/such: no such file or directory", code: cliutil.ExitUsage},
-		{args: "set /a x --version 0", err: "set /a: version differs", code: cliutil.ExitBadVersion},
+		{args: "set /a x --version 0", err: "set /a: version mismatch", code: cliutil.ExitBadVersion},
 		{args: "create /a/b"},
 		{args: "create -s /a/s- v", out: "/a/s-0000000001\n"},
 		{args: "create -s /a/ v", out: "/a/0000000002\n"},
@@ -123,13 +123,13 @@ func TestShell(t *testing.T) {
 		{args: "ls /a", out: "0000000002\nb\nc\ns-0000000001\nt\n"},
 		{args: "ls -R /p", out: "/p\n/p/q\n/p/q/r\n"},
 		{args: "ls -R /", out: "/\n/a\n/a/0000000002\n/a/b\n/a/c\n/a/s-0000000001\n/a/t\n/p\n/p/q\n/p/q/r\n/zookeeper\n/zookeeper/config\n/zookeeper/quota\n",
-			err: "something is left out, with all that is below it: not authorised to read /secret, /secret2", code: cliutil.ExitNoAuth},
-		{args: "ephemerals", err: "something is left out, with all that is below it: not authorised to read /secret, /secret2", code: cliutil.ExitNoAuth},
-		{args: "deleteall /secret", err: "children /secret: not authorised", code: cliutil.ExitNoAuth},
+			err: "something is left out, with all that is below it: not authorized to read /secret, /secret2", code: cliutil.ExitNoAuth},
+		{args: "ephemerals", err: "something is left out, with all that is below it: not authorized to read /secret, /secret2", code: cliutil.ExitNoAuth},
+		{args: "deleteall /secret", err: "children /secret: not authorized", code: cliutil.ExitNoAuth},
 		{args: "ls", out: "a\np\nsecret\nsecret2\nzookeeper\n"},
 		{args: "ls /none", err: "children /none: node does not exist", code: cliutil.ExitNoNode},
 		{args: "delete /a", err: "delete /a: node has children", code: cliutil.ExitNotEmpty},
-		{args: "rm /a/b --version 3", err: "delete /a/b: version differs", code: cliutil.ExitBadVersion},
+		{args: "rm /a/b --version 3", err: "delete /a/b: version mismatch", code: cliutil.ExitBadVersion},
 		{args: "delete /a/b --version 0"},
 		{args: "stat /none", err: "stat /none: node does not exist", code: cliutil.ExitNoNode},
 		{args: "deleteall /", err: "deleteall /: refused, because the service needs it; name another node", code: cliutil.ExitUsage},
@@ -160,7 +160,7 @@ func TestShell(t *testing.T) {
 		{args: "multi delete|/m|one", err: `operation "delete /m one": version "one" is not a number`, code: cliutil.ExitUsage},
 		{args: "multi delete|/m|1|2", err: `operation "delete /m 1 2": "2" is one word too many`, code: cliutil.ExitUsage},
 		{args: "multi set|/m|\"x", err: `operation "set /m \"x": must be create, set, delete or check, then a path, then data or a version`, code: cliutil.ExitUsage},
-		{args: "get /m --json --server ,", err: `connect string ",": it names no server`, code: cliutil.ExitUsage},
+		{args: "get /m --json --server ,", err: `connect string ",": it lists no server`, code: cliutil.ExitUsage},
 		{args: "create /n y|z"},
 		{args: "get /n --server " + os.Getenv(cliutil.ServerVariable) + ",", out: "y z"},
 		{args: "get /n --server " + os.Getenv(cliutil.ServerVariable) + "/n", err: "get /n: node does not exist", code: cliutil.ExitNoNode},
@@ -173,7 +173,7 @@ func TestShell(t *testing.T) {
 		{args: "create -p /n", out: "/n\n"},
 		{args: "acl-digest super", stdin: "admin\n", out: "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=\n"},
 		{args: "acl-digest super", stdin: "\ufeffadmin\r\n", out: "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=\n"},
-		{args: "acl-digest super", stdin: "adm\xeen", err: "the password on standard input: letters in a legacy code page, which does not say what letters they are; save the file as UTF-8", code: cliutil.ExitUsage},
+		{args: "acl-digest super", stdin: "adm\xeen", err: "the password on standard input: non-ASCII characters in an unknown legacy encoding; save the file as UTF-8", code: cliutil.ExitUsage},
 		{args: "acl-digest super --algorithm SHA-9", stdin: "admin", err: `--algorithm "SHA-9" is unknown; SHA1, SHA-256 and SHA-512 are some of the known ones`, code: cliutil.ExitUsage},
 		{args: "acl-digest super", err: "there is no password on standard input", code: cliutil.ExitUsage},
 		{args: "acl-digest super:admin", err: `"super:admin" is no user: it must have a name without a colon; the password comes from standard input`, code: cliutil.ExitUsage},
@@ -270,7 +270,7 @@ func TestCannotConnect(t *testing.T) {
 		t.Errorf("a client port for an admin port: %+v", got)
 	}
 	got = run(t.Context(), "", "get", "/a", "--tls", "--server", headless)
-	if !strings.Contains(got.err, "the server hung up in the TLS handshake (a port without TLS?)") {
+	if !strings.Contains(got.err, "the server closed the connection during the TLS handshake (a port without TLS?)") {
 		t.Errorf("TLS to a plain port: %+v", got)
 	}
 	if got := run(t.Context(), "", "bench", "get", "--server", "127.0.0.1:1"); got.code != cliutil.ExitNoServer {
@@ -304,7 +304,7 @@ func TestNoAnswer(t *testing.T) {
 		return fakezk.Verdict{Fate: fakezk.Silent}
 	})
 	got := run(ctx, "", "set", "/a", "x")
-	if got.code != cliutil.ExitNoServer || got.err != "set /a: no answer in time (no quorum?) (it may have been carried out)" {
+	if got.code != cliutil.ExitNoServer || got.err != "set /a: no answer in time (no quorum?) (it may have been applied)" {
 		t.Errorf("%+v", got)
 	}
 }
@@ -317,7 +317,7 @@ func TestFullDisk(t *testing.T) {
 	s.Hook(func(fakezk.Request) fakezk.Verdict { return fakezk.Verdict{Fate: fakezk.Silent} })
 	began := time.Now()
 	got := run(t.Context(), "", "set", "/a", "x", "--timeout", "1s")
-	want := "set /a: no answer in time: the disk of " + os.Getenv(cliutil.ServerVariable) + " is full, and writes and new sessions wait until there is space (it may have been carried out)"
+	want := "set /a: no answer in time: the disk of " + os.Getenv(cliutil.ServerVariable) + " is full, and writes and new sessions wait until there is space (it may have been applied)"
 	if got.code != cliutil.ExitNoServer || got.err != want {
 		t.Errorf("%+v", got)
 	}
@@ -439,7 +439,7 @@ func TestBench(t *testing.T) {
 		return v
 	})
 	got = run(ctx, "", "bench", "get", "--connections", "1", "--warmup", "0s")
-	if got.code != cliutil.ExitOther || !strings.Contains(got.out, "not authorised") || !strings.HasSuffix(got.err, "operations failed") {
+	if got.code != cliutil.ExitOther || !strings.Contains(got.out, "not authorized") || !strings.HasSuffix(got.err, "operations failed") {
 		t.Errorf("%+v", got)
 	}
 }

@@ -8,8 +8,8 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: 'No server of {{ $labels.job }} answers Prometheus.'
-          description: 'Check that the servers run, and that Prometheus reaches their admin ports. With TLS it needs a client certificate.'
+          summary: 'No server of {{ $labels.job }} responds to Prometheus.'
+          description: 'Check that the servers are running, and that Prometheus can reach their admin ports. With TLS it needs a client certificate.'
 
       - alert: ArkNoLeader
         expr: max by (job) (ark_metadata_leader) == 0
@@ -17,7 +17,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $labels.job }} has no metadata leader: no file can be read or written.'
-          description: 'Start a majority of the servers in --masters. "gopherwood cluster doctor" says which are missing.'
+          description: 'Start a majority of the servers in --masters. "gopherwood cluster doctor" shows which are missing.'
 
       - alert: ArkDataUnavailable
         expr: max by (job) (ark_chains_unavailable) > 0
@@ -25,15 +25,15 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $value }} chains of {{ $labels.job }} have no serving replica.'
-          description: 'Start the missing servers with their original disks. If those are lost for good, see "gopherwood ark promote".'
+          description: 'Start the missing servers with their original disks. If those are permanently lost, see "gopherwood ark promote".'
 
       - alert: ArkDataReadOnly
         expr: max by (job) (ark_chains_read_only) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $value }} chains of {{ $labels.job }} have one replica left, and take no writes.'
-          description: 'Start the missing servers, with empty disks if need be. "gopherwood ark status" names them.'
+          summary: '{{ $value }} chains of {{ $labels.job }} have one replica left, and are read-only.'
+          description: 'Start the missing servers, with empty disks if necessary. "gopherwood ark status" lists them.'
 
       - alert: ArkFilesDamaged
         expr: max by (job) (ark_damaged_files) > 0
@@ -41,7 +41,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: '{{ $value }} files of {{ $labels.job }} have missing or corrupt data.'
-          description: '"gopherwood ark fsck" names them. Start any server that is down; otherwise put the files again.'
+          description: '"gopherwood ark fsck" lists them. Start any server that is down; otherwise upload the files again.'
 
       - alert: ArkDataDegraded
         expr: max by (job) (ark_chains_degraded) > 0
@@ -49,14 +49,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $value }} chains of {{ $labels.job }} lack a replica.'
-          description: '"gopherwood ark status" says why. Stop no other server meanwhile.'
+          description: '"gopherwood ark status" shows why. Do not stop any other server meanwhile.'
 
       - alert: ArkServerFilesDeleted
         expr: max by (job, server) (ark_server_deleted_files) > 0
         labels: {severity: critical}
         annotations:
           summary: Files of Ark server {{ $labels.server }} have been deleted, and its data will not survive a restart.
-          description: 'Stop no server before you have read "gopherwood ark status".'
+          description: 'Do not stop any server before you have read "gopherwood ark status".'
 
       - alert: ArkServerDown
         expr: max by (job, server) (ark_server_up) == 0
@@ -71,7 +71,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.dir }} on {{ $labels.instance }} has failed or hangs.'
+          summary: '{{ $labels.dir }} on {{ $labels.instance }} has failed or is unresponsive.'
           description: 'Repair the disk, or replace it with an empty one, and restart the server.'
 
       - alert: ArkDiskRefilling
@@ -111,5 +111,5 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.job }} has data without a file, which will be deleted when their quarantine ends.'
+          summary: '{{ $labels.job }} has orphaned chunks, which will be deleted when their quarantine ends.'
           description: '"gopherwood ark fsck --salvage" keeps them, and --delete-orphans frees their space now.'

@@ -49,7 +49,7 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("the disk is full after %d files", files)
 	}
 	s.write("more", []byte("more"))
-	s.refused(1, "the disks are full: remove something, and wait for half a minute", "put", "more", "/more")
+	s.refused(1, "the disks are full: delete files, and wait 30 seconds", "put", "more", "/more")
 	for i := range files {
 		f.has(c, i)
 	}

@@ -39,8 +39,8 @@ func TestTLS(t *testing.T) {
 	s.cluster(0, "healthy", append([]string{"doctor", "--admin", admin}, with...)...)
 
 	stranger, itsKey := theirs.Issue(t, certtest.Leaf{Name: "stranger"}).Files(t, s.dir, "stranger")
-	s.refused(8, "perhaps the server wants TLS", "cat", "/file", "--timeout", "1s")
-	s.refused(8, "does not trust the certificate that it was shown", "cat", "/file", "--timeout", "1s", "--tls-cert", stranger, "--tls-key", itsKey, "--tls-ca", ca)
-	s.refused(8, "no authority in the trust store has signed it (CN=everybody)", "cat", "/file", "--timeout", "1s", "--tls-cert", cert, "--tls-key", key, "--tls-ca", theirs.File(t, s.dir, "other.pem"))
+	s.refused(8, "the server may require TLS", "cat", "/file", "--timeout", "1s")
+	s.refused(8, "does not trust the certificate presented to it", "cat", "/file", "--timeout", "1s", "--tls-cert", stranger, "--tls-key", itsKey, "--tls-ca", ca)
+	s.refused(8, "it is not signed by a CA in the trust store (CN=everybody)", "cat", "/file", "--timeout", "1s", "--tls-cert", cert, "--tls-key", key, "--tls-ca", theirs.File(t, s.dir, "other.pem"))
 	s.refused(2, "TLS needs both --tls-cert and --tls-ca", "cat", "/file", "--tls-cert", cert)
 }

@@ -61,7 +61,7 @@ func TestUpgrade(t *testing.T) {
 	now := newShell(t, old.env...)
 	now.ok("promote", "--apply")
 	now.refused(1, "part of the file is missing", "cat", "/old1")
-	old.refused(1, "data are missing from this file", "cat", "/old1")
+	old.refused(1, "missing from this file", "cat", "/old1")
 }
 
 // roundTrip puts a file and reads it back.

@@ -44,7 +44,7 @@ func TestGuarded(t *testing.T) {
 	}{
 		{"login", login, []string{"java.security.auth.login.config=" + jaas}, []string{"--jaas", wrong, `does not accept the user "member"`}},
 		{"TLS", tls, tls, []string{"--jaas", jaas, "section QuorumLearner"}},
-		{"both", append(login[:len(login):len(login)], tls...), append(tls[:len(tls):len(tls)], "java.security.auth.login.config="+jaas), []string{"--jaas", jaas, "want TLS"}},
+		{"both", append(login[:len(login):len(login)], tls...), append(tls[:len(tls):len(tls)], "java.security.auth.login.config="+jaas), []string{"--jaas", jaas, "require TLS"}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			o := handingOver("3.9.5")
@@ -61,7 +61,7 @@ func TestGuarded(t *testing.T) {
 				t.Fatal(err)
 			}
 			run(t, "migrate", "check", "--config", config)
-			refused(t, "want TLS (sslQuorum) or a login", "--from", zk.Connect())
+			refused(t, "require TLS (sslQuorum) or SASL", "--from", zk.Connect())
 			refused(t, tt.wrong[2], "--from", zk.Connect(), tt.wrong[0], tt.wrong[1])
 
 			mine := ourOptions(3)

@@ -60,7 +60,7 @@ func lackNothing(t *testing.T, ours *ensemble.Ensemble, n int) {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(string(b)) {
-			if strings.Contains(line, "a ZooKeeper follows") && strings.Contains(line, "whole=false") {
+			if strings.Contains(line, "a ZooKeeper standby is following") && strings.Contains(line, "whole=false") {
 				got++
 			}
 		}

@@ -133,7 +133,7 @@ func TestMatrix(t *testing.T) {
 }
 
 func (m *meeting) run(t *testing.T, c *client.Client, root string) {
-	const mixed = "exit 125: .*several libraries"
+	const mixed = "exit 125: .*different libraries"
 	first := m.first(t, root+"/lock")
 	first.expect(t, "the first", held)
 	before := sessionsBelow(t, c, root)

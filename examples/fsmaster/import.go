@@ -29,9 +29,9 @@ const (
 func importJournal(args []string) error {
 	f := flag.NewFlagSet("import", flag.ContinueOnError)
 	dir := f.String("journal", "", "the directory with the journal")
-	to := f.String("to", "127.0.0.1:9001", "the masters of --ha=raft, as host:port,host:port; they must hold no files yet, or a part of this very journal")
-	fencing := f.Bool("fencing", true, "as the masters that write the journal have it")
-	follow := f.Bool("follow", false, "go on until interrupted; otherwise end at the journal's end")
+	to := f.String("to", "127.0.0.1:9001", "the masters of --ha=raft, as host:port,host:port; they must be empty, or hold a prefix of this journal")
+	fencing := f.Bool("fencing", true, "the same value as on the masters that write the journal")
+	follow := f.Bool("follow", false, "keep following until interrupted; otherwise stop at the end of the journal")
 	if err := f.Parse(args); err != nil {
 		return err
 	}
@@ -122,14 +122,15 @@ func (i *importer) report() error {
 		}
 		want := fmt.Sprintf("%x", i.shadow.Digest())
 		if s.Digest == want && s.Inodes == i.shadow.Len() {
-			fmt.Printf("%d records are in, %d of them now; %d inodes, digest %s, the same as the journal comes to.\n"+
+			fmt.Printf("%d records imported, %d of them in this run; %d inodes, digest %s, matching the "+
+				"journal.\n"+
 				"Stop the old masters, run this once more, and then: fsmaster finish\n", i.last, i.sent, s.Inodes, s.Digest)
 			return nil
 		}
 		select { // the master that was asked may be a moment behind
 		case <-time.After(importEvery):
 		case <-ctx.Done():
-			return fmt.Errorf("import: the masters hold %d inodes with digest %s, the journal comes to %d with %s", s.Inodes, s.Digest, i.shadow.Len(), want)
+			return fmt.Errorf("import: the masters hold %d inodes with digest %s, but the journal yields %d with %s", s.Inodes, s.Digest, i.shadow.Len(), want)
 		}
 	}
 }

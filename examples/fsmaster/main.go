@@ -69,15 +69,15 @@ type options struct {
 func serve(args []string) error {
 	var o options
 	f := flag.NewFlagSet("serve", flag.ContinueOnError)
-	f.StringVar(&o.ha, "ha", "raft", "how it is highly available: raft or zookeeper")
-	f.StringVar(&o.addr, "http", "127.0.0.1:9001", "where to serve clients, as they reach it")
+	f.StringVar(&o.ha, "ha", "raft", "high availability mode: raft or zookeeper")
+	f.StringVar(&o.addr, "http", "127.0.0.1:9001", "client address, as clients reach it")
 	f.StringVar(&o.dir, "dir", "fsmaster-data", "raft: this master's own data directory; zookeeper: the directory that all masters share, with the journal")
-	f.UintVar(&o.id, "id", 1, "raft: this master's number")
-	f.StringVar(&o.peers, "peers", "", "raft: all masters, as 1=host:port,2=host:port; empty: this one alone")
-	f.StringVar(&o.zookeeper, "zookeeper", "127.0.0.1:2181", "zookeeper: its servers")
-	f.DurationVar(&o.session, "session", 4*time.Second, "zookeeper: the session's timeout")
-	f.BoolVar(&o.fencing, "fencing", true, "zookeeper: keep a deposed master out of the journal")
-	f.DurationVar(&o.workerTimeout, "worker-timeout", 10*time.Second, "for how long a worker may be silent before it is lost")
+	f.UintVar(&o.id, "id", 1, "raft: this master's server ID")
+	f.StringVar(&o.peers, "peers", "", "raft: all masters, as 1=host:port,2=host:port; empty: standalone")
+	f.StringVar(&o.zookeeper, "zookeeper", "127.0.0.1:2181", "zookeeper: connect string")
+	f.DurationVar(&o.session, "session", 4*time.Second, "zookeeper: session timeout")
+	f.BoolVar(&o.fencing, "fencing", true, "zookeeper: fence a deposed master from the journal")
+	f.DurationVar(&o.workerTimeout, "worker-timeout", 10*time.Second, "how long a worker may be silent before it is considered lost")
 	f.BoolVar(&o.quiet, "quiet", false, "log warnings and errors only")
 	if err := f.Parse(args); err != nil {
 		return err

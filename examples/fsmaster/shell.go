@@ -108,7 +108,7 @@ func shell(args []string) error {
 func command(c *fsclient.Client, words []string) error {
 	v, ok := verbs[words[0]]
 	if !ok {
-		return fmt.Errorf("there is no command %q; there are %s. %s names the masters, as host:port,host:port", words[0], strings.Join(shellNames(), ", "), mastersVariable)
+		return fmt.Errorf("unknown command %q; commands: %s. %s lists the masters, as host:port,host:port", words[0], strings.Join(shellNames(), ", "), mastersVariable)
 	}
 	args := words[1:]
 	if len(args) < v.args {

@@ -153,10 +153,10 @@ func (v *service) handler() http.Handler {
 }
 
 func main() {
-	id := flag.Uint("id", 1, "this server's number")
+	id := flag.Uint("id", 1, "this server's ID")
 	dir := flag.String("dir", "kv-data", "data directory")
-	addr := flag.String("http", ":8001", "where to serve clients")
-	list := flag.String("peers", "", "all servers, as 1=host:7001,2=host:7001; empty: this one alone")
+	addr := flag.String("http", ":8001", "client address")
+	list := flag.String("peers", "", "all servers, as 1=host:7001,2=host:7001; empty: standalone")
 	flag.Parse()
 	peers, err := replica.ParsePeers(*list)
 	if err != nil {

@@ -145,7 +145,7 @@ func TestErrorsAreCounted(t *testing.T) {
 		t.Errorf("%d operations, errors %v", r.Operations(), r.Errors)
 	}
 	var text bytes.Buffer
-	if err := r.WriteText(&text); err != nil || !strings.Contains(text.String(), "ERRORS: ") || !strings.Contains(text.String(), "not authorised") {
+	if err := r.WriteText(&text); err != nil || !strings.Contains(text.String(), "ERRORS: ") || !strings.Contains(text.String(), "not authorized") {
 		t.Errorf("%v\n%s", err, &text)
 	}
 }
@@ -308,7 +308,7 @@ func TestText(t *testing.T) {
   pid 8       gone
   servers     0.5 µs CPU/op together
   this load   0.2 µs CPU/op
-  interrupted: the figures are of the time until then
+  interrupted: the results cover the time until then
   nodes were left behind: below /x: y
 `
 	var b strings.Builder

@@ -47,7 +47,7 @@ func dial(ctx context.Context, server string, bufferBytes int) (*conn, error) {
 	sc, ok := nc.(syscall.Conn)
 	if !ok {
 		_ = nc.Close()
-		return nil, fmt.Errorf("bench: %T is no socket", nc)
+		return nil, fmt.Errorf("bench: %T is not a socket", nc)
 	}
 	if c.raw, err = sc.SyscallConn(); err == nil {
 		err = c.handshake()
@@ -81,7 +81,7 @@ func (c *conn) handshake() error {
 		if frame == nil {
 			if err := c.read(); err != nil {
 				if err == io.EOF {
-					return errors.New("bench: the server hung up without granting a session (no quorum?)")
+					return errors.New("bench: the server closed the connection without granting a session (no quorum?)")
 				}
 				return err
 			}

@@ -340,7 +340,7 @@ func (r *FloorResult) WriteText(w io.Writer) error {
 	line(fmt.Sprintf("loopback round trip, echo of %d B", echoBytes), r.Echo)
 	line(fmt.Sprintf("append of 4 KiB, %s, in %s", how, r.Dir), r.Append)
 	fmt.Fprintf(&b, "%-58s %9s\n", "the sum of these two", ms(r.Sum()))
-	line("a server that makes that append, answers, and no more", r.Both)
+	line("a minimal server that only appends and responds", r.Both)
 	if len(r.Servers) > 0 {
 		line(fmt.Sprintf("one client's set of %d B at %s", floorSet, r.Servers[0]), r.Write)
 		fmt.Fprintf(&b, "%-58s %8.2f×   (%.2f× the sum)\n", "times that server's", r.Ratio(), r.SumRatio())

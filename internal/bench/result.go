@@ -127,7 +127,7 @@ func (r *Result) WriteText(w io.Writer) error {
 	}
 	fmt.Fprintf(&b, "  this load   %.1f µs CPU/op\n", r.perOp(r.BenchCPU))
 	if r.Interrupted {
-		b.WriteString("  interrupted: the figures are of the time until then\n")
+		b.WriteString("  interrupted: the results cover the time until then\n")
 	}
 	if r.Leftover != "" {
 		fmt.Fprintf(&b, "  nodes were left behind: %s\n", r.Leftover)

@@ -117,7 +117,7 @@ func (w *worker) answers(now int64) error {
 			break
 		}
 		if w.count == 0 {
-			return errors.New("bench: an answer to nothing")
+			return errors.New("bench: unexpected response")
 		}
 		s := w.window[w.head]
 		w.head = (w.head + 1) % len(w.window)

@@ -22,16 +22,16 @@ func Explain(err error) string {
 	var verify *tls.CertificateVerificationError
 	switch {
 	case errors.As(err, &record):
-		return "it does not speak TLS, which this connection requires"
+		return "it does not use TLS, which this connection requires"
 	case errors.As(err, &verify):
 		return "its certificate is not accepted: " + explainVerify(verify)
 	case strings.Contains(err.Error(), "didn't provide a certificate"):
-		return "it has shown no certificate, but must show one"
+		return "it presented no certificate, but one is required"
 	case strings.Contains(err.Error(), "remote error: tls: "):
 		_, alert, _ := strings.Cut(err.Error(), "remote error: tls: ")
 		return "it refused: " + alert + explainAlert(alert)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
-		return "it hung up in the TLS handshake"
+		return "it closed the connection during the TLS handshake"
 	}
 	return "the TLS handshake failed"
 }
@@ -46,13 +46,13 @@ func explainVerify(e *tls.CertificateVerificationError) string {
 	var host x509.HostnameError
 	switch {
 	case errors.As(e.Err, &unknown):
-		return "no authority in the trust store has signed it" + who
+		return "it is not signed by a CA in the trust store" + who
 	case errors.As(e.Err, &invalid) && invalid.Reason == x509.Expired:
 		return "it has expired, or is not valid yet" + who
 	case errors.As(e.Err, &invalid) && invalid.Reason == x509.IncompatibleUsage:
 		return "its extended key usage does not allow this use" + who
 	case errors.As(e.Err, &host):
-		return "it does not name " + host.Host + who
+		return "it is not valid for " + host.Host + who
 	}
 	return e.Err.Error() + who
 }
@@ -61,11 +61,11 @@ func explainVerify(e *tls.CertificateVerificationError) string {
 func explainAlert(alert string) string {
 	switch {
 	case strings.Contains(alert, "unknown certificate authority"), strings.Contains(alert, "bad certificate"), strings.Contains(alert, "unknown certificate"):
-		return " (it does not trust the certificate that it was shown)"
+		return " (it does not trust the certificate presented to it)"
 	case strings.Contains(alert, "certificate required"):
-		return " (it wants a certificate of a trusted authority to be shown)"
+		return " (it requires a certificate from a trusted CA)"
 	case strings.Contains(alert, "handshake failure"), strings.Contains(alert, "protocol version"):
-		return " (no common protocol version or cipher suite, or it wants a certificate)"
+		return " (no common protocol version or cipher suite, or it requires a certificate)"
 	}
 	return ""
 }

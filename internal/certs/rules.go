@@ -48,7 +48,7 @@ func ParseProtocol(s string) (v Versions, bad string) {
 	}
 	n, ok := versions[strings.ToUpper(s)]
 	if !ok {
-		return v, "is no version of TLS; give TLSv1.2 or TLSv1.3"
+		return v, "is not a supported TLS version; use TLSv1.2 or TLSv1.3"
 	}
 	return Versions{Min: min(n, tls.VersionTLS12), Max: n}, ""
 }
@@ -63,17 +63,17 @@ func ParseProtocols(s string) (v Versions, bad string) {
 		}
 		n, ok := versions[name]
 		if !ok {
-			return v, fmt.Sprintf("names %q, which is no version of TLS; give some of TLSv1.2,TLSv1.3", name)
+			return v, fmt.Sprintf("lists %q, which is not a supported TLS version; choose from TLSv1.2,TLSv1.3", name)
 		}
 		all = append(all, n)
 	}
 	if len(all) == 0 {
-		return v, "names no version of TLS; give some of TLSv1.2,TLSv1.3"
+		return v, "lists no TLS version; choose from TLSv1.2,TLSv1.3"
 	}
 	slices.Sort(all)
 	all = slices.Compact(all)
 	if int(all[len(all)-1]-all[0]) != len(all)-1 {
-		return v, "leaves out a version between two others; give versions that follow each other"
+		return v, "skips a version; list consecutive versions"
 	}
 	return Versions{Min: all[0], Max: all[len(all)-1]}, ""
 }
@@ -104,7 +104,7 @@ func ParseSuites(s string) (u Suites, bad string) {
 		}
 	}
 	if !u.TLS13 && len(u.IDs) == 0 {
-		return u, "names no cipher suite that there is here; give some such as TLS_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"
+		return u, "lists no supported cipher suite; use, for example, TLS_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256"
 	}
 	return u, ""
 }
@@ -123,7 +123,7 @@ func (u Suites) apply(c *tls.Config, v Versions) error {
 		c.MinVersion = max(c.MinVersion, tls.VersionTLS13)
 	}
 	if c.MinVersion > c.MaxVersion {
-		return fmt.Errorf("the cipher suites and the protocol versions leave nothing in common; TLSv1.3 has suites of its own (TLS_AES_128_GCM_SHA256)")
+		return fmt.Errorf("no configured cipher suite works with the configured protocol versions; TLSv1.3 has its own suites (TLS_AES_128_GCM_SHA256)")
 	}
 	return nil
 }

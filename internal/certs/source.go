@@ -54,9 +54,9 @@ type Options struct {
 func (o *Options) validate() error {
 	switch {
 	case !o.DialOnly && !o.Key.given():
-		return fmt.Errorf("%s is missing; TLS needs a certificate and its private key, in a file that it names", o.Key.Setting)
+		return fmt.Errorf("%s is missing; TLS needs it to name a file with a certificate and its private key", o.Key.Setting)
 	case !o.DialOnly && !o.Trust.given() && o.ClientAuth != ClientAuthNone:
-		return fmt.Errorf("%s is missing; it names the authorities of the certificates that the other side has to show (or set %s to none)",
+		return fmt.Errorf("%s is missing; it specifies the CAs that must have signed the other side's certificate (or set %s to none)",
 			o.Trust.Setting, o.ClientAuthSetting)
 	}
 	return nil
@@ -119,7 +119,7 @@ func Open(o Options) (*Source, error) {
 	}
 	s.material.Store(m)
 	if len(o.Suites.Skipped) > 0 {
-		s.log.Warn("TLS: some of the configured cipher suites are not supported, and are left out", "for", o.Name, "suites", o.Suites.Skipped)
+		s.log.Warn("TLS: some of the configured cipher suites are not supported, and are ignored", "for", o.Name, "suites", o.Suites.Skipped)
 	}
 	return s, nil
 }
@@ -160,11 +160,11 @@ func (s *Source) refresh() {
 	s.stamps = now
 	m, err := s.load()
 	if err != nil {
-		s.log.Error("TLS: the changed files cannot be used, so the certificates from before stay in use", "for", s.opts.Name, "error", err)
+		s.log.Error("TLS: the changed files cannot be used; keeping the previous certificates", "for", s.opts.Name, "error", err)
 		return
 	}
 	s.material.Store(m)
-	s.log.Info("TLS: certificates were read again; new connections use them", append([]any{"for", s.opts.Name}, m.describe()...)...)
+	s.log.Info("TLS: certificates reloaded; new connections use them", append([]any{"for", s.opts.Name}, m.describe()...)...)
 }
 
 func (s *Source) look() []stamp {
@@ -233,7 +233,7 @@ func (a ClientAuth) tls() tls.ClientAuthType {
 func verifyChain(roots *x509.CertPool) func(tls.ConnectionState) error {
 	return func(state tls.ConnectionState) error {
 		if len(state.PeerCertificates) == 0 {
-			return errors.New("the server has shown no certificate")
+			return errors.New("the server presented no certificate")
 		}
 		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
 		for _, c := range state.PeerCertificates[1:] {
@@ -353,11 +353,11 @@ func (s *Source) CheckClientName(ctx context.Context, state tls.ConnectionState,
 	if s.opts.ReverseDNS {
 		names, err := net.DefaultResolver.LookupAddr(ctx, address)
 		if err != nil {
-			return fmt.Errorf("its certificate, of %s, does not name its address %s, which has no name either: %w", Subject(leaf), address, err)
+			return fmt.Errorf("its certificate (%s) is not valid for its address %s, and the reverse lookup failed: %w", Subject(leaf), address, err)
 		}
 		if slices.ContainsFunc(names, func(n string) bool { return s.names(leaf, n) == nil }) {
 			return nil
 		}
 	}
-	return fmt.Errorf("its certificate, of %s, names neither its address %s nor its host", Subject(leaf), address)
+	return fmt.Errorf("its certificate (%s) is valid for neither its address %s nor its host", Subject(leaf), address)
 }

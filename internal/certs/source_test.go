@@ -93,32 +93,32 @@ func TestHandshakes(t *testing.T) {
 	}{
 		{"mutual", good, good, "127.0.0.1", "", ""},
 		{"by name", good, good, "localhost", "", ""},
-		{"a client without a certificate", good, side{trust: ours}, "localhost", "it has shown no certificate", "it refused: certificate required"},
+		{"a client without a certificate", good, side{trust: ours}, "localhost", "it presented no certificate", "it refused: certificate required"},
 		{"a client that none is asked of", with(good, func(s *side) { s.rules.ClientAuth = ClientAuthNone }), side{trust: ours}, "localhost", "", ""},
 		{"a client that one is wanted of", with(good, func(s *side) { s.rules.ClientAuth = ClientAuthWant }), side{trust: ours}, "localhost", "", ""},
 		{"a foreign client that one is wanted of", with(good, func(s *side) { s.rules.ClientAuth = ClientAuthWant }), side{of: foreign, trust: ours}, "localhost",
-			"its certificate is not accepted: no authority in the trust store", "it refused: unknown certificate authority"},
-		{"a foreign client", good, side{of: foreign, trust: ours}, "localhost", "its certificate is not accepted: no authority in the trust store", "it refused: "},
-		{"a foreign server", side{of: foreign, trust: ours}, good, "localhost", "it refused: bad certificate", "its certificate is not accepted: no authority"},
+			"its certificate is not accepted: it is not signed by a CA in the trust store", "it refused: unknown certificate authority"},
+		{"a foreign client", good, side{of: foreign, trust: ours}, "localhost", "its certificate is not accepted: it is not signed by a CA in the trust store", "it refused: "},
+		{"a foreign server", side{of: foreign, trust: ours}, good, "localhost", "it refused: bad certificate", "its certificate is not accepted: it is not signed by a CA"},
 		{"an expired client", good, side{leaf: certtest.Leaf{NotAfter: time.Now().Add(-time.Minute)}, of: ours, trust: ours}, "localhost",
 			"its certificate is not accepted: it has expired", "it refused: expired certificate"},
 		{"an expired server", side{leaf: certtest.Leaf{NotAfter: time.Now().Add(-time.Minute)}, of: ours, trust: ours}, good, "localhost", "it refused: ",
 			"its certificate is not accepted: it has expired"},
 		{"a server for clients only", side{leaf: certtest.Leaf{ClientOnly: true}, of: ours, trust: ours}, good, "localhost", "it refused: ",
 			"its certificate is not accepted: its extended key usage"},
-		{"another server's name", good, good, "zoo7", "it refused: bad certificate", "its certificate is not accepted: it does not name zoo7"},
+		{"another server's name", good, good, "zoo7", "it refused: bad certificate", "its certificate is not accepted: it is not valid for zoo7"},
 		{"another server's name that does not matter", good, with(good, func(s *side) { s.rules.AnyServerName = true }), "zoo7", "", ""},
 		{"a foreign server, whatever its name", side{of: foreign, trust: ours}, with(good, func(s *side) { s.rules.AnyServerName = true }), "zoo7", "it refused: ",
-			"its certificate is not accepted: no authority"},
+			"its certificate is not accepted: it is not signed by a CA"},
 		{"a client's name", with(good, func(s *side) { s.rules.CheckClientName = true }), good, "localhost", "", ""},
 		{"a client's wrong name", with(good, func(s *side) { s.rules.CheckClientName = true }), with(good, func(s *side) { s.leaf.Hosts = []string{"zoo9"} }), "localhost",
-			"the TLS handshake failed", "it hung up"},
-		{"a common name that counts", with(zoo1, func(s *side) { s.rules.CheckClientName = true }), zoo1, "zoo1", "the TLS handshake failed", "it hung up"}, // of 127.0.0.1
+			"the TLS handshake failed", "it closed the connection"},
+		{"a common name that counts", with(zoo1, func(s *side) { s.rules.CheckClientName = true }), zoo1, "zoo1", "the TLS handshake failed", "it closed the connection"}, // of 127.0.0.1
 		{"a common name that counts for the server", zoo1, zoo1, "zoo1", "", ""},
-		{"another common name", zoo1, zoo1, "zoo2", "it refused: bad certificate", "its certificate is not accepted: it does not name zoo2"},
-		{"a common name beside others", with(good, func(s *side) { s.leaf.Name = "zoo1" }), zoo1, "zoo1", "it refused: bad certificate", "its certificate is not accepted: it does not name zoo1"},
+		{"another common name", zoo1, zoo1, "zoo2", "it refused: bad certificate", "its certificate is not accepted: it is not valid for zoo2"},
+		{"a common name beside others", with(good, func(s *side) { s.leaf.Name = "zoo1" }), zoo1, "zoo1", "it refused: bad certificate", "its certificate is not accepted: it is not valid for zoo1"},
 		{"an address as common name", with(zoo1, func(s *side) { s.leaf.Name = "127.0.0.1" }), zoo1, "127.0.0.1", "", ""},
-		{"a common name of a foreign server", with(zoo1, func(s *side) { s.of = foreign }), zoo1, "zoo1", "it refused: ", "its certificate is not accepted: no authority"},
+		{"a common name of a foreign server", with(zoo1, func(s *side) { s.of = foreign }), zoo1, "zoo1", "it refused: ", "its certificate is not accepted: it is not signed by a CA"},
 		{"a common name that does not count", zoo1, good, "zoo1", "it refused: bad certificate", "its certificate is not accepted: "},
 		{"no common version", with(good, func(s *side) { s.rules.Versions = Versions{Max: tls.VersionTLS12} }),
 			with(good, func(s *side) { s.rules.Versions = Versions{Min: tls.VersionTLS13} }), "localhost", "the TLS handshake failed", "it refused: protocol version not supported"},
@@ -150,8 +150,8 @@ func TestOpenNamesWhatIsMissing(t *testing.T) {
 		want string
 	}{
 		{Options{Key: noKey, Trust: noTrust}, "ssl.keyStore.location is missing"},
-		{Options{Key: key, Trust: noTrust, ClientAuthSetting: "ssl.clientAuth"}, "ssl.trustStore.location is missing; it names the authorities of the certificates that the other side has to show (or set ssl.clientAuth to none)"},
-		{Options{Key: key, ClientAuth: ClientAuthNone, Versions: Versions{Max: tls.VersionTLS12}, Suites: Suites{TLS13: true, Given: true}}, "nothing in common"},
+		{Options{Key: key, Trust: noTrust, ClientAuthSetting: "ssl.clientAuth"}, "ssl.trustStore.location is missing; it specifies the CAs that must have signed the other side's certificate (or set ssl.clientAuth to none)"},
+		{Options{Key: key, ClientAuth: ClientAuthNone, Versions: Versions{Max: tls.VersionTLS12}, Suites: Suites{TLS13: true, Given: true}}, "no configured cipher suite works"},
 	} {
 		if _, err := Open(c.o); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%v, want %q", err, c.want)
@@ -197,7 +197,7 @@ func TestRefresh(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.refresh()
-	if !strings.Contains(log.String(), "certificates were read again") || !strings.Contains(log.String(), "CN=two") {
+	if !strings.Contains(log.String(), "certificates reloaded") || !strings.Contains(log.String(), "CN=two") {
 		t.Errorf("the log: %s", log.String())
 	}
 	if trusts(first) || !trusts(second) {

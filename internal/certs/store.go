@@ -32,7 +32,7 @@ type KeyStores interface {
 // onlyPEM is the KeyStores of who has none.
 type onlyPEM struct{}
 
-var errOnlyPEM = errors.New("it is not plain PEM, and this program reads nothing else; convert it with openssl pkcs12 -nodes or openssl pkcs8")
+var errOnlyPEM = errors.New("it is not plain PEM, and no other format is supported here; convert it with openssl pkcs12 -nodes or openssl pkcs8")
 
 func (onlyPEM) Pair([]byte, string) ([]*x509.Certificate, crypto.PrivateKey, error) {
 	return nil, nil, errOnlyPEM
@@ -74,9 +74,9 @@ func CheckType(t string) (bad string) {
 	case "", "PEM", "PKCS12", "JKS":
 		return ""
 	case "BCFKS":
-		return "is a format of BouncyCastle's that is not read here; convert the store with keytool -importkeystore -deststoretype PKCS12 and give PKCS12"
+		return "is an unsupported BouncyCastle format; convert the store with keytool -importkeystore -deststoretype PKCS12 and use PKCS12"
 	}
-	return "is not a type of key store; give PEM, PKCS12 or JKS"
+	return "is not a key store type; use PEM, PKCS12 or JKS"
 }
 
 // readLimited reads a file of at most limit bytes. The error is without the path.
@@ -113,7 +113,7 @@ func (s *Store) password() (string, error) {
 		err = textfile.Check(text)
 	}
 	if err != nil {
-		return "", s.fail(s.PasswordFile, "the file with its password cannot be read (%w)", err)
+		return "", s.fail(s.PasswordFile, "its password file cannot be read (%w)", err)
 	}
 	return strings.TrimRight(text, "\n"), nil
 }
@@ -164,7 +164,7 @@ func (s *Store) pair(others KeyStores) (tls.Certificate, error) {
 	}
 	public, ok := own.Public().(interface{ Equal(crypto.PublicKey) bool })
 	if !ok || !public.Equal(chain[0].PublicKey) {
-		return none, s.fail(s.File, "its private key is not that of its first certificate, %s; give the two that belong together", Subject(chain[0]))
+		return none, s.fail(s.File, "its private key does not match its first certificate, %s; use a matching pair", Subject(chain[0]))
 	}
 	return cert, nil
 }
@@ -185,7 +185,7 @@ func (s *Store) authorities(others KeyStores) (*x509.CertPool, int, error) {
 	case err != nil:
 		return nil, 0, s.fail(s.File, "%w", err)
 	case len(all) == 0:
-		return nil, 0, s.fail(s.File, "it holds no trusted certificate; add that of the authority (CA) with keytool -importcert, or give it as PEM")
+		return nil, 0, s.fail(s.File, "it holds no trusted certificate; add the CA certificate with keytool -importcert, or provide it as PEM")
 	}
 	pool := x509.NewCertPool()
 	for _, c := range all {
@@ -261,7 +261,7 @@ func parseKey(block *pem.Block, password string, others KeyStores) (crypto.Priva
 	switch {
 	case block.Type == "ENCRYPTED PRIVATE KEY":
 		if password == "" {
-			return nil, errors.New("it is encrypted, and there is no password for it")
+			return nil, errors.New("it is encrypted, and no password is configured")
 		}
 		return others.Key(block.Bytes, password)
 	case block.Headers["DEK-Info"] != "":

@@ -26,7 +26,7 @@ type Client struct {
 func NewClient(mechanism, name, password string) (*Client, error) {
 	c := &Client{name: name, password: password, uri: digestService + "/" + digestHost}
 	if name == "" || len(name) > maxNameBytes || len(password) > maxPasswordBytes || !utf8.ValidString(name+password) {
-		return nil, errors.New("sasl: a user's name has to be UTF-8 and not empty, and its password UTF-8")
+		return nil, errors.New("sasl: the user name must be non-empty UTF-8, and the password UTF-8")
 	}
 	switch strings.ToUpper(mechanism) {
 	case nameDigest:
@@ -34,7 +34,7 @@ func NewClient(mechanism, name, password string) (*Client, error) {
 	case nameSCRAM:
 		c.step = c.scramHello
 	default:
-		return nil, fmt.Errorf("sasl: unknown mechanism %q; DIGEST-MD5 and SCRAM-SHA-256 are known", short(mechanism))
+		return nil, fmt.Errorf("sasl: unknown mechanism %q; supported: DIGEST-MD5 and SCRAM-SHA-256", short(mechanism))
 	}
 	return c, nil
 }
@@ -53,7 +53,7 @@ func (c *Client) Done() bool { return c.done }
 
 var (
 	errServer = errors.New("the server has not proved that it knows the password")
-	errAfter  = errors.New("the server goes on after the end")
+	errAfter  = errors.New("the server sent a token after authentication completed")
 )
 
 // Step takes the server's token, nil at first, and returns the client's next. There is none to be sent when the client is Done.
@@ -112,7 +112,7 @@ func (c *Client) scramAnswer(challenge []byte) ([]byte, error) {
 	}
 	n, err := strconv.Atoi(fields[2][2:])
 	if err != nil || n < minIterations || n > maxIterations {
-		return nil, fmt.Errorf("the server asks for a number of iterations that is not from %d to %d", minIterations, maxIterations)
+		return nil, fmt.Errorf("the server's iteration count is outside the range %d to %d", minIterations, maxIterations)
 	}
 	without := "c=biws," + fields[0]
 	message := c.bare + "," + string(challenge) + "," + without

@@ -54,9 +54,9 @@ type digestServer struct {
 
 var (
 	errMalformed = errors.New("a malformed token")
-	errNonce     = errors.New("an answer to another challenge")
-	errQOP       = errors.New("the client wants a security layer, which this server does not offer")
-	errURI       = errors.New("the digest-uri is not that of ZooKeeper")
+	errNonce     = errors.New("the response does not match the challenge")
+	errQOP       = errors.New("the client requires a security layer, which this server does not offer")
+	errURI       = errors.New("the digest-uri is not ZooKeeper's")
 )
 
 // Step implements Dialogue.

@@ -26,10 +26,10 @@ var (
 	// ErrRefused is returned when a client has not proved to be whom it says: an unknown user and a wrong password look the same.
 	ErrRefused = errors.New("no such user, or a wrong password")
 
-	errNoMechanism = errors.New("its first token belongs to no mechanism that this server offers")
-	errOver        = errors.New("it sent a token after the end of its authentication")
+	errNoMechanism = errors.New("its first token matches no mechanism that this server offers")
+	errOver        = errors.New("it sent a token after authentication completed")
 	errTooLong     = fmt.Errorf("a token is longer than %d bytes", MaxTokenBytes)
-	errTooMany     = fmt.Errorf("an authentication of more than %d tokens", maxSteps)
+	errTooMany     = fmt.Errorf("authentication exceeded %d tokens", maxSteps)
 )
 
 // Exchange is the authentication of one connection. It is for one goroutine.

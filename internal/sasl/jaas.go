@@ -82,7 +82,7 @@ func ParseJAAS(text string) (map[string][]Login, error) {
 			return nil, p.expected("the name of a section")
 		}
 		if _, twice := sections[name.text]; twice {
-			return nil, fmt.Errorf("line %d: the section %q is there twice", p.line, short(name.text))
+			return nil, fmt.Errorf("line %d: duplicate section %q", p.line, short(name.text))
 		}
 		logins, err := p.section()
 		if err != nil {
@@ -154,7 +154,7 @@ func (p *jaas) module(l *Login) error {
 	}
 	l.Flag = strings.ToLower(flag.text)
 	if l.Flag != "required" && l.Flag != "requisite" && l.Flag != "sufficient" && l.Flag != "optional" {
-		return p.expected("required, requisite, sufficient or optional behind the class of a module")
+		return p.expected("required, requisite, sufficient or optional after the class of a module")
 	}
 	for {
 		key, err := p.next()
@@ -164,7 +164,7 @@ func (p *jaas) module(l *Login) error {
 		case key == (token{tokenSign, ";"}):
 			return nil
 		case key.kind != tokenWord && key.kind != tokenQuoted:
-			return p.expected("an option, or ; behind the last one")
+			return p.expected("an option, or ; after the last one")
 		case len(l.Options) >= maxOptions:
 			return fmt.Errorf("line %d: more than %d options", p.line, maxOptions)
 		}
@@ -178,10 +178,10 @@ func (p *jaas) module(l *Login) error {
 		case value.kind != tokenWord && value.kind != tokenQuoted:
 			return p.expected("the value of an option")
 		case strings.Contains(value.text, "${"):
-			return fmt.Errorf("line %d: the value of option %q has a ${property}, which this server does not replace; write the value", p.line, short(key.text))
+			return fmt.Errorf("line %d: the value of option %q contains a ${property}, which this server does not expand; use the literal value", p.line, short(key.text))
 		}
 		if _, twice := l.Options[key.text]; twice {
-			return fmt.Errorf("line %d: the option %q is there twice", p.line, short(key.text))
+			return fmt.Errorf("line %d: duplicate option %q", p.line, short(key.text))
 		}
 		l.Options[key.text] = value.text
 	}
@@ -252,7 +252,7 @@ func (p *jaas) skip() error {
 	return nil
 }
 
-var errQuote = errors.New("a string without its closing quote, or with the end of the line in it")
+var errQuote = errors.New("unterminated string, or a line break inside a string")
 
 // quoted reads a string, with Java's escapes.
 func (p *jaas) quoted(quote byte) (token, error) {

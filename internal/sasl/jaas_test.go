@@ -50,14 +50,14 @@ func TestBadJAAS(t *testing.T) {
 		"Server {\n a.B required x=y }":        "line 2: expected an option, or ;",
 		"Server {\n a.B required x y; };":      "line 2: expected =",
 		"Server {\n a.B required x=; };":       "line 2: expected the value of an option",
-		"Server {\n a.B required x=\"sesame\n": "line 2: a string without its closing quote",
-		"Server {\n a.B required x=\"sesame":   "line 2: a string without its closing quote",
-		"Server {\n a.B required x=\"${p}\";":  "line 2: the value of option \"x\" has a ${property}",
-		"Server {\n a.B required x=1 x=2;":     "line 2: the option \"x\" is there twice",
+		"Server {\n a.B required x=\"sesame\n": "line 2: unterminated string",
+		"Server {\n a.B required x=\"sesame":   "line 2: unterminated string",
+		"Server {\n a.B required x=\"${p}\";":  "line 2: the value of option \"x\" contains a ${property}",
+		"Server {\n a.B required x=1 x=2;":     "line 2: duplicate option \"x\"",
 		"Server { a.B required; }":             "line 1: expected ;",
-		"S { a.B required; };\nS { a.B":        "line 2: the section \"S\" is there twice",
+		"S { a.B required; };\nS { a.B":        "line 2: duplicate section \"S\"",
 		"/* \n\n":                              "line 1: expected */",
-		"\xff":                                 "line 1: letters in a legacy code page",
+		"\xff":                                 "line 1: non-ASCII characters in an unknown legacy encoding;",
 	} {
 		_, err := ParseJAAS(text)
 		if err == nil || !strings.HasPrefix(err.Error(), want) || strings.Contains(err.Error(), "sesame") {

@@ -45,7 +45,7 @@ func ParseRules(text string) (Rules, error) {
 	for rest := strings.TrimSpace(text); rest != ""; {
 		at := ruleSyntax.FindStringSubmatchIndex(rest)
 		if at == nil {
-			return nil, fmt.Errorf("%q is no rule; rules are DEFAULT and RULE:[N:FORMAT](MATCH)s/FROM/TO/g", rest)
+			return nil, fmt.Errorf("%q is not a valid rule; rules are DEFAULT and RULE:[N:FORMAT](MATCH)s/FROM/TO/g", rest)
 		}
 		r, err := parseRule(rest, at)
 		if err != nil {
@@ -72,7 +72,7 @@ func parseRule(s string, at []int) (r rule, err error) {
 	}
 	parts, _ := group(2)
 	if r.parts, err = strconv.Atoi(parts); err != nil || r.parts < 1 || r.parts > 2 {
-		return r, fmt.Errorf("%q is not how many parts a principal has; give 1 or 2", parts)
+		return r, fmt.Errorf("%q is not a valid number of principal components; use 1 or 2", parts)
 	}
 	r.format, _ = group(3)
 	if err := r.checkFormat(); err != nil {
@@ -101,7 +101,7 @@ var parameter = regexp.MustCompile(`\$(\d*)`)
 func (r *rule) checkFormat() error {
 	for _, m := range parameter.FindAllStringSubmatch(r.format, -1) {
 		if n, err := strconv.Atoi(m[1]); m[1] != "" && (err != nil || n > r.parts) {
-			return fmt.Errorf("%s in [%d:%s] is beyond the parts of a principal that it is about", m[0], r.parts, r.format)
+			return fmt.Errorf("%s in [%d:%s] exceeds the number of principal components that the rule matches", m[0], r.parts, r.format)
 		}
 	}
 	return nil
@@ -127,7 +127,7 @@ func parseReplacement(to string, groups int) (all []toPart, err error) {
 				n, digits = next, digits+1
 			}
 			if digits == 0 || n > groups {
-				return nil, fmt.Errorf("the replacement %q names a group that does not exist; the pattern has %d", to, groups)
+				return nil, fmt.Errorf("the replacement %q refers to a group that does not exist; the pattern has %d", to, groups)
 			}
 			all = append(all, toPart{group: n + 1})
 			i += digits

@@ -63,12 +63,12 @@ func TestRules(t *testing.T) {
 
 func TestRuleMistakes(t *testing.T) {
 	for text, want := range map[string]string{
-		"nonsense":                       "is no rule",
-		"DEFAULT nonsense":               "is no rule",
-		"RULE:[:$1]":                     "give 1 or 2",
-		"RULE:[3:$1]":                    "give 1 or 2",
-		"RULE:[1:$2]":                    "beyond the parts",
-		"RULE:[1:$99999999999999999999]": "beyond the parts",
+		"nonsense":                       "is not a valid rule",
+		"DEFAULT nonsense":               "is not a valid rule",
+		"RULE:[:$1]":                     "use 1 or 2",
+		"RULE:[3:$1]":                    "use 1 or 2",
+		"RULE:[1:$2]":                    "exceeds the number",
+		"RULE:[1:$99999999999999999999]": "exceeds the number",
 		"RULE:[1:$1]([)":                 "cannot be used",
 		"RULE:[1:$1]s/(?=a)/b/":          "cannot be used",
 		"RULE:[1:$1]s/a/$1/":             "pattern has 0",

@@ -71,8 +71,8 @@ type scramServer struct {
 }
 
 var (
-	errBinding = errors.New("the client wants channel binding, which this server does not have")
-	errAuthzid = errors.New("the client wants to act as another user")
+	errBinding = errors.New("the client requires channel binding, which this server does not support")
+	errAuthzid = errors.New("the client requested authorization as a different user")
 )
 
 // Step implements Dialogue.

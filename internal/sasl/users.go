@@ -93,7 +93,7 @@ func CheckName(name string) error {
 	if name == "" || len(name) > maxNameBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool {
 		return r == '@' || unicode.IsSpace(r) || unicode.IsControl(r)
 	}) {
-		return fmt.Errorf("%q is no user's name: it has to be 1 to %d bytes without spaces, control characters and @", short(name), maxNameBytes)
+		return fmt.Errorf("%q is not a valid user name: it must be 1 to %d bytes without spaces, control characters or @", short(name), maxNameBytes)
 	}
 	return nil
 }
@@ -163,7 +163,7 @@ func (u *Users) ReadFile(text string) error {
 	return nil
 }
 
-var errLine = errors.New("it has to be NAME digest-md5 HASH, NAME scram-sha-256 VERIFIER or NAME plain PASSWORD")
+var errLine = errors.New("expected NAME digest-md5 HASH, NAME scram-sha-256 VERIFIER or NAME plain PASSWORD")
 
 func (u *Users) line(line string) error {
 	if err := textfile.Check(line); err != nil {

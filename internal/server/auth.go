@@ -29,9 +29,9 @@ const (
 )
 
 var (
-	errScheme            = errors.New("no such scheme; digest, ip and x509 are known, and SASL has requests of its own")
-	errEnsemble          = errors.New("the client looks for another ensemble (ensembleAuthName)")
-	errNoCertificate     = errors.New("the client has shown no certificate")
+	errScheme            = errors.New("unknown scheme; digest, ip and x509 are supported, and SASL uses its own requests")
+	errEnsemble          = errors.New("the client expects a different ensemble (ensembleAuthName)")
+	errNoCertificate     = errors.New("the client presented no certificate")
 	errNoCredentials     = errors.New("no credentials")
 	errTooManyIdentities = errors.New("too many or too long identities on one connection")
 )

@@ -27,23 +27,23 @@ func (m *Migration) Blocked() string {
 	case a.Stale != "":
 		return a.Stale
 	case state.Elected:
-		return fmt.Sprintf("ZooKeeper has handed over, and the cutover waits for a majority of its voters to connect here; missing: %v", unpromised(&state))
+		return fmt.Sprintf("ZooKeeper has handed over, and the cutover is waiting for a majority of its voters to connect to this ensemble; missing: %v", unpromised(&state))
 	case state.Pending && !m.CanFollow():
-		return "a rollback has ended writes here, and without follow (--follow) this server does not see whether ZooKeeper has taken over"
+		return "a rollback has disabled writes on this ensemble, and without follow (--follow) this server cannot see whether ZooKeeper has taken over"
 	case state.Pending:
-		return "a rollback has ended writes here, and no ZooKeeper that has all data leads yet"
+		return "a rollback has disabled writes on this ensemble, and ZooKeeper has no leader with all data yet"
 	case !m.srv.HasLeader() || m.srv.contact.silence(time.Duration(m.srv.now()), 0) < blockedAfter:
 		return ""
 	case state.Change != 0:
 		return "a cutover's reconfig is in doubt, and ZooKeeper needs a quorum of both ensembles to decide it"
 	case state.Joining && a.Problem != "":
-		return "a cutover has begun, and ZooKeeper has no leader that this ensemble reaches (" + a.Problem + "); if it elects none, restart all old servers with their original zoo.cfg"
+		return "a cutover has begun, and ZooKeeper has no leader that this ensemble can reach (" + a.Problem + "); if it elects none, restart all old servers with their original zoo.cfg"
 	case a.Problem != "":
-		return "writes go to ZooKeeper, and there is no link to its leader: " + a.Problem
+		return "writes are forwarded to ZooKeeper, but there is no link to its leader: " + a.Problem
 	case !m.CanFollow():
-		return "writes go to ZooKeeper, and this server can't reach it without follow (--follow)"
+		return "writes are forwarded to ZooKeeper, but this server can't reach it without follow (--follow)"
 	}
-	return "writes go to ZooKeeper, and get no answer"
+	return "writes are forwarded to ZooKeeper, but it does not respond"
 }
 
 // unpromised are the old voters that have not accepted this ensemble's epoch.

@@ -121,7 +121,7 @@ func (r *run) request(frame []byte) error {
 	case classReconfig:
 		return r.reconfig(&h, body)
 	}
-	c.srv.noisy.info("answered an operation that is not implemented, and closed the connection", "client", c, "type", int32(h.Type))
+	c.srv.noisy.info("rejected an unimplemented operation and closed the connection", "client", c, "type", int32(h.Type))
 	r.decided(&h, zk.ErrUnimplemented, lastReply)
 	return nil
 }
@@ -382,12 +382,12 @@ func (r *run) auth(h *wire.RequestHeader, body []byte) error {
 	}
 	if errors.Is(err, errEnsemble) { // not answered, so that it goes on to the next of its servers, as with ZooKeeper
 		c.srv.stats.AuthFails.Add(1)
-		c.kill("it looks for another ensemble (ensembleAuthName)")
+		c.kill("it expects a different ensemble (ensembleAuthName)")
 		return errEnded
 	}
 	if err != nil {
 		c.srv.stats.AuthFails.Add(1)
-		c.srv.noisy.warn("a client's authentication failed, so its connection is closed", "client", c, "scheme", printable(req.Scheme), "error", err)
+		c.srv.noisy.warn("client authentication failed; closing the connection", "client", c, "scheme", printable(req.Scheme), "error", err)
 		r.decided(h, zk.ErrAuthFailed, lastReply)
 		return nil
 	}

@@ -167,18 +167,18 @@ func (c *Config) validate() error {
 	case c.ID > member.MaxNumber:
 		return fmt.Errorf("server: id %d is not between 0 and %d", c.ID, member.MaxNumber)
 	case c.TickMs < 1:
-		return fmt.Errorf("server: a tick of %d ms is too short; the least is 1 ms (tickTime)", c.TickMs)
+		return fmt.Errorf("server: a tick of %d ms is too short; the minimum is 1 ms (tickTime)", c.TickMs)
 	case c.MinSessionTimeoutMs < 1 || c.MaxSessionTimeoutMs < c.MinSessionTimeoutMs:
-		return fmt.Errorf("server: session timeouts can't be from %d to %d ms (minSessionTimeout, maxSessionTimeout)", c.MinSessionTimeoutMs, c.MaxSessionTimeoutMs)
+		return fmt.Errorf("server: invalid session timeout range %d to %d ms (minSessionTimeout, maxSessionTimeout)", c.MinSessionTimeoutMs, c.MaxSessionTimeoutMs)
 	case c.MaxFrame < 1024 || c.MaxFrame > MaxFrame:
-		return fmt.Errorf("server: a longest request of %d bytes is not from 1024 to %d (jute.maxbuffer)", c.MaxFrame, MaxFrame)
+		return fmt.Errorf("server: a maximum request size of %d bytes is outside the range 1024 to %d (jute.maxbuffer)", c.MaxFrame, MaxFrame)
 	case c.MaxEntry < 1 || c.MaxEntry > DefaultMaxEntry || c.PieceBytes < 1 || c.PieceBytes > DefaultMaxEntry:
-		return fmt.Errorf("server: an entry of %d bytes, or a piece of %d, is not from 1 to %d", c.MaxEntry, c.PieceBytes, DefaultMaxEntry)
+		return fmt.Errorf("server: an entry size of %d bytes or a piece size of %d is outside the range 1 to %d", c.MaxEntry, c.PieceBytes, DefaultMaxEntry)
 	case c.MaxConns < 1 || c.MaxConnsPerIP < 0 || c.MaxOutstanding < 1 || c.MaxOutBytes < 1 || c.MaxOutTotal < 1 || c.MaxInTotal < 1 || c.MaxReplyBytes < 1:
-		return fmt.Errorf("server: every limit has to be at least 1")
+		return fmt.Errorf("server: every limit must be at least 1")
 	}
 	if c.Follow != nil && c.LocalSessions {
-		return fmt.Errorf("server: sessions that this server alone knows can't write at a ZooKeeper that is followed (localSessionsEnabled)")
+		return fmt.Errorf("server: local sessions are not supported while following ZooKeeper (localSessionsEnabled)")
 	}
 	return errors.Join(c.Security.validate(), c.Throttle.validate())
 }

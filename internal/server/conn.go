@@ -440,7 +440,7 @@ func (c *conn) explain(err error) {
 		c.srv.noisy.warn("closed a client's connection: "+bad.reason, "client", c, "session", hex(session), "error", bad.err)
 	case isHangUp(err), errors.Is(err, replica.ErrClosed):
 		c.srv.stats.Dropped.Add(1)
-		c.srv.log.Debug("a client has hung up", "client", c, "session", hex(session))
+		c.srv.log.Debug("client disconnected", "client", c, "session", hex(session))
 	default:
 		c.srv.stats.Dropped.Add(1)
 		c.srv.noisy.warn("closed a client's connection", "client", c, "session", hex(session), "error", err)

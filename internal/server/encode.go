@@ -18,9 +18,9 @@ type encoder struct {
 }
 
 var (
-	errWritesOnly = errors.New("a multi with reads in it")
-	errReadsOnly  = errors.New("a multiRead with writes in it")
-	errTooManyOps = errors.New("a multi with too many members")
+	errWritesOnly = errors.New("a multi that contains reads")
+	errReadsOnly  = errors.New("a multiRead that contains writes")
+	errTooManyOps = errors.New("a multi with too many operations")
 )
 
 // asker is who has sent a request.

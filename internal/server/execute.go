@@ -18,7 +18,7 @@ func (c *conn) execute(b []byte, op zk.OpCode, xid int32, body []byte, auth []zk
 	b, mark := wire.BeginFrame(b)
 	b, h.Err = c.result(h.Append(b), op, body, auth)
 	if len(b)-mark > c.srv.cfg.MaxReplyBytes {
-		c.killLocked("it asked for a reply that is too long")
+		c.killLocked("it requested a reply that is too large")
 		return b[:mark]
 	}
 	if h.Err != zk.OK {

@@ -33,7 +33,7 @@ type following struct {
 }
 
 // reasonReturned is why clients are let go.
-const reasonReturned = "what is here goes back to ZooKeeper, which is to serve it"
+const reasonReturned = "rollback: this ensemble's data is being handed back to ZooKeeper"
 
 // Following says how it goes with the ZooKeeper that is followed; false: none is.
 func (m *Migration) Following() (a follow.Account, state tree.Following, on bool) {
@@ -130,7 +130,7 @@ func (m *Migration) carryOut(c replica.Command) {
 	if m.srv.caughtUp.Load() { // replaying an old cutover must not prevent a downgrade
 		m.wants.Store(true)
 	}
-	m.srv.log.Info("this ensemble has the say now; ZooKeeper has none any more", "zxid", hex(m.srv.tree.LastZxid()))
+	m.srv.log.Info("cutover complete: this ensemble is now the source of truth instead of ZooKeeper", "zxid", hex(m.srv.tree.LastZxid()))
 }
 
 // carryElected carries out what ZooKeeper had proposed when its voters became this ensemble's servers.
@@ -145,7 +145,7 @@ func (m *Migration) carryElected(c replica.Command) {
 	}
 	m.standby.continues(last, m.srv.tree.LastZxid())
 	m.followChanged(false)
-	m.srv.log.Info("ZooKeeper has handed over to this ensemble, which has the say once a majority of its old voters has agreed", "zxid", hex(m.srv.tree.LastZxid()))
+	m.srv.log.Info("ZooKeeper has handed over; this ensemble becomes the source of truth once a majority of the old voters has acknowledged", "zxid", hex(m.srv.tree.LastZxid()))
 }
 
 // imported tells of a transaction of ZooKeeper's what it means to sessions.

@@ -29,7 +29,7 @@ func (c *conn) handshake() error {
 	d := wire.NewDecoder(frame)
 	req.Decode(&d)
 	if err := d.Err(); err != nil {
-		return &badRequest{"its first frame is no ConnectRequest", err}
+		return &badRequest{"its first frame is not a ConnectRequest", err}
 	}
 	c.srv.stats.Received.Add(1)
 	c.takesReadOnly = req.ReadOnly
@@ -70,7 +70,7 @@ func (c *conn) firstFrame() ([]byte, error) {
 			}
 		}
 		if certs.IsTLS(b) {
-			return nil, &badRequest{"it speaks TLS, which this port is not for (secureClientPort, client.portUnification)", beginning(b)}
+			return nil, &badRequest{"it uses TLS on a plaintext port (secureClientPort, client.portUnification)", beginning(b)}
 		}
 		frame, size, err := wire.SplitFrame(b, maxHello)
 		if err != nil {
@@ -118,19 +118,19 @@ func (c *conn) catchUp(zxid int64) error {
 		return nil
 	}
 	if c.srv.leader.Load() == 0 {
-		return c.refuse("no leader is known, and it has seen more than this server")
+		return c.refuse("no leader is known, and it has seen a newer zxid than this server")
 	}
 	b := newBarrier(c.srv)
 	c.srv.migration.reach(0, b)
 	switch d, ok := receive(&c.srv.runner, b.done, c.srv.cfg.HandshakeTimeout); {
 	case !ok:
-		return c.refuse("no majority answered within the time for a handshake")
+		return c.refuse("the handshake timed out waiting for a quorum")
 	case d.err != nil:
 		return d.err
 	case c.isDead(): // it must not end a newer connection of its session
 		return errEnded
 	case zxid > d.zxid:
-		c.srv.noisy.info("sent a client away: it has seen more than this server, so it must try another one",
+		c.srv.noisy.info("rejected a client that has seen a newer zxid than this server; it must try another server",
 			"client", c, "seen", hex(zxid), "here", hex(d.zxid))
 		return c.refuse(reasonQuiet)
 	}
@@ -285,7 +285,7 @@ func (o *opening) finish(code zk.Code) {
 		return
 	}
 	if code != 0 {
-		s.noisy.info("a client's session is not there any more, or its password is wrong",
+		s.noisy.info("a client's session has expired or is unknown, or its password is wrong",
 			"client", c, "session", hex(o.id), "code", code)
 		o.answerInvalid()
 	} else {

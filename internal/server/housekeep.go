@@ -81,7 +81,7 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 		c.overdue = true
 	case c.state != stateOpen && age-time.Duration(c.acceptNs) > s.cfg.HandshakeTimeout:
 		c.srv.stats.LateHands.Add(1)
-		c.killLocked("it has not finished its handshake in time")
+		c.killLocked("its handshake timed out")
 	case c.state == stateHandshake && !c.closing && !slept && s.contact.stall.exceeds(c.stallLimit, age):
 		s.stats.Rejected.Add(1)
 		c.killLocked(reasonStalled)
@@ -89,11 +89,11 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 	case c.state == stateOpen && c.readOnly:
 		c.inspectReadOnlyLocked(age, heard, away == 0)
 	case c.state == stateOpen && c.takesReadOnly && s.IsReadOnly():
-		c.killLocked("there is no majority; its client accepts a read-only server, and reconnects as such")
+		c.killLocked("there is no quorum; the client accepts a read-only server, and reconnects in read-only mode")
 	case c.movedNs.Load() != 0 && age-time.Duration(c.movedNs.Load()) > ms(c.timeoutMs):
 		c.killLocked(reasonQuiet) // nobody misses it
 	case c.state == stateOpen && !slept && s.contact.silence(age, c.acceptNs) > s.patience(c.timeoutMs):
-		c.killLocked("this server has been out of touch with the ensemble for a third of its session's timeout; it finds another server in time")
+		c.killLocked("this server has had no contact with the ensemble for a third of the session timeout; the client can still fail over to another server")
 	}
 }
 

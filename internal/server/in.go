@@ -23,7 +23,7 @@ type inbox struct {
 func (in *inbox) bytes() []byte { return in.buf[in.pos:in.end] }
 
 // errTooMuchInput is returned when all connections together have too much of unfinished requests.
-var errTooMuchInput = errors.New("server: too many long requests are being received from all clients together")
+var errTooMuchInput = errors.New("server: too many large requests are being received across all clients")
 
 // makeRoom moves what is left to the front. If the buffer is full of one unfinished frame of want bytes, it grows, by
 // no more than it holds: a length alone allocates nothing.

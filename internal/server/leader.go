@@ -116,7 +116,7 @@ func (s *Server) LeaderChanged(l replica.Leadership) {
 	defer s.migration.standby.LeaderChanged()
 	begins := now.Mine && (!was.Mine || was.Term != now.Term)
 	if begins {
-		s.log.Info("this server leads", "term", now.Term, "sessions", s.tree.SessionCount())
+		s.log.Info("this server is the leader", "term", now.Term, "sessions", s.tree.SessionCount())
 	}
 	s.lead.LeaderChanged(now)
 	if begins || !now.Mine && was.Mine {
@@ -126,9 +126,9 @@ func (s *Server) LeaderChanged(l replica.Leadership) {
 		s.leadsIn.Store(now.Term)
 	}
 	if now.Leader != was.Leader && now.Leader.Number() != s.cfg.ID {
-		level, msg := slog.LevelInfo, "another server leads"
+		level, msg := slog.LevelInfo, "another server is the leader"
 		if now.Leader == 0 {
-			level, msg = slog.LevelWarn, "there is no leader; writes wait until one is elected"
+			level, msg = slog.LevelWarn, "there is no leader; writes are blocked until one is elected"
 		}
 		s.log.Log(context.Background(), level, msg, "term", now.Term, "leader", leaderNumber(now.Leader))
 	}

@@ -17,7 +17,7 @@ import (
 )
 
 // errNoRequest is for what a ZooKeeper would not pass on, or is not to be done from there.
-var errNoRequest = errors.New("no request that a ZooKeeper that follows can pass on")
+var errNoRequest = errors.New("not a request that a ZooKeeper standby can forward")
 
 // longPoll is how often a long request of a client that is with a ZooKeeper looks whether it is its turn.
 const longPoll = 10 * time.Millisecond

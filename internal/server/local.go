@@ -124,9 +124,9 @@ type upgraded conn
 func (u *upgraded) Done(result any, err error) {
 	c := (*conn)(u)
 	if err != nil {
-		c.kill("its session could not be made known to the ensemble: " + err.Error())
+		c.kill("its local session could not be upgraded to a global session: " + err.Error())
 	} else if code := result.(*tree.Result).Code; code != zk.OK {
-		c.kill("its session could not be made known to the ensemble: " + code.Error())
+		c.kill("its local session could not be upgraded to a global session: " + code.Error())
 	}
 }
 

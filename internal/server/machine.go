@@ -305,13 +305,13 @@ func (s *Server) ended(kind tree.Kind, origin uint64, closed []tree.ClosedSessio
 		c := s.sessionConn(e.ID)
 		if kind != tree.KindExpire {
 			if c != nil && origin != s.origin() && !planted.MovedNotEnded.On() {
-				c.kill("its session was closed at another server")
+				c.kill("its session was closed on another server")
 			}
 			continue
 		}
 		s.stats.Expired.Add(1)
 		if s.lead.Leadership().Mine { // one server's word is enough
-			s.noisy.info("a session has expired", "session", hex(e.ID))
+			s.noisy.info("session expired", "session", hex(e.ID))
 		}
 		if c != nil {
 			c.kill("its session has expired")

@@ -82,7 +82,7 @@ func TestSlowLogBound(t *testing.T) {
 	e.quiet()
 	e.members[0].server.Housekeep(0)
 	lines := strings.Count(log.String(), `msg="slow request"`)
-	if lines == 0 || lines >= 100 || !strings.Contains(log.String(), `msg="more requests were slow than are logged" "not logged"=`) {
+	if lines == 0 || lines >= 100 || !strings.Contains(log.String(), `msg="too many slow requests; some were not logged" "not logged"=`) {
 		t.Errorf("%d lines\n%s", lines, log)
 	}
 }

@@ -126,7 +126,7 @@ func TestAuthInPipeline(t *testing.T) {
 	c.send(zk.OpSetData, setReq("/s", "yes"))
 	e.await(3)
 	e.release()
-	want := "1@5|2:zk: not authorised|3:zk: not authorised|-4@0|5@6|6@7"
+	want := "1@5|2:zk: not authorized|3:zk: not authorized|-4@0|5@6|6@7"
 	if got := strings.Join(c.replies(6, nil), "|"); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}

@@ -57,7 +57,7 @@ func (c *conn) settleLocked() {
 	grown := n > c.counted
 	c.counted = n
 	if grown && total > c.srv.cfg.MaxOutTotal {
-		c.killLocked("too many bytes wait to be sent to all clients together")
+		c.killLocked("too much output is buffered across all clients")
 	}
 }
 
@@ -137,7 +137,7 @@ func (c *conn) writeRest(o *outBuffer, n int) {
 func (c *conn) writeFailed(err error) {
 	switch {
 	case errors.Is(err, os.ErrDeadlineExceeded):
-		c.kill("it does not read what it is sent")
+		c.kill("it is not reading its responses")
 	case isHangUp(err):
 		c.srv.stats.Dropped.Add(1)
 		c.kill(reasonQuiet)

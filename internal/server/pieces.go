@@ -47,7 +47,7 @@ func (r *run) writeLong(h *wire.RequestHeader, body []byte) error {
 	c, s := r.c, r.c.srv
 	r.release()
 	if !s.knowsPieces() {
-		s.noisy.warn("refused a request: it is longer than all servers can take until each of them runs a version that knows longer ones (jute.maxbuffer)",
+		s.noisy.warn("rejected a request: requests of this size require all servers to be upgraded (jute.maxbuffer)",
 			"client", c, "bytes", len(body), "limit", s.cfg.MaxEntry)
 		r.decided(h, zk.ErrUnimplemented, moreReplies)
 		return nil

@@ -49,7 +49,7 @@ func (s *Server) tellQuotas(over []tree.QuotaExcess) {
 		path := printable(e.Path)
 		switch {
 		case e.Unit == tree.QuotaMalformed:
-			s.noisy.warn("the limits of a quota cannot be read, so there are none; set them again with setquota", "path", path)
+			s.noisy.warn("cannot parse a quota's limits, so it is ignored; set them again with setquota", "path", path)
 			continue
 		case e.Refused:
 			s.quotaRefused.add(namespaceOf(e.Path))

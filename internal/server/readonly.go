@@ -23,10 +23,10 @@ func (c *conn) openReadOnly(req *wire.ConnectRequest) error {
 	s := c.srv
 	if !req.ReadOnly {
 		s.stats.Rejected.Add(1)
-		return c.refuse("this server has no majority and is read-only, which its client does not accept")
+		return c.refuse("this server has no quorum and is read-only, which its client does not accept")
 	}
 	if req.LastZxidSeen > s.lastZxid() {
-		return c.refuse("it has seen more than this server, which is read-only")
+		return c.refuse("it has seen a newer zxid than this server, which is read-only")
 	}
 	o := &opening{c: c, hasReadOnly: req.HasReadOnly, id: req.SessionID,
 		timeoutMs: min(max(req.TimeOut, s.cfg.MinSessionTimeoutMs), s.cfg.MaxSessionTimeoutMs)}
@@ -73,7 +73,7 @@ func (c *conn) inspectReadOnlyLocked(age time.Duration, heard, serving bool) {
 	}
 	switch {
 	case serving:
-		c.killLocked("there is a majority again, so it has to reconnect to write")
+		c.killLocked("quorum is restored; the client must reconnect to write")
 	case age-time.Duration(c.quietNs) > ms(c.timeoutMs):
 		c.killLocked(reasonQuiet)
 	}

@@ -91,10 +91,10 @@ func (r *run) reconfig(h *wire.RequestHeader, body []byte) error {
 func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk.Code {
 	switch {
 	case !s.cfg.Reconfig:
-		s.noisy.warn("a client asked for reconfig, which is switched off; set reconfigEnabled=true (--reconfig) on every server to allow it", "client", c)
+		s.noisy.warn("a client requested reconfig, which is disabled; set reconfigEnabled=true (--reconfig) on every server to allow it", "client", c)
 		return zk.ErrReconfigDisabled
 	case s.migration.following.on.Load():
-		s.noisy.warn("a client asked for reconfig, which is up to ZooKeeper for as long as it has the say: ask one of its servers", "client", c)
+		s.noisy.warn("a client requested reconfig while ZooKeeper is the source of truth; send it to a ZooKeeper server", "client", c)
 		return zk.ErrReconfigDisabled
 	case s.cfg.alone():
 		return zk.ErrUnimplemented
@@ -127,7 +127,7 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 		case ok && !s.pause(reconfigRetry), s.isClosed(), c.isDead(): // its session's next connection waits for this one's end
 			return zk.ErrConnectionLoss
 		case s.now() > late:
-			s.log.Warn("a reconfig was not finished in time; it may still happen", "client", c, "waited", s.cfg.ReconfigTimeout)
+			s.log.Warn("a reconfig timed out; it may still take effect", "client", c, "waited", s.cfg.ReconfigTimeout)
 			return zk.ErrOperationTimeout
 		}
 	}

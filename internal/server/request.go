@@ -122,7 +122,7 @@ func (r *request) Done(result any, err error) {
 		r.ready = true
 	default:
 		if c.queue.head != r {
-			panic("server: a write was applied before the requests in front of it were answered")
+			panic("server: a write was applied before the requests preceding it were answered")
 		}
 		if !c.answerWrite(r, result.(*tree.Result)) {
 			return
@@ -152,9 +152,9 @@ func whyUnanswered(err error) string {
 	case errors.Is(err, replica.ErrClosed):
 		return reasonQuiet
 	case errors.Is(err, replica.ErrOutcomeUnknown):
-		return "the state came in a snapshot, so the outcome of its writes is not known here"
+		return "the state was loaded from a snapshot, so the outcome of its writes is unknown on this server"
 	case errors.Is(err, replica.ErrBusy):
-		return "too many clients wait for a sync"
+		return "too many clients are waiting for a sync"
 	}
 	return err.Error()
 }
@@ -207,7 +207,7 @@ func (c *conn) answerRead(r *request) {
 	c.longReads = len(out.b)-before >= longReply
 	c.observeQueued(r, c.srv.loop.since(r.startNs))
 	if c.backlogLocked() > outHigh+c.srv.cfg.MaxReplyBytes {
-		c.killLocked("the replies to its waiting reads are too long together")
+		c.killLocked("the replies to its pending reads are too large in total")
 		return
 	}
 	c.settleLocked() // a batch may hold those of many connections

@@ -20,7 +20,7 @@ func (r *run) sasl(h *wire.RequestHeader, body []byte) error {
 	c := r.c
 	security := &c.srv.cfg.Security
 	if len(security.SASL) == 0 {
-		c.srv.noisy.warn("a client wants to authenticate itself by SASL, for which this server is not configured (--sasl-users, --jaas)", "client", c)
+		c.srv.noisy.warn("a client attempted SASL authentication, which is not configured on this server (--sasl-users, --jaas)", "client", c)
 		r.answerSASL(h, zk.OK, nil, moreReplies)
 		return nil
 	}
@@ -30,7 +30,7 @@ func (r *run) sasl(h *wire.RequestHeader, body []byte) error {
 	answer, user, err := c.sasl.Step(req.Token)
 	if err == nil && user != "" {
 		if err = c.addIdentities(security.saslIdentities(user)); err == nil {
-			c.srv.noisy.info("a client has authenticated itself by SASL", "client", c, "session", hex(c.session), "user", user, "mechanism", c.sasl.Mechanism())
+			c.srv.noisy.info("client authenticated with SASL", "client", c, "session", hex(c.session), "user", user, "mechanism", c.sasl.Mechanism())
 		}
 	}
 	if err != nil {
@@ -60,11 +60,11 @@ func (r *run) failSASL(h *wire.RequestHeader, err error) {
 	c.srv.stats.AuthFails.Add(1)
 	required := slices.Contains(security.Enforce, schemeSASL)
 	if security.KeepFailedSASL && !required {
-		c.srv.noisy.warn("a client's SASL authentication failed; its connection is kept (allowSaslFailedClients)", "client", c, "error", err)
+		c.srv.noisy.warn("client SASL authentication failed; keeping the connection open (allowSaslFailedClients)", "client", c, "error", err)
 		r.answerSASL(h, zk.OK, nil, moreReplies)
 		return
 	}
-	c.srv.noisy.warn("a client's SASL authentication failed, so its connection is closed", "client", c, "error", err)
+	c.srv.noisy.warn("client SASL authentication failed; closing the connection", "client", c, "error", err)
 	code := zk.ErrAuthFailed
 	if required {
 		code = zk.ErrSessionClosedRequireSASL

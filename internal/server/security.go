@@ -56,12 +56,12 @@ const (
 
 func (c *Security) validate() error {
 	if _, ok := digestAlgorithm(c.DigestAlgorithm); !ok {
-		return fmt.Errorf("server: %q is an unknown digest algorithm; SHA1, SHA-256 and SHA-512 are some of the known ones", c.DigestAlgorithm)
+		return fmt.Errorf("server: unknown digest algorithm %q; supported algorithms include SHA1, SHA-256 and SHA-512", c.DigestAlgorithm)
 	}
 	for _, scheme := range c.Enforce {
 		if !c.has(scheme) {
-			return fmt.Errorf("server: authentication by scheme %q is asked for (enforce.auth.schemes, sessionRequireClientSASLAuth), but this server is not "+
-				"configured for it", scheme)
+			return fmt.Errorf("server: authentication by scheme %q is required (enforce.auth.schemes, "+
+				"sessionRequireClientSASLAuth), but this server is not configured for it", scheme)
 		}
 	}
 	return nil
@@ -102,7 +102,7 @@ func (c *Security) isAdmitted(ids []zk.ID) bool {
 func (r *run) turnAway(h *wire.RequestHeader) {
 	c := r.c
 	c.srv.stats.AuthFails.Add(1)
-	c.srv.noisy.warn("closed a client's connection: it has not authenticated itself by a scheme that this server asks for (enforce.auth.schemes)",
+	c.srv.noisy.warn("closed a client's connection: it has not authenticated with a required scheme (enforce.auth.schemes)",
 		"client", c, "schemes", strings.Join(c.srv.cfg.Security.Enforce, ","))
 	r.decided(h, zk.ErrSessionClosedRequireSASL, lastReply)
 }

@@ -325,7 +325,7 @@ func TestNoPasswordInTheLog(t *testing.T) {
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	if !strings.Contains(b.String(), "a client has authenticated itself by SASL") || !strings.Contains(b.String(), sasl.ErrRefused.Error()) {
+	if !strings.Contains(b.String(), "client authenticated with SASL") || !strings.Contains(b.String(), sasl.ErrRefused.Error()) {
 		t.Errorf("the log does not tell: %s", b.String())
 	}
 	if strings.Contains(b.String(), bobSecret) {

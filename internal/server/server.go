@@ -253,7 +253,7 @@ func (s *Server) serve(l net.Listener, g *guard) error {
 		case s.isClosed() || s.draining.Load():
 			return ErrServerClosed
 		case isTemporary(err): // out of descriptors, most likely
-			s.noisy.warn("accepting a client failed; raise the limit of open files if there are too few", "error", err)
+			s.noisy.warn("failed to accept a client connection; check the open file limit", "error", err)
 			if !s.pause(acceptRetry) {
 				return ErrServerClosed
 			}
@@ -287,7 +287,7 @@ func (s *Server) serveConn(nc net.Conn, g *guard) { s.admitConn(s.newConn(nc, g)
 func (s *Server) admitConn(c *conn) {
 	if why := s.addConn(c); why != "" {
 		s.stats.Rejected.Add(1)
-		s.noisy.warn("turned a client away: "+why, "client", c)
+		s.noisy.warn("rejected a client connection: "+why, "client", c)
 		if err := c.nc.Close(); err != nil {
 			s.log.Debug("closing a connection", "error", err)
 		}
@@ -311,7 +311,7 @@ func (s *Server) Drain(ctx context.Context) error {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
-			return fmt.Errorf("server: %d connections still waited for answers: %w", busy, ctx.Err())
+			return fmt.Errorf("server: %d connections still had requests in flight: %w", busy, ctx.Err())
 		}
 	}
 }

@@ -42,7 +42,7 @@ func (s *Server) Restore(r io.Reader) error {
 		s.beginToCatchUp()
 	}
 	if clients > 0 {
-		s.log.Warn("this server was behind and took over a snapshot from the leader, so its clients have to reconnect", "clients", clients)
+		s.log.Warn("this server was lagging and installed a snapshot from the leader, so its clients must reconnect", "clients", clients)
 	}
 	return err
 }
@@ -55,7 +55,7 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 	defer s.treeMu.Unlock()
 	err = s.tree.Restore(r)
 	if s.lastZxid() > 0 {
-		clients = s.killAll("this server was behind and took over a snapshot")
+		clients = s.killAll("this server was lagging and installed a snapshot")
 	}
 	s.zxid.Store(s.tree.LastZxid())
 	s.sequences.update(s.tree)
@@ -109,6 +109,6 @@ func (s *Server) replaced() {
 		s.cfg.Changed(zk.Root, true)
 	}
 	if n := s.killAll("the state was replaced by a restore"); n > 0 {
-		s.log.Warn("the state was replaced by a restore, so the clients have to reconnect", "clients", n)
+		s.log.Warn("the state was replaced by a restore, so the clients must reconnect", "clients", n)
 	}
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // reasonStalled ends a handshake so that its client can try another server.
-const reasonStalled = "no quorum responds to this server, so the client should try another one"
+const reasonStalled = "this server cannot reach a quorum, so the client should try another server"
 
 // stallClock measures how long this server has waited for a quorum without any response. Unlike contact.silence it does
 // not grow with latency: a slow ensemble that keeps responding is not stalled, however long a handshake queues.
@@ -68,7 +68,7 @@ func (c *conn) confirmQuorum() error {
 func (c *conn) awaitStep(b *barrier) error {
 	switch d, ok := receive(&c.srv.runner, b.done, c.srv.cfg.HandshakeTimeout); {
 	case !ok:
-		return c.refuse("no majority answered within the time for a handshake")
+		return c.refuse("the handshake timed out waiting for a quorum")
 	case d.err != nil:
 		return d.err
 	case c.hasGivenUp():

@@ -19,8 +19,8 @@ type startGuard struct {
 }
 
 // ErrOwnData is why a server that is to follow a ZooKeeper stops.
-var ErrOwnData = errors.New("follow (--follow) is set, but this ensemble has data of its own, and following would replace them. " +
-	"To follow ZooKeeper, stop all new servers and empty their data directories (keep myid); to keep the data, remove follow")
+var ErrOwnData = errors.New("follow (--follow) is set, but this ensemble has data of its own, and following would replace it. To follow " +
+	"ZooKeeper, stop all new servers and empty their data directories (keep myid); to keep the data, remove follow")
 
 const (
 	// guardPoll is how often the guard looks at the state, and rivalPoll how often at a ZooKeeper that leads.
@@ -29,7 +29,7 @@ const (
 	// replayWait is how long the guard waits for a quorum before it judges own data: the others may have stopped for them.
 	replayWait = 3 * time.Second
 
-	reasonStarting = "waiting for the data of the ZooKeeper in follow"
+	reasonStarting = "waiting for the initial data from ZooKeeper (follow)"
 )
 
 // run returns when the server may serve, or has to stop.
@@ -66,9 +66,9 @@ func (g *startGuard) hasRival() bool {
 	if addr == "" {
 		return false
 	}
-	reason := fmt.Sprintf("this server's data are from a cutover or an import, but the ZooKeeper at %s in follow takes writes, too. "+
-		"If that is the source of truth, stop all new servers and empty their data directories (keep myid). "+
-		"If this ensemble is, stop that ZooKeeper; if it is unrelated, remove follow", addr)
+	reason := fmt.Sprintf("this server's data is from a cutover or an import, but the ZooKeeper at %s in follow also accepts "+
+		"writes. If that is the source of truth, stop all new servers and empty their data directories (keep "+
+		"myid). If this ensemble is, stop that ZooKeeper; if it is unrelated, remove follow", addr)
 	if s.heldFor() != reason {
 		s.log.Error("not serving, to prevent split brain: " + reason)
 	}

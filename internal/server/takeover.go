@@ -15,10 +15,10 @@ import (
 // What an operator does with the say that a ZooKeeper ensemble has, or is to have again. All of it is the leader's.
 
 // ErrNotLeader is what a server answers that doesn't lead.
-var ErrNotLeader = errors.New("this server does not lead")
+var ErrNotLeader = errors.New("this server is not the leader")
 
 // errNotFollowing is for an operator who wants to take over from nobody.
-var errNotFollowing = errors.New("this ensemble follows no ZooKeeper; start its servers with --follow (follow), with empty data directories")
+var errNotFollowing = errors.New("this ensemble follows no ZooKeeper; start its servers with --follow (follow) and empty data directories")
 
 // TakeOver has this ensemble decide in ZooKeeper's place, once a majority of ZooKeeper's servers is down (package follow).
 func (m *Migration) TakeOver(ctx context.Context, patience time.Duration, p follow.Processes) error {
@@ -95,7 +95,7 @@ func (m *Migration) GiveBack(voters string, heir uint8) error {
 			return ErrServerClosed
 		}
 	}
-	return errors.New("not all servers know how to give the data back; run this version on each of them")
+	return errors.New("not all servers support rollback; upgrade all of them to this version")
 }
 
 // giveBackTries bounds how often GiveBack looks whether all servers have said so: some seconds.
@@ -104,7 +104,7 @@ const giveBackTries = 200
 // LeadAgain undoes GiveBack.
 func (m *Migration) LeadAgain() error {
 	if _, state, on := m.Following(); !on || !state.Pending {
-		return errors.New("this ensemble has not given its data back, so there is nothing to undo")
+		return errors.New("this ensemble has not been rolled back, so there is nothing to undo")
 	}
 	return m.decide(&tree.Command{Kind: tree.KindLead})
 }
@@ -125,11 +125,11 @@ func (m *Migration) decide(c *tree.Command) error {
 	}
 	switch r, ok := receive(&m.srv.runner, done, m.srv.cfg.HandshakeTimeout); {
 	case !ok:
-		return errors.New("no majority of the servers has answered in time; look at migrate status before you try again")
+		return errors.New("timed out waiting for a quorum; check migrate status before retrying")
 	case r.err != nil:
 		return r.err
 	case r.code != zk.OK:
-		return errors.New("the ensemble is not in a state for that; look at migrate status")
+		return errors.New("not allowed in the current migration state; see migrate status")
 	}
 	return nil
 }

@@ -59,16 +59,16 @@ func (t *Throttle) withDefaults() {
 func (t *Throttle) validate() error {
 	for _, n := range []int{t.Tokens, t.FillTimeMs, t.FillCount, t.FreezeMs, t.NewWeight, t.RenewWeight, t.LocalWeight, t.GlobalOutstanding, t.MaxRequests, t.LargeThreshold, t.LargeMaxBytes} {
 		if n < 0 {
-			return fmt.Errorf("server: a throttle of %d; it can't be negative", n)
+			return fmt.Errorf("server: invalid throttle limit %d; it must not be negative", n)
 		}
 	}
 	for _, f := range []float64{t.DropIncrease, t.DropDecrease, t.DecreaseRatio} {
 		if !(f >= 0 && f <= 1) {
-			return fmt.Errorf("server: a throttle's share of %v; it has to be from 0 to 1", f)
+			return fmt.Errorf("server: invalid throttle ratio %v; it must be from 0 to 1", f)
 		}
 	}
 	if t.OpWait < 0 {
-		return fmt.Errorf("server: a throttle's wait of %v; it can't be negative", t.OpWait)
+		return fmt.Errorf("server: invalid throttle wait %v; it must not be negative", t.OpWait)
 	}
 	return nil
 }
@@ -264,7 +264,7 @@ func (r *run) throttled(h *wire.RequestHeader) (in, late bool) {
 }
 
 // errTooLarge is returned when large requests that are under way have too much memory together.
-var errTooLarge = errors.New("server: too many large requests are under way from all clients together (largeRequestMaxBytes)")
+var errTooLarge = errors.New("server: too many large requests are in flight across all clients (largeRequestMaxBytes)")
 
 // largeRequests bounds the memory of the large ones among the requests that are under way.
 type largeRequests struct {

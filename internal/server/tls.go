@@ -68,13 +68,13 @@ func (c *conn) protect() error {
 			return nil
 		}
 		c.srv.stats.TLSFails.Add(1)
-		return &badRequest{"it does not speak TLS, which its port is for", beginning(c.in.bytes())}
+		return &badRequest{"it does not use TLS, which this port requires", beginning(c.in.bytes())}
 	}
 	n := c.srv.stats.TLSHandshakes.Add(1)
 	defer c.srv.stats.TLSHandshakes.Add(-1)
 	if limit := c.srv.cfg.MaxTLSHandshakes; limit > 0 && n > int64(limit) {
 		c.srv.stats.TLSExceeded.Add(1)
-		return c.refuse("too many TLS handshakes are under way (netty.server.outstandingHandshake.limit)")
+		return c.refuse("too many TLS handshakes are in progress (netty.server.outstandingHandshake.limit)")
 	}
 	if err := c.shakeHands(); err != nil {
 		c.srv.stats.TLSFails.Add(1)
@@ -114,7 +114,7 @@ func (c *conn) identify(state *tls.ConnectionState) error {
 	c.mu.Lock()
 	c.auth = append(c.auth[:1:1], c.x509...)
 	c.mu.Unlock()
-	c.srv.log.Debug("a client has shown a certificate", "client", c, "subject", c.x509[len(c.x509)-1].ID)
+	c.srv.log.Debug("client presented a certificate", "client", c, "subject", c.x509[len(c.x509)-1].ID)
 	return nil
 }
 

@@ -230,13 +230,13 @@ func TestTLSRefused(t *testing.T) {
 		client func(net.Conn)
 		want   string
 	}{
-		{"garbage", send([]byte("\x16garbage of some length")), "it does not speak TLS"},
-		{"a plain frame", send([]byte{0, 0, 0, 45, 0, 0, 0, 0}), "it does not speak TLS, which its port is for"},
-		{"cut", send(hello[:len(hello)/2]), "it hung up in the TLS handshake"},
-		{"cut after one byte", send(hello[:1]), "it hung up in the TLS handshake"},
+		{"garbage", send([]byte("\x16garbage of some length")), "it does not use TLS"},
+		{"a plain frame", send([]byte{0, 0, 0, 45, 0, 0, 0, 0}), "it does not use TLS, which this port requires"},
+		{"cut", send(hello[:len(hello)/2]), "it closed the connection during the TLS handshake"},
+		{"cut after one byte", send(hello[:1]), "it closed the connection during the TLS handshake"},
 		{"damaged", send(append(append([]byte{}, hello[:60]...), bytes.Repeat([]byte{0xff}, len(hello)-60)...)), "the TLS handshake failed"},
-		{"no certificate", func(nc net.Conn) { _ = tls.Client(nc, &tls.Config{InsecureSkipVerify: true}).Handshake() }, "it has shown no certificate"},
-		{"a foreign certificate", show(foreign, certtest.Leaf{Name: "mallory"}), "no authority in the trust store has signed it (CN=mallory)"},
+		{"no certificate", func(nc net.Conn) { _ = tls.Client(nc, &tls.Config{InsecureSkipVerify: true}).Handshake() }, "it presented no certificate"},
+		{"a foreign certificate", show(foreign, certtest.Leaf{Name: "mallory"}), "it is not signed by a CA in the trust store (CN=mallory)"},
 		{"an expired certificate", show(ca, certtest.Leaf{Name: "old", NotAfter: time.Now().Add(-time.Minute)}), "it has expired, or is not valid yet (CN=old)"},
 		{"an old version", func(nc net.Conn) {
 			_ = tls.Client(nc, &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11}).Handshake()

@@ -188,7 +188,7 @@ func (c *conn) event(ev *tree.Event, frame []byte) {
 	c.srv.loop.eventBytes += int64(len(frame))
 	if c.newEventBytes > c.srv.cfg.MaxOutBytes {
 		if c.writing {
-			c.killLocked("it does not read its watch events")
+			c.killLocked("it is not reading its watch events")
 			return
 		}
 		c.settleLocked() // one batch has so much to tell, the end of a session with many nodes: it had no chance to read

@@ -21,8 +21,8 @@ import (
 const mark = "\ufeff"
 
 var (
-	errBinary = errors.New("it is not text in UTF-8 or UTF-16; save it as UTF-8")
-	errLegacy = errors.New("letters in a legacy code page, which does not say what letters they are; save the file as UTF-8")
+	errBinary = errors.New("it is not UTF-8 or UTF-16 text; save it as UTF-8")
+	errLegacy = errors.New("non-ASCII characters in an unknown legacy encoding; save the file as UTF-8")
 )
 
 // Read returns the text of a file of at most limit bytes. The error says what is wrong, without the file's name.

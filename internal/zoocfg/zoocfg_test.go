@@ -151,11 +151,11 @@ func TestMistakes(t *testing.T) {
 		"secureClientPortAddress=127.0.0.1": ": secureClientPortAddress is there and secureClientPort is not; add the port, or remove the address",
 		"sslQuorum=maybe":                   ":1: sslQuorum=maybe is neither true nor false; give one of them",
 		"ssl.clientAuth=maybe":              ":1: ssl.clientAuth=maybe is none of none, want and need; give one of them",
-		"ssl.keyStore.type=BCFKS": ":1: ssl.keyStore.type=BCFKS is a format of BouncyCastle's that is not read here; convert the store with keytool -importkeystore" +
-			" -deststoretype PKCS12 and give PKCS12",
-		"ssl.quorum.enabledProtocols=SSLv3": `:1: ssl.quorum.enabledProtocols=SSLv3 names "SSLV3", which is no version of TLS; give some of TLSv1.2,TLSv1.3`,
-		"ssl.protocol=SSL":                  ":1: ssl.protocol=SSL is no version of TLS; give TLSv1.2 or TLSv1.3",
-		"ssl.ciphersuites=ROT13": ":1: ssl.ciphersuites=ROT13 names no cipher suite that there is here; give some such as" +
+		"ssl.keyStore.type=BCFKS": ":1: ssl.keyStore.type=BCFKS is an unsupported BouncyCastle format; convert the store with keytool -importkeystore" +
+			" -deststoretype PKCS12 and use PKCS12",
+		"ssl.quorum.enabledProtocols=SSLv3": `:1: ssl.quorum.enabledProtocols=SSLv3 lists "SSLV3", which is not a supported TLS version; choose from TLSv1.2,TLSv1.3`,
+		"ssl.protocol=SSL":                  ":1: ssl.protocol=SSL is not a supported TLS version; use TLSv1.2 or TLSv1.3",
+		"ssl.ciphersuites=ROT13": ":1: ssl.ciphersuites=ROT13 lists no supported cipher suite; use, for example," +
 			" TLS_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
 		"ssl.crl=true":                                   ":1: ssl.crl=true asks for revoked certificates to be refused, which is not checked here; remove it, and use certificates that do not live long",
 		"ssl.authProvider=mine":                          ":1: ssl.authProvider=mine names a class of your own, which can't be loaded here; x509 is the one there is",

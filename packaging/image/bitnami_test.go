@@ -83,7 +83,7 @@ func runSet(t *testing.T, c *cluster, set *manifest) {
 	secure := strings.Contains(strings.Join(pods[0].env, " "), "ZOO_ENABLE_AUTH=yes")
 	if secure {
 		pods[0].until("bash", "-c", "zkCli.sh getAcl / | grep sasl")
-		if out, err := pods[1].exec("gopherwood", "create", "/stranger"); err == nil || !strings.Contains(out, "not authorised") {
+		if out, err := pods[1].exec("gopherwood", "create", "/stranger"); err == nil || !strings.Contains(out, "not authorized") {
 			t.Errorf("somebody who has not logged in: %v: %s", err, out)
 		}
 		pods[1].want("write", "gopherwood", "get", "/first", "--server", "localhost:3181", "--tls-ca", "/opt/bitnami/zookeeper/config/certs/client/zookeeper.truststore.jks",

@@ -84,7 +84,7 @@ func (h *Handler) health(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		health.Findings = Examine(health.Status)
 	} else {
-		health.Findings = []Finding{{Level: Error, What: "no metadata leader answers, so no file can be read or written", Do: "start a majority of the servers in --masters"}}
+		health.Findings = []Finding{{Level: Error, What: "no metadata leader responds, so no file can be read or written", Do: "start a majority of the servers in --masters"}}
 	}
 	w.Header().Set("Content-Type", "application/json")
 	_ = json.NewEncoder(w).Encode(health) // the client has gone

@@ -50,11 +50,11 @@ func ready(s *server.Server) error {
 	}
 	switch {
 	case working == 0:
-		return errors.New("no disk works")
+		return errors.New("no healthy disk")
 	case stats.HeartbeatAge > masters.SilentAfter:
-		return errors.New("no metadata leader answers")
+		return errors.New("no metadata leader responds")
 	case len(f.Tables) == 0:
-		return errors.New("the cluster waits for more servers")
+		return errors.New("the cluster is waiting for more servers")
 	case behind > 0:
 		return fmt.Errorf("%d replicas are not up to date", behind)
 	}

@@ -62,7 +62,7 @@ func (d *Disk) readIdentity() error {
 		return fmt.Errorf("open a disk: %w", err)
 	}
 	if err := json.Unmarshal(b, &d.id); err != nil {
-		return fmt.Errorf("%s can't be read (%w); if the disk is new, remove it, and if it has data, put the file back from a copy", name, err)
+		return fmt.Errorf("%s can't be read (%w); if the disk is new, remove it, and if it has data, restore the file from a copy", name, err)
 	}
 	if d.id.Format < 1 || d.id.Format > format {
 		return ConfigError{fmt.Errorf("%s has format %d, and this version reads up to %d: use the version that wrote it, or a later one", name, d.id.Format, format)}
@@ -78,7 +78,7 @@ func (d *Disk) isEmpty() error {
 	}
 	for _, n := range names {
 		if n != "table" && n != "blocks" && n != identityName+".new" && n != "lost+found" && !strings.HasPrefix(n, ScrubFile) {
-			return ConfigError{fmt.Errorf("%s has %q in it and is no disk of a file system: give an empty directory", d.cfg.Dir, n)}
+			return ConfigError{fmt.Errorf("%s contains %q and is not an Ark disk: specify an empty directory", d.cfg.Dir, n)}
 		}
 	}
 	return nil

@@ -36,7 +36,7 @@ func (m machine) Apply(cmd replica.Command) any {
 		var c change
 		var err error
 		if rest, err = codec.Next(rest, &c); err != nil || c.Kind < keep || c.Kind > witness {
-			m.unreadable = fmt.Errorf("entry %d of the chunk table has a change that this version does not know: use the version that wrote it", cmd.Index)
+			m.unreadable = fmt.Errorf("entry %d of the chunk table has a change that this version does not support: use the version that wrote it", cmd.Index)
 			break
 		}
 		m.durable.apply(&c, func(*item, int) {})
@@ -101,7 +101,7 @@ func (m machine) Restore(r io.Reader) error {
 	t, in, s := newTable(), codec.NewReader(r), small{}
 	var h head
 	if err := in.Read(&h); err != nil {
-		return fmt.Errorf("store: a snapshot of the table begins wrongly: %w", err)
+		return fmt.Errorf("store: invalid chunk table snapshot header: %w", err)
 	}
 	t.lives, t.upgraded, t.mark, t.witnessed = h.Lives, h.Upgraded, h.Mark, h.Witnessed
 	maps.Copy(t.history, h.History)

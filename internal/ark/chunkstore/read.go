@@ -13,7 +13,7 @@ import (
 )
 
 // ErrLost says that the disk has damaged a chunk's data.
-var ErrLost = errors.New("the disk has damaged the data")
+var ErrLost = errors.New("the data on disk is corrupt")
 
 // Chunk is a version of a chunk that can be read, whatever happens to the chunk, until it is released.
 type Chunk struct {

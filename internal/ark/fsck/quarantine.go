@@ -84,7 +84,7 @@ func (s *scan) putBack(ctx context.Context, q displaced, have chain.Version) err
 		Change: chain.Change{Whole: true}, Sum: got.Sum, FileSystem: s.Fleet.ID, IfVersion: &have,
 	}, data, wrote, nil)
 	if err == nil && (wrote.Outcome != chain.OK || wrote.NoSpace) {
-		err = errors.New("the chain is full or takes no writes, or the chunk has just been written")
+		err = errors.New("the chain is full or not writable, or the chunk has just been written")
 	}
 	return err
 }

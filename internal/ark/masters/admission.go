@@ -28,7 +28,7 @@ func (e *ensemble) restored(v *value) bool {
 	return v.lineage.Ensemble != e.id && (v.lineage.Ensemble != 0 || e.rebuilt)
 }
 
-var errRestored = wire.Refused(wire.NotReady, "the metadata have been restored, and are not yet reconciled with the disks: see gopherwood ark status")
+var errRestored = wire.Refused(wire.NotReady, "the metadata was restored, and is not yet reconciled with the disks: see gopherwood ark status")
 
 // admit refuses a valid command that must not be logged now.
 func (m *Master) admit(c *wire.Command) error {

@@ -19,7 +19,7 @@ func (l *leader) found() {
 	}
 	want := l.m.cfg.Servers
 	l.mu.Lock()
-	l.waits = fmt.Sprintf("%d of the %d servers with disks have come", len(f.Servers), want)
+	l.waits = fmt.Sprintf("%d of the %d servers with disks have registered", len(f.Servers), want)
 	there := !slices.ContainsFunc(f.Servers, func(s topology.Server) bool { return l.seen[s.ID] == nil })
 	l.mu.Unlock()
 	if len(f.Servers) < want || !there {
@@ -33,7 +33,7 @@ func (l *leader) found() {
 		all = append(all, l.chains(f.Servers, uint8(disk))...)
 	}
 	if _, err := l.call(ctx, &wire.Command{Do: wire.Table, Chains: all}); err == nil {
-		l.m.cfg.Logger.Info("the file system has new chains", "chains", len(all), "copies", l.m.cfg.Copies)
+		l.m.cfg.Logger.Info("new chains created", "chains", len(all), "copies", l.m.cfg.Copies)
 	}
 }
 
@@ -50,7 +50,7 @@ func (l *leader) chains(servers []topology.Server, disk uint8) (chains [][]topol
 	}
 	t, _, err := placement.New(len(slots), (l.m.cfg.ChainsPerDisk*len(slots)+l.m.cfg.Copies-1)/l.m.cfg.Copies, l.m.cfg.Copies, rand.New(rand.NewPCG(rand.Uint64(), 1)))
 	if err != nil {
-		l.m.cfg.Logger.Error("no chains can be made", "err", err)
+		l.m.cfg.Logger.Error("cannot create chains", "err", err)
 		return nil
 	}
 	for _, c := range t {

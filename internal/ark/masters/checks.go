@@ -45,7 +45,7 @@ func (c *checks) last() wire.CheckSummary {
 // poll returns the result of a check, or its progress.
 func (c *checks) poll(q wire.CheckRequest) (*wire.CheckReport, error) {
 	if f, _ := c.state.now(); f.Level < topology.LevelIntegrity {
-		return nil, wire.Refused(wire.Invalid, "this needs all servers upgraded: gopherwood ark status names those that are not")
+		return nil, wire.Refused(wire.Invalid, "this needs all servers upgraded: gopherwood ark status lists those that are not")
 	}
 	if c.l.rolledBack.Load() || c.l.now() <= Times.Evict {
 		return nil, wire.Refused(wire.NotReady, "the leader has not heard from all servers yet")
@@ -79,7 +79,7 @@ func (c *checks) job(q wire.CheckRequest) (*job, error) {
 		return j, nil
 	}
 	if len(c.queue) == maxChecks {
-		return nil, wire.Refused(wire.Invalid, "%d checks are waiting already: try again when they have ended", maxChecks)
+		return nil, wire.Refused(wire.Invalid, "%d checks are already queued: try again when they have finished", maxChecks)
 	}
 	ctx, cancel := context.WithCancel(c.l.term.Context())
 	j := &job{request: q, ctx: ctx, done: make(chan struct{}), abandon: time.AfterFunc(abandonAfter, func() {
@@ -195,7 +195,7 @@ func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, e
 		s.OrphansUntilMs = time.UnixMicro(next).Add(quarantine).UnixMilli()
 	}
 	if s.Deleted+s.Salvaged > 0 {
-		c.l.m.cfg.Logger.Info("chunks have left the quarantine", "deleted", s.Deleted, "salvaged", s.Salvaged)
+		c.l.m.cfg.Logger.Info("chunks released from quarantine", "deleted", s.Deleted, "salvaged", s.Salvaged)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

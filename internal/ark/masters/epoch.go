@@ -68,7 +68,7 @@ func (l *leader) beginEpoch() {
 	if _, err := l.call(l.term.Context(), &wire.Command{Do: wire.NewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: topology.LevelIntegrity}); err != nil {
 		return
 	}
-	l.m.cfg.Logger.Warn("the metadata were restored or are an old copy: sessions have ended, and chains restart from their newest replicas; run gopherwood ark fsck", "epoch", epoch)
+	l.m.cfg.Logger.Warn("the metadata was restored or is an old copy: sessions have ended, and chains restart from their newest replicas; run gopherwood ark fsck", "epoch", epoch)
 	f, _ := s.now()
 	l.mu.Lock()
 	defer l.mu.Unlock()

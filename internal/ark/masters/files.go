@@ -70,7 +70,7 @@ func split(err error) (namespace.Error, string) {
 	return 0, text(err)
 }
 
-var errNoDisks = errors.New("the file system has no disks yet: gopherwood ark status says what it waits for")
+var errNoDisks = errors.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
 
 // drafts makes files without a name. Create gives the one that it makes a name at once.
 func (s *State) drafts(now int64, c *wire.Command) *wire.Done {

@@ -156,7 +156,7 @@ func (l *leader) decide() {
 	}
 	l.mu.Unlock()
 	for i := range next {
-		l.m.cfg.Logger.Debug("a chain changes", "chain", next[i].ID, "version", next[i].Version, "members", next[i].Members)
+		l.m.cfg.Logger.Debug("chain changed", "chain", next[i].ID, "version", next[i].Version, "members", next[i].Members)
 		l.propose(&wire.Command{Do: wire.Turn, Chain: &next[i]})
 	}
 }
@@ -198,7 +198,7 @@ func (l *leader) expire() {
 	}
 	l.m.state.mu.RUnlock()
 	for _, id := range over {
-		l.m.cfg.Logger.Debug("a session has ended: nothing was heard of it", "session", id)
+		l.m.cfg.Logger.Debug("client session expired", "session", id)
 		l.propose(&wire.Command{Do: wire.End, ID: id})
 	}
 }

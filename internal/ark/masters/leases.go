@@ -61,5 +61,5 @@ func (l *leader) adaptLeases() {
 	defer l.mu.Unlock()
 	l.leases.agreed, l.leases.granted = next, next
 	l.judge.SetEvict(l.leases.evict())
-	l.m.cfg.Logger.Info("the failover time follows the delay of heartbeats", "delay_ms", delay, "failover_ms", l.leases.evict())
+	l.m.cfg.Logger.Info("failover timeout adjusted to the heartbeat delay", "delay_ms", delay, "failover_ms", l.leases.evict())
 }

@@ -58,10 +58,10 @@ func Start(cfg Config) (*Master, error) {
 		cfg.Copies = min(copies, cfg.Servers)
 	}
 	if cfg.Copies > cfg.Servers {
-		return nil, fmt.Errorf("%d copies need as many servers, and %d are expected", cfg.Copies, cfg.Servers)
+		return nil, fmt.Errorf("a replication factor of %d needs as many servers, but %d are expected", cfg.Copies, cfg.Servers)
 	}
 	if cfg.MinCopies = cmp.Or(cfg.MinCopies, MaxMinCopies); cfg.MinCopies < 1 || cfg.MinCopies > MaxMinCopies {
-		return nil, fmt.Errorf("the minimum of replicas for a write is 1 or %d, not %d", MaxMinCopies, cfg.MinCopies)
+		return nil, fmt.Errorf("the minimum number of replicas for a write must be 1 or %d, not %d", MaxMinCopies, cfg.MinCopies)
 	}
 	cfg.ChainsPerDisk = cmp.Or(cfg.ChainsPerDisk, chainsPerDisk)
 	cfg.KeepRemoved = cmp.Or(cfg.KeepRemoved, keepRemoved)
@@ -128,7 +128,7 @@ func (m *Master) Serve(r *wire.Request) {
 	case wire.Check:
 		err = m.check(r)
 	default:
-		err = wire.Refused(wire.Unknown, "masters don't know request %d; is the client of a later version?", r.Kind)
+		err = wire.Refused(wire.Unknown, "the metadata servers do not support request %d; is the client a newer version?", r.Kind)
 	}
 	if err != nil {
 		r.Refuse(err)
@@ -161,7 +161,7 @@ func (m *Master) ask(r *wire.Request) error {
 func (m *Master) after(r *wire.Request, do func()) {
 	m.r.ReadIndex(replica.WaiterFunc(func(_ any, err error) {
 		if err = cmp.Or(err, m.state.Err()); err != nil {
-			r.Refuse(wire.Refused(wire.NotReady, "the masters have no majority now: %v", err))
+			r.Refuse(wire.Refused(wire.NotReady, "the metadata servers have no quorum: %v", err))
 			return
 		}
 		go do() // the state is locked here
@@ -182,13 +182,13 @@ func (m *Master) do(r *wire.Request) error {
 	}
 	err := m.r.TryPropose(codec.Append(nil, c), replica.WaiterFunc(func(result any, err error) {
 		if err = cmp.Or(err, m.state.Err()); err != nil {
-			r.Refuse(wire.Refused(wire.NotReady, "the masters can't do it now: %v", err))
+			r.Refuse(wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err))
 			return
 		}
 		r.Answer(result, nil, nil)
 	}))
 	if err != nil && !errors.Is(err, replica.ErrTooLarge) { // too much is under way, or this master stops: another one may do it
-		return wire.Refused(wire.NotReady, "the masters can't do it now: %v", err)
+		return wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err)
 	}
 	return err
 }
@@ -237,7 +237,7 @@ func (m *Master) leader() (*leader, error) {
 	if l := m.leads.Load(); l != nil {
 		return l, nil
 	}
-	no := wire.Refused(wire.NotLeader, "this master doesn't lead")
+	no := wire.Refused(wire.NotLeader, "this metadata server is not the leader")
 	no.Leader = uint16(m.state.leader.Load())
 	return nil, no
 }
@@ -261,12 +261,12 @@ func (m *Master) beat(r *wire.Request) error {
 	}
 	m.after(r, func() {
 		if l.term.Context().Err() != nil {
-			r.Refuse(wire.Refused(wire.NotLeader, "this master doesn't lead any more"))
+			r.Refuse(wire.Refused(wire.NotLeader, "this metadata server is no longer the leader"))
 			return
 		}
 		a, ok := l.answer(p, heard)
 		if !ok {
-			r.Refuse(wire.Refused(wire.NotReady, "this master has just begun to lead"))
+			r.Refuse(wire.Refused(wire.NotReady, "this metadata server has only just become the leader"))
 			return
 		}
 		r.Answer(a, nil, nil)

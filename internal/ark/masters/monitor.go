@@ -28,14 +28,14 @@ func (m *monitor) run(ctx context.Context) {
 		warning := ""
 		switch {
 		case h.Unavailable > 0:
-			warning = "data are unavailable: start the missing servers, or see gopherwood ark promote"
+			warning = "data is unavailable: start the missing servers, or see gopherwood ark promote"
 		case h.ReadOnly > 0:
-			warning = "some data have one replica left and are read-only"
+			warning = "some data has one replica left and is read-only"
 		case h.Degraded > 0:
-			warning = "some data have fewer replicas than configured"
+			warning = "some data has fewer replicas than configured"
 		}
-		m.note("chains", warning, "all chains have all their replicas again", "unavailable", h.Unavailable, "read_only", h.ReadOnly, "degraded", h.Degraded)
-		m.note("files", when(s.Checked.Damaged > 0, "files have missing or corrupt data: gopherwood ark fsck names them"), "no file has missing or corrupt data any more", "files", s.Checked.Damaged)
+		m.note("chains", warning, "all chains are fully replicated again", "unavailable", h.Unavailable, "read_only", h.ReadOnly, "degraded", h.Degraded)
+		m.note("files", when(s.Checked.Damaged > 0, "files have missing or corrupt data: gopherwood ark fsck lists them"), "no file has missing or corrupt data any more", "files", s.Checked.Damaged)
 		m.note("orphans", when(s.Checked.OrphanChunks > 0, "orphaned chunks are quarantined: see gopherwood ark fsck"), "no orphaned chunks are left", "chunks", s.Checked.OrphanChunks)
 	}
 }

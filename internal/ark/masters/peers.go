@@ -36,7 +36,7 @@ func (p *peers) Purge(ctx context.Context, chain uint32, files []namespace.Inode
 	f, _ := p.state.now()
 	c, q := &f.Chains[chain], &wire.Purging{Chain: chain, Inodes: files}
 	if !c.Writable() {
-		return fmt.Errorf("chain %d takes no writes", chain)
+		return fmt.Errorf("chain %d is not writable", chain)
 	}
 	if f.Level >= topology.LevelIntegrity {
 		q.FileSystem = f.ID

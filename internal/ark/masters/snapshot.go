@@ -81,7 +81,7 @@ func (s *State) Restore(r io.Reader) error {
 	in := codec.NewReader(r)
 	var h head
 	if err := in.Read(&h); err != nil {
-		return fmt.Errorf("masters: a snapshot begins wrongly: %w", err)
+		return fmt.Errorf("masters: invalid snapshot header: %w", err)
 	}
 	if h.Format > format {
 		return fmt.Errorf("masters: a snapshot has format %d, and this version reads up to %d: use the version that wrote it, or a later one", h.Format, format)

@@ -79,7 +79,7 @@ func (s *State) Apply(c replica.Command) any {
 		return s.halt(err)
 	}
 	if cmd.Term != 0 && cmd.Term != c.Term {
-		return &wire.Done{Text: "another master leads now"}
+		return &wire.Done{Text: "another metadata server is now the leader"}
 	}
 	if cmd.Level > topology.MaxLevel {
 		return s.halt(fmt.Errorf("it has feature level %d", cmd.Level))
@@ -112,7 +112,7 @@ func (s *State) once(now int64, c *wire.Command) *wire.Done {
 	case c.Seq == l.Seq && c.Seq > 0:
 		return &l.Done
 	case c.Seq < l.Seq:
-		return &wire.Done{Text: "a late copy of an earlier command"}
+		return &wire.Done{Text: "a delayed duplicate of an earlier command"}
 	}
 	d := s.do(now, c)
 	if v.Last == nil {

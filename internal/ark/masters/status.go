@@ -22,9 +22,9 @@ func (l *leader) status() *wire.Status {
 	s.UpgradeWaits = l.upgradeWaits
 	switch {
 	case l.rolledBack.Load() && len(l.upgradeWaits) > 0:
-		s.Waits = fmt.Sprintf("the metadata were restored; start servers %v with this version to reconcile them with the disks", l.upgradeWaits)
+		s.Waits = fmt.Sprintf("the metadata was restored; start servers %v with this version to reconcile it with the disks", l.upgradeWaits)
 	case l.rolledBack.Load():
-		s.Waits = "the metadata were restored, and a new epoch is beginning"
+		s.Waits = "the metadata was restored, and a new epoch is beginning"
 	case len(s.Fleet.Tables) == 0:
 		s.Waits = l.waits
 	}

@@ -14,7 +14,7 @@ import (
 func validate(c *wire.Command) error {
 	known := c.Do == wire.Begin || c.Do == wire.Join && c.Server != nil || c.Do >= wire.End && c.Do <= wire.SetAttr && c.Session != 0
 	if !known {
-		return wire.Refused(wire.Unknown, "masters don't know command %d; is the client of a later version?", c.Do)
+		return wire.Refused(wire.Unknown, "the metadata servers do not support command %d; is the client a newer version?", c.Do)
 	}
 	c.Term = 0
 	if c.Do == wire.End {
@@ -76,9 +76,9 @@ func checkNode(n *wire.Node) error {
 func checkPath(p string) error {
 	switch {
 	case len(p) > MaxPath:
-		return wire.Refused(wire.Invalid, "a path has %d bytes; up to %d are possible", len(p), MaxPath)
+		return wire.Refused(wire.Invalid, "a path has %d bytes; the limit is %d", len(p), MaxPath)
 	case p == "" || p[0] != '/' || path.Clean(p) != p:
-		return wire.Refused(wire.Invalid, "%q is no path: it begins with / and has no empty part, . or ..", p)
+		return wire.Refused(wire.Invalid, "%q is not a valid path: it must begin with / and contain no empty element, . or ..", p)
 	}
 	return nil
 }

@@ -53,7 +53,7 @@ func (s *State) explainGap(q *wire.Query, a *wire.Answer) error {
 	}
 	// Clients of the initial level ask this way about an absent chunk, and take it for a hole unless they get an error.
 	if a.Attr.Open == 0 && s.written.Covers(q.Inode, namespace.Range{End: a.Attr.Length}) {
-		return wire.Refused(wire.Invalid, "data are missing from this file: run gopherwood ark fsck")
+		return wire.Refused(wire.Invalid, "data is missing from this file: run gopherwood ark fsck")
 	}
 	return nil
 }

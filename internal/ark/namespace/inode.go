@@ -104,17 +104,17 @@ func (e Error) Error() string {
 	case NotFound:
 		return "no such file or directory"
 	case Exists:
-		return "it exists already"
+		return "file exists"
 	case NotDir:
 		return "not a directory"
 	case IsDir:
-		return "it is a directory"
+		return "is a directory"
 	case NotEmpty:
-		return "the directory is not empty"
+		return "directory not empty"
 	case Invalid:
-		return "no valid name, or a directory can't be moved into itself"
+		return "invalid name, or a directory can't be moved into itself"
 	case TooLong:
-		return "the name is too long"
+		return "file name too long"
 	case Loop:
 		return "too many levels of symbolic links"
 	case NotRegular:

@@ -21,12 +21,12 @@ func (t Table) Spread(disks []int) ([]Move, error) {
 	}
 	for i, d := range disks {
 		if d < 0 || d >= MaxDisks || slices.Contains(disks[:i], d) {
-			return nil, fmt.Errorf("disk %d is out of range or named twice", d)
+			return nil, fmt.Errorf("disk %d is out of range or listed twice", d)
 		}
 		highest = max(highest, d)
 	}
 	if len(t) > 0 && len(disks) < len(t[0]) {
-		return nil, fmt.Errorf("%d copies need as many disks, on different machines; %d would be left", len(t[0]), len(disks))
+		return nil, fmt.Errorf("%d replicas need as many disks, on different machines; %d would be left", len(t[0]), len(disks))
 	}
 	s := spreading{Table: t, pairs: pairsOf(t, highest+1), chains: make([][]int, highest+1), takes: btree.NewBTreeGOptions(func(a, b load) bool {
 		return cmp.Or(cmp.Compare(a.places, b.places), cmp.Compare(a.disk, b.disk)) < 0

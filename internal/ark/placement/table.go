@@ -28,9 +28,9 @@ type Table [][]int
 func New(disks, chains, copies int, r *rand.Rand) (t Table, best bool, err error) {
 	switch {
 	case copies < 1:
-		return nil, false, fmt.Errorf("a chain needs at least one copy, not %d", copies)
+		return nil, false, fmt.Errorf("a chain needs at least one replica, not %d", copies)
 	case disks < copies:
-		return nil, false, fmt.Errorf("%d copies need as many disks, on different machines; there are %d", copies, disks)
+		return nil, false, fmt.Errorf("%d replicas need as many disks, on different machines; there are %d", copies, disks)
 	case disks > MaxDisks:
 		return nil, false, fmt.Errorf("a table has at most %d disks, not %d; use several tables", MaxDisks, disks)
 	case chains < 1 || chains > MaxChains:

@@ -58,7 +58,7 @@ func (s search) run(ctx context.Context, first uint32, answer any) error {
 		case <-time.After(wait):
 			wait = min(2*wait, longest)
 		case <-ctx.Done():
-			return fmt.Errorf("no master has answered: %w (%w)", last, ctx.Err())
+			return fmt.Errorf("no metadata server responded: %w (%w)", last, ctx.Err())
 		}
 	}
 }

@@ -106,7 +106,7 @@ func Open(cfg Config) (*Server, error) {
 		cfg.Addr = own
 	}
 	if cfg.Addr == "" {
-		return nil, fmt.Errorf("server %d is no master, so it has to be told the address where others reach it", cfg.ID)
+		return nil, fmt.Errorf("server %d is not a metadata server, so it needs an advertised address", cfg.ID)
 	}
 	if cfg.Listen == "" {
 		cfg.Listen = cfg.Addr
@@ -131,7 +131,7 @@ func (s *Server) start(isMaster bool) (err error) {
 		return fmt.Errorf("listen for clients and other servers: %w", err)
 	}
 	if a, ok := s.listen.Addr().(*net.TCPAddr); ok && s.source == nil && !a.IP.IsLoopback() {
-		s.cfg.Logger.Warn("listening without TLS: anybody who can reach this address can read, change and delete all files; see --tls-cert", "address", a.String())
+		s.cfg.Logger.Warn("listening without TLS: any client that can reach this address can read, change and delete all files; see --tls-cert", "address", a.String())
 	}
 	if isMaster {
 		if s.master, err = s.startMaster(dialer); err != nil {
@@ -184,7 +184,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	for id, addr := range s.cfg.Masters {
 		next, err := NextPort(addr)
 		if err != nil {
-			return nil, fmt.Errorf("master %d: %w", id, err)
+			return nil, fmt.Errorf("metadata server %d: %w", id, err)
 		}
 		peers[id] = next
 	}
@@ -238,7 +238,7 @@ func (s *Server) serve(r *wire.Request) {
 	case s.master != nil:
 		s.master.Serve(r)
 	default:
-		r.Refuse(wire.Refused(wire.NotLeader, "server %d is no master", s.cfg.ID))
+		r.Refuse(wire.Refused(wire.NotLeader, "server %d is not a metadata server", s.cfg.ID))
 	}
 }
 

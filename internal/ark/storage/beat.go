@@ -108,7 +108,7 @@ func (s *Server) pulse() *wire.Pulse {
 func (s *Server) checkMarks(marks map[uint64]uint64) {
 	for _, d := range s.disks {
 		if mark := marks[d.number]; mark > 0 && d.Err() == nil && mark > d.Summary().Mark && !planted.StaleDiskTrusted.On() {
-			d.fail(errors.New("it has gone back in time, as when a virtual machine is reverted; a restart refills it"))
+			d.fail(errors.New("it was rolled back to an older state, as when a virtual machine is reverted; a restart refills it"))
 		}
 	}
 }

@@ -74,7 +74,7 @@ func (d *disk) open(ctx context.Context) {
 	}
 	d.Disk, d.number, d.life = opened, opened.Identity().Disk, opened.Life()
 	if d.Identity().FileSystem == 0 && d.Summary().Stored.Chunks > 0 {
-		err := errors.New("it has chunks but no disk.json, so they may be another cluster's: rebuild that file (docs/ark/operations.md), or empty the directory if gopherwood ark fsck names no files")
+		err := errors.New("it has chunks but no disk.json, so they may be another cluster's: rebuild that file (docs/ark/operations.md), or empty the directory if gopherwood ark fsck lists no files")
 		d.failed.Store(&err)
 	}
 }
@@ -142,9 +142,9 @@ func (d *disk) watch() {
 	switch hung := d.fs.Stalled() >= hungAfter; {
 	case hung == d.hung.Swap(hung):
 	case hung:
-		d.log.Warn("a disk hangs, and is out of service until it responds again", "after", hungAfter)
+		d.log.Warn("a disk is unresponsive, and is out of service until it responds again", "after", hungAfter)
 	default:
-		d.log.Info("a disk responds again")
+		d.log.Info("a disk is responding again")
 	}
 }
 

@@ -20,7 +20,7 @@ func (s *Server) purge(r *wire.Request) error {
 	}
 	t := s.usable(p.Chain)
 	if t == nil || !t.current() {
-		return wire.Refused(wire.NotReady, "chain %d is not here", p.Chain)
+		return wire.Refused(wire.NotReady, "chain %d is not on this server", p.Chain)
 	}
 	s.tasks.Go(func() {
 		var failed atomic.Bool

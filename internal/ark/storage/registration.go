@@ -22,7 +22,7 @@ type registration struct {
 // join makes sure that the disks belong here and are current, and has the masters take them in.
 func (r *registration) join(ctx context.Context) error {
 	s := r.s
-	waits := time.AfterFunc(waitQuietly, func() { s.cfg.Logger.Info("waiting for a majority of the masters") })
+	waits := time.AfterFunc(waitQuietly, func() { s.cfg.Logger.Info("waiting for a quorum of the metadata servers") })
 	defer waits.Stop()
 	f, err := r.fleet(ctx)
 	if err != nil {
@@ -103,9 +103,9 @@ func (d *disk) checkOwner(fileSystem uint64, server uint16) error {
 	switch id := d.Identity(); {
 	case id.FileSystem == 0:
 	case id.FileSystem != fileSystem:
-		return fmt.Errorf("the disk in %s belongs to another file system; start this server with that one's masters (if they have lost their data, restore their backup into DATA-DIR/master), or give an empty directory", d.dir)
+		return fmt.Errorf("the disk in %s belongs to another file system; start this server with that file system's metadata servers (if they have lost their data, restore their backup into DATA-DIR/master), or specify an empty directory", d.dir)
 	case id.Server != server:
-		return fmt.Errorf("the disk in %s is server %d's, and this is server %d: start it with that number, or give an empty directory", d.dir, id.Server, server)
+		return fmt.Errorf("the disk in %s belongs to server %d, but this is server %d: start it with that ID, or specify an empty directory", d.dir, id.Server, server)
 	}
 	return nil
 }
@@ -123,15 +123,15 @@ func (r *registration) arrange(f *topology.Fleet) error {
 		}
 		switch p := d.Identity().Place; {
 		case p < 0 || p >= len(placed):
-			return fmt.Errorf("%s is disk %d of this server, and one before it is missing: name the directories of all its disks, an empty one for a lost disk", d.dir, p)
+			return fmt.Errorf("%s is disk %d of this server, and an earlier disk is missing: list the directories of all its disks, an empty one for a lost disk", d.dir, p)
 		case placed[p] != nil:
-			return fmt.Errorf("%s and %s are both disk %d of this server: leave out the older one", placed[p].dir, d.dir, p)
+			return fmt.Errorf("%s and %s are both disk %d of this server: omit the older one", placed[p].dir, d.dir, p)
 		default:
 			placed[p] = d
 		}
 	}
 	for len(placed) < topology.MaxDisks && f.InUse(topology.SlotOf(s.cfg.Server, uint8(len(placed)))) {
-		err := fmt.Errorf("disk %d of this server has no --disk: name its directory, or an empty one", len(placed))
+		err := fmt.Errorf("disk %d of this server has no --disk: specify its directory, or an empty one", len(placed))
 		d := &disk{s: s, log: s.cfg.Logger}
 		d.failed.Store(&err)
 		placed = append(placed, d)
@@ -245,7 +245,7 @@ func (r *registration) alone(ctx context.Context, f *topology.Fleet) error {
 			return nil
 		}
 		if time.Now().After(until) {
-			return fmt.Errorf("server %d is running at %s: stop that one, or give this one another number", s.cfg.Server, other.Addr)
+			return fmt.Errorf("server %d is running at %s: stop that one, or give this one a different ID", s.cfg.Server, other.Addr)
 		}
 		select {
 		case <-time.After(beatEvery):

@@ -110,10 +110,10 @@ func (r *repair) record(err error) {
 	case err == nil:
 		delete(t.irreparable, r.id)
 		t.disk.counters.repairs.Add(1)
-		log.Info("a corrupt chunk is repaired")
+		log.Info("repaired a corrupt chunk")
 	case !errors.Is(err, chunkstore.ErrChanged) && t.irreparable[r.id] != r.version && t.s.ctx.Err() == nil:
 		t.irreparable[r.id] = r.version
-		log.Error("a corrupt chunk can't be repaired for now: gopherwood ark fsck names its file", "err", err)
+		log.Error("a corrupt chunk can't be repaired yet: gopherwood ark fsck lists its file", "err", err)
 	}
 }
 

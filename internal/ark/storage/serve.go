@@ -42,7 +42,7 @@ func (s *Server) Serve(r *wire.Request) {
 	case wire.Release:
 		err = inspector{s}.release(r)
 	default:
-		err = wire.Refused(wire.Unknown, "storage doesn't know request %d; is the client of a later version?", r.Kind)
+		err = wire.Refused(wire.Unknown, "the storage server does not support request %d; is the client a newer version?", r.Kind)
 	}
 	if err != nil {
 		r.Refuse(err)
@@ -61,7 +61,7 @@ func (s *Server) write(r *wire.Request) error {
 	}
 	w.Change.Data, w.Change.Sums = r.Data, sum.Pages(w.Change.Offset, r.Data)
 	if sum.All(w.Change.Offset, len(r.Data), w.Change.Sums) != w.Sum {
-		return wire.Refused(wire.NotReady, "the data were damaged on their way")
+		return wire.Refused(wire.NotReady, "the data was corrupted in transit")
 	}
 	if s.foreign(w.FileSystem) {
 		return wire.ErrForeign

@@ -12,7 +12,7 @@ func Certs(cert, key, authorities string, log *slog.Logger) (*certs.Source, erro
 	source, err := certs.Open(certs.Options{
 		Name: "the file system", Log: log,
 		Key:   certs.Store{Setting: "the certificate", File: cert, KeyFile: key},
-		Trust: certs.Store{Setting: "the authorities", File: authorities},
+		Trust: certs.Store{Setting: "the CA certificates", File: authorities},
 	})
 	if err != nil {
 		return nil, err

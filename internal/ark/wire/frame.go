@@ -17,7 +17,7 @@ import (
 // greeting begins a connection.
 const greeting = "ark\x01"
 
-var errFrame = errors.New("wire: the other side sends what is no request")
+var errFrame = errors.New("wire: the peer sent an invalid request")
 
 // Kind says what a frame is.
 type Kind uint8

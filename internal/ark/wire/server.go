@@ -114,7 +114,7 @@ func (s *Server) Listen(l net.Listener) error {
 			s.mu.Unlock()
 			c.Close()
 			if tell {
-				s.Logger.Warn("connections are refused: there are as many as the limit of open files allows; raise it (LimitNOFILE, ulimit -n)", "connections", s.MaxConns)
+				s.Logger.Warn("refusing connections: the open file limit is reached; raise it (LimitNOFILE, ulimit -n)", "connections", s.MaxConns)
 			}
 			continue
 		}
@@ -135,7 +135,7 @@ func (s *Server) serve(c net.Conn) {
 	}()
 	err := s.talk(c)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) && s.ctx.Err() == nil {
-		s.Logger.Debug("a connection has ended", "from", c.RemoteAddr(), "err", err)
+		s.Logger.Debug("connection closed", "from", c.RemoteAddr(), "err", err)
 	}
 }
 
@@ -151,7 +151,7 @@ func (s *Server) talk(c net.Conn) error {
 	if s.TLS != nil {
 		secure := s.TLS.Server(c)
 		if err := secure.Handshake(); err != nil {
-			s.Logger.Warn("a connection is refused: "+certs.Explain(err), "from", c.RemoteAddr(), "err", err)
+			s.Logger.Warn("refused a connection: "+certs.Explain(err), "from", c.RemoteAddr(), "err", err)
 			return nil
 		}
 		c = secure
@@ -164,7 +164,7 @@ func (s *Server) talk(c net.Conn) error {
 		return err
 	}
 	if string(hello) != greeting {
-		s.Logger.Warn("a connection is refused: it speaks another protocol", "from", c.RemoteAddr(), "begins", fmt.Sprintf("%q", hello))
+		s.Logger.Warn("refused a connection: it uses a different protocol", "from", c.RemoteAddr(), "begins", fmt.Sprintf("%q", hello))
 		return nil
 	}
 	_, _ = in.Discard(len(greeting)) // they are there

@@ -134,11 +134,11 @@ func (s *shared) overtaken(start time.Time) bool {
 func (s *shared) ended(answers bool) string {
 	switch {
 	case answers:
-		return "the connection has ended"
+		return "the connection was closed"
 	case s.plain:
-		return "the connection has ended without an answer; perhaps the server wants TLS"
+		return "the connection was closed without a response; the server may require TLS"
 	}
-	return "the connection has ended without an answer; perhaps the server does not trust the certificate that it was shown"
+	return "the connection was closed without a response; perhaps the server does not trust the certificate presented to it"
 }
 
 // take reads an answer.

@@ -278,8 +278,8 @@ func TestTLS(t *testing.T) {
 		tls  *certs.Source
 		why  string // it is refused
 	}{
-		{"ours", source("client", ours), ""}, {"another authority's", source("other", theirs), "no authority in the trust store has signed it (CN=server)"},
-		{"no certificate", nil, "perhaps the server wants TLS"},
+		{"ours", source("client", ours), ""}, {"another authority's", source("other", theirs), "it is not signed by a CA in the trust store (CN=server)"},
+		{"no certificate", nil, "the server may require TLS"},
 	} {
 		l := link(t, addr, &Dialer{TLS: tt.tls})
 		for _, size := range []int{10, 1 << 20} {

@@ -59,7 +59,7 @@ func (Reader) Key(encrypted []byte, password string) (crypto.PrivateKey, error) 
 // explain puts a library's error into words.
 func explain(err error) error {
 	if err != nil && (errors.Is(err, pkcs12.ErrIncorrectPassword) || strings.Contains(err.Error(), "got invalid digest") || strings.Contains(err.Error(), "incorrect password")) {
-		return errors.New("its password is wrong; correct the setting of the password, or of the file that holds it")
+		return errors.New("its password is wrong; correct the password setting or the password file")
 	}
 	return err
 }
@@ -67,7 +67,7 @@ func explain(err error) error {
 func load(b []byte, password string) (*jks.KeyStore, error) {
 	ks := jks.New(jks.WithOrderedAliases())
 	if err := ks.Load(bytes.NewReader(b), []byte(password)); err != nil {
-		return nil, fmt.Errorf("it is a damaged JKS key store, or %w", err)
+		return nil, fmt.Errorf("it is a corrupt JKS key store, or %w", err)
 	}
 	return &ks, nil
 }
@@ -84,7 +84,7 @@ func jksPair(b []byte, password string) (chain []*x509.Certificate, key crypto.P
 		}
 		e, err := ks.GetPrivateKeyEntry(alias, []byte(password))
 		if err != nil {
-			return nil, nil, fmt.Errorf("the key %s: %w; a key has to have the password of its store", alias, err)
+			return nil, nil, fmt.Errorf("the key %s: %w; a key must have the same password as its store", alias, err)
 		}
 		if key, err = x509.ParsePKCS8PrivateKey(e.PrivateKey); err != nil {
 			return nil, nil, fmt.Errorf("the key %s: %w", alias, err)

@@ -59,8 +59,8 @@ type attribute struct {
 	Values asn1.RawValue
 }
 
-var errOldCipher = errors.New("it holds a private key, too, and is encrypted in an old way in which the trusted certificates are not found; " +
-	"convert it with keytool -importkeystore of Java 17 or later")
+var errOldCipher = errors.New("it also holds a private key, and uses a legacy encryption that hides the trusted " +
+	"certificates; convert it with keytool -importkeystore from Java 17 or later")
 
 // marked are the certificates of a PKCS #12 file that are marked as trusted.
 func marked(store []byte, password string) (all []*x509.Certificate, err error) {
@@ -106,10 +106,10 @@ func marked(store []byte, password string) (all []*x509.Certificate, err error) 
 func unmarshal(b []byte, v any) error {
 	rest, err := asn1.Unmarshal(b, v)
 	if err == nil && len(rest) > 0 {
-		err = errors.New("there is more behind its end")
+		err = errors.New("it has trailing data")
 	}
 	if err != nil {
-		return fmt.Errorf("it is a damaged PKCS #12 file: %w", err)
+		return fmt.Errorf("it is a corrupt PKCS #12 file: %w", err)
 	}
 	return nil
 }
@@ -194,7 +194,7 @@ func decrypt(parameters, b []byte, password string) ([]byte, error) {
 	cipher.NewCBCDecrypter(block, iv).CryptBlocks(plain, b)
 	padding := int(plain[len(plain)-1])
 	if padding < 1 || padding > aes.BlockSize {
-		return nil, errors.New("its password is wrong, or it is damaged")
+		return nil, errors.New("its password is wrong, or it is corrupt")
 	}
 	return plain[:len(plain)-padding], nil
 }

@@ -20,7 +20,7 @@ func TestAdminTLSMistakes(t *testing.T) {
 		{[]string{"--admin-tls-also-plain"}, "", "are of no use without --admin-tls-cert"},
 		{nil, "admin.needClientAuth=true", "admin.needClientAuth=true is of no use without TLS on the admin port; set admin.forceHttps=true, too"},
 		{nil, "admin.forceHttps=true", "ssl.quorum.keyStore.location is missing"},
-		{nil, "admin.forceHttps=true\nadmin.needClientAuth=true\nssl.quorum.keyStore.location=/k", "ssl.quorum.trustStore.location is missing; it names the authorities of the certificates that the other side has to show (or set admin.needClientAuth to none)"},
+		{nil, "admin.forceHttps=true\nadmin.needClientAuth=true\nssl.quorum.keyStore.location=/k", "ssl.quorum.trustStore.location is missing; it specifies the CAs that must have signed the other side's certificate (or set admin.needClientAuth to none)"},
 	} {
 		args := tc.args
 		if tc.file != "" {

@@ -101,18 +101,18 @@ func TestBadSecurity(t *testing.T) {
 		want string
 	}{
 		"no file":              {[]string{"--sasl-users", "/nowhere/users"}, "--sasl-users /nowhere/users"},
-		"a bad users' file":    {[]string{"--sasl-users", clitest.SecretFile(t, "\nbob sesame")}, "line 2: it has to be NAME digest-md5 HASH"},
+		"a bad users' file":    {[]string{"--sasl-users", clitest.SecretFile(t, "\nbob sesame")}, "line 2: expected NAME digest-md5 HASH"},
 		"no JAAS file":         {[]string{"--jaas", "/nowhere/jaas"}, "/nowhere/jaas"},
 		"a bad JAAS file":      {[]string{"--jaas", clitest.SecretFile(t, "Server { x.y sesame; };")}, "line 1: expected required"},
 		"another section":      {[]string{"--jaas", clitest.SecretFile(t, "Client { x.y required; };")}, "it has no section Server"},
-		"a name with a realm":  {[]string{"--jaas", clitest.SecretFile(t, `Server { x.DigestLoginModule required "user_a@b"="sesame"; };`)}, `"a@b" is no user's name`},
+		"a name with a realm":  {[]string{"--jaas", clitest.SecretFile(t, `Server { x.DigestLoginModule required "user_a@b"="sesame"; };`)}, `"a@b" is not a valid user name`},
 		"Kerberos without key": {[]string{"--jaas", clitest.SecretFile(t, "Server { x.Krb5LoginModule required useTicketCache=true; };")}, "needs keyTab and principal"},
 		"no principal":         {[]string{"--krb5-keytab", "x"}, "give both"},
 		"no keytab":            {[]string{"--krb5-keytab", clitest.SecretFile(t, "sesame"), "--krb5-principal", "zookeeper/h@R"}, "it is not a keytab"},
 		"enforced nothing":     {[]string{"--config", clitest.ZooCfg(t, "enforce.auth.enabled=true", "")}, "needs enforce.auth.schemes"},
-		"rules":                {[]string{"--krb5-keytab", "x", "--krb5-principal", "y", "--config", clitest.ZooCfg(t, "security.auth_to_local=RULE:[3:$1]", "")}, "cannot be applied: RULE:[3:$1]: \"3\" is not how many parts"},
-		"a legacy code page":   {[]string{"--sasl-users", clitest.SecretFile(t, "bob plain x\nann plain sesam\xeb")}, "line 2: letters in a legacy code page"},
-		"a JAAS file in one":   {[]string{"--jaas", clitest.SecretFile(t, strings.Replace(someJAAS, "sesame", "sesam\xeb", 1))}, "letters in a legacy code page"},
+		"rules":                {[]string{"--krb5-keytab", "x", "--krb5-principal", "y", "--config", clitest.ZooCfg(t, "security.auth_to_local=RULE:[3:$1]", "")}, "cannot be applied: RULE:[3:$1]: \"3\" is not a valid number of principal components"},
+		"a legacy code page":   {[]string{"--sasl-users", clitest.SecretFile(t, "bob plain x\nann plain sesam\xeb")}, "line 2: non-ASCII characters in an unknown legacy encoding"},
+		"a JAAS file in one":   {[]string{"--jaas", clitest.SecretFile(t, strings.Replace(someJAAS, "sesame", "sesam\xeb", 1))}, "non-ASCII characters in an unknown legacy encoding"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, _, err := secured(t, test.args...)

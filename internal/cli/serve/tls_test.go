@@ -124,13 +124,13 @@ func TestTLSMistakes(t *testing.T) {
 		file string
 		want string
 	}{
-		{[]string{"--secure-client-port", "2281"}, "", "ssl.keyStore.location is missing; TLS needs a certificate and its private key, in a file that it names"},
+		{[]string{"--secure-client-port", "2281"}, "", "ssl.keyStore.location is missing; TLS needs it to name a file with a certificate and its private key"},
 		{[]string{"--tls-cert", in("own.crt")}, "", "--tls-cert, --tls-key and --tls-ca are of no use without a port; give --secure-client-port or --tls-on-client-port"},
 		{[]string{"--tls-cert", in("none"), "--secure-client-port", "1"}, "", "--tls-cert=" + in("none") + ": the file cannot be read (no such file or directory); correct the path or its permissions"},
-		{[]string{"--tls-cert", in("own.crt"), "--tls-key", in("other.key"), "--secure-client-port", "1"}, "", "its private key is not that of its first certificate, CN=own; give the two that belong together"},
-		{[]string{"--tls-cert", in("both.pem"), "--tls-client-auth", "need", "--secure-client-port", "1"}, "", "--tls-ca is missing; it names the authorities of the certificates that the other side has to show (or set --tls-client-auth to none)"},
+		{[]string{"--tls-cert", in("own.crt"), "--tls-key", in("other.key"), "--secure-client-port", "1"}, "", "its private key does not match its first certificate, CN=own; use a matching pair"},
+		{[]string{"--tls-cert", in("both.pem"), "--tls-client-auth", "need", "--secure-client-port", "1"}, "", "--tls-ca is missing; it specifies the CAs that must have signed the other side's certificate (or set --tls-client-auth to none)"},
 		{[]string{"--tls-cert", in("both.pem"), "--tls-client-auth", "maybe", "--secure-client-port", "1"}, "", `--tls-client-auth "maybe": give need, want or none`},
-		{nil, "secureClientPort=2281\nssl.keyStore.location=" + in("both.pem"), "ssl.trustStore.location is missing; it names the authorities of the certificates that the other side has to show (or set ssl.clientAuth to none)"},
+		{nil, "secureClientPort=2281\nssl.keyStore.location=" + in("both.pem"), "ssl.trustStore.location is missing; it specifies the CAs that must have signed the other side's certificate (or set ssl.clientAuth to none)"},
 		{nil, "sslQuorum=true", "ssl.quorum.keyStore.location is missing"},
 		{nil, "sslQuorum=true\nssl.quorum.crl=true", "ssl.quorum.crl=true asks for revoked certificates to be refused"},
 		{nil, "secureClientPort=2281\nssl.clientAuth=maybe", "ssl.clientAuth=maybe is none of none, want and need"},

@@ -31,7 +31,7 @@ const maxLeftOut = 50
 
 // Error names them.
 func (e *leftOutError) Error() string {
-	s := "not authorised to read " + strings.Join(e.paths[:min(len(e.paths), maxLeftOut)], ", ")
+	s := "not authorized to read " + strings.Join(e.paths[:min(len(e.paths), maxLeftOut)], ", ")
 	if more := len(e.paths) - maxLeftOut; more > 0 {
 		s += fmt.Sprintf(" and %d more", more)
 	}

@@ -22,7 +22,7 @@ func dubboProvider(n *node) (r Record, ok bool) {
 	text, err := url.QueryUnescape(n.base)
 	u, bad := url.Parse(text)
 	if err != nil || bad != nil {
-		r.Problem = "its name is no URL"
+		r.Problem = "its name is not a URL"
 		u = &url.URL{}
 	}
 	iface, err := url.QueryUnescape(n.parent(2))
@@ -98,7 +98,7 @@ func election(n *node) (r Record, ok bool) {
 func (r Record) with(all ...Instance) Record {
 	for i := range all {
 		if in := &all[i]; !isHost(in.Host) {
-			r.Problem = "it has no address, or one that is none"
+			r.Problem = "its address is missing or invalid"
 			return r
 		}
 	}

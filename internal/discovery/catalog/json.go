@@ -35,7 +35,7 @@ func byData(n *node) (r Record, ok bool) {
 	}
 	r = n.record("json", skip, "")
 	if len(data) > MaxRecordBytes {
-		r.Problem = fmt.Sprintf("it has more than %d bytes, which no record has", MaxRecordBytes)
+		r.Problem = fmt.Sprintf("it exceeds the record size limit of %d bytes", MaxRecordBytes)
 		return r, true
 	}
 	if data[0] == '[' {

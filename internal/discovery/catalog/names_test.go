@@ -66,12 +66,12 @@ func TestRead(t *testing.T) {
 		{"/elections", "/elections/scheduler/_c_1-latch-0000000004", "who knows?", ""},
 		{"/services", "/services/billing", "", ""},
 		{"/services", "/services/billing/x", "{not JSON", "billing: it is not valid JSON: invalid character 'n' looking for beginning of object key string"},
-		{"/services", "/services/billing/x", `{"address":"no host!","port":1}`, "billing: it has no address, or one that is none"},
+		{"/services", "/services/billing/x", `{"address":"no host!","port":1}`, "billing: its address is missing or invalid"},
 		{"/services", "/services/billing/x", `{"address":"a","port":"1"}`, "billing: it is not a valid curator record: json: cannot unmarshal string into Go struct field curatorInstance.Port of type int"},
 		{"/services", "/services/billing/x", `{"address":"a","port":-1}`, "billing: a:0"},
-		{"/services", "/services/billing/x", `{"address":"fe80::1%eth0","port":1}`, "billing: it has no address, or one that is none"},
-		{"/services", "/services/billing/x", `{"address":"` + strings.Repeat("a", MaxRecordBytes) + `"}`, "billing: it has more than 65536 bytes, which no record has"},
-		{"/services", "/services/" + strings.Repeat("x", 64) + "/x", `{"address":"a"}`, "/services/" + strings.Repeat("x", 64) + "/x: its path is no name that DNS can have: an element is too long, or has no letter and no digit"},
+		{"/services", "/services/billing/x", `{"address":"fe80::1%eth0","port":1}`, "billing: its address is missing or invalid"},
+		{"/services", "/services/billing/x", `{"address":"` + strings.Repeat("a", MaxRecordBytes) + `"}`, "billing: it exceeds the record size limit of 65536 bytes"},
+		{"/services", "/services/" + strings.Repeat("x", 64) + "/x", `{"address":"a"}`, "/services/" + strings.Repeat("x", 64) + "/x: its path is not a valid DNS name: an element is too long, or contains no letter or digit"},
 	} {
 		r, ok := Read(tt.root, tt.path, []byte(tt.data))
 		got := ""

@@ -215,7 +215,7 @@ func Read(root, path string, data []byte) (Record, bool) {
 			}
 			if r.Service == "" {
 				r.Service, r.Instances, r.Leader = path, nil, ""
-				r.Problem = "its path is no name that DNS can have: an element is too long, or has no letter and no digit"
+				r.Problem = "its path is not a valid DNS name: an element is too long, or contains no letter or digit"
 			}
 			for i := range r.Instances {
 				r.Instances[i].Path = path

@@ -71,13 +71,13 @@ func New(cfg Config) (*Server, error) {
 		s.log = slog.Default()
 	}
 	if len(cfg.Zones) == 0 {
-		return nil, errors.New("there is no DNS zone")
+		return nil, errors.New("no DNS zone is configured")
 	}
 	s.cfg.Zones = nil
 	for _, z := range cfg.Zones {
 		z = dns.CanonicalName(z)
 		if _, ok := dns.IsDomainName(z); !ok || z == "." || strings.ContainsAny(z, " /:") {
-			return nil, fmt.Errorf("%q is no DNS zone; give a name such as gopherwood or services.example.org", strings.TrimSuffix(z, "."))
+			return nil, fmt.Errorf("%q is not a valid DNS zone; use a name such as gopherwood or services.example.org", strings.TrimSuffix(z, "."))
 		}
 		s.cfg.Zones = append(s.cfg.Zones, z)
 	}
@@ -102,7 +102,7 @@ func (s *Server) Listen(addr string) error {
 		srv.NotifyStartedFunc = func() { close(ready) }
 		s.wg.Go(func() {
 			if err := srv.ActivateAndServe(); err != nil {
-				s.log.Error("DNS has failed", "error", err)
+				s.log.Error("the DNS server failed", "error", err)
 			}
 		})
 		<-ready
@@ -147,7 +147,7 @@ func (s *Server) serve(w dns.ResponseWriter, q *dns.Msg) {
 func (s *Server) warnCut(name string) {
 	now := time.Now().Unix()
 	if last := s.warned.Load(); now-last >= warnSeconds && s.warned.CompareAndSwap(last, now) {
-		s.log.Warn("a DNS answer has more than 64 KiB, so that some instances are left out", "name", name)
+		s.log.Warn("a DNS response exceeds 64 KiB; some instances are omitted", "name", name)
 	}
 }
 

@@ -30,7 +30,7 @@ func (f *feeds) envoy(w http.ResponseWriter, r *http.Request) {
 	}
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxRequestBytes)).Decode(&q)
 	if err != nil || q.TypeURL != "" && q.TypeURL != endpointsType {
-		http.Error(w, "not a request for endpoints (EDS), version 3, as JSON", http.StatusBadRequest)
+		http.Error(w, "not an EDS v3 request in JSON", http.StatusBadRequest)
 		return
 	}
 	if !f.ready(w) {
@@ -67,7 +67,7 @@ func distinctClusters(names []string) (clusters []string, err error) {
 			return nil, fmt.Errorf("the service %s is requested in more than %d spellings; use that one", service, maxSpellings)
 		}
 		if clusters = append(clusters, name); len(clusters) > maxClusters {
-			return nil, fmt.Errorf("more than %d clusters are requested; ask for fewer at a time", maxClusters)
+			return nil, fmt.Errorf("more than %d clusters are requested; request fewer at a time", maxClusters)
 		}
 	}
 	return clusters, nil

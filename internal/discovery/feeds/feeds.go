@@ -58,11 +58,11 @@ func answer(w http.ResponseWriter, v any) {
 // ready says whether the services are known and current. An empty list would take everything away from whoever reads it.
 func (f *feeds) ready(w http.ResponseWriter) bool {
 	if !f.d.Loaded() {
-		http.Error(w, "the services have not been read yet; ask again in a moment", http.StatusServiceUnavailable)
+		http.Error(w, "the service catalog is still loading; retry in a moment", http.StatusServiceUnavailable)
 		return false
 	}
 	if f.stale() {
-		http.Error(w, "this server has lost contact with the quorum, and its services may be stale (--names-max-stale); ask another server", http.StatusServiceUnavailable)
+		http.Error(w, "this server has lost contact with the quorum, and its services may be stale (--names-max-stale); query another server", http.StatusServiceUnavailable)
 		return false
 	}
 	return true
@@ -97,7 +97,7 @@ func (f *feeds) names(w http.ResponseWriter, r *http.Request) {
 		index, _ := f.d.Next() // before: news that come meanwhile are told again
 		s := catalog.Select(f.d, name)
 		if s == nil {
-			http.Error(w, "there is no service of that name", http.StatusNotFound)
+			http.Error(w, "no such service", http.StatusNotFound)
 			return
 		}
 		answer(w, One{index, s})
@@ -129,7 +129,7 @@ func (f *feeds) wait(w http.ResponseWriter, r *http.Request) bool {
 		patience, err = time.ParseDuration(text)
 	}
 	if err != nil || patience < 0 {
-		http.Error(w, "index is a number that an answer had, and wait a time such as 30s", http.StatusBadRequest)
+		http.Error(w, "index must be a number from an earlier response, and wait a duration such as 30s", http.StatusBadRequest)
 		return false
 	}
 	late := time.After(min(patience, maxWait))

@@ -86,8 +86,8 @@ func TestFeeds(t *testing.T) {
 	}{
 		{"GET", "/names", "", 200, fmt.Sprintf(`{"index":%d,"services":[{"name":"web","up":2,"all":3,"formats":["curator","json"],"problems":1}]}`, index)},
 		{"GET", "/names?service=empty", "", 200, fmt.Sprintf(`{"index":%d,"name":"empty","instances":[]}`, index)},
-		{"GET", "/names?service=nobody", "", 404, "there is no service of that name"},
-		{"GET", "/names?index=x", "", 400, "index is a number that an answer had, and wait a time such as 30s"},
+		{"GET", "/names?service=nobody", "", 404, "no such service"},
+		{"GET", "/names?index=x", "", 400, "index must be a number from an earlier response, and wait a duration such as 30s"},
 		{"GET", "/names/prometheus?service=WEB,Web,WEB&tag=V2", "", 200, `[{"targets":["10.1.2.3:80"],"labels":{"__meta_gopherwood_id":"a","__meta_gopherwood_meta_owner__b":"me \"\u0026\"","__meta_gopherwood_meta_version":"v2","__meta_gopherwood_state":"up","__meta_gopherwood_tags":",v2,","service":"web"}}]`},
 		{"GET", "/names/prometheus?service=nobody,empty", "", 200, `[]`},
 		{"GET", "/names/traefik", "", 200, `{"http":{"services":{"web":{"loadBalancer":{"servers":[{"url":"http://10.1.2.3:80"},{"url":"http://web.example.org:80"}]}}}}}`},
@@ -95,7 +95,7 @@ func TestFeeds(t *testing.T) {
 		{"GET", "/names/traefik?service=empty", "", 200, `{}`},
 		{"POST", "/v3/discovery:endpoints", `{"resource_names":["web","nobody","web"],"node":{"id":"x"}}`, 200, fmt.Sprintf(`{"resources":[{"@type":"%[1]s","cluster_name":"web","endpoints":[{"lb_endpoints":[{"endpoint":{"address":{"socket_address":{"address":"10.1.2.3","port_value":80}}},"health_status":"HEALTHY","load_balancing_weight":1},{"endpoint":{"address":{"socket_address":{"address":"::1","port_value":443}}},"health_status":"DRAINING","load_balancing_weight":1},{"endpoint":{"address":{"socket_address":{"address":"10.1.2.9","port_value":80}}},"health_status":"HEALTHY","load_balancing_weight":1}]}]},{"@type":"%[1]s","cluster_name":"nobody","endpoints":[{"lb_endpoints":[]}]}],"type_url":"%[1]s","version_info":"VERSION"}`, endpointsType)},
 		{"POST", "/v3/discovery:endpoints", `{"resource_names":["web","Web","wEb","weB","WEB"]}`, 400, "the service web is requested in more than 4 spellings; use that one"},
-		{"POST", "/v3/discovery:endpoints", `[`, 400, "not a request for endpoints (EDS), version 3, as JSON"},
+		{"POST", "/v3/discovery:endpoints", `[`, 400, "not an EDS v3 request in JSON"},
 	} {
 		code, got := ask(t, h, tt.method, tt.url, tt.body)
 		if m := regexp.MustCompile(`"version_info":"([0-9a-f]+)"`).FindStringSubmatch(got); m != nil {

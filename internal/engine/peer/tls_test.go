@@ -79,10 +79,10 @@ func TestTLSRefused(t *testing.T) {
 		others   string // and that of the other of one that it dials
 		outbound string // and that of the good member of one that it dials
 	}{
-		{"a foreign authority", withTLS(t, foreign, foreign, nil, nil), "it refused: bad certificate", "no authority in the trust store has signed it", "no authority in the trust store has signed it"},
-		{"a foreign certificate that trusts ours", withTLS(t, foreign, ours, nil, nil), "", "it refused: ", "no authority in the trust store has signed it"},
-		{"another host's certificate", withTLS(t, ours, ours, []string{"zoo9"}, nil), "names neither its address 127.0.0.1 nor its host", "names neither its address", "it does not name 127.0.0.1"},
-		{"no TLS", nil, "it does not use TLS, which this server requires for peer connections", "", "it hung up in the TLS handshake"},
+		{"a foreign authority", withTLS(t, foreign, foreign, nil, nil), "it refused: bad certificate", "it is not signed by a CA in the trust store", "it is not signed by a CA in the trust store"},
+		{"a foreign certificate that trusts ours", withTLS(t, foreign, ours, nil, nil), "", "it refused: ", "it is not signed by a CA in the trust store"},
+		{"another host's certificate", withTLS(t, ours, ours, []string{"zoo9"}, nil), "is valid for neither its address 127.0.0.1 nor its host", "is valid for neither its address", "it is not valid for 127.0.0.1"},
+		{"no TLS", nil, "it does not use TLS, which this server requires for peer connections", "", "it closed the connection during the TLS handshake"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			a, b := start(t, 1, good), start(t, 2, c.other)

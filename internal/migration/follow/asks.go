@@ -115,7 +115,7 @@ func (l *link) pass() (more bool) {
 		return false
 	}
 	if f.Wrong != 0 {
-		l.fail(fmt.Errorf("after transaction 0x%x the tree was not ZooKeeper's; starting over with its whole state", f.Wrong))
+		l.fail(fmt.Errorf("digest mismatch with ZooKeeper after transaction 0x%x; resyncing from a full snapshot", f.Wrong))
 		return false
 	}
 	if !a.open && planted.AskedTwice.On() {

@@ -15,7 +15,7 @@ import (
 // either, so it waits, for at most patience, until those that have promised and those that are down are a majority.
 func (f *Follower) Conclude(ctx context.Context, patience time.Duration, p Processes) error {
 	if !f.switching.CompareAndSwap(false, true) {
-		return errors.New("another switch is waiting for ZooKeeper's servers to be stopped; end that one first")
+		return errors.New("another cutover is waiting for ZooKeeper's servers to be stopped; end that one first")
 	}
 	defer f.switching.Store(false)
 	f.ready.Store(true)
@@ -37,7 +37,7 @@ func (f *Follower) Conclude(ctx context.Context, patience time.Duration, p Proce
 			}
 		}
 		if !f.e.Wait(bell, wait) || ctx.Err() != nil || f.e.Now().After(until) {
-			return fmt.Errorf("the cutover is not complete: %d more of ZooKeeper's voters have to connect here, or be stopped", max(missing, 0))
+			return fmt.Errorf("the cutover is not complete: %d more of ZooKeeper's voters must connect to this ensemble or be stopped", max(missing, 0))
 		}
 	}
 }

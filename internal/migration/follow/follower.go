@@ -61,7 +61,7 @@ type Options struct {
 }
 
 // ErrUncertain is wrapped by the reason why it is not known how many of ZooKeeper's servers decide.
-var ErrUncertain = errors.New("how many of ZooKeeper's servers decide is not certain")
+var ErrUncertain = errors.New("ZooKeeper's quorum size cannot be determined")
 
 // Follower is one server's part in following.
 type Follower struct {
@@ -182,7 +182,7 @@ func (f *Follower) Run() {
 		wait, retry = retry, min(2*retry, retryMost)
 		notBefore = f.e.Now().Add(wait)
 		f.note(func(a *Account) { a.Problem, a.Stale, a.StaleAt = err.Error(), stale, began })
-		f.o.Log.Warn("the link to ZooKeeper has ended; trying again", "error", err, "after", wait)
+		f.o.Log.Warn("lost the link to ZooKeeper; retrying", "error", err, "after", wait)
 	}
 }
 
@@ -222,10 +222,10 @@ func (f *Follower) strike(zxid int64) {
 }
 
 // errNotZooKeepers is what a digest has shown.
-var errNotZooKeepers = errors.New("the tree was not ZooKeeper's after it")
+var errNotZooKeepers = errors.New("digest mismatch with ZooKeeper")
 
 // errNobody is that no server leads, or none that can be reached.
-var errNobody = errors.New("none of the ZooKeeper ensemble's servers takes a link as its leader")
+var errNobody = errors.New("no ZooKeeper server accepts a connection as the leader")
 
 // follow finds ZooKeeper's leader and stays with it for as long as it leads.
 func (f *Follower) follow(term uint64, s stand) error {
@@ -237,7 +237,7 @@ func (f *Follower) follow(term uint64, s stand) error {
 	}
 	if f.strikes > maxStrikes {
 		why := cmp.Or(f.unread, errNotZooKeepers)
-		return fmt.Errorf("transaction 0x%x could not be taken over, nor could %d before it (%w): look into it, then start this server again", f.struck, maxStrikes, why)
+		return fmt.Errorf("transaction 0x%x could not be applied, nor could %d before it (%w): investigate, then start this server again", f.struck, maxStrikes, why)
 	}
 	lines, err := f.servers()
 	if errors.Is(err, ErrUncertain) {

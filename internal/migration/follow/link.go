@@ -220,7 +220,7 @@ func (l *link) Txn(zxid int64, data []byte) error {
 }
 
 // errMembers ends a link so that the next one brings the members.
-var errMembers = errors.New("ZooKeeper's members have changed")
+var errMembers = errors.New("ZooKeeper's membership has changed")
 
 // Exact implements zab.Host: what comes from here on is new.
 func (l *link) Exact(config string) error {

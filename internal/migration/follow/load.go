@@ -21,7 +21,7 @@ type loading struct {
 }
 
 // ErrInexact is wrapped by the reason why a link has ended whose state did not become exact.
-var ErrInexact = errors.New("ZooKeeper's state can't be taken over")
+var ErrInexact = errors.New("ZooKeeper's state cannot be loaded")
 
 func (l *link) load(r *zab.Reader, zxid int64) error {
 	doubt := false

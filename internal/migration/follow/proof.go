@@ -14,7 +14,7 @@ import (
 // history. A snapshot has to contain the marker that ended this ensemble's history (tree.RollbackMarker).
 
 // ErrStale is wrapped by the reason why a ZooKeeper that leads is not followed.
-var ErrStale = errors.New("ZooKeeper is not followed, and this ensemble keeps its data")
+var ErrStale = errors.New("not following ZooKeeper; this ensemble keeps its data")
 
 // proves is nil if ZooKeeper's snapshot may replace the state.
 func (s *stand) proves(snapshot *tree.Tree) error {
@@ -22,7 +22,7 @@ func (s *stand) proves(snapshot *tree.Tree) error {
 	switch {
 	case planted.RollbackAdoptsStale.On():
 	case s.follows.Pending && !s.follows.Marked:
-		return fmt.Errorf("%w: its snapshot can't prove that it has transaction 0x%x, because a server here was down or of an older version at the rollback",
+		return fmt.Errorf("%w: its snapshot can't prove that it has transaction 0x%x, because a new server was down or ran an older version during the rollback",
 			ErrStale, s.follows.Handed)
 	case theirs < s.marker, s.follows.Pending && theirs != s.marker:
 		return fmt.Errorf("%w: it lacks writes up to transaction 0x%x, as after a start on old files, or with syncEnabled=false", ErrStale, s.marker)

@@ -25,7 +25,7 @@ func request(c *tree.Command) (op zk.OpCode, body []byte, err error) {
 	case tree.KindWrite:
 		return write(&c.Ops[0])
 	}
-	return 0, nil, fmt.Errorf("a command of kind %d is none that ZooKeeper can carry out", c.Kind)
+	return 0, nil, fmt.Errorf("a command of kind %d cannot be forwarded to ZooKeeper", c.Kind)
 }
 
 // forOld makes a command one that ZooKeeper 3.4 knows; false if there is none.
@@ -62,5 +62,5 @@ func write(o *tree.Op) (op zk.OpCode, body []byte, err error) {
 		r := wire.SetACLRequest{Path: o.Path, ACL: o.ACL, Version: o.Version}
 		return o.Code, r.Append(nil), nil
 	}
-	return 0, nil, fmt.Errorf("the operation %v is none that ZooKeeper can carry out", o.Code)
+	return 0, nil, fmt.Errorf("the operation %v cannot be forwarded to ZooKeeper", o.Code)
 }

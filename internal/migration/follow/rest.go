@@ -53,7 +53,7 @@ func (f *Follower) Finish(rest io.Reader, down func(member.Line) bool) error {
 		here, epoch = t.LastZxid(), following.Epoch
 	})
 	if here != last {
-		return fmt.Errorf("%w: its log ends with transaction 0x%x, and this ensemble has 0x%x as its last: is it the log of the ZooKeeper that was followed?", ErrBeginAgain, last, here)
+		return fmt.Errorf("%w: its log ends with transaction 0x%x, but this ensemble's last transaction is 0x%x: is it the log of the ZooKeeper that was followed?", ErrBeginAgain, last, here)
 	}
 	if err := f.stopped(down); err != nil {
 		return err
@@ -75,11 +75,11 @@ func (f *Follower) stopped(down func(member.Line) bool) error {
 			continue
 		}
 		if voters++; !down(lines[id]) {
-			return fmt.Errorf("%w: ZooKeeper's server %d still runs; stop it, and keep it from starting", ErrBeginAgain, id)
+			return fmt.Errorf("%w: ZooKeeper's server %d is still running; stop it, and keep it stopped", ErrBeginAgain, id)
 		}
 	}
 	if voters != 1 {
-		return fmt.Errorf("%w: ZooKeeper has %d voters, and one log may lack what the others have agreed to", ErrBeginAgain, voters)
+		return fmt.Errorf("%w: ZooKeeper has %d voters, and one log may lack what the others have committed", ErrBeginAgain, voters)
 	}
 	return nil
 }
@@ -91,21 +91,21 @@ func (l *link) takeRest(rest io.Reader) (last int64, err error) {
 		n, err := binary.ReadUvarint(r)
 		switch {
 		case err != nil:
-			return 0, fmt.Errorf("the rest of its log did not come to its end: %w", err)
+			return 0, fmt.Errorf("the remainder of its log was not received completely: %w", err)
 		case n == 0 && last == 0:
-			return 0, errors.New("its log has nothing that follows on what is here")
+			return 0, errors.New("its log does not continue from this ensemble's last transaction")
 		case n == 0:
 			return last, nil
 		case n > tree.MaxPiecesBytes:
-			return 0, fmt.Errorf("a transaction of %d bytes; the most is %d", n, tree.MaxPiecesBytes)
+			return 0, fmt.Errorf("a transaction of %d bytes; the limit is %d", n, tree.MaxPiecesBytes)
 		}
 		b := make([]byte, n)
 		if _, err := io.ReadFull(r, b); err != nil {
-			return 0, fmt.Errorf("the rest of its log did not come to its end: %w", err)
+			return 0, fmt.Errorf("the remainder of its log was not received completely: %w", err)
 		}
 		var c tree.Command
 		if err := c.Decode(b); err != nil || c.Kind != tree.KindImport {
-			return 0, errors.Join(errors.New("this is no transaction of a ZooKeeper's"), err)
+			return 0, errors.Join(errors.New("not a ZooKeeper transaction"), err)
 		}
 		last = c.Txn.Zxid
 		var here int64

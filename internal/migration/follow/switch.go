@@ -17,7 +17,7 @@ import (
 // It sends what it has committed, and can commit nothing more.
 
 // ErrBeginAgain is wrapped by the errors after which nothing has changed, and the switch can be tried again.
-var ErrBeginAgain = errors.New("nothing has changed: ZooKeeper still has the say")
+var ErrBeginAgain = errors.New("nothing has changed: ZooKeeper is still the source of truth")
 
 // Processes are those of ZooKeeper's servers.
 type Processes interface {
@@ -42,7 +42,7 @@ func (f *Follower) Switch(ctx context.Context, patience time.Duration, p Process
 	if err != nil {
 		return err
 	}
-	f.o.Log.Info("about to take over from ZooKeeper: waiting until a majority of its servers is stopped", "leader", l.line.PeerAddr())
+	f.o.Log.Info("cutover pending: waiting until a majority of ZooKeeper's servers is stopped", "leader", l.line.PeerAddr())
 	f.ready.Store(true)
 	defer f.ready.Store(false)
 	until := l.e.Now().Add(patience)
@@ -51,7 +51,7 @@ func (f *Follower) Switch(ctx context.Context, patience time.Duration, p Process
 		case ctx.Err() != nil:
 			return errGivenUp
 		case l.e.Now().After(until):
-			return fmt.Errorf("%w: a majority of its servers still runs after %v; stop %d more, and its leader last; name those that were gone before (--gone)", ErrBeginAgain, patience, left)
+			return fmt.Errorf("%w: a majority of its servers is still running after %v; stop %d more, its leader last; list those that were already down (--gone)", ErrBeginAgain, patience, left)
 		case !l.e.Wait(l.switching, switchPoll):
 			return errLinkEnded
 		case l.isClosed() && planted.OldLeaderStoppedFirst.On():
@@ -64,7 +64,7 @@ func (f *Follower) Switch(ctx context.Context, patience time.Duration, p Process
 		return err
 	}
 	if l.others(p) != 0 && !planted.TakenOverFromMajority.On() {
-		return fmt.Errorf("%w: a server that was stopped is back; keep it from starting, and begin again", ErrBeginAgain)
+		return fmt.Errorf("%w: a stopped server is running again; keep it stopped, and retry", ErrBeginAgain)
 	}
 	if l.isClosed() {
 		return l.complete()
@@ -93,8 +93,8 @@ func (f *Follower) Switch(ctx context.Context, patience time.Duration, p Process
 
 var (
 	// errSwitching and errGivenUp have changed nothing.
-	errSwitching = fmt.Errorf("%w: another switch is waiting for ZooKeeper's servers to be stopped; end that one first", ErrBeginAgain)
-	errGivenUp   = fmt.Errorf("%w: whoever wanted the switch has gone", ErrBeginAgain)
+	errSwitching = fmt.Errorf("%w: another cutover is waiting for ZooKeeper's servers to be stopped; end that one first", ErrBeginAgain)
+	errGivenUp   = fmt.Errorf("%w: the client that requested the cutover disconnected", ErrBeginAgain)
 )
 
 // leads is the command that ends the following.
@@ -104,7 +104,7 @@ func (l *link) leads() []byte {
 }
 
 // errLeaderGone ends a switch that ZooKeeper's leader did not live to see.
-var errLeaderGone = fmt.Errorf("%w: the link to its leader has ended before all was here. Start the servers again that were stopped, wait until this ensemble follows, and begin again", ErrBeginAgain)
+var errLeaderGone = fmt.Errorf("%w: the link to its leader was lost before all transactions arrived. Restart the stopped servers, wait until this ensemble is following, and retry", ErrBeginAgain)
 
 // whole is the link, if it is one to take over by.
 func (f *Follower) whole() (*link, error) {
@@ -114,7 +114,7 @@ func (f *Follower) whole() (*link, error) {
 	case f.link == nil:
 		return nil, fmt.Errorf("%w: there is no link to its leader; see migrate status", ErrBeginAgain)
 	case !f.account.Follows:
-		return nil, fmt.Errorf("%w: its state is not complete here yet; see migrate status", ErrBeginAgain)
+		return nil, fmt.Errorf("%w: its state is not fully loaded yet; see migrate status", ErrBeginAgain)
 	}
 	return f.link, nil
 }
@@ -124,18 +124,18 @@ func (l *link) knowsMembers(ctx context.Context) error {
 	lines, err := l.f.servers()
 	for until := l.e.Now().Add(membersPatience); err != nil; lines, err = l.f.servers() { // some may have started a moment ago
 		if ctx.Err() != nil || l.isClosed() || l.e.Now().After(until) || !l.e.Wait(l.switching, time.Second) {
-			return fmt.Errorf("%w: who of its servers decides has to be certain: %w", ErrBeginAgain, err)
+			return fmt.Errorf("%w: its set of voters must be known: %w", ErrBeginAgain, err)
 		}
 	}
 	for id, line := range lines {
 		if was, ok := l.lines[id]; !ok || was.Observer != line.Observer {
 			l.fail(errMembers)
-			return fmt.Errorf("%w: its members have changed; wait until this ensemble follows, and begin again", ErrBeginAgain)
+			return fmt.Errorf("%w: its membership has changed; wait until this ensemble is following, and retry", ErrBeginAgain)
 		}
 	}
 	if len(lines) != len(l.lines) {
 		l.fail(errMembers)
-		return fmt.Errorf("%w: its members have changed; wait until this ensemble follows, and begin again", ErrBeginAgain)
+		return fmt.Errorf("%w: its membership has changed; wait until this ensemble is following, and retry", ErrBeginAgain)
 	}
 	return nil
 }
@@ -177,7 +177,7 @@ func (l *link) drain(ctx context.Context, until time.Time, p Processes) error {
 		case ctx.Err() != nil:
 			return errGivenUp
 		case l.e.Now().After(until):
-			return fmt.Errorf("%w: its leader does not give up, although a majority is stopped", ErrBeginAgain)
+			return fmt.Errorf("%w: its leader has not stepped down, although a majority is stopped", ErrBeginAgain)
 		case !l.e.Wait(l.switching, switchPoll):
 			return errLinkEnded
 		}

@@ -58,7 +58,7 @@ type claimed struct {
 }
 
 // errDoubt ends a link that can't end the doubt.
-var errDoubt = errors.New("ZooKeeper's leader wants to send its whole state, which does not say whether its members have changed; waiting for one that does. If none does, start its servers with -Dzookeeper.snapshotSizeFactor=100, which has them send transactions")
+var errDoubt = errors.New("ZooKeeper's leader offers a full snapshot, which does not show whether its membership changed; waiting for a leader that sends transactions. If none does, start its servers with -Dzookeeper.snapshotSizeFactor=100")
 
 // Vote takes this server's part in deciding at ZooKeeper while it is asked for, until the server is closed.
 func (f *Follower) Vote() {
@@ -79,7 +79,7 @@ func (f *Follower) Vote() {
 			v := &voter{f: f, e: f.e, nc: nc, lines: lines, bell: NewBell(), last: last, patience: silence}
 			err = v.run(zab.Options{SID: int64(Number(f.o.Number, lines)), Zxid: v.last, Epoch: s.Epoch})
 			f.note(func(a *Account) { a.Votes = false })
-			f.o.Log.Info("this server takes part in deciding at ZooKeeper no more", "leader", lines[id].PeerAddr(), "error", err)
+			f.o.Log.Info("this server no longer votes in the ZooKeeper ensemble", "leader", lines[id].PeerAddr(), "error", err)
 			break
 		}
 	}
@@ -257,7 +257,7 @@ func (v *voter) NewLeader(zxid int64) {
 func (v *voter) UpToDate(config string) {
 	v.steady = true
 	v.f.note(func(a *Account) { a.Votes = true })
-	v.f.o.Log.Info("this server takes part in deciding at ZooKeeper", "leader", v.nc.RemoteAddr())
+	v.f.o.Log.Info("this server now votes in the ZooKeeper ensemble", "leader", v.nc.RemoteAddr())
 	for _, zxid := range v.open { // the leader counts those one by one
 		v.todo = append(v.todo, claimed{zxid: zxid, ack: zxid})
 	}
@@ -293,7 +293,7 @@ func (f *Follower) Committed(config string) error {
 		return nil
 	}
 	if err := f.e.Propose((&tree.Command{Kind: tree.KindElect, Offset: uint64(s.Change)}).Append(nil), nil); err != nil {
-		return fmt.Errorf("ZooKeeper's members have changed: %w", err)
+		return fmt.Errorf("ZooKeeper's membership has changed: %w", err)
 	}
 	return nil
 }

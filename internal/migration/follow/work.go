@@ -27,7 +27,7 @@ type job struct {
 	do    func() error
 }
 
-var errLinkEnded = errors.New("the link has ended")
+var errLinkEnded = errors.New("the link was closed")
 
 // add adds a job, and waits while there are too many bytes in those that wait.
 func (w *work) add(e Ensemble, bytes int, do func() error) error {
@@ -118,7 +118,7 @@ func (l *link) propose() {
 	}
 }
 
-var errDeposed = errors.New("this server does not lead any more")
+var errDeposed = errors.New("this server is no longer the leader")
 
 // propagate has a command proposed behind all that came before it. Nobody waits for it: what a transaction does that does
 // not fit is in the state.
@@ -154,7 +154,7 @@ func (l *link) settle(command []byte) error {
 		case o != nil && o.err != nil:
 			return o.err
 		case o != nil && o.code != zk.OK:
-			return fmt.Errorf("the ensemble did not take over what ZooKeeper has: %v", o.code)
+			return fmt.Errorf("the ensemble failed to apply ZooKeeper's data: %v", o.code)
 		case o != nil:
 			return nil
 		case !l.e.Wait(done, time.Second):

@@ -23,7 +23,7 @@ func Read(sources []*Source, cfg Config) (*tree.Tree, *Summary, error) {
 		r, err := load(src, &cfg, everything)
 		if err != nil {
 			failed = errors.Join(failed, err)
-			m.notes = append(m.notes, strings.ReplaceAll(fmt.Sprintf("%v. It was left out", err), "zkdata: ", ""))
+			m.notes = append(m.notes, strings.ReplaceAll(fmt.Sprintf("%v. It was skipped", err), "zkdata: ", ""))
 			continue
 		}
 		m.add(r)
@@ -85,11 +85,11 @@ func (m *members) agree(given int) (*copyOf, error) {
 	for _, c := range m.all {
 		switch {
 		case c.last < upTo:
-			m.note(c, "was behind: it ends at transaction 0x%x, and 0x%x is the last that is taken", c.last, upTo)
+			m.note(c, "was behind: it ends at transaction 0x%x, and the last one used is 0x%x", c.last, upTo)
 			c.drop()
 			continue
 		case c.last > upTo:
-			m.note(c, "has transactions up to 0x%x that no majority has: they were never confirmed to a client, and are left out", c.last)
+			m.note(c, "has transactions up to 0x%x that did not reach a quorum: they were never acknowledged to a client, and are skipped", c.last)
 			if err := m.have(c, upTo); err != nil {
 				return nil, err
 			}
@@ -118,14 +118,14 @@ func (m *members) agree(given int) (*copyOf, error) {
 			return nil, err
 		}
 		if zxid := times.contradict(c.tree); zxid != 0 {
-			return nil, fmt.Errorf("%s and %s are not of one ensemble: their transactions 0x%x are two different ones. Give only directories of one",
+			return nil, fmt.Errorf("%s and %s belong to different ensembles: their transactions 0x%x differ. Specify directories of one ensemble only",
 				best.src.Name, c.src.Name, zxid)
 		}
 		if c.last < upTo {
 			c.drop()
 			continue
 		}
-		m.note(c, "has other data than %s after the same transactions, at %s", best.src.Name, differences(best.tree, c.tree))
+		m.note(c, "has different data from %s after the same transactions, at %s", best.src.Name, differences(best.tree, c.tree))
 		c.drop()
 	}
 	return best, nil

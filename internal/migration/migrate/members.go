@@ -43,9 +43,9 @@ func Members(ctx context.Context, servers string) (member.Lines, error) {
 	case len(lines) == 0:
 		return nil, errors.Join(why...)
 	case len(lines)+silent == 1:
-		return nil, fmt.Errorf("%s is one of several servers, and those of ZooKeeper 3.4 know only themselves: name all of them", servers)
+		return nil, fmt.Errorf("%s is one of several servers, and ZooKeeper 3.4 servers do not report the other members: list all of them", servers)
 	case silent > 0:
-		return lines, fmt.Errorf("%w: %d of those that were named do not say who they are, and the others of ZooKeeper 3.4 know only themselves: start them, or name only those that there are: %w",
+		return lines, fmt.Errorf("%w: %d of the listed servers did not report their IDs, and ZooKeeper 3.4 servers do not report the other members: start them, or list only existing servers: %w",
 			follow.ErrUncertain, silent, errors.Join(why[1:]...))
 	}
 	return lines, nil
@@ -57,7 +57,7 @@ func configured(ctx context.Context, servers string) (member.Lines, error) {
 	defer cancel()
 	c, err := client.Connect(ctx, servers, client.Options{SessionTimeout: askTimeout})
 	if err != nil {
-		return nil, fmt.Errorf("asking ZooKeeper for its members: %w", err)
+		return nil, fmt.Errorf("querying ZooKeeper's membership: %w", err)
 	}
 	defer c.Close()
 	err = c.Sync(ctx, leadership.ConfigPath) // the server may be behind
@@ -66,10 +66,10 @@ func configured(ctx context.Context, servers string) (member.Lines, error) {
 		data, _, err = c.Get(ctx, leadership.ConfigPath)
 	}
 	if errors.Is(err, zk.ErrNoAuth) {
-		return nil, fmt.Errorf("%s may not be read by everybody; let it be, with setAcl, as ZooKeeper has it at first", leadership.ConfigPath)
+		return nil, fmt.Errorf("%s is not world-readable; restore ZooKeeper's default ACL on it with setAcl", leadership.ConfigPath)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("asking ZooKeeper for its members: %w", err)
+		return nil, fmt.Errorf("querying ZooKeeper's membership: %w", err)
 	}
 	lines, _ := member.ParseConfig(string(data))
 	if len(lines) == 0 {
@@ -97,8 +97,8 @@ func plain(config string, lines member.Lines) error {
 }
 
 // errAlone is a ZooKeeper without a port for others.
-var errAlone = errors.New("this ZooKeeper is alone and has no port for other servers, so that nobody can follow it: " +
-	`restart it as an ensemble of one (in place of clientPort=2181: standaloneEnabled=false and server.1=HOST:2888:3888;2181, and 1 in the file myid), or stop it and use "gopherwood migrate import"`)
+var errAlone = errors.New("this ZooKeeper is standalone and has no quorum port, so it cannot be followed: restart it as a one-server ensemble (replace clientPort=2181 " +
+	"with standaloneEnabled=false and server.1=HOST:2888:3888;2181, and write 1 to myid), or stop it and use \"gopherwood migrate import\"")
 
 // ownLine is what a server of 3.4 says of itself.
 func ownLine(ctx context.Context, addr string) (l member.Line, err error) {
@@ -106,7 +106,7 @@ func ownLine(ctx context.Context, addr string) (l member.Line, err error) {
 	defer cancel()
 	text, err := client.FourLetterWord(ctx, addr, "conf")
 	if err != nil {
-		return l, fmt.Errorf("asking %s for conf: %w", addr, err)
+		return l, fmt.Errorf("sending conf to %s: %w", addr, err)
 	}
 	said := make(map[string]string)
 	for s := bufio.NewScanner(strings.NewReader(text)); s.Scan(); {
@@ -119,14 +119,14 @@ func ownLine(ctx context.Context, addr string) (l member.Line, err error) {
 		return l, fmt.Errorf("%s is not host:port", addr)
 	}
 	if said["serverId"] == "" {
-		return l, fmt.Errorf("%s does not say which server it is: %.80q", addr, text)
+		return l, fmt.Errorf("%s did not report its server ID: %.80q", addr, text)
 	}
 	if said["quorumPort"] == "" {
 		return l, fmt.Errorf("%s: %w", addr, errAlone)
 	}
 	id, err := strconv.ParseUint(said["serverId"], 10, 64)
 	if err != nil {
-		return l, fmt.Errorf("%s says that it is server %q", addr, said["serverId"])
+		return l, fmt.Errorf("%s reports the server ID %q", addr, said["serverId"])
 	}
 	l = member.Line{ID: id, Observer: said["peerType"] == "1"}
 	l.SetPeerAddr(net.JoinHostPort(host, said["quorumPort"]))

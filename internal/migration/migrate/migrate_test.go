@@ -80,7 +80,7 @@ func TestMembersAgree(t *testing.T) {
 		{"one is behind, one is ahead", [][]byte{whole(10), whole(12), whole(11)}, 11, []string{"0 was behind", "1 has transactions up to 0xc"}},
 		{"the third is missing", [][]byte{whole(10), whole(12)}, 12, []string{"0 was behind"}},
 		{"one is damaged", [][]byte{whole(10), damaged, whole(9)}, 10, []string{"2 was behind"}},
-		{"one has other data", [][]byte{zkLog(1, 9, "y"), whole(9), whole(9)}, 9, []string{`0 has other data than`}},
+		{"one has other data", [][]byte{zkLog(1, 9, "y"), whole(9), whole(9)}, 9, []string{`0 has different data from`}},
 		{"alone", [][]byte{whole(12)}, 12, nil},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
@@ -119,7 +119,7 @@ func TestStrangers(t *testing.T) {
 	other := zkLogAt(1, 30, "x", 77_000)
 	for _, logs := range [][][]byte{{zkLog(1, 9, "x"), other}, {zkLog(1, 30, "x"), other}} {
 		_, _, err := Read([]*Source{memberWith(t, logs[0]), memberWith(t, logs[1])}, Config{})
-		if err == nil || !strings.Contains(err.Error(), "not of one ensemble") {
+		if err == nil || !strings.Contains(err.Error(), "belong to different ensembles:") {
 			t.Error(err)
 		}
 	}
@@ -130,7 +130,7 @@ func TestDamage(t *testing.T) {
 	log := zkLog(1, 9, "x")
 	log[300] ^= 1
 	_, _, err := Read([]*Source{memberWith(t, log)}, Config{})
-	if err == nil || !strings.Contains(err.Error(), "log.1 is damaged at byte ") {
+	if err == nil || !strings.Contains(err.Error(), "log.1 is corrupt at byte ") {
 		t.Error(err)
 	}
 	_, _, err = Read([]*Source{memberWith(t, zkLog(5, 9, "x"))}, Config{})
@@ -166,10 +166,10 @@ func TestThereAndBack(t *testing.T) {
 		containers, ttls int
 		notes            string
 	}{
-		{"3.4.14", 0, 0, "2 containers and znodes with a TTL are ordinary"},
-		{"3.5.3", 1, 0, "1 containers and znodes with a TTL are ordinary"},
+		{"3.4.14", 0, 0, "2 container and TTL znodes become persistent znodes: this ZooKeeper version does not support them, so they are never deleted automatically"},
+		{"3.5.3", 1, 0, "1 container and TTL znodes become persistent znodes: this ZooKeeper version does not support them, so they are never deleted automatically"},
 		{"3.6.4", 1, 1, "1 znodes have a TTL: start each server with"},
-		{"3.9", 1, 1, "server 300: ZooKeeper's numbers end at 254"},
+		{"3.9", 1, 1, "server 300: ZooKeeper's server IDs end at 254"},
 	} {
 		t.Run(tc.version, func(t *testing.T) {
 			v, err := ParseVersion(tc.version)

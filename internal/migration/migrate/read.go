@@ -49,11 +49,11 @@ var errEnough = errors.New("enough")
 func load(src *Source, cfg *Config, upTo int64) (*reading, error) {
 	r := &reading{cfg: cfg, src: src, tree: tree.New(cfg.Tree)}
 	if len(src.Files.Logs) == 0 && !cfg.NoLog {
-		return nil, fmt.Errorf("%s has snapshots and no log, and without its log a snapshot is no state: if zoo.cfg has a dataLogDir, give "+
-			"the zoo.cfg instead of the directory; if there is no log, as in what \"migrate export\" writes, add --no-log", src.Name)
+		return nil, fmt.Errorf("%s has snapshots and no log, and a fuzzy snapshot is inconsistent without its log: if zoo.cfg has a dataLogDir, specify "+
+			"the zoo.cfg instead of the directory; if there is no log, as in the output of \"migrate export\", add --no-log", src.Name)
 	}
 	if next := src.Files.NextConfig; next != "" {
-		r.note("a change of members was under way and was not completed: %s", next)
+		r.note("a reconfig was in progress and did not complete: %s", next)
 	}
 	zxid, err := r.snapshot(upTo)
 	r.last = zxid
@@ -88,7 +88,7 @@ func load(src *Source, cfg *Config, upTo int64) (*reading, error) {
 		return nil, fmt.Errorf("%s: %w", src.Name, explainDigest(err))
 	}
 	if n := r.im.Strangers(); n > 0 {
-		r.note("%d sessions have ephemeral nodes and are in no list of sessions; they expire after the start, as ZooKeeper would end them", n)
+		r.note("%d sessions own ephemeral nodes but are not in the session table; they expire after startup, as they would in ZooKeeper", n)
 	}
 	return r, nil
 }
@@ -101,17 +101,17 @@ func (r *reading) note(format string, args ...any) {
 func (r *reading) noteEnd() {
 	switch {
 	case r.log.Torn > 0:
-		r.note("the last transaction in %s was never finished, and is left out: no client was told that it succeeded", r.log.File)
+		r.note("the last transaction in %s is incomplete and is skipped: it was never acknowledged to a client", r.log.File)
 	case r.log.Abrupt:
-		r.note("%s ends without the room that ZooKeeper reserves: if it was cut off, its last transactions are missing", r.log.File)
+		r.note("%s ends without ZooKeeper's preallocated padding: if it was truncated, its last transactions are missing", r.log.File)
 	}
 }
 
 // explainDigest adds what to do about a wrong digest.
 func explainDigest(err error) error {
 	if _, ok := errors.AsType[*tree.DigestError](err); ok {
-		return fmt.Errorf("%w: this server's data have changed unnoticed, or one of its files is not its own. Take the directory of another member, "+
-			"or add --any-digest to take the data as they are, which is what ZooKeeper does", err)
+		return fmt.Errorf("%w: this server's data is corrupt, or one of its files is from another server. Use another "+
+			"member's directory, or add --any-digest to accept the data as it is, as ZooKeeper does", err)
 	}
 	return err
 }
@@ -153,11 +153,11 @@ func (r *reading) snapshot(upTo int64) (zxid int64, err error) {
 			return 0, err
 		}
 		first = errors.Join(first, err)
-		r.note("%v; the snapshot before it was taken, and the log from there on", err)
+		r.note("%v; used the previous snapshot and the log after it", err)
 	}
 	if logs := r.src.Files.Logs; len(logs) == 0 || logs[0].Zxid > 1 && logs[0].Zxid != 1<<32+1 {
 		if first == nil {
-			first = fmt.Errorf("%s: no snapshot is old enough, and the first transactions are gone from the log", r.src.Name)
+			first = fmt.Errorf("%s: no snapshot is old enough, and the first transactions are missing from the log", r.src.Name)
 		}
 		return 0, first
 	}

@@ -20,7 +20,7 @@ func Open(path string) (*Source, error) {
 	s := &Source{Name: path}
 	info, err := os.Stat(path)
 	if err != nil {
-		return nil, fmt.Errorf("%w: give the directory that zoo.cfg calls dataDir, or the zoo.cfg itself", err)
+		return nil, fmt.Errorf("%w: specify the dataDir from zoo.cfg, or the zoo.cfg itself", err)
 	}
 	data, log := path, ""
 	if !info.IsDir() {

@@ -68,7 +68,7 @@ var _ zab.Host = (*trial)(nil)
 // Try visits a live ZooKeeper ensemble as an observer that nobody has listed, as long as stay says, and tells what is there.
 // It changes nothing.
 func Try(lines member.Lines, dial func(addr string) (net.Conn, error), stay time.Duration) (s *Summary, leader member.Line, err error) {
-	why := []error{errors.New("none of ZooKeeper's servers lets an observer in; its leader does, on the port for the other servers")}
+	why := []error{errors.New("no ZooKeeper server accepts an observer connection; only the leader does, on its quorum port")}
 	for _, id := range lines.IDs() {
 		line := lines[id]
 		nc, err := dial(line.PeerAddr())
@@ -94,7 +94,7 @@ func Try(lines member.Lines, dial func(addr string) (net.Conn, error), stay time
 // explainLink adds what a link that ends at once most likely means.
 func explainLink(err error) error {
 	if errors.Is(err, io.EOF) {
-		return fmt.Errorf("the leader has closed the connection at once (%w): its servers want TLS (sslQuorum) or a login (quorum.auth.enableSasl) from each other; give the same settings here", err)
+		return fmt.Errorf("the leader closed the connection immediately (%w): its servers require TLS (sslQuorum) or SASL (quorum.auth.enableSasl) between servers; configure the same settings here", err)
 	}
 	return err
 }

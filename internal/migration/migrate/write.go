@@ -32,7 +32,7 @@ func ParseVersion(s string) (v Version, err error) {
 		ok = err == nil && v.patch >= 0
 	}
 	if !ok {
-		return v, fmt.Errorf("%q is no version of ZooKeeper that is known here: give one from 3.4 on, such as 3.9.5", s)
+		return v, fmt.Errorf("%q is not a supported ZooKeeper version: specify 3.4 or later, such as 3.9.5", s)
 	}
 	return v, nil
 }
@@ -80,7 +80,7 @@ func Write(fsys vfs.FS, t *tree.Tree, v Version, out string, noDigest bool) (*Ex
 		}
 		done.Dirs = append(done.Dirs, dir)
 		if id > maxServerID {
-			done.Notes = append(done.Notes, fmt.Sprintf("server %d: ZooKeeper's numbers end at %d; write another one into its myid and zoo.cfg", id, maxServerID))
+			done.Notes = append(done.Notes, fmt.Sprintf("server %d: ZooKeeper's server IDs end at %d; put a different ID in its myid and zoo.cfg", id, maxServerID))
 		}
 	}
 	return done, nil
@@ -178,11 +178,11 @@ func (e *export) notes() (notes []string) {
 			notes = append(notes, fmt.Sprintf("%d ", n)+fmt.Sprintf(format, args...))
 		}
 	}
-	note(e.plain, "containers and znodes with a TTL are ordinary znodes there: this version doesn't know them, and nobody deletes them")
-	note(e.ttls, "znodes have a TTL: start each server with -Dzookeeper.extendedTypesEnabled=true (SERVER_JVMFLAGS), or the leader takes them "+
-		"for those of a lost session and deletes them, and the others keep them")
-	note(e.large, "znodes have more than 1 MiB: start servers and clients with a larger jute.maxbuffer")
-	note(e.lost, "sessions have passwords that ZooKeeper refuses: their clients get new sessions, and their ephemeral znodes go when the old "+
-		"ones time out. With serve --session-passwords=zookeeper new ones have passwords that it takes")
+	note(e.plain, "container and TTL znodes become persistent znodes: this ZooKeeper version does not support them, so they are never deleted automatically")
+	note(e.ttls, "znodes have a TTL: start each server with -Dzookeeper.extendedTypesEnabled=true (SERVER_JVMFLAGS), or "+
+		"the leader deletes them as ephemeral nodes of a lost session while the followers keep them")
+	note(e.large, "znodes are larger than 1 MiB: start servers and clients with a larger jute.maxbuffer")
+	note(e.lost, "sessions have passwords that ZooKeeper rejects: their clients get new sessions, and their ephemeral znodes are deleted "+
+		"when the old sessions expire. With serve --session-passwords=zookeeper, new sessions get compatible passwords")
 	return notes
 }

@@ -75,14 +75,14 @@ func (c *Check) Run(ctx context.Context) *Report {
 // checkOwnLines looks at what ZooKeeper will be told of the new servers.
 func (c *Check) checkOwnLines() (f findings) {
 	if c.Own.Host == "" || c.Own.Unspecified() {
-		f.add(Error, "name its host there, and set quorumListenOnAllIPs=true to listen everywhere",
+		f.add(Error, "put its host name there, and set quorumListenOnAllIPs=true to listen on all interfaces",
 			"server %d lists itself without an address that ZooKeeper could connect to", c.ID)
 	}
 	if listed := c.Configured.IDs(); !slices.Equal(listed, c.Members) {
 		f.add(Error, "correct its server.N lines, and restart it", "server %d lists the servers %v, but the members are %v", c.ID, listed, c.Members)
 	}
 	if c.Closed != nil {
-		f.add(Error, "", "ZooKeeper's servers could not log in at server %d: %v", c.ID, c.Closed)
+		f.add(Error, "", "ZooKeeper's servers could not authenticate to server %d: %v", c.ID, c.Closed)
 	}
 	return f
 }
@@ -91,13 +91,13 @@ func (c *Check) checkOwnLines() (f findings) {
 func (c *Check) checkOldLines() (f findings) {
 	if len(c.Gone) == 0 {
 		if err := c.CheckMembers(); err != nil {
-			f.add(Error, "", "ZooKeeper's members are not certain: %v", err)
+			f.add(Error, "", "ZooKeeper's membership cannot be determined: %v", err)
 		}
 	}
 	for _, id := range c.Old.IDs() {
 		switch l := c.Old[id]; {
 		case l.Unspecified():
-			f.add(Error, "name all old servers in follow, or put the host's name into its server.N line", "ZooKeeper's server %d is listed as %s", id, l.Host)
+			f.add(Error, "list all old servers in follow, or put the host's name into its server.N line", "ZooKeeper's server %d is listed as %s", id, l.Host)
 		case c.Method == ByReconfig && (id == 0 || id > maxStandbyID):
 			f.add(Error, `use "migrate switch --by-stopping"`, "ZooKeeper's server %d can't become a standby: its myid is not from 1 to %d", id, maxStandbyID)
 		case l.ClientAddr() == "" && !c.Gone[id]:

@@ -62,7 +62,7 @@ func TestErrors(t *testing.T) {
 		}, "can't connect to server 1 at new1:3888"},
 		"own wildcard":       {func(c *Check) { c.Own.Host = "0.0.0.0" }, "without an address"},
 		"outdated list":      {func(c *Check) { c.Members = []uint64{1, 2} }, "the members are [1 2]"},
-		"groups":             {func(c *Check) { c.CheckMembers = func() error { return errors.New("groups") } }, "not certain: groups"},
+		"groups":             {func(c *Check) { c.CheckMembers = func() error { return errors.New("groups") } }, "cannot be determined: groups"},
 		"large znode":        {func(c *Check) { holds(c, "large", zk.OpenACL()) }, `such as "/a", hold more`},
 		"only SASL":          {func(c *Check) { holds(c, "", []zk.ACL{sasl}) }, `scheme "sasl"`},
 		"SASL among others":  {func(c *Check) { holds(c, "", append(zk.OpenACL(), sasl)) }, ""},

@@ -65,7 +65,7 @@ func (c *Check) checkData() (f findings) {
 	for _, scheme := range slices.Sorted(maps.Keys(found.schemes)) {
 		if t := found.schemes[scheme]; !c.Settings.SkipACL {
 			f.add(Error, "give the new servers the old ones' SASL or TLS settings for clients, or add an ACL entry of another scheme",
-				"%d znodes, such as %q, are open only to identities of the scheme %q, which no client can prove here", t.n, t.example, scheme)
+				"%d znodes, such as %q, are accessible only to identities of the scheme %q, with which no client can authenticate on the new servers", t.n, t.example, scheme)
 		}
 	}
 	return f

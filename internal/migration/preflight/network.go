@@ -75,7 +75,7 @@ func (c *Check) checkInbound(old member.Line) (f findings) {
 		}
 		switch _, err := c.AskToCall(old, c.Own, election); {
 		case errors.Is(err, standby.ErrNoCall):
-			f.add(Error, "open the firewall from the old servers to that port; check that the name resolves there, to an address on which the server listens, and that TLS is set alike on both sides",
+			f.add(Error, "open the firewall from the old servers to that port; check that the name resolves there, to an address on which the server listens, and that TLS is configured identically on both sides",
 				"ZooKeeper's server %d can't connect to server %d at %s", old.ID, c.ID, addr)
 		case err != nil:
 			f.add(Error, "start it, or give the new servers the same TLS and SASL settings for connections between servers",

@@ -42,7 +42,7 @@ func Prove(nc net.Conn, name, password string, patience time.Duration) error {
 	for asked := false; ; asked = true {
 		token, err := c.Step(challenge)
 		if err != nil {
-			return fmt.Errorf("the login at ZooKeeper's leader has failed: %w", err)
+			return fmt.Errorf("authentication to ZooKeeper's leader failed: %w", err)
 		}
 		if c.Done() {
 			return nc.SetDeadline(time.Time{})
@@ -53,7 +53,7 @@ func Prove(nc net.Conn, name, password string, patience time.Duration) error {
 		status, got, err := read(nc)
 		switch {
 		case err != nil && !asked:
-			return fmt.Errorf("ZooKeeper's leader does not answer a login (%w): its servers want TLS from each other (sslQuorum), so give the same settings here; or they want none of the login, so give a JAAS file without the section QuorumLearner", err)
+			return fmt.Errorf("ZooKeeper's leader does not respond to SASL authentication (%w): either its servers require TLS (sslQuorum), so configure the same here; or they do not use quorum SASL, so remove the section QuorumLearner from the JAAS file", err)
 		case err != nil || status != authGoesOn && status != authDone:
 			return fmt.Errorf("ZooKeeper's leader does not accept the user %q of the section QuorumLearner", name)
 		}
@@ -67,7 +67,7 @@ func Check(nc io.Writer, r io.Reader, users sasl.Mechanism) error {
 	for x := sasl.NewExchange([]sasl.Mechanism{users}); ; {
 		_, token, err := read(r)
 		if err != nil {
-			return fmt.Errorf("it has not finished its login: %w", err)
+			return fmt.Errorf("it did not complete authentication: %w", err)
 		}
 		answer, user, refused := x.Step(token)
 		status := int32(authGoesOn)
@@ -97,7 +97,7 @@ func read(r io.Reader) (status int32, token []byte, err error) {
 	}
 	n := binary.BigEndian.Uint32(h[12:])
 	if binary.BigEndian.Uint64(h[:]) != authMagic || n > maxToken {
-		return 0, nil, errors.New("not an answer to a login")
+		return 0, nil, errors.New("not a SASL authentication response")
 	}
 	token = make([]byte, n)
 	_, err = io.ReadFull(r, token)

@@ -18,9 +18,9 @@ func TestProveRefused(t *testing.T) {
 		more   bool   // it gets another one
 		want   string
 	}{
-		"closed at once":  {nil, false, "want none of the login"},
-		"another answer":  {make([]byte, authHeader), false, "want none of the login"},
-		"a long answer":   {append(packet(authGoesOn, nil)[:authHeader-4], 0x7f, 0, 0, 0), false, "want none of the login"},
+		"closed at once":  {nil, false, "do not use quorum SASL,"},
+		"another answer":  {make([]byte, authHeader), false, "do not use quorum SASL,"},
+		"a long answer":   {append(packet(authGoesOn, nil)[:authHeader-4], 0x7f, 0, 0, 0), false, "do not use quorum SASL,"},
 		"refused":         {challenge, true, `does not accept the user "bob"`},
 		"not a challenge": {packet(authGoesOn, []byte("x")), false, "malformed"},
 	} {
@@ -63,7 +63,7 @@ func TestCheck(t *testing.T) {
 			t.Errorf("%s: the other side says %v", password, err)
 		}
 	}
-	if err := Check(io.Discard, strings.NewReader("0000000000000000"), users); err == nil || !strings.Contains(err.Error(), "has not finished") {
+	if err := Check(io.Discard, strings.NewReader("0000000000000000"), users); err == nil || !strings.Contains(err.Error(), "did not complete authentication:") {
 		t.Errorf("without a login: %v", err)
 	}
 }

@@ -17,7 +17,7 @@ import (
 // servers are admitted, from their own hosts, and only if they have committed nothing since the cutover.
 
 var (
-	errUnknown  = errors.New("it is none of the servers that this ensemble has taken over from")
+	errUnknown  = errors.New("it was not a member of the ZooKeeper ensemble that was migrated")
 	errDiverged = errors.New("it has committed transactions of its own since the cutover, which joining would overwrite; " +
 		"stop it, move version-2 out of its dataDir and dataLogDir, and start it again")
 )
@@ -45,7 +45,7 @@ func (s *Standby) oldServers() member.Lines {
 func (s *Standby) oldServer(sid int64) (member.Line, error) {
 	line, known := s.oldServers()[uint64(sid)]
 	if !known {
-		return line, fmt.Errorf("a ZooKeeper with myid %d is refused: %w", sid, errUnknown)
+		return line, fmt.Errorf("a ZooKeeper server with myid %d is refused: %w", sid, errUnknown)
 	}
 	return line, nil
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // ErrNoCall is wrapped by the error of AskToCall if the old server was reached, and its call has not arrived.
-var ErrNoCall = errors.New("its connection has not arrived")
+var ErrNoCall = errors.New("it did not connect")
 
 // awaited is a call that an old server was asked for.
 type awaited struct {

@@ -43,7 +43,7 @@ func TestFence(t *testing.T) {
 		"a standby until now":    {epoch: ours, fenced: true},
 		"went on by itself":      {epoch: 2},
 		"led after the standby":  {epoch: ours + 1},
-		"out of touch":           {epoch: ours, unsure: true},
+		"lost contact":           {epoch: ours, unsure: true},
 	} {
 		t.Run(name, bubble(func(t *testing.T, s *server) {
 			open := make(chan struct{})

@@ -54,12 +54,12 @@ type answer struct {
 }
 
 var (
-	errEpoch  = errors.New("the ensemble begins a new epoch, with which it has to join again")
-	errLost   = errors.New("it is too far behind, and has to get the whole state")
-	errAlone  = errors.New("this server is out of touch with its ensemble")
-	errSecond = errors.New("it has connected again")
+	errEpoch  = errors.New("the ensemble started a new epoch, so it must rejoin")
+	errLost   = errors.New("it is too far behind, and needs a full snapshot")
+	errAlone  = errors.New("this server has lost contact with its ensemble")
+	errSecond = errors.New("it reconnected")
 
-	errMembers = errors.New("the members of this ensemble have changed, which it has to know to find its leader")
+	errMembers = errors.New("this ensemble's membership changed, and it needs the new configuration to find its leader")
 )
 
 // lead serves a ZooKeeper that joins.

@@ -21,11 +21,11 @@ func (l *link) Send(p *zab.Packet) {
 // so that it says which transaction it has.
 func (l *link) Joins(sid, epoch int64) (offer int64, err error) {
 	if sid < 1 || sid > maxNumber {
-		return 0, fmt.Errorf("a ZooKeeper with the number %d (myid) can't follow: they are from 1 to %d", sid, maxNumber)
+		return 0, fmt.Errorf("a ZooKeeper server with myid %d can't be a standby: the ID must be from 1 to %d", sid, maxNumber)
 	}
 	line, known := l.old[uint64(sid)]
 	if !known {
-		return 0, fmt.Errorf("a ZooKeeper with myid %d is refused: %w", sid, errUnknown)
+		return 0, fmt.Errorf("a ZooKeeper server with myid %d is refused: %w", sid, errUnknown)
 	}
 	l.number, l.line = uint8(sid), line
 	if epoch > l.epoch {
@@ -74,7 +74,7 @@ func (l *link) Follows() {
 		l.s.noteReturned(l.number)
 		return nil
 	}
-	l.s.o.Log.Info("a ZooKeeper follows", "number", l.number, "from", l.account.Addr, "whole", l.account.Whole)
+	l.s.o.Log.Info("a ZooKeeper standby is following", "number", l.number, "from", l.account.Addr, "whole", l.account.Whole)
 }
 
 // Alive implements zab.Leader.

@@ -208,7 +208,7 @@ func (s *Standby) End() {
 }
 
 // errStranger is for whoever speaks something else.
-var errStranger = errors.New("it is no ZooKeeper from 3.5 on")
+var errStranger = errors.New("it is not ZooKeeper 3.5 or later")
 
 // Serve serves a connection until it ends.
 func (s *Standby) Serve(nc net.Conn) {
@@ -218,7 +218,7 @@ func (s *Standby) Serve(nc net.Conn) {
 	}
 	s.leave(nc)
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
-		s.o.Log.Info("a connection of a ZooKeeper has ended", "from", nc.RemoteAddr(), "error", err)
+		s.o.Log.Info("a ZooKeeper standby disconnected", "from", nc.RemoteAddr(), "error", err)
 	}
 }
 
@@ -297,13 +297,13 @@ func (s *Standby) check(nc net.Conn, r *bufio.Reader) error {
 }
 
 // errNoLogin is for a ZooKeeper that has to log in, and does not.
-var errNoLogin = errors.New("it has to log in, as this server's JAAS file has the section QuorumServer: set quorum.auth.enableSasl and quorum.auth.learnerRequireSasl there, or leave that section out here")
+var errNoLogin = errors.New("it must authenticate, because this server's JAAS file has the section QuorumServer: set quorum.auth.enableSasl and quorum.auth.learnerRequireSasl there, or remove that section here")
 
 // errLogin is for a ZooKeeper that logs in where nobody can.
-var errLogin = errors.New("it logs in, as ZooKeeper's servers do with quorum.auth.enableSasl, and this server knows no users for that: give it the JAAS file with their section QuorumServer")
+var errLogin = errors.New("it attempts SASL authentication (quorum.auth.enableSasl), but this server has no quorum users: configure a JAAS file with the section QuorumServer")
 
 // errNone is that nobody may follow.
-var errNone = errors.New("no ZooKeeper may follow this ensemble: it has not taken over from one, or migrate finish or a rollback has ended that")
+var errNone = errors.New("this ensemble accepts no ZooKeeper standby: it was not migrated from ZooKeeper, or migrate finish or a rollback has detached the standby")
 
 func (s *Standby) mayFollow() (may bool) {
 	s.e.Look(func(t *tree.Tree, _ *History) {

@@ -163,7 +163,7 @@ func TestWrites(t *testing.T) {
 		z.Forward(7, 10, zk.OpSetData, body, []zk.ID{me})
 		want := []string{
 			"3: createSession of 7/0", "4: setData of 7/5", "5: node does not exist of 7/6", "6: session expired of 8/7",
-			"7: session moved to another server of 7/8", "8: not authorised of 7/9", "9: setData of 7/10",
+			"7: session moved to another server of 7/8", "8: not authorized of 7/9", "9: setData of 7/10",
 		}
 		z.want(want...)
 		other.want(want...)
@@ -182,7 +182,7 @@ func TestHigherEpoch(t *testing.T) {
 		if z.ended == nil || !slices.Equal(s.begun, []int64{z.epoch}) {
 			t.Errorf("it is at epoch %d, and the ensemble is asked to begin %v; the connection: %v", z.epoch, s.begun, z.ended)
 		}
-		s.wantLog("begins a new epoch")
+		s.wantLog("started a new epoch")
 		z.join()
 		z.want("snap", "follows")
 		s.write("a")
@@ -223,7 +223,7 @@ func TestRefused(t *testing.T) {
 			if z.ended == nil || len(s.Followers()) != 0 {
 				t.Error("it is let in")
 			}
-			s.wantLog("a ZooKeeper with the number " + name + " (myid) can't follow")
+			s.wantLog("a ZooKeeper server with myid " + name + " can't be a standby: the ID must be")
 		}))
 	}
 	t.Run("255", bubble(func(t *testing.T, s *server) {
@@ -237,7 +237,7 @@ func TestRefused(t *testing.T) {
 			t.Fatal(err)
 		}
 		wantClosed(t, nc)
-		s.wantLog("it is no ZooKeeper from 3.5 on")
+		s.wantLog("it is not ZooKeeper 3.5 or later")
 	}))
 	t.Run("nothing", bubble(func(t *testing.T, s *server) {
 		nc := s.connect("10.0.0.1:40000")
@@ -260,7 +260,7 @@ func TestNobodyMayFollow(t *testing.T) {
 		}
 		z.join()
 		z.want()
-		s.wantLog("no ZooKeeper may follow this ensemble")
+		s.wantLog("this ensemble accepts no ZooKeeper standby:")
 		nc := s.greet(101, "10.0.0.101:40000", "zk:3888")
 		wantClosed(t, nc)
 	})(t)

@@ -45,7 +45,7 @@ func ReadGreeting(r io.Reader) (g Greeting, err error) {
 	version := int64(binary.BigEndian.Uint64(head[:]))
 	n := int32(binary.BigEndian.Uint32(head[16:]))
 	if version != greetingOne && version != greetingMany || n <= 0 || n > maxGreetingBytes {
-		return g, fmt.Errorf("zab: this is no greeting of a ZooKeeper from 3.5 on: %x", head)
+		return g, fmt.Errorf("zab: not a handshake from ZooKeeper 3.5 or later: %x", head)
 	}
 	addrs := make([]byte, n)
 	if _, err := io.ReadFull(r, addrs); err != nil {
@@ -108,7 +108,7 @@ func ReadVote(r io.Reader) (v Vote, err error) {
 	}
 	n := int32(binary.BigEndian.Uint32(size[:]))
 	if n < voteBytes || n > maxVoteBytes {
-		return v, fmt.Errorf("zab: a vote of %d bytes; ZooKeepers from 3.5 on send %d to %d", n, voteBytes, maxVoteBytes)
+		return v, fmt.Errorf("zab: a vote of %d bytes; ZooKeeper 3.5 and later send %d to %d", n, voteBytes, maxVoteBytes)
 	}
 	b := make([]byte, n)
 	if _, err := io.ReadFull(r, b); err != nil {
@@ -119,7 +119,7 @@ func ReadVote(r io.Reader) (v Vote, err error) {
 	if rest := b[voteBytes:]; len(rest) >= 4 {
 		n := int(int32(binary.BigEndian.Uint32(rest)))
 		if n < 0 || n > len(rest)-4 {
-			return v, fmt.Errorf("zab: a vote with a configuration of %d bytes, and %d are there", n, len(rest)-4)
+			return v, fmt.Errorf("zab: a vote with a configuration of %d bytes, but %d are present", n, len(rest)-4)
 		}
 		v.Config = rest[4 : 4+n]
 	}

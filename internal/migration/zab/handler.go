@@ -63,7 +63,7 @@ func (h *Handler) Receive(p *Packet) error {
 		return h.greeting(p)
 	case handlesAsking:
 		if p.Kind != KindAckEpoch {
-			return strange(p, "which transaction is the last there")
+			return strange(p, "its last zxid")
 		}
 		h.phase = handlesBehind
 		return h.leader.Behind(p.Zxid)
@@ -81,7 +81,7 @@ func (h *Handler) Receive(p *Packet) error {
 // greeting takes who comes. Up to 3.4 some say no more than their number.
 func (h *Handler) greeting(p *Packet) error {
 	if p.Kind != KindObserverInfo && p.Kind != KindFollowerInfo || len(p.Data) < 8 {
-		return strange(p, "who it is")
+		return strange(p, "its server ID")
 	}
 	var err error
 	if h.epoch, err = h.leader.Joins(int64(binary.BigEndian.Uint64(p.Data)), p.Zxid>>32); err != nil {
@@ -123,7 +123,7 @@ func (h *Handler) serve(p *Packet) error {
 }
 
 func strange(p *Packet, want string) error {
-	return fmt.Errorf("zab: a server that follows sent a packet of kind %d with %d bytes in place of %s", p.Kind, len(p.Data), want)
+	return fmt.Errorf("zab: a follower sent a packet of kind %d with %d bytes instead of %s", p.Kind, len(p.Data), want)
 }
 
 // Diff says that the learner's transactions are all known, and that those that it lacks follow, up to zxid.
@@ -146,7 +146,7 @@ func (h *Handler) Txn(zxid int64, data []byte) {
 }
 
 // errNotBehind is for who calls CaughtUp twice, or too early.
-var errNotBehind = errors.New("zab: a learner that is not being brought up to date can't have caught up")
+var errNotBehind = errors.New("zab: a learner that is not syncing can't have caught up")
 
 // Activate is Txn for a change of members, after which leader leads. A learner that it makes a voter ends the connection.
 func (h *Handler) Activate(zxid int64, data []byte, leader int64) {

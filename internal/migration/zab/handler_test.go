@@ -134,7 +134,7 @@ func TestHandlerRefuses(t *testing.T) {
 			if last := i == len(packets)-1; (err != nil) != last {
 				t.Errorf("%s: packet %d: %v", name, i, err)
 			}
-			if err != nil && !strings.HasPrefix(fmt.Sprint(err), "zab: a server that follows sent a packet of kind") {
+			if err != nil && !strings.HasPrefix(fmt.Sprint(err), "zab: a follower sent a packet of kind") {
 				t.Errorf("%s: %v", name, err)
 			}
 		}

@@ -40,7 +40,7 @@ type Host interface {
 }
 
 // ErrStartOver is what Receive returns if the leader can't go on from where the observer is. Join again with nothing.
-var ErrStartOver = errors.New("zab: the leader wants transactions forgotten that are there: start over with a snapshot")
+var ErrStartOver = errors.New("zab: the leader requests truncation of applied transactions: resync from a snapshot")
 
 // ErrOldEpoch is what Receive returns for a leader of an epoch before Options.Epoch.
 var ErrOldEpoch = errors.New("zab: the leader is outdated")
@@ -102,7 +102,7 @@ func EndOfState(r *bufio.Reader) error {
 		return err
 	}
 	if binary.BigEndian.Uint32(b) != uint32(len(endOfState)) || string(b[4:]) != endOfState {
-		return fmt.Errorf("zab: the leader's state does not end as it should: %q", b)
+		return fmt.Errorf("zab: the leader's snapshot has an invalid signature: %q", b)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (l *Learner) leaderInfo(p *Packet) error {
 		return unexpected(p, "the leader's epoch")
 	}
 	if v := binary.BigEndian.Uint32(p.Data); v != protocolVersion {
-		return fmt.Errorf("zab: the leader speaks version 0x%x of the protocol, 0x%x is known", v, protocolVersion)
+		return fmt.Errorf("zab: the leader uses protocol version 0x%x; 0x%x is supported", v, protocolVersion)
 	}
 	l.epoch = p.Zxid >> 32
 	if l.epoch < l.o.Epoch {
@@ -164,7 +164,7 @@ func (l *Learner) sync(p *Packet) error {
 	case KindTrunc:
 		return ErrStartOver
 	default:
-		return unexpected(p, "a way to catch up")
+		return unexpected(p, "a sync packet (DIFF, TRUNC or SNAP)")
 	}
 	return nil
 }
@@ -188,7 +188,7 @@ func (l *Learner) follow(p *Packet) error {
 		return l.host.Txn(p.Zxid, p.Data)
 	case KindInformActive:
 		if len(p.Data) < 8 { // the leader's number
-			return unexpected(p, "a change of members")
+			return unexpected(p, "a reconfig")
 		}
 		return l.host.Txn(p.Zxid, p.Data[8:])
 	case KindPing:
@@ -199,7 +199,7 @@ func (l *Learner) follow(p *Packet) error {
 		l.host.Send(&Packet{Kind: KindPing, Zxid: p.Zxid, Data: heard})
 	case KindRevalidate:
 		if len(p.Data) < 9 {
-			return unexpected(p, "whether a session is alive")
+			return unexpected(p, "a session revalidation")
 		}
 		l.host.Revalidated(int64(binary.BigEndian.Uint64(p.Data)), p.Data[8] != 0)
 	case KindSync:
@@ -211,7 +211,7 @@ func (l *Learner) follow(p *Packet) error {
 }
 
 func unexpected(p *Packet, want string) error {
-	return fmt.Errorf("zab: the leader sent a packet of kind %d with %d bytes in place of %s", p.Kind, len(p.Data), want)
+	return fmt.Errorf("zab: the leader sent a packet of kind %d with %d bytes instead of %s", p.Kind, len(p.Data), want)
 }
 
 // Forward passes on what a client writes, as it has sent it. Its answer is the transaction with the same session and cxid. The

@@ -80,7 +80,7 @@ func (r *Reader) Read(p *Packet) error {
 	*p = Packet{Kind: Kind(binary.BigEndian.Uint32(head)), Zxid: int64(binary.BigEndian.Uint64(head[4:]))}
 	n := int32(binary.BigEndian.Uint32(head[12:]))
 	if n > MaxPacketBytes || n < -1 {
-		return fmt.Errorf("zab: a packet of kind %d with %d bytes, and the most is %d", p.Kind, n, MaxPacketBytes)
+		return fmt.Errorf("zab: a packet of kind %d with %d bytes, and the limit is %d", p.Kind, n, MaxPacketBytes)
 	}
 	from := len(r.buf)
 	if n > 0 {
@@ -134,7 +134,7 @@ func (r *Reader) count() (int, error) {
 	}
 	n := int32(binary.BigEndian.Uint32(b))
 	if n > maxIdentities {
-		return 0, fmt.Errorf("zab: a packet with %d identities, and the most is %d", n, maxIdentities)
+		return 0, fmt.Errorf("zab: a packet with %d identities, and the limit is %d", n, maxIdentities)
 	}
 	return max(0, int(n)), nil
 }
@@ -147,7 +147,7 @@ func (r *Reader) text() (string, error) {
 	}
 	n := int32(binary.BigEndian.Uint32(b))
 	if n > maxIdentityBytes {
-		return "", fmt.Errorf("zab: an identity of %d bytes, and the most is %d", n, maxIdentityBytes)
+		return "", fmt.Errorf("zab: an identity of %d bytes, and the limit is %d", n, maxIdentityBytes)
 	}
 	b, err = r.take(max(0, int(n)))
 	return string(b), err

@@ -73,7 +73,7 @@ func (v *Voter) Receive(p *Packet) error {
 			v.phase = phaseLoading
 			return nil
 		default:
-			return unexpected(p, "a way to catch up")
+			return unexpected(p, "a sync packet (DIFF, TRUNC or SNAP)")
 		}
 		v.phase = phaseCatching
 		return nil
@@ -97,7 +97,7 @@ func (v *Voter) follow(p *Packet) error {
 		v.ballot.UpToDate(v.config)
 	case KindActivate:
 		if len(p.Data) < 8 {
-			return unexpected(p, "who leads next")
+			return unexpected(p, "the next leader")
 		}
 		v.ballot.Activated(p.Zxid)
 	case KindPing:
@@ -106,7 +106,7 @@ func (v *Voter) follow(p *Packet) error {
 		v.ballot.Committed(p.Zxid)
 	case KindSync, KindRevalidate:
 	default:
-		return fmt.Errorf("zab: the leader sent a packet of kind %d to a server that votes", p.Kind)
+		return fmt.Errorf("zab: the leader sent a packet of kind %d to a voter", p.Kind)
 	}
 	return nil
 }

@@ -18,7 +18,7 @@ func (e *CorruptError) Error() string {
 	if e.File == "" {
 		return fmt.Sprintf("zkdata: byte %d: %s", e.Offset, e.Reason)
 	}
-	return fmt.Sprintf("zkdata: %s is damaged at byte %d: %s", e.File, e.Offset, e.Reason)
+	return fmt.Sprintf("zkdata: %s is corrupt at byte %d: %s", e.File, e.Offset, e.Reason)
 }
 
 // isShort says whether a stream ended early, and did not fail.

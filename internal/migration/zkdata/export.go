@@ -23,7 +23,7 @@ func WriteDir(fsys vfs.FS, dir string, myID int64, s *Snapshot) error {
 	}
 	for _, name := range names {
 		if name != "lost+found" { // of the filesystem's, if dir is its top
-			return fmt.Errorf("%s is not empty, it has %s: give a new directory, so that nothing is lost or mixed up",
+			return fmt.Errorf("%s is not empty (it contains %s): specify a new directory, so that nothing is overwritten",
 				dir, name)
 		}
 	}

@@ -99,12 +99,12 @@ func list(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return nil, fmt.Errorf("there is no directory %s: give the one that zoo.cfg calls dataDir: %w", dir, err)
+		return nil, fmt.Errorf("there is no directory %s: specify the dataDir from zoo.cfg: %w", dir, err)
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("this user may not read %s: be the user that ZooKeeper runs as, "+
-			"or copy the directory: %w", dir, err)
+		return nil, fmt.Errorf("this user may not read %s: run as ZooKeeper's user, or copy "+
+			"the directory: %w", dir, err)
 	case errors.Is(err, syscall.ENOTDIR):
-		return nil, fmt.Errorf("%s is a file: give the directory that zoo.cfg calls dataDir: %w", dir, err)
+		return nil, fmt.Errorf("%s is a file: specify the dataDir from zoo.cfg: %w", dir, err)
 	case err != nil:
 		return nil, fmt.Errorf("cannot list ZooKeeper's files: %w", err)
 	}
@@ -140,18 +140,18 @@ func logZxid(name string) (string, bool) { return strings.CutPrefix(name, "log."
 
 // nothingIn says what dir may be instead of ZooKeeper's.
 func nothingIn(dir string, names []string) error {
-	const give = "give the one that zoo.cfg calls dataDir"
+	const give = "specify the dataDir from zoo.cfg"
 	if len(names) == 0 {
 		return fmt.Errorf("%s is empty: %s", dir, give)
 	}
 	if slices.Contains(names, "identity") && slices.Contains(names, "log") {
-		return fmt.Errorf("%s is a data directory of Gopherwood's, not of ZooKeeper's: %s", dir, give)
+		return fmt.Errorf("%s is a Gopherwood data directory, not a ZooKeeper one: %s", dir, give)
 	}
 	if below, _ := filepath.Glob(filepath.Join(escaped(dir), "*", versionDir)); len(below) > 0 {
-		return fmt.Errorf("%s has no snapshots and no logs of ZooKeeper's; %s may be what you mean",
+		return fmt.Errorf("%s has no ZooKeeper snapshots or logs; did you mean %s?",
 			dir, filepath.Dir(below[0]))
 	}
-	return fmt.Errorf("%s has no snapshots and no logs of ZooKeeper's: %s", dir, give)
+	return fmt.Errorf("%s has no ZooKeeper snapshots or logs: %s", dir, give)
 }
 
 // escaped is dir for filepath.Glob.
@@ -175,8 +175,8 @@ func readNumber(path string) (int64, error) {
 	}
 	n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64)
 	if err != nil || n < 0 {
-		return Absent, &CorruptError{File: path, Reason: fmt.Sprintf("it should hold one number and holds %.40q; "+
-			"ZooKeeper, too, refuses that. Work on a copy of the directory without this file", text)}
+		return Absent, &CorruptError{File: path, Reason: fmt.Sprintf("it should contain one number but contains %.40q; ZooKeeper rejects "+
+			"that too. Use a copy of the directory without this file", text)}
 	}
 	return n, nil
 }

@@ -72,7 +72,7 @@ func TestFind(t *testing.T) {
 
 // A wrong directory is answered with the right one, or with how to find it.
 func TestFindNothing(t *testing.T) {
-	const dataDir = "give the one that zoo.cfg calls dataDir"
+	const dataDir = "specify the dataDir from zoo.cfg"
 	top := lay(t, "zk[1]/data/version-2/log.1", "zk[1]/data/version-2/currentEpoch three",
 		"ours/identity", "ours/log/x")
 	if err := os.Mkdir(top+"/empty", 0o700); err != nil {
@@ -81,11 +81,11 @@ func TestFindNothing(t *testing.T) {
 	for dir, want := range map[string]string{
 		"none":                         "there is no directory " + top + "/none: " + dataDir,
 		"empty":                        top + "/empty is empty: " + dataDir,
-		"ours":                         "is a data directory of Gopherwood's, not of ZooKeeper's: " + dataDir,
-		"zk[1]":                        top + "/zk[1]/data may be what you mean",
-		"ours/log":                     "has no snapshots and no logs of ZooKeeper's: " + dataDir,
-		"ours/identity":                "is a file: give the directory that zoo.cfg calls dataDir",
-		"zk[1]/data":                   `currentEpoch is damaged at byte 0: it should hold one number and`,
+		"ours":                         "is a Gopherwood data directory, not a ZooKeeper one: " + dataDir,
+		"zk[1]":                        top + "/zk[1]/data?",
+		"ours/log":                     "has no ZooKeeper snapshots or logs: " + dataDir,
+		"ours/identity":                "is a file: specify the dataDir from zoo.cfg",
+		"zk[1]/data":                   `currentEpoch is corrupt at byte 0: it should contain one number but contains`,
 		"zk[1]/data/version-2/log.1/x": "is a file",
 	} {
 		if _, err := zkdata.Find(top+"/"+dir, ""); err == nil || !strings.Contains(err.Error(), want) {

@@ -124,7 +124,7 @@ func (in *input) failed(err error, what string) error {
 		return in.corrupt("it ends in the middle of %s", what)
 	}
 	if packed := (*unpackError)(nil); errors.As(err, &packed) {
-		return in.corrupt("it cannot be unpacked: %v", packed.err)
+		return in.corrupt("it cannot be decompressed: %v", packed.err)
 	}
 	if in.name == "" {
 		return fmt.Errorf("zkdata: reading %s: %w", what, err)

@@ -90,7 +90,7 @@ func (s *snappyReader) next() error {
 			return io.ErrUnexpectedEOF
 		}
 		if v := binary.BigEndian.Uint32(head[len(snappyMagic)+4:]); v != 1 {
-			return &unpackError{fmt.Errorf("snappy framing of version %d, this program knows 1", v)}
+			return &unpackError{fmt.Errorf("snappy framing of version %d, only version 1 is supported", v)}
 		}
 		s.begun = true
 	}
@@ -109,7 +109,7 @@ func (s *snappyReader) next() error {
 		return err
 	}
 	if size, err := s2.DecodedLen(s.packed); err != nil || size > maxSnappyBlock {
-		return &unpackError{fmt.Errorf("a snappy block that unpacks to %d bytes", size)}
+		return &unpackError{fmt.Errorf("a snappy block that decompresses to %d bytes", size)}
 	}
 	var err error
 	if s.block, err = s2.Decode(s.block[:cap(s.block)], s.packed); err != nil {

@@ -91,7 +91,7 @@ func (in *input) header(magic uint32, kind string) error {
 		return in.failed(err, "its header")
 	}
 	if got := uint32(in.peekInt32(0)); got != magic {
-		return in.corrupt("it begins with %08x and not like a %s of ZooKeeper", got, kind)
+		return in.corrupt("it begins with %08x, which is not the magic number of a ZooKeeper %s", got, kind)
 	}
 	if v := in.peekInt32(4); v != fileVersion {
 		return in.corrupt("it has format version %d, ZooKeeper 3.4 to 3.9 write %d", v, fileVersion)
@@ -264,7 +264,7 @@ func (in *input) seal() error {
 	}
 	b := in.window[in.at:]
 	if got := binary.BigEndian.Uint64(b); got != want {
-		return in.corrupt("its checksum is %x and should be %x: what is before it has changed since it was written",
+		return in.corrupt("its checksum is %x and should be %x: the preceding data is corrupt",
 			got, want)
 	}
 	if in.peekInt32(8) != 1 || b[12] != '/' {
@@ -283,7 +283,7 @@ func (in *input) end(e *SnapshotEnd) error {
 	}
 	left := len(in.window) - in.at
 	if left != 0 && left != digest && left != last && left != digest+last {
-		return in.corrupt("behind the nodes %d bytes are left, and not %d, %d or %d", left, last, digest, digest+last)
+		return in.corrupt("after the nodes, %d bytes remain instead of %d, %d or %d", left, last, digest, digest+last)
 	}
 	if left >= digest {
 		b := in.take(digestSize)

@@ -35,7 +35,7 @@ func (l *logReader) tail(f io.ReaderAt) error {
 	switch left := used - start - recordHead; {
 	case left <= 0:
 	case n < 0 || n > MaxRecordBytes || left > MaxRecordBytes:
-		reason = fmt.Sprintf("a transaction of %d bytes, and more behind it", n)
+		reason = fmt.Sprintf("a transaction of %d bytes, followed by more data", n)
 	case left > n && n > 0:
 		reason = "a transaction fails its checksum"
 	default:
@@ -49,10 +49,10 @@ func (l *logReader) tail(f io.ReaderAt) error {
 		l.end.Torn = used - start
 		return nil
 	}
-	reason += ". If the server was running when the file was copied, copy it again; " +
-		"otherwise take another server's directory"
+	reason += ". If the server was running when the file was copied, copy it " +
+		"again; otherwise use another server's directory"
 	if n == 0 { // with any other, ZooKeeper refuses to start
-		reason += ", or start ZooKeeper on this one and create a znode: it goes on without what is there"
+		reason += ", or start ZooKeeper on this one and create a znode: it continues without the corrupt part"
 	}
 	return &CorruptError{File: l.end.File, Offset: start, Reason: reason}
 }
@@ -62,15 +62,15 @@ func (l *logReader) untorn(b []byte, n int) string {
 	whole := hasRecord(b, l.end.Zxid)
 	if n > 0 {
 		if whole || endsEarlier(b) {
-			return "a transaction does not end where it should, and whole ones follow"
+			return "a transaction has no end marker, and complete transactions follow"
 		}
 		return ""
 	}
 	if rest := sector - int(l.end.Offset%sector); len(bytes.Trim(b[:min(rest, len(b))], "\x00")) > 0 {
-		return "a transaction of 0 bytes, and more behind it"
+		return "a transaction of 0 bytes, followed by more data"
 	}
 	if whole {
-		return "zeros, and whole transactions behind them"
+		return "zeros, followed by complete transactions"
 	}
 	return ""
 }

@@ -49,7 +49,7 @@ func (dec *TxnDecoder) Decode(t *tree.Txn, b []byte) error {
 	}
 	if n := d.Remaining(); n != 0 {
 		return &CorruptError{Offset: int64(d.Offset()),
-			Reason: fmt.Sprintf("%d bytes too many behind a transaction of type %v", n, t.Type)}
+			Reason: fmt.Sprintf("%d trailing bytes after a transaction of type %v", n, t.Type)}
 	}
 	return nil
 }

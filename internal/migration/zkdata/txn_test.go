@@ -55,7 +55,7 @@ func TestTxn(t *testing.T) {
 		{"short header", txn(zk.OpDelete)[:20], "byte 20: in a transaction of type"},
 		{"short body", txn(zk.OpDelete, num(5), num(0)), "byte 32: in a transaction of type delete: a length of 5"},
 		{"short part", txn(zk.OpMulti, num(1), sub(zk.OpDelete, num(5))), "byte 44: in a transaction of type delete: "},
-		{"long body", txn(zk.OpDelete, str("/a"), num(5)), "byte 38: 4 bytes too many behind a transaction"},
+		{"long body", txn(zk.OpDelete, str("/a"), num(5)), "byte 38: 4 trailing bytes after a transaction"},
 		{"many parts", txn(zk.OpMulti, num(1<<30)), "byte 32: in a transaction of type multi: a count of "},
 	} {
 		var w transcript
@@ -105,10 +105,10 @@ func TestReadLogs(t *testing.T) {
 		{0x100000002, []zkdata.File{b, c}, "0x100000003 to 0x100000003 are missing before those of " + b.Path},
 		{0, []zkdata.File{a, c}, "0x100000004 to 0x100000007 are missing before those of " + c.Path},
 		{0, []zkdata.File{b, c}, "0x100000001 to 0x100000003 are missing before those of " + b.Path},
-		{0, []zkdata.File{a, b, c, twice}, "log.10000000a is damaged at byte 16: transaction 0x100000008 comes after"},
-		{8, []zkdata.File{unknown}, "log.9 is damaged at byte 60: a transaction of type 99"},
+		{0, []zkdata.File{a, b, c, twice}, "log.10000000a is corrupt at byte 16: transaction 0x100000008 comes after"},
+		{8, []zkdata.File{unknown}, "log.9 is corrupt at byte 60: a transaction of type 99"},
 		{0, []zkdata.File{{Path: dir + "/none"}}, "no such file"},
-		{0, []zkdata.File{{Path: "testdata/snapshot.34"}}, "it begins with 5a4b534e and not like a log of ZooKeeper"},
+		{0, []zkdata.File{{Path: "testdata/snapshot.34"}}, "it begins with 5a4b534e, which is not the magic number of a ZooKeeper log"},
 	} {
 		var first, last int64
 		end, err := zkdata.ReadLogs(x.logs, x.after, func(txn *tree.Txn) error {

@@ -53,13 +53,13 @@ func (o *Operator) mayChange(r *http.Request) error {
 	if err := o.ownsRoot(r); err != nil || o.permits(leadership.ConfigPath, zk.PermWrite, o.identities(r)) {
 		return err
 	}
-	return errors.New(strangers + " that changes the ensemble has to prove an identity that may write /zookeeper/config, as for reconfig (--auth)")
+	return errors.New(strangers + " that changes the ensemble must authenticate as an identity that may write /zookeeper/config, as for reconfig (--auth)")
 }
 
 func (o *Operator) ownsRoot(r *http.Request) error {
 	c := &call{request: r}
 	if !o.mayAll(c) {
-		return fmt.Errorf("%v: %s has to prove an identity that the root's ACL gives all permissions (--auth)", c.err, strangers)
+		return fmt.Errorf("%v: %s must authenticate as an identity with all permissions in the root's ACL (--auth)", c.err, strangers)
 	}
 	return nil
 }

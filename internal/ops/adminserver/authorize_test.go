@@ -44,7 +44,7 @@ func TestAuthorize(t *testing.T) {
 		{"GET", "10.0.0.1:1", "", "Auth info is missing"},
 		{"GET", "10.0.0.1:1", "digest owner:wrong", "Not authorized"},
 		{"GET", "10.0.0.1:1", "digest owner:secret", ""},
-		{"POST", "10.0.0.1:1", "digest owner:secret", "has to prove an identity that may write /zookeeper/config"},
+		{"POST", "10.0.0.1:1", "digest owner:secret", "must authenticate as an identity that may write /zookeeper/config"},
 	} {
 		req := httptest.NewRequest(tc.method, "/replica/status", nil)
 		req.RemoteAddr, req.Host = tc.from, "localhost"

@@ -34,10 +34,10 @@ func (c *call) answer(o *Operator, w http.ResponseWriter, name string) {
 		w.Header().Set("Content-Type", "application/octet-stream")
 		// A snapshot takes as long as its reader takes.
 		if err := http.NewResponseController(w).SetWriteDeadline(time.Time{}); err != nil {
-			o.cfg.Log.Debug("a snapshot's deadline", "error", err)
+			o.cfg.Log.Debug("setting the snapshot deadline", "error", err)
 		}
 		if err := c.stream(w); err != nil && c.request.Context().Err() == context.Canceled {
-			o.cfg.Log.Info("a snapshot over the admin port was not read to its end", "client", c.request.RemoteAddr)
+			o.cfg.Log.Info("a snapshot download over the admin port was not completed", "client", c.request.RemoteAddr)
 		}
 		return
 	}

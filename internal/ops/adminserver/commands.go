@@ -73,10 +73,10 @@ func (o *Operator) serveCommand(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case cmd.post != post && post:
 		w.Header().Set("Allow", "GET, HEAD")
-		c.fail(http.StatusMethodNotAllowed, "this command takes GET")
+		c.fail(http.StatusMethodNotAllowed, "this command requires GET")
 	case cmd.post != post:
 		w.Header().Set("Allow", "POST")
-		c.fail(http.StatusMethodNotAllowed, "this command takes POST")
+		c.fail(http.StatusMethodNotAllowed, "this command requires POST")
 	case cmd.serving && o.isSilent():
 		c.fail(0, strings.TrimSpace(notServing))
 	case cmd.auth && !o.mayAll(c):

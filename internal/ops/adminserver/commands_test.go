@@ -98,8 +98,8 @@ func TestRefusals(t *testing.T) {
 		{"GET", "/commands/" + strings.Repeat("a", 5000), "", nil, 200, `"error": "Unknown command: ` + strings.Repeat("a", maxEcho) + `"`},
 		{"GET", "/commands/%00%ff%22", "", nil, 200, "Unknown command"},
 		{"POST", "/commands/nonsense", "", huge, 200, "Unknown command: nonsense"},
-		{"POST", "/commands/ruok", "", huge, 405, "this command takes GET"},
-		{"GET", "/commands/restore", "digest a:b", nil, 405, "this command takes POST"},
+		{"POST", "/commands/ruok", "", huge, 405, "this command requires GET"},
+		{"GET", "/commands/restore", "digest a:b", nil, 405, "this command requires POST"},
 		{"PUT", "/commands/ruok", "", huge, 405, ""},
 		{"DELETE", "/commands/ruok", "", nil, 405, ""},
 		{"POST", "/metrics", "", nil, 405, ""},
@@ -110,7 +110,7 @@ func TestRefusals(t *testing.T) {
 		{"POST", "/commands/restore", "", huge, 401, "Auth info is missing for the command"},
 		{"GET", "/commands/set_trace_mask", "", nil, 200, "setTraceMask requires long traceMask argument"},
 		{"GET", "/commands/set_trace_mask?traceMask=abc", "", nil, 200, "got abc"},
-		{"GET", "/commands/set_trace_mask?traceMask=306", "", nil, 200, "there is no trace to mask here"},
+		{"GET", "/commands/set_trace_mask?traceMask=306", "", nil, 200, "trace masks are not supported"},
 	} {
 		w := m.ask(tc.method, tc.path, tc.auth, tc.body)
 		if w.Code != tc.code || !strings.Contains(w.Body.String(), tc.want) {
@@ -159,7 +159,7 @@ func TestSnapshot(t *testing.T) {
 		{"a stranger", "digest any:body", func(*Config) {}, 403, "Not authorized"},
 		{"too soon", "digest owner:secret", func(c *Config) { c.Interval = time.Hour }, 429, "admin.rateLimiterIntervalInMS"},
 		{"the owner", "digest owner:secret", func(c *Config) { c.Interval = time.Nanosecond }, 200, ""},
-		{"switched off", "digest owner:secret", func(c *Config) { c.NoSnapshot = true }, 503, "admin.snapshot.enabled"},
+		{"disabled", "digest owner:secret", func(c *Config) { c.NoSnapshot = true }, 503, "admin.snapshot.enabled"},
 	} {
 		tc.change(&m.op.cfg)
 		if w := m.ask("GET", "/commands/snapshot", tc.auth, nil); w.Code != tc.code || !strings.Contains(w.Body.String(), tc.want) {
@@ -219,7 +219,7 @@ func TestTop(t *testing.T) {
 		}
 	}
 	off := newRig(t, 1, func(c *server.Config, _ *Config) { c.Unobserved = true }).members[0]
-	if got := off.get("/commands/top"); !strings.Contains(got, "switched off") {
+	if got := off.get("/commands/top"); !strings.Contains(got, "disabled") {
 		t.Errorf("%s", got)
 	}
 	if got := off.get("/metrics"); strings.Contains(got, "stage_seconds") || !strings.Contains(got, "\nreadlatency_count ") {

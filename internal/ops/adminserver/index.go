@@ -15,11 +15,11 @@ var index = template.Must(template.New("index").Parse(`<!DOCTYPE html>
 <h1>Gopherwood</h1>
 <p>Version {{.Version}}, {{.Mode}}.</p>
 <ul>
-<li><a href="healthz">healthz</a>: the process runs</li>
-<li><a href="readyz">readyz</a>: the server takes requests, or why not</li>
+<li><a href="healthz">healthz</a>: the process is running</li>
+<li><a href="readyz">readyz</a>: the server is ready for requests, or why not</li>
 <li><a href="metrics">metrics</a>: for Prometheus</li>
-{{if .Services}}<li><a href="names">names</a>: services that have registered</li>
-{{end}}<li><a href="{{.Commands}}">{{.Commands}}</a>: ZooKeeper's AdminServer. To look at:
+{{if .Services}}<li><a href="names">names</a>: registered services</li>
+{{end}}<li><a href="{{.Commands}}">{{.Commands}}</a>: ZooKeeper's AdminServer. Read-only commands:
 <ul>
 {{range .Names}}<li><a href="{{$.Commands}}/{{.}}">{{.}}</a></li>
 {{end}}</ul></li>

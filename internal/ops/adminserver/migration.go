@@ -213,7 +213,7 @@ func (o *Operator) migrationStep(do func(*http.Request) error) http.HandlerFunc 
 			return body.Read(p)
 		}))
 		err := do(r)
-		o.cfg.Log.Info("an operator has sent a request", "what", r.URL.RequestURI(), "client", r.RemoteAddr, "error", err)
+		o.cfg.Log.Info("admin request received", "what", r.URL.RequestURI(), "client", r.RemoteAddr, "error", err)
 		switch {
 		case errors.Is(err, server.ErrNotLeader):
 			answerJSON(w, http.StatusMisdirectedRequest, admin.Error{Text: err.Error(), Leader: o.leader()})
@@ -275,10 +275,10 @@ func (o *Operator) giveBack(r *http.Request) error {
 	handed := false
 	o.srv.Read(func(t *tree.Tree) { handed = t.Members() != "" })
 	if !handed { // they would take no notice
-		return errors.New("ZooKeeper has not handed over by a change of its members, so it can't have the say again by one")
+		return errors.New("the cutover did not use a reconfig, so it can't be rolled back by one")
 	}
 	if l, there := lines[heir]; err != nil || !may || !there || l.Observer {
-		return errors.New("heir is not the number of a ZooKeeper that was a voter and follows")
+		return errors.New("heir is not the ID of a former ZooKeeper voter that is now a standby")
 	}
 	return o.srv.Migration().GiveBack(source, uint8(heir))
 }

@@ -18,14 +18,14 @@ func (m *Migration) Next() string {
 	case m.State == "following":
 		return "wait for the link to ZooKeeper's leader"
 	case m.State == "elected":
-		return `wait a moment. If it lasts, let the old servers reach both ports of the servers here (firewall, DNS, TLS, SASL), and restart those without reconfigEnabled=true with it; ` +
-			`or complete the cutover without them: "gopherwood migrate switch --by-stopping"`
+		return "wait a moment. If this persists, let the old servers reach both ports of the new servers (firewall, DNS, TLS, SASL), and set " +
+			"reconfigEnabled=true on those that lack it and restart them; or complete the cutover without them: \"gopherwood migrate switch --by-stopping\""
 	case m.State == "leading" && len(m.Standby) > 0:
-		return `move the last clients here, then "gopherwood migrate finish"; to roll back, "gopherwood migrate back"`
+		return `move the remaining clients to this ensemble, then "gopherwood migrate finish"; to roll back, "gopherwood migrate back"`
 	case m.State == "leading" && !m.MayFollow:
-		return `stop and disable ZooKeeper, remove follow from the configuration here, and restart the servers one by one; to roll back, "gopherwood migrate back --by-files"`
+		return `stop and disable ZooKeeper, remove follow from the configuration here, and do a rolling restart; to roll back, "gopherwood migrate back --by-files"`
 	case m.State == "leading":
-		return `move the last clients here, then "gopherwood migrate finish"; to roll back, "gopherwood migrate back --by-files"`
+		return `move the remaining clients to this ensemble, then "gopherwood migrate finish"; to roll back, "gopherwood migrate back --by-files"`
 	}
-	return `start the servers with empty data directories and --follow zk1:2181,zk2:2181,zk3:2181, or "gopherwood migrate import" the files of one that is stopped`
+	return `start the servers with empty data directories and --follow zk1:2181,zk2:2181,zk3:2181, or "gopherwood migrate import" the files of a stopped ZooKeeper server`
 }

@@ -114,7 +114,7 @@ func (o *Operator) Ready() (ready bool, text string) {
 	case blocked != "":
 		return false, blocked
 	case serving && st.DiskFull:
-		return false, "the disk is full: writes and new sessions wait until there is space"
+		return false, "the disk is full: writes and new sessions are blocked until there is space"
 	case serving:
 		return true, o.srv.Mode()
 	case st.Forming != "":

@@ -73,7 +73,7 @@ func (g *guard) serve(w http.ResponseWriter, r *http.Request, p policy) {
 	switch name := g.cfg.Hosts.foreign(r); {
 	case p == forProbes, r.URL.Path == g.cfg.CommandURL+"/ruok": // ZooKeeper's own probe
 	case name != "":
-		err = fmt.Errorf("%q is not known as a name of this server; use its address, or list the name in --admin-hosts (admin.hostNames)", short(name))
+		err = fmt.Errorf("%q is not a known host name of this server; use its address, or list the name in --admin-hosts (admin.hostNames)", short(name))
 	case p == forClients:
 		err = g.mayRead(r)
 	case p == forOperators:
@@ -86,7 +86,7 @@ func (g *guard) serve(w http.ResponseWriter, r *http.Request, p policy) {
 		case g.exports <- struct{}{}:
 			defer func() { <-g.exports }()
 		default:
-			answerJSON(w, http.StatusTooManyRequests, admin.Error{Text: fmt.Sprintf("%d backups or log dumps are under way already; try again later", maxExports)})
+			answerJSON(w, http.StatusTooManyRequests, admin.Error{Text: fmt.Sprintf("%d backups or log dumps are already in progress; try again later", maxExports)})
 			return
 		}
 	}

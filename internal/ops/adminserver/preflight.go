@@ -62,7 +62,7 @@ func goneIn(r *http.Request) (map[uint64]bool, error) {
 	for text := range strings.FieldsFuncSeq(r.URL.Query().Get("gone"), func(c rune) bool { return c == ',' }) {
 		id, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			return nil, errors.New("gone is not a list of ZooKeeper's server numbers, as 1,2")
+			return nil, errors.New("gone is not a list of ZooKeeper's server IDs, such as 1,2")
 		}
 		gone[id] = true
 	}

@@ -25,10 +25,10 @@ import (
 func (o *Operator) restore(c *call) {
 	switch {
 	case o.cfg.NoRestore:
-		c.fail(http.StatusServiceUnavailable, "the command is switched off by admin.restore.enabled")
+		c.fail(http.StatusServiceUnavailable, "the command is disabled by admin.restore.enabled")
 		return
 	case c.request.ContentLength == 0:
-		c.fail(http.StatusBadRequest, "there is no snapshot in the request; send one that the snapshot command has given")
+		c.fail(http.StatusBadRequest, "the request contains no snapshot; send one produced by the snapshot command")
 		return
 	case !o.restores.enter(o.cfg.Interval):
 		o.restsLimited.Add(1)
@@ -44,7 +44,7 @@ func (o *Operator) restore(c *call) {
 		if e, ok := errors.AsType[*restoreError](err); ok {
 			status = e.status
 		}
-		o.cfg.Log.Warn("a restore over the admin port has failed", "client", c.request.RemoteAddr, "error", err)
+		o.cfg.Log.Warn("a restore over the admin port failed", "client", c.request.RemoteAddr, "error", err)
 		c.fail(status, err.Error())
 		return
 	}
@@ -66,16 +66,16 @@ func (e *restoreError) Error() string { return e.text }
 func (o *Operator) restoreFrom(c *call) (zxid int64, err error) {
 	f, err := os.CreateTemp("", "gopherwood-restore-*")
 	if err != nil {
-		return 0, fmt.Errorf("no room for the snapshot: %w; nothing was changed", err)
+		return 0, fmt.Errorf("no space for the snapshot: %w; nothing was changed", err)
 	}
 	defer f.Close()
 	if err := os.Remove(f.Name()); err != nil { // it goes with this process, however that ends
-		return 0, fmt.Errorf("no room for the snapshot: %w; nothing was changed", err)
+		return 0, fmt.Errorf("no space for the snapshot: %w; nothing was changed", err)
 	}
 	size, err := c.receive(f)
 	switch {
 	case err != nil:
-		return 0, fmt.Errorf("the snapshot did not come to its end: %w; nothing was changed", err)
+		return 0, fmt.Errorf("the snapshot upload is incomplete: %w; nothing was changed", err)
 	case size > tree.MaxStagedBytes:
 		return 0, &restoreError{http.StatusRequestEntityTooLarge, fmt.Sprintf("the snapshot has more than %d bytes; nothing was changed", int64(tree.MaxStagedBytes))}
 	}
@@ -95,13 +95,13 @@ func trySnapshot(f io.ReadSeeker) error {
 		return err
 	}
 	if _, err := io.ReadFull(f, magic); err == nil && string(magic) == "ZKSN" {
-		return errors.New("this is a snapshot of ZooKeeper's, which a running server does not take over: stop the ensemble, and give the ZooKeeper's dataDir to gopherwood migrate import; nothing was changed")
+		return errors.New("this is a ZooKeeper snapshot, which a running server cannot restore: stop the ensemble, and pass ZooKeeper's dataDir to gopherwood migrate import; nothing was changed")
 	}
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
 	if _, err := tree.CheckSnapshot(server.TreeOptions, f); err != nil {
-		return fmt.Errorf("this is not a whole snapshot of Gopherwood's: %w; nothing was changed", err)
+		return fmt.Errorf("this is not a complete Gopherwood snapshot: %w; nothing was changed", err)
 	}
 	return nil
 }
@@ -155,7 +155,7 @@ func stageAndRestore(ctx context.Context, rep server.Replicator, r io.Reader, si
 	if err := st.wait(ctx); errors.Is(err, errStaging) {
 		return 0, fmt.Errorf("%w; nothing was changed", err)
 	} else if err != nil {
-		return 0, &restoreError{http.StatusServiceUnavailable, err.Error() + "; whether the state was replaced is not known: look at it before you try again"}
+		return 0, &restoreError{http.StatusServiceUnavailable, err.Error() + "; it is unknown whether the state was replaced: check before retrying"}
 	}
 	return st.zxid, nil
 }
@@ -221,8 +221,8 @@ func (st *stager) propose(ctx context.Context, cmd *tree.Command) error {
 }
 
 var (
-	errRestoreStalled = &restoreError{http.StatusServiceUnavailable, "the ensemble takes no writes: no majority, or no leader"}
-	errRestoreLeft    = &restoreError{http.StatusServiceUnavailable, "the client has gone"}
+	errRestoreStalled = &restoreError{http.StatusServiceUnavailable, "the ensemble accepts no writes: no quorum, or no leader"}
+	errRestoreLeft    = &restoreError{http.StatusServiceUnavailable, "the client disconnected"}
 )
 
 // wait takes one outcome.
@@ -239,7 +239,7 @@ func (st *stager) wait(ctx context.Context) error {
 		case d.code == zk.ErrMarshalling:
 			return fmt.Errorf("%w: the members can't read it as a snapshot", errStaging)
 		case d.code != zk.OK:
-			return fmt.Errorf("%w: another restore has begun meanwhile", errStaging)
+			return fmt.Errorf("%w: another restore has started in the meantime", errStaging)
 		}
 		return nil
 	case <-t.C:

@@ -74,13 +74,13 @@ func TestRestoreRefused(t *testing.T) {
 		code int
 		want string
 	}{
-		{"no body", nil, 400, "there is no snapshot in the request"},
-		{"an empty one", http.NoBody, 400, "there is no snapshot in the request"},
-		{"nonsense", strings.NewReader("Invalid snapshot data"), 500, "not a whole snapshot of Gopherwood's: tree: corrupt snapshot"},
-		{"ZooKeeper's", strings.NewReader("ZKSN\x00\x00\x00\x02" + strings.Repeat("\x00", 200)), 500, "a snapshot of ZooKeeper's"},
-		{"cut short", bytes.NewReader(good[:len(good)-3]), 500, "cut short"},
+		{"no body", nil, 400, "the request contains no snapshot;"},
+		{"an empty one", http.NoBody, 400, "the request contains no snapshot;"},
+		{"nonsense", strings.NewReader("Invalid snapshot data"), 500, "not a complete Gopherwood snapshot: tree: corrupt snapshot"},
+		{"ZooKeeper's", strings.NewReader("ZKSN\x00\x00\x00\x02" + strings.Repeat("\x00", 200)), 500, "a ZooKeeper snapshot,"},
+		{"truncated", bytes.NewReader(good[:len(good)-3]), 500, "truncated"},
 		{"a wrong byte", io.MultiReader(bytes.NewReader(good[:90]), strings.NewReader("\xee"), bytes.NewReader(good[91:])), 500, "nothing was changed"},
-		{"a body that breaks off", io.MultiReader(bytes.NewReader(good[:90]), broken{}), 500, "did not come to its end"},
+		{"a body that breaks off", io.MultiReader(bytes.NewReader(good[:90]), broken{}), 500, "upload is incomplete"},
 	} {
 		_, before := m.op.digest()
 		w := restore(tc.body)
@@ -117,7 +117,7 @@ func TestTwoRestores(t *testing.T) {
 	good := r.backup(m)
 	between := &interrupted{Replicator: m.rep, t: t}
 	_, err := stageAndRestore(t.Context(), between, bytes.NewReader(good), int64(len(good)))
-	if err == nil || !strings.Contains(err.Error(), "another restore has begun meanwhile; nothing was changed") {
+	if err == nil || !strings.Contains(err.Error(), "another restore has started in the meantime; nothing was changed") {
 		t.Error(err)
 	}
 }

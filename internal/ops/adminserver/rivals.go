@@ -72,7 +72,7 @@ func (o *Operator) lookForRivals(ctx context.Context) {
 		_, state, _ := o.srv.Migration().Following()
 		_, source, _ := o.srv.Migration().Standby()
 		if err := o.oldServers.update(cmp.Or(state.Source, source), time.Now()); err != nil {
-			o.cfg.Log.Warn("ZooKeeper's old servers may not be watched after a restart", "error", err)
+			o.cfg.Log.Warn("ZooKeeper's old servers may not be monitored for split brain after a restart", "error", err)
 		}
 	}
 	lines := o.possibleRivals()
@@ -95,9 +95,9 @@ func (o *Operator) lookForRivals(ctx context.Context) {
 		}
 		switch was, is := o.rivals.note(l, mode, err); {
 		case was != "" && is == "":
-			o.cfg.Log.Info("ZooKeeper's old server leads no more", "number", l.ID, "address", l.ClientAddr())
+			o.cfg.Log.Info("split brain resolved: the old ZooKeeper server is no longer a leader", "number", l.ID, "address", l.ClientAddr())
 		case was != is:
-			o.cfg.Log.Error("an old server of ZooKeeper's leads again, with old data, and what clients write there is lost: stop it",
+			o.cfg.Log.Error("split brain: an old ZooKeeper server is a leader again with stale data, and writes accepted there are lost; stop it",
 				"number", l.ID, "address", l.ClientAddr(), "mode", is)
 		}
 	}

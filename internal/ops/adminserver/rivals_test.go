@@ -68,7 +68,7 @@ func TestRivals(t *testing.T) {
 		{"3.9.5-1", "leader", "level=ERROR"},
 		{"3.9.5-1", "leader", ""},
 		{"3.9.5-1", "standalone", "level=ERROR"},
-		{"3.9.5-1", "follower", "leads no more"},
+		{"3.9.5-1", "follower", "is no longer a leader"},
 		{"3.9.5-gopherwood-1.0", "leader", ""},
 		{"3.4.14-1", "standalone", "level=ERROR"},
 	} {

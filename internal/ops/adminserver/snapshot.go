@@ -44,7 +44,7 @@ func (g *gate) leave() {
 // It is used as a backup, so it holds every write that was acknowledged before the request.
 func (o *Operator) snapshot(c *call) {
 	if o.cfg.NoSnapshot {
-		c.fail(http.StatusServiceUnavailable, "the command is switched off by admin.snapshot.enabled")
+		c.fail(http.StatusServiceUnavailable, "the command is disabled by admin.snapshot.enabled")
 		return
 	}
 	if err := server.ReadBarrier(o.srv, snapshotBarrierTimeout); err != nil { // first, so that a retry is not rate limited

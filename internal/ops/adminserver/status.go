@@ -185,7 +185,7 @@ func (o *Operator) setTraceMask(c *call) {
 		return
 	}
 	c.put("tracemask", 0)
-	c.fail(0, "there is no trace to mask here: what a server does is in its log; start it with --log-level debug to see more")
+	c.fail(0, "trace masks are not supported; start the server with --log-level debug for more detail in its log")
 }
 
 // times is the latency of all requests, in ms: the shortest rounded down and the longest up, so that the mean lies

@@ -12,7 +12,7 @@ import (
 func (o *Operator) putTop(c *call) {
 	talkers := o.srv.Talkers()
 	if talkers == nil {
-		c.fail(0, "top talkers are switched off (--observe=false)")
+		c.fail(0, "top talkers are disabled (--observe=false)")
 		return
 	}
 	n := topShown

@@ -64,7 +64,7 @@ func (o *Operator) Word(name string) []byte {
 	case !o.allowed[name]:
 		b.WriteString(name + " is not executed because it is not in the whitelist.\n")
 	case !known:
-		b.WriteString(name + " is no known four-letter word.\n")
+		b.WriteString(name + " is not a known four-letter word.\n")
 	case w.serving && o.isSilent():
 		b.WriteString(notServing)
 	default:

@@ -119,7 +119,7 @@ func TestEnsemble(t *testing.T) {
 	r.Until("the overview says what is wrong", func() bool {
 		left.forget()
 		main := b.get("").main()
-		return strings.Contains(main, "no majority") && strings.Contains(main, "Server 2") && strings.Contains(main, "Server 3") && !strings.Contains(main, "Healthy")
+		return strings.Contains(main, "no quorum") && strings.Contains(main, "Server 2") && strings.Contains(main, "Server 3") && !strings.Contains(main, "Healthy")
 	})
 }
 

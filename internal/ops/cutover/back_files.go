@@ -60,7 +60,7 @@ func (e *exporter) run(ctx context.Context) (*migrate.Exported, error) {
 	case s.State == "following" && !isPending(s):
 		return nil, outOfOrder("there is nothing to roll back", s, s.Next())
 	case earlier != nil && (s.State != "returned" || earlier.Zxid != parseZxid(s.Zxid)):
-		return nil, usagef("--by-files %q has the files of an earlier rollback, which lack later writes; name another directory", e.Dir)
+		return nil, usagef("--by-files %q has the files of an earlier rollback, which lack later writes; specify another directory", e.Dir)
 	case earlier != nil:
 		e.sayf("the files are already complete")
 		return earlier, nil
@@ -85,7 +85,7 @@ func (e *exporter) check(ctx context.Context, s *adminserver.Migration) error {
 	f := &findings{}
 	e.checkBackups(f)
 	if err := e.dir.checkWritable(); err != nil {
-		f.errorf("name another directory", "--by-files %s can't be written: %v", e.Dir, err)
+		f.errorf("specify another directory", "--by-files %s can't be written: %v", e.Dir, err)
 	}
 	if s.State == "elected" {
 		checkLeavesElected(f, s)

@@ -11,7 +11,7 @@ import (
 
 func (m *Migration) checkBackups(f *findings) {
 	if err := m.Backups.Check(); err != nil {
-		f.errorf("name a new file in a writable directory with --backup", "the backup can't be written: %v", err)
+		f.errorf("specify a new file in a writable directory with --backup", "the backup can't be written: %v", err)
 	}
 }
 

@@ -97,7 +97,7 @@ func (r roster) check(f *findings, down preflight.Severity) {
 		f.add(down, `start it, or see "gopherwood cluster doctor"`, "the leader has no contact with %s", r.missing)
 	}
 	if r.hidden > 0 {
-		f.unverifiedf("name all admin ports in --admin", "the connections and settings of %d new servers that run, but whose admin ports were not reached", r.hidden)
+		f.unverifiedf("list all admin ports in --admin", "the connections and settings of %d new servers that run, but whose admin ports were not reached", r.hidden)
 	}
 }
 

@@ -48,7 +48,7 @@ func compareMembers(f *findings, first, other *preflight.Report) {
 		{"initLimit × tickTime", a.InitMs, b.InitMs},
 	} {
 		if x.a != x.b {
-			f.warnf("configure all new servers alike", "new servers %d and %d differ in %s: %v and %v", first.Server, other.Server, x.name, x.a, x.b)
+			f.warnf("configure all new servers identically", "new servers %d and %d differ in %s: %v and %v", first.Server, other.Server, x.name, x.a, x.b)
 		}
 	}
 }

@@ -18,7 +18,7 @@ const firstReconfig = "3.5.3"
 const (
 	orByStopping   = "; or cut over with --by-stopping"
 	enableReconfig = "set reconfigEnabled=true on each old server, and restart them one at a time" + orByStopping
-	giveAuth       = "pass an identity that may, such as digest:super:PASSWORD, with --zookeeper-auth-file or --zookeeper-auth"
+	giveAuth       = "pass an authorized identity, such as digest:super:PASSWORD, with --zookeeper-auth-file or --zookeeper-auth"
 )
 
 // observed is what sessions on ZooKeeper's servers have shown.
@@ -73,7 +73,7 @@ func (all oldServers) clientAddrs() (addrs []string) {
 func checkAnswers(f *findings, servers oldServers) {
 	for _, z := range servers.where(func(z oldServer) bool { return !z.answers && !z.gone }) {
 		if z.ClientAddr() == "" && !z.down {
-			f.unverifiedf("name it in follow, by the host of its server.N line", "old server %v, whose client port is unknown", z)
+			f.unverifiedf("list it in follow, by the host of its server.N line", "old server %v, whose client port is unknown", z)
 			continue
 		}
 		f.errorf("start it, or open its client port to this machine; if it is gone for good, pass --gone "+joinIDs([]uint64{z.ID}),

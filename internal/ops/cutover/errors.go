@@ -15,7 +15,7 @@ var (
 	// ErrOutOfOrder is matched, besides ErrRefused, if the command does not apply to the ensemble's state.
 	ErrOutOfOrder = errors.New("out of order")
 	// ErrNoLeader is matched if no member that answers leads.
-	ErrNoLeader = errors.New(`none of the servers in --admin leads: name all of them there, and see "gopherwood cluster doctor" if the ensemble has no quorum`)
+	ErrNoLeader = errors.New(`none of the servers in --admin is the leader: list all servers there, and see "gopherwood cluster doctor" if the ensemble has no quorum`)
 )
 
 // UsageError is a missing or malformed option.

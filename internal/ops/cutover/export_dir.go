@@ -51,7 +51,7 @@ func (d exportDir) inspect() (*migrate.Exported, error) {
 	case m.Format == d.format() && d.resolve(&m):
 		return m.Files, nil
 	}
-	return nil, usagef("--by-files %q is not empty; name a directory that is, or does not exist yet", d.Dir)
+	return nil, usagef("--by-files %q is not empty; specify an empty or new directory", d.Dir)
 }
 
 // resolve completes m.Files, and reports whether their snapshots are still there.
@@ -121,7 +121,7 @@ func (d exportDir) checkWritable() error {
 // checkSpace refuses a file system that is known to have less than size bytes free.
 func (d exportDir) checkSpace(size int64) error {
 	if free, err := d.FS.Free(d.nearest()); err == nil && free < uint64(size) {
-		return refusef("--by-files %s has %d bytes free, and the files need about %d; name another directory", d.Dir, free, size)
+		return refusef("--by-files %s has %d bytes free, and the files need about %d; specify another directory", d.Dir, free, size)
 	}
 	return nil
 }

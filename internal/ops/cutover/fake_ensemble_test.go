@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	errWrongState = errors.New("the ensemble is not in a state for that")
+	errWrongState = errors.New("not allowed in the current migration state")
 	errAborted    = errors.New("the takeover was aborted")
 )
 

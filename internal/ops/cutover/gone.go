@@ -48,7 +48,7 @@ func (g Gone) with(id uint64) Gone {
 func (g Gone) check(lines member.Lines, allowAll bool) error {
 	switch {
 	case g == AllGone && !allowAll:
-		return usagef("--gone all applies only to migrate back with --undo or --by-files; name the servers, such as 2,3")
+		return usagef("--gone all applies only to migrate back with --undo or --by-files; list the servers, such as 2,3")
 	case g == AllGone || len(lines) == 0:
 		return nil
 	}

@@ -72,7 +72,7 @@ func (m *Migration) step(ctx context.Context, name string, query url.Values, tak
 func (m *Migration) settle(ctx context.Context) (*adminserver.Migration, error) {
 	s, err := m.awaitFor(ctx, electionWait, func(s *adminserver.Migration) bool { return !s.Switching })
 	if err == nil && s.Switching {
-		return nil, errors.New("the cutover is still under way")
+		return nil, errors.New("the cutover is still in progress")
 	}
 	return s, err
 }

@@ -40,7 +40,7 @@ func knowsMore(a, b *admin.Status) bool {
 }
 
 // recoverRemedy is for an ensemble without a quorum.
-const recoverRemedy = "if a majority of the voters has lost its data for good, stop all servers and rebuild the ensemble from a survivor: gopherwood cluster recover"
+const recoverRemedy = "if a majority of the voters has lost its data permanently, stop all servers and rebuild the ensemble from a survivor: gopherwood cluster recover"
 
 // Examine looks at what the members said. A Status may be made from less than a member's own: without ClockMs its clock
 // is not looked at, and only the leader's says of a member with Match 0 how far behind it is.
@@ -58,7 +58,7 @@ func Examine(all []Member) *Report {
 			} else if Best(all) == nil && i == len(all)-1 {
 				do += "; " + recoverRemedy
 			}
-			r.Add("error", 0, do, "%s does not answer: %s", m.Addr, m.Problem)
+			r.Add("error", 0, do, "%s does not respond: %s", m.Addr, m.Problem)
 			continue
 		}
 		r.member(s, m.At)
@@ -71,7 +71,7 @@ func Examine(all []Member) *Report {
 	}
 	for _, term := range slices.Sorted(maps.Keys(leaders)) {
 		if who := leaders[term]; len(who) > 1 && len(ensembles) <= 1 {
-			r.Add("error", 0, "stop them all and report this: it must not happen", "servers %d lead in the same term, %d", member.Numbers(who), term)
+			r.Add("error", 0, "stop all of them and report this as a bug", "servers %d are leaders in the same term, %d", member.Numbers(who), term)
 		}
 	}
 	if len(ensembles) > 1 {
@@ -90,26 +90,26 @@ func Examine(all []Member) *Report {
 func (r *Report) member(s *admin.Status, at time.Time) {
 	switch {
 	case s.Stopped != "":
-		r.Add("error", s.Server, "read its log, put the cause right, and start it again", "it has stopped: %s", s.Stopped)
+		r.Add("error", s.Server, "read its log, fix the cause, and restart it", "it has stopped: %s", s.Stopped)
 	case s.Forming != "":
-		r.Add("error", s.Server, "start the servers that it waits for, or correct its list; "+recoverRemedy, "it looks for its ensemble: %s", s.Forming)
+		r.Add("error", s.Server, "start the servers that it is waiting for, or correct its server list; "+recoverRemedy, "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Leader == 0:
-		r.Add("error", s.Server, "see that a majority of the voters runs and can be reached; "+recoverRemedy, "it knows no leader")
+		r.Add("error", s.Server, "make sure that a majority of the voters is running and reachable; "+recoverRemedy, "it has no leader")
 	}
 	if s.DiskFull {
-		r.Add("error", s.Server, "free space on its data directory's filesystem", "its disk is full, writes wait")
+		r.Add("error", s.Server, "free space on its data directory's filesystem", "its disk is full; writes are blocked")
 	}
 	if s.SnapshotError != "" {
-		r.Add("error", s.Server, "put the cause right: its log grows until it can write one", "its last snapshot failed: %s", s.SnapshotError)
+		r.Add("error", s.Server, "fix the cause: its Raft log grows until a snapshot succeeds", "its last snapshot failed: %s", s.SnapshotError)
 	}
 	if s.Phase != "running" && s.Forming == "" {
-		r.Add("warning", s.Server, fmt.Sprintf("wait, about %.0f seconds more", s.LeftSeconds), "it is %s, %d of %d", s.Phase, s.Done, s.Total)
+		r.Add("warning", s.Server, fmt.Sprintf("wait about %.0f more seconds", s.LeftSeconds), "it is %s, %d of %d", s.Phase, s.Done, s.Total)
 	}
 	if s.LogBytes > maxHealthyLog {
-		r.Add("warning", s.Server, "have it write a snapshot: gopherwood cluster snapshot", "its log since the last snapshot has %d MiB", s.LogBytes>>20)
+		r.Add("warning", s.Server, "take a snapshot: gopherwood cluster snapshot", "its Raft log has grown by %d MiB since the last snapshot", s.LogBytes>>20)
 	}
 	if skew := at.Sub(time.UnixMilli(s.ClockMs)).Abs(); s.ClockMs != 0 && skew > maxClockSkew {
-		r.Add("warning", s.Server, "set the clocks, by NTP for example: time stamps follow the leader's", "its clock is off by %v from this machine's", skew.Round(time.Millisecond))
+		r.Add("warning", s.Server, "synchronize the clocks, for example with NTP: timestamps come from the leader's clock", "its clock is off by %v from this machine's", skew.Round(time.Millisecond))
 	}
 }
 
@@ -134,20 +134,20 @@ func (r *Report) ensemble(s *admin.Status) {
 		case !connected && m.Kind != "guest":
 			r.Add("error", m.Server, fmt.Sprintf("start it, or remove it: gopherwood cluster remove %d", member.Number(m.Server)), "server %d has no connection to this %s", member.Number(s.Server), m.Kind)
 		case known && lag > maxHealthyLag:
-			r.Add("warning", m.Server, "wait, or see what keeps its disk or network busy", "it is %d entries behind the leader", lag)
+			r.Add("warning", m.Server, "wait, or check its disk and network load", "it is %d entries behind the leader", lag)
 		}
 	}
 	switch {
 	case voters > 0 && there <= voters/2:
-		r.Add("error", 0, fmt.Sprintf("start %s: nothing can be written; %s", list(away), recoverRemedy), "%d of %d voters are connected, which is no majority", there, voters)
+		r.Add("error", 0, fmt.Sprintf("start %s: writes are unavailable; %s", list(away), recoverRemedy), "%d of %d voters are connected: no quorum", there, voters)
 	case voters > 1 && there == voters/2+1 && there < voters:
 		r.Add("warning", 0, fmt.Sprintf("start %s soon", list(away)), "%d of %d voters are connected: the loss of one more stops all writes", there, voters)
 	}
 	if voters > 1 && voters%2 == 0 {
-		r.Add("warning", 0, "add or remove one", "%d voters survive the loss of no more servers than %d would", voters, voters-1)
+		r.Add("warning", 0, "add or remove a voter", "%d voters tolerate no more failures than %d would", voters, voters-1)
 	}
 	if s.Joint {
-		r.Add("warning", 0, "wait; keep the disks of all members until it is over", "one set of voters is taking over from another")
+		r.Add("warning", 0, "wait; keep the disks of all members until it completes", "a membership change is in progress (joint consensus)")
 	}
 }
 

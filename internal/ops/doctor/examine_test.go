@@ -46,23 +46,23 @@ func TestExamine(t *testing.T) {
 	}{
 		{"healthy", func(*admin.Status) {}, nil},
 		{"stopped", func(s *admin.Status) { s.Stopped = "a panic" }, []Finding{{"error", 1, "it has stopped: a panic", "read its log"}}},
-		{"forming", func(s *admin.Status) { s.Forming, s.Phase = "waiting", "" }, []Finding{{"error", 1, "it looks for its ensemble: waiting", "start the servers that it waits for"}}},
-		{"no leader", func(s *admin.Status) { s.Leader, s.Leads = 0, false }, []Finding{{"error", 1, "it knows no leader", "a majority of the voters"}}},
+		{"forming", func(s *admin.Status) { s.Forming, s.Phase = "waiting", "" }, []Finding{{"error", 1, "it has not joined an ensemble yet: waiting", "start the servers that it is waiting for"}}},
+		{"no leader", func(s *admin.Status) { s.Leader, s.Leads = 0, false }, []Finding{{"error", 1, "it has no leader", "a majority of the voters"}}},
 		{"disk full", func(s *admin.Status) { s.DiskFull = true }, []Finding{{"error", 1, "its disk is full", "free space"}}},
-		{"no snapshot", func(s *admin.Status) { s.SnapshotError = "no ink" }, []Finding{{"error", 1, "its last snapshot failed: no ink", "put the cause right"}}},
-		{"starting", func(s *admin.Status) { s.Phase, s.Done, s.Total, s.LeftSeconds = "replaying the log", 2, 8, 6 }, []Finding{{"warning", 1, "it is replaying the log, 2 of 8", "wait, about 6 seconds more"}}},
-		{"long log", func(s *admin.Status) { s.LogBytes = 5 << 30 }, []Finding{{"warning", 1, "its log since the last snapshot has 5120 MiB", "gopherwood cluster snapshot"}}},
+		{"no snapshot", func(s *admin.Status) { s.SnapshotError = "no ink" }, []Finding{{"error", 1, "its last snapshot failed: no ink", "fix the cause"}}},
+		{"starting", func(s *admin.Status) { s.Phase, s.Done, s.Total, s.LeftSeconds = "replaying the log", 2, 8, 6 }, []Finding{{"warning", 1, "it is replaying the log, 2 of 8", "wait about 6 more seconds"}}},
+		{"long log", func(s *admin.Status) { s.LogBytes = 5 << 30 }, []Finding{{"warning", 1, "its Raft log has grown by 5120 MiB", "gopherwood cluster snapshot"}}},
 		{"log within the limit", func(s *admin.Status) { s.LogBytes = maxHealthyLog }, nil},
 		{"clock ahead", func(s *admin.Status) { s.ClockMs += 60_000 }, []Finding{{"warning", 1, "its clock is off by 1m0s", "NTP"}}},
 		{"clock behind", func(s *admin.Status) { s.ClockMs -= 2001 }, []Finding{{"warning", 1, "its clock is off by 2.001s", "NTP"}}},
 		{"clock unknown", func(s *admin.Status) { s.ClockMs = 0 }, nil},
-		{"lag", func(s *admin.Status) { s.Last, s.Members[0].Match, s.Members[2].Match = 20_099, 20_099, 20_099 }, []Finding{{"warning", 2, "it is 20000 entries behind the leader", "disk or network"}}},
+		{"lag", func(s *admin.Status) { s.Last, s.Members[0].Match, s.Members[2].Match = 20_099, 20_099, 20_099 }, []Finding{{"warning", 2, "it is 20000 entries behind the leader", "disk and network"}}},
 		{"lag of one with nothing", func(s *admin.Status) {
 			s.Last, s.Members[0].Match, s.Members[1].Match, s.Members[2].Match = 20_000, 20_000, 0, 20_000
-		}, []Finding{{"warning", 2, "it is 20000 entries behind the leader", "disk or network"}}},
+		}, []Finding{{"warning", 2, "it is 20000 entries behind the leader", "disk and network"}}},
 		{"lag that a follower knows", func(s *admin.Status) {
 			s.Leads, s.Last, s.Members[0].Match, s.Members[2].Match = false, 20_099, 0, 0
-		}, []Finding{{"warning", 2, "it is 20000 entries behind the leader", "disk or network"}}},
+		}, []Finding{{"warning", 2, "it is 20000 entries behind the leader", "disk and network"}}},
 		{"lag that a follower does not know", func(s *admin.Status) {
 			s.Leads, s.Last, s.Members[0].Match, s.Members[1].Match, s.Members[2].Match = false, 20_099, 0, 0, 0
 		}, nil},
@@ -78,11 +78,11 @@ func TestExamine(t *testing.T) {
 		}},
 		{"no majority", func(s *admin.Status) { s.Members[1].Connected, s.Members[2].Connected = false, false }, []Finding{
 			{"error", 2, "has no connection to this voter", "start it"}, {"error", 3, "has no connection to this voter", "start it"},
-			{"error", 0, "1 of 3 voters are connected, which is no majority", "nothing can be written"},
+			{"error", 0, "1 of 3 voters are connected: no quorum", "writes are unavailable;"},
 		}},
-		{"even", func(s *admin.Status) { s.Members = s.Members[:2] }, []Finding{{"warning", 0, "2 voters survive the loss of no more servers than 1 would", "add or remove one"}}},
+		{"even", func(s *admin.Status) { s.Members = s.Members[:2] }, []Finding{{"warning", 0, "2 voters tolerate no more failures than 1 would", "add or remove a voter"}}},
 		{"alone", func(s *admin.Status) { s.Members = s.Members[:1] }, nil},
-		{"joint", func(s *admin.Status) { s.Joint = true }, []Finding{{"warning", 0, "one set of voters is taking over", "keep the disks"}}},
+		{"joint", func(s *admin.Status) { s.Joint = true }, []Finding{{"warning", 0, "a membership change is in progress (joint consensus)", "keep the disks"}}},
 	} {
 		s := leader()
 		c.change(s)
@@ -94,13 +94,13 @@ func TestExamine(t *testing.T) {
 func TestExamineSeveral(t *testing.T) {
 	one, two := Member{Addr: "x", Status: leader(), At: now}, Member{Addr: "y", Status: leader(), At: now}
 	gone := Member{Addr: "z", Problem: "refused", At: now}
-	silent := Finding{"error", 0, "z does not answer: refused", "start it, or correct --admin"}
+	silent := Finding{"error", 0, "z does not respond: refused", "start it, or correct --admin"}
 	two.Status.Server = 2
-	expect(t, "two leaders", Examine([]Member{one, two}), Finding{"error", 0, "servers [1 2] lead in the same term, 3", "stop them all"})
+	expect(t, "two leaders", Examine([]Member{one, two}), Finding{"error", 0, "servers [1 2] are leaders in the same term, 3", "stop all of them"})
 	two.Status.Term = 4
 	expect(t, "a leader that does not know of the next", Examine([]Member{one, two}))
 	two.Status.Ensemble = "b"
-	expect(t, "two ensembles", Examine([]Member{one, two, gone}), silent, Finding{"error", 0, "the members belong to 2 different ensembles", "name the members of one"})
+	expect(t, "two ensembles", Examine([]Member{one, two, gone}), silent, Finding{"error", 0, "the members belong to 2 different ensembles", "list the members of one"})
 	two.Status.Ensemble = "" // it has none yet
 	expect(t, "one ensemble", Examine([]Member{one, two}))
 	expect(t, "nobody", Examine([]Member{gone}), silent)

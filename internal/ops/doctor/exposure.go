@@ -6,6 +6,6 @@ import "gopherwood/internal/ops/adminserver"
 func (r *Report) Exposure(e adminserver.Exposure, server uint16) {
 	if e.Export {
 		r.Add("warning", server, "give / an ACL that does not grant world:anyone all permissions, or set admin.snapshot.enabled=false, or bind the port with admin.serverAddress=127.0.0.1",
-			"anybody who reaches the admin port can export all data, including znodes that ACLs protect")
+			"any client that can reach the admin port can export all data, including znodes that ACLs protect")
 	}
 }

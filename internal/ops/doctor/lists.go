@@ -65,8 +65,8 @@ func (r *Report) split(ensembles map[string][]*admin.Status) {
 		}
 		groups = append(groups, list(servers)+" in "+id)
 	}
-	r.Add("error", 0, "name the members of one ensemble in --admin; if these should be one, each side may have writes of its own: back up both, "+
-		"choose one, and start the other side's servers with empty directories", "the members belong to %d different ensembles: %s", len(ensembles), strings.Join(groups, "; "))
+	r.Add("error", 0, "list the members of one ensemble in --admin; if these should be one, each side may have writes of its "+
+		"own: back up both, choose one, and start the other side's servers with empty directories", "the members belong to %d different ensembles: %s", len(ensembles), strings.Join(groups, "; "))
 }
 
 func groupDifferences(all []admin.Difference) (groups []listFinding) {
@@ -98,6 +98,6 @@ func (r *Report) foreign(all []Member) {
 	slices.Sort(servers)
 	for _, server := range slices.Compact(servers) {
 		r.Add("warning", member.Inside(server), "if its data directory is from before a restore or a recovery, stop it and start it with an empty one; otherwise correct its server list",
-			"within the last minute it has tried to connect with the data of another ensemble, and was refused")
+			"within the last minute it tried to connect with another ensemble's data, and was refused")
 	}
 }

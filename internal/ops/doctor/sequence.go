@@ -13,7 +13,7 @@ const resetSequence = "move the application to a new parent znode, or stop it an
 // Sequences reports the counters that are high or exhausted. An empty path is one that the reader may not see.
 func (r *Report) Sequences(all []tree.Sequence) {
 	for _, seq := range all {
-		node := "a znode that you may not see"
+		node := "a znode that you are not authorized to see"
 		if seq.Path != "" {
 			node = fmt.Sprintf("%q", seq.Path)
 		}

@@ -10,13 +10,13 @@ import (
 )
 
 // StopRival is what to do about an old server of ZooKeeper's that leads again.
-const StopRival = "stop that server and all its followers, and keep them stopped: they are a second ZooKeeper with old data, and what clients write there is lost"
+const StopRival = "stop that server and all its followers, and keep them stopped: this is a split brain with stale data, and writes accepted there are lost"
 
 // ReachOldServer is what to do about one that the leader can't reach.
 const ReachOldServer = "let the new servers reach its client port and its election port; if the old servers are gone for good, run gopherwood migrate finish"
 
 // startStandby is what to do about one that does not follow.
-const startStandby = `start it; if it finds no leader, give it the server.N lines in standbyLines of "gopherwood migrate status --json". If you will not go back to ZooKeeper: gopherwood migrate finish`
+const startStandby = `start it; if it finds no leader, give it the server.N lines in standbyLines of "gopherwood migrate status --json". If you no longer need rollback: gopherwood migrate finish`
 
 // Blocked adds an error if the migration keeps a server's writes from succeeding. server is 0 for the whole ensemble.
 func (r *Report) Blocked(m *adminserver.Migration, server uint16) {
@@ -25,7 +25,7 @@ func (r *Report) Blocked(m *adminserver.Migration, server uint16) {
 	case m.State == "leading" || m.State == "none": // the start guard, whose reason has the remedy
 		r.Add("error", server, "see the server's log, and docs/migration/live.md", "no write can succeed: %s", m.Blocked)
 	case m.State == "following" && !m.Pending && m.Stale == "":
-		r.Add("error", server, "see whether ZooKeeper has a leader, and whether the servers here reach its quorum port", "no write can succeed: %s", m.Blocked)
+		r.Add("error", server, "check that ZooKeeper has a leader, and that the new servers can reach its quorum port", "no write can succeed: %s", m.Blocked)
 	default:
 		r.Add("error", server, m.Next(), "no write can succeed: %s", m.Blocked)
 	}
@@ -40,20 +40,20 @@ func (r *Report) Standby(m *adminserver.Migration) {
 		remedy += ". If it is an unrelated one on a reused host, delete the file " + adminserver.OldServersFile + " in each data directory here"
 	}
 	for _, rival := range m.Rivals {
-		r.Add("error", 0, remedy, "ZooKeeper's old server %d at %s leads again (%s)", rival.ID, rival.Addr, rival.Mode)
+		r.Add("error", 0, remedy, "ZooKeeper's old server %d at %s is a leader again (%s)", rival.ID, rival.Addr, rival.Mode)
 	}
 	if m.State != "leading" || !m.MayFollow {
 		return
 	}
 	for _, z := range m.Unwatched {
-		r.Add("warning", 0, ReachOldServer, "the leader can't reach ZooKeeper's old server %d at %s, so a split brain there would be neither prevented nor seen", z.ID, z.Addr)
+		r.Add("warning", 0, ReachOldServer, "the leader can't reach ZooKeeper's old server %d at %s, so a split brain there would be neither prevented nor detected", z.ID, z.Addr)
 	}
 	for _, id := range slices.Sorted(maps.Keys(m.Refused)) {
 		r.Add("warning", 0, "do that, or run gopherwood migrate finish", "ZooKeeper's old server %d may not join the standby: %s", id, m.Refused[id])
 	}
 	lines, _ := member.ParseConfig(m.Servers)
 	if len(m.Standby) == 0 && len(m.Rivals) == 0 && len(m.Refused) == 0 {
-		r.Add("warning", 0, startStandby, "no old server of ZooKeeper's follows over those that were asked: without a majority of them the way back is by files")
+		r.Add("warning", 0, startStandby, "no ZooKeeper standby is connected to the queried servers: without a quorum of the old servers, rollback requires --by-files")
 		return
 	}
 	for _, l := range lines.Voters() {
@@ -65,17 +65,17 @@ func (r *Report) Standby(m *adminserver.Migration) {
 			continue
 		}
 		if i < 0 {
-			r.Add("warning", 0, startStandby, "ZooKeeper's old server %d at %s follows none of the servers that were asked", l.ID, l.Host)
+			r.Add("warning", 0, startStandby, "ZooKeeper's old server %d at %s is not following any of the queried servers", l.ID, l.Host)
 			continue
 		}
 		z := &m.Standby[i]
 		switch silent := time.Duration(z.HeardMs) * time.Millisecond; {
 		case silent > maxHealthySilence:
-			r.Add("warning", 0, "see whether it runs, and whether the network lets it through", "ZooKeeper's old server %d at %s was last heard %v ago", l.ID, l.Host, silent.Round(time.Second))
+			r.Add("warning", 0, "check that it is running and that the network allows its connections", "ZooKeeper's old server %d at %s last responded %v ago", l.ID, l.Host, silent.Round(time.Second))
 		case !z.Follows:
-			r.Add("warning", 0, "wait", "ZooKeeper's old server %d at %s is being brought up to date", l.ID, l.Host)
+			r.Add("warning", 0, "wait", "ZooKeeper's old server %d at %s is syncing", l.ID, l.Host)
 		case z.Behind > maxHealthyLag:
-			r.Add("warning", 0, "wait, or see what keeps its disk or network busy", "ZooKeeper's old server %d at %s is %d transactions behind", l.ID, l.Host, z.Behind)
+			r.Add("warning", 0, "wait, or check its disk and network load", "ZooKeeper's old server %d at %s is %d transactions behind", l.ID, l.Host, z.Behind)
 		}
 	}
 }

@@ -16,13 +16,13 @@ func TestStandby(t *testing.T) {
 		{"healthy", func(*adminserver.Migration) {}, nil},
 		{"rival", func(m *adminserver.Migration) {
 			m.Rivals, m.Standby = []adminserver.Rival{{ID: 1, Addr: "zk1:2181", Mode: "standalone"}}, m.Standby[1:]
-		}, []Finding{{"error", 0, "server 1 at zk1:2181 leads again (standalone)", "stop that server"}}},
-		{"none", func(m *adminserver.Migration) { m.Standby = nil }, []Finding{{"warning", 0, "no old server of ZooKeeper's follows", "migrate finish"}}},
+		}, []Finding{{"error", 0, "server 1 at zk1:2181 is a leader again (standalone)", "stop that server"}}},
+		{"none", func(m *adminserver.Migration) { m.Standby = nil }, []Finding{{"warning", 0, "no ZooKeeper standby is connected to the queried servers:", "migrate finish"}}},
 		{"unwatched", func(m *adminserver.Migration) { m.Unwatched = []adminserver.Rival{{ID: 1, Addr: "zk1:2181"}} }, []Finding{{"warning", 0, "can't reach ZooKeeper's old server 1", "election port"}}},
-		{"one missing", func(m *adminserver.Migration) { m.Standby = m.Standby[:1] }, []Finding{{"warning", 0, "server 2 at zk2 follows none", "start it"}}},
-		{"silent", func(m *adminserver.Migration) { m.Standby[1].HeardMs = 60_000 }, []Finding{{"warning", 0, "server 2 at zk2 was last heard 1m0s ago", "the network"}}},
-		{"not there yet", func(m *adminserver.Migration) { m.Standby[1].Follows = false }, []Finding{{"warning", 0, "server 2 at zk2 is being brought up to date", "wait"}}},
-		{"behind", func(m *adminserver.Migration) { m.Standby[1].Behind = 20_000 }, []Finding{{"warning", 0, "server 2 at zk2 is 20000 transactions behind", "disk or network"}}},
+		{"one missing", func(m *adminserver.Migration) { m.Standby = m.Standby[:1] }, []Finding{{"warning", 0, "server 2 at zk2 is not following any", "start it"}}},
+		{"silent", func(m *adminserver.Migration) { m.Standby[1].HeardMs = 60_000 }, []Finding{{"warning", 0, "server 2 at zk2 last responded 1m0s ago", "the network"}}},
+		{"not there yet", func(m *adminserver.Migration) { m.Standby[1].Follows = false }, []Finding{{"warning", 0, "server 2 at zk2 is syncing", "wait"}}},
+		{"behind", func(m *adminserver.Migration) { m.Standby[1].Behind = 20_000 }, []Finding{{"warning", 0, "server 2 at zk2 is 20000 transactions behind", "disk and network"}}},
 		{"not moved yet", func(m *adminserver.Migration) { m.State, m.Standby = "following", nil }, nil},
 		{"over", func(m *adminserver.Migration) { m.MayFollow, m.Standby = false, nil }, nil},
 	} {

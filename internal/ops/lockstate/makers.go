@@ -25,7 +25,7 @@ const goZooKeeper = "go-zookeeper"
 var (
 	byGo    = []string{goZooKeeper}
 	byKazoo = []string{"kazoo with Curator's names"} // docs/guides/locks.md says how
-	byHand  = []string{"a program's own code"}
+	byHand  = []string{"custom application code"}
 )
 
 // makers are those whose recipe may have made a place, as far as its name says.

@@ -16,11 +16,11 @@ const seqWarn = 2_000_000_000
 func problems(places []*place, lines []line, stranger string) []string {
 	all := []string{mixture(lines), overflow(places), lasting(places), twice(places), "", ""}
 	if stranger != "" {
-		all[4] = fmt.Sprintf("go-zookeeper can't take this lock while there is a node %q beside the lock's own. Move that node elsewhere.", stranger)
+		all[4] = fmt.Sprintf("go-zookeeper can't acquire this lock while the unrelated node %q is among the lock nodes. Move that node elsewhere.", stranger)
 	}
 	if last := places[len(places)-1].seq; last >= seqWarn {
-		all[5] = fmt.Sprintf("The nodes' numbers are at %d and end at 2147483647; then two may hold this at a time. "+
-			"Before that, stop the programs that use it, delete the node above these, and start the programs again.", last)
+		all[5] = fmt.Sprintf("The sequence counter is at %d and overflows after 2147483647; two clients may then hold this at once. "+
+			"Before that, stop the applications that use it, delete the parent node, and restart them.", last)
 	}
 	return slices.DeleteFunc(all, func(s string) bool { return s == "" })
 }
@@ -35,7 +35,7 @@ func mixture(lines []line) string {
 		whats = append(whats, l.What)
 		firsts = append(firsts, fmt.Sprintf("%q", l.first.Name))
 	}
-	return fmt.Sprintf("%s may hold this at the same time: %s take no notice of each other. Use a path of its own for each, or the same names for all.",
+	return fmt.Sprintf("%s may hold this at the same time: %s ignore each other's nodes. Use a separate path for each, or the same node names for all.",
 		list(firsts), list(whats))
 }
 
@@ -46,8 +46,8 @@ func overflow(places []*place) string {
 	if at < 0 {
 		return ""
 	}
-	return fmt.Sprintf("Two may hold this at a time, or nobody: the nodes' numbers have passed 2147483647 and go on below zero, as in %q, which most libraries "+
-		"sort wrongly. Stop the programs that use it, delete the node above these, and start the programs again. The numbers then begin at 0.", places[at].Name)
+	return fmt.Sprintf("Two clients may hold this at once, or none: the sequence counter has overflowed past 2147483647 and is negative, as in %q, which most libraries "+
+		"sort incorrectly. Stop the applications that use it, delete the parent node, and restart them. The counter then restarts at 0.", places[at].Name)
 }
 
 // lasting is about nodes that don't go with a session.
@@ -64,10 +64,10 @@ func lasting(places []*place) string {
 	case 0:
 		return ""
 	case 1:
-		return fmt.Sprintf("%q is no ephemeral node: it stays when its owner is gone, and all behind it wait for ever. Delete it if its owner is gone.", first)
+		return fmt.Sprintf("%q is not an ephemeral node: it outlives its owner and blocks all later waiters forever. Delete it if its owner is gone.", first)
 	}
-	return fmt.Sprintf("%d nodes are not ephemeral, the first is %q: they stay when their owners are gone, and all behind them wait for ever. "+
-		"Delete those whose owners are gone.", n, first)
+	return fmt.Sprintf("%d nodes are not ephemeral, the first is %q: they outlive their owners and "+
+		"block all later waiters forever. Delete those whose owners are gone.", n, first)
 }
 
 // twice is about somebody who stands in line again, since the answer to a creation was lost, or a clean-up has
@@ -91,8 +91,8 @@ func twice(places []*place) string {
 			continue
 		}
 		if first, again := seen[w]; again {
-			return fmt.Sprintf("Session 0x%x stands in line twice, with %q and %q. One of them is probably left over from a lost connection, and blocks all behind "+
-				"it for as long as the session lives. If this lasts, restart that program.", uint64(p.Session), first, p.Name)
+			return fmt.Sprintf("Session 0x%x is queued twice, with %q and %q. One of them is probably left over from a lost connection, and "+
+				"blocks all later waiters until the session ends. If this persists, restart that application.", uint64(p.Session), first, p.Name)
 		}
 		seen[w] = p.Name
 	}

@@ -51,7 +51,7 @@ func rank(members []Member) ([]Member, error) {
 	ensemble := ""
 	for _, m := range members {
 		if ensemble = cmp.Or(ensemble, m.Status.Ensemble); m.Status.Ensemble != "" && m.Status.Ensemble != ensemble {
-			return nil, errors.New(`the servers belong to different ensembles; name only those of one in --admin ("gopherwood cluster doctor" shows them)`)
+			return nil, errors.New(`the servers belong to different ensembles; list only one ensemble's servers in --admin ("gopherwood cluster doctor" shows them)`)
 		}
 	}
 	cost := func(s *admin.Status) int {
@@ -76,7 +76,7 @@ func checkUnconfirmed(info replica.BackupInfo, from Member, members []Member, al
 	info.Stale = from.Status.Leader == 0 || slices.ContainsFunc(members, func(m Member) bool { return m.Status.Commit > info.Index })
 	if info.Stale && !allowStale {
 		return info, &admin.Error{Status: http.StatusServiceUnavailable, Text: fmt.Sprintf(
-			`%s has no quorum or lags, so its backup may lack acknowledged writes; ask the leader, accept it with --allow-stale, or, if the quorum is lost for good, use "gopherwood cluster recover"`,
+			`%s has no quorum or lags, so its backup may lack acknowledged writes; back up from the leader, accept it with --allow-stale, or, if the quorum is lost for good, use "gopherwood cluster recover"`,
 			from.Client.Addr)}
 	}
 	return info, nil

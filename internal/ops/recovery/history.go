@@ -54,7 +54,7 @@ func newHistory(o tree.Options) func(replica.BackupInfo, io.Reader, io.Writer) e
 const serverMachine = "*server.Server"
 
 // errOtherService says that a log is not the coordination service's.
-var errOtherService = errors.New("the data are another service's")
+var errOtherService = errors.New("the data belongs to a different service")
 
 // replayer applies a survivor's log to a tree. Its View is the beginning of the new history.
 type replayer struct {

@@ -29,7 +29,7 @@ func Recover(o Options, sources []string) (*Report, error) {
 	}
 	for _, s := range report.Survivors { // one that is corrupt or fenced may have ranked too low
 		if s.Loss != "" && !o.AllowDataLoss {
-			return report, fmt.Errorf("%w: %s: %s. To go on with %s all the same, add --allow-data-loss", replica.ErrDataLoss, s.Dir, s.Loss, best.Dir)
+			return report, fmt.Errorf("%w: %s: %s. To proceed with %s anyway, add --allow-data-loss", replica.ErrDataLoss, s.Dir, s.Loss, best.Dir)
 		}
 	}
 	c := o.config(sources...)
@@ -51,7 +51,7 @@ func survey(o *Options, sources []string) (*Report, error) {
 	report := &Report{DryRun: o.DryRun}
 	for _, dir := range sources {
 		if o.Dir != "" && topInside(dir, o.Dir) != "" {
-			return nil, fmt.Errorf("--data-dir %s is, or lies in, the survivor %s, which stays unchanged; move the survivor aside first, or name another directory", o.Dir, dir)
+			return nil, fmt.Errorf("--data-dir %s is, or is inside, the survivor %s, which stays unchanged; move the survivor aside first, or specify another directory", o.Dir, dir)
 		}
 		s, err := replica.Survey(dir, o.config())
 		if err != nil {
@@ -60,7 +60,7 @@ func survey(o *Options, sources []string) (*Report, error) {
 		report.Survivors = append(report.Survivors, Survivor{s, member.Number(s.Server)})
 	}
 	if len(report.Survivors) == 0 {
-		return nil, errors.New("name the data directory of at least one survivor")
+		return nil, errors.New("specify the data directory of at least one survivor")
 	}
 	slices.SortStableFunc(report.Survivors, func(a, b Survivor) int {
 		return cmp.Or(b.Compare(a.Survivor), cmp.Compare(len(a.Loss), len(b.Loss)))
@@ -69,9 +69,9 @@ func survey(o *Options, sources []string) (*Report, error) {
 	for _, s := range report.Survivors[1:] {
 		switch {
 		case s.Ensemble != best.Ensemble:
-			return report, fmt.Errorf("%s and %s belong to different ensembles, whose logs can't be compared; name only those of the ensemble that served last", best.Dir, s.Dir)
+			return report, fmt.Errorf("%s and %s belong to different ensembles, whose logs can't be compared; specify only those of the ensemble that served last", best.Dir, s.Dir)
 		case s.Commit > best.Index:
-			return report, fmt.Errorf("%s and %s each have committed entries that the other lacks; name only the one to keep", best.Dir, s.Dir)
+			return report, fmt.Errorf("%s and %s each have committed entries that the other lacks; specify only the one to keep", best.Dir, s.Dir)
 		}
 	}
 	report.Chosen = best.Dir
@@ -87,7 +87,7 @@ func (o *Options) serverID(survivors []Survivor) (uint16, error) {
 		return id, nil
 	}
 	if len(survivors) > 1 {
-		return 0, errors.New("with several survivors, --id has to say which server gets the new data directory")
+		return 0, errors.New("with several survivors, --id must specify which server gets the new data directory")
 	}
 	return survivors[0].Survivor.Server, nil
 }

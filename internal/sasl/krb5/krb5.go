@@ -60,7 +60,7 @@ func New(keys []byte, principal string, names sasl.Names) (*Acceptor, error) {
 	full, realm, ok := strings.Cut(principal, "@")
 	service, host, slash := strings.Cut(full, "/")
 	if !ok || !slash || service == "" || host == "" || realm == "" || strings.ContainsAny(realm, "@/") {
-		return nil, fmt.Errorf("%q is no server's principal; it looks like zookeeper/host.example.com@EXAMPLE.COM", principal)
+		return nil, fmt.Errorf("%q is not a service principal; the form is zookeeper/host.example.com@EXAMPLE.COM", principal)
 	}
 	a := &Acceptor{keytab: kt, realm: realm, names: names, replays: newReplays(maxReplays), now: time.Now}
 	a.service = types.PrincipalName{NameType: 2, NameString: []string{service, host}}
@@ -70,7 +70,7 @@ func New(keys []byte, principal string, names sasl.Names) (*Acceptor, error) {
 			return a, nil
 		}
 	}
-	return nil, fmt.Errorf("the keytab has no AES key of %s", principal)
+	return nil, fmt.Errorf("the keytab has no AES key for %s", principal)
 }
 
 // readKeytab parses a keytab; the library is not made for ones that are malformed.
@@ -134,9 +134,9 @@ const (
 
 var (
 	errToken    = errors.New("a malformed token")
-	errTicket   = errors.New("the ticket is not for this server, is not valid now, or does not belong to who sent it")
-	errLayer    = errors.New("the client wants a security layer, which this server does not offer")
-	errChecksum = errors.New("a token was not made with the ticket's key")
+	errTicket   = errors.New("the ticket is not for this server, is not valid now, or does not belong to the sender")
+	errLayer    = errors.New("the client requires a security layer, which this server does not offer")
+	errChecksum = errors.New("a token was not signed with the ticket's key")
 )
 
 // Step implements sasl.Dialogue. A panic of the library means a token that it does not understand.

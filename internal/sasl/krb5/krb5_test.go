@@ -293,7 +293,7 @@ func TestBadKeytabs(t *testing.T) {
 		principal, want string
 	}{
 		{nil, principal, "not a keytab"}, {[]byte("hello"), principal, "not a keytab"}, {good[:len(good)-3], principal, "not a keytab"},
-		{make([]byte, maxKeytabBytes+1), principal, "longer"}, {good, "zookeeper", "no server's principal"}, {good, "zookeeper@" + realm, "no server's principal"},
+		{make([]byte, maxKeytabBytes+1), principal, "longer"}, {good, "zookeeper", "not a service principal"}, {good, "zookeeper@" + realm, "not a service principal"},
 		{good, "zookeeper/other@" + realm, "no AES key"}, {old, principal, "no AES key"},
 	} {
 		if _, err := New(test.keys, test.principal, sasl.Names{}); err == nil || !strings.Contains(err.Error(), test.want) {

@@ -18,8 +18,8 @@ type replays struct {
 }
 
 var (
-	errReplay  = errors.New("the authenticator was used before")
-	errReplays = errors.New("too many clients have authenticated themselves within the time that their tickets have to be remembered")
+	errReplay  = errors.New("the authenticator was replayed")
+	errReplays = errors.New("the replay cache is full: too many clients authenticated within the replay window")
 )
 
 func newReplays(max int) *replays { return &replays{now: make(map[[16]byte]struct{}), max: max} }

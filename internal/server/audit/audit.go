@@ -163,12 +163,12 @@ func (l *Log) write() {
 				l.lost += lost + int64(lines)
 				l.mu.Unlock()
 				if !failing {
-					l.log.Error("the audit log cannot be written: its lines are lost until it can be", "error", err)
+					l.log.Error("cannot write the audit log; entries are dropped until writes succeed", "error", err)
 				}
 			case failing:
-				l.log.Warn("the audit log can be written again", "lost", lost)
+				l.log.Warn("the audit log is writable again", "lost", lost)
 			case lost > 0:
-				l.log.Warn("the audit log was slower than the changes: lines were lost", "lost", lost)
+				l.log.Warn("the audit log could not keep up; entries were dropped", "lost", lost)
 			}
 			failing = err != nil
 		}

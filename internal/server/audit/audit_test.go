@@ -109,7 +109,7 @@ func TestFullDisk(t *testing.T) {
 	if got := d.String(); strings.Count(got, "operation=create") != 1 || !strings.HasSuffix(got, "operation=auditLinesLost\tresult=failure\tlines=3\n") {
 		t.Errorf("%s", got)
 	}
-	if got := log.String(); strings.Count(got, "level=ERROR") != 1 || strings.Count(got, "can be written again") != 1 {
+	if got := log.String(); strings.Count(got, "level=ERROR") != 1 || strings.Count(got, "is writable again") != 1 {
 		t.Errorf("%s", got)
 	}
 }

@@ -80,7 +80,7 @@ func (l *SlowLog) Write(log *slog.Logger) {
 		break
 	}
 	if n := l.lost.Swap(0); n > 0 {
-		log.Warn("more requests were slow than are logged", "not logged", n)
+		log.Warn("too many slow requests; some were not logged", "not logged", n)
 	}
 }
 

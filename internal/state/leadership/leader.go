@@ -194,7 +194,7 @@ func (l *Leader) reap() {
 // again.
 func (l *Leader) decide(c *tree.Command) {
 	if err := l.host.Propose(c, nil); err != nil {
-		l.opts.Often("the replica is busy, so what this leader wants to expire or delete has to wait", "error", err)
+		l.opts.Often("the replica is busy; session expiry and node cleanup are delayed", "error", err)
 	}
 }
 
@@ -222,7 +222,7 @@ func (l *Leader) forgiveSilent() {
 			return true
 		})
 		if n > 0 {
-			l.opts.Often("a server has stopped reporting, so its clients' sessions get their full timeout again", "silent", member.Number(id), "sessions", n)
+			l.opts.Often("a server stopped reporting session activity; resetting the timeouts of its clients' sessions", "silent", member.Number(id), "sessions", n)
 		}
 	}
 }

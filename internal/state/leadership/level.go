@@ -82,9 +82,9 @@ func (l *Leader) tellBehind(wanted int, behind []uint16) {
 	case tree.LevelSequence:
 		what = "a sequence counter is high, and clients of older servers can get negative sequential names"
 	case tree.LevelRollback:
-		what = "ZooKeeper may not be followed again after a rollback,"
+		what = "following ZooKeeper again after a rollback is unavailable"
 	case tree.LevelFollow:
-		what = "no ZooKeeper is followed, nor given its data back,"
+		what = "live migration and rollback are unavailable"
 	}
-	l.opts.Log.Warn(what+" until all servers run a version that knows this; some are down or older", "servers", behind)
+	l.opts.Log.Warn(what+" until all servers run a version that supports it; some are down or older", "servers", behind)
 }

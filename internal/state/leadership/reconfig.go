@@ -86,7 +86,7 @@ func (l *Leader) change(job *reconfigJob, counted member.Lines, answer func(zk.C
 				return
 			}
 		}
-		l.opts.Log.Warn("a reconfig has failed", "error", err)
+		l.opts.Log.Warn("a reconfig failed", "error", err)
 		if l.job == job {
 			l.job, l.asked = nil, nil
 		}
@@ -156,7 +156,7 @@ func (l *Leader) admit(lines member.Lines) {
 	l.host.Reconfigure(target, func(code zk.Code, _ error) {
 		switch {
 		case code == zk.OK:
-			l.opts.Log.Info("a server that was expected has joined and caught up, and counts from now on", "joined", id, "observer", lines[id].Observer)
+			l.opts.Log.Info("an expected server has joined and caught up, and is now a member", "joined", id, "observer", lines[id].Observer)
 		case l.leadership.Term == term: // it has not caught up yet, most likely
 			l.admitMs = 0
 		}
@@ -201,7 +201,7 @@ func CheckReconfig(req *wire.ReconfigRequest, config []byte, leastVotes int) zk.
 // apply is what a request makes of the ensemble that there is now.
 func apply(req *wire.ReconfigRequest, now member.Lines, version int64, leastVotes int) (member.Lines, zk.Code, error) {
 	if req.CurConfigID != -1 && req.CurConfigID != version {
-		return nil, zk.ErrBadVersion, fmt.Errorf("it is meant for version %x of the configuration, which is at %x", req.CurConfigID, version)
+		return nil, zk.ErrBadVersion, fmt.Errorf("it is for configuration version %x, but the current version is %x", req.CurConfigID, version)
 	}
 	next := maps.Clone(now)
 	var err error
@@ -215,7 +215,7 @@ func apply(req *wire.ReconfigRequest, now member.Lines, version int64, leastVote
 		return nil, zk.ErrBadArguments, err
 	}
 	if n := voters(next); n < leastVotes {
-		return nil, zk.ErrBadArguments, fmt.Errorf("it would leave %d with a vote, and at least %d are needed", n, leastVotes)
+		return nil, zk.ErrBadArguments, fmt.Errorf("it would leave %d voters, and at least %d are required", n, leastVotes)
 	}
 	return next, zk.OK, nil
 }

@@ -189,7 +189,7 @@ func (c *Command) Decode(b []byte) error {
 	case KindLevel:
 		level := d.uvarint()
 		if level > MaxLevel && d.err == nil {
-			return fmt.Errorf("tree: %w: level %d, this one knows %d: %w", ErrMalformed, level, MaxLevel, ErrTooNew)
+			return fmt.Errorf("tree: %w: level %d, this version supports %d: %w", ErrMalformed, level, MaxLevel, ErrTooNew)
 		}
 		c.Level = int(level)
 	case KindFollow, KindImport, KindAnswer, KindLead, KindSync, KindReturn, KindThrough, KindStandby, KindJoin, KindPropose, KindElect, KindPromise:
@@ -274,7 +274,7 @@ func (d *decoder) fail(what string) {
 // close is the first error, or one if bytes are left over.
 func (d *decoder) close(c *Command) error {
 	if d.err == nil && len(d.b) > 0 {
-		d.fail("bytes left over")
+		d.fail("trailing bytes")
 	}
 	if d.err != nil {
 		c.Ops, c.Auth, c.Sessions = c.Ops[:0], c.Auth[:0], c.Sessions[:0]
@@ -284,7 +284,7 @@ func (d *decoder) close(c *Command) error {
 
 func (d *decoder) byte() byte {
 	if len(d.b) == 0 {
-		d.fail("cut short")
+		d.fail("truncated")
 		return 0
 	}
 	v := d.b[0]
@@ -294,7 +294,7 @@ func (d *decoder) byte() byte {
 
 func (d *decoder) take(n int) []byte {
 	if n > len(d.b) {
-		d.fail("cut short")
+		d.fail("truncated")
 		return nil
 	}
 	v := d.b[:n:n]

@@ -35,7 +35,7 @@ type DigestError struct {
 
 // Error names the transaction.
 func (e *DigestError) Error() string {
-	return fmt.Sprintf("after transaction 0x%x the nodes have the digest 0x%x, and ZooKeeper has noted 0x%x", e.Zxid, e.Got, e.Want)
+	return fmt.Sprintf("after transaction 0x%x the nodes have the digest 0x%x, but ZooKeeper recorded 0x%x", e.Zxid, e.Got, e.Want)
 }
 
 // Import makes the tree empty for a state of ZooKeeper's at a zxid. Nothing else may be done with it before Finish.
@@ -54,7 +54,7 @@ func (im *Importer) Session(id int64, timeoutMs int32) error {
 	slot := t.sessions.byID[id]
 	switch {
 	case id == 0:
-		return fmt.Errorf("session 0, which there can't be")
+		return fmt.Errorf("the invalid session ID 0")
 	case slot == 0 && len(t.sessions.byID) >= MaxSessions:
 		return fmt.Errorf("more than %d sessions", MaxSessions)
 	case slot == 0:
@@ -87,9 +87,9 @@ func (im *Importer) Node(n *Foreign) error {
 	parent := t.find(parentPath)
 	switch {
 	case parent == 0:
-		return fmt.Errorf("the node %q, whose parent has not come before it", n.Path)
+		return fmt.Errorf("the node %q before its parent", n.Path)
 	case t.find(n.Path) != 0:
-		return fmt.Errorf("the node %q comes twice", n.Path)
+		return fmt.Errorf("the node %q twice", n.Path)
 	}
 	if t.nodes.at(parent).kind() == ephemeral {
 		return fmt.Errorf("the node %q below an ephemeral one", n.Path)
@@ -152,17 +152,17 @@ func (im *Importer) add(parent uint32, path, name string, s *zk.Stat, data []byt
 func holds(path, name string, data []byte, acl []zk.ACL) error {
 	switch {
 	case !isValidPath(path) || name == "":
-		return fmt.Errorf("the node %.200q, whose path is not one, has more than %d bytes, or is deeper than %d", path, MaxPathBytes, MaxDepth)
+		return fmt.Errorf("the node %.200q, whose path is invalid, has more than %d bytes, or is deeper than %d", path, MaxPathBytes, MaxDepth)
 	case len(data) > MaxDataBytes:
 		return tooLarge(path, data)
 	case len(acl) > MaxACLEntries:
-		return fmt.Errorf("the node %q has an ACL of %d entries, and the most is %d", path, len(acl), MaxACLEntries)
+		return fmt.Errorf("the node %q has an ACL of %d entries, and the limit is %d", path, len(acl), MaxACLEntries)
 	}
 	return nil
 }
 
 func tooLarge(path string, data []byte) error {
-	return fmt.Errorf("the node %q has %d bytes of data, and the most is %d", path, len(data), MaxDataBytes)
+	return fmt.Errorf("the node %q has %d bytes of data, and the limit is %d", path, len(data), MaxDataBytes)
 }
 
 // change lets do change a node, and keeps both digests right.
@@ -268,10 +268,10 @@ func (im *Importer) settle() error {
 		return fmt.Errorf("nodes that transaction 0x%x has changed, and transactions up to 0x%x only: logs are missing", im.newest, t.zxid)
 	}
 	for id := range im.unlisted {
-		return fmt.Errorf("no transaction brings the ACL of %q, and %d nodes have none", t.appendPath(nil, id), len(im.unlisted))
+		return fmt.Errorf("no transaction provides the ACL of %q, and %d nodes have none", t.appendPath(nil, id), len(im.unlisted))
 	}
 	if t.zxid >= maxRestoredZxid {
-		return fmt.Errorf("the zxid 0x%x, which is more than there can have been", t.zxid)
+		return fmt.Errorf("the zxid 0x%x, which is out of range", t.zxid)
 	}
 	t.complete()
 	t.acls.sweep()

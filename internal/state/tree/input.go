@@ -36,7 +36,7 @@ func (in *input) fill(n int) error {
 	got, err := io.ReadAtLeast(in.r, in.buf[left:cap(in.buf)], n-left)
 	in.buf = in.buf[:left+got]
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
-		return in.corrupt("cut short")
+		return in.corrupt("truncated")
 	}
 	if err != nil {
 		return fmt.Errorf("tree: read snapshot at byte %d: %w", in.done+int64(len(in.buf)), err)

@@ -59,7 +59,7 @@ func newPropose(command []byte, source string) (propose, error) {
 		return propose{}, err
 	}
 	if c.Kind != KindImport {
-		return propose{}, fmt.Errorf("a command of kind %d, which is no transaction", c.Kind)
+		return propose{}, fmt.Errorf("a command of kind %d, which is not a transaction", c.Kind)
 	}
 	lines, _ := hosts.ParseConfig(source) // it was written here
 	return propose{c.Txn.Zxid, command, c.Txn.HandsOver(lines)}, nil

@@ -24,7 +24,7 @@ const (
 )
 
 // ErrTooNew is what a program says that meets a higher level than it knows.
-var ErrTooNew = errors.New("the ensemble has agreed on something that only newer versions know: start a newer version on this server")
+var ErrTooNew = errors.New("the ensemble uses a feature level that this version does not support: upgrade this server")
 
 // Level is the level that every server that follows the log knows.
 func (t *Tree) Level() int { return t.level }

@@ -117,7 +117,7 @@ func (d *loader) load() error {
 		return d.in.corrupt("%d nodes missing", d.nodes)
 	}
 	if id, _, ok := d.t.index.build(d.entries, d.isTwin); !ok {
-		return d.in.corrupt("%q is there twice", d.t.appendPath(nil, id))
+		return d.in.corrupt("duplicate node %q", d.t.appendPath(nil, id))
 	}
 	d.t.findQuotas()
 	return d.trailer()
@@ -133,7 +133,7 @@ func (d *loader) header() (sessions uint64, err error) {
 	}
 	version := binary.LittleEndian.Uint32(b[8:])
 	if version < snapshotVersion || version > snapshotFollow {
-		return 0, d.in.corrupt("format version %d, this program knows %d to %d", version, snapshotVersion, snapshotFollow)
+		return 0, d.in.corrupt("format version %d, this version supports %d to %d", version, snapshotVersion, snapshotFollow)
 	}
 	d.t.zxid = int64(binary.LittleEndian.Uint64(b[12:]))
 	sessions = binary.LittleEndian.Uint64(b[20:])
@@ -165,7 +165,7 @@ func (d *loader) pieces() error {
 	case err != nil:
 		return err
 	case level > MaxLevel:
-		return fmt.Errorf("tree: a snapshot of level %d, this program knows %d: %w", level, MaxLevel, ErrTooNew)
+		return fmt.Errorf("tree: a snapshot of level %d, this version supports %d: %w", level, MaxLevel, ErrTooNew)
 	case level == 0 || n > maxServers:
 		return d.in.corrupt("level %d with pieces of %d writes", level, n)
 	}
@@ -218,7 +218,7 @@ func (d *loader) staged(version uint32) error {
 	replaced := int64(word(0))
 	s, size := newStaged(word(1), int64(word(2))), int64(word(3))
 	if replaced < 0 || replaced > d.t.zxid || size < 0 || size > MaxStagedBytes || s.id == 0 && (s.timeMs != 0 || size != 0) || s.id == 0 && replaced == 0 && version == snapshotStaged {
-		return d.in.corrupt("a staged snapshot of %d bytes, or a restore at zxid 0x%x, that cannot be", size, replaced)
+		return d.in.corrupt("an invalid staged snapshot of %d bytes, or an invalid restore at zxid 0x%x", size, replaced)
 	}
 	for s.size < size {
 		piece, err := d.in.next(int(min(size-s.size, inputSize)))
@@ -249,7 +249,7 @@ func (d *loader) session() error {
 	}
 	copy(s.passwd[:], b[20:])
 	if s.id == 0 || d.t.sessions.byID[s.id] != 0 {
-		return d.in.corrupt("session 0x%x is zero or there twice", s.id)
+		return d.in.corrupt("session 0x%x is zero or duplicated", s.id)
 	}
 	d.t.sum.digest += sessionDigest(&s)
 	if planted.SnapshotWithoutSessions.On() {
@@ -278,7 +278,7 @@ func (d *loader) node(parent *level) error {
 	}
 	if parent == nil {
 		if len(name) != 0 || r.kind() != persistent {
-			return d.in.corrupt("the first node is no root")
+			return d.in.corrupt("the first node is not the root")
 		}
 		d.path = append(d.path, '/')
 	} else if err = d.enter(parent, id, r, name); err != nil {
@@ -499,7 +499,7 @@ func (d *loader) trailer() error {
 		return d.in.corrupt("digest 0x%x, the nodes give 0x%x", want, got)
 	}
 	if _, err := d.in.next(1); err == nil {
-		return d.in.corrupt("bytes after the end")
+		return d.in.corrupt("trailing bytes")
 	} else if c := (*CorruptError)(nil); !errors.As(err, &c) {
 		return err
 	}

@@ -132,7 +132,7 @@ func (t *Tree) takeOver(r io.Reader) error {
 		return err
 	}
 	if t.zxid > maxRestoredZxid {
-		return &CorruptError{Reason: fmt.Sprintf("its zxid %#x is more than there can have been", t.zxid)}
+		return &CorruptError{Reason: fmt.Sprintf("its zxid %#x is out of range", t.zxid)}
 	}
 	for _, path := range []string{zookeeperPath, quotaPath, configPath} {
 		id := t.find(path)
@@ -140,7 +140,7 @@ func (t *Tree) takeOver(r io.Reader) error {
 			return &CorruptError{Reason: fmt.Sprintf("there is no %s in it", path)}
 		}
 		if t.nodes.at(id).kind() != persistent {
-			return &CorruptError{Reason: path + " would not stay"}
+			return &CorruptError{Reason: path + " is not a persistent node"}
 		}
 	}
 	return nil

@@ -26,7 +26,7 @@ const (
 
 // The ways in which Add refuses.
 var (
-	ErrTooManyOfWatcher = errors.New("watch: too many watches of one client")
+	ErrTooManyOfWatcher = errors.New("watch: too many watches for one client")
 	ErrTooMany          = errors.New("watch: too many watches on this server")
 )
 
