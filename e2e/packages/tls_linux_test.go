@@ -79,6 +79,7 @@ func TestThreeServersWithTLS(t *testing.T) {
 	servers[3].start().ready()
 	exports = strings.ReplaceAll(exports, "c.example.org", "d.example.org") + "\n"
 	wantLines(t, workstation.script(exports+replace[2]+"gopherwood cluster members"), `^healthy`, `^4 +voter`)
+	workstation.script(exports + `timeout 30 sh -c 'until gopherwood cluster doctor | grep " 0 findings"; do sleep 0.1; done'`)
 	wantLines(t, workstation.script(exports+"gopherwood get --sync --server d.example.org:2281 /greeting"), `^hello`)
 }
 
