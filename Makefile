@@ -25,7 +25,7 @@ BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 # What the fault tests of the quick run do; `make must-show` takes more.
 export GOPHERWOOD_E2E_ROUNDS ?= 2
 
-.PHONY: ark ark-compare replica-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
+.PHONY: docs ark ark-compare replica-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -51,6 +51,9 @@ quick: vet ## go vet and go test ./... without the race detector; needs nothing 
 	go test -pgo=off -p $(PACKAGES_AT_ONCE) ./...
 
 check: fmt vet staticcheck cross lint actionlint ## look at the source without running it
+
+docs: ## regenerate cli.md, configuration.md and metrics.md in docs/reference from the code
+	go test -pgo=off -count=1 -run '^TestReference$$' ./cmd/gopherwood -reference.write
 
 fmt: ## fail if a Go file is not formatted
 	@bad=$$(set -o pipefail; git ls-files -co --exclude-standard '*.go' | xargs gofmt -l) || exit; if [ -n "$$bad" ]; then echo "gofmt these: $$bad"; exit 1; fi

@@ -51,7 +51,7 @@ const lattice = `
 6 programs  scripts/benchmark-chart
 6 judges    internal/sim/history
 7 commands  internal/cli/serve  internal/cli/shell  internal/cli/zkcli  internal/cli/cluster  internal/cli/migratecmd
-7 commands  internal/cli/dev  internal/cli/arkcmd  internal/cli/benchcmd
+7 commands  internal/cli/dev  internal/cli/arkcmd  internal/cli/benchcmd  internal/cli/reference
 8 programs  cmd/gopherwood
 8 proofs    internal/sim  internal/sim/migration  internal/sim/ark  internal/sim/arkfs  internal/sim/ops  internal/sim/bubble
 8 proofs    internal/sim/cutover  internal/sim/cutover/zkmodel

@@ -1,35 +1,93 @@
 package main
 
 import (
-	"bytes"
 	"io"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
+
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cli/reference"
 )
 
-// fitHelp has help fit the terminal that it is shown on. In a pipe or a file lines stay whole, for whoever searches
-// them.
-func fitHelp(root *cobra.Command) {
-	show := root.HelpFunc()
-	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+// sections are the headings in the lists of commands, by the parent's path.
+var sections = map[string][]struct{ title, commands string }{
+	"gopherwood": {
+		{"Servers", "serve dev"},
+		{"Znodes", "get set create delete deleteall ls stat watch multi sync ephemerals quota zkcli"},
+		{"Coordination and service discovery", "lock elect register services"},
+		{"Operations", "status top cluster migrate bench"},
+		{"Security", "acl acl-digest sasl-user whoami"},
+		{"File system", "ark"},
+		{"Other", "version completion help"},
+	},
+	"gopherwood cluster": {
+		{"Membership", "members add promote remove transfer"},
+		{"Backup and recovery", "backup restore recover snapshot"},
+		{"Diagnostics", "doctor check-restart log"},
+	},
+	"gopherwood migrate": {
+		{"Live migration", "check status switch back finish"},
+		{"Offline migration", "import export"},
+	},
+	"gopherwood ark": {
+		{"Servers", "serve dev"},
+		{"Files", "put get cat ls stat cp mv rm mkdir"},
+		{"Operations", "status fsck promote"},
+	},
+}
+
+// addHelp adds the commands help and completion, and gives all commands their sections and examples.
+func addHelp(root *cobra.Command) {
+	root.SetHelpFunc(func(cmd *cobra.Command, _ []string) {
 		out := cmd.OutOrStdout()
-		width := terminalWidth(out)
-		if width == 0 {
-			show(cmd, args)
-			return
+		_, _ = io.WriteString(out, reference.Help(cmd, terminalWidth(out))) // a help function cannot fail
+	})
+	root.InitDefaultHelpCmd() // it completes the names of commands
+	root.InitDefaultCompletionCmd()
+	walk(root, func(cmd *cobra.Command) {
+		cmd.Example = indent(examples[cmd.CommandPath()])
+		addSections(cmd)
+		switch {
+		case cmd.Name() == "help":
+			cmd.Use, cmd.Short, cmd.Long, cmd.Run, cmd.RunE = "help [COMMAND]", "Show the help of a command", "", nil, help
+		case strings.HasPrefix(cmd.CommandPath(), "gopherwood completion"):
+			cmd.Short, cmd.Long = strings.Replace(cmd.Short, "the autocompletion", "the completion", 1), ""
 		}
-		var text bytes.Buffer
-		cmd.SetOut(&text)
-		show(cmd, args)
-		cmd.SetOut(out)
-		_, _ = io.WriteString(out, wrap(text.String(), width)) // nobody is told that a screen is gone
 	})
 }
 
-// terminalWidth is how many columns a person's screen has; 0 if it is none.
+func addSections(parent *cobra.Command) {
+	for _, s := range sections[parent.CommandPath()] {
+		parent.AddGroup(&cobra.Group{ID: s.title, Title: s.title})
+		for _, c := range parent.Commands() {
+			if slices.Contains(strings.Fields(s.commands), c.Name()) {
+				c.GroupID = s.title
+			}
+		}
+	}
+}
+
+func indent(text string) string {
+	if text == "" {
+		return ""
+	}
+	return "  " + strings.ReplaceAll(strings.TrimSpace(text), "\n", "\n  ")
+}
+
+// help is cobra's help command, except that an unknown command is an error.
+func help(cmd *cobra.Command, args []string) error {
+	about, rest, err := cmd.Root().Find(args)
+	if err != nil || len(rest) > 0 {
+		return cliutil.Usagef(`unknown command %q; "gopherwood help" lists the commands`, strings.Join(args, " "))
+	}
+	return about.Help()
+}
+
+// terminalWidth is 0 if w is not a terminal.
 func terminalWidth(w io.Writer) int {
 	f, ok := w.(*os.File)
 	if !ok {
@@ -40,29 +98,4 @@ func terminalWidth(w io.Writer) int {
 		return 0
 	}
 	return width
-}
-
-// wrap breaks lines that are longer than width at spaces. What follows is indented like the text of the line, which in
-// a list of flags or commands begins behind the last gap of several spaces.
-func wrap(text string, width int) string {
-	var b strings.Builder
-	for line := range strings.Lines(text) {
-		indent := len(line) - len(strings.TrimLeft(line, " "))
-		if gap := strings.LastIndex(strings.TrimRight(line, " \n"), "   "); indent > 0 && gap > indent {
-			indent = gap + 3
-		}
-		if indent > width/2 {
-			indent = 4
-		}
-		for len(line) > width+1 { // the newline is in no column
-			cut := strings.LastIndexByte(line[:width+1], ' ')
-			if cut <= indent {
-				break // a word as long as this stays whole
-			}
-			b.WriteString(strings.TrimRight(line[:cut], " ") + "\n")
-			line = strings.Repeat(" ", indent) + strings.TrimLeft(line[cut:], " ")
-		}
-		b.WriteString(line)
-	}
-	return b.String()
 }

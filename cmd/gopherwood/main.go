@@ -10,7 +10,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -44,38 +43,15 @@ func execute(args []string) int {
 func newRootCmd() *cobra.Command {
 	root := &cobra.Command{
 		Use:           "gopherwood",
-		Short:         "A coordination service for every ZooKeeper client, replicated with Raft",
+		Short:         "A ZooKeeper-compatible coordination service, replicated with Raft",
 		Version:       buildVersion().Version,
 		SilenceErrors: true,
 		SilenceUsage:  true,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return cliutil.Usagef("there is no command %q; gopherwood help lists them", args[0])
-			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	root.AddCommand(serve.NewCommand(), dev.NewCommand(), serve.NewSASLUserCommand(), shell.NewACLDigestCommand())
 	root.AddCommand(shell.Commands()...)
 	root.AddCommand(benchcmd.NewCommand(), cluster.NewCommand(), arkcmd.NewCommand(), migratecmd.NewCommand(), newVersionCmd(), zkcli.NewCommand(), newManCmd())
-	fitHelp(root)
-	root.InitDefaultHelpCmd() // it completes the names of commands
-	for _, c := range root.Commands() {
-		if c.Name() == "help" {
-			c.Run, c.RunE = nil, help
-		}
-	}
+	addHelp(root)
+	checkUsage(root)
 	return root
-}
-
-// help is cobra's help command, but that it is a mistake to ask for a command that there is not.
-func help(cmd *cobra.Command, args []string) error {
-	about, rest, err := cmd.Root().Find(args)
-	if err != nil || len(rest) > 0 {
-		return cliutil.Usagef("there is no command %q; gopherwood help lists them", strings.Join(args, " "))
-	}
-	about.InitDefaultHelpFlag()
-	return about.Help()
 }

@@ -18,8 +18,8 @@ import (
 // Markdown, which loses their <, * and _.
 func newManCmd() *cobra.Command {
 	return &cobra.Command{
-		Use:    "man FOLDER",
-		Short:  "Write a manual page for each command into a folder",
+		Use:    "man DIR",
+		Short:  "Write a man page for each command into a directory",
 		Hidden: true,
 		Args:   cliutil.UsageArgs(cobra.ExactArgs(1)),
 		RunE:   func(cmd *cobra.Command, args []string) error { return writeManual(cmd.Root(), args[0]) },
@@ -61,7 +61,7 @@ func manPage(cmd *cobra.Command) string {
 		cmd.LocalFlags().VisitAll(func(f *pflag.Flag) { b.WriteString(manFlag(f)) })
 	}
 	if cmd.HasAvailableInheritedFlags() {
-		b.WriteString(".SH OPTIONS OF ALL COMMANDS OF ITS KIND\n")
+		b.WriteString(".SH INHERITED OPTIONS\n")
 		cmd.InheritedFlags().VisitAll(func(f *pflag.Flag) { b.WriteString(manFlag(f)) })
 	}
 	var others []string

@@ -446,9 +446,9 @@ func TestBench(t *testing.T) {
 
 func TestHelpKnowsWhatThereIs(t *testing.T) {
 	for args, want := range map[string]outcome{
-		"acl get": {out: "Print a node's ACL."},
-		"nosuch":  {err: `there is no command "nosuch"; gopherwood help lists them`, code: cliutil.ExitUsage},
-		"acl got": {err: `there is no command "acl got"; gopherwood help lists them`, code: cliutil.ExitUsage},
+		"acl get": {out: "Print a znode's ACL."},
+		"nosuch":  {err: `unknown command "nosuch"; "gopherwood help" lists the commands`, code: cliutil.ExitUsage},
+		"acl got": {err: `unknown command "acl got"; "gopherwood help" lists the commands`, code: cliutil.ExitUsage},
 	} {
 		got := run(t.Context(), "", append([]string{"help"}, strings.Fields(args)...)...)
 		if !strings.HasPrefix(got.out, want.out) || want.out == "" && got.out != "" || got.err != want.err || got.code != want.code {

@@ -4,22 +4,22 @@ import "strings"
 
 // Ready-made reasons for keys of one family.
 const (
-	whyClientSide  = "it is a setting of clients, not of servers"
-	whyDisk        = "the log is written in segments of its own size, past the page cache and synced in batches, and cleans up after itself"
-	whyElection    = "members elect by Raft over one connection, and have no election port, notification or epoch"
-	whyFlush       = "what is in the log's queue is written and synced together; there is nothing to wait for"
+	whyClientSide  = "it is a client setting"
+	whyDisk        = "the Raft log manages its own segments, with direct I/O and batched syncs"
+	whyElection    = "leader election uses Raft on the peer connection, with no election port, notifications or epochs"
+	whyFlush       = "queued log entries are written and synced together without a delay"
 	whyGuideName   = "ZooKeeper does not read it under this name either; the key is "
-	whyJVM         = "there is no Java virtual machine here"
-	whyLearner     = "members get the log and snapshots over Raft's own connections, each with its bounds"
-	whyMetrics     = "it is a setting of ZooKeeper's classes for metrics, which are not used"
-	whyNIO         = "one goroutine serves each connection, and the runtime decides on threads"
-	whyNetty       = "there is no Netty here"
-	whyPathStats   = "requests by path are counted in a sketch of fixed size that decays (docs/operations/monitoring.md)"
-	whyPipeline    = "there is no chain of request processors here: reads don't queue, and writes are batched as they come"
+	whyJVM         = "there is no JVM"
+	whyLearner     = "members receive the log and snapshots over Raft connections, which have their own limits"
+	whyMetrics     = "it configures ZooKeeper's metrics classes, which are not used"
+	whyNIO         = "each connection has a goroutine, and the Go runtime manages threads"
+	whyNetty       = "Netty is not used"
+	whyPathStats   = "requests are counted by path in a fixed-size, decaying sketch (docs/operations/monitoring.md)"
+	whyPipeline    = "there is no request processor pipeline: reads are not queued, and writes are batched as they arrive"
 	whyPurge       = "old log segments, and snapshots beyond autopurge.snapRetainCount, are removed after each snapshot"
-	whyReplyCache  = "replies are encoded from the tree faster than a cache would find them"
-	whySnapshotDo  = "snapshots are written by the bytes of log since the last one, compressed with zstd and checked by the state's digest"
-	whyStale       = "what a connection has waiting is always dropped with it"
+	whyReplyCache  = "responses are encoded directly from the tree, without a cache"
+	whySnapshotDo  = "snapshots are triggered by log size, compressed with zstd and verified by digest"
+	whyStale       = "a closed connection's queued requests are always dropped"
 	whyTesting     = "it is for ZooKeeper's own tests"
 	whyWatchTables = "watches are in one indexed table that needs no cleaning"
 )
@@ -29,12 +29,12 @@ const (
 var meaningless = map[string]string{
 	"admin.httpVersion":                          "the admin port is plain HTTP/1.1",
 	"audit.impl.class":                           "the server writes its audit log itself, in the form of Slf4jAuditLogger",
-	"authProvider":                               "the schemes that there are are built in",
+	"authProvider":                               "the authentication schemes are built in",
 	"autopurge.purgeInterval":                    whyPurge,
 	"bitHashCacheSize":                           whyWatchTables,
 	"client.secure":                              whyClientSide,
 	"clientCnxnSocket":                           whyClientSide,
-	"closeSessionTxn.enabled":                    "the end of a session always lists what it deletes",
+	"closeSessionTxn.enabled":                    "closing a session always records the znodes it deletes",
 	"cnxTimeout":                                 whyElection,
 	"commitLogCount":                             whyLearner,
 	"commitProcessor.maxCommitBatchSize":         whyPipeline,
@@ -52,34 +52,34 @@ var meaningless = map[string]string{
 	"connectionTokenFillTime":                    whyGuideName + "connection_throttle_fill_time",
 	"controllerPort":                             whyTesting,
 	"dataLogDir":                                 "the log and the snapshots are both in dataDir; put dataDir on the fast disk",
-	"db.autocreate":                              "a member that lost its data comes back as a new one, and has no vote before it has caught up",
+	"db.autocreate":                              "a member that lost its data rejoins as a learner, and votes only after catching up",
 	"digest.enabled":                             "the state's digest is always kept and compared",
 	"disableAutoWatchReset":                      whyClientSide,
 	"electionAlg":                                whyElection,
 	"emulate353TTLNodes":                         "TTL nodes are not encoded in an ephemeral owner here",
-	"enableEagerACLCheck":                        "an ACL is looked at when a write is applied: before that the node may change",
-	"extendedTypesEnabled":                       "TTL and container nodes are always there",
+	"enableEagerACLCheck":                        "ACLs are checked when a write is applied, because the znode may change before that",
+	"extendedTypesEnabled":                       "TTL and container znodes are always enabled",
 	"fastleader.maxNotificationInterval":         whyElection,
 	"fastleader.minNotificationInterval":         whyElection,
 	"flushDelay":                                 whyFlush,
 	"follower.nodelay":                           whyLearner,
 	"follower.skipLearnerRequestToNextProcessor": whyPipeline,
 	"forceSnapshotSync":                          whyTesting,
-	"forceSync":                                  "a write is synced on a majority of disks before it is acknowledged, always",
+	"forceSync":                                  "a write is always synced on a quorum before it is acknowledged",
 	"forward_learner_requests_to_commit_processor_disabled": whyPipeline,
-	"fsync.warningthresholdms":                              "the time of every sync is in /metrics (stage_sync), and a disk that hangs hands over leadership by itself",
-	"initLimit":                                             "it is shown by conf; members that are behind catch up at their own speed",
+	"fsync.warningthresholdms":                              "sync times are in /metrics (fsynctime), and a leader whose disk hangs steps down",
+	"initLimit":                                             "lagging members catch up at their own pace; the value applies only to ZooKeeper standbys in a migration",
 	"intBufferStartingSizeBytes":                            whyNIO,
 	"jmx.log4j.disable":                                     whyJVM,
 	"jmx.log4j.mbean":                                       whyJVM,
-	"jute.maxbuffer.extrasize":                              "a request is not stored in its own form, and there is room for what is added to it",
+	"jute.maxbuffer.extrasize":                              "the log format already has room for a request's overhead",
 	"jvm.pause.info-threshold.ms":                           whyJVM,
 	"jvm.pause.monitor":                                     whyJVM,
 	"jvm.pause.sleep.time.ms":                               whyJVM,
 	"jvm.pause.warn-threshold.ms":                           whyJVM,
 	"kerberos.canonicalizeHostNames":                        whyClientSide,
-	"kerberos.minReLoginTimeMs":                             "a server has its key in a keytab and no ticket of its own, so it never logs in again",
-	"kinit":                                                 "a server has its key in a keytab and no ticket of its own, so it never runs kinit",
+	"kerberos.minReLoginTimeMs":                             "the server uses a keytab and has no ticket to renew",
+	"kinit":                                                 "the server uses a keytab and has no ticket to renew",
 	"leader.ackLoggingFrequency":                            whyLearner,
 	"leader.closeSocketAsync":                               whyLearner,
 	"leader.maxConcurrentDiffSyncs":                         whyLearner,
@@ -87,7 +87,7 @@ var meaningless = map[string]string{
 	"leader.maxTimeToWaitForEpoch":                          whyElection,
 	"leader.nodelay":                                        whyLearner,
 	"leaderConnectDelayDuringRetryMs":                       whyLearner,
-	"leaderServes":                                          "serving clients costs the leader little: reads do not pass through the loop that orders writes",
+	"leaderServes":                                          "the leader always serves clients; reads bypass the loop that orders writes",
 	"learner.asyncSending":                                  whyLearner,
 	"learner.closeSocketAsync":                              whyLearner,
 	"maxBatchSize":                                          whyFlush,
@@ -100,24 +100,24 @@ var meaningless = map[string]string{
 	"maxWriteQueuePollTime":                                 whyFlush,
 	"messageTracker.BufferSize":                             whyLearner,
 	"messageTracker.Enabled":                                whyLearner,
-	"metricsProvider.maxQueueSize":                          "figures are counted without a queue",
-	"metricsProvider.numWorkerThreads":                      "figures are counted without threads",
-	"metricsProvider.workerShutdownTimeoutMs":               "figures are counted without threads",
-	"multiAddress.enabled":                                  "members have one address each; of a server line with several the first is used",
-	"multiAddress.reachabilityCheckEnabled":                 "members have one address each; there is no other to try",
-	"multiAddress.reachabilityCheckTimeoutMs":               "members have one address each; there is no other to try",
+	"metricsProvider.maxQueueSize":                          "metrics are recorded without a queue",
+	"metricsProvider.numWorkerThreads":                      "metrics are recorded without worker threads",
+	"metricsProvider.workerShutdownTimeoutMs":               "metrics are recorded without worker threads",
+	"multiAddress.enabled":                                  "each member has one address; the first in a server line is used",
+	"multiAddress.reachabilityCheckEnabled":                 "each member has one address",
+	"multiAddress.reachabilityCheckTimeoutMs":               "each member has one address",
 	"netty.advancedFlowControl.enabled":                     whyNetty,
-	"netty.server.earlyDropSecureConnectionHandshakes":      "a server that does not serve yet lets new clients wait for as long as an election takes",
+	"netty.server.earlyDropSecureConnectionHandshakes":      "new clients are held for the duration of an election",
 	"nio.directBufferBytes":                                 whyNIO,
 	"nio.numSelectorThreads":                                whyNIO,
 	"nio.numWorkerThreads":                                  whyNIO,
 	"nio.shutdownTimeout":                                   whyNIO,
 	"observer.election.DelayMs":                             whyElection,
 	"observer.reconnectDelayMs":                             whyLearner,
-	"observer.syncEnabled":                                  "an observer has its own log on its own disk, always",
+	"observer.syncEnabled":                                  "an observer always writes its own log",
 	"observerMaster.sizeLimit":                              whyLearner,
 	"observerMasterPort":                                    whyLearner,
-	"oraclePath":                                            "two members can't tell who of them lives; give the ensemble a third",
+	"oraclePath":                                            "a two-member ensemble cannot tolerate a failure; add a third member",
 	"pathStats.delay":                                       whyPathStats,
 	"pathStats.enabled":                                     whyPathStats,
 	"pathStats.initialDelay":                                whyPathStats,
@@ -132,8 +132,8 @@ var meaningless = map[string]string{
 	"request_stale_connection_check":                        whyStale,
 	"request_stale_latency_check":                           "a session does not expire while a request of it waits here",
 	"request_throttle_drop_stale":                           whyStale,
-	"request_throttle_stall_time":                           "a request that waits is woken when it is its turn",
-	"request_throttler.shutdownTimeout":                     "a server that is told to stop answers what it has read, for up to ten seconds",
+	"request_throttle_stall_time":                           "queued requests are woken without polling",
+	"request_throttler.shutdownTimeout":                     "shutdown drains in-flight requests for up to ten seconds",
 	"requireKerberosConfig":                                 "krb5.conf is not read: a keytab and a principal are all that a server needs",
 	"sasl.client":                                           whyClientSide,
 	"sasl.client.canonicalize.hostname":                     whyClientSide,
@@ -143,13 +143,13 @@ var meaningless = map[string]string{
 	"serverCnxnFactory":                                     whyNIO,
 	"snapCount":                                             whySnapshotDo,
 	"snapshot.compression.method":                           whySnapshotDo,
-	"snapshot.trust.empty":                                  "an empty snapshot is never trusted: what is on disk is checked, and a member that lost data comes back as a new one",
+	"snapshot.trust.empty":                                  "data on disk is always verified, and a member that lost data rejoins as a learner",
 	"snapshotSizeFactor":                                    whyLearner,
-	"ssl.handshakeDetectionTimeoutMillis":                   "one limit holds for the whole handshake, from the first byte on",
-	"ssl.quorum.handshakeDetectionTimeoutMillis":            "one limit holds for the whole handshake, from the first byte on",
-	"ssl.sslProvider":                                       "the TLS here is Go's",
-	"syncEnabled":                                           "an observer has its own log on its own disk, always",
-	"syncLimit":                                             "it is shown by conf; a member that is behind is sent the log, or a snapshot, until it has caught up",
+	"ssl.handshakeDetectionTimeoutMillis":                   "one timeout covers the whole handshake",
+	"ssl.quorum.handshakeDetectionTimeoutMillis":            "one timeout covers the whole handshake",
+	"ssl.sslProvider":                                       "Go's TLS implementation is used",
+	"syncEnabled":                                           "an observer always writes its own log",
+	"syncLimit":                                             "a lagging member gets the log or a snapshot until it has caught up; the value applies only to ZooKeeper standbys in a migration",
 	"tcpKeepAlive":                                          "members send each other heartbeats",
 	"test.allowDiscontinuousProposals":                      whyTesting,
 	"testingonly.initialZxid":                               whyTesting,

@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -33,17 +34,23 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	if m := c.s.Master(); m != nil {
 		cluster = m.Status()
 	}
-	e.emit("ready", flag(ready(c.s) == nil), "1 if /readyz succeeds.")
-	e.emit("metadata_leader", flag(cluster != nil), "1 on the metadata leader, which has the cluster's metrics.")
-	e.emit("feature_level", int64(c.s.Fleet().Level), "Feature level that the cluster uses.")
+	e.server(flag(ready(c.s) == nil), flag(cluster != nil), int64(c.s.Fleet().Level))
 	if disks := c.s.Storage(); disks != nil {
 		for i, d := range disks.Stats().Disks {
-			emitter{to, prometheus.Labels{"disk": strconv.Itoa(i), "dir": strings.ToValidUTF8(d.Dir, "?")}}.disk(d)
+			e.disk(i, d)
 		}
 	}
 	if cluster != nil {
 		e.cluster(cluster)
 	}
+}
+
+// MetricCatalog collects each of Ark's metrics once, without a server, for the reference documentation.
+func MetricCatalog(to chan<- prometheus.Metric) {
+	e := emitter{to: to}
+	e.server(0, 0, 0)
+	e.disk(0, storage.DiskStats{})
+	e.cluster(&wire.Status{Fleet: topology.Fleet{Servers: make([]topology.Server, 1)}, Seen: make([]wire.Seen, 1)})
 }
 
 type emitter struct {
@@ -66,7 +73,14 @@ func flag(b bool) int64 {
 	return 0
 }
 
-func (e emitter) disk(d storage.DiskStats) {
+func (e emitter) server(ready, leader, level int64) {
+	e.emit("ready", ready, "1 if /readyz succeeds.")
+	e.emit("metadata_leader", leader, "1 on the metadata leader, which exports the cluster-wide metrics.")
+	e.emit("feature_level", level, "Feature level that the cluster uses.")
+}
+
+func (e emitter) disk(index int, d storage.DiskStats) {
+	e.labels = prometheus.Labels{"disk": strconv.Itoa(index), "dir": strings.ToValidUTF8(d.Dir, "?")}
 	if e.emit("disk_up", flag(d.State.Bad == ""), "0 if the disk has failed or hangs."); d.State.Bad == "" {
 		e.emit("disk_free_bytes", int64(d.State.Free), "Free space.")
 	}
@@ -76,8 +90,8 @@ func (e emitter) disk(d storage.DiskStats) {
 	e.emit("disk_chunks", d.Stored.Chunks, "Stored chunks.")
 	e.emit("disk_corrupt_chunks", int64(d.Corrupt), "Corrupt chunks that are not repaired yet.")
 	e.emit("disk_quarantined_bytes", d.Quarantined.Bytes, "Data that a resync has displaced.")
-	e.emit("disk_replicas", int64(d.Replicas), "Chains that the disk is in.")
-	e.emit("disk_replicas_serving", int64(d.Serving), "Chains in which it is up to date.")
+	e.emit("disk_replicas", int64(d.Replicas), "Replication chains that include this disk.")
+	e.emit("disk_replicas_serving", int64(d.Serving), "Chains in which this disk is up to date.")
 	e.emit("disk_read_bytes_total", d.ReadBytes, "Data read for clients.")
 	e.emit("disk_written_bytes_total", d.WrittenBytes, "Data written for clients and resyncs.")
 	e.emit("disk_scrubbed_bytes_total", d.ScrubbedBytes, "Data verified by the scrub.")
@@ -88,17 +102,17 @@ func (e emitter) disk(d storage.DiskStats) {
 
 func (e emitter) cluster(s *wire.Status) {
 	h := s.Health()
-	e.emit("chains", int64(len(s.Fleet.Chains)), "All chains.")
+	e.emit("chains", int64(len(s.Fleet.Chains)), "Replication chains.")
 	e.emit("chains_degraded", int64(h.Degraded), "Readable chains with a replica that is down, resyncing or corrupt.")
 	e.emit("chains_read_only", int64(h.ReadOnly), "Degraded chains with too few replicas for a write.")
 	e.emit("chains_unavailable", int64(h.Unavailable), "Chains without a serving replica.")
-	e.emit("fewest_replicas", int64(h.Fewest), "Intact replicas of the chain that has the fewest.")
+	e.emit("fewest_replicas", int64(h.Fewest), "Lowest number of intact replicas in any chain.")
 	e.emit("files", int64(s.Inodes), "Files and directories.")
-	e.emit("sessions", int64(s.Sessions), "Clients that have changed something lately.")
+	e.emit("sessions", int64(s.Sessions), "Client sessions with recent writes.")
 	e.emit("damaged_files", s.Checked.Damaged, "Files with missing or corrupt data at the last check.")
 	e.emit("orphaned_bytes", s.Checked.OrphanBytes, "Data without a file at the last check.")
-	e.emit("gc_deferred_files", int64(s.Deferred), "Removed files whose space waits for a chain that takes no writes.")
-	e.emit("upgrade_waiting_servers", int64(len(s.UpgradeWaits)), "Servers that keep the feature level from rising.")
+	e.emit("gc_deferred_files", int64(s.Deferred), "Deleted files whose space cannot be reclaimed until a chain is writable.")
+	e.emit("upgrade_waiting_servers", int64(len(s.UpgradeWaits)), "Servers that block a feature level upgrade.")
 	for i, one := range s.Fleet.Servers {
 		server := emitter{e.to, prometheus.Labels{"server": strconv.Itoa(int(one.ID))}}
 		server.emit("server_up", flag(!Down(s.Seen[i].AgoMs)), "0 if the server sends no heartbeats.")

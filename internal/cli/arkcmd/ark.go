@@ -15,9 +15,10 @@ import (
 	"gopherwood/internal/cli/dev"
 )
 
-const arkHelp = `The servers are those of --servers, or of the variable ` + cliutil.ArkVariable + `: masters, as host:port,host:port; one that answers is enough.
+const arkHelp = "--servers or " + cliutil.ArkVariable + ` lists metadata servers; one reachable server is enough.
 
-Exit codes: 0 done, 1 any other failure, 2 wrong usage, 3 no such file, 4 it exists, 7 the directory is not empty, 8 no answer in time.`
+Exit codes: 0 success, 1 other failure, 2 usage error, 3 no such file, 4 file exists, 7 directory not empty,
+8 timed out.`
 
 // arkShell is the flags that all commands have that talk to the file system.
 type arkShell struct {
@@ -31,22 +32,11 @@ type arkShell struct {
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "ark",
-		Short: "A distributed file system for large files, on the same engine",
-		Long: `A distributed file system for large files: each byte is on several disks, and clients go straight to them.
-
-	gopherwood ark dev                       three servers on this machine, to try it
-	gopherwood ark put -r data /data
-	gopherwood ark ls -l /data
-	gopherwood ark cat /data/one
+		Short: "Run and use Ark, a distributed file system (experimental)",
+		Long: `Ark is an experimental distributed file system for large files. Data is replicated across servers, and
+clients read and write it directly on the storage servers.
 
 ` + arkHelp,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return cliutil.Usagef("there is no command ark %q; gopherwood ark --help lists them", args[0])
-			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newArkServeCmd(), dev.NewArkCommand(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd())
 	cmd.AddCommand(arkFileCommands()...)
@@ -76,9 +66,10 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 	if servers == "" {
 		servers = fmt.Sprintf("127.0.0.1:%d", cliutil.ArkPort)
 	}
-	f.StringVar(&s.servers, "servers", servers, "masters, as host:port,host:port; default from "+cliutil.ArkVariable)
-	f.DurationVar(&s.timeout, "timeout", time.Minute, "for how long to try again when servers don't answer, up to a minute")
+	f.StringVar(&s.servers, "servers", servers, "metadata servers, as host:port,host:port; default from "+cliutil.ArkVariable)
+	f.DurationVar(&s.timeout, "timeout", time.Minute, "how long to retry unreachable servers; longer than 1m counts as 1m")
 	s.tls.ArkFlags(f)
+	cliutil.GroupFlags(f, "Connection", "servers", "timeout", "tls-cert", "tls-key", "tls-ca")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }

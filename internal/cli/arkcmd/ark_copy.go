@@ -14,8 +14,10 @@ import (
 
 const arkCopyHelp = `
 
+
 Like cp -a, it preserves modes, modification times, owners (where permitted), symbolic links, hard links and special files, but not
 extended attributes. A symbolic link on the command line is followed. DIR/. copies the contents of DIR.
+
 
 Each file appears atomically and replaces one of the same name. A file that fails is named, the copy continues, and the exit code is not 0.
 To continue an interrupted copy of a directory, add --resume, and -T if that copy created the destination.`
@@ -29,9 +31,9 @@ type arkCopy struct {
 
 func arkPut() *cobra.Command {
 	s := &arkCopy{}
-	return s.flags(s.command("put FILE... PATH", "Copy local files into the file system",
-		`PATH is the new name, or a directory for all of them; missing directories are created. "-" reads standard input. A pipe or a device on the
-command line is read, too.`+arkCopyHelp, cobra.MinimumNArgs(2),
+	return s.flags(s.command("put FILE... PATH", "Upload local files",
+		`PATH is the new name, or a directory for all files; missing directories are created. "-" reads standard
+input. A pipe or device on the command line is read too.`+arkCopyHelp, cobra.MinimumNArgs(2),
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
 			return s.run(cmd, func(o transfer.Options) error {
 				return transfer.Put(ctx, c, args[:len(args)-1], args[len(args)-1], cmd.InOrStdin(), o)
@@ -41,7 +43,7 @@ command line is read, too.`+arkCopyHelp, cobra.MinimumNArgs(2),
 
 func arkGet() *cobra.Command {
 	s := &arkCopy{}
-	return s.flags(s.command("get PATH [FILE]", "Copy a file or directory to this machine",
+	return s.flags(s.command("get PATH [FILE]", "Download a file or directory",
 		`FILE is the new name, a directory (default: the current one), or a pipe or device to write to. "-" writes to standard output. Files are
 synced to disk before they appear, and blocks of zeros become holes.`+arkCopyHelp, cobra.RangeArgs(1, 2),
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {

@@ -27,7 +27,7 @@ func arkCat() *cobra.Command {
 
 func arkCp() *cobra.Command {
 	s := &arkShell{}
-	return s.command("cp FROM TO", "Copy a file within the file system", "TO is the new name, or a directory. It is there when it is whole.", cobra.ExactArgs(2),
+	return s.command("cp FROM TO", "Copy a file within the file system", "TO is the new name, or a directory. The copy appears atomically.", cobra.ExactArgs(2),
 		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
 			return transfer.CopyFile(ctx, c, args[0], args[1])
 		})
@@ -35,7 +35,7 @@ func arkCp() *cobra.Command {
 
 func arkMv() *cobra.Command {
 	s := &arkShell{}
-	return s.command("mv FROM TO", "Give a file or directory another name", "TO is the new name, or a directory. A file that has the name is replaced.", cobra.ExactArgs(2),
+	return s.command("mv FROM TO", "Rename or move a file or directory", "TO is the new name, or a directory. An existing file is replaced.", cobra.ExactArgs(2),
 		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
 			return transfer.Move(ctx, c, args[0], args[1])
 		})
@@ -43,7 +43,7 @@ func arkMv() *cobra.Command {
 
 func arkRm() *cobra.Command {
 	s, all := &arkShell{}, false
-	cmd := s.command("rm PATH...", "Remove files and empty directories", "Their space is given back after half a minute.", cobra.MinimumNArgs(1),
+	cmd := s.command("rm PATH...", "Remove files and empty directories", "Space is reclaimed after 30 seconds.", cobra.MinimumNArgs(1),
 		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
 			for _, name := range args {
 				if err := transfer.Remove(ctx, c, name, all); err != nil {
@@ -52,13 +52,13 @@ func arkRm() *cobra.Command {
 			}
 			return nil
 		})
-	cmd.Flags().BoolVarP(&all, "recursive", "r", false, "directories, with all that is in them")
+	cmd.Flags().BoolVarP(&all, "recursive", "r", false, "remove directories and their contents")
 	return cmd
 }
 
 func arkMkdir() *cobra.Command {
 	s := &arkShell{}
-	return s.command("mkdir PATH...", "Make directories, and those above them", "", cobra.MinimumNArgs(1), func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
+	return s.command("mkdir PATH...", "Create directories, including missing parents", "", cobra.MinimumNArgs(1), func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
 		for _, name := range args {
 			if err := transfer.MkdirAll(ctx, c, name); err != nil {
 				return err

@@ -17,11 +17,13 @@ import (
 
 const arkFsckHelp = `Reads every replica of every file, repairs corrupt ones, and names the files that have a problem:
 
-  missing       no serving replica has some of the data that were written
-  corrupt       no serving replica has them intact
-  unavailable   the data are on servers or disks that are down
+
+  missing       no serving replica has some of the written data
+  corrupt       no serving replica has it intact
+  unavailable   the data is on servers or disks that are down
   outdated      a newer version of some data is in quarantine
   degraded      readable, but a corrupt replica could not be repaired
+
 
 It also lists orphaned chunks, which belong to no file: usually those written after a backup that was
 restored. The file system stays in use meanwhile. Exit code 11: a file has a problem, or a replica is absent.`
@@ -35,7 +37,7 @@ func newArkFsckCmd() *cobra.Command {
 		}
 		return cobra.NoArgs(cmd, args)
 	}
-	cmd := s.command("fsck", "Check all files against the disks, and name damaged files and orphaned chunks", arkFsckHelp, validate,
+	cmd := s.command("fsck", "Verify all files; report corruption and orphaned chunks", arkFsckHelp, validate,
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
 			display := &copyDisplay{out: cmd.ErrOrStderr()}
 			if cliutil.IsTerminal(display.out) {

@@ -23,8 +23,8 @@ type arkIntegrityFlags struct {
 }
 
 func (s *arkIntegrityFlags) define(f *pflag.FlagSet) {
-	f.IntVar(&s.minCopies, "min-copies", masters.MaxMinCopies, "up-to-date replicas that a write needs, 1 or 2, at most --copies; give all masters the same")
-	f.Int64Var(&s.scrubRate, "scrub-rate", storage.DefaultScrubRate>>20, "MiB a second that the background scrub reads from each disk; 0 turns it off")
+	f.IntVar(&s.minCopies, "min-copies", masters.MaxMinCopies, "up-to-date replicas required for a write: 1 or 2, at most --copies; use the same value on all metadata servers")
+	f.Int64Var(&s.scrubRate, "scrub-rate", storage.DefaultScrubRate>>20, "background scrub rate per disk, in MiB/s; 0 disables it")
 	f.DurationVar(&s.quarantine, "quarantine", masters.DefaultQuarantine, "how long orphaned chunks, and chunks that a resync displaced, are kept")
 }
 

@@ -97,7 +97,7 @@ func arkLs() *cobra.Command {
 			}
 			return s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return s.write(w, all) })
 		})
-	cmd.Flags().BoolVarP(&s.long, "long", "l", false, "with mode, bytes, time and link target")
+	cmd.Flags().BoolVarP(&s.long, "long", "l", false, "show mode, size, modification time and link target")
 	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
 }

@@ -18,15 +18,17 @@ import (
 const arkPromoteHelp = `A chain is unavailable when every replica with its latest writes is down. If one of those disks can be
 brought back, do that: nothing is lost. If not, this command lists the files that would lose data:
 
+
   missing    reading the lost parts will be an error
   outdated   the file was written in place, and may go back to older contents
+
 
 Nothing changes without --apply. Exit code 10: some chain could not be promoted.`
 
 func newArkPromoteCmd() *cobra.Command {
 	s := &arkShell{}
 	var o ark.PromoteOptions
-	cmd := s.command("promote", "Restart unavailable chains from an older replica, after listing what would be lost", arkPromoteHelp, cobra.NoArgs,
+	cmd := s.command("promote", "Restart unavailable chains from an older replica", arkPromoteHelp, cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
 			r, err := c.Promote(ctx, o)
 			if err != nil {

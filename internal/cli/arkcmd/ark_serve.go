@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"strconv"
 	"syscall"
@@ -45,20 +46,18 @@ func newArkServeCmd() *cobra.Command {
 	s := &arkServeFlags{}
 	cmd := &cobra.Command{
 		Use:   "serve",
-		Short: "Run a server of the file system",
-		Long: `Run a server of the file system: disks, and a master if --masters names this server.
+		Short: "Run an Ark server",
+		Long: `Run an Ark server. It stores data, and is also a metadata server if --masters lists it.
 
-Without arguments it is a file system by itself, on port 7400 of this machine, with its data in ./ark-data. Three servers with three copies of all data:
+Without flags it is a standalone file system on 127.0.0.1:7400, with its data in ./ark-data.
 
-	gopherwood ark serve --id 1 --masters 1=a:7400,2=b:7400,3=c:7400      and 2 and 3 likewise
-	gopherwood ark serve --id 4 --masters … --address d:7400              more disks, no master
+The metadata servers replicate the namespace and the topology with Raft, and need a quorum. Raft uses the
+port after the one in --masters.
 
-Masters agree on names and on who has what; a majority of them has to live. They talk to each other on the port after the one that is given.
+The cluster bootstraps once --wait-for servers have joined, and spreads data over the servers present then.
+To replace a lost disk, start the server with its old ID and an empty directory; it resyncs.
 
-The first data can be kept once as many servers as there are masters have come, or as --wait-for says: those that are there then share them.
-A server that lost its disk is started with an empty directory and its old number, and gets everything again.
-
-SIGTERM and Ctrl-C end it with exit code 0. Exit codes: 0 told to stop, 1 it could not go on, 2 wrong configuration.`,
+Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configuration.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			defer governor.StartGC(governor.ArkHeadroom).Stop()
@@ -66,20 +65,27 @@ SIGTERM and Ctrl-C end it with exit code 0. Exit codes: 0 told to stop, 1 it cou
 		},
 	}
 	f := cmd.Flags()
-	f.IntVar(&s.id, "id", 1, "this server's number, 1 to 65535")
-	f.StringVar(&s.dataDir, "data-dir", "ark-data", "directory for the master's state, and for data without --disk")
-	f.StringArrayVar(&s.disks, "disk", nil, "directory on a disk for data; may be repeated, for each disk of this server")
-	f.StringVar(&s.masters, "masters", "", "all masters, as 1=host:port,2=host:port (default: this server alone)")
-	f.StringVar(&s.address, "address", "", "host:port where clients and other servers reach this one (default: as in --masters)")
+	f.IntVar(&s.id, "id", 1, "server ID, 1 to 65535")
+	f.StringVar(&s.dataDir, "data-dir", "ark-data", "directory for metadata, and for file data without --disk")
+	f.StringArrayVar(&s.disks, "disk", nil, "directory for file data; repeat for each disk")
+	f.StringVar(&s.masters, "masters", "", "all metadata servers, as 1=host:port,2=host:port (default: only this server)")
+	f.StringVar(&s.address, "address", "", "host:port advertised to clients and other servers (default: from --masters)")
 	f.StringVar(&s.listen, "listen", "", "host:port to listen on (default: as --address)")
-	f.IntVar(&s.servers, "wait-for", 0, "servers that have to be there before the first data can be kept (default: as many as masters)")
-	f.IntVar(&s.copies, "copies", 0, "of all data (default: 3, or as many as --wait-for)")
-	f.StringVar(&s.admin, "admin-address", "", "interface for --admin-port (default: all)")
-	f.IntVar(&s.adminPort, "admin-port", cliutil.ArkPort+2, "port for gopherwood cluster, /healthz, /readyz and /metrics; 0 for none")
-	f.StringVar(&s.logLevel, "log-level", "info", "debug, info, warn or error")
-	f.StringVar(&s.logFormat, "log-format", "text", "text or json")
+	f.IntVar(&s.servers, "wait-for", 0, "servers to wait for before bootstrap (default: the number of metadata servers)")
+	f.IntVar(&s.copies, "copies", 0, "replication factor, set at bootstrap (default: 3, or --wait-for if lower)")
+	f.StringVar(&s.admin, "admin-address", "", "address to bind the admin port to (default: all interfaces)")
+	f.IntVar(&s.adminPort, "admin-port", cliutil.ArkPort+2, `HTTP port for "gopherwood cluster", /healthz, /readyz and /metrics; 0 disables it`)
+	f.StringVar(&s.logLevel, "log-level", "info", "log level: debug, info, warn or error")
+	f.StringVar(&s.logFormat, "log-format", "text", "log format: text or json")
 	s.integrity.define(f)
 	s.tls.ArkFlags(f)
+	cliutil.GroupFlags(f, "Cluster", "id", "masters", "address", "listen", "wait-for", "copies", "min-copies")
+	cliutil.GroupFlags(f, "Storage", "data-dir", "disk", "scrub-rate", "quarantine")
+	cliutil.GroupFlags(f, "TLS", "tls-cert", "tls-key", "tls-ca")
+	cliutil.GroupFlags(f, "Monitoring", "admin-port", "admin-address", "log-level", "log-format")
+	cliutil.Range(f, "admin-port", 0, cliutil.MaxPort)
+	cliutil.Range(f, "wait-for", 0, math.MaxUint16) // there are no more server IDs
+	cliutil.AtLeast(f, "copies", 0)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
@@ -106,9 +112,6 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	}
 	if err := s.tls.Check(); err != nil {
 		return c, err
-	}
-	if s.servers < 0 || s.copies < 0 {
-		return c, cliutil.Usagef("--wait-for and --copies can't be negative")
 	}
 	c = server.Config{ID: uint16(s.id), Dir: s.dataDir, Disks: s.disks, Listen: s.listen, Servers: s.servers, Copies: s.copies}
 	if s.address != "" {

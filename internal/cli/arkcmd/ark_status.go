@@ -25,7 +25,7 @@ type arkStatus struct {
 func newArkStatusCmd() *cobra.Command {
 	s := &arkShell{}
 	var check bool
-	cmd := s.command("status", "Show the servers, their disks, and whether any data are at risk", "", cobra.NoArgs,
+	cmd := s.command("status", "Show servers, disks and replication health", "", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
 			st, err := c.Status(ctx)
 			if err != nil {
@@ -38,7 +38,7 @@ func newArkStatusCmd() *cobra.Command {
 			return all.verdict()
 		})
 	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
-	cmd.Flags().BoolVar(&check, "check", false, "exit with 11 if data are at risk, unavailable or lost")
+	cmd.Flags().BoolVar(&check, "check", false, "exit with 11 if data is at risk, unavailable or lost")
 	return cmd
 }
 

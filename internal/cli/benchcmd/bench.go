@@ -36,31 +36,44 @@ func NewCommand() *cobra.Command {
 	var f benchFlags
 	cmd := &cobra.Command{
 		Use:   "bench create|set|get|mixed|watch|connect",
-		Short: "Load a server and measure it",
-		Long: `Load a server and measure it: operations per second, latency, and what the servers' processes (--pid) spend on an operation.
+		Short: "Benchmark a ZooKeeper-compatible service",
+		Long: `Benchmark a ZooKeeper-compatible service: throughput, latency, and the servers' CPU time per operation
+(--pid).
 
-create    new nodes                          mixed     get and set by --read-ratio
-set, get  random ones of --keys nodes        watch     one set told to all connections, which read and watch again
-connect   open and close a session
+  create     create new znodes
+  set, get   write or read random ones of --keys znodes
+  mixed      get and set, by --read-ratio
+  watch      one set notifies all connections, which read and watch again
+  connect    open and close a session
 
-The load is closed: each connection keeps --depth requests in flight. Connections are dealt to the servers in turn. The nodes made are removed
-at the end, also after Ctrl-C. The default of one processor for the load itself leaves the others to servers on the same machine.
+The load is closed-loop: each connection keeps --depth requests in flight. Connections are assigned to the
+servers round-robin. The znodes are deleted at the end, also after Ctrl-C. By default the load generator
+uses one CPU, which leaves the others to servers on the same machine.
 
-Exit codes: 0 done, 1 some operations failed, 2 wrong usage, 8 cannot connect.`,
+Exit codes: 0 success, 1 some operations failed, 2 usage error, 8 cannot connect.`,
 		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, bench.Op(args[0])) },
 	}
 	fs := cmd.Flags()
 	addBenchServer(cmd, &f.server)
-	fs.IntVar(&f.connections, "connections", 64, "connections")
+	fs.IntVar(&f.connections, "connections", 64, "number of connections")
 	fs.IntVar(&f.depth, "depth", 1, "requests in flight on each connection")
-	fs.IntVar(&f.sizeBytes, "size", 100, "bytes of data in a node")
-	fs.IntVar(&f.keys, "keys", 1000, "nodes for set, get and mixed")
-	fs.Float64Var(&f.readRatio, "read-ratio", 0.9, "share of gets in mixed, 0 to 1")
+	fs.IntVar(&f.sizeBytes, "size", 100, "bytes of data per znode")
+	fs.IntVar(&f.keys, "keys", 1000, "number of znodes for set, get and mixed")
+	fs.Float64Var(&f.readRatio, "read-ratio", 0.9, "fraction of reads in mixed")
 	fs.DurationVar(&f.duration, "duration", 10*time.Second, "how long to measure")
-	fs.DurationVar(&f.warmup, "warmup", 2*time.Second, "how long to load the server before that")
-	fs.IntSliceVar(&f.pids, "pid", nil, "processes of the servers, for CPU per operation and memory")
-	fs.IntVar(&f.procs, "procs", 1, "processors that the load may use; 0 for all")
+	fs.DurationVar(&f.warmup, "warmup", 2*time.Second, "warm-up time before measuring")
+	fs.IntSliceVar(&f.pids, "pid", nil, "server process IDs, to report CPU time per operation and memory")
+	fs.IntVar(&f.procs, "procs", 1, "CPUs for the load generator; 0 for all")
+	cliutil.AtLeast(fs, "connections", 1)
+	cliutil.AtLeast(fs, "depth", 1)
+	cliutil.AtLeast(fs, "size", 0)
+	cliutil.AtLeast(fs, "keys", 1)
+	cliutil.AtLeast(fs, "duration", time.Millisecond)
+	cliutil.AtLeast(fs, "warmup", time.Duration(0))
+	cliutil.AtLeast(fs, "pid", 1)
+	cliutil.AtLeast(fs, "procs", 0)
+	cliutil.Range(fs, "read-ratio", 0, 1)
 	fs.BoolVar(&f.json, "json", false, "print JSON")
 	cmd.AddCommand(newFloorCmd(), newEchoCmd())
 	return cmd
@@ -161,12 +174,12 @@ func newFloorCmd() *cobra.Command {
 	var asJSON, alone bool
 	cmd := &cobra.Command{
 		Use:   "floor",
-		Short: "Measure what no server can be faster than: a round trip and a synced append",
-		Long: `Measure what no server can be faster than, and one client's writes beside it.
+		Short: "Measure the latency floor: a round trip and a synced write",
+		Long: `Measure the latency floor of this machine, and compare one client's writes with it.
 
-Four things take turns: a loopback round trip to a process that sends back what it gets; an append of 4 KiB to a zero-filled file in --dir
-that is on the disk when it returns; both in one, a round trip to a process that makes such an append before it answers; and a set by one
-client alone at the first server.`,
+Four measurements are interleaved: a loopback round trip to an echo process; a synced 4 KiB append to a
+preallocated file in --dir; a round trip to a process that makes such an append before it responds; and a
+set by a single client on the first server.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			self, err := os.Executable()
@@ -192,9 +205,10 @@ client alone at the first server.`,
 		},
 	}
 	addBenchServer(cmd, &server)
-	cmd.Flags().StringVar(&dir, "dir", ".", "where to append: on the servers' filesystem")
-	cmd.Flags().DurationVar(&duration, "duration", 3*time.Second, "time for each of the four")
-	cmd.Flags().BoolVar(&alone, "no-server", false, "leave the client's writes out")
+	cmd.Flags().StringVar(&dir, "dir", ".", "directory to write in, on the servers' file system")
+	cmd.Flags().DurationVar(&duration, "duration", 3*time.Second, "duration of each measurement")
+	cliutil.AtLeast(cmd.Flags(), "duration", time.Millisecond)
+	cmd.Flags().BoolVar(&alone, "no-server", false, "skip the measurement that needs a server")
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print JSON")
 	return cmd
 }

@@ -2,6 +2,7 @@ package cliutil
 
 import (
 	"net/url"
+	"strconv"
 	"strings"
 )
 
@@ -11,7 +12,7 @@ func AdminList(parts []string) (all []string, err error) {
 		if a = strings.TrimSpace(a); a == "" {
 			continue
 		}
-		if u, err := url.Parse(AdminURL(a, false)); err != nil || u.Hostname() == "" {
+		if u, err := url.Parse(AdminURL(a, false)); err != nil || u.Hostname() == "" || !isPortOrEmpty(u.Port()) {
 			return nil, Usagef("--admin %q is not host:port", a)
 		}
 		all = append(all, a)
@@ -20,6 +21,11 @@ func AdminList(parts []string) (all []string, err error) {
 		return nil, Usagef("--admin must be host:port,host:port")
 	}
 	return all, nil
+}
+
+func isPortOrEmpty(text string) bool {
+	n, err := strconv.Atoi(text)
+	return text == "" || err == nil && n >= 1 && n <= MaxPort
 }
 
 // AdminURL is the address of an admin port that may have been given without a scheme.

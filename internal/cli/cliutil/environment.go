@@ -3,6 +3,7 @@ package cliutil
 import (
 	"log/slog"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -13,10 +14,10 @@ const unitVariable = "GOPHERWOOD_ARGS"
 // one would else do nothing, silently. Who is no service has the environment of a person or a test.
 func WarnOfVariables(environ []string, log *slog.Logger) {
 	isService := slices.ContainsFunc(environ, func(v string) bool { return strings.HasPrefix(v, "NOTIFY_SOCKET=") })
-	known := []string{unitVariable, ServerVariable, AdminVariable, AuthVariable, PasswordVariable, tlsCAVariable, tlsCertVariable, tlsKeyVariable, tlsPasswordVariable}
 	for _, v := range environ {
 		name, _, _ := strings.Cut(v, "=")
-		if isService && strings.HasPrefix(name, "GOPHERWOOD_") && !slices.Contains(known, name) {
+		known := slices.ContainsFunc(Variables(), func(k Variable) bool { return k.Name == name })
+		if isService && strings.HasPrefix(name, "GOPHERWOOD_") && !known {
 			log.Warn(name + " does nothing; the variable for more arguments of \"gopherwood serve\" is " + unitVariable)
 		}
 	}
@@ -30,3 +31,29 @@ const (
 	AuthVariable     = "GOPHERWOOD_AUTH"
 	PasswordVariable = "GOPHERWOOD_SASL_PASSWORD"
 )
+
+// Variable describes an environment variable for the reference documentation.
+type Variable struct{ Name, Flag, Text string }
+
+// Variables are those that the commands read or set.
+func Variables() []Variable {
+	return []Variable{
+		{ServerVariable, "server", "Connection string for the client commands. Default: " + DefaultServer + "."},
+		{AdminVariable, "admin", "Admin addresses for cluster, migrate and top. Default: " + DefaultAdmin + "."},
+		{ArkVariable, "servers", "Metadata servers for the ark commands. Default: 127.0.0.1:" + strconv.Itoa(ArkPort) + "."},
+		{AuthVariable, "auth", "Credentials, as scheme:credentials."},
+		{PasswordVariable, "sasl", "SASL password, if the flag has none."},
+		{tlsCAVariable, "tls-ca", "CA file for the client and admin commands; enables TLS for client connections."},
+		{tlsCertVariable, "tls-cert", "Client certificate file."},
+		{tlsKeyVariable, "tls-key", "Private key file."},
+		{tlsPasswordVariable, "tls-password-file", "Password of those files. Default: " + PasswordVariable + "."},
+		{unitVariable, "", "Additional flags for serve, which the systemd unit reads from /etc/default/gopherwood."},
+		{"GOPHERWOOD_TOKEN", "", "Set by lock and elect for their command: the fencing token."},
+		{"SERVER_JVMFLAGS", "", "serve reads the -D options as system properties."},
+		{"JVMFLAGS", "", "The same, for serve and zkcli. For serve it overrides SERVER_JVMFLAGS."},
+		{"CLIENT_JVMFLAGS", "", "The same, for zkcli."},
+		{"GOGC", "", "Overrides the server's garbage collector tuning."},
+		{"GOMAXPROCS", "", "Fixes the number of CPUs that the server uses; otherwise it adapts to the load."},
+		{"NOTIFY_SOCKET", "", "Set by systemd; serve reports its readiness and status there."},
+	}
+}

@@ -38,8 +38,8 @@ const (
 )
 
 // ExitCodesHelp ends the help of every command that talks to a server.
-const ExitCodesHelp = `Exit codes: 0 done, 1 any other failure, 2 wrong usage, 3 no such node, 4 the node exists, 5 not authorised, 6 the version differs,
-7 the node has children, 8 cannot connect, no quorum, or no answer in time.`
+const ExitCodesHelp = `Exit codes: 0 success, 1 other failure, 2 usage error, 3 no such znode, 4 znode exists, 5 not authorized, 6
+version mismatch, 7 znode has children, 8 cannot connect, no quorum, or timed out.`
 
 // UsageError is a mistake on the command line.
 type UsageError struct{ Err error }

@@ -34,12 +34,14 @@ type NameFlags struct {
 
 // Flags adds the flags to a command.
 func (n *NameFlags) Flags(f *pflag.FlagSet) {
-	f.StringVar(&n.Subtrees, "names", "", "subtrees whose services can be found by DNS and under /names on the admin port, as /services,/staging/services=staging: what is behind = ends their names (with --dns-port: "+DefaultSubtrees+")")
-	f.IntVar(&n.Port, "dns-port", 0, "port for DNS, UDP and TCP, such as 8600; 0 for none")
-	f.StringVar(&n.Host, "dns-address", "", "interface for DNS (default: all)")
-	f.StringVar(&n.Zones, "dns-zone", DefaultZone, "zones that services are found in; with one called consul also as consul has them")
-	f.DurationVar(&n.TTL, "dns-ttl", defaultDNSTTL, "for how long resolvers may remember an answer")
-	f.DurationVar(&n.MaxStale, "names-max-stale", defaultMaxStale, "after this long without contact with the quorum, DNS fails for roles such as primary, and the HTTP feeds fail; 0 for no limit")
+	f.StringVar(&n.Subtrees, "names", "", `subtrees to publish over DNS and under /names on the admin port, such as
+/services,/staging/services=staging; the label after = is appended to their service names (default with
+--dns-port: `+DefaultSubtrees+")")
+	f.IntVar(&n.Port, "dns-port", 0, "DNS port (UDP and TCP), such as 8600; 0 disables DNS")
+	f.StringVar(&n.Host, "dns-address", "", "address to bind the DNS port to (default: all interfaces)")
+	f.StringVar(&n.Zones, "dns-zone", DefaultZone, "comma-separated DNS zones to serve; a zone named consul also answers Consul-style names")
+	f.DurationVar(&n.TTL, "dns-ttl", defaultDNSTTL, "TTL of DNS responses")
+	f.DurationVar(&n.MaxStale, "names-max-stale", defaultMaxStale, "time without quorum contact after which role names (such as primary) and the HTTP feeds fail; 0 for no limit")
 }
 
 // Roots are the subtrees; none: nothing has a name.

@@ -8,9 +8,9 @@ import (
 
 // ArkFlags are those of TLS, where everybody shows a certificate.
 func (p *PEMFiles) ArkFlags(f *pflag.FlagSet) {
-	f.StringVar(&p.Cert, "tls-cert", "", "certificate to show, in PEM; makes all connections TLS, and needs --tls-ca")
-	f.StringVar(&p.Key, "tls-key", "", "its private key (default: in --tls-cert)")
-	f.StringVar(&p.CA, "tls-ca", "", "authorities (CA) of the certificates of servers and clients")
+	f.StringVar(&p.Cert, "tls-cert", "", "PEM certificate file; enables mutual TLS and requires --tls-ca")
+	f.StringVar(&p.Key, "tls-key", "", "PEM private key file (default: read from --tls-cert)")
+	f.StringVar(&p.CA, "tls-ca", "", "CA file for verifying servers and clients")
 }
 
 // Check refuses an incomplete set of files.

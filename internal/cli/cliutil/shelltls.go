@@ -31,12 +31,13 @@ type ClientTLS struct {
 
 // Flags adds the flags to a command.
 func (t *ClientTLS) Flags(f *pflag.FlagSet) {
-	f.BoolVar(&t.on, "tls", false, "connect with TLS, and trust the authorities that this machine trusts")
-	f.StringVar(&t.files.CA, "tls-ca", "", "connect with TLS, and trust the authorities in this file: PEM, PKCS #12 or JKS; default from "+tlsCAVariable)
-	f.StringVar(&t.files.Cert, "tls-cert", "", "connect with TLS, and show the certificate in this file; default from "+tlsCertVariable)
-	f.StringVar(&t.files.Key, "tls-key", "", "its private key in PEM (default: "+tlsKeyVariable+", or in --tls-cert)")
-	f.StringVar(&t.passwordFile, "tls-password-file", "", "file with the password of --tls-cert, --tls-key and --tls-ca, if they need one; "+tlsPasswordVariable+" can hold the password itself")
-	f.StringVar(&t.serverName, "tls-server-name", "", "what the servers' certificates name (default: the host that is asked)")
+	f.BoolVar(&t.on, "tls", false, "connect with TLS and trust the system's CAs")
+	f.StringVar(&t.files.CA, "tls-ca", "", "connect with TLS and trust the CAs in this file (PEM, PKCS #12 or JKS); default from "+tlsCAVariable)
+	f.StringVar(&t.files.Cert, "tls-cert", "", "client certificate file for mutual TLS; default from "+tlsCertVariable)
+	f.StringVar(&t.files.Key, "tls-key", "", "PEM private key file (default: "+tlsKeyVariable+", or read from --tls-cert)")
+	f.StringVar(&t.passwordFile, "tls-password-file", "", "file with the password of --tls-cert, --tls-key and --tls-ca; alternatively, "+tlsPasswordVariable+" can hold the password itself")
+	f.StringVar(&t.serverName, "tls-server-name", "", "name to verify in the server's certificate (default: the host dialed)")
+	GroupFlags(f, "TLS", "tls", "tls-ca", "tls-cert", "tls-key", "tls-password-file", "tls-server-name")
 }
 
 // Asked says whether the command line asks for TLS. The variables alone do not where plain connections are the rule.

@@ -30,12 +30,11 @@ const (
 	addWait = 10 * time.Second
 )
 
-const clusterScope = "Works against every service that embeds package replica and mounts its admin endpoint: a Gopherwood server (its admin port), fsmaster, kv, yours.\n"
+const clusterHelp = `--admin lists the admin ports of one or more members: of Gopherwood, Ark, or any service that embeds package
+replica and mounts its admin endpoint. Requests that need the leader are tried on each.
 
-const clusterHelp = clusterScope + `--admin names one or more members; what only the leader does is asked of each until the leader is found.
-
-Exit codes: 0 done, 1 any other failure, 2 wrong usage, 5 not allowed, 8 no answer, 9 none of those asked leads, 10 refused as things stand,
-11 (doctor, check-restart) something is wrong.`
+Exit codes: 0 success, 1 other failure, 2 usage error, 5 not authorized, 8 unreachable or timed out, 9 the
+leader is not in --admin, 10 refused in the current state, 11 unhealthy (doctor, check-restart).`
 
 // Client is the flags that all cluster commands have.
 type Client struct {
@@ -52,17 +51,10 @@ func NewCommand() *cobra.Command {
 	c := &Client{}
 	cmd := &cobra.Command{
 		Use:   "cluster",
-		Short: "Look after the members of a replicated service: this one, or any other that embeds replica",
-		Long:  "Look after the members of a replicated service.\n\n" + clusterHelp,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return cliutil.Usagef("there is no command cluster %q; gopherwood cluster --help lists them", args[0])
-			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Short: "Manage membership, backups and recovery",
+		Long:  "Manage the membership, backups and recovery of an ensemble.\n\n" + clusterHelp,
 	}
-	log := &cobra.Command{Use: "log", Short: "Look into the replicated log", RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	log := &cobra.Command{Use: "log", Short: "Inspect the Raft log"}
 	log.AddCommand(c.logDump())
 	cmd.AddCommand(c.members(), c.add(), c.promote(), c.remove(), c.transfer(), c.snapshot(), c.backup(), newRestoreCmd(), newRecoverCmd(), c.doctor(), c.checkRestart(), log)
 	return cmd
@@ -88,10 +80,11 @@ func (c *Client) command(use, short, long string, args cobra.PositionalArgs, run
 		addr = cliutil.DefaultAdmin
 	}
 	f := cmd.Flags()
-	f.StringVar(&c.addrs, "admin", addr, "admin ports of members, as host:port,host:port, or https://host:port; default from "+cliutil.AdminVariable)
-	f.StringVar(&c.auth, "auth", "", "identity to prove, as scheme:credentials (digest:user:password); default from "+cliutil.AuthVariable+"; not needed by root or the server's user on its machine")
+	f.StringVar(&c.addrs, "admin", addr, "admin addresses, as host:port,host:port or https://host:port; default from "+cliutil.AdminVariable)
+	f.StringVar(&c.auth, "auth", "", "credentials, as scheme:credentials (digest:user:password); default from "+cliutil.AuthVariable+"; not needed by root or the server's user on the server's host")
 	f.BoolVar(&c.json, "json", false, "print JSON")
-	f.DurationVar(&c.Timeout, "timeout", clusterTimeout, "how long to wait in all")
+	f.DurationVar(&c.Timeout, "timeout", clusterTimeout, "timeout for the whole command")
+	cliutil.GroupFlags(f, "Connection", "admin", "auth", "timeout")
 	c.tls.Flags(f)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
@@ -245,15 +238,15 @@ func (c *Client) Emit(cmd *cobra.Command, v any, text func(w io.Writer) error) e
 }
 
 func serverArg(text string) (uint16, error) {
-	id, err := strconv.ParseUint(text, 10, 16)
-	if err != nil {
-		return 0, cliutil.Usagef("%q is not a server's number, 0 to 65535", text)
+	id, ok := numbers.ParseNumber(text)
+	if !ok {
+		return 0, cliutil.Usagef("invalid server ID %q; use 0 to %d", text, numbers.MaxNumber)
 	}
 	return numbers.Inside(id), nil
 }
 
 func (c *Client) members() *cobra.Command {
-	return c.command("members", "Show the members and how far each is", "The leader knows how far the others are; ask it, or name it among others.", cobra.NoArgs,
+	return c.command("members", "List the members with their roles and replication lag", "Only the leader knows the lag; include it in --admin.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			all, err := c.askEach(ctx)
 			if err != nil {
@@ -307,18 +300,18 @@ func (c *Client) changed(cmd *cobra.Command, s *admin.Status, err error) error {
 
 func (c *Client) add() *cobra.Command {
 	observer := false
-	cmd := c.command("add ID", "Make a server that follows as a guest a voter, or an observer",
-		"Start the server first, with an empty directory and the present members in its list of servers: it follows as a guest until it is added.", cobra.ExactArgs(1),
+	cmd := c.command("add ID", "Add a server as a voter or an observer",
+		"Start the server first, with an empty data directory and the current members in its server list. It replicates as a learner until it is added.", cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			return c.addServer(ctx, cmd, args[0], observer)
 		})
-	cmd.Flags().BoolVar(&observer, "observer", false, "it does not vote")
+	cmd.Flags().BoolVar(&observer, "observer", false, "add it as a non-voting observer")
 	c.waitFlag(cmd)
 	return cmd
 }
 
 func (c *Client) promote() *cobra.Command {
-	cmd := c.command("promote ID", "Make an observer or a guest a voter", "It has to be connected and up to date.", cobra.ExactArgs(1),
+	cmd := c.command("promote ID", "Promote an observer or a learner to voter", "The server must be connected and caught up.", cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			return c.addServer(ctx, cmd, args[0], false)
 		})
@@ -327,7 +320,8 @@ func (c *Client) promote() *cobra.Command {
 }
 
 func (c *Client) waitFlag(cmd *cobra.Command) {
-	cmd.Flags().DurationVar(&c.wait, "wait", addWait, "how long to wait for the server to be up to date")
+	cmd.Flags().DurationVar(&c.wait, "wait", addWait, "how long to wait for the server to catch up")
+	cliutil.AtLeast(cmd.Flags(), "wait", time.Duration(0))
 }
 
 func (c *Client) addServer(ctx context.Context, cmd *cobra.Command, arg string, observer bool) error {
@@ -351,7 +345,7 @@ func (c *Client) addServer(ctx context.Context, cmd *cobra.Command, arg string, 
 }
 
 func (c *Client) remove() *cobra.Command {
-	return c.command("remove ID", "Take a server out of the ensemble", "A server that runs follows as a guest afterwards; stop it.", cobra.ExactArgs(1),
+	return c.command("remove ID", "Remove a server from the ensemble", "A removed server that is still running keeps replicating as a learner; stop it.", cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			id, err := serverArg(args[0])
 			if err != nil {
@@ -363,7 +357,7 @@ func (c *Client) remove() *cobra.Command {
 }
 
 func (c *Client) transfer() *cobra.Command {
-	return c.command("transfer [ID]", "Hand leadership over, to a server or to whoever is furthest", "", cobra.MaximumNArgs(1),
+	return c.command("transfer [ID]", "Transfer leadership to another voter", "Without ID, the most up-to-date voter becomes the leader.", cobra.MaximumNArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			to := uint16(0)
 			if len(args) > 0 {
@@ -383,7 +377,7 @@ func (c *Client) transfer() *cobra.Command {
 }
 
 func (c *Client) snapshot() *cobra.Command {
-	return c.command("snapshot", "Have the members that are asked write a snapshot now", "A member that does not answer keeps none of the others from it.", cobra.NoArgs,
+	return c.command("snapshot", "Make each member in --admin write a snapshot now", "An unreachable member does not block the others.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			all, err := c.askEach(ctx)
 			if err != nil {

@@ -17,13 +17,15 @@ import (
 	"gopherwood/replica"
 )
 
-const backupHelp = `The backup holds every write that was acknowledged before it began. That takes a quorum; without one the command fails.
-A follower makes it if one is among those asked, and clients don't wait for it. The file is verified as it arrives, and
-gets its name only when it is complete. "-" writes to standard output: keep that only if the exit code is 0.`
+const backupHelp = `The backup contains every write acknowledged before it began, which requires a quorum. A follower takes it
+if --admin lists one; clients are not blocked.
+
+The file is verified as it arrives and is written atomically. "-" writes to standard output: keep that
+output only if the exit code is 0.`
 
 func (c *Client) backup() *cobra.Command {
 	allowStale := false
-	cmd := c.command("backup FILE", "Write a backup of the state to a file", backupHelp, cobra.ExactArgs(1),
+	cmd := c.command("backup FILE", "Back up a running ensemble to a file", backupHelp, cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
 				return cliutil.Usagef("the name of the file is empty")
@@ -58,7 +60,7 @@ func (c *Client) backup() *cobra.Command {
 				return err
 			})
 		})
-	cmd.Flags().BoolVar(&allowStale, "allow-stale", false, "without a quorum, take what a member has applied, which may lack acknowledged writes")
+	cmd.Flags().BoolVar(&allowStale, "allow-stale", false, "without a quorum, back up a member's applied state, which may lack acknowledged writes")
 	return cmd
 }
 

@@ -19,7 +19,7 @@ type checkup struct {
 }
 
 func (c *Client) doctor() *cobra.Command {
-	return c.command("doctor", "Look for what is wrong, and say what to do about it", "Give the admin ports of all members. Warnings alone leave the exit code 0.", cobra.NoArgs,
+	return c.command("doctor", "Diagnose problems and suggest fixes", "List the admin ports of all members. Warnings alone exit with 0.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			all, err := c.askEach(ctx)
 			if err != nil {

@@ -20,7 +20,7 @@ const maxShownBytes = 60
 func (c *Client) logDump() *cobra.Command {
 	var from uint64
 	var count int
-	cmd := c.command("dump", "Print a part of a member's log", "Of the first member that is asked: an entry a line, and its commands below. What is before the last snapshot may be gone.", cobra.NoArgs,
+	cmd := c.command("dump", "Print entries of a member's Raft log", "Reads from the first member in --admin, and prints each entry followed by its commands. Entries before the last snapshot may have been compacted.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			if count < 1 || count > replica.MaxLogEntries {
 				return cliutil.Usagef("-n must be from 1 to %d", replica.MaxLogEntries)
@@ -42,8 +42,8 @@ func (c *Client) logDump() *cobra.Command {
 			}
 			return c.Emit(cmd, part, func(w io.Writer) error { return writeLog(w, part) })
 		})
-	cmd.Flags().Uint64Var(&from, "from", 0, "index of the first entry; default: so that the last one is shown")
-	cmd.Flags().IntVarP(&count, "count", "n", 20, "how many entries")
+	cmd.Flags().Uint64Var(&from, "from", 0, "index of the first entry (default: show the end of the log)")
+	cmd.Flags().IntVarP(&count, "count", "n", 20, "number of entries")
 	return cmd
 }
 

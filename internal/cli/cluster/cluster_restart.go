@@ -9,18 +9,20 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
+	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/doctor"
 )
 
 // restartPoll is the time between two attempts of check-restart.
 const restartPoll = 500 * time.Millisecond
 
-const checkRestartHelp = `Changes nothing. It succeeds if the voters that stay are healthy, and keep a quorum while the others are gone and one of
-them restarts. It waits for that until the timeout, and then exits with 11. Give the admin ports of all servers that stay.`
+const checkRestartHelp = `Changes nothing. Succeeds if the remaining voters are healthy, and keep a quorum while the others are gone
+and one of them restarts. Retries until the timeout, then exits with 11. List the admin ports of all
+remaining servers.`
 
 func (c *Client) checkRestart() *cobra.Command {
 	var plan restartPlan
-	cmd := c.command("check-restart", "Check that a rolling restart or a scale-down keeps the quorum", checkRestartHelp, cobra.NoArgs,
+	cmd := c.command("check-restart", "Check that a rolling restart or scale-down keeps the quorum", checkRestartHelp, cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			report, err := c.awaitRestartable(ctx, plan)
 			if err != nil {
@@ -32,7 +34,8 @@ func (c *Client) checkRestart() *cobra.Command {
 			return cliutil.ErrUnhealthy
 		})
 	f := cmd.Flags()
-	f.UintSliceVar(&plan.keep, "keep", nil, "IDs of the servers that stay, as 0,1,2 (default: all)")
+	f.UintSliceVar(&plan.keep, "keep", nil, "IDs of the remaining servers, such as 0,1,2 (default: all)")
+	cliutil.Range(f, "keep", 0, numbers.MaxNumber)
 	f.BoolVar(&plan.mayBeAbsent, "allow-absent", false, "succeed if no server answers, as before the first installation")
 	f.StringVar(&plan.override, "override-hint", "", "how to skip this check, printed after a refusal")
 	return cmd

@@ -16,20 +16,22 @@ import (
 	"gopherwood/replica"
 )
 
-const restoreHelp = `Make a data directory from a backup, or from a .snap file that a server has retained.
+const restoreHelp = `Create a data directory from a backup, or from a .snap file that a server has retained.
 
-Everything written after the backup is lost; if a data directory has survived, "gopherwood cluster recover" keeps more.
-All sessions end, and zxids continue above the old ones.
+Everything written after the backup is lost; if a data directory has survived, "gopherwood cluster recover"
+keeps more. All sessions end, and zxids continue above the old ones. "-" reads the backup from standard
+input.
 
   1. Stop all servers, and move their data directories aside.
   2. Restore on ONE server. Its ID is written to DIR/myid.
-  3. Start it, and then the others with empty directories. They vote once all of them have joined.
+  3. Start it, then the others with empty directories. They become voters
+     once all of them have joined.
 
-Old servers that return with their data are fenced. To replace one lost disk, don't restore: start that server with an
-empty directory. It works for every service that embeds package replica; give the directory that the service gives to it.
-"-" reads the backup from standard input.
+Old servers that return with their data are fenced. To replace one lost disk, do not restore: start that
+server with an empty directory. This works for any service that embeds package replica; use the directory
+that the service passes to it.
 
-Exit codes: 0 done, 1 any other failure, 2 wrong usage.`
+Exit codes: 0 success, 1 other failure, 2 usage error.`
 
 // rebuildFlags are those of restore and recover.
 type rebuildFlags struct {
@@ -40,8 +42,9 @@ type rebuildFlags struct {
 
 func (f *rebuildFlags) declare(cmd *cobra.Command, idUsage string) {
 	flags := cmd.Flags()
-	flags.StringVar(&f.Dir, "data-dir", "", "the data directory to make; it may hold nothing but myid, the source, and entries named old*")
+	flags.StringVar(&f.Dir, "data-dir", "", "data directory to create; it may contain only myid, the source, and entries named old*")
 	flags.Uint16Var(&f.id, "id", 0, idUsage)
+	cliutil.Range(flags, "id", 0, numbers.MaxNumber)
 	flags.BoolVar(&f.DryRun, "dry-run", false, "verify and describe the source, and write nothing")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
@@ -67,7 +70,7 @@ func newRestoreCmd() *cobra.Command {
 	var f rebuildFlags
 	cmd := &cobra.Command{
 		Use:   "restore FILE --data-dir DIR --id ID",
-		Short: "Make a data directory from a backup or a snapshot, for a server that is not running",
+		Short: "Create a data directory from a backup or a snapshot",
 		Long:  restoreHelp,
 		Args:  cliutil.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {

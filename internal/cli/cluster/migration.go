@@ -29,10 +29,10 @@ func (m *MigrationClient) Command(use, short, long string, args cobra.Positional
 	return cmd
 }
 
-const migrationHelp = `--admin names one or more new servers. The others are found if their admin ports have the same number.
+const migrationHelp = `--admin lists one or more new servers. The others are discovered if they use the same admin port.
 
-Exit codes: 0 done, or already done; 1 refused, or any other failure; 2 wrong usage; 5 not allowed; 8 timed out;
-9 the leader was not reached; 10 not possible in the ensemble's state.`
+Exit codes: 0 success or already done, 1 refused or other failure, 2 usage error, 5 not authorized, 8 timed
+out, 9 leader not reached, 10 not possible in the current state.`
 
 // JSON reports whether --json is set.
 func (m *MigrationClient) JSON() bool { return m.json }

@@ -21,21 +21,21 @@ func NewArkCommand() *cobra.Command {
 	var f devFlags
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run a file system of three servers on this machine",
-		Long: `Run a file system on this machine, each server a process of its own: to try things, to kill servers and watch.
+		Short: "Run a local three-server Ark cluster for development",
+		Long: `Run a local Ark cluster for development and failure testing, with one process per server.
 
-It prints the addresses and the servers' process ids. Ctrl-C stops all. A server that dies is started again after a few seconds.
-Without --data-dir the data are in a temporary directory that is removed in the end.`,
+It prints the addresses and process IDs. A server that dies is restarted after a few seconds. Ctrl-C stops
+all servers. Without --data-dir the data is in a temporary directory that is removed on exit.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.runArk(cmd) },
 	}
-	f.flags(cmd, "port", "of the first server; each has three, one after the other (default: from 7400 on, or free ones if those are in use)")
+	f.flags(cmd, "port", "first port; each server uses three consecutive ports (default: 7400, or free ports if in use)")
 	return cmd
 }
 
 func (f *devFlags) runArk(cmd *cobra.Command) error {
-	if f.servers < 1 || f.servers > maxDevServers {
-		return cliutil.Usagef("--servers %d: give a number from 1 to %d", f.servers, maxDevServers)
+	if err := f.check(); err != nil {
+		return err
 	}
 	binary, err := os.Executable()
 	if err != nil {

@@ -47,25 +47,26 @@ func NewCommand() *cobra.Command {
 	var f devFlags
 	cmd := &cobra.Command{
 		Use:   "dev",
-		Short: "Run three servers on this machine",
-		Long: `Run an ensemble on this machine, each server a process of its own: to try things, to develop against, to kill servers and watch.
+		Short: "Run a local three-server ensemble for development",
+		Long: `Run a local ensemble for development and failure testing, with one process per server.
 
-It prints the connection string and the servers' process ids. Ctrl-C stops all. A server that dies is started again after a few seconds.
-Without --data-dir the data are in a temporary directory that is removed in the end.`,
+It prints the connection string and process IDs. A server that dies is restarted after a few seconds. Ctrl-C
+stops all servers. Without --data-dir the data is in a temporary directory that is removed on exit.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}
-	f.flags(cmd, "client-port", "port of the first server; the others follow (default: 2181, or free ones if that is in use)")
+	f.flags(cmd, "client-port", "client port of the first server; the others use the next ones (default: 2181, or free ports if in use)")
 	return cmd
 }
 
 // flags are those of a command that runs several servers. What their ports are called differs.
 func (f *devFlags) flags(cmd *cobra.Command, port, portUsage string) {
 	fs := cmd.Flags()
-	fs.IntVar(&f.servers, "servers", 3, "how many")
+	fs.IntVar(&f.servers, "servers", 3, "number of servers")
 	fs.IntVar(&f.port, port, 0, portUsage)
-	fs.StringVar(&f.dataDir, "data-dir", "", "directory that keeps the data (default: a temporary one)")
-	fs.StringVar(&f.level, "log-level", "warn", "of the servers: debug, info, warn or error")
+	cliutil.Range(fs, port, 0, cliutil.MaxPort)
+	fs.StringVar(&f.dataDir, "data-dir", "", "directory for persistent data (default: a temporary one)")
+	fs.StringVar(&f.level, "log-level", "warn", "log level of the servers: debug, info, warn or error")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 }
 
@@ -81,8 +82,8 @@ type devEnsemble struct {
 }
 
 func (f *devFlags) run(cmd *cobra.Command) error {
-	if f.servers < 1 || f.servers > maxDevServers {
-		return cliutil.Usagef("--servers %d: give a number from 1 to %d", f.servers, maxDevServers)
+	if err := f.check(); err != nil {
+		return err
 	}
 	binary, err := os.Executable()
 	if err != nil {
@@ -125,6 +126,14 @@ func (f *devFlags) run(cmd *cobra.Command) error {
 	return nil
 }
 
+func (f *devFlags) check() error {
+	if f.servers < 1 || f.servers > maxDevServers {
+		return cliutil.Usagef("--servers %d is out of range; use 1 to %d", f.servers, maxDevServers)
+	}
+	_, err := cliutil.NewLogger(f.level, "text")
+	return err
+}
+
 // dir is where the data go, and what is to be done with it in the end.
 func (f *devFlags) dir() (dir string, remove func(), err error) {
 	if f.dataDir != "" {
@@ -156,6 +165,9 @@ func (f *devFlags) ports() ([]devPorts, error) {
 	first := f.port
 	if first == 0 {
 		first = cliutil.DefaultClientPort
+	}
+	if last := cliutil.MaxPort - f.servers + 1; first > last {
+		return nil, cliutil.Usagef("--client-port %d is out of range for %d servers; use 1 to %d", first, f.servers, last)
 	}
 	all := make([]devPorts, f.servers)
 	free := true

@@ -27,14 +27,7 @@ import (
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "migrate",
-		Short: "Move from ZooKeeper, while it serves or from its files, and back",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 0 {
-				return cliutil.Usagef("there is no command migrate %q; gopherwood migrate --help lists them", args[0])
-			}
-			return nil
-		},
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Short: "Migrate from ZooKeeper, live or offline, and roll back",
 	}
 	cmd.AddCommand(newImportCmd(), newExportCmd())
 	cmd.AddCommand(newCheckCmd(), newStatusCmd(), newSwitchCmd(), newBackCmd(), newFinishCmd())
@@ -55,29 +48,30 @@ func newImportCmd() *cobra.Command {
 	var f importFlags
 	cmd := &cobra.Command{
 		Use:   "import DIR... --data-dir NEW",
-		Short: "Make a data directory out of that of a ZooKeeper",
-		Long: `Make a data directory out of that of a ZooKeeper 3.4 to 3.9, which stays as it is.
+		Short: "Import ZooKeeper's data files (offline migration)",
+		Long: `Create a data directory from the files of ZooKeeper 3.4 to 3.9, which are not modified.
 
-DIR is what its zoo.cfg calls dataDir, or the zoo.cfg itself, which also says where the log is. Stop the ZooKeeper first:
-what it writes afterwards is not in the copy. Every znode comes with its data, stat and ACL, and every session, so clients
-come back as after a restart.
+DIR is ZooKeeper's dataDir, or its zoo.cfg, which also locates the transaction log. Stop ZooKeeper first:
+later writes are not imported. Znodes keep their data, stat and ACL, and sessions are preserved, so clients
+reconnect as after a restart.
 
-Of an ensemble give the directories of all members, or of as many as you have. Where they differ is said, and what a
-majority has is taken. Import on ONE server only. Then start it, and the others with empty directories: they join it and
-get the data. It serves once a majority of the configured voters has joined, itself included.
+For an ensemble, give the directories of as many members as you have. Differences are reported, and the
+state that a majority has is imported. Import on ONE server only. Then start it, and the others with empty
+directories. The ensemble serves once a majority of the configured voters, including that server, has
+joined.
 
-Exit codes: 0 done, 1 any other failure, 2 wrong usage.`,
-		Example: "  gopherwood migrate import /var/lib/zookeeper --dry-run\n  gopherwood migrate import /etc/zookeeper/zoo.cfg --data-dir /var/lib/gopherwood",
-		Args:    cliutil.UsageArgs(cobra.MinimumNArgs(1)),
-		RunE:    func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
+Exit codes: 0 success, 1 other failure, 2 usage error.`,
+		Args: cliutil.UsageArgs(cobra.MinimumNArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	fs := cmd.Flags()
-	fs.StringVar(&f.dir, "data-dir", "", "the data directory to make; it must be empty, but for a file myid, or not be there")
-	fs.Uint16Var(&f.id, "id", 0, "the number of the server that will use it (default: that in the first DIR's myid, else 1)")
-	fs.BoolVar(&f.dryRun, "dry-run", false, "only look")
+	fs.StringVar(&f.dir, "data-dir", "", "data directory to create; it must be absent, or empty except for myid")
+	fs.Uint16Var(&f.id, "id", 0, "ID of the server that will use it (default: the first DIR's myid, else 1)")
+	cliutil.Range(fs, "id", 0, numbers.MaxNumber)
+	fs.BoolVar(&f.dryRun, "dry-run", false, "verify and describe the source, and write nothing")
 	fs.BoolVar(&f.json, "json", false, "print JSON")
-	fs.BoolVar(&f.anyDigest, "any-digest", false, "take data that are not what ZooKeeper's digests say")
-	fs.BoolVar(&f.noLog, "no-log", false, "take a snapshot without a log for all that there is")
+	fs.BoolVar(&f.anyDigest, "any-digest", false, "import even if the data does not match ZooKeeper's digests")
+	fs.BoolVar(&f.noLog, "no-log", false, "import a snapshot that has no transaction log")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }
@@ -187,25 +181,25 @@ func newExportCmd() *cobra.Command {
 	var f exportFlags
 	cmd := &cobra.Command{
 		Use:   "export OUT --data-dir DIR --for VERSION",
-		Short: "Write what a stock ZooKeeper starts from",
-		Long: `Write what a stock ZooKeeper of a version starts from, out of the data directory of a server that is not running, or out of a
-backup (gopherwood cluster backup), which a running ensemble gives.
+		Short: "Export the data in ZooKeeper's format (offline rollback)",
+		Long: `Write data files for a given ZooKeeper version, from a stopped server's data directory or from a backup
+(gopherwood cluster backup).
 
-A server that was alone becomes OUT, which is to be the ZooKeeper's dataDir. Of an ensemble there is OUT/server.N for each
-member: copy each to its server. Of a stopped ensemble take the member that was stopped last.
+For a standalone server, OUT becomes ZooKeeper's dataDir. For an ensemble, copy each OUT/server.N to its
+server. From a stopped ensemble, export the member that was stopped last.
 
-Clients come back with their sessions, as after a restart. What the version can't hold is named.
+Sessions are preserved, so clients reconnect as after a restart. Anything that the version cannot represent
+is reported.
 
-Exit codes: 0 done, 1 any other failure, 2 wrong usage.`,
-		Example: "  gopherwood migrate export /var/lib/zookeeper --data-dir /var/lib/gopherwood --for 3.9.5",
-		Args:    cliutil.UsageArgs(cobra.ExactArgs(1)),
-		RunE:    func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0]) },
+Exit codes: 0 success, 1 other failure, 2 usage error.`,
+		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args[0]) },
 	}
 	fs := cmd.Flags()
-	fs.StringVar(&f.dir, "data-dir", "", "the data directory of a server that is not running")
-	fs.StringVar(&f.backup, "backup", "", "a backup, in place of a data directory")
-	fs.StringVar(&f.version, "for", "", "the version of ZooKeeper, such as 3.9.5")
-	fs.BoolVar(&f.noDigest, "no-digest", false, "leave out the digest, for a 3.9 with digest.enabled=false: it can't read one")
+	fs.StringVar(&f.dir, "data-dir", "", "data directory of a stopped server")
+	fs.StringVar(&f.backup, "backup", "", "backup file to export instead of a data directory")
+	fs.StringVar(&f.version, "for", "", "target ZooKeeper version, such as 3.9.5")
+	fs.BoolVar(&f.noDigest, "no-digest", false, "omit the digest, which ZooKeeper 3.9 with digest.enabled=false cannot read")
 	fs.BoolVar(&f.json, "json", false, "print JSON")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd

@@ -23,8 +23,8 @@ type authFlags struct {
 
 func (f *authFlags) define(fs *pflag.FlagSet, fallback string) {
 	fs.StringArrayVar(&f.values, "zookeeper-auth", nil,
-		"identity that may write /zookeeper/config, as digest:super:PASSWORD; may be repeated; default from "+fallback)
-	fs.StringVar(&f.file, "zookeeper-auth-file", "", "file with such identities, one per line, which keeps them out of the process list")
+		"credentials that may write /zookeeper/config, such as digest:super:PASSWORD; may be repeated; default from "+fallback)
+	fs.StringVar(&f.file, "zookeeper-auth-file", "", "file with such credentials, one per line; keeps them out of the process list")
 }
 
 func (f *authFlags) given() bool { return len(f.values) > 0 || f.file != "" }

@@ -47,15 +47,17 @@ func newBackCmd() *cobra.Command {
 	f.allowManualSteps(cmd)
 	fs := cmd.Flags()
 	fs.StringVar(&f.backup.Path, "backup", "", "file for the backup; an existing one is kept, and a number added (default: a new file in the working directory)")
-	fs.StringVar(&f.servers.stop, "stop-command", "", "stops one old server")
-	fs.StringVar(&f.servers.start, "start-command", "", "restores the original server.N lines of one old server, and starts it")
-	fs.BoolVar(&f.byHand, "by-hand", false, "if the old servers have to be restarted, stop serving and say when to do that")
+	fs.StringVar(&f.servers.stop, "stop-command", "", "shell command that stops one old server")
+	fs.StringVar(&f.servers.start, "start-command", "", "shell command that restores one old server's original server.N lines and starts it")
+	fs.BoolVar(&f.byHand, "by-hand", false, "if the old servers need a restart, stop serving and prompt for it")
 	fs.StringVar(&f.byFiles, "by-files", "", "directory to write ZooKeeper's files to")
 	fs.StringVar(&f.version, "for", "", "with --by-files: the version of ZooKeeper, such as 3.9.5")
-	fs.BoolVar(&f.noDigest, "no-digest", false, "with --by-files: leave out the digest, which a 3.9 with digest.enabled=false can't read")
+	fs.BoolVar(&f.noDigest, "no-digest", false, "with --by-files: omit the digest, which ZooKeeper 3.9 with digest.enabled=false cannot read")
 	fs.BoolVar(&f.undo, "undo", false, "abandon a rollback, and serve from this ensemble again")
 	fs.StringVar(&f.servers.gone, "gone", "", "IDs of old servers that are certainly not running, such as 2,3; with --undo or --by-files also: all")
 	fs.StringArrayVar(&f.servers.configs, "zookeeper-config", nil, configUsage)
+	cliutil.GroupFlags(fs, "Restart", "stop-command", "start-command", "by-hand")
+	cliutil.GroupFlags(fs, "Export", "by-files", "for", "no-digest")
 	return cmd
 }
 

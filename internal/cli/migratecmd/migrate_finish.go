@@ -12,7 +12,7 @@ import (
 const finishHelp = `The standby servers are disconnected. They serve no client from then on, and can be stopped. After that a rollback is
 possible only with "migrate back --by-files".
 
-Without --force the command is refused while an old server has clients, or is part of a second ensemble. "migrate
+Without --force the command is refused while an old server has clients, or there is a split brain. "migrate
 status" shows both. It succeeds if the migration is already finished.`
 
 // finishFlags are those of migrate finish.
@@ -23,7 +23,7 @@ type finishFlags struct {
 
 func newFinishCmd() *cobra.Command {
 	f := &finishFlags{stepFlags: stepFlags{wrongState: cliutil.ExitRefused}}
-	cmd := f.command("finish", "End the migration: release the standby servers", finishHelp, f.run)
+	cmd := f.command("finish", "Detach the ZooKeeper standby; ends live rollback", finishHelp, f.run)
 	cmd.Flags().BoolVar(&f.force, "force", false, "finish even if that cuts off clients of the old servers, or an old server leads")
 	return cmd
 }

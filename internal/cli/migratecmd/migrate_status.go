@@ -19,8 +19,8 @@ import (
 
 func newStatusCmd() *cobra.Command {
 	m := &cluster.MigrationClient{}
-	return m.Command("status", "Show the source of truth, the old servers and their clients, and the next step",
-		"Only the leader knows the link to ZooKeeper, and whether the old servers form a second ensemble.", cobra.NoArgs,
+	return m.Command("status", "Show the migration's state and the next step",
+		"Shows the source of truth, the old servers and their clients. Only the leader knows the state of the link to ZooKeeper, and whether there is a split brain.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			if err := m.Discover(ctx); err != nil {
 				return err

@@ -36,16 +36,18 @@ type switchFlags struct {
 
 func newSwitchCmd() *cobra.Command {
 	f := &switchFlags{}
-	cmd := f.command("switch", "Cut over: make this ensemble the source of truth in place of ZooKeeper", switchHelp, f.run)
+	cmd := f.command("switch", "Cut over: make this ensemble the source of truth", switchHelp, f.run)
 	f.allowManualSteps(cmd)
 	fs := cmd.Flags()
 	f.auth.define(fs, "--auth or "+cliutil.AuthVariable)
 	fs.BoolVar(&f.byStopping, "by-stopping", false, "cut over by stopping the old servers, without a reconfig")
-	fs.StringVar(&f.servers.stop, "stop-command", "", `stops one old server for good, such as: ssh "$ZK_HOST" sudo systemctl disable --now zookeeper`)
-	fs.StringVar(&f.servers.start, "start-command", "", `starts it again, such as: ssh "$ZK_HOST" sudo systemctl enable --now zookeeper`)
+	fs.StringVar(&f.servers.stop, "stop-command", "", `shell command that permanently stops one old server, such as: ssh "$ZK_HOST" sudo systemctl disable --now
+zookeeper`)
+	fs.StringVar(&f.servers.start, "start-command", "", `shell command that starts it again, such as: ssh "$ZK_HOST" sudo systemctl enable --now zookeeper`)
 	fs.StringVar(&f.log, "log", "", "dataDir or zoo.cfg of a single ZooKeeper server")
 	fs.StringVar(&f.servers.gone, "gone", "", "IDs of old servers that are certainly not running and will stay so, such as 2,3")
 	fs.StringArrayVar(&f.servers.configs, "zookeeper-config", nil, configUsage)
+	cliutil.GroupFlags(fs, "Cutover-by-stopping", "by-stopping", "stop-command", "start-command", "log")
 	return cmd
 }
 

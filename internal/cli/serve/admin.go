@@ -32,10 +32,10 @@ type adminFlags struct {
 }
 
 func (a *adminFlags) flags(f *pflag.FlagSet) {
-	f.StringVar(&a.files.Cert, "admin-tls-cert", "", "certificate of the admin port, with its chain: PEM, PKCS #12 or JKS; makes it HTTPS")
-	f.StringVar(&a.files.Key, "admin-tls-key", "", "its private key in PEM (default: in --admin-tls-cert)")
-	f.StringVar(&a.files.CA, "admin-tls-ca", "", "authorities (CA); whoever connects to the admin port has to show a certificate of theirs")
-	f.BoolVar(&a.mixed, "admin-tls-also-plain", false, "take HTTP on the admin port, too; the first byte of a connection tells")
+	f.StringVar(&a.files.Cert, "admin-tls-cert", "", "certificate chain file (PEM, PKCS #12 or JKS); enables HTTPS")
+	f.StringVar(&a.files.Key, "admin-tls-key", "", "PEM private key file (default: read from --admin-tls-cert)")
+	f.StringVar(&a.files.CA, "admin-tls-ca", "", "CA file; requires client certificates on the admin port (mutual TLS)")
+	f.BoolVar(&a.mixed, "admin-tls-also-plain", false, "also accept plain HTTP on the admin port")
 }
 
 // adminMaterial is TLS for the admin port. Nil: there is none. Without flags it is the members' material, as in

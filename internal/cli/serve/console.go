@@ -21,8 +21,8 @@ type consoleFlags struct {
 }
 
 func (c *consoleFlags) flags(f *pflag.FlagSet) {
-	f.BoolVar(&c.on, "ui", true, "serve the console, web pages for people, under /ui/ on the admin port")
-	f.BoolVar(&c.write, "ui-write", false, "let whoever is logged in to the console change nodes, within his rights")
+	f.BoolVar(&c.on, "ui", true, "serve the web console under /ui/ on the admin port")
+	f.BoolVar(&c.write, "ui-write", false, "let logged-in console users modify znodes, subject to ACLs")
 }
 
 // webConsole is the pages, and what they need to know all the time. Nil: there are none.

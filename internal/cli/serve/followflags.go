@@ -17,11 +17,12 @@ type FollowFlags struct{ s settings }
 func (v *FollowFlags) Define(f *pflag.FlagSet) {
 	s := &v.s
 	s.given = f.Changed
-	f.StringVar(&s.follow, "from", "", "where clients reach ZooKeeper's servers")
+	f.StringVar(&s.follow, "from", "", "client addresses of the ZooKeeper servers, as host:port,host:port")
 	f.StringVar(&s.config, "config", "", "zoo.cfg of a new server")
 	f.StringVar(&s.identities.jaas, "jaas", "", "JAAS file with the section "+learnerSection)
-	f.BoolVar(&s.followTLS, "follow-tls", false, "whether ZooKeeper's servers speak TLS with each other (default: as the new servers)")
+	f.BoolVar(&s.followTLS, "follow-tls", false, "ZooKeeper uses quorum TLS (default: as the new servers do)")
 	s.tls.memberFlags(f)
+	cliutil.GroupFlags(f, "Quorum security", "jaas", "follow-tls", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-tls-also-plain")
 }
 
 // Resolve returns ZooKeeper's client addresses, and how to connect to its quorum ports.

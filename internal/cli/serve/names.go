@@ -184,12 +184,12 @@ func (n *nameServer) figures(srv *server.Server) func() []adminserver.Figure {
 		a := n.dir.Account()
 		gauge := map[bool]int64{true: 1}
 		all := []adminserver.Figure{
-			{Name: "names_services", Value: int64(a.Services), Help: "Services that can be found."},
-			{Name: "names_znodes", Value: int64(a.Nodes), Help: "Znodes in the subtrees whose services can be found."},
-			{Name: "names_incomplete", Value: gauge[a.Full], Help: "1 if there are more of those than are kept, so that some services are missing."},
-			{Name: "names_lag_ms", Value: srv.OutOfTouch().Milliseconds(), Help: "For how long nothing has proven that this server knows the newest services, in ms."},
-			{Name: "names_stale", Value: gauge[n.stale()], Help: "1 if that lag exceeds --names-max-stale, so that names of roles and the feeds fail."},
-			{Name: "names_conflicts", Value: int64(a.Conflicts), Help: "Names that several services claim."},
+			{Name: "names_services", Value: int64(a.Services), Help: "Discoverable services."},
+			{Name: "names_znodes", Value: int64(a.Nodes), Help: "Znodes in the published subtrees."},
+			{Name: "names_incomplete", Value: gauge[a.Full], Help: "1 if the published subtrees exceed the znode limit, so that some services are missing."},
+			{Name: "names_lag_ms", Value: srv.OutOfTouch().Milliseconds(), Help: "Time since this server last confirmed with the quorum that its services are current, in ms."},
+			{Name: "names_stale", Value: gauge[n.stale()], Help: "1 if names_lag_ms exceeds --names-max-stale, so that role names and the HTTP feeds fail."},
+			{Name: "names_conflicts", Value: int64(a.Conflicts), Help: "Names claimed by more than one service."},
 		}
 		if n.dns == nil {
 			return all
@@ -197,10 +197,10 @@ func (n *nameServer) figures(srv *server.Server) func() []adminserver.Figure {
 		c := &n.dns.Counts
 		return append(all,
 			adminserver.Figure{Name: "dns_queries", Value: c.Queries.Load(), Counter: true, Help: "DNS queries."},
-			adminserver.Figure{Name: "dns_unknown_names", Value: c.Unknown.Load(), Counter: true, Help: "DNS queries for names that there are not (NXDOMAIN)."},
-			adminserver.Figure{Name: "dns_refused", Value: c.Refused.Load(), Counter: true, Help: "DNS queries for other zones."},
-			adminserver.Figure{Name: "dns_failures", Value: c.Failed.Load(), Counter: true, Help: "DNS queries that could not be answered yet, or were malformed."},
-			adminserver.Figure{Name: "dns_truncated", Value: c.Cut.Load(), Counter: true, Help: "DNS answers that did not fit, so that whoever asked has to ask again over TCP."},
+			adminserver.Figure{Name: "dns_unknown_names", Value: c.Unknown.Load(), Counter: true, Help: "DNS queries for nonexistent names (NXDOMAIN)."},
+			adminserver.Figure{Name: "dns_refused", Value: c.Refused.Load(), Counter: true, Help: "DNS queries refused because they are for other zones."},
+			adminserver.Figure{Name: "dns_failures", Value: c.Failed.Load(), Counter: true, Help: "DNS queries that failed or were malformed."},
+			adminserver.Figure{Name: "dns_truncated", Value: c.Cut.Load(), Counter: true, Help: "Truncated DNS responses, which the client must retry over TCP."},
 		)
 	}
 }

@@ -29,11 +29,11 @@ type identities struct {
 }
 
 func (i *identities) flags(f *pflag.FlagSet) {
-	f.StringVar(&i.saslUsers, "sasl-users", "", "file of users that authenticate themselves by SASL; gopherwood sasl-user makes its lines")
-	f.StringVar(&i.auditLog, "audit-log", "", "file that gets a line for each change: who, from where, what (default with audit.enable=true: "+defaultAudit+")")
-	f.StringVar(&i.jaas, "jaas", "", "JAAS file as ZooKeeper has it, with the users or the keytab of its section Server (java.security.auth.login.config)")
-	f.StringVar(&i.keytab, "krb5-keytab", "", "keytab with this server's Kerberos key; needs --krb5-principal")
-	f.StringVar(&i.principal, "krb5-principal", "", "this server's Kerberos principal, zookeeper/host.example.com@EXAMPLE.COM")
+	f.StringVar(&i.saslUsers, "sasl-users", "", `SASL users file; "gopherwood sasl-user" generates its lines`)
+	f.StringVar(&i.auditLog, "audit-log", "", "audit log file: one line per change, with user and address (default with audit.enable=true: "+defaultAudit+")")
+	f.StringVar(&i.jaas, "jaas", "", "JAAS file whose Server section has the SASL users or the keytab (java.security.auth.login.config)")
+	f.StringVar(&i.keytab, "krb5-keytab", "", "Kerberos keytab file; requires --krb5-principal")
+	f.StringVar(&i.principal, "krb5-principal", "", "Kerberos principal, such as zookeeper/host.example.com@EXAMPLE.COM")
 }
 
 // defaultAudit is where ZooKeeper's own configuration puts its audit log.
@@ -209,11 +209,12 @@ func readSecret(name string, log *slog.Logger) (string, error) {
 func NewSASLUserCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "sasl-user NAME",
-		Short: "Print a user's lines for the file that serve --sasl-users reads",
-		Long: `Print a user's lines for the file that serve --sasl-users reads, one for DIGEST-MD5 and one for SCRAM-SHA-256.
+		Short: "Generate a user's entries for the --sasl-users file",
+		Long: `Generate a user's entries for the file that serve --sasl-users reads: one for DIGEST-MD5, one for
+SCRAM-SHA-256.
 
-The password is read from standard input, up to the end of its first line. The lines hold verifiers and not the password. Keep them secret all the same: who has the one
-for DIGEST-MD5 can log in with it, and the one for SCRAM-SHA-256 lets passwords be tried.`,
+The password is the first line of standard input. The entries hold verifiers, not the password, but keep
+them secret: the DIGEST-MD5 verifier is enough to log in, and the SCRAM-SHA-256 one allows offline guessing.`,
 		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			password, err := cliutil.ReadPassword(cmd.InOrStdin(), cmd.ErrOrStderr())

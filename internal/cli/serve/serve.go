@@ -37,20 +37,22 @@ func NewCommand() *cobra.Command {
 	var s settings
 	cmd := &cobra.Command{
 		Use:   "serve",
-		Short: "Run a server",
-		Long: `Run a server: alone, or as one of an ensemble.
+		Short: "Run a server, standalone or in an ensemble",
+		Long: `Run a server, standalone or as a member of an ensemble.
 
-Without arguments it serves on port 2181 with its data in ./gopherwood-data, and has its admin port on 8080. An ensemble needs the same --peers on every
-server and each server's own --id, or a zoo.cfg with server.N lines and a myid file, as ZooKeeper has them.
+Without flags it serves clients on port 2181 and the admin API on port 8080, and stores its data in
+./gopherwood-data. An ensemble needs the same --peers on every server and a unique --id on each, or a
+ZooKeeper zoo.cfg with server.N lines and a myid file.
 
-SIGTERM and Ctrl-C hand leadership over, answer what is under way, and end with exit code 0. A second one ends at once.
+SIGTERM or Ctrl-C transfers leadership, completes in-flight requests and exits; a second signal exits
+immediately. Under systemd (Type=notify) the server reports readiness once it serves requests, or after 30
+seconds without a quorum.
 
-Under systemd (Type=notify) it counts as started once it takes requests, or after half a minute without the other servers.
+Unless GOGC is set, the garbage collector's headroom is a tenth of the live heap, and at least 16 MiB.
+Unless GOMAXPROCS is set, the server uses one CPU while it needs less than half of one, and all CPUs above
+that.
 
-The environment variable GOGC, if set, decides about the garbage collector; otherwise the heap gets a tenth of what is alive, and at least 16 MiB, as headroom.
-GOMAXPROCS, if set, decides how many processors it uses; otherwise one while it needs less than half of one, and all from then on.
-
-Exit codes: 0 told to stop, 1 it could not go on, 2 wrong configuration.`,
+Exit codes: 0 stopped by a signal, 1 fatal error, 2 invalid configuration.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			s.version = cmd.Root().Version

@@ -83,38 +83,53 @@ type settings struct {
 }
 
 func (s *settings) flags(f *pflag.FlagSet) {
-	f.StringVar(&s.config, "config", "", "a ZooKeeper configuration file, zoo.cfg; other flags win over it, and it over -D in JVMFLAGS")
-	f.Uint64Var(&s.id, "id", 0, "this server's number in the ensemble, 0 to 65534 (default: the file myid)")
-	f.StringVar(&s.peers, "peers", "", "all servers of the ensemble, this one too, as 1=host:2888,2=host:2888; add :observer behind one that never votes, ;2181 for its clients' port")
-	f.StringVar(&s.dataDir, "data-dir", defaultDataDir, "directory for the log and the snapshots")
-	f.StringVar(&s.listen, "client-address", "", "interface on which clients are served (default: all)")
-	f.IntVar(&s.clientPort, "client-port", cliutil.DefaultClientPort, "port for clients")
-	f.StringVar(&s.advertise, "advertise", "", "host:port that clients are told to connect to (default: this server's host in --peers and the client port); none keeps client ports out of /zookeeper/config")
-	f.IntVar(&s.adminPort, "admin-port", cliutil.DefaultAdminPort, "port for /healthz, /readyz, /metrics and /commands; 0 for none")
-	f.StringVar(&s.adminHost, "admin-address", "", "interface for the admin port (default: all)")
-	f.StringVar(&s.adminNames, "admin-hosts", "", "host names under which the admin port answers, besides addresses and the servers' own, as a.example.org,b.example.org or *; others are refused (default: only over loopback)")
-	f.StringVar(&s.peerListen, "peer-listen", "", "host:port on which the other servers are served (default: this server's address in --peers)")
-	f.Int64Var(&s.tickMs, "tick-ms", 2000, "tickTime: sessions expire in steps of it (with a zoo.cfg that does not say it: 3000)")
-	f.Int32Var(&s.minMs, "min-session-timeout-ms", 0, "shortest session timeout (default: two ticks)")
-	f.Int32Var(&s.maxMs, "max-session-timeout-ms", 0, "longest session timeout (default: twenty ticks)")
-	f.IntVar(&s.perIP, "max-client-cnxns", 0, "connections from one address; 0 for no limit (with a zoo.cfg that does not say it: 60)")
-	f.BoolVar(&s.buffered, "buffered-log", false, "write the log through the page cache, with an fdatasync per batch, rather than past it")
-	f.StringVar(&s.passwords, "session-passwords", "auto", `passwords of new sessions: random; zookeeper, which ZooKeeper takes after "migrate export", and which can be computed from a session's id; auto: the second after "migrate import"`)
-	f.BoolVar(&s.readOnly, "read-only-mode", false, "while there is no majority, serve clients that are content with reading (readonlymode.enabled)")
-	f.StringVar(&s.follow, "follow", "", "a live ZooKeeper ensemble to follow, as zk1:2181,zk2:2181,zk3:2181: this one has its data, and passes on what clients write, until \"gopherwood migrate switch\"")
-	f.BoolVar(&s.followTLS, "follow-tls", false, "whether the servers of --follow speak TLS with each other, sslQuorum (default: as the servers here)")
-	f.BoolVar(&s.linear, "linearizable-reads", false, "make every read show all that was acknowledged before it, at the price of a round trip between the servers")
-	f.BoolVar(&s.reconfig, "reconfig", false, "let clients that may write /zookeeper/config change the ensemble (reconfigEnabled)")
-	f.BoolVar(&s.pprof, "pprof", false, "serve profiles of this process under /debug/pprof on the admin port")
-	f.BoolVar(&s.observe, "observe", true, "measure operations and the stages of writes, and keep top talkers (/metrics and /commands/top)")
-	f.DurationVar(&s.slow, "slow-request", defaultSlow, "log requests that take this long or longer, with the time of each stage; 0 for none")
-	f.StringVar(&s.logLevel, "log-level", "info", "debug, info, warn or error")
-	f.StringVar(&s.logFormat, "log-format", "text", "text or json")
+	f.StringVar(&s.config, "config", "", "zoo.cfg file; flags override it, and it overrides -D in JVMFLAGS")
+	f.Uint64Var(&s.id, "id", 0, "server ID, 0 to 65534 (default: read from myid)")
+	f.StringVar(&s.peers, "peers", "", "all members, including this one, as 1=host:2888,2=host:2888; append :observer for a non-voter, ;2181 for the client port")
+	f.StringVar(&s.dataDir, "data-dir", defaultDataDir, "directory for the Raft log and snapshots")
+	f.StringVar(&s.listen, "client-address", "", "address to bind the client port to (default: all interfaces)")
+	f.IntVar(&s.clientPort, "client-port", cliutil.DefaultClientPort, "client port")
+	f.StringVar(&s.advertise, "advertise", "", "host:port advertised to clients (default: this server's host in --peers and the client port); none keeps client ports out of /zookeeper/config")
+	f.IntVar(&s.adminPort, "admin-port", cliutil.DefaultAdminPort, "HTTP port for health checks, metrics, the admin API and the console; 0 disables it")
+	f.StringVar(&s.adminHost, "admin-address", "", "address to bind the admin port to (default: all interfaces)")
+	f.StringVar(&s.adminNames, "admin-hosts", "", "allowed Host headers besides IP addresses and the servers' own names, as a.example.org,b.example.org or * (default: checked only on loopback connections)")
+	f.StringVar(&s.peerListen, "peer-listen", "", "host:port to bind the peer port to (default: this server's address in --peers)")
+	f.Int64Var(&s.tickMs, "tick-ms", 2000, "tickTime, the granularity of session expiry; 3000 with a zoo.cfg that omits it")
+	f.Int32Var(&s.minMs, "min-session-timeout-ms", 0, "minimum session timeout (default: 2 ticks)")
+	f.Int32Var(&s.maxMs, "max-session-timeout-ms", 0, "maximum session timeout (default: 20 ticks)")
+	f.IntVar(&s.perIP, "max-client-cnxns", 0, "connection limit per client IP address (default: none, or 60 with a zoo.cfg)")
+	f.BoolVar(&s.buffered, "buffered-log", false, "write the Raft log through the page cache, with one fdatasync per batch, instead of direct I/O")
+	f.StringVar(&s.passwords, "session-passwords", "auto", `session passwords: random; zookeeper (computable from the session ID, and accepted by ZooKeeper after
+"migrate export"); or auto (zookeeper after "migrate import", else random)`)
+	f.BoolVar(&s.readOnly, "read-only-mode", false, "serve read-only clients during quorum loss (readonlymode.enabled)")
+	f.StringVar(&s.follow, "follow", "", `ZooKeeper ensemble to replicate, as zk1:2181,zk2:2181; writes are forwarded to it until "migrate switch"`)
+	f.BoolVar(&s.followTLS, "follow-tls", false, "that ensemble uses quorum TLS, sslQuorum (default: as this one does)")
+	f.BoolVar(&s.linear, "linearizable-reads", false, "make every read see all acknowledged writes, at the cost of a round trip between servers")
+	f.BoolVar(&s.reconfig, "reconfig", false, "allow dynamic reconfiguration by clients that may write /zookeeper/config (reconfigEnabled)")
+	f.BoolVar(&s.pprof, "pprof", false, "serve Go profiles under /debug/pprof on the admin port")
+	f.BoolVar(&s.observe, "observe", true, "record latency by operation and write stage, and top talkers (/metrics, /commands/top)")
+	f.DurationVar(&s.slow, "slow-request", defaultSlow, "log requests at least this slow, with the time of each stage; 0 disables it")
+	f.StringVar(&s.logLevel, "log-level", "info", "log level: debug, info, warn or error")
+	f.StringVar(&s.logFormat, "log-format", "text", "log format: text or json")
 	s.identities.flags(f)
 	s.tls.flags(f)
 	s.admin.flags(f)
 	s.names.Flags(f)
 	s.console.flags(f)
+	cliutil.GroupFlags(f, "Ensemble", "config", "id", "peers", "peer-listen", "reconfig")
+	cliutil.GroupFlags(f, "Storage", "data-dir", "buffered-log")
+	cliutil.GroupFlags(f, "Client", "client-port", "client-address", "advertise", "max-client-cnxns", "linearizable-reads", "read-only-mode")
+	cliutil.GroupFlags(f, "Session", "tick-ms", "min-session-timeout-ms", "max-session-timeout-ms", "session-passwords")
+	cliutil.GroupFlags(f, "Client TLS", "secure-client-port", "secure-client-address", "tls-on-client-port", "tls-cert", "tls-key", "tls-ca", "tls-client-auth", "tls-super-user")
+	cliutil.GroupFlags(f, "Peer TLS", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-tls-also-plain")
+	cliutil.GroupFlags(f, "Authentication and audit", "sasl-users", "jaas", "krb5-keytab", "krb5-principal", "audit-log")
+	cliutil.GroupFlags(f, "Admin port", "admin-port", "admin-address", "admin-hosts", "ui", "ui-write")
+	cliutil.GroupFlags(f, "Admin TLS", "admin-tls-cert", "admin-tls-key", "admin-tls-ca", "admin-tls-also-plain")
+	cliutil.GroupFlags(f, "Service discovery", "names", "names-max-stale", "dns-port", "dns-address", "dns-zone", "dns-ttl")
+	cliutil.GroupFlags(f, "Migration", "follow", "follow-tls")
+	cliutil.GroupFlags(f, "Monitoring", "log-level", "log-format", "slow-request", "observe", "pprof")
+	cliutil.AtLeast(f, "min-session-timeout-ms", 0)
+	cliutil.AtLeast(f, "max-session-timeout-ms", 0)
 	s.given = f.Changed
 }
 
@@ -302,7 +317,7 @@ func (s *settings) check() error {
 	if err := s.checkAdvertise(); err != nil {
 		return err
 	}
-	if _, _, err := net.SplitHostPort(s.peerListen); s.peerListen != "" && err != nil {
+	if _, port, err := net.SplitHostPort(s.peerListen); s.peerListen != "" && (err != nil || !isPort(port)) {
 		return cliutil.Usagef("--peer-listen %q is not host:port", s.peerListen)
 	}
 	if err := s.checkFollow(); err != nil {
@@ -328,11 +343,11 @@ func (s *settings) check() error {
 const advertiseNone = "none"
 
 func (s *settings) checkAdvertise() error {
-	_, _, err := net.SplitHostPort(s.advertise)
+	_, port, err := net.SplitHostPort(s.advertise)
 	switch {
 	case s.advertise == advertiseNone && slices.ContainsFunc(s.members, func(m server.Member) bool { return m.ClientAddr != "" }):
 		return cliutil.Usagef("--advertise none (advertise) publishes no client ports, but the list of servers has some; remove them there, and set clientPort (--client-port)")
-	case s.advertise != "" && s.advertise != advertiseNone && err != nil:
+	case s.advertise != "" && s.advertise != advertiseNone && (err != nil || !isPort(port)):
 		return cliutil.Usagef("--advertise %q is not host:port, nor none", s.advertise)
 	}
 	return nil

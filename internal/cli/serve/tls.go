@@ -30,23 +30,23 @@ type tlsFlags struct {
 }
 
 func (t *tlsFlags) flags(f *pflag.FlagSet) {
-	f.IntVar(&t.port, "secure-client-port", 0, "port for clients with TLS; --client-port is then open only if it is given, too")
-	f.StringVar(&t.host, "secure-client-address", "", "interface for --secure-client-port (default: all)")
-	f.BoolVar(&t.unified, "tls-on-client-port", false, "take TLS on --client-port as well; the first byte of a connection tells")
-	f.StringVar(&t.clients.Cert, "tls-cert", "", "certificate that clients are shown, with its chain: PEM, PKCS #12 or JKS")
-	f.StringVar(&t.clients.Key, "tls-key", "", "its private key in PEM (default: in --tls-cert)")
-	f.StringVar(&t.clients.CA, "tls-ca", "", "authorities (CA) of clients' certificates, which clients then have to show")
-	f.StringVar(&t.clientAuth, "tls-client-auth", "", "need, want or none of clients' certificates (default: need with --tls-ca, else none)")
-	f.StringVar(&t.superUser, "tls-super-user", "", "distinguished name whose certificate makes a super user, as in CN=admin,O=example")
+	f.IntVar(&t.port, "secure-client-port", 0, "TLS client port; --client-port is then opened only if set explicitly")
+	f.StringVar(&t.host, "secure-client-address", "", "address to bind the TLS client port to (default: all interfaces)")
+	f.BoolVar(&t.unified, "tls-on-client-port", false, "also accept TLS on --client-port (port unification)")
+	f.StringVar(&t.clients.Cert, "tls-cert", "", "server certificate chain file (PEM, PKCS #12 or JKS)")
+	f.StringVar(&t.clients.Key, "tls-key", "", "PEM private key file (default: read from --tls-cert)")
+	f.StringVar(&t.clients.CA, "tls-ca", "", "CA file for client certificates; enables mutual TLS")
+	f.StringVar(&t.clientAuth, "tls-client-auth", "", "client certificate policy: need, want or none (default: need with --tls-ca, else none)")
+	f.StringVar(&t.superUser, "tls-super-user", "", "certificate DN of the superuser, such as CN=admin,O=example")
 	t.memberFlags(f)
 }
 
 // memberFlags are those of connections between servers.
 func (t *tlsFlags) memberFlags(f *pflag.FlagSet) {
-	f.StringVar(&t.members.Cert, "peer-tls-cert", "", "certificate that other servers are shown; makes all connections between servers TLS")
-	f.StringVar(&t.members.Key, "peer-tls-key", "", "its private key in PEM (default: in --peer-tls-cert)")
-	f.StringVar(&t.members.CA, "peer-tls-ca", "", "authorities (CA) of the other servers' certificates")
-	f.BoolVar(&t.mixed, "peer-tls-also-plain", false, "take connections of other servers without TLS, too, while they change over")
+	f.StringVar(&t.members.Cert, "peer-tls-cert", "", "certificate file; enables mutual TLS between servers")
+	f.StringVar(&t.members.Key, "peer-tls-key", "", "PEM private key file (default: read from --peer-tls-cert)")
+	f.StringVar(&t.members.CA, "peer-tls-ca", "", "CA file for verifying other servers")
+	f.BoolVar(&t.mixed, "peer-tls-also-plain", false, "also accept plaintext peer connections, for a rolling switch to TLS")
 }
 
 // secured says whether clients get TLS on some port.

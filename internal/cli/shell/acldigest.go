@@ -15,15 +15,11 @@ func NewACLDigestCommand() *cobra.Command {
 	var algorithm string
 	cmd := &cobra.Command{
 		Use:   "acl-digest USER",
-		Short: "Print what an ACL of the scheme digest has for a user and password",
-		Long: `Print what an ACL of the scheme digest has for a user and password: USER:HASH.
+		Short: "Compute the digest ACL ID for a user and password",
+		Long: `Compute the ID that a digest ACL needs for a user and password: USER:HASH.
 
-The password is read from standard input, up to the end of its first line:
-
-  gopherwood create /secret --acl "digest:$(gopherwood acl-digest bob <password-file):cdrwa"
-  GOPHERWOOD_AUTH=digest:bob:PASSWORD gopherwood get /secret
-
-It is also what DigestAuthenticationProvider.superDigest takes, with the user super.`,
+The password is the first line of standard input. With the user super, the output is also the value of
+DigestAuthenticationProvider.superDigest.`,
 		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "" || strings.Contains(args[0], ":") {
@@ -44,7 +40,7 @@ It is also what DigestAuthenticationProvider.superDigest takes, with the user su
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&algorithm, "algorithm", "SHA1", "as the servers have it in DigestAuthenticationProvider.digestAlg")
+	cmd.Flags().StringVar(&algorithm, "algorithm", "SHA1", "hash algorithm; must match the servers' DigestAuthenticationProvider.digestAlg")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd
 }

@@ -26,8 +26,8 @@ const (
 	ExitSignal   = 128 // and the signal's number
 )
 
-const childCodesHelp = `The exit code is the command's own, or 128 and the number of the signal that has ended it; 124: not in time, 125: gopherwood itself has
-failed, or has stopped the command, 126: the command can't be run, 127: there is no such command.`
+const childCodesHelp = `Exit codes: the command's own, or 128 plus the signal that killed it; 124 timed out waiting, 125 gopherwood
+failed or stopped the command, 126 command not executable, 127 command not found.`
 
 // ownError gives a failure of this program the code that no command has.
 func ownError(err error) error {

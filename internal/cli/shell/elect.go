@@ -27,19 +27,20 @@ func newElectCmd() *cobra.Command {
 	f := &electFlags{}
 	cmd := &cobra.Command{
 		Use:   "elect PATH --as VALUE -- COMMAND [ARGUMENT…]",
-		Short: "Run a command on one machine at a time, and say where",
-		Long: `Run a command on one machine at a time, and say where.
+		Short: "Run a command as the winner of a leader election",
+		Long: `Run a command as the winner of a leader election.
 
-Of all who are started so, one leads and runs its command; the next one does when that has ended, or its machine has died. VALUE is what
-others see of it, such as its address. With --who the leader's is printed, with --observe each new one's, a line each: an empty
-line while nobody leads.
+One candidate at a time runs its command. The next takes over when that command exits or its machine fails.
+VALUE is published to observers, for example the leader's address. --who prints the current leader's value;
+--observe prints a line for each new leader, and an empty line while there is none.
 
-It stops the command, and sets GOPHERWOOD_TOKEN, as "gopherwood lock" does.
+The command is supervised, and gets a fencing token in GOPHERWOOD_TOKEN, as with "gopherwood lock".
 
 ` + namesHelp + `
 
+
 ` + childCodesHelp + `
-With --who it is 3 if nobody leads.`,
+With --who, 3 means that there is no leader.`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if f.who || f.observe {
 				return cliutil.UsageArgs(cobra.ExactArgs(1))(cmd, args)
@@ -49,10 +50,10 @@ With --who it is 3 if nobody leads.`,
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(cmd, args) },
 	}
 	f.flags(cmd)
-	cmd.Flags().StringVar(&f.as, "as", ownName(), "what others see of the leader")
-	cmd.Flags().Lookup("as").DefValue = "the name of this machine"
-	cmd.Flags().BoolVar(&f.who, "who", false, "print who leads")
-	cmd.Flags().BoolVar(&f.observe, "observe", false, "print who leads, and each one that does from now on, until Ctrl-C")
+	cmd.Flags().StringVar(&f.as, "as", ownName(), "value to publish while leading")
+	cmd.Flags().Lookup("as").DefValue = "the host name"
+	cmd.Flags().BoolVar(&f.who, "who", false, "print the current leader's value")
+	cmd.Flags().BoolVar(&f.observe, "observe", false, "print the leader's value on every change, until Ctrl-C")
 	return cmd
 }
 

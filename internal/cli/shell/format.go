@@ -110,8 +110,13 @@ func ParseACL(s string) ([]zk.ACL, error) {
 	return list, nil
 }
 
-const aclHelp = `An ACL is scheme:id:perms, several with commas between, perms of c(reate) d(elete) r(ead) w(rite) a(dmin):
-world:anyone:r   digest:user:BASE64HASH:cdrwa   ip:10.0.0.0/8:rw   auth::cdrwa (whom --auth has proved)`
+const aclHelp = `An ACL is a comma-separated list of scheme:id:perms. The permissions are c(reate), d(elete), r(ead), w(rite)
+and a(dmin):
+
+  world:anyone:r
+  digest:user:BASE64HASH:cdrwa
+  ip:10.0.0.0/8:rw
+  auth::cdrwa                    the identities authenticated with --auth`
 
 // eventName is what watch calls an event: None says that the client has reconnected, and may have missed others.
 func eventName(t zk.EventType) string {

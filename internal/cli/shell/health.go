@@ -27,10 +27,14 @@ type health struct {
 }
 
 func (h *health) flags(f *pflag.FlagSet) {
-	f.StringVar(&h.check, "check", "", "what has to answer: http://host:port/path with a code from 200 to 299, tcp://host:port, or only /path for the instance's own address (HTTPS with --secure)")
-	f.DurationVar(&h.every, "check-every", 10*time.Second, "how often to look")
-	f.DurationVar(&h.timeout, "check-timeout", 5*time.Second, "how long an answer may take")
-	f.IntVar(&h.fails, "check-fails", 2, "so many failures in a row make it unwell; one success makes it well")
+	f.StringVar(&h.check, "check", "", "health check: http://host:port/path (status 2xx), tcp://host:port, or /path on the instance's address (HTTPS with --secure)")
+	f.DurationVar(&h.every, "check-every", 10*time.Second, "health check interval")
+	f.DurationVar(&h.timeout, "check-timeout", 5*time.Second, "health check timeout")
+	f.IntVar(&h.fails, "check-fails", 2, "consecutive failures that mark the instance unhealthy; one success restores it")
+	cliutil.GroupFlags(f, "Health check", "check", "check-every", "check-timeout", "check-fails")
+	cliutil.AtLeast(f, "check-every", time.Millisecond)
+	cliutil.AtLeast(f, "check-timeout", time.Millisecond)
+	cliutil.AtLeast(f, "check-fails", 1)
 }
 
 // parse makes sense of the flags for an instance at an address.

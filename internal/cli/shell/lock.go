@@ -27,11 +27,14 @@ type holder struct {
 func (h *holder) flags(cmd *cobra.Command) {
 	h.Shell.flags(cmd)
 	f := cmd.Flags()
-	f.VarP(waitFlag{&h.wait, true}, "within", "w", "give up after this duration or number of seconds, as flock does; 0: at once")
-	f.Var(waitFlag{&h.wait, false}, "wait", "like --within, but 0: never give up")
-	f.BoolVarP(&h.wait.none, "no-wait", "n", false, "don't wait if somebody has it: exit code 124")
-	f.DurationVar(&h.session, "session", cliutil.DefaultTimeout, "how long others wait at most if this machine dies")
-	f.StringVar(&h.names, "names", "", "whose names the nodes have: curator, kazoo, or one recipe (see above); default: as those that are there")
+	f.VarP(waitFlag{&h.wait, true}, "within", "w", "give up after this duration or number of seconds, like flock -w; 0 does not wait")
+	f.Var(waitFlag{&h.wait, false}, "wait", "like --within, but 0 waits forever")
+	f.BoolVarP(&h.wait.none, "no-wait", "n", false, "exit with 124 instead of waiting")
+	f.DurationVar(&h.session, "session", cliutil.DefaultTimeout, "session timeout: the longest that others wait if this machine fails")
+	f.StringVar(&h.names, "names", "", "znode naming scheme: curator, kazoo, or a single recipe (default: match the existing znodes)")
+	cliutil.AtLeast(f, "within", time.Duration(0))
+	cliutil.AtLeast(f, "wait", time.Duration(0))
+	cliutil.Range(f, "session", 0, cliutil.MaxSessionTimeout)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return ownError(cliutil.UsageError{Err: err}) })
 }
 
@@ -39,16 +42,20 @@ func newLockCmd() *cobra.Command {
 	h := &holder{}
 	cmd := &cobra.Command{
 		Use:   "lock PATH -- COMMAND [ARGUMENT…]",
-		Short: "Run a command while nobody else has a lock",
-		Long: `Run a command while nobody else has a lock.
+		Short: "Run a command while holding a distributed lock",
+		Long: `Run a command while holding a distributed lock.
 
-It waits for its turn, runs the command, and gives the lock back when that ends. Signals go to the command and to all that it has
-started, daemons included. They are stopped when the command ends, and before anybody else can get the lock: if the ensemble can't be
-reached, or this program is killed or suspended.
+Acquires the lock, runs the command, and releases the lock when it exits. Signals are forwarded to the
+command and all its descendants, including daemons. They are stopped when the command exits. If the ensemble
+is unreachable, or gopherwood is killed or suspended, they are stopped before another client can acquire the
+lock.
 
 ` + namesHelp + `
 
-GOPHERWOOD_TOKEN is a number that grows with each holder: whatever the lock protects can refuse a lower one than it has seen.
+
+GOPHERWOOD_TOKEN holds a fencing token, which increases with each holder. The protected resource should reject
+tokens lower than the highest it has seen.
+
 
 ` + childCodesHelp,
 		Args: childArgs(1),

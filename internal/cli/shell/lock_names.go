@@ -19,10 +19,11 @@ var recipeNames = map[string]recipe.Names{
 	"kazoo-semaphore":   recipe.KazooSemaphoreNames,
 }
 
-const namesHelp = `Programs that use Apache Curator or kazoo can take part. By default the nodes are named like those that are there. If such a program
-may come second, name its recipe with --names: curator-mutex (InterProcessMutex), curator-selector (LeaderSelector), curator-latch
-(LeaderLatch), curator-rw (InterProcessReadWriteLock), kazoo (Lock, ReadLock, WriteLock, Election), and for lock also curator-semaphore and
-kazoo-semaphore. When a recipe arrives that cannot see the holder, the command is stopped.`
+const namesHelp = `Apache Curator and kazoo clients can share the same path. By default the znodes are named like the existing
+ones. If such a client may arrive later, name its recipe with --names: curator-mutex (InterProcessMutex),
+curator-selector (LeaderSelector), curator-latch (LeaderLatch), curator-rw (InterProcessReadWriteLock),
+kazoo (Lock, ReadLock, WriteLock, Election), and for lock also curator-semaphore and kazoo-semaphore. If a
+client arrives whose recipe cannot see the holder, the command is stopped.`
 
 // parseNames reads the value of --names.
 func parseNames(text string) (recipe.Names, error) {

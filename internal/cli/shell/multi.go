@@ -18,10 +18,16 @@ import (
 
 func newMultiCmd() *cobra.Command {
 	s := &Shell{}
-	return s.command("multi OPERATION…", "Carry out several writes together or not at all",
-		`Each argument is one operation; "-" reads them from standard input and "@file" from a file, one a line, # starts a comment:
-create PATH [DATA]   set PATH DATA [VERSION]   delete PATH [VERSION]   check PATH [VERSION]
-DATA with spaces stands in double quotes, with Go's escapes. The paths of created nodes are printed.`,
+	return s.command("multi OPERATION…", "Run several operations as one atomic transaction",
+		`Each argument is one operation. "-" reads operations from standard input and "@file" from a file, one per
+line; # starts a comment.
+
+  create PATH [DATA]
+  set PATH DATA [VERSION]
+  delete PATH [VERSION]
+  check PATH [VERSION]
+
+Put DATA that contains spaces in double quotes, with Go escapes. The paths of created znodes are printed.`,
 		cobra.MinimumNArgs(1), func(cmd *cobra.Command, args []string) (action, error) {
 			var txn client.Txn
 			for _, arg := range args {
@@ -112,8 +118,8 @@ func parseOp(txn *client.Txn, line string) error {
 	version := client.AnyVersion
 	if name != "create" && len(rest) > 0 {
 		v, err := strconv.ParseInt(rest[0], 10, 32)
-		if err != nil {
-			return cliutil.Usagef("operation %q: version %q is not a number", line, rest[0])
+		if err != nil || v < int64(client.AnyVersion) {
+			return cliutil.Usagef("operation %q: version %q is not a number from -1 to 2147483647", line, rest[0])
 		}
 		version, rest = int32(v), rest[1:]
 	}

@@ -82,21 +82,19 @@ func (f QuotaFigures) String() string {
 type quotaFlags struct{ limits [4]int64 }
 
 var QuotaLimitFlags = [4]struct{ name, Short, Figure, set, remove string }{
-	{"nodes", "n", softCount, "soft limit of nodes, the node itself among them: beyond it the server writes a line into its log", "the soft limit of nodes"},
-	{"bytes", "b", softBytes, "soft limit of bytes of data", "the soft limit of bytes"},
-	{"hard-nodes", "N", hardCount, "hard limit of nodes: servers with enforceQuota=true refuse more", "the hard limit of nodes"},
-	{"hard-bytes", "B", hardBytes, "hard limit of bytes of data", "the hard limit of bytes"},
+	{"nodes", "n", softCount, "soft limit on znodes, including PATH itself; exceeding it logs a warning", "remove the soft limit on znodes"},
+	{"bytes", "b", softBytes, "soft limit on bytes of data", "remove the soft limit on bytes"},
+	{"hard-nodes", "N", hardCount, "hard limit on znodes, enforced with enforceQuota=true", "remove the hard limit on znodes"},
+	{"hard-bytes", "B", hardBytes, "hard limit on bytes of data", "remove the hard limit on bytes"},
 }
 
 func newQuotaCmd() *cobra.Command {
 	parent := &cobra.Command{
 		Use:   "quota",
-		Short: "List, set and delete limits of how many nodes and bytes a subtree may have",
-		Long: `List, set and delete limits of how many nodes and bytes a subtree may have.
+		Short: "Manage quotas on the znodes and bytes of a subtree",
+		Long: `Manage quotas on the znodes and bytes of a subtree.
 
-They are ZooKeeper's quotas: its own shell (setquota, listquota, delquota) sees and changes the same ones.`,
-		Args: cliutil.UsageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+These are ZooKeeper's quotas: setquota, listquota and delquota in zkCli.sh operate on the same ones.`,
 	}
 	parent.AddCommand(newQuotaListCmd(), newQuotaSetCmd(), newQuotaDeleteCmd())
 	return parent
@@ -136,8 +134,8 @@ type quota struct {
 
 func newQuotaListCmd() *cobra.Command {
 	s := &Shell{}
-	return s.command("list [PATH]", "Print the quotas, and what they have counted",
-		"Of a node with a quota, or of all such nodes if PATH is left out.", cobra.MaximumNArgs(1),
+	return s.command("list [PATH]", "List quotas and their usage",
+		"Without PATH, all quotas are listed.", cobra.MaximumNArgs(1),
 		func(cmd *cobra.Command, args []string) (action, error) {
 			if err := s.noChroot(); err != nil {
 				return nil, err
@@ -226,8 +224,8 @@ func writeQuotas(w io.Writer, all []quota) error {
 func newQuotaSetCmd() *cobra.Command {
 	s := &Shell{}
 	f := quotaFlags{}
-	cmd := s.command("set PATH", "Set limits for a node and all that is below it",
-		"Limits that are not named stay as they are. No node above or below may have a quota of its own.", cobra.ExactArgs(1),
+	cmd := s.command("set PATH", "Set a quota on a subtree",
+		"Limits that are not given stay unchanged. Quotas cannot be nested.", cobra.ExactArgs(1),
 		func(cmd *cobra.Command, args []string) (action, error) {
 			if err := s.CheckQuotaPath(args[0]); err != nil {
 				return nil, err
@@ -354,7 +352,7 @@ func warnOfQuota(errs io.Writer, path string, limits, used QuotaFigures) {
 func newQuotaDeleteCmd() *cobra.Command {
 	s := &Shell{}
 	var which [4]bool
-	cmd := s.command("delete PATH", "Take limits away, or the whole quota if none is named", "", cobra.ExactArgs(1),
+	cmd := s.command("delete PATH", "Remove the given limits, or the whole quota", "", cobra.ExactArgs(1),
 		func(_ *cobra.Command, args []string) (action, error) {
 			if err := s.CheckQuotaPath(args[0]); err != nil {
 				return nil, err

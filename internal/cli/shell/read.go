@@ -18,8 +18,8 @@ import (
 func newGetCmd() *cobra.Command {
 	s := &Shell{}
 	var sync bool
-	cmd := s.command("get PATH", "Print a node's data",
-		"The bytes are printed as they are; on a terminal a newline follows. With --sync the server first catches up with all that\nwas committed before.",
+	cmd := s.command("get PATH", "Print a znode's data",
+		"The data is printed unmodified; on a terminal a newline follows.",
 		cobra.ExactArgs(1), onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
 			if sync {
 				if err := c.Sync(ctx, path); err != nil {
@@ -43,13 +43,13 @@ func newGetCmd() *cobra.Command {
 				return err
 			})
 		}))
-	cmd.Flags().BoolVar(&sync, "sync", false, "first wait until this server has caught up with all that is committed")
+	cmd.Flags().BoolVar(&sync, "sync", false, "first wait until the server has applied all committed writes")
 	return cmd
 }
 
 func newStatCmd() *cobra.Command {
 	s := &Shell{}
-	return s.command("stat PATH", "Print a node's metadata", "", cobra.ExactArgs(1),
+	return s.command("stat PATH", "Print a znode's metadata", "", cobra.ExactArgs(1),
 		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
 			stat, ok, err := c.Exists(ctx, path)
 			if err == nil && !ok {
@@ -69,8 +69,8 @@ func newStatCmd() *cobra.Command {
 func newLsCmd() *cobra.Command {
 	s := &Shell{}
 	var recursive, long bool
-	cmd := s.command("ls [PATH]", "List a node's children",
-		"Names are sorted, one a line. With -R the full paths of the node and all below it; what may not be\nread is left out and named in the end (code 5). PATH is / if it is left out.",
+	cmd := s.command("ls [PATH]", "List a znode's children",
+		"Names are sorted, one per line. PATH defaults to /. With -R, unreadable subtrees are skipped and reported at the end (exit code 5).",
 		cobra.MaximumNArgs(1), onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
 			names, err := listing(ctx, c, path, recursive)
 			if err != nil && len(names) == 0 {
@@ -93,8 +93,8 @@ func newLsCmd() *cobra.Command {
 				return nil
 			}), err)
 		}))
-	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "list everything below as full paths")
-	cmd.Flags().BoolVarP(&long, "long", "l", false, "with version, length, number of children, time of change and owner")
+	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "list the whole subtree, as full paths")
+	cmd.Flags().BoolVarP(&long, "long", "l", false, "show version, size, child count, modification time and ephemeral owner")
 	return cmd
 }
 
@@ -156,7 +156,7 @@ func (s *Shell) long(ctx context.Context, c *client.Client, w io.Writer, parent 
 
 func newWhoAmICmd() *cobra.Command {
 	s := &Shell{}
-	return s.command("whoami", "Print the identities that the server sees", "Use --auth to prove more.", cobra.NoArgs,
+	return s.command("whoami", "Print this connection's authenticated identities", "Use --auth, --sasl or --tls-cert to authenticate.", cobra.NoArgs,
 		onPath(func(ctx context.Context, c *client.Client, _ string, w io.Writer) error {
 			ids, err := c.WhoAmI(ctx)
 			if err != nil {
@@ -183,8 +183,8 @@ func newWhoAmICmd() *cobra.Command {
 
 func newEphemeralsCmd() *cobra.Command {
 	s := &Shell{}
-	return s.command("ephemerals [PATH]", "List the ephemeral nodes below a node, of all sessions",
-		"Reads every node below PATH, which is / if it is left out, and passes over what it may not read, which it names in the end (code 5).", cobra.MaximumNArgs(1),
+	return s.command("ephemerals [PATH]", "List the ephemeral znodes of all sessions in a subtree",
+		"Reads every znode under PATH, which defaults to /. Unreadable subtrees are skipped and reported at the end (exit code 5).", cobra.MaximumNArgs(1),
 		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
 			type ephemeral struct {
 				Path  string `json:"path"`

@@ -46,12 +46,14 @@ func newRegisterCmd() *cobra.Command {
 	r := &registration{bell: make(chan struct{}, 1)}
 	cmd := &cobra.Command{
 		Use:   "register NAME ADDRESS [-- COMMAND [ARGUMENT…]]",
-		Short: "Register a service's instance while its command runs and is well",
-		Long: `Register a service's instance while its command runs and is well.
+		Short: "Register a service instance for service discovery",
+		Long: `Register a service instance while its command runs and its health check passes.
 
-ADDRESS is host:port, or :port for this machine's address. It writes what Apache Curator and Spring Cloud read, so Java programs find the
-instance, too. With --check it is registered only while that succeeds. When the command ends, or this program is told to stop, the
-instance is taken out first; if the machine dies, that happens after --session. Without a command it runs until it is told to stop.
+ADDRESS is host:port, or :port for this machine's address. The record has the format of Apache Curator and
+Spring Cloud, so Java clients find the instance too.
+
+The instance is deregistered when the command exits, before a stop signal is forwarded, or after --session
+if the machine fails. Without a command, register runs until it is stopped.
 
 ` + childCodesHelp,
 		Args: func(cmd *cobra.Command, args []string) error {
@@ -64,12 +66,14 @@ instance is taken out first; if the machine dies, that happens after --session. 
 	}
 	r.Shell.flags(cmd)
 	f := cmd.Flags()
-	f.StringVar(&r.under, "under", "/services", "node below which services register")
-	f.StringVar(&r.id, "id", "", "the instance's id (default: its address)")
-	f.StringArrayVar(&r.tags, "tag", nil, "a label by which it can be asked for, as v2; may be repeated")
-	f.BoolVar(&r.secure, "secure", false, "the port speaks TLS")
-	f.DurationVar(&r.session, "session", cliutil.DefaultTimeout, "after how long it is taken out if this machine dies")
-	f.DurationVar(&r.drain, "drain", 0, "how long the command goes on after it was taken out, for those who have its address still")
+	f.StringVar(&r.under, "under", "/services", "parent znode of the services")
+	f.StringVar(&r.id, "id", "", "instance ID (default: its address)")
+	f.StringArrayVar(&r.tags, "tag", nil, "tag to filter by, such as v2; may be repeated")
+	f.BoolVar(&r.secure, "secure", false, "the instance serves TLS")
+	f.DurationVar(&r.session, "session", cliutil.DefaultTimeout, "session timeout: time until deregistration if this machine fails")
+	f.DurationVar(&r.drain, "drain", 0, "delay between deregistering and signaling the command, to drain clients")
+	cliutil.Range(f, "session", 0, cliutil.MaxSessionTimeout)
+	cliutil.AtLeast(f, "drain", time.Duration(0))
 	r.health.flags(f)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return ownError(cliutil.UsageError{Err: err}) })
 	return cmd

@@ -26,11 +26,11 @@ type servicesFlags struct {
 
 func newServicesCmd() *cobra.Command {
 	f := &servicesFlags{}
-	cmd := f.command("services [NAME]", "List the services that have registered, or one's instances",
-		`It reads what Apache Curator, Spring Cloud, Dubbo, serversets, nerve, Patroni, Kafka, HBase, Solr and elections write, on any ZooKeeper. The names
-are those that DNS has. With --all it also names the nodes that can't be read, and why.`, cobra.MaximumNArgs(1), f.plan)
-	cmd.Flags().StringVar(&f.names.Subtrees, "names", cliutil.DefaultSubtrees, "subtrees to look in, as for serve")
-	cmd.Flags().BoolVar(&f.all, "all", false, "nodes that can't be read, too")
+	cmd := f.command("services [NAME]", "List registered services, or the instances of one",
+		`Reads the records of Apache Curator, Spring Cloud, Dubbo, serversets, nerve, Patroni, Kafka, HBase, Solr and
+leader elections, from Gopherwood or ZooKeeper. The names are the same as in DNS.`, cobra.MaximumNArgs(1), f.plan)
+	cmd.Flags().StringVar(&f.names.Subtrees, "names", cliutil.DefaultSubtrees, "subtrees to search, as in serve --names")
+	cmd.Flags().BoolVar(&f.all, "all", false, "also list znodes that cannot be parsed, with the reason")
 	return cmd
 }
 

@@ -85,11 +85,12 @@ func (s *Shell) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.Server, "server", server, "servers, as host:port,host:port[/chroot]; default from "+cliutil.ServerVariable)
 	f.BoolVar(&s.json, "json", false, "print JSON")
-	f.DurationVar(&s.timeout, "timeout", cliutil.DefaultTimeout, "how long to wait for an answer in all")
-	f.StringArrayVar(&s.auth, "auth", nil, "identity to prove, as scheme:credentials (digest:user:password); may be repeated. Without it "+cliutil.AuthVariable+
-		" has one, which other users of this machine can't see")
-	f.StringVar(&s.sasl, "sasl", "", "SASL login, as mechanism:user or mechanism:user:password with digest-md5 or scram-sha-256; the password is otherwise "+
+	f.DurationVar(&s.timeout, "timeout", cliutil.DefaultTimeout, "timeout for the whole command")
+	f.StringArrayVar(&s.auth, "auth", nil, "credentials, as scheme:credentials (digest:user:password); may be repeated; default from "+cliutil.AuthVariable+
+		", which keeps them out of the process list")
+	f.StringVar(&s.sasl, "sasl", "", "SASL login, as mechanism:user[:password] with digest-md5 or scram-sha-256; the password is otherwise "+
 		"taken from "+cliutil.PasswordVariable)
+	cliutil.GroupFlags(f, "Connection", "server", "timeout", "auth", "sasl")
 	s.tls.Flags(f)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 }
@@ -224,7 +225,7 @@ func readData(arg string, stdin io.Reader) ([]byte, error) {
 	return data, err
 }
 
-const dataHelp = `DATA is taken as it stands; "-" reads standard input, "@file" a file.`
+const dataHelp = `DATA is used literally; "-" reads standard input, and "@file" reads a file.`
 
 // checkPath refuses a path that no node can have, before a connection is opened for it.
 func checkPath(path string) error {

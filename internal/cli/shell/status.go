@@ -27,10 +27,15 @@ func newStatusCmd() *cobra.Command {
 	s := &Shell{}
 	cmd := &cobra.Command{
 		Use:   "status",
-		Short: "Show the members of the ensemble: role, zxid, lag, connections",
-		Long: "Show the members of the ensemble: role, zxid, lag, connections.\n\nAsks every server by the four-letter words srvr, mntr and conf, so it works without a quorum and for ZooKeeper, too; members that" +
-			" conf\nnames with their client addresses are asked as well. Words that a server does not allow leave gaps. Lag is how many transactions" +
-			" a\nmember is behind the leader, which were counted a moment apart; latency is the least, mean and greatest time of a request, in\nmilliseconds. Fails with code 8 if no server serves, and with 1 if several lead.\n\n" + cliutil.ExitCodesHelp,
+		Short: "Show each server's role, zxid, lag and connections",
+		Long: `Show each server's role, zxid, lag and connections.
+
+Uses the four-letter words srvr, mntr and conf, so it works without a quorum and against ZooKeeper. Members
+whose client addresses conf lists are queried too. Words that a server has disabled leave gaps.
+
+` +
+			"LAG is the approximate number of transactions behind the leader. LATENCY is min/avg/max in milliseconds. " +
+			"Exits with 8 if no server is serving, and with 1 if there are several leaders.\n\n" + cliutil.ExitCodesHelp,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			servers, _, err := client.ParseServers(s.Server)

@@ -38,13 +38,14 @@ func newTopCmd() *cobra.Command {
 	var f topFlags
 	cmd := &cobra.Command{
 		Use:   "top",
-		Short: "Show who sends the most requests: clients, path prefixes, operations",
-		Long: `Show who sends the most requests: clients, path prefixes, operations, and the three together, as requests per second over about the last minute and
-a half. Each server knows its own clients: name the admin ports of all of them.
+		Short: "Show the busiest clients, path prefixes and operations",
+		Long: `Show the busiest clients, path prefixes, operations and their combinations, in requests per second over
+about the last 90 seconds.
 
-A request counts for each prefix of its path, so shares of prefixes add up to more than 100 %.
+Each server reports only its own clients, so list the admin ports of all servers. A request counts toward
+every prefix of its path, so the shares of prefixes add up to more than 100%.
 
-Exit codes: 0 done, 1 any other failure, 2 wrong usage, 8 cannot connect.`,
+Exit codes: 0 success, 1 other failure, 2 usage error, 8 cannot connect.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) },
 	}
@@ -53,11 +54,11 @@ Exit codes: 0 done, 1 any other failure, 2 wrong usage, 8 cannot connect.`,
 		admin = v
 	}
 	fs := cmd.Flags()
-	fs.StringSliceVar(&f.admin, "admin", strings.Split(admin, ","), "admin ports of the servers, as http://host:port, https://host:port or host:port; default from "+cliutil.AdminVariable)
-	fs.StringVar(&f.url, "command-url", "/commands", "path of the admin port's commands (admin.commandURL)")
-	fs.IntVarP(&f.n, "number", "n", 10, "how many of each list")
+	fs.StringSliceVar(&f.admin, "admin", strings.Split(admin, ","), "admin addresses, as host:port,host:port or https://host:port; default from "+cliutil.AdminVariable)
+	fs.StringVar(&f.url, "command-url", "/commands", "URL path of the admin commands (admin.commandURL)")
+	fs.IntVarP(&f.n, "number", "n", 10, "rows per list")
 	fs.BoolVar(&f.json, "json", false, "print JSON, one line for each server")
-	fs.DurationVar(&f.timeout, "timeout", cliutil.DefaultTimeout, "how long to wait for an answer")
+	fs.DurationVar(&f.timeout, "timeout", cliutil.DefaultTimeout, "request timeout")
 	f.tls.Flags(fs)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 	return cmd

@@ -19,9 +19,9 @@ func newWatchCmd() *cobra.Command {
 	var f watchFlags
 	cmd := &cobra.Command{
 		Use:   "watch PATH [--exec -- COMMAND [ARGUMENT…]]",
-		Short: "Print what happens to a node, until Ctrl-C",
-		Long: "Print what happens to a node, until Ctrl-C.\n\nOne event a line; the node need not exist. Events go on when the client moves to another server; a line \"Reconnected\" then" +
-			"\nsays that some may have been missed. Needs a server of 3.6 or later.\n\n" + execHelp + "\n\n" + cliutil.ExitCodesHelp,
+		Short: "Print a znode's watch events until Ctrl-C",
+		Long: "Print a znode's watch events until Ctrl-C.\n\nOne event per line; the znode need not exist. The watch survives failover to another server;" +
+			"\na \"Reconnected\" line means that events may have been missed. Against ZooKeeper it requires 3.6 or later.\n\n" + execHelp + "\n\n" + cliutil.ExitCodesHelp,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if f.exec && cmd.ArgsLenAtDash() == 1 && len(args) > 1 {
 				return nil
@@ -34,10 +34,11 @@ func newWatchCmd() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) error { return f.run(s, cmd, args) },
 	}
 	s.flags(cmd)
-	cmd.Flags().BoolVarP(&f.recursive, "recursive", "R", false, "everything below the node, too; changes of data, creation and deletion only")
+	cmd.Flags().BoolVarP(&f.recursive, "recursive", "R", false, "watch the whole subtree; reports only creations, deletions and data changes")
 	cmd.Flags().BoolVarP(&f.data, "data", "d", false, "print the data after each change")
 	cmd.Flags().BoolVar(&f.exec, "exec", false, "run a command after changes")
-	cmd.Flags().IntVarP(&f.count, "count", "n", 0, "end after so many events")
+	cmd.Flags().IntVarP(&f.count, "count", "n", 0, "exit after this many events; 0 for no limit")
+	cliutil.AtLeast(cmd.Flags(), "count", 0)
 	return cmd
 }
 

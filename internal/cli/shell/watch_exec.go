@@ -12,9 +12,9 @@ import (
 	"gopherwood/internal/cli/cliutil"
 )
 
-const execHelp = `With --exec a command runs once at the start and again after changes, never twice at a time: what changes meanwhile leads to one more run, so
-the last run has seen the last change. It reads the events since the run before from its standard input, as they are printed without --exec.
-If it fails, that is said, and the next change runs it again.`
+const execHelp = `With --exec, a command runs once at the start and again after changes, never concurrently. Changes during a
+run trigger one more run, so the last run sees the last change. The events since the previous run are on its
+standard input. A failure is reported, and the next change runs the command again.`
 
 // execGrace is what the command gets to end when the watch does.
 const execGrace = 10 * time.Second

@@ -20,7 +20,7 @@ import (
 func newSetCmd() *cobra.Command {
 	s := &Shell{}
 	var version int32
-	cmd := s.command("set PATH DATA", "Replace a node's data", dataHelp, cobra.ExactArgs(2),
+	cmd := s.command("set PATH DATA", "Replace a znode's data", dataHelp, cobra.ExactArgs(2),
 		func(cmd *cobra.Command, args []string) (action, error) {
 			if err := checkPath(args[0]); err != nil {
 				return nil, err
@@ -37,7 +37,8 @@ func newSetCmd() *cobra.Command {
 				return s.wrote(cmd.OutOrStdout(), args[0], stat)
 			}, nil
 		})
-	cmd.Flags().Int32Var(&version, "version", client.AnyVersion, "only if the data has this version")
+	cmd.Flags().Int32Var(&version, "version", client.AnyVersion, "expected data version; -1 matches any")
+	cliutil.AtLeast(cmd.Flags(), "version", int(client.AnyVersion))
 	return cmd
 }
 
@@ -62,8 +63,8 @@ func (s *Shell) wrote(w io.Writer, path string, stat zk.Stat) error {
 func newCreateCmd() *cobra.Command {
 	s := &Shell{}
 	var f CreateFlags
-	cmd := s.command("create PATH [DATA]", "Create a node and print its path",
-		dataHelp+" Without DATA the node has none.\nAn ephemeral node is kept until Ctrl-C.\n"+aclHelp,
+	cmd := s.command("create PATH [DATA]", "Create a znode and print its path",
+		dataHelp+" Without DATA the znode has no data. With --ephemeral the command keeps its session open until Ctrl-C.\n\n"+aclHelp,
 		cobra.RangeArgs(1, 2), func(cmd *cobra.Command, args []string) (action, error) { return f.plan(s, cmd, args) })
 	f.register(cmd)
 	return cmd
@@ -81,11 +82,11 @@ type CreateFlags struct {
 
 func (f *CreateFlags) register(cmd *cobra.Command) {
 	fs := cmd.Flags()
-	fs.BoolVarP(&f.Ephemeral, "ephemeral", "e", false, "keep the node until this command ends, and no longer")
-	fs.BoolVarP(&f.Sequential, "sequential", "s", false, "append the parent's counter to the name")
-	fs.BoolVarP(&f.Container, "container", "c", false, "the server deletes the node when its last child is gone")
-	fs.DurationVarP(&f.TTL, "ttl", "t", 0, "the server deletes the node when nobody has changed it for this long")
-	fs.BoolVarP(&f.parents, "parents", "p", false, "create missing parents; no error if the node exists, which then keeps its data")
+	fs.BoolVarP(&f.Ephemeral, "ephemeral", "e", false, "create an ephemeral znode, deleted when this command exits")
+	fs.BoolVarP(&f.Sequential, "sequential", "s", false, "append a sequence number to the name")
+	fs.BoolVarP(&f.Container, "container", "c", false, "create a container, deleted when its last child is gone")
+	fs.DurationVarP(&f.TTL, "ttl", "t", 0, "delete the znode once it is childless and unmodified for this long")
+	fs.BoolVarP(&f.parents, "parents", "p", false, "create missing parents; an existing znode is not an error and keeps its data")
 	fs.StringVar(&f.ACL, "acl", OpenACL, "access control list")
 }
 
@@ -101,6 +102,8 @@ func (f *CreateFlags) Options() (client.CreateOptions, error) {
 	switch {
 	case f.TTL != 0 && f.TTL < time.Millisecond:
 		return o, cliutil.Usagef("--ttl %v: must be at least 1ms", f.TTL)
+	case f.TTL.Milliseconds() > zk.MaxTTL:
+		return o, cliutil.Usagef("--ttl %v: must be at most %v", f.TTL, time.Duration(zk.MaxTTL)*time.Millisecond)
 	case kinds > 1:
 		return o, cliutil.Usagef("--ephemeral, --container and --ttl exclude each other")
 	case f.Container && f.Sequential:
@@ -236,19 +239,20 @@ func exists(ctx context.Context, c *client.Client, path string) (bool, error) {
 func newDeleteCmd() *cobra.Command {
 	s := &Shell{}
 	var version int32
-	cmd := s.command("delete PATH", "Delete a node without children", "", cobra.ExactArgs(1),
+	cmd := s.command("delete PATH", "Delete a znode that has no children", "", cobra.ExactArgs(1),
 		onPath(func(ctx context.Context, c *client.Client, path string, _ io.Writer) error {
 			return c.Delete(ctx, path, version)
 		}))
 	cmd.Aliases = []string{"rm"}
-	cmd.Flags().Int32Var(&version, "version", client.AnyVersion, "only if the data has this version")
+	cmd.Flags().Int32Var(&version, "version", client.AnyVersion, "expected data version; -1 matches any")
+	cliutil.AtLeast(cmd.Flags(), "version", int(client.AnyVersion))
 	return cmd
 }
 
 func newDeleteAllCmd() *cobra.Command {
 	s := &Shell{}
-	cmd := s.command("deleteall PATH", "Delete a node and everything below it",
-		"Not atomic: other clients see it happen, and a failure leaves the rest. Refuses / and /zookeeper.", cobra.ExactArgs(1),
+	cmd := s.command("deleteall PATH", "Delete a znode and its subtree",
+		"Not atomic: other clients see partial deletion, and a failure leaves the rest in place. Refuses / and /zookeeper.", cobra.ExactArgs(1),
 		onPath(func(ctx context.Context, c *client.Client, root string, out io.Writer) error {
 			if root == zk.Root || root == "/zookeeper" || strings.HasPrefix(root, "/zookeeper/") {
 				return cliutil.Usagef("deleteall %s: refused, because the service needs it; name another node", root)
@@ -308,19 +312,17 @@ func DeleteAll(ctx context.Context, c *client.Client, root string) (deleted int,
 
 func newSyncCmd() *cobra.Command {
 	s := &Shell{}
-	return s.command("sync [PATH]", "Wait until the server has caught up with all that is committed", "", cobra.MaximumNArgs(1),
+	return s.command("sync [PATH]", "Wait until the server has applied all committed writes", "", cobra.MaximumNArgs(1),
 		onPath(func(ctx context.Context, c *client.Client, path string, _ io.Writer) error { return c.Sync(ctx, path) }))
 }
 
 func newACLCmd() *cobra.Command {
 	parent := &cobra.Command{
 		Use:   "acl",
-		Short: "Print or replace a node's access control list",
-		Args:  cliutil.UsageArgs(cobra.NoArgs),
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Short: "Print or replace a znode's access control list",
 	}
 	get := &Shell{}
-	parent.AddCommand(get.command("get PATH", "Print a node's ACL", aclHelp, cobra.ExactArgs(1),
+	parent.AddCommand(get.command("get PATH", "Print a znode's ACL", aclHelp, cobra.ExactArgs(1),
 		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
 			list, stat, err := c.ACL(ctx, path)
 			if err != nil {
@@ -347,7 +349,7 @@ func newACLCmd() *cobra.Command {
 		})))
 	set := &Shell{}
 	var version int32
-	setCmd := set.command("set PATH ACL", "Replace a node's ACL", aclHelp, cobra.ExactArgs(2),
+	setCmd := set.command("set PATH ACL", "Replace a znode's ACL", aclHelp, cobra.ExactArgs(2),
 		func(cmd *cobra.Command, args []string) (action, error) {
 			list, err := ParseACL(args[1])
 			if err == nil {
@@ -361,7 +363,8 @@ func newACLCmd() *cobra.Command {
 				return set.wrote(cmd.OutOrStdout(), args[0], stat)
 			}, err
 		})
-	setCmd.Flags().Int32Var(&version, "version", client.AnyVersion, "only if the ACL has this version")
+	setCmd.Flags().Int32Var(&version, "version", client.AnyVersion, "expected ACL version; -1 matches any")
+	cliutil.AtLeast(setCmd.Flags(), "version", int(client.AnyVersion))
 	parent.AddCommand(setCmd)
 	return parent
 }

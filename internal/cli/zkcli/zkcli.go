@@ -57,16 +57,20 @@ const (
 func NewCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "zkcli [-server HOST:PORT] [COMMAND]",
-		Short: "ZooKeeper's own shell, zkCli.sh: its arguments, commands and output",
-		Long: `ZooKeeper's own shell, zkCli.sh: its arguments, commands and output.
+		Short: "Run a shell compatible with ZooKeeper's zkCli.sh",
+		Long: `Run a shell with the arguments, commands and output of ZooKeeper's zkCli.sh.
 
-  -server HOST:PORT,…[/chroot]   default localhost:2181
-  -timeout MS                    of the session, and of each command; default 30000
-  -waitforconnection             for as long as the timeout, rather than about a second
-  -client-configuration FILE     with keys such as zookeeper.ssl.trustStore.location; CLIENT_JVMFLAGS and JVMFLAGS have them as -D
-  COMMAND                        "help" lists them; without one they are read from standard input
+  -server HOST:PORT,...[/chroot]  default localhost:2181
+  -timeout MS                     session and command timeout; default 30000
+  -waitforconnection              wait up to the timeout, not about a second
+  -client-configuration FILE      client properties, such as
+                                  zookeeper.ssl.trustStore.location
 
-Exit codes, of the last command before quit: 0 done, 1 failed, 127 no such command; 2 wrong arguments of the shell itself.`,
+Properties are also read as -D options from CLIENT_JVMFLAGS and JVMFLAGS. Without COMMAND, commands are read
+from standard input; "help" lists them.
+
+Exit codes, of the last command before quit: 0 success, 1 failure, 127 unknown command. Invalid shell
+arguments exit with 2.`,
 		DisableFlagParsing: true,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 1 && (args[0] == "--help" || args[0] == "-h") {

@@ -31,7 +31,7 @@ const (
 		prep_processor_queue_time_ms read_commitproc_time_ms read_final_proc_time_ms
 		sync_processor_queue_and_flush_time_ms sync_processor_queue_flush_time_ms sync_processor_queue_time_ms write_commitproc_time_ms
 		write_final_proc_time_ms`
-	neverHelp = "Always 0: there is no such thing here."
+	neverHelp = "Always 0: exported for compatibility with ZooKeeper."
 )
 
 // unowned are figures that other parts of the server will count: until they do, nothing of theirs happens.

@@ -48,7 +48,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	one := func(name, help string, n int64) {
 		ch <- prometheus.MustNewConstMetric(prometheus.NewDesc(name, help, nil, nil), prometheus.CounterValue, float64(n))
 	}
-	one("slow_requests", "Requests that took as long as --slow-request.", a.SlowRequests)
+	one("slow_requests", "Requests at least as slow as --slow-request.", a.SlowRequests)
 	var total int64
 	for _, op := range a.Operations {
 		total += op.Count
@@ -112,13 +112,13 @@ func collectLatencies(ch chan<- prometheus.Metric, a *server.Account) {
 		n, upTo := l.Cumulative(histogramBounds)
 		ch <- prometheus.MustNewConstHistogram(desc, n, l.Sum().Seconds(), upTo, label)
 	}
-	ops := prometheus.NewDesc("op_latency_seconds", "Time from a request to its reply, by operation.", []string{"op"}, nil)
+	ops := prometheus.NewDesc("op_latency_seconds", "Request latency, by operation.", []string{"op"}, nil)
 	for _, op := range a.Operations {
 		if op.Latency != nil && op.Latency.Count() > 0 {
 			histogram(op.Latency, ops, op.Name)
 		}
 	}
-	stages := prometheus.NewDesc("stage_seconds", "Time that a write of this server's clients spends in a stage; together they are its latency.", []string{"stage"}, nil)
+	stages := prometheus.NewDesc("stage_seconds", "Time that a local client's write spends in each stage; the stages add up to its latency.", []string{"stage"}, nil)
 	for i := range a.Stages {
 		histogram(&a.Stages[i], stages, metrics.Stage(i).String())
 	}

@@ -32,7 +32,11 @@ func (r sequenceReport) samples() []sample {
 	if all := r.list(); len(all) > 0 {
 		used = all[0].Used
 	}
-	return []sample{{"sequence_counter_max", used, gauge, "Highest sequence counter of any znode. At 2147483648 sequential creates fail."}}
+	return []sample{sequenceSample(used)}
+}
+
+func sequenceSample(used int64) sample {
+	return sample{"sequence_counter_max", used, gauge, "Highest sequence counter of any znode. At 2147483648 sequential creates fail."}
 }
 
 // ServeHTTP implements http.Handler.

@@ -17,13 +17,9 @@ func (o *Operator) standby(a *server.Account) []sample {
 		return nil
 	}
 	followers, source, may := o.srv.Migration().Standby()
-	all := []sample{
-		{"migration_state", metrics.Keyed{state: 1}, gauge, "1 for the state of the move from ZooKeeper: following, elected, leading or returned."},
-		{"standby_allowed", boolean(may), gauge, "1 while ZooKeepers may follow this ensemble, as a standby."},
-	}
-	all = append(all, sample{"migration_blocked", boolean(o.srv.Migration().Blocked() != ""), gauge, "1 while the migration keeps writes on this server from succeeding."})
+	all := migrationSamples(state, boolean(may), boolean(o.srv.Migration().Blocked() != ""))
 	if asked := o.rivals.keyed(); len(asked) > 0 && len(o.possibleRivals()) > 0 {
-		all = append(all, sample{"standby_rival", asked, gauge, "1 if this old server of ZooKeeper's leads again, or is alone: a second ZooKeeper, with old data. The leader knows it."})
+		all = append(all, rivalSample(asked))
 	}
 	if !may {
 		return all
@@ -44,14 +40,29 @@ func (o *Operator) standby(a *server.Account) []sample {
 			synced++
 		}
 	}
-	all = append(all,
-		sample{"standby_voters", old, gauge, "ZooKeeper's voters when it lost the say."},
-		sample{"standby_synced_voters", synced, gauge, "Those of them that follow over this server, and have everything, or nearly."},
-		sample{"standby_follows", follows, gauge, "1 if a ZooKeeper that is linked to this server has everything and serves clients, by its id."},
-		sample{"standby_behind", behind, gauge, "Transactions that a ZooKeeper that is linked to this server was not sent yet, by its id."},
-		sample{"standby_silence_seconds", silent, gauge, "Time since a ZooKeeper that is linked to this server was heard, by its id."},
-	)
-	return all
+	return append(all, standbySamples(old, synced, follows, behind, silent)...)
+}
+
+func migrationSamples(state string, allowed, blocked int) []sample {
+	return []sample{
+		{"migration_state", metrics.Keyed{state: 1}, gauge, "1 for the current migration state: following (ZooKeeper is the source of truth), elected (cutover in progress), leading (after cutover) or returned (rollback pending)."},
+		{"standby_allowed", allowed, gauge, "1 while ZooKeeper servers may follow this ensemble as a standby."},
+		{"migration_blocked", blocked, gauge, "1 while the migration blocks writes on this server."},
+	}
+}
+
+func rivalSample(asked metrics.Keyed) sample {
+	return sample{"standby_rival", asked, gauge, "1 if the old ZooKeeper server with this ID is a leader or standalone again: a split brain. Leader only."}
+}
+
+func standbySamples(old, synced int, follows, behind, silent metrics.Keyed) []sample {
+	return []sample{
+		{"standby_voters", old, gauge, "Voters that ZooKeeper had at cutover."},
+		{"standby_synced_voters", synced, gauge, "Former ZooKeeper voters that follow through this server and are caught up."},
+		{"standby_follows", follows, gauge, "1 if a standby connected to this server is caught up and serves clients, by its ID."},
+		{"standby_behind", behind, gauge, "Replication lag of a standby connected to this server, in transactions, by its ID."},
+		{"standby_silence_seconds", silent, gauge, "Time since the last message from a standby connected to this server, by its ID."},
+	}
 }
 
 // between is how many transactions there are behind one, up to another. Where a new epoch begins there are none.
