@@ -127,7 +127,7 @@ func operationsMetrics(t *testing.T, s *ensemble.Server) {
 func operationsLog(t *testing.T, s *ensemble.Server) {
 	wants := []string{
 		`msg="slow request" .*took=\S+ op=set_data path=/ops client=127\.0\.0\.1:\d+ session=0x1\w+ xid=\d+ .*(sync|commit)=`,
-		`preAllocSize has no meaning here: `, `no\.such\.key is not a key of ZooKeeper or Gopherwood`,
+		`preAllocSize is ignored: `, `no\.such\.key is an unknown key`,
 	}
 	deadline := time.Now().Add(20 * time.Second)
 	for {

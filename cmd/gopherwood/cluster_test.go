@@ -70,7 +70,7 @@ func TestClusterCommands(t *testing.T) {
 	}
 	cluster(0, "transfer", "3", "--admin", addrs)
 	awaitLeader(ctx, t, "127.0.0.1:"+port["3"])
-	if text := cluster(cliutil.ExitNotLeader, "transfer", "--admin", "127.0.0.1:"+port["1"]); !strings.Contains(text, "server 3 leads") {
+	if text := cluster(cliutil.ExitNotLeader, "transfer", "--admin", "127.0.0.1:"+port["1"]); !strings.Contains(text, "the leader, server 3,") {
 		t.Errorf("transfer asked of a follower: %s", text)
 	}
 	if text := cluster(0, "doctor", "--admin", addrs); !strings.Contains(text, "healthy: 3 asked") {

@@ -35,7 +35,7 @@ func TestMigrate(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	try(cliutil.ExitUsage, "there is no command migrate \"x\"", "x")
+	try(cliutil.ExitUsage, "unknown command \"x\"", "x")
 	try(cliutil.ExitUsage, "usage: ", "import")
 	try(cliutil.ExitUsage, "--data-dir is required", "import", theirs)
 	try(cliutil.ExitUsage, "specify the dataDir from zoo.cfg", "import", theirs+"x", "--dry-run")
@@ -55,7 +55,7 @@ func TestMigrate(t *testing.T) {
 	try(cliutil.ExitOther, "empty directory", "import", theirs, "--no-log", "--data-dir", ours)
 
 	back := filepath.Join(dir, "back")
-	try(cliutil.ExitUsage, "give --data-dir", "export", back, "--for", "3.9")
+	try(cliutil.ExitUsage, "give either --data-dir", "export", back, "--for", "3.9")
 	try(cliutil.ExitUsage, "--for is required", "export", back, "--data-dir", ours)
 	try(cliutil.ExitUsage, "--for: \"4\" is not a supported ZooKeeper version", "export", back, "--data-dir", ours, "--for", "4")
 	try(cliutil.ExitUsage, "no such file", "export", back, "--backup", back, "--for", "3.9")

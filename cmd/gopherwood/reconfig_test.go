@@ -213,7 +213,7 @@ func TestWaitsForItsPort(t *testing.T) {
 	}
 	h.write("zoo.cfg", string(config)+"electionPortBindRetry=1\n")
 	h.start()
-	if err := <-h.run.done; err == nil || !strings.Contains(err.Error(), "the port for the other servers") {
+	if err := <-h.run.done; err == nil || !strings.Contains(err.Error(), "the peer port") {
 		t.Errorf("a port that stays taken: %v", err)
 	}
 	h.write("zoo.cfg", string(config)+"electionPortBindRetry=0\n")

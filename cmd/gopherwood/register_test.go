@@ -61,10 +61,10 @@ func TestRegisterMistakes(t *testing.T) {
 	for args, want := range map[string]string{
 		"register web":                              "usage",
 		"register web 1.2.3.4:80 true":              "usage",
-		"register web 1.2.3.4":                      "is no address",
-		"register web :80":                          "is on this machine",
-		"register a/b 1.2.3.4:80":                   "can't be a service's name",
-		"register web 1.2.3.4:80 --tag V2":          "small letters",
+		"register web 1.2.3.4":                      "invalid address",
+		"register web :80":                          "is on loopback",
+		"register a/b 1.2.3.4:80":                   "invalid service name",
+		"register web 1.2.3.4:80 --tag V2":          "lowercase letters",
 		"register web 1.2.3.4:80 --check ftp://x":   "tcp://host:port",
 		"register web 127.0.0.1:1 --check /x -- /n": "no such file",
 	} {

@@ -100,7 +100,7 @@ func TestShell(t *testing.T) {
 		{args: "get /a --timeout soon", err: `invalid argument "soon" for "--timeout" flag: time: invalid duration "soon"`, code: cliutil.ExitUsage},
 		{args: "get /secret", err: "get /secret: not authorized", code: cliutil.ExitNoAuth},
 		{args: "get /a --sasl plain:bob:sesame", err: `--sasl must be mechanism:user or mechanism:user:password, with digest-md5 or scram-sha-256, as in scram-sha-256:bob`, code: cliutil.ExitUsage},
-		{args: "get /a --sasl digest-md5:bob", err: `--sasl has no password; put it into the environment variable GOPHERWOOD_SASL_PASSWORD, or behind the user`, code: cliutil.ExitUsage},
+		{args: "get /a --sasl digest-md5:bob", err: `--sasl has no password; set the environment variable GOPHERWOOD_SASL_PASSWORD, or append :password`, code: cliutil.ExitUsage},
 		{args: "get /a --auth digest", err: `--auth must be scheme:credentials, as in digest:user:password`, code: cliutil.ExitUsage},
 		{args: "get /a --auth digest:u:p", out: "hello"},
 		{args: "set /a - --version 0", stdin: "\x00\x01", out: ""},
@@ -123,8 +123,8 @@ func TestShell(t *testing.T) {
 		{args: "ls /a", out: "0000000002\nb\nc\ns-0000000001\nt\n"},
 		{args: "ls -R /p", out: "/p\n/p/q\n/p/q/r\n"},
 		{args: "ls -R /", out: "/\n/a\n/a/0000000002\n/a/b\n/a/c\n/a/s-0000000001\n/a/t\n/p\n/p/q\n/p/q/r\n/zookeeper\n/zookeeper/config\n/zookeeper/quota\n",
-			err: "something is left out, with all that is below it: not authorized to read /secret, /secret2", code: cliutil.ExitNoAuth},
-		{args: "ephemerals", err: "something is left out, with all that is below it: not authorized to read /secret, /secret2", code: cliutil.ExitNoAuth},
+			err: "some subtrees were skipped: not authorized to read /secret, /secret2", code: cliutil.ExitNoAuth},
+		{args: "ephemerals", err: "some subtrees were skipped: not authorized to read /secret, /secret2", code: cliutil.ExitNoAuth},
 		{args: "deleteall /secret", err: "children /secret: not authorized", code: cliutil.ExitNoAuth},
 		{args: "ls", out: "a\np\nsecret\nsecret2\nzookeeper\n"},
 		{args: "ls /none", err: "children /none: node does not exist", code: cliutil.ExitNoNode},
@@ -157,8 +157,8 @@ func TestShell(t *testing.T) {
 		{args: "multi set|/m", err: `operation "set /m": the new data is missing`, code: cliutil.ExitUsage},
 		{args: "multi dig|/m", err: `operation "dig": must be create, set, delete or check`, code: cliutil.ExitUsage},
 		{args: "multi dig|/m|x", err: `operation "dig": must be create, set, delete or check`, code: cliutil.ExitUsage},
-		{args: "multi delete|/m|one", err: `operation "delete /m one": version "one" is not a number`, code: cliutil.ExitUsage},
-		{args: "multi delete|/m|1|2", err: `operation "delete /m 1 2": "2" is one word too many`, code: cliutil.ExitUsage},
+		{args: "multi delete|/m|one", err: `operation "delete /m one": version "one" is not a number from -1 to 2147483647`, code: cliutil.ExitUsage},
+		{args: "multi delete|/m|1|2", err: `operation "delete /m 1 2": unexpected argument "2"`, code: cliutil.ExitUsage},
 		{args: "multi set|/m|\"x", err: `operation "set /m \"x": must be create, set, delete or check, then a path, then data or a version`, code: cliutil.ExitUsage},
 		{args: "get /m --json --server ,", err: `connect string ",": it lists no server`, code: cliutil.ExitUsage},
 		{args: "create /n y|z"},
@@ -166,7 +166,7 @@ func TestShell(t *testing.T) {
 		{args: "get /n --server " + os.Getenv(cliutil.ServerVariable) + "/n", err: "get /n: node does not exist", code: cliutil.ExitNoNode},
 		{args: "ls --server " + os.Getenv(cliutil.ServerVariable) + "/no/such", err: "the chroot /no/such of --server does not exist: children /: node does not exist", code: cliutil.ExitNoNode},
 		{args: "create /x --server " + os.Getenv(cliutil.ServerVariable) + "/none", err: "the chroot /none of --server does not exist: create /x: node does not exist", code: cliutil.ExitNoNode},
-		{args: "get /n --timeout 0s", err: "--timeout 0s: must be more than 0", code: cliutil.ExitUsage},
+		{args: "get /n --timeout 0s", err: "--timeout 0s is out of range; use more than 0", code: cliutil.ExitUsage},
 		{args: "create -p /n other", out: "/n\n", err: "gopherwood: /n existed and keeps its data; gopherwood set replaces it\n"},
 		{args: "create -p /n \"y|z\"", out: "/n\n", err: "gopherwood: /n existed and keeps its data; gopherwood set replaces it\n"},
 		{args: "create -p /n y|z", out: "/n\n"},
@@ -174,14 +174,14 @@ func TestShell(t *testing.T) {
 		{args: "acl-digest super", stdin: "admin\n", out: "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=\n"},
 		{args: "acl-digest super", stdin: "\ufeffadmin\r\n", out: "super:xQJmxLMiHGwaqBvst5y6rkB6HQs=\n"},
 		{args: "acl-digest super", stdin: "adm\xeen", err: "the password on standard input: non-ASCII characters in an unknown legacy encoding; save the file as UTF-8", code: cliutil.ExitUsage},
-		{args: "acl-digest super --algorithm SHA-9", stdin: "admin", err: `--algorithm "SHA-9" is unknown; SHA1, SHA-256 and SHA-512 are some of the known ones`, code: cliutil.ExitUsage},
+		{args: "acl-digest super --algorithm SHA-9", stdin: "admin", err: `--algorithm "SHA-9" is unknown; use one such as SHA1, SHA-256 or SHA-512`, code: cliutil.ExitUsage},
 		{args: "acl-digest super", err: "there is no password on standard input", code: cliutil.ExitUsage},
-		{args: "acl-digest super:admin", err: `"super:admin" is no user: it must have a name without a colon; the password comes from standard input`, code: cliutil.ExitUsage},
+		{args: "acl-digest super:admin", err: `invalid user "super:admin": the name must not be empty or contain a colon; the password is read from standard input`, code: cliutil.ExitUsage},
 		{args: "quota list", out: "NODES  SOFT  HARD  BYTES  SOFT  HARD  PATH\n"},
 		{args: "quota list /m", err: "/m has no quota: node does not exist", code: cliutil.ExitNoNode},
 		{args: "quota delete /m", err: "/m has no quota: node does not exist", code: cliutil.ExitNoNode},
 		{args: "quota set /m", err: "name a limit: --nodes, --bytes, --hard-nodes or --hard-bytes", code: cliutil.ExitUsage},
-		{args: "quota set /m -n 0", err: "--nodes 0: must be at least 1; gopherwood quota delete takes a limit away", code: cliutil.ExitUsage},
+		{args: "quota set /m -n 0", err: "--nodes 0: must be at least 1; gopherwood quota delete removes a limit", code: cliutil.ExitUsage},
 		{args: "quota set /none -n 5", err: "quota /none: node does not exist", code: cliutil.ExitNoNode},
 		{args: "quota set / -n 5", err: "/ can't have a quota; name another node", code: cliutil.ExitUsage},
 		{args: "create -p /q/r/s", out: "/q/r/s\n"},
@@ -200,9 +200,9 @@ func TestShell(t *testing.T) {
 		{args: "get /zookeeper/quota/q/r/zookeeper_limits", out: "count=-1,bytes=3=;byteHardLimit=0;countHardLimit=-1"},
 		{args: "quota delete /q/r"},
 		{args: "ls -R /zookeeper/quota", out: "/zookeeper/quota\n"},
-		{args: "quota list --server " + os.Getenv(cliutil.ServerVariable) + "/q", err: "quotas are not inside the chroot /q; leave it out of --server and put it in front of the path", code: cliutil.ExitUsage},
+		{args: "quota list --server " + os.Getenv(cliutil.ServerVariable) + "/q", err: "quotas are stored outside the chroot /q; remove it from --server and prefix the path with it", code: cliutil.ExitUsage},
 		{args: "bench dig", err: `operation "dig", must be one of create, set, get, mixed, watch, connect`, code: cliutil.ExitUsage},
-		{args: "bench set --depth 0 --connections -1", err: "-1 connections, must be between 1 and 100000", code: cliutil.ExitUsage},
+		{args: "bench set --depth 0 --connections -1", err: "--connections -1 is out of range; use 1 or more", code: cliutil.ExitUsage},
 	} {
 		args := strings.Split(tt.args, " ")
 		for i := range args {
@@ -266,7 +266,7 @@ func TestCannotConnect(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	got = run(t.Context(), "", "cluster", "members", "--admin", headless)
-	if !strings.Contains(got.err, "--admin takes the admin ports of servers, not those for clients") {
+	if !strings.Contains(got.err, "--admin takes admin ports, not client ports") {
 		t.Errorf("a client port for an admin port: %+v", got)
 	}
 	got = run(t.Context(), "", "get", "/a", "--tls", "--server", headless)
@@ -304,7 +304,7 @@ func TestNoAnswer(t *testing.T) {
 		return fakezk.Verdict{Fate: fakezk.Silent}
 	})
 	got := run(ctx, "", "set", "/a", "x")
-	if got.code != cliutil.ExitNoServer || got.err != "set /a: no answer in time (no quorum?) (it may have been applied)" {
+	if got.code != cliutil.ExitNoServer || got.err != "set /a: timed out (no quorum?) (it may have been applied)" {
 		t.Errorf("%+v", got)
 	}
 }
@@ -317,7 +317,7 @@ func TestFullDisk(t *testing.T) {
 	s.Hook(func(fakezk.Request) fakezk.Verdict { return fakezk.Verdict{Fate: fakezk.Silent} })
 	began := time.Now()
 	got := run(t.Context(), "", "set", "/a", "x", "--timeout", "1s")
-	want := "set /a: no answer in time: the disk of " + os.Getenv(cliutil.ServerVariable) + " is full, and writes and new sessions wait until there is space (it may have been applied)"
+	want := "set /a: timed out: the disk of " + os.Getenv(cliutil.ServerVariable) + " is full, and writes and new sessions wait until there is space (it may have been applied)"
 	if got.code != cliutil.ExitNoServer || got.err != want {
 		t.Errorf("%+v", got)
 	}

@@ -76,7 +76,7 @@ func TestStatus(t *testing.T) {
 
 	other := wordy(t, map[string]string{"srvr": srvrOf("leader", "0x7"), "mntr": "", "conf": "serverId=3\n"})
 	got = run(t.Context(), "", "status", "--server", leader+","+other)
-	if got.code != 1 || !strings.Contains(got.err, "several of the servers lead") {
+	if got.code != 1 || !strings.Contains(got.err, "there are several leaders") {
 		t.Errorf("%+v", got)
 	}
 

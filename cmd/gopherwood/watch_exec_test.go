@@ -16,7 +16,7 @@ import (
 // TestWatchExec: no change is missed, no two runs overlap, the last run comes after the last change, and each failure is told.
 func TestWatchExec(t *testing.T) {
 	const changes = 50
-	const ended = "end\nsh has ended with exit code 5; the next change runs it again\n"
+	const ended = "end\nsh exited with code 5; the next change runs it again\n"
 	s := clitest.FakeServer(t)
 	s.Do(zk.OpCreate, "/w", "")
 	log, err := os.Create(filepath.Join(t.TempDir(), "log")) // of the command and of who runs it, in the order of what happens

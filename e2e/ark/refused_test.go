@@ -42,7 +42,7 @@ func TestWrongDirectories(t *testing.T) {
 	s.refused(1, "belongs to server 3, but this is server 4: start it with that ID, or specify an empty directory", serve(4, masters(one.Ensemble), "four", "--disk", "three/disk")...)
 	s.refused(1, "belongs to another file system", serve(5, masters(one.Ensemble), "five", "--disk", filepath.Join(dataDir(b), "disk"))...)
 	s.refused(1, `contains "cat.jpg" and is not an Ark disk: specify an empty directory`, serve(6, masters(one.Ensemble), "six", "--disk", "photos")...)
-	s.refused(1, "are in use by another server", serve(1, "1="+b.Addr(), dataDir(a))...)
+	s.refused(1, "is in use by another server", serve(1, "1="+b.Addr(), dataDir(a))...)
 	s.refused(1, "a port of this server is in use by another process", "serve", "--masters", masters(one.Ensemble), "--data-dir", "seven", "--admin-port", "0")
 	s.refused(2, "it needs --address", "serve", "--id", "7", "--masters", masters(one.Ensemble))
 	if all, err := os.ReadDir(filepath.Join(s.dir, "photos")); err != nil || len(all) != 1 {

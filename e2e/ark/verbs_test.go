@@ -74,7 +74,7 @@ func (s *shell) verbs() {
 	if err := json.Unmarshal([]byte(s.ok("ls", "--json", "/")), &list); err != nil || len(list) != 3 {
 		s.Errorf("ls --json prints %v, %v", list, err)
 	}
-	if got := s.ok("status"); !strings.Contains(got, "all data have 3 copies") {
+	if got := s.ok("status"); !strings.Contains(got, "all data has 3 replicas") {
 		s.Errorf("status prints %s", got)
 	}
 
@@ -82,7 +82,7 @@ func (s *shell) verbs() {
 	s.refused(7, "/all: directory not empty", "rm", "/all")
 	s.refused(2, "-r copies it", "get", "/all")
 	s.refused(2, "-r copies it", "put", "photos", "/again")
-	s.refused(2, "there is no command", "frobnicate")
+	s.refused(2, "unknown command", "frobnicate")
 	s.ok("rm", "-r", "/all", "/one", "/empty")
 	if got := s.ok("ls"); got != "" {
 		s.Errorf("ls prints %q when all is removed", got)

@@ -31,11 +31,11 @@ func TestWrong(t *testing.T) {
 		{"a value", defaults("GOPHERWOOD_ARGS='--client-port many'"), 2, []string{"--client-port", "many"}},
 		{"a word that is no flag", defaults("GOPHERWOOD_ARGS=2182"), 2, []string{"2182"}},
 		{"a system property", defaults("JVMFLAGS=-Dzookeeper.maxCnxns=many"), serves, []string{"maxCnxns", "many"}}, // as ZooKeeper does
-		{"settings for root alone", func() { s.run("chmod 600 " + settings) }, 2, []string{settings, "let the user that the server runs as read it"}},
+		{"settings for root alone", func() { s.run("chmod 600 " + settings) }, 2, []string{settings, "make it readable for the server's user"}},
 		{"another user's data", func() { s.run("chown -R root:root " + data + " && chmod 755 " + data) }, 1, []string{data, "owner"}},
 		{"a read-only disk", func() { s.readOnly(data) }, 1, []string{data, "read-only"}},
 		{"a ZooKeeper's data", func() { s.run("install -d -o gopherwood " + data + "/version-2") }, 2,
-			[]string{"holds a ZooKeeper's data", "gopherwood migrate import"}},
+			[]string{"contains ZooKeeper data", "gopherwood migrate import"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := &system{t: t, dir: s.dir}

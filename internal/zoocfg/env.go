@@ -56,12 +56,12 @@ func (c *Config) runShellFiles(vars *shell, dir string) {
 			continue
 		}
 		if err != nil {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s can't be read (%v), so flags for Java that it sets are missing; correct its permissions", file, err))
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s can't be read (%v), so its JVM flags are ignored; correct its permissions", file, err))
 			continue
 		}
 		vars.run(text)
 		for _, line := range vars.skipped {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d sets flags for Java in a way that is not followed (conditions, programs); write them out", file, line))
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s:%d sets JVM flags with a condition or a command, which is not evaluated; use literal values", file, line))
 		}
 	}
 }
@@ -85,7 +85,7 @@ func (c *Config) takeProperty(name, value string) (bad string) {
 		return ""
 	}
 	if strings.Contains(value, unknowable) {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("-D%s is what a program says, which is not run, so the property is left out; write out its value", name))
+		c.Warnings = append(c.Warnings, fmt.Sprintf("-D%s is ignored because it uses command substitution; use a literal value", name))
 		return ""
 	}
 	c.Security.JAASFromJVM = c.Security.JAASFromJVM || key == "java.security.auth.login.config"

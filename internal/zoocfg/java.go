@@ -82,7 +82,7 @@ func number(low, high int64, what string, take func(*Config, int64)) setter {
 		n, ok := c.integer(v)
 		switch {
 		case !ok && !c.strict:
-			return c.tolerate("is not a number %s, so the default holds, as in ZooKeeper", what)
+			return c.tolerate("is not a number %s, so the default applies, as in ZooKeeper", what)
 		case !ok || n < low || n > high:
 			return fmt.Sprintf("is not a number %s; give one from %d to %d", what, low, high)
 		}
@@ -110,7 +110,7 @@ func orDefault(low, high int64, what string, take func(*Config, int64)) setter {
 	exact := number(math.MinInt64, math.MaxInt64, what, take)
 	return func(c *Config, v string) string {
 		if n, ok := c.integer(v); ok && (n < low || n > high) {
-			return c.tolerate("is not a number %s from %d to %d, so the default holds, as in ZooKeeper", what, low, high)
+			return c.tolerate("is not a number %s from %d to %d, so the default applies, as in ZooKeeper", what, low, high)
 		}
 		return exact(c, v)
 	}
@@ -138,7 +138,7 @@ func exactly(value, other string, take func(c *Config, is bool)) setter {
 	return func(c *Config, v string) string {
 		take(c, v == value)
 		if v != value && v != other {
-			return c.tolerate("counts as %s, as in ZooKeeper, which looks for %s alone; give one of them", other, value)
+			return c.tolerate("counts as %s, as in ZooKeeper, which recognizes only %s; give one of them", other, value)
 		}
 		return ""
 	}

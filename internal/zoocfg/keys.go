@@ -53,7 +53,7 @@ var keys = map[string]setter{
 	},
 	"DigestAuthenticationProvider.superDigest": func(c *Config, v string) string {
 		if user, hash, ok := strings.Cut(v, ":"); !ok || user == "" || hash == "" {
-			return c.tolerate("is not user:hash, so it makes nobody a super user; make it with DigestAuthenticationProvider")
+			return c.tolerate("is not user:hash, so no superuser is configured; compute it with gopherwood acl-digest")
 		}
 		c.SuperDigest = v
 		return ""
@@ -78,7 +78,7 @@ var keys = map[string]setter{
 	"admin.commandURL": func(c *Config, v string) string {
 		v = strings.TrimRight(v, "/")
 		if !strings.HasPrefix(v, "/") || strings.ContainsAny(v, "{} \t?#%") || strings.Contains(v, "//") {
-			return c.tolerate("is not a path for the admin port's commands, so they stay at /commands")
+			return c.tolerate("is not a valid URL path, so the commands stay at /commands")
 		}
 		c.AdminURL = v
 		return ""
@@ -138,7 +138,7 @@ var keys = map[string]setter{
 	"largeRequestMaxBytes":                      orDefault(1, math.MaxInt32, "of bytes", func(c *Config, n int64) { c.Throttle.LargeMaxBytes = int(n) }),
 	"largeRequestThreshold":                     orDefault(-1, math.MaxInt32, "of bytes, -1 for none", func(c *Config, n int64) { c.Throttle.LargeThreshold = int(max(n, 0)) }),
 
-	"quorum.auth.enableSasl": refusedIf("true", "asks for SASL between servers, which they do not have; remove it"),
+	"quorum.auth.enableSasl": refusedIf("true", "enables SASL between servers, which is not supported; remove it, and use mutual TLS"),
 }
 
 // keyOf is the setting of a key that means something here.
@@ -177,7 +177,7 @@ func (c *Config) warnOfPrefix(key, rest string) {
 		c.Unknown = append(c.Unknown, key)
 		return
 	}
-	c.Warnings = append(c.Warnings, fmt.Sprintf("%s does nothing, as in ZooKeeper, which puts another %s before it; write %s if it is to hold, else remove it",
+	c.Warnings = append(c.Warnings, fmt.Sprintf("%s is ignored, as in ZooKeeper, which adds the prefix %s itself; write %s to apply it, or remove it",
 		key, systemPrefix, rest))
 }
 
@@ -227,7 +227,7 @@ func text(field func(*Config) *string) setter {
 	return func(c *Config, v string) string {
 		switch {
 		case v == "" && !c.strict:
-			return c.tolerate("is empty, and counts as not there; give a value or remove it")
+			return c.tolerate("is empty and is ignored; give a value or remove it")
 		case v == "":
 			return "is empty; give a value or remove it"
 		}
@@ -242,9 +242,9 @@ func share(low float64, take func(*Config, float64)) setter {
 		f, err := strconv.ParseFloat(v, 64)
 		switch {
 		case err != nil:
-			return "is not a share; give a number from 0 to 1, such as 0.02"
+			return "is not a fraction; give a number from 0 to 1, such as 0.02"
 		case math.IsNaN(f):
-			return c.tolerate("is not a share, so the default holds; give a number from 0 to 1, such as 0.02")
+			return c.tolerate("is not a fraction, so the default applies; give a number from 0 to 1, such as 0.02")
 		}
 		near := min(max(f, low), 1)
 		take(c, near)
@@ -272,7 +272,7 @@ func setAdminPort(c *Config, v string) string {
 	n, ok := c.integer(v)
 	switch {
 	case !ok:
-		return c.tolerate("is not a number, so the default holds, as in ZooKeeper")
+		return c.tolerate("is not a number, so the default applies, as in ZooKeeper")
 	case n < 1 || n > math.MaxUint16:
 		c.AdminDisabled = true
 		return c.tolerate("is not a port, so there is no admin port; give a number from 1 to 65535, or admin.enableServer=false")

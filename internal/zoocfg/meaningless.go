@@ -24,7 +24,7 @@ const (
 	whyWatchTables = "watches are in one indexed table that needs no cleaning"
 )
 
-// meaningless are ZooKeeper's keys that mean nothing here, and why, as the end of the sentence "KEY has no meaning here: …". A key
+// meaningless are ZooKeeper's keys that mean nothing here, and why, as the end of the sentence "KEY is ignored: …". A key
 // that gets a meaning moves to keys. One line per key, sorted.
 var meaningless = map[string]string{
 	"admin.httpVersion":                          "the admin port is plain HTTP/1.1",
@@ -178,7 +178,7 @@ func Why(key string) (text string, remedy bool) {
 		why, ok = whyMetrics, true
 	}
 	if !ok {
-		return key + " is not supported yet, so it does nothing", true
+		return key + " is not supported and is ignored", true
 	}
-	return key + " has no meaning here: " + why, strings.HasPrefix(why, whyGuideName) || key == "oraclePath"
+	return key + " is ignored: " + why, strings.HasPrefix(why, whyGuideName) || key == "oraclePath"
 }

@@ -144,8 +144,8 @@ func TestHowKeysAreRead(t *testing.T) {
 
 func TestWhy(t *testing.T) {
 	for key, want := range map[string]string{
-		"preAllocSize":        "preAllocSize has no meaning here: " + whyDisk,
-		"quorum.auth.no.such": "quorum.auth.no.such is not supported yet, so it does nothing",
+		"preAllocSize":        "preAllocSize is ignored: " + whyDisk,
+		"quorum.auth.no.such": "quorum.auth.no.such is not supported and is ignored",
 	} {
 		c := &Config{}
 		why, _ := Why(key)

@@ -27,7 +27,7 @@ func (h *hierarchy) set(p property) (bad string) {
 	kind, number, _ := strings.Cut(p.key, ".")
 	n, err := strconv.ParseUint(number, 10, 32)
 	if err != nil || kind != "group" && kind != "weight" {
-		return fmt.Sprintf("%s has no number behind the dot; the forms are group.N=1:2:3 and weight.N=1", p.key)
+		return fmt.Sprintf("%s has no number after the dot; the forms are group.N=1:2:3 and weight.N=1", p.key)
 	}
 	if kind == "weight" {
 		w, err := strconv.ParseUint(p.value, 10, 32)
@@ -65,9 +65,9 @@ func (h *hierarchy) check(servers []member.Line) (bad string) {
 		}
 		voters = append(voters, s.ID)
 	}
-	const remedy = "a quorum is a plain majority of the servers here; remove all group and weight lines, or make them one group of equal weights"
+	const remedy = "only simple majority quorums are supported; remove all group and weight lines, or use one group with equal weights"
 	if len(voters) > maxHierarchy {
-		return fmt.Sprintf("group lines for %d voters can't be followed: %s", len(voters), remedy)
+		return fmt.Sprintf("group lines for %d voters are not supported: %s", len(voters), remedy)
 	}
 	for set := range uint(1) << len(voters) {
 		var some []uint64

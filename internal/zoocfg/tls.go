@@ -57,13 +57,13 @@ func secureSetters() map[string]setter {
 		"client.certReload":       boolean(func(c *Config, on bool) { c.Secure.TLS.Fixed = !on }),
 		"ssl.authProvider": func(_ *Config, v string) string {
 			if v != "x509" {
-				return "names a class of your own, which can't be loaded here; x509 is the one there is"
+				return "names a custom class, which can't be loaded; only x509 is supported"
 			}
 			return ""
 		},
 		"authProvider.x509": func(_ *Config, v string) string {
 			if v != "org.apache.zookeeper.server.auth.X509AuthenticationProvider" {
-				return "names a class of your own, which can't be loaded here; remove it for the scheme x509 of ZooKeeper"
+				return "names a custom class, which can't be loaded; remove it to use the built-in x509 scheme"
 			}
 			return ""
 		},
@@ -101,7 +101,7 @@ func materialSetters(all map[string]setter, prefix string, of func(*Config) *cer
 	all[prefix+"clientAuth"] = func(c *Config, v string) string {
 		a, ok := certs.ParseClientAuth(v)
 		if !ok {
-			return "is none of none, want and need; give one of them"
+			return "is invalid; use none, want or need"
 		}
 		of(c).ClientAuth = a
 		return ""
@@ -123,7 +123,7 @@ func materialSetters(all map[string]setter, prefix string, of func(*Config) *cer
 	}
 	all[prefix+"hostnameVerification"] = boolean(func(c *Config, on bool) { of(c).AnyServerName = !on })
 	all[prefix+"allowReverseDnsLookup"] = boolean(func(c *Config, on bool) { of(c).ReverseDNS = on })
-	const revoked = "asks for revoked certificates to be refused, which is not checked here; remove it, and use certificates that do not live long"
+	const revoked = "enables revocation checks, which are not supported; remove it, and use short-lived certificates"
 	all[prefix+"crl"] = refusedIf("true", revoked)
 	all[prefix+"ocsp"] = refusedIf("true", revoked)
 	all[prefix+"context.supplier.class"] = refused("names a Java class, which can't be loaded here; give " + prefix + "keyStore.location and trustStore.location")

@@ -110,14 +110,14 @@ func TestQuorum(t *testing.T) {
 		three + "group.1=1:2:3\nweight.1=5\nweight.2=5\nweight.3=5": "",
 		three + "group.1=1\ngroup.2=2\ngroup.3=3":                   "",
 		three + "group.1=1:2:3\nserver.4=d:1:2:observer":            "",
-		three + "group.1=1:2:3\nweight.1=3":                         "the servers 1 are a quorum, and a quorum is a plain majority",
+		three + "group.1=1:2:3\nweight.1=3":                         "the servers 1 are a quorum, and only simple majority quorums",
 		three + "group.1=1:2:3\nweight.3=0":                         "the servers 1, 3 are not a quorum, and",
 		three + "group.1=1:2\ngroup.2=3":                            "the servers 1, 2 are not a quorum, and",
 		three + "group.1=1:2":                                       "server.3 is in no group",
 		three + "group.1=1:2:3\ngroup.2=3":                          "server 3 is in several groups; leave it in one",
 		three + "group.1=1,2,3":                                     "the form is group.N=1:2:3",
 		three + "group.1=1:2:3\nweight.1=-1":                        "weight.1=-1 is not a weight",
-		three + "group=1:2:3":                                       "group has no number behind the dot",
+		three + "group=1:2:3":                                       "group has no number after the dot",
 	} {
 		_, err := Load(write(t, lines))
 		checkError(t, lines, err, want)

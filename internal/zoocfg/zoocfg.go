@@ -170,7 +170,7 @@ func (c *Config) read(path string, dynamic bool) error {
 	all := properties(text)
 	for i, p := range all {
 		if slices.ContainsFunc(all[i+1:], func(later property) bool { return later.key == p.key }) {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s is there twice; the last line counts", p.key))
+			c.Warnings = append(c.Warnings, fmt.Sprintf("%s is set twice; the last line applies", p.key))
 			continue
 		}
 		if err := textfile.Check(p.key + p.value); err != nil {
@@ -188,7 +188,7 @@ func (c *Config) read(path string, dynamic bool) error {
 // unreadable says that a file can't be read and what to do.
 func unreadable(file, what, remedy string, err error) *Error {
 	if errors.Is(err, fs.ErrPermission) {
-		remedy = "let the user that the server runs as read it"
+		remedy = "make it readable for the server's user"
 	}
 	return &Error{File: file, Text: fmt.Sprintf("%s cannot be read (%v); %s", what, err, remedy)}
 }
@@ -204,12 +204,12 @@ func (c *Config) readMyID(path string) error {
 		return nil
 	}
 	if err != nil {
-		return unreadable(file, "myid", "it holds this server's number", err)
+		return unreadable(file, "myid", "it holds the server ID", err)
 	}
 	text, _, _ = strings.Cut(strings.TrimSpace(text), "\n") // the rest is a remark, as in ZooKeeper
 	id, ok := member.ParseNumber(strings.TrimSpace(text))
 	if !ok {
-		return &Error{File: file, Text: fmt.Sprintf("myid holds %q; it must hold this server's number, from 0 to 65534", text)}
+		return &Error{File: file, Text: fmt.Sprintf("myid holds %q; it must hold the server ID, from 0 to 65534", text)}
 	}
 	c.MyID, c.HasMyID = id, true
 	return nil
@@ -221,7 +221,7 @@ func (c *Config) check(path string) error {
 	case c.DataDir == "":
 		return &Error{File: path, Text: "dataDir is missing; add a line such as dataDir=/var/lib/gopherwood"}
 	case c.Secure.Address != "" && c.Secure.Port == 0:
-		return &Error{File: path, Text: "secureClientPortAddress is there and secureClientPort is not; add the port, or remove the address"}
+		return &Error{File: path, Text: "secureClientPortAddress is set without secureClientPort; add the port, or remove the address"}
 	case c.MinSessionMs > 0 && c.MaxSessionMs > 0 && c.MinSessionMs > c.MaxSessionMs:
 		return &Error{File: path, Text: fmt.Sprintf("minSessionTimeout=%d is above maxSessionTimeout=%d; lower the first or raise the second", c.MinSessionMs, c.MaxSessionMs)}
 	}
@@ -230,7 +230,7 @@ func (c *Config) check(path string) error {
 	}
 	for i := 1; i < len(c.Servers); i++ {
 		if c.Servers[i].ID == c.Servers[i-1].ID {
-			return &Error{File: path, Text: fmt.Sprintf("server.%d is there twice; every server has one line", c.Servers[i].ID)}
+			return &Error{File: path, Text: fmt.Sprintf("server.%d is listed twice; keep one line per server", c.Servers[i].ID)}
 		}
 		if k := slices.IndexFunc(c.Servers[:i], func(s member.Line) bool { return s.PeerAddr() == c.Servers[i].PeerAddr() }); k >= 0 {
 			return &Error{File: path, Text: fmt.Sprintf("server.%d and server.%d have the same address %s; every server has its own", c.Servers[k].ID, c.Servers[i].ID, c.Servers[i].PeerAddr())}

@@ -148,18 +148,18 @@ func TestMistakes(t *testing.T) {
 		"dataDir=":                          ":1: dataDir= is empty; give a value or remove it",
 		"dataDir /\ndataDir=":               ":2: dataDir= is empty; give a value or remove it",
 		"secureClientPort=x":                ":1: secureClientPort=x is not a port; give a number from 1 to 65535",
-		"secureClientPortAddress=127.0.0.1": ": secureClientPortAddress is there and secureClientPort is not; add the port, or remove the address",
+		"secureClientPortAddress=127.0.0.1": ": secureClientPortAddress is set without secureClientPort; add the port, or remove the address",
 		"sslQuorum=maybe":                   ":1: sslQuorum=maybe is neither true nor false; give one of them",
-		"ssl.clientAuth=maybe":              ":1: ssl.clientAuth=maybe is none of none, want and need; give one of them",
+		"ssl.clientAuth=maybe":              ":1: ssl.clientAuth=maybe is invalid; use none, want or need",
 		"ssl.keyStore.type=BCFKS": ":1: ssl.keyStore.type=BCFKS is an unsupported BouncyCastle format; convert the store with keytool -importkeystore" +
 			" -deststoretype PKCS12 and use PKCS12",
 		"ssl.quorum.enabledProtocols=SSLv3": `:1: ssl.quorum.enabledProtocols=SSLv3 lists "SSLV3", which is not a supported TLS version; choose from TLSv1.2,TLSv1.3`,
 		"ssl.protocol=SSL":                  ":1: ssl.protocol=SSL is not a supported TLS version; use TLSv1.2 or TLSv1.3",
 		"ssl.ciphersuites=ROT13": ":1: ssl.ciphersuites=ROT13 lists no supported cipher suite; use, for example," +
 			" TLS_AES_128_GCM_SHA256,TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
-		"ssl.crl=true":                                   ":1: ssl.crl=true asks for revoked certificates to be refused, which is not checked here; remove it, and use certificates that do not live long",
-		"ssl.authProvider=mine":                          ":1: ssl.authProvider=mine names a class of your own, which can't be loaded here; x509 is the one there is",
-		"quorum.auth.enableSasl=true":                    ":1: quorum.auth.enableSasl=true asks for SASL between servers, which they do not have; remove it",
+		"ssl.crl=true":                                   ":1: ssl.crl=true enables revocation checks, which are not supported; remove it, and use short-lived certificates",
+		"ssl.authProvider=mine":                          ":1: ssl.authProvider=mine names a custom class, which can't be loaded; only x509 is supported",
+		"quorum.auth.enableSasl=true":                    ":1: quorum.auth.enableSasl=true enables SASL between servers, which is not supported; remove it, and use mutual TLS",
 		"minSessionTimeout=9000\nmaxSessionTimeout=8000": ": minSessionTimeout=9000 is above maxSessionTimeout=8000; lower the first or raise the second",
 		"server.65535=h:2888:3888":                       ":1: server.65535=h:2888:3888 has no server ID from 0 to 65534 after the dot; the form is server.N=host:2888:3888;2181",
 		"server.x=h:1:2":                                 ":1: server.x=h:1:2 has no server ID from 0 to 65534 after the dot; the form is server.N=host:2888:3888;2181",
@@ -203,7 +203,7 @@ func TestMyID(t *testing.T) {
 		if err := os.WriteFile(myid, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Load(file); err == nil || !strings.Contains(err.Error(), "it must hold this server's number, from 0 to 65534") {
+		if _, err := Load(file); err == nil || !strings.Contains(err.Error(), "it must hold the server ID, from 0 to 65534") {
 			t.Errorf("%q: %v", text, err)
 		}
 	}

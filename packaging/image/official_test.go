@@ -126,10 +126,10 @@ func TestMistakes(t *testing.T) {
 	}{
 		"a wrong variable":    {box{env: []string{"ZOO_TICK_TIME=2s"}}, 2, "ZOO_TICK_TIME: tickTime=2s is not a number in milliseconds, such as 2000"},
 		"a read-only disk":    {box{volumes: map[string]string{"/data": volume(t, 1000, 1000) + ":ro"}}, 2, "/data is read-only; mount a volume there that can be written to"},
-		"another user":        {box{user: "5000:5000"}, 2, "user 5000 may not write to /conf. It belongs to user 1000: start the container as that one, or give the folder to user 5000 (chown), or mount a zoo.cfg at /conf/zoo.cfg"},
+		"another user":        {box{user: "5000:5000"}, 2, "user 5000 may not write to /conf. It belongs to user 1000: start the container as that one, or give the directory to user 5000 (chown), or mount a zoo.cfg at /conf/zoo.cfg"},
 		"another user's data": {box{user: "1000:1000", volumes: map[string]string{"/data": volume(t, 0, 0)}}, 2, "user 1000 may not write to /data. It belongs to user 0"},
-		"a ZooKeeper's data":  {box{volumes: map[string]string{"/data": old}}, 2, "/data holds a ZooKeeper's data (version-2); take them over with: gopherwood migrate import /conf/zoo.cfg --data-dir NEW"},
-		"no such program":     {box{args: []string{"status"}}, 1, "a command of Gopherwood's has the name in front: gopherwood status"},
+		"a ZooKeeper's data":  {box{volumes: map[string]string{"/data": old}}, 2, "/data contains ZooKeeper data (version-2); import it with: gopherwood migrate import /conf/zoo.cfg --data-dir NEW"},
+		"no such program":     {box{args: []string{"status"}}, 1, "for a Gopherwood command, run: gopherwood status"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if log := start(t, u, &tt.box).wait(tt.code); !strings.Contains(log, tt.says) {

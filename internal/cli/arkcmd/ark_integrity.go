@@ -33,7 +33,7 @@ func (s *arkIntegrityFlags) apply(c *server.Config) error {
 	case s.minCopies < 1 || s.minCopies > masters.MaxMinCopies:
 		return cliutil.Usagef("--min-copies %d: give 1 or %d", s.minCopies, masters.MaxMinCopies)
 	case s.scrubRate < 0 || s.scrubRate > maxScrubRate:
-		return cliutil.Usagef("--scrub-rate %d: give MiB a second, from 0 to %d", s.scrubRate, maxScrubRate)
+		return cliutil.Usagef("--scrub-rate %d is out of range; use 0 to %d MiB/s", s.scrubRate, maxScrubRate)
 	case s.quarantine < time.Second:
 		return cliutil.Usagef("--quarantine %v: give at least 1s; gopherwood ark fsck --delete-orphans ends it early", s.quarantine)
 	}

@@ -100,7 +100,7 @@ func arkAddr(addr string) (string, error) {
 		_, err = server.NextPort(addr)
 	}
 	if err != nil || host == "" {
-		return "", cliutil.Usagef("%q is no address: give host:port", addr)
+		return "", cliutil.Usagef("invalid address %q; use host:port", addr)
 	}
 	return addr, nil
 }
@@ -108,7 +108,7 @@ func arkAddr(addr string) (string, error) {
 // config is what the server is told.
 func (s *arkServeFlags) config() (c server.Config, err error) {
 	if s.id < 1 || s.id > 65535 {
-		return c, cliutil.Usagef("--id %d: give a number from 1 to 65535", s.id)
+		return c, cliutil.Usagef("--id %d is out of range; use 1 to 65535", s.id)
 	}
 	if err := s.tls.Check(); err != nil {
 		return c, err
@@ -131,10 +131,10 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 		}
 	}
 	if c.Masters[c.ID] == "" && c.Addr == "" {
-		return c, cliutil.Usagef("server %d is not among --masters, so it needs --address: host:port where others reach it", s.id)
+		return c, cliutil.Usagef("server %d is not in --masters, so it needs --address: the host:port that it advertises", s.id)
 	}
 	if s.copies > max(s.servers, len(c.Masters)) {
-		return c, cliutil.Usagef("--copies %d: there have to be as many servers; give --wait-for %d, or fewer copies", s.copies, s.copies)
+		return c, cliutil.Usagef("--copies %d exceeds the number of servers; use --wait-for %d, or fewer copies", s.copies, s.copies)
 	}
 	if s.tls.Cert != "" {
 		c.TLS = &replica.TLS{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
@@ -179,9 +179,9 @@ func (s *arkServeFlags) run(ctx context.Context, version string) error {
 	}
 	stopAdmin()
 	if err := srv.Err(); err != nil {
-		return errors.Join(fmt.Errorf("the server stops because it can't go on: %w", err), cliutil.CloseWithin(cliutil.CloseTimeout, srv.Close))
+		return errors.Join(fmt.Errorf("stopping after a fatal error: %w", err), cliutil.CloseWithin(cliutil.CloseTimeout, srv.Close))
 	}
-	c.Logger.Info("told to stop")
+	c.Logger.Info("shutting down")
 	bounded, cancel := context.WithTimeout(context.Background(), cliutil.HandoverTimeout)
 	defer cancel()
 	return cliutil.CloseWithin(cliutil.DrainTimeout, func() error { return srv.Shutdown(bounded) })
@@ -190,7 +190,7 @@ func (s *arkServeFlags) run(ctx context.Context, version string) error {
 // explain turns what the packages say into a sentence for whoever starts a server.
 func (s *arkServeFlags) explain(err error) error {
 	if locked, ok := errors.AsType[*vfs.LockedError](err); ok {
-		return fmt.Errorf("the data in %s are in use by another server (%s); stop it, or give another directory with --data-dir", s.dataDir, cmp.Or(locked.Owner, "it has not said which"))
+		return fmt.Errorf("the data directory %s is in use by another server (%s); stop it, or give another directory with --data-dir", s.dataDir, cmp.Or(locked.Owner, "owner unknown"))
 	}
 	if errors.Is(err, syscall.EADDRINUSE) { // its text only: the exit code is not that of an error of the network
 		return fmt.Errorf("a port of this server is in use by another process; stop it, or give other addresses with --masters and --address: %s", err)
@@ -208,11 +208,11 @@ func (s *arkServeFlags) serveAdmin(srv *server.Server, log *slog.Logger) (stop f
 	}
 	l, err := net.Listen("tcp", net.JoinHostPort(s.admin, strconv.Itoa(s.adminPort)))
 	if err != nil {
-		log.Warn("the admin port can't be opened; give another one with --admin-port, or 0 for none", "err", err)
+		log.Warn("cannot bind the admin port; set another with --admin-port, or 0 to disable it", "err", err)
 		return func() {}
 	}
 	if a, ok := l.Addr().(*net.TCPAddr); ok && !a.IP.IsLoopback() && srv.TLS() == nil {
-		log.Warn("the admin port listens without TLS: anybody who can reach it sees status and metrics; see --admin-address and --tls-cert", "address", a.String())
+		log.Warn("the admin port listens without TLS, so status and metrics are unauthenticated; see --admin-address and --tls-cert", "address", a.String())
 	}
 	routes := arkadmin.New(srv)
 	h := adminport.NewServer(routes, min(maxAdminConns, sock.FileLimit()/16), time.Minute, log)

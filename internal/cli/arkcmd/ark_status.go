@@ -14,7 +14,7 @@ import (
 	"gopherwood/internal/cli/cliutil"
 )
 
-var errArkUnhealthy = &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: errors.New("data are at risk, unavailable or lost")}
+var errArkUnhealthy = &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: errors.New("data is at risk, unavailable or lost")}
 
 // arkStatus is the status with what is wrong.
 type arkStatus struct {
@@ -50,14 +50,14 @@ func (s arkStatus) verdict() error {
 }
 
 func (s arkStatus) write(w io.Writer) error {
-	fmt.Fprintf(w, "master %d leads; %d files and directories\n", s.Leader, s.Files)
+	fmt.Fprintf(w, "metadata leader: server %d; %d files and directories\n", s.Leader, s.Files)
 	switch c := s.Chains; {
 	case s.Waits != "":
-		fmt.Fprintf(w, "no data can be kept yet: %s\n", cliutil.Printable(s.Waits))
+		fmt.Fprintf(w, "not bootstrapped yet: %s\n", cliutil.Printable(s.Waits))
 	case c.Whole == c.All && s.LastCheck.DamagedFiles == 0:
-		fmt.Fprintf(w, "all data have %d copies\n", c.Copies)
+		fmt.Fprintf(w, "all data has %d replicas\n", c.Copies)
 	default:
-		fmt.Fprintf(w, "of %d chains %d have all %d copies, %d have fewer, %d wait for a server\n", c.All, c.Whole, c.Copies, c.Fewer, c.Waiting)
+		fmt.Fprintf(w, "%d chains: %d with all %d replicas, %d degraded, %d unavailable\n", c.All, c.Whole, c.Copies, c.Fewer, c.Waiting)
 	}
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(t, "SERVER\tADDRESS\tDISK\tSTATE\tFREE\tWHOLE\tBEHIND")

@@ -36,7 +36,7 @@ func IsTerminal(w io.Writer) bool {
 // CheckTimeout refuses a time in which nothing can be done.
 func CheckTimeout(d time.Duration) error {
 	if d <= 0 {
-		return Usagef("--timeout %v: must be more than 0", d)
+		return Usagef("--timeout %v is out of range; use more than 0", d)
 	}
 	return nil
 }

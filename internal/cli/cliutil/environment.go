@@ -18,7 +18,7 @@ func WarnOfVariables(environ []string, log *slog.Logger) {
 		name, _, _ := strings.Cut(v, "=")
 		known := slices.ContainsFunc(Variables(), func(k Variable) bool { return k.Name == name })
 		if isService && strings.HasPrefix(name, "GOPHERWOOD_") && !known {
-			log.Warn(name + " does nothing; the variable for more arguments of \"gopherwood serve\" is " + unitVariable)
+			log.Warn(name + " is ignored; additional flags for \"gopherwood serve\" go in " + unitVariable)
 		}
 	}
 }

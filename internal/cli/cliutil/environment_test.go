@@ -8,7 +8,7 @@ import (
 
 func TestWarnOfVariables(t *testing.T) {
 	for environ, warns := range map[string]string{
-		"NOTIFY_SOCKET=/run/x GOPHERWOOD_ARG=--pprof":                               "GOPHERWOOD_ARG does nothing",
+		"NOTIFY_SOCKET=/run/x GOPHERWOOD_ARG=--pprof":                               "GOPHERWOOD_ARG is ignored",
 		"NOTIFY_SOCKET=/run/x GOPHERWOOD_ARGS=--pprof GOPHERWOOD_SERVER=a:2181 A=B": "",
 		"GOPHERWOOD_ARG=--pprof":                                                    "", // of a person
 	} {

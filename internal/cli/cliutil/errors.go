@@ -43,7 +43,7 @@ func EndBySignal(err error) {
 }
 
 // ErrUnhealthy is the outcome of doctor when something is wrong.
-var ErrUnhealthy = errors.New("something is wrong with the ensemble")
+var ErrUnhealthy = errors.New("the ensemble is unhealthy")
 
 // LateError is a command whose time was over, with the reason for it that the servers gave.
 type LateError struct {
@@ -64,4 +64,4 @@ var ErrAuthFlag = Usagef("--auth must be scheme:credentials, as in digest:user:p
 var ErrNoQuorum = errors.New("no server of the ensemble is serving")
 
 // ErrReported is the outcome of a command that has said itself what went wrong.
-var ErrReported = errors.New("it has been said what went wrong")
+var ErrReported = errors.New("the error has already been reported")

@@ -109,18 +109,18 @@ func Explain(err error) string {
 	s := err.Error()
 	late, known := errors.AsType[*LateError](err)
 	if e, ok := errors.AsType[*client.Error](err); ok && errors.Is(err, context.DeadlineExceeded) {
-		why := "no answer in time (no quorum?)"
+		why := "timed out (no quorum?)"
 		if known {
-			why = "no answer in time: " + late.Why
+			why = "timed out: " + late.Why
 		}
 		told := *e
 		told.Cause = errors.New(why)
 		s = strings.Replace(s, e.Error(), told.Error(), 1)
 	} else if known {
-		s = "no session in time: " + late.Why
+		s = "timed out creating a session: " + late.Why
 	}
 	if _, ok := errors.AsType[*url.Error](err); ok && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)) {
-		s += ": it hung up without an answer; --admin takes the admin ports of servers, not those for clients"
+		s += ": connection closed without a response; --admin takes admin ports, not client ports"
 	}
 	if _, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		s += "; --help lists the flags"

@@ -60,7 +60,7 @@ func (n *NameFlags) Roots() ([]catalog.Root, error) {
 			return nil, Usagef("--names: %w", err)
 		}
 		if labelled && catalog.Label(label) != label {
-			return nil, Usagef("--names %s: %q can't end a name; give small letters, digits and -", part, label)
+			return nil, Usagef("--names %s: invalid label %q; use lowercase letters, digits and -", part, label)
 		}
 		roots = append(roots, catalog.Root{Path: path, Label: label})
 	}

@@ -37,7 +37,7 @@ func ReadPassword(in io.Reader, prompt io.Writer) (string, error) {
 		return "", Usagef("the password on standard input: %w", err)
 	}
 	if strings.TrimSpace(line) != line {
-		fmt.Fprintln(prompt, "the password begins or ends with a blank, which belongs to it; if that is a mistake, take the blank away and run this again")
+		fmt.Fprintln(prompt, "warning: the password has leading or trailing whitespace, which is kept; if that is a mistake, remove it and run this again")
 	}
 	return line, nil
 }

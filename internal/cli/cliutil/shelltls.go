@@ -49,7 +49,7 @@ func (t *ClientTLS) Config() (*tls.Config, error) {
 	key := cmp.Or(t.files.Key, os.Getenv(tlsKeyVariable))
 	if !t.on && ca == "" && cert == "" {
 		if t.files.Key != "" || t.serverName != "" || t.passwordFile != "" {
-			return nil, Usagef("--tls-key, --tls-password-file and --tls-server-name are of no use without TLS; give --tls, --tls-ca or --tls-cert")
+			return nil, Usagef("--tls-key, --tls-password-file and --tls-server-name require TLS; add --tls, --tls-ca or --tls-cert")
 		}
 		return nil, nil
 	}

@@ -25,6 +25,6 @@ func CloseWithin(d time.Duration, f func() error) error {
 	case err := <-done:
 		return err
 	case <-time.After(d):
-		return fmt.Errorf("closing took longer than %v", d)
+		return fmt.Errorf("shutdown timed out after %v", d)
 	}
 }

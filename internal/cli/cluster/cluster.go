@@ -199,7 +199,7 @@ func OnLeader[T any](ctx context.Context, c *Client, do func(ctx context.Context
 		case refusal == nil:
 			return nil, failed
 		case refusal.Leader != 0 && round > 0: // it may have begun to lead after it was asked
-			return nil, &admin.Error{Status: refusal.Status, Text: fmt.Sprintf("server %d leads, and is not among those asked (%s); add its admin port to --admin", numbers.Number(refusal.Leader), c.addrs)}
+			return nil, &admin.Error{Status: refusal.Status, Text: fmt.Sprintf("the leader, server %d, is not in --admin (%s); add its admin port", numbers.Number(refusal.Leader), c.addrs)}
 		}
 		select { // there is no leader at the moment
 		case <-time.After(100 * time.Millisecond):
@@ -262,7 +262,7 @@ func (c *Client) members() *cobra.Command {
 
 func writeMembers(w io.Writer, s *admin.Status) error {
 	if s.Forming != "" {
-		_, err := fmt.Fprintf(w, "server %d looks for its ensemble: %s\n", numbers.Number(s.Server), s.Forming)
+		_, err := fmt.Fprintf(w, "server %d is bootstrapping: %s\n", numbers.Number(s.Server), s.Forming)
 		return err
 	}
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)

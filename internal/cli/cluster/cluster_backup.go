@@ -28,7 +28,7 @@ func (c *Client) backup() *cobra.Command {
 	cmd := c.command("backup FILE", "Back up a running ensemble to a file", backupHelp, cobra.ExactArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
-				return cliutil.Usagef("the name of the file is empty")
+				return cliutil.Usagef("the file name is empty")
 			}
 			members, err := c.backupSources(ctx)
 			if err != nil {
@@ -44,7 +44,7 @@ func (c *Client) backup() *cobra.Command {
 			case name != "-":
 				err = writeAtomically(name, write)
 			case cliutil.IsTerminal(told):
-				return cliutil.Usagef("a backup is nothing for a terminal; name a file, or send standard output somewhere")
+				return cliutil.Usagef("refusing to write a backup to a terminal; give a file name, or redirect standard output")
 			default:
 				err = write(told)
 				told, name = cmd.ErrOrStderr(), "standard output"

@@ -35,7 +35,7 @@ func newRecoverCmd() *cobra.Command {
 		Long:  recoverHelp,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) == 0 || f.Dir == "" && !f.DryRun {
-				return cliutil.Usagef("name a survivor's data directory, and the new one to make: gopherwood cluster recover SURVIVOR_DIR --data-dir DIR")
+				return cliutil.Usagef("a survivor's data directory and a new --data-dir are required: gopherwood cluster recover SURVIVOR_DIR --data-dir DIR")
 			}
 			report, err := recovery.Recover(f.options(cmd), args)
 			if err == nil {

@@ -76,7 +76,7 @@ func newRestoreCmd() *cobra.Command {
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			o := f.options(cmd)
 			if !o.DryRun && (o.Dir == "" || o.ServerID == 0) {
-				return cliutil.Usagef("--data-dir and --id are required: where the state goes, and the number of the server that will have it")
+				return cliutil.Usagef("--data-dir and --id are required: the directory to create, and the ID of the server that will use it")
 			}
 			if err := o.CheckID(); err != nil {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; restoring replaces that file\n", err)

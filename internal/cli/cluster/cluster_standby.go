@@ -21,7 +21,7 @@ func (c *Client) examineStandby(ctx context.Context, report *checkup) {
 		return // another service than this one, which has no such thing
 	}
 	if err != nil {
-		report.Add("warning", 0, "ask again", "%s does not say whether ZooKeepers follow: %s", from.Addr, cliutil.Explain(err))
+		report.Add("warning", 0, "try again", "%s does not report its ZooKeeper standby: %s", from.Addr, cliutil.Explain(err))
 		return
 	}
 	var others []*admin.Client

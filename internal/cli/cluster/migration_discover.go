@@ -76,6 +76,6 @@ func (m *MigrationClient) MissingLeader(ctx context.Context) error {
 	}
 	return &admin.Error{
 		Status: http.StatusMisdirectedRequest,
-		Text:   fmt.Sprintf("server %d%s leads, and its admin port was not reached; add it to --admin, or run the command there", member.Number(a.Status.Leader), where),
+		Text:   fmt.Sprintf("the leader, server %d%s, was not reached on its admin port; add it to --admin, or run the command there", member.Number(a.Status.Leader), where),
 	}
 }

@@ -23,13 +23,13 @@ func (p restartPlan) examine(all []doctor.Member) *doctor.Report {
 	r := &doctor.Report{Healthy: true, Findings: []doctor.Finding{}}
 	switch best := doctor.Best(all); {
 	case mixesEnsembles(all):
-		r.Add("error", 0, "correct --admin; gopherwood cluster doctor shows which is whose", "the addresses belong to different ensembles")
+		r.Add("error", 0, "correct --admin; gopherwood cluster doctor shows each server's ensemble", "the addresses belong to different ensembles")
 	case best == nil && p.mayBeAbsent && !slices.ContainsFunc(all, isWrongPort):
 		r.Add("warning", 0, "that is expected before the first installation", "no server answers, so nothing was checked: %s", all[0].Problem)
 	case best == nil:
 		r.Add("error", 0, "check that the servers run, and that their admin ports can be reached from here", "no server answers: %s", all[0].Problem)
 	case len(best.Status.Members) == 0 && best.Status.Forming != "":
-		r.Add("warning", 0, "gopherwood cluster doctor shows what they wait for", "the servers have not formed an ensemble, so there is no quorum to lose")
+		r.Add("warning", 0, "gopherwood cluster doctor shows what they wait for", "the ensemble has not bootstrapped, so there is no quorum to lose")
 	case best.Status.Leader == 0:
 		r.Add("error", 0, "restore the quorum first: gopherwood cluster doctor", "the ensemble has no leader")
 	case best.Status.Joint:
@@ -69,13 +69,13 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 		if len(p.keep) > 0 && !slices.Contains(p.keep, uint(id)) {
 			removals = append(removals, fmt.Sprintf("gopherwood cluster remove %d", id))
 		} else if !slices.ContainsFunc(all, func(o doctor.Member) bool { return o.Status == nil || o.Status.Server == m.Server }) {
-			r.Add("error", m.Server, "add its admin port to --admin", "server %d was not asked", id)
+			r.Add("error", m.Server, "add its admin port to --admin", "server %d is not in --admin", id)
 		} else if problem := voterProblem(m, view, all); problem != "" {
 			r.Add("error", m.Server, "repair it first: gopherwood cluster doctor", "server %d %s", id, problem)
 		}
 	}
 	if len(removals) == voters {
-		r.Add("error", 0, "give the IDs that gopherwood cluster status lists", "--keep names none of the voters")
+		r.Add("error", 0, "use the IDs that gopherwood cluster members lists", "--keep names none of the voters")
 		return
 	}
 	// One or two voters never keep a quorum through a restart; that alone is no reason to refuse.

@@ -47,7 +47,7 @@ func TestRestartPlan(t *testing.T) {
 		"never formed":          {voters: 1, change: func(a answers) { a[0].Status = &admin.Status{Forming: "waits for 1"} }},
 		"unreachable":           {voters: 1, change: func(a answers) { a[0].Status = nil }, refusal: "no server answers"},
 		"two ensembles":         {voters: 3, change: func(a answers) { a[2].Status.Ensemble = "other" }, refusal: "different ensembles"},
-		"an address is missing": {voters: 3, change: func(a answers) { a[2] = a[1] }, refusal: "server 2 was not asked"},
+		"an address is missing": {voters: 3, change: func(a answers) { a[2] = a[1] }, refusal: "server 2 is not in --admin"},
 		"unknown IDs":           {voters: 3, plan: keep(7, 8), refusal: "names none of the voters"},
 		"the client port":       {voters: 1, plan: restartPlan{mayBeAbsent: true}, change: func(a answers) { a[0] = doctor.Member{Problem: "--admin takes the admin ports"} }, refusal: "no server answers"},
 		"not installed":         {voters: 1, plan: restartPlan{mayBeAbsent: true}, change: func(a answers) { a[0].Status = nil }},

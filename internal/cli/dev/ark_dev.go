@@ -93,7 +93,7 @@ func (f *devFlags) arkPorts() (int, error) {
 	}
 	switch {
 	case f.port != 0 && (f.port < 1 || f.port > 65535-3*maxDevServers):
-		return 0, cliutil.Usagef("--port %d: give a number from 1 to %d", f.port, 65535-3*maxDevServers)
+		return 0, cliutil.Usagef("--port %d is out of range; use 1 to %d", f.port, 65535-3*maxDevServers)
 	case f.port != 0 && !free(f.port):
 		return 0, fmt.Errorf("not all ports from %d to %d are free; give another --port", f.port, f.port+3*f.servers-1)
 	case f.port != 0:
@@ -104,7 +104,7 @@ func (f *devFlags) arkPorts() (int, error) {
 			return first, nil
 		}
 	}
-	return 0, fmt.Errorf("no %d ports in a row are free", 3*f.servers)
+	return 0, fmt.Errorf("no %d consecutive ports are free", 3*f.servers)
 }
 
 // welcomeArk says how to reach the file system, once data can be kept.

@@ -110,7 +110,7 @@ func (f *devFlags) run(cmd *cobra.Command) error {
 		e.addrs = append(e.addrs, net.JoinHostPort("127.0.0.1", strconv.Itoa(ports[i].client)))
 	}
 	if f.port == 0 && ports[0].client != cliutil.DefaultClientPort {
-		e.out.printf("a port from %d on is in use, so the servers have others\n", cliutil.DefaultClientPort)
+		e.out.printf("a port from %d on is in use; using free ports instead\n", cliutil.DefaultClientPort)
 	}
 	e.out.printf("data in %s; Ctrl-C stops all\n", dir)
 	for i := range e.args {
@@ -240,22 +240,22 @@ func (e *devEnsemble) keep(i int, c *exec.Cmd) {
 		if e.ctx.Err() != nil {
 			return
 		}
-		how := "ended by itself"
+		how := "exited"
 		if err != nil {
-			how = "ended: " + err.Error()
+			how = "exited: " + err.Error()
 		}
 		if code := c.ProcessState.ExitCode(); code == cliutil.ExitUsage || (code > 0 && time.Since(began) < devRestart) {
-			e.out.printf("server %d %s; it is not started again\n", i+1, how)
+			e.out.printf("server %d %s; not restarting\n", i+1, how)
 			return
 		}
-		e.out.printf("server %d %s; it is started again in %v\n", i+1, how, devRestart)
+		e.out.printf("server %d %s; restarting in %v\n", i+1, how, devRestart)
 		select {
 		case <-time.After(devRestart):
 		case <-e.ctx.Done():
 			return
 		}
 		if c, err = e.start(i); err != nil {
-			e.out.printf("server %d could not be started again: %v\n", i+1, err)
+			e.out.printf("server %d could not be restarted: %v\n", i+1, err)
 			return
 		}
 		e.out.printf("server %d is back, process %d\n", i+1, c.Process.Pid)

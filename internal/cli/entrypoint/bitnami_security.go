@@ -68,8 +68,8 @@ func (c *call) bitnamiLogins(l *lines, conf string) error {
 	users, passwords := list(c.getenv("ZOO_SERVER_USERS")), list(c.getenv("ZOO_SERVER_PASSWORDS"))
 	switch {
 	case c.is("ZOO_ENABLE_QUORUM_AUTH"):
-		return errors.New("ZOO_ENABLE_QUORUM_AUTH asks for passwords between servers, which know each other by certificates here; " +
-			"take it away (auth.quorum.enabled of the chart), and set ZOO_TLS_QUORUM_ENABLE (tls.quorum.enabled)")
+		return errors.New("ZOO_ENABLE_QUORUM_AUTH enables SASL between servers, which use mutual TLS instead; " +
+			"remove it (auth.quorum.enabled of the chart), and set ZOO_TLS_QUORUM_ENABLE (tls.quorum.enabled)")
 	case len(users) != len(passwords):
 		return fmt.Errorf("ZOO_SERVER_USERS has %d names and ZOO_SERVER_PASSWORDS %d passwords; give each user one", len(users), len(passwords))
 	case !c.is("ZOO_ENABLE_AUTH"):
@@ -104,9 +104,9 @@ func (c *call) checkAnonymous() error {
 		return nil
 	}
 	if i := slices.IndexFunc(consent, c.isNo); i >= 0 {
-		return fmt.Errorf("nobody would have to log in; allow that with %s=yes, or %s", consent[i], remedy)
+		return fmt.Errorf("authentication is disabled; allow that with %s=yes, or %s", consent[i], remedy)
 	}
-	c.say("clients do not have to log in; to require that, %s", remedy)
+	c.say("clients do not have to authenticate; to require that, %s", remedy)
 	return nil
 }
 
@@ -154,7 +154,7 @@ func (c *call) closeTree(config string) {
 		}
 		time.Sleep(closeTreePause)
 	}
-	c.say("the tree is still open to everybody: %v; close it with: zkCli.sh setAcl / sasl:USER:cdrwa", err)
+	c.say("the root znode still has an open ACL: %v; restrict it with: zkCli.sh setAcl / sasl:USER:cdrwa", err)
 }
 
 // setFirstACL sets the ACL of the nodes that there always are, where nobody has set one.

@@ -101,7 +101,7 @@ func (l lines) checkListed(config *zoocfg.Config, id string) error {
 	if i := slices.IndexFunc(l, func(s line) bool { return strings.HasPrefix(s.key, "server.") }); i >= 0 {
 		variable = l[i].variable
 	}
-	return fmt.Errorf("this is server %s, and %s has only %s; correct it, or this server's number", id, variable, strings.Join(all, ", "))
+	return fmt.Errorf("this is server %s, and %s has only %s; correct it, or the server ID", id, variable, strings.Join(all, ", "))
 }
 
 // isLoneOfficialServer says whether a list is a single server in the official image's format. The other images run
@@ -125,7 +125,7 @@ func cannotWrite(dir, alternative string, err error) error {
 				owner = fmt.Sprintf(" It belongs to user %d: start the container as that one, or", s.Uid)
 			}
 		}
-		return fmt.Errorf("user %d may not write to %s.%s give the folder to user %d (chown)%s", os.Getuid(), dir, owner, os.Getuid(), alternative)
+		return fmt.Errorf("user %d may not write to %s.%s give the directory to user %d (chown)%s", os.Getuid(), dir, owner, os.Getuid(), alternative)
 	case errors.Is(err, syscall.ENOSPC):
 		return fmt.Errorf("the disk of %s is full; free space", dir)
 	case errors.Is(err, fs.ErrNotExist):
@@ -138,7 +138,7 @@ func cannotWrite(dir, alternative string, err error) error {
 func (c *call) identity(dataDir, variable, fallback string) (id string, isNew bool, err error) {
 	told := c.getenv(variable)
 	if _, ok := member.ParseNumber(told); told != "" && !ok {
-		return "", false, fmt.Errorf("%s=%s is not a server's number; give one from 0 to %d", variable, told, member.MaxNumber)
+		return "", false, fmt.Errorf("%s=%s is not a server ID; give one from 0 to %d", variable, told, member.MaxNumber)
 	}
 	file := filepath.Join(dataDir, "myid")
 	text, err := os.ReadFile(file)
@@ -154,7 +154,7 @@ func (c *call) identity(dataDir, variable, fallback string) (id string, isNew bo
 	id, _, _ = strings.Cut(strings.TrimSpace(string(text)), "\n")
 	id = strings.TrimSpace(id)
 	if told != "" && told != id {
-		c.say("%s says that this is server %s, and %s=%s; the file counts", file, id, variable, told)
+		c.say("%s says that this is server %s, and %s=%s; the file takes precedence", file, id, variable, told)
 	}
 	return id, false, nil
 }

@@ -145,7 +145,7 @@ func (c *call) start(config string, serve []string) int {
 	logs := c.folder("ZOO_LOG_DIR", officialLogs)
 	log, err := os.OpenFile(filepath.Join(logs, "zookeeper.out"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o640)
 	if err != nil {
-		return c.fail(exitFailed, cannotWrite(logs, "or name another folder with ZOO_LOG_DIR", err))
+		return c.fail(exitFailed, cannotWrite(logs, "or set another directory with ZOO_LOG_DIR", err))
 	}
 	defer log.Close()
 	self, err := os.Executable()
@@ -223,7 +223,7 @@ func (c *call) status(config string) int {
 			return exitOK
 		}
 	}
-	return c.fail(exitFailed, errors.New("the server runs and takes no requests: it has no quorum, or is still starting"))
+	return c.fail(exitFailed, errors.New("the server is running but not serving: it has no quorum, or is still starting"))
 }
 
 // ask sends a four-letter word to the server that a configuration is for.

@@ -57,7 +57,7 @@ func give(dir string, id int) error {
 func replace(args []string) error {
 	path, err := exec.LookPath(args[0])
 	if err != nil {
-		return fmt.Errorf("there is no program %s in this image; a command of Gopherwood's has the name in front: gopherwood %s", args[0], args[0])
+		return fmt.Errorf("there is no program %s in this image; for a Gopherwood command, run: gopherwood %s", args[0], args[0])
 	}
 	return fmt.Errorf("%s: %w", path, syscall.Exec(path, args, os.Environ()))
 }

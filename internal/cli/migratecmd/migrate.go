@@ -78,7 +78,7 @@ Exit codes: 0 success, 1 other failure, 2 usage error.`,
 
 func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 	if f.dir == "" && !f.dryRun {
-		return cliutil.Usagef("--data-dir is required: where the data go; or give --dry-run to look only")
+		return cliutil.Usagef("--data-dir is required: the directory to create; or use --dry-run to only verify the source")
 	}
 	var sources []*migrate.Source
 	for _, path := range args {
@@ -126,7 +126,7 @@ func (f *importFlags) run(cmd *cobra.Command, args []string) error {
 	if f.dryRun {
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), "nothing was written")
 	} else {
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s holds them; start server %d with it, and others of its ensemble with empty directories\n"+
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "imported into %s; start server %d with it, and the other members with empty directories\n"+
 			"import on no other server: an ensemble serves once a majority of its voters has joined this one\n", f.dir, f.id)
 	}
 	return err
@@ -143,10 +143,10 @@ func printSummary(w io.Writer, s *migrate.Summary) {
 		schemes = append(schemes, fmt.Sprintf("%q of %d znodes", scheme, s.Schemes[scheme]))
 	}
 	if len(schemes) > 0 {
-		fmt.Fprintf(w, "  ACLs name identities of the schemes %s\n", strings.Join(schemes, ", "))
+		fmt.Fprintf(w, "  ACLs use the schemes %s\n", strings.Join(schemes, ", "))
 	}
 	if s.Digest {
-		fmt.Fprintln(w, "  the digest is the one that ZooKeeper has noted")
+		fmt.Fprintln(w, "  the digest matches ZooKeeper's")
 	}
 	for _, note := range s.Notes {
 		fmt.Fprintf(w, "  note: %s\n", note)
@@ -207,10 +207,10 @@ Exit codes: 0 success, 1 other failure, 2 usage error.`,
 
 func (f *exportFlags) run(cmd *cobra.Command, out string) error {
 	if (f.dir == "") == (f.backup == "") {
-		return cliutil.Usagef("give --data-dir, the data directory of a server that is not running, or --backup, a backup")
+		return cliutil.Usagef("give either --data-dir, the data directory of a stopped server, or --backup, a backup file")
 	}
 	if f.version == "" {
-		return cliutil.Usagef("--for is required: the version of ZooKeeper that will start, such as 3.9.5")
+		return cliutil.Usagef("--for is required: the target ZooKeeper version, such as 3.9.5")
 	}
 	version, err := migrate.ParseVersion(f.version)
 	if err != nil {

@@ -157,7 +157,7 @@ func checkZooKeeper(ctx context.Context, from string, door *serve.Door) *checkRe
 		c.ToKnow = append(c.ToKnow, "ZooKeeper's quorum port is unauthenticated and gives full access: open it only to the old and the new servers")
 	}
 	c.ToKnow = append(c.ToKnow,
-		"super users, SASL and TLS for clients are settings of each server: give the new ones the same (a zoo.cfg can be used as it is)",
+		"superusers, SASL and client TLS are per-server settings: configure the new servers the same way (a zoo.cfg works unchanged)",
 		"ZooKeeper's leader logs a harmless stack trace whenever the link begins or ends")
 	return c
 }

@@ -73,7 +73,7 @@ func (p *statusWriter) state() {
 	case p.State == "following":
 		p.linef("ZooKeeper is the source of truth, and this ensemble follows it")
 	case p.State == "elected":
-		p.linef("ZooKeeper has handed over; writes wait until a quorum of the old servers has connected")
+		p.linef("Cutover in progress: writes wait until a quorum of the old servers has connected")
 		p.linef("  connected: %v; missing: %v", p.Promised, cutover.MissingPromises(p.Migration))
 	case p.State == "leading":
 		p.linef("This ensemble is the source of truth, with the data it took over from ZooKeeper")
@@ -83,7 +83,7 @@ func (p *statusWriter) state() {
 	}
 	switch {
 	case !p.Leads:
-		p.linef("  (this server does not lead, so the status is incomplete)")
+		p.linef("  (this server is not the leader, so the status is incomplete)")
 	case p.State == "following":
 		p.link()
 	case p.State == "returned" && p.Problem != "" && p.Stale == "":
@@ -94,7 +94,7 @@ func (p *statusWriter) state() {
 func (p *statusWriter) link() {
 	switch {
 	case p.InDoubt:
-		p.linef("  a reconfig that hands over to this ensemble is in doubt; deciding it takes a quorum on both sides")
+		p.linef("  cutover in doubt: the reconfig may have committed; deciding it takes a quorum on both sides")
 	case p.Joining:
 		p.linef("  a cutover has begun: the new servers are ready to vote at ZooKeeper")
 	}
@@ -106,7 +106,7 @@ func (p *statusWriter) link() {
 	}
 	p.linef("  %d transactions received, %d of them verified by their digest", p.Txns, p.Digests)
 	if p.Differs != "" {
-		p.linef("  the tree differs from ZooKeeper's since transaction %s; a snapshot is being loaded", p.Differs)
+		p.linef("  digest mismatch with ZooKeeper since transaction %s; loading a snapshot", p.Differs)
 	}
 	if p.Waiting > 0 {
 		p.linef("  writes that wait for ZooKeeper: %d", p.Waiting)

@@ -88,7 +88,7 @@ func TestStatusFindsTheLeader(t *testing.T) {
 func TestStrangersGetNoCredentials(t *testing.T) {
 	for _, stranger := range []*adminPort{{id: 2, ensemble: "b"}, {id: 3, ensemble: "a"}} {
 		_, _, errs := run(t, "status", "--auth", "digest:a:b", "--admin", serveBoth(t, &adminPort{id: 1, ensemble: "a"}, stranger))
-		if stranger.authorized.Load() || !strings.Contains(errs, `server 2 on "127.0.0.2" leads`) {
+		if stranger.authorized.Load() || !strings.Contains(errs, `the leader, server 2 on "127.0.0.2",`) {
 			t.Errorf("server %d of %s got credentials: %v; %s", stranger.id, stranger.ensemble, stranger.authorized.Load(), errs)
 		}
 	}

@@ -45,9 +45,9 @@ func (s *settings) adminMaterial(log *slog.Logger) (*certs.Source, error) {
 	if !f.AdminTLS && !f.AdminUnified && flags.files.Cert == "" {
 		switch {
 		case *flags != adminFlags{}:
-			return nil, cliutil.Usagef("--admin-tls-key, --admin-tls-ca and --admin-tls-also-plain are of no use without --admin-tls-cert")
+			return nil, cliutil.Usagef("--admin-tls-key, --admin-tls-ca and --admin-tls-also-plain require --admin-tls-cert")
 		case f.AdminClientAuth:
-			return nil, cliutil.Usagef("admin.needClientAuth=true is of no use without TLS on the admin port; set admin.forceHttps=true, too")
+			return nil, cliutil.Usagef("admin.needClientAuth=true requires TLS on the admin port; also set admin.forceHttps=true")
 		}
 		return nil, nil
 	}
@@ -169,7 +169,7 @@ func (s *settings) listenAdmin(a *adminPorts, log *slog.Logger) (err error) {
 		case s.adminGiven:
 			return err
 		default:
-			log.Warn("there is no admin port: "+err.Error(), "port", s.adminPort)
+			log.Warn("admin port disabled: "+err.Error(), "port", s.adminPort)
 		}
 	}
 	if f := s.file; f.MetricsPort != 0 && f.MetricsPort != s.adminPort {
@@ -180,7 +180,7 @@ func (s *settings) listenAdmin(a *adminPorts, log *slog.Logger) (err error) {
 		case f.Has("metricsProvider.httpPort"):
 			return err
 		default:
-			log.Warn("there is no port for Prometheus alone: "+err.Error(), "port", f.MetricsPort)
+			log.Warn("metrics port disabled: "+err.Error(), "port", f.MetricsPort)
 		}
 	}
 	return nil

@@ -16,9 +16,9 @@ func TestAdminTLSMistakes(t *testing.T) {
 		file string
 		want string
 	}{
-		{[]string{"--admin-tls-ca", "ca.crt"}, "", "are of no use without --admin-tls-cert"},
-		{[]string{"--admin-tls-also-plain"}, "", "are of no use without --admin-tls-cert"},
-		{nil, "admin.needClientAuth=true", "admin.needClientAuth=true is of no use without TLS on the admin port; set admin.forceHttps=true, too"},
+		{[]string{"--admin-tls-ca", "ca.crt"}, "", "require --admin-tls-cert"},
+		{[]string{"--admin-tls-also-plain"}, "", "require --admin-tls-cert"},
+		{nil, "admin.needClientAuth=true", "admin.needClientAuth=true requires TLS on the admin port; also set admin.forceHttps=true"},
 		{nil, "admin.forceHttps=true", "ssl.quorum.keyStore.location is missing"},
 		{nil, "admin.forceHttps=true\nadmin.needClientAuth=true\nssl.quorum.keyStore.location=/k", "ssl.quorum.trustStore.location is missing; it specifies the CAs that must have signed the other side's certificate (or set admin.needClientAuth to none)"},
 	} {

@@ -53,6 +53,6 @@ func (s *settings) newBudget(limit int) (b budget) {
 // announce tells the operator if the limit of open files leaves room for fewer clients than are configured.
 func (b budget) announce(s *settings, limit int, log *slog.Logger) {
 	if b.clients < cmp.Or(s.file.MaxCnxns, server.DefaultMaxConns) {
-		log.Info("the limit of open files bounds the client connections; raise it (LimitNOFILE, ulimit -n) for more", "files", limit, "connections", b.clients)
+		log.Info("the open file limit caps client connections; raise it (LimitNOFILE, ulimit -n) to allow more", "files", limit, "connections", b.clients)
 	}
 }

@@ -93,13 +93,13 @@ func (p *electionPort) run(addr string) {
 			l, err := net.Listen("tcp", addr)
 			if err != nil {
 				if !told {
-					p.log.Warn("the port on which ZooKeepers that follow ask for their leader can't be opened yet; trying again", "address", addr, "error", err)
+					p.log.Warn("cannot bind the election port for ZooKeeper standbys; retrying", "address", addr, "error", err)
 				}
 				told = true
 				continue
 			}
 			open, told = l, false
-			p.log.Info("ZooKeepers may follow this ensemble", "election port", l.Addr())
+			p.log.Info("accepting ZooKeeper standbys", "election port", l.Addr())
 			p.wg.Go(func() { p.serve(l) })
 		case !want && open != nil:
 			_ = open.Close() // once
@@ -115,7 +115,7 @@ func (p *electionPort) serve(l net.Listener) {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil:
-			p.log.Warn("accepting a ZooKeeper has failed", "error", err)
+			p.log.Warn("failed to accept a ZooKeeper connection", "error", err)
 			time.Sleep(portRetry)
 		case len(room) == cap(room):
 			_ = nc.Close() // nothing was said

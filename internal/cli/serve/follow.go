@@ -97,7 +97,7 @@ func (d *Door) readLogins(file string, log *slog.Logger) error {
 		for i := range sections[name] {
 			l := &sections[name][i]
 			if !l.IsDigest() {
-				return fmt.Errorf("the section %s logs in with %s, and only DigestLoginModule is known for it; ZooKeeper's files can be taken over all the same: gopherwood migrate import", name, l.Module)
+				return fmt.Errorf("section %s uses %s, but only DigestLoginModule is supported; offline migration still works: gopherwood migrate import", name, l.Module)
 			}
 			if name == learnerSection {
 				d.login = l
@@ -173,7 +173,7 @@ func (d *Door) connect(dial func(string) (net.Conn, error), addr string) (net.Co
 	}
 	if err != nil {
 		_ = c.Close() // what was wrong before counts
-		return nil, fmt.Errorf("TLS with ZooKeeper's server at %s: %w; if its servers don't speak TLS with each other, give --follow-tls=false", addr, err)
+		return nil, fmt.Errorf("TLS with the ZooKeeper server at %s: %w; if ZooKeeper does not use quorum TLS, set --follow-tls=false", addr, err)
 	}
 	return c, nil
 }
@@ -197,7 +197,7 @@ func (s *settings) checkFollow() error {
 	for addr := range strings.SplitSeq(s.follow, ",") {
 		host, port, err := net.SplitHostPort(strings.TrimSpace(addr))
 		if _, ok := hosts.ParsePort(port); err != nil || host == "" || !ok {
-			return cliutil.Usagef("%q does not say where clients reach the ZooKeeper to follow (--follow, follow): give zk1:2181,zk2:2181,zk3:2181", s.follow)
+			return cliutil.Usagef("invalid ZooKeeper address list %q (--follow, follow); use zk1:2181,zk2:2181,zk3:2181", s.follow)
 		}
 	}
 	return nil

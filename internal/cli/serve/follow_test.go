@@ -20,7 +20,7 @@ func TestDoor(t *testing.T) {
 		"both":       {jaas: users + `QuorumLearner { a.DigestLoginModule required username="m" password="sesame"; };`, logs: true, asks: true},
 		"learner":    {jaas: `QuorumLearner { a.DigestLoginModule required username="m" password="sesame"; };`, logs: true},
 		"neither":    {jaas: "Server { a.DigestLoginModule required; };"},
-		"Kerberos":   {jaas: "QuorumLearner { com.sun.security.auth.module.Krb5LoginModule required; };" + users, why: "only DigestLoginModule is known"},
+		"Kerberos":   {jaas: "QuorumLearner { com.sun.security.auth.module.Krb5LoginModule required; };" + users, why: "only DigestLoginModule is supported"},
 		"unreadable": {jaas: "QuorumLearner", why: "line 1"},
 		"no file":    {missing: true, why: "no such file"},
 		"no JAAS":    {none: true},

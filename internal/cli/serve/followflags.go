@@ -41,7 +41,7 @@ func (s *settings) visited() (*Door, error) {
 		s.follow = s.file.Follow
 	}
 	if s.follow == "" {
-		return nil, cliutil.Usagef("--from is required: where clients reach ZooKeeper's servers, as zk1:2181,zk2:2181,zk3:2181")
+		return nil, cliutil.Usagef("--from is required: ZooKeeper's client addresses, such as zk1:2181,zk2:2181,zk3:2181")
 	}
 	if err := s.checkFollow(); err != nil {
 		return nil, err

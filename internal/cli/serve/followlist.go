@@ -98,8 +98,8 @@ func (f *listFollower) wouldLoseEdit(config string, status *replica.Status) bool
 func (f *listFollower) write(config string) {
 	err := f.files.Follow(config)
 	if err != nil && !f.failed {
-		f.log.Warn("the ensemble has changed, but the list of its servers can't be written to the configuration files, so that scripts that read them see the old one; "+
-			"make them writable for this user, with their directory", "file", f.settings.config, "error", err)
+		f.log.Warn("cannot write the new membership to the configuration files, so their server list is stale; "+
+			"make them and their directory writable for this user", "file", f.settings.config, "error", err)
 	}
 	f.failed = err != nil
 	if file := f.reread(); file != nil {

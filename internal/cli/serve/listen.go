@@ -74,11 +74,11 @@ func (s *settings) explainKeys(log *slog.Logger) {
 	}
 	for _, mistake := range []error{f.Secure.Mistake, f.Secure.QuorumMistake} {
 		if mistake != nil {
-			log.Warn("a setting of TLS is wrong, which matters where there is TLS: " + mistake.Error())
+			log.Warn("invalid TLS setting, fatal if TLS is enabled: " + mistake.Error())
 		}
 	}
 	for _, key := range f.Unknown {
-		log.Warn(key+" is not a key of ZooKeeper or Gopherwood, so it does nothing (ZooKeeper would make a system property of it); correct or remove it", "key", key)
+		log.Warn(key+" is an unknown key and is ignored (ZooKeeper would set it as a system property); correct or remove it", "key", key)
 	}
 	for _, key := range f.Ignored {
 		why, remedy := zoocfg.Why(key)
@@ -89,6 +89,6 @@ func (s *settings) explainKeys(log *slog.Logger) {
 		}
 	}
 	if len(f.Properties) > 0 {
-		log.Info("these system properties of the environment (-D) have no meaning here", "properties", f.Properties)
+		log.Info("ignoring these system properties (-D) from the environment", "properties", f.Properties)
 	}
 }

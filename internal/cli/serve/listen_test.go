@@ -38,7 +38,7 @@ func TestWarnOfKeys(t *testing.T) {
 	var out bytes.Buffer
 	s := &settings{file: &zoocfg.Config{Ignored: []string{"preAllocSize"}, Unknown: []string{"no.such.key"}}}
 	s.explainKeys(slog.New(slog.NewTextHandler(&out, nil)))
-	for _, want := range []string{"preAllocSize has no meaning here: the log is written", "no.such.key is not a key of ZooKeeper or Gopherwood"} {
+	for _, want := range []string{"preAllocSize is ignored: the Raft log", "no.such.key is an unknown key"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("no %q in\n%s", want, &out)
 		}
@@ -76,7 +76,7 @@ func TestDataDirMustExist(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := resolveArgs(t, "--config", file)
-	if cliutil.ExitCode(err) != cliutil.ExitUsage || !strings.Contains(cliutil.Explain(err), "datadir.autocreate=false forbids making it") {
+	if cliutil.ExitCode(err) != cliutil.ExitUsage || !strings.Contains(cliutil.Explain(err), "datadir.autocreate=false; create it") {
 		t.Errorf("%v", err)
 	}
 	if err := os.Mkdir(missing, 0o700); err != nil {

@@ -73,7 +73,7 @@ func (m *portMover) run(failed chan<- error) {
 		}
 		if err := m.move(want, failed); err != nil {
 			if !told {
-				m.log.Error("a reconfig gave this server another port for clients, which it cannot open yet; the old one stays open until then", "address", want, "error", err)
+				m.log.Error("cannot bind the client port set by a reconfig; keeping the old port and retrying", "address", want, "error", err)
 			}
 			told = true
 			continue
@@ -114,7 +114,7 @@ func (m *portMover) move(addr string, failed chan<- error) error {
 	if err := old.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
 		m.log.Debug("closing a listener", "error", err)
 	}
-	m.log.Info("the port for clients was changed by a reconfig", "from", old.Addr(), "to", l.Addr())
+	m.log.Info("client port changed by a reconfig", "from", old.Addr(), "to", l.Addr())
 	return nil
 }
 
@@ -129,7 +129,7 @@ func (m *portMover) rebind(host string, port int, failed chan<- error) error {
 	l, why := m.s.listenClients("client-port", "clientPort", host, port)
 	if why == nil {
 		m.host = host
-		m.log.Info("the interface for clients was changed by a reconfig", "to", l.Addr())
+		m.log.Info("client address changed by a reconfig", "to", l.Addr())
 	} else if l, err = m.s.listenClients("client-port", "clientPort", m.host, port); err != nil {
 		failed <- err
 		return err

@@ -52,9 +52,9 @@ func (s *settings) openNames(log *slog.Logger) (*nameServer, error) {
 	case err != nil:
 		return nil, err
 	case f.Port < 0 || f.Port > 65535:
-		return nil, cliutil.Usagef("--dns-port %d: give a number from 1 to 65535, or 0 for none", f.Port)
+		return nil, cliutil.Usagef("--dns-port %d is out of range; use 1 to 65535, or 0 to disable DNS", f.Port)
 	case f.TTL < 0 || f.TTL > maxDNSTTL:
-		return nil, cliutil.Usagef("--dns-ttl %v: give a time from 0s to %v", f.TTL, maxDNSTTL)
+		return nil, cliutil.Usagef("--dns-ttl %v is out of range; use 0s to %v", f.TTL, maxDNSTTL)
 	case f.MaxStale != 0 && f.MaxStale < minMaxStale:
 		return nil, cliutil.Usagef("--names-max-stale %v: give %v or more, or 0 for no limit", f.MaxStale, minMaxStale)
 	case len(roots) == 0:
@@ -74,12 +74,12 @@ func (s *settings) openNames(log *slog.Logger) (*nameServer, error) {
 	}
 	addr := net.JoinHostPort(f.Host, strconv.Itoa(f.Port))
 	if err := n.dns.Listen(addr); err != nil {
-		return nil, cliutil.Usagef("the port for DNS can't be opened (--dns-port, --dns-address): %w", err)
+		return nil, cliutil.Usagef("cannot bind the DNS port (--dns-port, --dns-address): %w", err)
 	}
 	if s.file.Security.Enforce || s.file.Security.RequireSASL {
-		log.Warn("DNS answers without the authentication that clients need; restrict it with --dns-address or a firewall")
+		log.Warn("clients must authenticate, but DNS is unauthenticated; restrict it with --dns-address or a firewall")
 	}
-	log.Info("answering DNS", "address", n.dns.Addr(), "zones", f.Zones, "names", f.Subtrees)
+	log.Info("serving DNS", "address", n.dns.Addr(), "zones", f.Zones, "names", f.Subtrees)
 	return n, nil
 }
 
@@ -163,7 +163,7 @@ func (n *nameServer) changed() func(string, bool) {
 func (n *nameServer) handle(mux *http.ServeMux) {
 	if n == nil {
 		none := func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, "no services have names here; start the server with --names "+cliutil.DefaultSubtrees, http.StatusNotFound)
+			http.Error(w, "service discovery is disabled; start the server with --names "+cliutil.DefaultSubtrees, http.StatusNotFound)
 		}
 		mux.HandleFunc("/names", none)
 		mux.HandleFunc("/names/", none)

@@ -87,7 +87,7 @@ func (m *serviceManager) follow(patience time.Duration, look func() condition) {
 // stopping says that the server ends, and why it takes a moment.
 func (m *serviceManager) stopping() {
 	m.close()
-	m.tell(daemon.SdNotifyStopping, "STATUS=handing over leadership and answering what is under way")
+	m.tell(daemon.SdNotifyStopping, "STATUS=transferring leadership and draining requests")
 }
 
 // close returns when nothing more is told.
@@ -102,6 +102,6 @@ func (m *serviceManager) tell(news ...string) {
 		return
 	}
 	if _, err := daemon.SdNotify(false, strings.Join(news, "\n")); err != nil {
-		m.log.Warn("the service manager can't be told how this server is (NOTIFY_SOCKET)", "news", news, "error", err)
+		m.log.Warn("cannot notify the service manager (NOTIFY_SOCKET)", "news", news, "error", err)
 	}
 }

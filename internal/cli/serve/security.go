@@ -52,7 +52,7 @@ func (s *settings) openAudit(log *slog.Logger) (*audit.Log, error) {
 	if err != nil {
 		return nil, cliutil.Usagef("the audit log (--audit-log, audit.enable): %w", err)
 	}
-	log.Info("every change is noted in the audit log", "file", name)
+	log.Info("audit log enabled", "file", name)
 	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStart, Result: audit.Success})
 	return l, nil
 }
@@ -84,7 +84,7 @@ func (s *settings) security(log *slog.Logger) (server.Security, error) {
 		c.Enforce = f.EnforceSchemes
 	}
 	if c.SkipACL {
-		log.Warn("skipACL=yes: every client may do everything")
+		log.Warn("skipACL=yes: ACL checks are disabled")
 	}
 	i := s.identities
 	if i.jaas == "" {
@@ -122,7 +122,7 @@ func (i *identities) mechanisms(s *settings, log *slog.Logger) ([]sasl.Mechanism
 	var all []sasl.Mechanism
 	for _, m := range users.Mechanisms() {
 		if m.Name() == "DIGEST-MD5" && f.FIPS {
-			log.Warn("fips-mode=true: no client can authenticate itself by DIGEST-MD5")
+			log.Warn("fips-mode=true: DIGEST-MD5 is disabled")
 			continue
 		}
 		all = append(all, m)
@@ -144,7 +144,7 @@ func (i *identities) mechanisms(s *settings, log *slog.Logger) ([]sasl.Mechanism
 		names = append(names, m.Name())
 	}
 	if len(names) > 0 {
-		log.Info("clients can authenticate themselves by SASL", "mechanisms", names, "users", users.Len())
+		log.Info("SASL authentication enabled", "mechanisms", names, "users", users.Len())
 	}
 	return all, nil
 }
@@ -169,7 +169,7 @@ func (i *identities) takeJAAS(users *sasl.Users, log *slog.Logger) error {
 	logins, ok := sections[name]
 	switch {
 	case !ok && (i.jaasFromEnv || sections[learnerSection] != nil): // the file may be there for others
-		log.Warn("the JAAS file has no section for servers, so there is no SASL", "file", i.jaas, "section", name)
+		log.Warn("SASL disabled: the JAAS file has no server section", "file", i.jaas, "section", name)
 	case !ok:
 		return fmt.Errorf("it has no section %s", name)
 	}
@@ -186,13 +186,13 @@ func (i *identities) takeLogin(l *sasl.Login, users *sasl.Users, log *slog.Logge
 	case l.IsDigest():
 		return l.AddTo(users)
 	case !l.IsKrb5():
-		log.Warn("the JAAS file has a login module that Gopherwood does not know; it is left out", "module", l.Module)
+		log.Warn("ignoring an unsupported login module in the JAAS file", "module", l.Module)
 		return nil
 	case i.keytab != "" || i.principal != "": // a flag wins
 		return nil
 	}
 	if i.keytab, i.principal = l.Option("keyTab"), l.Option("principal"); i.keytab == "" || i.principal == "" {
-		return errors.New("Krb5LoginModule needs keyTab and principal: a server's key is in a keytab")
+		return errors.New("Krb5LoginModule needs keyTab and principal")
 	}
 	return nil
 }
@@ -200,7 +200,7 @@ func (i *identities) takeLogin(l *sasl.Login, users *sasl.Users, log *slog.Logge
 // readSecret reads a file of passwords or verifiers.
 func readSecret(name string, log *slog.Logger) (string, error) {
 	if st, err := os.Stat(name); err == nil && st.Mode().Perm()&0o044 != 0 {
-		log.Warn("a file of passwords can be read by others; take that right away (chmod 600)", "file", name)
+		log.Warn("a password file is readable by other users; restrict it (chmod 600)", "file", name)
 	}
 	return textfile.Read(name, sasl.MaxFileBytes)
 }

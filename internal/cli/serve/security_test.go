@@ -147,7 +147,7 @@ func TestPasswordAsPeopleSaveIt(t *testing.T) {
 			t.Errorf("%s: %s; want %s; %s %v", name, digest(lines), digest(clean), remarks, err)
 		}
 	}
-	if lines, remarks, err := saslUser("sésame ouvre-toi \n"); digest(lines) == digest(clean) || !strings.Contains(remarks, "ends with a blank") || err != nil {
+	if lines, remarks, err := saslUser("sésame ouvre-toi \n"); digest(lines) == digest(clean) || !strings.Contains(remarks, "trailing whitespace") || err != nil {
 		t.Errorf("a blank at the end: %s %s %v", lines, remarks, err)
 	}
 	if lines, _, err := saslUser("s\xe9same\n"); lines != "" || cliutil.ExitCode(err) != cliutil.ExitUsage || !strings.Contains(err.Error(), "UTF-8") {

@@ -205,7 +205,7 @@ func (p *prepared) run(ctx context.Context, stop func(), replicas replica.Config
 	if cause == nil {
 		// Another signal ends the process, but not the second of a pair: Ctrl-C reaches a server under dev twice.
 		defer time.AfterFunc(signalPause, stop).Stop()
-		log.Info("told to stop: handing over leadership and answering what is under way")
+		log.Info("shutting down: transferring leadership and draining requests")
 	}
 	manager.stopping()
 	err = p.shutDown(srv, rep, log, cause == nil)
@@ -221,7 +221,7 @@ func whyToStop(ctx context.Context, srv *server.Server, rep *replica.Replica, fa
 	case <-ctx.Done():
 		return nil
 	case <-rep.Done():
-		return fmt.Errorf("the server stops because it can't go on: %w", rep.Err())
+		return fmt.Errorf("stopping after a fatal error: %w", rep.Err())
 	case err := <-srv.Migration().Failed():
 		return cliutil.UsageError{Err: err}
 	case err := <-failed:
@@ -246,7 +246,7 @@ func (s *settings) startReplica(ctx context.Context, config replica.Config, srv 
 			return rep, err
 		}
 		if try == 1 {
-			log.Warn("the port for the other servers can't be opened yet; trying again (electionPortBindRetry)", "address", s.peerAddr(), "error", err)
+			log.Warn("cannot bind the peer port; retrying (electionPortBindRetry)", "address", s.peerAddr(), "error", err)
 		}
 		select {
 		case <-time.After(bindPause):
@@ -274,15 +274,15 @@ func (s *settings) shutDown(srv *server.Server, rep *replica.Replica, log *slog.
 		switch err := rep.TransferLeadership(ctx); {
 		case err == nil, errors.Is(err, replica.ErrNotLeader):
 		case errors.Is(err, replica.ErrNoSuccessor): // as when the whole ensemble is stopped
-			log.Info("no other server is there to take over leadership")
+			log.Info("no other voter is available to take over leadership")
 		default:
-			log.Warn("leadership was not handed over, so the others have to elect a leader", "error", err)
+			log.Warn("leadership transfer failed; the other servers will elect a leader", "error", err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), cliutil.DrainTimeout)
 	defer cancel()
 	if err := srv.Drain(ctx); err != nil {
-		log.Warn("some requests were not answered", "error", err)
+		log.Warn("some in-flight requests were not completed", "error", err)
 	}
 	return errors.Join(rep.Close(), srv.Close())
 }
@@ -338,7 +338,7 @@ func listen(flag, key, host string, port int) (net.Listener, error) {
 	case errors.Is(err, syscall.EADDRINUSE):
 		return nil, fmt.Errorf("port %d is in use by another process; stop it, or give another port with --%s (%s)", port, flag, key)
 	case errors.Is(err, syscall.EACCES):
-		return nil, cliutil.Usagef("this user may not use port %d; give one from 1024 on with --%s (%s), or the privilege CAP_NET_BIND_SERVICE", port, flag, key)
+		return nil, cliutil.Usagef("permission denied for port %d; use 1024 or above with --%s (%s), or grant CAP_NET_BIND_SERVICE", port, flag, key)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return nil, cliutil.Usagef("%s is not an address of this machine; correct the interface for --%s (%s)", host, flag, key)
 	}
@@ -349,16 +349,16 @@ func listen(flag, key, host string, port int) (net.Listener, error) {
 func (s *settings) explainStart(err error) error {
 	if locked, ok := errors.AsType[*vfs.LockedError](err); ok {
 		return fmt.Errorf("the data directory %s is in use by another Gopherwood (%s); stop it, or give another directory with --data-dir (dataDir)",
-			s.dataDir, cmp.Or(locked.Owner, "it has not said which"))
+			s.dataDir, cmp.Or(locked.Owner, "owner unknown"))
 	}
 	if unknown, ok := errors.AsType[*net.DNSError](err); ok {
-		return fmt.Errorf("this server's own name %s is not known here; correct DNS, /etc/hosts or server.%d, or have it tried for longer with electionPortBindRetry=0", unknown.Name, s.id)
+		return fmt.Errorf("cannot resolve this server's host name %s; correct DNS, /etc/hosts or server.%d, or retry indefinitely with electionPortBindRetry=0", unknown.Name, s.id)
 	}
 	switch {
 	case errors.Is(err, syscall.EADDRINUSE):
-		return fmt.Errorf("the port for the other servers, in %s, is in use by another process; stop it, or change this server's address everywhere", s.peerAddr())
+		return fmt.Errorf("the peer port %s is in use by another process; stop it, or change this server's address on all servers", s.peerAddr())
 	case errors.Is(err, syscall.EROFS):
-		return fmt.Errorf("the disk of the data directory %s is read-only; mount it so that it can be written to, or give another directory with --data-dir (dataDir): %w", s.dataDir, err)
+		return fmt.Errorf("the disk of the data directory %s is read-only; remount it read-write, or give another directory with --data-dir (dataDir): %w", s.dataDir, err)
 	case errors.Is(err, fs.ErrPermission):
 		return fmt.Errorf("this user may not write to the data directory %s; change its owner, or give another directory with --data-dir (dataDir): %w", s.dataDir, err)
 	case errors.Is(err, syscall.ENOSPC):

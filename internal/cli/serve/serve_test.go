@@ -11,7 +11,7 @@ import (
 func TestExplainDisk(t *testing.T) {
 	s := &settings{dataDir: "/data"}
 	for err, want := range map[error]string{
-		syscall.EROFS:  "is read-only; mount it so that it can be written to",
+		syscall.EROFS:  "is read-only; remount it read-write",
 		syscall.EACCES: "this user may not write to the data directory /data; change its owner",
 		syscall.ENOSPC: "is full; free space",
 	} {

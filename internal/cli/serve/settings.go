@@ -218,13 +218,13 @@ func (s *settings) resolveMembers() error {
 		s.id = 1
 	case len(s.members) == 0:
 	case !s.hasID && s.given("peers"):
-		return cliutil.Usagef("--peers needs --id as well, this server's own number: one of %s", s.numbers())
+		return cliutil.Usagef("--peers requires --id, this server's ID: one of %s", s.numbers())
 	case !s.hasID:
-		return cliutil.Usagef("%s is missing; write this server's number into it, one of %s, or give --id", filepath.Join(s.dataDir, "myid"), s.numbers())
+		return cliutil.Usagef("%s is missing; write this server's ID into it, one of %s, or give --id", filepath.Join(s.dataDir, "myid"), s.numbers())
 	case !slices.ContainsFunc(s.members, func(m server.Member) bool { return !m.Observer }):
-		return cliutil.Usagef("all of the servers %s are observers; at least one has to vote", s.numbers())
+		return cliutil.Usagef("all of the servers %s are observers; at least one must be a voter", s.numbers())
 	case s.self() == nil:
-		return cliutil.Usagef("this server's number %d is not among the servers %s; correct --id (or myid) or add the server", s.id, s.numbers())
+		return cliutil.Usagef("server ID %d is not among the servers %s; correct --id (or myid), or add the server", s.id, s.numbers())
 	}
 	return nil
 }
@@ -253,7 +253,7 @@ func parsePeers(text string) ([]server.Member, error) {
 		number, addr, ok := strings.Cut(strings.TrimSpace(part), "=")
 		id, isNumber := hosts.ParseNumber(number)
 		if !ok || !isNumber {
-			return nil, cliutil.Usagef("--peers: %q is not number=host:port with a number from 0 to %d", part, hosts.MaxNumber)
+			return nil, cliutil.Usagef("--peers: %q is not ID=host:port with an ID from 0 to %d", part, hosts.MaxNumber)
 		}
 		peer, client, _ := strings.Cut(addr, ";")
 		peer, observer := strings.CutSuffix(peer, ":observer")
@@ -268,10 +268,10 @@ func parsePeers(text string) ([]server.Member, error) {
 			client = net.JoinHostPort(host, client)
 		}
 		if _, p, err := net.SplitHostPort(client); client != "" && (err != nil || !isPort(p)) {
-			return nil, cliutil.Usagef("--peers: %q has no port for clients behind the semicolon", part)
+			return nil, cliutil.Usagef("--peers: %q has no valid client port after the semicolon", part)
 		}
 		if _, twice := byID[id]; twice {
-			return nil, cliutil.Usagef("--peers: server %d is there twice", id)
+			return nil, cliutil.Usagef("--peers: server %d is listed twice", id)
 		}
 		byID[id] = server.Member{ID: id, PeerAddr: peer, ClientAddr: client, Observer: observer}
 	}
@@ -295,17 +295,17 @@ func isPort(s string) bool {
 func (s *settings) check() error {
 	switch {
 	case s.id > hosts.MaxNumber:
-		return cliutil.Usagef("--id %d: a server's number is from 0 to %d", s.id, hosts.MaxNumber)
+		return cliutil.Usagef("--id %d is out of range; use 0 to %d", s.id, hosts.MaxNumber)
 	case s.clientPort < 0 || s.clientPort > 65535:
-		return cliutil.Usagef("--client-port %d is not a port", s.clientPort)
+		return cliutil.Usagef("--client-port %d is not a port; use 1 to 65535", s.clientPort)
 	case s.tls.port < 0 || s.tls.port > 65535:
-		return cliutil.Usagef("--secure-client-port %d is not a port", s.tls.port)
+		return cliutil.Usagef("--secure-client-port %d is not a port; use 1 to 65535", s.tls.port)
 	case s.adminPort < 0 || s.adminPort > 65535:
-		return cliutil.Usagef("--admin-port %d is not a port; 0 means none", s.adminPort)
+		return cliutil.Usagef("--admin-port %d is not a port; use 1 to 65535, or 0 to disable it", s.adminPort)
 	case s.tickMs < 1 || s.tickMs > 1<<31/20:
 		return cliutil.Usagef("--tick-ms %d: give milliseconds, such as 2000", s.tickMs)
 	case s.minMs < 0 || s.maxMs < 0 || (s.minMs > 0 && s.maxMs > 0 && s.minMs > s.maxMs):
-		return cliutil.Usagef("session timeouts from %d to %d ms: the shortest must not be above the longest", s.minMs, s.maxMs)
+		return cliutil.Usagef("session timeouts from %d to %d ms: the minimum must not exceed the maximum", s.minMs, s.maxMs)
 	case s.slow < 0:
 		return cliutil.Usagef("--slow-request %v: give a time such as 200ms, or 0 for none", s.slow)
 	case s.perIP < 0:
@@ -327,14 +327,14 @@ func (s *settings) check() error {
 		return err
 	}
 	if _, err := os.Stat(s.dataDir); s.file.DataDirMustExist && os.IsNotExist(err) {
-		return cliutil.Usagef("the data directory %s is missing, and datadir.autocreate=false forbids making it; make it yourself, or remove that line", s.dataDir)
+		return cliutil.Usagef("the data directory %s is missing and datadir.autocreate=false; create it, or remove that line", s.dataDir)
 	}
 	if st, err := os.Stat(filepath.Join(s.dataDir, "version-2")); err == nil && st.IsDir() {
 		from := s.dataDir
 		if s.config != "" && !s.given("data-dir") {
 			from = s.config // which may say that the log is elsewhere
 		}
-		return cliutil.Usagef("%s holds a ZooKeeper's data (version-2); take them over with: gopherwood migrate import %s --data-dir NEW, and start with NEW as --data-dir or dataDir", s.dataDir, cliutil.ShellWord(from))
+		return cliutil.Usagef("%s contains ZooKeeper data (version-2); import it with: gopherwood migrate import %s --data-dir NEW, and start with NEW as --data-dir or dataDir", s.dataDir, cliutil.ShellWord(from))
 	}
 	return nil
 }

@@ -89,23 +89,23 @@ func TestWrongSettings(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"--peers", three}, "--peers needs --id as well, this server's own number: one of 1, 2, 3"},
-		{[]string{"--peers", three, "--id", "9"}, "this server's number 9 is not among the servers 1, 2, 3; correct --id (or myid) or add the server"},
-		{[]string{"--id", "65535"}, "--id 65535: a server's number is from 0 to 65534"},
-		{[]string{"--id", "1", "--peers", "a:2888"}, `--peers: "a:2888" is not number=host:port with a number from 0 to 65534`},
+		{[]string{"--peers", three}, "--peers requires --id, this server's ID: one of 1, 2, 3"},
+		{[]string{"--peers", three, "--id", "9"}, "server ID 9 is not among the servers 1, 2, 3; correct --id (or myid), or add the server"},
+		{[]string{"--id", "65535"}, "--id 65535 is out of range; use 0 to 65534"},
+		{[]string{"--id", "1", "--peers", "a:2888"}, `--peers: "a:2888" is not ID=host:port with an ID from 0 to 65534`},
 		{[]string{"--id", "1", "--peers", "1=a:x"}, `--peers: "1=a:x" has no host:port for server 1`},
-		{[]string{"--id", "1", "--peers", "1=a:1,1=b:1"}, "--peers: server 1 is there twice"},
+		{[]string{"--id", "1", "--peers", "1=a:1,1=b:1"}, "--peers: server 1 is listed twice"},
 		{[]string{"--id", "1", "--peers", "1=a:1,2=a:1"}, "--peers: servers 1 and 2 have the same address a:1"},
-		{[]string{"--id", "1", "--peers", "1=a:1;x"}, `--peers: "1=a:1;x" has no port for clients behind the semicolon`},
+		{[]string{"--id", "1", "--peers", "1=a:1;x"}, `--peers: "1=a:1;x" has no valid client port after the semicolon`},
 		{[]string{"--client-port", "70000"}, "--client-port 70000 is not a port"},
-		{[]string{"--admin-port", "-1"}, "--admin-port -1 is not a port; 0 means none"},
+		{[]string{"--admin-port", "-1"}, "--admin-port -1 is not a port; use 1 to 65535, or 0 to disable it"},
 		{[]string{"--tick-ms", "0"}, "--tick-ms 0: give milliseconds, such as 2000"},
-		{[]string{"--min-session-timeout-ms", "9", "--max-session-timeout-ms", "8"}, "session timeouts from 9 to 8 ms: the shortest must not be above the longest"},
+		{[]string{"--min-session-timeout-ms", "9", "--max-session-timeout-ms", "8"}, "session timeouts from 9 to 8 ms: the minimum must not exceed the maximum"},
 		{[]string{"--advertise", "nonsense"}, `--advertise "nonsense" is not host:port`},
 		{[]string{"--log-level", "loud"}, `--log-level "loud": give debug, info, warn or error`},
 		{[]string{"--log-format", "xml"}, `--log-format "xml": give text or json`},
-		{[]string{"--data-dir", zkDir}, zkDir + " holds a ZooKeeper's data (version-2); take them over with: gopherwood migrate import " + zkDir + " --data-dir NEW, and start with NEW as --data-dir or dataDir"},
-		{[]string{"--config", noID}, filepath.Join(filepath.Dir(noID), "myid") + " is missing; write this server's number into it, one of 1, 2, or give --id"},
+		{[]string{"--data-dir", zkDir}, zkDir + " contains ZooKeeper data (version-2); import it with: gopherwood migrate import " + zkDir + " --data-dir NEW, and start with NEW as --data-dir or dataDir"},
+		{[]string{"--config", noID}, filepath.Join(filepath.Dir(noID), "myid") + " is missing; write this server's ID into it, one of 1, 2, or give --id"},
 		{[]string{"--config", clitest.ZooCfg(t, "tickTime=x", "")}, "tickTime=x is not a number in milliseconds, such as 2000"},
 	} {
 		_, err := resolveArgs(t, tc.args...)

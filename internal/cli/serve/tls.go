@@ -64,7 +64,7 @@ func (s *settings) isPlain() bool { return s.securePort() == 0 || s.plainGiven |
 func (s *settings) clientMaterial(log *slog.Logger) (*certs.Source, error) {
 	if !s.secured() {
 		if s.tls.clients != (cliutil.PEMFiles{}) {
-			return nil, cliutil.Usagef("--tls-cert, --tls-key and --tls-ca are of no use without a port; give --secure-client-port or --tls-on-client-port")
+			return nil, cliutil.Usagef("--tls-cert, --tls-key and --tls-ca require a TLS port; add --secure-client-port or --tls-on-client-port")
 		}
 		return nil, nil
 	}
@@ -90,7 +90,7 @@ func (s *settings) memberMaterial(log *slog.Logger) (*peer.TLS, error) {
 	f := s.file.Secure
 	if !f.Quorum && !f.QuorumUnified && s.tls.members.Cert == "" {
 		if s.tls.members != (cliutil.PEMFiles{}) || s.tls.mixed {
-			return nil, cliutil.Usagef("--peer-tls-key, --peer-tls-ca and --peer-tls-also-plain are of no use without --peer-tls-cert")
+			return nil, cliutil.Usagef("--peer-tls-key, --peer-tls-ca and --peer-tls-also-plain require --peer-tls-cert")
 		}
 		return nil, nil
 	}
@@ -117,7 +117,7 @@ func (s *settings) memberOptions(log *slog.Logger) certs.Options {
 		o.AnyServerName = o.AnyServerName || !s.checksMemberNames()
 		o.ReverseDNS = o.ReverseDNS || !f.Has("ssl.quorum.allowReverseDnsLookup")
 		if o.AnyServerName {
-			log.Info("TLS between servers: certificates have to be of a trusted authority, and need not name their host; ssl.quorum.hostnameVerification=true has names checked, too")
+			log.Info("peer TLS verifies the CA but not the host name; set ssl.quorum.hostnameVerification=true to verify both")
 		}
 	}
 	o.CheckClientName = !o.AnyServerName && !f.Secure.AnyMemberName

@@ -108,7 +108,7 @@ func TestMemberNames(t *testing.T) {
 		if o.AnyServerName != (tc.servers == "") || o.CheckClientName != (tc.clients != "") {
 			t.Errorf("%q: servers' names unchecked: %v, clients' checked: %v", tc.file, o.AnyServerName, o.CheckClientName)
 		}
-		if said := strings.Count(out.String(), "need not name their host"); said > 1 || (said == 1) != o.AnyServerName {
+		if said := strings.Count(out.String(), "but not the host name"); said > 1 || (said == 1) != o.AnyServerName {
 			t.Errorf("%q: %s", tc.file, &out)
 		}
 	}
@@ -125,16 +125,16 @@ func TestTLSMistakes(t *testing.T) {
 		want string
 	}{
 		{[]string{"--secure-client-port", "2281"}, "", "ssl.keyStore.location is missing; TLS needs it to name a file with a certificate and its private key"},
-		{[]string{"--tls-cert", in("own.crt")}, "", "--tls-cert, --tls-key and --tls-ca are of no use without a port; give --secure-client-port or --tls-on-client-port"},
+		{[]string{"--tls-cert", in("own.crt")}, "", "--tls-cert, --tls-key and --tls-ca require a TLS port; add --secure-client-port or --tls-on-client-port"},
 		{[]string{"--tls-cert", in("none"), "--secure-client-port", "1"}, "", "--tls-cert=" + in("none") + ": the file cannot be read (no such file or directory); correct the path or its permissions"},
 		{[]string{"--tls-cert", in("own.crt"), "--tls-key", in("other.key"), "--secure-client-port", "1"}, "", "its private key does not match its first certificate, CN=own; use a matching pair"},
 		{[]string{"--tls-cert", in("both.pem"), "--tls-client-auth", "need", "--secure-client-port", "1"}, "", "--tls-ca is missing; it specifies the CAs that must have signed the other side's certificate (or set --tls-client-auth to none)"},
 		{[]string{"--tls-cert", in("both.pem"), "--tls-client-auth", "maybe", "--secure-client-port", "1"}, "", `--tls-client-auth "maybe": give need, want or none`},
 		{nil, "secureClientPort=2281\nssl.keyStore.location=" + in("both.pem"), "ssl.trustStore.location is missing; it specifies the CAs that must have signed the other side's certificate (or set ssl.clientAuth to none)"},
 		{nil, "sslQuorum=true", "ssl.quorum.keyStore.location is missing"},
-		{nil, "sslQuorum=true\nssl.quorum.crl=true", "ssl.quorum.crl=true asks for revoked certificates to be refused"},
-		{nil, "secureClientPort=2281\nssl.clientAuth=maybe", "ssl.clientAuth=maybe is none of none, want and need"},
-		{[]string{"--peer-tls-ca", in("ca.crt")}, "", "are of no use without --peer-tls-cert"},
+		{nil, "sslQuorum=true\nssl.quorum.crl=true", "ssl.quorum.crl=true enables revocation checks"},
+		{nil, "secureClientPort=2281\nssl.clientAuth=maybe", "ssl.clientAuth=maybe is invalid; use none, want or need"},
+		{[]string{"--peer-tls-ca", in("ca.crt")}, "", "require --peer-tls-cert"},
 	} {
 		args := tc.args
 		if tc.file != "" {

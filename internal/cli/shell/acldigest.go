@@ -23,7 +23,7 @@ DigestAuthenticationProvider.superDigest.`,
 		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if args[0] == "" || strings.Contains(args[0], ":") {
-				return cliutil.Usagef("%q is no user: it must have a name without a colon; the password comes from standard input", args[0])
+				return cliutil.Usagef("invalid user %q: the name must not be empty or contain a colon; the password is read from standard input", args[0])
 			}
 			password, err := cliutil.ReadPassword(cmd.InOrStdin(), cmd.ErrOrStderr())
 			if err != nil {
@@ -34,7 +34,7 @@ DigestAuthenticationProvider.superDigest.`,
 			}
 			id, ok := server.DigestID(args[0]+":"+password, algorithm)
 			if !ok {
-				return cliutil.Usagef("--algorithm %q is unknown; SHA1, SHA-256 and SHA-512 are some of the known ones", algorithm)
+				return cliutil.Usagef("--algorithm %q is unknown; use one such as SHA1, SHA-256 or SHA-512", algorithm)
 			}
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), id)
 			return err

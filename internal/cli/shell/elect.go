@@ -67,7 +67,7 @@ func ownName() string {
 }
 
 // errNobody is the outcome of --who without a leader.
-var errNobody = &cliutil.CodeError{Err: errors.New("nobody leads"), Code: cliutil.ExitNoNode}
+var errNobody = &cliutil.CodeError{Err: errors.New("there is no leader"), Code: cliutil.ExitNoNode}
 
 func (f *electFlags) run(cmd *cobra.Command, args []string) error {
 	switch {
@@ -85,7 +85,7 @@ func (f *electFlags) run(cmd *cobra.Command, args []string) error {
 	case f.observe:
 		return f.follow(cmd, args[0])
 	}
-	return f.holder.run(cmd, args, "the office", candidate(args[0], []byte(f.as)))
+	return f.holder.run(cmd, args, "the leadership of", candidate(args[0], []byte(f.as)))
 }
 
 func candidate(path string, value []byte) contender {

@@ -129,7 +129,7 @@ func (h *health) look(ctx context.Context) error {
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode < 200 || answer.StatusCode > 299 {
-		return fmt.Errorf("%s answers with %s", h.url.Redacted(), answer.Status)
+		return fmt.Errorf("%s responded with %s", h.url.Redacted(), answer.Status)
 	}
 	return nil
 }

@@ -127,9 +127,9 @@ func (h *holder) run(cmd *cobra.Command, args []string, what string, hold conten
 	}
 	switch {
 	case errors.Is(g.err, recipe.ErrHeld):
-		return &cliutil.CodeError{Err: fmt.Errorf("somebody else has %s %s", what, args[0]), Code: exitLate}
+		return &cliutil.CodeError{Err: fmt.Errorf("another client holds %s %s", what, args[0]), Code: exitLate}
 	case errors.Is(g.err, context.DeadlineExceeded) && g.c != nil:
-		return &cliutil.CodeError{Err: fmt.Errorf("%s %s was not to be had within %v", what, args[0], h.wait.limit), Code: exitLate}
+		return &cliutil.CodeError{Err: fmt.Errorf("timed out waiting for %s %s after %v", what, args[0], h.wait.limit), Code: exitLate}
 	case g.err != nil:
 		return ownError(g.err)
 	}

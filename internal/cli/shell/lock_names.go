@@ -38,7 +38,7 @@ func parseNames(text string) (recipe.Names, error) {
 	names, ok := recipeNames[text]
 	if !ok {
 		single := strings.Join(slices.Sorted(maps.Keys(recipeNames)), ", ")
-		return 0, ownError(cliutil.Usagef("--names %q: there are curator and kazoo, and for single recipes %s", text, single))
+		return 0, ownError(cliutil.Usagef("--names %q is unknown; use curator, kazoo, or one of %s", text, single))
 	}
 	return names, nil
 }

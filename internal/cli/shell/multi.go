@@ -124,7 +124,7 @@ func parseOp(txn *client.Txn, line string) error {
 		version, rest = int32(v), rest[1:]
 	}
 	if len(rest) > 0 {
-		return cliutil.Usagef("operation %q: %q is one word too many", line, rest[0])
+		return cliutil.Usagef("operation %q: unexpected argument %q", line, rest[0])
 	}
 	switch name {
 	case "create":

@@ -186,7 +186,7 @@ func readQuotaOf(ctx context.Context, c *client.Client, path string) (quota, err
 // noChroot refuses a chroot: the quotas of all paths are outside of it.
 func (s *Shell) noChroot() error {
 	if _, chroot, err := client.ParseServers(s.Server); err == nil && chroot != "" {
-		return cliutil.Usagef("quotas are not inside the chroot %s; leave it out of --server and put it in front of the path", chroot)
+		return cliutil.Usagef("quotas are stored outside the chroot %s; remove it from --server and prefix the path with it", chroot)
 	}
 	return nil
 }
@@ -237,7 +237,7 @@ func newQuotaSetCmd() *cobra.Command {
 				}
 				least := int64(1 - i%2) // the node itself counts, its data may be empty
 				if f.limits[i] < least {
-					return nil, cliutil.Usagef("--%s %d: must be at least %d; gopherwood quota delete takes a limit away", flag.name, f.limits[i], least)
+					return nil, cliutil.Usagef("--%s %d: must be at least %d; gopherwood quota delete removes a limit", flag.name, f.limits[i], least)
 				}
 				change[flag.Figure] = f.limits[i]
 			}

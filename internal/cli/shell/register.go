@@ -100,15 +100,15 @@ const uriSpec = `{"parts":[{"value":"scheme","variable":true},{"value":"://","va
 func (r *registration) parse(name, address string) error {
 	r.path = zk.Join(r.under, name)
 	if err := zk.ValidatePath(r.path); err != nil || strings.Contains(name, "/") {
-		return cliutil.Usagef("%q can't be a service's name", name)
+		return cliutil.Usagef("invalid service name %q", name)
 	}
 	host, port, err := net.SplitHostPort(address)
 	if n, bad := strconv.ParseUint(port, 10, 16); err != nil || bad != nil || n == 0 {
-		return cliutil.Usagef("%q is no address; give host:port, or :port for this machine's", address)
+		return cliutil.Usagef("invalid address %q; use host:port, or :port for this machine's address", address)
 	}
 	for _, t := range r.tags {
 		if catalog.Label(t) != t {
-			return cliutil.Usagef("--tag %q: a tag is a label of a host name: give small letters, digits and -", t)
+			return cliutil.Usagef("--tag %q is not a DNS label; use lowercase letters, digits and -", t)
 		}
 	}
 	r.address = address
@@ -122,7 +122,7 @@ func (r *registration) parse(name, address string) error {
 		r.id = r.address
 	}
 	if strings.Contains(r.id, "/") {
-		return cliutil.Usagef("--id %q: an id has no /", r.id)
+		return cliutil.Usagef("--id %q must not contain /", r.id)
 	}
 	n, _ := strconv.Atoi(port) // it was looked at
 	in := instance{Name: name, ID: r.id, Address: host, Port: &n, RegisteredAt: time.Now().UnixMilli(), ServiceType: "DYNAMIC", URISpec: json.RawMessage(uriSpec), Labels: r.tags}
@@ -143,12 +143,12 @@ func (r *registration) ownHost() (string, error) {
 	}
 	nc, err := net.Dial("udp", servers[0]) // nothing is sent
 	if err != nil {
-		return "", fmt.Errorf("this machine's address can't be found out, so give it in front of the port: %w", err)
+		return "", fmt.Errorf("cannot detect this machine's address, so use host:port: %w", err)
 	}
 	defer nc.Close()
 	ip := nc.LocalAddr().(*net.UDPAddr).IP
 	if ip.IsLoopback() {
-		return "", cliutil.Usagef("the ensemble is on this machine, so it does not show by which address others reach it: give that in front of the port")
+		return "", cliutil.Usagef("cannot detect this machine's external address, because the ensemble is on loopback; use host:port")
 	}
 	return ip.String(), nil
 }
@@ -217,7 +217,7 @@ func (r *registration) leaveFirst(ctx context.Context, signals <-chan os.Signal,
 // setWell takes the outcome of a check.
 func (r *registration) setWell(well bool, why error) {
 	if r.well.Swap(well); why != nil {
-		r.say("%s is not well, so it is not registered: %v", r.address, why)
+		r.say("%s is unhealthy, so it is not registered: %v", r.address, why)
 	}
 	select {
 	case r.bell <- struct{}{}:
@@ -230,7 +230,7 @@ const rejoinPause = time.Second
 
 // keep registers the instance while it is well, with one session after the other, until ctx ends, or it is refused.
 func (r *registration) keep(ctx context.Context, o client.Options) error {
-	late := time.AfterFunc(r.timeout, func() { r.say("%s is not registered yet: no server answers at %s; trying on", r.address, r.Server) })
+	late := time.AfterFunc(r.timeout, func() { r.say("%s is not registered yet: no server responds at %s; retrying", r.address, r.Server) })
 	defer late.Stop()
 	return recipe.Keep(ctx, r.Server, o, func(ctx context.Context, c *client.Client) error {
 		late.Stop()
@@ -241,7 +241,7 @@ func (r *registration) keep(ctx context.Context, o client.Options) error {
 				return err
 			}
 			if err != nil {
-				r.say("%s: %s; trying on", r.address, cliutil.Explain(err))
+				r.say("%s: %s; retrying", r.address, cliutil.Explain(err))
 			}
 			select {
 			case <-time.After(rejoinPause):

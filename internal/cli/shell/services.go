@@ -128,7 +128,7 @@ func (f *servicesFlags) problems(w io.Writer, s *catalog.Service) error {
 func (f *servicesFlags) one(w io.Writer, book *catalog.Book, name string) error {
 	s := catalog.Select(book, name)
 	if s == nil {
-		return fmt.Errorf("no service is called %s: %w", name, zk.ErrNoNode)
+		return fmt.Errorf("no service named %s: %w", name, zk.ErrNoNode)
 	}
 	return f.emit(w, s, func(w io.Writer) error {
 		t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)

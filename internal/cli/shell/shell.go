@@ -192,7 +192,7 @@ func saslLogin(text string) (*client.SASL, error) {
 	case user == "" || (mechanism != "DIGEST-MD5" && mechanism != "SCRAM-SHA-256"):
 		return nil, cliutil.Usagef("--sasl must be mechanism:user or mechanism:user:password, with digest-md5 or scram-sha-256, as in scram-sha-256:bob")
 	case !given:
-		return nil, cliutil.Usagef("--sasl has no password; put it into the environment variable %s, or behind the user", cliutil.PasswordVariable)
+		return nil, cliutil.Usagef("--sasl has no password; set the environment variable %s, or append :password", cliutil.PasswordVariable)
 	}
 	return &client.SASL{Mechanism: mechanism, User: user, Password: password}, nil
 }

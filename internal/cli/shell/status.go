@@ -21,7 +21,7 @@ import (
 )
 
 // errTwoLeaders is the outcome of status when the servers do not belong together.
-var errTwoLeaders = errors.New("several of the servers lead, so they belong to different ensembles, each with data of its own; `gopherwood cluster doctor` says which")
+var errTwoLeaders = errors.New("split brain: there are several leaders, so the servers belong to different ensembles; `gopherwood cluster doctor` shows which")
 
 func newStatusCmd() *cobra.Command {
 	s := &Shell{}
@@ -377,7 +377,7 @@ func (e *overview) summary() string {
 		return s
 	}
 	if e.Serving > 0 {
-		return s + ", the leader is not among those asked"
+		return s + ", the leader is not in --server"
 	}
 	return s + ": no quorum"
 }

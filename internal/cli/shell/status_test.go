@@ -17,7 +17,7 @@ func TestCompare(t *testing.T) {
 		{"epochs of ZooKeeper", []*member{{Address: "a", Role: "leader", zxid: 2<<32 + 1}, {Address: "b", Role: "follower", zxid: 1<<32 + 9}}, "a", []int64{0, -1}, "2 of 2 serve, leader a"},
 		{"one count", []*member{{Address: "a", Role: "leader", zxid: 2<<32 + 1, Version: "3.9.5-gopherwood"}, {Address: "b", Role: "follower", zxid: 1<<32 + 1}}, "a", []int64{0, 1 << 32}, "2 of 2 serve, leader a"},
 		{"ahead by the time between", []*member{{Address: "a", Role: "leader", zxid: 5}, {Address: "b", Role: "observer", zxid: 6}}, "a", []int64{0, 0}, "2 of 2 serve, leader a"},
-		{"leader not asked", []*member{{Address: "b", Role: "follower", zxid: 6}}, "", []int64{-1}, "1 of 1 serve, the leader is not among those asked"},
+		{"leader not asked", []*member{{Address: "b", Role: "follower", zxid: 6}}, "", []int64{-1}, "1 of 1 serve, the leader is not in --server"},
 		{"none", []*member{{Address: "b", Role: "down", Error: "x"}}, "", []int64{-1}, "0 of 1 serve: no quorum"},
 	} {
 		e := &overview{Members: tt.members}

@@ -91,7 +91,7 @@ func (l *topLine) name() string {
 
 func (f *topFlags) run(ctx context.Context, out io.Writer) error {
 	if f.n < 1 {
-		return cliutil.Usagef("--number %d: give 1 or more", f.n)
+		return cliutil.Usagef("--number %d is out of range; use 1 or more", f.n)
 	}
 	admins, err := cliutil.AdminList(f.admin)
 	if err == nil {

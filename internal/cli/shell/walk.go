@@ -44,7 +44,7 @@ func (e *leftOutError) Unwrap() error { return zk.ErrNoAuth }
 // Partly says of an incomplete listing that it is one. Other errors stay as they are.
 func Partly(err error) error {
 	if _, ok := errors.AsType[*leftOutError](err); ok {
-		return fmt.Errorf("something is left out, with all that is below it: %w", err)
+		return fmt.Errorf("some subtrees were skipped: %w", err)
 	}
 	return err
 }

@@ -27,7 +27,7 @@ func newWatchCmd() *cobra.Command {
 				return nil
 			}
 			if f.exec {
-				return cliutil.Usagef("--exec needs a command behind --; usage: %s", cmd.UseLine())
+				return cliutil.Usagef("--exec needs a command after --; usage: %s", cmd.UseLine())
 			}
 			return cliutil.UsageArgs(cobra.ExactArgs(1))(cmd, args)
 		},

@@ -33,7 +33,7 @@ func (f *watchFlags) runEach(ctx context.Context, s *Shell, cmd *cobra.Command, 
 		case code == ExitNotFound || code == exitCantRun:
 			return &cliutil.CodeError{Err: fmt.Errorf("%s can't be run", command[0]), Code: code}
 		case code != 0:
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s has ended with exit code %d; the next change runs it again\n", command[0], code)
+			fmt.Fprintf(cmd.ErrOrStderr(), "%s exited with code %d; the next change runs it again\n", command[0], code)
 		}
 		input.Reset()
 		for first := true; first || len(w.Events()) > 0; first = false {

@@ -48,7 +48,7 @@ func lostWith(data []byte, err error) error {
 	if !errors.Is(err, zk.ErrConnectionLoss) || len(data) <= wire.DefaultMaxFrame {
 		return err
 	}
-	return fmt.Errorf("%w: it has %d bytes of data, and servers take requests of up to %d bytes, unless their jute.maxbuffer says otherwise", err, len(data), wire.DefaultMaxFrame)
+	return fmt.Errorf("%w: the data is %d bytes, and servers accept requests of up to %d bytes unless jute.maxbuffer is raised", err, len(data), wire.DefaultMaxFrame)
 }
 
 // wrote prints the outcome of set and acl set.
@@ -197,7 +197,7 @@ func isThere(ctx context.Context, c *client.Client, path string, err error) bool
 // found says what is not as it was asked for, if create -p finds the node.
 func (f *CreateFlags) found(ctx context.Context, c *client.Client, errs io.Writer, path string, data []byte) {
 	if f.Ephemeral {
-		fmt.Fprintf(errs, "gopherwood: %s existed: it is not this command's, and does not end with it\n", path)
+		fmt.Fprintf(errs, "gopherwood: %s already existed, so it will not be deleted when this command exits\n", path)
 	}
 	if data == nil {
 		return
@@ -278,7 +278,7 @@ func DeleteAll(ctx context.Context, c *client.Client, root string) (deleted int,
 		var paths []string // parents before children
 		if err = walkStats(ctx, c, root, func(path string, _ zk.Stat) { paths = append(paths, path) }); err != nil {
 			if _, ok := errors.AsType[*leftOutError](err); ok {
-				err = fmt.Errorf("deleteall %s: what is below some nodes can't be seen: %w", root, err)
+				err = fmt.Errorf("deleteall %s: some subtrees are unreadable: %w", root, err)
 			}
 			return deleted, err
 		}

@@ -52,7 +52,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 	var total int64
 	for _, op := range a.Operations {
 		total += op.Count
-		one("op_count_"+op.Name, "Requests of this operation.", op.Count)
+		one("op_count_"+op.Name, "Requests of the operation "+op.Name+".", op.Count)
 	}
 	one("op_count_total", "Requests of all operations.", total)
 }
