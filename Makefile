@@ -52,8 +52,9 @@ quick: vet ## go vet and go test ./... without the race detector; needs nothing 
 
 check: fmt vet staticcheck cross lint actionlint ## look at the source without running it
 
-docs: ## regenerate cli.md, configuration.md and metrics.md in docs/reference from the code
+docs: ## regenerate cli.md, configuration.md and metrics.md in docs/reference from the code, and the benchmark chart
 	go test -pgo=off -count=1 -run '^TestReference$$' ./cmd/gopherwood -reference.write
+	go run ./scripts/benchmark-chart
 
 fmt: ## fail if a Go file is not formatted
 	@bad=$$(set -o pipefail; git ls-files -co --exclude-standard '*.go' | xargs gofmt -l) || exit; if [ -n "$$bad" ]; then echo "gofmt these: $$bad"; exit 1; fi

@@ -15,7 +15,7 @@ func TestChartIsCurrent(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := os.ReadFile(chartPath); err != nil || string(got) != want {
-		t.Errorf("%s does not match the table in %s; run `go run ./scripts/benchmark-chart` (read error: %v)", chartPath, pagePath, err)
+		t.Errorf("%s does not match the table in %s; run `make docs` (read error: %v)", chartPath, pagePath, err)
 	}
 }
 
