@@ -20,7 +20,7 @@ import (
 var groups = []string{"sim", "cli", "ops", "server", "migration", "discovery", "state", "ark", "engine"}
 
 // ungrouped are the other directories below internal: small packages that several groups use.
-var ungrouped = []string{"bench", "certs", "fakezk", "lease", "locknode", "member", "planted", "sasl", "sock", "textfile", "vfs", "wire", "zoocfg"}
+var ungrouped = []string{"bench", "certs", "doccheck", "fakezk", "lease", "locknode", "member", "planted", "sasl", "sock", "textfile", "vfs", "wire", "zoocfg"}
 
 // lattice is who may import whom. A line is a layer: its number, its name, its packages. A package may import those of the
 // layers with smaller numbers, never one of its own layer or above, save what a line "may" says. A new package gets its place here
@@ -54,7 +54,7 @@ const lattice = `
 7 commands  internal/cli/dev  internal/cli/arkcmd  internal/cli/benchcmd  internal/cli/reference
 8 programs  cmd/gopherwood
 8 proofs    internal/sim  internal/sim/migration  internal/sim/ark  internal/sim/arkfs  internal/sim/ops  internal/sim/bubble
-8 proofs    internal/sim/cutover  internal/sim/cutover/zkmodel
+8 proofs    internal/sim/cutover  internal/sim/cutover/zkmodel  internal/doccheck
 8 proofs    internal/fakezk  internal/ark/codec/codectest  internal/certs/certtest  internal/textfile/texttest
 8 proofs    internal/sock/socktest  internal/state/tree/treetest  internal/server/servertest  internal/cli/clitest
 8 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw
