@@ -13,7 +13,7 @@ func Configuration() string {
 	p.prose("`gopherwood serve --config zoo.cfg` reads ZooKeeper's configuration format. [Flags](cli.md#gopherwood-serve) " +
 		"override the file. Keys that ZooKeeper reads as system properties can also be set as `-Dzookeeper.KEY=VALUE` in " +
 		"`JVMFLAGS` or `SERVER_JVMFLAGS`, or in `zookeeper-env.sh` or `java.env` next to the file; see " +
-		"[compatibility](compatibility.md#zoocfg). An unknown key logs a warning.")
+		"[Configuration](../operations/configuration.md#zoocfg). An unknown key logs a warning.")
 	p.heading(2, "Supported keys")
 	for _, s := range zoocfg.SupportedKeys() {
 		p.heading(3, s.Title)
