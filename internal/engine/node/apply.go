@@ -12,6 +12,9 @@ import (
 
 // apply applies committed entries in order, inside one batch of the state machine.
 func (n *Node) apply(entries []*pb.Entry) {
+	if n.durable != nil && n.queue.mark == nil {
+		n.queue.mark = n.mark()
+	}
 	n.beginBatch()
 	for _, e := range entries {
 		if e.GetIndex() != n.applied.index+1 {
@@ -25,7 +28,15 @@ func (n *Node) apply(entries []*pb.Entry) {
 			n.applyBatch(e)
 			n.settle(e.GetTerm())
 		}
+		if n.interrupted {
+			n.endBatch()
+			return
+		}
+		if n.durable != nil {
+			n.queue.add(step{kind: stepEntry, value: n.mark()})
+		}
 		if n.lead == n.cfg.RaftID && !n.intake.ready && e.GetTerm() == n.term {
+			n.awaitForChanges()
 			n.becomeReady()
 		}
 	}
@@ -56,7 +67,7 @@ func (n *Node) applyBatch(e *pb.Entry) {
 			n.log.Error("cannot decode a committed entry completely; skipping the remainder", "index", e.GetIndex(), "error", err)
 			return
 		}
-		if !more || planted.BatchHalf.On() && n.lead != n.cfg.RaftID {
+		if !more || n.interrupted || planted.BatchHalf.On() && n.lead != n.cfg.RaftID {
 			return
 		}
 	}
@@ -79,11 +90,21 @@ func (n *Node) applySegment(c *Command, s *segment) error {
 		if k <= 0 || size > uint64(len(rest)-k) {
 			return errBatch
 		}
+		encoded := rest
 		c.Data, rest = rest[k:k+int(size)], rest[k+int(size):]
 		if number < want && !planted.OriginDuplicate.On() {
 			continue
 		}
-		result := n.sm.Apply(*c)
+		var result any
+		switch {
+		case n.queue != nil:
+			n.queue.next.addCommand(*c, number, encoded, number-max(want, s.first))
+		case n.cfg.Interrupted != nil && n.cfg.Interrupted():
+			n.interrupted = true
+			return nil
+		default:
+			result = n.sm.Apply(*c)
+		}
 		n.commands++
 		if number >= want {
 			n.state.advance(s.origin, number)
@@ -95,8 +116,16 @@ func (n *Node) applySegment(c *Command, s *segment) error {
 	return nil
 }
 
+// awaitForChanges puts off membership changes until the state machine has reached the entry that is being applied.
+func (n *Node) awaitForChanges() {
+	if n.queue != nil {
+		n.queue.changeIndex = n.applied.index
+	}
+}
+
 func (n *Node) applyConfChange(e *pb.Entry) {
 	n.changePending = false
+	n.awaitForChanges()
 	var cc pb.ConfChangeV2
 	if e.GetType() == pb.EntryConfChange {
 		var old pb.ConfChange
@@ -121,7 +150,7 @@ func (n *Node) applyConfChange(e *pb.Entry) {
 }
 
 func (n *Node) beginBatch() {
-	if n.batcher != nil && n.batchDepth == 0 {
+	if n.batcher != nil && n.batchDepth == 0 && n.queue == nil {
 		n.batcher.BeginBatch()
 	}
 	n.batchDepth++
@@ -129,7 +158,7 @@ func (n *Node) beginBatch() {
 
 func (n *Node) endBatch() {
 	n.batchDepth--
-	if n.batcher != nil && n.batchDepth == 0 {
+	if n.batcher != nil && n.batchDepth == 0 && n.queue == nil {
 		n.batcher.EndBatch()
 	}
 }

@@ -28,7 +28,7 @@ type confirmedBarrier struct {
 // Barrier calls w once everything that was committed anywhere when Barrier was called is applied here. It waits for as
 // long as there is no leader.
 func (n *Node) Barrier(w Waiter) error {
-	if n.barriers.held >= maxBarrierWaiters {
+	if held := n.barriers.held; held >= maxBarrierWaiters || n.queue != nil && held+n.queue.barriers >= maxBarrierWaiters {
 		return ErrBusy
 	}
 	n.barriers.held++
@@ -72,7 +72,7 @@ func (n *Node) BarrierAfter(after uint64, w Waiter) error {
 func (n *Node) passBarriers() {
 	o := &n.origin
 	for len(o.passing) > 0 && o.passing[0].after <= o.acked && o.passing[0].confirmed {
-		o.popPassing()
+		n.popPassing()
 	}
 }
 
@@ -80,17 +80,18 @@ func (n *Node) passBarriers() {
 func (n *Node) passBefore(seq uint64) {
 	o := &n.origin
 	for len(o.passing) > 0 && o.passing[0].after < seq {
-		o.popPassing()
+		n.popPassing()
 	}
 }
 
-func (o *origin) popPassing() {
+func (n *Node) popPassing() {
+	o := &n.origin
 	p := o.passing[0]
 	o.passing[0] = nil
 	o.passing = o.passing[1:]
 	if w := p.w; w != nil {
 		p.w = nil
-		w.Done(nil, nil)
+		n.tell(w, nil)
 	}
 }
 
@@ -157,7 +158,7 @@ func (n *Node) releaseBarriers() {
 		b.confirmed = b.confirmed[1:]
 		b.held -= len(waiters)
 		for _, w := range waiters {
-			w.Done(nil, nil)
+			n.tell(w, nil)
 		}
 	}
 }

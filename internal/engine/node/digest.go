@@ -44,7 +44,7 @@ type DivergedError struct {
 	Index        uint64 // of the log
 	Mine, Theirs uint64 // digests of the state there
 	Outvoted     bool   // Theirs is the digest of a majority of the voters; otherwise the leader's
-	OnDisk       bool   // it is outvoted ever since it loaded its snapshot, so a restart would not correct it
+	OnDisk       bool   // its state is Durable, or outvoted ever since it loaded its snapshot, so a restart would not correct it
 }
 
 // Error names the place and both digests, and says what to do.
@@ -121,14 +121,28 @@ func (n *Node) proposeCheck() {
 	}
 }
 
-// applyCheck computes the digest at this index and compares it with what is known of the others.
+// check is this replica's digest at a check, and the leader's at the check before.
+type check struct{ mine, leaders digest }
+
+// applyCheck has the digest at this index computed.
 func (n *Node) applyCheck(index uint64, s *segment) {
 	if n.digester == nil || len(s.data) != 9 {
 		return
 	}
+	c := &check{mine: digest{index: index}, leaders: digest{s.first, binary.LittleEndian.Uint64(s.data[1:])}}
+	if n.queue != nil {
+		n.queue.add(step{kind: stepCheck, value: c})
+		return
+	}
+	c.mine.sum = n.digester.Digest()
+	n.checked(c)
+}
+
+// checked compares a digest with what is known of the others.
+func (n *Node) checked(c *check) {
 	d := &n.digests
-	d.leaderHas(digest{s.first, binary.LittleEndian.Uint64(s.data[1:])})
-	d.own = append(d.own[max(0, len(d.own)-keptDigests+1):], digest{index, n.digester.Digest()})
+	d.leaderHas(c.leaders)
+	d.own = append(d.own[max(0, len(d.own)-keptDigests+1):], c.mine)
 	d.unverified, n.reports.due = false, true
 	n.compareDigests()
 }
@@ -145,7 +159,7 @@ func (n *Node) compareDigests() {
 		}
 		for id := range ids(n.confState.GetVoters()) {
 			if theirs, ok := find(n.reports.from[id].digests, mine.index); ok && n.agreed(theirs) {
-				n.diverged(&DivergedError{Index: mine.index, Mine: mine.sum, Theirs: theirs.sum, Outvoted: true, OnDisk: n.digests.suspect})
+				n.diverged(&DivergedError{Index: mine.index, Mine: mine.sum, Theirs: theirs.sum, Outvoted: true, OnDisk: n.digests.suspect || n.durable != nil})
 				return
 			}
 		}

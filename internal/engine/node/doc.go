@@ -28,6 +28,11 @@
 // A leader accepts commands only after it has applied an entry of its own term: from then on State says exactly which
 // number it has to expect from each origin.
 //
+// # Asynchronous apply
+//
+// With Config.Applier the node queues its calls of the state machine in a Job, which runs elsewhere (queue.go). With
+// Config.Durable the state machine also stores its position (mark.go), and checkpoints replace snapshots (durable.go).
+//
 // # What it does not do
 //
 // It does not know what a command means. It never reads from a disk except through raftlog's Storage methods, and it never waits.

@@ -57,7 +57,7 @@ func (n *Node) tryEager() {
 		*e = eager{}
 		return
 	}
-	if !e.armed || n.ticks < e.at || !n.isVoter() || !n.quorumConnected() {
+	if !e.armed || n.ticks < e.at || !n.isVoter() || !n.quorumConnected() || n.queue != nil && n.queue.stalled {
 		return
 	}
 	e.tries++
@@ -95,6 +95,7 @@ const eagerStartTicks = 4
 // PeerDown says that a member's connection has closed. If it led, the election starts at once.
 func (n *Node) PeerDown(id member.ID) {
 	delete(n.connected, id)
+	delete(n.answered, id)
 	if n.lead == n.cfg.RaftID {
 		n.raw.ReportUnreachable(uint64(id))
 		return

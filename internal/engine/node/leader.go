@@ -2,7 +2,6 @@ package node
 
 import (
 	"go.etcd.io/raft/v3"
-	"go.etcd.io/raft/v3/tracker"
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
@@ -59,7 +58,13 @@ func (n *Node) leadershipChanged() {
 		return
 	}
 	n.told = l
-	if n.observer != nil {
+	switch {
+	case n.queue != nil:
+		if n.observer != nil {
+			n.queue.addLeadership(l)
+		}
+		n.queue.applier.LeaderChanged(l)
+	case n.observer != nil:
 		n.observer.LeaderChanged(l)
 	}
 }
@@ -76,37 +81,11 @@ func (n *Node) Leadership() Leadership {
 	if n.isMute() {
 		return Leadership{Term: n.term}
 	}
-	return Leadership{Leader: n.lead, Term: n.term, Mine: n.lead == n.cfg.RaftID && n.intake.ready}
-}
-
-// Transfer hands leadership to the connected voter whose log is longest. It reports false if there is none, or if this
-// replica does not lead.
-func (n *Node) Transfer() bool { return n.transferAmong(func(member.ID) bool { return true }) }
-
-// TransferTo is Transfer to a voter of that server, if it is connected.
-func (n *Node) TransferTo(server uint16) bool {
-	return n.transferAmong(func(id member.ID) bool { return id.Server() == server })
-}
-
-func (n *Node) transferAmong(may func(id member.ID) bool) bool {
-	if n.lead != n.cfg.RaftID {
-		return false
+	mine := n.lead == n.cfg.RaftID && n.intake.ready
+	if q := n.queue; q != nil {
+		mine = mine && !q.stalled && (q.finished.term == n.term || planted.TermBeforeApply.On())
 	}
-	best, match := member.ID(0), uint64(0)
-	for number, p := range n.raw.Status().Progress { // the choice does not depend on the order: ties go to the lower id
-		id := member.ID(number)
-		if id == n.cfg.RaftID || p.IsLearner || !may(id) || !n.connected[id] || p.State == tracker.StateSnapshot {
-			continue
-		}
-		if p.Match > match || p.Match == match && (best == 0 || id < best) {
-			best, match = id, p.Match
-		}
-	}
-	if best == 0 {
-		return false
-	}
-	n.raw.TransferLeader(uint64(best))
-	return true
+	return Leadership{Leader: n.lead, Term: n.term, Mine: mine}
 }
 
 // MemberStatus is what the leader knows of a member; on other members only Member and Connected are set.
@@ -133,6 +112,9 @@ type Status struct {
 	// Joint is true while one set of voters takes over from another. Until that is complete, a majority of both sets is
 	// needed.
 	Joint bool
+	// Restoring is true while a snapshot from the leader is being loaded, and Stalled while the state machine has made no
+	// progress for Config.ApplyTimeoutTicks.
+	Restoring, Stalled bool
 }
 
 // Status makes an account of the replica. It allocates; call it for people, not per request.
@@ -146,7 +128,10 @@ func (n *Node) Status() Status {
 		RaftID: n.cfg.RaftID, Origin: n.cfg.Origin, Leadership: n.Leadership(), Role: n.role(s.RaftState),
 		Applied: n.applied.index, Commit: s.GetCommit(), LastIndex: last, SnapshotIndex: n.snap.index,
 		LogBytes: n.storage.BytesSince(n.snap.index), TimeMs: n.state.timeMs, Commands: n.commands,
-		Pending: int(n.origin.next - 1 - n.origin.acked), Joint: n.joint(),
+		Pending: int(n.origin.next - 1 - n.origin.acked), Joint: n.joint(), Restoring: n.restoring,
+	}
+	if q := n.queue; q != nil {
+		st.Applied, st.Commands, st.Pending, st.Stalled = q.finished.index, q.commands, int(n.origin.next-1-q.acked), q.stalled
 	}
 	for _, m := range n.state.members {
 		ms := MemberStatus{Member: m, Connected: n.connected[m.RaftID] || m.RaftID == n.cfg.RaftID}
@@ -185,11 +170,15 @@ func (n *Node) LaterOrigin() member.ID {
 	return 0
 }
 
-// Applied is the index and the term of the last applied entry.
+// Applied is the index and the term of the last applied entry. With an Applier its commands may still be queued.
 func (n *Node) Applied() (index, term uint64) { return n.applied.index, n.applied.term }
 
-// Stop fails everything that waits with ErrClosed. The node is not to be used afterwards.
+// Stop fails everything that waits with ErrClosed. No Job may be running. The node is not to be used afterwards, except for
+// CloseViews.
 func (n *Node) Stop() {
+	if n.queue != nil {
+		n.stopQueue()
+	}
 	n.beginBatch()
 	defer n.endBatch()
 	for _, c := range n.origin.chunks {

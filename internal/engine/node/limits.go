@@ -25,6 +25,15 @@ const (
 	maxPatience = 4
 	// maxBarrierWaiters bounds the barriers that wait: for the one in flight, in it, or for their index to be applied.
 	maxBarrierWaiters = 1 << 16
+	// maxQueuedMessages and maxQueuedMessageBytes bound the datagrams that wait for an Applier; more are dropped.
+	maxQueuedMessages     = 4096
+	maxQueuedMessageBytes = 16 << 20
+	// keptJobSteps bounds the memory that is kept from one Job for the next.
+	keptJobSteps = 4096
+	// responsiveHeartbeats is how many heartbeats a member may leave unanswered and still be preferred as the next leader.
+	responsiveHeartbeats = 3
+	// exportRetryTicks is the pause after an export could not be sent: each attempt reads a whole database.
+	exportRetryTicks = 100
 	// maxMembers bounds the members of an ensemble.
 	maxMembers = 64
 	// maxReports bounds the reports that are kept: those of members, and of servers that this member does not know yet.

@@ -34,7 +34,8 @@ type StateMachine interface {
 type View interface {
 	// WriteTo writes the picture; it runs on another goroutine while Apply goes on.
 	WriteTo(w io.Writer) (int64, error)
-	// Close releases the picture. It is called where Apply is called, once, after WriteTo has returned.
+	// Close releases the picture. It is called once, after WriteTo has returned: where Apply is called, or, with an
+	// Applier, where WriteTo was.
 	Close()
 }
 
@@ -80,6 +81,29 @@ type MembersObserver interface {
 // Digester is implemented by a state machine that can say in one number what its state is.
 type Digester interface {
 	Digest() uint64
+}
+
+// callbacks is a state machine with the optional interfaces that it implements; the others are nil.
+type callbacks struct {
+	sm       StateMachine
+	batcher  Batcher
+	observer LeaderObserver
+	ticker   Ticker
+	handler  MessageHandler
+	digester Digester
+	watcher  MembersObserver
+	durable  Durable
+}
+
+func callbacksOf(sm StateMachine, durable Durable) callbacks {
+	c := callbacks{sm: sm, durable: durable}
+	c.batcher, _ = sm.(Batcher)
+	c.observer, _ = sm.(LeaderObserver)
+	c.ticker, _ = sm.(Ticker)
+	c.handler, _ = sm.(MessageHandler)
+	c.digester, _ = sm.(Digester)
+	c.watcher, _ = sm.(MembersObserver)
+	return c
 }
 
 // Waiter is told the outcome of one command or barrier, exactly once, in order, inside a batch (Batcher). It must not

@@ -192,7 +192,7 @@ func (n *Node) Changed() bool {
 
 // changing says whether a change of members is not complete.
 func (n *Node) changing() bool {
-	return n.changePending || len(n.confState.GetVotersOutgoing()) > 0
+	return n.changePending || len(n.confState.GetVotersOutgoing()) > 0 || n.queue != nil && n.queue.finished.index < n.queue.changeIndex
 }
 
 // leaveJoint completes a change of members that raft has not completed by itself: it tries when an entry is applied,

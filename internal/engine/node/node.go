@@ -50,80 +50,17 @@ type Log interface {
 	BytesSince(index uint64) int64
 }
 
-// Config is what a Node is made of. It is copied.
-type Config struct {
-	// RaftID is this incarnation of the server. Required.
-	RaftID member.ID
-	// Origin is this process's origin stream: of the same server, and higher than at every earlier start. Required.
-	Origin member.ID
-	// ElectionTicks is raft's election timeout; the real one is drawn between this and twice this. Default 50.
-	ElectionTicks int
-	// HeartbeatTicks is the time between the leader's heartbeats, less than ElectionTicks. Default 5.
-	HeartbeatTicks int
-	// Inflight is how many batches the leader has in flight before it waits for the first to be applied, unless much
-	// has gathered meanwhile. Few make large batches. Default 1.
-	Inflight int
-	// SnapshotBytes is how much log there is before a new snapshot is written, or the size of the last snapshot if that
-	// is larger. After a burst of commands a sixteenth of it is enough. Default 64 MiB.
-	SnapshotBytes int64
-	// LoadedBytes is the size of the snapshot that the state was loaded from; 0 if there is none, or nobody knows.
-	LoadedBytes int64
-	// KeepBytes is how much log behind a snapshot is kept for a member that lags or is away. Default 256 MiB,
-	// which is some seconds of the heaviest load.
-	KeepBytes int64
-	// Hold keeps the node from taking commands and barriers for as long as no other member has voted; see Populate.
-	Hold bool
-	// Logger takes what an operator should know. Default: nothing.
-	Logger *slog.Logger
-}
-
-func (c *Config) fill() error {
-	if c.RaftID == 0 || c.Origin == 0 {
-		return errors.New("node: RaftID and Origin are required")
-	}
-	if c.RaftID.Server() != c.Origin.Server() {
-		return fmt.Errorf("node: origin %x does not belong to server %d", c.Origin, c.RaftID.Number())
-	}
-	setDefault(&c.ElectionTicks, 50)
-	setDefault(&c.HeartbeatTicks, 5)
-	setDefault(&c.Inflight, defaultInflight)
-	setDefault(&c.SnapshotBytes, 64<<20)
-	setDefault(&c.KeepBytes, 256<<20)
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-	return nil
-}
-
-func setDefault[T int | int64](p *T, v T) {
-	if *p == 0 {
-		*p = v
-	}
-}
-
 type position struct{ index, term uint64 }
-
-// appendJob is a MsgStorageAppend under way: what it must make durable, and the messages that may go only then.
-type appendJob struct {
-	record    *raftlog.Record // nil when there is nothing to write
-	responses []*pb.Message
-	done      bool
-}
 
 // Node is one replica. All methods belong to one owner.
 type Node struct {
 	// Constant after New.
-	cfg      Config
-	own      uint64 // cfg.RaftID, as raft's messages have it
-	log      *slog.Logger
-	host     Host
-	sm       StateMachine
-	batcher  Batcher
-	observer LeaderObserver
-	ticker   Ticker
-	handler  MessageHandler
-	digester Digester
-	watcher  MembersObserver
+	cfg  Config
+	own  uint64 // cfg.RaftID, as raft's messages have it
+	log  *slog.Logger
+	host Host
+	callbacks
+	queue *queue // nil without an Applier
 
 	raw     *raft.RawNode
 	storage Log
@@ -142,6 +79,8 @@ type Node struct {
 	durableCommit uint64 // the commit index on this member's disk
 	unconfirmed   uint64 // index of this leader's last change of voters, until confirmVoters; 0: none
 	fault         error  // see Fault
+	interrupted   bool   // Config.Interrupted has said so: the last entry may be applied in part
+	commitRaised  bool   // to Config.Resume, and not yet written
 
 	state         *State
 	reports       reports
@@ -151,6 +90,7 @@ type Node struct {
 	barriers      barriers
 	eager         eager
 	snap          snapshots
+	exports       exports
 	digests       digests
 	appending     []appendJob
 	asked         asked
@@ -159,6 +99,7 @@ type Node struct {
 	held          bool // see Config.Hold
 	batchDepth    int
 	active        map[member.ID]uint64 // leader: tick at which a member was last known to answer
+	answered      map[member.ID]uint64 // tick of a member's last answer to a heartbeat on its present connection
 	leadTick      uint64               // tick of the last change of leader or term
 	heardLeader   uint64               // tick of the leader's last message
 	toldLeader    uint64               // tick of the last message that went on its way to the leader
@@ -171,7 +112,7 @@ type Node struct {
 }
 
 // New makes a replica from its log. state is what Load returned for the log's newest snapshot, nil if the log has none
-// but that of its bootstrap.
+// but that of its bootstrap, or if there is a Config.Resume.
 func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, error) {
 	if err := cfg.fill(); err != nil {
 		return nil, err
@@ -185,41 +126,36 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		return nil, fmt.Errorf("node: %w", err)
 	}
 	n := &Node{
-		cfg: cfg, own: uint64(cfg.RaftID), log: cfg.Logger, host: host, sm: sm, storage: log,
+		cfg: cfg, own: uint64(cfg.RaftID), log: cfg.Logger, host: host, callbacks: callbacksOf(sm, cfg.Durable), storage: log,
 		confState: conf, hard: hard, state: state,
 		applied:   position{snap.GetMetadata().GetIndex(), snap.GetMetadata().GetTerm()},
 		origin:    origin{id: cfg.Origin, next: 1},
-		connected: make(map[member.ID]bool),
-		reports:   reports{from: make(map[member.ID]report)}, durableCommit: hard.GetCommit(),
+		connected: make(map[member.ID]bool), answered: make(map[member.ID]uint64),
+		reports: reports{from: make(map[member.ID]report)}, durableCommit: hard.GetCommit(),
 	}
 	n.forks = forks{own: lastAnchor(log), peers: make(map[member.ID]comparison)}
 	n.snap.index, n.snap.bytes = n.applied.index, cfg.LoadedBytes
-	n.batcher, _ = sm.(Batcher)
-	n.observer, _ = sm.(LeaderObserver)
-	n.ticker, _ = sm.(Ticker)
-	n.handler, _ = sm.(MessageHandler)
-	n.digester, _ = sm.(Digester)
-	n.watcher, _ = sm.(MembersObserver)
-	n.digests = digests{unverified: state != nil, suspect: state != nil}
+	if m := cfg.Resume; m != nil {
+		log = resumedLog{log, m}
+		if n.hard, n.confState, err = log.InitialState(); err != nil {
+			return nil, fmt.Errorf("node: %w", err)
+		}
+		n.applied, n.state, n.commitRaised = m.position, m.state, hard.GetCommit() < m.index
+	}
+	n.digests = digests{unverified: n.state != nil, suspect: n.state != nil}
 	if n.state == nil {
 		n.state = bootstrapState(conf)
 	}
 	if newer := n.state.originOf(cfg.Origin.Server()); newer >= cfg.Origin {
 		return nil, &OriginError{Known: newer}
 	}
+	if cfg.Applier != nil {
+		n.queue = n.newQueue()
+	}
 	n.held = cfg.Hold
 	n.reviewHold()
 	n.intake.reset()
-	n.raw, err = raft.NewRawNode(&raft.Config{
-		ID: n.own, ElectionTick: cfg.ElectionTicks, HeartbeatTick: cfg.HeartbeatTicks,
-		Storage: log, Applied: n.applied.index, AsyncStorageWrites: true,
-		MaxSizePerMsg: raftMaxSizePerMsg, MaxCommittedSizePerReady: raftMaxApplyBytes,
-		MaxUncommittedEntriesSize: raftMaxUncommittedBytes,
-		MaxInflightMsgs:           raftMaxInflightMsgs, MaxInflightBytes: raftMaxInflightBytes,
-		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true, DisableProposalForwarding: true,
-		ReadOnlyOption: raft.ReadOnlySafe, Logger: raftLogger{cfg.Logger},
-	})
-	if err != nil {
+	if n.raw, err = raft.NewRawNode(n.raftConfig(log)); err != nil {
 		return nil, fmt.Errorf("node: %w", err)
 	}
 	n.term = hard.GetTerm()
@@ -227,6 +163,18 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		n.armEager(0) // alone: nobody to wait for
 	}
 	return n, nil
+}
+
+func (n *Node) raftConfig(log Log) *raft.Config {
+	return &raft.Config{
+		ID: n.own, ElectionTick: n.cfg.ElectionTicks, HeartbeatTick: n.cfg.HeartbeatTicks,
+		Storage: log, Applied: n.applied.index, AsyncStorageWrites: true,
+		MaxSizePerMsg: raftMaxSizePerMsg, MaxCommittedSizePerReady: raftMaxApplyBytes,
+		MaxUncommittedEntriesSize: raftMaxUncommittedBytes,
+		MaxInflightMsgs:           raftMaxInflightMsgs, MaxInflightBytes: raftMaxInflightBytes,
+		CheckQuorum: true, PreVote: true, StepDownOnRemoval: true, DisableProposalForwarding: true,
+		ReadOnlyOption: raft.ReadOnlySafe, Logger: raftLogger{n.log},
+	}
 }
 
 // OriginError says that the replicated state knows a later start of this server than Config.Origin: the clock went back
@@ -273,7 +221,12 @@ func (n *Node) Tick() {
 	n.tickReports()
 	n.confirmVoters()
 	n.tickDigests()
-	if n.ticker != nil {
+	switch {
+	case n.queue != nil:
+		if n.tickQueue(); n.ticker != nil {
+			n.queue.next.tickMs = n.nowMs
+		}
+	case n.ticker != nil:
 		n.ticker.Tick(n.nowMs)
 	}
 }
@@ -296,9 +249,7 @@ func (n *Node) Deliver(m *peer.Message) {
 	case peer.KindOrigin:
 		n.receiveOrigin(m)
 	case peer.KindApp:
-		if n.handler != nil {
-			n.handler.Message(m.From, m.App)
-		}
+		n.tellMessage(m.From, m.App)
 	case peer.KindJoin:
 		n.receiveJoin(m)
 	case peer.KindJoinReply:
@@ -341,7 +292,11 @@ func (n *Node) receiveRaft(m *peer.Message) {
 		n.yield(r)
 	case pb.MsgVoteResp, pb.MsgPreVoteResp:
 		n.learnCommitted(r)
-	case pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgTimeoutNow, pb.MsgReadIndexResp:
+	case pb.MsgHeartbeatResp:
+		if n.connected[m.From] {
+			n.answered[m.From] = n.ticks
+		}
+	case pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgTimeoutNow, pb.MsgReadIndexResp:
 	default:
 		n.refuse(m, "its type is not valid between members")
 		return
@@ -351,6 +306,9 @@ func (n *Node) receiveRaft(m *peer.Message) {
 	}
 	if member.ID(r.GetFrom()) == n.lead && r.GetType() != pb.MsgReadIndexResp { // which a removed member gets, too
 		n.heardLeader = n.ticks
+	}
+	if r.GetType() == pb.MsgApp && len(r.GetEntries()) > 0 && n.backlogged() {
+		return // the leader sends them again
 	}
 	n.step(r)
 }
@@ -371,9 +329,7 @@ func (n *Node) ToLeader(data []byte) {
 	switch {
 	case n.lead == 0:
 	case n.lead == n.cfg.RaftID:
-		if n.handler != nil {
-			n.handler.Message(n.cfg.RaftID, data)
-		}
+		n.tellMessage(n.cfg.RaftID, data)
 	default:
 		n.host.Send(&peer.Message{Kind: peer.KindApp, From: n.cfg.RaftID, To: n.lead, App: data})
 	}
@@ -388,12 +344,16 @@ func (n *Node) ToMember(to member.ID, data []byte) {
 func (n *Node) TellMembers() {
 	n.host.MembersChanged(n.state.members)
 	if n.watcher != nil {
-		n.watcher.MembersChanged(n.state.members, n.joint())
+		n.tellMembers()
 	}
 }
 
 // Flush drains raft: it emits every effect that the events since the last Flush have.
 func (n *Node) Flush() {
+	if n.commitRaised { // a leader may be waiting to hear that a membership change is on this disk as committed
+		n.commitRaised = false
+		n.rememberCommitted()
+	}
 	n.pump()
 	for n.raw.HasReady() {
 		rd := n.raw.Ready()
@@ -405,7 +365,9 @@ func (n *Node) Flush() {
 			n.confirmBarriers(rd.ReadStates)
 		}
 		for _, m := range rd.Messages {
-			n.dispatch(m)
+			if n.dispatch(m); n.interrupted {
+				return
+			}
 		}
 		n.pump()
 	}
@@ -413,6 +375,9 @@ func (n *Node) Flush() {
 		n.sendReports()
 	}
 	n.maybeSnapshot()
+	if n.queue != nil {
+		n.startJob()
+	}
 }
 
 // pump moves what waits: this server's commands to the leader, the leader's batches into raft, barriers into ReadIndex.
@@ -428,6 +393,10 @@ func (n *Node) dispatch(m *pb.Message) {
 		n.storageAppend(m)
 	case m.GetTo() == raft.LocalApplyThread:
 		n.apply(m.GetEntries())
+		if n.queue != nil && !planted.RaftAnsweredEarly.On() {
+			n.queue.next.responses = append(n.queue.next.responses, m.GetResponses()...)
+			return
+		}
 		for _, r := range m.GetResponses() {
 			n.step(r)
 		}
@@ -450,95 +419,5 @@ func (n *Node) send(m *pb.Message) {
 		n.toldLeader = n.ticks
 	case !sent && n.lead == n.cfg.RaftID:
 		n.raw.ReportUnreachable(m.GetTo())
-	}
-}
-
-// storageAppend passes on what has to become durable. A commit index alone does not have to: it goes along with the
-// next record.
-//
-// A candidate asks for votes only once its own is durable, as the Raft paper has it (figure 2); raft's asynchronous
-// mode would ask at once. It could then be elected by the others alone, lead, lose power, and be elected in the same
-// term again, to number other entries alike.
-func (n *Node) storageAppend(m *pb.Message) {
-	job := appendJob{responses: append(m.GetResponses(), n.candidacy...), done: true}
-	n.candidacy = nil
-	hard := n.hard
-	if m.Term != nil {
-		hard = &pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}
-	}
-	if len(m.GetEntries()) > 0 || m.GetSnapshot() != nil || hard.GetTerm() != n.hard.GetTerm() || hard.GetVote() != n.hard.GetVote() {
-		job.done = false
-		job.record = &raftlog.Record{Entries: m.GetEntries(), HardState: hard}
-		if m.GetSnapshot() != nil {
-			job.record.Snapshot = m.GetSnapshot().GetMetadata()
-		}
-		if planted.VoteNotPersisted.On() {
-			job.record.HardState = &pb.HardState{Term: hard.Term, Vote: new(uint64(0)), Commit: hard.Commit}
-		}
-		if planted.AckBeforeSync.On() {
-			n.plantAcks(&job)
-		}
-		n.host.Append(job.record)
-	}
-	n.hard = hard
-	n.appending = append(n.appending, job)
-	n.finishAppends()
-}
-
-// plantAcks is the planted bug: what the others may hear once the record is durable, they hear now.
-func (n *Node) plantAcks(job *appendJob) {
-	var own []*pb.Message
-	for _, m := range job.responses {
-		if m.GetTo() == n.own || m.GetType() != pb.MsgAppResp {
-			own = append(own, m)
-		} else {
-			n.send(m)
-		}
-	}
-	job.responses = own
-}
-
-// Persisted says that a record is durable, in the order in which they were handed to Append.
-func (n *Node) Persisted(r *raftlog.Record) {
-	for i := range n.appending {
-		job := &n.appending[i]
-		if job.done {
-			continue
-		}
-		if job.record != r {
-			panic(invariant("a record was reported durable out of order"))
-		}
-		job.done = true
-		n.storage.Stable(r)
-		n.durableCommit = r.HardState.GetCommit()
-		n.reports.due = n.reports.due || r.Commit
-		if r.Snapshot != nil {
-			n.storage.SetSnapshot(r.Snapshot)
-			n.snap.index, n.snap.bytes = r.Snapshot.GetIndex(), 0 // what is being written is older (SnapshotTaken)
-			n.restoring = true
-			n.host.Restore(r.Snapshot.GetIndex())
-		}
-		break
-	}
-	n.finishAppends()
-	n.confirmVoters()
-}
-
-// finishAppends delivers, in order, the responses of all that is durable. While a snapshot is being loaded they wait:
-// to raft it is appended only when it is applied.
-func (n *Node) finishAppends() {
-	for len(n.appending) > 0 && n.appending[0].done && !n.restoring {
-		responses := n.appending[0].responses
-		n.appending[0] = appendJob{}
-		if n.appending = n.appending[1:]; len(n.appending) == 0 {
-			n.appending = nil
-		}
-		for _, m := range responses {
-			if m.GetTo() == n.own {
-				n.step(m)
-			} else {
-				n.send(m)
-			}
-		}
 	}
 }

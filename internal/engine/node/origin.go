@@ -129,7 +129,11 @@ func (n *Node) complete(seq uint64, result any) {
 	c.done++
 	o.acked = seq
 	o.progressTick = n.ticks
-	if w != nil {
+	switch {
+	case w == nil:
+	case n.queue != nil:
+		n.queue.add(step{kind: stepResult, waiter: w})
+	default:
 		w.Done(result, nil)
 	}
 	if len(o.passing) > 0 {
@@ -145,6 +149,10 @@ func (n *Node) popChunk() {
 	c := o.chunks[0]
 	o.chunks[0] = nil
 	o.chunks = o.chunks[1:]
+	if n.queue != nil {
+		n.queue.next.chunks = append(n.queue.next.chunks, c) // so that a slow state machine holds up Propose
+		return
+	}
 	n.host.Acked(c)
 }
 
@@ -156,7 +164,7 @@ func (n *Node) skipTo(last uint64) {
 		for c.done < len(c.Waiters) && o.acked < last {
 			n.passBefore(o.acked + 1)
 			if w := c.Waiters[c.done]; w != nil && !planted.RestoreForgetsWaiter.On() {
-				w.Done(nil, ErrOutcomeUnknown)
+				n.tell(w, ErrOutcomeUnknown)
 			}
 			c.done++
 			o.acked++

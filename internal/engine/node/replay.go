@@ -20,7 +20,7 @@ func Replay(log Log, state *State, sm StateMachine) (last uint64, err error) {
 	if state == nil {
 		state = bootstrapState(conf)
 	}
-	n := &Node{sm: sm, state: state, log: slog.New(slog.DiscardHandler)}
+	n := &Node{callbacks: callbacks{sm: sm}, state: state, log: slog.New(slog.DiscardHandler)}
 	n.batcher, _ = sm.(Batcher)
 	snap, err := log.Snapshot()
 	if err != nil {

@@ -21,12 +21,23 @@ type report struct {
 	digests    []digest // of its last checks, oldest first
 	anchor     anchor   // the sender's (fork.go)
 	verdict    uint64   // the sum of the receiver's anchor, if the sender has other data there
+	finished   uint64   // the index that the sender's state machine has reached; at most applied
+	busy       bool     // its state machine is being restored, or hangs
 }
+
+// The flags of a report.
+const (
+	reportWantsCheck = 1
+	reportBusy       = 2
+)
 
 func (r *report) append(b []byte) []byte {
 	flags := uint64(0)
 	if r.wantsCheck {
-		flags = 1
+		flags |= reportWantsCheck
+	}
+	if r.busy {
+		flags |= reportBusy
 	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.to))
 	for _, v := range []uint64{r.applied.index, r.applied.term, r.commit, r.witnessed, flags, uint64(len(r.digests))} {
@@ -36,13 +47,16 @@ func (r *report) append(b []byte) []byte {
 		b = binary.LittleEndian.AppendUint64(binary.AppendUvarint(b, d.index), d.sum)
 	}
 	b = binary.AppendUvarint(binary.AppendUvarint(b, r.anchor.index), r.anchor.term)
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, r.anchor.sum), r.verdict)
+	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, r.anchor.sum), r.verdict)
+	return binary.AppendUvarint(b, r.finished)
 }
 
 // decodeReport ignores trailing bytes and unknown flags, which later versions may add.
 func decodeReport(b []byte) (r report, ok bool) {
 	d := decoder{b: b}
-	r = report{to: d.id(), applied: position{d.uvarint(), d.uvarint()}, commit: d.uvarint(), witnessed: d.uvarint(), wantsCheck: d.uvarint()&1 != 0}
+	r = report{to: d.id(), applied: position{d.uvarint(), d.uvarint()}, commit: d.uvarint(), witnessed: d.uvarint()}
+	flags := d.uvarint()
+	r.wantsCheck, r.busy, r.finished = flags&reportWantsCheck != 0, flags&reportBusy != 0, r.applied.index
 	for i := range d.count(9) {
 		if next := (digest{d.uvarint(), d.uint64()}); i < keptDigests {
 			r.digests = append(r.digests, next)
@@ -50,6 +64,9 @@ func decodeReport(b []byte) (r report, ok bool) {
 	}
 	if len(d.b) > 0 {
 		r.anchor, r.verdict = anchor{position{d.uvarint(), d.uvarint()}, d.uint64()}, d.uint64()
+	}
+	if len(d.b) > 0 {
+		r.finished = d.uvarint()
 	}
 	return r, !d.bad
 }
@@ -59,6 +76,7 @@ type reports struct {
 	from      map[member.ID]report
 	committed position // the highest applied position in any report
 	sent      position // applied, in this member's own last report
+	finished  uint64   // likewise
 	due       bool     // this member's own report is sent by the next Flush
 }
 
@@ -88,7 +106,8 @@ func (n *Node) forgetReport(id member.ID) {
 
 // tickReports has progress reported with each heartbeat, so that the witnesses of a rollback are at most that far behind.
 func (n *Node) tickReports() {
-	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 || n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 && n.applied != n.reports.sent {
+	moved := n.applied != n.reports.sent || n.Finished() != n.reports.finished
+	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 || n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 && moved {
 		n.reports.due = true
 	}
 }
@@ -98,8 +117,9 @@ func (n *Node) tickReports() {
 func (n *Node) PeerReachable() { n.reports.due = true }
 
 func (n *Node) sendReports() {
-	n.reports.due, n.reports.sent = false, n.applied
+	n.reports.due, n.reports.sent, n.reports.finished = false, n.applied, n.Finished()
 	r := report{applied: n.applied, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own, anchor: n.forks.own}
+	r.finished, r.busy = n.Finished(), n.busy()
 	for _, m := range n.state.members {
 		if m.ServerID != n.cfg.RaftID.Server() {
 			r.to, r.witnessed, r.verdict = m.RaftID, n.reports.from[m.RaftID].applied.index, n.forks.verdict(m.RaftID)

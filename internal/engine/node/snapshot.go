@@ -16,21 +16,58 @@ import (
 
 // Snapshot is a picture of the replica to be written to a file: Meta names it, Write writes its payload.
 type Snapshot struct {
-	Meta     *pb.SnapshotMetadata
-	commands uint64 // applied until then
-	state    []byte
-	view     View
+	Meta *pb.SnapshotMetadata
+	// Receivers are the members that an export is for, as messages for Host.SendSnapshot.
+	Receivers []*pb.Message
+
+	commands   uint64 // applied until then
+	state      *State
+	view       View  // nil for a checkpoint, and once it is closed
+	err        error // of StateMachine.View
+	checkpoint bool  // see Durable
+	async      bool  // it was taken by a Job
+}
+
+// newSnapshot is one of the present position, without its view.
+func (n *Node) newSnapshot() *Snapshot {
+	at := n.applied
+	if planted.SnapshotShort.On() {
+		at = n.plantShort(at)
+	}
+	return &Snapshot{
+		Meta:     &pb.SnapshotMetadata{Index: &at.index, Term: &at.term, ConfState: proto.CloneOf(n.confState)},
+		commands: n.commands, state: n.state.clone(), async: n.queue != nil,
+	}
 }
 
 // Write writes the payload: the replica's state, then the state machine's. It may run on another goroutine.
 func (s *Snapshot) Write(w io.Writer) error {
-	if _, err := w.Write(s.state); err != nil {
-		return fmt.Errorf("node: write snapshot %d: %w", s.Meta.GetIndex(), err)
+	err := s.err
+	if s.state.checkpoint = s.checkpoint; err == nil {
+		_, err = w.Write(s.state.append(nil))
 	}
-	if _, err := s.view.WriteTo(w); err != nil {
+	if err == nil && !s.checkpoint {
+		_, err = s.view.WriteTo(w)
+	}
+	if err != nil {
 		return fmt.Errorf("node: write snapshot %d: %w", s.Meta.GetIndex(), err)
 	}
 	return nil
+}
+
+// Release is called by the goroutine that writes the snapshot, after Write or in its place. It closes a view that a Job
+// has taken, without waiting for the Applier, which may itself be waiting for that. The node closes other views.
+func (s *Snapshot) Release() {
+	if s != nil && s.async {
+		s.closeView()
+	}
+}
+
+func (s *Snapshot) closeView() {
+	if v := s.view; v != nil {
+		s.view = nil
+		v.Close()
+	}
 }
 
 // Load reads the payload of a snapshot into the state machine.
@@ -38,6 +75,9 @@ func Load(r io.Reader, sm StateMachine) (*State, error) {
 	s, err := readState(r)
 	if err != nil {
 		return nil, err
+	}
+	if s.checkpoint {
+		return nil, ErrCheckpoint
 	}
 	if err := sm.Restore(r); err != nil {
 		return nil, fmt.Errorf("node: restore state machine: %w", err)
@@ -50,16 +90,20 @@ type outgoing struct {
 	index uint64
 }
 
+func outgoingOf(m *pb.Message) outgoing {
+	return outgoing{to: member.ID(m.GetTo()), index: m.GetSnapshot().GetMetadata().GetIndex()}
+}
+
 // snapshots is what is known of the snapshot files and of those under way.
 type snapshots struct {
 	index  uint64 // newest
 	bytes  int64  // its payload, 0 if unknown
 	taking *Snapshot
-	ended  []View     // written, and to be closed once the state machine is restored
-	failed uint64     // tick of the last failure, to wait a while
-	err    error      // of the last attempt
-	out    []outgoing // being streamed to others
-	at     uint64     // commands applied when it was taken or restored
+	ended  []*Snapshot // written, and to be closed once the state machine is restored
+	failed uint64      // tick of the last failure, to wait a while
+	err    error       // of the last attempt
+	out    []outgoing  // being streamed to others
+	at     uint64      // commands applied when it was taken or restored
 	calm   calm
 }
 
@@ -125,21 +169,17 @@ func (n *Node) TakeSnapshot() error {
 	if n.snap.taking != nil || n.restoring || n.applied.index == n.snap.index {
 		return nil
 	}
+	if n.queue != nil {
+		n.queue.snapshotDue = true
+		return nil
+	}
 	view, err := n.sm.View()
 	if n.snap.err = err; err != nil {
 		n.snap.failed = n.ticks
 		return fmt.Errorf("node: view of the state machine at %d: %w", n.applied.index, err)
 	}
-	at := n.applied
-	if planted.SnapshotShort.On() {
-		at = n.plantShort(at)
-	}
-	n.snap.taking = &Snapshot{
-		commands: n.commands,
-		Meta:     &pb.SnapshotMetadata{Index: &at.index, Term: &at.term, ConfState: proto.CloneOf(n.confState)},
-		state:    n.state.append(nil),
-		view:     view,
-	}
+	n.snap.taking = n.newSnapshot()
+	n.snap.taking.view = view
 	n.host.TakeSnapshot(n.snap.taking)
 	return nil
 }
@@ -155,14 +195,22 @@ func (n *Node) plantShort(at position) position {
 // SnapshotStatus says at which index the newest snapshot is, whether another is being written, and why the last attempt
 // failed if it did.
 func (n *Node) SnapshotStatus() (index uint64, writing bool, err error) {
-	return n.snap.index, n.snap.taking != nil, n.snap.err
+	return n.snap.index, n.snap.taking != nil || n.queue != nil && n.queue.snapshotDue, n.snap.err
+}
+
+// ExportError is why a member that needs the state of a Durable machine could not get it; nil once one could be written.
+func (n *Node) ExportError() error {
+	return n.exports.err
 }
 
 // SnapshotTaken says how the writing of a snapshot ended; bytes is the size of its file.
 func (n *Node) SnapshotTaken(s *Snapshot, bytes int64, err error) {
 	n.snap.taking = nil
-	if n.snap.ended = append(n.snap.ended, s.view); !n.restoring {
+	if n.snap.ended = append(n.snap.ended, s); !n.restoring {
 		n.closeViews()
+	}
+	if err != nil && n.restoring && s.async {
+		return // Applier.CancelViews
 	}
 	if n.snap.err = err; err != nil {
 		n.snap.failed = n.ticks
@@ -181,10 +229,17 @@ func (n *Node) SnapshotTaken(s *Snapshot, bytes int64, err error) {
 // closeViews gives back the views of snapshots that are written. It is not called while the state machine is being
 // restored elsewhere.
 func (n *Node) closeViews() {
-	for _, v := range n.snap.ended {
-		v.Close()
+	for _, s := range n.snap.ended {
+		s.closeView()
 	}
 	n.snap.ended = nil
+}
+
+// CloseViews closes the views that are left after Stop, once nothing writes or restores a snapshot any more.
+func (n *Node) CloseViews() {
+	if n.closeViews(); n.snap.taking != nil {
+		n.snap.taking.closeView()
+	}
 }
 
 // compact forgets the log before the newest snapshot, but for what a lagging member, or one that is being restarted,
@@ -193,6 +248,9 @@ func (n *Node) compact() {
 	to := n.snap.index
 	for _, o := range n.snap.out {
 		to = min(to, o.index)
+	}
+	if n.durable != nil {
+		to = n.neededByMembers(to)
 	}
 	if n.lead == n.cfg.RaftID {
 		n.raw.WithProgress(func(_ uint64, _ raft.ProgressType, p tracker.Progress) {
@@ -209,7 +267,7 @@ func (n *Node) compact() {
 // up with a busy leader.
 func (n *Node) mayAskFor(p *tracker.Progress) (index uint64, bytes int64) {
 	if p.State != tracker.StateReplicate && p.Next > p.Match+1 {
-		return p.Next - 1, 2 * max(n.cfg.KeepBytes, n.cfg.SnapshotBytes, n.snap.bytes)
+		return p.Next - 1, 2 * max(n.cfg.KeepBytes, n.cfg.SnapshotBytes, n.snap.bytes, n.exports.bytes)
 	}
 	return p.Match, n.cfg.KeepBytes
 }
@@ -225,6 +283,10 @@ const (
 // was formed there is no file to send, and a snapshot older than the member's joining is none that it may restore: one
 // is taken, and raft asks again.
 func (n *Node) sendSnapshot(m *pb.Message) {
+	if n.durable != nil {
+		n.exportTo(m)
+		return
+	}
 	meta := m.GetSnapshot().GetMetadata()
 	index := meta.GetIndex()
 	if index <= BootstrapIndex || !inConfState(meta.GetConfState(), m.GetTo()) {
@@ -237,7 +299,7 @@ func (n *Node) sendSnapshot(m *pb.Message) {
 		}
 		return
 	}
-	n.snap.out = append(n.snap.out, outgoing{to: member.ID(m.GetTo()), index: index})
+	n.snap.out = append(n.snap.out, outgoingOf(m))
 	n.host.SendSnapshot(m)
 }
 
@@ -252,12 +314,19 @@ func inConfState(cs *pb.ConfState, raftID uint64) bool {
 
 // SnapshotSent says how the streaming of a snapshot to a member ended.
 func (n *Node) SnapshotSent(to member.ID, index uint64, ok bool) {
-	n.snap.out = slices.DeleteFunc(n.snap.out, func(o outgoing) bool { return o.to == to && o.index == index })
 	status := raft.SnapshotFinish
 	if !ok {
-		status = raft.SnapshotFailure
+		status, n.exports.retryTick = raft.SnapshotFailure, n.ticks+exportRetryTicks
 	}
-	n.raw.ReportSnapshot(uint64(to), status)
+	n.snapshotEnded(outgoing{to, index}, status)
+}
+
+// snapshotEnded releases the log that was kept for a transfer. An export's index may be higher than the one asked for.
+func (n *Node) snapshotEnded(ended outgoing, status raft.SnapshotStatus) {
+	if i := slices.IndexFunc(n.snap.out, func(o outgoing) bool { return o == ended || n.durable != nil && o.to == ended.to }); i >= 0 {
+		n.snap.out = slices.Delete(n.snap.out, i, i+1)
+	}
+	n.raw.ReportSnapshot(uint64(ended.to), status)
 }
 
 // SnapshotReceived says that the file of the snapshot that m names is complete and durable here. One is installed at a
@@ -268,6 +337,17 @@ func (n *Node) SnapshotReceived(m *pb.Message) {
 	if m.GetTo() == n.own && !installing && n.fault == nil {
 		n.step(m)
 	}
+}
+
+// beginRestore has the newest snapshot loaded. An Applier first finishes its jobs, and its views are closed.
+func (n *Node) beginRestore() {
+	n.restoring, n.reports.due = true, true
+	if n.queue == nil {
+		n.host.Restore(n.snap.index)
+		return
+	}
+	n.queue.restoreDue = true
+	n.queue.applier.CancelViews()
 }
 
 // Restored says that the snapshot is loaded: state and state machine are those of its index.
@@ -287,6 +367,12 @@ func (n *Node) Restored(index uint64, state *State, bytes int64) {
 	n.applied = position{index, snap.GetMetadata().GetTerm()}
 	n.confState = snap.GetMetadata().GetConfState()
 	n.reviewHold()
+	if n.durable != nil {
+		n.exports.bytes, bytes = bytes, 0 // checkpoints cost the same, whatever the size of the state
+	}
+	if q := n.queue; q != nil {
+		q.finished, q.mark = n.applied, nil
+	}
 	n.snap.index, n.snap.bytes, n.snap.at = index, bytes, n.commands
 	n.reports.due = true
 	n.skipTo(state.last(n.origin.id))

@@ -24,6 +24,15 @@ type State struct {
 	timeMs  int64         // stamp of the last applied batch
 	origins []originState // one per server, ascending by server id
 	members []peer.Member // ascending by raft id
+
+	checkpoint bool // it is all that its snapshot file holds; see Durable
+}
+
+// IsCheckpoint reports whether the snapshot file that the state was read from holds no state machine's part.
+func (s *State) IsCheckpoint() bool { return s.checkpoint }
+
+func (s *State) clone() *State {
+	return &State{timeMs: s.timeMs, origins: slices.Clone(s.origins), members: slices.Clone(s.members)}
 }
 
 // TimeMs is the time stamp of the last applied batch, milliseconds since the Unix epoch.
@@ -104,13 +113,19 @@ func (s *State) removeMember(raftID member.ID) {
 
 // stateFormat and the layout: byte format, int64 time, uvarint count of origins, each (uint64 origin, uvarint last),
 // uvarint count of members, each as appendMember writes it; before all a uint32 with the length of what follows.
-const stateFormat = 1
+// A checkpoint has the same layout and another number, so that older versions refuse it.
+const (
+	stateFormat      = 1
+	checkpointFormat = 2
+)
 
 var errState = errors.New("node: malformed replica state in a snapshot")
 
 func (s *State) append(b []byte) []byte {
 	at := len(b)
-	b = append(b, 0, 0, 0, 0, stateFormat)
+	if b = append(b, 0, 0, 0, 0, stateFormat); s.checkpoint {
+		b[at+4] = checkpointFormat
+	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(s.timeMs))
 	b = binary.AppendUvarint(b, uint64(len(s.origins)))
 	for _, o := range s.origins {
@@ -139,11 +154,11 @@ func readState(r io.Reader) (*State, error) {
 	if _, err := io.ReadFull(r, b); err != nil {
 		return nil, fmt.Errorf("node: read replica state: %w", err)
 	}
-	if b[0] != stateFormat {
+	if b[0] != stateFormat && b[0] != checkpointFormat {
 		return nil, fmt.Errorf("node: replica state format %d is unknown to this version", b[0])
 	}
 	d := decoder{b: b[1:]}
-	s := &State{timeMs: int64(d.uint64())}
+	s := &State{timeMs: int64(d.uint64()), checkpoint: b[0] == checkpointFormat}
 	for range d.count(9) {
 		s.origins = append(s.origins, originState{origin: d.id(), last: d.uvarint()})
 	}

@@ -1,0 +1,104 @@
+package node
+
+import (
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/planted"
+)
+
+// appendJob is a MsgStorageAppend under way: what it must make durable, and the messages that may go only then.
+type appendJob struct {
+	record    *raftlog.Record // nil when there is nothing to write
+	responses []*pb.Message
+	done      bool
+}
+
+// storageAppend passes on what has to become durable. A commit index alone does not have to: it goes along with the
+// next record.
+//
+// A candidate asks for votes only once its own is durable, as the Raft paper has it (figure 2); raft's asynchronous
+// mode would ask at once. It could then be elected by the others alone, lead, lose power, and be elected in the same
+// term again, to number other entries alike.
+func (n *Node) storageAppend(m *pb.Message) {
+	job := appendJob{responses: append(m.GetResponses(), n.candidacy...), done: true}
+	n.candidacy = nil
+	hard := n.hard
+	if m.Term != nil {
+		hard = &pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}
+	}
+	if len(m.GetEntries()) > 0 || m.GetSnapshot() != nil || hard.GetTerm() != n.hard.GetTerm() || hard.GetVote() != n.hard.GetVote() {
+		job.done = false
+		job.record = &raftlog.Record{Entries: m.GetEntries(), HardState: hard}
+		if m.GetSnapshot() != nil {
+			job.record.Snapshot = m.GetSnapshot().GetMetadata()
+		}
+		if planted.VoteNotPersisted.On() {
+			job.record.HardState = &pb.HardState{Term: hard.Term, Vote: new(uint64(0)), Commit: hard.Commit}
+		}
+		if planted.AckBeforeSync.On() {
+			n.plantAcks(&job)
+		}
+		n.host.Append(job.record)
+	}
+	n.hard = hard
+	n.appending = append(n.appending, job)
+	n.finishAppends()
+}
+
+// plantAcks is the planted bug: what the others may hear once the record is durable, they hear now.
+func (n *Node) plantAcks(job *appendJob) {
+	var own []*pb.Message
+	for _, m := range job.responses {
+		if m.GetTo() == n.own || m.GetType() != pb.MsgAppResp {
+			own = append(own, m)
+		} else {
+			n.send(m)
+		}
+	}
+	job.responses = own
+}
+
+// Persisted says that a record is durable, in the order in which they were handed to Append.
+func (n *Node) Persisted(r *raftlog.Record) {
+	for i := range n.appending {
+		job := &n.appending[i]
+		if job.done {
+			continue
+		}
+		if job.record != r {
+			panic(invariant("a record was reported durable out of order"))
+		}
+		job.done = true
+		n.storage.Stable(r)
+		n.durableCommit = r.HardState.GetCommit()
+		n.reports.due = n.reports.due || r.Commit
+		if r.Snapshot != nil {
+			n.storage.SetSnapshot(r.Snapshot)
+			n.snap.index, n.snap.bytes = r.Snapshot.GetIndex(), 0 // what is being written is older (SnapshotTaken)
+			n.beginRestore()
+		}
+		break
+	}
+	n.finishAppends()
+	n.confirmVoters()
+}
+
+// finishAppends delivers, in order, the responses of all that is durable. While a snapshot is being loaded they wait:
+// to raft it is appended only when it is applied.
+func (n *Node) finishAppends() {
+	for len(n.appending) > 0 && n.appending[0].done && !n.restoring {
+		responses := n.appending[0].responses
+		n.appending[0] = appendJob{}
+		if n.appending = n.appending[1:]; len(n.appending) == 0 {
+			n.appending = nil
+		}
+		for _, m := range responses {
+			if m.GetTo() == n.own {
+				n.step(m)
+			} else {
+				n.send(m)
+			}
+		}
+	}
+}

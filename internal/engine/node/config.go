@@ -1,0 +1,77 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+
+	"gopherwood/internal/member"
+)
+
+// Config is what a Node is made of. It is copied.
+type Config struct {
+	// RaftID is this incarnation of the server. Required.
+	RaftID member.ID
+	// Origin is this process's origin stream: of the same server, and higher than at every earlier start. Required.
+	Origin member.ID
+	// ElectionTicks is raft's election timeout; the real one is drawn between this and twice this. Default 50.
+	ElectionTicks int
+	// HeartbeatTicks is the time between the leader's heartbeats, less than ElectionTicks. Default 5.
+	HeartbeatTicks int
+	// Inflight is how many batches the leader has in flight before it waits for the first to be applied, unless much
+	// has gathered meanwhile. Few make large batches. Default 1.
+	Inflight int
+	// SnapshotBytes is how much log there is before a new snapshot is written, or the size of the last snapshot if that
+	// is larger. After a burst of commands a sixteenth of it is enough. Default 64 MiB.
+	SnapshotBytes int64
+	// LoadedBytes is the size of the snapshot that the state was loaded from; 0 if there is none, or nobody knows.
+	LoadedBytes int64
+	// KeepBytes is how much log behind a snapshot is kept for a member that lags or is away. Default 256 MiB,
+	// which is some seconds of the heaviest load.
+	KeepBytes int64
+	// Hold keeps the node from taking commands and barriers for as long as no other member has voted; see Populate.
+	Hold bool
+	// Applier, if not nil, runs the state machine beside the node.
+	Applier Applier
+	// ApplyTimeoutTicks is how long the Applier may make no progress before a leader steps down. Default 250.
+	ApplyTimeoutTicks int
+	// Durable, if not nil, keeps the state machine's state on disk. It needs an Applier.
+	Durable Durable
+	// Ensemble goes into Durable's marks.
+	Ensemble uint64
+	// Resume is where Durable's state is, from Stored.Resume; nil: at the newest snapshot.
+	Resume *Mark
+	// Interrupted, if not nil, is asked before each command that the node applies itself. After true the node applies
+	// nothing more, and the owner stops it.
+	Interrupted func() bool
+	// Logger takes what an operator should know. Default: nothing.
+	Logger *slog.Logger
+}
+
+func (c *Config) fill() error {
+	if c.RaftID == 0 || c.Origin == 0 {
+		return errors.New("node: RaftID and Origin are required")
+	}
+	if c.RaftID.Server() != c.Origin.Server() {
+		return fmt.Errorf("node: origin %x does not belong to server %d", c.Origin, c.RaftID.Number())
+	}
+	if c.Durable != nil && c.Applier == nil {
+		return errors.New("node: Durable needs an Applier")
+	}
+	setDefault(&c.ApplyTimeoutTicks, 250)
+	setDefault(&c.ElectionTicks, 50)
+	setDefault(&c.HeartbeatTicks, 5)
+	setDefault(&c.Inflight, defaultInflight)
+	setDefault(&c.SnapshotBytes, 64<<20)
+	setDefault(&c.KeepBytes, 256<<20)
+	if c.Logger == nil {
+		c.Logger = slog.New(slog.DiscardHandler)
+	}
+	return nil
+}
+
+func setDefault[T int | int64](p *T, v T) {
+	if *p == 0 {
+		*p = v
+	}
+}

@@ -1,0 +1,158 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/planted"
+)
+
+// Durable is a state machine that keeps its state on disk, with a Mark (Config.Durable). Its snapshot files are
+// checkpoints: they hold State alone, and record that the machine has flushed everything up to their index. To the log
+// they are snapshots like any other.
+//
+// If the newest snapshot file is a full one, it came from the leader, from a backup, or from the time when the state was
+// in memory. It is installed, whatever the mark says, and only then replaced by a checkpoint; so an interrupted restore
+// is repeated.
+type Durable interface {
+	// Commit stores the mark atomically with the changes of the current batch.
+	Commit(mark []byte) error
+	// Flush makes all commits durable.
+	Flush() error
+}
+
+// ErrCheckpoint says that a snapshot file was expected to hold a state, and is a checkpoint.
+var ErrCheckpoint = errors.New("this snapshot file is a checkpoint of a state machine that keeps its state in a database (replica.Durable), and does not hold the state")
+
+// MarkError says that a Durable machine's state does not fit the log. The member can go on only as a new one.
+type MarkError struct{ Reason string }
+
+// Error gives the reason.
+func (e *MarkError) Error() string {
+	return "the state machine's database does not match the Raft log: " + e.Reason
+}
+
+// Predecessor is an ensemble whose log this one took over in a recovery.
+type Predecessor struct {
+	Ensemble uint64 `json:"ensemble"`
+	Index    uint64 `json:"index"` // of the last entry that was taken over
+}
+
+// Stored is what a member with a Durable machine finds when it starts, besides its log.
+type Stored struct {
+	Mark         []byte // the machine's; empty: it has none
+	Base         *State // of the newest snapshot file (ReadState); nil if there is none
+	Ensemble     uint64
+	Predecessors []Predecessor
+}
+
+// NeedsInstall reports whether the start has to Install the newest snapshot. Otherwise it calls Resume.
+func (s *Stored) NeedsInstall() bool { return s.Base != nil && !s.Base.checkpoint }
+
+// Resume returns Config.Resume: nil if the state machine starts empty, or waits for a snapshot as a new member. The
+// error may be a *MarkError.
+func (s *Stored) Resume(log Log) (*Mark, error) {
+	snap, err := log.Snapshot()
+	if err != nil {
+		return nil, fmt.Errorf("node: %w", err)
+	}
+	base := snap.GetMetadata()
+	if base.GetIndex() == 0 || len(s.Mark) == 0 && s.Base == nil {
+		return nil, nil
+	}
+	m, err := s.resume(log, base)
+	if _, misplaced := errors.AsType[*MarkError](err); misplaced && planted.MisplacedMarkTrusted.On() {
+		return s.plantTrust(base), nil
+	}
+	return m, err
+}
+
+func (s *Stored) resume(log Log, base *pb.SnapshotMetadata) (*Mark, error) {
+	if len(s.Mark) == 0 {
+		return nil, &MarkError{fmt.Sprintf("it is empty, but held the state up to index %d", base.GetIndex())}
+	}
+	m, err := decodeMark(s.Mark)
+	if errors.Is(err, errMarkCorrupt) {
+		return nil, &MarkError{err.Error()}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if m.ensemble != s.Ensemble {
+		if !slices.ContainsFunc(s.Predecessors, func(p Predecessor) bool { return p.Ensemble == m.ensemble }) {
+			return nil, &MarkError{fmt.Sprintf("it belongs to ensemble %016x, and the log to %016x", m.ensemble, s.Ensemble)}
+		}
+		if !slices.ContainsFunc(s.Predecessors, func(p Predecessor) bool { return p.Ensemble == m.ensemble && m.index <= p.Index }) {
+			return nil, &MarkError{fmt.Sprintf("it is at index %d, beyond the log that was recovered", m.index)}
+		}
+		m.conf = base.GetConfState() // a recovered log has no membership changes
+		m.state.members = bootstrapState(m.conf).members
+	}
+	last, err := log.LastIndex()
+	if err != nil {
+		return nil, fmt.Errorf("node: %w", err)
+	}
+	switch term, err := log.Term(m.index); {
+	case m.index < base.GetIndex():
+		return nil, &MarkError{fmt.Sprintf("it is at index %d, but was flushed up to index %d; it may be an old copy", m.index, base.GetIndex())}
+	case m.index > last:
+		return nil, &MarkError{fmt.Sprintf("it is at index %d, but the log ends at index %d; the data directory may be an old copy", m.index, last)}
+	case err != nil:
+		return nil, fmt.Errorf("node: %w", err)
+	case term != m.term:
+		return nil, &MarkError{fmt.Sprintf("its entry %d is of term %d, and the log's of term %d", m.index, m.term, term)}
+	}
+	return m, nil
+}
+
+// plantTrust is the planted bug: the state is taken to be that of the checkpoint.
+func (s *Stored) plantTrust(base *pb.SnapshotMetadata) *Mark {
+	if s.Base == nil {
+		return nil
+	}
+	return &Mark{s.Ensemble, position{base.GetIndex(), base.GetTerm()}, base.GetConfState(), s.Base.clone()}
+}
+
+// Install is Load for a Durable machine, which has the state and its mark on disk afterwards. The caller then writes the
+// checkpoint that it returns, which replaces the snapshot file.
+func Install(r io.Reader, meta *pb.SnapshotMetadata, ensemble uint64, sm StateMachine, d Durable) (*State, *Snapshot, error) {
+	state, err := Load(r, sm)
+	if err == nil {
+		_, err = io.Copy(io.Discard, r) // the end of the file verifies the whole
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	batcher, _ := sm.(Batcher)
+	if batcher != nil {
+		batcher.BeginBatch()
+	}
+	err = d.Commit((&Mark{ensemble, position{meta.GetIndex(), meta.GetTerm()}, meta.GetConfState(), state}).encode())
+	if batcher != nil {
+		batcher.EndBatch()
+	}
+	if err == nil && !planted.SnapshotDroppedEarly.On() {
+		err = d.Flush()
+	}
+	return state, &Snapshot{Meta: meta, state: state.clone(), checkpoint: true}, err
+}
+
+// resumedLog is a log as Raft has to see it at a start from a mark: with the membership of the mark, and committed at
+// least that far. The commit index on disk may be lower, because it is written only with other records.
+type resumedLog struct {
+	Log
+	mark *Mark
+}
+
+// InitialState implements raft.Storage.
+func (l resumedLog) InitialState() (*pb.HardState, *pb.ConfState, error) {
+	hard, _, err := l.Log.InitialState()
+	if hard.GetCommit() < l.mark.index && !planted.CommitBelowMark.On() {
+		hard = &pb.HardState{Term: new(hard.GetTerm()), Vote: new(hard.GetVote()), Commit: new(l.mark.index)}
+	}
+	return hard, l.mark.conf, err
+}
