@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+	"slices"
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
@@ -12,8 +13,8 @@ import (
 
 // machine is the user's state machine as the stepped core knows one. The contract is declared twice, for readers in
 // this package and for the core in internal/engine/node: one call through an interface more per command, which is no part in a
-// thousand of what a command costs. It belongs to the loop goroutine but for Restore, during which the loop calls
-// nothing of it, and the views' WriteTo.
+// thousand of what a command costs. It belongs to the applier if there is one, and otherwise to the loop goroutine; but for
+// Restore, during which nothing is applied, and the views' WriteTo.
 type machine struct {
 	// Constant.
 	sm       StateMachine
@@ -23,11 +24,21 @@ type machine struct {
 	ticker   Ticker
 	handler  MessageHandler
 	watcher  MembersObserver
+	durable  Durable
 	r        *Replica
 
-	// running is the method of the user's that the loop goroutine is in, empty for none: whose a panic is.
-	running string
-	members []Member // used again for each call
+	// running is the method of the user's that is being called, empty for none: whose a panic is.
+	running     string
+	index, term uint64        // of the last command
+	broken      bool          // it has panicked, and may hold its own locks
+	held        []heldOutcome // until EndBatch
+	members     []Member      // used again for each call
+}
+
+// heldOutcome is a result for Do or Sync.
+type heldOutcome struct {
+	to     chan<- outcome
+	result any
 }
 
 // digesting is a machine that has a digest. The core compares digests if there is one.
@@ -43,6 +54,7 @@ func (r *Replica) adapt(sm StateMachine) *machine {
 	m.ticker, _ = sm.(Ticker)
 	m.handler, _ = sm.(MessageHandler)
 	m.watcher, _ = sm.(MembersObserver)
+	m.durable, _ = sm.(Durable)
 	return m
 }
 
@@ -55,7 +67,7 @@ func (m *machine) core() node.StateMachine {
 }
 
 func (m *machine) Apply(c node.Command) any {
-	m.running = "Apply"
+	m.running, m.index, m.term = "Apply", c.Index, c.Term
 	result := m.sm.Apply(Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: uint64(c.Origin), Data: c.Data})
 	m.running = ""
 	return result
@@ -69,7 +81,10 @@ func (d *digesting) Digest() uint64 {
 }
 
 func (m *machine) BeginBatch() {
-	if m.batcher != nil {
+	if !m.r.cfg.AsyncApply {
+		m.r.published.inBatch.Store(true)
+	}
+	if m.batcher != nil && !m.broken {
 		m.running = "BeginBatch"
 		m.batcher.BeginBatch()
 		m.running = ""
@@ -77,12 +92,41 @@ func (m *machine) BeginBatch() {
 }
 
 func (m *machine) EndBatch() {
-	if m.batcher != nil {
+	if m.batcher != nil && !m.broken {
 		m.running = "EndBatch"
 		m.batcher.EndBatch()
 		m.running = ""
+		for _, o := range m.held {
+			o.to <- outcome{result: o.result}
+		}
 	}
-	m.r.progress.applied(m.r)
+	clear(m.held)
+	m.held = m.held[:0]
+	if r := m.r; !r.cfg.AsyncApply && r.node != nil {
+		r.published.applied.Store(r.node.Finished())
+		r.published.inBatch.Store(false)
+		r.progress.applied(r)
+	}
+}
+
+func (m *machine) Open() (mark []byte, err error) {
+	defer m.recovered("Open", &err)
+	mark, err = m.durable.Open()
+	return slices.Clone(mark), m.failed("Open", err)
+}
+
+func (m *machine) Commit(mark []byte) error {
+	m.running = "Commit"
+	err := m.durable.Commit(mark)
+	m.running = ""
+	return m.failed("Commit", err)
+}
+
+func (m *machine) Flush() error {
+	m.running = "Flush"
+	err := m.durable.Flush()
+	m.running = ""
+	return m.failed("Flush", err)
 }
 
 func (m *machine) LeaderChanged(l node.Leadership) {
@@ -91,7 +135,9 @@ func (m *machine) LeaderChanged(l node.Leadership) {
 		m.observer.LeaderChanged(leadershipOf(l))
 		m.running = ""
 	}
-	m.r.terms.leaderChanged(l)
+	if !m.r.cfg.AsyncApply {
+		m.r.leaderChanged(l)
+	}
 }
 
 func (m *machine) Tick(nowMs int64) {
@@ -174,6 +220,17 @@ func (v *view) WriteTo(w io.Writer) (n int64, err error) {
 }
 
 func (v *view) Close() {
+	if r := v.m.r; r.cfg.AsyncApply || r.stopping() { // not where the machine's other methods run
+		var err error
+		defer func() {
+			if err != nil {
+				r.fatal(err)
+			}
+		}()
+		defer v.m.recovered("View.Close", &err)
+		v.View.Close()
+		return
+	}
 	v.m.running = "View.Close"
 	v.View.Close()
 	v.m.running = ""
@@ -199,7 +256,7 @@ func (m *machine) failed(method string, err error) error {
 	return &MachineError{Machine: m.name, Method: method, Err: err}
 }
 
-// MachineError says that a state machine has panicked, or could not write or restore its state.
+// MachineError says that a state machine has panicked, or could not write, store or restore its state.
 type MachineError struct {
 	Machine string // its Go type
 	Method  string // of StateMachine, View, or an interface beside them
@@ -227,31 +284,25 @@ func (e *MachineError) Error() string {
 // Unwrap is the error of the method.
 func (e *MachineError) Unwrap() error { return e.Err }
 
-// unhook lets the state machine rest: it has panicked, and may hold its own locks.
-func (m *machine) unhook() { m.batcher = nil }
-
-// panicked is deferred by the loop goroutine. A panic inside the state machine, or in what the state machine called,
-// stops the replica with an error that names the method; any other is a broken invariant of this package and ends the
-// process.
-func (r *Replica) panicked() {
-	method := r.machine.running
-	if method == "" {
+// guard is deferred by whoever drives the state machine. A panic inside it, or in what it called, becomes an error that
+// names the method; any other is a broken invariant of this package and ends the process.
+func (m *machine) guard(err *error) {
+	if m.running == "" {
 		return
 	}
 	v := recover()
 	if v == nil {
 		return
 	}
-	r.machine.running = ""
-	e := &MachineError{Machine: r.machine.name, Method: method, Panic: v, Stack: debug.Stack()}
-	if method == "Apply" && r.node != nil {
-		e.Index, e.Term = r.node.Applied()
+	e := &MachineError{Machine: m.name, Method: m.running, Panic: v, Stack: debug.Stack()}
+	if m.running == "Apply" {
+		e.Index, e.Term = m.index, m.term
 	}
-	r.fatal(e)
-	r.broken = true
+	m.running, m.broken, *err = "", true, e
 }
 
 var (
+	_ node.Durable         = (*machine)(nil)
 	_ node.Batcher         = (*machine)(nil)
 	_ node.LeaderObserver  = (*machine)(nil)
 	_ node.Ticker          = (*machine)(nil)

@@ -32,8 +32,8 @@ type proposals struct {
 // Propose appends a command to this server's origin stream. It is applied exactly once, in the order of the Propose
 // calls, and then w (nil if nobody waits) is told; any member takes commands, whoever leads. The bytes are copied.
 // Propose blocks while too much is under way, as it is without a leader sooner or later; it fails only when the replica
-// is closed (ErrClosed) or the command too large (ErrTooLarge). It must not be called on the loop goroutine (TryPropose
-// may).
+// is closed (ErrClosed) or the command too large (ErrTooLarge). It must not be called from the state machine or from a
+// Waiter (TryPropose may).
 func (r *Replica) Propose(data []byte, w Waiter) error {
 	return r.enqueue(context.Background(), data, w)
 }
@@ -106,6 +106,14 @@ func (p *proposals) waitLocked(ctx context.Context, size int) error {
 	return nil
 }
 
+// close refuses all commands from now on, also those that wait for room.
+func (p *proposals) close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closed = true
+	p.room.Broadcast()
+}
+
 func (p *proposals) take() *node.Chunk {
 	if n := len(p.free); n > 0 {
 		c := p.free[n-1]
@@ -142,7 +150,7 @@ type pass struct {
 
 // Barrier tells w when everything is applied here that was committed anywhere before the call, and what was proposed
 // here before it; a read of the state machine after that is linearizable, and shows the caller's own commands. It waits
-// for as long as there is no leader. w gets ErrBusy on the loop goroutine if too many barriers wait.
+// for as long as there is no leader. w gets ErrBusy, out of order, if too many barriers wait.
 func (r *Replica) Barrier(w Waiter) {
 	p := &r.proposals
 	p.mu.Lock()
@@ -194,19 +202,40 @@ func (r *Replica) ToLeader(data []byte) {
 
 // waiter is a Waiter for a caller who blocks.
 type waiter struct {
-	ch chan outcome
+	ch      chan outcome
+	machine *machine
 }
+
+func (r *Replica) newWaiter() *waiter { return &waiter{make(chan outcome, 1), r.machine} }
 
 type outcome struct {
 	result any
 	err    error
 }
 
-func (w waiter) Done(result any, err error) { w.ch <- outcome{result, err} }
+// Done holds a success back until the batch has ended: only then are its changes sure to be visible.
+func (w *waiter) Done(result any, err error) {
+	if m := w.machine; err == nil && m.batcher != nil {
+		m.held = append(m.held, heldOutcome{w.ch, result})
+		return
+	}
+	w.ch <- outcome{result, err}
+}
 
-// Do proposes a command and waits for its result. Its errors:
+// afterStop is the outcome when the replica has stopped, perhaps with its state machine still in a call.
+func (w *waiter) afterStop() outcome {
+	select {
+	case o := <-w.ch:
+		return o
+	default:
+		return outcome{err: ErrClosed}
+	}
+}
+
+// Do proposes a command and waits for its result, and for the end of its batch (Batcher). Its errors:
 //
-//   - ErrBusy: ctx ended while there was no room for the command. It is not applied.
+//   - ErrBusy: ctx had ended, or ended while there was no room for the command (the error is ctx.Err(), too). It is not
+//     applied.
 //   - ErrOutcomeUnknown: ctx ended before there was a result (the error is ctx.Err(), too), or the result was lost in a
 //     snapshot. The command may be applied, or be applied later.
 //   - ErrClosed: the replica has stopped. As above, if the command was under way.
@@ -214,7 +243,10 @@ func (w waiter) Done(result any, err error) { w.ch <- outcome{result, err} }
 //
 // A change of leader is no reason to try again: the replica does that itself.
 func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
-	w := waiter{make(chan outcome, 1)}
+	if err := ctx.Err(); err != nil {
+		return nil, fmt.Errorf("%w: %w", notProposedError{}, err)
+	}
+	w := r.newWaiter()
 	if err := r.enqueue(ctx, data, w); err != nil {
 		return nil, err
 	}
@@ -223,8 +255,17 @@ func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
 		return o.result, o.err
 	case <-ctx.Done():
 		return nil, &unknownError{ctx.Err()}
+	case <-r.ctx.Done():
+		o := w.afterStop()
+		return o.result, o.err
 	}
 }
+
+// notProposedError is ErrBusy for a command whose context had ended before.
+type notProposedError struct{}
+
+func (notProposedError) Error() string        { return "replica: the command was not proposed" }
+func (notProposedError) Is(target error) bool { return target == ErrBusy }
 
 // unknownError says that somebody did not wait for the outcome of a command.
 type unknownError struct{ cause error }
@@ -238,11 +279,13 @@ func (e *unknownError) Unwrap() error        { return e.cause }
 // Sync waits until everything that was committed anywhere before the call is applied here. A read of the state machine
 // after it is linearizable. It changes nothing, so it may be called again after any error.
 func (r *Replica) Sync(ctx context.Context) error {
-	w := waiter{make(chan outcome, 1)}
+	w := r.newWaiter()
 	r.Barrier(w)
 	select {
 	case o := <-w.ch:
 		return o.err
+	case <-r.ctx.Done():
+		return w.afterStop().err
 	case <-ctx.Done():
 		return fmt.Errorf("replica: no response from a quorum yet: %w", ctx.Err())
 	}
@@ -258,6 +301,8 @@ func ask[T any](ctx context.Context, r *Replica, f func() T) (T, error) {
 	case v := <-got:
 		return v, nil
 	case <-closed:
+		return none, ErrClosed
+	case <-r.ctx.Done():
 		return none, ErrClosed
 	case <-ctx.Done():
 		return none, ctx.Err()

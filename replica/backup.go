@@ -40,8 +40,8 @@ type BackupInfo struct {
 var ErrNoQuorum = errors.New("this server has no quorum, so its state may lack acknowledged writes")
 
 // Backup writes a backup to w that holds every command acknowledged anywhere before the call. Any member can make one,
-// preferably a follower: it writes a snapshot, as it does now and then anyway, and copies the file. Commands do not wait
-// for it. After some seconds without a leader it fails with ErrNoQuorum; see Recover and BackupStale.
+// preferably a follower: it writes a snapshot, as it does now and then anyway, and copies the file; for a Durable state
+// machine that file is temporary. Commands do not wait for it. After some seconds without a leader it fails with ErrNoQuorum; see Recover and BackupStale.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	if !planted.BackupWithoutQuorum.On() {
 		if err := r.syncOrGiveUp(ctx); err != nil {
@@ -75,17 +75,15 @@ func (r *Replica) syncOrGiveUp(ctx context.Context) error {
 
 // backup writes the state as of now. Of promise, Complete and Stale count.
 func (r *Replica) backup(ctx context.Context, w io.Writer, promise BackupInfo) (BackupInfo, error) {
-	if err := r.Snapshot(ctx); err != nil {
-		return BackupInfo{}, err
-	}
-	f, info, err := r.openBackup(ctx)
-	for try := 1; errors.Is(err, fs.ErrNotExist) && try < backupTries; try++ { // a newer snapshot has taken its place
-		f, info, err = r.openBackup(ctx)
-	}
+	f, err := r.openBackup(ctx)
 	if err != nil {
 		return BackupInfo{}, err
 	}
 	defer f.Close()
+	info, err := r.describeBackup(f)
+	if err != nil {
+		return BackupInfo{}, fmt.Errorf("replica: backup: %w", err)
+	}
 	info.Complete, info.Stale = promise.Complete, promise.Stale
 	head, err := json.Marshal(info)
 	if err != nil {
@@ -100,29 +98,57 @@ func (r *Replica) backup(ctx context.Context, w io.Writer, promise BackupInfo) (
 	return info, nil
 }
 
-// openBackup opens the newest snapshot file.
-func (r *Replica) openBackup(ctx context.Context) (vfs.File, BackupInfo, error) {
+var (
+	errNothingApplied = errors.New("replica: there is nothing to back up yet: nothing was ever applied")
+	errCheckpointFile = fmt.Errorf(`replica: %w; use a file from "gopherwood cluster backup", or "gopherwood cluster recover" with the data directory and its database`, node.ErrCheckpoint)
+)
+
+// openBackup returns a snapshot file of the present state, or of a later one.
+func (r *Replica) openBackup(ctx context.Context) (vfs.File, error) {
+	if r.database != nil {
+		return r.applier.open(ctx)
+	}
+	if err := r.Snapshot(ctx); err != nil {
+		return nil, err
+	}
+	f, err := r.openNewestSnapshot(ctx)
+	for try := 1; errors.Is(err, fs.ErrNotExist) && try < backupTries; try++ { // a newer snapshot has taken its place
+		f, err = r.openNewestSnapshot(ctx)
+	}
+	return f, err
+}
+
+func (r *Replica) openNewestSnapshot(ctx context.Context) (vfs.File, error) {
 	index, err := ask(ctx, r, func() uint64 {
 		index, _, _ := r.node.SnapshotStatus()
 		return index
 	})
 	if err != nil {
-		return nil, BackupInfo{}, err
+		return nil, err
 	}
 	if index <= node.BootstrapIndex {
-		return nil, BackupInfo{}, errors.New("replica: there is nothing to back up yet: nothing was ever applied")
+		return nil, errNothingApplied
 	}
-	f, size, err := r.dir.snapshotFile(index)
+	f, err := r.dir.log.OpenSnapshotRaw(index)
 	if err != nil {
-		return nil, BackupInfo{}, fmt.Errorf("replica: backup: %w", err)
+		return nil, fmt.Errorf("replica: backup: %w", err)
 	}
-	s, err := raftlog.ReadSnapshot(io.NewSectionReader(f, 0, size), fmt.Sprintf("snapshot %d", index))
+	return f, nil
+}
+
+// describeBackup is the header for a snapshot file.
+func (r *Replica) describeBackup(f vfs.File) (BackupInfo, error) {
+	size, err := f.Size()
 	if err != nil {
-		return nil, BackupInfo{}, errors.Join(fmt.Errorf("replica: backup: %w", err), f.Close())
+		return BackupInfo{}, err
+	}
+	s, err := raftlog.ReadSnapshot(io.NewSectionReader(f, 0, size), "the snapshot")
+	if err != nil {
+		return BackupInfo{}, err
 	}
 	defer s.Close()
-	return f, BackupInfo{
-		Index: index, Term: s.Meta().GetTerm(), Ensemble: fmt.Sprintf("%016x", r.dir.id.ClusterID), Server: r.cfg.ServerID,
+	return BackupInfo{
+		Index: s.Meta().GetIndex(), Term: s.Meta().GetTerm(), Ensemble: fmt.Sprintf("%016x", r.dir.id.ClusterID), Server: r.cfg.ServerID,
 		Machine: r.machine.name, Time: time.Now().UTC().Truncate(time.Millisecond), Size: size,
 	}, nil
 }
@@ -177,7 +203,14 @@ func VerifyBackup(backup io.Reader) (BackupInfo, error) {
 		return info, err
 	}
 	defer s.Close()
-	if _, err := io.Copy(io.Discard, s); err != nil {
+	state, err := node.ReadState(s)
+	if err == nil && state.IsCheckpoint() {
+		return info, errCheckpointFile
+	}
+	if err == nil {
+		_, err = io.Copy(io.Discard, s)
+	}
+	if err != nil {
 		return info, fmt.Errorf("replica: the backup is corrupt: %w", err)
 	}
 	return info, nil

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,10 +83,18 @@ type Config struct {
 	// Tick is the step of logical time. Default 20 ms: an election timeout of 1 to 2 s, heartbeats every 100 ms.
 	Tick time.Duration
 	// SnapshotBytes is how much log there is before a new snapshot is written, or the size of the last snapshot if that
-	// is larger. After a burst of commands a sixteenth of it is enough. Default 64 MiB.
+	// is larger. After a burst of commands a sixteenth of it is enough. For a Durable state machine it is the log between
+	// two calls of Flush. Default 64 MiB.
 	SnapshotBytes int64
 	// RetainSnapshots is how many snapshot files are kept in Dir, for RestoreFile. Default and minimum 2.
 	RetainSnapshots int
+	// AsyncApply calls the state machine and the waiters on a goroutine of their own, in the same order. Set it if Apply may
+	// block or take more than some milliseconds: a slow state machine then holds up Propose, not heartbeats and elections. It
+	// costs two goroutine switches per batch. A Durable state machine implies it.
+	AsyncApply bool
+	// ApplyTimeout is how long one call of the state machine may take. After that Status.Stalled is set, and with AsyncApply a
+	// leader ends its Term and transfers leadership to a member that is further ahead. Default 5 s.
+	ApplyTimeout time.Duration
 	// BufferedLog makes the log go through the page cache with an fdatasync per batch, rather than past it.
 	BufferedLog bool
 	// Observer, if not nil, is told how long the stages of commands take.
@@ -127,6 +136,10 @@ func (c *Config) validate() error {
 	if c.Tick < 0 || c.SnapshotBytes < 0 {
 		return fmt.Errorf("replica: Tick %v and SnapshotBytes %d must not be negative", c.Tick, c.SnapshotBytes)
 	}
+	if c.ApplyTimeout < 0 {
+		return fmt.Errorf("replica: ApplyTimeout %v must not be negative", c.ApplyTimeout)
+	}
+	c.ApplyTimeout = cmp.Or(c.ApplyTimeout, defaultApplyTimeout)
 	own := c.Peers[c.ServerID]
 	if c.Listen == "" {
 		c.Listen = own

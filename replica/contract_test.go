@@ -134,7 +134,7 @@ func TestPanicLosesNoCalls(t *testing.T) {
 	}
 	<-m.applying
 	r.ToLeader(nil)
-	w := waiter{make(chan outcome, 1)}
+	w := r.newWaiter()
 	r.Barrier(w)
 	close(m.goOn)
 	select {
@@ -201,12 +201,13 @@ func panics(sm StateMachine, f func(core node.StateMachine)) (e *MachineError, l
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
 	r.inbox.init()
 	r.machine = r.adapt(sm)
+	var err error
 	func() {
 		defer func() { left = recover() }()
-		defer r.panicked()
+		defer r.machine.guard(&err)
 		f(r.machine.core())
 	}()
-	errors.As(r.Err(), &e)
+	errors.As(err, &e)
 	return e, left
 }
 

@@ -41,6 +41,7 @@ type directory struct {
 	segmentBytes int64  // of the log; 0: the default
 	retain       int    // Config.RetainSnapshots
 	machine      string // Go type of the state machine
+	durable      bool   // it is Durable
 	dryRun       bool   // RestoreConfig.DryRun
 	logger       *slog.Logger
 
@@ -222,17 +223,6 @@ func (d *directory) clearLog() error {
 		}
 	}
 	return nil
-}
-
-// snapshotFile opens a snapshot as it is on the disk, to be copied.
-func (d *directory) snapshotFile(index uint64) (f vfs.File, size int64, err error) {
-	if f, err = d.log.OpenSnapshotRaw(index); err != nil {
-		return nil, 0, err
-	}
-	if size, err = f.Size(); err != nil {
-		return nil, 0, errors.Join(err, f.Close())
-	}
-	return f, size, nil
 }
 
 // receive stores a snapshot file that another member sends.

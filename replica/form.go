@@ -85,6 +85,9 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 		if aside := r.dir.dataSetAside(); aside != "" {
 			why += " (to bootstrap without the data in " + aside + ", move that data elsewhere and restart)"
 		}
+		if r.database.hasState() {
+			why += " (its database holds a state, so it helps to bootstrap no new ensemble; to begin empty, remove the database and restart)"
+		}
 		r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why})
 		r.log.Warn("this server is waiting: " + why + "; start the other voters with their data directories; " + recoverHint)
 		return

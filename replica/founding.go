@@ -54,7 +54,7 @@ func (d *directory) mustBeEmpty(keep []string) error {
 	}
 	allowed := append([]string{lockName, "lost+found", incompleteFile + ".tmp"}, keep...)
 	if slices.Contains(names, incompleteFile) {
-		allowed = append(allowed, incompleteFile, "log", identityFile, identityFile+".tmp", localFile, localFile+".tmp")
+		allowed = append(allowed, incompleteFile, "log", identityFile, identityFile+".tmp", localFile, localFile+".tmp", predecessorsFile, predecessorsFile+".tmp")
 	} else if slices.Contains(names, identityFile) {
 		return fmt.Errorf("replica: %s already contains a server's data; move it away, or restore to an empty directory", d.path)
 	}
@@ -68,11 +68,12 @@ func (d *directory) mustBeEmpty(keep []string) error {
 
 // beginning is what the log of a new ensemble begins with.
 type beginning struct {
-	replaces    uint64                                        // the ensemble that the data are from; 0: none, or not known
-	index, term uint64                                        // of the snapshot
-	replicas    *node.State                                   // the replicas' part of it
-	state       func(io.Writer) error                         // writes the state machine's; nil: the empty state at node.BootstrapIndex
-	entries     func(write func(*raftlog.Record) error) error // what follows it; nil: nothing
+	replaces     uint64                                        // the ensemble that the data are from; 0: none, or not known
+	index, term  uint64                                        // of the snapshot
+	replicas     *node.State                                   // the replicas' part of it
+	state        func(io.Writer) error                         // writes the state machine's; nil: the empty state at node.BootstrapIndex
+	entries      func(write func(*raftlog.Record) error) error // what follows it; nil: nothing
+	predecessors []node.Predecessor                            // whose logs those entries are from
 }
 
 // begins makes the server the only founder of a new ensemble. The log is closed again. Unless it succeeds, the directory
@@ -96,7 +97,10 @@ func (d *directory) begins(b *beginning) error {
 	if err := d.freshLog(); err != nil {
 		return err
 	}
-	if err = errors.Join(d.fill(b), d.closeLog()); err == nil {
+	if err = errors.Join(d.fill(b), d.closeLog()); err == nil && len(b.predecessors) > 0 {
+		err = d.savePredecessors(b.predecessors)
+	}
+	if err == nil {
 		err = d.save()
 	}
 	if err != nil {

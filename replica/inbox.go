@@ -154,7 +154,11 @@ func (h *host) Acked(c *node.Chunk) {
 	h.proposals.acked(c)
 }
 
-func (h *host) MembersChanged(members []peer.Member) { (*Replica)(h).membersChanged(members) }
+func (h *host) MembersChanged(members []peer.Member) {
+	r := (*Replica)(h)
+	r.membersChanged(members)
+	r.publish()
+}
 
 func (h *host) Diverged(err *node.DivergedError) {
 	var marking error

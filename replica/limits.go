@@ -20,6 +20,15 @@ const (
 	// defaultTick is the step of logical time; an election times out after 50 to 100 of them, a heartbeat goes out
 	// every 5.
 	defaultTick = 20 * time.Millisecond
+	// defaultApplyTimeout is Config.ApplyTimeout.
+	defaultApplyTimeout = 5 * time.Second
+	// Status waits statusPatience for a loop that is in the state machine, and statusTimeout for one that is busy otherwise.
+	statusPatience = 100 * time.Millisecond
+	statusTimeout  = time.Second
+	// provenLeaderTicks is longer than a leader keeps its role without a quorum, which is two election timeouts.
+	provenLeaderTicks = 110
+	// maxPredecessors bounds the recoveries in a row that a data directory remembers.
+	maxPredecessors = 16
 	// watermarkEvery is how often the log's durable watermark is written while it moves.
 	watermarkEvery = 100 * time.Millisecond
 	// diskStallHandover is how long one log write may hang before a leader hands over.

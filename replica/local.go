@@ -20,6 +20,7 @@ type localState struct {
 	// Origin is at least the identity's. If it is less, a version that does not keep this file has run since.
 	Origin  member.ID          `json:"origin"`
 	Machine string             `json:"machine"`           // Go type of the state machine
+	Durable bool               `json:"durable,omitempty"` // it is Durable
 	Checked bool               `json:"checked,omitempty"` // see fencing.checkFirstStart
 	Servers membership.Tracker `json:"servers"`
 
@@ -56,7 +57,7 @@ func (d *directory) loadLocal(id *identity) (err error) {
 // saveLocal writes the file if anything has changed.
 func (d *directory) saveLocal() error {
 	l := &d.local
-	l.Format, l.Origin, l.Machine = localFormat, d.id.Origin, d.machine
+	l.Format, l.Origin, l.Machine, l.Durable = localFormat, d.id.Origin, d.machine, d.durable
 	b, err := json.Marshal(l)
 	if err == nil && !bytes.Equal(b, l.saved) {
 		err = vfs.WriteFile(d.fs, filepath.Join(d.path, localFile), b)

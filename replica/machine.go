@@ -26,6 +26,9 @@ type Command struct {
 // order of a Go map, no address, no setting of one machine, no float that another processor would round in another way.
 // Package replicatest looks for such mistakes.
 //
+// Its methods run on the goroutine that also answers heartbeats, so a batch of commands should take no more than some
+// milliseconds, and a second costs an election. A slower state machine needs Config.AsyncApply.
+//
 // Apply, View and Restore are never called at the same time. Everything else that reads the state, an HTTP handler for
 // example, runs on other goroutines: guard the state by a lock that Apply takes for writing, or take it once per batch
 // (Batcher).
@@ -44,7 +47,7 @@ type StateMachine interface {
 	// later; meanwhile the log grows.
 	View() (View, error)
 	// Restore replaces the state, whatever it was, by the one that a View wrote. It locks readers out. It is called
-	// before anything is applied after a start, and again when a member that was away gets a snapshot from the leader.
+	// at a start if there is a snapshot (but see Durable), and when a member that was away gets a snapshot from the leader.
 	// An error stops the replica: the state is neither the old one nor the new one.
 	Restore(r io.Reader) error
 }
@@ -54,19 +57,20 @@ type View interface {
 	// WriteTo writes the picture, the same bytes for the same state. It runs on a goroutine of its own while Apply goes
 	// on. An error of w is to be returned.
 	WriteTo(w io.Writer) (int64, error)
-	// Close releases the picture. It is called where Apply is called, once, after WriteTo has returned.
+	// Close releases the picture. It is called once, after WriteTo has returned: where Apply is called, or, with
+	// Config.AsyncApply, on WriteTo's goroutine, so that an Apply may wait for it. Restore then waits until all views are closed.
 	Close()
 }
 
 // Batcher may be implemented by a state machine. What is committed together is applied in one run: Apply and
 // Waiter.Done are called between BeginBatch and EndBatch only. To lock readers out once per run in place of once per
-// command is the usual purpose.
+// command is the usual purpose. Do and Sync return only after EndBatch, so it may also commit a transaction.
 type Batcher interface {
 	BeginBatch()
 	EndBatch()
 }
 
-// LeaderObserver may be implemented by a state machine that wants to know, on the loop goroutine, who leads. For work
+// LeaderObserver may be implemented by a state machine that wants to know, where Apply is called, who leads. For work
 // to be done only while this server leads, Replica.Terms is simpler.
 type LeaderObserver interface {
 	LeaderChanged(l Leadership)
@@ -110,7 +114,8 @@ type MembersObserver interface {
 }
 
 // Waiter is told the outcome of one command (Propose) or barrier (Barrier), exactly once, in the order of the calls, on
-// the loop goroutine, between BeginBatch and EndBatch. It must not block. A barrier has no result. When a command's err
+// the goroutine that calls Apply, between BeginBatch and EndBatch; only ErrClosed and ErrBusy may come elsewhere. It must not
+// block. A barrier has no result. When a command's err
 // is not nil it may or may not have been applied.
 type Waiter interface {
 	Done(result any, err error)

@@ -256,6 +256,8 @@ func (r *Replica) changed(ctx context.Context, begun <-chan error, target *[]Mem
 		if err != nil {
 			return err
 		}
+	case <-r.ctx.Done():
+		return ErrClosed
 	case <-ctx.Done():
 		return ctx.Err()
 	}

@@ -17,7 +17,12 @@ import (
 //
 // One member alone doesn't know what its ensemble has committed last. The state has all that this member's disk has, and
 // lacks what others have and it had not got yet.
+//
+// The state of a Durable state machine is in its database, not in dir: open the database itself, or use ReadBackup.
 func Read(dir string, sm StateMachine) (index uint64, err error) {
+	if _, ok := sm.(Durable); ok {
+		return 0, errors.New("replica: Read would change the database of a Durable state machine; open the database itself, or use ReadBackup with an empty one")
+	}
 	d := directory{fs: vfs.OS(), path: dir, alone: true, logger: slog.New(slog.DiscardHandler)}
 	id, err := readIdentity(d.fs, dir)
 	switch {
@@ -51,6 +56,20 @@ func (d *directory) replay(sm *reader) (index uint64, err error) {
 	return index, nil
 }
 
+// newestState reads the replicas' part of the log's newest snapshot; nil if that has no file.
+func newestState(log *raftlog.Log) (*node.State, error) {
+	snap, err := log.Snapshot()
+	if err != nil || snap.GetMetadata().GetIndex() <= node.BootstrapIndex {
+		return nil, err
+	}
+	f, err := log.OpenSnapshot(snap.GetMetadata().GetIndex())
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return node.ReadState(f)
+}
+
 // loadNewest brings sm to the log's newest snapshot.
 func loadNewest(log *raftlog.Log, sm *reader) (*node.State, error) {
 	first, err := log.Snapshot()
@@ -73,14 +92,29 @@ func loadNewest(log *raftlog.Log, sm *reader) (*node.State, error) {
 	return state, nil
 }
 
-// ReadBackup brings a state machine to the state that is in a backup.
+// ReadBackup brings a state machine to the state that is in a backup. A Durable one commits and flushes it, with a mark that
+// belongs to no ensemble.
 func ReadBackup(backup io.Reader, sm StateMachine) (BackupInfo, error) {
 	info, s, err := readBackup(backup)
 	if err != nil {
 		return info, err
 	}
 	defer s.Close()
-	if _, err := newReader(sm).load(s); err != nil {
+	durable, _ := sm.(Durable)
+	if durable != nil {
+		if _, err := durable.Open(); err != nil {
+			return info, fmt.Errorf("replica: open the state machine: %w", err)
+		}
+		if _, _, err = node.Install(s, s.Meta(), 0, newReader(sm), durable); err != nil && !errors.Is(err, node.ErrCheckpoint) {
+			return info, fmt.Errorf("replica: read the backup: %w", err)
+		}
+	} else {
+		_, err = newReader(sm).load(s)
+	}
+	if errors.Is(err, node.ErrCheckpoint) {
+		return info, errCheckpointFile
+	}
+	if err != nil {
 		return info, fmt.Errorf("replica: the backup is corrupt: %w", err)
 	}
 	return info, nil

@@ -80,7 +80,7 @@ func (p *progress) applied(r *Replica) {
 	if Phase(p.phase.Load()) != Replaying || r.node == nil {
 		return
 	}
-	index, _ := r.node.Applied()
+	index := r.node.Finished()
 	if p.done.Store(int64(index)); int64(index) >= p.total.Load() {
 		took := time.Since(time.Unix(0, p.began.Load()))
 		p.replayed.Store(int64(took))

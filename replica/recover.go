@@ -29,6 +29,8 @@ type Survivor struct {
 	Term     uint64    `json:"term"`              // of the last entry
 	Commit   uint64    `json:"commit"`            // on this disk; later entries may be acknowledged all the same
 	Time     time.Time `json:"time,omitzero"`     // of the last command
+	// Durable says that the state is in a database beside the log. The recovered server needs this survivor's database.
+	Durable bool `json:"durable,omitempty"`
 	// Loss is the evidence that this log lacks acknowledged writes; "" if there is none.
 	Loss string `json:"loss,omitempty"`
 }
@@ -57,9 +59,13 @@ func Survey(from string, c RestoreConfig) (Survivor, error) {
 //
 // sm is an empty state machine, which replays the log. With nil the log is copied, and the first start replays it;
 // c.Change can't be used then.
+//
+// The log of a Durable state machine is always copied, and the recovered server is started with the survivor's database, or
+// a copy of it. If sm is not nil, it has that database, and Recover only checks that the two belong together.
 func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
-	if sm == nil && c.Change != nil {
-		return errors.New("replica: recover: Change needs a state machine")
+	durable, _ := sm.(Durable)
+	if (sm == nil || durable != nil) && c.Change != nil {
+		return errors.New("replica: recover: Change needs a state machine that is not Durable")
 	}
 	if c.Dir != "" && filepath.Clean(from) == filepath.Clean(c.Dir) {
 		return fmt.Errorf("replica: recover: %s is both source and target; the source stays unchanged, so move it aside first, or name another target", from)
@@ -72,12 +78,15 @@ func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
 	if s.Loss != "" && !c.AllowDataLoss {
 		return fmt.Errorf("replica: recover from %s: %w: %s", from, ErrDataLoss, s.Loss)
 	}
+	if err := s.suits(sm); err != nil {
+		return fmt.Errorf("replica: recover from %s: %w", from, err)
+	}
 	d, err := c.take("recover")
 	if err != nil {
 		return err
 	}
 	defer d.release()
-	if d.machine = s.Machine; sm == nil {
+	if d.machine, d.durable = s.Machine, s.Durable; sm == nil || durable != nil {
 		err = s.copyTo(d)
 	} else {
 		err = s.replayTo(d, &c, sm)
@@ -87,6 +96,27 @@ func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
 	}
 	c.Logger.Info("ensemble recovered", "from", from, "dir", c.Dir, "index", s.Index, "dry_run", c.DryRun)
 	return nil
+}
+
+// suits returns why a recovery with sm would be useless; nil if it would not.
+func (s *source) suits(sm StateMachine) error {
+	durable, ok := sm.(Durable)
+	if !ok {
+		if sm != nil && s.baseState != nil && s.baseState.IsCheckpoint() {
+			return fmt.Errorf("%w; pass the Durable state machine, or nil", node.ErrCheckpoint)
+		}
+		return nil
+	}
+	mark, err := durable.Open()
+	stored := node.Stored{Mark: mark, Base: s.baseState, Ensemble: s.cluster, Predecessors: s.predecessors}
+	if err != nil || stored.NeedsInstall() {
+		return err
+	}
+	_, err = stored.Resume(s.log)
+	if mismatch, ok := errors.AsType[*node.MarkError](err); ok {
+		return fmt.Errorf("%w: %s; %s", ErrDatabaseMismatch, mismatch.Reason, databaseHint)
+	}
+	return err
 }
 
 // replayTo begins d with a snapshot of the state at the end of the log.
@@ -142,6 +172,7 @@ func changed(state func(io.Writer) error, change func(io.Reader, io.Writer) erro
 // copyTo begins d with the newest snapshot and the entries after it.
 func (s *source) copyTo(d *directory) error {
 	b := &beginning{replaces: s.cluster, index: s.base.GetIndex(), term: s.base.GetTerm()}
+	b.predecessors = append(s.predecessors, node.Predecessor{Ensemble: s.cluster, Index: s.Index})
 	if b.index > node.BootstrapIndex {
 		f, err := s.log.OpenSnapshot(b.index)
 		if err != nil {

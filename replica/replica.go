@@ -8,7 +8,6 @@ import (
 	"maps"
 	"net"
 	"os"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -26,10 +25,13 @@ type Replica struct {
 	cfg      Config
 	log      *slog.Logger
 	machine  *machine
+	applier  *applier        // nil without AsyncApply
+	database *database       // nil unless the state machine is Durable
 	certs    *certs.Source   // that the replica opened; nil: none
 	ctx      context.Context // ends when the replica stops
 	cancel   context.CancelCauseFunc
 	tasks    sync.WaitGroup // every goroutine
+	callers  sync.WaitGroup // those besides the loop that call the state machine: the applier, and a restore
 	stopped  chan struct{}  // closed when all is quiet
 	stopOnce sync.Once
 
@@ -40,6 +42,8 @@ type Replica struct {
 	status    atomic.Pointer[Status]     // before there is a node
 	called    atomic.Pointer[string]     // this member's address in the others' lists; nil: not heard
 	origin    atomic.Uint64              // dir.id.Origin, for everybody
+	published published
+	viewEpoch atomic.Uint64 // a view's writer gives up when it changes
 	progress  progress
 	terms     terms
 	fencing   fencing
@@ -60,7 +64,6 @@ type Replica struct {
 	timing    timing
 	following following
 	hold      hold
-	broken    bool   // the state machine has panicked
 	shapedIn  uint64 // term of the last Reconfigure; 0: there was none. See reform
 	// leaderTick is the last tick at which a leader was known, as far as askToJoin has looked.
 	leaderTick uint64
@@ -68,7 +71,7 @@ type Replica struct {
 }
 
 // Start opens the data directory and starts the member. It returns before there is a leader, and before the ensemble is
-// formed; commands wait meanwhile. sm must be empty: what the directory holds is restored into it.
+// formed; commands wait meanwhile. Unless it is Durable, sm must be empty: what the directory holds is restored into it.
 func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
@@ -78,13 +81,20 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	}
 	r := &Replica{cfg: cfg, log: cfg.Logger, stopped: make(chan struct{}), up: make(map[member.ID]bool)}
 	r.machine = r.adapt(sm)
+	if r.machine.durable != nil {
+		r.cfg.AsyncApply, r.database = true, &database{r: r}
+	}
+	if r.cfg.AsyncApply {
+		r.applier = newApplier(r)
+	}
 	r.dir = directory{fs: cfg.fs, path: cfg.Dir, server: cfg.ServerID, alone: cfg.alone(), joinable: cfg.Joinable && len(cfg.Peers) == 1, buffered: cfg.BufferedLog, logger: cfg.Logger}
-	r.dir.retain, r.dir.machine = cfg.RetainSnapshots, r.machine.name
+	r.dir.retain, r.dir.machine, r.dir.durable = cfg.RetainSnapshots, r.machine.name, r.database != nil
 	r.dir.segmentBytes = segmentBytesFor(cfg.SnapshotBytes)
 	r.fencing.init(r)
 	r.hold.r = r
 	r.terms.ch = make(chan *Term, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
+	r.terms.ctx, r.published.base = r.ctx, time.Now()
 	r.proposals.room.L = &r.proposals.mu
 	r.inbox.init()
 	r.writer.init()
@@ -99,8 +109,19 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	}
 	r.tasks.Add(1)
 	go r.run()
+	r.tasks.Go(r.refuseAtStop)
 	return r, nil
 }
+
+// refuseAtStop lets nobody wait for a stopped replica whose state machine is still in a long call.
+func (r *Replica) refuseAtStop() {
+	<-r.ctx.Done()
+	r.proposals.close()
+	r.terms.close(context.Cause(r.ctx))
+}
+
+// stopping reports whether the replica has stopped or is about to.
+func (r *Replica) stopping() bool { return r.ctx.Err() != nil }
 
 // abandon gives back what open had taken before it failed.
 func (r *Replica) abandon() error {
@@ -124,12 +145,18 @@ func ignoreClosed(err error) error {
 // open takes the directory, finds out who this server is, and lets its peers find it.
 func (r *Replica) open() error {
 	err := r.dir.take(fmt.Sprintf("server %d, process %d", member.Number(r.cfg.ServerID), os.Getpid()))
+	if err == nil && r.database != nil {
+		err = r.database.open()
+	}
 	if err == nil {
 		err = r.dir.identify(r.cfg.voters())
 	}
 	if err == nil {
 		r.origin.Store(uint64(r.dir.id.Origin))
 		err = r.dir.open()
+	}
+	if err == nil && r.database != nil {
+		_, err = r.database.mismatch()
 	}
 	if err == nil {
 		err = r.lists.open(r)
@@ -143,7 +170,7 @@ func (r *Replica) open() error {
 		}
 		return nil
 	}
-	hadData := !r.dir.id.formed() && r.dir.dataSetAside() != "" // then it helps to form no empty ensemble
+	hadData := !r.dir.id.formed() && (r.dir.dataSetAside() != "" || r.database.hasState()) // then it helps to form no empty ensemble
 	r.info.Store(&peer.Probe{Established: hadData, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
 	r.fencing.empty.Store(r.dir.log == nil || r.dir.log.Empty())
 	r.fencing.held.Store(r.hold.needed())
@@ -171,11 +198,9 @@ func (r *Replica) run() {
 	if err := r.work(); err != nil && r.ctx.Err() == nil {
 		r.fatal(err)
 	}
+	r.callers.Wait()
 	if e := (*MachineError)(nil); errors.As(context.Cause(r.ctx), &e) && e.Panic != nil {
-		r.broken = true // perhaps in Restore, on another goroutine
-	}
-	if r.broken { // it may hold its own locks: whoever waits is told without it
-		r.machine.unhook()
+		r.machine.broken = true // perhaps in Restore; whoever waits is told without it
 	}
 	if r.node != nil {
 		r.node.Stop()
@@ -184,8 +209,15 @@ func (r *Replica) run() {
 }
 
 // work is run without its end. It also ends when the state machine panics.
-func (r *Replica) work() error {
-	defer r.panicked()
+func (r *Replica) work() (err error) {
+	if !r.cfg.AsyncApply {
+		defer r.machine.guard(&err)
+	}
+	if r.database != nil {
+		if err := r.database.rejoinIfNeeded(); err != nil {
+			return err
+		}
+	}
 	if err := r.fencing.checkFirstStart(); err != nil {
 		return err
 	}
@@ -201,15 +233,14 @@ func (r *Replica) work() error {
 
 // start makes the node out of the log.
 func (r *Replica) start() error {
-	state, bytes, err := r.load()
+	cfg := r.nodeConfig()
+	state, err := r.load(&cfg)
 	if err != nil {
 		return err
 	}
 	for {
-		r.node, err = node.New(node.Config{
-			RaftID: r.dir.id.RaftID, Origin: r.dir.id.Origin, SnapshotBytes: r.cfg.SnapshotBytes, LoadedBytes: bytes, Logger: r.log,
-			Hold: r.hold.needed(),
-		}, r.dir.log, state, r.machine.core(), (*host)(r))
+		cfg.Origin = r.dir.id.Origin
+		r.node, err = node.New(cfg, r.dir.log, state, r.machine.core(), (*host)(r))
 		var older *node.OriginError
 		if !errors.As(err, &older) {
 			break
@@ -232,12 +263,30 @@ func (r *Replica) start() error {
 	r.early = nil
 	r.node.TellMembers()
 	r.replay()
+	r.published.loading.Store(false)
+	if r.applier != nil {
+		r.callers.Go(r.applier.run)
+	}
 	r.tasks.Add(3)
 	go r.writeLog()
 	go r.prepareLog()
 	go r.watchDisk()
 	r.wakeLoop() // there may be a log to apply
 	return nil
+}
+
+func (r *Replica) nodeConfig() node.Config {
+	cfg := node.Config{
+		RaftID: r.dir.id.RaftID, Ensemble: r.dir.id.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log, Hold: r.hold.needed(),
+		ApplyTimeoutTicks: int(max(r.cfg.ApplyTimeout/r.cfg.Tick, 1)) + 1, Interrupted: r.stopping,
+	}
+	if r.applier != nil {
+		cfg.Applier = r.applier
+	}
+	if r.database != nil {
+		cfg.Durable = r.machine
+	}
+	return cfg
 }
 
 // replay notes what there is to be applied before this member has what its log held.
@@ -251,151 +300,24 @@ func (r *Replica) replay() {
 	r.progress.applied(r)
 }
 
-// load restores the newest snapshot, if the log has one, and says how large it is.
-func (r *Replica) load() (*node.State, int64, error) {
+// load brings the state machine to the state that the node begins with, and completes cfg.
+func (r *Replica) load(cfg *node.Config) (state *node.State, err error) {
 	snap, err := r.dir.log.Snapshot()
 	if err != nil {
-		return nil, 0, fmt.Errorf("replica: %w", err)
+		return nil, fmt.Errorf("replica: %w", err)
 	}
 	index := snap.GetMetadata().GetIndex()
-	if index <= node.BootstrapIndex {
-		return nil, 0, nil
+	s := Status{Role: "loading", Origin: uint64(r.dir.id.Origin), SnapshotIndex: index}
+	r.describeDirectory(&s)
+	r.published.store(s)
+	r.published.loading.Store(true)
+	switch {
+	case r.database != nil:
+		cfg.Resume, state, err = r.database.load(index)
+	case index > node.BootstrapIndex:
+		state, cfg.LoadedBytes, err = r.loadSnapshot(index)
 	}
-	return r.loadSnapshot(index)
-}
-
-// loop steps the node. Everything that happened since the last round is taken at once: batches form by themselves.
-func (r *Replica) loop() {
-	ticker := time.NewTicker(r.cfg.Tick)
-	defer ticker.Stop()
-	var work batchOfEvents
-	var chunks []*node.Chunk
-	var passes []pass
-	for r.ctx.Err() == nil {
-		ticked := false
-		select {
-		case <-r.inbox.wake:
-		case <-ticker.C:
-			ticked = true
-		case <-r.ctx.Done():
-			return
-		}
-		runtime.Gosched() // whoever woke the loop made it run next; let those who are ready too put their commands into the same batch
-		r.timing.now = time.Now()
-		r.node.Now(r.timing.now.UnixMilli())
-		if ticked {
-			r.node.Tick()
-			r.everyTick()
-		}
-		r.inbox.take(&work)
-		for _, m := range work.messages {
-			if body, ok := m.Notice(peer.TopicList); ok {
-				r.lists.receive(m.From, body)
-			}
-			r.following.heard(r, m)
-			r.node.Deliver(m)
-		}
-		for _, rec := range work.persisted {
-			if r.cfg.Observer != nil {
-				r.timing.persisted(rec)
-			}
-			r.node.Persisted(rec)
-		}
-		r.calls = work.calls
-		for len(r.calls) > 0 {
-			f := r.calls[0]
-			r.calls = r.calls[1:]
-			f.run()
-		}
-		if fault := r.node.Fault(); fault != nil {
-			r.fatal(r.dir.faulted(fault))
-			return
-		}
-		chunks, passes = r.takeChunks(chunks, passes)
-		for _, b := range passes { // before the commands that come behind them
-			if err := r.node.BarrierAfter(b.after, b.w); err != nil {
-				b.w.Done(nil, err)
-			}
-		}
-		for _, c := range chunks {
-			r.node.Submit(c)
-		}
-		r.node.Flush()
-		r.writer.kick()
-	}
-}
-
-// takeChunks takes what Propose and Barrier have collected. What it returned last is used again.
-func (r *Replica) takeChunks(chunks []*node.Chunk, passes []pass) ([]*node.Chunk, []pass) {
-	clear(chunks)
-	clear(passes)
-	chunks, passes = chunks[:0], passes[:0]
-	p := &r.proposals
-	p.mu.Lock()
-	first := p.first
-	chunks = append(chunks, p.full...)
-	clear(p.full)
-	p.full = p.full[:0]
-	if p.open != nil {
-		chunks = append(chunks, p.open)
-		p.open = nil
-	}
-	p.passes, passes = passes, p.passes
-	p.mu.Unlock()
-	if r.cfg.Observer != nil && len(chunks) > 0 {
-		r.observeTaken(chunks, first)
-	}
-	return chunks, passes
-}
-
-// observeTaken notes that chunks were taken, the first of whose commands was proposed at first.
-func (r *Replica) observeTaken(chunks []*node.Chunk, first time.Time) {
-	count := 0
-	for _, c := range chunks {
-		if len(c.Waiters) > 0 { // as Submit
-			count += len(c.Waiters)
-			r.timing.submitted()
-		}
-	}
-	r.cfg.Observer.Taken(count, r.timing.now.Sub(first))
-}
-
-// everyTick does what is due now and then.
-func (r *Replica) everyTick() {
-	r.tick++
-	if known := r.node.LaterOrigin(); known != 0 {
-		r.startLater(known)
-	}
-	r.calm.Store(r.node.Calm())
-	if r.transport == nil {
-		return
-	}
-	if r.dir.id.Restored && r.tick%uint64(joinEvery/r.cfg.Tick+1) == 0 {
-		r.reform()
-	}
-	l := r.node.Leadership()
-	r.fencing.held.Store(r.node.Held())
-	r.fencing.empty.Store(len(r.lists.members) == 0)
-	r.fencing.quorum.Store(l.Leader != 0 || len(r.lists.members) > 0 && r.node.QuorumConnected())
-	applied, term := r.node.Applied()
-	r.info.Store(&peer.Probe{
-		Established: applied > node.BootstrapIndex, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID,
-		Leader: l.Leader, Term: term, Commit: applied, Members: r.founders(),
-	})
-	if r.tick%uint64(joinEvery/r.cfg.Tick+1) == 0 {
-		r.askToJoin()
-		r.followPort()
-		r.lists.step()
-	}
-}
-
-// startLater stops a server of whose earlier incarnation a later start is on record: its clock was ahead. The next
-// start goes on from there.
-func (r *Replica) startLater(known member.ID) {
-	r.dir.id.Origin = known
-	err := r.dir.save()
-	r.fatal(errors.Join(fmt.Errorf("replica: restart this server: its clock was ahead before it lost its disk, and the offset has only now been determined: %w",
-		&node.OriginError{Known: known}), err))
+	return state, err
 }
 
 // fatal stops the replica because it can't go on.
@@ -408,9 +330,8 @@ func (r *Replica) fatal(err error) {
 // shut ends what the loop goroutine started, when it is over.
 func (r *Replica) shut() {
 	p := &r.proposals
+	p.close()
 	p.mu.Lock()
-	p.closed = true
-	p.room.Broadcast()
 	var left []node.Waiter
 	for _, c := range append(p.full, p.open) {
 		if c != nil {
@@ -422,7 +343,6 @@ func (r *Replica) shut() {
 	}
 	p.full, p.open, p.passes = nil, nil, nil
 	p.mu.Unlock()
-	r.terms.close(context.Cause(r.ctx))
 	for _, w := range left {
 		if w != nil {
 			w.Done(nil, ErrClosed)
@@ -446,8 +366,9 @@ func (r *Replica) Done() <-chan struct{} { return r.ctx.Done() }
 // Err is why the replica stopped: nil while it runs, ErrClosed after Close.
 func (r *Replica) Err() error { return context.Cause(r.ctx) }
 
-// Close stops the replica at once and returns when all is quiet. Commands under way end with ErrClosed. It is
-// idempotent.
+// Close stops the replica at once and returns when all is quiet. Commands under way end with ErrClosed. It waits
+// for a call of the state machine that has begun, whose reader or writer fails, and begins no further Apply. Afterwards all
+// views are closed, and so a database may be. It is idempotent.
 func (r *Replica) Close() error {
 	r.cancel(ErrClosed)
 	r.stopOnce.Do(func() {
@@ -459,6 +380,9 @@ func (r *Replica) Close() error {
 			}
 		}
 		r.tasks.Wait()
+		if r.node != nil && !r.machine.broken {
+			r.node.CloseViews()
+		}
 		if r.certs != nil {
 			r.certs.Close()
 		}

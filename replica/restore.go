@@ -83,6 +83,8 @@ func (c *RestoreConfig) take(what string) (*directory, error) {
 // start all, the others with empty directories, configured as ever. The others join the restored one, get the state,
 // and become voters as soon as all of them are there.
 //
+// The first start of each server replaces the contents of a Durable state machine's database.
+//
 // Indexes, terms and time stamps go on from those of the backup. Servers of the former ensemble hold a history that this
 // one left: they stop with ErrFenced when they reach it. So does the restored server, at its first start, if the former
 // ensemble still has a quorum. An interrupted Restore leaves a directory that Start refuses and Restore accepts.
@@ -116,6 +118,13 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupI
 	if err != nil {
 		old = clusterOfVoters(s.Meta().GetConfState())
 	}
+	replicas, err := node.ReadState(s)
+	if err != nil {
+		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
+	}
+	if replicas.IsCheckpoint() {
+		return BackupInfo{}, errCheckpointFile
+	}
 	d, err := c.take("restore")
 	if err != nil {
 		return BackupInfo{}, err
@@ -131,13 +140,10 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupI
 		_, err := io.Copy(w, s)
 		return err
 	}
-	replicas, err := node.ReadState(s)
-	if err == nil {
-		if d.machine = info.Machine; info.Time.IsZero() {
-			info.Time = timeOf(replicas.TimeMs())
-		}
-		err = d.begins(&beginning{replaces: old, replicas: replicas, index: s.Meta().GetIndex(), term: s.Meta().GetTerm(), state: state})
+	if d.machine = info.Machine; info.Time.IsZero() {
+		info.Time = timeOf(replicas.TimeMs())
 	}
+	err = d.begins(&beginning{replaces: old, replicas: replicas, index: s.Meta().GetIndex(), term: s.Meta().GetTerm(), state: state})
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
 	}

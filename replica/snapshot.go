@@ -12,9 +12,11 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
+	"gopherwood/internal/vfs"
 )
 
-// Snapshot makes a snapshot of the present state, or of a later one, and waits until it is written.
+// Snapshot makes a snapshot of the present state, or of a later one, and waits until it is written. A Durable state
+// machine is flushed instead, so that the log can be compacted.
 func (r *Replica) Snapshot(ctx context.Context) error {
 	poll := time.NewTicker(r.cfg.Tick)
 	defer poll.Stop()
@@ -69,75 +71,53 @@ func (r *Replica) advance(s snapshotRequest) snapshotRequest {
 	return s
 }
 
-// TakeSnapshot writes the snapshot beside the running loop, and slowly while that has work: it must not cost more than
-// a part of a core.
+// TakeSnapshot writes the snapshot beside the running loop.
 func (h *host) TakeSnapshot(s *node.Snapshot) {
 	r := (*Replica)(h)
-	r.tasks.Add(1)
-	go func() {
-		defer r.tasks.Done()
+	w := r.snapshotWriter()
+	r.tasks.Go(func() {
 		start := time.Now()
-		bytes, err := r.writeSnapshot(s)
-		if err == nil {
+		bytes, err := r.writeSnapshot(s, w)
+		switch {
+		case err != nil:
+		case r.database != nil:
+			r.log.Debug("checkpoint written", "index", s.Meta.GetIndex())
+		default:
 			r.log.Info("snapshot written", "index", s.Meta.GetIndex(), "bytes", bytes, "took", time.Since(start).Round(time.Millisecond))
 		}
 		r.call(func() { r.node.SnapshotTaken(s, bytes, err) }, nil)
-	}()
+	})
 }
 
-func (r *Replica) writeSnapshot(s *node.Snapshot) (int64, error) {
-	w, err := r.dir.log.CreateSnapshot(s.Meta)
+func (r *Replica) writeSnapshot(s *node.Snapshot, w *snapshotWriter) (int64, error) {
+	defer s.Release()
+	file, err := r.dir.log.CreateSnapshot(s.Meta)
 	if err != nil {
 		return 0, err
 	}
-	p := &pacedWriter{w: w, r: r, began: time.Now()}
-	if err := s.Write(p); err != nil {
-		return 0, errors.Join(err, w.Abort())
+	if err := w.write(s, file); err != nil {
+		return 0, errors.Join(err, file.Abort())
 	}
-	if err := w.Commit(); err != nil {
+	if err := file.Commit(); err != nil {
 		return 0, err
 	}
-	return p.written, nil
-}
-
-// pacedWriter rests after each step for a multiple of the time that the step took, unless times are calm.
-type pacedWriter struct {
-	w       io.Writer
-	r       *Replica
-	began   time.Time
-	step    int
-	written int64
-}
-
-func (p *pacedWriter) Write(b []byte) (int, error) {
-	n, err := p.w.Write(b)
-	p.written += int64(n)
-	if p.step += n; p.step < snapshotStep || err != nil {
-		return n, err
-	}
-	p.step = 0
-	rest := min(snapshotSleep*time.Since(p.began), 100*time.Millisecond)
-	if p.r.calm.Load() {
-		rest = 0
-	}
-	select {
-	case <-time.After(rest):
-	case <-p.r.ctx.Done():
-		return n, ErrClosed
-	}
-	p.began = time.Now()
-	return n, nil
+	return w.written, nil
 }
 
 // SendSnapshot streams a snapshot file to a member.
 func (h *host) SendSnapshot(m *pb.Message) {
 	r := (*Replica)(h)
+	r.sendSnapshot(m, func() (vfs.File, error) { return r.dir.log.OpenSnapshotRaw(m.GetSnapshot().GetMetadata().GetIndex()) })
+}
+
+// sendSnapshot streams the file that open returns. Loop goroutine.
+func (r *Replica) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 	to, index := member.ID(m.GetTo()), m.GetSnapshot().GetMetadata().GetIndex()
 	r.following.snapshot(to, index)
 	r.tasks.Add(1)
 	go func() {
 		defer r.tasks.Done()
-		err := r.streamSnapshot(m)
+		err := r.streamSnapshot(m, open)
 		if err != nil {
 			r.log.Warn("failed to send a snapshot to a member; will retry", "member", to.Number(), "index", index, "error", err)
 		}
@@ -148,13 +128,17 @@ func (h *host) SendSnapshot(m *pb.Message) {
 	}()
 }
 
-func (r *Replica) streamSnapshot(m *pb.Message) error {
+func (r *Replica) streamSnapshot(m *pb.Message, open func() (vfs.File, error)) error {
 	to, meta := member.ID(m.GetTo()), m.GetSnapshot().GetMetadata()
-	f, size, err := r.dir.snapshotFile(meta.GetIndex())
+	f, err := open()
 	if err != nil {
 		return err
 	}
 	defer f.Close()
+	size, err := f.Size()
+	if err != nil {
+		return err
+	}
 	return r.transport.SendSnapshot(r.ctx, to.Server(), peer.SnapshotHeader{
 		From: member.ID(m.GetFrom()), To: to, Index: meta.GetIndex(), Term: meta.GetTerm(), Size: size, Raft: m,
 	}, io.NewSectionReader(f, 0, size), size, snapshotBytesPerSecond)
@@ -163,13 +147,13 @@ func (r *Replica) streamSnapshot(m *pb.Message) error {
 // Snapshot stores a snapshot file that another member sends, and then lets raft know.
 func (p *peerHandler) Snapshot(h peer.SnapshotHeader, src io.Reader) error {
 	r := (*Replica)(p)
-	if h.To != r.dir.id.RaftID || h.Raft == nil || h.Raft.GetSnapshot().GetMetadata().GetIndex() != h.Index {
-		return errors.New("the snapshot is for a raft id that this server no longer has")
-	}
 	ready := make(chan bool, 1)
 	r.call(func() { ready <- r.node != nil }, func() { ready <- false })
 	if !<-ready {
 		return errors.New("this server is not ready for a snapshot")
+	}
+	if h.To != r.dir.id.RaftID || h.Raft == nil || h.Raft.GetSnapshot().GetMetadata().GetIndex() != h.Index {
+		return errors.New("the snapshot is for a raft id that this server no longer has")
 	}
 	if err := r.dir.receive(h.Index, h.Term, src); err != nil {
 		return err
@@ -182,18 +166,19 @@ func (p *peerHandler) Snapshot(h peer.SnapshotHeader, src io.Reader) error {
 // Restore loads a snapshot into the state machine beside the running loop, which applies nothing meanwhile.
 func (h *host) Restore(index uint64) {
 	r := (*Replica)(h)
-	r.tasks.Add(1)
-	go func() {
-		defer r.tasks.Done()
+	r.publish()
+	r.callers.Go(func() {
 		start := time.Now()
 		state, bytes, err := r.loadSnapshot(index)
 		if err != nil {
-			r.fatal(err)
+			if !r.stopping() {
+				r.fatal(err)
+			}
 			return
 		}
 		r.log.Info("snapshot loaded", "index", index, "took", time.Since(start).Round(time.Millisecond))
 		r.call(func() { r.node.Restored(index, state, bytes) }, nil)
-	}()
+	})
 }
 
 // loadSnapshot reads a snapshot file into the state machine and returns the replica's part and the payload's size.
@@ -208,14 +193,19 @@ func (r *Replica) loadSnapshot(index uint64) (*node.State, int64, error) {
 		return nil, 0, fmt.Errorf("replica: size of snapshot %d: %w", index, err)
 	}
 	f.Prefetch()
-	c := &countingReader{r: f}
+	c := &countingReader{r: f, stopping: r.stopping}
 	if Phase(r.progress.phase.Load()) == Forming { // the start's
 		r.progress.begin(Loading, 0, size)
 		c.r = r.progress.read(f, f.Offset)
 	}
-	state, err := node.Load(c, r.machine)
-	if err == nil {
+	var state *node.State
+	if r.database != nil {
+		state, err = r.database.install(c, f.Meta())
+	} else if state, err = node.Load(c, r.machine); err == nil {
 		_, err = io.Copy(io.Discard, c) // the end mark carries the check of the whole
+	}
+	if errors.Is(err, node.ErrCheckpoint) {
+		err = fmt.Errorf("%w; %s is not Durable, so start the version that is, or use a backup", err, r.machine.name)
 	}
 	if err != nil {
 		return nil, 0, fmt.Errorf("replica: load snapshot %d: %w", index, err)
@@ -223,12 +213,17 @@ func (r *Replica) loadSnapshot(index uint64) (*node.State, int64, error) {
 	return state, c.n, nil
 }
 
+// countingReader also ends a long Restore when the replica stops.
 type countingReader struct {
-	r io.Reader
-	n int64
+	r        io.Reader
+	stopping func() bool
+	n        int64
 }
 
 func (c *countingReader) Read(b []byte) (int, error) {
+	if c.stopping() {
+		return 0, ErrClosed
+	}
 	n, err := c.r.Read(b)
 	c.n += int64(n)
 	return n, err

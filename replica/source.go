@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log/slog"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,15 +22,17 @@ import (
 // source is a survivor's log, open for reading. It goes by the log alone, so the identity file may be lost.
 type source struct {
 	Survivor
-	log         *raftlog.Log
-	lock        io.Closer
-	cluster     uint64
-	currentTerm uint64               // the highest that the survivor has seen
-	base        *pb.SnapshotMetadata // the newest snapshot
+	log          *raftlog.Log
+	lock         io.Closer
+	cluster      uint64
+	currentTerm  uint64               // the highest that the survivor has seen
+	base         *pb.SnapshotMetadata // the newest snapshot
+	baseState    *node.State          // its replicas' part; nil if it has no file
+	predecessors []node.Predecessor
 }
 
 func openSource(fsys vfs.FS, from string) (*source, error) {
-	d := &directory{fs: vfs.ReadOnly(fsys), path: from}
+	d := &directory{fs: vfs.ReadOnly(fsys), path: from, logger: slog.New(slog.DiscardHandler)}
 	names, err := fsys.List(from)
 	if err != nil {
 		return nil, fmt.Errorf(`replica: %s is not a readable data directory (for a backup or a snapshot file use "gopherwood cluster restore"): %v`, from, err)
@@ -78,7 +81,10 @@ func (s *source) close() error { return errors.Join(s.log.Close(), s.lock.Close(
 // readDirectory notes what the files beside the log say.
 func (s *source) readDirectory(d *directory, logPath string) error {
 	local, err := readLocal(d.fs, d.path)
-	s.Machine = local.Machine
+	s.Machine, s.Durable = local.Machine, local.Durable
+	if err == nil {
+		s.predecessors, err = d.predecessors()
+	}
 	if strings.Contains(filepath.Base(logPath), staleSuffix) {
 		s.Loss = "the log was moved aside as an old copy, or for a diverged snapshot"
 	}
@@ -109,17 +115,11 @@ func (s *source) readLog() error {
 		return err
 	}
 	s.base, s.Commit, s.currentTerm = snap.GetMetadata(), min(hard.GetCommit(), s.Index), max(hard.GetTerm(), s.Term)
-	if s.base.GetIndex() > node.BootstrapIndex {
-		f, err := s.log.OpenSnapshot(s.base.GetIndex())
-		if err != nil {
-			return err
-		}
-		defer f.Close()
-		state, err := node.ReadState(f)
-		if err != nil {
-			return err
-		}
-		s.Time = timeOf(state.TimeMs())
+	if s.baseState, err = newestState(s.log); err != nil {
+		return err
+	}
+	if s.baseState != nil {
+		s.Time, s.Durable = timeOf(s.baseState.TimeMs()), s.baseState.IsCheckpoint() // a full snapshot needs no database
 	}
 	return s.scan(func([]*pb.Entry) error { return nil })
 }

@@ -1,7 +1,7 @@
 package replica
 
 import (
-	"context"
+	"cmp"
 	"time"
 
 	"gopherwood/internal/engine/node"
@@ -12,7 +12,7 @@ import (
 type Status struct {
 	RaftID, Origin  uint64
 	Leadership      Leadership
-	Role            string // "leader", "follower", "candidate", "learner", or "forming"
+	Role            string // "leader", "follower", "candidate", "learner", "forming", or "loading" (its state, at the start)
 	Applied, Commit uint64 // indexes
 	LastIndex       uint64
 	SnapshotIndex   uint64 // of the newest snapshot on this member's disk
@@ -35,6 +35,12 @@ type Status struct {
 	SnapshotError string
 	// DiskFull is true while writes wait for space.
 	DiskFull bool
+	// Durable says that the state machine is one. SnapshotIndex is then the index up to which it was last flushed.
+	Durable bool
+	// Restoring is true while a snapshot from the leader is being loaded into the state machine.
+	Restoring bool
+	// Stalled is true while the state machine has made no progress for Config.ApplyTimeout.
+	Stalled bool
 	// Lists compares the members with Config.Peers of this server and of those connected to it.
 	Lists []ListStatus
 	// Foreign are servers of another ensemble that have tried to connect within the last minute.
@@ -76,29 +82,11 @@ type MemberStatus struct {
 	Active    bool   // answered within the last election timeout
 }
 
-// Status is this member's account of itself and, on the leader, of the others. It is for people: it waits for the loop,
-// a second at most.
+// Status is this member's account of itself and, on the leader, of the others. It is for people: it waits for the loop, a
+// second at most. While the state machine holds up the loop, it returns what was true just before.
 func (r *Replica) Status() Status {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	s, err := ask(ctx, r, func() Status {
-		if r.node == nil {
-			return Status{}
-		}
-		of := r.node.Status()
-		s := statusOf(&of)
-		if _, _, err := r.node.SnapshotStatus(); err != nil {
-			s.SnapshotError = err.Error()
-		}
-		s.Ensemble, s.Rebuilt = r.dir.id.ClusterID, stampOf(r.dir.id.ClusterID) != 0
-		s.Lists, s.Foreign = r.lists.status(), r.fencing.strangers()
-		s.DiskFull = r.writer.noSpace.Load()
-		if r.node.Held() {
-			s.Role, s.Forming, s.Leadership = "forming", r.hold.reason(), Leadership{Term: s.Leadership.Term}
-		}
-		return s
-	})
-	if err != nil || s.RaftID == 0 {
+	s := r.currentStatus()
+	if s.RaftID == 0 && r.ctx.Err() == nil {
 		if f := r.status.Load(); f != nil {
 			return *f
 		}
@@ -115,11 +103,68 @@ func (r *Replica) Status() Status {
 	return s
 }
 
+// currentStatus asks the loop, or takes the published copy. It is the zero value while there is no node, or none any more.
+func (r *Replica) currentStatus() Status {
+	p := &r.published
+	got := make(chan Status, 1)
+	asked := false
+	patience := time.NewTicker(statusPatience)
+	defer patience.Stop()
+	for waited := time.Duration(0); r.ctx.Err() == nil; waited += statusPatience {
+		if p.loading.Load() || p.blocked(waited) || waited >= statusTimeout {
+			return p.load(r.cfg.ApplyTimeout)
+		}
+		if !asked {
+			r.call(func() { got <- r.loopStatus() }, nil)
+			asked = true
+		}
+		select {
+		case s := <-got:
+			return s
+		case <-patience.C:
+		case <-r.ctx.Done():
+		}
+	}
+	return Status{}
+}
+
+// publish renews the published copy. Loop goroutine.
+func (r *Replica) publish() {
+	if r.node != nil {
+		r.published.store(r.loopStatus())
+	}
+}
+
+// loopStatus is Status on the loop goroutine.
+func (r *Replica) loopStatus() Status {
+	if r.node == nil {
+		return Status{}
+	}
+	of := r.node.Status()
+	s := statusOf(&of)
+	if _, _, err := r.node.SnapshotStatus(); cmp.Or(err, r.node.ExportError()) != nil {
+		s.SnapshotError = cmp.Or(err, r.node.ExportError()).Error()
+	}
+	r.describeDirectory(&s)
+	s.Lists, s.Foreign = r.lists.status(), r.fencing.strangers()
+	s.DiskFull = r.writer.noSpace.Load()
+	if r.node.Held() {
+		s.Role, s.Forming, s.Leadership = "forming", r.hold.reason(), Leadership{Term: s.Leadership.Term}
+	}
+	return s
+}
+
+// describeDirectory fills in what is known without a node. Loop goroutine.
+func (r *Replica) describeDirectory(s *Status) {
+	id := &r.dir.id
+	s.RaftID, s.Ensemble, s.Rebuilt, s.Durable = uint64(id.RaftID), id.ClusterID, stampOf(id.ClusterID) != 0, r.database != nil
+}
+
 func statusOf(of *node.Status) Status {
 	s := Status{
 		RaftID: uint64(of.RaftID), Origin: uint64(of.Origin), Leadership: leadershipOf(of.Leadership), Role: of.Role, Applied: of.Applied, Commit: of.Commit,
 		LastIndex: of.LastIndex, SnapshotIndex: of.SnapshotIndex, LogBytes: of.LogBytes, TimeMs: of.TimeMs, Commands: of.Commands,
-		Pending: of.Pending, Joint: of.Joint, Members: make([]MemberStatus, 0, len(of.Members)),
+		Pending: of.Pending, Joint: of.Joint, Restoring: of.Restoring, Stalled: of.Stalled, Members: make([]MemberStatus, 0, len(of.Members)),
 	}
 	for _, m := range of.Members {
 		s.Members = append(s.Members, MemberStatus{Member: memberOf(m.Member), Connected: m.Connected, Match: m.Match, Active: m.Active})

@@ -19,8 +19,8 @@ type Term struct {
 	cancel context.CancelCauseFunc
 }
 
-// Context ends when this member knows that it does not lead in this term any more, or when the replica stops. A process
-// that was paused learns it late: whatever must not happen after the term has to be a command that carries Number.
+// Context ends when this member knows that it does not lead in this term any more, when its state machine has hung
+// for Config.ApplyTimeout (with AsyncApply), or when the replica stops. A process that was paused learns it late: whatever must not happen after the term has to be a command that carries Number.
 func (t *Term) Context() context.Context { return t.ctx }
 
 // errTermOver is why a Term's context ends.
@@ -28,7 +28,8 @@ var errTermOver = errors.New("replica: this member is no longer the leader")
 
 // terms hands out the terms in which this member leads.
 type terms struct {
-	ch chan *Term // of one: the newest that nobody has taken
+	ctx context.Context // the replica's
+	ch  chan *Term      // of one: the newest that nobody has taken
 
 	mu  sync.Mutex
 	now *Term // nil while this member does not lead
@@ -42,8 +43,15 @@ type terms struct {
 //		lead(term.Context(), term.Number) // returns when the context ends
 //	}
 //
-// A term that is over before it is received is skipped. The channel is closed when the replica stops.
+// A term that is over before it is received is skipped. If a state machine that hung goes on before another member could
+// take over, a Term with the same Number follows. The channel is closed when the replica stops.
 func (r *Replica) Terms() <-chan *Term { return r.terms.ch }
+
+// leaderChanged lets those know who don't wait for the state machine. Loop goroutine.
+func (r *Replica) leaderChanged(l node.Leadership) {
+	r.publish()
+	r.terms.leaderChanged(l)
+}
 
 // leaderChanged is called on the loop goroutine.
 func (t *terms) leaderChanged(l node.Leadership) {
@@ -52,11 +60,11 @@ func (t *terms) leaderChanged(l node.Leadership) {
 	if t.now != nil && (!l.Mine || l.Term != t.now.Number) {
 		t.endLocked(errTermOver)
 	}
-	if !l.Mine || t.now != nil {
+	if !l.Mine || t.now != nil || t.ctx.Err() != nil {
 		return
 	}
 	t.now = &Term{Number: l.Term}
-	t.now.ctx, t.now.cancel = context.WithCancelCause(context.Background())
+	t.now.ctx, t.now.cancel = context.WithCancelCause(t.ctx)
 	t.ch <- t.now // there is room: endLocked has taken out the one before
 }
 
@@ -73,7 +81,7 @@ func (t *terms) endLocked(why error) {
 	}
 }
 
-// close ends the last term. The loop goroutine calls it when it ends.
+// close ends the last term, once ctx has ended.
 func (t *terms) close(why error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

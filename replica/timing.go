@@ -75,10 +75,10 @@ func (t *timing) persisted(rec *raftlog.Record) {
 }
 
 // Times returns the times of the entry with that index. It may be called on the loop goroutine alone, and is empty
-// without Config.Observer. Taken is of the command of this server's whose Waiter is being told, and means nothing
+// without Config.Observer or with AsyncApply. Taken is of the command of this server's whose Waiter is being told, and means nothing
 // elsewhere.
 func (r *Replica) Times(index uint64) (t Times) {
-	if r.cfg.Observer == nil {
+	if r.cfg.Observer == nil || r.cfg.AsyncApply {
 		return t
 	}
 	if r.timing.head < len(r.timing.taken) {

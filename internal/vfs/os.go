@@ -167,9 +167,19 @@ func (fsys osFS) Lock(name, owner string) (io.Closer, error) {
 	return held, nil
 }
 
+// flocked is a file that holds a lock.
+type flocked struct{ f *os.File }
+
+// Close unlocks first: a child process that is being started shares the lock until it calls exec, which would keep it
+// beyond the close.
+func (l flocked) Close() error {
+	_ = flock(l.f, unix.LOCK_UN) // closing releases it in any case
+	return l.f.Close()
+}
+
 // lockFile locks f, exclusively or shared, or closes it.
 func (fsys osFS) lockFile(f *os.File, how int) (held io.Closer, err error) {
-	held = f
+	held = flocked{f}
 	if err = fsys.refuse.ask(callLock); err == nil {
 		err = flock(f, how)
 	}

@@ -37,7 +37,10 @@ type Status struct {
 
 	DiskFull      bool   `json:"disk_full,omitempty"`
 	SnapshotError string `json:"snapshot_error,omitempty"`
-	Stopped       string `json:"stopped,omitempty"` // why, if the replica has stopped
+	Durable       bool   `json:"durable,omitempty"`   // the state is in a database
+	Restoring     bool   `json:"restoring,omitempty"` // it is loading a snapshot from the leader
+	Stalled       bool   `json:"stalled,omitempty"`   // its state machine makes no progress
+	Stopped       string `json:"stopped,omitempty"`   // why, if the replica has stopped
 
 	ClockMs int64    `json:"clock_ms"` // this server's, when it was asked
 	Go      string   `json:"go"`
@@ -90,6 +93,7 @@ func StatusOf(r *replica.Replica) *Status {
 		Pending: s.Pending, Joint: s.Joint, Forming: s.Forming, Machine: r.Machine(), Phase: p.Phase.String(), Done: p.Done, Total: p.Total,
 		LeftSeconds: p.Left.Seconds(), DiskFull: s.DiskFull, SnapshotError: s.SnapshotError, ClockMs: time.Now().UnixMilli(), Go: runtime.Version(),
 	}
+	out.Durable, out.Restoring, out.Stalled = s.Durable, s.Restoring, s.Stalled
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	if s.Ensemble != 0 {
 		out.Ensemble = hex(s.Ensemble)

@@ -12,9 +12,6 @@ import (
 
 // apply applies committed entries in order, inside one batch of the state machine.
 func (n *Node) apply(entries []*pb.Entry) {
-	if n.durable != nil && n.queue.mark == nil {
-		n.queue.mark = n.mark()
-	}
 	n.beginBatch()
 	for _, e := range entries {
 		if e.GetIndex() != n.applied.index+1 {

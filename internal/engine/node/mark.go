@@ -34,9 +34,6 @@ var (
 	errMarkCorrupt = errors.New("its stored position is corrupt")
 )
 
-// DetachedMark is a mark for a state that belongs to no ensemble, such as one that was read from a backup.
-func DetachedMark() []byte { return (&Mark{state: &State{}}).encode() }
-
 // mark is that of the last applied entry.
 func (n *Node) mark() []byte {
 	return (&Mark{n.cfg.Ensemble, n.applied, n.confState, n.state}).encode()

@@ -40,7 +40,7 @@ type queue struct {
 	finished position // of the last entry that the state machine has applied
 	commands uint64   // Node.commands there
 	acked    uint64   // of this server's origin stream, there
-	mark     []byte   // Durable: of the last entry of the last job that was started
+	mark     []byte   // Durable: of finished
 
 	// changeIndex must be finished before Raft accepts a membership change; until then it silently drops them.
 	changeIndex  uint64
@@ -54,7 +54,9 @@ type queue struct {
 }
 
 func (n *Node) newQueue() *queue {
-	return &queue{applier: n.cfg.Applier, next: &Job{callbacks: &n.callbacks}, spare: &Job{callbacks: &n.callbacks}, finished: n.applied}
+	q := &queue{applier: n.cfg.Applier, next: &Job{callbacks: &n.callbacks}, spare: &Job{callbacks: &n.callbacks}}
+	q.finished, q.mark = n.applied, n.mark()
+	return q
 }
 
 func (q *queue) add(s step) { q.next.steps = append(q.next.steps, s) }

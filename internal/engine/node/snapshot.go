@@ -198,8 +198,11 @@ func (n *Node) SnapshotStatus() (index uint64, writing bool, err error) {
 	return n.snap.index, n.snap.taking != nil || n.queue != nil && n.queue.snapshotDue, n.snap.err
 }
 
-// ExportError is why a member that needs the state of a Durable machine could not get it; nil once one could be written.
+// ExportError is why a member that needs the state of a Durable machine could not get it lately; otherwise nil.
 func (n *Node) ExportError() error {
+	if n.ticks > n.exports.retryTick+snapshotRetryTicks && n.exports.writing == nil {
+		return nil // nobody has asked again
+	}
 	return n.exports.err
 }
 
@@ -371,7 +374,7 @@ func (n *Node) Restored(index uint64, state *State, bytes int64) {
 		n.exports.bytes, bytes = bytes, 0 // checkpoints cost the same, whatever the size of the state
 	}
 	if q := n.queue; q != nil {
-		q.finished, q.mark = n.applied, nil
+		q.finished, q.mark = n.applied, n.mark()
 	}
 	n.snap.index, n.snap.bytes, n.snap.at = index, bytes, n.commands
 	n.reports.due = true

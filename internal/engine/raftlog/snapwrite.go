@@ -198,6 +198,34 @@ func (w *SnapshotWriter) Commit() error {
 	if w.compressor == nil {
 		return w.file.err
 	}
+	w.finish()
+	return w.file.commit()
+}
+
+// Detach ends a snapshot that is only to be copied elsewhere, in place of Commit. It returns the file, opened once for each
+// reader, and removes its name, so the log never knows of it.
+func (w *SnapshotWriter) Detach(readers int) (files []vfs.File, err error) {
+	if w.compressor == nil {
+		return nil, w.file.err
+	}
+	w.finish()
+	for err = w.file.err; err == nil && len(files) < readers; {
+		var f vfs.File
+		if f, err = w.file.snaps.fs.Open(w.file.name); err == nil {
+			files = append(files, f)
+		}
+	}
+	if err = errors.Join(err, w.file.abort()); err != nil {
+		for _, f := range files {
+			err = errors.Join(err, f.Close())
+		}
+		return nil, err
+	}
+	return files, nil
+}
+
+// finish writes the end. The file keeps any error.
+func (w *SnapshotWriter) finish() {
 	defer w.release()
 	if err := w.flush(); err == nil {
 		le := binary.LittleEndian
@@ -205,9 +233,8 @@ func (w *SnapshotWriter) Commit() error {
 		le.PutUint64(w.out[chunkHeaderSize:], w.total)
 		le.PutUint64(w.out[chunkHeaderSize+8:], w.chunks)
 		w.frame(0, 0)
-		_ = w.file.write(w.out) // commit reports it
+		_ = w.file.write(w.out)
 	}
-	return w.file.commit()
 }
 
 // Abort removes what was written. After Commit it does nothing.

@@ -58,7 +58,7 @@ func rank(members []Member) ([]Member, error) {
 		switch {
 		case s.Ensemble == "":
 			return 4
-		case s.Leader == 0:
+		case s.Leader == 0, s.Stalled, s.Restoring:
 			return 3
 		case s.Role == "follower" && s.Phase == replica.Running.String() && !s.DiskFull:
 			return 0

@@ -34,7 +34,7 @@ func Recover(o Options, sources []string) (*Report, error) {
 	}
 	c := o.config(sources...)
 	err = errOtherService
-	if best.Machine == "" || best.Machine == serverMachine {
+	if best.Machine == "" && !best.Durable || best.Machine == serverMachine {
 		r := &replayer{tree: tree.New(o.Tree), lastWrite: best.Time, ours: best.Machine != ""}
 		if err = replica.Recover(best.Dir, c, r); err == nil {
 			report.Tree = &r.summary

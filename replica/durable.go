@@ -1,0 +1,202 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/member"
+)
+
+// Durable may be implemented by a state machine that keeps its state in a database. It implies Config.AsyncApply.
+//
+// The database stores a mark, an opaque position in the log, in the same transaction as each batch of commands. A start
+// resumes from the mark: nothing is restored, and each command takes effect once, also after a power loss has undone the
+// last commits. No periodic snapshots are written; the log is compacted after Flush. View is called only for a backup, or
+// for a member that is new or far behind, and its output is staged in Config.Dir until it is sent.
+//
+// A batch is BeginBatch, Apply for each command, Commit, the waiters, and EndBatch. Unlike those of other state machines,
+// the waiters are told after Commit, so results must stay valid until then. A batch that only releases barriers has no
+// Commit.
+//
+// Restore must also discard what the database held. It need not be atomic: it is followed by a batch with a Commit and by
+// Flush, and is repeated at the next start until these have succeeded.
+//
+// The database and Config.Dir belong together. If the database is lost, is an old copy, or is another ensemble's, the member
+// waits until the others have a leader, moves its log aside, and rejoins as a new member, whose state Restore replaces. A
+// member without others fails to start with ErrDatabaseMismatch.
+type Durable interface {
+	// Open returns the mark of the last commit that the database has kept, or nil if it is empty. Start calls it once, before
+	// any other method.
+	Open() (mark []byte, err error)
+	// Commit stores the changes of the current batch and mark atomically, and makes them visible to readers. It need not
+	// sync, but a crash must leave the database as it was after some Commit. If an Apply of the batch met an I/O error, Commit
+	// stores nothing and returns that error. An error stops this member, and the batch is applied again at its next start.
+	// mark must not be modified.
+	Commit(mark []byte) error
+	// Flush makes all commits durable. Nothing is applied meanwhile. An error stops this member.
+	Flush() error
+}
+
+// ErrDatabaseMismatch says that a Durable state machine's database and the data directory don't belong together, and that
+// no other member can supply the state. Neither of them was changed.
+var ErrDatabaseMismatch = errors.New("the state machine's database does not match the data directory")
+
+// databaseHint ends messages about a database that may hold the last copy of the state.
+const databaseHint = `start with the database and the data directory that belong together, or use "gopherwood cluster restore"; ` +
+	"if only the database is left, replica.Seed makes a data directory from its View"
+
+// database brings a Durable state machine and the log together at a start. It belongs to whoever drives the replica.
+type database struct {
+	r    *Replica
+	mark []byte // that Open has returned
+}
+
+// open reads the mark. It runs before the directory gets an identity, so that a refusal leaves that empty.
+func (db *database) open() (err error) {
+	r := db.r
+	if db.mark, err = r.machine.Open(); err != nil || len(db.mark) == 0 || len(r.cfg.Peers) > 1 {
+		return err
+	}
+	if err := r.dir.mayStart(); err != nil {
+		return err
+	}
+	id, err := readIdentity(r.dir.fs, r.dir.path)
+	if err == nil && (id == nil || !id.formed()) {
+		err = fmt.Errorf("replica: %w: the database holds a state, but %s has no Raft log; %s", ErrDatabaseMismatch, r.dir.path, databaseHint)
+	}
+	return err
+}
+
+// hasState reports whether there is a database, and it was not empty at the start.
+func (db *database) hasState() bool { return db != nil && len(db.mark) > 0 }
+
+// stored collects what the start has found. There is a log.
+func (db *database) stored() (*node.Stored, error) {
+	d := &db.r.dir
+	s := &node.Stored{Mark: db.mark, Ensemble: d.id.ClusterID}
+	var err error
+	if s.Base, err = newestState(d.log); err == nil {
+		s.Predecessors, err = d.predecessors()
+	}
+	return s, err
+}
+
+// mismatch says why the member can't go on with its log; nil if it can. Where there is nobody to rejoin, that is the error.
+func (db *database) mismatch() (*node.MarkError, error) {
+	d := &db.r.dir
+	if d.log == nil {
+		return nil, nil
+	}
+	s, err := db.stored()
+	if err != nil || s.NeedsInstall() {
+		return nil, err
+	}
+	_, err = s.Resume(d.log)
+	mismatch, ok := errors.AsType[*node.MarkError](err)
+	switch {
+	case !ok:
+		return nil, err
+	case len(db.r.cfg.Peers) <= 1 || d.id.first():
+		return nil, fmt.Errorf("replica: %w %s: %s; %s", ErrDatabaseMismatch, d.path, mismatch.Reason, databaseHint)
+	}
+	return mismatch, nil
+}
+
+// rejoinIfNeeded gives up a log that does not match the database. It does so only once the others have shown that they work
+// without this member: if all were started with a wrong path to their databases, none loses anything.
+func (db *database) rejoinIfNeeded() error {
+	r := db.r
+	mismatch, err := db.mismatch()
+	if mismatch == nil {
+		return err
+	}
+	why := mismatch.Error() + "; it rejoins as a new member once the other servers have a leader"
+	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why, Durable: true})
+	r.log.Error("this server can't resume: " + why + "; otherwise " + databaseHint)
+	if err := db.awaitLeader(); err != nil {
+		return err
+	}
+	if err := r.dir.mark(staleFile, mismatch.Error()); err != nil {
+		return err
+	}
+	err = r.dir.closeLog()
+	if r.dir.log = nil; err != nil {
+		return fmt.Errorf("replica: %w", err)
+	}
+	return r.admitted(r.dir.open())
+}
+
+// awaitLeader returns when another member has led for longer than a leader can without a quorum.
+func (db *database) awaitLeader() error {
+	r := db.r
+	ask := time.NewTicker(formEvery)
+	defer ask.Stop()
+	var work batchOfEvents
+	var leader member.ID
+	var since time.Time
+	for {
+		select {
+		case <-ask.C:
+			r.probe()
+		case <-r.inbox.wake:
+		case <-r.ctx.Done():
+			return ErrClosed
+		}
+		r.inbox.take(&work)
+		for _, c := range work.calls {
+			c.run()
+		}
+		for _, m := range work.messages {
+			switch leads := m.Probe.Leader == m.From; {
+			case m.Kind != peer.KindProbeReply || m.Probe.ClusterID != r.dir.id.ClusterID:
+			case !leads && m.From == leader:
+				leader = 0
+			case leads && m.From != leader:
+				leader, since = m.From, time.Now()
+			case leads && time.Since(since) > provenLeaderTicks*r.cfg.Tick:
+				return nil
+			}
+		}
+	}
+}
+
+// load makes the state machine ready for the node. It returns the mark to resume from, or else the state of the snapshot that it has installed.
+func (db *database) load(newest uint64) (mark *node.Mark, state *node.State, err error) {
+	r := db.r
+	s, err := db.stored()
+	if err != nil {
+		return nil, nil, err
+	}
+	if s.NeedsInstall() {
+		r.log.Info("the newest snapshot holds a full state; it replaces the database's", "index", newest)
+		state, _, err = r.loadSnapshot(newest)
+		return nil, state, err
+	}
+	if mark, err = s.Resume(r.dir.log); err != nil {
+		return nil, nil, fmt.Errorf("replica: %w; %s", err, databaseHint)
+	}
+	if mark != nil {
+		r.log.Info("the state machine resumes from its database", "index", mark.Index())
+	}
+	return mark, nil, nil
+}
+
+// install restores a snapshot into the database, and replaces its file by a checkpoint. No job runs meanwhile.
+func (db *database) install(snapshot io.Reader, meta *pb.SnapshotMetadata) (state *node.State, err error) {
+	r := db.r
+	defer r.machine.guard(&err)
+	state, checkpoint, err := node.Install(snapshot, meta, r.dir.id.ClusterID, r.machine, r.machine)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := r.writeSnapshot(checkpoint, r.snapshotWriter()); err != nil {
+		r.log.Warn("failed to replace the snapshot by a checkpoint; a restart before the next checkpoint restores it again", "error", err)
+	}
+	return state, nil
+}

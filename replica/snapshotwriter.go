@@ -1,0 +1,68 @@
+package replica
+
+import (
+	"errors"
+	"io"
+	"time"
+
+	"gopherwood/internal/engine/node"
+)
+
+// snapshotWriter is what a view is written to. It fails once the result is of no use. If it is paced, it rests after each
+// step for a multiple of the time that the step took, unless times are calm: a snapshot must not cost more than a part of a
+// core.
+type snapshotWriter struct {
+	r      *Replica
+	epoch  uint64 // Replica.viewEpoch when the view was taken
+	paced  bool
+	wanted func() bool // nil: always
+
+	w       io.Writer
+	began   time.Time
+	step    int
+	written int64
+}
+
+var (
+	errViewReplaced = errors.New("replica: a snapshot from the leader is replacing this state; try again")
+	errViewUnwanted = errors.New("replica: the backup was canceled")
+)
+
+func (r *Replica) snapshotWriter() *snapshotWriter {
+	return &snapshotWriter{r: r, epoch: r.viewEpoch.Load(), paced: true}
+}
+
+// write writes the snapshot's payload to w, and closes the view if that is this goroutine's to do.
+func (p *snapshotWriter) write(s *node.Snapshot, w io.Writer) error {
+	defer s.Release()
+	p.w, p.began = w, time.Now()
+	return s.Write(p)
+}
+
+func (p *snapshotWriter) Write(b []byte) (int, error) {
+	switch {
+	case p.r.stopping():
+		return 0, ErrClosed
+	case p.r.viewEpoch.Load() != p.epoch:
+		return 0, errViewReplaced
+	case p.wanted != nil && !p.wanted():
+		return 0, errViewUnwanted
+	}
+	n, err := p.w.Write(b)
+	p.written += int64(n)
+	if p.step += n; p.step < snapshotStep || !p.paced || err != nil {
+		return n, err
+	}
+	p.step = 0
+	rest := min(snapshotSleep*time.Since(p.began), 100*time.Millisecond)
+	if p.r.calm.Load() {
+		rest = 0
+	}
+	select {
+	case <-time.After(rest):
+	case <-p.r.ctx.Done():
+		return n, ErrClosed
+	}
+	p.began = time.Now()
+	return n, nil
+}
