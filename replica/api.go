@@ -243,7 +243,7 @@ func (w *waiter) afterStop() outcome {
 //
 // A change of leader is no reason to try again: the replica does that itself.
 func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
-	if err := ctx.Err(); err != nil {
+	if err := ctx.Err(); err != nil && len(data) <= MaxCommandBytes {
 		return nil, fmt.Errorf("%w: %w", notProposedError{}, err)
 	}
 	w := r.newWaiter()

@@ -62,11 +62,15 @@ func TestReusedTermIsDetected(t *testing.T) {
 }
 
 func TestReportWithoutAnchor(t *testing.T) {
-	const trailer = 1 + 1 + 8 + 8
-	r := report{to: 7, applied: position{5, 2}, digests: []digest{{4, 9}}, anchor: anchor{position{3, 2}, 11}, verdict: 13}
+	const finished = 1
+	const trailer = 1 + 1 + 8 + 8 + finished
+	r := report{to: 7, applied: position{5, 2}, digests: []digest{{4, 9}}, anchor: anchor{position{3, 2}, 11}, verdict: 13, finished: 4, busy: true}
 	b := r.append(nil)
-	if got, ok := decodeReport(b); !ok || got.anchor != r.anchor || got.verdict != r.verdict {
+	if got, ok := decodeReport(b); !ok || got.anchor != r.anchor || got.verdict != r.verdict || got.finished != 4 || !got.busy || got.wantsCheck {
 		t.Errorf("%+v, %v", got, ok)
+	}
+	if got, ok := decodeReport(b[:len(b)-finished]); !ok || got.anchor != r.anchor || got.finished != r.applied.index {
+		t.Errorf("without the finished index: %+v, %v", got, ok)
 	}
 	if got, ok := decodeReport(b[:len(b)-trailer]); !ok || got.applied != r.applied || got.anchor != (anchor{}) || len(got.digests) != 1 {
 		t.Errorf("without the anchor: %+v, %v", got, ok)
