@@ -44,17 +44,17 @@
 // Each is told apart by errors.Is or errors.As, and says what happened to the command:
 //
 //	ErrTooLarge         not applied      the command is larger than MaxCommandBytes
-//	ErrBusy             not applied      too much is under way, or ctx ended while Do waited for room
+//	ErrBusy             not applied      too much is in flight, or ctx ended before Do had room for the command
 //	ErrOutcomeUnknown   may be applied   ctx ended before there was a result, or the result was lost in a snapshot
 //	ErrClosed           may be applied   the replica has stopped while the command was under way
 //	ErrNotLeader        not done         only the leader can do it; a *NotLeaderError says who leads
 //	ErrNoSuccessor      not done         no other server can take over leadership
 //	*NotSyncedError, ErrReconfigInProgress, ErrNoVoters, ErrTwice
 //	                    not done         Reconfigure refuses the change
-//	*MachineError                        the state machine has panicked, or could not write or restore its state
+//	*MachineError                        the state machine has panicked, or could not write, store or restore its state
 //
 // A replica that can't go on closes Done; Err says why. Its process should end then, and be started again. With
-// ErrFenced it needs an operator first.
+// ErrFenced it needs an operator first, as does a Start that fails with ErrDatabaseMismatch.
 //
 // # Leadership
 //
@@ -65,6 +65,16 @@
 // decides as the leader is a command that carries Term.Number, which Apply compares with Command.Term: then the words
 // of a deposed leader have no effect, whenever they arrive. That is the fencing that an election by a lock service
 // leaves to its user.
+//
+// # Slow state machines, and state on disk
+//
+// By default the state machine runs on the goroutine that also answers heartbeats, which is fastest if a batch takes no more
+// than some milliseconds. With Config.AsyncApply it has its own goroutine: a slow one holds up Propose and causes no
+// election, and one that hangs for Config.ApplyTimeout loses leadership.
+//
+// A state machine that implements Durable keeps its state in a database, which may be larger than memory. It resumes from
+// the position that it has stored, and writes a full copy only for a backup or for a member that is far behind.
+// examples/ledger is one, on Pebble.
 //
 // # Snapshots, backup, restore
 //
@@ -87,13 +97,14 @@
 //
 // A command has up to MaxCommandBytes, 4 MiB; a server has up to 8 MiB of commands under way, then Propose waits; an
 // ensemble has up to 64 members, of which up to 16 may be guests; up to 65536 barriers wait at a time. The log is cut
-// at snapshots, so the data directory holds about twice the state, and 256 MiB more while a member is away. The state
-// itself is in the memory of the state machine. The other bounds are in limits.go.
+// at snapshots, so the data directory holds about twice the state, and 256 MiB more while a member is away. That of a
+// Durable state machine holds the log, and one copy of the state while that is being sent or restored. The other bounds are in limits.go.
 //
 // # Goroutines
 //
 // One loop goroutine per Replica owns the stepped core (internal/engine/node) and calls the state machine's Apply, View, Tick,
-// Message, LeaderChanged and every Waiter. Beside it run one goroutine that writes the log, one that prepares log
+// Message, LeaderChanged and every Waiter; with AsyncApply a second goroutine makes those calls.
+// Beside them run one goroutine that writes the log, one that prepares log
 // segments, one for each snapshot that is being written, sent, received or loaded, one that watches the disk, and those
 // of the transport. All end before Close returns.
 //
@@ -105,6 +116,6 @@
 //
 // # What it does not do
 //
-// It does not shard, does not keep a state that is larger than memory, does not look into commands, and can't make a
+// It does not shard, does not look into commands, and can't make a
 // state machine deterministic.
 package replica

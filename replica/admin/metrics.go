@@ -30,6 +30,8 @@ func (h *handler) metrics(w http.ResponseWriter, _ *http.Request) {
 	one("gauge", "running", "1 once the Raft log has been replayed after startup.", bit(s.Phase == "running"))
 	one("gauge", "disk_full", "1 while a full disk blocks writes.", bit(s.DiskFull))
 	one("gauge", "snapshot_failed", "1 if the last snapshot attempt failed.", bit(s.SnapshotError != ""))
+	one("gauge", "apply_stalled", "1 while the state machine has made no progress for ApplyTimeout.", bit(s.Stalled))
+	one("gauge", "restoring", "1 while a snapshot from the leader is being restored.", bit(s.Restoring))
 	one("gauge", "stopped", "1 if the replica has stopped.", bit(s.Stopped != ""))
 	own := slices.DeleteFunc(s.Differences, func(d Difference) bool { return d.ListOf != member.Number(s.Server) })
 	one("gauge", "server_list_differences", "Differences between this server's configured server list and the actual membership.", len(own))

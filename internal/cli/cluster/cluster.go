@@ -60,6 +60,13 @@ func NewCommand() *cobra.Command {
 	return cmd
 }
 
+// untilSignalOr returns a context that ends with an interrupt, or after the timeout.
+func untilSignalOr(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	ctx, stop := cliutil.Until(parent)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	return ctx, func() { cancel(); stop() }
+}
+
 // command makes a cluster command.
 func (c *Client) command(use, short, long string, args cobra.PositionalArgs, run func(ctx context.Context, cmd *cobra.Command, args []string) error) *cobra.Command {
 	cmd := &cobra.Command{
@@ -68,10 +75,8 @@ func (c *Client) command(use, short, long string, args cobra.PositionalArgs, run
 			if err := cliutil.CheckTimeout(c.Timeout); err != nil {
 				return err
 			}
-			ctx, stop := cliutil.Until(cmd.Context())
+			ctx, stop := untilSignalOr(cmd.Context(), c.Timeout)
 			defer stop()
-			ctx, cancel := context.WithTimeout(ctx, c.Timeout)
-			defer cancel()
 			return run(ctx, cmd, args)
 		},
 	}

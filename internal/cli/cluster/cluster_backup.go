@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,7 +22,12 @@ const backupHelp = `The backup contains every write acknowledged before it began
 if --admin lists one; clients are not blocked.
 
 The file is verified as it arrives and is written atomically. "-" writes to standard output: keep that
-output only if the exit code is 0.`
+output only if the exit code is 0.
+
+For a service that keeps its state in a database, the default --timeout is 6 hours.`
+
+// databaseBackupTimeout replaces the default timeout where the state may be far larger than memory.
+const databaseBackupTimeout = 6 * time.Hour
 
 func (c *Client) backup() *cobra.Command {
 	allowStale := false
@@ -33,6 +39,11 @@ func (c *Client) backup() *cobra.Command {
 			members, err := c.backupSources(ctx)
 			if err != nil {
 				return err
+			}
+			if !cmd.Flags().Changed("timeout") && recovery.KeepsStateOnDisk(members) {
+				var stop context.CancelFunc
+				ctx, stop = untilSignalOr(cmd.Context(), databaseBackupTimeout)
+				defer stop()
 			}
 			var info replica.BackupInfo
 			write := func(w io.Writer) (err error) {

@@ -102,6 +102,10 @@ func voterProblem(voter admin.Member, view *admin.Status, all []doctor.Member) s
 		return "is not connected to the ensemble"
 	case s.DiskFull:
 		return "has a full disk"
+	case s.Stalled:
+		return "has a state machine that is not making progress"
+	case s.Restoring:
+		return "is restoring a snapshot"
 	}
 	return ""
 }

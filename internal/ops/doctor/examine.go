@@ -99,6 +99,14 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	if s.DiskFull {
 		r.Add("error", s.Server, "free space on its data directory's filesystem", "its disk is full; writes are blocked")
 	}
+	switch backlog := s.Commit - min(s.Commit, s.Applied); {
+	case s.Stalled:
+		r.Add("error", s.Server, "check its database and disk, and take a goroutine dump; restart it if it does not recover", "its state machine is not making progress, at index %d", s.Applied)
+	case s.Restoring:
+		r.Add("warning", s.Server, "wait, and restart no other server meanwhile", "it is restoring a snapshot from the leader")
+	case backlog > maxHealthyLag && s.Phase == "running":
+		r.Add("warning", s.Server, "check its database and disk, or reduce the write load", "its state machine is %d entries behind its Raft log", backlog)
+	}
 	if s.SnapshotError != "" {
 		r.Add("error", s.Server, "fix the cause: its Raft log grows until a snapshot succeeds", "its last snapshot failed: %s", s.SnapshotError)
 	}
