@@ -48,6 +48,8 @@ func addHelp(root *cobra.Command) {
 	})
 	root.InitDefaultHelpCmd() // it completes the names of commands
 	root.InitDefaultCompletionCmd()
+	root.InitDefaultVersionFlag()
+	root.Flags().Lookup("version").Usage = "print the version"
 	walk(root, func(cmd *cobra.Command) {
 		cmd.Example = indent(examples[cmd.CommandPath()])
 		addSections(cmd)

@@ -66,7 +66,7 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 	if servers == "" {
 		servers = fmt.Sprintf("127.0.0.1:%d", cliutil.ArkPort)
 	}
-	f.StringVar(&s.servers, "servers", servers, "metadata servers, as host:port,host:port; default from "+cliutil.ArkVariable)
+	f.StringVar(&s.servers, "servers", servers, "metadata servers, as host:port,host:port; overrides "+cliutil.ArkVariable)
 	f.DurationVar(&s.timeout, "timeout", time.Minute, "how long to retry unreachable servers; longer than 1m counts as 1m")
 	s.tls.ArkFlags(f)
 	cliutil.GroupFlags(f, "Connection", "servers", "timeout", "tls-cert", "tls-key", "tls-ca")

@@ -113,6 +113,9 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	if err := s.tls.Check(); err != nil {
 		return c, err
 	}
+	if _, err := server.NextPort(s.listen); s.listen != "" && err != nil {
+		return c, cliutil.Usagef("--listen %q is invalid; use host:port with a port from 1 to %d", s.listen, cliutil.MaxPort-1)
+	}
 	c = server.Config{ID: uint16(s.id), Dir: s.dataDir, Disks: s.disks, Listen: s.listen, Servers: s.servers, Copies: s.copies}
 	if s.address != "" {
 		if c.Addr, err = arkAddr(s.address); err != nil {

@@ -84,7 +84,7 @@ func addBenchServer(cmd *cobra.Command, server *string) {
 	if from == "" {
 		from = cliutil.DefaultServer
 	}
-	cmd.Flags().StringVar(server, "server", from, "servers, as host:port,host:port[/chroot]; default from "+cliutil.ServerVariable)
+	cmd.Flags().StringVar(server, "server", from, "servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
 }
 

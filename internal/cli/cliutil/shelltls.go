@@ -32,8 +32,8 @@ type ClientTLS struct {
 // Flags adds the flags to a command.
 func (t *ClientTLS) Flags(f *pflag.FlagSet) {
 	f.BoolVar(&t.on, "tls", false, "connect with TLS and trust the system's CAs")
-	f.StringVar(&t.files.CA, "tls-ca", "", "connect with TLS and trust the CAs in this file (PEM, PKCS #12 or JKS); default from "+tlsCAVariable)
-	f.StringVar(&t.files.Cert, "tls-cert", "", "client certificate file for mutual TLS; default from "+tlsCertVariable)
+	f.StringVar(&t.files.CA, "tls-ca", "", "connect with TLS and trust the CAs in this file (PEM, PKCS #12 or JKS); overrides "+tlsCAVariable)
+	f.StringVar(&t.files.Cert, "tls-cert", "", "client certificate file for mutual TLS; overrides "+tlsCertVariable)
 	f.StringVar(&t.files.Key, "tls-key", "", "PEM private key file (default: "+tlsKeyVariable+", or read from --tls-cert)")
 	f.StringVar(&t.passwordFile, "tls-password-file", "", "file with the password of --tls-cert, --tls-key and --tls-ca; alternatively, "+tlsPasswordVariable+" can hold the password itself")
 	f.StringVar(&t.serverName, "tls-server-name", "", "name to verify in the server's certificate (default: the host dialed)")

@@ -85,8 +85,8 @@ func (c *Client) command(use, short, long string, args cobra.PositionalArgs, run
 		addr = cliutil.DefaultAdmin
 	}
 	f := cmd.Flags()
-	f.StringVar(&c.addrs, "admin", addr, "admin addresses, as host:port,host:port or https://host:port; default from "+cliutil.AdminVariable)
-	f.StringVar(&c.auth, "auth", "", "credentials, as scheme:credentials (digest:user:password); default from "+cliutil.AuthVariable+"; not needed by root or the server's user on the server's host")
+	f.StringVar(&c.addrs, "admin", addr, "admin addresses, as host:port,host:port or https://host:port; overrides "+cliutil.AdminVariable)
+	f.StringVar(&c.auth, "auth", "", "credentials, as scheme:credentials (digest:user:password); overrides "+cliutil.AuthVariable+"; not needed by root or the server's user on the server's host")
 	f.BoolVar(&c.json, "json", false, "print JSON")
 	f.DurationVar(&c.Timeout, "timeout", clusterTimeout, "timeout for the whole command")
 	cliutil.GroupFlags(f, "Connection", "admin", "auth", "timeout")

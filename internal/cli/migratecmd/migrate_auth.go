@@ -23,7 +23,7 @@ type authFlags struct {
 
 func (f *authFlags) define(fs *pflag.FlagSet, fallback string) {
 	fs.StringArrayVar(&f.values, "zookeeper-auth", nil,
-		"credentials that may write /zookeeper/config, such as digest:super:PASSWORD; may be repeated; default from "+fallback)
+		"credentials that may write /zookeeper/config, such as digest:super:PASSWORD; may be repeated; overrides "+fallback)
 	fs.StringVar(&f.file, "zookeeper-auth-file", "", "file with such credentials, one per line; keeps them out of the process list")
 }
 

@@ -2,14 +2,11 @@ package reference
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/ops/adminserver"
@@ -64,8 +61,9 @@ func Metrics(server, replica string) (string, error) {
 	p.heading(2, "Ark")
 	p.prose("At `/metrics` of `gopherwood ark serve`. Every server exports `ark_ready`, `ark_metadata_leader`, " +
 		"`ark_feature_level` and `ark_disk_*`; only the metadata leader exports the others.")
-	p.metrics(parseMetrics(expose(arkadmin.MetricCatalog)))
-	return p.String(), nil
+	ark, err := gather(arkadmin.MetricCatalog)
+	p.metrics(ark)
+	return p.String(), err
 }
 
 func (p *page) metrics(all []adminserver.Metric) {
@@ -93,12 +91,19 @@ func (p *page) metricNames(all []adminserver.Metric) {
 	}
 }
 
-// expose formats a collector's metrics as Prometheus would scrape them.
-func expose(c prometheus.CollectorFunc) string {
-	registry, w := prometheus.NewRegistry(), httptest.NewRecorder()
+// gather describes a collector's metrics.
+func gather(c prometheus.CollectorFunc) (all []adminserver.Metric, err error) {
+	registry := prometheus.NewRegistry()
 	registry.MustRegister(c)
-	promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.PanicOnError}).ServeHTTP(w, &http.Request{})
-	return w.Body.String()
+	families, err := registry.Gather()
+	for _, f := range families {
+		m := adminserver.Metric{Name: f.GetName(), Type: strings.ToLower(f.GetType().String()), Help: f.GetHelp()}
+		for _, label := range f.GetMetric()[0].GetLabel() {
+			m.Labels = append(m.Labels, label.GetName())
+		}
+		all = append(all, m)
+	}
+	return all, err
 }
 
 // parseMetrics describes the metrics in a scrape, except those of the runtime. Each must begin with its HELP line.

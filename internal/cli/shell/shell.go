@@ -83,10 +83,10 @@ func (s *Shell) flags(cmd *cobra.Command) {
 		server = cliutil.DefaultServer
 	}
 	f := cmd.Flags()
-	f.StringVar(&s.Server, "server", server, "servers, as host:port,host:port[/chroot]; default from "+cliutil.ServerVariable)
+	f.StringVar(&s.Server, "server", server, "servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
 	f.BoolVar(&s.json, "json", false, "print JSON")
 	f.DurationVar(&s.timeout, "timeout", cliutil.DefaultTimeout, "timeout for the whole command")
-	f.StringArrayVar(&s.auth, "auth", nil, "credentials, as scheme:credentials (digest:user:password); may be repeated; default from "+cliutil.AuthVariable+
+	f.StringArrayVar(&s.auth, "auth", nil, "credentials, as scheme:credentials (digest:user:password); may be repeated; overrides "+cliutil.AuthVariable+
 		", which keeps them out of the process list")
 	f.StringVar(&s.sasl, "sasl", "", "SASL login, as mechanism:user[:password] with digest-md5 or scram-sha-256; the password is otherwise "+
 		"taken from "+cliutil.PasswordVariable)

@@ -54,7 +54,7 @@ Exit codes: 0 success, 1 other failure, 2 usage error, 8 cannot connect.`,
 		admin = v
 	}
 	fs := cmd.Flags()
-	fs.StringSliceVar(&f.admin, "admin", strings.Split(admin, ","), "admin addresses, as host:port,host:port or https://host:port; default from "+cliutil.AdminVariable)
+	fs.StringSliceVar(&f.admin, "admin", strings.Split(admin, ","), "admin addresses, as host:port,host:port or https://host:port; overrides "+cliutil.AdminVariable)
 	fs.StringVar(&f.url, "command-url", "/commands", "URL path of the admin commands (admin.commandURL)")
 	fs.IntVarP(&f.n, "number", "n", 10, "rows per list")
 	fs.BoolVar(&f.json, "json", false, "print JSON, one line for each server")
