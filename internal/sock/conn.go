@@ -18,6 +18,7 @@ type conn struct {
 	in, out half
 	onRead  func(fd uintptr) bool
 	onWrite func(fd uintptr) bool
+	onTry   func(fd uintptr)
 }
 
 // half is one direction's call under way.
@@ -40,6 +41,7 @@ func Wrap(c net.Conn) net.Conn {
 	}
 	w := &conn{TCPConn: tcp, raw: raw}
 	w.onRead, w.onWrite = w.readReady, w.writeReady
+	w.onTry = func(fd uintptr) { w.writeReady(fd) }
 	return w
 }
 
@@ -73,6 +75,21 @@ func (c *conn) Write(b []byte) (int, error) {
 		err = c.explain("write", failed)
 	}
 	return n, err
+}
+
+// TryWrite writes as much of b as the socket takes at once, and returns how much that was. It never waits, and so
+// ignores the write deadline. It writes nothing if c is not a connection from Wrap, or has failed, which the next Write
+// reports. It must not run beside a Write.
+func TryWrite(c net.Conn, b []byte) int {
+	w, ok := c.(*conn)
+	if !ok {
+		return 0
+	}
+	w.out = half{b: b}
+	_ = w.raw.Control(w.onTry) // it fails when c is closed
+	n := w.out.n
+	w.out = half{}
+	return n
 }
 
 // readReady is called with the descriptor: first at once, then whenever there may be something.

@@ -126,6 +126,41 @@ func TestErrorsOfTheOtherSide(t *testing.T) {
 	}
 }
 
+// TryWrite fills the socket and then takes nothing, whatever the deadline, and Write goes on where it ended.
+func TestTryWrite(t *testing.T) {
+	a, b := pair(t)
+	sent := make([]byte, 64<<20)
+	for i := 0; i < len(sent); i += 251 {
+		sent[i] = byte(i)
+	}
+	if err := a.SetWriteDeadline(time.Now().Add(-time.Hour)); err != nil {
+		t.Fatal(err)
+	}
+	n := TryWrite(a, sent)
+	if n == 0 || n == len(sent) {
+		t.Fatalf("a socket that nobody reads took %d of %d bytes", n, len(sent))
+	}
+	sent = sent[:n+1000]
+	wrote := make(chan error, 1)
+	go func() {
+		err := a.SetWriteDeadline(time.Time{})
+		if err == nil {
+			_, err = a.Write(sent[n:])
+		}
+		wrote <- errors.Join(err, a.Close())
+	}()
+	got, err := io.ReadAll(b)
+	if err := errors.Join(err, <-wrote); err != nil || !bytes.Equal(got, sent) {
+		t.Errorf("read %d bytes, %v; want %d as they were sent", len(got), err, len(sent))
+	}
+	if n := TryWrite(a, sent); n != 0 {
+		t.Errorf("a closed connection took %d bytes", n)
+	}
+	if n := TryWrite(Unread(b, []byte{1}), sent); n != 0 {
+		t.Errorf("a connection that is not from Wrap took %d bytes", n)
+	}
+}
+
 func TestNothingToDo(t *testing.T) {
 	a, _ := pair(t)
 	if n, err := a.Read(nil); n != 0 || err != nil {

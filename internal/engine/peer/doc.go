@@ -11,7 +11,8 @@
 //
 // A connection starts with a handshake that says who speaks, to whom and for what; a side that does not fit is refused with
 // a reason that both log. After it come frames, each a length, a CRC32C and a body (docs/format/peer.md draws them). What
-// was queued while the writer was inside a system call leaves in the next one, so batches form by themselves.
+// was queued while the writer was inside a system call leaves in the next one, so batches form by themselves. Only the
+// messages that confirm a linearizable read are written by Send itself, if the connection is idle and takes them at once.
 //
 // The messages of one connection arrive in the order of Send and without gaps; when it breaks, what it held is lost and
 // nobody sends it again: raft and the origin streams repeat what matters. Handler.PeerDown fires as soon as the other

@@ -7,8 +7,11 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"slices"
 	"sync"
 	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/sock"
@@ -88,12 +91,30 @@ func (p *outbound) send(m *Message) bool {
 	if size > frameHeaderBytes+MaxMessageBytes {
 		p.t.log.Error("peer: message is too long to be sent", "to", member.Number(p.server), "kind", m.Kind, "bytes", size)
 	} else if len(p.pending)+p.writing <= p.t.cfg.MaxPendingBytes {
-		if before == 0 {
+		if before == 0 && p.writing == 0 && confirmsRead(m) {
+			p.pending = slices.Delete(p.pending, 0, sock.TryWrite(p.conn, p.pending))
+		}
+		if before == 0 && len(p.pending) > 0 {
 			p.filled.Signal()
 		}
 		return true
 	}
 	p.pending = p.pending[:before]
+	return false
+}
+
+// confirmsRead says whether m is a step of raft's ReadIndex, for which a linearizable read waits. Send writes these to
+// an idle connection itself: waking the writer takes longer than the write, and there is nothing to batch them with.
+func confirmsRead(m *Message) bool {
+	if m.Kind != KindRaft {
+		return false
+	}
+	switch m.Raft.GetType() {
+	case pb.MsgReadIndex, pb.MsgReadIndexResp:
+		return true
+	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:
+		return len(m.Raft.GetContext()) > 0
+	}
 	return false
 }
 
