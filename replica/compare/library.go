@@ -15,12 +15,13 @@ type library struct {
 
 var libraries = []library{
 	{"replica", startReplica},
+	{"replica-async", startReplicaAsync},
 	{"hashicorp", startHashicorp},
 	{"dragonboat", startDragonboat},
 	{"dragonboat-tan", startDragonboatTan},
 }
 
-const defaultLibraries = "replica,hashicorp,dragonboat"
+const defaultLibraries = "replica,replica-async,hashicorp,dragonboat"
 
 // server is one running member. It is never closed: its process is killed.
 type server interface {

@@ -15,11 +15,16 @@ type replicaServer struct {
 	state replicaMachine
 }
 
-func startReplica(m memberConfig) (server, error) {
-	c := replica.Config{
-		Dir: m.Dir, ServerID: uint16(m.ID), Peers: make(map[uint16]string),
-		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
-	}
+func startReplica(m memberConfig) (server, error) { return startReplicaWith(m, replica.Config{}) }
+
+// startReplicaAsync applies commands on a goroutine of their own, as the other libraries always do.
+func startReplicaAsync(m memberConfig) (server, error) {
+	return startReplicaWith(m, replica.Config{AsyncApply: true})
+}
+
+func startReplicaWith(m memberConfig, c replica.Config) (server, error) {
+	c.Dir, c.ServerID, c.Peers = m.Dir, uint16(m.ID), make(map[uint16]string)
+	c.Logger = slog.New(slog.NewTextHandler(os.Stderr, nil))
 	for i, addr := range m.Addrs {
 		c.Peers[uint16(i+1)] = addr
 	}
