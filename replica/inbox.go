@@ -136,6 +136,7 @@ func (r *Replica) call(f, refused func()) { r.inbox.call(call{f, refused}) }
 type host Replica
 
 func (h *host) Send(m *peer.Message) bool {
+	h.echo.sent(m)
 	return h.transport != nil && h.transport.Send(m.To.Server(), m)
 }
 
@@ -182,6 +183,10 @@ func (p *peerHandler) Deliver(m *peer.Message) {
 		reply := *r.info.Load()
 		r.transport.Send(m.From.Server(), &peer.Message{Kind: peer.KindProbeReply, From: reply.RaftID, To: m.From, Probe: reply})
 	default:
+		if response := r.echo.answer(m); response != nil {
+			r.transport.Send(m.From.Server(), response)
+			return
+		}
 		r.inbox.deliver(m)
 	}
 }

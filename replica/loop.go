@@ -15,6 +15,7 @@ import (
 func (r *Replica) loop() {
 	ticker := time.NewTicker(r.cfg.Tick)
 	defer ticker.Stop()
+	defer r.echo.disarm()
 	var work batchOfEvents
 	var chunks []*node.Chunk
 	var passes []pass
@@ -27,6 +28,7 @@ func (r *Replica) loop() {
 		case <-r.ctx.Done():
 			return
 		}
+		r.echo.disarm()
 		runtime.Gosched() // whoever woke the loop made it run next; let those who are ready too put their commands into the same batch
 		r.timing.now = time.Now()
 		r.node.Now(r.timing.now.UnixMilli())
@@ -72,6 +74,7 @@ func (r *Replica) loop() {
 		}
 		r.node.Flush()
 		r.writer.kick()
+		r.echo.arm(&work, r.node.Leadership)
 	}
 }
 

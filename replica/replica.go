@@ -37,6 +37,7 @@ type Replica struct {
 
 	proposals proposals
 	inbox     inbox
+	echo      echo
 	writer    logWriter
 	info      atomic.Pointer[peer.Probe] // what this member answers to a probe
 	status    atomic.Pointer[Status]     // before there is a node
