@@ -22,7 +22,7 @@ import (
 //
 // A batch is BeginBatch, Apply for each command, Commit, the waiters, and EndBatch. Unlike those of other state machines,
 // the waiters are told after Commit, so results must stay valid until then. A batch that only releases barriers has no
-// Commit.
+// Commit. Digest is called only when there are no uncommitted changes.
 //
 // Restore must also discard what the database held. It need not be atomic: it is followed by a batch with a Commit and by
 // Flush, and is repeated at the next start until these have succeeded.

@@ -136,6 +136,7 @@ type replica struct {
 	restore  []uint64
 	snapshot []*Snapshot
 	diverged *DivergedError
+	applier  *testApplier // nil: it applies on the loop
 }
 
 func (m *replica) Send(msg *peer.Message) bool {
@@ -164,14 +165,17 @@ type cluster struct {
 	streams []*pb.Message
 	cut     map[[2]uint16]bool
 	drop    func(*peer.Message) bool
+	async   bool // members have a testApplier
 }
 
-func newCluster(t *testing.T, n int) *cluster {
+func newCluster(t *testing.T, n int) *cluster { return (&cluster{}).form(t, n) }
+
+func (c *cluster) form(t *testing.T, n int) *cluster {
 	t.Helper()
 	old := rand.Reader
 	rand.Reader = mathrand.NewChaCha8([32]byte{1})
 	t.Cleanup(func() { rand.Reader = old })
-	c := &cluster{t: t, cut: make(map[[2]uint16]bool)}
+	c.t, c.cut = t, make(map[[2]uint16]bool)
 	var voters []uint64
 	for i := range n {
 		voters = append(voters, uint64(member.MakeID(uint16(i+1), 7)))
@@ -192,7 +196,12 @@ func (c *cluster) start(id member.ID, origin uint64, conf *pb.ConfState) *replic
 			HardState: &pb.HardState{Term: new(uint64(1)), Vote: new(uint64(0)), Commit: new(uint64(1))},
 		})
 	}
-	n, err := New(Config{RaftID: id, Origin: member.MakeID(id.Server(), origin), SnapshotBytes: 1000, KeepBytes: 1}, m.log, nil, m.sm, m)
+	cfg := Config{RaftID: id, Origin: member.MakeID(id.Server(), origin), SnapshotBytes: 1000, KeepBytes: 1}
+	if c.async {
+		m.applier = &testApplier{}
+		cfg.Applier, cfg.KeepBytes = m.applier, asyncKeepEntries*100
+	}
+	n, err := New(cfg, m.log, nil, m.sm, m)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -263,6 +272,7 @@ func (m *replica) work() bool {
 		return false
 	}
 	busy := len(m.pending)+len(m.restore)+len(m.snapshot) > 0
+	busy = m.applier.work(m) || busy
 	for _, r := range m.pending {
 		m.node.Persisted(r)
 	}

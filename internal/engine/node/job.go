@@ -10,7 +10,7 @@ import (
 	"gopherwood/internal/planted"
 )
 
-// Job is the work that the node has queued for the state machine: one batch, and the calls that belong outside a batch.
+// Job is the work that the node has queued for the state machine: a batch, as a rule, and the calls that belong outside a batch.
 // The node fills it, the Applier owns it from Applier.Apply until ApplyDone, and then the node uses it again.
 type Job struct {
 	callbacks *callbacks
@@ -104,9 +104,13 @@ func (j *Job) reset() {
 // error the owner does not call ApplyDone, but stops the node.
 func (j *Job) Run(proceed func() bool) error {
 	cb := j.callbacks
-	if len(j.steps) > 0 {
-		if err := j.runBatch(proceed); err != nil {
+	for steps := j.steps; len(steps) > 0; {
+		ran, err := j.runBatch(steps, proceed)
+		if err != nil {
 			return err
+		}
+		if steps = steps[ran:]; len(steps) > 0 && steps[0].kind != stepCheck {
+			return ErrClosed
 		}
 	}
 	if !proceed() {
@@ -133,36 +137,35 @@ func (j *Job) Run(proceed func() bool) error {
 	return nil
 }
 
-// runBatch runs the steps. A Durable machine's waiters are told after Commit, whose error may be that of an Apply.
-func (j *Job) runBatch(proceed func() bool) (err error) {
+// runBatch runs the first of the steps as one batch. A Durable machine's waiters are told after Commit, whose error may be
+// that of an Apply.
+func (j *Job) runBatch(steps []step, proceed func() bool) (ran int, err error) {
 	cb := j.callbacks
 	if cb.batcher != nil {
 		cb.batcher.BeginBatch()
 	}
-	ran, advanced := j.runSteps(proceed)
+	ran, advanced := j.runSteps(steps, proceed)
 	if cb.durable != nil && (advanced || planted.BarrierBatchCommitted.On()) {
 		err = cb.durable.Commit(advanceMark(j.mark, j.partial))
 	}
 	if cb.durable != nil && err == nil {
-		for i := range j.steps[:ran] {
-			j.steps[i].tell()
+		for i := range steps[:ran] {
+			steps[i].tell()
 		}
 	}
 	if cb.batcher != nil {
 		cb.batcher.EndBatch()
 	}
-	if err == nil && ran < len(j.steps) {
-		return ErrClosed
-	}
-	return err
+	return ran, err
 }
 
-// runSteps returns how many steps it has completed, and whether the state or its position has changed.
-func (j *Job) runSteps(proceed func() bool) (ran int, advanced bool) {
+// runSteps returns how many steps it has completed, and whether the state or its position has changed. It ends
+// early when it is refused a command, and before a Durable machine's digest would have to cover uncommitted changes.
+func (j *Job) runSteps(steps []step, proceed func() bool) (ran int, advanced bool) {
 	cb := j.callbacks
 	var result any
-	for i := range j.steps {
-		switch s := &j.steps[i]; s.kind {
+	for i := range steps {
+		switch s := &steps[i]; s.kind {
 		case stepCommands:
 			done := *s
 			if result, done.count = s.applyTo(cb.sm, proceed); done.count > 0 && cb.durable != nil {
@@ -181,6 +184,9 @@ func (j *Job) runSteps(proceed func() bool) (ran int, advanced bool) {
 		case stepEntry:
 			j.mark, j.partial, advanced = s.value.([]byte), j.partial[:0], true
 		case stepCheck:
+			if advanced {
+				return i, true
+			}
 			s.value.(*check).mine.sum = cb.digester.Digest()
 		case stepLeadership:
 			cb.observer.LeaderChanged(s.value.(Leadership))
@@ -189,7 +195,7 @@ func (j *Job) runSteps(proceed func() bool) (ran int, advanced bool) {
 			cb.watcher.MembersChanged(m.members, m.joint)
 		}
 	}
-	return len(j.steps), advanced
+	return len(steps), advanced
 }
 
 // applyTo applies the step's commands, whose lengths the node has checked. It returns the last result.
