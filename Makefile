@@ -39,13 +39,13 @@ run: ## start one server on port 2181 (more arguments: make run ARGS='--client-p
 	exec $(RUN) serve $(ARGS)
 
 # The end-to-end tests mostly wait, so what needs only CPU time runs beside them, at a low priority.
-test: deps ## everything: quick, check, planted, e2e and race. Lists what it installs, then installs it with apt-get
+test: deps ## everything: quick, check, planted, examples, e2e and race. Lists what it installs, then installs it with apt-get
 	@$(MAKE) --no-print-directory fmt quick e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp
 	@$(MAKE) --no-print-directory -j 2 e2e background
 	@$(MAKE) --no-print-directory race
 
 background:
-	@nice -n 15 $(MAKE) --no-print-directory check planted
+	@nice -n 15 $(MAKE) --no-print-directory check planted examples
 
 quick: vet ## go vet and go test ./... without the race detector; needs nothing but Go
 	go test -pgo=off -p $(PACKAGES_AT_ONCE) ./...
@@ -82,6 +82,18 @@ race: ## the Go tests under the race detector, except the packages that run in o
 
 planted: ## plant bugs that the simulators must find
 	go test -pgo=off -count=1 -tags planted -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/cutover ./internal/sim/arkfs
+
+.PHONY: examples replica-must-show
+# The ledger is a module of its own, which ./... leaves out. Without cgo, Pebble does not compile zstd's C sources.
+examples: ## vet, test and staticcheck examples/ledger
+	CGO_ENABLED=0 go -C examples/ledger vet ./...
+	CGO_ENABLED=0 go -C examples/ledger test -timeout 10m ./...
+	staticcheck=$$(GOFLAGS="$$GOFLAGS -pgo=off" go tool -n staticcheck) && cd examples/ledger && CGO_ENABLED=0 "$$staticcheck" ./...
+
+replica-must-show: ## examples/ledger as real processes: KILLS (100) under load; restart, heap and catch-up at MEGABYTES ('500 5000'; needs 30 GB of disk)
+	CGO_ENABLED=0 go -C examples/ledger build -buildvcs=false -o $(CURDIR)/$(CACHE)/ledger/ . ./trial
+	cd $(CACHE)/ledger && ./trial --ledger ./ledger --dir . --kills $(or $(KILLS),100)
+	cd $(CACHE)/ledger && for size in $(or $(MEGABYTES),500 5000); do ./trial --ledger ./ledger --dir . --megabytes $$size || exit; done
 
 sim-ops: ## simulate an operator's backups, recoveries and membership changes under faults (five minutes); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/ops -ops.seeds $(or $(SEEDS),2000) -ops.start $(or $(START),$(shell date +%s))
