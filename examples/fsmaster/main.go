@@ -6,7 +6,7 @@
 //	fsmaster import                  the journal of the former into the latter, while it runs
 //	fsmaster sh, ls, mkdir, mv …     the shell
 //
-// docs/guides/embedding-raft.md tells what the difference is; examples/fsmaster/compare measures it, and examples/fsmaster/splitbrain shows it.
+// README.md describes the difference; examples/fsmaster/compare measures it, and examples/fsmaster/splitbrain shows it.
 package main
 
 import (

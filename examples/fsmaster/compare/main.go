@@ -1,4 +1,4 @@
-// Command compare measures fsmaster both ways on one machine in one run, and prints a table for docs/guides/embedding-raft.md.
+// Command compare measures fsmaster both ways on one machine in one run, and prints a table for docs/reference/benchmarks.md.
 //
 //	go run ./examples/fsmaster/compare                          a quarter of an hour
 //	go run ./examples/fsmaster/compare -rounds 3 -seconds 5 -inodes 100000
