@@ -50,6 +50,7 @@ func manPage(cmd *cobra.Command) string {
 	var b strings.Builder
 	build := buildVersion()
 	fmt.Fprintf(&b, ".TH %q 1 %q %q\n", strings.ToUpper(manName(cmd)), build.Day, "Gopherwood "+build.Version)
+	b.WriteString(".ds AD l\n.ad l\n") // ragged right: a line with one long value cannot be justified
 	fmt.Fprintf(&b, ".SH NAME\n%s \\- %s\n", roff(manName(cmd)), roff(cmd.Short))
 	fmt.Fprintf(&b, ".SH SYNOPSIS\n%s\n", roff(cmd.UseLine()))
 	fmt.Fprintf(&b, ".SH DESCRIPTION\n%s", manText(cmp.Or(cmd.Long, cmd.Short)))
