@@ -120,7 +120,9 @@ func (r *Replica) everyTick() {
 		r.startLater(known)
 	}
 	r.calm.Store(r.node.Calm())
-	r.publish()
+	if r.published.age() >= statusPatience {
+		r.publish()
+	}
 	if r.transport == nil {
 		return
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // published is the copy of the status that Status falls back to while the state machine holds up the loop. The loop renews
-// it with each tick, and when the leader or the members change.
+// it every statusPatience, and when the leader or the members change.
 type published struct {
 	status  atomic.Pointer[Status]
 	applied atomic.Uint64 // index at the end of the last batch

@@ -113,6 +113,8 @@ func (o *Operator) Ready() (ready bool, text string) {
 		return false, "shutting down"
 	case blocked != "":
 		return false, blocked
+	case st.Stalled:
+		return false, "the server is not applying writes"
 	case serving && st.DiskFull:
 		return false, "the disk is full: writes and new sessions are blocked until there is space"
 	case serving:
