@@ -25,7 +25,7 @@ BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 # What the fault tests of the quick run do; `make must-show` takes more.
 export GOPHERWOOD_E2E_ROUNDS ?= 2
 
-.PHONY: docs ark ark-compare replica-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
+.PHONY: docs ark ark-compare replica-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-apply sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -94,6 +94,11 @@ replica-must-show: ## examples/ledger as real processes: KILLS (100) under load;
 	CGO_ENABLED=0 go -C examples/ledger build -buildvcs=false -o $(CURDIR)/$(CACHE)/ledger/ . ./trial
 	cd $(CACHE)/ledger && ./trial --ledger ./ledger --dir . --kills $(or $(KILLS),100)
 	cd $(CACHE)/ledger && for size in $(or $(MEGABYTES),500 5000); do ./trial --ledger ./ledger --dir . --megabytes $$size || exit; done
+
+sim-apply: ## simulate asynchronous apply and state machines on disk (three minutes); SEEDS of each profile, START
+	for profile in async durable slow; do \
+		go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim -sim.profile $$profile -sim.seeds $(or $(SEEDS),1000) -sim.start $(or $(START),$(shell date +%s)) || exit; \
+	done
 
 sim-ops: ## simulate an operator's backups, recoveries and membership changes under faults (five minutes); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/ops -ops.seeds $(or $(SEEDS),2000) -ops.start $(or $(START),$(shell date +%s))

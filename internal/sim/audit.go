@@ -48,6 +48,7 @@ type auditor struct {
 	lastIndex uint64
 	lastTerm  uint64
 	lead      node.Leadership
+	views     int // that are open
 }
 
 func newAuditor(p *process) *auditor {
@@ -83,6 +84,12 @@ func (a *auditor) Apply(c node.Command) any {
 	if c.Index < a.lastIndex || c.Index == a.lastIndex && c.Term != a.lastTerm || c.Term < a.lastTerm {
 		s.fail("server %d: entry %d of term %d after %d of %d", a.p.srv.id, c.Index, c.Term, a.lastIndex, a.lastTerm)
 	}
+	if a.p.applier != nil {
+		a.p.applier.applies(&c)
+	}
+	if a.p.store != nil {
+		a.p.store.dirty = true
+	}
 	a.lastIndex, a.lastTerm = c.Index, c.Term
 	k := a.count
 	s.ghost.apply(a.p.srv.id, k, &c, binary.LittleEndian.Uint64(c.Data), xxhash.Sum64(c.Data))
@@ -97,12 +104,19 @@ func (a *auditor) Apply(c node.Command) any {
 }
 
 // Digest implements node.Digester.
-func (a *auditor) Digest() uint64 { return mix(a.chain, a.inner.digest()) }
+func (a *auditor) Digest() uint64 {
+	if a.p.store != nil && a.p.store.dirty {
+		a.p.sim.fail("server %d: Digest of uncommitted changes", a.p.srv.id)
+	}
+	return mix(a.chain, a.inner.digest())
+}
 
 // auditView is a picture of the auditor and its machine.
 type auditView struct {
-	head  []byte
-	inner machineView
+	of     *auditor
+	closed bool
+	head   []byte
+	inner  machineView
 }
 
 const auditHeader = 32
@@ -114,11 +128,37 @@ func (a *auditor) View() (node.View, error) {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
 	inner, err := a.inner.view()
-	return &auditView{head: b, inner: inner}, err
+	a.views++
+	return &auditView{of: a, head: b, inner: inner}, err
+}
+
+// encode returns a snapshot of the present state.
+func (a *auditor) encode() []byte {
+	var b bytes.Buffer
+	v, err := a.View()
+	if err == nil {
+		defer v.Close()
+		_, err = v.WriteTo(&b)
+	}
+	if err != nil {
+		a.p.sim.fail("server %d: write a view: %v", a.p.srv.id, err)
+	}
+	return b.Bytes()
+}
+
+// visible is how many commands a reader sees: of a durable machine, those that are committed.
+func (a *auditor) visible() int {
+	if a.p.store != nil {
+		return a.p.store.db.current().commands
+	}
+	return a.count
 }
 
 // WriteTo implements node.View.
 func (v *auditView) WriteTo(w io.Writer) (int64, error) {
+	if v.closed {
+		v.of.p.sim.fail("server %d: a view is written after it was closed", v.of.p.srv.id)
+	}
 	n, err := w.Write(v.head)
 	if err == nil {
 		err = v.inner.writeTo(w)
@@ -127,10 +167,30 @@ func (v *auditView) WriteTo(w io.Writer) (int64, error) {
 }
 
 // Close implements node.View.
-func (v *auditView) Close() { v.inner.close() }
+func (v *auditView) Close() {
+	if v.closed {
+		v.of.p.sim.fail("server %d: a view is closed twice", v.of.p.srv.id)
+	}
+	v.closed = true
+	v.of.views--
+	v.inner.close()
+}
 
 // Restore implements node.StateMachine.
 func (a *auditor) Restore(r io.Reader) error {
+	if a.p.applier != nil && a.views > 0 {
+		a.p.sim.fail("server %d: Restore while a view is open", a.p.srv.id)
+	}
+	if a.p.store != nil {
+		if err := a.p.store.restoring(); err != nil {
+			return err
+		}
+	}
+	return a.decode(r)
+}
+
+// decode replaces the state by a snapshot's.
+func (a *auditor) decode(r io.Reader) error {
 	var b [auditHeader]byte
 	if _, err := io.ReadFull(r, b[:]); err != nil {
 		return err
@@ -165,6 +225,9 @@ func (a *auditor) EndBatch() {
 	if !a.p.inBatch {
 		a.p.sim.fail("server %d: a batch ends that did not begin", a.p.srv.id)
 	}
+	if a.p.store != nil && a.p.store.dirty {
+		a.p.sim.fail("server %d: a batch of commands ends without a Commit", a.p.srv.id)
+	}
 	a.p.inBatch = false
 	if sv := a.service(); sv != nil {
 		sv.srv.EndBatch()
@@ -173,10 +236,13 @@ func (a *auditor) EndBatch() {
 
 // LeaderChanged implements node.LeaderObserver.
 func (a *auditor) LeaderChanged(l node.Leadership) {
-	if l == a.lead || l.Term < a.lead.Term {
+	merged := a.p.applier != nil && !l.Mine // a change and its reversal may be merged while they are queued
+	if l == a.lead && !merged || l.Term < a.lead.Term {
 		a.p.sim.fail("server %d is told of leadership %+v after %+v", a.p.srv.id, l, a.lead)
 	}
-	a.lead = l
+	if a.lead = l; a.p.applier != nil {
+		a.p.applier.LeaderChanged(l)
+	}
 	if sv := a.service(); sv != nil {
 		sv.srv.LeaderChanged(replica.Leadership{Leader: uint64(l.Leader), Term: l.Term, Mine: l.Mine})
 	}
@@ -214,6 +280,27 @@ func datagram(from member.ID) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(nil, uint64(from)), ^uint64(from))
 }
 
+// checkState compares the state with that of the first replica at the same index.
+func (p *process) checkState() {
+	g, at := p.sim.ghost, p.finished()
+	index, _ := p.node.Applied()
+	if at.index < p.checked || index < p.decided {
+		p.sim.fail("server %d goes back from index %d (%d with what is queued) to %d (%d)", p.srv.id, p.checked, p.decided, at.index, index)
+	}
+	// A durable machine that was stopped within an entry keeps a part of it, and passes that on in its exports.
+	partial := p.sim.stats.Apply.Interrupted > 0 && p.audit.lastIndex == at.index+1
+	if at.index != p.checked && !partial {
+		now := p.audit.now()
+		now.term = at.term
+		g.state(p.srv.id, at.index, now)
+	}
+	if index != p.decided {
+		g.configuration(index, p.node.ConfState())
+		g.maxIndex = max(g.maxIndex, index)
+	}
+	p.checked, p.decided = at.index, index
+}
+
 // check holds a process against the ghost after an event.
 func (p *process) check() {
 	g := p.sim.ghost
@@ -235,20 +322,7 @@ func (p *process) check() {
 		}
 		p.lead = l
 	}
-	index, term := p.node.Applied()
-	if index < p.checked {
-		p.sim.fail("server %d goes back from index %d to %d", p.srv.id, p.checked, index)
-	}
-	if index != p.checked {
-		p.checked = index
-		now := p.audit.now()
-		now.term = term
-		g.state(p.srv.id, index, now)
-		g.configuration(index, p.node.ConfState())
-		if index > g.maxIndex {
-			g.maxIndex = index
-		}
-	}
+	p.checkState()
 	if barriers := p.barriers + len(p.questions); p.appends > maxAppends || p.chunks > maxUnackedChunks || barriers > 2*maxBarriers {
 		p.sim.fail("server %d: %d appends, %d chunks and %d barriers are under way", p.srv.id, p.appends, p.chunks, barriers)
 	}

@@ -136,7 +136,14 @@ func (w *waiter) Done(result any, err error) {
 	}
 	s.stats.Acked++
 	out, ok := result.(outcome)
-	c := &s.ghost.commands[p.audit.count-1]
+	k := p.audit.count - 1
+	if places := s.ghost.streams[p.origin].places; p.store != nil && w.seq <= uint64(len(places)) {
+		k = places[w.seq-1] // a durable machine's waiters are told after the whole batch
+	}
+	if k >= p.audit.visible() {
+		s.fail("server %d: the waiter of command %d is told before that is committed", p.srv.id, w.seq)
+	}
+	c := &s.ghost.commands[k]
 	if !ok || c.origin != p.origin || c.seq != w.seq || c.result != out.hash {
 		s.fail("server %d: the waiter of command %d gets the result of command %d of %x", p.srv.id, w.seq, c.seq, c.origin)
 	}
@@ -166,15 +173,16 @@ func (p *process) barrierStep() {
 
 func (p *process) barrier() {
 	p.barriers++
-	if err := p.node.Barrier(&barrier{p: p, index: p.sim.ghost.maxIndex}); err != nil {
+	if err := p.node.Barrier(&barrier{p: p, index: p.sim.ghost.maxIndex, commands: len(p.sim.ghost.commands)}); err != nil {
 		p.sim.fail("server %d: barrier: %v", p.srv.id, err)
 	}
 }
 
 // barrier is a linearizable read under way: everything up to index was applied somewhere when it was asked for.
 type barrier struct {
-	p     *process
-	index uint64
+	p        *process
+	index    uint64
+	commands int // that a state machine had applied
 }
 
 // Done implements node.Waiter.
@@ -190,6 +198,9 @@ func (b *barrier) judge(err error) {
 	}
 	if index, _ := b.p.node.Applied(); err != nil || index < b.index {
 		b.p.sim.fail("server %d: a barrier is done at index %d, but %d was applied somewhere when it began (%v)", b.p.srv.id, index, b.index, err)
+	}
+	if visible := b.p.audit.visible(); visible < b.commands {
+		b.p.sim.fail("server %d: a barrier is done after %d commands, but %d were applied somewhere when it began", b.p.srv.id, visible, b.commands)
 	}
 	b.p.sim.stats.Barriers++
 }

@@ -82,9 +82,23 @@
 // gets more writes than a server takes at a time, a sync and a read through. What the clients have seen of a few nodes (zkwitness.go) is judged at the end by package
 // history, which knows nothing of the chronicle.
 //
+// # Asynchronous apply and state on disk
+//
+// The profiles Async, Durable and Slow give the ledger and the tree a node.Applier (applier.go), on all servers or on some. Jobs are
+// late, slow, hung, or interrupted between two commands; views take seconds to write and are canceled; servers are restarted in another
+// mode. A durable machine's database (database.go) survives a crash, loses any suffix of its unflushed commits with the power, is torn by
+// a Restore, and fails a Commit or a Flush. It may be lost, an old copy, or another ensemble's, which counts as a lost disk. Processes
+// crash between any two steps of an install. Besides all of the above:
+//
+//   - No more commands are queued than Raft's bound allows, and none of an earlier term is applied after a server's own term has begun.
+//   - A hung leader's term ends. In the profile Slow a healthy voter replaces it, and nothing else causes an election.
+//   - Each view is closed once, and none is open during a Restore.
+//   - Waiters and barriers are released only after Commit, and a batch that changes nothing has none.
+//   - Only a database that was replaced is refused at a start, and a torn one is never resumed from.
+//
 // # What is not simulated yet
 //
-// Package replica's goroutines and what it does before there is a node (forming an ensemble, identity files); of the server TLS, SASL, descriptors (lines go the
+// Package replica's goroutines and what it does before there is a node (forming an ensemble, identity files, the wait for a leader before a member rejoins); of the server TLS, SASL, descriptors (lines go the
 // way of TLS connections), four-letter words, the admin port, local sessions, read-only mode, ACLs other than open ones and reconfig by clients; errors of a
 // directory's sync, limits by bytes under overload. There is one version of every format so far, so none to mix.
 package sim

@@ -31,7 +31,20 @@ const (
 	faultSnapshot
 	faultTransfer
 	faultReshape
+	faultSlowApply
+	faultHangApply
+	faultStopInJob
+	faultFlood
+	faultApplyMode
+	faultExport
+	faultDatabaseError
+	faultDatabaseLost
+	faultDatabaseReverted
+	faultDatabaseForeign
 	faultKinds
+
+	// baseFaults is how many of them need no node.Applier.
+	baseFaults = faultSlowApply
 )
 
 // diskLosing are the faults after which a disk may be as good as lost.
@@ -74,6 +87,17 @@ var faultTable = [faultKinds]fault{
 	faultSnapshot:    {"snapshot", (*simulation).faultSnapshot},
 	faultTransfer:    {"transfer", (*simulation).faultTransfer},
 	faultReshape:     {"reshape", (*simulation).faultReshape},
+
+	faultSlowApply:        {"slow-apply", (*simulation).faultSlowApply},
+	faultHangApply:        {"hang-apply", (*simulation).faultHangApply},
+	faultStopInJob:        {"stop-in-job", (*simulation).faultStopInJob},
+	faultFlood:            {"flood", (*simulation).faultFlood},
+	faultApplyMode:        {"apply-mode", (*simulation).faultApplyMode},
+	faultExport:           {"export", (*simulation).faultExport},
+	faultDatabaseError:    {"database-error", (*simulation).faultDatabaseError},
+	faultDatabaseLost:     {"database-lost", (*simulation).faultDatabaseLost},
+	faultDatabaseReverted: {"database-reverted", (*simulation).faultDatabaseReverted},
+	faultDatabaseForeign:  {"database-foreign", (*simulation).faultDatabaseForeign},
 }
 
 // scheduleFaults lets things go wrong until the fault phase ends, and then heals.

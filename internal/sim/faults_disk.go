@@ -110,7 +110,7 @@ func (s *simulation) canLose(v *server) bool {
 		switch {
 		case w == v && w.raftID != id:
 			return true // its voter's disk is gone already
-		case w == v || w.raftID != id || w.rotten:
+		case w == v || w.raftID != id || w.rotten || w.db.swapped:
 			lost++
 		}
 	}

@@ -38,6 +38,7 @@ type applied struct {
 type stream struct {
 	hashes  []uint64
 	applied uint64 // commands of it in the ghost's log
+	places  []int  // where they are in it
 }
 
 type stateAt struct {
@@ -103,7 +104,7 @@ func (g *ghost) apply(server uint16, k int, c *node.Command, seq, hash uint64) {
 	if k > 0 && (c.TimeMs < g.commands[k-1].timeMs || c.Index < g.commands[k-1].index || c.Term < g.commands[k-1].term) {
 		g.sim.fail("server %d applies a command that goes back: %+v, then %+v", server, g.commands[k-1], now)
 	}
-	st.applied = seq
+	st.applied, st.places = seq, append(st.places, k)
 	g.newest[c.Origin.Server()] = c.Origin
 	g.commands = append(g.commands, now)
 	g.chains = append(g.chains, chain(g.chains[k], &now))
@@ -155,6 +156,7 @@ func (g *ghost) leader(p *process, l node.Leadership) {
 	case !known:
 		g.leaders[l.Term] = leadership{raftID: l.Leader}
 		g.sim.stats.Leaders++
+		g.sim.elected(l.Term)
 		g.sim.troubleAt = g.sim.now
 	case was.raftID != l.Leader:
 		g.sim.fail("term %d has two leaders: %x, and %x says server %d", l.Term, was.raftID, l.Leader, p.srv.id)

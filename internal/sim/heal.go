@@ -23,6 +23,9 @@ func (s *simulation) heal() {
 		s.makeSpace(v, v.disk)
 		if v.proc != nil {
 			v.proc.stalled = 0
+			if a := v.proc.applier; a != nil {
+				a.slowUntil, a.hungUntil = 0, 0
+			}
 			v.proc.resume()
 		} else {
 			v.restartIn(v.downtime())

@@ -142,8 +142,8 @@ func (p *process) ioDone(what string, err error) bool {
 	switch {
 	case err == nil:
 		return true
-	case errors.Is(err, vfs.ErrPowerOff):
-	case p.disk.troubled && errors.Is(err, errDisk), p.srv.rotten && errors.As(err, &corrupt):
+	case errors.Is(err, vfs.ErrPowerOff), errors.Is(err, errCrashed):
+	case errors.Is(err, errDatabase), p.disk.troubled && errors.Is(err, errDisk), p.srv.rotten && errors.As(err, &corrupt):
 		p.crash(fmt.Sprintf("%s: %v", what, err))
 	default:
 		p.sim.fail("server %d: %s: %v", p.srv.id, what, err)
@@ -177,12 +177,12 @@ func (p *process) wantsSpace(err error) bool {
 func (h host) TakeSnapshot(s *node.Snapshot) {
 	p := h.p
 	p.sim.log(p.srv.id, "takes a snapshot at %d", s.Meta.GetIndex(), 0, 0)
-	p.background(p.srv.diskRand.about(20*millisecond), func() {
+	write := func() {
 		w, err := p.log.CreateSnapshot(s.Meta)
 		if err == nil {
 			err = s.Write(w)
 		}
-		if p.wantsSpace(err) || p.disk.troubled && errors.Is(err, errDisk) {
+		if p.applier.release(s); p.fileRefused(err) {
 			p.snapshotFailed(s, w, err)
 			return
 		}
@@ -191,7 +191,7 @@ func (h host) TakeSnapshot(s *node.Snapshot) {
 		}
 		p.background(p.srv.diskRand.about(30*millisecond), func() {
 			err := w.Commit()
-			if p.wantsSpace(err) || p.disk.troubled && errors.Is(err, errDisk) {
+			if p.fileRefused(err) {
 				p.snapshotFailed(s, w, err)
 				return
 			}
@@ -199,7 +199,12 @@ func (h host) TakeSnapshot(s *node.Snapshot) {
 				p.at(10, func() { p.snapshotTaken(s, p.snapshotSize(s.Meta.GetIndex()), nil) })
 			}
 		})
-	})
+	}
+	if p.applier != nil {
+		p.applier.hold(s, write, func() { p.snapshotFailed(s, nil, errViewCanceled) })
+		return
+	}
+	p.background(p.srv.diskRand.about(20*millisecond), write)
 }
 
 // snapshotFailed gives up a snapshot for which there is no space, or that cannot be read back.
@@ -212,7 +217,7 @@ func (p *process) snapshotFailed(s *node.Snapshot, w *raftlog.SnapshotWriter, er
 
 func (p *process) snapshotTaken(s *node.Snapshot, size int64, err error) {
 	p.sim.stats.Snapshots++
-	p.expectError = err != nil
+	p.expectError = err != nil && !errors.Is(err, errViewCanceled)
 	p.node.SnapshotTaken(s, size, err)
 	p.expectError = false
 }
@@ -233,6 +238,9 @@ func (p *process) snapshotSize(index uint64) int64 {
 // Restore loads a snapshot beside the running node, and reports it later.
 func (h host) Restore(index uint64) {
 	p := h.p
+	if p.applier != nil && p.applier.job != nil {
+		p.sim.fail("server %d: a restore begins during a job", p.srv.id)
+	}
 	p.sim.stats.Installs++
 	p.restoring = true
 	p.sim.log(p.srv.id, lineRestores, index, 0, 0)
@@ -245,6 +253,9 @@ func (h host) Restore(index uint64) {
 		p.at(p.srv.diskRand.about(20*millisecond), func() {
 			p.restoring = false
 			p.node.Restored(index, state, size)
+			if p.applier != nil {
+				p.applier.done = p.finished()
+			}
 		})
 	})
 }
@@ -256,6 +267,9 @@ func (p *process) load(index uint64) (*node.State, error) {
 		return nil, err
 	}
 	defer r.Close()
+	if p.store != nil {
+		return p.store.install(r, r.Meta())
+	}
 	return node.Load(r, p.audit)
 }
 
@@ -284,9 +298,12 @@ func (h host) Diverged(err *node.DivergedError) { h.p.sim.fail("server %d: %v", 
 
 // SendSnapshot streams a file in pieces; receiver and sender may die, and the answer may be lost.
 func (h host) SendSnapshot(m *pb.Message) {
-	p := h.p
+	h.p.sendSnapshot(m, func() (vfs.File, error) { return h.p.log.OpenSnapshotRaw(m.GetSnapshot().GetMetadata().GetIndex()) })
+}
+
+func (p *process) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 	index, to := m.GetSnapshot().GetMetadata().GetIndex(), member.ID(m.GetTo())
-	t := &transfer{from: p, to: to, index: index, term: m.GetSnapshot().GetMetadata().GetTerm()}
+	t := &transfer{from: p, open: open, to: to, index: index, term: m.GetSnapshot().GetMetadata().GetTerm()}
 	t.frame = peer.AppendMessage(nil, &peer.Message{Kind: peer.KindRaft, From: p.srv.raftID, To: to, Raft: m})
 	p.sim.log(p.srv.id, "sends the snapshot at %d to %x", index, uint64(to), 0)
 	p.background(p.srv.netDelay(), t.begin)
@@ -296,6 +313,7 @@ func (h host) SendSnapshot(m *pb.Message) {
 type transfer struct {
 	from        *process
 	dest        *process
+	open        func() (vfs.File, error)
 	to          member.ID
 	index, term uint64
 	frame       []byte // the MsgSnap
@@ -306,7 +324,7 @@ type transfer struct {
 
 func (t *transfer) begin() {
 	p := t.from
-	f, err := p.log.OpenSnapshotRaw(t.index)
+	f, err := t.open()
 	if errors.Is(err, fs.ErrNotExist) || p.disk.troubled && errors.Is(err, errDisk) {
 		t.end(false) // newer ones came meanwhile, or it can't be read
 		return

@@ -30,6 +30,16 @@ const (
 	maxAppends       = 4096
 	maxUnackedChunks = 2 * maxPending
 
+	// maxJobBytes is Raft's bound on the entries that wait for a state machine, plus the largest entry.
+	maxJobBytes = 2<<20 + 512<<10
+	// floodBytes, in commands of floodCommandBytes, exceed that, although the first entry goes into a job of its own.
+	floodBytes        = 7 << 19
+	floodCommandBytes = 64 << 10
+	// handoverElections is within how many election timeouts a stalled leader has to be replaced by a healthy voter.
+	handoverElections = 3
+	// pollUs is how often a hung job and a slow view look whether they may go on.
+	pollUs = 20 * millisecond
+
 	// maxSteps bounds a range of clients' steps in a script.
 	maxSteps = 1 << 24
 	// maxFaultPhase and maxClients bound what a script may ask for.

@@ -18,6 +18,12 @@ const (
 	PowerLoss Profile = "power"
 	// Calm has no faults at all: to measure, and to see that nothing goes wrong by itself.
 	Calm Profile = "calm"
+	// Async applies commands beside the node, and adds slow and hung state machines to the faults of Mixed.
+	Async Profile = "async"
+	// Durable is Async with the state in a database, which fails too.
+	Durable Profile = "durable"
+	// Slow is Async or Durable with no faults but slow and hung state machines. Only a hung leader may be replaced, and it must be.
+	Slow Profile = "slow"
 )
 
 // Mode says how much may go wrong at a time.
@@ -67,6 +73,8 @@ type params struct {
 	downUs     int64           // mean time that a server is down
 	faultUs    int64           // mean time between two faults
 	weights    [faultKinds]int // of the faults; with faultUs they are drawn from and not part of a script
+
+	applyParams
 }
 
 func drawParams(r random, o *Options) params {
@@ -91,13 +99,16 @@ func drawParams(r random, o *Options) params {
 		p.loss, p.dup = r.Float64()*r.Float64()*0.2, r.Float64()*0.1
 	}
 	p.workload = Workloads()[r.IntN(len(Workloads()))]
-	for i := range p.weights { // a swarm: each seed leaves out some kinds of fault
+	for i := range baseFaults { // a swarm: each seed leaves out some kinds of fault
 		if r.chance(0.6) {
 			p.weights[i] = int(r.between(1, 10))
 		}
 	}
 	p.budget(r, o.Mode)
 	p.narrow(o)
+	if o.Profile.appliesAsync() {
+		p.drawApply(newRandom(o.Seed, streamApply, 0), o)
+	}
 	return p
 }
 
@@ -151,7 +162,7 @@ type paramField struct {
 
 // fields are the parameters that a script spells out.
 func (p *params) fields() []paramField {
-	return []paramField{
+	return append([]paramField{
 		{"servers", &p.servers}, {"observers", &p.observers}, {"workload", &p.workload},
 		{"tick-us", &p.tickUs}, {"election-ticks", &p.electionTicks}, {"heartbeat-ticks", &p.heartbeatTicks}, {"inflight", &p.inflight},
 		{"snapshot-bytes", &p.snapshotBytes}, {"keep-bytes", &p.keepBytes}, {"segment-bytes", &p.segmentBytes}, {"cache-bytes", &p.cacheBytes},
@@ -160,7 +171,7 @@ func (p *params) fields() []paramField {
 		{"sync-us", &p.syncUs}, {"stall", &p.stall},
 		{"clients", &p.clients}, {"submit-us", &p.submitUs}, {"barrier-us", &p.barrierUs}, {"bulk", &p.bulk}, {"expiry-tick", &p.expiryTick},
 		{"fault-phase", &p.faultPhase}, {"down-us", &p.downUs},
-	}
+	}, p.applyParams.fields()...)
 }
 
 func (f *paramField) parse(text string) (err error) {
@@ -197,7 +208,7 @@ func (p *params) validate() error {
 		return fmt.Errorf("sim: segment-bytes %d (at least %d), submit-us %d, barrier-us %d, fault-phase %d (at most %d), clients %d (1 to %d)",
 			p.segmentBytes, 32<<10, p.submitUs, p.barrierUs, p.faultPhase, maxFaultPhase, p.clients, maxClients)
 	}
-	return nil
+	return p.applyParams.validate(p.workload)
 }
 
 // String tells what was drawn, for the head of a report.
@@ -205,5 +216,5 @@ func (p *params) String() string {
 	return fmt.Sprintf("%d servers (%d observers), %s, tick %d ms, election %d ticks, heartbeat %d; %d batches in flight, snapshot %d B, keep %d B, segment %d B, cache %d B, direct %v; "+
 		"lossy %v (%.3f lost, %.3f doubled), delay %d µs, sync %d µs, gather %d µs; %d clients, a chunk each %d ms; faults for %d s",
 		p.servers, p.observers, p.workload, p.tickUs/millisecond, p.electionTicks, p.heartbeatTicks, p.inflight, p.snapshotBytes, p.keepBytes, p.segmentBytes, p.cacheBytes, p.direct,
-		p.lossy, p.loss, p.dup, p.delayUs, p.syncUs, p.gatherUs, p.clients, p.submitUs/millisecond, p.faultPhase/second)
+		p.lossy, p.loss, p.dup, p.delayUs, p.syncUs, p.gatherUs, p.clients, p.submitUs/millisecond, p.faultPhase/second) + p.describe()
 }

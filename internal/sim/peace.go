@@ -25,6 +25,8 @@ func (s *simulation) unrest() string {
 			return fmt.Sprintf("server %d waits for the answer to a question", v.id)
 		case p.restoring:
 			return fmt.Sprintf("server %d is restoring a snapshot", v.id)
+		case p.applier != nil && p.audit.views > 0:
+			return fmt.Sprintf("server %d has %d open views", v.id, p.audit.views)
 		case p.checked != s.ghost.maxIndex:
 			return fmt.Sprintf("server %d is at index %d, and %d was applied somewhere", v.id, p.checked, s.ghost.maxIndex)
 		}

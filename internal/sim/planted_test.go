@@ -33,8 +33,28 @@ func searches() []search {
 	for _, b := range planted.All() {
 		all = append(all, search{bug: b, name: string(b)})
 	}
+	for _, b := range planted.Apply() {
+		all = append(all, search{bug: b, name: string(b), o: applySearch(b)})
+	}
 	// A log that is not synced is found by counting durable copies. It has to be found, too, by what is lost.
 	return append(all, search{bug: planted.SyncLeftOut, name: string(planted.SyncLeftOut) + ", by what is lost", o: Options{Blind: true}})
+}
+
+// applySearch is the profile in which a bug of planted.Apply shows within a few seeds.
+func applySearch(b planted.Bug) Options {
+	switch b {
+	case planted.BarrierBeforeApply, planted.TermBeforeApply, planted.SnapshotStateAhead:
+		return Options{Profile: Async}
+	case planted.RaftAnsweredEarly:
+		return Options{Profile: Async, Workload: "ledger", tune: flooded}
+	case planted.HungLeaderStays:
+		return Options{Profile: Slow}
+	case planted.RestoreDuringView:
+		return Options{Profile: Async, Servers: 3, tune: lagging}
+	case planted.SnapshotDroppedEarly:
+		return Options{Profile: Durable, Servers: 3, tune: lagging}
+	}
+	return Options{Profile: Durable}
 }
 
 // TestPlanted plants one bug after the other and wants each to be found: once, or with GOPHERWOOD_SIM_STARTS from so many starts. Of these the median counts.

@@ -25,11 +25,13 @@ type process struct {
 	paused bool
 	held   []func() // what happened meanwhile
 
-	log    *raftlog.Log
-	writer *raftlog.Writer
-	node   *node.Node // nil while it asks to join
-	audit  *auditor
-	up     map[member.ID]bool // members with a connection to here; looked up, and walked in the order of servers
+	log     *raftlog.Log
+	writer  *raftlog.Writer
+	node    *node.Node // nil while it asks to join
+	audit   *auditor
+	applier *applier           // nil in applySync
+	store   *store             // nil but in applyDurable
+	up      map[member.ID]bool // members with a connection to here; looked up, and walked in the order of servers
 
 	// The writer.
 	queue     []*raftlog.Record
@@ -53,7 +55,8 @@ type process struct {
 	deferred    [][]byte                 // commands of the state machine itself, to be submitted after the event
 	busyFlush   bool
 	inBatch     bool
-	checked     uint64 // index up to which check has compared
+	checked     uint64 // index up to which check has compared the state machine
+	decided     uint64 // the node's applied index then, which is ahead of that with an applier
 	lead        node.Leadership
 	restoring   bool
 	expectError bool // the simulator broke something on purpose
@@ -236,7 +239,12 @@ func (p *process) boot() error {
 		return err
 	}
 	var state *node.State
-	if index := snap.GetMetadata().GetIndex(); index > 1 {
+	var mark *node.Mark
+	if index := snap.GetMetadata().GetIndex(); p.store != nil {
+		if mark, state, err = p.store.load(index); err != nil {
+			return err
+		}
+	} else if index > 1 {
 		if state, err = p.load(index); err != nil {
 			return err
 		}
@@ -245,11 +253,21 @@ func (p *process) boot() error {
 	cfg := node.Config{
 		RaftID: p.srv.raftID, Origin: p.origin, ElectionTicks: p.sim.p.electionTicks, HeartbeatTicks: p.sim.p.heartbeatTicks,
 		Inflight: p.sim.p.inflight, SnapshotBytes: p.sim.p.snapshotBytes, KeepBytes: max(1, p.sim.p.keepBytes), Logger: slog.New(logHandler{p}),
+		ApplyTimeoutTicks: p.sim.p.applyTimeoutTicks, Ensemble: ensembleID, Resume: mark,
+	}
+	if p.applier != nil {
+		cfg.Applier = p.applier
+	}
+	if p.store != nil {
+		cfg.Durable = p.store
 	}
 	if p.node, err = node.New(cfg, p.log, state, p.audit, host{p}); err != nil {
 		return err
 	}
 	p.node.Now(p.srv.clockMs())
+	if p.applier != nil {
+		p.applier.done = p.finished()
+	}
 	for _, v := range p.sim.servers {
 		if p.up[v.raftID] {
 			p.node.PeerUp(v.raftID)
@@ -275,6 +293,9 @@ func (p *process) tick() {
 		if !p.paused {
 			p.run(func() {
 				p.watchdog()
+				if p.applier != nil {
+					p.applier.tick()
+				}
 				p.node.Tick()
 			})
 		}
@@ -311,15 +332,26 @@ func (p *process) resume() {
 	}
 }
 
+// stopNode stops the node, which has to tell everybody who waits.
+func (p *process) stopNode() {
+	if p.applier != nil {
+		p.applier.interrupt()
+	}
+	p.node.Stop()
+	if p.done != p.seq || p.applier != nil && p.barriers != 0 {
+		p.sim.fail("server %d was stopped and its waiters up to %d of %d were told; %d barriers wait", p.srv.id, p.done, p.seq, p.barriers)
+	}
+	if p.applier != nil {
+		p.applier.closeViews()
+	}
+}
+
 // stop ends the process in good order.
 func (p *process) stop() {
 	p.sim.stats.Stops++
 	p.sim.log(p.srv.id, "is stopped", 0, 0, 0)
 	if p.node != nil {
-		p.node.Stop()
-		if p.done != p.seq {
-			p.sim.fail("server %d was stopped and its waiters up to %d of %d were told", p.srv.id, p.done, p.seq)
-		}
+		p.stopNode()
 	}
 	closes := !p.writing && len(p.queue) == 0
 	if closes {

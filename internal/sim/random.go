@@ -27,6 +27,9 @@ const (
 	streamSwarm
 	streamPieces
 	streamClock
+	streamApply
+	streamApplier
+	streamDatabase
 )
 
 func newRandom(seed, kind, n uint64) random {

@@ -126,7 +126,7 @@ func ReadScript(r io.Reader) (*Script, error) {
 
 func (s *Script) line(words []string) (err error) {
 	word, args := words[0], words[1:]
-	if len(args) == 0 && word != "workload" {
+	if len(args) == 0 && word != "workload" && word != "apply" {
 		return fmt.Errorf("%q needs a value", word)
 	}
 	switch word {

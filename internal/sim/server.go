@@ -7,6 +7,7 @@ import (
 	"math"
 	mrand "math/rand/v2"
 
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
 	"gopherwood/internal/planted"
@@ -18,6 +19,8 @@ type server struct {
 	sim          *simulation
 	id           uint16
 	disk         *disk
+	mode         applyMode // of its next process
+	db           *database // empty until the mode is applyDurable
 	raftID       member.ID
 	incarnations uint64
 	starts       uint64
@@ -41,7 +44,7 @@ type server struct {
 
 func newServer(s *simulation, id uint16) *server {
 	v := &server{sim: s, id: id, observer: int(id) > s.p.servers-s.p.observers}
-	v.founder = !v.observer
+	v.founder, v.mode, v.db = !v.observer, s.p.modeOf(id), newDatabase(v)
 	seed := s.script.seed
 	v.diskRand, v.timeRand, v.netRand = newRandom(seed, streamDisk, uint64(id)), newRandom(seed, streamTime, uint64(id)), newRandom(seed, streamNet, uint64(id))
 	var key [32]byte
@@ -91,6 +94,12 @@ func (v *server) start() {
 	s.processes++
 	p := &process{sim: s, srv: v, raftID: v.raftID, origin: member.MakeID(v.id, v.starts), disk: v.disk, up: map[member.ID]bool{}}
 	p.audit = newAuditor(p)
+	if v.mode != applySync {
+		p.applier = newApplier(p)
+	}
+	if v.mode == applyDurable {
+		p.store = &store{p: p, db: v.db}
+	}
 	v.proc = p
 	v.disk.troubled = false
 	s.log(v.id, lineStarts, uint64(v.raftID), uint64(p.origin), 0)
@@ -102,6 +111,7 @@ func (v *server) start() {
 	case p.dead: // in its first steps
 	case err == nil:
 		v.rotten, v.harms = v.rotten && v.disk.lie != writeTrue, 0 // what it found is what it goes on with
+		v.db.swapped = false
 		if sv := p.audit.service(); sv != nil {
 			sv.srv.Attach(sv)
 		}
@@ -117,12 +127,17 @@ func (v *server) start() {
 func (v *server) cannotStart(err error) {
 	s := v.sim
 	var corrupt *raftlog.CorruptError
+	var mismatch *node.MarkError
 	switch {
+	case errors.As(err, &mismatch) && (v.db.swapped || v.rotten):
+		v.proc.note("rejoins as a new member: %s", mismatch.Reason)
+		s.stats.Apply.Rejoins++
+		v.dropLog()
 	case v.rotten && (errors.As(err, &corrupt) || errors.Is(err, errDoubt)):
 		s.log(v.id, lineDamaged, 0, 0, 0)
 		s.stats.Condemned++
 		v.wipe()
-	case v.disk.troubled && errors.Is(err, errDisk), errors.Is(err, raftlog.ErrNoSpace) && v.disk.full:
+	case v.disk.troubled && errors.Is(err, errDisk), errors.Is(err, raftlog.ErrNoSpace) && v.disk.full, errors.Is(err, errDatabase):
 		s.stats.StartFailures++
 		v.end(false)
 	default:
@@ -146,6 +161,7 @@ func (v *server) losePower() {
 		choose = always(math.MaxInt)
 	}
 	v.disk.losePower(choose)
+	v.db.losePower()
 }
 
 // powerWasCut is called when an operation has failed for want of power.
@@ -194,6 +210,12 @@ func (v *server) restartIn(us int64) {
 
 // wipe takes the disk away: the server comes back under a new raft id and has to join.
 func (v *server) wipe() {
+	v.dropLog()
+	v.db.loseDisk()
+}
+
+// dropLog is wipe without harm to the database.
+func (v *server) dropLog() {
 	v.end(true)
 	v.founder = false
 	if !planted.IDReusedAfterWipe.On() {

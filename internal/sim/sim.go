@@ -2,6 +2,7 @@ package sim
 
 import (
 	crand "crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"runtime/debug"
@@ -34,13 +35,17 @@ type Options struct {
 // Workloads are the state machines under test.
 func Workloads() []string { return []string{"ledger", "tree", "server"} }
 
+var errServerIsSynchronous = errors.New("sim: the workload server applies synchronously only")
+
 // Validate refuses what there is not.
 func (o *Options) Validate() error {
 	switch {
 	case o.Mode != "" && o.Mode != Safe && o.Mode != Beyond:
 		return fmt.Errorf("sim: mode %q; there are %s and %s", o.Mode, Safe, Beyond)
-	case o.Profile != Mixed && o.Profile != PowerLoss && o.Profile != Calm:
-		return fmt.Errorf("sim: profile %q; there are %s, %s and none", o.Profile, PowerLoss, Calm)
+	case o.Profile != Mixed && o.Profile != PowerLoss && o.Profile != Calm && !o.Profile.appliesAsync():
+		return fmt.Errorf("sim: profile %q; there are %s, %s, %s, %s, %s and none", o.Profile, PowerLoss, Calm, Async, Durable, Slow)
+	case o.Profile.appliesAsync() && o.Workload == "server":
+		return errServerIsSynchronous
 	case o.Workload != "" && !slices.Contains(Workloads(), o.Workload):
 		return fmt.Errorf("sim: workload %q; there are %s", o.Workload, strings.Join(Workloads(), " and "))
 	case o.Servers < 0 || o.Servers > maxServers:
@@ -76,11 +81,12 @@ type Stats struct {
 	Whole, Halted                                              int // runs that ended with everything done, and, beyond the fault budget, without
 	Faults                                                     [faultKinds]int
 	Swarm                                                      SwarmStats
+	Apply                                                      ApplyStats
 }
 
 // Add adds up the figures of several runs.
 func (s *Stats) Add(o *Stats) {
-	a, b := s.fields(), o.fields()
+	a, b := append(s.fields(), s.applyFields()...), append(o.fields(), o.applyFields()...)
 	for i := range a {
 		*a[i].n += *b[i].n
 	}
@@ -103,7 +109,7 @@ func (s *Stats) fields() []statField {
 		{"failed snapshots", &s.SnapshotFailures}, {"failed starts", &s.StartFailures}, {"crashes", &s.Crashes},
 		{"frames", &s.Frames}, {"lost", &s.Lost}, {"doubled", &s.Doubled}, {"overtaken", &s.Overtaken}, {"whole at the end", &s.Whole}, {"halted", &s.Halted},
 	}
-	for i := range s.Faults {
+	for i := range baseFaults {
 		fields = append(fields, statField{"fault " + faultTable[i].name, &s.Faults[i]})
 	}
 	return fields
@@ -112,7 +118,11 @@ func (s *Stats) fields() []statField {
 // String lists the figures.
 func (s *Stats) String() string {
 	var b strings.Builder
-	for i, f := range s.fields() {
+	fields := s.fields()
+	if s.Apply.Jobs > 0 {
+		fields = append(fields, s.applyFields()...)
+	}
+	for i, f := range fields {
 		if i > 0 {
 			b.WriteString(", ")
 		}
@@ -159,6 +169,9 @@ type simulation struct {
 	quietSince    int64 // the clients have stopped
 	settleBy      int64
 	barriersAsked bool
+
+	steadyTerm uint64 // see noteSteady; 0: none
+	leaderHung bool   // a leader's state machine has hung for its timeout
 
 	script     *Script
 	faults     random // of the fault that is happening

@@ -1,0 +1,51 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+)
+
+// applySeeds is how many seeds a plain run of the tests takes of each profile with an applier.
+const applySeeds = 16
+
+func TestApplyProfiles(t *testing.T) {
+	var sum Stats
+	run := func(o Options) {
+		r := Run(o)
+		if sum.Add(&r.Stats); r.Violation != "" {
+			t.Fatalf("profile %s, %s", o.Profile, r)
+		}
+	}
+	for seed := range uint64(applySeeds) {
+		run(Options{Seed: seed + 1, Profile: Durable})
+		run(Options{Seed: seed + 1, Profile: [...]Profile{Async, Slow}[seed%2]})
+	}
+	run(Options{Seed: 1, Profile: Async, Workload: "ledger", tune: flooded})
+	run(Options{Seed: 1, Profile: Durable, Servers: 3, tune: lagging})
+	for _, f := range sum.applyFields() {
+		if *f.n == 0 {
+			t.Errorf("in these seeds there are no %s", f.name)
+		}
+	}
+}
+
+// flooded has a hung leader get more commands than it may queue.
+func flooded(p *params) { p.weights, p.faultPhase = [faultKinds]int{faultFlood: 1}, 2*second }
+
+// lagging has members fall behind the log while their views are open, and crash while they install a snapshot.
+func lagging(p *params) {
+	p.weights = [faultKinds]int{faultPartition: 4, faultPower: 1}
+	p.faultPhase, p.faultUs = 4*second, 200*millisecond
+	p.keepBytes, p.snapshotBytes, p.slowViews, p.installCrash = 0, 1<<10, 0.3, 0.15
+}
+
+func TestAScriptKeepsTheApplyModes(t *testing.T) {
+	o := Options{Seed: 3, Profile: Durable}
+	script, err := ReadScript(strings.NewReader(draw(&o).String()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if want, got := Run(o), Run(Options{Script: script}); got.Hash != want.Hash || got.Stats.Apply.Commits == 0 {
+		t.Errorf("the seed gives %s\nand its script %s", want, got)
+	}
+}
