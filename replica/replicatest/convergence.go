@@ -1,6 +1,7 @@
 package replicatest
 
 import (
+	"bytes"
 	"io"
 	"math/rand/v2"
 	"sync"
@@ -18,20 +19,26 @@ var oneSim sync.Mutex
 func convergence(t *testing.T, k *Kit) error {
 	oneSim.Lock()
 	defer oneSim.Unlock()
+	var instances []replica.StateMachine // of the present simulation
 	own := &sim.Own{
-		New:     func() node.StateMachine { return adapter{k.New()} },
+		New: func() node.StateMachine {
+			sm, err := k.fresh()
+			if err != nil {
+				panic(err) // the simulation's violation
+			}
+			instances = append(instances, sm)
+			return k.adapt(sm)
+		},
 		Command: func(r *rand.Rand) []byte { return k.Command(r) },
 		Result:  func(result any) uint64 { return uint64(printOf(result)) },
-	}
-	if _, ok := k.New().(replica.Digester); ok {
-		own.New = func() node.StateMachine {
-			sm := k.New()
-			return digesting{adapter{sm}, sm.(replica.Digester)}
-		}
 	}
 	var sum sim.Stats
 	for seed := k.Seed; seed < k.Seed+uint64(k.Seeds); seed++ {
 		r := sim.Run(sim.Options{Seed: seed, Own: own})
+		for _, sm := range instances {
+			release(sm)
+		}
+		instances = nil
 		if r.Violation != "" {
 			return k.failure("does not converge: seed %d: %s\n%s", seed, r.Violation, r)
 		}
@@ -64,7 +71,55 @@ func (a adapter) EndBatch() {
 	}
 }
 
-type digesting struct {
+// durableAdapter lets the simulator treat a Durable machine as one in memory.
+type durableAdapter struct {
 	adapter
+	k     *Kit
+	marks uint64
+}
+
+func (a *durableAdapter) Apply(c node.Command) any {
+	result := a.adapter.Apply(c) // the simulator makes a batch of each command
+	a.marks++
+	if err := a.k.commit(a.sm, a.marks); err != nil {
+		panic(err) // the simulation's violation
+	}
+	return result
+}
+
+// View is written at once: the simulation has one goroutine, and a Commit may wait for a view to be closed.
+func (a *durableAdapter) View() (node.View, error) {
+	b, err := a.k.write(a.sm)
+	return writtenView{bytes.NewReader(b)}, err
+}
+
+func (a *durableAdapter) Restore(r io.Reader) error {
+	a.marks++
+	return a.k.install(a.sm, r, a.marks)
+}
+
+type writtenView struct{ io.WriterTo }
+
+func (writtenView) Close() {}
+
+type batchingMachine interface {
+	node.StateMachine
+	node.Batcher
+}
+
+type digesting struct {
+	batchingMachine
 	replica.Digester
+}
+
+// adapt returns sm as the simulator takes it.
+func (k *Kit) adapt(sm replica.StateMachine) node.StateMachine {
+	var m batchingMachine = adapter{sm}
+	if isDurable(sm) {
+		m = &durableAdapter{adapter: adapter{sm}, k: k}
+	}
+	if d, ok := sm.(replica.Digester); ok {
+		return digesting{m, d}
+	}
+	return m
 }

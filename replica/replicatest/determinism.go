@@ -26,7 +26,11 @@ const stateEvery = 100
 
 // run applies all commands to a new instance.
 func (k *Kit) run(commands []replica.Command) (*trace, error) {
-	sm := k.New()
+	sm, err := k.fresh()
+	if err != nil {
+		return nil, err
+	}
+	defer release(sm)
 	tr := &trace{}
 	for i, c := range commands {
 		p, err := k.apply(sm, i, c)
@@ -55,7 +59,7 @@ func (k *Kit) compare(a, b *trace, where string, commands []replica.Command) err
 	for i := range a.states {
 		if i >= len(b.states) || a.states[i] != b.states[i] {
 			last := min((i+1)*stateEvery, len(a.results))
-			return k.failure("is not deterministic: after %d commands of seed %d its %s differs %s", last, k.Seed, describeState(k.New()), where)
+			return k.failure("is not deterministic: after %d commands of seed %d its %s differs %s", last, k.Seed, k.describeState(), where)
 		}
 	}
 	return nil

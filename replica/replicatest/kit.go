@@ -14,6 +14,7 @@
 //	elsewhere      and to one in another process: with another time zone, locale, directory for temporary files, process number and one processor
 //	snapshots      views written while applying goes on, read back into empty and into used instances, which then go on alike; writers and
 //	               readers that fail
+//	durability     of a replica.Durable machine: power losses after commits and flushes, within batches and during Restore
 //	convergence    an ensemble of one to five servers in a simulation (internal/sim), drawn from a seed: they crash, lose power and disks, are paused,
 //	               cut off and restarted, get snapshots from each other, and must have the same results and states all along
 //
@@ -29,6 +30,17 @@
 // What it can't find: a difference between processors, as in the rounding of fused floating point operations, since it
 // runs on one; what the commands that it is given do not touch. Make Command as mean as clients are: malformed
 // commands, too.
+//
+// # State machines on disk
+//
+// A replica.Durable machine gets the same checks, with Open, Commit and Flush called as package replica calls them. Each
+// instance from New needs an empty database of its own, and is closed if it implements io.Closer. There is a Commit for
+// nearly every command, so keep these databases in memory or turn syncing off.
+//
+// Set NewDisk to check power loss, too. Afterwards Open must return the mark of the last flushed commit or of a later one,
+// and the state must be that of this commit. That finds a mark that is not stored atomically with its batch, a Flush that
+// does not sync, a stale mark, and a Restore that keeps old keys. The kit cannot see what a database has synced, so it finds
+// only what the Disk's LosePower brings about.
 //
 // A panic in the state machine is reported with its name and the command; nothing that it does can be taken for a
 // success.
@@ -58,6 +70,10 @@ type Kit struct {
 	Seeds int
 	// Seed is the first seed. Default 1.
 	Seed uint64
+	// NewDisk makes empty storage for a replica.Durable machine. Without it, power loss is not checked.
+	NewDisk func() Disk
+
+	known *traits // nil until they are needed
 }
 
 const (
@@ -81,6 +97,7 @@ func (k *Kit) validate() error {
 	if k.Seed == 0 {
 		k.Seed = 1
 	}
+	k.traits() // before there are other goroutines
 	return nil
 }
 
@@ -108,10 +125,26 @@ func Test(t *testing.T, k Kit) {
 var checks = []struct {
 	name string
 	run  func(*testing.T, *Kit) error
-}{{"determinism", determinism}, {"elsewhere", elsewhere}, {"snapshots", snapshots}, {"convergence", convergence}}
+}{{"determinism", determinism}, {"elsewhere", elsewhere}, {"snapshots", snapshots}, {"durability", durability}, {"convergence", convergence}}
 
 // name is the state machine's, for errors.
-func (k *Kit) name() string { return fmt.Sprintf("%T", k.New()) }
+func (k *Kit) name() string { return k.traits().name }
+
+// traits are those of the state machine's type.
+type traits struct {
+	name              string
+	digester, durable bool
+}
+
+func (k *Kit) traits() *traits {
+	if k.known == nil {
+		sm := k.New()
+		defer release(sm)
+		_, digester := sm.(replica.Digester)
+		k.known = &traits{fmt.Sprintf("%T", sm), digester, isDurable(sm)}
+	}
+	return k.known
+}
 
 // failure is a mistake that was found.
 func (k *Kit) failure(format string, args ...any) error {
@@ -147,15 +180,21 @@ func (k *Kit) commands() []replica.Command {
 	return commands
 }
 
-// apply applies a command within a batch of its own. Its bytes are overwritten afterwards, as they may be in
-// production.
+// apply applies a command within a batch of its own.
 func (k *Kit) apply(sm replica.StateMachine, i int, c replica.Command) (p print, err error) {
+	err = k.batch(sm, func() error {
+		if p, err = k.applyInBatch(sm, i, c); err != nil {
+			return err
+		}
+		return k.commit(sm, uint64(i)+1)
+	})
+	return p, err
+}
+
+// applyInBatch overwrites the command's bytes afterwards, as may happen in production.
+func (k *Kit) applyInBatch(sm replica.StateMachine, i int, c replica.Command) (p print, err error) {
 	err = k.guard(fmt.Sprintf("Apply, at command %d of seed %d (%d bytes: %.40q)", i, k.Seed, len(c.Data), c.Data), func() error {
 		c.Data = append([]byte(nil), c.Data...)
-		if b, ok := sm.(replica.Batcher); ok {
-			b.BeginBatch()
-			defer b.EndBatch()
-		}
 		p = printOf(sm.Apply(c))
 		fill := byte(rand.Uint32()) // another one for each instance: who looks at it later gives itself away
 		for i := range c.Data {

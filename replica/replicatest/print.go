@@ -141,8 +141,8 @@ func (k *Kit) writeView(v replica.View) (b []byte, err error) {
 }
 
 // describeState says by what states are compared.
-func describeState(sm replica.StateMachine) string {
-	if _, ok := sm.(replica.Digester); ok {
+func (k *Kit) describeState() string {
+	if k.traits().digester {
 		return "digest"
 	}
 	return "snapshot (it has no Digest, so equal states must have identical snapshots)"

@@ -2,11 +2,13 @@ package replicatest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"io"
 	"runtime"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"gopherwood/replica"
 )
@@ -16,6 +18,10 @@ const (
 	checkpoints = 8
 	// goOn is how many commands a restored instance has to go on with as the others do.
 	goOn = 300
+	// viewLag is how many commands a Durable machine commits before its view is written, unless that takes viewPatience:
+	// a Commit may wait for the view to be closed.
+	viewLag      = 10
+	viewPatience = time.Second
 )
 
 // slowWriter lets others run between two writes.
@@ -34,53 +40,77 @@ func snapshots(_ *testing.T, k *Kit) error {
 	if err != nil {
 		return err
 	}
-	used := k.New() // restored into again and again, with another state in it each time: at first it has seen everything
+	used, err := k.fresh() // restored into again and again, with another state in it each time: at first it has seen everything
+	if err != nil {
+		return err
+	}
+	defer release(used)
 	for i, c := range commands {
 		if _, err := k.apply(used, i, c); err != nil {
 			return err
 		}
 	}
-	sm := k.New()
+	sm, err := k.fresh()
+	if err != nil {
+		return err
+	}
+	defer release(sm)
 	for i := 0; i < len(commands); {
-		v, err := k.view(sm)
+		next := min(len(commands), i+max(1, len(commands)/checkpoints))
+		snap, err := k.writeWhileApplying(sm, commands, i, next)
 		if err != nil {
 			return err
 		}
-		type written struct {
-			b   []byte
-			err error
+		empty, err := k.fresh()
+		if err != nil {
+			return err
 		}
-		done := make(chan written, 1)
-		go func() {
-			b, err := k.writeView(v)
-			done <- written{b, err}
-		}()
-		next := min(len(commands), i+max(1, len(commands)/checkpoints))
-		for j := i; j < next; j++ { // while it is written
-			if _, err := k.apply(sm, j, commands[j]); err != nil {
-				<-done
-				return err
-			}
+		err = k.restoreAndGoOn(empty, "an empty instance", snap, i, commands, ref)
+		if release(empty); err != nil {
+			return err
 		}
-		snap := <-done
-		v.Close()
-		if snap.err != nil {
-			return snap.err
+		if err := k.restoreAndGoOn(used, "an instance that held another state", snap, i, commands, ref); err != nil {
+			return err
 		}
-		for _, into := range []struct {
-			sm   replica.StateMachine
-			what string
-		}{{k.New(), "an empty instance"}, {used, "an instance that held another state"}} {
-			if err := k.restoreAndGoOn(into.sm, into.what, snap.b, i, commands, ref); err != nil {
-				return err
-			}
-		}
-		if err := k.failing(sm, snap.b); err != nil {
+		if err := k.failing(sm, snap); err != nil {
 			return err
 		}
 		i = next
 	}
 	return nil
+}
+
+// writeWhileApplying takes a view, and writes it while commands[from:to] are applied.
+func (k *Kit) writeWhileApplying(sm replica.StateMachine, commands []replica.Command, from, to int) (snap []byte, err error) {
+	v, err := k.view(sm)
+	if err != nil {
+		return nil, err
+	}
+	durable := isDurable(sm)
+	if !durable {
+		defer v.Close()
+	}
+	lagging, written := make(chan struct{}), make(chan error)
+	go func() {
+		if durable {
+			select {
+			case <-lagging:
+			case <-time.After(viewPatience):
+			}
+		}
+		b, err := k.writeView(v)
+		if snap = b; durable {
+			v.Close()
+		}
+		written <- err
+	}()
+	for i := from; i < to && err == nil; i++ {
+		if _, err = k.apply(sm, i, commands[i]); i == min(from+viewLag, to)-1 {
+			close(lagging)
+		}
+	}
+	err = cmp.Or(err, <-written)
+	return snap, err
 }
 
 // reference is what comes of the commands without any snapshots: the results, and the state at each checkpoint and goOn commands after.
@@ -95,7 +125,11 @@ func (k *Kit) reference(commands []replica.Command) (*reference, error) {
 	for i := 0; i < len(commands); i += max(1, len(commands)/checkpoints) {
 		want[i], want[min(len(commands), i+goOn)] = true, true
 	}
-	sm := k.New()
+	sm, err := k.fresh()
+	if err != nil {
+		return nil, err
+	}
+	defer release(sm)
 	for i := 0; ; i++ {
 		if want[i] {
 			s, err := k.state(sm)
@@ -117,14 +151,14 @@ func (k *Kit) reference(commands []replica.Command) (*reference, error) {
 
 // restoreAndGoOn restores the snapshot that was taken after the first i commands, and applies the next ones.
 func (k *Kit) restoreAndGoOn(sm replica.StateMachine, what string, snap []byte, i int, commands []replica.Command, ref *reference) error {
-	if err := k.restore(sm, iotest.OneByteReader(bytes.NewReader(snap))); err != nil {
+	if err := k.install(sm, iotest.OneByteReader(bytes.NewReader(snap)), uint64(i)); err != nil {
 		return k.failure("can't restore into %s what it has written after %d commands of seed %d: %v", what, i, k.Seed, err)
 	}
 	check := func(at int, when string) error {
 		s, err := k.state(sm)
 		if err == nil && s != ref.states[at] {
 			err = k.failure("does not restore the state that it wrote: %s, after %d commands of seed %d, %s, its %s differs. Does the view "+
-				"change while commands are applied? Is something left out of the snapshot, or not cleared by Restore?", what, at, k.Seed, when, describeState(sm))
+				"change while commands are applied? Is something left out of the snapshot, or not cleared by Restore?", what, at, k.Seed, when, k.describeState())
 		}
 		return err
 	}
@@ -166,7 +200,12 @@ func (k *Kit) failing(sm replica.StateMachine, snap []byte) error {
 		return k.failure("ignores write errors while writing its view: a truncated snapshot would be accepted as complete")
 	}
 	half := io.MultiReader(bytes.NewReader(snap[:len(snap)/2]), iotest.ErrReader(errPlanted))
-	if err := k.restore(k.New(), half); len(snap) > 0 && err == nil {
+	empty, err := k.fresh()
+	if err != nil {
+		return err
+	}
+	defer release(empty)
+	if err := k.restore(empty, half); len(snap) > 0 && err == nil {
 		return k.failure("ignores read errors in Restore: a partial state would be accepted as complete")
 	}
 	return nil
