@@ -13,7 +13,7 @@ const (
 	// restoreBatchBytes is how much of a snapshot Restore holds in memory.
 	restoreBatchBytes = 1 << 20
 	// memTableBytes is the size of Pebble's write buffer. A crash loses up to memTables of them, which replica replays.
-	memTableBytes = 8 << 20
+	memTableBytes = 4 << 20
 	memTables     = 3
 	// cacheBytes is the size of Pebble's block cache, which the write buffers count against.
 	cacheBytes = 48 << 20
