@@ -25,7 +25,7 @@ func startServer(t *testing.T, raftDir string, fs vfs.FS) (addr string, stop fun
 	server := httptest.NewServer((&service{r, s}).handler())
 	return server.Listener.Addr().String(), func() {
 		server.Close()
-		check(t, errors.Join(r.Close(), s.close()))
+		check(t, errors.Join(r.Close(), s.Close()))
 	}
 }
 

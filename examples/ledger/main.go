@@ -51,7 +51,7 @@ func run(id uint, dir, addr, peerList string) error {
 	}
 	r, err := replica.Start(replica.Config{Dir: filepath.Join(dir, "raft"), ServerID: uint16(id), Peers: peers}, s)
 	if err != nil {
-		return errors.Join(err, s.close())
+		return errors.Join(err, s.Close())
 	}
 	return serve(&service{r, s}, listener)
 }
@@ -77,5 +77,5 @@ func serve(s *service, listener net.Listener) error {
 	if err := errors.Join(s.replica.Shutdown(ctx), server.Shutdown(ctx)); err != nil {
 		return err
 	}
-	return s.store.close()
+	return s.store.Close()
 }

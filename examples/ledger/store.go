@@ -108,17 +108,11 @@ func (s *store) Commit(mark []byte) error {
 // Flush implements replica.Durable.
 func (s *store) Flush() error { return s.db.Flush() }
 
-// Digest implements replica.Digester. It includes uncommitted changes, because it is also called within a batch, and
-// batches end at different commands on different members.
-func (s *store) Digest() uint64 {
-	if s.txn != nil {
-		return s.txn.digest
-	}
-	return s.digest
-}
+// Digest implements replica.Digester.
+func (s *store) Digest() uint64 { return s.digest }
 
-// close flushes the commits and closes the database. The replica must have stopped.
-func (s *store) close() error { return errors.Join(s.db.Flush(), s.db.Close()) }
+// Close flushes the commits and closes the database. The replica must have stopped.
+func (s *store) Close() error { return errors.Join(s.db.Flush(), s.db.Close()) }
 
 // read calls f with a consistent, committed state. It never waits for Apply or Restore: the digest is missing from
 // the start of a Restore until the Commit that follows it.

@@ -33,7 +33,7 @@ func newFixture(t *testing.T, r release) *fixture {
 	if _, err := f.open(r); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { check(t, f.close()) })
+	t.Cleanup(func() { check(t, f.Close()) })
 	return f
 }
 
@@ -47,7 +47,7 @@ func (f *fixture) open(r release) (mark string, err error) {
 // losePower drops everything that was not synced, and opens the store again.
 func (f *fixture) losePower(r release) (mark string, err error) {
 	f.fs.SetIgnoreSyncs(true)
-	check(f.t, f.close())
+	check(f.t, f.Close())
 	f.fs.ResetToSyncedState()
 	f.fs.SetIgnoreSyncs(false)
 	return f.open(r)
@@ -182,15 +182,6 @@ func TestUnknownCommandFailsCommit(t *testing.T) {
 	wantError(t, f.Commit([]byte("1")), "decode command")
 }
 
-func TestDigestDoesNotDependOnBatches(t *testing.T) {
-	committed, pending := newFixture(t, current), newFixture(t, current)
-	committed.do(registration)
-	pending.Apply(replica.Command{Data: registration.encode()})
-	if pending.Digest() != committed.Digest() {
-		t.Error("the digest lacks an uncommitted command")
-	}
-}
-
 func TestPowerLossKeepsStateAndMarkTogether(t *testing.T) {
 	f := newFixture(t, current)
 	f.do(registration)
@@ -272,7 +263,7 @@ func TestReadErrorFailsCommit(t *testing.T) {
 	fs := &brokenFS{FS: vfs.NewMem()}
 	s, err := openStore(fs, "db", current)
 	check(t, err)
-	defer func() { check(t, s.close()) }()
+	defer func() { check(t, s.Close()) }()
 	f := &fixture{store: s, t: t}
 	f.do(registration)
 	check(t, f.Flush())
