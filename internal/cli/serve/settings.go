@@ -399,7 +399,7 @@ func (s *settings) serverConfig(port int, log *slog.Logger) server.Config {
 		MaxFrame: f.MaxFrame, MaxConns: s.budget.clients, MaxConnsPerIP: s.perIP, HandshakeTimeout: time.Duration(f.HandshakeMs) * time.Millisecond,
 		EnsembleNames: f.EnsembleNames, SuperDigest: f.SuperDigest, Unobserved: !s.observe, SlowRequest: s.slow, TopDepth: f.PathDepth,
 		ReapInterval: time.Duration(f.ReapMs) * time.Millisecond, MaxReap: f.ReapPerMinute, ClientAddr: s.clientAddr(port),
-		NoClientAddr: s.advertise == advertiseNone,
+		NoClientAddr: s.clientAddr(port) == "",
 		Passwords:    sessionPasswords[s.passwords], LocalSessions: f.LocalSessions, LocalUpgrade: f.LocalUpgrade, ReadOnly: s.readOnly, LinearizableReads: s.linear,
 		Reconfig: s.reconfig, StandaloneOff: f.StandaloneOff,
 		X509SuperUser: cmp.Or(s.tls.superUser, f.Secure.SuperUser), MaxTLSHandshakes: f.Secure.MaxHandshakes,
