@@ -287,7 +287,7 @@ func (r *Replica) Sync(ctx context.Context) error {
 	case <-r.ctx.Done():
 		return w.afterStop().err
 	case <-ctx.Done():
-		return fmt.Errorf("replica: no response from a quorum yet: %w", ctx.Err())
+		return fmt.Errorf("replica: still waiting for a quorum, or for the state machine to catch up: %w", ctx.Err())
 	}
 }
 

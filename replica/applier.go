@@ -11,7 +11,7 @@ import (
 type applier struct {
 	r        *Replica
 	jobs     chan *node.Job // the node starts one at a time
-	progress atomic.Uint64  // commands begun
+	progress atomic.Uint64  // commands begun, and writes of an export that a member waits for
 	seen     uint64         // progress at the last tick; the loop's
 	exporter
 }

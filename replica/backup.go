@@ -76,6 +76,9 @@ func (r *Replica) syncOrGiveUp(ctx context.Context) error {
 // backup writes the state as of now. Of promise, Complete and Stale count.
 func (r *Replica) backup(ctx context.Context, w io.Writer, promise BackupInfo) (BackupInfo, error) {
 	f, err := r.openBackup(ctx)
+	if errors.Is(err, ErrClosed) {
+		return BackupInfo{}, fmt.Errorf("replica: no backup was made, because this server has stopped; try another one (%w)", err)
+	}
 	if err != nil {
 		return BackupInfo{}, err
 	}

@@ -225,18 +225,6 @@ func (d *directory) clearLog() error {
 	return nil
 }
 
-// receive stores a snapshot file that another member sends.
-func (d *directory) receive(index, term uint64, file io.Reader) error {
-	w, err := d.log.ReceiveSnapshot(index, term)
-	if err != nil {
-		return err
-	}
-	if _, err := io.Copy(w, file); err != nil {
-		return errors.Join(err, w.Abort())
-	}
-	return w.Commit()
-}
-
 // closeLog closes the log if it is open.
 func (d *directory) closeLog() error {
 	if d.log == nil {

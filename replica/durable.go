@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
 )
 
@@ -24,8 +26,10 @@ import (
 // the waiters are told after Commit, so results must stay valid until then. A batch that only releases barriers has no
 // Commit. Digest is called only when there are no uncommitted changes.
 //
-// Restore must also discard what the database held. It need not be atomic: it is followed by a batch with a Commit and by
-// Flush, and is repeated at the next start until these have succeeded.
+// Restore discards the state that the database held, and leaves the stored mark as it is. It need not be atomic. Before it,
+// a mark that stands for "incomplete" is committed and flushed, and after it the real one; until then each start repeats it.
+// If Restore deletes the mark instead, Open has to clear a database that has none. Readers may see an empty, old or partial
+// state until the first Sync after a start has returned, and during a Restore.
 //
 // The database and Config.Dir belong together. If the database is lost, is an old copy, or is another ensemble's, the member
 // waits until the others have a leader, moves its log aside, and rejoins as a new member, whose state Restore replaces. A
@@ -48,13 +52,16 @@ type Durable interface {
 var ErrDatabaseMismatch = errors.New("the state machine's database does not match the data directory")
 
 // databaseHint ends messages about a database that may hold the last copy of the state.
-const databaseHint = `start with the database and the data directory that belong together, or use "gopherwood cluster restore"; ` +
-	"if only the database is left, replica.Seed makes a data directory from its View"
+const databaseHint = `start with the database and the data directory that belong together; if other members have the state, start with an empty data directory; ` +
+	`otherwise use "gopherwood cluster restore", or, ` +
+	"if only the database is left, pass its View to replica.Seed"
 
 // database brings a Durable state machine and the log together at a start. It belongs to whoever drives the replica.
 type database struct {
 	r    *Replica
 	mark []byte // that Open has returned
+
+	receiving sync.Mutex // held from the naming of a received file to the decision about it; another may have the same name
 }
 
 // open reads the mark. It runs before the directory gets an identity, so that a refusal leaves that empty.
@@ -117,7 +124,7 @@ func (db *database) rejoinIfNeeded() error {
 		return err
 	}
 	why := mismatch.Error() + "; it rejoins as a new member once the other servers have a leader"
-	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why, Durable: true})
+	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why})
 	r.log.Error("this server can't resume: " + why + "; otherwise " + databaseHint)
 	if err := db.awaitLeader(); err != nil {
 		return err
@@ -185,6 +192,25 @@ func (db *database) load(newest uint64) (mark *node.Mark, state *node.State, err
 		r.log.Info("the state machine resumes from its database", "index", mark.Index())
 	}
 	return mark, nil, nil
+}
+
+// received offers a complete file to the node, and removes it if that is no longer interested: it is as large as the
+// database, and no later snapshot would take its place. It runs on a goroutine of the transport.
+func (db *database) received(file *raftlog.RawSnapshotWriter, h peer.SnapshotHeader) error {
+	r := db.r
+	db.receiving.Lock()
+	defer db.receiving.Unlock()
+	if err := file.Commit(); err != nil {
+		return err
+	}
+	r.log.Info("snapshot received", "index", h.Index, "bytes", h.Size, "from", h.From.Number())
+	discarding, err := ask(r.ctx, r, func() error {
+		if r.node.SnapshotReceived(h.Raft) {
+			return r.dir.log.DiscardSnapshot(h.Index)
+		}
+		return nil
+	})
+	return errors.Join(err, discarding)
 }
 
 // install restores a snapshot into the database, and replaces its file by a checkpoint. No job runs meanwhile.

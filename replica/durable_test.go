@@ -10,7 +10,11 @@ import (
 	"syscall"
 	"testing"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/member"
 )
 
 func startAll(servers []*storeServer) []*storeServer {
@@ -210,6 +214,72 @@ func TestInterruptedRestoreIsRepeated(t *testing.T) {
 	wiped.db.losePower()
 	if wiped.start().want(6, 3); wiped.db.restores.Load() != 2 {
 		t.Errorf("%d restores", wiped.db.restores.Load())
+	}
+}
+
+func TestPartialRestoreDoesNotPassForTheOldState(t *testing.T) {
+	t.Parallel()
+	s := storeEnsemble(t, 1)[0].start()
+	s.add(1)
+	var backup bytes.Buffer
+	if _, err := s.r.Backup(within(t), &backup); err != nil {
+		t.Fatal(err)
+	}
+	s.r.Close()
+	old := s.cfg
+	s.cfg.Dir = t.TempDir()
+	if _, err := Restore(RestoreConfig{Dir: s.cfg.Dir, ServerID: 1, Logger: s.cfg.Logger}, &backup); err != nil {
+		t.Fatal(err)
+	}
+	s.db.restoring.shut(t)
+	s.start().db.restoring.await(t)
+	s.r.cancel(ErrClosed)
+	s.db.restoring.open()
+	s.r.Close()
+	if r, err := Start(old, s.db); err == nil {
+		r.Close()
+		t.Error("the former data directory starts with a partial database")
+	} else if !errors.Is(err, ErrDatabaseMismatch) || !strings.Contains(err.Error(), "interrupted") {
+		t.Error(err)
+	}
+	s.start().want(1, 1)
+}
+
+func TestIgnoredSnapshotIsRemoved(t *testing.T) {
+	t.Parallel()
+	ahead, s := storeEnsemble(t, 1)[0].start(), storeEnsemble(t, 1)[0].start()
+	ahead.add(1, 2, 3)
+	s.want(0, 0)
+	file, err := ahead.r.applier.open(within(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	info, err := ahead.r.describeBackup(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	to, deposed := s.r.Status().RaftID, uint64(1)
+	m := &pb.Message{Type: pb.MsgSnap.Enum(), To: &to, Term: &deposed, Snapshot: &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Index: &info.Index}}}
+	h := peer.SnapshotHeader{To: member.ID(to), Index: info.Index, Term: info.Term, Raft: m}
+	if err := (*peerHandler)(s.r).Snapshot(h, io.NewSectionReader(file, 0, info.Size)); err != nil || len(s.snapshotFiles()) > 0 {
+		t.Errorf("%v, %v", s.snapshotFiles(), err)
+	}
+	waitUntil(t, "the file is gone", func() bool {
+		left, _ := filepath.Glob(filepath.Join(s.cfg.Dir, "log", "*.*.tmp"))
+		return len(left) == 0
+	})
+}
+
+func TestExportIsAwaitedOnlyInItsTerm(t *testing.T) {
+	t.Parallel()
+	s := storeEnsemble(t, 1)[0].start()
+	s.add(1)
+	term := s.r.Status().Leadership.Term
+	for of, want := range map[uint64]bool{term: true, term - 1: false} {
+		if got := s.r.applier.awaited(&node.Snapshot{Receivers: []*pb.Message{{Term: &of}}}); got != want {
+			t.Errorf("an export of term %d in term %d: awaited %v", of, term, got)
+		}
 	}
 }
 

@@ -85,7 +85,13 @@ func (e *exporter) Export(s *node.Snapshot) {
 	w := r.snapshotWriter()
 	w.paced = false
 	w.wanted = func() bool {
-		return len(s.Receivers) > 0 || slices.ContainsFunc(backups, func(q *exportRequest) bool { return !q.abandoned() })
+		if e.awaited(s) {
+			// A commit may be waiting for the view, as bbolt's does to grow its file. A transfer of leadership would make
+			// this export useless, and the next leader's would fare no better.
+			r.applier.progress.Add(1)
+			return true
+		}
+		return slices.ContainsFunc(backups, func(q *exportRequest) bool { return !q.abandoned() })
 	}
 	r.tasks.Go(func() {
 		files, err := e.write(s, w, len(backups)+len(s.Receivers))
@@ -102,6 +108,11 @@ func (e *exporter) Export(s *node.Snapshot) {
 		}
 		e.send(s, w.written, files[len(backups):])
 	})
+}
+
+// awaited reports whether members wait for the export. They accept it only in the term in which it was begun. Any goroutine.
+func (e *exporter) awaited(s *node.Snapshot) bool {
+	return len(s.Receivers) > 0 && s.Receivers[0].GetTerm() == e.r.published.status.Load().Leadership.Term
 }
 
 // write returns the file, opened once for each of its readers.
@@ -128,7 +139,12 @@ func (e *exporter) send(s *node.Snapshot, bytes int64, files []vfs.File) {
 	r.call(func() {
 		r.node.Exported(s, bytes, nil)
 		for i, m := range s.Receivers {
-			r.sendSnapshot(m, func() (vfs.File, error) { return files[i], nil })
+			r.sendSnapshot(m, func() (vfs.File, error) {
+				if !e.awaited(s) {
+					return nil, errors.Join(errTermOver, files[i].Close())
+				}
+				return files[i], nil
+			})
 		}
 	}, func() {
 		for _, f := range files {

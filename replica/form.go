@@ -85,11 +85,13 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 		if aside := r.dir.dataSetAside(); aside != "" {
 			why += " (to bootstrap without the data in " + aside + ", move that data elsewhere and restart)"
 		}
+		hint := recoverHint
 		if r.database.hasState() {
-			why += " (its database holds a state, so it helps to bootstrap no new ensemble; to begin empty, remove the database and restart)"
+			why = "its database holds a state, but its data directory is empty, and no other server has a leader that could add it"
+			hint = "keep the database, which may be the last copy; if all data directories are lost, pass its View to replica.Seed"
 		}
 		r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why})
-		r.log.Warn("this server is waiting: " + why + "; start the other voters with their data directories; " + recoverHint)
+		r.log.Warn("this server is waiting: " + why + "; start the other voters with their data directories; " + hint)
 		return
 	}
 	var missing []string

@@ -124,6 +124,9 @@ func (r *Replica) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 		r.call(func() {
 			r.following.sent(to, err == nil)
 			r.node.SnapshotSent(to, index, err == nil)
+			if _, refused := errors.AsType[*peer.SnapshotError](err); refused && r.database != nil {
+				r.node.ExportRefused(err)
+			}
 		}, nil)
 	}()
 }
@@ -155,7 +158,17 @@ func (p *peerHandler) Snapshot(h peer.SnapshotHeader, src io.Reader) error {
 	if h.To != r.dir.id.RaftID || h.Raft == nil || h.Raft.GetSnapshot().GetMetadata().GetIndex() != h.Index {
 		return errors.New("the snapshot is for a raft id that this server no longer has")
 	}
-	if err := r.dir.receive(h.Index, h.Term, src); err != nil {
+	file, err := r.dir.log.ReceiveSnapshot(h.Index, h.Term)
+	if err != nil {
+		return err
+	}
+	if _, err := io.Copy(file, src); err != nil {
+		return errors.Join(err, file.Abort())
+	}
+	if r.database != nil {
+		return r.database.received(file, h)
+	}
+	if err := file.Commit(); err != nil {
 		return err
 	}
 	r.log.Info("snapshot received", "index", h.Index, "bytes", h.Size, "from", h.From.Number())
@@ -205,7 +218,7 @@ func (r *Replica) loadSnapshot(index uint64) (*node.State, int64, error) {
 		_, err = io.Copy(io.Discard, c) // the end mark carries the check of the whole
 	}
 	if errors.Is(err, node.ErrCheckpoint) {
-		err = fmt.Errorf("%w; %s is not Durable, so start the version that is, or use a backup", err, r.machine.name)
+		err = fmt.Errorf("%w; %s is not Durable, so start the version that is, or start with an empty data directory if other members have the state", err, r.machine.name)
 	}
 	if err != nil {
 		return nil, 0, fmt.Errorf("replica: load snapshot %d: %w", index, err)

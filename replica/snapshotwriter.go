@@ -25,7 +25,7 @@ type snapshotWriter struct {
 
 var (
 	errViewReplaced = errors.New("replica: a snapshot from the leader is replacing this state; try again")
-	errViewUnwanted = errors.New("replica: the backup was canceled")
+	errViewUnwanted = errors.New("replica: nobody waits for this copy of the state any more")
 )
 
 func (r *Replica) snapshotWriter() *snapshotWriter {

@@ -41,6 +41,8 @@ type Status struct {
 	Restoring bool
 	// Stalled is true while the state machine has made no progress for Config.ApplyTimeout.
 	Stalled bool
+	// ApplyLag is, with AsyncApply, at least how long the oldest committed command has been waiting for the state machine.
+	ApplyLag time.Duration
 	// Lists compares the members with Config.Peers of this server and of those connected to it.
 	Lists []ListStatus
 	// Foreign are servers of another ensemble that have tried to connect within the last minute.
@@ -88,7 +90,9 @@ func (r *Replica) Status() Status {
 	s := r.currentStatus()
 	if s.RaftID == 0 && r.ctx.Err() == nil {
 		if f := r.status.Load(); f != nil {
-			return *f
+			s = *f
+			s.Durable = r.database != nil
+			return s
 		}
 	}
 	for i := range s.Members {
@@ -146,6 +150,7 @@ func (r *Replica) loopStatus() Status {
 		s.SnapshotError = cmp.Or(err, r.node.ExportError()).Error()
 	}
 	r.describeDirectory(&s)
+	s.ApplyLag = time.Duration(of.LagTicks) * r.cfg.Tick
 	s.Lists, s.Foreign = r.lists.status(), r.fencing.strangers()
 	s.DiskFull = r.writer.noSpace.Load()
 	if r.node.Held() {

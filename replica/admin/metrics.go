@@ -31,6 +31,7 @@ func (h *handler) metrics(w http.ResponseWriter, _ *http.Request) {
 	one("gauge", "disk_full", "1 while a full disk blocks writes.", bit(s.DiskFull))
 	one("gauge", "snapshot_failed", "1 if the last snapshot attempt failed.", bit(s.SnapshotError != ""))
 	one("gauge", "apply_stalled", "1 while the state machine has made no progress for ApplyTimeout.", bit(s.Stalled))
+	one("gauge", "apply_lag_seconds", "With AsyncApply, how long committed commands have been waiting for the state machine.", s.LagSeconds)
 	one("gauge", "restoring", "1 while a snapshot from the leader is being restored.", bit(s.Restoring))
 	one("gauge", "stopped", "1 if the replica has stopped.", bit(s.Stopped != ""))
 	own := slices.DeleteFunc(s.Differences, func(d Difference) bool { return d.ListOf != member.Number(s.Server) })

@@ -35,12 +35,13 @@ type Status struct {
 	Total       int64   `json:"total,omitempty"`
 	LeftSeconds float64 `json:"left_seconds,omitempty"`
 
-	DiskFull      bool   `json:"disk_full,omitempty"`
-	SnapshotError string `json:"snapshot_error,omitempty"`
-	Durable       bool   `json:"durable,omitempty"`   // the state is in a database
-	Restoring     bool   `json:"restoring,omitempty"` // it is loading a snapshot from the leader
-	Stalled       bool   `json:"stalled,omitempty"`   // its state machine makes no progress
-	Stopped       string `json:"stopped,omitempty"`   // why, if the replica has stopped
+	DiskFull      bool    `json:"disk_full,omitempty"`
+	SnapshotError string  `json:"snapshot_error,omitempty"`
+	Durable       bool    `json:"durable,omitempty"`           // the state is in a database
+	Restoring     bool    `json:"restoring,omitempty"`         // it is loading a snapshot from the leader
+	Stalled       bool    `json:"stalled,omitempty"`           // its state machine makes no progress
+	LagSeconds    float64 `json:"apply_lag_seconds,omitempty"` // replica.Status.ApplyLag
+	Stopped       string  `json:"stopped,omitempty"`           // why, if the replica has stopped
 
 	ClockMs int64    `json:"clock_ms"` // this server's, when it was asked
 	Go      string   `json:"go"`
@@ -94,6 +95,7 @@ func StatusOf(r *replica.Replica) *Status {
 		LeftSeconds: p.Left.Seconds(), DiskFull: s.DiskFull, SnapshotError: s.SnapshotError, ClockMs: time.Now().UnixMilli(), Go: runtime.Version(),
 	}
 	out.Durable, out.Restoring, out.Stalled = s.Durable, s.Restoring, s.Stalled
+	out.LagSeconds = s.ApplyLag.Seconds()
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	if s.Ensemble != 0 {
 		out.Ensemble = hex(s.Ensemble)

@@ -43,18 +43,15 @@ func (n *Node) Barrier(w Waiter) error {
 type passing struct {
 	n         *Node
 	after     uint64 // number of the last command in front of it
-	w         Waiter // nil: told
-	confirmed bool   // by raft
+	w         Waiter
+	confirmed bool // by raft
 }
 
 // Done implements Waiter: raft has answered.
 func (p *passing) Done(_ any, err error) {
-	if err != nil && p.w != nil { // the node is stopped, after its commands
-		p.w.Done(nil, err)
-		p.w = nil
+	if p.confirmed = err == nil; p.confirmed { // otherwise the node is stopped, and failPassing has told the waiter
+		p.n.passBarriers()
 	}
-	p.confirmed = true
-	p.n.passBarriers()
 }
 
 // BarrierAfter is Barrier for a waiter that is told behind those of this server's commands up to number after, and
@@ -84,15 +81,19 @@ func (n *Node) passBefore(seq uint64) {
 	}
 }
 
+// failPassing tells those who wait in front of command number seq that the node has stopped.
+func (n *Node) failPassing(seq uint64) {
+	for o := &n.origin; len(o.passing) > 0 && o.passing[0].after < seq; o.passing = o.passing[1:] {
+		o.passing[0].w.Done(nil, ErrClosed)
+	}
+}
+
 func (n *Node) popPassing() {
 	o := &n.origin
 	p := o.passing[0]
 	o.passing[0] = nil
 	o.passing = o.passing[1:]
-	if w := p.w; w != nil {
-		p.w = nil
-		n.tell(w, nil)
-	}
+	n.tell(p.w, nil)
 }
 
 // askBarrier sends the next ReadIndex if none is in flight. A leader waits until it has applied an entry of its own

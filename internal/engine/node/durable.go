@@ -82,6 +82,9 @@ func (s *Stored) resume(log Log, base *pb.SnapshotMetadata) (*Mark, error) {
 	if err != nil {
 		return nil, err
 	}
+	if m.index == 0 {
+		return nil, &MarkError{"a restore into it was interrupted, so it holds only a part of a state"}
+	}
 	if m.ensemble != s.Ensemble {
 		if !slices.ContainsFunc(s.Predecessors, func(p Predecessor) bool { return p.Ensemble == m.ensemble }) {
 			return nil, &MarkError{fmt.Sprintf("it belongs to ensemble %016x, and the log to %016x", m.ensemble, s.Ensemble)}
@@ -119,26 +122,40 @@ func (s *Stored) plantTrust(base *pb.SnapshotMetadata) *Mark {
 
 // Install is Load for a Durable machine, which has the state and its mark on disk afterwards. The caller then writes the
 // checkpoint that it returns, which replaces the snapshot file.
+//
+// The old mark is first replaced by one that fits no log. If the restore is interrupted, and the operator goes back to the
+// former data directory, the partial state must not pass for the old one.
 func Install(r io.Reader, meta *pb.SnapshotMetadata, ensemble uint64, sm StateMachine, d Durable) (*State, *Snapshot, error) {
-	state, err := Load(r, sm)
+	state, err := load(r, sm, func() error {
+		if err := commitAlone(sm, d, &Mark{state: &State{}}); err != nil {
+			return err
+		}
+		return d.Flush()
+	})
 	if err == nil {
 		_, err = io.Copy(io.Discard, r) // the end of the file verifies the whole
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	batcher, _ := sm.(Batcher)
-	if batcher != nil {
-		batcher.BeginBatch()
-	}
-	err = d.Commit((&Mark{ensemble, position{meta.GetIndex(), meta.GetTerm()}, meta.GetConfState(), state}).encode())
-	if batcher != nil {
-		batcher.EndBatch()
-	}
+	err = commitAlone(sm, d, &Mark{ensemble, position{meta.GetIndex(), meta.GetTerm()}, meta.GetConfState(), state})
 	if err == nil && !planted.SnapshotDroppedEarly.On() {
 		err = d.Flush()
 	}
 	return state, &Snapshot{Meta: meta, state: state.clone(), checkpoint: true}, err
+}
+
+// commitAlone commits a batch without commands.
+func commitAlone(sm StateMachine, d Durable, m *Mark) error {
+	batcher, _ := sm.(Batcher)
+	if batcher != nil {
+		batcher.BeginBatch()
+	}
+	err := d.Commit(m.encode())
+	if batcher != nil {
+		batcher.EndBatch()
+	}
+	return err
 }
 
 // resumedLog is a log as Raft has to see it at a start from a mark: with the membership of the mark, and committed at

@@ -63,10 +63,16 @@ func (n *Node) Exported(s *Snapshot, bytes int64, err error) {
 	for _, m := range s.Receivers {
 		n.snapshotEnded(outgoingOf(m), raft.SnapshotFailure)
 	}
-	if len(s.Receivers) > 0 && !n.restoring { // a backup's error goes to its caller
+	if len(s.Receivers) > 0 && s.Receivers[0].GetTerm() == n.term && !n.restoring { // a backup's error goes to its caller
 		e.err, e.retryTick = err, n.ticks+snapshotRetryTicks
 		n.log.Error("a member needs a copy of the state, but it could not be written", "index", s.Meta.GetIndex(), "error", err)
 	}
+}
+
+// ExportRefused follows SnapshotSent if the receiver has said that it can't store the export. That is unlikely to change
+// soon, and each attempt reads the whole database.
+func (n *Node) ExportRefused(err error) {
+	n.exports.err, n.exports.retryTick = err, n.ticks+exportRefusedTicks
 }
 
 // neededByMembers lowers a compaction index to what the other members have reported as applied, within limits. Followers

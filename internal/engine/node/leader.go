@@ -1,6 +1,8 @@
 package node
 
 import (
+	"math"
+
 	"go.etcd.io/raft/v3"
 
 	"gopherwood/internal/engine/peer"
@@ -115,6 +117,8 @@ type Status struct {
 	// Restoring is true while a snapshot from the leader is being loaded, and Stalled while the state machine has made no
 	// progress for Config.ApplyTimeoutTicks.
 	Restoring, Stalled bool
+	// LagTicks is at least how long the oldest committed entry has been waiting for an Applier.
+	LagTicks uint64
 }
 
 // Status makes an account of the replica. It allocates; call it for people, not per request.
@@ -132,6 +136,7 @@ func (n *Node) Status() Status {
 	}
 	if q := n.queue; q != nil {
 		st.Applied, st.Commands, st.Pending, st.Stalled = q.finished.index, q.commands, int(n.origin.next-1-q.acked), q.stalled
+		st.LagTicks = n.ticks - q.lag.tick
 	}
 	for _, m := range n.state.members {
 		ms := MemberStatus{Member: m, Connected: n.connected[m.RaftID] || m.RaftID == n.cfg.RaftID}
@@ -182,13 +187,15 @@ func (n *Node) Stop() {
 	n.beginBatch()
 	defer n.endBatch()
 	for _, c := range n.origin.chunks {
-		for _, w := range c.Waiters[c.done:] {
+		for i, w := range c.Waiters[c.done:] {
+			n.failPassing(c.first + uint64(c.done+i))
 			if w != nil {
 				w.Done(nil, ErrClosed)
 			}
 		}
 	}
 	n.origin.chunks = nil
+	n.failPassing(math.MaxUint64)
 	n.retryBarrier()
 	for _, b := range n.barriers.confirmed {
 		n.barriers.waiting = append(n.barriers.waiting, b.waiters...)

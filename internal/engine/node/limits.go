@@ -34,6 +34,8 @@ const (
 	responsiveHeartbeats = 3
 	// exportRetryTicks is the pause after an export could not be sent: each attempt reads a whole database.
 	exportRetryTicks = 100
+	// exportRefusedTicks is the pause after its receiver could not store it.
+	exportRefusedTicks = 1500
 	// maxMembers bounds the members of an ensemble.
 	maxMembers = 64
 	// maxReports bounds the reports that are kept: those of members, and of servers that this member does not know yet.

@@ -49,9 +49,15 @@ type queue struct {
 	snapshotDue  bool // the next job takes one
 	restoreDue   bool // Node.restoring, but Host.Restore is not called yet
 
+	lag    commitSample // renewed whenever the state machine has reached it
+	recent commitSample // renewed once per election timeout
+
 	idleTicks int  // since the running job last made progress
 	stalled   bool // for Config.ApplyTimeoutTicks
 }
+
+// commitSample is the commit index at some tick.
+type commitSample struct{ index, tick uint64 }
 
 func (n *Node) newQueue() *queue {
 	q := &queue{applier: n.cfg.Applier, next: &Job{callbacks: &n.callbacks}, spare: &Job{callbacks: &n.callbacks}}
@@ -180,11 +186,18 @@ func (n *Node) ApplyProgressed() {
 // tickQueue notices a state machine that hangs. Heartbeats don't depend on it, so its member would lead forever.
 func (n *Node) tickQueue() {
 	q := n.queue
+	now := commitSample{n.hard.GetCommit(), n.ticks}
+	if q.finished.index >= q.lag.index {
+		q.lag = now
+	}
+	if n.ticks-q.recent.tick >= uint64(n.cfg.ElectionTicks) {
+		q.recent = now
+	}
 	if q.running == nil {
 		return
 	}
 	if q.idleTicks++; q.idleTicks == n.cfg.ApplyTimeoutTicks && !planted.HungLeaderStays.On() {
-		n.log.Warn("the state machine has made no progress within ApplyTimeout; this member gives up leadership until it does", "applied", q.finished.index)
+		n.log.Warn("the state machine has made no progress within ApplyTimeout; this member does not act as the leader until it does", "applied", q.finished.index)
 		q.stalled, n.reports.due = true, true
 		n.leadershipChanged()
 	}
@@ -193,8 +206,8 @@ func (n *Node) tickQueue() {
 	}
 }
 
-// yieldToFaster transfers leadership if the state machine hangs, or if a new leader has too long a backlog to accept
-// commands. The successor must be past that work: equally slow members would pass leadership around for nothing.
+// yieldToFaster transfers leadership if the state machine hangs, or if a new leader has too long a backlog to begin
+// its term. The successor must be past that work: equally slow members would pass leadership around for nothing.
 func (n *Node) yieldToFaster() {
 	q, s := n.queue, n.raw.BasicStatus()
 	var past uint64
@@ -203,8 +216,8 @@ func (n *Node) yieldToFaster() {
 		return
 	case q.stalled:
 		past = q.running.end.index
-	case !n.intake.ready && n.ticks-n.leadTick > uint64(n.cfg.ApplyTimeoutTicks):
-		past = s.GetCommit()
+	case q.finished.term != n.term && n.ticks-n.leadTick > uint64(n.cfg.ApplyTimeoutTicks):
+		past = max(q.recent.index, q.running.end.index)
 	default:
 		return
 	}

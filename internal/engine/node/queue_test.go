@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"gopherwood/internal/engine/peer"
@@ -120,6 +121,59 @@ func TestSlowFollowerAcceptsABoundedBacklog(t *testing.T) {
 	c.tick(50)
 	c.wantJournals(commands)
 }
+
+func TestSlowNewLeaderYields(t *testing.T) {
+	c, leader, slow, third := newAsyncCluster(t)
+	slow.applier.hung = true
+	leader.submit("a")
+	c.settle()
+	leader.node.TransferTo(2)
+	for range 300 {
+		c.tick(1)
+		slow.node.ApplyProgressed()
+	}
+	if l := c.leader(); l != leader && l != third {
+		t.Errorf("server %d leads", l.id.Server())
+	}
+	if s := slow.node.Status(); s.Stalled || s.LagTicks < 290 || third.node.Status().LagTicks > 1 {
+		t.Errorf("%+v", s)
+	}
+}
+
+func TestBacklogCausesNoSnapshots(t *testing.T) {
+	c, leader, slow, _ := newAsyncCluster(t)
+	slow.applier.hung = true
+	for range asyncKeepEntries {
+		leader.submit(strings.Repeat("x", raftMaxApplyBytes/2))
+		c.settle()
+	}
+	if s := slow.node.Status(); s.LastIndex < asyncKeepEntries || slow.node.queue.snapshotDue {
+		t.Errorf("a snapshot is due with nothing applied: %+v", s)
+	}
+}
+
+func TestStopFailsBarriersInOrder(t *testing.T) {
+	c := newCluster(t, 3)
+	c.tick(10)
+	m := c.members[1]
+	c.drop = func(m *peer.Message) bool { return m.Kind == peer.KindOrigin }
+	var told []string
+	waiter := func(name string) Waiter {
+		return waiterFunc(func(_ any, err error) { told = append(told, fmt.Sprint(name, errors.Is(err, ErrClosed))) })
+	}
+	m.node.Submit(&Chunk{Data: []byte("\x01a\x01b"), Waiters: []Waiter{waiter("a "), waiter("b ")}})
+	m.node.BarrierAfter(1, waiter("confirmed "))
+	c.settle()
+	m.node.BarrierAfter(2, waiter("unconfirmed "))
+	m.node.Stop()
+	if want := []string{"a true", "confirmed true", "b true", "unconfirmed true"}; !slices.Equal(told, want) {
+		t.Errorf("%q", told)
+	}
+}
+
+type waiterFunc func(result any, err error)
+
+func (f waiterFunc) Done(result any, err error) { f(result, err) }
 
 // Raft silently drops a membership change while it has not heard that the one before is applied.
 func TestMembershipChangeWaitsForTheStateMachine(t *testing.T) {

@@ -72,12 +72,20 @@ func (s *Snapshot) closeView() {
 
 // Load reads the payload of a snapshot into the state machine.
 func Load(r io.Reader, sm StateMachine) (*State, error) {
+	return load(r, sm, func() error { return nil })
+}
+
+// load calls prepare once the payload is known to hold a state, before the state machine is changed.
+func load(r io.Reader, sm StateMachine, prepare func() error) (*State, error) {
 	s, err := readState(r)
 	if err != nil {
 		return nil, err
 	}
 	if s.checkpoint {
 		return nil, ErrCheckpoint
+	}
+	if err := prepare(); err != nil {
+		return nil, err
 	}
 	if err := sm.Restore(r); err != nil {
 		return nil, fmt.Errorf("node: restore state machine: %w", err)
@@ -124,6 +132,9 @@ func (n *Node) maybeSnapshot() {
 	limit := n.snapshotAfter()
 	if n.Calm() && n.snap.err == nil && n.commands-n.snap.at >= uint64(limit/bytesPerCalmCommand) {
 		limit /= calmShare
+	}
+	if n.queue != nil {
+		limit += n.storage.BytesSince(n.applied.index) // a snapshot would not cover a slow state machine's backlog
 	}
 	if n.storage.BytesSince(n.snap.index) > limit || n.snap.err != nil { // only a success clears a reported failure
 		if err := n.TakeSnapshot(); err != nil {
@@ -335,11 +346,15 @@ func (n *Node) snapshotEnded(ended outgoing, status raft.SnapshotStatus) {
 // SnapshotReceived says that the file of the snapshot that m names is complete and durable here. One is installed at a
 // time: another that comes meanwhile is dropped, and the leader sends a newer one if it is still needed
 // (etcd-io/etcd#18055 is what happens otherwise).
-func (n *Node) SnapshotReceived(m *pb.Message) {
+//
+// It reports whether the snapshot was ignored although it is ahead of this member; then its file is of no use.
+func (n *Node) SnapshotReceived(m *pb.Message) (ignored bool) {
 	installing := n.restoring || slices.ContainsFunc(n.appending, func(j appendJob) bool { return j.record != nil && j.record.Snapshot != nil })
 	if m.GetTo() == n.own && !installing && n.fault == nil {
 		n.step(m)
 	}
+	status := n.raw.BasicStatus()
+	return status.GetCommit() < m.GetSnapshot().GetMetadata().GetIndex()
 }
 
 // beginRestore has the newest snapshot loaded. An Applier first finishes its jobs, and its views are closed.

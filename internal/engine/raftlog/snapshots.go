@@ -85,6 +85,18 @@ func (s *snapshots) keep(index uint64) {
 	s.have = slices.Delete(s.have, 0, max(0, i-s.older))
 }
 
+// DiscardSnapshot has a file removed that was received and will not be installed. Its name is free again on return.
+func (l *Log) DiscardSnapshot(index uint64) error {
+	s := l.snaps
+	name := seqName(index, fmt.Sprintf(".%d%s", s.partial.Add(1), tmpSuffix))
+	if err := s.fs.Rename(s.path(index), path.Join(s.dir, name)); err != nil {
+		return fmt.Errorf("raftlog: discard snapshot: %w", err)
+	}
+	s.drop(index)
+	s.trash(name) // removing a large file takes long
+	return nil
+}
+
 // load finds the snapshot that the recovered log goes on from: the newest one that can be read and that the log reaches back to. It is also found if the log
 // begins at the very beginning, which has no file. Those that the disk doesn't give out are passed over, and unread says why.
 func (s *snapshots) load(l *Log) (found bool, unread, err error) {

@@ -33,6 +33,9 @@ func Best(all []Member) *Member {
 }
 
 func knowsMore(a, b *admin.Status) bool {
+	if a.Stalled != b.Stalled && a.Ensemble == b.Ensemble && a.Term != b.Term { // a server that hangs has an old view
+		return a.Term > b.Term
+	}
 	if a.Leads || b.Leads {
 		return !b.Leads
 	}
@@ -55,6 +58,8 @@ func Examine(all []Member) *Report {
 			do := "start it, or correct --admin"
 			if strings.Contains(m.Problem, "--admin-hosts") { // it runs, and has refused the name
 				do = "correct --admin"
+			} else if strings.Contains(m.Problem, "HTTPS") {
+				do = "give its address as https://HOST:PORT"
 			} else if Best(all) == nil && i == len(all)-1 {
 				do += "; " + recoverRemedy
 			}
@@ -91,6 +96,9 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	switch {
 	case s.Stopped != "":
 		r.Add("error", s.Server, "read its log, fix the cause, and restart it", "it has stopped: %s", s.Stopped)
+	case s.Forming != "" && s.Durable:
+		r.Add("error", s.Server, "check the paths of its database and data directory, and start the other servers; delete nothing: its log says how to recover", "it has not joined an ensemble yet: %s", s.Forming)
+	case s.Role == "loading": // see below
 	case s.Forming != "":
 		r.Add("error", s.Server, "start the servers that it is waiting for, or correct its server list; "+recoverRemedy, "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Leader == 0:
@@ -99,18 +107,22 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	if s.DiskFull {
 		r.Add("error", s.Server, "free space on its data directory's filesystem", "its disk is full; writes are blocked")
 	}
-	switch backlog := s.Commit - min(s.Commit, s.Applied); {
+	switch {
 	case s.Stalled:
 		r.Add("error", s.Server, "check its database and disk, and take a goroutine dump; restart it if it does not recover", "its state machine is not making progress, at index %d", s.Applied)
 	case s.Restoring:
 		r.Add("warning", s.Server, "wait, and restart no other server meanwhile", "it is restoring a snapshot from the leader")
-	case backlog > maxHealthyLag && s.Phase == "running":
-		r.Add("warning", s.Server, "check its database and disk, or reduce the write load", "its state machine is %d entries behind its Raft log", backlog)
+	case s.LagSeconds > maxHealthyApplyLag.Seconds() && s.Phase == "running":
+		r.Add("warning", s.Server, "check its database and disk, or reduce the write load", "its state machine is more than %.0f s behind its Raft log", s.LagSeconds)
 	}
-	if s.SnapshotError != "" {
+	if s.SnapshotError != "" && s.Durable {
+		r.Add("error", s.Server, "fix the cause: a transfer needs free space for one copy of the state in both data directories", "its last checkpoint or transfer of the state failed: %s", s.SnapshotError)
+	} else if s.SnapshotError != "" {
 		r.Add("error", s.Server, "fix the cause: its Raft log grows until a snapshot succeeds", "its last snapshot failed: %s", s.SnapshotError)
 	}
-	if s.Phase != "running" && s.Forming == "" {
+	if s.Role == "loading" { // it does not vote meanwhile
+		r.Add("error", s.Server, fmt.Sprintf("wait about %.0f more seconds", s.LeftSeconds), "it is loading its state, %d of %d", s.Done, s.Total)
+	} else if s.Phase != "running" && s.Forming == "" {
 		r.Add("warning", s.Server, fmt.Sprintf("wait about %.0f more seconds", s.LeftSeconds), "it is %s, %d of %d", s.Phase, s.Done, s.Total)
 	}
 	if s.LogBytes > maxHealthyLog {
@@ -131,7 +143,7 @@ func (r *Report) ensemble(s *admin.Status) {
 			voters++
 			if connected {
 				there++
-			} else {
+			} else if !rejoining(s, m) || s.Leader == 0 {
 				away = append(away, m.Server)
 			}
 		}
@@ -139,6 +151,8 @@ func (r *Report) ensemble(s *admin.Status) {
 		switch lag := s.Last - min(s.Last, m.Match); {
 		case !connected && m.Kind != "guest" && s.Leader == 0: // no command works
 			r.Add("error", m.Server, "start it with its data directory; with an empty one it has no vote", "server %d has no connection to this %s", member.Number(s.Server), m.Kind)
+		case !connected && m.Kind != "guest" && rejoining(s, m):
+			r.Add("error", m.Server, "wait until it has caught up, and restart no other server meanwhile", "this %s has lost its data and is rejoining", m.Kind)
 		case !connected && m.Kind != "guest":
 			r.Add("error", m.Server, fmt.Sprintf("start it, or remove it: gopherwood cluster remove %d", member.Number(m.Server)), "server %d has no connection to this %s", member.Number(s.Server), m.Kind)
 		case known && lag > maxHealthyLag:
@@ -148,7 +162,7 @@ func (r *Report) ensemble(s *admin.Status) {
 	switch {
 	case voters > 0 && there <= voters/2:
 		r.Add("error", 0, fmt.Sprintf("start %s: writes are unavailable; %s", list(away), recoverRemedy), "%d of %d voters are connected: no quorum", there, voters)
-	case voters > 1 && there == voters/2+1 && there < voters:
+	case voters > 1 && there == voters/2+1 && len(away) > 0:
 		r.Add("warning", 0, fmt.Sprintf("start %s soon", list(away)), "%d of %d voters are connected: the loss of one more stops all writes", there, voters)
 	}
 	if voters > 1 && voters%2 == 0 {
@@ -162,6 +176,11 @@ func (r *Report) ensemble(s *admin.Status) {
 // connected reports whether s has a connection to m, or is m. A server that has lost its disk is not its predecessor.
 func connected(s *admin.Status, m admin.Member) bool {
 	return m.Connected || m.Server == s.Server && m.RaftID == s.RaftID
+}
+
+// rejoining reports whether a later incarnation of m is connected.
+func rejoining(s *admin.Status, m admin.Member) bool {
+	return slices.ContainsFunc(s.Members, func(o admin.Member) bool { return o.Server == m.Server && o.RaftID != m.RaftID && connected(s, o) })
 }
 
 // list names servers.

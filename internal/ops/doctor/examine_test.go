@@ -51,7 +51,14 @@ func TestExamine(t *testing.T) {
 		{"disk full", func(s *admin.Status) { s.DiskFull = true }, []Finding{{"error", 1, "its disk is full", "free space"}}},
 		{"stalled", func(s *admin.Status) { s.Stalled, s.Applied = true, 7 }, []Finding{{"error", 1, "its state machine is not making progress, at index 7", "check its database"}}},
 		{"restoring", func(s *admin.Status) { s.Restoring = true }, []Finding{{"warning", 1, "it is restoring a snapshot", "wait"}}},
-		{"slow", func(s *admin.Status) { s.Commit, s.Applied = 20_007, 7 }, []Finding{{"warning", 1, "its state machine is 20000 entries behind", "reduce the write load"}}},
+		{"slow", func(s *admin.Status) { s.LagSeconds = 9 }, []Finding{{"warning", 1, "its state machine is more than 9 s behind", "reduce the write load"}}},
+		{"no transfer", func(s *admin.Status) { s.SnapshotError, s.Durable = "no space", true }, []Finding{{"error", 1, "transfer of the state failed", "both data directories"}}},
+		{"wrong database", func(s *admin.Status) { s.Forming, s.Durable = "mismatch", true }, []Finding{{"error", 1, "mismatch", "check the paths"}}},
+		{"loading", func(s *admin.Status) { s.Role, s.Phase, s.Leader, s.Leads = "loading", "loading a snapshot", 0, false }, []Finding{{"error", 1, "it is loading its state", "wait"}}},
+		{"rejoining", func(s *admin.Status) {
+			s.Members[2].Connected = false
+			s.Members = append(s.Members, admin.Member{Server: 3, RaftID: "new", Kind: "guest", Connected: true, Match: 100})
+		}, []Finding{{"error", 3, "is rejoining", "wait"}}},
 		{"no snapshot", func(s *admin.Status) { s.SnapshotError = "no ink" }, []Finding{{"error", 1, "its last snapshot failed: no ink", "fix the cause"}}},
 		{"starting", func(s *admin.Status) { s.Phase, s.Done, s.Total, s.LeftSeconds = "replaying the log", 2, 8, 6 }, []Finding{{"warning", 1, "it is replaying the log, 2 of 8", "wait about 6 more seconds"}}},
 		{"long log", func(s *admin.Status) { s.LogBytes = 5 << 30 }, []Finding{{"warning", 1, "its Raft log has grown by 5120 MiB", "gopherwood cluster snapshot"}}},

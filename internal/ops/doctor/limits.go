@@ -6,6 +6,9 @@ const (
 	// maxHealthyLag is how many entries a member may be behind: some seconds of heavy load.
 	maxHealthyLag = 10_000
 
+	// maxHealthyApplyLag is how long committed commands may wait for a state machine.
+	maxHealthyApplyLag = 2 * time.Second
+
 	// maxClockSkew is how far a server's clock may be from this machine's.
 	maxClockSkew = 2 * time.Second
 
