@@ -11,9 +11,12 @@ import (
 type applier struct {
 	r        *Replica
 	jobs     chan *node.Job // the node starts one at a time
-	progress atomic.Uint64  // commands begun, and writes of an export that a member waits for
-	seen     uint64         // progress at the last tick; the loop's
+	progress atomic.Uint64  // commands and jobs begun
 	exporter
+
+	// Owned by the loop.
+	seen, seenWrites uint64 // progress and exporter.writes at the last tick
+	excusedTicks     int    // since the last progress, in which only an export has moved
 }
 
 func newApplier(r *Replica) *applier {
@@ -28,10 +31,20 @@ func (a *applier) CancelViews() { a.r.viewEpoch.Add(1) }
 
 // tick tells the node whether the state machine has moved on. Loop goroutine.
 func (a *applier) tick() {
-	if now := a.progress.Load(); now != a.seen {
-		a.seen = now
-		a.r.node.ApplyProgressed()
+	progress, writes := a.progress.Load(), a.writes.Load()
+	switch {
+	case progress != a.seen:
+		a.excusedTicks = 0
+	case writes == a.seenWrites:
+		return
+	default:
+		if a.excusedTicks++; a.excusedTicks == a.r.cfg.applyTimeoutTicks() {
+			a.r.log.Warn("the state machine is blocked while its state is exported for another member, and writes wait until that ends; " +
+				"make sure that an open View does not block Apply or Commit")
+		}
 	}
+	a.seen, a.seenWrites = progress, writes
+	a.r.node.ApplyProgressed()
 }
 
 // run does the jobs until the replica stops.

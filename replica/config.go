@@ -93,7 +93,8 @@ type Config struct {
 	// costs two goroutine switches per batch. A Durable state machine implies it.
 	AsyncApply bool
 	// ApplyTimeout is how long one call of the state machine may take. After that Status.Stalled is set, and with AsyncApply a
-	// leader ends its Term and transfers leadership to a member that is further ahead. Default 5 s.
+	// leader ends its Term and transfers leadership to a member that is further ahead. Time during which a Durable
+	// state machine's View is being written for another member does not count. Default 5 s.
 	ApplyTimeout time.Duration
 	// BufferedLog makes the log go through the page cache with an fdatasync per batch, rather than past it.
 	BufferedLog bool
@@ -159,6 +160,9 @@ func (c *Config) validate() error {
 
 // alone says that no other server is expected, ever.
 func (c *Config) alone() bool { return len(c.Peers) <= 1 && !c.Joinable }
+
+// applyTimeoutTicks has one more, because a call begins between two ticks.
+func (c *Config) applyTimeoutTicks() int { return int(max(c.ApplyTimeout/c.Tick, 1)) + 1 }
 
 // voters is how many servers form the ensemble.
 func (c *Config) voters() int { return max(1, len(c.Peers)) - len(c.Observers) }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/engine/node"
@@ -15,6 +16,7 @@ import (
 type exporter struct {
 	r       *Replica
 	backups []*exportRequest // that wait for an export to begin
+	writes  atomic.Uint64    // to exports that a member waits for; any goroutine
 }
 
 // exportRequest is a backup's wait for an export.
@@ -88,7 +90,7 @@ func (e *exporter) Export(s *node.Snapshot) {
 		if e.awaited(s) {
 			// A commit may be waiting for the view, as bbolt's does to grow its file. A transfer of leadership would make
 			// this export useless, and the next leader's would fare no better.
-			r.applier.progress.Add(1)
+			e.writes.Add(1)
 			return true
 		}
 		return slices.ContainsFunc(backups, func(q *exportRequest) bool { return !q.abandoned() })

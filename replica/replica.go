@@ -279,7 +279,7 @@ func (r *Replica) start() error {
 func (r *Replica) nodeConfig() node.Config {
 	cfg := node.Config{
 		RaftID: r.dir.id.RaftID, Ensemble: r.dir.id.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log, Hold: r.hold.needed(),
-		ApplyTimeoutTicks: int(max(r.cfg.ApplyTimeout/r.cfg.Tick, 1)) + 1, Interrupted: r.stopping,
+		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping,
 	}
 	if r.applier != nil {
 		cfg.Applier = r.applier

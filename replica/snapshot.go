@@ -125,7 +125,7 @@ func (r *Replica) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 			r.following.sent(to, err == nil)
 			r.node.SnapshotSent(to, index, err == nil)
 			if _, refused := errors.AsType[*peer.SnapshotError](err); refused && r.database != nil {
-				r.node.ExportRefused(err)
+				r.node.ExportRefused(to, err)
 			}
 		}, nil)
 	}()

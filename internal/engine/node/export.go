@@ -3,6 +3,8 @@ package node
 import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/member"
 )
 
 // exports are full snapshots of a Durable machine. They are written on demand, for members that are behind the log and
@@ -14,7 +16,11 @@ type exports struct {
 	bytes     int64         // size of the last one; 0: unknown
 	err       error         // of the last one
 	retryTick uint64        // members get none before this tick
+	pausedFor member.ID     // if not 0, only this one has to wait
 }
+
+// pause puts off the exports to one member, or with 0 to all.
+func (e *exports) pause(untilTick uint64, to member.ID) { e.retryTick, e.pausedFor = untilTick, to }
 
 // RequestExport has Applier.Export called with the present state of a Durable machine, or a later one.
 func (n *Node) RequestExport() { n.exports.requested = true }
@@ -22,7 +28,7 @@ func (n *Node) RequestExport() { n.exports.requested = true }
 // exportTo queues Raft's request for a snapshot. The log after the checkpoint that m names is kept from now on.
 func (n *Node) exportTo(m *pb.Message) {
 	o := outgoingOf(m)
-	if n.ticks < n.exports.retryTick || n.reports.from[o.to].busy {
+	if e := &n.exports; n.ticks < e.retryTick && (e.pausedFor == 0 || e.pausedFor == o.to) || n.reports.from[o.to].busy {
 		n.raw.ReportSnapshot(m.GetTo(), raft.SnapshotFailure) // Raft asks again
 		return
 	}
@@ -64,15 +70,17 @@ func (n *Node) Exported(s *Snapshot, bytes int64, err error) {
 		n.snapshotEnded(outgoingOf(m), raft.SnapshotFailure)
 	}
 	if len(s.Receivers) > 0 && s.Receivers[0].GetTerm() == n.term && !n.restoring { // a backup's error goes to its caller
-		e.err, e.retryTick = err, n.ticks+snapshotRetryTicks
+		e.pause(n.ticks+snapshotRetryTicks, 0)
+		e.err = err
 		n.log.Error("a member needs a copy of the state, but it could not be written", "index", s.Meta.GetIndex(), "error", err)
 	}
 }
 
 // ExportRefused follows SnapshotSent if the receiver has said that it can't store the export. That is unlikely to change
 // soon, and each attempt reads the whole database.
-func (n *Node) ExportRefused(err error) {
-	n.exports.err, n.exports.retryTick = err, n.ticks+exportRefusedTicks
+func (n *Node) ExportRefused(by member.ID, err error) {
+	n.exports.pause(n.ticks+exportRefusedTicks, by)
+	n.exports.err = err
 }
 
 // neededByMembers lowers a compaction index to what the other members have reported as applied, within limits. Followers

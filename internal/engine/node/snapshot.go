@@ -330,7 +330,8 @@ func inConfState(cs *pb.ConfState, raftID uint64) bool {
 func (n *Node) SnapshotSent(to member.ID, index uint64, ok bool) {
 	status := raft.SnapshotFinish
 	if !ok {
-		status, n.exports.retryTick = raft.SnapshotFailure, n.ticks+exportRetryTicks
+		status = raft.SnapshotFailure
+		n.exports.pause(n.ticks+exportRetryTicks, 0)
 	}
 	n.snapshotEnded(outgoing{to, index}, status)
 }
