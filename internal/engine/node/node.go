@@ -307,8 +307,10 @@ func (n *Node) receiveRaft(m *peer.Message) {
 	if member.ID(r.GetFrom()) == n.lead && r.GetType() != pb.MsgReadIndexResp { // which a removed member gets, too
 		n.heardLeader = n.ticks
 	}
-	if r.GetType() == pb.MsgApp && len(r.GetEntries()) > 0 && n.backlogged() {
-		return // the leader sends them again
+	if r.GetType() == pb.MsgApp && len(r.GetEntries()) > 0 && (n.restoring || n.backlogged()) {
+		// The leader sends them again. During a restore it repeats its probe with each heartbeat, and every response would wait
+		// for the end, and keep the message that it answers in memory.
+		return
 	}
 	n.step(r)
 }

@@ -152,6 +152,29 @@ func TestBacklogCausesNoSnapshots(t *testing.T) {
 	}
 }
 
+func TestProbesDoNotPileUpDuringARestore(t *testing.T) {
+	c := newCluster(t, 3)
+	c.tick(10)
+	leader, lagging := c.members[0], c.members[2]
+	c.cut[[2]uint16{1, 3}], lagging.slow = true, true
+	commands := names("c", 40)
+	for _, command := range commands[:39] {
+		leader.submit(command)
+		c.tick(1)
+	}
+	clear(c.cut)
+	c.tick(20)
+	leader.submit(commands[39])
+	c.tick(20)
+	waiting := len(lagging.node.appending)
+	if c.tick(200); !lagging.node.restoring || len(lagging.node.appending) > waiting {
+		t.Errorf("restoring: %v; %d responses were waiting, and now %d", lagging.node.restoring, waiting, len(lagging.node.appending))
+	}
+	lagging.slow = false
+	c.tick(20)
+	c.wantJournals(commands)
+}
+
 func TestStopFailsBarriersInOrder(t *testing.T) {
 	c := newCluster(t, 3)
 	c.tick(10)
