@@ -23,7 +23,8 @@ func (r *Replica) Snapshot(ctx context.Context) error {
 	s := snapshotRequest{}
 	for {
 		var err error
-		if s, err = ask(ctx, r, func() snapshotRequest { return r.advance(s) }); err != nil {
+		before := s // the loop may read it after ask has given up
+		if s, err = ask(ctx, r, func() snapshotRequest { return r.advance(before) }); err != nil {
 			return err
 		}
 		if s.done || s.err != nil {
