@@ -305,6 +305,9 @@ func TestDurableBackupAndRestore(t *testing.T) {
 	if _, err := Read(s.cfg.Dir, s.db); err == nil {
 		t.Error("Read takes a Durable state machine")
 	}
+	if _, err := ReadBackup(bytes.NewReader(backup.Bytes()), s.db); err == nil || s.db.get().total != 7 {
+		t.Errorf("ReadBackup into a member's database: %v, and its sum is %d", err, s.db.get().total)
+	}
 	var scratch diskStore
 	if _, err := ReadBackup(bytes.NewReader(backup.Bytes()), &scratch); err != nil || scratch.flushed.total != 3 {
 		t.Errorf("%+v, %v", scratch.flushed, err)

@@ -92,8 +92,8 @@ func loadNewest(log *raftlog.Log, sm *reader) (*node.State, error) {
 	return state, nil
 }
 
-// ReadBackup brings a state machine to the state that is in a backup. A Durable one commits and flushes it, with a mark that
-// belongs to no ensemble.
+// ReadBackup brings a state machine to the state that is in a backup. A Durable one must have an empty database; it
+// commits and flushes the state, with a mark that belongs to no ensemble.
 func ReadBackup(backup io.Reader, sm StateMachine) (BackupInfo, error) {
 	info, s, err := readBackup(backup)
 	if err != nil {
@@ -102,8 +102,10 @@ func ReadBackup(backup io.Reader, sm StateMachine) (BackupInfo, error) {
 	defer s.Close()
 	durable, _ := sm.(Durable)
 	if durable != nil {
-		if _, err := durable.Open(); err != nil {
+		if mark, err := durable.Open(); err != nil {
 			return info, fmt.Errorf("replica: open the state machine: %w", err)
+		} else if len(mark) > 0 {
+			return info, errors.New("replica: ReadBackup would replace the state in this database; use an empty one")
 		}
 		if _, _, err = node.Install(s, s.Meta(), 0, newReader(sm), durable); err != nil && !errors.Is(err, node.ErrCheckpoint) {
 			return info, fmt.Errorf("replica: read the backup: %w", err)
