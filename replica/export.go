@@ -119,14 +119,10 @@ func (e *exporter) awaited(s *node.Snapshot) bool {
 
 // write returns the file, opened once for each of its readers.
 func (e *exporter) write(s *node.Snapshot, w *snapshotWriter, readers int) ([]vfs.File, error) {
-	defer s.Release()
 	began := time.Now()
-	file, err := e.r.dir.log.CreateSnapshot(s.Meta)
+	file, err := w.write(s)
 	if err != nil {
 		return nil, err
-	}
-	if err := w.write(s, file); err != nil {
-		return nil, errors.Join(err, file.Abort())
 	}
 	files, err := file.Detach(readers)
 	if err == nil {

@@ -91,13 +91,9 @@ func (h *host) TakeSnapshot(s *node.Snapshot) {
 }
 
 func (r *Replica) writeSnapshot(s *node.Snapshot, w *snapshotWriter) (int64, error) {
-	defer s.Release()
-	file, err := r.dir.log.CreateSnapshot(s.Meta)
+	file, err := w.write(s)
 	if err != nil {
 		return 0, err
-	}
-	if err := w.write(s, file); err != nil {
-		return 0, errors.Join(err, file.Abort())
 	}
 	if err := file.Commit(); err != nil {
 		return 0, err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/raftlog"
 )
 
 // snapshotWriter is what a view is written to. It fails once the result is of no use. If it is paced, it rests after each
@@ -32,11 +33,19 @@ func (r *Replica) snapshotWriter() *snapshotWriter {
 	return &snapshotWriter{r: r, epoch: r.viewEpoch.Load(), paced: true}
 }
 
-// write writes the snapshot's payload to w, and closes the view if that is this goroutine's to do.
-func (p *snapshotWriter) write(s *node.Snapshot, w io.Writer) error {
+// write returns a file with the snapshot's payload, for the caller to commit or detach. It closes the view if that is this
+// goroutine's to do.
+func (p *snapshotWriter) write(s *node.Snapshot) (*raftlog.SnapshotWriter, error) {
 	defer s.Release()
-	p.w, p.began = w, time.Now()
-	return s.Write(p)
+	file, err := p.r.dir.log.CreateSnapshot(s.Meta)
+	if err != nil {
+		return nil, err
+	}
+	p.w, p.began = file, time.Now()
+	if err := s.Write(p); err != nil {
+		return nil, errors.Join(err, file.Abort())
+	}
+	return file, nil
 }
 
 func (p *snapshotWriter) Write(b []byte) (int, error) {
