@@ -84,6 +84,7 @@ func TestReaderBehindEvents(t *testing.T) {
 		synctest.Wait()
 		for range 100 {
 			other.must(zk.OpSetData, setReq("/x", ""))
+			synctest.Wait() // a reader that was woken runs now; otherwise all 100 rounds can pass before it is scheduled
 			if h, _ := parseReply(t, c.frame()); h.Xid == zk.XidPing {
 				if err := <-pinged; err != nil {
 					t.Error(err)
