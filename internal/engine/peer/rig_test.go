@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -35,6 +36,7 @@ type recorder struct {
 	events   chan string // "up 2-a2", "down 2-a2"
 	messages chan *Message
 	gate     chan struct{} // Deliver takes a token from it, unless it is nil
+	atGate   atomic.Bool   // Deliver has reached the gate
 	snapshot func(h SnapshotHeader, r io.Reader) error
 }
 
@@ -44,6 +46,7 @@ func newRecorder() *recorder {
 
 func (r *recorder) Deliver(m *Message) {
 	if r.gate != nil {
+		r.atGate.Store(true)
 		<-r.gate
 	}
 	r.messages <- m

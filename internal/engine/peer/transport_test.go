@@ -108,8 +108,9 @@ func TestPeerRestartsUnderAnotherID(t *testing.T) {
 	a, b := start(t, 1, nil), start(t, 2, nil)
 	link(t, a, b)
 	a.wantEvents(t, "up 2 2-a2")
+	b.wantEvents(t, "up 1 1-a1") // a connection that is closed at once is never reported
 	b.Close()
-	b.wantEvents(t, "up 1 1-a1", "down 1 1-a1")
+	b.wantEvents(t, "down 1 1-a1")
 	a.wantEvents(t, "down 2 2-a2")
 	eventually(t, "disconnected", func() bool { return !a.Connected(2) })
 	again := start(t, 2, func(c *Config, _ *recorder) { c.RaftID, c.Listen = 2<<48|0xbb, b.addr() })
@@ -175,6 +176,7 @@ func TestPeerConnectsAgainDuringDeliver(t *testing.T) {
 	if _, err := first.Write(appendFrame(nil, numbered(1))); err != nil {
 		t.Fatal(err)
 	}
+	eventually(t, "the message in Deliver", a.atGate.Load)
 	second := dialRaw(t, a.addr())
 	h := hello{purpose: purposeMessages, from: 2, to: 1, identity: identity{raftID: 2<<48 | 0xbb, clusterID: 0xc1}}
 	if _, err := second.Write(appendHello(h)); err != nil {
