@@ -101,8 +101,11 @@ func (db *database) mismatch() (*node.MarkError, error) {
 		return nil, nil
 	}
 	s, err := db.stored()
-	if err != nil || s.NeedsInstall() {
+	if err != nil {
 		return nil, err
+	}
+	if s.NeedsInstall() {
+		return nil, db.mayReplace(s)
 	}
 	_, err = s.Resume(d.log)
 	mismatch, ok := errors.AsType[*node.MarkError](err)
@@ -113,6 +116,35 @@ func (db *database) mismatch() (*node.MarkError, error) {
 		return nil, fmt.Errorf("replica: %w %s: %s; %s", ErrDatabaseMismatch, d.path, mismatch.Reason, databaseHint)
 	}
 	return mismatch, nil
+}
+
+// mayReplace keeps the first start of a restored or recovered directory from overwriting a database that has more than the
+// directory does: it may be the last copy. A seeded directory has no past to compare with.
+func (db *database) mayReplace(s *node.Stored) error {
+	d := &db.r.dir
+	if !d.id.first() || stampOf(d.id.ClusterID) == 0 {
+		return nil
+	}
+	m, err := s.Foreign()
+	if m == nil {
+		return err
+	}
+	snapshot, err := d.log.Snapshot()
+	if err != nil {
+		return fmt.Errorf("replica: %w", err)
+	}
+	var reason string
+	switch {
+	case !replaces(d.id.ClusterID, m.Ensemble()):
+		reason = fmt.Sprintf("it belongs to ensemble %016x, which this directory does not replace", m.Ensemble())
+	case m.Index() > snapshot.GetMetadata().GetIndex():
+		reason = fmt.Sprintf("it is at index %d, and may hold writes that the restored state lacks", m.Index())
+	default:
+		return nil
+	}
+	return fmt.Errorf("replica: %w %s: %s. To use the restored state, move the database aside on every server and start with an empty one; "+
+		`to keep the database's state, use "gopherwood cluster recover" with its data directory, or pass its View to replica.Seed`,
+		ErrDatabaseMismatch, d.path, reason)
 }
 
 // rejoinIfNeeded gives up a log that does not match the database. It does so only once the others have shown that they work

@@ -317,11 +317,45 @@ func TestDurableBackupAndRestore(t *testing.T) {
 	if _, err := Restore(RestoreConfig{Dir: s.cfg.Dir, ServerID: 1, Logger: s.cfg.Logger}, &backup); err != nil {
 		t.Fatal(err)
 	}
+	s.newDatabase()
 	s.start().want(3, 2)
 	s.r.Close()
 	if s.start().want(3, 2); s.db.restores.Load() != 1 {
 		t.Errorf("%d restores", s.db.restores.Load())
 	}
+}
+
+func TestRestoreKeepsADatabaseThatHasMore(t *testing.T) {
+	t.Parallel()
+	s, other := storeEnsemble(t, 1)[0].start(), storeEnsemble(t, 1)[0].start()
+	other.add(8)
+	s.add(1)
+	older := s.db.get()
+	s.add(2)
+	var backup bytes.Buffer
+	if _, err := s.r.Backup(within(t), &backup); err != nil {
+		t.Fatal(err)
+	}
+	s.add(4)
+	s.r.Close()
+	s.cfg.Dir = t.TempDir()
+	if _, err := Restore(RestoreConfig{Dir: s.cfg.Dir, ServerID: 1, Logger: s.cfg.Logger}, &backup); err != nil {
+		t.Fatal(err)
+	}
+	for want, db := range map[string]tally{"the restored state lacks": s.db.get(), "does not replace": other.db.get()} {
+		s.db.set(db)
+		if r, err := Start(s.cfg, s.db); err == nil {
+			r.Close()
+			t.Fatalf("%s: it has started", want)
+		} else if !errors.Is(err, ErrDatabaseMismatch) || !strings.Contains(err.Error(), want) {
+			t.Errorf("%v, want %q", err, want)
+		}
+		if got := s.db.get(); got.total != db.total || !bytes.Equal(got.mark, db.mark) {
+			t.Errorf("%s: the database changed from %+v to %+v", want, db, got)
+		}
+	}
+	s.db.set(older)
+	s.start().want(3, 2)
 }
 
 func TestDurableRecovery(t *testing.T) {

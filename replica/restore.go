@@ -83,7 +83,8 @@ func (c *RestoreConfig) take(what string) (*directory, error) {
 // start all, the others with empty directories, configured as ever. The others join the restored one, get the state,
 // and become voters as soon as all of them are there.
 //
-// The first start of each server replaces the contents of a Durable state machine's database.
+// Put a Durable state machine's database aside too, on every server. The restored server fails to start with
+// ErrDatabaseMismatch if its database is newer than the backup, or another ensemble's. Those of the others are overwritten.
 //
 // Indexes, terms and time stamps go on from those of the backup. Servers of the former ensemble hold a history that this
 // one left: they stop with ErrFenced when they reach it. So does the restored server, at its first start, if the former

@@ -29,7 +29,8 @@ input.
 
 Old servers that return with their data are fenced. To replace one lost disk, do not restore: start that
 server with an empty directory. This works for any service that embeds package replica; use the directory
-that the service passes to it.
+that the service passes to it. If the service keeps its state in a database, move that aside too, on every
+server.
 
 Exit codes: 0 success, 1 other failure, 2 usage error.`
 

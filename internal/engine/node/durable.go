@@ -53,6 +53,24 @@ type Stored struct {
 // NeedsInstall reports whether the start has to Install the newest snapshot. Otherwise it calls Resume.
 func (s *Stored) NeedsInstall() bool { return s.Base != nil && !s.Base.checkpoint }
 
+// Foreign returns the mark if the database holds a state that is not from this ensemble's log or the part of a predecessor's
+// that it took over. It is nil for an empty database, a corrupt mark, and after an interrupted Install.
+func (s *Stored) Foreign() (*Mark, error) {
+	m, err := decodeMark(s.Mark)
+	if errors.Is(err, errMarkCorrupt) {
+		return nil, nil
+	}
+	if err != nil || m.index == 0 || m.ensemble == s.Ensemble || s.inherits(m) {
+		return nil, err
+	}
+	return m, nil
+}
+
+// inherits reports whether a recovery has copied the entry of m into this ensemble's log.
+func (s *Stored) inherits(m *Mark) bool {
+	return slices.ContainsFunc(s.Predecessors, func(p Predecessor) bool { return p.Ensemble == m.ensemble && m.index <= p.Index })
+}
+
 // Resume returns Config.Resume: nil if the state machine starts empty, or waits for a snapshot as a new member. The
 // error may be a *MarkError.
 func (s *Stored) Resume(log Log) (*Mark, error) {
@@ -89,7 +107,7 @@ func (s *Stored) resume(log Log, base *pb.SnapshotMetadata) (*Mark, error) {
 		if !slices.ContainsFunc(s.Predecessors, func(p Predecessor) bool { return p.Ensemble == m.ensemble }) {
 			return nil, &MarkError{fmt.Sprintf("it belongs to ensemble %016x, and the log to %016x", m.ensemble, s.Ensemble)}
 		}
-		if !slices.ContainsFunc(s.Predecessors, func(p Predecessor) bool { return p.Ensemble == m.ensemble && m.index <= p.Index }) {
+		if !s.inherits(m) {
 			return nil, &MarkError{fmt.Sprintf("it is at index %d, beyond the log that was recovered", m.index)}
 		}
 		m.conf = base.GetConfState() // a recovered log has no membership changes

@@ -27,6 +27,9 @@ type Mark struct {
 // Index is that of the last entry that was applied completely.
 func (m *Mark) Index() uint64 { return m.index }
 
+// Ensemble is the ID of the ensemble whose log that entry is in.
+func (m *Mark) Ensemble() uint64 { return m.ensemble }
+
 const markFormat = 1
 
 var (
