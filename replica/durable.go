@@ -86,7 +86,7 @@ func (db *database) hasState() bool { return db != nil && len(db.mark) > 0 }
 // stored collects what the start has found. There is a log.
 func (db *database) stored() (*node.Stored, error) {
 	d := &db.r.dir
-	s := &node.Stored{Mark: db.mark, Ensemble: d.id.ClusterID}
+	s := &node.Stored{Mark: db.mark, Ensemble: d.id.ClusterID, Unread: d.log.Recovered().Unread}
 	var err error
 	if s.Base, err = newestState(d.log); err == nil {
 		s.Predecessors, err = d.predecessors()

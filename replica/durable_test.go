@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
+	"gopherwood/internal/vfs"
 )
 
 func startAll(servers []*storeServer) []*storeServer {
@@ -418,6 +420,46 @@ func TestStateMovesFromMemoryToADatabase(t *testing.T) {
 	s.r.Close()
 	if s.start().want(3, 2); s.db.restores.Load() != 1 || s.db.applies.Load() != 1 {
 		t.Errorf("%d restores, %d calls of Apply", s.db.restores.Load(), s.db.applies.Load())
+	}
+}
+
+// A read error may be transient, so it is no reason to rebuild the database from an older snapshot.
+func TestUnreadableCheckpointLeavesTheDatabase(t *testing.T) {
+	t.Parallel()
+	s := storeEnsemble(t, 1)[0].inMemory(false).start()
+	s.add(1)
+	s.snapshot()
+	s.r.Close()
+	full := s.snapshotFiles()[0]
+	saved, err := os.ReadFile(full)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.newDatabase()
+	s.start().add(2)
+	s.snapshot()
+	s.r.Close()
+	newest := slices.Max(s.snapshotFiles())
+	badSector := s.cfg
+	badSector.KeepOn(vfs.WithErrors(vfs.OS(), &vfs.Rule{Ops: vfs.OpRead, Path: newest, Last: -1, Err: syscall.EIO}))
+
+	healthy := s.cfg
+	s.cfg = badSector
+	s.start().want(3, 2) // the earlier checkpoint will do
+	s.r.Close()
+
+	if err := os.WriteFile(full, saved, 0o600); err != nil { // as if it had never been replaced by a checkpoint
+		t.Fatal(err)
+	}
+	if r, err := Start(badSector, s.db); err == nil {
+		r.Close()
+		t.Error("it has started from the older full snapshot")
+	} else if !errors.Is(err, syscall.EIO) || !strings.Contains(err.Error(), filepath.Base(newest)) {
+		t.Error(err)
+	}
+	s.cfg = healthy
+	if s.start().want(3, 2); s.db.restores.Load() != 1 {
+		t.Errorf("%d restores", s.db.restores.Load())
 	}
 }
 

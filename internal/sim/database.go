@@ -177,7 +177,7 @@ func (st *store) install(r io.Reader, meta *pb.SnapshotMetadata) (*node.State, e
 // state of the snapshot that it has installed. newest is the index of the log's snapshot.
 func (st *store) load(newest uint64) (mark *node.Mark, state *node.State, err error) {
 	p, found := st.p, st.db.current()
-	stored := node.Stored{Mark: found.mark, Ensemble: ensembleID}
+	stored := node.Stored{Mark: found.mark, Ensemble: ensembleID, Unread: p.log.Recovered().Unread}
 	if newest > node.BootstrapIndex {
 		f, err := p.log.OpenSnapshot(newest)
 		if err != nil {

@@ -48,10 +48,15 @@ type Stored struct {
 	Base         *State // of the newest snapshot file (ReadState); nil if there is none
 	Ensemble     uint64
 	Predecessors []Predecessor
+	// Unread is the I/O error of a snapshot file that is newer than Base. The next start may read that file again, so this one
+	// must not rebuild the database from an older one, or judge it by that. It resumes from the mark, or fails.
+	Unread error
 }
 
 // NeedsInstall reports whether the start has to Install the newest snapshot. Otherwise it calls Resume.
-func (s *Stored) NeedsInstall() bool { return s.Base != nil && !s.Base.checkpoint }
+func (s *Stored) NeedsInstall() bool { return s.Unread == nil && s.hasFullBase() }
+
+func (s *Stored) hasFullBase() bool { return s.Base != nil && !s.Base.checkpoint }
 
 // Foreign returns the mark if the database holds a state that is not from this ensemble's log or the part of a predecessor's
 // that it took over. It is nil for an empty database, a corrupt mark, and after an interrupted Install.
@@ -79,6 +84,13 @@ func (s *Stored) Resume(log Log) (*Mark, error) {
 		return nil, fmt.Errorf("node: %w", err)
 	}
 	base := snap.GetMetadata()
+	if s.Unread != nil {
+		if m, err := s.resume(log, base); err == nil && !s.hasFullBase() {
+			return m, nil
+		}
+		return nil, fmt.Errorf("the newest snapshot file is unreadable, and the state machine's database cannot resume without it: %w; "+
+			"if the disk keeps failing, move that file out of the directory", s.Unread)
+	}
 	if base.GetIndex() == 0 || len(s.Mark) == 0 && s.Base == nil {
 		return nil, nil
 	}

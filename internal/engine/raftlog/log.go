@@ -93,6 +93,8 @@ type Recovery struct {
 	Clean   bool   // the log was closed, not abandoned
 	// FellBack is where a newer snapshot is that could not be read, or the directory if it is gone; empty if there was none.
 	FellBack string
+	// Unread is the I/O error of such a snapshot, if that was the reason. The next Open may be able to read it.
+	Unread error
 	// Corrupt says where a log from Inspect ends although more was durable; nil if it is whole.
 	Corrupt error
 }

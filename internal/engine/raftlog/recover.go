@@ -89,6 +89,7 @@ func (r *recovery) follow() (found bool, err error) {
 	}
 	found, unread, err := r.l.snaps.load(r.l)
 	r.unread = errors.Join(r.unread, unread)
+	r.l.report.Unread = r.unread
 	return found, err
 }
 
