@@ -41,6 +41,8 @@ const (
 
 	// snapChunkBytes is the uncompressed size of a snapshot's chunks, the last one excepted.
 	snapChunkBytes = 256 << 10
+	// maxCompressing is how many chunks a process compresses at once, over all snapshots. Each keeps about 2 MiB of tables.
+	maxCompressing = 2
 	// maxSnapChunkBytes bounds a chunk, compressed or not, that is read.
 	maxSnapChunkBytes = 4 << 20
 	// maxSnapMetaBytes bounds a snapshot file's encoded metadata.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -235,6 +236,20 @@ func twoSnapshots(t *testing.T, compact uint64) *harness {
 		h.append(h.written().last()+1, 1, 100)
 	}
 	return h
+}
+
+// What writers share must not belong to the bubble of the first one, or the runtime ends the process.
+func TestSnapshotsInSeveralBubbles(t *testing.T) {
+	for range 3 {
+		synctest.Test(t, func(t *testing.T) {
+			h := twoSnapshots(t, 6)
+			h.close()
+			if h.open(); h.log.snapshot.GetIndex() != 6 {
+				t.Errorf("the log goes on from %v", h.log.snapshot)
+			}
+			h.close()
+		})
+	}
 }
 
 // Whoever loses the newest snapshot goes on from the one before, also if the log is compacted up to the newest.

@@ -101,22 +101,26 @@ type SnapshotWriter struct {
 	total  uint64
 }
 
-// compressor is what a SnapshotWriter works with, nil once it has ended. It takes longer to make than a small snapshot to write.
+// compressor holds the buffers of a SnapshotWriter, and is nil once that has ended.
 type compressor struct {
-	enc *zstd.Encoder
 	raw []byte // the chunk that is being filled
 	out []byte // chunk header and compressed bytes
 }
 
-var compressors sync.Pool
+var compressors = sync.Pool{New: func() any { return &compressor{raw: make([]byte, 0, snapChunkBytes)} }}
 
-func takeCompressor() (*compressor, error) {
-	if c, ok := compressors.Get().(*compressor); ok {
-		return c, nil
-	}
-	enc, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false),
+// encoder is shared, because it takes longer to make than a small snapshot to write.
+var encoder = newEncoder()
+
+func newEncoder() *zstd.Encoder {
+	enc, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(maxCompressing), zstd.WithEncoderCRC(false),
 		zstd.WithWindowSize(snapChunkBytes), zstd.WithNoEntropyCompression(true))
-	return &compressor{enc: enc, raw: make([]byte, 0, snapChunkBytes)}, err
+	if err != nil {
+		panic(err) // the options are constants
+	}
+	// The first call makes a channel. One that was made in a testing/synctest bubble would crash the next test that uses it.
+	enc.EncodeAll(nil, nil)
+	return enc
 }
 
 // release ends the use of the compressor.
@@ -134,11 +138,7 @@ func (l *Log) CreateSnapshot(m *pb.SnapshotMetadata) (*SnapshotWriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, err := takeCompressor()
-	if err != nil {
-		return nil, errors.Join(err, p.abort())
-	}
-	w := &SnapshotWriter{file: p, compressor: c}
+	w := &SnapshotWriter{file: p, compressor: compressors.Get().(*compressor)}
 	b := appendSnapshotMeta(make([]byte, snapHeaderSize), m)
 	w.crc = crc32.Checksum(b[snapHeaderSize:], castagnoli)
 	le := binary.LittleEndian
@@ -176,7 +176,7 @@ func (w *SnapshotWriter) flush() error {
 		return w.file.err
 	}
 	var h [chunkHeaderSize]byte
-	w.out = w.enc.EncodeAll(w.raw, append(w.out[:0], h[:]...))
+	w.out = encoder.EncodeAll(w.raw, append(w.out[:0], h[:]...))
 	w.chunks++
 	w.total += uint64(len(w.raw))
 	w.frame(uint32(len(w.out)-chunkHeaderSize), uint32(len(w.raw)))

@@ -16,9 +16,6 @@ import (
 func Run(t *testing.T, seed uint64, simulate func()) {
 	cryptotest.SetGlobalRandom(t, seed)
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1)) // faster, and fewer schedules per seed
-	// Two collections empty every sync.Pool. Pooled compressors have channels, which must not leave their bubble.
-	runtime.GC()
-	runtime.GC()
 	watchdog := time.AfterFunc(maxRealTime, func() {
 		debug.SetTraceback("all")
 		panic(fmt.Sprintf("seed %d is stuck; virtual time stands still while a goroutine waits for a mutex", seed))
