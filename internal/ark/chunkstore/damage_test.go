@@ -19,6 +19,12 @@ func commitIt(t testing.TB, d *Disk, id chain.ChunkID, seq uint64, c chain.Chang
 	if !keepIt(d, id, seq, c) {
 		t.Fatal(d.Err())
 	}
+	d.mu.Lock()
+	w := d.writing[key{target, id}]
+	d.mu.Unlock()
+	if w != nil {
+		<-w.over // a write reports its result before it ends
+	}
 	d.Commit(target, id, chain.Version{Chain: 1, Seq: seq})
 }
 
