@@ -143,7 +143,8 @@ func (db *database) mayReplace(s *node.Stored) error {
 		return nil
 	}
 	return fmt.Errorf("replica: %w %s: %s. To use the restored state, move the database aside on every server and start with an empty one; "+
-		`to keep the database's state, use "gopherwood cluster recover" with its data directory, or pass its View to replica.Seed`,
+		`to keep the database's state, move this directory aside, then put the former one back or run "gopherwood cluster recover" on that; `+
+		"if only the database is left, pass its View to replica.Seed",
 		ErrDatabaseMismatch, d.path, reason)
 }
 

@@ -88,7 +88,7 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 		hint := recoverHint
 		if r.database.hasState() {
 			why = "its database holds a state, but its data directory is empty, and no other server has a leader that could add it"
-			hint = "keep the database, which may be the last copy; if all data directories are lost, pass its View to replica.Seed"
+			hint = "joining will overwrite the database, so copy it first if it may be the last copy; if all data directories are lost, pass its View to replica.Seed"
 		}
 		r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why})
 		r.log.Warn("this server is waiting: " + why + "; start the other voters with their data directories; " + hint)

@@ -121,6 +121,14 @@ func TestRestoreLeavesOtherStatesAlone(t *testing.T) {
 	}
 }
 
+func TestRestoreWarnsOtherServicesOfTheirDatabases(t *testing.T) {
+	for machine, want := range map[string]bool{"*main.Store": true, serverMachine: false, "": false} {
+		if text := DescribeRestore(Options{}, replica.BackupInfo{Machine: machine}); strings.Contains(text, "database") != want {
+			t.Errorf("%q: %s", machine, text)
+		}
+	}
+}
+
 // Backups are taken and restored in any order, with a million writes a second in between.
 func TestZxidsNeverGoBack(t *testing.T) {
 	type backup struct {

@@ -79,6 +79,9 @@ func DescribeRestore(o Options, info replica.BackupInfo) string {
 	if info.Ensemble == "" {
 		text += "warning: a snapshot outside its log directory does not name its ensemble, so the old servers may not get fenced; make sure that none starts with its old data.\n"
 	}
+	if info.Machine != "" && info.Machine != serverMachine {
+		text += "If the service keeps its state in a database, move that aside on EVERY server first: a server that joins overwrites its own, even a newer one.\n"
+	}
 	text += "If a data directory has survived and its later writes are wanted, use \"gopherwood cluster recover\" instead.\n"
 	if o.DryRun {
 		return text + dryRunNote
