@@ -110,7 +110,11 @@ func TestLargeListing(t *testing.T) {
 	if target() == ensemble.ZooKeeper {
 		return // it takes its limit from a system property of another name than zoo.cfg can set
 	}
-	// A request beyond the server's limit costs the connection, not the session.
+	// A request beyond the server's limit costs the connection, not the session. The first one may have expired by now.
+	if c, err = raw.Dial(e.Servers[0].Addr(), raw.Session{TimeoutMs: faultTimeoutMs}); err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
 	_ = c.Send(raw.Set(nil, 3, "/many", make([]byte, 300_000), -1))
 	_ = c.Flush()
 	if _, err := c.Receive(); err == nil {
