@@ -80,7 +80,19 @@ func (s *Standby) call(line member.Line) {
 	}](err); heard || errors.Is(err, syscall.ECONNREFUSED) || ok && timeout.Timeout() {
 		return
 	}
-	s.e.Wait(make(chan struct{}, 1), callRetry) // it may log each attempt
+	if s.hungUpAgain(line.ID) {
+		s.e.Wait(make(chan struct{}, 1), callRetry) // it may log each attempt
+	}
+}
+
+// hungUpAgain notes a call that has led to nothing, and reports whether the previous one did so just before. A single one is
+// no reason to pause: a standby that has its leader is silent until it stops, and may be back in less than a second.
+func (s *Standby) hungUpAgain(id uint64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	last, now := s.hungUp[id], s.e.Now()
+	s.hungUp[id] = now
+	return now.Sub(last) < 2*callRetry
 }
 
 // isOutdated reports whether a vote comes from a server in whose configuration old servers are the voters.

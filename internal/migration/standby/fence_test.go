@@ -71,6 +71,35 @@ func TestFence(t *testing.T) {
 	}
 }
 
+// TestFenceAfterASilentStandbyStops: it may restart with its original configuration at once. Only a server that keeps
+// hanging up is called less often.
+func TestFenceAfterASilentStandbyStops(t *testing.T) {
+	bubble(func(t *testing.T, s *server) {
+		open := make(chan struct{})
+		close(open)
+		s.onlyOpen(open)
+		s.Go(s.KeepCalling)
+		hangUpAfter := func(nc net.Conn, d time.Duration) (next net.Conn, pause time.Duration) {
+			s.Go(func() { _, _ = io.Copy(io.Discard, nc) })
+			time.Sleep(d)
+			_ = nc.Close()
+			closed := time.Now()
+			return (<-s.dialed).nc, time.Since(closed)
+		}
+		nc := (<-s.dialed).nc
+		for i, c := range []struct {
+			up      time.Duration
+			backOff bool
+		}{{time.Millisecond, false}, {time.Millisecond, true}, {time.Millisecond, true}, {time.Minute, false}} {
+			var pause time.Duration
+			if nc, pause = hangUpAfter(nc, c.up); c.backOff && pause < callRetry || !c.backOff && pause > callEvery {
+				t.Errorf("call %d lasted %v, and the next one came after %v", i+1, c.up, pause)
+			}
+		}
+		_ = nc.Close()
+	})(t)
+}
+
 // TestDiverged: joining never overwrites what an old server has committed by itself. The handover was in epoch 3.
 func TestDiverged(t *testing.T) {
 	const ours = 1 + tree.EpochGap

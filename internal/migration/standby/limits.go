@@ -26,7 +26,7 @@ const (
 	// callEvery is how often an old server is called while its election port is closed, and sent the configuration while it
 	// has an outdated one. It has to be well below the 200 ms that an election takes at least.
 	callEvery = 75 * time.Millisecond
-	// callRetry is the pause after a call that was accepted, and has led to nothing.
+	// callRetry is the pause after repeated calls that were accepted, and have led to nothing.
 	callRetry = time.Second
 	// callTimeout is how long an old server may take to call back.
 	callTimeout = 5 * time.Second

@@ -115,6 +115,7 @@ type Standby struct {
 	polls  zab.Polls // while this ensemble joins
 
 	elections map[uint64]int       // connections with each old server's election port
+	hungUp    map[uint64]time.Time // when a call to it last ended without a vote
 	awaited   map[int64][]*awaited // calls that old servers were asked for
 	refused   map[uint8]refusal
 	departed  map[uint8]Follower  // as they were when their last link ended
@@ -129,7 +130,7 @@ func New(o Options, e Ensemble) *Standby {
 	return &Standby{
 		o: o, e: e, conns: map[net.Conn]bool{}, links: map[uint8]*link{}, voters: map[chan struct{}]bool{},
 		elections: map[uint64]int{}, awaited: map[int64][]*awaited{}, refused: map[uint8]refusal{}, returning: map[uint8]time.Time{},
-		departed: map[uint8]Follower{},
+		departed: map[uint8]Follower{}, hungUp: map[uint64]time.Time{},
 	}
 }
 
