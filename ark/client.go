@@ -268,7 +268,7 @@ func (c *Client) do(ctx context.Context, cmd *wire.Command) (*wire.Done, error) 
 		case d.Text != "":
 			return nil, errors.New(d.Text)
 		}
-		return d, is(d.Error)
+		return d, outcome(cmd.Do, d)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
 )
 
 var (
@@ -26,7 +27,16 @@ var (
 	// ErrNoDisks says that too few servers have come for data to be kept.
 	ErrNoDisks = errors.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
 	errClosed  = errors.New("the client is closed")
+	errNoFile  = errors.New("the metadata service's reply names no file; try again with a new client")
 )
+
+// outcome is the error of a command's reply. Without one, a command that opens or creates files has returned at least one.
+func outcome(op wire.Op, d *wire.Done) error {
+	if d.Error == 0 && len(d.Files) == 0 && (op == wire.Open || op == wire.Create || op == wire.Draft) {
+		return errNoFile
+	}
+	return is(d.Error)
+}
 
 // is gives the masters' errors the names that Go's programs know.
 func is(e namespace.Error) error {
