@@ -28,7 +28,7 @@ func Ark() []Bug {
 // The bugs of the file system's recovery, which only a simulation of whole servers and clients finds.
 const (
 	StaleDiskTrusted      Bug = "stale-disk-trusted"      // an old disk image counts as current
-	EpochNotAdvanced      Bug = "epoch-not-advanced"      // restored metadata reuse identifiers
+	EpochNotAdvanced      Bug = "epoch-not-advanced"      // restored metadata reuse inode and disk numbers
 	MissingChunkIsHole    Bug = "missing-chunk-is-hole"   // an absent chunk reads as zeros
 	CorruptReplicaCounted Bug = "corrupt-replica-counted" // a corrupt chunk is neither reported nor repaired
 )

@@ -39,20 +39,21 @@ const lostAndFound = "/lost+found"
 // skipTo leaves the inode, session and disk numbers before a time unused. Every term does that, so that a state from an
 // old copy reuses none, even before anybody has noticed that it is old.
 func (v *value) skipTo(ms uint64) {
-	if planted.EpochNotAdvanced.On() {
-		return
-	}
 	skip := func(last uint64, shift int) uint64 {
 		if first := ms << shift / 1000; first > last {
 			return first
 		}
 		return last + 1<<shift // the clock is behind
 	}
+	v.last = skip(v.last, topology.EpochShift)
+	if planted.EpochNotAdvanced.On() { // but for sessions: clients that share one get each other's replies, and fail in any way
+		return
+	}
 	tree := namespace.RecoveryOf(v.names)
 	from := tree.Last()
 	tree.Skip(namespace.Inode(skip(uint64(from), namespace.EpochShift)))
 	v.lineage.Skipped = append(slices.Clone(v.lineage.Skipped[max(0, len(v.lineage.Skipped)-maxSkipped+1):]), [2]namespace.Inode{from + 1, tree.Last()})
-	v.last, v.fleet.Disks = skip(v.last, topology.EpochShift), skip(v.fleet.Disks, topology.EpochShift)
+	v.fleet.Disks = skip(v.fleet.Disks, topology.EpochShift)
 }
 
 // leastVersion is the lowest version that a chain may get at a time. Replicas are compared by versions, so those of a
