@@ -79,6 +79,9 @@ func determinism(t *testing.T, k *Kit) error {
 			bubble = k.compare(first, second, "in a second instance, whose clock is set to the year 2000", commands)
 		}
 	})
+	// Two collections empty every sync.Pool. Databases such as Pebble pool channels, and using one outside its bubble is fatal.
+	runtime.GC()
+	runtime.GC()
 	if bubble != nil {
 		return bubble
 	}
