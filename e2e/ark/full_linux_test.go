@@ -74,9 +74,11 @@ func TestFullDisk(t *testing.T) {
 		return err == nil, fmt.Sprint(err)
 	})
 	t.Logf("FIGURE %d files of %s on a disk of %s; %.1f s after some were removed, or it was made larger, there was room again", files, size(fullFile), size(smallDisk), time.Since(began).Seconds())
-	if more := f.fillUp(c, files); more < half/2 {
-		t.Errorf("%d files were removed, and there was room for %d", half, more)
-	}
+	more := 0
+	f.until("the room can be used", func() (bool, string) { // each server learns of it from its own heartbeat
+		more += f.fillUp(c, files+more)
+		return more >= half/2, fmt.Sprintf("%d files were removed, and there was room for %d", half, more)
+	})
 	for i := half; i < files; i++ {
 		f.has(c, i)
 	}
