@@ -11,13 +11,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/sock/socktest"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/virtualtime"
 )
 
 // dialInMemory starts a server on a network inside a synctest bubble, and connects to it with a timeout of 2 s.
@@ -43,7 +43,7 @@ func dialInMemory(t *testing.T, network *socktest.SlowNetwork, dial func(context
 }
 
 func TestSlowLink(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		network := &socktest.SlowNetwork{BytesPerSecond: 125_000, Latency: 100 * time.Millisecond}
 		c := dialInMemory(t, network, network.DialSlow)
 		var wg sync.WaitGroup
@@ -84,7 +84,7 @@ func (c corrupting) Read(b []byte) (int, error) {
 }
 
 func TestReadCorruptedInTransit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		network := &socktest.SlowNetwork{BytesPerSecond: 125_000}
 		c := dialInMemory(t, network, func(ctx context.Context, addr string) (net.Conn, error) {
 			conn, err := network.DialSlow(ctx, addr)

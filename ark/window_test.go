@@ -2,14 +2,14 @@ package ark
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/virtualtime"
 )
 
 func TestWindow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		const size = 1 << 20
 		var w window
 		acquire := func(wait time.Duration) *permit {

@@ -16,6 +16,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/fakezk"
+	"gopherwood/internal/virtualtime"
 	"gopherwood/zk"
 )
 
@@ -24,7 +25,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // bubble runs f with fake time, an ensemble and a client of it. Both are gone at the end.
 func bubble(t *testing.T, o client.Options, f func(ctx context.Context, s *fakezk.Server, c *client.Client)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := fakezk.New()
 		defer s.Close()
 		o.Dial = s.Dial
@@ -181,7 +182,7 @@ func TestMulti(t *testing.T) {
 }
 
 func TestChroot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		ctx := t.Context()
 		s := fakezk.New()
 		defer s.Close()
@@ -417,7 +418,7 @@ func TestDetachAndTakeUp(t *testing.T) {
 }
 
 func TestCannotConnect(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := fakezk.New()
 		defer s.Close()
 		s.Refuse("a:1", errors.New("connection refused"))
@@ -450,7 +451,7 @@ func TestAuth(t *testing.T) {
 			t.Errorf("identities after reconnecting: %v", ids)
 		}
 	})
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := fakezk.New()
 		defer s.Close()
 		_, err := client.Connect(t.Context(), "a", client.Options{Dial: s.Dial, Auth: []client.Auth{id, {Scheme: "none"}}})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -41,7 +42,7 @@ func TestHostileServers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			synctest.Test(t, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
 				attempts := 0
 				dial := func(context.Context, string, string) (net.Conn, error) {
 					attempts++
@@ -75,7 +76,7 @@ func TestHostileServers(t *testing.T) {
 
 // A server that grants sessions and hangs up is not called in a tight loop.
 func TestFlappingServer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		attempts := 0
 		c, err := client.Connect(t.Context(), "a", client.Options{Dial: func(context.Context, string, string) (net.Conn, error) {
 			attempts++

@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/fakezk"
+	"gopherwood/internal/virtualtime"
 	"gopherwood/zk"
 )
 
@@ -35,7 +36,7 @@ func (r *rig) count(f func()) {
 
 func bubble(t *testing.T, f func(r *rig)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := fakezk.New()
 		t.Cleanup(s.Close)
 		f(&rig{T: t, ctx: t.Context(), server: s})

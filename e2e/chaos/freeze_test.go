@@ -3,8 +3,9 @@ package chaos
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"gopherwood/internal/virtualtime"
 )
 
 func TestFreezesAreReported(t *testing.T) {
@@ -18,7 +19,7 @@ func TestFreezesAreReported(t *testing.T) {
 }
 
 func TestWaitingIsNoFreeze(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		stop := watchFreezes()
 		time.Sleep(healLimit)
 		if f := stop(); !strings.Contains(f.String(), "never frozen") {

@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/virtualtime"
 	"gopherwood/zk"
 )
 
@@ -49,7 +50,7 @@ func (s *source) do(code zk.OpCode, path, data string, acl []zk.ACL) {
 }
 
 func TestDirectory(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := &source{t: t, tree: tree.New(tree.Options{}), d: New([]catalog.Root{{Path: "/services"}})}
 		s.tree.Apply(tree.Env{}, &tree.Command{Kind: tree.KindCreateSession, Session: 1, Timeout: 4000}, new(tree.Result))
 		open, secret := zk.OpenACL(), []zk.ACL{{Perms: zk.PermAll, ID: zk.ID{Scheme: "digest", ID: "u:x"}}}

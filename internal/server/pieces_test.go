@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -103,7 +104,7 @@ func TestLongWriteAbandoned(t *testing.T) {
 // in the log that the older one can't read. Once it is upgraded, the leader says so to all, and the write that waits
 // for that goes through.
 func TestLongWriteBeforeAllKnow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		e := inPieces(t, 3, 0)
 		e.do(func() {
 			var members []replica.Member

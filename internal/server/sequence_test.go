@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/migration/standby"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
+	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -51,7 +52,7 @@ func TestSequenceLevelIsRequestedOnlyWhenNeeded(t *testing.T) {
 }
 
 func TestCreatesWaitForSequenceLevel(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		e, _, c := withCounter(t, math.MaxInt32-1)
 		c.write(bytes.Repeat(request1(1, zk.OpCreate, enqueueReq()), 4))
 		synctest.Wait()
@@ -65,7 +66,7 @@ func TestCreatesWaitForSequenceLevel(t *testing.T) {
 }
 
 func TestCreatesAreRefusedWithoutSequenceLevel(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		_, s, c := withCounter(t, math.MaxInt32-1)
 		began, zxid := time.Now(), s.Account().Zxid
 		c.write(bytes.Repeat(request1(1, zk.OpCreate, enqueueReq()), 4))

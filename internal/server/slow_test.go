@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -66,7 +67,7 @@ func (c *limitedConn) SetWriteDeadline(t time.Time) error {
 // TestReaderBehindEvents: a reader that waits for its client to read goes on when little is left, although there is
 // always one more event to send.
 func TestReaderBehindEvents(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		e := newEnsemble(t, 1, nil)
 		other, c := e.piped(0), e.piped(0)
 		other.create("/x", "", 0)
@@ -133,7 +134,7 @@ func TestManyEventsAtOnce(t *testing.T) {
 // TestLongReadsBehindWrites: the loop executes what waits behind a write, so only a few long reads may. All are
 // answered in their order.
 func TestLongReadsBehindWrites(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		e := newEnsemble(t, 1, nil)
 		c := e.piped(0)
 		c.create("/big", strings.Repeat("x", longReply), 0)
@@ -162,7 +163,7 @@ func TestLongReadsBehindWrites(t *testing.T) {
 // TestTotalBoundInOneBatch: many clients have long reads behind their writes, and one batch answers them all.
 func TestTotalBoundInOneBatch(t *testing.T) {
 	const clients, reads, size, limit = 20, 10, 1 << 20, 16 << 20
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		e := newEnsemble(t, 1, func(c *Config) { c.MaxOutTotal = limit })
 		s := e.members[0].server
 		e.piped(0).create("/big", strings.Repeat("x", size-100), 0)
@@ -203,7 +204,7 @@ func (f waiterFunc) Done(any, error) { f() }
 // TestGivenUp: a client has stopped waiting for its turn at one server and is served by another. When its turn comes,
 // its session stays where it is.
 func TestGivenUp(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		e := newEnsemble(t, 2, nil)
 		e.members[0].server.openings.limit = 1
 		c := e.piped(1)
@@ -231,7 +232,7 @@ func TestGivenUp(t *testing.T) {
 
 // TestReconfigEndsWithItsClient: a client's connection breaks while it waits for a reconfig, and it comes back.
 func TestReconfigEndsWithItsClient(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		e := newEnsemble(t, 3, func(c *Config) {
 			c.Reconfig, c.Security.SkipACL, c.ReconfigTimeout = true, true, 2*testDeadline
 		})

@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -85,7 +86,7 @@ func TestStalledHandshakeIsClosed(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
 				p, elsewhere, req := partition(t)
 				prepare(p, &req)
 				const limit = 1500 * time.Millisecond
@@ -104,7 +105,7 @@ func TestStalledHandshakeIsClosed(t *testing.T) {
 }
 
 func TestHandshakeSurvivesFastFailover(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		p, _, req := partition(t)
 		p.lead(-1)
 		c := p.hello(req)
@@ -117,7 +118,7 @@ func TestHandshakeSurvivesFastFailover(t *testing.T) {
 }
 
 func TestHandshakeQueuesInSlowEnsemble(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		p, _, req := partition(t)
 		p.server.openings.inside = maxOpenings
 		c := p.hello(req)
@@ -135,7 +136,7 @@ func TestHandshakeQueuesInSlowEnsemble(t *testing.T) {
 // The quorum is lost between its confirmation and the attach, which commits late. That costs the client a reconnect, but
 // neither its session nor its ephemeral nodes.
 func TestLateAttachKeepsSession(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		p, elsewhere, req := partition(t)
 		elsewhere.create("/lock", "", zk.ModeEphemeral)
 		c := p.hello(req)
@@ -156,7 +157,7 @@ func TestLateAttachKeepsSession(t *testing.T) {
 }
 
 func TestReadBarrier(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		p, _, _ := partition(t)
 		if ReadBarrier(p.server, time.Second) == nil {
 			t.Error("passed without a quorum")

@@ -2,8 +2,9 @@ package vfs
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"gopherwood/internal/virtualtime"
 )
 
 // slowFile takes as many seconds for a read or write as its offset says.
@@ -35,7 +36,7 @@ func TestStalled(t *testing.T) {
 		{"one write is stuck", write, write, 11, 11},
 		{"the write has ended", write, read, 21, 0},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			w := Watch(NewMem(1))
 			time.Sleep(time.Hour) // idle time is no stall
 			go c.hangs(w, 20)

@@ -10,8 +10,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"testing/synctest"
 
+	"gopherwood/internal/virtualtime"
 	"gopherwood/replica"
 )
 
@@ -73,7 +73,7 @@ func determinism(t *testing.T, k *Kit) error {
 		return err
 	}
 	var bubble error
-	synctest.Test(t, func(*testing.T) {
+	virtualtime.Test(t, func(*testing.T) {
 		second, err := k.run(commands)
 		if bubble = err; err == nil {
 			bubble = k.compare(first, second, "in a second instance, whose clock is set to the year 2000", commands)

@@ -13,6 +13,7 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/virtualtime"
 )
 
 // punchFS is the real file system without direct I/O. It calls a function before each punch.
@@ -122,7 +123,7 @@ func (s *spaceTest) check(when string) {
 const shortChunk, longChunk = 270_000, 512 << 10
 
 func TestSpaceFollowsData(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := newSpaceTest(t, punchFS{FS: vfs.OS()})
 		s.add(shortChunk, "a")
 		s.add(longChunk, "b", "c", "d", "e")
@@ -142,7 +143,7 @@ func TestSpaceFollowsData(t *testing.T) {
 }
 
 func TestReclaimAfterRestart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := newSpaceTest(t, punchFS{FS: vfs.OS()})
 		s.add(shortChunk, "a", "b", "c", "d")
 		s.add(100_000, "other size")
@@ -166,7 +167,7 @@ func TestReclaimAfterRestart(t *testing.T) {
 }
 
 func TestWriteDuringPunch(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		resume := make(chan struct{})
 		s := newSpaceTest(t, punchFS{vfs.OS(), func() { <-resume }})
 		s.add(longChunk, "a")
@@ -182,7 +183,7 @@ func TestWriteDuringPunch(t *testing.T) {
 }
 
 func TestFreeWithoutPunching(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		s := newSpaceTest(t, vfs.NewMem(1))
 		s.add(longChunk, "a", "b", "c")
 		s.d.Reclaim()

@@ -6,12 +6,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/virtualtime"
 )
 
 func TestHedging(t *testing.T) {
@@ -29,7 +29,7 @@ func TestHedging(t *testing.T) {
 		{"very slow answer", (*Chart).Call, []time.Duration{3000 * ms}, 1, 5100 * ms},
 		{"large answer, sent once", (*Chart).Call, []time.Duration{0, 0, 0}, 1_000_000, 10_200 * ms},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			defer time.Sleep(time.Minute) // packets in flight
 			network := &socktest.SlowNetwork{BytesPerSecond: 100_000}
 			want := strings.Repeat("x", tt.bytes)

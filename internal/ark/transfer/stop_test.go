@@ -13,10 +13,11 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
+	"gopherwood/internal/virtualtime"
 )
 
 func TestInterruptJustAfterEndOfInput(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(20*time.Millisecond, cancel)
 		r, stop := readStream(ctx, func() (io.ReadCloser, error) { return io.NopCloser(strings.NewReader("partial")), nil })
@@ -29,7 +30,7 @@ func TestInterruptJustAfterEndOfInput(t *testing.T) {
 }
 
 func TestInterruptRemovesTemporaryFile(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		ctx, cancel := context.WithCancel(t.Context())
 		defer cancel()

@@ -5,16 +5,16 @@ import (
 	"errors"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/virtualtime"
 )
 
 // overSlowLink runs a test with a link of 50 kB/s to a server that echoes, but never answers Purge.
 func overSlowLink(t *testing.T, test func(*testing.T, *Link, *socktest.SlowNetwork)) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // packets in flight
 		network := &socktest.SlowNetwork{BytesPerSecond: 50_000}
 		l, _ := network.Listen("server")

@@ -20,6 +20,7 @@ import (
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/certs"
 	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/virtualtime"
 )
 
 // note is a record for tests.
@@ -310,7 +311,7 @@ func (p pipes) dial() net.Conn {
 
 // TestFrozenClient: a client that stops in the middle of its data does not keep the room for those of others.
 func TestFrozenClient(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		l, room := make(pipes), make(chan struct{}, 1)
 		serveOn(t, &Server{Serve: echo, Room: func(ctx context.Context, _ Kind, _ int) (func(), error) {
 			select {

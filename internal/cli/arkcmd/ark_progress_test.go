@@ -4,14 +4,14 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/ark/transfer"
+	"gopherwood/internal/virtualtime"
 )
 
 func TestCopyDisplay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var out strings.Builder
 		d, p := &copyDisplay{out: &out}, &transfer.Progress{}
 		p.Bytes.Store(100)

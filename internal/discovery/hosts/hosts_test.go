@@ -9,12 +9,13 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"gopherwood/internal/virtualtime"
 )
 
 func TestRefreshAndFailures(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var answer atomic.Value
 		var lookups atomic.Int32
 		c := New(Config{Log: slog.New(slog.DiscardHandler), Self: []netip.Addr{netip.MustParseAddr("192.0.2.9")},
@@ -59,7 +60,7 @@ func TestRefreshAndFailures(t *testing.T) {
 }
 
 func TestHangingResolverIsBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var started atomic.Int32
 		release := make(chan struct{})
 		defer close(release)

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"testing/synctest"
 
 	"github.com/google/go-cmp/cmp"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -19,6 +18,7 @@ import (
 	"google.golang.org/protobuf/testing/protocmp"
 
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/virtualtime"
 )
 
 // everywhere runs a test in memory and on the real filesystem, with direct writes and without.
@@ -241,7 +241,7 @@ func twoSnapshots(t *testing.T, compact uint64) *harness {
 // What writers share must not belong to the bubble of the first one, or the runtime ends the process.
 func TestSnapshotsInSeveralBubbles(t *testing.T) {
 	for range 3 {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			h := twoSnapshots(t, 6)
 			h.close()
 			if h.open(); h.log.snapshot.GetIndex() != 6 {

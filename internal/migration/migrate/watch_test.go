@@ -5,15 +5,15 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/member"
+	"gopherwood/internal/virtualtime"
 )
 
 // TestWatch: who was seen to end is gone, until somebody answers.
 func TestWatch(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var answer atomic.Pointer[error]
 		say := func(err error) { answer.Store(&err) }
 		w := NewWatch(t.Context(), Network{})

@@ -15,6 +15,7 @@ import (
 
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
+	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -67,7 +68,7 @@ type dialed struct {
 
 // bubble is a test whose time passes only while nobody has anything to do.
 func bubble(test func(t *testing.T, s *server)) func(*testing.T) {
-	return func(t *testing.T) { synctest.Test(t, func(t *testing.T) { test(t, start(t)) }) }
+	return func(t *testing.T) { virtualtime.Test(t, func(t *testing.T) { test(t, start(t)) }) }
 }
 
 // start is a server that leads, and has taken over from a ZooKeeper. It has to be called in a bubble.

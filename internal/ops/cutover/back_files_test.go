@@ -11,13 +11,13 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"testing/synctest"
 
 	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/virtualtime"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
@@ -121,7 +121,7 @@ func TestBackByFilesKeepsOtherFiles(t *testing.T) {
 			_ = errors.Join(w.fs.MkdirAll("/out/version-2"), vfs.WriteFile(w.fs, "/out/version-2/log.1", nil), vfs.WriteFile(w.fs, "/out/"+manifestName, []byte("{}")))
 		},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			w := withoutStandby(t)
 			prepare(w)
 			if _, err := w.run(byFiles(w, "/out")); !isUsage(err) || w.state != "leading" {
@@ -165,7 +165,7 @@ func (d *dyingFS) Rename(from, to string) error {
 
 func TestBackByFilesReplacesIncompleteFiles(t *testing.T) {
 	for n, failed := 0, true; failed; n++ {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			w := withoutStandby(t)
 			disk := w.fs
 			w.fs = &dyingFS{disk, n}
@@ -180,7 +180,7 @@ func TestBackByFilesReplacesIncompleteFiles(t *testing.T) {
 
 func TestExportedFilesCanBeRead(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "files")
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w := withoutStandby(t)
 		w.fs = vfs.OS()
 		if _, err := w.run(byFiles(w, dir)); err != nil {

@@ -5,10 +5,10 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/virtualtime"
 )
 
 // commands are the columns of the matrix.
@@ -97,9 +97,9 @@ func TestEveryCommandInEveryState(t *testing.T) {
 			t.Run(r.name+"/"+c.name, func(t *testing.T) {
 				t.Parallel()
 				cell := cell{r.world, c.make, strings.Fields(r.want)[i]}
-				synctest.Test(t, cell.dryRun)
+				virtualtime.Test(t, cell.dryRun)
 				var calls []string
-				synctest.Test(t, func(t *testing.T) { calls = cell.runTwice(t) })
+				virtualtime.Test(t, func(t *testing.T) { calls = cell.runTwice(t) })
 				eachFault(t, calls, func(t *testing.T, faults map[callID]fault) { cell.resume(t, faults, 0) })
 				if cell.want != "-" {
 					eachFault(t, calls, func(t *testing.T, faults map[callID]fault) { cell.resume(t, faults, time.Hour) })

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/migration/preflight"
+	"gopherwood/internal/virtualtime"
 	"gopherwood/zk"
 )
 
@@ -54,7 +54,7 @@ func TestPreflight(t *testing.T) {
 		{nil, "initLimit=30", warned, "90000 ms"},
 	} {
 		for _, dry := range []bool{true, false} {
-			synctest.Test(t, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
 				var o SwitchOptions
 				if key, value, ok := strings.Cut(tc.config, "="); ok {
 					o.Configs = []ZooKeeperConfig{{"zoo.cfg", map[string]string{"reconfigEnabled": "true"}}}
@@ -127,7 +127,7 @@ func TestParseGone(t *testing.T) {
 		}
 	}
 	for _, gone := range []Gone{"4", AllGone} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			if _, err := switchByStopping(3, func(o *SwitchOptions) { o.Gone = gone }).play(t, scenario{}, nil); !isUsage(err) {
 				t.Errorf("--gone %s: %v", gone, err)
 			}

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/virtualtime"
 )
 
 // scenario is a command in a prepared world, and its outcome if nothing else goes wrong.
@@ -40,7 +40,7 @@ func (m method) test(t *testing.T, scenarios []scenario) {
 	for _, sc := range scenarios {
 		t.Run(sc.name, func(t *testing.T) {
 			var calls []string
-			synctest.Test(t, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
 				w, err := m.play(t, sc, nil)
 				sc.verify(t, w, err)
 				calls = w.calls
@@ -72,7 +72,7 @@ func eachFault(t *testing.T, calls []string, test func(*testing.T, map[callID]fa
 				continue
 			}
 			for _, f := range allFaults {
-				synctest.Test(t, func(t *testing.T) {
+				virtualtime.Test(t, func(t *testing.T) {
 					defer func() {
 						if t.Failed() {
 							t.Logf("with the fault %q at call %d of %q", f, n, name)

@@ -3,7 +3,8 @@ package cutover
 import (
 	"errors"
 	"testing"
-	"testing/synctest"
+
+	"gopherwood/internal/virtualtime"
 )
 
 func withLog(o *SwitchOptions) { o.Log = "/var/lib/zookeeper" }
@@ -40,7 +41,7 @@ func TestSwitchFromStandaloneRefuses(t *testing.T) {
 }
 
 func TestSwitchFromStandaloneNeedsLog(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		w, err := switchByStopping(1).play(t, scenario{}, nil)
 		if _, ok := errors.AsType[UsageError](err); !ok {
 			t.Errorf("error = %v, want a UsageError", err)

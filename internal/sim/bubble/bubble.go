@@ -8,8 +8,9 @@ import (
 	"runtime/debug"
 	"testing"
 	"testing/cryptotest"
-	"testing/synctest"
 	"time"
+
+	"gopherwood/internal/virtualtime"
 )
 
 // Run calls simulate in a new bubble. It replaces crypto/rand's source, so t must not be parallel.
@@ -21,7 +22,7 @@ func Run(t *testing.T, seed uint64, simulate func()) {
 		panic(fmt.Sprintf("seed %d is stuck; virtual time stands still while a goroutine waits for a mutex", seed))
 	})
 	defer watchdog.Stop()
-	synctest.Test(t, func(*testing.T) {
+	virtualtime.Test(t, func(*testing.T) {
 		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC))) // restored identifiers depend on the date
 		simulate()
 	})
