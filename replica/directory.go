@@ -166,7 +166,7 @@ func (d *directory) openLog() error {
 		return fmt.Errorf("replica: %w", err)
 	}
 	if kept := l.Recovered().FellBack; kept != "" {
-		d.logger.Error("the newest snapshot is unreadable; starting from the previous one with no data loss; check the disk", "snapshot", kept)
+		d.logger.Error("the newest snapshot is unreadable; trying the previous one and the log; check the disk", "snapshot", kept)
 	}
 	d.log = l
 	return nil

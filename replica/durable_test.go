@@ -423,10 +423,11 @@ func TestStateMovesFromMemoryToADatabase(t *testing.T) {
 	}
 }
 
-// A read error may be transient, so it is no reason to rebuild the database from an older snapshot.
-func TestUnreadableCheckpointLeavesTheDatabase(t *testing.T) {
-	t.Parallel()
-	s := storeEnsemble(t, 1)[0].inMemory(false).start()
+// checkpointAfterFullSnapshot returns a running server whose database has the sum 3 of 2 commands. restoreFull puts its older
+// full snapshot back, as if a checkpoint had never replaced it.
+func checkpointAfterFullSnapshot(t *testing.T) (s *storeServer, restoreFull func()) {
+	t.Helper()
+	s = storeEnsemble(t, 1)[0].inMemory(false).start()
 	s.add(1)
 	s.snapshot()
 	s.r.Close()
@@ -438,6 +439,17 @@ func TestUnreadableCheckpointLeavesTheDatabase(t *testing.T) {
 	s.newDatabase()
 	s.start().add(2)
 	s.snapshot()
+	return s, func() {
+		if err := os.WriteFile(full, saved, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// A read error may be transient, so it is no reason to rebuild the database from an older snapshot.
+func TestUnreadableCheckpointLeavesTheDatabase(t *testing.T) {
+	t.Parallel()
+	s, restoreFull := checkpointAfterFullSnapshot(t)
 	s.r.Close()
 	newest := slices.Max(s.snapshotFiles())
 	badSector := s.cfg
@@ -448,9 +460,7 @@ func TestUnreadableCheckpointLeavesTheDatabase(t *testing.T) {
 	s.start().want(3, 2) // the earlier checkpoint will do
 	s.r.Close()
 
-	if err := os.WriteFile(full, saved, 0o600); err != nil { // as if it had never been replaced by a checkpoint
-		t.Fatal(err)
-	}
+	restoreFull()
 	if r, err := Start(badSector, s.db); err == nil {
 		r.Close()
 		t.Error("it has started from the older full snapshot")
@@ -461,6 +471,19 @@ func TestUnreadableCheckpointLeavesTheDatabase(t *testing.T) {
 	if s.start().want(3, 2); s.db.restores.Load() != 1 {
 		t.Errorf("%d restores", s.db.restores.Load())
 	}
+}
+
+// The refusal to start with an unreadable checkpoint says to move that file away.
+func TestCheckpointMovedAwayLosesNothing(t *testing.T) {
+	t.Parallel()
+	s, restoreFull := checkpointAfterFullSnapshot(t)
+	s.add(4)
+	s.r.Close()
+	restoreFull()
+	if err := os.Remove(slices.Max(s.snapshotFiles())); err != nil {
+		t.Fatal(err)
+	}
+	s.start().want(7, 3)
 }
 
 func TestSeedFromADatabaseAlone(t *testing.T) {
