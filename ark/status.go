@@ -22,6 +22,9 @@ type Status struct {
 	UpgradeWaits []uint16     `json:"upgrade_waits_for,omitempty"` // servers that are down or run an earlier version
 	Epoch        uint64       `json:"epoch,omitempty"`             // grows with every restore of the metadata
 	LastCheck    CheckSummary `json:"last_check,omitzero"`         // by [Client.Check] or in the background
+
+	Settings Settings `json:"settings"`
+	Movement Movement `json:"movement"`
 }
 
 // ServerStatus is how a server with disks is.
@@ -35,6 +38,7 @@ type ServerStatus struct {
 	FeatureLevel int          `json:"feature_level"` // highest that it supports
 
 	DeletedFiles []string `json:"deleted_files,omitempty"` // that it needs at its next start, and that have been deleted
+	Rack         string   `json:"rack,omitempty"`
 }
 
 // DiskStatus is how a disk is.
@@ -44,10 +48,19 @@ type DiskStatus struct {
 	Bad       string `json:"bad,omitempty"` // why it can't be used
 
 	Warning          string `json:"warning,omitempty"` // why it is being refilled
-	Serving          int    `json:"serving"`           // as in ServerStatus; a disk with neither is unused
+	Serving          int    `json:"serving"`           // as in ServerStatus
 	Behind           int    `json:"behind"`
 	CorruptChunks    int    `json:"corrupt_chunks"`
 	QuarantinedBytes int64  `json:"quarantined_bytes"`
+
+	CapacityBytes uint64 `json:"capacity_bytes"` // of its file system; 0: unknown
+	StoredBytes   int64  `json:"stored_bytes"`   // in chunks
+	// Mode is "active", "draining", "drained", "removing" or "removed". A server that is down and whose disks are all
+	// removed is not listed, unless it is a metadata server.
+	Mode     string `json:"mode"`
+	Lost     bool   `json:"lost,omitempty"`       // down for longer than the grace period, so its replicas are recreated elsewhere
+	HealInMs int64  `json:"heal_in_ms,omitempty"` // while it is down: what is left of the grace period
+	Incoming int    `json:"incoming"`             // new replicas that are being filled; they count as neither serving nor behind
 }
 
 // ChainStatus counts chains. A file is spread over many of them.
@@ -75,32 +88,40 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	s := &Status{
 		Leader: w.Leader, Waits: w.Waits, Servers: []ServerStatus{}, Files: w.Inodes, Clients: w.Sessions, Removed: w.Removed,
 		Deferred: w.Deferred, FeatureLevel: int(w.Fleet.Level), UpgradeWaits: w.UpgradeWaits, Epoch: w.Fleet.Epoch, LastCheck: summaryOf(w.Checked),
-		Chains: ChainStatus{All: len(w.Fleet.Chains), Whole: h.Whole, Fewer: h.Degraded, Waiting: h.Unavailable, ReadOnly: h.ReadOnly, FewestCopies: h.Fewest},
+		Chains:   ChainStatus{All: len(w.Fleet.Chains), Whole: h.Whole, Fewer: h.Degraded, Waiting: h.Unavailable, ReadOnly: h.ReadOnly, FewestCopies: h.Fewest},
+		Settings: settingsOf(w.Fleet.Settings()), Movement: movementOf(&w.Movement),
 	}
 	for i, one := range w.Fleet.Servers {
-		s.Servers = append(s.Servers, serverStatus(one, w.Seen[i], h.Disks))
+		s.Servers = append(s.Servers, serverStatus(one, w.Seen[i], h.Disks, w.Movement.HealInMs))
 		if len(w.UpgradeWaits) == 0 && w.Fleet.Level < topology.MaxLevel && one.Level < topology.MaxLevel { // an earlier leader does not tell
 			s.UpgradeWaits = append(s.UpgradeWaits, one.ID)
 		}
 	}
 	for _, c := range w.Fleet.Chains {
-		s.Chains.Copies, s.Chains.MinCopies = max(s.Chains.Copies, len(c.Members)), max(s.Chains.MinCopies, c.Min, 1)
+		s.Chains.MinCopies = max(s.Chains.MinCopies, c.Min, 1)
 	}
+	s.Chains.Copies = s.Settings.Copies
 	return s, nil
 }
 
-func serverStatus(s topology.Server, seen wire.Seen, health map[topology.Slot]wire.DiskHealth) ServerStatus {
-	o := ServerStatus{ID: s.ID, Addr: s.Addr, AgoMs: seen.AgoMs, FeatureLevel: int(s.Level), DeletedFiles: seen.Deleted}
+func serverStatus(s topology.Server, seen wire.Seen, health map[topology.Slot]wire.DiskHealth, healInMs map[topology.Slot]int64) ServerStatus {
+	o := ServerStatus{ID: s.ID, Addr: s.Addr, AgoMs: seen.AgoMs, FeatureLevel: int(s.Level), DeletedFiles: seen.Deleted, Rack: s.Rack}
 	for i := range s.Disks {
 		var d wire.Room
 		if i < len(seen.Disks) {
 			d = seen.Disks[i]
 		}
-		h := health[topology.SlotOf(s.ID, uint8(i))]
+		slot, usage := topology.SlotOf(s.ID, uint8(i)), s.UsageOf(i)
+		h, used := health[slot]
+		mode := usage.Mode.String()
+		if usage.Mode == topology.Draining && !used {
+			mode = "drained"
+		}
 		o.Serving, o.Behind = o.Serving+h.Intact, o.Behind+h.Behind
 		o.Disks = append(o.Disks, DiskStatus{
 			FreeBytes: d.Free, Full: d.Full, Bad: d.Bad, Warning: d.Warning,
 			Serving: h.Intact, Behind: h.Behind, CorruptChunks: h.CorruptChunks, QuarantinedBytes: d.Quarantined,
+			CapacityBytes: d.Capacity, StoredBytes: d.Stored, Mode: mode, Lost: usage.Lost, HealInMs: healInMs[slot], Incoming: h.Incoming,
 		})
 	}
 	return o

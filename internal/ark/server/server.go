@@ -41,6 +41,7 @@ type Config struct {
 	Copies  int               // of all data; default: 3, or as many as there are servers
 	TLS     *replica.TLS      // for all connections; nil: they are plain
 	Logger  *slog.Logger      // nil: slog.Default()
+	Rack    string            // its failure domain; empty: it shares none with another server
 
 	MinCopies  int           // up-to-date replicas that a write needs; see masters.Config
 	ScrubRate  int64         // see storage.Config
@@ -100,6 +101,9 @@ func Open(cfg Config) (*Server, error) {
 	}
 	if len(cfg.Disks) == 0 {
 		cfg.Disks = []string{filepath.Join(cfg.Dir, "disk")}
+	}
+	if err := topology.CheckRack(cfg.Rack); err != nil {
+		return nil, err
 	}
 	own, isMaster := cfg.Masters[cfg.ID]
 	if cfg.Addr == "" {
@@ -168,7 +172,7 @@ func (s *Server) Join(ctx context.Context) error {
 	}
 	disks, err := storage.Start(ctx, storage.Config{
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, MasterDir: masterDir, Chart: s.chart, Logger: s.cfg.Logger,
-		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine,
+		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack,
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)

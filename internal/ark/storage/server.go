@@ -27,6 +27,7 @@ import (
 type Config struct {
 	Server    uint16
 	Addr      string   // where others reach it
+	Rack      string   // its failure domain; may be empty
 	Dirs      []string // a directory on each disk
 	MasterDir string   // of this server's metadata, if it has any
 	Chart     *routing.Chart

@@ -11,9 +11,9 @@ import (
 
 // counters are a disk's, since the server started.
 type counters struct {
-	read, written, scrubbed atomic.Int64 // bytes
-	corruptions, repairs    atomic.Int64 // chunks
-	scrubbedAt              atomic.Int64 // end of the last pass, in seconds since 1970
+	read, written, scrubbed, moved atomic.Int64 // bytes
+	corruptions, repairs           atomic.Int64 // chunks
+	scrubbedAt                     atomic.Int64 // end of the last pass, in seconds since 1970
 }
 
 // Stats is a server's account of its disks.
@@ -31,6 +31,7 @@ type DiskStats struct {
 	Serving  int // those that are up to date
 
 	ReadBytes, WrittenBytes, ScrubbedBytes int64
+	MovedBytes                             int64 // sent to fill new replicas
 	Corruptions, Repairs                   int64
 	ScrubCompleted                         int64 // seconds since 1970; 0: never
 }
@@ -42,7 +43,7 @@ func (s *Server) Stats() Stats {
 		c := &d.counters
 		one := DiskStats{
 			Dir: d.dir, State: d.state(), ReadBytes: c.read.Load(), WrittenBytes: c.written.Load(), ScrubbedBytes: c.scrubbed.Load(),
-			Corruptions: c.corruptions.Load(), Repairs: c.repairs.Load(), ScrubCompleted: c.scrubbedAt.Load(),
+			Corruptions: c.corruptions.Load(), Repairs: c.repairs.Load(), ScrubCompleted: c.scrubbedAt.Load(), MovedBytes: c.moved.Load(),
 		}
 		if d.Disk != nil {
 			one.Summary = d.Summary()

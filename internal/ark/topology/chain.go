@@ -53,6 +53,39 @@ type Member struct {
 	// WasLast says of a syncing member of a read-only chain that it has every acknowledged write already. It is Last
 	// again if the resync is interrupted.
 	WasLast bool `cbor:"5,keyasint,omitempty"`
+
+	// What follows needs LevelElastic.
+
+	// Joining is why the member was added. It is 0 once the member has been up to date.
+	Joining Reason `cbor:"6,keyasint,omitempty"`
+	// Outgoing is why the member is to be removed as soon as enough others are up to date; 0: it stays.
+	Outgoing Reason `cbor:"7,keyasint,omitempty"`
+	// Fenced says that a serving member passes writes on, but answers no clients. Once it knows that, it can be removed
+	// without waiting for the end of its lease.
+	Fenced bool `cbor:"8,keyasint,omitempty"`
+	// Admitted is the version of the chain in which its last resync began.
+	Admitted uint64 `cbor:"9,keyasint,omitempty"`
+}
+
+// Reason is why a replica moves. Lower ones are more urgent. The numbers are on disks.
+type Reason uint8
+
+// The reasons.
+const (
+	Heal      Reason = iota + 1 // its disk is lost
+	Replicate                   // the replication factor has changed
+	Drain                       // its disk is being drained
+	Spread                      // it shares a rack or a server with another one
+	Balance                     // its disk has more than its share
+	Adopted                     // it was found outside its chain, and may have data that the chain lacks
+)
+
+// String names the reason.
+func (r Reason) String() string {
+	if r < Heal || r > Adopted {
+		return "unknown"
+	}
+	return [...]string{"heal", "replicate", "drain", "spread", "balance", "adopted"}[r-Heal]
 }
 
 // interrupt ends the resync of a member.
@@ -72,6 +105,19 @@ type Chain struct {
 	Min int `cbor:"5,keyasint,omitempty"`
 	// Restored is the version that restored metadata had, until the chain has been reconciled with its disks.
 	Restored uint64 `cbor:"6,keyasint,omitempty"`
+	// Copies is the chain's replication factor; 0 while its members have never changed. See [Chain.Want].
+	Copies int `cbor:"7,keyasint,omitempty"`
+	// Forked is the version in which the chain last went on from a replica that may have lacked writes: after a restore
+	// or a promotion.
+	Forked uint64 `cbor:"8,keyasint,omitempty"`
+}
+
+// Want is how many up-to-date members the chain should have. During a move it has more members than that.
+func (c *Chain) Want() int {
+	if c.Copies > 0 {
+		return c.Copies
+	}
+	return len(c.Members)
 }
 
 // Serving is how many members are up to date.

@@ -26,6 +26,10 @@ type Server struct {
 	Disks []uint64 `cbor:"3,keyasint"` // the newest number of each
 	Rev   uint64   `cbor:"4,keyasint"`
 	Level uint16   `cbor:"5,keyasint,omitempty"` // highest feature level that it supports
+
+	// These need LevelElastic, and are changed by [Fleet.Apply] only.
+	Rack  string  `cbor:"6,keyasint,omitempty"`
+	Usage []Usage `cbor:"7,keyasint,omitempty"` // by disk; empty: all are active
 }
 
 // Table is a list of chains for the chunks of files. It never changes.
@@ -45,6 +49,7 @@ type Fleet struct {
 	Chains  []Chain  `cbor:"6,keyasint,omitempty"` // by ID, from 0
 	Level   uint16   `cbor:"7,keyasint,omitempty"` // feature level in use
 	Epoch   uint64   `cbor:"8,keyasint,omitempty"` // grows with every restore of the metadata; 0: there was none
+	Policy  Policy   `cbor:"9,keyasint,omitzero"`
 }
 
 // The reasons to refuse a server.
@@ -78,6 +83,7 @@ func (f *Fleet) Join(s Server) ([]uint64, error) {
 	i, known := slices.BinarySearchFunc(f.Servers, s.ID, func(s Server, id uint16) int { return cmp.Compare(s.ID, id) })
 	if known {
 		old := f.Servers[i]
+		s.inherit(&old)
 		if s.Rev = old.Rev; old.Addr == s.Addr && old.Level == s.Level && slices.Equal(old.Disks, s.Disks) {
 			return s.Disks, nil
 		}
@@ -149,7 +155,7 @@ func (f *Fleet) Change(next Chain, least uint64) bool {
 
 // Since is what has changed after a revision: all servers, tables and chains that are newer.
 func (f *Fleet) Since(rev uint64) Fleet {
-	n := Fleet{ID: f.ID, Rev: f.Rev, Level: f.Level, Epoch: f.Epoch}
+	n := Fleet{ID: f.ID, Rev: f.Rev, Level: f.Level, Epoch: f.Epoch, Policy: f.Policy}
 	for _, s := range f.Servers {
 		if s.Rev > rev {
 			n.Servers = append(n.Servers, s)
@@ -191,5 +197,5 @@ func (f *Fleet) Merge(n Fleet) {
 			chains = append(chains, c)
 		}
 	}
-	*f = Fleet{ID: n.ID, Rev: n.Rev, Level: n.Level, Epoch: n.Epoch, Servers: servers, Tables: append(slices.Clip(f.Tables), tables...), Chains: chains}
+	*f = Fleet{ID: n.ID, Rev: n.Rev, Level: n.Level, Epoch: n.Epoch, Policy: n.Policy, Servers: servers, Tables: append(slices.Clip(f.Tables), tables...), Chains: chains}
 }

@@ -7,6 +7,9 @@ const (
 	// LevelIntegrity adds epochs, disk watermarks, written ranges, a minimum of replicas for writes, chunk inventories,
 	// and commands for links, special files and attributes.
 	LevelIntegrity
+	// LevelElastic adds changes of chain membership, new chain tables, racks, disk modes, the policy, and heartbeats
+	// without per-target reports.
+	LevelElastic
 
 	// MaxLevel is the highest level that this version supports.
 	MaxLevel = LevelIntegrity

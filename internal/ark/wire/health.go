@@ -16,6 +16,7 @@ type Health struct {
 type DiskHealth struct {
 	Intact, Behind int // a replica with a corrupt chunk is behind
 	CorruptChunks  int
+	Incoming       int // new replicas that have not been up to date yet
 }
 
 // Health counts the chains and replicas.
@@ -25,6 +26,7 @@ func (s *Status) Health() Health {
 	for _, t := range s.Unconfirmed {
 		unconfirmed[t] = true
 	}
+	copies := s.Fleet.Settings().Copies
 	for i, c := range s.Fleet.Chains {
 		serving, intact := 0, 0
 		for _, m := range c.Members {
@@ -32,10 +34,13 @@ func (s *Status) Health() Health {
 			if serves {
 				serving++
 			}
-			if serves && s.Corrupt[m.Target] == 0 {
+			switch {
+			case serves && s.Corrupt[m.Target] == 0:
 				intact++
 				d.Intact++
-			} else {
+			case m.Joining != 0:
+				d.Incoming++
+			default:
 				d.Behind++
 			}
 			d.CorruptChunks += s.Corrupt[m.Target]
@@ -44,7 +49,7 @@ func (s *Status) Health() Health {
 		switch {
 		case serving == 0:
 			h.Unavailable++
-		case intact == len(c.Members):
+		case intact >= copies:
 			h.Whole++
 		case serving < c.Min:
 			h.ReadOnly++

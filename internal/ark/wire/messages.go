@@ -34,6 +34,7 @@ const (
 	Beat   Kind = 19 // Pulse → Heard: by storage to the master that leads
 	Look   Kind = 20 // nothing → Status: of the master that leads
 	Check  Kind = 21 // CheckRequest → CheckReport: of the master that leads
+	Manage Kind = 22 // ManageRequest → Estimate: of the master that leads
 )
 
 // Requests to storage.
@@ -115,6 +116,7 @@ type Pulse struct {
 	DelayMs    int64           `cbor:"8,keyasint,omitempty"`  // that even its fastest heartbeats have taken lately
 	Changes    uint64          `cbor:"9,keyasint,omitempty"`  // the highest Heard.Changes that its disks have recorded
 	Deleted    []string        `cbor:"10,keyasint,omitempty"` // files that it needs at its next start, and that have been deleted
+	Rack       string          `cbor:"11,keyasint,omitempty"`
 }
 
 // Room is a disk's state. Space is in bytes.
@@ -127,6 +129,11 @@ type Room struct {
 	Mark        uint64 `cbor:"5,keyasint,omitempty"` // its watermark: how many changes are durable
 	Quarantined int64  `cbor:"6,keyasint,omitempty"` // space of chunks that a resync has displaced
 	Warning     string `cbor:"7,keyasint,omitempty"` // why it is being refilled
+
+	Capacity uint64 `cbor:"8,keyasint,omitempty"` // of its file system; 0: unknown
+	Stored   int64  `cbor:"9,keyasint,omitempty"` // in chunks
+	// Roster stands for the reports of all its targets, which have not changed since Heard.Rosters gave it this number.
+	Roster uint64 `cbor:"10,keyasint,omitempty"`
 }
 
 // Heard answers it.
@@ -138,6 +145,13 @@ type Heard struct {
 	Marks        map[uint64]uint64   `cbor:"5,keyasint,omitempty"` // by disk: watermarks that are higher than the reported ones
 	ExtraLeaseMs int64               `cbor:"6,keyasint,omitempty"` // by which the lease is longer than usual
 	Changes      uint64              `cbor:"7,keyasint,omitempty"` // of the namespace
+
+	// These are set at topology.LevelElastic.
+	For     []topology.TargetID `cbor:"8,keyasint,omitempty"` // the target that each of Chains is for, which may be no member
+	Discard []topology.TargetID `cbor:"9,keyasint,omitempty"` // those of Same that are to be deleted
+	// Rosters has, by place, the number that a disk may send in place of its reports; 0: it has to send them. For a disk
+	// that has sent this number, all targets count as in Same.
+	Rosters []uint64 `cbor:"10,keyasint,omitempty"`
 }
 
 // Since asks for what has changed in the fleet after a revision.
@@ -163,6 +177,7 @@ type Status struct {
 	UpgradeWaits []uint16                  `cbor:"10,keyasint,omitempty"` // servers that keep the feature level from rising
 	Deferred     int                       `cbor:"11,keyasint,omitempty"` // removed files whose space waits for an unavailable chain
 	Checked      CheckSummary              `cbor:"12,keyasint,omitzero"`  // the last comparison of the namespace with the disks
+	Movement     Movement                  `cbor:"13,keyasint,omitzero"`
 }
 
 // Seen is what a server has said of itself.

@@ -1,0 +1,153 @@
+package ark
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// Admin changes where a cluster keeps its data. The changes are stored in the metadata, and take effect in the
+// background: see [Status.Movement]. Every call may be repeated.
+type Admin struct{ c *Client }
+
+// Admin returns the client's administrative interface.
+func (c *Client) Admin() Admin { return Admin{c} }
+
+// Target is a server, or one of its disks.
+type Target struct {
+	Server uint16
+	Disk   int // as numbered in [ServerStatus.Disks], or [AllDisks]
+}
+
+// AllDisks makes a [Target] a whole server.
+const AllDisks = -1
+
+// ParseTarget reads "SERVER" or "SERVER:DISK".
+func ParseTarget(s string) (Target, error) {
+	server, disk, one := strings.Cut(s, ":")
+	id, err := strconv.ParseUint(server, 10, 16)
+	t := Target{Server: uint16(id), Disk: AllDisks}
+	if one && err == nil {
+		var n uint64
+		n, err = strconv.ParseUint(disk, 10, 8)
+		t.Disk = int(n)
+	}
+	if err != nil || id == 0 {
+		return Target{}, fmt.Errorf("%q is not a server or a disk: use SERVER or SERVER:DISK with the numbers in gopherwood ark status, such as 4 or 4:0", s)
+	}
+	return t, nil
+}
+
+// String is the form that [ParseTarget] reads.
+func (t Target) String() string {
+	if t.Disk < 0 {
+		return strconv.Itoa(int(t.Server))
+	}
+	return fmt.Sprintf("%d:%d", t.Server, t.Disk)
+}
+
+// RefusedError says that the cluster has refused a change, and how to proceed. Nothing was changed.
+type RefusedError struct{ Reason string }
+
+// Error implements error.
+func (e *RefusedError) Error() string { return e.Reason }
+
+// Estimate is all that remains to be copied after a change.
+type Estimate struct {
+	Moves    int      `json:"moves"` // replicas of chains
+	Bytes    int64    `json:"bytes"`
+	LeftMs   int64    `json:"left_ms"` // at the bandwidth limit
+	Settings Settings `json:"settings"`
+	Notes    []string `json:"notes,omitempty"` // consequences to be aware of
+}
+
+// DrainOptions says what [Admin.Drain] does.
+type DrainOptions struct {
+	// Remove also removes the disks from the cluster once they are empty, so that they are not missed.
+	Remove bool
+	// DryRun changes nothing.
+	DryRun bool
+}
+
+// Drain has all replicas moved off servers or disks, which may be down. Each new replica is complete before the old one
+// is deleted. It returns a [*RefusedError] if the other disks can't hold the data with the replication factor.
+func (a Admin) Drain(ctx context.Context, targets []Target, o DrainOptions) (*Estimate, error) {
+	mode := topology.Draining
+	if o.Remove {
+		mode = topology.Removing
+	}
+	return a.setMode(ctx, targets, mode, o.DryRun)
+}
+
+// CancelDrain returns draining, drained or removed disks to service.
+func (a Admin) CancelDrain(ctx context.Context, targets []Target) (*Estimate, error) {
+	return a.setMode(ctx, targets, topology.Active, false)
+}
+
+func (a Admin) setMode(ctx context.Context, targets []Target, mode topology.Mode, dryRun bool) (*Estimate, error) {
+	if len(targets) == 0 {
+		return nil, &RefusedError{"no server or disk is given"}
+	}
+	q := &wire.ManageRequest{Mode: mode, DryRun: dryRun}
+	for _, t := range targets {
+		q.Disks = append(q.Disks, wire.DiskRef(t))
+	}
+	return a.manage(ctx, q)
+}
+
+// Change is new settings. Fields that are zero or nil stay as they are.
+type Change struct {
+	Copies     int  // the replication factor
+	AllowFewer bool // it may be lowered, which deletes replicas
+	// HealAfter is how long a disk is down before its replicas are recreated elsewhere.
+	HealAfter time.Duration
+	// MoveRate is how many bytes per second each server sends, and receives, for moves.
+	MoveRate int64
+	// PauseRebalancing cancels and suspends the moves that only even out the disks, or resumes them.
+	PauseRebalancing *bool
+	// Maintenance suspends self-healing and rebalancing for so long; 0 ends that.
+	Maintenance *time.Duration
+	// DryRun changes nothing.
+	DryRun bool
+}
+
+// Configure changes settings. It returns a [*RefusedError] for a value that is out of range or can't be met.
+func (a Admin) Configure(ctx context.Context, c Change) (*Estimate, error) {
+	q := &wire.ManageRequest{
+		DryRun: c.DryRun, Copies: c.Copies, AllowFewer: c.AllowFewer, HealAfterMs: millisecondsUp(c.HealAfter), MoveRate: c.MoveRate, Paused: c.PauseRebalancing,
+	}
+	if c.Maintenance != nil {
+		q.MaintenanceMs = new(millisecondsUp(*c.Maintenance))
+	}
+	return a.manage(ctx, q)
+}
+
+// millisecondsUp does not turn a short duration into zero, which has another meaning.
+func millisecondsUp(d time.Duration) int64 {
+	if ms := d.Milliseconds(); ms != 0 {
+		return ms
+	}
+	return int64(min(max(d, -1), 1))
+}
+
+func (a Admin) manage(ctx context.Context, q *wire.ManageRequest) (*Estimate, error) {
+	ctx, cancel := a.c.within(ctx)
+	defer cancel()
+	e := &wire.Estimate{}
+	err := a.c.chart.Lead(ctx, wire.Manage, q, e)
+	switch refusal, refused := errors.AsType[*wire.Refusal](err); {
+	case refused && refusal.Code == wire.Unknown:
+		return nil, &RefusedError{"this needs all servers upgraded, and a metadata server runs an earlier version"}
+	case refused && refusal.Code == wire.Invalid:
+		return nil, &RefusedError{refusal.Text}
+	case err != nil:
+		return nil, err
+	}
+	return &Estimate{Moves: e.Moves, Bytes: e.Bytes, LeftMs: e.LeftMs, Settings: settingsOf(e.Policy), Notes: e.Notes}, nil
+}

@@ -1,0 +1,76 @@
+package ark
+
+import (
+	"time"
+
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// Settings are the cluster's settings for data movement; see [Change].
+type Settings struct {
+	Copies            int       `json:"copies"`
+	HealAfterMs       int64     `json:"heal_after_ms"`
+	MoveRate          int64     `json:"move_rate"` // bytes per second and server
+	RebalancingPaused bool      `json:"rebalancing_paused"`
+	MaintenanceUntil  time.Time `json:"maintenance_until,omitzero"` // zero outside the maintenance mode
+}
+
+// Movement is the progress of rebalancing, draining and self-healing.
+type Movement struct {
+	// Settled says that no move is running, planned or blocked. Paused rebalancing does not count.
+	Settled   bool      `json:"settled"`
+	Running   []Move    `json:"running"`
+	Queued    int       `json:"queued"`           // moves that have not begun
+	LeftBytes int64     `json:"left_bytes"`       // of running and queued moves
+	DoneBytes int64     `json:"done_bytes"`       // since nothing was left, or the metadata leader changed
+	Rate      int64     `json:"bytes_per_second"` // of the whole cluster, lately
+	LeftMs    int64     `json:"left_ms"`          // an estimate
+	Blocked   []Blocked `json:"blocked,omitempty"`
+}
+
+// Move is a new replica of a chain that is being filled.
+type Move struct {
+	Chain uint32 `json:"chain"`
+	// Reason is "heal" (a disk is lost), "replicate" (the replication factor was raised), "drain", "spread" (replicas
+	// share a rack) or "balance".
+	Reason      string `json:"reason"`
+	From        string `json:"from,omitempty"` // the disk whose replica it replaces, as SERVER:DISK
+	To          string `json:"to"`
+	Bytes       int64  `json:"bytes"`
+	CopiedBytes int64  `json:"copied_bytes"`
+}
+
+// Blocked counts the chains that need a move which can't be made, or finished, now.
+type Blocked struct {
+	// Cause is "too_few_servers", "no_space", "unavailable" (there is no replica to copy from), "maintenance",
+	// "mass_outage", or why the old replica has to stay: "quarantine" (it holds quarantined chunks), "corrupt" (another
+	// one has corrupt chunks) or "degraded" (another one is down or behind).
+	Cause  string `json:"cause"`
+	Chains int    `json:"chains"`
+}
+
+func settingsOf(p topology.Policy) Settings {
+	s := Settings{Copies: p.Copies, HealAfterMs: p.HealAfterMs, MoveRate: p.MoveRate, RebalancingPaused: p.Paused}
+	if p.MaintenanceUntilMs != 0 {
+		s.MaintenanceUntil = time.UnixMilli(p.MaintenanceUntilMs)
+	}
+	return s
+}
+
+func movementOf(w *wire.Movement) Movement {
+	name := func(s topology.Slot) string {
+		if s == 0 {
+			return ""
+		}
+		return Target{s.Server(), int(s.Disk())}.String()
+	}
+	m := Movement{Settled: w.Settled, Running: []Move{}, Queued: w.Queued, LeftBytes: w.LeftBytes, DoneBytes: w.DoneBytes, Rate: w.Rate, LeftMs: w.LeftMs}
+	for _, r := range w.Running {
+		m.Running = append(m.Running, Move{r.Chain, r.Reason.String(), name(r.From), name(r.To), r.Bytes, r.Copied})
+	}
+	for _, b := range w.Blocked {
+		m.Blocked = append(m.Blocked, Blocked(b))
+	}
+	return m
+}

@@ -1,0 +1,138 @@
+package topology
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+// Policy is the operator's settings for data movement. Zero values stand for the defaults; see [Fleet.Settings].
+type Policy struct {
+	Copies      int   `cbor:"1,keyasint,omitempty"` // replication factor
+	HealAfterMs int64 `cbor:"2,keyasint,omitempty"` // for which a disk is down before its replicas are recreated
+	MoveRate    int64 `cbor:"3,keyasint,omitempty"` // bytes per second that each server sends, and receives, for moves
+	Paused      bool  `cbor:"4,keyasint,omitempty"` // no replica moves for balance
+	// MaintenanceUntilMs is when the maintenance mode ends, in milliseconds since 1970.
+	MaintenanceUntilMs int64 `cbor:"5,keyasint,omitempty"`
+}
+
+// Settings is the policy with the defaults filled in.
+func (f *Fleet) Settings() Policy {
+	p := f.Policy
+	if p.Copies == 0 && len(f.Chains) > 0 {
+		p.Copies = f.Chains[0].Want()
+	}
+	p.HealAfterMs, p.MoveRate = cmp.Or(p.HealAfterMs, DefaultHealAfterMs), cmp.Or(p.MoveRate, DefaultMoveRate)
+	return p
+}
+
+// Mode is what the operator wants of a disk.
+type Mode uint8
+
+// The modes. The numbers are on disks.
+const (
+	Active   Mode = iota // it stores its share
+	Draining             // its replicas move elsewhere
+	Removing             // likewise, and then it is Removed
+	Removed              // it is not used or missed; an empty disk in its place is Active
+)
+
+// String names the mode.
+func (m Mode) String() string {
+	if m > Removed {
+		return "unknown"
+	}
+	return [...]string{"active", "draining", "removing", "removed"}[m]
+}
+
+// Usage says whether a disk is to be used.
+type Usage struct {
+	Mode Mode `cbor:"1,keyasint,omitempty"`
+	Lost bool `cbor:"2,keyasint,omitempty"` // it has been down for longer than Policy.HealAfterMs
+}
+
+// UsageOf returns the usage of one of the server's disks.
+func (s *Server) UsageOf(disk int) Usage {
+	if disk < len(s.Usage) {
+		return s.Usage[disk]
+	}
+	return Usage{}
+}
+
+// IsRemoved says whether all of the server's disks are.
+func (s *Server) IsRemoved() bool {
+	return len(s.Usage) == len(s.Disks) && !slices.ContainsFunc(s.Usage, func(u Usage) bool { return u.Mode != Removed })
+}
+
+// inherit keeps the settings of a server that registers again.
+func (s *Server) inherit(old *Server) {
+	s.Rack, s.Usage = old.Rack, nil
+	if len(old.Usage) == 0 {
+		return
+	}
+	added := Usage{} // a disk that is added to a draining server is not filled first
+	if !old.IsRemoved() && !slices.ContainsFunc(old.Usage, func(u Usage) bool { return u.Mode == Active }) {
+		added.Mode = Draining
+	}
+	for i, number := range s.Disks {
+		u := added
+		if i < len(old.Disks) && (old.UsageOf(i).Mode != Removed || number == old.Disks[i]) {
+			u = old.UsageOf(i)
+		}
+		s.Usage = append(s.Usage, u)
+	}
+}
+
+// Edit changes the settings of servers and disks, and the policy. What it does not mention stays.
+type Edit struct {
+	Policy *Policy           `cbor:"1,keyasint,omitempty"`
+	Racks  map[uint16]string `cbor:"2,keyasint,omitempty"`
+	Modes  map[Slot]Mode     `cbor:"3,keyasint,omitempty"`
+	Lost   map[Slot]bool     `cbor:"4,keyasint,omitempty"`
+}
+
+// IsZero says whether the edit mentions nothing.
+func (e *Edit) IsZero() bool { return e.Policy == nil && len(e.Racks)+len(e.Modes)+len(e.Lost) == 0 }
+
+// Apply makes an edit. Servers and disks that don't exist are ignored.
+func (f *Fleet) Apply(e *Edit) {
+	f.Rev++
+	if e.Policy != nil {
+		f.Policy = *e.Policy
+	}
+	f.Servers = slices.Clone(f.Servers)
+	for i := range f.Servers {
+		s := &f.Servers[i]
+		if rack, ok := e.Racks[s.ID]; ok {
+			s.Rack, s.Rev = rack, f.Rev
+		}
+		usage := make([]Usage, len(s.Disks))
+		for d := range usage {
+			slot := SlotOf(s.ID, uint8(d))
+			usage[d] = s.UsageOf(d)
+			if mode, ok := e.Modes[slot]; ok {
+				usage[d].Mode = mode
+			}
+			if lost, ok := e.Lost[slot]; ok {
+				usage[d].Lost = lost
+			}
+			if usage[d] != s.UsageOf(d) {
+				s.Rev = f.Rev
+			}
+		}
+		if s.Rev == f.Rev {
+			s.Usage = usage
+		}
+	}
+}
+
+// CheckRack refuses a name that can't be a rack's. The empty one is no rack.
+func CheckRack(name string) error {
+	if len(name) > MaxRackBytes || !utf8.ValidString(name) || name != strings.TrimSpace(name) || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return fmt.Errorf("a rack name has up to %d bytes of printable text, and no space at either end", MaxRackBytes)
+	}
+	return nil
+}
