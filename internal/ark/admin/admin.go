@@ -4,6 +4,7 @@
 //	/readyz       its replicas are up to date and can be read
 //	/metrics      for Prometheus: its disks and, on the metadata leader, the cluster
 //	/ark/health   the cluster's status, and what is wrong with it
+//	/ui/          the same as a web page; / redirects there
 //	/replica/…    on metadata servers: package replica/admin
 //
 // With TLS, everything but the two probes needs a client certificate.
@@ -15,7 +16,6 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"time"
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/server"
@@ -24,9 +24,6 @@ import (
 
 // HealthPath answers with a [Health].
 const HealthPath = "/ark/health"
-
-// statusTimeout is how long that waits for the metadata leader.
-const statusTimeout = 1500 * time.Millisecond
 
 // Health is the cluster's state.
 type Health struct {
@@ -49,6 +46,7 @@ func New(s *server.Server) *Handler {
 	h.mux.Handle("GET /readyz", probe(func() error { return ready(s) }))
 	h.mux.Handle("GET /metrics", metricsHandler(s))
 	h.mux.HandleFunc("GET "+HealthPath, h.health)
+	newStatusPage(s.Config().ID, h.examine, func() ownState { return ownStateOf(s) }).route(h.mux)
 	if m := s.Master(); m != nil {
 		h.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler(m.Replica(), replicaadmin.Options{Logger: s.Config().Logger}))
 	}
@@ -74,7 +72,12 @@ func (h *Handler) Close() {
 }
 
 func (h *Handler) health(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(h.examine(r.Context())) // the client has gone
+}
+
+func (h *Handler) examine(ctx context.Context) Health {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var health Health
 	c, err := h.dial(ctx)
@@ -86,8 +89,7 @@ func (h *Handler) health(w http.ResponseWriter, r *http.Request) {
 	} else {
 		health.Findings = []Finding{{Level: Error, What: "no metadata leader responds, so no file can be read or written", Do: "start a majority of the servers in --masters"}}
 	}
-	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(health) // the client has gone
+	return health
 }
 
 func (h *Handler) dial(ctx context.Context) (c *ark.Client, err error) {

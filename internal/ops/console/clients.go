@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
 
@@ -43,7 +44,7 @@ func (c *Console) clients(v *visit) (any, error) {
 	if text := v.query.Get("session"); text != "" {
 		id, err := strconv.ParseUint(strings.TrimPrefix(text, "0x"), 16, 64)
 		if err != nil {
-			return nil, trouble{status: http.StatusBadRequest, text: visible(text) + " is not a valid session ID. Example: 0x100000123abcd."}
+			return nil, trouble{status: http.StatusBadRequest, text: webui.Visible(text) + " is not a valid session ID. Example: 0x100000123abcd."}
 		}
 		return c.session(v, int64(id))
 	}

@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/ops/trend"
 	"gopherwood/internal/server"
+	"gopherwood/internal/webui"
 )
 
 // Config is what the pages are about.
@@ -60,7 +61,7 @@ func (c *Console) Close() {
 // Handler serves everything below /ui/, and /ui.
 func (c *Console) Handler() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /ui", func(w http.ResponseWriter, _ *http.Request) { redirect(w, "ui/") })
+	mux.HandleFunc("GET /ui", func(w http.ResponseWriter, _ *http.Request) { webui.Redirect(w, "ui/") })
 	for i := range c.pages {
 		mux.HandleFunc("GET /ui/"+c.pages[i].pattern, func(w http.ResponseWriter, r *http.Request) { c.serve(w, r, &c.pages[i]) })
 	}
@@ -68,7 +69,7 @@ func (c *Console) Handler() http.Handler {
 	mux.HandleFunc("POST /ui/login", c.login)
 	mux.HandleFunc("POST /ui/logout", c.logout)
 	mux.HandleFunc("POST /ui/write", c.write)
-	mux.Handle("GET /ui/static/", http.StripPrefix("/ui", assets()))
+	mux.Handle("GET /ui/static/", http.StripPrefix("/ui", webui.Assets()))
 	mux.HandleFunc("/ui/", func(w http.ResponseWriter, r *http.Request) {
 		c.fail(w, r, trouble{status: http.StatusNotFound, text: "Page not found."})
 	})
@@ -76,34 +77,16 @@ func (c *Console) Handler() http.Handler {
 	foreign.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c.fail(w, r, trouble{status: http.StatusForbidden, text: "Cross-origin request rejected; nothing was changed. Open the console directly and try again. A reverse proxy must forward the Host header unchanged."})
 	}))
-	return secured(foreign.Handler(mux))
-}
-
-// secured adds the headers that every answer has: nothing from elsewhere is shown, run or told.
-func secured(h http.Handler) http.Handler {
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		to := w.Header()
-		to.Set("Content-Security-Policy", "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; form-action 'self'; base-uri 'none'; frame-ancestors 'none'")
-		to.Set("X-Content-Type-Options", "nosniff")
-		to.Set("Referrer-Policy", "same-origin")
-		to.Set("Cache-Control", "no-store")
-		h.ServeHTTP(w, r)
-	})
+	return webui.Secured(foreign.Handler(mux))
 }
 
 // Lead leads browsers from the admin port's root to the pages, and everybody else to index.
 func Lead(index http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.Header.Get("Accept"), "text/html") {
-			redirect(w, "ui/")
+			webui.Redirect(w, "ui/")
 			return
 		}
 		index.ServeHTTP(w, r)
 	})
-}
-
-// redirect sends a browser to a relative address, which http.Redirect would make absolute.
-func redirect(w http.ResponseWriter, to string) {
-	w.Header().Set("Location", to)
-	w.WriteHeader(http.StatusSeeOther)
 }

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"gopherwood/internal/webui"
 )
 
 // dataView is a node's data in one of the forms that people read.
@@ -32,7 +34,7 @@ func dataOf(data []byte, as string) dataView {
 		v.Plain = true
 		return v
 	}
-	text := utf8.Valid(data) && spelled(string(data), "\r\n\t") == string(data)
+	text := utf8.Valid(data) && webui.Spelled(string(data), "\r\n\t") == string(data)
 	lines, crlf := bytes.Count(data, []byte("\n")), bytes.Count(data, []byte("\r\n"))
 	v.CRLF = crlf > 0
 	v.Plain = text && v.Left == 0 && (crlf == 0 || crlf == lines) && bytes.Count(data, []byte("\r")) == crlf
@@ -63,11 +65,11 @@ func dataOf(data []byte, as string) dataView {
 	case "json":
 		var b bytes.Buffer
 		_ = json.Indent(&b, shown, "", "  ") // it is valid
-		v.Text = spelled(b.String(), "\r\n\t")
+		v.Text = webui.Spelled(b.String(), "\r\n\t")
 	case "text":
-		v.Text = spelled(string(shown), "\r\n\t")
+		v.Text = webui.Spelled(string(shown), "\r\n\t")
 	case "unescaped":
-		v.Text = spelled(unescaped(string(shown)), "\r\n\t")
+		v.Text = webui.Spelled(unescaped(string(shown)), "\r\n\t")
 	default:
 		v.Text = hex.Dump(shown[:min(len(shown), dataShown/4)])
 		v.Left = max(0, len(data)-dataShown/4)

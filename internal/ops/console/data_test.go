@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/webui"
 )
 
 // TestDataForms: data are shown as they are best to read, or as somebody wants them.
@@ -54,7 +56,7 @@ func TestVisible(t *testing.T) {
 	for text, want := range map[string]string{
 		"": "", "ä – 語 😀": "ä – 語 😀", "a\nb\x7f": `a\x0ab\x7f`, "\u202eexe.txt": `\u{202e}exe.txt`, "a\u00a0b\ufeff": `a\u{a0}b\u{feff}`, "a\xffb\xc3": `a\xffb\xc3`, "a\ufffd": `a\u{fffd}`,
 	} {
-		if got := visible(text); got != want {
+		if got := webui.Visible(text); got != want {
 			t.Errorf("%q: %s, want %s", text, got, want)
 		}
 	}
@@ -62,12 +64,12 @@ func TestVisible(t *testing.T) {
 
 func TestCount(t *testing.T) {
 	for n, want := range map[int64]string{0: "0", 7: "7", 999: "999", 1000: "1,000", 12345: "12,345", 1234567: "1,234,567", -5: "-5", -123: "-123", -1234: "-1,234", -123456: "-123,456"} {
-		if got := count(n); got != want {
+		if got := webui.Count(n); got != want {
 			t.Errorf("%d: %s", n, got)
 		}
 	}
-	for n, want := range map[int]string{0: "0 B", 1023: "1023 B", 1024: "1.0 KiB", 10 << 20: "10 MiB", 3 << 40: "3.0 TiB", 5000 << 40: "5000 TiB"} {
-		if got := byteCount(n); got != want {
+	for n, want := range map[int]string{0: "0 B", 1023: "1023 B", 1024: "1.0 KiB", 10 << 20: "10 MiB", 3 << 40: "3.0 TiB", 5000 << 40: "4.9 PiB"} {
+		if got := webui.Bytes(n); got != want {
 			t.Errorf("%d: %s, want %s", n, got, want)
 		}
 	}

@@ -10,8 +10,8 @@
 // Whoever looks sees what his identities may read as a ZooKeeper client. Without a log-in that is what world:anyone
 // may.
 //
-// Text that users have stored gets into a page by html/template alone, and with visible in place of characters that
-// would show as something else. The pages have no script and no style of their own (Content-Security-Policy), work
+// Text that users have stored gets into a page by html/template alone, and with webui.Visible in place of characters
+// that would show as something else. The pages have no script and no style of their own (Content-Security-Policy), work
 // without JavaScript, and have relative links only, so that they may lie behind a proxy with a path of its own.
 //
 // Nothing here belongs to the server's work: it reads figures and the tree as monitors and clients do, and changes a

@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/ops/trend"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/metrics"
+	"gopherwood/internal/webui"
 )
 
 // The coordinate system of a plot, as in the viewBox of pages/graphs.html. The browser stretches it to the available
@@ -79,7 +80,7 @@ func readingOf(srv *server.Server) trend.Reading {
 
 func graphsOf(w trend.Window) *graphsView {
 	minutes := int64(w.Span / time.Minute)
-	view := &graphsView{Period: plural(minutes, "minute"), Start: fmt.Sprintf("%d min ago", minutes)}
+	view := &graphsView{Period: webui.Plural(minutes, "minute"), Start: fmt.Sprintf("%d min ago", minutes)}
 	for _, m := range []measure{
 		{"Requests/s", "this server", "", 2, []namedSeries{{"", w.Requests}}},
 		{"Mean latency", "this server", " ms", 0.02, []namedSeries{{"write", w.WriteMs}, {"read", w.ReadMs}}},
@@ -115,7 +116,7 @@ func (m measure) graph(w trend.Window) graph {
 		}
 		g.Lines, summary = append(g.Lines, l), append(summary, strings.TrimSpace(s.name+" "+text))
 	}
-	g.Summary = fmt.Sprintf("%s, %s: %s. %s.", m.title, m.scope, strings.Join(summary, "; "), plural(int64(len(w.Elections)), "leader change"))
+	g.Summary = fmt.Sprintf("%s, %s: %s. %s.", m.title, m.scope, strings.Join(summary, "; "), webui.Plural(int64(len(w.Elections)), "leader change"))
 	return g
 }
 
@@ -164,7 +165,7 @@ func compact(v float64) string {
 // decimal formats a value with two significant digits, or as a whole number from 10 on.
 func decimal(v float64) string {
 	if v >= 10 {
-		return count(int64(math.Round(v)))
+		return webui.Count(int64(math.Round(v)))
 	}
 	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(v, 'g', 2, 64), 64) // the text is a valid number
 	return strconv.FormatFloat(rounded, 'f', -1, 64)

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/net/html"
 
 	"gopherwood/client"
+	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
 
@@ -192,7 +193,7 @@ func TestStoredTextStaysText(t *testing.T) {
 		}
 	}
 	for name := range sessions {
-		b.get("tree?path=/names").has(200, strings.Join(strings.Fields(visible(asName(hostile[name]))), " "))
+		b.get("tree?path=/names").has(200, strings.Join(strings.Fields(webui.Visible(asName(hostile[name]))), " "))
 	}
 
 	// who logs in may call himself anything

@@ -34,15 +34,8 @@ const (
 	loginPause = time.Second
 	maxGuesses = 16
 
-	// livePause is the pause between two looks at what an open page shows; pages that take long to make are looked at
-	// so much less often that all together take one of liveShare parts of a processor. liveEcho is how often a stream
-	// says that it is there, and liveStall how long a browser may take nothing. A page that is expensive and can tell
-	// that nothing much has changed is made anew after liveRest.
-	livePause = 2 * time.Second
-	liveRest  = time.Minute
-	liveShare = 20
-	liveEcho  = 3 * time.Second
-	liveStall = 15 * time.Second
+	// liveRest is after how long an expensive page is rendered again although it seems unchanged.
+	liveRest = time.Minute
 	// maxLive bounds the streams.
 	maxLive = 200
 

@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/ops/lockstate"
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
 
@@ -108,7 +109,7 @@ func (r *lockRow) describe(t *tree.Tree, v *visit, at places) {
 func describe(t *tree.Tree, v *visit, path string, session int64, at places) holder {
 	h := holder{Path: path, Session: session, Client: at.of(session)}
 	if data, _, code := t.Get(path, v.auth); code == zk.OK {
-		h.Says = visible(beginning(data))
+		h.Says = webui.Visible(beginning(data))
 	}
 	return h
 }
@@ -136,9 +137,9 @@ func (c *Console) lock(v *visit, path string) (any, error) {
 	switch code {
 	case zk.OK:
 	case zk.ErrNoAuth:
-		return nil, trouble{status: http.StatusForbidden, text: "Permission denied: cannot list the children of " + visible(path) + "."}
+		return nil, trouble{status: http.StatusForbidden, text: "Permission denied: cannot list the children of " + webui.Visible(path) + "."}
 	default:
-		return nil, trouble{status: http.StatusNotFound, text: "Znode " + visible(path) + " does not exist, so the lock is not held."}
+		return nil, trouble{status: http.StatusNotFound, text: "Znode " + webui.Visible(path) + " does not exist, so the lock is not held."}
 	}
 	one := &lockView{Path: path, Held: c.Locks.At(path)}
 	line, ok := lockstate.Read(locks.Places(c.Server, path))
@@ -146,7 +147,7 @@ func (c *Console) lock(v *visit, path string) (any, error) {
 		one.Kind, one.By, one.Problems = line.Kind, line.By, line.Problems
 	}
 	if !ok && one.Office == "" {
-		return nil, trouble{status: http.StatusNotFound, text: "No lock holders or waiters at " + visible(path) + "."}
+		return nil, trouble{status: http.StatusNotFound, text: "No lock holders or waiters at " + webui.Visible(path) + "."}
 	}
 	one.Left = max(0, len(line.Waiting)-rowsShown)
 	at := c.members.places()

@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
 
@@ -61,7 +62,7 @@ func (c *Console) names(v *visit) (any, error) {
 	if name := v.query.Get("service"); name != "" {
 		s := catalog.Lookup(c.Names, name)
 		if s == nil || len(s.Formats)+len(s.Problems) == 0 {
-			return nil, trouble{status: http.StatusNotFound, text: fmt.Sprintf("Service %s is not registered.", visible(name))}
+			return nil, trouble{status: http.StatusNotFound, text: fmt.Sprintf("Service %s is not registered.", webui.Visible(name))}
 		}
 		view.One = c.service(s)
 		return view, nil

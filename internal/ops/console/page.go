@@ -2,22 +2,19 @@ package console
 
 import (
 	"bytes"
-	"compress/gzip"
-	"crypto/sha256"
 	"embed"
-	"encoding/hex"
 	"errors"
 	"html/template"
-	"io/fs"
 	"net/http"
 	"strings"
 	"sync"
 
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
 
-//go:embed pages static
+//go:embed pages
 var files embed.FS
 
 // page is one kind of page. view makes what its template shows.
@@ -150,7 +147,7 @@ func (c *Console) content(v *visit, p *page) (html []byte, status int) {
 func (c *Console) answer(w http.ResponseWriter, v *visit, p *page, content []byte, status int) {
 	f := frame{
 		Title: p.title, Server: c.Server.Config().ID, Version: c.Operator.Version(), User: v.name(), Here: v.here(),
-		Hash: hash(content), Live: status == http.StatusOK && p.title != "", Content: template.HTML(content), // made by a template, which has escaped what is in it
+		Hash: webui.Hash(content), Live: status == http.StatusOK && p.title != "", Content: template.HTML(content), // made by a template, which has escaped what is in it
 	}
 	f.Stranger, f.Commands = v.user != nil && v.user.stranger, strings.Trim(c.Operator.CommandURL(), "/")
 	for i := range c.pages {
@@ -164,22 +161,7 @@ func (c *Console) answer(w http.ResponseWriter, v *visit, p *page, content []byt
 		return
 	}
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	send(w, v.request, b.Bytes(), status)
-}
-
-// send sends a page, compressed if the browser takes that: a thousand rows are a tenth as long then.
-func send(w http.ResponseWriter, r *http.Request, body []byte, status int) {
-	w.Header().Set("Vary", "Accept-Encoding")
-	if !strings.Contains(r.Header.Get("Accept-Encoding"), "gzip") {
-		w.WriteHeader(status)
-		_, _ = w.Write(body) // the browser may have gone
-		return
-	}
-	w.Header().Set("Content-Encoding", "gzip")
-	w.WriteHeader(status)
-	z, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // a level that there is
-	_, _ = z.Write(body)
-	_ = z.Close() // likewise
+	webui.Send(w, v.request, b.Bytes(), status)
 }
 
 func link(p *page) string {
@@ -208,34 +190,3 @@ func (c *Console) warning() string {
 		return "This server is not serving requests: " + text + ". The data shown may be stale."
 	}
 }
-
-func hash(b []byte) string {
-	sum := sha256.Sum256(b)
-	return hex.EncodeToString(sum[:8])
-}
-
-// assets serves the files that pages name, with their hashes in the query: they can be kept for ever.
-func assets() http.Handler {
-	sub, err := fs.Sub(files, ".")
-	if err != nil {
-		panic(err) // the folder is part of the program
-	}
-	h := http.FileServerFS(sub)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Query().Has("v") {
-			w.Header().Set("Cache-Control", "max-age=31536000, immutable")
-		}
-		h.ServeHTTP(w, r)
-	})
-}
-
-// assetHash is that of an embedded file.
-var assetHash = sync.OnceValue(func() map[string]string {
-	all := map[string]string{}
-	entries, _ := files.ReadDir("static") // they are part of the program
-	for _, e := range entries {
-		b, _ := files.ReadFile("static/" + e.Name())
-		all[e.Name()] = hash(b)
-	}
-	return all
-})

@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/ops/lockstate"
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
 
@@ -78,9 +79,9 @@ func (c *Console) tree(v *visit) (any, error) {
 	case zk.OK:
 		view.Children = w.collect(c.Server, path, v.auth)
 	case zk.ErrNoAuth:
-		return nil, trouble{status: http.StatusForbidden, text: "Permission denied. Log in as a user with read access to " + visible(path) + ".", path: path}
+		return nil, trouble{status: http.StatusForbidden, text: "Permission denied. Log in as a user with read access to " + webui.Visible(path) + ".", path: path}
 	default:
-		return nil, trouble{status: http.StatusNotFound, text: "Znode " + visible(path) + " does not exist.", path: path}
+		return nil, trouble{status: http.StatusNotFound, text: "Znode " + webui.Visible(path) + " does not exist.", path: path}
 	}
 	view.Made, view.Changed, view.Owner = time.UnixMilli(view.Stat.Ctime), time.UnixMilli(view.Stat.Mtime), view.Stat.EphemeralOwner
 	if view.Owner != 0 {
@@ -99,9 +100,9 @@ func typedPath(text string) string { return "/" + strings.Trim(strings.TrimSpace
 // reason is what is wrong with a path.
 func reason(err error) string {
 	if e, ok := errors.AsType[*zk.PathError](err); ok {
-		return visible(e.Reason)
+		return webui.Visible(e.Reason)
 	}
-	return visible(err.Error())
+	return webui.Visible(err.Error())
 }
 
 // treeStill is the state of a node that has more children than a page: to find those that are shown, all of them are
@@ -221,7 +222,7 @@ func rights(a zk.ACL) string {
 		who = "anyone"
 	}
 	if a.Perms == zk.PermAll {
-		return visible(who) + ": all"
+		return webui.Visible(who) + ": all"
 	}
 	var may []string
 	for _, p := range []struct {
@@ -232,7 +233,7 @@ func rights(a zk.ACL) string {
 			may = append(may, p.what)
 		}
 	}
-	return visible(who) + ": " + strings.Join(may, ", ")
+	return webui.Visible(who) + ": " + strings.Join(may, ", ")
 }
 
 // download sends a node's data as they are.

@@ -13,6 +13,7 @@ import (
 
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
 
@@ -233,7 +234,7 @@ func (c *Console) login(w http.ResponseWriter, r *http.Request) {
 		c.Server.Read(func(t *tree.Tree) { in.stranger = !t.HasRights(ids) })
 	}
 	c.setCookie(w, r, c.logins.add(in), 0)
-	redirect(w, view.Back)
+	webui.Redirect(w, view.Back)
 }
 
 // prove is the identities that somebody has by a name and a password. A wrong one takes time, so that nobody tries
@@ -266,7 +267,7 @@ func (c *Console) prove(r *http.Request, scheme, name, password string) (ids []z
 	case <-time.After(loginPause):
 	case <-r.Context().Done():
 	}
-	c.Log.Warn("console login failed", "user", visible(name), "scheme", scheme, "client", r.RemoteAddr)
+	c.Log.Warn("console login failed", "user", webui.Visible(name), "scheme", scheme, "client", r.RemoteAddr)
 	return nil, errors.New("wrong username or password: " + err.Error())
 }
 
@@ -276,5 +277,5 @@ func (c *Console) logout(w http.ResponseWriter, r *http.Request) {
 		c.logins.remove(sent.Value)
 	}
 	c.setCookie(w, r, "", -1)
-	redirect(w, back(r.PostFormValue("back")))
+	webui.Redirect(w, back(r.PostFormValue("back")))
 }

@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
 
@@ -65,7 +66,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 		c.fail(w, r, t)
 		return
 	}
-	c.Log.Info("znode changed from the console", "what", ch.do, "path", visible(ch.path), "user", v.name(), "client", r.RemoteAddr)
+	c.Log.Info("znode changed from the console", "what", ch.do, "path", webui.Visible(ch.path), "user", v.name(), "client", r.RemoteAddr)
 	to, what := ch.path, "set"
 	switch ch.do {
 	case "delete":
@@ -73,7 +74,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 	case "make":
 		to, what = zk.Join(ch.path, ch.name), "made"
 	}
-	redirect(w, "tree?"+url.Values{"path": {to}, "done": {what}}.Encode())
+	webui.Redirect(w, "tree?"+url.Values{"path": {to}, "done": {what}}.Encode())
 }
 
 // parseChange takes a form apart.
@@ -115,7 +116,7 @@ func (ch *change) check(maxFrame int) error {
 		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: invalid path: " + reason(err) + "."}
 	}
 	if most := maxFrame - len(path) - frameRest; len(ch.data) > most {
-		return trouble{status: http.StatusRequestEntityTooLarge, text: fmt.Sprintf("Nothing was changed: the data is %s and the limit is %s (jute.maxbuffer).", byteCount(len(ch.data)), byteCount(most))}
+		return trouble{status: http.StatusRequestEntityTooLarge, text: fmt.Sprintf("Nothing was changed: the data is %s and the limit is %s (jute.maxbuffer).", webui.Bytes(len(ch.data)), webui.Bytes(most))}
 	}
 	return nil
 }

@@ -1,0 +1,17 @@
+package admin
+
+import "time"
+
+const (
+	// statusTimeout is how long a request waits for the metadata leader.
+	statusTimeout = 1500 * time.Millisecond
+
+	// pageStatusAge is how long all open status pages share one answer of the metadata leader.
+	pageStatusAge = time.Second
+	// maxPageStreams bounds the pages that update themselves. Each holds one of the admin port's connections.
+	maxPageStreams = 32
+	// pageFindings, pageMoves and pageDisks bound the rows of the page's lists.
+	pageFindings = 12
+	pageMoves    = 25
+	pageDisks    = 64
+)

@@ -1,0 +1,177 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"html"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/storage"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/virtualtime"
+)
+
+// pageCluster is a healthy cluster whose disks of 1 TiB are a quarter full.
+func pageCluster(servers, disks int) *ark.Status {
+	s := &ark.Status{
+		Leader: 1, Files: 1234, Chains: ark.ChainStatus{All: 24, Whole: 24, Copies: 3, FewestCopies: 3},
+		Settings: ark.Settings{Copies: 3, HealAfterMs: 300_000, MoveRate: 100 << 20}, Movement: ark.Movement{Settled: true},
+	}
+	for id := 1; id <= servers; id++ {
+		one := ark.ServerStatus{ID: uint16(id), Addr: fmt.Sprintf("ark%d:7400", id), Rack: fmt.Sprint("r", id%3), Serving: 12 * disks}
+		for range disks {
+			one.Disks = append(one.Disks, ark.DiskStatus{CapacityBytes: 1 << 40, FreeBytes: 768 << 30, StoredBytes: 200 << 30, Serving: 12, Mode: "active"})
+		}
+		s.Servers = append(s.Servers, one)
+	}
+	return s
+}
+
+func pageMux(examine func(context.Context) Health, own ownState) *http.ServeMux {
+	mux := http.NewServeMux()
+	newStatusPage(2, examine, func() ownState { return own }).route(mux)
+	return mux
+}
+
+func pageOf(s *ark.Status, f ...Finding) *http.ServeMux {
+	return pageMux(func(context.Context) Health { return Health{s, f} }, ownState{})
+}
+
+func getPage(h http.Handler, target string) *httptest.ResponseRecorder {
+	w := httptest.NewRecorder()
+	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, target, nil))
+	return w
+}
+
+// pageShows checks the text of a page. What begins with "!" must be absent.
+func pageShows(t *testing.T, w *httptest.ResponseRecorder, want ...string) {
+	t.Helper()
+	text := html.UnescapeString(strings.Join(strings.Fields(regexp.MustCompile(`<[^>]*>`).ReplaceAllString(w.Body.String(), " ")), " "))
+	for _, one := range append(want, "!Cannot render") {
+		if part, absent := strings.CutPrefix(one, "!"); strings.Contains(text, part) == absent {
+			t.Errorf("want %q in: %.3000s", one, text)
+		}
+	}
+}
+
+func TestPageRoutes(t *testing.T) {
+	h := pageOf(pageCluster(3, 1))
+	want := map[string]int{"/": 303, "/ui": 303, "/ui/": 200, "/ui/?server=1": 200, "/ui/?server=0": 400, "/ui/?server=x": 400, "/ui/?server=65536": 400}
+	assets := regexp.MustCompile(`"(static/[^"]+)"`).FindAllStringSubmatch(getPage(h, "/ui/").Body.String(), -1)
+	if len(assets) < 3 {
+		t.Errorf("the page loads only %q", assets)
+	}
+	for _, m := range assets {
+		want["/ui/"+m[1]] = 200
+	}
+	for target, status := range want {
+		w := getPage(h, target)
+		if w.Code != status || status == 303 && w.Header().Get("Location") != "ui/" || !strings.HasPrefix(w.Header().Get("Content-Security-Policy"), "default-src 'none'") {
+			t.Errorf("%s: %d, %v", target, w.Code, w.Header())
+		}
+	}
+	pageShows(t, getPage(h, "/ui/"), "Healthy", "Capacity 3.0 TiB 2.2 TiB free", "No replica is being moved", "Maintenance mode off", "Rebalancing on")
+	pageShows(t, getPage(h, "/ui/?server=9"), "The cluster has no server 9")
+}
+
+func TestPageDuringRepair(t *testing.T) {
+	s := pageCluster(4, 2)
+	s.Chains.Whole, s.Chains.Fewer, s.Chains.ReadOnly, s.Chains.FewestCopies = 18, 6, 1, 1
+	s.Settings.RebalancingPaused, s.Settings.MaintenanceUntil = true, time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
+	s.Servers[3].AgoMs, s.Servers[3].Disks[0].Lost, s.Servers[3].Disks[1].HealInMs = 400_000, true, 90_000
+	s.Servers[2].Disks[0].Mode, s.Servers[2].Disks[1].Mode, s.Servers[0].Disks[1].Incoming = "draining", "drained", 1
+	s.Movement = ark.Movement{
+		Running: []ark.Move{{Chain: 7, Reason: "heal", From: "4:0", To: "1:1", Bytes: 8 << 30, CopiedBytes: 2 << 30}},
+		Queued:  5, LeftBytes: 46 << 30, DoneBytes: 2 << 30, Rate: 100 << 20, LeftMs: 3_720_000, Blocked: []ark.Blocked{{Cause: "no_space", Chains: 2}},
+	}
+	pageShows(t, getPage(pageOf(s, Finding{Error, "server 4 is down", "start it"}), "/ui/"),
+		"Unhealthy: 1 error server 4 is down start it", "Capacity 4.0 TiB 3.0 TiB free", "Servers up 3 of 4", "Disks working 6 of 8",
+		"18 of 24 Degraded 6 Read-only 1 Unavailable 0 Fewest replicas 1 of 3", "Self-healing after 5 min Bandwidth for moves 100 MiB/s",
+		"Rebalancing paused", "until 2030-01-02 03:04:05 UTC", "Running 1 Queued 5", "about 1 h 2 min", "7 heal 4:0 1:1 2.0 GiB of 8.0 GiB",
+		"Blocked for 2 chains: no disk has room", "1 leader ark1:7400 r1 up 2 of 2 25% of 2.0 TiB", "2 this server", "up, drained, draining",
+		"down for 6 min 40 s 0 of 2", "1:1 active ok 25% of 1.0 TiB 200 GiB 12, 1 incoming", "4:0 active down; lost", "down; self-healing in 1 min 30 s")
+}
+
+func TestPageOfLargeCluster(t *testing.T) {
+	s := pageCluster(180, 16)
+	for i := range 10 {
+		s.Servers[i].Disks[0].Mode = "draining"
+		s.Servers[10+i].Disks[0].Mode = "removed"
+	}
+	s.Servers[179].Disks[15].Bad = "input/output error"
+	pageShows(t, getPage(pageOf(s), "/ui/"), "Capacity 2.8 PiB", "Disks working 2,869 of 2,870", "Replicas 180:15 active failed: input/output error", "10:0 draining", "!11:0", "!180:14")
+	pageShows(t, getPage(pageOf(s), "/ui/?server=180"), "180:0 active ok", "180:15", "!10:0", "!ark179")
+
+	for i := range 90 {
+		s.Servers[i].AgoMs = -1
+	}
+	s.Movement.Running = make([]ark.Move, 1000)
+	w := getPage(pageOf(s, make([]Finding, 500)...), "/ui/")
+	pageShows(t, w, "488 more findings", "And 975 more", "And 1,367 more", "ark180:7400")
+	if w.Body.Len() > 150<<10 {
+		t.Errorf("the page has %d bytes", w.Body.Len())
+	}
+}
+
+func TestPageShowsTextAsText(t *testing.T) {
+	const text, shown = "<img src=x>\"\r\n\u202e", `<img src=x>"\x0d\x0a\u{202e}`
+	s := pageCluster(1, 2)
+	one := &s.Servers[0]
+	one.Addr, one.Rack, one.Disks[0].Bad, one.Disks[1].Warning = "A"+text, "R"+text, text, text
+	own := ownState{
+		Disks:   []storage.DiskStats{{Dir: "D" + text, State: wire.Room{Bad: text}}},
+		Servers: []topology.Server{{ID: 1, Addr: "A" + text, Rack: "R" + text}},
+	}
+	for status, also := range map[*ark.Status]string{s: "refilling: " + shown, nil: "D" + shown} {
+		w := getPage(pageMux(func(context.Context) Health { return Health{status, []Finding{{Error, "W" + text, "F" + text}}} }, own), "/ui/")
+		pageShows(t, w, "A"+shown, "R"+shown, "W"+shown, "F"+shown, "failed: "+shown, also)
+		if body := w.Body.String(); strings.Contains(body, "<img src=x") || strings.ContainsAny(body, "\r\u202e") {
+			t.Errorf("not escaped: %s", body)
+		}
+	}
+}
+
+// TestPageStreams: open pages share the leader's answers, are sent each change once, and are bounded in number.
+func TestPageStreams(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var asked atomic.Int64
+		var status atomic.Pointer[ark.Status]
+		h := pageMux(func(context.Context) Health { asked.Add(1); return Health{Status: status.Load()} }, ownState{})
+		first := getPage(h, "/ui/")
+		pageShows(t, first, "No metadata leader responds", "has not joined")
+		target := "/ui/?live=" + regexp.MustCompile(`data-hash="(\w+)"`).FindStringSubmatch(first.Body.String())[1]
+		ctx, closePages := context.WithCancel(t.Context())
+		defer closePages()
+		var streams []*httptest.ResponseRecorder
+		for range maxPageStreams {
+			w := httptest.NewRecorder()
+			streams = append(streams, w)
+			go h.ServeHTTP(w, httptest.NewRequestWithContext(ctx, http.MethodGet, target, nil))
+		}
+		time.Sleep(5 * time.Second)
+		if w := getPage(h, target); w.Code != http.StatusServiceUnavailable {
+			t.Errorf("one stream too many: %d", w.Code)
+		}
+		status.Store(pageCluster(3, 1))
+		time.Sleep(6 * time.Second)
+		closePages()
+		synctest.Wait()
+		for _, w := range streams {
+			if body := w.Body.String(); strings.Count(body, "id: ") != 1 || !strings.Contains(body, "Healthy") {
+				t.Fatalf("want one update: %s", body)
+			}
+		}
+		if asked.Load() > 11 {
+			t.Errorf("the leader was asked %d times in 11 s", asked.Load())
+		}
+	})
+}

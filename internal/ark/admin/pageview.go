@@ -1,0 +1,232 @@
+package admin
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/storage"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/webui"
+)
+
+// pageView is what the status page shows.
+type pageView struct {
+	*ark.Status          // nil if no metadata leader responds
+	Own         ownState // only then
+	Self        uint16
+	Selected    uint16 // the server whose disks are listed; 0: none
+
+	Errors, Warnings int
+	Findings         firstRows[Finding]
+	Space            diskSpace // of the working, active disks
+	Stored           int64
+	Up               int // servers
+	DiskCount        int
+	WorkingDisks     int
+	ServerRows       []serverRow
+	Disks            firstRows[diskRow]
+	Filtered         bool // Disks omits those that need no attention
+	Moves            firstRows[ark.Move]
+}
+
+// ownState is what a server knows without the leader.
+type ownState struct {
+	Disks   []storage.DiskStats
+	Servers []topology.Server // as last heard
+}
+
+func ownStateOf(s *server.Server) ownState {
+	own := ownState{Servers: s.Fleet().Servers}
+	if disks := s.Storage(); disks != nil {
+		own.Disks = disks.Stats().Disks
+	}
+	return own
+}
+
+// firstRows is the beginning of a list.
+type firstRows[T any] struct {
+	Rows []T
+	More int
+}
+
+func firstRowsOf[T any](all []T, n int) firstRows[T] {
+	n = min(n, len(all))
+	return firstRows[T]{all[:n], len(all) - n}
+}
+
+// diskSpace is the size of file systems, in bytes. A capacity of 0 is unknown.
+type diskSpace struct{ Capacity, Free uint64 }
+
+func (s *diskSpace) add(o diskSpace) { s.Capacity, s.Free = s.Capacity+o.Capacity, s.Free+o.Free }
+
+// Percent is the part that is not free.
+func (s diskSpace) Percent() int {
+	return int(100*(1-min(1, float64(s.Free)/float64(max(s.Capacity, 1)))) + 0.5)
+}
+
+// severity orders rows. Its names are classes of the style sheet.
+type severity int
+
+const (
+	fine severity = iota
+	poor
+	bad
+)
+
+func (s severity) String() string { return [...]string{"good", "poor", "bad"}[s] }
+
+type serverRow struct {
+	ark.ServerStatus
+	Severity severity
+	State    string
+	Space    diskSpace
+	Stored   int64
+	Working  int // disks
+	Incoming int
+}
+
+type diskRow struct {
+	ark.DiskStatus
+	Name     string // SERVER:DISK
+	Severity severity
+	State    string
+	Space    diskSpace
+	working  bool
+}
+
+func newPageView(h Health, self, selected uint16, own func() ownState) *pageView {
+	v := &pageView{Status: h.Status, Self: self, Selected: selected, Findings: firstRowsOf(h.Findings, pageFindings)}
+	for _, f := range h.Findings {
+		if f.Level == Error {
+			v.Errors++
+		} else if f.Level == Warning {
+			v.Warnings++
+		}
+	}
+	if h.Status == nil {
+		v.Own = own()
+		return v
+	}
+	var listed []diskRow
+	for _, s := range v.Servers {
+		if disks := v.addServer(s); selected == 0 || selected == s.ID {
+			listed = append(listed, disks...)
+		}
+	}
+	v.Disks = firstRows[diskRow]{Rows: listed}
+	if v.Filtered = selected == 0 && len(listed) > pageDisks; v.Filtered {
+		listed = slices.DeleteFunc(listed, func(d diskRow) bool { return d.Severity == fine && (d.Mode == "active" || d.Mode == "removed") })
+		slices.SortStableFunc(listed, func(a, b diskRow) int { return cmp.Compare(b.Severity, a.Severity) })
+		v.Disks = firstRowsOf(listed, pageDisks)
+	}
+	v.Moves = firstRowsOf(v.Movement.Running, pageMoves)
+	return v
+}
+
+// addServer adds a server's row and its share of the totals, and returns the rows of its disks.
+func (v *pageView) addServer(s ark.ServerStatus) (disks []diskRow) {
+	row, down := serverRow{ServerStatus: s, State: "up"}, Down(s.AgoMs)
+	var modes []string
+	for i, d := range s.Disks {
+		disk := newDiskRow(ark.Target{Server: s.ID, Disk: i}, d, down)
+		disks, modes = append(disks, disk), append(modes, d.Mode)
+		row.Severity, row.Stored, row.Incoming = max(row.Severity, disk.Severity), row.Stored+d.StoredBytes, row.Incoming+d.Incoming
+		if d.Mode == "removed" {
+			continue
+		}
+		if v.DiskCount++; !disk.working {
+			continue
+		}
+		row.Working++
+		row.Space.add(disk.Space)
+		if v.Stored += d.StoredBytes; d.Mode == "active" {
+			v.Space.add(disk.Space)
+		}
+	}
+	switch {
+	case !down:
+		v.Up++
+	case s.AgoMs < 0:
+		row.State, row.Severity = "down", max(row.Severity, poor)
+	default:
+		row.State, row.Severity = "down for "+timeSpan(s.AgoMs), max(row.Severity, poor)
+	}
+	slices.Sort(modes)
+	if modes = slices.Compact(modes); len(modes) > 0 && !slices.Contains(modes, "active") {
+		row.State += ", " + strings.Join(modes, ", ")
+	}
+	v.WorkingDisks += row.Working
+	v.ServerRows = append(v.ServerRows, row)
+	return disks
+}
+
+func newDiskRow(name ark.Target, d ark.DiskStatus, down bool) diskRow {
+	row := diskRow{DiskStatus: d, Name: name.String(), working: !down && d.Bad == ""}
+	if row.working && d.CapacityBytes > 0 {
+		row.Space = diskSpace{d.CapacityBytes, d.FreeBytes}
+	}
+	if d.Mode == "removed" {
+		row.State = "not in use"
+		return row
+	}
+	var states []string
+	note := func(when bool, s severity, text string) {
+		if when {
+			row.Severity, states = max(row.Severity, s), append(states, text)
+		}
+	}
+	outage := poor
+	if d.Serving+d.Behind > 0 {
+		outage = bad
+	}
+	note(down, outage, "down")
+	note(!down && d.Bad != "", outage, "failed: "+d.Bad)
+	note(d.Lost, outage, "lost")
+	note(d.HealInMs > 0, outage, "self-healing in "+timeSpan(d.HealInMs))
+	if row.working {
+		note(d.Full, bad, "full")
+		note(d.CorruptChunks > 0, bad, webui.Plural(int64(d.CorruptChunks), "corrupt chunk"))
+		note(d.Warning != "", poor, "refilling: "+d.Warning)
+		note(d.Behind > 0, poor, "resyncing")
+		note(d.QuarantinedBytes > 0, poor, webui.Bytes(d.QuarantinedBytes)+" in quarantine")
+	}
+	row.State = cmp.Or(strings.Join(states, "; "), "ok")
+	return row
+}
+
+// timeSpan writes milliseconds with the two largest units.
+func timeSpan(ms int64) string {
+	const day = 24 * time.Hour
+	two := func(d, large, small time.Duration, largeName, smallName string) string {
+		return strings.TrimSuffix(fmt.Sprintf("%d %s %d %s", d/large, largeName, d%large/small, smallName), " 0 "+smallName)
+	}
+	switch d := (time.Duration(ms)*time.Millisecond + time.Second - 1).Truncate(time.Second); {
+	case d < time.Minute:
+		return fmt.Sprintf("%d s", d/time.Second)
+	case d < time.Hour:
+		return two(d, time.Minute, time.Second, "min", "s")
+	case d < day:
+		return two(d, time.Hour, time.Minute, "h", "min")
+	default:
+		return two(d, day, time.Hour, "d", "h")
+	}
+}
+
+// blockedCause explains [ark.Blocked.Cause].
+func blockedCause(cause string) string {
+	return cmp.Or(map[string]string{
+		"too_few_servers": "too few servers",
+		"no_space":        "no disk has room",
+		"unavailable":     "no replica to copy from",
+		"maintenance":     "maintenance mode",
+		"mass_outage":     "mass outage",
+		"quarantine":      "the old replica holds quarantined chunks",
+		"corrupt":         "another replica has corrupt chunks",
+		"degraded":        "another replica is down or behind",
+	}[cause], cause)
+}
