@@ -435,3 +435,46 @@ func TestDataSetAsidePreventsAnEmptyEnsemble(t *testing.T) {
 		return strings.Contains(servers[1].r.Status().Forming, "move that data") && strings.Contains(servers[0].r.Status().Forming, "earlier ensemble")
 	})
 }
+
+// The copy predates the growth, so it elects itself, in the term in which the ensemble grew.
+func TestOldCopyOfASoleVoterIsFenced(t *testing.T) {
+	t.Parallel()
+	first := &server{t: t, id: 1, dir: t.TempDir(), peers: map[uint16]string{1: freeAddr(t)}, joinable: true}
+	first.start()
+	first.add(1)
+	first.r.Close()
+	old := t.TempDir()
+	if err := os.CopyFS(old, os.DirFS(first.dir)); err != nil {
+		t.Fatal(err)
+	}
+	first.start()
+	servers := []*server{first}
+	for id := uint16(2); id <= 3; id++ {
+		s := newcomer(t, servers, id)
+		s.start()
+		s.add(10)
+		servers = append(servers, s)
+	}
+	reconfigure(t, servers, voting(1, 2, 3))
+	for range 20 {
+		first.add(100)
+	}
+	first.r.Close()
+	servers[1].add(100) // in a later term
+	servers[1].r.Close()
+	servers[2].r.Close()
+
+	first.dir = old
+	first.start()
+	for range 10 { // its log now ends among the entries that the others have of that term
+		first.add(10000)
+	}
+	servers[1].start()
+	servers[2].start()
+	first.waitStopped(ErrFenced)
+	if total, count := first.sm.get(); total != 100001 || count != 11 {
+		t.Fatalf("the copy has the sum %d of %d commands", total, count)
+	}
+	servers[1].wantSum(2121, 24)
+	servers[2].wantSum(2121, 24)
+}

@@ -36,6 +36,7 @@ func (n *Node) apply(entries []*pb.Entry) {
 			n.awaitForChanges()
 			n.becomeReady()
 		}
+		n.noteSoleTerm()
 	}
 	n.releaseBarriers()
 	n.endBatch()

@@ -2,15 +2,18 @@ package node
 
 import (
 	"hash/fnv"
+	"slices"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
 )
 
 // Members that start from old copies elect leaders in terms that were used before. Raft takes two entries with the same
 // index and term for the same one, so it would append the new history to a returning member's old one, and the states
-// would differ for good. Therefore each member reports an anchor: a checksum of the last entry that it had at its start.
-// Two members are in conflict if one has other data at the other's anchor. They then ignore each other, and a member
-// that is in conflict with the leader, or with too many voters for a quorum, stops and keeps its data (ForkedError).
+// would differ for good. Therefore each member reports an anchor: a checksum of the last entry that it had at its start,
+// or when it was last without a leader. Two members are in conflict if one has other data at the other's anchor. They
+// then ignore each other, and a member that is in conflict with the leader, or with too many voters for a quorum, stops
+// and keeps its data (ForkedError).
 
 // anchor identifies one entry by its contents. The zero value is none.
 type anchor struct {
@@ -31,8 +34,13 @@ func anchorAt(log Log, index uint64) anchor {
 
 // lastAnchor returns the anchor of the last entry with data.
 func lastAnchor(log Log) anchor {
-	first, _ := log.FirstIndex() // after an error nothing is read
-	last, _ := log.LastIndex()
+	last, _ := log.LastIndex() // after an error nothing is read
+	return anchorUpTo(log, last)
+}
+
+// anchorUpTo returns the anchor of the last entry with data at or before an index.
+func anchorUpTo(log Log, last uint64) anchor {
+	first, _ := log.FirstIndex()
 	for index := last; index >= max(first, 1) && last-index < maxAnchorSearch; index-- {
 		if a := anchorAt(log, index); a.sum != 0 {
 			return a
@@ -62,6 +70,18 @@ func (f *forks) verdict(id member.ID) uint64 {
 		return c.checked.sum
 	}
 	return 0
+}
+
+// advanceAnchor moves the anchor of a member without a leader up to what it has applied, because its next leader may be
+// an old copy. An anchor that is in dispute stays.
+func (n *Node) advanceAnchor() {
+	inConflict := func(m peer.Member) bool { return n.forks.inConflict(m.RaftID) }
+	if n.lead != 0 || n.applied.index <= n.forks.own.index || slices.ContainsFunc(n.state.members, inConflict) {
+		return
+	}
+	if a := anchorUpTo(n.storage, n.applied.index); a.index > n.forks.own.index {
+		n.forks.own = a
+	}
 }
 
 // compareHistories takes the anchor and the verdict of a report, and reports whether its sender is in conflict.

@@ -29,6 +29,8 @@ func (n *Node) receiveJoin(m *peer.Message) {
 	switch {
 	case n.lead != n.cfg.RaftID || !n.intake.ready:
 		reply.Join.Reason = joinNoLeader
+	case n.forks.inConflict(want.RaftID):
+		reply.Join.Reason = "its log has diverged from the leader's; one of them was started from an old copy of its data directory"
 	case n.isMember(want.RaftID):
 		reply.Join.OK = true
 	case len(n.state.members) >= maxMembers || !n.known(want.RaftID.Server()) && n.guests() >= maxGuests:

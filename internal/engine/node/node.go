@@ -78,6 +78,7 @@ type Node struct {
 
 	durableCommit uint64 // the commit index on this member's disk
 	unconfirmed   uint64 // index of this leader's last change of voters, until confirmVoters; 0: none
+	soleTerm      uint64 // first term that this member has led since it is the only voter (sole.go); 0: none
 	fault         error  // see Fault
 	interrupted   bool   // Config.Interrupted has said so: the last entry may be applied in part
 	commitRaised  bool   // to Config.Resume, and not yet written
@@ -217,6 +218,7 @@ func (n *Node) Tick() {
 	}
 	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 {
 		n.leaveJoint()
+		n.advanceAnchor()
 	}
 	n.tickReports()
 	n.confirmVoters()

@@ -141,6 +141,7 @@ func (n *Node) receiveReport(from member.ID, body []byte) {
 	n.reports.add(from, r)
 	if !planted.OldDirectoryTrusted.On() {
 		n.checkRollback(from, r.witnessed)
+		n.checkSoleVoter(from, r.applied)
 	}
 	n.digests.requested = n.digests.requested || r.wantsCheck && n.intake.ready
 	n.compareDigests()

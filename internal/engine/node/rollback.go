@@ -63,6 +63,9 @@ func (n *Node) admissible(m *pb.Message) bool {
 	if planted.OldDirectoryTrusted.On() && m.GetType() != pb.MsgHeartbeat { // on which Raft would panic
 		return true
 	}
+	if !n.soleVoterAdmits(m) {
+		return false
+	}
 	if n.forks.inConflict(from) {
 		if (m.GetType() == pb.MsgApp || m.GetType() == pb.MsgHeartbeat) && m.GetTerm() >= n.term {
 			n.fault = n.forkedFrom(from)

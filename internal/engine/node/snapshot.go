@@ -351,7 +351,7 @@ func (n *Node) snapshotEnded(ended outgoing, status raft.SnapshotStatus) {
 // It reports whether the snapshot was ignored although it is ahead of this member; then its file is of no use.
 func (n *Node) SnapshotReceived(m *pb.Message) (ignored bool) {
 	installing := n.restoring || slices.ContainsFunc(n.appending, func(j appendJob) bool { return j.record != nil && j.record.Snapshot != nil })
-	if m.GetTo() == n.own && !installing && n.fault == nil {
+	if m.GetTo() == n.own && !installing && n.fault == nil && n.soleVoterAdmits(m) {
 		n.step(m)
 	}
 	status := n.raw.BasicStatus()
