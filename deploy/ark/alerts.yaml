@@ -51,6 +51,22 @@ groups:
           summary: '{{ $value }} chains of {{ $labels.job }} lack a replica.'
           description: '"gopherwood ark status" shows why. Do not stop any other server meanwhile.'
 
+      - alert: ArkMassOutage
+        expr: max by (job) (ark_chains_blocked{cause="mass_outage"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'So many servers of {{ $labels.job }} are down that self-healing of {{ $value }} chains is suspended.'
+          description: 'Check power and network, and start the servers. If they will not return, run "gopherwood ark remove" on them.'
+
+      - alert: ArkMovesBlocked
+        expr: max by (job, cause) (ark_chains_blocked{cause!~"maintenance|mass_outage"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} chains of {{ $labels.job }} cannot be healed or moved: {{ $labels.cause }}.'
+          description: '"gopherwood ark rebalance" shows the remedy.'
+
       - alert: ArkServerFilesDeleted
         expr: max by (job, server) (ark_server_deleted_files) > 0
         labels: {severity: critical}
@@ -64,7 +80,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Server {{ $labels.server }} of {{ $labels.job }} is down.'
-          description: 'Start it. If its disks are lost, give it empty directories and the same --id.'
+          description: 'Start it. If its disks are lost, give it empty directories and the same --id. If it will not return, run "gopherwood ark remove".'
 
       - alert: ArkDiskFailed
         expr: ark_disk_up == 0
@@ -72,7 +88,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.dir }} on {{ $labels.instance }} has failed or is unresponsive.'
-          description: 'Repair the disk, or replace it with an empty one, and restart the server.'
+          description: 'Repair the disk, or replace it with an empty one, and restart the server. Or retire it with "gopherwood ark remove".'
 
       - alert: ArkDiskRefilling
         expr: ark_disk_refilling == 1
@@ -96,7 +112,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $labels.dir }} on {{ $labels.instance }} is full, or over 90 % full.'
-          description: 'Remove files. Writes are refused when less than 256 MiB are free.'
+          description: 'Add a server or a disk, or remove files. Writes are refused when less than 256 MiB are free.'
 
       - alert: ArkScrubOverdue
         expr: time() - (ark_disk_last_scrub_timestamp_seconds != 0) > 30 * 86400

@@ -59,6 +59,23 @@ tests:
     promql_expr_test:
       - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkServerDown", job="bad"}', value: 1}]}
 
+  - name: ArkMassOutage
+    interval: 1m
+    input_series:
+      - {series: 'ark_chains_blocked{job="bad", cause="mass_outage"}', values: 9x95}
+      - {series: 'ark_chains_blocked{job="good", cause="mass_outage"}', values: 0x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkMassOutage", job="bad"}', value: 1}]}
+
+  - name: ArkMovesBlocked
+    interval: 1m
+    input_series:
+      - {series: 'ark_chains_blocked{job="bad", cause="no_space"}', values: 9x95}
+      - {series: 'ark_chains_blocked{job="good", cause="maintenance"}', values: 9x95}
+      - {series: 'ark_chains_blocked{job="good", cause="degraded"}', values: 0x85 9x9}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkMovesBlocked", job="bad"}', value: 1}]}
+
   - name: ArkDiskFailed
     interval: 1m
     input_series:

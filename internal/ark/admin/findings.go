@@ -31,23 +31,29 @@ func (f *findings) add(when bool, level, do, what string, args ...any) {
 	}
 }
 
-// Examine says what is wrong with a cluster, errors first.
+// Examine says what is wrong with a cluster, errors first. Planned data movement is never an error.
 func Examine(s *ark.Status) []Finding {
 	f, c, checked := findings{}, s.Chains, s.LastCheck
-	f.add(s.Waits != "", Error, "start the remaining servers", "no data can be stored yet: %q", s.Waits)
+	f.bootstrap(s)
 	f.add(checked.DamagedFiles > 0, Error, "gopherwood ark fsck lists them", "%d files have missing or corrupt data", checked.DamagedFiles)
 	f.add(c.Waiting > 0, Error, "start their servers with their original disks; if that is impossible or does not help, see gopherwood ark promote",
 		"%d of %d chains are unavailable", c.Waiting, c.All)
 	f.add(c.ReadOnly > 0, Error, "start the missing servers, with empty disks if necessary", "%d of %d chains have one replica left, and are read-only", c.ReadOnly, c.All)
-	f.add(c.Fewer > c.ReadOnly, Error, "start missing servers, replace failed disks, and stop no other server until the resync has ended",
-		"%d of %d chains have fewer than %d intact replicas", c.Fewer, c.All, c.Copies)
-	for _, one := range s.Servers {
-		f.server(one, c.All > 0)
+	if slices.ContainsFunc(s.Servers, func(one ark.ServerStatus) bool { return one.Behind > 0 }) {
+		f.add(c.Fewer > c.ReadOnly, Error, "start missing servers, replace failed disks, and stop no other server until the resync has ended",
+			"%d of %d chains have fewer than %d intact replicas", c.Fewer, c.All, c.Copies)
+	} else { // no replica is missing that was ever complete
+		f.add(c.Fewer > c.ReadOnly, Warning, "gopherwood ark rebalance --wait returns when they have",
+			"%d of %d chains have not reached the replication factor of %d yet", c.Fewer, c.All, c.Copies)
 	}
+	for _, one := range s.Servers {
+		f.server(s, one)
+	}
+	f.blocked(s)
+	f.suspended(s.Settings)
 	f.add(checked.OrphanedChunks > 0, Warning, "gopherwood ark fsck --salvage keeps them, and --delete-orphans frees their space now",
 		"%d orphaned chunks will be deleted after %s", checked.OrphanedChunks, checked.OrphansExpire.Format(time.RFC3339))
-	f.add(len(s.UpgradeWaits) > 0, Warning, "start them with this version; until then stale disks and missing data are only partly detected",
-		"the upgrade is waiting for servers %v", s.UpgradeWaits)
+	f.upgrade(s)
 	slices.SortStableFunc(f, func(a, b Finding) int { return cmp.Compare(a.Level, b.Level) })
 	return f
 }
@@ -55,13 +61,26 @@ func Examine(s *ark.Status) []Finding {
 // Down says whether a server's heartbeats have stopped.
 func Down(agoMs int64) bool { return agoMs < 0 || agoMs > masters.SilentAfter.Milliseconds() }
 
-func (f *findings) server(s ark.ServerStatus, bootstrapped bool) {
+// Retired says whether a disk has been emptied on request, so that nothing depends on it.
+func Retired(d ark.DiskStatus) bool { return d.Mode == Drained || d.Mode == Removed }
+
+// Unused says whether a disk is in service, and neither has nor is getting a replica.
+func Unused(s *ark.Status, d ark.DiskStatus) bool {
+	return s.Chains.All > 0 && d.Mode == Active && d.Serving+d.Behind+d.Incoming == 0
+}
+
+func (f *findings) bootstrap(s *ark.Status) {
+	f.add(s.Waits != "", Error, "start the remaining servers", "no data can be stored yet: %q", s.Waits)
+}
+
+func (f *findings) upgrade(s *ark.Status) {
+	f.add(len(s.UpgradeWaits) > 0, Warning, "start them with this version; until then no data is rebalanced or healed, and stale disks and missing data may go undetected",
+		"the upgrade is waiting for servers %v", s.UpgradeWaits)
+}
+
+func (f *findings) server(all *ark.Status, s ark.ServerStatus) {
 	if Down(s.AgoMs) {
-		level := Error
-		if s.Serving+s.Behind == 0 {
-			level = Warning
-		}
-		f.add(true, level, "start it; if its disks are lost, with empty directories and the same --id", "server %d at %q is down", s.ID, s.Addr)
+		f.downServer(all, s)
 		return
 	}
 	for _, name := range s.DeletedFiles {
@@ -69,12 +88,45 @@ func (f *findings) server(s ark.ServerStatus, bootstrapped bool) {
 			"server %d has lost %q while running, so data stored there will not survive a restart", s.ID, name)
 	}
 	for i, d := range s.Disks {
-		disk := fmt.Sprintf("disk %d of server %d", i, s.ID)
-		f.add(d.Bad != "", Error, "repair it, or replace it with an empty one, and restart the server", "%s has failed: %q", disk, d.Bad)
-		f.add(d.Full, Error, "remove files; their space is free after 30 seconds", "%s is full", disk)
-		f.add(d.CorruptChunks > 0, Error, "they are repaired when an intact replica is reachable; gopherwood ark fsck lists the files", "%s has %d corrupt chunks", disk, d.CorruptChunks)
-		f.add(d.Warning != "", Warning, "it is refilled from the other replicas, if there are any; if the right disk is just not mounted, mount it and restart the server", "%s lost its data: %q", disk, d.Warning)
-		f.add(d.QuarantinedBytes > 0, Warning, "gopherwood ark fsck lists the files that need them, and those that have lost their names; --salvage recovers both", "%s keeps %d bytes in quarantine that a resync displaced", disk, d.QuarantinedBytes)
-		f.add(bootstrapped && d.Serving+d.Behind == 0, Warning, "only disks present at bootstrap store data, and only as many per server as enough other servers have", "%s is unused", disk)
+		if d.Mode != Removed {
+			f.disk(all, ark.Target{Server: s.ID, Disk: i}, d)
+		}
 	}
+}
+
+func (f *findings) downServer(all *ark.Status, s ark.ServerStatus) {
+	const start = "start it; if its disks are lost, with empty directories and the same --id"
+	down := fmt.Sprintf("server %d at %q is down", s.ID, s.Addr)
+	switch {
+	case s.Serving+s.Behind > 0:
+		f.add(true, Error, start, "%s%s", down, healing(all, s.Disks...))
+	case all.Chains.All == 0:
+		f.add(true, Warning, start, "%s", down)
+	case !slices.ContainsFunc(s.Disks, func(d ark.DiskStatus) bool { return d.Mode != Removed }):
+		f.add(true, Warning, fmt.Sprintf("start it, or take it out of the Raft group with gopherwood cluster remove %d", s.ID),
+			"%s; its disks are removed, but it is still a metadata server", down)
+	default:
+		f.add(true, Warning, fmt.Sprintf("start it, or run gopherwood ark remove %d if it will not return", s.ID), "%s; it has no replicas", down)
+	}
+}
+
+func (f *findings) disk(all *ark.Status, t ark.Target, d ark.DiskStatus) {
+	disk := fmt.Sprintf("disk %d of server %d", t.Disk, t.Server)
+	const replace = "repair it, or replace it with an empty one, and restart the server"
+	level := Error
+	if all.Chains.All > 0 && d.Serving+d.Behind == 0 {
+		level = Warning
+		f.add(d.Bad != "", level, replace+"; or run gopherwood ark remove "+t.String(), "%s has failed: %q; it has no replicas", disk, d.Bad)
+	} else {
+		f.add(d.Bad != "", level, replace, "%s has failed: %q%s", disk, d.Bad, healing(all, d))
+	}
+	if Retired(d) {
+		return
+	}
+	f.add(d.Full, level, "add a server or a disk, or remove files; their space is free after 30 seconds", "%s is full", disk)
+	f.add(d.CorruptChunks > 0, Error, "they are repaired when an intact replica is reachable; gopherwood ark fsck lists the files", "%s has %d corrupt chunks", disk, d.CorruptChunks)
+	f.add(d.Warning != "", Warning, "it is refilled from the other replicas, if there are any; if the right disk is just not mounted, mount it and restart the server", "%s lost its data: %q", disk, d.Warning)
+	f.add(d.QuarantinedBytes > 0, Warning, "gopherwood ark fsck lists the files that need them, and those that have lost their names; --salvage recovers both", "%s keeps %d bytes in quarantine that a resync displaced", disk, d.QuarantinedBytes)
+	f.add(Unused(all, d) && d.Bad == "" && !d.Full && all.Movement.Settled, Warning,
+		"it gets data by rebalancing, unless that is suspended, or its capacity is too small for a share", "%s is unused", disk)
 }

@@ -36,12 +36,16 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	}
 	e.server(flag(ready(c.s) == nil), flag(cluster != nil), int64(c.s.Fleet().Level))
 	if disks := c.s.Storage(); disks != nil {
+		own := ownServer(c.s.Fleet(), c.s.Config().ID)
 		for i, d := range disks.Stats().Disks {
-			e.disk(i, d)
+			if own.UsageOf(i).Mode != topology.Removed { // its failure must raise no alert
+				e.disk(i, d)
+			}
 		}
 	}
 	if cluster != nil {
 		e.cluster(cluster)
+		e.movement(cluster)
 	}
 }
 
@@ -51,6 +55,7 @@ func MetricCatalog(to chan<- prometheus.Metric) {
 	e.server(0, 0, 0)
 	e.disk(0, storage.DiskStats{})
 	e.cluster(&wire.Status{Fleet: topology.Fleet{Servers: make([]topology.Server, 1)}, Seen: make([]wire.Seen, 1)})
+	e.movement(&wire.Status{})
 }
 
 type emitter struct {
@@ -83,6 +88,7 @@ func (e emitter) disk(index int, d storage.DiskStats) {
 	e.labels = prometheus.Labels{"disk": strconv.Itoa(index), "dir": strings.ToValidUTF8(d.Dir, "?")}
 	if e.emit("disk_up", flag(d.State.Bad == ""), "0 if the disk has failed or hangs."); d.State.Bad == "" {
 		e.emit("disk_free_bytes", int64(d.State.Free), "Free space.")
+		e.emit("disk_capacity_bytes", int64(d.State.Capacity), "Size of the disk's file system.")
 	}
 	e.emit("disk_full", flag(d.State.Full), "1 if writes are refused for lack of space.")
 	e.emit("disk_refilling", flag(d.State.Warning != ""), "1 while a disk that was empty or stale at the start is refilled.")
@@ -94,6 +100,7 @@ func (e emitter) disk(index int, d storage.DiskStats) {
 	e.emit("disk_replicas_serving", int64(d.Serving), "Chains in which this disk is up to date.")
 	e.emit("disk_read_bytes_total", d.ReadBytes, "Data read for clients.")
 	e.emit("disk_written_bytes_total", d.WrittenBytes, "Data written for clients and resyncs.")
+	e.emit("disk_moved_bytes_total", d.MovedBytes, "Data sent to fill new replicas.")
 	e.emit("disk_scrubbed_bytes_total", d.ScrubbedBytes, "Data verified by the scrub.")
 	e.emit("disk_corruptions_total", d.Corruptions, "Chunks found to be corrupt.")
 	e.emit("disk_repairs_total", d.Repairs, "Chunks repaired from other replicas.")
@@ -103,7 +110,7 @@ func (e emitter) disk(index int, d storage.DiskStats) {
 func (e emitter) cluster(s *wire.Status) {
 	h := s.Health()
 	e.emit("chains", int64(len(s.Fleet.Chains)), "Replication chains.")
-	e.emit("chains_degraded", int64(h.Degraded), "Readable chains with a replica that is down, resyncing or corrupt.")
+	e.emit("chains_degraded", int64(h.Degraded), "Readable chains with fewer intact replicas than the replication factor.")
 	e.emit("chains_read_only", int64(h.ReadOnly), "Degraded chains with too few replicas for a write.")
 	e.emit("chains_unavailable", int64(h.Unavailable), "Chains without a serving replica.")
 	e.emit("fewest_replicas", int64(h.Fewest), "Lowest number of intact replicas in any chain.")
@@ -117,5 +124,29 @@ func (e emitter) cluster(s *wire.Status) {
 		server := emitter{e.to, prometheus.Labels{"server": strconv.Itoa(int(one.ID))}}
 		server.emit("server_up", flag(!Down(s.Seen[i].AgoMs)), "0 if the server sends no heartbeats.")
 		server.emit("server_deleted_files", int64(len(s.Seen[i].Deleted)), "Files that the server needs at its next start, and that have been deleted.")
+	}
+}
+
+func (e emitter) movement(s *wire.Status) {
+	m, policy := &s.Movement, s.Fleet.Settings()
+	e.emit("replication_factor", int64(policy.Copies), "Replicas that each chain should have.")
+	e.emit("maintenance", flag(policy.MaintenanceUntilMs != 0), "1 in maintenance mode, which suspends self-healing and rebalancing.")
+	e.emit("rebalancing_paused", flag(policy.Paused), "1 while rebalancing is paused.")
+	e.emit("moves_running", int64(len(m.Running)), "New replicas that are being filled.")
+	e.emit("moves_queued", int64(m.Queued), "Planned moves that have not begun.")
+	e.emit("moves_left_bytes", m.LeftBytes, "Data that running and queued moves have yet to copy.")
+	var lost int64
+	for _, one := range s.Fleet.Servers {
+		for _, u := range one.Usage {
+			lost += flag(u.Lost && u.Mode != topology.Removed)
+		}
+	}
+	e.emit("disks_lost", lost, "Disks that have been down for longer than the self-healing grace period, and are not removed.")
+	blocked := make(map[string]int64)
+	for _, b := range m.Blocked {
+		blocked[b.Cause] += int64(b.Chains)
+	}
+	for cause := range blockedCauses {
+		emitter{e.to, prometheus.Labels{"cause": cause}}.emit("chains_blocked", blocked[cause], "Chains that need a move which cannot start or finish.")
 	}
 }

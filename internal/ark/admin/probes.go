@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/storage"
 	"gopherwood/internal/ark/topology"
 )
 
@@ -30,26 +32,39 @@ func alive(s *server.Server) error {
 	return s.Err()
 }
 
-// ready says why the next server of a rolling restart should wait. A failed disk beside working ones is no reason, as
-// waiting does not help.
+// ready says why the next server of a rolling restart should wait.
 func ready(s *server.Server) error {
 	disks := s.Storage()
 	if err := alive(s); err != nil || disks == nil {
 		return cmp.Or(err, errStarting)
 	}
-	f, stats := s.Fleet(), disks.Stats()
-	working, behind := 0, 0
+	return readiness(s.Fleet(), s.Config().ID, disks.Stats())
+}
+
+// readiness is ready for a server that has started. A failed disk beside working ones is no reason to wait, as waiting
+// does not help. Neither is a move, which adds a replica before it takes one away.
+func readiness(f topology.Fleet, id uint16, stats storage.Stats) error {
+	own := ownServer(f, id)
+	working, retired, behind := 0, 0, 0
 	for i, d := range stats.Disks {
-		if d.State.Bad != "" {
-			continue
-		}
-		working++
-		if f.InUse(topology.SlotOf(s.Config().ID, uint8(i))) {
+		slot := topology.SlotOf(id, uint8(i))
+		inUse := f.InUse(slot)
+		switch {
+		case !inUse && own.UsageOf(i).Mode != topology.Active:
+			retired++
+		case d.State.Bad != "":
+		case hasSettledMember(f, slot):
+			working++
 			behind += max(d.Replicas, 1) - d.Serving // they may not have been opened yet
+		case inUse:
+			working++
+			behind += d.Replicas - d.Serving
+		default:
+			working++
 		}
 	}
 	switch {
-	case working == 0:
+	case working == 0 && retired < len(stats.Disks):
 		return errors.New("no healthy disk")
 	case stats.HeartbeatAge > masters.SilentAfter:
 		return errors.New("no metadata leader responds")
@@ -59,4 +74,20 @@ func ready(s *server.Server) error {
 		return fmt.Errorf("%d replicas are not up to date", behind)
 	}
 	return nil
+}
+
+// hasSettledMember says whether a disk has a replica that is neither joining nor leaving its chain.
+func hasSettledMember(f topology.Fleet, s topology.Slot) bool {
+	return slices.ContainsFunc(f.Chains, func(c topology.Chain) bool {
+		m, ok := c.Member(topology.TargetOf(c.ID, s))
+		return ok && m.Joining == 0 && m.Outgoing == 0
+	})
+}
+
+// ownServer is empty until the server has learned of its registration.
+func ownServer(f topology.Fleet, id uint16) *topology.Server {
+	if i := slices.IndexFunc(f.Servers, func(s topology.Server) bool { return s.ID == id }); i >= 0 {
+		return &f.Servers[i]
+	}
+	return &topology.Server{}
 }

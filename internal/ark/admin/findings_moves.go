@@ -1,0 +1,113 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// The values of ark.DiskStatus.Mode.
+const (
+	Active   = "active"
+	Draining = "draining"
+	Drained  = "drained"
+	Removing = "removing"
+	Removed  = "removed"
+)
+
+// blockedCauses explains each cause of blocked moves.
+var blockedCauses = map[string]struct{ why, do string }{
+	wire.CauseServers:     {"no running server can take another replica", "start the servers that are down, add one, or return one to service with gopherwood ark drain --cancel"},
+	wire.CauseSpace:       {"the other disks have too little space", "add a server or a disk, or remove files"},
+	wire.CauseUnavailable: {"there is no replica to copy from", "start their servers with their original disks, or see gopherwood ark promote"},
+	wire.CauseMaintenance: {"the cluster is in maintenance mode", "start the servers that are down, or run gopherwood ark maintenance off"},
+	wire.CauseOutage:      {"self-healing is suspended during a mass outage", "check power and network, and start the servers; if they will not return, run gopherwood ark remove on them"},
+	wire.CauseQuarantine:  {"the old replica has quarantined chunks", "gopherwood ark fsck --salvage recovers what files need, and --delete-orphans then deletes the rest"},
+	wire.CauseCorrupt:     {"another replica has corrupt chunks", "gopherwood ark fsck repairs them, or lists the files to upload again or remove"},
+	wire.CauseDegraded:    {"another replica is down or behind", "start the servers that are down, and let them resync"},
+}
+
+// Obstacles are those findings of [Examine] that keep data movement from finishing.
+func Obstacles(s *ark.Status) []Finding {
+	f := findings{}
+	f.bootstrap(s)
+	f.blocked(s)
+	f.upgrade(s)
+	return f
+}
+
+// Suspensions are those findings of [Examine] that say which moves the operator has suspended.
+func Suspensions(s ark.Settings) []Finding {
+	f := findings{}
+	f.suspended(s)
+	return f
+}
+
+func (f *findings) blocked(s *ark.Status) {
+	for _, b := range s.Movement.Blocked {
+		cause, known := blockedCauses[b.Cause]
+		if !known {
+			cause.why, cause.do = fmt.Sprintf("%q", b.Cause), "run this command with the version of the metadata leader"
+		}
+		f.add(b.Chains > 0, Warning, cause.do, "moves of %d chains are blocked: %s", b.Chains, cause.why)
+	}
+}
+
+func (f *findings) suspended(s ark.Settings) {
+	f.add(!s.MaintenanceUntil.IsZero(), Warning, "gopherwood ark maintenance off ends it now",
+		"maintenance mode suspends self-healing and rebalancing until %s", s.MaintenanceUntil.Format(time.RFC3339))
+	f.add(s.RebalancingPaused, Warning, "gopherwood ark rebalance --resume resumes it", "rebalancing is paused, so new disks do not get their share")
+}
+
+// healing is a clause that says what happens to the replicas of disks that are down. It is empty if that is unknown.
+func healing(s *ark.Status, disks ...ark.DiskStatus) string {
+	var lost, draining bool
+	var inMs int64
+	for _, d := range disks {
+		if d.Serving+d.Behind > 0 {
+			lost, draining, inMs = lost || d.Lost, draining || d.Mode != Active, max(inMs, d.HealInMs)
+		}
+	}
+	switch {
+	case s.FeatureLevel < int(topology.LevelElastic) || !lost && !draining && inMs == 0:
+		return ""
+	case serversInService(s) < s.Chains.Copies:
+		return "; too few servers are left for self-healing"
+	case draining:
+		return "; it is being drained"
+	case !s.Settings.MaintenanceUntil.IsZero():
+		return "; self-healing waits for the end of the maintenance"
+	case inMs > 0:
+		return "; self-healing starts in " + Roughly(inMs)
+	}
+	return "; it counts as lost, and its replicas are to be recreated elsewhere"
+}
+
+// serversInService counts the servers that can take a new replica.
+func serversInService(s *ark.Status) (n int) {
+	for _, one := range s.Servers {
+		if !Down(one.AgoMs) && slices.ContainsFunc(one.Disks, func(d ark.DiskStatus) bool { return d.Mode == Active && d.Bad == "" }) {
+			n++
+		}
+	}
+	return n
+}
+
+// Roughly formats milliseconds in at most two units, and as no less than a second.
+func Roughly(ms int64) string {
+	d := max(time.Duration(ms)*time.Millisecond, time.Second).Round(time.Second)
+	if d >= time.Hour {
+		d = d.Round(time.Minute)
+	}
+	return Compact(d)
+}
+
+// Compact formats a duration as a flag takes it, without trailing zero units: 5m, not 5m0s.
+func Compact(d time.Duration) string {
+	return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(d.String())
+}
