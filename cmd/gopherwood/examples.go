@@ -154,4 +154,23 @@ tar c logs | gopherwood ark put - /archive/logs.tar`,
 # list what would be lost, then accept it
 gopherwood ark promote
 gopherwood ark promote --apply`,
+	"gopherwood ark drain": `
+# how much would move off disk 1 of server 4?
+gopherwood ark drain 4:1 --dry-run
+# empty two servers in the background, then return them to service
+gopherwood ark drain 4 5 --detach
+gopherwood ark drain 4 5 --cancel`,
+	"gopherwood ark remove": `
+gopherwood ark remove 5 --dry-run
+gopherwood ark remove 5 && ssh e poweroff`,
+	"gopherwood ark rebalance": `
+gopherwood ark rebalance
+gopherwood ark rebalance --resume --wait`,
+	"gopherwood ark maintenance": `
+gopherwood ark maintenance on --for 2h
+gopherwood ark maintenance off`,
+	"gopherwood ark config": `
+gopherwood ark config
+gopherwood ark config --heal-after 15m --move-rate 500MiB
+gopherwood ark config --copies 3 --dry-run`,
 }

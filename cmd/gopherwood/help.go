@@ -37,6 +37,7 @@ var sections = map[string][]struct{ title, commands string }{
 		{"Servers", "serve dev"},
 		{"Files", "put get cat ls stat cp mv rm mkdir"},
 		{"Operations", "status fsck promote"},
+		{"Scaling and data movement", "drain remove rebalance maintenance config"},
 	},
 }
 

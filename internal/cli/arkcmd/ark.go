@@ -15,7 +15,9 @@ import (
 	"gopherwood/internal/cli/dev"
 )
 
-const arkHelp = "--servers or " + cliutil.ArkVariable + ` lists metadata servers; one reachable server is enough.
+const arkServersHelp = "--servers or " + cliutil.ArkVariable + " lists metadata servers; one reachable server is enough."
+
+const arkHelp = arkServersHelp + `
 
 Exit codes: 0 success, 1 other failure, 2 usage error, 3 no such file, 4 file exists, 7 directory not empty,
 8 timed out.`
@@ -39,12 +41,16 @@ clients read and write it directly on the storage servers.
 ` + arkHelp,
 	}
 	cmd.AddCommand(newArkServeCmd(), dev.NewArkCommand(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd())
+	cmd.AddCommand(newArkDrainCmd(), newArkRemoveCmd(), newArkRebalanceCmd(), newArkMaintenanceCmd(), newArkConfigCmd())
 	cmd.AddCommand(arkFileCommands()...)
 	return cmd
 }
 
+// arkRun is the handler of a command that talks to the file system.
+type arkRun func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error
+
 // command makes a command that does something with a client.
-func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, run func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error) *cobra.Command {
+func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, run arkRun) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: use, Short: short, Long: strings.TrimSpace(short+".\n\n"+long) + "\n\n" + arkHelp, Args: cliutil.UsageArgs(args),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -100,7 +106,7 @@ func (s *arkShell) emit(w io.Writer, v any, text func(w io.Writer) error) error 
 
 // bytesOf is a size for people.
 func bytesOf(n uint64) string {
-	units := []string{"B", "KiB", "MiB", "GiB", "TiB"}
+	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"}
 	v, i := float64(n), 0
 	for ; v >= 1024 && i < len(units)-1; i++ {
 		v /= 1024

@@ -16,6 +16,7 @@ import (
 
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/cli/adminport"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
@@ -32,6 +33,7 @@ type arkServeFlags struct {
 	masters   string
 	address   string
 	listen    string
+	rack      string
 	servers   int
 	copies    int
 	integrity arkIntegrityFlags
@@ -54,8 +56,9 @@ Without flags it is a standalone file system on 127.0.0.1:7400, with its data in
 The metadata servers replicate the namespace and the topology with Raft, and need a quorum. Raft uses the
 port after the one in --masters.
 
-The cluster bootstraps once --wait-for servers have joined, and spreads data over the servers present then.
-To replace a lost disk, start the server with its old ID and an empty directory; it resyncs.
+The cluster bootstraps once --wait-for servers have joined. A server or a --disk that is added later gets its
+share of the data automatically. To replace a lost disk, start the server with its old ID and an empty
+directory; it resyncs. To retire a server or a disk, see "gopherwood ark remove".
 
 Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configuration.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
@@ -72,14 +75,15 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 	f.StringVar(&s.address, "address", "", "host:port advertised to clients and other servers (default: from --masters)")
 	f.StringVar(&s.listen, "listen", "", "host:port to listen on (default: as --address)")
 	f.IntVar(&s.servers, "wait-for", 0, "servers to wait for before bootstrap (default: the number of metadata servers)")
-	f.IntVar(&s.copies, "copies", 0, "replication factor, set at bootstrap (default: 3, or --wait-for if lower)")
+	f.IntVar(&s.copies, "copies", 0, "replication factor at bootstrap; \"gopherwood ark config\" changes it later (default: 3, or --wait-for if lower)")
+	f.StringVar(&s.rack, "rack", "", "failure domain; replicas are spread over racks (default: a rack of its own)")
 	f.StringVar(&s.admin, "admin-address", "", "address to bind the admin port to (default: all interfaces)")
-	f.IntVar(&s.adminPort, "admin-port", cliutil.ArkPort+2, `HTTP port for "gopherwood cluster", /healthz, /readyz and /metrics; 0 disables it`)
+	f.IntVar(&s.adminPort, "admin-port", cliutil.ArkPort+2, `HTTP port for the status page, "gopherwood cluster", /healthz, /readyz and /metrics; 0 disables it`)
 	f.StringVar(&s.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	f.StringVar(&s.logFormat, "log-format", "text", "log format: text or json")
 	s.integrity.define(f)
 	s.tls.ArkFlags(f)
-	cliutil.GroupFlags(f, "Cluster", "id", "masters", "address", "listen", "wait-for", "copies", "min-copies")
+	cliutil.GroupFlags(f, "Cluster", "id", "masters", "address", "listen", "rack", "wait-for", "copies", "min-copies")
 	cliutil.GroupFlags(f, "Storage", "data-dir", "disk", "scrub-rate", "quarantine")
 	cliutil.GroupFlags(f, "TLS", "tls-cert", "tls-key", "tls-ca")
 	cliutil.GroupFlags(f, "Monitoring", "admin-port", "admin-address", "log-level", "log-format")
@@ -116,7 +120,10 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	if _, err := server.NextPort(s.listen); s.listen != "" && err != nil {
 		return c, cliutil.Usagef("--listen %q is invalid; use host:port with a port from 1 to %d", s.listen, cliutil.MaxPort-1)
 	}
-	c = server.Config{ID: uint16(s.id), Dir: s.dataDir, Disks: s.disks, Listen: s.listen, Servers: s.servers, Copies: s.copies}
+	if err := topology.CheckRack(s.rack); err != nil {
+		return c, cliutil.Usagef("--rack %q is invalid: %w", s.rack, err)
+	}
+	c = server.Config{ID: uint16(s.id), Dir: s.dataDir, Disks: s.disks, Listen: s.listen, Servers: s.servers, Copies: s.copies, Rack: s.rack}
 	if s.address != "" {
 		if c.Addr, err = arkAddr(s.address); err != nil {
 			return c, err

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strconv"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -13,6 +15,10 @@ import (
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/cli/cliutil"
 )
+
+const arkStatusHelp = `WHOLE and BEHIND count a disk's replicas that are up to date, and those that are not. USED is Ark's data,
+and CAPACITY the size of the file system. RACK, INCOMING (replicas that are being moved there) and HEALING
+appear when a disk has a value for them. Problems follow the table, each with a remedy.`
 
 var errArkUnhealthy = &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: errors.New("data is at risk, unavailable or lost")}
 
@@ -25,7 +31,7 @@ type arkStatus struct {
 func newArkStatusCmd() *cobra.Command {
 	s := &arkShell{}
 	var check bool
-	cmd := s.command("status", "Show servers, disks and replication health", "", cobra.NoArgs,
+	cmd := s.command("status", "Show servers, disks and replication health", arkStatusHelp, cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
 			st, err := c.Status(ctx)
 			if err != nil {
@@ -59,29 +65,88 @@ func (s arkStatus) write(w io.Writer) error {
 	default:
 		fmt.Fprintf(w, "%d chains: %d with all %d replicas, %d degraded, %d unavailable\n", c.All, c.Whole, c.Copies, c.Fewer, c.Waiting)
 	}
-	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "SERVER\tADDRESS\tDISK\tSTATE\tFREE\tWHOLE\tBEHIND")
+	if m := s.Movement; len(m.Running)+m.Queued > 0 {
+		fmt.Fprintf(w, "moving data: %s\n", progressOf(m))
+	}
+	if err := s.writeDisks(w); err != nil {
+		return err
+	}
+	return writeFindings(w, s.Findings)
+}
+
+// diskColumns are the headings of the table of disks. Scripts may count the first seven.
+var diskColumns = []string{"SERVER", "ADDRESS", "DISK", "STATE", "FREE", "WHOLE", "BEHIND", "USED", "CAPACITY", "MODE", "RACK", "INCOMING", "HEALING"}
+
+// writeDisks leaves out the columns that are empty for all disks.
+func (s arkStatus) writeDisks(w io.Writer) error {
+	rows, filled := [][]string{diskColumns}, make([]bool, len(diskColumns))
 	for _, one := range s.Servers {
-		for i, d := range one.Disks {
-			fmt.Fprintf(t, "%d\t%s\t%d\t%s\t%s\t%d\t%d\n", one.ID, cliutil.Printable(one.Addr), i, s.state(one, d), bytesOf(d.FreeBytes), d.Serving, d.Behind)
+		for i := range one.Disks {
+			row := s.diskRow(one, i)
+			for column, cell := range row {
+				filled[column] = filled[column] || cell != ""
+			}
+			rows = append(rows, row)
 		}
 	}
-	for _, f := range s.Findings {
-		fmt.Fprintf(t, "%s: %s\n    %s\n", f.Level, f.What, f.Do)
+	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+	for _, row := range rows {
+		var cells []string
+		for column, cell := range row {
+			if filled[column] || len(rows) == 1 {
+				cells = append(cells, cliutil.OrDash(cell))
+			}
+		}
+		fmt.Fprintln(t, strings.Join(cells, "\t"))
 	}
 	return t.Flush()
+}
+
+func (s arkStatus) diskRow(server ark.ServerStatus, i int) []string {
+	d := server.Disks[i]
+	var capacity, incoming, healing string
+	if d.CapacityBytes > 0 {
+		capacity = bytesOf(d.CapacityBytes)
+	}
+	if d.Incoming > 0 {
+		incoming = strconv.Itoa(d.Incoming)
+	}
+	switch {
+	case d.Mode == arkadmin.Removed:
+	case d.Lost:
+		healing = "lost"
+	case d.HealInMs > 0 && !s.Settings.MaintenanceUntil.IsZero():
+		healing = "suspended"
+	case d.HealInMs > 0:
+		healing = "in " + arkadmin.Roughly(d.HealInMs)
+	}
+	return []string{
+		strconv.Itoa(int(server.ID)), cliutil.Printable(server.Addr), strconv.Itoa(i), s.state(server, d), bytesOf(d.FreeBytes),
+		strconv.Itoa(d.Serving), strconv.Itoa(d.Behind), bytesOf(uint64(d.StoredBytes)), capacity, d.Mode, cliutil.Printable(server.Rack), incoming, healing,
+	}
 }
 
 func (s arkStatus) state(server ark.ServerStatus, d ark.DiskStatus) string {
 	switch {
 	case arkadmin.Down(server.AgoMs):
 		return "away"
+	case d.Mode == arkadmin.Removed: // it may be absent
+		return "-"
 	case d.Bad != "":
 		return "broken"
 	case d.Full:
 		return "full"
-	case s.Chains.All > 0 && d.Serving+d.Behind == 0:
+	case arkadmin.Unused(s.Status, d):
 		return "unused"
 	}
 	return "up"
+}
+
+func writeFindings(w io.Writer, all []arkadmin.Finding) error {
+	for _, f := range all {
+		if _, err := fmt.Fprintf(w, "%s: %s\n    %s\n", f.Level, f.What, f.Do); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -1,0 +1,32 @@
+package arkcmd
+
+import (
+	"strings"
+	"testing"
+
+	"gopherwood/ark"
+)
+
+func TestStatusTable(t *testing.T) {
+	s := &ark.Status{Leader: 1, Chains: ark.ChainStatus{All: 8, Copies: 2, Whole: 6, Fewer: 2}, Movement: ark.Movement{Queued: 1, LeftBytes: 2048}, Servers: []ark.ServerStatus{
+		{ID: 1, Addr: "a:1", Rack: "r\x1b", Disks: []ark.DiskStatus{
+			{Mode: "active", Serving: 8, FreeBytes: 9, StoredBytes: 1, CapacityBytes: 10}, {Mode: "active"}, {Mode: "drained"}, {Mode: "removed", Bad: "absent"},
+		}},
+		{ID: 2, Addr: "b:1", AgoMs: -1, Disks: []ark.DiskStatus{{Mode: "active", Behind: 2, HealInMs: 120_000}, {Mode: "active", Lost: true}}},
+	}}
+	var out strings.Builder
+	want := `metadata leader: server 1; 0 files and directories
+8 chains: 6 with all 2 replicas, 2 degraded, 0 unavailable
+moving data: 0% of 2.0 KiB; moves: 0 running, 1 queued
+SERVER  ADDRESS  DISK  STATE   FREE  WHOLE  BEHIND  USED  CAPACITY  MODE     RACK   HEALING
+1       a:1      0     up      9 B   8      0       1 B   10 B      active   r\x1b  -
+1       a:1      1     unused  0 B   0      0       0 B   -         active   r\x1b  -
+1       a:1      2     up      0 B   0      0       0 B   -         drained  r\x1b  -
+1       a:1      3     -       0 B   0      0       0 B   -         removed  r\x1b  -
+2       b:1      0     away    0 B   0      2       0 B   -         active   -      in 2m
+2       b:1      1     away    0 B   0      0       0 B   -         active   -      lost
+`
+	if err := (arkStatus{Status: s}).write(&out); err != nil || out.String() != want {
+		t.Errorf("%v; got\n%swant\n%s", err, &out, want)
+	}
+}

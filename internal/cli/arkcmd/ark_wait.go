@@ -1,0 +1,137 @@
+package arkcmd
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"gopherwood/ark"
+	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/cli/cliutil"
+)
+
+// moveGoal says whether what is waited for has happened, or why it never will.
+type moveGoal func(*ark.Status) (reached bool, err error)
+
+// moveWaiter follows data movement by polling the status. It holds nothing in the cluster, so it outlasts leaders.
+type moveWaiter struct {
+	status   func(context.Context) (*ark.Status, error)
+	patience time.Duration // for which the status may be unavailable
+	display  *moveDisplay
+}
+
+// until returns the status in which the goal is reached.
+func (w *moveWaiter) until(ctx context.Context, goal moveGoal) (*ark.Status, error) {
+	defer w.display.close()
+	successes, failures := 0, 0 // consecutive ones
+	for {
+		s, err := w.poll(ctx)
+		if err != nil {
+			return nil, err
+		}
+		switch reached, err := goal(s); {
+		case err != nil:
+			if successes, failures = 0, failures+1; failures == confirmations {
+				return nil, err
+			}
+		case reached:
+			if successes, failures = successes+1, 0; successes == confirmations {
+				return s, nil
+			}
+		default:
+			successes, failures = 0, 0
+			w.display.show(s)
+		}
+		if err := pause(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// poll retries until the patience ends.
+func (w *moveWaiter) poll(ctx context.Context) (*ark.Status, error) {
+	for deadline := time.Now().Add(w.patience); ; {
+		attempt, cancel := context.WithTimeout(ctx, min(pollTimeout, time.Until(deadline)))
+		s, err := w.status(attempt)
+		cancel()
+		switch {
+		case err == nil:
+			return s, nil
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case time.Until(deadline) <= pollInterval:
+			return nil, &cliutil.CodeError{Code: cliutil.ExitNoServer, Err: fmt.Errorf(
+				"no metadata leader has responded for %s; the moves resume when one is elected, so run this command again to wait for them: %w", arkadmin.Compact(w.patience), err)}
+		}
+		w.display.showSilence()
+		if err := pause(ctx); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func pause(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(pollInterval):
+		return nil
+	}
+}
+
+// moveDisplay shows progress: on a terminal in a line that is redrawn, and elsewhere in a line now and then. An obstacle
+// is printed when it appears.
+type moveDisplay struct {
+	lines    copyDisplay
+	terminal bool
+	told     map[string]bool // the remedies of the present obstacles
+	last     string          // the last line of progress
+	lastAt   time.Time
+}
+
+func newMoveDisplay(out io.Writer) *moveDisplay {
+	return &moveDisplay{lines: copyDisplay{out: out}, terminal: cliutil.IsTerminal(out)}
+}
+
+func (d *moveDisplay) show(s *ark.Status) {
+	obstacles := arkadmin.Obstacles(s)
+	d.tell(obstacles)
+	switch m := s.Movement; {
+	case len(m.Running)+m.Queued > 0:
+		d.progress(progressOf(m))
+	case len(obstacles) > 0:
+		d.progress("blocked; waiting")
+	case d.terminal:
+		d.progress("waiting")
+	}
+}
+
+func (d *moveDisplay) showSilence() {
+	d.tell([]arkadmin.Finding{{Level: arkadmin.Warning, What: "no metadata leader responds; retrying", Do: "start a majority of the servers in --masters"}})
+}
+
+func (d *moveDisplay) tell(obstacles []arkadmin.Finding) {
+	present := make(map[string]bool)
+	for _, f := range obstacles {
+		if present[f.Do] = true; !d.told[f.Do] {
+			var text strings.Builder
+			_ = writeFindings(&text, []arkadmin.Finding{f}) // a Builder does not fail
+			d.lines.replaceBar(text.String())
+		}
+	}
+	d.told = present
+}
+
+func (d *moveDisplay) progress(line string) {
+	switch {
+	case d.terminal:
+		d.lines.replaceBar(line[:min(len(line), d.lines.columns()-1)])
+	case line != d.last && time.Since(d.lastAt) >= reportInterval:
+		d.lines.replaceBar(line + "\n")
+		d.last, d.lastAt = line, time.Now()
+	}
+}
+
+func (d *moveDisplay) close() { d.lines.replaceBar("") }

@@ -1,0 +1,17 @@
+package arkcmd
+
+import "time"
+
+const (
+	// pollInterval is how often a command that waits for data movement asks for the status.
+	pollInterval = 500 * time.Millisecond
+	// pollTimeout bounds one such request, so that the command can say that nothing answers.
+	pollTimeout = 10 * time.Second
+	// confirmations is how many consecutive polls must agree on an outcome. A single one may predate the change that is
+	// waited for, or come from a leader that has just been replaced.
+	confirmations = 3
+	// reportInterval is the least time between two lines of progress that do not go to a terminal.
+	reportInterval = 10 * time.Second
+	// maxListedMoves bounds the running moves in text output.
+	maxListedMoves = 20
+)
