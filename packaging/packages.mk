@@ -6,19 +6,19 @@ check: packages-check
 export PREFIX ?= /usr/local
 export DESTDIR
 
-install: ## install the program, its manual, completions and unit below PREFIX (/usr/local), all below DESTDIR
+install: ## install the program, its manual, completions and units below PREFIX (/usr/local), all below DESTDIR
 	@test -x gopherwood || $(MAKE) build
 	packaging/install gopherwood
 
 uninstall: ## remove what install has laid there, but neither settings nor data
-	cd $(DESTDIR)$(PREFIX) && rm -f bin/gopherwood lib/systemd/system/gopherwood.service share/man/man1/gopherwood{,-*}.1.gz \
+	cd $(DESTDIR)$(PREFIX) && rm -f bin/gopherwood lib/systemd/system/gopherwood{,-ark}.service share/man/man1/gopherwood{,-*}.1.gz \
 		share/bash-completion/completions/gopherwood share/zsh/site-functions/_gopherwood share/fish/vendor_completions.d/gopherwood.fish
 
 packages: ## pack it for Debian, Fedora and their relatives, on amd64 and arm64, into dist/
 	rm -f dist/gopherwood*.deb dist/gopherwood*.rpm
 	packaging/pack dist amd64 arm64
 
-packages-check: ## look at what the packages hold: scripts, unit, manual
+packages-check: ## look at what the packages hold: scripts, units, manual
 	@scripts/deps packages-check
 	packaging/check
 

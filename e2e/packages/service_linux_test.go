@@ -47,12 +47,18 @@ func (l *lockedBuffer) String() string {
 	return l.b.String()
 }
 
-// start runs the command line of the system's unit, as its user, with its environment and folders.
+// start starts gopherwood.service.
 func (s *system) start() *service {
 	s.t.Helper()
-	at := "/usr/lib/systemd/system/gopherwood.service"
+	return s.startUnit("gopherwood.service")
+}
+
+// startUnit runs the command line of a unit, as its user, with its environment and folders.
+func (s *system) startUnit(name string) *service {
+	s.t.Helper()
+	at := "/usr/lib/systemd/system/" + name
 	if !s.has(at) {
-		at = "/usr/local/lib/systemd/system/gopherwood.service"
+		at = "/usr/local/lib/systemd/system/" + name
 	}
 	text, err := os.ReadFile(s.path(at))
 	must(s.t, err)

@@ -25,10 +25,10 @@ func TestSystemdIsTold(t *testing.T) {
 			if got := told(func() { f.install(s, f.file(t, before)) }); strings.Contains(got, " start") || strings.Contains(got, "enable") {
 				t.Errorf("a new package must not start or enable anything; it says\n%s", got)
 			}
-			if got := told(func() { f.install(s, f.file(t, made)) }); !strings.Contains(got, "try-restart gopherwood.service") {
+			if got := told(func() { f.install(s, f.file(t, made)) }); !strings.Contains(got, "try-restart gopherwood.service gopherwood-ark.service") {
 				t.Errorf("an upgrade must restart a server that runs; it says\n%s", got)
 			}
-			if got := told(func() { f.remove(s) }); !strings.Contains(got, "gopherwood.service") || !strings.Contains(got, "daemon-reload") {
+			if got := told(func() { f.remove(s) }); !strings.Contains(got, "gopherwood.service gopherwood-ark.service") || !strings.Contains(got, "daemon-reload") {
 				t.Errorf("removing must stop the server and have systemd forget it; it says\n%s", got)
 			}
 		})

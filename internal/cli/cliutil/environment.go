@@ -48,6 +48,7 @@ func Variables() []Variable {
 		{tlsKeyVariable, "tls-key", "Private key file."},
 		{tlsPasswordVariable, "tls-password-file", "Password of those files. Default: " + PasswordVariable + "."},
 		{unitVariable, "", "Additional flags for serve, which the systemd unit reads from /etc/default/gopherwood."},
+		{"GOPHERWOOD_ARK_ARGS", "", "Flags for ark serve, which its systemd unit reads from /etc/default/gopherwood-ark."},
 		{"GOPHERWOOD_TOKEN", "", "Set by lock and elect for their command: the fencing token."},
 		{"SERVER_JVMFLAGS", "", "serve reads the -D options as system properties."},
 		{"JVMFLAGS", "", "The same, for serve and zkcli. For serve it overrides SERVER_JVMFLAGS."},
