@@ -33,12 +33,13 @@ const lattice = `
 1 core      internal/state/tree  internal/state/watch  internal/engine/membership  internal/lease  internal/sasl/krb5
 1 core      internal/migration/quorumauth  internal/discovery/catalog  internal/ops/lockstate
 1 core      internal/ark/placement  internal/ark/topology  internal/ark/chain  internal/ark/namespace  internal/ark/buffer
+1 core      internal/ark/rebalance
 1 core      examples/fsmaster/core  internal/ops/trend
 2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/migration/zkdata  internal/ark/wire
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
 4 drivers   replica  client  internal/migration/follow  internal/migration/standby
-4 drivers   internal/ark/routing  internal/ark/fsck  internal/discovery/hosts
+4 drivers   internal/ark/routing  internal/ark/fsck  internal/ark/heartbeat  internal/discovery/hosts
 5 services  replica/admin  client/recipe  internal/server  internal/migration/migrate  internal/zoocfg  internal/bench
 5 services  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd
 5 services  internal/ops/adminserver  internal/ops/console  internal/ops/cutover  internal/ops/doctor
@@ -64,6 +65,7 @@ const lattice = `
 
 may internal/certs  internal/textfile
 may internal/ark/chain  internal/ark/topology
+may internal/ark/rebalance  internal/ark/topology
 may internal/ark/storage  internal/ark/masters  internal/ark/chunkstore
 may internal/ark/server  internal/ark/masters  internal/ark/storage
 may internal/ark/admin  ark  internal/ark/masters  internal/ark/server  internal/ark/storage  replica/admin
@@ -105,7 +107,7 @@ may e2e  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/in
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
 var pure = []string{"internal/state/tree", "internal/state/watch", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/discovery/catalog", "internal/ops/lockstate",
-	"internal/ark/placement", "internal/ark/topology", "internal/ark/chain", "internal/ark/namespace", "examples/fsmaster/core"}
+	"internal/ark/placement", "internal/ark/rebalance", "internal/ark/topology", "internal/ark/chain", "internal/ark/namespace", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.
 var (

@@ -206,7 +206,7 @@ func (c *Client) pickReplica(at topology.Chain, avoid []topology.TargetID) topol
 	var suspect topology.TargetID
 	for _, i := range rand.Perm(len(at.Members)) {
 		m := at.Members[i]
-		if m.State != topology.Serving || slices.Contains(avoid, m.Target) {
+		if m.State != topology.Serving || m.Fenced || slices.Contains(avoid, m.Target) {
 			continue
 		}
 		if link := c.chart.Server(m.Target.Slot().Server()); link != nil && !link.Suspect() {

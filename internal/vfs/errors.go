@@ -209,6 +209,14 @@ func (e *Errors) Lock(name, owner string) (io.Closer, error) {
 	return e.fs.Lock(name, owner)
 }
 
+// Capacity implements FS.
+func (e *Errors) Capacity(dir string) (uint64, error) {
+	if err := e.fail(OpStat, "statfs", dir); err != nil {
+		return 0, err
+	}
+	return e.fs.Capacity(dir)
+}
+
 // Free implements FS.
 func (e *Errors) Free(dir string) (uint64, error) {
 	if err := e.fail(OpStat, "statfs", dir); err != nil {

@@ -405,6 +405,13 @@ func (l *memLock) Close() error {
 	return nil
 }
 
+// Capacity implements FS.
+func (m *Mem) Capacity(string) (uint64, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return uint64(m.capacity), nil
+}
+
 // Free implements FS.
 func (m *Mem) Free(string) (uint64, error) {
 	m.mu.Lock()

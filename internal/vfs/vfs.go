@@ -34,6 +34,8 @@ type FS interface {
 	Lock(name, owner string) (io.Closer, error)
 	// Free returns how many bytes can still be written to the filesystem of dir.
 	Free(dir string) (uint64, error)
+	// Capacity returns the size of the filesystem of dir; 0 if it is unknown.
+	Capacity(dir string) (uint64, error)
 }
 
 // File is an open file.

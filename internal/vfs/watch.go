@@ -99,6 +99,12 @@ func (w *Watched) Lock(name, owner string) (io.Closer, error) {
 	return w.fs.Lock(name, owner)
 }
 
+// Capacity implements FS.
+func (w *Watched) Capacity(dir string) (uint64, error) {
+	defer w.reads.begin().end()
+	return w.fs.Capacity(dir)
+}
+
 // Free implements FS.
 func (w *Watched) Free(dir string) (uint64, error) {
 	defer w.reads.begin().end()

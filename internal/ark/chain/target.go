@@ -74,6 +74,7 @@ type Target struct {
 	time   int64 // the masters' time, as last heard
 	chain  topology.Chain
 	state  topology.State // its own in the chain
+	fenced bool           // see topology.Member
 	chunks map[ChunkID]*chunk
 	list   []*chunk // the same, in an order that is the same in each run
 	busy   []*chunk // with a new version
@@ -202,7 +203,8 @@ func (t *Target) follow(c topology.Chain) {
 	t.chain, t.state, t.heard, t.safe = c, topology.Out, marks{}, make(map[ChunkID]Version)
 	t.sync.end()
 	t.sync = nil
-	if m, ok := c.Member(t.id); ok {
+	m, member := c.Member(t.id)
+	if t.fenced = m.Fenced; member {
 		t.state = m.State
 	}
 	for _, b := range slices.Clone(t.busy) {

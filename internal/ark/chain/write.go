@@ -10,7 +10,7 @@ import (
 // Write takes a client's request.
 func (t *Target) Write(now int64, w Write) {
 	t.now = now
-	if !t.able(w.Chain) || t.chain.Head() != t.id || !t.chain.Writable() {
+	if !t.able(w.Chain) || t.chain.Head() != t.id || !t.chain.Writable() || t.fenced {
 		t.host.Answer(w.From, Answer{Outcome: Moved})
 		return
 	}
@@ -74,7 +74,7 @@ func (t *Target) Read(now int64, r Read) {
 	t.now = now
 	c := t.chunks[r.Chunk]
 	switch {
-	case !t.able(r.Chain) || t.state != topology.Serving:
+	case !t.able(r.Chain) || t.state != topology.Serving || t.fenced:
 		t.host.Answer(r.From, Answer{Outcome: Moved})
 	case c == nil:
 		t.host.Answer(r.From, Answer{Time: t.time})

@@ -11,9 +11,25 @@ type history struct {
 	Stored    chain.Version `cbor:"2,keyasint"`
 	Committed chain.Version `cbor:"3,keyasint"`
 	// ServedAt is the time of the last write that it committed while it was up to date, in microseconds.
-	ServedAt int64 `cbor:"4,keyasint,omitempty"`
+	ServedAt int64  `cbor:"4,keyasint,omitempty"`
+	Deleted  uint64 `cbor:"5,keyasint,omitempty"` // see topology.Report
 
-	corrupt int // chunks
+	corrupt, rows, quarantined int // chunks
+	usage                      Usage
+}
+
+// retired is the history of a target that is being deleted.
+func (h history) retired(version uint64) history {
+	h.Served, h.Stored, h.Committed, h.ServedAt, h.Deleted = 0, chain.Version{}, chain.Version{}, 0, version
+	return h
+}
+
+// count is 1 for a row that exists.
+func (r *row) count() int {
+	if r.InEffect == nil && r.New == nil {
+		return 0
+	}
+	return 1
 }
 
 // Usage is an amount of committed chunks.
@@ -35,12 +51,18 @@ func (t *table) account(old, now row) {
 	if now.Target&quarantineBit != 0 {
 		t.quarantined.add(old.InEffect, -1)
 		t.quarantined.add(now.InEffect, 1)
+		h := t.history[now.Target&^quarantineBit]
+		h.quarantined += now.count() - old.count()
+		t.history[now.Target&^quarantineBit] = h
 		return
 	}
 	t.stored.add(old.InEffect, -1)
 	t.stored.add(now.InEffect, 1)
 	t.highest = max(t.highest, now.Chunk)
 	h := t.history[now.Target]
+	h.rows += now.count() - old.count()
+	h.usage.add(old.InEffect, -1)
+	h.usage.add(now.InEffect, 1)
 	if i := now.New; i != nil {
 		h.Stored = later(h.Stored, i.Record.Version)
 	}
@@ -89,9 +111,11 @@ func (d *Disk) Summary() Summary {
 
 // TargetSummary describes one target's contents.
 type TargetSummary struct {
-	Fresh    topology.Freshness
-	ServedAt int64 // it has all writes that were acknowledged before this time, in microseconds
-	Corrupt  int   // chunks
+	Fresh                topology.Freshness
+	ServedAt             int64 // it has all writes that were acknowledged before this time, in microseconds
+	Corrupt, Quarantined int   // chunks
+	Bytes                int64
+	Deleted              uint64 // see topology.Report
 }
 
 // SummaryOf describes a target's contents.
@@ -99,7 +123,7 @@ func (d *Disk) SummaryOf(t topology.TargetID) TargetSummary {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	h := d.live.history[t]
-	return TargetSummary{ServedAt: h.ServedAt, Corrupt: h.corrupt, Fresh: topology.Freshness{
+	return TargetSummary{ServedAt: h.ServedAt, Corrupt: h.corrupt, Quarantined: h.quarantined, Bytes: h.usage.Bytes, Deleted: h.Deleted, Fresh: topology.Freshness{
 		Served: h.Served, Stored: [2]uint64{h.Stored.Chain, h.Stored.Seq}, Committed: [2]uint64{h.Committed.Chain, h.Committed.Seq}, Torn: d.torn[t],
 	}}
 }

@@ -35,7 +35,7 @@ func TestFormat2(t *testing.T) {
 	if got := restored.durable; got.mark != 1 || got.witnessed != 8 || !maps.Equal(got.history, m.durable.history) || got.history[id].corrupt != 1 {
 		t.Errorf("mark %d, %+v; want %+v", got.mark, got.history, m.durable.history)
 	}
-	m.Apply(replica.Command{Data: codec.Append(nil, &change{Kind: witness + 1})})
+	m.Apply(replica.Command{Data: codec.Append(nil, &change{Kind: retire + 1})})
 	if m.validate() == nil {
 		t.Error("an unknown change is skipped")
 	}
@@ -44,7 +44,7 @@ func TestFormat2(t *testing.T) {
 func openUpgraded(t *testing.T, fs vfs.FS) *Disk {
 	t.Helper()
 	d := mustOpen(t, fs)
-	if err := d.Upgrade(); err != nil {
+	if err := d.Upgrade(2); err != nil {
 		t.Fatal(err)
 	}
 	return d

@@ -25,8 +25,11 @@ const ScrubFile = "scrub.json"
 
 const (
 	identityName = "disk.json"
-	format       = 2 // the highest; a disk has format 1 until Upgrade
+	format       = FormatElastic // the highest; a disk has format 1 until Upgrade
 )
+
+// FormatElastic is the format that records deleted targets; see [Disk.Delete].
+const FormatElastic = 3
 
 // VitalFiles are files in a disk's directory that it does not use while it is open, but can't be opened without.
 func VitalFiles(dir string) []string {
@@ -93,10 +96,11 @@ func (d *Disk) Name(id Identity) error {
 	return d.writeIdentity(id)
 }
 
-// Upgrade gives the disk format 2, which version 0.2.0 refuses. It comes after Name; one goroutine at a time may call it.
-func (d *Disk) Upgrade() error {
+// Upgrade gives the disk format 2 or 3, unless it has a higher one. Version 0.2.0 refuses both. It comes after Name; one
+// goroutine at a time may call it.
+func (d *Disk) Upgrade(to int) error {
 	id := d.id
-	id.Format = format
+	id.Format = max(id.Format, to)
 	if err := d.writeIdentity(id); err != nil || d.Summary().Upgraded {
 		return err
 	}

@@ -35,7 +35,7 @@ func (m machine) Apply(cmd replica.Command) any {
 	for rest := cmd.Data; len(rest) > 0 && m.unreadable == nil; {
 		var c change
 		var err error
-		if rest, err = codec.Next(rest, &c); err != nil || c.Kind < keep || c.Kind > witness {
+		if rest, err = codec.Next(rest, &c); err != nil || c.Kind < keep || c.Kind > retire {
 			m.unreadable = fmt.Errorf("entry %d of the chunk table has a change that this version does not support: use the version that wrote it", cmd.Index)
 			break
 		}

@@ -64,6 +64,10 @@ const (
 	serve   // the target is up to date in version Version.Chain of its chain
 	damage  // the data of Version are corrupt; unlike after lose they keep their block
 	witness // the metadata have had Version.Seq changes
+
+	// Format 3.
+
+	retire // the target is not in version Version.Chain of its chain, and its chunks are about to be removed
 )
 
 // change is a command of the table.
@@ -160,8 +164,11 @@ func (t *table) apply(c *change, use func(*item, int)) {
 		r.InEffect, r.New = r.InEffect.damaged(c.Version), r.New.damaged(c.Version)
 	case serve:
 		h := t.history[c.Target]
-		h.Served = c.Version.Chain
+		h.Served, h.Deleted = c.Version.Chain, 0
 		t.history[c.Target] = h
+		return
+	case retire:
+		t.history[c.Target] = t.history[c.Target].retired(c.Version.Chain)
 		return
 	case witness:
 		t.witnessed = c.Version.Seq

@@ -46,33 +46,49 @@ func (c *chunk) newest() (l chain.Listed) {
 	return l
 }
 
-// collect asks the serving replicas, or the sources of a promotion.
+// collect asks the serving replicas, or the sources of a promotion. Those that move meanwhile are asked where they are now.
 func (s *scan) collect(ctx context.Context, from, to namespace.Inode) (*batch, error) {
 	b := &batch{make(map[namespace.Inode]map[place]*chunk), make(map[uint32]int), make(map[uint32]int64)}
-	var g errgroup.Group
-	g.SetLimit(listsAtOnce)
-	for _, c := range s.Fleet.Chains {
-		for _, m := range c.Members {
-			if s.Sources != nil && s.Sources[c.ID] != m.Target {
-				continue
-			}
-			g.Go(func() error {
-				all, err := s.list(ctx, &wire.ListRequest{Target: m.Target, From: wire.Chunks(from), To: wire.Chunks(to), Verify: s.Verify})
-				s.mu.Lock()
-				defer s.mu.Unlock()
-				switch {
-				case err == nil:
-					s.report.Summary.Quarantined += b.add(m.Target, all)
-				case s.Sources != nil:
-					return fmt.Errorf("server %d did not list chain %d, so nothing was promoted; try again: %w", m.Target.Slot().Server(), c.ID, err)
-				default:
-					s.unchecked[m.Target] = true
+	for asked := make(map[topology.TargetID]bool); ; {
+		var g errgroup.Group
+		g.SetLimit(listsAtOnce)
+		before := len(asked)
+		for _, c := range s.cluster.Now().Chains[:len(s.Fleet.Chains)] {
+			for _, m := range c.Members {
+				if !asked[m.Target] && (s.Sources == nil && m.Joining == 0 || s.Sources[c.ID] == m.Target) {
+					asked[m.Target] = true
+					g.Go(func() error {
+						return s.ask(ctx, b, &wire.ListRequest{Target: m.Target, From: wire.Chunks(from), To: wire.Chunks(to), Verify: s.Verify})
+					})
 				}
-				return nil
-			})
+			}
+		}
+		if err := cmp.Or(g.Wait(), ctx.Err()); err != nil || len(asked) == before {
+			return b, err
 		}
 	}
-	return b, cmp.Or(g.Wait(), ctx.Err())
+}
+
+// ask adds one replica to a batch.
+func (s *scan) ask(ctx context.Context, b *batch, q *wire.ListRequest) error {
+	all, err := s.list(ctx, q)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch t := q.Target; {
+	case err == nil:
+		s.report.Summary.Quarantined += b.add(t, all)
+	case s.Sources != nil:
+		return fmt.Errorf("server %d did not list chain %d, so nothing was promoted; try again: %w", t.Slot().Server(), t.Chain(), err)
+	case !s.hasLeft(t):
+		s.unchecked[t] = true
+	}
+	return nil
+}
+
+// hasLeft says whether a replica has moved.
+func (s *scan) hasLeft(t topology.TargetID) bool {
+	_, member := s.cluster.Now().Chains[t.Chain()].Member(t)
+	return !member
 }
 
 // add takes in a target's chunks, and returns how many of them are quarantined.
@@ -119,7 +135,7 @@ var errNotServing = errors.New("the replica is not serving")
 
 func (s *scan) page(ctx context.Context, q *wire.ListRequest) (page *wire.Inventory, err error) {
 	for range listTries {
-		if m, _ := s.cluster.Now().Chains[q.Target.Chain()].Member(q.Target); m.State != topology.Serving && s.Sources == nil {
+		if m, ok := s.cluster.Now().Chains[q.Target.Chain()].Member(q.Target); !ok || m.State != topology.Serving && s.Sources == nil {
 			break
 		}
 		page = &wire.Inventory{}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/placement"
+	"gopherwood/internal/ark/rebalance"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
@@ -28,12 +29,42 @@ func (l *leader) found() {
 	l.upgrade()
 	ctx, cancel := context.WithTimeout(l.term.Context(), answerWait)
 	defer cancel()
-	var all [][]topology.Slot
+	var tables [][][]topology.Slot
 	for disk := range topology.MaxDisks {
-		all = append(all, l.chains(f.Servers, uint8(disk))...)
+		if t := l.chains(f.Servers, uint8(disk)); t != nil {
+			tables = append(tables, t)
+		}
 	}
-	if _, err := l.call(ctx, &wire.Command{Do: wire.Table, Chains: all}); err == nil {
+	all := slices.Concat(tables...)
+	c := &wire.Command{Do: wire.Table, Chains: all}
+	if now, _ := l.m.state.now(); now.Level >= topology.LevelElastic {
+		l.fit(f.Servers, all)
+		c = &wire.Command{Do: wire.AddTables, Level: topology.LevelElastic, Tables: tables}
+	}
+	if _, err := l.call(ctx, c); err == nil {
 		l.m.cfg.Logger.Info("new chains created", "chains", len(all), "copies", l.m.cfg.Copies)
+	}
+}
+
+// fit changes chains that are about to be made, so that they respect racks, capacities and unequal numbers of disks.
+func (l *leader) fit(servers []topology.Server, chains [][]topology.Slot) {
+	c := rebalance.Cluster{Copies: l.m.cfg.Copies, Balance: true}
+	l.mu.Lock()
+	for _, s := range servers {
+		for i := range s.Disks {
+			d := rebalance.Disk{Slot: topology.SlotOf(s.ID, uint8(i)), Rack: l.seen[s.ID].rack, Up: true, Room: unknownRoom}
+			if rooms := l.seen[s.ID].disks; i < len(rooms) {
+				d.Capacity = rooms[i].Capacity
+			}
+			c.Disks = append(c.Disks, d)
+		}
+	}
+	l.mu.Unlock()
+	for _, disks := range chains {
+		c.Chains = append(c.Chains, rebalance.Chain{Disks: disks, Serving: len(disks), Whole: true})
+	}
+	for _, m := range rebalance.Make(c).Moves {
+		chains[m.Chain][slices.Index(chains[m.Chain], m.From)] = m.To
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/placement"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
@@ -33,13 +34,19 @@ func (l *leader) detectRollback(f *topology.Fleet, p *wire.Pulse) {
 	for _, r := range p.Reports {
 		id := int(r.Target.Chain())
 		if id >= len(f.Chains) {
+			if r.Fresh.Served > 0 && id < placement.MaxChains {
+				l.chainsOnDisks = max(l.chainsOnDisks, id+1)
+			}
+			if r.Fresh.Served > f.Epoch<<topology.EpochShift { // since the last restore
+				ahead, l.newest.version = true, max(l.newest.version, r.Fresh.Served)
+			}
 			continue
 		}
 		known := f.Chains[id].Version
 		if _, heard := l.judge.LastReport(r.Target); !heard && id < len(l.base) {
 			known = l.base[id].Version // it can't have learned a later one from this leader
 		}
-		if v := max(r.Chain, r.Fresh.Served, r.Fresh.Stored[0]); v > known {
+		if v := max(r.Chain, r.Fresh.Served, r.Fresh.Stored[0], r.Deleted); v > known {
 			ahead, l.newest.version = true, max(l.newest.version, v)
 		}
 	}
@@ -50,13 +57,13 @@ func (l *leader) detectRollback(f *topology.Fleet, p *wire.Pulse) {
 
 // beginEpoch has the masters agree on a new epoch, as soon as the feature level allows that.
 func (l *leader) beginEpoch() {
-	if f, _ := l.m.state.now(); f.Level < topology.LevelIntegrity && !l.upgradable(&f) {
+	l.mu.Lock()
+	used, level := l.newest.version, max(l.newest.level, topology.LevelIntegrity)
+	l.mu.Unlock()
+	if f, _ := l.m.state.now(); f.Level < level && !l.upgradable(&f, level) {
 		l.deferEpoch()
 		return
 	}
-	l.mu.Lock()
-	used := l.newest.version
-	l.mu.Unlock()
 	s := l.m.state
 	s.mu.RLock()
 	used = max(max(used, s.last, s.fleet.Rev)>>topology.EpochShift, uint64(namespace.RecoveryOf(s.names).Last()>>namespace.EpochShift))
@@ -65,7 +72,7 @@ func (l *leader) beginEpoch() {
 	if used > uint64(time.Now().Add(clockAhead).Unix()) {
 		epoch += epochGap + rand.Uint64N(epochGap)
 	}
-	if _, err := l.call(l.term.Context(), &wire.Command{Do: wire.NewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: topology.LevelIntegrity}); err != nil {
+	if _, err := l.call(l.term.Context(), &wire.Command{Do: wire.NewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: level}); err != nil {
 		return
 	}
 	l.m.cfg.Logger.Warn("the metadata was restored or is an old copy: sessions have ended, and chains restart from their newest replicas; run gopherwood ark fsck", "epoch", epoch)

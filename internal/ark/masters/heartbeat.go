@@ -15,6 +15,7 @@ type seen struct {
 	level   uint16
 	delayMs int64
 	deleted []string
+	rack    string
 }
 
 func (s *seen) up() bool { return s != nil && time.Since(s.at) < SilentAfter }
@@ -28,20 +29,38 @@ func (l *leader) hear(p *wire.Pulse) ([]bool, error) {
 		return nil, wire.Refused(wire.Invalid, "the cluster uses feature level %d: upgrade server %d", f.Level, p.Server)
 	}
 	l.detectRollback(&f, p)
-	l.seen[p.Server] = &seen{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted}
+	l.noteFull(&f, p)
+	l.seen[p.Server] = &seen{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack}
 	if l.rolledBack.Load() {
 		return nil, errRestored
 	}
-	for _, d := range p.Disks {
+	now := l.now()
+	for i, d := range p.Disks {
+		l.judge.Renew(now, topology.SlotOf(p.Server, uint8(i)), d.Roster)
 		if d.Mark > l.marks[d.Disk] && d.Disk != 0 {
 			l.marks[d.Disk], l.unsaved[d.Disk] = d.Mark, d.Mark
 		}
 	}
 	heard := make([]bool, len(p.Reports))
 	for i, r := range p.Reports {
-		heard[i] = l.judge.Heard(l.now(), r)
+		heard[i] = l.judge.Heard(now, r)
 	}
 	return heard, nil
+}
+
+// noteFull has the chains of a disk told when it has become full, or has room again. l.mu is held.
+func (l *leader) noteFull(f *topology.Fleet, p *wire.Pulse) {
+	for i, d := range p.Disks {
+		slot := topology.SlotOf(p.Server, uint8(i))
+		if d.Full == l.isFull(topology.Member{Target: topology.TargetOf(0, slot)}) {
+			continue
+		}
+		for k := range f.Chains {
+			if f.Chains[k].Writes(topology.TargetOf(uint32(k), slot)) {
+				l.judge.Recall(&f.Chains[k])
+			}
+		}
+	}
 }
 
 // saveMarks has the masters agree on the watermarks that have risen.
@@ -74,22 +93,51 @@ func (l *leader) answer(p *wire.Pulse, heard []bool) (a *wire.Heard, ok bool) {
 		}
 	}
 	for i, r := range p.Reports {
-		if !heard[i] || int(r.Target.Chain()) >= len(f.Chains) {
-			continue
-		}
-		c := &f.Chains[r.Target.Chain()]
-		if l.judge.Answers(c, r.Target) {
-			if c.Version == r.Chain {
-				a.Same = append(a.Same, r.Target)
-			} else {
-				a.Chains = append(a.Chains, *c)
-			}
-		}
-		if slices.ContainsFunc(c.Members, l.isFull) {
-			a.Full = append(a.Full, c.ID)
+		if heard[i] && int(r.Target.Chain()) < len(f.Chains) {
+			l.answerReport(&f.Chains[r.Target.Chain()], r, a)
 		}
 	}
+	if l.judge.Elastic {
+		a.Rosters = l.rosters(&f, p, heard)
+	}
 	return a, true
+}
+
+// answerReport adds what one target may do. l.mu is held.
+func (l *leader) answerReport(c *topology.Chain, r topology.Report, a *wire.Heard) {
+	switch {
+	case !l.judge.Answers(c, r.Target) && !l.judge.Stray(c, r.Target):
+	case c.Version != r.Chain:
+		if a.Chains = append(a.Chains, *c); l.judge.Elastic {
+			a.For = append(a.For, r.Target)
+		}
+	default:
+		if a.Same = append(a.Same, r.Target); l.judge.Discards(l.now(), c, r.Target) {
+			a.Discard = append(a.Discard, r.Target)
+		}
+	}
+	if slices.ContainsFunc(c.Members, l.isFull) {
+		a.Full = append(a.Full, c.ID)
+	}
+}
+
+// rosters confirms the numbers that disks have sent, and gives one to each disk whose reports are steady. l.mu is held.
+func (l *leader) rosters(f *topology.Fleet, p *wire.Pulse, heard []bool) []uint64 {
+	numbers, next := make([]uint64, len(p.Disks)), 0
+	for i, d := range p.Disks {
+		slot, first := topology.SlotOf(p.Server, uint8(i)), next
+		for next < len(p.Reports) && p.Reports[next].Target.Slot() == slot { // they are in the order of the disks
+			next++
+		}
+		switch {
+		case next > first && !slices.Contains(heard[first:next], false):
+			l.roster++
+			numbers[i] = l.judge.Enroll(l.now(), f, p.Reports[first:next], l.roster)
+		case l.judge.Enrolled(slot, d.Roster):
+			numbers[i] = d.Roster
+		}
+	}
+	return numbers
 }
 
 // isFull says whether a member's disk takes no more. l.mu is held.

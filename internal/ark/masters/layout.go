@@ -23,6 +23,13 @@ func (s *State) layout() namespace.Layout {
 		l.ChunkBytes = s.chunkBytes
 		return l
 	}
+	if s.fleet.Level >= topology.LevelElastic { // tables differ in size, and each chain is to get as much
+		first, table := int(s.files%uint64(len(s.fleet.Chains))), 0
+		for ; first >= len(s.fleet.Tables[table].Chains); table++ {
+			first -= len(s.fleet.Tables[table].Chains)
+		}
+		return namespace.Layout{Table: uint32(table), ChunkBytes: s.chunkBytes, First: uint32(first), Stripe: uint32(min(len(s.fleet.Tables[table].Chains), namespace.MaxStripe))}
+	}
 	table := s.files % uint64(len(s.fleet.Tables))
 	chains := uint64(len(s.fleet.Tables[table].Chains))
 	return namespace.Layout{Table: uint32(table), ChunkBytes: s.chunkBytes, First: uint32(s.files / uint64(len(s.fleet.Tables)) % chains), Stripe: uint32(min(chains, namespace.MaxStripe))}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,31 +25,34 @@ type leader struct {
 	peers    *peers
 	checks   *checks
 	sweeper  sweeper
+	mover    *mover
 
 	// rolledBack says that the state is older than the disks. Nothing is decided until a new epoch has begun.
 	rolledBack atomic.Bool
 
-	mu           sync.Mutex // what follows
-	judge        *topology.Judge
-	base         []topology.Chain // as the judge found them
-	baseChanges  uint64           // likewise; see lineage
-	leases       leases
-	newest       evidence
-	seen         map[uint16]*seen
-	marks        map[uint64]uint64 // highest watermarks, by disk
-	unsaved      map[uint64]uint64 // those that have not been proposed
-	time         int64             // last told, in microseconds
-	waits        string            // why there are no chains
-	upgradeWaits []uint16
-	upgrading    bool // it has proposed the next feature level
+	mu            sync.Mutex // what follows
+	judge         *topology.Judge
+	base          []topology.Chain // as the judge found them
+	baseChanges   uint64           // likewise; see lineage
+	leases        leases
+	newest        evidence
+	seen          map[uint16]*seen
+	marks         map[uint64]uint64 // highest watermarks, by disk
+	unsaved       map[uint64]uint64 // those that have not been proposed
+	time          int64             // last told, in microseconds
+	waits         string            // why there are no chains
+	upgradeWaits  []uint16
+	upgrading     bool   // it has proposed the next feature level
+	roster        uint64 // the last number that was offered to the judge
+	chainsOnDisks int    // how many chains the disks have shown that there have been
 }
 
 func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 	l := &leader{
 		m: m, term: term, began: time.Now(), ensemble: e, peers: newPeers(m), judge: topology.NewJudge(Times, 0),
-		seen: make(map[uint16]*seen), marks: make(map[uint64]uint64), unsaved: make(map[uint64]uint64),
+		seen: make(map[uint16]*seen), marks: make(map[uint64]uint64), unsaved: make(map[uint64]uint64), roster: rand.Uint64N(1 << 62),
 	}
-	l.checks, l.sweeper.l = newChecks(l), l
+	l.checks, l.sweeper.l, l.mover = newChecks(l), l, newMover(l)
 	m.state.mu.RLock()
 	defer m.state.mu.RUnlock()
 	l.time, l.base, l.baseChanges = m.state.until, m.state.fleet.Chains, m.state.lineage.Changes
@@ -76,6 +80,7 @@ func (m *Master) lead(term *replica.Term) {
 	l.propose(&wire.Command{Do: wire.Clock}) // the first command of a term skips identifiers
 	tasks.Go(func() { l.sweeper.run(ctx) })
 	tasks.Go(func() { l.checks.run(ctx) })
+	tasks.Go(func() { l.mover.run(ctx) })
 	tasks.Go(func() { newMonitor(l).run(ctx) })
 	for looked := (time.Time{}); m.state.Err() == nil; {
 		l.decide()
@@ -143,21 +148,37 @@ func (l *leader) call(ctx context.Context, c *wire.Command) (*wire.Done, error) 
 
 // decide changes chains whose members have come or gone.
 func (l *leader) decide() {
-	f, _ := l.m.state.now()
 	var next []topology.Chain
 	l.mu.Lock()
+	f, _ := l.m.state.now()
+	l.judge.Elastic = f.Level >= topology.LevelElastic
+	now := l.now()
+	l.judge.Expire(now)
 	if f.Level >= topology.LevelIntegrity {
 		l.judge.MinCopies = l.m.cfg.MinCopies
 	}
 	for i := 0; i < len(f.Chains) && !l.rolledBack.Load(); i++ {
-		if c, changed := l.judge.Decide(l.now(), &f.Chains[i]); changed {
+		if c, changed := l.judge.Decide(now, &f.Chains[i]); changed {
 			next = append(next, c)
 		}
 	}
 	l.mu.Unlock()
+	l.turn(next)
+}
+
+// turn proposes the versions of chains that the judge has made.
+func (l *leader) turn(next []topology.Chain) {
+	f, _ := l.m.state.now()
 	for i := range next {
 		l.m.cfg.Logger.Debug("chain changed", "chain", next[i].ID, "version", next[i].Version, "members", next[i].Members)
-		l.propose(&wire.Command{Do: wire.Turn, Chain: &next[i]})
+		if f.Level < topology.LevelElastic {
+			l.propose(&wire.Command{Do: wire.Turn, Chain: &next[i]})
+		}
+	}
+	if f.Level >= topology.LevelElastic {
+		for some := range slices.Chunk(next, turnsAtOnce) {
+			l.propose(&wire.Command{Do: wire.Turns, Level: topology.LevelElastic, Next: some})
+		}
 	}
 }
 

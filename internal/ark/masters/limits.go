@@ -30,6 +30,8 @@ const (
 	SilentAfter = 2 * time.Second
 	// DefaultQuarantine is how long chunks are kept that a restore or a resync has left without a file.
 	DefaultQuarantine = 7 * 24 * time.Hour
+	// ReserveBytes of a disk are left for tables and for writes that have begun elsewhere.
+	ReserveBytes = 256 << 20
 
 	copies        = 3  // of data, if there are as many servers
 	chainsPerDisk = 24 // so that the load of a lost one, and later of new ones, spreads
@@ -37,6 +39,20 @@ const (
 	decideEvery = 20 * time.Millisecond
 	lookEvery   = 100 * time.Millisecond // for sessions that are over, and new servers
 	clockAhead  = 10 * time.Second       // for which a leader may tell the time before the masters agree on more
+
+	turnsAtOnce = 1000 // chains that one command changes
+
+	movesPerDisk  = 4                      // that a disk sends, and receives, at a time; and as many that add redundancy
+	balanceAfter  = 3 * time.Second        // without a change of the disks, so that servers that are started together are filled together
+	cancelAfter   = 10 * time.Second       // for which the destination of a move is down
+	outageShare   = 3                      // it is a mass outage when more than one in so many disks is down
+	planPerChain  = 100 * time.Microsecond // between two plans, while replicas move
+	idlePlanPause = 20                     // times that, while only sizes change
+	planEvery     = 2 * time.Second        // and at least so long
+	probeEvery    = time.Second            // a new server that does not respond
+	rateWindow    = 20 * time.Second       // over which the speed of moves is measured
+	minRateWindow = 3 * time.Second
+	unknownRoom   = 1 << 60 // stands for the free space of a disk that does not tell
 
 	leaseTrips = 3                // round trips of a heartbeat that a lease should last
 	leaseCalm  = 30 * time.Second // without congestion, before leases get shorter

@@ -127,6 +127,8 @@ func (m *Master) Serve(r *wire.Request) {
 		err = m.look(r)
 	case wire.Check:
 		err = m.check(r)
+	case wire.Manage:
+		err = m.manage(r)
 	default:
 		err = wire.Refused(wire.Unknown, "the metadata servers do not support request %d; is the client a newer version?", r.Kind)
 	}

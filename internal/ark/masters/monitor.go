@@ -23,7 +23,7 @@ func (m *monitor) run(ctx context.Context) {
 		s := m.l.status()
 		h := s.Health()
 		for i, server := range s.Fleet.Servers {
-			m.server(server, s.Seen[i], &h)
+			m.server(server, s.Seen[i])
 		}
 		warning := ""
 		switch {
@@ -40,15 +40,15 @@ func (m *monitor) run(ctx context.Context) {
 	}
 }
 
-func (m *monitor) server(s topology.Server, seen wire.Seen, h *wire.Health) {
+func (m *monitor) server(s topology.Server, seen wire.Seen) {
 	down := seen.AgoMs < 0 || seen.AgoMs > SilentAfter.Milliseconds()
 	m.note(s.ID, when(down, "a storage server is down"), "a storage server is back", "id", s.ID, "address", s.Addr)
 	for i := 0; i < len(seen.Disks) && !down; i++ {
 		d, slot := seen.Disks[i], topology.SlotOf(s.ID, uint8(i))
-		_, used := h.Disks[slot]
-		warning := cmp.Or(
-			when(d.Bad != "", "a disk has failed"), when(d.Warning != "", "a disk has lost its data"), when(d.Full, "a disk is full"),
-			when(!used && len(h.Disks) > 0, "a disk is unused: it is in none of the chains, which are fixed at bootstrap"))
+		if s.UsageOf(i).Mode == topology.Removed {
+			continue
+		}
+		warning := cmp.Or(when(d.Bad != "", "a disk has failed"), when(d.Warning != "", "a disk has lost its data"), when(d.Full, "a disk is full"))
 		m.note(slot, warning, "a disk is healthy again", "id", s.ID, "disk", i, "detail", cmp.Or(d.Bad, d.Warning))
 	}
 }

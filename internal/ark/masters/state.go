@@ -168,6 +168,9 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	if d := s.integrity(now, c); d != nil {
 		return d
 	}
+	if d := s.elastic(now, c); d != nil {
+		return d
+	}
 	d := s.file(now, c)
 	if d == nil {
 		return s.halt(fmt.Errorf("command %d is unknown", c.Do))

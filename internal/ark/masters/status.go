@@ -2,10 +2,12 @@ package masters
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/replica"
 )
 
 // status says how the file system is.
@@ -17,6 +19,7 @@ func (l *leader) status() *wire.Status {
 	s.Fleet, s.Inodes, s.Sessions = state.fleet, state.names.Names(), len(state.sessions)
 	s.Removed = max(0, len(state.names.Removed(0, sweepInodes+deferred))-deferred)
 	state.mu.RUnlock()
+	s.Movement, s.Fleet.Servers = l.mover.movement(s.Fleet.Rev), l.listed(s.Fleet.Servers)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	s.UpgradeWaits = l.upgradeWaits
@@ -31,11 +34,14 @@ func (l *leader) status() *wire.Status {
 	for _, one := range s.Fleet.Servers {
 		seen := wire.Seen{AgoMs: -1}
 		if o := l.seen[one.ID]; o != nil {
-			seen = wire.Seen{AgoMs: time.Since(o.at).Milliseconds(), Disks: o.disks, Deleted: o.deleted}
+			seen = wire.Seen{AgoMs: time.Since(o.at).Milliseconds(), Disks: l.mover.reach.explain(one, o.disks), Deleted: o.deleted}
 		}
 		s.Seen = append(s.Seen, seen)
 	}
 	for i := range s.Fleet.Chains {
+		if l.judge.Steady(uint32(i)) {
+			continue
+		}
 		for _, m := range s.Fleet.Chains[i].Members {
 			switch r, _ := l.judge.LastReport(m.Target); {
 			case m.State != topology.Serving:
@@ -47,4 +53,17 @@ func (l *leader) status() *wire.Status {
 		}
 	}
 	return s
+}
+
+// listed leaves out the servers that were removed and have been stopped, unless they are metadata servers.
+func (l *leader) listed(servers []topology.Server) []topology.Server {
+	if !slices.ContainsFunc(servers, func(s topology.Server) bool { return s.IsRemoved() }) {
+		return servers
+	}
+	metadata := l.m.r.Status().Members
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.DeleteFunc(slices.Clone(servers), func(s topology.Server) bool {
+		return s.IsRemoved() && !l.seen[s.ID].up() && !slices.ContainsFunc(metadata, func(m replica.MemberStatus) bool { return m.ServerID == s.ID })
+	})
 }

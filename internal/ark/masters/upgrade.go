@@ -12,7 +12,7 @@ import (
 // upgrade raises the feature level when all servers support a higher one.
 func (l *leader) upgrade() {
 	f, _ := l.m.state.now()
-	if f.Level >= topology.MaxLevel || !l.upgradable(&f) || l.rolledBack.Load() {
+	if f.Level >= topology.MaxLevel || !l.upgradable(&f, topology.MaxLevel) || l.rolledBack.Load() {
 		return
 	}
 	l.mu.Lock()
@@ -29,8 +29,8 @@ func (l *leader) upgrade() {
 	}
 }
 
-// upgradable says whether every server that matters is running with this version's feature level.
-func (l *leader) upgradable(f *topology.Fleet) bool {
+// upgradable says whether every server that matters is running with a feature level.
+func (l *leader) upgradable(f *topology.Fleet, level uint16) bool {
 	needed := make(map[uint16]bool)
 	for _, m := range l.m.r.Status().Members {
 		needed[m.ServerID] = true
@@ -40,7 +40,7 @@ func (l *leader) upgradable(f *topology.Fleet) bool {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.newest.level < topology.MaxLevel { // otherwise all had been upgraded after the backup
+	if l.newest.level < level { // otherwise all had been upgraded after the backup
 		for i := range f.Chains {
 			for _, m := range f.Chains[i].Members {
 				needed[m.Target.Slot().Server()] = true
@@ -52,7 +52,7 @@ func (l *leader) upgradable(f *topology.Fleet) bool {
 			}
 		}
 	}
-	maps.DeleteFunc(needed, func(id uint16, _ bool) bool { return l.seen[id].up() && l.seen[id].level >= topology.MaxLevel })
+	maps.DeleteFunc(needed, func(id uint16, _ bool) bool { return l.seen[id].up() && l.seen[id].level >= level })
 	l.upgradeWaits = slices.Sorted(maps.Keys(needed))
 	return len(needed) == 0
 }

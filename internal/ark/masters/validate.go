@@ -46,6 +46,9 @@ func validate(c *wire.Command) error {
 
 // levelOf is the lowest feature level at which every server applies a client's command in the same way.
 func levelOf(c *wire.Command) uint16 {
+	if c.Next != nil || c.Edit != nil || c.Tables != nil || c.Server != nil && (c.Server.Rack != "" || c.Server.Usage != nil) {
+		return topology.LevelElastic
+	}
 	newOp := c.Do >= wire.MakeNode && c.Do <= wire.SetAttr
 	if newOp || c.Set != nil || c.Node != nil || c.Replace || c.NoFollow || len(c.Written) > 0 {
 		return topology.LevelIntegrity

@@ -9,5 +9,4 @@ const (
 	maxExchanges      = 12_000_000 // while looking for a table: a second, or some for the largest
 	exchangesPerChain = 80_000     // so that small ones end sooner if there is no best table
 	orderPerChain     = 3000       // exchanges of places within chains, for each of them
-	candidates        = 64         // disks that are looked at for a place to give away
 )

@@ -7,11 +7,6 @@ import (
 	"testing"
 )
 
-const (
-	largest = 180 // disks
-	spreads = 100
-)
-
 func seeded(seed uint64) *rand.Rand { return rand.New(rand.NewPCG(seed, 1)) }
 
 // figures are what a table means when any one disk is lost.
@@ -101,135 +96,10 @@ func TestBest(t *testing.T) {
 	}
 }
 
-// TestGrow: a new disk gets its part, with the fewest moves, and any lost disk's load is still spread.
-func TestGrow(t *testing.T) {
-	table, _, err := New(6, 60, 3, seeded(1))
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i, want := range []int{25, 22, 20, 18, 16, 15, 13} {
-		disks := upTo(7 + i)
-		moves, err := table.Spread(disks)
-		if err != nil || len(moves) != want {
-			t.Errorf("%d disks: %d moves, %v; want %d", len(disks), len(moves), err, want)
-		}
-		if f := measure(t, table, disks); f.places > 1 || f.most-f.least > 2 || f.extra > 18.5 {
-			t.Errorf("%d disks: %+v", len(disks), f)
-		}
-	}
-	if moves, err := table.Spread(upTo(12)); err != nil || len(moves) > 14 {
-		t.Errorf("to drain one of 13 takes %d moves, %v; want 14 at most", len(moves), err)
-	}
-}
-
-// TestSpread: whatever disks come and go, places are even, moves are the fewest, and each can be made when it is its
-// turn.
-func TestSpread(t *testing.T) {
-	for seed := range uint64(spreads) {
-		r := seeded(seed)
-		copies := 1 + r.IntN(4)
-		n := copies + r.IntN(12)
-		table, _, err := New(n, 1+r.IntN(80), copies, r)
-		if err != nil {
-			t.Fatal(err)
-		}
-		disks := upTo(n)
-		for range 5 {
-			before := map[int]int{}
-			old := make(Table, len(table))
-			for c, chain := range table {
-				old[c] = slices.Clone(chain)
-				for _, d := range chain {
-					before[d]++
-				}
-			}
-			came, went := r.IntN(3), 0
-			for range came {
-				disks = append(disks, n)
-				n++
-			}
-			for range r.IntN(3) {
-				if len(disks) > copies {
-					i := r.IntN(len(disks))
-					disks = slices.Delete(disks, i, i+1)
-					went++
-				}
-			}
-			moves, err := table.Spread(disks)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, m := range moves {
-				i := slices.Index(old[m.Chain], m.From)
-				if i < 0 || slices.Contains(old[m.Chain], m.To) {
-					t.Fatalf("seed %d: %+v in chain %v", seed, m, old[m.Chain])
-				}
-				old[m.Chain][i] = m.To
-			}
-			if !slices.EqualFunc(old, table, slices.Equal[[]int]) {
-				t.Fatalf("seed %d: the moves lead to %v, not %v", seed, old, table)
-			}
-			f := measure(t, table, disks)
-			fewest, more := fewestMoves(before, disks, len(table)*copies), 0
-			if went > 0 {
-				more = 2
-			}
-			if f.places > 1 || len(moves) > fewest+more {
-				t.Errorf("seed %d: %d chains of %d, %d disks: %+v, %d moves, want %d", seed, len(table), copies, len(disks), f, len(moves), fewest)
-			}
-		}
-	}
-}
-
-// fewestMoves is what has to leave each disk when the fullest may keep one more.
-func fewestMoves(places map[int]int, disks []int, total int) (moves int) {
-	var have []int
-	for d, n := range places { // in any order
-		if slices.Contains(disks, d) {
-			have = append(have, n)
-		} else {
-			moves += n
-		}
-	}
-	for len(have) < len(disks) {
-		have = append(have, 0)
-	}
-	slices.Sort(have)
-	slices.Reverse(have)
-	for i, n := range have {
-		may := total / len(disks)
-		if i < total%len(disks) {
-			may++
-		}
-		moves += max(0, n-may)
-	}
-	return moves
-}
-
-// TestDouble: twice as many disks get their part without time that grows faster than the table.
-func TestDouble(t *testing.T) {
-	table := make(Table, 8*largest)
-	for c := range table {
-		for i := range 3 {
-			table[c] = append(table[c], (c*7+i*(1+c%11))%(2*largest)+0)
-		}
-	}
-	moves, err := table.Spread(upTo(4 * largest))
-	if f := measure(t, table, upTo(4*largest)); err != nil || f.places > 1 || len(moves) != 12*largest {
-		t.Errorf("%d moves, %v, %+v", len(moves), err, f)
-	}
-}
-
 func TestWrong(t *testing.T) {
 	for _, tt := range [][3]int{{2, 4, 3}, {3, 0, 3}, {3, 4, 0}, {MaxDisks + 1, 4, 3}, {3, MaxChains + 1, 3}} {
 		if _, _, err := New(tt[0], tt[1], tt[2], seeded(1)); err == nil {
 			t.Errorf("New takes %v", tt)
-		}
-	}
-	table, _, _ := New(4, 4, 3, seeded(1))
-	for _, disks := range [][]int{{0, 1}, {0, 1, 1}, {0, 1, -1}, {0, 1, MaxDisks}, nil} {
-		if _, err := table.Spread(disks); err == nil {
-			t.Errorf("Spread takes %v", disks)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -172,13 +173,27 @@ func (s *Server) Join(ctx context.Context) error {
 	}
 	disks, err := storage.Start(ctx, storage.Config{
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, MasterDir: masterDir, Chart: s.chart, Logger: s.cfg.Logger,
-		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack,
+		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, UnlistedDir: s.unlistedDir(),
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)
 	}
 	s.storage.Store(disks)
 	return nil
+}
+
+// unlistedDir is the directory of the default disk, if it has one and the server is told to use others.
+func (s *Server) unlistedDir() string {
+	dir := filepath.Join(s.cfg.Dir, "disk")
+	own, err := os.Stat(filepath.Join(dir, "disk.json"))
+	listed := func(d string) bool {
+		other, err := os.Stat(filepath.Join(d, "disk.json"))
+		return err == nil && os.SameFile(own, other)
+	}
+	if err != nil || s.cfg.Env.FS != nil || slices.ContainsFunc(s.cfg.Disks, listed) {
+		return ""
+	}
+	return dir
 }
 
 func (s *Server) masterDir() string { return filepath.Join(s.cfg.Dir, "master") }

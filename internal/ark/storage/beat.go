@@ -3,17 +3,36 @@ package storage
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
+	"gopherwood/internal/ark/heartbeat"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/planted"
 )
 
-// beat tells the master that leads how the targets are, again and again. An answer lets them go on for a lease, counted
-// from when the report was sent.
-func (s *Server) beat() {
+// heart tells the master that leads how the targets are, again and again. An answer lets them go on for a lease,
+// counted from when the report was sent.
+type heart struct {
+	s      *Server
+	sender heartbeat.Sender
+	news   chan struct{}
+}
+
+// hurry has the next heartbeat sent without waiting for its time.
+func (h *heart) hurry() { wake(h.news) }
+
+func wake(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+func (h *heart) run() {
+	s := h.s
 	clock := time.NewTicker(beatEvery)
 	defer clock.Stop()
 	usual, patient := make(chan struct{}, beatsAtOnce), make(chan struct{}, 1)
@@ -21,8 +40,10 @@ func (s *Server) beat() {
 		select {
 		case slots <- struct{}{}:
 			s.tasks.Go(func() {
-				defer func() { <-slots }()
-				s.report(timeout)
+				again := h.beat(timeout)
+				if <-slots; again {
+					h.hurry()
+				}
 			})
 			return true
 		default: // nobody answers
@@ -33,69 +54,67 @@ func (s *Server) beat() {
 		if !start(patient, 2*masters.MaxLease) { // one outlasts its lease, to find out that leases are too short
 			start(usual, s.trips.lease())
 		}
+		news := h.news
+		if !s.sleep(beatGap) || len(usual) > 0 { // a slow leader is not to get more to do
+			news = nil
+		}
 		select {
 		case <-clock.C:
+		case <-news:
 		case <-s.ctx.Done():
 			return
 		}
 	}
 }
 
-func (s *Server) report(timeout time.Duration) {
-	p := s.pulse()
-	for _, t := range s.all() {
-		if t.disk.trouble() == nil {
-			p.Reports = append(p.Reports, t.report())
+// beat sends one heartbeat, and says whether the next should follow at once.
+func (h *heart) beat(timeout time.Duration) bool {
+	s := h.s
+	p, reports, targets := s.pulse(), make([][]topology.Report, len(s.disks)), make([][]*target, len(s.disks))
+	for i, d := range s.disks {
+		if d.trouble() == nil {
+			targets[i] = d.targets()
+		}
+		for _, t := range targets[i] {
+			reports[i] = append(reports[i], t.report())
 		}
 	}
 	sent := s.now()
+	b := h.sender.Compose(sent, p, reports)
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
 	a := &wire.Heard{}
 	if s.cfg.Chart.Lead(ctx, wire.Beat, p, a) != nil {
-		return // the next one may be answered
+		h.sender.Failed()
+		return false // the next one may be answered
 	}
 	s.trips.add(sent, s.now(), a.ExtraLeaseMs)
-	sent += a.ExtraLeaseMs
 	s.checkMarks(a.Marks)
 	for _, d := range s.disks {
 		if d.trouble() == nil {
 			d.Witness(a.Changes)
 		}
 	}
-	reports := make(map[topology.TargetID]topology.Report, len(p.Reports))
-	for _, r := range p.Reports {
-		reports[r.Target] = r
-	}
-	for _, id := range a.Same {
-		if t := s.usable(id.Chain()); t != nil {
-			t.answered(sent, reports[id], nil, a.Time)
+	grants, again := h.sender.Answered(b, a)
+	for _, g := range grants {
+		// A target that was deleted and opened again meanwhile has not sent this report.
+		if t := s.targets.usable(g.Report.Target); t != nil && slices.Contains(targets[t.id.Slot().Disk()], t) {
+			t.answered(sent+a.ExtraLeaseMs, g, a.Time)
 		}
 	}
-	for i := range a.Chains {
-		if t := s.usable(a.Chains[i].ID); t != nil {
-			t.answered(sent, reports[t.id], &a.Chains[i], a.Time)
-		}
-	}
-	full := make(map[uint32]bool, len(a.Full))
-	for _, c := range a.Full {
-		full[c] = true
-	}
-	s.full.Store(&full)
+	return again
 }
 
 // pulse is a heartbeat without the targets' reports.
 func (s *Server) pulse() *wire.Pulse {
-	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay(), Deleted: s.deleted.list()}
+	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay(), Deleted: s.deleted.list(), Rack: s.cfg.Rack}
 	for _, d := range s.disks {
 		if p.Disks = append(p.Disks, d.state()); d.Err() != nil {
 			continue
 		}
 		sum := d.Summary()
 		p.Changes = max(p.Changes, sum.Witnessed)
-		if sum.Upgraded {
-			p.DiskLevel = topology.LevelIntegrity
-		}
+		p.DiskLevel = max(p.DiskLevel, d.level())
 		if sum.Highest != "" {
 			inode, _ := wire.SplitChunkID(sum.Highest)
 			p.Inode = max(p.Inode, inode)

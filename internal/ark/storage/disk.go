@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,13 +9,13 @@ import (
 	"math"
 	"slices"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/vfs"
@@ -35,15 +34,18 @@ type disk struct {
 	number uint64
 	life   uint64
 
-	reads   *semaphore.Weighted // for data that are read for clients
-	copies  *semaphore.Weighted // that bring others up to date
-	urgent  *semaphore.Weighted // chunks with a client's write, which don't wait for those
-	checks  *semaphore.Weighted // inventories that read the data
-	corrupt chan struct{}       // wakes the repair
+	reads    *semaphore.Weighted // for data that are read for clients
+	copies   *semaphore.Weighted // that bring others up to date
+	urgent   *semaphore.Weighted // chunks with a client's write, which don't wait for those
+	checks   *semaphore.Weighted // inventories that read the data
+	corrupt  chan struct{}       // wakes the repair
+	discards chan struct{}       // wakes the follower
 
 	failed   atomic.Pointer[error] // for good
 	hung     atomic.Bool           // for now
 	free     atomic.Uint64
+	capacity atomic.Uint64 // 0: unknown
+	format   atomic.Int32
 	warning  atomic.Pointer[string] // until it has been refilled
 	counters counters
 }
@@ -52,7 +54,7 @@ var errHung = errors.New("it does not complete reads or writes")
 
 func newDisk(s *Server, dir string) *disk {
 	return &disk{
-		s: s, dir: dir, fs: vfs.Watch(s.cfg.FS(dir)), log: s.cfg.Logger.With("dir", dir), corrupt: make(chan struct{}, 1),
+		s: s, dir: dir, fs: vfs.Watch(s.cfg.FS(dir)), log: s.cfg.Logger.With("dir", dir), corrupt: make(chan struct{}, 1), discards: make(chan struct{}, 1),
 		reads:  semaphore.NewWeighted(max(readBytes/int64(len(s.cfg.Dirs)), chunkstore.MaxChunkBytes)),
 		copies: semaphore.NewWeighted(copiesAtOnce), urgent: semaphore.NewWeighted(copiesAtOnce), checks: semaphore.NewWeighted(checksAtOnce),
 	}
@@ -65,6 +67,8 @@ func (d *disk) open(ctx context.Context) {
 		opened, err = chunkstore.Open(ctx, chunkstore.Config{Dir: d.dir, FS: d.fs, Logger: quiet(d.log), Lost: d.found})
 		if err == nil {
 			d.noteFree(opened.Free())
+			d.noteCapacity()
+			d.format.Store(int32(opened.Identity().Format))
 		}
 		return err
 	}, func() { _ = opened.Close() }) // nobody has used it
@@ -153,38 +157,15 @@ func (d *disk) found(t topology.TargetID, id chain.ChunkID) {
 	inode, index := wire.SplitChunkID(id)
 	d.log.Error("a chunk is corrupt, and will be repaired from another replica", "chain", t.Chain(), "inode", uint64(inode), "chunk", index)
 	d.counters.corruptions.Add(1)
-	select {
-	case d.corrupt <- struct{}{}:
-	default:
-	}
-}
-
-// follow upgrades the disk's format with the cluster, and opens the targets that the masters have placed here.
-func (d *disk) follow() {
-	for {
-		f, changed := d.s.cfg.Chart.Fleet()
-		if f.Level >= topology.LevelIntegrity {
-			if err := d.Upgrade(); err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
-				d.fail(err)
-				return
-			}
-		}
-		for i := range f.Chains {
-			if m, ok := f.Chains[i].Member(topology.TargetOf(f.Chains[i].ID, d.slot)); ok {
-				d.s.open(m.Target)
-			}
-		}
-		select {
-		case <-changed:
-		case <-d.s.ctx.Done():
-			return
-		}
-	}
+	wake(d.corrupt)
 }
 
 // measure keeps the free space up to date for heartbeats, which must not wait for a disk.
 func (d *disk) measure() {
-	for d.s.sleep(beatEvery) && d.Err() == nil {
+	for turn := 1; d.s.sleep(beatEvery) && d.Err() == nil; turn++ {
+		if turn%capacityEvery == 0 {
+			d.noteCapacity()
+		}
 		n, err := d.Free()
 		if errors.Is(err, fs.ErrNotExist) {
 			d.fail(fmt.Errorf("its directory is gone: %w", err))
@@ -203,12 +184,14 @@ func (d *disk) noteFree(n uint64, err error) {
 	d.free.Store(n)
 }
 
-// targets are those on this disk, in order.
-func (d *disk) targets() []*target {
-	all := slices.DeleteFunc(d.s.all(), func(t *target) bool { return t.disk != d })
-	slices.SortFunc(all, func(a, b *target) int { return cmp.Compare(a.id, b.id) })
-	return all
+func (d *disk) noteCapacity() {
+	if n, err := d.fs.Capacity(d.dir); err == nil {
+		d.capacity.Store(n)
+	}
 }
+
+// targets are those on this disk, in order.
+func (d *disk) targets() []*target { return d.s.targets.on(d.slot) }
 
 // state is what the masters are told.
 func (d *disk) state() wire.Room {
@@ -216,18 +199,24 @@ func (d *disk) state() wire.Room {
 		return wire.Room{Bad: err.Error()}
 	}
 	sum := d.Summary()
-	r := wire.Room{Disk: d.number, Mark: sum.Mark, Quarantined: sum.Quarantined.Bytes}
+	r := wire.Room{Disk: d.number, Mark: sum.Mark, Quarantined: sum.Quarantined.Bytes, Capacity: d.capacity.Load(), Stored: sum.Stored.Bytes}
 	if free := d.free.Load(); free != unknownSpace {
-		r.Free, r.Full = free, free < reserveBytes
+		r.Free, r.Full = free, free < masters.ReserveBytes
 	}
 	if w := d.warning.Load(); w != nil {
-		if all := d.targets(); len(all) == 0 || slices.ContainsFunc(all, func(t *target) bool { return !t.current() }) {
+		if all := d.targets(); len(all) == 0 && d.awaitsTargets() || slices.ContainsFunc(all, func(t *target) bool { return !t.current() }) {
 			r.Warning = *w
 		} else {
 			d.warning.Store(nil)
 		}
 	}
 	return r
+}
+
+// awaitsTargets says whether a disk without targets is in a chain.
+func (d *disk) awaitsTargets() bool {
+	f, _ := d.s.cfg.Chart.Fleet()
+	return f.InUse(d.slot)
 }
 
 // quiet leaves out what a table's replica says of itself.

@@ -20,8 +20,8 @@ func (in inspector) serve(r *wire.Request, q any, id *topology.TargetID, do func
 	if err := r.Decode(codec.Exact{V: q}); err != nil {
 		return err
 	}
-	t := in.s.usable(id.Chain())
-	if t == nil || t.id != *id {
+	t := in.s.targets.usable(*id)
+	if t == nil {
 		return wire.Refused(wire.NotReady, "this server has no working replica of chain %d", id.Chain())
 	}
 	in.s.tasks.Go(func() { do(t) })

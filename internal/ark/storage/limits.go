@@ -19,8 +19,13 @@ const DefaultScrubRate = 16 << 20
 const (
 	tick        = 50 * time.Millisecond // of targets
 	beatEvery   = 60 * time.Millisecond // reports to the master that leads
+	beatGap     = 5 * time.Millisecond  // at least, when a chain has changed
 	tripWindow  = 500                   // milliseconds over which their delay is measured
 	beatsAtOnce = 40                    // that are not answered
+
+	capacityEvery = 100                    // measurements of the free space, for one of the capacity
+	paceStep      = 100 * time.Millisecond // for which a move sleeps at a time, and may run ahead of its rate
+	minMoveBytes  = 4 << 10                // that a smaller chunk counts as for that rate
 
 	lookForFilesEvery = time.Second // see deletedFiles
 
@@ -57,7 +62,6 @@ const (
 	checksAtOnce = 2                      // such pages of one disk
 	expireEvery  = time.Hour              // quarantines are looked at
 
-	goneAfter    = 2 * time.Second // a server that was told to stop says nothing more by then
-	waitQuietly  = 3 * time.Second // for the masters, at the start
-	reserveBytes = 256 << 20       // of a disk are left for tables and for writes that have begun elsewhere
+	goneAfter   = 2 * time.Second // a server that was told to stop says nothing more by then
+	waitQuietly = 3 * time.Second // for the masters, at the start
 )

@@ -18,7 +18,7 @@ func (s *Server) purge(r *wire.Request) error {
 	if s.foreign(p.FileSystem) {
 		return wire.ErrForeign
 	}
-	t := s.usable(p.Chain)
+	t := s.targets.forClients(p.Chain)
 	if t == nil || !t.current() {
 		return wire.Refused(wire.NotReady, "chain %d is not on this server", p.Chain)
 	}

@@ -110,54 +110,28 @@ func (d *disk) checkOwner(fileSystem uint64, server uint16) error {
 	return nil
 }
 
-// arrange puts known disks into their places, in whatever order they are given, and the others in between. A place that
-// is in use and has no directory gets a failed disk.
-func (r *registration) arrange(f *topology.Fleet) error {
-	s := r.s
-	placed := make([]*disk, len(s.disks))
-	var others []*disk
-	for _, d := range s.disks {
-		if d.number == 0 {
-			others = append(others, d)
-			continue
-		}
-		switch p := d.Identity().Place; {
-		case p < 0 || p >= len(placed):
-			return fmt.Errorf("%s is disk %d of this server, and an earlier disk is missing: list the directories of all its disks, an empty one for a lost disk", d.dir, p)
-		case placed[p] != nil:
-			return fmt.Errorf("%s and %s are both disk %d of this server: omit the older one", placed[p].dir, d.dir, p)
-		default:
-			placed[p] = d
-		}
-	}
-	for len(placed) < topology.MaxDisks && f.InUse(topology.SlotOf(s.cfg.Server, uint8(len(placed)))) {
-		err := fmt.Errorf("disk %d of this server has no --disk: specify its directory, or an empty one", len(placed))
-		d := &disk{s: s, log: s.cfg.Logger}
-		d.failed.Store(&err)
-		placed = append(placed, d)
-	}
-	for i := range placed {
-		if placed[i] == nil {
-			placed[i], others = others[0], others[1:]
-		}
-		placed[i].slot = topology.SlotOf(s.cfg.Server, uint8(i))
-	}
-	s.disks = placed
-	return nil
-}
-
 // vet compares a disk with what the masters remember. One that has gone back in time gives up its number: to masters of
 // every version it is then a replacement, which is refilled and never a source.
 func (r *registration) vet(d *disk, f *topology.Fleet, mark uint64) {
 	var warning string
+	known, _ := f.Server(d.slot.Server())
+	removed := known.UsageOf(int(d.slot.Disk())).Mode == topology.Removed
 	switch {
 	case d.Err() != nil:
-		d.logFailure()
-		if known, _ := f.Server(d.slot.Server()); int(d.slot.Disk()) < len(known.Disks) {
+		if !removed {
+			d.logFailure()
+		}
+		if int(d.slot.Disk()) < len(known.Disks) {
 			d.number = known.Disks[d.slot.Disk()]
 		}
 		return
+	case removed && d.number != 0:
+		d.log.Warn("this disk was removed from the cluster, and is not used: omit it, or return it to service with gopherwood ark drain --cancel")
+		return
 	case !f.InUse(d.slot):
+		if mark > d.Summary().Mark {
+			d.number = 0
+		}
 		return
 	case d.number == 0 && d.Identity().FileSystem != 0:
 		warning = "its disk.json has no disk number"

@@ -44,7 +44,7 @@ func (r *repairer) run() {
 // pass tries each corrupt chunk, and returns how many are left.
 func (r *repairer) pass() (left int) {
 	for target, id := range r.d.Corrupt {
-		t := r.d.s.usable(target.Chain())
+		t := r.d.s.targets.usable(target)
 		if t == nil || r.d.s.ctx.Err() != nil {
 			continue
 		}
@@ -82,6 +82,9 @@ func (r *repair) run() error {
 		return nil
 	}
 	f, _ := t.s.cfg.Chart.Fleet()
+	if int(t.id.Chain()) >= len(f.Chains) { // a restore has forgotten it
+		return errNoIntactReplica
+	}
 	r.version, r.chain = c.Version(), f.Chains[t.id.Chain()]
 	for _, m := range r.chain.Members { // the head first
 		r.sources = append(r.sources, m.Target)

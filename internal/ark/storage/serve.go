@@ -66,11 +66,11 @@ func (s *Server) write(r *wire.Request) error {
 	if s.foreign(w.FileSystem) {
 		return wire.ErrForeign
 	}
-	t := s.usable(w.Chain)
+	t := s.targets.forClients(w.Chain)
 	switch {
 	case t == nil:
 		r.Answer(&wire.Wrote{Answer: moved}, nil, nil)
-	case !w.Change.Remove && (*s.full.Load())[w.Chain]:
+	case !w.Change.Remove && t.full.Load():
 		r.Answer(&wire.Wrote{NoSpace: true}, nil, nil)
 	default:
 		t.write(r, w)
@@ -103,7 +103,7 @@ func (s *Server) read(r *wire.Request) error {
 	if s.foreign(q.FileSystem) {
 		return wire.ErrForeign
 	}
-	t := s.usable(q.Chain)
+	t := s.targets.forClients(q.Chain)
 	if t == nil {
 		r.Answer(&wire.Shown{Answer: moved}, nil, nil)
 		return nil
@@ -158,8 +158,8 @@ func (s *Server) pass(r *wire.Request) error {
 		}
 	}
 	m.Change.Data, m.Change.Sums = r.Data, sum.Pages(m.Change.Offset, r.Data)
-	t := s.usable(m.To.Chain())
-	if t != nil && t.id == m.To && sum.All(m.Change.Offset, len(r.Data), m.Change.Sums) == p.Sum { // if not it comes again
+	t := s.targets.usable(m.To)
+	if t != nil && sum.All(m.Change.Offset, len(r.Data), m.Change.Sums) == p.Sum { // if not it comes again
 		t.receive(m)
 		if m.Kind == chain.Copy { // who brings this target up to date sends no more than its disk takes
 			s.tasks.Go(func() {

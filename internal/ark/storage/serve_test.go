@@ -17,6 +17,7 @@ import (
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/heartbeat"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/topology"
@@ -49,7 +50,8 @@ func begin(t testing.TB) *alone {
 	if err := errors.Join(s.openDisks(t.Context()), s.Err()); err != nil {
 		t.Fatal(err)
 	}
-	s.open(id)
+	target := newTarget(s, id)
+	s.targets.add(target)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -61,7 +63,7 @@ func begin(t testing.TB) *alone {
 	s.tasks.Go(s.step)
 	s.tasks.Go(func() {
 		for s.ctx.Err() == nil {
-			s.target(0).answered(s.now(), s.target(0).report(), a.chain.Load(), time.Now().UnixMicro())
+			target.answered(s.now(), heartbeat.Grant{Chain: a.chain.Load()}, time.Now().UnixMicro())
 			select {
 			case <-time.After(tick):
 			case <-s.ctx.Done():
@@ -193,10 +195,10 @@ func TestCloseWhilePurging(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.chain.Store(&topology.Chain{Version: 2, Members: []topology.Member{{Target: id}, {Target: topology.TargetOf(0, topology.SlotOf(2, 0))}}}) // the other one is away
-	a.await("the target hears of it", func() bool { return a.target(0).report().Chain == 2 })
+	a.await("the target hears of it", func() bool { return a.targets.get(id).report().Chain == 2 })
 	a.await("somebody waits", func() bool {
 		a.Post(wire.Purge, &wire.Purging{Inodes: []namespace.Inode{7}}, nil) // again, if it was sent away
-		target := a.target(0)
+		target := a.targets.get(id)
 		target.mu.Lock()
 		defer target.mu.Unlock()
 		return len(target.calls) > 0
@@ -234,7 +236,7 @@ func TestCopyWaits(t *testing.T) {
 	a := begin(t)
 	from := topology.TargetOf(0, topology.SlotOf(2, 0))
 	a.chain.Store(&topology.Chain{Version: 2, Members: []topology.Member{{Target: from}, {Target: id, State: topology.Syncing}}})
-	a.await("the target hears of it", func() bool { return a.target(0).report().Chain == 2 })
+	a.await("the target hears of it", func() bool { return a.targets.get(id).report().Chain == 2 })
 	a.disk.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: "blocks", Last: -1, Err: syscall.ENOSPC}) // then it tries again
 	before := a.disk.Count(vfs.OpWrite)
 	data := make([]byte, 1<<20)

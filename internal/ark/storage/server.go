@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"path/filepath"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,21 +16,22 @@ import (
 	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/workerpool"
 	"gopherwood/internal/vfs"
 )
 
 // Config describes a server.
 type Config struct {
-	Server    uint16
-	Addr      string   // where others reach it
-	Rack      string   // its failure domain; may be empty
-	Dirs      []string // a directory on each disk
-	MasterDir string   // of this server's metadata, if it has any
-	Chart     *routing.Chart
-	Logger    *slog.Logger
-	FS        func(dir string) vfs.FS // of each of Dirs, and of MasterDir's parent; nil: the machine's
+	Server uint16
+	Addr   string   // where others reach it
+	Rack   string   // its failure domain; may be empty
+	Dirs   []string // a directory on each disk
+	// UnlistedDir is the default disk's directory, if that holds a disk and is not among Dirs.
+	UnlistedDir string
+	MasterDir   string // of this server's metadata, if it has any
+	Chart       *routing.Chart
+	Logger      *slog.Logger
+	FS          func(dir string) vfs.FS // of each of Dirs, and of MasterDir's parent; nil: the machine's
 
 	ScrubRate  int64         // bytes a second that the scrub reads from each disk; 0: DefaultScrubRate, negative: no scrub
 	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
@@ -47,16 +46,15 @@ type Server struct {
 	room       *semaphore.Weighted // for clients' writes
 	crew       *workerpool.Crew    // for reads
 	seq        atomic.Uint64       // of its own requests
-	full       atomic.Pointer[map[uint32]bool]
+	targets    targetSet
+	heart      heart
+	shares     shares
 	trips      roundTrips
 	deleted    deletedFiles
 	replaced   atomic.Pointer[error] // by another process with this server's ID
 	ctx        context.Context
 	end        context.CancelFunc
 	tasks      sync.WaitGroup
-
-	mu      sync.RWMutex
-	targets map[uint32]*target // by chain
 }
 
 func newServer(cfg Config) *Server {
@@ -64,9 +62,9 @@ func newServer(cfg Config) *Server {
 		cfg.FS = func(string) vfs.FS { return vfs.OS() }
 	}
 	cfg.ScrubRate, cfg.Quarantine = cmp.Or(cfg.ScrubRate, DefaultScrubRate), cmp.Or(cfg.Quarantine, masters.DefaultQuarantine)
-	s := &Server{cfg: cfg, began: time.Now(), room: semaphore.NewWeighted(writeBytes), crew: workerpool.New(), targets: make(map[uint32]*target)}
+	s := &Server{cfg: cfg, began: time.Now(), room: semaphore.NewWeighted(writeBytes), crew: workerpool.New()}
 	s.ctx, s.end = context.WithCancel(context.Background())
-	s.full.Store(&map[uint32]bool{})
+	s.heart.s, s.heart.news = s, make(chan struct{}, 1)
 	s.seq.Store(uint64(s.began.UnixNano()))
 	return s
 }
@@ -86,7 +84,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		if d.Err() != nil {
 			continue
 		}
-		s.tasks.Go(d.follow)
+		s.tasks.Go(newFollower(d).run)
 		s.tasks.Go(d.measure)
 		s.tasks.Go((&repairer{d: d}).run)
 		s.tasks.Go((&scrubber{d: d}).run)
@@ -98,7 +96,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	s.tasks.Go(r.renew)
 	s.tasks.Go(s.step)
-	s.tasks.Go(s.beat)
+	s.tasks.Go(s.heart.run)
 	return s, nil
 }
 
@@ -157,7 +155,7 @@ func (s *Server) Replaced() error {
 // Close stops the server. No requests may come any more.
 func (s *Server) Close() error {
 	s.end()
-	for _, t := range s.all() {
+	for _, t := range s.targets.all() {
 		t.mu.Lock()
 		t.sendAway() // some of the tasks wait, too, and nobody tells the targets the time any more
 		t.mu.Unlock()
@@ -180,44 +178,13 @@ func (s *Server) closeDisks() error {
 	return errors.Join(errs...)
 }
 
-func (s *Server) open(id topology.TargetID) {
-	if s.target(id.Chain()) != nil {
-		return
-	}
-	t := newTarget(s, id)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.targets[id.Chain()] = t
-}
-
-// target is the one of a chain, or nil.
-func (s *Server) target(chain uint32) *target {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return s.targets[chain]
-}
-
-// usable is target, and nil also if its disk has failed or hangs.
-func (s *Server) usable(chain uint32) *target {
-	if t := s.target(chain); t != nil && t.disk.trouble() == nil {
-		return t
-	}
-	return nil
-}
-
-func (s *Server) all() []*target {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return slices.Collect(maps.Values(s.targets))
-}
-
 // step watches the disks, and tells the targets the time.
 func (s *Server) step() {
 	for s.sleep(tick) {
 		for _, d := range s.disks {
 			d.watch()
 		}
-		for _, t := range s.all() {
+		for _, t := range s.targets.all() {
 			t.tick()
 		}
 	}

@@ -27,7 +27,7 @@ type DiskStats struct {
 	Dir   string
 	State wire.Room
 	chunkstore.Summary
-	Replicas int // of chains
+	Replicas int // of chains, without those that are being added or deleted
 	Serving  int // those that are up to date
 
 	ReadBytes, WrittenBytes, ScrubbedBytes int64
@@ -51,6 +51,9 @@ func (s *Server) Stats() Stats {
 		for _, t := range d.targets() {
 			c := t.knownChain()
 			m, member := c.Member(t.id)
+			if m.Joining != 0 || !member && c.Version != 0 {
+				continue
+			}
 			if one.Replicas++; member && m.State == topology.Serving && one.State.Bad == "" {
 				one.Serving++
 			}

@@ -3,9 +3,11 @@ package storage
 import (
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/heartbeat"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/planted"
@@ -16,12 +18,16 @@ type target struct {
 	s    *Server
 	id   topology.TargetID
 	disk *disk
+	full atomic.Bool // a disk of its chain is
+	pace *pacer
 
 	mu          sync.Mutex // what follows
 	core        *chain.Target
 	chain       topology.Chain // as the master has told it last
 	time        int64          // the masters'
 	served      uint64         // version of the chain that the disk was last told it serves in
+	discarded   uint64         // version of the chain in which the leader has said that it is to be deleted
+	closed      bool           // it is being deleted
 	calls       map[*call]struct{}
 	parked      []*clientWrite
 	sending     map[transfer]*wire.IdleContext
@@ -40,7 +46,7 @@ type call struct {
 // newTarget takes up what is on the disk.
 func newTarget(s *Server, id topology.TargetID) *target {
 	t := &target{
-		s: s, id: id, disk: s.disks[id.Slot().Disk()],
+		s: s, id: id, disk: s.disks[id.Slot().Disk()], pace: newPacer(),
 		calls: make(map[*call]struct{}), sending: make(map[transfer]*wire.IdleContext), paused: make(map[chain.ChunkID]time.Time),
 		irreparable: make(map[chain.ChunkID]chain.Version),
 	}
@@ -73,6 +79,7 @@ func (t *target) report() topology.Report {
 	defer t.mu.Unlock()
 	r, sum := t.core.Report(), t.disk.SummaryOf(t.id)
 	r.Disk, r.Life, r.Fresh = t.disk.number, t.disk.life<<lifeShift|1, sum.Fresh
+	r.Deleted, r.Quarantined, r.Bytes = sum.Deleted, sum.Quarantined > 0, sum.Bytes
 	if !planted.CorruptReplicaCounted.On() {
 		r.Corrupt = sum.Corrupt
 	}
@@ -87,14 +94,19 @@ func (t *target) current() bool {
 }
 
 // answered takes the master's answer to a report: another version of the chain, or that the one it had may go on.
-func (t *target) answered(sent int64, to topology.Report, c *topology.Chain, time int64) {
+func (t *target) answered(sent int64, g heartbeat.Grant, time int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	c := g.Chain
+	if t.closed || c == nil && g.Report.Chain != t.chain.Version {
+		return // there has been news meanwhile
+	}
 	if c == nil {
-		if to.Chain != t.chain.Version {
-			return // there has been news meanwhile
-		}
 		c = &t.chain
+	}
+	if t.full.Store(g.Full); g.Discard {
+		t.discarded = c.Version
+		wake(t.disk.discards)
 	}
 	if c.Version > t.chain.Version {
 		t.chain = *c

@@ -57,6 +57,13 @@ func (t *target) sendStored(ctx context.Context, link *wire.Link, p *wire.Passed
 	case <-ctx.Done():
 		return
 	}
+	known := t.knownChain()
+	next, _ := known.Member(m.To)
+	moves := m.Kind == chain.Copy && next.Joining != 0
+	rate := func() float64 { return t.s.shares.between(t.s.cfg.Chart, t.id.Slot().Server(), m.To.Slot().Server()) }
+	if moves && !t.pace.wait(ctx, max(t.disk.Describe(t.id, m.Chunk).Length, minMoveBytes), rate) {
+		return
+	}
 	room := t.disk.copies
 	if m.Kind == chain.Update {
 		room = t.disk.urgent
@@ -75,6 +82,9 @@ func (t *target) sendStored(ctx context.Context, link *wire.Link, p *wire.Passed
 	data, err := c.Read(0, int(c.Length()))
 	c.Release()
 	m.Change.Lost, p.Sum = err != nil, data.Sum
+	if moves {
+		t.disk.counters.moved.Add(int64(len(data.Bytes)))
+	}
 	_, _ = link.Call(ctx, wire.Pass, p, data.Bytes, nil, nil) // a copy is answered when it is written there
 	buffer.Put(data.Bytes)
 }

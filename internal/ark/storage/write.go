@@ -32,7 +32,7 @@ func (t *target) submit(now int64, w *clientWrite) {
 		t.parked = append(t.parked, w)
 		return
 	}
-	if current && !w.Change.Remove && !w.Change.Whole {
+	if me, _ := t.chain.Member(t.id); current && !me.Fenced && !w.Change.Remove && !w.Change.Whole {
 		if w.wrote = t.refusePartial(w.Writing); w.wrote != (wire.Wrote{}) {
 			t.reply(w.call, w.wrote.Answer)
 			return

@@ -65,6 +65,8 @@ type Member struct {
 	Fenced bool `cbor:"8,keyasint,omitempty"`
 	// Admitted is the version of the chain in which its last resync began.
 	Admitted uint64 `cbor:"9,keyasint,omitempty"`
+	// Replaces is the disk of the member that a joining one is to replace; 0: none.
+	Replaces Slot `cbor:"10,keyasint,omitempty"`
 }
 
 // Reason is why a replica moves. Lower ones are more urgent. The numbers are on disks.

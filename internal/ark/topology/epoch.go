@@ -23,6 +23,7 @@ func (f *Fleet) BeginEpoch(epoch uint64) {
 		c.Restored = cmp.Or(c.Restored, c.Version)
 		c.Version, c.Rev, c.Members = max(c.Version+1, first), f.Rev, slices.Clone(c.Members)
 		for k := range c.Members {
+			c.Members[k].Fenced = false
 			switch m := &c.Members[k]; m.State {
 			case Serving:
 				m.State = Last

@@ -67,7 +67,7 @@ func (f *Fleet) Join(s Server) ([]uint64, error) {
 	if s.Level < f.Level {
 		return nil, fmt.Errorf("the cluster uses feature level %d, and this server supports up to %d: upgrade it", f.Level, s.Level)
 	}
-	s.Disks = slices.Clone(s.Disks)
+	s.Disks, s.Rack, s.Usage = slices.Clone(s.Disks), "", nil
 	if f.Level >= LevelIntegrity { // the disks may be newer than restored metadata
 		f.Disks = max(f.Disks, slices.Max(s.Disks))
 	}
@@ -135,22 +135,60 @@ func (f *Fleet) InUse(s Slot) bool {
 	return slices.ContainsFunc(f.Chains, func(c Chain) bool { return c.index(TargetOf(c.ID, s)) >= 0 })
 }
 
+// DisksInUse says which disks of a server are in any chain.
+func (f *Fleet) DisksInUse(server uint16) (used [MaxDisks]bool) {
+	for i := range f.Chains {
+		for _, m := range f.Chains[i].Members {
+			if s := m.Target.Slot(); s.Server() == server {
+				used[s.Disk()] = true
+			}
+		}
+	}
+	return used
+}
+
 // Change makes next the version of its chain, if it is the one after the present, and says whether it was. See
 // [Judge.Decide] for when it may. The version is then raised to least.
-func (f *Fleet) Change(next Chain, least uint64) bool {
-	if int(next.ID) >= len(f.Chains) {
-		return false
+func (f *Fleet) Change(next Chain, least uint64) bool { return f.ChangeAll([]Chain{next}, least) }
+
+// ChangeAll is [Fleet.Change] for several chains, in one revision. It says whether any has changed.
+func (f *Fleet) ChangeAll(all []Chain, least uint64) (changed bool) {
+	for _, next := range all {
+		if int(next.ID) >= len(f.Chains) {
+			continue
+		}
+		c := f.Chains[next.ID]
+		if !c.Take(next) {
+			continue
+		}
+		if !changed {
+			f.Rev, f.Chains, changed = f.Rev+1, slices.Clone(f.Chains), true
+		}
+		c.Rev, c.Version = f.Rev, max(c.Version, least)
+		f.Chains[next.ID] = c
 	}
-	c := f.Chains[next.ID]
-	next.Rev = f.Rev + 1
-	if !c.Take(next) {
-		return false
+	return changed
+}
+
+// Extend is [Fleet.Found] for a cluster that has chains already. A restore may have forgotten chains with the same
+// numbers, so the new ones begin at a version beyond theirs. restored says that disks have shown such replicas: the
+// chains then go on from those.
+func (f *Fleet) Extend(chains [][]Slot, version uint64, restored bool) error {
+	first := len(f.Chains)
+	if err := f.Found(chains); err != nil {
+		return err
 	}
-	f.Rev++
-	c.Version = max(c.Version, least)
-	f.Chains = slices.Clone(f.Chains)
-	f.Chains[next.ID] = c
-	return true
+	for i := first; i < len(f.Chains); i++ {
+		c := &f.Chains[i]
+		if c.Version, c.Forked = version, version; restored {
+			c.Restored = 1
+			continue
+		}
+		for k := range c.Members {
+			c.Members[k].Admitted = version
+		}
+	}
+	return nil
 }
 
 // Since is what has changed after a revision: all servers, tables and chains that are newer.
@@ -188,7 +226,9 @@ func (f *Fleet) Merge(n Fleet) {
 			servers = slices.Insert(servers, i, s)
 		}
 	}
-	tables := slices.DeleteFunc(slices.Clone(n.Tables), func(t Table) bool { return t.Rev <= f.Rev })
+	tables := slices.DeleteFunc(slices.Clone(n.Tables), func(t Table) bool { // after a restore the same table may be made again
+		return slices.ContainsFunc(f.Tables, func(o Table) bool { return slices.Equal(o.Chains, t.Chains) })
+	})
 	for _, c := range n.Chains {
 		switch i := int(c.ID); {
 		case i < len(chains):

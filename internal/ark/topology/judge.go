@@ -17,6 +17,10 @@ type Report struct {
 
 	Fresh   Freshness `cbor:"7,keyasint,omitzero"`
 	Corrupt int       `cbor:"8,keyasint,omitempty"` // chunks that are known to be corrupt
+
+	Deleted     uint64 `cbor:"9,keyasint,omitempty"`  // version of the chain in which its data were deleted, if it has not served since
+	Quarantined bool   `cbor:"10,keyasint,omitempty"` // it has quarantined chunks
+	Bytes       int64  `cbor:"11,keyasint,omitempty"` // of its chunks
 }
 
 // Times are in milliseconds.
@@ -42,11 +46,16 @@ type Times struct {
 type Judge struct {
 	// MinCopies is what [Chain.Min] is to be, in chains that have so many members.
 	MinCopies int
+	// Elastic says that the cluster is at [LevelElastic].
+	Elastic bool
 
 	times    Times
 	began    int64
 	heard    map[TargetID]*heard
-	proposed map[uint32]uint64 // by chain: version
+	proposed map[uint32]uint64   // by chain: version
+	replicas map[uint32][]*heard // by chain, members or not
+	rosters  map[Slot]*roster
+	steady   []bool // by chain
 }
 
 // heard is what a target has reported.
@@ -56,11 +65,17 @@ type heard struct {
 	since int64 // first report of this process
 	deaf  int64 // until then it is not heard
 	times int   // that this has happened
+
+	roster *roster // that stands for its reports
+	dated  bool    // it has been heard through a roster since this report, so it may have stored more
 }
 
 // NewJudge begins a leadership.
 func NewJudge(times Times, now int64) *Judge {
-	return &Judge{times: times, began: now, heard: make(map[TargetID]*heard), proposed: make(map[uint32]uint64)}
+	return &Judge{
+		times: times, began: now, heard: make(map[TargetID]*heard), proposed: make(map[uint32]uint64),
+		replicas: make(map[uint32][]*heard), rosters: make(map[Slot]*roster),
+	}
 }
 
 // SetEvict changes [Times.Evict]. It may be lowered only when all longer leases are over.
@@ -71,7 +86,11 @@ func (j *Judge) Heard(now int64, r Report) bool {
 	h := j.heard[r.Target]
 	if h == nil {
 		h = &heard{Report: r, since: now}
-		j.heard[r.Target] = h
+		j.heard[r.Target], j.replicas[r.Target.Chain()] = h, append(j.replicas[r.Target.Chain()], h)
+	}
+	if h.roster == nil || !h.SameAs(r) {
+		j.withdraw(r.Target.Slot())
+		j.wake(r.Target.Chain())
 	}
 	earlier := r.Disk < h.Disk || r.Disk == h.Disk && r.Life < h.Life
 	if earlier && now-h.at <= j.times.Evict { // after that it is no late one: somebody has put the old disk back
@@ -83,7 +102,7 @@ func (j *Judge) Heard(now int64, r Report) bool {
 	case now < h.deaf:
 		return false
 	}
-	h.Report, h.at = r, now
+	h.Report, h.at, h.dated = r, now, false
 	return true
 }
 
@@ -104,24 +123,26 @@ func (j *Judge) deciding(c *Chain) bool { return j.proposed[c.ID] > c.Version }
 // leads: the command carries the number of the leader's term, and is void in another, or a new leader might have answered somebody
 // who is put out by it.
 func (j *Judge) Decide(now int64, c *Chain) (next Chain, changed bool) {
-	if j.deciding(c) {
+	if j.Steady(c.ID) || j.deciding(c) {
 		return Chain{}, false
 	}
 	j.complaints(now, c)
-	next = j.successor(c)
+	if next = j.successor(c); j.Elastic {
+		j.adopt(now, &next)
+	}
 	m := next.Members
 	serving, latest, gone := 0, j.began-1, j.began-1 // how many are, when one of them was heard last, and when the last one went
 	for i := range m {
 		h := j.heard[m[i].Target]
 		if m[i].State == Syncing && j.there(now, m[i]) && h != nil && h.Chain == c.Version && (h.Whole == c.Version || h.Whole > 0 && planted.OldWholeCounts.On()) {
-			m[i].State, m[i].WasLast = Serving, false
+			m[i].State, m[i].WasLast, m[i].Joining, m[i].Replaces = Serving, false, 0, 0
 		}
 		if m[i].State == Serving {
 			switch {
 			case !j.there(now, m[i]):
 				gone = max(gone, j.gone(m[i]))
 			case h != nil:
-				latest = max(latest, h.at)
+				latest = max(latest, h.last())
 				fallthrough
 			default:
 				serving++
@@ -147,17 +168,26 @@ func (j *Judge) Decide(now int64, c *Chain) (next Chain, changed bool) {
 	if next.Writable() || next.Serving() > 0 && !j.demoteStale(now, &next) {
 		j.admit(now, &next)
 	}
-	if slices.Equal(m, c.Members) && next.Min == c.Min {
+	j.retire(now, &next, c.Version)
+	if slices.Equal(next.Members, c.Members) && next.Min == c.Min && next.Copies == c.Copies {
+		j.rest(c)
 		return Chain{}, false
 	}
-	sortByState(m)
-	j.proposed[c.ID] = next.Version
+	sortByState(next.Members)
+	j.Recall(c)
+	j.propose(&next)
 	return next, true
+}
+
+// propose notes that a version of a chain is about to be proposed.
+func (j *Judge) propose(next *Chain) {
+	j.proposed[next.ID] = next.Version
+	j.Recall(next)
 }
 
 // successor is the next version of a chain, with the same members.
 func (j *Judge) successor(c *Chain) Chain {
-	return Chain{ID: c.ID, Version: c.Version + 1, Members: slices.Clone(c.Members), Min: min(j.MinCopies, len(c.Members)), Restored: c.Restored}
+	return Chain{ID: c.ID, Version: c.Version + 1, Members: slices.Clone(c.Members), Min: min(j.MinCopies, c.Want()), Restored: c.Restored, Copies: c.Copies, Forked: c.Forked}
 }
 
 func sortByState(m []Member) {
@@ -183,7 +213,7 @@ func (j *Judge) there(now int64, m Member) bool {
 	if h == nil {
 		return now-j.began <= j.times.Evict
 	}
-	return now-h.at <= j.times.Evict && h.Disk == m.Disk && h.Life == m.Life
+	return now-h.last() <= j.times.Evict && h.Disk == m.Disk && h.Life == m.Life
 }
 
 // gone is when a member that is not there was certainly gone.
@@ -195,24 +225,48 @@ func (j *Judge) gone(m Member) int64 {
 	case h.Disk != m.Disk || h.Life != m.Life:
 		return h.since
 	}
-	return h.at + j.times.Evict/2
+	return h.last() + j.times.Evict/2
 }
 
-// admit starts the resync of a live member, unless one is under way. Once writes are possible, those that are away are
-// no longer current.
+// admit starts the resync of a live member, unless one is under way. A joining member, whose resync is long and
+// rate-limited, makes way for any other. Once writes are possible, those that are away are no longer current.
 func (j *Judge) admit(now int64, c *Chain) {
-	m, writable := c.Members, c.Writable()
-	busy := slices.ContainsFunc(m, func(m Member) bool { return m.State == Syncing })
-	for i := range m {
-		if m[i].State == Last && writable {
-			m[i].State = Out
+	writable := c.Writable()
+	var syncing, next *Member
+	for i := range c.Members {
+		m := &c.Members[i]
+		if m.State == Last && writable {
+			m.State = Out
 		}
-		m[i].WasLast = m[i].WasLast && !writable
-		if h := j.alive(now, m[i]); m[i].State >= Last && !busy && h != nil {
-			m[i].WasLast = m[i].State == Last && h.Disk == m[i].Disk
-			m[i].State, m[i].Disk, m[i].Life, busy = Syncing, h.Disk, h.Life, true
+		if m.WasLast = m.WasLast && !writable; m.State == Syncing {
+			syncing = m
+		}
+		if m.State >= Last && j.alive(now, *m) != nil && (next == nil || m.turn() < next.turn()) {
+			next = m
 		}
 	}
+	if next == nil || syncing != nil && syncing.Joining == 0 {
+		return
+	}
+	if syncing != nil {
+		syncing.interrupt()
+	}
+	h := j.heard[next.Target]
+	next.WasLast = next.State == Last && h.Disk == next.Disk && h.Deleted <= next.Admitted
+	if next.State, next.Disk, next.Life = Syncing, h.Disk, h.Life; j.Elastic {
+		next.Admitted = c.Version
+	}
+}
+
+// turn orders the members that wait for a resync.
+func (m *Member) turn() int {
+	switch {
+	case m.Joining != 0:
+		return 2
+	case m.Outgoing != 0:
+		return 1
+	}
+	return 0
 }
 
 // complaints stops hearing a target that the one before it can't reach, so that it goes out when it has stopped to
@@ -230,6 +284,7 @@ func (j *Judge) complaints(now int64, c *Chain) {
 		if now-s.deaf > j.times.HoldOff<<6 {
 			s.times = 0 // that was long ago
 		}
+		j.withdraw(s.Target.Slot())
 		s.deaf = now + j.times.Evict + j.times.HoldOff<<min(s.times, 5)
 		s.times++
 		if planted.EvictedEarly.On() {

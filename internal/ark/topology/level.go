@@ -12,5 +12,5 @@ const (
 	LevelElastic
 
 	// MaxLevel is the highest level that this version supports.
-	MaxLevel = LevelIntegrity
+	MaxLevel = LevelElastic
 )

@@ -39,16 +39,16 @@ func (f Freshness) before(o Freshness) bool {
 
 // alive returns a member's last report, from whichever process and disk; nil if there is no recent one.
 func (j *Judge) alive(now int64, m Member) *heard {
-	if h := j.heard[m.Target]; h != nil && now-h.at <= j.times.Evict {
+	if h := j.heard[m.Target]; h != nil && now-h.last() <= j.times.Evict {
 		return h
 	}
 	return nil
 }
 
 // current says whether a member's disk has every write that the metadata know to be acknowledged. A new process may
-// have, a new disk has not.
+// have; a new disk has not, nor has one that has deleted the replica since.
 func (c *Chain) current(m Member, h *heard) bool {
-	return m.State == Last && (h.Disk == m.Disk || planted.EmptyDiskServes.On()) || c.Restored != 0 && h.Fresh.Served > c.Restored
+	return m.State == Last && (h.Disk == m.Disk || planted.EmptyDiskServes.On()) && h.Deleted <= m.Admitted || c.Restored != 0 && h.Fresh.Served > c.Restored
 }
 
 // freshest returns the index of the best source among the live members that qualify; -1 if there is none.
@@ -74,7 +74,7 @@ func (j *Judge) resume(now int64, c *Chain) {
 	waited := now-h.since >= j.times.Gather
 	if c.Restored != 0 {
 		if j.reconciled(now, c, h, waited) {
-			j.restartFrom(c, i)
+			j.restartFrom(now, c, i)
 		}
 		return
 	}
@@ -100,17 +100,26 @@ func (j *Judge) reconciled(now int64, c *Chain, best *heard, waited bool) bool {
 		}
 	}
 	leasesOver := now-j.began > j.times.Evict
+	if moved, served := j.movedSinceBackup(now, c); moved { // its members say nothing about who else has been one
+		return leasesOver && (served >= c.Want() || waited && served > 0 && c.Want()-served < c.Min)
+	}
 	return leasesOver && (absent == 0 || waited && absent+replaced < c.Min)
 }
 
 // restartFrom makes one member the only current one.
-func (j *Judge) restartFrom(c *Chain, source int) {
+func (j *Judge) restartFrom(now int64, c *Chain, source int) {
+	if c.Restored != 0 {
+		j.keepAdopted(now, c)
+	}
 	for i := range c.Members {
 		c.Members[i].State = Out
 	}
 	m := &c.Members[source]
 	h := j.heard[m.Target]
 	m.State, m.Disk, m.Life, c.Restored = Serving, h.Disk, h.Life, 0
+	if m.Joining, m.Replaces = 0, 0; j.Elastic {
+		m.Admitted, c.Forked = c.Version, c.Version
+	}
 }
 
 // demoteStale says whether the member that serves a read-only chain is behind one that has returned. It is then no
@@ -125,7 +134,8 @@ func (j *Judge) demoteStale(now int64, c *Chain) bool {
 			continue
 		}
 		h := j.heard[m.Target]
-		if h == nil {
+		if h == nil || h.dated || h.roster != nil {
+			j.withdraw(m.Target.Slot())
 			return true // there is nothing to compare yet
 		}
 		if o := j.heard[c.Members[i].Target].Fresh; h.Fresh.behind(o) || h.Fresh.Torn && !o.Torn && h.Fresh.before(o) {
@@ -144,7 +154,7 @@ func (j *Judge) Promotion(now int64, c *Chain) (next Chain, ok bool) {
 		return Chain{}, false
 	}
 	next = j.successor(c)
-	j.restartFrom(&next, i)
+	j.restartFrom(now, &next, i)
 	sortByState(next.Members)
 	return next, true
 }
@@ -155,6 +165,6 @@ func (j *Judge) Propose(now int64, c, next *Chain) bool {
 	if !ok || j.deciding(c) || again.Version != next.Version || again.Members[0] != next.Members[0] {
 		return false
 	}
-	j.proposed[c.ID] = next.Version
+	j.propose(next)
 	return true
 }

@@ -47,6 +47,12 @@ const (
 	NoteOrphans                 // orphaned chunks are quarantined since Until; 0: there are none
 	Adopt                       // the orphaned chunks of Orphans become files in /lost+found
 	ExtendLeases                // no lease is longer than usual by more than Until milliseconds
+
+	// These need topology.LevelElastic.
+
+	Turns     // the chains in Next have new versions
+	Configure // applies Edit
+	AddTables // Tables are added if there are Count chains; All: disks have shown replicas of them
 )
 
 // Command changes what the masters agree on.
@@ -86,6 +92,10 @@ type Command struct {
 	Files  []FileRange       `cbor:"40,keyasint,omitempty"`
 
 	Orphans []namespace.Attr `cbor:"41,keyasint,omitempty"`
+
+	Next   []topology.Chain    `cbor:"42,keyasint,omitempty"`
+	Edit   *topology.Edit      `cbor:"43,keyasint,omitempty"`
+	Tables [][][]topology.Slot `cbor:"44,keyasint,omitempty"`
 }
 
 // FileRange is a range of a file that had been truncated Cuts times.

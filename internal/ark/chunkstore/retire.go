@@ -1,0 +1,50 @@
+package chunkstore
+
+import (
+	"slices"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/topology"
+)
+
+// Targets are those that have data here, or have been up to date and not deleted since.
+func (d *Disk) Targets() (all []topology.TargetID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for t, h := range d.live.history {
+		if h.Served > 0 || h.rows > 0 || h.quarantined > 0 {
+			all = append(all, t)
+		}
+	}
+	slices.Sort(all)
+	return all
+}
+
+// Delete deletes a target that is not in this version of its chain. The version is durable before any chunk is gone, so
+// that what a crash leaves is never taken for a complete replica. The disk must have format 3, and nobody may use the
+// target meanwhile.
+func (d *Disk) Delete(t topology.TargetID, version uint64) {
+	d.order.Lock()
+	d.log(&change{Kind: retire, Target: t, Version: chain.Version{Chain: version}}, nil)
+	writes := d.under(t)
+	d.order.Unlock()
+	for _, w := range writes {
+		d.forget(remove, w.key)
+	}
+	for some := d.someOf(t); len(some) > 0; some = d.someOf(t) {
+		for _, id := range some {
+			d.Remove(t, id)
+		}
+	}
+}
+
+// someOf returns as many of a target's chunks as can be listed without holding others up.
+func (d *Disk) someOf(t topology.TargetID) (some []chain.ChunkID) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.live.of(t, "", func(r row) bool {
+		some = append(some, r.Chunk)
+		return len(some) < gatherChanges
+	})
+	return some
+}

@@ -1,0 +1,119 @@
+// Package heartbeat is a storage server's side of the heartbeat protocol.
+//
+// The leader gives a disk whose targets are all steady the number of a roster (see topology.Judge.Enroll). The disk then
+// sends that number in place of its targets' reports, and an answer that repeats it renews all their leases. The reports
+// are sent again when one has changed, the leader has withdrawn the number, or a heartbeat has failed.
+package heartbeat
+
+import (
+	"slices"
+	"sync"
+
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// refreshMs is after how long reports are sent in which only sizes and chunk versions have changed.
+const refreshMs = 2000
+
+// Sender composes a server's heartbeats. Several may be in flight. The zero value is ready for use.
+type Sender struct {
+	mu      sync.Mutex
+	rosters [topology.MaxDisks]roster
+}
+
+// roster is what a disk's number stands for.
+type roster struct {
+	number  uint64
+	at      int64 // when the reports were made
+	reports []topology.Report
+	full    []uint32 // the chains that had a full disk
+}
+
+// Beat is one heartbeat.
+type Beat struct {
+	Pulse *wire.Pulse
+	disks []roster // number is the one that was sent, if any
+}
+
+// Grant is the leader's answer for one target: a lease, counted from when the heartbeat was sent.
+type Grant struct {
+	Report  *topology.Report // that it answers
+	Chain   *topology.Chain  // nil: the one in the report
+	Full    bool             // the chain has a full disk
+	Discard bool             // the target is no member, and is to be deleted
+}
+
+// Compose completes a pulse. reports are by disk, in the same order each time, and empty for a disk that does not work.
+// now is in milliseconds.
+func (s *Sender) Compose(now int64, p *wire.Pulse, reports [][]topology.Report) *Beat {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	b := &Beat{Pulse: p, disks: make([]roster, len(reports))}
+	for i, all := range reports {
+		r := s.rosters[i]
+		if r.number != 0 && (slices.Equal(all, r.reports) || now-r.at < refreshMs && slices.EqualFunc(all, r.reports, topology.Report.SameAs)) {
+			b.disks[i], p.Disks[i].Roster = r, r.number
+		} else {
+			b.disks[i], p.Reports = roster{at: now, reports: all}, append(p.Reports, all...)
+		}
+	}
+	return b
+}
+
+// Failed is told of a heartbeat without an answer. The next one has all reports, as a new leader needs them.
+func (s *Sender) Failed() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	clear(s.rosters[:])
+}
+
+// Answered takes the answer to a heartbeat. again says that the next one should not wait: the leader wants reports, or to
+// hear that a new version of a chain has arrived.
+func (s *Sender) Answered(b *Beat, a *wire.Heard) (grants []Grant, again bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, sent := range b.disks {
+		var number uint64
+		if i < len(a.Rosters) {
+			number = a.Rosters[i]
+		}
+		switch {
+		case sent.number == 0:
+			s.rosters[i] = roster{number, sent.at, sent.reports, a.Full}
+		case sent.number == number:
+			for k := range sent.reports {
+				grants = append(grants, Grant{Report: &sent.reports[k], Full: slices.Contains(sent.full, sent.reports[k].Target.Chain())})
+			}
+		case s.rosters[i].number == sent.number:
+			s.rosters[i], again = roster{}, true
+		}
+	}
+	return append(grants, answers(b.Pulse.Reports, a)...), again || len(a.Chains) > 0
+}
+
+// answers returns the grants for the reports that were sent.
+func answers(reports []topology.Report, a *wire.Heard) (grants []Grant) {
+	if len(reports) == 0 {
+		return nil
+	}
+	same, news := make(map[topology.TargetID]bool, len(a.Same)), make(map[topology.TargetID]*topology.Chain, len(a.Chains))
+	for _, t := range a.Same {
+		same[t] = true
+	}
+	for i := range a.Chains {
+		if i < len(a.For) {
+			news[a.For[i]] = &a.Chains[i]
+			continue
+		}
+		for _, m := range a.Chains[i].Members { // before topology.LevelElastic a server has only one of them
+			news[m.Target] = &a.Chains[i]
+		}
+	}
+	for i := range reports {
+		if t := reports[i].Target; same[t] || news[t] != nil {
+			grants = append(grants, Grant{&reports[i], news[t], slices.Contains(a.Full, t.Chain()), slices.Contains(a.Discard, t)})
+		}
+	}
+	return grants
+}

@@ -1,0 +1,191 @@
+package masters
+
+import (
+	"slices"
+
+	"gopherwood/internal/ark/rebalance"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// dispatch is one round of cancelling and starting moves.
+type dispatch struct {
+	l *leader
+	s *survey
+
+	calm, awaited, outage bool // no disk has changed lately; see survey for the others
+
+	running   []running
+	in, out   map[load]int
+	repairing bool // a move that adds redundancy waits for its turn
+	blocked   map[string]map[uint32]bool
+	finishing int // old replicas that are about to be removed
+	next      []topology.Chain
+	cancelled bool
+}
+
+type running struct {
+	wire.RunningMove
+	source topology.Slot
+}
+
+// load counts a disk's moves. Those that add redundancy don't wait for the others.
+type load struct {
+	disk   topology.Slot
+	repair bool
+}
+
+func repairs(why topology.Reason) bool { return why <= topology.Replicate }
+
+func newDispatch(l *leader, s *survey, calm bool) *dispatch {
+	return &dispatch{
+		l: l, s: s, calm: calm, awaited: s.awaited(), outage: s.massOutage(),
+		in: make(map[load]int), out: make(map[load]int), blocked: make(map[string]map[uint32]bool),
+	}
+}
+
+func (d *dispatch) block(cause string, chain uint32) {
+	if d.blocked[cause] == nil {
+		d.blocked[cause] = make(map[uint32]bool)
+	}
+	d.blocked[cause][chain] = true
+}
+
+// source is the disk that a new replica is copied from.
+func source(c *topology.Chain) topology.Slot {
+	if n := c.Serving(); n > 0 {
+		return c.Members[n-1].Target.Slot()
+	}
+	return 0
+}
+
+// change has the judge make the next version of a chain.
+func (d *dispatch) change(edit func(*topology.Judge) (topology.Chain, bool)) bool {
+	d.l.mu.Lock()
+	defer d.l.mu.Unlock()
+	if d.l.rolledBack.Load() {
+		return false
+	}
+	if f, _ := d.l.m.state.now(); f.Epoch != d.s.fleet.Epoch { // it has another judge
+		return false
+	}
+	next, ok := edit(d.l.judge)
+	if ok {
+		d.next = append(d.next, next)
+	}
+	return ok
+}
+
+// review counts the running moves, and cancels those that have lost their point.
+func (d *dispatch) review() {
+	for i := range d.s.fleet.Chains {
+		c := &d.s.fleet.Chains[i]
+		if c.Copies == 0 {
+			continue
+		}
+		switch m, ok := c.Joiner(); {
+		case !ok:
+			d.reviewOutgoing(c)
+		case d.pointless(c, m) && d.change(func(j *topology.Judge) (topology.Chain, bool) { return j.Cancel(c) }):
+			d.cancelled = true
+		default:
+			bytes, copied := d.l.sizes(c)
+			d.count(c, wire.RunningMove{Chain: c.ID, From: m.Replaces, To: m.Target.Slot(), Reason: m.Joining, Bytes: bytes, Copied: copied})
+		}
+	}
+}
+
+func (d *dispatch) count(c *topology.Chain, m wire.RunningMove) {
+	d.running = append(d.running, running{m, source(c)})
+	d.in[load{m.To, repairs(m.Reason)}]++
+	d.out[load{source(c), repairs(m.Reason)}]++
+}
+
+func (d *dispatch) reviewOutgoing(c *topology.Chain) {
+	for _, m := range c.Members {
+		if m.Stays() {
+			continue
+		}
+		d.l.mu.Lock()
+		hold := d.l.judge.Holds(d.l.now(), c, m)
+		d.l.mu.Unlock()
+		switch {
+		case hold == topology.NotHeld || m.State != topology.Serving && hold == topology.HeldData:
+			d.finishing++
+		case hold == topology.HeldData:
+			d.block(wire.CauseQuarantine, c.ID)
+		case hold == topology.HeldCorrupt:
+			d.block(wire.CauseCorrupt, c.ID)
+		case slices.ContainsFunc(c.Members, func(m topology.Member) bool { return m.Stays() && !d.s.disk(m.Target.Slot()).Up }):
+			d.block(wire.CauseDegraded, c.ID)
+		default: // a resync is under way
+			d.finishing++
+		}
+	}
+}
+
+// pointless says whether a running move can't succeed, or is no longer wanted.
+func (d *dispatch) pointless(c *topology.Chain, joiner topology.Member) bool {
+	to := d.s.disk(joiner.Target.Slot())
+	switch {
+	case to.Leave != 0, to.down > cancelAfter, to.Up && to.Room <= 0:
+		return true
+	case joiner.Joining == topology.Heal, joiner.Joining == topology.Drain:
+		return d.s.disk(joiner.Replaces).Leave == 0
+	case joiner.Joining == topology.Replicate:
+		return c.Want() >= d.s.policy.Copies && joiner.Replaces == 0 && staying(c) > c.Want()
+	}
+	return joiner.Joining == topology.Balance && d.s.policy.Paused
+}
+
+func staying(c *topology.Chain) (n int) {
+	for _, m := range c.Members {
+		if m.Stays() {
+			n++
+		}
+	}
+	return n
+}
+
+// held says why the policy or the state of the cluster keeps a move from starting; "" if they don't.
+func (d *dispatch) held(m rebalance.Move, c *topology.Chain) string {
+	optional := m.Reason >= topology.Spread
+	switch {
+	case d.s.inMaintenance() && (optional || m.Reason == topology.Heal):
+		return wire.CauseMaintenance
+	case d.outage && m.Reason == topology.Heal && c.Serving() > 1:
+		return wire.CauseOutage
+	case optional && d.awaited:
+		return wire.CauseDegraded
+	}
+	return ""
+}
+
+// start starts a move if it is its turn, and says whether the plan is done with it.
+func (d *dispatch) start(m rebalance.Move) bool {
+	c := &d.s.fleet.Chains[m.Chain]
+	if old, ok := c.Member(topology.TargetOf(c.ID, m.From)); m.From != 0 && (!ok || !old.Stays()) || m.From == 0 && staying(c) >= d.s.policy.Copies {
+		return true
+	}
+	if cause := d.held(m, c); cause != "" {
+		d.block(cause, c.ID)
+		return false
+	}
+	if m.Reason >= topology.Spread && (!d.calm || d.repairing || c.Serving() != len(c.Members) || staying(c) != len(c.Members)) {
+		return false
+	}
+	if m.To != 0 && (d.in[load{m.To, repairs(m.Reason)}] >= movesPerDisk || d.out[load{source(c), repairs(m.Reason)}] >= movesPerDisk) {
+		d.repairing = d.repairing || repairs(m.Reason)
+		return false
+	}
+	if m.To == 0 && staying(c) <= d.s.policy.Copies {
+		return true
+	}
+	if !d.change(func(j *topology.Judge) (topology.Chain, bool) { return j.Move(&d.s.fleet, c, m.From, m.To, m.Reason) }) {
+		return false
+	}
+	if m.To != 0 {
+		d.count(c, wire.RunningMove{Chain: c.ID, From: m.From, To: m.To, Reason: m.Reason, Bytes: m.Bytes})
+	}
+	return true
+}

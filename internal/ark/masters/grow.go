@@ -1,0 +1,46 @@
+package masters
+
+import (
+	"context"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/placement"
+	"gopherwood/internal/ark/rebalance"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// grow adds a table of chains when the disks have become too many for those that there are, and says whether one is due.
+//
+// The size of a table follows from the chains before it. So when a restore has forgotten tables that the disks have
+// replicas of, they are made again with the same chains, and their files can be salvaged.
+func (l *leader) grow(ctx context.Context, s *survey, calm bool) (due bool) {
+	var disks []rebalance.Disk
+	active := 0
+	for _, d := range s.disks {
+		if disks = append(disks, d.Disk); d.Leave == 0 {
+			active++
+		}
+	}
+	have := len(s.fleet.Chains)
+	l.mu.Lock()
+	forgotten := l.chainsOnDisks > have
+	l.mu.Unlock()
+	size := min(have, namespace.MaxStripe)
+	scarce := 2*have*s.policy.Copies < active*l.m.cfg.ChainsPerDisk && !s.policy.Paused && !s.inMaintenance() && !s.awaited()
+	if !forgotten && !scarce || have+size > placement.MaxChains {
+		return false
+	}
+	if !calm {
+		return true
+	}
+	table := rebalance.Place(disks, size, s.policy.Copies)
+	if table == nil {
+		return false
+	}
+	_, err := l.call(ctx, &wire.Command{Do: wire.AddTables, Level: topology.LevelElastic, Count: have, Tables: [][][]topology.Slot{table}, All: forgotten})
+	if err == nil {
+		l.m.cfg.Logger.Info("new chains created", "chains", size, "copies", s.policy.Copies)
+	}
+	return true
+}

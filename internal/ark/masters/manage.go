@@ -1,0 +1,209 @@
+package masters
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/rebalance"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/replica"
+)
+
+// manage takes an operator's request to the leader's mover.
+func (m *Master) manage(r *wire.Request) error {
+	l, err := m.leader()
+	if err != nil {
+		return err
+	}
+	q := &wire.ManageRequest{}
+	if err := r.Decode(codec.Exact{V: q}); err != nil {
+		return err
+	}
+	m.after(r, func() {
+		e, err := l.mover.manage(q)
+		if err != nil {
+			r.Refuse(err)
+			return
+		}
+		r.Answer(e, nil, nil)
+	})
+	return nil
+}
+
+func refuse(format string, args ...any) error { return wire.Refused(wire.Invalid, format, args...) }
+
+// manage makes a change if a plan shows that it can be carried out.
+func (m *mover) manage(q *wire.ManageRequest) (*wire.Estimate, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	f, ready := m.ready()
+	switch {
+	case len(f.Chains) == 0:
+		return nil, refuse("%v", errNoDisks)
+	case f.Level < topology.LevelElastic && !m.l.rolledBack.Load():
+		return nil, refuse("this needs all servers upgraded: gopherwood ark status lists those that are not")
+	case !ready:
+		return nil, wire.Refused(wire.NotReady, "the leader has not heard from all servers yet")
+	}
+	c := change{ManageRequest: q, before: f, after: f}
+	if err := c.prepare(time.Now()); err != nil {
+		return nil, err
+	}
+	c.after.Apply(&c.edit)
+	c.after.Rev = f.Rev // the chains are the same
+	s := m.surveyor.survey(c.after)
+	if slices.ContainsFunc(s.disks, func(d diskState) bool { return !d.Up && d.Leave == 0 && !d.inUse && d.down < SilentAfter }) && c.moves() {
+		return nil, wire.Refused(wire.NotReady, "a server is just joining")
+	}
+	plan := rebalance.Make(m.surveyor.cluster(s))
+	if err := c.feasible(s, plan.Stuck); err != nil {
+		return nil, err
+	}
+	if !q.DryRun && !c.edit.IsZero() {
+		ctx, cancel := context.WithTimeout(m.l.term.Context(), answerWait)
+		defer cancel()
+		if _, err := m.l.call(ctx, &wire.Command{Do: wire.Configure, Level: topology.LevelElastic, Edit: &c.edit}); err != nil {
+			return nil, wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err)
+		}
+		m.l.m.cfg.Logger.Info("an operator has changed disks or settings", "disks", len(c.edit.Modes), "mode", q.Mode, "settings", fmt.Sprintf("%+v", s.policy))
+	}
+	return m.estimate(s, plan, c.notes(s, m.l.m.r.Status().Members)), nil
+}
+
+func (m *mover) estimate(s *survey, plan rebalance.Plan, notes []string) *wire.Estimate {
+	var moving []running
+	d := newDispatch(m.l, s, false)
+	for i := range s.fleet.Chains {
+		if joiner, ok := s.fleet.Chains[i].Joiner(); ok && !d.pointless(&s.fleet.Chains[i], joiner) {
+			bytes, copied := m.l.sizes(&s.fleet.Chains[i])
+			moving = append(moving, running{wire.RunningMove{To: joiner.Target.Slot(), Bytes: bytes, Copied: copied}, source(&s.fleet.Chains[i])})
+		}
+	}
+	e := &wire.Estimate{Moves: len(moving) + len(plan.Moves), Policy: s.policy, Notes: notes}
+	e.Bytes, e.LeftMs = remaining(s, moving, plan.Moves)
+	return e
+}
+
+// change is one request of an operator.
+type change struct {
+	*wire.ManageRequest
+	before, after topology.Fleet
+	edit          topology.Edit
+}
+
+// moves says whether the change needs room on other disks.
+func (c *change) moves() bool {
+	return len(c.Disks) > 0 && c.Mode != topology.Active || c.Copies > c.before.Settings().Copies
+}
+
+// prepare turns the request into an edit.
+func (c *change) prepare(now time.Time) error {
+	if c.Mode >= topology.Removed {
+		return refuse("mode %d can't be requested", c.Mode)
+	}
+	c.edit.Modes = make(map[topology.Slot]topology.Mode)
+	for _, ref := range c.Disks {
+		s, ok := c.before.Server(ref.Server)
+		switch {
+		case !ok:
+			return refuse("there is no server %d: see gopherwood ark status", ref.Server)
+		case ref.Disk >= len(s.Disks):
+			return refuse("server %d has no disk %d; its disks are numbered from 0 to %d", s.ID, ref.Disk, len(s.Disks)-1)
+		}
+		for i := range s.Disks {
+			if (ref.Disk < 0 || ref.Disk == i) && (c.Mode == topology.Active || s.UsageOf(i).Mode != topology.Removed) {
+				c.edit.Modes[topology.SlotOf(s.ID, uint8(i))] = c.Mode
+			}
+		}
+	}
+	p, err := c.policy(now)
+	if p != c.before.Policy {
+		c.edit.Policy = &p
+	}
+	return err
+}
+
+func (c *change) policy(now time.Time) (topology.Policy, error) {
+	p, copies := c.before.Policy, c.before.Settings().Copies
+	ms := func(n int64) time.Duration { return time.Duration(n) * time.Millisecond }
+	switch {
+	case c.Copies < 0 || c.Copies > topology.MaxCopies:
+		return p, refuse("the replication factor must be from 1 to %d", topology.MaxCopies)
+	case c.Copies > 0 && c.Copies < copies && !c.AllowFewer:
+		return p, refuse("lowering the replication factor from %d to %d deletes replicas: add --force if that is intended", copies, c.Copies)
+	case c.HealAfterMs != 0 && (c.HealAfterMs < topology.MinHealAfterMs || c.HealAfterMs > topology.MaxHealAfterMs):
+		return p, refuse("the grace period must be from %v to %v", ms(topology.MinHealAfterMs), ms(topology.MaxHealAfterMs))
+	case c.MoveRate != 0 && (c.MoveRate < topology.MinMoveRate || c.MoveRate > topology.MaxMoveRate):
+		return p, refuse("the bandwidth limit must be from %d KiB to %d GiB per second", topology.MinMoveRate>>10, topology.MaxMoveRate>>30)
+	case c.MaintenanceMs != nil && (*c.MaintenanceMs < 0 || *c.MaintenanceMs > topology.MaxMaintenanceMs):
+		return p, refuse("the maintenance mode lasts for up to %v; it can be extended", ms(topology.MaxMaintenanceMs))
+	}
+	p.Copies, p.HealAfterMs, p.MoveRate = cmp.Or(c.Copies, p.Copies), cmp.Or(c.HealAfterMs, p.HealAfterMs), cmp.Or(c.MoveRate, p.MoveRate)
+	if c.Paused != nil {
+		p.Paused = *c.Paused
+	}
+	if c.MaintenanceMs != nil {
+		if p.MaintenanceUntilMs = 0; *c.MaintenanceMs > 0 {
+			p.MaintenanceUntilMs = now.UnixMilli() + *c.MaintenanceMs
+		}
+	}
+	return p, nil
+}
+
+// feasible refuses a change that leaves replicas without a place. What was stuck before is no reason.
+func (c *change) feasible(s *survey, stuck []rebalance.Stuck) error {
+	counts, bytes := make(map[rebalance.Obstacle]int), int64(0)
+	raised := s.policy.Copies > c.before.Settings().Copies
+	for _, one := range stuck {
+		server, _ := c.before.Server(one.From.Server())
+		drained := c.edit.Modes[one.From] != topology.Active && server.UsageOf(int(one.From.Disk())).Mode == topology.Active
+		if drained || raised && one.Reason == topology.Replicate && one.Why != rebalance.NoSource {
+			if counts[one.Why]++; one.Why == rebalance.NoSpace {
+				bytes += one.Bytes
+			}
+		}
+	}
+	servers := make(map[uint16]bool)
+	for _, d := range s.disks {
+		if d.Up && d.Leave == 0 {
+			servers[d.Slot.Server()] = true
+		}
+	}
+	switch {
+	case counts[rebalance.NoSource] > 0:
+		return refuse("%d chains are unavailable, so their replicas can't be moved: start their servers, or see gopherwood ark promote", counts[rebalance.NoSource])
+	case counts[rebalance.NoServer] > 0:
+		return refuse("a replication factor of %d needs as many running servers with an active disk, and there would be %d: add or start a server first", s.policy.Copies, len(servers))
+	case counts[rebalance.NoSpace] > 0:
+		return refuse("%d replicas with %d MiB don't fit on the other disks, each of which keeps %d MiB free: add a disk or remove files first",
+			counts[rebalance.NoSpace], (bytes+1<<20-1)>>20, ReserveBytes>>20)
+	}
+	return nil
+}
+
+// notes are the consequences that the operator may not expect.
+func (c *change) notes(s *survey, metadata []replica.MemberStatus) (notes []string) {
+	racks, labeled := make(map[string]bool), true
+	for _, d := range s.disks {
+		if d.Leave == 0 {
+			racks[d.Rack], labeled = true, labeled && d.Rack != ""
+		}
+	}
+	if c.moves() && labeled && len(racks) < s.policy.Copies {
+		notes = append(notes, fmt.Sprintf("there are fewer racks (%d) than replicas (%d), so replicas will share a rack", len(racks), s.policy.Copies))
+	}
+	for _, m := range metadata {
+		if c.Mode != topology.Active && slices.ContainsFunc(c.Disks, func(r wire.DiskRef) bool { return r.Server == m.ServerID && r.Disk < 0 }) {
+			notes = append(notes, fmt.Sprintf("server %d is also a metadata server, and stays one: keep it running, or replace it with gopherwood cluster first", m.ServerID))
+		}
+	}
+	if c.Copies == 2 {
+		notes = append(notes, "with two replicas, one failure stops writes unless the metadata servers run with --min-copies 1")
+	}
+	return notes
+}

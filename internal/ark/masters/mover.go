@@ -1,0 +1,139 @@
+package masters
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/ark/rebalance"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// mover starts and cancels the moves of replicas. The judge carries them through, and the chains record them, so a new
+// leader needs nothing from its predecessor.
+type mover struct {
+	l       *leader
+	reach   reachability
+	current atomic.Pointer[progress] // nil before the first step
+
+	mu       sync.Mutex // what follows; it is held for a whole step or request
+	surveyor surveyor
+	meter    meter
+	last     *survey
+	changed  time.Time // when the disks last did
+	plan     rebalance.Plan
+	planned  *survey // that the plan was made from; nil: it is void
+}
+
+func newMover(l *leader) *mover {
+	m := &mover{l: l, reach: reachability{l: l, probes: make(map[uint16]probe)}}
+	m.surveyor = surveyor{l: l, reach: &m.reach, since: make(map[topology.Slot]time.Time)}
+	return m
+}
+
+func (m *mover) run(ctx context.Context) {
+	for sleep(ctx, lookEvery) {
+		if f, ok := m.ready(); ok {
+			m.step(ctx, f)
+		}
+	}
+	m.mu.Lock() // no request starts a probe any more
+	defer m.mu.Unlock()
+	m.reach.tasks.Wait()
+}
+
+// ready returns the fleet, and whether the leader knows enough to move replicas.
+func (m *mover) ready() (topology.Fleet, bool) {
+	l := m.l
+	f, _ := l.m.state.now()
+	if f.Level < topology.LevelElastic || len(f.Chains) == 0 || l.rolledBack.Load() || l.term.Context().Err() != nil {
+		return f, false
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return f, time.Since(l.began) > SilentAfter || !slices.ContainsFunc(f.Servers, func(s topology.Server) bool { return l.seen[s.ID] == nil })
+}
+
+func (m *mover) step(ctx context.Context, f topology.Fleet) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if now, _ := m.l.m.state.now(); now.Rev > f.Rev { // a request may have come in between
+		f = now
+	}
+	s := m.surveyor.survey(f)
+	if e := s.edit(); !e.IsZero() {
+		m.record(ctx, s, e)
+		return
+	}
+	if !s.sameDisks(m.last) {
+		m.changed = s.at
+	}
+	m.last = s
+	if m.outdated(s) {
+		m.plan, m.planned = rebalance.Make(m.surveyor.cluster(s)), s
+	}
+	calm := s.at.Sub(m.changed) >= balanceAfter
+	d := newDispatch(m.l, s, calm)
+	d.review()
+	m.plan.Moves = slices.DeleteFunc(m.plan.Moves, d.start)
+	if m.l.turn(d.next); d.cancelled {
+		m.planned = nil
+	}
+	growing := m.l.grow(ctx, s, calm)
+	p := m.meter.measure(s, d, &m.plan)
+	p.Settled = p.Settled && !growing && m.planned != nil && m.planned.fleet.Rev == f.Rev
+	if before := m.current.Swap(p); before != nil && before.busy != p.busy {
+		m.logProgress(p)
+	}
+}
+
+// outdated says whether a new plan is needed. The larger the cluster, the longer one is followed.
+func (m *mover) outdated(s *survey) bool {
+	old := m.planned
+	if old == nil || !s.sameDisks(old) || s.policy != old.policy || len(s.fleet.Chains) != len(old.fleet.Chains) {
+		return true
+	}
+	age, pause := s.at.Sub(old.at), time.Duration(len(s.fleet.Chains))*planPerChain
+	return s.fleet.Rev != old.fleet.Rev && age >= pause || age >= max(planEvery, idlePlanPause*pause)
+}
+
+// record has the masters agree on what the survey has found.
+func (m *mover) record(ctx context.Context, s *survey, e *topology.Edit) {
+	if _, err := m.l.call(ctx, &wire.Command{Do: wire.Configure, Level: topology.LevelElastic, Edit: e}); err != nil {
+		return
+	}
+	log := m.l.m.cfg.Logger
+	for slot, lost := range e.Lost {
+		if lost && s.disk(slot).inUse {
+			log.Warn("a disk has been down for the grace period: its replicas are recreated elsewhere", "id", slot.Server(), "disk", slot.Disk())
+		}
+	}
+	for slot := range e.Modes {
+		log.Info("a disk is empty, and has been removed from the cluster", "id", slot.Server(), "disk", slot.Disk())
+	}
+	if e.Policy != nil {
+		log.Info("the maintenance mode has expired")
+	}
+}
+
+func (m *mover) logProgress(p *progress) {
+	if p.busy {
+		m.l.m.cfg.Logger.Info("moving replicas", "moves", len(p.Running)+p.Queued, "bytes", p.LeftBytes)
+	} else {
+		m.l.m.cfg.Logger.Info("no replicas are moving any more", "blocked", p.Blocked)
+	}
+}
+
+// movement is the progress as of a revision of the fleet.
+func (m *mover) movement(rev uint64) wire.Movement {
+	p := m.current.Load()
+	if p == nil {
+		return wire.Movement{}
+	}
+	now := p.Movement
+	now.Settled = now.Settled && p.rev == rev
+	return now
+}

@@ -1,0 +1,116 @@
+package masters
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/rebalance"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// progress is what one step of the mover has found.
+type progress struct {
+	wire.Movement
+	rev  uint64 // of the fleet
+	busy bool
+}
+
+// meter adds up what the running moves have copied.
+type meter struct {
+	moves   map[topology.TargetID]wire.RunningMove // as last seen
+	done    int64
+	samples []sample // of the last rateWindow
+}
+
+type sample struct {
+	at   time.Time
+	done int64
+}
+
+var stuckCauses = map[rebalance.Obstacle]string{rebalance.NoServer: wire.CauseServers, rebalance.NoSpace: wire.CauseSpace, rebalance.NoSource: wire.CauseUnavailable}
+
+func (m *meter) measure(s *survey, d *dispatch, plan *rebalance.Plan) *progress {
+	p := &progress{rev: s.fleet.Rev}
+	for _, r := range d.running {
+		p.Running = append(p.Running, r.RunningMove)
+	}
+	var queued []rebalance.Move
+	for _, move := range plan.Moves {
+		if d.held(move, &s.fleet.Chains[move.Chain]) == "" {
+			queued = append(queued, move)
+		}
+	}
+	for _, stuck := range plan.Stuck {
+		d.block(stuckCauses[stuck.Why], stuck.Chain)
+	}
+	for _, cause := range slices.Sorted(maps.Keys(d.blocked)) {
+		p.Blocked = append(p.Blocked, wire.Blocked{Cause: cause, Chains: len(d.blocked[cause])})
+	}
+	p.Queued, p.busy, p.HealInMs = len(queued), len(d.running)+len(queued)+d.finishing > 0, s.gracePeriods()
+	p.Settled = !p.busy && len(p.Blocked)+len(d.next) == 0 && !d.awaited
+	p.LeftBytes, p.LeftMs = remaining(s, d.running, queued)
+	if !p.busy {
+		*m = meter{}
+		return p
+	}
+	p.DoneBytes, p.Rate = m.add(s, p.Running)
+	if p.Rate > 0 {
+		p.LeftMs = max(p.LeftMs, int64(float64(p.LeftBytes)*1000/float64(p.Rate)))
+	}
+	return p
+}
+
+// add takes the running moves, and returns the bytes so far and per second.
+func (m *meter) add(s *survey, running []wire.RunningMove) (done, rate int64) {
+	now := make(map[topology.TargetID]wire.RunningMove, len(running))
+	for _, r := range running {
+		id := topology.TargetOf(r.Chain, r.To)
+		r.Copied = max(r.Copied, m.moves[id].Copied)
+		if now[id] = r; m.moves != nil { // what is there at first is an earlier leader's work
+			m.done += r.Copied - m.moves[id].Copied
+		}
+		delete(m.moves, id)
+	}
+	for id, r := range m.moves {
+		if _, completed := s.fleet.Chains[r.Chain].Member(id); completed {
+			m.done += max(0, r.Bytes-r.Copied)
+		}
+	}
+	m.moves = now
+	m.samples = append(slices.DeleteFunc(m.samples, func(o sample) bool { return s.at.Sub(o.at) > rateWindow }), sample{s.at, m.done})
+	if first := m.samples[0]; s.at.Sub(first.at) >= minRateWindow {
+		rate = int64(float64(m.done-first.done) / s.at.Sub(first.at).Seconds())
+	}
+	return m.done, rate
+}
+
+// remaining returns the bytes that are left to copy, and how long the busiest server needs for them at the limit.
+func remaining(s *survey, running []running, queued []rebalance.Move) (bytes, ms int64) {
+	in, out := make(map[uint16]int64), make(map[uint16]int64)
+	var most int64
+	add := func(from, to topology.Slot, n int64) {
+		in[to.Server()] += n
+		out[from.Server()] += n
+		bytes, most = bytes+n, max(most, in[to.Server()], out[from.Server()])
+	}
+	for _, r := range running {
+		add(r.source, r.To, r.Bytes-r.Copied)
+	}
+	for _, m := range queued {
+		add(source(&s.fleet.Chains[m.Chain]), m.To, m.Bytes)
+	}
+	return bytes, int64(float64(most) * 1000 / float64(s.policy.MoveRate))
+}
+
+// gracePeriods returns what is left of them for the disks that are down and have replicas.
+func (s *survey) gracePeriods() map[topology.Slot]int64 {
+	left := make(map[topology.Slot]int64)
+	for _, d := range s.disks {
+		if !d.Up && d.Leave == 0 && d.inUse {
+			left[d.Slot] = max(1, s.policy.HealAfterMs-d.down.Milliseconds(), s.policy.MaintenanceUntilMs-s.at.UnixMilli())
+		}
+	}
+	return left
+}

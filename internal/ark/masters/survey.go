@@ -1,0 +1,204 @@
+package masters
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/rebalance"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// survey is the state of all disks at one moment.
+type survey struct {
+	fleet  topology.Fleet
+	policy topology.Policy
+	at     time.Time
+	disks  []diskState // in the order of the fleet
+	index  map[topology.Slot]int
+}
+
+type diskState struct {
+	rebalance.Disk
+	topology.Usage
+	down  time.Duration // for how long
+	rack  string        // that its server reports
+	inUse bool
+}
+
+// disk returns the state of a disk. One that its server no longer lists is lost.
+func (s *survey) disk(slot topology.Slot) diskState {
+	if i, ok := s.index[slot]; ok {
+		return s.disks[i]
+	}
+	return diskState{Disk: rebalance.Disk{Slot: slot, Leave: topology.Heal}}
+}
+
+func (s *survey) inMaintenance() bool { return s.at.UnixMilli() < s.policy.MaintenanceUntilMs }
+
+// awaited says whether a disk is down that is expected back.
+func (s *survey) awaited() bool {
+	return slices.ContainsFunc(s.disks, func(d diskState) bool { return !d.Up && d.Leave == 0 })
+}
+
+// massOutage says whether so much is down that the cause is probably power or the network, and not the disks.
+func (s *survey) massOutage() bool {
+	type rack struct{ up, down map[uint16]bool }
+	racks, servers := make(map[string]rack), make(map[uint16]bool)
+	all, down := 0, 0
+	for _, d := range s.disks {
+		if !d.inUse || d.Mode != topology.Active {
+			continue
+		}
+		if racks[d.Rack].up == nil {
+			racks[d.Rack] = rack{make(map[uint16]bool), make(map[uint16]bool)}
+		}
+		if all++; d.Up {
+			racks[d.Rack].up[d.Slot.Server()] = true
+		} else {
+			down, servers[d.Slot.Server()], racks[d.Rack].down[d.Slot.Server()] = down+1, true, true
+		}
+	}
+	for name, r := range racks {
+		if name != "" && len(r.up) == 0 && len(r.down) > 1 {
+			return true
+		}
+	}
+	return len(servers) > 1 && down*outageShare > all
+}
+
+// surveyor makes surveys, and remembers what one alone can't show.
+type surveyor struct {
+	l     *leader
+	reach *reachability
+	since map[topology.Slot]time.Time // when disks that are down were last seen working
+	rev   uint64                      // of the fleet that inUse is for
+	inUse map[topology.Slot]bool
+}
+
+func (v *surveyor) survey(f topology.Fleet) *survey {
+	if v.rev != f.Rev {
+		v.rev, v.inUse = f.Rev, make(map[topology.Slot]bool, len(v.inUse))
+		for i := range f.Chains {
+			for _, m := range f.Chains[i].Members {
+				v.inUse[m.Target.Slot()] = true
+			}
+		}
+	}
+	s := &survey{fleet: f, policy: f.Settings(), at: time.Now(), disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse))}
+	for _, server := range f.Servers {
+		v.l.mu.Lock()
+		seen := v.l.seen[server.ID]
+		v.l.mu.Unlock()
+		used := false
+		for i := range server.Disks {
+			used = used || v.inUse[topology.SlotOf(server.ID, uint8(i))]
+		}
+		up := seen.up() && (used || server.IsRemoved() || v.reach.check(server))
+		for i := range server.Disks {
+			d := v.disk(&server, i, seen, up)
+			s.index[d.Slot], s.disks = len(s.disks), append(s.disks, d)
+		}
+	}
+	return s
+}
+
+func (v *surveyor) disk(server *topology.Server, i int, seen *seen, up bool) diskState {
+	d := diskState{Disk: rebalance.Disk{Slot: topology.SlotOf(server.ID, uint8(i)), Rack: server.Rack}, Usage: server.UsageOf(i), rack: server.Rack}
+	var room wire.Room
+	if seen != nil && i < len(seen.disks) {
+		room, d.rack = seen.disks[i], seen.rack
+	}
+	d.Up, d.Capacity, d.inUse = up && room.Bad == "" && room.Disk == server.Disks[i], room.Capacity, v.inUse[d.Slot]
+	if d.Room = int64(min(room.Free, unknownRoom)) - ReserveBytes; room.Free == 0 && !room.Full { // it can't tell
+		d.Room = unknownRoom
+	}
+	switch {
+	case d.Mode != topology.Active:
+		d.Leave = topology.Drain
+	case d.Lost && !d.Up:
+		d.Leave = topology.Heal
+	}
+	if d.Up {
+		delete(v.since, d.Slot)
+		return d
+	}
+	if _, known := v.since[d.Slot]; !known {
+		if v.since[d.Slot] = time.Now(); seen != nil && !seen.up() {
+			v.since[d.Slot] = seen.at
+		}
+	}
+	d.down = time.Since(v.since[d.Slot])
+	return d
+}
+
+// cluster is what a plan is made from.
+func (v *surveyor) cluster(s *survey) rebalance.Cluster {
+	c := rebalance.Cluster{Copies: s.policy.Copies, Balance: !s.policy.Paused, Chains: make([]rebalance.Chain, len(s.fleet.Chains))}
+	for _, d := range s.disks {
+		c.Disks = append(c.Disks, d.Disk)
+	}
+	for i := range s.fleet.Chains {
+		chain, one := &s.fleet.Chains[i], &c.Chains[i]
+		var copied int64
+		one.Bytes, copied = v.l.sizes(chain)
+		one.Serving, one.Whole = chain.Serving(), chain.Head() != 0
+		for _, m := range chain.Members {
+			if !m.Stays() {
+				continue
+			}
+			if one.Disks = append(one.Disks, m.Target.Slot()); m.Joining == 0 {
+				one.Whole = one.Whole && m.State == topology.Serving
+			} else if at, ok := s.index[m.Target.Slot()]; ok {
+				one.Joining = m.Target.Slot()
+				c.Disks[at].Room -= one.Bytes - copied
+			}
+		}
+	}
+	return c
+}
+
+// sizes returns the bytes of a chain's replica, and how many of them its joining member has.
+func (l *leader) sizes(c *topology.Chain) (bytes, copied int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, m := range c.Members {
+		switch r, _ := l.judge.LastReport(m.Target); {
+		case m.Joining != 0:
+			copied = r.Bytes
+		case m.State == topology.Serving:
+			bytes = max(bytes, r.Bytes)
+		}
+	}
+	return bytes, min(bytes, copied)
+}
+
+// edit returns what has to be recorded about the disks: racks, which are lost or back, and which have become removed.
+func (s *survey) edit() *topology.Edit {
+	e := &topology.Edit{Racks: make(map[uint16]string), Modes: make(map[topology.Slot]topology.Mode), Lost: make(map[topology.Slot]bool)}
+	for _, d := range s.disks {
+		if d.rack != d.Rack && topology.CheckRack(d.rack) == nil {
+			e.Racks[d.Slot.Server()] = d.rack
+		}
+		switch {
+		case d.Mode == topology.Removing && !d.inUse:
+			e.Modes[d.Slot] = topology.Removed
+		case d.Lost && d.Up:
+			e.Lost[d.Slot] = false
+		case !d.Lost && !d.Up && d.Mode == topology.Active && d.down.Milliseconds() >= s.policy.HealAfterMs && !s.inMaintenance():
+			e.Lost[d.Slot] = true
+		}
+	}
+	if p := s.fleet.Policy; p.MaintenanceUntilMs != 0 && !s.inMaintenance() {
+		p.MaintenanceUntilMs, e.Policy = 0, &p
+	}
+	return e
+}
+
+// sameDisks says whether two surveys have the same disks in the same states.
+func (s *survey) sameDisks(o *survey) bool {
+	return o != nil && slices.EqualFunc(s.disks, o.disks, func(a, b diskState) bool {
+		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Rack, b.Rack), cmp.Compare(a.Leave, b.Leave)) == 0 && a.Up == b.Up
+	})
+}

@@ -1,0 +1,150 @@
+package rebalance
+
+import (
+	"slices"
+
+	"gopherwood/internal/ark/topology"
+)
+
+// layout is a placement on its way to be the right one.
+type layout struct {
+	copies  int
+	perRack int     // replicas of a chain that a rack may have
+	unit    float64 // bytes of the mean chain
+	takers  []*disk // the disks that may get replicas
+	chains  []chain
+	shared  map[[2]topology.Slot]int // chains that two disks have in common
+}
+
+type disk struct {
+	Disk
+	rack   int
+	weight float64 // its capacity; the mean is 1
+	chains []*chain
+	size   float64 // of those, in units
+}
+
+type chain struct {
+	Chain
+	id       uint32
+	size     float64 // in units
+	home, at []*disk // where it is, and where it should be
+}
+
+func newLayout(c Cluster) *layout {
+	l := &layout{copies: c.Copies, chains: make([]chain, len(c.Chains)), shared: make(map[[2]topology.Slot]int)}
+	disks := l.addDisks(c.Disks)
+	for _, one := range c.Chains {
+		l.unit += float64(one.Bytes) / float64(len(c.Chains))
+	}
+	l.unit = max(l.unit, 1)
+	for i, one := range c.Chains {
+		ch := &l.chains[i]
+		*ch = chain{Chain: one, id: uint32(i), size: float64(one.Bytes) / l.unit}
+		for _, slot := range one.Disks {
+			if disks[slot] == nil {
+				disks[slot] = &disk{Disk: Disk{Slot: slot, Leave: topology.Heal}, rack: -int(slot.Server()), weight: 1}
+			}
+			l.put(ch, disks[slot])
+		}
+		ch.home = slices.Clone(ch.at)
+	}
+	return l
+}
+
+// addDisks works out the racks and weights.
+func (l *layout) addDisks(all []Disk) map[topology.Slot]*disk {
+	disks, numbers, racks := make(map[topology.Slot]*disk, len(all)), make(map[string]int), make(map[int]bool)
+	var total, known float64
+	for _, one := range all {
+		d := &disk{Disk: one, rack: -int(one.Slot.Server()), weight: 1}
+		if one.Rack != "" {
+			if numbers[one.Rack] == 0 {
+				numbers[one.Rack] = len(numbers) + 1
+			}
+			d.rack = numbers[one.Rack]
+		}
+		if disks[one.Slot] = d; one.Leave != 0 {
+			continue
+		}
+		if racks[d.rack] = true; one.Up {
+			l.takers = append(l.takers, d)
+		}
+		if one.Capacity > 0 {
+			total, known = total+float64(one.Capacity), known+1
+		}
+	}
+	for _, d := range l.takers {
+		if d.Capacity > 0 {
+			d.weight = float64(d.Capacity) * known / total
+		}
+	}
+	l.perRack = (l.copies + max(len(racks), 1) - 1) / max(len(racks), 1)
+	return disks
+}
+
+func pair(a, b *disk) [2]topology.Slot {
+	return [2]topology.Slot{min(a.Slot, b.Slot), max(a.Slot, b.Slot)}
+}
+
+func (l *layout) put(c *chain, d *disk) {
+	for _, o := range c.at {
+		l.shared[pair(d, o)]++
+	}
+	c.at, d.chains, d.size = append(c.at, d), append(d.chains, c), d.size+c.size
+}
+
+// move takes a replica from one disk and gives it to another; either may be nil. Space that a real replica leaves is
+// not counted on, as it is free only later.
+func (l *layout) move(c *chain, from, to *disk) {
+	if from != nil {
+		c.at = slices.DeleteFunc(c.at, func(d *disk) bool { return d == from })
+		from.chains, from.size = slices.DeleteFunc(from.chains, func(o *chain) bool { return o == c }), from.size-c.size
+		for _, o := range c.at {
+			l.shared[pair(from, o)]--
+		}
+		from.Room += c.needs(from)
+	}
+	if to != nil {
+		l.put(c, to)
+		to.Room -= c.needs(to)
+	}
+}
+
+// needs is the space that the chain takes on a disk if it is given to that.
+func (c *chain) needs(d *disk) int64 {
+	if slices.Contains(c.home, d) {
+		return 0
+	}
+	return c.Bytes + c.Bytes/overheadShare
+}
+
+func sameServer(a, b *disk) bool { return a.Slot.Server() == b.Slot.Server() }
+func sameRack(a, b *disk) bool   { return a.rack == b.rack }
+
+// crowding is how bad it is to have a replica on to instead of from: 0 if the failure domains are as they should be,
+// and onSameServer at worst.
+func (l *layout) crowding(replicas []*disk, from, to *disk) int {
+	inRack := 1
+	for _, o := range replicas {
+		switch {
+		case o == from:
+		case sameServer(o, to):
+			return onSameServer
+		case sameRack(o, to) && o.Leave == 0:
+			inRack++
+		}
+	}
+	return max(0, inRack-l.perRack)
+}
+
+// overlap makes a disk a slightly worse choice for each chain that it already shares with the chain's other disks: the
+// fewer they are, the more disks share the work for a lost one.
+func (l *layout) overlap(c *chain, from, to *disk) (penalty float64) {
+	for _, o := range c.at {
+		if o != from {
+			penalty += overlapPenalty * float64(l.shared[pair(to, o)])
+		}
+	}
+	return penalty
+}

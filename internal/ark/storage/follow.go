@@ -1,0 +1,112 @@
+package storage
+
+import (
+	"errors"
+	"syscall"
+
+	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/topology"
+)
+
+// follower keeps a disk's format and its set of targets in line with the cluster.
+type follower struct {
+	d       *disk
+	rev     uint64                       // of the fleet that it has followed
+	deleted map[topology.TargetID]uint64 // by this process: in which version of the chain
+}
+
+// newFollower opens the targets that the disk has data of, whether or not they are in their chains: the leader decides
+// what becomes of them.
+func newFollower(d *disk) *follower {
+	w := &follower{d: d, deleted: make(map[topology.TargetID]uint64)}
+	for _, id := range d.Targets() {
+		if id.Slot() == d.slot && d.level() >= topology.LevelElastic {
+			w.open(id)
+		}
+	}
+	return w
+}
+
+func (w *follower) run() {
+	d := w.d
+	for {
+		f, changed := d.s.cfg.Chart.Fleet()
+		if f.Level >= topology.LevelIntegrity {
+			if err := d.Upgrade(int(f.Level) + 1); err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
+				d.fail(err)
+				return
+			}
+			d.format.Store(int32(d.Identity().Format))
+		}
+		w.discard()
+		w.follow(&f)
+		select {
+		case <-changed:
+		case <-d.discards:
+		case <-d.s.ctx.Done():
+			return
+		}
+	}
+}
+
+// follow opens the targets that the masters have placed here, and has the leader asked about chains that have changed.
+func (w *follower) follow(f *topology.Fleet) {
+	for i := range f.Chains {
+		c := &f.Chains[i]
+		if c.Rev <= w.rev {
+			continue
+		}
+		id := topology.TargetOf(c.ID, w.d.slot)
+		if _, member := c.Member(id); member && c.Version > w.deleted[id] {
+			w.open(id)
+		}
+		if t := w.d.s.targets.get(id); t != nil && t.knownChain().Version < c.Version {
+			w.d.s.heart.hurry()
+		}
+	}
+	w.rev = f.Rev
+}
+
+func (w *follower) open(id topology.TargetID) {
+	if s := w.d.s; s.targets.get(id) == nil {
+		s.targets.add(newTarget(s, id))
+	}
+}
+
+// discard deletes the targets that the leader has given up.
+func (w *follower) discard() {
+	d := w.d
+	for _, t := range d.targets() {
+		if version, ok := t.close(); ok {
+			d.s.targets.remove(t)
+			d.Delete(t.id, version)
+			d.Reclaim()
+			w.deleted[t.id], w.rev = version, 0 // it may have been added again since
+			d.log.Debug("deleted a replica that has moved", "chain", t.id.Chain())
+		}
+	}
+}
+
+// level is the highest feature level that the disk has been used at.
+func (d *disk) level() uint16 {
+	switch {
+	case d.format.Load() >= chunkstore.FormatElastic:
+		return topology.LevelElastic
+	case d.Summary().Upgraded:
+		return topology.LevelIntegrity
+	}
+	return topology.LevelInitial
+}
+
+// close ends a target for good if the leader has discarded it in the version of the chain that it knows, and returns
+// that version.
+func (t *target) close() (version uint64, ok bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.discarded == 0 || t.discarded != t.chain.Version || t.disk.level() < topology.LevelElastic {
+		return 0, false
+	}
+	t.closed = true
+	t.sendAway()
+	return t.discarded, true
+}
