@@ -3,6 +3,7 @@
 //
 //	clients ── Do, Ask ──▶ any master ──▶ replica ──▶ State: fleet and names, the same on each
 //	storage ── Beat ─────▶ the one that leads: decides who is in a chain (topology.Judge), expires sessions, has removed files' chunks removed
+//	admins ─── Manage ───▶ the one that leads: moves replicas between disks (package rebalance)
 //	both ───── Follow ───▶ any master: what has changed in the fleet
 //
 // A command of a client is carried out once, however often and to whichever master it is sent: a session's channel has

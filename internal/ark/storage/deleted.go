@@ -18,11 +18,11 @@ type deletedFiles struct {
 }
 
 // watch looks for files until the server stops. Each file system needs a goroutine of its own, as it may hang.
-func (d *deletedFiles) watch(s *Server, fsys vfs.FS, names ...string) {
+func (d *deletedFiles) watch(s *Server, fsys vfs.FS, needed func() bool, names ...string) {
 	for s.sleep(lookForFilesEvery) {
 		for _, name := range names {
 			_, err := fsys.Stat(name)
-			if d.note(name, errors.Is(err, fs.ErrNotExist)) {
+			if d.note(name, errors.Is(err, fs.ErrNotExist) && needed()) {
 				s.cfg.Logger.Error("a file has been deleted, so its directory will not survive a restart: see gopherwood ark status", "file", name)
 			}
 		}

@@ -213,6 +213,13 @@ func (d *disk) state() wire.Room {
 	return r
 }
 
+// needed is false for a disk that has been drained.
+func (d *disk) needed() bool {
+	f, _ := d.s.cfg.Chart.Fleet()
+	me, _ := f.Server(d.slot.Server())
+	return me.UsageOf(int(d.slot.Disk())).Mode == topology.Active || f.InUse(d.slot)
+}
+
 // awaitsTargets says whether a disk without targets is in a chain.
 func (d *disk) awaitsTargets() bool {
 	f, _ := d.s.cfg.Chart.Fleet()

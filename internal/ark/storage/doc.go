@@ -9,7 +9,7 @@
 // sent or written is done by others, so nobody waits with the lock.
 //
 // Several times in every lease the server tells the leading master how its targets are. Those that are answered may go
-// on.
+// on. A target that has left its chain is deleted when the leader says so, and the copies that fill a new one are paced.
 //
 // Each disk is watched, scrubbed and repaired by goroutines of its own. One that fails or hangs is left out of the
 // reports; one that has gone back in time joins as a replacement. A corrupt chunk is replaced in place, from any replica

@@ -16,8 +16,8 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/heartbeat"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/topology"

@@ -89,10 +89,12 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		s.tasks.Go((&repairer{d: d}).run)
 		s.tasks.Go((&scrubber{d: d}).run)
 		s.tasks.Go(d.expire)
-		s.tasks.Go(func() { s.deleted.watch(s, d.fs, chunkstore.VitalFiles(d.dir)...) })
+		s.tasks.Go(func() { s.deleted.watch(s, d.fs, d.needed, chunkstore.VitalFiles(d.dir)...) })
 	}
 	if dir := s.cfg.MasterDir; dir != "" {
-		s.tasks.Go(func() { s.deleted.watch(s, s.cfg.FS(filepath.Dir(dir)), chunkstore.ReplicaIdentity(dir)) })
+		s.tasks.Go(func() {
+			s.deleted.watch(s, s.cfg.FS(filepath.Dir(dir)), func() bool { return true }, chunkstore.ReplicaIdentity(dir))
+		})
 	}
 	s.tasks.Go(r.renew)
 	s.tasks.Go(s.step)

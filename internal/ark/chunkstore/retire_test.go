@@ -1,0 +1,54 @@
+package chunkstore
+
+import (
+	"bytes"
+	"fmt"
+	"testing"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/codec/codectest"
+	"gopherwood/internal/vfs"
+	"gopherwood/replica"
+)
+
+func TestFormat3(t *testing.T) {
+	m, restored := machineOf(t), machineOf(t)
+	id := chapters()[1].Target
+	last := &change{Kind: retire, Target: id, Version: chain.Version{Chain: 9}}
+	for _, c := range append(chapters(), &change{Kind: upgrade}, &change{Kind: serve, Target: id, Version: chain.Version{Chain: 3}}, last) {
+		m.Apply(replica.Command{Data: codec.Append(nil, c)})
+	}
+	snapshot := codectest.Snapshot(t, m)
+	codectest.Lines(t, "testdata/table-3", fmt.Sprintf("%x\n%x\n", codec.Append(nil, last), snapshot))
+	if err := restored.Restore(bytes.NewReader(snapshot)); err != nil {
+		t.Fatal(err)
+	}
+	if h := restored.durable.history[id]; h.Deleted != 9 || h.Served != 0 || h.rows != 2 {
+		t.Errorf("%+v", h)
+	}
+}
+
+// TestDelete: a disk of format 2 keeps its data through the upgrade, and a deleted target leaves only its tombstone.
+func TestDelete(t *testing.T) {
+	mem := vfs.NewMem(1)
+	d := openUpgraded(t, mem)
+	commitIt(t, d, "a", 1, chain.Change{Data: some(1, 100_000)})
+	id := d.Targets()[0]
+	d.Serve(id, 4)
+	mustClose(t, d)
+	d = mustOpen(t, mem)
+	if err := d.Upgrade(FormatElastic); err != nil || d.SummaryOf(id).Bytes != 100_000 {
+		t.Fatal(d.SummaryOf(id), err)
+	}
+	d.Delete(id, 9)
+	mustClose(t, d)
+	d = openUpgraded(t, mem)
+	defer mustClose(t, d)
+	if got := d.SummaryOf(id); got != (TargetSummary{Deleted: 9}) || len(d.Targets()) > 0 || d.Summary().Stored.Chunks > 0 || d.Identity().Format != FormatElastic {
+		t.Errorf("%+v, targets %v, %+v", got, d.Targets(), d.Identity())
+	}
+	if d.Serve(id, 12); d.SummaryOf(id).Deleted != 0 {
+		t.Error("the tombstone outlasts a new replica")
+	}
+}
