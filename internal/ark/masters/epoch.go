@@ -43,7 +43,7 @@ func (l *leader) detectRollback(f *topology.Fleet, p *wire.Pulse) {
 			continue
 		}
 		known := f.Chains[id].Version
-		if _, heard := l.judge.LastReport(r.Target); !heard && id < len(l.base) {
+		if !l.reported[r.Target] && id < len(l.base) {
 			known = l.base[id].Version // it can't have learned a later one from this leader
 		}
 		if v := max(r.Chain, r.Fresh.Served, r.Fresh.Stored[0], r.Deleted); v > known {
@@ -81,6 +81,7 @@ func (l *leader) beginEpoch() {
 	defer l.mu.Unlock()
 	l.judge, l.base, l.newest.deferred = topology.NewJudge(Times, l.now()), f.Chains, false
 	l.baseChanges, _ = s.age()
+	clear(l.reported)
 	l.judge.SetEvict(l.leases.evict())
 	l.judge.MinCopies = l.m.cfg.MinCopies
 	l.rolledBack.Store(false)

@@ -43,7 +43,7 @@ func (l *leader) hear(p *wire.Pulse) ([]bool, error) {
 	}
 	heard := make([]bool, len(p.Reports))
 	for i, r := range p.Reports {
-		heard[i] = l.judge.Heard(now, r)
+		heard[i], l.reported[r.Target] = l.judge.Heard(now, r), true
 	}
 	return heard, nil
 }

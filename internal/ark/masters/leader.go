@@ -32,8 +32,9 @@ type leader struct {
 
 	mu            sync.Mutex // what follows
 	judge         *topology.Judge
-	base          []topology.Chain // as the judge found them
-	baseChanges   uint64           // likewise; see lineage
+	base          []topology.Chain           // as the judge found them
+	baseChanges   uint64                     // likewise; see lineage
+	reported      map[topology.TargetID]bool // to this judge, which itself forgets those that have left their chains
 	leases        leases
 	newest        evidence
 	seen          map[uint16]*seen
@@ -51,6 +52,7 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 	l := &leader{
 		m: m, term: term, began: time.Now(), ensemble: e, peers: newPeers(m), judge: topology.NewJudge(Times, 0),
 		seen: make(map[uint16]*seen), marks: make(map[uint64]uint64), unsaved: make(map[uint64]uint64), roster: rand.Uint64N(1 << 62),
+		reported: make(map[topology.TargetID]bool),
 	}
 	l.checks, l.sweeper.l, l.mover = newChecks(l), l, newMover(l)
 	m.state.mu.RLock()
