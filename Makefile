@@ -109,6 +109,10 @@ sim-migration: ## simulate a migration from ZooKeeper with interrupted, repeated
 sim-ark: ## simulate Ark's servers and clients under crashes, corruption, stale disks and restores; SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/arkfs -arkfs.seeds $(or $(SEEDS),2000) -arkfs.start $(or $(START),$(shell date +%s))
 
+.PHONY: sim-ark-scale
+sim-ark-scale: ## measure Ark's metadata leader with SERVERS ('18 180') simulated storage servers; PROFILES is a directory for CPU profiles
+	go test -pgo=off -count=1 -timeout 0 -v -run TestMeasure ./internal/sim/arkscale -arkscale.servers '$(or $(SERVERS),18 180)' -arkscale.profiles '$(abspath $(PROFILES))'
+
 e2e: e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## real servers, real clients in five languages, kills under load, a failing network and failing disks, a live cutover and rollback; a few of ZooKeeper's, Curator's and kazoo's own tests
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 30m -p 1 -v ./e2e ./e2e/oracle ./e2e/chaos | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 15m -v ./e2e/upstream

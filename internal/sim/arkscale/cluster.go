@@ -1,0 +1,183 @@
+package arkscale
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/sim/bubble"
+	"gopherwood/internal/vfs"
+)
+
+// cluster is all servers. Its methods belong to the scenario's goroutine.
+type cluster struct {
+	Config
+	network  *bubble.Network
+	metadata []*metadataServer
+	storage  []*storageServer // by ID, from 1
+	chart    *routing.Chart   // the topology, shared by all storage servers
+
+	ctx    context.Context
+	cancel context.CancelFunc
+	tasks  sync.WaitGroup
+
+	// What the storage servers are to do.
+	writing        atomic.Bool // report new writes on every target
+	withoutRosters atomic.Bool // send per-target reports in every heartbeat
+
+	// What they have done, all together.
+	reports      atomic.Int64 // per-target reports sent
+	inventories  atomic.Int64 // inventory requests answered
+	routedChains atomic.Int64 // chains received in routing updates
+}
+
+func metadataAddresses() (all []string) {
+	for id := uint16(1); id <= metadataServers; id++ {
+		all = append(all, metadataAddress(id))
+	}
+	return all
+}
+
+func newCluster(cfg Config) *cluster {
+	c := &cluster{Config: cfg, network: bubble.NewNetwork(latency)}
+	c.ctx, c.cancel = context.WithCancel(context.Background())
+	c.chart = routing.New(metadataAddresses(), &wire.Dialer{Dial: c.network.Endpoint(bubble.ClientHost, nil).Dial})
+	c.tasks.Go(func() { c.chart.Run(c.ctx) })
+	c.tasks.Go(func() {
+		for bubble.Sleep(c.ctx, bubble.StepEvery) {
+			c.network.Expire()
+		}
+	})
+	return c
+}
+
+// bootstrap starts all servers, and waits until the cluster is idle.
+func (c *cluster) bootstrap() error {
+	for id := uint16(1); id <= metadataServers; id++ {
+		m := &metadataServer{id: id, disk: vfs.NewMem(uint64(id))}
+		if err := m.start(c.network, c.Servers); err != nil {
+			return err
+		}
+		c.metadata = append(c.metadata, m)
+	}
+	if err := c.await("the file system is created", func(f *topology.Fleet) bool { return f.ID != 0 }); err != nil {
+		return err
+	}
+	for id := range uint16(c.Servers) {
+		s := newStorageServer(c, id+1)
+		c.storage = append(c.storage, s)
+		if err := s.start(c.fleet().ID); err != nil {
+			return fmt.Errorf("server %d: %w", s.id, err)
+		}
+	}
+	c.tasks.Go(c.placeReplicas)
+	if err := c.await("all chains are fully replicated", replicated); err != nil {
+		return err
+	}
+	if err := c.chart.Lead(c.ctx, wire.Manage, &wire.ManageRequest{HealAfterMs: healAfter.Milliseconds()}, &wire.Estimate{}); err != nil {
+		return err
+	}
+	return c.awaitIdle()
+}
+
+func (c *cluster) close() {
+	c.cancel()
+	c.chart.Close()
+	for _, s := range c.storage {
+		s.kill()
+	}
+	for _, m := range c.metadata {
+		m.stop()
+	}
+	c.tasks.Wait()
+	time.Sleep(time.Minute) // for the goroutines that only end with a timeout
+}
+
+// placeReplicas tells the storage servers of their chains in each routing update.
+func (c *cluster) placeReplicas() {
+	for rev := uint64(0); ; {
+		f, changed := c.chart.Fleet()
+		for _, chain := range f.Since(rev).Chains {
+			for _, m := range chain.Members {
+				if s := c.storage[m.Target.Slot().Server()-1]; s.replicas.place(m, chain.Version) {
+					s.hurry()
+				}
+			}
+		}
+		rev = f.Rev
+		select {
+		case <-changed:
+		case <-c.ctx.Done():
+			return
+		}
+	}
+}
+
+func (c *cluster) fleet() *topology.Fleet {
+	f, _ := c.chart.Fleet()
+	return &f
+}
+
+// leader returns nil if there is none.
+func (c *cluster) leader() *metadataServer {
+	for _, m := range c.metadata {
+		if m.master != nil && m.master.Replica().Status().Leadership.Mine {
+			return m
+		}
+	}
+	return nil
+}
+
+// await waits for a condition of the topology.
+func (c *cluster) await(what string, holds func(*topology.Fleet) bool) error {
+	for late := time.After(maxWait); ; {
+		f, changed := c.chart.Fleet()
+		if holds(&f) {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-late:
+			return fmt.Errorf("timed out waiting until %s", what)
+		}
+	}
+}
+
+// awaitIdle waits until the topology has stopped changing, and the leader has checked the result.
+func (c *cluster) awaitIdle() error {
+	for began := time.Now(); time.Since(began) < maxWait; {
+		rev, inventories := c.fleet().Rev, c.inventories.Load()
+		time.Sleep(quietTime)
+		if l := c.leader(); l != nil && rev == c.fleet().Rev && inventories == c.inventories.Load() {
+			if s := l.master.Status(); s != nil && s.Movement.Settled && s.Checked.AtMs != 0 {
+				return nil
+			}
+		}
+	}
+	return fmt.Errorf("the cluster is not idle after %v", maxWait)
+}
+
+// replicated says whether all chains have as many members as they should, and all of those serve.
+func replicated(f *topology.Fleet) bool {
+	return len(f.Chains) > 0 && !slices.ContainsFunc(f.Chains, func(c topology.Chain) bool {
+		return c.Serving() != c.Want() || len(c.Members) != c.Want()
+	})
+}
+
+// serving counts the replicas of a server that serve.
+func serving(f *topology.Fleet, server uint16) (n int) {
+	for i := range f.Chains {
+		for _, m := range f.Chains[i].Members {
+			if m.Target.Slot().Server() == server && m.State == topology.Serving {
+				n++
+			}
+		}
+	}
+	return n
+}

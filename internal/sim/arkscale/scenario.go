@@ -1,0 +1,187 @@
+package arkscale
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"testing/synctest"
+	"time"
+
+	"gopherwood/internal/ark/topology"
+)
+
+// Config describes a run.
+type Config struct {
+	Servers, Disks int           // storage servers, at least 4, and disks of each
+	Window         time.Duration // for which steady states are measured; the baseline for a fifth of it
+	Profiler       *Profiler     // nil: CPU time is not measured
+}
+
+// Result is what a run has measured, in this order.
+type Result struct {
+	Chains int
+
+	Idle         Phase
+	Writing      Phase // every replica is written between any two heartbeats
+	Baseline     Phase // idle, with per-target reports in every heartbeat
+	LeaderChange Phase // of the new leader, from the moment the old one loses power
+	Failover     Phase // from the moment a storage server is killed
+	Healing      Phase // from the first new replica until all chains are fully replicated
+
+	LostReplicas  int           // of the storage server that is killed
+	FailoverAfter time.Duration // until none of them serves
+
+	IdleMemory, HealedMemory int64 // of the leader, in bytes
+}
+
+// Phase is the leader's work during a stretch of virtual time.
+type Phase struct {
+	Name     string
+	Duration time.Duration
+
+	Requests       int64 // served: heartbeats and routing polls
+	Inventories    int64 // requests of its background check
+	Reports        int64 // per-target reports in heartbeats
+	Received, Sent int64 // bytes, with those of Raft
+	CPU            time.Duration
+
+	ChangedChains int
+	RoutedChains  int64 // in the routing updates of all metadata servers to all storage servers
+}
+
+// Run plays the scenario. It must be called in a bubble.
+func Run(cfg Config) (*Result, error) {
+	s := &scenario{cluster: newCluster(cfg)}
+	defer s.close()
+	for _, step := range []func() error{s.bootstrap, s.steadyStates, s.changeLeader, s.killServer} {
+		if err := step(); err != nil {
+			return nil, err
+		}
+	}
+	return &s.result, nil
+}
+
+type scenario struct {
+	*cluster
+	result Result
+}
+
+var errNoLeader = errors.New("there is no metadata leader")
+
+func wait(d time.Duration) func() error {
+	return func() error {
+		time.Sleep(d)
+		return nil
+	}
+}
+
+func (s *scenario) steadyStates() error {
+	r := &s.result
+	r.Chains = len(s.fleet().Chains)
+	time.Sleep(s.Window) // the last background check may have been put off
+	if err := s.measure(&r.Idle, "idle", wait(s.Window)); err != nil {
+		return err
+	}
+	s.writing.Store(true)
+	if err := s.measure(&r.Writing, "writing", wait(s.Window)); err != nil {
+		return err
+	}
+	s.writing.Store(false)
+	s.withoutRosters.Store(true)
+	defer s.withoutRosters.Store(false)
+	return s.measure(&r.Baseline, "baseline", wait(s.Window/5))
+}
+
+func (s *scenario) changeLeader() error {
+	if err := s.awaitIdle(); err != nil {
+		return err
+	}
+	old := s.leader()
+	s.result.IdleMemory = s.powerOff(old)
+	if err := s.measure(&s.result.LeaderChange, "leader-change", wait(failoverTime)); err != nil {
+		return err
+	}
+	s.network.PowerOn(old.id)
+	if err := old.start(s.network, s.Servers); err != nil {
+		return err
+	}
+	return s.awaitIdle()
+}
+
+func (s *scenario) killServer() error {
+	r, victim := &s.result, s.storage[s.Servers-1]
+	r.LostReplicas = serving(s.fleet(), victim.id)
+	err := s.measure(&r.Failover, "failover", func() error {
+		killed := time.Now()
+		victim.kill()
+		err := s.await("the dead server is out of its chains", func(f *topology.Fleet) bool { return serving(f, victim.id) == 0 })
+		r.FailoverAfter = time.Since(killed)
+		time.Sleep(failoverTime - r.FailoverAfter)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	rev := s.fleet().Rev
+	if err := s.await("healing begins", func(f *topology.Fleet) bool { return f.Rev > rev }); err != nil {
+		return err
+	}
+	if err := s.measure(&r.Healing, "healing", func() error { return s.await("all chains are healed", replicated) }); err != nil {
+		return err
+	}
+	leader := s.leader()
+	if leader == nil {
+		return errNoLeader
+	}
+	r.HealedMemory = s.powerOff(leader)
+	return nil
+}
+
+// measure records what the metadata server that leads at the end has done meanwhile.
+func (s *scenario) measure(p *Phase, name string, during func() error) error {
+	began, rev := time.Now(), s.fleet().Rev
+	before := make(map[*metadataServer]Phase)
+	for _, m := range s.metadata {
+		before[m] = s.totals(m)
+	}
+	cpu, err := s.Profiler.profile(fmt.Sprintf("%d-%s", s.Servers, name), during)
+	if err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	leader := s.leader()
+	if leader == nil {
+		return fmt.Errorf("%s: %w", name, errNoLeader)
+	}
+	a, b := before[leader], s.totals(leader)
+	*p = Phase{
+		Name: name, Duration: time.Since(began), CPU: cpu[leader.label()], ChangedChains: len(s.fleet().Since(rev).Chains),
+		Requests: b.Requests - a.Requests, Inventories: b.Inventories - a.Inventories, Reports: b.Reports - a.Reports,
+		Received: b.Received - a.Received, Sent: b.Sent - a.Sent, RoutedChains: b.RoutedChains - a.RoutedChains,
+	}
+	return nil
+}
+
+// totals are the counters since the start.
+func (s *scenario) totals(m *metadataServer) Phase {
+	return Phase{
+		Requests: m.requests.Load(), Received: m.received.Load(), Sent: m.sent.Load(),
+		Inventories: s.inventories.Load(), Reports: s.reports.Load(), RoutedChains: s.routedChains.Load(),
+	}
+}
+
+// powerOff stops a metadata server without closing its peers' connections, and returns the memory that this frees.
+func (s *scenario) powerOff(m *metadataServer) int64 {
+	before := liveMemory()
+	s.network.PowerOff(m.id)
+	m.stop()
+	return before - liveMemory()
+}
+
+func liveMemory() int64 {
+	synctest.Wait()
+	runtime.GC()
+	runtime.GC() // empties the pools
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return int64(m.HeapAlloc + m.StackInuse)
+}
