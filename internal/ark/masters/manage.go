@@ -39,8 +39,7 @@ func refuse(format string, args ...any) error { return wire.Refused(wire.Invalid
 
 // manage makes a change if a plan shows that it can be carried out.
 func (m *mover) manage(q *wire.ManageRequest) (*wire.Estimate, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	defer m.lock()()
 	f, ready := m.ready()
 	switch {
 	case len(f.Chains) == 0:

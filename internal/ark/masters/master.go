@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 )
@@ -31,6 +32,8 @@ type Config struct {
 	ChainsPerDisk int
 	// KeepRemoved is how long the chunks of a removed file stay. Default 30 s. For tests.
 	KeepRemoved time.Duration
+	// FleetChanged is called, with the state locked, for each command that changes the topology. For tests.
+	FleetChanged func(before, after topology.Fleet)
 	// Quarantine is how long orphaned chunks are kept. Default: [DefaultQuarantine].
 	Quarantine time.Duration
 	Dialer     *wire.Dialer // to storage
@@ -68,6 +71,7 @@ func Start(cfg Config) (*Master, error) {
 	cfg.Quarantine = cmp.Or(cfg.Quarantine, DefaultQuarantine)
 	m := &Master{cfg: cfg, state: NewState()}
 	m.state.chunkBytes = cmp.Or(cfg.ChunkBytes, ChunkBytes)
+	m.state.fleetChanged = cfg.FleetChanged
 	m.ctx, m.end = context.WithCancel(context.Background())
 	var err error
 	if m.r, err = replica.Start(cfg.Replica, m.state); err != nil {

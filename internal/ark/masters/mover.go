@@ -3,7 +3,6 @@ package masters
 import (
 	"context"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -19,7 +18,9 @@ type mover struct {
 	reach   reachability
 	current atomic.Pointer[progress] // nil before the first step
 
-	mu       sync.Mutex // what follows; it is held for a whole step or request
+	// turn guards what follows for a whole step or request. These wait for the log, and a simulation's clock would stand
+	// still meanwhile if it were a mutex.
+	turn     chan struct{}
 	surveyor surveyor
 	meter    meter
 	last     *survey
@@ -29,9 +30,14 @@ type mover struct {
 }
 
 func newMover(l *leader) *mover {
-	m := &mover{l: l, reach: reachability{l: l, probes: make(map[uint16]probe)}}
+	m := &mover{l: l, turn: make(chan struct{}, 1), reach: reachability{l: l, probes: make(map[uint16]probe)}}
 	m.surveyor = surveyor{l: l, reach: &m.reach, since: make(map[topology.Slot]time.Time)}
 	return m
+}
+
+func (m *mover) lock() (unlock func()) {
+	m.turn <- struct{}{}
+	return func() { <-m.turn }
 }
 
 func (m *mover) run(ctx context.Context) {
@@ -40,8 +46,7 @@ func (m *mover) run(ctx context.Context) {
 			m.step(ctx, f)
 		}
 	}
-	m.mu.Lock() // no request starts a probe any more
-	defer m.mu.Unlock()
+	defer m.lock()() // no request starts a probe any more
 	m.reach.tasks.Wait()
 }
 
@@ -58,8 +63,7 @@ func (m *mover) ready() (topology.Fleet, bool) {
 }
 
 func (m *mover) step(ctx context.Context, f topology.Fleet) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
+	defer m.lock()()
 	if now, _ := m.l.m.state.now(); now.Rev > f.Rev { // a request may have come in between
 		f = now
 	}

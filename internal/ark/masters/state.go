@@ -17,7 +17,8 @@ import (
 
 // State is what the masters agree on. It is a replica.StateMachine.
 type State struct {
-	chunkBytes uint32 // of new files
+	chunkBytes   uint32                             // of new files
+	fleetChanged func(before, after topology.Fleet) // may be nil
 
 	mu sync.RWMutex // what follows
 	value
@@ -88,9 +89,12 @@ func (s *State) Apply(c replica.Command) any {
 		s.lineage.Term = c.Term
 		s.skipTo(uint64(c.TimeMs))
 	}
-	rev := s.fleet.Rev
+	before := s.fleet
 	d := s.once(c.TimeMs, &cmd)
-	if s.fleet.Rev != rev {
+	if s.fleet.Rev != before.Rev {
+		if s.fleetChanged != nil {
+			s.fleetChanged(before, s.fleet)
+		}
 		close(s.changed)
 		s.changed = make(chan struct{})
 	}

@@ -58,6 +58,8 @@ type Env struct {
 	Dial    func(ctx context.Context, addr string) (net.Conn, error)
 	Replica func(*replica.Config) // adjusts the master's
 
+	FleetChanged func(before, after topology.Fleet) // see masters.Config
+
 	ChunkBytes    uint32
 	ChainsPerDisk int
 	KeepRemoved   time.Duration
@@ -231,6 +233,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	return masters.Start(masters.Config{
 		Replica: rc, MinCopies: s.cfg.MinCopies, Quarantine: s.cfg.Quarantine, ChunkBytes: env.ChunkBytes, ChainsPerDisk: env.ChainsPerDisk,
 		KeepRemoved: env.KeepRemoved, Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
+		FleetChanged: env.FleetChanged,
 	})
 }
 
