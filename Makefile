@@ -106,8 +106,9 @@ sim-ops: ## simulate an operator's backups, recoveries and membership changes un
 sim-migration: ## simulate a migration from ZooKeeper with interrupted, repeated and out-of-order commands (five minutes); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/cutover -cutover.seeds $(or $(SEEDS),2000) -cutover.start $(or $(START),$(shell date +%s))
 
-sim-ark: ## simulate Ark's servers and clients under crashes, corruption, stale disks and restores; SEEDS, START
+sim-ark: ## simulate Ark's servers and clients under crashes, corruption, stale disks and restores, then while data moves; SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/arkfs -arkfs.seeds $(or $(SEEDS),2000) -arkfs.start $(or $(START),$(shell date +%s))
+	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/arkfs -arkfs.elastic -arkfs.seeds $(or $(SEEDS),2000) -arkfs.start $(or $(START),$(shell date +%s))
 
 .PHONY: sim-ark-scale
 sim-ark-scale: ## measure Ark's metadata leader with SERVERS ('18 180') simulated storage servers; PROFILES is a directory for CPU profiles

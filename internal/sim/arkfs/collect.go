@@ -1,6 +1,14 @@
 package arkfs
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/sim/bubble"
+)
 
 // collectGarbage verifies that the chunks of files that are removed or replaced disappear from all disks.
 func collectGarbage(op *operator) {
@@ -30,7 +38,7 @@ func collectGarbage(op *operator) {
 // verifyQuarantined verifies that a file which a restore has orphaned still has its chunks. No run outlasts the
 // quarantine.
 func (op *operator) verifyQuarantined(f *file) {
-	if f.attr.ID == 0 {
+	if f.attr.ID == 0 || f.unrouted {
 		return
 	}
 	for _, r := range op.replicasOf(f.attr, f.maxLength()) {
@@ -39,4 +47,35 @@ func (op *operator) verifyQuarantined(f *file) {
 		}
 	}
 	op.counts.add("check: quarantined file")
+}
+
+// verifyUnrouted is verifyQuarantined for the orphans whose chains the restored metadata don't know.
+func (op *operator) verifyUnrouted() {
+	files := slices.DeleteFunc(slices.Clone(op.orphans), func(f *file) bool { return f.attr.ID == 0 || !f.unrouted })
+	if len(files) == 0 {
+		return
+	}
+	all := takeImages(op.hosts, bubble.Clone)
+	defer all.close()
+	for _, f := range files {
+		for i, data := range slices.Collect(slices.Chunk(f.contents(never), op.chunkBytes)) {
+			if !bubble.IsZero(data) && !op.anyHas(all, wire.ChunkID(f.attr.ID, uint32(i))) {
+				op.fatalf("an orphan has not survived its quarantine: no disk has chunk %d of inode %d", i, f.attr.ID)
+			}
+		}
+		op.counts.add("check: quarantined file of a forgotten chain")
+	}
+}
+
+// anyHas says whether a chunk is on any disk, in any chain or its quarantine.
+func (op *operator) anyHas(all images, id chain.ChunkID) bool {
+	return slices.ContainsFunc(all, func(im *image) bool {
+		op.must(im.open(), "open an image")
+		for c := range op.watcher.mostChains() {
+			if im.read(c, id) != nil || len(im.store.Quarantine(topology.TargetOf(c, im.slot)).List(id, id+"\xff", 1)) > 0 {
+				return true
+			}
+		}
+		return false
+	})
 }

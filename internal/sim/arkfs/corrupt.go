@@ -12,6 +12,7 @@ func corruptReplicas(op *operator) {
 	if n == replicas-1 && op.faults.enabled {
 		prefix = "/op/" // an append while the intact replica is away would leave no good one
 	}
+	op.auditor.excuse(n)
 	victims := shuffled(op.newRand(), op.model.certain(prefix))
 	for _, e := range victims[:min(len(victims), maxVictims)] {
 		if n == replicas {
@@ -32,6 +33,7 @@ func corruptAndNewDisk(op *operator) {
 	e := op.writeNewFile()
 	op.wait(reportWithin / 4) // small chunks reach their blocks later
 	resume()
+	op.auditor.excuse(1)
 	hosts, disks := op.corrupt(e, 1)
 	op.crash(hosts[1:]...)
 	op.wipe(disks[2])
@@ -57,9 +59,7 @@ func (op *operator) corrupt(e entry, n int) ([]*host, []*disk) {
 	if bytes.Count(pattern, []byte{0}) > patternBytes/2 {
 		return nil, nil
 	}
-	topology, err := op.probe.topology()
-	op.must(err, "get the topology")
-	hosts, disks := op.membersOf(chainOf(topology, f.attr.Layout, off/op.chunkBytes))
+	hosts, disks := op.membersOf(chainOf(op.topology(), f.attr.Layout, off/op.chunkBytes))
 	synctest.Wait()
 	for _, d := range disks[:n] {
 		if d.flip(pattern) {

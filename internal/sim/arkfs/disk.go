@@ -11,14 +11,21 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
 )
 
 // disk is a drive of a host. Its faults outlast restarts.
 type disk struct {
-	dir string
-	mem *vfs.Mem // the operator's goroutine
+	dir      string
+	slot     topology.Slot // 0 for a metadata server's
+	capacity int64
+
+	// These belong to the operator's goroutine.
+	mem      *vfs.Mem
+	mode     topology.Mode // that the operator has asked for
+	detached bool          // it has been removed, and the server is started without it
 
 	failed atomic.Bool
 	hung   atomic.Bool

@@ -10,6 +10,10 @@
 // A run bootstraps a cluster and performs a few actions (actionTable) while faults come and go (faultTable). After each
 // action the faults end, and all files are compared with the model.
 //
+// An elastic run begins with an operation that moves replicas (operationTable): it grows the cluster, drains a part of
+// it, lets it heal, or raises the replication factor. A fault (interruptionTable) strikes during the moves or after
+// them, and may bring back metadata or a disk from before the operation.
+//
 // # Properties
 //
 //   - Every read returns the right bytes or an error.
@@ -18,6 +22,12 @@
 //     known to be corrupt is not counted.
 //   - Check names the unreadable files, and no others. Promote lists all files that lose writes.
 //   - The chunks of removed files are collected. Those that a restore has orphaned are kept.
+//   - A planned move never lowers redundancy. The watcher judges every change of a chain: a serving replica is fenced
+//     before it is removed, and either only while enough others serve on distinct servers. Meanwhile the auditor reads
+//     images of the disks, which must hold as many right copies of old files as the faults have left.
+//   - Nothing is healed within the grace period or in the maintenance mode, and in a mass outage only single replicas.
+//   - Once movement has settled, no replicas share a server, nor a rack if there are enough; drained and lost disks are
+//     in no chain; every disk has its share; and no disk has chunks of a chain that it has left.
 //
 // # Repeatability
 //
@@ -27,6 +37,7 @@
 //
 // # What is not simulated
 //
-// Command lines, HTTP, TLS, mixed versions, full disks, TCP back-pressure, several writers of one file, and the end of
-// the quarantine. All hosts share one clock. Only log appends and block I/O take disk time, hang or fail.
+// Command lines, HTTP, TLS, mixed versions, full disks, rebalancing by bytes, TCP back-pressure, several writers of
+// one file, and the expiry of the quarantine. All hosts share one clock. Only log appends and block I/O take disk time,
+// hang or fail.
 package arkfs

@@ -23,6 +23,7 @@ type file struct {
 
 	attr     namespace.Attr // zero until it has been looked up
 	atRisk   bool           // a fault may have destroyed data of it
+	unrouted bool           // a restore has forgotten its chain table
 	leftOpen bool           // an Edit or Close has failed, so the session may keep the file from being collected
 }
 

@@ -8,12 +8,31 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
-// heal ends all faults, waits until all replicas serve, and pauses the clients.
+// heal ends all faults, waits until all replicas serve and moves are done, and pauses the clients.
 func (op *operator) heal() (resumeClients func()) {
 	op.faults.suspend()
-	op.start(op.hosts...)
-	op.awaitServing()
+	op.recover()
+	op.awaitMoved()
 	return op.pauseClients()
+}
+
+// recover starts the servers, waits until their replicas serve, and repeats commands whose effect was lost.
+func (op *operator) recover() {
+	op.start(op.hosts...)
+	if op.awaitServing(); op.undone {
+		op.repeatCommands()
+	}
+}
+
+func (op *operator) awaitStarted() { op.until("all servers have started", op.allStarted) }
+
+func (op *operator) allStarted() error {
+	for _, h := range op.present() {
+		if h.server() == nil {
+			return fmt.Errorf("server %d has not started", h.id)
+		}
+	}
+	return nil
 }
 
 func (op *operator) pauseClients() (resume func()) {
@@ -34,15 +53,14 @@ func (op *operator) pauseClients() (resume func()) {
 	return func() { set(false) }
 }
 
-// awaitServing waits until all replicas serve, and promotes if that is needed and allowed.
+// awaitServing waits until all replicas serve, except new ones and those that are away. It promotes if that is needed and
+// allowed.
 func (op *operator) awaitServing() {
 	since := time.Now()
 	op.until("all replicas serve", func() error {
-		for _, h := range op.hosts {
-			if h.server() == nil {
-				since = time.Now()
-				return fmt.Errorf("server %d has not started", h.id)
-			}
+		if err := op.allStarted(); err != nil {
+			since = time.Now()
+			return err
 		}
 		f, err := op.probe.topology()
 		if err != nil {
@@ -53,7 +71,7 @@ func (op *operator) awaitServing() {
 			op.promote()
 			since = time.Now()
 		}
-		return op.probe.allServe(f)
+		return op.probe.allServe(f, func(m topology.Member) bool { return m.Joining != 0 || op.hostOf(m.Target.Slot()).away })
 	})
 }
 

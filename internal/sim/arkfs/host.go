@@ -20,15 +20,17 @@ const stateDir = "/state"
 // host is a machine with a supervisor that restarts its server. It belongs to the operator's goroutine.
 type host struct {
 	id      uint16
-	state   *disk // of the metadata server
-	disks   []*disk
+	state   *disk   // of the metadata server
+	disks   []*disk // by place
+	rack    string
 	process *process // nil: not running
 
 	enabled bool      // the supervisor keeps the server running
 	startAt time.Time // but does not start it before this
+	away    bool      // it is not started when the others are
 }
 
-func (h *host) allDisks() []*disk { return append([]*disk{h.state}, h.disks...) }
+func (h *host) allDisks() []*disk { return append([]*disk{h.state}, h.mounted()...) }
 
 // server is nil until the host's server has started.
 func (h *host) server() *server.Server {
@@ -73,20 +75,21 @@ func (w *world) spawn(h *host) *process {
 		mounts[d.dir] = &mount{FS: d.mem, disk: d, ctx: ctx, latency: bubble.UpTo(w.faults.rng, w.diskLatency)}
 	}
 	cfg := server.Config{
-		ID: h.id, Dir: stateDir, Addr: address(h.id), Masters: map[uint16]string{}, Servers: len(w.hosts),
-		Logger: w.trace.Logger(h.id),
+		ID: h.id, Dir: stateDir, Addr: address(h.id), Masters: map[uint16]string{}, Servers: w.servers, Copies: w.copies,
+		Rack: h.rack, Logger: w.trace.Logger(h.id),
 		Env: server.Env{
-			FS:         func(dir string) vfs.FS { return mounts[dir] },
-			Listen:     func(addr string) (net.Listener, error) { return p.sockets.Listen(addr), nil },
-			Dial:       p.sockets.Dial,
-			Replica:    func(c *replica.Config) { c.SnapshotBytes = w.snapshotBytes },
-			ChunkBytes: uint32(w.chunkBytes), ChainsPerDisk: w.chainsPerDisk, KeepRemoved: keepRemoved,
+			FS:           func(dir string) vfs.FS { return mounts[dir] },
+			Listen:       func(addr string) (net.Listener, error) { return p.sockets.Listen(addr), nil },
+			Dial:         p.sockets.Dial,
+			Replica:      func(c *replica.Config) { c.SnapshotBytes = w.snapshotBytes },
+			FleetChanged: w.watcher.fleetChanged,
+			ChunkBytes:   uint32(w.chunkBytes), ChainsPerDisk: w.chainsPerDisk, KeepRemoved: keepRemoved,
 		},
 	}
 	for _, m := range w.metadataHosts() {
 		cfg.Masters[m.id] = address(m.id)
 	}
-	for _, d := range h.disks {
+	for _, d := range h.mounted() {
 		cfg.Disks = append(cfg.Disks, d.dir)
 	}
 	w.tasks.Go(func() {
@@ -106,7 +109,7 @@ func (w *world) spawn(h *host) *process {
 func (w *world) supervise(h *host) {
 	if h.process != nil && h.process.err() != nil {
 		w.trace.Printf("server %d exits: %v", h.id, h.process.err())
-		if slices.ContainsFunc(h.disks, func(d *disk) bool { return !d.failed.Load() && !d.hung.Load() }) {
+		if slices.ContainsFunc(h.mounted(), func(d *disk) bool { return !d.failed.Load() && !d.hung.Load() }) {
 			w.fatalf("server %d has stopped although it has a working disk: %v", h.id, h.process.err())
 		}
 		w.kill(h)
@@ -153,10 +156,10 @@ func (w *world) crash(hosts ...*host) {
 	}
 }
 
-// start starts those of the servers that are down.
+// start starts those of the servers that are down, and not away.
 func (w *world) start(hosts ...*host) {
 	for _, h := range hosts {
-		if h.process == nil {
+		if h.process == nil && !h.away {
 			w.trace.Printf("start server %d", h.id)
 			h.enabled, h.startAt = true, time.Time{}
 			w.supervise(h)

@@ -6,17 +6,26 @@ import "time"
 const (
 	// metadataServers is how many of the servers, from ID 1 on, keep metadata.
 	metadataServers = 3
-	// maxServers and maxDisks bound the servers, and the disks of each.
+	// maxServers and maxDisks bound the servers at bootstrap, and the disks of each.
 	maxServers = 5
 	maxDisks   = 2
-	// diskBytes is the capacity of a disk, which no run fills.
-	diskBytes = 1 << 40
-	// replicas is the replication factor.
+	// maxGrownDisks is how many disks are enough for one operation to stop adding servers.
+	maxGrownDisks = 12
+	// maxRacks bounds the rack labels.
+	maxRacks = 4
+	// diskBytes is the capacity of the smallest disk, which no run fills. Others are up to maxCapacityRatio times as large.
+	diskBytes        = 1 << 40
+	maxCapacityRatio = 3
+	// replicas is the replication factor, except before it is raised.
 	replicas = 3
 	// clientCount is how many clients generate load.
 	clientCount = 3
 	// actionsPerSeed is how many actions a seed draws.
 	actionsPerSeed = 2
+	// followUpOneIn is the share of elastic seeds that draw a second action.
+	followUpOneIn = 4
+	// settledFiles is how many files an elastic seed writes first, for the audit of the disks.
+	settledFiles = 3
 	// maxFiles bounds the files that one client keeps changing.
 	maxFiles = 6
 	// maxChunks bounds the length of a file.
@@ -60,4 +69,16 @@ const (
 	scrubWithin = 35 * time.Second
 	// keepRemoved is the delay of garbage collection.
 	keepRemoved = 2 * time.Second
+	// moveBeginsWithin is how long the first move of an operation is waited for.
+	moveBeginsWithin = 5 * time.Second
+	// maxMoveTime bounds the time from the first move to an interruption.
+	maxMoveTime = time.Second
+	// lastHeartbeat is how long before its crash a server may have been heard last.
+	lastHeartbeat = 200 * time.Millisecond
+	// auditEvery is the time between audits of the disks, until deletedWithin after a replica has been retired.
+	auditEvery    = 500 * time.Millisecond
+	deletedWithin = 200 * time.Millisecond
 )
+
+// slowChunksPerSecond are the bandwidth limits during an operation.
+var slowChunksPerSecond = []int64{2, 4, 16}

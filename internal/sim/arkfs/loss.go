@@ -1,14 +1,15 @@
 package arkfs
 
 import (
+	"slices"
+
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
 )
 
 // crashServers crashes some or all servers, at once or one after the other.
 func crashServers(op *operator) {
-	hosts := shuffled(op.rng, op.hosts)
+	hosts := shuffled(op.rng, op.present())
 	if op.oneIn(2) {
 		hosts = hosts[:1+op.rng.IntN(len(hosts))]
 	}
@@ -50,7 +51,7 @@ func unmounted(op *operator) {
 	var original *vfs.Mem
 	op.whileDown(h, func() {
 		original = d.mem
-		op.exchange(d, op.emptyDisk(), "unmounted disk")
+		op.exchange(d, op.emptyDisk(d), "unmounted disk")
 	})
 	op.pause()
 	op.whileDown(h, func() { op.exchange(d, original, "remounted disk") })
@@ -99,7 +100,7 @@ func lastCopyLost(op *operator) {
 	op.stagger(shuffled(op.rng, hosts)...)
 }
 
-// currentReplicasLost writes without one replica of a chain, and loses the two others.
+// currentReplicasLost writes without one replica of a chain, and loses the others.
 func currentReplicasLost(op *operator) {
 	hosts, disks := op.anyChain()
 	op.crash(hosts[0])
@@ -117,7 +118,7 @@ func currentReplicasLost(op *operator) {
 func (op *operator) whileDown(h *host, tamper func()) {
 	down := []*host{h}
 	if !op.oneIn(3) {
-		down = shuffled(op.rng, op.hosts)
+		down = shuffled(op.rng, op.present())
 	}
 	op.crash(down...)
 	tamper()
@@ -125,30 +126,29 @@ func (op *operator) whileDown(h *host, tamper func()) {
 	op.stagger(down...)
 }
 
-func (op *operator) wipe(d *disk) { op.exchange(d, op.emptyDisk(), "wiped disk") }
+func (op *operator) wipe(d *disk) { op.exchange(d, op.emptyDisk(d), "wiped disk") }
 
 // exchange replaces the contents of a stopped server's disk.
 func (op *operator) exchange(d *disk, mem *vfs.Mem, fault string) {
 	op.count("fault: "+fault, d.dir)
 	d.mem = mem
-}
-
-func (op *operator) anyDisk() (*host, *disk) {
-	h := bubble.Pick(op.rng, op.hosts)
-	return h, bubble.Pick(op.rng, h.disks)
+	op.auditor.excuse(1)
+	op.undone = op.undone || d.mode == topology.Removing
 }
 
 // anyChain returns the members of a chain in random order.
 func (op *operator) anyChain() ([]*host, []*disk) {
-	f, err := op.probe.topology()
-	op.must(err, "get the topology")
+	f := op.topology()
 	return op.membersOf(&f.Chains[op.rng.IntN(len(f.Chains))])
 }
 
+// membersOf has one member for each server. During a move there are more than the replication factor.
 func (op *operator) membersOf(c *topology.Chain) (hosts []*host, disks []*disk) {
 	for _, m := range shuffled(op.rng, c.Members) {
-		h := op.hosts[m.Target.Slot().Server()-1]
-		hosts, disks = append(hosts, h), append(disks, h.disks[m.Target.Slot().Disk()])
+		h := op.hostOf(m.Target.Slot())
+		if !slices.Contains(hosts, h) {
+			hosts, disks = append(hosts, h), append(disks, h.disks[m.Target.Slot().Disk()])
+		}
 	}
 	return hosts, disks
 }

@@ -65,14 +65,17 @@ func (r chunkReplica) String() string {
 	return fmt.Sprintf("the chunk at offset %d (chain %d, server %d)", r.off, r.target.Chain(), r.target.Slot().Server())
 }
 
-// readReplicas reads every replica of the first length bytes of a file, ordered by chunk.
+// readReplicas reads every replica that answers reads, of the first length bytes of a file, ordered by chunk.
 func (p *probe) readReplicas(f *topology.Fleet, a namespace.Attr, length int) (all []chunkReplica, err error) {
 	ctx, cancel := context.WithTimeout(p.ctx, commandTimeout)
 	defer cancel()
 	size := int(a.Layout.ChunkBytes)
 	for off := 0; off < length; off += size {
 		c := chainOf(f, a.Layout, off/size)
-		for _, m := range c.Members {
+		if len(answering(c)) == 0 {
+			return nil, fmt.Errorf("no replica answers: %s", describe(c))
+		}
+		for _, m := range answering(c) {
 			r := chunkReplica{target: m.Target, off: off, data: make([]byte, min(size, length-off))}
 			q := &wire.Reading{Chain: c.ID, Version: c.Version, Chunk: wire.ChunkID(a.ID, uint32(off/size)), Bytes: len(r.data)}
 			var shown wire.Shown
@@ -104,14 +107,15 @@ func (op *operator) replicasOf(a namespace.Attr, length int) []chunkReplica {
 	}
 }
 
-// allServe asks the replicas themselves, as the topology may not reflect a restart yet.
-func (p *probe) allServe(f *topology.Fleet) error {
+// allServe requires all members to serve but the excused ones. It asks the replicas themselves, as the topology may not
+// reflect a restart yet.
+func (p *probe) allServe(f *topology.Fleet, excused func(topology.Member) bool) error {
 	if len(f.Chains) == 0 {
 		return errors.New("there are no chains")
 	}
 	for _, c := range f.Chains {
-		if slices.ContainsFunc(c.Members, func(m topology.Member) bool { return m.State != topology.Serving }) {
-			return fmt.Errorf("chain %+v", c)
+		if slices.ContainsFunc(c.Members, func(m topology.Member) bool { return m.State != topology.Serving && !excused(m) }) {
+			return errors.New(describe(&c))
 		}
 	}
 	var g errgroup.Group

@@ -10,17 +10,22 @@ import (
 )
 
 // restoreMetadata restores a backup that is older than the disks, perhaps twice.
-func restoreMetadata(op *operator) {
+func restoreMetadata(op *operator) { prepareRestore(op)() }
+
+// prepareRestore makes the backup.
+func prepareRestore(op *operator) (restore func()) {
+	defer op.faults.suspend()()
+	op.awaitStarted()
 	var backup bytes.Buffer
-	s := op.model.snapshot(func() {
+	s := op.model.snapshot(len(op.topology().Tables), func() {
 		ctx, cancel := context.WithTimeout(op.ctx, commandTimeout)
 		defer cancel()
 		_, err := bubble.Pick(op.rng, op.metadataHosts()).server().Master().Replica().Backup(ctx, &backup)
 		op.must(err, "back up the metadata")
 	})
-	op.goBack(s, "restored metadata", func() {
+	replace := func() {
 		for _, h := range op.metadataHosts() {
-			h.state.mem = op.emptyDisk()
+			h.state.mem = op.emptyDisk(h.state)
 		}
 		h := bubble.Pick(op.rng, op.metadataHosts())
 		c := replica.RestoreConfig{Dir: stateDir + "/master", ServerID: h.id, Logger: op.trace.Logger(h.id)}
@@ -28,22 +33,27 @@ func restoreMetadata(op *operator) {
 		_, err := replica.Restore(c, bytes.NewReader(backup.Bytes()))
 		op.must(err, "restore the metadata")
 		op.start(h)
-	})
+	}
+	return func() { op.goBack(s, "restored metadata", replace) }
 }
 
 // rollBackMetadata puts old copies of all metadata directories back, perhaps twice.
-func rollBackMetadata(op *operator) {
+func rollBackMetadata(op *operator) { prepareRollBack(op)() }
+
+// prepareRollBack makes the copies.
+func prepareRollBack(op *operator) (rollBack func()) {
 	var images []*vfs.Mem
-	s := op.model.snapshot(func() {
+	s := op.model.snapshot(len(op.topology().Tables), func() {
 		for _, h := range op.metadataHosts() {
 			images = append(images, h.state.image())
 		}
 	})
-	op.goBack(s, "rolled-back metadata", func() {
+	replace := func() {
 		for i, h := range op.metadataHosts() {
 			h.state.mem = clone(images[i])
 		}
-	})
+	}
+	return func() { op.goBack(s, "rolled-back metadata", replace) }
 }
 
 // goBack lets the cluster move on from a snapshot, and has replace return the stopped metadata servers to it. Clients
@@ -62,6 +72,7 @@ func (op *operator) goBack(s snapshot, fault string, replace func()) {
 		replace()
 		op.stagger(shuffled(op.rng, op.hosts)...)
 		op.awaitServing()
+		op.undone = true
 		resume()
 	}
 	op.pause()
@@ -77,6 +88,9 @@ func (op *operator) diverge() {
 	case 0:
 		op.crash(h) // its replicas are outdated, which the old metadata don't know
 	case 1:
+		if op.fewCopies {
+			break
+		}
 		resume := op.faults.suspend()
 		op.awaitServing()
 		op.crash(h)

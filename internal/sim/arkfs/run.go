@@ -1,19 +1,23 @@
 package arkfs
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
 
+	"gopherwood/ark"
 	"gopherwood/internal/sim/bubble"
 )
 
 // Options select a run. What they leave open is drawn from the seed.
 type Options struct {
 	Seed     uint64
-	Actions  []string // names from the action table, in order
+	Actions  []string // in order: names from actionTable or operationTable; "OPERATION+INTERRUPTION" also fixes the latter
+	Elastic  bool     // the first action that is drawn is an operation
 	NoFaults bool     // no background faults, only those that are part of an action
 }
 
@@ -29,11 +33,17 @@ type Result struct {
 func Run(t *testing.T, o Options) (r Result) {
 	bubble.Run(t, o.Seed, func() {
 		ctx, cancel := context.WithCancel(context.Background())
-		w := newWorld(ctx, o.Seed)
+		o.Actions = o.draw()
+		var first *operation
+		if found, _, ok := findOperation(o.Actions[0]); ok {
+			first = &found
+		}
+		w := newWorld(ctx, o.Seed, first)
 		op := &operator{world: w, probe: newProbe(w)}
 		w.tasks.Go(func() {
 			defer cancel()
 			defer func() { r = Result{Failure: w.trace.Failure(), Trace: w.trace.String(), Elapsed: w.trace.Elapsed()} }()
+			op.bootstrap(first != nil)
 			op.run(o)
 		})
 		w.tasks.Wait()
@@ -42,6 +52,22 @@ func Run(t *testing.T, o Options) (r Result) {
 		r.Counts = w.counts.byKind
 	})
 	return r
+}
+
+// draw returns the run's actions. An empty name stands for any of actionTable.
+func (o Options) draw() []string {
+	if o.Actions != nil {
+		return o.Actions
+	}
+	if !o.Elastic {
+		return make([]string, actionsPerSeed)
+	}
+	rng := rand.New(rand.NewPCG(o.Seed, math.MaxUint64))
+	names := []string{bubble.Pick(rng, operationTable).name}
+	if rng.IntN(followUpOneIn) == 0 {
+		names = append(names, bubble.Pick(rng, []string{"", bubble.Pick(rng, operationTable).name}))
+	}
+	return names
 }
 
 // operator causes the faults that need a repair, repairs them, and verifies the result. Between actions the cluster is
@@ -53,26 +79,30 @@ type operator struct {
 	clients    []*application
 	orphans    []*file // whose chunks are in quarantine
 	mayPromote bool    // the current action has destroyed all current replicas of a chain
+	fewCopies  bool    // it may leave a chain with a single replica
+	restoring  bool    // it will restore the metadata
+
+	policy ark.Change // what has been configured
+	undone bool       // a fault has undone commands
 }
 
+// factor is the replication factor that the operator wants.
+func (op *operator) factor() int { return cmp.Or(op.policy.Copies, op.copies) }
+
 func (op *operator) run(o Options) {
-	op.bootstrap()
-	if o.Actions == nil {
-		o.Actions = make([]string, actionsPerSeed)
-	}
 	for i, name := range o.Actions {
 		// Each action has its own random numbers, so a different schedule in one does not change the next.
 		op.rng = rand.New(rand.NewPCG(o.Seed, uint64(i+1)))
 		a := op.choose(name)
 		op.faults.rng, op.faults.enabled = op.newRand(), op.oneIn(2) && !o.NoFaults
-		op.mayPromote = false
+		op.mayPromote, op.fewCopies = false, false
 		op.count("action: " + a.name)
 		a.do(op)
 		op.settle()
 	}
 }
 
-func (op *operator) bootstrap() {
+func (op *operator) bootstrap(elastic bool) {
 	op.start(op.hosts...)
 	op.awaitServing()
 	op.own = op.newApplication("op", commandTimeout)
@@ -84,11 +114,27 @@ func (op *operator) bootstrap() {
 		op.tasks.Go(func() { a.run(op.ctx) })
 	}
 	op.writeNewFile()
-	op.pause()
+	if !elastic {
+		op.pause()
+		return
+	}
+	op.configure(func(c *ark.Change) {
+		if c.Copies = op.copies; op.oneIn(2) { // background faults then cause healing, too
+			c.HealAfter = op.shortGrace()
+		}
+	})
+	for range settledFiles - 1 {
+		op.writeNewFile()
+	}
+	op.auditor.reset(op.topology(), op.model.certain("/op/"), op.copies)
+	op.wait(reportWithin)
 }
 
 // choose returns the named action, or for "" a random one.
 func (op *operator) choose(name string) action {
+	if o, interruption, ok := findOperation(name); ok {
+		return action{o.name, func(op *operator) { op.operate(o, interruption) }}
+	}
 	suitable := slices.DeleteFunc(slices.Clone(actionTable), func(a action) bool { return name != "" && a.name != name })
 	if len(suitable) == 0 {
 		op.fatalf("there is no action %q", name)

@@ -14,6 +14,7 @@ var (
 	seeds   = flag.Uint64("arkfs.seeds", 2, "how many seeds to run")
 	start   = flag.Uint64("arkfs.start", 1, "the first seed")
 	actions = flag.String("arkfs.actions", "", "comma-separated actions; empty: drawn from the seed")
+	elastic = flag.Bool("arkfs.elastic", false, "begin every seed with an operation that moves replicas")
 	verbose = flag.Bool("arkfs.trace", false, "print the trace of runs that pass, too")
 )
 
@@ -28,8 +29,16 @@ var variants = []string{
 	"check: scrub", "check: lost file", "check: corrupt chain", "check: collected file", "check: quarantined file",
 }
 
+// elasticVariants are the branches within operations.
+var elasticVariants = []string{
+	"move: heal", "move: replicate", "move: drain", "move: balance", "move: adopted", "timing: during a move", "timing: after the moves",
+	"fault: lost server returns early", "fault: lost server returns late", "fault: bit flip", "remedy: promotion",
+	"remedy: restart without a removed disk", "remedy: removed server stopped",
+	"check: retired replica", "check: audit of the disks", "check: drained disk", "check: new chain table", "check: mass outage",
+}
+
 func TestSeeds(t *testing.T) {
-	var o Options
+	o := Options{Elastic: *elastic}
 	if *actions != "" {
 		o.Actions = strings.Split(*actions, ",")
 	}
@@ -58,9 +67,20 @@ func TestSeeds(t *testing.T) {
 }
 
 func checkCoverage(t *testing.T, counts map[string]int) {
-	kinds := slices.Clone(variants)
-	for _, a := range actionTable {
-		kinds = append(kinds, "action: "+a.name)
+	var kinds []string
+	if *elastic {
+		kinds = slices.Clone(elasticVariants)
+		for _, o := range operationTable {
+			kinds = append(kinds, "action: "+o.name)
+		}
+		for _, i := range interruptionTable {
+			kinds = append(kinds, "interruption: "+i.name)
+		}
+	} else {
+		kinds = slices.Clone(variants)
+		for _, a := range actionTable {
+			kinds = append(kinds, "action: "+a.name)
+		}
 	}
 	for _, f := range faultTable {
 		kinds = append(kinds, "fault: "+f.name)

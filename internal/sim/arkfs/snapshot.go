@@ -5,13 +5,14 @@ import "maps"
 // snapshot is what a backup of the metadata may contain.
 type snapshot struct {
 	began  moment
+	tables int // chain tables that it has at least
 	paths  map[string][]*file
 	synced map[*file]int
 }
 
 // snapshot describes the backup that take makes.
-func (m *model) snapshot(take func()) snapshot {
-	s := snapshot{paths: map[string][]*file{}, synced: map[*file]int{}}
+func (m *model) snapshot(tables int, take func()) snapshot {
+	s := snapshot{tables: tables, paths: map[string][]*file{}, synced: map[*file]int{}}
 	s.began = m.locked(func() {
 		for _, f := range m.files {
 			s.synced[f] = f.synced
@@ -52,6 +53,7 @@ func (m *model) restore(s snapshot) (orphans []*file) {
 			case named[f] && !existed[f]:
 				f.mayLose(s.began)
 			case !named[f] && existed[f] && !f.atRisk:
+				f.unrouted = int(f.attr.Layout.Table) >= s.tables
 				orphans = append(orphans, f)
 			}
 		}

@@ -29,7 +29,9 @@ func (op *operator) settle() {
 		}
 	})
 	inParallel(op.world, op.orphans, op.verifyQuarantined)
+	op.verifyUnrouted()
 	op.must(op.own.readFile(op.ctx, op.writeNewFile().path), "read a new file")
+	op.auditor.reset(op.verifyPlacement(), op.model.certain("/op/"), op.factor())
 }
 
 // verifyLost verifies a file that Check reports as lost.
@@ -56,12 +58,16 @@ func (op *operator) verifyReplicas(path string) (exists bool) {
 	}
 	op.must(err, "look up "+path)
 	all := op.replicasOf(attr, int(attr.Length))
+	var head chunkReplica
 	for i, r := range all {
+		if i == 0 || r.off != head.off {
+			head = r
+		}
 		err := judge(observation{length: int(attr.Length), off: r.off, data: r.data})
 		switch {
 		case r.corrupt:
 			err = errors.New("it is corrupt")
-		case err == nil && !bytes.Equal(r.data, all[i-i%replicas].data):
+		case err == nil && !bytes.Equal(r.data, head.data):
 			err = errors.New("it differs from the head's")
 		}
 		if err != nil {

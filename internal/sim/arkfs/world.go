@@ -18,23 +18,28 @@ import (
 // restarted, whenever the operator waits.
 type world struct {
 	settings
-	ctx    context.Context // ends with the run
-	rng    *rand.Rand      // the operator's choices
-	trace  *bubble.Trace
-	net    *bubble.Network
-	model  *model
-	hosts  []*host
-	faults injector
-	counts counters
-	tasks  sync.WaitGroup
+	ctx     context.Context // ends with the run
+	rng     *rand.Rand      // the operator's choices
+	trace   *bubble.Trace
+	net     *bubble.Network
+	model   *model
+	hosts   []*host
+	faults  injector
+	counts  counters
+	watcher watcher
+	auditor auditor
+	tasks   sync.WaitGroup
 }
 
 // settings are the same for all servers.
 type settings struct {
-	chunkBytes    int
-	chainsPerDisk int
-	snapshotBytes int64
-	diskLatency   time.Duration // at most
+	chunkBytes                 int
+	chainsPerDisk              int
+	snapshotBytes              int64
+	diskLatency                time.Duration // at most
+	servers, disksEach, copies int           // at bootstrap
+	racks                      int           // labels; 0: servers have none
+	unequal                    bool          // capacities
 }
 
 // counters are Result.Counts. Any goroutine may add to them.
@@ -49,10 +54,12 @@ func (c *counters) add(kind string) {
 	c.byKind[kind]++
 }
 
-func newWorld(ctx context.Context, seed uint64) *world {
+// newWorld draws a cluster. first is the run's first operation, or nil if it has none.
+func newWorld(ctx context.Context, seed uint64, first *operation) *world {
 	w := &world{ctx: ctx, rng: rand.New(rand.NewPCG(seed, 0)), trace: bubble.NewTrace(), model: newModel()}
 	w.counts.byKind = map[string]int{}
 	w.faults = injector{world: w, rng: w.newRand()}
+	w.watcher.world, w.watcher.seen, w.auditor.world = w, map[string]bool{}, w
 	w.net = bubble.NewNetwork(minLatency + bubble.UpTo(w.rng, 3*time.Millisecond))
 	w.settings = settings{
 		// The store logs chunks of up to 16 KiB. Over 64 KiB they have several checksums, and their own connections.
@@ -61,24 +68,28 @@ func newWorld(ctx context.Context, seed uint64) *world {
 		snapshotBytes: bubble.Pick(w.rng, []int64{1 << 20, 64 << 20}),
 		diskLatency:   bubble.UpTo(w.rng, 8*time.Millisecond),
 	}
-	servers, disks := metadataServers+w.rng.IntN(maxServers-metadataServers+1), 1+w.rng.IntN(maxDisks)
-	for id := range uint16(servers) {
-		h := &host{id: id + 1, state: &disk{dir: stateDir, mem: w.emptyDisk()}}
-		for i := range disks {
-			h.disks = append(h.disks, &disk{dir: fmt.Sprintf("/s%d-disk%d", h.id, i), mem: w.emptyDisk()})
+	w.servers, w.disksEach, w.copies = metadataServers+w.rng.IntN(maxServers-metadataServers+1), 1+w.rng.IntN(maxDisks), replicas
+	if first != nil {
+		w.chainsPerDisk, w.unequal = 2+w.rng.IntN(3), w.oneIn(2)
+		if w.oneIn(2) {
+			w.racks = 2 + w.rng.IntN(maxRacks-1)
 		}
-		w.hosts = append(w.hosts, h)
+		if first.cluster != nil {
+			first.cluster(w)
+		}
 	}
-	w.trace.Printf("%d servers with %d disks each, %+v, network latency %v", servers, disks, w.settings, w.net.Latency())
+	w.trace.Printf("%+v, network latency %v", w.settings, w.net.Latency())
+	for range w.servers {
+		w.addHost(w.disksEach)
+	}
 	return w
 }
 
-func (w *world) metadataHosts() []*host { return w.hosts[:metadataServers] }
-
-func (w *world) emptyDisk() *vfs.Mem {
+// emptyDisk returns new contents for a disk.
+func (w *world) emptyDisk(d *disk) *vfs.Mem {
 	mem := vfs.NewMem(w.rng.Uint64())
 	mem.SetDirect(w.oneIn(2))
-	mem.SetCapacity(diskBytes)
+	mem.SetCapacity(d.capacity)
 	return mem
 }
 
@@ -95,6 +106,7 @@ func (w *world) wait(d time.Duration) {
 			w.supervise(h)
 		}
 		w.faults.step()
+		w.auditor.step()
 	}
 }
 

@@ -1,0 +1,125 @@
+package arkfs
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/sim/bubble"
+)
+
+// configure changes the settings. op.policy has all of them, so that they can be set again after a restore.
+func (op *operator) configure(change func(*ark.Change)) {
+	change(&op.policy)
+	op.trace.Printf("configure %d copies, healing after %v, %d bytes a second", op.policy.Copies, op.policy.HealAfter, op.policy.MoveRate)
+	op.until("the settings are accepted", func() error {
+		_, err := op.own.client.Admin().Configure(op.ctx, op.policy)
+		return err
+	})
+}
+
+// slowRate lets a move last long enough for faults to hit it.
+func (op *operator) slowRate() int64 {
+	return max(topology.MinMoveRate, int64(op.chunkBytes)*bubble.Pick(op.rng, slowChunksPerSecond))
+}
+
+func (op *operator) shortGrace() time.Duration {
+	return topology.MinHealAfterMs*time.Millisecond + bubble.UpTo(op.rng, maxFaultTime)
+}
+
+// setMode drains, removes or reactivates disks.
+func (op *operator) setMode(mode topology.Mode, disks ...*disk) {
+	var targets []ark.Target
+	for _, d := range disks {
+		d.mode, targets = mode, append(targets, ark.Target{Server: d.slot.Server(), Disk: int(d.slot.Disk())})
+	}
+	if h := op.hostOf(disks[0].slot); slices.Equal(disks, h.disks) {
+		targets = []ark.Target{{Server: h.id, Disk: ark.AllDisks}}
+	}
+	op.trace.Printf("set %v to %v", targets, mode)
+	op.until("the mode is accepted", func() (err error) {
+		if admin := op.own.client.Admin(); mode == topology.Active {
+			_, err = admin.CancelDrain(op.ctx, targets)
+		} else {
+			_, err = admin.Drain(op.ctx, targets, ark.DrainOptions{Remove: mode == topology.Removing})
+		}
+		return err
+	})
+}
+
+// repeatCommands repeats what a restore, or an empty disk in the place of a removed one, has undone.
+func (op *operator) repeatCommands() {
+	op.undone = false
+	if op.policy == (ark.Change{}) {
+		return
+	}
+	op.configure(func(*ark.Change) {})
+	for _, h := range op.hosts {
+		for _, d := range h.mounted() {
+			if d.mode != topology.Active {
+				op.setMode(d.mode, d)
+			}
+		}
+	}
+}
+
+func (op *operator) status() (s *ark.Status) {
+	op.until("the status is available", func() (err error) {
+		s, err = op.own.client.Status(op.ctx)
+		return err
+	})
+	return s
+}
+
+func (op *operator) topology() (f *topology.Fleet) {
+	op.until("the topology is available", func() (err error) {
+		f, err = op.probe.topology()
+		return err
+	})
+	return f
+}
+
+// awaitMoved waits, without faults, until the moves are done or wait for the operator.
+func (op *operator) awaitMoved() {
+	defer op.faults.suspend()()
+	op.until("the moves are done", func() error {
+		m := op.status().Movement
+		if m.Settled || blockedBy(m, wire.CauseCorrupt, wire.CauseQuarantine, wire.CauseMaintenance, wire.CauseOutage, wire.CauseServers) {
+			return nil
+		}
+		op.hurry()
+		return fmt.Errorf("%+v", m)
+	})
+}
+
+// awaitSettled waits until nothing is left to move. It ends the quarantine if that is in the way.
+func (op *operator) awaitSettled() {
+	op.until("data movement has settled", func() error {
+		m := op.status().Movement
+		if m.Settled {
+			return nil
+		}
+		var err error
+		if op.hurry(); blockedBy(m, wire.CauseQuarantine) {
+			op.count("remedy: end of the quarantine")
+			op.orphans = nil
+			_, err = op.own.client.Check(op.ctx, ark.CheckOptions{DeleteOrphans: true})
+		}
+		return errors.Join(fmt.Errorf("%+v", m), err)
+	})
+}
+
+// hurry lifts the bandwidth limit, as waiting for it would only cost CPU time.
+func (op *operator) hurry() {
+	if op.policy.MoveRate != 0 && op.policy.MoveRate != topology.DefaultMoveRate {
+		op.configure(func(c *ark.Change) { c.MoveRate = topology.DefaultMoveRate })
+	}
+}
+
+func blockedBy(m ark.Movement, causes ...string) bool {
+	return slices.ContainsFunc(m.Blocked, func(b ark.Blocked) bool { return slices.Contains(causes, b.Cause) })
+}

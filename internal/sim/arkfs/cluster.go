@@ -1,0 +1,98 @@
+package arkfs
+
+import (
+	"fmt"
+	"slices"
+
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/sim/bubble"
+)
+
+// The clusters that operations begin with.
+
+func smallCluster(w *world)   { w.servers = min(w.servers, maxServers-1) }
+func spareServer(w *world)    { w.servers = max(w.servers, replicas+1) }
+func largestCluster(w *world) { w.servers = maxServers }
+func fewerCopies(w *world)    { w.copies = 1 + w.rng.IntN(replicas-1) }
+
+func smallestCluster(w *world) {
+	w.servers, w.disksEach, w.chainsPerDisk = replicas, 1, 2+2*w.rng.IntN(2)
+}
+
+// addHost adds a machine that has not been started.
+func (w *world) addHost(disks int) *host {
+	h := &host{id: uint16(len(w.hosts) + 1), state: &disk{dir: stateDir, capacity: diskBytes}}
+	h.state.mem = w.emptyDisk(h.state)
+	if w.racks > 0 && !w.oneIn(8) {
+		h.rack = fmt.Sprint("rack", w.rng.IntN(w.racks))
+	}
+	for range disks {
+		w.attach(h)
+	}
+	w.hosts = append(w.hosts, h)
+	w.trace.Printf("server %d is in rack %q", h.id, h.rack)
+	return h
+}
+
+// attach gives a stopped server an empty disk, in the place of a removed one if there is one.
+func (w *world) attach(h *host) {
+	d := &disk{capacity: diskBytes}
+	if w.unequal {
+		d.capacity *= int64(1 + w.rng.IntN(maxCapacityRatio))
+	}
+	place := slices.IndexFunc(h.disks, func(d *disk) bool { return d.detached })
+	if place < 0 {
+		place, h.disks = len(h.disks), append(h.disks, nil)
+	}
+	d.dir, d.slot = fmt.Sprintf("/s%d-disk%d", h.id, place), topology.SlotOf(h.id, uint8(place))
+	d.mem, h.disks[place] = w.emptyDisk(d), d
+	w.trace.Printf("%s has %d TiB", d.dir, d.capacity>>40)
+}
+
+func (w *world) metadataHosts() []*host { return w.hosts[:metadataServers] }
+
+// present is the hosts that run, or will when the faults end.
+func (w *world) present() []*host {
+	return slices.DeleteFunc(slices.Clone(w.hosts), func(h *host) bool { return h.away })
+}
+
+// active is the present hosts that are to have replicas.
+func (w *world) active() []*host {
+	return slices.DeleteFunc(w.present(), func(h *host) bool { return len(h.activeDisks()) == 0 })
+}
+
+// storageOnly is the active hosts without metadata.
+func (w *world) storageOnly() []*host {
+	return slices.DeleteFunc(w.active(), func(h *host) bool { return h.id <= metadataServers })
+}
+
+func (w *world) activeDisks() (all []*disk) {
+	for _, h := range w.present() {
+		all = append(all, h.activeDisks()...)
+	}
+	return all
+}
+
+func (w *world) hostOf(s topology.Slot) *host { return w.hosts[s.Server()-1] }
+
+func (w *world) anyDisk() (*host, *disk) {
+	h := bubble.Pick(w.rng, w.present())
+	return h, bubble.Pick(w.rng, h.mounted())
+}
+
+// mounted is the data disks that the server is started with.
+func (h *host) mounted() []*disk {
+	return slices.DeleteFunc(slices.Clone(h.disks), func(d *disk) bool { return d.detached })
+}
+
+func (h *host) activeDisks() []*disk {
+	return slices.DeleteFunc(h.mounted(), func(d *disk) bool { return d.mode != topology.Active })
+}
+
+// failureDomain is the host's rack, which it has to itself if it has no label.
+func (h *host) failureDomain() string {
+	if h.rack == "" {
+		return address(h.id)
+	}
+	return h.rack
+}
