@@ -1,9 +1,12 @@
 package main
 
 import (
+	"log/slog"
+	"strconv"
 	"strings"
 	"testing"
 
+	arkserver "gopherwood/internal/ark/server"
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
 )
@@ -31,6 +34,66 @@ func TestArkUsageErrors(t *testing.T) {
 	} {
 		if got := run(t.Context(), "", strings.Fields("ark "+line)...); got.code != cliutil.ExitUsage || !strings.Contains(got.err, want) {
 			t.Errorf("%s: %+v", line, got)
+		}
+	}
+}
+
+// startArk starts server 1, a metadata server, and server 2. The replication factor is 1.
+func startArk(t *testing.T) {
+	masters := map[uint16]string{1: arkAddress(t)}
+	t.Setenv(cliutil.ArkVariable, masters[1])
+	for i, addr := range []string{masters[1], arkAddress(t)} {
+		s, err := arkserver.Start(t.Context(), arkserver.Config{
+			ID: uint16(i + 1), Dir: t.TempDir(), Masters: masters, Addr: addr, Servers: 2, Copies: 1, Rack: "r" + strconv.Itoa(i+1),
+			Logger: slog.New(slog.DiscardHandler), Env: arkserver.Env{ChainsPerDisk: 2},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { _ = s.Close() })
+	}
+}
+
+// arkAddress has a free port, and so is the next one.
+func arkAddress(t *testing.T) string {
+	for last := ""; ; {
+		addr := "127.0.0.1:" + clitest.UnusedPort(t)
+		if next, _ := arkserver.NextPort(last); next == addr {
+			return last
+		}
+		last = addr
+	}
+}
+
+// Each line is a command on the same cluster: its exit code, and a part of its output.
+func TestArkScaling(t *testing.T) {
+	startArk(t)
+	for _, c := range []struct {
+		line string
+		code int
+		want string
+	}{
+		{"put - /file", 0, ""},
+		{"rebalance --wait --json", 0, `"settled":true`},
+		{"config --heal-after 10m --dry-run", 0, "dry run: nothing was changed"},
+		{"config", 0, "heal-after   5m\n"},
+		{"config --heal-after 90s --move-rate 1GiB", 0, "heal-after   1m30s\nmove-rate    1.0 GiB/s\n"},
+		{"config --copies 3", cliutil.ExitRefused, "servers"},
+		{"rebalance --pause", 0, "rebalancing is paused"},
+		{"maintenance on --for 2h", 0, "maintenance mode is on until "},
+		{"status", 0, "warning: maintenance mode suspends"},
+		{"maintenance off", 0, "maintenance mode is off"},
+		{"drain 9", cliutil.ExitRefused, "9"},
+		{"drain 1 2", cliutil.ExitRefused, "replica"},
+		{"remove 2 --dry-run --json", 0, `{"targets":["2"],"state":"dry_run",`},
+		{"remove 2", 0, "removed server 2\n"},
+		{"status", 0, "removed  r2"},
+		{"cat /file", 0, "contents"},
+		{"drain 2:0 --cancel", 0, "in service: disk 2:0"},
+		{"rebalance --resume", 0, "rebalancing is on"},
+	} {
+		if got := run(t.Context(), "contents", strings.Fields("ark "+c.line)...); got.code != c.code || !strings.Contains(got.out+got.err, c.want) {
+			t.Fatalf("%s: %+v, want %d and %q", c.line, got, c.code, c.want)
 		}
 	}
 }
