@@ -127,6 +127,6 @@ func (f *findings) disk(all *ark.Status, t ark.Target, d ark.DiskStatus) {
 	f.add(d.CorruptChunks > 0, Error, "they are repaired when an intact replica is reachable; gopherwood ark fsck lists the files", "%s has %d corrupt chunks", disk, d.CorruptChunks)
 	f.add(d.Warning != "", Warning, "it is refilled from the other replicas, if there are any; if the right disk is just not mounted, mount it and restart the server", "%s lost its data: %q", disk, d.Warning)
 	f.add(d.QuarantinedBytes > 0, Warning, "gopherwood ark fsck lists the files that need them, and those that have lost their names; --salvage recovers both", "%s keeps %d bytes in quarantine that a resync displaced", disk, d.QuarantinedBytes)
-	f.add(Unused(all, d) && d.Bad == "" && !d.Full && all.Movement.Settled, Warning,
-		"it gets data by rebalancing, unless that is suspended, or its capacity is too small for a share", "%s is unused", disk)
+	f.add(Unused(all, d) && d.Bad == "" && !d.Full && all.Movement.Settled && len(Suspensions(all.Settings)) == 0, Warning,
+		"disks get replicas in proportion to their capacity; check that the right file system is mounted, and has free space", "%s is unused", disk)
 }

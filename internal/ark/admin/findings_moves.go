@@ -32,11 +32,12 @@ var blockedCauses = map[string]struct{ why, do string }{
 	wire.CauseDegraded:    {"another replica is down or behind", "start the servers that are down, and let them resync"},
 }
 
-// Obstacles are those findings of [Examine] that keep data movement from finishing.
+// Obstacles are what keeps data movement from finishing.
 func Obstacles(s *ark.Status) []Finding {
 	f := findings{}
 	f.bootstrap(s)
 	f.blocked(s)
+	f.gracePeriod(s)
 	f.upgrade(s)
 	return f
 }
@@ -56,6 +57,19 @@ func (f *findings) blocked(s *ark.Status) {
 		}
 		f.add(b.Chains > 0, Warning, cause.do, "moves of %d chains are blocked: %s", b.Chains, cause.why)
 	}
+}
+
+func (f *findings) gracePeriod(s *ark.Status) {
+	var down []ark.DiskStatus
+	for _, one := range s.Servers {
+		for _, d := range one.Disks {
+			if d.HealInMs > 0 && d.Mode == Active && (Down(one.AgoMs) || d.Bad != "") {
+				down = append(down, d)
+			}
+		}
+	}
+	f.add(len(down) > 0, Warning, "gopherwood ark status lists them; start their servers, or run gopherwood ark remove on those that will not return",
+		"%d disks are down%s", len(down), healing(s, down...))
 }
 
 func (f *findings) suspended(s ark.Settings) {

@@ -55,7 +55,7 @@ func TestExamine(t *testing.T) {
 			want: []string{degraded, down + "self-healing waits", "warning: maintenance mode suspends self-healing and rebalancing until 1970-01-01T00:01:00Z…maintenance off"},
 		},
 		"paused": {
-			disk: disk{Mode: Active, Serving: 1}, change: func(s *ark.Status) { s.Settings.RebalancingPaused = true },
+			disk: disk{Mode: Active}, change: func(s *ark.Status) { s.Settings.RebalancingPaused = true },
 			want: []string{"warning: rebalancing is paused…--resume"},
 		},
 		"more copies": {
@@ -91,6 +91,14 @@ func TestExamine(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestGracePeriodIsAnObstacle(t *testing.T) {
+	s := healthy()
+	s.Servers[3].AgoMs, s.Servers[3].Disks[0].HealInMs = -1, 60_000
+	if got := Obstacles(s); len(got) != 1 || got[0].What != "1 disks are down; self-healing starts in 1m" {
+		t.Errorf("got %q", got)
 	}
 }
 

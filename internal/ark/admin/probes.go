@@ -53,9 +53,9 @@ func readiness(f topology.Fleet, id uint16, stats storage.Stats) error {
 		case !inUse && own.UsageOf(i).Mode != topology.Active:
 			retired++
 		case d.State.Bad != "":
-		case hasSettledMember(f, slot):
+		case d.Replicas+d.Moving == 0 && hasSettledMember(f, slot): // they have not been opened yet
 			working++
-			behind += max(d.Replicas, 1) - d.Serving // they may not have been opened yet
+			behind++
 		case inUse:
 			working++
 			behind += d.Replicas - d.Serving

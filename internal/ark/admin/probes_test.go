@@ -22,6 +22,7 @@ func TestReadiness(t *testing.T) {
 		"resyncing":       {member: &topology.Member{State: topology.Syncing}, disk: storage.DiskStats{Replicas: 1}, want: behind},
 		"not opened yet":  {member: &topology.Member{}, want: behind},
 		"only incoming":   {member: &topology.Member{State: topology.Syncing, Joining: topology.Balance}, want: ok},
+		"just filled":     {member: &topology.Member{}, disk: storage.DiskStats{Moving: 1}, want: ok},
 		"only outgoing":   {member: &topology.Member{Outgoing: topology.Drain}, mode: topology.Draining, want: ok},
 		"awaits deletion": {disk: storage.DiskStats{Replicas: 1}, want: ok},
 		"failed":          {disk: failed, want: "no healthy disk"},

@@ -29,6 +29,7 @@ type DiskStats struct {
 	chunkstore.Summary
 	Replicas int // of chains, without those that are being added or deleted
 	Serving  int // those that are up to date
+	Moving   int // those that are being added or deleted
 
 	ReadBytes, WrittenBytes, ScrubbedBytes int64
 	MovedBytes                             int64 // sent to fill new replicas
@@ -39,6 +40,7 @@ type DiskStats struct {
 // Stats never waits for a disk.
 func (s *Server) Stats() Stats {
 	all := Stats{HeartbeatAge: s.trips.age(s.now())}
+	f, _ := s.cfg.Chart.Fleet()
 	for _, d := range s.disks {
 		c := &d.counters
 		one := DiskStats{
@@ -49,16 +51,25 @@ func (s *Server) Stats() Stats {
 			one.Summary = d.Summary()
 		}
 		for _, t := range d.targets() {
-			c := t.knownChain()
-			m, member := c.Member(t.id)
-			if m.Joining != 0 || !member && c.Version != 0 {
-				continue
-			}
-			if one.Replicas++; member && m.State == topology.Serving && one.State.Bad == "" {
-				one.Serving++
-			}
+			one.count(t.id, t.knownChain(), &f)
 		}
 		all.Disks = append(all.Disks, one)
 	}
 	return all
+}
+
+// count adds a target. Until the leader has told it its chain, the routing table says whether it is part of a move.
+func (d *DiskStats) count(id topology.TargetID, known topology.Chain, f *topology.Fleet) {
+	c := &known
+	if known.Version == 0 && int(id.Chain()) < len(f.Chains) {
+		c = &f.Chains[id.Chain()]
+	}
+	m, member := c.Member(id)
+	if m.Joining != 0 || !member && c.Version != 0 {
+		d.Moving++
+		return
+	}
+	if d.Replicas++; known.Version != 0 && m.State == topology.Serving && d.State.Bad == "" {
+		d.Serving++
+	}
 }
