@@ -46,7 +46,10 @@ func describeWaitTimeout(cmd *cobra.Command) {
 // writeEstimate prints what remains to be copied after a change, or would after a dry run.
 func writeEstimate(w io.Writer, e *ark.Estimate) error {
 	var b strings.Builder
-	if e.Moves > 0 {
+	switch {
+	case e.Moves > 0 && e.Bytes == 0:
+		fmt.Fprintf(&b, "to change: %d replicas, with no data to copy\n", e.Moves)
+	case e.Moves > 0:
 		fmt.Fprintf(&b, "to copy: %s in %d replicas, about %s at %s/s per server\n",
 			bytesOf(uint64(e.Bytes)), e.Moves, arkadmin.Roughly(e.LeftMs), bytesOf(uint64(e.Settings.MoveRate)))
 	}
@@ -59,15 +62,16 @@ func writeEstimate(w io.Writer, e *ark.Estimate) error {
 
 // progressOf is one line about the moves that are running or queued.
 func progressOf(m ark.Movement) string {
-	line := fmt.Sprintf("%s to go", bytesOf(uint64(m.LeftBytes)))
-	if total := m.DoneBytes + m.LeftBytes; total > 0 {
-		line = fmt.Sprintf("%d%% of %s", 100*m.DoneBytes/total, bytesOf(uint64(total)))
+	moves, total := fmt.Sprintf("%d moves running, %d queued", len(m.Running), m.Queued), m.DoneBytes+m.LeftBytes
+	if total <= 0 {
+		return moves
 	}
+	line := fmt.Sprintf("%d%% of %s", 100*m.DoneBytes/total, bytesOf(uint64(total)))
 	if m.LeftMs > 0 {
 		line += fmt.Sprintf(", about %s left", arkadmin.Roughly(m.LeftMs))
 	}
 	if m.Rate > 0 {
 		line += fmt.Sprintf(", %s/s", bytesOf(uint64(m.Rate)))
 	}
-	return line + fmt.Sprintf("; moves: %d running, %d queued", len(m.Running), m.Queued)
+	return line + "; " + moves
 }

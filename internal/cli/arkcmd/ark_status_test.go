@@ -17,7 +17,7 @@ func TestStatusTable(t *testing.T) {
 	var out strings.Builder
 	want := `metadata leader: server 1; 0 files and directories
 8 chains: 6 with all 2 replicas, 2 degraded, 0 unavailable
-moving data: 0% of 2.0 KiB; moves: 0 running, 1 queued
+moving data: 0% of 2.0 KiB; 0 moves running, 1 queued
 SERVER  ADDRESS  DISK  STATE   FREE  WHOLE  BEHIND  USED  CAPACITY  MODE     RACK   HEALING
 1       a:1      0     up      9 B   8      0       1 B   10 B      active   r\x1b  -
 1       a:1      1     unused  0 B   0      0       0 B   -         active   r\x1b  -

@@ -26,7 +26,7 @@ type moveWaiter struct {
 func (w *moveWaiter) until(ctx context.Context, goal moveGoal) (*ark.Status, error) {
 	defer w.display.close()
 	successes, failures := 0, 0 // consecutive ones
-	for {
+	for polls := 0; ; polls++ {
 		s, err := w.poll(ctx)
 		if err != nil {
 			return nil, err
@@ -41,8 +41,9 @@ func (w *moveWaiter) until(ctx context.Context, goal moveGoal) (*ark.Status, err
 				return s, nil
 			}
 		default:
-			successes, failures = 0, 0
-			w.display.show(s)
+			if successes, failures = 0, 0; polls > 0 { // the first status may name obstacles that the command has just lifted
+				w.display.show(s)
+			}
 		}
 		if err := pause(ctx); err != nil {
 			return nil, err
@@ -101,9 +102,7 @@ func (d *moveDisplay) show(s *ark.Status) {
 	switch m := s.Movement; {
 	case len(m.Running)+m.Queued > 0:
 		d.progress(progressOf(m))
-	case len(obstacles) > 0:
-		d.progress("blocked; waiting")
-	case d.terminal:
+	case len(obstacles) > 0 || d.terminal:
 		d.progress("waiting")
 	}
 }
