@@ -25,7 +25,7 @@ BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 # What the fault tests of the quick run do; `make must-show` takes more.
 export GOPHERWOOD_E2E_ROUNDS ?= 2
 
-.PHONY: docs ark ark-compare replica-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-apply sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
+.PHONY: docs ark ark-scaling ark-compare replica-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-apply sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -124,6 +124,9 @@ e2e: e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## real servers,
 
 ark: ## kill one server of the file system after the other while programs write and read, and judge every byte (a quarter of an hour)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_SECONDS=600 go test -count=1 -timeout 60m -v ./e2e/ark | scripts/quiet-tests
+
+ark-scaling: ## take Ark from three servers to six to four under load, with and without kills; report data moved, balance and latency (five minutes, 8 GB of disk)
+	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_MIB=1536 go test -count=1 -timeout 60m -v -run TestScaling ./e2e/ark | scripts/quiet-tests
 
 split-brain: ## pause the active master of a service: with an election and a journal, with fencing, with Raft inside (half a minute)
 	go run ./examples/fsmaster/splitbrain

@@ -14,6 +14,9 @@
 // it is of the last acknowledged write, or of a later one that was under way. What somebody has seen, nobody may miss
 // after that.
 //
+// TestScaling takes a cluster from three servers to six and then to four under the same kind of load, and TestSelfHealing
+// destroys one of five.
+//
 // The other tests are what users do: the commands, wrong directories, certificates, a client that is killed, a disk
 // that fills.
 //
@@ -22,4 +25,5 @@
 //	GOPHERWOOD_E2E_SECONDS=600   how long TestKills has load (default 25); from 60 on a disk is emptied, and slow things are waited for
 //	GOPHERWOOD_E2E_PAUSE=10      seconds between two kills, at least
 //	GOPHERWOOD_E2E_SEED=1        what the load draws its choices and data from
+//	GOPHERWOOD_E2E_MIB=1536      how much data TestScaling moves around; if set, it also measures a round without kills
 package ark

@@ -43,16 +43,27 @@ func setting(t *testing.T, name string, otherwise int) int {
 type fleet struct {
 	*testing.T
 	*ensemble.Ensemble
-	tls ark.TLS // of clients; empty: none
+	tls    ark.TLS            // of clients; empty: none
+	spares []*ensemble.Server // storage-only servers that are not in Servers yet
 }
 
 // dataDir is what a server was given as --data-dir.
 func dataDir(s *ensemble.Server) string { return filepath.Join(s.Dir, "data") }
 
+// metadataServers are the first three.
+func metadataServers(e *ensemble.Ensemble) []*ensemble.Server {
+	return e.Servers[:min(len(e.Servers), maxMasters)]
+}
+
+// Connect returns the addresses of the metadata servers.
+func (f *fleet) Connect() string {
+	return (&ensemble.Ensemble{Servers: metadataServers(f.Ensemble)}).Connect()
+}
+
 // masters is --masters for all servers.
 func masters(e *ensemble.Ensemble) string {
 	var all []string
-	for _, s := range e.Servers {
+	for _, s := range metadataServers(e) {
 		all = append(all, fmt.Sprintf("%d=%s", s.ID, s.Addr()))
 	}
 	return strings.Join(all, ",")
@@ -60,6 +71,9 @@ func masters(e *ensemble.Ensemble) string {
 
 // serveArgs are the arguments of a server, and some more.
 func serveArgs(e *ensemble.Ensemble, s *ensemble.Server, more ...string) []string {
+	if s.ID > maxMasters {
+		more = append([]string{"--address", s.Addr()}, more...)
+	}
 	return append([]string{
 		"ark", "serve", "--id", strconv.Itoa(s.ID), "--data-dir", dataDir(s), "--masters", masters(e),
 		"--admin-address", s.Host, "--admin-port", strconv.Itoa(s.AdminPort),
@@ -70,6 +84,26 @@ func serveArgs(e *ensemble.Ensemble, s *ensemble.Server, more ...string) []strin
 func newFleet(t *testing.T, servers int, more ...string) *fleet {
 	t.Helper()
 	return &fleet{T: t, Ensemble: ensemble.Programs(t, servers, func(e *ensemble.Ensemble, s *ensemble.Server) []string { return serveArgs(e, s, more...) })}
+}
+
+// newGrowingFleet prepares three servers, and spare ones for grow.
+func newGrowingFleet(t *testing.T, spares int) *fleet {
+	t.Helper()
+	f := newFleet(t, maxMasters+spares)
+	all := f.Servers // the original ensemble ends them all
+	f.Ensemble, f.spares = &ensemble.Ensemble{Target: f.Target, Servers: all[:maxMasters:maxMasters]}, all[maxMasters:]
+	return f
+}
+
+// grow starts the spare servers, and returns them.
+func (f *fleet) grow() (added []*ensemble.Server) {
+	f.Helper()
+	added, f.spares = f.spares, nil
+	f.Servers = append(f.Servers, added...)
+	for _, s := range added {
+		f.must(s.Start())
+	}
+	return added
 }
 
 // start starts all servers and waits until data have all copies.

@@ -8,6 +8,8 @@ const (
 	// lookEvery is the pause between two looks at something that is waited for.
 	lookEvery = 20 * time.Millisecond
 
+	maxMasters = 3 // further servers only store data
+
 	writers    = 6
 	readers    = 5
 	watchers   = 2
@@ -29,4 +31,11 @@ const (
 	standsEvery = 5               // kills are four, and then a server stands still
 	standstill  = 3 * time.Second // longer than others wait for it
 	longRun     = 60              // seconds from which on there is time for that, and for slow things
+
+	// lightPause is the pause before each call of a light load.
+	lightPause = 10 * time.Millisecond
+	// ballastFiles is a multiple of the number of chains of a new cluster, so that they get equal shares.
+	ballastFiles = 96
+	// shortBallastMiB is the size of all those files in the short tests.
+	shortBallastMiB = 48
 )

@@ -22,6 +22,7 @@ type load struct {
 	began   time.Time
 	clients []*ark.Client
 	dirs    []*dir
+	light   bool          // it leaves CPU time for others, and writes no large files; set before run
 	version atomic.Uint64 // of the last write
 	space   space
 	tally   tally
@@ -103,6 +104,9 @@ func (l *load) timed(k kind, what string, bytes int64, do func() error) (from, t
 // measured is timed for a call that knows more of itself, perhaps only in the end. An error is a fault: with one server
 // away at a time nobody has to notice more than a pause.
 func (l *load) measured(k kind, c call, do func(*call) error) (from, to moment, err error) {
+	if l.light {
+		time.Sleep(lightPause)
+	}
 	c.at = l.now()
 	err = do(&c)
 	to = l.now()

@@ -2,6 +2,8 @@ package ark
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -39,7 +41,8 @@ type tally struct {
 	calls   [kinds]int
 	bytes   [kinds]int64
 	longest [kinds]struct{ small, large, still call }
-	still   bool // a server stands still, or has just done so; such calls are counted apart
+	still   bool                   // a server stands still, or has just done so; such calls are counted apart
+	latency [kinds][]time.Duration // of ReadAt and WriteAt, since takeLatency
 }
 
 func (t *tally) note(k kind, c call) {
@@ -47,6 +50,9 @@ func (t *tally) note(k kind, c call) {
 	defer t.mu.Unlock()
 	t.calls[k]++
 	t.bytes[k] += c.bytes
+	if strings.HasPrefix(c.what, "ReadAt ") || strings.HasPrefix(c.what, "WriteAt ") {
+		t.latency[k] = append(t.latency[k], c.took)
+	}
 	most := &t.longest[k].small
 	switch {
 	case t.still:
@@ -57,6 +63,26 @@ func (t *tally) note(k kind, c call) {
 	if c.took > most.took {
 		*most = c
 	}
+}
+
+// takeLatency describes the calls of ReadAt and WriteAt since it was last called.
+func (t *tally) takeLatency() string {
+	t.mu.Lock()
+	taken := t.latency
+	t.latency = [kinds][]time.Duration{}
+	t.mu.Unlock()
+	var parts []string
+	for k, what := range []string{"reads", "writes"} {
+		all := taken[k]
+		slices.Sort(all)
+		text := fmt.Sprintf("%d %s", len(all), what)
+		if len(all) > 0 {
+			ms := func(percent int) float64 { return all[(len(all)-1)*percent/100].Seconds() * 1000 }
+			text += fmt.Sprintf(" (p50 %.1f ms, p99 %.1f ms, max %.0f ms)", ms(50), ms(99), ms(100))
+		}
+		parts = append(parts, text)
+	}
+	return strings.Join(parts, ", ")
 }
 
 // standsStill says whether what is noted from now on has to do with a server that stands still.

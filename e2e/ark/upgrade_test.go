@@ -6,16 +6,18 @@ import (
 	"net/http"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/ark/topology"
 )
 
-// TestUpgrade upgrades a cluster of the last release one server at a time, and takes one back on the way, while clients
-// of both versions write and verify files.
+// TestUpgrade upgrades a cluster of the last release one server at a time, takes one back on the way, and adds a fourth,
+// while clients of both versions write and verify files.
 func TestUpgrade(t *testing.T) {
 	need(t)
-	r := &run{fleet: newFleet(t, 3)}
+	r := &run{fleet: newGrowingFleet(t, 1)}
 	old := newShell(t, "GOPHERWOOD_ARK="+r.Connect())
 	var err error
 	old.path, err = ensemble.Binary(ensemble.Released)
@@ -28,9 +30,12 @@ func TestUpgrade(t *testing.T) {
 	sparse := r.writeSparse(c, "/sparse")
 	r.load, err = newLoad(t.Context(), 1, []*ark.Client{c}, r.fault)
 	r.must(err)
+	var rounds atomic.Int64
+	for range 4 {
+		r.roundTrip(old, uint64(rounds.Add(1)))
+	}
 	r.load.run(t.Context())
 	defer r.load.end()
-	var rounds atomic.Int64
 	r.load.again(func() { r.roundTrip(old, uint64(rounds.Add(1))) })
 	for i, target := range []ensemble.Target{ensemble.Gopherwood, ensemble.Released, ensemble.Gopherwood, ensemble.Gopherwood, ensemble.Gopherwood} {
 		if s, err := c.Status(t.Context()); err != nil || s.FeatureLevel != 0 {
@@ -44,10 +49,22 @@ func TestUpgrade(t *testing.T) {
 		r.until("all chains are whole", func() (bool, string) { return whole(t.Context(), c) })
 	}
 	r.awaitStatus(c, "the level rises", func(s *ark.Status) bool {
-		return s.FeatureLevel == 1 && s.Chains.MinCopies == 2 && s.LastCheck.CheckedFiles > 0
+		return s.FeatureLevel == int(topology.MaxLevel) && s.Chains.MinCopies == 2 && s.LastCheck.CheckedFiles > 0
 	})
 	r.load.end()
+	r.load.stop.Store(false) // only the old client goes on; TestScaling covers the new one
+	r.load.again(func() { r.roundTrip(old, uint64(rounds.Add(1))) })
+	_, err = c.Admin().Configure(t.Context(), ark.Change{MoveRate: 1 << 30})
+	r.must(err)
+	began := time.Now()
+	r.grow()
+	r.awaitStatus(c, "the fourth server has its share", func(s *ark.Status) bool { return balanced(s, r.Servers) })
+	t.Logf("FIGURE the fourth server had its share after %.1f s", time.Since(began).Seconds())
+	r.load.end()
 	r.roundTrip(old, 0)
+	for n := range uint64(5) { // the first four were written before the upgrade
+		r.readBack(old, n)
+	}
 	r.readAll([]*ark.Client{c})
 	t.Logf("FIGURE %d writes of the new client and %d round trips of the old one", r.load.version.Load(), rounds.Load())
 	if got, err := c.ReadFile(t.Context(), "/sparse"); err != nil || !bytes.Equal(got, sparse) || old.ok("cat", "/sparse") != string(sparse) {
@@ -64,15 +81,25 @@ func TestUpgrade(t *testing.T) {
 	old.refused(1, "missing from this file", "cat", "/old1")
 }
 
+func oldFile(n uint64) (name string, data []byte) {
+	data = make([]byte, 1+n*1_234_567%(6<<20))
+	fill(data, 1, n, 0)
+	return fmt.Sprint("/old", n), data
+}
+
 // roundTrip puts a file and reads it back.
 func (r *run) roundTrip(s *shell, n uint64) {
-	data, name := make([]byte, 1+n*1_234_567%(6<<20)), fmt.Sprint("/old", n)
-	fill(data, 1, n, 0)
+	name, data := oldFile(n)
 	put := s.command(r.Context(), "put", "-", name)
 	put.Stdin = bytes.NewReader(data)
 	if out, err := put.CombinedOutput(); err != nil {
 		r.fault(fmt.Sprintf("put %s: %v: %s", name, err, out))
 	}
+	r.readBack(s, n)
+}
+
+func (r *run) readBack(s *shell, n uint64) {
+	name, data := oldFile(n)
 	if got, err := s.command(r.Context(), "cat", name).Output(); err != nil || !bytes.Equal(got, data) {
 		r.fault(fmt.Sprintf("cat %s: %d of %d bytes, %v", name, len(got), len(data), err))
 	}

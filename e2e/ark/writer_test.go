@@ -26,7 +26,7 @@ func (w *writer) step() {
 		return
 	}
 	f, size, chance := n.now(), draw(w.rand, pieceBytes), w.rand.IntN(100)
-	if w.dir == w.dirs[0] { // only one: who has a little to write shall wait for servers, not behind others' data
+	if w.dir == w.dirs[0] && !w.light { // only one: who has a little to write shall wait for servers, not behind others' data
 		size = w.rand.Int64N(maxFile)
 	}
 	fixed := f != nil && !f.isUnsure() && f.patches() < maxPatches
