@@ -38,6 +38,9 @@ func Append(b []byte, v any) []byte {
 	return w.Bytes()
 }
 
+// Raw is a record that is encoded already. [Append] copies it.
+type Raw = cbor.RawMessage
+
 // Decode reads a record; v is a pointer to a zero value.
 func Decode(b []byte, v any) error {
 	if e, ok := v.(Exact); ok {

@@ -160,6 +160,9 @@ func (l *leader) decide() {
 		l.judge.MinCopies = l.m.cfg.MinCopies
 	}
 	for i := 0; i < len(f.Chains) && !l.rolledBack.Load(); i++ {
+		if l.judge.Steady(uint32(i)) { // without touching the chain, which is rarely in the CPU's cache
+			continue
+		}
 		if c, changed := l.judge.Decide(now, &f.Chains[i]); changed {
 			next = append(next, c)
 		}

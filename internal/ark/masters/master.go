@@ -50,6 +50,8 @@ type Master struct {
 	done  sync.WaitGroup
 	ctx   context.Context
 	end   context.CancelFunc
+
+	updates updates
 }
 
 // Start starts a master.
@@ -210,8 +212,7 @@ func (m *Master) follow(r *wire.Request) error {
 	}
 	answer := func() {
 		f, _ := m.state.now()
-		n := f.Since(s.Rev)
-		r.Answer(&n, nil, nil)
+		r.Answer(m.updates.since(f, s.Rev), nil, nil)
 	}
 	if s.WaitMs == 0 {
 		m.after(r, answer)

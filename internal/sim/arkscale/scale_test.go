@@ -16,7 +16,7 @@ import (
 
 var (
 	sizes    = flag.String("arkscale.servers", "", "cluster sizes for TestMeasure, separated by spaces")
-	window   = flag.Duration("arkscale.window", 30*time.Second, "virtual time for which TestMeasure measures steady states")
+	window   = flag.Duration("arkscale.window", 20*time.Second, "virtual time for which TestMeasure measures steady states")
 	profiles = flag.String("arkscale.profiles", "", "directory for the CPU profiles of TestMeasure")
 )
 

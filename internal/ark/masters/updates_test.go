@@ -1,0 +1,28 @@
+package masters
+
+import (
+	"bytes"
+	"testing"
+
+	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/topology"
+)
+
+func TestRoutingUpdatesAreEncodedOnce(t *testing.T) {
+	older := topology.Fleet{ID: 7, Rev: 2, Chains: []topology.Chain{{Version: 1, Rev: 1}, {ID: 1, Version: 1, Rev: 2}}}
+	newer := older
+	newer.Change(topology.Chain{Version: 2}, 0)
+	var u updates
+	for _, q := range []struct {
+		fleet topology.Fleet
+		since uint64
+	}{{topology.Fleet{}, 0}, {older, 0}, {older, 1}, {newer, 1}, {newer, 2}, {older, 2}} {
+		got := u.since(q.fleet, q.since)
+		if want := codec.Append(nil, q.fleet.Since(q.since)); !bytes.Equal(codec.Append(nil, got), want) {
+			t.Errorf("from revision %d to %d: %x, want %x", q.since, q.fleet.Rev, got, want)
+		}
+		if again := u.since(q.fleet, q.since); &again[0] != &got[0] {
+			t.Errorf("from revision %d to %d: encoded twice", q.since, q.fleet.Rev)
+		}
+	}
+}
