@@ -1,6 +1,8 @@
 package chunkstore
 
 import (
+	"math/bits"
+
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/topology"
 )
@@ -33,13 +35,25 @@ func (r *row) count() int {
 }
 
 // Usage is an amount of committed chunks.
-type Usage struct{ Chunks, Bytes int64 }
+type Usage struct {
+	Chunks, Bytes int64
+	Space         int64 // that they take, with their rows
+}
 
 func (u *Usage) add(i *item, sign int64) {
 	if i.hasData() {
 		u.Chunks += sign
 		u.Bytes += sign * i.Length
+		u.Space += sign * (rowBytes + space(i.Length))
 	}
+}
+
+// space is what data take in their block: whole pages, or all of a small one.
+func space(length int64) int64 {
+	if length == 0 || length > zeroedBlock {
+		return (length + smallestBlock - 1) / smallestBlock * smallestBlock
+	}
+	return max(smallestBlock, int64(1)<<bits.Len64(uint64(length-1)))
 }
 
 func (r *row) isCorrupt() bool {
@@ -114,7 +128,7 @@ type TargetSummary struct {
 	Fresh                topology.Freshness
 	ServedAt             int64 // it has all writes that were acknowledged before this time, in microseconds
 	Corrupt, Quarantined int   // chunks
-	Bytes                int64
+	Space                int64
 	Deleted              uint64 // see topology.Report
 }
 
@@ -123,7 +137,7 @@ func (d *Disk) SummaryOf(t topology.TargetID) TargetSummary {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	h := d.live.history[t]
-	return TargetSummary{ServedAt: h.ServedAt, Corrupt: h.corrupt, Quarantined: h.quarantined, Bytes: h.usage.Bytes, Deleted: h.Deleted, Fresh: topology.Freshness{
+	return TargetSummary{ServedAt: h.ServedAt, Corrupt: h.corrupt, Quarantined: h.quarantined, Space: h.usage.Space, Deleted: h.Deleted, Fresh: topology.Freshness{
 		Served: h.Served, Stored: [2]uint64{h.Stored.Chain, h.Stored.Seq}, Committed: [2]uint64{h.Committed.Chain, h.Committed.Seq}, Torn: d.torn[t],
 	}}
 }

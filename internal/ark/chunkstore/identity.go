@@ -18,6 +18,10 @@ type Identity struct {
 	Disk       uint64 `json:"disk"`        // the number that the masters gave it
 	Server     uint16 `json:"server"`
 	Place      int    `json:"place"` // among the server's disks
+
+	// In format 3: the last change of the replication factor; see topology.Policy.
+	Copies     int   `json:"copies,omitempty"`
+	CopiesAtMs int64 `json:"copies_at_ms,omitempty"`
 }
 
 // ScrubFile is where, in a disk's directory, the scrub keeps its position.
@@ -92,7 +96,16 @@ func (d *Disk) Identity() Identity { return d.id }
 
 // Name notes whose disk this is from now on. It comes before the disk is used by others.
 func (d *Disk) Name(id Identity) error {
-	id.Format = max(d.id.Format, 1)
+	id.Format, id.Copies, id.CopiesAtMs = max(d.id.Format, 1), d.id.Copies, d.id.CopiesAtMs
+	return d.writeIdentity(id)
+}
+
+// NoteCopies records a change of the replication factor, unless it has a later one. It is called like [Disk.Upgrade].
+func (d *Disk) NoteCopies(copies int, atMs int64) error {
+	id := d.id
+	if atMs > id.CopiesAtMs {
+		id.Copies, id.CopiesAtMs = copies, atMs
+	}
 	return d.writeIdentity(id)
 }
 

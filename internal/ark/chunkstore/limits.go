@@ -23,6 +23,7 @@ const (
 	slackShare   = 64              // unused space up to this fraction of the data is not worth a punch
 	trimPause    = 9               // times as long as punching a block's slack took, before the next
 
+	rowBytes      = 256      // that a chunk takes in the table's snapshots, roughly
 	tableLogBytes = 16 << 20 // between snapshots of a small table; a few times that must fit into a full disk's reserve
 
 	gatherTime    = 20 * time.Millisecond // for which a change waits for others that nobody waits for

@@ -38,7 +38,7 @@ func TestDelete(t *testing.T) {
 	d.Serve(id, 4)
 	mustClose(t, d)
 	d = mustOpen(t, mem)
-	if err := d.Upgrade(FormatElastic); err != nil || d.SummaryOf(id).Bytes != 100_000 {
+	if err := d.Upgrade(FormatElastic); err != nil || d.SummaryOf(id).Space != 102_400+rowBytes {
 		t.Fatal(d.SummaryOf(id), err)
 	}
 	d.Delete(id, 9)

@@ -54,7 +54,7 @@ func (l *leader) fit(servers []topology.Server, chains [][]topology.Slot) {
 		for i := range s.Disks {
 			d := rebalance.Disk{Slot: topology.SlotOf(s.ID, uint8(i)), Rack: l.seen[s.ID].rack, Up: true, Room: unknownRoom}
 			if rooms := l.seen[s.ID].disks; i < len(rooms) {
-				d.Capacity = rooms[i].Capacity
+				d.Capacity = capacity(rooms[i])
 			}
 			c.Disks = append(c.Disks, d)
 		}

@@ -19,9 +19,12 @@ type dispatch struct {
 	in, out   map[load]int
 	repairing bool // a move that adds redundancy waits for its turn
 	blocked   map[string]map[uint32]bool
-	finishing int // old replicas that are about to be removed
+	finishing int             // old replicas that are about to be removed
+	leaving   map[uint32]bool // chains whose next move waits a moment for that
 	next      []topology.Chain
 	cancelled bool
+	filled    []topology.Slot // by moves that were cancelled
+	behind    bool            // a chain can't be rebalanced before a resync has ended
 }
 
 type running struct {
@@ -40,7 +43,7 @@ func repairs(why topology.Reason) bool { return why <= topology.Replicate }
 func newDispatch(l *leader, s *survey, calm bool) *dispatch {
 	return &dispatch{
 		l: l, s: s, calm: calm, awaited: s.awaited(), outage: s.massOutage(),
-		in: make(map[load]int), out: make(map[load]int), blocked: make(map[string]map[uint32]bool),
+		in: make(map[load]int), out: make(map[load]int), blocked: make(map[string]map[uint32]bool), leaving: make(map[uint32]bool),
 	}
 }
 
@@ -80,6 +83,7 @@ func (d *dispatch) change(edit func(*topology.Judge) (topology.Chain, bool)) boo
 func (d *dispatch) review() {
 	for i := range d.s.fleet.Chains {
 		c := &d.s.fleet.Chains[i]
+		d.behind = d.behind || slices.ContainsFunc(c.Members, isBehind)
 		if c.Copies == 0 {
 			continue
 		}
@@ -87,13 +91,17 @@ func (d *dispatch) review() {
 		case !ok:
 			d.reviewOutgoing(c)
 		case d.pointless(c, m) && d.change(func(j *topology.Judge) (topology.Chain, bool) { return j.Cancel(c) }):
-			d.cancelled = true
+			if d.cancelled = true; d.s.disk(m.Target.Slot()).Room <= 0 {
+				d.filled = append(d.filled, m.Target.Slot())
+			}
 		default:
 			bytes, copied := d.l.sizes(c)
 			d.count(c, wire.RunningMove{Chain: c.ID, From: m.Replaces, To: m.Target.Slot(), Reason: m.Joining, Bytes: bytes, Copied: copied})
 		}
 	}
 }
+
+func isBehind(m topology.Member) bool { return m.Stays() && m.State != topology.Serving }
 
 func (d *dispatch) count(c *topology.Chain, m wire.RunningMove) {
 	d.running = append(d.running, running{m, source(c)})
@@ -110,8 +118,8 @@ func (d *dispatch) reviewOutgoing(c *topology.Chain) {
 		hold := d.l.judge.Holds(d.l.now(), c, m)
 		d.l.mu.Unlock()
 		switch {
-		case hold == topology.NotHeld || m.State != topology.Serving && hold == topology.HeldData:
-			d.finishing++
+		case hold == topology.NotHeld || m.State == topology.Syncing && hold == topology.HeldData:
+			d.finishing, d.leaving[c.ID] = d.finishing+1, hold == topology.NotHeld
 		case hold == topology.HeldData:
 			d.block(wire.CauseQuarantine, c.ID)
 		case hold == topology.HeldCorrupt:
@@ -153,7 +161,7 @@ func (d *dispatch) held(m rebalance.Move, c *topology.Chain) string {
 	switch {
 	case d.s.inMaintenance() && (optional || m.Reason == topology.Heal):
 		return wire.CauseMaintenance
-	case d.outage && m.Reason == topology.Heal && c.Serving() > 1:
+	case d.outage && m.Reason == topology.Heal && c.Replicas() > 1:
 		return wire.CauseOutage
 	case optional && d.awaited:
 		return wire.CauseDegraded
@@ -171,7 +179,7 @@ func (d *dispatch) start(m rebalance.Move) bool {
 		d.block(cause, c.ID)
 		return false
 	}
-	if m.Reason >= topology.Spread && (!d.calm || d.repairing || c.Serving() != len(c.Members) || staying(c) != len(c.Members)) {
+	if m.Reason >= topology.Spread && (!d.calm || d.repairing || slices.ContainsFunc(c.Members, isBehind)) || d.leaving[c.ID] {
 		return false
 	}
 	if m.To != 0 && (d.in[load{m.To, repairs(m.Reason)}] >= movesPerDisk || d.out[load{source(c), repairs(m.Reason)}] >= movesPerDisk) {

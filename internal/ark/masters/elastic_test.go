@@ -26,7 +26,7 @@ func TestFormat3(t *testing.T) {
 		{Do: wire.Upgrade, Level: 2, ID: 77},
 		{Do: wire.Join, Server: &topology.Server{ID: 1, Addr: "a:7400", Disks: []uint64{1, 0}, Level: 2}},
 		{Do: wire.Configure, Level: 2, Edit: &topology.Edit{
-			Policy: &topology.Policy{Copies: 1, HealAfterMs: 2000, MoveRate: 1 << 20, Paused: true, MaintenanceUntilMs: 9},
+			Policy: &topology.Policy{Copies: 1, HealAfterMs: 2000, MoveRate: 1 << 20, Paused: true, MaintenanceUntilMs: 9, CopiesAtMs: 8},
 			Racks:  map[uint16]string{1: "r"}, Modes: map[topology.Slot]topology.Mode{from: topology.Draining}, Lost: map[topology.Slot]bool{from: true},
 		}},
 		{Do: wire.Turns, Level: 2, Next: []topology.Chain{{ID: 1, Version: 3, Min: 1, Copies: 1, Forked: 2, Members: []topology.Member{
@@ -66,6 +66,17 @@ func surveyOf(servers string) *survey {
 		s.disks = append(s.disks, diskState{Disk: disk, rack: name, inUse: true})
 	}
 	return s
+}
+
+func TestRestoreDoesNotLowerTheReplicationFactor(t *testing.T) {
+	l := &leader{copies: 3, copiesAtMs: 10}
+	for _, tt := range [][3]int{{1, 0, 3}, {1, 11, 1}, {4, 9, 4}} {
+		s := &survey{fleet: topology.Fleet{Policy: topology.Policy{Copies: tt[0], CopiesAtMs: int64(tt[1])}}}
+		s.policy = l.settings(&s.fleet)
+		if s.fleet.Apply(s.edit()); s.fleet.Policy.Copies != tt[2] {
+			t.Errorf("%v: %+v", tt, s.fleet.Policy)
+		}
+	}
 }
 
 func TestMassOutage(t *testing.T) {

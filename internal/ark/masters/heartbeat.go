@@ -29,6 +29,9 @@ func (l *leader) hear(p *wire.Pulse) ([]bool, error) {
 		return nil, wire.Refused(wire.Invalid, "the cluster uses feature level %d: upgrade server %d", f.Level, p.Server)
 	}
 	l.detectRollback(&f, p)
+	if p.CopiesAtMs > l.copiesAtMs {
+		l.copies, l.copiesAtMs = p.Copies, p.CopiesAtMs
+	}
 	l.noteFull(&f, p)
 	l.seen[p.Server] = &seen{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack}
 	if l.rolledBack.Load() {
@@ -79,6 +82,7 @@ func (l *leader) answer(p *wire.Pulse, heard []bool) (a *wire.Heard, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f, _ := l.m.state.now()
+	l.judge.Policy = l.settings(&f)
 	a = &wire.Heard{ExtraLeaseMs: l.leases.granted}
 	a.Changes, _ = l.m.state.age()
 	if a.Time, ok = l.tell(); !ok || l.rolledBack.Load() {

@@ -45,7 +45,9 @@ type leader struct {
 	upgradeWaits  []uint16
 	upgrading     bool   // it has proposed the next feature level
 	roster        uint64 // the last number that was offered to the judge
-	chainsOnDisks int    // how many chains the disks have shown that there have been
+	copies        int    // the latest replication factor that they have shown
+	copiesAtMs    int64
+	chainsOnDisks int // how many chains the disks have shown that there have been
 }
 
 func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
@@ -153,7 +155,7 @@ func (l *leader) decide() {
 	var next []topology.Chain
 	l.mu.Lock()
 	f, _ := l.m.state.now()
-	l.judge.Elastic = f.Level >= topology.LevelElastic
+	l.judge.Elastic, l.judge.Policy = f.Level >= topology.LevelElastic, l.settings(&f)
 	now := l.now()
 	l.judge.Expire(now)
 	if f.Level >= topology.LevelIntegrity {
@@ -169,6 +171,15 @@ func (l *leader) decide() {
 	}
 	l.mu.Unlock()
 	l.turn(next)
+}
+
+// settings is the policy, with a higher replication factor if a restore has forgotten that it was raised. l.mu is held.
+func (l *leader) settings(f *topology.Fleet) topology.Policy {
+	p := f.Settings()
+	if l.copiesAtMs > p.CopiesAtMs && l.copies > p.Copies {
+		p.Copies, p.CopiesAtMs = min(l.copies, topology.MaxCopies), l.copiesAtMs
+	}
+	return p
 }
 
 // turn proposes the versions of chains that the judge has made.

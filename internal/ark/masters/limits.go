@@ -42,17 +42,19 @@ const (
 
 	turnsAtOnce = 1000 // chains that one command changes
 
-	movesPerDisk  = 4                      // that a disk sends, and receives, at a time; and as many that add redundancy
-	balanceAfter  = 3 * time.Second        // without a change of the disks, so that servers that are started together are filled together
-	cancelAfter   = 10 * time.Second       // for which the destination of a move is down
-	outageShare   = 3                      // it is a mass outage when more than one in so many disks is down
-	planPerChain  = 100 * time.Microsecond // between two plans, while replicas move
-	idlePlanPause = 20                     // times that, while only sizes change
-	planEvery     = 2 * time.Second        // and at least so long
-	probeEvery    = time.Second            // a new server that does not respond
-	rateWindow    = 20 * time.Second       // over which the speed of moves is measured
-	minRateWindow = 3 * time.Second
-	unknownRoom   = 1 << 60 // stands for the free space of a disk that does not tell
+	movesPerDisk   = 4                      // that a disk sends, and receives, at a time; and as many that add redundancy
+	balanceAfter   = 3 * time.Second        // without a change of the disks, so that servers that are started together are filled together
+	cancelAfter    = 10 * time.Second       // for which the destination of a move is down
+	fullPause      = 5 * time.Minute        // for which a disk gets no moves after one has filled it
+	capacityMargin = 4                      // see capacity
+	outageShare    = 3                      // it is a mass outage when more than one in so many disks is down
+	planPerChain   = 100 * time.Microsecond // between two plans, while replicas move
+	idlePlanPause  = 20                     // times that, while only sizes change
+	planEvery      = 2 * time.Second        // and at least so long
+	probeEvery     = time.Second            // a new server that does not respond
+	rateWindow     = 20 * time.Second       // over which the speed of moves is measured
+	minRateWindow  = 3 * time.Second
+	unknownRoom    = 1 << 60 // stands for the free space of a disk that does not tell
 
 	leaseTrips = 3                // round trips of a heartbeat that a lease should last
 	leaseCalm  = 30 * time.Second // without congestion, before leases get shorter

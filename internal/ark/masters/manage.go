@@ -143,6 +143,9 @@ func (c *change) policy(now time.Time) (topology.Policy, error) {
 		return p, refuse("the maintenance mode lasts for up to %v; it can be extended", ms(topology.MaxMaintenanceMs))
 	}
 	p.Copies, p.HealAfterMs, p.MoveRate = cmp.Or(c.Copies, p.Copies), cmp.Or(c.HealAfterMs, p.HealAfterMs), cmp.Or(c.MoveRate, p.MoveRate)
+	if c.Copies != 0 && c.Copies != copies {
+		p.CopiesAtMs = max(now.UnixMilli(), p.CopiesAtMs+1)
+	}
 	if c.Paused != nil {
 		p.Paused = *c.Paused
 	}

@@ -31,7 +31,7 @@ type mover struct {
 
 func newMover(l *leader) *mover {
 	m := &mover{l: l, turn: make(chan struct{}, 1), reach: reachability{l: l, probes: make(map[uint16]probe)}}
-	m.surveyor = surveyor{l: l, reach: &m.reach, since: make(map[topology.Slot]time.Time)}
+	m.surveyor = surveyor{l: l, reach: &m.reach, since: make(map[topology.Slot]time.Time), filled: make(map[topology.Slot]time.Time)}
 	return m
 }
 
@@ -82,7 +82,12 @@ func (m *mover) step(ctx context.Context, f topology.Fleet) {
 	calm := s.at.Sub(m.changed) >= balanceAfter
 	d := newDispatch(m.l, s, calm)
 	d.review()
-	m.plan.Moves = slices.DeleteFunc(m.plan.Moves, d.start)
+	for _, slot := range d.filled {
+		m.surveyor.filled[slot] = s.at
+	}
+	if !d.cancelled {
+		m.plan.Moves = slices.DeleteFunc(m.plan.Moves, d.start)
+	}
 	if m.l.turn(d.next); d.cancelled {
 		m.planned = nil
 	}
@@ -118,7 +123,9 @@ func (m *mover) record(ctx context.Context, s *survey, e *topology.Edit) {
 	for slot := range e.Modes {
 		log.Info("a disk is empty, and has been removed from the cluster", "id", slot.Server(), "disk", slot.Disk())
 	}
-	if e.Policy != nil {
+	if e.Policy != nil && e.Policy.CopiesAtMs != s.fleet.Policy.CopiesAtMs {
+		log.Warn("the disks show that the replication factor was raised after the backup, so it is raised again", "copies", e.Policy.Copies)
+	} else if e.Policy != nil {
 		log.Info("the maintenance mode has expired")
 	}
 }

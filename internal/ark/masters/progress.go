@@ -49,7 +49,7 @@ func (m *meter) measure(s *survey, d *dispatch, plan *rebalance.Plan) *progress 
 		p.Blocked = append(p.Blocked, wire.Blocked{Cause: cause, Chains: len(d.blocked[cause])})
 	}
 	p.Queued, p.busy, p.HealInMs = len(queued), len(d.running)+len(queued)+d.finishing > 0, s.gracePeriods()
-	p.Settled = !p.busy && len(p.Blocked)+len(d.next) == 0 && !d.awaited
+	p.Settled = !p.busy && len(p.Blocked)+len(d.next) == 0 && !d.awaited && !d.behind
 	p.LeftBytes, p.LeftMs = remaining(s, d.running, queued)
 	if !p.busy {
 		*m = meter{}

@@ -45,6 +45,15 @@ func (r *reachability) check(s topology.Server) bool {
 	return p.ok
 }
 
+// forget has a server asked again.
+func (r *reachability) forget(id uint16) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.probes[id].ok {
+		delete(r.probes, id)
+	}
+}
+
 func (r *reachability) probe(s topology.Server) {
 	ctx, cancel := context.WithTimeout(r.l.term.Context(), answerWait)
 	defer cancel()

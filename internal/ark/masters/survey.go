@@ -70,11 +70,12 @@ func (s *survey) massOutage() bool {
 
 // surveyor makes surveys, and remembers what one alone can't show.
 type surveyor struct {
-	l     *leader
-	reach *reachability
-	since map[topology.Slot]time.Time // when disks that are down were last seen working
-	rev   uint64                      // of the fleet that inUse is for
-	inUse map[topology.Slot]bool
+	l      *leader
+	reach  *reachability
+	since  map[topology.Slot]time.Time // when disks that are down were last seen working
+	filled map[topology.Slot]time.Time // when a move last ran out of space there
+	rev    uint64                      // of the fleet that inUse is for
+	inUse  map[topology.Slot]bool
 }
 
 func (v *surveyor) survey(f topology.Fleet) *survey {
@@ -86,18 +87,25 @@ func (v *surveyor) survey(f topology.Fleet) *survey {
 			}
 		}
 	}
-	s := &survey{fleet: f, policy: f.Settings(), at: time.Now(), disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse))}
+	v.l.mu.Lock()
+	policy := v.l.settings(&f)
+	v.l.mu.Unlock()
+	s := &survey{fleet: f, policy: policy, at: time.Now(), disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse))}
 	for _, server := range f.Servers {
+		used, shunned := false, make([]bool, len(server.Disks))
 		v.l.mu.Lock()
-		seen := v.l.seen[server.ID]
-		v.l.mu.Unlock()
-		used := false
+		seen, now := v.l.seen[server.ID], v.l.now()
 		for i := range server.Disks {
-			used = used || v.inUse[topology.SlotOf(server.ID, uint8(i))]
+			slot := topology.SlotOf(server.ID, uint8(i))
+			used, shunned[i] = used || v.inUse[slot], v.l.judge.Shuns(now, slot)
+		}
+		v.l.mu.Unlock()
+		if slices.Contains(shunned, true) {
+			v.reach.forget(server.ID)
 		}
 		up := seen.up() && (used || server.IsRemoved() || v.reach.check(server))
 		for i := range server.Disks {
-			d := v.disk(&server, i, seen, up)
+			d := v.disk(&server, i, seen, up && !shunned[i])
 			s.index[d.Slot], s.disks = len(s.disks), append(s.disks, d)
 		}
 	}
@@ -110,9 +118,12 @@ func (v *surveyor) disk(server *topology.Server, i int, seen *seen, up bool) dis
 	if seen != nil && i < len(seen.disks) {
 		room, d.rack = seen.disks[i], seen.rack
 	}
-	d.Up, d.Capacity, d.inUse = up && room.Bad == "" && room.Disk == server.Disks[i], room.Capacity, v.inUse[d.Slot]
+	d.Up, d.Capacity, d.inUse = up && room.Bad == "" && room.Disk == server.Disks[i], capacity(room), v.inUse[d.Slot]
 	if d.Room = int64(min(room.Free, unknownRoom)) - ReserveBytes; room.Free == 0 && !room.Full { // it can't tell
 		d.Room = unknownRoom
+	}
+	if at, ok := v.filled[d.Slot]; ok && time.Since(at) < fullPause {
+		d.Room = min(d.Room, 1) // moves that are running may still fit
 	}
 	switch {
 	case d.Mode != topology.Active:
@@ -133,6 +144,13 @@ func (v *surveyor) disk(server *topology.Server, i int, seen *seen, up bool) dis
 	return d
 }
 
+// capacity is what a disk's share follows: the size of its file system, unless other files take much of that. The margin
+// keeps it steady while freed space is on its way back.
+func capacity(r wire.Room) uint64 {
+	usable := min(r.Free, unknownRoom) + uint64(r.Used)
+	return min(r.Capacity, usable+usable/capacityMargin)
+}
+
 // cluster is what a plan is made from.
 func (v *surveyor) cluster(s *survey) rebalance.Cluster {
 	c := rebalance.Cluster{Copies: s.policy.Copies, Balance: !s.policy.Paused, Chains: make([]rebalance.Chain, len(s.fleet.Chains))}
@@ -143,7 +161,7 @@ func (v *surveyor) cluster(s *survey) rebalance.Cluster {
 		chain, one := &s.fleet.Chains[i], &c.Chains[i]
 		var copied int64
 		one.Bytes, copied = v.l.sizes(chain)
-		one.Serving, one.Whole = chain.Serving(), chain.Head() != 0
+		one.Serving, one.Whole = chain.Replicas(), chain.Head() != 0
 		for _, m := range chain.Members {
 			if !m.Stays() {
 				continue
@@ -192,6 +210,8 @@ func (s *survey) edit() *topology.Edit {
 	}
 	if p := s.fleet.Policy; p.MaintenanceUntilMs != 0 && !s.inMaintenance() {
 		p.MaintenanceUntilMs, e.Policy = 0, &p
+	} else if p.CopiesAtMs != s.policy.CopiesAtMs {
+		p.Copies, p.CopiesAtMs, e.Policy = s.policy.Copies, s.policy.CopiesAtMs, &p
 	}
 	return e
 }

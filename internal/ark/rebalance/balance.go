@@ -90,7 +90,7 @@ func (l *layout) byBytes(from, to *disk) (best *chain, more bool) {
 
 // allows says whether a replica may move for balance.
 func (l *layout) allows(c *chain, from, to *disk) bool {
-	if from.Slot == c.Joining || !c.Whole && slices.Contains(c.home, from) || to.Room <= c.needs(to) {
+	if from.Slot == c.Joining || !c.Whole && slices.Contains(c.home, from) || !to.takes(c, true) {
 		return false
 	}
 	crowding := l.crowding(c.at, from, to)

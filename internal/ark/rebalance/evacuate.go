@@ -94,7 +94,7 @@ func (l *layout) destination(c *chain, from *disk, limit int) (best *disk, why O
 		if crowding > limit || crowding == limit && (best == nil || d.load(c) >= least) {
 			continue
 		}
-		if why = NoSpace; d.Room <= c.needs(d) {
+		if why = NoSpace; !d.takes(c, from != nil && from.Leave == 0) {
 			continue
 		}
 		if load := d.load(c) + l.overlap(c, from, d); crowding < limit || load < least {

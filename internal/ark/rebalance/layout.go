@@ -119,6 +119,14 @@ func (c *chain) needs(d *disk) int64 {
 	return c.Bytes + c.Bytes/overheadShare
 }
 
+// takes says whether a disk has room for a chain. A move that need not be made leaves some for the clients' writes.
+func (d *disk) takes(c *chain, optional bool) bool {
+	if optional && !slices.Contains(c.home, d) {
+		return d.Room > c.needs(d)+int64(d.Capacity/headroomShare)
+	}
+	return d.Room > c.needs(d)
+}
+
 func sameServer(a, b *disk) bool { return a.Slot.Server() == b.Slot.Server() }
 func sameRack(a, b *disk) bool   { return a.rack == b.rack }
 

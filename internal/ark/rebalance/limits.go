@@ -6,6 +6,7 @@ const (
 	minGain      = 0.5       // of a move; one between equal disks that are two replicas apart gains 2
 	maxPasses    = 8         // over all disks
 
+	headroomShare = 20 // a disk keeps this fraction free of replicas that need not move
 	overheadShare = 16 // a replica takes up to this fraction more space than its bytes
 
 	// What a choice costs, in mean chains by which it misses the best size.

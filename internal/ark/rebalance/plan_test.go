@@ -182,6 +182,17 @@ func TestBytesAloneMoveOnlyWhenFarApart(t *testing.T) {
 	}
 }
 
+func TestRebalancingLeavesRoomForWrites(t *testing.T) {
+	c := Cluster{Copies: 3, Balance: true}
+	c.servers(3, "", 100)
+	c.fill(t, 24, equal)
+	c.servers(1, "", 100)
+	c.Disks[3].Room = 10 * gib
+	if p := Make(c); len(p.Moves) != 4 {
+		t.Errorf("%+v", p)
+	}
+}
+
 func TestRacks(t *testing.T) {
 	c := Cluster{Copies: 3, Balance: true}
 	c.servers(4, "a", 100)

@@ -115,6 +115,9 @@ func (s *Server) pulse() *wire.Pulse {
 		sum := d.Summary()
 		p.Changes = max(p.Changes, sum.Witnessed)
 		p.DiskLevel = max(p.DiskLevel, d.level())
+		if id := d.identity.Load(); id.CopiesAtMs > p.CopiesAtMs {
+			p.Copies, p.CopiesAtMs = id.Copies, id.CopiesAtMs
+		}
 		if sum.Highest != "" {
 			inode, _ := wire.SplitChunkID(sum.Highest)
 			p.Inode = max(p.Inode, inode)

@@ -44,9 +44,9 @@ type disk struct {
 	failed   atomic.Pointer[error] // for good
 	hung     atomic.Bool           // for now
 	free     atomic.Uint64
-	capacity atomic.Uint64 // 0: unknown
-	format   atomic.Int32
-	warning  atomic.Pointer[string] // until it has been refilled
+	capacity atomic.Uint64                       // 0: unknown
+	identity atomic.Pointer[chunkstore.Identity] // for others than the follower, which changes it
+	warning  atomic.Pointer[string]              // until it has been refilled
 	counters counters
 }
 
@@ -68,7 +68,7 @@ func (d *disk) open(ctx context.Context) {
 		if err == nil {
 			d.noteFree(opened.Free())
 			d.noteCapacity()
-			d.format.Store(int32(opened.Identity().Format))
+			d.identity.Store(new(opened.Identity()))
 		}
 		return err
 	}, func() { _ = opened.Close() }) // nobody has used it
@@ -199,7 +199,7 @@ func (d *disk) state() wire.Room {
 		return wire.Room{Bad: err.Error()}
 	}
 	sum := d.Summary()
-	r := wire.Room{Disk: d.number, Mark: sum.Mark, Quarantined: sum.Quarantined.Bytes, Capacity: d.capacity.Load(), Stored: sum.Stored.Bytes}
+	r := wire.Room{Disk: d.number, Mark: sum.Mark, Quarantined: sum.Quarantined.Bytes, Capacity: d.capacity.Load(), Stored: sum.Stored.Bytes, Used: sum.Stored.Space}
 	if free := d.free.Load(); free != unknownSpace {
 		r.Free, r.Full = free, free < masters.ReserveBytes
 	}

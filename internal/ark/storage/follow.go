@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"syscall"
 
@@ -11,20 +12,29 @@ import (
 // follower keeps a disk's format and its set of targets in line with the cluster.
 type follower struct {
 	d       *disk
+	opened  bool                         // see openStored
 	rev     uint64                       // of the fleet that it has followed
 	deleted map[topology.TargetID]uint64 // by this process: in which version of the chain
 }
 
-// newFollower opens the targets that the disk has data of, whether or not they are in their chains: the leader decides
-// what becomes of them.
 func newFollower(d *disk) *follower {
 	w := &follower{d: d, deleted: make(map[topology.TargetID]uint64)}
-	for _, id := range d.Targets() {
-		if id.Slot() == d.slot && d.level() >= topology.LevelElastic {
+	w.openStored()
+	return w
+}
+
+// openStored opens the targets that the disk has data of, whether or not they are in their chains: the leader decides
+// what becomes of them. It does so once, when the disk has the format for that.
+func (w *follower) openStored() {
+	if w.opened || w.d.level() < topology.LevelElastic {
+		return
+	}
+	w.opened = true
+	for _, id := range w.d.Targets() {
+		if id.Slot() == w.d.slot {
 			w.open(id)
 		}
 	}
-	return w
 }
 
 func (w *follower) run() {
@@ -32,11 +42,12 @@ func (w *follower) run() {
 	for {
 		f, changed := d.s.cfg.Chart.Fleet()
 		if f.Level >= topology.LevelIntegrity {
-			if err := d.Upgrade(int(f.Level) + 1); err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
+			if err := cmp.Or(d.Upgrade(int(f.Level)+1), d.NoteCopies(f.Policy.Copies, f.Policy.CopiesAtMs)); err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
 				d.fail(err)
 				return
 			}
-			d.format.Store(int32(d.Identity().Format))
+			d.identity.Store(new(d.Identity()))
+			w.openStored()
 		}
 		w.discard()
 		w.follow(&f)
@@ -90,7 +101,7 @@ func (w *follower) discard() {
 // level is the highest feature level that the disk has been used at.
 func (d *disk) level() uint16 {
 	switch {
-	case d.format.Load() >= chunkstore.FormatElastic:
+	case d.identity.Load().Format >= chunkstore.FormatElastic:
 		return topology.LevelElastic
 	case d.Summary().Upgraded:
 		return topology.LevelIntegrity

@@ -79,7 +79,7 @@ func (t *target) report() topology.Report {
 	defer t.mu.Unlock()
 	r, sum := t.core.Report(), t.disk.SummaryOf(t.id)
 	r.Disk, r.Life, r.Fresh = t.disk.number, t.disk.life<<lifeShift|1, sum.Fresh
-	r.Deleted, r.Quarantined, r.Bytes = sum.Deleted, sum.Quarantined > 0, sum.Bytes
+	r.Deleted, r.Quarantined, r.Bytes = sum.Deleted, sum.Quarantined > 0, sum.Space
 	if !planted.CorruptReplicaCounted.On() {
 		r.Corrupt = sum.Corrupt
 	}

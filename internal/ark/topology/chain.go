@@ -132,8 +132,23 @@ func (c *Chain) Serving() (n int) {
 	return n
 }
 
-// Writable says whether enough members are serving for a write.
-func (c *Chain) Writable() bool { return c.Serving() >= max(c.Min, 1) }
+// Count counts the members that qualify. Two on one server, as during a move between its disks, count as one: they fail
+// together.
+func (c *Chain) Count(qualifies func(Member) bool) (n int) {
+	for i, m := range c.Members {
+		twin := func(o Member) bool { return o.Target.Slot().Server() == m.Target.Slot().Server() && qualifies(o) }
+		if qualifies(m) && (c.Copies == 0 || !slices.ContainsFunc(c.Members[:i], twin)) {
+			n++
+		}
+	}
+	return n
+}
+
+// Replicas is how many servers are up to date.
+func (c *Chain) Replicas() int { return c.Count(func(m Member) bool { return m.State == Serving }) }
+
+// Writable says whether enough servers are up to date for a write.
+func (c *Chain) Writable() bool { return c.Replicas() >= max(c.Min, 1) }
 
 // Member returns a target's entry.
 func (c *Chain) Member(t TargetID) (Member, bool) {

@@ -20,7 +20,7 @@ type Report struct {
 
 	Deleted     uint64 `cbor:"9,keyasint,omitempty"`  // version of the chain in which its data were deleted, if it has not served since
 	Quarantined bool   `cbor:"10,keyasint,omitempty"` // it has quarantined chunks
-	Bytes       int64  `cbor:"11,keyasint,omitempty"` // of its chunks
+	Bytes       int64  `cbor:"11,keyasint,omitempty"` // that its chunks take on the disk
 }
 
 // Times are in milliseconds.
@@ -48,6 +48,8 @@ type Judge struct {
 	MinCopies int
 	// Elastic says that the cluster is at [LevelElastic].
 	Elastic bool
+	// Policy is the cluster's, with the defaults filled in.
+	Policy Policy
 
 	times    Times
 	began    int64
@@ -55,7 +57,8 @@ type Judge struct {
 	proposed map[uint32]uint64   // by chain: version
 	replicas map[uint32][]*heard // by chain, members or not
 	rosters  map[Slot]*roster
-	steady   []bool // by chain
+	shunned  map[Slot]int64 // until when; see Shuns
+	steady   []bool         // by chain
 }
 
 // heard is what a target has reported.
@@ -74,7 +77,7 @@ type heard struct {
 func NewJudge(times Times, now int64) *Judge {
 	return &Judge{
 		times: times, began: now, heard: make(map[TargetID]*heard), proposed: make(map[uint32]uint64),
-		replicas: make(map[uint32][]*heard), rosters: make(map[Slot]*roster),
+		replicas: make(map[uint32][]*heard), rosters: make(map[Slot]*roster), shunned: make(map[Slot]int64),
 	}
 }
 
@@ -131,7 +134,7 @@ func (j *Judge) Decide(now int64, c *Chain) (next Chain, changed bool) {
 		j.adopt(now, &next)
 	}
 	m := next.Members
-	serving, latest, gone := 0, j.began-1, j.began-1 // how many are, when one of them was heard last, and when the last one went
+	latest, gone := j.began-1, j.began-1 // when one that serves was heard last, and when the last one went
 	for i := range m {
 		h := j.heard[m[i].Target]
 		if m[i].State == Syncing && j.there(now, m[i]) && h != nil && h.Chain == c.Version && (h.Whole == c.Version || h.Whole > 0 && planted.OldWholeCounts.On()) {
@@ -143,12 +146,10 @@ func (j *Judge) Decide(now int64, c *Chain) (next Chain, changed bool) {
 				gone = max(gone, j.gone(m[i]))
 			case h != nil:
 				latest = max(latest, h.last())
-				fallthrough
-			default:
-				serving++
 			}
 		}
 	}
+	serving := next.Count(func(m Member) bool { return m.State == Serving && j.there(now, m) })
 	if serving > 0 && gone > latest {
 		return Chain{}, false // perhaps all went at one moment, and the last that was heard of has no more than the others
 	}
@@ -269,6 +270,9 @@ func (m *Member) turn() int {
 	return 0
 }
 
+// Shuns says whether other servers have repeatedly failed to reach a disk, although its heartbeats arrive.
+func (j *Judge) Shuns(now int64, disk Slot) bool { return now < j.shunned[disk] }
+
 // complaints stops hearing a target that the one before it can't reach, so that it goes out when it has stopped to
 // answer reads.
 func (j *Judge) complaints(now int64, c *Chain) {
@@ -286,7 +290,9 @@ func (j *Judge) complaints(now int64, c *Chain) {
 		}
 		j.withdraw(s.Target.Slot())
 		s.deaf = now + j.times.Evict + j.times.HoldOff<<min(s.times, 5)
-		s.times++
+		if s.times++; s.times > 1 {
+			j.shunned[s.Target.Slot()] = s.deaf + 2*j.times.HoldOff
+		}
 		if planted.EvictedEarly.On() {
 			s.at = now - j.times.Evict - 1
 		}

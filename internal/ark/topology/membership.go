@@ -77,27 +77,18 @@ func (j *Judge) Cancel(c *Chain) (next Chain, ok bool) {
 }
 
 // settled counts the members that are neither joining nor outgoing.
-func (c *Chain) settled() (n int) {
-	for _, m := range c.Members {
-		if m.Stays() && m.Joining == 0 {
-			n++
-		}
-	}
-	return n
+func (c *Chain) settled() int {
+	return c.Count(func(m Member) bool { return m.Stays() && m.Joining == 0 })
 }
 
 // redundancy counts the servers with a serving, confirmed replica that stays, and those of them with an intact one.
 func (j *Judge) redundancy(now int64, c *Chain) (serving, intact int) {
-	var seen []uint16
-	for _, m := range c.Members {
-		if server := m.Target.Slot().Server(); m.State == Serving && m.Stays() && j.Confirmed(now, m) && !slices.Contains(seen, server) {
-			if seen = append(seen, server); j.heard[m.Target].Corrupt == 0 {
-				intact++
-			}
-		}
-	}
-	return len(seen), intact
+	counts := func(m Member) bool { return m.State == Serving && m.Stays() && j.Confirmed(now, m) }
+	return c.Count(counts), c.Count(func(m Member) bool { return counts(m) && j.heard[m.Target].Corrupt == 0 })
 }
+
+// enough is how many replicas a chain needs before another one may go: more than it has while the factor is being raised.
+func (j *Judge) enough(c *Chain) int { return max(c.Want(), j.Policy.Copies) }
 
 // needs says whether a replica may have data that the chain lacks. A resync moves those into its quarantine, where
 // checks find them only as long as it is a member.
@@ -118,12 +109,13 @@ const (
 
 // Holds says why an outgoing member can't be removed now.
 func (j *Judge) Holds(now int64, c *Chain, m Member) Hold {
+	h := j.heard[m.Target]
 	switch serving, intact := j.redundancy(now, c); {
-	case serving < c.Want():
+	case serving < j.enough(c):
 		return HeldDegraded
-	case intact < c.Want():
+	case intact < j.enough(c):
 		return HeldCorrupt
-	case c.needs(j.alive(now, m)):
+	case c.needs(h) && now-h.last() <= max(j.times.Evict, j.Policy.HealAfterMs): // a restart does not end that
 		return HeldData
 	}
 	return NotHeld
@@ -160,6 +152,9 @@ func (j *Judge) adopt(now int64, c *Chain) {
 			return false
 		}
 		if now-h.last() > j.times.Evict {
+			if h.times > 0 && now-h.deaf <= j.times.HoldOff<<6 { // the next hold-off is to be longer
+				return false
+			}
 			j.withdraw(h.Target.Slot())
 			delete(j.heard, h.Target)
 			return true
@@ -184,7 +179,7 @@ func (j *Judge) Discards(now int64, c *Chain, t TargetID) bool {
 		return false
 	}
 	_, intact := j.redundancy(now, c)
-	return intact >= c.Want() || j.heard[t].Fresh.Served == 0
+	return intact >= j.enough(c) || j.heard[t].Fresh.Served == 0
 }
 
 // servedSinceBackup says whether a live member of a restored chain has been up to date after the backup was taken.
@@ -198,13 +193,12 @@ func (j *Judge) servedSinceBackup(now int64, c *Chain, m Member) bool {
 func (j *Judge) movedSinceBackup(now int64, c *Chain) (moved bool, served int) {
 	for _, m := range c.Members {
 		if j.servedSinceBackup(now, c, m) {
-			served++
 			moved = moved || m.Outgoing == Adopted
 		} else if h := j.alive(now, m); h != nil && h.Deleted > max(m.Admitted, c.Restored) {
 			moved = true
 		}
 	}
-	return moved, served
+	return moved, c.Count(func(m Member) bool { return j.servedSinceBackup(now, c, m) })
 }
 
 // keepAdopted lets the adopted replicas of a restored chain take the places of members that they had replaced, so that
@@ -215,8 +209,12 @@ func (j *Judge) keepAdopted(now int64, c *Chain) {
 		if adopted.Outgoing != Adopted || !j.servedSinceBackup(now, c, *adopted) {
 			continue
 		}
-		old := slices.IndexFunc(c.Members, func(m Member) bool { return m.Stays() && m.Joining == 0 && !j.servedSinceBackup(now, c, m) })
-		if old >= 0 {
+		replaced := func(m Member) bool { return m.Stays() && m.Joining == 0 && !j.servedSinceBackup(now, c, m) }
+		old := slices.IndexFunc(c.Members, func(m Member) bool { return m.Stays() && m.Target.Slot().Server() == adopted.Target.Slot().Server() })
+		if old < 0 {
+			old = slices.IndexFunc(c.Members, replaced)
+		}
+		if old >= 0 && replaced(c.Members[old]) {
 			adopted.Outgoing, c.Members[old].Outgoing = 0, Adopted
 		}
 	}

@@ -191,6 +191,49 @@ func TestMoveNeverSharesAServer(t *testing.T) {
 	c.want("2 serving, 3 serving, 1 serving")
 }
 
+func TestTwoReplicasOnAServerCountAsOne(t *testing.T) {
+	c := newCluster(t, 3)
+	c.stop(on(2))
+	c.run(200)
+	c.move(on(1), TargetOf(0, SlotOf(1, 1)), Drain)
+	c.run(100)
+	c.stop(on(3))
+	c.run(200)
+	if c.want("1 serving, 1 serving, 3 last, 2 out"); c.chain().Writable() {
+		t.Error("writes go to one server")
+	}
+}
+
+func TestQuarantineOutlastsARestart(t *testing.T) {
+	c := newCluster(t, 3)
+	c.j.Policy.HealAfterMs, c.up[on(1)].Quarantined = 1000, true
+	c.move(on(1), on(4), Drain)
+	c.run(100)
+	c.stop(on(1))
+	c.run(900)
+	c.want("2 serving, 3 serving, 4 serving, 1 out")
+	c.run(200)
+	c.want("2 serving, 3 serving, 4 serving")
+}
+
+func TestDiskThatOthersCannotReachIsShunned(t *testing.T) {
+	c := newCluster(t, 3)
+	c.up[on(2)].Silent, c.slow[on(3)] = on(3), true
+	for _, want := range []bool{false, true, true} {
+		if c.run(1000); c.j.Shuns(c.now, SlotOf(3, 0)) != want || c.j.Shuns(c.now, SlotOf(2, 0)) {
+			t.Errorf("at %d ms: want %v", c.now, want)
+		}
+	}
+}
+
+func TestNoReplicaIsDiscardedBelowTheReplicationFactor(t *testing.T) {
+	c := newCluster(t, 1)
+	c.j.Policy.Copies, c.start(on(2)).Fresh.Served = 3, 1
+	if c.run(100); !c.j.Stray(c.chain(), on(2)) || c.j.Discards(c.now, c.chain(), on(2)) {
+		t.Errorf("%+v", c.chain())
+	}
+}
+
 // restoreAfterMoves moves all replicas, deletes the old ones, and goes back to the metadata from before that. It returns
 // the new replicas, which are stopped.
 func restoreAfterMoves(c *cluster) (moved []*Report) {

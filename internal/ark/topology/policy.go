@@ -17,6 +17,8 @@ type Policy struct {
 	Paused      bool  `cbor:"4,keyasint,omitempty"` // no replica moves for balance
 	// MaintenanceUntilMs is when the maintenance mode ends, in milliseconds since 1970.
 	MaintenanceUntilMs int64 `cbor:"5,keyasint,omitempty"`
+	// CopiesAtMs is when Copies was set. Disks record both, so that restoring older metadata does not delete replicas.
+	CopiesAtMs int64 `cbor:"6,keyasint,omitempty"`
 }
 
 // Settings is the policy with the defaults filled in.
@@ -36,8 +38,8 @@ type Mode uint8
 const (
 	Active   Mode = iota // it stores its share
 	Draining             // its replicas move elsewhere
-	Removing             // likewise, and then it is Removed
-	Removed              // it is not used or missed; an empty disk in its place is Active
+	Removing             // likewise, and then it is Removed; in both modes an empty disk in its place is Active
+	Removed              // it is not used or missed
 )
 
 // String names the mode.
@@ -78,8 +80,10 @@ func (s *Server) inherit(old *Server) {
 		added.Mode = Draining
 	}
 	for i, number := range s.Disks {
-		u := added
-		if i < len(old.Disks) && (old.UsageOf(i).Mode != Removed || number == old.Disks[i]) {
+		var u Usage
+		if i >= len(old.Disks) {
+			u = added
+		} else if old.UsageOf(i).Mode < Removing || number == old.Disks[i] {
 			u = old.UsageOf(i)
 		}
 		s.Usage = append(s.Usage, u)

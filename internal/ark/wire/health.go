@@ -28,15 +28,13 @@ func (s *Status) Health() Health {
 	}
 	copies := s.Fleet.Settings().Copies
 	for i, c := range s.Fleet.Chains {
-		serving, intact := 0, 0
+		serves := func(m topology.Member) bool { return m.State == topology.Serving && !unconfirmed[m.Target] }
+		isIntact := func(m topology.Member) bool { return serves(m) && s.Corrupt[m.Target] == 0 }
+		serving, intact := c.Count(serves), c.Count(isIntact)
 		for _, m := range c.Members {
-			d, serves := h.Disks[m.Target.Slot()], m.State == topology.Serving && !unconfirmed[m.Target]
-			if serves {
-				serving++
-			}
+			d := h.Disks[m.Target.Slot()]
 			switch {
-			case serves && s.Corrupt[m.Target] == 0:
-				intact++
+			case isIntact(m):
 				d.Intact++
 			case m.Joining != 0:
 				d.Incoming++

@@ -117,6 +117,9 @@ type Pulse struct {
 	Changes    uint64          `cbor:"9,keyasint,omitempty"`  // the highest Heard.Changes that its disks have recorded
 	Deleted    []string        `cbor:"10,keyasint,omitempty"` // files that it needs at its next start, and that have been deleted
 	Rack       string          `cbor:"11,keyasint,omitempty"`
+	// Copies and CopiesAtMs are the latest that its disks have recorded of topology.Policy.
+	Copies     int   `cbor:"12,keyasint,omitempty"`
+	CopiesAtMs int64 `cbor:"13,keyasint,omitempty"`
 }
 
 // Room is a disk's state. Space is in bytes.
@@ -134,6 +137,7 @@ type Room struct {
 	Stored   int64  `cbor:"9,keyasint,omitempty"` // in chunks
 	// Roster stands for the reports of all its targets, which have not changed since Heard.Rosters gave it this number.
 	Roster uint64 `cbor:"10,keyasint,omitempty"`
+	Used   int64  `cbor:"11,keyasint,omitempty"` // by chunks, with what rounding and the table add
 }
 
 // Heard answers it.
