@@ -90,7 +90,7 @@ func (d *dispatch) review() {
 		switch m, ok := c.Joiner(); {
 		case !ok:
 			d.reviewOutgoing(c)
-		case d.pointless(c, m) && d.change(func(j *topology.Judge) (topology.Chain, bool) { return j.Cancel(c) }):
+		case d.s.pointless(c, m) && d.change(func(j *topology.Judge) (topology.Chain, bool) { return j.Cancel(c) }):
 			if d.cancelled = true; d.s.disk(m.Target.Slot()).Room <= 0 {
 				d.filled = append(d.filled, m.Target.Slot())
 			}
@@ -133,17 +133,17 @@ func (d *dispatch) reviewOutgoing(c *topology.Chain) {
 }
 
 // pointless says whether a running move can't succeed, or is no longer wanted.
-func (d *dispatch) pointless(c *topology.Chain, joiner topology.Member) bool {
-	to := d.s.disk(joiner.Target.Slot())
+func (s *survey) pointless(c *topology.Chain, joiner topology.Member) bool {
+	to := s.disk(joiner.Target.Slot())
 	switch {
 	case to.Leave != 0, to.down > cancelAfter, to.Up && to.Room <= 0:
 		return true
 	case joiner.Joining == topology.Heal, joiner.Joining == topology.Drain:
-		return d.s.disk(joiner.Replaces).Leave == 0
+		return s.disk(joiner.Replaces).Leave == 0
 	case joiner.Joining == topology.Replicate:
-		return c.Want() >= d.s.policy.Copies && joiner.Replaces == 0 && staying(c) > c.Want()
+		return c.Want() >= s.policy.Copies && joiner.Replaces == 0 && staying(c) > c.Want()
 	}
-	return joiner.Joining == topology.Balance && d.s.policy.Paused
+	return joiner.Joining == topology.Balance && s.policy.Paused
 }
 
 func staying(c *topology.Chain) (n int) {

@@ -76,9 +76,8 @@ func (m *mover) manage(q *wire.ManageRequest) (*wire.Estimate, error) {
 
 func (m *mover) estimate(s *survey, plan rebalance.Plan, notes []string) *wire.Estimate {
 	var moving []running
-	d := newDispatch(m.l, s, false)
 	for i := range s.fleet.Chains {
-		if joiner, ok := s.fleet.Chains[i].Joiner(); ok && !d.pointless(&s.fleet.Chains[i], joiner) {
+		if joiner, ok := s.fleet.Chains[i].Joiner(); ok && !s.pointless(&s.fleet.Chains[i], joiner) {
 			bytes, copied := m.l.sizes(&s.fleet.Chains[i])
 			moving = append(moving, running{wire.RunningMove{To: joiner.Target.Slot(), Bytes: bytes, Copied: copied}, source(&s.fleet.Chains[i])})
 		}

@@ -163,6 +163,10 @@ func (v *surveyor) cluster(s *survey) rebalance.Cluster {
 		one.Bytes, copied = v.l.sizes(chain)
 		one.Serving, one.Whole = chain.Replicas(), chain.Head() != 0
 		for _, m := range chain.Members {
+			if m.Joining != 0 && s.pointless(chain, m) && m.Replaces != 0 { // it is about to be cancelled
+				one.Disks = append(one.Disks, m.Replaces)
+				continue
+			}
 			if !m.Stays() {
 				continue
 			}
