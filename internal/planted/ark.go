@@ -37,3 +37,13 @@ const (
 func ArkIntegrity() []Bug {
 	return []Bug{StaleDiskTrusted, EpochNotAdvanced, MissingChunkIsHole, CorruptReplicaCounted}
 }
+
+// The bugs of the file system's data movement, which need the same simulation.
+const (
+	RetiredEarly      Bug = "retired-early"       // the old replica goes while the new one is still being filled
+	RemovedUnfenced   Bug = "removed-unfenced"    // it is removed while its lease still lets it answer reads
+	EmptyJoinerServes Bug = "empty-joiner-serves" // the new replica counts as complete when it first reports
+)
+
+// ArkElastic lists them.
+func ArkElastic() []Bug { return []Bug{RetiredEarly, RemovedUnfenced, EmptyJoinerServes} }

@@ -137,7 +137,8 @@ func (j *Judge) Decide(now int64, c *Chain) (next Chain, changed bool) {
 	latest, gone := j.began-1, j.began-1 // when one that serves was heard last, and when the last one went
 	for i := range m {
 		h := j.heard[m[i].Target]
-		if m[i].State == Syncing && j.there(now, m[i]) && h != nil && h.Chain == c.Version && (h.Whole == c.Version || h.Whole > 0 && planted.OldWholeCounts.On()) {
+		if m[i].State == Syncing && j.there(now, m[i]) && h != nil && h.Chain == c.Version && (h.Whole == c.Version || h.Whole > 0 && planted.OldWholeCounts.On() ||
+			m[i].Joining != 0 && planted.EmptyJoinerServes.On()) {
 			m[i].State, m[i].WasLast, m[i].Joining, m[i].Replaces = Serving, false, 0, 0
 		}
 		if m[i].State == Serving {

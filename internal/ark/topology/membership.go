@@ -1,6 +1,10 @@
 package topology
 
-import "slices"
+import (
+	"slices"
+
+	"gopherwood/internal/planted"
+)
 
 // A replica moves in steps, each a version of its chain:
 //
@@ -83,7 +87,9 @@ func (c *Chain) settled() int {
 
 // redundancy counts the servers with a serving, confirmed replica that stays, and those of them with an intact one.
 func (j *Judge) redundancy(now int64, c *Chain) (serving, intact int) {
-	counts := func(m Member) bool { return m.State == Serving && m.Stays() && j.Confirmed(now, m) }
+	counts := func(m Member) bool {
+		return (m.State == Serving || m.State == Syncing && planted.RetiredEarly.On()) && m.Stays() && j.Confirmed(now, m)
+	}
 	return c.Count(counts), c.Count(func(m Member) bool { return counts(m) && j.heard[m.Target].Corrupt == 0 })
 }
 
@@ -135,7 +141,7 @@ func (j *Judge) retire(now int64, next *Chain, version uint64) {
 		switch {
 		case m.Stays() || j.Holds(now, next, m) != NotHeld:
 			m.Fenced = false
-		case m.State != Serving || m.Fenced && informed:
+		case m.State != Serving || m.Fenced && informed || planted.RemovedUnfenced.On():
 			continue
 		default:
 			m.Fenced = true

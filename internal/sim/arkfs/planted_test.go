@@ -4,6 +4,7 @@ package arkfs
 
 import (
 	"regexp"
+	"slices"
 	"testing"
 
 	"gopherwood/internal/planted"
@@ -18,10 +19,13 @@ var symptoms = map[planted.Bug]struct{ action, failure string }{
 	planted.EpochNotAdvanced:      {"restore", "wrong read|data loss|has not survived its quarantine"},
 	planted.MissingChunkIsHole:    {"current-replicas-lost", "wrong read.* has (00)+ at"},
 	planted.CorruptReplicaCounted: {"corrupt", "a bad replica is counted"},
+	planted.RetiredEarly:          {"drain-server+none", "a planned move lowers redundancy: chain"},
+	planted.RemovedUnfenced:       {"drain-server+none", "removed without fencing"},
+	planted.EmptyJoinerServes:     {"drain-server+none", "lowers redundancy on the disks"},
 }
 
 func TestPlanted(t *testing.T) {
-	for _, bug := range planted.ArkIntegrity() {
+	for _, bug := range slices.Concat(planted.ArkIntegrity(), planted.ArkElastic()) {
 		t.Run(string(bug), func(t *testing.T) {
 			symptom, ok := symptoms[bug]
 			if !ok {

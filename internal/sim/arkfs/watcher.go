@@ -110,7 +110,7 @@ func (w *watcher) judgeAdditions(old, next *topology.Chain) error {
 		if _, was := old.Member(m.Target); was {
 			continue
 		}
-		added := move{cmp.Or(m.Joining, m.Outgoing), m.Replaces, old.Serving()}
+		added := move{cmp.Or(m.Joining, topology.Adopted), m.Replaces, old.Serving()}
 		w.world.counts.add("move: " + added.reason.String())
 		if w.forbidden != nil && w.forbidden.matches(added) {
 			return fmt.Errorf("a move begins %s", w.forbidden.when)
