@@ -31,6 +31,8 @@ type disk struct {
 	hung   atomic.Bool
 }
 
+func (d *disk) isBad() bool { return d.failed.Load() || d.hung.Load() }
+
 // image is an atomic copy of the disk.
 func (d *disk) image() *vfs.Mem { return clone(d.mem) }
 

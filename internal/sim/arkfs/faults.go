@@ -37,6 +37,9 @@ var faultTable = []fault{
 }
 
 func (in *injector) step() {
+	if in.undo != nil {
+		in.world.watcher.disturb(in.world.hosts...)
+	}
 	if !in.enabled || time.Now().Before(in.next) {
 		return
 	}
@@ -47,6 +50,7 @@ func (in *injector) step() {
 	}
 	f, h := bubble.Pick(in.rng, faultTable), bubble.Pick(in.rng, in.world.hosts)
 	in.world.count("fault: "+f.name, "server ", h.id, " (background)")
+	in.world.watcher.disturb(in.world.hosts...)
 	in.undo, in.next = f.begin(in, h), time.Now().Add(bubble.UpTo(in.rng, maxFaultTime))
 }
 

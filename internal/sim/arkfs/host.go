@@ -107,9 +107,12 @@ func (w *world) spawn(h *host) *process {
 
 // supervise notices exits, and starts the server when that is due. A server may only exit when it has no working disk.
 func (w *world) supervise(h *host) {
+	if h.process == nil || slices.ContainsFunc(h.disks, (*disk).isBad) {
+		w.watcher.disturb(h)
+	}
 	if h.process != nil && h.process.err() != nil {
 		w.trace.Printf("server %d exits: %v", h.id, h.process.err())
-		if slices.ContainsFunc(h.mounted(), func(d *disk) bool { return !d.failed.Load() && !d.hung.Load() }) {
+		if slices.ContainsFunc(h.mounted(), func(d *disk) bool { return !d.isBad() }) {
 			w.fatalf("server %d has stopped although it has a working disk: %v", h.id, h.process.err())
 		}
 		w.kill(h)
@@ -135,6 +138,7 @@ func (w *world) end(h *host, remains func(*vfs.Mem) *vfs.Mem) {
 		return
 	}
 	synctest.Wait()
+	w.watcher.disturb(h)
 	for _, d := range h.allDisks() {
 		d.mem = remains(d.mem)
 	}

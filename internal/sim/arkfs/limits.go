@@ -1,6 +1,10 @@
 package arkfs
 
-import "time"
+import (
+	"time"
+
+	"gopherwood/internal/ark/masters"
+)
 
 // The size of a run.
 const (
@@ -75,6 +79,8 @@ const (
 	maxMoveTime = time.Second
 	// lastHeartbeat is how long before its crash a server may have been heard last.
 	lastHeartbeat = 200 * time.Millisecond
+	// evictedWithin is how long after a fault a server may be evicted for it.
+	evictedWithin = 2*masters.MaxLease + reportWithin
 	// auditEvery is the time between audits of the disks, until deletedWithin after a replica has been retired.
 	auditEvery    = 500 * time.Millisecond
 	deletedWithin = 200 * time.Millisecond

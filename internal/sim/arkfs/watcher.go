@@ -18,8 +18,9 @@ type watcher struct {
 	mu        sync.Mutex
 	seen      map[string]bool // every metadata server applies a change, and again when it replays its log
 	forbidden *prohibition
-	chains    uint32    // the most that there have been
-	retiredAt time.Time // when a replica last stopped counting by plan
+	chains    uint32               // the most that there have been
+	disturbed map[uint16]time.Time // when a fault last affected each server
+	retiredAt time.Time            // when a replica last stopped counting by plan
 }
 
 // move is the addition of a member to a chain.
@@ -43,6 +44,15 @@ func (w *watcher) forbid(when string, matches func(move) bool) (allow func()) {
 	}
 	set(&prohibition{when, matches})
 	return func() { set(nil) }
+}
+
+// disturb notes that servers may be losing their leases.
+func (w *watcher) disturb(hosts ...*host) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, h := range hosts {
+		w.disturbed[h.id] = time.Now()
+	}
 }
 
 func (w *watcher) lastRetirement() time.Time {
@@ -79,7 +89,8 @@ func (w *watcher) fleetChanged(before, after topology.Fleet) {
 	}
 }
 
-// judgeRetirements verifies that a current member is fenced before it is removed, and either only if enough others serve.
+// judgeRetirements verifies that a serving member is fenced or removed only if enough others serve. It must be fenced
+// first, unless a fault may have cost it its lease.
 func (w *watcher) judgeRetirements(old, next *topology.Chain) error {
 	others := map[uint16]bool{}
 	for _, m := range next.Members {
@@ -96,7 +107,7 @@ func (w *watcher) judgeRetirements(old, next *topology.Chain) error {
 			return errors.New("a replica that may have the only copy of a write is removed")
 		case m.State == topology.Serving && len(others) < min(old.Want(), next.Want()):
 			return errors.New("a planned move lowers redundancy")
-		case m.State == topology.Serving && !stays && !m.Fenced:
+		case m.State == topology.Serving && !stays && !m.Fenced && time.Since(w.disturbed[m.Target.Slot().Server()]) > evictedWithin:
 			return errors.New("a serving replica is removed without fencing")
 		}
 		w.retiredAt = time.Now()

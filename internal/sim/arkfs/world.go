@@ -59,7 +59,8 @@ func newWorld(ctx context.Context, seed uint64, first *operation) *world {
 	w := &world{ctx: ctx, rng: rand.New(rand.NewPCG(seed, 0)), trace: bubble.NewTrace(), model: newModel()}
 	w.counts.byKind = map[string]int{}
 	w.faults = injector{world: w, rng: w.newRand()}
-	w.watcher.world, w.watcher.seen, w.auditor.world = w, map[string]bool{}, w
+	w.watcher = watcher{world: w, seen: map[string]bool{}, disturbed: map[uint16]time.Time{}}
+	w.auditor.world = w
 	w.net = bubble.NewNetwork(minLatency + bubble.UpTo(w.rng, 3*time.Millisecond))
 	w.settings = settings{
 		// The store logs chunks of up to 16 KiB. Over 64 KiB they have several checksums, and their own connections.

@@ -4,7 +4,7 @@ import "time"
 
 const (
 	// MaxHosts is how many machines for servers a network has.
-	MaxHosts = 7
+	MaxHosts = 15
 	// StepEvery is how often a simulator calls Network.Expire.
 	StepEvery = 50 * time.Millisecond
 	// KeepAliveTimeout and unackedTimeout end a stalled connection without and with data in flight, as the socket

@@ -9,7 +9,7 @@ import (
 // The size of a run.
 const (
 	// maxHosts is how many machines there are: five voters, and spares for swaps and observers.
-	maxHosts = bubble.MaxHosts
+	maxHosts = 7
 	// clientCount is how many clients generate load.
 	clientCount = 3
 	// actionsPerSeed is how many operator actions a seed draws.
