@@ -80,9 +80,10 @@ func scale(t *testing.T, plan scalingPlan) {
 		r.must(s.Terminate())
 	}
 	r.awaitStatus(r.look, "they are not missed", func(s *ark.Status) bool { return len(s.Servers) == len(stay) && balanced(s, stay) })
-	if page := r.awaitHTTP(stay[3], "/", http.StatusOK); !strings.Contains(page, stay[0].Addr()) || strings.Contains(page, leave[0].Addr()) {
-		t.Errorf("the status page of a storage-only server does not list the remaining servers: %s", page)
-	}
+	r.until("the status page of a storage-only server lists the remaining servers", func() (bool, string) {
+		page := r.awaitHTTP(stay[3], "/", http.StatusOK)
+		return strings.Contains(page, stay[0].Addr()) && !strings.Contains(page, leave[0].Addr()), page
+	})
 	r.verify()
 }
 
