@@ -88,8 +88,8 @@ func (op *operator) diverge() {
 	case 0:
 		op.crash(h) // its replicas are outdated, which the old metadata don't know
 	case 1:
-		if op.fewCopies {
-			break
+		if op.fewCopies || len(op.present()) < len(op.hosts) {
+			break // with a second loss, restored metadata can't rule out newer writes
 		}
 		resume := op.faults.suspend()
 		op.awaitServing()

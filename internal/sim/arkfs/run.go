@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -119,7 +120,8 @@ func (op *operator) bootstrap(elastic bool) {
 		return
 	}
 	op.configure(func(c *ark.Change) {
-		if c.Copies = op.copies; op.oneIn(2) { // background faults then cause healing, too
+		c.Copies, c.HealAfter = op.copies, topology.DefaultHealAfterMs*time.Millisecond
+		if op.oneIn(2) { // background faults then cause healing, too
 			c.HealAfter = op.shortGrace()
 		}
 	})
