@@ -43,7 +43,10 @@ const (
 	RetiredEarly      Bug = "retired-early"       // the old replica goes while the new one is still being filled
 	RemovedUnfenced   Bug = "removed-unfenced"    // it is removed while its lease still lets it answer reads
 	EmptyJoinerServes Bug = "empty-joiner-serves" // the new replica counts as complete when it first reports
+	TombstoneCounts   Bug = "tombstone-counts"    // restored metadata go on from a replica that has moved away since
 )
 
 // ArkElastic lists them.
-func ArkElastic() []Bug { return []Bug{RetiredEarly, RemovedUnfenced, EmptyJoinerServes} }
+func ArkElastic() []Bug {
+	return []Bug{RetiredEarly, RemovedUnfenced, EmptyJoinerServes, TombstoneCounts}
+}

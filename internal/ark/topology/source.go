@@ -48,6 +48,9 @@ func (j *Judge) alive(now int64, m Member) *heard {
 // current says whether a member's disk has every write that the metadata know to be acknowledged. A new process may
 // have; a new disk has not, nor has one that has deleted the replica since.
 func (c *Chain) current(m Member, h *heard) bool {
+	if planted.TombstoneCounts.On() {
+		return m.State == Last && h.Disk == m.Disk
+	}
 	return m.State == Last && (h.Disk == m.Disk || planted.EmptyDiskServes.On()) && h.Deleted <= m.Admitted || c.Restored != 0 && h.Fresh.Served > c.Restored
 }
 
@@ -93,14 +96,14 @@ func (j *Judge) reconciled(now int64, c *Chain, best *heard, waited bool) bool {
 		case h == nil:
 			absent++
 		case c.current(m, h):
-		case best.Fresh.behind(h.Fresh):
+		case best.Fresh.behind(h.Fresh) && !planted.TombstoneCounts.On():
 			return false // it has newer data, and may not have all: an operator decides
 		case h.Disk != m.Disk:
 			replaced++
 		}
 	}
 	leasesOver := now-j.began > j.times.Evict
-	if moved, served := j.movedSinceBackup(now, c); moved { // its members say nothing about who else has been one
+	if moved, served := j.movedSinceBackup(now, c); moved && !planted.TombstoneCounts.On() { // its members say nothing about who else has been one
 		return leasesOver && (served >= c.Want() || waited && served > 0 && c.Want()-served < c.Min)
 	}
 	return leasesOver && (absent == 0 || waited && absent+replaced < c.Min)

@@ -40,6 +40,21 @@ func drainServer(op *operator, interrupt func()) {
 	}
 }
 
+// replaceServers moves everything to new servers, so that no replica is where an earlier backup has it.
+func replaceServers(op *operator, interrupt func()) {
+	old := op.activeDisks()
+	for range replicas {
+		op.start(op.addHost(1))
+	}
+	op.awaitStarted()
+	op.setMode(op.anyDrainMode(), old...)
+	if op.oneIn(2) {
+		op.awaitMoved()
+	}
+	interrupt()
+	op.awaitDrained(old...)
+}
+
 func cancelDrain(op *operator, interrupt func()) {
 	disks := bubble.Pick(op.rng, op.active()).activeDisks()
 	op.provideSpare()

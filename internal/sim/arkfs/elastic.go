@@ -27,6 +27,7 @@ var operationTable = []operation{
 	{"pause", pauseRebalancing, smallCluster, losesDisks},
 	{"drain-disk", drainDisk, nil, losesDisks},
 	{"drain-server", drainServer, spareServer, losesDisks},
+	{"replace-servers", replaceServers, smallestCluster, losesDisks},
 	{"cancel-drain", cancelDrain, spareServer, losesDisks},
 	{"drain-dead", drainDead, spareServer, losesMetadata},
 	{"heal", healServer, spareServer, losesMetadata},

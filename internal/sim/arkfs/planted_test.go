@@ -22,6 +22,7 @@ var symptoms = map[planted.Bug]struct{ action, failure string }{
 	planted.RetiredEarly:          {"drain-server+none", "a planned move lowers redundancy: chain"},
 	planted.RemovedUnfenced:       {"drain-server+none", "removed without fencing"},
 	planted.EmptyJoinerServes:     {"drain-server+none", "lowers redundancy on the disks"},
+	planted.TombstoneCounts:       {"replace-servers+earlier-backup", "wrong read|data loss|lowers redundancy on the disks"},
 }
 
 func TestPlanted(t *testing.T) {

@@ -94,7 +94,7 @@ func checkCoverage(t *testing.T, counts map[string]int) {
 
 // TestOperations runs a few of the operations that move replicas; -arkfs.elastic draws from all.
 func TestOperations(t *testing.T) {
-	for _, action := range []string{"add-server+earlier-backup", "drain-server+crash", "heal+none"} {
+	for _, action := range []string{"replace-servers+earlier-backup", "add-server+crash", "heal+none"} {
 		t.Run(action, func(t *testing.T) {
 			if r := Run(t, Options{Seed: 1, Actions: []string{action}}); r.Failure != "" {
 				t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
