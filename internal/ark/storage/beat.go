@@ -126,11 +126,18 @@ func (s *Server) pulse() *wire.Pulse {
 	return p
 }
 
-// checkMarks fails the disks that are behind their watermarks while the server runs.
+// checkMarks fails the disks that are behind their watermarks while the server runs. A removed one is spared
+// until it returns to service: it keeps its number, so it would fail again after every restart.
 func (s *Server) checkMarks(marks map[uint64]uint64) {
 	for _, d := range s.disks {
-		if mark := marks[d.number]; mark > 0 && d.Err() == nil && mark > d.Summary().Mark && !planted.StaleDiskTrusted.On() {
+		if mark := marks[d.number]; mark > 0 && d.Err() == nil && mark > d.Summary().Mark && !d.isRemoved() && !planted.StaleDiskTrusted.On() {
 			d.fail(errors.New("it was rolled back to an older state, as when a virtual machine is reverted; a restart refills it"))
 		}
 	}
+}
+
+func (d *disk) isRemoved() bool {
+	f, _ := d.s.cfg.Chart.Fleet()
+	me, _ := f.Server(d.slot.Server())
+	return me.UsageOf(int(d.slot.Disk())).Mode == topology.Removed
 }

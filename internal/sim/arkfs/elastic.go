@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
 )
@@ -131,19 +132,21 @@ func (op *operator) awaitMoving() {
 // prepareStaleDisk takes an image of a disk, which will be put back when replicas have come and gone.
 func prepareStaleDisk(op *operator) (strike func()) {
 	defer op.faults.suspend()()
+	var disks []*disk
 	images := map[*disk]*vfs.Mem{}
 	for _, h := range op.present() {
 		for _, d := range h.mounted() {
-			images[d] = d.image()
+			disks, images[d] = append(disks, d), d.image()
 		}
 	}
 	op.wait(reportWithin)
 	op.writeNewFile()
 	return func() {
-		h, d := op.anyDisk()
-		for images[d] == nil {
-			h, d = op.anyDisk()
+		drained := slices.DeleteFunc(slices.Clone(disks), func(d *disk) bool { return d.mode == topology.Active })
+		if len(drained) > 0 && !op.oneIn(3) {
+			disks = drained
 		}
-		op.whileDown(h, func() { op.exchange(d, images[d], "stale image from before an operation") })
+		d := bubble.Pick(op.rng, disks)
+		op.whileDown(op.hostOf(d.slot), func() { op.exchange(d, images[d], "stale image from before an operation") })
 	}
 }

@@ -103,6 +103,13 @@ func TestOperations(t *testing.T) {
 	}
 }
 
+// TestStaleImageOfRemovedDisk: the disk keeps its number, and must not fail for being behind its watermark.
+func TestStaleImageOfRemovedDisk(t *testing.T) {
+	if r := Run(t, Options{Seed: 10, Actions: []string{"drain-server+earlier-disk"}}); r.Failure != "" {
+		t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
+	}
+}
+
 // TestPromoteAfterFailovers: each restart moves the masters' time ahead, and promote must still list the files that
 // were edited while the promoted replica was away. About every other run of this seed comes to that.
 func TestPromoteAfterFailovers(t *testing.T) {
