@@ -1,6 +1,7 @@
 package arkfs
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -49,6 +50,12 @@ func (op *operator) setMode(mode topology.Mode, disks ...*disk) {
 		}
 		return err
 	})
+	for _, d := range disks {
+		if mode == topology.Active && d.exchanged { // an old image fails when it returns to service, until a restart
+			d.exchanged = false
+			op.kill(op.hostOf(d.slot))
+		}
+	}
 }
 
 // repeatCommands repeats what a restore, or an empty disk in the place of a removed one, has undone.
@@ -69,7 +76,9 @@ func (op *operator) repeatCommands() {
 
 func (op *operator) status() (s *ark.Status) {
 	op.until("the status is available", func() (err error) {
-		s, err = op.own.client.Status(op.ctx)
+		ctx, cancel := context.WithTimeout(op.ctx, statusTimeout)
+		defer cancel()
+		s, err = op.own.client.Status(ctx)
 		return err
 	})
 	return s

@@ -23,9 +23,10 @@ type disk struct {
 	capacity int64
 
 	// These belong to the operator's goroutine.
-	mem      *vfs.Mem
-	mode     topology.Mode // that the operator has asked for
-	detached bool          // it has been removed, and the server is started without it
+	mem       *vfs.Mem
+	mode      topology.Mode // that the operator has asked for
+	exchanged bool          // its contents were replaced while it was being removed
+	detached  bool          // it has been removed, and the server is started without it
 
 	failed atomic.Bool
 	hung   atomic.Bool

@@ -63,6 +63,8 @@ const (
 	maxThinkTime = 300 * time.Millisecond
 	// commandTimeout bounds one request of the operator.
 	commandTimeout = 10 * time.Second
+	// statusTimeout bounds a poll of the status, during which no fault ends and no server is restarted.
+	statusTimeout = time.Second
 	// convergeWithin is how long anything may take without faults.
 	convergeWithin = 90 * time.Second
 	// promoteAfter is how long a chain is unavailable, with all servers running, before the operator promotes.

@@ -133,7 +133,9 @@ func (op *operator) exchange(d *disk, mem *vfs.Mem, fault string) {
 	op.count("fault: "+fault, d.dir)
 	d.mem = mem
 	op.auditor.excuse(1)
-	op.undone = op.undone || d.mode == topology.Removing
+	if d.mode == topology.Removing {
+		op.undone, d.exchanged = true, true
+	}
 }
 
 // anyChain returns the members of a chain in random order.

@@ -124,7 +124,7 @@ func (n *Network) Expire() (sent int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, c := range n.conns {
-		if !n.stalledLocked(c.from, c.to) {
+		if c.err != nil || !n.stalledLocked(c.from, c.to) { // a closed end must not lose its end of stream: no reset would follow
 			c.stalled = 0
 			continue
 		}
