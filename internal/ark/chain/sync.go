@@ -91,6 +91,9 @@ func (t *Target) compared(c *chunk, same bool) {
 		t.copies()
 		return
 	}
+	if c.copied == t.chain.Version {
+		return // an answer from before the copy arrived
+	}
 	c.asked = t.now
 	t.send(&Message{Kind: Copy, To: t.chain.After(t.id).Target, Chunk: c.id, Record: c.inEffect, Change: Change{Whole: true, Remove: c.inEffect.Removed}})
 }
