@@ -57,10 +57,11 @@ type DiskStatus struct {
 	StoredBytes   int64  `json:"stored_bytes"`   // in chunks
 	// Mode is "active", "draining", "drained", "removing" or "removed". A server that is down and whose disks are all
 	// removed is not listed, unless it is a metadata server.
-	Mode     string `json:"mode"`
-	Lost     bool   `json:"lost,omitempty"`       // down for longer than the grace period, so its replicas are recreated elsewhere
-	HealInMs int64  `json:"heal_in_ms,omitempty"` // while it is down: what is left of the grace period
-	Incoming int    `json:"incoming"`             // new replicas that are being filled; they count as neither serving nor behind
+	Mode        string `json:"mode"`
+	Lost        bool   `json:"lost,omitempty"`        // down for longer than the grace period, so its replicas are recreated elsewhere
+	HealInMs    int64  `json:"heal_in_ms,omitempty"`  // while it is down: what is left of the grace period
+	Unreachable bool   `json:"unreachable,omitempty"` // Bad is about the network or the server's address, not the disk
+	Incoming    int    `json:"incoming"`              // new replicas that are being filled; they count as neither serving nor behind
 }
 
 // ChainStatus counts chains. A file is spread over many of them.
@@ -121,7 +122,7 @@ func serverStatus(s topology.Server, seen wire.Seen, health map[topology.Slot]wi
 		o.Disks = append(o.Disks, DiskStatus{
 			FreeBytes: d.Free, Full: d.Full, Bad: d.Bad, Warning: d.Warning,
 			Serving: h.Intact, Behind: h.Behind, CorruptChunks: h.CorruptChunks, QuarantinedBytes: d.Quarantined,
-			CapacityBytes: d.Capacity, StoredBytes: d.Stored, Mode: mode, Lost: usage.Lost, HealInMs: healInMs[slot], Incoming: h.Incoming,
+			CapacityBytes: d.Capacity, StoredBytes: d.Stored, Mode: mode, Lost: usage.Lost, HealInMs: healInMs[slot], Incoming: h.Incoming, Unreachable: d.Unreachable,
 		})
 	}
 	return o

@@ -112,7 +112,10 @@ func (f *findings) downServer(all *ark.Status, s ark.ServerStatus) {
 
 func (f *findings) disk(all *ark.Status, t ark.Target, d ark.DiskStatus) {
 	disk := fmt.Sprintf("disk %d of server %d", t.Disk, t.Server)
-	const replace = "repair it, or replace it with an empty one, and restart the server"
+	replace := "repair it, or replace it with an empty one, and restart the server"
+	if d.Unreachable {
+		replace = "check the server's --address and --listen, and the firewall"
+	}
 	level := Error
 	if all.Chains.All > 0 && d.Serving+d.Behind == 0 {
 		level = Warning

@@ -63,7 +63,7 @@ func (f *findings) gracePeriod(s *ark.Status) {
 	var down []ark.DiskStatus
 	for _, one := range s.Servers {
 		for _, d := range one.Disks {
-			if d.HealInMs > 0 && d.Mode == Active && (Down(one.AgoMs) || d.Bad != "") {
+			if (d.HealInMs > 0 || d.Unreachable && !d.Lost) && d.Mode == Active && (Down(one.AgoMs) || d.Bad != "") {
 				down = append(down, d)
 			}
 		}

@@ -177,7 +177,7 @@ func (c *change) feasible(s *survey, stuck []rebalance.Stuck) error {
 	}
 	switch {
 	case counts[rebalance.NoSource] > 0:
-		return refuse("%d chains are unavailable, so their replicas can't be moved: start their servers, or see gopherwood ark promote", counts[rebalance.NoSource])
+		return refuse("%d replicas can't be moved, because their chains are unavailable: start their servers, or see gopherwood ark promote", counts[rebalance.NoSource])
 	case counts[rebalance.NoServer] > 0:
 		return refuse("a replication factor of %d needs as many running servers with an active disk, and there would be %d: add or start a server first", s.policy.Copies, len(servers))
 	case counts[rebalance.NoSpace] > 0:
@@ -199,7 +199,7 @@ func (c *change) notes(s *survey, metadata []replica.MemberStatus) (notes []stri
 		notes = append(notes, fmt.Sprintf("there are fewer racks (%d) than replicas (%d), so replicas will share a rack", len(racks), s.policy.Copies))
 	}
 	for _, m := range metadata {
-		if c.Mode != topology.Active && slices.ContainsFunc(c.Disks, func(r wire.DiskRef) bool { return r.Server == m.ServerID && r.Disk < 0 }) {
+		if c.Mode != topology.Active && !m.Learner && slices.ContainsFunc(c.Disks, func(r wire.DiskRef) bool { return r.Server == m.ServerID && r.Disk < 0 }) {
 			notes = append(notes, fmt.Sprintf("server %d is also a metadata server, and stays one: keep it running, or replace it with gopherwood cluster first", m.ServerID))
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -45,11 +46,11 @@ func (r *reachability) check(s topology.Server) bool {
 	return p.ok
 }
 
-// forget has a server asked again.
+// forget has a server asked again, should it ever run without replicas.
 func (r *reachability) forget(id uint16) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.probes[id].ok {
+	if !r.probes[id].running {
 		delete(r.probes, id)
 	}
 }
@@ -57,26 +58,40 @@ func (r *reachability) forget(id uint16) {
 func (r *reachability) probe(s topology.Server) {
 	ctx, cancel := context.WithTimeout(r.l.term.Context(), answerWait)
 	defer cancel()
-	_, err := r.l.peers.links.Link(s.Addr).Call(ctx, wire.List, &wire.ListRequest{}, nil, nil, nil)
-	if _, refused := errors.AsType[*wire.Refusal](err); refused { // there is no such target
-		err = nil
+	var id wire.Identity
+	_, err := r.l.peers.links.Link(s.Addr).Call(ctx, wire.Hello, nil, nil, &id, nil)
+	refusal, _ := errors.AsType[*wire.Refusal](err)
+	starting := refusal != nil && refusal.Code == wire.NotReady
+	switch f, _ := r.l.m.state.now(); {
+	case err != nil:
+	case id.FileSystem != f.ID:
+		err = wire.ErrForeign
+	case id.Server != s.ID:
+		err = fmt.Errorf("that is the address of server %d", id.Server)
+	}
+	p := probe{addr: s.Addr, at: time.Now(), ok: err == nil, err: err}
+	if starting {
+		p.at, p.err = time.Time{}, nil
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.probes[s.ID] = probe{addr: s.Addr, at: time.Now(), ok: err == nil, err: err}
+	r.probes[s.ID] = p
 }
 
-// explain returns the disks of a server, as failed if it can't be reached.
+// explain returns the disks of a server, those that can't be reached as failed. The leader's mu is held.
 func (r *reachability) explain(s topology.Server, disks []wire.Room) []wire.Room {
 	r.mu.Lock()
-	defer r.mu.Unlock()
 	p := r.probes[s.ID]
-	if p.err == nil || p.addr != s.Addr {
-		return disks
+	r.mu.Unlock()
+	disks = slices.Clone(disks)
+	for i := range disks {
+		switch d := &disks[i]; {
+		case d.Bad != "":
+		case p.err != nil && p.addr == s.Addr:
+			d.Bad, d.Unreachable = fmt.Sprintf("the metadata leader can't reach its server at %s: %v", s.Addr, p.err), true
+		case r.l.judge.Shuns(r.l.now(), topology.SlotOf(s.ID, uint8(i))):
+			d.Bad, d.Unreachable = "its heartbeats arrive, but it does not respond to other servers", true
+		}
 	}
-	failed := make([]wire.Room, len(disks))
-	for i := range failed {
-		failed[i].Bad = fmt.Sprintf("the metadata leader can't connect to its server; check --address, --listen and the firewall (%v)", p.err)
-	}
-	return failed
+	return disks
 }

@@ -64,6 +64,6 @@ func (l *leader) listed(servers []topology.Server) []topology.Server {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.DeleteFunc(slices.Clone(servers), func(s topology.Server) bool {
-		return s.IsRemoved() && !l.seen[s.ID].up() && !slices.ContainsFunc(metadata, func(m replica.MemberStatus) bool { return m.ServerID == s.ID })
+		return s.IsRemoved() && !l.seen[s.ID].up() && !slices.ContainsFunc(metadata, func(m replica.MemberStatus) bool { return m.ServerID == s.ID && !m.Learner })
 	})
 }

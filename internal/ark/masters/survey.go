@@ -100,7 +100,7 @@ func (v *surveyor) survey(f topology.Fleet) *survey {
 			used, shunned[i] = used || v.inUse[slot], v.l.judge.Shuns(now, slot)
 		}
 		v.l.mu.Unlock()
-		if slices.Contains(shunned, true) {
+		if used || server.IsRemoved() || !seen.up() {
 			v.reach.forget(server.ID)
 		}
 		up := seen.up() && (used || server.IsRemoved() || v.reach.check(server))

@@ -103,7 +103,7 @@ func Open(cfg Config) (*Server, error) {
 		cfg.Logger = slog.Default()
 	}
 	if len(cfg.Disks) == 0 {
-		cfg.Disks = []string{filepath.Join(cfg.Dir, "disk")}
+		cfg.Disks = []string{defaultDisk(cfg.Dir)}
 	}
 	if err := topology.CheckRack(cfg.Rack); err != nil {
 		return nil, err
@@ -175,7 +175,8 @@ func (s *Server) Join(ctx context.Context) error {
 	}
 	disks, err := storage.Start(ctx, storage.Config{
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, MasterDir: masterDir, Chart: s.chart, Logger: s.cfg.Logger,
-		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, UnlistedDir: s.unlistedDir(),
+		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack,
+		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{defaultDisk(s.cfg.Dir)}),
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)
@@ -184,9 +185,11 @@ func (s *Server) Join(ctx context.Context) error {
 	return nil
 }
 
+func defaultDisk(dataDir string) string { return filepath.Join(dataDir, "disk") }
+
 // unlistedDir is the directory of the default disk, if it has one and the server is told to use others.
 func (s *Server) unlistedDir() string {
-	dir := filepath.Join(s.cfg.Dir, "disk")
+	dir := defaultDisk(s.cfg.Dir)
 	own, err := os.Stat(filepath.Join(dir, "disk.json"))
 	listed := func(d string) bool {
 		other, err := os.Stat(filepath.Join(d, "disk.json"))

@@ -25,7 +25,7 @@ func (r *registration) arrange(f *topology.Fleet) error {
 		case p < 0 || p >= len(placed):
 			return fmt.Errorf("the disk.json in %s has place %d, which is out of range: correct it, or specify an empty directory", d.dir, p)
 		case placed[p] != nil:
-			return fmt.Errorf("%s and %s are both disk %d of this server: omit the older one", placed[p].dir, d.dir, p)
+			return fmt.Errorf("%s and %s are both disk %d of this server: omit the older one, which has the lower disk number in its disk.json", placed[p].dir, d.dir, p)
 		default:
 			placed[p] = d
 		}

@@ -164,8 +164,11 @@ func (r *registration) register(ctx context.Context, f *topology.Fleet) ([]uint6
 	for _, d := range r.s.disks {
 		me.Disks = append(me.Disks, d.number)
 	}
-	done := &wire.Done{}
-	if err := cfg.Chart.Call(ctx, wire.Do, &wire.Command{Do: wire.Join, Server: &me}, done); err != nil {
+	join, done := &wire.Command{Do: wire.Join, Server: &me}, &wire.Done{}
+	if old, known := f.Server(cfg.Server); known && old.IsRemoved() && cfg.DefaultDir && cfg.MasterDir != "" { // it runs for the metadata alone
+		me.Usage, join.Level = slices.Repeat([]topology.Usage{{Mode: topology.Removed}}, len(me.Disks)), topology.LevelElastic
+	}
+	if err := cfg.Chart.Call(ctx, wire.Do, join, done); err != nil {
 		return nil, err
 	}
 	if done.Text != "" {

@@ -41,6 +41,8 @@ func (s *Server) Serve(r *wire.Request) {
 		err = inspector{s}.fetch(r)
 	case wire.Release:
 		err = inspector{s}.release(r)
+	case wire.Hello:
+		r.Answer(&wire.Identity{FileSystem: s.fileSystem, Server: s.cfg.Server}, nil, nil)
 	default:
 		err = wire.Refused(wire.Unknown, "the storage server does not support request %d; is the client a newer version?", r.Kind)
 	}

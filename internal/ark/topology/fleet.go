@@ -59,7 +59,7 @@ var (
 )
 
 // Join takes in a server, or notes what has changed about it, and returns the numbers of its disks. What is 0 in disks
-// is new.
+// is new. A server that was removed and says so itself stays removed, even with new disks.
 func (f *Fleet) Join(s Server) ([]uint64, error) {
 	if len(s.Disks) == 0 || len(s.Disks) > MaxDisks {
 		return nil, ErrManyDisk
@@ -67,6 +67,7 @@ func (f *Fleet) Join(s Server) ([]uint64, error) {
 	if s.Level < f.Level {
 		return nil, fmt.Errorf("the cluster uses feature level %d, and this server supports up to %d: upgrade it", f.Level, s.Level)
 	}
+	staysRemoved := s.IsRemoved()
 	s.Disks, s.Rack, s.Usage = slices.Clone(s.Disks), "", nil
 	if f.Level >= LevelIntegrity { // the disks may be newer than restored metadata
 		f.Disks = max(f.Disks, slices.Max(s.Disks))
@@ -83,7 +84,7 @@ func (f *Fleet) Join(s Server) ([]uint64, error) {
 	i, known := slices.BinarySearchFunc(f.Servers, s.ID, func(s Server, id uint16) int { return cmp.Compare(s.ID, id) })
 	if known {
 		old := f.Servers[i]
-		s.inherit(&old)
+		s.inherit(&old, staysRemoved && old.IsRemoved())
 		if s.Rev = old.Rev; old.Addr == s.Addr && old.Level == s.Level && slices.Equal(old.Disks, s.Disks) {
 			return s.Disks, nil
 		}

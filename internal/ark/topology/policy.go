@@ -70,9 +70,12 @@ func (s *Server) IsRemoved() bool {
 }
 
 // inherit keeps the settings of a server that registers again.
-func (s *Server) inherit(old *Server) {
+func (s *Server) inherit(old *Server, staysRemoved bool) {
 	s.Rack, s.Usage = old.Rack, nil
-	if len(old.Usage) == 0 {
+	if staysRemoved {
+		s.Usage = slices.Repeat([]Usage{{Mode: Removed}}, len(s.Disks))
+	}
+	if staysRemoved || len(old.Usage) == 0 {
 		return
 	}
 	added := Usage{} // a disk that is added to a draining server is not filled first

@@ -46,7 +46,14 @@ const (
 	List    Kind = 36 // ListRequest → Inventory
 	Fetch   Kind = 37 // FetchRequest → Fetched, with data
 	Release Kind = 38 // ReleaseRequest → nothing
+	Hello   Kind = 39 // nothing → Identity
 )
+
+// Identity says which server answers at an address.
+type Identity struct {
+	FileSystem uint64 `cbor:"1,keyasint"`
+	Server     uint16 `cbor:"2,keyasint"`
+}
 
 // Writing is a client's write.
 type Writing struct {
@@ -138,6 +145,8 @@ type Room struct {
 	// Roster stands for the reports of all its targets, which have not changed since Heard.Rosters gave it this number.
 	Roster uint64 `cbor:"10,keyasint,omitempty"`
 	Used   int64  `cbor:"11,keyasint,omitempty"` // by chunks, with what rounding and the table add
+	// Unreachable is set by the leader, with Bad: the fault is in the network or the server's address.
+	Unreachable bool `cbor:"12,keyasint,omitempty"`
 }
 
 // Heard answers it.

@@ -68,6 +68,11 @@ func (s *storageServer) kill() {
 
 // serve answers the leader's background check: there are no chunks.
 func (s *storageServer) serve(r *wire.Request) {
+	if r.Kind == wire.Hello {
+		f, _ := s.cluster.chart.Fleet()
+		r.Answer(&wire.Identity{FileSystem: f.ID, Server: s.id}, nil, nil)
+		return
+	}
 	if r.Kind != wire.List {
 		r.Refuse(wire.Refused(wire.Unknown, "request %d is not simulated", r.Kind))
 		return
