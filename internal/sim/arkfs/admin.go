@@ -101,16 +101,17 @@ func (op *operator) awaitMoved() {
 			return nil
 		}
 		op.hurry()
-		return fmt.Errorf("%+v", m)
+		return op.unsettled(m)
 	})
 }
 
 // awaitSettled waits until nothing is left to move. It ends the quarantine if that is in the way.
 func (op *operator) awaitSettled() {
 	op.until("data movement has settled", func() error {
-		m := op.status().Movement
+		s := op.status()
+		m := s.Movement
 		if m.Settled {
-			return nil
+			return op.noneLost(s)
 		}
 		var err error
 		if op.hurry(); blockedBy(m, wire.CauseQuarantine) {
@@ -118,8 +119,30 @@ func (op *operator) awaitSettled() {
 			op.orphans = nil
 			_, err = op.own.client.Check(op.ctx, ark.CheckOptions{DeleteOrphans: true})
 		}
-		return errors.Join(fmt.Errorf("%+v", m), err)
+		return errors.Join(op.unsettled(m), err)
 	})
+}
+
+// noneLost says whether the leader has noticed the servers that have returned.
+func (op *operator) noneLost(s *ark.Status) error {
+	for _, server := range s.Servers {
+		h := op.hosts[server.ID-1]
+		for _, d := range h.activeDisks() {
+			if place := int(d.slot.Disk()); !h.away && (place >= len(server.Disks) || server.Disks[place].Lost) {
+				return fmt.Errorf("%s counts as lost", d.dir)
+			}
+		}
+	}
+	return nil
+}
+
+// unsettled describes what is left to do.
+func (op *operator) unsettled(m ark.Movement) error {
+	all := []error{fmt.Errorf("%+v", m)}
+	for _, c := range op.topology().Chains {
+		all = append(all, errors.New(describe(&c)))
+	}
+	return errors.Join(all...)
 }
 
 // hurry lifts the bandwidth limit, as waiting for it would only cost CPU time.

@@ -107,7 +107,8 @@ func (w *world) spawn(h *host) *process {
 
 // supervise notices exits, and starts the server when that is due. A server may only exit when it has no working disk.
 func (w *world) supervise(h *host) {
-	if h.process == nil || slices.ContainsFunc(h.disks, (*disk).isBad) {
+	staysDown := h.process == nil && (!h.enabled || time.Now().Before(h.startAt))
+	if staysDown || slices.ContainsFunc(h.disks, (*disk).isBad) {
 		w.watcher.disturb(h)
 	}
 	if h.process != nil && h.process.err() != nil {

@@ -61,7 +61,8 @@ func (op *operator) checkShares(f *topology.Fleet) error {
 			for _, to := range op.activeDisks() {
 				h := op.hostOf(to.slot)
 				if !slices.Contains(others, h) && countRacks(append(others, h)) >= countRacks(hosts) && load(to, +1) < load(from, -1) {
-					return fmt.Errorf("%s has %d replicas, and could take that of chain %d from %s, which has %d", to.dir, counts[to.slot], c.ID, from.dir, counts[from.slot])
+					return fmt.Errorf("%s has %d replicas, and could take that of chain %d from %s, which has %d",
+						to.dir, counts[to.slot], c.ID, from.dir, counts[from.slot])
 				}
 			}
 		}
