@@ -93,16 +93,6 @@ func newPairs(disks int) *pairs {
 	return p
 }
 
-func pairsOf(t Table, disks int) *pairs {
-	p := newPairs(disks)
-	for _, chain := range t {
-		for i, d := range chain {
-			p.join(d, chain[:i])
-		}
-	}
-	return p
-}
-
 // join counts disk d as one with the others of a chain.
 func (p *pairs) join(d int, chain []int) { p.add(d, chain, 1) }
 
