@@ -191,7 +191,11 @@ func (r *registration) renew() {
 				s.cfg.Logger.Error("the restored metadata servers refuse this server", "err", err)
 			}
 		case me.Addr == s.cfg.Addr:
-			listed = true
+			// A request that was sent twice gives new disks two numbers, and the one that counts may not be the answered one.
+			if listed = true; !slices.EqualFunc(me.Disks, s.disks, func(n uint64, d *disk) bool { return n == d.number }) {
+				s.cfg.Logger.Info("registering again, as the metadata has other disk numbers", "numbers", me.Disks)
+				_, _ = r.register(s.ctx, &f) // the next change of the topology brings another try
+			}
 		case known && listed:
 			err := fmt.Errorf("another process has joined as server %d, at %s: stop that one before this one is started again", s.cfg.Server, me.Addr)
 			s.replaced.Store(&err)

@@ -20,6 +20,12 @@ func (op *operator) check() (lost []string) {
 		switch f.Problem {
 		case "missing", "corrupt":
 			lost = append(lost, f.Path)
+		case "outdated": // a promotion has passed over a new replica that had a later write
+			atRisk := false
+			if op.model.each(f.Path, func(f *file) { atRisk = atRisk || f.atRisk }); !atRisk {
+				op.fatalf("Check names a file that has lost no write: %+v", f)
+			}
+			op.must(op.own.remove(op.ctx, f.Path), "remove an outdated file")
 		default:
 			op.fatalf("Check names a file that should be healthy: %+v", f)
 		}

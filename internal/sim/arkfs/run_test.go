@@ -110,6 +110,14 @@ func TestStaleImageOfRemovedDisk(t *testing.T) {
 	}
 }
 
+// TestJoinSentTwice: on this seed's slow network a new server's registration is applied twice, with different disk numbers.
+// It must get its share all the same.
+func TestJoinSentTwice(t *testing.T) {
+	if r := Run(t, Options{Seed: 2035, Actions: []string{"pause+none"}}); r.Failure != "" {
+		t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
+	}
+}
+
 // TestPromoteAfterFailovers: each restart moves the masters' time ahead, and promote must still list the files that
 // were edited while the promoted replica was away. About every other run of this seed comes to that.
 func TestPromoteAfterFailovers(t *testing.T) {
