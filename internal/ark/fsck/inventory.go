@@ -75,11 +75,12 @@ func (s *scan) ask(ctx context.Context, b *batch, q *wire.ListRequest) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch t := q.Target; {
+	case s.Sources == nil && s.hasLeft(t): // what it has listed no longer matters
 	case err == nil:
 		s.report.Summary.Quarantined += b.add(t, all)
 	case s.Sources != nil:
 		return fmt.Errorf("server %d did not list chain %d, so nothing was promoted; try again: %w", t.Slot().Server(), t.Chain(), err)
-	case !s.hasLeft(t):
+	default:
 		s.unchecked[t] = true
 	}
 	return nil

@@ -30,6 +30,7 @@ func badDisk(op *operator) {
 		fault, name = &d.hung, "fault: hung disk"
 	}
 	op.count(name, d.dir)
+	op.watcher.disturb(h)
 	fault.Store(true)
 	op.writeNewFile()
 	resume()
