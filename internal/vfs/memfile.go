@@ -212,7 +212,7 @@ func (f *memFile) readAt(b []byte, off int64) (int, error) {
 // crash returns the file in a filesystem after a power loss.
 func (f *memFile) crash(after *Mem, choose Chooser) *memFile {
 	for _, p := range f.pages {
-		if p != nil {
+		if p != nil && p.owner != nil { // one without is shared already, and other images read the field under their own locks
 			p.owner = nil
 		}
 	}
