@@ -15,10 +15,13 @@ func corruptReplicas(op *operator) {
 	op.auditor.excuse(n)
 	victims := shuffled(op.newRand(), op.model.certain(prefix))
 	for _, e := range victims[:min(len(victims), maxVictims)] {
+		spared := false // an open file is not collected, so removing it would not end its corruption
 		if n == replicas {
-			op.model.locked(func() { e.file.atRisk = true })
+			op.model.locked(func() { spared, e.file.atRisk = e.file.leftOpen, true })
 		}
-		op.corrupt(e, n)
+		if !spared {
+			op.corrupt(e, n)
+		}
 	}
 	op.pause()
 	if n < replicas && op.oneIn(4) {
