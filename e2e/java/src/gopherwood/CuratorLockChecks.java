@@ -19,6 +19,7 @@ import org.apache.curator.framework.recipes.locks.InterProcessSemaphoreMutex;
 import org.apache.curator.framework.recipes.locks.InterProcessSemaphoreV2;
 import org.apache.curator.framework.recipes.locks.Lease;
 import org.apache.curator.framework.recipes.shared.SharedCount;
+import org.apache.zookeeper.KeeperException;
 
 /** Mutex, read-write lock, semaphore, multi lock. */
 final class CuratorLockChecks {
@@ -147,7 +148,13 @@ final class CuratorLockChecks {
         that(again != null, "leases that came back");
         b.returnAll(again);
         b.returnLease(third);
-        eventually("all are back", () -> a.getParticipantNodes().isEmpty());
+        eventually("all are back", () -> {
+            try {
+                return a.getParticipantNodes().isEmpty();
+            } catch (KeeperException.NoNodeException e) {
+                return true; // the leases' parent is a container, which the server deletes once it is empty
+            }
+        });
     }
 
     private static void semaphoreSharedCount(Env env) throws Exception {
