@@ -51,7 +51,7 @@ func (a *auditor) excuse(copies int) { a.copies -= copies }
 // step begins an audit, if one is due. It sees what a power cut of all servers would leave.
 func (a *auditor) step() {
 	retired := a.world.watcher.lastRetirement()
-	if a.copies <= 0 || !a.last.Before(retired.Add(deletedWithin)) || time.Since(a.last) < auditEvery {
+	if a.copies <= 0 || retired.IsZero() || !a.last.Before(retired.Add(deletedWithin)) || time.Since(a.last) < auditEvery {
 		return
 	}
 	a.last = time.Now()
