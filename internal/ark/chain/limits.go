@@ -8,6 +8,9 @@ const (
 	maxEarly   = 64   // messages that came before something else, and are kept until then; the others come again
 )
 
+// MaxPieces is how many ranges of a chunk one write changes.
+const MaxPieces = 256
+
 // microseconds in a millisecond: the masters' time is finer than targets' clocks, so that one removal after the other
 // moves a client less ahead than it takes.
 const microseconds = 1000

@@ -10,6 +10,29 @@ type Change struct {
 	Lost   bool     `cbor:"4,keyasint,omitempty"` // with Whole, for a copy: the sender's disk has lost the data, and nobody else has it
 	Data   []byte   `cbor:"-"`
 	Sums   []uint32 `cbor:"-"` // of Data's parts; the host's
+
+	// These need topology.LevelPOSIX.
+
+	// Truncate cuts the chunk to Offset bytes, if it has more. There are no data. A chunk of no bytes still exists.
+	Truncate bool `cbor:"5,keyasint,omitempty"`
+	// Pieces, if there are any, say where Data go, one after the other. They are in order, not empty, and do not overlap.
+	// Offset is 0.
+	Pieces []Piece `cbor:"6,keyasint,omitempty"`
+}
+
+// Piece is a range of a chunk.
+type Piece struct {
+	_      struct{} `cbor:",toarray"`
+	Offset int64
+	Length int
+}
+
+// Last is the last range that a change writes.
+func (c *Change) Last() Piece {
+	if n := len(c.Pieces); n > 0 {
+		return c.Pieces[n-1]
+	}
+	return Piece{Offset: c.Offset, Length: len(c.Data)}
 }
 
 // Kind says what a message is.

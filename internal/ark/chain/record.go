@@ -39,6 +39,8 @@ type Record struct {
 	// applied. A request that was born before Since is neither, as its answer may have been forgotten.
 	Past  []Done `cbor:"4,keyasint,omitempty"`
 	Since int64  `cbor:"5,keyasint,omitempty"`
+	// Cuts is the most truncations of the file that a writer of the chunk has known of; see Write.Trim.
+	Cuts uint64 `cbor:"6,keyasint,omitempty"`
 }
 
 // Done is a request that is in a chunk.

@@ -29,11 +29,14 @@ const ScrubFile = "scrub.json"
 
 const (
 	identityName = "disk.json"
-	format       = FormatElastic // the highest; a disk has format 1 until Upgrade
+	format       = FormatPOSIX // the highest; a disk has format 1 until Upgrade
 )
 
 // FormatElastic is the format that records deleted targets; see [Disk.Delete].
 const FormatElastic = 3
+
+// FormatPOSIX is the format that records partial overwrites and truncations of chunks.
+const FormatPOSIX = 4
 
 // VitalFiles are files in a disk's directory that it does not use while it is open, but can't be opened without.
 func VitalFiles(dir string) []string {

@@ -101,6 +101,8 @@ func (w *follower) discard() {
 // level is the highest feature level that the disk has been used at.
 func (d *disk) level() uint16 {
 	switch {
+	case d.identity.Load().Format >= chunkstore.FormatPOSIX:
+		return topology.LevelPOSIX
 	case d.identity.Load().Format >= chunkstore.FormatElastic:
 		return topology.LevelElastic
 	case d.Summary().Upgraded:

@@ -10,7 +10,10 @@ const (
 	// LevelElastic adds changes of chain membership, new chain tables, racks, disk modes, the policy, and heartbeats
 	// without per-target reports.
 	LevelElastic
+	// LevelPOSIX adds commands by inode number, truncation, extended attributes, locks, reader leases, write fencing,
+	// length recovery, and writes of several ranges of a chunk.
+	LevelPOSIX
 
 	// MaxLevel is the highest level that this version supports.
-	MaxLevel = LevelElastic
+	MaxLevel = LevelPOSIX
 )
