@@ -141,7 +141,7 @@ func (w *write) wanted() bool {
 // written to their block later, many at a time.
 func (w *write) isSmall() bool {
 	d := w.d
-	if !w.change.Whole && w.base != nil || len(w.change.Data) == 0 || len(w.change.Data) > smallBytes || w.change.Offset > 0 || w.item.block == nil {
+	if !w.change.Whole && w.base != nil || len(w.change.Data) == 0 || len(w.change.Data) > smallBytes || w.change.Offset > 0 || len(w.change.Pieces) > 0 || w.item.block == nil {
 		return false
 	}
 	d.mu.Lock()
@@ -172,7 +172,7 @@ func (w *write) plan() {
 	if w.base != nil {
 		have = w.base.Length
 	}
-	end := c.Offset + int64(len(c.Data))
+	end := c.Last().Offset + int64(c.Last().Length)
 	switch {
 	case c.Remove:
 		return
@@ -182,9 +182,13 @@ func (w *write) plan() {
 	case c.Whole:
 		w.fresh(c.Data, c.Sums)
 		return
+	case c.Truncate:
+		w.truncate(min(have, c.Offset))
+		return
 	case w.base != nil && w.base.Lost:
 		i.Lost, i.Length = true, have
 		return
+	case len(c.Pieces) > 0:
 	case have == 0 && c.Offset == 0:
 		w.fresh(c.Data, c.Sums)
 		return
@@ -206,13 +210,46 @@ func (w *write) plan() {
 		copy(all, data.Bytes)
 		buffer.Put(data.Bytes)
 	}
-	if have < c.Offset {
-		clear(all[have:c.Offset])
+	clear(all[have:])
+	data := c.Data
+	for _, p := range piecesOf(c) {
+		data = data[copy(all[p.Offset:][:p.Length], data):]
 	}
-	copy(all[c.Offset:], c.Data)
 	w.fresh(all, nil)
 	if !w.lent {
 		w.lent = true // the same memory
+	}
+}
+
+// piecesOf returns the ranges that a change writes.
+func piecesOf(c *chain.Change) []chain.Piece {
+	if len(c.Pieces) > 0 {
+		return c.Pieces
+	}
+	return []chain.Piece{c.Last()}
+}
+
+// truncate keeps the first n bytes of the base.
+func (w *write) truncate(n int64) {
+	d, i := w.d, w.item
+	switch {
+	case n == 0:
+	case n == w.base.Length && d.smallOf(w.base) == nil:
+		*i = *w.base
+		i.Record = w.record
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.use(i, 1)
+	case w.base.Lost:
+		i.Lost, i.Length = true, n
+	default:
+		data, err := (&Chunk{d, w.key, w.base}).Read(0, int(n))
+		if err != nil {
+			i.Lost, i.Length = true, n
+			return
+		}
+		w.fresh(data.Bytes, nil)
+		w.lent = true
 	}
 }
 

@@ -1,0 +1,63 @@
+package chunkstore
+
+import (
+	"bytes"
+	"testing"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/vfs"
+)
+
+func openPOSIX(t testing.TB, fs vfs.FS) *Disk {
+	t.Helper()
+	d := mustOpen(t, fs)
+	if err := d.Upgrade(FormatPOSIX); err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+func TestTruncateAndPieces(t *testing.T) {
+	mem, data := vfs.NewMem(1), some(1, 100_000)
+	d := openPOSIX(t, mem)
+	pieces := chain.Change{Data: data[:30], Pieces: []chain.Piece{{Offset: 5, Length: 10}, {Offset: 80_000, Length: 20}}}
+	scattered := func(old []byte) []byte { return overlay(overlay(old, 5, data[:10]), 80_000, data[10:30]) }
+	for n, step := range []struct {
+		change chain.Change
+		want   []byte
+	}{
+		{chain.Change{Truncate: true, Offset: 9}, nil},
+		{pieces, scattered(nil)},
+		{chain.Change{Data: data}, data},
+		{chain.Change{Truncate: true, Offset: 200_000}, data},
+		{chain.Change{Truncate: true, Offset: 70_001}, data[:70_001]},
+		{pieces, scattered(data[:70_001])},
+		{chain.Change{Truncate: true}, nil},
+		{chain.Change{Data: data[:9]}, data[:9]},
+		{chain.Change{Truncate: true, Offset: 9}, data[:9]},
+	} {
+		commitIt(t, d, "a", uint64(2*n+1), step.change)
+		mustClose(t, d)
+		d = mustOpen(t, mem)
+		if got := content(t, d, "a"); got == nil || !bytes.Equal(got, step.want) || len(d.List(target, "", "", 9)) != 1 {
+			t.Fatalf("step %d: %d bytes, want %d", n, len(got), len(step.want))
+		}
+	}
+	mustClose(t, d)
+}
+
+func TestTruncateCorrupt(t *testing.T) {
+	mem := vfs.NewMem(1)
+	d := openPOSIX(t, mem)
+	defer mustClose(t, d)
+	commitIt(t, d, "a", 1, chain.Change{Data: some(1, 100_000)})
+	if err := mem.FlipBit("/d/blocks/128k.0", 70_000, 1); err != nil {
+		t.Fatal(err)
+	}
+	for n, length := range []int64{80_000, 80_000, 10, 0} {
+		commitIt(t, d, "a", uint64(n+2), chain.Change{Truncate: true, Offset: length})
+		if got := d.Describe(target, "a"); got.Length != length || got.Corrupt != (length > 0) {
+			t.Errorf("truncated to %d: %+v", length, got)
+		}
+	}
+}
