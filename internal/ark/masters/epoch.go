@@ -13,8 +13,11 @@ import (
 
 // evidence is the newest that disks have shown of a history which the state does not have.
 type evidence struct {
-	version uint64 // of a chain
+	version uint64          // of a chain
+	inode   namespace.Inode // each term skips ahead, so this can be of a later second than any version
 	level   uint16
+	// epoch is the last one that this leader has begun, perhaps before it had heard from all servers; 0: none.
+	epoch uint64
 	// deferred says that the new epoch waits for the end of a rolling upgrade: an earlier version has restored the
 	// metadata, and is still running on them.
 	deferred bool
@@ -30,7 +33,10 @@ func (l *leader) detectRollback(f *topology.Fleet, p *wire.Pulse) {
 	if p.Changes > changes {
 		ahead, l.newest.version = true, max(l.newest.version, p.Changes>>namespace.EpochShift<<topology.EpochShift)
 	}
-	l.newest.level = max(l.newest.level, p.DiskLevel)
+	if l.seen[p.Server] == nil && l.newest.epoch != 0 && uint64(p.Inode) > l.newest.epoch<<namespace.EpochShift {
+		ahead = true // the new epoch would reuse this number
+	}
+	l.newest.inode, l.newest.level = max(l.newest.inode, p.Inode), max(l.newest.level, p.DiskLevel)
 	for _, r := range p.Reports {
 		id := int(r.Target.Chain())
 		if id >= len(f.Chains) {
@@ -58,20 +64,15 @@ func (l *leader) detectRollback(f *topology.Fleet, p *wire.Pulse) {
 // beginEpoch has the masters agree on a new epoch, as soon as the feature level allows that.
 func (l *leader) beginEpoch() {
 	l.mu.Lock()
-	used, level := l.newest.version, max(l.newest.level, topology.LevelIntegrity)
+	newest := l.newest
 	l.mu.Unlock()
+	level := max(newest.level, topology.LevelIntegrity)
 	if f, _ := l.m.state.now(); f.Level < level && !l.upgradable(&f, level) {
 		l.deferEpoch()
 		return
 	}
 	s := l.m.state
-	s.mu.RLock()
-	used = max(max(used, s.last, s.fleet.Rev)>>topology.EpochShift, uint64(namespace.RecoveryOf(s.names).Last()>>namespace.EpochShift))
-	s.mu.RUnlock()
-	epoch := max(uint64(time.Now().Unix()), used) + 1
-	if used > uint64(time.Now().Add(clockAhead).Unix()) {
-		epoch += epochGap + rand.Uint64N(epochGap)
-	}
+	epoch := newest.nextEpoch(s)
 	if _, err := l.call(l.term.Context(), &wire.Command{Do: wire.NewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: level}); err != nil {
 		return
 	}
@@ -81,10 +82,23 @@ func (l *leader) beginEpoch() {
 	defer l.mu.Unlock()
 	l.judge, l.base, l.newest.deferred = topology.NewJudge(Times, l.now()), f.Chains, false
 	l.baseChanges, _ = s.age()
+	l.newest.epoch = epoch
 	clear(l.reported)
 	l.judge.SetEvict(l.leases.evict())
 	l.judge.MinCopies = l.m.cfg.MinCopies
 	l.rolledBack.Store(false)
+}
+
+// nextEpoch returns an epoch whose numbers neither the state nor the disks have used.
+func (e evidence) nextEpoch(s *State) uint64 {
+	s.mu.RLock()
+	used := max(max(e.version, s.last, s.fleet.Rev)>>topology.EpochShift, uint64(max(e.inode, namespace.RecoveryOf(s.names).Last())>>namespace.EpochShift))
+	s.mu.RUnlock()
+	epoch := max(uint64(time.Now().Unix()), used) + 1
+	if used > uint64(time.Now().Add(clockAhead).Unix()) {
+		epoch += epochGap + rand.Uint64N(epochGap)
+	}
+	return epoch
 }
 
 // deferEpoch keeps a rolling upgrade from becoming an outage; see evidence.deferred.

@@ -2,7 +2,9 @@ package masters
 
 import (
 	"testing"
+	"time"
 
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
@@ -35,5 +37,31 @@ func TestReturningReplicaIsNoRollback(t *testing.T) {
 	}
 	if err := report(2, topology.Report{Deleted: 15}); err == nil {
 		t.Error("a version from another history was not noticed")
+	}
+}
+
+// TestEpochSkipsInodesOnDisks: a history that was abandoned seconds ago may have inode numbers from the near future.
+func TestEpochSkipsInodesOnDisks(t *testing.T) {
+	state := newTimeline(t).State
+	l := newLeader(&Master{state: state}, nil, &ensemble{})
+	second := uint64(time.Now().Add(clockAhead / 2).Unix())
+	p := &wire.Pulse{Server: 1, Inode: namespace.Inode(second<<namespace.EpochShift + 7)}
+	l.detectRollback(&state.fleet, p)
+	if epoch := l.newest.nextEpoch(state); epoch <= second {
+		t.Errorf("epoch %d reuses the inode numbers of %d", epoch, second)
+	}
+
+	// A restore begins its epoch before the servers have reported.
+	for epoch, want := range map[uint64]bool{second: true, second + 1: false} {
+		l.rolledBack.Store(false)
+		l.newest.epoch = epoch
+		if l.detectRollback(&state.fleet, p); l.rolledBack.Load() != want {
+			t.Errorf("epoch %d, an inode of %d: another epoch is due: %v", epoch, second, !want)
+		}
+	}
+	l.rolledBack.Store(false)
+	l.newest.epoch, l.seen[p.Server] = second, &seen{}
+	if l.detectRollback(&state.fleet, p); l.rolledBack.Load() {
+		t.Error("a file of the current epoch was taken for one of another history")
 	}
 }
