@@ -111,6 +111,8 @@ func (s *scan) compare(ctx context.Context, files []*namespace.Attr, from, to na
 			if err := f.check(ctx); err != nil {
 				return err
 			}
+		} else if s.DeleteOrphans { // removed, but possibly open for a long time
+			s.discard(b.inodes[a.ID])
 		}
 		delete(b.inodes, a.ID)
 	}
