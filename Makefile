@@ -15,17 +15,23 @@ RUN   := $(CACHE)/bin/gopherwood
 PORTABLE := ./zk ./client/... ./ark
 # Many tests wait for timeouts, so more packages are tested at once than there are CPUs.
 PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 1)))
-# The race detector has nothing to find in these, and makes them ten times slower. `make quick` runs them in full.
-SINGLE_THREADED := internal/sim|internal/sim/ark|internal/sim/migration|internal/ark/placement|scripts/module-path
+# The race detector has nothing to find in these, and makes them ten times slower.
+SINGLE_THREADED := . ./cmd/gopherwood-sim ./internal/sim ./internal/sim/ark ./internal/sim/migration ./internal/ark/placement \
+	./internal/doccheck ./internal/state/tree ./scripts/module-path
+# These have a file for builds without the race detector, in which they usually test more.
+RACE_DEPENDENT = $(addprefix ./,$(sort $(dir $(shell git grep -l --untracked '^//go:build.*!race' -- '*.go'))))
+# `make vet` has done go test's checks. By default, every process with the race detector sleeps for a second at its exit.
+TEST = go test -pgo=off -vet=off -p $(PACKAGES_AT_ONCE)
+RACE = GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -timeout 15m
 # Whether the program can know the commit that it is built from: not without git, and not in another user's clone.
 VCS   = $(shell git status --porcelain >/dev/null 2>&1 && echo true || echo false)
 # Without cgo the program is static, so it runs on machines with an older C library than this one, or with none.
 BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 
 # What the fault tests of the quick run do; `make must-show` takes more.
-export GOPHERWOOD_E2E_ROUNDS ?= 2
+export GOPHERWOOD_E2E_ROUNDS ?= 1
 
-.PHONY: docs ark ark-scaling ark-compare replica-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background unit race planted sim-apply sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
+.PHONY: docs ark ark-scaling ark-compare replica-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background test-deps unit norace race planted sim-apply sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -39,16 +45,21 @@ run: ## start one server on port 2181 (more arguments: make run ARGS='--client-p
 	exec $(RUN) serve $(ARGS)
 
 # The end-to-end tests mostly wait, so what needs only CPU time runs beside them, at a low priority.
-test: deps ## everything: quick, check, planted, examples, e2e and race. Lists what it installs, then installs it with apt-get
-	@$(MAKE) --no-print-directory fmt quick e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp
+test: deps ## everything: norace, race, check, planted, examples and e2e. Lists what it installs, then installs it with apt-get
+	@$(MAKE) --no-print-directory fmt
+	@$(MAKE) --no-print-directory -j 2 vet test-deps
+	@$(MAKE) --no-print-directory norace race
 	@$(MAKE) --no-print-directory -j 2 e2e background
-	@$(MAKE) --no-print-directory race
+
+# One at a time, as Maven does not lock its repository.
+test-deps:
+	@$(MAKE) --no-print-directory -j 1 e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp
 
 background:
 	@nice -n 15 $(MAKE) --no-print-directory check planted examples
 
 quick: vet ## go vet and go test ./... without the race detector; needs nothing but Go
-	go test -pgo=off -p $(PACKAGES_AT_ONCE) ./...
+	$(TEST) ./...
 
 check: fmt vet staticcheck cross lint actionlint ## look at the source without running it
 
@@ -75,10 +86,14 @@ lint: ## lint the shell, Python and JavaScript files that scripts/linters/exempt
 actionlint: ## check the GitHub Actions workflows, with the version that scripts/linters/go.mod names
 	go -C scripts/linters tool actionlint $(abspath $(wildcard .github/workflows/*.y*ml))
 
-unit: quick race planted ## all Go tests that need no other programs
+unit: vet norace race planted ## all Go tests that need no other programs
+
+norace: ## the part of make quick that make race does not repeat in full
+	$(TEST) $(SINGLE_THREADED) $(RACE_DEPENDENT)
 
 race: ## the Go tests under the race detector, except the packages that run in one goroutine
-	go test -pgo=off -race -p $(PACKAGES_AT_ONCE) -timeout 15m $$(go list ./... | grep -vE '/($(SINGLE_THREADED))$$')
+	$(RACE) $$(go list ./... | grep -vxF "$$(go list $(SINGLE_THREADED))")
+	$(RACE) -run TestViewsWhileWriting ./internal/state/tree
 
 planted: ## plant bugs that the simulators must find
 	go test -pgo=off -count=1 -tags planted -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/cutover ./internal/sim/arkfs

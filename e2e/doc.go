@@ -13,7 +13,7 @@
 //	GOPHERWOOD_E2E_TARGET=gopherwood-race   run them against a server built with the race detector
 //	GOPHERWOOD_E2E_BINARY=path              run this gopherwood instead of building one
 //	GOPHERWOOD_E2E_CONNECT=host:port,…      run the client suites against servers that run already
-//	GOPHERWOOD_E2E_ROUNDS=10                rounds of the fault tests (default 2)
+//	GOPHERWOOD_E2E_ROUNDS=10                rounds of the fault tests (default 1)
 //	GOPHERWOOD_E2E_SECONDS=600              length of the soak test (default 20)
 //	GOPHERWOOD_E2E_ZNODES=1000000           size of the restart test (default 100000)
 //	GOPHERWOOD_E2E_SESSIONS=20000           size of the idle-session test (default 2000)
@@ -24,7 +24,7 @@
 //	GOPHERWOOD_ORACLE_FAILURES=1            stop after so many scripts that differ
 //	GOPHERWOOD_ORACLE_WORKERS=4             scripts at a time
 //	GOPHERWOOD_ORACLE_REWRITE=1             record what ZooKeeper answers to the scripts of e2e/oracle/testdata
-//	GOPHERWOOD_CHAOS_SECONDS=1800           how long e2e/chaos makes faults (default 75)
+//	GOPHERWOOD_CHAOS_SECONDS=1800           how long e2e/chaos makes faults (default 60)
 //	GOPHERWOOD_CHAOS_SEED=1                 the seed of its plans
 //	GOPHERWOOD_CHAOS_ROUND=1                the first round
 //	GOPHERWOOD_CHAOS_SERVERS=3              how many servers

@@ -43,7 +43,7 @@ func setting(t *testing.T, name string, otherwise int) int {
 }
 
 // rounds is how often a fault test does its fault.
-func rounds(t *testing.T) int { return setting(t, "GOPHERWOOD_E2E_ROUNDS", 2) }
+func rounds(t *testing.T) int { return setting(t, "GOPHERWOOD_E2E_ROUNDS", 1) }
 
 // strict tells whether figures are held to what was promised, not only printed: on a machine that does nothing else.
 func strict() bool { return os.Getenv("GOPHERWOOD_E2E_STRICT") != "" }

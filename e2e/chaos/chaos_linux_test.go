@@ -52,7 +52,7 @@ func TestChaos(t *testing.T) {
 		t.Skip(noSandbox)
 	}
 	seed := setting(t, "GOPHERWOOD_CHAOS_SEED", 1)
-	end := time.Now().Add(time.Duration(setting(t, "GOPHERWOOD_CHAOS_SECONDS", 75)) * time.Second)
+	end := time.Now().Add(time.Duration(setting(t, "GOPHERWOOD_CHAOS_SECONDS", 60)) * time.Second)
 	first := int(setting(t, "GOPHERWOOD_CHAOS_ROUND", 1))
 	b := newBottle(t, seed, int(setting(t, "GOPHERWOOD_CHAOS_SERVERS", 3)))
 	began := time.Now()

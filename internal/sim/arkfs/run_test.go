@@ -11,7 +11,7 @@ import (
 )
 
 var (
-	seeds   = flag.Uint64("arkfs.seeds", 2, "how many seeds to run")
+	seeds   = flag.Uint64("arkfs.seeds", defaultSeeds, "how many seeds to run")
 	start   = flag.Uint64("arkfs.start", 1, "the first seed")
 	actions = flag.String("arkfs.actions", "", "comma-separated actions; empty: drawn from the seed")
 	elastic = flag.Bool("arkfs.elastic", false, "begin every seed with an operation that moves replicas")
@@ -94,8 +94,11 @@ func checkCoverage(t *testing.T, counts map[string]int) {
 
 // TestOperations runs a few of the operations that move replicas; -arkfs.elastic draws from all.
 func TestOperations(t *testing.T) {
-	for _, action := range []string{"replace-servers+earlier-backup", "add-server+crash", "heal+none"} {
+	for i, action := range []string{"replace-servers+earlier-backup", "add-server+crash", "heal+none"} {
 		t.Run(action, func(t *testing.T) {
+			if i > 0 {
+				skipUnderRace(t)
+			}
 			if r := Run(t, Options{Seed: 1, Actions: []string{action}}); r.Failure != "" {
 				t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
 			}
@@ -105,6 +108,7 @@ func TestOperations(t *testing.T) {
 
 // TestStaleImageOfRemovedDisk: the disk keeps its number, and must not fail for being behind its watermark.
 func TestStaleImageOfRemovedDisk(t *testing.T) {
+	skipUnderRace(t)
 	if r := Run(t, Options{Seed: 10, Actions: []string{"drain-server+earlier-disk"}}); r.Failure != "" {
 		t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
 	}
@@ -113,6 +117,7 @@ func TestStaleImageOfRemovedDisk(t *testing.T) {
 // TestJoinSentTwice: on this seed's slow network a new server's registration is applied twice, with different disk numbers.
 // It must get its share all the same.
 func TestJoinSentTwice(t *testing.T) {
+	skipUnderRace(t)
 	if r := Run(t, Options{Seed: 2035, Actions: []string{"pause+none"}}); r.Failure != "" {
 		t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
 	}
@@ -121,6 +126,7 @@ func TestJoinSentTwice(t *testing.T) {
 // TestPromoteAfterFailovers: each restart moves the masters' time ahead, and promote must still list the files that
 // were edited while the promoted replica was away. About every other run of this seed comes to that.
 func TestPromoteAfterFailovers(t *testing.T) {
+	skipUnderRace(t)
 	for range 4 {
 		if r := Run(t, Options{Seed: 1798238559}); r.Failure != "" {
 			t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
