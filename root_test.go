@@ -45,7 +45,7 @@ const lattice = `
 5 services  internal/ops/adminserver  internal/ops/console  internal/ops/cutover  internal/ops/doctor
 5 services  internal/ops/locks  internal/ops/recovery  internal/migration/preflight
 5 services  ark  internal/ark/chunkstore  internal/ark/masters  internal/ark/storage  internal/ark/server
-5 services  internal/ark/transfer  internal/ark/admin
+5 services  internal/ark/transfer  internal/ark/admin  internal/ark/mount
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
 6 support   internal/cli/cliutil  internal/cli/adminport  internal/cli/governor  internal/cli/entrypoint  internal/cli/watchdog
 6 programs  examples/kv  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain  scripts/module-path

@@ -1,0 +1,72 @@
+package mount
+
+import (
+	"fmt"
+	"os"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sys/unix"
+)
+
+// attacher adds mounts to the mount table and removes them.
+type attacher interface {
+	// attach returns the FUSE connection.
+	attach(source, dir string, options []string) (fd int, err error)
+	// unmount fails if the mount is busy.
+	unmount(dir string) error
+	// detach removes a mount even if it is busy. Open files keep working.
+	detach(dir string) error
+}
+
+// kernel is the attacher for root.
+type kernel struct{}
+
+func (kernel) attach(source, dir string, options []string) (int, error) {
+	fd, err := openDevice(fuseDevice)
+	if err != nil {
+		return -1, err
+	}
+	flags, data := splitFlags(options)
+	data = append(data, fmt.Sprintf("fd=%d,rootmode=%o,user_id=%d,group_id=%d", fd, unix.S_IFDIR, os.Geteuid(), os.Getegid()))
+	if err = unix.Mount(source, dir, "fuse."+Subtype, flags, strings.Join(data, ",")); err == nil {
+		return fd, nil
+	}
+	_ = unix.Close(fd) // nothing was written
+	if err == unix.EPERM || err == unix.EACCES {
+		return -1, fmt.Errorf("%v; mounting needs CAP_SYS_ADMIN: start the container with --cap-add SYS_ADMIN, "+
+			"and with --security-opt apparmor=unconfined if the host uses AppArmor", err)
+	}
+	return -1, err
+}
+
+func (kernel) unmount(dir string) error { return unix.Unmount(dir, unix.UMOUNT_NOFOLLOW) }
+
+func (kernel) detach(dir string) error {
+	return unix.Unmount(dir, unix.UMOUNT_NOFOLLOW|unix.MNT_DETACH)
+}
+
+// splitFlags separates the options that mount(2) takes as bits from those that it takes as text.
+func splitFlags(options []string) (flags uintptr, data []string) {
+	set := map[string]uintptr{
+		"ro": unix.MS_RDONLY, "nosuid": unix.MS_NOSUID, "nodev": unix.MS_NODEV, "noexec": unix.MS_NOEXEC,
+		"sync": unix.MS_SYNCHRONOUS, "noatime": unix.MS_NOATIME, "dirsync": unix.MS_DIRSYNC,
+	}
+	opposite := map[string]string{"rw": "ro", "suid": "nosuid", "dev": "nodev", "exec": "noexec", "async": "sync", "atime": "noatime"}
+	for _, o := range options {
+		switch {
+		case set[o] != 0:
+			flags |= set[o]
+		case opposite[o] != "":
+			flags &^= set[opposite[o]]
+		default:
+			data = append(data, o)
+		}
+	}
+	return flags, data
+}
+
+// raiseReadAhead must follow FUSE's INIT, which can only lower the value.
+func raiseReadAhead(device string) error {
+	return os.WriteFile("/sys/class/bdi/"+device+"/read_ahead_kb", []byte(strconv.Itoa(readAheadKiB)), 0)
+}

@@ -1,0 +1,63 @@
+package mount
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+)
+
+// Signals turns signals into the two stages of stopping a mount.
+type Signals struct {
+	// Stop ends at the first SIGINT, SIGTERM or SIGHUP: write back and unmount.
+	Stop context.Context
+	// GiveUp ends at a later SIGINT or SIGTERM: stop waiting for the write-back. A closing terminal can send several
+	// SIGHUPs, so those do not count.
+	GiveUp context.Context
+
+	release func()
+}
+
+// WatchSignals handles signals until Release. The end of ctx counts as the first. It also keeps a closed standard
+// output from killing the process, as Ctrl-C on a pipeline would.
+func WatchSignals(ctx context.Context) *Signals {
+	received := make(chan os.Signal, 4)
+	signal.Notify(received, syscall.SIGINT, syscall.SIGTERM)
+	if !signal.Ignored(syscall.SIGHUP) { // nohup
+		signal.Notify(received, syscall.SIGHUP)
+	}
+	pipe := make(chan os.Signal, 1)
+	signal.Notify(pipe, syscall.SIGPIPE)
+
+	stopCtx, stop := context.WithCancel(ctx)
+	giveUpCtx, giveUp := context.WithCancel(context.WithoutCancel(ctx))
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		escalate(received, stop, giveUp)
+	}()
+	return &Signals{Stop: stopCtx, GiveUp: giveUpCtx, release: func() {
+		signal.Stop(received)
+		signal.Stop(pipe)
+		close(received)
+		<-done
+		stop()
+		giveUp()
+	}}
+}
+
+// Release restores the default handling. Call it once.
+func (s *Signals) Release() { s.release() }
+
+func escalate(received <-chan os.Signal, stop, giveUp func()) {
+	var first time.Time
+	for s := range received {
+		if first.IsZero() {
+			first = time.Now()
+			stop()
+		} else if s != syscall.SIGHUP && time.Since(first) > repeatWindow {
+			giveUp()
+		}
+	}
+}
