@@ -25,9 +25,10 @@ func (p place) number() uint64               { return uint64(p) << 8 >> 8 }
 
 // block is a place that is in use. The fields are guarded by Disk.mu.
 type block struct {
-	place place
-	uses  int   // by the tables, by readers and by writers
-	end   int64 // so many bytes have been written to it, for any item
+	place  place    // constant
+	images []*image // that are in use, the oldest first
+	end    int64    // the length of the longest
+	stamp  uint32   // the last that an image got
 }
 
 // classOf is the class of the smallest blocks that take so many bytes.
@@ -158,6 +159,13 @@ func (b *blocks) extend(p place, end int64) bool {
 	return true
 }
 
+// shorten notes that a block's data now end earlier.
+func (b *blocks) shorten(p place, end int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.noteSlackLocked(p, end)
+}
+
 func (b *blocks) noteSlackLocked(p place, end int64) {
 	size, end := b.class[p.class()].size, roundUp(end, vfs.BlockSize)
 	if size > zeroedBlock && size-end > end/slackShare {
@@ -169,11 +177,11 @@ func (b *blocks) noteSlackLocked(p place, end int64) {
 func (b *blocks) give(p place) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.slack.Delete(p)
 	if p == b.trimming {
 		b.given = true
 		return
 	}
-	b.slack.Delete(p)
 	b.class[p.class()].free.Set(p.number())
 }
 

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"path"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/chain"
@@ -39,19 +40,22 @@ type Disk struct {
 	tasks  sync.WaitGroup
 	closed chan struct{} // closed when writes are to give up
 
+	canPatch atomic.Bool // disk.json has FormatPOSIX
+
 	order    sync.Mutex // changes are made in live and proposed in one order; it guards what follows
 	gathered []*change  // that are in live and not proposed yet
 	scratch  []byte     // their records
 	backlog  []proposal // bounded by the writes that the server lets in
 	late     *time.Timer
 
-	mu         sync.Mutex  // what follows, and block.uses
+	mu         sync.Mutex  // what follows, and blocks and images
 	live       table       // with all that was asked for
 	durable    table       // as after a loss of power
 	running    bool        // the log has been read
 	proposed   [][]*change // that are in live and not in durable, as they were proposed
 	writing    map[key]*write
-	small      small                      // data that are not in their blocks yet
+	small      small // data that are not in their blocks yet
+	merger     merger
 	torn       map[topology.TargetID]bool // see topology.Freshness
 	unreadable error                      // why the log could not be replayed
 	failed     error
@@ -67,11 +71,12 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 		cfg: cfg, fs: cfg.FS, durable: newTable(), writing: make(map[key]*write), broken: make(chan struct{}), closed: make(chan struct{}), crew: workerpool.New(),
 		torn: make(map[topology.TargetID]bool),
 	}
-	d.small.more.L = &d.mu
+	d.small.more.L, d.merger.changed.L, d.merger.d = &d.mu, &d.mu, d
 	d.late = time.AfterFunc(gatherTime, d.flush)
 	if err := d.readIdentity(); err != nil {
 		return nil, err
 	}
+	d.canPatch.Store(d.id.Format >= FormatPOSIX)
 	rc := replica.Config{Dir: path.Join(cfg.Dir, "table"), ServerID: 1, SnapshotBytes: tableLogBytes, Logger: cfg.Logger}
 	rc.KeepOn(cfg.FS)
 	var err error
@@ -99,6 +104,7 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 	d.dropTorn()
 	d.tasks.Go(d.blocks.punch)
 	d.tasks.Go(d.land)
+	d.tasks.Go(d.merger.run)
 	d.tasks.Go(func() {
 		<-d.r.Done()
 		d.fail(d.r.Err())
@@ -158,6 +164,7 @@ func (d *Disk) Close() error {
 	close(d.closed)
 	d.mu.Lock()
 	d.small.more.Broadcast()
+	d.merger.changed.Broadcast()
 	d.mu.Unlock()
 	err := d.r.Close()
 	d.calls.stop() // whoever is called may ask for more
@@ -167,14 +174,12 @@ func (d *Disk) Close() error {
 	return errors.Join(err, d.blocks.close())
 }
 
-// use counts the uses of an item's block; d.mu is held. Without any the block is free.
-func (d *Disk) use(i *item, by int) {
-	if i == nil || i.block == nil {
-		return
-	}
-	if i.block.uses += by; i.block.uses == 0 {
-		d.blocks.give(i.block.place)
-		d.small.forget(i)
+func (d *Disk) isClosed() bool {
+	select {
+	case <-d.closed:
+		return true
+	default:
+		return false
 	}
 }
 

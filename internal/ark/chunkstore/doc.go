@@ -12,12 +12,24 @@
 // Small data are in the table's log with their record, so that a write waits for one thing only. They go to their
 // blocks later, many at a time.
 //
+// On a disk of format 4 an overwrite keeps the block, too. The pages that it changes are patches: they are in the log
+// with their record, and in memory, and reads lay them over the block. A version's data are thus an image of a block:
+//
+//	block      │ a │ b │ c │ d │
+//	version 1  │ a │ b │ c │ d │  no patches
+//	version 2  │ a │ B │ c │ d │  patch B, which is merged into the block once version 1 is no longer in use
+//	version 3  │ a │ B │ c        a truncation: the rest is punched once the longer versions are no longer in use
+//
+// A version is in use while it has a reader or a writer, or a crash could bring it back. Patches are bounded for each
+// chunk and for the disk; beyond that a write waits for the merger or rewrites the chunk. Writing patches to blocks of
+// their own would need no merger, but an index that grows with the data, and would scatter sequential reads.
+//
 // Blocks have no marks of their own: the table says which are in use. The files are sparse, so a block takes only
 // the space of its data. Free blocks are used again, or their space is returned after a few seconds.
 //
 // All that is read has been checked. The table has a checksum for each 64 KiB of a chunk. Those of pages, for smaller
-// reads, are in memory for what was written or read lately; the first small read of anything else reads 64 KiB. A chunk
-// that is corrupt is marked as lost, and keeps its block until the caller repairs it from another disk.
+// reads and overwrites, are in memory for what was written or read lately; the first of those anywhere else reads
+// 64 KiB. A chunk that is corrupt is marked as lost, and keeps its block until the caller repairs it from another disk.
 //
 // The methods of a [Disk] that a target's host needs don't wait for the disk. What they were given to call comes from a
 // goroutine of its own, one at a time.

@@ -35,7 +35,7 @@ func TestFormat2(t *testing.T) {
 	if got := restored.durable; got.mark != 1 || got.witnessed != 8 || !maps.Equal(got.history, m.durable.history) || got.history[id].corrupt != 1 {
 		t.Errorf("mark %d, %+v; want %+v", got.mark, got.history, m.durable.history)
 	}
-	m.Apply(replica.Command{Data: codec.Append(nil, &change{Kind: retire + 1})})
+	m.Apply(replica.Command{Data: codec.Append(nil, &change{Kind: keepPatched + 1})})
 	if m.validate() == nil {
 		t.Error("an unknown change is skipped")
 	}

@@ -35,7 +35,7 @@ const (
 // FormatElastic is the format that records deleted targets; see [Disk.Delete].
 const FormatElastic = 3
 
-// FormatPOSIX is the format that records partial overwrites and truncations of chunks.
+// FormatPOSIX is the format that logs small overwrites as patches.
 const FormatPOSIX = 4
 
 // VitalFiles are files in a disk's directory that it does not use while it is open, but can't be opened without.
@@ -112,8 +112,8 @@ func (d *Disk) NoteCopies(copies int, atMs int64) error {
 	return d.writeIdentity(id)
 }
 
-// Upgrade gives the disk format 2 or 3, unless it has a higher one. Version 0.2.0 refuses both. It comes after Name; one
-// goroutine at a time may call it.
+// Upgrade gives the disk format 2, 3 or 4, unless it has a higher one. Version 0.2.0 refuses them. It comes after Name;
+// one goroutine at a time may call it.
 func (d *Disk) Upgrade(to int) error {
 	id := d.id
 	id.Format = max(id.Format, to)
@@ -139,6 +139,7 @@ func (d *Disk) writeIdentity(id Identity) error {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
 	d.id = id
+	d.canPatch.Store(id.Format >= FormatPOSIX)
 	return nil
 }
 

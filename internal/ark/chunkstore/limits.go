@@ -34,6 +34,12 @@ const (
 	landAtOnce   = 1 << 20                // bytes of them that are written to their blocks at a time
 	landInterval = 100 * time.Millisecond // after which they are, however few
 
+	chunkPatches  = 384                   // pages of a version, which must fit into half a command; with more the chunk is rewritten
+	diskPatches   = 4096                  // pages in memory and in a snapshot; with more, writes wait for the merger
+	mergesAtOnce  = 4                     // blocks, which leaves some of writesAtOnce to writes that somebody waits for
+	mergeInterval = 50 * time.Millisecond // between rounds of merging, unless half of diskPatches are in use
+	mergePatience = 3                     // rounds that merge nothing, after which writes rewrite their chunks instead of waiting
+
 	maxPages = 1 << 17 // parts whose pages' checksums are in memory, in each of two halves: some 100 bytes for each
 
 	closePatience = 5 * time.Second // for the last changes

@@ -35,10 +35,11 @@ func (m machine) Apply(cmd replica.Command) any {
 	for rest := cmd.Data; len(rest) > 0 && m.unreadable == nil; {
 		var c change
 		var err error
-		if rest, err = codec.Next(rest, &c); err != nil || c.Kind < keep || c.Kind > retire {
+		if rest, err = codec.Next(rest, &c); err != nil || c.Kind < keep || c.Kind > keepPatched {
 			m.unreadable = fmt.Errorf("entry %d of the chunk table has a change that this version does not support: use the version that wrote it", cmd.Index)
 			break
 		}
+		c.Item.restore(c.Patches, m.durable.get(key{c.Target, c.Chunk}).InEffect)
 		m.durable.apply(&c, func(*item, int) {})
 		m.small.take(c.Item, c.Small)
 	}
@@ -67,6 +68,9 @@ type savedRow struct {
 	row
 	Small    []byte `cbor:"5,keyasint,omitempty"` // of the one in effect
 	SmallNew []byte `cbor:"6,keyasint,omitempty"`
+
+	Patches    []savedPatch `cbor:"7,keyasint,omitempty"` // likewise, in format 4
+	PatchesNew []savedPatch `cbor:"8,keyasint,omitempty"`
 }
 
 // View implements replica.StateMachine. It is called outside of a batch, perhaps while the disk is being opened.
@@ -86,7 +90,8 @@ func (v view) WriteTo(w io.Writer) (int64, error) {
 	err := out.Write(h)
 	v.rows.Scan(func(r row) bool {
 		if err == nil {
-			err = out.Write(savedRow{r, v.small[r.InEffect], v.small[r.New]})
+			list := r.InEffect.unmerged() // what has been merged since View is durable in its block
+			err = out.Write(savedRow{r, v.small[r.InEffect], v.small[r.New], list.save(nil), r.New.unmerged().save(list)})
 		}
 		return err == nil
 	})
@@ -119,6 +124,8 @@ func (m machine) Restore(r io.Reader) error {
 		case err != nil:
 			return fmt.Errorf("store: a snapshot of the table can't be read after %d chunks: %w", t.rows.Len(), err)
 		}
+		one.InEffect.restore(one.Patches, nil)
+		one.New.restore(one.PatchesNew, one.InEffect)
 		s.take(one.InEffect, one.Small)
 		s.take(one.New, one.SmallNew)
 		t.account(row{}, one.row)

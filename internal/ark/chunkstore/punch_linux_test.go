@@ -196,3 +196,17 @@ func TestFreeWithoutPunching(t *testing.T) {
 		}
 	})
 }
+
+func TestTruncationReturnsSpace(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := newSpaceTest(t, punchFS{FS: vfs.OS()})
+		s.add(longChunk, "a")
+		s.d.Reclaim()
+		s.seq++
+		commitIt(t, s.d, "a", s.seq, chain.Change{Truncate: true, Offset: 100_000})
+		s.want["a"] = s.want["a"][:100_000]
+		s.check("truncated")
+		s.add(100_000, "a")
+		s.check("extended")
+	})
+}

@@ -148,7 +148,7 @@ func (c *Chunk) read(off int64, n int) (Data, error) {
 		}
 	}
 	b := buffer.Get(int((to - from + vfs.BlockSize - 1) / vfs.BlockSize * vfs.BlockSize))
-	if err := c.d.blocks.read(c.item.Place, b, from); err != nil {
+	if err := c.readPages(b, from); err != nil {
 		return Data{}, err // the system may still have the buffer
 	}
 	b = b[:to-from]
@@ -158,13 +158,37 @@ func (c *Chunk) read(off int64, n int) (Data, error) {
 		return Data{}, ErrLost
 	}
 	if known == nil {
-		c.d.pages.note(c.item, int(first), pages)
+		c.d.pages.note(c.item, first, pages)
 	}
 	b = b[:copy(b, b[off-from:end-from])]
 	if (off|end)%sum.PageBytes == 0 {
 		return Data{b, sum.All(off, n, pages[(off-from)/sum.PageBytes:(end-from)/sum.PageBytes])}, nil
 	}
 	return Data{b, sum.Of(b)}, nil
+}
+
+// readPages reads whole pages without checking them. It takes the patches first: they may be merged during the read.
+func (c *Chunk) readPages(pages []byte, off int64) error {
+	list := c.item.unmerged()
+	if from, to := list.uncovered(off, off+int64(len(pages))); from < to {
+		if err := c.d.blocks.read(c.item.Place, pages[from-off:to-off], from); err != nil {
+			return err
+		}
+	}
+	list.copyTo(pages, off)
+	return nil
+}
+
+// pageSums gets the checksums of a part's pages. It reads the part unless they are in memory.
+func (c *Chunk) pageSums(part int64, into *pageSums) error {
+	if known := c.d.pages.of(c.item, part); known != nil {
+		*into = *known
+		return nil
+	}
+	data, err := c.Read(part*sum.PartBytes, sum.PartBytes)
+	copy(into[:], sum.Pages(0, data.Bytes))
+	buffer.Put(data.Bytes)
+	return err
 }
 
 // right says whether pages from an offset on have the checksums that they should have: those of their part, or of the
@@ -188,45 +212,53 @@ func (c *Chunk) right(from int64, pages []uint32, known *pageSums) bool {
 // pageSums are the checksums of a part's pages.
 type pageSums [sum.PartPages]uint32
 
-// pages remembers those of parts that were written or read lately.
+// pages remembers those of parts that were written or read lately. The versions in a block share the entries of the
+// parts in which they do not differ.
 type pages struct {
 	mu       sync.Mutex
-	now, old map[pageKey]*pageSums
+	now, old map[pageKey]*stampedSums
 }
 
 type pageKey struct {
-	item *item
-	part int
+	block *block
+	part  int64
+}
+
+type stampedSums struct {
+	sums  pageSums
+	stamp uint32 // see image
 }
 
 func (p *pages) of(i *item, part int64) *pageSums {
-	k := pageKey{i, int(part)}
+	k := pageKey{i.image.block, part}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if s := p.now[k]; s != nil {
-		return s
+	s := p.now[k]
+	if s == nil {
+		if s = p.old[k]; s != nil {
+			p.keep(k, s)
+		}
 	}
-	s := p.old[k]
-	if s != nil {
-		p.keep(k, s)
+	if s == nil || s.stamp != i.image.stampOf(part) {
+		return nil
 	}
-	return s
+	return &s.sums
 }
 
 // note takes the checksums of pages from the beginning of a part on.
-func (p *pages) note(i *item, part int, pages []uint32) {
-	all := make([]pageSums, (len(pages)+sum.PartPages-1)/sum.PartPages)
+func (p *pages) note(i *item, part int64, pages []uint32) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	for n := range all {
-		pages = pages[copy(all[n][:], pages):]
-		p.keep(pageKey{i, part + n}, &all[n])
+	for ; len(pages) > 0; part++ {
+		s := &stampedSums{stamp: i.image.stampOf(part)}
+		pages = pages[copy(s.sums[:], pages):]
+		p.keep(pageKey{i.image.block, part}, s)
 	}
 }
 
-func (p *pages) keep(k pageKey, s *pageSums) {
+func (p *pages) keep(k pageKey, s *stampedSums) {
 	if p.now == nil || len(p.now) >= maxPages {
-		p.old, p.now = p.now, make(map[pageKey]*pageSums)
+		p.old, p.now = p.now, make(map[pageKey]*stampedSums)
 	}
 	p.now[k] = s
 }

@@ -26,7 +26,7 @@ func (s *small) take(i *item, data []byte) {
 	if s.data == nil {
 		s.data = make(map[*item][]byte)
 	}
-	s.data[i] = data
+	s.data[i], i.image.small = data, true
 	s.bytes += len(data)
 	if s.more.L != nil {
 		s.more.Signal()
@@ -36,6 +36,7 @@ func (s *small) take(i *item, data []byte) {
 func (s *small) forget(i *item) {
 	s.bytes -= len(s.data[i])
 	delete(s.data, i)
+	i.image.small = false
 }
 
 func (d *Disk) smallOf(i *item) []byte {
@@ -82,7 +83,7 @@ func (d *Disk) landing() (items []*item) {
 	}
 	items = make([]*item, 0, len(d.small.data))
 	for i := range d.small.data {
-		if i.block.uses == 0 { // another item, in quarantine, was the last to use its block
+		if i.image.uses == 0 { // a copy of the item was the last to use it
 			d.small.forget(i)
 			continue
 		}

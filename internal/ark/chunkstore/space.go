@@ -5,6 +5,8 @@ func (d *Disk) settle() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	used := make(map[place]*block)
+	first := make(map[*block]*item) // of blocks that take small data
+	shared := make(map[*block]bool) // by several versions, which they are only after those have landed
 	d.durable.rows.Scan(func(r row) bool {
 		for _, i := range []*item{r.InEffect, r.New} {
 			if i == nil || i.Place == 0 {
@@ -15,14 +17,19 @@ func (d *Disk) settle() {
 				b = &block{place: i.Place}
 				used[i.Place] = b
 			}
-			i.block = b
-			b.uses += 2 // by both tables
-			b.end = max(b.end, i.Length)
+			i.image.uses = 2 // by both tables
+			b.add(i.image)
+			d.merger.hold(i.image)
+			if other := first[b]; other != nil {
+				shared[b] = shared[b] || other.Record.Version != i.Record.Version
+			} else if i.Place.class() <= classOf(smallBytes) {
+				first[b] = i
+			}
 		}
 		return true
 	})
 	for i := range d.small.data {
-		if i.block == nil || i.block.end > i.Length { // it has been replaced, or others went behind it when it had landed
+		if b := i.image.block; b == nil || shared[b] { // nil: it has been replaced
 			d.small.forget(i)
 		}
 	}

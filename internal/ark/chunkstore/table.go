@@ -18,7 +18,7 @@ type item struct {
 	Sums   []uint32     `cbor:"4,keyasint,omitempty"` // of each part; see package sum
 	Lost   bool         `cbor:"5,keyasint,omitempty"` // the data are damaged
 
-	block *block // of Place; nil while a log is read
+	image *image // nil if Place is 0
 }
 
 // damaged returns the item marked as corrupt, if it is that version.
@@ -68,6 +68,10 @@ const (
 	// Format 3.
 
 	retire // the target is not in version Version.Chain of its chain, and its chunks are about to be removed
+
+	// Format 4.
+
+	keepPatched // like keep, for an item with Patches
 )
 
 // change is a command of the table.
@@ -79,6 +83,7 @@ type change struct {
 	Version chain.Version     `cbor:"5,keyasint"`
 	Since   int64             `cbor:"6,keyasint,omitempty"`
 	Small   []byte            `cbor:"7,keyasint,omitempty"` // with keep: the data, which go to the item's block later
+	Patches []savedPatch      `cbor:"8,keyasint,omitempty"` // with keepPatched: all that the item has
 }
 
 // table is what is on the disk.
@@ -133,11 +138,11 @@ func (t *table) get(k key) row {
 func (t *table) apply(c *change, use func(*item, int)) {
 	r := t.get(key{c.Target, c.Chunk})
 	old := r
-	if t.upgraded && (c.Kind == keep || c.Kind == commit || c.Kind == settle || c.Kind == serve) {
+	if t.upgraded && (c.Kind == keep || c.Kind == keepPatched || c.Kind == commit || c.Kind == settle || c.Kind == serve) {
 		t.mark++
 	}
 	switch c.Kind {
-	case keep:
+	case keep, keepPatched:
 		use(c.Item, 1)
 		use(r.New, -1)
 		r.New = c.Item

@@ -60,4 +60,8 @@ func TestTruncateCorrupt(t *testing.T) {
 			t.Errorf("truncated to %d: %+v", length, got)
 		}
 	}
+	commitIt(t, d, "b", 1, chain.Change{Whole: true, Lost: true}) // its length is unknown
+	if commitIt(t, d, "b", 2, chain.Change{Truncate: true, Offset: 10}); !d.Describe(target, "b").Corrupt {
+		t.Error("a chunk whose data nobody has is taken for an empty one")
+	}
 }

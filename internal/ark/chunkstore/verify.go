@@ -29,7 +29,7 @@ func (d *Disk) markTruncated() {
 	n := 0
 	all.rows.Scan(func(r row) bool {
 		if i := r.InEffect; i != nil && i.Place != 0 && !i.Lost && d.smallOf(i) == nil {
-			if f, off, err := d.blocks.file(i.Place); err == nil && f.size < off+i.Length {
+			if f, off, err := d.blocks.file(i.Place); err == nil && i.inBlock() > 0 && f.size < off+i.inBlock() {
 				(&Chunk{d, key{r.Target, r.Chunk}, i}).mark()
 				n++
 			}
@@ -39,6 +39,12 @@ func (d *Disk) markTruncated() {
 	if n > 0 {
 		d.cfg.Logger.Error("files in blocks/ are missing or truncated; their chunks will be repaired from other replicas", "chunks", n)
 	}
+}
+
+// inBlock is how far the item's block must have been written.
+func (i *item) inBlock() int64 {
+	_, end := i.unmerged().uncovered(0, roundUp(i.Length, sum.PageBytes))
+	return min(end, i.Length)
 }
 
 // dropTorn drops uncommitted versions whose data had not all been written when the power failed.
@@ -65,7 +71,7 @@ func (c *Chunk) intact() bool {
 	}
 	for range readAgain {
 		b := buffer.Get(int((c.item.Length + vfs.BlockSize - 1) / vfs.BlockSize * vfs.BlockSize))
-		if c.d.blocks.read(c.item.Place, b, 0) != nil {
+		if c.readPages(b, 0) != nil {
 			continue // the system may still have the buffer
 		}
 		right := c.right(0, sum.Pages(0, b[:c.item.Length]), nil)
@@ -126,6 +132,8 @@ func (c *Chunk) Repair(data []byte) error {
 
 // insert puts an item into effect whose data are durable already. d.order is held.
 func (d *Disk) insert(k key, i *item) {
-	d.stage(&change{Kind: keep, Target: k.target, Chunk: k.chunk, Item: i, Small: d.smallOf(i)})
+	c := d.keeping(k, i)
+	c.Small = d.smallOf(i)
+	d.stage(c)
 	d.log(&change{Kind: commit, Target: k.target, Chunk: k.chunk, Version: i.Record.Version}, nil)
 }

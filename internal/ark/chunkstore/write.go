@@ -26,6 +26,7 @@ type write struct {
 	pages  []byte // to be written to the item's block; nil: nothing
 	from   int64  // at this offset
 	lent   bool   // pages are a buffer of this write's
+	small  []byte // all data of the item, if they are few enough for the log
 
 	halves atomic.Int32 // that are durable
 	done   func()
@@ -118,9 +119,9 @@ func (w *write) enter() bool {
 	defer d.order.Unlock()
 	wanted := w.wanted()
 	if wanted {
-		c := &change{Kind: keep, Target: w.key.target, Chunk: w.key.chunk, Item: w.item}
+		c := d.keeping(w.key, w.item)
 		if w.isSmall() {
-			c.Small = w.change.Data
+			c.Small = w.small
 		}
 		if w.pages == nil {
 			w.halves.Add(1) // there are no data to be written
@@ -128,6 +129,17 @@ func (w *write) enter() bool {
 		d.log(c, w.half)
 	}
 	return wanted
+}
+
+// keeping returns the change that makes an item the chunk's new version. d.order is held.
+func (d *Disk) keeping(k key, i *item) *change {
+	c := &change{Kind: keep, Target: k.target, Chunk: k.chunk, Item: i}
+	if i.unmerged() != nil {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		c.Kind, c.Patches = keepPatched, i.unmerged().save(d.live.get(k).InEffect.unmerged())
+	}
+	return c
 }
 
 // wanted says whether nothing newer has been asked for.
@@ -141,15 +153,15 @@ func (w *write) wanted() bool {
 // written to their block later, many at a time.
 func (w *write) isSmall() bool {
 	d := w.d
-	if !w.change.Whole && w.base != nil || len(w.change.Data) == 0 || len(w.change.Data) > smallBytes || w.change.Offset > 0 || len(w.change.Pieces) > 0 || w.item.block == nil {
+	if len(w.small) == 0 {
 		return false
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.small.bytes > smallInAll {
+	if d.small.bytes > smallInAll && !w.change.Truncate { // which replaces at least as many
 		return false
 	}
-	d.small.take(w.item, w.change.Data)
+	d.small.take(w.item, w.small)
 	if w.lent {
 		buffer.Put(w.pages)
 	}
@@ -173,84 +185,56 @@ func (w *write) plan() {
 		have = w.base.Length
 	}
 	end := c.Last().Offset + int64(c.Last().Length)
+	contiguous := len(c.Pieces) == 0
 	switch {
 	case c.Remove:
-		return
 	case c.Lost:
 		i.Lost = true
-		return
 	case c.Whole:
-		w.fresh(c.Data, c.Sums)
-		return
+		w.replace()
 	case c.Truncate:
-		w.truncate(min(have, c.Offset))
-		return
+		w.truncate(c.Offset)
 	case w.base != nil && w.base.Lost:
 		i.Lost, i.Length = true, have
-		return
-	case len(c.Pieces) > 0:
-	case have == 0 && c.Offset == 0:
-		w.fresh(c.Data, c.Sums)
-		return
-	case len(c.Data) > 0 && c.Offset >= have && w.extends(end):
+	case contiguous && c.Offset == 0 && end >= have:
+		w.replace()
+	case contiguous && len(c.Data) > 0 && c.Offset >= have && w.extends(end):
 		if w.behind() != nil {
 			w.giveUp()
 		}
-		return
+	case len(c.Data) > 0 && w.patch(max(have, end)):
+	default:
+		w.rewrite(have, max(have, end))
 	}
-	all := buffer.Get(int(max(have, end)))
+}
+
+// replace makes the change's data all that the chunk has.
+func (w *write) replace() {
+	if len(w.change.Data) <= smallBytes {
+		w.small = w.change.Data
+	}
+	w.fresh(w.change.Data, w.change.Sums)
+}
+
+// rewrite copies the base, with the change, to a free block.
+func (w *write) rewrite(have, length int64) {
+	all := buffer.Get(int(length))
 	if w.base != nil {
-		old := &Chunk{w.d, w.key, w.base}
-		data, err := old.Read(0, int(have))
+		data, err := (&Chunk{w.d, w.key, w.base}).Read(0, int(have))
 		if err != nil { // it is lost
 			buffer.Put(all)
-			i.Lost, i.Length = true, have
+			w.item.Lost, w.item.Length = true, have
 			return
 		}
 		copy(all, data.Bytes)
 		buffer.Put(data.Bytes)
 	}
 	clear(all[have:])
-	data := c.Data
-	for _, p := range piecesOf(c) {
-		data = data[copy(all[p.Offset:][:p.Length], data):]
+	for _, e := range w.extents() {
+		copy(all[e.offset:], e.data)
 	}
 	w.fresh(all, nil)
-	if !w.lent {
-		w.lent = true // the same memory
-	}
-}
-
-// piecesOf returns the ranges that a change writes.
-func piecesOf(c *chain.Change) []chain.Piece {
-	if len(c.Pieces) > 0 {
-		return c.Pieces
-	}
-	return []chain.Piece{c.Last()}
-}
-
-// truncate keeps the first n bytes of the base.
-func (w *write) truncate(n int64) {
-	d, i := w.d, w.item
-	switch {
-	case n == 0:
-	case n == w.base.Length && d.smallOf(w.base) == nil:
-		*i = *w.base
-		i.Record = w.record
-		d.mu.Lock()
-		defer d.mu.Unlock()
-		d.use(i, 1)
-	case w.base.Lost:
-		i.Lost, i.Length = true, n
-	default:
-		data, err := (&Chunk{d, w.key, w.base}).Read(0, int(n))
-		if err != nil {
-			i.Lost, i.Length = true, n
-			return
-		}
-		w.fresh(data.Bytes, nil)
-		w.lent = true
-	}
+	w.lent = true // the same memory
 }
 
 // giveUp notes that the page which the data were to go behind can't be read: the chunk is lost, and the disk goes on.
@@ -272,9 +256,9 @@ func (w *write) fresh(data []byte, pages []uint32) {
 	}
 	i := w.item
 	i.Length, i.Sums = int64(len(data)), sum.Parts(0, len(data), pages)
+	i.Place, i.image = w.d.blocks.take(i.Length), &image{length: i.Length, uses: 1}
+	(&block{place: i.Place}).add(i.image)
 	w.d.pages.note(i, 0, pages)
-	i.Place = w.d.blocks.take(i.Length)
-	i.block = &block{place: i.Place, uses: 1, end: i.Length}
 	w.pages, w.lent = wholePages(data)
 }
 
@@ -292,21 +276,22 @@ func wholePages(data []byte) (pages []byte, lent bool) {
 }
 
 // extends says whether data up to an end can go behind those of the base, in its block: then the item has it. Nothing
-// else may have been written there.
+// else may be in use there, and the page that they begin in must have no patch.
 func (w *write) extends(end int64) bool {
 	d, i := w.d, w.item
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if w.base == nil || w.base.block == nil {
+	base := w.base
+	if base == nil || base.image == nil || base.image.block.end != base.Length || base.image.block.awaitsSmall() {
 		return false
 	}
-	b := w.base.block
-	if b.end != w.base.Length || d.small.data[w.base] != nil || !d.blocks.extend(b.place, end) {
+	if base.unmerged().of(base.Length/sum.PageBytes) != nil {
 		return false
 	}
-	b.end = end
-	i.Place, i.block, i.Length = b.place, b, end
-	d.use(i, 1)
+	if i.image = d.deriveLocked(base.image, end, nil); i.image == nil {
+		return false
+	}
+	i.Place, i.Length = base.Place, end
 	return true
 }
 
@@ -341,5 +326,8 @@ func (w *write) behind() error {
 		sums = sums[1:]
 	}
 	i.Sums = append(i.Sums, sums...)
+	if from := roundUp(have, sum.PartBytes); from < i.Length {
+		w.d.pages.note(i, from/sum.PartBytes, pages[from/sum.PageBytes-have/sum.PageBytes:])
+	}
 	return nil
 }

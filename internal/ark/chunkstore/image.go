@@ -1,0 +1,116 @@
+package chunkstore
+
+import (
+	"slices"
+	"sync/atomic"
+
+	"gopherwood/internal/ark/sum"
+)
+
+// image is the data of a version: the first length bytes of a block, overlaid with patches. Its contents never change.
+//
+// It is in use, and in its block's images, as long as a reader, a writer or a table that a crash could leave has it.
+// Guarded by Disk.mu, but what is constant while it is in use, and patches, may be read without.
+type image struct {
+	block   *block // nil while a log is read
+	length  int64
+	patches atomic.Pointer[patches] // the list only loses those that have been merged
+	uses    int
+	small   bool // its data are in Disk.small
+
+	// Images of a block that have the same stamp for a part have the same data there.
+	stamp  uint32   // of all parts, if there are no stamps
+	stamps []uint32 // by part
+}
+
+func newImage(length int64, list patches) *image {
+	im := &image{length: length}
+	if len(list) > 0 {
+		im.patches.Store(&list)
+	}
+	return im
+}
+
+// unmerged returns the patches that the block does not have. im may be nil.
+func (im *image) unmerged() patches {
+	if im != nil {
+		if list := im.patches.Load(); list != nil {
+			return *list
+		}
+	}
+	return nil
+}
+
+func (im *image) stampOf(part int64) uint32 {
+	if im.stamps == nil {
+		return im.stamp
+	}
+	return im.stamps[part]
+}
+
+// partEnd is where the data of a part end.
+func (im *image) partEnd(part int64) int64 { return min((part+1)*sum.PartBytes, im.length) }
+
+// add makes an image one of the block's.
+func (b *block) add(im *image) {
+	b.stamp++
+	im.block, im.stamp = b, b.stamp
+	b.images, b.end = append(b.images, im), max(b.end, im.length)
+}
+
+// awaitsSmall says whether small data have yet to land in the block, which overwrites all of it.
+func (b *block) awaitsSmall() bool {
+	return slices.ContainsFunc(b.images, func(im *image) bool { return im.small })
+}
+
+// deriveLocked returns an image, used once, that is base with another length and more patches. It returns nil if the
+// block has no room for that length.
+func (d *Disk) deriveLocked(base *image, length int64, more patches) *image {
+	b := base.block
+	if length > b.end && !d.blocks.extend(b.place, length) {
+		return nil
+	}
+	im := newImage(length, base.unmerged().with(more, length))
+	im.uses = 1
+	b.add(im)
+	d.merger.hold(im)
+	im.stamps = make([]uint32, roundUp(length, sum.PartBytes)/sum.PartBytes)
+	for part := range int64(len(im.stamps)) {
+		if im.stamps[part] = im.stamp; im.partEnd(part) == base.partEnd(part) {
+			im.stamps[part] = base.stampOf(part)
+		}
+	}
+	for _, p := range more {
+		im.stamps[p.page/sum.PartPages] = im.stamp
+	}
+	return im
+}
+
+// use counts the uses of an item's image; d.mu is held.
+func (d *Disk) use(i *item, by int) {
+	if i != nil && i.image != nil && d.useImage(i.image, by) {
+		d.small.forget(i)
+	}
+}
+
+// useImage counts the uses of an image, and says whether that was the last; d.mu is held. What no image covers of a
+// block is free.
+func (d *Disk) useImage(im *image, by int) (last bool) {
+	if im.uses += by; im.uses > 0 {
+		return false
+	}
+	b := im.block
+	b.images = slices.DeleteFunc(b.images, func(other *image) bool { return other == im })
+	d.merger.release(im.unmerged()...)
+	var end int64
+	for _, other := range b.images {
+		end = max(end, other.length)
+	}
+	if end == 0 {
+		d.blocks.give(b.place)
+	} else if end < b.end {
+		d.blocks.shorten(b.place, end)
+	}
+	b.end = end
+	return true
+}
