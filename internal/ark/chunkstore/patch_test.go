@@ -201,6 +201,22 @@ func TestPatchesOnFullDisk(t *testing.T) {
 	})
 }
 
+// TestPatchBeyondFile: a file that ends before a patch is not taken for a truncated one.
+func TestPatchBeyondFile(t *testing.T) {
+	mem := vfs.NewMem(1)
+	fs := vfs.WithErrors(mem, &vfs.Rule{Ops: vfs.OpTruncate, Path: "blocks", Err: syscall.ENOSPC}) // it gets only what it needs
+	d := openPOSIX(t, fs)
+	commitIt(t, d, "a", 1, chain.Change{Data: some(1, 100_000)})
+	fs.Add(&vfs.Rule{Ops: vfs.OpTruncate, Path: "blocks", Last: -1, Err: syscall.ENOSPC})
+	commitIt(t, d, "a", 2, chain.Change{Offset: 99_999, Data: some(2, 20_000)})
+	mustClose(t, d)
+	d = mustOpen(t, fs)
+	defer mustClose(t, d)
+	if d.Describe(target, "a").Corrupt || !bytes.Equal(content(t, d, "a"), overlay(some(1, 100_000), 99_999, some(2, 20_000))) {
+		t.Error("the chunk is corrupt")
+	}
+}
+
 // TestPatchOfCorruptChunk: a patch does not hide corruption beside it, and the chunk can be repaired.
 func TestPatchOfCorruptChunk(t *testing.T) {
 	mem := vfs.NewMem(1)

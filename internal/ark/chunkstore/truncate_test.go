@@ -33,6 +33,7 @@ func TestTruncateAndPieces(t *testing.T) {
 		{chain.Change{Truncate: true, Offset: 70_001}, data[:70_001]},
 		{pieces, scattered(data[:70_001])},
 		{chain.Change{Truncate: true}, nil},
+		{chain.Change{Whole: true}, nil}, // as a resync copies it
 		{chain.Change{Data: data[:9]}, data[:9]},
 		{chain.Change{Truncate: true, Offset: 9}, data[:9]},
 	} {
@@ -63,5 +64,22 @@ func TestTruncateCorrupt(t *testing.T) {
 	commitIt(t, d, "b", 1, chain.Change{Whole: true, Lost: true}) // its length is unknown
 	if commitIt(t, d, "b", 2, chain.Change{Truncate: true, Offset: 10}); !d.Describe(target, "b").Corrupt {
 		t.Error("a chunk whose data nobody has is taken for an empty one")
+	}
+}
+
+// TestAppendAfterTruncation: the longer version keeps its data while it is being read.
+func TestAppendAfterTruncation(t *testing.T) {
+	d, data := openPOSIX(t, vfs.NewMem(1)), some(1, 100_000)
+	defer mustClose(t, d)
+	commitIt(t, d, "a", 1, chain.Change{Data: data})
+	old := d.InEffect(target, "a")
+	defer old.Release()
+	commitIt(t, d, "a", 2, chain.Change{Truncate: true, Offset: 50_000})
+	commitIt(t, d, "a", 3, chain.Change{Offset: 60_000, Data: some(2, 10)})
+	if got, err := old.Read(0, len(data)); err != nil || !bytes.Equal(got.Bytes, data) {
+		t.Errorf("the older version has changed: %v", err)
+	}
+	if !bytes.Equal(content(t, d, "a"), overlay(data[:50_000], 60_000, some(2, 10))) {
+		t.Error("the newer version is wrong")
 	}
 }
