@@ -16,8 +16,9 @@ import (
 
 // gopherwood is three servers of Gopherwood's file system, by its Go package.
 type gopherwood struct {
-	c    *ark.Client
-	stop func() bool // what closes it when there is no more time; false: it has
+	c     *ark.Client
+	addrs []string
+	stop  func() bool // what closes it when there is no more time; false: it has
 }
 
 func startGopherwood(ctx context.Context, s *stage) (*gopherwood, error) {
@@ -45,7 +46,7 @@ func startGopherwood(ctx context.Context, s *stage) (*gopherwood, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &gopherwood{c, context.AfterFunc(ctx, func() { _ = c.Close() })}
+	g := &gopherwood{c, addrs, context.AfterFunc(ctx, func() { _ = c.Close() })}
 	if err := g.whole(ctx); err != nil {
 		return nil, errors.Join(err, g.Close())
 	}

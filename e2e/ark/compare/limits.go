@@ -12,6 +12,11 @@ const (
 	creators  = 8       // of small files, at once
 	span      = 5 * time.Second
 
+	// Defaults of -mount.
+	mountMiB   = 512
+	mountFiles = 2000
+	mountSpan  = 2 * time.Second
+
 	diskBytes  = files * fileBytes
 	blockBytes = 1 << 20
 	diskAtOnce = 8 // blocks
@@ -19,7 +24,7 @@ const (
 	poolPages = 2011 // of the data that files are made of: a prime, so that no two chunks of a file are equal
 	compared  = 64   // bytes of each piece of a whole file that was read
 
-	roundTime = 2 * time.Minute
+	roundTime = 4 * time.Minute
 	tryTime   = 5 * time.Second // for an answer of a server that is starting
 	pollEvery = 50 * time.Millisecond
 	giveUp    = 30 * time.Second // of a client that gets no answers

@@ -54,3 +54,11 @@ func processorTime(pid int) (time.Duration, error) {
 	err := unix.ClockGettime(int32(^pid<<3|scheduled), &t)
 	return time.Duration(t.Nano()), err
 }
+
+func isFUSE(dir string) bool {
+	var s unix.Statfs_t
+	return unix.Statfs(dir, &s) == nil && s.Type == unix.FUSE_SUPER_MAGIC
+}
+
+// detach unmounts, even if the file system is busy or its process has died.
+func detach(dir string) error { return unix.Unmount(dir, unix.MNT_DETACH) }

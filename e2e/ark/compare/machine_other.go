@@ -14,3 +14,5 @@ var errLinux = errors.New("this needs Linux: a network of its own, and files pas
 func alone() error                             { return errLinux }
 func settle(string) error                      { return errLinux }
 func processorTime(int) (time.Duration, error) { return 0, errLinux }
+func isFUSE(string) bool                       { return false }
+func detach(string) error                      { return errLinux }

@@ -3,6 +3,8 @@
 //	make ark-compare                                          three rounds, of less than two minutes each
 //	go run ./e2e/ark/compare -only disk,ark                   without SeaweedFS
 //	go run ./e2e/ark/compare -only ark -profile profiles      writes a profile of every process for each load
+//	go run ./e2e/ark/compare -mount                           through the FUSE mounts, with fio
+//	go run ./e2e/ark/compare -mount -only ark -rows read1     one row of that; -profile includes the mount
 //
 // Each has three servers with three copies of all data, on one disk, and on loopback in a network of its own. So a file
 // system can write a third of what the disk can. It needs Linux and root.
@@ -17,6 +19,11 @@
 // Before each load the disk gets what it has not, and the kernel forgets all files. CPU is the time of all servers and
 // of the client; what the kernel writes later, on its own account, is in nobody's.
 //
+// With -mount, both mounts have their default settings, and are restarted before each load that uses existing files, so
+// their own caches are empty too. The disk is measured through the file system of -dir. Its sequential rows use O_DIRECT
+// with eight requests in flight, while the mounts get plain reads and writes. The times of writes include a final fsync,
+// except for small files, which are only closed. fio's CPU time counts as the client's.
+//
 // The servers that write profiles are processes of this program. They have the same packages as `gopherwood ark serve`,
 // but were compiled without its default.pgo.
 package main
@@ -26,6 +33,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"os/signal"
 	"slices"
 	"syscall"
@@ -49,6 +57,9 @@ func compare() error {
 	if err != nil {
 		return err
 	}
+	if _, err := exec.LookPath("fio"); err != nil && o.mount {
+		return errors.New("-mount needs fio: install it, for example with `scripts/deps ark-compare`")
+	}
 	if slices.Contains(o.only, onlySeaweed) {
 		cache, err := ensemble.Cache()
 		if err == nil {
@@ -58,7 +69,7 @@ func compare() error {
 			return err
 		}
 	}
-	if slices.Contains(o.only, onlyArk) && o.profiles == "" {
+	if slices.Contains(o.only, onlyArk) && (o.profiles == "" || o.mount) {
 		program, err := ensemble.Binary(ensemble.Gopherwood) // while its modules can be fetched
 		if err == nil {
 			err = os.Setenv("GOPHERWOOD_E2E_BINARY", program)

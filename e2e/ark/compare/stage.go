@@ -22,10 +22,11 @@ type stage struct {
 
 // proc is a server.
 type proc struct {
-	name  string
-	cmd   *exec.Cmd
-	input io.WriteCloser
-	ended chan struct{}
+	name   string
+	cmd    *exec.Cmd
+	input  io.WriteCloser
+	ended  chan struct{}
+	remote *remoteProfile // nil: it gets the names of its profiles on its input
 }
 
 func newStage(in string) (*stage, error) {
@@ -80,7 +81,13 @@ func (s *stage) profile(name string) error {
 		return filepath.Join(s.profiles, name+"-"+of+".prof")
 	}
 	for _, p := range s.servers {
-		if _, err := fmt.Fprintln(p.input, file(p.name)); err != nil {
+		var err error
+		if p.remote != nil {
+			err = p.remote.into(file(p.name))
+		} else {
+			_, err = fmt.Fprintln(p.input, file(p.name))
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -103,15 +110,19 @@ func (s *stage) explain(err error) error {
 // close ends the servers and removes everything.
 func (s *stage) close() error {
 	for _, p := range s.servers {
-		if s.profiles != "" {
-			_ = p.input.Close() // it finishes its profile and ends
-			select {
-			case <-p.ended:
-			case <-time.After(tryTime):
-			}
-		}
-		_ = p.cmd.Process.Kill() // ended is as good
-		<-p.ended
+		s.end(p)
 	}
 	return os.RemoveAll(s.dir)
+}
+
+func (s *stage) end(p *proc) {
+	if s.profiles != "" && p.remote == nil {
+		_ = p.input.Close() // it finishes its profile and ends
+		select {
+		case <-p.ended:
+		case <-time.After(tryTime):
+		}
+	}
+	_ = p.cmd.Process.Kill() // ended is as good
+	<-p.ended
 }
