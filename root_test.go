@@ -39,12 +39,13 @@ const lattice = `
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
 4 drivers   replica  client  internal/migration/follow  internal/migration/standby
-4 drivers   internal/ark/routing  internal/ark/fsck  internal/ark/heartbeat  internal/discovery/hosts
+4 drivers   internal/ark/routing  internal/ark/settle  internal/ark/fsck  internal/ark/heartbeat  internal/discovery/hosts
 5 services  replica/admin  client/recipe  internal/server  internal/migration/migrate  internal/zoocfg  internal/bench
 5 services  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd
 5 services  internal/ops/adminserver  internal/ops/console  internal/ops/cutover  internal/ops/doctor
 5 services  internal/ops/locks  internal/ops/recovery  internal/migration/preflight
 5 services  ark  internal/ark/chunkstore  internal/ark/masters  internal/ark/storage  internal/ark/server
+5 services  internal/ark/client  internal/ark/filecache  internal/ark/fusefs
 5 services  internal/ark/transfer  internal/ark/admin  internal/ark/mount
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
 6 support   internal/cli/cliutil  internal/cli/adminport  internal/cli/governor  internal/cli/entrypoint  internal/cli/watchdog
@@ -70,6 +71,9 @@ may internal/ark/storage  internal/ark/masters  internal/ark/chunkstore
 may internal/ark/server  internal/ark/masters  internal/ark/storage
 may internal/ark/admin  ark  internal/ark/masters  internal/ark/server  internal/ark/storage  replica/admin
 may internal/ark/transfer  ark
+may ark  internal/ark/client
+may internal/ark/filecache  internal/ark/client
+may internal/ark/fusefs  internal/ark/client  internal/ark/filecache
 may internal/sasl  internal/textfile
 may internal/migration/zkdata  internal/wire
 may internal/migration/migrate  internal/zoocfg

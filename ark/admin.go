@@ -137,10 +137,8 @@ func millisecondsUp(d time.Duration) int64 {
 }
 
 func (a Admin) manage(ctx context.Context, q *wire.ManageRequest) (*Estimate, error) {
-	ctx, cancel := a.c.within(ctx)
-	defer cancel()
 	e := &wire.Estimate{}
-	err := a.c.chart.Lead(ctx, wire.Manage, q, e)
+	err := a.c.core.Lead(ctx, wire.Manage, q, e)
 	switch refusal, refused := errors.AsType[*wire.Refusal](err); {
 	case refused && refusal.Code == wire.Unknown:
 		return nil, &RefusedError{"this needs all servers upgraded, and a metadata server runs an earlier version"}

@@ -3,7 +3,6 @@ package ark
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"time"
 
@@ -13,11 +12,8 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// ErrUpgradeNeeded says that the cluster's feature level is too low for an operation. It matches errors.ErrUnsupported.
-var ErrUpgradeNeeded = fmt.Errorf("%w until all servers of the cluster are upgraded", errors.ErrUnsupported)
-
 // Attributes are values to set on a file. A zero field leaves its attribute unchanged, or at its default in a new file.
-// Modes and owners are stored, not enforced.
+// Modes and owners are enforced by mounts only.
 type Attributes struct {
 	Mode     *fs.FileMode // permission, setuid, setgid and sticky bits; others are ignored
 	UID, GID *uint32
@@ -42,19 +38,14 @@ func (a Attributes) update() *namespace.Update {
 // SupportsAttributes reports whether the cluster can set attributes and store links and special files. Until all its
 // servers can, those operations return [ErrUpgradeNeeded]. It waits for a new cluster to bootstrap.
 func (c *Client) SupportsAttributes(ctx context.Context) (bool, error) {
-	if c.hasAttributes() {
-		return true, nil
+	err := c.core.Require(ctx, topology.LevelIntegrity)
+	if errors.Is(err, ErrUpgradeNeeded) {
+		return false, nil
 	}
-	ctx, cancel := c.within(ctx)
-	defer cancel()
-	err := c.ready(ctx)
-	return c.hasAttributes(), err
+	return err == nil, err
 }
 
-func (c *Client) hasAttributes() bool {
-	f, _ := c.chart.Fleet()
-	return f.Level >= topology.LevelIntegrity
-}
+func (c *Client) hasAttributes() bool { return c.core.Level() >= topology.LevelIntegrity }
 
 // changeInode is change for a command that needs SupportsAttributes.
 func (c *Client) changeInode(ctx context.Context, op, name string, cmd *wire.Command) error {

@@ -96,9 +96,7 @@ func (c *Client) Promote(ctx context.Context, o PromoteOptions) (*Report, error)
 func (c *Client) check(ctx context.Context, q *wire.CheckRequest, progress func(CheckSummary)) (*Report, error) {
 	for q.ID = rand.Uint64(); ; {
 		r := &wire.CheckReport{}
-		one, cancel := c.within(ctx)
-		err := c.chart.Lead(one, wire.Check, q, r)
-		cancel()
+		err := c.core.Lead(ctx, wire.Check, q, r)
 		if refusal, ok := errors.AsType[*wire.Refusal](err); ok && refusal.Code == wire.Unknown {
 			return nil, errors.New("this needs all servers upgraded, and a metadata server runs an earlier version")
 		}

@@ -11,7 +11,8 @@ import (
 
 // TestFailedPut: the space of a file that could not be written is given back while its client goes on.
 func TestFailedPut(t *testing.T) {
-	c, ctx := start(t, 1).dial(), t.Context()
+	servers := start(t, 1)
+	c, ctx := servers.dial(), t.Context()
 	broken := errors.New("broken")
 	if _, err := c.Put(ctx, "/f", io.MultiReader(strings.NewReader("data"), iotest.ErrReader(broken))); !errors.Is(err, broken) {
 		t.Errorf("it returns %v", err)
@@ -19,9 +20,7 @@ func TestFailedPut(t *testing.T) {
 	if err := c.WriteFile(ctx, "/none/f", []byte("data")); err == nil {
 		t.Error("a file in a directory that isn't there")
 	}
-	if s, err := c.Status(ctx); err != nil || s.Removed != 2 {
-		t.Errorf("%+v, %v; want 2 removed files", s, err)
-	}
+	servers.awaitStatus("both files are up for collection", func(s *ark.Status) bool { return s.Removed == 2 })
 }
 
 // TestCloseWithoutServers: a client can be closed while nobody answers, and whoever waits for an answer hears of it.

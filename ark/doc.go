@@ -22,11 +22,15 @@
 // it is retried. A request that makes no progress for [Config.Timeout] returns an error that matches [ErrUnknown]: it
 // may have been applied, or may still be.
 //
-// A file that is removed or replaced while it is open stays readable for 30 seconds; after that, reads return
-// [ErrRemoved]. The length of a file that is being written is its length at the last Sync.
+// An open file stays readable after it is removed or replaced. It has the length that it had when it was opened, until
+// [File.Refresh], Sync or a lock; others see what it has written after its Sync or Close.
+//
+// A client that is silent for a minute loses its session. Its locks are then released, its late writes are refused, and
+// the files that it was writing get the length of their acknowledged data.
 //
 // # Limits
 //
-// File names are limited to 255 bytes and paths to 4096. There are no locks or extended attributes. A [Client] is safe
-// for concurrent use, as are a [File]'s ReadAt and WriteAt; its Read, Write and Seek are not.
+// File names are limited to 255 bytes and paths to 4096. Truncation, locks, extended attributes and most flags of
+// [Client.OpenFile] return [ErrUpgradeNeeded] until all servers support them. A [Client] is safe for concurrent use, as
+// are a [File]'s ReadAt and WriteAt; its other methods are not.
 package ark

@@ -1,106 +1,92 @@
 package ark
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"io/fs"
 	"path"
+	"runtime"
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/internal/ark/chain"
-	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/topology"
 )
 
 // File is an open file.
 type File struct {
-	c      *Client
-	name   string
-	attr   namespace.Attr // as it was opened
-	length atomic.Int64   // as this client knows it
-	ctx    context.Context
+	c       *Client
+	name    string
+	core    *client.File
+	length  atomic.Int64  // as this client knows it, with what Write has not sent yet
+	cuts    atomic.Uint64 // the truncation that length is after
+	ctx     context.Context
+	access  access
+	owner   uint64          // of its locks
+	cleanup runtime.Cleanup // releases a reader that nobody has closed
 
-	writes bool // the session has it open
 	closed atomic.Bool
 	edits  atomic.Uint64 // by WriteAt: what was read ahead may be old
 
-	data extents
-	in   reader
-	out  writer
+	in  reader
+	out writer
 }
 
-func (c *Client) file(name string, a namespace.Attr, writes bool) *File {
-	f := &File{c: c, name: name, attr: a, ctx: c.ctx, writes: writes}
+// access is how a file was opened.
+type access struct{ reads, writes, appends bool }
+
+var readOnly, readWrite = access{reads: true}, access{reads: true, writes: true}
+
+func (c *Client) file(name string, core *client.File, how access) *File {
+	f := &File{c: c, name: name, core: core, ctx: c.ctx, access: how, owner: c.owners.Add(1)}
+	a := core.Attr()
 	f.length.Store(a.Length)
-	f.in.f, f.out.f, f.data.c, f.data.attr = f, f, c, &f.attr
+	f.cuts.Store(a.Cuts)
+	f.in.f, f.out.f = f, f
+	if !how.writes {
+		f.cleanup = runtime.AddCleanup(f, (*client.File).Unpin, core)
+	}
 	return f
-}
-
-// Open opens a file for reading.
-func (c *Client) Open(ctx context.Context, name string) (*File, error) {
-	a, err := c.ask(ctx, &wire.Query{Path: clean(name)})
-	if err == nil && a.Attr.Kind == namespace.Dir {
-		err = is(namespace.IsDir)
-	}
-	if err != nil {
-		return nil, pathError("open", name, err)
-	}
-	return c.file(name, a.Attr, false), nil
-}
-
-// Create makes an empty file for reading and writing, in place of one that is there. It has its name at once; see Put
-// for another way.
-func (c *Client) Create(ctx context.Context, name string, mode fs.FileMode) (*File, error) {
-	return c.opened(ctx, "create", name, &wire.Command{Do: wire.Create, Mode: uint32(mode.Perm())})
-}
-
-// Edit opens a file that is there for reading and writing.
-func (c *Client) Edit(ctx context.Context, name string) (*File, error) {
-	return c.opened(ctx, "open", name, &wire.Command{Do: wire.Open})
-}
-
-func (c *Client) opened(ctx context.Context, op, name string, cmd *wire.Command) (*File, error) {
-	cmd.Path = clean(name)
-	d, err := c.do(ctx, cmd)
-	if err != nil {
-		return nil, pathError(op, name, err)
-	}
-	return c.file(name, d.Files[0], true), nil
 }
 
 // Name is the name that the file was opened by.
 func (f *File) Name() string { return f.name }
 
-// Stat describes the file as it was opened, with the length that this client knows.
+// Stat describes the file as it was last seen, with the length that this client knows.
 func (f *File) Stat() (fs.FileInfo, error) {
-	a := f.attr
+	a := f.core.Attr()
 	a.Length = f.length.Load()
 	return info{path.Base(clean(f.name)), a}, nil
 }
 
 // readable and writable say whether the file can be used so.
-func (f *File) readable() error {
-	if f.closed.Load() {
-		return pathError("read", f.name, fs.ErrClosed)
+func (f *File) readable() error { return f.allowed("read", f.access.reads) }
+func (f *File) writable() error { return f.allowed("write", f.access.writes) }
+
+func (f *File) allowed(op string, opened bool) error {
+	err := f.usable()
+	if err == nil && !opened {
+		err = fs.ErrInvalid
 	}
-	return nil
+	return pathError(op, f.name, err)
 }
 
-func (f *File) writable() error {
+func (f *File) usable() error {
 	switch {
 	case f.closed.Load():
-		return pathError("write", f.name, fs.ErrClosed)
-	case !f.writes:
-		return pathError("write", f.name, fs.ErrInvalid)
+		return fs.ErrClosed
+	case f.core.Locks().Lost():
+		return ErrSession
 	}
 	return nil
 }
 
 // longest is how long a file can be: chunks have numbers of 32 bits.
-func (f *File) longest() int64 { return int64(f.attr.Layout.ChunkBytes) << 32 }
+func (f *File) longest() int64 { return f.core.ChunkBytes() << 32 }
 
 // piece is a part of a chunk.
 type piece struct {
@@ -111,7 +97,7 @@ type piece struct {
 
 // pieces cuts what is at an offset of the file where its chunks end, and where a piece has so many bytes.
 func (f *File) pieces(p []byte, off int64, most int) (all []piece) {
-	size := int64(f.attr.Layout.ChunkBytes)
+	size := f.core.ChunkBytes()
 	for len(p) > 0 {
 		in := off % size
 		n := int(min(int64(len(p)), size-in, int64(most)))
@@ -174,16 +160,33 @@ func (f *File) readRange(ctx context.Context, r *Range) error {
 	if r.Err != nil {
 		return pathError("read", f.name, r.Err)
 	}
+	if f.truncated() {
+		return f.readRange(ctx, r)
+	}
 	if want < len(r.Data) {
 		r.Err = io.EOF
 	}
 	return nil
 }
 
+// truncated reports whether a read has found that another client has truncated the file, and takes over the new length:
+// what is beyond it is not a hole.
+func (f *File) truncated() bool {
+	a := f.core.Attr()
+	if a.Cuts == f.cuts.Load() {
+		return false
+	}
+	f.length.Store(a.Length)
+	f.reaches(f.core.Attr().Length) // of a WriteAt meanwhile
+	f.cuts.Store(a.Cuts)
+	f.edits.Add(1)
+	return true
+}
+
 // read reads all of p, which the file has.
 func (f *File) read(ctx context.Context, p []byte, off int64) (int, error) {
-	if size := int64(f.attr.Layout.ChunkBytes); len(p) > 0 && len(p) <= pieceBytes && off/size == (off+int64(len(p))-1)/size {
-		if err := f.data.read(ctx, uint32(off/size), off%size, p); err != nil {
+	if size := f.core.ChunkBytes(); len(p) > 0 && len(p) <= pieceBytes && off/size == (off+int64(len(p))-1)/size {
+		if err := f.core.Read(ctx, uint32(off/size), off%size, p); err != nil {
 			return 0, err
 		}
 		return len(p), nil
@@ -194,7 +197,7 @@ func (f *File) read(ctx context.Context, p []byte, off int64) (int, error) {
 	g.SetLimit(atOnce)
 	for i, one := range all {
 		g.Go(func() error {
-			errs[i] = f.data.read(ctx, one.index, one.off, one.data)
+			errs[i] = f.core.Read(ctx, one.index, one.off, one.data)
 			return nil
 		})
 	}
@@ -229,7 +232,9 @@ func (f *File) WriteRanges(ctx context.Context, ranges []Range) error {
 	if err := f.writable(); err != nil {
 		return err
 	}
-	fits := func(r *Range) bool { return r.Offset >= 0 && r.Offset <= f.longest()-int64(len(r.Data)) }
+	fits := func(r *Range) bool {
+		return !f.access.appends && r.Offset >= 0 && r.Offset <= f.longest()-int64(len(r.Data))
+	}
 	if err := f.check("write", ranges, fits); err != nil {
 		return err
 	}
@@ -242,8 +247,8 @@ func (f *File) WriteRanges(ctx context.Context, ranges []Range) error {
 	for i := range ranges {
 		r := &ranges[i]
 		g.Go(func() error {
-			for _, p := range f.pieces(r.Data, r.Offset, int(f.attr.Layout.ChunkBytes)) {
-				if err := f.data.write(ctx, p.index, chain.Change{Offset: p.off, Data: p.data}); err != nil {
+			for _, p := range f.pieces(r.Data, r.Offset, int(f.core.ChunkBytes())) {
+				if err := f.core.Write(ctx, p.index, chain.Change{Offset: p.off, Data: p.data}); err != nil {
 					r.Err = err
 					return pathError("write", f.name, err)
 				}
@@ -271,33 +276,62 @@ func (f *File) WriteAt(p []byte, off int64) (int, error) {
 }
 
 // Sync waits until all that was written is on the disks of all copies, and tells the masters how long the file is.
-func (f *File) Sync() error { return pathError("sync", f.name, f.tell(wire.Grow)) }
+func (f *File) Sync() error { return pathError("sync", f.name, f.sync(f.ctx)) }
 
-func (f *File) tell(op wire.Op) error {
-	err := f.out.flush()
-	if !f.writes {
+func (f *File) sync(ctx context.Context) error {
+	if err := f.out.flush(); err != nil || !f.access.writes {
 		return err
 	}
-	if err != nil && op == wire.Grow {
-		return err
-	}
-	d, told := f.data.report(f.ctx, op, f.out.known())
-	if told == nil && len(d.Files) > 0 {
-		f.reaches(d.Files[0].Length)
-	}
-	return errors.Join(err, told)
+	return f.following(func() error { return f.core.Sync(ctx, nil) })
 }
 
-// Close is Sync, and ends the use of the file.
+// following runs an operation that may learn of other writers, and takes over the length that it has found. Nothing is
+// buffered.
+func (f *File) following(op func() error) error {
+	before := f.core.Attr()
+	err := op()
+	after := f.core.Attr()
+	if f.reaches(after.Length); !f.truncated() && (!f.core.Unchanged(before.Edits) || after.Length != before.Length) {
+		f.edits.Add(1)
+	}
+	return err
+}
+
+// Refresh makes visible what other clients have synced since the file was opened: their data, and the length.
+func (f *File) Refresh(ctx context.Context) error {
+	err := cmp.Or(f.usable(), f.out.flush())
+	if err == nil {
+		err = f.following(func() error { return f.core.Refresh(ctx) })
+		f.edits.Add(1)
+	}
+	return pathError("stat", f.name, err)
+}
+
+// Truncate gives the file a length. A longer file has a hole at its end. It does not change the position.
+func (f *File) Truncate(size int64) error {
+	if err := f.writable(); err != nil {
+		return err
+	}
+	err := cmp.Or(f.c.core.Require(f.ctx, topology.LevelPOSIX), f.out.flush())
+	if err == nil {
+		err = f.following(func() error { return truncate(f.ctx, f.core, size) })
+	}
+	return pathError("truncate", f.name, err)
+}
+
+// Close is Sync, releases the file's locks, and ends its use.
 func (f *File) Close() error {
 	if f.closed.Swap(true) {
 		return pathError("close", f.name, fs.ErrClosed)
 	}
+	f.cleanup.Stop()
 	f.in.drop()
-	if !f.writes {
-		return nil
+	err := f.out.flush()
+	if f.access.writes {
+		err = errors.Join(err, f.core.Close(f.ctx))
 	}
-	return pathError("close", f.name, f.tell(wire.Close))
+	f.core.Release()
+	return pathError("close", f.name, errors.Join(err, f.core.Locks().Wait(f.ctx)))
 }
 
 // Read implements io.Reader. It reads ahead.
@@ -318,7 +352,17 @@ func (f *File) Write(p []byte) (int, error) {
 	if err := f.writable(); err != nil {
 		return 0, err
 	}
-	f.in.drop()
+	if f.in.drop(); f.access.appends && len(p) > 0 {
+		var at int64
+		err := f.out.flush()
+		if err == nil {
+			err = f.following(func() (err error) { at, err = f.core.Reserve(f.ctx, 0, int64(len(p))); return err })
+		}
+		if err != nil {
+			return 0, pathError("write", f.name, err)
+		}
+		f.in.at = at
+	}
 	n, err := f.out.write(p, f.in.at)
 	f.in.at += int64(n)
 	return n, pathError("write", f.name, err)
@@ -328,6 +372,9 @@ func (f *File) Write(p []byte) (int, error) {
 func (f *File) ReadFrom(r io.Reader) (int64, error) {
 	if err := f.writable(); err != nil {
 		return 0, err
+	}
+	if f.access.appends {
+		return io.CopyBuffer(struct{ io.Writer }{f}, struct{ io.Reader }{r}, make([]byte, pieceBytes))
 	}
 	f.in.drop()
 	n, err := f.out.readFrom(r, f.in.at)

@@ -40,7 +40,7 @@ func (d dirFS) Open(name string) (fs.File, error) {
 	if !i.Mode().IsRegular() {
 		return nil, pathError("open", name, namespace.NotRegular)
 	}
-	return d.c.file(name, i.(info).attr, false), nil
+	return d.c.file(name, d.c.core.Reader(i.(info).attr), readOnly), nil
 }
 
 // renamed is an error about the name that the caller gave.

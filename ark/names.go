@@ -1,7 +1,6 @@
 package ark
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -26,7 +25,7 @@ func (c *Client) Lstat(ctx context.Context, name string) (fs.FileInfo, error) {
 
 func (c *Client) stat(ctx context.Context, name string, q *wire.Query) (fs.FileInfo, error) {
 	q.Path = clean(name)
-	a, err := c.ask(ctx, q)
+	a, err := c.core.Ask(ctx, q)
 	if err != nil {
 		return nil, pathError("stat", name, err)
 	}
@@ -36,7 +35,7 @@ func (c *Client) stat(ctx context.Context, name string, q *wire.Query) (fs.FileI
 // ReadDir returns what is in a directory, by name.
 func (c *Client) ReadDir(ctx context.Context, name string) (all []fs.DirEntry, err error) {
 	for after := ""; ; {
-		a, err := c.ask(ctx, &wire.Query{Path: clean(name), List: true, After: after, Count: listNames})
+		a, err := c.core.Ask(ctx, &wire.Query{Path: clean(name), List: true, After: after, Count: listNames})
 		if err != nil {
 			return nil, pathError("readdir", name, err)
 		}
@@ -53,7 +52,7 @@ func (c *Client) ReadDir(ctx context.Context, name string) (all []fs.DirEntry, e
 // change is a command about a path.
 func (c *Client) change(ctx context.Context, op, name string, cmd *wire.Command) error {
 	cmd.Path = clean(name)
-	_, err := c.do(ctx, cmd)
+	_, err := c.core.Do(ctx, cmd)
 	return pathError(op, name, err)
 }
 
@@ -75,7 +74,7 @@ func (c *Client) Remove(ctx context.Context, name string) error {
 // RemoveAll removes what is at a path, with all that is in it. It takes no longer for more. If there is nothing that is
 // no mistake.
 func (c *Client) RemoveAll(ctx context.Context, name string) error {
-	_, err := c.do(ctx, &wire.Command{Do: wire.Remove, Path: clean(name), All: true})
+	_, err := c.core.Do(ctx, &wire.Command{Do: wire.Remove, Path: clean(name), All: true})
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -86,6 +85,3 @@ func (c *Client) RemoveAll(ctx context.Context, name string) error {
 func (c *Client) Rename(ctx context.Context, from, to string) error {
 	return c.change(ctx, "rename", from, &wire.Command{Do: wire.Rename, To: clean(to)})
 }
-
-// mode is what new files have.
-func mode(m fs.FileMode) uint32 { return uint32(cmp.Or(m.Perm(), 0o644)) }

@@ -8,23 +8,9 @@ import (
 	"io/fs"
 
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
 )
-
-// place gives a draft that is written its name and, unless set is nil, its attributes.
-func (c *Client) place(ctx context.Context, a *namespace.Attr, name string, length int64, set *namespace.Update) error {
-	if err := ctx.Err(); err != nil { // the cancellation may be why the input ended
-		return err
-	}
-	cmd := &wire.Command{Do: wire.Place, Inode: a.ID, Path: clean(name), Length: length}
-	if set != nil {
-		cmd.Set, cmd.Level = set, topology.LevelIntegrity
-	}
-	_, err := c.do(ctx, cmd)
-	return err
-}
 
 // WriteFile makes a file with these data, in place of one that is there: whole, or not at all. Whoever reads the old
 // one goes on with it.
@@ -39,30 +25,21 @@ func (c *Client) WriteFile(ctx context.Context, name string, data []byte) error 
 func lastAttempt() bool { return false }
 
 func (c *Client) writeFile(ctx context.Context, name string, data []byte, restart func() bool) error {
-	a, err := c.draft(ctx)
+	draft, err := c.core.Draft(ctx, client.DraftMode)
 	if err != nil {
 		return pathError("write", name, err)
 	}
-	err = c.writeDraft(ctx, &a, restart, func(ctx context.Context) error {
-		if size := int(a.Layout.ChunkBytes); len(data) == 0 || len(data) > size {
-			return c.file(name, a, true).WriteRanges(ctx, wholeChunks(data, size))
+	defer draft.Release()
+	err = c.writeDraft(ctx, draft, restart, func(ctx context.Context) error {
+		if size := int(draft.ChunkBytes()); len(data) == 0 || len(data) > size {
+			return c.file(name, draft, readWrite).WriteRanges(ctx, wholeChunks(data, size))
 		}
-		return c.write(ctx, &a, 0, chain.Change{Whole: true, Data: data}, 0)
+		return draft.Write(ctx, 0, chain.Change{Whole: true, Data: data})
 	})
 	if err == nil {
-		err = c.place(ctx, &a, name, int64(len(data)), nil)
-	}
-	if err != nil {
-		c.abandon(ctx, &a)
+		err = draft.Place(ctx, clean(name), int64(len(data)), nil)
 	}
 	return pathError("write", name, err)
-}
-
-// abandon gives up a file that has got no name, or its data would stay as long as the session.
-func (c *Client) abandon(ctx context.Context, a *namespace.Attr) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), abandonTime)
-	defer cancel()
-	_, _ = c.do(ctx, &wire.Command{Do: wire.Close, Inode: a.ID}) // if not they go with that
 }
 
 func wholeChunks(data []byte, size int) (all []Range) {
@@ -90,21 +67,19 @@ func (c *Client) PutWith(ctx context.Context, name string, r io.Reader, attrs At
 }
 
 func (c *Client) put(ctx context.Context, name string, r io.Reader, attrs Attributes, restart func() bool) (n int64, err error) {
-	a, set, err := c.draftWith(ctx, attrs)
+	draft, set, err := c.draftWith(ctx, attrs)
 	if err != nil {
 		return 0, pathError("write", name, err)
 	}
-	err = c.writeDraft(ctx, &a, restart, func(ctx context.Context) (err error) {
-		f := c.file(name, a, true)
+	defer draft.Release()
+	err = c.writeDraft(ctx, draft, restart, func(ctx context.Context) (err error) {
+		f := c.file(name, draft, readWrite)
 		f.ctx = ctx
 		n, err = f.ReadFrom(r)
 		return cmp.Or(err, f.out.flush())
 	})
 	if err == nil {
-		err = c.place(ctx, &a, name, n, set)
-	}
-	if err != nil {
-		c.abandon(ctx, &a)
+		err = draft.Place(ctx, clean(name), n, set)
 	}
 	var known *fs.PathError
 	if errors.As(err, &known) {
@@ -114,27 +89,19 @@ func (c *Client) put(ctx context.Context, name string, r io.Reader, attrs Attrib
 }
 
 // draftWith returns a draft, and the attributes that remain to be set when it is placed.
-func (c *Client) draftWith(ctx context.Context, attrs Attributes) (namespace.Attr, *namespace.Update, error) {
-	set := attrs.update()
-	supported, err := c.SupportsAttributes(ctx)
-	switch {
+func (c *Client) draftWith(ctx context.Context, attrs Attributes) (*client.File, *namespace.Update, error) {
+	set, mode := attrs.update(), uint32(client.DraftMode)
+	switch supported, err := c.SupportsAttributes(ctx); {
 	case err != nil:
-		return namespace.Attr{}, nil, err
+		return nil, nil, err
 	case supported || set == nil:
-		a, err := c.draft(ctx)
-		return a, set, err
 	case *set != (namespace.Update{Mode: set.Mode}) || *set.Mode > uint32(fs.ModePerm):
-		return namespace.Attr{}, nil, ErrUpgradeNeeded
-	case *set.Mode == mode(0):
-		a, err := c.draft(ctx)
-		return a, nil, err
+		return nil, nil, ErrUpgradeNeeded
+	default: // at the initial level a file keeps the permissions of its draft
+		set, mode = nil, *set.Mode
 	}
-	// At the initial level a file keeps the permissions of its draft.
-	d, err := c.do(ctx, &wire.Command{Do: wire.Draft, Count: 1, Mode: *set.Mode})
-	if err != nil {
-		return namespace.Attr{}, nil, err
-	}
-	return d.Files[0], nil, nil
+	draft, err := c.core.Draft(ctx, mode)
+	return draft, set, err
 }
 
 // Get writes all data of a file to w, and describes the file that it has read. It stops when ctx ends.
@@ -157,7 +124,8 @@ func (c *Client) ReadFile(ctx context.Context, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data := make([]byte, f.length.Load())
-	n, err := f.read(ctx, data, 0)
-	return data[:n], pathError("read", name, err)
+	defer f.Close()
+	all := Range{Data: make([]byte, f.length.Load())}
+	err = f.readRange(ctx, &all)
+	return all.Data[:all.N], err
 }

@@ -55,6 +55,9 @@ func (r *reader) next() ([]byte, error) {
 		r.drop()
 		return nil, one.err
 	}
+	if r.f.truncated() || r.f.edits.Load() != r.edits {
+		return r.next()
+	}
 	return one.data[one.used:], nil
 }
 

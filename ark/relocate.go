@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/topology"
 )
 
@@ -17,15 +17,15 @@ var errRelocate = errors.New("the file's chains are not writable")
 
 // writeDraft runs write, and returns errRelocate instead of waiting for chains that other drafts would avoid. restart
 // is asked first whether the data can be written again.
-func (c *Client) writeDraft(parent context.Context, a *namespace.Attr, restart func() bool, write func(context.Context) error) error {
+func (c *Client) writeDraft(parent context.Context, f *client.File, restart func() bool, write func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
-	wait := min(relocateAfter, c.cfg.Timeout/2)
+	wait := min(relocateAfter, c.core.Timeout()/2)
 	defer time.AfterFunc(wait, func() {
 		for ctx.Err() == nil {
-			f, _ := c.chart.Fleet()
-			others := f.Level >= topology.LevelIntegrity && slices.ContainsFunc(f.Chains, func(c topology.Chain) bool { return c.Writable() })
-			if others && !c.writable(a.Layout) && restart() {
+			fleet := c.core.Fleet()
+			others := fleet.Level >= topology.LevelIntegrity && slices.ContainsFunc(fleet.Chains, func(c topology.Chain) bool { return c.Writable() })
+			if others && !f.Writable() && restart() {
 				cancel(errRelocate)
 			}
 			select {

@@ -13,7 +13,7 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// purge removes the chunks of files at once, as the masters do half a minute after somebody has removed them.
+// purge removes the chunks of files at once, without the masters.
 func (f *fleet) purge(ids ...namespace.Inode) {
 	f.Helper()
 	c := routing.New(slices.Collect(maps.Values(f.configs[0].Masters)), &wire.Dialer{})
@@ -46,7 +46,7 @@ func TestRemovedWhileRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	servers.purge(old)
-	if n, err := f.ReadAt(make([]byte, 1000), 0); !errors.Is(err, ark.ErrRemoved) {
+	if n, err := f.ReadAt(make([]byte, 1000), 0); !errors.Is(err, ark.ErrMissing) {
 		t.Errorf("a file that is gone has %d bytes, %v", n, err)
 	}
 	sparse, err := c.Create(ctx, "/sparse", 0)

@@ -79,10 +79,8 @@ type ChainStatus struct {
 
 // Status asks the master that leads how the file system is.
 func (c *Client) Status(ctx context.Context) (*Status, error) {
-	ctx, cancel := c.within(ctx)
-	defer cancel()
 	w := &wire.Status{}
-	if err := c.chart.Lead(ctx, wire.Look, nil, w); err != nil {
+	if err := c.core.Lead(ctx, wire.Look, nil, w); err != nil {
 		return nil, err
 	}
 	h := w.Health()

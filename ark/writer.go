@@ -19,10 +19,9 @@ type writer struct {
 	free chan struct{}
 	turn sync.Mutex // of those who flush: ReadAt and WriteAt may do it at the same time
 
-	mu   sync.Mutex // what follows
-	wg   sync.WaitGroup
-	err  error // that a Write or Sync has still to return
-	ends int64 // the file is known to have data up to here
+	mu  sync.Mutex // what follows
+	wg  sync.WaitGroup
+	err error // that a Write or Sync has still to return
 }
 
 func (w *writer) write(p []byte, at int64) (n int, err error) {
@@ -68,7 +67,7 @@ func (w *writer) room(at int64) ([]byte, error) {
 	if len(w.buf) > 0 && w.off+int64(len(w.buf)) != at {
 		w.send()
 	}
-	size := int64(w.f.attr.Layout.ChunkBytes)
+	size := w.f.core.ChunkBytes()
 	if len(w.buf) == 0 {
 		w.off = at
 		if w.buf == nil {
@@ -87,7 +86,7 @@ func (w *writer) took(n int) {
 	w.buf = w.buf[:len(w.buf)+n]
 	at := w.off + int64(len(w.buf))
 	w.f.reaches(at)
-	if at%int64(w.f.attr.Layout.ChunkBytes) == 0 {
+	if at%w.f.core.ChunkBytes() == 0 {
 		w.send()
 	}
 }
@@ -95,7 +94,7 @@ func (w *writer) took(n int) {
 // send has what has gathered written. Two parts of one chunk go one after the other, and what is written again goes
 // after what was there.
 func (w *writer) send() {
-	size := int64(w.f.attr.Layout.ChunkBytes)
+	size := w.f.core.ChunkBytes()
 	data, off := w.buf, w.off
 	if len(data) == 0 {
 		return
@@ -108,7 +107,7 @@ func (w *writer) send() {
 	w.free <- struct{}{}
 	w.wg.Go(func() {
 		defer func() { <-w.free }()
-		err := w.f.data.write(w.f.ctx, uint32(off/size), chain.Change{Whole: int64(len(data)) == size, Offset: off % size, Data: data})
+		err := w.f.core.Write(w.f.ctx, uint32(off/size), chain.Change{Whole: int64(len(data)) == size, Offset: off % size, Data: data})
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if err != nil {
@@ -117,7 +116,6 @@ func (w *writer) send() {
 			}
 			return // somebody may still send the data
 		}
-		w.ends = max(w.ends, off+int64(len(data)))
 		buffer.Put(data)
 	})
 }
@@ -138,14 +136,4 @@ func (w *writer) flush() error {
 	w.send()
 	w.wg.Wait()
 	return w.failed()
-}
-
-// known is how long the file certainly is.
-func (w *writer) known() int64 {
-	if w.failed() != nil {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		return w.ends
-	}
-	return w.f.length.Load()
 }

@@ -27,6 +27,21 @@ type Piece struct {
 	Length int
 }
 
+// Valid reports whether Pieces and Truncate fit the rest of the change, for a chunk of up to so many bytes.
+func (c *Change) Valid(chunkBytes int64) bool {
+	if c.Truncate {
+		return len(c.Data) == 0 && len(c.Pieces) == 0 && !c.Whole && !c.Remove
+	}
+	end, bytes := int64(0), 0
+	for _, p := range c.Pieces {
+		if p.Offset < end || p.Length <= 0 || p.Offset > chunkBytes-int64(p.Length) {
+			return false
+		}
+		end, bytes = p.Offset+int64(p.Length), bytes+p.Length
+	}
+	return len(c.Pieces) == 0 || len(c.Pieces) <= MaxPieces && bytes == len(c.Data) && c.Offset == 0 && !c.Whole && !c.Remove
+}
+
 // Last is the last range that a change writes.
 func (c *Change) Last() Piece {
 	if n := len(c.Pieces); n > 0 {
@@ -74,10 +89,11 @@ type Outcome uint8
 // The outcomes. After Moved and Busy the client asks again, with the same Request: it may have been done, or be done
 // yet.
 const (
-	OK    Outcome = iota
-	Moved         // this target does not answer now: ask the masters who does
-	Busy          // too many wait for this chunk: try again
-	Late          // the request is older than what the chunk remembers: nobody can say whether it was done
+	OK      Outcome = iota
+	Moved           // this target does not answer now: ask the masters who does
+	Busy            // too many wait for this chunk: try again
+	Late            // the request is older than what the chunk remembers: nobody can say whether it was done
+	Expired         // the writer's lease is over: it has not been done, and no earlier attempt will be
 )
 
 // Answer is for a client.
@@ -95,6 +111,12 @@ type Write struct {
 	Change    Change
 	IfVersion *Version // if not nil, the write is Late unless the chunk has this version
 	From      any      // whom to answer; the host knows
+
+	Cuts    uint64 // the truncation of the file that the writer knows of
+	Expires int64  // the masters' time after which the writer's session may be over; 0: never
+	// Trim says that the change belongs to that truncation. It is skipped if there is no chunk, or if somebody who knew of
+	// the truncation has written the chunk. So it may come any number of times, however late, and needs no Request.
+	Trim bool
 }
 
 // Read is a client's request for a chunk's present version.

@@ -73,7 +73,7 @@ func (r *Record) has(q Request) bool {
 // next is the record after one more request at the masters' time now. What happened before the time forget is not
 // remembered, nor are the oldest of more than maxWriters.
 func (r *Record) next(v Version, q Request, removed bool, now, forget int64) Record {
-	n := Record{Version: v, Removed: removed, At: max(now, q.Born, r.At), Since: r.Since}
+	n := Record{Version: v, Removed: removed, At: max(now, q.Born, r.At), Since: r.Since, Cuts: r.Cuts}
 	if r.Removed {
 		n.Since = max(n.Since, r.At+1) // a late write of the removed chunk does not make it again
 	}

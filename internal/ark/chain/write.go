@@ -28,6 +28,10 @@ func (t *Target) tidy(c *chunk) {
 
 // accept begins a write, answers it, or has it wait for the present one.
 func (t *Target) accept(c *chunk, w Write) {
+	if w.Trim {
+		t.trim(c, w)
+		return
+	}
 	last := c.inEffect
 	if last.Version == (Version{}) {
 		last.Since = t.since
@@ -40,14 +44,39 @@ func (t *Target) accept(c *chunk, w Write) {
 		t.wait(c, w)
 		return
 	}
+	if w.Expires != 0 && t.time > w.Expires {
+		t.host.Answer(w.From, Answer{Outcome: Expired, Time: t.time})
+		return
+	}
 	if w.Born < last.Since || last.Removed && w.Born <= last.At || w.IfVersion != nil && *w.IfVersion != last.base() {
 		t.host.Answer(w.From, Answer{Outcome: Late, Time: max(t.time, last.Since, last.At+1)})
 		return
 	}
 	r := last.next(Version{t.chain.Version, t.seq + 1}, w.Request, w.Change.Remove, t.time, t.time-t.times.Remember*microseconds)
+	t.start(c, r, w)
+}
+
+// start begins a chunk's next version, at the head.
+func (t *Target) start(c *chunk, r Record, w Write) {
 	t.seq++
-	t.keep(c, &version{Record: r, base: last.base(), change: w.Change, safe: true, askers: []any{w.From}})
+	r.Cuts = max(r.Cuts, w.Cuts)
+	t.keep(c, &version{Record: r, base: c.inEffect.base(), change: w.Change, safe: true, askers: []any{w.From}})
 	t.push(c)
+}
+
+// trim is accept for Write.Trim.
+func (t *Target) trim(c *chunk, w Write) {
+	switch r := c.inEffect; {
+	case c.new != nil && len(c.writes) == maxWaiting:
+		t.host.Answer(w.From, Answer{Outcome: Busy})
+	case c.new != nil:
+		c.writes = append(c.writes, w)
+	case r.gone() || r.Cuts >= w.Cuts:
+		t.done(w.From, &r)
+	default:
+		r.Version, r.At = Version{t.chain.Version, t.seq + 1}, max(t.time, r.At)
+		t.start(c, r, w)
+	}
 }
 
 // wait has a write wait for the one under way. A client that tries again has one place only.
@@ -56,7 +85,7 @@ func (t *Target) wait(c *chunk, w Write) {
 		c.new.askers = append(c.new.askers, w.From)
 		return
 	}
-	if i := slices.IndexFunc(c.writes, func(o Write) bool { return o.Client == w.Client }); i >= 0 {
+	if i := slices.IndexFunc(c.writes, func(o Write) bool { return o.Client == w.Client && !o.Trim }); i >= 0 {
 		if c.writes[i].Seq <= w.Seq {
 			c.writes[i] = w
 		}

@@ -70,7 +70,7 @@ func (f *file) check(ctx context.Context) error {
 		}
 		found = true
 		f.note(f.judge(at, c), at)
-		if n := c.newest().Length; n > f.need(at) && f.scan.Sources == nil {
+		if n := c.newest().Length; n > f.need(at) && f.scan.Sources == nil && f.TrimTo == 0 {
 			f.record(at, n)
 		}
 	}
@@ -136,14 +136,14 @@ func (f *file) checkUnrecorded(found bool) {
 			if f.need(at) == 0 {
 				f.note(wire.Unavailable, at)
 			}
-		case s.Sources != nil && (f.Open > 0 || (f.Changed+s.MaxLeadMs+clockSkew.Milliseconds())*1000 >= f.batch.servedAt[at.chain]):
+		case s.Sources != nil && (f.Writers() > 0 || (f.Changed+s.MaxLeadMs+clockSkew.Milliseconds())*1000 >= f.batch.servedAt[at.chain]):
 			f.note(wire.Outdated, at)
 			if f.ID.Legacy() {
 				f.assumeWritten(i)
 			}
 		}
 	}
-	if s.Sources == nil && !found && f.Length > 0 && f.worst.Problem == 0 { // even a sparse file has some data
+	if s.Sources == nil && !found && !f.Mapped && f.Length > 0 && f.worst.Problem == 0 { // even a sparse file has some data
 		f.note(wire.Missing, f.place(f.count()-1))
 	}
 }

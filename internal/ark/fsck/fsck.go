@@ -30,8 +30,8 @@ type Cluster interface {
 	Do(ctx context.Context, c *wire.Command) error
 	// Now is the present topology.
 	Now() topology.Fleet
-	// Named says whether a file still has a name.
-	Named(namespace.Inode) bool
+	// Named says whether a file still has a name, and has not been truncated since it had a value of Cuts.
+	Named(id namespace.Inode, cuts uint64) bool
 }
 
 // View is the metadata at one moment.
@@ -137,7 +137,13 @@ func (s *scan) name() {
 		return
 	}
 	r, bytes := &s.report, 0
-	affected := func(id namespace.Inode) bool { return s.problems[id].Problem != 0 && s.cluster.Named(id) }
+	affected := func(id namespace.Inode) bool {
+		if s.problems[id].Problem == 0 {
+			return false
+		}
+		a, _ := s.Names.Stat(id) // it has been checked
+		return s.cluster.Named(id, a.Cuts)
+	}
 	for id, path := range namespace.RecoveryOf(s.Names).Paths(affected) {
 		p := s.problems[id]
 		p.Path = path

@@ -98,8 +98,8 @@ func (f *fake) Do(_ context.Context, c *wire.Command) error {
 	return nil
 }
 
-func (f *fake) Now() topology.Fleet        { return f.Fleet }
-func (f *fake) Named(namespace.Inode) bool { return true }
+func (f *fake) Now() topology.Fleet                { return f.Fleet }
+func (f *fake) Named(namespace.Inode, uint64) bool { return true }
 
 // run checks, and compares the problems of files.
 func (f *fake) run(o Options, want ...string) wire.CheckReport {

@@ -48,7 +48,7 @@ func (m *Master) admit(c *wire.Command) error {
 		return errRestored
 	case c.Level > s.fleet.Level: // this server may only be lagging
 		return wire.Refused(wire.NotReady, "the request needs feature level %d, and the cluster is at %d: upgrade all servers", c.Level, s.fleet.Level)
-	case (c.Do == wire.Draft || c.Do == wire.Create) && time.Since(s.unsettled) < settleTime && !allWritable(&s.fleet):
+	case c.MakesFile() && time.Since(s.unsettled) < settleTime && !allWritable(&s.fleet):
 		return wire.Refused(wire.NotReady, "chains are failing over") // a file would be confined to the first that are back
 	}
 	return nil

@@ -216,9 +216,9 @@ func (c *checks) Now() topology.Fleet {
 }
 
 // Named implements fsck.Cluster.
-func (c *checks) Named(id namespace.Inode) bool {
+func (c *checks) Named(id namespace.Inode, cuts uint64) bool {
 	c.state.mu.RLock()
 	defer c.state.mu.RUnlock()
 	a, err := c.state.names.Stat(id)
-	return err == nil && a.Names > 0
+	return err == nil && a.Names > 0 && a.Cuts == cuts
 }

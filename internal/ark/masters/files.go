@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -23,13 +24,14 @@ func (s *State) file(now int64, c *wire.Command) *wire.Done {
 	case wire.Place:
 		a, err = s.place(now, c)
 	case wire.Open:
-		if a, err = s.find(c.Path); err == nil {
-			a, err = s.names.Open(session, a.ID)
-		}
+		a, err = s.open(c)
 	case wire.Grow, wire.Close:
 		a, err = s.names.Grow(now, c.Inode, c.Length, c.Cuts)
 		if c.Do == wire.Close && err == nil {
 			err = s.names.Close(session, c.Inode)
+		}
+		if err == nil && a.Cuts != c.Cuts && c.Length > 0 && s.fleet.Level >= topology.LevelPOSIX {
+			err = errTruncated
 		}
 	case wire.Remove:
 		var dir namespace.Inode
@@ -71,6 +73,27 @@ func split(err error) (namespace.Error, string) {
 }
 
 var errNoDisks = errors.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
+
+// What clients are told that know nothing of truncation.
+var (
+	errTruncated = errors.New("another client has truncated the file, so that what was written since it was opened may be lost: open it again")
+	errTrimming  = errors.New("another client is truncating the file: try again")
+)
+
+// open opens a file for writing.
+func (s *State) open(c *wire.Command) (namespace.Attr, error) {
+	if c.Level >= topology.LevelPOSIX && c.Inode != 0 {
+		return namespace.PinsOf(s.names).Open(namespace.Session(c.Session), c.Inode)
+	}
+	a, err := s.find(c.Path)
+	switch {
+	case err != nil:
+		return a, err
+	case a.TrimTo != 0 && c.Level < topology.LevelPOSIX:
+		return a, errTrimming
+	}
+	return s.names.Open(namespace.Session(c.Session), a.ID)
+}
 
 // drafts makes files without a name. Create gives the one that it makes a name at once.
 func (s *State) drafts(now int64, c *wire.Command) *wire.Done {
@@ -190,6 +213,9 @@ func (s *State) asked(q *wire.Query) (namespace.Attr, error) {
 	if q.Inode == 0 {
 		return s.find(q.Path)
 	}
+	if q.POSIX {
+		return s.posix(0).lookup(q.Inode, q.Name)
+	}
 	a, err := s.names.Stat(q.Inode)
 	if err == nil && a.ID != namespace.Root && a.Names == 0 && a.Open == 0 {
 		return namespace.Attr{}, namespace.NotFound
@@ -214,7 +240,9 @@ func (s *State) answer(q *wire.Query) *wire.Answer {
 			r.Names, r.Attrs = append(r.Names, e.Name), append(r.Attrs, one)
 		}
 	}
-	r.Attr = a
+	if r.Attr = a; err == nil && q.POSIX {
+		err = s.posix(0).complete(q, r)
+	}
 	r.Error, _ = split(err)
 	return r
 }

@@ -25,6 +25,7 @@ type leader struct {
 	peers    *peers
 	checks   *checks
 	sweeper  sweeper
+	reaper   reaper
 	mover    *mover
 
 	// rolledBack says that the state is older than the disks. Nothing is decided until a new epoch has begun.
@@ -56,7 +57,7 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 		seen: make(map[uint16]*seen), marks: make(map[uint64]uint64), unsaved: make(map[uint64]uint64), roster: rand.Uint64N(1 << 62),
 		reported: make(map[topology.TargetID]bool),
 	}
-	l.checks, l.sweeper.l, l.mover = newChecks(l), l, newMover(l)
+	l.checks, l.sweeper.l, l.reaper.l, l.mover = newChecks(l), l, l, newMover(l)
 	m.state.mu.RLock()
 	defer m.state.mu.RUnlock()
 	l.time, l.base, l.baseChanges = m.state.until, m.state.fleet.Chains, m.state.lineage.Changes
@@ -83,6 +84,7 @@ func (m *Master) lead(term *replica.Term) {
 	defer m.leads.Store(nil)
 	l.propose(&wire.Command{Do: wire.Clock}) // the first command of a term skips identifiers
 	tasks.Go(func() { l.sweeper.run(ctx) })
+	tasks.Go(func() { settler{l.peers, l}.run(ctx) })
 	tasks.Go(func() { l.checks.run(ctx) })
 	tasks.Go(func() { l.mover.run(ctx) })
 	tasks.Go(func() { newMonitor(l).run(ctx) })
@@ -108,12 +110,12 @@ func (l *leader) maintain() {
 		l.beginEpoch()
 	case len(f.Tables) == 0:
 		l.found()
-		l.expire()
+		l.reaper.expire()
 	default:
 		l.upgrade()
 		l.saveMarks()
 		l.adaptLeases()
-		l.expire()
+		l.reaper.expire()
 	}
 }
 
@@ -221,21 +223,5 @@ func (l *leader) extendClock() {
 	l.mu.Unlock()
 	if until-now < clockAhead.Microseconds()/2 {
 		l.propose(&wire.Command{Do: wire.Clock, Until: now + clockAhead.Microseconds()})
-	}
-}
-
-// expire ends sessions that have been silent for too long.
-func (l *leader) expire() {
-	var over []uint64
-	l.m.state.mu.RLock()
-	for id, s := range l.m.state.sessions {
-		if time.Since(time.UnixMilli(s.Seen)) > SessionTimeout && time.Since(l.began) > SessionTimeout {
-			over = append(over, id)
-		}
-	}
-	l.m.state.mu.RUnlock()
-	for _, id := range over {
-		l.m.cfg.Logger.Debug("client session expired", "session", id)
-		l.propose(&wire.Command{Do: wire.End, ID: id})
 	}
 }

@@ -77,7 +77,17 @@ const (
 	emptyNames  = 1000                   // taken out of a removed directory by one command
 	closeFiles  = 1000                   // closed by one command when a session ends
 	purgeWait   = 20 * time.Second       // for a chain to remove chunks
-	keepRemoved = 30 * time.Second       // so that who reads a file can end
+	keepRemoved = 30 * time.Second       // so that its readers can pin it
+	pinWait     = 15 * time.Second       // for that, after an election
+
+	// writeLease is for how long storage takes a session's writes after its last sign of life, beyond clockAhead. It has
+	// to be over before SessionTimeout - MaxLease.
+	writeLease = 45 * time.Second
+
+	settleEvery   = 250 * time.Millisecond // the leader looks for unsettled files
+	settleAtOnce  = 16                     // and settles so many at a time
+	trimPatience  = 2 * time.Second        // for the client that has truncated a file, before the leader trims it
+	settleTimeout = time.Minute            // for one file
 
 	microseconds = 1000 // in a millisecond: storage's times are finer than those of the log
 

@@ -135,6 +135,8 @@ func (m *Master) Serve(r *wire.Request) {
 		err = m.check(r)
 	case wire.Manage:
 		err = m.manage(r)
+	case wire.StatFS:
+		err = statFS(m, r)
 	default:
 		err = wire.Refused(wire.Unknown, "the metadata servers do not support request %d; is the client a newer version?", r.Kind)
 	}

@@ -2,6 +2,7 @@ package masters
 
 import (
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -51,10 +52,13 @@ func (s *State) setAttr(now int64, c *wire.Command) (namespace.Attr, error) {
 	if err != nil {
 		return a, err
 	}
-	return s.names.Set(now, a.ID, c.Set.Apply)
+	if a, err = s.names.Set(now, a.ID, c.Set.Apply); c.Level >= topology.LevelPOSIX {
+		s.posix(now).Describe(&a)
+	}
+	return a, err
 }
 
 // subject is the inode that a command names by number or by path.
 func (s *State) subject(c *wire.Command) (namespace.Attr, error) {
-	return s.asked(&wire.Query{Inode: c.Inode, Path: c.Path, NoFollow: c.NoFollow})
+	return s.asked(&wire.Query{Inode: c.Inode, Path: c.Path, NoFollow: c.NoFollow, POSIX: c.Level >= topology.LevelPOSIX})
 }

@@ -45,7 +45,7 @@ func (s *State) View() (replica.View, error) {
 	v.names, v.written, v.lineage.Marks = s.names.View(), s.written.View(), maps.Clone(s.lineage.Marks)
 	v.sessions = make(map[uint64]*session, len(s.sessions))
 	for id, one := range s.sessions {
-		v.sessions[id] = &session{one.ID, one.Seen, maps.Clone(one.Last)}
+		v.sessions[id] = &session{one.ID, one.Seen, maps.Clone(one.Last), one.Lease, one.Ended}
 	}
 	return v, nil
 }

@@ -49,6 +49,11 @@ type session struct {
 	ID   uint64          `cbor:"1,keyasint"`
 	Seen int64           `cbor:"2,keyasint"` // its last command, in milliseconds
 	Last map[uint32]last `cbor:"3,keyasint,omitempty"`
+
+	// These need topology.LevelPOSIX.
+
+	Lease int64 `cbor:"4,keyasint,omitempty"` // the masters' time until which storage takes its writes
+	Ended bool  `cbor:"5,keyasint,omitempty"` // some of its files are still to be closed
 }
 
 // last is a channel's last command.
@@ -107,7 +112,7 @@ func (s *State) once(now int64, c *wire.Command) *wire.Done {
 		return s.do(now, c)
 	}
 	v := s.sessions[c.Session]
-	if v == nil {
+	if v == nil || v.Ended && c.Do != wire.End {
 		return &wire.Done{Gone: true}
 	}
 	v.Seen = now
@@ -134,18 +139,11 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	case wire.Begin:
 		s.last++
 		s.sessions[s.last] = &session{ID: s.last, Seen: now}
-		return &wire.Done{Session: s.last, Time: now * microseconds}
+		return &wire.Done{Session: s.last, Time: now * microseconds, Lease: s.renew(now, s.last)}
 	case wire.Alive:
-		return &wire.Done{Time: now * microseconds}
+		return &wire.Done{Time: now * microseconds, Lease: s.renew(now, c.Session)}
 	case wire.End:
-		if s.fleet.Level >= topology.LevelIntegrity {
-			namespace.RecoveryOf(s.names).Touch(now, namespace.Session(c.ID), closeFiles)
-		}
-		more := s.names.End(namespace.Session(c.ID), closeFiles)
-		if !more {
-			delete(s.sessions, c.ID)
-		}
-		return &wire.Done{More: more}
+		return &wire.Done{More: s.end(now, c)}
 	case wire.Join:
 		disks, err := s.fleet.Join(*c.Server)
 		return &wire.Done{Text: text(err), Disks: disks, Fleet: s.fleet.ID}
@@ -175,12 +173,15 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	if d := s.elastic(now, c); d != nil {
 		return d
 	}
-	d := s.file(now, c)
+	d := s.posix(now).do(c)
+	if d == nil {
+		d = s.file(now, c)
+	}
 	if d == nil {
 		return s.halt(fmt.Errorf("command %d is unknown", c.Do))
 	}
 	if s.fleet.Level >= topology.LevelIntegrity && d.Error == 0 && d.Text == "" {
-		s.noteWritten(c, d)
+		s.noteWritten(now, c, d)
 	}
 	return d
 }

@@ -66,10 +66,38 @@ func (s *sweeper) sweep(ctx context.Context, from namespace.Inode) (next namespa
 			more = d.More
 		}
 	}
+	if files, err = s.condemn(ctx, &f, files); err != nil {
+		return 0, false, err
+	}
 	if purged := s.purge(ctx, &f, files); len(purged) > 0 {
 		_, err = s.l.call(ctx, &wire.Command{Do: wire.Forget, Inodes: purged})
 	}
 	return next, err == nil && (next != 0 || len(dirs) > 0), err
+}
+
+// condemn returns those of the files that no reader has pinned, and that none can pin any more.
+func (s *sweeper) condemn(ctx context.Context, f *topology.Fleet, files []namespace.Attr) ([]namespace.Attr, error) {
+	if f.Level < topology.LevelPOSIX {
+		return files, nil
+	}
+	cmd := &wire.Command{Do: wire.Condemn, Level: topology.LevelPOSIX}
+	for i := range files {
+		if s.left[files[i].ID] == nil {
+			cmd.Inodes = append(cmd.Inodes, files[i].ID)
+		}
+	}
+	d := &wire.Done{}
+	// Readers could not pin while there was no leader.
+	if len(cmd.Inodes) > 0 && time.Since(s.l.began) > min(s.l.m.cfg.KeepRemoved, pinWait) {
+		var err error
+		if d, err = s.l.call(ctx, cmd); err != nil {
+			return nil, err
+		}
+	}
+	return slices.DeleteFunc(files, func(a namespace.Attr) bool {
+		_, condemned := slices.BinarySearch(d.Inodes, a.ID)
+		return !condemned && s.left[a.ID] == nil
+	}), nil
 }
 
 // purge has the chunks of files removed, and returns the files that have none any more.

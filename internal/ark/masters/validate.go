@@ -12,13 +12,13 @@ import (
 
 // validate refuses what a client can't have done.
 func validate(c *wire.Command) error {
-	known := c.Do == wire.Begin || c.Do == wire.Join && c.Server != nil || c.Do >= wire.End && c.Do <= wire.SetAttr && c.Session != 0
+	known := c.Do == wire.Begin || c.Do == wire.Join && c.Server != nil || c.Do >= wire.End && c.Do <= wire.Hold && c.Session != 0
 	if !known {
 		return wire.Refused(wire.Unknown, "the metadata servers do not support command %d; is the client a newer version?", c.Do)
 	}
 	c.Term = 0
 	if c.Do == wire.End {
-		c.ID = c.Session
+		c.ID, c.Until = c.Session, 0
 	}
 	if c.Channel >= MaxChannels || c.Count > MaxDrafts || c.Length < 0 {
 		return wire.Refused(wire.Invalid, "channel %d, count %d or length %d is out of range", c.Channel, c.Count, c.Length)
@@ -28,6 +28,9 @@ func validate(c *wire.Command) error {
 	}
 	if c.Set != nil && !c.Set.Valid() {
 		return wire.Refused(wire.Invalid, "the mode or the modification time is out of range")
+	}
+	if c.Do >= wire.MakeAt && c.Do <= wire.Hold || c.Do == wire.Open && c.Inode != 0 && c.Level >= topology.LevelPOSIX {
+		return checkPOSIX(c)
 	}
 	switch c.Do {
 	case wire.MakeDir, wire.Create, wire.Place, wire.Open, wire.Remove:
@@ -46,6 +49,10 @@ func validate(c *wire.Command) error {
 
 // levelOf is the lowest feature level at which every server applies a client's command in the same way.
 func levelOf(c *wire.Command) uint16 {
+	byNumber := c.Do >= wire.MakeAt && c.Do <= wire.Hold || c.Dir != 0 || c.ToDir != 0 || c.Name != "" || c.ToName != ""
+	if byNumber || c.Flags != 0 || c.Bytes != 0 || c.Value != "" || c.Lock != nil || c.Holds != nil || c.Set != nil && (c.Set.Accessed != nil || c.Set.AccessedNs != 0) {
+		return topology.LevelPOSIX
+	}
 	if c.Next != nil || c.Edit != nil || c.Tables != nil || c.Server != nil && (c.Server.Rack != "" || c.Server.Usage != nil) {
 		return topology.LevelElastic
 	}
@@ -54,6 +61,21 @@ func levelOf(c *wire.Command) uint16 {
 		return topology.LevelIntegrity
 	}
 	return topology.LevelInitial
+}
+
+// checkPOSIX checks a command that names inodes by number.
+func checkPOSIX(c *wire.Command) error {
+	switch h := c.Holds; {
+	case len(c.Name) > MaxPath || len(c.ToName) > MaxPath || len(c.Value) > namespace.MaxXattrValue || c.Bytes < 0 || c.Count < 0:
+		return wire.Refused(wire.Invalid, "a name, a value or a size is out of range")
+	case c.Do == wire.SetLock && (c.Lock == nil || !c.Lock.Valid()):
+		return wire.Refused(wire.Invalid, "a lock needs a mode, and a range that is not empty")
+	case c.Do == wire.Hold && (h == nil || max(len(h.Pin), len(h.Unpin), len(h.Close), len(h.Abandon)) > wire.MaxHolds):
+		return wire.Refused(wire.Invalid, "a command pins, unpins or closes up to %d files", wire.MaxHolds)
+	case c.Do == wire.MakeAt && (c.Node == nil || *c.Node != wire.Node{Kind: namespace.File}):
+		return checkNode(c.Node)
+	}
+	return nil
 }
 
 // checkSubject checks a command that takes an inode or a path.

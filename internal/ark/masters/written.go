@@ -7,8 +7,8 @@ import (
 )
 
 // noteWritten records what a command that has succeeded says about a file's data.
-func (s *State) noteWritten(c *wire.Command, d *wire.Done) {
-	if c.Session != 0 {
+func (s *State) noteWritten(now int64, c *wire.Command, d *wire.Done) {
+	if c.Session != 0 && c.Do != wire.Hold && c.Do != wire.SetLock {
 		s.lineage.Changes++
 	}
 	switch c.Do {
@@ -20,6 +20,9 @@ func (s *State) noteWritten(c *wire.Command, d *wire.Done) {
 	case wire.Grow, wire.Close:
 		if d.Files[0].Cuts != c.Cuts {
 			return
+		}
+		if s.fleet.Level >= topology.LevelPOSIX {
+			s.posix(now).Edited(c.Inode)
 		}
 		for _, r := range c.Written {
 			s.written.Add(c.Inode, r)
@@ -38,17 +41,18 @@ func (s *State) noteWritten(c *wire.Command, d *wire.Done) {
 
 // explainGap completes the answer to a client that has found no data in a file.
 func (s *State) explainGap(q *wire.Query, a *wire.Answer) error {
-	if q.Inode == 0 || a.Error != 0 || a.Attr.Kind != namespace.File {
+	if q.Inode == 0 || a.Error != 0 || a.Attr.Kind != namespace.File || q.POSIX && q.Range == nil {
 		return nil
 	}
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	if _, err := s.names.Stat(q.Inode); err != nil { // it has just been collected
+	now, err := s.names.Stat(q.Inode)
+	if err != nil { // it has just been collected
 		a.Error = namespace.NotFound
 		return nil
 	}
 	if q.Range != nil {
-		a.WrittenTo, a.Mapped = s.written.End(q.Inode, *q.Range), s.written.Has(q.Inode)
+		a.Attr, a.WrittenTo, a.Mapped = now, s.written.End(q.Inode, *q.Range), now.Mapped || s.written.Has(q.Inode)
 		return nil
 	}
 	// Clients of the initial level ask this way about an absent chunk, and take it for a hole unless they get an error.

@@ -33,7 +33,7 @@ func (t *Tree) Draft(now int64, s Session, a Attr) (Attr, error) {
 	}
 	t.last++
 	t.inodes.Set(&Attr{ID: t.last, Mode: a.Mode, UID: a.UID, GID: a.GID, Layout: a.Layout, Modified: now, Changed: now})
-	t.removed.Set(Removed{t.last, now})
+	t.removed.Set(Removed{ID: t.last, At: now})
 	t.open(s, t.last)
 	return t.Stat(t.last)
 }
@@ -143,6 +143,7 @@ func (t *Tree) Set(now int64, id Inode, change func(a *Attr)) (Attr, error) {
 	change(&a)
 	old.Mode, old.UID, old.GID, old.Modified, old.Changed = a.Mode, a.UID, a.GID, a.Modified, now
 	old.ModifiedNs = a.ModifiedNs
+	old.Accessed, old.AccessedNs, old.HasAccessed = a.Accessed, a.AccessedNs, a.HasAccessed
 	t.inodes.Set(&old)
 	return old, nil
 }
@@ -158,25 +159,6 @@ func (t *Tree) Grow(now int64, id Inode, length int64, cuts uint64) (Attr, error
 		return t.Stat(id)
 	}
 	return a, err
-}
-
-// Cut gives a file a length, shorter or longer.
-func (t *Tree) Cut(now int64, id Inode, length int64) (Attr, error) {
-	a, err := t.file(id)
-	if err != nil {
-		return a, err
-	}
-	if length < 0 {
-		return a, Invalid
-	}
-	t.edit(id, func(a *Attr) {
-		if length < a.Length {
-			a.Cuts++
-		}
-		a.Length = length
-		a.touch(now)
-	})
-	return t.Stat(id)
 }
 
 // Open keeps a file for a session, whatever happens to its names.
@@ -231,7 +213,11 @@ func (t *Tree) open(s Session, id Inode) {
 }
 
 func (t *Tree) close(o Opened, times uint32) {
-	t.edit(o.ID, func(a *Attr) { a.Open -= times })
+	t.edit(o.ID, func(a *Attr) {
+		if a.Open -= times; a.Writers() == 0 {
+			a.Reserved = 0
+		}
+	})
 	if o.Times -= times; o.Times == 0 {
 		t.opened.Delete(o)
 	} else {
@@ -278,6 +264,9 @@ func (t *Tree) Forget(id Inode) error {
 func (t *Tree) forget(id Inode) {
 	t.inodes.Delete(&Attr{ID: id})
 	t.removed.Delete(Removed{ID: id})
+	t.unsettled.Delete(id)
+	XattrsOf(t).forget(id)
+	LocksOf(t).forget(id)
 }
 
 // enter adds an entry for an inode; the name is free.
@@ -306,7 +295,7 @@ func (t *Tree) leave(now int64, dir Inode, name string, id Inode) {
 		}
 	})
 	if a, _ := t.Stat(id); a.Names == 0 {
-		t.removed.Set(Removed{id, now})
+		t.removed.Set(Removed{ID: id, At: now})
 	}
 }
 

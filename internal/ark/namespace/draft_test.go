@@ -39,11 +39,11 @@ func TestDraft(t *testing.T) {
 	if got, err := tree.Lookup(dir, "f"); err != nil || got.ID != a || got.Names != 1 {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if r := tree.Removed(0, 10); !slices.Equal(r, []Removed{{old, 3}}) {
+	if r := tree.Removed(0, 10); !slices.Equal(r, []Removed{{ID: old, At: 3}}) {
 		t.Errorf("%v are given up, want what had the name", r)
 	}
 	tree.End(1, 10)
-	if r := tree.Removed(0, 10); !slices.Equal(r, []Removed{{b, 1}, {old, 3}}) {
+	if r := tree.Removed(0, 10); !slices.Equal(r, []Removed{{ID: b, At: 1}, {ID: old, At: 3}}) {
 		t.Errorf("%v are given up with the session", r)
 	}
 	if _, err := tree.Place(4, b, dir, "late"); err != NotFound {

@@ -52,7 +52,7 @@ type Attr struct {
 	Target   string `cbor:"10,keyasint,omitempty"` // of a link
 	Layout   Layout `cbor:"11,keyasint"`           // of a file, and so on
 	Length   int64  `cbor:"12,keyasint,omitempty"`
-	// Cuts is how often the file was made shorter. What a writer says of the length is void if it had not heard of the
+	// Cuts grows whenever the file is made shorter. What a writer says of the length is void if it had not heard of the
 	// last time.
 	Cuts uint64 `cbor:"13,keyasint,omitempty"`
 	Open uint32 `cbor:"14,keyasint,omitempty"` // how often sessions have it open: so long it stays, whatever happens to its names
@@ -62,7 +62,37 @@ type Attr struct {
 	ModifiedNs uint32 `cbor:"16,keyasint,omitempty"` // nanoseconds after Modified, less than a millisecond
 	Major      uint32 `cbor:"17,keyasint,omitempty"` // of a device
 	Minor      uint32 `cbor:"18,keyasint,omitempty"`
+
+	// These need topology.LevelPOSIX.
+
+	Accessed    int64  `cbor:"19,keyasint,omitempty"` // with HasAccessed; reads do not change it
+	AccessedNs  uint32 `cbor:"20,keyasint,omitempty"`
+	HasAccessed bool   `cbor:"21,keyasint,omitempty"`
+	// Mapped says that the record of written ranges is valid even if it is empty.
+	Mapped  bool   `cbor:"22,keyasint,omitempty"`
+	Readers uint32 `cbor:"23,keyasint,omitempty"` // how many of Open are pins
+	Xattrs  uint32 `cbor:"24,keyasint,omitempty"` // how many extended attributes it has
+	Edits   uint64 `cbor:"25,keyasint,omitempty"` // grows whenever a change of the data is reported
+	// TrimTo, if not 0, says that the chunks between Length and this offset have yet to be cut after a truncation.
+	TrimTo int64 `cbor:"26,keyasint,omitempty"`
+	// Recover, if not 0, says that a writer has gone without reporting the length. Each occasion has another value.
+	Recover  uint64 `cbor:"27,keyasint,omitempty"`
+	Reserved int64  `cbor:"28,keyasint,omitempty"` // where the ranges end that appending writers have taken
+
+	// These are only in replies.
+
+	Subdirs uint32 `cbor:"29,keyasint,omitempty"` // of a directory
+	Holes   int64  `cbor:"30,keyasint,omitempty"` // bytes of a file that certainly take no space
 }
+
+// Writers is how often the file is open for writing.
+func (a *Attr) Writers() uint32 { return a.Open - a.Readers }
+
+// Unsettled reports whether the chunks must be trimmed or measured before the file may be extended.
+func (a *Attr) Unsettled() bool { return a.TrimTo != 0 || a.Recover != 0 }
+
+// MaxLength is how long the file can be: chunks have numbers of 32 bits.
+func (a *Attr) MaxLength() int64 { return int64(a.Layout.ChunkBytes) << 32 }
 
 // touch records a change of the data, or of a directory's entries.
 func (a *Attr) touch(now int64) { a.Modified, a.ModifiedNs, a.Changed = now, 0, now }
@@ -96,6 +126,15 @@ const (
 	TooLong
 	Loop       // more than MaxFollow symbolic links in a path
 	NotRegular // a special file, where data are needed
+
+	// These need topology.LevelPOSIX.
+
+	Stale       // an inode that was given by number is gone
+	Behind      // the file has been truncated or is unsettled: the writer has to catch up
+	Locked      // by somebody else
+	NoAttribute // no such extended attribute
+	TooLarge    // a file, or an extended attribute
+	TooMany     // extended attributes or locks
 )
 
 // Error says it in words.
@@ -119,6 +158,18 @@ func (e Error) Error() string {
 		return "too many levels of symbolic links"
 	case NotRegular:
 		return "not a regular file: FIFOs, sockets and devices have no data"
+	case Stale:
+		return "the file no longer exists"
+	case Behind:
+		return "the file was truncated by another client"
+	case Locked:
+		return "the file is locked"
+	case NoAttribute:
+		return "no such extended attribute"
+	case TooLarge:
+		return "the file or the extended attribute is too large"
+	case TooMany:
+		return "the file has too many locks or extended attributes"
 	}
 	return fmt.Sprintf("error %d", uint8(e))
 }

@@ -12,4 +12,15 @@ const (
 	MaxModifiedNs = 999_999
 	// MaxStripe is how many chains a file is spread over.
 	MaxStripe = 1024
+
+	// MaxXattrName and MaxXattrValue are the bytes of an extended attribute's name and value, as on Linux.
+	MaxXattrName  = 255
+	MaxXattrValue = 64 << 10
+	// MaxXattrs is how many an inode has, and MaxXattrBytes how large their names and values are together.
+	MaxXattrs     = 1024
+	MaxXattrBytes = 256 << 10
+	// MaxLocks is how many locked ranges a file has.
+	MaxLocks = 1 << 16
+
+	maxHoleRanges = 1024 // of a file, beyond which its holes are not counted
 )

@@ -7,6 +7,9 @@ type Part struct {
 	Entry   *Entry   `cbor:"3,keyasint,omitempty"`
 	Removed *Removed `cbor:"4,keyasint,omitempty"`
 	Opened  *Opened  `cbor:"5,keyasint,omitempty"`
+	Xattr   *Xattr   `cbor:"6,keyasint,omitempty"`
+	Pin     *Pin     `cbor:"7,keyasint,omitempty"`
+	Lock    *Lock    `cbor:"8,keyasint,omitempty"`
 }
 
 // Parts gives all pieces of the tree, in an order that depends on nothing else, until yield returns false.
@@ -24,6 +27,15 @@ func (t *Tree) Parts(yield func(Part) bool) {
 	if more {
 		t.opened.Scan(func(o Opened) bool { more = yield(Part{Opened: &o}); return more })
 	}
+	if more {
+		t.xattrs.Scan(func(x Xattr) bool { more = yield(Part{Xattr: &x}); return more })
+	}
+	if more {
+		t.pins.Scan(func(p Pin) bool { more = yield(Part{Pin: &p}); return more })
+	}
+	if more {
+		t.locks.Scan(func(l Lock) bool { more = yield(Part{Lock: &l}); return more })
+	}
 }
 
 // FromParts makes a tree of what Parts gave.
@@ -33,12 +45,19 @@ func FromParts(parts func(yield func(Part) bool)) *Tree {
 		switch {
 		case p.Inode != nil:
 			t.inodes.Set(p.Inode)
+			t.index(p.Inode, 0, false)
 		case p.Entry != nil:
 			t.entries.Set(*p.Entry)
 		case p.Removed != nil:
 			t.removed.Set(*p.Removed)
 		case p.Opened != nil:
 			t.opened.Set(*p.Opened)
+		case p.Xattr != nil:
+			t.xattrs.Set(*p.Xattr)
+		case p.Pin != nil:
+			t.pins.Set(*p.Pin)
+		case p.Lock != nil:
+			t.locks.Set(*p.Lock)
 		default:
 			t.last = p.Last
 		}

@@ -54,9 +54,15 @@ func (w Written) Add(id Inode, r Range) {
 }
 
 // Forget drops all ranges of a file.
-func (w Written) Forget(id Inode) {
-	for s, ok := w.first(id, 0); ok; s, ok = w.first(id, 0) {
+func (w Written) Forget(id Inode) { w.Cut(id, 0) }
+
+// Cut drops what is beyond a length.
+func (w Written) Cut(id Inode, length int64) {
+	for s, ok := w.first(id, length+1); ok; s, ok = w.first(id, length+1) {
 		w.spans.Delete(s)
+		if s.start < length {
+			w.spans.Set(span{id, s.start, length})
+		}
 	}
 }
 

@@ -34,6 +34,10 @@ func (r Recovery) Touch(now int64, s Session, limit int) {
 // CloseAll closes the files of all sessions. All files without a name are forgotten, not removed, and returned: in a
 // restored tree they may be files that were completed after the backup, whose chunks must not be collected.
 func (r Recovery) CloseAll(now int64) (forgotten []Inode) {
+	for _, p := range r.t.pins.Items() {
+		PinsOf(r.t).Unpin(p.Session, p.ID)
+	}
+	r.t.locks.Clear()
 	for _, o := range r.t.opened.Items() {
 		r.t.close(o, o.Times)
 		r.t.edit(o.ID, func(a *Attr) { a.Changed = now })

@@ -16,6 +16,12 @@ type Tree struct {
 	removed *btree.BTreeG[Removed]
 	opened  *btree.BTreeG[Opened]
 	last    Inode // number that was given
+
+	xattrs    *btree.BTreeG[Xattr]
+	pins      *btree.BTreeG[Pin]
+	locks     *btree.BTreeG[Lock]
+	subdirs   *btree.Map[Inode, uint32] // follows from the inodes
+	unsettled *btree.Set[Inode]         // likewise
 }
 
 // Entry is a name in a directory.
@@ -29,6 +35,8 @@ type Entry struct {
 type Removed struct {
 	ID Inode `cbor:"1,keyasint"`
 	At int64 `cbor:"2,keyasint"`
+	// Condemned says that its chunks are being removed, so that it can't be pinned or opened.
+	Condemned bool `cbor:"3,keyasint,omitempty"`
 }
 
 // Opened is how often a session has an inode open.
@@ -57,12 +65,15 @@ func empty() *Tree {
 		opened: btree.NewBTreeGOptions(func(a, b Opened) bool {
 			return cmp.Or(cmp.Compare(a.Session, b.Session), cmp.Compare(a.ID, b.ID)) < 0
 		}, options),
+		xattrs: btree.NewBTreeGOptions(xattrLess, options), pins: btree.NewBTreeGOptions(pinLess, options),
+		locks: btree.NewBTreeGOptions(lockLess, options), subdirs: new(btree.Map[Inode, uint32]), unsettled: new(btree.Set[Inode]),
 	}
 }
 
 // View is the tree as of now, for a reader that goes on while the tree changes. It costs next to nothing.
 func (t *Tree) View() *Tree {
-	return &Tree{t.inodes.Copy(), t.entries.Copy(), t.removed.Copy(), t.opened.Copy(), t.last}
+	return &Tree{t.inodes.Copy(), t.entries.Copy(), t.removed.Copy(), t.opened.Copy(), t.last,
+		t.xattrs.Copy(), t.pins.Copy(), t.locks.Copy(), t.subdirs.Copy(), t.unsettled.Copy()}
 }
 
 // Len is how many files, directories and links there are, with those that wait to be taken apart.
@@ -134,6 +145,28 @@ func (t *Tree) dir(id Inode) (Attr, error) {
 // edit changes an inode.
 func (t *Tree) edit(id Inode, change func(a *Attr)) {
 	a, _ := t.Stat(id) // the caller has seen it
+	parent, unsettled := a.Parent, a.Unsettled()
 	change(&a)
 	t.inodes.Set(&a)
+	t.index(&a, parent, unsettled)
+}
+
+// index updates what follows from an inode, given the parent that it had and whether it was unsettled.
+func (t *Tree) index(a *Attr, parent Inode, unsettled bool) {
+	count := func(dir Inode, by int) {
+		if n, _ := t.subdirs.Get(dir); dir != 0 && int(n)+by > 0 {
+			t.subdirs.Set(dir, uint32(int(n)+by))
+		} else {
+			t.subdirs.Delete(dir)
+		}
+	}
+	if a.Parent != parent {
+		count(parent, -1)
+		count(a.Parent, 1)
+	}
+	if a.Unsettled() {
+		t.unsettled.Insert(a.ID)
+	} else if unsettled {
+		t.unsettled.Delete(a.ID)
+	}
 }

@@ -300,12 +300,8 @@ func TestLength(t *testing.T) {
 	for _, tt := range []struct{ got, want string }{
 		{length(tree.Grow(2, f, 100, 0)), "100 0 <nil>"},
 		{length(tree.Grow(3, f, 50, 0)), "100 0 <nil>"},
-		{length(tree.Cut(4, f, 10)), "10 1 <nil>"},
-		{length(tree.Grow(5, f, 100, 0)), "10 1 <nil>"},
-		{length(tree.Cut(6, f, 40)), "40 1 <nil>"},
-		{length(tree.Grow(7, f, 60, 1)), "60 1 <nil>"},
-		{length(tree.Cut(8, f, -1)), "60 1 " + Invalid.Error()},
-		{length(tree.Cut(8, Root, 1)), "0 0 " + IsDir.Error()},
+		{length(tree.Grow(5, f, 200, 1)), "100 0 <nil>"},
+		{length(tree.Grow(8, Root, 1, 0)), "0 0 " + IsDir.Error()},
 	} {
 		if tt.got != tt.want {
 			t.Errorf("%s, want %s", tt.got, tt.want)
@@ -328,7 +324,7 @@ func TestOpenStays(t *testing.T) {
 	if tree.End(1, 10) || tree.End(2, 10) {
 		t.Error("a session has more files than it opened")
 	}
-	if _, err := tree.Open(3, f); err != NotFound || !slices.Equal(tree.Removed(0, 10), []Removed{{f, 2}}) {
+	if _, err := tree.Open(3, f); err != NotFound || !slices.Equal(tree.Removed(0, 10), []Removed{{ID: f, At: 2}}) {
 		t.Errorf("opened after its end: %v; removed: %v", err, tree.Removed(0, 10))
 	}
 	if err := tree.Forget(f); err != nil || tree.Len() != 1 {

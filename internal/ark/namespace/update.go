@@ -7,11 +7,16 @@ type Update struct {
 	GID        *uint32 `cbor:"3,keyasint,omitempty"`
 	Modified   *int64  `cbor:"4,keyasint,omitempty"`
 	ModifiedNs uint32  `cbor:"5,keyasint,omitempty"` // with Modified
+
+	// These need topology.LevelPOSIX.
+
+	Accessed   *int64 `cbor:"6,keyasint,omitempty"`
+	AccessedNs uint32 `cbor:"7,keyasint,omitempty"`
 }
 
 // Valid reports whether all values are in range.
 func (u *Update) Valid() bool {
-	return (u.Mode == nil || *u.Mode <= ModeBits) && u.ModifiedNs <= MaxModifiedNs
+	return (u.Mode == nil || *u.Mode <= ModeBits) && max(u.ModifiedNs, u.AccessedNs) <= MaxModifiedNs
 }
 
 // Apply changes a. A nil Update changes nothing.
@@ -30,5 +35,8 @@ func (u *Update) Apply(a *Attr) {
 	}
 	if u.Modified != nil {
 		a.Modified, a.ModifiedNs = *u.Modified, u.ModifiedNs
+	}
+	if u.Accessed != nil {
+		a.Accessed, a.AccessedNs, a.HasAccessed = *u.Accessed, u.AccessedNs, true
 	}
 }

@@ -33,7 +33,7 @@ const (
 	readBytes    = 256 << 20 // of data that are on their way to clients
 	copiesAtOnce = 8         // chunks that are on their way to other targets' disks, and as many with a client's write
 	callTime     = 30 * time.Second
-	purgesAtOnce = 64
+	purgesAtOnce = 64 // chunks of one request that are being removed, or trimmed
 
 	parkTime    = 2000            // milliseconds that a large write waits for its target's next lease
 	movedLately = time.Second     // data that have moved within it are in transit, not lost

@@ -35,6 +35,8 @@ func (s *Server) Serve(r *wire.Request) {
 		err = s.pass(r)
 	case wire.Purge:
 		err = s.purge(r)
+	case wire.Trim:
+		err = trimmer{s}.serve(r)
 	case wire.List:
 		err = inspector{s}.list(r)
 	case wire.Fetch:
@@ -62,6 +64,9 @@ func (s *Server) write(r *wire.Request) error {
 		return err
 	}
 	w.Change.Data, w.Change.Sums = r.Data, sum.Pages(w.Change.Offset, r.Data)
+	if w.Change.Truncate || !w.Change.Valid(chunkstore.MaxChunkBytes) {
+		return wire.Refused(wire.Invalid, "a write has up to %d ranges, in order, which add up to its data", chain.MaxPieces)
+	}
 	if sum.All(w.Change.Offset, len(r.Data), w.Change.Sums) != w.Sum {
 		return wire.Refused(wire.NotReady, "the data was corrupted in transit")
 	}
@@ -160,6 +165,9 @@ func (s *Server) pass(r *wire.Request) error {
 		}
 	}
 	m.Change.Data, m.Change.Sums = r.Data, sum.Pages(m.Change.Offset, r.Data)
+	if !m.Change.Valid(chunkstore.MaxChunkBytes) {
+		return wire.Refused(wire.Invalid, "the ranges of a change do not fit its data")
+	}
 	t := s.targets.usable(m.To)
 	if t != nil && sum.All(m.Change.Offset, len(r.Data), m.Change.Sums) == p.Sum { // if not it comes again
 		t.receive(m)

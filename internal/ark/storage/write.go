@@ -38,7 +38,10 @@ func (t *target) submit(now int64, w *clientWrite) {
 			return
 		}
 	}
-	t.core.Write(now, chain.Write{Request: w.Request, Chain: max(w.Version, t.chain.Version), Chunk: w.Chunk, Change: w.Change, IfVersion: w.IfVersion, From: w.call})
+	t.core.Write(now, chain.Write{
+		Request: w.Request, Chain: max(w.Version, t.chain.Version), Chunk: w.Chunk, Change: w.Change, IfVersion: w.IfVersion, From: w.call,
+		Cuts: w.Cuts, Expires: w.Expires,
+	})
 }
 
 func (t *target) unpark() {

@@ -29,6 +29,36 @@ const (
 	MakeNode // Node at Path, with the attributes in Set
 	HardLink // To becomes another name of Inode, or of what is at Path
 	SetAttr  // applies Set to Inode, or to what is at Path
+
+	// These need topology.LevelPOSIX. They name inodes by number, and so does Open at that level.
+
+	MakeAt      // Node as Name in Dir, with Set; with Opens the session has it open, and without a Name it gets none
+	LinkAt      // Name in Dir becomes another name of Inode
+	RemoveAt    // Name in Dir, which is a directory if and only if IsDir
+	RenameAt    // Name in Dir to ToName in ToDir, with NoReplace or Exchange
+	Sync        // with Edited, Inode has Length and Written, as of Cuts; then applies Set; with Closes the session closes it
+	Reserve     // Bytes at the end of Inode, which is at least Length long as of Cuts
+	Truncate    // Inode to Length, and applies Set; the sender has it open Count times, and has written up to Bytes
+	Trimmed     // the chunks of Inode have been cut, as of Cuts
+	Recovered   // the chunks of Inode hold Written, as of Cuts and of the occasion ID
+	SetXattr    // Name of Inode to Value, with NoReplace or MustExist
+	RemoveXattr // Name of Inode
+	SetLock     // Lock, or unlocks its range
+	Hold        // like Alive, and changes what the session has open
+)
+
+// Flags vary commands of topology.LevelPOSIX.
+type Flags uint8
+
+// The flags.
+const (
+	Opens Flags = 1 << iota
+	Closes
+	Edited
+	IsDir
+	NoReplace
+	Exchange
+	MustExist
 )
 
 // Commands of servers and of the master that leads.
@@ -53,6 +83,10 @@ const (
 	Turns     // the chains in Next have new versions
 	Configure // applies Edit
 	AddTables // Tables are added if there are Count chains; All: disks have shown replicas of them
+
+	// This needs topology.LevelPOSIX.
+
+	Condemn // those of the removed Inodes that nobody has open are to be collected
 )
 
 // Command changes what the masters agree on.
@@ -81,6 +115,16 @@ type Command struct {
 	Replace  bool              `cbor:"18,keyasint,omitempty"` // with MakeNode and HardLink: replaces anything but a directory
 	NoFollow bool              `cbor:"19,keyasint,omitempty"` // with HardLink and SetAttr: see Query.NoFollow
 
+	Dir    namespace.Inode `cbor:"20,keyasint,omitempty"`
+	Name   string          `cbor:"21,keyasint,omitempty"`
+	ToDir  namespace.Inode `cbor:"22,keyasint,omitempty"`
+	ToName string          `cbor:"23,keyasint,omitempty"`
+	Flags  Flags           `cbor:"24,keyasint,omitempty"`
+	Bytes  int64           `cbor:"25,keyasint,omitempty"`
+	Value  string          `cbor:"26,keyasint,omitempty"`
+	Lock   *namespace.Lock `cbor:"27,keyasint,omitempty"`
+	Holds  *Holds          `cbor:"28,keyasint,omitempty"`
+
 	Server *topology.Server  `cbor:"32,keyasint,omitempty"`
 	ID     uint64            `cbor:"33,keyasint,omitempty"`
 	Chains [][]topology.Slot `cbor:"34,keyasint,omitempty"`
@@ -98,7 +142,20 @@ type Command struct {
 	Tables [][][]topology.Slot `cbor:"44,keyasint,omitempty"`
 }
 
-// FileRange is a range of a file that had been truncated Cuts times.
+// MakesFile reports whether a command makes regular files, which get their chains then.
+func (c *Command) MakesFile() bool {
+	return c.Do == Draft || c.Do == Create || c.Do == MakeAt && c.Node != nil && c.Node.Kind == namespace.File
+}
+
+// Holds are changes of what a session has open, at most MaxHolds of each kind. They are made in this order.
+type Holds struct {
+	Pin     []namespace.Inode `cbor:"1,keyasint,omitempty"`
+	Unpin   []namespace.Inode `cbor:"2,keyasint,omitempty"`
+	Close   []namespace.Inode `cbor:"3,keyasint,omitempty"`
+	Abandon []namespace.Inode `cbor:"4,keyasint,omitempty"` // are closed, and their lengths recovered
+}
+
+// FileRange is a range of a file while its Cuts had a value.
 type FileRange struct {
 	_     struct{} `cbor:",toarray"`
 	Inode namespace.Inode
@@ -124,7 +181,14 @@ type Done struct {
 	Fleet   uint64           `cbor:"6,keyasint,omitempty"` // the file system's ID
 	Disks   []uint64         `cbor:"7,keyasint,omitempty"` // numbers of the server's
 	Gone    bool             `cbor:"8,keyasint,omitempty"` // there is no such session
-	More    bool             `cbor:"9,keyasint,omitempty"`
+	More    bool             `cbor:"9,keyasint,omitempty"` // with SetLock: the owner has locks on the file
+
+	// These are set at topology.LevelPOSIX.
+
+	Lease  int64             `cbor:"10,keyasint,omitempty"` // the masters' time until which the session may write
+	Offset int64             `cbor:"11,keyasint,omitempty"` // of Reserve
+	Edits  uint64            `cbor:"12,keyasint,omitempty"` // of the file, before Sync or Truncate
+	Inodes []namespace.Inode `cbor:"13,keyasint,omitempty"` // that Condemn has condemned
 }
 
 // Query asks for what is at Path, or in the directory there.
@@ -141,15 +205,27 @@ type Query struct {
 	// Special accepts a special file at Path. Without it the answer is namespace.NotRegular, because clients of the initial
 	// level would read it as an empty file.
 	Special bool `cbor:"8,keyasint,omitempty"`
+
+	// These need topology.LevelPOSIX.
+
+	// POSIX asks for all attributes. Inode is then found until it is condemned, and is namespace.Stale afterwards.
+	POSIX  bool            `cbor:"9,keyasint,omitempty"`
+	Name   string          `cbor:"10,keyasint,omitempty"` // asks for this entry of the directory Inode
+	Xattr  string          `cbor:"11,keyasint,omitempty"` // asks for the value of this extended attribute
+	Xattrs bool            `cbor:"12,keyasint,omitempty"` // asks for the names of all
+	Lock   *namespace.Lock `cbor:"13,keyasint,omitempty"` // asks what is in its way
 }
 
 // Answer is what a Query finds.
 type Answer struct {
 	Error namespace.Error  `cbor:"1,keyasint,omitempty"`
 	Attr  namespace.Attr   `cbor:"2,keyasint"`
-	Names []string         `cbor:"3,keyasint,omitempty"` // with List
+	Names []string         `cbor:"3,keyasint,omitempty"` // with List and Xattrs
 	Attrs []namespace.Attr `cbor:"4,keyasint,omitempty"` // theirs
 	// WrittenTo is where the written bytes in Query.Range end; 0 if it has none.
 	WrittenTo int64 `cbor:"5,keyasint,omitempty"`
 	Mapped    bool  `cbor:"6,keyasint,omitempty"` // with Query.Range: the file has written ranges on record
+
+	Value    string          `cbor:"7,keyasint,omitempty"` // with Query.Xattr
+	Conflict *namespace.Lock `cbor:"8,keyasint,omitempty"` // with Query.Lock
 }

@@ -7,6 +7,8 @@ const (
 	MaxDataBytes = 16 << 20
 	// MaxHeadBytes bounds a record: the largest is the fleet.
 	MaxHeadBytes = 64 << 20
+	// MaxHolds is how many inodes each list of [Holds] has.
+	MaxHolds = 4096
 
 	smallBytes = 64 << 10 // of data, up to which a request shares its connection with others
 	copyBytes  = 16 << 10 // up to which data are copied to be sent with what is before and behind them

@@ -35,6 +35,7 @@ const (
 	Look   Kind = 20 // nothing → Status: of the master that leads
 	Check  Kind = 21 // CheckRequest → CheckReport: of the master that leads
 	Manage Kind = 22 // ManageRequest → Estimate: of the master that leads
+	StatFS Kind = 23 // nothing → Space: of the master that leads
 )
 
 // Requests to storage.
@@ -47,6 +48,7 @@ const (
 	Fetch   Kind = 37 // FetchRequest → Fetched, with data
 	Release Kind = 38 // ReleaseRequest → nothing
 	Hello   Kind = 39 // nothing → Identity
+	Trim    Kind = 40 // Trimming → Measured
 )
 
 // Identity says which server answers at an address.
@@ -68,6 +70,35 @@ type Writing struct {
 	// MinLength is how long the chunk must be already. A shorter one is not padded with zeros: it may have lost data.
 	MinLength int64          `cbor:"8,keyasint,omitempty"`
 	IfVersion *chain.Version `cbor:"9,keyasint,omitempty"` // see chain.Write
+
+	// These need topology.LevelPOSIX; see chain.Write.
+
+	Cuts    uint64 `cbor:"10,keyasint,omitempty"`
+	Expires int64  `cbor:"11,keyasint,omitempty"`
+}
+
+// Trimming asks a chain's head to cut a file's chunks after a truncation, or to measure them.
+type Trimming struct {
+	FileSystem uint64          `cbor:"1,keyasint"`
+	Chain      uint32          `cbor:"2,keyasint,omitempty"`
+	Inode      namespace.Inode `cbor:"3,keyasint"`
+	ChunkBytes int64           `cbor:"4,keyasint"`
+	Cuts       uint64          `cbor:"5,keyasint,omitempty"` // of the file
+	Length     int64           `cbor:"6,keyasint,omitempty"` // chunks that end before it are left alone
+	// Measure cuts nothing. It asks for the lengths, and protects the chunks from late trims up to Cuts.
+	Measure bool `cbor:"7,keyasint,omitempty"`
+}
+
+// Measured answers it.
+type Measured struct {
+	Written []namespace.Range `cbor:"1,keyasint,omitempty"` // with Measure: one for each chunk, in no order
+}
+
+// Space is how many bytes of files the disks can take, in all and beyond what they have.
+type Space struct {
+	Total  uint64 `cbor:"1,keyasint,omitempty"`
+	Free   uint64 `cbor:"2,keyasint,omitempty"`
+	Inodes uint64 `cbor:"3,keyasint,omitempty"` // in use
 }
 
 // Wrote answers it.

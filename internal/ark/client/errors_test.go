@@ -1,4 +1,4 @@
-package ark
+package client
 
 import (
 	"errors"

@@ -1,4 +1,4 @@
-package ark
+package client
 
 import (
 	"testing"
@@ -30,7 +30,7 @@ func TestWindow(t *testing.T) {
 			}
 			return len(all)
 		}
-		if first, fast, slow := round(time.Millisecond), round(time.Minute), round(time.Minute); first != 1 || fast < readAhead || slow != 1 {
+		if first, fast, slow := round(time.Millisecond), round(time.Minute), round(time.Minute); first != 1 || fast < 8 || slow != 1 {
 			t.Errorf("transfers in flight: %d at first, %d on a fast link, %d on a slow one", first, fast, slow)
 		}
 		acquire(1)

@@ -1,8 +1,9 @@
-package ark
+package client
 
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"math/rand/v2"
 	"slices"
 
@@ -21,6 +22,7 @@ var (
 	errEvicted   = errors.New("the replica was removed from its chain")
 	errChecksum  = errors.New("the data was corrupted in transit: check the network and the memory of both machines")
 	errLate      = errors.New("the write expired in transit: the network must carry a chunk within two minutes")
+	errExpired   = errors.New("the write lease expired in transit: the network must carry a chunk within 40 seconds")
 )
 
 // chain is where a chunk of a file is now. What comes with it is closed when the fleet changes.
@@ -33,12 +35,6 @@ func (c *Client) chain(l namespace.Layout, index uint32) (topology.Chain, <-chan
 	return f.Chains[t[l.Chain(uint64(index), len(t))]], changed
 }
 
-// level is the cluster's feature level, as last heard.
-func (c *Client) level() uint16 {
-	f, _ := c.chart.Fleet()
-	return f.Level
-}
-
 // fileSystem is the ID for requests to storage servers; 0 while some may not know the field.
 func (c *Client) fileSystem() uint64 {
 	if f, _ := c.chart.Fleet(); f.Level >= topology.LevelIntegrity {
@@ -47,43 +43,51 @@ func (c *Client) fileSystem() uint64 {
 	return 0
 }
 
-// write changes a chunk, once. It returns errShort if that has less than minLength bytes.
-func (c *Client) write(parent context.Context, a *namespace.Attr, index uint32, change chain.Change, minLength int64) error {
+// channelOf waits for the channel for a chunk's writes. It is always the same one, as disks remember each that has
+// written a chunk lately.
+func (c *Client) channelOf(ctx *wire.IdleContext, id namespace.Inode, index uint32) (*channel, error) {
+	ch := c.writes[(uint64(id)*31+uint64(index))%channels]
+	if err := c.uploads.await(ctx, ch.free); err != nil {
+		return nil, err
+	}
+	ch.seq++
+	return ch, nil
+}
+
+// write changes a chunk, once. It returns errShort if that has less than w.MinLength bytes.
+func (c *Client) write(parent context.Context, f *File, index uint32, w *wire.Writing) error {
 	ctx, cancel := c.within(parent)
 	defer cancel()
 	ctx.ReportTo(&c.uploads.progress)
-	session, err := c.begin(ctx)
-	if err != nil {
-		return err
+	s := f.writer.Load()
+	if s == nil {
+		return fs.ErrClosed
 	}
-	ch, err := c.channelOf(ctx, a.ID, index)
+	ch, err := c.channelOf(ctx, f.id, index)
 	if err != nil {
 		return err
 	}
 	defer func() { ch.free <- struct{}{} }()
-	w := &wire.Writing{
-		Request: chain.Request{Client: session<<16 | uint64(ch.number), Seq: ch.seq}, Chunk: wire.ChunkID(a.ID, index), Change: change,
-		Sum: sum.Of(change.Data), FileSystem: c.fileSystem(), MinLength: minLength,
-	}
+	w.Request = chain.Request{Client: s.id<<16 | uint64(ch.number), Seq: ch.seq}
+	w.Sum, w.FileSystem = sum.Of(w.Change.Data), c.fileSystem()
 	r := retry{c: c}
-	for sent := 0; ; {
-		var at topology.Chain
+	for sent, expired := 0, false; ; {
+		if err := c.keepLease(ctx, f, s, expired); err != nil {
+			return err
+		}
 		var changed <-chan struct{}
 		var answer wire.Wrote
-		if err := r.attempt(ctx, &c.uploads, len(change.Data), func() int {
+		if err := r.attempt(ctx, &c.uploads, len(w.Change.Data), func() (delivered int) {
 			if sent == 0 { // as late as possible: storage refuses requests older than it remembers
 				w.Request.Born = c.time.Load()
 			}
-			at, changed = c.chain(a.Layout, index)
-			w.Chain, w.Version = at.ID, at.Version
-			if at.Head() != 0 && !at.Writable() {
-				err = errReadOnly
-				return 0
+			if !f.draft {
+				w.Expires = s.lease.Load()
 			}
-			if _, err = c.callTarget(ctx, at.Head(), wire.Write, w, change.Data, &answer, nil); err != nil || answer.Outcome != chain.OK {
-				return 0
+			if changed, err = c.sendWrite(ctx, f.layout, index, w, &answer); err == nil && answer.Outcome == chain.OK {
+				delivered = len(w.Change.Data)
 			}
-			return len(change.Data)
+			return delivered
 		}); err != nil {
 			return err
 		}
@@ -92,28 +96,61 @@ func (c *Client) write(parent context.Context, a *namespace.Attr, index uint32, 
 		}
 		c.hear(answer.Time)
 		var refusal *wire.Refusal
-		switch {
+		switch expired = answer.Outcome == chain.Expired; {
 		case errors.As(err, &refusal) && refusal.Code != wire.NotReady:
 			return err
 		case err != nil || answer.Outcome == chain.Moved || answer.Outcome == chain.Busy:
-		case answer.NoSpace:
-			return ErrNoSpace
-		case answer.Lost:
-			return ErrDamaged
-		case answer.Short:
-			return errShort
+		case expired:
+			sent, err = 0, errExpired // no attempt so far can be applied any more
 		case answer.Outcome == chain.Late && sent == 1: // it has certainly not been done
 			ch.seq++
 			w.Request.Seq, sent, err = ch.seq, 0, errLate
-		case answer.Outcome == chain.Late:
-			return ErrUnknown
 		default:
-			return nil
+			return refusalOf(&answer)
 		}
 		if err := r.again(ctx, changed, err); err != nil {
 			return err
 		}
 	}
+}
+
+// refusalOf is the error of a final answer; nil if the write is done.
+func refusalOf(answer *wire.Wrote) error {
+	switch {
+	case answer.NoSpace:
+		return ErrNoSpace
+	case answer.Lost:
+		return ErrDamaged
+	case answer.Short:
+		return errShort
+	case answer.Outcome == chain.Late:
+		return ErrUnknown
+	}
+	return nil
+}
+
+// keepLease returns ErrSession if a session may not write any more, and renews its lease if that has expired or the
+// session is older than leases.
+func (c *Client) keepLease(ctx context.Context, f *File, s *session, expired bool) error {
+	if s.ended.Load() {
+		return ErrSession
+	}
+	if !expired && (f.draft || s.lease.Load() != 0 || c.Level() < topology.LevelPOSIX) {
+		return nil
+	}
+	_, err := c.send(ctx, s, &wire.Command{Do: wire.Alive})
+	return err
+}
+
+// sendWrite is one attempt at a write. What it returns is closed when the fleet changes.
+func (c *Client) sendWrite(ctx context.Context, l namespace.Layout, index uint32, w *wire.Writing, answer *wire.Wrote) (<-chan struct{}, error) {
+	at, changed := c.chain(l, index)
+	w.Chain, w.Version = at.ID, at.Version
+	if at.Head() != 0 && !at.Writable() {
+		return changed, errReadOnly
+	}
+	_, err := c.callTarget(ctx, at.Head(), wire.Write, w, w.Change.Data, answer, nil)
+	return changed, err
 }
 
 // callTarget is wire.Link.Call to a target, which may be 0. The call fails when the target stops serving.
@@ -137,18 +174,12 @@ func (c *Client) callWhileServing(one context.Context, cancel context.CancelCaus
 	return n, err
 }
 
-// hear keeps the masters' time.
-func (c *Client) hear(time int64) {
-	for old := c.time.Load(); time > old && !c.time.CompareAndSwap(old, time); old = c.time.Load() {
-	}
-}
-
 // read reads from a chunk into p. It returns fewer bytes where the chunk ends, and whether there is one.
-func (c *Client) read(parent context.Context, a *namespace.Attr, index uint32, off int64, p []byte) (n int, found bool, err error) {
+func (c *Client) read(parent context.Context, f *File, index uint32, off int64, p []byte) (n int, found bool, err error) {
 	ctx, cancel := c.within(parent)
 	defer cancel()
 	ctx.ReportTo(&c.downloads.progress)
-	q := &wire.Reading{Chunk: wire.ChunkID(a.ID, index), Offset: off, Bytes: len(p), FileSystem: c.fileSystem()}
+	q := &wire.Reading{Chunk: wire.ChunkID(f.id, index), Offset: off, Bytes: len(p), FileSystem: c.fileSystem()}
 	// A short Config.Timeout must leave time for another replica.
 	r, patience := retry{c: c}, min(readTry, c.cfg.Timeout/2)
 	var avoid, damaged []topology.TargetID
@@ -160,7 +191,7 @@ func (c *Client) read(parent context.Context, a *namespace.Attr, index uint32, o
 			answer  wire.Shown
 		)
 		if err := r.attempt(ctx, &c.downloads, len(p), func() int {
-			at, changed = c.chain(a.Layout, index)
+			at, changed = c.chain(f.layout, index)
 			t, q.Chain, q.Version = c.pickReplica(at, avoid), at.ID, at.Version
 			one := wire.WithIdleTimeout(ctx, patience)
 			defer one.Cancel()

@@ -1,4 +1,4 @@
-package ark
+package client
 
 import (
 	"cmp"
@@ -57,7 +57,7 @@ func (r *retry) again(ctx context.Context, changed <-chan struct{}, why error) e
 
 func (r *retry) timedOut() error {
 	if r.c.ctx.Err() != nil {
-		return errClosed
+		return ErrClosed
 	}
 	return fmt.Errorf("%w (%w)", ErrUnknown, cmp.Or(r.last, errNoReplica))
 }

@@ -1,0 +1,176 @@
+package ark
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"syscall"
+
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/wire"
+)
+
+// Open opens a file for reading. It stays readable until it is closed, even if it is removed or replaced.
+func (c *Client) Open(ctx context.Context, name string) (*File, error) {
+	core, err := c.reader(ctx, name)
+	if err != nil {
+		return nil, pathError("open", name, err)
+	}
+	return c.file(name, core, readOnly), nil
+}
+
+func (c *Client) reader(ctx context.Context, name string) (*client.File, error) {
+	a, err := c.core.Ask(ctx, &wire.Query{Path: clean(name)})
+	switch {
+	case err != nil:
+		return nil, err
+	case a.Attr.Kind == namespace.Dir:
+		return nil, syscall.EISDIR
+	}
+	return c.core.Reader(a.Attr), nil
+}
+
+// Create makes an empty file for reading and writing, in place of one that is there. It has its name at once; see Put
+// for another way.
+func (c *Client) Create(ctx context.Context, name string, mode fs.FileMode) (*File, error) {
+	return c.opened(ctx, "create", name, &wire.Command{Do: wire.Create, Mode: uint32(mode.Perm())})
+}
+
+// Edit opens a file that is there for reading and writing.
+func (c *Client) Edit(ctx context.Context, name string) (*File, error) {
+	return c.opened(ctx, "open", name, &wire.Command{Do: wire.Open})
+}
+
+func (c *Client) opened(ctx context.Context, op, name string, cmd *wire.Command) (*File, error) {
+	cmd.Path = clean(name)
+	core, _, err := c.core.Writer(ctx, cmd)
+	if err != nil {
+		return nil, pathError(op, name, err)
+	}
+	return c.file(name, core, readWrite), nil
+}
+
+// OpenFile is like os.OpenFile, with the flags O_RDONLY, O_WRONLY, O_RDWR, O_CREATE, O_EXCL, O_TRUNC and O_APPEND; others
+// are refused. No umask applies. Of several clients that use O_CREATE and O_EXCL exactly one succeeds.
+//
+// With O_APPEND each Write gets a range at the end of the file that no other appender gets, on any host. That costs a
+// metadata command, so write records in batches.
+func (c *Client) OpenFile(ctx context.Context, name string, flag int, perm fs.FileMode) (*File, error) {
+	mode := flag & (os.O_WRONLY | os.O_RDWR)
+	how := access{reads: mode != os.O_WRONLY, writes: mode != os.O_RDONLY, appends: flag&os.O_APPEND != 0}
+	if flag&^(mode|os.O_CREATE|os.O_EXCL|os.O_TRUNC|os.O_APPEND) != 0 || mode == os.O_WRONLY|os.O_RDWR || flag&os.O_TRUNC != 0 && !how.writes {
+		return nil, pathError("open", name, fs.ErrInvalid)
+	}
+	core, err := c.openFile(ctx, name, flag, perm, how)
+	if err != nil {
+		return nil, pathError("open", name, err)
+	}
+	if !how.writes {
+		core.StopWriting()
+	}
+	return c.file(name, core, how), nil
+}
+
+func (c *Client) openFile(ctx context.Context, name string, flag int, perm fs.FileMode, how access) (core *client.File, err error) {
+	if flag&(os.O_CREATE|os.O_TRUNC|os.O_APPEND) != 0 {
+		if err := c.core.Require(ctx, topology.LevelPOSIX); err != nil {
+			return nil, err
+		}
+	}
+	creates := flag&os.O_CREATE != 0
+	for range openTries {
+		if creates {
+			if core, err = c.createNew(ctx, name, perm); !errors.Is(err, fs.ErrExist) || flag&os.O_EXCL != 0 {
+				return core, err
+			}
+		}
+		if how.writes {
+			core, _, err = c.core.Writer(ctx, &wire.Command{Do: wire.Open, Path: clean(name)})
+		} else {
+			core, err = c.reader(ctx, name)
+		}
+		if !creates || !errors.Is(err, fs.ErrNotExist) || c.isLink(ctx, name) {
+			break
+		}
+	}
+	if err == nil && flag&os.O_TRUNC != 0 {
+		if err = core.Truncate(ctx, 0, nil); err != nil {
+			core.Release()
+		}
+	}
+	return core, err
+}
+
+func (c *Client) isLink(ctx context.Context, name string) bool {
+	_, err := c.Readlink(ctx, name)
+	return err == nil
+}
+
+func (c *Client) createNew(ctx context.Context, name string, perm fs.FileMode) (*client.File, error) {
+	dir, base, err := c.parent(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	set := &namespace.Update{Mode: new(unixmode.Bits(perm))}
+	core, _, err := c.core.Writer(ctx, &wire.Command{Do: wire.MakeAt, Dir: dir, Name: base, Node: &wire.Node{}, Set: set, Flags: wire.Opens})
+	return core, err
+}
+
+// parent returns the directory of a path, and the name in it.
+func (c *Client) parent(ctx context.Context, name string) (namespace.Inode, string, error) {
+	dir, base := path.Split(clean(name))
+	if base == "" {
+		return 0, "", syscall.EISDIR
+	}
+	id, err := c.resolve(ctx, dir)
+	return id, base, err
+}
+
+// resolve returns the inode at a path, for a command of topology.LevelPOSIX.
+func (c *Client) resolve(ctx context.Context, name string) (namespace.Inode, error) {
+	if err := c.core.Require(ctx, topology.LevelPOSIX); err != nil {
+		return 0, err
+	}
+	a, err := c.core.Ask(ctx, &wire.Query{Path: clean(name), Special: true})
+	if err != nil {
+		return 0, err
+	}
+	return a.Attr.ID, nil
+}
+
+// Truncate gives a file a length. A longer file has a hole at its end.
+func (c *Client) Truncate(ctx context.Context, name string, size int64) error {
+	var core *client.File
+	err := c.core.Require(ctx, topology.LevelPOSIX)
+	if err == nil {
+		core, err = c.reader(ctx, name)
+	}
+	if err == nil {
+		defer core.Release()
+		err = truncate(ctx, core, size)
+	}
+	return pathError("truncate", name, err)
+}
+
+func truncate(ctx context.Context, f *client.File, size int64) error {
+	if size < 0 {
+		return fs.ErrInvalid
+	}
+	return f.Truncate(ctx, size, nil)
+}
+
+// RenameNoReplace is like Rename, but returns fs.ErrExist if something has the new name.
+func (c *Client) RenameNoReplace(ctx context.Context, from, to string) error {
+	dir, name, err := c.parent(ctx, from)
+	toDir, toName, toErr := c.parent(ctx, to)
+	if err = cmp.Or(err, toErr); err == nil {
+		_, err = c.core.Change(ctx, &wire.Command{Do: wire.RenameAt, Dir: dir, Name: name, ToDir: toDir, ToName: toName, Flags: wire.NoReplace})
+	}
+	return pathError("rename", from, err)
+}

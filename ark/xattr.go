@@ -1,0 +1,73 @@
+package ark
+
+import (
+	"context"
+	"io/fs"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
+)
+
+// XattrMode says whether Setxattr needs the attribute to exist.
+type XattrMode int
+
+// The modes.
+const (
+	XattrAny     XattrMode = iota
+	XattrCreate            // fs.ErrExist if it exists
+	XattrReplace           // ErrNoAttribute if it does not
+)
+
+// Getxattr returns an extended attribute, or [ErrNoAttribute]. Like the other methods for them it follows symbolic links.
+// Mounts show the names that begin with "user.", "trusted." or "security.".
+func (c *Client) Getxattr(ctx context.Context, name, attr string) ([]byte, error) {
+	if err := namespace.CheckXattr(attr, 0); err != nil {
+		return nil, pathError("getxattr", name, err)
+	}
+	a, err := c.askAbout(ctx, name, &wire.Query{Xattr: attr})
+	if err != nil {
+		return nil, pathError("getxattr", name, err)
+	}
+	return []byte(a.Value), nil
+}
+
+// Listxattr returns the names of the extended attributes, in order.
+func (c *Client) Listxattr(ctx context.Context, name string) ([]string, error) {
+	a, err := c.askAbout(ctx, name, &wire.Query{Xattrs: true})
+	if err != nil {
+		return nil, pathError("listxattr", name, err)
+	}
+	return a.Names, nil
+}
+
+// Setxattr sets an extended attribute. A name has up to 255 bytes and a value up to 64 KiB; a file has up to 1,024
+// attributes, of 256 KiB in all.
+func (c *Client) Setxattr(ctx context.Context, name, attr string, value []byte, mode XattrMode) error {
+	flags, known := map[XattrMode]wire.Flags{XattrAny: 0, XattrCreate: wire.NoReplace, XattrReplace: wire.MustExist}[mode]
+	if !known {
+		return pathError("setxattr", name, fs.ErrInvalid)
+	}
+	return pathError("setxattr", name, c.changeXattr(ctx, name, &wire.Command{Do: wire.SetXattr, Name: attr, Value: string(value), Flags: flags}))
+}
+
+// Removexattr removes an extended attribute, or returns [ErrNoAttribute].
+func (c *Client) Removexattr(ctx context.Context, name, attr string) error {
+	return pathError("removexattr", name, c.changeXattr(ctx, name, &wire.Command{Do: wire.RemoveXattr, Name: attr}))
+}
+
+func (c *Client) askAbout(ctx context.Context, name string, q *wire.Query) (a *wire.Answer, err error) {
+	if q.Inode, err = c.resolve(ctx, name); err != nil {
+		return nil, err
+	}
+	return c.core.Ask(ctx, q)
+}
+
+func (c *Client) changeXattr(ctx context.Context, name string, cmd *wire.Command) (err error) {
+	if err := namespace.CheckXattr(cmd.Name, len(cmd.Value)); err != nil {
+		return err
+	}
+	if cmd.Inode, err = c.resolve(ctx, name); err == nil {
+		_, err = c.core.Change(ctx, cmd)
+	}
+	return err
+}

@@ -1,0 +1,208 @@
+// Package client is Ark's client by inode number: the session, the transfer of chunks, and open files. Package ark puts
+// paths and streams on top of it, and the mount a cache.
+//
+// Nothing here is buffered. Any goroutine may use a [Client] and a [File].
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/certs"
+)
+
+// Config says where the file system is. See ark.Config.
+type Config struct {
+	Servers []string
+	TLS     *TLS
+	Timeout time.Duration
+	Dial    func(ctx context.Context, addr string) (net.Conn, error)
+}
+
+// TLS has the names of PEM files. See ark.TLS.
+type TLS struct{ CertFile, KeyFile, CAFile string }
+
+// Client is a connection to the file system.
+type Client struct {
+	cfg    Config
+	chart  *routing.Chart
+	source *certs.Source
+	orders chan *channel // for the masters, that have nothing under way
+	writes [channels]*channel
+	time   atomic.Int64 // the masters', in microseconds, as last heard
+	ctx    context.Context
+	end    context.CancelFunc
+	tasks  sync.WaitGroup
+	begins chan struct{} // has one while a session is being made
+	holds  holds
+
+	uploads, downloads window
+
+	mu      sync.Mutex // what follows
+	closed  bool
+	session *session // nil: none yet
+}
+
+// channel has one request at a time under way; it counts them.
+type channel struct {
+	number uint32
+	seq    uint64
+	free   chan struct{} // has one when nothing is under way; of those for writes
+}
+
+// Dial connects to the file system. It fails if no server answers within ten seconds.
+func Dial(ctx context.Context, cfg Config) (*Client, error) {
+	if len(cfg.Servers) == 0 {
+		return nil, errors.New("ark: Config.Servers is empty")
+	}
+	cfg.Timeout = min(cmp.Or(cfg.Timeout, defaultTimeout), maxTimeout)
+	c := &Client{cfg: cfg, orders: make(chan *channel, orders), begins: make(chan struct{}, 1)}
+	d := &wire.Dialer{Dial: cfg.Dial}
+	if cfg.TLS != nil {
+		var err error
+		if c.source, err = wire.Certs(cfg.TLS.CertFile, cfg.TLS.KeyFile, cfg.TLS.CAFile, slog.New(slog.DiscardHandler)); err != nil {
+			return nil, fmt.Errorf("ark: %w", err)
+		}
+		d.TLS = c.source
+	}
+	c.chart = routing.New(cfg.Servers, d)
+	c.ctx, c.end = context.WithCancel(context.Background())
+	c.holds.init(c)
+	for i := range uint32(orders) {
+		c.orders <- &channel{number: i}
+	}
+	for i := range c.writes {
+		c.writes[i] = &channel{number: uint32(orders + i), free: make(chan struct{}, 1)}
+		c.writes[i].free <- struct{}{}
+	}
+	first := wire.WithIdleTimeout(ctx, dialTime)
+	defer first.Cancel()
+	if err := c.chart.Refresh(first); err != nil {
+		c.shut()
+		return nil, fmt.Errorf("ark: %w", err)
+	}
+	c.tasks.Go(func() { c.chart.Run(c.ctx) })
+	c.tasks.Go(c.holds.run)
+	return c, nil
+}
+
+func (c *Client) shut() {
+	c.end()
+	c.chart.Close()
+	c.tasks.Wait()
+	if c.source != nil {
+		c.source.Close()
+	}
+}
+
+// Close ends the session and the connection.
+func (c *Client) Close() error {
+	ctx, cancel := context.WithTimeout(c.ctx, dialTime)
+	defer cancel()
+	c.holds.drain(ctx)
+	c.mu.Lock()
+	s := c.session
+	c.session, c.closed = nil, true
+	c.mu.Unlock()
+	var err error
+	if s != nil {
+		err = c.chart.Call(ctx, wire.Do, &wire.Command{Do: wire.End, Session: s.id, Seq: 1 << 62}, &wire.Done{})
+	}
+	c.shut()
+	return err
+}
+
+// background runs a task that ends with the client's context, and reports false if the client is closed.
+func (c *Client) background(task func()) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.closed {
+		c.tasks.Go(task)
+	}
+	return !c.closed
+}
+
+// Context ends when the client is closed.
+func (c *Client) Context() context.Context { return c.ctx }
+
+// Timeout is for how long an operation may make no progress.
+func (c *Client) Timeout() time.Duration { return c.cfg.Timeout }
+
+// within returns the context of an operation. It ends after Config.Timeout without progress, or when the client is closed.
+func (c *Client) within(parent context.Context) (*wire.IdleContext, context.CancelFunc) {
+	ctx := wire.WithIdleTimeout(parent, c.cfg.Timeout)
+	if parent == c.ctx { // as for all that a File does by itself
+		return ctx, ctx.Cancel
+	}
+	stop := context.AfterFunc(c.ctx, ctx.Cancel)
+	return ctx, func() {
+		stop()
+		ctx.Cancel()
+	}
+}
+
+// Fleet is the topology as last heard.
+func (c *Client) Fleet() topology.Fleet {
+	f, _ := c.chart.Fleet()
+	return f
+}
+
+// Level is the cluster's feature level, as last heard.
+func (c *Client) Level() uint16 { return c.Fleet().Level }
+
+// Require returns ErrUpgradeNeeded unless the cluster has a feature level. It waits for a new cluster to bootstrap.
+func (c *Client) Require(ctx context.Context, level uint16) error {
+	if c.Level() >= level {
+		return nil
+	}
+	ctx, cancel := c.within(ctx)
+	defer cancel()
+	if err := c.ready(ctx); err != nil || c.Level() >= level {
+		return err
+	}
+	return ErrUpgradeNeeded
+}
+
+// ready waits until the file system has disks.
+func (c *Client) ready(ctx context.Context) error {
+	for {
+		f, changed := c.chart.Fleet()
+		if len(f.Tables) > 0 {
+			return nil
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return ErrNoDisks
+		}
+	}
+}
+
+// Ask asks the masters.
+func (c *Client) Ask(ctx context.Context, q *wire.Query) (*wire.Answer, error) {
+	ctx, cancel := c.within(ctx)
+	defer cancel()
+	a := &wire.Answer{}
+	q.POSIX = c.Level() >= topology.LevelPOSIX
+	if err := c.chart.Call(ctx, wire.Ask, q, a); err != nil {
+		return nil, err
+	}
+	return a, is(a.Error)
+}
+
+// Lead sends a request that only the master that leads can answer.
+func (c *Client) Lead(ctx context.Context, k wire.Kind, v, answer any) error {
+	ctx, cancel := c.within(ctx)
+	defer cancel()
+	return c.chart.Lead(ctx, k, v, answer)
+}

@@ -1,0 +1,90 @@
+package client
+
+import (
+	"context"
+	"errors"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// DraftMode is the mode of drafts that are made ahead.
+const DraftMode = 0o644
+
+// Draft returns a file without a name, which is to be placed or released. Who needs many gets them many at a time.
+func (c *Client) Draft(ctx context.Context, mode uint32) (*File, error) {
+	if mode != DraftMode {
+		d, s, err := c.doInAny(ctx, &wire.Command{Do: wire.Draft, Count: 1, Mode: mode})
+		if err != nil {
+			return nil, err
+		}
+		return c.file(d.Files[0], s, true), nil
+	}
+	for fresh := false; ; {
+		f, n := c.takeDraft()
+		if f != nil && (fresh || f.Writable()) {
+			return f, nil
+		}
+		if f != nil {
+			f.Release() // it was made before one of its chains went away
+			continue
+		}
+		d, s, err := c.doInAny(ctx, &wire.Command{Do: wire.Draft, Count: n, Mode: mode})
+		if err != nil {
+			return nil, err
+		}
+		fresh = true
+		c.mu.Lock()
+		s.drafts, s.more = append(s.drafts, d.Files...), min(2*n, maxDrafts)
+		c.mu.Unlock()
+	}
+}
+
+// takeDraft returns one that was made ahead, or how many are to be made.
+func (c *Client) takeDraft() (*File, int) {
+	s, _ := c.present()
+	if s == nil {
+		return nil, 1
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	n := len(s.drafts)
+	if n == 0 {
+		return nil, max(s.more, 1)
+	}
+	a := s.drafts[n-1]
+	s.drafts = s.drafts[:n-1]
+	return c.file(a, s, true), 0
+}
+
+// Place gives a draft that is written its path, its length and, unless set is nil, its attributes. That closes it.
+func (f *File) Place(ctx context.Context, path string, length int64, set *namespace.Update) error {
+	if err := ctx.Err(); err != nil { // the cancellation may be why the input ended
+		return err
+	}
+	s := f.writer.Load()
+	if s == nil {
+		return errors.New("the file is closed")
+	}
+	cmd := &wire.Command{Do: wire.Place, Inode: f.id, Path: path, Length: length}
+	if set != nil {
+		cmd.Set, cmd.Level = set, topology.LevelIntegrity
+	}
+	_, err := f.c.doIn(ctx, s, cmd)
+	if err == nil {
+		f.writer.Store(nil)
+	}
+	return err
+}
+
+// Writable says whether all chains of the file take writes.
+func (f *File) Writable() bool {
+	fleet, l := f.c.Fleet(), f.layout
+	for i := uint64(0); i < uint64(l.Stripe) && int(l.Table) < len(fleet.Tables); i++ {
+		if t := fleet.Tables[l.Table].Chains; !fleet.Chains[t[l.Chain(i, len(t))]].Writable() {
+			return false
+		}
+	}
+	return true
+}

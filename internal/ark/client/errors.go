@@ -1,0 +1,69 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"syscall"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
+)
+
+// The errors of package ark, which describes them.
+var (
+	ErrUnknown       = errors.New("timed out; outcome unknown")
+	ErrNoSpace       = errors.New("the disks are full: delete files, and wait 30 seconds")
+	ErrDamaged       = errors.New("no replica has an intact copy of this data: run gopherwood ark fsck")
+	ErrMissing       = fmt.Errorf("part of the file is missing: %w", ErrDamaged)
+	ErrRemoved       = errors.New("the file was removed or replaced more than 30 seconds ago")
+	ErrSession       = errors.New("this client's session expired: its locks are released, files that it was writing are closed, and unnamed ones are deleted")
+	ErrNoDisks       = errors.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
+	ErrUpgradeNeeded = fmt.Errorf("%w until all servers of the cluster are upgraded", errors.ErrUnsupported)
+
+	ErrLocked      error = namespace.Locked
+	ErrNoAttribute error = namespace.NoAttribute
+)
+
+var (
+	// ErrStale says that an inode that was given by number is gone. It matches fs.ErrNotExist.
+	ErrStale = fmt.Errorf("%w any more", fs.ErrNotExist)
+	// ErrClosed says that the client is.
+	ErrClosed = errors.New("the client is closed")
+	errNoFile = errors.New("the metadata service's reply names no file; try again with a new client")
+)
+
+// describing are the commands whose replies describe at least one file.
+var describing = []wire.Op{wire.Open, wire.Create, wire.Draft, wire.MakeAt, wire.Sync, wire.Reserve, wire.Truncate}
+
+// outcome is the error of a command's reply.
+func outcome(op wire.Op, d *wire.Done) error {
+	if d.Error == 0 && len(d.Files) == 0 && slices.Contains(describing, op) {
+		return errNoFile
+	}
+	return is(d.Error)
+}
+
+// is gives the masters' errors the names that Go's programs know.
+func is(e namespace.Error) error {
+	switch e {
+	case 0:
+		return nil
+	case namespace.NotFound:
+		return fs.ErrNotExist
+	case namespace.Stale:
+		return ErrStale
+	case namespace.Exists:
+		return fs.ErrExist
+	case namespace.NotDir:
+		return syscall.ENOTDIR
+	case namespace.IsDir:
+		return syscall.EISDIR
+	case namespace.NotEmpty:
+		return syscall.ENOTEMPTY
+	case namespace.Loop:
+		return syscall.ELOOP
+	}
+	return e
+}

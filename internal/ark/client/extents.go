@@ -1,0 +1,165 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/planted"
+)
+
+// Reads and writes tell holes from lost data. A File knows what was written through it; the masters know what everybody
+// had written at their last report.
+
+// extent is what a File has written to a chunk since its last report.
+type extent struct {
+	end   int64  // in the chunk
+	write uint64 // File.writes at the last one
+}
+
+// span is a part of a chunk as a range of the file.
+func (f *File) span(index uint32, from, to int64) namespace.Range {
+	start := int64(index) * f.ChunkBytes()
+	return namespace.Range{Start: start + from, End: start + to}
+}
+
+// expected returns where the written bytes in a part of a chunk end, at most from if it has none, and as of which
+// truncation.
+func (f *File) expected(ctx context.Context, index uint32, from, to int64) (end int64, cuts uint64, err error) {
+	f.mu.Lock()
+	own, cuts := min(f.unreported[index].end, to), f.cuts
+	f.mu.Unlock()
+	r := f.span(index, from, to)
+	a, err := f.c.Ask(ctx, &wire.Query{Inode: f.id, Range: &r})
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, 0, ErrRemoved
+	}
+	if err == nil && !a.Mapped {
+		err = f.probe(ctx, a.Attr.Length)
+	}
+	if err != nil {
+		return 0, 0, err
+	}
+	if a.Attr.Cuts != cuts {
+		f.Observe(a.Attr)
+		own = 0
+	}
+	return max(a.WrittenTo-r.Start+from, own), a.Attr.Cuts, nil
+}
+
+// probe is for a file of an earlier version whose ranges are not on record yet. However sparse, it has its first or its
+// last chunk, unless it is lost.
+func (f *File) probe(ctx context.Context, length int64) error {
+	if length == 0 {
+		return nil
+	}
+	for _, index := range []int64{(length - 1) / f.ChunkBytes(), 0} {
+		if _, found, err := f.c.read(ctx, f, uint32(index), 0, nil); found || err != nil {
+			return err
+		}
+	}
+	return ErrMissing
+}
+
+// shortfall is for a chunk that has less than to bytes. It calls retry with the length that the chunk must have, until
+// that is met. It returns ErrMissing if it is not, and no truncation explains that.
+func (f *File) shortfall(ctx context.Context, index uint32, from, to int64, retry func(want int64) (met bool, err error)) error {
+	for tried, before := false, uint64(0); ; tried = true {
+		want, cuts, err := f.expected(ctx, index, from, to)
+		if err != nil {
+			return err
+		}
+		if tried && cuts == before {
+			return ErrMissing
+		}
+		if met, err := retry(want); met || err != nil {
+			return err
+		}
+		before = cuts
+	}
+}
+
+// Read fills p from a chunk, with zeros where nothing has been written.
+func (f *File) Read(ctx context.Context, index uint32, off int64, p []byte) error {
+	n, _, err := f.c.read(ctx, f, index, off, p)
+	if err != nil || n == len(p) {
+		return err
+	}
+	from := off + int64(n)
+	err = f.shortfall(ctx, index, from, off+int64(len(p)), func(want int64) (met bool, err error) {
+		if want <= from || planted.MissingChunkIsHole.On() {
+			return true, nil
+		}
+		n, _, err = f.c.read(ctx, f, index, off, p) // lost, or written since the first attempt
+		return off+int64(n) >= want, err
+	})
+	clear(p[n:])
+	return err
+}
+
+// Write changes a chunk, durably. Others see a greater length after [File.Sync].
+func (f *File) Write(ctx context.Context, index uint32, change chain.Change) error {
+	leave, err := f.enter(ctx)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	last := change.Last()
+	end := last.Offset + int64(last.Length)
+	w, err := f.prepare(index, change, end)
+	if err == nil {
+		err = f.c.write(ctx, f, index, w)
+	}
+	if errors.Is(err, errShort) {
+		err = f.shortfall(ctx, index, 0, last.Offset, func(want int64) (bool, error) {
+			again := *w
+			again.MinLength = want
+			if err := f.c.write(ctx, f, index, &again); !errors.Is(err, errShort) {
+				return true, err
+			}
+			return false, nil
+		})
+	}
+	if errors.Is(err, ErrRemoved) { // a file stays for as long as its writer's session
+		return ErrSession
+	}
+	if err == nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.addLocked(index, end)
+	}
+	return err
+}
+
+// prepare makes the request for a write that ends at an offset of its chunk. Storage pads a chunk with zeros up to a
+// write, which must not hide lost data: so the request says how long the chunk has to be.
+func (f *File) prepare(index uint32, change chain.Change, end int64) (*wire.Writing, error) {
+	w := &wire.Writing{Chunk: wire.ChunkID(f.id, index), Change: change}
+	if f.c.Level() >= topology.LevelIntegrity {
+		w.MinLength = change.Last().Offset
+	}
+	if f.locks.Lost() {
+		return nil, ErrSession
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	r := f.span(index, 0, end)
+	if r.Start >= f.attr.Length {
+		w.MinLength = min(w.MinLength, f.unreported[index].end)
+	}
+	w.Cuts, f.reach = f.cuts, max(f.reach, r.End)
+	return w, nil
+}
+
+func (f *File) addLocked(index uint32, end int64) {
+	if f.unreported == nil {
+		f.unreported = make(map[uint32]extent)
+	}
+	f.writes++
+	f.unreported[index] = extent{max(f.unreported[index].end, end), f.writes}
+	f.end = max(f.end, f.span(index, 0, end).End)
+}

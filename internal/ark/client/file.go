@@ -1,0 +1,179 @@
+package client
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"golang.org/x/sync/semaphore"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// File is an open file. It stays readable until it is released, whatever happens to its names.
+type File struct {
+	c      *Client
+	id     namespace.Inode
+	layout namespace.Layout
+	epoch  uint64
+	draft  bool // it is written whole before anybody sees it, and needs neither pin nor fence
+	locks  Locks
+
+	unpinned atomic.Bool
+	writer   atomic.Pointer[session] // that has it open for writing; nil: none
+	gate     *semaphore.Weighted     // writes and reports take one; what changes cuts takes all
+
+	mu         sync.Mutex     // what follows
+	attr       namespace.Attr // the latest from the masters
+	since      uint64         // the value of Edits since which only this File has changed the data
+	cuts       uint64         // the truncation that its writes come after
+	unsure     bool           // whether a truncation of its own has happened
+	unreported map[uint32]extent
+	end        int64  // of those, in the file
+	reach      int64  // of all writes that were attempted since the last truncation
+	writes     uint64 // that were acknowledged
+}
+
+func (c *Client) file(a namespace.Attr, writer *session, draft bool) *File {
+	f := &File{c: c, id: a.ID, layout: a.Layout, epoch: c.Fleet().Epoch, draft: draft, gate: semaphore.NewWeighted(wholeGate), attr: a, since: a.Edits}
+	if a.TrimTo == 0 {
+		f.cuts = a.Cuts
+	}
+	f.locks.f = f
+	f.writer.Store(writer)
+	if !draft {
+		c.holds.read(a.ID, 1)
+	}
+	return f
+}
+
+// Reader opens a regular file for reading, by attributes that were just looked up.
+func (c *Client) Reader(a namespace.Attr) *File { return c.file(a, nil, false) }
+
+// Writer carries out a command that opens or creates a file for writing. It also returns the other inodes that the
+// command has changed.
+func (c *Client) Writer(ctx context.Context, cmd *wire.Command) (*File, []namespace.Attr, error) {
+	if c.Level() >= topology.LevelPOSIX {
+		cmd.Level = topology.LevelPOSIX
+	}
+	d, s, err := c.doInAny(ctx, cmd)
+	if err != nil {
+		return nil, nil, err
+	}
+	f := c.file(d.Files[0], s, false)
+	if err := f.CatchUp(ctx); err != nil {
+		f.Release()
+		return nil, nil, err
+	}
+	return f, d.Files[1:], nil
+}
+
+// StartWriting opens the file for writing, too. It must not be open so already.
+func (f *File) StartWriting(ctx context.Context) error {
+	d, s, err := f.c.doInAny(ctx, &wire.Command{Do: wire.Open, Level: topology.LevelPOSIX, Inode: f.id})
+	if err != nil {
+		return err
+	}
+	f.writer.Store(s)
+	f.Observe(d.Files[0])
+	if err = f.CatchUp(ctx); err != nil {
+		f.StopWriting()
+	}
+	return err
+}
+
+// StopWriting closes the file for writing, in the background. The masters recover a length that was not reported.
+func (f *File) StopWriting() {
+	s := f.writer.Swap(nil)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if s != nil {
+		f.c.holds.close(s, f.id, len(f.unreported) > 0)
+	}
+	f.unreported, f.end = nil, 0
+}
+
+// Release ends the use of the file. Its locks are released in the background.
+func (f *File) Release() {
+	f.StopWriting()
+	f.locks.releaseAll()
+	f.Unpin()
+}
+
+// Unpin is the part of Release that lets a removed file go. It neither waits nor starts anything.
+func (f *File) Unpin() {
+	if !f.draft && !f.unpinned.Swap(true) {
+		f.c.holds.read(f.id, -1)
+	}
+}
+
+// Locks returns the locks that are taken through this file.
+func (f *File) Locks() *Locks { return &f.locks }
+
+// ChunkBytes is the size of its chunks.
+func (f *File) ChunkBytes() int64 { return int64(f.layout.ChunkBytes) }
+
+// Attr returns the latest attributes, with the length that this file's writes have given it.
+func (f *File) Attr() namespace.Attr {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	a := f.attr
+	if a.Length = max(a.Length, f.end); f.writer.Load() != nil {
+		a.Holes = 0
+	}
+	return a
+}
+
+// Observe takes attributes from the masters, unless it knows later ones.
+func (f *File) Observe(a namespace.Attr) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.observeLocked(a)
+}
+
+func (f *File) observeLocked(a namespace.Attr) {
+	switch old := &f.attr; {
+	case a.Edits < old.Edits, a.Edits == old.Edits && a.Changed < old.Changed:
+		return
+	case a.Edits > old.Edits:
+		f.since = a.Edits
+	case old.TrimTo == 0:
+		a.TrimTo = 0 // a reply that was overtaken
+	}
+	f.attr = a
+}
+
+// observeOwnLocked takes the reply to a command by which this file has changed the data.
+func (f *File) observeOwnLocked(d *wire.Done) {
+	since, alone := f.since, d.Edits == f.attr.Edits
+	if f.observeLocked(d.Files[0]); alone {
+		f.since = since
+	}
+}
+
+// Unchanged reports whether no other writer is known to have changed the data since Edits had a value.
+func (f *File) Unchanged(edits uint64) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.since <= edits && edits <= f.attr.Edits
+}
+
+// Refresh fetches the attributes.
+func (f *File) Refresh(ctx context.Context) error {
+	a, err := f.c.Stat(ctx, f.id)
+	if err == nil {
+		f.Observe(a)
+	}
+	return err
+}
+
+// Lost reports whether a session has ended in which the file was being written or was locked.
+func (f *File) Lost() bool {
+	s := f.writer.Load()
+	return s != nil && s.ended.Load() || f.locks.Lost()
+}
+
+// Obsolete reports whether those who open the inode now need another File: it is lost, or the metadata were restored.
+func (f *File) Obsolete() bool { return f.Lost() || f.epoch != f.c.Fleet().Epoch }

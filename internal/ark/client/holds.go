@@ -1,0 +1,172 @@
+package client
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// holds keeps the session alive, and tells the masters in batches which files it reads and which it has stopped writing.
+// Most files are closed again before they would be pinned, and cost nothing.
+type holds struct {
+	c    *Client
+	wake chan struct{}
+	turn chan struct{} // has one while a batch is under way
+
+	mu      sync.Mutex // what follows
+	readers map[namespace.Inode]int
+	session *session                 // that pinned is about
+	pinned  map[namespace.Inode]bool // true unless it has no readers left
+	wanted  map[namespace.Inode]bool // have readers and no pin
+	closes  []closing
+}
+
+type closing struct {
+	session *session
+	id      namespace.Inode
+	abandon bool // not all writes were reported
+}
+
+func (h *holds) init(c *Client) {
+	h.c, h.wake, h.turn = c, make(chan struct{}, 1), make(chan struct{}, 1)
+	h.readers, h.pinned, h.wanted = make(map[namespace.Inode]int), make(map[namespace.Inode]bool), make(map[namespace.Inode]bool)
+}
+
+// read counts one reader of a file more, or less.
+func (h *holds) read(id namespace.Inode, by int) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.readers[id] += by; h.readers[id] == 0 {
+		delete(h.readers, id)
+	}
+	switch _, pinned := h.pinned[id]; {
+	case pinned:
+		h.pinned[id] = h.readers[id] > 0
+	case h.readers[id] > 0:
+		h.wanted[id] = true
+	default:
+		delete(h.wanted, id)
+	}
+}
+
+// close has a file that a session has open for writing closed soon.
+func (h *holds) close(s *session, id namespace.Inode, abandon bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.closes = append(h.closes, closing{s, id, abandon})
+	select {
+	case h.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (h *holds) run() {
+	ctx, clock := h.c.ctx, time.NewTicker(pinEvery)
+	defer clock.Stop()
+	for ticks := 1; ; {
+		select {
+		case <-clock.C:
+			h.tell(ctx, true, ticks%int(aliveEvery/pinEvery) == 0)
+			ticks++
+		case <-h.wake:
+			select {
+			case <-time.After(closeDelay):
+				h.tell(ctx, false, false)
+			case <-ctx.Done():
+			}
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// drain sends the closes that are waiting: the lengths of files that are open when a session ends have to be recovered.
+func (h *holds) drain(ctx context.Context) { h.tell(ctx, false, false) }
+
+// tell sends all closes, with pins the changes of those too, and with alive at least a sign of life.
+func (h *holds) tell(ctx context.Context, pins, alive bool) {
+	select {
+	case h.turn <- struct{}{}:
+		defer func() { <-h.turn }()
+	case <-ctx.Done():
+		return
+	}
+	posix := h.c.Level() >= topology.LevelPOSIX
+	for ctx.Err() == nil {
+		s, err := h.c.present()
+		if s == nil && err == nil && pins && posix && h.reading() {
+			s, _ = h.c.begin(ctx) // or the next time
+		}
+		if s == nil {
+			return
+		}
+		cmd := h.next(s, pins, posix)
+		if cmd == nil && !alive {
+			return
+		}
+		if cmd == nil {
+			cmd = &wire.Command{Do: wire.Alive}
+		}
+		_, _ = h.c.send(ctx, s, cmd) // it fails only when the session or the client ends
+		alive = false
+	}
+}
+
+func (h *holds) reading() bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return len(h.readers) > 0
+}
+
+// next returns the next batch of a session; nil if there is none.
+func (h *holds) next(s *session, pins, posix bool) *wire.Command {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.session != s {
+		h.session = s
+		clear(h.pinned)
+		for id := range h.readers {
+			h.wanted[id] = true
+		}
+	}
+	b := &wire.Holds{}
+	for len(h.closes) > 0 && len(b.Close)+len(b.Abandon) < wire.MaxHolds {
+		one := h.closes[0]
+		switch h.closes = h.closes[1:]; {
+		case one.session != s:
+		case !posix:
+			return &wire.Command{Do: wire.Close, Inode: one.id}
+		case one.abandon:
+			b.Abandon = append(b.Abandon, one.id)
+		default:
+			b.Close = append(b.Close, one.id)
+		}
+	}
+	if pins && posix {
+		h.addPinsLocked(b)
+	}
+	if len(b.Pin)+len(b.Unpin)+len(b.Close)+len(b.Abandon) == 0 {
+		return nil
+	}
+	return &wire.Command{Do: wire.Hold, Level: topology.LevelPOSIX, Holds: b}
+}
+
+// addPinsLocked adds the pins and unpins to a batch.
+func (h *holds) addPinsLocked(b *wire.Holds) {
+	for id, read := range h.pinned {
+		if !read && len(b.Unpin) < wire.MaxHolds {
+			b.Unpin = append(b.Unpin, id)
+			delete(h.pinned, id)
+		}
+	}
+	for id := range h.wanted {
+		if len(b.Pin) < wire.MaxHolds {
+			b.Pin, h.pinned[id] = append(b.Pin, id), true
+			delete(h.wanted, id)
+		}
+	}
+}

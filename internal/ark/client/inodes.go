@@ -1,0 +1,44 @@
+package client
+
+import (
+	"context"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// Stat returns the attributes of an inode.
+func (c *Client) Stat(ctx context.Context, id namespace.Inode) (namespace.Attr, error) {
+	return c.Lookup(ctx, id, "")
+}
+
+// Lookup returns what a name in a directory leads to. That needs topology.LevelPOSIX.
+func (c *Client) Lookup(ctx context.Context, dir namespace.Inode, name string) (namespace.Attr, error) {
+	q := &wire.Query{Inode: dir, Name: name}
+	if c.Level() < topology.LevelPOSIX { // a query without a range would be taken for one about a missing chunk
+		q.Range = &namespace.Range{}
+	}
+	a, err := c.Ask(ctx, q)
+	if err != nil {
+		return namespace.Attr{}, err
+	}
+	return a.Attr, nil
+}
+
+// Change carries out a command of topology.LevelPOSIX, and returns the inodes that it has changed: first the one that it
+// was about.
+func (c *Client) Change(ctx context.Context, cmd *wire.Command) ([]namespace.Attr, error) {
+	cmd.Level = topology.LevelPOSIX
+	d, err := c.Do(ctx, cmd)
+	if err != nil {
+		return nil, err
+	}
+	return d.Files, nil
+}
+
+// Space returns how much room there is for files.
+func (c *Client) Space(ctx context.Context) (s wire.Space, err error) {
+	err = c.Lead(ctx, wire.StatFS, nil, &s)
+	return s, err
+}

@@ -1,0 +1,255 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"sync"
+	"time"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// Locks are the advisory locks that are taken through a [File]. Owners are numbers that the caller chooses; they are the
+// same in all files of a client.
+//
+// Commands are carried out in order, and to their end even if their caller stops waiting: a lock must never be held
+// without this client knowing.
+type Locks struct {
+	f *File
+
+	mu      sync.Mutex     // what follows
+	session *session       // that the owners hold their locks in
+	owners  map[owner]bool // that hold some, or may
+	last    chan struct{}  // closed when the latest command is over; nil: there was none
+	changed chan struct{}  // closed by the next local unlock, if somebody waits
+}
+
+type owner struct {
+	flock bool
+	id    uint64
+}
+
+func (o owner) all() namespace.Lock {
+	return namespace.Lock{Flock: o.flock, Owner: o.id, End: math.MaxInt64}
+}
+
+// Lost reports whether locks were held when their session ended.
+func (l *Locks) Lost() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.owners) > 0 && l.session.ended.Load()
+}
+
+// Holds reports whether an owner may have a lock of one kind.
+func (l *Locks) Holds(flock bool, id uint64) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.owners[owner{flock, id}]
+}
+
+// Set locks or unlocks a range, or returns ErrLocked. After a lock the file knows all that earlier holders have reported.
+func (l *Locks) Set(parent context.Context, want namespace.Lock) error {
+	ctx, cancel := l.f.c.within(parent)
+	defer cancel()
+	result := make(chan error)
+	if !l.queue(func() { l.set(ctx, want, result) }) {
+		return ErrClosed
+	}
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
+	}
+}
+
+// queue runs a task after those before it, and reports false if the client is closed.
+func (l *Locks) queue(task func()) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before, done := l.last, make(chan struct{})
+	ok := l.f.c.background(func() {
+		defer close(done)
+		if before != nil {
+			<-before
+		}
+		task()
+	})
+	if ok {
+		l.last = done
+	}
+	return ok
+}
+
+// set carries out Set for a caller who waits for the result until ctx ends.
+func (l *Locks) set(ctx context.Context, want namespace.Lock, result chan<- error) {
+	o := owner{want.Flock, want.Owner}
+	held := l.Holds(o.flock, o.id)
+	var err error
+	switch {
+	case want.Mode == namespace.Unlocked && !held:
+	case want.Mode == namespace.Unlocked:
+		err = l.send(want)
+	case ctx.Err() != nil:
+		return
+	default:
+		if err = l.send(want); err == nil {
+			err = l.f.CatchUp(ctx)
+		}
+	}
+	if err != nil && !held && l.Holds(o.flock, o.id) {
+		_ = l.send(o.all()) // it fails only when the session ends, and its locks with it
+	}
+	select {
+	case result <- err:
+	case <-ctx.Done():
+		if !held && l.Holds(o.flock, o.id) {
+			_ = l.send(o.all()) // likewise
+		}
+	}
+}
+
+// send sends a command until it is answered.
+func (l *Locks) send(want namespace.Lock) error {
+	c, o := l.f.c, owner{want.Flock, want.Owner}
+	for range sessionTries {
+		s, fresh, err := l.announce(o)
+		if err != nil {
+			return err
+		}
+		d, err := c.send(c.ctx, s, &wire.Command{Do: wire.SetLock, Level: topology.LevelPOSIX, Inode: l.f.id, Lock: &want})
+		if d != nil && len(d.Files) > 0 {
+			l.f.Observe(d.Files[0])
+		}
+		if d != nil && !d.More || d == nil && fresh {
+			l.forget(o)
+		}
+		if want.Mode != namespace.Exclusive && err == nil {
+			l.wake()
+		}
+		if !fresh || !errors.Is(err, ErrSession) {
+			return err
+		}
+	}
+	return ErrSession
+}
+
+// announce notes that an owner may hold a lock, and returns the session for it. fresh says that nobody held any.
+func (l *Locks) announce(o owner) (s *session, fresh bool, err error) {
+	l.mu.Lock()
+	s, fresh = l.session, len(l.owners) == 0
+	l.mu.Unlock()
+	if fresh {
+		if s, err = l.f.c.begin(l.f.c.ctx); err != nil {
+			return nil, false, err
+		}
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.owners == nil {
+		l.owners = make(map[owner]bool)
+	}
+	l.session, l.owners[o] = s, true
+	return s, fresh, nil
+}
+
+func (l *Locks) forget(o owner) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.owners, o)
+}
+
+func (l *Locks) wake() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.changed != nil {
+		close(l.changed)
+		l.changed = nil
+	}
+}
+
+// Test returns another owner's lock that is in the way of one, or nil. Its PID is 0 if it is another client's.
+func (l *Locks) Test(ctx context.Context, want namespace.Lock) (*namespace.Lock, error) {
+	want.ID = l.f.id
+	if s, _ := l.f.c.present(); s != nil {
+		want.Session = namespace.Session(s.id)
+	}
+	a, err := l.f.c.Ask(ctx, &wire.Query{Inode: l.f.id, Lock: &want})
+	if err != nil {
+		return nil, err
+	}
+	if a.Conflict != nil && a.Conflict.Session != want.Session {
+		a.Conflict.PID = 0
+	}
+	return a.Conflict, nil
+}
+
+// Await waits until a lock was seen to be free, or ctx ends. It polls, with queries that the masters need not log.
+func (l *Locks) Await(ctx context.Context, want namespace.Lock) error {
+	if want.Flock && l.Holds(true, want.Owner) { // as on Linux: two that convert a shared lock would wait for each other
+		if err := l.Set(ctx, owner{true, want.Owner}.all()); err != nil {
+			return err
+		}
+	}
+	for pause := firstWait; ; pause = min(2*pause, lockPoll) {
+		l.mu.Lock()
+		if l.changed == nil {
+			l.changed = make(chan struct{})
+		}
+		changed := l.changed
+		l.mu.Unlock()
+		if conflict, err := l.Test(ctx, want); conflict == nil {
+			return err
+		}
+		select {
+		case <-changed:
+		case <-time.After(pause/2 + rand.N(pause/2)):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// Wait waits until all commands so far are over.
+func (l *Locks) Wait(ctx context.Context) error {
+	l.mu.Lock()
+	last := l.last
+	l.mu.Unlock()
+	if last == nil {
+		return nil
+	}
+	ctx, cancel := l.f.c.within(ctx)
+	defer cancel()
+	select {
+	case <-last:
+		return nil
+	case <-ctx.Done():
+		return fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
+	}
+}
+
+// releaseAll releases the locks of all owners, in the background.
+func (l *Locks) releaseAll() {
+	l.mu.Lock()
+	used := l.last != nil
+	l.mu.Unlock()
+	if !used {
+		return
+	}
+	l.queue(func() {
+		l.mu.Lock()
+		var all []owner
+		for o := range l.owners {
+			all = append(all, o)
+		}
+		l.mu.Unlock()
+		for _, o := range all {
+			_ = l.send(o.all()) // it fails only when the session ends, and its locks with it
+		}
+	})
+}

@@ -1,0 +1,149 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// Unreported reports whether there are acknowledged writes that the masters have not been told of.
+func (f *File) Unreported() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.unreported) > 0
+}
+
+// Sync tells the masters what has been written, and applies set, which may be nil. That needs topology.LevelPOSIX.
+func (f *File) Sync(ctx context.Context, set *namespace.Update) error { return f.report(ctx, set, 0) }
+
+// Close is Sync and StopWriting in one command. Release is still to be called.
+func (f *File) Close(ctx context.Context) error { return f.report(ctx, nil, wire.Closes) }
+
+func (f *File) report(ctx context.Context, set *namespace.Update, flags wire.Flags) error {
+	return f.asWriter(ctx, func(s *session) (*wire.Done, error) {
+		level := f.c.Level()
+		cmd, writes := f.pending(level, set, flags)
+		for ; len(cmd.Written) > wire.MaxRanges; cmd.Written = cmd.Written[wire.MaxRanges:] {
+			part := *cmd
+			part.Length, part.Written, part.Set, part.Flags = 0, cmd.Written[:wire.MaxRanges], nil, cmd.Flags&^wire.Closes
+			if part.Do == wire.Close {
+				part.Do = wire.Grow
+			}
+			if d, err := f.c.doIn(ctx, s, &part); err != nil {
+				return d, err
+			}
+		}
+		d, err := f.c.doIn(ctx, s, cmd)
+		if flags&wire.Closes != 0 && (err == nil || errors.Is(err, ErrUnknown) || cmd.Do == wire.Close) { // see resolveLater
+			f.writer.Store(nil)
+		}
+		if err == nil && len(d.Files) > 0 {
+			f.reported(d, level, writes)
+		}
+		return d, err
+	})
+}
+
+// pending returns the command that reports what has been written, and how many writes that covers.
+func (f *File) pending(level uint16, set *namespace.Update, flags wire.Flags) (*wire.Command, uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	cmd := &wire.Command{Do: wire.Grow, Inode: f.id, Length: max(f.attr.Length, f.end), Cuts: f.cuts}
+	switch {
+	case level >= topology.LevelPOSIX:
+		if len(f.unreported) > 0 {
+			flags |= wire.Edited
+		}
+		cmd.Do, cmd.Level, cmd.Length, cmd.Set, cmd.Flags = wire.Sync, topology.LevelPOSIX, f.end, set, flags
+	case flags&wire.Closes != 0:
+		cmd.Do = wire.Close
+	}
+	if level < topology.LevelIntegrity {
+		return cmd, f.writes
+	}
+	cmd.Level = max(cmd.Level, topology.LevelIntegrity)
+	for _, index := range slices.Sorted(maps.Keys(f.unreported)) {
+		r := f.span(index, 0, f.unreported[index].end)
+		if n := len(cmd.Written); n > 0 && cmd.Written[n-1].End == r.Start {
+			cmd.Written[n-1].End = r.End
+		} else {
+			cmd.Written = append(cmd.Written, r)
+		}
+	}
+	return cmd, f.writes
+}
+
+// reported takes the reply to a report of so many writes.
+func (f *File) reported(d *wire.Done, level uint16, writes uint64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.observeOwnLocked(d); level < topology.LevelIntegrity { // the masters keep no ranges
+		return
+	}
+	f.end = 0
+	for index, e := range f.unreported {
+		if e.write <= writes {
+			delete(f.unreported, index)
+		} else {
+			f.end = max(f.end, f.span(index, 0, e.end).End)
+		}
+	}
+}
+
+// Reserve returns the offset at which n bytes are to be appended: no other appender gets the same. The caller has yet to
+// write up to length.
+func (f *File) Reserve(ctx context.Context, length, n int64) (offset int64, err error) {
+	err = f.asWriter(ctx, func(s *session) (*wire.Done, error) {
+		f.mu.Lock()
+		cmd := &wire.Command{Do: wire.Reserve, Level: topology.LevelPOSIX, Inode: f.id, Cuts: f.cuts, Length: max(length, f.end), Bytes: n}
+		f.mu.Unlock()
+		d, err := f.c.doIn(ctx, s, cmd)
+		if err == nil {
+			offset = d.Offset
+			f.Observe(d.Files[0])
+		}
+		return d, err
+	})
+	return offset, err
+}
+
+// Extend makes the file at least so long.
+func (f *File) Extend(ctx context.Context, length int64) error {
+	return f.asWriter(ctx, func(s *session) (*wire.Done, error) {
+		f.mu.Lock()
+		cmd := &wire.Command{Do: wire.Sync, Level: topology.LevelPOSIX, Inode: f.id, Cuts: f.cuts, Length: length, Flags: wire.Edited}
+		f.mu.Unlock()
+		d, err := f.c.doIn(ctx, s, cmd)
+		if err == nil {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			f.observeOwnLocked(d)
+		}
+		return d, err
+	})
+}
+
+// asWriter sends a command that depends on the last truncation, again as long as there has been a later one.
+func (f *File) asWriter(ctx context.Context, send func(*session) (*wire.Done, error)) error {
+	for {
+		s := f.writer.Load()
+		if s == nil {
+			return fs.ErrInvalid
+		}
+		leave, err := f.enter(ctx)
+		if err != nil {
+			return err
+		}
+		d, err := send(s)
+		if leave(); !errors.Is(err, namespace.Behind) || len(d.Files) == 0 {
+			return err
+		}
+		f.Observe(d.Files[0])
+	}
+}

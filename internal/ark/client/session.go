@@ -1,0 +1,176 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
+)
+
+// session is what the masters know a client by. Files that are open for writing, pins and locks belong to one, and are
+// lost with it; the client then begins another.
+type session struct {
+	id    uint64
+	lease atomic.Int64 // the masters' time until which storage takes its writes
+	ended atomic.Bool
+
+	drafts []namespace.Attr // guarded by Client.mu
+	more   int              // drafts to be made the next time
+}
+
+// present is the session; nil if there is none.
+func (c *Client) present() (*session, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.closed {
+		return nil, ErrClosed
+	}
+	if c.session != nil && c.session.ended.Load() {
+		c.session = nil
+	}
+	return c.session, nil
+}
+
+// begin returns the session, a new one if there is none.
+func (c *Client) begin(ctx context.Context) (*session, error) {
+	if s, err := c.present(); s != nil || err != nil {
+		return s, err
+	}
+	select {
+	case c.begins <- struct{}{}:
+		defer func() { <-c.begins }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if s, err := c.present(); s != nil || err != nil { // somebody else has made it
+		return s, err
+	}
+	d := &wire.Done{}
+	err := c.chart.Call(ctx, wire.Do, &wire.Command{Do: wire.Begin}, d)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case c.closed:
+		return nil, ErrClosed
+	case err != nil:
+		return nil, err
+	}
+	c.hear(d.Time)
+	c.session = &session{id: d.Session}
+	c.session.lease.Store(d.Lease)
+	return c.session, nil
+}
+
+// Do has the masters carry out a command that leaves nothing open, once. A reply comes with the namespace's errors, too.
+func (c *Client) Do(ctx context.Context, cmd *wire.Command) (*wire.Done, error) {
+	d, _, err := c.doInAny(ctx, cmd)
+	return d, err
+}
+
+// doInAny carries out a command in the present session, or in a new one.
+func (c *Client) doInAny(ctx context.Context, cmd *wire.Command) (d *wire.Done, s *session, err error) {
+	ctx, cancel := c.within(ctx)
+	defer cancel()
+	if cmd.MakesFile() {
+		if err := c.ready(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+	for range sessionTries {
+		if s, err = c.begin(ctx); err != nil {
+			break
+		}
+		if d, err = c.send(ctx, s, cmd); !errors.Is(err, ErrSession) {
+			break
+		}
+	}
+	return d, s, err
+}
+
+// doIn carries out a command about what belongs to a session.
+func (c *Client) doIn(ctx context.Context, s *session, cmd *wire.Command) (*wire.Done, error) {
+	ctx, cancel := c.within(ctx)
+	defer cancel()
+	return c.send(ctx, s, cmd)
+}
+
+// send is doIn without a timeout of its own.
+func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire.Done, error) {
+	if s.ended.Load() {
+		return nil, ErrSession
+	}
+	var ch *channel
+	select {
+	case ch = <-c.orders:
+	case <-ctx.Done():
+		c.resolveLater(s, *cmd, nil)
+		return nil, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
+	}
+	ch.seq++
+	cmd.Session, cmd.Channel, cmd.Seq = s.id, ch.number, ch.seq
+	d := &wire.Done{}
+	err := c.chart.Call(ctx, wire.Do, cmd, d)
+	if err == nil || ctx.Err() == nil || !c.resolveLater(s, *cmd, ch) {
+		c.orders <- ch
+	}
+	c.hear(d.Time)
+	raise(&s.lease, d.Lease)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
+	case err != nil:
+		return nil, err
+	case d.Gone:
+		s.ended.Store(true)
+		return nil, ErrSession
+	case d.Text != "":
+		return nil, errors.New(d.Text)
+	}
+	return d, outcome(cmd.Do, d)
+}
+
+func opens(cmd *wire.Command) bool {
+	return cmd.Do == wire.Open || cmd.Do == wire.Create || cmd.Do == wire.Draft || cmd.Flags&wire.Opens != 0
+}
+
+// resolveLater finds out what became of a command that opens or closes files and has timed out, and closes them. They
+// would otherwise stay open as long as the session, and keep their space after they are removed.
+//
+// ch is the channel that the command was sent on, or nil. resolveLater reports whether it has taken it over.
+func (c *Client) resolveLater(s *session, cmd wire.Command, ch *channel) bool {
+	closes := cmd.Do == wire.Close || cmd.Flags&wire.Closes != 0
+	if ch == nil && closes {
+		c.holds.close(s, cmd.Inode, true)
+	}
+	return ch != nil && (closes || opens(&cmd)) && c.background(func() {
+		// A command with the same number gets the first one's reply if that was applied, and otherwise keeps it from being.
+		d, probe := &wire.Done{}, &wire.Command{Do: wire.Alive, Session: s.id, Channel: cmd.Channel, Seq: cmd.Seq}
+		if cmd.Do == wire.Close {
+			probe = &cmd
+		}
+		err := c.chart.Call(c.ctx, wire.Do, probe, d)
+		c.orders <- ch
+		switch applied := d.Time == 0 && d.Error == 0; {
+		case err != nil || d.Gone:
+		case closes && !applied:
+			c.holds.close(s, cmd.Inode, true)
+		case !closes && applied && d.Text == "":
+			for _, a := range d.Files {
+				if a.Kind == namespace.File {
+					c.holds.close(s, a.ID, false)
+				}
+			}
+		}
+	})
+}
+
+// hear keeps the masters' time.
+func (c *Client) hear(time int64) { raise(&c.time, time) }
+
+func raise(v *atomic.Int64, to int64) {
+	for old := v.Load(); to > old && !v.CompareAndSwap(old, to); old = v.Load() {
+	}
+}

@@ -1,0 +1,166 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/settle"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// Truncate gives the file a length, shorter or longer, and applies set, which may be nil. The file need not be open for
+// writing.
+func (f *File) Truncate(ctx context.Context, length int64, set *namespace.Update) error {
+	if err := f.gate.Acquire(ctx, wholeGate); err != nil {
+		return err
+	}
+	defer f.gate.Release(wholeGate)
+	for {
+		if err := f.catchUp(ctx); err != nil {
+			return err
+		}
+		if d, err := f.truncate(ctx, length, set); !errors.Is(err, namespace.Behind) || len(d.Files) == 0 {
+			if err != nil {
+				return err
+			}
+			return f.catchUp(ctx)
+		}
+	}
+}
+
+func (f *File) truncate(ctx context.Context, length int64, set *namespace.Update) (d *wire.Done, err error) {
+	f.mu.Lock()
+	cmd := &wire.Command{Do: wire.Truncate, Level: topology.LevelPOSIX, Inode: f.id, Length: length, Bytes: f.reach, Set: set}
+	f.mu.Unlock()
+	switch s := f.writer.Load(); {
+	case f.locks.Lost():
+		return nil, ErrSession
+	case s != nil:
+		cmd.Count = 1
+		d, err = f.c.doIn(ctx, s, cmd)
+	default:
+		d, err = f.c.Do(ctx, cmd)
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch f.unsure = errors.Is(err, ErrUnknown); {
+	case err == nil:
+		f.observeOwnLocked(d)
+		f.reach = min(f.reach, length)
+	case d != nil && len(d.Files) > 0:
+		f.observeLocked(d.Files[0])
+	}
+	return d, err
+}
+
+// behind says whether the file has to catch up before it is written.
+func (f *File) behind() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.unsure || f.attr.Unsettled() || f.attr.Cuts != f.cuts
+}
+
+// enter waits until the file can be written, and keeps it from catching up until leave is called.
+func (f *File) enter(ctx context.Context) (leave func(), err error) {
+	if err := f.CatchUp(ctx); err != nil {
+		return nil, err
+	}
+	if err := f.gate.Acquire(ctx, 1); err != nil {
+		return nil, err
+	}
+	return func() { f.gate.Release(1) }, nil
+}
+
+// CatchUp finishes a truncation or a length recovery that the latest attributes show, and finds out which of this file's
+// writes have survived a truncation.
+func (f *File) CatchUp(ctx context.Context) error {
+	if !f.behind() {
+		return nil
+	}
+	if err := f.gate.Acquire(ctx, wholeGate); err != nil {
+		return err
+	}
+	defer f.gate.Release(wholeGate)
+	return f.catchUp(ctx)
+}
+
+// catchUp is CatchUp with the whole gate.
+func (f *File) catchUp(parent context.Context) error {
+	if !f.behind() {
+		return nil
+	}
+	ctx, cancel := f.c.within(parent)
+	defer cancel()
+	for r := (retry{c: f.c}); f.behind(); {
+		_, changed := f.c.chart.Fleet()
+		start := time.Now()
+		err := f.step(ctx)
+		if refusal, ok := errors.AsType[*wire.Refusal](err); ok && refusal.Code != wire.NotReady {
+			return err
+		}
+		if errors.Is(err, ErrStale) || errors.Is(err, namespace.Stale) {
+			return ErrStale
+		}
+		if r.spent += time.Since(start); err != nil {
+			if err := r.again(ctx, changed, err); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (f *File) step(ctx context.Context) error {
+	f.mu.Lock()
+	a, unsure, chunks := f.attr, f.unsure, slices.Sorted(maps.Keys(f.unreported))
+	f.mu.Unlock()
+	var written []namespace.Range
+	var err error
+	switch {
+	case unsure:
+		a, err = f.c.Stat(ctx, f.id)
+	case a.Unsettled():
+		a, err = settle.Step(ctx, cluster{f.c}, a)
+	default:
+		if len(chunks) > 0 {
+			r := namespace.Range{Start: f.span(chunks[0], 0, 0).Start, End: f.span(chunks[len(chunks)-1], 0, 1).End}
+			written, err = settle.Measure(ctx, cluster{f.c}, &a, r)
+		}
+		if err == nil {
+			f.adopt(a.Cuts, written)
+		}
+		return err
+	}
+	if err == nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.unsure = false
+		f.observeLocked(a)
+	}
+	return err
+}
+
+// adopt goes on after a truncation. What is left in the chunks that this file has written is still to be reported.
+func (f *File) adopt(cuts uint64, written []namespace.Range) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	before := f.unreported
+	f.cuts, f.unreported, f.end = cuts, nil, 0
+	for _, r := range written {
+		if index := uint32(r.Start / f.ChunkBytes()); before[index].end > 0 {
+			f.addLocked(index, r.End-r.Start)
+		}
+	}
+}
+
+// cluster implements settle.Cluster.
+type cluster struct{ *Client }
+
+func (c cluster) Call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+	return c.callTarget(ctx, t, k, v, data, answer, into)
+}

@@ -1,0 +1,59 @@
+package masters
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/settle"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// settler settles the files that no client does: those of dead writers, and those whose truncation was interrupted.
+type settler struct {
+	*peers
+	l *leader
+}
+
+func (s settler) run(ctx context.Context) {
+	for sleep(ctx, settleEvery) {
+		for from := namespace.Inode(0); ctx.Err() == nil && !s.l.rolledBack.Load(); {
+			s.state.mu.RLock()
+			files := s.state.posix(0).Unsettled(from, settleAtOnce)
+			s.state.mu.RUnlock()
+			if len(files) == 0 {
+				break
+			}
+			var all sync.WaitGroup
+			for _, a := range files {
+				all.Go(func() { s.settle(ctx, a) })
+			}
+			all.Wait()
+			from = files[len(files)-1].ID + 1
+		}
+	}
+}
+
+func (s settler) settle(ctx context.Context, a namespace.Attr) {
+	if a.Recover == 0 && time.Since(time.UnixMilli(a.Changed)).Abs() < trimPatience {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+	defer cancel()
+	if _, err := settle.Step(ctx, s, a); err != nil {
+		s.l.m.cfg.Logger.Debug("a truncation or a length recovery is delayed", "inode", a.ID, "err", err)
+	}
+}
+
+// Fleet implements settle.Cluster.
+func (s settler) Fleet() topology.Fleet {
+	f, _ := s.state.now()
+	return f
+}
+
+// Do implements settle.Cluster.
+func (s settler) Do(ctx context.Context, c *wire.Command) (*wire.Done, error) {
+	return s.l.call(ctx, c)
+}

@@ -1,0 +1,170 @@
+package namespace
+
+import "math"
+
+// Contents changes what the tree knows of files' data: their lengths and their written ranges.
+//
+// A truncation takes two steps. [Contents.Truncate] sets the length and leaves the file unsettled; when its chunks have
+// been cut, [Contents.Trimmed] settles it. Nothing extends the file in between, so old data never come back. Likewise a
+// file is unsettled from the time that a writer goes away until its chunks have been measured.
+type Contents struct {
+	Tree    *Tree
+	Written Written
+	Now     int64
+	// Stamp is the least value that a counter gets, and grows with time. Chunks and caches remember counters, so those of
+	// a restored tree must not repeat.
+	Stamp uint64
+}
+
+func (c Contents) next(counter uint64) uint64 { return max(counter+1, c.Stamp) }
+
+// file returns a file that can have a length.
+func (c Contents) file(id Inode, length int64) (Attr, error) {
+	if _, err := PinsOf(c.Tree).Stat(id); err != nil {
+		return Attr{}, err
+	}
+	a, err := c.Tree.file(id)
+	if err == nil && length > a.MaxLength() {
+		err = TooLarge
+	}
+	return a, err
+}
+
+// Edited notes that the data of a file that exists have changed.
+func (c Contents) Edited(id Inode) {
+	c.Tree.edit(id, func(a *Attr) { a.Edits = c.next(a.Edits) })
+}
+
+// Report takes what a writer that knows of cuts has written: the file is at least so long, and has these ranges.
+func (c Contents) Report(id Inode, cuts uint64, length int64, written []Range) error {
+	a, err := c.file(id, length)
+	if err != nil {
+		return err
+	}
+	if a.Cuts != cuts || a.TrimTo != 0 {
+		return Behind
+	}
+	for _, r := range written {
+		c.Written.Add(id, r)
+	}
+	c.Tree.edit(id, func(a *Attr) {
+		a.Length, a.Edits, a.Mapped, a.Sealed = max(a.Length, length), c.next(a.Edits), true, false
+		a.touch(c.Now)
+	})
+	return nil
+}
+
+// Reserve returns the offset at which a writer that knows of cuts and of a length may append n bytes.
+func (c Contents) Reserve(id Inode, cuts uint64, length, n int64) (int64, error) {
+	a, err := c.file(id, length)
+	at := max(a.Length, a.Reserved, length)
+	switch {
+	case err != nil:
+		return 0, err
+	case a.Cuts != cuts || a.Unsettled():
+		return 0, Behind
+	case n > a.MaxLength()-at:
+		return 0, TooLarge
+	}
+	c.Tree.edit(id, func(a *Attr) { a.Reserved = at + n })
+	return at, nil
+}
+
+// Truncate gives a file a length, shorter or longer. The caller has the file open for writing own times, and has written
+// nothing beyond reach.
+func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
+	a, err := c.file(id, length)
+	if err != nil {
+		return err
+	}
+	if a.Unsettled() {
+		return Behind
+	}
+	reach = max(reach, a.Length, a.Reserved, c.Written.End(id, Range{Start: length, End: math.MaxInt64}))
+	if a.Writers() > own { // nobody knows where the others have written
+		reach = a.MaxLength()
+	}
+	c.Written.Cut(id, length)
+	c.Tree.edit(id, func(a *Attr) {
+		if length < reach {
+			a.Cuts, a.TrimTo = c.next(a.Cuts), reach
+		}
+		a.Length, a.Reserved, a.Edits, a.Mapped, a.Sealed = length, 0, c.next(a.Edits), true, false
+		a.touch(c.Now)
+	})
+	return nil
+}
+
+// Trimmed notes that the chunks have been cut after the truncation that made Cuts so.
+func (c Contents) Trimmed(id Inode, cuts uint64) error {
+	a, err := c.file(id, 0)
+	if err == nil && a.Cuts == cuts {
+		c.Tree.edit(id, func(a *Attr) { a.TrimTo = 0 })
+	}
+	return err
+}
+
+// Abandon notes that a writer of a file may not have reported all that it has written.
+func (c Contents) Abandon(id Inode) {
+	if a, err := c.file(id, 0); err == nil && (a.Names > 0 || a.Open > 1) {
+		c.Tree.edit(id, func(a *Attr) {
+			a.Edits = c.next(a.Edits)
+			a.Recover = a.Edits
+		})
+	}
+}
+
+// AbandonAll is Abandon for up to limit files of a session, those that [Tree.End] closes next.
+func (c Contents) AbandonAll(s Session, limit int) {
+	all, _ := upTo(limit, c.Tree.opened, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
+	for _, o := range all {
+		c.Abandon(o.ID)
+	}
+}
+
+// Recovered takes the ranges that the chunks were found to have while Recover was occasion and Cuts was cuts.
+func (c Contents) Recovered(id Inode, cuts, occasion uint64, written []Range) error {
+	a, err := c.file(id, 0)
+	if err != nil || a.Cuts != cuts || a.Recover != occasion || occasion == 0 || a.TrimTo != 0 {
+		return err
+	}
+	c.Tree.edit(id, func(a *Attr) {
+		for _, r := range written {
+			c.Written.Add(id, r)
+			if r.End > a.Length && r.End <= a.MaxLength() {
+				a.Length = r.End
+				a.touch(c.Now)
+			}
+		}
+		a.Recover, a.Edits = 0, c.next(a.Edits)
+	})
+	return nil
+}
+
+// Unsettled returns up to limit unsettled files, from a number on.
+func (c Contents) Unsettled(from Inode, limit int) (all []Attr) {
+	c.Tree.unsettled.Ascend(from, func(id Inode) bool {
+		if a, err := c.file(id, 0); err == nil {
+			all = append(all, a)
+		}
+		return len(all) < limit
+	})
+	return all
+}
+
+// Describe fills in the attributes that are only in replies.
+func (c Contents) Describe(a *Attr) {
+	if a.Kind == Dir {
+		a.Subdirs, _ = c.Tree.subdirs.Get(a.ID)
+	}
+	if !a.Mapped || a.Length == 0 || a.Writers() > 0 || a.Unsettled() {
+		return
+	}
+	holes, ranges := a.Length, 0
+	for r := range c.Written.Within(a.ID, Range{End: a.Length}) {
+		if holes, ranges = holes-(r.End-r.Start), ranges+1; ranges > maxHoleRanges {
+			return
+		}
+	}
+	a.Holes = holes
+}

@@ -1,0 +1,25 @@
+package namespace
+
+// Exchange swaps what two names lead to.
+func Exchange(t *Tree, now int64, dir Inode, name string, to Inode, toName string) error {
+	a, err := t.Lookup(dir, name)
+	if err != nil {
+		return err
+	}
+	b, err := t.Lookup(to, toName)
+	switch {
+	case err != nil:
+		return err
+	case !t.inside(dir, Root) || !t.inside(to, Root):
+		return NotFound
+	case a.ID == b.ID:
+		return nil
+	case a.Kind == Dir && t.inside(to, a.ID), b.Kind == Dir && t.inside(dir, b.ID):
+		return Invalid
+	}
+	t.leave(now, dir, name, a.ID)
+	t.leave(now, to, toName, b.ID)
+	t.enter(now, dir, name, b.ID)
+	t.enter(now, to, toName, a.ID)
+	return nil
+}

@@ -1,0 +1,120 @@
+package namespace
+
+import (
+	"cmp"
+	"math"
+)
+
+// LockMode is what a lock allows others.
+type LockMode uint8
+
+// The modes.
+const (
+	Unlocked LockMode = iota
+	Shared
+	Exclusive
+)
+
+// Lock is an advisory lock on the bytes of a file from Start up to, but not including, End.
+type Lock struct {
+	ID      Inode    `cbor:"1,keyasint,omitempty"`
+	Flock   bool     `cbor:"2,keyasint,omitempty"` // as by flock(2); such locks and those of fcntl(2) ignore each other
+	Session Session  `cbor:"3,keyasint,omitempty"`
+	Owner   uint64   `cbor:"4,keyasint,omitempty"` // within the session
+	Start   int64    `cbor:"5,keyasint,omitempty"`
+	End     int64    `cbor:"6,keyasint,omitempty"` // math.MaxInt64: however long the file gets
+	Mode    LockMode `cbor:"7,keyasint,omitempty"`
+	PID     uint32   `cbor:"8,keyasint,omitempty"` // on the owner's host; for information
+}
+
+// Valid reports whether the range and the mode are possible.
+func (l *Lock) Valid() bool { return l.Start >= 0 && l.Start < l.End && l.Mode <= Exclusive }
+
+func (l *Lock) sameOwner(o *Lock) bool {
+	return l.ID == o.ID && l.Flock == o.Flock && l.Session == o.Session && l.Owner == o.Owner
+}
+
+func lockLess(a, b Lock) bool {
+	if a.ID == b.ID && a.Flock != b.Flock {
+		return b.Flock
+	}
+	return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.Session, b.Session), cmp.Compare(a.Owner, b.Owner), cmp.Compare(a.Start, b.Start)) < 0
+}
+
+// Locks are the locks on a tree's files. Those of one owner do not overlap, and touch only if their modes differ.
+type Locks struct{ t *Tree }
+
+// LocksOf returns those of a tree.
+func LocksOf(t *Tree) Locks { return Locks{t} }
+
+func (l Locks) of(id Inode) []Lock {
+	all, _ := upTo(math.MaxInt, l.t.locks, Lock{ID: id}, func(o Lock) bool { return o.ID == id })
+	return all
+}
+
+// Conflict returns another owner's lock that is in the way of one; nil if there is none.
+func (l Locks) Conflict(want Lock) (found *Lock) {
+	l.t.locks.Ascend(Lock{ID: want.ID, Flock: want.Flock}, func(o Lock) bool {
+		if o.ID != want.ID || o.Flock != want.Flock || want.Mode == Unlocked {
+			return false
+		}
+		if !o.sameOwner(&want) && o.Start < want.End && want.Start < o.End && max(o.Mode, want.Mode) == Exclusive {
+			found = new(o)
+		}
+		return found == nil
+	})
+	return found
+}
+
+// Set gives a range of an owner a mode, in place of what it had there, and reports whether the owner has any lock on the
+// file afterwards. Unlocking never fails.
+func (l Locks) Set(want Lock) (holds bool, err error) {
+	first := want
+	first.Start = 0
+	own, _ := upTo(math.MaxInt, l.t.locks, first, func(o Lock) bool { return o.sameOwner(&want) })
+	switch {
+	case l.Conflict(want) != nil:
+		return len(own) > 0, Locked
+	case want.Mode != Unlocked && l.t.locks.Len() >= MaxLocks && len(l.of(want.ID)) >= MaxLocks:
+		return len(own) > 0, TooMany
+	}
+	merged := want
+	for _, o := range own {
+		if o.End < want.Start || o.Start > want.End {
+			holds = true
+			continue
+		}
+		l.t.locks.Delete(o)
+		if o.Mode == want.Mode {
+			merged.Start, merged.End = min(merged.Start, o.Start), max(merged.End, o.End)
+			continue
+		}
+		before, after := o, o
+		before.End, after.Start = want.Start, want.End
+		for _, rest := range []Lock{before, after} {
+			if rest.Valid() {
+				l.t.locks.Set(rest)
+				holds = true
+			}
+		}
+	}
+	if want.Mode != Unlocked {
+		l.t.locks.Set(merged)
+	}
+	return holds || want.Mode != Unlocked, nil
+}
+
+// End releases the locks of a session.
+func (l Locks) End(s Session) {
+	for _, o := range l.t.locks.Items() {
+		if o.Session == s {
+			l.t.locks.Delete(o)
+		}
+	}
+}
+
+func (l Locks) forget(id Inode) {
+	for _, o := range l.of(id) {
+		l.t.locks.Delete(o)
+	}
+}

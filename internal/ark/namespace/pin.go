@@ -1,0 +1,78 @@
+package namespace
+
+// Pin says that a session reads a file, which therefore stays whatever happens to its names.
+type Pin struct {
+	Session Session `cbor:"1,keyasint"`
+	ID      Inode   `cbor:"2,keyasint"`
+}
+
+func pinLess(a, b Pin) bool { return a.Session < b.Session || a.Session == b.Session && a.ID < b.ID }
+
+// Pins are the readers' leases. A reader need not pin a file at once: a removed file can be pinned until it is condemned.
+type Pins struct{ t *Tree }
+
+// PinsOf returns those of a tree.
+func PinsOf(t *Tree) Pins { return Pins{t} }
+
+// Stat is [Tree.Stat] for a client that has the inode's number. It returns Stale once the inode is being collected.
+func (p Pins) Stat(id Inode) (Attr, error) {
+	a, err := p.t.Stat(id)
+	if err != nil || a.Names == 0 && id != Root && (a.Kind == Dir || p.condemned(id)) {
+		return Attr{}, Stale
+	}
+	return a, nil
+}
+
+func (p Pins) condemned(id Inode) bool {
+	r, _ := p.t.removed.Get(Removed{ID: id})
+	return r.Condemned
+}
+
+// Pin pins a file, unless it is pinned by the session already, or stale.
+func (p Pins) Pin(s Session, id Inode) {
+	if a, err := p.Stat(id); err != nil || a.Kind != File {
+		return
+	}
+	if _, had := p.t.pins.Set(Pin{s, id}); !had {
+		p.t.edit(id, func(a *Attr) { a.Open, a.Readers = a.Open+1, a.Readers+1 })
+	}
+}
+
+// Unpin takes a pin back, if there is one.
+func (p Pins) Unpin(s Session, id Inode) {
+	if _, had := p.t.pins.Delete(Pin{s, id}); had {
+		p.t.edit(id, func(a *Attr) { a.Open, a.Readers = a.Open-1, a.Readers-1 })
+	}
+}
+
+// End takes back up to limit pins of a session, and says whether there are more.
+func (p Pins) End(s Session, limit int) (more bool) {
+	all, more := upTo(limit, p.t.pins, Pin{Session: s}, func(o Pin) bool { return o.Session == s })
+	for _, o := range all {
+		p.Unpin(s, o.ID)
+	}
+	return more
+}
+
+// Open is [Tree.Open] for any file that can be pinned.
+func (p Pins) Open(s Session, id Inode) (Attr, error) {
+	if _, err := p.Stat(id); err != nil {
+		return Attr{}, err
+	}
+	if _, err := p.t.file(id); err != nil {
+		return Attr{}, err
+	}
+	p.t.open(s, id)
+	return p.t.Stat(id)
+}
+
+// Condemn marks a removed inode for collection, and reports false if somebody has it open or it is not removed.
+func (p Pins) Condemn(id Inode) bool {
+	r, removed := p.t.removed.Get(Removed{ID: id})
+	if a, _ := p.t.Stat(id); !removed || a.Open > 0 {
+		return false
+	}
+	r.Condemned = true
+	p.t.removed.Set(r)
+	return true
+}

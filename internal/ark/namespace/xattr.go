@@ -1,0 +1,80 @@
+package namespace
+
+import "strings"
+
+// Xattr is an extended attribute.
+type Xattr struct {
+	ID    Inode  `cbor:"1,keyasint"`
+	Name  string `cbor:"2,keyasint"`
+	Value string `cbor:"3,keyasint,omitempty"`
+}
+
+func xattrLess(a, b Xattr) bool { return a.ID < b.ID || a.ID == b.ID && a.Name < b.Name }
+
+// Xattrs are the extended attributes of a tree's inodes.
+type Xattrs struct{ t *Tree }
+
+// XattrsOf returns those of a tree.
+func XattrsOf(t *Tree) Xattrs { return Xattrs{t} }
+
+// Get returns the value of one.
+func (x Xattrs) Get(id Inode, name string) (string, error) {
+	one, ok := x.t.xattrs.Get(Xattr{ID: id, Name: name})
+	if !ok {
+		return "", NoAttribute
+	}
+	return one.Value, nil
+}
+
+// All returns those of an inode, by name.
+func (x Xattrs) All(id Inode) []Xattr {
+	all, _ := upTo(MaxXattrs, x.t.xattrs, Xattr{ID: id}, func(o Xattr) bool { return o.ID == id })
+	return all
+}
+
+// CheckXattr says why no inode can have an attribute with a name and a value of so many bytes.
+func CheckXattr(name string, valueBytes int) error {
+	switch {
+	case len(name) > MaxXattrName:
+		return TooLong
+	case name == "" || strings.Contains(name, "\x00"):
+		return Invalid
+	case valueBytes > MaxXattrValue:
+		return TooLarge
+	}
+	return nil
+}
+
+// Set adds or replaces one, of an inode that exists.
+func (x Xattrs) Set(now int64, one Xattr) error {
+	if err := CheckXattr(one.Name, len(one.Value)); err != nil {
+		return err
+	}
+	count, bytes := uint32(1), len(one.Name)+len(one.Value)
+	for _, o := range x.All(one.ID) {
+		if o.Name != one.Name {
+			count, bytes = count+1, bytes+len(o.Name)+len(o.Value)
+		}
+	}
+	if count > MaxXattrs || bytes > MaxXattrBytes {
+		return TooMany
+	}
+	x.t.xattrs.Set(one)
+	x.t.edit(one.ID, func(a *Attr) { a.Xattrs, a.Changed = count, now })
+	return nil
+}
+
+// Remove removes one.
+func (x Xattrs) Remove(now int64, id Inode, name string) error {
+	if _, ok := x.t.xattrs.Delete(Xattr{ID: id, Name: name}); !ok {
+		return NoAttribute
+	}
+	x.t.edit(id, func(a *Attr) { a.Xattrs, a.Changed = a.Xattrs-1, now })
+	return nil
+}
+
+func (x Xattrs) forget(id Inode) {
+	for _, o := range x.All(id) {
+		x.t.xattrs.Delete(o)
+	}
+}

@@ -1,0 +1,3 @@
+package settle
+
+const chainsAtOnce = 64 // that are asked about one file

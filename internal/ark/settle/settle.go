@@ -1,0 +1,102 @@
+// Package settle brings a file's chunks and its metadata into agreement: it cuts the chunks after a truncation, and
+// measures them after a writer has gone. See namespace.Contents.
+//
+// Any number of clients and the metadata leader may settle the same file at once, and stop at any point.
+package settle
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// Cluster is the running file system.
+type Cluster interface {
+	// Fleet is the topology as last heard.
+	Fleet() topology.Fleet
+	// Call sends a request to the server of a target; see wire.Link.Call.
+	Call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error)
+	// Do has the metadata servers carry out a command.
+	Do(ctx context.Context, c *wire.Command) (*wire.Done, error)
+}
+
+// Step makes one attempt at what an unsettled file needs next, and returns its attributes afterwards.
+func Step(ctx context.Context, c Cluster, a namespace.Attr) (namespace.Attr, error) {
+	cmd := &wire.Command{Do: wire.Trimmed, Level: topology.LevelPOSIX, Inode: a.ID, Cuts: a.Cuts}
+	var err error
+	if a.TrimTo != 0 {
+		_, err = send(ctx, c, &a, namespace.Range{Start: a.Length, End: a.TrimTo}, false)
+	} else {
+		cmd.Do, cmd.ID = wire.Recovered, a.Recover
+		cmd.Written, err = Measure(ctx, c, &a, namespace.Range{Start: a.Length, End: a.MaxLength()})
+		cmd.Written = join(cmd.Written)
+	}
+	if err != nil {
+		return a, err
+	}
+	d, err := c.Do(ctx, cmd)
+	switch {
+	case err != nil:
+		return a, err
+	case d.Error != 0 || len(d.Files) == 0:
+		return a, cmp.Or(d.Error, namespace.Stale)
+	}
+	return d.Files[0], nil
+}
+
+// Measure returns, in order, a range for each chunk of a file that touches r, and perhaps for later ones. No trim up to
+// a.Cuts will cut these chunks afterwards.
+func Measure(ctx context.Context, c Cluster, a *namespace.Attr, r namespace.Range) ([]namespace.Range, error) {
+	all, err := send(ctx, c, a, r, true)
+	slices.SortFunc(all, func(a, b namespace.Range) int { return cmp.Compare(a.Start, b.Start) })
+	return all, err
+}
+
+// join makes one of ranges that touch. The last ones are kept if there are too many for a command: they give the length.
+func join(ranges []namespace.Range) (all []namespace.Range) {
+	for _, r := range ranges {
+		if n := len(all); n > 0 && all[n-1].End == r.Start {
+			all[n-1].End = r.End
+		} else {
+			all = append(all, r)
+		}
+	}
+	return all[max(0, len(all)-wire.MaxRanges):]
+}
+
+// send asks the heads of the chains that a range of a file is on.
+func send(ctx context.Context, c Cluster, a *namespace.Attr, r namespace.Range, measure bool) (all []namespace.Range, err error) {
+	f, size := c.Fleet(), int64(a.Layout.ChunkBytes)
+	if int(a.Layout.Table) >= len(f.Tables) {
+		return nil, fmt.Errorf("chain table %d is not known yet", a.Layout.Table)
+	}
+	var g errgroup.Group
+	var mu sync.Mutex
+	g.SetLimit(chainsAtOnce)
+	table, first := f.Tables[a.Layout.Table].Chains, r.Start/size
+	for i := first; i*size < r.End && i-first < int64(a.Layout.Stripe); i++ {
+		chain := &f.Chains[table[a.Layout.Chain(uint64(i), len(table))]]
+		g.Go(func() error {
+			if !chain.Writable() {
+				return fmt.Errorf("chain %d is not writable: see gopherwood ark status", chain.ID)
+			}
+			q := &wire.Trimming{FileSystem: f.ID, Chain: chain.ID, Inode: a.ID, ChunkBytes: size, Cuts: a.Cuts, Length: r.Start, Measure: measure}
+			var m wire.Measured
+			_, err := c.Call(ctx, chain.Head(), wire.Trim, q, nil, &m, nil)
+			mu.Lock()
+			defer mu.Unlock()
+			all = append(all, m.Written...)
+			return err
+		})
+	}
+	err = g.Wait()
+	return all, err
+}

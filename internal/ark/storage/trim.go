@@ -1,0 +1,80 @@
+package storage
+
+import (
+	"sync"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
+)
+
+// trimmer cuts or measures the chunks of a file, as the head of their chain.
+type trimmer struct{ s *Server }
+
+func (tr trimmer) serve(r *wire.Request) error {
+	q := &wire.Trimming{}
+	if err := r.Decode(codec.Exact{V: q}); err != nil {
+		return err
+	}
+	if q.Length < 0 || q.ChunkBytes <= 0 || q.ChunkBytes > chunkstore.MaxChunkBytes {
+		return wire.Refused(wire.Invalid, "length %d or chunk size %d is out of range", q.Length, q.ChunkBytes)
+	}
+	if tr.s.foreign(q.FileSystem) {
+		return wire.ErrForeign
+	}
+	t := tr.s.targets.forClients(q.Chain)
+	if t == nil || !t.leads() {
+		return wire.Refused(wire.NotReady, "this server is not the head of chain %d", q.Chain)
+	}
+	tr.s.tasks.Go(func() {
+		if m, ok := tr.run(t, q); ok {
+			r.Answer(m, nil, nil)
+		} else {
+			r.Refuse(wire.Refused(wire.NotReady, "chain %d has changed", q.Chain))
+		}
+	})
+	return nil
+}
+
+// leads says whether the target is the head of its chain, and has every acknowledged write.
+func (t *target) leads() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	me, _ := t.chain.Member(t.id)
+	return t.core.Current(t.s.now()) && t.chain.Head() == t.id && !me.Fenced
+}
+
+func (tr trimmer) run(t *target, q *wire.Trimming) (m *wire.Measured, ok bool) {
+	m, ok = &wire.Measured{}, true // guarded by t.mu
+	var all sync.WaitGroup
+	free := make(chan struct{}, purgesAtOnce)
+	for _, chunk := range t.disk.Chunks(t.id, wire.Chunks(q.Inode)) {
+		_, index := wire.SplitChunkID(chunk)
+		start := int64(index) * q.ChunkBytes
+		keep := max(0, q.Length-start)
+		if keep >= q.ChunkBytes {
+			continue
+		}
+		if q.Measure {
+			keep = chunkstore.MaxChunkBytes
+		} else if c := t.disk.Describe(t.id, chunk); max(c.Length, c.Pending) <= keep {
+			continue
+		}
+		free <- struct{}{}
+		all.Add(1)
+		t.ask(func(a chain.Answer) {
+			ok = ok && a.Outcome == chain.OK
+			if n := t.disk.Describe(t.id, chunk).Length; q.Measure && n > 0 {
+				m.Written = append(m.Written, namespace.Range{Start: start, End: start + n})
+			}
+			<-free
+			all.Done()
+		}, func(core *chain.Target, now int64, from any) {
+			core.Write(now, chain.Write{Chain: t.chain.Version, Chunk: chunk, Change: chain.Change{Truncate: true, Offset: keep}, Cuts: q.Cuts, Trim: true, From: from})
+		})
+	}
+	all.Wait()
+	return m, ok
+}
