@@ -27,7 +27,8 @@ func (a Attributes) update() *namespace.Update {
 		u.Mode = new(unixmode.Bits(*a.Mode))
 	}
 	if !a.ModTime.IsZero() {
-		u.Modified, u.ModifiedNs = new(a.ModTime.UnixMilli()), uint32(a.ModTime.Nanosecond()%int(time.Millisecond))
+		ms, ns := unixmode.SplitTime(a.ModTime)
+		u.Modified, u.ModifiedNs = &ms, ns
 	}
 	if u == (namespace.Update{}) {
 		return nil

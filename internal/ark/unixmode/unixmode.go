@@ -1,4 +1,5 @@
 // Package unixmode converts between fs.FileMode and the notations of Unix: the bits of chmod(2), and the text of ls -l.
+// It also converts times to the form in which Ark stores them.
 package unixmode
 
 import "io/fs"

@@ -1,0 +1,293 @@
+// Package filecache adds write-back and read-ahead to the open files of a client, within a budget of memory. All handles
+// of an inode share its state, so they see each other's writes at once.
+//
+// Consistency between clients is close-to-open: [Cache.Open] and a lock fetch the attributes, and [Handle.Sync] and an
+// unlock return when the data are durable and the length is reported. Any goroutine may use a Cache and a Handle.
+package filecache
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
+)
+
+// ErrClosed refuses a write after [Cache.Close].
+var ErrClosed = errors.New("the file system is being unmounted")
+
+// Config sets the budgets, in bytes.
+type Config struct {
+	Dirty  int64 // data that are not written back yet
+	Ahead  int64 // data that were read ahead
+	Logger *slog.Logger
+}
+
+// Cache has the open files of a client.
+type Cache struct {
+	cfg    Config
+	client *client.Client
+	ctx    context.Context // of what goes on in the background; the client's
+
+	dirty, sending atomic.Int64 // bytes; the second are part of the first
+	ahead, streams atomic.Int64 // bytes, and the handles that have some
+	written        event        // a write-back has ended
+	closed         atomic.Bool
+
+	mu      sync.Mutex // what follows, and file.handles
+	files   map[namespace.Inode]*file
+	handles map[*Handle]struct{}
+}
+
+// New returns a cache, which works until the client is closed.
+func New(c *client.Client, cfg Config) *Cache {
+	cache := &Cache{cfg: cfg, client: c, ctx: c.Context(), files: make(map[namespace.Inode]*file), handles: make(map[*Handle]struct{})}
+	go cache.run()
+	return cache
+}
+
+// Access is how a file is opened.
+type Access struct{ Writes, Appends bool }
+
+// Open opens a regular file, and fetches its attributes.
+func (c *Cache) Open(ctx context.Context, id namespace.Inode, how Access) (*Handle, error) {
+	for {
+		if f := c.share(id); f != nil {
+			if err := f.reopen(ctx, how.Writes); err != nil {
+				c.leave(f)
+				return nil, err
+			}
+			return c.handle(f, how), nil
+		}
+		core, err := c.openFirst(ctx, id, how.Writes)
+		if err != nil {
+			return nil, err
+		}
+		if f := c.add(core, how.Writes); f != nil {
+			return c.handle(f, how), nil
+		}
+		core.Release() // another handle was opened meanwhile
+	}
+}
+
+func (c *Cache) openFirst(ctx context.Context, id namespace.Inode, writes bool) (*client.File, error) {
+	if writes {
+		core, _, err := c.client.Writer(ctx, &wire.Command{Do: wire.Open, Inode: id})
+		return core, err
+	}
+	a, err := c.client.Stat(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	if a.Kind != namespace.File {
+		return nil, namespace.NotRegular
+	}
+	return c.client.Reader(a), nil
+}
+
+// Create carries out a wire.MakeAt that opens the file. It also returns the other inodes that it has changed.
+func (c *Cache) Create(ctx context.Context, cmd *wire.Command, how Access) (*Handle, []namespace.Attr, error) {
+	core, changed, err := c.client.Writer(ctx, cmd)
+	if err != nil {
+		return nil, nil, err
+	}
+	if !how.Writes {
+		core.StopWriting()
+	}
+	if f := c.add(core, how.Writes); f != nil {
+		return c.handle(f, how), changed, nil
+	}
+	defer core.Release()
+	h, err := c.Open(ctx, core.Attr().ID, how)
+	return h, changed, err
+}
+
+// share returns the open file of an inode, which is to be left; nil if there is none.
+func (c *Cache) share(id namespace.Inode) *file {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	f := c.files[id]
+	if f == nil || f.core.Obsolete() {
+		return nil
+	}
+	f.handles++
+	return f
+}
+
+// add enters a file that has just been opened; nil if the inode has one.
+func (c *Cache) add(core *client.File, writes bool) *file {
+	f := newFile(c, core, writes)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if old := c.files[f.id]; old != nil && !old.core.Obsolete() {
+		return nil
+	}
+	c.files[f.id] = f
+	return f
+}
+
+func (c *Cache) leave(f *file) {
+	c.mu.Lock()
+	f.handles--
+	last := f.handles == 0
+	if last && c.files[f.id] == f {
+		delete(c.files, f.id)
+	}
+	c.mu.Unlock()
+	if last {
+		f.core.Release()
+	}
+}
+
+// Observe takes attributes from the masters. It returns them with what has been written here, if the file is open.
+func (c *Cache) Observe(a namespace.Attr) namespace.Attr {
+	f := c.share(a.ID)
+	if f == nil {
+		return a
+	}
+	defer c.leave(f)
+	f.core.Observe(a)
+	return f.attr()
+}
+
+// Unchanged reports whether a file is open, and only this cache has changed its data since Edits had a value.
+func (c *Cache) Unchanged(id namespace.Inode, edits uint64) (open, unchanged bool) {
+	f := c.share(id)
+	if f == nil {
+		return false, false
+	}
+	defer c.leave(f)
+	return true, f.unchanged(edits)
+}
+
+// SetAttr applies set to an inode of any kind, after all that has been written to it.
+func (c *Cache) SetAttr(ctx context.Context, id namespace.Inode, set *namespace.Update) (namespace.Attr, error) {
+	if f := c.share(id); f != nil {
+		defer c.leave(f)
+		if applied, err := f.sync(ctx, set); applied || err != nil {
+			return f.attr(), err
+		}
+	}
+	changed, err := c.client.Change(ctx, &wire.Command{Do: wire.Sync, Inode: id, Set: set})
+	if err != nil {
+		return namespace.Attr{}, err
+	}
+	return c.Observe(changed[0]), nil
+}
+
+// Truncate gives a regular file a length, and applies set, which may be nil.
+func (c *Cache) Truncate(ctx context.Context, id namespace.Inode, length int64, set *namespace.Update) (namespace.Attr, error) {
+	h, err := c.Open(ctx, id, Access{})
+	if err != nil {
+		return namespace.Attr{}, err
+	}
+	defer h.Close()
+	err = h.f.truncate(ctx, length, set)
+	return h.Attr(), err
+}
+
+func (c *Cache) open() []*Handle {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Collect(maps.Keys(c.handles))
+}
+
+// Flush syncs all files. It also fails if an open file has lost data before.
+func (c *Cache) Flush(ctx context.Context) error {
+	all := c.open()
+	errs := make([]error, len(all))
+	var syncs sync.WaitGroup
+	for i, h := range all {
+		if h.how.Writes {
+			syncs.Go(func() { errs[i] = h.Sync(ctx) })
+		}
+	}
+	syncs.Wait()
+	for _, err := range errs {
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Close refuses further writes, and flushes.
+func (c *Cache) Close(ctx context.Context) error {
+	c.closed.Store(true)
+	return c.Flush(ctx)
+}
+
+// run writes back what has been dirty for long, and drops what was read ahead in vain.
+func (c *Cache) run() {
+	clock := time.NewTicker(tick)
+	defer clock.Stop()
+	for {
+		select {
+		case <-clock.C:
+		case <-c.ctx.Done():
+			return
+		}
+		for _, h := range c.open() {
+			h.stream.expire()
+			if h.how.Writes {
+				h.f.syncIfDue()
+			}
+		}
+	}
+}
+
+// event wakes those who wait for something to happen. The zero value is ready for use.
+type event struct {
+	mu   sync.Mutex
+	next chan struct{}
+}
+
+// after returns what the next signal closes.
+func (e *event) after() <-chan struct{} {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.next == nil {
+		e.next = make(chan struct{})
+	}
+	return e.next
+}
+
+func (e *event) signal() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.next != nil {
+		close(e.next)
+		e.next = nil
+	}
+}
+
+// await receives from a channel, unless ctx ends first.
+func await(ctx context.Context, ready <-chan struct{}) error {
+	select {
+	case <-ready:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// turn is a mutex for which one can stop waiting.
+type turn chan struct{}
+
+func (t turn) take(ctx context.Context) error {
+	select {
+	case t <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+func (t turn) give() { <-t }

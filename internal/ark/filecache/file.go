@@ -1,0 +1,229 @@
+package filecache
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/unixmode"
+)
+
+// file is an inode that is open.
+type file struct {
+	c       *Cache
+	id      namespace.Inode
+	core    *client.File
+	handles int // guarded by Cache.mu
+
+	turn      turn // of those who sync, truncate, or change writers
+	writers   int
+	appending turn // of those who reserve a range for appended data
+	locking   turn
+	syncing   atomic.Bool   // in the background
+	edits     atomic.Uint64 // here: what was read ahead before one is old
+
+	mu       sync.Mutex // what follows
+	dirty    writeBack
+	tail     []byte    // appended, and without a range yet
+	placing  int64     // bytes of it that are getting one
+	modified time.Time // of the last write, until it is reported
+	since    time.Time // of the first one
+	failures uint64    // of write-back
+	failure  error     // the last
+	lockers  map[lockOwner]*Handle
+}
+
+func newFile(c *Cache, core *client.File, writes bool) *file {
+	f := &file{c: c, id: core.Attr().ID, core: core, handles: 1, turn: make(turn, 1), appending: make(turn, 1), locking: make(turn, 1)}
+	if f.dirty.f = f; writes {
+		f.writers = 1
+	}
+	return f
+}
+
+// reopen fetches the attributes for another handle.
+func (f *file) reopen(ctx context.Context, writes bool) error {
+	if !writes {
+		return f.core.Refresh(ctx)
+	}
+	if err := f.turn.take(ctx); err != nil {
+		return err
+	}
+	defer f.turn.give()
+	var err error
+	if f.writers == 0 {
+		err = f.core.StartWriting(ctx)
+	} else if err = f.core.Refresh(ctx); err == nil {
+		err = f.core.CatchUp(ctx)
+	}
+	if err == nil {
+		f.writers++
+	}
+	return err
+}
+
+// stopWriting takes a writer away.
+func (f *file) stopWriting() {
+	if f.turn.take(f.c.ctx) != nil {
+		return
+	}
+	defer f.turn.give()
+	if f.writers--; f.writers == 0 {
+		f.core.StopWriting()
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.modified = time.Time{}
+	}
+}
+
+// attr returns the attributes with all that has been written here.
+func (f *file) attr() namespace.Attr {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.attrLocked()
+}
+
+func (f *file) attrLocked() namespace.Attr {
+	a := f.core.Attr()
+	a.Length = max(a.Length, f.dirty.end) + f.placing + int64(len(f.tail))
+	if !f.modified.IsZero() {
+		a.Modified, a.ModifiedNs = unixmode.SplitTime(f.modified)
+		a.Changed = max(a.Changed, a.Modified)
+	}
+	return a
+}
+
+// unchanged reports whether the file has the data that it had when Edits had a value, and those written here since.
+func (f *file) unchanged(edits uint64) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.failures == 0 && f.core.Unchanged(edits)
+}
+
+// touchLocked notes a write.
+func (f *file) touchLocked() {
+	now := time.Now()
+	if f.modified.IsZero() {
+		f.since = now
+	}
+	f.modified = now
+	f.edits.Add(1)
+}
+
+// failLocked notes that data are lost. What has not been sent goes too: it would leave holes, or wait as long in vain.
+func (f *file) failLocked(err error) {
+	f.c.cfg.Logger.Error("write-back failed; programs that have the file open get the error", "inode", uint64(f.id), "err", err)
+	f.failures, f.failure = f.failures+1, err
+	f.dirty.discardLocked()
+	f.c.dirty.Add(-int64(len(f.tail)))
+	f.tail = nil
+	f.edits.Add(1)
+}
+
+// sync writes back and reports what has been written so far. It reports whether there was anything, and has applied set,
+// which may be nil, with it. A failed write-back is not its error, but the handles'.
+func (f *file) sync(ctx context.Context, set *namespace.Update) (applied bool, err error) {
+	if err := f.turn.take(ctx); err != nil {
+		return false, err
+	}
+	defer f.turn.give()
+	return f.syncInTurn(ctx, set)
+}
+
+func (f *file) syncInTurn(ctx context.Context, set *namespace.Update) (applied bool, err error) {
+	f.mu.Lock()
+	modified := f.modified
+	f.mu.Unlock()
+	if modified.IsZero() {
+		return false, nil
+	}
+	if err := f.placeTail(ctx); err != nil {
+		return false, err
+	}
+	if err := f.dirty.flush(ctx, 0, -1); err != nil {
+		return false, err
+	}
+	var all namespace.Update
+	if set != nil {
+		all = *set
+	}
+	if all.Modified == nil {
+		ms, ns := unixmode.SplitTime(modified)
+		all.Modified, all.ModifiedNs = &ms, ns
+	}
+	if err := f.core.Sync(ctx, &all); err != nil {
+		return false, err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.since = time.Now(); f.modified.Equal(modified) && !f.core.Unreported() && f.dirty.bytes == 0 && len(f.tail) == 0 && f.placing == 0 {
+		f.modified = time.Time{}
+	}
+	return true, nil
+}
+
+// syncIfDue syncs in the background, if the writers pause or have gone on for long.
+func (f *file) syncIfDue() {
+	f.mu.Lock()
+	due := !f.modified.IsZero() && (time.Since(f.modified) > idleAfter || time.Since(f.since) > maxAge)
+	f.mu.Unlock()
+	if due && !f.core.Lost() && !f.syncing.Swap(true) {
+		go func() {
+			defer f.syncing.Store(false)
+			_, _ = f.sync(f.c.ctx, nil) // there is another time, and Handle.Sync has the last word
+		}()
+	}
+}
+
+func (f *file) truncate(ctx context.Context, length int64, set *namespace.Update) error {
+	if err := f.turn.take(ctx); err != nil {
+		return err
+	}
+	defer f.turn.give()
+	if _, err := f.syncInTurn(ctx, nil); err != nil {
+		return err
+	}
+	defer f.edits.Add(1)
+	return f.core.Truncate(ctx, length, set)
+}
+
+// placeTail reserves a range for what has been appended, and makes it dirty data there.
+func (f *file) placeTail(ctx context.Context) error {
+	f.mu.Lock()
+	none := len(f.tail) == 0 && f.placing == 0
+	f.mu.Unlock()
+	if none {
+		return nil
+	}
+	if err := f.appending.take(ctx); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	tail, end := f.tail, f.dirty.end
+	f.tail, f.placing = nil, int64(len(tail))
+	f.mu.Unlock()
+	if len(tail) == 0 {
+		f.appending.give()
+		return nil
+	}
+	placed := make(chan struct{})
+	go func() { // a range that has been reserved must be filled, even if the caller is interrupted
+		defer close(placed)
+		defer f.appending.give()
+		at, err := f.core.Reserve(f.c.ctx, end, int64(len(tail)))
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.c.dirty.Add(-f.placing)
+		if f.placing = 0; err != nil {
+			f.failLocked(err)
+		} else {
+			f.dirty.putLocked(tail, at)
+			f.edits.Add(1)
+		}
+		f.c.written.signal()
+	}()
+	return await(ctx, placed)
+}

@@ -1,0 +1,194 @@
+package filecache
+
+import (
+	"context"
+	"io/fs"
+	"sync/atomic"
+
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/namespace"
+)
+
+// Handle is one opening of a file.
+//
+// When a write-back fails, all handles that are open for writing return its error from then on: their data are not
+// durable, however often they are synced.
+type Handle struct {
+	f        *file
+	how      Access
+	failures uint64      // of the file, before it was opened
+	locked   atomic.Bool // at some time
+	stream   stream
+}
+
+func (c *Cache) handle(f *file, how Access) *Handle {
+	h := &Handle{f: f, how: how}
+	h.stream.f = f
+	f.mu.Lock()
+	h.failures = f.failures
+	f.mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.handles[h] = struct{}{}
+	return h
+}
+
+// Access is how it was opened.
+func (h *Handle) Access() Access { return h.how }
+
+// Attr returns the latest attributes, with all that has been written here.
+func (h *Handle) Attr() namespace.Attr { return h.f.attr() }
+
+// Unchanged reports whether only this cache has changed the file's data since Edits had a value.
+func (h *Handle) Unchanged(edits uint64) bool { return h.f.unchanged(edits) }
+
+// lost returns client.ErrSession if the handle depends on a session that has ended.
+func (h *Handle) lost() error {
+	if (h.how.Writes || h.locked.Load()) && h.f.core.Lost() {
+		return client.ErrSession
+	}
+	return nil
+}
+
+// failed returns why the handle's writes are not durable; nil if nothing is known to be wrong.
+func (h *Handle) failed() error {
+	h.f.mu.Lock()
+	defer h.f.mu.Unlock()
+	if h.how.Writes && h.f.failures != h.failures {
+		return h.f.failure
+	}
+	return h.lost()
+}
+
+// Read fills p, or as much of it as the file has.
+func (h *Handle) Read(ctx context.Context, p []byte, off int64) (int, error) {
+	f := h.f
+	if err := h.lost(); err != nil {
+		return 0, err
+	}
+	if err := f.placeTail(ctx); err != nil {
+		return 0, err
+	}
+	a := f.attr()
+	if p = p[:max(0, min(int64(len(p)), a.Length-off))]; len(p) == 0 {
+		return 0, nil
+	}
+	if err := h.stream.read(ctx, p, off, &a); err != nil {
+		return 0, err
+	}
+	return int(max(0, min(int64(len(p)), f.attr().Length-off))), nil // a read may find that the file has been truncated
+}
+
+// read fills p from the servers.
+func (f *file) read(ctx context.Context, p []byte, off int64) error {
+	if err := f.dirty.flush(ctx, off, off+int64(len(p))); err != nil {
+		return err
+	}
+	for size := f.core.ChunkBytes(); len(p) > 0; {
+		n := min(int64(len(p)), size-off%size)
+		if err := f.core.Read(ctx, uint32(off/size), off%size, p[:n]); err != nil {
+			return err
+		}
+		p, off = p[n:], off+n
+	}
+	return nil
+}
+
+// Write writes at an offset. The data are durable after Sync.
+func (h *Handle) Write(ctx context.Context, p []byte, off int64) error {
+	if err := h.f.placeTail(ctx); err != nil {
+		return err
+	}
+	return h.write(ctx, func(f *file) error {
+		if off < 0 || off > f.core.ChunkBytes()<<32-int64(len(p)) {
+			return namespace.TooLarge
+		}
+		f.dirty.putLocked(p, off)
+		return nil
+	})
+}
+
+// Append writes at the end of the file, wherever that is when the data are written back.
+func (h *Handle) Append(ctx context.Context, p []byte) error {
+	h.f.mu.Lock()
+	gathered := len(h.f.tail) >= appendBytes
+	h.f.mu.Unlock()
+	if gathered {
+		if err := h.f.placeTail(ctx); err != nil {
+			return err
+		}
+	}
+	return h.write(ctx, func(f *file) error {
+		f.tail = append(f.tail, p...)
+		f.c.dirty.Add(int64(len(p)))
+		return nil
+	})
+}
+
+// write calls put with the file locked, when there is room.
+func (h *Handle) write(ctx context.Context, put func(*file) error) error {
+	f := h.f
+	if !h.how.Writes {
+		return fs.ErrInvalid
+	}
+	if err := f.dirty.admit(ctx); err != nil {
+		return err
+	}
+	if err := h.failed(); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.c.closed.Load() {
+		return ErrClosed
+	}
+	err := put(f)
+	if err == nil {
+		f.touchLocked()
+	}
+	return err
+}
+
+// Sync returns when all that has been written to the file is durable, and other clients that open it will see it.
+func (h *Handle) Sync(ctx context.Context) error {
+	_, err := h.f.sync(ctx, nil)
+	if failure := h.failed(); failure != nil {
+		return failure
+	}
+	return err
+}
+
+// Truncate gives the file a length, and applies set, which may be nil.
+func (h *Handle) Truncate(ctx context.Context, length int64, set *namespace.Update) error {
+	if err := h.lost(); err != nil {
+		return err
+	}
+	return h.f.truncate(ctx, length, set)
+}
+
+// Extend makes the file at least so long. It reserves no space.
+func (h *Handle) Extend(ctx context.Context, length int64) error {
+	if err := h.Sync(ctx); err != nil || h.Attr().Length >= length {
+		return err
+	}
+	defer h.f.edits.Add(1)
+	return h.f.core.Extend(ctx, length)
+}
+
+// Close syncs, releases the locks that were last set through the handle, and ends its use. Who wants to know whether the
+// data are durable calls Sync before.
+func (h *Handle) Close() {
+	f, c := h.f, h.f.c
+	h.stream.drop()
+	if h.how.Writes {
+		_, _ = f.sync(c.ctx, nil) // then the masters recover the length
+	}
+	h.releaseLocks()
+	if h.how.Writes {
+		f.stopWriting()
+	}
+	c.mu.Lock()
+	delete(c.handles, h)
+	c.mu.Unlock()
+	c.leave(f)
+}

@@ -1,0 +1,19 @@
+package filecache
+
+import "time"
+
+const (
+	fileDirtyBytes = 32 << 20 // of one file, beyond which its writers wait
+	sendsAtOnce    = 64       // chunks of one file that are being written back
+	appendBytes    = 1 << 20  // that gather before their range is reserved
+
+	tick      = 250 * time.Millisecond
+	idleAfter = time.Second     // without a write, a file is written back and synced
+	maxAge    = 5 * time.Second // and at least so often
+
+	blockBytes  = 1 << 20         // that one request reads ahead
+	aheadAfter  = 512 << 10       // bytes in sequence, after which a handle reads ahead
+	maxAhead    = 16 << 20        // of one handle
+	reorderSpan = 2 << 20         // by which requests in sequence may be out of order
+	aheadIdle   = 5 * time.Second // after which what was read ahead is dropped
+)

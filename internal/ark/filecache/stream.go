@@ -1,0 +1,159 @@
+package filecache
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"gopherwood/internal/ark/buffer"
+	"gopherwood/internal/ark/namespace"
+)
+
+// stream reads ahead of a handle that reads in sequence: as far as it has come so, within its share of the budget.
+type stream struct {
+	f *file
+
+	mu     sync.Mutex // what follows, and those of blocks
+	next   int64      // where the last read ended
+	run    int64      // bytes in sequence
+	asked  int64      // blocks have been asked for up to here
+	last   time.Time
+	blocks map[int64]*block // by offset
+	edits  [2]uint64        // file.edits and Attr.Edits before the blocks were asked for
+}
+
+// block is data that are read ahead.
+type block struct {
+	data  []byte
+	err   error
+	done  chan struct{}
+	users int // the stream, the request, and readers
+	read  int // bytes that readers have taken
+}
+
+// read fills p. a are the file's attributes.
+func (s *stream) read(ctx context.Context, p []byte, off int64, a *namespace.Attr) error {
+	if !s.advance(off, int64(len(p)), a) {
+		return s.f.read(ctx, p, off)
+	}
+	for len(p) > 0 {
+		in := off % blockBytes
+		part := p[:min(int64(len(p)), blockBytes-in)]
+		if !s.copyFrom(ctx, off-in, part, int(in)) {
+			if err := s.f.read(ctx, part, off); err != nil {
+				return err
+			}
+		}
+		p, off = p[len(part):], off+int64(len(part))
+	}
+	return nil
+}
+
+// advance notes a read, asks for more blocks, and reports whether there are any.
+func (s *stream) advance(off, n int64, a *namespace.Attr) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	edits := s.f.edits.Load()
+	near := off == s.next || s.run > 0 && max(off-s.next, s.next-off) <= min(s.run+n, reorderSpan)
+	if !near || edits != s.edits[0] || !s.f.core.Unchanged(s.edits[1]) {
+		s.dropLocked()
+		s.run, s.next, s.edits = 0, off+n, [2]uint64{edits, a.Edits}
+		return false
+	}
+	if s.next > 0 {
+		s.run += n
+	}
+	s.next, s.last = max(s.next, off+n), time.Now()
+	for at := range s.blocks {
+		if at+blockBytes+reorderSpan <= off {
+			s.removeLocked(at)
+		}
+	}
+	if s.run >= aheadAfter {
+		s.fillLocked(a.Length)
+	}
+	return len(s.blocks) > 0
+}
+
+func (s *stream) fillLocked(length int64) {
+	c := s.f.c
+	window := min(2*s.run, maxAhead, max(c.cfg.Ahead/(c.streams.Load()+1), blockBytes))
+	s.asked = max(s.asked, (s.next+blockBytes-1)/blockBytes*blockBytes)
+	for ; s.asked < min(length, s.next+window) && c.ahead.Load()+blockBytes <= c.cfg.Ahead; s.asked += blockBytes {
+		at := s.asked
+		b := &block{data: buffer.Get(int(min(blockBytes, length-at))), done: make(chan struct{}), users: 2}
+		if s.blocks == nil {
+			s.blocks = make(map[int64]*block)
+		}
+		if s.blocks[at] = b; len(s.blocks) == 1 {
+			c.streams.Add(1)
+		}
+		c.ahead.Add(int64(cap(b.data)))
+		go func() {
+			b.err = s.f.read(c.ctx, b.data, at)
+			close(b.done)
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.releaseLocked(b)
+		}()
+	}
+}
+
+// copyFrom fills p from an offset of the block at a place, and reports whether it could.
+func (s *stream) copyFrom(ctx context.Context, at int64, p []byte, in int) bool {
+	s.mu.Lock()
+	b := s.blocks[at]
+	if b == nil {
+		s.mu.Unlock()
+		return false
+	}
+	b.users++
+	s.mu.Unlock()
+	ok := await(ctx, b.done) == nil && b.err == nil && in+len(p) <= len(b.data)
+	if ok {
+		copy(p, b.data[in:])
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if b.read += len(p); (!ok || b.read >= len(b.data)) && s.blocks[at] == b {
+		s.removeLocked(at)
+	}
+	s.releaseLocked(b)
+	return ok
+}
+
+func (s *stream) removeLocked(at int64) {
+	s.releaseLocked(s.blocks[at])
+	if delete(s.blocks, at); len(s.blocks) == 0 {
+		s.f.c.streams.Add(-1)
+	}
+}
+
+func (s *stream) releaseLocked(b *block) {
+	if b.users--; b.users == 0 {
+		s.f.c.ahead.Add(-int64(cap(b.data)))
+		buffer.Put(b.data)
+	}
+}
+
+func (s *stream) dropLocked() {
+	for at := range s.blocks {
+		s.removeLocked(at)
+	}
+	s.asked = 0
+}
+
+func (s *stream) drop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.dropLocked()
+}
+
+// expire drops the blocks of a reader that has paused.
+func (s *stream) expire() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.blocks) > 0 && time.Since(s.last) > aheadIdle {
+		s.dropLocked()
+	}
+}

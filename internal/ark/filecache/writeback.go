@@ -1,0 +1,195 @@
+package filecache
+
+import (
+	"context"
+
+	"gopherwood/internal/ark/buffer"
+	"gopherwood/internal/ark/chain"
+)
+
+// writeBack is the dirty data of a file. The batches of one chunk are sent one after the other, those of different chunks
+// at once. It is guarded by file.mu.
+type writeBack struct {
+	f       *file
+	chunks  map[uint32]*batch // the latest of each
+	slots   turn              // one for each batch that is on the wire
+	bytes   int64             // of all batches
+	sending int64             // of those that take no more
+	end     int64             // in the file, of the data since there last were none
+	next    int64             // where the last write ended
+}
+
+// admit waits until the file and the cache have room for more.
+func (w *writeBack) admit(ctx context.Context) error {
+	c := w.f.c
+	for {
+		if !w.crowded() && c.dirty.Load() < c.cfg.Dirty {
+			return nil
+		}
+		written := c.written.after()
+		full := c.dirty.Load() >= c.cfg.Dirty
+		if full && 2*c.sending.Load() < c.dirty.Load() {
+			for _, h := range c.open() {
+				h.f.relieve()
+			}
+		}
+		if !full && !w.crowded() {
+			return nil
+		}
+		if err := await(ctx, written); err != nil {
+			return err
+		}
+	}
+}
+
+// crowded reports whether the file has all the dirty data that it may have. Then most of them are being sent.
+func (w *writeBack) crowded() bool {
+	w.f.mu.Lock()
+	defer w.f.mu.Unlock()
+	crowded := w.bytes >= min(fileDirtyBytes, w.f.c.cfg.Dirty/2)
+	if crowded && 2*w.sending < w.bytes {
+		w.sendAllLocked()
+	}
+	return crowded
+}
+
+// relieve starts to write back all that the file has.
+func (f *file) relieve() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.dirty.sendAllLocked(); len(f.tail) > 0 && !f.syncing.Swap(true) {
+		go func() {
+			defer f.syncing.Store(false)
+			_ = f.placeTail(f.c.ctx) // it fails only when the client is closed
+		}()
+	}
+}
+
+func (w *writeBack) putLocked(p []byte, off int64) {
+	c, size := w.f.c, w.f.core.ChunkBytes()
+	if w.chunks == nil {
+		w.chunks, w.slots = make(map[uint32]*batch), make(turn, sendsAtOnce)
+	}
+	for len(p) > 0 {
+		index, in := uint32(off/size), off%size
+		n := min(int64(len(p)), size-in)
+		b := w.chunks[index]
+		if b == nil || b.done != nil {
+			b = &batch{before: b}
+			w.chunks[index] = b
+		}
+		reserve, had := 0, b.bytes
+		if in == 0 && off == w.next && off > 0 && c.dirty.Load()+size < c.cfg.Dirty { // a stream will fill the chunk
+			reserve = int(size)
+		}
+		b.put(p[:n], in, reserve)
+		w.bytes += b.bytes - had
+		c.dirty.Add(b.bytes - had)
+		streamed := in+n == size && (off == w.next || len(b.segments) == 1 && int64(len(b.segments[0].data)) == size)
+		if streamed || len(b.segments) == chain.MaxPieces {
+			w.sendLocked(index, b)
+		}
+		p, off = p[n:], off+n
+		w.next, w.end = off, max(w.end, off)
+	}
+}
+
+func (w *writeBack) sendAllLocked() {
+	for index, b := range w.chunks {
+		w.sendLocked(index, b)
+	}
+}
+
+// sendLocked starts to send a batch, unless that has been done.
+func (w *writeBack) sendLocked(index uint32, b *batch) {
+	if b.done != nil {
+		return
+	}
+	b.done = make(chan struct{})
+	w.sending += b.bytes
+	w.f.c.sending.Add(b.bytes)
+	go w.send(index, b, b.before)
+}
+
+func (w *writeBack) send(index uint32, b, before *batch) {
+	f, c := w.f, w.f.c
+	if before != nil {
+		<-before.done
+	}
+	w.slots <- struct{}{}
+	f.mu.Lock()
+	b.before = nil
+	dropped := b.dropped
+	f.mu.Unlock()
+	var err error
+	if !dropped {
+		change := b.change(f.core.ChunkBytes())
+		if err = f.core.Write(c.ctx, index, change); err == nil && len(change.Pieces) > 0 {
+			buffer.Put(change.Data)
+		}
+	}
+	w.slots.give()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err == nil { // otherwise somebody may still send the data
+		b.free()
+	}
+	if b.segments = nil; w.chunks[index] == b {
+		delete(w.chunks, index)
+	}
+	w.bytes, w.sending = w.bytes-b.bytes, w.sending-b.bytes
+	c.dirty.Add(-b.bytes)
+	c.sending.Add(-b.bytes)
+	if err != nil {
+		f.failLocked(err)
+	}
+	if w.bytes == 0 {
+		w.end = 0
+	}
+	close(b.done)
+	c.written.signal()
+}
+
+// discardLocked gives up all that is not on the wire.
+func (w *writeBack) discardLocked() {
+	for index, b := range w.chunks {
+		for one := b; one != nil; one = one.before {
+			one.dropped = true
+		}
+		w.sendLocked(index, b)
+	}
+}
+
+// flush waits until the data in a range of the file have been written back or given up. A negative to is no bound.
+func (w *writeBack) flush(ctx context.Context, from, to int64) error {
+	for _, done := range w.start(from, to) {
+		if err := await(ctx, done); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *writeBack) start(from, to int64) (pending []chan struct{}) {
+	w.f.mu.Lock()
+	defer w.f.mu.Unlock()
+	if to < 0 {
+		for index, b := range w.chunks {
+			w.sendLocked(index, b)
+			pending = append(pending, b.done)
+		}
+		return pending
+	}
+	size := w.f.core.ChunkBytes()
+	for start := from / size * size; start < to && len(w.chunks) > 0; start += size {
+		index := uint32(start / size)
+		for b := w.chunks[index]; b != nil; b = b.before {
+			if b.touches(from-start, to-start) {
+				w.sendLocked(index, b)
+				pending = append(pending, b.done)
+				break
+			}
+		}
+	}
+	return pending
+}

@@ -1,0 +1,148 @@
+package fusefs
+
+import (
+	"context"
+	"syscall"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/wire"
+)
+
+// fileTypes has the type bits of each kind of inode.
+var fileTypes = [...]uint32{
+	namespace.File: syscall.S_IFREG, namespace.Dir: syscall.S_IFDIR, namespace.Link: syscall.S_IFLNK, namespace.FIFO: syscall.S_IFIFO,
+	namespace.Socket: syscall.S_IFSOCK, namespace.CharDevice: syscall.S_IFCHR, namespace.BlockDevice: syscall.S_IFBLK,
+}
+
+// stamp converts a time for the kernel, which takes the seconds as signed.
+func stamp(ms int64, ns uint32) (uint64, uint32) {
+	t := time.UnixMilli(ms).Add(time.Duration(ns))
+	return uint64(t.Unix()), uint32(t.Nanosecond())
+}
+
+func (m *mount) fill(a *namespace.Attr, out *fuse.Attr) {
+	*out = fuse.Attr{
+		Ino: uint64(a.ID), Size: uint64(a.Length), Blocks: uint64(a.Length-a.Holes+blockBytes-1) / blockBytes * (blockBytes / 512), Blksize: ioBytes,
+		Mode: fileTypes[a.Kind] | a.Mode&namespace.ModeBits, Nlink: a.Names, Owner: fuse.Owner{Uid: a.UID, Gid: a.GID},
+		Rdev: a.Minor&0xff | a.Major<<8&0xfff00 | a.Minor&^0xff<<12,
+	}
+	out.Mtime, out.Mtimensec = stamp(a.Modified, a.ModifiedNs)
+	out.Ctime, out.Ctimensec = stamp(a.Changed, 0)
+	if out.Atime, out.Atimensec = out.Mtime, out.Mtimensec; a.HasAccessed {
+		out.Atime, out.Atimensec = stamp(a.Accessed, a.AccessedNs)
+	}
+	switch {
+	case a.Kind == namespace.Link:
+		out.Size = uint64(len(a.Target))
+	case a.Kind == namespace.Dir && (a.Names > 0 || a.ID == namespace.Root):
+		out.Size, out.Nlink = blockBytes, 2+a.Subdirs
+	}
+	if o := m.cfg.Owner; o != nil && a.UID == 0 {
+		if out.Uid = o.UID; a.GID == 0 {
+			out.Gid = o.GID
+		}
+	}
+}
+
+// left is for how long what was asked for at a time may still be cached.
+func (m *mount) left(asked time.Time) time.Duration {
+	return max(0, m.cfg.CacheTimeout-time.Since(asked))
+}
+
+// enter gives the kernel a name for an inode, as of a time.
+func (m *mount) enter(a namespace.Attr, asked time.Time, out *fuse.EntryOut) {
+	a = m.current(m.known.fetched(a, asked))
+	m.known.with(a.ID, func(i *inode) { i.looked, i.lookedAt = versionOf(&a), time.Now() })
+	out.NodeId = uint64(a.ID)
+	out.SetEntryTimeout(m.left(asked))
+	out.SetAttrTimeout(m.left(asked))
+	m.fill(&a, &out.Attr)
+}
+
+// current adds what has been written here to a file's attributes. If they show that another client has changed an open
+// file, the kernel is to drop its pages.
+func (m *mount) current(a namespace.Attr) namespace.Attr {
+	if a.Kind != namespace.File {
+		return a
+	}
+	a = m.cache.Observe(a)
+	if i := m.known.get(a.ID); i.hasPages && i.pages != a.Edits {
+		if open, unchanged := m.cache.Unchanged(a.ID, i.pages); open && !unchanged {
+			go m.dropPages(a.ID, a.Edits) // the caller may hold their locks
+		}
+	}
+	return a
+}
+
+// dropPages has the kernel drop a file's pages and attributes, which are older than a value of Edits.
+func (m *mount) dropPages(id namespace.Inode, edits uint64) {
+	_ = m.server.InodeNotify(uint64(id), 0, 0) // then it does not have the inode
+	m.known.with(id, func(i *inode) { i.pages, i.hasPages = edits, true })
+}
+
+// stat returns an inode's attributes, at most Config.CacheTimeout old, and when they were asked for.
+func (m *mount) stat(ctx context.Context, id namespace.Inode) (namespace.Attr, time.Time, error) {
+	if i := m.known.get(id); m.left(i.fetched) > 0 {
+		return m.current(i.attr), i.fetched, nil
+	}
+	asked := time.Now()
+	a, err := m.client.Stat(ctx, id)
+	if err != nil {
+		return a, asked, err
+	}
+	return m.current(m.known.fetched(a, asked)), asked, nil
+}
+
+// change carries out a command, and returns the inode that it was about and when it was sent.
+func (m *mount) change(ctx context.Context, cmd *wire.Command) (namespace.Attr, time.Time, error) {
+	asked := time.Now()
+	changed, err := m.client.Change(ctx, cmd)
+	if err != nil {
+		return namespace.Attr{}, asked, err
+	}
+	for _, a := range changed {
+		m.known.changed(a, asked)
+	}
+	if len(changed) == 0 {
+		return namespace.Attr{}, asked, syscall.EIO
+	}
+	return changed[0], asked, nil
+}
+
+// withoutPrivileges is a mode after its file has been written or given away.
+func withoutPrivileges(mode uint32) uint32 {
+	if mode&syscall.S_IXGRP != 0 {
+		mode &^= syscall.S_ISGID
+	}
+	return mode &^ syscall.S_ISUID
+}
+
+// updateOf returns what a request sets besides the length; nil if nothing.
+func updateOf(in *fuse.SetAttrIn) *namespace.Update {
+	var u namespace.Update
+	if mode, ok := in.GetMode(); ok {
+		u.Mode = new(mode & namespace.ModeBits)
+	}
+	if uid, ok := in.GetUID(); ok {
+		u.UID = &uid
+	}
+	if gid, ok := in.GetGID(); ok {
+		u.GID = &gid
+	}
+	if t, ok := in.GetMTime(); ok {
+		ms, ns := unixmode.SplitTime(t)
+		u.Modified, u.ModifiedNs = &ms, ns
+	}
+	if t, ok := in.GetATime(); ok {
+		ms, ns := unixmode.SplitTime(t)
+		u.Accessed, u.AccessedNs = &ms, ns
+	}
+	if u == (namespace.Update{}) {
+		return nil
+	}
+	return &u
+}

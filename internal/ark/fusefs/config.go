@@ -1,0 +1,18 @@
+package fusefs
+
+import (
+	"log/slog"
+	"time"
+)
+
+// Config describes a mount.
+type Config struct {
+	Memory       int64         // bytes for the whole process; 0: DefaultMemory
+	CacheTimeout time.Duration // for which names and attributes are cached; 0: not at all
+	ReadOnly     bool
+	Owner        *Owner // is shown in place of root; nil: root is
+	Logger       *slog.Logger
+}
+
+// Owner is a user and a group.
+type Owner struct{ UID, GID uint32 }

@@ -1,0 +1,148 @@
+package fusefs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/filecache"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// FS is the file system: a fuse.RawFileSystem. Each group of requests has a type of its own.
+type FS struct {
+	names
+	dirs
+	files
+	locks
+	xattrs
+	unsupported
+	m *mount
+}
+
+var _ fuse.RawFileSystem = (*FS)(nil)
+
+// unsupported answers all other requests with ENOSYS. It is nested so that the other types' methods take precedence.
+type unsupported struct{ fuse.RawFileSystem }
+
+// mount is what all requests share.
+type mount struct {
+	cfg     Config
+	client  *client.Client
+	cache   *filecache.Cache
+	server  *fuse.Server
+	known   known
+	retries retries
+	open    table[*handle]
+	listing table[*listing]
+
+	mu      sync.Mutex // what follows
+	space   wire.Space
+	spaceAt time.Time
+}
+
+// New returns the file system of a client. It waits for a new cluster to bootstrap.
+func New(ctx context.Context, c *client.Client, cfg Config) (*FS, error) {
+	if cfg.Memory = cmp.Or(cfg.Memory, DefaultMemory); cfg.Memory < MinMemory {
+		return nil, fmt.Errorf("a mount needs at least %d MiB of memory", MinMemory>>20)
+	}
+	if err := c.Require(ctx, topology.LevelPOSIX); errors.Is(err, client.ErrUpgradeNeeded) {
+		return nil, fmt.Errorf("mounting is an %w: gopherwood ark status lists those that are not", err)
+	} else if err != nil {
+		return nil, err
+	}
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+	m := &mount{cfg: cfg, client: c}
+	m.known.limit = int(cfg.Memory / knownShare)
+	m.cache = filecache.New(c, filecache.Config{Dirty: cfg.Memory / dirtyShare, Ahead: cfg.Memory / aheadShare, Logger: cfg.Logger})
+	return &FS{names{m}, dirs{m}, files{m}, locks{m}, xattrs{m}, unsupported{fuse.NewDefaultRawFileSystem()}, m}, nil
+}
+
+// MountOptions are the options that the file system depends on.
+func (fs *FS) MountOptions() fuse.MountOptions {
+	o := fuse.MountOptions{
+		Options: []string{"default_permissions"}, MaxWrite: requestBytes, MaxBackground: maxBackground,
+		EnableLocks: true, EnableSymlinkCaching: true, DisableSplice: true,
+		ExtraCapabilities: fuse.CAP_ASYNC_DIO | fuse.CAP_READDIRPLUS_AUTO | fuse.CAP_HANDLE_KILLPRIV_V2 | fuse.CAP_DIRECT_IO_ALLOW_MMAP,
+		// The kernel would drop a file's pages after each of its own writes. It still does when the length changes.
+		DisabledCapabilities: fuse.CAP_AUTO_INVAL_DATA | fuse.CAP_PASSTHROUGH | fuse.CAP_ALLOW_IDMAP,
+	}
+	if fs.m.cfg.ReadOnly {
+		o.Options = append(o.Options, "ro")
+	}
+	return o
+}
+
+// Close refuses further writes, and writes back all that is dirty. It also fails if an open file has lost data before.
+// Files and locks are released when the client is closed.
+func (fs *FS) Close(ctx context.Context) error { return fs.m.cache.Close(ctx) }
+
+// String implements fuse.RawFileSystem.
+func (*FS) String() string { return "ark" }
+
+// Init implements fuse.RawFileSystem.
+func (fs *FS) Init(s *fuse.Server) { fs.m.server = s }
+
+// StatFs implements fuse.RawFileSystem.
+func (fs *FS) StatFs(cancel <-chan struct{}, in *fuse.InHeader, out *fuse.StatfsOut) fuse.Status {
+	m := fs.m
+	return m.serve(cancel, in, func(ctx context.Context) (err error) {
+		m.mu.Lock()
+		s, at := m.space, m.spaceAt
+		m.mu.Unlock()
+		if time.Since(at) > spaceTimeout {
+			if s, err = m.client.Space(ctx); err != nil {
+				return err
+			}
+			m.mu.Lock()
+			m.space, m.spaceAt = s, time.Now()
+			m.mu.Unlock()
+		}
+		*out = fuse.StatfsOut{
+			Blocks: s.Total / blockBytes, Bfree: s.Free / blockBytes, Bavail: s.Free / blockBytes, Files: s.Inodes + freeInodes, Ffree: freeInodes,
+			Bsize: blockBytes, Frsize: blockBytes, NameLen: namespace.MaxName,
+		}
+		return nil
+	})
+}
+
+// table numbers what the kernel has open.
+type table[T any] struct {
+	mu   sync.RWMutex
+	last uint64
+	all  map[uint64]T
+}
+
+func (t *table[T]) add(v T) uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.all == nil {
+		t.all = make(map[uint64]T)
+	}
+	t.last++
+	t.all[t.last] = v
+	return t.last
+}
+
+func (t *table[T]) get(n uint64) T {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.all[n]
+}
+
+func (t *table[T]) remove(n uint64) T {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	v := t.all[n]
+	delete(t.all, n)
+	return v
+}

@@ -1,0 +1,27 @@
+package fusefs
+
+import "time"
+
+const (
+	// Shares of Config.Memory, as divisors. The rest is for the runtime, connections and garbage.
+	dirtyShare = 4
+	aheadShare = 5
+	knownShare = 16 << 10 // bytes for each inode of one generation of the attribute cache
+
+	requestBytes  = 1 << 20 // of a read or write
+	maxBackground = 64      // requests of the kernel's read-ahead and asynchronous I/O
+	listNames     = 1024    // of a directory, at a time
+
+	watchEvery  = 100 * time.Millisecond // the caller of a request that is slow
+	signalGrace = 3 * time.Second        // for which a request goes on after a signal that the caller handles
+	retryWindow = time.Second            // within which an open is the kernel's retry after ESTALE
+	maxRetrying = 4096                   // threads that are remembered for that
+
+	flockTries = 4 // of a flock(2) that does not wait: the kernel releases one only after close(2) has returned
+	flockPause = 10 * time.Millisecond
+
+	spaceTimeout = time.Second // for which statfs(2) gets the same answer
+	freeInodes   = 1 << 40     // that it reports: only the memory of the metadata servers limits them
+	blockBytes   = 4096
+	ioBytes      = 128 << 10 // st_blksize
+)

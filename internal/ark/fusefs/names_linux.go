@@ -1,0 +1,173 @@
+package fusefs
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"syscall"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
+
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
+)
+
+// names serves the requests about names and attributes.
+type names struct{ m *mount }
+
+func node(in *fuse.InHeader) namespace.Inode { return namespace.Inode(in.NodeId) }
+
+func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
+	return n.m.serve(cancel, in, func(ctx context.Context) error {
+		asked := time.Now()
+		a, err := n.m.client.Lookup(ctx, node(in), name)
+		if err != nil {
+			n.m.retries.over(in.Pid)
+			return err
+		}
+		n.m.retries.extend(in.Pid, asked)
+		n.m.enter(a, asked, out)
+		return nil
+	})
+}
+
+func (n names) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
+	return n.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
+		a, asked, err := n.m.stat(ctx, node(&in.InHeader))
+		if i := n.m.known.get(node(&in.InHeader)); errors.Is(err, client.ErrStale) && i.attr.ID != 0 && i.attr.Names == 0 {
+			a, err = i.attr, nil // removed here, and still open or somebody's working directory
+		}
+		if err == nil {
+			out.SetTimeout(n.m.left(asked))
+			n.m.fill(&a, &out.Attr)
+		}
+		return err
+	})
+}
+
+func (n names) SetAttr(cancel <-chan struct{}, in *fuse.SetAttrIn, out *fuse.AttrOut) fuse.Status {
+	return n.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
+		asked := time.Now()
+		a, err := n.setAttr(ctx, in)
+		if err == nil {
+			out.SetTimeout(n.m.left(asked))
+			n.m.fill(&a, &out.Attr)
+		}
+		return err
+	})
+}
+
+func (n names) setAttr(ctx context.Context, in *fuse.SetAttrIn) (a namespace.Attr, err error) {
+	m, id, set, asked := n.m, node(&in.InHeader), updateOf(in), time.Now()
+	if in.Valid&fuse.FATTR_KILL_SUIDGID != 0 && in.Valid&fuse.FATTR_MODE == 0 {
+		if a, _, err = m.stat(ctx, id); err != nil {
+			return a, err
+		}
+		if mode := withoutPrivileges(a.Mode); mode != a.Mode {
+			set = cmp.Or(set, &namespace.Update{})
+			set.Mode = &mode
+		}
+	}
+	size, resizes := in.GetSize()
+	fh, _ := in.GetFh()
+	switch h := m.open.get(fh); {
+	case resizes && h != nil:
+		err = h.Truncate(ctx, int64(size), set)
+		a = h.Attr()
+	case resizes:
+		a, err = m.cache.Truncate(ctx, id, int64(size), set)
+	default:
+		a, err = m.cache.SetAttr(ctx, id, cmp.Or(set, &namespace.Update{}))
+	}
+	if err == nil {
+		m.known.changed(a, asked)
+	}
+	return a, err
+}
+
+// makeCommand returns the command that makes an inode for a caller.
+func makeCommand(in *fuse.InHeader, name string, what wire.Node, mode uint32) *wire.Command {
+	set := &namespace.Update{Mode: new(mode & namespace.ModeBits), UID: new(in.Uid), GID: new(in.Gid)}
+	return &wire.Command{Do: wire.MakeAt, Dir: node(in), Name: name, Node: &what, Set: set}
+}
+
+// add carries out a command that adds a name.
+func (n names) add(cancel <-chan struct{}, in *fuse.InHeader, cmd *wire.Command, out *fuse.EntryOut) fuse.Status {
+	return n.m.serve(cancel, in, func(ctx context.Context) error {
+		a, asked, err := n.m.change(ctx, cmd)
+		if err == nil {
+			n.m.enter(a, asked, out)
+		}
+		return err
+	})
+}
+
+func (n names) Mknod(cancel <-chan struct{}, in *fuse.MknodIn, name string, out *fuse.EntryOut) fuse.Status {
+	kind := slices.Index(fileTypes[:], in.Mode&syscall.S_IFMT)
+	if kind < 0 {
+		return fuse.EINVAL
+	}
+	what := wire.Node{Kind: namespace.Kind(kind)}
+	if what.Kind == namespace.CharDevice || what.Kind == namespace.BlockDevice {
+		what.Major, what.Minor = unix.Major(uint64(in.Rdev)), unix.Minor(uint64(in.Rdev))
+	}
+	return n.add(cancel, &in.InHeader, makeCommand(&in.InHeader, name, what, in.Mode), out)
+}
+
+func (n names) Mkdir(cancel <-chan struct{}, in *fuse.MkdirIn, name string, out *fuse.EntryOut) fuse.Status {
+	return n.add(cancel, &in.InHeader, makeCommand(&in.InHeader, name, wire.Node{Kind: namespace.Dir}, in.Mode), out)
+}
+
+func (n names) Symlink(cancel <-chan struct{}, in *fuse.InHeader, target, name string, out *fuse.EntryOut) fuse.Status {
+	return n.add(cancel, in, makeCommand(in, name, wire.Node{Kind: namespace.Link, Target: target}, 0o777), out)
+}
+
+func (n names) Link(cancel <-chan struct{}, in *fuse.LinkIn, name string, out *fuse.EntryOut) fuse.Status {
+	return n.add(cancel, &in.InHeader, &wire.Command{Do: wire.LinkAt, Inode: namespace.Inode(in.Oldnodeid), Dir: node(&in.InHeader), Name: name}, out)
+}
+
+func (n names) Readlink(cancel <-chan struct{}, in *fuse.InHeader) (target []byte, status fuse.Status) {
+	status = n.m.serve(cancel, in, func(ctx context.Context) (err error) {
+		a := n.m.known.get(node(in)).attr // a link's target never changes
+		if a.ID == 0 {
+			a, _, err = n.m.stat(ctx, node(in))
+		}
+		target = []byte(a.Target)
+		return err
+	})
+	return target, status
+}
+
+// do carries out a command whose reply the kernel does not need.
+func (m *mount) do(cancel <-chan struct{}, in *fuse.InHeader, cmd *wire.Command) fuse.Status {
+	return m.serve(cancel, in, func(ctx context.Context) error {
+		_, _, err := m.change(ctx, cmd)
+		return err
+	})
+}
+
+func (n names) Unlink(cancel <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {
+	return n.m.do(cancel, in, &wire.Command{Do: wire.RemoveAt, Dir: node(in), Name: name})
+}
+
+func (n names) Rmdir(cancel <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {
+	return n.m.do(cancel, in, &wire.Command{Do: wire.RemoveAt, Dir: node(in), Name: name, Flags: wire.IsDir})
+}
+
+func (n names) Rename(cancel <-chan struct{}, in *fuse.RenameIn, name, toName string) fuse.Status {
+	cmd := &wire.Command{Do: wire.RenameAt, Dir: node(&in.InHeader), Name: name, ToDir: namespace.Inode(in.Newdir), ToName: toName}
+	switch in.Flags {
+	case 0:
+	case unix.RENAME_NOREPLACE:
+		cmd.Flags = wire.NoReplace
+	case unix.RENAME_EXCHANGE:
+		cmd.Flags = wire.Exchange
+	default:
+		return fuse.EINVAL
+	}
+	return n.m.do(cancel, &in.InHeader, cmd)
+}

@@ -1,0 +1,140 @@
+package fusefs
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/namespace"
+)
+
+// serve carries out a request, which ends early if its caller is interrupted.
+//
+// The kernel reports any signal, and Go and Java programs get harmless ones all the time. EINTR for those would make
+// programs notice every failover, and repeat changes that have been made. So the caller's signals are looked at.
+func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(context.Context) error) fuse.Status {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	pid := in.Pid
+	defer time.AfterFunc(watchEvery, func() { watch(ctx, cancel, signaled, pid) }).Stop()
+	err := do(ctx)
+	if err == nil {
+		return fuse.OK
+	}
+	if ctx.Err() != nil && (errors.Is(err, context.Canceled) || errors.Is(err, client.ErrUnknown)) {
+		return fuse.EINTR
+	}
+	errno := errnoOf(err)
+	if errno == syscall.EIO {
+		m.cfg.Logger.Warn("a request failed with EIO", "inode", in.NodeId, "pid", pid, "err", err)
+	}
+	return fuse.Status(errno)
+}
+
+// watch interrupts a slow request when its caller is killed, or has a signal to handle that is meant to stop it.
+func watch(ctx context.Context, interrupt func(), signaled <-chan struct{}, pid uint32) {
+	for began := time.Now(); ; {
+		t, known := threadOf(pid)
+		stops := t.pending&^harmless != 0
+		select {
+		case <-signaled:
+			stops = stops || !known
+		default:
+			stops = false // it is blocked
+		}
+		if t.killed || stops && time.Since(began) > signalGrace {
+			interrupt()
+			return
+		}
+		select {
+		case <-time.After(watchEvery):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func bit(s syscall.Signal) uint64 { return 1 << (s - 1) }
+
+// harmless are the signals of runtimes, profilers, children and job control. Threading libraries use real-time signals.
+var harmless = bit(syscall.SIGURG) | bit(syscall.SIGCHLD) | bit(syscall.SIGWINCH) | bit(syscall.SIGPROF) | bit(syscall.SIGVTALRM) |
+	bit(syscall.SIGCONT) | bit(syscall.SIGSTOP) | bit(syscall.SIGTSTP) | bit(syscall.SIGIO) | ^(bit(32) - 1)
+
+// thread is the state of a caller.
+type thread struct {
+	pending uint64 // signals that it does not block
+	killed  bool   // it is about to exit because of a signal, or is closing its files for that
+}
+
+func threadOf(pid uint32) (t thread, known bool) {
+	dir := "/proc/" + strconv.FormatUint(uint64(pid), 10)
+	status, err := os.ReadFile(dir + "/status")
+	stat, statErr := os.ReadFile(dir + "/stat")
+	if pid == 0 || err != nil || statErr != nil {
+		return thread{}, false
+	}
+	return parseThread(string(status), string(stat)), true
+}
+
+// parseThread reads the files status and stat; see proc(5).
+func parseThread(status, stat string) (t thread) {
+	const flagsField, signaledFlag = 6, 0x400 // after the name; PF_SIGNALED
+	var blocked uint64
+	for line := range strings.Lines(status) {
+		key, value, _ := strings.Cut(line, ":")
+		switch mask, _ := strconv.ParseUint(strings.TrimSpace(value), 16, 64); key {
+		case "SigPnd", "ShdPnd":
+			t.pending |= mask
+		case "SigBlk":
+			blocked = mask
+		}
+	}
+	t.pending &^= blocked
+	t.killed = t.pending&bit(syscall.SIGKILL) != 0
+	if fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]); len(fields) > flagsField {
+		flags, _ := strconv.ParseUint(fields[flagsField], 10, 64)
+		t.killed = t.killed || flags&signaledFlag != 0
+	}
+	return t
+}
+
+// errnos are in the order in which they are tried. Any other error is EIO.
+var errnos = []struct {
+	err   error
+	errno syscall.Errno
+}{
+	{client.ErrUnknown, syscall.EIO},
+	{client.ErrStale, syscall.ESTALE},
+	{client.ErrRemoved, syscall.ESTALE},
+	{client.ErrNoSpace, syscall.ENOSPC},
+	{client.ErrLocked, syscall.EAGAIN},
+	{client.ErrNoAttribute, syscall.ENODATA},
+	{fs.ErrNotExist, syscall.ENOENT},
+	{fs.ErrExist, syscall.EEXIST},
+	{fs.ErrInvalid, syscall.EINVAL},
+	{namespace.Invalid, syscall.EINVAL},
+	{namespace.NotRegular, syscall.EINVAL},
+	{namespace.TooLong, syscall.ENAMETOOLONG},
+	{namespace.TooLarge, syscall.EFBIG},
+	{namespace.TooMany, syscall.ENOSPC},
+}
+
+func errnoOf(err error) syscall.Errno {
+	if errno, ok := err.(syscall.Errno); ok { // one that is wrapped is the network's
+		return errno
+	}
+	for _, e := range errnos {
+		if errors.Is(err, e.err) {
+			return e.errno
+		}
+	}
+	return syscall.EIO
+}
