@@ -126,6 +126,13 @@ func (f *File) Attr() namespace.Attr {
 	return a
 }
 
+// Reported returns the latest attributes as the masters have sent them.
+func (f *File) Reported() namespace.Attr {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.attr
+}
+
 // Observe takes attributes from the masters, unless it knows later ones.
 func (f *File) Observe(a namespace.Attr) {
 	f.mu.Lock()

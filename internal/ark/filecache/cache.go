@@ -167,22 +167,24 @@ func (c *Cache) Unchanged(id namespace.Inode, edits uint64) (open, unchanged boo
 	return true, f.unchanged(edits)
 }
 
-// SetAttr applies set to an inode of any kind, after all that has been written to it.
+// SetAttr applies set to an inode of any kind, after all that has been written to it. It returns the attributes as the
+// masters have them.
 func (c *Cache) SetAttr(ctx context.Context, id namespace.Inode, set *namespace.Update) (namespace.Attr, error) {
 	if f := c.share(id); f != nil {
 		defer c.leave(f)
 		if applied, err := f.sync(ctx, set); applied || err != nil {
-			return f.attr(), err
+			return f.core.Reported(), err
 		}
 	}
 	changed, err := c.client.Change(ctx, &wire.Command{Do: wire.Sync, Inode: id, Set: set})
 	if err != nil {
 		return namespace.Attr{}, err
 	}
-	return c.Observe(changed[0]), nil
+	c.Observe(changed[0])
+	return changed[0], nil
 }
 
-// Truncate gives a regular file a length, and applies set, which may be nil.
+// Truncate gives a regular file a length, and applies set, which may be nil. It returns what SetAttr does.
 func (c *Cache) Truncate(ctx context.Context, id namespace.Inode, length int64, set *namespace.Update) (namespace.Attr, error) {
 	h, err := c.Open(ctx, id, Access{})
 	if err != nil {
@@ -190,7 +192,7 @@ func (c *Cache) Truncate(ctx context.Context, id namespace.Inode, length int64, 
 	}
 	defer h.Close()
 	err = h.f.truncate(ctx, length, set)
-	return h.Attr(), err
+	return h.Reported(), err
 }
 
 func (c *Cache) open() []*Handle {

@@ -39,6 +39,9 @@ func (h *Handle) Access() Access { return h.how }
 // Attr returns the latest attributes, with all that has been written here.
 func (h *Handle) Attr() namespace.Attr { return h.f.attr() }
 
+// Reported returns the latest attributes as the masters have sent them.
+func (h *Handle) Reported() namespace.Attr { return h.f.core.Reported() }
+
 // Unchanged reports whether only this cache has changed the file's data since Edits had a value.
 func (h *Handle) Unchanged(edits uint64) bool { return h.f.unchanged(edits) }
 

@@ -106,6 +106,7 @@ func (m *mount) change(ctx context.Context, cmd *wire.Command) (namespace.Attr, 
 	}
 	for _, a := range changed {
 		m.known.changed(a, asked)
+		m.cache.Observe(a)
 	}
 	if len(changed) == 0 {
 		return namespace.Attr{}, asked, syscall.EIO

@@ -3,8 +3,6 @@ package fusefs
 import (
 	"cmp"
 	"context"
-	"errors"
-	"io/fs"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -13,7 +11,6 @@ import (
 
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/wire"
 )
 
 // files serves the requests about open files.
@@ -24,81 +21,6 @@ type handle struct {
 	id          namespace.Inode
 	wrote       atomic.Bool // since the last sync
 	interrupted atomic.Bool // its caller has given up waiting for write-back
-}
-
-func accessOf(flags uint32) filecache.Access {
-	writes := flags&syscall.O_ACCMODE != syscall.O_RDONLY
-	return filecache.Access{Writes: writes, Appends: writes && flags&syscall.O_APPEND != 0}
-}
-
-func (f files) Open(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
-	m, id := f.m, node(&in.InHeader)
-	return m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
-		before, asked := m.known.get(id), time.Now()
-		h, err := m.cache.Open(ctx, id, accessOf(in.Flags))
-		if err != nil {
-			return err
-		}
-		a := h.Attr()
-		m.known.fetched(a, asked)
-		m.retries.extend(in.Pid, asked)
-		cachedName := asked.Sub(before.lookedAt) < m.cfg.CacheTimeout+retryWindow || before.lookedAt.IsZero() && a.Names == 0
-		if cachedName && before.looked != versionOf(&a) && m.retries.first(in.Pid) {
-			h.Close()
-			return syscall.ESTALE
-		}
-		m.retries.over(in.Pid)
-		if before.hasPages || before.looked != versionOf(&a) {
-			f.revalidate(h, &a)
-			out.OpenFlags = fuse.FOPEN_KEEP_CACHE
-		}
-		f.opened(h, &a, out)
-		return nil
-	})
-}
-
-// revalidate has the kernel drop a file's pages, unless they are as good as the attributes that were just fetched.
-func (f files) revalidate(h *filecache.Handle, a *namespace.Attr) {
-	if i := f.m.known.get(a.ID); !i.hasPages || !h.Unchanged(i.pages) {
-		f.m.dropPages(a.ID, a.Edits)
-	}
-}
-
-func (f files) opened(h *filecache.Handle, a *namespace.Attr, out *fuse.OpenOut) {
-	f.m.known.with(a.ID, func(i *inode) { i.pages, i.hasPages = a.Edits, true })
-	if h.Access().Appends { // the kernel does not know where the data will go
-		out.OpenFlags |= fuse.FOPEN_DIRECT_IO
-	}
-	out.Fh = f.m.open.add(&handle{Handle: h, id: a.ID})
-}
-
-func (f files) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, out *fuse.CreateOut) fuse.Status {
-	m := f.m
-	return m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
-		cmd, asked := makeCommand(&in.InHeader, name, wire.Node{}, in.Mode), time.Now()
-		cmd.Flags = wire.Opens
-		h, changed, err := m.cache.Create(ctx, cmd, accessOf(in.Flags))
-		if errors.Is(err, fs.ErrExist) && in.Flags&syscall.O_EXCL == 0 {
-			return syscall.ESTALE // another client was first: the kernel looks the name up again, and checks its permissions
-		}
-		if err != nil {
-			return err
-		}
-		for _, a := range changed {
-			m.known.changed(a, asked)
-		}
-		a := h.Attr()
-		m.enter(a, asked, &out.EntryOut)
-		if name == "" {
-			out.Nlink = 1 // the kernel takes it away
-		}
-		f.opened(h, &a, &out.OpenOut)
-		return nil
-	})
-}
-
-func (f files) Tmpfile(cancel <-chan struct{}, in *fuse.CreateIn, out *fuse.CreateOut) fuse.Status {
-	return f.Create(cancel, in, "", out)
 }
 
 // with carries out a request for an open file.
@@ -163,7 +85,7 @@ func (f files) sync(ctx context.Context, h *handle) error {
 	case err != nil && wrote:
 		h.wrote.Store(true)
 	case wrote:
-		f.m.known.changed(h.Attr(), asked)
+		f.m.known.changed(h.Reported(), asked)
 	}
 	return err
 }
@@ -199,13 +121,13 @@ func (f files) Release(_ <-chan struct{}, in *fuse.ReleaseIn) {
 	if h.wrote.Load() {
 		_ = f.sync(f.m.client.Context(), h) // the cache logs what is lost
 	}
-	a, i := h.Attr(), f.m.known.get(h.id)
+	a, i := h.Reported(), f.m.known.get(h.id)
 	good := i.hasPages && h.Unchanged(i.pages)
 	f.m.known.with(h.id, func(now *inode) {
 		if now.pages == i.pages {
 			now.pages, now.hasPages = a.Edits, good
 		}
-		if now.attr.Edits < a.Edits || !good { // the attributes must not go back when the file is no longer open
+		if newer(&a, &now.attr) { // the attributes must not go back when the file is no longer open
 			now.attr, now.fetched, now.changed = a, time.Time{}, time.Now()
 		}
 	})
@@ -220,7 +142,7 @@ func (f files) Fallocate(cancel <-chan struct{}, in *fuse.FallocateIn) fuse.Stat
 		asked := time.Now()
 		err := h.Extend(ctx, int64(in.Offset+in.Length))
 		if err == nil {
-			f.m.known.changed(h.Attr(), asked)
+			f.m.known.changed(h.Reported(), asked)
 		}
 		return err
 	})

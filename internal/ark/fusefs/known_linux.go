@@ -16,9 +16,9 @@ type known struct {
 }
 
 type inode struct {
-	attr    namespace.Attr
-	fetched time.Time // attr was current at some time after this
-	changed time.Time // by this mount: what was fetched before may be older than attr
+	attr    namespace.Attr // as the masters have sent it
+	fetched time.Time      // attr was current at some time after this
+	changed time.Time      // by this mount: what was fetched before may be older than attr
 
 	looked   version // when the kernel last got a name for it
 	lookedAt time.Time
@@ -35,6 +35,11 @@ type version struct {
 }
 
 func versionOf(a *namespace.Attr) version { return version{a.Names, a.Changed, a.Edits} }
+
+// newer reports whether the masters have certainly sent a after b.
+func newer(a, b *namespace.Attr) bool {
+	return a.Edits > b.Edits || a.Edits == b.Edits && a.Changed > b.Changed
+}
 
 // with calls use with an inode's record, which is empty if there was none.
 func (k *known) with(id namespace.Inode, use func(*inode)) {
@@ -62,7 +67,7 @@ func (k *known) get(id namespace.Inode) (found inode) {
 func (k *known) fetched(a namespace.Attr, asked time.Time) namespace.Attr {
 	k.with(a.ID, func(i *inode) {
 		overtaken := i.changed.After(asked) || i.fetched.After(asked)
-		if !overtaken || a.Edits >= i.attr.Edits && a.Changed > i.attr.Changed {
+		if !overtaken || newer(&a, &i.attr) {
 			i.attr, i.fetched = a, asked
 		}
 		a = i.attr
@@ -73,46 +78,11 @@ func (k *known) fetched(a namespace.Attr, asked time.Time) namespace.Attr {
 // changed takes the attributes after a change by this mount, which was asked for at a time.
 func (k *known) changed(a namespace.Attr, asked time.Time) {
 	k.with(a.ID, func(i *inode) {
-		i.attr, i.fetched, i.changed = a, asked, time.Now()
-		if a.Names > 0 {
+		if overtaken := i.changed.After(asked) || i.fetched.After(asked); !overtaken || !newer(&i.attr, &a) {
+			i.attr, i.fetched = a, asked
+		}
+		if i.changed = time.Now(); a.Names > 0 {
 			i.looked = versionOf(&a)
 		}
 	})
-}
-
-// retries are the threads whose open has just failed with ESTALE.
-type retries struct {
-	mu sync.Mutex
-	at map[uint32]time.Time
-}
-
-// first reports whether a thread's open is not the retry, and then expects one.
-func (r *retries) first(pid uint32) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if at, ok := r.at[pid]; ok && time.Since(at) < retryWindow {
-		delete(r.at, pid)
-		return false
-	}
-	if r.at == nil || len(r.at) >= maxRetrying {
-		r.at = make(map[uint32]time.Time)
-	}
-	r.at[pid] = time.Now()
-	return true
-}
-
-// extend notes that a thread is still resolving its path, however long that has taken.
-func (r *retries) extend(pid uint32, since time.Time) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if at, ok := r.at[pid]; ok && since.Sub(at) < retryWindow {
-		r.at[pid] = time.Now()
-	}
-}
-
-// over notes that a thread's open has ended.
-func (r *retries) over(pid uint32) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.at, pid)
 }

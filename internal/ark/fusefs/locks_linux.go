@@ -91,7 +91,7 @@ func (l locks) set(cancel <-chan struct{}, in *fuse.LkIn, lock func(context.Cont
 			return err
 		}
 		a := h.Attr()
-		l.m.known.fetched(a, asked)
+		l.m.known.fetched(h.Reported(), asked)
 		files(l).revalidate(h.Handle, &a)
 		return nil
 	})

@@ -26,10 +26,10 @@ func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, ou
 		asked := time.Now()
 		a, err := n.m.client.Lookup(ctx, node(in), name)
 		if err != nil {
-			n.m.retries.over(in.Pid)
+			n.m.retries.note(in.Pid, asked, notFound)
 			return err
 		}
-		n.m.retries.extend(in.Pid, asked)
+		n.m.retries.note(in.Pid, asked, resolving)
 		n.m.enter(a, asked, out)
 		return nil
 	})
@@ -77,16 +77,17 @@ func (n names) setAttr(ctx context.Context, in *fuse.SetAttrIn) (a namespace.Att
 	switch h := m.open.get(fh); {
 	case resizes && h != nil:
 		err = h.Truncate(ctx, int64(size), set)
-		a = h.Attr()
+		a = h.Reported()
 	case resizes:
 		a, err = m.cache.Truncate(ctx, id, int64(size), set)
 	default:
 		a, err = m.cache.SetAttr(ctx, id, cmp.Or(set, &namespace.Update{}))
 	}
-	if err == nil {
-		m.known.changed(a, asked)
+	if err != nil {
+		return a, err
 	}
-	return a, err
+	m.known.changed(a, asked)
+	return m.current(a), nil
 }
 
 // makeCommand returns the command that makes an inode for a caller.

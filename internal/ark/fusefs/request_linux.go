@@ -33,7 +33,10 @@ func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(conte
 		return fuse.EINTR
 	}
 	errno := errnoOf(err)
-	if errno == syscall.EIO {
+	switch errno {
+	case syscall.ESTALE:
+		m.retries.expect(pid)
+	case syscall.EIO:
 		m.cfg.Logger.Warn("a request failed with EIO", "inode", in.NodeId, "pid", pid, "err", err)
 	}
 	return fuse.Status(errno)
