@@ -136,7 +136,12 @@ gopherwood ark serve --id 1 --masters 1=a:7400,2=b:7400,3=c:7400 --wait-for 4
 # a storage-only server
 gopherwood ark serve --id 4 --masters 1=a:7400,2=b:7400,3=c:7400 \
   --address d:7400 --disk /mnt/disk1 --disk /mnt/disk2`,
-	"gopherwood ark dev": `gopherwood ark dev --data-dir ./ark-dev`,
+	"gopherwood ark dev": `gopherwood ark dev --data-dir ./ark-dev --mount ./mnt`,
+	"gopherwood ark mount": `
+gopherwood ark mount ~/ark
+# as root, for all users
+gopherwood ark mount /mnt/ark --servers a,b,c --allow-other --background
+umount /mnt/ark`,
 	"gopherwood ark put": `
 gopherwood ark put -r data /data
 tar c logs | gopherwood ark put - /archive/logs.tar`,

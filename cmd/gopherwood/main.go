@@ -2,7 +2,8 @@
 // "gopherwood help" lists the commands.
 //
 // This package only assembles the commands of internal/cli, and has help, man pages and the version. Called by a name
-// that ZooKeeper's images have, the binary does what that name does there (package entrypoint).
+// that ZooKeeper's images have, the binary does what that name does there (package entrypoint). It is also the
+// helper that mount(8) runs for Ark.
 package main
 
 import (
@@ -25,7 +26,12 @@ import (
 	"gopherwood/internal/cli/zkcli"
 )
 
-func main() { os.Exit(entrypoint.Main(os.Args, execute)) }
+func main() {
+	if code, called := arkcmd.MountHelper(os.Args, func() []*cobra.Command { return newRootCmd().Commands() }, os.Stderr); called {
+		os.Exit(code)
+	}
+	os.Exit(entrypoint.Main(os.Args, execute))
+}
 
 // execute carries out a command line and returns the exit code.
 func execute(args []string) int {

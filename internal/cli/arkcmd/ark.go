@@ -42,6 +42,8 @@ clients read and write it directly on the storage servers.
 	}
 	cmd.AddCommand(newArkServeCmd(), dev.NewArkCommand(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd())
 	cmd.AddCommand(newArkDrainCmd(), newArkRemoveCmd(), newArkRebalanceCmd(), newArkMaintenanceCmd(), newArkConfigCmd())
+	mountCmd, _ := newArkMountCmd()
+	cmd.AddCommand(mountCmd)
 	cmd.AddCommand(arkFileCommands()...)
 	return cmd
 }
@@ -67,6 +69,11 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 			})
 		},
 	}
+	s.connectionFlags(cmd)
+	return cmd
+}
+
+func (s *arkShell) connectionFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	servers := os.Getenv(cliutil.ArkVariable)
 	if servers == "" {
@@ -77,23 +84,30 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 	s.tls.ArkFlags(f)
 	cliutil.GroupFlags(f, "Connection", "servers", "timeout", "tls-cert", "tls-key", "tls-ca")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
-	return cmd
 }
 
-func (s *arkShell) dial(ctx context.Context) (*ark.Client, error) {
+func (s *arkShell) config() (ark.Config, error) {
 	config := ark.Config{Timeout: s.timeout}
 	for a := range strings.SplitSeq(s.servers, ",") {
 		addr, err := arkAddr(strings.TrimSpace(a))
 		if err != nil {
-			return nil, err
+			return config, err
 		}
 		config.Servers = append(config.Servers, addr)
 	}
 	if err := s.tls.Check(); err != nil {
-		return nil, err
+		return config, err
 	}
 	if s.tls.Cert != "" {
 		config.TLS = &ark.TLS{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
+	}
+	return config, nil
+}
+
+func (s *arkShell) dial(ctx context.Context) (*ark.Client, error) {
+	config, err := s.config()
+	if err != nil {
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.timeout)
 	defer cancel()

@@ -14,9 +14,9 @@ import (
 type moveRate int64
 
 var (
-	rateSyntax = regexp.MustCompile(`^(-?[0-9]+(?:\.[0-9]+)?) ?([A-Za-z]*)(?:/s)?$`)
-	// rateUnits has no "Mb" or "Gb", which may mean bits.
-	rateUnits = map[string]float64{
+	sizeSyntax = regexp.MustCompile(`^(-?[0-9]+(?:\.[0-9]+)?) ?([A-Za-z]*)$`)
+	// sizeUnits has no "Mb" or "Gb", which may mean bits.
+	sizeUnits = map[string]float64{
 		"B": 1, "KB": 1e3, "MB": 1e6, "GB": 1e9, "TB": 1e12,
 		"K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40,
 		"KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30, "TiB": 1 << 40,
@@ -25,12 +25,12 @@ var (
 
 // Set implements pflag.Value.
 func (r *moveRate) Set(text string) error {
-	parts := rateSyntax.FindStringSubmatch(text)
-	if parts == nil || rateUnits[parts[2]] == 0 {
+	parts := sizeSyntax.FindStringSubmatch(strings.TrimSuffix(text, "/s"))
+	if parts == nil || sizeUnits[parts[2]] == 0 {
 		return errors.New("use a number and a unit, such as 100MiB, 1.5GiB or 200MB")
 	}
 	n, err := strconv.ParseFloat(parts[1], 64)
-	if n *= rateUnits[parts[2]]; err != nil || n < topology.MinMoveRate || n > topology.MaxMoveRate {
+	if n *= sizeUnits[parts[2]]; err != nil || n < topology.MinMoveRate || n > topology.MaxMoveRate {
 		return fmt.Errorf("it is out of range; use %dKiB to %dTiB", topology.MinMoveRate>>10, topology.MaxMoveRate>>40)
 	}
 	*r = moveRate(n)

@@ -9,6 +9,7 @@ import (
 	"math"
 	"net"
 	"strconv"
+	"strings"
 	"syscall"
 	"time"
 
@@ -103,7 +104,7 @@ func arkAddr(addr string) (string, error) {
 	if err == nil {
 		_, err = server.NextPort(addr)
 	}
-	if err != nil || host == "" {
+	if err != nil || host == "" || strings.Contains(host, "/") {
 		return "", cliutil.Usagef("invalid address %q; use host:port", addr)
 	}
 	return addr, nil

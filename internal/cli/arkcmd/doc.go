@@ -1,2 +1,2 @@
-// Package arkcmd is the command ark: the file system's server, file commands and maintenance.
+// Package arkcmd is the command ark: the file system's server, mount, file commands and maintenance.
 package arkcmd

@@ -14,4 +14,6 @@ const (
 	reportInterval = 10 * time.Second
 	// maxListedMoves bounds the running moves in text output.
 	maxListedMoves = 20
+	// maxMountMemory bounds --memory.
+	maxMountMemory = 1 << 40
 )

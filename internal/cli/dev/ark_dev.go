@@ -1,6 +1,7 @@
 package dev
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"os"
@@ -13,27 +14,32 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/mount"
 	"gopherwood/internal/cli/cliutil"
 )
 
 // NewArkCommand returns the command ark dev.
 func NewArkCommand() *cobra.Command {
 	var f devFlags
+	var mountPoint string
 	cmd := &cobra.Command{
 		Use:   "dev",
 		Short: "Run a local three-server Ark cluster for development",
 		Long: `Run a local Ark cluster for development and failure testing, with one process per server.
 
 It prints the addresses and process IDs. A server that dies is restarted after a few seconds. Ctrl-C stops
-all servers. Without --data-dir the data is in a temporary directory that is removed on exit.`,
+all servers. Without --data-dir the data is in a temporary directory that is removed on exit.
+
+With --mount, the file system is mounted when the cluster is ready, and unmounted before the servers stop.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
-		RunE: func(cmd *cobra.Command, _ []string) error { return f.runArk(cmd) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return f.runArk(cmd, mountPoint) },
 	}
 	f.flags(cmd, "port", "first port; each server uses three consecutive ports (default: 7400, or free ports if in use)")
+	cmd.Flags().StringVar(&mountPoint, "mount", "", "mount the file system on this directory, which is created if it is missing (Linux)")
 	return cmd
 }
 
-func (f *devFlags) runArk(cmd *cobra.Command) error {
+func (f *devFlags) runArk(cmd *cobra.Command, mountPoint string) error {
 	if err := f.check(); err != nil {
 		return err
 	}
@@ -50,11 +56,18 @@ func (f *devFlags) runArk(cmd *cobra.Command) error {
 		return err
 	}
 	defer remove()
+	if cmd.Flags().Changed("mount") {
+		if mountPoint, err = checkMountPoint(mountPoint, dir); err != nil {
+			return err
+		}
+	}
 	// The children are told to stop when this thread ends (cliutil.DieWithParent), so it must not end before the command.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
-	ctx, stop := cliutil.Until(cmd.Context())
-	defer stop()
+	signals := mount.WatchSignals(cmd.Context())
+	defer signals.Release()
+	ctx, stopServers := context.WithCancel(context.WithoutCancel(cmd.Context())) // they outlive the mount
+	defer stopServers()
 	e := &devEnsemble{out: &prefixer{w: cmd.OutOrStdout()}, binary: binary, ctx: ctx}
 	var masters []string
 	for i := range f.servers {
@@ -76,9 +89,15 @@ func (f *devFlags) runArk(cmd *cobra.Command) error {
 		e.out.printf("server %d is process %d, on %s, admin on http://127.0.0.1:%d\n", i+1, c.Process.Pid, e.addrs[i], first+3*i+2)
 		e.wg.Go(func() { e.keep(i, c) })
 	}
-	e.wg.Go(e.welcomeArk)
+	if e.welcomeArk(signals.Stop) && mountPoint != "" {
+		err = e.runMount(signals, mountPoint, f.level)
+	}
+	if err != nil {
+		stopServers()
+	}
+	defer context.AfterFunc(signals.Stop, stopServers)()
 	e.wg.Wait()
-	return nil
+	return err
 }
 
 // arkPorts is the first of three ports for each server.
@@ -107,20 +126,21 @@ func (f *devFlags) arkPorts() (int, error) {
 	return 0, fmt.Errorf("no %d consecutive ports are free", 3*f.servers)
 }
 
-// welcomeArk says how to reach the file system, once data can be kept.
-func (e *devEnsemble) welcomeArk() {
-	for e.ctx.Err() == nil {
-		if c, err := ark.Dial(e.ctx, ark.Config{Servers: e.addrs}); err == nil {
-			s, err := c.Status(e.ctx)
+// welcomeArk says how to reach the file system, once data can be kept. It returns false if ctx ends first.
+func (e *devEnsemble) welcomeArk(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		if c, err := ark.Dial(ctx, ark.Config{Servers: e.addrs}); err == nil {
+			s, err := c.Status(ctx)
 			_ = c.Close()
 			if err == nil && s.Waits == "" && s.Chains.All > 0 && s.Chains.Waiting == 0 {
 				e.out.printf("ready:\n  export %s=%s\n", cliutil.ArkVariable, strings.Join(e.addrs, ","))
-				return
+				return true
 			}
 		}
 		select {
 		case <-time.After(50 * time.Millisecond):
-		case <-e.ctx.Done():
+		case <-ctx.Done():
 		}
 	}
+	return false
 }

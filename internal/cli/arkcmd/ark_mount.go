@@ -1,0 +1,132 @@
+package arkcmd
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"gopherwood/internal/ark/fusefs"
+	"gopherwood/internal/ark/mount"
+	"gopherwood/internal/cli/cliutil"
+)
+
+// mountFlags is the command line of ark mount.
+type mountFlags struct {
+	arkShell
+	readOnly, allowOther bool
+	memory               memorySize
+	cacheTimeout         time.Duration
+	options              string
+	background           bool
+	spawned              bool // this is the process that --background has started
+	logFile, logLevel    string
+	debugAddress         string
+
+	kernelFlags []string // from options
+}
+
+func newArkMountCmd() (*cobra.Command, *mountFlags) {
+	m := &mountFlags{memory: fusefs.DefaultMemory}
+	cmd := &cobra.Command{
+		Use:   "mount DIR",
+		Short: "Mount the file system on a directory (Linux)",
+		Long: `Mount the file system on a directory, which is created if it is missing. Needs Linux with /dev/fuse, and
+fusermount3 unless run as root.
+
+The command runs until the directory is unmounted. SIGINT, SIGTERM or SIGHUP writes back all data and unmounts,
+even if files are open; a second SIGINT or SIGTERM stops waiting for the servers. The exit code is 1 if data
+could not be written back.
+
+` + arkServersHelp,
+		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := m.check(cmd.Flags()); err != nil {
+				return err
+			}
+			return m.run(cmd, args[0])
+		},
+	}
+	f := cmd.Flags()
+	f.BoolVar(&m.readOnly, "read-only", false, "refuse all changes")
+	f.BoolVar(&m.allowOther, "allow-other", false, "let other users access the mount; unless root, needs user_allow_other in /etc/fuse.conf")
+	f.Var(&m.memory, "memory", "memory for the whole process, including read-ahead and write-back")
+	f.DurationVar(&m.cacheTimeout, "cache-timeout", fusefs.DefaultCacheTimeout, "how long the kernel caches names and attributes; 0 turns that off")
+	cliutil.AtLeast(f, "cache-timeout", time.Duration(0))
+	f.StringVarP(&m.options, "options", "o", "", "mount options as in /etc/fstab, such as noexec,memory=1GiB; flags override them")
+	f.BoolVar(&m.background, "background", false, "return when the mount is ready, and keep serving in the background")
+	f.StringVar(&m.logFile, "log-file", "", "log of a background mount (default: gopherwood-mount.log in /var/log for root, else in ~/.local/state)")
+	f.StringVar(&m.logLevel, "log-level", "info", "log level: debug, info, warn or error")
+	f.StringVar(&m.debugAddress, "debug-address", "", "serve Go profiles at /debug/pprof/ on this loopback address, such as 127.0.0.1:6060")
+	f.BoolVar(&m.spawned, "spawned", false, "")
+	f.Lookup("spawned").Hidden = true
+	m.connectionFlags(cmd)
+	return cmd, m
+}
+
+// check applies --options and validates the result.
+func (m *mountFlags) check(f *pflag.FlagSet) error {
+	options, err := mount.ParseOptions(m.options)
+	if err != nil {
+		return cliutil.UsageError{Err: err}
+	}
+	m.kernelFlags = options.Flags
+	for _, s := range slices.DeleteFunc(options.Settings, func(s mount.Setting) bool { return f.Changed(s.Flag) }) {
+		if err := f.Set(s.Flag, s.Value); err != nil {
+			return cliutil.UsageError{Err: err}
+		}
+	}
+	if addr, err := netip.ParseAddrPort(m.debugAddress); m.debugAddress != "" && (err != nil || !addr.Addr().IsLoopback()) {
+		return cliutil.Usagef("--debug-address %q is not a loopback address with a port; use one such as 127.0.0.1:6060", m.debugAddress)
+	}
+	if m.logFile != "" && !m.background {
+		return cliutil.Usagef("--log-file needs --background; in the foreground the log goes to standard error")
+	}
+	for _, name := range []*string{&m.tls.Cert, &m.tls.Key, &m.tls.CA} { // they are reloaded after the directory changes
+		if *name == "" {
+			continue
+		}
+		if *name, err = filepath.Abs(*name); err != nil {
+			return err
+		}
+	}
+	_, badLevel := cliutil.NewLogger(m.logLevel, "text")
+	_, badConnection := m.config()
+	return errors.Join(cliutil.CheckRanges(f), cliutil.CheckTimeout(m.timeout), badLevel, badConnection)
+}
+
+// spawnArgs is the command line of the background process.
+func spawnArgs(f *pflag.FlagSet, dir string) []string {
+	args := []string{"ark", "mount"}
+	f.Visit(func(flag *pflag.Flag) { args = append(args, "--"+flag.Name+"="+flag.Value.String()) })
+	return append(args, "--spawned", "--", dir)
+}
+
+// memorySize is a flag in bytes.
+type memorySize int64
+
+// Set implements pflag.Value.
+func (m *memorySize) Set(text string) error {
+	parts := sizeSyntax.FindStringSubmatch(text)
+	if parts == nil || sizeUnits[parts[2]] == 0 {
+		return errors.New("use a number and a unit, such as 512MiB or 2GiB")
+	}
+	n, err := strconv.ParseFloat(parts[1], 64)
+	if n *= sizeUnits[parts[2]]; err != nil || n < fusefs.MinMemory || n > maxMountMemory {
+		return fmt.Errorf("it is out of range; use %dMiB to %dTiB", fusefs.MinMemory>>20, maxMountMemory>>40)
+	}
+	*m = memorySize(n) >> 20 << 20
+	return nil
+}
+
+// String implements pflag.Value.
+func (m *memorySize) String() string { return fmt.Sprintf("%dMiB", *m>>20) }
+
+// Type implements pflag.Value.
+func (*memorySize) Type() string { return "size" }

@@ -1,0 +1,143 @@
+package arkcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"net/http/pprof"
+	"os"
+	"os/exec"
+	"runtime/debug"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/internal/ark/mount"
+	"gopherwood/internal/cli/cliutil"
+)
+
+func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
+	signals := mount.WatchSignals(cmd.Context())
+	defer signals.Release()
+	if m.background && !m.spawned {
+		return spawnMount(signals.Stop, cmd, dir)
+	}
+	ready, err := m.announcer(cmd)
+	if err != nil {
+		return err
+	}
+	if dir, err = mount.Check(dir); err != nil { // before waiting for servers
+		return err
+	}
+	log, _ := cliutil.NewLogger(m.logLevel, "text") // check has seen the error
+	log = log.With("mount", dir)
+	if m.debugAddress != "" {
+		stop, err := serveProfiles(m.debugAddress, log)
+		if err != nil {
+			return err
+		}
+		defer stop()
+	}
+	debug.SetMemoryLimit(int64(m.memory))
+
+	fs, disconnect, err := m.connect(signals.Stop, log)
+	if err != nil && signals.Stop.Err() != nil {
+		return errors.New("interrupted before the mount was ready")
+	} else if err != nil {
+		return err
+	}
+	defer disconnect()
+	mounted, err := mount.New(fs, mount.Config{Dir: dir, Source: m.servers, AllowOther: m.allowOther, Flags: m.kernelFlags, Logger: log})
+	if err != nil {
+		return err
+	}
+	stop, abort := context.WithCancel(signals.Stop)
+	defer abort()
+	if err = ready(dir, log); err != nil {
+		abort()
+	}
+	err = errors.Join(err, mounted.Wait(stop, signals.GiveUp))
+	if m.spawned && err != nil { // the log is shared, so it needs the time and the mount point
+		log.Error(cliutil.Explain(err))
+		return cliutil.ErrReported
+	} else if m.spawned {
+		log.Info("unmounted")
+	}
+	return err
+}
+
+// announcer returns what to do when the mount is ready.
+func (m *mountFlags) announcer(cmd *cobra.Command) (func(dir string, log *slog.Logger) error, error) {
+	say := func(dir, more string) {
+		fmt.Fprintf(cmd.OutOrStdout(), "mounted %s on %s; %s\n", cliutil.Escaped(m.servers), cliutil.Escaped(dir), more)
+	}
+	if !m.spawned {
+		return func(dir string, _ *slog.Logger) error { say(dir, "Ctrl-C unmounts it"); return nil }, nil
+	}
+	background := mount.InBackground()
+	file, err := m.openLog(cmd)
+	if err != nil {
+		return nil, err
+	}
+	return func(dir string, log *slog.Logger) error {
+		defer file.Close()
+		say(dir, fmt.Sprintf("process %d logs to %s", os.Getpid(), cliutil.Escaped(file.Name())))
+		if err := background.Detach(file); err != nil {
+			return err
+		}
+		log.Info("mounted", "servers", m.servers, "pid", os.Getpid())
+		return nil
+	}, nil
+}
+
+// openLog does without the default log if it has to: /var may be read-only.
+func (m *mountFlags) openLog(cmd *cobra.Command) (*os.File, error) {
+	if m.logFile != "" {
+		file, err := mount.OpenLog(m.logFile)
+		if err != nil {
+			return nil, cliutil.Usagef("--log-file: %w", err)
+		}
+		return file, nil
+	}
+	file, err := mount.OpenDefaultLog()
+	if err != nil {
+		fmt.Fprintf(cmd.ErrOrStderr(), "gopherwood: the mount will have no log (%s); set --log-file\n", cliutil.Explain(err))
+		return mount.OpenLog(os.DevNull)
+	}
+	return file, nil
+}
+
+// spawnMount runs the same command in the background, and ends as it does if it cannot mount.
+func spawnMount(ctx context.Context, cmd *cobra.Command, dir string) error {
+	program, err := os.Executable()
+	if err != nil {
+		return err
+	}
+	child := exec.Command(program, spawnArgs(cmd.Flags(), dir)...)
+	child.Stderr = os.Stderr
+	if cmd.OutOrStdout() == os.Stdout { // a mount helper is quiet
+		child.Stdout = os.Stdout
+	}
+	err = mount.Spawn(ctx, child)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
+		return &cliutil.CodeError{Code: exit.ExitCode()}
+	}
+	return err
+}
+
+func serveProfiles(address string, log *slog.Logger) (stop func(), err error) {
+	l, err := net.Listen("tcp", address)
+	if err != nil {
+		return nil, fmt.Errorf("--debug-address: %v", err)
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
+	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
+	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
+	server := &http.Server{Handler: mux, ReadHeaderTimeout: pollTimeout}
+	go server.Serve(l) // until Close
+	log.Info("serving profiles", "url", "http://"+l.Addr().String()+"/debug/pprof/")
+	return func() { _ = server.Close() }, nil
+}
