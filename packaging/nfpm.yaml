@@ -38,12 +38,14 @@ contents:
 overrides:
   deb:
     depends: [debconf (>= 0.5) | debconf-2.0, passwd]
+    suggests: [fuse3]
     scripts:
       postinstall: deb/postinst
       preremove: deb/prerm
       postremove: deb/postrm
   rpm:
     depends: [/bin/sh, /usr/sbin/useradd]
+    suggests: [fuse3]
     scripts:
       postinstall: rpm/after-install
       preremove: rpm/before-remove

@@ -11,7 +11,8 @@ install: ## install the program, its manual, completions and units below PREFIX 
 	packaging/install gopherwood
 
 uninstall: ## remove what install has laid there, but neither settings nor data
-	cd $(DESTDIR)$(PREFIX) && rm -f bin/gopherwood lib/systemd/system/gopherwood{,-ark}.service share/man/man1/gopherwood{,-*}.1.gz \
+	cd $(DESTDIR)$(PREFIX) && rm -f bin/gopherwood sbin/mount.ark lib/systemd/system/gopherwood{,-ark}.service share/man/man1/gopherwood{,-*}.1.gz \
+		share/man/man8/mount.ark.8.gz \
 		share/bash-completion/completions/gopherwood share/zsh/site-functions/_gopherwood share/fish/vendor_completions.d/gopherwood.fish
 
 packages: ## pack it for Debian, Fedora and their relatives, on amd64 and arm64, into dist/
