@@ -140,6 +140,18 @@ e2e: e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## real servers,
 ark: ## kill one server of the file system after the other while programs write and read, and judge every byte (a quarter of an hour)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_SECONDS=600 go test -count=1 -timeout 60m -v ./e2e/ark | scripts/quiet-tests
 
+.PHONY: ark-mount
+ark-mount: $(CACHE)/fstools/stamp ## test Ark's mount with pjdfstest, fsx, fio, git, rsync, SQLite and faults (needs root and cargo); SIZE=small, TESTS=TestMountFsx
+	@scripts/deps ark-mount
+	PATH="$(abspath $(CACHE))/fstools/bin:$$PATH" GOPHERWOOD_E2E=1 GOPHERWOOD_MOUNT=$(or $(SIZE),full) \
+		go test -count=1 -timeout 3h -v -run '$(or $(TESTS),TestMount)' ./e2e/ark | scripts/quiet-tests
+
+$(CACHE)/fstools/stamp:
+	@scripts/deps ark-mount
+	@command -v cargo >/dev/null || { echo "pjdfstest and fsx are built with cargo: install Rust 1.85 or newer"; exit 1; }
+	cargo install --quiet --locked --root $(@D) pjdfstest@0.2.2 fsx@0.3.2
+	touch $@
+
 ark-scaling: ## take Ark from three servers to six to four under load, with and without kills; report data moved, balance and latency (five minutes, 8 GB of disk)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_MIB=1536 go test -count=1 -timeout 60m -v -run TestScaling ./e2e/ark | scripts/quiet-tests
 
@@ -183,7 +195,8 @@ chaos: ## half an hour of failing networks, processes and disks under clients wh
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CHAOS_SECONDS=$(or $(CHAOS_SECONDS),1800) GOPHERWOOD_CHAOS_SEED=$(or $(CHAOS_SEED),$(shell date +%s)) \
 		go test -count=1 -timeout 4h -v ./e2e/chaos | scripts/quiet-tests
 
-ark-compare: ## measure the file system, SeaweedFS and the disk under both in turns (up to six minutes; needs root): ARGS='-only disk,ark' leaves SeaweedFS out
+ark-compare: ## measure the file system, SeaweedFS and the disk under both in turns (up to six minutes; needs root): ARGS='-only disk,ark' leaves SeaweedFS out, ARGS=-mount uses the mounts
+	$(if $(filter -mount --mount,$(ARGS)),@scripts/deps ark-compare)
 	go run ./e2e/ark/compare $(ARGS)
 
 replica-compare: ## benchmark the replica library, hashicorp/raft and dragonboat in turns (four minutes): ARGS='-help' lists the flags

@@ -20,6 +20,9 @@
 // The other tests are what users do: the commands, wrong directories, certificates, a client that is killed, a disk
 // that fills.
 //
+// The tests whose names begin with TestMount run ordinary programs on FUSE mounts; docs/testing.md lists them and
+// their sizes.
+//
 // They run with GOPHERWOOD_E2E=1, which `make e2e` sets. More variables:
 //
 //	GOPHERWOOD_E2E_SECONDS=600   how long TestKills has load (default 25); from 60 on a disk is emptied, and slow things are waited for

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
+	"gopherwood/e2e/internal/ensemble"
 )
 
 const (
@@ -27,19 +27,7 @@ func TestFullDisk(t *testing.T) {
 		t.Skip(noSandbox)
 	}
 	f, s := newFleet(t, 3), newShell(t)
-	small := filepath.Join(dataDir(f.Servers[0]), "disk")
-	if err := os.MkdirAll(small, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := unix.Mount("tmpfs", small, "tmpfs", 0, fmt.Sprintf("size=%d", smallDisk)); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		f.KillAll()
-		if err := unix.Unmount(small, 0); err != nil {
-			t.Error(err)
-		}
-	})
+	small := f.limitDisk(f.Servers[0])
 	f.start()
 	c := f.dial()
 	s.env = []string{"GOPHERWOOD_ARK=" + f.Connect()}
@@ -82,6 +70,20 @@ func TestFullDisk(t *testing.T) {
 	for i := half; i < files; i++ {
 		f.has(c, i)
 	}
+}
+
+// limitDisk gives a server a disk of smallDisk bytes, and returns its directory.
+func (f *fleet) limitDisk(s *ensemble.Server) string {
+	f.Helper()
+	dir := diskDir(s)
+	f.must(os.MkdirAll(dir, 0o755), unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d", smallDisk)))
+	f.Cleanup(func() {
+		f.KillAll()
+		if err := unix.Unmount(dir, 0); err != nil {
+			f.Error(err)
+		}
+	})
+	return dir
 }
 
 func fullName(i int) string { return fmt.Sprintf("/full/%d", i) }
