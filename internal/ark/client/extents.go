@@ -127,9 +127,9 @@ func (f *File) Write(ctx context.Context, index uint32, change chain.Change) err
 	if errors.Is(err, ErrRemoved) { // a file stays for as long as its writer's session
 		return ErrSession
 	}
-	if err == nil {
-		f.mu.Lock()
-		defer f.mu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.doubt = f.doubt || errors.Is(err, ErrUnknown); err == nil {
 		f.addLocked(index, end)
 	}
 	return err

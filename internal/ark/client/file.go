@@ -30,6 +30,7 @@ type File struct {
 	since      uint64         // the value of Edits since which only this File has changed the data
 	cuts       uint64         // the truncation that its writes come after
 	unsure     bool           // whether a truncation of its own has happened
+	doubt      bool           // a write has failed, and may have been applied
 	unreported map[uint32]extent
 	end        int64  // of those, in the file
 	reach      int64  // of all writes that were attempted since the last truncation
@@ -90,9 +91,9 @@ func (f *File) StopWriting() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s != nil {
-		f.c.holds.close(s, f.id, len(f.unreported) > 0)
+		f.c.holds.close(s, f.id, len(f.unreported) > 0 || f.doubt)
 	}
-	f.unreported, f.end = nil, 0
+	f.unreported, f.end, f.doubt = nil, 0, false
 }
 
 // Release ends the use of the file. Its locks are released in the background.

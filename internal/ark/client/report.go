@@ -23,7 +23,16 @@ func (f *File) Unreported() bool {
 func (f *File) Sync(ctx context.Context, set *namespace.Update) error { return f.report(ctx, set, 0) }
 
 // Close is Sync and StopWriting in one command. Release is still to be called.
-func (f *File) Close(ctx context.Context) error { return f.report(ctx, nil, wire.Closes) }
+func (f *File) Close(ctx context.Context) error {
+	f.mu.Lock()
+	doubt := f.doubt
+	f.mu.Unlock()
+	if doubt { // the chunks have to be measured
+		defer f.StopWriting()
+		return f.Sync(ctx, nil)
+	}
+	return f.report(ctx, nil, wire.Closes)
+}
 
 func (f *File) report(ctx context.Context, set *namespace.Update, flags wire.Flags) error {
 	return f.asWriter(ctx, func(s *session) (*wire.Done, error) {

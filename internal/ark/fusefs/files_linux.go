@@ -39,7 +39,9 @@ func (m *mount) with(cancel <-chan struct{}, in *fuse.InHeader, fh uint64, do fu
 func (f files) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (result fuse.ReadResult, status fuse.Status) {
 	status = f.m.with(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) error {
 		n, err := h.Read(ctx, buf[:min(len(buf), int(in.Size))], int64(in.Offset))
-		result = fuse.ReadResultData(buf[:n])
+		if err == nil { // go-fuse would take a result for success
+			result = fuse.ReadResultData(buf[:n])
+		}
 		return err
 	})
 	return result, status

@@ -62,15 +62,16 @@ func New(ctx context.Context, c *client.Client, cfg Config) (*FS, error) {
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	m := &mount{cfg: cfg, client: c}
-	m.known.limit = int(cfg.Memory / knownShare)
-	m.cache = filecache.New(c, filecache.Config{Dirty: cfg.Memory / dirtyShare, Ahead: cfg.Memory / aheadShare, Logger: cfg.Logger})
+	spare := cfg.Memory - baseMemory
+	m.known.limit = int(spare / knownShare)
+	m.cache = filecache.New(c, filecache.Config{Dirty: spare / dirtyShare, Ahead: spare / aheadShare, Logger: cfg.Logger})
 	return &FS{names{m}, dirs{m}, files{m}, locks{m}, xattrs{m}, unsupported{fuse.NewDefaultRawFileSystem()}, m}, nil
 }
 
 // MountOptions are the options that the file system depends on.
 func (fs *FS) MountOptions() fuse.MountOptions {
 	o := fuse.MountOptions{
-		Options: []string{"default_permissions"}, MaxWrite: requestBytes, MaxBackground: maxBackground,
+		Options: []string{"default_permissions"}, MaxWrite: int(min(requestBytes, fs.m.cfg.Memory/requestShare/ioBytes*ioBytes)), MaxBackground: maxBackground,
 		EnableLocks: true, EnableSymlinkCaching: true, DisableSplice: true,
 		ExtraCapabilities: fuse.CAP_ASYNC_DIO | fuse.CAP_READDIRPLUS_AUTO | fuse.CAP_HANDLE_KILLPRIV_V2 | fuse.CAP_DIRECT_IO_ALLOW_MMAP,
 		// The kernel would drop a file's pages after each of its own writes. It still does when the length changes.

@@ -24,14 +24,6 @@ func stored(name string) bool {
 	return space == "user" || space == "trusted" || space == "security" && name != capability
 }
 
-// ask asks about the attributes of an inode; nil if it has none, which is common and needs no query.
-func (x xattrs) ask(ctx context.Context, q *wire.Query) (*wire.Answer, error) {
-	if a, _, err := x.m.stat(ctx, q.Inode); err != nil || a.Xattrs == 0 {
-		return nil, err
-	}
-	return x.m.client.Ask(ctx, q)
-}
-
 // deliver copies a value to the kernel's buffer, or says how large that has to be.
 func deliver(value string, dest []byte, size *uint32) error {
 	if *size = uint32(len(value)); copy(dest, value) < len(value) {
@@ -48,12 +40,14 @@ func (x xattrs) GetXAttr(cancel <-chan struct{}, in *fuse.InHeader, name string,
 		return 0, fuse.ENOTSUP
 	}
 	status = x.m.serve(cancel, in, func(ctx context.Context) error {
-		a, err := x.ask(ctx, &wire.Query{Inode: node(in), Xattr: name})
-		switch {
-		case err != nil:
+		if strings.HasPrefix(name, "security.") { // ls -l asks for each file's label
+			if a, _, err := x.m.stat(ctx, node(in)); err == nil && a.Xattrs == 0 {
+				return client.ErrNoAttribute
+			}
+		}
+		a, err := x.m.client.Ask(ctx, &wire.Query{Inode: node(in), Xattr: name})
+		if err != nil {
 			return err
-		case a == nil:
-			return client.ErrNoAttribute
 		}
 		return deliver(a.Value, dest, &size)
 	})
@@ -62,8 +56,8 @@ func (x xattrs) GetXAttr(cancel <-chan struct{}, in *fuse.InHeader, name string,
 
 func (x xattrs) ListXAttr(cancel <-chan struct{}, in *fuse.InHeader, dest []byte) (size uint32, status fuse.Status) {
 	status = x.m.serve(cancel, in, func(ctx context.Context) error {
-		a, err := x.ask(ctx, &wire.Query{Inode: node(in), Xattrs: true})
-		if a == nil || err != nil {
+		a, err := x.m.client.Ask(ctx, &wire.Query{Inode: node(in), Xattrs: true})
+		if err != nil {
 			return err
 		}
 		var list strings.Builder

@@ -157,7 +157,7 @@ func (c Contents) Describe(a *Attr) {
 	if a.Kind == Dir {
 		a.Subdirs, _ = c.Tree.subdirs.Get(a.ID)
 	}
-	if !a.Mapped || a.Length == 0 || a.Writers() > 0 || a.Unsettled() {
+	if !a.Mapped || a.ID.Legacy() || a.Length == 0 || a.Writers() > 0 || a.Unsettled() {
 		return
 	}
 	holes, ranges := a.Length, 0
