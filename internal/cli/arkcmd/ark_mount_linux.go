@@ -48,7 +48,11 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 	} else if err != nil {
 		return err
 	}
-	defer disconnect()
+	defer func() {
+		if signals.GiveUp.Err() == nil { // it waits for the servers too
+			disconnect()
+		}
+	}()
 	mounted, err := mount.New(fs, mount.Config{Dir: dir, Source: m.servers, AllowOther: m.allowOther, Flags: m.kernelFlags, Logger: log})
 	if err != nil {
 		return err
