@@ -353,19 +353,27 @@ func (f *File) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	if f.in.drop(); f.access.appends && len(p) > 0 {
-		var at int64
-		err := f.out.flush()
-		if err == nil {
-			err = f.following(func() (err error) { at, err = f.core.Reserve(f.ctx, 0, int64(len(p))); return err })
-		}
-		if err != nil {
-			return 0, pathError("write", f.name, err)
-		}
-		f.in.at = at
+		n, err := f.append(p)
+		return n, pathError("write", f.name, err)
 	}
 	n, err := f.out.write(p, f.in.at)
 	f.in.at += int64(n)
 	return n, pathError("write", f.name, err)
+}
+
+// append writes at the end. It does not buffer: a truncation makes the range that it has reserved void.
+func (f *File) append(p []byte) (int, error) {
+	var at int64
+	err := f.out.failed()
+	if err == nil {
+		err = f.following(func() (err error) { at, err = f.core.Reserve(f.ctx, 0, int64(len(p))); return err })
+	}
+	if err != nil {
+		return 0, err
+	}
+	n, err := f.out.write(p, at)
+	f.in.at = at + int64(n)
+	return n, cmp.Or(err, f.out.flush())
 }
 
 // ReadFrom implements io.ReaderFrom: it is Write with all that a reader has.

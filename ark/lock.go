@@ -45,7 +45,8 @@ func (f *File) Lock(ctx context.Context, l Lock) error {
 	}
 }
 
-// Unlock syncs the file and then releases a range. It releases the range even if the sync fails.
+// Unlock syncs the file and then releases a range. Both go on if ctx ends. After a write that returned [ErrUnknown] the
+// range is released only when that can no longer take effect, a minute later.
 func (f *File) Unlock(ctx context.Context, l Lock) error {
 	want := f.lockOf(l)
 	want.Mode = namespace.Unlocked
@@ -71,9 +72,6 @@ func (f *File) setLock(ctx context.Context, want namespace.Lock) error {
 		return err
 	}
 	err := f.out.flush()
-	if err == nil && f.core.Unreported() {
-		err = f.sync(ctx)
-	}
 	if err != nil && want.Mode != namespace.Unlocked {
 		return err
 	}

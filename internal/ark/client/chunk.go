@@ -55,7 +55,7 @@ func (c *Client) channelOf(ctx *wire.IdleContext, id namespace.Inode, index uint
 }
 
 // write changes a chunk, once. It returns errShort if that has less than w.MinLength bytes.
-func (c *Client) write(parent context.Context, f *File, index uint32, w *wire.Writing) error {
+func (c *Client) write(parent context.Context, f *File, index uint32, w *wire.Writing) (err error) {
 	ctx, cancel := c.within(parent)
 	defer cancel()
 	ctx.ReportTo(&c.uploads.progress)
@@ -70,8 +70,13 @@ func (c *Client) write(parent context.Context, f *File, index uint32, w *wire.Wr
 	defer func() { ch.free <- struct{}{} }()
 	w.Request = chain.Request{Client: s.id<<16 | uint64(ch.number), Seq: ch.seq}
 	w.Sum, w.FileSystem = sum.Of(w.Change.Data), c.fileSystem()
-	r := retry{c: c}
-	for sent, expired := 0, false; ; {
+	r, sent := retry{c: c}, 0
+	defer func() {
+		if sent > 0 && errors.Is(err, ErrUnknown) {
+			f.noteDoubt()
+		}
+	}()
+	for expired := false; ; {
 		if err := c.keepLease(ctx, f, s, expired); err != nil {
 			return err
 		}

@@ -46,6 +46,8 @@ type Client struct {
 	begins chan struct{} // has one while a session is being made
 	holds  holds
 
+	resolving atomic.Int32 // commands; see resolveLater
+
 	uploads, downloads window
 
 	mu      sync.Mutex // what follows

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"time"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/namespace"
@@ -127,9 +128,9 @@ func (f *File) Write(ctx context.Context, index uint32, change chain.Change) err
 	if errors.Is(err, ErrRemoved) { // a file stays for as long as its writer's session
 		return ErrSession
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.doubt = f.doubt || errors.Is(err, ErrUnknown); err == nil {
+	if err == nil {
+		f.mu.Lock()
+		defer f.mu.Unlock()
 		f.addLocked(index, end)
 	}
 	return err
@@ -153,6 +154,13 @@ func (f *File) prepare(index uint32, change chain.Change, end int64) (*wire.Writ
 	}
 	w.Cuts, f.reach = f.cuts, max(f.reach, r.End)
 	return w, nil
+}
+
+// noteDoubt notes that a write has been given up, and may have been applied or be applied yet.
+func (f *File) noteDoubt() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.doubt, f.quiet = true, time.Now().Add(longestLease)
 }
 
 func (f *File) addLocked(index uint32, end int64) {

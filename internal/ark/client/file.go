@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"golang.org/x/sync/semaphore"
 
@@ -21,9 +22,10 @@ type File struct {
 	draft  bool // it is written whole before anybody sees it, and needs neither pin nor fence
 	locks  Locks
 
-	unpinned atomic.Bool
-	writer   atomic.Pointer[session] // that has it open for writing; nil: none
-	gate     *semaphore.Weighted     // writes and reports take one; what changes cuts takes all
+	unpinned  atomic.Bool
+	abandoned atomic.Bool             // it has stopped writing without a full report
+	writer    atomic.Pointer[session] // that has it open for writing; nil: none
+	gate      *semaphore.Weighted     // writes and reports take one; what changes cuts takes all
 
 	mu         sync.Mutex     // what follows
 	attr       namespace.Attr // the latest from the masters
@@ -31,6 +33,7 @@ type File struct {
 	cuts       uint64         // the truncation that its writes come after
 	unsure     bool           // whether a truncation of its own has happened
 	doubt      bool           // a write has failed, and may have been applied
+	quiet      time.Time      // when such writes can no longer be applied
 	unreported map[uint32]extent
 	end        int64  // of those, in the file
 	reach      int64  // of all writes that were attempted since the last truncation
@@ -91,7 +94,8 @@ func (f *File) StopWriting() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if s != nil {
-		f.c.holds.close(s, f.id, len(f.unreported) > 0 || f.doubt)
+		f.abandoned.Store(len(f.unreported) > 0 || f.doubt)
+		f.c.holds.close(s, f.id, f.abandoned.Load())
 	}
 	f.unreported, f.end, f.doubt = nil, 0, false
 }

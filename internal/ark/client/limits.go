@@ -10,6 +10,7 @@ const (
 	channels     = 1021             // writes of chunks, under way: a prime, so that they spread
 	aliveEvery   = 10 * time.Second // a session ends after a minute of silence
 	pinEvery     = 5 * time.Second  // a removed file can be pinned for 30 seconds
+	longestLease = time.Minute      // of a write that has been sent
 	closeDelay   = 50 * time.Millisecond
 	dialTime     = 10 * time.Second
 	sessionTries = 4 // that may turn out to have ended, for one command

@@ -117,6 +117,9 @@ func (l *Locks) set(ctx context.Context, want namespace.Lock, result chan<- erro
 // send sends a command until it is answered.
 func (l *Locks) send(want namespace.Lock) error {
 	c, o := l.f.c, owner{want.Flock, want.Owner}
+	if want.Mode != namespace.Exclusive && l.Holds(o.flock, o.id) {
+		l.handOver()
+	}
 	for range sessionTries {
 		s, fresh, err := l.announce(o)
 		if err != nil {
@@ -137,6 +140,29 @@ func (l *Locks) send(want namespace.Lock) error {
 		}
 	}
 	return ErrSession
+}
+
+// handOver comes before others are let in. They must find the length of all that has been written, and no write may
+// arrive later.
+func (l *Locks) handOver() {
+	f, c := l.f, l.f.c
+	f.mu.Lock()
+	wait := time.Until(f.quiet)
+	f.mu.Unlock()
+	if wait > 0 {
+		select {
+		case <-time.After(wait):
+		case <-c.ctx.Done():
+		}
+	}
+	for f.Unreported() && errors.Is(f.Sync(c.ctx, nil), ErrUnknown) && c.ctx.Err() == nil {
+	}
+	if f.abandoned.Swap(false) {
+		for c.resolving.Load() > 0 && c.ctx.Err() == nil {
+			time.Sleep(closeDelay)
+		}
+		c.holds.drain(c.ctx)
+	}
 }
 
 // announce notes that an owner may hold a lock, and returns the session for it. fresh says that nobody held any.

@@ -51,6 +51,7 @@ func (f *File) report(ctx context.Context, set *namespace.Update, flags wire.Fla
 		d, err := f.c.doIn(ctx, s, cmd)
 		if flags&wire.Closes != 0 && (err == nil || errors.Is(err, ErrUnknown) || cmd.Do == wire.Close) { // see resolveLater
 			f.writer.Store(nil)
+			f.abandoned.Store(err != nil)
 		}
 		if err == nil && len(d.Files) > 0 {
 			f.reported(d, level, writes)

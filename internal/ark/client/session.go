@@ -145,7 +145,12 @@ func (c *Client) resolveLater(s *session, cmd wire.Command, ch *channel) bool {
 	if ch == nil && closes {
 		c.holds.close(s, cmd.Inode, true)
 	}
-	return ch != nil && (closes || opens(&cmd)) && c.background(func() {
+	if ch == nil || !closes && !opens(&cmd) {
+		return false
+	}
+	c.resolving.Add(1)
+	return c.background(func() {
+		defer c.resolving.Add(-1)
 		// A command with the same number gets the first one's reply if that was applied, and otherwise keeps it from being.
 		d, probe := &wire.Done{}, &wire.Command{Do: wire.Alive, Session: s.id, Channel: cmd.Channel, Seq: cmd.Seq}
 		if cmd.Do == wire.Close {

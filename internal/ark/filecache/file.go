@@ -83,16 +83,21 @@ func (f *file) stopWriting() {
 func (f *file) attr() namespace.Attr {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.attrLocked()
-}
-
-func (f *file) attrLocked() namespace.Attr {
 	a := f.core.Attr()
 	a.Length = max(a.Length, f.dirty.end) + f.placing + int64(len(f.tail))
 	if !f.modified.IsZero() {
 		a.Modified, a.ModifiedNs = unixmode.SplitTime(f.modified)
 		a.Changed = max(a.Changed, a.Modified)
 	}
+	return a
+}
+
+// placed is attr without the appended data that have no range yet.
+func (f *file) placed() namespace.Attr {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	a := f.core.Attr()
+	a.Length = max(a.Length, f.dirty.end)
 	return a
 }
 
@@ -221,6 +226,7 @@ func (f *file) placeTail(ctx context.Context) error {
 			f.failLocked(err)
 		} else {
 			f.dirty.putLocked(tail, at)
+			f.dirty.sendAllLocked() // a truncation makes the range void
 			f.edits.Add(1)
 		}
 		f.c.written.signal()

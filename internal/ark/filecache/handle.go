@@ -11,8 +11,8 @@ import (
 
 // Handle is one opening of a file.
 //
-// When a write-back fails, all handles that are open for writing return its error from then on: their data are not
-// durable, however often they are synced.
+// When a write-back fails, all handles that are open return its error from Write, Append and Sync from then on: the
+// data are not durable, however often they are synced.
 type Handle struct {
 	f        *file
 	how      Access
@@ -57,7 +57,7 @@ func (h *Handle) lost() error {
 func (h *Handle) failed() error {
 	h.f.mu.Lock()
 	defer h.f.mu.Unlock()
-	if h.how.Writes && h.f.failures != h.failures {
+	if h.f.failures != h.failures {
 		return h.f.failure
 	}
 	return h.lost()
@@ -72,14 +72,14 @@ func (h *Handle) Read(ctx context.Context, p []byte, off int64) (int, error) {
 	if err := f.placeTail(ctx); err != nil {
 		return 0, err
 	}
-	a := f.attr()
+	a := f.placed()
 	if p = p[:max(0, min(int64(len(p)), a.Length-off))]; len(p) == 0 {
 		return 0, nil
 	}
 	if err := h.stream.read(ctx, p, off, &a); err != nil {
 		return 0, err
 	}
-	return int(max(0, min(int64(len(p)), f.attr().Length-off))), nil // a read may find that the file has been truncated
+	return int(max(0, min(int64(len(p)), f.placed().Length-off))), nil // a read may find that the file has been truncated
 }
 
 // read fills p from the servers.

@@ -5,7 +5,7 @@ import "time"
 const (
 	fileDirtyBytes = 32 << 20 // of one file, beyond which its writers wait
 	sendsAtOnce    = 64       // chunks of one file that are being written back
-	appendBytes    = 1 << 20  // that gather before their range is reserved
+	appendBytes    = 4 << 20  // that gather before their range is reserved
 
 	tick      = 250 * time.Millisecond
 	idleAfter = time.Second     // without a write, a file is written back and synced

@@ -96,9 +96,6 @@ func (h *Handle) UnlockAll(ctx context.Context, owner uint64) error {
 // unlock is called with the turn for locking. The next holder must find all that this one has written.
 func (f *file) unlock(l namespace.Lock) error {
 	_, err := f.sync(f.c.ctx, nil)
-	for errors.Is(err, client.ErrUnknown) && f.c.ctx.Err() == nil {
-		_, err = f.sync(f.c.ctx, nil)
-	}
 	return errors.Join(err, f.core.Locks().Set(f.c.ctx, l))
 }
 

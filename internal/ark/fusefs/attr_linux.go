@@ -56,9 +56,11 @@ func (m *mount) left(asked time.Time) time.Duration {
 // enter gives the kernel a name for an inode, as of a time.
 func (m *mount) enter(a namespace.Attr, asked time.Time, out *fuse.EntryOut) {
 	a = m.current(m.known.fetched(a, asked))
-	m.known.with(a.ID, func(i *inode) { i.looked, i.lookedAt = versionOf(&a), time.Now() })
+	m.known.with(a.ID, func(i *inode) { i.looked, i.lookedAt, i.length = versionOf(&a), time.Now(), a.Length })
 	out.NodeId = uint64(a.ID)
-	out.SetEntryTimeout(m.left(asked))
+	if a.Kind != namespace.Link { // links are switched to publish files, and an open could not tell
+		out.SetEntryTimeout(m.left(asked))
+	}
 	out.SetAttrTimeout(m.left(asked))
 	m.fill(&a, &out.Attr)
 }

@@ -20,7 +20,7 @@ type handle struct {
 	*filecache.Handle
 	id          namespace.Inode
 	wrote       atomic.Bool // since the last sync
-	interrupted atomic.Bool // its caller has given up waiting for write-back
+	interrupted atomic.Bool // the caller of its last request has given up waiting
 }
 
 // with carries out a request for an open file.
@@ -29,11 +29,11 @@ func (m *mount) with(cancel <-chan struct{}, in *fuse.InHeader, fh uint64, do fu
 	if h == nil {
 		return fuse.EBADF
 	}
-	status := m.serve(cancel, in, func(ctx context.Context) error { return do(ctx, h) })
-	if status == fuse.EINTR {
-		h.interrupted.Store(true)
-	}
-	return status
+	return m.serve(cancel, in, func(ctx context.Context) error {
+		err := do(ctx, h)
+		h.interrupted.Store(err != nil && ctx.Err() != nil)
+		return err
+	})
 }
 
 func (f files) Read(cancel <-chan struct{}, in *fuse.ReadIn, buf []byte) (result fuse.ReadResult, status fuse.Status) {
@@ -56,7 +56,7 @@ func (f files) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uin
 		}
 		h.wrote.Store(true)
 		if h.Access().Appends && in.Flags&syscall.O_APPEND != 0 && in.WriteFlags&fuse.WRITE_CACHE == 0 {
-			return h.Append(ctx, data)
+			return f.append(ctx, h, in, data)
 		}
 		return h.Write(ctx, data, int64(in.Offset))
 	})
@@ -64,6 +64,22 @@ func (f files) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uin
 		return 0, status
 	}
 	return uint32(len(data)), fuse.OK
+}
+
+// append does what the kernel leaves out for a descriptor that bypasses its cache.
+func (f files) append(ctx context.Context, h *handle, in *fuse.WriteIn, data []byte) error {
+	if err := h.Append(ctx, data); err != nil {
+		return err
+	}
+	_ = f.m.server.InodeNotify(uint64(h.id), int64(in.Offset), int64(len(data))) // Linux before 6.6 keeps the last page
+	if in.Flags&syscall.O_DSYNC == 0 {
+		return nil
+	}
+	err := f.sync(ctx, h)
+	if err != nil && ctx.Err() != nil {
+		return syscall.EIO // after EINTR the program would append the data again
+	}
+	return err
 }
 
 func (f files) dropPrivileges(ctx context.Context, h *handle) error {
@@ -99,7 +115,7 @@ func (f files) Fsync(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
 // Flush comes with each close(2).
 func (f files) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 	return f.m.with(cancel, &in.InHeader, in.Fh, func(ctx context.Context, h *handle) (err error) {
-		if h.interrupted.Swap(false) { // a program that is trying to end is not kept from it
+		if h.interrupted.Load() { // a program that is trying to end is not kept from it
 			var stop context.CancelFunc
 			ctx, stop = context.WithTimeout(ctx, signalGrace)
 			defer stop()

@@ -22,6 +22,7 @@ type inode struct {
 
 	looked   version // when the kernel last got a name for it
 	lookedAt time.Time
+	length   int64 // that it was told then
 
 	pages    uint64 // the value of Edits that the kernel's pages are good for, with hasPages
 	hasPages bool

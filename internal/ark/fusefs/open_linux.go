@@ -37,7 +37,7 @@ func (f files) Open(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) 
 			h.Close()
 			return syscall.ESTALE
 		}
-		if before.hasPages || changed { // otherwise the kernel drops whatever pages it has
+		if before.hasPages || changed || before.length != a.Length { // otherwise the kernel drops whatever pages it has
 			f.revalidate(h, &a)
 			out.OpenFlags = fuse.FOPEN_KEEP_CACHE
 		}
