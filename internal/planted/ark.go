@@ -50,3 +50,17 @@ const (
 func ArkElastic() []Bug {
 	return []Bug{RetiredEarly, RemovedUnfenced, EmptyJoinerServes, TombstoneCounts}
 }
+
+// The bugs of files that several clients have open, which need that simulation too.
+const (
+	NoFencing          Bug = "no-fencing"           // storage takes the writes of an expired session
+	TrimSkipped        Bug = "trim-skipped"         // a truncation leaves the chunks as they are
+	LateTrimCuts       Bug = "late-trim-cuts"       // a delayed trim cuts what was written after the truncation
+	PinIgnored         Bug = "pin-ignored"          // a removed file is collected while it is being read
+	LengthNotRecovered Bug = "length-not-recovered" // what a dead client has written without a sync is not looked for
+)
+
+// ArkSharing lists them.
+func ArkSharing() []Bug {
+	return []Bug{NoFencing, TrimSkipped, LateTrimCuts, PinIgnored, LengthNotRecovered}
+}

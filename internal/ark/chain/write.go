@@ -44,7 +44,7 @@ func (t *Target) accept(c *chunk, w Write) {
 		t.wait(c, w)
 		return
 	}
-	if w.Expires != 0 && t.time > w.Expires {
+	if w.Expires != 0 && t.time > w.Expires && !planted.NoFencing.On() {
 		t.host.Answer(w.From, Answer{Outcome: Expired, Time: t.time})
 		return
 	}
@@ -71,7 +71,7 @@ func (t *Target) trim(c *chunk, w Write) {
 		t.host.Answer(w.From, Answer{Outcome: Busy})
 	case c.new != nil:
 		c.writes = append(c.writes, w)
-	case r.gone() || r.Cuts >= w.Cuts:
+	case r.gone() || r.Cuts >= w.Cuts && !planted.LateTrimCuts.On():
 		t.done(w.From, &r)
 	default:
 		r.Version, r.At = Version{t.chain.Version, t.seq + 1}, max(t.time, r.At)

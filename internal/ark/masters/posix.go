@@ -5,6 +5,7 @@ import (
 
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/planted"
 )
 
 const setgid = 0o2000
@@ -232,7 +233,9 @@ func (p posix) lock(c *wire.Command) (holds bool, err error) {
 func (p posix) hold(s namespace.Session, h *wire.Holds) {
 	h = cmp.Or(h, &wire.Holds{})
 	for _, id := range h.Pin {
-		p.pins.Pin(s, id)
+		if !planted.PinIgnored.On() {
+			p.pins.Pin(s, id)
+		}
 	}
 	for _, id := range h.Unpin {
 		p.pins.Unpin(s, id)

@@ -6,6 +6,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/planted"
 )
 
 // renew extends a session's write lease, and returns its end; 0 below topology.LevelPOSIX.
@@ -27,7 +28,9 @@ func (s *State) end(now int64, c *wire.Command) (more bool) {
 			return false
 		}
 		one.Ended = true
-		s.posix(now).AbandonAll(id, closeFiles)
+		if !planted.LengthNotRecovered.On() {
+			s.posix(now).AbandonAll(id, closeFiles)
+		}
 		more = namespace.PinsOf(s.names).End(id, closeFiles)
 	}
 	if s.fleet.Level >= topology.LevelIntegrity {

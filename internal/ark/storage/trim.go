@@ -8,6 +8,7 @@ import (
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/planted"
 )
 
 // trimmer cuts or measures the chunks of a file, as the head of their chain.
@@ -54,7 +55,7 @@ func (tr trimmer) run(t *target, q *wire.Trimming) (m *wire.Measured, ok bool) {
 		_, index := wire.SplitChunkID(chunk)
 		start := int64(index) * q.ChunkBytes
 		keep := max(0, q.Length-start)
-		if keep >= q.ChunkBytes {
+		if keep >= q.ChunkBytes || !q.Measure && planted.TrimSkipped.On() {
 			continue
 		}
 		if q.Measure {

@@ -14,6 +14,10 @@
 // it, lets it heal, or raises the replication factor. A fault (interruptionTable) strikes during the moves or after
 // them, and may bring back metadata or a disk from before the operation.
 //
+// The action "share" runs workloads in which several clients use the same files (workloadTable), and kills or freezes
+// some of the clients for longer than their sessions last. A third of the files are opened through the mount's write-back
+// cache. Only faults that lose no data strike meanwhile.
+//
 // # Properties
 //
 //   - Every read returns the right bytes or an error.
@@ -29,6 +33,15 @@
 //   - Once movement has settled, no replicas share a server, nor a rack if there are enough; drained and lost disks are
 //     in no chain; every disk has its share; and no disk has chunks of a chain that it has left.
 //
+// Of shared files:
+//
+//   - No call of a client fails unless that client was killed or frozen, and Check finds nothing.
+//   - Truncated bytes never come back, on any replica, and a truncation never cuts what was written after it.
+//   - A removed file can be read while it is open, and is collected when its reader has closed it or died.
+//   - Locks exclude each other, and pass the file's contents on. That of a lost client is released when its session
+//     expires; its acknowledged writes are then visible, and its late ones never land.
+//   - Appended records are neither lost nor overwritten. An exclusive create has one winner.
+//
 // # Repeatability
 //
 // A seed fixes the cluster, the actions, and the random numbers behind faults and clients. It does not fix the order of
@@ -37,7 +50,7 @@
 //
 // # What is not simulated
 //
-// Command lines, HTTP, TLS, mixed versions, full disks, rebalancing by bytes, TCP back-pressure, several writers of
-// one file, and the expiry of the quarantine. All hosts share one clock. Only log appends and block I/O take disk time,
+// Command lines, HTTP, TLS, mixed versions, full disks, rebalancing by bytes, TCP back-pressure, the kernel's side of
+// a mount, and the expiry of the quarantine. All hosts share one clock. Only log appends and block I/O take disk time,
 // hang or fail.
 package arkfs

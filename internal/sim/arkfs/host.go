@@ -83,7 +83,7 @@ func (w *world) spawn(h *host) *process {
 			Dial:         p.sockets.Dial,
 			Replica:      func(c *replica.Config) { c.SnapshotBytes = w.snapshotBytes },
 			FleetChanged: w.watcher.fleetChanged,
-			ChunkBytes:   uint32(w.chunkBytes), ChainsPerDisk: w.chainsPerDisk, KeepRemoved: keepRemoved,
+			ChunkBytes:   uint32(w.chunkBytes), ChainsPerDisk: w.chainsPerDisk, KeepRemoved: w.keepRemoved,
 		},
 	}
 	for _, m := range w.metadataHosts() {

@@ -88,5 +88,32 @@ const (
 	deletedWithin = 200 * time.Millisecond
 )
 
+// The workloads on shared files.
+const (
+	// sharingOneIn is the share of ordinary seeds that begin with them.
+	sharingOneIn = 8
+	// peerCount is how many clients take part in all of them, and victimCount how many more one of them loses.
+	peerCount   = 3
+	victimCount = 3
+	// The steps of each client.
+	truncateSteps   = 30
+	counterSteps    = 5
+	appendSteps     = 12
+	exclusiveRounds = 6
+	removedReads    = 4
+	// maxCacheShift bounds the binary logarithm of the chunks that a cache holds.
+	maxCacheShift = 8
+	// callLatencies is about how many network latencies a write or a truncation takes.
+	callLatencies = 12
+	// busyTime is about how long the clients are busy, before they wait for sessions to expire.
+	busyTime = 8 * time.Second
+	// sharedKeepRemoved is keepRemoved as in production, where it leaves readers the time to pin their files.
+	sharedKeepRemoved = 30 * time.Second
+	// expiryWithin is how long a session may outlive its client, as each new leader starts its timeout again.
+	expiryWithin = 4 * masters.SessionTimeout
+	// workloadsWithin bounds them all.
+	workloadsWithin = 2 * expiryWithin
+)
+
 // slowChunksPerSecond are the bandwidth limits during an operation.
 var slowChunksPerSecond = []int64{2, 4, 16}

@@ -258,10 +258,12 @@ func (a *application) randomBytes(chunks int) []byte {
 	return a.fill(n)
 }
 
-func (a *application) fill(n int) []byte {
+func (a *application) fill(n int) []byte { return fill(a.rng, n) }
+
+func fill(rng *rand.Rand, n int) []byte {
 	data := make([]byte, 0, n+8)
 	for len(data) < n {
-		data = binary.LittleEndian.AppendUint64(data, a.rng.Uint64())
+		data = binary.LittleEndian.AppendUint64(data, rng.Uint64())
 	}
 	return data[:n]
 }

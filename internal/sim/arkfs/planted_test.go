@@ -23,10 +23,15 @@ var symptoms = map[planted.Bug]struct{ action, failure string }{
 	planted.RemovedUnfenced:       {"drain-server+none", "removed without fencing"},
 	planted.EmptyJoinerServes:     {"drain-server+none", "lowers redundancy on the disks"},
 	planted.TombstoneCounts:       {"replace-servers+earlier-backup", "wrong read|data loss|lowers redundancy on the disks"},
+	planted.NoFencing:             {"share+lost-holder", "a late write has landed"},
+	planted.TrimSkipped:           {"share+truncate", "wrong read.* truncation"},
+	planted.LateTrimCuts:          {"share+interrupted-truncate", "wrong contents|read a shared file|Check names files"},
+	planted.PinIgnored:            {"share+removed", "read the removed file|wrong read of a removed file"},
+	planted.LengthNotRecovered:    {"share+lost-holder", "are not recovered"},
 }
 
 func TestPlanted(t *testing.T) {
-	for _, bug := range slices.Concat(planted.ArkIntegrity(), planted.ArkElastic()) {
+	for _, bug := range slices.Concat(planted.ArkIntegrity(), planted.ArkElastic(), planted.ArkSharing()) {
 		t.Run(string(bug), func(t *testing.T) {
 			symptom, ok := symptoms[bug]
 			if !ok {

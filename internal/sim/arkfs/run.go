@@ -17,8 +17,9 @@ import (
 // Options select a run. What they leave open is drawn from the seed.
 type Options struct {
 	Seed     uint64
-	Actions  []string // in order: names from actionTable or operationTable; "OPERATION+INTERRUPTION" also fixes the latter
+	Actions  []string // in order: names from actionTable or operationTable, or shareAction; "OPERATION+INTERRUPTION" also fixes the latter
 	Elastic  bool     // the first action that is drawn is an operation
+	Sharing  bool     // the action that is drawn, after any operation, is shareAction
 	NoFaults bool     // no background faults, only those that are part of an action
 }
 
@@ -40,7 +41,10 @@ func Run(t *testing.T, o Options) (r Result) {
 			first = &found
 		}
 		w := newWorld(ctx, o.Seed, first)
-		op := &operator{world: w, probe: newProbe(w)}
+		if slices.ContainsFunc(o.Actions, func(name string) bool { return len(findWorkloads(name)) > 0 }) {
+			w.keepRemoved = sharedKeepRemoved
+		}
+		op := &operator{world: w, probe: newProbe(w), noFaults: o.NoFaults}
 		w.tasks.Go(func() {
 			defer cancel()
 			defer func() { r = Result{Failure: w.trace.Failure(), Trace: w.trace.String(), Elapsed: w.trace.Elapsed()} }()
@@ -60,11 +64,20 @@ func (o Options) draw() []string {
 	if o.Actions != nil {
 		return o.Actions
 	}
-	if !o.Elastic {
+	switch {
+	case o.Elastic:
+	case o.Sharing:
+		return []string{shareAction}
+	case o.Seed%sharingOneIn == 0:
+		return []string{shareAction, ""}
+	default:
 		return make([]string, actionsPerSeed)
 	}
 	rng := rand.New(rand.NewPCG(o.Seed, math.MaxUint64))
 	names := []string{bubble.Pick(rng, operationTable).name}
+	if o.Sharing {
+		return append(names, shareAction)
+	}
 	if rng.IntN(followUpOneIn) == 0 {
 		names = append(names, bubble.Pick(rng, []string{"", bubble.Pick(rng, operationTable).name}))
 	}
@@ -81,6 +94,7 @@ type operator struct {
 	orphans    []*file // whose chunks are in quarantine
 	mayPromote bool    // the current action has destroyed all current replicas of a chain
 	fewCopies  bool    // it may leave a chain with a single replica
+	noFaults   bool    // Options.NoFaults
 	restoring  bool    // it will restore the metadata
 
 	policy ark.Change // what has been configured
@@ -136,6 +150,9 @@ func (op *operator) bootstrap(elastic bool) {
 func (op *operator) choose(name string) action {
 	if o, interruption, ok := findOperation(name); ok {
 		return action{o.name, func(op *operator) { op.operate(o, interruption) }}
+	}
+	if workloads := findWorkloads(name); len(workloads) > 0 {
+		return action{shareAction, func(op *operator) { op.shareFiles(workloads) }}
 	}
 	suitable := slices.DeleteFunc(slices.Clone(actionTable), func(a action) bool { return name != "" && a.name != name })
 	if len(suitable) == 0 {

@@ -15,6 +15,7 @@ var (
 	start   = flag.Uint64("arkfs.start", 1, "the first seed")
 	actions = flag.String("arkfs.actions", "", "comma-separated actions; empty: drawn from the seed")
 	elastic = flag.Bool("arkfs.elastic", false, "begin every seed with an operation that moves replicas")
+	sharing = flag.Bool("arkfs.sharing", false, "run the workloads on shared files in every seed: truncation, open files, locks")
 	verbose = flag.Bool("arkfs.trace", false, "print the trace of runs that pass, too")
 )
 
@@ -37,8 +38,16 @@ var elasticVariants = []string{
 	"check: retired replica", "check: audit of the disks", "check: drained disk", "check: new chain table", "check: mass outage",
 }
 
+// sharingVariants are the branches within the workloads on shared files.
+var sharingVariants = []string{
+	"fault: frozen client", "fault: killed client", "timing: when sessions expire", "client: lock is taken",
+	"client: truncation down", "client: truncation up", "check: truncation under a writer", "check: interrupted truncation",
+	"check: removed while open", "check: increment under a lock", "check: recovered length", "check: fenced write",
+	"check: exclusive create", "check: shared file", "client: cached file", "check: stale writer after a truncation",
+}
+
 func TestSeeds(t *testing.T) {
-	o := Options{Elastic: *elastic}
+	o := Options{Elastic: *elastic, Sharing: *sharing}
 	if *actions != "" {
 		o.Actions = strings.Split(*actions, ",")
 	}
@@ -76,8 +85,10 @@ func checkCoverage(t *testing.T, counts map[string]int) {
 		for _, i := range interruptionTable {
 			kinds = append(kinds, "interruption: "+i.name)
 		}
+	} else if *sharing {
+		kinds = slices.Clone(sharingVariants)
 	} else {
-		kinds = slices.Clone(variants)
+		kinds = slices.Concat(variants, sharingVariants)
 		for _, a := range actionTable {
 			kinds = append(kinds, "action: "+a.name)
 		}
@@ -103,6 +114,14 @@ func TestOperations(t *testing.T) {
 				t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
 			}
 		})
+	}
+}
+
+// TestSharing runs all workloads on shared files once; -arkfs.sharing runs more seeds.
+func TestSharing(t *testing.T) {
+	skipUnderRace(t)
+	if r := Run(t, Options{Seed: 1, Sharing: true}); r.Failure != "" {
+		t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
 	}
 }
 

@@ -39,7 +39,8 @@ type settings struct {
 	diskLatency                time.Duration // at most
 	servers, disksEach, copies int           // at bootstrap
 	racks                      int           // labels; 0: servers have none
-	unequal                    bool          // capacities
+	keepRemoved                time.Duration
+	unequal                    bool // capacities
 }
 
 // counters are Result.Counts. Any goroutine may add to them.
@@ -67,6 +68,7 @@ func newWorld(ctx context.Context, seed uint64, first *operation) *world {
 		chunkBytes:    bubble.Pick(w.rng, []int{4 << 10, 8 << 10, 24 << 10, 24 << 10, 80 << 10}),
 		chainsPerDisk: 2 + w.rng.IntN(2),
 		snapshotBytes: bubble.Pick(w.rng, []int64{1 << 20, 64 << 20}),
+		keepRemoved:   keepRemoved,
 		diskLatency:   bubble.UpTo(w.rng, 8*time.Millisecond),
 	}
 	w.servers, w.disksEach, w.copies = metadataServers+w.rng.IntN(maxServers-metadataServers+1), 1+w.rng.IntN(maxDisks), replicas

@@ -1,0 +1,114 @@
+package arkfs
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"os"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/filecache"
+	"gopherwood/internal/sim/bubble"
+)
+
+// peer is a client of the workloads. Its timeout, the default, outlasts all faults.
+type peer struct {
+	*ark.Client
+	core   *client.Client // with a session of its own, for the cache
+	cache  *filecache.Cache
+	owners atomic.Uint64 // of locks
+	name   string
+	gate   *gate
+	ctx    context.Context // ends when it dies
+	die    context.CancelFunc
+}
+
+func (w *world) newPeer(name string, rng *rand.Rand) *peer {
+	p := &peer{name: name, gate: &gate{sockets: w.net.Endpoint(bubble.ClientHost, nil)}}
+	p.ctx, p.die = context.WithCancel(w.ctx)
+	var err error
+	p.Client, err = ark.Dial(p.ctx, ark.Config{Servers: shuffled(rng, metadataAddresses()), Dial: p.gate.dial})
+	w.must(err, "connect")
+	p.core, err = client.Dial(p.ctx, client.Config{Servers: shuffled(rng, metadataAddresses()), Dial: p.gate.dial})
+	w.must(err, "connect")
+	budget := int64(w.chunkBytes) << rng.IntN(maxCacheShift)
+	p.cache = filecache.New(p.core, filecache.Config{Dirty: budget, Ahead: budget, Logger: w.trace.Logger(bubble.ClientHost)})
+	w.tasks.Go(func() {
+		<-p.ctx.Done()
+		p.gate.sockets.Close()
+		p.gate.thaw()
+		_ = p.Close() // it can't reach anybody
+	})
+	return p
+}
+
+// Close closes both sessions.
+func (p *peer) Close() error { return errors.Join(p.Client.Close(), p.core.Close()) }
+
+// kill is SIGKILL: the client says goodbye to nobody.
+func (p *peer) kill() {
+	p.gate.sockets.Close()
+	p.die()
+}
+
+// newVictim returns a client that is going to be lost.
+func (s *scene) newVictim() *peer { return s.newPeer(s.name+" victim", s.rng) }
+
+// strike kills or freezes a client, and reports whether it lives.
+func (s *scene) strike(p *peer) (frozen bool) {
+	if frozen = s.oneIn(2); frozen {
+		s.count("fault: frozen client", p.name)
+		p.gate.freeze()
+	} else {
+		s.count("fault: killed client", p.name)
+		p.kill()
+	}
+	return frozen
+}
+
+// during starts a call of a victim, and returns within about the time that the call takes. result waits for its end.
+func (s *scene) during(call func() error) (result func() error) {
+	done := make(chan error, 1)
+	s.tasks.Go(func() { done <- call() })
+	s.sleep(bubble.UpTo(s.rng, callLatencies*s.net.Latency()+s.diskLatency+time.Millisecond))
+	return func() error { return <-done }
+}
+
+// open opens a file, sometimes through the cache.
+func (s *scene) open(p *peer, path string, flag int) handle {
+	if flag&os.O_CREATE == 0 && s.oneIn(3) {
+		f, err := p.openCached(path, flag)
+		s.did(err, "%s opens %s with flags %#x, cached", p.name, path, flag)
+		s.counts.add("client: cached file")
+		return f
+	}
+	f, err := p.OpenFile(p.ctx, path, flag, 0o644)
+	s.did(err, "%s opens %s with flags %#x", p.name, path, flag)
+	return directFile{f}
+}
+
+func (s *scene) writeAt(f handle, data []byte, off int) {
+	_, err := f.WriteAt(data, int64(off))
+	s.did(err, "write %d bytes at %d", len(data), off)
+}
+
+func (s *scene) readFile(path string) []byte {
+	p := s.anyPeer()
+	data, err := p.ReadFile(s.ctx, path)
+	s.did(err, "%s reads %d bytes of %s", p.name, len(data), path)
+	return data
+}
+
+// newFile makes a file, in one piece or like a program that edits it.
+func (s *scene) newFile(path string, data []byte) {
+	if s.oneIn(2) {
+		s.did(s.anyPeer().WriteFile(s.ctx, path, data), "write %s, %d bytes", path, len(data))
+		return
+	}
+	f := s.open(s.anyPeer(), path, os.O_WRONLY|os.O_CREATE|os.O_EXCL)
+	s.writeAt(f, data, 0)
+	s.did(f.Close(), "close %s", path)
+}
