@@ -70,7 +70,8 @@ func (f *file) check(ctx context.Context) error {
 		}
 		found = true
 		f.note(f.judge(at, c), at)
-		if n := c.newest().Length; n > f.need(at) && f.scan.Sources == nil && f.TrimTo == 0 {
+		// After a restart, replicas may list the length from before an acknowledged truncation until they commit it again.
+		if n := c.newest().Length; n > f.need(at) && f.scan.Sources == nil && f.Cuts == 0 {
 			f.record(at, n)
 		}
 	}
