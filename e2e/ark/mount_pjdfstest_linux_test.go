@@ -12,7 +12,9 @@ import (
 )
 
 // pjdfstestDifferences explains each case whose result on the mount differs from ext4's.
-var pjdfstestDifferences = map[string]string{}
+var pjdfstestDifferences = map[string]string{
+	"link::link_count_max": "the case needs LINK_MAX, which the C library knows for some file systems, but not for FUSE",
+}
 
 // pjdfstestResult is the outcome of a case, ok, skipped or FAILED, and what was printed with it.
 type pjdfstestResult struct{ outcome, detail string }
