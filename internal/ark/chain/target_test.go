@@ -119,7 +119,7 @@ func (h *host) Send(m *Message) {
 
 func (h *host) Answer(from any, a Answer) {
 	h.answer = a
-	h.log = append(h.log, fmt.Sprintf("%v: %s", from, [...]string{"ok", "moved", "busy", "late"}[a.Outcome]))
+	h.log = append(h.log, fmt.Sprintf("%v: %s", from, [...]string{"ok", "moved", "busy", "late", "expired"}[a.Outcome]))
 }
 
 // TestInEffect: a write goes down the chain while it is written, and comes into effect from the last target on, when

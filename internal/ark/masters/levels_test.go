@@ -1,0 +1,52 @@
+//go:build !race
+
+package masters
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/codec/codectest"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// TestLowerLevelsAreUnchanged: during a rolling upgrade all versions must come to the same replies and the same state.
+// The digests are those of the last version whose highest level was topology.LevelElastic.
+func TestLowerLevelsAreUnchanged(t *testing.T) {
+	for level, want := range []string{"b1b096971651def5", "85c606dd361e1e08", "7f27dfaab6f5a0cf"} {
+		h, r, digest := newHistory(), rand.New(rand.NewPCG(1, 1)), sha256.New()
+		if level > 0 {
+			h.do(&wire.Command{Do: wire.Upgrade, Level: uint16(level)})
+		}
+		var session uint64
+		file := namespace.Root
+		for step := range 2000 {
+			c := &wire.Command{Do: wire.Op(1 + r.IntN(int(wire.Rename))), Session: session, Channel: r.Uint32N(9), Seq: uint64(step + 1), Inode: file}
+			c.Path, c.To, c.Length, c.Cuts = fmt.Sprint("/", r.IntN(5)), fmt.Sprint("/", r.IntN(5)), r.Int64N(99), r.Uint64N(5)/4
+			if level >= int(topology.LevelIntegrity) && r.IntN(2) == 0 {
+				c.Do, c.Level = wire.Op(1+r.IntN(int(wire.SetAttr))), topology.LevelIntegrity
+				c.Written, c.Set, c.Node = []namespace.Range{{End: c.Length}}, &namespace.Update{Modified: &c.Length}, &wire.Node{Kind: namespace.FIFO}
+			}
+			switch c.Do {
+			case wire.Begin:
+				c.Session = 0
+			case wire.End: // the leader's, of this session or the one before
+				c.Session, c.ID = 0, session-r.Uint64N(2)
+			}
+			d := h.do(c)
+			if session = max(session, d.Session); len(d.Files) > 0 {
+				file = d.Files[0].ID
+			}
+			digest.Write(codec.Append(nil, d))
+		}
+		digest.Write(codectest.Snapshot(t, h))
+		if got := fmt.Sprintf("%.8x", digest.Sum(nil)); got != want {
+			t.Errorf("level %d: the digest is %s, want %s", level, got, want)
+		}
+	}
+}

@@ -1,0 +1,74 @@
+package namespace
+
+import "testing"
+
+func TestPinKeepsRemovedFile(t *testing.T) {
+	tree := New(0)
+	f, pins := makeFile(tree, "f"), PinsOf(tree)
+	if pins.Condemn(f) {
+		t.Fatal("a file with a name is condemned")
+	}
+	is(t, tree.Remove(2, Root, "f", false), nil)
+	for _, s := range []Session{1, 1, 2} { // late, and once too often
+		pins.Pin(s, f)
+	}
+	pins.Unpin(3, f)
+	if a := stat(t, tree, f); a.Open != 2 || a.Writers() != 0 {
+		t.Errorf("%+v", a)
+	}
+	for _, s := range []Session{1, 2} {
+		if pins.Condemn(f) || len(tree.Removed(0, 9)) > 0 || tree.Forget(f) == nil {
+			t.Fatalf("the file is collected while session %d pins it", s)
+		}
+		pins.Unpin(s, f)
+	}
+	if !pins.Condemn(f) || !pins.Condemn(f) { // the next leader does it again
+		t.Fatal("an unpinned file is not condemned")
+	}
+
+	tree = FromParts(tree.Parts)
+	pins = PinsOf(tree)
+	pins.Pin(1, f)
+	_, err := pins.Open(1, f)
+	is(t, err, Stale)
+	is(t, tree.Forget(f), nil)
+	_, err = pins.Stat(f)
+	is(t, err, Stale)
+}
+
+func TestPinsEndInBatches(t *testing.T) {
+	tree := New(0)
+	pins := PinsOf(tree)
+	pins.Pin(1, Root) // only files are pinned
+	for _, name := range []string{"a", "b", "c"} {
+		f := makeFile(tree, name)
+		pins.Pin(1, f)
+		pins.Pin(2, f)
+	}
+	if first, second := pins.End(1, 2), pins.End(1, 1); !first || second || tree.pins.Len() != 3 {
+		t.Errorf("more: %v, %v; %+v are left", first, second, tree.pins.Items())
+	}
+}
+
+func TestRemovedDirectoryIsStale(t *testing.T) {
+	tree := New(0)
+	d := makeDir(tree, Root, "d")
+	is(t, tree.Remove(2, Root, "d", false), nil)
+	_, err := PinsOf(tree).Stat(d)
+	is(t, err, Stale)
+	_, err = PinsOf(tree).Stat(Root)
+	is(t, err, nil)
+}
+
+func TestForgetLeavesNothing(t *testing.T) {
+	c, f := newContents()
+	is(t, c.Truncate(f, 0, 9, 0), nil)
+	is(t, XattrsOf(c.Tree).Set(1, Xattr{f, "a", "b"}), nil)
+	_, err := LocksOf(c.Tree).Set(Lock{ID: f, Flock: true, End: 1, Mode: Shared})
+	is(t, err, nil)
+	is(t, c.Tree.Remove(2, Root, "f", false), nil)
+	is(t, c.Tree.Forget(f), nil)
+	if left := parts(c.Tree); len(left) != len(parts(New(0))) || c.Tree.unsettled.Len() > 0 {
+		t.Errorf("%+v are left, and %d unsettled files", left, c.Tree.unsettled.Len())
+	}
+}
