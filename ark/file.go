@@ -155,12 +155,13 @@ func (f *File) settle(ranges []Range) error {
 
 // readRange reads a range, and returns its error but for io.EOF.
 func (f *File) readRange(ctx context.Context, r *Range) error {
+	cuts := f.cuts.Load()
 	want := int(max(0, min(int64(len(r.Data)), f.length.Load()-r.Offset)))
 	r.N, r.Err = f.read(ctx, r.Data[:want], r.Offset)
 	if r.Err != nil {
 		return pathError("read", f.name, r.Err)
 	}
-	if f.truncated() {
+	if f.truncated() || f.cuts.Load() != cuts { // a concurrent read may have noticed first
 		return f.readRange(ctx, r)
 	}
 	if want < len(r.Data) {

@@ -3,7 +3,9 @@ package ark_test
 import (
 	"bytes"
 	"errors"
+	"io"
 	"maps"
+	"os"
 	"slices"
 	"testing"
 
@@ -29,37 +31,40 @@ func (f *fleet) purge(ids ...namespace.Inode) {
 	}
 }
 
-// TestRemovedWhileRead: what a file had when it was removed may be gone, and is then not taken for zeros. A file with
-// holes has zeros.
+// TestRemovedWhileRead: an open file outlives its name, and is collected after it is closed.
 func TestRemovedWhileRead(t *testing.T) {
-	servers := start(t, 1)
-	c, ctx := servers.dial(), t.Context()
-	if err := c.WriteFile(ctx, "/f", some(1, 1000)); err != nil {
-		t.Fatal(err)
-	}
-	old := servers.attr("/f").ID
-	f, err := c.Open(ctx, "/f")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.WriteFile(ctx, "/f", some(2, 1000)); err != nil { // in place of it
-		t.Fatal(err)
-	}
-	servers.purge(old)
-	if n, err := f.ReadAt(make([]byte, 1000), 0); !errors.Is(err, ark.ErrMissing) {
-		t.Errorf("a file that is gone has %d bytes, %v", n, err)
-	}
-	sparse, err := c.Create(ctx, "/sparse", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := sparse.WriteAt([]byte{1}, 9<<20); err != nil {
-		t.Fatal(err)
-	}
-	if err := sparse.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := c.ReadFile(ctx, "/sparse"); err != nil || !bytes.Equal(got, append(make([]byte, 9<<20), 1)) {
-		t.Errorf("%d bytes, %v", len(got), err)
-	}
+	inMemory(t, 1, func(t *testing.T, m *memoryFleet) {
+		a, b := m.twoClients()
+		data := some(1, 3*smallChunk)
+		for _, name := range []string{"/removed", "/replaced", "/unread"} {
+			f := m.open(a, name, os.O_WRONLY|os.O_CREATE)
+			m.must(errors.Join(second(f.Write(data)), f.Close()))
+		}
+		files := []*ark.File{m.open(b, "/removed", os.O_RDONLY), m.open(b, "/replaced", os.O_RDONLY)}
+		m.must(m.open(a, "/new", os.O_WRONLY|os.O_CREATE).Close())
+		m.must(errors.Join(a.Remove(m.ctx, "/removed"), a.Rename(m.ctx, "/new", "/replaced"), a.Remove(m.ctx, "/unread")))
+		m.awaitFiles(a, 4) // the collector has come for /unread
+		for _, f := range files {
+			if got, err := io.ReadAll(f); err != nil || !bytes.Equal(got, data) {
+				t.Errorf("%s: %d bytes, %v", f.Name(), len(got), err)
+			}
+			m.must(f.Close())
+		}
+		m.awaitFiles(a, 2)
+	})
+}
+
+// TestCollectedWhileRead: what a reader could not pin is not taken for zeros, or for lost data.
+func TestCollectedWhileRead(t *testing.T) {
+	inMemory(t, 1, func(t *testing.T, m *memoryFleet) {
+		reader, link := m.client()
+		c, _ := m.client()
+		m.must(c.WriteFile(m.ctx, "/f", some(1, 1000)))
+		f := m.open(reader, "/f", os.O_RDONLY)
+		link.losesRequests.Store(true)
+		m.must(c.Remove(m.ctx, "/f"))
+		m.awaitFiles(c, 1)
+		link.losesRequests.Store(false)
+		m.fails(second(f.ReadAt(make([]byte, 1000), 0)), ark.ErrRemoved)
+	})
 }

@@ -1,0 +1,170 @@
+package ark_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/vfs"
+	"gopherwood/internal/virtualtime"
+)
+
+const (
+	smallChunk = 16 << 10
+	// keepRemoved is longer than a reader takes to pin a file.
+	keepRemoved = 7 * time.Second
+)
+
+// memoryFleet is servers with small chunks, on disks and a network in memory, in virtual time.
+type memoryFleet struct {
+	*fleet
+	ctx     context.Context
+	network socktest.SlowNetwork
+	down    sync.Map // addresses of the servers that are stopped
+	disks   []*vfs.Mem
+}
+
+// inMemory runs a test with n servers.
+func inMemory(t *testing.T, n int, test func(*testing.T, *memoryFleet)) {
+	virtualtime.Test(t, func(t *testing.T) {
+		m := &memoryFleet{fleet: &fleet{TB: t, servers: make([]*server.Server, n)}, ctx: t.Context()}
+		masters := map[uint16]string{1: "127.0.0.1:7410"}
+		for i := range n {
+			disk := vfs.NewMem(1)
+			disk.SetCapacity(1 << 30)
+			m.disks = append(m.disks, disk)
+			m.configs = append(m.configs, server.Config{
+				ID: uint16(i + 1), Dir: "/s", Masters: masters, Addr: fmt.Sprint("127.0.0.1:", 7410+10*i), Servers: n, Logger: slog.New(slog.DiscardHandler),
+				Env: server.Env{
+					FS: func(string) vfs.FS { return disk }, Listen: m.network.Listen, Dial: m.connect,
+					ChainsPerDisk: 2, ChunkBytes: smallChunk, KeepRemoved: keepRemoved,
+				},
+			})
+			m.start(i)
+			t.Cleanup(func() { m.stop(i) })
+		}
+		c, _ := m.client()
+		m.awaitWhole(c)
+		m.must(c.Close())
+		test(t, m)
+	})
+}
+
+func (m *memoryFleet) connect(ctx context.Context, addr string) (net.Conn, error) {
+	if _, down := m.down.Load(addr); down {
+		return nil, syscall.ECONNREFUSED
+	}
+	return m.network.Dial(ctx, addr)
+}
+
+func (m *memoryFleet) awaitWhole(c *ark.Client) {
+	m.Helper()
+	m.await("all chains are whole", func() bool {
+		s, err := c.Status(m.ctx)
+		return err == nil && isWhole(s)
+	})
+}
+
+// link is the network of one client. What it loses ends the connection.
+type link struct{ losesRequests, losesReplies atomic.Bool }
+
+type linkConn struct {
+	net.Conn
+	*link
+}
+
+func (c linkConn) Write(p []byte) (int, error) {
+	if c.losesRequests.Load() {
+		return 0, errors.Join(syscall.ECONNRESET, c.Close())
+	}
+	return c.Conn.Write(p)
+}
+
+func (c linkConn) Read(p []byte) (int, error) {
+	n, err := c.Conn.Read(p)
+	if c.losesReplies.Load() {
+		return 0, errors.Join(syscall.ECONNRESET, c.Close())
+	}
+	return n, err
+}
+
+// client connects with a timeout of 2 s.
+func (m *memoryFleet) client() (*ark.Client, *link) {
+	m.Helper()
+	l := &link{}
+	dial := func(ctx context.Context, addr string) (net.Conn, error) {
+		conn, err := m.connect(ctx, addr)
+		if err != nil {
+			return nil, err
+		}
+		return linkConn{conn, l}, nil
+	}
+	c, err := ark.Dial(m.ctx, ark.Config{Servers: []string{m.configs[0].Addr}, Dial: dial, Timeout: 2 * time.Second})
+	m.must(err)
+	m.Cleanup(func() { c.Close() })
+	return c, l
+}
+
+func (m *memoryFleet) twoClients() (a, b *ark.Client) {
+	a, _ = m.client()
+	b, _ = m.client()
+	return a, b
+}
+
+func (m *memoryFleet) open(c *ark.Client, name string, flag int) *ark.File {
+	m.Helper()
+	f, err := c.OpenFile(m.ctx, name, flag, 0o644)
+	m.must(err)
+	return f
+}
+
+func (m *memoryFleet) fails(err, want error) {
+	m.Helper()
+	if !errors.Is(err, want) {
+		m.Fatalf("got %v, want %v", err, want)
+	}
+}
+
+func (m *memoryFleet) has(c *ark.Client, name string, want []byte) {
+	m.Helper()
+	got, err := c.ReadFile(m.ctx, name)
+	if err != nil || !bytes.Equal(got, want) {
+		m.Fatalf("%s has %d bytes, which differ from the expected %d: %v", name, len(got), len(want), err)
+	}
+}
+
+// ask returns what the metadata servers know of an inode.
+func (m *memoryFleet) ask(q wire.Query) (namespace.Attr, namespace.Error) {
+	m.Helper()
+	known := routing.New(slices.Collect(maps.Values(m.configs[0].Masters)), &wire.Dialer{Dial: m.connect})
+	defer known.Close()
+	var a wire.Answer
+	q.POSIX = true
+	m.must(known.Call(m.ctx, wire.Ask, &q, &a))
+	return a.Attr, a.Error
+}
+
+// awaitFiles waits until so many inodes are left, with the root.
+func (m *memoryFleet) awaitFiles(c *ark.Client, n uint64) {
+	m.Helper()
+	m.await(fmt.Sprint(n, " inodes are left"), func() bool {
+		s, err := c.StatFS(m.ctx)
+		return err == nil && s.Files == n
+	})
+}
