@@ -147,3 +147,16 @@ func TestResyncAfterTruncation(t *testing.T) {
 		}
 	})
 }
+
+func TestTruncateCutsWriteThatTimedOut(t *testing.T) {
+	inMemory(t, 1, func(t *testing.T, m *memoryFleet) {
+		c, link := m.client()
+		f := m.open(c, "/f", os.O_RDWR|os.O_CREATE)
+		m.must(errors.Join(second(f.WriteAt([]byte("a"), 0)), f.Truncate(0)))
+		link.losesReplies.Store(true)
+		m.fails(second(f.WriteAt([]byte("old"), 0)), ark.ErrUnknown)
+		link.losesReplies.Store(false)
+		m.must(errors.Join(f.Close(), c.Truncate(m.ctx, "/f", 0), c.Truncate(m.ctx, "/f", 3)))
+		m.has(c, "/f", make([]byte, 3))
+	})
+}

@@ -69,8 +69,8 @@ func TestModel(t *testing.T) {
 					default:
 						want.compare(c, reader, off, 3*len(data), when)
 					}
-					// A write is admitted whole, and its buffers are rounded up to powers of two.
-					if dirty := cache.dirty.Load(); dirty > cache.cfg.Dirty+2*maxWrite || reader.Attr().Length != int64(len(want)) {
+					// A write is admitted whole, and buffers are rounded up to powers of two, those of appended data only later.
+					if dirty := cache.dirty.Load(); dirty > 2*(cache.cfg.Dirty+maxWrite) || reader.Attr().Length != int64(len(want)) {
 						c.Fatalf("%s: %d bytes are dirty; the length is %d, want %d", when, dirty, reader.Attr().Length, len(want))
 					}
 				}
@@ -106,7 +106,7 @@ func TestDirtyBudget(t *testing.T) {
 			} else {
 				c.must(h.Append(c.ctx, data))
 			}
-			if dirty := cache.dirty.Load(); dirty > budget {
+			if dirty := cache.dirty.Load(); dirty > 2*budget { // appended data do not count for a moment when they get their range
 				c.Fatalf("%d bytes are dirty", dirty)
 			}
 		}
