@@ -221,7 +221,6 @@ func (f *file) placeTail(ctx context.Context) error {
 		at, err := f.core.Reserve(f.c.ctx, end, int64(len(tail)))
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		f.c.dirty.Add(-f.placing)
 		if f.placing = 0; err != nil {
 			f.failLocked(err)
 		} else {
@@ -229,6 +228,7 @@ func (f *file) placeTail(ctx context.Context) error {
 			f.dirty.sendAllLocked() // a truncation makes the range void
 			f.edits.Add(1)
 		}
+		f.c.dirty.Add(-int64(len(tail)))
 		f.c.written.signal()
 	}()
 	return await(ctx, placed)
