@@ -22,7 +22,8 @@
 // With -mount, both mounts have their default settings, and are restarted before each load that uses existing files, so
 // their own caches are empty too. The disk is measured through the file system of -dir. Its sequential rows use O_DIRECT
 // with eight requests in flight, while the mounts get plain reads and writes. The times of writes include a final fsync,
-// except for small files, which are only closed. fio's CPU time counts as the client's.
+// except for small files, which are only closed. fio's CPU time counts as the client's. SeaweedFS's mount has no flag
+// like fsync=true, so its writes may be less durable than Ark's.
 //
 // The servers that write profiles are processes of this program. They have the same packages as `gopherwood ark serve`,
 // but were compiled without its default.pgo.
