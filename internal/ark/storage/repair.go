@@ -114,6 +114,7 @@ func (r *repair) record(err error) {
 		delete(t.irreparable, r.id)
 		t.disk.counters.repairs.Add(1)
 		log.Info("repaired a corrupt chunk")
+	case t.disk.Disk.Err() != nil: // this disk has failed, which says nothing about the other replicas
 	case !errors.Is(err, chunkstore.ErrChanged) && t.irreparable[r.id] != r.version && t.s.ctx.Err() == nil:
 		t.irreparable[r.id] = r.version
 		log.Error("a corrupt chunk can't be repaired yet: gopherwood ark fsck lists its file", "err", err)

@@ -125,6 +125,15 @@ func TestSharing(t *testing.T) {
 	}
 }
 
+// TestAppendWhileHeadFails: a failed disk can't store a repair, which must not be taken for the loss of all replicas.
+// About every third run of this seed comes to that.
+func TestAppendWhileHeadFails(t *testing.T) {
+	skipUnderRace(t)
+	if r := Run(t, Options{Seed: 97, Sharing: true}); r.Failure != "" {
+		t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
+	}
+}
+
 // TestStaleImageOfRemovedDisk: the disk keeps its number, and must not fail for being behind its watermark.
 func TestStaleImageOfRemovedDisk(t *testing.T) {
 	skipUnderRace(t)
