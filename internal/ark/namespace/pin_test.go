@@ -22,8 +22,10 @@ func TestPinKeepsRemovedFile(t *testing.T) {
 		}
 		pins.Unpin(s, f)
 	}
-	if !pins.Condemn(f) || !pins.Condemn(f) { // the next leader does it again
-		t.Fatal("an unpinned file is not condemned")
+	for range 2 { // the next leader does it again
+		if !pins.Condemn(f) {
+			t.Fatal("an unpinned file is not condemned")
+		}
 	}
 
 	tree = FromParts(tree.Parts)
