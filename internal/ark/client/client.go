@@ -46,6 +46,7 @@ type Client struct {
 	begins chan struct{} // has one while a session is being made
 	holds  holds
 
+	requests  atomic.Int64 // commands since the last look for the leader
 	resolving atomic.Int32 // commands; see resolveLater
 
 	uploads, downloads window

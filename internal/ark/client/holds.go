@@ -71,6 +71,7 @@ func (h *holds) run() {
 		select {
 		case <-clock.C:
 			h.tell(ctx, true, ticks%int(aliveEvery/pinEvery) == 0)
+			h.findLeader(ctx)
 			ticks++
 		case <-h.wake:
 			select {
@@ -81,6 +82,15 @@ func (h *holds) run() {
 		case <-ctx.Done():
 			return
 		}
+	}
+}
+
+// findLeader directs the requests of a busy client to the leader.
+func (h *holds) findLeader(ctx context.Context) {
+	if h.c.requests.Swap(0) >= busyRequests && h.c.Level() >= topology.LevelPOSIX {
+		ctx, cancel := context.WithTimeout(ctx, findTime)
+		defer cancel()
+		_, _ = h.c.Space(ctx) // or they are forwarded for a while longer
 	}
 }
 

@@ -37,8 +37,10 @@ func (c *Client) Change(ctx context.Context, cmd *wire.Command) ([]namespace.Att
 	return d.Files, nil
 }
 
-// Space returns how much room there is for files.
+// Space returns how much room there is for files. Later requests go to the leader, which it has found.
 func (c *Client) Space(ctx context.Context) (s wire.Space, err error) {
-	err = c.Lead(ctx, wire.StatFS, nil, &s)
+	if err = c.Lead(ctx, wire.StatFS, nil, &s); err == nil {
+		c.chart.FollowLeader()
+	}
 	return s, err
 }

@@ -15,6 +15,9 @@ const (
 	dialTime     = 10 * time.Second
 	sessionTries = 4 // that may turn out to have ended, for one command
 
+	busyRequests = 20 // commands in pinEvery, from which on a client looks for the leader
+	findTime     = 500 * time.Millisecond
+
 	maxDrafts = 64      // files that are made ahead for WriteFile
 	wholeGate = 1 << 30 // more than a file has writes under way
 

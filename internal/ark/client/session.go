@@ -110,6 +110,7 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 		return nil, fmt.Errorf("%w: %w", ErrUnknown, ctx.Err())
 	}
 	ch.seq++
+	c.requests.Add(1)
 	cmd.Session, cmd.Channel, cmd.Seq = s.id, ch.number, ch.seq
 	d := &wire.Done{}
 	err := c.chart.Call(ctx, wire.Do, cmd, d)

@@ -60,6 +60,9 @@ func New(ctx context.Context, c *client.Client, cfg Config) (*FS, error) {
 	} else if err != nil {
 		return nil, err
 	}
+	if _, err := c.Space(ctx); err != nil {
+		return nil, err
+	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	m := &mount{cfg: cfg, client: c}
 	spare := cfg.Memory - baseMemory

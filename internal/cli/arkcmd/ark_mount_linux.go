@@ -16,6 +16,7 @@ import (
 
 	"gopherwood/internal/ark/mount"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cli/governor"
 )
 
 func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
@@ -40,7 +41,8 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 		}
 		defer stop()
 	}
-	debug.SetMemoryLimit(int64(m.memory))
+	debug.SetMemoryLimit(int64(m.memory) - programBytes)
+	defer governor.StartGC(uint64(m.memory) / garbageShare).Stop()
 
 	fs, disconnect, err := m.connect(signals.Stop, log)
 	if err != nil && signals.Stop.Err() != nil {
