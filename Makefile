@@ -195,7 +195,7 @@ chaos: ## half an hour of failing networks, processes and disks under clients wh
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CHAOS_SECONDS=$(or $(CHAOS_SECONDS),1800) GOPHERWOOD_CHAOS_SEED=$(or $(CHAOS_SEED),$(shell date +%s)) \
 		go test -count=1 -timeout 4h -v ./e2e/chaos | scripts/quiet-tests
 
-ark-compare: ## measure the file system, SeaweedFS and the disk under both in turns (up to six minutes; needs root): ARGS='-only disk,ark' leaves SeaweedFS out, ARGS=-mount uses the mounts
+ark-compare: ## measure the file system, SeaweedFS and the disk under both in turns (up to ten minutes; needs root): ARGS='-only disk,ark' leaves SeaweedFS out, ARGS=-mount uses the mounts
 	$(if $(filter -mount --mount,$(ARGS)),@scripts/deps ark-compare)
 	go run ./e2e/ark/compare $(ARGS)
 
