@@ -125,7 +125,7 @@ func (f *File) Attr() namespace.Attr {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	a := f.attr
-	if a.Length = max(a.Length, f.end); f.writer.Load() != nil {
+	if a.Length = max(a.Length, f.end); len(f.unreported) > 0 {
 		a.Holes = 0
 	}
 	return a

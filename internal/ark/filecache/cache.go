@@ -40,6 +40,7 @@ type Cache struct {
 	ahead, streams atomic.Int64 // bytes, and the handles that have some
 	written        event        // a write-back has ended
 	closed         atomic.Bool
+	full           atomic.Bool // the last write-back has found no space
 
 	mu      sync.Mutex // what follows, and file.handles
 	files   map[namespace.Inode]*file
@@ -156,6 +157,9 @@ func (c *Cache) Observe(a namespace.Attr) namespace.Attr {
 	f.core.Observe(a)
 	return f.attr()
 }
+
+// NoteFull makes writes wait for their write-back, until one succeeds.
+func (c *Cache) NoteFull() { c.full.Store(true) }
 
 // Unchanged reports whether a file is open, and only this cache has changed its data since Edits had a value.
 func (c *Cache) Unchanged(id namespace.Inode, edits uint64) (open, unchanged bool) {

@@ -40,6 +40,7 @@ type cluster struct {
 	ctx     context.Context
 	network socktest.SlowNetwork
 	disk    *vfs.Mem
+	stop    func() // the server
 }
 
 func inMemory(t *testing.T, chunkBytes uint32, test func(*cluster)) {
@@ -51,7 +52,8 @@ func inMemory(t *testing.T, chunkBytes uint32, test func(*cluster)) {
 			Env: server.Env{FS: func(string) vfs.FS { return c.disk }, Listen: c.network.Listen, Dial: c.network.Dial, ChainsPerDisk: 2, ChunkBytes: chunkBytes},
 		})
 		c.must(err)
-		t.Cleanup(func() { s.Close() })
+		c.stop = sync.OnceFunc(func() { s.Close() })
+		t.Cleanup(c.stop)
 		test(c)
 	})
 }
@@ -184,6 +186,9 @@ func TestFailedWriteBack(t *testing.T) {
 		time.Sleep(3 * time.Second)       // the server notices
 		c.must(h.Write(c.ctx, []byte("lost"), chunk))
 		c.fails(h.Sync(c.ctx), client.ErrNoSpace)
+		shell := c.open(cache, id, Access{Writes: true, Appends: true})
+		c.fails(shell.Append(c.ctx, []byte("lost")), client.ErrNoSpace)
+		shell.Close()
 
 		c.disk.SetCapacity(diskBytes)
 		time.Sleep(3 * time.Second)
@@ -197,6 +202,27 @@ func TestFailedWriteBack(t *testing.T) {
 			h.Close()
 		}
 		c.empty(cache)
+	})
+}
+
+// Each process that has inherited a descriptor syncs it when it exits.
+func TestSyncsTimeOutTogether(t *testing.T) {
+	inMemory(t, chunk, func(c *cluster) {
+		cache := c.cache(roomy)
+		h := c.open(cache, c.create(cache, "f"), writes)
+		c.stop()
+		c.must(h.Write(c.ctx, []byte("x"), 0))
+		began, results := time.Now(), make(chan error)
+		for range 4 {
+			go func() { results <- h.Sync(c.ctx) }()
+		}
+		for range 4 {
+			c.fails(<-results, client.ErrUnknown)
+		}
+		c.fails(h.Sync(c.ctx), client.ErrUnknown)
+		if took := time.Since(began); took > 3*cache.client.Timeout()/2 {
+			t.Errorf("they took %v of virtual time", took)
+		}
 	})
 }
 

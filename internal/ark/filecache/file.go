@@ -2,6 +2,7 @@ package filecache
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,6 +24,7 @@ type file struct {
 	appending turn // of those who reserve a range for appended data
 	locking   turn
 	syncing   atomic.Bool   // in the background
+	timeouts  atomic.Uint64 // of write-backs and reports
 	edits     atomic.Uint64 // here: what was read ahead before one is old
 
 	mu       sync.Mutex // what follows
@@ -87,7 +89,7 @@ func (f *file) attr() namespace.Attr {
 	a.Length = max(a.Length, f.dirty.end) + f.placing + int64(len(f.tail))
 	if !f.modified.IsZero() {
 		a.Modified, a.ModifiedNs = unixmode.SplitTime(f.modified)
-		a.Changed = max(a.Changed, a.Modified)
+		a.Changed, a.Holes = max(a.Changed, a.Modified), 0
 	}
 	return a
 }
@@ -122,6 +124,9 @@ func (f *file) touchLocked() {
 func (f *file) failLocked(err error) {
 	f.c.cfg.Logger.Error("write-back failed; programs that have the file open get the error", "inode", uint64(f.id), "err", err)
 	f.failures, f.failure = f.failures+1, err
+	if errors.Is(err, client.ErrUnknown) {
+		f.timeouts.Add(1)
+	}
 	f.dirty.discardLocked()
 	f.c.dirty.Add(-int64(len(f.tail)))
 	f.tail = nil
@@ -131,16 +136,23 @@ func (f *file) failLocked(err error) {
 // sync writes back and reports what has been written so far. It reports whether there was anything, and has applied set,
 // which may be nil, with it. A failed write-back is not its error, but the handles'.
 func (f *file) sync(ctx context.Context, set *namespace.Update) (applied bool, err error) {
+	timeouts := f.timeouts.Load()
 	if err := f.turn.take(ctx); err != nil {
 		return false, err
 	}
 	defer f.turn.give()
-	return f.syncInTurn(ctx, set)
+	if f.timeouts.Load() != timeouts { // those who have waited in line do not wait as long again, one after the other
+		return false, client.ErrUnknown
+	}
+	if applied, err = f.syncInTurn(ctx, set); errors.Is(err, client.ErrUnknown) && ctx.Err() == nil {
+		f.timeouts.Add(1)
+	}
+	return applied, err
 }
 
 func (f *file) syncInTurn(ctx context.Context, set *namespace.Update) (applied bool, err error) {
 	f.mu.Lock()
-	modified := f.modified
+	modified, timeouts := f.modified, f.timeouts.Load()
 	f.mu.Unlock()
 	if modified.IsZero() {
 		return false, nil
@@ -150,6 +162,9 @@ func (f *file) syncInTurn(ctx context.Context, set *namespace.Update) (applied b
 	}
 	if err := f.dirty.flush(ctx, 0, -1); err != nil {
 		return false, err
+	}
+	if f.timeouts.Load() != timeouts {
+		return false, client.ErrUnknown
 	}
 	var all namespace.Update
 	if set != nil {

@@ -128,7 +128,8 @@ func (h *Handle) Append(ctx context.Context, p []byte) error {
 	})
 }
 
-// write calls put with the file locked, when there is room.
+// write calls put with the file locked, when there is room. While the disks are full it also waits for the write-back:
+// many programs, and all shells, check only write(2).
 func (h *Handle) write(ctx context.Context, put func(*file) error) error {
 	f := h.f
 	if !h.how.Writes {
@@ -140,6 +141,16 @@ func (h *Handle) write(ctx context.Context, put func(*file) error) error {
 	if err := h.failed(); err != nil {
 		return err
 	}
+	if err := f.change(put); err != nil || !f.c.full.Load() {
+		return err
+	}
+	if f.placeTail(ctx) == nil {
+		_ = f.dirty.flush(ctx, 0, -1) // after an interrupt the data are buffered, as usual
+	}
+	return h.failed()
+}
+
+func (f *file) change(put func(*file) error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.c.closed.Load() {
@@ -154,6 +165,9 @@ func (h *Handle) write(ctx context.Context, put func(*file) error) error {
 
 // Sync returns when all that has been written to the file is durable, and other clients that open it will see it.
 func (h *Handle) Sync(ctx context.Context) error {
+	if err := h.failed(); err != nil { // Close or the timer reports what is left
+		return err
+	}
 	_, err := h.f.sync(ctx, nil)
 	if failure := h.failed(); failure != nil {
 		return failure

@@ -2,9 +2,11 @@ package filecache
 
 import (
 	"context"
+	"errors"
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/client"
 )
 
 // writeBack is the dirty data of a file. The batches of one chunk are sent one after the other, those of different chunks
@@ -127,6 +129,7 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 		if err = f.core.Write(c.ctx, index, change); err == nil && len(change.Pieces) > 0 {
 			buffer.Put(change.Data)
 		}
+		c.full.Store(errors.Is(err, client.ErrNoSpace))
 	}
 	w.slots.give()
 	f.mu.Lock()

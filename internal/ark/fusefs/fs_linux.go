@@ -107,6 +107,9 @@ func (fs *FS) StatFs(cancel <-chan struct{}, in *fuse.InHeader, out *fuse.Statfs
 			if s, err = m.client.Space(ctx); err != nil {
 				return err
 			}
+			if s.Free == 0 {
+				m.cache.NoteFull()
+			}
 			m.mu.Lock()
 			m.space, m.spaceAt = s, time.Now()
 			m.mu.Unlock()

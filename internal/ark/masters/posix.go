@@ -19,7 +19,7 @@ type posix struct {
 
 func (s *State) posix(now int64) posix {
 	stamp := max(uint64(now), s.fleet.Epoch*1000) * microseconds
-	return posix{s, namespace.Contents{Tree: s.names, Written: s.written, Now: now, Stamp: stamp}, namespace.PinsOf(s.names)}
+	return posix{s, namespace.Contents{Tree: s.names, Written: s.written, Now: now, Stamp: stamp, Epoch: s.fleet.Epoch}, namespace.PinsOf(s.names)}
 }
 
 // do returns nil for a command of another level. The reply describes the inode, also after an error, and then the

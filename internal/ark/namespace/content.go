@@ -14,6 +14,7 @@ type Contents struct {
 	// Stamp is the least value that a counter gets, and grows with time. Chunks and caches remember counters, so those of
 	// a restored tree must not repeat.
 	Stamp uint64
+	Epoch uint64 // of the last restore, in seconds; stamps are in microseconds, and later
 }
 
 func (c Contents) next(counter uint64) uint64 { return max(counter+1, c.Stamp) }
@@ -81,7 +82,8 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 		return Behind
 	}
 	reach = max(reach, a.Length, a.Reserved, c.Written.End(id, Range{Start: length, End: math.MaxInt64}))
-	if a.Writers() > own { // nobody knows where the others have written
+	restored := uint64(id) <= c.Epoch<<EpochShift && a.Cuts < c.Epoch*stampsPerSecond
+	if a.Writers() > own || restored { // nobody knows where the others have written, or what was written after the backup
 		reach = a.MaxLength()
 	}
 	c.Written.Cut(id, length)
@@ -157,7 +159,7 @@ func (c Contents) Describe(a *Attr) {
 	if a.Kind == Dir {
 		a.Subdirs, _ = c.Tree.subdirs.Get(a.ID)
 	}
-	if !a.Mapped || a.ID.Legacy() || a.Length == 0 || a.Writers() > 0 || a.Unsettled() {
+	if !a.Mapped || a.ID.Legacy() || a.Length == 0 || a.Recover != 0 {
 		return
 	}
 	holes, ranges := a.Length, 0

@@ -201,5 +201,21 @@ func TestHoles(t *testing.T) {
 	is(t, c.Report(legacy, 0, 100, []Range{{End: 10}}), nil)
 	holes(legacy, 0) // it may have data from before ranges were recorded
 	id(c.Tree.Open(1, f))
-	holes(f, 0) // a writer may have filled them
+	holes(f, 60)
+	c.Abandon(f)
+	holes(f, 0) // the writer may have filled them
+}
+
+// A restored file may have chunks anywhere, from after the backup.
+func TestTruncateAfterRestore(t *testing.T) {
+	c, f := newContents()
+	c.Epoch, c.Stamp = 7, 7*stampsPerSecond
+	for _, want := range []int64{int64(layout.ChunkBytes) << 32, 50} {
+		is(t, c.Report(f, stat(t, c.Tree, f).Cuts, 50, nil), nil)
+		is(t, c.Truncate(f, 0, 0, 0), nil)
+		a := stat(t, c.Tree, f)
+		if is(t, c.Trimmed(f, a.Cuts), nil); a.TrimTo != want {
+			t.Errorf("chunks are trimmed up to %d, want %d", a.TrimTo, want)
+		}
+	}
 }

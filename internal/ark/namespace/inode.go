@@ -82,7 +82,7 @@ type Attr struct {
 	// These are only in replies.
 
 	Subdirs uint32 `cbor:"29,keyasint,omitempty"` // of a directory
-	Holes   int64  `cbor:"30,keyasint,omitempty"` // bytes of a file that certainly take no space
+	Holes   int64  `cbor:"30,keyasint,omitempty"` // bytes of a file that take no space, as far as its writers have reported
 }
 
 // Writers is how often the file is open for writing.

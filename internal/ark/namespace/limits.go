@@ -22,5 +22,7 @@ const (
 	// MaxLocks is how many locked ranges a file has.
 	MaxLocks = 1 << 16
 
+	stampsPerSecond = 1_000_000
+
 	maxHoleRanges = 1024 // of a file, beyond which its holes are not counted
 )

@@ -2,6 +2,7 @@ package dev
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -89,8 +90,17 @@ func (f *devFlags) runArk(cmd *cobra.Command, mountPoint string) error {
 		e.out.printf("server %d is process %d, on %s, admin on http://127.0.0.1:%d\n", i+1, c.Process.Pid, e.addrs[i], first+3*i+2)
 		e.wg.Go(func() { e.keep(i, c) })
 	}
-	if e.welcomeArk(signals.Stop) && mountPoint != "" {
+	waiting, giveUp := context.WithCancel(signals.Stop)
+	defer giveUp()
+	go func() {
+		e.wg.Wait()
+		giveUp()
+	}()
+	switch ready := e.welcomeArk(waiting); {
+	case ready && mountPoint != "":
 		err = e.runMount(signals, mountPoint, f.level)
+	case !ready && signals.Stop.Err() == nil:
+		err = errors.New("all servers have exited; their messages above say why")
 	}
 	if err != nil {
 		stopServers()
