@@ -15,7 +15,7 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// purge removes the chunks of files at once, without the masters.
+// purge removes the chunks of files at once, without the metadata servers.
 func (f *fleet) purge(ids ...namespace.Inode) {
 	f.Helper()
 	c := routing.New(slices.Collect(maps.Values(f.configs[0].Masters)), &wire.Dialer{})

@@ -90,7 +90,7 @@ type Outcome uint8
 // yet.
 const (
 	OK      Outcome = iota
-	Moved           // this target does not answer now: ask the masters who does
+	Moved           // this target does not answer now: ask the metadata servers who does
 	Busy            // too many wait for this chunk: try again
 	Late            // the request is older than what the chunk remembers: nobody can say whether it was done
 	Expired         // the writer's lease is over: it has not been done, and no earlier attempt will be
@@ -113,7 +113,7 @@ type Write struct {
 	From      any      // whom to answer; the host knows
 
 	Cuts    uint64 // the truncation of the file that the writer knows of
-	Expires int64  // the masters' time after which the writer's session may be over; 0: never
+	Expires int64  // cluster time after which the writer's session may be over; 0: never
 	// Trim says that the change belongs to that truncation. It is skipped if there is no chunk, or if somebody who knew of
 	// the truncation has written the chunk. So it may come any number of times, however late, and needs no Request.
 	Trim bool

@@ -37,9 +37,9 @@ type Client struct {
 	cfg    Config
 	chart  *routing.Chart
 	source *certs.Source
-	orders chan *channel // for the masters, that have nothing under way
+	orders chan *channel // for the metadata servers, that have nothing under way
 	writes [channels]*channel
-	time   atomic.Int64 // the masters', in microseconds, as last heard
+	time   atomic.Int64 // cluster time, in microseconds, as last heard
 	ctx    context.Context
 	end    context.CancelFunc
 	tasks  sync.WaitGroup
@@ -191,7 +191,7 @@ func (c *Client) ready(ctx context.Context) error {
 	}
 }
 
-// Ask asks the masters.
+// Ask asks the metadata servers.
 func (c *Client) Ask(ctx context.Context, q *wire.Query) (*wire.Answer, error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
@@ -203,7 +203,7 @@ func (c *Client) Ask(ctx context.Context, q *wire.Query) (*wire.Answer, error) {
 	return a, is(a.Error)
 }
 
-// Lead sends a request that only the master that leads can answer.
+// Lead sends a request that only the metadata leader can answer.
 func (c *Client) Lead(ctx context.Context, k wire.Kind, v, answer any) error {
 	ctx, cancel := c.within(ctx)
 	defer cancel()

@@ -45,7 +45,7 @@ func outcome(op wire.Op, d *wire.Done) error {
 	return is(d.Error)
 }
 
-// is gives the masters' errors the names that Go's programs know.
+// is gives the metadata servers' errors the names that Go's programs know.
 func is(e namespace.Error) error {
 	switch e {
 	case 0:

@@ -13,8 +13,8 @@ import (
 	"gopherwood/internal/planted"
 )
 
-// Reads and writes tell holes from lost data. A File knows what was written through it; the masters know what everybody
-// had written at their last report.
+// Reads and writes tell holes from lost data. A File knows what was written through it; the metadata servers know what
+// everybody had written at their last report.
 
 // extent is what a File has written to a chunk since its last report.
 type extent struct {

@@ -28,7 +28,7 @@ type File struct {
 	gate      *semaphore.Weighted     // writes and reports take one; what changes cuts takes all
 
 	mu         sync.Mutex     // what follows
-	attr       namespace.Attr // the latest from the masters
+	attr       namespace.Attr // the latest from the metadata servers
 	since      uint64         // the value of Edits since which only this File has changed the data
 	cuts       uint64         // the truncation that its writes come after
 	unsure     bool           // whether a truncation of its own has happened
@@ -88,7 +88,8 @@ func (f *File) StartWriting(ctx context.Context) error {
 	return err
 }
 
-// StopWriting closes the file for writing, in the background. The masters recover a length that was not reported.
+// StopWriting closes the file for writing, in the background. The metadata servers recover a length that was not
+// reported.
 func (f *File) StopWriting() {
 	s := f.writer.Swap(nil)
 	f.mu.Lock()
@@ -131,14 +132,14 @@ func (f *File) Attr() namespace.Attr {
 	return a
 }
 
-// Reported returns the latest attributes as the masters have sent them.
+// Reported returns the latest attributes as the metadata servers have sent them.
 func (f *File) Reported() namespace.Attr {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.attr
 }
 
-// Observe takes attributes from the masters, unless it knows later ones.
+// Observe takes attributes from the metadata servers, unless it knows later ones.
 func (f *File) Observe(a namespace.Attr) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

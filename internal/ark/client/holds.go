@@ -10,8 +10,8 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// holds keeps the session alive, and tells the masters in batches which files it reads and which it has stopped writing.
-// Most files are closed again before they would be pinned, and cost nothing.
+// holds keeps the session alive, and tells the metadata servers in batches which files it reads and which it has
+// stopped writing. Most files are closed again before they would be pinned, and cost nothing.
 type holds struct {
 	c    *Client
 	wake chan struct{}

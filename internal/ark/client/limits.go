@@ -6,7 +6,7 @@ const (
 	defaultTimeout = time.Minute
 	maxTimeout     = time.Minute // for as long storage remembers what it has done
 
-	orders       = 64               // commands for the masters, under way
+	orders       = 64               // commands for the metadata servers, under way
 	channels     = 1021             // writes of chunks, under way: a prime, so that they spread
 	aliveEvery   = 10 * time.Second // a session ends after a minute of silence
 	pinEvery     = 5 * time.Second  // a removed file can be pinned for 30 seconds

@@ -215,7 +215,8 @@ func (l *Locks) Test(ctx context.Context, want namespace.Lock) (*namespace.Lock,
 	return a.Conflict, nil
 }
 
-// Await waits until a lock was seen to be free, or ctx ends. It polls, with queries that the masters need not log.
+// Await waits until a lock was seen to be free, or ctx ends. It polls, with queries that the metadata servers need not
+// log.
 func (l *Locks) Await(ctx context.Context, want namespace.Lock) error {
 	if want.Flock && l.Holds(true, want.Owner) { // as on Linux: two that convert a shared lock would wait for each other
 		if err := l.Set(ctx, owner{true, want.Owner}.all()); err != nil {

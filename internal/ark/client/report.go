@@ -12,14 +12,15 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// Unreported reports whether there are acknowledged writes that the masters have not been told of.
+// Unreported reports whether there are acknowledged writes that the metadata servers have not been told of.
 func (f *File) Unreported() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return len(f.unreported) > 0
 }
 
-// Sync tells the masters what has been written, and applies set, which may be nil. That needs topology.LevelPOSIX.
+// Sync tells the metadata servers what has been written, and applies set, which may be nil. That needs
+// topology.LevelPOSIX.
 func (f *File) Sync(ctx context.Context, set *namespace.Update) error { return f.report(ctx, set, 0) }
 
 // Close is Sync and StopWriting in one command. Release is still to be called.
@@ -93,7 +94,7 @@ func (f *File) pending(level uint16, set *namespace.Update, flags wire.Flags) (*
 func (f *File) reported(d *wire.Done, level uint16, writes uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.observeOwnLocked(d); level < topology.LevelIntegrity { // the masters keep no ranges
+	if f.observeOwnLocked(d); level < topology.LevelIntegrity { // the metadata servers keep no ranges
 		return
 	}
 	f.end = 0

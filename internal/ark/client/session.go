@@ -10,11 +10,11 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// session is what the masters know a client by. Files that are open for writing, pins and locks belong to one, and are
-// lost with it; the client then begins another.
+// session is what the metadata servers know a client by. Files that are open for writing, pins and locks belong to one,
+// and are lost with it; the client then begins another.
 type session struct {
 	id    uint64
-	lease atomic.Int64 // the masters' time until which storage takes its writes
+	lease atomic.Int64 // cluster time until which storage takes its writes
 	ended atomic.Bool
 
 	drafts []namespace.Attr // guarded by Client.mu
@@ -64,7 +64,8 @@ func (c *Client) begin(ctx context.Context) (*session, error) {
 	return c.session, nil
 }
 
-// Do has the masters carry out a command that leaves nothing open, once. A reply comes with the namespace's errors, too.
+// Do has the metadata servers carry out a command that leaves nothing open, once. A reply comes with the namespace's
+// errors, too.
 func (c *Client) Do(ctx context.Context, cmd *wire.Command) (*wire.Done, error) {
 	d, _, err := c.doInAny(ctx, cmd)
 	return d, err
@@ -173,7 +174,7 @@ func (c *Client) resolveLater(s *session, cmd wire.Command, ch *channel) bool {
 	})
 }
 
-// hear keeps the masters' time.
+// hear keeps cluster time.
 func (c *Client) hear(time int64) { raise(&c.time, time) }
 
 func raise(v *atomic.Int64, to int64) {

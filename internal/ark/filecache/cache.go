@@ -147,7 +147,8 @@ func (c *Cache) leave(f *file) {
 	}
 }
 
-// Observe takes attributes from the masters. It returns them with what has been written here, if the file is open.
+// Observe takes attributes from the metadata servers. It returns them with what has been written here, if the file is
+// open.
 func (c *Cache) Observe(a namespace.Attr) namespace.Attr {
 	f := c.share(a.ID)
 	if f == nil {

@@ -39,7 +39,7 @@ func (h *Handle) Access() Access { return h.how }
 // Attr returns the latest attributes, with all that has been written here.
 func (h *Handle) Attr() namespace.Attr { return h.f.attr() }
 
-// Reported returns the latest attributes as the masters have sent them.
+// Reported returns the latest attributes as the metadata servers have sent them.
 func (h *Handle) Reported() namespace.Attr { return h.f.core.Reported() }
 
 // Unchanged reports whether only this cache has changed the file's data since Edits had a value.
@@ -198,7 +198,7 @@ func (h *Handle) Close() {
 	f, c := h.f, h.f.c
 	h.stream.drop()
 	if h.how.Writes {
-		_, _ = f.sync(c.ctx, nil) // then the masters recover the length
+		_, _ = f.sync(c.ctx, nil) // then the metadata servers recover the length
 	}
 	h.releaseLocks()
 	if h.how.Writes {

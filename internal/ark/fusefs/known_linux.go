@@ -16,7 +16,7 @@ type known struct {
 }
 
 type inode struct {
-	attr    namespace.Attr // as the masters have sent it
+	attr    namespace.Attr // as the metadata servers have sent it
 	fetched time.Time      // attr was current at some time after this
 	changed time.Time      // by this mount: what was fetched before may be older than attr
 
@@ -37,7 +37,7 @@ type version struct {
 
 func versionOf(a *namespace.Attr) version { return version{a.Names, a.Changed, a.Edits} }
 
-// newer reports whether the masters have certainly sent a after b.
+// newer reports whether the metadata servers have certainly sent a after b.
 func newer(a, b *namespace.Attr) bool {
 	return a.Edits > b.Edits || a.Edits == b.Edits && a.Changed > b.Changed
 }

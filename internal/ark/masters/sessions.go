@@ -43,7 +43,7 @@ func (s *State) end(now int64, c *wire.Command) (more bool) {
 	return more
 }
 
-// reaper ends the sessions that have been silent for too long. Before that it fences them: the masters' time passes the
+// reaper ends the sessions that have been silent for too long. Before that it fences them: cluster time passes the
 // end of their write lease, and every storage server hears of that or loses its own lease.
 type reaper struct {
 	l      *leader

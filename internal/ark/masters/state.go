@@ -52,7 +52,7 @@ type session struct {
 
 	// These need topology.LevelPOSIX.
 
-	Lease int64 `cbor:"4,keyasint,omitempty"` // the masters' time until which storage takes its writes
+	Lease int64 `cbor:"4,keyasint,omitempty"` // cluster time until which storage takes its writes
 	Ended bool  `cbor:"5,keyasint,omitempty"` // some of its files are still to be closed
 }
 

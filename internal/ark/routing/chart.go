@@ -154,7 +154,7 @@ func (c *Chart) Call(ctx context.Context, k wire.Kind, v, answer any) error {
 	return search{chart: c, at: &c.at, hedgeAfter: callHedge, kind: k, request: v}.run(ctx, c.at.Load(), answer)
 }
 
-// FollowLeader has Call begin with the master that last answered Lead, which saves forwarding.
+// FollowLeader has Call begin with the server that last answered Lead, which saves forwarding.
 func (c *Chart) FollowLeader() { c.at.Store(c.leads.Load()) }
 
 // Lead is Call for what only the master can answer that leads.

@@ -185,7 +185,7 @@ type Done struct {
 
 	// These are set at topology.LevelPOSIX.
 
-	Lease  int64             `cbor:"10,keyasint,omitempty"` // the masters' time until which the session may write
+	Lease  int64             `cbor:"10,keyasint,omitempty"` // cluster time until which the session may write
 	Offset int64             `cbor:"11,keyasint,omitempty"` // of Reserve
 	Edits  uint64            `cbor:"12,keyasint,omitempty"` // of the file, before Sync or Truncate
 	Inodes []namespace.Inode `cbor:"13,keyasint,omitempty"` // that Condemn has condemned

@@ -35,7 +35,7 @@ const (
 	Look   Kind = 20 // nothing → Status: of the master that leads
 	Check  Kind = 21 // CheckRequest → CheckReport: of the master that leads
 	Manage Kind = 22 // ManageRequest → Estimate: of the master that leads
-	StatFS Kind = 23 // nothing → Space: of the master that leads
+	StatFS Kind = 23 // nothing → Space: of the metadata leader
 )
 
 // Requests to storage.
