@@ -1,9 +1,7 @@
 package ark
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"io"
 	"io/fs"
 	"path"
@@ -14,7 +12,6 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/client"
-	"gopherwood/internal/ark/topology"
 )
 
 // File is an open file.
@@ -274,159 +271,4 @@ func (f *File) WriteAt(p []byte, off int64) (int, error) {
 	one := []Range{{Offset: off, Data: p}}
 	err := f.WriteRanges(f.ctx, one)
 	return one[0].N, err
-}
-
-// Sync waits until all that was written is on the disks of all copies, and tells the masters how long the file is.
-func (f *File) Sync() error { return pathError("sync", f.name, f.sync(f.ctx)) }
-
-func (f *File) sync(ctx context.Context) error {
-	if err := f.out.flush(); err != nil || !f.access.writes {
-		return err
-	}
-	return f.following(func() error { return f.core.Sync(ctx, nil) })
-}
-
-// following runs an operation that may learn of other writers, and takes over the length that it has found. Nothing is
-// buffered.
-func (f *File) following(op func() error) error {
-	before := f.core.Attr()
-	err := op()
-	after := f.core.Attr()
-	if f.reaches(after.Length); !f.truncated() && (!f.core.Unchanged(before.Edits) || after.Length != before.Length) {
-		f.edits.Add(1)
-	}
-	return err
-}
-
-// Refresh makes visible what other clients have synced since the file was opened: their data, and the length.
-func (f *File) Refresh(ctx context.Context) error {
-	err := cmp.Or(f.usable(), f.out.flush())
-	if err == nil {
-		err = f.following(func() error { return f.core.Refresh(ctx) })
-		f.edits.Add(1)
-	}
-	return pathError("stat", f.name, err)
-}
-
-// Truncate gives the file a length. A longer file has a hole at its end. It does not change the position.
-func (f *File) Truncate(size int64) error {
-	if err := f.writable(); err != nil {
-		return err
-	}
-	err := cmp.Or(f.c.core.Require(f.ctx, topology.LevelPOSIX), f.out.flush())
-	if err == nil {
-		err = f.following(func() error { return truncate(f.ctx, f.core, size) })
-	}
-	return pathError("truncate", f.name, err)
-}
-
-// Close is Sync, releases the file's locks, and ends its use.
-func (f *File) Close() error {
-	if f.closed.Swap(true) {
-		return pathError("close", f.name, fs.ErrClosed)
-	}
-	f.cleanup.Stop()
-	f.in.drop()
-	err := f.out.flush()
-	if f.access.writes {
-		err = errors.Join(err, f.core.Close(f.ctx))
-	}
-	f.core.Release()
-	return pathError("close", f.name, errors.Join(err, f.core.Locks().Wait(f.ctx)))
-}
-
-// Read implements io.Reader. It reads ahead.
-func (f *File) Read(p []byte) (int, error) {
-	if err := f.readable(); err != nil {
-		return 0, err
-	}
-	n, err := f.in.read(p)
-	if err != nil && !errors.Is(err, io.EOF) {
-		err = pathError("read", f.name, err)
-	}
-	return n, err
-}
-
-// Write implements io.Writer: it writes where Read and Seek have come to. The data are on the disks after Sync or
-// Close, which return the error if they can't be.
-func (f *File) Write(p []byte) (int, error) {
-	if err := f.writable(); err != nil {
-		return 0, err
-	}
-	if f.in.drop(); f.access.appends && len(p) > 0 {
-		n, err := f.append(p)
-		return n, pathError("write", f.name, err)
-	}
-	n, err := f.out.write(p, f.in.at)
-	f.in.at += int64(n)
-	return n, pathError("write", f.name, err)
-}
-
-// append writes at the end. It does not buffer: a truncation makes the range that it has reserved void.
-func (f *File) append(p []byte) (int, error) {
-	var at int64
-	err := f.out.failed()
-	if err == nil {
-		err = f.following(func() (err error) { at, err = f.core.Reserve(f.ctx, 0, int64(len(p))); return err })
-	}
-	if err != nil {
-		return 0, err
-	}
-	n, err := f.out.write(p, at)
-	f.in.at = at + int64(n)
-	return n, cmp.Or(err, f.out.flush())
-}
-
-// ReadFrom implements io.ReaderFrom: it is Write with all that a reader has.
-func (f *File) ReadFrom(r io.Reader) (int64, error) {
-	if err := f.writable(); err != nil {
-		return 0, err
-	}
-	if f.access.appends {
-		return io.CopyBuffer(struct{ io.Writer }{f}, struct{ io.Reader }{r}, make([]byte, pieceBytes))
-	}
-	f.in.drop()
-	n, err := f.out.readFrom(r, f.in.at)
-	f.in.at += n
-	return n, pathError("write", f.name, err)
-}
-
-// WriteTo implements io.WriterTo: it writes all that is left to read.
-func (f *File) WriteTo(w io.Writer) (n int64, err error) {
-	if err := f.readable(); err != nil {
-		return 0, err
-	}
-	for {
-		data, err := f.in.next()
-		if errors.Is(err, io.EOF) {
-			return n, nil
-		}
-		if err != nil {
-			return n, pathError("read", f.name, err)
-		}
-		k, err := w.Write(data)
-		f.in.take(k)
-		n += int64(k)
-		if err != nil {
-			return n, err
-		}
-	}
-}
-
-// Seek implements io.Seeker.
-func (f *File) Seek(off int64, whence int) (int64, error) {
-	switch whence {
-	case io.SeekCurrent:
-		off += f.in.at
-	case io.SeekEnd:
-		off += f.length.Load()
-	}
-	if off < 0 {
-		return f.in.at, pathError("seek", f.name, fs.ErrInvalid)
-	}
-	if off != f.in.at {
-		f.in.drop()
-		f.in.at = off
-	}
-	return off, nil
 }

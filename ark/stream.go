@@ -1,0 +1,104 @@
+package ark
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"io/fs"
+)
+
+// Read implements io.Reader. It reads ahead.
+func (f *File) Read(p []byte) (int, error) {
+	if err := f.readable(); err != nil {
+		return 0, err
+	}
+	n, err := f.in.read(p)
+	if err != nil && !errors.Is(err, io.EOF) {
+		err = pathError("read", f.name, err)
+	}
+	return n, err
+}
+
+// Write implements io.Writer: it writes where Read and Seek have come to. The data are on the disks after Sync or
+// Close, which return the error if they can't be.
+func (f *File) Write(p []byte) (int, error) {
+	if err := f.writable(); err != nil {
+		return 0, err
+	}
+	if f.in.drop(); f.access.appends && len(p) > 0 {
+		n, err := f.append(p)
+		return n, pathError("write", f.name, err)
+	}
+	n, err := f.out.write(p, f.in.at)
+	f.in.at += int64(n)
+	return n, pathError("write", f.name, err)
+}
+
+// append writes at the end. It does not buffer: a truncation makes the range that it has reserved void.
+func (f *File) append(p []byte) (int, error) {
+	var at int64
+	err := f.out.failed()
+	if err == nil {
+		err = f.following(func() (err error) { at, err = f.core.Reserve(f.ctx, 0, int64(len(p))); return err })
+	}
+	if err != nil {
+		return 0, err
+	}
+	n, err := f.out.write(p, at)
+	f.in.at = at + int64(n)
+	return n, cmp.Or(err, f.out.flush())
+}
+
+// ReadFrom implements io.ReaderFrom: it is Write with all that a reader has.
+func (f *File) ReadFrom(r io.Reader) (int64, error) {
+	if err := f.writable(); err != nil {
+		return 0, err
+	}
+	if f.access.appends {
+		return io.CopyBuffer(struct{ io.Writer }{f}, struct{ io.Reader }{r}, make([]byte, pieceBytes))
+	}
+	f.in.drop()
+	n, err := f.out.readFrom(r, f.in.at)
+	f.in.at += n
+	return n, pathError("write", f.name, err)
+}
+
+// WriteTo implements io.WriterTo: it writes all that is left to read.
+func (f *File) WriteTo(w io.Writer) (n int64, err error) {
+	if err := f.readable(); err != nil {
+		return 0, err
+	}
+	for {
+		data, err := f.in.next()
+		if errors.Is(err, io.EOF) {
+			return n, nil
+		}
+		if err != nil {
+			return n, pathError("read", f.name, err)
+		}
+		k, err := w.Write(data)
+		f.in.take(k)
+		n += int64(k)
+		if err != nil {
+			return n, err
+		}
+	}
+}
+
+// Seek implements io.Seeker.
+func (f *File) Seek(off int64, whence int) (int64, error) {
+	switch whence {
+	case io.SeekCurrent:
+		off += f.in.at
+	case io.SeekEnd:
+		off += f.length.Load()
+	}
+	if off < 0 {
+		return f.in.at, pathError("seek", f.name, fs.ErrInvalid)
+	}
+	if off != f.in.at {
+		f.in.drop()
+		f.in.at = off
+	}
+	return off, nil
+}

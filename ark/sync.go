@@ -1,0 +1,69 @@
+package ark
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+
+	"gopherwood/internal/ark/topology"
+)
+
+// Sync waits until all that was written is on the disks of all copies, and tells the masters how long the file is.
+func (f *File) Sync() error { return pathError("sync", f.name, f.sync(f.ctx)) }
+
+func (f *File) sync(ctx context.Context) error {
+	if err := f.out.flush(); err != nil || !f.access.writes {
+		return err
+	}
+	return f.following(func() error { return f.core.Sync(ctx, nil) })
+}
+
+// following runs an operation that may learn of other writers, and takes over the length that it has found. Nothing is
+// buffered.
+func (f *File) following(op func() error) error {
+	before := f.core.Attr()
+	err := op()
+	after := f.core.Attr()
+	if f.reaches(after.Length); !f.truncated() && (!f.core.Unchanged(before.Edits) || after.Length != before.Length) {
+		f.edits.Add(1)
+	}
+	return err
+}
+
+// Refresh makes visible what other clients have synced since the file was opened: their data, and the length.
+func (f *File) Refresh(ctx context.Context) error {
+	err := cmp.Or(f.usable(), f.out.flush())
+	if err == nil {
+		err = f.following(func() error { return f.core.Refresh(ctx) })
+		f.edits.Add(1)
+	}
+	return pathError("stat", f.name, err)
+}
+
+// Truncate gives the file a length. A longer file has a hole at its end. It does not change the position.
+func (f *File) Truncate(size int64) error {
+	if err := f.writable(); err != nil {
+		return err
+	}
+	err := cmp.Or(f.c.core.Require(f.ctx, topology.LevelPOSIX), f.out.flush())
+	if err == nil {
+		err = f.following(func() error { return truncate(f.ctx, f.core, size) })
+	}
+	return pathError("truncate", f.name, err)
+}
+
+// Close is Sync, releases the file's locks, and ends its use.
+func (f *File) Close() error {
+	if f.closed.Swap(true) {
+		return pathError("close", f.name, fs.ErrClosed)
+	}
+	f.cleanup.Stop()
+	f.in.drop()
+	err := f.out.flush()
+	if f.access.writes {
+		err = errors.Join(err, f.core.Close(f.ctx))
+	}
+	f.core.Release()
+	return pathError("close", f.name, errors.Join(err, f.core.Locks().Wait(f.ctx)))
+}
