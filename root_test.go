@@ -28,7 +28,7 @@ var ungrouped = []string{"bench", "certs", "doccheck", "fakezk", "lease", "lockn
 const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
 0 ground    internal/locknode  internal/sasl  internal/planted  internal/textfile  internal/virtualtime  internal/webui
-0 ground    internal/server/audit  internal/server/metrics
+0 ground    internal/server/audit  internal/server/metrics  history/change  internal/state/changelog
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/workerpool  internal/ark/unixmode
 1 core      internal/state/tree  internal/state/watch  internal/engine/membership  internal/lease  internal/sasl/krb5
 1 core      internal/migration/quorumauth  internal/discovery/catalog  internal/ops/lockstate
@@ -64,6 +64,8 @@ const lattice = `
 9 kits      replica/replicatest
 9 programs  cmd/gopherwood-sim  e2e/ark/compare
 
+may history/change  zk
+may internal/state/changelog  history/change  zk
 may internal/certs  internal/textfile
 may internal/ark/chain  internal/ark/topology
 may internal/ark/rebalance  internal/ark/topology
@@ -111,7 +113,7 @@ may e2e  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/in
 
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
-var pure = []string{"internal/state/tree", "internal/state/watch", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/discovery/catalog", "internal/ops/lockstate",
+var pure = []string{"internal/state/tree", "internal/state/watch", "internal/state/changelog", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/discovery/catalog", "internal/ops/lockstate",
 	"internal/ark/placement", "internal/ark/rebalance", "internal/ark/topology", "internal/ark/chain", "internal/ark/namespace", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.

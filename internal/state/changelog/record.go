@@ -1,0 +1,91 @@
+package changelog
+
+import (
+	"encoding/binary"
+	"errors"
+	"unsafe"
+
+	"gopherwood/history/change"
+)
+
+// ErrMalformed is the error for bytes that are not records.
+var ErrMalformed = errors.New("malformed history record")
+
+// Offsets of a record's fixed fields.
+const (
+	zxidAt    = lengthBytes
+	timeAt    = zxidAt + 8
+	causeAt   = timeAt + 8
+	flagsAt   = causeAt + 1
+	sessionAt = flagsAt + 1
+	addressAt = sessionAt + 8
+)
+
+// Record is one encoded transaction, with its length.
+type Record []byte
+
+// Next splits the first record off b.
+func Next(b []byte) (r Record, rest []byte, err error) {
+	if len(b) < addressAt {
+		return nil, nil, ErrMalformed
+	}
+	end := int64(binary.LittleEndian.Uint32(b)) + lengthBytes
+	if end < addressAt || end > int64(len(b)) {
+		return nil, nil, ErrMalformed
+	}
+	return Record(b[:end:end]), b[end:], nil
+}
+
+// Zxid is the transaction's.
+func (r Record) Zxid() int64 { return int64(binary.LittleEndian.Uint64(r[zxidAt:])) }
+
+// TimeMs is the transaction's.
+func (r Record) TimeMs() int64 { return int64(binary.LittleEndian.Uint64(r[timeAt:])) }
+
+// Cause is the transaction's.
+func (r Record) Cause() change.Cause { return change.Cause(r[causeAt]) }
+
+// Paths calls yield for each change until it returns false, without decoding or allocating. The paths alias r.
+func (r Record) Paths(yield func(op change.Op, path string) bool) error {
+	d := decoder{b: r[addressAt:]}
+	d.bytes()
+	for n := d.count(1); n > 0; n-- {
+		d.bytes()
+	}
+	for len(d.b) > 0 {
+		op, path, _ := d.change()
+		if d.bad || !yield(op, alias(path)) {
+			break
+		}
+	}
+	return d.err()
+}
+
+// Decode returns the transaction, with those changes for which keep returns true; nil keeps all. The result does not alias
+// r, but the path that keep gets does.
+func (r Record) Decode(keep func(op change.Op, path string) bool) (change.Transaction, error) {
+	t := change.Transaction{Zxid: r.Zxid(), TimeMs: r.TimeMs(), Cause: r.Cause()}
+	t.Author = change.Author{Session: int64(binary.LittleEndian.Uint64(r[sessionAt:])), Withheld: r[flagsAt]&flagWithheld != 0}
+	d := decoder{b: r[addressAt:]}
+	t.Author.Address = string(d.bytes())
+	for n := d.count(1); n > 0; n-- {
+		t.Author.Users = append(t.Author.Users, string(d.bytes()))
+	}
+	for len(d.b) > 0 {
+		op, path, body := d.change()
+		if d.bad || keep != nil && !keep(op, alias(path)) {
+			continue
+		}
+		in := decoder{b: body, zxid: t.Zxid, timeMs: t.TimeMs}
+		t.Changes = append(t.Changes, in.body(op, string(path)))
+		if in.bad || len(in.b) > 0 {
+			d.fail()
+		}
+	}
+	if d.bad {
+		return change.Transaction{}, ErrMalformed
+	}
+	return t, nil
+}
+
+func alias(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
