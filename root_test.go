@@ -36,7 +36,7 @@ const lattice = `
 1 core      internal/ark/rebalance
 1 core      examples/fsmaster/core  internal/ops/trend
 2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/migration/zkdata  internal/ark/wire
-2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient
+2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient  internal/server/journal
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
 4 drivers   replica  client  internal/migration/follow  internal/migration/standby
 4 drivers   internal/ark/routing  internal/ark/settle  internal/ark/fsck  internal/ark/heartbeat  internal/discovery/hosts
