@@ -20,7 +20,7 @@ import (
 var groups = []string{"sim", "cli", "ops", "server", "migration", "discovery", "state", "ark", "engine"}
 
 // ungrouped are the other directories below internal: small packages that several groups use.
-var ungrouped = []string{"bench", "certs", "doccheck", "fakezk", "lease", "locknode", "member", "planted", "sasl", "sock", "textfile", "vfs", "virtualtime", "webui", "wire", "zoocfg"}
+var ungrouped = []string{"bench", "certs", "doccheck", "fakezk", "historywire", "lease", "locknode", "member", "planted", "sasl", "sock", "textfile", "vfs", "virtualtime", "webui", "wire", "zoocfg"}
 
 // lattice is who may import whom. A line is a layer: its number, its name, its packages. A package may import those of the
 // layers with smaller numbers, never one of its own layer or above, save what a line "may" says. A new package gets its place here
@@ -34,7 +34,7 @@ const lattice = `
 1 core      internal/migration/quorumauth  internal/discovery/catalog  internal/ops/lockstate
 1 core      internal/ark/placement  internal/ark/topology  internal/ark/chain  internal/ark/namespace  internal/ark/buffer
 1 core      internal/ark/rebalance
-1 core      examples/fsmaster/core  internal/ops/trend
+1 core      examples/fsmaster/core  internal/ops/trend  internal/historywire
 2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/migration/zkdata  internal/ark/wire
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient  internal/server/journal
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab

@@ -50,6 +50,9 @@ type Page struct {
 	Last         int64 // the last zxid that the server had recorded; more follows if Through is below it
 	Transactions []Transaction
 	Withheld     int // selected changes that are missing because the reader may not see their paths
+
+	// Start is set if the query had neither a cursor nor a time. The page then begins with this interval, the newest.
+	Start *Interval
 }
 
 // Interval is a stretch of history without a gap or a reset: every change with a zxid in (After, Through].
