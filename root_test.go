@@ -20,7 +20,7 @@ import (
 var groups = []string{"sim", "cli", "ops", "server", "migration", "discovery", "state", "ark", "engine"}
 
 // ungrouped are the other directories below internal: small packages that several groups use.
-var ungrouped = []string{"bench", "certs", "doccheck", "fakezk", "historywire", "lease", "locknode", "member", "planted", "sasl", "sock", "textfile", "vfs", "virtualtime", "webui", "wire", "zoocfg"}
+var ungrouped = []string{"bench", "certs", "doccheck", "fakezk", "historywire", "lease", "locknode", "member", "planted", "sasl", "sock", "textdiff", "textfile", "vfs", "virtualtime", "webui", "wire", "zoocfg"}
 
 // lattice is who may import whom. A line is a layer: its number, its name, its packages. A package may import those of the
 // layers with smaller numbers, never one of its own layer or above, save what a line "may" says. A new package gets its place here
@@ -29,6 +29,7 @@ const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
 0 ground    internal/locknode  internal/sasl  internal/planted  internal/textfile  internal/virtualtime  internal/webui
 0 ground    internal/server/audit  internal/server/metrics  history/change  internal/state/changelog
+0 ground    internal/textdiff
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/workerpool  internal/ark/unixmode
 1 core      internal/state/tree  internal/state/watch  internal/engine/membership  internal/lease  internal/sasl/krb5
 1 core      internal/migration/quorumauth  internal/discovery/catalog  internal/ops/lockstate
@@ -40,6 +41,7 @@ const lattice = `
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
 4 drivers   replica  client  internal/migration/follow  internal/migration/standby
 4 drivers   internal/ark/routing  internal/ark/settle  internal/ark/fsck  internal/ark/heartbeat  internal/discovery/hosts
+5 services  history
 5 services  replica/admin  client/recipe  internal/server  internal/migration/migrate  internal/zoocfg  internal/bench
 5 services  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd
 5 services  internal/ops/adminserver  internal/ops/console  internal/ops/cutover  internal/ops/doctor
@@ -65,6 +67,7 @@ const lattice = `
 9 programs  cmd/gopherwood-sim  e2e/ark/compare
 
 may history/change  zk
+may internal/ops/console  history
 may internal/state/changelog  history/change  zk
 may internal/certs  internal/textfile
 may internal/ark/chain  internal/ark/topology
