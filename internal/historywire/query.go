@@ -17,12 +17,13 @@ import (
 
 // The routes.
 const (
-	PathChanges = "/history"        // GET with a Query; returns a page
-	PathExport  = "/history/export" // the same, unredacted
-	PathZxid    = "/history/zxid"   // GET with ZxidValues; returns Resolved
-	PathStatus  = "/history/status" // GET; returns change.Status
-	PathPurge   = "/history/purge"  // POST with PurgeValues; returns change.Status
-	PathRevive  = "/history/revive" // POST with ReviveValues and a ReviveRequest as JSONType; returns ReviveResult
+	PathChanges = "/history"         // GET with a Query; returns a page
+	PathExport  = "/history/export"  // the same, unredacted
+	PathZxid    = "/history/zxid"    // GET with ZxidValues; returns Resolved
+	PathStatus  = "/history/status"  // GET; returns change.Status
+	PathSession = "/history/session" // GET with SessionValues; returns Session. It needs no credentials, and no history
+	PathPurge   = "/history/purge"   // POST with PurgeValues; returns change.Status
+	PathRevive  = "/history/revive"  // POST with ReviveValues and a ReviveRequest as JSONType; returns ReviveResult
 )
 
 // Query asks for a page. With neither HasAfter nor Since, the page begins with the server's newest interval.
@@ -101,6 +102,25 @@ func ZxidValues(t time.Time) url.Values { return url.Values{"time": {formatTime(
 
 // ParseZxid decodes a request to PathZxid.
 func ParseZxid(raw string, now time.Time) (time.Time, error) { return parseOnlyTime(raw, "time", now) }
+
+// Session says whether a session is the ensemble's. A client learns from it that an admin port and a ZooKeeper connection
+// lead to the same ensemble.
+type Session struct {
+	Ensemble string `json:"ensemble"`
+	Known    bool   `json:"known"`
+}
+
+// SessionValues encodes a request to PathSession.
+func SessionValues(id int64) url.Values { return url.Values{"id": {change.Hex(id).String()}} }
+
+// ParseSession decodes a request to PathSession.
+func ParseSession(raw string) (int64, error) {
+	p := newParams(raw, "id")
+	p.require("id")
+	var id change.Hex
+	p.check("id", id.UnmarshalText([]byte(p.Get("id"))))
+	return int64(id), p.err
+}
 
 // PurgeValues encodes a request to PathPurge.
 func PurgeValues(before time.Time) url.Values { return url.Values{"before": {formatTime(before)}} }
@@ -197,7 +217,9 @@ func (p *params) time(name string, now time.Time) time.Time {
 	if !p.Has(name) {
 		return time.Time{}
 	}
-	var ms change.Millis
-	p.check(name, ms.UnmarshalText([]byte(p.Get(name))))
-	return time.UnixMilli(int64(ms))
+	m, err := change.ParseMoment(p.Get(name), now)
+	if err != nil || !m.IsTime || m.Time.UnixMilli() <= 0 {
+		p.fail("%s: %.40q is not a time after 1970, such as 10m, 7d or 2026-01-02T14:30:00Z", name, p.Get(name))
+	}
+	return m.Time
 }
