@@ -15,7 +15,7 @@ const (
 	ActionSetACL Action = 3
 	// ActionDelete deletes Path, if its mzxid is Guard.
 	ActionDelete Action = 4
-	// ActionSetSequence raises the sequence counter to Sequence, unless it is higher. It needs CREATE.
+	// ActionSetSequence raises the sequence counter to Sequence, unless it is higher. It needs CREATE and ADMIN.
 	ActionSetSequence Action = 5
 )
 

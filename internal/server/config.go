@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/migration/follow"
 	"gopherwood/internal/migration/standby"
 	"gopherwood/internal/server/audit"
+	"gopherwood/internal/server/journal"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
@@ -90,6 +91,9 @@ type Config struct {
 	Security         Security   // who clients are
 	Audit            *audit.Log // who has changed what; nil: nobody asks. The caller closes it after the server
 	Throttle         Throttle   // how much they may do at a time
+
+	Journal        *journal.Journal // records the history; nil: none. The caller closes it after the server
+	HistoryExclude []string         // subtrees whose data it does not get
 
 	// EnforceQuota makes the writes of this server's clients fail that would exceed a hard quota (enforceQuota).
 	EnforceQuota bool

@@ -51,6 +51,7 @@ func (s *Server) Housekeep(age time.Duration) {
 	if s.cfg.LocalSessions {
 		s.keepLocals(age, h.locals)
 	}
+	s.history.housekeep()
 	s.slow.Write(s.log)
 	s.sequences.warn(s.log, age)
 	if s.top != nil && age-h.paced >= time.Second {

@@ -164,3 +164,13 @@ const (
 	logBurst    = 10
 	logInterval = time.Second
 )
+
+// Bounds of the history.
+const (
+	// historyBatchBytes is the size from which records are passed to the journal before the end of a batch.
+	historyBatchBytes = 128 << 10
+	// historyLookups is how many changes have their ACLs looked up under one read lock.
+	historyLookups = 128
+	// reviveTimeout bounds the wait for the outcome of a batch of an undo.
+	reviveTimeout = 10 * time.Second
+)

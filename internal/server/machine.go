@@ -82,6 +82,7 @@ func (s *Server) EndBatch() {
 	}
 	s.zxid.Store(s.tree.LastZxid())
 	s.sequences.update(s.tree)
+	s.history.recording.flush()
 	l.inBatch = false
 	s.treeMu.Unlock()
 	if s.migration.standby.may {
@@ -178,6 +179,7 @@ func (s *Server) Apply(c replica.Command) any {
 		panic(fmt.Sprintf("server: entry %d of term %d holds a command that this version cannot read: %v", c.Index, c.Term, err))
 	}
 	s.nextEntry(&c)
+	s.history.recording.next(&c)
 	s.loop.applied++
 	s.loop.proposal.Add(int64(len(c.Data)))
 	doomed := s.ephemeralsOf(cmd)
@@ -241,6 +243,8 @@ func (s *Server) applied(c *replica.Command, cmd *tree.Command, res *tree.Result
 		if res.Code == zk.OK {
 			s.replaced()
 		}
+	case tree.KindRevive:
+		s.history.revived(c, cmd, res)
 	case tree.KindReap:
 		s.stats.Reaped.Add(int64(len(res.Ops)))
 	case tree.KindImport:

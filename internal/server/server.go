@@ -51,6 +51,7 @@ type Server struct {
 	standing  // whether it takes requests
 	contact   contact
 	migration Migration
+	history   History
 	returns   returns
 	sequences sequenceGuard
 	registry  // what is open
@@ -111,8 +112,10 @@ func New(cfg Config) (*Server, error) {
 	}
 	s := &Server{
 		runner: runner{rt: cfg.Runtime, quit: make(chan struct{})}, cfg: cfg, log: cfg.Log, stint: sock.Stint{Pieces: stintBursts},
-		tree: tree.New(TreeOptions), watches: watch.New(cfg.Watches),
+		watches: watch.New(cfg.Watches),
 	}
+	s.history.srv = s
+	s.tree = tree.New(s.history.recording.init(s))
 	s.start = s.clock()
 	s.standing.time, s.reconfigs.time = &s.runner, &s.runner
 	s.registry.init(&s.cfg)

@@ -21,6 +21,7 @@ type snapshotTaken struct {
 // View implements replica.StateMachine.
 func (s *Server) View() (replica.View, error) {
 	defer s.lockViews()()
+	s.history.recording.flush()
 	v := s.tree.View()
 	return &notedView{View: v, s: s, taken: snapshotTaken{zxid: v.Zxid()}}, nil
 }
@@ -59,6 +60,7 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 	}
 	s.zxid.Store(s.tree.LastZxid())
 	s.sequences.update(s.tree)
+	s.history.recording.restored()
 	s.migration.followChanged(true)
 	if s.cfg.Changed != nil {
 		s.cfg.Changed(zk.Root, true)
@@ -80,6 +82,7 @@ func (v *notedView) WriteTo(w io.Writer) (int64, error) {
 	began := time.Now()
 	n, err := v.View.WriteTo(w)
 	if v.written = err == nil; v.written {
+		v.s.history.recording.sync()
 		v.s.stats.Snapshots.Add(1, time.Since(began))
 	}
 	return n, err

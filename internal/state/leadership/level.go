@@ -49,9 +49,14 @@ func (l *Leader) raiseLevel() {
 			wanted = w
 		}
 	}
-	if wanted == 0 {
-		return
+	if wanted != 0 {
+		l.proposeLevel(wanted)
 	}
+}
+
+// proposeLevel proposes a level if everybody supports it.
+func (l *Leader) proposeLevel(wanted int) {
+	v := &l.levels
 	var behind []uint16
 	for _, id := range v.everybody {
 		if v.said[id.Server()].knows < wanted {
@@ -83,6 +88,8 @@ func (l *Leader) tellBehind(wanted int, behind []uint16) {
 		what = "a sequence counter is high, and clients of older servers can get negative sequential names"
 	case tree.LevelRollback:
 		what = "following ZooKeeper again after a rollback is unavailable"
+	case tree.LevelRevive:
+		what = "undo is limited to --plain"
 	case tree.LevelFollow:
 		what = "live migration and rollback are unavailable"
 	}

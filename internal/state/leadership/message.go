@@ -15,6 +15,7 @@ import (
 //	| 2 | address                             where clients reach the sender
 //	| 3 | number uint64 | ReconfigRequest     a client wants other members
 //	| 4 | number uint64 | code int32          the leader's answer to it; AskAgain: not now, or not me
+//	| 5 | level                               raise the level now, if all support it; older leaders ignore it
 //
 // Numbers are little endian. A datagram that is lost is made up for by the next: clients ping three times per timeout,
 // and who asks for other members asks until there is an answer.
@@ -23,6 +24,7 @@ const (
 	kindAddress  = 2
 	kindReconfig = 3
 	kindOutcome  = 4
+	kindLevel    = 5
 )
 
 // AskAgain is no code of ZooKeeper's: it stays between the members.
@@ -60,6 +62,10 @@ func ReconfigMessage(number uint64, request []byte) []byte {
 	return append(binary.LittleEndian.AppendUint64([]byte{kindReconfig}, number), request...)
 }
 
+// LevelMessage asks the leader once for a level. Unlike the level in a report, it cannot make an older leader activate a
+// lower one.
+func LevelMessage(level int) []byte { return []byte{kindLevel, byte(level)} }
+
 func outcomeMessage(number uint64, code zk.Code) []byte {
 	b := binary.LittleEndian.AppendUint64([]byte{kindOutcome}, number)
 	return binary.LittleEndian.AppendUint32(b, uint32(code))
@@ -93,6 +99,10 @@ func (l *Leader) Message(from member.ID, data []byte) {
 			data = data[8:]
 		}
 		l.levelSaid(from, data)
+	case kindLevel:
+		if len(data) == 1 && int(data[0]) > l.state.Level() && data[0] <= tree.MaxLevel {
+			l.proposeLevel(int(data[0]))
+		}
 	case kindAddress:
 		id := from.Number()
 		if len(data) > maxAddressBytes || l.addrs[id] == string(data) {

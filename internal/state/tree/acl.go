@@ -152,18 +152,20 @@ func (t *Tree) fixACL(acl []zk.ACL, auth []zk.ID) (fixed []zk.ACL, ok bool) {
 }
 
 // knows says whether the scheme has a provider (ProviderRegistry).
-func (t *Tree) knows(scheme string) bool {
-	return scheme == schemeDigest || scheme == schemeIP || slices.Contains(t.schemes, scheme)
+func (o *Options) knows(scheme string) bool {
+	return scheme == schemeDigest || scheme == schemeIP || slices.Contains(o.Schemes, scheme)
 }
 
 // authenticates says whether "auth" stands for identities of the scheme (AuthenticationProvider.isAuthenticated).
-func (t *Tree) authenticates(scheme string) bool { return scheme != schemeIP && t.knows(scheme) }
+func (t *Tree) authenticates(scheme string) bool {
+	return scheme != schemeIP && t.options.knows(scheme)
+}
 
 func (t *Tree) isValidID(id zk.ID) bool {
 	if id.Scheme == schemeWorld {
 		return id.ID == zk.WorldAnyone.ID
 	}
-	if !t.knows(id.Scheme) {
+	if !t.options.knows(id.Scheme) {
 		return false
 	}
 	switch id.Scheme {
@@ -191,10 +193,11 @@ func isKerberosName(name string) bool {
 
 // allowed says whether an identity of auth has one of the permissions (ZooKeeperServer.checkACL).
 func (t *Tree) allowed(acl uint32, perm zk.Perms, auth []zk.ID) bool {
-	if acl == openID {
-		return true
-	}
-	list := t.acls.at(acl).list
+	return acl == openID || t.options.Grants(t.acls.at(acl).list, perm, auth)
+}
+
+// Grants says whether list gives an identity of auth one of the permissions.
+func (o *Options) Grants(list []zk.ACL, perm zk.Perms, auth []zk.ID) bool {
 	if len(list) == 0 {
 		return true
 	}
@@ -211,7 +214,7 @@ func (t *Tree) allowed(acl uint32, perm zk.Perms, auth []zk.ID) bool {
 		if a.ID == zk.WorldAnyone {
 			return true
 		}
-		if !t.knows(a.ID.Scheme) {
+		if !o.knows(a.ID.Scheme) {
 			continue
 		}
 		for j := range auth {

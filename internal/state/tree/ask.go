@@ -22,6 +22,13 @@ func (a *ask) digest() uint64 {
 	return uint64(digester(a.n ^ digestAsk).add(a.origin).add(xxhash.Sum64(a.command)))
 }
 
+// auth is the identities of the client that has asked.
+func (a *ask) auth() []zk.ID {
+	var c Command
+	_ = c.Decode(a.command) // it was encoded here
+	return c.Auth
+}
+
 // ask keeps a client's command until ZooKeeper has answered it. What can't be asked gets its code at once.
 func (t *Tree) ask(x *txn, c *Command) {
 	f := t.follows

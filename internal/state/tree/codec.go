@@ -28,10 +28,8 @@ var openACL = zk.OpenACL()
 // another Kind, or has another Code in an Op than those listed there, does not decode: keep it out of the log.
 func (c *Command) Append(b []byte) []byte {
 	kind := byte(c.Kind)
-	if c.Kind == KindWrite || c.Kind == KindMulti {
-		if c.EnforceQuota {
-			kind |= enforceQuota
-		}
+	if c.EnforceQuota && c.mayEnforceQuota() {
+		kind |= enforceQuota
 	}
 	if c.Local && c.mayBeLocal() {
 		kind |= localSession
@@ -40,11 +38,9 @@ func (c *Command) Append(b []byte) []byte {
 	switch c.Kind {
 	case KindWrite, KindMulti:
 		b = binary.LittleEndian.AppendUint64(b, uint64(c.Session))
-		b = binary.AppendUvarint(b, uint64(len(c.Auth)))
-		for i := range c.Auth {
-			b = appendString(appendString(b, c.Auth[i].Scheme), c.Auth[i].ID)
-		}
-		b = c.appendOps(b)
+		b = c.appendOps(c.appendAuth(b))
+	case KindRevive:
+		b = appendRevivals(c.appendAuth(b), c.Revivals)
 	case KindCreateSession, KindAttachSession:
 		b = binary.LittleEndian.AppendUint64(b, uint64(c.Session))
 		b = binary.AppendVarint(b, int64(c.Timeout))
@@ -84,6 +80,19 @@ func (c *Command) Append(b []byte) []byte {
 // mayBeLocal says whether the kind is one that Local is about.
 func (c *Command) mayBeLocal() bool {
 	return c.Kind == KindWrite || c.Kind == KindMulti || c.Kind == KindPiece
+}
+
+// mayEnforceQuota says whether the kind is one that EnforceQuota is about.
+func (c *Command) mayEnforceQuota() bool {
+	return c.Kind == KindWrite || c.Kind == KindMulti || c.Kind == KindRevive
+}
+
+func (c *Command) appendAuth(b []byte) []byte {
+	b = binary.AppendUvarint(b, uint64(len(c.Auth)))
+	for i := range c.Auth {
+		b = appendString(appendString(b, c.Auth[i].Scheme), c.Auth[i].ID)
+	}
+	return b
 }
 
 func (c *Command) appendOps(b []byte) []byte {
@@ -152,16 +161,17 @@ func (c *Command) Decode(b []byte) error {
 	}
 	kind := d.byte()
 	*c = Command{Kind: Kind(kind &^ (enforceQuota | localSession)), EnforceQuota: kind&enforceQuota != 0, Local: kind&localSession != 0, Auth: c.Auth[:0], Ops: c.Ops[:0], Sessions: c.Sessions[:0], acls: c.acls[:0]}
-	if c.EnforceQuota && c.Kind != KindWrite && c.Kind != KindMulti || c.Local && !c.mayBeLocal() {
+	if c.EnforceQuota && !c.mayEnforceQuota() || c.Local && !c.mayBeLocal() {
 		d.fail("unknown kind")
 	}
 	switch c.Kind {
 	case KindWrite, KindMulti:
 		c.Session = d.int64()
-		for n := d.count(MaxIdentities, 2); n > 0; n-- {
-			c.Auth = append(c.Auth, zk.ID{Scheme: d.string(), ID: d.string()})
-		}
+		c.decodeAuth(&d)
 		c.decodeOps(&d, MaxOps)
+	case KindRevive:
+		c.decodeAuth(&d)
+		c.decodeRevivals(&d)
 	case KindCreateSession, KindAttachSession:
 		c.Session = d.int64()
 		c.Timeout = d.varint32()
@@ -203,6 +213,12 @@ func (c *Command) Decode(b []byte) error {
 		d.fail("unknown kind")
 	}
 	return d.close(c)
+}
+
+func (c *Command) decodeAuth(d *decoder) {
+	for n := d.count(MaxIdentities, 2); n > 0; n-- {
+		c.Auth = append(c.Auth, zk.ID{Scheme: d.string(), ID: d.string()})
+	}
 }
 
 func (c *Command) decodeOps(d *decoder, limit int) {

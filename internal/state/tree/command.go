@@ -1,6 +1,9 @@
 package tree
 
-import "gopherwood/zk"
+import (
+	"gopherwood/history/change"
+	"gopherwood/zk"
+)
 
 // Kind says what a Command asks for. The numbers are in the log: never reuse one.
 type Kind uint8
@@ -43,6 +46,8 @@ const (
 	KindPropose Kind = 24 // Offset: zxid of the transaction before; Data: a KindImport, or nothing
 	KindElect   Kind = 25 // Offset: zxid of the change of members that was committed
 	KindPromise Kind = 26 // Via: an old voter that follows nobody else any more
+
+	KindRevive Kind = 27 // the writes of an undo: Auth, Revivals (revive.go)
 )
 
 // Op is one write. Which fields count depends on Code:
@@ -80,7 +85,7 @@ type Command struct {
 	Term     uint64   // raft term in which the leader decided, for KindExpire, KindReap, KindFollow, KindLead, KindReturn and KindStandby
 	Sessions []int64  // sessions to end, for KindExpire
 
-	// EnforceQuota makes a KindWrite or KindMulti fail that goes beyond a hard limit. It is in the command, because all servers must decide
+	// EnforceQuota makes a KindWrite, KindMulti or KindRevive fail that goes beyond a hard limit. It is in the command, because all servers must decide
 	// alike while each has a configuration of its own.
 	EnforceQuota bool
 
@@ -102,6 +107,8 @@ type Command struct {
 
 	Via  uint8 // for KindThrough: number of the ZooKeeper that has the client; for KindPromise; for KindReturn: of the one that leads then
 	Cxid int32 // for KindThrough: the client's number of the request
+
+	Revivals []change.Revival // for KindRevive
 
 	acls []zk.ACL // what Ops[i].ACL points into after Decode
 }

@@ -175,6 +175,7 @@ func (t *Tree) adopt(x *txn, c *Command) bool {
 		x.r.Closed = append(x.r.Closed, ClosedSession{ID: id, Owner: owner})
 	}
 	x.r.Zxid = t.zxid
+	t.options.Recorder.reset(old.zxid, t.zxid, x.env.TimeMs)
 	return true
 }
 

@@ -18,9 +18,11 @@ const (
 	LevelSequence = 3
 	// LevelRollback marks a rollback in the tree, and keeps /zookeeper/config current while following (rollback.go).
 	LevelRollback = 4
+	// LevelRevive has KindRevive.
+	LevelRevive = 5
 
 	// MaxLevel is the highest level that this program knows.
-	MaxLevel = LevelRollback
+	MaxLevel = LevelRevive
 )
 
 // ErrTooNew is what a program says that meets a higher level than it knows.

@@ -50,6 +50,8 @@ const (
 	maxExpected = 1 << 20
 	// maxScratch bounds the elements of a scratch slice that are kept from one command to the next.
 	maxScratch = 1 << 14
+	// maxRecordScratch bounds the bytes of a Recorder's buffer that are kept from one Take to the next.
+	maxRecordScratch = 1 << 20
 	// maxIndexDepth bounds the index directory at 2^maxIndexDepth segments; beyond it a segment grows instead of splitting.
 	maxIndexDepth = 21
 )

@@ -19,6 +19,9 @@ func (t *Tree) importTxn(x *txn, c *Command) {
 	origin, asked := uint64(0), f.findAsk(in)
 	if asked >= 0 {
 		origin = f.asks[asked].origin
+		if t.options.Recorder.isOn() {
+			x.auth = f.asks[asked].auth()
+		}
 	}
 	t.sum.digest -= f.digest()
 	t.zxid = in.Zxid
@@ -124,7 +127,7 @@ func (t *Tree) importOps(x *txn, in *Txn) (fits bool) {
 		case zk.OpSetData, zk.OpReconfig:
 			o, fits = t.importData(x, op)
 		case zk.OpSetACL:
-			o, fits = t.importACL(op)
+			o, fits = t.importACL(x, op)
 		case zk.OpCheck:
 			fits = true
 		}
@@ -200,16 +203,16 @@ func (t *Tree) importData(x *txn, op *TxnOp) (OpResult, bool) {
 	return OpResult{Stat: r.stat()}, true
 }
 
-func (t *Tree) importACL(op *TxnOp) (OpResult, bool) {
+func (t *Tree) importACL(x *txn, op *TxnOp) (OpResult, bool) {
 	id := t.find(op.Path)
 	if id == 0 || len(op.ACL) > MaxACLEntries {
 		return OpResult{}, false
 	}
-	t.guard(id, op.Path, op.ACL, op.Version)
+	t.guard(x, id, op.Path, op.ACL, op.Version)
 	return OpResult{Stat: t.nodes.at(id).stat()}, true
 }
 
-// importEdit lets do change numbers of a node that ZooKeeper has given, and keeps both digests right.
+// importEdit lets do change numbers of a node that ZooKeeper or an undo has given, and keeps both digests right.
 func (t *Tree) importEdit(path string, id uint32, do func(r *record)) {
 	d := pathDigest(path)
 	terms := func(r *record) uint64 { return t.nodeBody(d, r) + tailDigest(d, r) }
@@ -221,6 +224,7 @@ func (t *Tree) importEdit(path string, id uint32, do func(r *record)) {
 	t.counters.changed(&t.nodes, id, counter)
 	t.sum.digest += terms(r)
 	t.foreignSum(path, id, +1)
+	t.options.Recorder.amend(t, id)
 }
 
 // foreignSum adds a node to ZooKeeper's digest while one is kept, or takes it out.

@@ -99,6 +99,7 @@ func (x *txn) refuse(culprit, n int, code zk.Code) {
 
 // commit makes what was done since the last commit final, and frees what it replaced.
 func (t *Tree) commit() {
+	t.options.Recorder.commit()
 	for i := range t.undo {
 		u := &t.undo[i]
 		switch u.op {
@@ -143,6 +144,7 @@ func (t *Tree) rollback(before totals) {
 		}
 	}
 	t.forget()
+	t.options.Recorder.forget()
 	t.sum = before
 }
 

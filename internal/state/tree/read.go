@@ -37,13 +37,13 @@ func (t *Tree) ACL(path string, auth []zk.ID) ([]zk.ACL, zk.Stat, zk.Code) {
 	}
 	list := t.acls.at(r.acl).list
 	if !t.allowed(r.acl, zk.PermAdmin, auth) {
-		list = masked(list)
+		list = Masked(list)
 	}
 	return list, r.stat(), zk.OK
 }
 
-// masked is the list with "user:x" for every digest.
-func masked(list []zk.ACL) []zk.ACL {
+// Masked is the list with "user:x" for every digest.
+func Masked(list []zk.ACL) []zk.ACL {
 	out := make([]zk.ACL, len(list))
 	for i, a := range list {
 		if user, _, cut := strings.Cut(a.ID.ID, ":"); cut && a.ID.Scheme == schemeDigest {

@@ -186,6 +186,7 @@ func (t *Tree) endSession(x *txn, sid int64) {
 
 func (t *Tree) dropSession(x *txn, sid int64) {
 	t.forgetPieces(sid)
+	x.session = sid
 	s := *t.sessions.at(t.sessions.byID[sid])
 	t.doomed = t.doomed[:0]
 	for id := s.head; id != 0; {

@@ -124,6 +124,7 @@ func (t *Tree) restoreStaged(x *txn, c *Command) {
 	t.keepConfig(&old)
 	t.settleSessions(x, &old)
 	x.r.Events = x.r.Events[:0]
+	t.options.Recorder.reset(old.zxid, t.zxid, x.env.TimeMs)
 }
 
 // takeOver is Restore of a state that clients can live with.

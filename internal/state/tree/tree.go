@@ -3,6 +3,7 @@ package tree
 import (
 	"math/rand/v2"
 
+	"gopherwood/history/change"
 	"gopherwood/zk"
 )
 
@@ -13,13 +14,14 @@ type Options struct {
 	// Schemes are the identity schemes known besides world, auth, digest and ip: "x509", "sasl". An ACL with any other is
 	// refused. It must be the same on every server of an ensemble, as it decides what a command does.
 	Schemes []string
+	// Recorder collects the changes that commands make; nil: none.
+	Recorder *Recorder
 }
 
 // Tree is the replicated state: znodes, sessions, ACLs and the last zxid. See the package comment for who may call what.
 type Tree struct {
 	// constant
 	options Options
-	schemes []string
 	hash    hasher
 
 	cow      cow
@@ -75,7 +77,7 @@ func (t *Tree) clear() {
 	if o.Seed == 0 {
 		o.Seed = rand.Uint64()
 	}
-	*t = Tree{options: t.options, schemes: o.Schemes, hash: newHasher(o.Seed), cow: cow{epoch: 1}, blobs: newBlobs(), index: newIndex(), acls: newACLTable()}
+	*t = Tree{options: t.options, hash: newHasher(o.Seed), cow: cow{epoch: 1}, blobs: newBlobs(), index: newIndex(), acls: newACLTable()}
 	t.nodes = newArena[record](&t.cow)
 	t.sessions = newSessionTable(&t.cow)
 	t.reap.arena = newArena[reapEntry](&t.cow)
@@ -135,7 +137,7 @@ func (t *Tree) Apply(env Env, c *Command, r *Result) {
 	if t.follows != nil && t.others(env, c, r) {
 		return
 	}
-	x := txn{env: env, session: c.Session, auth: c.Auth, enforce: c.EnforceQuota, local: c.Local, r: r}
+	x := txn{env: env, session: c.Session, auth: c.Auth, enforce: c.EnforceQuota, local: c.Local, cause: causeOf(c.Kind), r: r}
 	switch c.Kind {
 	case KindWrite:
 		t.applyWrite(&x, c)
@@ -163,6 +165,8 @@ func (t *Tree) Apply(env Env, c *Command, r *Result) {
 		}
 	case KindLevel:
 		t.setLevel(max(t.level, c.Level))
+	case KindRevive:
+		reviver{t, &x}.apply(c.Revivals)
 	case KindSync:
 	case KindPiece:
 		if t.gather(&x, c) {
@@ -212,8 +216,9 @@ type txn struct {
 	env     Env
 	session int64
 	auth    []zk.ID
-	enforce bool // of quotas
-	local   bool // the session is not in the table
+	enforce bool         // of quotas
+	local   bool         // the session is not in the table
+	cause   change.Cause // 0: its changes are not recorded
 	zxid    int64
 	r       *Result
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"gopherwood/history/change"
 	"gopherwood/internal/planted"
 	"gopherwood/zk"
 )
@@ -172,6 +173,7 @@ type newNode struct {
 
 // insert makes a node and moves its parent's counters (DataTree.createNode).
 func (t *Tree) insert(x *txn, n newNode) uint32 {
+	recorded := t.options.Recorder.begin(t, x, change.OpCreate, n.path, 0, n.parent)
 	id := t.newRecord()
 	pp := pathDigest(n.parentPath)
 	t.foreignSum(n.parentPath, n.parent, -1)
@@ -205,6 +207,7 @@ func (t *Tree) insert(x *txn, n newNode) uint32 {
 	t.sum.digest += t.nodeBody(d, r) + tailDigest(d, r) + t.nodeGuard(d, r)
 	t.foreignSum(n.parentPath, n.parent, +1)
 	t.foreignSum(n.path, id, +1)
+	recorded.end(t, id)
 	return id
 }
 
@@ -240,6 +243,7 @@ func (t *Tree) delete(x *txn, op *Op) OpResult {
 // remove deletes a node without children and reports it (DataTree.deleteNode). Record and blob stay until commit.
 func (t *Tree) remove(x *txn, path, parentPath string, tag, id uint32) {
 	r := *t.nodes.at(id)
+	recorded := t.options.Recorder.begin(t, x, change.OpDelete, path, id, r.parent)
 	d, pp := pathDigest(path), pathDigest(parentPath)
 	t.foreignSum(path, id, -1)
 	t.foreignSum(parentPath, r.parent, -1)
@@ -251,6 +255,7 @@ func (t *Tree) remove(x *txn, path, parentPath string, tag, id uint32) {
 	t.foreignSum(parentPath, r.parent, +1)
 	parentACL := p.acl
 	t.unlink(id)
+	recorded.end(t, id)
 	t.index.remove(tag, id)
 	if r.kind() == ephemeral {
 		t.sum.ephemerals--
@@ -288,6 +293,7 @@ func (t *Tree) setData(x *txn, op *Op) OpResult {
 
 // replace puts new data into a node (DataTree.setData).
 func (t *Tree) replace(x *txn, id uint32, path string, data []byte) *record {
+	recorded := t.options.Recorder.begin(t, x, change.OpSetData, path, id, 0)
 	t.foreignSum(path, id, -1)
 	r := t.nodes.edit(id)
 	t.undo = append(t.undo, undo{op: zk.OpSetData, id: id, before: *r})
@@ -299,6 +305,7 @@ func (t *Tree) replace(x *txn, id uint32, path string, data []byte) *record {
 	r.mzxid, r.mtime = x.zxid, x.env.TimeMs
 	t.sum.digest += t.nodeBody(d, r)
 	t.foreignSum(path, id, +1)
+	recorded.end(t, id)
 	return r
 }
 
@@ -319,12 +326,13 @@ func (t *Tree) setACL(x *txn, op *Op) OpResult {
 	if op.Version != -1 && op.Version != r.aversion {
 		return failed(zk.ErrBadVersion)
 	}
-	t.guard(id, op.Path, acl, nextVersion(r.aversion))
+	t.guard(x, id, op.Path, acl, nextVersion(r.aversion))
 	return OpResult{Stat: t.nodes.at(id).stat()}
 }
 
 // guard gives a node another ACL (DataTree.setACL).
-func (t *Tree) guard(id uint32, path string, acl []zk.ACL, aversion int32) {
+func (t *Tree) guard(x *txn, id uint32, path string, acl []zk.ACL, aversion int32) {
+	recorded := t.options.Recorder.begin(t, x, change.OpSetACL, path, id, 0)
 	t.foreignSum(path, id, -1)
 	r := t.nodes.edit(id)
 	t.undo = append(t.undo, undo{op: zk.OpSetACL, id: id, before: *r})
@@ -335,6 +343,7 @@ func (t *Tree) guard(id uint32, path string, acl []zk.ACL, aversion int32) {
 	r.aversion = aversion
 	t.sum.digest += t.nodeGuard(d, r)
 	t.foreignSum(path, id, +1)
+	recorded.end(t, id)
 }
 
 // check checks in ZooKeeper's order: path, existence, permission, version.

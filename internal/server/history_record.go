@@ -1,0 +1,134 @@
+package server
+
+import (
+	"sync/atomic"
+
+	"gopherwood/internal/server/journal"
+	"gopherwood/internal/state/tree"
+	"gopherwood/replica"
+)
+
+// recording passes the tree's changes to the journal, in batches of whole log entries. After a restart it is paused while
+// the log repeats what the journal has. Its fields and methods are guarded by the tree's write lock, unless noted.
+type recording struct {
+	srv      *Server          // constant
+	journal  *journal.Journal // constant; nil: history is disabled
+	held     journal.Position // the journal's end at the start; written only before started
+	started  atomic.Bool
+	recorder tree.Recorder
+
+	after  int64  // the zxid up to which the journal has been given everything
+	index  uint64 // of the last entry
+	timeMs int64  // of that entry
+	fromMs int64  // since when the state at after is known to be current, if it follows a gap
+}
+
+// init returns the options of the tree to be recorded.
+func (r *recording) init(s *Server) tree.Options {
+	o := TreeOptions
+	if r.srv, r.journal = s, s.cfg.Journal; r.journal != nil {
+		r.held, r.recorder = r.journal.Position(), tree.Recorder{Exclude: s.cfg.HistoryExclude, Paused: true}
+		o.Recorder = &r.recorder
+	}
+	return o
+}
+
+// next is called before each command is applied.
+func (r *recording) next(c *replica.Command) {
+	if r.journal == nil || c.Index == r.index {
+		return
+	}
+	switch {
+	case !r.recorder.Paused:
+		if r.recorder.Len() >= historyBatchBytes {
+			r.flush()
+		}
+	case c.Index > r.held.Index:
+		r.start(c.TimeMs)
+	case c.TimeMs > r.held.TimeMs: // not the entry that was recorded at this index
+		r.rewind(c.Index)
+		r.start(c.TimeMs)
+	}
+	r.index, r.timeMs = c.Index, c.TimeMs
+}
+
+// rewind drops what the journal has and the log has lost.
+func (r *recording) rewind(index uint64) {
+	r.srv.log.Warn("the history contains writes that the log has lost (forceSync=no, or an old copy of the log); discarding its newest part", "index", index)
+	r.journal.Rewind(index)
+	r.held = r.journal.Position()
+}
+
+// start ends the pause. The state is current at timeMs.
+func (r *recording) start(timeMs int64) {
+	r.recorder.Paused = false
+	r.index, r.timeMs = max(r.index, r.held.Index), max(r.timeMs, r.held.TimeMs)
+	r.jump(timeMs)
+	r.started.Store(true)
+}
+
+// jump continues from the tree's state, which is current at timeMs. If the journal ends earlier, that is a gap.
+func (r *recording) jump(timeMs int64) {
+	if r.after, r.fromMs = r.srv.tree.LastZxid(), timeMs; r.after == 0 {
+		r.fromMs = 0
+	}
+	r.journal.Append(journal.Batch{After: r.after, Through: r.after, Index: r.index, FromMs: r.fromMs, TimeMs: max(r.timeMs, timeMs)})
+}
+
+// restored is called after a snapshot has replaced the state.
+func (r *recording) restored() {
+	if r.journal != nil && !r.recorder.Paused {
+		r.jump(r.srv.clock().UnixMilli())
+	}
+}
+
+// flush passes on what was recorded. It is called between entries.
+func (r *recording) flush() {
+	if r.journal == nil || r.recorder.Paused {
+		return
+	}
+	taken := r.recorder.Take()
+	b := journal.Batch{After: r.after, Through: r.srv.tree.LastZxid(), Index: r.index, FromMs: r.fromMs, TimeMs: r.timeMs, Records: taken.Records}
+	if taken.Restart != 0 {
+		b.After, b.FromMs = taken.Restart-1, r.timeMs
+	}
+	if b.Through < b.After { // an empty tree was loaded from ZooKeeper
+		r.jump(r.timeMs)
+	} else if b.Through > b.After {
+		r.journal.Append(b)
+		r.after, r.fromMs = b.Through, r.timeMs
+	}
+}
+
+// caughtUp ends the pause once the server has applied everything that was committed before it started. The caller holds no
+// lock.
+func (r *recording) caughtUp() {
+	if r.journal == nil || r.started.Load() {
+		return
+	}
+	r.srv.treeMu.Lock()
+	defer r.srv.treeMu.Unlock()
+	if !r.recorder.Paused {
+		return
+	}
+	if r.srv.tree.LastZxid() < r.held.Zxid {
+		r.rewind(min(r.index+1, r.held.Index))
+	}
+	r.start(r.srv.clock().UnixMilli())
+}
+
+// isReadable reports whether the tree, whose ACLs protect the journal, is not behind it. The caller holds no lock.
+func (r *recording) isReadable() (readable bool) {
+	if r.journal == nil || r.started.Load() {
+		return true
+	}
+	r.srv.Read(func(t *tree.Tree) { readable = t.LastZxid() >= r.held.Zxid && r.held.Zxid > 0 })
+	return readable
+}
+
+// sync makes the journal durable before a snapshot allows the log to be truncated. The caller holds no lock.
+func (r *recording) sync() {
+	if r.journal != nil {
+		_ = r.journal.Sync() // it logs failures, which leave a gap at worst
+	}
+}

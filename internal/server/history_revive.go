@@ -1,0 +1,205 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"gopherwood/history/change"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
+	"gopherwood/replica"
+	"gopherwood/zk"
+)
+
+// Errors of Revive after which nothing was changed.
+var (
+	ErrNeedsLevel       = errors.New("the first undo raises the ensemble's feature level, after which no server can be downgraded; allow that, or use --plain")
+	ErrLevelUnsupported = errors.New("undo needs all servers to be running a version that supports it, and some are down or older; start or upgrade them, or use --plain")
+	ErrMigrating        = errors.New("ZooKeeper is the source of truth or a standby, and cannot restore sequence counters; finish the migration, or use --plain")
+	ErrInvalidRevival   = errors.New("invalid batch")
+)
+
+// ReviveResult is the outcome of a batch.
+type ReviveResult struct {
+	Zxid    int64
+	Codes   []zk.Code // one per revival
+	Interim []int     // the revivals that created a node with additional ACL entries for the caller
+}
+
+// ReviveState says whether the ensemble accepts revivals, as far as this server knows.
+func (h *History) ReviveState() (state change.ReviveState) {
+	h.srv.Read(func(t *tree.Tree) {
+		switch {
+		case !tree.AcceptsRevivals(t):
+			state = change.ReviveMigrating
+		case t.Level() < tree.LevelRevive:
+			state = change.ReviveNeedsLevel
+		default:
+			state = change.ReviveReady
+		}
+	})
+	return state
+}
+
+// Revive applies a batch of an undo with the permissions of ids, whose first is an address. After an error other than
+// those above, the outcome is unknown.
+func (h *History) Revive(ctx context.Context, ids []zk.ID, batch []change.Revival, raiseLevel bool) (ReviveResult, error) {
+	s := h.srv
+	if err := h.validate(ids, batch); err != nil {
+		return ReviveResult{}, err
+	}
+	if err := h.reachLevel(ctx, raiseLevel); err != nil {
+		return ReviveResult{}, err
+	}
+	batch, interim := withInterimACLs(ids, batch)
+	data := (&tree.Command{Kind: tree.KindRevive, Auth: ids, Revivals: batch, EnforceQuota: s.cfg.EnforceQuota}).Append(nil)
+	if len(data) > DefaultMaxEntry {
+		return ReviveResult{}, fmt.Errorf("%w: it has %d bytes with the caller's identities, and the limit is %d", ErrInvalidRevival, len(data), DefaultMaxEntry)
+	}
+	result, err := h.propose(ctx, data)
+	if err == nil {
+		result.Interim = slices.DeleteFunc(interim, func(i int) bool { return result.Codes[i] != zk.OK })
+	}
+	return result, err
+}
+
+func (h *History) validate(ids []zk.ID, batch []change.Revival) error {
+	size := 0
+	for i := range batch {
+		w := &batch[i]
+		if w.Action < change.ActionCreate || w.Action > change.ActionSetSequence {
+			return fmt.Errorf("%w: write %d has an unknown action", ErrInvalidRevival, i)
+		}
+		size += w.Size()
+	}
+	switch {
+	case len(batch) == 0 || len(batch) > change.MaxRevivals:
+		return fmt.Errorf("%w: it has %d writes, and must have 1 to %d", ErrInvalidRevival, len(batch), change.MaxRevivals)
+	case size > change.MaxReviveBytes:
+		return fmt.Errorf("%w: it has %d bytes, and the limit is %d", ErrInvalidRevival, size, change.MaxReviveBytes)
+	case len(ids) > tree.MaxIdentities:
+		return fmt.Errorf("%w: more than %d identities", ErrInvalidRevival, tree.MaxIdentities)
+	}
+	for i := range batch {
+		if w := &batch[i]; len(w.Data) > h.srv.cfg.MaxFrame {
+			return fmt.Errorf("%w: the data of %q exceeds jute.maxbuffer (%d bytes)", ErrInvalidRevival, truncatePath(w.Path), h.srv.cfg.MaxFrame)
+		}
+	}
+	return nil
+}
+
+// reachLevel returns nil once the ensemble accepts revivals. The level is requested only during the call, so a refused undo
+// does not raise it later.
+func (h *History) reachLevel(ctx context.Context, raise bool) error {
+	s := h.srv
+	if h.ReviveState() == change.ReviveReady && s.isServing(s.cfg.ElectionGrace) {
+		return nil
+	}
+	if err := ReadBarrier(s, reviveTimeout); err != nil { // this server may not have seen the latest state
+		return err
+	}
+	for until, asked := s.now()+int64(levelPatience), false; ; asked = true {
+		switch state := h.ReviveState(); {
+		case state == change.ReviveMigrating:
+			return ErrMigrating
+		case state == change.ReviveReady:
+			if asked {
+				s.log.Warn("an undo has raised the feature level; servers can no longer be downgraded to a version without undo", "level", tree.LevelRevive)
+			}
+			return nil
+		case !raise:
+			return ErrNeedsLevel
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case s.now() >= until:
+			return ErrLevelUnsupported
+		}
+		s.rep.ToLeader(leadership.LevelMessage(tree.LevelRevive))
+		if !s.pause(levelRetry) {
+			return ErrServerClosed
+		}
+	}
+}
+
+// withInterimACLs lets the caller create children under revived nodes whose ACL would deny that, and then set that ACL. It
+// returns the indexes of those nodes.
+func withInterimACLs(ids []zk.ID, batch []change.Revival) (adjusted []change.Revival, interim []int) {
+	var own []zk.ACL
+	for _, id := range ids {
+		if id.Scheme == schemeDigest || slices.Contains(TreeOptions.Schemes, id.Scheme) {
+			own = append(own, zk.ACL{Perms: zk.PermCreate | zk.PermAdmin, ID: id})
+		}
+	}
+	if len(own) == 0 && len(ids) > 0 {
+		own = append(own, zk.ACL{Perms: zk.PermCreate | zk.PermAdmin, ID: ids[0]})
+	}
+	adjusted = slices.Clone(batch)
+	for i := range adjusted {
+		if w := &adjusted[i]; w.Action == change.ActionCreate && w.Sequence != 0 && !TreeOptions.Grants(w.ACL, zk.PermCreate, ids) {
+			w.ACL, interim = slices.Concat(w.ACL, own), append(interim, i)
+		}
+	}
+	return adjusted, interim
+}
+
+// propose waits for the outcome of a KindRevive.
+func (h *History) propose(ctx context.Context, data []byte) (ReviveResult, error) {
+	s := h.srv
+	w := &reviveWaiter{runner: &s.runner, done: make(chan reviveOutcome, 1)}
+	proposed := false
+	for until := s.now() + int64(reviveTimeout); s.now() < until && ctx.Err() == nil; {
+		if !proposed {
+			err := s.rep.TryPropose(data, w)
+			if proposed = err == nil; !proposed && !errors.Is(err, replica.ErrBusy) {
+				return ReviveResult{}, err
+			}
+		}
+		if outcome, ok := receive(&s.runner, w.done, levelRetry); ok {
+			return outcome.result, outcome.err
+		}
+		if s.isClosed() {
+			return ReviveResult{}, ErrServerClosed
+		}
+	}
+	return ReviveResult{}, errors.New("timed out waiting for a quorum; the writes may still be applied")
+}
+
+type reviveWaiter struct {
+	runner *runner
+	done   chan reviveOutcome
+}
+
+type reviveOutcome struct {
+	result ReviveResult
+	err    error
+}
+
+// Done implements replica.Waiter.
+func (w *reviveWaiter) Done(result any, err error) {
+	o := reviveOutcome{err: err}
+	if res, ok := result.(*tree.Result); err == nil && ok && res.Code == zk.OK {
+		o.result.Zxid = res.Zxid
+		for i := range res.Ops {
+			o.result.Codes = append(o.result.Codes, res.Ops[i].Code)
+		}
+	} else if err == nil {
+		o.err = ErrMigrating
+	}
+	post(w.runner, w.done, o)
+}
+
+// revived tells Config.Changed and the audit log about a KindRevive.
+func (h *History) revived(c *replica.Command, cmd *tree.Command, res *tree.Result) {
+	s := h.srv
+	for i := range res.Ops {
+		w, code := &cmd.Revivals[i], res.Ops[i].Code
+		if w.Action == change.ActionSetACL && code == zk.OK && s.cfg.Changed != nil {
+			s.cfg.Changed(w.Path, true)
+		}
+		if s.cfg.Audit != nil {
+			s.auditWrite(*c, &tree.Command{Kind: tree.KindWrite, Auth: cmd.Auth, Ops: []tree.Op{tree.RevivalOp(w)}}, &tree.Result{Code: code})
+		}
+	}
+}
