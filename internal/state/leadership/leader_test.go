@@ -165,6 +165,8 @@ func (s *stage) run(f []string) {
 		s.l.Message(s.server(f[1]), AddressReport(f[2]))
 	case "wants":
 		s.wants[s.number(f[1])] = int(s.number(f[2]))
+	case "asks":
+		s.l.Message(s.server(f[1]), LevelMessage(int(s.number(f[2]))))
 	case "configured":
 		s.l.opts.Configured, _ = member.ParseConfig(strings.Join(f[1:], "\n"))
 	case "knows":
