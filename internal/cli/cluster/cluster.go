@@ -20,6 +20,7 @@ import (
 	"gopherwood/internal/cli/cliutil"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/doctor"
+	"gopherwood/internal/ops/recovery"
 	"gopherwood/replica/admin"
 )
 
@@ -291,7 +292,7 @@ func writeMembers(w io.Writer, s *admin.Status) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, s.Last, s.Snapshot, s.Phase, s.Machine)
+	_, err := fmt.Fprintf(w, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, s.Last, s.Snapshot, s.Phase, recovery.ServiceName(s.Machine))
 	return err
 }
 

@@ -67,7 +67,7 @@ func (c *Client) backup() *cobra.Command {
 				fmt.Fprintln(cmd.ErrOrStderr(), `warning: this backup may be stale: it can lack acknowledged writes, even some on that server's disk, which "gopherwood cluster recover" would keep`)
 			}
 			return cliutil.Emit(told, c.json, jsonBackup{info, numbers.Number(info.Server)}, func(w io.Writer) error {
-				_, err := fmt.Fprintf(w, "%s holds the state of %s at index %d, from server %d, %d bytes\n", name, info.Machine, info.Index, numbers.Number(info.Server), info.Size)
+				_, err := fmt.Fprintf(w, "%s holds the state of %s at index %d, from server %d, %d bytes\n", name, recovery.ServiceName(info.Machine), info.Index, numbers.Number(info.Server), info.Size)
 				return err
 			})
 		})

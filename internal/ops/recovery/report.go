@@ -70,16 +70,27 @@ func (r *Report) String() string {
 	return b.String() + nextSteps(r.Dir, *r.Server)
 }
 
+// arkMachine is the state machine of Ark's metadata servers, as package replica records it.
+const arkMachine = "*masters.State"
+
+// ServiceName is what messages call a state machine.
+func ServiceName(machine string) string {
+	if machine == arkMachine {
+		return "Ark's metadata service"
+	}
+	return machine
+}
+
 // DescribeRestore says what Restore has done, and the next steps.
 func DescribeRestore(o Options, info replica.BackupInfo) string {
-	text := fmt.Sprintf("Source: the state of %s at index %d.\nMissing: all writes after %s.\n", cmp.Or(info.Machine, "a snapshot"), info.Index, stamp(info.Time))
+	text := fmt.Sprintf("Source: the state of %s at index %d.\nMissing: all writes after %s.\n", cmp.Or(ServiceName(info.Machine), "a snapshot"), info.Index, stamp(info.Time))
 	if info.Stale {
 		text += "warning: the backup was taken with --allow-stale, so earlier writes may be missing, too.\n"
 	}
 	if info.Ensemble == "" {
 		text += "warning: a snapshot outside its log directory does not name its ensemble, so the old servers may not get fenced; make sure that none starts with its old data.\n"
 	}
-	if info.Machine != "" && info.Machine != serverMachine {
+	if info.Machine != "" && info.Machine != serverMachine && info.Machine != arkMachine {
 		text += "If the service keeps its state in a database, move that aside on EVERY server first: a server that joins overwrites its own, even a newer one.\n"
 	}
 	text += "If a data directory has survived and its later writes are wanted, use \"gopherwood cluster recover\" instead.\n"
