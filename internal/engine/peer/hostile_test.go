@@ -93,6 +93,19 @@ func FuzzGreeting(f *testing.F) {
 	})
 }
 
+// A server that starts abandons some of its first connections, and load balancers check ports that way.
+func TestClosedConnectionIsNoRefusal(t *testing.T) {
+	a := start(t, 1, nil)
+	conn := dialRaw(t, a.addr())
+	if err := conn.(*net.TCPConn).CloseWrite(); err != nil {
+		t.Fatal(err)
+	}
+	wantClosed(t, conn)
+	if log := a.log.String(); strings.Contains(log, "WARN") {
+		t.Error(log)
+	}
+}
+
 // What does not fit is refused with a reason in both logs; what is no peer is closed. The server goes on.
 func TestHostileHandshakes(t *testing.T) {
 	a := start(t, 1, func(c *Config, _ *recorder) { c.HandshakeTimeout = 500 * time.Millisecond })

@@ -247,6 +247,10 @@ func (t *Transport) leave(in *inbound) {
 
 // logRefusal tells of a connection that was not taken, but not of each one of a row.
 func (t *Transport) logRefusal(conn net.Conn, h hello, err error) {
+	if err == io.EOF { // a peer that has abandoned its attempt, or a check of the port
+		t.log.Debug("peer: a connection was closed before its handshake", "addr", conn.RemoteAddr())
+		return
+	}
 	if t.ctx.Err() == nil && t.tellRefusal(refusalKey{server: h.from, refusal: refusalOf(err)}) {
 		t.log.Warn("peer: refused a connection", "addr", conn.RemoteAddr(), "from", member.Number(h.from), "err", err)
 	}
