@@ -41,7 +41,8 @@ func (s search) run(ctx context.Context, first uint32, answer any) error {
 			if err == nil {
 				return nil
 			}
-			if !refused || last == nil || refusal.Code != wire.NotLeader {
+			cutShort := ctx.Err() != nil && errors.Is(err, ctx.Err())
+			if last == nil || !cutShort && (!refused || refusal.Code != wire.NotLeader) {
 				last = fmt.Errorf("%s: %w", masters[i], err)
 			}
 			if !refused && len(s.waiting) == 0 { // ctx may be over, and the next call is not to wait for that one again
@@ -58,9 +59,29 @@ func (s search) run(ctx context.Context, first uint32, answer any) error {
 		case <-time.After(wait):
 			wait = min(2*wait, longest)
 		case <-ctx.Done():
-			return fmt.Errorf("no metadata server responded: %w (%w)", last, ctx.Err())
+			f, _ := s.chart.Fleet()
+			return &unanswered{last: last, ended: ctx.Err(), first: f.Rev == 0}
 		}
 	}
+}
+
+// unanswered is the error of a search whose context has ended.
+type unanswered struct {
+	last, ended error
+	first       bool // no server has answered before, so the addresses may be wrong
+}
+
+func (u *unanswered) Unwrap() []error { return []error{u.last, u.ended} }
+
+func (u *unanswered) Error() string {
+	text := fmt.Sprint("no metadata server responded: ", u.last)
+	switch timedOut := errors.Is(u.last, context.DeadlineExceeded) || errors.Is(u.last, wire.ErrSilent); {
+	case timedOut && u.first && !errors.Is(u.last, wire.ErrNotSent): // an HTTP server waits for the end of the line
+		return text + "; if that is an admin port, use the server's main port"
+	case timedOut || errors.Is(u.last, u.ended):
+		return text
+	}
+	return fmt.Sprintf("%s (%v)", text, u.ended)
 }
 
 // unlisted returns the address of the leader that a refusal names, if that server would not be asked otherwise.

@@ -2,6 +2,8 @@ package routing
 
 import (
 	"context"
+	"errors"
+	"io"
 	"log/slog"
 	"strconv"
 	"strings"
@@ -51,6 +53,38 @@ func TestHedging(t *testing.T) {
 			var got string
 			if err := tt.call(c, ctx, wire.Ask, nil, &got); err != nil || got != want {
 				t.Errorf("%s: %d bytes, %v", tt.name, len(got), err)
+			}
+		})
+	}
+}
+
+// TestSilentPort: an admin port accepts the connection, and waits for an HTTP request.
+func TestSilentPort(t *testing.T) {
+	for _, timeout := range []time.Duration{time.Second, 3 * time.Second, time.Minute} {
+		virtualtime.Test(t, func(t *testing.T) {
+			defer time.Sleep(time.Minute) // packets in flight
+			network := &socktest.SlowNetwork{}
+			l, _ := network.Listen("admin")
+			defer l.Close()
+			go func() {
+				for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+					go func() {
+						defer conn.Close()
+						_, _ = io.Copy(io.Discard, conn)
+					}()
+				}
+			}()
+			c := New([]string{"admin"}, &wire.Dialer{Dial: network.Dial})
+			defer c.Close()
+			ctx, cancel := context.WithTimeout(t.Context(), timeout)
+			defer cancel()
+			err := c.Refresh(ctx)
+			if !errors.Is(err, context.DeadlineExceeded) {
+				t.Fatalf("after %v: %v", timeout, err)
+			}
+			text := strings.ReplaceAll(err.Error(), context.DeadlineExceeded.Error(), "timed out") // as commands print it
+			if strings.Count(text, "timed out") != 1 || !strings.Contains(text, "admin port") {
+				t.Errorf("after %v: %s", timeout, text)
 			}
 		})
 	}

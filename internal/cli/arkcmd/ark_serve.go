@@ -96,7 +96,11 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 }
 
 // arkAddr checks an address, and adds the usual port if there is none.
-func arkAddr(addr string) (string, error) {
+func arkAddr(given string) (string, error) {
+	if strings.Contains(given, "://") {
+		return "", cliutil.Usagef("invalid address %q; use host:port, not a URL (the default port is %d)", given, cliutil.ArkPort)
+	}
+	addr := given
 	if _, _, err := net.SplitHostPort(addr); err != nil {
 		addr = net.JoinHostPort(addr, strconv.Itoa(cliutil.ArkPort))
 	}
@@ -105,7 +109,7 @@ func arkAddr(addr string) (string, error) {
 		_, err = server.NextPort(addr)
 	}
 	if err != nil || host == "" || strings.Contains(host, "/") {
-		return "", cliutil.Usagef("invalid address %q; use host:port", addr)
+		return "", cliutil.Usagef("invalid address %q; use host:port", given)
 	}
 	return addr, nil
 }
