@@ -28,6 +28,8 @@ type Config struct {
 	Dirty  int64 // data that are not written back yet
 	Ahead  int64 // data that were read ahead
 	Logger *slog.Logger
+	// Path returns a file's path for the log, or "". It is called with the file locked, and may be nil.
+	Path func(namespace.Inode) string
 }
 
 // Cache has the open files of a client.
@@ -52,6 +54,17 @@ func New(c *client.Client, cfg Config) *Cache {
 	cache := &Cache{cfg: cfg, client: c, ctx: c.Context(), files: make(map[namespace.Inode]*file), handles: make(map[*Handle]struct{})}
 	go cache.run()
 	return cache
+}
+
+// LoggerOf returns a logger that names an inode, with its path if that is known.
+func (c *Cache) LoggerOf(id namespace.Inode) *slog.Logger {
+	log := c.cfg.Logger
+	if c.cfg.Path != nil {
+		if path := c.cfg.Path(id); path != "" {
+			log = log.With("path", path)
+		}
+	}
+	return log.With("inode", uint64(id))
 }
 
 // Access is how a file is opened.

@@ -122,7 +122,7 @@ func (f *file) touchLocked() {
 
 // failLocked notes that data are lost. What has not been sent goes too: it would leave holes, or wait as long in vain.
 func (f *file) failLocked(err error) {
-	f.c.cfg.Logger.Error("write-back failed; programs that have the file open get the error", "inode", uint64(f.id), "err", err)
+	f.c.LoggerOf(f.id).Error("write-back failed; programs that have the file open get the error", "err", err)
 	f.failures, f.failure = f.failures+1, err
 	if errors.Is(err, client.ErrUnknown) {
 		f.timeouts.Add(1)

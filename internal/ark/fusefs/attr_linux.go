@@ -113,6 +113,12 @@ func (m *mount) change(ctx context.Context, cmd *wire.Command) (namespace.Attr, 
 	if len(changed) == 0 {
 		return namespace.Attr{}, asked, syscall.EIO
 	}
+	if cmd.Do == wire.RenameAt {
+		m.known.named(changed[0].ID, cmd.ToDir, cmd.ToName)
+		if cmd.Flags&wire.Exchange != 0 && len(changed) > 1 && changed[1].ID != cmd.Dir {
+			m.known.named(changed[1].ID, cmd.Dir, cmd.Name)
+		}
+	}
 	return changed[0], asked, nil
 }
 

@@ -55,6 +55,7 @@ func (d dirs) ReadDirPlus(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.Dir
 	return d.list(cancel, in, func(e fuse.DirEntry, a *namespace.Attr, asked time.Time) bool {
 		entry := out.AddDirLookupEntry(e)
 		if entry != nil && a != nil && asked.After(changed) && d.m.left(asked) > 0 { // or it might bring back a name that was removed
+			d.m.known.named(a.ID, node(&in.InHeader), e.Name)
 			d.m.enter(*a, asked, entry)
 		}
 		return entry != nil

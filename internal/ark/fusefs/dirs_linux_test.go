@@ -20,9 +20,9 @@ import (
 )
 
 // inMemory returns a file system that is not mounted, of a server on a disk and a network in memory.
-func inMemory(t *testing.T) *FS {
+func inMemory(t *testing.T, disk *vfs.Mem, log *slog.Logger) *FS {
 	const addr = "127.0.0.1:7400"
-	disk, network := vfs.NewMem(1), &socktest.SlowNetwork{}
+	network := &socktest.SlowNetwork{}
 	s, err := server.Start(t.Context(), server.Config{
 		ID: 1, Dir: "/s", Masters: map[uint16]string{1: addr}, Logger: slog.New(slog.DiscardHandler),
 		Env: server.Env{FS: func(string) vfs.FS { return disk }, Listen: network.Listen, Dial: network.Dial, ChainsPerDisk: 2},
@@ -36,7 +36,7 @@ func inMemory(t *testing.T) *FS {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	fs, err := New(t.Context(), c, Config{CacheTimeout: DefaultCacheTimeout})
+	fs, err := New(t.Context(), c, Config{CacheTimeout: DefaultCacheTimeout, Logger: log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func inMemory(t *testing.T) *FS {
 // TestListing has a directory of just one full page, and then of a little more.
 func TestListing(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		fs, root := inMemory(t), fuse.InHeader{NodeId: uint64(namespace.Root)}
+		fs, root := inMemory(t, vfs.NewMem(1), nil), fuse.InHeader{NodeId: uint64(namespace.Root)}
 		want := []string{".", ".."}
 		add := func(n int) {
 			var all sync.WaitGroup

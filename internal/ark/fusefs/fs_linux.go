@@ -67,7 +67,7 @@ func New(ctx context.Context, c *client.Client, cfg Config) (*FS, error) {
 	m := &mount{cfg: cfg, client: c}
 	spare := cfg.Memory - baseMemory
 	m.known.limit = int(spare / knownShare)
-	m.cache = filecache.New(c, filecache.Config{Dirty: spare / dirtyShare, Ahead: spare / aheadShare, Logger: cfg.Logger})
+	m.cache = filecache.New(c, filecache.Config{Dirty: spare / dirtyShare, Ahead: spare / aheadShare, Logger: cfg.Logger, Path: m.known.path})
 	return &FS{names{m}, dirs{m}, files{m}, locks{m}, xattrs{m}, unsupported{fuse.NewDefaultRawFileSystem()}, m}, nil
 }
 

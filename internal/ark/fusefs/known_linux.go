@@ -1,6 +1,7 @@
 package fusefs
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -26,6 +27,9 @@ type inode struct {
 
 	pages    uint64 // the value of Edits that the kernel's pages are good for, with hasPages
 	hasPages bool
+
+	dir  namespace.Inode // with the name that this mount last saw, for the log
+	name string
 }
 
 // version differs after any change of a file or its names.
@@ -86,4 +90,25 @@ func (k *known) changed(a namespace.Attr, asked time.Time) {
 			i.looked = versionOf(&a)
 		}
 	})
+}
+
+// named notes a name of an inode.
+func (k *known) named(id, dir namespace.Inode, name string) {
+	k.with(id, func(i *inode) { i.dir, i.name = dir, name })
+}
+
+// path returns the path under which this mount last saw an inode. It starts with "..." if a directory was forgotten, and
+// is empty if the inode's own name was.
+func (k *known) path(id namespace.Inode) (path string) {
+	for depth := 0; id != namespace.Root; depth++ {
+		i := k.get(id)
+		switch {
+		case i.name == "" && depth == 0:
+			return ""
+		case i.name == "" || depth == maxLoggedDepth:
+			return "..." + path
+		}
+		id, path = i.dir, "/"+i.name+path
+	}
+	return cmp.Or(path, "/")
 }

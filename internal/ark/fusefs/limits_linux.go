@@ -14,6 +14,8 @@ const (
 	maxBackground = 64      // requests of the kernel's read-ahead and asynchronous I/O
 	listNames     = 1024    // of a directory, at a time
 
+	maxLoggedDepth = 64 // names in a path; those that the mount remembers can form a cycle after another host's renames
+
 	watchEvery  = 100 * time.Millisecond // the caller of a request that is slow
 	signalGrace = 3 * time.Second        // for which a request goes on after a signal that the caller handles
 	retryWindow = time.Second            // within which an open is the kernel's retry after ESTALE

@@ -30,6 +30,7 @@ func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, ou
 			return err
 		}
 		n.m.retries.note(in.Pid, asked, resolving)
+		n.m.known.named(a.ID, node(in), name)
 		n.m.enter(a, asked, out)
 		return nil
 	})
@@ -101,6 +102,7 @@ func (n names) add(cancel <-chan struct{}, in *fuse.InHeader, cmd *wire.Command,
 	return n.m.serve(cancel, in, func(ctx context.Context) error {
 		a, asked, err := n.m.change(ctx, cmd)
 		if err == nil {
+			n.m.known.named(a.ID, cmd.Dir, cmd.Name)
 			n.m.enter(a, asked, out)
 		}
 		return err

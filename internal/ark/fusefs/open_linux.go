@@ -79,6 +79,7 @@ func (f files) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, ou
 			return err
 		}
 		a := h.Reported()
+		m.known.named(a.ID, node(&in.InHeader), name)
 		if m.enter(a, asked, &out.EntryOut); name == "" {
 			out.Nlink = 1 // the kernel takes it away
 		}

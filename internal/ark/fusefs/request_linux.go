@@ -37,7 +37,7 @@ func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(conte
 	case syscall.ESTALE:
 		m.retries.expect(pid)
 	case syscall.EIO:
-		m.cfg.Logger.Warn("a request failed with EIO", "inode", in.NodeId, "pid", pid, "err", err)
+		m.cache.LoggerOf(node(in)).Warn("a request failed with EIO", "pid", pid, "err", err)
 	}
 	return fuse.Status(errno)
 }

@@ -1,0 +1,71 @@
+package fusefs
+
+import (
+	"log/slog"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/hanwen/go-fuse/v2/fuse"
+	"golang.org/x/sys/unix"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/vfs"
+	"gopherwood/internal/virtualtime"
+)
+
+var inRoot = fuse.InHeader{NodeId: uint64(namespace.Root)}
+
+func succeeds(t *testing.T, status fuse.Status) {
+	t.Helper()
+	if !status.Ok() {
+		t.Fatal(status)
+	}
+}
+
+// created creates a file, and returns a request to write it.
+func created(t *testing.T, fs *FS, dir fuse.InHeader, name string, flags uint32) *fuse.WriteIn {
+	t.Helper()
+	var out fuse.CreateOut
+	succeeds(t, fs.Create(nil, &fuse.CreateIn{InHeader: dir, Flags: flags, Mode: 0o644}, name, &out))
+	return &fuse.WriteIn{InHeader: fuse.InHeader{NodeId: out.NodeId}, Fh: out.Fh, Flags: flags}
+}
+
+func TestFailedWriteBackLogsThePath(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		disk := vfs.NewMem(1)
+		disk.SetCapacity(1 << 30)
+		fs := inMemory(t, disk, slog.New(slog.NewTextHandler(&log, nil)))
+		var dir fuse.EntryOut
+		succeeds(t, fs.Mkdir(nil, &fuse.MkdirIn{InHeader: inRoot, Mode: 0o755}, "old", &dir))
+		first := created(t, fs, inRoot, "a", syscall.O_WRONLY)
+		second := created(t, fs, fuse.InHeader{NodeId: dir.NodeId}, "b", syscall.O_WRONLY)
+		succeeds(t, fs.Rename(nil, &fuse.RenameIn{InHeader: inRoot, Newdir: dir.NodeId, Flags: unix.RENAME_EXCHANGE}, "a", "b"))
+		succeeds(t, fs.Rename(nil, &fuse.RenameIn{InHeader: inRoot, Newdir: inRoot.NodeId}, "old", "new"))
+		disk.SetCapacity(1 << 27)   // less than the reserve
+		time.Sleep(3 * time.Second) // the server notices
+		for path, w := range map[string]*fuse.WriteIn{"/new/b": first, "/a": second} {
+			log.Reset()
+			fs.Write(nil, w, []byte("lost"))
+			status := fs.Fsync(nil, &fuse.FsyncIn{InHeader: w.InHeader, Fh: w.Fh})
+			if status != fuse.Status(syscall.ENOSPC) || !strings.Contains(log.String(), " path="+path+" ") {
+				t.Errorf("%s: %v, and the log has %q", path, status, log.String())
+			}
+		}
+	})
+}
+
+func TestPathsThatAreNotKnown(t *testing.T) {
+	k := known{limit: 100}
+	k.named(10, 11, "orphan")
+	k.named(20, 20, "x")
+	for id, want := range map[namespace.Inode]string{
+		namespace.Root: "/", 9: "", 10: ".../orphan", 20: "..." + strings.Repeat("/x", maxLoggedDepth),
+	} {
+		if got := k.path(id); got != want {
+			t.Errorf("inode %d: %q, want %q", id, got, want)
+		}
+	}
+}
