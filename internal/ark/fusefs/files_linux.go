@@ -58,12 +58,21 @@ func (f files) Write(cancel <-chan struct{}, in *fuse.WriteIn, data []byte) (uin
 		if h.Access().Appends && in.Flags&syscall.O_APPEND != 0 && in.WriteFlags&fuse.WRITE_CACHE == 0 {
 			return f.append(ctx, h, in, data)
 		}
-		return h.Write(ctx, data, int64(in.Offset))
+		if err := h.Write(ctx, data, int64(in.Offset)); err != nil || !needsSync(h, in) {
+			return err
+		}
+		return f.sync(ctx, h)
 	})
 	if !status.Ok() {
 		return 0, status
 	}
 	return uint32(len(data)), fuse.OK
+}
+
+// needsSync reports whether a write must be durable, and the kernel may not send an fsync for it. It sends none for
+// asynchronous direct I/O, or for a descriptor that was opened to bypass its cache.
+func needsSync(h *handle, in *fuse.WriteIn) bool {
+	return in.Flags&syscall.O_DSYNC != 0 && (in.Flags&syscall.O_DIRECT != 0 || h.Access().Appends)
 }
 
 // append does what the kernel leaves out for a descriptor that bypasses its cache.

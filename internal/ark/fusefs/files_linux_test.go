@@ -69,3 +69,27 @@ func TestPathsThatAreNotKnown(t *testing.T) {
 		}
 	}
 }
+
+// TestSynchronousWrites has the writes after which the kernel sends no fsync: asynchronous ones with O_DIRECT, and those
+// of a descriptor whose O_APPEND was cleared.
+func TestSynchronousWrites(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		fs := inMemory(t, vfs.NewMem(1), nil)
+		for name, tt := range map[string]struct {
+			flags  uint32
+			stored int64
+		}{
+			"direct":    {syscall.O_DIRECT | syscall.O_DSYNC, 4},
+			"appending": {syscall.O_APPEND | syscall.O_SYNC, 4},
+			"buffered":  {syscall.O_DIRECT, 0},
+		} {
+			w := created(t, fs, inRoot, name, syscall.O_WRONLY|tt.flags)
+			w.Flags &^= syscall.O_APPEND
+			_, status := fs.Write(nil, w, []byte("data"))
+			succeeds(t, status)
+			if a, err := fs.m.client.Stat(t.Context(), node(&w.InHeader)); err != nil || a.Length != tt.stored {
+				t.Errorf("%s: the servers have %d bytes, want %d: %v", name, a.Length, tt.stored, err)
+			}
+		}
+	})
+}
