@@ -203,7 +203,8 @@ func (l *Link) connect(ctx context.Context, t *transfer) (conn, error) {
 	defer cancel()
 	defer context.AfterFunc(t.epoch, cancel)()
 	c, err := l.dialer.dial(ctx, l.addr)
-	if err != nil && ctx.Err() == nil {
+	deadline, limited := ctx.Deadline() // the dialer notices it before ctx does
+	if err != nil && ctx.Err() == nil && (!limited || time.Now().Before(deadline)) {
 		l.mu.Lock()
 		l.failed, l.at = err, time.Now()
 		l.mu.Unlock()

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"context"
 	"log/slog"
 	"net"
 	"sync"
@@ -80,4 +81,21 @@ func (c counting) Accept() (net.Conn, error) {
 		c.made.Add(1)
 	}
 	return conn, err
+}
+
+// overdue is a context whose deadline has passed, and whose timer has yet to fire.
+type overdue struct{ context.Context }
+
+func (overdue) Deadline() (time.Time, bool) { return time.Unix(1, 0), true }
+
+// TestOneCallersDeadline: a caller that has run out of time does not make the next one fail.
+func TestOneCallersDeadline(t *testing.T) {
+	addr, _ := serve(t, &Server{})
+	l := link(t, addr, &Dialer{})
+	if l.ping(overdue{t.Context()}) {
+		t.Fatal("connected after the deadline")
+	}
+	if _, err := l.Call(t.Context(), ping, nil, nil, nil, nil); err != nil {
+		t.Error(err)
+	}
 }
