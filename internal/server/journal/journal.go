@@ -1,62 +1,165 @@
-// Package journal stores one server's history: the changelog records of recent transactions, in segment files.
 package journal
 
 import (
-	"context"
-
-	"gopherwood/history/change"
-	"gopherwood/internal/vfs"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
 )
 
-// Journal is one server's history. Its methods are safe for concurrent use.
-type Journal struct{ opts Options }
+// Journal is one server's history. Its methods are safe for concurrent use, except that with Options.Manual only one of
+// Step, Sync, Purge and Close may run at a time.
+type Journal struct {
+	opts    Options
+	held    holdings
+	writer  writer
+	readers sync.Pool // of *blockReader
+
+	requests chan func() // for the writer's goroutine
+	stop     chan struct{}
+	stopped  chan struct{}
+	close    sync.Once
+	closeErr error
+}
+
+// ErrClosed is the error of Sync and Purge after Close.
+var ErrClosed = errors.New("journal: closed")
 
 // Open loads the journal in opts.Dir. It fails only for invalid options: trouble with the disk is logged and leaves a gap.
-func Open(opts Options) (*Journal, error) { return &Journal{opts: opts}, nil }
+func Open(opts Options) (*Journal, error) {
+	if err := opts.validate(); err != nil {
+		return nil, err
+	}
+	opts.setDefaults()
+	j := &Journal{opts: opts, requests: make(chan func()), stop: make(chan struct{}), stopped: make(chan struct{})}
+	h, w := &j.held, &j.writer
+	h.blockBytes, h.queueBytes, h.work = opts.BlockBytes, opts.QueueBytes, make(chan struct{}, 1)
+	h.stats.MaxBytes, h.stats.MaxAge = opts.MaxBytes, opts.MaxAge
+	w.opts, w.held = &j.opts, h
+	w.ensemble = w.loadIdentity()
+	h.stored, h.ensemble, h.unswept = w.load(), w.ensemble, true
+	h.resumeLocked()
+	h.report(w.sizeBytes(), len(w.segments), "")
+	if !opts.Manual {
+		go j.run()
+	}
+	return j, nil
+}
 
-// Remove deletes the journal in dir, which must not be open. A missing directory is not an error. fsys may be nil.
-func Remove(fsys vfs.FS, dir string) error { return nil }
+// run is the writer's goroutine.
+func (j *Journal) run() {
+	defer close(j.stopped)
+	tick := time.NewTicker(tickInterval)
+	defer tick.Stop()
+	for {
+		j.Step()
+		select {
+		case <-j.held.work:
+		case <-tick.C:
+		case request := <-j.requests:
+			request()
+		case <-j.stop:
+			return
+		}
+	}
+}
+
+// do runs work as the writer. After the timeout it returns, but work that has begun goes on.
+func (j *Journal) do(timeout time.Duration, work func() error) error {
+	select {
+	case <-j.stop:
+		return ErrClosed
+	default:
+	}
+	if j.opts.Manual {
+		return work()
+	}
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
+	done := make(chan error, 1)
+	for requests := j.requests; ; requests = nil {
+		select {
+		case requests <- func() { done <- work() }:
+		case err := <-done:
+			return err
+		case <-j.stopped:
+			return ErrClosed
+		case <-timer.C:
+			return fmt.Errorf("journal: timed out after %v waiting for the disk", timeout)
+		}
+	}
+}
 
 // Position returns that of the last batch; zero if there is none.
-func (j *Journal) Position() Position { return Position{} }
+func (j *Journal) Position() Position {
+	j.held.mu.Lock()
+	defer j.held.mu.Unlock()
+	if t := j.held.tail; t != nil {
+		return Position{Index: t.index, TimeMs: t.timeMs, Zxid: t.through}
+	}
+	return Position{}
+}
 
-// Append copies a batch into the journal. It never waits for I/O.
-func (j *Journal) Append(b Batch) {}
+// Append copies a batch into the journal. It never waits for I/O. A batch that begins after the last one's end leaves a
+// gap; one that begins before it replaces everything.
+func (j *Journal) Append(b Batch) { j.held.append(&b) }
 
-// Rewind drops everything at or after a log index. It must precede the first Append.
-func (j *Journal) Rewind(index uint64) {}
+// Rewind drops every block with a log entry at or after an index. It must precede the first Append.
+func (j *Journal) Rewind(index uint64) { j.held.rewind(index) }
 
 // Identify names the ensemble. If the stored ID differs, everything from before Open is dropped.
-func (j *Journal) Identify(ensemble string) {}
-
-// Sync makes all batches durable. It returns within a bounded time; after an error they may become a gap.
-func (j *Journal) Sync() error { return nil }
-
-// Read returns the selected transactions after a zxid, up to until unless that is 0. The errors are *change.GapError,
-// *change.ResetError and those of ctx.
-func (j *Journal) Read(ctx context.Context, after, until int64, f change.Filter) (change.Page, error) {
-	return change.Page{}, &change.GapError{After: after}
+func (j *Journal) Identify(ensemble string) {
+	if j.held.identify(ensemble) {
+		j.opts.Log.Warn("deleting the history of another ensemble", "dir", j.opts.Dir)
+	}
 }
 
-// Wait returns once the journal has passed a zxid, is closed, or ctx ends.
-func (j *Journal) Wait(ctx context.Context, after int64) {}
+// Sync makes all batches durable. It returns within a bounded time; after an error, a crash may turn them into a gap.
+func (j *Journal) Sync() error { return j.do(syncTimeout, j.writer.sync) }
 
-// Resolve returns the last zxid stamped at or before a time, or a *change.GapError.
-func (j *Journal) Resolve(timeMs int64) (zxid int64, err error) {
-	return 0, &change.GapError{TimeMs: timeMs}
+// Purge removes every record stamped before a time, from disk and from memory. After an error, some may remain, or return
+// when the Raft log is replayed.
+func (j *Journal) Purge(beforeMs int64) error {
+	return j.do(purgeTimeout, func() error { return j.writer.purge(beforeMs) })
 }
 
-// Intervals returns what is held, oldest first.
-func (j *Journal) Intervals() []change.Interval { return nil }
+// Step does one round of the writer's work. Only with Options.Manual may it be called from outside.
+func (j *Journal) Step() { j.writer.step() }
 
 // Stats returns the current figures.
-func (j *Journal) Stats() Stats { return Stats{} }
+func (j *Journal) Stats() Stats {
+	v := j.held.view()
+	defer v.release()
+	j.held.mu.Lock()
+	s := j.held.stats
+	j.held.mu.Unlock()
+	for i := range v.memory {
+		s.QueuedBytes += int64(v.memory[i].rawBytes)
+	}
+	if all := v.intervals(); len(all) > 0 {
+		s.OldestMs = all[len(all)-1].FromMs
+	}
+	// An interval that begins with the ensemble has no time of its own.
+	for i := 0; s.OldestMs == 0 && i < v.len(); i++ {
+		if b := v.at(i); b.rawBytes > 0 {
+			s.OldestMs = b.oldestMs
+		}
+	}
+	return s
+}
 
-// Purge removes every record stamped before a time, from disk and from memory.
-func (j *Journal) Purge(beforeMs int64) error { return nil }
-
-// Step does one round of the writer's work, for Options.Manual.
-func (j *Journal) Step() {}
-
-// Close syncs and stops the journal.
-func (j *Journal) Close() error { return nil }
+// Close syncs and stops the journal. What it holds can still be read.
+func (j *Journal) Close() error {
+	j.close.Do(func() {
+		j.held.mu.Lock()
+		j.held.closed = true
+		j.held.releaseWaitersLocked()
+		j.held.mu.Unlock()
+		close(j.stop)
+		if !j.opts.Manual {
+			<-j.stopped
+		}
+		j.closeErr = j.writer.close()
+	})
+	return j.closeErr
+}

@@ -11,3 +11,43 @@ const (
 	DefaultMaxBytes = 1 << 30
 	DefaultMinFree  = 1 << 30
 )
+
+// Bounds of the writer.
+const (
+	blockBytes      = 256 << 10 // of records in a block, unless one batch has more
+	segmentBytes    = 16 << 20  // at which a segment ends
+	minSegmentBytes = 4 << 10
+	segmentAge      = time.Hour   // the log time that one segment spans
+	blockAge        = time.Minute // how long a block that is not full stays in memory
+	minSegments     = 8           // segments shrink so that this many fit into MaxBytes and MaxAge
+	minBlocks       = 4           // blocks shrink so that this many fit into a segment and the queue
+	minFreeShare    = 10          // the default MinFree is at most this fraction of the volume
+
+	queueBytes        = 256 << 20 // of records that wait for a slow disk; beyond it the oldest become a gap
+	failingQueueBytes = 8 << 20   // the same while the disk fails or is low, which may last
+	spareBuffers      = 4         // block buffers kept for reuse
+
+	// syncBytes bounds unsynced data, so that a sync never occupies the disk for long while the Raft log needs it.
+	syncBytes = 4 << 20
+	// compressBytesPerMs is the write rate up to which blocks are compressed. Above it, CPU time matters more.
+	compressBytesPerMs = 256
+
+	tickInterval = time.Second // between checks of age and free space
+	syncTimeout  = 5 * time.Second
+	purgeTimeout = time.Minute
+)
+
+// Bounds of a Read.
+const (
+	pageBytes = 4 << 20  // of selected records, but one at least
+	scanBytes = 64 << 20 // of records examined; blocks that their filter rules out do not count
+)
+
+// Bounds of the files.
+const (
+	maxBlockBytes    = 1 << 30
+	maxIdentityBytes = 4 << 10
+	maxFilterWords   = 1 << 15
+	// filterFillPercent is the share of set bits up to which a filter is shrunk. It gives 1 to 2 % false positives.
+	filterFillPercent = 30
+)

@@ -1,6 +1,8 @@
 package journal
 
 import (
+	"cmp"
+	"errors"
 	"log/slog"
 	"time"
 
@@ -13,13 +15,42 @@ type Options struct {
 	Dir      string        // DirName inside the data directory; the journal creates it
 	MaxAge   time.Duration // older segments are deleted; 0: DefaultMaxAge
 	MaxBytes int64         // the oldest segments are deleted beyond it; 0: DefaultMaxBytes
-	MinFree  int64         // history is deleted while less is free; 0: DefaultMinFree or a tenth of the volume, whichever is less; negative: never
+	MinFree  int64         // history is deleted while less is free; 0: min(DefaultMinFree, 10 %); negative: no bound
 	Log      *slog.Logger  // nil: no log
 	Now      func() time.Time
 	Manual   bool // start no goroutine: the caller runs Step, and Sync, Purge and Close do their own I/O
 
 	// Smaller bounds for tests; 0: those of limits.go.
 	BlockBytes, SegmentBytes, QueueBytes, PageBytes, ScanBytes int
+}
+
+func (o *Options) validate() error {
+	switch {
+	case o.Dir == "":
+		return errors.New("journal: no directory")
+	case o.MaxAge < 0 || o.MaxBytes < 0 || min(o.BlockBytes, o.SegmentBytes, o.QueueBytes, o.PageBytes, o.ScanBytes) < 0:
+		return errors.New("journal: a bound is negative")
+	}
+	return nil
+}
+
+func (o *Options) setDefaults() {
+	if o.FS == nil {
+		o.FS = vfs.OS()
+	}
+	if o.Log == nil {
+		o.Log = slog.New(slog.DiscardHandler)
+	}
+	if o.Now == nil {
+		o.Now = time.Now
+	}
+	o.MaxAge = cmp.Or(o.MaxAge, DefaultMaxAge)
+	o.MaxBytes = cmp.Or(o.MaxBytes, DefaultMaxBytes)
+	o.SegmentBytes = cmp.Or(o.SegmentBytes, int(min(segmentBytes, max(o.MaxBytes/minSegments, minSegmentBytes))))
+	o.QueueBytes = min(cmp.Or(o.QueueBytes, queueBytes), maxBlockBytes)
+	o.BlockBytes = cmp.Or(o.BlockBytes, min(blockBytes, o.SegmentBytes/minBlocks, o.QueueBytes/minBlocks))
+	o.PageBytes = cmp.Or(o.PageBytes, pageBytes)
+	o.ScanBytes = cmp.Or(o.ScanBytes, scanBytes)
 }
 
 // Batch is what a run of whole log entries changed.
@@ -43,10 +74,10 @@ type Stats struct {
 	Bytes       int64 // on disk
 	QueuedBytes int64 // not yet written
 	Segments    int
-	OldestMs    int64 // the earliest time that can be read without a gap up to now; 0 if nothing is held
+	OldestMs    int64 // where the newest interval begins: from then on, history has no gap; 0 if nothing is held
 	MaxBytes    int64
 	MaxAge      time.Duration
-	Dropped     uint64 // batches discarded because the queue was full or the disk failed
+	Dropped     uint64 // blocks discarded because the queue was full or the disk failed
 	Gaps        uint64 // gaps that arose since Open, for any reason
 	Errors      uint64 // failed file operations and damaged blocks
 	Problem     string // why recording fails; "" while it works

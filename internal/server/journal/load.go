@@ -1,0 +1,197 @@
+package journal
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+
+	"gopherwood/internal/vfs"
+)
+
+// load reads the block headers of all segments. What it cannot read is left for the first sweep to delete.
+func (w *writer) load() (stored []*block) {
+	files, err := w.opts.FS.List(w.opts.Dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		w.unreadable(w.opts.Dir, err)
+	}
+	var names []segmentName
+	for _, file := range files {
+		if name, ok := parseSegmentName(file); ok {
+			names = append(names, name)
+		}
+	}
+	slices.SortFunc(names, segmentName.compare)
+	for i, name := range names {
+		w.nextNumber = name.number + 1
+		if i+1 < len(names) && names[i+1].number == name.number {
+			continue // a crash interrupted its replacement
+		}
+		s := &segment{name: name}
+		blocks, err := s.load(w.opts.FS, w.path(name))
+		if err != nil {
+			w.unreadable(w.path(name), err)
+		}
+		if len(blocks) == 0 {
+			continue
+		}
+		// A write that failed may have reached its file all the same, and was then repeated in the next.
+		for len(stored) > 0 && stored[len(stored)-1].through > blocks[0].after {
+			stored = stored[:len(stored)-1]
+		}
+		w.segments, stored = append(w.segments, s), append(stored, blocks...)
+	}
+	return stored
+}
+
+func (w *writer) unreadable(file string, err error) {
+	w.held.countError()
+	w.opts.Log.Warn("cannot read a history file; the history has a gap", "file", file, "error", err)
+}
+
+// load returns the segment's blocks, and an error if any are lost. If a crash left it unfinished, load finishes it.
+func (s *segment) load(fsys vfs.FS, file string) ([]*block, error) {
+	f, err := fsys.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	var durable, indexBytes int64
+	if s.sizeBytes, err = f.Size(); err == nil {
+		durable, indexBytes, err = readSegmentHeader(f, s.sizeBytes)
+	}
+	if err != nil || durable == 0 {
+		f.Close()
+		return nil, err
+	}
+	blocks := readIndex(f, durable, indexBytes)
+	indexed := blocks != nil
+	if !indexed {
+		blocks, err = walk(f, durable, s.sizeBytes)
+	}
+	rest := segmentFile{segment: s, file: f}
+	for _, b := range blocks {
+		s.add(b)
+		if !indexed {
+			rest.index, rest.end = b.appendHeader(rest.index), b.end()
+		}
+	}
+	if rest.end == 0 {
+		f.Close()
+	} else if rest.finish() != nil {
+		s.hasJunk = true
+	}
+	return blocks, err
+}
+
+// readSegmentHeader returns a durable offset of 0 for a file whose creation a crash interrupted.
+func readSegmentHeader(f io.ReaderAt, sizeBytes int64) (durable, indexBytes int64, err error) {
+	var h [segmentHeaderBytes]byte
+	if n, err := f.ReadAt(h[:], 0); n < len(h) && !errors.Is(err, io.EOF) {
+		return 0, 0, err
+	}
+	switch version := le.Uint32(h[8:]); {
+	case h == [segmentHeaderBytes]byte{}:
+		return 0, 0, nil
+	case string(h[:8]) != segmentMagic:
+		return 0, 0, fmt.Errorf("segment header: %w", errDamaged)
+	case version != formatVersion:
+		return 0, 0, fmt.Errorf("format version %d is not supported", version)
+	case le.Uint32(h[24:]) != checksum(h[:24]):
+		return segmentHeaderBytes, 0, nil
+	}
+	durable, indexBytes = max(int64(le.Uint64(h[12:])), segmentHeaderBytes), int64(le.Uint32(h[20:]))
+	if indexBytes > sizeBytes-durable {
+		indexBytes = 0
+	}
+	return durable, indexBytes, nil
+}
+
+// readIndex returns the blocks that a finished segment lists, or nil.
+func readIndex(f io.ReaderAt, at, indexBytes int64) (blocks []*block) {
+	index := make([]byte, indexBytes)
+	if n, _ := f.ReadAt(index, at); n < len(index) {
+		return nil
+	}
+	offset := int64(segmentHeaderBytes)
+	for len(index) > 0 {
+		b, err := parseHeader(index)
+		if err != nil {
+			return nil
+		}
+		b.offset = offset
+		blocks, offset, index = append(blocks, b), b.end(), index[b.headerBytes():]
+	}
+	if offset != at {
+		return nil
+	}
+	return blocks
+}
+
+// walk reads a segment block by block, up to the first that is incomplete. Beyond the durable offset that is a torn
+// write, which the Raft log repeats, and no error. It never searches for a later block: a znode's data could imitate one.
+func walk(f io.ReaderAt, durable, sizeBytes int64) (blocks []*block, err error) {
+	var r blockReader
+	offset := int64(segmentHeaderBytes)
+	for offset < sizeBytes {
+		b, err := readHeader(f, offset, sizeBytes)
+		if err != nil || len(blocks) > 0 && !follows(blocks[len(blocks)-1], b) || b.end() > durable && r.readPayload(f, b) != nil {
+			break
+		}
+		blocks, offset = append(blocks, b), b.end()
+	}
+	if offset < durable {
+		return blocks, fmt.Errorf("block at offset %d: %w", offset, errDamaged)
+	}
+	return blocks, nil
+}
+
+// follows tells the next block from the start of the index, which repeats the first header.
+func follows(previous, b *block) bool {
+	return b.after >= previous.through && b.index >= previous.index
+}
+
+func readHeader(f io.ReaderAt, offset, sizeBytes int64) (*block, error) {
+	h := make([]byte, fixedHeaderBytes)
+	if n, _ := f.ReadAt(h, offset); n < len(h) || headerLength(h) > sizeBytes-offset {
+		return nil, errDamaged
+	}
+	h = make([]byte, headerLength(h))
+	if n, _ := f.ReadAt(h, offset); n < len(h) {
+		return nil, errDamaged
+	}
+	b, err := parseHeader(h)
+	if err != nil {
+		return nil, err
+	}
+	if b.offset = offset; b.end() > sizeBytes {
+		return nil, errDamaged
+	}
+	return b, nil
+}
+
+// identityFile holds the ensemble's ID, followed by its checksum.
+const identityFile = "ensemble"
+
+// loadIdentity returns "" if none is stored, and an ID that no ensemble has if it is unreadable.
+func (w *writer) loadIdentity() string {
+	file := path.Join(w.opts.Dir, identityFile)
+	b, err := vfs.ReadFile(w.opts.FS, file, maxIdentityBytes)
+	if errors.Is(err, fs.ErrNotExist) {
+		return ""
+	}
+	if n := len(b) - 4; err == nil && n >= 0 && le.Uint32(b[n:]) == checksum(b[:n]) {
+		return string(b[:n])
+	}
+	if err == nil {
+		err = errDamaged
+	}
+	w.unreadable(file, err)
+	return "\x00"
+}
+
+func (w *writer) storeIdentity(ensemble string) error {
+	b := []byte(ensemble)
+	return vfs.WriteFile(w.opts.FS, path.Join(w.opts.Dir, identityFile), le.AppendUint32(b, checksum(b)))
+}

@@ -1,0 +1,130 @@
+package journal
+
+import (
+	"errors"
+	"math"
+	"slices"
+
+	"gopherwood/internal/state/changelog"
+)
+
+// retire drops the oldest segments while they exceed a bound. The next sweep deletes their files.
+func (w *writer) retire() {
+	cutoffMs := w.opts.Now().Add(-w.opts.MaxAge).UnixMilli()
+	if w.problem != "" {
+		w.held.dropQueued(cutoffMs)
+	}
+	missing, excess := w.missingBytes(), w.sizeBytes()-w.opts.MaxBytes
+	for i, s := range w.segments {
+		last := i == len(w.segments)-1
+		if missing <= 0 && excess <= 0 && s.untilMs >= cutoffMs || last && !s.hasRecords {
+			break
+		}
+		if last {
+			w.keepPosition()
+		}
+		w.held.dropSegment(s)
+		missing, excess = missing-s.sizeBytes, excess-s.sizeBytes
+		if last {
+			break
+		}
+	}
+	w.low = missing > 0
+}
+
+// keepPosition starts a segment with only the position of the last one, so that a replay of the Raft log does not record
+// again what is about to be deleted. If that fails, deleting matters more.
+func (w *writer) keepPosition() {
+	w.finishActive()
+	a := w.held.agenda()
+	if len(a.stored) == 0 {
+		return
+	}
+	b := a.stored[len(a.stored)-1].successor()
+	if err := w.write(&b); err != nil {
+		w.held.countError()
+		return
+	}
+	w.held.store(&b, nil, a.epoch)
+	w.syncActive()
+}
+
+// missingBytes is how much has to be deleted to leave enough of the disk free.
+func (w *writer) missingBytes() int64 {
+	if w.opts.MinFree < 0 {
+		return 0
+	}
+	minFree := uint64(w.opts.MinFree)
+	if minFree == 0 {
+		capacity, err := w.opts.FS.Capacity(w.opts.Dir) // volumes grow
+		if err != nil || capacity == 0 {
+			return 0
+		}
+		minFree = min(DefaultMinFree, capacity/minFreeShare)
+	}
+	free, err := w.opts.FS.Free(w.opts.Dir)
+	if err != nil {
+		return 0
+	}
+	return int64(minFree) - int64(min(free, math.MaxInt64))
+}
+
+// purge removes the records stamped before a time.
+func (w *writer) purge(beforeMs int64) error {
+	if w.sync() != nil {
+		w.held.dropQueued(beforeMs)
+	}
+	w.held.dropSpares()
+	w.packer = packer{}
+	if err := w.dropStored(beforeMs); err != nil {
+		return err
+	}
+	// The position must be durable as well, or a replay of the Raft log could bring the records back.
+	if err := w.sync(); err != nil && (!errors.Is(err, errLowDisk) || w.held.agenda().queued > 0) {
+		return err
+	}
+	return nil
+}
+
+// dropStored drops the blocks up to the last record stamped before a time, and keeps the rest of that record's block.
+func (w *writer) dropStored(beforeMs int64) error {
+	stored := w.held.agenda().stored
+	for i, b := range slices.Backward(stored) {
+		if !b.hasBefore(beforeMs) {
+			continue
+		}
+		r := blockReader{fs: w.opts.FS, dir: w.opts.Dir}
+		records, err := r.records(b)
+		r.close()
+		if err != nil && !errors.Is(err, errDamaged) {
+			return err
+		}
+		with := map[*block]*block{b: b.since(beforeMs, records)}
+		for _, older := range stored[:i] {
+			with[older] = nil
+		}
+		b.segment.hasJunk = true
+		w.held.replace(with)
+		break
+	}
+	w.held.setUnswept(true)
+	return nil
+}
+
+// since returns the part of b that follows its last record stamped before a time. Without records, that is nothing.
+func (b *block) since(beforeMs int64, records []byte) *block {
+	part := b.successor()
+	part.segment = b.segment
+	for fromMs := b.fromMs; len(records) > 0; {
+		r, rest, err := changelog.Next(records)
+		if err != nil {
+			break
+		}
+		if records, fromMs = rest, max(fromMs, r.TimeMs()); r.TimeMs() < beforeMs {
+			part.after, part.fromMs, part.records = r.Zxid(), fromMs, rest
+		}
+	}
+	part.records = slices.Clone(part.records)
+	part.note(part.records)
+	return &part
+}
