@@ -71,6 +71,11 @@ var supported = []Section{
 		{"znode.container.checkIntervalMs", "", "60000", "Interval between sweeps for empty containers and expired TTL znodes."},
 		{"znode.container.maxPerMinute", "", "10000", "Limit on container and TTL znodes deleted per minute."},
 	}},
+	{"History", []KeyDoc{
+		{"history.maxAge", "history", "7d", "How long old values and their authors are kept; 0 disables history and deletes it. Gopherwood only."},
+		{"history.maxBytes", "history-bytes", "1GiB", "Limit on the history's size on disk, at least 1MiB; 0 disables history and deletes it. Gopherwood only."},
+		{"history.exclude", "history-exclude", "", "Comma-separated subtrees whose data is not recorded. The flag adds to them. Gopherwood only."},
+	}},
 	{"Clients and sessions", []KeyDoc{
 		{"clientPort", "client-port", "2181", "Client port; 0 picks a free one."},
 		{"clientPortAddress", "client-address", "all", "Address to bind the client port to."},

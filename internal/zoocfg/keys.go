@@ -75,6 +75,8 @@ var keys = map[string]setter{
 	"quorumListenOnAllIPs": boolean(func(c *Config, on bool) { c.QuorumOnAllIPs = on }),
 	"dynamicConfigFile":    text(func(c *Config) *string { return &c.dynamicConfigFile }),
 
+	"history.maxAge": setHistoryAge, "history.maxBytes": setHistoryBytes, "history.exclude": setHistoryExclude, // no keys of ZooKeeper's
+
 	"admin.commandURL": func(c *Config, v string) string {
 		v = strings.TrimRight(v, "/")
 		if !strings.HasPrefix(v, "/") || strings.ContainsAny(v, "{} \t?#%") || strings.Contains(v, "//") {

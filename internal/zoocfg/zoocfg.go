@@ -73,6 +73,7 @@ type Config struct {
 	HasMyID           bool          // there is one
 	EnforceQuota      bool
 	Throttle          Throttle
+	History           History
 	dynamicConfigFile string
 	quorum            hierarchy
 	Prometheus        bool            // metricsProvider.className names ZooKeeper's class for Prometheus

@@ -16,7 +16,9 @@ import (
 	"gopherwood/internal/certs"
 	"gopherwood/internal/cli/adminport"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/historywire"
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/historyapi"
 )
 
 // adminTimeout bounds a request to the admin port; profiles take long.
@@ -78,9 +80,11 @@ type adminPorts struct {
 	metrics   *http.Server // for metricsProvider.httpPort: has nothing else, because it is plain and asks nobody who they are
 	listeners []adminport.Listener
 	source    *certs.Source // nil: no TLS
+	history   *historyapi.API
 }
 
 func (a *adminPorts) close() {
+	a.history.Close()
 	for _, h := range []*http.Server{a.http, a.metrics} {
 		if err := h.Close(); err != nil {
 			slog.Debug("closing the admin port", "error", err)
@@ -97,9 +101,14 @@ func (a *adminPorts) close() {
 }
 
 // openAdmin serves the admin port, and ZooKeeper's port for Prometheus, always without TLS, if the file has one.
-func (s *settings) openAdmin(op *adminserver.Operator, log *slog.Logger) (*adminPorts, error) {
+func (s *settings) openAdmin(op *adminserver.Operator, history *historyapi.API, log *slog.Logger) (*adminPorts, error) {
 	mux := http.NewServeMux()
 	mux.Handle("/", op.Handler())
+	if !strings.HasPrefix(s.file.AdminURL+"/", historywire.PathChanges+"/") { // else admin.commandURL was there first
+		routes := history.Handler()
+		mux.Handle(historywire.PathChanges, routes)
+		mux.Handle(historywire.PathChanges+"/", routes)
+	}
 	if s.pprof {
 		mux.HandleFunc("/debug/pprof/", pprof.Index)
 		mux.HandleFunc("/debug/pprof/cmdline", pprof.Cmdline)
@@ -109,7 +118,7 @@ func (s *settings) openAdmin(op *adminserver.Operator, log *slog.Logger) (*admin
 	}
 	plain := http.NewServeMux()
 	plain.Handle("GET /metrics", op.Handler())
-	a := &adminPorts{mux: mux, http: s.newHTTP(adminserver.Guard(op, mux), s.budget.admin, log), metrics: s.newHTTP(plain, s.budget.metrics, log)}
+	a := &adminPorts{mux: mux, history: history, http: s.newHTTP(adminserver.Guard(op, mux), s.budget.admin, log), metrics: s.newHTTP(plain, s.budget.metrics, log)}
 	if err := s.listenAdmin(a, log); err != nil {
 		a.close()
 		return nil, err

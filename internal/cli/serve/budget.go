@@ -5,6 +5,7 @@ import (
 	"log/slog"
 
 	"gopherwood/internal/discovery/hosts"
+	"gopherwood/internal/ops/historyapi"
 	"gopherwood/internal/server"
 )
 
@@ -12,6 +13,8 @@ import (
 // log, the snapshots and the connections to other servers need.
 type budget struct {
 	clients, admin, metrics, dns, election int
+
+	feeds int // the part of admin that may wait for history
 }
 
 const (
@@ -35,7 +38,8 @@ func (s *settings) newBudget(limit int) (b budget) {
 		return max(min(most, limit/fraction), 1)
 	}
 	ensemble := len(s.members) > 1 || s.file.StandaloneOff
-	b.admin = share(s.adminPort != 0, 1024, 16)
+	b.admin = share(s.adminPort != 0, 2*historyapi.MaxWaiting, 16)
+	b.feeds = max(b.admin/2, 1)
 	b.metrics = share(s.file.MetricsPort != 0, 64, 64)
 	b.dns = share(s.names.Port != 0, 1000, 16)
 	b.election = share(ensemble, 64, 32)

@@ -22,6 +22,7 @@ import (
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/console"
+	"gopherwood/internal/ops/historyapi"
 	"gopherwood/internal/server"
 	"gopherwood/internal/sock"
 	"gopherwood/internal/vfs"
@@ -123,6 +124,10 @@ func (s *settings) serve(ctx context.Context) error {
 	defer naming.stopDNS()
 	pages := s.newWebConsole()
 	config.Changed = pages.changed(naming)
+	if config.Journal, err = s.openJournal(log); err != nil {
+		return err
+	}
+	defer closeJournal(config.Journal, log)
 	srv, err := server.New(config)
 	if err != nil {
 		return cliutil.UsageError{Err: err}
@@ -145,8 +150,11 @@ func (s *settings) operate(srv *server.Server, clients *clientPorts, naming *nam
 	config := s.operatorConfig(clients.secureAddr(), log)
 	config.ClientTLS = clients.source != nil
 	config.More = naming.figures(srv)
+	var history *historyapi.API // set before the server answers anybody
+	config.HistoryWaiting = func() int { return history.Waiting() }
 	op := adminserver.New(config, srv)
-	admin, err := s.openAdmin(op, log)
+	history = historyapi.New(historyapi.Config{Server: srv, Operator: op, Certified: clients.certified(), MaxWaiting: s.budget.feeds, Log: log})
+	admin, err := s.openAdmin(op, history, log)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -182,6 +190,7 @@ func (p *prepared) run(ctx context.Context, stop func(), replicas replica.Config
 	case err != nil:
 		return p.explainStart(err)
 	}
+	p.removeDisabledJournal(log)
 	srv.Attach(rep)
 	p.admin.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler(rep, replicaadmin.Options{Authorize: p.op.Authorize, Logger: log}))
 	p.announce(log, p.clients, p.admin)
@@ -208,6 +217,7 @@ func (p *prepared) run(ctx context.Context, stop func(), replicas replica.Config
 		log.Info("shutting down: transferring leadership and draining requests")
 	}
 	manager.stopping()
+	p.admin.history.Close()
 	err = p.shutDown(srv, rep, log, cause == nil)
 	if cause == nil && err == nil {
 		log.Info("stopped")

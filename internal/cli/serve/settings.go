@@ -69,6 +69,7 @@ type settings struct {
 	admin      adminFlags
 	names      cliutil.NameFlags
 	console    consoleFlags
+	history    historyFlags
 
 	given   func(flag string) bool
 	file    *zoocfg.Config
@@ -86,7 +87,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.config, "config", "", "zoo.cfg file; flags override it, and it overrides -D in JVMFLAGS")
 	f.Uint64Var(&s.id, "id", 0, "server ID, 0 to 65534 (default: read from myid)")
 	f.StringVar(&s.peers, "peers", "", "all members, including this one, as 1=host:2888,2=host:2888; append :observer for a non-voter, ;2181 for the client port")
-	f.StringVar(&s.dataDir, "data-dir", defaultDataDir, "directory for the Raft log and snapshots")
+	f.StringVar(&s.dataDir, "data-dir", defaultDataDir, "directory for the Raft log, snapshots and history")
 	f.StringVar(&s.listen, "client-address", "", "address to bind the client port to (default: all interfaces)")
 	f.IntVar(&s.clientPort, "client-port", cliutil.DefaultClientPort, "client port")
 	f.StringVar(&s.advertise, "advertise", "", "host:port advertised to clients (default: this server's host in --peers and the client port); none keeps client ports out of /zookeeper/config")
@@ -118,6 +119,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	s.console.flags(f)
 	cliutil.GroupFlags(f, "Ensemble", "config", "id", "peers", "peer-listen", "reconfig")
 	cliutil.GroupFlags(f, "Storage", "data-dir", "buffered-log")
+	s.history.flags(f)
 	cliutil.GroupFlags(f, "Client", "client-port", "client-address", "advertise", "max-client-cnxns", "linearizable-reads", "read-only-mode")
 	cliutil.GroupFlags(f, "Session", "tick-ms", "min-session-timeout-ms", "max-session-timeout-ms", "session-passwords")
 	cliutil.GroupFlags(f, "Client TLS", "secure-client-port", "secure-client-address", "tls-on-client-port", "tls-cert", "tls-key", "tls-ca", "tls-client-auth", "tls-super-user")
@@ -144,6 +146,9 @@ func (s *settings) resolve() error {
 	s.readOnly = s.readOnly || s.file.ReadOnlyMode && !s.given("read-only-mode")
 	s.reconfig = s.reconfig || s.file.ReconfigEnabled && !s.given("reconfig")
 	if err := s.resolveMembers(); err != nil {
+		return err
+	}
+	if err := s.resolveHistory(); err != nil {
 		return err
 	}
 	s.budget = s.newBudget(sock.FileLimit())
@@ -403,7 +408,7 @@ func (s *settings) serverConfig(port int, log *slog.Logger) server.Config {
 		Passwords:    sessionPasswords[s.passwords], LocalSessions: f.LocalSessions, LocalUpgrade: f.LocalUpgrade, ReadOnly: s.readOnly, LinearizableReads: s.linear,
 		Reconfig: s.reconfig, StandaloneOff: f.StandaloneOff,
 		X509SuperUser: cmp.Or(s.tls.superUser, f.Secure.SuperUser), MaxTLSHandshakes: f.Secure.MaxHandshakes,
-		EnforceQuota: f.EnforceQuota, Throttle: throttle(&f.Throttle), Log: log,
+		EnforceQuota: f.EnforceQuota, Throttle: throttle(&f.Throttle), HistoryExclude: s.history.Exclude, Log: log,
 	}
 }
 

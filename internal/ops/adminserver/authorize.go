@@ -56,6 +56,19 @@ func (o *Operator) mayChange(r *http.Request) error {
 	return errors.New(strangers + " that changes the ensemble must authenticate as an identity that may write /zookeeper/config, as for reconfig (--auth)")
 }
 
+// mayArchive guards the unredacted history. Permissions on the root are not enough: by default everybody has them.
+func (o *Operator) mayArchive(r *http.Request) error {
+	switch {
+	case admin.FromOwner(r):
+		return nil
+	case o.cfg.NoSnapshot:
+		return o.mayExport(r)
+	case o.ownsRoot(r) != nil || !o.permits(leadership.ConfigPath, zk.PermWrite, o.identities(r)):
+		return errors.New(strangers + " that exports the history must authenticate as an identity with all permissions in the root's ACL that may write /zookeeper/config, as for reconfig (--auth)")
+	}
+	return nil
+}
+
 func (o *Operator) ownsRoot(r *http.Request) error {
 	c := &call{request: r}
 	if !o.mayAll(c) {
@@ -117,19 +130,12 @@ func (o *Operator) host(r *http.Request) string {
 	return host
 }
 
-// identities is who a request comes from: its address, and what the header "Authorization: SCHEME SECRET" proves. Nil:
+// identities is who a request comes from: its address, and what the headers "Authorization: SCHEME SECRET" prove. Nil:
 // it proves nothing.
 func (o *Operator) identities(r *http.Request) []zk.ID {
 	host := o.host(r)
-	scheme, secret, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	proved, ok := o.srv.Identities(scheme, secret, r.TLS)
-	if name, password, found := strings.Cut(secret, ":"); scheme == "sasl" && found {
-		o.hashing.Lock()
-		defer o.hashing.Unlock()
-		ids, err := o.srv.SASLIdentities(name, password)
-		proved, ok = ids, err == nil
-	}
-	if !ok || host == "" {
+	proved, err := o.proved(r)
+	if err != nil || host == "" || r.Header.Get("Authorization") == "" {
 		return nil
 	}
 	return append([]zk.ID{{Scheme: "ip", ID: host}}, proved...)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/server"
+	"gopherwood/internal/server/journal"
 	"gopherwood/internal/server/metrics"
 	"gopherwood/replica"
 )
@@ -45,6 +46,7 @@ func MetricCatalog() (groups []MetricGroup, zero []Metric) {
 	add("Elections and catch-up", roles(a.Stats))
 	add("Write path", proposals(a))
 	add("Storage and startup", o.files(a.Stats), startupSamples(replica.Progress{}))
+	add("History", historySamples(journal.Stats{}, 0, 0))
 	add("Quotas and throttling", quotas(&a.Quotas), throttles(a))
 	add("Migration", migrationSamples("", 0, 0), []sample{rivalSample(nil)}, standbySamples(0, 0, nil, nil, nil))
 	for _, s := range withNever(all)[len(all):] {

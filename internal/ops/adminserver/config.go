@@ -38,6 +38,9 @@ type Config struct {
 	// More are figures of what else the process does; nil: nothing.
 	More func() []Figure
 
+	// HistoryWaiting counts the readers that wait for changes; nil: none.
+	HistoryWaiting func() int
+
 	Log *slog.Logger // nil: slog.Default()
 }
 
@@ -71,6 +74,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.DirBytes == nil {
 		c.DirBytes = func() int64 { return 0 }
+	}
+	if c.HistoryWaiting == nil {
+		c.HistoryWaiting = func() int { return 0 }
 	}
 	if c.Log == nil {
 		c.Log = slog.Default()

@@ -15,6 +15,12 @@ const (
 	// maxPathLabelBytes bounds a path in a metric's label.
 	maxPathLabelBytes = 256
 
+	// maxCredentials bounds the Authorization headers of a request.
+	maxCredentials = 16
+	// passwordMemory is how long a correct SASL password need not be checked again, and maxPasswords bounds those.
+	passwordMemory = 10 * time.Second
+	maxPasswords   = 1024
+
 	// maxEcho bounds what an answer repeats of its request.
 	maxEcho = 128
 

@@ -3,7 +3,6 @@ package adminserver
 import (
 	"net/http"
 	"strconv"
-	"sync"
 	"sync/atomic"
 
 	"gopherwood/internal/server"
@@ -23,7 +22,7 @@ type Operator struct {
 	rivals              rivals
 	oldServers          oldServersRecord
 
-	hashing sync.Mutex // SASL passwords are checked one at a time: each costs milliseconds
+	passwords passwords
 
 	authFails                      atomic.Int64 // requests with an identity that was not proved
 	snapshotErrors, restoreErrors  atomic.Int64

@@ -2,6 +2,7 @@ package adminserver
 
 import (
 	"fmt"
+	"maps"
 	"net/http"
 
 	"gopherwood/replica/admin"
@@ -24,13 +25,15 @@ const (
 	byCommand
 	// forExporters is for routes that reveal data whatever their ACLs are (Operator.mayExport).
 	forExporters
+	// forArchivers is for the history without redaction (Operator.mayArchive).
+	forArchivers
 	// forOperators is for routes that alter the ensemble (Operator.mayChange).
 	forOperators
 )
 
 // routes are all routes of the admin port. One that is not here is not served.
 func routes(commandURL string) map[string]policy {
-	return map[string]policy{
+	all := map[string]policy{
 		"GET /healthz": forProbes, "GET /readyz": forProbes, "GET /metrics": forProbes, "GET /replica/metrics": forProbes,
 
 		"GET /{$}": forAnybody, "GET /migration": forAnybody, "GET /replica/status": forAnybody, "GET " + SequencesPath: forAnybody, "GET " + ExposurePath: forAnybody,
@@ -49,6 +52,13 @@ func routes(commandURL string) map[string]policy {
 		"POST /migration/preflight": forOperators, "POST /migration/join": forOperators, "POST /migration/switch": forOperators, "POST /migration/rest": forOperators,
 		"POST /migration/back": forOperators, "POST /migration/lead": forOperators, "POST /migration/finish": forOperators,
 	}
+	if commandURL != "/history" { // else the commands have that path, and the history is not served
+		maps.Copy(all, map[string]policy{
+			"GET /history": byACL, "GET /history/zxid": byACL, "GET /history/status": byACL, "POST /history/revive": byACL,
+			"GET /history/session": forAnybody, "GET /history/export": forArchivers, "POST /history/purge": forOperators,
+		})
+	}
+	return all
 }
 
 // guard applies the policies in front of the handlers.
@@ -76,6 +86,8 @@ func (g *guard) serve(w http.ResponseWriter, r *http.Request, p policy) {
 		err = fmt.Errorf("%q is not a known host name of this server; use its address, or list the name in --admin-hosts (admin.hostNames)", short(name))
 	case p == forClients:
 		err = g.mayRead(r)
+	case p == forArchivers:
+		err = g.mayArchive(r)
 	case p == forOperators:
 		err = g.Authorize(r)
 	case p == forExporters && !admin.FromOwner(r):

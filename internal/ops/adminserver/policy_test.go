@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/historywire"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica/admin"
@@ -20,7 +21,11 @@ import (
 
 // patternOf is the text of a pattern in a source file; "" if it is computed.
 func patternOf(e ast.Expr) string {
-	known := map[string]string{"Prefix": admin.Prefix, "CommandURL": "/commands", "SequencesPath": SequencesPath, "ExposurePath": ExposurePath, "pattern": "page"}
+	known := map[string]string{
+		"Prefix": admin.Prefix, "CommandURL": "/commands", "SequencesPath": SequencesPath, "ExposurePath": ExposurePath, "pattern": "page",
+		"PathChanges": historywire.PathChanges, "PathExport": historywire.PathExport, "PathZxid": historywire.PathZxid, "PathStatus": historywire.PathStatus,
+		"PathSession": historywire.PathSession, "PathPurge": historywire.PathPurge, "PathRevive": historywire.PathRevive,
+	}
 	switch e := e.(type) {
 	case *ast.BasicLit:
 		text, _ := strconv.Unquote(e.Value)
@@ -42,7 +47,7 @@ func TestEveryRouteHasAPolicy(t *testing.T) {
 		table.Handle(pattern, http.NotFoundHandler())
 	}
 	found := 0
-	for _, dir := range []string{".", "../console", "../../discovery/feeds", "../../cli/serve", "../../../replica/admin"} {
+	for _, dir := range []string{".", "../console", "../historyapi", "../../discovery/feeds", "../../cli/serve", "../../../replica/admin"} {
 		names, _ := filepath.Glob(dir + "/*.go")
 		for _, name := range names {
 			f, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
@@ -62,7 +67,7 @@ func TestEveryRouteHasAPolicy(t *testing.T) {
 				if !hasMethod {
 					method, path = "GET", pattern
 				}
-				if path == admin.Prefix || path == "page" { // they mount handlers whose routes are found here, too
+				if path == admin.Prefix || path == "page" || path == historywire.PathChanges+"/" { // they mount handlers whose routes are found here, too
 					continue
 				}
 				path = regexp.MustCompile(`\{\w+\}`).ReplaceAllString(strings.TrimSuffix(path, "{$}"), "x")

@@ -6,11 +6,11 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/webui"
@@ -34,12 +34,7 @@ func (c *Console) visit(r *http.Request) *visit {
 			v.ids = append(v.ids, v.user.ids...)
 		}
 	}
-	v.auth, v.allowed = c.Server.Entitled(v.ids)
-	if c.Certified && !slices.ContainsFunc(v.ids, func(id zk.ID) bool {
-		return id.Scheme == "x509" || id.Scheme == "sasl" || id.Scheme == tree.SchemeSuper
-	}) {
-		v.allowed = false
-	}
+	v.auth, v.allowed = adminserver.Admit(c.Server, v.ids, c.Certified)
 	return v
 }
 

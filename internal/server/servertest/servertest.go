@@ -7,11 +7,13 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"gopherwood/client"
 	"gopherwood/internal/server"
+	"gopherwood/internal/server/journal"
 	"gopherwood/replica"
 	"gopherwood/zk"
 )
@@ -26,6 +28,8 @@ const patience = 20 * time.Second
 type Options struct {
 	Servers   int // 0: 1
 	Observers int // so many of them, the last ones
+	// History gives each server a journal.
+	History bool
 	// Config may change what a server is told. Nil: nobody does.
 	Config func(*server.Config)
 	// Made gets each server before it serves. Nil: nobody does.
@@ -68,6 +72,10 @@ func Start(t testing.TB, o Options) *Ensemble {
 	}
 	for i, l := range listeners {
 		sc := server.Config{ID: uint64(i + 1), Members: members, ClientAddr: l.Addr().String(), Log: slog.New(slog.DiscardHandler)}
+		dir := t.TempDir()
+		if o.History {
+			sc.Journal = openJournal(t, dir)
+		}
 		if o.Config != nil {
 			o.Config(&sc)
 		}
@@ -79,7 +87,7 @@ func Start(t testing.TB, o Options) *Ensemble {
 		if o.Made != nil {
 			o.Made(m)
 		}
-		rc := replica.Config{Dir: t.TempDir(), ServerID: uint16(i + 1), Peers: peers, Observers: observing, Listener: between[i], Tick: Tick, Logger: sc.Log, Observer: srv}
+		rc := replica.Config{Dir: dir, ServerID: uint16(i + 1), Peers: peers, Observers: observing, Listener: between[i], Tick: Tick, Logger: sc.Log, Observer: srv}
 		if m.Replica, err = replica.Start(rc, srv); err != nil {
 			t.Fatal(err)
 		}
@@ -97,6 +105,17 @@ func Start(t testing.TB, o Options) *Ensemble {
 		return true
 	})
 	return e
+}
+
+// openJournal opens one that does not depend on the free disk space. It is closed after the server.
+func openJournal(t testing.TB, dataDir string) *journal.Journal {
+	t.Helper()
+	j, err := journal.Open(journal.Options{Dir: filepath.Join(dataDir, journal.DirName), MinFree: -1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = j.Close() })
+	return j
 }
 
 // Listen is a port of this machine that nobody else has.

@@ -1,0 +1,80 @@
+package historyapi
+
+import (
+	"errors"
+	"mime"
+	"net/http"
+	"time"
+
+	"gopherwood/history/change"
+	"gopherwood/internal/historywire"
+	"gopherwood/internal/server"
+	"gopherwood/internal/state/tree"
+	"gopherwood/replica/admin"
+	"gopherwood/zk"
+)
+
+// revive applies one batch of an undo, with the permissions of the request's identities.
+func (a *API) revive(w http.ResponseWriter, r *http.Request) (any, error) {
+	raise, err := historywire.ParseRevive(r.URL.RawQuery)
+	if err != nil {
+		return nil, err
+	}
+	ids, err := a.admit(r)
+	if err != nil {
+		return nil, err
+	}
+	if mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); mediaType != historywire.JSONType { // no form can send it
+		return nil, historywire.Errorf(historywire.CodeBadRequest, "the Content-Type must be %s", historywire.JSONType)
+	}
+	if !a.revives.take(r.Context()) {
+		return nil, busy(a.revives, "batches")
+	}
+	defer a.revives.release()
+	batch, err := readBatch(w, r)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := a.ensemble(true); err != nil { // the right to raise the level follows today's ACL
+		return nil, err
+	}
+	result, err := a.history.Revive(r.Context(), ids, batch, raise && a.mayRaiseLevel(r, ids))
+	if raise && errors.Is(err, server.ErrNeedsLevel) {
+		return nil, historywire.Errorf(historywire.CodeForbidden, "raising the feature level requires all permissions in the root's ACL, "+
+			"or a request from root or the server's user on the server's machine")
+	}
+	if err != nil {
+		return nil, reviveError(err)
+	}
+	return historywire.ReviveResult{Zxid: change.Hex(result.Zxid), Codes: result.Codes, Interim: result.Interim}, nil
+}
+
+func readBatch(w http.ResponseWriter, r *http.Request) ([]change.Revival, error) {
+	c := http.NewResponseController(w)
+	_ = c.SetReadDeadline(time.Now().Add(uploadTimeout)) // without deadlines, the server's own timeout applies
+	batch, err := historywire.ReadRevivals(r.Body)
+	if err == nil {
+		_ = c.SetReadDeadline(time.Time{}) // it would cancel the request's context
+	}
+	return batch, err
+}
+
+func (a *API) mayRaiseLevel(r *http.Request, ids []zk.ID) (may bool) {
+	a.cfg.Server.Read(func(t *tree.Tree) { may = t.Permits(zk.Root, zk.PermAll, ids) })
+	return may || admin.FromOwner(r)
+}
+
+func reviveError(err error) error {
+	code := historywire.CodeOutcomeUnknown
+	switch {
+	case errors.Is(err, server.ErrNeedsLevel):
+		code = historywire.CodeNeedsLevel
+	case errors.Is(err, server.ErrLevelUnsupported):
+		code = historywire.CodeLevelUnsupported
+	case errors.Is(err, server.ErrMigrating):
+		code = historywire.CodeMigrating
+	case errors.Is(err, server.ErrInvalidRevival):
+		code = historywire.CodeBadRequest
+	}
+	return historywire.Errorf(code, "%v", err)
+}
