@@ -69,12 +69,17 @@ func (e *UnavailableError) Unwrap() []error {
 // what these servers have between them. errors.As also finds the *change.GapError in it.
 type GapError struct {
 	change.GapError
-	// Unreachable are the servers that did not answer and might have what is missing. If there are none, the gap is final.
+	// Unreachable are the servers that failed or refused, and might have what is missing. If there are none, the gap is final.
 	Unreachable []*ServerError
+
+	disabled []*ServerError // set if no server keeps a history
 }
 
 // Error says what is missing and what is available.
 func (e *GapError) Error() string {
+	if len(e.disabled) > 0 {
+		return "no server keeps a history (" + list(e.disabled) + ")"
+	}
 	var b strings.Builder
 	b.WriteString(e.GapError.Error())
 	if n := len(e.Intervals); n > 0 {
@@ -101,6 +106,18 @@ func (e *GapError) Error() string {
 
 // Unwrap is the *change.GapError.
 func (e *GapError) Unwrap() error { return &e.GapError }
+
+// Is matches ErrDisabled if no server keeps a history.
+func (e *GapError) Is(target error) bool { return target == ErrDisabled && len(e.disabled) > 0 }
+
+// explained is one of the errors above, in a server's words.
+type explained struct {
+	kind error
+	text string
+}
+
+func (e *explained) Error() string { return e.text }
+func (e *explained) Unwrap() error { return e.kind }
 
 func list(errs []*ServerError) string {
 	texts := make([]string, len(errs))

@@ -1,0 +1,134 @@
+package history
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"gopherwood/history/change"
+	"gopherwood/internal/historywire"
+)
+
+// ServerStatus is one server's answer to Status.
+type ServerStatus struct {
+	Addr   string
+	Status change.Status // zero if Err is set
+	Err    error         // a *ServerError; ErrDisabled is in it if the server's version has no history
+}
+
+// Status asks all servers, and returns their answers in the order of their addresses.
+func (c *Client) Status(ctx context.Context) []ServerStatus {
+	answers := make([]ServerStatus, len(c.servers))
+	errs := c.everywhere(func(i int, s server) error {
+		return c.sendJSON(ctx, s, request{path: historywire.PathStatus}, &answers[i].Status)
+	})
+	for i, s := range c.servers { // in order, so that the first address decides between ensembles
+		answers[i].Addr = s.addr
+		if errs[i] == nil {
+			errs[i] = c.pin(answers[i].Status.Ensemble)
+		}
+		if errs[i] != nil {
+			answers[i] = ServerStatus{Addr: s.addr, Err: serverError(s, errs[i])}
+		}
+	}
+	return answers
+}
+
+// status asks one server, and fails if it is of another ensemble.
+func (c *Client) status(ctx context.Context, s server) (status change.Status, err error) {
+	if err := c.sendJSON(ctx, s, request{path: historywire.PathStatus}, &status); err != nil {
+		return status, err
+	}
+	return status, c.pin(status.Ensemble)
+}
+
+// everywhere calls do for all servers at once, and returns their errors.
+func (c *Client) everywhere(do func(int, server) error) []error {
+	errs := make([]error, len(c.servers))
+	var wg sync.WaitGroup
+	for i, s := range c.servers {
+		wg.Go(func() { errs[i] = do(i, s) })
+	}
+	wg.Wait()
+	return errs
+}
+
+// Window returns the newest stretch of history that the servers have between them without a gap or a reset. Servers that do
+// not answer are left out.
+func (c *Client) Window(ctx context.Context) (change.Interval, error) {
+	// After a barrier, the server that made it reports everything that has been acknowledged.
+	if _, err := c.Now(ctx); err != nil {
+		return change.Interval{}, err
+	}
+	var intervals []change.Interval
+	var failed []*ServerError
+	for _, answer := range c.Status(ctx) {
+		intervals = append(intervals, answer.Status.Intervals...)
+		if e, ok := errors.AsType[*ServerError](answer.Err); ok {
+			failed = append(failed, e)
+		}
+	}
+	if merged := mergeIntervals(intervals); len(merged) > 0 {
+		return merged[len(merged)-1], nil
+	}
+	if len(failed) == len(c.servers) {
+		return change.Interval{}, &UnavailableError{failed}
+	}
+	return change.Interval{}, &GapError{Unreachable: failed}
+}
+
+// mergeIntervals joins those that overlap or touch, except at a reset, and returns them oldest first. It reorders all.
+func mergeIntervals(all []change.Interval) (merged []change.Interval) {
+	resets := make(map[int64]bool)
+	for _, in := range all {
+		resets[in.After] = resets[in.After] || in.Reset
+	}
+	slices.SortFunc(all, func(a, b change.Interval) int { return cmp.Compare(a.After, b.After) })
+	for _, in := range all {
+		in.Reset = resets[in.After]
+		if len(merged) > 0 {
+			if last := &merged[len(merged)-1]; in.After == last.After || in.After <= last.Through && !in.Reset {
+				last.Through, last.FromMs, last.UntilMs = max(last.Through, in.Through), min(last.FromMs, in.FromMs), max(last.UntilMs, in.UntilMs)
+				continue
+			}
+		}
+		merged = append(merged, in)
+	}
+	return merged
+}
+
+// Purge deletes the history before a time on all servers. An *UnavailableError names those that were missed, including those
+// that keep no history now, since they may have its files. If the servers are of different ensembles and Options.Ensemble is
+// empty, none is purged.
+func (c *Client) Purge(ctx context.Context, before time.Time) error {
+	answers := c.Status(ctx)
+	for _, answer := range answers {
+		if errors.Is(answer.Err, ErrOtherEnsemble) && c.options.Ensemble == "" {
+			return fmt.Errorf("nothing was purged: %w", answer.Err)
+		}
+	}
+	errs := c.everywhere(func(i int, s server) error {
+		if answers[i].Err != nil {
+			return answers[i].Err
+		}
+		r := request{path: historywire.PathPurge, values: historywire.PurgeValues(before), post: true}
+		if err := c.sendJSON(ctx, s, r, new(change.Status)); err != nil {
+			return serverError(s, err)
+		}
+		return nil
+	})
+	var missed []*ServerError
+	for _, err := range errs {
+		if e, ok := errors.AsType[*ServerError](err); ok {
+			missed = append(missed, e)
+		}
+	}
+	if len(missed) > 0 {
+		return &UnavailableError{missed}
+	}
+	return nil
+}

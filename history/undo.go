@@ -1,0 +1,164 @@
+package history
+
+import (
+	"context"
+	"fmt"
+
+	"gopherwood/history/change"
+	"gopherwood/zk"
+)
+
+// UndoOptions says what to undo.
+type UndoOptions struct {
+	Path      string        // the top of the subtree
+	To        change.Moment // the point to return to
+	Session   int64         // if not 0, only the znodes that this session changed, as they were before it did
+	Overwrite bool          // also revert existing znodes, and delete those created since
+	Plain     bool          // use only ordinary writes, which need no feature level but cannot restore counters
+}
+
+// Plan is what an undo would do.
+type Plan struct {
+	Options      UndoOptions
+	Ensemble     string
+	To, Through  int64              // the plan accounts for the changes in (To, Through]
+	Steps        []Step             // in the order in which they are applied
+	Skipped      []Skip             // each before its children, and siblings by name
+	LostCounters []Counter          // in a plain undo, sequence counters that will be lower than they were
+	Withheld     int                // changes whose paths the reader may not see, and that are not undone
+	Revive       change.ReviveState // ReviveNeedsLevel: applying raises the feature level. ReviveReady if plain or empty
+}
+
+// Step is one write of a plan.
+type Step struct {
+	Action  change.Action
+	Path    string
+	Current *change.Node // nil for ActionCreate; may be nil for ActionSetSequence
+	Target  *change.Node // nil for ActionDelete; Sequence is the counter to be restored
+}
+
+// Skip is a znode that a plan does not return to its earlier state, or not in every respect.
+type Skip struct {
+	Path   string
+	Reason Reason
+}
+
+// Counter is the sequence counter of a znode.
+type Counter struct {
+	Path     string
+	Sequence int32
+}
+
+// Reason is why a znode is skipped. Later versions may add reasons.
+type Reason string
+
+// The reasons. Explain describes them.
+const (
+	ReasonDiffers        Reason = "differs"
+	ReasonCreated        Reason = "created"
+	ReasonConsumed       Reason = "consumed"
+	ReasonEphemeral      Reason = "ephemeral"
+	ReasonHasChildren    Reason = "hasChildren"
+	ReasonKind           Reason = "kind"
+	ReasonParent         Reason = "parent"
+	ReasonWithheld       Reason = "withheld"
+	ReasonACLMasked      Reason = "aclMasked"
+	ReasonAuthorWithheld Reason = "authorWithheld"
+	ReasonExcluded       Reason = "excluded"
+)
+
+var explanations = map[Reason]string{
+	ReasonDiffers:        "it exists with other data or another ACL; --overwrite reverts it",
+	ReasonCreated:        "it was created since; --overwrite deletes it",
+	ReasonConsumed:       "an earlier undo restored it and it was deleted again; --overwrite restores it once more",
+	ReasonEphemeral:      "it is or was ephemeral; only its owner can create, change or delete it",
+	ReasonHasChildren:    "it was created since, but has descendants that stay",
+	ReasonKind:           "it was recreated as another type of node; to get the old type back, delete it and undo again",
+	ReasonParent:         "its parent is not restored",
+	ReasonWithheld:       "you may not read it; authenticate as a user with READ and ADMIN on it",
+	ReasonACLMasked:      "you may not see the password hashes in its ACL; authenticate as a user with ADMIN on it",
+	ReasonAuthorWithheld: "you may not see which session changed it; authenticate as a user with ADMIN on it, or omit --session",
+	ReasonExcluded:       "its data was not recorded (--history-exclude); take it from a backup",
+}
+
+// Explain describes the reason and its remedy, if there is one, in the terms of the undo command.
+func (r Reason) Explain() string {
+	if text, ok := explanations[r]; ok {
+		return text
+	}
+	return string(r)
+}
+
+// Lost reports whether the znode could not be restored, as opposed to being left alone on purpose.
+func (r Reason) Lost() bool {
+	switch r {
+	case ReasonParent, ReasonWithheld, ReasonACLMasked, ReasonAuthorWithheld, ReasonExcluded:
+		return true
+	}
+	return false
+}
+
+// PlanUndo works out how to return a subtree to an earlier state. It changes nothing, and needs the history from o.To until
+// now without a gap or a reset.
+//
+// The plan recreates deleted znodes, and missing ancestors of o.Path. Each keeps its ctime and its last version, which rises
+// by one if the data is not the last. Sequence counters become at least the highest that the path ever had, also where a
+// znode was deleted and created anew. Nothing else is done to existing znodes without o.Overwrite, and ephemeral nodes are
+// never touched. Planning again after an interrupted Apply gives the remaining steps.
+func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
+	if err := zk.ValidatePath(o.Path); err != nil {
+		return nil, err
+	}
+	to, err := c.Resolve(ctx, o.To)
+	if err != nil {
+		return nil, err
+	}
+	now, err := c.Now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p := &Plan{Options: o, Ensemble: now.Ensemble, To: to, Through: now.Zxid, Revive: change.ReviveReady}
+	t := &trails{options: o, byPath: make(map[string]*trail), held: c.newBudget()}
+	if p.Withheld, err = c.scan(ctx, change.Filter{Path: o.Path, Scope: change.ScopeSubtree}, to, now.Zxid, t.follow); err != nil {
+		return nil, err
+	}
+	if err := c.followAncestors(ctx, p, t); err != nil {
+		return nil, err
+	}
+	fillPlan(p, t)
+	if len(p.Steps) == 0 || o.Plain {
+		return p, nil
+	}
+	err = c.failover(ctx, func(s server) error {
+		status, err := c.status(ctx, s)
+		p.Revive = status.Revive
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return p, nil
+}
+
+// followAncestors adds the ancestors of the plan's path, for as long as the znode below has been deleted at some time.
+// Otherwise the ancestor has existed all along.
+func (c *Client) followAncestors(ctx context.Context, p *Plan, t *trails) error {
+	for path := p.Options.Path; zk.Parent(path) != zk.Root && path != zk.Root; {
+		if below := t.byPath[path]; below == nil || !below.deleted {
+			return nil
+		}
+		path = zk.Parent(path)
+		_, err := c.scan(ctx, change.Filter{Path: path, Scope: change.ScopeChildren}, p.To, p.Through,
+			func(tx *change.Transaction, ch *change.Change) error {
+				if ch.Path != path {
+					t.followCounters(ch)
+					return nil
+				}
+				return t.follow(tx, ch)
+			})
+		if err != nil {
+			return fmt.Errorf("reading the history of the ancestor %s: %w", path, err)
+		}
+	}
+	return nil
+}

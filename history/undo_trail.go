@@ -1,0 +1,166 @@
+package history
+
+import (
+	"slices"
+	"strings"
+
+	"gopherwood/history/change"
+	"gopherwood/zk"
+)
+
+// trails is what an undo needs to know about the paths that have changed since its point.
+type trails struct {
+	options UndoOptions
+	byPath  map[string]*trail
+	held    budget
+}
+
+// trail sums up the changes at one path, over all znodes that have had it.
+type trail struct {
+	path string
+	// selected says that the undo is for this path. Otherwise the path is recreated only for the sake of a descendant.
+	selected bool
+	// target is the state to return to; nil: missing. If not selected, it is the state before the last delete by a client.
+	target  *change.Node
+	current *change.Node // nil: missing
+
+	counter           int32 // current's sequence counter, which its children have advanced
+	sequence          int32 // the highest counter
+	version, aversion int32 // the highest versions
+	keepsVersion      bool  // the last image has the highest version and target's data
+	keepsAversion     bool  // likewise for the ACL
+
+	deleted        bool // at some time
+	restored       bool // an undo has created it since target
+	reaped         bool // its last change was that of an empty container or an expired TTL node
+	aclAsCreated   bool // current was created since the point, and has kept its ACL
+	authorWithheld bool // a change may have been the selected session's
+
+	verdict // set by the planner
+}
+
+// size is the memory that tr needs.
+func (tr *trail) size() int {
+	return nodeOverhead + len(tr.path) + dataBytes(tr.target) + dataBytes(tr.current)
+}
+
+// follow takes the next change into account.
+func (t *trails) follow(tx *change.Transaction, c *change.Change) error {
+	if c.Path == configPath {
+		return nil
+	}
+	t.followCounters(c)
+	tr, was := t.byPath[c.Path], 0
+	if tr == nil {
+		tr = &trail{path: c.Path}
+		t.byPath[c.Path] = tr
+	} else {
+		was = tr.size()
+	}
+	t.aim(tr, tx, c)
+	tr.move(c)
+	switch c.Op {
+	case change.OpCreate:
+		tr.restored = tr.restored || tr.target != nil && (tx.Cause == change.CauseUndo || t.isPlainRevival(tr))
+	case change.OpDelete:
+		tr.restored, tr.reaped = tr.restored && tx.Cause != change.CauseUndo, tx.Cause == change.CauseReap
+	}
+	if t.isIrrelevant(tr) {
+		delete(t.byPath, c.Path)
+		return t.held.add(-was)
+	}
+	return t.held.add(tr.size() - was)
+}
+
+// aim sets the target, if c decides it.
+func (t *trails) aim(tr *trail, tx *change.Transaction, c *change.Change) {
+	session := t.options.Session
+	switch {
+	case tr.selected:
+	case !change.Within(c.Path, t.options.Path) && session == 0:
+		if !tr.deleted && tr.current == nil { // the first change of an ancestor
+			tr.target = c.Before
+		}
+	case change.Within(c.Path, t.options.Path) && (session == 0 || session == tx.Author.Session):
+		tr.selected, tr.target, tr.restored = true, c.Before, false
+	default:
+		tr.authorWithheld = tr.authorWithheld || tx.Author.Withheld
+		if c.Op == change.OpDelete && !tr.restored {
+			tr.target = c.Before
+		}
+	}
+}
+
+// move makes the result of c the current state.
+func (tr *trail) move(c *change.Change) {
+	for _, n := range [...]*change.Node{c.Before, c.After} {
+		if n == nil {
+			continue
+		}
+		tr.counter, tr.sequence = n.Sequence, higher(tr.sequence, n.Sequence)
+		tr.version, tr.aversion = higher(tr.version, n.Stat.Version), higher(tr.aversion, n.Stat.Aversion)
+	}
+	tr.current = c.After
+	switch c.Op {
+	case change.OpCreate:
+		tr.aclAsCreated = true
+	case change.OpSetACL:
+		tr.aclAsCreated = false
+	case change.OpDelete:
+		last := c.Before
+		tr.deleted = true
+		tr.keepsVersion = tr.target != nil && last.Stat.Version == tr.version && sameData(last, tr.target)
+		tr.keepsAversion = tr.target != nil && last.Stat.Aversion == tr.aversion && sameACL(last, tr.target)
+	}
+}
+
+// followCounters notes what c does to its parent's counter. A parent without a trail needs no note: the image before its own
+// first change has the counter.
+func (t *trails) followCounters(c *change.Change) {
+	if c.Parent == nil || isRedacted(c.Parent) {
+		return
+	}
+	if parent := t.byPath[zk.Parent(c.Path)]; parent != nil {
+		parent.counter = c.Parent.After.Sequence
+		parent.sequence = higher(parent.sequence, parent.counter)
+	}
+}
+
+// isIrrelevant reports whether tr can be forgotten, so that queue items that came and went take no memory.
+func (t *trails) isIrrelevant(tr *trail) bool {
+	switch {
+	case tr.current != nil || tr.authorWithheld:
+		return false
+	case t.options.Session == 0:
+		return tr.selected && tr.target == nil
+	}
+	// It may be the parent of something that the session has deleted, unless it never had a child.
+	return tr.sequence == 0 && (tr.target == nil || !tr.selected && !tr.target.Withheld)
+}
+
+// isPlainRevival reports whether tr's creation looks like that of a plain undo, which is recorded as a client's. No
+// application creates a sequential node again under its old name and with its old data.
+func (t *trails) isPlainRevival(tr *trail) bool {
+	const digits = 10
+	suffix := tr.path[max(0, len(tr.path)-digits):]
+	return t.options.Plain && strings.Trim(suffix, "0123456789") == "" && sameData(tr.current, tr.target)
+}
+
+// interimPerms are the permissions of the entries that an undo appends to an ACL until the znode's children are back.
+const interimPerms = zk.PermCreate | zk.PermAdmin
+
+// hasInterimACL reports whether an interrupted undo has left its own entries in the ACL.
+func (tr *trail) hasInterimACL() bool {
+	return tr.target != nil && tr.current != nil && tr.aclAsCreated && isInterim(tr.current, tr.target.ACL)
+}
+
+// isInterim reports whether n's ACL is acl with an undo's entries appended.
+func isInterim(n *change.Node, acl []zk.ACL) bool {
+	if n.ACLMasked || len(acl) == 0 || len(n.ACL) <= len(acl) || !slices.Equal(n.ACL[:len(acl)], acl) {
+		return false
+	}
+	return !slices.ContainsFunc(n.ACL[len(acl):], func(a zk.ACL) bool { return a.Perms != interimPerms || a.ID == zk.WorldAnyone })
+}
+
+// higher compares as unsigned, because counters and versions go on below zero after the largest int32.
+func higher(a, b int32) int32 { return int32(max(uint32(a), uint32(b))) }

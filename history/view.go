@@ -1,0 +1,172 @@
+package history
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"gopherwood/client"
+	"gopherwood/history/change"
+	"gopherwood/internal/historywire"
+	"gopherwood/zk"
+)
+
+// View reads the tree as it was at one zxid. Each call reads the live znodes and then takes back the changes since, so it
+// needs the history from that zxid until now. A znode that did not exist then is zk.ErrNoNode. What cannot be known is
+// ErrWithheld or ErrExcluded, never today's value. A View is safe for concurrent use.
+type View struct {
+	c    *Client
+	conn *client.Client
+	zxid int64
+}
+
+// At returns a view of the tree as of m. conn is a session with the same ensemble.
+func (c *Client) At(ctx context.Context, conn *client.Client, m change.Moment) (*View, error) {
+	if err := c.checkConn(ctx, conn); err != nil {
+		return nil, err
+	}
+	zxid, err := c.Resolve(ctx, m)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.options.Timeout)
+	defer cancel()
+	if err := conn.Sync(ctx, zk.Root); err != nil { // from now on the session sees no state before zxid
+		return nil, err
+	}
+	return &View{c, conn, zxid}, nil
+}
+
+// checkConn fails unless conn is a session of the client's ensemble, without a chroot.
+func (c *Client) checkConn(ctx context.Context, conn *client.Client) error {
+	limited, cancel := context.WithTimeout(ctx, c.options.Timeout)
+	defer cancel()
+	root, exists, err := conn.Exists(limited, zk.Root)
+	switch {
+	case errors.Is(err, zk.ErrNoAuth):
+	case err != nil:
+		return err
+	case !exists || root.Czxid != 0:
+		return errors.New("history: the ZooKeeper connection must not have a chroot")
+	}
+	r := request{path: historywire.PathSession, values: historywire.SessionValues(conn.SessionID()), public: true}
+	return c.failover(ctx, func(s server) error {
+		var session historywire.Session
+		if err := c.sendJSON(ctx, s, r, &session); err != nil {
+			return err
+		}
+		if !session.Known {
+			return fmt.Errorf("%w: this admin port does not know the ZooKeeper session %#x", ErrOtherEnsemble, uint64(conn.SessionID()))
+		}
+		return c.pin(session.Ensemble)
+	})
+}
+
+// Zxid is the last zxid that the view includes.
+func (v *View) Zxid() int64 { return v.zxid }
+
+// Get returns a znode's data and Stat.
+func (v *View) Get(ctx context.Context, path string) ([]byte, zk.Stat, error) {
+	r, err := v.read(ctx, path, change.ScopeNode)
+	if err != nil {
+		return nil, zk.Stat{}, err
+	}
+	n := r.nodes[path]
+	if n.excluded {
+		return nil, zk.Stat{}, v.failed(path, ErrExcluded)
+	}
+	return n.data, n.stat, nil
+}
+
+// Stat returns a znode's Stat, also if its data is excluded from history.
+func (v *View) Stat(ctx context.Context, path string) (zk.Stat, error) {
+	r, err := v.read(ctx, path, change.ScopeNode)
+	if err != nil {
+		return zk.Stat{}, err
+	}
+	return r.nodes[path].stat, nil
+}
+
+// Children returns the sorted names of a znode's children, and its Stat.
+func (v *View) Children(ctx context.Context, path string) ([]string, zk.Stat, error) {
+	r, err := v.read(ctx, path, change.ScopeChildren)
+	if err != nil {
+		return nil, zk.Stat{}, err
+	}
+	names := make([]string, 0, len(r.nodes))
+	for child := range r.nodes {
+		if child != path {
+			names = append(names, zk.Base(child))
+		}
+	}
+	slices.Sort(names)
+	return names, r.nodes[path].stat, nil
+}
+
+// Entry is a znode in a view.
+type Entry struct {
+	Path string
+	Data []byte
+	Stat zk.Stat
+	Err  error // ErrWithheld: only Path is known, and descendants may be missing. ErrExcluded: Data is unknown
+}
+
+// Subtree returns a znode and all its descendants, each before its children, and siblings by name. It fails with ErrWithheld
+// if something has changed in the subtree at a path that the reader may not see.
+func (v *View) Subtree(ctx context.Context, path string) ([]Entry, error) {
+	r, err := v.read(ctx, path, change.ScopeSubtree)
+	if err != nil {
+		return nil, err
+	}
+	entries := make([]Entry, 0, len(r.nodes))
+	for _, path := range slices.SortedFunc(maps.Keys(r.nodes), comparePaths) {
+		switch n := r.nodes[path]; {
+		case n.withheld:
+			entries = append(entries, Entry{Path: path, Err: ErrWithheld})
+		case n.unrecorded:
+			entries = append(entries, Entry{Path: path, Err: ErrExcluded})
+		case n.excluded:
+			entries = append(entries, Entry{Path: path, Stat: n.stat, Err: ErrExcluded})
+		default:
+			entries = append(entries, Entry{Path: path, Data: n.data, Stat: n.stat})
+		}
+	}
+	return entries, nil
+}
+
+// read returns the znodes in a scope as they were. The one at path is among them, with its Stat.
+func (v *View) read(ctx context.Context, path string, scope change.Scope) (*rewinder, error) {
+	if err := zk.ValidatePath(path); err != nil {
+		return nil, err
+	}
+	r := &rewinder{top: path, scope: scope, nodes: make(map[string]*pastNode), held: v.c.newBudget()}
+	if err := v.walk(ctx, r); err != nil {
+		return nil, err
+	}
+	f := change.Filter{Path: path, Scope: max(scope, change.ScopeChildren)}
+	withheld, err := v.c.scan(ctx, f, v.zxid, Latest, r.takeBack)
+	if err != nil && err != errRewound {
+		return nil, err
+	}
+	if n := r.nodes[path]; withheld > 0 && (n == nil || !n.created) {
+		return nil, v.failed(path, ErrWithheld)
+	}
+	if err := r.finish(v.zxid); err != nil {
+		return nil, err
+	}
+	switch n := r.nodes[path]; {
+	case n == nil:
+		return nil, v.failed(path, zk.ErrNoNode)
+	case n.withheld:
+		return nil, v.failed(path, ErrWithheld)
+	case n.unrecorded:
+		return nil, v.failed(path, ErrExcluded)
+	}
+	return r, nil
+}
+
+func (v *View) failed(path string, err error) error {
+	return fmt.Errorf("%s at zxid %#x: %w", path, v.zxid, err)
+}

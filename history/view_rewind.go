@@ -1,0 +1,127 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+
+	"gopherwood/history/change"
+	"gopherwood/zk"
+)
+
+// rewinder turns live znodes into earlier ones. It gets the changes since then, oldest first; for each znode, the first
+// image that precedes a change is the one wanted.
+type rewinder struct {
+	top   string
+	scope change.Scope // with ScopeChildren, only the existence of the children matters
+	nodes map[string]*pastNode
+	held  budget
+}
+
+// pastNode is a znode on its way from the live state to the earlier one.
+type pastNode struct {
+	data []byte
+	stat zk.Stat
+
+	settled  bool             // its own first change has been taken back
+	created  bool             // that was its creation
+	counters *change.Counters // from before the first change of a child, if that came earlier
+
+	withheld   bool // nothing is known but that it existed
+	excluded   bool // its data is unknown
+	unrecorded bool // its data and Stat change without a record
+}
+
+// errRewound ends the scan when no later change matters.
+var errRewound = errors.New("rewound")
+
+// set replaces the znode at path; nil removes it.
+func (r *rewinder) set(path string, n *pastNode) error {
+	size := 0
+	if old := r.nodes[path]; old != nil {
+		size -= nodeOverhead + len(path) + len(old.data)
+		delete(r.nodes, path)
+	}
+	if n != nil {
+		size += nodeOverhead + len(path) + len(n.data)
+		r.nodes[path] = n
+	}
+	return r.held.add(size)
+}
+
+func (r *rewinder) takeBack(_ *change.Transaction, c *change.Change) error {
+	if c.Parent != nil && c.Path != r.top {
+		if err := r.takeBackCounters(zk.Parent(c.Path), c.Parent); err != nil {
+			return err
+		}
+	}
+	if r.scope == change.ScopeNode && c.Path != r.top {
+		return nil
+	}
+	live := r.nodes[c.Path]
+	switch {
+	case live != nil && live.settled:
+		if live.created && c.Op == change.OpDelete {
+			return r.set(c.Path, nil) // its next change can only be another create
+		}
+		return nil
+	case live == nil:
+		live = &pastNode{}
+	}
+	n := &pastNode{settled: true, created: c.Before == nil, counters: live.counters}
+	if b := c.Before; b != nil && (r.scope == change.ScopeSubtree || c.Path == r.top) {
+		n.data, n.stat, n.excluded = b.Data, b.Stat, b.Excluded
+		// What was hidden from the walk is missing, even if the ACL has been relaxed since.
+		n.withheld = b.Withheld || live.withheld
+		if b.Excluded && live.stat.Mzxid == b.Stat.Mzxid && live.stat.Version == b.Stat.Version && live.stat.Mzxid != 0 {
+			n.data, n.excluded = live.data, false
+		}
+	}
+	if err := r.set(c.Path, n); err != nil {
+		return err
+	}
+	if c.Path == r.top && (r.scope == change.ScopeNode || n.created) {
+		return errRewound
+	}
+	return nil
+}
+
+func (r *rewinder) takeBackCounters(path string, p *change.Parent) error {
+	n := r.nodes[path]
+	if n == nil { // it is deleted later
+		n = &pastNode{}
+		if err := r.set(path, n); err != nil {
+			return err
+		}
+	}
+	if !n.settled && n.counters == nil {
+		before := p.Before
+		n.counters, n.withheld = &before, n.withheld || isRedacted(p)
+	}
+	return nil
+}
+
+// isRedacted reports whether the server has cleared p, because the reader may not list the parent.
+func isRedacted(p *change.Parent) bool { return p.Before == change.Counters{} && p.After == p.Before }
+
+// finish leaves the znodes as they were at zxid.
+func (r *rewinder) finish(zxid int64) error {
+	if top := r.nodes[r.top]; top == nil || top.created {
+		clear(r.nodes)
+	}
+	for path, n := range r.nodes {
+		if n.created {
+			delete(r.nodes, path)
+			continue
+		}
+		if n.counters != nil {
+			image := change.Node{Stat: n.stat}
+			image.SetCounters(*n.counters)
+			n.stat = image.Stat
+		}
+		n.unrecorded = isQuotaStats(path) || path == configPath && n.stat.Mzxid > zxid
+		if last := max(n.stat.Czxid, n.stat.Mzxid, n.stat.Pzxid); last > zxid && !n.unrecorded && !n.withheld {
+			return fmt.Errorf("%s changed at zxid %#x, but the history has no record of that", path, last)
+		}
+	}
+	return nil
+}
