@@ -51,6 +51,7 @@ const lattice = `
 5 services  internal/ark/transfer  internal/ark/admin  internal/ark/mount
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
 6 support   internal/cli/cliutil  internal/cli/adminport  internal/cli/governor  internal/cli/entrypoint  internal/cli/watchdog
+6 support   internal/cli/adminlookup  internal/cli/historyview
 6 programs  examples/kv  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain  scripts/module-path
 6 programs  scripts/benchmark-chart
 6 judges    internal/sim/history
@@ -93,6 +94,7 @@ may internal/ops/historyapi  internal/ops/adminserver  internal/server  replica/
 may internal/ops/doctor  internal/ops/adminserver  replica/admin
 may internal/ops/cutover  internal/migration/migrate  internal/migration/preflight  internal/zoocfg  internal/ops/adminserver  internal/server
 may internal/ops/console  internal/discovery  internal/ops/locks  internal/ops/doctor  internal/ops/adminserver  internal/server  replica/admin
+may internal/cli/historyview  internal/cli/adminlookup  internal/cli/cliutil
 may internal/cli/zkcli  internal/cli/shell
 may internal/cli/migratecmd  internal/cli/cluster  internal/cli/serve
 may internal/cli/arkcmd  internal/cli/dev

@@ -18,7 +18,8 @@ gopherwood dev
 gopherwood dev --servers 5 --data-dir ./dev-data`,
 	"gopherwood get": `
 gopherwood get /app/config
-gopherwood get /app/config --sync --json --server gw1:2181,gw2:2181`,
+gopherwood get /app/config --sync --json --server gw1:2181,gw2:2181
+gopherwood get /app/config --at 10m`,
 	"gopherwood set": `
 gopherwood set /app/config @config.json
 gopherwood set /app/mode active --version 3`,
@@ -29,8 +30,24 @@ gopherwood create --sequential /jobs/job- payload`,
 	"gopherwood deleteall": `gopherwood deleteall /app`,
 	"gopherwood ls": `
 gopherwood ls /
-gopherwood ls -l -R /app`,
+gopherwood ls -l -R /app
+gopherwood ls /app --at 14:30`,
 	"gopherwood stat": `gopherwood stat /app/config`,
+	"gopherwood history": `
+gopherwood history /app/config
+gopherwood history /app -R --since 1h
+gopherwood history /app -R --follow --json --after 0x1f`,
+	"gopherwood history status": `gopherwood history status`,
+	"gopherwood history purge":  `gopherwood history purge --before now`,
+	"gopherwood diff": `
+gopherwood diff /app --from 10m
+gopherwood diff /app/config --from 14:00 --to 14:30`,
+	"gopherwood undo": `
+# see what was deleted in the last ten minutes, then restore it
+gopherwood undo /app --to 10m
+gopherwood undo /app --to 10m --apply
+# revert a bad configuration push
+gopherwood undo /app/config --to 14:30 --overwrite --apply`,
 	"gopherwood watch": `
 gopherwood watch --recursive --data /app
 gopherwood watch /app/config --exec -- systemctl reload app`,

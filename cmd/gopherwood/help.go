@@ -18,6 +18,7 @@ var sections = map[string][]struct{ title, commands string }{
 	"gopherwood": {
 		{"Servers", "serve dev"},
 		{"Znodes", "get set create delete deleteall ls stat watch multi sync ephemerals quota zkcli"},
+		{"History", "history diff undo"},
 		{"Coordination and service discovery", "lock elect register services"},
 		{"Operations", "status top cluster migrate bench"},
 		{"Security", "acl acl-digest sasl-user whoami"},

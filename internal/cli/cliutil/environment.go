@@ -39,7 +39,7 @@ type Variable struct{ Name, Flag, Text string }
 func Variables() []Variable {
 	return []Variable{
 		{ServerVariable, "server", "Connection string for the client commands. Default: " + DefaultServer + "."},
-		{AdminVariable, "admin", "Admin addresses for cluster, migrate and top. Default: " + DefaultAdmin + "."},
+		{AdminVariable, "admin", "Admin addresses for cluster, migrate and top. Default: " + DefaultAdmin + ". The history commands try them too."},
 		{ArkVariable, "servers", "Metadata servers for the ark commands. Default: 127.0.0.1:" + strconv.Itoa(ArkPort) + "."},
 		{AuthVariable, "auth", "Credentials, as scheme:credentials."},
 		{PasswordVariable, "sasl", "SASL password, if the flag has none."},

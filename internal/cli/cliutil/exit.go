@@ -35,6 +35,7 @@ const (
 	ExitNotLeader  = 9  // cluster: none of the servers that were asked leads
 	ExitRefused    = 10 // cluster: the ensemble refuses it as things stand
 	ExitUnhealthy  = 11 // cluster doctor: something is wrong
+	ExitNoHistory  = 12 // history does not have what was asked for
 )
 
 // ExitCodesHelp ends the help of every command that talks to a server.

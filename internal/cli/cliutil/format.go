@@ -1,7 +1,6 @@
 package cliutil
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -10,8 +9,20 @@ import (
 // Hex formats a zxid or session ID as ZooKeeper does.
 func Hex(v int64) string { return fmt.Sprintf("%#x", uint64(v)) }
 
-// ShellWord is s as one word of a command that somebody copies into a shell.
+// ShellWord is s as one word of a command that somebody copies into a shell. Control characters are spelled out, in the
+// $'...' form.
 func ShellWord(s string) string {
+	if strings.ContainsFunc(s, isControl) {
+		var b strings.Builder
+		for _, c := range []byte(s) {
+			if c < ' ' || c > '~' || c == '\\' || c == '\'' {
+				fmt.Fprintf(&b, `\%03o`, c)
+			} else {
+				b.WriteByte(c)
+			}
+		}
+		return "$'" + b.String() + "'"
+	}
 	plain := func(r rune) bool {
 		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("/._-+:@%,=", r)
 	}
@@ -35,7 +46,11 @@ func Emit(w io.Writer, asJSON bool, v any, text func(w io.Writer) error) error {
 // EmitData is Emit for a node's data, which are printed as they are, like cat does.
 func EmitData(w io.Writer, asJSON bool, v any, text func(w io.Writer) error) error {
 	if asJSON {
-		return json.NewEncoder(w).Encode(v)
+		b, err := JSON(v)
+		if err == nil {
+			_, err = w.Write(append(b, '\n'))
+		}
+		return err
 	}
 	return text(w)
 }

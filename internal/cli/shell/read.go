@@ -30,26 +30,30 @@ func newGetCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			v := struct {
-				Path string `json:"path"`
-				jsonData
-				Stat *jsonStat `json:"stat"`
-			}{path, jsonDataOf(data), jsonStatOf(stat)}
-			return cliutil.EmitData(out, s.json, v, func(w io.Writer) error {
-				if cliutil.IsTerminal(w) {
-					data = append(slices.Clip(data), '\n')
-				}
-				_, err := w.Write(data)
-				return err
-			})
+			return s.printData(out, path, data, stat)
 		}))
 	cmd.Flags().BoolVar(&sync, "sync", false, "first wait until the server has applied all committed writes")
-	return cmd
+	return s.withAt(cmd, s.getAt)
+}
+
+func (s *Shell) printData(out io.Writer, path string, data []byte, stat zk.Stat) error {
+	v := struct {
+		Path string `json:"path"`
+		jsonData
+		Stat *jsonStat `json:"stat"`
+	}{path, jsonDataOf(data), jsonStatOf(stat)}
+	return cliutil.EmitData(out, s.json, v, func(w io.Writer) error {
+		if cliutil.IsTerminal(w) {
+			data = append(slices.Clip(data), '\n')
+		}
+		_, err := w.Write(data)
+		return err
+	})
 }
 
 func newStatCmd() *cobra.Command {
 	s := &Shell{}
-	return s.command("stat PATH", "Print a znode's metadata", "", cobra.ExactArgs(1),
+	cmd := s.command("stat PATH", "Print a znode's metadata", "", cobra.ExactArgs(1),
 		onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
 			stat, ok, err := c.Exists(ctx, path)
 			if err == nil && !ok {
@@ -58,44 +62,57 @@ func newStatCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			v := struct {
-				Path string `json:"path"`
-				*jsonStat
-			}{path, jsonStatOf(stat)}
-			return s.emit(out, v, func(w io.Writer) error { return WriteStat(w, stat) })
+			return s.printStat(out, path, stat)
 		}))
+	return s.withAt(cmd, s.statAt)
+}
+
+func (s *Shell) printStat(out io.Writer, path string, stat zk.Stat) error {
+	v := struct {
+		Path string `json:"path"`
+		*jsonStat
+	}{path, jsonStatOf(stat)}
+	return s.emit(out, v, func(w io.Writer) error { return WriteStat(w, stat) })
+}
+
+type lsFlags struct {
+	*Shell
+	recursive, long bool
 }
 
 func newLsCmd() *cobra.Command {
-	s := &Shell{}
-	var recursive, long bool
-	cmd := s.command("ls [PATH]", "List a znode's children",
+	f := &lsFlags{Shell: &Shell{}}
+	cmd := f.command("ls [PATH]", "List a znode's children",
 		"Names are sorted, one per line. PATH defaults to /. With -R, unreadable subtrees are skipped and reported at the end (exit code 5).",
 		cobra.MaximumNArgs(1), onPath(func(ctx context.Context, c *client.Client, path string, out io.Writer) error {
-			names, err := listing(ctx, c, path, recursive)
+			names, err := listing(ctx, c, path, f.recursive)
 			if err != nil && len(names) == 0 {
 				return err
 			}
 			err = Partly(err)
-			if long {
-				return errors.Join(s.long(ctx, c, out, path, names, recursive), err)
+			if f.long {
+				return errors.Join(f.listLong(ctx, c, out, path, names), err)
 			}
-			v := struct {
-				Path     string   `json:"path"`
-				Children []string `json:"children"`
-			}{path, append([]string{}, names...)}
-			return errors.Join(s.emit(out, v, func(w io.Writer) error {
-				for _, n := range names {
-					if _, err := fmt.Fprintln(w, n); err != nil {
-						return err
-					}
-				}
-				return nil
-			}), err)
+			return errors.Join(f.printNames(out, path, names), err)
 		}))
-	cmd.Flags().BoolVarP(&recursive, "recursive", "R", false, "list the whole subtree, as full paths")
-	cmd.Flags().BoolVarP(&long, "long", "l", false, "show version, size, child count, modification time and ephemeral owner")
-	return cmd
+	cmd.Flags().BoolVarP(&f.recursive, "recursive", "R", false, "list the whole subtree, as full paths")
+	cmd.Flags().BoolVarP(&f.long, "long", "l", false, "show version, size, child count, modification time and ephemeral owner")
+	return f.withAt(cmd, f.listAt)
+}
+
+func (s *Shell) printNames(out io.Writer, path string, names []string) error {
+	v := struct {
+		Path     string   `json:"path"`
+		Children []string `json:"children"`
+	}{path, append([]string{}, names...)}
+	return s.emit(out, v, func(w io.Writer) error {
+		for _, n := range names {
+			if _, err := fmt.Fprintln(w, n); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 func listing(ctx context.Context, c *client.Client, path string, recursive bool) ([]string, error) {
@@ -107,31 +124,41 @@ func listing(ctx context.Context, c *client.Client, path string, recursive bool)
 	return names, err
 }
 
-// long prints a line with metadata for each name.
-func (s *Shell) long(ctx context.Context, c *client.Client, w io.Writer, parent string, names []string, full bool) error {
-	type entry struct {
-		Name string    `json:"name"`
-		Stat *jsonStat `json:"stat"`
-	}
-	entries := []entry{}
+// longEntry is a line of ls -l.
+type longEntry struct {
+	Name string    `json:"name"`
+	Stat *jsonStat `json:"stat"` // nil: not authorized
+}
+
+// listLong prints a line with metadata for each name.
+func (f *lsFlags) listLong(ctx context.Context, c *client.Client, w io.Writer, parent string, names []string) error {
+	entries := []longEntry{}
 	var denied []string
 	for _, n := range names {
 		path := n
-		if !full {
+		if !f.recursive {
 			path = zk.Join(parent, n)
 		}
 		switch stat, ok, err := c.Exists(ctx, path); {
 		case errors.Is(err, zk.ErrNoAuth): // its name is all that may be known
-			entries, denied = append(entries, entry{Name: n}), append(denied, path)
+			entries, denied = append(entries, longEntry{Name: n}), append(denied, path)
 		case err != nil:
 			return err
 		case ok: // or it went meanwhile
-			entries = append(entries, entry{n, jsonStatOf(stat)})
+			entries = append(entries, longEntry{n, jsonStatOf(stat)})
 		}
 	}
-	err := s.emit(w, struct {
-		Path     string  `json:"path"`
-		Children []entry `json:"children"`
+	err := f.printLong(w, parent, entries)
+	if err == nil && len(denied) > 0 {
+		err = &leftOutError{denied}
+	}
+	return err
+}
+
+func (s *Shell) printLong(w io.Writer, parent string, entries []longEntry) error {
+	return s.emit(w, struct {
+		Path     string      `json:"path"`
+		Children []longEntry `json:"children"`
 	}{parent, entries}, func(w io.Writer) error {
 		t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 		fmt.Fprintln(t, "VERSION\tBYTES\tCHILDREN\tCHANGED\tOWNER\tNAME")
@@ -148,10 +175,6 @@ func (s *Shell) long(ctx context.Context, c *client.Client, w io.Writer, parent 
 		}
 		return t.Flush()
 	})
-	if err == nil && len(denied) > 0 {
-		err = &leftOutError{denied}
-	}
-	return err
 }
 
 func newWhoAmICmd() *cobra.Command {

@@ -29,7 +29,7 @@ func Commands() []*cobra.Command {
 	return []*cobra.Command{
 		newGetCmd(), newSetCmd(), newLsCmd(), newCreateCmd(), newDeleteCmd(), newDeleteAllCmd(), newStatCmd(), newWatchCmd(),
 		newACLCmd(), newSyncCmd(), newMultiCmd(), newWhoAmICmd(), newEphemeralsCmd(), newQuotaCmd(), newStatusCmd(), newTopCmd(),
-		newLockCmd(), newElectCmd(), newRegisterCmd(), newServicesCmd(),
+		newLockCmd(), newElectCmd(), newRegisterCmd(), newServicesCmd(), newHistoryCmd(), newDiffCmd(), newUndoCmd(),
 	}
 }
 

@@ -1,0 +1,193 @@
+package adminlookup
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"gopherwood/client"
+	"gopherwood/internal/historywire"
+	"gopherwood/replica/admin"
+)
+
+// target is an address to try: a client port or an admin port.
+type target struct {
+	client, url string
+	seed        int    // its place among the addresses that the caller gave, from 1; 0: a server has named it
+	server      uint64 // the member that it should be, if a server has named it
+	likelyPort  int    // the admin port of that server
+}
+
+// result is what a target has turned out to be.
+type result struct {
+	target
+	found     string        // URL of the admin port that was tried
+	port      int           // its number
+	status    *admin.Status // nil: it is no admin port
+	confirmed bool          // it has history, and belongs to the ensemble that is meant
+	err       error         // nil if confirmed
+}
+
+// rank puts the caller's addresses first, in their order.
+func (r *result) rank() int { return cmp.Or(r.seed, maxProbes+1) }
+
+func (r *result) reason() error {
+	switch {
+	case r.client == "":
+		return fmt.Errorf("%s: %w", r.url, r.err)
+	case r.found == "" || errors.Is(r.err, ErrOlder):
+		return fmt.Errorf("%s: %w", r.client, r.err)
+	}
+	return fmt.Errorf("%s, tried for %s: %w", r.found, r.client, r.err)
+}
+
+func (o *Options) probe(ctx context.Context, t target) *result {
+	r := &result{target: t, found: t.url}
+	switch {
+	case strings.Contains(t.url, "://"):
+		r.status, r.err = o.status(ctx, t.url)
+	case t.url != "":
+		r.found, r.status, r.err = o.eitherScheme(ctx, t.url)
+	default:
+		if r.port, r.err = o.adminPort(ctx, t); r.err == nil {
+			host, _, _ := net.SplitHostPort(t.client) // it is well-formed
+			r.found, r.status, r.err = o.eitherScheme(ctx, net.JoinHostPort(host, strconv.Itoa(r.port)))
+		}
+	}
+	if r.err == nil {
+		r.err = o.confirm(ctx, r.found)
+	}
+	r.confirmed = r.err == nil
+	return r
+}
+
+// adminPort asks a client port for the number.
+func (o *Options) adminPort(ctx context.Context, t target) (int, error) {
+	text, err := o.word(ctx, t.client, "mntr")
+	if _, rest, ok := strings.Cut(text, "zk_admin_port\t"); ok {
+		number, _, _ := strings.Cut(rest, "\n")
+		if port, err := strconv.Atoi(number); err == nil && port > 0 {
+			return port, nil
+		}
+		return 0, errors.New("its admin port is disabled")
+	}
+	if err == nil {
+		text, err = o.word(ctx, t.client, "srvr") // it cannot be disabled
+	}
+	switch {
+	case strings.HasPrefix(text, "Zookeeper version:") && !strings.Contains(text, "-gopherwood-"):
+		return 0, ErrZooKeeper
+	case t.likelyPort != 0: // members are usually configured alike, and this one may take clients only with, or without, TLS
+		return t.likelyPort, nil
+	case err != nil:
+		return 0, innermost(err)
+	case !strings.Contains(text, "-gopherwood-"):
+		return 0, errors.New("it is not serving")
+	case o.DefaultPort == 0:
+		return 0, errors.New("it has the four-letter word mntr disabled")
+	}
+	return o.DefaultPort, nil
+}
+
+func (o *Options) word(ctx context.Context, addr, word string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	if o.TLS != nil {
+		return client.FourLetterWordTLS(ctx, addr, word, o.TLS)
+	}
+	return client.FourLetterWord(ctx, addr, word)
+}
+
+// eitherScheme tries the scheme that goes with the client port, and the other if the admin port turns out to want it.
+func (o *Options) eitherScheme(ctx context.Context, addr string) (found string, s *admin.Status, err error) {
+	plain, secure := "http://"+addr, "https://"+addr
+	if o.TLS == nil {
+		if s, err = o.status(ctx, plain); !wantsHTTPS(err) {
+			return plain, s, err
+		}
+	}
+	if s, err = o.status(ctx, secure); !errors.Is(err, http.ErrSchemeMismatch) {
+		return secure, s, err
+	}
+	if host, _, _ := net.SplitHostPort(addr); o.NeedTLS && host != "localhost" && !net.ParseIP(host).IsLoopback() {
+		return plain, nil, errors.New("it has no TLS, which would expose the password; to accept that, write http:// in --admin")
+	}
+	s, err = o.status(ctx, plain)
+	return plain, s, err
+}
+
+func wantsHTTPS(err error) bool {
+	e, ok := errors.AsType[*admin.Error](err)
+	return ok && e.Status == http.StatusBadRequest
+}
+
+func (o *Options) status(ctx context.Context, base string) (*admin.Status, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	s, err := (&admin.Client{Addr: base, HTTP: o.HTTP}).Status(ctx)
+	refusal, refused := errors.AsType[*admin.Error](err)
+	_, unreachable := errors.AsType[*url.Error](err)
+	switch {
+	case unreachable:
+		return nil, innermost(err)
+	case refused && refusal.Status != http.StatusNotFound:
+		return nil, refusal
+	case err != nil || s.RaftID == "":
+		return nil, errors.New("it is not the admin port of a Gopherwood server")
+	case s.Ensemble == "":
+		return nil, errors.New("it has not joined an ensemble yet")
+	}
+	return s, nil
+}
+
+// confirm checks that the port's ensemble has the session.
+func (o *Options) confirm(ctx context.Context, base string) error {
+	if o.Session == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, o.Timeout)
+	defer cancel()
+	u := strings.TrimSuffix(base, "/") + historywire.PathSession + "?" + historywire.SessionValues(o.Session).Encode()
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u, nil)
+	if err != nil {
+		return err
+	}
+	resp, err := o.HTTP.Do(req)
+	if err != nil {
+		return innermost(err)
+	}
+	defer resp.Body.Close()
+	var answer struct {
+		historywire.Session
+		Error string `json:"error"`
+	}
+	err = json.NewDecoder(io.LimitReader(resp.Body, maxAnswerBytes)).Decode(&answer)
+	switch {
+	case resp.StatusCode == http.StatusNotFound:
+		return ErrOlder
+	case resp.StatusCode != http.StatusOK || err != nil:
+		return &admin.Error{Status: resp.StatusCode, Text: cmp.Or(answer.Error, "unexpected response: "+resp.Status)}
+	case !answer.Known:
+		return ErrForeign
+	}
+	return nil
+}
+
+// innermost drops the method and the URL from a network error, since the caller names the address.
+func innermost(err error) error {
+	if e, ok := errors.AsType[*net.OpError](err); ok {
+		return &net.OpError{Op: e.Op, Err: e.Err}
+	}
+	if e, ok := errors.AsType[*url.Error](err); ok {
+		return e.Err
+	}
+	return err
+}

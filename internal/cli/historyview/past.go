@@ -1,0 +1,84 @@
+package historyview
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"gopherwood/client"
+	"gopherwood/history"
+	"gopherwood/history/change"
+	"gopherwood/zk"
+)
+
+// Past reads the tree as of one zxid, with the user's paths.
+type Past struct {
+	view *View
+	at   *history.View
+}
+
+// At returns the tree as of m. The view needs a session.
+func (v *View) At(ctx context.Context, m change.Moment) (*Past, error) {
+	at, err := v.history.At(ctx, v.conn, m)
+	return &Past{v, at}, err
+}
+
+// Get returns a znode's data and Stat.
+func (p *Past) Get(ctx context.Context, path string) ([]byte, zk.Stat, error) {
+	data, stat, err := p.at.Get(ctx, p.view.whole(path))
+	return data, stat, p.explain("get", path, err)
+}
+
+// Stat returns a znode's Stat.
+func (p *Past) Stat(ctx context.Context, path string) (zk.Stat, error) {
+	stat, err := p.at.Stat(ctx, p.view.whole(path))
+	return stat, p.explain("stat", path, err)
+}
+
+// Entry is a line of a listing.
+type Entry struct {
+	Name     string // a path in a recursive listing
+	Stat     zk.Stat
+	Withheld bool // Stat is unknown, and so are the descendants
+}
+
+// Names returns the sorted names of a znode's children.
+func (p *Past) Names(ctx context.Context, path string) ([]string, error) {
+	names, _, err := p.at.Children(ctx, p.view.whole(path))
+	return names, p.explain("ls", path, err)
+}
+
+// List returns a znode's children, or the znode and all its descendants, sorted by name.
+func (p *Past) List(ctx context.Context, path string, recursive bool) ([]Entry, error) {
+	top := p.view.whole(path)
+	all, err := p.at.Subtree(ctx, top)
+	if err == nil && len(all) > 0 && errors.Is(all[0].Err, history.ErrWithheld) {
+		err = all[0].Err
+	}
+	if err != nil {
+		return nil, p.explain("ls", path, err)
+	}
+	var entries []Entry
+	for _, e := range all {
+		entry := Entry{p.view.local(e.Path), e.Stat, errors.Is(e.Err, history.ErrWithheld)}
+		if !recursive {
+			if e.Path == top || zk.Parent(e.Path) != top {
+				continue
+			}
+			entry.Name = zk.Base(e.Path)
+		}
+		entries = append(entries, entry)
+	}
+	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
+	return entries, nil
+}
+
+// explain names the user's path and the zxid if the znode did not exist.
+func (p *Past) explain(op, path string, err error) error {
+	if errors.Is(err, zk.ErrNoNode) {
+		return fmt.Errorf("%w at zxid %#x", &client.Error{Op: op, Path: path, Cause: zk.ErrNoNode}, p.at.Zxid())
+	}
+	return err
+}

@@ -1,0 +1,202 @@
+package historyview
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"text/tabwriter"
+
+	"gopherwood/history"
+	"gopherwood/history/change"
+	"gopherwood/internal/cli/cliutil"
+)
+
+// writePlan prints a bounded summary.
+func (r *undoReport) writePlan(w io.Writer) error {
+	p := r.plan
+	subject := cliutil.Printable(r.undo.Path)
+	if r.undo.Session != 0 {
+		subject = fmt.Sprintf("what session %s changed in %s", cliutil.Hex(r.undo.Session), subject)
+	}
+	fmt.Fprintf(w, "Plan to return %s to zxid %#x: %s\n", subject, p.To, stepTotals(p.Steps))
+	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
+	writeSome(t, p.Steps, maxListed, func(s history.Step) string {
+		return fmt.Sprintf("%s\t%s\t%s", s.Action, r.printable(s.Path), r.stepText(s))
+	})
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	r.writeSkipped(w)
+	if len(p.LostCounters) > 0 {
+		fmt.Fprintln(w, "--plain cannot restore these sequence counters, so sequential names may repeat or collide:")
+		writeSome(w, p.LostCounters, maxListedSkips, func(c history.Counter) string { return fmt.Sprintf("%s (was %d)", r.printable(c.Path), c.Sequence) })
+	}
+	if p.Withheld > 0 {
+		fmt.Fprintln(w, withheld{changes: p.Withheld}.String()+" Those changes are not undone.")
+	}
+	if text := reviveTexts[p.Revive]; text != "" {
+		fmt.Fprintln(w, text[1:])
+	}
+	return nil
+}
+
+func (r *undoReport) printable(path string) string { return cliutil.Printable(r.local(path)) }
+
+// writeSkipped groups the skipped znodes by reason.
+func (r *undoReport) writeSkipped(w io.Writer) {
+	var reasons []history.Reason
+	paths := map[history.Reason][]string{}
+	for _, s := range r.plan.Skipped {
+		if paths[s.Reason] == nil {
+			reasons = append(reasons, s.Reason)
+		}
+		paths[s.Reason] = append(paths[s.Reason], s.Path)
+	}
+	for _, reason := range reasons {
+		fmt.Fprintf(w, "Skipping %s: %s\n", count(len(paths[reason]), "znode"), reason.Explain())
+		writeSome(w, paths[reason], maxListedSkips, r.printable)
+	}
+}
+
+// writeSome writes an indented line for each of the first items.
+func writeSome[T any](w io.Writer, items []T, limit int, line func(T) string) {
+	for i, item := range items {
+		if i == limit && len(items) > limit+1 {
+			fmt.Fprintf(w, "  ... and %d more (--json lists all)\n", len(items)-limit)
+			return
+		}
+		fmt.Fprintln(w, "  "+line(item))
+	}
+}
+
+// stepTotals is like "recreate 3 znodes, overwrite 1 value".
+func stepTotals(steps []history.Step) string {
+	totals := map[change.Action]int{}
+	for _, s := range steps {
+		totals[s.Action]++
+	}
+	var parts []string
+	for _, kind := range []struct {
+		action     change.Action
+		verb, noun string
+	}{
+		{change.ActionCreate, "recreate", "znode"}, {change.ActionSetData, "overwrite", "value"}, {change.ActionSetACL, "overwrite", "ACL"},
+		{change.ActionDelete, "delete", "znode"}, {change.ActionSetSequence, "raise", "sequence counter"},
+	} {
+		if n := totals[kind.action]; n > 0 {
+			parts = append(parts, kind.verb+" "+count(n, kind.noun))
+		}
+	}
+	if parts == nil {
+		return "nothing to do"
+	}
+	return strings.Join(parts, ", ")
+}
+
+func (v *View) stepText(s history.Step) string {
+	switch s.Action {
+	case change.ActionSetData:
+		return valueText(s.Current) + " -> " + valueText(s.Target)
+	case change.ActionSetACL:
+		return cliutil.Printable(v.cfg.ACLText(s.Current.ACL) + " -> " + v.cfg.ACLText(s.Target.ACL))
+	case change.ActionDelete:
+		return "is " + valueText(s.Current)
+	case change.ActionSetSequence:
+		return fmt.Sprintf("counter %d", s.Target.Sequence)
+	}
+	return valueText(s.Target)
+}
+
+// writeResult follows the plan.
+func (r *undoReport) writeResult(w io.Writer) error {
+	steps := len(r.plan.Steps)
+	u := r.undo
+	u.Plain = u.Plain || r.plan.Revive == change.ReviveMigrating
+	switch {
+	case steps == 0 || u.Apply && r.result == nil:
+		return nil
+	case !u.Apply:
+		fmt.Fprintln(w, "Nothing was changed. To apply this plan:")
+	case r.result.Done == steps:
+		_, err := fmt.Fprintf(w, "Applied %s.\n", count(steps, "step"))
+		return err
+	default:
+		fmt.Fprintf(w, "Applied %d of %s; %d failed.\n", r.result.Done, count(steps, "step"), len(r.result.Failed))
+		writeSome(w, r.result.Failed, maxListed, func(f history.Failure) string {
+			return fmt.Sprintf("%s %s: %s", f.Action, r.printable(f.Path), cliutil.Explain(f.Err))
+		})
+		fmt.Fprintln(w, "It is safe to repeat the undo:")
+	}
+	r.suggest(w, r.undoCommand(u, r.plan.To))
+	return nil
+}
+
+// planJSON is the whole plan, and its result if it was applied.
+type planJSON struct {
+	Path         string        `json:"path"`
+	Ensemble     string        `json:"ensemble"`
+	To           change.Hex    `json:"to"`
+	Through      change.Hex    `json:"through"`
+	RaisesLevel  bool          `json:"raisesLevel"`
+	NeedsPlain   bool          `json:"needsPlain,omitempty"`
+	Steps        []stepJSON    `json:"steps"`
+	Skipped      []skipJSON    `json:"skipped"`
+	LostCounters []counterJSON `json:"lostCounters,omitempty"`
+	Withheld     int           `json:"withheld"`
+	Result       *resultJSON   `json:"result,omitempty"`
+}
+
+type stepJSON struct {
+	Action  change.Action `json:"action"`
+	Path    string        `json:"path"`
+	Current *change.Node  `json:"current,omitempty"`
+	Target  *change.Node  `json:"target,omitempty"`
+}
+
+type skipJSON struct {
+	Path   string         `json:"path"`
+	Reason history.Reason `json:"reason"`
+	Lost   bool           `json:"lost,omitempty"`
+}
+
+type counterJSON struct {
+	Path     string `json:"path"`
+	Sequence int32  `json:"sequence"`
+}
+
+type resultJSON struct {
+	Done   int           `json:"done"`
+	Failed []failureJSON `json:"failed"`
+}
+
+type failureJSON struct {
+	Action change.Action `json:"action"`
+	Path   string        `json:"path"`
+	Error  string        `json:"error"`
+}
+
+func (r *undoReport) json() planJSON {
+	p := r.plan
+	j := planJSON{
+		Path: r.undo.Path, Ensemble: p.Ensemble, To: change.Hex(p.To), Through: change.Hex(p.Through), Withheld: p.Withheld,
+		RaisesLevel: r.raisesLevel(), NeedsPlain: p.Revive == change.ReviveMigrating,
+		Steps:        mapped(p.Steps, func(s history.Step) stepJSON { return stepJSON{s.Action, r.local(s.Path), s.Current, s.Target} }),
+		Skipped:      mapped(p.Skipped, func(s history.Skip) skipJSON { return skipJSON{r.local(s.Path), s.Reason, isLost(s.Reason)} }),
+		LostCounters: mapped(p.LostCounters, func(c history.Counter) counterJSON { return counterJSON{r.local(c.Path), c.Sequence} }),
+	}
+	if r.result != nil {
+		j.Result = &resultJSON{r.result.Done, mapped(r.result.Failed, func(f history.Failure) failureJSON {
+			return failureJSON{f.Action, r.local(f.Path), cliutil.Explain(f.Err)}
+		})}
+	}
+	return j
+}
+
+// mapped never returns nil, so that JSON shows [].
+func mapped[From, To any](from []From, convert func(From) To) []To {
+	to := make([]To, len(from))
+	for i, v := range from {
+		to[i] = convert(v)
+	}
+	return to
+}

@@ -1,0 +1,166 @@
+package historyview
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"gopherwood/history"
+	"gopherwood/history/change"
+	"gopherwood/internal/cli/cliutil"
+)
+
+// Undo is what the command undo was told.
+type Undo struct {
+	Path      string
+	To        change.Moment
+	Session   int64
+	Overwrite bool
+	Plain     bool
+	Archive   string // the directory of Config.History.Archive, for suggested commands
+	Apply     bool
+}
+
+// levelWarning is shown wherever the next undo would raise the feature level.
+const levelWarning = "Warning: the first undo raises the ensemble's feature level, after which no server can be downgraded to a version\n" +
+	"without undo. --plain avoids that, but does not restore sequence counters and versions."
+
+// undoCommand is the command that applies u. It names a zxid, since "10m" means something else each time.
+func (v *View) undoCommand(u Undo, to int64) string {
+	args := []string{"undo", u.Path, "--to", cliutil.Hex(to)}
+	if u.Session != 0 {
+		args = append(args, "--session", cliutil.Hex(u.Session))
+	}
+	if u.Overwrite {
+		args = append(args, "--overwrite")
+	}
+	if u.Plain {
+		args = append(args, "--plain")
+	}
+	if u.Archive != "" {
+		args = append(args, "--archive", u.Archive)
+	}
+	return v.command(append(args, "--apply")...)
+}
+
+// Undo prints the plan, and applies it if u says so. It then fails unless everything was restored.
+func (v *View) Undo(ctx context.Context, u Undo) error {
+	plan, err := v.history.PlanUndo(ctx, history.UndoOptions{Path: v.whole(u.Path), To: u.To, Session: u.Session, Overwrite: u.Overwrite, Plain: u.Plain})
+	if err != nil {
+		return err
+	}
+	r := &undoReport{View: v, undo: u, plan: plan}
+	if !v.cfg.JSON {
+		if err := cliutil.Emit(v.cfg.Out, false, nil, r.writePlan); err != nil {
+			return err
+		}
+	}
+	if u.Apply {
+		err = r.apply(ctx)
+	}
+	if v.cfg.JSON {
+		return errors.Join(err, cliutil.Emit(v.cfg.Out, true, r.json(), nil))
+	}
+	return errors.Join(err, cliutil.Emit(v.cfg.Out, false, nil, r.writeResult))
+}
+
+// undoReport is a plan and what became of it.
+type undoReport struct {
+	*View
+	undo   Undo
+	plan   *history.Plan
+	result *history.Result // nil: it was not applied
+}
+
+func (r *undoReport) raisesLevel() bool { return r.plan.Revive == change.ReviveNeedsLevel }
+
+func (r *undoReport) apply(ctx context.Context) error {
+	if r.raisesLevel() {
+		if r.cfg.JSON { // else the plan has just said it
+			fmt.Fprintln(r.cfg.Err, levelWarning)
+		}
+		if r.cfg.Confirm != nil && !r.cfg.Confirm(ctx, "Raise the feature level?") {
+			return &cliutil.CodeError{Code: cliutil.ExitRefused, Err: errors.New("not confirmed; nothing was changed")}
+		}
+	}
+	p := &progress{w: r.cfg.Err, terminal: cliutil.IsTerminal(r.cfg.Err), last: time.Now()}
+	r.onRetry = p.retrying
+	result, err := r.history.Apply(ctx, r.plan, history.ApplyOptions{RaiseLevel: r.raisesLevel(), Conn: r.conn, Progress: p.advance})
+	p.clear()
+	if result.Done == 0 && exitCode(err) == cliutil.ExitRefused {
+		return err
+	}
+	r.result = &result
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return errors.New("interrupted; the undo is incomplete")
+	case err != nil:
+		return fmt.Errorf("the undo is incomplete: %w", err)
+	}
+	return r.incomplete()
+}
+
+// incomplete says what should have been restored and was not; nil if there is nothing.
+func (r *undoReport) incomplete() error {
+	lost := 0
+	for _, s := range r.plan.Skipped {
+		if isLost(s.Reason) {
+			lost++
+		}
+	}
+	switch failed := r.result.Failed; {
+	case len(failed) > 0:
+		return fmt.Errorf("the undo is incomplete: %s failed, first %s %q: %w", count(len(failed), "step"), failed[0].Action, r.local(failed[0].Path), failed[0].Err)
+	case r.plan.Withheld > 0:
+		return fmt.Errorf("the undo is incomplete: %s could not be undone: %w", count(r.plan.Withheld, "change"), history.ErrWithheld)
+	case lost > 0:
+		return fmt.Errorf("the undo is incomplete: %s could not be restored; the plan says why", count(lost, "znode"))
+	}
+	return nil
+}
+
+// isLost tells a znode that cannot be restored from one that an undo leaves alone by design.
+func isLost(r history.Reason) bool {
+	return !slices.Contains([]history.Reason{"differs", "created", "consumed", "ephemeral", "hasChildren"}, r)
+}
+
+// progress shows how far an undo is: in place on a terminal, and otherwise as an occasional line.
+type progress struct {
+	w        io.Writer
+	terminal bool
+	last     time.Time // of the last line
+	drawn    bool      // the cursor is on an unfinished line
+	failing  bool      // a failure was shown, and no batch has succeeded since
+}
+
+func (p *progress) advance(finished, total int) {
+	p.failing = false
+	text := fmt.Sprintf("Applying: %d of %s (%d%%)", finished, count(total, "step"), 100*finished/max(1, total))
+	switch {
+	case p.terminal:
+		p.clear()
+		p.drawn = true
+		fmt.Fprint(p.w, text)
+	case time.Since(p.last) >= progressInterval:
+		p.last = time.Now()
+		fmt.Fprintln(p.w, text)
+	}
+}
+
+func (p *progress) retrying(err error) {
+	if !p.failing {
+		p.failing = true
+		p.clear()
+		fmt.Fprintln(p.w, "Retrying: "+cliutil.Explain(err))
+	}
+}
+
+func (p *progress) clear() {
+	if p.drawn {
+		p.drawn = false
+		fmt.Fprint(p.w, "\r\x1b[K")
+	}
+}

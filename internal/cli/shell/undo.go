@@ -1,0 +1,54 @@
+package shell
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/cli/historyview"
+)
+
+const undoHelp = `Without --apply it only prints the plan. It recreates deleted znodes with their data, ACLs, versions and sequence
+counters. Existing znodes stay as they are unless you add --overwrite. Ephemeral znodes never return.
+
+An undo consists of ordinary transactions: sessions continue, watches fire, and ACLs and quotas apply. It is not
+atomic, and can be interrupted and repeated. With --apply it fails if anything could not be restored.
+
+The first undo raises the ensemble's feature level, which rules out a downgrade; on a terminal it asks first. --plain
+avoids that, and works with mixed versions and during a migration.`
+
+func newUndoCmd() *cobra.Command {
+	h := &historyShell{Shell: &Shell{}, needsSession: true}
+	var u historyview.Undo
+	var to momentFlag
+	var session string
+	cmd := h.command("undo PATH --to POINT", "Return a subtree to an earlier state", undoHelp+"\n\n"+momentHelp,
+		cobra.ExactArgs(1), func(args []string) (do viewAction, err error) {
+			if to.moment == nil {
+				return nil, cliutil.Usagef(`undo needs --to with a zxid or a time; "gopherwood history PATH" prints the command for a deletion`)
+			}
+			u.Path, u.To = args[0], *to.moment
+			if u.Session, err = parseSession(session); err != nil {
+				return nil, err
+			}
+			return func(ctx context.Context, v *historyview.View) error { return v.Undo(ctx, u) }, checkPath(u.Path)
+		})
+	f := cmd.Flags()
+	f.Var(&to, "to", "the zxid or time to return to")
+	f.StringVar(&session, "session", "", "undo only what the session with this `ID` did")
+	f.BoolVar(&u.Overwrite, "overwrite", false, "also revert existing znodes, and delete those created since")
+	f.BoolVar(&u.Plain, "plain", false, "use only ZooKeeper's operations, which cannot restore sequence counters and versions")
+	f.BoolVar(&u.Apply, "apply", false, "carry out the plan")
+	return cmd
+}
+
+// parseSession returns 0 for "".
+func parseSession(text string) (int64, error) {
+	id, err := strconv.ParseUint(text, 0, 64)
+	if text != "" && (err != nil || id == 0) {
+		return 0, cliutil.Usagef("--session %q is not a session ID; write it as history prints it, such as 0x1000a2b3c4d0001", text)
+	}
+	return int64(id), nil
+}
