@@ -40,6 +40,14 @@ const (
 	OpError                OpCode = -1
 )
 
+// The operation codes that ClickHouse Keeper adds. A server accepts them only with keeperExtensions=true.
+const (
+	OpFilteredList      OpCode = 500
+	OpCheckNotExists    OpCode = 501
+	OpCreateIfNotExists OpCode = 502
+	OpRemoveRecursive   OpCode = 503
+)
+
 // The xids that are not a client's own count (ClientCnxn).
 const (
 	XidNotification int32 = -1

@@ -24,7 +24,7 @@ func (s *Server) auditWrite(c replica.Command, cmd *tree.Command, res *tree.Resu
 		e.IP = cmd.Auth[0].ID
 	}
 	switch {
-	case cmd.Kind == tree.KindWrite:
+	case cmd.Kind == tree.KindWrite && len(res.Ops) == 0:
 		if res.Code != zk.OK {
 			e.Result = audit.Failure
 		}
@@ -34,7 +34,14 @@ func (s *Server) auditWrite(c replica.Command, cmd *tree.Command, res *tree.Resu
 		s.cfg.Audit.Add(&e)
 	default:
 		for i := range cmd.Ops {
-			s.auditOp(e, &cmd.Ops[i], res.Ops[i].Path)
+			switch o := &res.Ops[i]; {
+			case cmd.Ops[i].Code == zk.OpRemoveRecursive:
+				for _, path := range o.Removed {
+					s.auditOp(e, &tree.Op{Code: zk.OpDelete, Path: path}, "")
+				}
+			case !o.Existed:
+				s.auditOp(e, &cmd.Ops[i], o.Path)
+			}
 		}
 	}
 }
@@ -51,7 +58,7 @@ func (s *Server) auditAsked(res *tree.Result) {
 func (s *Server) auditOp(e audit.Event, o *tree.Op, made string) {
 	e.Znode = o.Path
 	switch o.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL:
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists:
 		e.Operation = audit.OpCreate
 		if o.Mode.IsValid() {
 			e.ZnodeType = strings.ToLower(o.Mode.String())
@@ -59,7 +66,7 @@ func (s *Server) auditOp(e audit.Event, o *tree.Op, made string) {
 		if made != "" && e.Result == audit.Success {
 			e.Znode = made
 		}
-	case zk.OpDelete:
+	case zk.OpDelete, zk.OpRemoveRecursive:
 		e.Operation = audit.OpDelete
 	case zk.OpSetData:
 		e.Operation = audit.OpSetData

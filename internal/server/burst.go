@@ -76,7 +76,7 @@ func (r *run) all() (want int, err error) {
 func (r *run) request(frame []byte) error {
 	d := wire.NewDecoder(frame)
 	var h wire.RequestHeader
-	h.Decode(&d)
+	r.c.xids.decode(&d, &h)
 	if err := d.Err(); err != nil {
 		return &badRequest{"it sent a request without a header", err}
 	}
@@ -99,6 +99,12 @@ func (r *run) request(frame []byte) error {
 			r.turnAway(&h)
 			return nil
 		}
+	}
+	if c.dialect == dialectUndecided && class != classAuth && h.Type != zk.OpPing {
+		c.srv.keeper.greet(r, h.Type, body)
+	}
+	if class == classUnknown {
+		class = c.srv.keeper.classOf(r, h.Type)
 	}
 	if c.readOnly && (class == classWrite || class == classSync || class == classReconfig) {
 		return r.refuseWrite(&h)
@@ -150,7 +156,7 @@ func (r *run) read(h *wire.RequestHeader, body []byte) error {
 	}
 	out := c.outLocked()
 	before := len(out.b)
-	out.b = c.execute(out.b, h.Type, h.Xid, body, c.auth)
+	out.b = c.execute(out.b, h.Type, c.xids.of(h), body, c.auth)
 	r.size.Add(int64(len(out.b) - before))
 	if c.looked > 0 {
 		path, _ := requestPath(h.Type, body)
@@ -345,7 +351,8 @@ func (r *run) sync(h *wire.RequestHeader, body []byte) error {
 // looksAtTree says whether a read shows what others have written.
 func looksAtTree(op zk.OpCode) bool {
 	switch op {
-	case zk.OpExists, zk.OpGetData, zk.OpGetACL, zk.OpGetChildren, zk.OpGetChildren2, zk.OpMultiRead, zk.OpGetEphemerals, zk.OpGetAllChildrenNumber:
+	case zk.OpExists, zk.OpGetData, zk.OpGetACL, zk.OpGetChildren, zk.OpGetChildren2, zk.OpMultiRead, zk.OpGetEphemerals, zk.OpGetAllChildrenNumber,
+		zk.OpFilteredList, zk.OpCheckNotExists:
 		return true
 	}
 	return false

@@ -95,6 +95,9 @@ type Config struct {
 	Journal        *journal.Journal // records the history; nil: none. The caller closes it after the server
 	HistoryExclude []string         // subtrees whose data it does not get
 
+	// KeeperExtensions offers ClickHouse Keeper's feature flags 0 to 4 and 64-bit xids (keeperExtensions).
+	KeeperExtensions bool
+
 	// EnforceQuota makes the writes of this server's clients fail that would exceed a hard quota (enforceQuota).
 	EnforceQuota bool
 

@@ -63,6 +63,9 @@ type conn struct {
 	readOnly      bool // the server has no majority: reads alone
 	bornReadOnly  bool // and its session is known here only
 
+	xids    xids
+	dialect dialect // written by the reader before it executes or queues a request
+
 	// atomic
 	heard   atomic.Bool  // since the last report to the leader
 	movedNs atomic.Int64 // now() when another server took the session over; 0: none did

@@ -28,9 +28,10 @@ type asker struct {
 	session int64
 	local   bool
 	auth    []zk.ID
+	keeper  bool // its multis may have Keeper's operations
 }
 
-func (c *conn) asker() asker { return asker{c.session, c.local, c.auth} }
+func (c *conn) asker() asker { return asker{c.session, c.local, c.auth, c.srv.keeper.active.Load()} }
 
 // command is the bytes of the command that a request asks for; they last until the next call.
 func (e *encoder) command(cfg *Config, who asker, op zk.OpCode, body []byte) ([]byte, error) {
@@ -45,7 +46,7 @@ func (e *encoder) command(cfg *Config, who asker, op zk.OpCode, body []byte) ([]
 		cmd.Kind = tree.KindCloseSession
 	case zk.OpMulti:
 		cmd.Kind = tree.KindMulti
-		if err := e.members(&d); err != nil {
+		if err := e.members(&d, who.keeper); err != nil {
 			return nil, err
 		}
 	default:
@@ -65,14 +66,14 @@ func (e *encoder) command(cfg *Config, who asker, op zk.OpCode, body []byte) ([]
 func (e *encoder) one(d *wire.Decoder, op zk.OpCode) {
 	o := tree.Op{Code: op}
 	switch op {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL:
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists:
 		r := &e.create
 		r.Path, r.Data, r.ACL, r.Flags = d.String(), d.Buffer(), d.ACLs(r.ACL), zk.CreateMode(d.Int32())
 		if op == zk.OpCreateTTL {
 			o.TTL = d.Int64()
 		}
 		o.Path, o.Data, o.ACL, o.Mode = r.Path, r.Data, r.ACL, r.Flags
-	case zk.OpDelete:
+	case zk.OpDelete, zk.OpRemoveRecursive:
 		o.Path, o.Version = d.String(), d.Int32()
 	case zk.OpSetData:
 		o.Path, o.Data, o.Version = d.String(), d.Buffer(), d.Int32()
@@ -84,8 +85,8 @@ func (e *encoder) one(d *wire.Decoder, op zk.OpCode) {
 }
 
 // members decodes a multi.
-func (e *encoder) members(d *wire.Decoder) error {
-	e.multi.Decode(d)
+func (e *encoder) members(d *wire.Decoder, keeper bool) error {
+	decodeMulti(&e.multi, d, keeper)
 	if len(e.multi.Ops) > tree.MaxOps {
 		return errTooManyOps
 	}
@@ -101,6 +102,15 @@ func (e *encoder) members(d *wire.Decoder) error {
 		e.cmd.Ops = append(e.cmd.Ops, o)
 	}
 	return nil
+}
+
+// decodeMulti reads a multi or multiRead, with or without Keeper's operations.
+func decodeMulti(r *wire.MultiRequest, d *wire.Decoder, keeper bool) {
+	if keeper {
+		r.DecodeKeeper(d)
+	} else {
+		r.Decode(d)
+	}
 }
 
 // unreadable is a mode that there is not. A member that ZooKeeper cannot read makes it answer a multi with
@@ -122,13 +132,11 @@ func (c *conn) answerWrite(r *request, res *tree.Result) bool {
 	}
 	out := c.outLocked()
 	before := len(out.b)
-	h := wire.ReplyHeader{Xid: r.xid, Zxid: res.Zxid, Err: res.Code}
+	b, mark := c.xids.beginReply(out.b, r.xid, res.Zxid, res.Code)
 	if res.Code == zk.OK {
-		b, mark := wire.BeginFrame(out.b)
-		out.b = endFrame(appendResult(h.Append(b), r.op, res), mark)
-	} else {
-		out.b = wire.AppendHeaderFrame(out.b, &h)
+		b = appendResult(b, r.op, res)
 	}
+	out.b = endFrame(b, mark)
 	c.srv.loop.reply.Add(int64(len(out.b) - before))
 	switch {
 	case r.op == zk.OpCloseSession: // its reader reads no further, and waits for the reply to be sent
@@ -142,7 +150,7 @@ func (c *conn) answerWrite(r *request, res *tree.Result) bool {
 // appendResult appends the record of a write that succeeded.
 func appendResult(b []byte, op zk.OpCode, res *tree.Result) []byte {
 	switch op {
-	case zk.OpCreate:
+	case zk.OpCreate, zk.OpCreateIfNotExists:
 		return wire.AppendString(b, res.Path)
 	case zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL:
 		return wire.AppendStat(wire.AppendString(b, res.Path), &res.Stat)

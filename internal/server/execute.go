@@ -9,20 +9,20 @@ import (
 // execute appends the reply to a read. The caller holds the tree's lock, for reading or writing, and the connection's
 // mu. Because the reply is appended, and the watch left, before the lock is let go, an event is never queued before the
 // reply that left its watch, nor after a read that shows what it tells of.
-func (c *conn) execute(b []byte, op zk.OpCode, xid int32, body []byte, auth []zk.ID) []byte {
-	h := wire.ReplyHeader{Xid: xid, Zxid: c.srv.tree.LastZxid()}
+func (c *conn) execute(b []byte, op zk.OpCode, xid int64, body []byte, auth []zk.ID) []byte {
+	zxid, code := c.srv.tree.LastZxid(), zk.OK
 	if op == zk.OpSetWatches || op == zk.OpSetWatches2 { // what was missed comes before the reply
-		b, h.Err = c.setWatches(b, op, body)
-		return wire.AppendHeaderFrame(b, &h)
+		b, code = c.setWatches(b, op, body)
+		return endFrame(c.xids.beginReply(b, xid, zxid, code))
 	}
-	b, mark := wire.BeginFrame(b)
-	b, h.Err = c.result(h.Append(b), op, body, auth)
+	b, mark := c.xids.beginReply(b, xid, zxid, zk.OK)
+	b, code = c.result(b, op, body, auth)
 	if len(b)-mark > c.srv.cfg.MaxReplyBytes {
 		c.killLocked("it requested a reply that is too large")
 		return b[:mark]
 	}
-	if h.Err != zk.OK {
-		return wire.AppendHeaderFrame(b[:mark], &h)
+	if code != zk.OK {
+		return endFrame(c.xids.beginReply(b[:mark], xid, zxid, code))
 	}
 	return endFrame(b, mark)
 }
@@ -40,7 +40,14 @@ func (c *conn) result(b []byte, op zk.OpCode, body []byte, auth []zk.ID) ([]byte
 		if d.Err() != nil {
 			return b, c.malformedLocked(op, d.Err())
 		}
+		if op == zk.OpGetData && c.srv.cfg.KeeperExtensions {
+			if b, code, ok := c.srv.keeper.virtualNode(b, c.dialect, path); ok {
+				return b, code
+			}
+		}
 		return c.look(b, op, path, left, auth)
+	case zk.OpFilteredList, zk.OpCheckNotExists:
+		return c.keeperRead(b, op, &d, auth)
 	case zk.OpGetACL, zk.OpGetAllChildrenNumber, zk.OpGetEphemerals:
 		path := d.String()
 		if d.Err() != nil {
@@ -137,7 +144,7 @@ func (c *conn) ask(b []byte, op zk.OpCode, path string, auth []zk.ID) ([]byte, z
 func (c *conn) multiRead(b []byte, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Code) {
 	r := c.srv.multiReads.Get().(*wire.MultiRequest)
 	defer c.srv.multiReads.Put(r)
-	r.Decode(d)
+	decodeMulti(r, d, c.srv.cfg.KeeperExtensions)
 	if d.Err() != nil {
 		return b, c.malformedLocked(zk.OpMultiRead, d.Err())
 	}
@@ -147,16 +154,7 @@ func (c *conn) multiRead(b []byte, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Co
 		if !o.IsRead() {
 			return b, c.malformedLocked(zk.OpMultiRead, errReadsOnly)
 		}
-		mark := len(b)
-		var code zk.Code
-		h := wire.MultiHeader{Type: o.Type}
-		if b, code = c.look(h.Append(b), o.Type, o.Path, false, auth); code != zk.OK {
-			m := wire.MultiResult{Type: zk.OpError, Err: code}
-			b = m.Append(b[:mark])
-		} else {
-			c.countLooked([]byte(o.Path))
-		}
-		if len(b)-start > c.srv.cfg.MaxReplyBytes {
+		if b = c.readMember(b, o, auth); len(b)-start > c.srv.cfg.MaxReplyBytes {
 			return b, zk.OK
 		}
 	}

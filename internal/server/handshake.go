@@ -33,6 +33,9 @@ func (c *conn) handshake() error {
 	}
 	c.srv.stats.Received.Add(1)
 	c.takesReadOnly = req.ReadOnly
+	if c.srv.cfg.KeeperExtensions && req.SessionID == 0 { // ClickHouse never resumes a session
+		c.dialect = dialectUndecided
+	}
 	if c.srv.IsReadOnly() {
 		return c.openReadOnly(&req)
 	}
@@ -76,7 +79,12 @@ func (c *conn) firstFrame() ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if frame != nil {
+		if wide := wire.AsksXid64(frame); wide && len(b) > size {
+			c.in.pos += size + 1
+			return c.widen(b[wire.FrameHeaderSize : size+1])
+		} else if wide {
+			size++
+		} else if frame != nil {
 			c.in.pos += size
 			return frame, nil
 		}
@@ -321,7 +329,9 @@ func (o *opening) answerInvalid() {
 }
 
 func (o *opening) answer(r *wire.ConnectResponse) {
-	r.HasReadOnly = o.hasReadOnly
+	if r.HasReadOnly = o.hasReadOnly; o.c.xids.wide {
+		r.ProtocolVersion = wire.ProtocolXid64
+	}
 	out := o.c.outLocked()
 	b, mark := wire.BeginFrame(out.b)
 	out.b = endFrame(r.Append(b), mark)

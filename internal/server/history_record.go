@@ -92,7 +92,10 @@ func (r *recording) flush() {
 	if taken.Restart != 0 {
 		b.After, b.FromMs = taken.Restart-1, r.timeMs
 	}
-	if b.Through < b.After { // an empty tree was loaded from ZooKeeper
+	if taken.Lost {
+		r.srv.log.Warn("a transaction changed too much data to be recorded, so the history has a gap", "after", hex(b.After), "through", hex(b.Through))
+	}
+	if taken.Lost || b.Through < b.After { // the latter: an empty tree was loaded from ZooKeeper
 		r.jump(r.timeMs)
 	} else if b.Through > b.After {
 		r.journal.Append(b)

@@ -52,6 +52,7 @@ func (s *Server) Housekeep(age time.Duration) {
 		s.keepLocals(age, h.locals)
 	}
 	s.history.housekeep()
+	s.keeper.housekeep()
 	s.slow.Write(s.log)
 	s.sequences.warn(s.log, age)
 	if s.top != nil && age-h.paced >= time.Second {

@@ -134,7 +134,7 @@ func (u *upgraded) Done(result any, err error) {
 func wantsEphemeral(cmd *tree.Command) bool {
 	for i := range cmd.Ops {
 		switch cmd.Ops[i].Code {
-		case zk.OpCreate, zk.OpCreate2:
+		case zk.OpCreate, zk.OpCreate2, zk.OpCreateIfNotExists:
 			if cmd.Ops[i].Mode.IsEphemeral() {
 				return true
 			}

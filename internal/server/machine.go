@@ -82,6 +82,7 @@ func (s *Server) EndBatch() {
 	}
 	s.zxid.Store(s.tree.LastZxid())
 	s.sequences.update(s.tree)
+	s.keeper.update(s.tree)
 	s.history.recording.flush()
 	l.inBatch = false
 	s.treeMu.Unlock()

@@ -125,7 +125,7 @@ func (s *Server) observeWrite(r *request, total time.Duration) {
 		return
 	}
 	cmd := &s.loop.cmd
-	entry := r.c.slow(r.op, r.xid, total)
+	entry := r.c.slow(r.op, int32(r.xid), total)
 	entry.Stages, entry.Requests = e.times, len(cmd.Ops)
 	if len(cmd.Ops) > 0 {
 		entry.Path = cmd.Ops[0].Path
@@ -236,7 +236,7 @@ func (c *conn) observeQueued(r *request, lat time.Duration) {
 	if !s.slow.Is(lat) {
 		return
 	}
-	e := c.slow(r.op, r.xid, lat)
+	e := c.slow(r.op, int32(r.xid), lat)
 	e.Path = loggedPath(r.op, r.body)
 	s.slow.Add(e)
 }

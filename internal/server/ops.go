@@ -54,6 +54,10 @@ var opTable = [opSlots]opInfo{
 	zk.OpSetWatches2:          {classRead, "STW2", "set_watches2"},
 	zk.OpAddWatch:             {classRead, "ADDW", "add_watch"},
 	zk.OpWhoAmI:               {classRead, "HOMI", "who_am_i"},
+	slotFilteredList:          {classRead, "FLST", "filtered_list"},
+	slotCheckNotExists:        {classRead, "CHNE", "check_not_exists"},
+	slotCreateIfNotExists:     {classWrite, "CINE", "create_if_not_exists"},
+	slotRemoveRecursive:       {classWrite, "RMRE", "remove_recursive"},
 	slotCloseSession:          {classWrite, "CLOS", "close_session"},
 	slotCreateSession:         {classUnknown, "SESS", "create_session"},
 }
@@ -65,6 +69,17 @@ const (
 	slotUnknown       = 0
 )
 
+// So are Keeper's, whose codes are too high.
+const (
+	slotFilteredList = opSlots - 6 + iota
+	slotCheckNotExists
+	slotCreateIfNotExists
+	slotRemoveRecursive
+)
+
+// isKeeperOp says whether an operation is one of those.
+func isKeeperOp(op zk.OpCode) bool { return op >= zk.OpFilteredList && op <= zk.OpRemoveRecursive }
+
 // slotOf is an operation's place in tables.
 func slotOf(op zk.OpCode) int {
 	switch {
@@ -72,11 +87,18 @@ func slotOf(op zk.OpCode) int {
 		return slotCloseSession
 	case op == zk.OpCreateSession:
 		return slotCreateSession
-	case op > 0 && op < slotCreateSession:
+	case op > 0 && op < slotFilteredList:
 		return int(op)
+	case isKeeperOp(op):
+		return slotFilteredList + int(op-zk.OpFilteredList)
 	}
 	return slotUnknown
 }
 
-// classOf is what to do with a request of this type.
-func classOf(op zk.OpCode) class { return opTable[slotOf(op)].class }
+// classOf is what to do with a request of this type. For Keeper's, see keeper.classOf.
+func classOf(op zk.OpCode) class {
+	if isKeeperOp(op) {
+		return classUnknown
+	}
+	return opTable[slotOf(op)].class
+}

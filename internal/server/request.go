@@ -17,7 +17,7 @@ type request struct {
 
 	class class
 	op    zk.OpCode
-	xid   int32
+	xid   int64
 	ready bool // classSync: the barrier was reached, but writes before it were not
 
 	startNs int64
@@ -82,7 +82,7 @@ func (q *queue) pop() *request {
 
 func (p *pools) newRequest(c *conn, class class, h *wire.RequestHeader, startNs int64) *request {
 	r := p.requests.Get().(*request)
-	r.c, r.class, r.op, r.xid, r.startNs = c, class, h.Type, h.Xid, startNs
+	r.c, r.class, r.op, r.xid, r.startNs = c, class, h.Type, c.xids.of(h), startNs
 	return r
 }
 
@@ -165,7 +165,7 @@ func (c *conn) popLocked() {
 	if len(r.body) > 0 {
 		c.srv.inTotal.Add(-int64(len(r.body)))
 	}
-	c.note(r.op, r.xid, c.srv.loop.nowNs, c.srv.loop.since(r.startNs))
+	c.note(r.op, int32(r.xid), c.srv.loop.nowNs, c.srv.loop.since(r.startNs))
 	c.srv.loop.sent++
 	c.srv.freeRequest(r)
 }
@@ -219,21 +219,19 @@ func (c *conn) answerSync(r *request) {
 	d := wire.NewDecoder(r.body)
 	req.Decode(&d)
 	out := c.outLocked()
-	b, mark := wire.BeginFrame(out.b)
-	h := wire.ReplyHeader{Xid: r.xid, Zxid: c.srv.tree.LastZxid()}
-	b = wire.AppendString(h.Append(b), req.Path)
-	out.b = endFrame(b, mark)
+	b, mark := c.xids.beginReply(out.b, r.xid, c.srv.tree.LastZxid(), zk.OK)
+	out.b = endFrame(wire.AppendString(b, req.Path), mark)
 }
 
 // answerDecided sends a reply that holds a code and a record that is there already, mostly none.
 func (c *conn) answerDecided(r *request) {
 	out := c.outLocked()
-	b, mark := wire.BeginFrame(out.b)
-	h := wire.ReplyHeader{Xid: r.xid, Err: r.code}
+	zxid := int64(0)
 	if r.code == zk.ErrUnimplemented { // as ZooKeeper's UnimplementedRequestProcessor: the zxid of requests without a transaction
-		h.Zxid = noZxid
+		zxid = noZxid
 	}
-	out.b = endFrame(append(h.Append(b), r.body...), mark)
+	b, mark := c.xids.beginReply(out.b, r.xid, zxid, r.code)
+	out.b = endFrame(append(b, r.body...), mark)
 	if r.last {
 		c.closeLocked()
 	}

@@ -52,6 +52,7 @@ type Server struct {
 	contact   contact
 	migration Migration
 	history   History
+	keeper    keeper
 	returns   returns
 	sequences sequenceGuard
 	registry  // what is open
@@ -144,7 +145,8 @@ func New(cfg Config) (*Server, error) {
 		s.countAway(away, since)
 	}
 	s.migration.init(s)
-	s.sequences.srv = s
+	s.sequences.srv, s.keeper.srv = s, s
+	s.keeper.update(s.tree)
 	s.lead = s.newLeader()
 	s.awaySinceNs.Store(1)
 	s.nextSession.Store(s.start.UnixMilli() << 16)

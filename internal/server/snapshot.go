@@ -60,6 +60,7 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 	}
 	s.zxid.Store(s.tree.LastZxid())
 	s.sequences.update(s.tree)
+	s.keeper.update(s.tree)
 	s.history.recording.restored()
 	s.migration.followChanged(true)
 	if s.cfg.Changed != nil {

@@ -83,8 +83,10 @@ func (c *conn) setWatches(b []byte, op zk.OpCode, body []byte) ([]byte, zk.Code)
 	}
 	t, since := c.srv.tree, req.RelativeZxid
 	start := len(b)
+	var frame []byte
 	missed := func(ev zk.EventType, path string) {
-		b = wire.AppendEventFrame(b, noZxid, &wire.WatcherEvent{Type: ev, State: zk.StateSyncConnected, Path: path})
+		frame = wire.AppendEventFrame(frame[:0], noZxid, &wire.WatcherEvent{Type: ev, State: zk.StateSyncConnected, Path: path})
+		b = c.xids.appendEvent(b, frame)
 		c.stats.sent++
 	}
 	for _, path := range req.DataWatches {
@@ -181,7 +183,7 @@ func (c *conn) event(ev *tree.Event, frame []byte) {
 		return
 	}
 	out := c.outLocked()
-	out.b = append(out.b, frame...)
+	out.b = c.xids.appendEvent(out.b, frame)
 	c.newEventBytes += len(frame)
 	c.stats.sent++
 	c.srv.loop.sent++

@@ -132,7 +132,7 @@ func (s *Server) countWritten(cmd *tree.Command, res *tree.Result) {
 			return
 		}
 		for i := range cmd.Ops {
-			if op := &cmd.Ops[i]; op.Code != zk.OpCheck && op.Code != zk.OpSetACL {
+			if op := &cmd.Ops[i]; op.Code != zk.OpCheck && op.Code != zk.OpCheckNotExists && op.Code != zk.OpSetACL {
 				l.written.AddString(to, op.Path, len(op.Data))
 			}
 		}

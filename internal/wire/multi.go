@@ -46,6 +46,14 @@ func AppendMultiEnd(b []byte) []byte {
 //	delete, check                     Path Version
 //	setData                           Path Data Version
 //	getData, getChildren              Path; no watch can be left (its flag is read and ignored, as ZooKeeper does)
+//
+// Keeper's members can only be decoded:
+//
+//	createIfNotExists                 as create
+//	checkNotExists                    Path Version
+//	removeRecursive                   Path Version, which is the limit of nodes
+//	exists, getChildren2              Path
+//	filteredList                      Path Filter
 type Op struct {
 	Type    zk.OpCode
 	Version int32
@@ -54,10 +62,17 @@ type Op struct {
 	Path    string
 	Data    []byte
 	ACL     []zk.ACL
+	Filter  ListFilter
 }
 
 // IsRead says whether the operation belongs in a multiRead, not in a multi.
-func (o *Op) IsRead() bool { return o.Type == zk.OpGetData || o.Type == zk.OpGetChildren }
+func (o *Op) IsRead() bool {
+	switch o.Type {
+	case zk.OpGetData, zk.OpGetChildren, zk.OpExists, zk.OpGetChildren2, zk.OpFilteredList:
+		return true
+	}
+	return false
+}
 
 // Append appends the operation and its header to b. An operation that a multi cannot hold is a mistake of the caller: panic.
 func (o *Op) Append(b []byte) []byte {
@@ -122,7 +137,9 @@ func (r *MultiRequest) Append(b []byte) []byte {
 }
 
 // Decode reads the record; Ops and their ACLs use their space again. Reads and writes in one multi are an error.
-func (r *MultiRequest) Decode(d *Decoder) {
+func (r *MultiRequest) Decode(d *Decoder) { r.decode(d, false) }
+
+func (r *MultiRequest) decode(d *Decoder, keeper bool) {
 	r.Ops = r.Ops[:0]
 	var h MultiHeader
 	for {
@@ -132,7 +149,9 @@ func (r *MultiRequest) Decode(d *Decoder) {
 		}
 		var o *Op
 		r.Ops, o = extend(r.Ops, 1+d.Remaining()/minOp)
-		o.decode(d, h.Type)
+		if !keeper || !o.decodeKeeper(d, h.Type) {
+			o.decode(d, h.Type)
+		}
 		if o.IsRead() != r.Ops[0].IsRead() {
 			d.failf("a multi that mixes reads and writes")
 			return
@@ -142,9 +161,9 @@ func (r *MultiRequest) Decode(d *Decoder) {
 
 // MultiResult is one member of a multi's reply. Type says which fields count:
 //
-//	create                                Path
+//	create, createIfNotExists             Path
 //	create2                               Path Stat; also for createContainer and createTTL
-//	delete, check                         none
+//	delete, check                         none; also checkNotExists and removeRecursive
 //	setData                               Stat
 //	getData                               Data Stat
 //	getChildren                           Children
@@ -166,11 +185,11 @@ func (m *MultiResult) Append(b []byte) []byte {
 	}
 	b = h.Append(b)
 	switch m.Type {
-	case zk.OpCreate:
+	case zk.OpCreate, zk.OpCreateIfNotExists:
 		return AppendString(b, m.Path)
 	case zk.OpCreate2:
 		return AppendStat(AppendString(b, m.Path), &m.Stat)
-	case zk.OpDelete, zk.OpCheck:
+	case zk.OpDelete, zk.OpCheck, zk.OpCheckNotExists, zk.OpRemoveRecursive:
 		return b
 	case zk.OpSetData:
 		return AppendStat(b, &m.Stat)

@@ -90,6 +90,8 @@ func (l *Leader) tellBehind(wanted int, behind []uint16) {
 		what = "following ZooKeeper again after a rollback is unavailable"
 	case tree.LevelRevive:
 		what = "undo is limited to --plain"
+	case tree.LevelKeeper:
+		what = "keeperExtensions has no effect"
 	case tree.LevelFollow:
 		what = "live migration and rollback are unavailable"
 	}

@@ -18,6 +18,9 @@ const enforceQuota = 1 << 7
 // localSession is added to the kind of a write, multi or piece of a local session.
 const localSession = 1 << 6
 
+// keeperOffset is what the byte of an operation leaves out of the codes of Keeper's operations.
+const keeperOffset = 1 << 8
+
 // ErrMalformed is wrapped by every error of Command.Decode.
 var ErrMalformed = errors.New("malformed command")
 
@@ -107,14 +110,14 @@ func (o *Op) append(b []byte) []byte {
 	b = append(b, byte(o.Code))
 	b = appendString(b, o.Path)
 	switch o.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL:
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists:
 		b = appendData(b, o.Data)
 		b = appendACL(b, o.ACL)
 		b = binary.AppendVarint(b, int64(o.Mode))
 		if o.Code == zk.OpCreateTTL {
 			b = binary.AppendVarint(b, o.TTL)
 		}
-	case zk.OpDelete, zk.OpCheck:
+	case zk.OpDelete, zk.OpCheck, zk.OpCheckNotExists, zk.OpRemoveRecursive:
 		b = binary.AppendVarint(b, int64(o.Version))
 	case zk.OpSetData:
 		b = appendData(b, o.Data)
@@ -233,17 +236,19 @@ func (c *Command) decodeOps(d *decoder, limit int) {
 }
 
 func (c *Command) decodeOp(d *decoder, o *Op) {
-	o.Code = zk.OpCode(d.byte())
+	if o.Code = zk.OpCode(d.byte()); isKeeperWrite(o.Code + keeperOffset) {
+		o.Code += keeperOffset
+	}
 	o.Path = d.string()
 	switch o.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL:
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists:
 		o.Data = d.data()
 		o.ACL = c.decodeACL(d)
 		o.Mode = zk.CreateMode(d.varint32())
 		if o.Code == zk.OpCreateTTL {
 			o.TTL = d.varint()
 		}
-	case zk.OpDelete, zk.OpCheck:
+	case zk.OpDelete, zk.OpCheck, zk.OpCheckNotExists, zk.OpRemoveRecursive:
 		o.Version = d.varint32()
 	case zk.OpSetData:
 		o.Data = d.data()

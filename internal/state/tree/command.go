@@ -58,6 +58,9 @@ const (
 //	OpSetData                                Path Data Version
 //	OpSetACL                                 Path ACL Version
 //	OpDeleteContainer (KindReap only)        Path
+//	OpCreateIfNotExists                      Path Data ACL Mode
+//	OpCheckNotExists                         Path Version
+//	OpRemoveRecursive                        Path Version, which is the limit of nodes, unsigned
 //
 // Data nil and Data empty are two different things. Version -1 matches any.
 type Op struct {
@@ -127,6 +130,9 @@ type OpResult struct {
 	Type zk.OpCode // type of the result's header: OpCreate, OpCreate2, OpDelete, OpSetData, OpCheck or OpError
 	Path string    // of OpCreate and OpCreate2
 	Stat zk.Stat   // of OpCreate, OpCreate2 and OpSetData
+
+	Existed bool     // OpCreateIfNotExists has created nothing
+	Removed []string // what OpRemoveRecursive has deleted
 }
 
 // Event is something that watches may wait for.
@@ -154,11 +160,11 @@ type ClosedSession struct {
 // Result is the outcome of a command. Its slices, and the strings in them, last until the next Apply with the same Result, and
 // the strings no longer than the bytes of the command.
 type Result struct {
-	Zxid    int64   // the command's own; the last one of several; the tree's last if it took none
-	Code    zk.Code // OK for a multi that was refused because of a member: see Ops
-	Path    string  // KindWrite: of the node, with the sequence number if it got one
-	Stat    zk.Stat // KindWrite: after the write, for OpCreate*, OpSetData, OpSetACL
-	Ops     []OpResult
+	Zxid    int64           // the command's own; the last one of several; the tree's last if it took none
+	Code    zk.Code         // OK for a multi that was refused because of a member: see Ops
+	Path    string          // KindWrite: of the node, with the sequence number if it got one
+	Stat    zk.Stat         // KindWrite: after the write, for OpCreate*, OpSetData, OpSetACL
+	Ops     []OpResult      // of a KindMulti; also of a KindWrite that is one of Keeper's and has succeeded
 	Session SessionInfo     // KindCreateSession, KindAttachSession
 	Events  []Event         // in the order in which ZooKeeper fires them
 	Closed  []ClosedSession // by KindRestore, too

@@ -20,9 +20,11 @@ const (
 	LevelRollback = 4
 	// LevelRevive has KindRevive.
 	LevelRevive = 5
+	// LevelKeeper has the operations of keeper.go.
+	LevelKeeper = 6
 
 	// MaxLevel is the highest level that this program knows.
-	MaxLevel = LevelRevive
+	MaxLevel = LevelKeeper
 )
 
 // ErrTooNew is what a program says that meets a higher level than it knows.

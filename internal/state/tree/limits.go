@@ -21,6 +21,11 @@ const (
 	// MaxEnded bounds the sessions of one expire command and the paths of one reap command. Beyond it the command does not decode.
 	MaxEnded = 1 << 16
 
+	// MaxRemoved bounds the nodes that the removeRecursive operations of one command delete, and MaxRemovedPathBytes the sum
+	// of their paths. Beyond them: NOTEMPTY, as beyond the request's own limit.
+	MaxRemoved          = 1 << 16
+	MaxRemovedPathBytes = 64 << 20
+
 	// SequenceLimit is how many sequence numbers a znode has for its children. Beyond it: NODEEXISTS.
 	SequenceLimit = 1 << 31
 
@@ -50,6 +55,8 @@ const (
 	maxExpected = 1 << 20
 	// maxScratch bounds the elements of a scratch slice that are kept from one command to the next.
 	maxScratch = 1 << 14
+	// maxRecordedBytes bounds what a Recorder holds between two Takes. Beyond it the records are lost.
+	maxRecordedBytes = 256 << 20
 	// maxRecordScratch bounds the bytes of a Recorder's buffer that are kept from one Take to the next.
 	maxRecordScratch = 1 << 20
 	// maxIndexDepth bounds the index directory at 2^maxIndexDepth segments; beyond it a segment grows instead of splitting.

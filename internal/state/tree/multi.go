@@ -66,7 +66,7 @@ func member(op *Op) Op {
 		} else if o.Code == zk.OpCreateTTL && !o.Mode.IsTTL() {
 			o.Code = zk.OpCreate
 		}
-	case zk.OpDelete, zk.OpSetData, zk.OpCheck:
+	case zk.OpDelete, zk.OpSetData, zk.OpCheck, zk.OpCheckNotExists, zk.OpCreateIfNotExists, zk.OpRemoveRecursive:
 	default:
 		o.Code = zk.OpError
 	}

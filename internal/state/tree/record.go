@@ -25,6 +25,7 @@ type Recorder struct {
 	last     int   // offset of the last record, which may still grow
 	lastZxid int64 // its zxid; 0: there is none
 	restart  int64 // see Recording.Restart
+	lost     bool  // see Recording.Lost
 }
 
 // pendingChange is a change that may still be rolled back or corrected. Its data aliases blobs, which last until the
@@ -43,6 +44,8 @@ type Recording struct {
 	// Restart, if not 0, is the zxid of a reset that was not above the zxid before it. Records begins with that reset, and
 	// earlier recordings are void.
 	Restart int64
+	// Lost means that the changes were too large to be held, and that Records is empty.
+	Lost bool
 }
 
 // Len is the size of the records that Take would return.
@@ -50,8 +53,8 @@ func (r *Recorder) Len() int { return len(r.records) }
 
 // Take returns what was recorded since the last call. It is valid until the next Apply.
 func (r *Recorder) Take() Recording {
-	taken := Recording{Records: r.records, Restart: r.restart}
-	if r.records, r.lastZxid, r.restart = r.records[:0], 0, 0; cap(r.records) > maxRecordScratch {
+	taken := Recording{Records: r.records, Restart: r.restart, Lost: r.lost}
+	if r.records, r.lastZxid, r.restart, r.lost = r.records[:0], 0, 0, false; cap(r.records) > maxRecordScratch {
 		r.records = nil
 	}
 	return taken
@@ -76,7 +79,7 @@ func causeOf(k Kind) change.Cause {
 	return 0
 }
 
-func (r *Recorder) isOn() bool { return r != nil && !r.Paused }
+func (r *Recorder) isOn() bool { return r != nil && !r.Paused && !r.lost }
 
 // begin notes node id, which is 0 if it is about to be created, and its parent, before a change. It returns nil if the
 // change is not recorded. Otherwise end must be called before the next begin.
@@ -158,6 +161,11 @@ func (r *Recorder) commit() {
 			p.before.Data, p.before.Excluded, p.after.Data, p.after.Excluded = nil, true, nil, true
 		}
 		r.records = changelog.AppendChange(r.records, h.Zxid, h.TimeMs, &change.Change{Op: p.op, Path: p.path, Before: &p.before, After: &p.after, Parent: &p.parent})
+		if len(r.records) > maxRecordedBytes {
+			r.records, r.lost = nil, true
+			r.forget()
+			return
+		}
 	}
 	changelog.Finish(r.records[r.last:])
 	r.forget()

@@ -134,6 +134,10 @@ func (t *Tree) Apply(env Env, c *Command, r *Result) {
 	t.forgetStaged(env.TimeMs)
 	t.forgetOldPieces(env.TimeMs)
 	r.reset(t.zxid)
+	if refusesKeeperWrites(t, c) {
+		r.Code = zk.ErrSessionMoved // ends the connection, and the client's next session finds no extensions
+		return
+	}
 	if t.follows != nil && t.others(env, c, r) {
 		return
 	}
@@ -221,6 +225,8 @@ type txn struct {
 	cause   change.Cause // 0: its changes are not recorded
 	zxid    int64
 	r       *Result
+
+	removed, removedBytes int // nodes, and bytes of their paths, that removeRecursive has deleted
 
 	// overflows marks an imported create at the end of a sequence counter. ZooKeeper computes that transaction's digest
 	// from a wrapped counter that it does not store, so the digest matches no tree.

@@ -22,6 +22,9 @@ func (t *Tree) applyWrite(x *txn, c *Command) {
 	}
 	o := t.do(x, &c.Ops[0])
 	x.r.Code, x.r.Path, x.r.Stat = o.Code, o.Path, o.Stat
+	if isKeeperWrite(c.Ops[0].Code) && o.Code == zk.OK {
+		x.r.Ops = append(x.r.Ops, o)
+	}
 	t.commit()
 }
 
@@ -46,6 +49,8 @@ func (t *Tree) do(x *txn, op *Op) OpResult {
 		return t.setACL(x, op)
 	case zk.OpCheck:
 		return t.check(x, op)
+	case zk.OpCheckNotExists, zk.OpCreateIfNotExists, zk.OpRemoveRecursive:
+		return keeperWrites{t, x}.do(op)
 	}
 	return OpResult{Code: zk.ErrUnimplemented}
 }

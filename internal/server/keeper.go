@@ -1,0 +1,138 @@
+package server
+
+import (
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/state/leadership"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/wire"
+	"gopherwood/zk"
+)
+
+// ClickHouse reads these paths to find out what a server supports. They are never stored, listed or counted, so that no
+// copy of the tree can make a ZooKeeper promise the extensions.
+const (
+	keeperFlagsPath   = "/keeper/feature_flags"
+	keeperVersionPath = "/keeper/api_version"
+)
+
+// keeperFlags advertises the flags 0 to 4.
+var keeperFlags = []byte{0xf8, 0}
+
+// dialect is the variant of the protocol that a connection speaks.
+type dialect uint8
+
+const (
+	dialectZooKeeper dialect = iota
+	dialectUndecided         // a new session before its first request, if the extensions are enabled
+	dialectKeeper            // its first request read the feature flags and got them
+	dialectFallback          // it asked, and was told that there are none
+)
+
+// keeper decides when ClickHouse Keeper's extensions are available (Config.KeeperExtensions).
+type keeper struct {
+	srv *Server // constant
+
+	// atomic
+	active     atomic.Bool  // the ensemble applies Keeper's writes
+	needsLevel atomic.Bool  // it would, if all members supported them
+	deadlineNs atomic.Int64 // end of the wait for the level, shared by all connections; 0: not begun
+
+	announced bool // owned by the housekeeper
+}
+
+// update is called under the tree's write lock after it has changed.
+func (k *keeper) update(t *tree.Tree) {
+	if !k.srv.cfg.KeeperExtensions {
+		return
+	}
+	active := tree.AcceptsKeeperWrites(t)
+	if needs := !active && tree.AcceptsRevivals(t); k.active.Load() != active || k.needsLevel.Load() != needs {
+		k.active.Store(active)
+		k.needsLevel.Store(needs)
+	}
+}
+
+// wantsLevel is false until the server knows that no migration is under way, during which a downgrade must stay possible.
+func (k *keeper) wantsLevel() bool {
+	s := k.srv
+	return k.needsLevel.Load() && s.caughtUp.Load() && s.IsServing()
+}
+
+// housekeep asks the leader for the level.
+func (k *keeper) housekeep() {
+	if !k.wantsLevel() {
+		return
+	}
+	if !k.announced {
+		k.announced = true
+		k.srv.log.Info("keeperExtensions raises the feature level once all servers support it; they can then no longer be downgraded to a version without it", "level", tree.LevelKeeper)
+	}
+	k.srv.rep.ToLeader(leadership.LevelMessage(tree.LevelKeeper))
+}
+
+// await gives an ensemble that has just started a moment to reach the level, because a client asks only once per session.
+// The caller holds no lock.
+func (k *keeper) await() bool {
+	s := k.srv
+	for k.wantsLevel() {
+		k.deadlineNs.CompareAndSwap(0, s.now()+int64(levelPatience))
+		if s.now() >= k.deadlineNs.Load() {
+			break
+		}
+		if s.rep.ToLeader(leadership.LevelMessage(tree.LevelKeeper)); !s.pause(keeperRetry) {
+			break
+		}
+	}
+	return k.active.Load()
+}
+
+// keeperRetry is how often await asks.
+const keeperRetry = 20 * time.Millisecond
+
+// greet chooses a connection's dialect by its first request after authentication.
+func (k *keeper) greet(r *run, op zk.OpCode, body []byte) {
+	d := wire.NewDecoder(body)
+	path, watch := d.String(), d.Bool()
+	chosen := dialectZooKeeper
+	if op == zk.OpGetData && !watch && (path == keeperFlagsPath || path == keeperVersionPath) {
+		r.release()
+		if chosen = dialectFallback; path == keeperFlagsPath && k.await() {
+			chosen = dialectKeeper
+		} else if path == keeperFlagsPath {
+			k.srv.noisy.warn("a client asked for Keeper's extensions and continues without them: they need all servers to support them, and no ZooKeeper to lead or stand by", "client", r.c)
+		}
+	}
+	r.c.dialect = chosen
+}
+
+// classOf is what to do with a request that ZooKeeper does not know.
+func (k *keeper) classOf(r *run, op zk.OpCode) class {
+	switch op {
+	case zk.OpFilteredList, zk.OpCheckNotExists:
+		if k.srv.cfg.KeeperExtensions {
+			return classRead
+		}
+	case zk.OpCreateIfNotExists, zk.OpRemoveRecursive:
+		if r.release(); k.await() {
+			return classWrite
+		}
+	}
+	return classUnknown
+}
+
+// virtualNode answers a getData of the paths above; ok is false if the tree has to. The caller holds the tree's lock.
+func (k *keeper) virtualNode(b []byte, d dialect, path string) (_ []byte, code zk.Code, ok bool) {
+	if path != keeperFlagsPath && path != keeperVersionPath {
+		return b, zk.OK, false
+	}
+	if d == dialectFallback { // a stored node, copied from Keeper, would be a false promise
+		return b, zk.ErrNoNode, true
+	}
+	_, _, _, stored := k.srv.tree.WatchState(path)
+	if path != keeperFlagsPath || d != dialectKeeper && (stored || !tree.AcceptsKeeperWrites(k.srv.tree)) {
+		return b, zk.OK, false
+	}
+	return wire.AppendStat(wire.AppendBuffer(b, keeperFlags), &zk.Stat{DataLength: int32(len(keeperFlags))}), zk.OK, true
+}

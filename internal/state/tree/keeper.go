@@ -1,0 +1,134 @@
+package tree
+
+import (
+	"slices"
+
+	"gopherwood/zk"
+)
+
+// keeperWrites carries out the write operations that ClickHouse Keeper adds to ZooKeeper's. They need LevelKeeper, and are
+// refused while a ZooKeeper leads or follows the tree.
+type keeperWrites struct {
+	t *Tree
+	x *txn
+}
+
+// AcceptsKeeperWrites reports whether the tree applies them.
+func AcceptsKeeperWrites(t *Tree) bool { return t.level >= LevelKeeper && !t.keepsForeign() }
+
+func isKeeperWrite(op zk.OpCode) bool {
+	return op >= zk.OpCheckNotExists && op <= zk.OpRemoveRecursive
+}
+
+// refusesKeeperWrites reports whether c has such an operation although the tree does not accept it.
+func refusesKeeperWrites(t *Tree, c *Command) bool {
+	if AcceptsKeeperWrites(t) {
+		return false
+	}
+	for i := range c.Ops {
+		if isKeeperWrite(c.Ops[i].Code) {
+			return true
+		}
+	}
+	return false
+}
+
+// CheckNotExists is the outcome of that operation: NODEEXISTS if the node exists and version is -1 or its own.
+func CheckNotExists(t *Tree, path string, version int32, auth []zk.ID) zk.Code {
+	if !isValidPath(path) {
+		return zk.ErrBadArguments
+	}
+	switch r, code := t.readable(path, zk.PermRead, auth); {
+	case code == zk.ErrNoNode:
+		return zk.OK
+	case code == zk.OK && (version == -1 || version == r.version):
+		return zk.ErrNodeExists
+	default:
+		return code
+	}
+}
+
+// ChildrenOfKind is Tree.Children for only the ephemeral children, or only the others.
+func ChildrenOfKind(t *Tree, path string, ephemerals bool, auth []zk.ID, yield func(name []byte) bool) (zk.Stat, zk.Code) {
+	r, code := t.readable(path, zk.PermRead, auth)
+	if code != zk.OK {
+		return zk.Stat{}, code
+	}
+	for id := r.child; id != 0 && r.kind() != ephemeral; {
+		child := t.nodes.at(id)
+		if (child.kind() == ephemeral) == ephemerals && !yield(t.name(child)) {
+			break
+		}
+		id = child.next
+	}
+	return r.stat(), zk.OK
+}
+
+func (k keeperWrites) do(op *Op) OpResult {
+	switch op.Code {
+	case zk.OpCheckNotExists:
+		return OpResult{Code: CheckNotExists(k.t, op.Path, op.Version, k.x.auth)}
+	case zk.OpCreateIfNotExists:
+		return k.createIfNotExists(op)
+	}
+	return k.removeRecursive(op.Path, uint32(op.Version))
+}
+
+func (k keeperWrites) createIfNotExists(op *Op) OpResult {
+	create := *op
+	create.Code = zk.OpCreate
+	create = member(&create)
+	o := k.t.create(k.x, &create)
+	if o.Code == zk.ErrNodeExists && !op.Mode.IsSequential() { // a sequential name that is taken was not asked for
+		return OpResult{Path: op.Path, Existed: true}
+	}
+	return o
+}
+
+// removeRecursive deletes a subtree of at most limit nodes, children first. It needs DELETE on the parent and on each node.
+func (k keeperWrites) removeRecursive(path string, limit uint32) OpResult {
+	t := k.t
+	parentPath, _, _ := split(path)
+	if !isValidPath(path) || isSpecial(path) {
+		return failed(zk.ErrBadArguments)
+	}
+	if parent := t.find(parentPath); parent != 0 && !t.allowed(t.nodes.at(parent).acl, zk.PermDelete, k.x.auth) {
+		return failed(zk.ErrNoAuth)
+	}
+	top := t.find(path)
+	if top == 0 {
+		return OpResult{}
+	}
+	paths, code := k.subtree(top, min(int64(limit), int64(MaxRemoved-k.x.removed)))
+	if code != zk.OK {
+		return failed(code)
+	}
+	slices.Reverse(paths)
+	for _, path := range paths {
+		parentPath, _, _ := split(path)
+		tag := t.hash.tag(path)
+		t.remove(k.x, path, parentPath, tag, t.findTag(path, tag))
+	}
+	k.x.removed += len(paths)
+	return OpResult{Removed: paths}
+}
+
+// subtree returns the paths of top and its descendants, parents first, if all of them may be deleted.
+func (k keeperWrites) subtree(top uint32, limit int64) (paths []string, code zk.Code) {
+	t, r := k.t, k.x.r
+	known := int64(1)
+	for id := top; id != 0; id = t.after(id, top) {
+		n := t.nodes.at(id)
+		if known += int64(n.numChildren()); known > limit || k.x.removedBytes > MaxRemovedPathBytes {
+			return nil, zk.ErrNotEmpty
+		}
+		if !t.allowed(n.acl, zk.PermDelete, k.x.auth) {
+			return nil, zk.ErrNoAuth
+		}
+		start := len(r.paths)
+		r.paths = t.appendPath(r.paths, id)
+		paths = append(paths, alias(r.paths[start:]))
+		k.x.removedBytes += len(r.paths) - start
+	}
+	return paths, zk.OK
+}
