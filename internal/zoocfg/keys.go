@@ -119,6 +119,7 @@ var keys = map[string]setter{
 	"localSessionsEnabled":          boolean(func(c *Config, on bool) { c.LocalSessions = on }),
 	"localSessionsUpgradingEnabled": boolean(func(c *Config, on bool) { c.LocalUpgrade = on }),
 	"standaloneEnabled":             boolean(func(c *Config, on bool) { c.StandaloneOff = !on }),
+	"keeperExtensions":              boolean(func(c *Config, on bool) { c.KeeperExtensions = on }),
 	"readonlymode.enabled":          boolean(func(c *Config, on bool) { c.ReadOnlyMode = on }),
 	"peerType":                      setPeerType,
 

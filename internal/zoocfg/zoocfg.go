@@ -72,6 +72,7 @@ type Config struct {
 	MyID              uint64        // of the myid file
 	HasMyID           bool          // there is one
 	EnforceQuota      bool
+	KeeperExtensions  bool
 	Throttle          Throttle
 	History           History
 	dynamicConfigFile string

@@ -55,6 +55,7 @@ type settings struct {
 	buffered   bool
 	reconfig   bool
 	readOnly   bool
+	keeper     bool
 	passwords  string // of new sessions: a key of sessionPasswords
 	linear     bool
 	follow     string // where clients reach a ZooKeeper ensemble that has the say
@@ -105,6 +106,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.BoolVar(&s.readOnly, "read-only-mode", false, "serve read-only clients during quorum loss (readonlymode.enabled)")
 	f.StringVar(&s.follow, "follow", "", `ZooKeeper ensemble to replicate, as zk1:2181,zk2:2181; writes are forwarded to it until "migrate switch"`)
 	f.BoolVar(&s.followTLS, "follow-tls", false, "that ensemble uses quorum TLS, sslQuorum (default: as this one does)")
+	f.BoolVar(&s.keeper, "keeper-extensions", false, "offer ClickHouse Keeper's protocol extensions; prevents downgrades (keeperExtensions)")
 	f.BoolVar(&s.linear, "linearizable-reads", false, "make every read see all acknowledged writes, at the cost of a round trip between servers")
 	f.BoolVar(&s.reconfig, "reconfig", false, "allow dynamic reconfiguration by clients that may write /zookeeper/config (reconfigEnabled)")
 	f.BoolVar(&s.pprof, "pprof", false, "serve Go profiles under /debug/pprof on the admin port")
@@ -120,7 +122,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	cliutil.GroupFlags(f, "Ensemble", "config", "id", "peers", "peer-listen", "reconfig")
 	cliutil.GroupFlags(f, "Storage", "data-dir", "buffered-log")
 	s.history.flags(f)
-	cliutil.GroupFlags(f, "Client", "client-port", "client-address", "advertise", "max-client-cnxns", "linearizable-reads", "read-only-mode")
+	cliutil.GroupFlags(f, "Client", "client-port", "client-address", "advertise", "max-client-cnxns", "linearizable-reads", "read-only-mode", "keeper-extensions")
 	cliutil.GroupFlags(f, "Session", "tick-ms", "min-session-timeout-ms", "max-session-timeout-ms", "session-passwords")
 	cliutil.GroupFlags(f, "Client TLS", "secure-client-port", "secure-client-address", "tls-on-client-port", "tls-cert", "tls-key", "tls-ca", "tls-client-auth", "tls-super-user")
 	cliutil.GroupFlags(f, "Peer TLS", "peer-tls-cert", "peer-tls-key", "peer-tls-ca", "peer-tls-also-plain")
@@ -144,6 +146,7 @@ func (s *settings) resolve() error {
 	s.file = file
 	s.takeFile()
 	s.readOnly = s.readOnly || s.file.ReadOnlyMode && !s.given("read-only-mode")
+	s.keeper = s.keeper || s.file.KeeperExtensions && !s.given("keeper-extensions")
 	s.reconfig = s.reconfig || s.file.ReconfigEnabled && !s.given("reconfig")
 	if err := s.resolveMembers(); err != nil {
 		return err
@@ -408,7 +411,7 @@ func (s *settings) serverConfig(port int, log *slog.Logger) server.Config {
 		Passwords:    sessionPasswords[s.passwords], LocalSessions: f.LocalSessions, LocalUpgrade: f.LocalUpgrade, ReadOnly: s.readOnly, LinearizableReads: s.linear,
 		Reconfig: s.reconfig, StandaloneOff: f.StandaloneOff,
 		X509SuperUser: cmp.Or(s.tls.superUser, f.Secure.SuperUser), MaxTLSHandshakes: f.Secure.MaxHandshakes,
-		EnforceQuota: f.EnforceQuota, Throttle: throttle(&f.Throttle), HistoryExclude: s.history.Exclude, Log: log,
+		EnforceQuota: f.EnforceQuota, KeeperExtensions: s.keeper, Throttle: throttle(&f.Throttle), HistoryExclude: s.history.Exclude, Log: log,
 	}
 }
 
