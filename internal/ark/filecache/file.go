@@ -23,6 +23,7 @@ type file struct {
 	writers   int
 	appending turn // of those who reserve a range for appended data
 	locking   turn
+	order     appendOrder
 	syncing   atomic.Bool   // in the background
 	timeouts  atomic.Uint64 // of write-backs and reports
 	edits     atomic.Uint64 // here: what was read ahead before one is old
@@ -207,6 +208,7 @@ func (f *file) truncate(ctx context.Context, length int64, set *namespace.Update
 		return err
 	}
 	defer f.edits.Add(1)
+	f.order.reset()
 	return f.core.Truncate(ctx, length, set)
 }
 

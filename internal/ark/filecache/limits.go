@@ -10,6 +10,7 @@ const (
 	tick      = 250 * time.Millisecond
 	idleAfter = time.Second     // without a write, a file is written back and synced
 	maxAge    = 5 * time.Second // and at least so often
+	partWait  = time.Second     // for the earlier parts of an append, after which they are taken not to exist
 
 	blockBytes  = 1 << 20         // that one request reads ahead
 	aheadAfter  = 512 << 10       // bytes in sequence, after which a handle reads ahead

@@ -77,7 +77,7 @@ func needsSync(h *handle, in *fuse.WriteIn) bool {
 
 // append does what the kernel leaves out for a descriptor that bypasses its cache.
 func (f files) append(ctx context.Context, h *handle, in *fuse.WriteIn, data []byte) error {
-	if err := h.Append(ctx, data); err != nil {
+	if err := h.AppendPart(ctx, data, int64(in.Offset)); err != nil {
 		return err
 	}
 	_ = f.m.server.InodeNotify(uint64(h.id), int64(in.Offset), int64(len(data))) // Linux before 6.6 keeps the last page

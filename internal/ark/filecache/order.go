@@ -1,0 +1,86 @@
+package filecache
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// appendOrder keeps the parts of an append in order. The kernel splits a large asynchronous write, and sends all parts
+// at once. Only their offsets tell the order, and those count from the length that the kernel assumes.
+type appendOrder struct {
+	changed event
+
+	mu      sync.Mutex // what follows
+	busy    bool       // a part is being appended
+	next    int64      // where the last part ended, as the kernel counts
+	waiting []int64    // offsets
+}
+
+// AppendPart is Append for data that the caller expects at an offset. If that is beyond the end of the file, it waits for
+// the parts in between, but not for long: another client may have truncated the file.
+func (h *Handle) AppendPart(ctx context.Context, p []byte, expected int64) error {
+	o := &h.f.order
+	due := func() bool { return expected <= h.Attr().Length || h.failed() != nil }
+	if err := o.enter(ctx, expected, due); err != nil {
+		return err
+	}
+	defer o.leave(expected + int64(len(p)))
+	return h.Append(ctx, p)
+}
+
+// enter waits for the turn of the part at an offset.
+func (o *appendOrder) enter(ctx context.Context, off int64, due func() bool) error {
+	o.mu.Lock()
+	o.waiting = append(o.waiting, off)
+	o.mu.Unlock()
+	for late := false; ; {
+		changed := o.changed.after()
+		if o.take(off, late || due()) {
+			return nil
+		}
+		select {
+		case <-changed:
+			late = false
+		case <-time.After(partWait):
+			late = true
+		case <-ctx.Done():
+			o.mu.Lock()
+			defer o.mu.Unlock()
+			o.removeLocked(off)
+			return ctx.Err()
+		}
+	}
+}
+
+// take reports whether it is the turn of the part at an offset.
+func (o *appendOrder) take(off int64, due bool) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.busy || off != slices.Min(o.waiting) || !due && off != o.next {
+		return false
+	}
+	o.busy = true
+	o.removeLocked(off)
+	return true
+}
+
+func (o *appendOrder) removeLocked(off int64) {
+	i := slices.Index(o.waiting, off)
+	o.waiting = slices.Delete(o.waiting, i, i+1)
+}
+
+func (o *appendOrder) leave(next int64) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.busy, o.next = false, next
+	o.changed.signal()
+}
+
+// reset follows a truncation, which gives the kernel a new length.
+func (o *appendOrder) reset() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.next = 0
+}
