@@ -45,7 +45,7 @@ const lattice = `
 5 services  replica/admin  client/recipe  internal/server  internal/migration/migrate  internal/zoocfg  internal/bench
 5 services  internal/discovery  internal/discovery/feeds  internal/discovery/dnsd
 5 services  internal/ops/adminserver  internal/ops/console  internal/ops/cutover  internal/ops/doctor
-5 services  internal/ops/historyapi  internal/ops/locks  internal/ops/recovery  internal/migration/preflight
+5 services  internal/ops/historyapi  internal/ops/locks  internal/ops/recovery  internal/ops/archive  internal/migration/preflight
 5 services  ark  internal/ark/chunkstore  internal/ark/masters  internal/ark/storage  internal/ark/server
 5 services  internal/ark/client  internal/ark/filecache  internal/ark/fusefs
 5 services  internal/ark/transfer  internal/ark/admin  internal/ark/mount
@@ -88,6 +88,7 @@ may internal/discovery/feeds  internal/discovery
 may internal/discovery/dnsd  internal/discovery
 may internal/ops/locks  internal/discovery
 may internal/ops/recovery  replica/admin
+may internal/ops/archive  history  internal/ops/recovery  replica/admin
 may internal/migration/preflight  internal/migration/migrate
 may internal/ops/adminserver  internal/migration/migrate  internal/migration/preflight  internal/server  replica/admin
 may internal/ops/historyapi  internal/ops/adminserver  internal/server  replica/admin

@@ -42,12 +42,17 @@ func newHistory(o tree.Options) func(replica.BackupInfo, io.Reader, io.Writer) e
 		if err := t.Restore(in); err != nil {
 			return err
 		}
-		tree.BeginHistory(t, zxidFloor(t.LastZxid(), backup.Time, time.Now()))
-		v := t.View()
-		defer v.Close()
-		_, err := v.WriteTo(changed)
-		return err
+		return writeNewHistory(t, zxidFloor(t.LastZxid(), backup.Time, time.Now()), changed)
 	}
+}
+
+// writeNewHistory writes the snapshot of t after tree.BeginHistory.
+func writeNewHistory(t *tree.Tree, floor int64, w io.Writer) error {
+	tree.BeginHistory(t, floor)
+	v := t.View()
+	defer v.Close()
+	_, err := v.WriteTo(w)
+	return err
 }
 
 // serverMachine is the coordination service's state machine, as package replica records it.

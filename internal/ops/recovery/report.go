@@ -94,10 +94,15 @@ func DescribeRestore(o Options, info replica.BackupInfo) string {
 		text += "If the service keeps its state in a database, move that aside on EVERY server first: a server that joins overwrites its own, even a newer one.\n"
 	}
 	text += "If a data directory has survived and its later writes are wanted, use \"gopherwood cluster recover\" instead.\n"
+	return text + NextSteps(o)
+}
+
+// NextSteps says what to do after a restore.
+func NextSteps(o Options) string {
 	if o.DryRun {
-		return text + dryRunNote
+		return dryRunNote
 	}
-	return text + nextSteps(o.Dir, member.Number(o.ServerID))
+	return nextSteps(o.Dir, member.Number(o.ServerID))
 }
 
 const dryRunNote = "Dry run: nothing was written.\n"

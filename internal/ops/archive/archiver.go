@@ -1,0 +1,257 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"log/slog"
+	"strconv"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gopherwood/history"
+	"gopherwood/history/change"
+	"gopherwood/internal/state/tree"
+	"gopherwood/internal/vfs"
+	"gopherwood/replica"
+)
+
+// Ensemble is what an Archiver pulls from. Backup may be called while the other methods run.
+type Ensemble interface {
+	// Check says why the servers cannot be archived. That is a *RefusedError unless waiting may help.
+	Check(ctx context.Context) error
+	// Barrier returns a point that includes every write acknowledged before the call.
+	Barrier(ctx context.Context) (Point, error)
+	// Changes yields all changes in (after, until] of the ensemble that Barrier has named last, as history.Source does.
+	Changes(ctx context.Context, after, until int64) iter.Seq2[change.Page, error]
+	// Salvage returns changes that follow a point, from any server that has some. It needs no quorum.
+	Salvage(ctx context.Context, from history.Cursor) (page change.Page, found bool)
+	// Backup writes a backup that includes every write acknowledged before the call. No change in it is stamped later than
+	// the Time returned.
+	Backup(ctx context.Context, w io.Writer) (replica.BackupInfo, error)
+}
+
+// Point is a position in an ensemble's history.
+type Point struct {
+	Ensemble string
+	Zxid     int64
+	TimeMs   int64 // on the leader's clock; every write acknowledged by then has a zxid up to Zxid
+}
+
+// RefusedError says that an ensemble cannot be archived until an operator changes something.
+type RefusedError struct{ Err error }
+
+// Error is the reason.
+func (e *RefusedError) Error() string { return e.Err.Error() }
+
+// Unwrap is the reason.
+func (e *RefusedError) Unwrap() error { return e.Err }
+
+func refusedf(format string, args ...any) error { return &RefusedError{fmt.Errorf(format, args...)} }
+
+func isRefusal(err error) bool {
+	_, ok := errors.AsType[*RefusedError](err)
+	return ok
+}
+
+// Options configure an Archiver. Dir and Ensemble are required.
+type Options struct {
+	Dir      string
+	Ensemble Ensemble
+	Every    time.Duration // between backups; 0: DefaultEvery
+	Keep     time.Duration // how far back from the archive's end points stay restorable; 0: DefaultKeep
+	Tree     tree.Options
+	Log      *slog.Logger // nil: slog.Default()
+	FS       vfs.FS       // nil: the operating system's
+}
+
+// Archiver keeps an archive up to date. One goroutine pulls changes; another takes, verifies and expires backups.
+type Archiver struct {
+	o       Options
+	store   *store
+	metrics *metrics
+	wanted  chan struct{} // a chain has ended, so a backup is needed
+	polled  chan struct{} // a poll has finished
+
+	gapSince time.Time // when polls began to meet a gap; zero if they do not
+}
+
+// Open locks the archive in o.Dir, or creates one if that is empty or missing.
+func Open(o Options) (*Archiver, error) {
+	o.Every, o.Keep, o.Log, o.FS = cmp.Or(o.Every, DefaultEvery), cmp.Or(o.Keep, DefaultKeep), cmp.Or(o.Log, slog.Default()), orOS(o.FS)
+	s, damage, err := openStore(o.FS, o.Dir, time.Now)
+	if err != nil {
+		return nil, err
+	}
+	a := &Archiver{o: o, store: s, metrics: newMetrics(s.position().untilMs), wanted: make(chan struct{}, 1), polled: make(chan struct{}, 1)}
+	if damage != nil {
+		a.metrics.verifyFailures.Inc()
+		o.Log.Error(`the archive is damaged; "gopherwood cluster archive --verify" shows what can be restored`, "error", damage)
+	}
+	return a, nil
+}
+
+// Close releases the directory. Run must have returned.
+func (a *Archiver) Close() error { return a.store.close() }
+
+// Run archives until ctx ends, and then returns nil. It fails only at the start: on a refusal, or if a new archive cannot
+// reach its ensemble. Later failures are logged and retried, and show as lag.
+func (a *Archiver) Run(ctx context.Context) error {
+	failures := failureLog{log: a.o.Log, task: "archiving changes", counter: a.metrics.pollFailures}
+	for {
+		err := a.o.Ensemble.Check(ctx)
+		if err == nil {
+			err = a.poll(ctx) // before the first backup, which has to know whether the last chain continues
+		}
+		if err == nil || ctx.Err() != nil {
+			break
+		}
+		if isRefusal(err) || a.store.position().ensemble == 0 {
+			return err
+		}
+		if failures.note(err); !sleep(ctx, pollInterval) {
+			break
+		}
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { return a.keepBackups(ctx) })
+	for sleep(ctx, pollInterval) {
+		if err := a.poll(ctx); ctx.Err() == nil {
+			failures.note(err)
+		}
+	}
+	return g.Wait()
+}
+
+// sleep reports whether ctx is still alive after d.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
+
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// poll adds all changes that were acknowledged before the call to the live chain, or ends that chain.
+func (a *Archiver) poll(ctx context.Context) (err error) {
+	defer signal(a.polled)
+	began, h := time.Now(), a.store.position()
+	p, err := a.o.Ensemble.Barrier(ctx)
+	if err != nil {
+		return errors.Join(err, a.store.flush(), a.salvage(ctx))
+	}
+	id, err := a.identify(p.Ensemble, h)
+	switch {
+	case err != nil || !h.live:
+		return err
+	case id != h.ensemble:
+		a.endChain(h, fmt.Errorf("the ensemble was rebuilt by a restore or a recovery, and is now %s", p.Ensemble))
+		return nil
+	case p.Zxid < h.through:
+		a.endChain(h, fmt.Errorf("the ensemble has gone back to zxid %#x", p.Zxid))
+		return nil
+	}
+	switch err = a.pull(ctx, h, p); {
+	case err == nil:
+		a.gapSince = time.Time{}
+		a.metrics.caughtUp(began)
+	case a.mayBeBridged(err):
+	case isDiscontinuity(err):
+		a.endChain(h, err)
+		return nil
+	case errors.Is(err, errChainEnded):
+		return nil
+	}
+	return err
+}
+
+// salvage adds the last writes before the quorum was lost.
+func (a *Archiver) salvage(ctx context.Context) error {
+	for h := a.store.position(); h.live; h = a.store.position() {
+		page, found := a.o.Ensemble.Salvage(ctx, history.Cursor{Ensemble: ensembleName(h.ensemble), Zxid: h.through})
+		if !found {
+			break
+		}
+		if err := a.store.addChanges(h.chain, &page, 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// mayBeBridged reports whether err is a gap that a server which is down may fill, and is still worth waiting for.
+func (a *Archiver) mayBeBridged(err error) bool {
+	gap, ok := errors.AsType[*history.GapError](err)
+	if !ok || len(gap.Unreachable) == 0 {
+		return false
+	}
+	if a.gapSince.IsZero() {
+		a.gapSince = time.Now()
+	}
+	return time.Since(a.gapSince) < gapPatience
+}
+
+func isDiscontinuity(err error) bool {
+	_, isGap := errors.AsType[*change.GapError](err)
+	_, isReset := errors.AsType[*change.ResetError](err)
+	return isGap || isReset
+}
+
+// pull adds the changes up to p to the chain of h.
+func (a *Archiver) pull(ctx context.Context, h head, p Point) error {
+	if p.Zxid == h.through {
+		return a.store.addChanges(h.chain, &change.Page{After: p.Zxid, Through: p.Zxid}, p.TimeMs)
+	}
+	for page, err := range a.o.Ensemble.Changes(ctx, h.through, p.Zxid) {
+		if err == nil && page.Ensemble != p.Ensemble {
+			err = fmt.Errorf("a server has sent changes of ensemble %s instead of %s", page.Ensemble, p.Ensemble)
+		}
+		if err != nil {
+			return err
+		}
+		if page.Through >= p.Zxid {
+			return a.store.addChanges(h.chain, &page, p.TimeMs)
+		}
+		if err := a.store.addChanges(h.chain, &page, 0); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("the changes have ended before zxid %#x", p.Zxid)
+}
+
+func (a *Archiver) endChain(h head, why error) {
+	a.gapSince = time.Time{}
+	_ = a.store.flush() // at worst a few idle seconds cannot be restored
+	if a.store.endChain(h.chain) {
+		a.metrics.gaps.Inc()
+		a.o.Log.Warn("the archive has a gap; a new chain begins with the next backup", "after_zxid", change.Hex(a.store.position().through), "reason", why)
+		signal(a.wanted)
+	}
+}
+
+// familyShift selects the bits of an ensemble's ID that restores and recoveries preserve (replica/lineage.go).
+const familyShift = 46
+
+// identify parses an ensemble's ID, and refuses one that is neither the archive's nor rebuilt from the same original.
+func (a *Archiver) identify(ensemble string, h head) (uint64, error) {
+	id, err := strconv.ParseUint(ensemble, 16, 64)
+	switch {
+	case err != nil:
+		return 0, fmt.Errorf("a server has named the invalid ensemble %q", ensemble)
+	case h.ensemble != 0 && id>>familyShift != h.ensemble>>familyShift:
+		return 0, refusedf("%s is the archive of ensemble %s, but the servers belong to the unrelated ensemble %s; correct --admin, or use another directory",
+			a.o.Dir, ensembleName(h.ensemble), ensemble)
+	}
+	return id, nil
+}

@@ -1,0 +1,73 @@
+package archive
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"gopherwood/internal/vfs"
+)
+
+// expire removes the files that no point within keep of the archive's end needs, and returns their names. Counting from the
+// end, and not from now, preserves the archive of an ensemble that is gone.
+//
+// The backup that becomes the oldest is verified first. The next call completes one that was interrupted.
+func expire(fsys vfs.FS, dir string, keep time.Duration) (removed []string, err error) {
+	c, err := readCatalog(fsys, dir)
+	if err != nil || c.lastChain() == nil {
+		return nil, err
+	}
+	ch, oldest := c.oldestNeeded(c.lastChain().end().untilMs - keep.Milliseconds())
+	if oldest == nil {
+		return nil, nil
+	}
+	names := c.filesBefore(ch, oldest)
+	if len(names) == 0 {
+		return nil, nil
+	}
+	if err := c.readBackup(oldest, nil); err != nil {
+		return nil, fmt.Errorf("older files are kept, because they replace a damaged backup: %w", err)
+	}
+	for i, name := range names {
+		if err := fsys.Remove(filepath.Join(dir, name)); err != nil {
+			return names[:i], err
+		}
+	}
+	return names, fsys.SyncDir(dir)
+}
+
+// oldestNeeded returns the backup from which the points from cutoffMs on are restored.
+func (c *catalog) oldestNeeded(cutoffMs int64) (*chain, *backup) {
+	for _, ch := range c.chains {
+		if len(ch.backups) == 0 || ch.end().untilMs < cutoffMs {
+			continue
+		}
+		for _, b := range slices.Backward(ch.backups) {
+			if b.timeMs <= cutoffMs {
+				return ch, b
+			}
+		}
+		return ch, ch.backups[0]
+	}
+	return nil, nil
+}
+
+// filesBefore lists the files that are older than a backup, and that it does not need.
+func (c *catalog) filesBefore(kept *chain, oldest *backup) (names []string) {
+	for _, ch := range c.chains[:slices.Index(c.chains, kept)+1] {
+		for _, b := range ch.backups {
+			if b == oldest {
+				break
+			}
+			names = append(names, b.name())
+		}
+		for i, s := range ch.segments {
+			if next := i + 1; ch == kept && (next == len(ch.segments) || !ch.segments[next].readable || ch.segments[next].start.through > oldest.zxid) {
+				break
+			}
+			names = append(names, s.name())
+		}
+	}
+	return names
+}

@@ -1,0 +1,119 @@
+package archive
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"gopherwood/history/change"
+)
+
+// Range is a stretch in which every point can be restored. Its bounds are included. One without times can be restored
+// only by zxid.
+type Range struct {
+	Ensemble    string        `json:"ensemble"`
+	FromZxid    change.Hex    `json:"from_zxid"`
+	ThroughZxid change.Hex    `json:"through_zxid"`
+	From        change.Millis `json:"from,omitzero"`
+	Until       change.Millis `json:"until,omitzero"`
+}
+
+// String gives the times and the zxids, in forms that --at accepts.
+func (r Range) String() string {
+	zxids := fmt.Sprintf("zxids %v to %v", r.FromZxid, r.ThroughZxid)
+	if r.Until == 0 {
+		return zxids
+	}
+	return fmt.Sprintf("%s to %s (%s)", stamp(int64(r.From)), stamp(int64(r.Until)), zxids)
+}
+
+func (r Range) covers(m change.Moment) bool {
+	if ms := change.Millis(m.Time.UnixMilli()); m.IsTime {
+		return r.Until != 0 && r.From <= ms && ms <= r.Until
+	}
+	return int64(r.FromZxid) <= m.Zxid && m.Zxid <= int64(r.ThroughZxid)
+}
+
+func stamp(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
+
+func ensembleName(id uint64) string { return fmt.Sprintf("%016x", id) }
+
+// reach is what can be restored from one backup.
+func (ch *chain) reach(b *backup) Range {
+	r := Range{Ensemble: ensembleName(ch.end().ensemble), FromZxid: change.Hex(b.zxid), ThroughZxid: change.Hex(b.zxid)}
+	if changes := ch.runFrom(b.zxid); changes != nil {
+		end := changes.end()
+		if r.ThroughZxid = change.Hex(end.through); end.untilMs >= b.timeMs {
+			r.From, r.Until = change.Millis(b.timeMs), change.Millis(end.untilMs)
+		}
+	}
+	return r
+}
+
+// ranges returns what can be restored as far as is known, oldest first.
+func (c *catalog) ranges() []Range {
+	all := []Range{}
+	for _, ch := range c.chains {
+		first := len(all)
+		for _, b := range ch.backups {
+			if b.damage != nil {
+				continue
+			}
+			if r := ch.reach(b); len(all) == first || r.ThroughZxid > all[len(all)-1].ThroughZxid || r.Until > all[len(all)-1].Until {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
+// base returns the newest backup from which m can be reached as far as is known; nil if there is none.
+func base(chains []*chain, m change.Moment) (*chain, *backup) {
+	for _, ch := range slices.Backward(chains) {
+		for _, b := range slices.Backward(ch.backups) {
+			if b.damage == nil && ch.reach(b).covers(m) {
+				return ch, b
+			}
+		}
+	}
+	return nil, nil
+}
+
+// UncoveredError says that an archive cannot restore a point.
+type UncoveredError struct {
+	Point  string
+	Ranges []Range // what it can restore
+	Damage []error // that is known, and may be the reason
+}
+
+// Error names the point, the damage and the alternatives.
+func (e *UncoveredError) Error() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "the archive cannot restore %s", e.Point)
+	for _, d := range e.Damage {
+		fmt.Fprintf(&b, "; %v", d)
+	}
+	if len(e.Ranges) == 0 {
+		return b.String() + "; it has no usable backup"
+	}
+	b.WriteString("; pass --at with a point in one of these ranges: ")
+	for i, r := range e.Ranges {
+		if i > 0 {
+			b.WriteString(", ")
+		}
+		b.WriteString(r.String())
+	}
+	return b.String()
+}
+
+func (c *catalog) uncovered(point string) error {
+	return &UncoveredError{Point: point, Ranges: c.ranges(), Damage: c.problems()}
+}
+
+func describe(m change.Moment) string {
+	if m.IsTime {
+		return stamp(m.Time.UnixMilli())
+	}
+	return "zxid " + m.String()
+}
