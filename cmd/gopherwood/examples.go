@@ -115,9 +115,13 @@ gopherwood cluster add 5 --observer`,
 	"gopherwood cluster transfer": `gopherwood cluster transfer 2`,
 	"gopherwood cluster snapshot": `gopherwood cluster snapshot --admin gw1:8080,gw2:8080,gw3:8080`,
 	"gopherwood cluster backup":   `gopherwood cluster backup nightly.backup`,
+	"gopherwood cluster archive": `
+gopherwood cluster archive /backup/gw --admin gw1:8080,gw2:8080,gw3:8080
+gopherwood cluster archive /backup/gw --verify`,
 	"gopherwood cluster restore": `
 gopherwood cluster restore nightly.backup --dry-run
-gopherwood cluster restore nightly.backup --data-dir ./restored --id 1`,
+gopherwood cluster restore nightly.backup --data-dir ./restored --id 1
+gopherwood cluster restore /backup/gw --at 14:30 --data-dir ./restored --id 1`,
 	"gopherwood cluster recover": `
 gopherwood cluster recover --dry-run /mnt/server1 /mnt/server4
 gopherwood cluster recover /mnt/server1 --data-dir /var/lib/gopherwood`,

@@ -5,20 +5,25 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sys/unix"
 
+	"gopherwood/history/change"
 	"gopherwood/internal/cli/cliutil"
 	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/archive"
 	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/server"
 	"gopherwood/replica"
 )
 
-const restoreHelp = `Create a data directory from a backup, or from a .snap file that a server has retained.
+const restoreHelp = `Create a data directory from a backup, from a .snap file that a server has retained, or from the directory
+of "gopherwood cluster archive". An archive is restored to the point given by --at, or to its latest one; a
+point that it does not cover is an error.
 
-Everything written after the backup is lost; if a data directory has survived, "gopherwood cluster recover"
+Everything written after that state is lost; if a data directory has survived, "gopherwood cluster recover"
 keeps more. All sessions end, and zxids continue above the old ones. "-" reads the backup from standard
 input.
 
@@ -69,9 +74,10 @@ func (f *rebuildFlags) print(cmd *cobra.Command, v any, text string) error {
 
 func newRestoreCmd() *cobra.Command {
 	var f rebuildFlags
+	var at string
 	cmd := &cobra.Command{
-		Use:   "restore FILE --data-dir DIR --id ID",
-		Short: "Create a data directory from a backup or a snapshot",
+		Use:   "restore FILE|ARCHIVE --data-dir DIR --id ID",
+		Short: "Create a data directory from a backup, a snapshot or an archive",
 		Long:  restoreHelp,
 		Args:  cliutil.UsageArgs(cobra.ExactArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
@@ -81,6 +87,12 @@ func newRestoreCmd() *cobra.Command {
 			}
 			if err := o.CheckID(); err != nil {
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: %v; restoring replaces that file\n", err)
+			}
+			if args[0] != "-" && archive.IsArchive(args[0]) {
+				return f.restoreArchive(cmd, o, args[0], at)
+			}
+			if cmd.Flags().Changed("at") {
+				return notAnArchive(args[0])
 			}
 			var info replica.BackupInfo
 			if args[0] == "-" {
@@ -95,7 +107,32 @@ func newRestoreCmd() *cobra.Command {
 		},
 	}
 	f.declare(cmd, "the ID of the server that will use it")
+	cmd.Flags().StringVar(&at, "at", "", "the point of an archive to restore: a zxid, or a time such as 10m, 14:30 or 2026-01-02T14:30:00Z")
 	return cmd
+}
+
+func (f *rebuildFlags) restoreArchive(cmd *cobra.Command, o recovery.Options, dir, at string) error {
+	var point *change.Moment
+	if cmd.Flags().Changed("at") {
+		m, err := change.ParseMoment(at, time.Now())
+		if err != nil {
+			return cliutil.Usagef("--at: %v", err)
+		}
+		point = &m
+	}
+	restored, err := archive.Restore(cmd.Context(), o, dir, point)
+	if err != nil {
+		return err
+	}
+	return f.print(cmd, restored, restored.String()+recovery.NextSteps(o))
+}
+
+// notAnArchive refuses --at for the argument of restore.
+func notAnArchive(name string) error {
+	if err := unix.Access(name, unix.R_OK); err != nil && name != "-" {
+		return cliutil.UsageError{Err: &os.PathError{Op: "open", Path: name, Err: err}}
+	}
+	return cliutil.Usagef(`--at needs the directory of "gopherwood cluster archive", and %s is not one; a backup file holds a single point`, name)
 }
 
 // readableFile checks the argument of restore without opening it, for it may be a pipe.
@@ -104,7 +141,7 @@ func readableFile(name string) error {
 		return cliutil.UsageError{Err: &os.PathError{Op: "open", Path: name, Err: err}}
 	}
 	if st, err := os.Stat(name); err == nil && st.IsDir() {
-		return fmt.Errorf(`%s is a directory; name a backup or a .snap file, or use "gopherwood cluster recover" for a data directory`, name)
+		return fmt.Errorf(`%s is a directory; name a backup, a .snap file or an archive, or use "gopherwood cluster recover" for a data directory`, name)
 	}
 	return nil
 }

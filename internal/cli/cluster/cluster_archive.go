@@ -1,0 +1,150 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/history/change"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/ops/archive"
+	"gopherwood/internal/server"
+)
+
+const archiveHelp = `Run it on another machine, and list all members in --admin. Until it is stopped, it copies the ensemble's
+changes into DIR every second. It takes a backup at the start, on schedule, and after a gap in history, and
+verifies that the previous backup and the changes lead to it. "gopherwood cluster restore DIR --at TIME"
+restores any point that the archive covers.
+
+The archive holds all data, whatever the ACLs are. That needs the right to reconfigure the ensemble and
+admin.snapshot.enabled, or the server's own user on its host.
+
+--verify reads the whole archive without contacting a server, and prints what can be restored. It exits with
+1 if the archive is damaged.`
+
+const (
+	// archiveTimeout is short, because changes wait while a request to a frozen server does.
+	archiveTimeout = 10 * time.Second
+	// metricsTimeout bounds a request for the archiver's metrics.
+	metricsTimeout = 10 * time.Second
+)
+
+// archiveFlags are those of archive alone.
+type archiveFlags struct {
+	every, keep longDuration
+	metrics     string
+	verify      bool
+}
+
+func newArchiveCmd() *cobra.Command {
+	f := archiveFlags{every: longDuration(archive.DefaultEvery), keep: longDuration(archive.DefaultKeep)}
+	c := &Client{} // of its own, since its timeout has another default
+	cmd := c.command("archive DIR", "Back up an ensemble continuously, for point-in-time restore", archiveHelp, cobra.ExactArgs(1),
+		func(_ context.Context, cmd *cobra.Command, args []string) error {
+			if args[0] == "" {
+				return cliutil.Usagef("the directory name is empty")
+			}
+			ctx, stop := cliutil.Until(cmd.Context())
+			defer stop()
+			if f.verify {
+				return c.verifyArchive(ctx, cmd, args[0])
+			}
+			return c.runArchiver(ctx, args[0], &f)
+		})
+	flags := cmd.Flags()
+	flags.Var(&f.every, "every", "time between backups")
+	flags.Var(&f.keep, "keep", "how far back points stay restorable, such as 12h, 30d or 8w")
+	flags.StringVar(&f.metrics, "metrics-listen", "", "serve Prometheus metrics at /metrics on this host:port")
+	flags.BoolVar(&f.verify, "verify", false, "check the archive and exit")
+	flags.Lookup("json").Usage = "print the result of --verify, or the log, as JSON"
+	timeout := flags.Lookup("timeout")
+	c.Timeout, timeout.DefValue, timeout.Usage = archiveTimeout, archiveTimeout.String(), "timeout for one request for changes"
+	return cmd
+}
+
+func (c *Client) verifyArchive(ctx context.Context, cmd *cobra.Command, dir string) error {
+	if _, err := os.ReadDir(dir); err != nil {
+		return cliutil.UsageError{Err: err}
+	}
+	report, err := archive.Verify(ctx, nil, dir, server.TreeOptions)
+	if err != nil {
+		return err
+	}
+	err = c.Emit(cmd, report, func(w io.Writer) error {
+		_, err := io.WriteString(w, report.String())
+		return err
+	})
+	if err == nil && len(report.Damage) > 0 {
+		return fmt.Errorf("%s has failed verification", dir)
+	}
+	return err
+}
+
+func (c *Client) runArchiver(ctx context.Context, dir string, f *archiveFlags) (err error) {
+	members, err := c.Clients()
+	if err != nil {
+		return err
+	}
+	format := "text"
+	if c.json {
+		format = "json"
+	}
+	log, err := cliutil.NewLogger("info", format)
+	if err != nil {
+		return err
+	}
+	remote := archive.NewRemote(members, c.Timeout)
+	defer remote.Close()
+	a, err := archive.Open(archive.Options{Dir: dir, Ensemble: remote, Every: time.Duration(f.every), Keep: time.Duration(f.keep), Tree: server.TreeOptions, Log: log})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, a.Close()) }()
+	if f.metrics != "" {
+		l, err := net.Listen("tcp", f.metrics)
+		if err != nil {
+			return cliutil.Usagef("--metrics-listen: %v", err)
+		}
+		s := &http.Server{Handler: a.Metrics(), ReadTimeout: metricsTimeout, WriteTimeout: metricsTimeout}
+		defer s.Close()
+		go s.Serve(l) // it ends with Close
+		log.Info("serving metrics", "address", l.Addr().String())
+	}
+	return a.Run(ctx)
+}
+
+// longDuration is a flag for a duration of at least a second, which may be given in days or weeks.
+type longDuration time.Duration
+
+// Set implements pflag.Value.
+func (d *longDuration) Set(text string) error {
+	v, err := change.ParseDuration(text)
+	if err == nil && v < time.Second {
+		err = errors.New("use at least 1s")
+	}
+	*d = longDuration(v)
+	return err
+}
+
+// String implements pflag.Value.
+func (d *longDuration) String() string {
+	const day = 24 * time.Hour
+	switch v := time.Duration(*d); {
+	case v%day == 0:
+		return fmt.Sprintf("%dd", v/day)
+	case v%time.Hour == 0:
+		return fmt.Sprintf("%dh", v/time.Hour)
+	default:
+		return v.String()
+	}
+}
+
+// Type implements pflag.Value.
+func (d *longDuration) Type() string { return "duration" }
