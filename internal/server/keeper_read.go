@@ -11,19 +11,18 @@ import (
 
 // keeperRead executes a filtered list, or a checkNotExists outside a multi.
 func (c *conn) keeperRead(b []byte, op zk.OpCode, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Code) {
-	path := d.String()
 	if op == zk.OpCheckNotExists {
-		version := d.Int32()
+		path, version := d.String(), d.Int32()
 		if d.Err() != nil {
 			return b, c.malformedLocked(op, d.Err())
 		}
 		return b, tree.CheckNotExists(c.srv.tree, path, version, auth)
 	}
-	leave, filter := d.Bool(), d.ListFilter()
-	if d.Err() != nil {
+	var req wire.FilteredListRequest
+	if req.Decode(d); d.Err() != nil {
 		return b, c.malformedLocked(op, d.Err())
 	}
-	return c.filteredList(b, path, filter, leave, auth)
+	return c.filteredList(b, req.Path, req.Filter, req.Watch, auth)
 }
 
 func (c *conn) filteredList(b []byte, path string, filter wire.ListFilter, leave bool, auth []zk.ID) ([]byte, zk.Code) {

@@ -34,6 +34,23 @@ func (d *Decoder) ListFilter() ListFilter {
 	return f
 }
 
+// FilteredListRequest is the request of filteredList; its reply is a GetChildren2Response.
+type FilteredListRequest struct {
+	Path   string
+	Watch  bool
+	Filter ListFilter
+}
+
+// Append appends the record to b.
+func (r *FilteredListRequest) Append(b []byte) []byte {
+	return append(AppendBool(AppendString(b, r.Path), r.Watch), byte(r.Filter))
+}
+
+// Decode reads the record.
+func (r *FilteredListRequest) Decode(d *Decoder) {
+	r.Path, r.Watch, r.Filter = d.String(), d.Bool(), d.ListFilter()
+}
+
 // AsksXid64 reports whether the first frame of a connection, without its length, has the version ProtocolXid64. Such a
 // request has one more byte than its length says.
 func AsksXid64(frame []byte) bool {

@@ -47,7 +47,7 @@ func AppendMultiEnd(b []byte) []byte {
 //	setData                           Path Data Version
 //	getData, getChildren              Path; no watch can be left (its flag is read and ignored, as ZooKeeper does)
 //
-// Keeper's members can only be decoded:
+// Keeper's members, which only DecodeKeeper accepts:
 //
 //	createIfNotExists                 as create
 //	checkNotExists                    Path Version
@@ -80,7 +80,7 @@ func (o *Op) Append(b []byte) []byte {
 	b = h.Append(b)
 	b = AppendString(b, o.Path)
 	switch o.Type {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer:
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateIfNotExists:
 		b = AppendBuffer(b, o.Data)
 		b = AppendACLs(b, o.ACL)
 		return AppendInt32(b, int32(o.Flags))
@@ -89,13 +89,15 @@ func (o *Op) Append(b []byte) []byte {
 		b = AppendACLs(b, o.ACL)
 		b = AppendInt32(b, int32(o.Flags))
 		return AppendInt64(b, o.TTL)
-	case zk.OpDelete, zk.OpCheck:
+	case zk.OpDelete, zk.OpCheck, zk.OpCheckNotExists, zk.OpRemoveRecursive:
 		return AppendInt32(b, o.Version)
 	case zk.OpSetData:
 		b = AppendBuffer(b, o.Data)
 		return AppendInt32(b, o.Version)
-	case zk.OpGetData, zk.OpGetChildren:
+	case zk.OpGetData, zk.OpGetChildren, zk.OpExists, zk.OpGetChildren2:
 		return AppendBool(b, false)
+	case zk.OpFilteredList:
+		return append(AppendBool(b, false), byte(o.Filter))
 	}
 	panic(badMember("operation", o.Type))
 }
@@ -208,12 +210,12 @@ func (m *MultiResult) decode(d *Decoder, t zk.OpCode) {
 	children := m.Children
 	*m = MultiResult{Type: t}
 	switch t {
-	case zk.OpCreate:
+	case zk.OpCreate, zk.OpCreateIfNotExists:
 		m.Path = d.String()
 	case zk.OpCreate2:
 		m.Path = d.String()
 		d.Stat(&m.Stat)
-	case zk.OpDelete, zk.OpCheck:
+	case zk.OpDelete, zk.OpCheck, zk.OpCheckNotExists, zk.OpRemoveRecursive:
 	case zk.OpSetData:
 		d.Stat(&m.Stat)
 	case zk.OpGetData:

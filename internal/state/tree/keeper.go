@@ -33,15 +33,20 @@ func refusesKeeperWrites(t *Tree, c *Command) bool {
 	return false
 }
 
-// CheckNotExists is the outcome of that operation: NODEEXISTS if the node exists and version is -1 or its own.
+// CheckNotExists is the outcome of that operation: NODEEXISTS if the node exists and version is -1 or its own. As in
+// Keeper it needs READ on the parent. Comparing a version also needs READ on the node, as ZooKeeper's check does.
 func CheckNotExists(t *Tree, path string, version int32, auth []zk.ID) zk.Code {
 	if !isValidPath(path) {
 		return zk.ErrBadArguments
 	}
+	parentPath, _, _ := split(path)
+	if _, code := t.readable(parentPath, zk.PermRead, auth); code == zk.ErrNoAuth {
+		return code
+	}
 	switch r, code := t.readable(path, zk.PermRead, auth); {
 	case code == zk.ErrNoNode:
 		return zk.OK
-	case code == zk.OK && (version == -1 || version == r.version):
+	case version == -1 || code == zk.OK && version == r.version:
 		return zk.ErrNodeExists
 	default:
 		return code
@@ -75,17 +80,22 @@ func (k keeperWrites) do(op *Op) OpResult {
 }
 
 func (k keeperWrites) createIfNotExists(op *Op) OpResult {
+	if op.Mode.IsSequential() {
+		return failed(zk.ErrBadArguments)
+	}
 	create := *op
 	create.Code = zk.OpCreate
 	create = member(&create)
 	o := k.t.create(k.x, &create)
-	if o.Code == zk.ErrNodeExists && !op.Mode.IsSequential() { // a sequential name that is taken was not asked for
+	if o.Code == zk.ErrNodeExists {
 		return OpResult{Path: op.Path, Existed: true}
 	}
 	return o
 }
 
-// removeRecursive deletes a subtree of at most limit nodes, children first. It needs DELETE on the parent and on each node.
+// removeRecursive deletes a subtree of at most limit nodes, in descending order of paths and so children first. It
+// needs DELETE on the parent and on each node. Neither its code nor its events depend on the order in which siblings are
+// linked, which is not part of the replicated state.
 func (k keeperWrites) removeRecursive(path string, limit uint32) OpResult {
 	t := k.t
 	parentPath, _, _ := split(path)
@@ -103,6 +113,7 @@ func (k keeperWrites) removeRecursive(path string, limit uint32) OpResult {
 	if code != zk.OK {
 		return failed(code)
 	}
+	slices.Sort(paths)
 	slices.Reverse(paths)
 	for _, path := range paths {
 		parentPath, _, _ := split(path)
@@ -113,22 +124,21 @@ func (k keeperWrites) removeRecursive(path string, limit uint32) OpResult {
 	return OpResult{Removed: paths}
 }
 
-// subtree returns the paths of top and its descendants, parents first, if all of them may be deleted.
+// subtree returns the paths of top and its descendants, if all of them may be deleted. NOTEMPTY goes before NOAUTH.
 func (k keeperWrites) subtree(top uint32, limit int64) (paths []string, code zk.Code) {
 	t, r := k.t, k.x.r
 	known := int64(1)
 	for id := top; id != 0; id = t.after(id, top) {
-		n := t.nodes.at(id)
+		n, start := t.nodes.at(id), len(r.paths)
+		r.paths = t.appendPath(r.paths, id)
+		paths = append(paths, alias(r.paths[start:]))
+		k.x.removedBytes += len(r.paths) - start
 		if known += int64(n.numChildren()); known > limit || k.x.removedBytes > MaxRemovedPathBytes {
 			return nil, zk.ErrNotEmpty
 		}
 		if !t.allowed(n.acl, zk.PermDelete, k.x.auth) {
-			return nil, zk.ErrNoAuth
+			code = zk.ErrNoAuth
 		}
-		start := len(r.paths)
-		r.paths = t.appendPath(r.paths, id)
-		paths = append(paths, alias(r.paths[start:]))
-		k.x.removedBytes += len(r.paths) - start
 	}
-	return paths, zk.OK
+	return paths, code
 }

@@ -147,6 +147,9 @@ func (m *model) apply(env tree.Env, c *tree.Command) outcome {
 			m.zxid++
 			r := m.do(env, c, c.Ops[0], &o, false)
 			o.Zxid, o.Code, o.Path, o.Stat = m.zxid, r.Code, r.Path, r.Stat
+			if c.Ops[0].Code >= zk.OpCheckNotExists && r.Code == zk.OK {
+				o.Ops = []tree.OpResult{r}
+			}
 		}
 	case tree.KindMulti:
 		if o.Code = m.session(c, env.Origin); o.Code == zk.OK {
@@ -329,6 +332,8 @@ func (m *model) do(env tree.Env, c *tree.Command, op tree.Op, o *outcome, multi 
 		m.remove(op.Path, o)
 	case zk.OpSetData, zk.OpSetACL, zk.OpCheck:
 		return m.set(env, c, op, o, multi)
+	case zk.OpCheckNotExists, zk.OpCreateIfNotExists, zk.OpRemoveRecursive:
+		return m.keeper(env, c, op, o, multi)
 	default:
 		return fail(zk.ErrUnimplemented)
 	}

@@ -277,9 +277,12 @@ func (r *rig) read() {
 func TestTreeIsTheModel(t *testing.T) { checkAgainstModel(t, genCommand) }
 
 // checkAgainstModel gives a tree, its twin and the model the same commands, with views and restores in between.
-func checkAgainstModel(t *testing.T, commands *rapid.Generator[*tree.Command]) {
+func checkAgainstModel(t *testing.T, commands *rapid.Generator[*tree.Command], first ...*tree.Command) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := &rig{t: t, tree: tree.New(tree.Options{Seed: 1}), twin: tree.New(tree.Options{}), model: newModel(), env: tree.Env{TimeMs: 1 << 40}}
+		for _, c := range first {
+			r.apply(c)
+		}
 		for _, id := range []int64{1, 2} {
 			r.env.Origin = 8
 			r.apply(&tree.Command{Kind: tree.KindCreateSession, Session: id, Timeout: 4000, Passwd: [16]byte{byte(id)}})
