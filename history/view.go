@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 
 	"gopherwood/client"
 	"gopherwood/history/change"
@@ -95,13 +93,10 @@ func (v *View) Children(ctx context.Context, path string) ([]string, zk.Stat, er
 	if err != nil {
 		return nil, zk.Stat{}, err
 	}
-	names := make([]string, 0, len(r.nodes))
-	for child := range r.nodes {
-		if child != path {
-			names = append(names, zk.Base(child))
-		}
+	names := r.paths[1:]
+	for i, child := range names {
+		names[i] = zk.Base(child)
 	}
-	slices.Sort(names)
 	return names, r.nodes[path].stat, nil
 }
 
@@ -110,18 +105,18 @@ type Entry struct {
 	Path string
 	Data []byte
 	Stat zk.Stat
-	Err  error // ErrWithheld: only Path is known, and descendants may be missing. ErrExcluded: Data is unknown
+	Err  error // ErrWithheld: only Path is known, and descendants are left out. ErrExcluded: Data is unknown
 }
 
-// Subtree returns a znode and all its descendants, each before its children, and siblings by name. It fails with ErrWithheld
-// if something has changed in the subtree at a path that the reader may not see.
+// Subtree returns a znode and all its descendants, each before its children, and siblings by name. A znode counts as
+// withheld if the reader was denied READ on it at any time since the view's zxid.
 func (v *View) Subtree(ctx context.Context, path string) ([]Entry, error) {
 	r, err := v.read(ctx, path, change.ScopeSubtree)
 	if err != nil {
 		return nil, err
 	}
-	entries := make([]Entry, 0, len(r.nodes))
-	for _, path := range slices.SortedFunc(maps.Keys(r.nodes), comparePaths) {
+	entries := make([]Entry, 0, len(r.paths))
+	for _, path := range r.paths {
 		switch n := r.nodes[path]; {
 		case n.withheld:
 			entries = append(entries, Entry{Path: path, Err: ErrWithheld})
@@ -150,14 +145,12 @@ func (v *View) read(ctx context.Context, path string, scope change.Scope) (*rewi
 	if err != nil && err != errRewound {
 		return nil, err
 	}
-	if n := r.nodes[path]; withheld > 0 && (n == nil || !n.created) {
-		return nil, v.failed(path, ErrWithheld)
-	}
-	if err := r.finish(v.zxid); err != nil {
-		return nil, err
-	}
-	switch n := r.nodes[path]; {
-	case n == nil:
+	switch unexplained, n := r.finish(v.zxid), r.nodes[path]; {
+	case unexplained != "" && withheld > 0: // its ACL was changed during this call
+		return nil, v.failed(unexplained, ErrWithheld)
+	case unexplained != "":
+		return nil, v.failed(unexplained, errors.New("it has changed since, but the history has no record of that"))
+	case len(r.paths) == 0:
 		return nil, v.failed(path, zk.ErrNoNode)
 	case n.withheld:
 		return nil, v.failed(path, ErrWithheld)

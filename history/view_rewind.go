@@ -2,7 +2,8 @@ package history
 
 import (
 	"errors"
-	"fmt"
+	"maps"
+	"slices"
 
 	"gopherwood/history/change"
 	"gopherwood/zk"
@@ -10,11 +11,15 @@ import (
 
 // rewinder turns live znodes into earlier ones. It gets the changes since then, oldest first; for each znode, the first
 // image that precedes a change is the one wanted.
+//
+// Changes that are withheld do not mislead it. The first change of a readable znode is always visible, and so are the creation
+// and deletion of its children for as long as it stays readable.
 type rewinder struct {
 	top   string
 	scope change.Scope // with ScopeChildren, only the existence of the children matters
 	nodes map[string]*pastNode
 	held  budget
+	paths []string // the result of finish, each before its children
 }
 
 // pastNode is a znode on its way from the live state to the earlier one.
@@ -63,6 +68,7 @@ func (r *rewinder) takeBack(_ *change.Transaction, c *change.Change) error {
 		if live.created && c.Op == change.OpDelete {
 			return r.set(c.Path, nil) // its next change can only be another create
 		}
+		live.withheld = live.withheld || r.hidesChildren(c)
 		return nil
 	case live == nil:
 		live = &pastNode{}
@@ -71,7 +77,7 @@ func (r *rewinder) takeBack(_ *change.Transaction, c *change.Change) error {
 	if b := c.Before; b != nil && (r.scope == change.ScopeSubtree || c.Path == r.top) {
 		n.data, n.stat, n.excluded = b.Data, b.Stat, b.Excluded
 		// What was hidden from the walk is missing, even if the ACL has been relaxed since.
-		n.withheld = b.Withheld || live.withheld
+		n.withheld = b.Withheld || live.withheld || r.hidesChildren(c)
 		if b.Excluded && live.stat.Mzxid == b.Stat.Mzxid && live.stat.Version == b.Stat.Version && live.stat.Mzxid != 0 {
 			n.data, n.excluded = live.data, false
 		}
@@ -83,6 +89,11 @@ func (r *rewinder) takeBack(_ *change.Transaction, c *change.Change) error {
 		return errRewound
 	}
 	return nil
+}
+
+// hidesChildren reports whether changes of children that matter may be withheld after c.
+func (r *rewinder) hidesChildren(c *change.Change) bool {
+	return r.scope != change.ScopeNode && c.After != nil && c.After.Withheld
 }
 
 func (r *rewinder) takeBackCounters(path string, p *change.Parent) error {
@@ -103,14 +114,20 @@ func (r *rewinder) takeBackCounters(path string, p *change.Parent) error {
 // isRedacted reports whether the server has cleared p, because the reader may not list the parent.
 func isRedacted(p *change.Parent) bool { return p.Before == change.Counters{} && p.After == p.Before }
 
-// finish leaves the znodes as they were at zxid.
-func (r *rewinder) finish(zxid int64) error {
+// finish lists the znodes that existed at zxid, except for the descendants of withheld ones, and completes their Stat. It returns
+// one that is newer than zxid although no change has said so, or "".
+func (r *rewinder) finish(zxid int64) (unexplained string) {
 	if top := r.nodes[r.top]; top == nil || top.created {
-		clear(r.nodes)
+		return ""
 	}
-	for path, n := range r.nodes {
-		if n.created {
-			delete(r.nodes, path)
+	hidden := ""
+	for _, path := range slices.SortedFunc(maps.Keys(r.nodes), comparePaths) {
+		n := r.nodes[path]
+		if n.created || hidden != "" && change.Within(path, hidden) {
+			continue
+		}
+		if r.paths = append(r.paths, path); n.withheld {
+			hidden = path
 			continue
 		}
 		if n.counters != nil {
@@ -119,9 +136,9 @@ func (r *rewinder) finish(zxid int64) error {
 			n.stat = image.Stat
 		}
 		n.unrecorded = isQuotaStats(path) || path == configPath && n.stat.Mzxid > zxid
-		if last := max(n.stat.Czxid, n.stat.Mzxid, n.stat.Pzxid); last > zxid && !n.unrecorded && !n.withheld {
-			return fmt.Errorf("%s changed at zxid %#x, but the history has no record of that", path, last)
+		if max(n.stat.Czxid, n.stat.Mzxid, n.stat.Pzxid) > zxid && !n.unrecorded {
+			return path
 		}
 	}
-	return nil
+	return ""
 }
