@@ -37,6 +37,7 @@ func TestServerWithAnotherOnesAddressGetsNoData(t *testing.T) {
 	t.Parallel()
 	f := start(t, 1)
 	c := f.dial()
+	awaitStatus(t, c, "the cluster is bootstrapped", func(s *ark.Status) bool { return s.Chains.All > 0 })
 	f.add(func(o *server.Config) { o.Listen, o.Addr = o.Addr, o.Masters[1] })
 	s := awaitStatus(t, c, "it is reported", func(s *ark.Status) bool { return len(s.Servers) == 2 && s.Servers[1].Disks[0].Unreachable })
 	if d := s.Servers[1].Disks[0]; !strings.Contains(d.Bad, "address of server 1") || d.Incoming > 0 || s.Movement.Settled {
