@@ -40,7 +40,7 @@ func (c *conn) result(b []byte, op zk.OpCode, body []byte, auth []zk.ID) ([]byte
 		if d.Err() != nil {
 			return b, c.malformedLocked(op, d.Err())
 		}
-		if op == zk.OpGetData && c.srv.cfg.KeeperExtensions {
+		if op == zk.OpGetData {
 			if b, code, ok := c.srv.keeper.virtualNode(b, c.dialect, path); ok {
 				return b, code
 			}

@@ -2,7 +2,6 @@ package server
 
 import (
 	"sync/atomic"
-	"time"
 
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
@@ -81,15 +80,12 @@ func (k *keeper) await() bool {
 		if s.now() >= k.deadlineNs.Load() {
 			break
 		}
-		if s.rep.ToLeader(leadership.LevelMessage(tree.LevelKeeper)); !s.pause(keeperRetry) {
+		if s.rep.ToLeader(leadership.LevelMessage(tree.LevelKeeper)); !s.pause(levelRetry) {
 			break
 		}
 	}
 	return k.active.Load()
 }
-
-// keeperRetry is how often await asks.
-const keeperRetry = 20 * time.Millisecond
 
 // greet chooses a connection's dialect by its first request after authentication.
 func (k *keeper) greet(r *run, op zk.OpCode, body []byte) {
@@ -127,11 +123,14 @@ func (k *keeper) virtualNode(b []byte, d dialect, path string) (_ []byte, code z
 	if path != keeperFlagsPath && path != keeperVersionPath {
 		return b, zk.OK, false
 	}
-	if d == dialectFallback { // a stored node, copied from Keeper, would be a false promise
-		return b, zk.ErrNoNode, true
-	}
 	_, _, _, stored := k.srv.tree.WatchState(path)
-	if path != keeperFlagsPath || d != dialectKeeper && (stored || !tree.AcceptsKeeperWrites(k.srv.tree)) {
+	if stored {
+		k.srv.noisy.warn("a client read a stored znode that announces ClickHouse Keeper's extensions; if it was copied from Keeper, delete it: ClickHouse fails with it on ZooKeeper, and here without keeperExtensions", "path", path)
+	}
+	switch {
+	case d == dialectFallback: // a stored node would be a false promise
+		return b, zk.ErrNoNode, true
+	case path != keeperFlagsPath, d != dialectKeeper && (stored || !k.active.Load()):
 		return b, zk.OK, false
 	}
 	return wire.AppendStat(wire.AppendBuffer(b, keeperFlags), &zk.Stat{DataLength: int32(len(keeperFlags))}), zk.OK, true
