@@ -27,7 +27,10 @@ The archive holds all data, whatever the ACLs are. That needs the right to recon
 admin.snapshot.enabled, or the server's own user on its host.
 
 --verify reads the whole archive without contacting a server, and prints what can be restored. It exits with
-1 if the archive is damaged.`
+1 if the archive is damaged.
+
+Exit codes: 0 success, 1 other failure, 2 usage error, 5 not authorized, 8 the servers of a new archive are
+unreachable. Once it has started, the archiver retries instead of exiting.`
 
 const (
 	// archiveTimeout is short, because changes wait while a request to a frozen server does.
@@ -46,7 +49,7 @@ type archiveFlags struct {
 func newArchiveCmd() *cobra.Command {
 	f := archiveFlags{every: longDuration(archive.DefaultEvery), keep: longDuration(archive.DefaultKeep)}
 	c := &Client{} // of its own, since its timeout has another default
-	cmd := c.command("archive DIR", "Back up an ensemble continuously, for point-in-time restore", archiveHelp, cobra.ExactArgs(1),
+	cmd := c.command("archive DIR", "Back up an ensemble continuously, for point-in-time restore", "", cobra.ExactArgs(1),
 		func(_ context.Context, cmd *cobra.Command, args []string) error {
 			if args[0] == "" {
 				return cliutil.Usagef("the directory name is empty")
@@ -58,6 +61,7 @@ func newArchiveCmd() *cobra.Command {
 			}
 			return c.runArchiver(ctx, args[0], &f)
 		})
+	cmd.Long = cmd.Short + ".\n\n" + archiveHelp // what the others say of Ark and of the leader does not apply
 	flags := cmd.Flags()
 	flags.Var(&f.every, "every", "time between backups")
 	flags.Var(&f.keep, "keep", "how far back points stay restorable, such as 12h, 30d or 8w")

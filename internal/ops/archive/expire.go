@@ -10,7 +10,7 @@ import (
 )
 
 // expire removes the files that no point within keep of the archive's end needs, and returns their names. Counting from the
-// end, and not from now, preserves the archive of an ensemble that is gone.
+// end, and not from now, preserves the archive of an ensemble that is gone. An end in the future counts as now.
 //
 // The backup that becomes the oldest is verified first. The next call completes one that was interrupted.
 func expire(fsys vfs.FS, dir string, keep time.Duration) (removed []string, err error) {
@@ -18,7 +18,7 @@ func expire(fsys vfs.FS, dir string, keep time.Duration) (removed []string, err 
 	if err != nil || c.lastChain() == nil {
 		return nil, err
 	}
-	ch, oldest := c.oldestNeeded(c.lastChain().end().untilMs - keep.Milliseconds())
+	ch, oldest := c.oldestNeeded(min(c.lastChain().end().untilMs, time.Now().UnixMilli()) - keep.Milliseconds())
 	if oldest == nil {
 		return nil, nil
 	}

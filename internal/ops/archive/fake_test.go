@@ -31,11 +31,12 @@ func init() { // the codecs make channels at their first use, which must not be 
 }
 
 const (
-	archiveDir = "/archive"
-	startMs    = 1_790_000_000_000
-	original   = 0xabcd_0000_0000_0001
-	rebuilt    = 0xabcd_0000_1234_5000
-	unrelated  = 0x1111_0000_0000_0001
+	archiveDir  = "/archive"
+	coordinator = "*server.Server"
+	startMs     = 1_700_000_000_000
+	original    = 0xabcd_0000_0000_0001
+	rebuilt     = 0xabcd_0000_1234_5000
+	unrelated   = 0x1111_0000_0000_0001
 )
 
 func must(t *testing.T, err error) {
@@ -188,7 +189,7 @@ func wrapSnapshot(w io.Writer, disk vfs.FS, dir string, ensemble uint64, nowMs i
 	if info, err = replica.VerifyBackup(bytes.NewReader(file)); err != nil {
 		return info, err
 	}
-	info.Ensemble, info.Machine, info.Time = ensembleName(ensemble), "*server.Server", time.UnixMilli(nowMs)
+	info.Ensemble, info.Machine, info.Time = ensembleName(ensemble), coordinator, time.UnixMilli(nowMs)
 	head, _ := json.Marshal(info)
 	_, err = fmt.Fprintf(w, "gopherwood backup 1\n%s\n%s", head, file)
 	return info, err

@@ -8,6 +8,7 @@ import (
 	"iter"
 	"net/http"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -29,7 +30,7 @@ type Remote struct {
 
 	// Backup does not use these.
 	history  *history.Client // nil before the first survey
-	ensemble string
+	ensemble uint64
 	surveyed time.Time // when the leader's clock read clockMs; zero after a failure
 	clockMs  int64
 }
@@ -96,15 +97,16 @@ func (r *Remote) survey(ctx context.Context) ([]answer, error) {
 		return nil, err
 	}
 	best := answers[0]
-	if best.Status.Ensemble == "" {
+	id, err := strconv.ParseUint(best.Status.Ensemble, 16, 64) // unlike history and backups, it has no leading zeros
+	if err != nil {
 		return nil, &admin.Error{Status: http.StatusServiceUnavailable, Text: "the servers have not formed an ensemble yet"}
 	}
-	if best.Status.Ensemble != r.ensemble {
+	if id != r.ensemble {
 		var addrs []string
 		for _, m := range r.members {
 			addrs = append(addrs, m.Addr)
 		}
-		o := history.Options{HTTP: r.http, Timeout: r.timeout, Ensemble: best.Status.Ensemble, Export: true}
+		o := history.Options{HTTP: r.http, Timeout: r.timeout, Ensemble: ensembleName(id), Export: true}
 		if auth := best.Client.Authorization; auth != "" {
 			o.Authorization = []string{auth}
 		}
@@ -112,7 +114,7 @@ func (r *Remote) survey(ctx context.Context) ([]answer, error) {
 		if err != nil {
 			return nil, &RefusedError{err}
 		}
-		r.history, r.ensemble = h, best.Status.Ensemble
+		r.history, r.ensemble = h, id
 	}
 	r.surveyed, r.clockMs = best.at, best.Status.ClockMs
 	return answers, nil
