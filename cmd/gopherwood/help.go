@@ -27,7 +27,7 @@ var sections = map[string][]struct{ title, commands string }{
 	},
 	"gopherwood cluster": {
 		{"Membership", "members add promote remove transfer"},
-		{"Backup and recovery", "backup restore recover snapshot"},
+		{"Backup and recovery", "backup archive restore recover snapshot"},
 		{"Diagnostics", "doctor check-restart log"},
 	},
 	"gopherwood migrate": {

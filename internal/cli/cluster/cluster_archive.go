@@ -65,6 +65,10 @@ func newArchiveCmd() *cobra.Command {
 	flags := cmd.Flags()
 	flags.Var(&f.every, "every", "time between backups")
 	flags.Var(&f.keep, "keep", "how far back points stay restorable, such as 12h, 30d or 8w")
+	flags.Lookup("every").DefValue = fmt.Sprintf("%dh", archive.DefaultEvery/time.Hour)
+	flags.Lookup("keep").DefValue = fmt.Sprintf("%dd", archive.DefaultKeep/(24*time.Hour))
+	cliutil.AtLeast(flags, "every", time.Second)
+	cliutil.AtLeast(flags, "keep", time.Second)
 	flags.StringVar(&f.metrics, "metrics-listen", "", "serve Prometheus metrics at /metrics on this host:port")
 	flags.BoolVar(&f.verify, "verify", false, "check the archive and exit")
 	flags.Lookup("json").Usage = "print the result of --verify, or the log, as JSON"
@@ -124,31 +128,18 @@ func (c *Client) runArchiver(ctx context.Context, dir string, f *archiveFlags) (
 	return a.Run(ctx)
 }
 
-// longDuration is a flag for a duration of at least a second, which may be given in days or weeks.
+// longDuration is a flag for a duration that may be given in days or weeks.
 type longDuration time.Duration
 
 // Set implements pflag.Value.
 func (d *longDuration) Set(text string) error {
 	v, err := change.ParseDuration(text)
-	if err == nil && v < time.Second {
-		err = errors.New("use at least 1s")
-	}
 	*d = longDuration(v)
 	return err
 }
 
 // String implements pflag.Value.
-func (d *longDuration) String() string {
-	const day = 24 * time.Hour
-	switch v := time.Duration(*d); {
-	case v%day == 0:
-		return fmt.Sprintf("%dd", v/day)
-	case v%time.Hour == 0:
-		return fmt.Sprintf("%dh", v/time.Hour)
-	default:
-		return v.String()
-	}
-}
+func (d *longDuration) String() string { return time.Duration(*d).String() }
 
 // Type implements pflag.Value.
 func (d *longDuration) Type() string { return "duration" }
