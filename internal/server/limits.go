@@ -174,3 +174,12 @@ const (
 	// reviveTimeout bounds the wait for the outcome of a batch of an undo.
 	reviveTimeout = 10 * time.Second
 )
+
+// A snapshot is taken when the multis since the last one have at least replayMinOps operations, and one for every
+// replayShare nodes, and those of the last replayCheckInterval no more than replayCalmOps.
+const (
+	replayMinOps        = 100_000
+	replayShare         = 16
+	replayCalmOps       = 1000
+	replayCheckInterval = time.Second
+)

@@ -215,6 +215,9 @@ func (s *Server) Apply(c replica.Command) any {
 // applied tells clients, and the part that leads, what a command has done.
 func (s *Server) applied(c *replica.Command, cmd *tree.Command, res *tree.Result) {
 	s.countWritten(cmd, res)
+	if len(res.Ops) > 1 {
+		s.replay.ops.Add(int64(len(res.Ops)))
+	}
 	if len(res.Events) > 0 {
 		s.fire(res.Events)
 	}

@@ -53,6 +53,7 @@ type Server struct {
 	migration Migration
 	history   History
 	keeper    keeper
+	replay    replayGuard
 	returns   returns
 	sequences sequenceGuard
 	registry  // what is open

@@ -23,7 +23,7 @@ func (s *Server) View() (replica.View, error) {
 	defer s.lockViews()()
 	s.history.recording.flush()
 	v := s.tree.View()
-	return &notedView{View: v, s: s, taken: snapshotTaken{zxid: v.Zxid()}}, nil
+	return &notedView{View: v, s: s, taken: snapshotTaken{zxid: v.Zxid()}, ops: s.replay.ops.Load()}, nil
 }
 
 // lockViews locks out others that take a View, for the loop.
@@ -62,6 +62,7 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 	s.sequences.update(s.tree)
 	s.keeper.update(s.tree)
 	s.history.recording.restored()
+	s.replay.cover(s.replay.ops.Load())
 	s.migration.followChanged(true)
 	if s.cfg.Changed != nil {
 		s.cfg.Changed(zk.Root, true)
@@ -75,7 +76,8 @@ type notedView struct {
 	*tree.View
 	s       *Server
 	taken   snapshotTaken
-	written bool // by WriteTo, which has ended when Close is called
+	ops     int64 // see replayGuard
+	written bool  // by WriteTo, which has ended when Close is called
 }
 
 // WriteTo implements replica.View.
@@ -95,6 +97,7 @@ func (v *notedView) Close() {
 	v.View.Close()
 	unlock()
 	if v.written {
+		v.s.replay.cover(v.ops)
 		v.taken.at = time.Now()
 		v.s.lastSnapshot.Store(&v.taken)
 	}

@@ -92,7 +92,7 @@ func (r *Recorder) begin(t *Tree, x *txn, op change.Op, path string, id, parent 
 	}
 	r.pending = slices.Grow(r.pending, 1)[:len(r.pending)+1]
 	p := &r.pending[len(r.pending)-1]
-	p.op, p.path, p.id, p.parentID = op, path, id, parent
+	p.op, p.path, p.id, p.parentID = op, orRoot(path), id, parent
 	if id != 0 {
 		fillImage(t, &p.before, id)
 	}
