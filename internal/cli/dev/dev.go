@@ -40,6 +40,7 @@ type devFlags struct {
 	port    int
 	dataDir string
 	level   string
+	keeper  bool
 }
 
 // NewCommand returns the command dev.
@@ -56,6 +57,7 @@ stops all servers. Without --data-dir the data is in a temporary directory that 
 		RunE: func(cmd *cobra.Command, _ []string) error { return f.run(cmd) },
 	}
 	f.flags(cmd, "client-port", "client port of the first server; the others use the next ones (default: 2181, or free ports if in use)")
+	cmd.Flags().BoolVar(&f.keeper, "keeper-extensions", false, "offer ClickHouse Keeper's protocol extensions")
 	return cmd
 }
 
@@ -214,6 +216,9 @@ func (f *devFlags) serveArgs(dir string, ports []devPorts, i int) []string {
 		"--dns-address", "127.0.0.1", "--dns-port", strconv.Itoa(ports[i].dns), "--ui-write"}
 	if len(ports) > 1 {
 		args = append(args, "--peers", strings.Join(peers, ","))
+	}
+	if f.keeper {
+		args = append(args, "--keeper-extensions")
 	}
 	return args
 }

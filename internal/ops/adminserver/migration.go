@@ -76,6 +76,8 @@ type Migration struct {
 	Clients map[uint64]int `json:"sessionsByServer,omitempty"`
 	// Refused says why an old server may not join the standby over this server, by its ID.
 	Refused map[uint64]string `json:"refused,omitempty"`
+	// KeeperExtensions says that this server runs with that setting, which ZooKeeper lacks.
+	KeeperExtensions bool `json:"keeperExtensions,omitempty"`
 }
 
 // MigrationRevision is that of the migration API. 1 adds /migration/preflight, a lease on /migration/join,
@@ -105,6 +107,7 @@ func (o *Operator) Migration() *Migration {
 		Snapshots: a.Snapshots, Waiting: state.Asks, Joining: state.Joining, InDoubt: state.Change != 0, Votes: a.Votes, Promised: state.Promised,
 	}
 	m.Number, m.Client, m.CanFollow = o.srv.Migration().NumberThere(), o.srv.Client(), o.srv.Migration().CanFollow()
+	m.KeeperExtensions = o.limits.KeeperExtensions
 	m.Revision, m.ID, m.Members = MigrationRevision, o.limits.ID, preflighter{o}.memberIDs()
 	m.Blocked, m.Pending, m.Stale, m.Rivals = o.srv.Migration().Blocked(), state.Pending, a.Stale, o.Rivals()
 	_, source, _ := o.srv.Migration().Standby()

@@ -84,6 +84,7 @@ func (e *exporter) run(ctx context.Context) (*migrate.Exported, error) {
 func (e *exporter) check(ctx context.Context, s *adminserver.Migration) error {
 	f := &findings{}
 	e.checkBackups(f)
+	checkKeeperExtensions(f, s)
 	if err := e.dir.checkWritable(); err != nil {
 		f.errorf("specify another directory", "--by-files %s can't be written: %v", e.Dir, err)
 	}

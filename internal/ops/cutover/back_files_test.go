@@ -99,6 +99,7 @@ func TestBackByFiles(t *testing.T) {
 			name: "the final backup is cut short", prepare: func(w *world) { w.before["/back"] = func() { w.truncated = true } },
 			actions: "/back", state: "returned", errText: "--undo",
 		},
+		{name: "keeperExtensions", prepare: func(w *world) { w.keeperExtensions = true }, actions: "/back", state: "returned", output: []string{"use_xid_64"}},
 		{name: "an old server runs", prepare: running(2), state: "leading", refused: true, errText: "2 (zk2) is running"},
 		{name: "one runs after finish", prepare: func(w *world) { running(2)(w); finished(w) }, state: "leading", refused: true, errText: "2 (zk2) is running"},
 		{name: "one is silent after finish", prepare: func(w *world) { unreachable(2)(w); finished(w) }, actions: "/back", state: "returned"},

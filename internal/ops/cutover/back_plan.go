@@ -38,6 +38,7 @@ func (b *rollback) plan(ctx context.Context, s *adminserver.Migration) (plan, er
 	b.checkStandby(f, s, servers)
 	b.checkRestart(f, p, servers)
 	b.checkBackups(f)
+	checkKeeperExtensions(f, s)
 	checkProvable(f, s, r)
 	for _, n := range r.servers {
 		if !n.status.CanFollow {

@@ -48,6 +48,9 @@ func TestBackByReconfig(t *testing.T) {
 		},
 		actions: "/back?heir=1", state: "following",
 	}, {
+		name: "keeperExtensions", prepare: func(w *world) { setLags(0, time.Second, time.Second)(w); w.keeperExtensions = true },
+		actions: "/back?heir=1", state: "following", output: []string{"use_xid_64"},
+	}, {
 		name: "one is down", sweep: true,
 		prepare: func(w *world) { w.server(1).lag, w.server(3).up = time.Second, false },
 		actions: "/back?heir=2", state: "following",

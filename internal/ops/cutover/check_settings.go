@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gopherwood/internal/migration/preflight"
+	"gopherwood/internal/ops/adminserver"
 )
 
 // ZooKeeper's defaults.
@@ -27,6 +28,14 @@ func checkSettings(f *findings, reports []*preflight.Report, o *observed, config
 			compareSecurity(f, &r.Settings, c)
 			compareLimits(f, &r.Settings, c)
 		}
+	}
+}
+
+// checkKeeperExtensions warns of what ClickHouse loses by a rollback.
+func checkKeeperExtensions(f *findings, s *adminserver.Migration) {
+	if s.KeeperExtensions {
+		f.warnf("first remove use_xid_64 from ClickHouse's configuration, and drop refreshable materialized views in Replicated databases",
+			"this ensemble runs with keeperExtensions, and ZooKeeper has neither 64-bit xids nor Keeper's feature flags")
 	}
 }
 

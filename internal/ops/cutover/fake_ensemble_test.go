@@ -21,6 +21,8 @@ var (
 
 // ensembleState is the Gopherwood side of a world. It models adminserver's /migration.
 type ensembleState struct {
+	keeperExtensions bool
+
 	members   []*fakeMember
 	state     string
 	zxid      int64
@@ -96,7 +98,7 @@ func (w *world) status() *adminserver.Migration {
 	}
 	if s.Revision = w.revision; w.revision > 0 {
 		s.Members, s.Provable, s.Pending, s.Stale, s.Clients = []uint64{1, 2, 3}, w.provable, w.pending, w.stale, w.clients
-		s.Original = w.original
+		s.Original, s.KeeperExtensions = w.original, w.keeperExtensions
 	}
 	if s.Follows {
 		s.Leader = w.server(w.zkLeader).PeerAddr()
