@@ -5,34 +5,20 @@ import (
 	"gopherwood/zk"
 )
 
-const (
-	// childrenAtOnce is how many children are looked at while the tree can't change, a matter of a millisecond or two.
-	childrenAtOnce = 10_000
-	// maxBeginnings is how often a look at all children begins anew because one was deleted. The last one goes through.
-	maxBeginnings = 4
-)
+// childrenAtOnce is how many children are looked at while the tree can't change, a matter of a millisecond or two.
+const childrenAtOnce = 10_000
 
-// EachChild calls take with the names of a node's children, newest first. Others may write in between. If the child at
-// which it would go on is gone it begins anew, and calls begin each time. A name lasts as long as the call.
-func EachChild(src Source, path string, auth []zk.ID, begin func(), take func(name []byte)) (code zk.Code) {
-	for try := 1; ; try++ {
-		begin()
-		last, more := "", true
-		for code = zk.OK; more && code == zk.OK; {
-			more = false
-			src.Read(func(t *tree.Tree) {
-				n := 0
-				_, code = t.ChildrenBehind(path, last, auth, func(name []byte) bool {
-					take(name)
-					if n++; n == childrenAtOnce && try < maxBeginnings {
-						last, more = string(name), true
-					}
-					return !more
-				})
+// EachChild calls take with the names of a node's children, newest first. Others may write in between; a child that
+// exists throughout is taken exactly once. A name lasts as long as the call.
+func EachChild(src Source, path string, auth []zk.ID, take func(name []byte)) (code zk.Code) {
+	for page := (tree.Page{More: true, Next: tree.FirstPage()}); page.More; {
+		src.Read(func(t *tree.Tree) {
+			q := tree.PageRequest{Path: path, Auth: auth, From: page.Next, Steps: childrenAtOnce}
+			page, code = tree.ListingsOf(t).Page(q, func(c *tree.PageChild) bool {
+				take(c.Name)
+				return true
 			})
-		}
-		if code != zk.ErrNoNode || last == "" {
-			return code
-		}
+		})
 	}
+	return code
 }

@@ -111,6 +111,11 @@ func (r *run) request(frame []byte) error {
 	}
 	switch class {
 	case classRead:
+		if h.Type == zk.OpGetAllChildrenNumber {
+			if answered, err := r.readCount(&h, body); answered {
+				return err
+			}
+		}
 		if c.srv.cfg.LinearizableReads && !c.readOnly && looksAtTree(h.Type) {
 			return r.barrierRead(&h, body)
 		}
@@ -163,7 +168,7 @@ func (r *run) read(h *wire.RequestHeader, body []byte) error {
 		r.seen.Add(&c.srv.stats.Read, path, c.looked)
 		c.looked = 0
 	}
-	c.longReads = len(out.b)-before >= longReply
+	c.longReads = c.wasLong(len(out.b) - before)
 	c.note(h.Type, h.Xid, r.startNs, 0)
 	r.ops.read()
 	r.lastOp, r.lastXid, r.lastBody = h.Type, h.Xid, body
@@ -173,7 +178,7 @@ func (r *run) read(h *wire.RequestHeader, body []byte) error {
 	if c.closing {
 		c.stop = true
 	}
-	if dead || high || r.left == 0 {
+	if dead || high || r.left == 0 || c.longReads {
 		r.release()
 	}
 	if dead {

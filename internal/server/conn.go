@@ -46,7 +46,8 @@ type conn struct {
 	rerr error
 	stop bool // no further request is read
 
-	saidGoodbye bool // its client has closed the session
+	precounted  *int32 // the answer to the getAllChildrenNumber that it executes with nothing queued; see readCount
+	saidGoodbye bool   // its client has closed the session
 
 	untilSample, passed int            // requests until the top talkers look at one, and of how many that is
 	random              uint64         // not 0
@@ -90,6 +91,7 @@ type conn struct {
 	queue         queue
 	pieces        int     // of the write that it proposes, under way
 	longReads     bool    // the reply to its last read was long
+	costly        bool    // the read being executed has visited many nodes
 	looked        int     // bytes that its last read has seen of a node, as ZooKeeper counts them; 0: already counted
 	auth          []zk.ID // immutable slice, replaced when it grows
 	session       int64   // 0 before the session is there

@@ -45,6 +45,9 @@ func (c *conn) result(b []byte, op zk.OpCode, body []byte, auth []zk.ID) ([]byte
 				return b, code
 			}
 		}
+		if op == zk.OpGetChildren2 && wire.HasPage(d) {
+			return c.page(b, path, left, &d, auth)
+		}
 		return c.look(b, op, path, left, auth)
 	case zk.OpFilteredList, zk.OpCheckNotExists:
 		return c.keeperRead(b, op, &d, auth)
@@ -97,8 +100,11 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 	return b, code
 }
 
-// children appends the vector of a node's children. One that is too long is cut off, for execute to notice.
+// children appends the vector of a node's children. One that is too long ends the connection.
 func (c *conn) children(b []byte, path string, auth []zk.ID) ([]byte, zk.Stat, zk.Code) {
+	if stat, exceeds := c.srv.overflows.exceeds(c.srv.tree, path, auth, c.srv.cfg.MaxReplyBytes); exceeds {
+		return b, stat, c.refuseListing(path, stat)
+	}
 	b, mark := wire.BeginVector(b)
 	n := 0
 	seen := statBytes
@@ -108,6 +114,9 @@ func (c *conn) children(b []byte, path string, auth []zk.ID) ([]byte, zk.Stat, z
 		n++
 		return len(b)-mark <= c.srv.cfg.MaxReplyBytes
 	})
+	if len(b)-mark > c.srv.cfg.MaxReplyBytes {
+		return b[:mark], stat, c.refuseListing(path, stat)
+	}
 	wire.EndVector(b, mark, n)
 	if code == zk.OK {
 		c.looked = seen
@@ -126,7 +135,7 @@ func (c *conn) ask(b []byte, op zk.OpCode, path string, auth []zk.ID) ([]byte, z
 		}
 		return wire.AppendStat(wire.AppendACLs(b, acl), &stat), zk.OK
 	case zk.OpGetAllChildrenNumber:
-		n, code := t.AllChildrenNumber(path, auth)
+		n, code := c.descendants(path, auth)
 		return wire.AppendInt32(b, n), code
 	}
 	b, mark := wire.BeginVector(b)
@@ -154,7 +163,7 @@ func (c *conn) multiRead(b []byte, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Co
 		if !o.IsRead() {
 			return b, c.malformedLocked(zk.OpMultiRead, errReadsOnly)
 		}
-		if b = c.readMember(b, o, auth); len(b)-start > c.srv.cfg.MaxReplyBytes {
+		if b = c.readMember(b, o, auth); len(b)-start > c.srv.cfg.MaxReplyBytes || c.dead {
 			return b, zk.OK
 		}
 	}

@@ -183,3 +183,26 @@ const (
 	replayCalmOps       = 1000
 	replayCheckInterval = time.Second
 )
+
+// Bounds of listings.
+const (
+	// WideListingBytes is the size from which a listing is reported: half of what Java clients accept by default.
+	WideListingBytes = 512 << 10
+
+	// maxPageBytes bounds the size that a client may ask for a page, and maxPageSteps the nodes that are visited for
+	// one, and so in one hold of the tree's lock. A subtree that is added up may double that.
+	maxPageBytes = 1 << 20
+	maxPageSteps = 8 << 10
+	// maxAtomicSteps replaces maxPageSteps for a first page of names only, so that its size alone limits it.
+	maxAtomicSteps = maxPageBytes
+	// costlySteps: a read that has visited so many nodes is treated like one with a longReply.
+	costlySteps = 1 << 10
+
+	// maxOverflows bounds the listings that are remembered as too large for a reply.
+	maxOverflows = 16
+
+	// maxReportedListings bounds the result of a ListingSurvey, and surveyRest is how many times its duration that
+	// result is reused for.
+	maxReportedListings = 10
+	surveyRest          = 50
+)

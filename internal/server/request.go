@@ -204,7 +204,7 @@ func (c *conn) answerRead(r *request) {
 		path, _ := requestPath(r.op, r.body)
 		c.countLooked(path)
 	}
-	c.longReads = len(out.b)-before >= longReply
+	c.longReads = c.wasLong(len(out.b) - before)
 	c.observeQueued(r, c.srv.loop.since(r.startNs))
 	if c.backlogLocked() > outHigh+c.srv.cfg.MaxReplyBytes {
 		c.killLocked("the replies to its pending reads are too large in total")

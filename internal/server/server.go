@@ -56,6 +56,7 @@ type Server struct {
 	replay    replayGuard
 	returns   returns
 	sequences sequenceGuard
+	overflows overflows
 	registry  // what is open
 	pools
 

@@ -48,6 +48,8 @@
 //	whoAmI                          -                             WhoAmIResponse
 //	ping, closeSession              -                             -
 //
+// A getChildren2 may be followed by a PageRequest, and its reply then by a PageResponse (page.go).
+//
 // # Decoding
 //
 // A Decoder reads one frame. It never panics and never believes a length or a count that the rest of the frame could not

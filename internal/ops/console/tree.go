@@ -1,6 +1,7 @@
 package console
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -160,8 +161,7 @@ type window struct {
 
 // collect looks at each child once and keeps no more of them than a page or two, however many there are.
 func (w *window) collect(src discovery.Source, path string, auth []zk.ID) (children []child) {
-	asked := *w
-	discovery.EachChild(src, path, auth, func() { *w = asked }, func(name []byte) { w.take(string(name)) })
+	discovery.EachChild(src, path, auth, w.take)
 	w.cut()
 	if w.before != "" {
 		slices.Reverse(w.names)
@@ -176,24 +176,24 @@ func (w *window) collect(src discovery.Source, path string, auth []zk.ID) (child
 }
 
 // take looks at one child.
-func (w *window) take(name string) {
-	if w.find != "" && !strings.Contains(name, w.find) {
+func (w *window) take(name []byte) {
+	if w.find != "" && !bytes.Contains(name, []byte(w.find)) {
 		return
 	}
 	w.found++
 	switch {
-	case w.before != "" && name >= w.before:
+	case w.before != "" && string(name) >= w.before:
 		return
 	case w.before != "":
 		w.skipped++
-	case w.after != "" && name <= w.after:
+	case w.after != "" && string(name) <= w.after:
 		w.skipped++
 		return
 	}
-	if w.edge != "" && w.order(name, w.edge) > 0 {
+	if w.edge != "" && (string(name) > w.edge) == (w.before == "") {
 		return
 	}
-	if w.names = append(w.names, strings.Clone(name)); len(w.names) >= 2*childrenShown {
+	if w.names = append(w.names, string(name)); len(w.names) >= 2*childrenShown {
 		w.cut()
 	}
 }

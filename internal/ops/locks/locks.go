@@ -201,7 +201,7 @@ var super = []zk.ID{{Scheme: tree.SchemeSuper}}
 // of them, and one of the others, if there are any.
 func Places(src discovery.Source, path string) (all []lockstate.Node) {
 	stranger := ""
-	discovery.EachChild(src, path, super, func() { all, stranger = nil, "" }, func(name []byte) { // the newest first
+	discovery.EachChild(src, path, super, func(name []byte) { // the newest first
 		if !lockstate.IsPlace(string(name)) {
 			if stranger == "" {
 				stranger = string(name)

@@ -65,3 +65,9 @@ const (
 
 // SequenceHigh is the sequence counter from which servers warn and request LevelSequence. No command's result depends on it.
 const SequenceHigh = SequenceLimit / 4 * 3
+
+// Sample sizes for estimating the size of a listing. No command's result depends on them.
+const (
+	widthSample    = 1024
+	overflowSample = 64
+)

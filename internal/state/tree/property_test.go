@@ -252,14 +252,14 @@ func (r *rig) read() {
 	}
 	_, _, got := r.tree.Get(path, auth)
 	_, children := r.tree.Children(path, auth, func([]byte) bool { return true })
-	var names, behind []string
+	var names, paged []string
 	r.tree.Children(path, auth, func(name []byte) bool { names = append(names, string(name)); return true })
-	if n := len(names); n > 0 {
-		at := rapid.IntRange(0, n-1).Draw(r.t, "behind")
-		_, code := r.tree.ChildrenBehind(path, names[at], auth, func(name []byte) bool { behind = append(behind, string(name)); return true })
-		if code != zk.OK || !slices.Equal(behind, names[at+1:]) {
-			r.t.Fatalf("the children of %s behind %s are %q, %v; want %q", path, names[at], behind, code, names[at+1:])
-		}
+	for page := (tree.Page{More: true, Next: tree.FirstPage()}); page.More; {
+		q := tree.PageRequest{Path: path, Auth: auth, From: tree.Cursor{Czxid: page.Next.Czxid}, Steps: len(names) + 1}
+		page, _ = tree.ListingsOf(r.tree).Page(q, func(c *tree.PageChild) bool { paged = append(paged, string(c.Name)); return false })
+	}
+	if !slices.Equal(paged, names) {
+		r.t.Fatalf("the pages of %s have %q, want %q", path, paged, names)
 	}
 	_, all := r.tree.AllChildrenNumber(path, auth)
 	if got != want || children != want || all != want {

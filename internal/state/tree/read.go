@@ -57,12 +57,6 @@ func Masked(list []zk.ACL) []zk.ACL {
 // Children gives yield the names of a node's children, newest first, until it returns false. A name lasts as long as the call.
 // It allocates nothing.
 func (t *Tree) Children(path string, auth []zk.ID, yield func(name []byte) bool) (zk.Stat, zk.Code) {
-	return t.ChildrenBehind(path, "", auth, yield)
-}
-
-// ChildrenBehind is Children without those up to one of them, for whoever lets others write in between. If that one is gone, the code is
-// ErrNoNode, too.
-func (t *Tree) ChildrenBehind(path, name string, auth []zk.ID, yield func(name []byte) bool) (zk.Stat, zk.Code) {
 	r, code := t.readable(path, zk.PermRead, auth)
 	if code != zk.OK {
 		return zk.Stat{}, code
@@ -70,15 +64,7 @@ func (t *Tree) ChildrenBehind(path, name string, auth []zk.ID, yield func(name [
 	if r.kind() == ephemeral { // it has none, and something else in their place
 		return r.stat(), zk.OK
 	}
-	id := r.child
-	if name != "" {
-		at := t.find(zk.Join(path, name))
-		if at == 0 {
-			return zk.Stat{}, zk.ErrNoNode
-		}
-		id = t.nodes.at(at).next
-	}
-	for id != 0 {
+	for id := r.child; id != 0; {
 		c := t.nodes.at(id)
 		if !yield(t.name(c)) {
 			break

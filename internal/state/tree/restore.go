@@ -77,7 +77,8 @@ type loader struct {
 	stack []level // nodes whose children are being read
 	large []byte  // scratch for a blob that is not in the buffer at once
 
-	entries []uint64 // of the index, filled in at the end
+	entries   []uint64 // of the index, filled in at the end
+	unordered []uint32 // nodes whose children are not in the order that page.go needs, as after an import
 
 	anyDigest bool // for tests
 }
@@ -87,6 +88,8 @@ type level struct {
 	id, last uint32 // the node, its child read last
 	left     uint32 // children to come
 	pathLen  int    // of its path in loader.path; 0 of the root
+
+	unordered bool // it is in loader.unordered
 }
 
 func (d *loader) load() error {
@@ -118,6 +121,9 @@ func (d *loader) load() error {
 	}
 	if id, _, ok := d.t.index.build(d.entries, d.isTwin); !ok {
 		return d.in.corrupt("duplicate node %q", d.t.appendPath(nil, id))
+	}
+	for _, id := range d.unordered {
+		orderSiblings(&d.t.nodes, id)
 	}
 	d.t.findQuotas()
 	return d.trailer()
@@ -449,7 +455,11 @@ func (d *loader) enter(parent *level, id uint32, r *record, name []byte) error {
 	d.entries = append(d.entries, uint64(t.hash.tag(alias(d.path)))<<32|uint64(id))
 	r.parent, r.prev = parent.id, parent.last
 	if parent.last != 0 {
-		t.nodes.edit(parent.last).next = id
+		last := t.nodes.edit(parent.last)
+		last.next = id
+		if last.czxid < r.czxid && !parent.unordered {
+			parent.unordered, d.unordered = true, append(d.unordered, parent.id)
+		}
 	} else {
 		t.nodes.edit(parent.id).child = id
 	}
