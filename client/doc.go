@@ -26,6 +26,11 @@
 // returns whose result reflects the change. Watches survive reconnects: one-shot watches report what was missed;
 // persistent watches get one event of type zk.EventNone, which signals that events may have been missed.
 //
+// # Large trees
+//
+// [Client.AllChildren], [Client.Describe], [Client.Walk] and [Client.DeleteAll] work on any number of nodes in bounded
+// memory. [Options].RequestTimeout bounds each of their requests.
+//
 // # What it does not do
 //
 // The client does not cache, does not open a new session after its session has expired (the ephemeral nodes are gone,

@@ -54,3 +54,29 @@ const (
 	// fourLetterReplyBytes bounds the answer to a four-letter word.
 	fourLetterReplyBytes = 16 << 20
 )
+
+// The bounds of listings, walks and recursive deletes.
+const (
+	// atomicListingBytes is the size of the first page of Children, up to which its result is that of one moment.
+	atomicListingBytes = 1 << 20
+	// pageBytes is the size of other pages. It fits the buffers that a server reuses.
+	pageBytes = 48 << 10
+	// statsAtOnce bounds the exists requests in flight for one listing from a server without paging.
+	statsAtOnce = 500
+
+	// walkersAtOnce is how many directories a walk reads at a time. They share pageBytes, but each gets minPageBytes;
+	// crowdedPageBytes once crowdedWalk directories are waiting.
+	walkersAtOnce    = 64
+	minPageBytes     = 8 << 10
+	crowdedPageBytes = 1 << 10
+	crowdedWalk      = 16 << 10
+
+	// deleteBatchNodes and deleteBatchBytes bound one transaction of DeleteAll, in which a node takes deleteOpBytes
+	// besides its path. Another client's write waits behind at most deletesInFlight of them.
+	deleteBatchNodes = 250
+	deleteBatchBytes = 64 << 10
+	deleteOpBytes    = 17
+	deletesInFlight  = 4
+	// maxDeletePasses is how often DeleteAll goes through a subtree to which others add nodes.
+	maxDeletePasses = 5
+)

@@ -19,6 +19,11 @@ type op[T any] struct {
 // run carries out one operation.
 func run[T any](ctx context.Context, c *Client, o op[T]) (T, error) {
 	var zero T
+	if limit := c.opts.RequestTimeout; limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
 	if err := c.submit(ctx, o.call); err != nil {
 		return zero, err
 	}
@@ -139,6 +144,9 @@ func isCode(err error, code zk.Code) bool {
 }
 
 // Children is the names of a node's children, in no order, and the node's Stat.
+//
+// Beyond 1 MiB of names, Gopherwood sends them in pages. The result is then that of the moment of the first page, which
+// also leaves the watch of ChildrenW, less some of the children that were deleted since. AllChildren needs less memory.
 func (c *Client) Children(ctx context.Context, path string) ([]string, zk.Stat, error) {
 	names, stat, _, err := c.children(ctx, path, nil)
 	return names, stat, err
@@ -151,19 +159,16 @@ func (c *Client) ChildrenW(ctx context.Context, path string) ([]string, zk.Stat,
 }
 
 func (c *Client) children(ctx context.Context, path string, w *Watch) ([]string, zk.Stat, *Watch, error) {
-	if err := badPath(zk.OpGetChildren2, path); err != nil {
-		return nil, zk.Stat{}, nil, err
-	}
-	k := c.request(zk.OpGetChildren2, path, &wire.GetChildren2Request{Path: c.full(path), Watch: w != nil}, len(c.chroot))
-	k.again, k.watch = true, w
-	r, err := run(ctx, c, op[wire.GetChildren2Response]{k, func(d *wire.Decoder) (r wire.GetChildren2Response) {
-		r.Decode(d)
-		return r
-	}})
+	l := c.newListing(path, 0)
+	l.watch = w
+	names, stat, err := l.all(ctx)
 	if err != nil {
+		if w != nil && l.watch == nil { // the first page has left it
+			w.Stop()
+		}
 		return nil, zk.Stat{}, nil, err
 	}
-	return r.Children, r.Stat, w, nil
+	return names, stat, w, nil
 }
 
 // ChildrenNumber is how many nodes are below a node, at any depth.

@@ -64,6 +64,10 @@ type Options struct {
 	// session has expired.
 	ConnectRounds int
 
+	// RequestTimeout bounds each request, and each Pending.Wait, as a context's deadline would. It suits calls that
+	// send many requests, such as Walk and DeleteAll. Zero is no bound.
+	RequestTimeout time.Duration
+
 	// MaxPendingBytes bounds the requests submitted and not yet answered; callers wait at the bound. Zero is 16 MiB.
 	MaxPendingBytes int
 
@@ -108,8 +112,8 @@ func (o *Options) validate(servers int) error {
 	if o.WatchBuffer == 0 {
 		o.WatchBuffer = defaultWatchBuffer
 	}
-	if o.ConnectTimeout < 0 || o.ConnectRounds < 0 || o.MaxPendingBytes < 0 || o.MaxReplyBytes < 0 || o.WatchBuffer < 0 {
-		return errors.New("client: ConnectTimeout, ConnectRounds, MaxPendingBytes, MaxReplyBytes and WatchBuffer of Options must not be negative")
+	if o.ConnectTimeout < 0 || o.RequestTimeout < 0 || o.ConnectRounds < 0 || o.MaxPendingBytes < 0 || o.MaxReplyBytes < 0 || o.WatchBuffer < 0 {
+		return errors.New("client: ConnectTimeout, RequestTimeout, ConnectRounds, MaxPendingBytes, MaxReplyBytes and WatchBuffer of Options must not be negative")
 	}
 	if o.Session.ID != 0 && len(o.Session.Passwd) != passwdSize {
 		return fmt.Errorf("client: Options.Session.Passwd has %d bytes, must have %d", len(o.Session.Passwd), passwdSize)

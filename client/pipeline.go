@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"time"
 
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
@@ -27,6 +28,8 @@ type Pending[T any] struct {
 	op   op[T]
 	err  error // it was never submitted
 	done <-chan struct{}
+
+	timeout time.Duration // of each Wait; 0: none
 }
 
 // Done is closed when the answer, or an error, is there.
@@ -42,6 +45,11 @@ func (p *Pending[T]) Wait(ctx context.Context) (T, error) {
 	select {
 	case <-p.done:
 	default:
+		if p.timeout > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeout(ctx, p.timeout)
+			defer cancel()
+		}
 		select {
 		case <-p.done:
 		case <-ctx.Done():
@@ -59,14 +67,26 @@ func (p *Pending[T]) Wait(ctx context.Context) (T, error) {
 func start[T any](ctx context.Context, p *Pipeline, o op[T], err error) *Pending[T] {
 	if err == nil {
 		o.call.pipe = p
-		err = p.c.submit(ctx, o.call)
+	}
+	return begin(ctx, p.c, o, err)
+}
+
+// begin submits an operation without waiting for its answer, unless err is set already.
+func begin[T any](ctx context.Context, c *Client, o op[T], err error) *Pending[T] {
+	if limit := c.opts.RequestTimeout; limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	if err == nil {
+		err = c.submit(ctx, o.call)
 	}
 	if err != nil {
 		done := make(chan struct{})
 		close(done)
 		return &Pending[T]{op: o, err: err, done: done}
 	}
-	return &Pending[T]{op: o, done: o.call.done}
+	return &Pending[T]{op: o, done: o.call.done, timeout: c.opts.RequestTimeout}
 }
 
 // Create is Client.Create2 without waiting.
