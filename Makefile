@@ -31,7 +31,7 @@ BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 # What the fault tests of the quick run do; `make must-show` takes more.
 export GOPHERWOOD_E2E_ROUNDS ?= 1
 
-.PHONY: docs ark ark-scaling ark-compare replica-compare console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background test-deps unit norace race planted sim-apply sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
+.PHONY: docs ark ark-scaling ark-compare replica-compare huge-trees console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background test-deps unit norace race planted sim-apply sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -172,6 +172,9 @@ must-show: e2e-deps ## the fault tests and figures in full size (about a quarter
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_STRICT=1 GOPHERWOOD_E2E_ROUNDS=10 GOPHERWOOD_E2E_SECONDS=600 GOPHERWOOD_E2E_ZNODES=1000000 GOPHERWOOD_E2E_SESSIONS=20000 GOPHERWOOD_E2E_STORM=10000 \
 		go test -count=1 -timeout 90m -v -run 'TestFault|TestBounds|TestRestart|TestSnapshot|TestSoak' ./e2e | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 GOPHERWOOD_ORACLE_SEEDS=2000 GOPHERWOOD_ORACLE_OPS=300 go test -count=1 -timeout 90m -v ./e2e/oracle | scripts/quiet-tests
+
+huge-trees: ## list, count and delete CHILDREN ('1000000 10000000') children of one znode; time, memory and another client's latency (ten minutes, 8 GB of memory)
+	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_CHILDREN='$(or $(CHILDREN),1000000 10000000)' go test -count=1 -timeout 60m -v -run TestHugeListing ./e2e
 
 names: e2e-deps $(CACHE)/names/stamp ## find registered services with dig, dnsmasq, unbound, CoreDNS, HAProxy, nginx, Envoy and Prometheus, set up as docs/guides/service-discovery.md says
 	@scripts/deps names

@@ -32,6 +32,9 @@ gopherwood create --sequential /jobs/job- payload`,
 gopherwood ls /
 gopherwood ls -l -R /app
 gopherwood ls /app --at 14:30`,
+	"gopherwood du": `
+gopherwood du
+gopherwood du /clickhouse --depth 4 --top 10 --bytes`,
 	"gopherwood stat": `gopherwood stat /app/config`,
 	"gopherwood history": `
 gopherwood history /app/config

@@ -17,7 +17,7 @@ import (
 var sections = map[string][]struct{ title, commands string }{
 	"gopherwood": {
 		{"Servers", "serve dev"},
-		{"Znodes", "get set create delete deleteall ls stat watch multi sync ephemerals quota zkcli"},
+		{"Znodes", "get set create delete deleteall ls du stat watch multi sync ephemerals quota zkcli"},
 		{"History", "history diff undo"},
 		{"Coordination and service discovery", "lock elect register services"},
 		{"Operations", "status top cluster migrate bench"},

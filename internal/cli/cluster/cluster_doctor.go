@@ -28,6 +28,7 @@ func (c *Client) doctor() *cobra.Command {
 			report := &checkup{doctor.Examine(toDoctor(all)), all}
 			c.examineStandby(ctx, report)
 			examineSequences(ctx, report)
+			examineListings(ctx, report)
 			examineExposure(ctx, report)
 			examineArk(ctx, report)
 			if err := c.Emit(cmd, report, report.writeText); err != nil {

@@ -24,13 +24,18 @@ type inquiry struct {
 
 // inquire begins one. ctx ends with the command's time; explain has to be called.
 func (s *Shell) inquire(ctx context.Context) *inquiry {
+	return s.inquireAfter(ctx, s.timeout-min(s.timeout/4, askBefore))
+}
+
+// inquireAfter begins one that asks after a delay.
+func (s *Shell) inquireAfter(ctx context.Context, delay time.Duration) *inquiry {
 	ctx, stop := context.WithCancel(ctx)
 	q := &inquiry{stop: stop, full: make(chan []string, 1)}
 	go func() {
 		var full []string
 		defer func() { q.full <- full }()
 		select {
-		case <-time.After(s.timeout - min(s.timeout/4, askBefore)):
+		case <-time.After(delay):
 		case <-ctx.Done():
 			return
 		}

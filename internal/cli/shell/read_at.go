@@ -1,13 +1,14 @@
 package shell
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"gopherwood/client"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/historyview"
 	"gopherwood/zk"
@@ -59,32 +60,22 @@ func (s *Shell) statAt(ctx context.Context, past *historyview.Past, path string,
 	return s.printStat(out, path, stat)
 }
 
-func (f *lsFlags) listAt(ctx context.Context, past *historyview.Past, path string, out io.Writer) error {
-	if !f.recursive && !f.long {
+func (l *lister) listAt(ctx context.Context, past *historyview.Past, path string, out io.Writer) error {
+	defer l.rows.Close()
+	if !l.recursive && !l.long {
 		names, err := past.Names(ctx, path)
-		if err != nil {
-			return err
+		for _, name := range names {
+			err = cmp.Or(err, l.rows.Add(name))
 		}
-		return f.printNames(out, path, names)
+		return l.print(out, path, err)
 	}
-	all, err := past.List(ctx, path, f.recursive)
-	if err != nil {
-		return err
-	}
-	entries := []longEntry{}
-	var names, denied []string
+	all, err := past.List(ctx, path, l.recursive)
+	var withheld leftOutError
 	for _, e := range all {
-		entry := longEntry{e.Name, jsonStatOf(e.Stat)}
 		if e.Withheld {
-			entry.Stat, denied = nil, append(denied, e.Name)
+			withheld.add(e.Name)
 		}
-		entries, names = append(entries, entry), append(names, e.Name)
+		err = cmp.Or(err, l.add(e.Name, &client.Entry{Stat: e.Stat, Denied: e.Withheld}))
 	}
-	if denied != nil {
-		err = Partly(&leftOutError{denied})
-	}
-	if f.long {
-		return errors.Join(f.printLong(out, path, entries), err)
-	}
-	return errors.Join(f.printNames(out, path, names), err)
+	return l.print(out, path, cmp.Or(err, withheld.orNil()))
 }

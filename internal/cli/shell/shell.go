@@ -27,7 +27,7 @@ const (
 // Commands is the commands that talk to a server as its client.
 func Commands() []*cobra.Command {
 	return []*cobra.Command{
-		newGetCmd(), newSetCmd(), newLsCmd(), newCreateCmd(), newDeleteCmd(), newDeleteAllCmd(), newStatCmd(), newWatchCmd(),
+		newGetCmd(), newSetCmd(), newLsCmd(), newDuCmd(), newCreateCmd(), newDeleteCmd(), newDeleteAllCmd(), newStatCmd(), newWatchCmd(),
 		newACLCmd(), newSyncCmd(), newMultiCmd(), newWhoAmICmd(), newEphemeralsCmd(), newQuotaCmd(), newStatusCmd(), newTopCmd(),
 		newLockCmd(), newElectCmd(), newRegisterCmd(), newServicesCmd(), newHistoryCmd(), newDiffCmd(), newUndoCmd(),
 	}
@@ -41,6 +41,9 @@ type Shell struct {
 	auth    []string
 	sasl    string
 	tls     cliutil.ClientTLS
+
+	longRunning bool      // the timeout applies to each request; set before command is called
+	progress    *Progress // of such a command, once it is connected
 }
 
 // action is what a command does once it is connected. Its context ends with the timeout.
@@ -85,7 +88,7 @@ func (s *Shell) flags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.StringVar(&s.Server, "server", server, "servers, as host:port,host:port[/chroot]; overrides "+cliutil.ServerVariable)
 	f.BoolVar(&s.json, "json", false, "print JSON")
-	f.DurationVar(&s.timeout, "timeout", cliutil.DefaultTimeout, "timeout for the whole command")
+	f.DurationVar(&s.timeout, "timeout", cliutil.DefaultTimeout, "timeout for the whole command; for ls, du, deleteall and ephemerals, for each request")
 	f.StringArrayVar(&s.auth, "auth", nil, "credentials, as scheme:credentials (digest:user:password); may be repeated; overrides "+cliutil.AuthVariable+
 		", which keeps them out of the process list")
 	f.StringVar(&s.sasl, "sasl", "", "SASL login, as mechanism:user[:password] with digest-md5 or scram-sha-256; the password is otherwise "+
@@ -97,6 +100,9 @@ func (s *Shell) flags(cmd *cobra.Command) {
 
 // with connects, does it and closes the session.
 func (s *Shell) with(cmd *cobra.Command, do action) error {
+	if s.longRunning {
+		return s.withoutDeadline(cmd, do)
+	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), s.timeout)
 	defer cancel()
 	q := s.inquire(ctx)

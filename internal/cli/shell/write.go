@@ -249,67 +249,6 @@ func newDeleteCmd() *cobra.Command {
 	return cmd
 }
 
-func newDeleteAllCmd() *cobra.Command {
-	s := &Shell{}
-	cmd := s.command("deleteall PATH", "Delete a znode and its subtree",
-		"Not atomic: other clients see partial deletion, and a failure leaves the rest in place. Refuses / and /zookeeper.", cobra.ExactArgs(1),
-		onPath(func(ctx context.Context, c *client.Client, root string, out io.Writer) error {
-			if root == zk.Root || root == "/zookeeper" || strings.HasPrefix(root, "/zookeeper/") {
-				return cliutil.Usagef("deleteall %s: refused, because the service needs it; name another node", root)
-			}
-			n, err := DeleteAll(ctx, c, root)
-			if err != nil {
-				return err
-			}
-			v := struct {
-				Path    string `json:"path"`
-				Deleted int    `json:"deleted"`
-			}{root, n}
-			return s.emit(out, v, func(io.Writer) error { return nil })
-		}))
-	cmd.Aliases = []string{"rmr"}
-	return cmd
-}
-
-// DeleteAll deletes a subtree, deepest first, many requests in flight. It does it again if nodes were added meanwhile.
-func DeleteAll(ctx context.Context, c *client.Client, root string) (deleted int, err error) {
-	const rounds, window = 3, 1000
-	for range rounds {
-		var paths []string // parents before children
-		if err = walkStats(ctx, c, root, func(path string, _ zk.Stat) { paths = append(paths, path) }); err != nil {
-			if _, ok := errors.AsType[*leftOutError](err); ok {
-				err = fmt.Errorf("deleteall %s: some subtrees are unreadable: %w", root, err)
-			}
-			return deleted, err
-		}
-		again := false
-		for len(paths) > 0 {
-			p := c.Pipeline()
-			from := max(0, len(paths)-window)
-			var calls []*client.Pending[struct{}]
-			for i := len(paths) - 1; i >= from; i-- {
-				calls = append(calls, p.Delete(ctx, paths[i], client.AnyVersion))
-			}
-			paths = paths[:from]
-			for _, k := range calls {
-				switch _, err = k.Wait(ctx); {
-				case err == nil:
-					deleted++
-				case errors.Is(err, zk.ErrNoNode):
-				case errors.Is(err, zk.ErrNotEmpty):
-					again = true
-				default:
-					return deleted, err
-				}
-			}
-		}
-		if !again {
-			return deleted, nil
-		}
-	}
-	return deleted, err
-}
-
 func newSyncCmd() *cobra.Command {
 	s := &Shell{}
 	return s.command("sync [PATH]", "Wait until the server has applied all committed writes", "", cobra.MaximumNArgs(1),

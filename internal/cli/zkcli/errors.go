@@ -1,6 +1,7 @@
 package zkcli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"strings"
@@ -61,6 +62,9 @@ var codeNames = map[zk.Code]string{
 func failureOf(err error) *failure {
 	if f, ok := errors.AsType[*failure](err); ok {
 		return f
+	}
+	if errors.Is(err, context.Canceled) {
+		return &failure{text: "Interrupted", code: exitFailed}
 	}
 	f := &failure{text: cliutil.Explain(err), code: exitFailed}
 	e, ok := errors.AsType[*client.Error](err)

@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -31,54 +30,6 @@ func (z *zkCli) read(ctx context.Context, path string, watch bool) ([]byte, zk.S
 	data, stat, w, err := z.c.GetW(ctx, path)
 	z.watch(w, path, zk.WatcherData)
 	return data, stat, err
-}
-
-// children are sorted.
-func (z *zkCli) children(ctx context.Context, path string, watch bool) (names []string, stat zk.Stat, err error) {
-	var w *client.Watch
-	if watch {
-		names, stat, w, err = z.c.ChildrenW(ctx, path)
-	} else {
-		names, stat, err = z.c.Children(ctx, path)
-	}
-	z.watch(w, path, zk.WatcherChildren)
-	slices.Sort(names)
-	return names, stat, err
-}
-
-// walk visits a subtree in ZooKeeper's order: all children of a node, and then what is below each of them.
-func (z *zkCli) walk(ctx context.Context, root string, watch bool, visit func(path string)) error {
-	if _, _, err := z.read(ctx, root, watch); err != nil {
-		return err
-	}
-	visit(root)
-	for todo := []string{root}; len(todo) > 0; {
-		parent := todo[len(todo)-1]
-		names, _, err := z.children(ctx, parent, watch)
-		if err != nil && !errors.Is(err, zk.ErrNoNode) {
-			return err
-		}
-		for i, name := range names {
-			names[i] = zk.Join(parent, name)
-			visit(names[i])
-		}
-		slices.Reverse(names)
-		todo = append(todo[:len(todo)-1], names...)
-	}
-	return nil
-}
-
-func (z *zkCli) ls(ctx context.Context, a zkArgs) error {
-	watch := z.watching(a, "ls", "[-w]")
-	if a.has("R") {
-		return z.walk(ctx, a.word(0), watch, func(path string) { fmt.Fprintln(z.out, path) })
-	}
-	names, stat, err := z.children(ctx, a.word(0), watch)
-	if err != nil {
-		return err
-	}
-	fmt.Fprintln(z.out, "["+strings.Join(names, ", ")+"]")
-	return z.statIf(a, stat)
 }
 
 func (z *zkCli) get(ctx context.Context, a zkArgs) error {
@@ -199,10 +150,11 @@ func (z *zkCli) delete(ctx context.Context, a zkArgs) error {
 }
 
 func (z *zkCli) deleteAll(ctx context.Context, a zkArgs) error {
-	if _, err := strconv.ParseInt(a.options["b"], 10, 32); a.has("b") && err != nil {
+	batchSize, err := strconv.ParseInt(a.options["b"], 10, 32)
+	if a.has("b") && err != nil {
 		return failf("-b argument must be an int value")
 	}
-	_, err := shell.DeleteAll(ctx, z.c, a.word(0))
+	_, err = shell.DeleteAll(ctx, z.c, a.word(0), int(batchSize), shell.NewProgress(z.stderr))
 	return err
 }
 

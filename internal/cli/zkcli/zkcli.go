@@ -28,13 +28,14 @@ import (
 // them. The commands are listed in zkcli_commands.go, who logs in is decided in zkcli_login.go.
 type zkCli struct {
 	server  string
-	timeout time.Duration // of the session, and of each command
+	timeout time.Duration // of the session, and of each request
 	wait    bool          // for a connection, until the timeout
 	login   zkLogin
 	command []string // "" reads commands from standard input
 
 	release   string    // the program's version
 	out, errs io.Writer // safe for several goroutines, as watches print, too
+	stderr    io.Writer // the process's own, for progress
 	c         *client.Client
 	auth      []client.Auth // of addauth
 	history   []string
@@ -61,7 +62,7 @@ func NewCommand() *cobra.Command {
 		Long: `Run a shell with the arguments, commands and output of ZooKeeper's zkCli.sh.
 
   -server HOST:PORT,...[/chroot]  default localhost:2181
-  -timeout MS                     session and command timeout; default 30000
+  -timeout MS                     session and request timeout; default 30000
   -waitforconnection              wait up to the timeout, not about a second
   -client-configuration FILE      client properties, such as
                                   zookeeper.ssl.trustStore.location
@@ -76,7 +77,7 @@ arguments exit with 2.`,
 			if len(args) == 1 && (args[0] == "--help" || args[0] == "-h") {
 				return cmd.Help()
 			}
-			z := &zkCli{release: cmd.Root().Version, out: &lockedWriter{w: cmd.OutOrStdout()}, errs: cmd.ErrOrStderr()}
+			z := &zkCli{release: cmd.Root().Version, out: &lockedWriter{w: cmd.OutOrStdout()}, errs: cmd.ErrOrStderr(), stderr: cmd.ErrOrStderr()}
 			if err := z.parse(args); err != nil {
 				return err
 			}
@@ -194,7 +195,7 @@ func (z *zkCli) talk(ctx context.Context, f *os.File) error {
 		if err != nil {
 			return err
 		}
-		z.line(ctx, text)
+		interruptible(ctx, int(f.Fd()), before, func(ctx context.Context) { z.line(ctx, text) })
 	}
 	return z.outcome()
 }
@@ -262,6 +263,7 @@ func (z *zkCli) connect(ctx context.Context, server string) error {
 		fmt.Fprintln(z.out, "Connecting to "+server)
 	}
 	o := client.Options{SessionTimeout: z.timeout, Auth: z.auth, SASL: z.login.sasl, TLS: z.login.tls, OnState: z.stateChanged}
+	o.RequestTimeout, o.MaxReplyBytes = z.timeout, shell.MaxListingBytes
 	if !z.wait {
 		o.ConnectRounds = shell.ConnectRounds
 	}

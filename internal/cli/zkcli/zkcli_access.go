@@ -1,6 +1,7 @@
 package zkcli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -86,11 +87,31 @@ func (z *zkCli) setACL(ctx context.Context, a zkArgs) error {
 		}
 		return z.statIf(a, stat)
 	}
-	paths, failed := shell.Walk(ctx, z.c, a.word(0)) // first: the new ACL may forbid listing
-	for _, p := range paths {
-		if _, err := z.c.SetACL(ctx, p, list, version); err != nil && !errors.Is(err, zk.ErrNoNode) {
-			failed = errors.Join(failed, err)
-		}
+	return z.setACLBelow(ctx, a.word(0), list, version)
+}
+
+// setACLBelow sets the ACL of a subtree. It goes on after a node that refuses, and returns the first such error.
+func (z *zkCli) setACLBelow(ctx context.Context, root string, list []zk.ACL, version int32) error {
+	var paths shell.Sorter
+	defer paths.Close()
+	progress := shell.NewProgress(z.stderr)
+	defer progress.Clear()
+	// All paths first: the new ACL may forbid listing.
+	failed := shell.WalkReadable(ctx, z.c, root, client.WalkOptions{Progress: progress.Set}, func(e client.Entry) error { return paths.Add(e.Path) })
+	if failed != nil && !shell.IsPartial(failed) {
+		return failed
 	}
-	return failed
+	var refused error
+	err := paths.Each(func(path string) error {
+		_, err := z.c.SetACL(ctx, path, list, version)
+		switch code, _ := errors.AsType[zk.Code](err); code {
+		case zk.ErrNoNode:
+		case zk.ErrNoAuth, zk.ErrBadVersion, zk.ErrBadArguments:
+			refused = cmp.Or(refused, err)
+		default:
+			return err
+		}
+		return nil
+	})
+	return errors.Join(err, failed, refused)
 }

@@ -114,8 +114,6 @@ func (z *zkCli) do(ctx context.Context, words []string) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, z.timeout)
-	defer cancel()
 	return command.do(z, ctx, args)
 }
 

@@ -12,6 +12,8 @@ import (
 
 // Operator answers for one server. All methods may be called on any goroutine but the replica's loop.
 type Operator struct {
+	listings server.ListingSurvey
+
 	// constant
 	cfg     Config
 	srv     *server.Server
@@ -50,6 +52,7 @@ func New(cfg Config, srv *server.Server) *Operator {
 //	/readyz               200 while the server takes requests; else 503 and why not
 //	/metrics              for Prometheus
 //	/sequences            the highest sequence counters, as JSON
+//	/listings             the znodes with the largest lists of children, as JSON
 //	/exposure             what the settings leave open, as JSON
 //	/commands             the names of the commands (admin.commandURL)
 //	/commands/NAME        one of them, as JSON like ZooKeeper's AdminServer (server.admin.Commands)
@@ -63,6 +66,7 @@ func (o *Operator) Handler() http.Handler {
 	mux.HandleFunc("GET /readyz", o.serveReady)
 	mux.Handle("GET /metrics", o.metricsHandler())
 	mux.Handle("GET "+SequencesPath, sequenceReport{o.srv})
+	mux.Handle("GET "+ListingsPath, listingsHandler(o))
 	mux.HandleFunc("GET "+ExposurePath, func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, ExposureOf(o)) })
 	mux.HandleFunc("GET /migration", o.migration)
 	mux.Handle("POST /migration/preflight", preflighter{o})

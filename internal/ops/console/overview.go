@@ -131,6 +131,7 @@ func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, now m
 	}
 	report.Exposure(adminserver.ExposureOf(c.Operator), 0)
 	report.Sequences(visibleSequences(c.Server, v))
+	report.Listings(visibleListings(c, v))
 	view.Findings, view.Halted = report.WorstFirst(), own.Leader == 0
 	for _, f := range view.Findings {
 		if f.Level == "error" {

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"gopherwood/client"
@@ -19,15 +20,16 @@ import (
 )
 
 // done is what a page says after a change.
-var done = map[string]string{"set": "Data saved.", "made": "Znode created.", "deleted": "Znode deleted."}
+var done = map[string]string{"set": "Data saved.", "made": "Znode created.", "deleted": "Znode deleted.", "emptied": "Subtree deleted."}
 
 // change is what somebody wants to be done to a node.
 type change struct {
-	do      string // set, make or delete
+	do      string // set, make, delete or deleteall
 	path    string
-	name    string // of the node to be made below it
+	name    string // of the node to be made below it; of deleteall, its own as a confirmation
 	version int32
 	data    []byte
+	deleted int64 // by deleteall
 }
 
 // write takes a form that changes a node.
@@ -53,12 +55,21 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = ch.check(c.Server.Config().MaxFrame)
 	}
+	if err == nil && ch.do == "deleteall" {
+		if err = checkDeleteAll(ch); err == nil { // it takes as long as the subtree is large
+			limits := http.NewResponseController(w)
+			_, _ = limits.SetReadDeadline(time.Time{}), limits.SetWriteDeadline(time.Time{})
+		}
+	}
 	if err == nil {
 		err = c.apply(r.Context(), v, ch)
 	}
 	if err != nil {
 		t := explained(err)
 		if ch != nil {
+			if ch.deleted > 0 {
+				c.Log.Info("subtree partly deleted from the console", "path", webui.Visible(ch.path), "znodes", ch.deleted, "user", v.name(), "client", r.RemoteAddr)
+			}
 			if t.path = ch.path; len(ch.data) <= dataShown && utf8.Valid(ch.data) {
 				t.typed = string(ch.data)
 			}
@@ -71,6 +82,8 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 	switch ch.do {
 	case "delete":
 		to, what = zk.Parent(ch.path), "deleted"
+	case "deleteall":
+		to, what = zk.Parent(ch.path), "emptied"
 	case "make":
 		to, what = zk.Join(ch.path, ch.name), "made"
 	}
@@ -123,9 +136,9 @@ func (ch *change) check(maxFrame int) error {
 
 // apply does it as a client of this server who is whoever has logged in.
 func (c *Console) apply(ctx context.Context, v *visit, ch *change) error {
-	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	connecting, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
-	cl, err := client.Connect(ctx, "localhost", client.Options{Dial: func(context.Context, string, string) (net.Conn, error) {
+	cl, err := client.Connect(connecting, "localhost", client.Options{RequestTimeout: writeTimeout, Dial: func(context.Context, string, string) (net.Conn, error) {
 		near, far := net.Pipe()
 		c.Server.ServeConnAs(far, v.ids)
 		return near, nil
@@ -139,6 +152,8 @@ func (c *Console) apply(ctx context.Context, v *visit, ch *change) error {
 		_, err = cl.Set(ctx, ch.path, ch.data, ch.version)
 	case "delete":
 		err = cl.Delete(ctx, ch.path, ch.version)
+	case "deleteall":
+		err = deleteAll(ctx, cl, ch)
 	case "make":
 		var acl []zk.ACL // of the node above, as nothing else is known of who may see it
 		c.Server.Read(func(t *tree.Tree) { acl, _, _ = t.ACL(ch.path, super) })

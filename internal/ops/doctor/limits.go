@@ -15,6 +15,11 @@ const (
 	// maxHealthyLog is how much log there may be since a snapshot: much more than what makes one.
 	maxHealthyLog = 4 << 30
 
+	// maxJavaListing is the largest reply that a Java client accepts by default, and maxListing the largest that a server
+	// sends (server.DefaultMaxReplyBytes).
+	maxJavaListing = 1 << 20
+	maxListing     = 65 << 20
+
 	// maxHealthySilence is how long a ZooKeeper that follows may say nothing: it is asked for a sign of life twice a
 	// second.
 	maxHealthySilence = 5 * time.Second

@@ -1,0 +1,56 @@
+package shell
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/client"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/zk"
+)
+
+func newDeleteAllCmd() *cobra.Command {
+	s := &Shell{longRunning: true}
+	cmd := s.command("deleteall PATH", "Delete a znode and its subtree",
+		"Not atomic: other clients see partial deletion, and a failure or Ctrl-C leaves the rest in place; run it again to continue. "+
+			"Refuses / and /zookeeper, and a subtree of which a part is unreadable.", cobra.ExactArgs(1),
+		onPath(func(ctx context.Context, c *client.Client, root string, out io.Writer) error {
+			if root == zk.Root || root == "/zookeeper" || strings.HasPrefix(root, "/zookeeper/") {
+				return cliutil.Usagef("deleteall %s: refused, because the service needs it; name another node", root)
+			}
+			n, err := DeleteAll(ctx, c, root, 0, s.progress)
+			if err != nil {
+				return err
+			}
+			v := struct {
+				Path    string `json:"path"`
+				Deleted int64  `json:"deleted"`
+			}{root, n}
+			return s.emit(out, v, func(io.Writer) error { return nil })
+		}))
+	cmd.Aliases = []string{"rmr"}
+	return cmd
+}
+
+// DeleteAll deletes a subtree. Like ZooKeeper's shell it deletes nothing unless it may read all of it, so it counts the
+// nodes first. batchSize 0 is the default.
+func DeleteAll(ctx context.Context, c *client.Client, root string, batchSize int, progress *Progress) (deleted int64, err error) {
+	defer progress.Clear()
+	var total int64
+	err = WalkReadable(ctx, c, root, client.WalkOptions{Depth: 1, Progress: progress.Set}, func(e client.Entry) error {
+		total = e.Nodes // the root comes last
+		return nil
+	})
+	if IsPartial(err) {
+		err = fmt.Errorf("deleteall %s: some subtrees are unreadable: %w", root, err)
+	}
+	if err != nil {
+		return 0, err
+	}
+	progress.verb, progress.total = "deleted", total
+	return c.DeleteAll(ctx, root, client.DeleteAllOptions{BatchSize: batchSize, Progress: progress.Set})
+}
