@@ -91,8 +91,8 @@ func (f *fixture) must(err error) {
 	}
 }
 
-// held reads all that the journal has, and describes it as "after-through" for each stretch without a gap.
-func (f *fixture) held() string {
+// stretches reads all that the journal has, and describes it as "after-through" for each stretch without a gap.
+func (f *fixture) stretches() string {
 	f.t.Helper()
 	var stretches []string
 	for from, after := int64(0), int64(0); ; {
@@ -123,7 +123,7 @@ func (f *fixture) held() string {
 
 func (f *fixture) wantHeld(want string) {
 	f.t.Helper()
-	if got := f.held(); got != want {
+	if got := f.stretches(); got != want {
 		f.t.Fatalf("the journal has %q, want %q", got, want)
 	}
 }

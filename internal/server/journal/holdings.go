@@ -59,11 +59,11 @@ func (h *holdings) append(b *Batch) {
 	}
 	switch t := h.tail; {
 	case t == nil:
-		h.tail = &pending{block: block{after: after, fromMs: fromMs, untilMs: fromMs}}
+		h.tail = &pending{block: block{after: after, through: after, fromMs: fromMs, untilMs: fromMs}}
 		h.dirty = true
 	case after > t.through:
 		h.sealLocked()
-		h.tail = &pending{block: block{after: after, fromMs: fromMs, untilMs: fromMs}}
+		h.tail = &pending{block: block{after: after, through: after, fromMs: fromMs, untilMs: fromMs}}
 		h.dirty = true
 		h.stats.Gaps++
 	case t.rawBytes > 0 && t.rawBytes+len(records) > h.blockBytes:
@@ -74,8 +74,10 @@ func (h *holdings) append(b *Batch) {
 		h.addRecordsLocked(&added, records)
 	}
 	h.dirty = h.dirty || b.Through != t.through || b.Index != t.index
+	if b.Through > t.through { // otherwise the time is not the log's
+		t.untilMs = max(t.untilMs, added.untilMs, b.TimeMs)
+	}
 	t.through, t.index, t.timeMs, t.inherited = b.Through, b.Index, b.TimeMs, false
-	t.untilMs = max(t.untilMs, added.untilMs, b.TimeMs)
 	if t.rawBytes >= h.blockBytes {
 		h.sealLocked()
 	}

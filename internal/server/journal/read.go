@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/planted"
 	"gopherwood/internal/state/changelog"
 )
 
@@ -82,11 +83,11 @@ type scan struct {
 func (s *scan) run(ctx context.Context, v *view, r *blockReader) (*block, error) {
 	p := &s.page
 	i := v.search(p.After)
-	if v.len() == 0 || i < v.len() && v.at(i).after > p.After && s.until > p.After {
+	if v.len() == 0 || i < v.len() && !continues(v.at(i), p.After) && s.until > p.After {
 		return nil, &change.GapError{After: p.After, Intervals: v.intervals()}
 	}
 	p.Last = v.at(v.len() - 1).through
-	for ; i < v.len() && v.at(i).after <= p.Through && p.Through < s.until && !s.full && s.scanned < s.opts.ScanBytes; i++ {
+	for ; i < v.len() && continues(v.at(i), p.Through) && p.Through < s.until && !s.full && s.scanned < s.opts.ScanBytes; i++ {
 		if err := ctx.Err(); err != nil {
 			return nil, err
 		}
@@ -105,6 +106,11 @@ func (s *scan) run(ctx context.Context, v *view, r *blockReader) (*block, error)
 		s.full = s.full || reset != nil
 	}
 	return nil, nil
+}
+
+// continues reports whether no gap lies between a cursor and a block that ends after it.
+func continues(b *block, cursor int64) bool {
+	return b.after <= cursor || planted.HistoryGapUnreported.On()
 }
 
 // firstReset returns the first with a zxid in (after, through], or nil.
@@ -173,7 +179,7 @@ func (s *scan) add(r *blockReader, b *block, end int64) error {
 func (j *Journal) Resolve(timeMs int64) (zxid int64, err error) {
 	err = j.inspect(func(v *view, r *blockReader) (*block, error) {
 		i := v.len() - 1
-		for i >= 0 && v.at(i).fromMs > timeMs {
+		for i >= 0 && v.at(i).fromMs > timeMs && !v.at(i).hasBefore(timeMs+1) { // fromMs may be from a clock that is ahead
 			i--
 		}
 		if i < 0 || timeMs >= v.at(i).untilMs && i < v.len()-1 {

@@ -84,7 +84,7 @@ func createSegment(fsys vfs.FS, file string, name segmentName) (*segmentFile, er
 	return s, nil
 }
 
-// writeHeader needs no sync of its own: an older header only makes Open verify more.
+// writeHeader needs no sync of its own, and an update may even fail: an older header only makes Open verify more.
 func (s *segmentFile) writeHeader(indexBytes int) error {
 	h := le.AppendUint32([]byte(segmentMagic), formatVersion)
 	h = le.AppendUint32(le.AppendUint64(h, uint64(s.durable)), uint32(indexBytes))
@@ -117,7 +117,8 @@ func (s *segmentFile) sync() error {
 		return err
 	}
 	s.durable = s.end
-	return s.writeHeader(0)
+	_ = s.writeHeader(0)
+	return nil
 }
 
 // finish cuts off what follows the last block, appends the index, syncs and closes. The index is optional, so that a full
@@ -133,7 +134,8 @@ func (s *segmentFile) finish() error {
 		return err
 	}
 	s.durable = s.end
-	return s.writeHeader(len(s.index))
+	_ = s.writeHeader(len(s.index))
+	return nil
 }
 
 // blockReader reads the records of stored blocks. It keeps one file open, and its buffers between blocks.
