@@ -3,6 +3,7 @@ package server
 import (
 	"sync/atomic"
 
+	"gopherwood/internal/planted"
 	"gopherwood/internal/server/journal"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
@@ -131,7 +132,7 @@ func (r *recording) isReadable() (readable bool) {
 
 // sync makes the journal durable before a snapshot allows the log to be truncated. The caller holds no lock.
 func (r *recording) sync() {
-	if r.journal != nil {
+	if r.journal != nil && !planted.HistoryNotSynced.On() {
 		_ = r.journal.Sync() // it logs failures, which leave a gap at worst
 	}
 }

@@ -26,6 +26,7 @@ type chronicle struct {
 	sessions map[int64]*life
 	levelled int64            // the last zxid before all servers knew how to write in pieces; -1: they don't yet
 	sequence map[string]int64 // parent and its czxid → last sequence number given out
+	history  reference
 }
 
 // version is what a node is from a zxid on.
@@ -64,8 +65,10 @@ type life struct {
 var superAuth = []zk.ID{{Scheme: "super"}}
 
 func newChronicle(s *simulation) *chronicle {
-	h := &chronicle{sim: s, tree: tree.New(tree.Options{Seed: 1, Schemes: []string{"x509", "sasl"}}), nodes: map[string][]version{}, children: map[string][]string{},
+	h := &chronicle{sim: s, nodes: map[string][]version{}, children: map[string][]string{},
 		writes: map[int64]*written{}, sessions: map[int64]*life{}, sequence: map[string]int64{}, levelled: -1}
+	h.tree = tree.New(tree.Options{Seed: 1, Schemes: []string{"x509", "sasl"}, Recorder: &h.history.recorder})
+	h.history.begin(s, h.tree)
 	h.note(0, "/")
 	h.note(0, "/zookeeper")
 	h.note(0, "/zookeeper/config")
@@ -92,7 +95,10 @@ func (h *chronicle) apply(c *node.Command, body []byte, hash uint64) {
 	if h.levelled < 0 && h.tree.Level() >= tree.LevelPieces {
 		h.levelled = before
 	}
-	h.changes(cmd, res)
+	h.history.take(h.tree, res, h.changes(cmd, res))
+	if cmd.Kind == tree.KindRevive {
+		h.sim.stats.Swarm.History.revived(res)
+	}
 	for i := range res.Events {
 		e := &res.Events[i]
 		h.events = append(h.events, happening{e.Zxid, e.Type, strings.Clone(e.Path)})
@@ -101,8 +107,8 @@ func (h *chronicle) apply(c *node.Command, body []byte, hash uint64) {
 	h.write(cmd, res)
 }
 
-// changes notes what every node is that the command may have touched.
-func (h *chronicle) changes(cmd *tree.Command, res *tree.Result) {
+// changes notes what every node is that the command may have touched, and returns those.
+func (h *chronicle) changes(cmd *tree.Command, res *tree.Result) []string {
 	touched := make([]string, 0, 8)
 	touch := func(path string) {
 		if path = strings.Clone(path); path == "" || path[0] != '/' || slices.Contains(touched, path) {
@@ -115,6 +121,9 @@ func (h *chronicle) changes(cmd *tree.Command, res *tree.Result) {
 	}
 	for i := range cmd.Ops {
 		touch(cmd.Ops[i].Path)
+	}
+	for i := range cmd.Revivals {
+		touch(cmd.Revivals[i].Path)
 	}
 	touch(res.Path)
 	for i := range res.Ops {
@@ -134,6 +143,7 @@ func (h *chronicle) changes(cmd *tree.Command, res *tree.Result) {
 		}
 		h.note(when, path)
 	}
+	return touched
 }
 
 // note takes down what a node is now, if that is new.

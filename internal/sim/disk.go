@@ -18,6 +18,8 @@ type disk struct {
 	armed  bool // the power will be cut in the middle of something
 	inodes map[string]*inode
 
+	history *historyVolume // only the workload "server" writes to it
+
 	full            bool
 	readErrorsUntil int64   // until then half of the reads fail
 	syncError       bool    // the next sync of the log fails
@@ -49,7 +51,9 @@ func newDisk(v *server) *disk {
 	m := vfs.NewMem(v.diskRand.Uint64())
 	m.SetDirect(v.sim.p.direct)
 	m.SetCapacity(diskBytes)
-	return &disk{FS: m, srv: v, mem: m, inodes: map[string]*inode{}}
+	d := &disk{FS: m, srv: v, mem: m, inodes: map[string]*inode{}}
+	d.history = newHistoryVolume(d)
+	return d
 }
 
 // fill leaves that many bytes of space.
@@ -60,11 +64,13 @@ func (d *disk) fill(left int64) {
 		d.srv.sim.fail("server %d: free space of the disk: %v", d.srv.id, err)
 	}
 	d.mem.SetCapacity(diskBytes - int64(free) + left)
+	d.history.fill()
 }
 
 func (d *disk) makeSpace() {
 	d.full = false
 	d.mem.SetCapacity(diskBytes)
+	d.history.mem.SetCapacity(diskBytes)
 }
 
 // failing says whether the disk gives errors now or next.
@@ -85,6 +91,7 @@ func (d *disk) losePower(choose vfs.Chooser) {
 	d.mem = d.mem.Crash(choose)
 	d.FS, d.armed, d.inodes = d.mem, false, map[string]*inode{}
 	d.syncError, d.lie = false, writeTrue
+	d.history.losePower()
 }
 
 // cutPower lets the power go off in the step after next so many, and disarm makes it stay on.

@@ -82,6 +82,12 @@
 // gets more writes than a server takes at a time, a sync and a read through. What the clients have seen of a few nodes (zkwitness.go) is judged at the end by package
 // history, which knows nothing of the chronicle.
 //
+// Each server records its history in a real journal, on a volume that fills up, loses power and is lost with its disk, and that
+// has write errors, damage and purges of its own (history_volume.go). Feeds move from server to server (history_feed.go), and in some
+// seeds undos are part of the workload. Every page must equal the chronicle's record, which is itself checked against the tree's
+// events and reads (history_reference.go), so all journals agree. Only a snapshot from the leader, a disk fault or retention may
+// leave a gap.
+//
 // # Asynchronous apply and state on disk
 //
 // The profiles Async, Durable and Slow give the ledger and the tree a node.Applier (applier.go), on all servers or on some. Jobs are

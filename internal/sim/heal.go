@@ -78,6 +78,7 @@ func (s *simulation) end() {
 	s.done = true
 	if s.swarm != nil {
 		s.swarm.judge()
+		s.auditHistory()
 	}
 	for _, v := range s.servers {
 		v.kill()

@@ -61,3 +61,6 @@ const (
 	// beyondPatience is how long a run beyond the fault budget is watched after the last fault: it may have stopped for good.
 	beyondPatience = 15 * second
 )
+
+// maxFeedRefusals is how many gap errors a feed accepts for one cursor before it skips the gap.
+const maxFeedRefusals = 8

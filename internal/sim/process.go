@@ -297,6 +297,9 @@ func (p *process) tick() {
 					p.applier.tick()
 				}
 				p.node.Tick()
+				if sv := p.audit.service(); sv != nil {
+					sv.historyTick()
+				}
 			})
 		}
 		p.tick()
@@ -358,6 +361,9 @@ func (p *process) stop() {
 		if err := p.log.Close(); err != nil {
 			p.sim.fail("server %d: close the log: %v", p.srv.id, err)
 		}
+	}
+	if p.audit.service() != nil {
+		_ = p.disk.history.journal.Close() // it fails with the disk
 	}
 	p.srv.kill()
 	if closes { // the log says where it ends

@@ -30,6 +30,8 @@ const (
 	streamApply
 	streamApplier
 	streamDatabase
+	streamHistory
+	streamVolume
 )
 
 func newRandom(seed, kind, n uint64) random {

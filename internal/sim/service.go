@@ -41,6 +41,8 @@ type service struct {
 	early   []node.Waiter
 	callAt  int64 // when the last call arrives at the loop
 	over    bool
+
+	reviving bool // an undo is under way
 }
 
 type proposal struct {
@@ -52,6 +54,7 @@ func newService(p *process) *service {
 	sv := &service{p: p, tasks: newTasks(p), hash: newForest(p.sim)}
 	cfg := p.sim.sp.config
 	cfg.ID, cfg.Runtime = uint64(p.srv.id), sv.tasks
+	cfg.Journal = p.disk.history.open()
 	cfg.Log = slog.New(logHandler{p})
 	for _, v := range p.sim.servers {
 		cfg.Members = append(cfg.Members, front.Member{ID: uint64(v.id), PeerAddr: memberAddr(v.id, 2888), ElectPort: "3888"})
@@ -97,6 +100,9 @@ func (sv *service) ended(silent bool) {
 		sv.p.sim.fail("server %d: close: %v", sv.p.srv.id, err)
 	}
 	sv.tasks.close()
+	if !silent {
+		sv.p.disk.history.journal = nil // its writer is not at work when the power fails later
+	}
 }
 
 // accept takes a client's connection.
@@ -144,21 +150,32 @@ func (sv *service) nobodyHas(session int64) {
 
 func (sv *service) digest() uint64 { return sv.srv.Digest() }
 
-type serviceView struct{ node.View }
+type serviceView struct {
+	node.View
+	history *historyVolume
+	zxid    int64
+}
 
 func (sv *service) view() (machineView, error) {
 	v, err := sv.srv.View()
-	return serviceView{v}, err
+	return serviceView{v, sv.p.disk.history, sv.p.sim.swarm.chronicle.history.zxids[sv.p.audit.count]}, err
 }
 
 func (v serviceView) writeTo(w io.Writer) error {
 	_, err := v.WriteTo(w)
+	if err == nil {
+		v.history.snapshots[v.zxid] = true
+	}
 	return err
 }
 
 func (v serviceView) close() { v.Close() }
 
-func (sv *service) restore(r io.Reader) error { return sv.srv.Restore(r) }
+func (sv *service) restore(r io.Reader) error {
+	err := sv.srv.Restore(r)
+	sv.srv.Read(func(t *tree.Tree) { sv.p.disk.history.restored(t.LastZxid()) })
+	return err
+}
 
 func (sv *service) expiry(uint64, random) []byte { return nil } // the server decides that itself
 
@@ -340,8 +357,8 @@ func (sv *service) ToLeader(data []byte) {
 // Origin implements server.Replicator.
 func (sv *service) Origin() uint64 { return uint64(sv.p.origin) }
 
-// Status implements server.Replicator: nobody asks here.
-func (sv *service) Status() replica.Status { return replica.Status{} }
+// Status implements server.Replicator: only the history asks here.
+func (sv *service) Status() replica.Status { return replica.Status{Ensemble: ensembleID} }
 
 // yieldNow lets others run first, more often than not not.
 func (ts *tasks) yieldNow(r random) {

@@ -18,6 +18,7 @@ type swarm struct {
 	tags      map[string]*zkLink // by user
 	sessions  map[int64]*zkSession
 	holder    holder // the last one
+	feeds     []*feed
 }
 
 // serviceParams are what a seed draws for the workload "server" beyond params.
@@ -38,6 +39,7 @@ type serviceParams struct {
 	loopUs       int64 // until the loop takes what was proposed
 	trouble      float64
 	weights      [troubles]int
+	history      historyParams
 }
 
 // grantedMs is the timeout that servers give.
@@ -50,6 +52,7 @@ func (s *simulation) drawService() {
 	seed := s.script.seed
 	s.sp = newServiceParams(newRandom(seed, streamService, 0), &s.o)
 	s.sp.drawPieces(newRandom(seed, streamPieces, 0))
+	s.sp.history = drawHistory(newRandom(seed, streamHistory, 0), &s.o)
 	if s.o.serve != nil {
 		s.o.serve(&s.sp)
 	}
@@ -108,6 +111,8 @@ func (p *serviceParams) String() string {
 type SwarmStats struct {
 	Requests, Replies, Writes, Reads, Syncs, Events, Sessions, Moves, Expired, Drops, HungUp, Unknown, Rearmed, Missed, Locks, Refused, Backpressure, Proposers, Witnessed, Judged, Undecided, Long int // Refused: connections
 	Troubles                                                                                                                                                                                        [troubles]int
+
+	History HistoryStats
 }
 
 func (s *SwarmStats) fields() []statField {
@@ -120,7 +125,7 @@ func (s *SwarmStats) fields() []statField {
 	for i := range s.Troubles {
 		f = append(f, statField{troubleNames[i], &s.Troubles[i]})
 	}
-	return f
+	return append(f, s.History.fields()...)
 }
 
 // Add adds up.
@@ -146,7 +151,7 @@ func (s *SwarmStats) String() string {
 func newSwarm(s *simulation) *swarm {
 	w := &swarm{sim: s, tags: map[string]*zkLink{}, sessions: map[int64]*zkSession{}}
 	s.swarm = w
-	w.chronicle = newChronicle(s)
+	w.chronicle, w.feeds = newChronicle(s), newFeeds(newRandom(s.script.seed, streamHistory, 1))
 	for i := range s.sp.clients {
 		w.clients = append(w.clients, newZKClient(s, i+1))
 	}

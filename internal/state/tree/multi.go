@@ -1,6 +1,9 @@
 package tree
 
-import "gopherwood/zk"
+import (
+	"gopherwood/internal/planted"
+	"gopherwood/zk"
+)
 
 // undo is what takes one operation back, as long as the ones after it were taken back first.
 type undo struct {
@@ -144,7 +147,9 @@ func (t *Tree) rollback(before totals) {
 		}
 	}
 	t.forget()
-	t.options.Recorder.forget()
+	if !planted.HistoryKeepsRollback.On() {
+		t.options.Recorder.forget()
+	}
 	t.sum = before
 }
 

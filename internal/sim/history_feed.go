@@ -1,0 +1,194 @@
+package sim
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"gopherwood/history/change"
+	"gopherwood/internal/state/tree"
+	"gopherwood/zk"
+)
+
+// HistoryStats count what happened to the history.
+type HistoryStats struct {
+	Pages, Transactions, Gaps, Bridged, Resolved, Faults, Revivals int
+}
+
+func (s *HistoryStats) fields() []statField {
+	return []statField{
+		{"history pages", &s.Pages}, {"transactions read", &s.Transactions}, {"history gaps", &s.Gaps}, {"gaps bridged", &s.Bridged},
+		{"times resolved", &s.Resolved}, {"journal faults", &s.Faults}, {"revivals", &s.Revivals},
+	}
+}
+
+// feed follows the history with one cursor, and asks a different server nearly every time.
+type feed struct {
+	filter   change.Filter
+	cursor   int64
+	refusals int // since the last page
+}
+
+var wholeTree = change.Filter{Path: zk.Root, Scope: change.ScopeSubtree}
+
+func newFeeds(r random) []*feed {
+	some := change.Filter{Path: zkNames[r.IntN(len(zkNames))], Scope: change.Scope(r.IntN(3)), Op: change.Op(r.IntN(3))}
+	return []*feed{{filter: wholeTree}, {filter: some}}
+}
+
+// historyTick is what happens to a server's history at a tick. It schedules no events, unless it starts an undo.
+func (sv *service) historyTick() {
+	s, h := sv.p.sim, sv.p.disk.history
+	h.tick()
+	if !h.rand.chance(0.1) {
+		return
+	}
+	if _, err := sv.srv.History().Ensemble(); err != nil {
+		return
+	}
+	h.follow(s.swarm.feeds[h.rand.IntN(len(s.swarm.feeds))])
+	if last := s.swarm.chronicle.history.lastZxid(); h.rand.chance(0.2) {
+		h.read(h.rand.between(0, last), wholeTree)
+		h.resolve()
+	}
+	if s.sp.history.revives && !s.calm && !sv.reviving && h.rand.chance(0.5) {
+		sv.revive()
+	}
+}
+
+// follow advances a feed. At a gap it waits for another server, and gives that interval up if none has it.
+func (h *historyVolume) follow(f *feed) {
+	through, gap := h.read(f.cursor, f.filter)
+	switch {
+	case !gap && through > f.cursor:
+		if f.refusals > 0 {
+			h.disk.srv.sim.stats.Swarm.History.Bridged++
+		}
+	case gap && f.refusals < maxFeedRefusals:
+		f.refusals++
+		return
+	case !gap:
+		return
+	}
+	f.cursor, f.refusals = through, 0
+}
+
+// read checks one page, and returns the next cursor. At a gap, that is where the journal continues.
+func (h *historyVolume) read(after int64, f change.Filter) (through int64, atGap bool) {
+	s, id := h.disk.srv.sim, h.disk.srv.id
+	stats := &s.stats.Swarm.History
+	p, err := h.journal.Read(context.Background(), after, 0, f)
+	if gap, ok := errors.AsType[*change.GapError](err); ok {
+		if !h.mayLack(after) {
+			s.fail("history: server %d has a gap after zxid %x, and no snapshot or disk fault explains one after %x: %+v", id, after, h.complete, gap.Intervals)
+		}
+		stats.Gaps++
+		if i := slices.IndexFunc(gap.Intervals, func(i change.Interval) bool { return i.After > after }); i >= 0 {
+			return gap.Intervals[i].After, true
+		}
+		return after, true
+	}
+	if err == nil {
+		err = s.swarm.chronicle.history.compare(&p, f)
+	}
+	if err != nil {
+		s.fail("history: server %d answers a read of %+v after zxid %x wrongly: %v", id, f, after, err)
+	}
+	stats.Pages++
+	stats.Transactions += len(p.Transactions)
+	return p.Through, false
+}
+
+// resolve checks the zxid of a time that the server has passed.
+func (h *historyVolume) resolve() {
+	s := h.disk.srv.sim
+	r := &s.swarm.chronicle.history
+	known := r.txns[:r.first(h.journal.Position().Zxid)]
+	if len(known) == 0 {
+		return
+	}
+	timeMs := known[h.rand.IntN(len(known))].TimeMs - h.rand.between(0, 1)
+	zxid, err := h.journal.Resolve(timeMs)
+	if err != nil || timeMs >= known[len(known)-1].TimeMs {
+		return
+	}
+	if slices.ContainsFunc(h.journal.Intervals(), func(i change.Interval) bool { return i.After == zxid }) {
+		return // an interval that begins with a snapshot has its first time from the server's clock, which may be off
+	}
+	s.stats.Swarm.History.Resolved++
+	if i := r.first(zxid); i > 0 && r.txns[i-1].TimeMs > timeMs || i < len(r.txns) && r.txns[i].TimeMs <= timeMs {
+		s.fail("history: server %d resolves the time %d to zxid %x, whose time is %d; it holds %+v", h.disk.srv.id, timeMs, zxid, r.txns[max(i-1, 0)].TimeMs, h.journal.Intervals())
+	}
+}
+
+// auditHistory reads every journal from end to end. If the ensemble has settled, they must have the last zxid.
+func (s *simulation) auditHistory() {
+	for _, v := range s.servers {
+		if v.proc == nil {
+			continue
+		}
+		if _, err := v.proc.audit.service().srv.History().Ensemble(); err != nil {
+			continue
+		}
+		cursor := int64(0)
+		for {
+			through, _ := v.disk.history.read(cursor, wholeTree)
+			if through == cursor {
+				break
+			}
+			cursor = through
+		}
+		if applied := s.swarm.chronicle.history.zxids[v.proc.audit.count]; cursor < applied {
+			s.fail("history: server %d has applied zxid %x, but its journal ends at %x", v.id, applied, cursor)
+		}
+	}
+}
+
+// revive undoes a few recent changes, as far as the tree still allows.
+func (sv *service) revive() {
+	s, r := sv.p.sim, sv.p.disk.history.rand
+	txns := s.swarm.chronicle.history.txns
+	var batch []change.Revival
+	for i := max(0, len(txns)-1-r.IntN(40)); i < len(txns) && len(batch) < 4; i++ {
+		for _, c := range slices.Backward(txns[i].Changes) {
+			if w, ok := revivalOf(&c); ok && c.Path != lockPath && slices.Contains(zkNames[:], c.Path) {
+				batch = append(batch, w)
+			}
+		}
+	}
+	if len(batch) == 0 {
+		return
+	}
+	sv.reviving = true
+	sv.tasks.Go(func() {
+		// The chronicle sees the outcome, whatever the caller is told.
+		_, _ = sv.srv.History().Revive(context.Background(), []zk.ID{{Scheme: "ip", ID: "10.0.1.1"}}, batch, true)
+		sv.reviving = false
+	})
+}
+
+// revivalOf returns the write that undoes a change.
+func revivalOf(c *change.Change) (w change.Revival, ok bool) {
+	n := c.Before
+	switch c.Op {
+	case change.OpCreate:
+		return change.Revival{Action: change.ActionDelete, Path: c.Path, Guard: c.After.Stat.Mzxid}, true
+	case change.OpSetData:
+		return change.Revival{Action: change.ActionSetData, Path: c.Path, Data: n.Data, Guard: c.After.Stat.Mzxid}, true
+	case change.OpDelete:
+		return change.Revival{
+			Action: change.ActionCreate, Path: c.Path, Data: n.Data, ACL: n.ACL, Kind: n.Kind, TTLMs: n.TTLMs,
+			Version: n.Stat.Version, Aversion: n.Stat.Aversion, Ctime: n.Stat.Ctime, Sequence: n.Sequence,
+		}, n.Kind != change.Ephemeral
+	}
+	return change.Revival{Action: change.ActionSetSequence, Path: c.Path, Sequence: n.Sequence + 2}, true
+}
+
+// revived counts the writes of an undo that succeeded.
+func (s *HistoryStats) revived(res *tree.Result) {
+	for i := range res.Ops {
+		if res.Ops[i].Code == zk.OK {
+			s.Revivals++
+		}
+	}
+}
