@@ -77,6 +77,15 @@ func (b *block) note(records []byte) bool {
 	return true
 }
 
+// advance notes the log time of zxids that are added to b. The first one overrides a time from the server's clock, which
+// may be ahead: b would otherwise claim to cover zxids that a gap after it has lost.
+func (b *block) advance(timeMs int64) {
+	if b.through == b.after {
+		b.fromMs, b.untilMs = min(b.fromMs, timeMs), timeMs
+	}
+	b.untilMs = max(b.untilMs, timeMs)
+}
+
 // hasBefore reports whether b has a record stamped before a time.
 func (b *block) hasBefore(timeMs int64) bool { return b.rawBytes > 0 && b.oldestMs < timeMs }
 

@@ -75,7 +75,7 @@ func (h *holdings) append(b *Batch) {
 	}
 	h.dirty = h.dirty || b.Through != t.through || b.Index != t.index
 	if b.Through > t.through { // otherwise the time is not the log's
-		t.untilMs = max(t.untilMs, added.untilMs, b.TimeMs)
+		t.advance(max(added.untilMs, b.TimeMs))
 	}
 	t.through, t.index, t.timeMs, t.inherited = b.Through, b.Index, b.TimeMs, false
 	if t.rawBytes >= h.blockBytes {

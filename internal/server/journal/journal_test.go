@@ -75,6 +75,22 @@ func TestGapsAndResets(t *testing.T) {
 	}
 }
 
+// TestClockAhead: an interval that begins with a snapshot has its first time from the server's clock.
+func TestClockAhead(t *testing.T) {
+	f := newFixture(t, 1, small)
+	f.Append(Batch{After: 5, Through: 5, Index: 5, FromMs: startMs + 500, TimeMs: startMs + 500})
+	f.must(f.Sync())
+	f.zxid = 5
+	f.write(30)
+	f.Append(Batch{After: 90, Through: 90, Index: 90, FromMs: startMs + 900, TimeMs: startMs + 900})
+	if zxid, err := f.Resolve(startMs + 25); zxid != 30 || err != nil {
+		t.Errorf("a recorded time is zxid %d, %v", zxid, err)
+	}
+	if zxid, err := f.Resolve(startMs + 100); err == nil {
+		t.Errorf("a time in the gap is zxid %d", zxid)
+	}
+}
+
 func TestReadIsBounded(t *testing.T) {
 	opts := small
 	opts.PageBytes, opts.ScanBytes = 200, 1000

@@ -63,7 +63,7 @@ func (v *view) intervals() (all []change.Interval) {
 			all = append(all, change.Interval{After: r.zxid, FromMs: r.timeMs, Reset: true})
 		}
 		last := &all[len(all)-1]
-		last.Through, last.UntilMs = b.through, b.untilMs
+		last.Through, last.FromMs, last.UntilMs = b.through, min(last.FromMs, b.untilMs), b.untilMs
 	}
 	return all
 }
