@@ -76,9 +76,11 @@ func TestPlantedLease(t *testing.T) {
 }
 
 // findServerBug returns after how many seeds something is broken, and what. One more than serverBugSeeds means never.
+// No bug needs undos, which would change the course of the seeds that find the rare ones early.
 func findServerBug(from uint64) (int, string) {
+	noUndos := func(p *serviceParams) { p.history.revives = false }
 	for n := 1; n <= serverBugSeeds; n++ {
-		if r := Run(Options{Seed: from + uint64(n) - 1, Workload: "server"}); r.Violation != "" {
+		if r := Run(Options{Seed: from + uint64(n) - 1, Workload: "server", serve: noUndos}); r.Violation != "" {
 			what, _, _ := strings.Cut(r.Violation, "\n")
 			return n, "seed " + strconv.FormatUint(r.Seed, 10) + ": " + what
 		}
