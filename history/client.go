@@ -18,14 +18,15 @@ import (
 
 // Options says how a Client behaves. The zero value works.
 type Options struct {
-	// Authorization holds the reader's credentials, such as "digest user:password". Each is sent as a header of that name.
+	// Authorization holds the reader's credentials, such as "digest user:password". Each is sent as a header of that
+	// name.
 	Authorization []string
 	// TLS configures HTTPS, and makes it the default for addresses without a scheme.
 	TLS *tls.Config
 	// HTTP makes the requests, in place of a client with TLS. It should have no Timeout.
 	HTTP *http.Client
-	// Timeout bounds one request to one server, not counting a feed's wait for changes. It is also how long an undo retries
-	// while no server answers. Zero is 30 s.
+	// Timeout bounds one request to one server, not counting a feed's wait for changes. It is also how long an undo
+	// retries while no server answers. Zero is 30 s.
 	Timeout time.Duration
 	// Ensemble is the ID of the ensemble that the servers must belong to. Empty: that of the first to answer.
 	Ensemble string

@@ -8,9 +8,9 @@ import (
 	"gopherwood/zk"
 )
 
-// Difference is a znode whose existence, data, ACL or kind is not the same at two points, or may not be, because an image is
-// withheld or excluded. The images are from next to the znode's first and last change, so the counters of its children may be
-// those of another time; a View has the exact Stat.
+// Difference is a znode whose existence, data, ACL or kind is not the same at two points, or may not be, because an
+// image is withheld or excluded. The images are from next to the znode's first and last change, so the counters of its
+// children may be those of another time; a View has the exact Stat.
 type Difference struct {
 	Path          string
 	Before, After *change.Node // nil: it did not exist
@@ -22,7 +22,8 @@ type Diff struct {
 	Withheld int          // changes whose paths the reader may not see
 }
 
-// Diff compares the znodes that f's path and scope select at the zxids from and to. Either may be the later one, or Latest.
+// Diff compares the znodes that f's path and scope select at the zxids from and to. Either may be the later one, or
+// Latest.
 func (c *Client) Diff(ctx context.Context, f change.Filter, from, to int64) (*Diff, error) {
 	read := change.Filter{Path: f.Path, Scope: f.Scope}
 	if f.Scope == change.ScopeChildren {

@@ -7,8 +7,8 @@
 // # Servers and gaps
 //
 // Each server keeps a journal of its own and serves it on its admin port. A server's journal can have gaps, for example
-// after it has caught up from a snapshot. A Client takes what one server lacks from another, so give it the addresses of
-// all of them. What no server has is a *GapError, never a shorter answer. A restore replaces the whole tree; nothing
+// after it has caught up from a snapshot. A Client takes what one server lacks from another, so give it the addresses
+// of all of them. What no server has is a *GapError, never a shorter answer. A restore replaces the whole tree; nothing
 // reads across that, and the error is a *change.ResetError.
 //
 // # Permissions

@@ -69,7 +69,8 @@ func (e *UnavailableError) Unwrap() []error {
 // what these servers have between them. errors.As also finds the *change.GapError in it.
 type GapError struct {
 	change.GapError
-	// Unreachable are the servers that failed or refused, and might have what is missing. If there are none, the gap is final.
+	// Unreachable are the servers that failed or refused, and might have what is missing. If there are none, the gap is
+	// final.
 	Unreachable []*ServerError
 
 	disabled []*ServerError // set if no server keeps a history

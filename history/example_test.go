@@ -11,7 +11,8 @@ import (
 	"gopherwood/history/change"
 )
 
-// Follow a subtree. A consumer that stores the cursor with its own state gets each change once, also across its restarts.
+// Follow a subtree. A consumer that stores the cursor with its own state gets each change once, also across its
+// restarts.
 func Example() {
 	ctx := context.Background()
 	h, err := history.New([]string{"zk1:8080", "zk2:8080", "zk3:8080"}, history.Options{})

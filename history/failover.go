@@ -85,7 +85,8 @@ func (m *misses) err() error {
 	return &UnavailableError{slices.Concat(m.foreign, m.failed, m.disabled)}
 }
 
-// serverError describes a failure at s. A refusal becomes plain text, so that one server's gap is not taken for everybody's.
+// serverError describes a failure at s. A refusal becomes plain text, so that one server's gap is not taken for
+// everybody's.
 func serverError(s server, err error) *ServerError {
 	refusal, ok := errors.AsType[*historywire.Error](err)
 	if !ok {
@@ -115,8 +116,8 @@ type retrier struct {
 	pause   time.Duration
 }
 
-// wait pauses and returns nil if another attempt is worthwhile after err, and otherwise returns the error to end with. If some
-// servers refuse or lack history and others are down, those get Options.Timeout to come back.
+// wait pauses and returns nil if another attempt is worthwhile after err, and otherwise returns the error to end with.
+// If some servers refuse or lack history and others are down, those get Options.Timeout to come back.
 func (r *retrier) wait(ctx context.Context, err error) error {
 	var servers []*ServerError
 	outage := r.forever

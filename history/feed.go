@@ -10,12 +10,12 @@ import (
 )
 
 // Feed yields every selected change after from, once and in order, and waits for more. Pages without transactions are
-// yielded too, some seconds apart at most, so that a saved cursor keeps up when nothing matches. The cursor after a page is
-// Cursor{page.Ensemble, page.Through}; that after one of its transactions has the transaction's zxid.
+// yielded too, some seconds apart at most, so that a saved cursor keeps up when nothing matches. The cursor after a
+// page is Cursor{page.Ensemble, page.Through}; that after one of its transactions has the transaction's zxid.
 //
 // It changes servers as needed, and retries for as long as all are down. It ends only with an error: the context's, a
-// *change.ResetError, a *GapError, ErrOtherEnsemble, ErrFuture, or the servers' refusal. While a server that might fill a gap
-// is down, it waits for Options.Timeout before it reports the gap.
+// *change.ResetError, a *GapError, ErrOtherEnsemble, ErrFuture, or the servers' refusal. While a server that might fill
+// a gap is down, it waits for Options.Timeout before it reports the gap.
 func (c *Client) Feed(ctx context.Context, f change.Filter, from Cursor) iter.Seq2[change.Page, error] {
 	return func(yield func(change.Page, error) bool) {
 		err := zk.ValidatePath(f.Path)

@@ -9,7 +9,8 @@ const (
 	dialTimeout = 5 * time.Second
 	// idleTimeout is how long an unused connection stays open.
 	idleTimeout = time.Minute
-	// feedWait is how long a feed asks a server to wait for a change. A server that has lost its quorum is left after that.
+	// feedWait is how long a feed asks a server to wait for a change. A server that has lost its quorum is left after
+	// that.
 	feedWait = 10 * time.Second
 	// minPause and maxPause bound the pause between attempts, which doubles.
 	minPause, maxPause = 20 * time.Millisecond, 2 * time.Second
@@ -19,8 +20,8 @@ const (
 	// maxIntervalsShown bounds the older intervals that a GapError's text lists.
 	maxIntervalsShown = 3
 
-	// maxHeldBytes bounds the memory of one plan, diff or subtree, in which a znode counts as nodeOverhead, its path and the
-	// values held for it. That is about four million small znodes.
+	// maxHeldBytes bounds the memory of one plan, diff or subtree, in which a znode counts as nodeOverhead, its path
+	// and the values held for it. That is about four million small znodes.
 	maxHeldBytes = 2<<30 - 1
 	nodeOverhead = 400
 
@@ -29,7 +30,7 @@ const (
 
 	// maxDeletions is how many groups a Deletions keeps at least; it holds up to twice as many.
 	maxDeletions = 100_000
-	// maxDeletionPause is the longest pause between the deletes of siblings, or of the last of them and their parent, that
-	// still counts as one deletion.
+	// maxDeletionPause is the longest pause between the deletes of siblings, or of the last of them and their parent,
+	// that still counts as one deletion.
 	maxDeletionPause = time.Minute
 )

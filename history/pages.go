@@ -19,9 +19,10 @@ const Latest int64 = math.MaxInt64
 
 // Source is a store of history. Client is one; an archive is another.
 type Source interface {
-	// Pages yields the selected transactions with a zxid in (after, until], in order. Each page begins where the one before
-	// ended, and names its ensemble. With Latest it ends at the end of what the source has. An error is the last thing
-	// yielded; errors.As finds a *change.GapError in it if the source lacks what comes next.
+	// Pages yields the selected transactions with a zxid in (after, until], in order. Each page begins where the one
+	// before ended, and names its ensemble. With Latest it ends at the end of what the source has. An error is the last
+	// thing yielded; errors.As finds a *change.GapError in it if the source lacks what comes next. The caller may keep
+	// and modify the pages.
 	Pages(ctx context.Context, f change.Filter, after, until int64) iter.Seq2[change.Page, error]
 	// Resolve returns the zxid that m stands for, or a *change.GapError.
 	Resolve(ctx context.Context, m change.Moment) (int64, error)
@@ -35,7 +36,8 @@ type Cursor struct {
 
 // Now returns a cursor after every write that was acknowledged before the call.
 func (c *Client) Now(ctx context.Context) (now Cursor, err error) {
-	// A server answers a cursor that is ahead of it with its last zxid, after a read barrier and without reading its journal.
+	// A server answers a cursor that is ahead of it with its last zxid, after a read barrier and without reading its
+	// journal.
 	q := historywire.Query{Filter: change.Filter{Path: zk.Root}, After: Latest, HasAfter: true, Sync: true}
 	err = c.failover(ctx, func(s server) error {
 		_, err := c.query(ctx, s, q)
@@ -98,8 +100,9 @@ func checkZxid(zxid, last int64) error {
 	return nil
 }
 
-// Pages yields the selected transactions with a zxid in (after, until], in order, and then ends; until may be Latest. Each
-// page begins where the one before ended. An error is the last thing yielded. Unlike Feed, it fails if no server answers.
+// Pages yields the selected transactions with a zxid in (after, until], in order, and then ends; until may be Latest.
+// Each page begins where the one before ended. An error is the last thing yielded. Unlike Feed, it fails if no server
+// answers.
 func (c *Client) Pages(ctx context.Context, f change.Filter, after, until int64) iter.Seq2[change.Page, error] {
 	return func(yield func(change.Page, error) bool) {
 		end, err := c.rangeEnd(ctx, f, after, until)

@@ -149,7 +149,10 @@ func (r *rig) now() int64 {
 // forget purges one server's journal up to the present.
 func (r *rig) forget(i int) {
 	r.t.Helper()
-	r.check(r.client(history.Options{}, r.ports[i]).Purge(r.t.Context(), time.Now().Add(time.Millisecond)))
+	h := r.client(history.Options{}, r.ports[i])
+	_, err := h.Now(r.t.Context()) // the server has finished starting
+	r.check(err)
+	r.check(h.Purge(r.t.Context(), time.Now().Add(time.Millisecond)))
 }
 
 // znode is what ordinary reads show.

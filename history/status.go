@@ -57,8 +57,8 @@ func (c *Client) everywhere(do func(int, server) error) []error {
 	return errs
 }
 
-// Window returns the newest stretch of history that the servers have between them without a gap or a reset. Servers that do
-// not answer are left out.
+// Window returns the newest stretch of history that the servers have between them without a gap or a reset. Servers
+// that do not answer are left out.
 func (c *Client) Window(ctx context.Context) (change.Interval, error) {
 	// After a barrier, the server that made it reports everything that has been acknowledged.
 	if _, err := c.Now(ctx); err != nil {
@@ -101,9 +101,9 @@ func mergeIntervals(all []change.Interval) (merged []change.Interval) {
 	return merged
 }
 
-// Purge deletes the history before a time on all servers. An *UnavailableError names those that were missed, including those
-// that keep no history now, since they may have its files. If the servers are of different ensembles and Options.Ensemble is
-// empty, none is purged.
+// Purge deletes the history before a time on all servers. An *UnavailableError names those that were missed, including
+// those of a version without history, which may still have its files. If the servers are of different ensembles and
+// Options.Ensemble is empty, none is purged.
 func (c *Client) Purge(ctx context.Context, before time.Time) error {
 	answers := c.Status(ctx)
 	for _, answer := range answers {

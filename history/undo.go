@@ -89,22 +89,13 @@ func (r Reason) Explain() string {
 	return string(r)
 }
 
-// Lost reports whether the znode could not be restored, as opposed to being left alone on purpose.
-func (r Reason) Lost() bool {
-	switch r {
-	case ReasonParent, ReasonWithheld, ReasonACLMasked, ReasonAuthorWithheld, ReasonExcluded:
-		return true
-	}
-	return false
-}
-
-// PlanUndo works out how to return a subtree to an earlier state. It changes nothing, and needs the history from o.To until
-// now without a gap or a reset.
+// PlanUndo works out how to return a subtree to an earlier state. It changes nothing, and needs the history from o.To
+// until now without a gap or a reset.
 //
-// The plan recreates deleted znodes, and missing ancestors of o.Path. Each keeps its ctime and its last version, which rises
-// by one if the data is not the last. Sequence counters become at least the highest that the path ever had, also where a
-// znode was deleted and created anew. Nothing else is done to existing znodes without o.Overwrite, and ephemeral nodes are
-// never touched. Planning again after an interrupted Apply gives the remaining steps.
+// The plan recreates deleted znodes, and missing ancestors of o.Path. Each keeps its ctime and its last version, which
+// rises by one if the data is not the last. Sequence counters become at least the highest that the path ever had, also
+// where a znode was deleted and created anew. Nothing else is done to existing znodes without o.Overwrite, and
+// ephemeral nodes are never touched. Planning again after an interrupted Apply gives the remaining steps.
 func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
 	if err := zk.ValidatePath(o.Path); err != nil {
 		return nil, err

@@ -15,8 +15,8 @@ import (
 type ApplyOptions struct {
 	// RaiseLevel allows raising the feature level, after which no server can be downgraded.
 	RaiseLevel bool
-	// Conn makes ordinary writes. A plain undo needs it, and so do values of about 3 MiB and more, which then lose their
-	// version and ctime.
+	// Conn makes ordinary writes. A plain undo needs it, and so do values of about 3 MiB and more, which then lose
+	// their version and ctime.
 	Conn *client.Client
 	// Progress is called after each batch with the number of steps that have succeeded or failed. It may be nil.
 	Progress func(finished, total int)
@@ -36,9 +36,9 @@ type Failure struct {
 	Err    error // ErrConflict, or a zk.Code such as zk.ErrNoAuth
 }
 
-// Apply carries out a plan, in batches, while the ensemble keeps serving. Steps that fail are in the result, and are no error.
-// If a server or the leader fails, it finds out from the history what was applied, and goes on. After an error, or if the
-// process is interrupted, plan and apply again.
+// Apply carries out a plan, in batches, while the ensemble keeps serving. Steps that fail are in the result, and are no
+// error. If a server or the leader fails, it finds out from the history what was applied, and goes on. After an error,
+// or if the process is interrupted, plan and apply again.
 //
 // A znode whose ACL would keep the caller from creating its children gets entries for the caller until the end.
 func (c *Client) Apply(ctx context.Context, p *Plan, o ApplyOptions) (Result, error) {
@@ -171,8 +171,8 @@ func (a *applier) writeAll(ctx context.Context, writes []*write) error {
 	return nil
 }
 
-// batchLen is how many writes go into the next batch. It keeps a container with its first child if it can, since an empty
-// container is deleted.
+// batchLen is how many writes go into the next batch. It keeps a container with its first child if it can, since an
+// empty container is deleted.
 func (a *applier) batchLen(writes []*write) int {
 	cut, size := 0, 0
 	for n, w := range writes {

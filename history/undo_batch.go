@@ -12,9 +12,9 @@ import (
 	"gopherwood/zk"
 )
 
-// writeBatch retries until the outcome of each write is known. After an attempt with an unknown outcome, the history says what
-// has been applied. It is asked before the next attempt, which would otherwise bring back what has been consumed meanwhile, and
-// again after it, because the earlier attempt may have arrived in between.
+// writeBatch retries until the outcome of each write is known. After an attempt with an unknown outcome, the history
+// says what has been applied. It is asked before the next attempt, which would otherwise bring back what has been
+// consumed meanwhile, and again after it, because the earlier attempt may have arrived in between.
 func (a *applier) writeBatch(ctx context.Context, batch []*write) error {
 	plain := a.isPlain(batch[0].Step)
 	uncertain, zxid := false, a.since
@@ -113,7 +113,8 @@ var refusals = map[historywire.Code]error{
 	historywire.CodeNeedsLevel: ErrNeedsLevel, historywire.CodeLevelUnsupported: ErrLevelUnsupported, historywire.CodeMigrating: ErrMigrating,
 }
 
-// revive sends writes as one batch of revivals, and sets their outcomes. With an error, sent says that they may be applied.
+// revive sends writes as one batch of revivals, and sets their outcomes. With an error, sent says that they may be
+// applied.
 func (a *applier) revive(ctx context.Context, writes []*write) (zxid int64, sent bool, err error) {
 	revivals := make([]change.Revival, len(writes))
 	for i, w := range writes {

@@ -99,8 +99,8 @@ func (p *plainWriter) create(ctx context.Context, writes []*write) error {
 	return nil
 }
 
-// guarded makes a write to an existing znode. Ordinary writes check only versions, which a recreated znode may repeat, so it
-// compares the zxids first.
+// guarded makes a write to an existing znode. Ordinary writes check only versions, which a recreated znode may repeat,
+// so it compares the zxids first.
 func (p *plainWriter) guarded(ctx context.Context, w *write) error {
 	ctx, cancel := context.WithTimeout(ctx, p.timeout)
 	defer cancel()

@@ -49,8 +49,8 @@ func fillPlan(p *Plan, t *trails) {
 			p.Skipped = append(p.Skipped, Skip{tr.path, tr.skip})
 		}
 	}
-	// Counters rise before anything is created below them, containers get their old children before they lose the new ones,
-	// and ACLs, which may lock the caller out, come last.
+	// Counters rise before anything is created below them, containers get their old children before they lose the new
+	// ones, and ACLs, which may lock the caller out, come last.
 	slices.Reverse(pl.deletes)
 	slices.Reverse(pl.acls)
 	p.Steps = slices.Concat(pl.writes, pl.creates, pl.deletes, pl.acls)

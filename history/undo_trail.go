@@ -20,7 +20,8 @@ type trail struct {
 	path string
 	// selected says that the undo is for this path. Otherwise the path is recreated only for the sake of a descendant.
 	selected bool
-	// target is the state to return to; nil: missing. If not selected, it is the state before the last delete by a client.
+	// target is the state to return to; nil: missing. If not selected, it is the state before the last delete by a
+	// client.
 	target  *change.Node
 	current *change.Node // nil: missing
 
@@ -114,8 +115,8 @@ func (tr *trail) move(c *change.Change) {
 	}
 }
 
-// followCounters notes what c does to its parent's counter. A parent without a trail needs no note: the image before its own
-// first change has the counter.
+// followCounters notes what c does to its parent's counter. A parent without a trail needs no note: the image before
+// its own first change has the counter.
 func (t *trails) followCounters(c *change.Change) {
 	if c.Parent == nil || isRedacted(c.Parent) {
 		return

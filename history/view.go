@@ -11,9 +11,9 @@ import (
 	"gopherwood/zk"
 )
 
-// View reads the tree as it was at one zxid. Each call reads the live znodes and then takes back the changes since, so it
-// needs the history from that zxid until now. A znode that did not exist then is zk.ErrNoNode. What cannot be known is
-// ErrWithheld or ErrExcluded, never today's value. A View is safe for concurrent use.
+// View reads the tree as it was at one zxid. Each call reads the live znodes and then takes back the changes since, so
+// it needs the history from that zxid until now. A znode that did not exist then is zk.ErrNoNode. What cannot be known
+// is ErrWithheld or ErrExcluded, never today's value. A View is safe for concurrent use.
 type View struct {
 	c    *Client
 	conn *client.Client

@@ -12,8 +12,8 @@ import (
 // rewinder turns live znodes into earlier ones. It gets the changes since then, oldest first; for each znode, the first
 // image that precedes a change is the one wanted.
 //
-// Changes that are withheld do not mislead it. The first change of a readable znode is always visible, and so are the creation
-// and deletion of its children for as long as it stays readable.
+// Changes that are withheld do not mislead it. The first change of a readable znode is always visible, and so are the
+// creation and deletion of its children for as long as it stays readable.
 type rewinder struct {
 	top   string
 	scope change.Scope // with ScopeChildren, only the existence of the children matters
@@ -114,8 +114,8 @@ func (r *rewinder) takeBackCounters(path string, p *change.Parent) error {
 // isRedacted reports whether the server has cleared p, because the reader may not list the parent.
 func isRedacted(p *change.Parent) bool { return p.Before == change.Counters{} && p.After == p.Before }
 
-// finish lists the znodes that existed at zxid, except for the descendants of withheld ones, and completes their Stat. It returns
-// one that is newer than zxid although no change has said so, or "".
+// finish lists the znodes that existed at zxid, except for the descendants of withheld ones, and completes their Stat.
+// It returns one that is newer than zxid although no change has said so, or "".
 func (r *rewinder) finish(zxid int64) (unexplained string) {
 	if top := r.nodes[r.top]; top == nil || top.created {
 		return ""

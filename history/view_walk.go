@@ -11,8 +11,8 @@ import (
 	"gopherwood/zk"
 )
 
-// walk reads the live znodes in r's scope. It need not be atomic: a znode that it misses or misreads has changed since the
-// view's zxid, and so is in the history.
+// walk reads the live znodes in r's scope. It need not be atomic: a znode that it misses or misreads has changed since
+// the view's zxid, and so is in the history.
 func (v *View) walk(ctx context.Context, r *rewinder) error {
 	for level := []string{r.top}; len(level) > 0; {
 		var next []string
