@@ -68,7 +68,7 @@ const lattice = `
 9 programs  cmd/gopherwood-sim  e2e/ark/compare
 
 may history/change  zk
-may internal/ops/console  history
+may internal/ops/console  history  internal/ops/historyapi  history
 may internal/state/changelog  history/change  zk
 may internal/certs  internal/textfile
 may internal/ark/chain  internal/ark/topology

@@ -30,6 +30,7 @@ func (c *Client) doctor() *cobra.Command {
 			examineSequences(ctx, report)
 			examineListings(ctx, report)
 			examineExposure(ctx, report)
+			examineHistory(ctx, report)
 			examineArk(ctx, report)
 			if err := c.Emit(cmd, report, report.writeText); err != nil {
 				return err

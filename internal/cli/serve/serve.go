@@ -159,7 +159,7 @@ func (s *settings) operate(srv *server.Server, clients *clientPorts, naming *nam
 		return nil, nil, err
 	}
 	naming.handle(admin.mux)
-	pages.open(s, admin.mux, console.Config{Server: srv, Operator: op, Certified: clients.certified(), Log: log}, naming)
+	pages.open(s, admin.mux, console.Config{Server: srv, Operator: op, History: history, Certified: clients.certified(), Log: log}, naming)
 	return op, admin, nil
 }
 

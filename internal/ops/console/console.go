@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/historyapi"
 	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/ops/trend"
 	"gopherwood/internal/server"
@@ -19,6 +20,8 @@ type Config struct {
 	Server   *server.Server
 	Operator *adminserver.Operator
 	Locks    *locks.Locks
+	// History reads the server's history; nil: there is none.
+	History *historyapi.API
 	// Names are the services that have registered; nil: nobody reads them.
 	Names *discovery.Directory
 	// DNSPort and Zone are where they can be asked for; 0: nowhere.
@@ -42,12 +45,14 @@ type Console struct {
 	streams atomic.Int64  // open ones
 	guesses chan struct{} // has one for each log-in that is being checked
 	writing chan struct{} // and this one for each change
+	looking chan struct{} // and this one for each search of the history
 	quit    chan struct{} // closed at the end
 }
 
 // New makes the pages of a server.
 func New(cfg Config) *Console {
 	c := &Console{Config: cfg, pages: allPages(), guesses: make(chan struct{}, maxGuesses), writing: make(chan struct{}, maxWrites), quit: make(chan struct{})}
+	c.looking = make(chan struct{}, maxLookbacks)
 	c.members.init(cfg.Operator, cfg.Server)
 	return c
 }

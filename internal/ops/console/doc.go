@@ -1,5 +1,5 @@
 // Package console is the web pages on a server's admin port, below /ui/: is the ensemble well, where are the services,
-// who holds which lock, what is in the tree, who are the clients.
+// who holds which lock, what is in the tree and how it has changed, who are the clients.
 //
 //	GET /ui/PAGE            one of pages: a view is made from the server's memory, and a template makes HTML of it
 //	GET /ui/PAGE?live=HASH  the same page as an event stream: its content, each time it has changed

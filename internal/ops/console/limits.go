@@ -16,6 +16,31 @@ const (
 	dataShown    = 256 << 10
 	previewBytes = 120
 
+	// changesShown bounds the changes on a history page, and diffBytesShown their diffs. One diff has at most diffLinesShown
+	// lines of lineBytesShown, or hexBytesShown of a binary value.
+	changesShown   = 50
+	diffBytesShown = 512 << 10
+	diffLinesShown = 200
+	lineBytesShown = 2000
+	hexBytesShown  = 256
+	// maxIndentWork bounds the size of a JSON value times its depth, and so that of its indented form.
+	maxIndentWork = 4 << 20
+
+	// deletionsShown bounds the rows of the page of deletions. minSiblings or more deletions under one parent, with less than
+	// siblingPause between them, are one row.
+	deletionsShown = 100
+	minSiblings    = 5
+	siblingPause   = time.Minute
+	// maxDeletesBytes bounds the memory of the deletes that are grouped for it: each has its path and deleteOverhead.
+	maxDeletesBytes = 32 << 20
+	deleteOverhead  = 176
+
+	// lookbackTime bounds the search for one page of history, and maxLookbacks the searches at a time. firstSpan is how many
+	// zxids the first read covers.
+	lookbackTime = 3 * time.Second
+	maxLookbacks = 2
+	firstSpan    = 1024
+
 	// maxForm bounds the body of a request, but for the data that one may bring for a node. maxWrites is how many of
 	// those are taken at a time, and writeTimeout how long a change may take: there may be an election.
 	maxForm      = 64 << 10

@@ -132,6 +132,11 @@ func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, now m
 	report.Exposure(adminserver.ExposureOf(c.Operator), 0)
 	report.Sequences(visibleSequences(c.Server, v))
 	report.Listings(visibleListings(c, v))
+	if c.hasHistory() {
+		if status, err := c.History.Status(); err == nil { // else the server is starting, which the page says
+			report.History(status, own.Server, time.Now())
+		}
+	}
 	view.Findings, view.Halted = report.WorstFirst(), own.Leader == 0
 	for _, f := range view.Findings {
 		if f.Level == "error" {

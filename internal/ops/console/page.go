@@ -25,6 +25,8 @@ type page struct {
 	view    func(*Console, *visit) (any, error)
 	// still, if not nil, is a text that changes when the page does, for what is expensive to look at; "": look at it.
 	still func(*Console, *visit) string
+	// static pages do not update themselves, and unlisted ones are not in the menu although they have a title.
+	static, unlisted bool
 }
 
 // allPages are the pages, in the order of the menu.
@@ -34,6 +36,8 @@ func allPages() []page {
 		{name: "names", title: "Services", pattern: "names", view: (*Console).names},
 		{name: "locks", title: "Locks", pattern: "locks", view: (*Console).locks},
 		{name: "tree", title: "Tree", pattern: "tree", view: (*Console).tree, still: (*Console).treeStill},
+		{name: "history", title: "History", pattern: "history", view: (*Console).history, static: true, unlisted: true},
+		{name: "deleted", title: "Deleted", pattern: "deleted", view: (*Console).deleted, static: true},
 		{name: "clients", title: "Clients", pattern: "clients", view: (*Console).clients},
 		{name: "login", pattern: "login", view: (*Console).loginForm},
 	}
@@ -56,6 +60,7 @@ type troubleView struct {
 	Path  string // of the node, as it was asked for
 	There string // the nearest node above it that there is
 	Typed string
+	Past  bool // the node is missing, and may have a history
 }
 
 func (c *Console) told(v *visit, t trouble) troubleView {
@@ -63,6 +68,7 @@ func (c *Console) told(v *visit, t trouble) troubleView {
 	if !view.Tree || !v.allowed {
 		return view
 	}
+	view.Past = t.status == http.StatusNotFound && c.hasHistory()
 	at := t.path
 	if zk.ValidatePath(at) != nil {
 		at = zk.Root
@@ -89,7 +95,8 @@ type frame struct {
 	Commands string // path of ZooKeeper's AdminServer
 	Here     string // address of this page, to come back to
 	Hash     string // of the content
-	Live     bool
+	Live     bool   // it has the script
+	Static   bool   // which only copies commands
 	Content  template.HTML
 }
 
@@ -100,9 +107,9 @@ type menuItem struct {
 
 // templates has one for each page, and the frame.
 var templates = sync.OnceValue(func() map[string]*template.Template {
-	base := template.Must(template.New("").Funcs(functions).ParseFS(files, "pages/frame.html", "pages/parts.html", "pages/graphs.html"))
+	base := template.Must(template.New("").Funcs(functions).ParseFS(files, "pages/frame.html", "pages/parts.html", "pages/graphs.html", "pages/events.html"))
 	all := map[string]*template.Template{}
-	for _, name := range []string{"overview", "names", "locks", "tree", "clients", "login", "trouble"} {
+	for _, name := range []string{"overview", "names", "locks", "tree", "history", "deleted", "clients", "login", "trouble"} {
 		all[name] = template.Must(template.Must(base.Clone()).ParseFS(files, "pages/"+name+".html"))
 	}
 	return all
@@ -111,7 +118,7 @@ var templates = sync.OnceValue(func() map[string]*template.Template {
 // serve answers with a page, or with the stream of its changes.
 func (c *Console) serve(w http.ResponseWriter, r *http.Request, p *page) {
 	v := c.visit(r)
-	if v.query.Has("live") && p.title != "" {
+	if v.query.Has("live") && p.title != "" && !p.static {
 		c.stream(w, v, p)
 		return
 	}
@@ -149,9 +156,10 @@ func (c *Console) answer(w http.ResponseWriter, v *visit, p *page, content []byt
 		Title: p.title, Server: c.Server.Config().ID, Version: c.Operator.Version(), User: v.name(), Here: v.here(),
 		Hash: webui.Hash(content), Live: status == http.StatusOK && p.title != "", Content: template.HTML(content), // made by a template, which has escaped what is in it
 	}
+	f.Static = p.static
 	f.Stranger, f.Commands = v.user != nil && v.user.stranger, strings.Trim(c.Operator.CommandURL(), "/")
 	for i := range c.pages {
-		if o := &c.pages[i]; o.title != "" {
+		if o := &c.pages[i]; o.title != "" && !o.unlisted {
 			f.Menu = append(f.Menu, menuItem{o.title, "./" + link(o), o.name == p.name})
 		}
 	}

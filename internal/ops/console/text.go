@@ -14,7 +14,7 @@ import (
 
 // functions are those of the templates.
 var functions = template.FuncMap{
-	"ago": ago, "when": when, "bytes": webui.Bytes, "count": webui.Count, "visible": webui.Visible, "node": nodeLink, "session": sessionLink, "asset": webui.Asset,
+	"ago": ago, "when": when, "bytes": webui.Bytes, "count": webui.Count, "visible": webui.Visible, "node": nodeLink, "history": historyLink, "session": sessionLink, "asset": webui.Asset,
 	"rate": rate, "ms": milliseconds, "id": sessionID, "number": member.Number, "duration": func(d time.Duration) string { return milliseconds(float64(d) / float64(time.Millisecond)) },
 	"base": func(path string) string { return webui.Visible(zk.Base(path)) }, "next": func(i int) int { return i + 1 }, "more": func(n int) string { return webui.Plural(int64(n-1), "other") },
 }

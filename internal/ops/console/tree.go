@@ -42,6 +42,8 @@ type treeView struct {
 	MayLogIn  bool   // and change it then
 	Here      string // address of this page
 	Done      string // what has just been done here
+
+	HasHistory bool
 }
 
 // crumb is a node above.
@@ -55,12 +57,9 @@ type child struct {
 }
 
 func (c *Console) tree(v *visit) (any, error) {
-	if err := v.may(); err != nil {
+	path, err := v.path()
+	if err != nil {
 		return nil, err
-	}
-	path := cmp.Or(v.query.Get("path"), typedPath(v.query.Get("go")))
-	if err := zk.ValidatePath(path); err != nil {
-		return nil, trouble{status: http.StatusBadRequest, text: "Invalid znode path: " + reason(err) + ". Example: /app/workers.", path: path}
 	}
 	view := &treeView{Path: path, Above: crumbs(path), Find: v.query.Get("find"), Here: v.here(), Done: done[v.query.Get("done")]}
 	w := window{find: view.Find, after: v.query.Get("after"), before: v.query.Get("before")}
@@ -91,8 +90,21 @@ func (c *Console) tree(v *visit) (any, error) {
 	view.Data = dataOf(data, v.query.Get("as"))
 	view.Queue = slices.ContainsFunc(w.names, lockstate.IsPlace)
 	view.MayChange, view.MayLogIn = c.Write && len(v.ids) > 1, c.Write && len(v.ids) < 2
+	view.HasHistory = c.hasHistory()
 	view.place(&w)
 	return view, nil
+}
+
+// path is that of the node which a page is about, for a visitor who may see the tree.
+func (v *visit) path() (string, error) {
+	if err := v.may(); err != nil {
+		return "", err
+	}
+	path := cmp.Or(v.query.Get("path"), typedPath(v.query.Get("go")))
+	if err := zk.ValidatePath(path); err != nil {
+		return "", trouble{status: http.StatusBadRequest, text: "Invalid znode path: " + reason(err) + ". Example: /app/workers.", path: path}
+	}
+	return path, nil
 }
 
 // typedPath is a path as somebody means it who types one.

@@ -22,8 +22,8 @@ import (
 // done is what a page says after a change.
 var done = map[string]string{"set": "Data saved.", "made": "Znode created.", "deleted": "Znode deleted.", "emptied": "Subtree deleted."}
 
-// change is what somebody wants to be done to a node.
-type change struct {
+// edit is what somebody wants to be done to a node.
+type edit struct {
 	do      string // set, make, delete or deleteall
 	path    string
 	name    string // of the node to be made below it; of deleteall, its own as a confirmation
@@ -91,11 +91,11 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 }
 
 // parseChange takes a form apart.
-func parseChange(r *http.Request) (*change, error) {
+func parseChange(r *http.Request) (*edit, error) {
 	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) {
 		return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed: incomplete form: " + err.Error()}
 	}
-	ch := &change{do: r.PostFormValue("do"), path: r.PostFormValue("path"), name: r.PostFormValue("name")}
+	ch := &edit{do: r.PostFormValue("do"), path: r.PostFormValue("path"), name: r.PostFormValue("name")}
 	version, err := strconv.ParseInt(r.PostFormValue("version"), 10, 32)
 	if ch.version = int32(version); ch.do != "make" && (err != nil || version < 0) {
 		return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed: the znode version is missing or invalid."}
@@ -117,7 +117,7 @@ func parseChange(r *http.Request) (*change, error) {
 }
 
 // check says what no server would take, which closes a connection without a word.
-func (ch *change) check(maxFrame int) error {
+func (ch *edit) check(maxFrame int) error {
 	if strings.Contains(ch.name, "/") || ch.do == "make" && ch.name == "" {
 		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: a znode name must be non-empty and contain no slash."}
 	}
@@ -135,7 +135,7 @@ func (ch *change) check(maxFrame int) error {
 }
 
 // apply does it as a client of this server who is whoever has logged in.
-func (c *Console) apply(ctx context.Context, v *visit, ch *change) error {
+func (c *Console) apply(ctx context.Context, v *visit, ch *edit) error {
 	connecting, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	cl, err := client.Connect(connecting, "localhost", client.Options{RequestTimeout: writeTimeout, Dial: func(context.Context, string, string) (net.Conn, error) {

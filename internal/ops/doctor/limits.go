@@ -20,6 +20,9 @@ const (
 	maxJavaListing = 1 << 20
 	maxListing     = 65 << 20
 
+	// minHealthyHistory is how far back a full history should reach: time to notice a mistake.
+	minHealthyHistory = time.Hour
+
 	// maxHealthySilence is how long a ZooKeeper that follows may say nothing: it is asked for a sign of life twice a
 	// second.
 	maxHealthySilence = 5 * time.Second

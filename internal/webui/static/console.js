@@ -117,10 +117,12 @@ function addCopies() {
 }
 
 addCopies();
-follow();
-document.addEventListener("visibilitychange", () => {
-  heard = Date.now();
+if (!("static" in content.dataset)) {
   follow();
-});
-document.addEventListener("input", (event) => event.target.form && edited.add(event.target.form));
-setInterval(watch, 1000);
+  document.addEventListener("visibilitychange", () => {
+    heard = Date.now();
+    follow();
+  });
+  document.addEventListener("input", (event) => event.target.form && edited.add(event.target.form));
+  setInterval(watch, 1000);
+}

@@ -1,0 +1,103 @@
+package console
+
+import (
+	"net/url"
+	"time"
+
+	"gopherwood/history/change"
+	"gopherwood/internal/state/tree"
+	"gopherwood/zk"
+)
+
+// historyView is the changes of a znode, newest first.
+type historyView struct {
+	Path     string
+	Above    []crumb
+	Disabled bool
+	Exists   bool // as far as the visitor may know
+	Scopes   []menuItem
+	Entries  []historyEntry
+	Changes  int // in Entries
+	Withheld int
+	Older    string // link; "": there is nothing older
+	Newest   string // link; "": this is the first page
+	Reached  int64  // the zxid back to which the history was examined
+}
+
+// historyEntry is a transaction, or a break.
+type historyEntry struct {
+	Break *breakView
+
+	Zxid    int64
+	At      time.Time
+	Author  authorView
+	Changes []changeView
+	More    int // changes that are not shown
+}
+
+// scopes are the tabs of the page.
+var scopes = []struct {
+	scope       change.Scope
+	name, title string
+}{{change.ScopeNode, "", "this znode"}, {change.ScopeChildren, "children", "with children"}, {change.ScopeSubtree, "subtree", "whole subtree"}}
+
+func (c *Console) history(v *visit) (any, error) {
+	path, err := v.path()
+	if err != nil {
+		return nil, err
+	}
+	view := &historyView{Path: path, Above: crumbs(path), Disabled: !c.hasHistory(), Exists: c.exists(v, path)}
+	if view.Disabled {
+		return view, nil
+	}
+	l := lookback{c: c, v: v, filter: change.Filter{Path: path}}
+	here := url.Values{"path": {path}}
+	for _, s := range scopes {
+		q := url.Values{"path": {path}}
+		if s.name != "" {
+			q.Set("scope", s.name)
+		}
+		chosen := v.query.Get("scope") == s.name
+		if chosen {
+			l.filter.Scope, here = s.scope, q
+		}
+		view.Scopes = append(view.Scopes, menuItem{s.title, "history?" + q.Encode(), chosen})
+	}
+	if v.query.Has("until") {
+		view.Newest = "history?" + here.Encode()
+	}
+	room := diffBytesShown
+	l.take = func(t *change.Transaction) bool {
+		view.add(t, &room)
+		return view.Changes < changesShown && room > 0
+	}
+	l.cross = func(b breakView) { view.Entries = append(view.Entries, historyEntry{Break: &b}) }
+	if err := l.run(); err != nil {
+		return nil, err
+	}
+	view.Withheld, view.Older, view.Reached = l.withheld, l.older("history", here), l.cursor
+	return view, nil
+}
+
+// add shows a transaction, with its changes in their order. room is what is left of the page's bytes.
+func (view *historyView) add(t *change.Transaction, room *int) {
+	e := historyEntry{Zxid: t.Zxid, At: time.UnixMilli(t.TimeMs), Author: authorView{t.Author, causes[t.Cause]}}
+	for i := 0; i < min(len(t.Changes), changesShown) && *room > 0; i++ {
+		shown := changeOf(&t.Changes[i])
+		if t.Changes[i].Path != view.Path {
+			shown.Path = t.Changes[i].Path
+		}
+		e.Changes, *room = append(e.Changes, shown), *room-shown.size()
+	}
+	e.More = len(t.Changes) - len(e.Changes)
+	view.Entries, view.Changes = append(view.Entries, e), view.Changes+len(e.Changes)
+}
+
+// exists reports whether the visitor can read a znode now.
+func (c *Console) exists(v *visit, path string) (readable bool) {
+	c.Server.Read(func(t *tree.Tree) { readable = t.Permits(path, zk.PermRead, v.auth) })
+	return readable
+}
+
+// historyLink leads to a znode's history.
+func historyLink(path string) string { return "history?path=" + url.QueryEscape(path) }
