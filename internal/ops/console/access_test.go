@@ -304,7 +304,7 @@ func TestCertified(t *testing.T) {
 	r := newRig(t, 1, func(sc *server.Config, c *Config) { c.Certified, sc.Security.SASL = true, mechanisms })
 	r.Create(r.client(), "/a", "silver", zk.ModePersistent)
 	for _, b := range []*browser{r.sites[0].browser(t), r.sites[0].loggedIn(t, bob)} {
-		for _, page := range []string{"tree?path=/a", "names", "locks", "clients"} {
+		for _, page := range []string{"tree?path=/a", "names", "locks", "clients", "history?path=/a", "deleted"} {
 			b.get(page).has(401, "Authentication required")
 		}
 		b.get("data?path=/a").has(404)

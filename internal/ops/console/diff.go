@@ -140,7 +140,7 @@ func (v *changeView) compareData(before, after *change.Node) {
 	for _, line := range textdiff.Unified(old, now) {
 		switch {
 		case line.Kind == textdiff.Note:
-			v.addLine("hunk", line.Text)
+			v.addLine("hunk", strings.TrimSpace(line.Text))
 		case line.Kind != textdiff.Hunk:
 			v.addLine(classes[line.Kind], line.Text)
 		case !firstHunk.MatchString(line.String()):

@@ -22,6 +22,8 @@ type historyView struct {
 	Older    string // link; "": there is nothing older
 	Newest   string // link; "": this is the first page
 	Reached  int64  // the zxid back to which the history was examined
+
+	several bool // znodes, so each change names its own
 }
 
 // historyEntry is a transaction, or a break.
@@ -63,6 +65,7 @@ func (c *Console) history(v *visit) (any, error) {
 		}
 		view.Scopes = append(view.Scopes, menuItem{s.title, "history?" + q.Encode(), chosen})
 	}
+	view.several = l.filter.Scope != change.ScopeNode
 	if v.query.Has("until") {
 		view.Newest = "history?" + here.Encode()
 	}
@@ -84,7 +87,7 @@ func (view *historyView) add(t *change.Transaction, room *int) {
 	e := historyEntry{Zxid: t.Zxid, At: time.UnixMilli(t.TimeMs), Author: authorView{t.Author, causes[t.Cause]}}
 	for i := 0; i < min(len(t.Changes), changesShown) && *room > 0; i++ {
 		shown := changeOf(&t.Changes[i])
-		if t.Changes[i].Path != view.Path {
+		if view.several {
 			shown.Path = t.Changes[i].Path
 		}
 		e.Changes, *room = append(e.Changes, shown), *room-shown.size()

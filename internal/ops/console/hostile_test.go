@@ -152,6 +152,8 @@ func TestStoredTextStaysText(t *testing.T) {
 		"data as hex":         func(name, _ string) string { return "tree?as=hex&path=" + q("/data/"+name) },
 		"a lock's page":       func(_, text string) string { return "locks?path=" + q("/locks/"+asName(text)) },
 		"a session's page":    func(name, _ string) string { return fmt.Sprintf("clients?session=0x%x", sessions[name]) },
+		"a node's history":    func(_, text string) string { return "history?path=" + q("/names/"+asName(text)) },
+		"no history":          func(_, text string) string { return "history?path=" + q("x"+text) },
 		"no node":             func(_, text string) string { return "tree?path=" + q("/none"+text) },
 		"no path":             func(_, text string) string { return "tree?path=" + q("x"+text) },
 		"no lock":             func(_, text string) string { return "locks?path=" + q("x"+text) },
@@ -167,7 +169,7 @@ func TestStoredTextStaysText(t *testing.T) {
 	} {
 		want := skeleton(b.get(link("plain", "plain")).doc)
 		for name, text := range hostile {
-			if sessions[name] == 0 && (place == "a node's page" || place == "a lock's page" || place == "a session's page") {
+			if sessions[name] == 0 && (place == "no node" || place == "a node's page" || place == "a node's history" || place == "a lock's page" || place == "a session's page") {
 				continue
 			}
 			a := b.get(link(name, text))
@@ -195,6 +197,8 @@ func TestStoredTextStaysText(t *testing.T) {
 	for name := range sessions {
 		b.get("tree?path=/names").has(200, strings.Join(strings.Fields(webui.Visible(asName(hostile[name]))), " "))
 	}
+
+	b.get("history?path=/data&scope=subtree").harmless("old values")
 
 	// who logs in may call himself anything
 	want := skeleton(r.sites[0].loggedIn(t, "plain:x").get("").doc)

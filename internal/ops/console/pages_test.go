@@ -85,7 +85,7 @@ func TestPages(t *testing.T) {
 			}
 		}
 	}
-	for _, want := range []string{"/ui/names?service=web", "/ui/tree?path=%2Fapp%2Fconfig&as=hex", "/ui/data?path=%2fapp%2fconfig", "/ui/locks?path=%2flocks%2fa", "/ui/locks?path=%2felection", "/ui/clients", "/metrics", "/readyz", "/commands"} {
+	for _, want := range []string{"/ui/names?service=web", "/ui/tree?path=%2Fapp%2Fconfig&as=hex", "/ui/data?path=%2fapp%2fconfig", "/ui/locks?path=%2flocks%2fa", "/ui/locks?path=%2felection", "/ui/clients", "/ui/deleted", "/ui/history?path=%2Fapp%2Fconfig", "/metrics", "/readyz", "/commands"} {
 		if !seen[want] {
 			t.Errorf("no page leads to %s", want)
 		}

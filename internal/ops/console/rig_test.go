@@ -18,6 +18,7 @@ import (
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/historyapi"
 	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/servertest"
@@ -52,7 +53,7 @@ func newRig(t *testing.T, n int, change func(*server.Config, *Config)) *rig {
 	r := &rig{t: t}
 	var cfg Config
 	r.Ensemble = servertest.Start(t, servertest.Options{
-		Servers: n,
+		Servers: n, History: true,
 		Config: func(sc *server.Config) {
 			cfg = Config{Locks: locks.New(), Names: discovery.New([]catalog.Root{{Path: "/services"}}), DNSPort: 8600, Zone: "zk", Log: sc.Log}
 			sc.Changed = func(held *locks.Locks, services *discovery.Directory) func(string, bool) {
@@ -68,6 +69,7 @@ func newRig(t *testing.T, n int, change func(*server.Config, *Config)) *rig {
 		Made: func(m *servertest.Member) {
 			op := adminserver.New(adminserver.Config{Log: slog.New(slog.DiscardHandler), Version: "1.2.3"}, m.Server)
 			cfg.Server, cfg.Operator = m.Server, op
+			cfg.History = historyapi.New(historyapi.Config{Server: m.Server, Operator: op, Log: cfg.Log})
 			s := &site{Member: m, pages: New(cfg)}
 			mux := http.NewServeMux()
 			mux.Handle("/", op.Handler())

@@ -206,6 +206,7 @@ func (a *API) ensemble(sync bool) (id string, err error) {
 	case sync:
 		id, err = a.history.Sync(barrierTimeout)
 	default:
+		a.cfg.Server.Read(func(*tree.Tree) {}) // a write that this server has acknowledged is recorded by the end of its batch
 		id, err = a.history.Ensemble()
 	}
 	if err != nil {
