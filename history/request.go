@@ -48,7 +48,7 @@ func (c *Client) send(ctx context.Context, s server, r request, read func(*http.
 		req.Header.Set("Accept", r.accept)
 	}
 	if r.body != nil {
-		req.Header.Set("Content-Type", historywire.JSONType)
+		req.Header.Set("Content-Type", historywire.BinaryType)
 	}
 	response, err := c.http.Do(req)
 	if err == nil {

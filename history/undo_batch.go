@@ -2,7 +2,6 @@ package history
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -121,9 +120,7 @@ func (a *applier) revive(ctx context.Context, writes []*write) (zxid int64, sent
 		revivals[i] = w.revival()
 	}
 	r := request{path: historywire.PathRevive, values: historywire.ReviveValues(a.options.RaiseLevel), post: true}
-	if r.body, err = json.Marshal(historywire.ReviveRequest{Revivals: revivals}); err != nil {
-		return 0, false, err
-	}
+	r.body = historywire.EncodeRevivals(revivals)
 	var result historywire.ReviveResult
 	err = a.c.failover(ctx, func(s server) error {
 		if _, err := a.c.status(ctx, s); err != nil { // never write to another ensemble

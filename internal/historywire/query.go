@@ -23,7 +23,7 @@ const (
 	PathStatus  = "/history/status"  // GET; returns change.Status
 	PathSession = "/history/session" // GET with SessionValues; returns Session. It needs no credentials, and no history
 	PathPurge   = "/history/purge"   // POST with PurgeValues; returns change.Status
-	PathRevive  = "/history/revive"  // POST with ReviveValues and a ReviveRequest as JSONType; returns ReviveResult
+	PathRevive  = "/history/revive"  // POST with ReviveValues and a batch of revivals; returns ReviveResult
 )
 
 // Query asks for a page. With neither HasAfter nor Since, the page begins with the server's newest interval.

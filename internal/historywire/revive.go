@@ -6,6 +6,7 @@ import (
 	"net/url"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/state/changelog"
 	"gopherwood/zk"
 )
 
@@ -36,37 +37,76 @@ func ParseRevive(raw string) (raiseLevel bool, err error) {
 	return raiseLevel, p.err
 }
 
-// ReadRevivals decodes a ReviveRequest. It stops at the first revival that exceeds the limits of a batch.
-func ReadRevivals(body io.Reader) ([]change.Revival, error) {
-	limited := &io.LimitedReader{R: body, N: MaxReviveBody}
-	batch, err := decodeRevivals(json.NewDecoder(limited))
-	switch {
-	case err == nil:
-		return batch, nil
-	case CodeOf(err) != "":
-		return nil, err
-	case limited.N == 0:
-		return nil, Errorf(CodeTooLarge, "the request exceeds %d bytes", MaxReviveBody)
+// EncodeRevivals returns the body of a request with BinaryType, which costs much less than JSON.
+func EncodeRevivals(batch []change.Revival) (b []byte) {
+	for i := range batch {
+		b = changelog.AppendRevival(b, &batch[i])
 	}
-	return nil, Errorf(CodeBadRequest, "revival %d: %.200v", len(batch), err)
+	return b
 }
 
-// decodeRevivals also returns what preceded an error.
-func decodeRevivals(d *json.Decoder) (batch []change.Revival, err error) {
-	if err := expect(d, json.Delim('{'), "revivals", json.Delim('[')); err != nil {
+// ReadRevivals decodes a request's body: a ReviveRequest, or what EncodeRevivals returns. It stops at the first revival that
+// exceeds the limits of a batch.
+func ReadRevivals(body io.Reader, mediaType string) ([]change.Revival, error) {
+	var batch boundedBatch
+	limit, read := int64(MaxReviveBody), batch.readJSON
+	switch mediaType {
+	case JSONType:
+	case BinaryType:
+		limit, read = change.MaxReviveBytes, batch.readBinary
+	default: // which includes all that a browser's form can send
+		return nil, Errorf(CodeBadRequest, "the Content-Type must be %s or %s", JSONType, BinaryType)
+	}
+	limited := &io.LimitedReader{R: body, N: limit + 1}
+	switch err := read(limited); {
+	case limited.N == 0:
+		return nil, Errorf(CodeTooLarge, "the request exceeds %d bytes", limit)
+	case CodeOf(err) != "":
 		return nil, err
+	case err != nil:
+		return nil, Errorf(CodeBadRequest, "revival %d: %.200v", len(batch.revivals), err)
 	}
-	for size := 0; d.More(); {
+	return batch.revivals, nil
+}
+
+// boundedBatch collects revivals within the limits of a batch.
+type boundedBatch struct {
+	revivals []change.Revival
+	size     int
+}
+
+func (b *boundedBatch) add(r change.Revival) error {
+	if b.size += r.Size(); b.size > change.MaxReviveBytes || len(b.revivals) == change.MaxRevivals {
+		return Errorf(CodeTooLarge, "a batch holds at most %d revivals and %d bytes", change.MaxRevivals, change.MaxReviveBytes)
+	}
+	b.revivals = append(b.revivals, r)
+	return nil
+}
+
+func (b *boundedBatch) readBinary(body io.Reader) error {
+	rest, err := io.ReadAll(body)
+	for err == nil && len(rest) > 0 {
 		var r change.Revival
-		if err := d.Decode(&r); err != nil {
-			return batch, err
-		}
-		batch = append(batch, r)
-		if size += r.Size(); size > change.MaxReviveBytes || len(batch) > change.MaxRevivals {
-			return batch, Errorf(CodeTooLarge, "a batch holds at most %d revivals and %d bytes", change.MaxRevivals, change.MaxReviveBytes)
+		if r, rest, err = changelog.NextRevival(rest); err == nil {
+			err = b.add(r)
 		}
 	}
-	return batch, expect(d, json.Delim(']'), json.Delim('}'))
+	return err
+}
+
+func (b *boundedBatch) readJSON(body io.Reader) error {
+	d := json.NewDecoder(body)
+	err := expect(d, json.Delim('{'), "revivals", json.Delim('['))
+	for err == nil && d.More() {
+		var r change.Revival
+		if err = d.Decode(&r); err == nil {
+			err = b.add(r)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return expect(d, json.Delim(']'), json.Delim('}'))
 }
 
 func expect(d *json.Decoder, tokens ...json.Token) error {

@@ -133,29 +133,38 @@ func TestErrors(t *testing.T) {
 }
 
 func TestRevivals(t *testing.T) {
-	read := func(batch ...change.Revival) ([]change.Revival, error) {
-		b, err := json.Marshal(ReviveRequest{batch})
+	read := func(mediaType string, batch ...change.Revival) ([]change.Revival, error) {
+		b, err := EncodeRevivals(batch), error(nil)
+		if mediaType == JSONType {
+			b, err = json.Marshal(ReviveRequest{batch})
+		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		return ReadRevivals(bytes.NewReader(b))
+		return ReadRevivals(bytes.NewReader(b), mediaType)
 	}
 	want := []change.Revival{
 		{Action: change.ActionCreate, Path: "/a", Data: []byte{0xff}, ACL: zk.OpenACL(), Kind: change.TTL, TTLMs: 1, Version: 2, Aversion: 3, Ctime: 4, Sequence: -5},
 		{Action: change.ActionSetData, Path: "/b", Data: []byte{}, Guard: 1 << 60},
-	}
-	if got, err := read(want...); err != nil || !cmp.Equal(got, want) {
-		t.Errorf("%v\n%s", err, cmp.Diff(want, got))
+		{Action: change.ActionDelete, Path: "/c"},
 	}
 	large := change.Revival{Action: change.ActionCreate, Path: "/a", Data: bytes.Repeat([]byte("x"), change.MaxReviveBytes)}
-	if _, err := read(large); CodeOf(err) != CodeTooLarge {
-		t.Errorf("too many bytes: %v", err)
+	for _, mediaType := range []string{JSONType, BinaryType} {
+		if got, err := read(mediaType, want...); err != nil || !cmp.Equal(got, want) {
+			t.Errorf("%s: %v\n%s", mediaType, err, cmp.Diff(want, got))
+		}
+		if _, err := read(mediaType, large); CodeOf(err) != CodeTooLarge {
+			t.Errorf("%s, too many bytes: %v", mediaType, err)
+		}
 	}
-	if _, err := ReadRevivals(strings.NewReader(`{"revivals":[` + strings.Repeat("{},", change.MaxRevivals+1))); CodeOf(err) != CodeTooLarge {
+	if _, err := ReadRevivals(bytes.NewReader(EncodeRevivals(want)[:20]), BinaryType); CodeOf(err) != CodeBadRequest {
+		t.Errorf("a truncated revival: %v", err)
+	}
+	if _, err := read(BinaryType, make([]change.Revival, change.MaxRevivals+1)...); CodeOf(err) != CodeTooLarge {
 		t.Errorf("too many revivals: %v", err)
 	}
 	for _, body := range []string{"", "[]", `{"revival":[]}`, `{"revivals":[{"action":"move"}]}`, `{"revivals":[{}`} {
-		if _, err := ReadRevivals(strings.NewReader(body)); CodeOf(err) != CodeBadRequest {
+		if _, err := ReadRevivals(strings.NewReader(body), JSONType); CodeOf(err) != CodeBadRequest {
 			t.Errorf("%q: %v", body, err)
 		}
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 // checkDeleteAll refuses the service's own nodes, and a form in which the name was not typed again.
-func checkDeleteAll(ch *change) error {
+func checkDeleteAll(ch *edit) error {
 	switch {
 	case ch.path == zk.Root || strings.HasPrefix(ch.path+"/", "/zookeeper/"):
 		return trouble{status: http.StatusBadRequest, text: "Nothing was changed: the service needs this znode."}
@@ -24,7 +24,7 @@ func checkDeleteAll(ch *change) error {
 }
 
 // deleteAll deletes a subtree, for as long as the browser waits. It deletes nothing unless all of it may be read.
-func deleteAll(ctx context.Context, cl *client.Client, ch *change) error {
+func deleteAll(ctx context.Context, cl *client.Client, ch *edit) error {
 	err := cl.Walk(ctx, ch.path, client.WalkOptions{Depth: 1}, func(e client.Entry) error {
 		switch {
 		case e.Denied:

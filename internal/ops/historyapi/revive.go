@@ -24,9 +24,6 @@ func (a *API) revive(w http.ResponseWriter, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")); mediaType != historywire.JSONType { // no form can send it
-		return nil, historywire.Errorf(historywire.CodeBadRequest, "the Content-Type must be %s", historywire.JSONType)
-	}
 	if !a.revives.take(r.Context()) {
 		return nil, busy(a.revives, "batches")
 	}
@@ -51,8 +48,9 @@ func (a *API) revive(w http.ResponseWriter, r *http.Request) (any, error) {
 
 func readBatch(w http.ResponseWriter, r *http.Request) ([]change.Revival, error) {
 	c := http.NewResponseController(w)
-	_ = c.SetReadDeadline(time.Now().Add(uploadTimeout)) // without deadlines, the server's own timeout applies
-	batch, err := historywire.ReadRevivals(r.Body)
+	_ = c.SetReadDeadline(time.Now().Add(uploadTimeout))                 // without deadlines, the server's own timeout applies
+	mediaType, _, _ := mime.ParseMediaType(r.Header.Get("Content-Type")) // "" if it is malformed
+	batch, err := historywire.ReadRevivals(r.Body, mediaType)
 	if err == nil {
 		_ = c.SetReadDeadline(time.Time{}) // it would cancel the request's context
 	}
