@@ -281,7 +281,7 @@ func TestUndoWithLostAnswers(t *testing.T) {
 			if mode == "applied" || mode == "late" && !first {
 				serve(httptest.NewRecorder())
 			}
-			if mode == "applied" && strings.Contains(body.String(), `"/applied/a"`) { // it must not return a second time
+			if mode == "applied" && strings.Contains(body.String(), "/applied/a") { // it must not return a second time
 				if err := errors.Join(r.conn.Sync(req.Context(), zk.Root), r.conn.Delete(req.Context(), "/applied/a", client.AnyVersion)); err != nil {
 					t.Error(err)
 				}
