@@ -138,6 +138,9 @@ func (c *catalog) marks() (marks []recovery.Mark) {
 func (r *Restored) describe(c *catalog, ch *chain, b *backup, s *state) {
 	r.Ensemble, r.Zxid, r.Backup = ch.reach(b).Ensemble, change.Hex(s.tree.LastZxid()), b.name()
 	r.Transactions, r.LastChange = s.transactions, change.Millis(s.lastChangeMs)
+	if r.Time < r.LastChange { // the archive ends with that change, not at a known time
+		r.Time = 0
+	}
 	r.Excluded = append(r.Excluded, s.forward.Excluded()...)
 	for _, err := range c.problems() {
 		r.Warnings = append(r.Warnings, "the archive is damaged, which does not affect this state: "+err.Error())
