@@ -51,6 +51,9 @@ func startReaping(t *testing.T, kind ensemble.Target, servers, reapMs int) *orac
 		config = append(config, "forceSync=no",
 			"authProvider.x509=org.apache.zookeeper.server.auth.X509AuthenticationProvider") // Gopherwood takes it in ACLs without being told to
 	}
+	if kind != ensemble.ZooKeeper && servers > 1 { // ZooKeeper's clients must see no difference; one server has the default
+		config = append(config, "keeperExtensions=true")
+	}
 	e := ensemble.Start(t, ensemble.Options{Target: kind, Servers: servers, TickMs: 100, ReapMs: reapMs, Config: config})
 	var addrs []string
 	for _, s := range e.Servers {
