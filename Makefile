@@ -180,6 +180,10 @@ names: e2e-deps $(CACHE)/names/stamp ## find registered services with dig, dnsma
 	@scripts/deps names
 	PATH="$$PATH:/usr/sbin" GOPHERWOOD_E2E=1 GOPHERWOOD_NAMES=1 go test -count=1 -timeout 5m -v ./e2e/names
 
+.PHONY: clickhouse
+clickhouse: $(CACHE)/clickhouse/stamp ## run ClickHouse's own client against three servers, with and without keeperExtensions (installs about 1 GB from PyPI)
+	GOPHERWOOD_E2E=1 GOPHERWOOD_CLICKHOUSE=1 go test -count=1 -timeout 10m -v ./e2e/clickhouse
+
 console: e2e-deps $(CACHE)/console/stamp ## screenshot and measure the console's pages (into .cache/console), and retake docs/img/console.png (eight minutes; Debian)
 	@scripts/deps console
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CONSOLE=1 go test -count=1 -timeout 30m -v ./e2e/console | scripts/quiet-tests
@@ -282,6 +286,12 @@ $(CACHE)/names/stamp: e2e/names/requirements.txt
 	python3 -m venv $(@D)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	GOBIN=$(abspath $(@D)/bin) go install github.com/coredns/coredns@v1.15.0 # takes minutes
+	touch $@
+
+$(CACHE)/clickhouse/stamp: e2e/clickhouse/requirements.txt
+	rm -rf $(@D)
+	python3 -m venv $(@D)
+	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
 # Systems that keep their coordination in ZooKeeper, and a program that loads each.
