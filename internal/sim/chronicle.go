@@ -95,7 +95,9 @@ func (h *chronicle) apply(c *node.Command, body []byte, hash uint64) {
 	if h.levelled < 0 && h.tree.Level() >= tree.LevelPieces {
 		h.levelled = before
 	}
+	expected := h.predictKeeper(cmd, res, before)
 	h.history.take(h.tree, res, h.changes(cmd, res))
+	expected.compare(res.Zxid)
 	if cmd.Kind == tree.KindRevive {
 		h.sim.stats.Swarm.History.revived(res)
 	}
@@ -230,7 +232,7 @@ func (h *chronicle) write(cmd *tree.Command, res *tree.Result) {
 	}
 	w := &written{session: cmd.Session, code: res.Code, path: strings.Clone(res.Path), stat: res.Stat}
 	for _, o := range res.Ops {
-		o.Path = strings.Clone(o.Path)
+		o.Path, o.Removed = strings.Clone(o.Path), nil
 		w.ops = append(w.ops, o)
 	}
 	h.sim.swarm.applied(cmd, w)
@@ -243,6 +245,9 @@ func (h *chronicle) write(cmd *tree.Command, res *tree.Result) {
 	h.writes[res.Zxid] = w
 	if cmd.Kind == tree.KindWrite && res.Code == zk.OK {
 		h.numbered(&cmd.Ops[0], res.Path)
+	}
+	if slices.ContainsFunc(cmd.Ops, func(o tree.Op) bool { return o.Code == zk.OpRemoveRecursive }) {
+		return // the parent of a sequential node may be gone, or be another one
 	}
 	for i := range res.Ops {
 		if cmd.Kind == tree.KindMulti && i < len(cmd.Ops) && res.Ops[i].Code == zk.OK && res.Ops[i].Type != zk.OpError {

@@ -80,7 +80,8 @@
 // rise; one client at a time has a lock, and no other one thinks that it does, however their clocks go (package lease); nobody is told that a session has expired that has not, and none expires while all is well and its client is
 // heard; no queue is longer than its bound; and when the process ends, every goroutine of its server does. After the healing each client
 // gets more writes than a server takes at a time, a sync and a read through. What the clients have seen of a few nodes (zkwitness.go) is judged at the end by package
-// history, which knows nothing of the chronicle.
+// history, which knows nothing of the chronicle. In some seeds clients also use ClickHouse Keeper's operations (zkkeeper.go), whose
+// outcomes a model predicts that shares no code with the tree (keepermodel.go).
 //
 // Each server records its history in a real journal, on a volume that fills up, loses power and is lost with its disk, and that
 // has write errors, damage and purges of its own (history_volume.go). Feeds move from server to server (history_feed.go), and in some

@@ -32,6 +32,7 @@ const (
 	streamDatabase
 	streamHistory
 	streamVolume
+	streamKeeper
 )
 
 func newRandom(seed, kind, n uint64) random {

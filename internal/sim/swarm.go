@@ -55,6 +55,8 @@ func (s *simulation) drawService() {
 	s.sp.history = drawHistory(newRandom(seed, streamHistory, 0), &s.o)
 	if s.o.serve != nil {
 		s.o.serve(&s.sp)
+	} else { // by a source of its own, so that the other seeds run as they would without it
+		s.sp.config.KeeperExtensions = newRandom(seed, streamKeeper, 0).chance(0.3)
 	}
 	s.taskRand, s.lineRand, s.zkRand = newRandom(seed, streamTask, 0), newRandom(seed, streamLine, 0), newRandom(seed, streamSwarm, 0)
 }
@@ -102,9 +104,9 @@ func newServiceParams(r random, o *Options) serviceParams {
 // String tells what was drawn.
 func (p *serviceParams) String() string {
 	return fmt.Sprintf("%d clients with %d ms, burst %d each %d ms, %.2f lockers, eager %v, client delay %d µs, window %d B, origin window %d B, wake %d µs, loop %d µs, trouble %.3f %v; "+
-		"tick %d ms, %d outstanding, %d requests at a time, %d in all, observed %v, linearizable reads %v",
+		"tick %d ms, %d outstanding, %d requests at a time, %d in all, observed %v, linearizable reads %v, Keeper's extensions %v",
 		p.clients, p.sessionMs, p.burst, p.actUs/millisecond, p.lockers, p.eager, p.delayUs, p.window, p.originWindow, p.wakeUs, p.loopUs, p.trouble, p.weights,
-		p.config.TickMs, p.config.MaxOutstanding, p.config.Throttle.MaxRequests, p.config.Throttle.GlobalOutstanding, !p.config.Unobserved, p.config.LinearizableReads)
+		p.config.TickMs, p.config.MaxOutstanding, p.config.Throttle.MaxRequests, p.config.Throttle.GlobalOutstanding, !p.config.Unobserved, p.config.LinearizableReads, p.config.KeeperExtensions)
 }
 
 // SwarmStats count what the clients of the workload "server" went through.
@@ -113,6 +115,8 @@ type SwarmStats struct {
 	Troubles                                                                                                                                                                                        [troubles]int
 
 	History HistoryStats
+
+	KeeperReads, KeeperWrites, Subtrees int // Subtrees: recursive removals of more than one node
 }
 
 func (s *SwarmStats) fields() []statField {
@@ -121,6 +125,7 @@ func (s *SwarmStats) fields() []statField {
 		{"moves", &s.Moves}, {"expired", &s.Expired}, {"drops", &s.Drops}, {"hung up", &s.HungUp}, {"unknown outcomes", &s.Unknown}, {"rearmed", &s.Rearmed},
 		{"missed events", &s.Missed}, {"locks", &s.Locks}, {"connections refused", &s.Refused}, {"writes in pieces", &s.Long},
 		{"full lines", &s.Backpressure}, {"full origins", &s.Proposers}, {"witnessed", &s.Witnessed}, {"nodes judged", &s.Judged}, {"undecided", &s.Undecided},
+		{"Keeper's reads", &s.KeeperReads}, {"Keeper's writes", &s.KeeperWrites}, {"subtrees removed", &s.Subtrees},
 	}
 	for i := range s.Troubles {
 		f = append(f, statField{troubleNames[i], &s.Troubles[i]})

@@ -251,6 +251,8 @@ func (k *zkLink) outcome(call *zkCall, r *zkReply, d *wire.Decoder) {
 		k.wrote(call, r, d)
 	case call.op == zk.OpCloseSession:
 		k.closed(r)
+	case call.path == keeperFlagsPath:
+		keeperLink{k}.flags(r, d)
 	case call.op == zk.OpSync:
 		s.stats.Swarm.Syncs++
 		if path := d.String(); path != call.path || r.code != zk.OK {
@@ -325,14 +327,14 @@ func (k *zkLink) wrote(call *zkCall, r *zkReply, d *wire.Decoder) {
 		return
 	}
 	switch call.op {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL:
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateTTL, zk.OpCreateIfNotExists:
 		r.path = d.String()
 		if r.path != w.path {
 			k.fail("has created %s and is told %s", w.path, r.path)
 		}
 		k.client.learn(r.path)
 	}
-	if call.op != zk.OpDelete && call.op != zk.OpCreate {
+	if call.op != zk.OpDelete && call.op != zk.OpCreate && !isKeeperWrite(call.op) {
 		var stat zk.Stat
 		d.Stat(&stat)
 		if stat != w.stat {
@@ -363,6 +365,10 @@ func (k *zkLink) read(call *zkCall, r *zkReply, d *wire.Decoder) {
 	v := h.at(call.path, r.zxid)
 	if call.op == zk.OpGetEphemerals {
 		k.readEphemerals(r, d)
+		return
+	}
+	if call.op == zk.OpFilteredList || call.op == zk.OpCheckNotExists || call.op == zk.OpMultiRead && k.keeper {
+		keeperLink{k}.read(call, r, d)
 		return
 	}
 	if call.op == zk.OpMultiRead {

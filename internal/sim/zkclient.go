@@ -44,6 +44,7 @@ type zkSession struct {
 	established *zkLink           // the newest link on which the server has let it in
 	closing     *zkLink           // on which it was asked to end
 	over        bool              // the client knows that it has ended
+	keeper      bool              // it was offered Keeper's extensions
 }
 
 // armed is what a library has to arm again: exist is a data watch on a node that was not there.
@@ -62,6 +63,8 @@ type zkLink struct {
 	tag         string // user that it proves to be: its writes are known by it
 	in          []byte
 	established bool
+	fresh       bool // it opens a new session
+	keeper      bool // it has read Keeper's feature flags, and so gets Keeper's form of a multiRead
 	over        bool
 	openedAt    int64
 	madeAt      int64 // established
@@ -204,7 +207,7 @@ func (c *zkClient) connect() {
 	sv := p.audit.inner.(*service)
 	c.number++
 	k := &zkLink{client: c, session: c.session, server: v.id, number: c.number, tag: fmt.Sprintf("c%dl%d", c.id, c.number), openedAt: s.now, lastHeard: s.now, lastSent: s.now,
-		watches: map[string]watch.Kind{}}
+		watches: map[string]watch.Kind{}, fresh: c.session == nil}
 	k.line = newLine(s, c, sv)
 	k.line.link = k
 	c.link = k
@@ -236,6 +239,9 @@ func (k *zkLink) prime() {
 	k.request(&zkCall{op: zk.OpAuth}, &wire.AuthPacket{Scheme: "digest", Auth: []byte(k.tag + ":x")})
 	if k.session != nil && len(k.session.armed) > 0 {
 		k.rearm()
+	}
+	if k.fresh && k.client.sim.sp.config.KeeperExtensions && k.client.id%4 != 0 { // the others are ZooKeeper's clients
+		k.request(&zkCall{op: zk.OpGetData, path: keeperFlagsPath}, &wire.GetDataRequest{Path: keeperFlagsPath})
 	}
 }
 

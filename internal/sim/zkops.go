@@ -112,6 +112,10 @@ func (c *zkClient) fitting(b []byte) []byte {
 // operation sends one request.
 func (c *zkClient) operation() {
 	r := c.sim.zkRand
+	if c.link.session.keeper && r.chance(0.3) {
+		keeperLink{c.link}.operation()
+		return
+	}
 	switch n := r.IntN(100); {
 	case n < 40:
 		c.write()
@@ -179,10 +183,15 @@ func (c *zkClient) write() {
 		c.link.single(&o, nil)
 		return
 	}
+	c.multi(func() tree.Op { return c.op(true) })
+}
+
+// multi sends a few members.
+func (c *zkClient) multi(member func() tree.Op) {
 	call := &zkCall{op: zk.OpMulti}
 	req := &wire.MultiRequest{}
-	for range 1 + r.IntN(4) {
-		o := c.op(true)
+	for range 1 + c.sim.zkRand.IntN(4) {
+		o := member()
 		call.ops = append(call.ops, o)
 		req.Ops = append(req.Ops, wire.Op{Type: o.Code, Version: o.Version, Flags: o.Mode, TTL: o.TTL, Path: o.Path, Data: o.Data, ACL: o.ACL})
 	}
@@ -194,11 +203,11 @@ func (k *zkLink) single(o *tree.Op, then func(*zkReply)) {
 	call := &zkCall{op: o.Code, path: o.Path, ops: []tree.Op{*o}, then: then}
 	var req wireRecord
 	switch o.Code {
-	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer:
+	case zk.OpCreate, zk.OpCreate2, zk.OpCreateContainer, zk.OpCreateIfNotExists:
 		req = &wire.CreateRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode}
 	case zk.OpCreateTTL:
 		req = &wire.CreateTTLRequest{Path: o.Path, Data: o.Data, ACL: o.ACL, Flags: o.Mode, TTL: o.TTL}
-	case zk.OpDelete:
+	case zk.OpDelete, zk.OpRemoveRecursive:
 		req = &wire.DeleteRequest{Path: o.Path, Version: o.Version}
 	case zk.OpSetData:
 		req = &wire.SetDataRequest{Path: o.Path, Data: o.Data, Version: o.Version}
