@@ -31,6 +31,8 @@ const (
 	// outboxBytes bounds the pages being sent, not counting those of at most smallPageBytes, which are always admitted.
 	outboxBytes    = 32 << 20
 	smallPageBytes = 32 << 10
+	// crowdedSpan is how many zxids are read at first while the outbox is nearly full.
+	crowdedSpan = 256
 	// pageBytes bounds the estimated size of a page. It binds for JSON, which is larger than the journal's records.
 	pageBytes = 8 << 20
 	// sendChunk is what a client must accept within stallPatience to keep its share of a full outbox, and within

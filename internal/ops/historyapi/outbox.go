@@ -38,6 +38,18 @@ func (o *outbox) newResponse(w http.ResponseWriter) *response {
 	return &response{outbox: o, w: w, mediaType: historywire.JSONType}
 }
 
+// isCrowded reports whether the largest page would not fit, even after dropping stalled clients.
+func (o *outbox) isCrowded() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.used > 0 && o.used+pageBytes > o.budget && !slices.ContainsFunc(o.holders, (*response).isStalled)
+}
+
+// isStalled needs the outbox's mu.
+func (r *response) isStalled() bool {
+	return !r.movedAt.IsZero() && time.Since(r.movedAt) >= r.outbox.patience
+}
+
 // fit shortens an unredacted page to what may be sent now, and reserves that.
 func (r *response) fit(p *change.Page) error {
 	if size := cut(p, pageBytes, r.mediaType); size <= smallPageBytes || r.reserve(size) {
@@ -87,7 +99,7 @@ func (r *response) reserve(size int) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, h := range slices.Clone(o.holders) {
-		if o.used+size > o.budget && !h.movedAt.IsZero() && time.Since(h.movedAt) >= o.patience {
+		if o.used+size > o.budget && h.isStalled() {
 			h.dropped = true
 			h.setShare(0)
 			_ = http.NewResponseController(h.w).SetWriteDeadline(time.Now()) // its Write returns, and the page is freed

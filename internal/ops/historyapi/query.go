@@ -154,6 +154,17 @@ func (r *reading) limit(zxid int64) int64 {
 	return zxid
 }
 
+// next reads a page. While the outbox is crowded a large one would be cut short, so it tries a few zxids first.
+func (r *reading) next(ctx context.Context) (change.Page, error) {
+	j, after := r.api.journal, r.page.Through
+	if r.api.outbox.isCrowded() {
+		if p, err := j.Read(ctx, after, r.limit(after+crowdedSpan), r.q.Filter); err != nil || len(p.Transactions) >= crowdedSpan/8 {
+			return p, err
+		}
+	}
+	return j.Read(ctx, after, r.q.Until, r.q.Filter)
+}
+
 // read scans from the cursor, and either answers or advances it.
 func (r *reading) read(ctx context.Context) (answered bool, err error) {
 	a := r.api
@@ -163,7 +174,7 @@ func (r *reading) read(ctx context.Context) (answered bool, err error) {
 	defer a.scans.release()
 	p := change.Page{Through: r.page.Through, Last: a.journal.Position().Zxid}
 	if !r.isComplete() {
-		if p, err = a.journal.Read(ctx, r.page.Through, r.q.Until, r.q.Filter); err != nil {
+		if p, err = r.next(ctx); err != nil {
 			return false, err
 		}
 	}
