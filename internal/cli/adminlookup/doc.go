@@ -1,6 +1,6 @@
 // Package adminlookup finds the admin ports of an ensemble's members, starting from the addresses in a connect string.
 //
-//	client address --mntr--> admin port --/replica/status--> the other members' client addresses --mntr--> ...
+//	client address --mntr--> admin port --/replica/status--> members --/zookeeper/config--> client addresses ...
 //
 // A port number proves nothing: a container may be published under another one, and a second ensemble on the same host
 // may have taken 8080 first. So a port is accepted only if its ensemble has the session that the caller has just opened

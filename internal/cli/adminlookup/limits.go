@@ -3,6 +3,8 @@ package adminlookup
 const (
 	// maxProbes bounds the addresses that one lookup tries.
 	maxProbes = 128
+	// idDigits is the length of an ensemble's ID, in hexadecimal.
+	idDigits = 16
 	// maxAnswerBytes bounds the answer to the session check.
 	maxAnswerBytes = 4 << 10
 )

@@ -22,6 +22,7 @@ type Options struct {
 	Servers []string // client addresses
 	Hints   []string // admin ports to try besides, as host:port or URLs
 	Only    []string // admin ports likewise; if set, no others are tried
+	Config  string   // the data of /zookeeper/config, which has the other client addresses; "": unknown
 	Session int64    // of the ensemble that is meant; 0: the ensemble of the first port in Only that answers
 
 	TLS  *tls.Config  // of the client ports; nil: plain
@@ -92,6 +93,7 @@ func (e *NotFoundError) Unwrap() []error { return e.Reasons }
 // lookup is one run of Find. Its goroutines only send results.
 type lookup struct {
 	Options
+	lines   member.Lines
 	results chan *result // has room for all
 
 	tried   map[string]bool
@@ -103,6 +105,7 @@ type lookup struct {
 func Find(ctx context.Context, o Options) (*Ensemble, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	l := &lookup{Options: o, results: make(chan *result, maxProbes), tried: map[string]bool{}}
+	l.lines, _ = member.ParseConfig(o.Config)
 	defer func() {
 		for cancel(); l.pending > 0; l.pending-- {
 			<-l.results
@@ -169,6 +172,10 @@ func (l *lookup) follow(ctx context.Context, r *result) {
 
 // clientAddr is where a member takes clients. If it does not say, the port is assumed to be that of its fellow.
 func (l *lookup) clientAddr(m admin.Member, fellow *result) string {
+	// During a migration the lines may be those of ZooKeeper's servers.
+	if line := l.lines[member.Number(m.Server)]; line.ClientAddr() != "" && line.PeerAddr() == m.PeerAddr {
+		return line.ClientAddr()
+	}
 	host, port, _ := net.SplitHostPort(m.ClientAddr) // both are empty if it is not known
 	if member.Nowhere(m.ClientAddr) {
 		host, _, _ = net.SplitHostPort(m.PeerAddr)
@@ -220,8 +227,12 @@ func (l *lookup) whyMissing(m admin.Member, fellow *result) string {
 	}
 	addr := l.clientAddr(m, fellow)
 	for _, r := range l.all {
-		if r.client == addr && r.err != nil {
+		switch {
+		case r.client != addr:
+		case r.err != nil:
 			return r.reason().Error()
+		default: // a guess has led to another member
+			return addr + ": no answer, or that is not its address"
 		}
 	}
 	return fmt.Sprintf("%s: no answer", addr)

@@ -83,11 +83,13 @@ func TestAllMembers(t *testing.T) {
 	old, current, foreign := newAdminPort(t, "ours", 1), newAdminPort(t, "ours", 2), newAdminPort(t, "theirs", 3)
 	var members []admin.Member
 	for i, p := range []*adminPort{old, current, foreign} {
-		members = append(members, admin.Member{Server: uint16(i + 1), ClientAddr: clientPort(t, p.mntr(), ourSrvr)})
+		members = append(members, admin.Member{Server: uint16(i + 1), PeerAddr: "peer:1", ClientAddr: clientPort(t, p.mntr(), ourSrvr)})
 	}
+	config := "server.2=peer:1:2:participant;" + members[1].ClientAddr
+	members[1].ClientAddr = ""
 	old.older, old.status.Members, current.status.Members = true, members, members
-	e, err := find(t, Options{Servers: []string{members[0].ClientAddr}})
-	if err != nil || e.ID != "ours" || !slices.Equal(e.URLs(), []string{old.URL, current.URL}) {
+	e, err := find(t, Options{Servers: []string{members[0].ClientAddr}, Config: config})
+	if err != nil || e.ID != "000000000000ours" || !slices.Equal(e.URLs(), []string{old.URL, current.URL}) {
 		t.Fatalf("%+v, %v", e, err)
 	}
 	if len(e.Missing) != 1 || e.Missing[0].Server != 3 || !strings.Contains(e.Missing[0].Reason, "another ensemble") {

@@ -12,6 +12,7 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"gopherwood/client"
 	"gopherwood/internal/historywire"
@@ -136,6 +137,8 @@ func (o *Options) status(ctx context.Context, base string) (*admin.Status, error
 	refusal, refused := errors.AsType[*admin.Error](err)
 	_, unreachable := errors.AsType[*url.Error](err)
 	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET):
+		return nil, errors.New("connection closed without a response; is it a client port?")
 	case unreachable:
 		return nil, innermost(err)
 	case refused && refusal.Status != http.StatusNotFound:
@@ -145,6 +148,7 @@ func (o *Options) status(ctx context.Context, base string) (*admin.Status, error
 	case s.Ensemble == "":
 		return nil, errors.New("it has not joined an ensemble yet")
 	}
+	s.Ensemble = strings.Repeat("0", max(0, idDigits-len(s.Ensemble))) + s.Ensemble // history writes the ID with leading zeros
 	return s, nil
 }
 
@@ -184,7 +188,7 @@ func (o *Options) confirm(ctx context.Context, base string) error {
 // innermost drops the method and the URL from a network error, since the caller names the address.
 func innermost(err error) error {
 	if e, ok := errors.AsType[*net.OpError](err); ok {
-		return &net.OpError{Op: e.Op, Err: e.Err}
+		return &net.OpError{Op: e.Op, Err: cmp.Or(errors.Unwrap(e.Err), e.Err)}
 	}
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return e.Err

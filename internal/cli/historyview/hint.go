@@ -56,6 +56,7 @@ type hint struct {
 	Session     change.Hex `json:"session,omitzero"`
 	Command     string     `json:"command"`
 	RaisesLevel bool       `json:"raisesLevel"`
+	Partial     bool       `json:"partial,omitempty"` // some deletes were withheld
 
 	asked  string // the path whose deletion was listed
 	timeMs int64
@@ -69,7 +70,10 @@ func (h hint) text() string {
 	case h.Count > 1:
 		what += ", with " + count(h.Count-1, "descendant")
 	}
-	return what + ". To undo that (omit --apply to see the plan):"
+	if h.Partial {
+		return what + ".\nOther deletes there are withheld by ACLs; authenticate, and look again. To undo those that you can see:"
+	}
+	return what + ".\nTo undo that (omit --apply to see the plan):"
 }
 
 // hintFor widens a deletion to the whole deleteall that it was part of, which the listing may not show.
@@ -79,7 +83,7 @@ func (v *View) hintFor(ctx context.Context, d history.Deletion, window change.In
 		return hint{}, err
 	}
 	from := window.After
-	if start := d.TimeMs - maxDeletionTime.Milliseconds(); d.UndoTo < from || start > window.FromMs {
+	if start := d.TimeMs - maxDeletionTime.Milliseconds(); start > window.FromMs {
 		from, err = v.history.Resolve(ctx, change.Moment{Time: time.UnixMilli(start), IsTime: true})
 	}
 	if _, tooEarly := errors.AsType[*change.GapError](err); tooEarly {
@@ -87,25 +91,55 @@ func (v *View) hintFor(ctx context.Context, d history.Deletion, window change.In
 	} else if err != nil {
 		return hint{}, err
 	}
+	whole, partial, err := v.regroup(ctx, d, top, min(from, d.UndoTo))
+	if err != nil {
+		return hint{}, err
+	}
+	state := reviveState(v.history.Status(ctx))
+	u := Undo{Path: v.local(whole.Path), Session: whole.Author.Session, Plain: state == change.ReviveMigrating}
+	return hint{
+		Path: u.Path, Count: whole.Count, To: change.Hex(whole.UndoTo), Session: change.Hex(u.Session), Partial: partial,
+		Command: v.undoCommand(u, whole.UndoTo), RaisesLevel: state == change.ReviveNeedsLevel,
+		asked: v.local(d.Path), timeMs: d.TimeMs,
+	}, nil
+}
+
+// regroup returns the largest deletion below top that includes d. It has no session if an author in it is withheld, and is
+// partial if whole deletes are.
+func (v *View) regroup(ctx context.Context, d, top history.Deletion, after int64) (whole history.Deletion, partial bool, err error) {
 	var groups history.Deletions
-	deletes := change.Filter{Path: top.Path, Scope: change.ScopeSubtree, Op: change.OpDelete}
-	for page, err := range v.history.Pages(ctx, deletes, min(from, d.UndoTo), top.Zxid) {
+	var lastAnonymous int64
+	for page, err := range v.history.Pages(ctx, change.Filter{Path: top.Path, Scope: change.ScopeSubtree, Op: change.OpDelete}, after, top.Zxid) {
 		if err != nil {
-			return hint{}, err
+			return d, false, err
 		}
+		partial = partial || page.Withheld > 0
 		for _, t := range page.Transactions {
+			if t.Cause != d.Cause || !maybeSame(t.Author, d.Author) {
+				continue
+			}
+			if t.Author.Withheld {
+				lastAnonymous = t.Zxid
+			}
+			t.Author = d.Author
 			groups.Add(t)
 		}
 	}
-	whole := d
-	for _, g := range groups.List() { // a pause may have split the deletion, so take the top-most part that has d
-		if g.Author.Session == d.Author.Session && change.Within(d.Path, g.Path) && g.UndoTo <= d.UndoTo && g.Zxid >= d.Zxid {
-			whole = g
-			break
-		}
+	whole = d
+	all := groups.List()
+	if i := slices.IndexFunc(all, func(g history.Deletion) bool {
+		return change.Within(d.Path, g.Path) && g.UndoTo <= d.UndoTo && g.Zxid >= d.Zxid
+	}); i >= 0 {
+		whole = all[i]
 	}
-	return v.newHint(ctx, d, whole), nil
+	if lastAnonymous > whole.UndoTo {
+		whole.Author = change.Author{Withheld: true}
+	}
+	return whole, partial, nil
 }
+
+// maybeSame reports whether two authors are one session, as far as the reader can tell.
+func maybeSame(a, b change.Author) bool { return a.Withheld || b.Withheld || a.Session == b.Session }
 
 // topOf follows the ancestors of d for as long as the same session has deleted them next. It sets Path and Zxid.
 func (v *View) topOf(ctx context.Context, d history.Deletion) (history.Deletion, error) {
@@ -117,7 +151,7 @@ func (v *View) topOf(ctx context.Context, d history.Deletion) (history.Deletion,
 	}
 	for d.Path != v.whole(zk.Root) && zk.Parent(d.Path) != zk.Root {
 		t, err := v.nextDelete(ctx, zk.Parent(d.Path), d.Zxid-1, until)
-		if err != nil || t == nil || t.Author.Session != d.Author.Session || t.Cause != d.Cause {
+		if err != nil || t == nil || !maybeSame(t.Author, d.Author) || t.Cause != d.Cause {
 			return d, err
 		}
 		d.Path, d.Zxid = zk.Parent(d.Path), t.Zxid
@@ -136,16 +170,6 @@ func (v *View) nextDelete(ctx context.Context, path string, after, until int64) 
 		}
 	}
 	return nil, nil
-}
-
-func (v *View) newHint(ctx context.Context, asked, whole history.Deletion) hint {
-	state := reviveState(v.history.Status(ctx))
-	u := Undo{Path: v.local(whole.Path), Session: whole.Author.Session, Plain: state == change.ReviveMigrating}
-	return hint{
-		Path: u.Path, Count: whole.Count, To: change.Hex(whole.UndoTo), Session: change.Hex(u.Session),
-		Command: v.undoCommand(u, whole.UndoTo), RaisesLevel: state == change.ReviveNeedsLevel,
-		asked: v.local(asked.Path), timeMs: asked.TimeMs,
-	}
 }
 
 // reviveState is that of the first server that has answered; "" if none has.

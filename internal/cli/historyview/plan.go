@@ -14,11 +14,11 @@ import (
 // writePlan prints a bounded summary.
 func (r *undoReport) writePlan(w io.Writer) error {
 	p := r.plan
-	subject := cliutil.Printable(r.undo.Path)
+	whose := ""
 	if r.undo.Session != 0 {
-		subject = fmt.Sprintf("what session %s changed in %s", cliutil.Hex(r.undo.Session), subject)
+		whose = " by session " + cliutil.Hex(r.undo.Session)
 	}
-	fmt.Fprintf(w, "Plan to return %s to zxid %#x: %s\n", subject, p.To, stepTotals(p.Steps))
+	fmt.Fprintf(w, "Plan to undo the changes in %s%s after zxid %#x: %s\n", cliutil.Printable(r.undo.Path), whose, p.To, stepTotals(p.Steps))
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	writeSome(t, p.Steps, maxListed, func(s history.Step) string {
 		return fmt.Sprintf("%s\t%s\t%s", s.Action, r.printable(s.Path), r.stepText(s))
@@ -113,6 +113,10 @@ func (r *undoReport) writeResult(w io.Writer) error {
 	u := r.undo
 	u.Plain = u.Plain || r.plan.Revive == change.ReviveMigrating
 	switch {
+	case steps == 0 && len(r.plan.Skipped) == 0 && u.To.IsTime:
+		fmt.Fprintln(w, "Only znodes that existed at that time are restored. To find the exact point of a deletion:")
+		r.suggest(w, r.command("history", u.Path, "-R"))
+		return nil
 	case steps == 0 || u.Apply && r.result == nil:
 		return nil
 	case !u.Apply:

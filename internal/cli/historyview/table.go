@@ -1,6 +1,7 @@
 package historyview
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"io"
@@ -106,7 +107,7 @@ func valueText(n *change.Node) string {
 		return "(not recorded)"
 	case n.Data == nil:
 		return "(no data)"
-	case !utf8.Valid(n.Data):
+	case !utf8.Valid(n.Data) || bytes.IndexByte(n.Data, 0) >= 0:
 		return fmt.Sprintf("(binary, %s)", count(len(n.Data), "byte"))
 	}
 	end := 0

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"gopherwood/history"
@@ -124,7 +123,11 @@ func (r *undoReport) incomplete() error {
 
 // isLost tells a znode that cannot be restored from one that an undo leaves alone by design.
 func isLost(r history.Reason) bool {
-	return !slices.Contains([]history.Reason{"differs", "created", "consumed", "ephemeral", "hasChildren"}, r)
+	switch r {
+	case history.ReasonDiffers, history.ReasonCreated, history.ReasonConsumed, history.ReasonEphemeral, history.ReasonHasChildren:
+		return false
+	}
+	return true
 }
 
 // progress shows how far an undo is: in place on a terminal, and otherwise as an occasional line.

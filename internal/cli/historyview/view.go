@@ -21,7 +21,7 @@ type Config struct {
 	// Dial opens a session without a chroot. Nil: only Lookup.Only says where the ensemble is.
 	Dial    func(context.Context) (*client.Client, error)
 	Chroot  string
-	Lookup  adminlookup.Options // without Session and Grace
+	Lookup  adminlookup.Options // without Session, Config and Grace
 	History history.Options     // without Ensemble and OnRetry
 	// Thorough waits for every member's admin port until it times out.
 	Thorough bool
@@ -66,7 +66,7 @@ func (v *View) connect(ctx context.Context) (err error) {
 		if v.conn, err = v.cfg.Dial(ctx); err != nil {
 			return err
 		}
-		lookup.Session = v.conn.SessionID()
+		lookup.Session, lookup.Config = v.conn.SessionID(), v.memberList(ctx)
 	}
 	found, err := adminlookup.Find(ctx, lookup)
 	if err != nil {
@@ -91,6 +91,14 @@ func (v *View) connect(ctx context.Context) (err error) {
 	}
 	v.ensemble, v.history = found, h
 	return nil
+}
+
+// memberList returns "" if it cannot be read; the lookup then does without.
+func (v *View) memberList(ctx context.Context) string {
+	ctx, cancel := context.WithTimeout(ctx, v.cfg.Lookup.Timeout)
+	defer cancel()
+	data, _, _ := v.conn.Get(ctx, "/zookeeper/config")
+	return string(data)
 }
 
 // Close ends the session and the connections.

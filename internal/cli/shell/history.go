@@ -40,8 +40,8 @@ transaction per line. To resume, pass the last zxid to --after.
 		})
 	f := cmd.Flags()
 	f.BoolVarP(&recursive, "recursive", "R", false, "include all descendants")
-	f.Var(&since, "since", "show only changes after this `time` (default: all that is available)")
-	f.Var(&after, "after", "show only changes after this `zxid`")
+	f.Var(&since, "since", "show only changes after this time (default: all that is available)")
+	f.Var(&after, "after", "show only changes after this zxid")
 	f.BoolVarP(&follow, "follow", "f", false, "keep printing changes until Ctrl-C")
 	cmd.AddCommand(newHistoryStatusCmd(), newHistoryPurgeCmd())
 	return cmd
@@ -68,7 +68,7 @@ func newHistoryPurgeCmd() *cobra.Command {
 			}
 			return func(ctx context.Context, v *historyview.View) error { return v.Purge(ctx, before.moment.Time) }, nil
 		})
-	cmd.Flags().Var(&before, "before", "delete the history before this `time`")
+	cmd.Flags().Var(&before, "before", "delete the history before this time")
 	return cmd
 }
 

@@ -202,4 +202,4 @@ func (f *momentFlag) String() string {
 }
 
 // Type implements pflag.Value.
-func (*momentFlag) Type() string { return "point" }
+func (*momentFlag) Type() string { return "string" }

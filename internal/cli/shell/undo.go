@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/historyview"
+	"gopherwood/internal/ops/archive"
 )
 
 const undoHelp = `Without --apply it only prints the plan. It recreates deleted znodes with their data, ACLs, versions and sequence
@@ -33,12 +34,18 @@ func newUndoCmd() *cobra.Command {
 			if u.Session, err = parseSession(session); err != nil {
 				return nil, err
 			}
+			if u.Archive != "" {
+				if h.archive, err = archive.OpenSource(u.Archive); err != nil {
+					return nil, cliutil.Usagef("--archive: %w", err)
+				}
+			}
 			return func(ctx context.Context, v *historyview.View) error { return v.Undo(ctx, u) }, checkPath(u.Path)
 		})
 	f := cmd.Flags()
 	f.Var(&to, "to", "the zxid or time to return to")
-	f.StringVar(&session, "session", "", "undo only what the session with this `ID` did")
+	f.StringVar(&session, "session", "", "undo only what the session with this ID did")
 	f.BoolVar(&u.Overwrite, "overwrite", false, "also revert existing znodes, and delete those created since")
+	f.StringVar(&u.Archive, "archive", "", `directory of "cluster archive", for history that the servers no longer have`)
 	f.BoolVar(&u.Plain, "plain", false, "use only ZooKeeper's operations, which cannot restore sequence counters and versions")
 	f.BoolVar(&u.Apply, "apply", false, "carry out the plan")
 	return cmd
