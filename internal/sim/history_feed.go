@@ -121,7 +121,7 @@ func (h *historyVolume) resolve() {
 	}
 }
 
-// auditHistory reads every journal from end to end. If the ensemble has settled, they must have the last zxid.
+// auditHistory reads every journal from end to end. It must have what its server has applied.
 func (s *simulation) auditHistory() {
 	for _, v := range s.servers {
 		if v.proc == nil {
@@ -138,7 +138,8 @@ func (s *simulation) auditHistory() {
 			}
 			cursor = through
 		}
-		if applied := s.swarm.chronicle.history.zxids[v.proc.audit.count]; cursor < applied {
+		// A server that has installed a snapshot while starting notes that only with its next write or housekeeping.
+		if applied := s.swarm.chronicle.history.zxids[v.proc.audit.count]; cursor < applied && applied > v.disk.history.complete {
 			s.fail("history: server %d has applied zxid %x, but its journal ends at %x", v.id, applied, cursor)
 		}
 	}

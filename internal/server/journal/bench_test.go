@@ -41,7 +41,7 @@ func BenchmarkAppend(b *testing.B) {
 		b.Run(fmt.Sprint("batch=", writes), func(b *testing.B) {
 			j, _ := Open(Options{Dir: b.TempDir(), Manual: true, MaxBytes: 128 << 20})
 			defer j.Close()
-			l := load{rng: rand.New(rand.NewPCG(1, 1))}
+			l := load{rng: rand.New(rand.NewPCG(1, 1)), batch: Batch{Through: 1 << 32}} // so that all records have one size
 			records := l.next(1024).Records
 			size := len(records) / 1024
 			var batch Batch
@@ -60,6 +60,10 @@ func BenchmarkAppend(b *testing.B) {
 				}
 				appending += time.Since(began)
 				j.Step()
+			}
+			b.StopTimer()
+			if s := j.Stats(); s.Dropped > 0 || s.Errors > 0 || s.Problem != "" {
+				b.Fatalf("%+v", s)
 			}
 			b.ReportMetric(float64(appending.Nanoseconds())/float64(b.N), "loop-ns/op")
 		})

@@ -91,7 +91,8 @@ func (h *holdings) addRecordsLocked(added *block, records []byte) {
 	if t.rawBytes == 0 {
 		t.oldestMs = added.oldestMs
 		if n := len(h.spare); n > 0 && len(records) <= h.blockBytes {
-			t.records, h.spare = h.spare[n-1], slices.Delete(h.spare, n-1, n)
+			t.records = h.spare[n-1]
+			h.spare = slices.Delete(h.spare, n-1, n)
 		} else {
 			t.records = make([]byte, 0, max(h.blockBytes, len(records)))
 		}

@@ -117,6 +117,28 @@ func TestReadIsBounded(t *testing.T) {
 	}
 }
 
+// TestBuffersAreReused: a new buffer per block would make the garbage collector the largest cost of history.
+func TestBuffersAreReused(t *testing.T) {
+	f := newFixture(t, 1, small)
+	buffers := map[*byte]bool{}
+	for range 200 {
+		if f.write(1); len(f.held.tail.records) > 0 {
+			buffers[&f.held.tail.records[0]] = true
+		}
+	}
+	if len(buffers) > 2 {
+		t.Errorf("%d buffers", len(buffers))
+	}
+
+	v := f.held.view()
+	defer v.release()
+	lent := v.memory[0].records
+	want := string(lent)
+	if f.write(50); want == "" || string(lent) != want {
+		t.Error("a reader's records were overwritten")
+	}
+}
+
 func TestSizeBound(t *testing.T) {
 	f := newFixture(t, 1, Options{MaxBytes: 40_000})
 	for range 2000 {

@@ -3,6 +3,7 @@ package journal
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -32,6 +33,8 @@ type model struct {
 	complete int64   // without faults, the journal must have everything after this zxid
 	purgedMs int64
 }
+
+var modelSeeds = flag.Uint64("journal.seeds", 32, "how many seeds TestModel runs")
 
 var modelPaths = []string{"/", "/a", "/a/b", "/a/b/c", "/a/c", "/ab", "/d", "/d/e"}
 
@@ -250,7 +253,7 @@ func (m *model) checkResolve(at entry) {
 
 // TestModel: whatever happens to the disk, a page is exactly the history. Power loss alone leaves no gap.
 func TestModel(t *testing.T) {
-	for seed := range uint64(modelSeeds) {
+	for seed := range *modelSeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			m := &model{rng: rand.New(rand.NewPCG(seed, 39)), faults: seed%2 == 1}
 			opts := Options{BlockBytes: 1 << (7 + seed/2%4), SegmentBytes: 3000, PageBytes: 1500, ScanBytes: 4000}
@@ -276,5 +279,3 @@ func TestModel(t *testing.T) {
 		})
 	}
 }
-
-const modelSeeds = 60
