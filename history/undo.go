@@ -25,6 +25,7 @@ type Plan struct {
 	Steps        []Step             // in the order in which they are applied
 	Skipped      []Skip             // each before its children, and siblings by name
 	LostCounters []Counter          // in a plain undo, sequence counters that will be lower than they were
+	Selected     int                // changes in the subtree since To; with a session, only its own
 	Withheld     int                // changes whose paths the reader may not see, and that are not undone
 	Revive       change.ReviveState // ReviveNeedsLevel: applying raises the feature level. ReviveReady if plain or empty
 }
@@ -113,6 +114,7 @@ func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
 	if p.Withheld, err = c.scan(ctx, change.Filter{Path: o.Path, Scope: change.ScopeSubtree}, to, now.Zxid, t.follow); err != nil {
 		return nil, err
 	}
+	p.Selected = t.selected
 	if err := c.followAncestors(ctx, p, t); err != nil {
 		return nil, err
 	}

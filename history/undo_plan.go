@@ -103,6 +103,8 @@ func (pl *planner) obstacleToRemove(tr *trail) Reason {
 		return ReasonWithheld
 	case !pl.Options.Overwrite:
 		return ReasonCreated
+	case pl.Withheld > 0: // it may have existed, and been deleted unseen
+		return ReasonWithheld
 	case tr.needed:
 		return ReasonHasChildren
 	}

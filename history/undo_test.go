@@ -195,6 +195,19 @@ func TestUndoListsWhatItCannotRestore(t *testing.T) {
 	r.wantTree(alice, "/app/secret", was)
 }
 
+func TestOverwriteDeletesNothingWhosePastIsWithheld(t *testing.T) {
+	t.Parallel()
+	r := start(t, 1)
+	alice, _ := r.login("alice")
+	r.Create(alice, "/app", "s", zk.ModePersistent, own(zk.PermAll))
+	r.Create(alice, "/app/k", "s", zk.ModePersistent, own(zk.PermAll))
+	to := r.now()
+	r.deleteAll(alice, "/app")
+	r.make("/app", "/app/k")
+	p := r.plan(r.client(history.Options{}), history.UndoOptions{Path: "/app", To: at(to), Overwrite: true})
+	wantSteps(t, p, "skip /app withheld", "skip /app/k withheld")
+}
+
 // TestUndoInterrupted stops an undo after each of its batches, and consumes a restored item before it is repeated.
 func TestUndoInterrupted(t *testing.T) {
 	t.Parallel()

@@ -13,6 +13,8 @@ type trails struct {
 	options UndoOptions
 	byPath  map[string]*trail
 	held    budget
+
+	selected int // see Plan.Selected
 }
 
 // trail sums up the changes at one path, over all znodes that have had it.
@@ -49,6 +51,9 @@ func (tr *trail) size() int {
 func (t *trails) follow(tx *change.Transaction, c *change.Change) error {
 	if c.Path == configPath {
 		return nil
+	}
+	if t.options.Session == 0 || t.options.Session == tx.Author.Session {
+		t.selected++
 	}
 	t.followCounters(c)
 	tr, was := t.byPath[c.Path], 0

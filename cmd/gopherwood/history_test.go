@@ -106,6 +106,10 @@ func TestHistoryAndUndo(t *testing.T) {
 	s.expect(0, "undo /app/config --apply --to "+v1, "nothing to do", "--overwrite")
 	s.expect(0, "undo /app/config --apply --overwrite --to "+v1, `"v2" -> "v1"`, "Applied 1 step")
 
+	s.expect(0, "undo /app --overwrite --to 1h", `after zxid 0x0 \(\d{4}-\d\d-\d\d `, "^Warning: /app did not exist then")
+	s.expect(cliutil.ExitNoNode, "undo /typo --apply --to "+v1, "check the path")
+	s.expect(1, "undo /app --apply --session 0x1234 --to "+v1, "session 0x1234 changed nothing")
+
 	s.do("deleteall '/app/my q'")
 	s.expect(0, suggested(t, s.expect(0, "history /app -R", `undo '/app/my q' --to`)), "Applied 4 steps")
 

@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/history"
 	"gopherwood/history/change"
+	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
 )
 
@@ -28,8 +29,14 @@ func (v *View) filter(q Query) change.Filter {
 
 // begin returns the history that is available, and the zxid after which a query begins.
 func (v *View) begin(ctx context.Context, q Query) (window change.Interval, after int64, err error) {
-	if window, err = v.history.Window(ctx); err != nil || q.After == nil {
-		return window, window.After, err
+	if window, err = v.history.Window(ctx); err != nil {
+		return window, 0, err
+	}
+	if q.After == nil {
+		if missing := v.missing(); missing != "" && window.FromMs != 0 && !window.Reset {
+			v.note("Warning: earlier history may be on %s, which could not be reached; start it, or list all admin ports in --admin.", missing)
+		}
+		return window, window.After, nil
 	}
 	after, err = v.history.Resolve(ctx, *q.After)
 	return window, after, err
@@ -180,9 +187,10 @@ func (l *listing) endJSON(window change.Interval, after int64, hints []hint) err
 		After     change.Hex      `json:"after"`
 		Through   change.Hex      `json:"through"`
 		Available change.Interval `json:"available"`
+		Unreached []uint64        `json:"unreached,omitempty"`
 		Withheld  int             `json:"withheld"`
 		Undo      []hint          `json:"undo,omitempty"`
-	}{l.ensemble.ID, change.Hex(after), change.Hex(l.through), window, l.withheld.changes, hints})
+	}{l.ensemble.ID, change.Hex(after), change.Hex(l.through), window, mapped(l.ensemble.Missing, func(m adminlookup.Missing) uint64 { return m.Server }), l.withheld.changes, hints})
 	if err != nil {
 		return err
 	}

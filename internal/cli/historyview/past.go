@@ -15,14 +15,15 @@ import (
 
 // Past reads the tree as of one zxid, with the user's paths.
 type Past struct {
-	view *View
-	at   *history.View
+	view  *View
+	at    *history.View
+	asked change.Moment
 }
 
 // At returns the tree as of m. The view needs a session.
 func (v *View) At(ctx context.Context, m change.Moment) (*Past, error) {
 	at, err := v.history.At(ctx, v.conn, m)
-	return &Past{v, at}, err
+	return &Past{v, at, m}, err
 }
 
 // Get returns a znode's data and Stat.
@@ -78,7 +79,7 @@ func (p *Past) List(ctx context.Context, path string, recursive bool) ([]Entry, 
 // explain names the user's path and the zxid if the znode did not exist.
 func (p *Past) explain(op, path string, err error) error {
 	if errors.Is(err, zk.ErrNoNode) {
-		return fmt.Errorf("%w at zxid %#x", &client.Error{Op: op, Path: path, Cause: zk.ErrNoNode}, p.at.Zxid())
+		return fmt.Errorf("%w at %s", &client.Error{Op: op, Path: path, Cause: zk.ErrNoNode}, pointText(p.at.Zxid(), p.asked))
 	}
 	return err
 }

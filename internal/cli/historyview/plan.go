@@ -3,6 +3,7 @@ package historyview
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -18,7 +19,10 @@ func (r *undoReport) writePlan(w io.Writer) error {
 	if r.undo.Session != 0 {
 		whose = " by session " + cliutil.Hex(r.undo.Session)
 	}
-	fmt.Fprintf(w, "Plan to undo the changes in %s%s after zxid %#x: %s\n", cliutil.Printable(r.undo.Path), whose, p.To, stepTotals(p.Steps))
+	fmt.Fprintf(w, "Plan to undo the changes in %s%s after %s: %s\n", cliutil.Printable(r.undo.Path), whose, pointText(p.To, r.undo.To), stepTotals(p.Steps))
+	if slices.ContainsFunc(p.Steps, func(s history.Step) bool { return s.Action == change.ActionDelete && s.Path == p.Options.Path }) {
+		fmt.Fprintf(w, "Warning: %s did not exist then, so this deletes all of it. Check --to.\n", cliutil.Printable(r.undo.Path))
+	}
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
 	writeSome(t, p.Steps, maxListed, func(s history.Step) string {
 		return fmt.Sprintf("%s\t%s\t%s", s.Action, r.printable(s.Path), r.stepText(s))

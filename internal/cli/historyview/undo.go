@@ -7,9 +7,11 @@ import (
 	"io"
 	"time"
 
+	"gopherwood/client"
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/zk"
 )
 
 // Undo is what the command undo was told.
@@ -51,6 +53,9 @@ func (v *View) Undo(ctx context.Context, u Undo) error {
 	if err != nil {
 		return err
 	}
+	if err := v.checkSelection(ctx, u, plan); err != nil {
+		return err
+	}
 	r := &undoReport{View: v, undo: u, plan: plan}
 	if !v.cfg.JSON {
 		if err := cliutil.Emit(v.cfg.Out, false, nil, r.writePlan); err != nil {
@@ -64,6 +69,26 @@ func (v *View) Undo(ctx context.Context, u Undo) error {
 		return errors.Join(err, cliutil.Emit(v.cfg.Out, true, r.json(), nil))
 	}
 	return errors.Join(err, cliutil.Emit(v.cfg.Out, false, nil, r.writeResult))
+}
+
+// checkSelection fails for a path or a session that selects nothing and is probably mistyped.
+func (v *View) checkSelection(ctx context.Context, u Undo, plan *history.Plan) error {
+	if plan.Selected > 0 || plan.Withheld > 0 || len(plan.Skipped) > 0 {
+		return nil
+	}
+	since := pointText(plan.To, u.To)
+	if u.Session != 0 {
+		return fmt.Errorf("session %s changed nothing in %q after %s; gopherwood history -R shows who did", cliutil.Hex(u.Session), u.Path, since)
+	}
+	if v.conn == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, v.cfg.Lookup.Timeout)
+	defer cancel()
+	if _, exists, err := v.conn.Exists(ctx, v.whole(u.Path)); err == nil && !exists {
+		return fmt.Errorf("%w, and has not since %s; check the path, or choose an earlier point", &client.Error{Op: "undo", Path: u.Path, Cause: zk.ErrNoNode}, since)
+	}
+	return nil
 }
 
 // undoReport is a plan and what became of it.

@@ -186,6 +186,14 @@ func (v *View) Explain(err error) error {
 
 func timeText(ms int64) string { return time.UnixMilli(ms).Format(time.DateTime) }
 
+// pointText is a zxid, with the time from which it was resolved: "14:30" may be yesterday's.
+func pointText(zxid int64, m change.Moment) string {
+	if !m.IsTime {
+		return fmt.Sprintf("zxid %#x", zxid)
+	}
+	return fmt.Sprintf("zxid %#x (%s)", zxid, m.Time.Local().Format(time.DateTime+" MST"))
+}
+
 // count is "1 znode" or "2 znodes".
 func count(n int, noun string) string {
 	if n != 1 {
