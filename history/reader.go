@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"gopherwood/history/change"
 	"gopherwood/internal/historywire"
@@ -94,8 +95,9 @@ func (r *reader) bridge(ctx context.Context, gap *GapError) error {
 
 // archiveFailed is the error for a gap that the archive could not bridge.
 func archiveFailed(gap, err error) error {
-	if _, isGap := errors.AsType[*change.GapError](err); isGap {
-		return fmt.Errorf("%w; the archive lacks it too", gap)
+	if lacking, isGap := errors.AsType[*change.GapError](err); isGap {
+		damage := strings.TrimPrefix(err.Error(), lacking.Error()) // what the source has joined to it
+		return fmt.Errorf("%w; the archive lacks it too%s", gap, strings.ReplaceAll(damage, "\n", "; "))
 	}
 	return fmt.Errorf("reading the archive: %w", err)
 }

@@ -119,6 +119,17 @@ func TestHistoryAndUndo(t *testing.T) {
 	s.expect(0, "history /app/config", `History is available since \d{4}-`, "^No changes")
 }
 
+func TestHistoryOfAnInterruptedDeleteall(t *testing.T) {
+	s := newHistoryServer(t)
+	s.do("create -p /w/a", "create /w/b")
+	before := s.zxid("/w/b")
+	s.do("delete /w/a", "deleteall /w")
+	out := s.expect(0, "history /w", "with 1 descendant", "leaves out 1 znode that other sessions")
+	to := regexp.MustCompile(`use --to (0x\w+)`).FindStringSubmatch(out)[1]
+	s.expect(0, "undo /w --apply --to "+to, "recreate 3 znodes")
+	s.expect(0, "diff /w --from "+before, "!^deleted")
+}
+
 func TestHistoryUsage(t *testing.T) {
 	s := &historyServer{t: t}
 	clitest.FakeServer(t)

@@ -58,8 +58,37 @@ type hint struct {
 	RaisesLevel bool       `json:"raisesLevel"`
 	Partial     bool       `json:"partial,omitempty"` // some deletes were withheld
 
+	Earlier *earlier `json:"earlier,omitempty"`
+
 	asked  string // the path whose deletion was listed
 	timeMs int64
+}
+
+// earlier are deletes in the same subtree shortly before, by other sessions of the same user and address. An interrupted
+// deleteall leaves those, and so do a queue's consumers.
+type earlier struct {
+	Count int        `json:"count"`
+	To    change.Hex `json:"to"`
+}
+
+// add counts the deletes of t if they are such, for a deletion by author.
+func (e *earlier) add(t change.Transaction, author change.Author) {
+	if t.Cause != change.CauseClient || t.Author.Address != author.Address || !slices.Equal(t.Author.Users, author.Users) {
+		return
+	}
+	for _, c := range t.Changes {
+		if c.Before.Kind == change.Ephemeral {
+			continue
+		}
+		if e.Count++; e.Count == 1 {
+			e.To = change.Hex(t.Zxid - 1)
+		}
+	}
+}
+
+func (e *earlier) text() string {
+	return fmt.Sprintf("That leaves out %s that other sessions from the same address deleted there shortly before. If those were\n"+
+		"interrupted runs of the same deleteall, omit --session and use --to %#x.", count(e.Count, "znode"), int64(e.To))
 }
 
 func (h hint) text() string {
@@ -91,22 +120,28 @@ func (v *View) hintFor(ctx context.Context, d history.Deletion, window change.In
 	} else if err != nil {
 		return hint{}, err
 	}
-	whole, partial, err := v.regroup(ctx, d, top, min(from, d.UndoTo))
+	others := new(earlier)
+	whole, partial, err := v.regroup(ctx, d, top, min(from, d.UndoTo), others)
 	if err != nil {
 		return hint{}, err
+	}
+	if others.Count == 0 || whole.Path != top.Path || whole.Author.Session == 0 {
+		others = nil
+	} else {
+		others.To = min(others.To, change.Hex(whole.UndoTo))
 	}
 	state := reviveState(v.history.Status(ctx))
 	u := Undo{Path: v.local(whole.Path), Session: whole.Author.Session, Plain: state == change.ReviveMigrating}
 	return hint{
-		Path: u.Path, Count: whole.Count, To: change.Hex(whole.UndoTo), Session: change.Hex(u.Session), Partial: partial,
+		Path: u.Path, Count: whole.Count, To: change.Hex(whole.UndoTo), Session: change.Hex(u.Session), Partial: partial, Earlier: others,
 		Command: v.undoCommand(u, whole.UndoTo), RaisesLevel: state == change.ReviveNeedsLevel,
 		asked: v.local(d.Path), timeMs: d.TimeMs,
 	}, nil
 }
 
 // regroup returns the largest deletion below top that includes d. It has no session if an author in it is withheld, and is
-// partial if whole deletes are.
-func (v *View) regroup(ctx context.Context, d, top history.Deletion, after int64) (whole history.Deletion, partial bool, err error) {
+// partial if whole deletes are. Deletes of other sessions go to others.
+func (v *View) regroup(ctx context.Context, d, top history.Deletion, after int64, others *earlier) (whole history.Deletion, partial bool, err error) {
 	var groups history.Deletions
 	var lastAnonymous int64
 	for page, err := range v.history.Pages(ctx, change.Filter{Path: top.Path, Scope: change.ScopeSubtree, Op: change.OpDelete}, after, top.Zxid) {
@@ -116,6 +151,7 @@ func (v *View) regroup(ctx context.Context, d, top history.Deletion, after int64
 		partial = partial || page.Withheld > 0
 		for _, t := range page.Transactions {
 			if t.Cause != d.Cause || !maybeSame(t.Author, d.Author) {
+				others.add(t, d.Author)
 				continue
 			}
 			if t.Author.Withheld {

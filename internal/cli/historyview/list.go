@@ -219,6 +219,9 @@ func (l *listing) endText(w io.Writer, q Query, window change.Interval, hints []
 	for _, h := range hints {
 		fmt.Fprintln(w, h.text())
 		l.suggest(w, h.Command)
+		if h.Earlier != nil {
+			fmt.Fprintln(w, h.Earlier.text())
+		}
 		needsLevel = needsLevel || h.RaisesLevel
 	}
 	if needsLevel {

@@ -22,7 +22,7 @@ func (v *View) remedy(err error) string {
 	case isGap && len(v.ensemble.Missing) > 0:
 		return "no admin port was found for " + v.missing() + ", which might have it; list all admin ports in --admin, or choose a later point"
 	case isGap && v.cfg.History.Archive != nil:
-		return "the archive does not have it either; choose a later point"
+		return "gopherwood cluster archive DIR --verify shows what the archive covers"
 	case isGap:
 		return "choose a later point, or use an archive (undo --archive, cluster restore --at); gopherwood history status shows what each server has"
 	case errors.Is(err, history.ErrLevelUnsupported):
