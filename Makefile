@@ -212,6 +212,10 @@ replica-compare: ## benchmark the replica library, hashicorp/raft and dragonboat
 observe-cost: ## what metrics, slow log and top talkers cost (three minutes; on a machine that does nothing else)
 	scripts/observe-cost -c
 
+.PHONY: history-cost
+history-cost: ## what recording the history costs (two minutes; on a machine that does nothing else)
+	scripts/observe-cost -H -t 3 -n 5 -l 'set:63:1 set:15:32'
+
 bench: ## Go benchmarks of every package
 	go test -run '^$$' -bench . -benchmem ./...
 
