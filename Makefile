@@ -12,7 +12,7 @@ MIGRATE_VERSIONS := 3.4.14 3.5.10 3.6.4 3.7.2 3.8.0 3.9.5
 CUTOVER_VERSION := 3.9.5
 RUN   := $(CACHE)/bin/gopherwood
 # The public packages that also compile for Windows and macOS.
-PORTABLE := ./zk ./client/... ./ark
+PORTABLE := ./zk ./client/... ./history/... ./ark
 # Many tests wait for timeouts, so more packages are tested at once than there are CPUs.
 PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 1)))
 # The race detector has nothing to find in these, and makes them ten times slower.
