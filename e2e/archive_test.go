@@ -43,6 +43,12 @@ func pointInTime(t *testing.T, book *runbook) {
 	noError(t, err)
 	leader.Kill()
 	record.advance()
+	eventually(t, "a restorable time", func() error {
+		if _, stdout, stderr := runTool(t, "cluster", "archive", archive, "--verify", "--json"); !strings.Contains(stdout, `"until"`) {
+			return errors.New(stdout + stderr)
+		}
+		return nil
+	})
 	writes, at := in.load.acknowledged(), time.Now()
 	record.advance()
 	archiver.end(syscall.SIGKILL)
