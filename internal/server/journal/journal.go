@@ -20,6 +20,8 @@ type Journal struct {
 	stopped  chan struct{}
 	close    sync.Once
 	closeErr error
+
+	finishErr error // of the goroutine, once stopped is closed
 }
 
 // ErrClosed is the error of Sync and Purge after Close.
@@ -37,7 +39,7 @@ func Open(opts Options) (*Journal, error) {
 	h.stats.MaxBytes, h.stats.MaxAge = opts.MaxBytes, opts.MaxAge
 	w.opts, w.held = &j.opts, h
 	w.ensemble = w.loadIdentity()
-	h.stored, h.ensemble, h.unswept = w.load(), w.ensemble, true
+	h.stored, h.ensemble = w.load(), w.ensemble
 	h.resumeLocked()
 	h.report(w.sizeBytes(), len(w.segments), "")
 	if !opts.Manual {
@@ -59,6 +61,7 @@ func (j *Journal) run() {
 		case request := <-j.requests:
 			request()
 		case <-j.stop:
+			j.finishErr = j.writer.close()
 			return
 		}
 	}
@@ -85,9 +88,13 @@ func (j *Journal) do(timeout time.Duration, work func() error) error {
 		case <-j.stopped:
 			return ErrClosed
 		case <-timer.C:
-			return fmt.Errorf("journal: timed out after %v waiting for the disk", timeout)
+			return timedOut(timeout)
 		}
 	}
+}
+
+func timedOut(after time.Duration) error {
+	return fmt.Errorf("journal: timed out after %v waiting for the disk", after)
 }
 
 // Position returns that of the last batch; zero if there is none.
@@ -148,7 +155,8 @@ func (j *Journal) Stats() Stats {
 	return s
 }
 
-// Close syncs and stops the journal. What it holds can still be read.
+// Close syncs and stops the journal. What it holds can still be read. If the disk hangs, Close returns an error after a
+// bounded time, and the writer ends when the disk responds.
 func (j *Journal) Close() error {
 	j.close.Do(func() {
 		j.held.mu.Lock()
@@ -156,10 +164,16 @@ func (j *Journal) Close() error {
 		j.held.releaseWaitersLocked()
 		j.held.mu.Unlock()
 		close(j.stop)
-		if !j.opts.Manual {
-			<-j.stopped
+		if j.opts.Manual {
+			j.closeErr = j.writer.close()
+			return
 		}
-		j.closeErr = j.writer.close()
+		select {
+		case <-j.stopped:
+			j.closeErr = j.finishErr
+		case <-time.After(syncTimeout):
+			j.closeErr = timedOut(syncTimeout)
+		}
 	})
 	return j.closeErr
 }

@@ -353,8 +353,8 @@ func TestHungDiskDelaysNothing(t *testing.T) {
 		if p, err := j.Read(t.Context(), 490, 0, everything); err != nil || len(p.Transactions) != 10 {
 			t.Errorf("Read: %+v, %v", p, err)
 		}
-		close(disk.release)
-		if err := j.Close(); err != nil || !errors.Is(j.Sync(), ErrClosed) {
+		defer close(disk.release)
+		if err := j.Close(); err == nil || !errors.Is(j.Sync(), ErrClosed) {
 			t.Errorf("Close: %v", err)
 		}
 	})
@@ -427,6 +427,14 @@ func TestConcurrentReaders(t *testing.T) {
 	readers.Wait()
 	if s := j.Stats(); s.Errors != 0 {
 		t.Errorf("%+v", s)
+	}
+}
+
+func TestUnusedJournalCreatesNothing(t *testing.T) {
+	f := newFixture(t, 1, Options{})
+	f.Step()
+	if f.must(f.Close()); f.mem.Steps() != 0 {
+		t.Errorf("%d changes to the disk", f.mem.Steps())
 	}
 }
 

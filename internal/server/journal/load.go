@@ -17,6 +17,7 @@ func (w *writer) load() (stored []*block) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		w.unreadable(w.opts.Dir, err)
 	}
+	w.held.unswept = !errors.Is(err, fs.ErrNotExist) // a missing directory is created only by the first write
 	var names []segmentName
 	for _, file := range files {
 		if name, ok := parseSegmentName(file); ok {
@@ -192,6 +193,9 @@ func (w *writer) loadIdentity() string {
 }
 
 func (w *writer) storeIdentity(ensemble string) error {
+	if err := w.opts.FS.MkdirAll(w.opts.Dir); err != nil {
+		return err
+	}
 	b := []byte(ensemble)
 	return vfs.WriteFile(w.opts.FS, path.Join(w.opts.Dir, identityFile), le.AppendUint32(b, checksum(b)))
 }

@@ -122,6 +122,9 @@ func (w *writer) write(b *block) (err error) {
 }
 
 func (w *writer) startSegment() (err error) {
+	if err := w.opts.FS.MkdirAll(w.opts.Dir); err != nil {
+		return err
+	}
 	name := segmentName{number: w.nextNumber}
 	w.nextNumber++
 	if w.active, err = createSegment(w.opts.FS, w.path(name), name); err != nil {
