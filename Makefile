@@ -188,7 +188,7 @@ console: e2e-deps $(CACHE)/console/stamp ## screenshot and measure the console's
 	@scripts/deps console
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CONSOLE=1 go test -count=1 -timeout 30m -v ./e2e/console | scripts/quiet-tests
 
-upgrade: ## exchange the servers of an ensemble one by one, from the released version to this one and back, ten times, while clients work
+upgrade: e2e-deps ## exchange the servers of an ensemble one by one, from the released version to this one and back, ten times, while clients work
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_ROUNDS=10 go test -count=1 -timeout 60m -v -run TestUpgrade ./e2e
 
 migrate: e2e-deps migrate-deps ## move data and clients from real ZooKeepers of six versions to Gopherwood and back (some minutes)
