@@ -12,7 +12,13 @@ import (
 // conn is a TCP connection whose Read and Write are this package's.
 type conn struct {
 	*net.TCPConn
-	raw syscall.RawConn
+	transfer
+}
+
+// transfer reads and writes a socket that is in Go's poller.
+type transfer struct {
+	raw  syscall.RawConn
+	ends net.Conn // for the addresses in errors
 
 	// Owned by the goroutine that reads, and that writes.
 	in, out half
@@ -39,14 +45,24 @@ func Wrap(c net.Conn) net.Conn {
 	if err != nil {
 		return c
 	}
-	w := &conn{TCPConn: tcp, raw: raw}
-	w.onRead, w.onWrite = w.readReady, w.writeReady
-	w.onTry = func(fd uintptr) { w.writeReady(fd) }
+	w := &conn{TCPConn: tcp}
+	w.init(raw, tcp)
 	return w
 }
 
 // Read implements net.Conn.
-func (c *conn) Read(b []byte) (int, error) {
+func (c *conn) Read(b []byte) (int, error) { return c.read(b) }
+
+// Write implements net.Conn.
+func (c *conn) Write(b []byte) (int, error) { return c.write(b) }
+
+func (c *transfer) init(raw syscall.RawConn, ends net.Conn) {
+	c.raw, c.ends = raw, ends
+	c.onRead, c.onWrite = c.readReady, c.writeReady
+	c.onTry = func(fd uintptr) { c.writeReady(fd) }
+}
+
+func (c *transfer) read(b []byte) (int, error) {
 	if len(b) == 0 {
 		return 0, nil
 	}
@@ -65,8 +81,7 @@ func (c *conn) Read(b []byte) (int, error) {
 	return n, nil
 }
 
-// Write implements net.Conn.
-func (c *conn) Write(b []byte) (int, error) {
+func (c *transfer) write(b []byte) (int, error) {
 	c.out = half{b: b}
 	err := c.raw.Write(c.onWrite)
 	n, failed := c.out.n, c.out.err
@@ -93,12 +108,12 @@ func TryWrite(c net.Conn, b []byte) int {
 }
 
 // readReady is called with the descriptor: first at once, then whenever there may be something.
-func (c *conn) readReady(fd uintptr) bool {
+func (c *transfer) readReady(fd uintptr) bool {
 	c.in.n, c.in.err = Read(fd, c.in.b)
 	return c.in.err != syscall.EAGAIN
 }
 
-func (c *conn) writeReady(fd uintptr) bool {
+func (c *transfer) writeReady(fd uintptr) bool {
 	o := &c.out
 	for o.n < len(o.b) {
 		n, err := Write(fd, o.b[o.n:])
@@ -114,6 +129,6 @@ func (c *conn) writeReady(fd uintptr) bool {
 }
 
 // explain makes the error that net would have made.
-func (c *conn) explain(op string, err error) error {
-	return &net.OpError{Op: op, Net: c.LocalAddr().Network(), Source: c.LocalAddr(), Addr: c.RemoteAddr(), Err: os.NewSyscallError(op, err)}
+func (c *transfer) explain(op string, err error) error {
+	return &net.OpError{Op: op, Net: "tcp", Source: c.ends.LocalAddr(), Addr: c.ends.RemoteAddr(), Err: os.NewSyscallError(op, err)}
 }

@@ -7,5 +7,7 @@
 //
 // In exchange the scheduler can't take the processor away during a call. A call is therefore never longer than copying maxCall bytes.
 //
+// WrapListener extends this to accepting and closing connections.
+//
 // On other Unixes the calls are package syscall's. On Windows there is no Read or Write, and Wrap changes nothing.
 package sock

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/sock"
 	"gopherwood/internal/zoocfg"
 )
 
@@ -28,9 +29,9 @@ func (s *settings) listenClients(flag, key, host string, port int) (net.Listener
 		}
 	}
 	if s.file.KeepAlive {
-		l = keptAlive{l}
+		return keptAlive{l}, nil
 	}
-	return l, nil
+	return sock.WrapListener(l)
 }
 
 // setBacklog bounds the connections that wait to be accepted: listening a second time changes nothing else.
