@@ -19,10 +19,16 @@ import (
 	"gopherwood/zk"
 )
 
-// TestMain is the echo server when Floor's test starts this program again.
+// TestMain is the echo server or the minimal server when a test starts this program again.
 func TestMain(m *testing.M) {
 	if os.Getenv("BENCH_TEST_ECHO") != "" {
 		if err := ServeEcho(os.Stdin, os.Stdout, strings.Join(os.Args[1:], "")); err != nil {
+			os.Exit(1)
+		}
+		return
+	}
+	if os.Getenv("BENCH_TEST_MINIMAL") != "" {
+		if err := ServeMinimal(os.Stdin, os.Stdout); err != nil {
 			os.Exit(1)
 		}
 		return
@@ -75,7 +81,7 @@ func TestLoads(t *testing.T) {
 			s, addr := fake(t)
 			before := s.Nodes()
 			cfg := Config{Op: op, Servers: []string{addr}, Connections: 3, Keys: 20, SizeBytes: 50, ReadRatio: 0.5, Warmup: 10 * time.Millisecond, Pids: []int{os.Getpid()}}
-			if op != OpWatch && op != OpConnect {
+			if op.pipelines() {
 				cfg.Depth = 4
 			}
 			r := measured(t, cfg)
@@ -100,7 +106,7 @@ func TestLoads(t *testing.T) {
 			}
 			want := map[Op][]zk.OpCode{
 				OpCreate: {zk.OpCreate}, OpSet: {zk.OpSetData}, OpGet: {zk.OpGetData}, OpMixed: {zk.OpSetData, zk.OpGetData},
-				OpWatch: {zk.OpSetData, zk.OpGetData}, OpConnect: {zk.OpCloseSession},
+				OpWatch: {zk.OpSetData, zk.OpGetData}, OpNotify: {zk.OpSetData, zk.OpAddWatch}, OpConnect: {zk.OpCloseSession},
 			}[op]
 			for _, code := range want {
 				if seen[code] == 0 {
@@ -350,6 +356,44 @@ func TestFloor(t *testing.T) {
 	}
 	if err := ServeEcho(strings.NewReader(""), io.Discard, "/none/such"); err == nil {
 		t.Error("an echo server that can't append")
+	}
+}
+
+func TestMinimalServer(t *testing.T) {
+	t.Setenv("BENCH_TEST_MINIMAL", "1")
+	server, err := startChild([]string{os.Args[0]})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer server.stop()
+	for _, op := range []Op{OpWatch, OpNotify, OpConnect} {
+		r := measured(t, Config{Op: op, Servers: []string{server.addr}, Connections: 3, SizeBytes: 1000})
+		if r.Operations() == 0 || r.Failed() != 0 || r.Leftover != "" {
+			t.Errorf("%s: %+v", op, r)
+		}
+	}
+}
+
+func TestRunWithFloor(t *testing.T) {
+	t.Setenv("BENCH_TEST_MINIMAL", "1")
+	_, addr := fake(t)
+	cfg := Config{Op: OpNotify, Servers: []string{addr}, Connections: 2, Duration: time.Millisecond, FloorCommand: []string{os.Args[0]}}
+	r, err := Run(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if f := r.Floor; f == nil || f.Servers[0] == addr || len(f.Processes) != 1 || f.Processes[0].Pid == os.Getpid() {
+		t.Fatalf("floor %+v", f)
+	}
+	r.Kinds[slotMain].Operations, r.Processes = 100, []Process{{CPU: 3 * time.Second}}
+	r.Floor.Kinds[slotMain].Operations, r.Floor.Processes[0].CPU = 50, time.Second
+	var b strings.Builder
+	if err := r.WriteText(&b); err != nil || !strings.Contains(b.String(), "1.50× its CPU time") {
+		t.Errorf("%v\n%s", err, b.String())
+	}
+	cfg.Op = OpSet
+	if _, err := Run(t.Context(), cfg); err == nil {
+		t.Error("a floor for sets")
 	}
 }
 

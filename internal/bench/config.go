@@ -17,18 +17,25 @@ const (
 	OpGet     Op = "get"     // random keys
 	OpMixed   Op = "mixed"   // get and set of random keys, by ReadRatio
 	OpWatch   Op = "watch"   // one set is told to all connections, which read again and watch again
+	OpNotify  Op = "notify"  // one set is told to all connections, whose watches are persistent
 	OpConnect Op = "connect" // open and close a session, with its connection
 )
 
 // Ops is all kinds of load.
-var Ops = []Op{OpCreate, OpSet, OpGet, OpMixed, OpWatch, OpConnect}
+var Ops = []Op{OpCreate, OpSet, OpGet, OpMixed, OpWatch, OpNotify, OpConnect}
+
+// fansOut reports whether one connection sets a node that all others watch.
+func (op Op) fansOut() bool { return op == OpWatch || op == OpNotify }
+
+// pipelines reports whether a connection can have several requests in flight.
+func (op Op) pipelines() bool { return !op.fansOut() && op != OpConnect }
 
 // Config says what load to run. Zero fields that have a default get it.
 type Config struct {
 	Op          Op
 	Servers     []string      // "host:port"; connections are dealt to them in turn
-	Connections int           // default 64. With OpWatch one more sets
-	Depth       int           // requests in flight per connection, default 1; not with OpWatch and OpConnect
+	Connections int           // default 64. With OpWatch and OpNotify one more sets
+	Depth       int           // requests in flight per connection, default 1; not with OpWatch, OpNotify and OpConnect
 	SizeBytes   int           // of a node's data; negative is 0
 	Keys        int           // nodes to set and get, default 1000
 	ReadRatio   float64       // share of gets in OpMixed, 0 to 1
@@ -37,6 +44,10 @@ type Config struct {
 	Pids        []int         // the servers' processes, for CPU per operation
 	Root        string        // parent of everything made, a valid path; default "/"
 	Progress    func(Progress)
+
+	// FloorCommand starts a program that calls ServeMinimal. If it is set, the load is repeated on that server, for
+	// Result.Floor. Only with OpWatch, OpNotify and OpConnect.
+	FloorCommand []string
 }
 
 // Progress is how a run is getting on, given once a second.
@@ -91,8 +102,11 @@ func (c *Config) Validate() error {
 	if c.Duration < 0 || c.Warmup < 0 {
 		return fmt.Errorf("bench: a negative duration")
 	}
-	if c.Depth > 1 && (c.Op == OpWatch || c.Op == OpConnect) {
+	if c.Depth > 1 && !c.Op.pipelines() {
 		return fmt.Errorf("bench: %s has no depth", c.Op)
+	}
+	if len(c.FloorCommand) > 0 && c.Op.pipelines() {
+		return fmt.Errorf("bench: %s has no floor; use watch, notify or connect", c.Op)
 	}
 	return nil
 }

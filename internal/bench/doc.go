@@ -12,5 +12,7 @@
 // the processes in Config.Pids.
 //
 // Run and Floor own all goroutines that they start. Floor measures what no server could be faster than: a round trip to a
-// process that does nothing and an append that is on the disk. This package prints nothing while it runs; Config.Progress is told.
+// process that does nothing and an append that is on the disk.
+// Config.FloorCommand does the same for CPU time, with a server that only exchanges the messages.
+// This package prints nothing while it runs; Config.Progress is told.
 package bench

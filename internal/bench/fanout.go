@@ -14,7 +14,7 @@ import (
 )
 
 // A round of OpWatch: the last worker sets the node; every other worker gets the event, reads the node with a new watch, and reports. When
-// all have, the next round begins.
+// all have, the next round begins. With OpNotify the watches are persistent, and a worker reports the event itself.
 type round struct {
 	sentAt  atomic.Int64 // ns since epoch
 	waiting atomic.Int64 // watchers that have not reported
@@ -34,10 +34,16 @@ func (r *run) fanOut(ctx context.Context, st *steer) error {
 	path := r.key() + fmt.Sprintf("%0*d", nameDigits, 0)
 	o := &round{all: make(chan struct{}, 1)}
 	o.waiting.Store(int64(len(watchers)))
+	watch := (*worker).watchOnce
+	if r.cfg.Op == OpNotify {
+		watch = (*worker).watchAlways
+	}
 	var wg sync.WaitGroup
 	for _, w := range watchers {
 		wg.Go(func() {
-			if err := w.watch(ctx, path, o, st); err != nil {
+			unbind := context.AfterFunc(ctx, func() { w.c.abort() })
+			defer unbind()
+			if err := watch(w, path, o, st); err != nil {
 				cancel(err)
 			}
 		})
@@ -81,30 +87,43 @@ func (w *worker) rounds(ctx context.Context, path string, data []byte, o *round,
 	}
 }
 
-// watch reads the node with a watch, and again at every event.
-func (w *worker) watch(ctx context.Context, path string, o *round, st *steer) error {
-	unbind := context.AfterFunc(ctx, func() { w.c.abort() })
-	defer unbind()
+// watchOnce reads the node with a watch, and again at every event.
+func (w *worker) watchOnce(path string, o *round, st *steer) error {
+	get := template(zk.OpGetData, &wire.GetDataRequest{Path: path, Watch: true})
+	return w.watch(get, func() { w.c.frame(get) }, o, st)
+}
+
+// watchAlways adds a persistent watch, and sends only pings from then on.
+func (w *worker) watchAlways(path string, o *round, st *steer) error {
+	add := template(zk.OpAddWatch, &wire.AddWatchRequest{Path: path, Mode: zk.AddWatchPersistent})
+	header := (&wire.RequestHeader{Xid: zk.XidPing, Type: zk.OpPing}).Append(nil)
+	ping := append(wire.AppendInt32(nil, int32(len(header))), header...)
+	pinged := o.sentAt.Load()
+	return w.watch(add, func() {
+		if now := o.sentAt.Load(); now-pinged > int64(pingInterval) { // events do not keep a session alive
+			w.c.out, pinged = append(w.c.out, ping...), now
+		}
+		o.report()
+	}, o, st)
+}
+
+// watch sends the request that sets the watch. It measures every event and calls fired, and reports every reply.
+func (w *worker) watch(request []byte, fired func(), o *round, st *steer) error {
 	// No deadline of its own: the round's set has one, and the end of the run sets another from outside.
 	w.c.deadline = time.Time{}
 	if err := w.c.nc.SetReadDeadline(time.Time{}); err != nil {
 		return err
 	}
-	get := template(zk.OpGetData, &wire.GetDataRequest{Path: path, Watch: true})
-	fired := true
-	w.c.events = func(*wire.WatcherEvent) { fired = true }
+	w.c.events = func(*wire.WatcherEvent) {
+		w.burst = append(w.burst[:0], sample{slot: slotMain, ns: st.now() - o.sentAt.Load()})
+		w.rec.add(w.burst)
+		fired()
+	}
 	defer func() { w.c.events = nil }()
-	for first := true; ; first = false {
-		if fired {
-			if !first {
-				w.burst = append(w.burst[:0], sample{slot: slotMain, ns: st.now() - o.sentAt.Load()})
-				w.rec.add(w.burst)
-			}
-			fired = false
-			w.c.frame(get)
-			if err := w.c.flush(w.c.end()); err != nil {
-				return err
-			}
+	w.c.frame(request)
+	for {
+		if err := w.c.flush(w.c.end()); err != nil {
+			return err
 		}
 		if err := w.c.read(); err != nil {
 			if st.stop.Load() && errors.Is(err, os.ErrDeadlineExceeded) {
@@ -121,7 +140,7 @@ func (w *worker) watch(ctx context.Context, path string, o *round, st *steer) er
 				break
 			}
 			if code != zk.OK {
-				return fmt.Errorf("bench: get with a watch: %w", code)
+				return fmt.Errorf("bench: set a watch: %w", code)
 			}
 			o.report()
 		}

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -9,7 +8,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -136,38 +134,22 @@ func (p *probe) run(ctx context.Context, d time.Duration) error {
 
 // echo is the other process and a connection to it.
 type echo struct {
-	cmd   *exec.Cmd
-	stdin io.Closer
-	nc    net.Conn
-	buf   []byte
+	server *child
+	nc     net.Conn
+	buf    []byte
 }
 
 func startEcho(ctx context.Context, command []string) (*echo, error) {
-	if len(command) == 0 {
-		return nil, errors.New("bench: no command for the echo server")
-	}
-	e := &echo{cmd: exec.Command(command[0], command[1:]...), buf: make([]byte, echoBytes)}
-	stdin, err := e.cmd.StdinPipe()
+	server, err := startChild(command)
 	if err != nil {
-		return nil, err
-	}
-	e.stdin = stdin
-	stdout, err := e.cmd.StdoutPipe()
-	if err != nil {
-		return nil, err
-	}
-	if err := e.cmd.Start(); err != nil {
 		return nil, fmt.Errorf("bench: echo server: %w", err)
 	}
-	addr, err := bufio.NewReader(stdout).ReadString('\n')
-	if err == nil {
-		e.nc, err = new(net.Dialer).DialContext(ctx, "tcp", strings.TrimSpace(addr))
-	}
+	nc, err := new(net.Dialer).DialContext(ctx, "tcp", server.addr)
 	if err != nil {
-		e.stop()
+		server.stop()
 		return nil, fmt.Errorf("bench: echo server: %w", err)
 	}
-	return e, nil
+	return &echo{server: server, nc: nc, buf: make([]byte, echoBytes)}, nil
 }
 
 func (e *echo) roundTrip() error {
@@ -179,11 +161,8 @@ func (e *echo) roundTrip() error {
 }
 
 func (e *echo) stop() {
-	if e.nc != nil {
-		_ = e.nc.Close()
-	}
-	_ = e.stdin.Close() // ServeEcho ends with it
-	_ = e.cmd.Wait()
+	_ = e.nc.Close()
+	e.server.stop()
 }
 
 // ServeEcho is the echo server's main: it prints its address to out and sends back what it gets, to one client at a time, until in ends. With a dir it first

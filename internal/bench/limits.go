@@ -14,6 +14,8 @@ const (
 	// minBufferBytes and maxBufferBytes bound a connection's first read buffer; it grows to the longest reply.
 	minBufferBytes = 1 << 10
 	maxBufferBytes = 64 << 10
+	// minimalBufferBytes is the minimal server's first read buffer for a connection.
+	minimalBufferBytes = 128
 	// replyOverheadBytes is about what a reply takes beside the data in it.
 	replyOverheadBytes = 128
 	// maxReplyBytes bounds one reply.
@@ -27,6 +29,8 @@ const (
 
 	// sessionTimeout is what sessions ask for.
 	sessionTimeout = 30 * time.Second
+	// pingInterval is how often a connection pings that has nothing else to send.
+	pingInterval = sessionTimeout / 3
 	// answerTimeout is how long a server may be silent before the connection is given up.
 	answerTimeout = 20 * time.Second
 	// deadlineStep is how often the connection's deadline is moved; it costs more than the clock.

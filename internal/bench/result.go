@@ -23,12 +23,13 @@ type Result struct {
 	Keys        int
 	ReadRatio   float64
 	Duration    time.Duration // that was measured
-	Kinds       []Kind        // more than one for OpMixed and OpWatch
+	Kinds       []Kind        // more than one for OpMixed, OpWatch and OpNotify
 	Errors      map[zk.Code]uint64
 	Processes   []Process
 	BenchCPU    time.Duration // that this program used itself meanwhile
 	Interrupted bool          // the run was cut short
 	Leftover    string        // why nodes could not be removed, or ""
+	Floor       *Result       // the same load on the minimal server, or nil
 }
 
 // Kind is what was measured of one kind of request.
@@ -63,9 +64,9 @@ func latencyOf(h *hdrhistogram.Histogram) Latency {
 	}
 }
 
-// Operations is the successful operations; with OpWatch the events, not the sets that cause them.
+// Operations is the successful operations; in a fan-out the events, not the sets that cause them.
 func (r *Result) Operations() (n uint64) {
-	if r.Op == OpWatch {
+	if r.Op.fansOut() {
 		return r.Kinds[slotMain].Operations
 	}
 	for _, k := range r.Kinds {
@@ -101,6 +102,17 @@ func (r *Result) ServerCPU() (sum time.Duration) {
 	return sum
 }
 
+// TimesFloor is the servers' CPU time per operation in terms of the minimal server's; 0 if either is unknown.
+func (r *Result) TimesFloor() float64 {
+	if r.Floor == nil {
+		return 0
+	}
+	if floor := r.Floor.perOp(r.Floor.ServerCPU()); floor > 0 {
+		return r.perOp(r.ServerCPU()) / floor
+	}
+	return 0
+}
+
 // WriteText prints the result for people.
 func (r *Result) WriteText(w io.Writer) error {
 	var b strings.Builder
@@ -126,6 +138,13 @@ func (r *Result) WriteText(w io.Writer) error {
 		fmt.Fprintf(&b, "  servers     %.1f µs CPU/op together\n", r.perOp(r.ServerCPU()))
 	}
 	fmt.Fprintf(&b, "  this load   %.1f µs CPU/op\n", r.perOp(r.BenchCPU))
+	if f := r.Floor; f != nil {
+		fmt.Fprintf(&b, "  floor       %.1f µs CPU/op   %s op/s   %s", f.perOp(f.ServerCPU()), grouped(uint64(f.PerSecond())), f.failures())
+		if times := r.TimesFloor(); times > 0 {
+			fmt.Fprintf(&b, "   the servers take %.2f× its CPU time", times)
+		}
+		b.WriteByte('\n')
+	}
 	if r.Interrupted {
 		b.WriteString("  interrupted: the results cover the time until then\n")
 	}
@@ -142,7 +161,7 @@ func (r *Result) shape() string {
 	switch r.Op {
 	case OpConnect:
 		return s
-	case OpWatch:
+	case OpWatch, OpNotify:
 		return fmt.Sprintf("%s watch one node, %d B", s, r.SizeBytes)
 	}
 	s += fmt.Sprintf(" × depth %d, %d B", r.Depth, r.SizeBytes)
@@ -218,9 +237,12 @@ func (r *Result) MarshalJSON() ([]byte, error) {
 		ServerCPUSeconds  float64           `json:"serverCpuSeconds,omitempty"`
 		Interrupted       bool              `json:"interrupted"`
 		Leftover          string            `json:"leftover,omitempty"`
+		Floor             *Result           `json:"floor,omitempty"`
+		TimesFloor        float64           `json:"timesFloor,omitempty"`
 	}{
 		r.Op, r.Servers, r.Connections, r.Depth, r.SizeBytes, r.Keys, r.ReadRatio, r.Duration.Seconds(), r.Operations(), r.PerSecond(),
 		r.Failed(), errs, nil, nil, r.perOp(r.ServerCPU()), r.perOp(r.BenchCPU), r.ServerCPU().Seconds(), r.Interrupted, r.Leftover,
+		r.Floor, r.TimesFloor(),
 	}
 	for _, k := range r.Kinds {
 		out.Kinds = append(out.Kinds, jsonKind{k.Name, k.Operations, jsonLatencyOf(k.Latency)})

@@ -15,7 +15,7 @@ import (
 type run struct {
 	cfg     Config
 	rec     *recorders
-	workers []*worker // with OpWatch the last one sets
+	workers []*worker // in a fan-out the last one sets
 	dir     string    // parent of all that the run makes
 	data    []byte
 	made    []int // nodes made by each worker's creates
@@ -33,7 +33,25 @@ func Run(ctx context.Context, cfg Config) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	return r.do(ctx)
+	res, err := r.do(ctx)
+	if err != nil || res.Interrupted || len(cfg.FloorCommand) == 0 {
+		return res, err
+	}
+	if res.Floor, err = runFloor(ctx, cfg); err != nil && ctx.Err() == nil {
+		return nil, fmt.Errorf("bench: minimal server: %w", err)
+	}
+	return res, nil
+}
+
+// runFloor carries out a load on the minimal server.
+func runFloor(ctx context.Context, cfg Config) (*Result, error) {
+	server, err := startChild(cfg.FloorCommand)
+	if err != nil {
+		return nil, err
+	}
+	defer server.stop()
+	cfg.Servers, cfg.Pids, cfg.FloorCommand = []string{server.addr}, []int{server.cmd.Process.Pid}, nil
+	return Run(ctx, cfg)
 }
 
 func newRun(cfg Config) (*run, error) {
@@ -46,7 +64,7 @@ func newRun(cfg Config) (*run, error) {
 	}
 	r.dir = zk.Join(cfg.Root, fmt.Sprintf("gopherwood-bench-%08x", rand.Uint32()))
 	n := cfg.Connections
-	if cfg.Op == OpWatch {
+	if cfg.Op.fansOut() {
 		n++
 	}
 	for i := range n {
@@ -137,7 +155,7 @@ func (r *run) prepare(ctx context.Context) error {
 	switch r.cfg.Op {
 	case OpCreate:
 		return r.each(func(w *worker) error { return r.create(w, r.own(w)) })
-	case OpWatch:
+	case OpWatch, OpNotify:
 		return r.create(r.workers[0], r.key()+fmt.Sprintf("%0*d", nameDigits, 0))
 	}
 	return r.forAll(ctx, r.cfg.Keys, func() numbered { return createOf(r.key(), r.data) })
@@ -253,7 +271,7 @@ func (r *run) measure(ctx context.Context) (*Result, error) {
 // load runs until st says stop.
 func (r *run) load(ctx context.Context, st *steer) error {
 	switch r.cfg.Op {
-	case OpWatch:
+	case OpWatch, OpNotify:
 		return r.fanOut(ctx, st)
 	case OpConnect:
 		var wg sync.WaitGroup
@@ -303,7 +321,7 @@ func (r *run) result(d time.Duration, m *meter) *Result {
 	switch c.Op {
 	case OpMixed:
 		names = []string{"get", "set"}
-	case OpWatch:
+	case OpWatch, OpNotify:
 		names = []string{"event", "set"}
 	}
 	for slot, name := range names {
@@ -329,7 +347,7 @@ func (r *run) cleanUp(ctx context.Context) error {
 			}
 			return err
 		})
-	case OpWatch:
+	case OpWatch, OpNotify:
 		err = r.forAll(ctx, 1, func() numbered { return deleteOf(r.key()) })
 	default:
 		err = r.forAll(ctx, r.cfg.Keys, func() numbered { return deleteOf(r.key()) })

@@ -28,6 +28,7 @@ type benchFlags struct {
 	warmup      time.Duration
 	pids        []int
 	procs       int
+	floor       bool
 	json        bool
 }
 
@@ -35,7 +36,7 @@ type benchFlags struct {
 func NewCommand() *cobra.Command {
 	var f benchFlags
 	cmd := &cobra.Command{
-		Use:   "bench create|set|get|mixed|watch|connect",
+		Use:   "bench create|set|get|mixed|watch|notify|connect",
 		Short: "Benchmark a ZooKeeper-compatible service",
 		Long: `Benchmark a ZooKeeper-compatible service: throughput, latency, and the servers' CPU time per operation
 (--pid).
@@ -44,11 +45,15 @@ func NewCommand() *cobra.Command {
   set, get   write or read random ones of --keys znodes
   mixed      get and set, by --read-ratio
   watch      one set notifies all connections, which read and watch again
+  notify     the same with persistent watches, and without reading
   connect    open and close a session
 
 The load is closed-loop: each connection keeps --depth requests in flight. Connections are assigned to the
 servers round-robin. The znodes are deleted at the end, also after Ctrl-C. By default the load generator
 uses one CPU, which leaves the others to servers on the same machine.
+
+--floor repeats watch, notify or connect on a minimal local server that only exchanges the same messages,
+and compares the CPU times.
 
 Exit codes: 0 success, 1 some operations failed, 2 usage error, 8 cannot connect.`,
 		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
@@ -74,8 +79,9 @@ Exit codes: 0 success, 1 some operations failed, 2 usage error, 8 cannot connect
 	cliutil.AtLeast(fs, "pid", 1)
 	cliutil.AtLeast(fs, "procs", 0)
 	cliutil.Range(fs, "read-ratio", 0, 1)
+	fs.BoolVar(&f.floor, "floor", false, "repeat the load on a minimal server, for comparison")
 	fs.BoolVar(&f.json, "json", false, "print JSON")
-	cmd.AddCommand(newFloorCmd(), newEchoCmd())
+	cmd.AddCommand(newFloorCmd(), newEchoCmd(), newMinimalCmd())
 	return cmd
 }
 
@@ -96,6 +102,13 @@ func (f *benchFlags) run(cmd *cobra.Command, op bench.Op) error {
 	cfg := bench.Config{
 		Op: op, Servers: servers, Root: root, Connections: f.connections, Depth: f.depth, SizeBytes: f.sizeBytes, Keys: f.keys,
 		ReadRatio: f.readRatio, Duration: f.duration, Warmup: f.warmup, Pids: f.pids,
+	}
+	if f.floor {
+		self, err := os.Executable()
+		if err != nil {
+			return err
+		}
+		cfg.FloorCommand = []string{self, "bench", "minimal"}
 	}
 	if err := cfg.Validate(); err != nil {
 		return cliutil.UsageError{Err: err}
@@ -222,6 +235,20 @@ func newEchoCmd() *cobra.Command {
 		Args:   cliutil.UsageArgs(cobra.MaximumNArgs(1)),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return bench.ServeEcho(cmd.InOrStdin(), cmd.OutOrStdout(), strings.Join(args, ""))
+		},
+	}
+}
+
+// newMinimalCmd is the server that --floor starts.
+func newMinimalCmd() *cobra.Command {
+	return &cobra.Command{
+		Use:    "minimal",
+		Short:  "Acknowledge requests and send watch events, until standard input ends",
+		Hidden: true,
+		Args:   cliutil.UsageArgs(cobra.NoArgs),
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			runtime.GOMAXPROCS(1) // a second thread would only add wakeups
+			return bench.ServeMinimal(cmd.InOrStdin(), cmd.OutOrStdout())
 		},
 	}
 }
