@@ -54,7 +54,7 @@ func (s *Server) Restore(r io.Reader) error {
 func (s *Server) restore(r io.Reader) (clients int, err error) {
 	s.treeMu.Lock()
 	defer s.treeMu.Unlock()
-	err = s.tree.Restore(r)
+	err = s.loadTree(r)
 	if s.lastZxid() > 0 {
 		clients = s.killAll("this server was lagging and installed a snapshot")
 	}

@@ -89,9 +89,19 @@ func TestIndexBuild(t *testing.T) {
 		entries := make([]uint64, n)
 		for i := range entries {
 			entries[i] = rng.Uint64()<<32 | uint64(i+1)
+			if i%50 == 0 { // one segment overflows, and is split while later groups are still empty
+				entries[i] &^= 0xff << 56
+			}
 		}
-		x := newIndex()
-		if _, _, ok := x.build(entries, func(a, b uint32) bool { return false }); !ok || x.used != n {
+		var x index
+		build := func(isTwin func(a, b uint32) bool) uint32 {
+			b := newIndexBuilder(uint64(n))
+			for _, e := range entries {
+				b.add(uint32(e>>32), uint32(e))
+			}
+			return b.build(&x, isTwin)
+		}
+		if twin := build(func(a, b uint32) bool { return false }); twin != 0 || x.used != n {
 			t.Fatalf("%d of %d entries", x.used, n)
 		}
 		for _, e := range entries {
@@ -102,10 +112,8 @@ func TestIndexBuild(t *testing.T) {
 		if n < 2 {
 			continue
 		}
-		x = newIndex()
 		entries[n-1] = entries[0]&^0xffffffff | uint64(n)
-		a, b, ok := x.build(entries, func(a, b uint32) bool { return a+b == uint32(n)+1 && min(a, b) == 1 })
-		if ok || a+b != uint32(n)+1 {
+		if twin := build(func(a, b uint32) bool { return a == 1 && b == uint32(n) }); twin != uint32(n) {
 			t.Fatalf("the twins of %d entries were not seen", n)
 		}
 	}

@@ -51,8 +51,6 @@ const (
 	maxReclaim = 32
 	// maxQuotaNotes bounds the exceeded limits that a Result names.
 	maxQuotaNotes = 8
-	// maxExpected bounds the room that is made at once for the nodes that a snapshot announces.
-	maxExpected = 1 << 20
 	// maxScratch bounds the elements of a scratch slice that are kept from one command to the next.
 	maxScratch = 1 << 14
 	// maxRecordedBytes bounds what a Recorder holds between two Takes. Beyond it the records are lost.

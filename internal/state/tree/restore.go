@@ -54,12 +54,13 @@ func (e *CorruptError) Error() string {
 
 // Restore replaces the tree by the snapshot in r, which it reads to its end. The old state is given up first, so that the two
 // are never in memory together; after an error, a *CorruptError or what r said, the tree is as new. Nobody may read
-// meanwhile. Views taken before stay good.
+// meanwhile. Views taken before stay good. r may be a Prefaulter.
 func (t *Tree) Restore(r io.Reader) error { return t.restore(&loader{in: input{r: r}}) }
 
 func (t *Tree) restore(d *loader) error {
 	t.clear()
 	d.t, d.in.buf = t, make([]byte, 0, inputSize)
+	d.prefaulter, _ = d.in.r.(Prefaulter)
 	if err := d.load(); err != nil {
 		t.reset()
 		return err
@@ -77,8 +78,11 @@ type loader struct {
 	stack []level // nodes whose children are being read
 	large []byte  // scratch for a blob that is not in the buffer at once
 
-	entries   []uint64 // of the index, filled in at the end
+	entries   indexBuilder
 	unordered []uint32 // nodes whose children are not in the order that page.go needs, as after an import
+
+	prefaulter Prefaulter // nil: none
+	blobBytes  int64      // of the tree at the last step of prefault.go
 
 	anyDigest bool // for tests
 }
@@ -119,7 +123,7 @@ func (d *loader) load() error {
 	if d.nodes != 0 {
 		return d.in.corrupt("%d nodes missing", d.nodes)
 	}
-	if id, _, ok := d.t.index.build(d.entries, d.isTwin); !ok {
+	if id := d.entries.build(&d.t.index, d.isTwin); id != 0 {
 		return d.in.corrupt("duplicate node %q", d.t.appendPath(nil, id))
 	}
 	for _, id := range d.unordered {
@@ -147,7 +151,7 @@ func (d *loader) header() (sessions uint64, err error) {
 	if d.t.zxid < 0 || sessions > MaxSessions || d.nodes == 0 || d.nodes > math.MaxInt32 {
 		return 0, d.in.corrupt("counts out of range")
 	}
-	d.entries = make([]uint64, 0, min(d.nodes, maxExpected))
+	d.entries = newIndexBuilder(d.nodes - 1)
 	if version >= snapshotStaged {
 		err = d.staged(version)
 	}
@@ -269,6 +273,9 @@ func (d *loader) session() error {
 func (d *loader) node(parent *level) error {
 	if d.nodes == 0 {
 		return d.in.corrupt("more nodes than announced")
+	}
+	if d.isStep() {
+		d.allocateAhead()
 	}
 	d.nodes--
 	t := d.t
@@ -452,7 +459,7 @@ func (d *loader) enter(parent *level, id uint32, r *record, name []byte) error {
 	if len(name) == 0 || bytes.IndexByte(name, '/') >= 0 || len(d.path) > MaxPathBytes || len(d.stack) > MaxDepth {
 		return d.in.corrupt("bad name %q", name)
 	}
-	d.entries = append(d.entries, uint64(t.hash.tag(alias(d.path)))<<32|uint64(id))
+	d.entries.add(t.hash.tag(alias(d.path)), id)
 	r.parent, r.prev = parent.id, parent.last
 	if parent.last != 0 {
 		last := t.nodes.edit(parent.last)
