@@ -29,7 +29,7 @@ func dryRun(args ...string) (path string, err error) {
 
 func TestUnknownSubcommands(t *testing.T) {
 	walk(newRootCmd(), func(cmd *cobra.Command) {
-		if !cmd.HasSubCommands() || cmd.Name() == "bench" { // its argument is a workload
+		if !cmd.HasSubCommands() || cmd.Name() == "bench" || cmd.Name() == "history" { // they take a workload, and a path
 			return
 		}
 		for _, tail := range []string{"nosuch", "nosuch --help", "nosuch --flag 1"} {
