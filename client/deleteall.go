@@ -70,7 +70,8 @@ type deletion struct {
 }
 
 func (d *deleter) pass(ctx context.Context, root string) error {
-	err := d.c.Walk(ctx, root, WalkOptions{}, func(e Entry) error { return d.add(ctx, &e) })
+	w := walker{c: d.c, pageBytes: deletePageBytes, visit: func(e Entry) error { return d.add(ctx, &e) }}
+	err := w.walk(ctx, root)
 	if err == nil {
 		err = d.send(ctx, 0)
 	}

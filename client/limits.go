@@ -77,6 +77,8 @@ const (
 	deleteBatchBytes = 64 << 10
 	deleteOpBytes    = 17
 	deletesInFlight  = 4
+	// deletePageBytes replaces pageBytes in DeleteAll, where each page waits for the transactions in flight.
+	deletePageBytes = 512 << 10
 	// maxDeletePasses is how often DeleteAll goes through a subtree to which others add nodes.
 	maxDeletePasses = 5
 )

@@ -37,7 +37,7 @@ type WalkOptions struct {
 // Walk reads in pages, like AllChildren. It is no snapshot: nodes that exist throughout are visited exactly once, others
 // may or may not be. It fails if root does not exist or may not be read.
 func (c *Client) Walk(ctx context.Context, root string, o WalkOptions, visit func(Entry) error) error {
-	w := walker{c: c, options: o, visit: visit}
+	w := walker{c: c, options: o, visit: visit, pageBytes: pageBytes}
 	return w.walk(ctx, root)
 }
 
@@ -70,6 +70,8 @@ type walker struct {
 	visit   func(Entry) error
 	todo    []*directory // a stack of those that have pages to read
 	found   int64
+
+	pageBytes int // of all pages that are read at a time
 }
 
 // directory is a node whose subtree is being walked.
@@ -103,7 +105,7 @@ func (w *walker) walk(ctx context.Context, root string) error {
 // read reads the next page of each directory, concurrently.
 func (w *walker) read(ctx context.Context, batch []*directory) ([]page, []error) {
 	pages, errs := make([]page, len(batch)), make([]error, len(batch))
-	size := max(pageBytes/len(batch), minPageBytes)
+	size := max(w.pageBytes/len(batch), minPageBytes)
 	if len(w.todo) > crowdedWalk {
 		size = crowdedPageBytes
 	}
