@@ -201,7 +201,7 @@ func TestShell(t *testing.T) {
 		{args: "quota delete /q/r"},
 		{args: "ls -R /zookeeper/quota", out: "/zookeeper/quota\n"},
 		{args: "quota list --server " + os.Getenv(cliutil.ServerVariable) + "/q", err: "quotas are stored outside the chroot /q; remove it from --server and prefix the path with it", code: cliutil.ExitUsage},
-		{args: "bench dig", err: `operation "dig", must be one of create, set, get, mixed, watch, connect`, code: cliutil.ExitUsage},
+		{args: "bench dig", err: `operation "dig", must be one of create, set, get, mixed, watch, notify, connect`, code: cliutil.ExitUsage},
 		{args: "bench set --depth 0 --connections -1", err: "--connections -1 is out of range; use 1 or more", code: cliutil.ExitUsage},
 	} {
 		args := strings.Split(tt.args, " ")

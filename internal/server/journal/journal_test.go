@@ -17,6 +17,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/state/changelog"
 	"gopherwood/internal/vfs"
+	"gopherwood/internal/virtualtime"
 )
 
 // small gives blocks of 10 writes of the fixture, and segments of 3 or 4 blocks.
@@ -340,7 +341,7 @@ func (h hungFS) Create(name string) (vfs.File, error) {
 }
 
 func TestHungDiskDelaysNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		disk := hungFS{vfs.NewMem(1), make(chan struct{})}
 		j, _ := Open(Options{FS: disk, Dir: testDir, QueueBytes: 4000})
 		for zxid := int64(1); zxid <= 500; zxid++ {
@@ -361,7 +362,7 @@ func TestHungDiskDelaysNothing(t *testing.T) {
 }
 
 func TestWait(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		f := newFixture(t, 1, Options{})
 		returned := make(chan int64, 100)
 		ctx, cancel := context.WithCancel(t.Context())
