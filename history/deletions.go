@@ -17,7 +17,10 @@ type Deletion struct {
 	Author change.Author
 	Zxid   int64 // of the last delete
 	TimeMs int64 // of the last delete
-	UndoTo int64 // the zxid before the first delete; as UndoOptions.To it brings them all back
+	UndoTo int64 // the zxid before the first delete; as UndoOptions.To it brings them all back, unless Written is later
+	// Written is the highest mzxid of the znodes. If it is above UndoTo, somebody wrote in the subtree between the
+	// deletes. If that was the session itself, its earlier deletes are probably unrelated.
+	Written int64
 }
 
 // Deletions groups the deletes in a sequence of transactions. Ephemeral nodes are left out, since they never return. It
@@ -37,7 +40,7 @@ type deleter struct {
 type siblings struct {
 	recent  []Deletion // a delete of the parent absorbs these
 	earlier []Deletion // separated from those by a pause
-	dropped Deletion   // Count, UndoTo and TimeMs of what trim removed from recent
+	dropped Deletion   // Count, UndoTo, TimeMs and Written of what trim removed from recent
 }
 
 // Add notes the deletes of t. Transactions must be added in order.
@@ -48,6 +51,9 @@ func (d *Deletions) Add(t change.Transaction) {
 			continue
 		}
 		del := Deletion{Path: c.Path, Count: 1, Cause: t.Cause, Author: t.Author, Zxid: t.Zxid, TimeMs: t.TimeMs, UndoTo: t.Zxid - 1}
+		if c.Before != nil {
+			del.Written = c.Before.Stat.Mzxid
+		}
 		d.absorb(&del)
 		key := deleter{t.Author.Session, zk.Parent(c.Path)}
 		s := d.below[key]
@@ -105,7 +111,7 @@ func (del *Deletion) merge(other Deletion) {
 		del.UndoTo = other.UndoTo
 	}
 	del.Count += other.Count
-	del.TimeMs = max(del.TimeMs, other.TimeMs)
+	del.TimeMs, del.Written = max(del.TimeMs, other.TimeMs), max(del.Written, other.Written)
 }
 
 // trim forgets all but the newest groups. It remembers the total of those that a delete of their parent may yet absorb.

@@ -130,6 +130,18 @@ func TestHistoryOfAnInterruptedDeleteall(t *testing.T) {
 	s.expect(0, "diff /w --from "+before, "!^deleted")
 }
 
+// As ClickHouse does: one session deletes rows, inserts others, and drops the table.
+func TestHistoryOfADropAfterOtherDeletes(t *testing.T) {
+	s := newHistoryServer(t)
+	s.do("create -p /t/old", "create /t/kept")
+	script := "delete /t/old\ncreate /t/new\ndeleteall /t\n"
+	if o := run(t.Context(), script, "zkcli", "-server", s.client); o.code != 0 {
+		t.Fatal(o.out, o.err)
+	}
+	s.expect(0, suggested(t, s.expect(0, "history /t", "with 2 descendants", "leaves out 1 znode that the session")))
+	s.expect(0, "ls /t", "^kept$", "^new$", "!old")
+}
+
 func TestHistoryUsage(t *testing.T) {
 	s := &historyServer{t: t}
 	clitest.FakeServer(t)

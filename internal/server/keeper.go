@@ -38,7 +38,8 @@ type keeper struct {
 	needsLevel atomic.Bool  // it would, if all members supported them
 	deadlineNs atomic.Int64 // end of the wait for the level, shared by all connections; 0: not begun
 
-	announced bool // owned by the housekeeper
+	// owned by the housekeeper
+	announced, wasActive bool
 }
 
 // update is called under the tree's write lock after it has changed.
@@ -61,6 +62,11 @@ func (k *keeper) wantsLevel() bool {
 
 // housekeep asks the leader for the level.
 func (k *keeper) housekeep() {
+	if active := k.active.Load(); active != k.wasActive && k.srv.caughtUp.Load() {
+		if k.wasActive = active; active {
+			k.srv.log.Info("Keeper's extensions are offered to new sessions")
+		}
+	}
 	if !k.wantsLevel() {
 		return
 	}

@@ -1,6 +1,7 @@
 package historyview
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -65,10 +66,13 @@ type hint struct {
 }
 
 // earlier are deletes in the same subtree shortly before, by other sessions of the same user and address. An interrupted
-// deleteall leaves those, and so do a queue's consumers.
+// deleteall leaves those, and so do a queue's consumers. With SameSession they are the session's own, before its last write
+// there.
 type earlier struct {
 	Count int        `json:"count"`
 	To    change.Hex `json:"to"`
+
+	SameSession bool `json:"sameSession,omitempty"`
 }
 
 // add counts the deletes of t if they are such, for a deletion by author.
@@ -87,6 +91,10 @@ func (e *earlier) add(t change.Transaction, author change.Author) {
 }
 
 func (e *earlier) text() string {
+	if e.SameSession {
+		return fmt.Sprintf("That leaves out %s that the session deleted before its last write there. To undo those and its\n"+
+			"writes too, use --to %#x.", count(e.Count, "znode"), int64(e.To))
+	}
 	return fmt.Sprintf("That leaves out %s that other sessions from the same address deleted there shortly before. If those were\n"+
 		"interrupted runs of the same deleteall, omit --session and use --to %#x.", count(e.Count, "znode"), int64(e.To))
 }
@@ -130,6 +138,15 @@ func (v *View) hintFor(ctx context.Context, d history.Deletion, window change.In
 	} else {
 		others.To = min(others.To, change.Hex(whole.UndoTo))
 	}
+	if whole.Written > whole.UndoTo && whole.Author.Session != 0 {
+		last, err := v.sinceLastWrite(ctx, whole)
+		if err != nil {
+			return hint{}, err
+		}
+		if last.UndoTo > whole.UndoTo {
+			others, whole = &earlier{Count: whole.Count - last.Count, To: change.Hex(whole.UndoTo), SameSession: true}, last
+		}
+	}
 	state := reviveState(v.history.Status(ctx))
 	u := Undo{Path: v.local(whole.Path), Session: whole.Author.Session, Plain: state == change.ReviveMigrating}
 	return hint{
@@ -172,6 +189,46 @@ func (v *View) regroup(ctx context.Context, d, top history.Deletion, after int64
 		whole.Author = change.Author{Withheld: true}
 	}
 	return whole, partial, nil
+}
+
+// sinceLastWrite cuts a deletion down to what follows its session's last write in the subtree. An undo from further back
+// would reverse that write too, and so lose what it had created. A multi that both writes and deletes is part of the deletion.
+func (v *View) sinceLastWrite(ctx context.Context, d history.Deletion) (history.Deletion, error) {
+	last := d
+	last.Count = 0
+	for page, err := range v.history.Pages(ctx, change.Filter{Path: d.Path, Scope: change.ScopeSubtree}, d.UndoTo, d.Zxid) {
+		if err != nil {
+			return d, err
+		}
+		for _, t := range page.Transactions {
+			if t.Author.Session != d.Author.Session {
+				continue
+			}
+			switch deletes, writes := countPersistent(t.Changes); {
+			case writes == 0:
+				last.Count += deletes
+			case deletes == 0:
+				last.UndoTo, last.Count = t.Zxid, 0
+			default:
+				last.UndoTo, last.Count = t.Zxid-1, deletes
+			}
+		}
+	}
+	return last, nil
+}
+
+// countPersistent counts the deletes and the other changes, except those of ephemeral nodes.
+func countPersistent(changes []change.Change) (deletes, writes int) {
+	for _, c := range changes {
+		switch {
+		case cmp.Or(c.Before, c.After).Kind == change.Ephemeral:
+		case c.Op == change.OpDelete:
+			deletes++
+		default:
+			writes++
+		}
+	}
+	return deletes, writes
 }
 
 // maybeSame reports whether two authors are one session, as far as the reader can tell.

@@ -23,7 +23,9 @@ func newDeleteAllCmd() *cobra.Command {
 				return cliutil.Usagef("deleteall %s: refused, because the service needs it; name another node", root)
 			}
 			n, err := DeleteAll(ctx, c, root, 0, s.progress)
-			if err != nil {
+			if err != nil && n > 0 {
+				return fmt.Errorf("%w; %d znodes were deleted before that", err, n)
+			} else if err != nil {
 				return err
 			}
 			v := struct {

@@ -48,8 +48,9 @@ type deletes struct {
 }
 
 type deletedNode struct {
-	path string
-	txn  *change.Transaction // without changes
+	path  string
+	mzxid int64
+	txn   *change.Transaction // without changes
 }
 
 func (c *Console) deleted(v *visit) (any, error) {
@@ -101,7 +102,7 @@ func (d *deletes) take(t *change.Transaction) (more bool) {
 		if header == nil {
 			header = &change.Transaction{Zxid: t.Zxid, TimeMs: t.TimeMs, Cause: t.Cause, Author: t.Author}
 		}
-		d.found = append(d.found, deletedNode{c.Path, header})
+		d.found = append(d.found, deletedNode{c.Path, c.Before.Stat.Mzxid, header})
 		d.total += deleteOverhead + len(c.Path)
 	}
 	return d.total < maxDeletesBytes
@@ -117,7 +118,7 @@ func (d *deletes) group() {
 	var groups history.Deletions
 	for _, node := range slices.Backward(d.found) {
 		t := *node.txn
-		t.Changes = []change.Change{{Op: change.OpDelete, Path: node.path}}
+		t.Changes = []change.Change{{Op: change.OpDelete, Path: node.path, Before: &change.Node{Stat: zk.Stat{Mzxid: node.mzxid}}}}
 		groups.Add(t)
 	}
 	d.found = nil
@@ -143,6 +144,7 @@ func firstEntry(all []history.Deletion) (e deletedEntry, taken int) {
 			break
 		}
 		run.Count, run.UndoTo = run.Count+next.Count, min(run.UndoTo, next.UndoTo)
+		run.Written = max(run.Written, next.Written)
 	}
 	if taken < minSiblings || run.Path == zk.Root {
 		return e, 1
@@ -151,7 +153,11 @@ func firstEntry(all []history.Deletion) (e deletedEntry, taken int) {
 	return e, taken
 }
 
+// undoCommand leaves it to the shell to find the beginning of a deletion that has writes in between.
 func undoCommand(d history.Deletion) string {
+	if d.Written > d.UndoTo {
+		return "gopherwood history -R " + shellWord(d.Path) + "    # ends with the undo command"
+	}
 	command := "gopherwood undo " + shellWord(d.Path) + " --to " + change.Hex(d.UndoTo).String()
 	if d.Author.Session != 0 {
 		command += " --session " + sessionID(d.Author.Session)
