@@ -91,7 +91,7 @@ type conn struct {
 	queue         queue
 	pieces        int     // of the write that it proposes, under way
 	longReads     bool    // the reply to its last read was long
-	costly        bool    // the read being executed has visited many nodes
+	steps         int     // nodes that the read being executed has visited without returning them
 	looked        int     // bytes that its last read has seen of a node, as ZooKeeper counts them; 0: already counted
 	auth          []zk.ID // immutable slice, replaced when it grows
 	session       int64   // 0 before the session is there

@@ -71,6 +71,6 @@ func (c *conn) descendants(path string, auth []zk.ID) (n int32, code zk.Code) {
 		return *c.precounted, code
 	}
 	n, code = c.srv.tree.AllChildrenNumber(path, auth)
-	c.costly = n >= costlySteps
+	c.steps += int(n)
 	return n, code
 }

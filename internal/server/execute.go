@@ -163,6 +163,10 @@ func (c *conn) multiRead(b []byte, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Co
 		if !o.IsRead() {
 			return b, c.malformedLocked(zk.OpMultiRead, errReadsOnly)
 		}
+		if c.steps > maxMultiReadSteps {
+			c.killLocked("its multiRead filters too many children")
+			return b, zk.OK
+		}
 		if b = c.readMember(b, o, auth); len(b)-start > c.srv.cfg.MaxReplyBytes || c.dead {
 			return b, zk.OK
 		}

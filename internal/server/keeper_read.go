@@ -41,7 +41,11 @@ func (c *conn) filteredList(b []byte, path string, filter wire.ListFilter, leave
 	if code != zk.OK {
 		return b, code
 	}
+	if len(b)-mark > c.srv.cfg.MaxReplyBytes {
+		return b[:mark], c.refuseListing(path, stat)
+	}
 	wire.EndVector(b, mark, n)
+	c.steps += int(stat.NumChildren) - n
 	if c.looked = seen; leave {
 		c.leave(path, watch.Child)
 	}

@@ -155,6 +155,21 @@ func TestKeeperMultiRead(t *testing.T) {
 	}
 }
 
+func TestKeeperMultiReadBoundsItsFilters(t *testing.T) {
+	const children = 4096
+	c := withKeeper(t, 1, nil).greeted(0, advertised)
+	ops := []wire.Op{ensureOp("/a")}
+	for i := range children {
+		ops = append(ops, ensureOp(fmt.Sprintf("/a/%d", i)))
+	}
+	c.must(zk.OpMulti, multiOf(ops...))
+	scan := []wire.Op{{Type: zk.OpFilteredList, Path: "/a", Filter: wire.ListEphemeral}}
+	c.must(zk.OpMultiRead, multiOf(slices.Repeat(scan, maxMultiReadSteps/children)...))
+	c.must(zk.OpMultiRead, multiOf(slices.Repeat(scan, 3)...)) // each request has its own budget
+	c.send(zk.OpMultiRead, multiOf(slices.Repeat(scan, maxMultiReadSteps/children+2)...))
+	c.ended()
+}
+
 func TestKeeperDialectIsChosenByTheFirstRequest(t *testing.T) {
 	e := withKeeper(t, 1, nil)
 	first := e.greeted(0, advertised)

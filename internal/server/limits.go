@@ -197,6 +197,9 @@ const (
 	maxAtomicSteps = maxPageBytes
 	// costlySteps: a read that has visited so many nodes is treated like one with a longReply.
 	costlySteps = 1 << 10
+	// maxMultiReadSteps bounds the children that the filters of a multiRead skip before its last member. The size of the
+	// reply bounds the others.
+	maxMultiReadSteps = 4 << 20
 
 	// maxOverflows bounds the listings that are remembered as too large for a reply.
 	maxOverflows = 16

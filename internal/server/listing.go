@@ -47,15 +47,15 @@ func (c *conn) page(b []byte, path string, leave bool, d *wire.Decoder, auth []z
 	if leave {
 		c.leave(path, watch.Child)
 	}
-	c.looked, c.costly = seen, page.Steps >= costlySteps
+	c.looked, c.steps = seen, c.steps+page.Steps
 	tail := wire.PageResponse{More: page.More, Next: wire.PageCursor(page.Next)}
 	return append(tail.Append(wire.AppendStat(b, &page.Stat)), details.b...), zk.OK
 }
 
 // wasLong reports whether the read that was just answered with so many bytes held the tree's lock for long.
 func (c *conn) wasLong(replyBytes int) bool {
-	long := c.costly || replyBytes >= longReply
-	c.costly = false
+	long := c.steps >= costlySteps || replyBytes >= longReply
+	c.steps = 0
 	return long
 }
 

@@ -132,8 +132,8 @@ func (k keeperWrites) subtree(top uint32, limit int64) (paths []string, code zk.
 		n, start := t.nodes.at(id), len(r.paths)
 		r.paths = t.appendPath(r.paths, id)
 		paths = append(paths, alias(r.paths[start:]))
-		k.x.removedBytes += len(r.paths) - start
-		if known += int64(n.numChildren()); known > limit || k.x.removedBytes > MaxRemovedPathBytes {
+		k.x.removedBytes += len(r.paths) - start + max(int(n.dataLen), 0)
+		if known += int64(n.numChildren()); known > limit || k.x.removedBytes > MaxRemovedBytes {
 			return nil, zk.ErrNotEmpty
 		}
 		if !t.allowed(n.acl, zk.PermDelete, k.x.auth) {

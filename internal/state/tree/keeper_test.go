@@ -221,9 +221,23 @@ func TestRemoveRecursiveIsBoundedPerCommand(t *testing.T) {
 		t.Errorf("MaxRemoved nodes: %v", code)
 	}
 	long := "/" + strings.Repeat("x", tree.MaxPathBytes-10)
-	fill(long, tree.MaxRemovedPathBytes/len(long))
+	fill(long, tree.MaxRemovedBytes/len(long))
 	if code := multi(prune(long, -1)); code != zk.ErrNotEmpty {
-		t.Errorf("more than MaxRemovedPathBytes: %v", code)
+		t.Errorf("paths of more than MaxRemovedBytes: %v", code)
+	}
+	fill("/data", 0)
+	data := make([]byte, 1<<20)
+	for i := range tree.MaxRemovedBytes / len(data) {
+		op := ensure(fmt.Sprintf("/data/%d", i))
+		op.Data = data
+		multi(op)
+	}
+	if code := multi(prune("/data", -1)); code != zk.ErrNotEmpty {
+		t.Errorf("data of more than MaxRemovedBytes: %v", code)
+	}
+	multi(prune("/data/0", -1))
+	if code := multi(prune("/data", -1)); code != zk.OK {
+		t.Errorf("data of less than MaxRemovedBytes: %v", code)
 	}
 }
 

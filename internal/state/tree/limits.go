@@ -21,10 +21,10 @@ const (
 	// MaxEnded bounds the sessions of one expire command and the paths of one reap command. Beyond it the command does not decode.
 	MaxEnded = 1 << 16
 
-	// MaxRemoved bounds the nodes that the removeRecursive operations of one command delete, and MaxRemovedPathBytes the sum
-	// of their paths. Beyond them: NOTEMPTY, as beyond the request's own limit.
-	MaxRemoved          = 1 << 16
-	MaxRemovedPathBytes = 64 << 20
+	// MaxRemoved bounds the nodes that the removeRecursive operations of one command delete, and MaxRemovedBytes the sum of
+	// their paths and data, so that the history can record them. Beyond them: NOTEMPTY, as beyond the request's own limit.
+	MaxRemoved      = 1 << 16
+	MaxRemovedBytes = 65 << 20
 
 	// SequenceLimit is how many sequence numbers a znode has for its children. Beyond it: NODEEXISTS.
 	SequenceLimit = 1 << 31

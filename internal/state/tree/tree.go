@@ -226,7 +226,7 @@ type txn struct {
 	zxid    int64
 	r       *Result
 
-	removed, removedBytes int // nodes, and bytes of their paths, that removeRecursive has deleted
+	removed, removedBytes int // nodes, and bytes of their paths and data, that removeRecursive has deleted
 
 	// overflows marks an imported create at the end of a sequence counter. ZooKeeper computes that transaction's digest
 	// from a wrapped counter that it does not store, so the digest matches no tree.
