@@ -38,6 +38,7 @@ func TestClients(t *testing.T) {
 				build = ensemble.GopherwoodRace // as much work under the race detector as without it
 			}
 			e := ensemble.Start(t, ensemble.Options{Target: build, Servers: servers})
+			t.Parallel() // the suites mostly wait; the builds do not, and are done by now
 			runClients(t, e.Connect())
 			for _, s := range e.Servers {
 				if !s.Running() {

@@ -3,6 +3,7 @@ package e2e
 import (
 	"fmt"
 	"maps"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +19,19 @@ import (
 
 // outcome is what somebody sees who starts a server on a configuration file: whether it serves, and what it then says and grants.
 type outcome map[string]string
+
+// grantsSession waits only briefly, because a ZooKeeper that is starting can accept a connection and never answer it.
+func grantsSession(addr string) bool {
+	tcp, err := net.DialTimeout("tcp", addr, time.Second)
+	if err != nil {
+		return false
+	}
+	c, err := raw.Open(tcp, raw.Session{TimeoutMs: 1}, time.Second)
+	if err == nil {
+		c.Close()
+	}
+	return err == nil
+}
 
 // tryConfig starts a program on a file of testdata/configs, in a folder of its own, and asks it.
 func tryConfig(t *testing.T, text string, command func(config string) *exec.Cmd) outcome {
@@ -68,8 +82,7 @@ func tryConfig(t *testing.T, text string, command func(config string) *exec.Cmd)
 			t.Fatalf("neither serves nor ends:\n%s", log.String())
 		default:
 		}
-		if c, err := raw.Dial(addr, raw.Session{TimeoutMs: 1}); err == nil {
-			c.Close()
+		if grantsSession(addr) {
 			break
 		}
 	}
