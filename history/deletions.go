@@ -2,7 +2,6 @@ package history
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"gopherwood/history/change"
@@ -17,30 +16,27 @@ type Deletion struct {
 	Author change.Author
 	Zxid   int64 // of the last delete
 	TimeMs int64 // of the last delete
+	FromMs int64 // the time of the first delete
 	UndoTo int64 // the zxid before the first delete; as UndoOptions.To it brings them all back, unless Written is later
 	// Written is the highest mzxid of the znodes. If it is above UndoTo, somebody wrote in the subtree between the
 	// deletes. If that was the session itself, its earlier deletes are probably unrelated.
 	Written int64
 }
 
-// Deletions groups the deletes in a sequence of transactions. Ephemeral nodes are left out, since they never return. It
-// keeps the most recent 100,000 groups or more. The zero value is ready to use.
+// Deletions groups the deletes in a sequence of transactions. A group reaches back to the session's last pause of over a
+// minute in the subtree: a consumer that has drained a queue for days and then deletes it has not deleted all its items
+// at once. Ephemeral nodes are left out, since they never return. It keeps the most recent 100,000 groups or more. The
+// zero value is ready to use.
 type Deletions struct {
-	below map[deleter]*siblings
-	count int
+	// below are the groups that a delete of the parent may absorb. One without a path is a total of what trim has removed.
+	below map[deleter][]Deletion
+	count int // groups with a path
 }
 
 // deleter is a session at work below one parent. The session is 0 if it is withheld.
 type deleter struct {
 	session int64
 	parent  string
-}
-
-// siblings are deletions with the same deleter, oldest first.
-type siblings struct {
-	recent  []Deletion // a delete of the parent absorbs these
-	earlier []Deletion // separated from those by a pause
-	dropped Deletion   // Count, UndoTo, TimeMs and Written of what trim removed from recent
 }
 
 // Add notes the deletes of t. Transactions must be added in order.
@@ -50,96 +46,77 @@ func (d *Deletions) Add(t change.Transaction) {
 			t.Cause == change.CauseClose || t.Cause == change.CauseExpiry {
 			continue
 		}
-		del := Deletion{Path: c.Path, Count: 1, Cause: t.Cause, Author: t.Author, Zxid: t.Zxid, TimeMs: t.TimeMs, UndoTo: t.Zxid - 1}
+		del := Deletion{Path: c.Path, Count: 1, Cause: t.Cause, Author: t.Author, Zxid: t.Zxid, TimeMs: t.TimeMs, FromMs: t.TimeMs, UndoTo: t.Zxid - 1}
 		if c.Before != nil {
 			del.Written = c.Before.Stat.Mzxid
 		}
-		d.absorb(&del)
-		key := deleter{t.Author.Session, zk.Parent(c.Path)}
-		s := d.below[key]
-		if s == nil {
-			if d.below == nil {
-				d.below = make(map[deleter]*siblings)
-			}
-			s = &siblings{}
-			d.below[key] = s
+		if d.below == nil {
+			d.below = make(map[deleter][]Deletion)
 		}
-		s.pause(t.TimeMs)
-		s.recent = append(s.recent, del)
+		own, parent := deleter{t.Author.Session, c.Path}, deleter{t.Author.Session, zk.Parent(c.Path)}
+		groups := d.below[own]
+		delete(d.below, own)
+		slices.SortFunc(groups, compareDeletions)
+		n := del.absorb(groups)
+		d.count -= len(slices.DeleteFunc(groups[:n], isTotal))
+		// The rest goes to the parent: what was a pause here may have been work on a sibling.
+		d.below[parent] = append(append(d.below[parent], groups[n:]...), del)
 		if d.count++; d.count >= 2*maxDeletions {
 			d.trim()
 		}
 	}
 }
 
-// pause separates the recent deletions from those to come, if the last was long before timeMs. A consumer that has
-// drained a queue for days and then deletes it has not deleted all its items at once.
-func (s *siblings) pause(timeMs int64) {
-	last := s.dropped.TimeMs
-	if n := len(s.recent); n > 0 {
-		last = s.recent[n-1].TimeMs
-	}
-	if timeMs-last > maxDeletionPause.Milliseconds() {
-		s.earlier, s.recent, s.dropped = append(s.earlier, s.recent...), nil, Deletion{}
-	}
+// ReachesBackTo reports whether a delete at timeMs would be late enough to be part of the deletion. If the history before
+// such a time was not examined, the deletion may be larger than it seems.
+func (del Deletion) ReachesBackTo(timeMs int64) bool {
+	return del.FromMs-timeMs <= maxDeletionPause.Milliseconds()
 }
 
-// absorb merges the recent deletions of del's children into it.
-func (d *Deletions) absorb(del *Deletion) {
-	key := deleter{del.Author.Session, del.Path}
-	s := d.below[key]
-	if s == nil {
-		return
+// absorb merges groups, which are newest first, into del until there is a pause. It returns how many it has taken.
+func (del *Deletion) absorb(groups []Deletion) int {
+	for i, g := range groups {
+		if !del.ReachesBackTo(g.TimeMs) {
+			return i
+		}
+		del.Count += g.Count
+		del.FromMs, del.UndoTo, del.Written = min(del.FromMs, g.FromMs), min(del.UndoTo, g.UndoTo), max(del.Written, g.Written)
 	}
-	s.pause(del.TimeMs)
-	del.merge(s.dropped)
-	for _, child := range s.recent {
-		del.merge(child)
-	}
-	d.count -= len(s.recent)
-	if s.recent, s.dropped = nil, (Deletion{}); len(s.earlier) == 0 {
-		delete(d.below, key)
-	}
+	return len(groups)
 }
 
-// merge adds the count and extent of other to del.
-func (del *Deletion) merge(other Deletion) {
-	if other.Count == 0 {
-		return
-	}
-	if del.Count == 0 || other.UndoTo < del.UndoTo {
-		del.UndoTo = other.UndoTo
-	}
-	del.Count += other.Count
-	del.TimeMs, del.Written = max(del.TimeMs, other.TimeMs), max(del.Written, other.Written)
-}
+func isTotal(del Deletion) bool { return del.Path == "" }
 
-// trim forgets all but the newest groups. It remembers the total of those that a delete of their parent may yet absorb.
+// trim forgets all but the newest groups. For each parent it keeps a total of the others, unless there are too many parents.
 func (d *Deletions) trim() {
 	all := d.List()
 	newest, oldest := all[0], all[maxDeletions-1]
-	keep := func(del Deletion) bool { return compareDeletions(del, oldest) <= 0 }
+	crowded := len(d.below) > maxDeletions
 	d.count = 0
-	maps.DeleteFunc(d.below, func(_ deleter, s *siblings) bool {
-		s.pause(newest.TimeMs)
-		s.earlier = slices.DeleteFunc(s.earlier, func(del Deletion) bool { return !keep(del) })
-		s.recent = slices.DeleteFunc(s.recent, func(del Deletion) bool {
-			if !keep(del) {
-				s.dropped.merge(del)
-			}
-			return !keep(del)
-		})
-		d.count += len(s.earlier) + len(s.recent)
-		return len(s.earlier)+len(s.recent)+s.dropped.Count == 0
-	})
+	for key, groups := range d.below {
+		slices.SortFunc(groups, compareDeletions)
+		n := slices.IndexFunc(groups, func(del Deletion) bool { return isTotal(del) || compareDeletions(del, oldest) > 0 })
+		switch {
+		case n < 0:
+			n = len(groups)
+		case n == 0 && crowded && newest.TimeMs-groups[0].TimeMs > maxDeletionPause.Milliseconds():
+			delete(d.below, key)
+		default:
+			groups[n].Path = ""
+			groups[n].absorb(groups[n+1:])
+			d.below[key] = slices.Clone(groups[:n+1])
+		}
+		d.count += n
+	}
 }
 
 // List returns the groups, newest first.
 func (d *Deletions) List() []Deletion {
 	all := make([]Deletion, 0, d.count)
-	for _, s := range d.below {
-		all = append(append(all, s.earlier...), s.recent...)
+	for _, groups := range d.below {
+		all = append(all, groups...)
 	}
+	all = slices.DeleteFunc(all, isTotal)
 	slices.SortFunc(all, compareDeletions)
 	return all
 }

@@ -42,17 +42,36 @@ func TestDeletions(t *testing.T) {
 	}
 }
 
+func TestSlowDeletionIsOneGroup(t *testing.T) {
+	for _, paths := range [][]string{
+		{"/app/a", "/app/b/1", "/app/b/2", "/app/b/3", "/app/b", "/app"},
+		{"/app/a/1", "/app/b/1", "/app/b/2", "/app/c/1", "/app/a", "/app/b", "/app/c", "/app"}, // breadth first
+	} {
+		var d deleter
+		for _, path := range paths {
+			d.timeMs += 40_000
+			d.delete(1, change.Persistent, path)
+		}
+		if all := d.List(); len(all) != 1 || all[0].Count != len(paths) || all[0].UndoTo != 0 {
+			t.Errorf("%v: got %+v", paths, all)
+		}
+	}
+}
+
 func TestDeletionsCountWhatTheyForget(t *testing.T) {
-	const children = 2*history.MaxDeletions + 1
+	const children = 2 * history.MaxDeletions
 	var d deleter
+	d.delete(1, change.Persistent, "/app/a")
 	for i := range children {
-		d.delete(1, change.Persistent, fmt.Sprint("/app/", i))
+		d.timeMs++
+		d.delete(1, change.Persistent, fmt.Sprint("/app/b/", i))
 	}
 	if n := len(d.List()); n != history.MaxDeletions+1 {
 		t.Errorf("it holds %d groups", n)
 	}
+	d.delete(1, change.Persistent, "/app/b")
 	d.delete(1, change.Persistent, "/app")
-	if all := d.List(); len(all) != 1 || all[0].Count != children+1 || all[0].UndoTo != 0 {
+	if all := d.List(); len(all) != 1 || all[0].Count != children+3 || all[0].UndoTo != 0 {
 		t.Errorf("got %d groups, the first %+v", len(all), all[0])
 	}
 }

@@ -30,7 +30,6 @@ const (
 
 	// maxDeletions is how many groups a Deletions keeps at least; it holds up to twice as many.
 	maxDeletions = 100_000
-	// maxDeletionPause is the longest pause between the deletes of siblings, or of the last of them and their parent,
-	// that still counts as one deletion.
+	// maxDeletionPause is the longest pause between a session's deletes in a subtree that still counts as one deletion.
 	maxDeletionPause = time.Minute
 )

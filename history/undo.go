@@ -15,6 +15,9 @@ type UndoOptions struct {
 	Session   int64         // if not 0, only the znodes that this session changed, as they were before it did
 	Overwrite bool          // also revert existing znodes, and delete those created since
 	Plain     bool          // use only ordinary writes, which need no feature level but cannot restore counters
+	// Through, if not 0, is Plan.Through of a plan that was reviewed or partly applied. Znodes that have changed after it
+	// are skipped, unless the change was a step of that plan.
+	Through int64
 }
 
 // Plan is what an undo would do.
@@ -27,7 +30,11 @@ type Plan struct {
 	LostCounters []Counter          // in a plain undo, sequence counters that will be lower than they were
 	Selected     int                // changes in the subtree since To; with a session, only its own
 	Withheld     int                // changes whose paths the reader may not see, and that are not undone
+	WithheldLost int                // those of them that the undo might be for: without Overwrite, only deletes
 	Revive       change.ReviveState // ReviveNeedsLevel: applying raises the feature level. ReviveReady if plain or empty
+	// Revived are znodes that were deleted before Options.To, if that is a time, and that an undo has recreated after it.
+	// To finish that undo, the time is too late. With Options.Session or Options.Plain they are only candidates.
+	Revived []string
 }
 
 // Step is one write of a plan.
@@ -42,6 +49,7 @@ type Step struct {
 type Skip struct {
 	Path   string
 	Reason Reason
+	Lost   bool // the undo was meant to restore it; otherwise it is left alone by design
 }
 
 // Counter is the sequence counter of a znode.
@@ -66,6 +74,9 @@ const (
 	ReasonACLMasked      Reason = "aclMasked"
 	ReasonAuthorWithheld Reason = "authorWithheld"
 	ReasonExcluded       Reason = "excluded"
+	ReasonOtherSession   Reason = "otherSession"
+	ReasonLater          Reason = "later"
+	ReasonConflict       Reason = "conflict"
 )
 
 var explanations = map[Reason]string{
@@ -80,6 +91,9 @@ var explanations = map[Reason]string{
 	ReasonACLMasked:      "you may not see the password hashes in its ACL; authenticate as a user with ADMIN on it",
 	ReasonAuthorWithheld: "you may not see which session changed it; authenticate as a user with ADMIN on it, or omit --session",
 	ReasonExcluded:       "its data was not recorded (--history-exclude); take it from a backup",
+	ReasonOtherSession:   "the session changed it, but did not delete it; omit --session to restore it",
+	ReasonLater:          "it changed after the plan was made (--through)",
+	ReasonConflict:       "it was to be reverted, but changed after the plan was made; omit --through to plan again",
 }
 
 // Explain describes the reason and its remedy, if there is one, in the terms of the undo command.
@@ -109,12 +123,24 @@ func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := checkZxid(o.Through, now.Zxid); err != nil {
+		return nil, err
+	}
+	if o.Through != 0 && o.Through < to {
+		return nil, fmt.Errorf("the plan ends at zxid %#x, before it begins at %#x", o.Through, to)
+	}
 	p := &Plan{Options: o, Ensemble: now.Ensemble, To: to, Through: now.Zxid, Revive: change.ReviveReady}
 	t := &trails{options: o, byPath: make(map[string]*trail), held: c.newBudget()}
 	if p.Withheld, err = c.scan(ctx, change.Filter{Path: o.Path, Scope: change.ScopeSubtree}, to, now.Zxid, t.follow); err != nil {
 		return nil, err
 	}
-	p.Selected = t.selected
+	if p.WithheldLost = p.Withheld; p.Withheld > 0 && !o.Overwrite {
+		deletes := change.Filter{Path: o.Path, Scope: change.ScopeSubtree, Op: change.OpDelete}
+		if p.WithheldLost, err = c.scan(ctx, deletes, to, now.Zxid, ignoreChange); err != nil {
+			return nil, err
+		}
+	}
+	p.Selected, p.Revived = t.selected, t.revived
 	if err := c.followAncestors(ctx, p, t); err != nil {
 		return nil, err
 	}
@@ -132,6 +158,8 @@ func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
 	}
 	return p, nil
 }
+
+func ignoreChange(*change.Transaction, *change.Change) error { return nil }
 
 // followAncestors adds the ancestors of the plan's path, for as long as the znode below has been deleted at some time.
 // Otherwise the ancestor has existed all along.

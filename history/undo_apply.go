@@ -116,8 +116,7 @@ func (a *applier) prepare(ctx context.Context) error {
 	retry := retrier{c: a.c}
 	return retry.do(ctx, func() (err error) {
 		// A reset since planning makes the guards meaningless.
-		ignore := func(*change.Transaction, *change.Change) error { return nil }
-		if _, err := a.c.scan(ctx, change.Filter{Path: a.top}, a.since, Latest, ignore); err != nil || !needsConn {
+		if _, err := a.c.scan(ctx, change.Filter{Path: a.top}, a.since, Latest, ignoreChange); err != nil || !needsConn {
 			return err
 		}
 		a.plain, err = newPlainWriter(ctx, a.c, a.options.Conn)

@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -46,7 +47,7 @@ func fillPlan(p *Plan, t *trails) {
 	for _, tr := range all {
 		pl.addSteps(tr)
 		if tr.skip != "" {
-			p.Skipped = append(p.Skipped, Skip{tr.path, tr.skip})
+			p.Skipped = append(p.Skipped, Skip{tr.path, tr.skip, pl.isLost(tr)})
 		}
 	}
 	// Counters rise before anything is created below them, containers get their old children before they lose the new
@@ -54,6 +55,15 @@ func fillPlan(p *Plan, t *trails) {
 	slices.Reverse(pl.deletes)
 	slices.Reverse(pl.acls)
 	p.Steps = slices.Concat(pl.writes, pl.creates, pl.deletes, pl.acls)
+}
+
+// isLost tells a skipped znode that cannot be restored from one that the undo leaves alone by design.
+func (pl *planner) isLost(tr *trail) bool {
+	switch tr.skip {
+	case ReasonConsumed, ReasonEphemeral, ReasonHasChildren, ReasonOtherSession, ReasonLater:
+		return false
+	}
+	return pl.Options.Overwrite || tr.current == nil
 }
 
 // takesChildren reports whether the znode will exist and can have children.
@@ -70,7 +80,7 @@ func (pl *planner) decide(tr *trail) {
 		tr.skip = pl.obstacleToCreate(tr)
 		tr.create = tr.skip == ""
 	case !tr.selected:
-		if tr.authorWithheld && change.Within(tr.path, pl.Options.Path) {
+		if tr.authorWithheld && change.Within(tr.path, pl.Options.Path) && !isEphemeral(cmp.Or(tr.current, tr.target)) {
 			tr.skip = ReasonAuthorWithheld
 		}
 	case tr.current != nil && tr.target == nil:
@@ -81,10 +91,16 @@ func (pl *planner) decide(tr *trail) {
 
 func (pl *planner) obstacleToCreate(tr *trail) Reason {
 	switch n := tr.target; {
-	case n.Withheld:
-		return ReasonWithheld
 	case isEphemeral(n):
 		return ReasonEphemeral
+	case tr.late != "" && !(tr.reaped && tr.needed):
+		return tr.late
+	case tr.deleter == byOther && !tr.needed:
+		return ReasonOtherSession
+	case tr.deleter == byUnknown && !tr.needed:
+		return ReasonAuthorWithheld
+	case n.Withheld:
+		return ReasonWithheld
 	case tr.restored && !pl.Options.Overwrite && !(tr.reaped && tr.needed):
 		return ReasonConsumed
 	case n.Excluded:
@@ -99,11 +115,11 @@ func (pl *planner) obstacleToRemove(tr *trail) Reason {
 	switch {
 	case isEphemeral(tr.current):
 		return ReasonEphemeral
-	case tr.current.Withheld:
-		return ReasonWithheld
+	case tr.late != "":
+		return tr.late
 	case !pl.Options.Overwrite:
 		return ReasonCreated
-	case pl.Withheld > 0: // it may have existed, and been deleted unseen
+	case tr.current.Withheld, pl.Withheld > 0: // it may have existed, and been deleted unseen
 		return ReasonWithheld
 	case tr.needed:
 		return ReasonHasChildren
@@ -172,13 +188,18 @@ func (pl *planner) addRepairs(tr *trail) {
 	}
 	dataDiffers, aclDiffers := !sameData(current, target) && !isQuotaStats(tr.path), !interim && !sameACL(current, target)
 	switch {
-	case current.Withheld || target.Withheld:
-		tr.skip = ReasonWithheld
-		return
 	case isEphemeral(current) || isEphemeral(target):
 		if !same(current, target) {
 			tr.skip = ReasonEphemeral
 		}
+		return
+	case tr.late != "":
+		if dataDiffers || aclDiffers || !sameKind(current, target) {
+			tr.skip = tr.late
+		}
+		return
+	case current.Withheld || target.Withheld:
+		tr.skip = ReasonWithheld
 		return
 	case !sameKind(current, target):
 		tr.skip = ReasonKind

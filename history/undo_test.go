@@ -171,6 +171,93 @@ func TestUndoOfOneSession(t *testing.T) {
 	}
 }
 
+func TestUndoOfOneSessionLeavesOthersDeletes(t *testing.T) {
+	t.Parallel()
+	r := start(t, 1)
+	h, culprit := r.client(history.Options{}), r.Client(r.Members[0], patient)
+	r.make("/jobs", "/jobs/again", "/jobs/dir", "/jobs/dir/a", "/jobs/j1")
+	to := r.now()
+	for _, path := range []string{"/jobs/again", "/jobs/dir", "/jobs/j1"} {
+		_, err := culprit.Set(t.Context(), path, nil, client.AnyVersion)
+		r.check(err)
+	}
+	r.deleteAll(culprit, "/jobs/dir/a")
+	r.deleteAll(r.conn, "/jobs/again", "/jobs/dir", "/jobs/j1")
+	r.Create(r.conn, "/jobs/again", "second", zk.ModePersistent)
+	r.deleteAll(culprit, "/jobs/again")
+	p := r.undo(h, history.UndoOptions{Path: "/jobs", To: at(to), Session: culprit.SessionID()})
+	wantSteps(t, p, "create /jobs/again", "create /jobs/dir", "create /jobs/dir/a", "skip /jobs/j1 otherSession")
+	if data := r.tree(r.conn, "/jobs")["/jobs/again"].Data; string(data) != "second" {
+		t.Errorf("got %q", data)
+	}
+}
+
+func lost(p *history.Plan) (paths []string) {
+	for _, s := range p.Skipped {
+		if s.Lost {
+			paths = append(paths, s.Path)
+		}
+	}
+	return paths
+}
+
+// TestUndoThrough interrupts a reviewed plan after its first step, and repeats it after other clients' writes.
+func TestUndoThrough(t *testing.T) {
+	t.Parallel()
+	for _, plain := range []bool{false, true} {
+		r := start(t, 1)
+		h := r.client(history.Options{})
+		r.make("/app", "/app/both", "/app/consumed", "/app/gone", "/app/raced", "/app/written")
+		o := history.UndoOptions{Path: "/app", To: at(r.now()), Overwrite: true, Plain: plain}
+		r.set("/app/both", "bad")
+		r.setACL(r.conn, "/app/both", anyone(zk.PermRead|zk.PermWrite|zk.PermAdmin))
+		r.set("/app/raced", "bad")
+		r.deleteAll(r.conn, "/app/gone")
+		r.make("/app/bad")
+		reviewed := r.plan(h, o)
+		reviewed.Steps = reviewed.Steps[:1]
+		r.apply(h, reviewed, r.conn)
+
+		r.set("/app/raced", "good")
+		r.set("/app/written", "good")
+		r.deleteAll(r.conn, "/app/consumed")
+		r.make("/app/good")
+		o.Through = reviewed.Through
+		p := r.undo(h, o)
+		wantSteps(t, p, "create /app/gone", "delete /app/bad", "setACL /app/both",
+			"skip /app/consumed later", "skip /app/good later", "skip /app/raced conflict", "skip /app/written later")
+		if got := lost(p); !slices.Equal(got, []string{"/app/raced"}) {
+			t.Errorf("lost: %v", got)
+		}
+		o.Through = r.now() + 1
+		_, err := h.PlanUndo(t.Context(), o)
+		wantError(t, err, history.ErrFuture)
+	}
+}
+
+func TestUndoLosesNothingThatItWouldNotTouch(t *testing.T) {
+	t.Parallel()
+	r := start(t, 1, func(c *server.Config) { c.HistoryExclude = []string{"/app/excluded"} })
+	h := r.client(history.Options{})
+	alice, _ := r.login("alice")
+	leaver, _ := r.login("bob")
+	r.make("/app", "/app/excluded")
+	r.Create(alice, "/app/secret", "s", zk.ModePersistent, own(zk.PermAll))
+	r.Create(leaver, "/app/left", "s", zk.ModeEphemeral, own(zk.PermAll))
+	o := history.UndoOptions{Path: "/app", To: at(r.now())}
+	r.set("/app/excluded", "new")
+	r.setACL(alice, "/app/secret", own(zk.PermRead|zk.PermAdmin))
+	r.Create(alice, "/app/lock", "s", zk.ModeEphemeral, own(zk.PermAll))
+	r.check(leaver.Close())
+	if p := r.plan(h, o); len(p.Skipped) != 3 || lost(p) != nil || p.Withheld != 1 || p.WithheldLost != 0 {
+		t.Errorf("got %+v", p)
+	}
+	o.Overwrite = true
+	if p := r.plan(h, o); !slices.Equal(lost(p), []string{"/app/excluded", "/app/lock"}) || p.WithheldLost != 1 {
+		t.Errorf("got %+v", p)
+	}
+}
+
 func TestUndoListsWhatItCannotRestore(t *testing.T) {
 	t.Parallel()
 	r := start(t, 1, func(c *server.Config) { c.HistoryExclude = []string{"/app/excluded"} })
@@ -187,7 +274,7 @@ func TestUndoListsWhatItCannotRestore(t *testing.T) {
 	p := r.undo(r.client(history.Options{}), o)
 	wantSteps(t, p, "create /app", "create /app/open", "skip /app/excluded excluded", "skip /app/masked aclMasked", "skip /app/masked/child parent",
 		"skip /app/secret withheld")
-	if p.Withheld != 1 {
+	if p.Withheld != 1 || p.WithheldLost != 1 {
 		t.Errorf("got %+v", p)
 	}
 	wantSteps(t, r.undo(asAlice, o), "create /app/masked", "create /app/masked/child", "create /app/secret", "create /app/secret/hidden",

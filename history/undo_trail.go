@@ -14,7 +14,8 @@ type trails struct {
 	byPath  map[string]*trail
 	held    budget
 
-	selected int // see Plan.Selected
+	selected int      // see Plan.Selected
+	revived  []string // see Plan.Revived
 }
 
 // trail sums up the changes at one path, over all znodes that have had it.
@@ -38,9 +39,21 @@ type trail struct {
 	reaped         bool // its last change was that of an empty container or an expired TTL node
 	aclAsCreated   bool // current was created since the point, and has kept its ACL
 	authorWithheld bool // a change may have been the selected session's
+	deleter        deletedBy
+	late           Reason // set if it has changed after UndoOptions.Through
 
 	verdict // set by the planner
 }
+
+// deletedBy is who has deleted the znode that a selected session had changed.
+type deletedBy uint8
+
+const (
+	byNobody deletedBy = iota
+	bySession
+	byOther
+	byUnknown // the author is withheld
+)
 
 // size is the memory that tr needs.
 func (tr *trail) size() int {
@@ -60,10 +73,16 @@ func (t *trails) follow(tx *change.Transaction, c *change.Change) error {
 	if tr == nil {
 		tr = &trail{path: c.Path}
 		t.byPath[c.Path] = tr
+		if t.isRevival(tx, c) {
+			t.revived = append(t.revived, c.Path)
+			was = -len(c.Path) // counts the entry
+		}
 	} else {
 		was = tr.size()
 	}
+	t.noteLate(tr, tx, c)
 	t.aim(tr, tx, c)
+	t.noteDelete(tr, tx, c)
 	tr.move(c)
 	switch c.Op {
 	case change.OpCreate:
@@ -82,19 +101,74 @@ func (t *trails) follow(tx *change.Transaction, c *change.Change) error {
 func (t *trails) aim(tr *trail, tx *change.Transaction, c *change.Change) {
 	session := t.options.Session
 	switch {
-	case tr.selected:
+	case tr.selected && (tr.deleter != byOther || session != tx.Author.Session): // else this is another znode
 	case !change.Within(c.Path, t.options.Path) && session == 0:
 		if !tr.deleted && tr.current == nil { // the first change of an ancestor
 			tr.target = c.Before
 		}
 	case change.Within(c.Path, t.options.Path) && (session == 0 || session == tx.Author.Session):
-		tr.selected, tr.target, tr.restored = true, c.Before, false
+		tr.selected, tr.target, tr.restored, tr.deleter = true, c.Before, false, byNobody
 	default:
 		tr.authorWithheld = tr.authorWithheld || tx.Author.Withheld
 		if c.Op == change.OpDelete && !tr.restored {
 			tr.target = c.Before
 		}
 	}
+}
+
+// noteDelete notes who has deleted the target, if c does that.
+func (t *trails) noteDelete(tr *trail, tx *change.Transaction, c *change.Change) {
+	if c.Op != change.OpDelete || tr.target == nil {
+		return
+	}
+	if (tx.Cause == change.CauseClose || tx.Cause == change.CauseExpiry) && (!tr.deleted || tr.target == c.Before) {
+		tr.target.Kind = change.Ephemeral // even if its image is withheld
+	}
+	switch {
+	case t.options.Session == 0 || !tr.selected || tr.deleter != byNobody:
+	case tx.Author.Session == t.options.Session:
+		tr.deleter = bySession
+	case tx.Author.Withheld && tx.Cause != change.CauseReap && tx.Cause != change.CauseUndo:
+		tr.deleter = byUnknown
+	default:
+		tr.deleter = byOther
+	}
+}
+
+// noteLate notes the first change after the reviewed plan that is not one of its steps.
+func (t *trails) noteLate(tr *trail, tx *change.Transaction, c *change.Change) {
+	o := t.options
+	switch {
+	case o.Through == 0 || tx.Zxid <= o.Through || tr.late != "":
+	case (tx.Cause == change.CauseUndo || o.Plain) && tr.isStep(c):
+	case o.Overwrite && tr.selected && !same(tr.current, tr.target):
+		tr.late = ReasonConflict
+	default:
+		tr.late = ReasonLater
+	}
+}
+
+// isStep reports whether c takes the znode toward its target.
+func (tr *trail) isStep(c *change.Change) bool {
+	switch c.Op {
+	case change.OpCreate, change.OpSetData:
+		return tr.target != nil && sameData(c.After, tr.target)
+	case change.OpSetACL:
+		return tr.target != nil && sameACL(c.After, tr.target)
+	case change.OpDelete:
+		return tr.selected && tr.target == nil
+	}
+	return true
+}
+
+// isRevival reports whether c, the first change in a trail, brings back a znode that is older than the undo's time. A
+// plain undo looks like any client, so only the creation of the top-most znode points to one.
+func (t *trails) isRevival(tx *change.Transaction, c *change.Change) bool {
+	o := t.options
+	if !o.To.IsTime || c.Op != change.OpCreate {
+		return false
+	}
+	return tx.Cause == change.CauseUndo && c.After.Stat.Ctime <= o.To.Time.UnixMilli() || o.Plain && c.Path == o.Path
 }
 
 // move makes the result of c the current state.

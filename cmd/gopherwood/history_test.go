@@ -96,7 +96,7 @@ func TestHistoryAndUndo(t *testing.T) {
 	out := s.expect(0, "history /app/config", `delete +digest:bob +127\.0\.0\.1 +0x\w+ +was "v2"$`, "!secret",
 		"^History is available since", `together with /app \(5 znodes\)`, "no server can be downgraded")
 	undo := suggested(t, out)
-	s.expect(0, strings.TrimSuffix(undo, " --apply"), "recreate 5 znodes", "no server can be downgraded", "Nothing was changed", regexp.QuoteMeta(undo))
+	s.expect(0, strings.TrimSuffix(undo, " --apply"), "recreate 5 znodes", "no server can be downgraded", "Nothing was changed", `--through 0x\w+ --session 0x\w+ --apply$`)
 	s.expect(cliutil.ExitNoNode, "stat /app")
 	s.expect(0, undo+" --json", `"raisesLevel":true`, `"result":\{"done":5,"failed":\[\]\}`, "^Warning: the first undo")
 	s.expect(0, undo, "nothing to do", "!downgraded")
@@ -157,6 +157,7 @@ func TestHistoryUsage(t *testing.T) {
 		"diff /a":                          "needs --from",
 		"undo /a":                          "needs --to",
 		"undo /a --to 1 --archive /none":   "--archive: ",
+		"undo /a --to 1 --through 10m":     "needs the zxid",
 		"undo /a --to 1 --session 0":       "not a session ID",
 	} {
 		s.expect(cliutil.ExitUsage, line, want)

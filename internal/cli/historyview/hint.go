@@ -1,12 +1,10 @@
 package historyview
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"io"
 	"slices"
-	"time"
 
 	"gopherwood/history"
 	"gopherwood/history/change"
@@ -35,10 +33,17 @@ func (f *deletionFinder) add(t change.Transaction) {
 	}
 }
 
-// candidates are the last deletion of the path itself, or else the last one below it; and the largest, if that is another.
-// Those that have been undone do not count.
+// candidates are picked both from the deletions whose top-most znode an undo has brought back, and from the others.
 func (f *deletionFinder) candidates() []history.Deletion {
-	all := slices.DeleteFunc(f.all.List(), func(d history.Deletion) bool { return f.restored[d.Path] > d.Zxid })
+	all := f.all.List()
+	undone := slices.DeleteFunc(slices.Clone(all), func(d history.Deletion) bool { return !f.isUndone(d) })
+	return append(f.pick(slices.DeleteFunc(all, f.isUndone)), f.pick(undone)...)
+}
+
+func (f *deletionFinder) isUndone(d history.Deletion) bool { return f.restored[d.Path] > d.Zxid }
+
+// pick returns the last deletion of the path itself, or else the last one below it; and the largest, if that is another.
+func (f *deletionFinder) pick(all []history.Deletion) []history.Deletion {
 	if len(all) == 0 {
 		return nil
 	}
@@ -59,44 +64,32 @@ type hint struct {
 	RaisesLevel bool       `json:"raisesLevel"`
 	Partial     bool       `json:"partial,omitempty"` // some deletes were withheld
 
-	Earlier *earlier `json:"earlier,omitempty"`
+	Unfinished bool `json:"unfinished,omitempty"` // an undo has restored part of it
+	Truncated  bool `json:"truncated,omitempty"`  // it may have begun before the history that was searched
 
-	asked  string // the path whose deletion was listed
-	timeMs int64
+	Earlier []earlier `json:"earlier,omitempty"`
+
+	asked   string // the path whose deletion was listed
+	timeMs  int64
+	options history.UndoOptions // of Command
+	through int64               // the zxid of the last delete
 }
 
-// earlier are deletes in the same subtree shortly before, by other sessions of the same user and address. An interrupted
-// deleteall leaves those, and so do a queue's consumers. With SameSession they are the session's own, before its last write
-// there.
+// earlier are deletes in the same subtree shortly before, which the command leaves out. They are the session's own, or those
+// of other sessions of the same user and address. An interrupted deleteall leaves the latter, and so do a queue's consumers.
 type earlier struct {
 	Count int        `json:"count"`
 	To    change.Hex `json:"to"`
 
-	SameSession bool `json:"sameSession,omitempty"`
+	SameSession bool `json:"sameSession,omitempty"` // as far as the reader can tell
 }
 
-// add counts the deletes of t if they are such, for a deletion by author.
-func (e *earlier) add(t change.Transaction, author change.Author) {
-	if t.Cause != change.CauseClient || t.Author.Address != author.Address || !slices.Equal(t.Author.Users, author.Users) {
-		return
+func (e *earlier) add(t change.Transaction) {
+	deletes, _ := countPersistent(t.Changes)
+	if e.Count == 0 {
+		e.To = change.Hex(t.Zxid - 1)
 	}
-	for _, c := range t.Changes {
-		if c.Before.Kind == change.Ephemeral {
-			continue
-		}
-		if e.Count++; e.Count == 1 {
-			e.To = change.Hex(t.Zxid - 1)
-		}
-	}
-}
-
-func (e *earlier) text() string {
-	if e.SameSession {
-		return fmt.Sprintf("That leaves out %s that the session deleted before its last write there. To undo those and its\n"+
-			"writes too, use --to %#x.", count(e.Count, "znode"), int64(e.To))
-	}
-	return fmt.Sprintf("That leaves out %s that other sessions from the same address deleted there shortly before. If those were\n"+
-		"interrupted runs of the same deleteall, omit --session and use --to %#x.", count(e.Count, "znode"), int64(e.To))
+	e.Count += deletes
 }
 
 func (h hint) text() string {
@@ -107,162 +100,60 @@ func (h hint) text() string {
 	case h.Count > 1:
 		what += ", with " + count(h.Count-1, "descendant")
 	}
-	if h.Partial {
+	switch {
+	case h.Partial:
 		return what + ".\nOther deletes there are withheld by ACLs; authenticate, and look again. To undo those that you can see:"
+	case h.Unfinished:
+		return what + ".\nAn undo has restored only part of that. To finish it (omit --apply to see the plan):"
 	}
 	return what + ".\nTo undo that (omit --apply to see the plan):"
 }
 
+// writeCaveats says what the command leaves out, or may.
+func (h hint) writeCaveats(w io.Writer) {
+	for _, e := range h.Earlier {
+		format := "That leaves out %s that other sessions from the same address deleted there shortly before. If those were\n" +
+			"interrupted runs of the same deleteall, omit --session and use --to %#x.\n"
+		if e.SameSession && h.Session == 0 {
+			format = "That leaves out %s deleted there earlier. To go back before that too, use --to %#x.\n"
+		} else if e.SameSession {
+			format = "That leaves out %s that the session deleted there earlier. To undo those too, and any writes that it has\n" +
+				"made there since, use --to %#x.\n"
+		}
+		fmt.Fprintf(w, format, count(e.Count, "znode"), int64(e.To))
+	}
+	if h.Truncated {
+		fmt.Fprintln(w, "Warning: the deletion may have begun before the history that was searched, and then needs an earlier --to.\n"+
+			"history -R searches all that the servers have; undo --archive reaches further back.")
+	}
+}
+
 // hintFor widens a deletion to the whole deleteall that it was part of, which the listing may not show.
 func (v *View) hintFor(ctx context.Context, d history.Deletion, window change.Interval) (hint, error) {
-	top, err := v.topOf(ctx, d)
+	g, err := deletionSearch{v.history, v.whole(zk.Root), window}.find(ctx, d)
 	if err != nil {
 		return hint{}, err
-	}
-	from := window.After
-	if start := d.TimeMs - maxDeletionTime.Milliseconds(); start > window.FromMs {
-		from, err = v.history.Resolve(ctx, change.Moment{Time: time.UnixMilli(start), IsTime: true})
-	}
-	if _, tooEarly := errors.AsType[*change.GapError](err); tooEarly {
-		from = window.After
-	} else if err != nil {
-		return hint{}, err
-	}
-	others := new(earlier)
-	whole, partial, err := v.regroup(ctx, d, top, min(from, d.UndoTo), others)
-	if err != nil {
-		return hint{}, err
-	}
-	if others.Count == 0 || whole.Path != top.Path || whole.Author.Session == 0 {
-		others = nil
-	} else {
-		others.To = min(others.To, change.Hex(whole.UndoTo))
-	}
-	if whole.Written > whole.UndoTo && whole.Author.Session != 0 {
-		last, err := v.sinceLastWrite(ctx, whole)
-		if err != nil {
-			return hint{}, err
-		}
-		if last.UndoTo > whole.UndoTo {
-			others, whole = &earlier{Count: whole.Count - last.Count, To: change.Hex(whole.UndoTo), SameSession: true}, last
-		}
 	}
 	state := reviveState(v.history.Status(ctx))
-	u := Undo{Path: v.local(whole.Path), Session: whole.Author.Session, Plain: state == change.ReviveMigrating}
+	u := Undo{Path: v.local(g.Path), Session: g.Author.Session, Plain: state == change.ReviveMigrating, Apply: true}
 	return hint{
-		Path: u.Path, Count: whole.Count, To: change.Hex(whole.UndoTo), Session: change.Hex(u.Session), Partial: partial, Earlier: others,
-		Command: v.undoCommand(u, whole.UndoTo), RaisesLevel: state == change.ReviveNeedsLevel,
-		asked: v.local(d.Path), timeMs: d.TimeMs,
+		Path: u.Path, Count: g.Count, To: change.Hex(g.UndoTo), Session: change.Hex(u.Session),
+		Partial: g.partial, Truncated: g.truncated, Earlier: g.earlier,
+		Command: v.undoCommand(u, g.UndoTo), RaisesLevel: state == change.ReviveNeedsLevel,
+		asked: v.local(d.Path), timeMs: d.TimeMs, through: g.Zxid,
+		options: history.UndoOptions{Path: g.Path, To: change.Moment{Zxid: g.UndoTo}, Session: u.Session, Plain: u.Plain},
 	}, nil
 }
 
-// regroup returns the largest deletion below top that includes d. It has no session if an author in it is withheld, and is
-// partial if whole deletes are. Deletes of other sessions go to others.
-func (v *View) regroup(ctx context.Context, d, top history.Deletion, after int64, others *earlier) (whole history.Deletion, partial bool, err error) {
-	var groups history.Deletions
-	var lastAnonymous int64
-	for page, err := range v.history.Pages(ctx, change.Filter{Path: top.Path, Scope: change.ScopeSubtree, Op: change.OpDelete}, after, top.Zxid) {
-		if err != nil {
-			return d, false, err
-		}
-		partial = partial || page.Withheld > 0
-		for _, t := range page.Transactions {
-			if t.Cause != d.Cause || !maybeSame(t.Author, d.Author) {
-				others.add(t, d.Author)
-				continue
-			}
-			if t.Author.Withheld {
-				lastAnonymous = t.Zxid
-			}
-			t.Author = d.Author
-			groups.Add(t)
-		}
+// isUnfinished reports whether a znode of the deletion is still missing, or has the interim ACL of an undo.
+func (v *View) isUnfinished(ctx context.Context, h hint) (bool, error) {
+	plan, err := v.history.PlanUndo(ctx, h.options)
+	if err != nil {
+		return false, err
 	}
-	whole = d
-	all := groups.List()
-	if i := slices.IndexFunc(all, func(g history.Deletion) bool {
-		return change.Within(d.Path, g.Path) && g.UndoTo <= d.UndoTo && g.Zxid >= d.Zxid
-	}); i >= 0 {
-		whole = all[i]
-	}
-	if lastAnonymous > whole.UndoTo {
-		whole.Author = change.Author{Withheld: true}
-	}
-	return whole, partial, nil
-}
-
-// sinceLastWrite cuts a deletion down to what follows its session's last write in the subtree. An undo from further back
-// would reverse that write too, and so lose what it had created. A multi that both writes and deletes is part of the deletion.
-func (v *View) sinceLastWrite(ctx context.Context, d history.Deletion) (history.Deletion, error) {
-	last := d
-	last.Count = 0
-	for page, err := range v.history.Pages(ctx, change.Filter{Path: d.Path, Scope: change.ScopeSubtree}, d.UndoTo, d.Zxid) {
-		if err != nil {
-			return d, err
-		}
-		for _, t := range page.Transactions {
-			if t.Author.Session != d.Author.Session {
-				continue
-			}
-			switch deletes, writes := countPersistent(t.Changes); {
-			case writes == 0:
-				last.Count += deletes
-			case deletes == 0:
-				last.UndoTo, last.Count = t.Zxid, 0
-			default:
-				last.UndoTo, last.Count = t.Zxid-1, deletes
-			}
-		}
-	}
-	return last, nil
-}
-
-// countPersistent counts the deletes and the other changes, except those of ephemeral nodes.
-func countPersistent(changes []change.Change) (deletes, writes int) {
-	for _, c := range changes {
-		switch {
-		case cmp.Or(c.Before, c.After).Kind == change.Ephemeral:
-		case c.Op == change.OpDelete:
-			deletes++
-		default:
-			writes++
-		}
-	}
-	return deletes, writes
-}
-
-// maybeSame reports whether two authors are one session, as far as the reader can tell.
-func maybeSame(a, b change.Author) bool { return a.Withheld || b.Withheld || a.Session == b.Session }
-
-// topOf follows the ancestors of d for as long as the same session has deleted them next. It sets Path and Zxid.
-func (v *View) topOf(ctx context.Context, d history.Deletion) (history.Deletion, error) {
-	until := history.Latest
-	if end := time.UnixMilli(d.TimeMs).Add(maxDeletionTime); time.Since(end) > maxDeletionTime {
-		if zxid, err := v.history.Resolve(ctx, change.Moment{Time: end, IsTime: true}); err == nil { // else it only takes longer
-			until = max(zxid, d.Zxid)
-		}
-	}
-	for d.Path != v.whole(zk.Root) && zk.Parent(d.Path) != zk.Root {
-		t, err := v.nextDelete(ctx, zk.Parent(d.Path), d.Zxid-1, until)
-		if err != nil || t == nil || !maybeSame(t.Author, d.Author) || t.Cause != d.Cause {
-			return d, err
-		}
-		d.Path, d.Zxid = zk.Parent(d.Path), t.Zxid
-	}
-	return d, nil
-}
-
-// nextDelete returns nil if there is none.
-func (v *View) nextDelete(ctx context.Context, path string, after, until int64) (*change.Transaction, error) {
-	for page, err := range v.history.Pages(ctx, change.Filter{Path: path, Op: change.OpDelete}, after, until) {
-		if err != nil {
-			return nil, err
-		}
-		if len(page.Transactions) > 0 {
-			return &page.Transactions[0], nil
-		}
-	}
-	return nil, nil
+	return slices.ContainsFunc(plan.Steps, func(s history.Step) bool {
+		return s.Action != change.ActionSetSequence && s.Target.Stat.Czxid <= h.through
+	}), nil
 }
 
 // reviveState is that of the first server that has answered; "" if none has.

@@ -16,8 +16,8 @@ const (
 	lookupGrace = time.Second
 	// lookupAgainAfter is how long a feed fails before it looks for servers that it does not know yet.
 	lookupAgainAfter = 3 * time.Second
-	// maxDeletionTime is how long before a delete the beginning of its deleteall is looked for.
-	maxDeletionTime = 10 * time.Minute
+	// deletionLookback is how long before a delete the beginning of its deleteall is first looked for.
+	deletionLookback = 10 * time.Minute
 	// windowTries is how often a listing of all history begins, if its oldest part expires at that very moment.
 	windowTries = 3
 	// progressInterval is the time between two lines of progress that do not go to a terminal.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"gopherwood/history"
@@ -129,9 +130,13 @@ func (l *listing) run(ctx context.Context, q Query) error {
 	var hints []hint
 	for _, d := range l.deletions.candidates() {
 		h, err := l.hintFor(ctx, d, window)
+		undone := l.deletions.isUndone(d)
+		if err == nil && undone {
+			h.Unfinished, err = l.isUnfinished(ctx, h)
+		}
 		if err != nil {
 			l.note("The command that restores %s could not be worked out: %v", l.local(d.Path), err)
-		} else if len(hints) == 0 || hints[0].Command != h.Command {
+		} else if (!undone || h.Unfinished) && !slices.ContainsFunc(hints, func(o hint) bool { return o.Command == h.Command }) {
 			hints = append(hints, h)
 		}
 	}
@@ -219,9 +224,7 @@ func (l *listing) endText(w io.Writer, q Query, window change.Interval, hints []
 	for _, h := range hints {
 		fmt.Fprintln(w, h.text())
 		l.suggest(w, h.Command)
-		if h.Earlier != nil {
-			fmt.Fprintln(w, h.Earlier.text())
-		}
+		h.writeCaveats(w)
 		needsLevel = needsLevel || h.RaisesLevel
 	}
 	if needsLevel {

@@ -115,7 +115,6 @@ func (v *View) stepText(s history.Step) string {
 func (r *undoReport) writeResult(w io.Writer) error {
 	steps := len(r.plan.Steps)
 	u := r.undo
-	u.Plain = u.Plain || r.plan.Revive == change.ReviveMigrating
 	switch {
 	case steps == 0 && len(r.plan.Skipped) == 0 && u.To.IsTime:
 		fmt.Fprintln(w, "Only znodes that existed at that time are restored. To find the exact point of a deletion:")
@@ -133,9 +132,9 @@ func (r *undoReport) writeResult(w io.Writer) error {
 		writeSome(w, r.result.Failed, maxListed, func(f history.Failure) string {
 			return fmt.Sprintf("%s %s: %s", f.Action, r.printable(f.Path), cliutil.Explain(f.Err))
 		})
-		fmt.Fprintln(w, "It is safe to repeat the undo:")
+		fmt.Fprintln(w, "To repeat the undo, without touching znodes that have changed since the plan was made:")
 	}
-	r.suggest(w, r.undoCommand(u, r.plan.To))
+	r.suggest(w, r.pinnedCommand())
 	return nil
 }
 
@@ -189,7 +188,7 @@ func (r *undoReport) json() planJSON {
 		Path: r.undo.Path, Ensemble: p.Ensemble, To: change.Hex(p.To), Through: change.Hex(p.Through), Withheld: p.Withheld,
 		RaisesLevel: r.raisesLevel(), NeedsPlain: p.Revive == change.ReviveMigrating,
 		Steps:        mapped(p.Steps, func(s history.Step) stepJSON { return stepJSON{s.Action, r.local(s.Path), s.Current, s.Target} }),
-		Skipped:      mapped(p.Skipped, func(s history.Skip) skipJSON { return skipJSON{r.local(s.Path), s.Reason, isLost(s.Reason)} }),
+		Skipped:      mapped(p.Skipped, func(s history.Skip) skipJSON { return skipJSON{r.local(s.Path), s.Reason, s.Lost} }),
 		LostCounters: mapped(p.LostCounters, func(c history.Counter) counterJSON { return counterJSON{r.local(c.Path), c.Sequence} }),
 	}
 	if r.result != nil {

@@ -1,6 +1,7 @@
 package historyview
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,6 +19,7 @@ import (
 type Undo struct {
 	Path      string
 	To        change.Moment
+	Through   int64 // see history.UndoOptions
 	Session   int64
 	Overwrite bool
 	Plain     bool
@@ -29,9 +31,12 @@ type Undo struct {
 const levelWarning = "Warning: the first undo raises the ensemble's feature level, after which no server can be downgraded to a version\n" +
 	"without undo. --plain avoids that, but does not restore sequence counters and versions."
 
-// undoCommand is the command that applies u. It names a zxid, since "10m" means something else each time.
+// undoCommand is the command line for u. It names a zxid, since "10m" means something else each time.
 func (v *View) undoCommand(u Undo, to int64) string {
 	args := []string{"undo", u.Path, "--to", cliutil.Hex(to)}
+	if u.Through != 0 {
+		args = append(args, "--through", cliutil.Hex(u.Through))
+	}
 	if u.Session != 0 {
 		args = append(args, "--session", cliutil.Hex(u.Session))
 	}
@@ -44,13 +49,21 @@ func (v *View) undoCommand(u Undo, to int64) string {
 	if u.Archive != "" {
 		args = append(args, "--archive", u.Archive)
 	}
-	return v.command(append(args, "--apply")...)
+	if u.Apply {
+		args = append(args, "--apply")
+	}
+	return v.command(args...)
 }
 
 // Undo prints the plan, and applies it if u says so. It then fails unless everything was restored.
 func (v *View) Undo(ctx context.Context, u Undo) error {
-	plan, err := v.history.PlanUndo(ctx, history.UndoOptions{Path: v.whole(u.Path), To: u.To, Session: u.Session, Overwrite: u.Overwrite, Plain: u.Plain})
+	plan, err := v.history.PlanUndo(ctx, history.UndoOptions{
+		Path: v.whole(u.Path), To: u.To, Through: u.Through, Session: u.Session, Overwrite: u.Overwrite, Plain: u.Plain,
+	})
 	if err != nil {
+		return err
+	}
+	if err := v.checkTime(ctx, u, plan); err != nil {
 		return err
 	}
 	if err := v.checkSelection(ctx, u, plan); err != nil {
@@ -69,6 +82,64 @@ func (v *View) Undo(ctx context.Context, u Undo) error {
 		return errors.Join(err, cliutil.Emit(v.cfg.Out, true, r.json(), nil))
 	}
 	return errors.Join(err, cliutil.Emit(v.cfg.Out, false, nil, r.writeResult))
+}
+
+// checkTime refuses a time between a deletion and an undo of it. That is what "10m" turns into when an interrupted undo is
+// repeated later: the plan would leave out what is still missing, and with --overwrite delete what is back.
+func (v *View) checkTime(ctx context.Context, u Undo, plan *history.Plan) error {
+	if len(plan.Revived) == 0 {
+		return nil
+	}
+	window, err := v.history.Window(ctx)
+	if err != nil {
+		return err
+	}
+	d, err := v.revivedDeletion(ctx, plan, min(window.After, plan.To))
+	if err != nil || d == nil && (u.Plain || u.Session != 0) {
+		return err
+	}
+	fmt.Fprintln(v.cfg.Err, "To finish an interrupted undo, use the command that it printed.")
+	if d != nil {
+		h, err := v.hintFor(ctx, *d, window)
+		if err != nil {
+			return err
+		}
+		u.Apply = false // the earlier undo may have had another point
+		fmt.Fprintln(v.cfg.Err, "Or plan again from the start of the deletion:")
+		v.suggest(v.cfg.Err, v.undoCommand(u, int64(h.To)))
+	}
+	return &cliutil.CodeError{Code: cliutil.ExitRefused, Err: fmt.Errorf(
+		"%s is after a deletion that has been undone, perhaps in part; nothing was changed. If you mean that point, use --to %#x",
+		pointText(plan.To, u.To), plan.To)}
+}
+
+// revivedDeletion is the earliest of the deletes that removed plan.Revived; nil if the history after a zxid has none.
+func (v *View) revivedDeletion(ctx context.Context, plan *history.Plan, after int64) (*history.Deletion, error) {
+	last := make(map[string]*history.Deletion)
+	for _, path := range plan.Revived {
+		last[path] = nil
+	}
+	for page, err := range v.history.Pages(ctx, deletesIn(plan.Options.Path), after, plan.To) {
+		if err != nil {
+			return nil, err
+		}
+		for _, t := range page.Transactions {
+			for _, c := range t.Changes {
+				if _, revived := last[c.Path]; revived && (plan.Options.Session == 0 || plan.Options.Session == t.Author.Session) {
+					last[c.Path] = &history.Deletion{
+						Path: c.Path, Count: 1, Cause: t.Cause, Author: t.Author, Zxid: t.Zxid, TimeMs: t.TimeMs, FromMs: t.TimeMs, UndoTo: t.Zxid - 1,
+					}
+				}
+			}
+		}
+	}
+	var first *history.Deletion
+	for _, d := range last {
+		if d != nil && (first == nil || d.Zxid < first.Zxid) {
+			first = d
+		}
+	}
+	return first, nil
 }
 
 // checkSelection fails for a path or a session that selects nothing and is probably mistyped.
@@ -101,6 +172,14 @@ type undoReport struct {
 
 func (r *undoReport) raisesLevel() bool { return r.plan.Revive == change.ReviveNeedsLevel }
 
+// pinnedCommand applies this plan, or what is left of it, and nothing that a later change would add to it.
+func (r *undoReport) pinnedCommand() string {
+	u := r.undo
+	u.Through, u.Apply = cmp.Or(u.Through, r.plan.Through), true
+	u.Plain = u.Plain || r.plan.Revive == change.ReviveMigrating
+	return r.undoCommand(u, r.plan.To)
+}
+
 func (r *undoReport) apply(ctx context.Context) error {
 	if r.raisesLevel() {
 		if r.cfg.JSON { // else the plan has just said it
@@ -109,6 +188,10 @@ func (r *undoReport) apply(ctx context.Context) error {
 		if r.cfg.Confirm != nil && !r.cfg.Confirm(ctx, "Raise the feature level?") {
 			return &cliutil.CodeError{Code: cliutil.ExitRefused, Err: errors.New("not confirmed; nothing was changed")}
 		}
+	}
+	if len(r.plan.Steps) > 0 && (r.undo.To.IsTime || r.undo.Overwrite && r.undo.Through == 0) { // the same line would differ
+		fmt.Fprintln(r.cfg.Err, "If this is interrupted, finish it with:")
+		r.suggest(r.cfg.Err, r.pinnedCommand())
 	}
 	p := &progress{w: r.cfg.Err, terminal: cliutil.IsTerminal(r.cfg.Err), last: time.Now()}
 	r.onRetry = p.retrying
@@ -131,28 +214,19 @@ func (r *undoReport) apply(ctx context.Context) error {
 func (r *undoReport) incomplete() error {
 	lost := 0
 	for _, s := range r.plan.Skipped {
-		if isLost(s.Reason) {
+		if s.Lost {
 			lost++
 		}
 	}
 	switch failed := r.result.Failed; {
 	case len(failed) > 0:
 		return fmt.Errorf("the undo is incomplete: %s failed, first %s %q: %w", count(len(failed), "step"), failed[0].Action, r.local(failed[0].Path), failed[0].Err)
-	case r.plan.Withheld > 0:
-		return fmt.Errorf("the undo is incomplete: %s could not be undone: %w", count(r.plan.Withheld, "change"), history.ErrWithheld)
+	case r.plan.WithheldLost > 0:
+		return fmt.Errorf("the undo is incomplete: %s could not be undone: %w", count(r.plan.WithheldLost, "change"), history.ErrWithheld)
 	case lost > 0:
 		return fmt.Errorf("the undo is incomplete: %s could not be restored; the plan says why", count(lost, "znode"))
 	}
 	return nil
-}
-
-// isLost tells a znode that cannot be restored from one that an undo leaves alone by design.
-func isLost(r history.Reason) bool {
-	switch r {
-	case history.ReasonDiffers, history.ReasonCreated, history.ReasonConsumed, history.ReasonEphemeral, history.ReasonHasChildren:
-		return false
-	}
-	return true
 }
 
 // progress shows how far an undo is: in place on a terminal, and otherwise as an occasional line.

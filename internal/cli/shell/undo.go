@@ -15,7 +15,10 @@ const undoHelp = `Without --apply it only prints the plan. It recreates deleted 
 counters. Existing znodes stay as they are unless you add --overwrite. Ephemeral znodes never return.
 
 An undo consists of ordinary transactions: sessions continue, watches fire, and ACLs and quotas apply. It is not
-atomic, and can be interrupted and repeated. With --apply it fails if anything could not be restored.
+atomic. With --apply it fails if anything could not be restored.
+
+Each run makes a new plan. To apply the plan that you have reviewed, or to finish an interrupted undo, use the command
+that it prints: that has a zxid for --to, and --through, which protects later changes.
 
 The first undo raises the ensemble's feature level, which rules out a downgrade; on a terminal it asks first. --plain
 avoids that, and works with mixed versions and during a migration.`
@@ -23,7 +26,7 @@ avoids that, and works with mixed versions and during a migration.`
 func newUndoCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}, needsSession: true}
 	var u historyview.Undo
-	var to momentFlag
+	var to, through momentFlag
 	var session string
 	cmd := h.command("undo PATH --to POINT", "Return a subtree to an earlier state", undoHelp+"\n\n"+momentHelp,
 		cobra.ExactArgs(1), func(args []string) (do viewAction, err error) {
@@ -31,6 +34,11 @@ func newUndoCmd() *cobra.Command {
 				return nil, cliutil.Usagef(`undo needs --to with a zxid or a time; "gopherwood history PATH" prints the command for a deletion`)
 			}
 			u.Path, u.To = args[0], *to.moment
+			if m := through.moment; m != nil {
+				if u.Through = m.Zxid; m.IsTime || m.Zxid == 0 {
+					return nil, cliutil.Usagef("--through needs the zxid that a plan has printed")
+				}
+			}
 			if u.Session, err = parseSession(session); err != nil {
 				return nil, err
 			}
@@ -43,6 +51,7 @@ func newUndoCmd() *cobra.Command {
 		})
 	f := cmd.Flags()
 	f.Var(&to, "to", "the zxid or time to return to")
+	f.Var(&through, "through", "leave znodes alone that changed after this zxid, at which the plan was made")
 	f.StringVar(&session, "session", "", "undo only what the session with this ID did")
 	f.BoolVar(&u.Overwrite, "overwrite", false, "also revert existing znodes, and delete those created since")
 	f.StringVar(&u.Archive, "archive", "", `directory of "cluster archive", for history that the servers no longer have`)

@@ -32,11 +32,13 @@ type deletedEntry struct {
 	Break *breakView
 
 	history.Deletion
-	Siblings bool // Path was not deleted, but many of its children were
-	At       time.Time
-	Author   authorView
-	Exists   bool   // again
-	Undo     string // the command; "": it cannot reach back there
+	Siblings  bool // Path was not deleted, but many of its children were
+	At        time.Time
+	Author    authorView
+	Exists    bool   // again
+	LeftOut   int    // znodes that the session had deleted there before, and that Undo does not restore
+	Truncated bool   // it may have begun before the next break
+	Undo      string // the command; "": it cannot reach back there
 }
 
 // deletes collects deletes while going back, with no more of each than grouping needs.
@@ -86,10 +88,25 @@ func (c *Console) deleted(v *visit) (any, error) {
 	for i := range view.Entries {
 		if e := &view.Entries[i]; e.Break == nil {
 			e.Exists = !e.Siblings && c.exists(v, e.Path)
+			e.noteOmissions(d.entries[skip+i+1:])
 			view.Rows++
 		}
 	}
 	return view, nil
+}
+
+// noteOmissions looks in the older entries for what e's command leaves out, or may.
+func (e *deletedEntry) noteOmissions(older []deletedEntry) {
+	for i := range older {
+		o := &older[i]
+		if b := o.Break; b != nil {
+			e.Truncated = (b.Kind == "gap" || b.Kind == "start") && !b.Until.IsZero() && e.ReachesBackTo(b.Until.UnixMilli())
+			return
+		}
+		if o.Author.Session == e.Author.Session && o.UndoTo < e.UndoTo && change.Within(o.Path, e.Path) {
+			e.LeftOut += o.Count
+		}
+	}
 }
 
 // take leaves out what comes and goes by itself: ephemeral nodes and empty containers.
@@ -140,11 +157,11 @@ func firstEntry(all []history.Deletion) (e deletedEntry, taken int) {
 	for taken = 1; taken < len(all); taken++ {
 		next := all[taken]
 		if next.Author.Session != first.Author.Session || next.Cause != first.Cause || zk.Parent(next.Path) != run.Path ||
-			all[taken-1].TimeMs-next.TimeMs > siblingPause.Milliseconds() {
+			run.FromMs-next.TimeMs > siblingPause.Milliseconds() {
 			break
 		}
 		run.Count, run.UndoTo = run.Count+next.Count, min(run.UndoTo, next.UndoTo)
-		run.Written = max(run.Written, next.Written)
+		run.FromMs, run.Written = min(run.FromMs, next.FromMs), max(run.Written, next.Written)
 	}
 	if taken < minSiblings || run.Path == zk.Root {
 		return e, 1

@@ -183,6 +183,27 @@ func TestDeletedPage(t *testing.T) {
 	}
 }
 
+func TestDeletedEntriesSayWhatTheyLeaveOut(t *testing.T) {
+	const start = 1_700_000_000_000
+	var d deletes
+	for zxid, del := range slices.Backward([]struct {
+		path   string
+		timeMs int64
+	}{{"/app/a", start + 1000}, {"/other", start + 100_000}, {"/app", start + 200_000}}) {
+		d.take(&change.Transaction{Zxid: int64(zxid + 1), TimeMs: del.timeMs, Author: change.Author{Session: 7},
+			Changes: []change.Change{{Op: change.OpDelete, Path: del.path, Before: &change.Node{}}}})
+	}
+	d.cross(breakView{Kind: "start", Until: time.UnixMilli(start)})
+	var got []string
+	for i, e := range d.entries[:3] {
+		e.noteOmissions(d.entries[i+1:])
+		got = append(got, fmt.Sprint(e.Path, " ", e.LeftOut, " ", e.Truncated))
+	}
+	if want := []string{"/app 1 false", "/other 0 false", "/app/a 0 true"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
 // TestShellWord lets a shell read the words.
 func TestShellWord(t *testing.T) {
 	paths := []string{"/plain", "/a b", "/it's", "/$(echo x)`echo y`", `/back\slash`, "/*", "/größe", "/a\u202eb'1\\$x", "/a\u00a01"}
