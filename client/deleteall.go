@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -11,8 +12,13 @@ import (
 
 // DeleteAllOptions tunes DeleteAll. The zero value works.
 type DeleteAllOptions struct {
-	// BatchSize is the most nodes that one transaction deletes. Zero is 250. A transaction is also kept to 64 KiB.
+	// BatchSize is the most nodes that one transaction deletes. Zero is 250. A transaction is also kept to 64 KiB, and
+	// to nodes with 4 MiB of data between them. It shrinks if it seems to exceed the server's jute.maxbuffer.
 	BatchSize int
+
+	// Check is called for each node before it is deleted, and again if DeleteAll starts over. An error ends DeleteAll,
+	// once the nodes that passed are deleted. Nil: all pass.
+	Check func(Entry) error
 
 	// Progress is told now and then how many nodes have been deleted. Nil: nobody is.
 	Progress func(deleted int64)
@@ -32,7 +38,8 @@ func (c *Client) DeleteAll(ctx context.Context, root string, o DeleteAllOptions)
 		d := deleter{c: c, options: o, pipe: c.Pipeline(), deleted: deleted}
 		repeated := err != nil
 		err = d.pass(ctx, root)
-		if d.deleted > deleted {
+		progressed := d.deleted > deleted
+		if progressed {
 			deleted, stalls = d.deleted, 0
 		}
 		switch {
@@ -40,6 +47,8 @@ func (c *Client) DeleteAll(ctx context.Context, root string, o DeleteAllOptions)
 			return deleted, nil
 		case errors.Is(err, zk.ErrNotEmpty):
 			passes++
+		case errors.Is(err, zk.ErrConnectionLoss) && !progressed && o.BatchSize > 1:
+			o.BatchSize = max(1, o.BatchSize/deleteBatchShrink) // a server hangs up on a request that is too long
 		case errors.Is(err, zk.ErrConnectionLoss), errors.Is(err, ErrListingInterrupted):
 			stalls++
 		default:
@@ -58,6 +67,7 @@ type deleter struct {
 
 	batch    []wire.Op // not sent yet
 	bytes    int       // of batch
+	data     int       // bytes that the nodes in batch hold
 	sent     []deletion
 	denied   error // the first node that may not be read
 	notEmpty error // the first node that still had children
@@ -85,16 +95,25 @@ func (d *deleter) pass(ctx context.Context, root string) error {
 }
 
 func (d *deleter) add(ctx context.Context, e *Entry) error {
+	if d.options.Check != nil {
+		if err := d.options.Check(*e); err != nil {
+			return cmp.Or(d.send(ctx, 0), err)
+		}
+	}
 	if e.Denied && d.denied == nil { // it can still be deleted if it has no children
 		d.denied = &Error{Op: opName(zk.OpGetChildren2), Path: e.Path, Cause: zk.ErrNoAuth}
 	}
-	size := len(d.c.chroot) + len(e.Path) + deleteOpBytes
-	if len(d.batch) >= d.options.BatchSize || d.bytes+size > deleteBatchBytes {
+	size, data := len(d.c.chroot)+len(e.Path)+deleteOpBytes, int(e.Stat.DataLength)
+	if e.Denied { // its size is unknown
+		data = wire.DefaultMaxFrame
+	}
+	if len(d.batch) >= d.options.BatchSize || d.bytes+size > deleteBatchBytes || d.data+data > deleteBatchDataBytes {
 		if err := d.send(ctx, deletesInFlight-1); err != nil {
 			return err
 		}
 	}
-	d.batch, d.bytes = append(d.batch, wire.Op{Type: zk.OpDelete, Path: e.Path, Version: AnyVersion}), d.bytes+size
+	d.batch = append(d.batch, wire.Op{Type: zk.OpDelete, Path: e.Path, Version: AnyVersion})
+	d.bytes, d.data = d.bytes+size, d.data+data
 	return nil
 }
 
@@ -102,7 +121,7 @@ func (d *deleter) add(ctx context.Context, e *Entry) error {
 func (d *deleter) send(ctx context.Context, inFlight int) error {
 	if len(d.batch) > 0 {
 		d.sent = append(d.sent, deletion{d.batch, start(ctx, d.pipe, d.c.multiOp(zk.OpMulti, d.batch), nil)})
-		d.batch, d.bytes = make([]wire.Op, 0, len(d.batch)), 0
+		d.batch, d.bytes, d.data = make([]wire.Op, 0, len(d.batch)), 0, 0
 	}
 	for len(d.sent) > inFlight {
 		oldest := d.sent[0]

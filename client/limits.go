@@ -77,6 +77,10 @@ const (
 	deleteBatchBytes = 64 << 10
 	deleteOpBytes    = 17
 	deletesInFlight  = 4
+	// deleteBatchDataBytes bounds the data of the nodes in one transaction, which a server copies into its history.
+	deleteBatchDataBytes = 4 << 20
+	// deleteBatchShrink divides the nodes of a transaction after a server may have hung up because of its size.
+	deleteBatchShrink = 16
 	// deletePageBytes replaces pageBytes in DeleteAll, where each page waits for the transactions in flight.
 	deletePageBytes = 512 << 10
 	// maxDeletePasses is how often DeleteAll goes through a subtree to which others add nodes.

@@ -211,6 +211,39 @@ func TestDeleteAllWhileChanging(t *testing.T) {
 	}
 }
 
+// History records the data of each deleted node, so a transaction must not delete too much of it.
+func TestDeleteAllBoundsData(t *testing.T) {
+	t.Parallel()
+	e := servertest.Start(t, servertest.Options{})
+	ctx, c := t.Context(), e.Client(e.Members[0], client.Options{})
+	for _, path := range append([]string{"/d"}, childPaths("/d", 9)...) {
+		must[string](t)(c.Create(ctx, path, make([]byte, 1_000_000), client.CreateOptions{}))
+	}
+	var counts []int64
+	must[int64](t)(c.DeleteAll(ctx, "/d", client.DeleteAllOptions{Progress: func(n int64) { counts = append(counts, n) }}))
+	if !slices.Equal(counts, []int64{4, 8, 10}) {
+		t.Errorf("deleted after each transaction: %v", counts)
+	}
+}
+
+// A server hangs up on a request above its jute.maxbuffer.
+func TestLargeTreeWithSmallRequests(t *testing.T) {
+	for _, maxFrame := range []int{16384, 1024} {
+		t.Run(fmt.Sprint(maxFrame), func(t *testing.T) {
+			t.Parallel()
+			e := servertest.Start(t, servertest.Options{Config: func(c *server.Config) { c.MaxFrame, c.MaxReplyBytes = maxFrame, 8000 }})
+			ctx, c := t.Context(), e.Client(e.Members[0], client.Options{})
+			paths := append([]string{"/d"}, childPaths("/d", maxFrame/100)...)
+			createAll(t, c, paths, 5)
+			visited := 0
+			check(t, c.Walk(ctx, "/d", client.WalkOptions{}, func(client.Entry) error { visited++; return nil }))
+			if n, err := c.DeleteAll(ctx, "/d", client.DeleteAllOptions{}); err != nil || int(n) != len(paths) || visited != len(paths) {
+				t.Errorf("visited %d and deleted %d of %d: %v", visited, n, len(paths), err)
+			}
+		})
+	}
+}
+
 func TestRequestTimeout(t *testing.T) {
 	bubble(t, client.Options{RequestTimeout: time.Second}, func(ctx context.Context, s *fakezk.Server, c *client.Client) {
 		for _, path := range []string{"/d", "/d/a", "/d/a/b"} {

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/ops/adminserver"
@@ -47,12 +48,15 @@ type Console struct {
 	writing chan struct{} // and this one for each change
 	looking chan struct{} // and this one for each search of the history
 	quit    chan struct{} // closed at the end
+
+	deleteTime, surveyTime time.Duration // constant; tests shorten them
 }
 
 // New makes the pages of a server.
 func New(cfg Config) *Console {
 	c := &Console{Config: cfg, pages: allPages(), guesses: make(chan struct{}, maxGuesses), writing: make(chan struct{}, maxWrites), quit: make(chan struct{})}
 	c.looking = make(chan struct{}, maxLookbacks)
+	c.deleteTime, c.surveyTime = deleteTime, surveyTime
 	c.members.init(cfg.Operator, cfg.Server)
 	return c
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"gopherwood/client"
 	"gopherwood/internal/webui"
@@ -23,22 +24,40 @@ func checkDeleteAll(ch *edit) error {
 	return nil
 }
 
-// deleteAll deletes a subtree, for as long as the browser waits. It deletes nothing unless all of it may be read.
-func deleteAll(ctx context.Context, cl *client.Client, ch *edit) error {
-	err := cl.Walk(ctx, ch.path, client.WalkOptions{Depth: 1}, func(e client.Entry) error {
-		switch {
-		case e.Denied:
-			return zk.ErrNoAuth
-		case e.Depth == 0 && e.Stat.Version != ch.version:
-			return zk.ErrBadVersion
-		}
-		return nil
-	})
-	if err != nil {
+// errPaused says that a step of deleteAll has used up its time.
+var errPaused = errors.New("more is left to delete")
+
+// deleteAll deletes a subtree until it is gone, or until the time is up and it has made progress. It never deletes a node
+// that may not be read, and deletes nothing if it finds one within surveyTime.
+func deleteAll(ctx context.Context, cl *client.Client, ch *edit, surveyTime, deleteTime time.Duration) error {
+	end := time.Now().Add(deleteTime)
+	switch stat, exists, err := cl.Exists(ctx, ch.path); {
+	case err != nil:
 		return err
+	case !exists:
+		return zk.ErrNoNode
+	case stat.Version != ch.version:
+		return zk.ErrBadVersion
 	}
-	ch.deleted, err = cl.DeleteAll(ctx, ch.path, client.DeleteAllOptions{})
-	if err == nil || ch.deleted == 0 && errors.Is(err, zk.ErrNoNode) {
+	if ch.earlier == 0 {
+		survey, cancel := context.WithTimeout(ctx, surveyTime)
+		defer cancel()
+		err := cl.Walk(survey, ch.path, client.WalkOptions{Depth: 1}, checkReadable)
+		if err != nil && !errors.Is(err, survey.Err()) {
+			return err
+		}
+	}
+	var err error
+	ch.deleted, err = cl.DeleteAll(ctx, ch.path, client.DeleteAllOptions{
+		Progress: func(deleted int64) { ch.deleted = deleted },
+		Check: func(e client.Entry) error {
+			if ch.deleted > 0 && time.Now().After(end) {
+				return errPaused
+			}
+			return checkReadable(e)
+		},
+	})
+	if err == nil || errors.Is(err, errPaused) || ch.deleted == 0 && errors.Is(err, zk.ErrNoNode) {
 		return err
 	}
 	status := http.StatusConflict
@@ -46,5 +65,22 @@ func deleteAll(ctx context.Context, cl *client.Client, ch *edit) error {
 		status = http.StatusForbidden
 	}
 	return trouble{status: status, text: fmt.Sprintf("Stopped after deleting at least %d znodes: %s. Submit the form again to continue.",
-		ch.deleted, webui.Visible(err.Error()))}
+		ch.earlier+ch.deleted, webui.Visible(err.Error()))}
+}
+
+func checkReadable(e client.Entry) error {
+	if e.Denied {
+		return &client.Error{Op: "read", Path: e.Path, Cause: zk.ErrNoAuth}
+	}
+	return nil
+}
+
+// pausedPage shows how far deleteAll has come, with the form for its next step.
+func pausedPage(ch *edit) *page {
+	view := struct {
+		Path, Name string
+		Version    int32
+		Deleted    int64
+	}{ch.path, ch.name, ch.version, ch.earlier + ch.deleted}
+	return &page{name: "deleting", view: func(*Console, *visit) (any, error) { return view, nil }}
 }

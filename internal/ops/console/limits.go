@@ -46,6 +46,10 @@ const (
 	maxForm      = 64 << 10
 	maxWrites    = 4
 	writeTimeout = 15 * time.Second
+	// deleteTime is how long one request deletes a subtree: less than proxies and browsers wait. Up to surveyTime of it goes
+	// to looking for unreadable nodes first.
+	deleteTime = 10 * time.Second
+	surveyTime = 3 * time.Second
 	// frameRest is what else is in a client's request that sets data or makes a node.
 	frameRest = 128
 

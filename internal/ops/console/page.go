@@ -109,7 +109,7 @@ type menuItem struct {
 var templates = sync.OnceValue(func() map[string]*template.Template {
 	base := template.Must(template.New("").Funcs(functions).ParseFS(files, "pages/frame.html", "pages/parts.html", "pages/graphs.html", "pages/events.html"))
 	all := map[string]*template.Template{}
-	for _, name := range []string{"overview", "names", "locks", "tree", "history", "deleted", "clients", "login", "trouble"} {
+	for _, name := range []string{"overview", "names", "locks", "tree", "history", "deleted", "deleting", "clients", "login", "trouble"} {
 		all[name] = template.Must(template.Must(base.Clone()).ParseFS(files, "pages/"+name+".html"))
 	}
 	return all

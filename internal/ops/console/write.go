@@ -30,6 +30,7 @@ type edit struct {
 	version int32
 	data    []byte
 	deleted int64 // by deleteall
+	earlier int64 // by its earlier steps
 }
 
 // write takes a form that changes a node.
@@ -56,7 +57,7 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 		err = ch.check(c.Server.Config().MaxFrame)
 	}
 	if err == nil && ch.do == "deleteall" {
-		if err = checkDeleteAll(ch); err == nil { // it takes as long as the subtree is large
+		if err = checkDeleteAll(ch); err == nil { // it has its own time limits
 			limits := http.NewResponseController(w)
 			_, _ = limits.SetReadDeadline(time.Time{}), limits.SetWriteDeadline(time.Time{})
 		}
@@ -64,12 +65,16 @@ func (c *Console) write(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = c.apply(r.Context(), v, ch)
 	}
+	if err != nil && ch != nil && ch.deleted > 0 {
+		c.Log.Info("subtree partly deleted from the console", "path", webui.Visible(ch.path), "znodes", ch.deleted, "user", v.name(), "client", r.RemoteAddr)
+	}
+	if errors.Is(err, errPaused) {
+		c.serve(w, r, pausedPage(ch))
+		return
+	}
 	if err != nil {
 		t := explained(err)
 		if ch != nil {
-			if ch.deleted > 0 {
-				c.Log.Info("subtree partly deleted from the console", "path", webui.Visible(ch.path), "znodes", ch.deleted, "user", v.name(), "client", r.RemoteAddr)
-			}
 			if t.path = ch.path; len(ch.data) <= dataShown && utf8.Valid(ch.data) {
 				t.typed = string(ch.data)
 			}
@@ -100,6 +105,7 @@ func parseChange(r *http.Request) (*edit, error) {
 	if ch.version = int32(version); ch.do != "make" && (err != nil || version < 0) {
 		return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed: the znode version is missing or invalid."}
 	}
+	ch.earlier, _ = strconv.ParseInt(r.PostFormValue("earlier"), 10, 64) // the first step has none
 	ch.data = []byte(r.PostFormValue("data"))
 	if r.PostFormValue("lines") != "crlf" { // a form has them so in any case
 		ch.data = []byte(strings.ReplaceAll(string(ch.data), "\r\n", "\n"))
@@ -153,7 +159,7 @@ func (c *Console) apply(ctx context.Context, v *visit, ch *edit) error {
 	case "delete":
 		err = cl.Delete(ctx, ch.path, ch.version)
 	case "deleteall":
-		err = deleteAll(ctx, cl, ch)
+		err = deleteAll(ctx, cl, ch, c.surveyTime, c.deleteTime)
 	case "make":
 		var acl []zk.ACL // of the node above, as nothing else is known of who may see it
 		c.Server.Read(func(t *tree.Tree) { acl, _, _ = t.ACL(ch.path, super) })
