@@ -218,13 +218,20 @@ func (w *workload) checkViews(h *history.Client) {
 		path := []string{top, top + "/a", top + "/b", top + "/a/b", top + "/box-true"}[pick.IntN(5)]
 		data, stat, getErr := v.Get(ctx, path)
 		names, listStat, listErr := v.Children(ctx, path)
+		children, describeErr := v.Describe(ctx, path)
 		n, existed := want[path]
 		if !existed {
 			wantError(w.t, getErr, zk.ErrNoNode)
 			wantError(w.t, listErr, zk.ErrNoNode)
+			wantError(w.t, describeErr, zk.ErrNoNode)
 			continue
 		}
-		w.check(errors.Join(getErr, listErr))
+		w.check(errors.Join(getErr, listErr, describeErr))
+		if !slices.EqualFunc(children, n.Children, func(e history.Entry, name string) bool {
+			return e.Path == zk.Join(path, name) && e.Stat == want[e.Path].Stat && e.Err == nil
+		}) {
+			w.t.Fatalf("children of %s at %#x: got %+v, want those in %+v", path, zxid, children, want)
+		}
 		if !cmp.Equal(data, n.Data) || stat != n.Stat || listStat != n.Stat || !slices.Equal(names, n.Children) {
 			w.t.Fatalf("%s at %#x: got %q, %+v, %+v, %q; want %+v", path, zxid, data, stat, listStat, names, n)
 		}

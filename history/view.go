@@ -115,6 +115,20 @@ func (v *View) Subtree(ctx context.Context, path string) ([]Entry, error) {
 	if err != nil {
 		return nil, err
 	}
+	return r.entries(), nil
+}
+
+// Describe returns a znode's children by name, as Subtree would but without their data. It reads one level of the live
+// tree. It still scans the changes of the whole subtree, because a child's Stat depends on the children of that child.
+func (v *View) Describe(ctx context.Context, path string) ([]Entry, error) {
+	r := &rewinder{top: path, scope: change.ScopeSubtree, shallow: true}
+	if err := v.rewind(ctx, r); err != nil {
+		return nil, err
+	}
+	return r.entries()[1:], nil
+}
+
+func (r *rewinder) entries() []Entry {
 	entries := make([]Entry, 0, len(r.paths))
 	for _, path := range r.paths {
 		switch n := r.nodes[path]; {
@@ -128,36 +142,47 @@ func (v *View) Subtree(ctx context.Context, path string) ([]Entry, error) {
 			entries = append(entries, Entry{Path: path, Data: n.data, Stat: n.stat})
 		}
 	}
-	return entries, nil
+	return entries
 }
 
-// read returns the znodes in a scope as they were. The one at path is among them, with its Stat.
+// read returns the znodes in a scope as they were.
 func (v *View) read(ctx context.Context, path string, scope change.Scope) (*rewinder, error) {
+	r := &rewinder{top: path, scope: scope}
+	return r, v.rewind(ctx, r)
+}
+
+// rewind fills r with the znodes in its scope as they were. Its top is among them, with its Stat.
+func (v *View) rewind(ctx context.Context, r *rewinder) error {
+	path := r.top
 	if err := zk.ValidatePath(path); err != nil {
-		return nil, err
+		return err
 	}
-	r := &rewinder{top: path, scope: scope, nodes: make(map[string]*pastNode), held: v.c.newBudget()}
-	if err := v.walk(ctx, r); err != nil {
-		return nil, err
+	r.nodes, r.held = make(map[string]*pastNode), v.c.newBudget()
+	walk := v.walk
+	if r.shallow {
+		walk = v.walkChildren
 	}
-	f := change.Filter{Path: path, Scope: max(scope, change.ScopeChildren)}
+	if err := walk(ctx, r); err != nil {
+		return err
+	}
+	f := change.Filter{Path: path, Scope: max(r.scope, change.ScopeChildren)}
 	withheld, err := v.c.scan(ctx, f, v.zxid, Latest, r.takeBack)
 	if err != nil && err != errRewound {
-		return nil, err
+		return err
 	}
 	switch unexplained, n := r.finish(v.zxid), r.nodes[path]; {
 	case unexplained != "" && withheld > 0: // its ACL was changed during this call
-		return nil, v.failed(unexplained, ErrWithheld)
+		return v.failed(unexplained, ErrWithheld)
 	case unexplained != "":
-		return nil, v.failed(unexplained, errors.New("it has changed since, but the history has no record of that"))
+		return v.failed(unexplained, errors.New("it has changed since, but the history has no record of that"))
 	case len(r.paths) == 0:
-		return nil, v.failed(path, zk.ErrNoNode)
+		return v.failed(path, zk.ErrNoNode)
 	case n.withheld:
-		return nil, v.failed(path, ErrWithheld)
+		return v.failed(path, ErrWithheld)
 	case n.unrecorded:
-		return nil, v.failed(path, ErrExcluded)
+		return v.failed(path, ErrExcluded)
 	}
-	return r, nil
+	return nil
 }
 
 func (v *View) failed(path string, err error) error {

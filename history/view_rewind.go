@@ -17,6 +17,9 @@ import (
 type rewinder struct {
 	top   string
 	scope change.Scope // with ScopeChildren, only the existence of the children matters
+	// shallow narrows ScopeSubtree to the top and its children, without their data.
+	shallow bool
+
 	nodes map[string]*pastNode
 	held  budget
 	paths []string // the result of finish, each before its children
@@ -54,12 +57,12 @@ func (r *rewinder) set(path string, n *pastNode) error {
 }
 
 func (r *rewinder) takeBack(_ *change.Transaction, c *change.Change) error {
-	if c.Parent != nil && c.Path != r.top {
+	if c.Parent != nil && c.Path != r.top && r.wants(zk.Parent(c.Path)) {
 		if err := r.takeBackCounters(zk.Parent(c.Path), c.Parent); err != nil {
 			return err
 		}
 	}
-	if r.scope == change.ScopeNode && c.Path != r.top {
+	if !r.wants(c.Path) {
 		return nil
 	}
 	live := r.nodes[c.Path]
@@ -81,6 +84,9 @@ func (r *rewinder) takeBack(_ *change.Transaction, c *change.Change) error {
 		if b.Excluded && live.stat.Mzxid == b.Stat.Mzxid && live.stat.Version == b.Stat.Version && live.stat.Mzxid != 0 {
 			n.data, n.excluded = live.data, false
 		}
+		if r.shallow {
+			n.data, n.excluded = nil, false
+		}
 	}
 	if err := r.set(c.Path, n); err != nil {
 		return err
@@ -89,6 +95,11 @@ func (r *rewinder) takeBack(_ *change.Transaction, c *change.Change) error {
 		return errRewound
 	}
 	return nil
+}
+
+// wants reports whether a znode that the scan has come across is in r's scope.
+func (r *rewinder) wants(path string) bool {
+	return path == r.top || r.scope != change.ScopeNode && (!r.shallow || zk.Parent(path) == r.top)
 }
 
 // hidesChildren reports whether changes of children that matter may be withheld after c.

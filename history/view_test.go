@@ -1,8 +1,11 @@
 package history_test
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -54,11 +57,52 @@ func TestViewNeverShowsTodaysValue(t *testing.T) {
 	}
 	_, _, err = v.Children(ctx, "/dir")
 	wantError(t, err, history.ErrWithheld)
+	_, err = v.Describe(ctx, "/dir")
+	wantError(t, err, history.ErrWithheld)
+	if entries, err = v.Describe(ctx, "/app"); err != nil || len(entries) != 3 {
+		t.Fatalf("got %+v, %v", entries, err)
+	}
+	for i, want := range []error{nil, history.ErrWithheld, history.ErrWithheld} { // excluded, opened, sealed
+		wantError(t, entries[i].Err, want)
+	}
 
 	v, err = asAlice.At(ctx, alice, at(zxid))
 	r.check(err)
 	if data, _, err := v.Get(ctx, "/app/opened"); string(data) != "secret" {
 		t.Errorf("got %q, %v", data, err)
+	}
+}
+
+// metered counts the bytes that a connection receives.
+type metered struct {
+	net.Conn
+	received *atomic.Int64
+}
+
+func (m metered) Read(b []byte) (int, error) {
+	n, err := m.Conn.Read(b)
+	m.received.Add(int64(n))
+	return n, err
+}
+
+func TestDescribeReadsOneLevelWithoutData(t *testing.T) {
+	t.Parallel()
+	r := start(t, 1)
+	const large = 20_000
+	r.make("/app")
+	r.Create(r.conn, "/app/child", string(make([]byte, large)), zk.ModePersistent)
+	r.make(fmt.Sprintf("/app/child/%0*d", large, 0))
+	var received atomic.Int64
+	o := patient
+	o.Dial = func(ctx context.Context, network, addr string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, addr)
+		return metered{conn, &received}, err
+	}
+	v, err := r.client(history.Options{}).At(t.Context(), r.Client(r.Members[0], o), at(r.now()))
+	r.check(err)
+	entries, err := v.Describe(t.Context(), "/app")
+	if err != nil || len(entries) != 1 || entries[0].Stat.DataLength != large || received.Load() >= large {
+		t.Errorf("%d entries from %d bytes: %v", len(entries), received.Load(), err)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"gopherwood/client"
 	"gopherwood/history/change"
 	"gopherwood/zk"
 )
@@ -45,6 +46,27 @@ func (v *View) walk(ctx context.Context, r *rewinder) error {
 		}
 	}
 	return nil
+}
+
+// walkChildren is walk for a shallow rewinder. The children's Stats come with the listing.
+func (v *View) walkChildren(ctx context.Context, r *rewinder) error {
+	top, _, err := v.readLive(ctx, r.top, false)
+	if err == nil && top != nil && top.stat.NumChildren > 0 {
+		ctx, cancel := context.WithTimeout(ctx, v.c.options.Timeout)
+		defer cancel()
+		err = v.conn.Describe(ctx, r.top, func(e client.Entry) error {
+			return r.set(e.Path, &pastNode{stat: e.Stat, withheld: e.Denied})
+		})
+	}
+	switch {
+	case errors.Is(err, zk.ErrNoNode):
+		top = nil
+	case errors.Is(err, zk.ErrNoAuth):
+		top = &pastNode{withheld: true}
+	case err != nil:
+		return err
+	}
+	return r.set(r.top, top)
 }
 
 // readLive returns a znode, which is nil if it is missing, and the names of its children if list is set.

@@ -53,24 +53,17 @@ func (p *Past) Names(ctx context.Context, path string) ([]string, error) {
 
 // List returns a znode's children, or the znode and all its descendants, sorted by name.
 func (p *Past) List(ctx context.Context, path string, recursive bool) ([]Entry, error) {
-	top := p.view.whole(path)
-	all, err := p.at.Subtree(ctx, top)
-	if err == nil && len(all) > 0 && errors.Is(all[0].Err, history.ErrWithheld) {
-		err = all[0].Err
+	read, name := p.at.Describe, zk.Base
+	if recursive {
+		read, name = p.at.Subtree, p.view.local
 	}
+	all, err := read(ctx, p.view.whole(path))
 	if err != nil {
 		return nil, p.explain("ls", path, err)
 	}
 	var entries []Entry
 	for _, e := range all {
-		entry := Entry{p.view.local(e.Path), e.Stat, errors.Is(e.Err, history.ErrWithheld)}
-		if !recursive {
-			if e.Path == top || zk.Parent(e.Path) != top {
-				continue
-			}
-			entry.Name = zk.Base(e.Path)
-		}
-		entries = append(entries, entry)
+		entries = append(entries, Entry{name(e.Path), e.Stat, errors.Is(e.Err, history.ErrWithheld)})
 	}
 	slices.SortFunc(entries, func(a, b Entry) int { return strings.Compare(a.Name, b.Name) })
 	return entries, nil
