@@ -241,7 +241,7 @@ func TestEnsemblesAreNotMixed(t *testing.T) {
 	if status := h.Status(ctx); status[0].Err != nil || !errors.Is(status[1].Err, history.ErrOtherEnsemble) {
 		t.Errorf("Status() = %+v", status)
 	}
-	wantError(t, h.Purge(ctx, time.Now()), history.ErrOtherEnsemble)
+	wantError(t, h.Purge(ctx, change.Moment{IsNow: true}), history.ErrOtherEnsemble)
 	_, err = other.client(history.Options{}).Apply(ctx, p, history.ApplyOptions{RaiseLevel: true})
 	wantError(t, err, history.ErrOtherEnsemble)
 	wantPaths(t, other.client(history.Options{}).Pages(ctx, subtree("/app"), 0, history.Latest), "/app", "/app")
@@ -260,13 +260,36 @@ func TestPurgeNamesMissedServers(t *testing.T) {
 	_, err := h.Window(t.Context())
 	r.check(err)
 	r.Until("all have started", func() bool { s := h.Status(t.Context()); return s[0].Err == nil && s[2].Err == nil })
-	err = h.Purge(t.Context(), time.Now().Add(time.Millisecond))
+	err = h.Purge(t.Context(), change.Moment{IsNow: true})
 	if missed, ok := errors.AsType[*history.UnavailableError](err); !ok || len(missed.Servers) != 1 || missed.Servers[0].Addr != r.ports[1].addr {
 		t.Errorf("got %v", err)
 	}
 	_, err = collect(h.Pages(t.Context(), subtree("/app"), 0, history.Latest))
 	if _, ok := errors.AsType[*history.GapError](err); !ok {
 		t.Errorf("after the purge: %v", err)
+	}
+}
+
+func TestNowIgnoresTheClientsClock(t *testing.T) {
+	t.Parallel()
+	r := start(t, 1)
+	ctx, h := t.Context(), r.client(history.Options{})
+	r.make("/secret")
+	for _, skew := range []time.Duration{-time.Hour, time.Hour} {
+		before := r.now()
+		r.set("/secret", "new")
+		now, err := change.ParseMoment("now", time.Now().Add(skew))
+		r.check(err)
+		if zxid, err := h.Resolve(ctx, now); zxid != r.now() || err != nil {
+			t.Errorf("%v: now is %#x, want %#x: %v", skew, zxid, r.now(), err)
+		}
+		wantError(t, h.Purge(ctx, change.Moment{Time: time.Now().Add(time.Hour), IsTime: true}), history.ErrFuture)
+		wantPaths(t, h.Pages(ctx, subtree("/"), before, history.Latest), "/secret")
+
+		r.check(h.Purge(ctx, now))
+		if _, err = collect(h.Pages(ctx, subtree("/"), before, history.Latest)); !errors.As(err, new(*history.GapError)) {
+			t.Errorf("%v: after the purge: %v", skew, err)
+		}
 	}
 }
 

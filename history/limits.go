@@ -14,8 +14,6 @@ const (
 	feedWait = 10 * time.Second
 	// minPause and maxPause bound the pause between attempts, which doubles.
 	minPause, maxPause = 20 * time.Millisecond, 2 * time.Second
-	// clockSlack is how far a time may be ahead of this machine's clock without counting as the future.
-	clockSlack = time.Second
 
 	// maxIntervalsShown bounds the older intervals that a GapError's text lists.
 	maxIntervalsShown = 3

@@ -55,12 +55,12 @@ func (c *Client) Now(ctx context.Context) (now Cursor, err error) {
 
 // Resolve returns the zxid that m stands for. A point in the future is ErrFuture.
 func (c *Client) Resolve(ctx context.Context, m change.Moment) (int64, error) {
-	if m.IsTime {
+	if m.IsTime && !m.IsNow {
 		return c.resolveTime(ctx, m)
 	}
 	now, err := c.Now(ctx)
-	if err != nil {
-		return 0, err
+	if err != nil || m.IsNow {
+		return now.Zxid, err
 	}
 	if err := checkZxid(m.Zxid, now.Zxid); err != nil {
 		return 0, err
@@ -69,8 +69,8 @@ func (c *Client) Resolve(ctx context.Context, m change.Moment) (int64, error) {
 }
 
 func (c *Client) resolveTime(ctx context.Context, m change.Moment) (int64, error) {
-	if time.Until(m.Time) > clockSlack {
-		return 0, fmt.Errorf("%s %w", m.Time.Format(time.RFC3339), ErrFuture)
+	if err := checkTime(m.Time); err != nil {
+		return 0, err
 	}
 	var resolved historywire.Resolved
 	err := c.failover(ctx, func(s server) error {
@@ -87,6 +87,14 @@ func (c *Client) resolveTime(ctx context.Context, m change.Moment) (int64, error
 		return zxid, nil
 	}
 	return int64(resolved.Zxid), err
+}
+
+// checkTime fails if t is in the future.
+func checkTime(t time.Time) error {
+	if time.Until(t) > historywire.ClockSlack {
+		return fmt.Errorf("%s %w", t.Format(time.RFC3339), ErrFuture)
+	}
+	return nil
 }
 
 // checkZxid fails unless zxid is in [0, last].

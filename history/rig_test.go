@@ -152,7 +152,7 @@ func (r *rig) forget(i int) {
 	h := r.client(history.Options{}, r.ports[i])
 	_, err := h.Now(r.t.Context()) // the server has finished starting
 	r.check(err)
-	r.check(h.Purge(r.t.Context(), time.Now().Add(time.Millisecond)))
+	r.check(h.Purge(r.t.Context(), change.Moment{IsNow: true}))
 }
 
 // znode is what ordinary reads show.

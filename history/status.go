@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"gopherwood/history/change"
 	"gopherwood/internal/historywire"
@@ -103,8 +102,18 @@ func mergeIntervals(all []change.Interval) (merged []change.Interval) {
 
 // Purge deletes the history before a time on all servers. An *UnavailableError names those that were missed, including
 // those of a version without history, which may still have its files. If the servers are of different ensembles and
-// Options.Ensemble is empty, none is purged.
-func (c *Client) Purge(ctx context.Context, before time.Time) error {
+// Options.Ensemble is empty, none is purged. A time in the future is ErrFuture. To delete everything that has been
+// acknowledged, set before.IsNow: time.Now misses the latest changes if the leader's clock is ahead.
+func (c *Client) Purge(ctx context.Context, before change.Moment) error {
+	cutoff := before.Time
+	switch err := checkTime(cutoff); {
+	case before.IsNow:
+		cutoff = historywire.Now
+	case !before.IsTime:
+		return errors.New("history: a purge takes a time, not a zxid")
+	case err != nil:
+		return fmt.Errorf("nothing was purged: %w", err)
+	}
 	answers := c.Status(ctx)
 	for _, answer := range answers {
 		if errors.Is(answer.Err, ErrOtherEnsemble) && c.options.Ensemble == "" {
@@ -115,7 +124,7 @@ func (c *Client) Purge(ctx context.Context, before time.Time) error {
 		if answers[i].Err != nil {
 			return answers[i].Err
 		}
-		r := request{path: historywire.PathPurge, values: historywire.PurgeValues(before), post: true}
+		r := request{path: historywire.PathPurge, values: historywire.PurgeValues(cutoff), post: true}
 		if err := c.sendJSON(ctx, s, r, new(change.Status)); err != nil {
 			return serverError(s, err)
 		}

@@ -114,7 +114,9 @@ func TestHistoryAndUndo(t *testing.T) {
 	s.expect(0, suggested(t, s.expect(0, "history /app -R", `undo '/app/my q' --to`)), "Applied 4 steps")
 
 	s.expect(0, "history status", `^\d+ +http://`+s.admin+` .* 1\.0 GiB, 7d +the beginning`)
-	s.expect(0, "history purge --before now", "on 1 of 1 server", "Raft log")
+	s.expect(cliutil.ExitUsage, "history purge --before 2100-01-01", "nothing was purged", "future")
+	s.expect(0, "history purge --before 7d", `the history before \d{4}-`)
+	s.expect(0, "history purge --before now", "all history on 1 of 1 server", "Raft log")
 	s.expect(cliutil.ExitNoHistory, "undo /app --to "+v1, "complete after zxid 0x", "choose a later point")
 	s.expect(0, "history /app/config", `History is available since \d{4}-`, "^No changes")
 }
@@ -154,6 +156,7 @@ func TestHistoryUsage(t *testing.T) {
 		"history /a --admin a:b":           "not host:port",
 		"history purge":                    "needs --before",
 		"history purge --before 7":         "with a time",
+		"history purge --before 6M":        "180d",
 		"diff /a":                          "needs --from",
 		"undo /a":                          "needs --to",
 		"undo /a --to 1 --archive /none":   "--archive: ",

@@ -14,11 +14,17 @@ type Moment struct {
 	Zxid   int64
 	Time   time.Time
 	IsTime bool
+	// IsNow says that it stands for every write acknowledged so far. Time is then only this machine's idea of that:
+	// the leader, whose clock stamps the writes, may be ahead.
+	IsNow bool
 }
 
-// String is the zxid in hexadecimal or the time in RFC 3339 format. ParseMoment accepts both.
+// String is "now", the time in RFC 3339 format, or the zxid in hexadecimal. ParseMoment accepts them all.
 func (m Moment) String() string {
-	if m.IsTime {
+	switch {
+	case m.IsNow:
+		return "now"
+	case m.IsTime:
 		return m.Time.Format(time.RFC3339Nano)
 	}
 	return fmt.Sprintf("%#x", m.Zxid)
@@ -27,15 +33,18 @@ func (m Moment) String() string {
 // ParseMoment parses a zxid or a time:
 //
 //	0x1f, 31                      a zxid
-//	now
+//	now                           see Moment.IsNow
 //	10m, 10m ago, 1h30m, 7d       that long before now (see ParseDuration)
 //	14:30, 14:30:05               the most recent such time of day
 //	today 14:30, yesterday 14:30
 //	2026-01-02, 2026-01-02 14:30  a date alone is its first instant
 //	2026-01-02T14:30:00Z          RFC 3339
 //
-// A time without a zone is in now's location.
+// A time without a zone is in now's location. Case does not matter, except that the unit M is rejected.
 func ParseMoment(text string, now time.Time) (Moment, error) {
+	if err := checkUnits(text); err != nil {
+		return Moment{}, err
+	}
 	s := strings.ToLower(strings.Join(strings.Fields(text), " "))
 	digits, base := s, 10
 	if hex, ok := strings.CutPrefix(s, "0x"); ok {
@@ -45,7 +54,7 @@ func ParseMoment(text string, now time.Time) (Moment, error) {
 		return Moment{Zxid: int64(zxid)}, nil
 	}
 	if t, ok := parseTime(s, now); ok {
-		return Moment{Time: t, IsTime: true}, nil
+		return Moment{Time: t, IsTime: true, IsNow: s == "now"}, nil
 	}
 	return Moment{}, fmt.Errorf("%q is neither a zxid nor a time: use a form such as 0x1f, 10m, 7d, 14:30, "+
 		`"yesterday 14:30", "2026-01-02 14:30", 2026-01-02T14:30:00Z or now`, text)
@@ -91,11 +100,24 @@ func timeOfDay(s string, now time.Time, days int) (time.Time, bool) {
 	return time.Time{}, false
 }
 
+var monthsOrMinutes = regexp.MustCompile(`[0-9.]M($|[^Ss])`)
+
+// checkUnits rejects the unit M. Where it is meant as months, taking it for minutes would purge nearly everything.
+func checkUnits(text string) error {
+	if monthsOrMinutes.MatchString(text) {
+		return fmt.Errorf("%q is ambiguous: write m for minutes (6m), and months as days (180d)", text)
+	}
+	return nil
+}
+
 var longUnit = regexp.MustCompile(`^([0-9]+(?:\.[0-9]+)?)([dw])`)
 
 // ParseDuration is time.ParseDuration for durations without a sign, which may begin with weeks ("w") and days ("d") of
 // 24 hours: "2w", "1d12h".
 func ParseDuration(text string) (time.Duration, error) {
+	if err := checkUnits(text); err != nil {
+		return 0, err
+	}
 	invalid := fmt.Errorf("%q is not a duration: use a form such as 90s, 10m, 1h30m, 7d or 2w", text)
 	var total time.Duration
 	for rest := text; ; {

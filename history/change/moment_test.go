@@ -12,7 +12,7 @@ func TestParseMoment(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.FixedZone("", 2*60*60))
 	for text, want := range map[string]string{
 		"0x1f": "0x1f", "0X1F": "0x1f", "31": "0x1f", "010": "0xa", "0": "0x0",
-		"now":                       "2026-03-01T12:00:00+02:00",
+		"Now":                       "now",
 		"10m":                       "2026-03-01T11:50:00+02:00",
 		" 10m  AGO ":                "2026-03-01T11:50:00+02:00",
 		"1h30m":                     "2026-03-01T10:30:00+02:00",
@@ -36,6 +36,18 @@ func TestParseMoment(t *testing.T) {
 	for _, text := range []string{"", "0x", "-1", "-10m", "1d-1h", "1_000", "0x8000000000000000", "d", "1y", "99999w", "25:00", "yesterday", "2026-02-30"} {
 		if m, err := change.ParseMoment(text, now); err == nil || !strings.Contains(err.Error(), "14:30") {
 			t.Errorf("%q: got %v, %v", text, m, err)
+		}
+	}
+}
+
+func TestMonthsAreNotMinutes(t *testing.T) {
+	for _, text := range []string{"6M", "6M ago", "1.5M", "1M2d", "1h30M"} {
+		m, err := change.ParseMoment(text, time.Now())
+		_, durationErr := change.ParseDuration(text)
+		for _, err := range []error{err, durationErr} {
+			if err == nil || !strings.Contains(err.Error(), "180d") {
+				t.Errorf("%q: got %v, %v", text, m, err)
+			}
 		}
 	}
 }

@@ -7,6 +7,7 @@ package historywire
 
 import (
 	"maps"
+	"math"
 	"net/url"
 	"slices"
 	"time"
@@ -25,6 +26,10 @@ const (
 	PathPurge   = "/history/purge"   // POST with PurgeValues; returns change.Status
 	PathRevive  = "/history/revive"  // POST with ReviveValues and a batch of revivals; returns ReviveResult
 )
+
+// Now is the time "now" in a request. It is later than any stamp, so after a read barrier it covers every acknowledged
+// write, whatever the clocks of the client, the server and the leader say.
+var Now = time.UnixMilli(math.MaxInt64)
 
 // Query asks for a page. With neither HasAfter nor Since, the page begins with the server's newest interval.
 type Query struct {
@@ -67,7 +72,7 @@ func ParseQuery(raw string, now time.Time) (Query, error) {
 		After: p.zxid("after"), HasAfter: p.Has("after"), Since: p.time("since", now), Until: p.zxid("until"),
 		Wait: p.duration("wait"), Ensemble: p.Get("ensemble"), Sync: p.flag("sync"),
 	}
-	q.Path = p.Get("path")
+	q.Path, q.Sync = p.Get("path"), q.Sync || q.Since.Equal(Now)
 	p.check("path", zk.ValidatePath(q.Path))
 	if p.Has("op") {
 		p.check("op", q.Op.UnmarshalText([]byte(p.Get("op"))))
@@ -125,9 +130,13 @@ func ParseSession(raw string) (int64, error) {
 // PurgeValues encodes a request to PathPurge.
 func PurgeValues(before time.Time) url.Values { return url.Values{"before": {formatTime(before)}} }
 
-// ParsePurge decodes a request to PathPurge.
+// ParsePurge decodes a request to PathPurge. It rejects a time in the future, which is most likely mistyped.
 func ParsePurge(raw string, now time.Time) (before time.Time, err error) {
-	return parseOnlyTime(raw, "before", now)
+	before, err = parseOnlyTime(raw, "before", now)
+	if err == nil && !before.Equal(Now) && before.Sub(now) > ClockSlack {
+		err = Errorf(CodeBadRequest, `before: %s is in the future on this server; to purge everything, use "now"`, formatTime(before))
+	}
+	return before, err
 }
 
 // ParseStatus checks a request to PathStatus, which has no parameters.
@@ -140,7 +149,12 @@ func parseOnlyTime(raw, name string, now time.Time) (time.Time, error) {
 	return t, p.err
 }
 
-func formatTime(t time.Time) string { return change.Millis(t.UnixMilli()).String() }
+func formatTime(t time.Time) string {
+	if t.Equal(Now) {
+		return "now"
+	}
+	return change.Millis(t.UnixMilli()).String()
+}
 
 // params reads a query string and keeps the first error.
 type params struct {
@@ -218,7 +232,12 @@ func (p *params) time(name string, now time.Time) time.Time {
 		return time.Time{}
 	}
 	m, err := change.ParseMoment(p.Get(name), now)
-	if err != nil || !m.IsTime || m.Time.UnixMilli() <= 0 {
+	switch {
+	case err != nil:
+		p.check(name, err)
+	case m.IsNow:
+		return Now
+	case !m.IsTime || m.Time.UnixMilli() <= 0:
 		p.fail("%s: %.40q is not a time after 1970, such as 10m, 7d or 2026-01-02T14:30:00Z", name, p.Get(name))
 	}
 	return m.Time

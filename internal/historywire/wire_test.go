@@ -24,6 +24,7 @@ func TestQuery(t *testing.T) {
 		{Filter: change.Filter{Path: "/a b&c", Scope: change.ScopeChildren, Op: change.OpDelete}, HasAfter: true, Sync: true},
 		{Filter: change.Filter{Path: "/a", Scope: change.ScopeSubtree}, HasAfter: true, After: 1 << 60, Until: 1<<60 + 1, Wait: time.Second, Ensemble: "ab"},
 		{Filter: change.Filter{Path: "/a"}, Since: now.Add(-time.Millisecond)},
+		{Filter: change.Filter{Path: "/a"}, Since: Now, Sync: true},
 	} {
 		got, err := ParseQuery(q.Values().Encode(), now)
 		if diff := cmp.Diff(q, got); err != nil || diff != "" {
@@ -38,10 +39,25 @@ func TestQuery(t *testing.T) {
 		"path=/a&recursive=yes": "must be 1 or 0", "path=/a&recursive=1&children=1": "exclude each other", "path=/a&op=remove": "one of create, delete",
 		"path=/a&after=-1": "after:", "path=/a&after=0xffffffffffffffff": "too large", "path=/a&after=1&since=1m": "exclude each other",
 		"path=/a&since=31": "not a time", "path=/a&until=0": "above 0", "path=/a&after=5&until=4": "below after", "path=/a&wait=30": "not a duration",
-		"path=/a&wait=-1s": "not a duration", "path=/a&%zz": "query string",
+		"path=/a&wait=-1s": "not a duration", "path=/a&%zz": "query string", "path=/a&since=6M": "180d",
 	} {
 		if _, err := ParseQuery(raw, now); CodeOf(err) != CodeBadRequest || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", raw, err, want)
+		}
+	}
+}
+
+// The server that answers need not be the one whose clock stamps the writes.
+func TestNowIsNotTheServersClock(t *testing.T) {
+	q, queryErr := ParseQuery("path=/a&since=now", now)
+	at, zxidErr := ParseZxid("time=now", now)
+	before, purgeErr := ParsePurge("before=now", now)
+	if err := errors.Join(queryErr, zxidErr, purgeErr); err != nil || !q.Sync {
+		t.Fatalf("%+v, %v", q, err)
+	}
+	for _, got := range []time.Time{q.Since, at, before} {
+		if got.UnixMilli() <= now.AddDate(100, 0, 0).UnixMilli() {
+			t.Errorf("now is %v", got)
 		}
 	}
 }

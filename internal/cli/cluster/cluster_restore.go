@@ -118,6 +118,9 @@ func (f *rebuildFlags) restoreArchive(cmd *cobra.Command, o recovery.Options, di
 		if err != nil {
 			return cliutil.Usagef("--at: %v", err)
 		}
+		if m.IsNow {
+			return cliutil.Usagef("--at now: an archive may lack the latest writes; omit --at to restore all that it has")
+		}
 		point = &m
 	}
 	restored, err := archive.Restore(cmd.Context(), o, dir, point)

@@ -124,7 +124,7 @@ func ageText(ms int64) string {
 }
 
 // Purge deletes the history before a time on all members. It fails if it has missed one.
-func (v *View) Purge(ctx context.Context, before time.Time) error {
+func (v *View) Purge(ctx context.Context, before change.Moment) error {
 	err := v.history.Purge(ctx, before)
 	failed, some := errors.AsType[*history.UnavailableError](err)
 	if err != nil && (!some || len(failed.Servers) == len(v.ensemble.Ports)) {
@@ -146,13 +146,17 @@ func (v *View) Purge(ctx context.Context, before time.Time) error {
 		missed = append(missed, serverStatus{Server: m.Server, Error: m.Reason})
 	}
 	report := struct {
-		Before change.Millis  `json:"before"`
+		Before change.Millis  `json:"before,omitzero"` // absent for now
 		Purged []uint64       `json:"purged"`
 		Missed []serverStatus `json:"missed"`
-	}{change.Millis(before.UnixMilli()), purged, missed}
+	}{Purged: purged, Missed: missed}
+	what := "all history"
+	if ms := before.Time.UnixMilli(); !before.IsNow {
+		report.Before, what = change.Millis(ms), "the history before "+timeText(ms)
+	}
 	printed := cliutil.Emit(v.cfg.Out, v.cfg.JSON, report, func(w io.Writer) error {
-		_, err := fmt.Fprintf(w, "Purged the history before %s on %d of %s.\nThe Raft log, snapshots, backups and archives may still hold old values.\n",
-			timeText(before.UnixMilli()), len(purged), count(len(purged)+len(missed), "server"))
+		_, err := fmt.Fprintf(w, "Purged %s on %d of %s.\nThe Raft log, snapshots, backups and archives may still hold old values.\n",
+			what, len(purged), count(len(purged)+len(missed), "server"))
 		return err
 	})
 	if len(missed) == 0 {

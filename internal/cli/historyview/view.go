@@ -188,7 +188,7 @@ func timeText(ms int64) string { return time.UnixMilli(ms).Format(time.DateTime)
 
 // pointText is a zxid, with the time from which it was resolved: "14:30" may be yesterday's.
 func pointText(zxid int64, m change.Moment) string {
-	if !m.IsTime {
+	if !m.IsTime || m.IsNow {
 		return fmt.Sprintf("zxid %#x", zxid)
 	}
 	return fmt.Sprintf("zxid %#x (%s)", zxid, m.Time.Local().Format(time.DateTime+" MST"))

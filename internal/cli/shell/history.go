@@ -66,7 +66,7 @@ func newHistoryPurgeCmd() *cobra.Command {
 			if before.moment == nil || !before.moment.IsTime {
 				return nil, cliutil.Usagef("purge needs --before with a time, such as 7d or now")
 			}
-			return func(ctx context.Context, v *historyview.View) error { return v.Purge(ctx, before.moment.Time) }, nil
+			return func(ctx context.Context, v *historyview.View) error { return v.Purge(ctx, *before.moment) }, nil
 		})
 	cmd.Flags().Var(&before, "before", "delete the history before this time")
 	return cmd

@@ -184,7 +184,7 @@ func (a *API) purge(_ http.ResponseWriter, r *http.Request) (any, error) {
 	if err := a.journal.Purge(before.UnixMilli()); err != nil {
 		return nil, historywire.Errorf(historywire.CodeInternal, "the purge is incomplete: %v", err)
 	}
-	a.cfg.Log.Info("history purged", "before", before, "client", r.RemoteAddr)
+	a.cfg.Log.Info("history purged", "before", r.URL.Query().Get("before"), "client", r.RemoteAddr)
 	if behind != nil {
 		return nil, unavailable("this server purged what it has, but may still record earlier changes, so repeat the purge later: %v", behind)
 	}

@@ -34,6 +34,7 @@ func TestQueries(t *testing.T) {
 		"path=/a&children=1":                   "create /a | create /a/b | delete /a/b",
 		"path=/a&recursive=1&after=" + created: "create /a/b, setData /a/b | delete /a/b",
 		"path=/&recursive=1&op=delete&sync=1":  "delete /a/b",
+		"path=/&recursive=1&since=now":         "",
 		"path=/none":                           "",
 		"path=/&recursive=1&after=" + end:      "",
 	} {
@@ -69,10 +70,11 @@ func TestPurgeLeavesAGap(t *testing.T) {
 	r := newRig(t, options{})
 	r.Create(r.client(), "/a", "gold", zk.ModePersistent)
 	purge := func(headers ...string) *httptest.ResponseRecorder {
-		return r.serve(r.request("POST", "/purge?before=2100-01-01", nil, headers...))
+		return r.serve(r.request("POST", "/purge?before=now", nil, headers...))
 	}
 	r.refused(purge(as(bob)), historywire.CodeForbidden, "/zookeeper/config")
 	r.refused(purge(owner, "Sec-Fetch-Site: cross-site"), historywire.CodeForbidden, "cross-origin")
+	r.refused(r.serve(r.request("POST", "/purge?before=2100-01-01", nil, owner)), historywire.CodeBadRequest, "future")
 	if summary(r.page(r.get("?path=/a&after=0"))) == "" {
 		t.Fatal("a refused purge took effect")
 	}
