@@ -124,7 +124,9 @@ func (h *holdings) sealLocked() {
 		h.stats.Dropped++
 		h.stats.Gaps++
 	}
-	h.wake()
+	if h.queued >= min(wakeBlocks*h.blockBytes, limit/minBlocks) {
+		h.wake()
+	}
 }
 
 func (h *holdings) dequeueLocked() {
