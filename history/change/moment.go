@@ -38,6 +38,7 @@ func (m Moment) String() string {
 //	14:30, 14:30:05               the most recent such time of day
 //	today 14:30, yesterday 14:30
 //	2026-01-02, 2026-01-02 14:30  a date alone is its first instant
+//	2026-01-02 14:30:00 UTC       or with the abbreviation of now's location
 //	2026-01-02T14:30:00Z          RFC 3339
 //
 // A time without a zone is in now's location. Case does not matter, except that the unit M is rejected.
@@ -81,6 +82,10 @@ func parseTime(s string, now time.Time) (time.Time, bool) {
 		return t, true
 	}
 	s = strings.ToUpper(strings.Replace(s, " ", "T", 1))
+	// Package time would take an unknown abbreviation for UTC.
+	if t, err := time.ParseInLocation("2006-01-02T15:04:05 MST", s, now.Location()); err == nil {
+		return t, t.Location() == now.Location() || t.Location() == time.UTC
+	}
 	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
 		if t, err := time.ParseInLocation(layout, s, now.Location()); err == nil {
 			return t, true

@@ -9,7 +9,7 @@ import (
 )
 
 func TestParseMoment(t *testing.T) {
-	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.FixedZone("", 2*60*60))
+	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.FixedZone("EET", 2*60*60))
 	for text, want := range map[string]string{
 		"0x1f": "0x1f", "0X1F": "0x1f", "31": "0x1f", "010": "0xa", "0": "0x0",
 		"Now":                       "now",
@@ -26,6 +26,8 @@ func TestParseMoment(t *testing.T) {
 		"2026-01-02":                "2026-01-02T00:00:00+02:00",
 		"2026-01-02 14:30":          "2026-01-02T14:30:00+02:00",
 		"2026-01-02 14:30:05.250":   "2026-01-02T14:30:05.25+02:00",
+		"2026-01-02 14:30:05 UTC":   "2026-01-02T14:30:05Z",
+		"2026-01-02 14:30:05 EET":   "2026-01-02T14:30:05+02:00",
 		"2026-01-02T14:30:05Z":      "2026-01-02T14:30:05Z",
 		"2026-01-02T14:30:05-05:00": "2026-01-02T14:30:05-05:00",
 	} {
@@ -33,7 +35,7 @@ func TestParseMoment(t *testing.T) {
 			t.Errorf("%q: got %v, %v; want %s", text, m, err, want)
 		}
 	}
-	for _, text := range []string{"", "0x", "-1", "-10m", "1d-1h", "1_000", "0x8000000000000000", "d", "1y", "99999w", "25:00", "yesterday", "2026-02-30"} {
+	for _, text := range []string{"", "0x", "-1", "-10m", "1d-1h", "1_000", "0x8000000000000000", "d", "1y", "99999w", "25:00", "2026-01-02 14:30:05 PST", "yesterday", "2026-02-30"} {
 		if m, err := change.ParseMoment(text, now); err == nil || !strings.Contains(err.Error(), "14:30") {
 			t.Errorf("%q: got %v, %v", text, m, err)
 		}
