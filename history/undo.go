@@ -75,6 +75,7 @@ const (
 	ReasonAuthorWithheld Reason = "authorWithheld"
 	ReasonExcluded       Reason = "excluded"
 	ReasonOtherSession   Reason = "otherSession"
+	ReasonRewritten      Reason = "rewritten"
 	ReasonLater          Reason = "later"
 	ReasonConflict       Reason = "conflict"
 )
@@ -92,6 +93,7 @@ var explanations = map[Reason]string{
 	ReasonAuthorWithheld: "you may not see which session changed it; authenticate as a user with ADMIN on it, or omit --session",
 	ReasonExcluded:       "its data was not recorded (--history-exclude); take it from a backup",
 	ReasonOtherSession:   "the session changed it, but did not delete it; omit --session to restore it",
+	ReasonRewritten:      "another session has written it since; to revert that too, use --overwrite without --session",
 	ReasonLater:          "it changed after the plan was made (--through)",
 	ReasonConflict:       "it was to be reverted, but changed after the plan was made; omit --through to plan again",
 }

@@ -117,6 +117,8 @@ func (pl *planner) obstacleToRemove(tr *trail) Reason {
 		return ReasonEphemeral
 	case tr.late != "":
 		return tr.late
+	case tr.rewritten:
+		return ReasonRewritten
 	case !pl.Options.Overwrite:
 		return ReasonCreated
 	case tr.current.Withheld, pl.Withheld > 0: // it may have existed, and been deleted unseen
@@ -200,6 +202,9 @@ func (pl *planner) addRepairs(tr *trail) {
 		return
 	case current.Withheld || target.Withheld:
 		tr.skip = ReasonWithheld
+		return
+	case tr.rewritten && (dataDiffers || aclDiffers):
+		tr.skip = ReasonRewritten
 		return
 	case !sameKind(current, target):
 		tr.skip = ReasonKind

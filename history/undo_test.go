@@ -192,6 +192,38 @@ func TestUndoOfOneSessionLeavesOthersDeletes(t *testing.T) {
 	}
 }
 
+func TestUndoOfOneSessionLeavesOthersWrites(t *testing.T) {
+	t.Parallel()
+	r := start(t, 1)
+	h, culprit := r.client(history.Options{}), r.Client(r.Members[0], patient)
+	r.make("/e", "/e/deleted", "/e/fixed", "/e/replaced", "/e/wrong")
+	to := r.now()
+	for _, path := range []string{"/e/deleted", "/e/fixed", "/e/wrong"} {
+		_, err := culprit.Set(t.Context(), path, []byte("bad"), client.AnyVersion)
+		r.check(err)
+	}
+	r.Create(culprit, "/e/adopted", "bad", zk.ModePersistent)
+	r.deleteAll(culprit, "/e/replaced")
+	r.Create(r.conn, "/e/replaced", "hotfix", zk.ModePersistent)
+	for _, path := range []string{"/e/adopted", "/e/deleted", "/e/fixed"} {
+		r.set(path, "hotfix")
+	}
+	r.deleteAll(culprit, "/e/deleted")
+	p := r.undo(h, history.UndoOptions{Path: "/e", To: at(to), Session: culprit.SessionID(), Overwrite: true})
+	if want := []string{"/e/adopted", "/e/fixed", "/e/replaced"}; !slices.Equal(lost(p), want) {
+		t.Errorf("reported %v, want %v", lost(p), want)
+	}
+	now := r.tree(r.conn, "/e")
+	for _, path := range []string{"/e/adopted", "/e/deleted", "/e/fixed", "/e/replaced"} {
+		if data := now[path].Data; string(data) != "hotfix" {
+			t.Errorf("%s is %q", path, data)
+		}
+	}
+	if string(now["/e/wrong"].Data) == "bad" {
+		t.Error("/e/wrong was not reverted")
+	}
+}
+
 func lost(p *history.Plan) (paths []string) {
 	for _, s := range p.Skipped {
 		if s.Lost {

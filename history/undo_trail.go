@@ -39,6 +39,7 @@ type trail struct {
 	reaped         bool // its last change was that of an empty container or an expired TTL node
 	aclAsCreated   bool // current was created since the point, and has kept its ACL
 	authorWithheld bool // a change may have been the selected session's
+	rewritten      bool // another session has written it after the selected one
 	deleter        deletedBy
 	late           Reason // set if it has changed after UndoOptions.Through
 
@@ -82,6 +83,7 @@ func (t *trails) follow(tx *change.Transaction, c *change.Change) error {
 	}
 	t.noteLate(tr, tx, c)
 	t.aim(tr, tx, c)
+	t.noteRewrite(tr, tx, c)
 	t.noteDelete(tr, tx, c)
 	tr.move(c)
 	switch c.Op {
@@ -113,6 +115,18 @@ func (t *trails) aim(tr *trail, tx *change.Transaction, c *change.Change) {
 		if c.Op == change.OpDelete && !tr.restored {
 			tr.target = c.Before
 		}
+	}
+}
+
+// noteRewrite keeps the undo of one session from reverting what others have written since. If the session then deletes the
+// znode, their version is the one to bring back.
+func (t *trails) noteRewrite(tr *trail, tx *change.Transaction, c *change.Change) {
+	switch session := t.options.Session; {
+	case session == 0 || !tr.selected:
+	case tx.Author.Session != session:
+		tr.rewritten = tr.rewritten || c.Op != change.OpDelete && !tr.isStep(c)
+	case c.Op == change.OpDelete && tr.rewritten:
+		tr.target, tr.rewritten = c.Before, false
 	}
 }
 
