@@ -117,8 +117,8 @@ func (h hint) writeCaveats(w io.Writer) {
 		if e.SameSession && h.Session == 0 {
 			format = "That leaves out %s deleted there earlier. To go back before that too, use --to %#x.\n"
 		} else if e.SameSession {
-			format = "That leaves out %s that the session deleted there earlier. To undo those too, and any writes that it has\n" +
-				"made there since, use --to %#x.\n"
+			format = "That leaves out %s that the session deleted there before a write or a pause. They may be part of the same\n" +
+				"operation. To undo those too, and the session's writes there since, use --to %#x.\n"
 		}
 		fmt.Fprintf(w, format, count(e.Count, "znode"), int64(e.To))
 	}

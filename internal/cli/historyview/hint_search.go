@@ -108,10 +108,32 @@ func (s deletionSearch) regroup(ctx context.Context, d, top history.Deletion, af
 	return whole, nil
 }
 
-// leftOut counts the deletes in the searched history that an undo of g does not reverse.
+// lastUndo is the zxid at which an undo last recreated a znode in the searched history before g; g.after if none has.
+func (s deletionSearch) lastUndo(ctx context.Context, g group) (int64, error) {
+	last := g.after
+	creates := change.Filter{Path: g.Path, Scope: change.ScopeSubtree, Op: change.OpCreate}
+	for page, err := range s.source.Pages(ctx, creates, g.after, g.UndoTo) {
+		if err != nil {
+			return 0, err
+		}
+		for _, t := range page.Transactions {
+			if t.Cause == change.CauseUndo {
+				last = t.Zxid
+			}
+		}
+	}
+	return last, nil
+}
+
+// leftOut counts the deletes in the searched history that an undo of g does not reverse. Those before another undo belong
+// to an earlier incident.
 func (s deletionSearch) leftOut(ctx context.Context, g group) ([]earlier, error) {
+	after, err := s.lastUndo(ctx, g)
+	if err != nil {
+		return nil, err
+	}
 	own, others := earlier{SameSession: true}, earlier{}
-	for page, err := range s.source.Pages(ctx, deletesIn(g.Path), g.after, g.Zxid) {
+	for page, err := range s.source.Pages(ctx, deletesIn(g.Path), after, g.Zxid) {
 		if err != nil {
 			return nil, err
 		}

@@ -39,7 +39,7 @@ func (l *deleteLog) add(pause time.Duration, paths ...string) {
 func (l deleteLog) Pages(_ context.Context, f change.Filter, after, until int64) iter.Seq2[change.Page, error] {
 	return func(yield func(change.Page, error) bool) {
 		yield(change.Page{Transactions: slices.DeleteFunc(slices.Clone(l), func(t change.Transaction) bool {
-			return t.Zxid <= after || t.Zxid > until || !f.Matches(change.OpDelete, t.Changes[0].Path)
+			return t.Zxid <= after || t.Zxid > until || !f.Matches(t.Changes[0].Op, t.Changes[0].Path)
 		})}, nil)
 	}
 }
@@ -64,6 +64,8 @@ func TestDeletionSearch(t *testing.T) {
 	queue.add(0, "/app")
 	paused.add(0, "/app/a/x", "/app/a", "/other")
 	paused.add(2*time.Minute, "/app")
+	undone := slices.Clone(paused)
+	undone[2].Cause, undone[2].Changes = change.CauseUndo, []change.Change{{Op: change.OpCreate, Path: "/app/a", After: &change.Node{}}}
 
 	for name, c := range map[string]struct {
 		log    deleteLog
@@ -76,6 +78,7 @@ func TestDeletionSearch(t *testing.T) {
 		"start has expired":          {long, 102, change.Interval{After: 3, FromMs: long[2].TimeMs}, "/app: 100 after 3, truncated true, []"},
 		"after a reset":              {long, 102, change.Interval{After: 3, FromMs: long[2].TimeMs, Reset: true}, "/app: 100 after 3, truncated false, []"},
 		"a pause":                    {paused, 3, change.Interval{}, "/app: 1 after 3, truncated false, [{2 0x0 true}]"},
+		"an earlier undo":            {undone, 3, change.Interval{}, "/app: 1 after 3, truncated false, []"},
 		"a queue in use":             {queue, 100, change.Interval{}, "/app: 21 after 80, truncated true, []"},
 	} {
 		var listed history.Deletions

@@ -128,7 +128,11 @@ func (r *undoReport) writeResult(w io.Writer) error {
 		_, err := fmt.Fprintf(w, "Applied %s.\n", count(steps, "step"))
 		return err
 	default:
-		fmt.Fprintf(w, "Applied %d of %s; %d failed.\n", r.result.Done, count(steps, "step"), len(r.result.Failed))
+		done := fmt.Sprint(r.result.Done)
+		if r.result.Done+len(r.result.Failed) < steps { // the last batch may have been applied without a response
+			done = "at least " + done
+		}
+		fmt.Fprintf(w, "Applied %s of %s; %d failed.\n", done, count(steps, "step"), len(r.result.Failed))
 		writeSome(w, r.result.Failed, maxListed, func(f history.Failure) string {
 			return fmt.Sprintf("%s %s: %s", f.Action, r.printable(f.Path), cliutil.Explain(f.Err))
 		})

@@ -26,7 +26,7 @@ func (v *View) remedy(err error) string {
 	case isGap:
 		return "choose a later point, or use an archive (undo --archive, cluster restore --at); gopherwood history status shows what each server has"
 	case errors.Is(err, history.ErrLevelUnsupported):
-		return "nothing was changed. Start or upgrade all servers, or add --plain, which does not restore sequence counters and versions"
+		return "nothing was changed. Note that --plain does not restore sequence counters and versions"
 	case errors.Is(err, history.ErrMigrating):
 		return "add --plain"
 	case errors.Is(err, history.ErrWithheld):
