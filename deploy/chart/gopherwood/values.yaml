@@ -33,7 +33,7 @@ persistence:
   accessModes: [ReadWriteOnce]
   annotations: {}
 
-# The tree is in memory: about 275 MiB for a million znodes of 100 bytes, and twice that during a restore.
+# The tree is in memory: about 280 MiB for a million znodes of 100 bytes, and twice that during a restore.
 resources:
   requests:
     cpu: 250m
