@@ -210,8 +210,10 @@ func TestRun(t *testing.T) {
 			t.Helper()
 			time.Sleep(d)
 			synctest.Wait()
-			if got := metric(t, r.a, "lag_seconds"); r.backups != backups || math.Abs(got-lag.Seconds()) > pollInterval.Seconds() {
-				t.Fatalf("%d backups and a lag of %v s, want %d and %v", r.backups, got, backups, lag)
+			var taken int
+			r.set(func() { taken = r.backups })
+			if got := metric(t, r.a, "lag_seconds"); taken != backups || math.Abs(got-lag.Seconds()) > pollInterval.Seconds() {
+				t.Fatalf("%d backups and a lag of %v s, want %d and %v", taken, got, backups, lag)
 			}
 		}
 		pass(time.Minute, 1, 0)
