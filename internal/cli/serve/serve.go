@@ -19,6 +19,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
+	"gopherwood/internal/engine/peer"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/console"
@@ -138,11 +139,8 @@ func (s *settings) serve(ctx context.Context) error {
 	}
 	defer admin.close()
 
-	replicas := s.replicaConfig(log, srv)
-	replicas.TLS, replicas.Strangers = replica.TLSWith(members), srv.Migration().TakeZooKeeper
-	replicas.StrangerTimeout = srv.Migration().ZooKeeperTimeout
 	p := prepared{s, log, clients, srv, op, admin, mover, files, electing, naming, pages}
-	return p.run(ctx, stop, replicas)
+	return p.run(ctx, stop, s.replicaConfig(log, srv, members))
 }
 
 // operate opens the admin port, with what people and monitors find there.
@@ -297,9 +295,10 @@ func (s *settings) shutDown(srv *server.Server, rep *replica.Replica, log *slog.
 	return errors.Join(rep.Close(), srv.Close())
 }
 
-func (s *settings) replicaConfig(log *slog.Logger, srv *server.Server) replica.Config {
+func (s *settings) replicaConfig(log *slog.Logger, srv *server.Server, members *peer.TLS) replica.Config {
 	c := replica.Config{Dir: s.dataDir, ServerID: numbers.Inside(s.id), BufferedLog: s.buffered, Logger: log, Listen: s.peerListen, SnapshotBytes: s.file.SnapshotBytes}
-	c.RetainSnapshots = s.file.RetainSnapshots
+	c.RetainSnapshots, c.TLS = s.file.RetainSnapshots, replica.TLSWith(members)
+	c.Strangers, c.StrangerTimeout = srv.Migration().TakeZooKeeper, srv.Migration().ZooKeeperTimeout
 	if s.observe {
 		c.Observer = srv
 	}
