@@ -44,10 +44,11 @@ func TestVersionOfABuild(t *testing.T) {
 	}
 }
 
-// TestVersionIsReleased sees that the page of releases knows the version of this source.
+// TestVersionIsReleased checks that the newest release notes are those of this source's version.
 func TestVersionIsReleased(t *testing.T) {
 	page, err := os.ReadFile("../../docs/releases.md")
-	if want := "\n## " + strings.TrimSpace(release) + "\n"; err != nil || !strings.Contains(string(page), want) {
-		t.Errorf("docs/releases.md has no heading %q; %v", want, err)
+	_, notes, _ := strings.Cut(string(page), "\n## ")
+	if first, _, _ := strings.Cut(notes, "\n"); err != nil || first != strings.TrimSpace(release) {
+		t.Errorf("docs/releases.md begins with %q, but VERSION says %q; %v", first, release, err)
 	}
 }

@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.4.0"
 data:
   zoo.cfg: |
     dataDir=/data
@@ -25,7 +25,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   podSelector:
     matchLabels:
@@ -50,7 +50,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   maxUnavailable: 1
   selector:
@@ -66,7 +66,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   type: ClusterIP
   selector:
@@ -85,7 +85,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.4.0"
     app.kubernetes.io/component: headless
 spec:
   clusterIP: None
@@ -111,7 +111,7 @@ metadata:
   labels:
     app.kubernetes.io/name: gopherwood
     app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.2.0"
+    app.kubernetes.io/version: "0.4.0"
 spec:
   replicas: 3
   serviceName: gopherwood-headless
@@ -154,7 +154,7 @@ spec:
             weight: 100
       containers:
         - name: gopherwood
-          image: gopherwood:0.2.0
+          image: gopherwood:0.4.0
           imagePullPolicy: IfNotPresent
           command: [gopherwood, serve]
           args:
