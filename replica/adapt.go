@@ -68,7 +68,7 @@ func (m *machine) core() node.StateMachine {
 
 func (m *machine) Apply(c node.Command) any {
 	m.running, m.index, m.term = "Apply", c.Index, c.Term
-	result := m.sm.Apply(Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: uint64(c.Origin), Data: c.Data})
+	result := m.sm.Apply(Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
 	m.running = ""
 	return result
 }

@@ -19,6 +19,9 @@ type Command struct {
 	Origin uint64
 	// Data is what was proposed. It is valid during Apply only; copy what is to be kept.
 	Data []byte
+	// ClockMs is the leader's clock, and the same on every member too. It equals TimeMs, unless a wrong clock has put
+	// TimeMs ahead: TimeMs then stands still until that time has come, while ClockMs steps back and goes on.
+	ClockMs int64
 }
 
 // StateMachine is what is replicated: yours to write. It is deterministic: its state and its results depend on the

@@ -159,7 +159,7 @@ func (r *reader) load(snapshot io.Reader) (*node.State, error) {
 
 // Apply implements node.StateMachine.
 func (r *reader) Apply(c node.Command) any {
-	return r.sm.Apply(Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: uint64(c.Origin), Data: c.Data})
+	return r.sm.Apply(Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
 }
 
 // View implements node.StateMachine. Nobody writes a snapshot of a state that is only read.

@@ -124,7 +124,7 @@ func (sv *service) closedLine(l *line) {
 // The machine.
 
 func (sv *service) apply(c *node.Command, body []byte) outcome {
-	cmd := replica.Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: uint64(c.Origin), Data: body}
+	cmd := replica.Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: body}
 	res, ok := sv.srv.Apply(cmd).(*tree.Result)
 	if !ok {
 		sv.p.sim.fail("the server's result is no *tree.Result")

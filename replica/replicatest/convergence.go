@@ -52,7 +52,7 @@ func convergence(t *testing.T, k *Kit) error {
 type adapter struct{ sm replica.StateMachine }
 
 func (a adapter) Apply(c node.Command) any {
-	return a.sm.Apply(replica.Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: uint64(c.Origin), Data: c.Data})
+	return a.sm.Apply(replica.Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
 }
 
 func (a adapter) View() (node.View, error) { return a.sm.View() }

@@ -175,7 +175,7 @@ func (k *Kit) commands() []replica.Command {
 			index++
 			term += 1 + r.Uint64N(3)
 		}
-		commands[i] = replica.Command{Index: index, Term: term, TimeMs: ms, Origin: uint64(member.MakeID(uint16(1+r.Uint64N(3)), 7)), Data: k.Command(r)}
+		commands[i] = replica.Command{Index: index, Term: term, TimeMs: ms, ClockMs: ms, Origin: uint64(member.MakeID(uint16(1+r.Uint64N(3)), 7)), Data: k.Command(r)}
 	}
 	return commands
 }

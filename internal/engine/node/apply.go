@@ -50,10 +50,10 @@ func (n *Node) applyBatch(e *pb.Entry) {
 		n.log.Error("cannot decode a committed entry; skipping it", "index", e.GetIndex(), "error", err)
 		return
 	}
-	n.state.timeMs = max(n.state.timeMs, r.timeMs)
-	c := Command{Index: e.GetIndex(), Term: e.GetTerm(), TimeMs: n.state.timeMs}
+	n.state.timeMs, n.stampMs = max(n.state.timeMs, r.timeMs), r.timeMs
+	c := Command{Index: e.GetIndex(), Term: e.GetTerm(), TimeMs: n.state.timeMs, ClockMs: r.timeMs}
 	if planted.LocalClock.On() {
-		c.TimeMs = n.nowMs
+		c.TimeMs, c.ClockMs = n.nowMs, n.nowMs
 	}
 	var s segment
 	for {

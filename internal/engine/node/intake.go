@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
@@ -103,7 +104,7 @@ func (n *Node) reportGap(origin member.ID, want uint64) {
 func (n *Node) becomeReady() {
 	in := &n.intake
 	in.ready = true
-	in.lastMs = n.state.timeMs
+	in.lastMs = cmp.Or(n.stampMs, n.state.timeMs)
 	early := in.early
 	in.early = nil
 	for _, s := range early {
@@ -129,7 +130,10 @@ func (n *Node) propose() {
 // proposeBatch makes one entry. It reports false when raft takes none now, as during a transfer: what waits stays.
 func (n *Node) proposeBatch() bool {
 	in := &n.intake
-	stamp := max(n.nowMs, in.lastMs)
+	stamp := n.nowMs
+	if in.lastMs-stamp <= maxStepBackMs {
+		stamp = max(stamp, in.lastMs)
+	}
 	size, take := 9, 0
 	for take < len(in.queue) && (take == 0 || size+len(in.queue[take].data) <= maxEntryBytes) {
 		size += len(in.queue[take].data) + 38

@@ -36,6 +36,9 @@ const (
 	exportRetryTicks = 100
 	// exportRefusedTicks is the pause after its receiver could not store it.
 	exportRefusedTicks = 1500
+	// maxStepBackMs is how far a leader's clock may be behind the last stamp, and still repeat that stamp: clocks differ a
+	// little. Further behind, the last stamp was wrong, and the leader stamps its clock.
+	maxStepBackMs = 2000
 	// maxMembers bounds the members of an ensemble.
 	maxMembers = 64
 	// maxReports bounds the reports that are kept: those of members, and of servers that this member does not know yet.

@@ -15,6 +15,8 @@ type Command struct {
 	TimeMs int64     // the leader's stamp, milliseconds since the Unix epoch; never decreases along the log
 	Origin member.ID // of the stream that it came in: the server that proposed it, and the start of its process
 	Data   []byte    // as proposed; valid during Apply only
+
+	ClockMs int64 // the leader's clock; less than TimeMs while that is ahead because of a wrong clock
 }
 
 // StateMachine is what is replicated. Apply, View and Restore are never called at the same time; which goroutine calls

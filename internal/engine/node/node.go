@@ -75,6 +75,7 @@ type Node struct {
 	hard      *pb.HardState // last one handed to Append
 	applied   position      // raft's applied <= committed
 	commands  uint64        // applied since New
+	stampMs   int64         // of the last batch applied since New or a restore; 0: none
 
 	durableCommit uint64 // the commit index on this member's disk
 	unconfirmed   uint64 // index of this leader's last change of voters, until confirmVoters; 0: none

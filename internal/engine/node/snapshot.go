@@ -381,7 +381,7 @@ func (n *Node) Restored(index uint64, state *State, bytes int64) {
 	if err != nil || snap.GetMetadata().GetIndex() != index {
 		panic(invariant("restored snapshot %d, the log has %d (%v)", index, snap.GetMetadata().GetIndex(), err))
 	}
-	n.state = state
+	n.state, n.stampMs = state, 0
 	n.digests = digests{}
 	n.applied = position{index, snap.GetMetadata().GetTerm()}
 	n.confState = snap.GetMetadata().GetConfState()
