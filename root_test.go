@@ -20,7 +20,7 @@ import (
 var groups = []string{"sim", "cli", "ops", "server", "migration", "discovery", "state", "ark", "engine"}
 
 // ungrouped are the other directories below internal: small packages that several groups use.
-var ungrouped = []string{"bench", "certs", "doccheck", "fakezk", "historywire", "lease", "locknode", "member", "planted", "sasl", "sock", "textdiff", "textfile", "vfs", "virtualtime", "webui", "wire", "zoocfg"}
+var ungrouped = []string{"bench", "certs", "doccheck", "fakezk", "historywire", "lease", "locknode", "member", "planted", "sasl", "shutdown", "sock", "textdiff", "textfile", "vfs", "virtualtime", "webui", "wire", "zoocfg"}
 
 // lattice is who may import whom. A line is a layer: its number, its name, its packages. A package may import those of the
 // layers with smaller numbers, never one of its own layer or above, save what a line "may" says. A new package gets its place here
@@ -29,13 +29,13 @@ const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
 0 ground    internal/locknode  internal/sasl  internal/planted  internal/textfile  internal/virtualtime  internal/webui
 0 ground    internal/server/audit  internal/server/metrics  history/change  internal/state/changelog
-0 ground    internal/textdiff
+0 ground    internal/textdiff  internal/shutdown
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/workerpool  internal/ark/unixmode
 1 core      internal/state/tree  internal/state/watch  internal/engine/membership  internal/lease  internal/sasl/krb5
 1 core      internal/migration/quorumauth  internal/discovery/catalog  internal/ops/lockstate
 1 core      internal/ark/placement  internal/ark/topology  internal/ark/chain  internal/ark/namespace  internal/ark/buffer
 1 core      internal/ark/rebalance
-1 core      examples/fsmaster/core  internal/ops/trend  internal/historywire
+1 core      examples/fsmaster/core  internal/ops/trend  internal/historywire  internal/ops/adminport
 2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/migration/zkdata  internal/ark/wire
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient  internal/server/journal
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
@@ -50,7 +50,7 @@ const lattice = `
 5 services  internal/ark/client  internal/ark/filecache  internal/ark/fusefs
 5 services  internal/ark/transfer  internal/ark/admin  internal/ark/mount
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
-6 support   internal/cli/cliutil  internal/cli/adminport  internal/cli/governor  internal/cli/entrypoint  internal/cli/watchdog
+6 support   internal/cli/cliutil  internal/cli/governor  internal/cli/entrypoint  internal/cli/watchdog
 6 support   internal/cli/adminlookup  internal/cli/historyview
 6 programs  examples/kv  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain  scripts/module-path
 6 programs  scripts/benchmark-chart

@@ -10,7 +10,7 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/fusefs"
 	"gopherwood/internal/ark/mount"
-	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/shutdown"
 )
 
 // connect returns the cluster's file system, and a function that ends its session.
@@ -25,7 +25,7 @@ func (m *mountFlags) connect(ctx context.Context, log *slog.Logger) (mount.FileS
 	if err != nil {
 		return nil, nil, fmt.Errorf("%w; check --servers and the TLS flags, and that the servers are running", err)
 	}
-	disconnect := func() { _ = cliutil.CloseWithin(cliutil.CloseTimeout, c.Close) } // otherwise the session expires
+	disconnect := func() { _ = shutdown.CloseWithin(shutdown.CloseTimeout, c.Close) } // otherwise the session expires
 	settings := fusefs.Config{Memory: int64(m.memory), CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Logger: log}
 	if os.Geteuid() != 0 {
 		settings.Owner = &fusefs.Owner{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}

@@ -18,9 +18,10 @@ import (
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/cli/adminport"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
+	"gopherwood/internal/ops/adminport"
+	"gopherwood/internal/shutdown"
 	"gopherwood/internal/sock"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -177,7 +178,7 @@ func (s *arkServeFlags) run(ctx context.Context, version string) error {
 	stopAdmin := s.serveAdmin(srv, c.Logger)
 	if err := srv.Join(ctx); err != nil {
 		stopAdmin()
-		_ = cliutil.CloseWithin(cliutil.CloseTimeout, srv.Close) // err says more
+		_ = shutdown.CloseWithin(shutdown.CloseTimeout, srv.Close) // err says more
 		if ctx.Err() != nil {
 			return nil // told to stop while it waited for the others
 		}
@@ -194,12 +195,12 @@ func (s *arkServeFlags) run(ctx context.Context, version string) error {
 	}
 	stopAdmin()
 	if err := srv.Err(); err != nil {
-		return errors.Join(fmt.Errorf("stopping after a fatal error: %w", err), cliutil.CloseWithin(cliutil.CloseTimeout, srv.Close))
+		return errors.Join(fmt.Errorf("stopping after a fatal error: %w", err), shutdown.CloseWithin(shutdown.CloseTimeout, srv.Close))
 	}
 	c.Logger.Info("shutting down")
-	bounded, cancel := context.WithTimeout(context.Background(), cliutil.HandoverTimeout)
+	bounded, cancel := context.WithTimeout(context.Background(), shutdown.HandoverTimeout)
 	defer cancel()
-	return cliutil.CloseWithin(cliutil.DrainTimeout, func() error { return srv.Shutdown(bounded) })
+	return shutdown.CloseWithin(shutdown.DrainTimeout, func() error { return srv.Shutdown(bounded) })
 }
 
 // explain turns what the packages say into a sentence for whoever starts a server.

@@ -10,12 +10,7 @@ import (
 	"gopherwood/zk"
 )
 
-// DefaultSubtrees are the subtrees in which programs look for each other unless they are told otherwise: Curator and Spring Cloud, Dubbo,
-// Patroni, Kafka, Solr and HBase.
-const DefaultSubtrees = "/services,/dubbo,/service,/brokers,/controller,/live_nodes,/hbase"
-
 const (
-	DefaultZone = "gopherwood"
 	// defaultDNSTTL is what resolvers remember for so long that most lookups end there, and dead servers are soon forgotten.
 	defaultDNSTTL = 5 * time.Second
 	// defaultMaxStale is the default lifetime of Patroni's leader lock.
@@ -36,10 +31,10 @@ type NameFlags struct {
 func (n *NameFlags) Flags(f *pflag.FlagSet) {
 	f.StringVar(&n.Subtrees, "names", "", `subtrees to publish over DNS and under /names on the admin port, such as
 /services,/staging/services=staging; the label after = is appended to their service names (default with
---dns-port: `+DefaultSubtrees+")")
+--dns-port: `+catalog.DefaultSubtrees+")")
 	f.IntVar(&n.Port, "dns-port", 0, "DNS port (UDP and TCP), such as 8600; 0 disables DNS")
 	f.StringVar(&n.Host, "dns-address", "", "address to bind the DNS port to (default: all interfaces)")
-	f.StringVar(&n.Zones, "dns-zone", DefaultZone, "comma-separated DNS zones to serve; a zone named consul also answers Consul-style names")
+	f.StringVar(&n.Zones, "dns-zone", catalog.DefaultZone, "comma-separated DNS zones to serve; a zone named consul also answers Consul-style names")
 	f.DurationVar(&n.TTL, "dns-ttl", defaultDNSTTL, "TTL of DNS responses")
 	f.DurationVar(&n.MaxStale, "names-max-stale", defaultMaxStale, "time without quorum contact after which role names (such as primary) and the HTTP feeds fail; 0 for no limit")
 }
@@ -48,7 +43,7 @@ func (n *NameFlags) Flags(f *pflag.FlagSet) {
 func (n *NameFlags) Roots() ([]catalog.Root, error) {
 	text := n.Subtrees
 	if text == "" && n.Port != 0 {
-		text = DefaultSubtrees
+		text = catalog.DefaultSubtrees
 	}
 	var roots []catalog.Root
 	for part := range strings.SplitSeq(text, ",") {

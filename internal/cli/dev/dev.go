@@ -21,6 +21,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/migration/migrate"
+	"gopherwood/internal/shutdown"
 )
 
 const (
@@ -31,7 +32,7 @@ const (
 	// devDNSPort is the first server's for DNS.
 	devDNSPort = 8600
 	// devGrace is how long dev waits for its servers to stop before it kills them.
-	devGrace = cliutil.HandoverTimeout + cliutil.DrainTimeout + 5*time.Second
+	devGrace = shutdown.HandoverTimeout + shutdown.DrainTimeout + 5*time.Second
 )
 
 // devFlags is what dev was told.

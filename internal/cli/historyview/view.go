@@ -13,6 +13,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/shutdown"
 	"gopherwood/zk"
 )
 
@@ -112,7 +113,7 @@ func (v *View) Close() {
 // endSession does not wait long: an ensemble without a quorum does not answer, and the session then expires.
 func (v *View) endSession() {
 	if v.conn != nil {
-		_ = cliutil.CloseWithin(min(v.cfg.Lookup.Timeout, cliutil.CloseTimeout), v.conn.Close)
+		_ = shutdown.CloseWithin(min(v.cfg.Lookup.Timeout, shutdown.CloseTimeout), v.conn.Close)
 		v.conn = nil
 	}
 }

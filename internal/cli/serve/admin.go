@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/certs"
-	"gopherwood/internal/cli/adminport"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/historywire"
+	"gopherwood/internal/ops/adminport"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/historyapi"
 )

@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/discovery"
+	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/ops/console"
 	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/server"
@@ -49,7 +50,7 @@ func (w *webConsole) changed(naming *nameServer) func(string, bool) {
 	}
 	names := naming.changed()
 	if names == nil {
-		roots, _ := (&cliutil.NameFlags{Subtrees: cliutil.DefaultSubtrees}).Roots() // they are well-formed
+		roots, _ := (&cliutil.NameFlags{Subtrees: catalog.DefaultSubtrees}).Roots() // they are well-formed
 		w.names = discovery.New(roots)
 		names = w.names.Changed
 	}
@@ -66,7 +67,7 @@ func (w *webConsole) open(s *settings, mux *http.ServeMux, c console.Config, nam
 	}
 	c.Locks, c.DNSPort, c.Write = w.locks, s.names.Port, s.console.write
 	c.Zone, _, _ = strings.Cut(s.names.Zones, ",")
-	c.Zone = cmp.Or(strings.Trim(c.Zone, "."), cliutil.DefaultZone)
+	c.Zone = cmp.Or(strings.Trim(c.Zone, "."), catalog.DefaultZone)
 	if c.Names = w.names; c.Names == nil {
 		c.Names = naming.dir
 	}

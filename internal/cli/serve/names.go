@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/discovery"
+	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/discovery/dnsd"
 	"gopherwood/internal/discovery/feeds"
 	"gopherwood/internal/discovery/hosts"
@@ -163,7 +164,7 @@ func (n *nameServer) changed() func(string, bool) {
 func (n *nameServer) handle(mux *http.ServeMux) {
 	if n == nil {
 		none := func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, "service discovery is disabled; start the server with --names "+cliutil.DefaultSubtrees, http.StatusNotFound)
+			http.Error(w, "service discovery is disabled; start the server with --names "+catalog.DefaultSubtrees, http.StatusNotFound)
 		}
 		mux.HandleFunc("/names", none)
 		mux.HandleFunc("/names/", none)

@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/sasl/krb5"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/audit"
+	"gopherwood/internal/shutdown"
 	"gopherwood/internal/textfile"
 )
 
@@ -60,7 +61,7 @@ func (s *settings) openAudit(log *slog.Logger) (*audit.Log, error) {
 // closeAudit notes the stop. Nothing is lost that was added before.
 func (s *settings) closeAudit(l *audit.Log, log *slog.Logger) {
 	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStop, Result: audit.Invoked})
-	if err := cliutil.CloseWithin(cliutil.CloseTimeout, l.Close); err != nil {
+	if err := shutdown.CloseWithin(shutdown.CloseTimeout, l.Close); err != nil {
 		log.Error("closing the audit log", "error", err)
 	}
 }

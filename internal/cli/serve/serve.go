@@ -25,6 +25,7 @@ import (
 	"gopherwood/internal/ops/console"
 	"gopherwood/internal/ops/historyapi"
 	"gopherwood/internal/server"
+	"gopherwood/internal/shutdown"
 	"gopherwood/internal/sock"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -274,10 +275,10 @@ func mayPass(err error) bool {
 // shutDown ends everything; in good order if there is time for it.
 func (s *settings) shutDown(srv *server.Server, rep *replica.Replica, log *slog.Logger, orderly bool) error {
 	if !orderly {
-		return cliutil.CloseWithin(cliutil.CloseTimeout, func() error { return errors.Join(rep.Close(), srv.Close()) })
+		return shutdown.CloseWithin(shutdown.CloseTimeout, func() error { return errors.Join(rep.Close(), srv.Close()) })
 	}
 	if len(s.members) > 1 || len(rep.Status().Members) > 1 {
-		ctx, cancel := context.WithTimeout(context.Background(), cliutil.HandoverTimeout)
+		ctx, cancel := context.WithTimeout(context.Background(), shutdown.HandoverTimeout)
 		defer cancel()
 		switch err := rep.TransferLeadership(ctx); {
 		case err == nil, errors.Is(err, replica.ErrNotLeader):
@@ -287,7 +288,7 @@ func (s *settings) shutDown(srv *server.Server, rep *replica.Replica, log *slog.
 			log.Warn("leadership transfer failed; the other servers will elect a leader", "error", err)
 		}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), cliutil.DrainTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), shutdown.DrainTimeout)
 	defer cancel()
 	if err := srv.Drain(ctx); err != nil {
 		log.Warn("some in-flight requests were not completed", "error", err)

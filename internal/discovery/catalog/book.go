@@ -6,6 +6,13 @@ import (
 	"strings"
 )
 
+const (
+	// DefaultSubtrees are where Curator, Spring Cloud, Dubbo, Patroni, Kafka, Solr and HBase register by default.
+	DefaultSubtrees = "/services,/dubbo,/service,/brokers,/controller,/live_nodes,/hbase"
+	// DefaultZone is the DNS zone in which services are published by default.
+	DefaultZone = "gopherwood"
+)
+
 // Root is a subtree whose services have names.
 type Root struct {
 	Path  string // "/services"

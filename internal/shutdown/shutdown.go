@@ -1,4 +1,5 @@
-package cliutil
+// Package shutdown has the time limits for stopping a server, which the coordination server and Ark share.
+package shutdown
 
 import (
 	"fmt"
