@@ -52,6 +52,7 @@ const lattice = `
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
 6 support   internal/cli/cliutil  internal/cli/governor  internal/cli/entrypoint  internal/cli/watchdog
 6 support   internal/cli/adminlookup  internal/cli/historyview
+6 assembly  internal/ops/daemon
 6 programs  examples/kv  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain  scripts/module-path
 6 programs  scripts/benchmark-chart
 6 judges    internal/sim/history

@@ -17,6 +17,7 @@ import (
 	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/migration/preflight"
 	"gopherwood/internal/ops/cutover"
+	"gopherwood/internal/ops/daemon"
 	"gopherwood/internal/server"
 )
 
@@ -125,9 +126,9 @@ func (c *checkResult) verdict() error {
 // visit is how long migrate check stays: long enough for some transactions with their digests.
 const visit = 3 * time.Second
 
-func checkZooKeeper(ctx context.Context, from string, door *serve.Door) *checkResult {
+func checkZooKeeper(ctx context.Context, from string, door *daemon.Door) *checkResult {
 	c := &checkResult{Problems: []string{}}
-	lines, err := migrate.Members(ctx, from)
+	lines, err := migrate.Network{}.Members(ctx, from)
 	if err != nil {
 		c.Problems = append(c.Problems, err.Error())
 	}

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 
 	"gopherwood/internal/discovery/hosts"
-	"gopherwood/internal/ops/historyapi"
+	"gopherwood/internal/ops/daemon"
 	"gopherwood/internal/server"
 )
 
@@ -38,11 +38,11 @@ func (s *settings) newBudget(limit int) (b budget) {
 		return max(min(most, limit/fraction), 1)
 	}
 	ensemble := len(s.members) > 1 || s.file.StandaloneOff
-	b.admin = share(s.adminPort != 0, 2*historyapi.MaxWaiting, 16)
+	b.admin = share(s.adminPort != 0, daemon.DefaultAdminConns, 16)
 	b.feeds = max(b.admin/2, 1)
-	b.metrics = share(s.file.MetricsPort != 0, 64, 64)
+	b.metrics = share(s.file.MetricsPort != 0, daemon.DefaultMetricsConns, 64)
 	b.dns = share(s.names.Port != 0, 1000, 16)
-	b.election = share(ensemble, 64, 32)
+	b.election = share(ensemble, daemon.DefaultElectionConns, 32)
 	rest := limit - reservedFiles - b.admin - b.metrics - b.dns - b.election
 	if s.names.Port != 0 || s.names.Subtrees != "" {
 		rest -= 2 * hosts.MaxLookups

@@ -1,3 +1,3 @@
-// Package serve is the commands serve and sasl-user. It merges flags and zoo.cfg into settings, opens the ports, and
-// starts and stops the server, its replica and its admin server.
+// Package serve is the commands serve and sasl-user. It merges flags and zoo.cfg into a daemon.Config, reads the key
+// material, handles signals and systemd, and words the daemon's errors.
 package serve

@@ -41,8 +41,8 @@ func TestDoor(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 			continue
 		}
-		if there := d.standby(0, 0); (there.Prove != nil) != test.logs || there.Asks != test.asks || there.Asks && there.Users == nil || (there.Closed != nil) != (test.why != "") {
-			t.Errorf("%s: logs in: %v, asks for it: %v, closed: %v", name, there.Prove != nil, there.Asks, there.Closed)
+		if (d.Login != nil) != test.logs || d.Asks != test.asks || d.Asks && d.Users == nil || (d.Err != nil) != (test.why != "") {
+			t.Errorf("%s: logs in: %v, asks for it: %v, closed: %v", name, d.Login != nil, d.Asks, d.Err)
 		}
 		_, err = s.doorThere(nil, slog.New(slog.DiscardHandler))
 		if (err != nil) != (test.why != "") || err != nil && !strings.Contains(err.Error(), test.why) {

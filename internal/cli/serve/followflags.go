@@ -1,12 +1,19 @@
 package serve
 
 import (
+	"fmt"
 	"log/slog"
+	"net"
 	"os"
+	"strings"
 
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/member"
+	"gopherwood/internal/ops/daemon"
+	"gopherwood/internal/sasl"
 	"gopherwood/internal/zoocfg"
 )
 
@@ -26,13 +33,13 @@ func (v *FollowFlags) Define(f *pflag.FlagSet) {
 }
 
 // Resolve returns ZooKeeper's client addresses, and how to connect to its quorum ports.
-func (v *FollowFlags) Resolve() (from string, d *Door, err error) {
+func (v *FollowFlags) Resolve() (from string, d *daemon.Door, err error) {
 	d, err = v.s.visited()
 	return v.s.follow, d, err
 }
 
 // visited is how to visit the ensemble of --from.
-func (s *settings) visited() (*Door, error) {
+func (s *settings) visited() (*daemon.Door, error) {
 	var err error
 	if s.file, err = zoocfg.LoadWith(s.config, os.Getenv); err != nil {
 		return nil, cliutil.UsageError{Err: err}
@@ -52,4 +59,85 @@ func (s *settings) visited() (*Door, error) {
 		return nil, err
 	}
 	return s.doorThere(members, log)
+}
+
+// checkFollow says what is wrong with --follow.
+func (s *settings) checkFollow() error {
+	if s.follow == "" {
+		return nil
+	}
+	for addr := range strings.SplitSeq(s.follow, ",") {
+		host, port, err := net.SplitHostPort(strings.TrimSpace(addr))
+		if _, ok := member.ParsePort(port); err != nil || host == "" || !ok {
+			return cliutil.Usagef("invalid ZooKeeper address list %q (--follow, follow); use zk1:2181,zk2:2181,zk3:2181", s.follow)
+		}
+	}
+	return nil
+}
+
+// The sections of a JAAS file by which ZooKeeper's servers log in at each other, and let each other in.
+const (
+	learnerSection = "QuorumLearner"
+	serverSection  = "QuorumServer"
+)
+
+// doorThere is door for a server that goes there.
+func (s *settings) doorThere(members *peer.TLS, log *slog.Logger) (*daemon.Door, error) {
+	d, err := s.door(members, log)
+	if err == nil {
+		err = d.Err
+	}
+	return d, err
+}
+
+// door finds out from what there is for members, and from the JAAS file.
+func (s *settings) door(members *peer.TLS, log *slog.Logger) (*daemon.Door, error) {
+	d := &daemon.Door{}
+	if members != nil && (s.followTLS || members.Dial && !s.given("follow-tls")) {
+		d.TLS = members.Source
+	} else if s.followTLS {
+		return nil, cliutil.Usagef("--follow-tls needs certificates for connections between servers: give --peer-tls-cert and --peer-tls-ca, or sslQuorum=true and the keys that ZooKeeper's servers have")
+	}
+	file := s.identities.jaas
+	if file == "" {
+		file = s.file.Security.JAASFile
+	}
+	if file != "" {
+		if err := readLogins(d, file, log); err != nil {
+			d.Err = cliutil.UsageError{Err: fmt.Errorf("the JAAS file %s: %w", file, err)}
+		}
+	}
+	return d, nil
+}
+
+// readLogins finds out from a JAAS file how ZooKeeper's servers log in at each other.
+func readLogins(d *daemon.Door, file string, log *slog.Logger) error {
+	text, err := readSecret(file, log)
+	if err != nil {
+		return err
+	}
+	sections, err := sasl.ParseJAAS(text)
+	if err != nil {
+		return err
+	}
+	for _, name := range []string{learnerSection, serverSection} {
+		for i := range sections[name] {
+			l := &sections[name][i]
+			if !l.IsDigest() {
+				return fmt.Errorf("section %s uses %s, but only DigestLoginModule is supported; offline migration still works: gopherwood migrate import", name, l.Module)
+			}
+			if name == learnerSection {
+				d.Login = l
+			} else if d.Users, err = sasl.QuorumDigest(l); err != nil {
+				return fmt.Errorf("the section %s: %w", name, err)
+			}
+		}
+	}
+	if d.Asks = d.Users != nil; !d.Asks && d.Login != nil { // they log in as they have this server log in
+		users := &sasl.Login{Options: map[string]string{"user_" + d.Login.Option("username"): d.Login.Option("password")}}
+		if d.Users, err = sasl.QuorumDigest(users); err != nil {
+			return fmt.Errorf("the section %s: %w", learnerSection, err)
+		}
+	}
+	return nil
 }

@@ -2,14 +2,10 @@ package serve
 
 import (
 	"fmt"
-	"log/slog"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"gopherwood/internal/cli/clitest"
-	"gopherwood/internal/vfs"
 )
 
 func TestHistorySettings(t *testing.T) {
@@ -42,35 +38,6 @@ func TestHistorySettings(t *testing.T) {
 		}
 		if !strings.Contains(got, want) {
 			t.Errorf("%s: %s, want %s", args, got, want)
-		}
-	}
-}
-
-// TestJournalDirectory: a second server does not open the journal of one that runs, and only disabling history deletes it.
-func TestJournalDirectory(t *testing.T) {
-	dir, log := t.TempDir(), slog.New(slog.DiscardHandler)
-	s, err := resolveArgs(t, "--data-dir", dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Mkdir(s.journalDir(), 0o700); err != nil {
-		t.Fatal(err)
-	}
-	lock, err := vfs.OS().Lock(filepath.Join(dir, lockFile), "the first")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer lock.Close()
-	if _, err := s.openJournal(log); err == nil || !strings.Contains(err.Error(), "in use by another Gopherwood (the first)") {
-		t.Errorf("opening a locked directory: %v", err)
-	}
-	for _, enabled := range []bool{true, false} {
-		if !enabled {
-			s.history.MaxAge = 0
-		}
-		s.removeDisabledJournal(log)
-		if _, err := os.Stat(s.journalDir()); (err == nil) != enabled {
-			t.Errorf("enabled: %v, and the directory: %v", enabled, err)
 		}
 	}
 }

@@ -13,8 +13,6 @@ import (
 	"gopherwood/internal/sasl"
 	"gopherwood/internal/sasl/krb5"
 	"gopherwood/internal/server"
-	"gopherwood/internal/server/audit"
-	"gopherwood/internal/shutdown"
 	"gopherwood/internal/textfile"
 )
 
@@ -40,30 +38,12 @@ func (i *identities) flags(f *pflag.FlagSet) {
 // defaultAudit is where ZooKeeper's own configuration puts its audit log.
 const defaultAudit = "zookeeper_audit.log"
 
-// openAudit opens the audit log, if one is asked for, and notes the start; nil if none is.
-func (s *settings) openAudit(log *slog.Logger) (*audit.Log, error) {
-	name := s.identities.auditLog
-	if name == "" && s.file.Security.Audit {
-		name = defaultAudit
+// auditLog is the name of the audit log; "" if there is none.
+func (s *settings) auditLog() string {
+	if s.identities.auditLog == "" && s.file.Security.Audit {
+		return defaultAudit
 	}
-	if name == "" {
-		return nil, nil
-	}
-	l, err := audit.Open(name, log)
-	if err != nil {
-		return nil, cliutil.Usagef("the audit log (--audit-log, audit.enable): %w", err)
-	}
-	log.Info("audit log enabled", "file", name)
-	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStart, Result: audit.Success})
-	return l, nil
-}
-
-// closeAudit notes the stop. Nothing is lost that was added before.
-func (s *settings) closeAudit(l *audit.Log, log *slog.Logger) {
-	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStop, Result: audit.Invoked})
-	if err := shutdown.CloseWithin(shutdown.CloseTimeout, l.Close); err != nil {
-		log.Error("closing the audit log", "error", err)
-	}
+	return s.identities.auditLog
 }
 
 const (

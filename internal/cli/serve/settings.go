@@ -1,8 +1,6 @@
 package serve
 
 import (
-	"cmp"
-	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -17,7 +15,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	hosts "gopherwood/internal/member"
-	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/daemon"
 	"gopherwood/internal/server"
 	"gopherwood/internal/sock"
 	"gopherwood/internal/zoocfg"
@@ -211,7 +209,7 @@ func (s *settings) resolveMembers() error {
 		}
 		s.members = members
 	} else {
-		s.members = membersInFile(s.file, s.id)
+		s.members = daemon.MembersInFile(s.file, s.id)
 		for _, f := range s.file.Servers {
 			if f.ID == s.id && f.ClientPort != 0 && !s.file.Has("clientPort") && !s.given("client-port") {
 				s.clientPort, s.plainGiven = f.ClientPort, true
@@ -237,13 +235,7 @@ func (s *settings) resolveMembers() error {
 	return nil
 }
 
-func (s *settings) numbers() string {
-	var all []string
-	for _, m := range s.members {
-		all = append(all, strconv.FormatUint(m.ID, 10))
-	}
-	return strings.Join(all, ", ")
-}
+func (s *settings) numbers() string { return daemon.MemberIDs(s.members) }
 
 // self is this server's line, or nil.
 func (s *settings) self() *server.Member {
@@ -347,23 +339,15 @@ func (s *settings) check() error {
 	return nil
 }
 
-// advertiseNone is the value of --advertise that publishes no client address.
-const advertiseNone = "none"
-
 func (s *settings) checkAdvertise() error {
 	_, port, err := net.SplitHostPort(s.advertise)
 	switch {
-	case s.advertise == advertiseNone && slices.ContainsFunc(s.members, func(m server.Member) bool { return m.ClientAddr != "" }):
+	case s.advertise == daemon.AdvertiseNone && slices.ContainsFunc(s.members, func(m server.Member) bool { return m.ClientAddr != "" }):
 		return cliutil.Usagef("--advertise none (advertise) publishes no client ports, but the list of servers has some; remove them there, and set clientPort (--client-port)")
-	case s.advertise != "" && s.advertise != advertiseNone && (err != nil || !isPort(port)):
+	case s.advertise != "" && s.advertise != daemon.AdvertiseNone && (err != nil || !isPort(port)):
 		return cliutil.Usagef("--advertise %q is not host:port, nor none", s.advertise)
 	}
 	return nil
-}
-
-// ticks is a limit of ZooKeeper's as a time.
-func (s *settings) ticks(n int) time.Duration {
-	return time.Duration(int64(n)*s.tickMs) * time.Millisecond
 }
 
 // sessionPasswords are the values of --session-passwords.
@@ -372,100 +356,3 @@ var sessionPasswords = map[string]server.Passwords{
 }
 
 func (s *settings) logger() (*slog.Logger, error) { return cliutil.NewLogger(s.logLevel, s.logFormat) }
-
-// clientAddr is what clients of other servers are told to connect to: what was asked for, or this server's host and its
-// port.
-func (s *settings) clientAddr(port int) string {
-	self := s.self()
-	switch {
-	case s.advertise == advertiseNone:
-		return ""
-	case s.advertise != "":
-		return s.advertise
-	case port == 0:
-		return "" // only with TLS, which clients can't be told of
-	case self == nil:
-		return net.JoinHostPort("", strconv.Itoa(port))
-	case self.ClientAddr != "":
-		return self.ClientAddr
-	}
-	host, _, err := net.SplitHostPort(self.PeerAddr)
-	if ip := net.ParseIP(s.listen); s.listen != "" && (ip == nil || !ip.IsUnspecified()) {
-		host = s.listen
-	}
-	if err != nil {
-		panic(fmt.Sprintf("gopherwood: peer address %q was not checked: %v", self.PeerAddr, err))
-	}
-	return net.JoinHostPort(host, strconv.Itoa(port))
-}
-
-// serverConfig is the settings as package server wants them; port is the one that clients were given.
-func (s *settings) serverConfig(port int, log *slog.Logger) server.Config {
-	f := s.file
-	return server.Config{
-		ID: s.id, Members: s.members, TickMs: s.tickMs, MinSessionTimeoutMs: s.minSession(), MaxSessionTimeoutMs: s.maxSession(),
-		MaxFrame: f.MaxFrame, MaxConns: s.budget.clients, MaxConnsPerIP: s.perIP, HandshakeTimeout: time.Duration(f.HandshakeMs) * time.Millisecond,
-		EnsembleNames: f.EnsembleNames, SuperDigest: f.SuperDigest, Unobserved: !s.observe, SlowRequest: s.slow, TopDepth: f.PathDepth,
-		ReapInterval: time.Duration(f.ReapMs) * time.Millisecond, MaxReap: f.ReapPerMinute, ClientAddr: s.clientAddr(port),
-		NoClientAddr: s.clientAddr(port) == "",
-		Passwords:    sessionPasswords[s.passwords], LocalSessions: f.LocalSessions, LocalUpgrade: f.LocalUpgrade, ReadOnly: s.readOnly, LinearizableReads: s.linear,
-		Reconfig: s.reconfig, StandaloneOff: f.StandaloneOff,
-		X509SuperUser: cmp.Or(s.tls.superUser, f.Secure.SuperUser), MaxTLSHandshakes: f.Secure.MaxHandshakes,
-		EnforceQuota: f.EnforceQuota, KeeperExtensions: s.keeper, Throttle: throttle(&f.Throttle), HistoryExclude: s.history.Exclude, Log: log,
-	}
-}
-
-// operatorConfig is what people and monitors may ask, and are shown. secure is where clients with TLS are served, if
-// they are.
-func (s *settings) operatorConfig(secure string, log *slog.Logger) adminserver.Config {
-	f := s.file
-	return adminserver.Config{
-		FourLetterWords: f.Whitelist, CommandURL: f.AdminURL, Interval: time.Duration(f.AdminIntervalMs) * time.Millisecond,
-		NoSnapshot: f.NoAdminSnapshot, NoRestore: f.NoAdminRestore, NoRuntimeStats: f.NoRuntimeMetrics, ForwardedFor: f.ForwardedFor,
-		Version: s.version, SecureClientAddr: secure, AdminPort: s.adminPort, DataDir: s.dataDir, DirBytes: func() int64 { return dirBytes(s.dataDir) },
-		InitLimit: f.InitLimit, SyncLimit: f.SyncLimit, ListenBacklog: f.Backlog, Prometheus: f.Prometheus, ConfigText: f.Text, Log: log,
-		Hosts: s.adminHosts(), Private: s.isAdminPrivate(),
-	}
-}
-
-func throttle(t *zoocfg.Throttle) server.Throttle {
-	return server.Throttle{
-		Tokens: t.Tokens, FillTimeMs: t.FillTimeMs, FillCount: t.FillCount, FreezeMs: t.FreezeMs,
-		DropIncrease: t.DropIncrease, DropDecrease: t.DropDecrease, DecreaseRatio: t.DecreaseRatio,
-		Weighted: t.Weighted, NewWeight: t.NewWeight, RenewWeight: t.RenewWeight, LocalWeight: t.LocalWeight,
-		GlobalOutstanding: t.GlobalOutstanding, MaxRequests: t.MaxRequests, OpWait: time.Duration(t.OpWaitMs) * time.Millisecond,
-		LargeThreshold: t.LargeThreshold, LargeMaxBytes: t.LargeMaxBytes,
-	}
-}
-
-// minSession and maxSession are two and twenty ticks, unless one that was given lies beyond the other's default.
-func (s *settings) minSession() int32 {
-	if s.minMs > 0 {
-		return s.minMs
-	}
-	if n := int32(2 * s.tickMs); s.maxMs == 0 || n <= s.maxMs {
-		return n
-	}
-	return s.maxMs
-}
-
-func (s *settings) maxSession() int32 {
-	if s.maxMs > 0 {
-		return s.maxMs
-	}
-	return max(int32(20*s.tickMs), s.minMs)
-}
-
-// dirBytes is the size of the files below a directory; those that vanish meanwhile are left out.
-func dirBytes(dir string) (n int64) {
-	_ = filepath.WalkDir(dir, func(_ string, e os.DirEntry, err error) error {
-		if err != nil || e.IsDir() {
-			return nil
-		}
-		if info, err := e.Info(); err == nil {
-			n += info.Size()
-		}
-		return nil
-	})
-	return n
-}

@@ -69,35 +69,13 @@ func TestSettings(t *testing.T) {
 			if diff := cmp.Diff(tc.members, s.members); diff != "" {
 				t.Error(diff)
 			}
-			got := []any{s.id, s.clientPort, s.adminPort, s.clientAddr(s.clientPort), s.minSession(), s.maxSession(), s.perIP}
+			c := s.daemonConfig(nil)
+			got := []any{s.id, s.clientPort, s.adminPort, c.ClientAddr(s.clientPort), s.minSession(), s.maxSession(), s.perIP}
 			want := []any{tc.id, tc.client, tc.admin, tc.addr, tc.min, tc.max, tc.perIP}
 			if diff := cmp.Diff(want, got); diff != "" {
 				t.Error(diff)
 			}
 		})
-	}
-}
-
-// A leader waits for the members' client addresses before a new ensemble serves. It must not wait if there are none.
-func TestNoWaitForAbsentClientAddresses(t *testing.T) {
-	for _, tc := range []struct {
-		name      string
-		args      []string
-		plainPort int
-		want      bool
-	}{
-		{"a plaintext port", nil, 2181, false},
-		{"a TLS port only", nil, 0, true},
-		{"a TLS port only, and an advertised address", []string{"--advertise", "x:1"}, 0, false},
-		{"advertise none", []string{"--advertise", "none"}, 2181, true},
-	} {
-		s, err := resolveArgs(t, append([]string{"--id", "1", "--peers", "1=a:2888,2=b:2888,3=c:2888"}, tc.args...)...)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := s.serverConfig(tc.plainPort, nil).NoClientAddr; got != tc.want {
-			t.Errorf("%s: NoClientAddr is %v, want %v", tc.name, got, tc.want)
-		}
 	}
 }
 

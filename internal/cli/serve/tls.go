@@ -2,11 +2,7 @@ package serve
 
 import (
 	"cmp"
-	"errors"
 	"log/slog"
-	"net"
-	"strconv"
-	"sync"
 
 	"github.com/spf13/pflag"
 
@@ -14,7 +10,6 @@ import (
 	"gopherwood/internal/certs/keystore"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/server"
 )
 
 // tlsFlags is what serve was told of TLS by flags. For what they do not say there is the file.
@@ -140,131 +135,4 @@ func openMaterial(o certs.Options) (*certs.Source, error) {
 	}
 	source.Watch()
 	return source, nil
-}
-
-// clientPorts are the ports for clients.
-type clientPorts struct {
-	secure  net.Listener  // nil: there is none
-	source  *certs.Source // nil: no TLS
-	unified bool          // plain takes TLS, too
-
-	mu    sync.Mutex
-	plain net.Listener // nil: there is none; see portMover
-}
-
-// openClientPorts takes the ports.
-func (s *settings) openClientPorts(log *slog.Logger) (*clientPorts, error) {
-	source, err := s.clientMaterial(log)
-	if err != nil {
-		return nil, err
-	}
-	p := &clientPorts{source: source, unified: s.unified()}
-	if s.isPlain() {
-		p.plain, err = s.listenClients("client-port", "clientPort", s.listen, s.clientPort)
-	}
-	if port := s.securePort(); err == nil && port != 0 {
-		p.secure, err = s.listenClients("secure-client-port", "secureClientPort", cmp.Or(s.tls.host, s.file.Secure.Address), port)
-	}
-	if err != nil {
-		p.close()
-		return nil, err
-	}
-	return p, nil
-}
-
-// certified says whether nobody is a client without a certificate.
-func (p *clientPorts) certified() bool {
-	return p.plain == nil && p.secure != nil && p.source.NeedsClients()
-}
-
-func (p *clientPorts) listeners() (all []net.Listener) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, l := range []net.Listener{p.plain, p.secure} {
-		if l != nil {
-			all = append(all, l)
-		}
-	}
-	return all
-}
-
-func (p *clientPorts) close() {
-	if p.source != nil {
-		p.source.Close()
-	}
-	for _, l := range p.listeners() {
-		if err := l.Close(); err != nil && !errors.Is(err, net.ErrClosed) {
-			slog.Debug("closing a listener", "error", err)
-		}
-	}
-}
-
-// serve serves all ports; the first that ends says so.
-func (p *clientPorts) serve(srv *server.Server, failed chan<- error) {
-	if p.plain != nil {
-		p.servePlain(srv, p.plain, failed)
-	}
-	if p.secure != nil {
-		go func() { failed <- srv.ServeTLS(p.secure, p.source, server.OnlyTLS) }()
-	}
-}
-
-// servePlain serves l until it is closed, which is no failure if another has taken its place.
-func (p *clientPorts) servePlain(srv *server.Server, l net.Listener, failed chan<- error) {
-	go func() {
-		var err error
-		if p.unified {
-			err = srv.ServeTLS(l, p.source, server.AlsoTLS)
-		} else {
-			err = srv.Serve(l)
-		}
-		p.mu.Lock()
-		replaced := p.plain != l
-		p.mu.Unlock()
-		if !replaced {
-			failed <- err
-		}
-	}()
-}
-
-// replace makes l the port without TLS and returns the one before.
-func (p *clientPorts) replace(l net.Listener) (old net.Listener) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	old, p.plain = p.plain, l
-	return old
-}
-
-// port is the one without TLS; 0: there is none.
-func (p *clientPorts) port() int {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.plain == nil {
-		return 0
-	}
-	return p.plain.Addr().(*net.TCPAddr).Port
-}
-
-// secureAddr is the address with TLS; "": there is none.
-func (p *clientPorts) secureAddr() string {
-	switch {
-	case p.secure != nil:
-		return p.secure.Addr().String()
-	case p.unified:
-		return p.plain.Addr().String()
-	}
-	return ""
-}
-
-// describe is the ports for the log.
-func (p *clientPorts) describe() (all []any) {
-	if p.plain != nil {
-		all = append(all, "clients", p.plain.Addr().String())
-	}
-	if p.secure != nil {
-		all = append(all, "secureClients", p.secure.Addr().String())
-	} else if p.unified {
-		all = append(all, "tlsOnClientPort", strconv.FormatBool(true))
-	}
-	return all
 }

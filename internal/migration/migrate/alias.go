@@ -5,7 +5,6 @@ import (
 	"net"
 	"strings"
 
-	"gopherwood/client"
 	"gopherwood/internal/member"
 )
 
@@ -63,10 +62,10 @@ func complete(lines member.Lines, id uint64, addr string) {
 }
 
 // serverAt is the ID of the ZooKeeper at a client address, which is the top byte of the session IDs that it gives out.
-func serverAt(ctx context.Context, addr string) (uint64, bool) {
+func (n Network) serverAt(ctx context.Context, addr string) (uint64, bool) {
 	ctx, cancel := context.WithTimeout(ctx, identifyTimeout)
 	defer cancel()
-	c, err := client.Connect(ctx, addr, client.Options{SessionTimeout: askTimeout})
+	c, err := n.session(ctx, addr)
 	if err != nil {
 		return 0, false
 	}

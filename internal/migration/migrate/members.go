@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/client"
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/follow"
 	"gopherwood/internal/state/leadership"
@@ -22,8 +21,8 @@ import (
 //
 // From 3.5 on each of them has that in /zookeeper/config. Up to 3.4 each says it of itself alone, when asked for conf, so
 // there servers have to be all of them.
-func Members(ctx context.Context, servers string) (member.Lines, error) {
-	lines, err := configured(ctx, servers)
+func (n Network) Members(ctx context.Context, servers string) (member.Lines, error) {
+	lines, err := n.configured(ctx, servers)
 	if err == nil || errors.Is(err, errAlone) || errors.Is(err, follow.ErrUncertain) {
 		return lines, err
 	}
@@ -32,7 +31,7 @@ func Members(ctx context.Context, servers string) (member.Lines, error) {
 	silent := 0
 	for addr := range strings.SplitSeq(servers, ",") {
 		addr = strings.TrimSpace(addr)
-		line, err := ownLine(ctx, addr)
+		line, err := n.ownLine(ctx, addr)
 		if err != nil {
 			why, silent = append(why, err), silent+1
 			continue
@@ -52,10 +51,10 @@ func Members(ctx context.Context, servers string) (member.Lines, error) {
 }
 
 // configured reads /zookeeper/config.
-func configured(ctx context.Context, servers string) (member.Lines, error) {
+func (n Network) configured(ctx context.Context, servers string) (member.Lines, error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	c, err := client.Connect(ctx, servers, client.Options{SessionTimeout: askTimeout})
+	c, err := n.session(ctx, servers)
 	if err != nil {
 		return nil, fmt.Errorf("querying ZooKeeper's membership: %w", err)
 	}
@@ -75,7 +74,7 @@ func configured(ctx context.Context, servers string) (member.Lines, error) {
 	if len(lines) == 0 {
 		return nil, errAlone
 	}
-	nameClientPorts(lines, servers, func(addr string) (uint64, bool) { return serverAt(ctx, addr) })
+	nameClientPorts(lines, servers, func(addr string) (uint64, bool) { return n.serverAt(ctx, addr) })
 	return lines, plain(string(data), lines)
 }
 
@@ -101,10 +100,10 @@ var errAlone = errors.New("this ZooKeeper is standalone and has no quorum port, 
 	"with standaloneEnabled=false and server.1=HOST:2888:3888;2181, and write 1 to myid), or stop it and use \"gopherwood migrate import\"")
 
 // ownLine is what a server of 3.4 says of itself.
-func ownLine(ctx context.Context, addr string) (l member.Line, err error) {
+func (n Network) ownLine(ctx context.Context, addr string) (l member.Line, err error) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	text, err := client.FourLetterWord(ctx, addr, "conf")
+	text, err := n.fourLetterWord(ctx, addr, "conf")
 	if err != nil {
 		return l, fmt.Errorf("sending conf to %s: %w", addr, err)
 	}

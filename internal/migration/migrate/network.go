@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"gopherwood/client"
 )
 
 // Network is how ZooKeeper's servers are probed. The zero value is the real network.
@@ -18,8 +20,8 @@ type Network struct {
 const (
 	// srvrTimeout is how long a server may take to answer srvr.
 	srvrTimeout = 2 * time.Second
-	// maxSrvrBytes bounds that answer.
-	maxSrvrBytes = 64 << 10
+	// maxAnswerBytes bounds the answer to a four-letter word.
+	maxAnswerBytes = 64 << 10
 	// ownProduct is in the version that Gopherwood answers with.
 	ownProduct = "gopherwood"
 )
@@ -51,26 +53,41 @@ func (n Network) Knock(ctx context.Context, addr string, timeout time.Duration) 
 	return err
 }
 
-// LeadingMode is "leader" or "standalone" for a ZooKeeper that can commit, and "" for any other. A Gopherwood server is no
-// ZooKeeper: it may have taken over the old address.
-func (n Network) LeadingMode(ctx context.Context, addr string) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, srvrTimeout)
-	defer cancel()
+// session opens a short-lived session at one of servers, "host:port,host:port".
+func (n Network) session(ctx context.Context, servers string) (*client.Client, error) {
+	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return n.Connect(ctx, addr) }
+	return client.Connect(ctx, servers, client.Options{SessionTimeout: askTimeout, Dial: dial})
+}
+
+// fourLetterWord returns a server's whole answer to a four-letter word.
+func (n Network) fourLetterWord(ctx context.Context, addr, word string) (string, error) {
 	nc, err := n.Connect(ctx, addr)
 	if err != nil {
 		return "", err
 	}
 	defer nc.Close()
-	defer context.AfterFunc(ctx, func() { _ = nc.Close() })()
-	if _, err := io.WriteString(nc, "srvr"); err != nil {
+	defer context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })()
+	if _, err := io.WriteString(nc, word); err != nil {
 		return "", err
 	}
-	b, err := io.ReadAll(io.LimitReader(nc, maxSrvrBytes))
+	b, err := io.ReadAll(io.LimitReader(nc, maxAnswerBytes))
 	if len(b) == 0 { // a reset after the answer is how some servers hang up
 		return "", err
 	}
-	mode := SrvrField(string(b), "\nMode: ")
-	if mode != "leader" && mode != "standalone" || strings.Contains(strings.ToLower(SrvrField(string(b), "version: ")), ownProduct) {
+	return string(b), nil
+}
+
+// LeadingMode is "leader" or "standalone" for a ZooKeeper that can commit, and "" for any other. A Gopherwood server is no
+// ZooKeeper: it may have taken over the old address.
+func (n Network) LeadingMode(ctx context.Context, addr string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, srvrTimeout)
+	defer cancel()
+	text, err := n.fourLetterWord(ctx, addr, "srvr")
+	if err != nil {
+		return "", err
+	}
+	mode := SrvrField(text, "\nMode: ")
+	if mode != "leader" && mode != "standalone" || strings.Contains(strings.ToLower(SrvrField(text, "version: ")), ownProduct) {
 		return "", nil
 	}
 	return mode, nil

@@ -47,7 +47,7 @@ func TestEveryRouteHasAPolicy(t *testing.T) {
 		table.Handle(pattern, http.NotFoundHandler())
 	}
 	found := 0
-	for _, dir := range []string{".", "../console", "../historyapi", "../../discovery/feeds", "../../cli/serve", "../../../replica/admin"} {
+	for _, dir := range []string{".", "../console", "../historyapi", "../../discovery/feeds", "../daemon", "../../../replica/admin"} {
 		names, _ := filepath.Glob(dir + "/*.go")
 		for _, name := range names {
 			f, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)

@@ -1,4 +1,4 @@
-package serve
+package daemon
 
 import (
 	"context"
@@ -6,11 +6,15 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"gopherwood/internal/migration/migrate"
 )
 
 // quickDialer connects to old servers' election ports, which are called many times a second while they are closed. It
 // keeps the answers of DNS for a moment, and notices soon when a host has rebooted.
 type quickDialer struct {
+	network migrate.Network
+
 	mu    sync.Mutex
 	hosts map[string]lookedUp // guarded by mu; one for each old server
 }
@@ -35,7 +39,7 @@ func (d *quickDialer) lookup(ctx context.Context, host string) ([]string, error)
 	r := d.hosts[host]
 	d.mu.Unlock()
 	if time.Since(r.at) > resolvedFor {
-		r.ips, r.err = net.DefaultResolver.LookupHost(ctx, host)
+		r.ips, r.err = d.network.Resolve(ctx, host)
 		r.at = time.Now()
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -56,13 +60,22 @@ func (d *quickDialer) dial(addr string) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), followTimeout)
 	defer cancel()
 	ips, why := d.lookup(ctx, host)
-	dialer := net.Dialer{Timeout: quickTimeout, KeepAliveConfig: quickKeepAlive}
 	for _, ip := range ips {
-		nc, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(ip, port))
+		nc, err := d.dialIP(ctx, net.JoinHostPort(ip, port))
 		if err == nil {
 			return nc, nil
 		}
 		why = errors.Join(why, err)
 	}
 	return nil, why
+}
+
+func (d *quickDialer) dialIP(ctx context.Context, addr string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, quickTimeout)
+	defer cancel()
+	if d.network.Dial != nil {
+		return d.network.Dial(ctx, addr)
+	}
+	dialer := net.Dialer{KeepAliveConfig: quickKeepAlive}
+	return dialer.DialContext(ctx, "tcp", addr)
 }

@@ -1,4 +1,4 @@
-package serve
+package daemon
 
 import (
 	"log/slog"
@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/membership"
-	numbers "gopherwood/internal/member"
+	"gopherwood/internal/member"
 	"gopherwood/internal/server"
 	"gopherwood/internal/zoocfg"
 	"gopherwood/replica"
@@ -21,23 +21,25 @@ const rereadEvery = time.Second
 // listFollower connects the server list in the configuration files with the running ensemble: it rewrites dynamic files
 // as the members change, and tells the replica when the files have been brought up to date.
 type listFollower struct {
-	settings *settings
-	files    *zoocfg.Follower // nil: there are none to be changed
-	log      *slog.Logger
+	cfg   *Config
+	files *zoocfg.Follower // nil: there are none to be changed
+	log   *slog.Logger
 
 	news chan string // what /zookeeper/config said last
 	quit chan struct{}
 	wg   sync.WaitGroup
 
 	// Owned by the goroutine.
-	known  []numbers.Line // the lines at the start, or as last written
-	failed bool           // the last write
+	known  []member.Line // the lines at the start, or as last written
+	failed bool          // the last write
 }
 
-func newListFollower(s *settings, log *slog.Logger) *listFollower {
-	return &listFollower{
-		settings: s, files: s.file.Follower(s.config, s.id), log: log, known: s.file.Servers, news: make(chan string, 1), quit: make(chan struct{}),
+func newListFollower(c *Config) *listFollower {
+	f := &listFollower{cfg: c, log: c.Log, news: make(chan string, 1), quit: make(chan struct{})}
+	if c.File != nil {
+		f.files, f.known = c.File.Loaded.Follower(c.File.Name, c.Server.ID), c.File.Loaded.Servers
 	}
+	return f
 }
 
 // tell notes what /zookeeper/config says. One goroutine calls it.
@@ -54,7 +56,7 @@ func (f *listFollower) tell(config string) {
 
 // start begins to work, until close.
 func (f *listFollower) start(rep *replica.Replica) {
-	if s := f.settings; s.config == "" || s.given("peers") || len(s.members) == 0 {
+	if f.cfg.File == nil {
 		return
 	}
 	f.wg.Go(func() {
@@ -84,22 +86,22 @@ func (f *listFollower) start(rep *replica.Replica) {
 func (f *listFollower) wouldLoseEdit(config string, status *replica.Status) bool {
 	list := status.OwnList()
 	pending := slices.ContainsFunc(status.Lists, func(l replica.ListStatus) bool { return l.State == string(membership.Edited) })
-	lines, _ := numbers.ParseConfig(config)
-	if _, listed := lines[f.settings.id]; !listed && list.State != string(membership.Applied) {
+	lines, _ := member.ParseConfig(config)
+	if _, listed := lines[f.cfg.Server.ID]; !listed && list.State != string(membership.Applied) {
 		return true // this server is about to be added, and could not start from a list without it
 	}
 	if pending && list.State != string(membership.Applied) || list.Moving {
 		return true
 	}
 	file := f.reread()
-	return !f.settings.reconfig && file != nil && !slices.Equal(file.Servers, f.known) // it waits for the next start
+	return !f.cfg.Server.Reconfig && file != nil && !slices.Equal(file.Servers, f.known) // it waits for the next start
 }
 
 func (f *listFollower) write(config string) {
 	err := f.files.Follow(config)
 	if err != nil && !f.failed {
 		f.log.Warn("cannot write the new membership to the configuration files, so their server list is stale; "+
-			"make them and their directory writable for this user", "file", f.settings.config, "error", err)
+			"make them and their directory writable for this user", "file", f.cfg.File.Name, "error", err)
 	}
 	f.failed = err != nil
 	if file := f.reread(); file != nil {
@@ -110,16 +112,16 @@ func (f *listFollower) write(config string) {
 // note tells the replica what the files list now.
 func (f *listFollower) note(rep *replica.Replica) {
 	if file := f.reread(); file != nil {
-		rep.NotePeers(peersOf(membersInFile(file, f.settings.id)))
+		rep.NotePeers(peersOf(MembersInFile(file, f.cfg.Server.ID)))
 	}
 }
 
 // reread returns nil for files that can't be read, as while they are being edited, and for a pipe.
 func (f *listFollower) reread() *zoocfg.Config {
-	if st, err := os.Stat(f.settings.config); err != nil || !st.Mode().IsRegular() {
+	if st, err := os.Stat(f.cfg.File.Name); err != nil || !st.Mode().IsRegular() {
 		return nil
 	}
-	file, err := zoocfg.LoadWith(f.settings.config, os.Getenv)
+	file, err := f.cfg.File.Reload()
 	if err != nil {
 		return nil
 	}
@@ -131,8 +133,8 @@ func (f *listFollower) close() {
 	f.wg.Wait()
 }
 
-// membersInFile are the servers that a configuration lists, for the server self.
-func membersInFile(file *zoocfg.Config, self uint64) (members []server.Member) {
+// MembersInFile are the servers that a configuration lists, for the server self.
+func MembersInFile(file *zoocfg.Config, self uint64) (members []server.Member) {
 	for _, l := range file.Servers {
 		m := server.Member{ID: l.ID, PeerAddr: l.PeerAddr(), ClientAddr: l.ClientAddr(), Observer: l.Observer || file.Observer && l.ID == self}
 		if l.ElectPort != 0 {
@@ -147,8 +149,8 @@ func membersInFile(file *zoocfg.Config, self uint64) (members []server.Member) {
 func peersOf(members []server.Member) (peers map[uint16]string, observers []uint16) {
 	peers = make(map[uint16]string)
 	for _, m := range members {
-		if peers[numbers.Inside(m.ID)] = m.PeerAddr; m.Observer {
-			observers = append(observers, numbers.Inside(m.ID))
+		if peers[member.Inside(m.ID)] = m.PeerAddr; m.Observer {
+			observers = append(observers, member.Inside(m.ID))
 		}
 	}
 	return peers, observers

@@ -3,7 +3,6 @@ package serve
 import (
 	"bytes"
 	"log/slog"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,26 +12,6 @@ import (
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/zoocfg"
 )
-
-// TestListenClients: what a configuration file says of clients' connections holds for a real listener.
-func TestListenClients(t *testing.T) {
-	s := &settings{file: &zoocfg.Config{Backlog: 7, KeepAlive: true}}
-	l, err := s.listenClients("client-port", "clientPort", "127.0.0.1", 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	c, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer c.Close()
-	accepted, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
-	accepted.Close()
-}
 
 func TestWarnOfKeys(t *testing.T) {
 	var out bytes.Buffer

@@ -1,30 +1,16 @@
-package serve
+package daemon
 
 import (
 	"cmp"
 	"net/http"
 	"strings"
 
-	"github.com/spf13/pflag"
-
-	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/ops/console"
 	"gopherwood/internal/ops/locks"
 	"gopherwood/internal/server"
 )
-
-// consoleFlags are about the web pages on the admin port.
-type consoleFlags struct {
-	on    bool
-	write bool
-}
-
-func (c *consoleFlags) flags(f *pflag.FlagSet) {
-	f.BoolVar(&c.on, "ui", true, "serve the web console under /ui/ on the admin port")
-	f.BoolVar(&c.write, "ui-write", false, "let logged-in console users modify znodes, subject to ACLs")
-}
 
 // webConsole is the pages, and what they need to know all the time. Nil: there are none.
 type webConsole struct {
@@ -36,8 +22,8 @@ type webConsole struct {
 }
 
 // newWebConsole prepares the pages; open gives them a server.
-func (s *settings) newWebConsole() *webConsole {
-	if !s.console.on || s.adminPort == 0 || strings.HasPrefix(s.file.AdminURL+"/", "/ui/") { // admin.commandURL was there first
+func newWebConsole(c *Config) *webConsole {
+	if !c.Admin.Console || c.Admin.HTTP.Port == 0 || strings.HasPrefix(c.Operator.CommandURL+"/", "/ui/") { // admin.commandURL was there first
 		return nil
 	}
 	return &webConsole{locks: locks.New(), quit: make(chan struct{}), done: make(chan struct{})}
@@ -50,7 +36,10 @@ func (w *webConsole) changed(naming *nameServer) func(string, bool) {
 	}
 	names := naming.changed()
 	if names == nil {
-		roots, _ := (&cliutil.NameFlags{Subtrees: catalog.DefaultSubtrees}).Roots() // they are well-formed
+		var roots []catalog.Root
+		for subtree := range strings.SplitSeq(catalog.DefaultSubtrees, ",") {
+			roots = append(roots, catalog.Root{Path: subtree})
+		}
 		w.names = discovery.New(roots)
 		names = w.names.Changed
 	}
@@ -61,12 +50,12 @@ func (w *webConsole) changed(naming *nameServer) func(string, bool) {
 }
 
 // open puts the pages on the admin port. Its root leads browsers there.
-func (w *webConsole) open(s *settings, mux *http.ServeMux, c console.Config, naming *nameServer) {
+func (w *webConsole) open(cfg *Config, mux *http.ServeMux, c console.Config, naming *nameServer) {
 	if w == nil {
 		return
 	}
-	c.Locks, c.DNSPort, c.Write = w.locks, s.names.Port, s.console.write
-	c.Zone, _, _ = strings.Cut(s.names.Zones, ",")
+	c.Locks, c.DNSPort, c.Write = w.locks, cfg.Names.DNS.Port, cfg.Admin.ConsoleWrite
+	c.Zone, _, _ = strings.Cut(cfg.Names.Zones, ",")
 	c.Zone = cmp.Or(strings.Trim(c.Zone, "."), catalog.DefaultZone)
 	if c.Names = w.names; c.Names == nil {
 		c.Names = naming.dir

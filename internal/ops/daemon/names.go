@@ -1,16 +1,11 @@
-package serve
+package daemon
 
 import (
-	"log/slog"
-	"net"
 	"net/http"
-	"net/netip"
-	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/discovery"
 	"gopherwood/internal/discovery/catalog"
 	"gopherwood/internal/discovery/dnsd"
@@ -18,14 +13,6 @@ import (
 	"gopherwood/internal/discovery/hosts"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/server"
-)
-
-const (
-	maxDNSTTL = time.Hour
-	// minMaxStale outlasts an election.
-	minMaxStale = 2 * time.Second
-	// servingPoll is how often it is looked whether the server has its data.
-	servingPoll = 50 * time.Millisecond
 )
 
 // nameServer tells where services are. Nil: nobody does.
@@ -46,66 +33,27 @@ func (n *nameServer) stale() bool {
 }
 
 // openNames takes the port for DNS. It answers that it can't say yet, until start.
-func (s *settings) openNames(log *slog.Logger) (*nameServer, error) {
-	f := &s.names
-	roots, err := f.Roots()
-	switch {
-	case err != nil:
-		return nil, err
-	case f.Port < 0 || f.Port > 65535:
-		return nil, cliutil.Usagef("--dns-port %d is out of range; use 1 to 65535, or 0 to disable DNS", f.Port)
-	case f.TTL < 0 || f.TTL > maxDNSTTL:
-		return nil, cliutil.Usagef("--dns-ttl %v is out of range; use 0s to %v", f.TTL, maxDNSTTL)
-	case f.MaxStale != 0 && f.MaxStale < minMaxStale:
-		return nil, cliutil.Usagef("--names-max-stale %v: give %v or more, or 0 for no limit", f.MaxStale, minMaxStale)
-	case len(roots) == 0:
+func openNames(c *Config) (_ *nameServer, err error) {
+	f, log := &c.Names, c.Log
+	if len(f.Roots) == 0 {
 		return nil, nil
 	}
-	self := s.ownAddrs()
-	n := &nameServer{dir: discovery.New(roots), hosts: hosts.New(hosts.Config{Self: self, Log: log}), maxStale: f.MaxStale, quit: make(chan struct{}), done: make(chan struct{})}
-	if f.Port == 0 {
+	n := &nameServer{dir: discovery.New(f.Roots), hosts: hosts.New(hosts.Config{Self: f.Self, Log: log}), maxStale: f.MaxStale, quit: make(chan struct{}), done: make(chan struct{})}
+	if f.DNS.Port == 0 {
 		return n, nil
 	}
 	n.dns, err = dnsd.New(dnsd.Config{
-		Names: n.dir, Zones: strings.Split(f.Zones, ","), TTL: uint32(f.TTL / time.Second), Self: self, Hosts: n.hosts, Stale: n.stale,
-		MaxConns: s.budget.dns, Log: log,
+		Names: n.dir, Zones: strings.Split(f.Zones, ","), TTL: uint32(f.TTL / time.Second), Self: f.Self, Hosts: n.hosts, Stale: n.stale,
+		MaxConns: f.MaxDNSConns, Log: log,
 	})
 	if err != nil {
-		return nil, cliutil.Usagef("--dns-zone: %w", err)
+		return nil, &SetupError{PartDNSZones, err}
 	}
-	addr := net.JoinHostPort(f.Host, strconv.Itoa(f.Port))
-	if err := n.dns.Listen(addr); err != nil {
-		return nil, cliutil.Usagef("cannot bind the DNS port (--dns-port, --dns-address): %w", err)
-	}
-	if s.file.Security.Enforce || s.file.Security.RequireSASL {
-		log.Warn("clients must authenticate, but DNS is unauthenticated; restrict it with --dns-address or a firewall")
+	if err := n.dns.Listen(f.DNS.String()); err != nil {
+		return nil, &SetupError{PartDNSPort, err}
 	}
 	log.Info("serving DNS", "address", n.dns.Addr(), "zones", f.Zones, "names", f.Subtrees)
 	return n, nil
-}
-
-// ownAddrs are those by which others know this server: the configured one, or else those of its interfaces.
-func (s *settings) ownAddrs() (addrs []netip.Addr) {
-	for _, text := range []string{s.names.Host, s.listen, hostOf(s.advertise)} {
-		if a, err := netip.ParseAddr(text); err == nil && !a.IsUnspecified() {
-			return []netip.Addr{a.Unmap()}
-		}
-	}
-	all, _ := net.InterfaceAddrs() // none: loopback
-	for _, ifaddr := range all {
-		if p, err := netip.ParsePrefix(ifaddr.String()); err == nil && p.Addr().IsGlobalUnicast() {
-			addrs = append(addrs, p.Addr().Unmap())
-		}
-	}
-	if len(addrs) == 0 {
-		return []netip.Addr{netip.AddrFrom4([4]byte{127, 0, 0, 1})}
-	}
-	return addrs
-}
-
-func hostOf(addr string) string {
-	host, _, _ := net.SplitHostPort(addr) // "": none
-	return host
 }
 
 // start reads the tree once the server has it, and follows it from then on.

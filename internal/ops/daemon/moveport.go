@@ -1,4 +1,4 @@
-package serve
+package daemon
 
 import (
 	"errors"
@@ -13,13 +13,10 @@ import (
 	"gopherwood/internal/server"
 )
 
-// portRetry is the pause between two tries to take a port that a reconfig has given and somebody else has.
-const portRetry = time.Second
-
 // portMover makes the port without TLS the one that a reconfig has given, as ZooKeeper does: the clients that are
 // connected stay. While the new port cannot be had, the old one stays open.
 type portMover struct {
-	s     *settings
+	cfg   *Config
 	ports *clientPorts
 	srv   *server.Server
 	log   *slog.Logger
@@ -31,8 +28,8 @@ type portMover struct {
 	wg    sync.WaitGroup
 }
 
-func newPortMover(s *settings, ports *clientPorts, log *slog.Logger) *portMover {
-	return &portMover{s: s, ports: ports, log: log, host: s.listen, moves: make(chan string, 1), quit: make(chan struct{})}
+func newPortMover(c *Config, ports *clientPorts) *portMover {
+	return &portMover{cfg: c, ports: ports, log: c.Log, host: c.Clients.Plain.Host, moves: make(chan string, 1), quit: make(chan struct{})}
 }
 
 // tell notes an address. One goroutine calls it.
@@ -73,7 +70,7 @@ func (m *portMover) run(failed chan<- error) {
 		}
 		if err := m.move(want, failed); err != nil {
 			if !told {
-				m.log.Error("cannot bind the client port set by a reconfig; keeping the old port and retrying", "address", want, "error", err)
+				m.log.Error("cannot bind the client port set by a reconfig; keeping the old port and retrying", "address", want, "error", m.cfg.Explain(err))
 			}
 			told = true
 			continue
@@ -83,28 +80,28 @@ func (m *portMover) run(failed chan<- error) {
 }
 
 // move opens the port of addr and closes the one that was open. clientPortAddress wins over the interface in addr, and
-// with --advertise nothing moves: then what clients are told is not where this server listens.
+// with an advertised address nothing moves: then what clients are told is not where this server listens.
 func (m *portMover) move(addr string, failed chan<- error) error {
 	host, p, err := net.SplitHostPort(addr)
 	if err != nil {
 		return err
 	}
-	switch self := m.s.self(); {
-	case !m.s.lineBinds:
-		host = m.s.listen
+	switch self := m.cfg.self(); {
+	case !m.cfg.Clients.HostInList:
+		host = m.cfg.Clients.Plain.Host
 	case member.Nowhere(addr):
 		host = ""
 	case self != nil && strings.HasPrefix(self.PeerAddr, net.JoinHostPort(host, "")): // every reconfig fills that in for lines without a host
 		host = m.host
 	}
 	port, err := strconv.Atoi(p)
-	if err != nil || m.s.advertise != "" || m.ports.port() == 0 || port == m.ports.port() && host == m.host {
+	if err != nil || m.cfg.Clients.Advertise != "" || m.ports.port() == 0 || port == m.ports.port() && host == m.host {
 		return err
 	}
 	if port == m.ports.port() {
 		return m.rebind(host, port, failed)
 	}
-	l, err := m.s.listenClients("client-port", "clientPort", host, port)
+	l, err := m.cfg.listenClients(ClientPort, Address{host, port})
 	if err != nil {
 		return err
 	}
@@ -121,20 +118,20 @@ func (m *portMover) move(addr string, failed chan<- error) error {
 // rebind moves the port to another interface, for which it has to be closed first. If that can't be had, it is opened again
 // where it was.
 func (m *portMover) rebind(host string, port int, failed chan<- error) error {
-	trial, err := listen("client-port", "clientPort", host, 0)
+	trial, err := m.cfg.listen(ClientPort, Address{Host: host})
 	if err != nil {
 		return err
 	}
 	err = errors.Join(trial.Close(), m.ports.replace(nil).Close())
-	l, why := m.s.listenClients("client-port", "clientPort", host, port)
+	l, why := m.cfg.listenClients(ClientPort, Address{host, port})
 	if why == nil {
 		m.host = host
 		m.log.Info("client address changed by a reconfig", "to", l.Addr())
-	} else if l, err = m.s.listenClients("client-port", "clientPort", m.host, port); err != nil {
+	} else if l, err = m.cfg.listenClients(ClientPort, Address{m.host, port}); err != nil {
 		failed <- err
 		return err
 	}
 	m.ports.replace(l)
 	m.ports.servePlain(m.srv, l, failed)
-	return errors.Join(err, why)
+	return errors.Join(err, m.cfg.Explain(why))
 }

@@ -1,16 +1,11 @@
 package serve
 
 import (
-	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/server/journal"
-	"gopherwood/internal/vfs"
 	"gopherwood/internal/zoocfg"
 )
 
@@ -53,45 +48,3 @@ func (s *settings) resolveHistory() (err error) {
 }
 
 func (h *historyFlags) enabled() bool { return h.MaxAge > 0 && h.MaxBytes > 0 }
-
-func (s *settings) journalDir() string { return filepath.Join(s.dataDir, journal.DirName) }
-
-// openJournal returns nil if history is disabled. The replica locks the data directory only later, so an existing journal
-// is opened under that lock: it may belong to a server that is running.
-func (s *settings) openJournal(log *slog.Logger) (*journal.Journal, error) {
-	if !s.history.enabled() {
-		return nil, nil
-	}
-	if _, err := os.Stat(s.journalDir()); err == nil {
-		lock, err := vfs.OS().Lock(filepath.Join(s.dataDir, lockFile), "a server that is starting")
-		if err != nil {
-			return nil, s.explainStart(err)
-		}
-		defer lock.Close()
-	}
-	return journal.Open(journal.Options{Dir: s.journalDir(), MaxAge: s.history.MaxAge, MaxBytes: s.history.MaxBytes, Log: log})
-}
-
-// lockFile is the replica's lock in the data directory.
-const lockFile = "LOCK"
-
-func closeJournal(j *journal.Journal, log *slog.Logger) {
-	if j == nil {
-		return
-	}
-	if err := j.Close(); err != nil {
-		log.Warn("the end of the history could not be saved", "error", err)
-	}
-}
-
-// removeDisabledJournal deletes what an earlier run has recorded, once the data directory is known to be this server's.
-func (s *settings) removeDisabledJournal(log *slog.Logger) {
-	if _, err := os.Stat(s.journalDir()); err != nil || s.history.enabled() {
-		return
-	}
-	if err := journal.Remove(nil, s.journalDir()); err != nil {
-		log.Warn("history is disabled, but what was recorded could not be deleted", "error", err)
-		return
-	}
-	log.Info("history is disabled; deleted what was recorded", "directory", s.journalDir())
-}

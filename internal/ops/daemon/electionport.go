@@ -1,4 +1,4 @@
-package serve
+package daemon
 
 import (
 	"errors"
@@ -8,27 +8,24 @@ import (
 	"sync"
 	"time"
 
-	"gopherwood/internal/engine/peer"
-	hosts "gopherwood/internal/member"
+	"gopherwood/internal/member"
 	"gopherwood/internal/server"
 )
 
 // electionPort is the second port of this server's server.N line. It is open while ZooKeepers may follow this ensemble: there they
 // ask who leads. They follow at the first port, which is also that of the servers here.
 type electionPort struct {
-	s    *settings
-	door *Door
-	log  *slog.Logger
-	srv  *server.Server
+	cfg *Config
+	log *slog.Logger
+	srv *server.Server
 
 	wants chan bool // whether the port is to be open
 	quit  chan struct{}
 	wg    sync.WaitGroup
 }
 
-func newElectionPort(s *settings, members *peer.TLS, log *slog.Logger) (*electionPort, error) {
-	d, err := s.door(members, log)
-	return &electionPort{s: s, door: d, log: log, wants: make(chan bool, 1), quit: make(chan struct{})}, err
+func newElectionPort(c *Config) *electionPort {
+	return &electionPort{cfg: c, log: c.Log, wants: make(chan bool, 1), quit: make(chan struct{})}
 }
 
 // tell notes whether ZooKeepers may follow. One goroutine calls it.
@@ -55,17 +52,17 @@ func (p *electionPort) close() {
 
 // addr is where the port is to be, beside the one for the other servers; "" if this server has none.
 func (p *electionPort) addr() string {
-	self := p.s.self()
-	if self == nil || len(p.s.members) < 2 && !p.s.file.StandaloneOff {
+	self := p.cfg.self()
+	if self == nil || !p.cfg.isEnsemble() {
 		return ""
 	}
-	var line hosts.Line
+	var line member.Line
 	line.SetPeerAddr(self.PeerAddr)
 	line.ElectPort, _ = strconv.Atoi(self.ElectPort) // "": none
 	host := line.Host
-	if listen := p.s.peerListen; listen != "" {
+	if listen := p.cfg.Peers.Listen; listen != "" {
 		host, _, _ = net.SplitHostPort(listen) // it is open already
-	} else if p.s.file.QuorumOnAllIPs {
+	} else if p.cfg.Peers.AllInterfaces {
 		host = ""
 	}
 	return net.JoinHostPort(host, strconv.Itoa(line.ElectionPort()))
@@ -90,7 +87,7 @@ func (p *electionPort) run(addr string) {
 		}
 		switch {
 		case want && open == nil:
-			l, err := net.Listen("tcp", addr)
+			l, err := p.listen(addr)
 			if err != nil {
 				if !told {
 					p.log.Warn("cannot bind the election port for ZooKeeper standbys; retrying", "address", addr, "error", err)
@@ -108,8 +105,15 @@ func (p *electionPort) run(addr string) {
 	}
 }
 
+func (p *electionPort) listen(addr string) (net.Listener, error) {
+	if listen := p.cfg.Env.Listen; listen != nil {
+		return listen(addr)
+	}
+	return net.Listen("tcp", addr)
+}
+
 func (p *electionPort) serve(l net.Listener) {
-	for room := make(chan struct{}, p.s.budget.election); ; {
+	for room := make(chan struct{}, p.cfg.Peers.MaxElectionConns); ; {
 		nc, err := l.Accept()
 		switch {
 		case errors.Is(err, net.ErrClosed):
@@ -123,7 +127,7 @@ func (p *electionPort) serve(l net.Listener) {
 			room <- struct{}{}
 			p.wg.Go(func() {
 				defer func() { <-room }()
-				p.srv.Migration().ServeZooKeeper(p.door.accept(nc))
+				p.srv.Migration().ServeZooKeeper(p.cfg.Door.accept(nc))
 			})
 		}
 	}

@@ -1,0 +1,30 @@
+package daemon
+
+import (
+	"log/slog"
+
+	"gopherwood/internal/server/audit"
+	"gopherwood/internal/shutdown"
+)
+
+// openAudit opens the audit log, if one is asked for, and notes the start; nil if none is.
+func openAudit(name string, log *slog.Logger) (*audit.Log, error) {
+	if name == "" {
+		return nil, nil
+	}
+	l, err := audit.Open(name, log)
+	if err != nil {
+		return nil, &SetupError{PartAuditLog, err}
+	}
+	log.Info("audit log enabled", "file", name)
+	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStart, Result: audit.Success})
+	return l, nil
+}
+
+// closeAudit notes the stop. Nothing is lost that was added before.
+func closeAudit(l *audit.Log, log *slog.Logger) {
+	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStop, Result: audit.Invoked})
+	if err := shutdown.CloseWithin(shutdown.CloseTimeout, l.Close); err != nil {
+		log.Error("closing the audit log", "error", err)
+	}
+}
