@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/console"
@@ -39,12 +40,14 @@ type Daemon struct {
 	console  *webConsole
 	cleanups []func() // run in reverse order, after the replica and the server have closed
 
-	portFailed chan error    // room for one error per client port
-	fatal      chan error    // room for the one error that Err delivers
-	stopping   chan struct{} // closed when Shutdown or Close begins
+	portFailed chan error      // room for one error per client port
+	fatal      chan error      // room for the one error that Err delivers
+	running    context.Context // ends when Shutdown or Close begins
+	cancel     context.CancelFunc
+	stopped    chan struct{} // closed when that is complete
 
-	stopOnce sync.Once
-	stopErr  error
+	stopBegun atomic.Bool
+	stopErr   error // written before stopped is closed
 }
 
 // Start opens the ports and the data directory, and starts the server. It does not wait for a quorum. ctx only ends
@@ -53,9 +56,11 @@ func Start(ctx context.Context, cfg Config) (*Daemon, error) {
 	cfg.setDefaults()
 	d := &Daemon{
 		cfg: cfg, log: cfg.Log,
-		portFailed: make(chan error, 2), fatal: make(chan error, 1), stopping: make(chan struct{}),
+		portFailed: make(chan error, 2), fatal: make(chan error, 1), stopped: make(chan struct{}),
 	}
+	d.running, d.cancel = context.WithCancel(context.Background())
 	if err := d.open(ctx); err != nil {
+		d.cancel()
 		if d.server != nil {
 			_ = d.server.Close() // it has served no client
 		}
@@ -91,7 +96,7 @@ func (d *Daemon) openServer() (err error) {
 	config := c.serverConfig(d.clients.port())
 	d.mover, d.files, d.election = newPortMover(c, d.clients), newListFollower(c), newElectionPort(c)
 	config.ClientMoved, config.Listed, config.Standby = d.mover.tell, d.files.tell, d.election.tell
-	config.Follow, config.Rejoin = c.followed(), c.rejoin()
+	config.Follow, config.Rejoin = c.followed(d.running), c.rejoin()
 	config.StandbyDoor = c.Door.standby(c.ticks(c.InitLimit), c.ticks(c.SyncLimit))
 
 	if config.Audit, err = openAudit(c.AuditLog, d.log); err != nil {
@@ -167,16 +172,14 @@ func (d *Daemon) serve() {
 func (d *Daemon) watch() {
 	var err error
 	select {
-	case <-d.stopping:
+	case <-d.running.Done():
 	case <-d.replica.Done():
 		err = fmt.Errorf("stopping after a fatal error: %w", d.replica.Err())
 	case cause := <-d.server.Migration().Failed():
 		err = &SetupError{PartMigration, cause}
 	case err = <-d.portFailed:
 	}
-	select {
-	case <-d.stopping: // closing the replica or a port is no failure
-	default:
+	if d.running.Err() == nil { // closing the replica or a port is no failure
 		d.fatal <- err
 	}
 }
@@ -213,12 +216,14 @@ func (d *Daemon) Close() error {
 }
 
 func (d *Daemon) stop(closeCore func() error) error {
-	d.stopOnce.Do(func() {
-		close(d.stopping)
+	if d.stopBegun.CompareAndSwap(false, true) { // not sync.Once: waiting for a mutex stops a simulation's clock
+		d.cancel()
 		d.admin.history.Close()
 		d.stopErr = closeCore()
 		d.cleanUp()
-	})
+		close(d.stopped)
+	}
+	<-d.stopped
 	return d.stopErr
 }
 

@@ -16,14 +16,14 @@ import (
 	"gopherwood/internal/sasl"
 )
 
-// followed says which ZooKeeper ensemble the server replicates; nil: none.
-func (c *Config) followed() *follow.Options {
+// followed says which ZooKeeper ensemble the server replicates; nil: none. ctx ends the queries for its members.
+func (c *Config) followed(ctx context.Context) *follow.Options {
 	if c.Follow == "" {
 		return nil
 	}
 	network := c.Env.network()
 	return &follow.Options{
-		Servers: func() (member.Lines, error) { return network.Members(context.Background(), c.Follow) },
+		Servers: func() (member.Lines, error) { return network.Members(ctx, c.Follow) },
 		Leading: func() string { return network.Leading(context.Background(), c.Follow) },
 		Dial:    c.Door.Dial,
 	}
