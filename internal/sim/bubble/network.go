@@ -4,6 +4,8 @@ import (
 	"context"
 	"net"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -181,12 +183,13 @@ func (e *Endpoint) Close() {
 	})
 }
 
-func (e *Endpoint) addr() net.Addr {
+func (e *Endpoint) addr() *net.TCPAddr {
 	return &net.TCPAddr{IP: net.IPv4(192, 0, 2, byte(e.host)), Port: 1}
 }
 
 type listener struct {
 	owner   *Endpoint
+	port    int
 	ready   *sync.Cond
 	backlog []*conn
 	closed  bool
@@ -195,6 +198,7 @@ type listener struct {
 // Listen takes over an address.
 func (e *Endpoint) Listen(addr string) net.Listener {
 	l := &listener{owner: e, ready: sync.NewCond(&e.net.mu)}
+	l.port, _ = strconv.Atoi(addr[strings.LastIndex(addr, ":")+1:]) // 0 for an address without one
 	e.net.change(func() { e.net.listeners[addr] = l })
 	return l
 }
@@ -224,7 +228,7 @@ func (l *listener) Close() error {
 }
 
 // Addr implements net.Listener.
-func (l *listener) Addr() net.Addr { return l.owner.addr() }
+func (l *listener) Addr() net.Addr { return &net.TCPAddr{IP: l.owner.addr().IP, Port: l.port} }
 
 // Sleep reports whether d has passed before ctx ended.
 func Sleep(ctx context.Context, d time.Duration) bool {

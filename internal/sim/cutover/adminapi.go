@@ -41,7 +41,7 @@ func (a adminPort) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, served := httptest.NewRecorder(), make(chan struct{})
 	go func() {
 		defer close(served)
-		p.admin.ServeHTTP(response, request)
+		p.daemon.AdminHandler().ServeHTTP(response, request)
 	}()
 	select {
 	case <-served:

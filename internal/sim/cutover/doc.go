@@ -1,7 +1,7 @@
 // Package cutover simulates an operator who migrates a live ZooKeeper ensemble, and makes mistakes. Package
-// sim/migration steps the protocol of the handover; this one tests the procedure around it. Three real servers (replica,
-// server and the admin port's handler) and the real package ops/cutover run in a testing/synctest bubble, against three
-// servers of package zkmodel.
+// sim/migration steps the protocol of the handover; this one tests the procedure around it. Three real servers (ops/daemon,
+// with the timeouts of production and with history) and the real package ops/cutover run in a testing/synctest bubble,
+// against three servers of package zkmodel.
 //
 //	seed ─▶ operator ─▶ ops/cutover ─▶ invocation ─▶ new servers ◀══ Zab, elections ══▶ old servers (zkmodel)
 //	           │                       (mishaps)          ▲                                  ▲    │ elected
@@ -29,7 +29,7 @@
 //
 // # What is not simulated
 //
-// Command lines, configuration parsing, cutover.LiveZooKeeper, migrate.Members, TLS, SASL and wrong credentials. Standalone
+// Command lines, configuration parsing, cutover.LiveZooKeeper, TLS, SASL and wrong credentials. Standalone
 // ZooKeepers, versions before 3.8, other ensemble sizes, and membership changes. Restarts by hand during back, and
 // partitions within one side. Large data, slow disks, and whether sessions survive. Package zkmodel lists what the model
 // lacks.

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/shutdown"
 	"gopherwood/internal/sim/cutover/zkmodel"
 	"gopherwood/internal/vfs"
 )
@@ -48,7 +49,10 @@ func (w *world) startNew(h *newHost) {
 func (w *world) stopNew(h *newHost) {
 	w.observe()
 	if p := h.process.Swap(nil); p != nil {
-		p.kill()
+		began := time.Now()
+		if p.kill(); time.Since(began) >= shutdown.CloseTimeout {
+			w.trace.Failf("new server %d has timed out closing, although no I/O was left to wait for", h.id)
+		}
 	}
 	h.enabled = false
 	w.disturbed = time.Now()

@@ -24,6 +24,12 @@ const (
 	wholeLog = 1 << 30
 )
 
+// The new servers have the limits of ZooKeeper's sample configuration, in ticks of two seconds.
+const (
+	initLimit = 10
+	syncLimit = 5
+)
+
 // Durations, all in virtual time.
 const (
 	// stepEvery is how often processes are supervised, and faults end.
@@ -43,10 +49,8 @@ const (
 	askTimeout = 3 * time.Second
 	// leaderPoll is how often a command looks for the leader during an election.
 	leaderPoll = 100 * time.Millisecond
-	// dialTimeout bounds a new server's connection attempt to an old one.
+	// dialTimeout bounds a command's connection attempt to an old server.
 	dialTimeout = 5 * time.Second
-	// quickDialTimeout does so for election ports.
-	quickDialTimeout = 1500 * time.Millisecond
 	// recoverWithin is how long a system without faults gets before the operator applies a remedy.
 	recoverWithin = 15 * time.Second
 	// reportWithin is how long a second ensemble may lead unreported.

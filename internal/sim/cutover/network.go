@@ -6,7 +6,6 @@ import (
 	"net"
 	"strings"
 	"sync"
-	"time"
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/sim/bubble"
@@ -92,15 +91,6 @@ func (s *sockets) Dial(ctx context.Context, addr string) (net.Conn, error) {
 		return nil, err
 	}
 	return s.endpoint.Dial(ctx, net.JoinHostPort(ips[0], port))
-}
-
-// dialer is Dial with a timeout in place of a context.
-func (s *sockets) dialer(ctx context.Context, timeout time.Duration) func(addr string) (net.Conn, error) {
-	return func(addr string) (net.Conn, error) {
-		ctx, cancel := context.WithTimeout(ctx, timeout)
-		defer cancel()
-		return s.Dial(ctx, addr)
-	}
 }
 
 // dialClient is Dial for package client.

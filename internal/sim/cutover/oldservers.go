@@ -32,24 +32,6 @@ func withSession(ctx context.Context, s *sockets, addrs string, do func(context.
 	return do(ctx, c)
 }
 
-// readMembers is migrate.Members on the simulated network.
-func readMembers(ctx context.Context, s *sockets) (lines member.Lines, err error) {
-	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
-	err = withSession(ctx, s, clientAddrs(oldName), func(ctx context.Context, c *client.Client) error {
-		data, _, err := c.Get(ctx, "/zookeeper/config")
-		lines, _ = member.ParseConfig(string(data))
-		return err
-	})
-	for id, l := range lines {
-		if l.ClientPort == 0 && l.Host == oldName(id) { // follow= names the port
-			l.SetClientAddr(hostPort(l.Host, zkmodel.ClientPort))
-			lines[id] = l
-		}
-	}
-	return lines, err
-}
-
 // Reconfig implements cutover.ZooKeeper.
 func (z zooKeeper) Reconfig(ctx context.Context, addrs []string, members string) error {
 	return z.in.change("reconfig", func() error {

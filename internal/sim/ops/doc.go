@@ -1,8 +1,9 @@
 // Package ops simulates an operator: backups, restores, recoveries and membership changes, under client load and
-// faults. Package sim steps the consensus core, and leaves out what an operator touches. Here the real replica, server,
-// client, recovery and doctor run in a testing/synctest bubble, in virtual time, on a network and disks in memory.
+// faults. Package sim steps the consensus core, and leaves out what an operator touches. Here the real daemon, client,
+// recovery and doctor run in a testing/synctest bubble, in virtual time, on a network and disks in memory. The servers
+// have the timeouts of production, and record history.
 //
-//	seed ─▶ operator ── actions ──▶ hosts: replica + server on vfs.Mem ◀── background faults
+//	seed ─▶ operator ── actions ──▶ hosts: ops/daemon on vfs.Mem ◀── background faults
 //	           │                        ▲ network
 //	           ▼ verifies               │
 //	         ledger ◀── acknowledged ── clients: unique creates, a lock, a watch

@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"context"
 	"errors"
 	"syscall"
 	"time"
@@ -41,11 +42,12 @@ func (w *world) supervise(h *host) {
 	if powerIsOff(h.disk) {
 		w.powerOff(h)
 	}
-	if p := h.process; p != nil && p.replica.Err() != nil {
-		err := p.replica.Err()
-		w.kill(h)
-		if !p.diskFailed || isFenced(err) || isRolledBack(err) || isDiverged(err) {
-			w.exited(h, err)
+	if p := h.process; p != nil {
+		if err := p.failure(); err != nil {
+			w.kill(h)
+			if !p.diskFailed || isFenced(err) || isRolledBack(err) || isDiverged(err) {
+				w.exited(h, err)
+			}
 		}
 	}
 	if h.process != nil || !h.enabled || time.Now().Before(h.startAt) {
@@ -119,10 +121,15 @@ func (w *world) stop(ids ...uint16) {
 		h := w.hosts[id]
 		h.enabled = false
 		if w.supervise(h); h.process != nil {
-			h.process.terminate()
+			w.terminate(h.process)
 		}
 		w.kill(h)
 	}
+}
+
+// terminate is SIGTERM. It returns when the process has exited, or a fault has killed it.
+func (w *world) terminate(p *process) {
+	_ = w.call(func(context.Context) error { return p.daemon.Shutdown(p.ctx) }) // a disk fault may fail it
 }
 
 // crash ends servers at the same moment, each by SIGKILL or a power cut. They stay down.

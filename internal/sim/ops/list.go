@@ -5,6 +5,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"gopherwood/internal/ops/daemon"
+	"gopherwood/internal/server"
 )
 
 // serverList is the server.N lines of a configuration file. It is not changed once it is made.
@@ -15,9 +18,20 @@ type listEntry struct {
 	observer bool
 }
 
-func clientAddr(id uint16) string { return fmt.Sprintf("s%d.test:2181", id) }
+func clientPort(id uint16) daemon.Address {
+	return daemon.Address{Host: fmt.Sprintf("s%d.test", id), Port: 2181}
+}
+
+func clientAddr(id uint16) string { return clientPort(id).String() }
 
 func (l serverList) ids() []uint16 { return slices.Sorted(maps.Keys(l)) }
+
+func (l serverList) members() (all []server.Member) {
+	for _, id := range l.ids() {
+		all = append(all, server.Member{ID: uint64(id), PeerAddr: l[id].addr, Observer: l[id].observer})
+	}
+	return all
+}
 
 func (l serverList) voters() []uint16 {
 	return slices.DeleteFunc(l.ids(), func(id uint16) bool { return l[id].observer })

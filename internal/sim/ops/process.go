@@ -4,11 +4,12 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"net"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
+	"gopherwood/internal/ops/daemon"
 	"gopherwood/internal/server"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/state/tree"
@@ -18,10 +19,11 @@ import (
 
 var errKilled = errors.New("the process was killed")
 
-// process is one run of a server, wired as "gopherwood serve" does it. It is the replica's state machine, so that it
-// can observe, pause and corrupt the real one.
+// process is one run of a server, started as "gopherwood serve" does it. It is the replica's state machine, so that
+// it can observe, pause and corrupt the real one.
 type process struct {
 	*server.Server
+	daemon   *daemon.Daemon
 	replica  *replica.Replica
 	ledger   *ledger
 	sockets  *bubble.Endpoint
@@ -46,32 +48,34 @@ func (w *world) spawn(h *host) (*process, error) {
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.diskLatency.Store(int64(w.diskLatency))
 
-	log := w.trace.Logger(h.id)
-	sc := server.Config{ID: uint64(h.id), ClientAddr: clientAddr(h.id), StandaloneOff: true, Unobserved: true, Log: log}
-	rc := replica.Config{
-		Dir: dataDir, ServerID: h.id, Peers: map[uint16]string{}, Joinable: true, Logger: log,
-		Listener: p.sockets.Listen(h.list[h.id].addr), Dial: p.sockets.Dial,
-		SnapshotBytes: w.snapshotBytes, RetainSnapshots: w.retain, ManualMembership: w.manual,
-	}
-	rc.KeepOn(slowDisk{p.files, p})
-	for _, id := range h.list.ids() {
-		e := h.list[id]
-		sc.Members = append(sc.Members, server.Member{ID: uint64(id), PeerAddr: e.addr, Observer: e.observer})
-		if rc.Peers[id] = e.addr; e.observer {
-			rc.Observers = append(rc.Observers, id)
-		}
+	c := daemon.Config{
+		Server:  server.Config{ID: uint64(h.id), Members: h.list.members(), StandaloneOff: true, Reconfig: w.manual},
+		Clients: daemon.ClientConfig{Plain: clientPort(h.id)},
+		DataDir: dataDir, SnapshotBytes: w.snapshotBytes, RetainSnapshots: w.retain, Log: w.trace.Logger(h.id),
+		Env: daemon.Env{
+			FS: slowDisk{p.files, p}, Dial: p.sockets.Dial,
+			Listen:  func(addr string) (net.Listener, error) { return p.sockets.Listen(addr), nil },
+			Machine: func(s *server.Server) replica.StateMachine { p.Server = s; return p },
+		},
 	}
 	var err error
-	p.Server, err = server.New(sc)
-	w.must(err, "configure a server")
-	if p.replica, err = replica.Start(rc, p); err != nil {
-		p.kill()
+	if p.daemon, err = daemon.Start(p.ctx, c); err != nil {
+		p.disconnect()
+		p.cancel()
 		return nil, err
 	}
-	p.Attach(p.replica)
-	clients := p.sockets.Listen(clientAddr(h.id))
-	w.tasks.Go(func() { _ = p.Serve(clients) }) // until Close
+	p.replica = p.daemon.Replica()
 	return p, nil
+}
+
+// failure returns, once, why the process exits.
+func (p *process) failure() error {
+	select {
+	case err := <-p.daemon.Err():
+		return err
+	default:
+		return nil
+	}
 }
 
 // disconnect takes away the process's sockets and its right to write, so that nothing it does has an effect any more.
@@ -84,20 +88,7 @@ func (p *process) disconnect() {
 func (p *process) kill() {
 	p.disconnect()
 	p.cancel()
-	if p.replica != nil {
-		_ = p.replica.Close()
-	}
-	_ = p.Close()
-}
-
-// terminate is SIGTERM.
-func (p *process) terminate() {
-	ctx, cancel := context.WithTimeout(p.ctx, 2*time.Second)
-	defer cancel()
-	_ = p.replica.TransferLeadership(ctx) // best effort, as in production
-	_ = p.Drain(ctx)
-	p.cancel()
-	_ = p.replica.Close()
+	_ = p.daemon.Close()
 }
 
 // Apply implements replica.StateMachine.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -31,6 +32,11 @@ var variants = []string{
 	"command: add", "command: remove", "corrupt: log", "corrupt: leader", "corrupt: follower", "corrupt: restarted",
 	"remedy: start", "remedy: empty directory", "remedy: cluster add", "remedy: cluster recover",
 	"verdict: healthy", "verdict: unhealthy",
+}
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400) // the heap is small, and much of the time would go into collecting it
+	os.Exit(m.Run())
 }
 
 func envUint(name string, otherwise uint64) uint64 {

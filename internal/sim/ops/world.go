@@ -32,7 +32,7 @@ type settings struct {
 	diskLatency   time.Duration
 	snapshotBytes int64
 	retain        int
-	manual        bool // replica.Config.ManualMembership
+	manual        bool // reconfigEnabled: the members do not follow edited files
 }
 
 func newWorld(seed uint64) *world {
