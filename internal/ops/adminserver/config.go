@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gopherwood/internal/migration/migrate"
+	"gopherwood/internal/vfs"
 )
 
 // Config is what is shown, and what may be asked. A zero field means its default.
@@ -23,6 +24,7 @@ type Config struct {
 	SecureClientAddr string       // "host:port" for clients with TLS; "" none
 	AdminPort        int          // where the console is, told to the others' consoles; 0 none
 	DataDir          string       // where the data is
+	FS               vfs.FS       // holds DataDir; nil: the operating system's
 	DirBytes         func() int64 // size of DataDir; nil: 0
 	InitLimit        int          // shown by conf; means nothing here
 	SyncLimit        int          // likewise

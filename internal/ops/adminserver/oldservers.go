@@ -24,6 +24,7 @@ type oldServersNote struct {
 
 // oldServersRecord keeps the file. It is read each time, so that an operator can end the watch by deleting it.
 type oldServersRecord struct {
+	fs  vfs.FS // constant
 	dir string // constant; "": in memory only
 
 	mu   sync.Mutex
@@ -50,10 +51,10 @@ func (r *oldServersRecord) update(servers string, now time.Time) error {
 	}
 	name := filepath.Join(r.dir, OldServersFile)
 	if r.kept.Servers == "" {
-		return vfs.OS().Remove(name)
+		return r.fs.Remove(name)
 	}
 	b, err := json.Marshal(r.kept)
-	return errors.Join(err, vfs.WriteFile(vfs.OS(), name, b))
+	return errors.Join(err, vfs.WriteFile(r.fs, name, b))
 }
 
 // load takes a file that is missing, corrupt or of another format for empty.
@@ -61,7 +62,7 @@ func (r *oldServersRecord) load() (o oldServersNote) {
 	if r.dir == "" {
 		return r.kept
 	}
-	b, err := vfs.ReadFile(vfs.OS(), filepath.Join(r.dir, OldServersFile), maxOldServersBytes)
+	b, err := vfs.ReadFile(r.fs, filepath.Join(r.dir, OldServersFile), maxOldServersBytes)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return r.kept
 	}

@@ -1,12 +1,14 @@
 package adminserver
 
 import (
+	"cmp"
 	"net/http"
 	"strconv"
 	"sync/atomic"
 
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/metrics"
+	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 
@@ -35,7 +37,7 @@ type Operator struct {
 // New makes the Operator of a server that does not serve yet, and has it answer the server's four-letter words.
 func New(cfg Config, srv *server.Server) *Operator {
 	o := &Operator{cfg: cfg.withDefaults(), srv: srv, limits: srv.Config()}
-	o.oldServers.dir = cfg.DataDir
+	o.oldServers.fs, o.oldServers.dir = cmp.Or(cfg.FS, vfs.OS()), cfg.DataDir
 	o.allowed = allowedWords(o.cfg.FourLetterWords, o.limits.ReadOnly)
 	answers := make(map[string]func() []byte, len(words))
 	for name := range words {

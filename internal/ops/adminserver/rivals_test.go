@@ -17,6 +17,7 @@ import (
 	"gopherwood/internal/member"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/servertest"
+	"gopherwood/internal/vfs"
 )
 
 // old is an old server of ZooKeeper's: a port that answers srvr.
@@ -117,7 +118,7 @@ func TestRivals(t *testing.T) {
 func TestOldServersRecord(t *testing.T) {
 	dir, now := t.TempDir(), time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	after := func(servers string, passed time.Duration) string {
-		r := &oldServersRecord{dir: dir} // as after a restart
+		r := &oldServersRecord{fs: vfs.OS(), dir: dir} // as after a restart
 		if err := r.update(servers, now.Add(passed)); err != nil {
 			t.Fatal(err)
 		}

@@ -126,7 +126,7 @@ func (d *Daemon) openOperator() (err error) {
 	config := c.Operator
 	config.SecureClientAddr, config.ClientTLS = d.clients.secureAddr(), c.Clients.TLS != nil
 	config.AdminPort, config.DataDir, config.ListenBacklog = c.Admin.HTTP.Port, c.DataDir, c.Clients.Backlog
-	config.InitLimit, config.SyncLimit = c.InitLimit, c.SyncLimit
+	config.FS, config.InitLimit, config.SyncLimit = c.Env.FS, c.InitLimit, c.SyncLimit
 	config.Network, config.More, config.Log = c.Env.network(), d.names.figures(d.server), d.log
 	var history *historyapi.API // set before the server answers any request
 	config.HistoryWaiting = func() int { return history.Waiting() }

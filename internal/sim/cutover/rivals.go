@@ -49,7 +49,7 @@ func (w *world) awaitReport() {
 }
 
 // knowsOldServers reports whether a server can find the old ones after finish. During a rollback it needs follow=. Otherwise
-// it has to remember them, as the file in which it keeps them over a restart is not simulated.
+// it has to have run for long enough before finish to note them.
 func (w *world) knowsOldServers(h *newHost) bool {
 	if w.phase().isRollback() {
 		return h.follow

@@ -103,3 +103,19 @@ func TestStandbyLeftOverFromARollbackDoesNotServe(t *testing.T) {
 		}
 	})
 }
+
+func TestOldServersAreRememberedOverARestartAfterFinish(t *testing.T) {
+	scenario(t, zooKeeper39, func(op *operator) {
+		op.succeed(switchByReconfig)
+		op.wait(rememberWithin)
+		op.succeed(finishByForce)
+		crashAllNew(op.world)
+		op.settle()
+		op.stopAllOld()
+		op.startOriginal(op.olds...)
+		op.awaitOldLeader()
+		op.until(reportWithin, func() bool {
+			return len(op.newLeader().process.Load().operator.Migration().Rivals) > 0
+		}, "the status reports the second ensemble")
+	})
+}
