@@ -146,6 +146,11 @@ func (r *run) read(h *wire.RequestHeader, body []byte) error {
 		if alive && c.longReads && c.queue.reads >= maxLongReads {
 			alive = c.waitLocked(waitAlone)
 		}
+		if alive && h.Type == zk.OpPing && c.isOverdueLocked(r.startNs) {
+			c.answerPingLocked(h)
+			c.mu.Unlock()
+			return nil
+		}
 		if alive && c.queue.head != nil && !planted.ReadOvertakes.On() {
 			q := c.srv.newRequest(c, classRead, h, r.startNs)
 			q.auth, q.body = c.auth, append(q.body, body...)

@@ -165,6 +165,11 @@ func def[T comparable](v *T, value T) {
 	}
 }
 
+// grant is the session timeout of a client that asks for that one.
+func (c *Config) grant(timeoutMs int32) int32 {
+	return min(max(timeoutMs, c.MinSessionTimeoutMs), c.MaxSessionTimeoutMs)
+}
+
 // alone says that the server is no ensemble, and won't be one.
 func (c *Config) alone() bool { return len(c.Members) == 0 || len(c.Members) == 1 && !c.StandaloneOff }
 

@@ -77,34 +77,36 @@ type conn struct {
 	mu   sync.Mutex
 	cond sync.Cond // the reader waits for what waitFor says; see blockLocked
 	// guarded by mu
-	waitFor       waitFor
-	state         connState
-	dead          bool   // nothing is appended or executed any more
-	closing       bool   // the last reply is appended; once it is sent, the connection ends
-	reason        string // why it was killed; "" if it was not
-	writing       bool   // somebody has the role of the writer
-	out           *outBuffer
-	inflight      int // bytes that the writer has taken
-	newEventBytes int // events in out
-	eventBytes    int // events in what the writer has taken
-	counted       int // part of Server.outTotal
-	queue         queue
-	pieces        int     // of the write that it proposes, under way
-	longReads     bool    // the reply to its last read was long
-	steps         int     // nodes that the read being executed has visited without returning them
-	looked        int     // bytes that its last read has seen of a node, as ZooKeeper counts them; 0: already counted
-	auth          []zk.ID // immutable slice, replaced when it grows
-	session       int64   // 0 before the session is there
-	local         bool    // this server alone knows the session; written by the reader
-	timeoutMs     int32
-	turn          bool    // a turnstile has let it in
-	overdue       bool    // it was dead already when the housekeeper came by
-	ended         bool    // its reader proposes nothing more
-	followers     []*conn // handshakes that wait for that, to take over its session
-	followed      bool    // the one that it takes its session from has ended
-	quietNs       int64   // readOnly: the server's age when its client was last heard
-	stats         connStats
-	stallLimit    time.Duration // of its handshake (stall.go); 0: none
+	waitFor        waitFor
+	state          connState
+	dead           bool   // nothing is appended or executed any more
+	closing        bool   // the last reply is appended; once it is sent, the connection ends
+	reason         string // why it was killed; "" if it was not
+	writing        bool   // somebody has the role of the writer
+	out            *outBuffer
+	inflight       int // bytes that the writer has taken
+	newEventBytes  int // events in out
+	eventBytes     int // events in what the writer has taken
+	counted        int // part of Server.outTotal
+	queue          queue
+	pieces         int     // of the write that it proposes, under way
+	longReads      bool    // the reply to its last read was long
+	steps          int     // nodes that the read being executed has visited without returning them
+	looked         int     // bytes that its last read has seen of a node, as ZooKeeper counts them; 0: already counted
+	auth           []zk.ID // immutable slice, replaced when it grows
+	session        int64   // 0 before the session is there
+	local          bool    // this server alone knows the session; written by the reader
+	timeoutMs      int32
+	turn           bool    // a turnstile has let it in
+	overdue        bool    // it was dead already when the housekeeper came by
+	ended          bool    // its reader proposes nothing more
+	followers      []*conn // handshakes that wait for that, to take over its session
+	followed       bool    // the one that it takes its session from has ended
+	quietNs        int64   // readOnly: the server's age when its client was last heard
+	stats          connStats
+	stallLimit     time.Duration // of its handshake (stall.go); 0: none
+	handshakeLimit time.Duration // on its whole handshake; written by the reader
+	opening        *opening      // whose command is in flight; nil: none
 
 	removed bool // guarded by Server.mu
 }
@@ -150,7 +152,7 @@ type connStats struct {
 }
 
 func (s *Server) newConn(nc net.Conn, g *guard) *conn {
-	c := &conn{srv: s, nc: nc, guard: g, stream: nc, acceptNs: s.now()}
+	c := &conn{srv: s, nc: nc, guard: g, stream: nc, acceptNs: s.now(), handshakeLimit: s.cfg.HandshakeTimeout}
 	c.cond.L = &c.mu
 	c.random = uint64(c.acceptNs)<<1 | 1
 	if s.top == nil {
@@ -241,7 +243,7 @@ func (c *conn) endedLocked(w waitFor) bool {
 func (c *conn) holdsLocked(w waitFor) bool {
 	switch w {
 	case waitSession:
-		return c.state == stateOpen || c.closing
+		return c.state == stateOpen && c.opening == nil || c.closing
 	case waitRoom:
 		if c.queue.len == 0 || planted.QueueUnbounded.On() {
 			return true

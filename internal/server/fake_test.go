@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/member"
+	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -32,6 +33,8 @@ type ensemble struct {
 	busy    bool
 	closing bool
 	done    chan struct{}
+
+	revalidates bool // otherwise the leader ignores such requests, as one of version 0.3.0 does; constant
 
 	guard *guard // of connections that dial makes; constant
 }
@@ -304,6 +307,9 @@ func (m *replicator) ToMember(to uint64, data []byte) {
 }
 
 func (m *replicator) ToLeader(data []byte) {
+	if !m.revalidates && data[0] == leadership.RevalidateMessage(0, 0)[0] {
+		return
+	}
 	m.add(proposal{call: func() {
 		for _, to := range m.members {
 			if to.leads.Mine {

@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"io"
+	"sync/atomic"
 	"syscall"
 
 	"gopherwood/internal/certs"
@@ -130,7 +131,7 @@ func (c *conn) catchUp(zxid int64) error {
 	}
 	b := newBarrier(c.srv)
 	c.srv.migration.reach(0, b)
-	switch d, ok := receive(&c.srv.runner, b.done, c.srv.cfg.HandshakeTimeout); {
+	switch d, ok := receive(&c.srv.runner, b.done, c.handshakeLimit); {
 	case !ok:
 		return c.refuse("the handshake timed out waiting for a quorum")
 	case d.err != nil:
@@ -177,6 +178,12 @@ type opening struct {
 	id          int64
 	timeoutMs   int32
 	passwd      [16]byte
+
+	revalidated bool        // by the leader (reclaim.go); constant once the command is proposed
+	askedNs     int64       // for that; likewise
+	proposedNs  int64       // likewise
+	answered    bool        // before its command was applied; guarded by c.mu
+	left        atomic.Bool // Server.openings
 }
 
 // openSession proposes the session's command and waits until it was applied here.
@@ -186,7 +193,7 @@ func (c *conn) openSession(req *wire.ConnectRequest) error {
 		return io.EOF
 	}
 	o := &opening{c: c, hasReadOnly: req.HasReadOnly, attach: req.SessionID != 0, id: req.SessionID,
-		timeoutMs: min(max(req.TimeOut, s.cfg.MinSessionTimeoutMs), s.cfg.MaxSessionTimeoutMs)}
+		timeoutMs: s.cfg.grant(req.TimeOut)}
 	cmd := tree.Command{Kind: tree.KindCreateSession, Timeout: o.timeoutMs}
 	if o.attach {
 		cmd.Kind = tree.KindAttachSession
@@ -213,15 +220,16 @@ func (c *conn) openSession(req *wire.ConnectRequest) error {
 		return errEnded
 	}
 	if c.hasGivenUp() { // it may be served by another server by now, and its session would be taken from there
-		s.openings.leave(1)
+		o.leave()
 		return io.EOF
 	}
-	err := c.reclaim(&cmd)
+	err := o.reclaim(&cmd)
 	if err == nil {
+		o.begin()
 		err = s.rep.Propose(cmd.Append(nil), o)
 	}
 	if err != nil {
-		s.openings.leave(1)
+		o.leave()
 		return err
 	}
 	c.mu.Lock()
@@ -259,7 +267,7 @@ func (o *opening) Done(result any, err error) {
 	if err == nil && s.migration.hold(o, result) {
 		return
 	}
-	s.openings.leave(1)
+	o.leave()
 	if err != nil {
 		c.kill("its session could not be opened: " + err.Error())
 		return
@@ -289,14 +297,18 @@ func (o *opening) finish(code zk.Code) {
 	c, s := o.c, o.c.srv
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.dead {
+	if c.opening = nil; c.dead {
 		return
 	}
-	if code != 0 {
+	switch {
+	case o.answered && code != 0:
+		c.killLocked("its session ended while it was being resumed")
+	case o.answered:
+	case code != 0:
 		s.noisy.info("a client's session has expired or is unknown, or its password is wrong",
 			"client", c, "session", hex(o.id), "code", code)
 		o.answerInvalid()
-	} else {
+	default:
 		c.state = stateOpen
 		o.answer(&wire.ConnectResponse{TimeOut: c.timeoutMs, SessionID: c.session, Passwd: o.passwd[:]})
 	}
@@ -312,14 +324,21 @@ func (o *opening) takeOver(res *tree.Result) bool {
 	if !dead {
 		c.session, c.timeoutMs = o.id, res.Session.TimeoutMs
 	}
-	c.mu.Unlock()
-	if dead {
-		return false
+	if !o.answered {
+		c.movedNs.Store(0) // see begin
 	}
-	if old := c.srv.setSessionConn(o.id, c); old != nil && old != c {
+	c.mu.Unlock()
+	if !dead {
+		o.register()
+	}
+	return !dead
+}
+
+// register makes the connection the one of its session on this server.
+func (o *opening) register() {
+	if old := o.c.srv.setSessionConn(o.id, o.c); old != nil && old != o.c {
 		old.kill(reasonQuiet)
 	}
-	return true
 }
 
 // answerInvalid says that the session is not to be had; the connection then ends (ZooKeeperServer.finishSessionInit).

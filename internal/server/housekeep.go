@@ -77,12 +77,15 @@ func (c *conn) isWaitedFor() bool {
 func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.opening != nil {
+		c.opening.inspectLocked(age)
+	}
 	switch {
 	case c.dead && c.overdue:
 		s.spawn(c.hangUp) // Close waits until the reader has left the socket, and it may be about to
 	case c.dead:
 		c.overdue = true
-	case c.state != stateOpen && age-time.Duration(c.acceptNs) > s.cfg.HandshakeTimeout:
+	case c.state != stateOpen && age-time.Duration(c.acceptNs) > c.handshakeLimit:
 		c.srv.stats.LateHands.Add(1)
 		c.killLocked("its handshake timed out")
 	case c.state == stateHandshake && !c.closing && !slept && s.contact.stall.exceeds(c.stallLimit, age):
@@ -93,7 +96,7 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 		c.inspectReadOnlyLocked(age, heard, away == 0)
 	case c.state == stateOpen && c.takesReadOnly && s.IsReadOnly():
 		c.killLocked("there is no quorum; the client accepts a read-only server, and reconnects in read-only mode")
-	case c.movedNs.Load() != 0 && age-time.Duration(c.movedNs.Load()) > ms(c.timeoutMs):
+	case c.state == stateOpen && c.movedNs.Load() != 0 && age-time.Duration(c.movedNs.Load()) > ms(c.timeoutMs):
 		c.killLocked(reasonQuiet) // nobody misses it
 	case c.state == stateOpen && !slept && s.contact.silence(age, c.acceptNs) > s.patience(c.timeoutMs):
 		c.killLocked("this server has had no contact with the ensemble for a third of the session timeout; the client can still fail over to another server")

@@ -101,7 +101,7 @@ func (h *leaderHost) Reached() string {
 // Tell implements leadership.Host.
 func (h *leaderHost) Tell(to member.ID, data []byte) {
 	if l := h.lead.Leadership(); l.Mine && to == l.Leader {
-		h.reconfigs.take(data)
+		h.outcomes.take(data)
 		return
 	}
 	h.rep.ToMember(uint64(to), data)
@@ -196,7 +196,7 @@ func (s *Server) Tick(nowMs int64) {
 
 // Message implements replica.MessageHandler: a datagram has come.
 func (s *Server) Message(from uint64, data []byte) {
-	s.reconfigs.take(data)
+	s.outcomes.take(data)
 	s.lead.Message(member.ID(from), data)
 }
 

@@ -41,8 +41,8 @@ const (
 	// DefaultMaxReplyBytes bounds one reply. The connection that asked for more is closed.
 	DefaultMaxReplyBytes = MaxFrame + 1<<20
 
-	// DefaultHandshakeTimeout bounds the time from accepting a connection to its session
-	// (zookeeper.nio.sessionlessCnxnTimeout).
+	// DefaultHandshakeTimeout bounds the time from accepting a connection to its connect request
+	// (zookeeper.nio.sessionlessCnxnTimeout), and to its session unless the session's timeout is longer.
 	DefaultHandshakeTimeout = 10 * time.Second
 
 	// DefaultWriteTimeout bounds the time in which a client has to take writeChunk bytes. It is then closed.
@@ -118,6 +118,14 @@ const (
 	// impatience is the least time after which a client may have given up waiting for its session and gone to another
 	// server.
 	impatience = 100 * time.Millisecond
+
+	// overduePingDivisor: a ping overtakes a request that has waited for this fraction of the session's timeout, and at least
+	// for minOverduePing.
+	overduePingDivisor = 10
+	minOverduePing     = time.Second
+
+	// revalidateTries is how often a handshake asks the leader about its session, if the leader changes meanwhile.
+	revalidateTries = 2
 
 	// handshakeStallDivisor: a handshake is closed when no quorum has responded for this fraction of its session's
 	// timeout. Short sessions wait for up to minHandshakeStall, which is enough for the failover from a crashed leader.

@@ -29,7 +29,7 @@ func (c *conn) openReadOnly(req *wire.ConnectRequest) error {
 		return c.refuse("it has seen a newer zxid than this server, which is read-only")
 	}
 	o := &opening{c: c, hasReadOnly: req.HasReadOnly, id: req.SessionID,
-		timeoutMs: min(max(req.TimeOut, s.cfg.MinSessionTimeoutMs), s.cfg.MaxSessionTimeoutMs)}
+		timeoutMs: s.cfg.grant(req.TimeOut)}
 	known := copy(o.passwd[:], req.Passwd) == len(o.passwd)
 	if req.SessionID == 0 {
 		o.id = s.newSessionID()

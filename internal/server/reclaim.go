@@ -2,14 +2,21 @@ package server
 
 import (
 	"sync"
+	"time"
 
+	"gopherwood/internal/planted"
+	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
+	"gopherwood/internal/wire"
 )
 
 // A client comes back to its session while the leader may have proposed the session's end a moment before, and that may
-// still be on its way. Nobody is to be told that he has a session, and lose it at once to one who gets his locks. So the
-// takeover that is answered is one that was proposed after the leader knew of another: such an end comes before it in the
-// log. Mostly that takes two takeovers. One is enough if the client was at some server a moment ago and gave up waiting.
+// still be in flight. No client may be told that it has a session, and lose it at once to one that gets its locks. So the
+// leader first revalidates the session, which takes no write, and only then is the takeover proposed.
+//
+// A leader of an older version does not, nor one that follows ZooKeeper. Then the takeover that is answered is one that was
+// proposed after the leader knew of another: such an end comes before it in the log. Mostly that takes two takeovers. One
+// is enough if the client was at some server a moment ago and gave up waiting.
 
 // returns is when sessions were last taken over, as far as that is recent.
 type returns struct {
@@ -47,13 +54,17 @@ func (r *returns) isRecent(id, nowNs, recentNs int64) bool {
 // recentNs is for how long the leader is sure to keep a session that was taken over, with much to spare.
 func (s *Server) recentNs() int64 { return int64(ms(s.cfg.MinSessionTimeoutMs) / 4) }
 
-// reclaim takes a session over for the leader to know, unless it knows already.
-func (c *conn) reclaim(cmd *tree.Command) error {
-	s := c.srv
-	if cmd.Kind != tree.KindAttachSession {
+// reclaim makes sure that the leader knows of the client's return.
+func (o *opening) reclaim(cmd *tree.Command) error {
+	c, s := o.c, o.c.srv
+	if !o.attach {
 		return nil
 	}
-	if err := c.confirmQuorum(); err != nil || s.returns.isRecent(cmd.Session, s.now(), s.recentNs()) {
+	var err error
+	for try, again := 0, true; again && err == nil && try < revalidateTries; try++ {
+		again, err = o.revalidate()
+	}
+	if err != nil || o.revalidated || s.returns.isRecent(cmd.Session, s.now(), s.recentNs()) {
 		return err
 	}
 	b := newBarrier(s)
@@ -61,4 +72,79 @@ func (c *conn) reclaim(cmd *tree.Command) error {
 		return err
 	}
 	return c.awaitStep(b)
+}
+
+// revalidate asks the leader, and then for a barrier, which arrives after the answer and proves that the leader has not been
+// deposed. again says that the leader has changed meanwhile.
+//
+// The barrier is needed in any case, because a proposal can't be withdrawn: one made without a quorum would commit when the
+// partition heals, and take the session from the server that its client has found meanwhile.
+func (o *opening) revalidate() (again bool, err error) {
+	c, s := o.c, o.c.srv
+	s.treeMu.RLock()
+	timeoutMs, known := s.tree.SessionTimeout(o.id, o.passwd)
+	s.treeMu.RUnlock()
+	number, answer := s.outcomes.expect()
+	defer s.outcomes.forget(number)
+	changes := s.leaderChanges.Load()
+	o.askedNs = s.now()
+	if known && o.timeoutMs <= timeoutMs && !planted.ResumeAwaitsDisk.On() {
+		s.rep.ToLeader(leadership.RevalidateMessage(number, o.id))
+	}
+	b := newBarrier(s)
+	s.rep.ReadIndex(b)
+	if err := c.awaitStep(b); err != nil {
+		return false, err
+	}
+	again = s.leaderChanges.Load() != changes
+	o.revalidated = len(answer) > 0 && !again
+	return again, nil
+}
+
+// begin precedes the proposal. A connection that may be answered before that is applied is its session's from now on: if
+// another one takes the session over after the answer, the client may have gone there, and none of the requests that it has
+// sent here must be carried out.
+func (o *opening) begin() {
+	c := o.c
+	c.mu.Lock()
+	if c.opening, o.proposedNs = o, c.srv.now(); o.revalidated {
+		c.session = o.id
+	}
+	c.mu.Unlock()
+	if o.revalidated {
+		o.register()
+	}
+}
+
+// inspectLocked looks after an opening whose command is in flight. If that is slow to commit, it makes room for other
+// handshakes, and answers a client whose session is revalidated: that client would give up after a part of its timeout, and
+// find the next server as slow. Its requests are not read until the takeover is applied.
+//
+// A revalidation holds for the session's timeout from when it was asked for, and a client trusts an answer for two thirds.
+func (o *opening) inspectLocked(age time.Duration) {
+	c := o.c
+	if age-time.Duration(o.proposedNs) <= impatience {
+		return
+	}
+	if !o.left.Load() {
+		c.srv.spawn(o.leave) // it locks the next connection
+	}
+	switch since, timeout := age-time.Duration(o.askedNs), ms(o.timeoutMs); {
+	case !o.revalidated || c.dead:
+	case since > timeout:
+		c.killLocked("the takeover of its session timed out waiting for the disks of a quorum")
+	case !o.answered && since <= timeout/3 && !c.srv.contact.stall.exceeds(c.stallLimit, age):
+		o.answered, c.state, c.timeoutMs = true, stateOpen, o.timeoutMs
+		c.movedNs.Store(0)
+		o.answer(&wire.ConnectResponse{TimeOut: o.timeoutMs, SessionID: o.id, Passwd: o.passwd[:]})
+		c.heard.Store(true)
+		c.srv.spawn(c.flushNow)
+	}
+}
+
+// leave gives up the opening's place among those in flight, once.
+func (o *opening) leave() {
+	if !o.left.Swap(true) {
+		o.c.srv.openings.leave(1)
+	}
 }

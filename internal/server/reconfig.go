@@ -110,8 +110,8 @@ func (s *Server) reconfigure(c *conn, req *wire.ReconfigRequest, body []byte) zk
 		}
 		return zk.ErrNoAuth
 	}
-	number, outcome := s.reconfigs.expect()
-	defer s.reconfigs.forget(number)
+	number, outcome := s.outcomes.expect()
+	defer s.outcomes.forget(number)
 	late := s.now() + int64(s.cfg.ReconfigTimeout)
 	message := leadership.ReconfigMessage(number, body)
 	var code zk.Code

@@ -101,7 +101,7 @@ type Server struct {
 	long         turnstile // writes being proposed in pieces
 	large        largeRequests
 	quotaRefused quotaRefusals
-	reconfigs    outcomes
+	outcomes     outcomes
 	stint        sock.Stint // not used under a Runtime: a simulation's processor is its own
 
 	house house // owned by the housekeeper
@@ -120,7 +120,7 @@ func New(cfg Config) (*Server, error) {
 	s.history.srv = s
 	s.tree = tree.New(s.history.recording.init(s))
 	s.start = s.clock()
-	s.standing.time, s.reconfigs.time = &s.runner, &s.runner
+	s.standing.time, s.outcomes.time = &s.runner, &s.runner
 	s.registry.init(&s.cfg)
 	s.pools.init(s.newFlush)
 	s.noisy = newLimiter(s.log, s.now)

@@ -35,7 +35,7 @@ func handshakeStallLimit(cfg *Config, timeoutMs int32) time.Duration {
 	if cfg.alone() || planted.HandshakeUnanswered.On() {
 		return 0
 	}
-	timeout := ms(min(max(timeoutMs, cfg.MinSessionTimeoutMs), cfg.MaxSessionTimeoutMs))
+	timeout := ms(cfg.grant(timeoutMs))
 	return max(timeout/handshakeStallDivisor, min(minHandshakeStall, timeout*2/3))
 }
 
@@ -49,24 +49,13 @@ func (c *conn) limitStall(timeoutMs int32) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stallLimit = limit
+	c.stallLimit, c.handshakeLimit = limit, max(s.cfg.HandshakeTimeout, ms(s.cfg.grant(timeoutMs)))
 	return nil
-}
-
-// confirmQuorum precedes the attach of a session. A proposal can't be withdrawn: one made without a quorum would commit
-// when the partition heals, and take the session from the server that its client has found meanwhile.
-func (c *conn) confirmQuorum() error {
-	if c.srv.cfg.alone() {
-		return nil
-	}
-	b := newBarrier(c.srv)
-	c.srv.rep.ReadIndex(b)
-	return c.awaitStep(b)
 }
 
 // awaitStep waits for a step of the handshake, and fails if the connection has ended meanwhile.
 func (c *conn) awaitStep(b *barrier) error {
-	switch d, ok := receive(&c.srv.runner, b.done, c.srv.cfg.HandshakeTimeout); {
+	switch d, ok := receive(&c.srv.runner, b.done, c.handshakeLimit); {
 	case !ok:
 		return c.refuse("the handshake timed out waiting for a quorum")
 	case d.err != nil:

@@ -20,6 +20,8 @@ type standing struct {
 	leadsIn      atomic.Uint64 // term in which this server leads; 0: it does not
 	leadingSince atomic.Int64  // now() when this server began to lead; 0: it does not
 
+	leaderChanges atomic.Uint64 // of the leader or the term
+
 	held atomic.Pointer[string] // why it must not serve in any case; nil: it may
 
 	awayMu sync.Mutex // writers of awaySinceNs
@@ -28,6 +30,7 @@ type standing struct {
 
 // setLeader notes who leads, for those who ask from other goroutines.
 func (s *standing) setLeader(id member.ID) {
+	s.leaderChanges.Add(1)
 	if was := s.leader.Swap(uint64(id)); was == 0 {
 		s.awayMu.Lock()
 		s.ledNs = s.time.now()

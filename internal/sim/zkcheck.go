@@ -32,6 +32,11 @@ func (k *zkLink) reply(frame []byte) {
 		k.event(&h, &d)
 		return
 	}
+	k.session.established = k
+	if i := slices.IndexFunc(k.calls, func(c *zkCall) bool { return c.xid == zk.XidPing }); h.Xid == zk.XidPing && i > 0 && s.now-k.calls[0].sentAt > second {
+		k.calls = slices.Delete(k.calls, i, i+1) // it may overtake a request that has waited for long
+		return
+	}
 	if len(k.calls) == 0 || k.calls[0].xid != h.Xid {
 		k.fail("gets a reply to %d, and has %d requests under way, the oldest %d", h.Xid, len(k.calls), k.oldest())
 	}

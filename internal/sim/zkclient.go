@@ -41,7 +41,7 @@ type zkSession struct {
 	client      *zkClient
 	lastZxid    int64             // of a reply
 	armed       map[string]*armed // the library's watches
-	established *zkLink           // the newest link on which the server has let it in
+	established *zkLink           // the newest link on which the server has answered a request
 	closing     *zkLink           // on which it was asked to end
 	over        bool              // the client knows that it has ended
 	keeper      bool              // it was offered Keeper's extensions
@@ -87,11 +87,12 @@ type zkCall struct {
 	left   bool // a watch
 	number int  // of a write, among the link's
 	ops    []tree.Op
-	long   bool           // it goes through the log in pieces
-	reads  []wire.Op      // of a multiRead
-	kind   int32          // of watches
-	rearm  []rearmed      // of a setWatches
-	since  int64          // of a setWatches
+	long   bool      // it goes through the log in pieces
+	reads  []wire.Op // of a multiRead
+	kind   int32     // of watches
+	rearm  []rearmed // of a setWatches
+	since  int64     // of a setWatches
+	sentAt int64
 	floor  int64          // zxid that was applied somewhere when it was sent
 	then   func(*zkReply) // nil: nothing
 	last   bool           // the client's last one
@@ -311,7 +312,7 @@ func (k *zkLink) request(call *zkCall, r wireRecord) {
 		call.number = len(k.issued)
 		k.issued = append(k.issued, call)
 	}
-	call.floor = s.swarm.chronicle.tree.LastZxid()
+	call.floor, call.sentAt = s.swarm.chronicle.tree.LastZxid(), s.now
 	k.calls = append(k.calls, call)
 	k.lastSent = s.now
 	s.stats.Swarm.Requests++
@@ -429,7 +430,7 @@ func (k *zkLink) connected(frame []byte) {
 	}
 	c.log("has session %x at server %d", uint64(k.session.id), uint64(k.server), 0)
 	k.session.timeoutMs = r.TimeOut
-	k.established, k.madeAt, k.session.established = true, s.now, k
+	k.established, k.madeAt = true, s.now
 	k.cursor = s.swarm.chronicle.firstEvent(k.session.lastZxid)
 	if !s.sp.eager {
 		k.prime()

@@ -3,6 +3,8 @@ package leadership
 import (
 	"iter"
 	"slices"
+
+	"gopherwood/internal/planted"
 )
 
 // livenessOptions are a liveness's units of time.
@@ -21,6 +23,7 @@ type entry struct {
 	timeoutMs  int64
 	sinceMs    int64 // when its timeout began to count
 	forgiven   bool  // since it was heard last
+	expiring   bool  // Tick has reported it as due, so its expiry may be in the log
 	next, prev uint32
 }
 
@@ -96,6 +99,7 @@ func (l *liveness) Add(id int64, timeoutMs int32) {
 		l.byID[id] = i
 	}
 	e := entry{id: id, timeoutMs: max(1, int64(timeoutMs)), sinceMs: l.nowMs} // 0 marks a free entry
+	e.expiring = known && l.sessions[i].expiring
 	l.sessions[i] = e
 	l.link(i, l.roundUp(l.nowMs+e.timeoutMs))
 }
@@ -112,6 +116,13 @@ func (l *liveness) Touch(id int64) {
 		l.unlink(i)
 		l.link(i, due)
 	}
+}
+
+// Revalidate is Touch, and reports whether the session is sure to have its full timeout.
+func (l *liveness) Revalidate(id int64) bool {
+	l.Touch(id)
+	i, known := l.byID[id]
+	return known && (!l.sessions[i].expiring || planted.ExpiringRevalidated.On())
 }
 
 // Walk yields every session and when it is due, in no particular order, until yield returns false.
@@ -161,7 +172,7 @@ func (l *liveness) expire(bucket int64, dst []int64) []int64 {
 	delete(l.buckets, bucket)
 	for i != none {
 		next := l.sessions[i].next
-		dst = append(dst, l.sessions[i].id)
+		dst, l.sessions[i].expiring = append(dst, l.sessions[i].id), true
 		l.link(i, bucket+retryTicks*l.opts.TickMs)
 		i = next
 	}

@@ -16,15 +16,17 @@ import (
 //	| 3 | number uint64 | ReconfigRequest     a client wants other members
 //	| 4 | number uint64 | code int32          the leader's answer to it; AskAgain: not now, or not me
 //	| 5 | level                               raise the level now, if all support it; older leaders ignore it
+//	| 6 | number uint64 | session int64       a client is back; answered by a 4 if its session has its full timeout again. Older leaders ignore it
 //
 // Numbers are little endian. A datagram that is lost is made up for by the next: clients ping three times per timeout,
 // and who asks for other members asks until there is an answer.
 const (
-	kindSessions = 1
-	kindAddress  = 2
-	kindReconfig = 3
-	kindOutcome  = 4
-	kindLevel    = 5
+	kindSessions   = 1
+	kindAddress    = 2
+	kindReconfig   = 3
+	kindOutcome    = 4
+	kindLevel      = 5
+	kindRevalidate = 6
 )
 
 // AskAgain is no code of ZooKeeper's: it stays between the members.
@@ -66,13 +68,18 @@ func ReconfigMessage(number uint64, request []byte) []byte {
 // lower one.
 func LevelMessage(level int) []byte { return []byte{kindLevel, byte(level)} }
 
+// RevalidateMessage asks the leader to confirm that a session is not expiring, and to give it its full timeout.
+func RevalidateMessage(number uint64, session int64) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64([]byte{kindRevalidate}, number), uint64(session))
+}
+
 func outcomeMessage(number uint64, code zk.Code) []byte {
 	b := binary.LittleEndian.AppendUint64([]byte{kindOutcome}, number)
 	return binary.LittleEndian.AppendUint32(b, uint32(code))
 }
 
-// ParseOutcome reads the leader's answer to a ReconfigMessage. ok is false if the datagram is another one, or
-// malformed.
+// ParseOutcome reads the leader's answer to a ReconfigMessage or a RevalidateMessage. ok is false if the datagram is
+// another one, or malformed.
 func ParseOutcome(data []byte) (number uint64, code zk.Code, ok bool) {
 	if len(data) != 13 || data[0] != kindOutcome {
 		return 0, 0, false
@@ -99,6 +106,10 @@ func (l *Leader) Message(from member.ID, data []byte) {
 			data = data[8:]
 		}
 		l.levelSaid(from, data)
+	case kindRevalidate:
+		if len(data) == 16 && !l.state.Follows() && l.live.Revalidate(int64(binary.LittleEndian.Uint64(data[8:]))) {
+			l.host.Tell(from, outcomeMessage(binary.LittleEndian.Uint64(data), zk.OK))
+		}
 	case kindLevel:
 		if len(data) == 1 && int(data[0]) > l.state.Level() && data[0] <= tree.MaxLevel {
 			l.proposeLevel(int(data[0]))
