@@ -57,18 +57,24 @@ func (r *Replica) BackupStale(ctx context.Context, w io.Writer) (BackupInfo, err
 	return r.backup(ctx, w, BackupInfo{Stale: true})
 }
 
-// syncOrGiveUp is Sync that waits out an election, or a member's catching up, but not the loss of the quorum.
+// syncOrGiveUp is Sync that waits out an election, a slow one too, or a member's catching up, but not the loss of the
+// quorum.
 func (r *Replica) syncOrGiveUp(ctx context.Context) error {
-	for {
-		try, cancel := context.WithTimeout(ctx, backupQuorumTicks*r.cfg.Tick)
+	for began := time.Now(); ; {
+		try, cancel := context.WithTimeout(ctx, backupElections*r.cfg.ElectionTimeout)
 		err := r.Sync(try)
 		cancel()
 		if !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
-		if ctx.Err() != nil || r.Status().Leadership.Leader == 0 {
-			return errors.Join(fmt.Errorf(`replica: no backup was made: %w. Start the other servers; %s; or accept a possibly stale backup with "gopherwood cluster backup --allow-stale"`,
-				ErrNoQuorum, recoverHint), ctx.Err())
+		s := r.Status()
+		remedy, electing := "Start the other servers; "+recoverHint, false
+		if s.QuorumConnected {
+			remedy, electing = `A majority of the voters is connected, so look for slow disks and links with "gopherwood cluster doctor"`, time.Since(began) < backupElections*r.cfg.SyncLimit
+		}
+		if ctx.Err() != nil || s.Leadership.Leader == 0 && !electing {
+			return errors.Join(fmt.Errorf(`replica: no backup was made: %w. %s; or accept a possibly stale backup with "gopherwood cluster backup --allow-stale"`,
+				ErrNoQuorum, remedy), ctx.Err())
 		}
 	}
 }

@@ -80,8 +80,15 @@ type Config struct {
 	ownPort bool
 	// TLS protects the connections between members; nil: they are plain.
 	TLS *TLS
-	// Tick is the step of logical time. Default 20 ms: an election timeout of 1 to 2 s, heartbeats every 100 ms.
+	// Tick is the step of logical time. Default 20 ms. A heartbeat goes out every 5 ticks.
 	Tick time.Duration
+	// ElectionTimeout is how long the leader may be silent before another is elected; the actual time is drawn between
+	// this and twice this. It need not cover slow disks or long round trips, to which elections adapt. Default 50 ticks,
+	// which is 1 s; at least 10 ticks.
+	ElectionTimeout time.Duration
+	// SyncLimit is the slowest log write or round trip that elections and connections adapt to. A member whose disk hangs
+	// for ten times as long stops, if the others can serve without it. Default 10 s.
+	SyncLimit time.Duration
 	// SnapshotBytes is how much log there is before a new snapshot is written, or the size of the last snapshot if that
 	// is larger. After a burst of commands a sixteenth of it is enough. For a Durable state machine it is the log between
 	// two calls of Flush. Default 64 MiB.
@@ -146,8 +153,11 @@ func (c *Config) validate() error {
 		c.Listen = own
 	}
 	c.ownPort = c.Listener == nil && portOf(c.Listen) == portOf(own)
-	if c.Tick == 0 {
-		c.Tick = defaultTick
+	c.Tick = cmp.Or(c.Tick, defaultTick)
+	c.ElectionTimeout, c.SyncLimit = cmp.Or(c.ElectionTimeout, defaultElectionTicks*c.Tick), cmp.Or(c.SyncLimit, defaultSyncLimit)
+	if c.ElectionTimeout < minElectionTicks*c.Tick || c.SyncLimit < 0 {
+		return fmt.Errorf("replica: ElectionTimeout %v must be at least %v (%d ticks), and SyncLimit %v must not be negative",
+			c.ElectionTimeout, minElectionTicks*c.Tick, minElectionTicks, c.SyncLimit)
 	}
 	if c.fs == nil {
 		c.fs = vfs.OS()
@@ -163,6 +173,12 @@ func (c *Config) alone() bool { return len(c.Peers) <= 1 && !c.Joinable }
 
 // applyTimeoutTicks has one more, because a call begins between two ticks.
 func (c *Config) applyTimeoutTicks() int { return int(max(c.ApplyTimeout/c.Tick, 1)) + 1 }
+
+// timers sets the node's timeouts.
+func (c *Config) timers(n *node.Config) {
+	n.Tick, n.ElectionTicks, n.SyncLimitTicks = c.Tick, int(c.ElectionTimeout/c.Tick), int(max(c.SyncLimit/c.Tick, 1))
+	n.HeartbeatTicks = min(maxHeartbeatTicks, n.ElectionTicks/heartbeatsPerElection)
+}
 
 // voters is how many servers form the ensemble.
 func (c *Config) voters() int { return max(1, len(c.Peers)) - len(c.Observers) }

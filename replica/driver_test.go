@@ -37,24 +37,19 @@ func TestSnapshotTellsWhenItCouldNotBeWritten(t *testing.T) {
 	}
 }
 
-// A process that was stopped, or a machine that slept, has had nothing hanging.
-func TestOnlyLooksAtTheSameWriteCountAsAHang(t *testing.T) {
-	var h hang
-	look := func(write uint64, full bool, want time.Duration) {
-		t.Helper()
-		if got := h.look(write, full); got != want {
-			t.Errorf("write %d hangs for %v, want %v", write, got, want)
+// The time for which a disk was full does not count as a stall.
+func TestDiskWatch(t *testing.T) {
+	cfg := Config{Tick: time.Second, SyncLimit: 2 * time.Second}
+	var w diskWatch
+	const fullFor = 100
+	for second := 1; ; second++ {
+		err := w.tick(&cfg, time.Duration(second)*time.Second, second <= fullFor)
+		if want := second == fullFor+20; (err != nil) != want {
+			t.Fatalf("after %d s: %v", second, err)
+		} else if want {
+			return
 		}
 	}
-	look(1, false, 0)
-	look(1, false, diskWatchEvery)
-	look(2, false, 0)
-	look(2, false, diskWatchEvery)
-	look(0, false, 0)
-	look(0, false, 0)
-	look(3, true, 0)
-	look(3, true, 0)
-	look(3, false, diskWatchEvery) // there is space again, and the write goes on
 }
 
 // The messages that wait for the loop are bounded by what they hold, not by their number alone.

@@ -199,7 +199,7 @@ func (db *database) awaitLeader() error {
 				leader = 0
 			case leads && m.From != leader:
 				leader, since = m.From, time.Now()
-			case leads && time.Since(since) > provenLeaderTicks*r.cfg.Tick:
+			case leads && time.Since(since) > 2*r.cfg.ElectionTimeout+provenLeaderTicks*r.cfg.Tick:
 				return nil
 			}
 		}

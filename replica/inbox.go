@@ -191,6 +191,15 @@ func (p *peerHandler) Deliver(m *peer.Message) {
 	}
 }
 
+func (p *peerHandler) receiving(from member.ID) {
+	r := (*Replica)(p)
+	r.call(func() {
+		if r.node != nil {
+			r.node.Receiving(from)
+		}
+	}, nil)
+}
+
 func (p *peerHandler) PeerUp(server uint16, id member.ID) {
 	r := (*Replica)(p)
 	r.fencing.admitted(server)

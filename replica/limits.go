@@ -17,29 +17,36 @@ const (
 	MaxCommandBytes = 4 << 20
 	// MaxLogEntries bounds what Replica.Log reads at a time.
 	MaxLogEntries = 1000
-	// defaultTick is the step of logical time; an election times out after 50 to 100 of them, a heartbeat goes out
-	// every 5.
+	// defaultTick is the step of logical time.
 	defaultTick = 20 * time.Millisecond
+	// defaultElectionTicks is Config.ElectionTimeout, which is at least minElectionTicks. A heartbeat goes out every
+	// maxHeartbeatTicks, and at least heartbeatsPerElection times in an election timeout.
+	defaultElectionTicks  = 50
+	minElectionTicks      = 10
+	maxHeartbeatTicks     = 5
+	heartbeatsPerElection = 5
+	// defaultSyncLimit is Config.SyncLimit: that of ZooKeeper's sample configuration.
+	defaultSyncLimit = 10 * time.Second
+	// minPeerTimeout bounds from below how long a handshake between members may take, and half of that of a write.
+	minPeerTimeout = 5 * time.Second
 	// defaultApplyTimeout is Config.ApplyTimeout.
 	defaultApplyTimeout = 5 * time.Second
 	// Status waits statusPatience for a loop that is in the state machine, and statusTimeout for one that is busy otherwise.
 	statusPatience = 100 * time.Millisecond
 	statusTimeout  = time.Second
-	// provenLeaderTicks is longer than a leader keeps its role without a quorum, which is two election timeouts.
-	provenLeaderTicks = 110
+	// provenLeaderTicks is added to the two election timeouts for which a leader keeps its role without a quorum.
+	provenLeaderTicks = 10
 	// maxPredecessors bounds the recoveries in a row that a data directory remembers.
 	maxPredecessors = 16
-	// watermarkEvery is how often the log's durable watermark is written while it moves.
-	watermarkEvery = 100 * time.Millisecond
-	// diskStallHandover is how long one log write may hang before a leader hands over.
-	diskStallHandover = time.Second
-	// diskWatchEvery is how often somebody looks at the write under way.
-	diskWatchEvery = diskStallHandover / 4
-	// diskStallExit is how long one log write may hang before the process gives up: a member that can't write is worth
-	// less than a dead one.
-	diskStallExit = 10 * time.Second
-	// transferTicks is how many ticks a member has to take leadership over before another is asked: more than raft
-	// itself waits.
+	// watermarkEvery is how often the log's durable watermark is written while it moves. On a slow disk its sync delays the
+	// log's, so the pause is watermarkRest times its duration, up to maxWatermarkEvery.
+	watermarkEvery    = 100 * time.Millisecond
+	watermarkRest     = 50
+	maxWatermarkEvery = time.Minute
+	// diskStallSyncLimits is for how many times Config.SyncLimit a log write may hang before a member that is not needed
+	// stops. Until then it serves its clients, and a storage failover may end the stall.
+	diskStallSyncLimits = 10
+	// transferTicks is how often a transfer of leadership is begun anew, unless it is still in progress.
 	transferTicks = 64
 	// maxEarlyBarriers bounds the barriers that wait while the ensemble is being looked for.
 	maxEarlyBarriers = 1 << 16
@@ -58,8 +65,9 @@ const (
 	// backupTries is how often a backup looks for the newest snapshot: each time a newer one may take its place before
 	// it is open.
 	backupTries = 5
-	// backupQuorumTicks is how long a backup waits for a leader: more than two elections.
-	backupQuorumTicks = 250
+	// backupElections is for how many election timeouts a backup waits for a leader, or how many times Config.SyncLimit
+	// while a majority is connected.
+	backupElections = 5
 	// absentTicks is how long a server that may have an ensemble's data gets to answer before another ensemble begins.
 	absentTicks = 100
 	// scanBytes is how much of a survivor's log is read at a time.

@@ -18,7 +18,6 @@ type logWriter struct {
 	closed bool              // guarded by mu
 
 	staged  []*raftlog.Record // owned by the loop: added since the last kick
-	busy    atomic.Uint64     // number of the write under way; 0 for none
 	noSpace atomic.Bool       // the disk is full
 	moved   atomic.Bool       // something was written since the last watermark
 	spare   chan struct{}     // asks for the next segment
@@ -75,11 +74,10 @@ func (r *Replica) writeLog() {
 	defer r.tasks.Done()
 	w := r.dir.log.Writer()
 	var records []*raftlog.Record
-	for write := uint64(1); ; write++ {
+	for {
 		if records = r.writer.take(records); records == nil {
 			return
 		}
-		r.writer.busy.Store(write)
 		began := r.observedNow()
 		err := w.Write(records)
 		for errors.Is(err, raftlog.ErrNoSpace) && r.waitForSpace() {
@@ -88,7 +86,6 @@ func (r *Replica) writeLog() {
 		if err == nil {
 			err = w.Sync()
 		}
-		r.writer.busy.Store(0)
 		if err != nil {
 			if r.ctx.Err() == nil {
 				r.fatal(err)
@@ -136,7 +133,7 @@ func (r *Replica) waitForSpace() bool {
 // prepareLog is the goroutine that keeps a spare segment ready and the durable watermark fresh.
 func (r *Replica) prepareLog() {
 	defer r.tasks.Done()
-	timer := time.NewTicker(watermarkEvery)
+	timer := time.NewTimer(watermarkEvery)
 	defer timer.Stop()
 	for {
 		var err error
@@ -144,9 +141,11 @@ func (r *Replica) prepareLog() {
 		case <-r.writer.spare:
 			err = r.prepare()
 		case <-timer.C:
+			began := time.Now()
 			if r.writer.moved.Swap(false) {
 				err = r.dir.log.Watermark()
 			}
+			timer.Reset(min(max(watermarkEvery, watermarkRest*time.Since(began)), maxWatermarkEvery))
 			if err == nil && r.dir.log.NeedsPrepare() { // a compaction left something to remove
 				err = r.prepare()
 			}
@@ -166,49 +165,4 @@ func (r *Replica) prepare() error {
 		return err
 	}
 	return nil
-}
-
-// watchDisk hands leadership over when a write hangs or the disk is full, and gives up when a write hangs for good.
-// Heartbeats do not depend on the disk, so without it a leader that can't write would lead for ever.
-func (r *Replica) watchDisk() {
-	defer r.tasks.Done()
-	timer := time.NewTicker(diskWatchEvery)
-	defer timer.Stop()
-	var hang hang
-	for {
-		select {
-		case <-timer.C:
-		case <-r.ctx.Done():
-			return
-		}
-		stalled := hang.look(r.writer.busy.Load(), r.writer.noSpace.Load())
-		if stalled >= diskStallExit {
-			r.fatal(errors.New("replica: a log write has been stalled for " + stalled.String() + "; check the disk under " + r.cfg.Dir))
-			return
-		}
-		if full := r.writer.noSpace.Load(); full || stalled >= diskStallHandover {
-			r.call(func() {
-				if r.node.Transfer() {
-					r.log.Warn("cannot write the Raft log; transferring leadership", "full", full, "hangs for", stalled)
-				}
-			}, nil)
-		}
-	}
-}
-
-// hang counts looks at the same write. A clock would count the time too in which the whole process was stopped or the
-// machine slept.
-type hang struct {
-	write uint64
-	looks int
-}
-
-// look is how long the write has been under way at least, but for the time that the disk was full.
-func (h *hang) look(write uint64, full bool) time.Duration {
-	if write != h.write || write == 0 || full {
-		h.write, h.looks = write, 0
-		return 0
-	}
-	h.looks++
-	return time.Duration(h.looks) * diskWatchEvery
 }

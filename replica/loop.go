@@ -31,7 +31,7 @@ func (r *Replica) loop() {
 		r.echo.disarm()
 		runtime.Gosched() // whoever woke the loop made it run next; let those who are ready too put their commands into the same batch
 		r.timing.now = time.Now()
-		r.node.Now(r.timing.now.UnixMilli())
+		r.node.Now(r.timing.now.UnixMilli(), r.timing.now.Sub(r.published.base).Milliseconds())
 		if ticked {
 			if r.applier != nil {
 				r.applier.tick()
@@ -118,6 +118,9 @@ func (r *Replica) everyTick() {
 	r.tick++
 	if known := r.node.LaterOrigin(); known != 0 {
 		r.startLater(known)
+	}
+	if err := r.diskWatch.tick(&r.cfg, time.Duration(r.node.OutpacedTicks())*r.cfg.Tick, r.writer.noSpace.Load()); err != nil {
+		r.fatal(err)
 	}
 	r.calm.Store(r.node.Calm())
 	if r.published.age() >= statusPatience {

@@ -195,6 +195,11 @@ func (r *Replica) warnOfNoQuorum() {
 	since := func(tick uint64) time.Duration { return time.Duration(r.tick-tick) * r.cfg.Tick }
 	if since(r.leaderTick) >= noQuorumAfter && (r.warnedTick == 0 || since(r.warnedTick) >= noQuorumEvery) {
 		r.warnedTick = r.tick
+		if r.node.QuorumPresent() {
+			r.log.Warn("there is no leader, although a majority of the voters is connected; an election needs their disks, so look for slow disks and links: gopherwood cluster doctor",
+				"for", since(r.leaderTick).Round(time.Second))
+			return
+		}
 		r.log.Warn("no quorum: start the other voters with their data directories, and check the network; "+recoverHint,
 			"for", since(r.leaderTick).Round(time.Second), "members", r.book.told)
 	}

@@ -65,6 +65,7 @@ type Replica struct {
 	timing    timing
 	following following
 	hold      hold
+	diskWatch diskWatch
 	shapedIn  uint64 // term of the last Reconfigure; 0: there was none. See reform
 	// leaderTick is the last tick at which a leader was known, as far as askToJoin has looked.
 	leaderTick uint64
@@ -184,6 +185,7 @@ func (r *Replica) open() error {
 		ServerID: r.cfg.ServerID, RaftID: r.dir.id.RaftID, ClusterID: r.dir.id.ClusterID,
 		Handler: (*peerHandler)(r), Listen: r.cfg.Listen, Listener: r.cfg.Listener, Logger: r.log,
 		TLS: protect, Strangers: r.cfg.Strangers, StrangerTimeout: r.cfg.StrangerTimeout, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.dialled,
+		Receiving: (*peerHandler)(r).receiving, HandshakeTimeout: max(r.cfg.SyncLimit, minPeerTimeout), WriteTimeout: 2 * max(r.cfg.SyncLimit, minPeerTimeout),
 	})
 	if err != nil {
 		return fmt.Errorf("replica: listen for members: %w", err)
@@ -268,10 +270,9 @@ func (r *Replica) start() error {
 	if r.applier != nil {
 		r.callers.Go(r.applier.run)
 	}
-	r.tasks.Add(3)
+	r.tasks.Add(2)
 	go r.writeLog()
 	go r.prepareLog()
-	go r.watchDisk()
 	r.wakeLoop() // there may be a log to apply
 	return nil
 }
@@ -281,6 +282,7 @@ func (r *Replica) nodeConfig() node.Config {
 		RaftID: r.dir.id.RaftID, Ensemble: r.dir.id.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log, Hold: r.hold.needed(),
 		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping,
 	}
+	r.cfg.timers(&cfg)
 	if r.applier != nil {
 		cfg.Applier = r.applier
 	}

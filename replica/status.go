@@ -47,6 +47,13 @@ type Status struct {
 	Lists []ListStatus
 	// Foreign are servers of another ensemble that have tried to connect within the last minute.
 	Foreign []uint16
+	// QuorumConnected says that this member hears from a majority of the voters, itself included. If there is no leader
+	// nevertheless, the election is slow, and no data is lost.
+	QuorumConnected bool
+	// WriteAge is how long this member's log write in flight has taken so far; 0 without one.
+	WriteAge time.Duration
+	// CommitWait is how long commands have been waiting without any being committed, as far as this member knows.
+	CommitWait time.Duration
 }
 
 // ListStatus compares one server's configured list with the members.
@@ -76,12 +83,19 @@ func (s *Status) OwnList() ListStatus {
 	return ListStatus{}
 }
 
-// MemberStatus is what the leader knows of a member; on other members only Member and Connected are set.
+// MemberStatus is what is known of a member. Only the leader knows Match and Active.
 type MemberStatus struct {
 	Member
 	Connected bool
 	Match     uint64 // index up to which its log is known to agree with the leader's
 	Active    bool   // answered within the last election timeout
+
+	// Measured says that the next three are known. Every member knows them of itself, and of the members that it hears
+	// from, except those of versions up to 0.3.0.
+	Measured    bool
+	DiskLatency time.Duration // of its slowest log write in the last 10 to 20 s, including the one in flight
+	RoundTrip   time.Duration // between the member that was asked and this one
+	ClockOffset time.Duration // by which its clock is certainly ahead of the ensemble's time; negative: behind
 }
 
 // Status is this member's account of itself and, on the leader, of the others. It is for people: it waits for the loop, a
@@ -169,10 +183,14 @@ func statusOf(of *node.Status) Status {
 	s := Status{
 		RaftID: uint64(of.RaftID), Origin: uint64(of.Origin), Leadership: leadershipOf(of.Leadership), Role: of.Role, Applied: of.Applied, Commit: of.Commit,
 		LastIndex: of.LastIndex, SnapshotIndex: of.SnapshotIndex, LogBytes: of.LogBytes, TimeMs: of.TimeMs, Commands: of.Commands,
+		QuorumConnected: of.QuorumPresent, WriteAge: of.WriteAge, CommitWait: of.CommitWait,
 		Pending: of.Pending, Joint: of.Joint, Restoring: of.Restoring, Stalled: of.Stalled, Members: make([]MemberStatus, 0, len(of.Members)),
 	}
 	for _, m := range of.Members {
-		s.Members = append(s.Members, MemberStatus{Member: memberOf(m.Member), Connected: m.Connected, Match: m.Match, Active: m.Active})
+		s.Members = append(s.Members, MemberStatus{
+			Member: memberOf(m.Member), Connected: m.Connected, Match: m.Match, Active: m.Active,
+			Measured: m.Measured, DiskLatency: m.DiskLatency, RoundTrip: m.RoundTrip, ClockOffset: m.ClockOffset,
+		})
 	}
 	return s
 }

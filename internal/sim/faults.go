@@ -41,9 +41,14 @@ const (
 	faultDatabaseLost
 	faultDatabaseReverted
 	faultDatabaseForeign
+	faultSlowDisks
+	faultSlowLinks
+	faultWrongClock
 	faultKinds
 
-	// baseFaults is how many of them need no node.Applier.
+	// applyFaults ends those that need a node.Applier; the rest is planned by planSlowness.
+	applyFaults = faultSlowDisks
+	// baseFaults is how many of them come before those.
 	baseFaults = faultSlowApply
 )
 
@@ -98,6 +103,10 @@ var faultTable = [faultKinds]fault{
 	faultDatabaseLost:     {"database-lost", (*simulation).faultDatabaseLost},
 	faultDatabaseReverted: {"database-reverted", (*simulation).faultDatabaseReverted},
 	faultDatabaseForeign:  {"database-foreign", (*simulation).faultDatabaseForeign},
+
+	faultSlowDisks:  {"slow-disks", (*simulation).faultSlowDisks},
+	faultSlowLinks:  {"slow-links", (*simulation).faultSlowLinks},
+	faultWrongClock: {"wrong-clock", (*simulation).faultWrongClock},
 }
 
 // scheduleFaults lets things go wrong until the fault phase ends, and then heals.
@@ -221,9 +230,9 @@ func (s *simulation) faultClock(v *server) bool {
 
 // faultDrift lets a clock run up to a tenth too fast or too slow: the one that gives the time, and the one that ticks.
 func (s *simulation) faultDrift(v *server) bool {
-	before := v.clockMs()
+	before := v.monotonicMs()
 	v.driftPpm = s.faults.between(-100_000, 100_000)
-	v.offsetMs += before - v.clockMs()
+	v.driftedMs += before - v.monotonicMs()
 	s.log(v.id, "has a clock that goes %d thousandths of its speed", uint64(1000+v.driftPpm/1000), 0, 0)
 	return true
 }

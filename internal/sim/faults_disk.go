@@ -22,7 +22,7 @@ func (v *server) syncDelay() int64 {
 	if !v.sim.calm && v.diskRand.chance(v.sim.p.stall) {
 		d += v.diskRand.between(10, 500) * millisecond
 	}
-	return d
+	return d + v.syncExtraUs()
 }
 
 // faultFullDisk leaves a few kilobytes of space, or nothing, for a while.

@@ -18,6 +18,7 @@ func (s *simulation) heal() {
 		}
 	})
 	for _, v := range s.servers {
+		v.slow = slowdown{}
 		v.disk.disarm()
 		v.disk.readErrorsUntil, v.disk.syncError, v.disk.lie = 0, false, writeTrue
 		s.makeSpace(v, v.disk)

@@ -33,7 +33,7 @@ func (p *process) wakeWriter() {
 	if p.writing || len(p.queue) == 0 {
 		return
 	}
-	p.writing, p.writeFrom = true, p.sim.now
+	p.writing = true
 	p.background(p.srv.diskRand.between(1, 50), p.write)
 }
 

@@ -40,6 +40,19 @@ const (
 	// pollUs is how often a hung job and a slow view look whether they may go on.
 	pollUs = 20 * millisecond
 
+	// episodeStart is when the fault of the profile Degraded begins.
+	episodeStart = 5 * second
+	// electionWrites is how many round trips and syncs a failover may take: for each of the pre-vote, two votes and the first
+	// entry, one that is in flight and its own.
+	electionWrites = 8
+	// narrowRate, in bytes per second, makes a command of floodCommandBytes take longer than two election timeouts.
+	narrowRate = 20 << 10
+	// progressUs is how often a transport tells of a message that is arriving.
+	progressUs = 100 * millisecond
+	// maxStampErrorMs is how far the log's time may be ahead: clocks that are right differ too.
+	maxStampErrorMs = 2000
+	hourMs          = 3_600_000
+
 	// maxSteps bounds a range of clients' steps in a script.
 	maxSteps = 1 << 24
 	// maxFaultPhase and maxClients bound what a script may ask for.

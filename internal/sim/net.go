@@ -60,7 +60,7 @@ func (s *simulation) cut(from, to *server) bool {
 }
 
 func (l *link) delay() int64 {
-	d := l.sim.p.minUs + l.rand.about(l.sim.p.delayUs)
+	d := l.sim.p.minUs + l.rand.about(l.sim.p.delayUs) + l.lagUs()
 	if l.sim.now < l.slowUntil {
 		d += l.rand.about(l.slowBy)
 	}
@@ -192,7 +192,7 @@ func (p *process) send(m *peer.Message) bool {
 func (l *link) transmit(frame []byte) {
 	s := l.sim
 	if !s.p.lossy || s.calm {
-		at := max(l.last, s.now+s.slowness()*l.delay())
+		at := l.throttle(max(l.last, s.now+s.slowness()*l.delay()), len(frame))
 		l.last = at
 		l.deliverAt(at, frame)
 		return

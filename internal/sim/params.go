@@ -24,6 +24,9 @@ const (
 	Durable Profile = "durable"
 	// Slow is Async or Durable with no faults but slow and hung state machines. Only a hung leader may be replaced, and it must be.
 	Slow Profile = "slow"
+	// Degraded has production's timeouts, and no faults but slow disks, slow links, a wrong clock and a leader's death. The
+	// servers have to go on serving meanwhile.
+	Degraded Profile = "degraded"
 )
 
 // Mode says how much may go wrong at a time.
@@ -74,6 +77,8 @@ type params struct {
 	faultUs    int64           // mean time between two faults
 	weights    [faultKinds]int // of the faults; with faultUs they are drawn from and not part of a script
 
+	degraded bool // see episode
+
 	applyParams
 }
 
@@ -106,6 +111,9 @@ func drawParams(r random, o *Options) params {
 	}
 	p.budget(r, o.Mode)
 	p.narrow(o)
+	if o.Profile == Degraded {
+		p.degrade(newRandom(o.Seed, streamSlowness, 3), o)
+	}
 	if o.Profile.appliesAsync() {
 		p.drawApply(newRandom(o.Seed, streamApply, 0), o)
 	}
@@ -170,7 +178,7 @@ func (p *params) fields() []paramField {
 		{"lossy", &p.lossy}, {"loss", &p.loss}, {"dup", &p.dup}, {"refuse", &p.refuse}, {"delay-us", &p.delayUs}, {"min-us", &p.minUs},
 		{"sync-us", &p.syncUs}, {"stall", &p.stall},
 		{"clients", &p.clients}, {"submit-us", &p.submitUs}, {"barrier-us", &p.barrierUs}, {"bulk", &p.bulk}, {"expiry-tick", &p.expiryTick},
-		{"fault-phase", &p.faultPhase}, {"down-us", &p.downUs},
+		{"fault-phase", &p.faultPhase}, {"down-us", &p.downUs}, {"degraded", &p.degraded},
 	}, p.applyParams.fields()...)
 }
 

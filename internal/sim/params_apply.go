@@ -57,7 +57,7 @@ func (p *params) drawApply(r random, o *Options) {
 	p.weights[faultKill] += 4
 	p.weights[faultStop] += 3
 	p.weights[faultPower] += 6
-	for k := baseFaults; k < faultKinds; k++ {
+	for k := baseFaults; k < applyFaults; k++ {
 		if r.chance(0.7) {
 			p.weights[k] = int(r.between(3, 15))
 		}
@@ -138,7 +138,7 @@ func (s *Stats) applyFields() []statField {
 		{"canceled views", &a.CanceledViews}, {"exports", &a.Exports}, {"commits", &a.Commits}, {"lost commits", &a.LostCommits},
 		{"resumes", &a.Resumes}, {"rejoins", &a.Rejoins}, {"crashes in installs", &a.InstallCrashes}, {"database errors", &a.DatabaseErrors},
 	}
-	for k := baseFaults; k < faultKinds; k++ {
+	for k := baseFaults; k < applyFaults; k++ {
 		fields = append(fields, statField{"fault " + faultTable[k].name, &s.Faults[k]})
 	}
 	return fields

@@ -36,6 +36,9 @@ func searches() []search {
 	for _, b := range planted.Apply() {
 		all = append(all, search{bug: b, name: string(b), o: applySearch(b)})
 	}
+	for _, b := range planted.Slowness() {
+		all = append(all, search{bug: b, name: string(b), o: slownessSearch(b)})
+	}
 	// A log that is not synced is found by counting durable copies. It has to be found, too, by what is lost.
 	return append(all, search{bug: planted.SyncLeftOut, name: string(planted.SyncLeftOut) + ", by what is lost", o: Options{Blind: true}})
 }
@@ -55,6 +58,17 @@ func applySearch(b planted.Bug) Options {
 		return Options{Profile: Durable, Servers: 3, tune: lagging}
 	}
 	return Options{Profile: Durable}
+}
+
+// slownessSearch is the profile in which a bug of planted.Slowness shows.
+func slownessSearch(b planted.Bug) Options {
+	switch b {
+	case planted.LateAnswerConfirmsAll:
+		return Options{Workload: "ledger"}
+	case planted.ExpiringRevalidated:
+		return Options{Workload: "server"}
+	}
+	return Options{Profile: Degraded}
 }
 
 // TestPlanted plants one bug after the other and wants each to be found: once, or with GOPHERWOOD_SIM_STARTS from so many starts. Of these the median counts.

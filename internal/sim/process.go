@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -34,15 +35,14 @@ type process struct {
 	up      map[member.ID]bool // members with a connection to here; looked up, and walked in the order of servers
 
 	// The writer.
-	queue     []*raftlog.Record
-	writing   bool
-	writes    uint64 // carried out
-	durable   uint64 // of those
-	noSpace   bool   // the disk is full: what is to be written waits
-	writeFrom int64  // since when
-	stalled   int64  // until when nothing gets durable
-	reportAt  int64  // when the last report of durable records arrives
-	appends   int    // handed over and not yet reported
+	queue    []*raftlog.Record
+	writing  bool
+	writes   uint64 // carried out
+	durable  uint64 // of those
+	noSpace  bool   // the disk is full: what is to be written waits
+	stalled  int64  // until when nothing gets durable
+	reportAt int64  // when the last report of durable records arrives
+	appends  int    // handed over and not yet reported
 
 	// The clients.
 	clients     []*client
@@ -75,13 +75,15 @@ func (p *process) run(do func()) {
 	default:
 		p.guarded(func() {
 			if p.node != nil {
-				p.node.Now(p.srv.clockMs())
+				p.setClocks()
 			}
 			do()
 			p.after()
 		})
 	}
 }
+
+func (p *process) setClocks() { p.node.Now(p.srv.clockMs(), p.srv.monotonicMs()) }
 
 // guarded runs code of the process. A panic ends the process if its disk is to blame: what it has to have and cannot read. Any other ends the simulation.
 func (p *process) guarded(do func()) {
@@ -153,7 +155,7 @@ func (p *process) scheduleFlush() {
 			return
 		}
 		p.guarded(func() {
-			p.node.Now(p.srv.clockMs())
+			p.setClocks()
 			p.node.Flush()
 			p.check()
 		})
@@ -251,7 +253,7 @@ func (p *process) boot() error {
 		p.sim.stats.Replays++
 	}
 	cfg := node.Config{
-		RaftID: p.srv.raftID, Origin: p.origin, ElectionTicks: p.sim.p.electionTicks, HeartbeatTicks: p.sim.p.heartbeatTicks,
+		RaftID: p.srv.raftID, Origin: p.origin, Tick: time.Duration(p.sim.p.tickUs) * time.Microsecond, ElectionTicks: p.sim.p.electionTicks, HeartbeatTicks: p.sim.p.heartbeatTicks,
 		Inflight: p.sim.p.inflight, SnapshotBytes: p.sim.p.snapshotBytes, KeepBytes: max(1, p.sim.p.keepBytes), Logger: slog.New(logHandler{p}),
 		ApplyTimeoutTicks: p.sim.p.applyTimeoutTicks, Ensemble: ensembleID, Resume: mark,
 	}
@@ -264,7 +266,7 @@ func (p *process) boot() error {
 	if p.node, err = node.New(cfg, p.log, state, p.audit, host{p}); err != nil {
 		return err
 	}
-	p.node.Now(p.srv.clockMs())
+	p.setClocks()
 	if p.applier != nil {
 		p.applier.done = p.finished()
 	}
@@ -292,7 +294,6 @@ func (p *process) tick() {
 		}
 		if !p.paused {
 			p.run(func() {
-				p.watchdog()
 				if p.applier != nil {
 					p.applier.tick()
 				}
@@ -304,14 +305,6 @@ func (p *process) tick() {
 		}
 		p.tick()
 	})
-}
-
-// watchdog hands leadership over when the disk hangs or is full, as the driver does.
-func (p *process) watchdog() {
-	hangs := p.writing && p.sim.now-p.writeFrom > int64(p.sim.p.electionTicks)*p.sim.p.tickUs
-	if (hangs || p.noSpace) && p.lead.Leader == p.srv.raftID {
-		p.node.Transfer()
-	}
 }
 
 // pause stops the process for a while, as SIGSTOP or a machine that hangs does.

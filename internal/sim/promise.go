@@ -35,6 +35,9 @@ func (g *ghost) promised(p *process, m *pb.Message) {
 		if !m.GetReject() && m.GetIndex() > d.last() && m.GetTerm() == d.term {
 			g.sim.fail("server %d says that it has the log up to %d, and on its disk it ends at %d", p.srv.id, m.GetIndex(), d.last())
 		}
+		if applied, _ := p.node.Applied(); !m.GetReject() && m.GetIndex() != 0 && m.GetIndex() <= min(applied, d.last()) {
+			return // committed and durable, so true in any term
+		}
 	case pb.MsgVote, pb.MsgApp, pb.MsgHeartbeat:
 		if d.term == m.GetTerm() && d.vote != uint64(p.raftID) {
 			g.sim.fail("server %d leads term %d, and on its disk is a vote for %x", p.srv.id, m.GetTerm(), d.vote)

@@ -33,6 +33,7 @@ const (
 	streamHistory
 	streamVolume
 	streamKeeper
+	streamSlowness
 )
 
 func newRandom(seed, kind, n uint64) random {

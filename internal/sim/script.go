@@ -51,6 +51,7 @@ func draw(o *Options) *Script {
 	for at := 500*millisecond + r.about(s.params.faultUs); any && at < s.params.faultPhase; at += 1 + r.about(s.params.faultUs) {
 		s.faults = append(s.faults, planned{at: at, kind: r.pick(s.params.weights[:]), rand: r.Uint64()})
 	}
+	s.planSlowness(o)
 	return s
 }
 

@@ -28,15 +28,17 @@ type server struct {
 	founder      bool      // of the first members: its log begins with the founding record
 	founderID    member.ID // its raft id then
 
-	offsetMs int64 // of its clock
-	driftPpm int64
-	proc     *process // nil while it is down
-	observer bool     // it is to stay a learner
-	starting bool
-	rotten   bool    // its disk is damaged, or has lied, and no process has begun with that yet
-	harms    uint64  // how often that was: as many batches may be missing at the end
-	batches  uint64  // durable ones that its log had when its last process ended; 0 if it was stopped in good order
-	links    []*link // to the server with id i+1 at i; nil to itself
+	offsetMs  int64 // of its clock
+	driftPpm  int64
+	slow      slowdown
+	driftedMs int64    // makes up for changes of driftPpm
+	proc      *process // nil while it is down
+	observer  bool     // it is to stay a learner
+	starting  bool
+	rotten    bool    // its disk is damaged, or has lied, and no process has begun with that yet
+	harms     uint64  // how often that was: as many batches may be missing at the end
+	batches   uint64  // durable ones that its log had when its last process ended; 0 if it was stopped in good order
+	links     []*link // to the server with id i+1 at i; nil to itself
 
 	diskRand, timeRand, netRand random
 	jitter                      *mrand.ChaCha8 // of raft's elections
@@ -74,8 +76,11 @@ func (v *server) newDisk() {
 }
 
 // clockMs is the server's wall clock.
-func (v *server) clockMs() int64 {
-	return startMs + v.offsetMs + (v.sim.now+v.sim.now/1000*v.driftPpm/1000)/1000
+func (v *server) clockMs() int64 { return startMs + v.offsetMs + v.monotonicMs() }
+
+// monotonicMs drifts with the wall clock, and never jumps.
+func (v *server) monotonicMs() int64 {
+	return v.driftedMs + (v.sim.now+v.sim.now/1000*v.driftPpm/1000)/1000
 }
 
 const dataDir = "data"

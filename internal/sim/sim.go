@@ -42,8 +42,8 @@ func (o *Options) Validate() error {
 	switch {
 	case o.Mode != "" && o.Mode != Safe && o.Mode != Beyond:
 		return fmt.Errorf("sim: mode %q; there are %s and %s", o.Mode, Safe, Beyond)
-	case o.Profile != Mixed && o.Profile != PowerLoss && o.Profile != Calm && !o.Profile.appliesAsync():
-		return fmt.Errorf("sim: profile %q; there are %s, %s, %s, %s, %s and none", o.Profile, PowerLoss, Calm, Async, Durable, Slow)
+	case o.Profile != Mixed && o.Profile != PowerLoss && o.Profile != Calm && o.Profile != Degraded && !o.Profile.appliesAsync():
+		return fmt.Errorf("sim: profile %q; there are %s, %s, %s, %s, %s, %s and none", o.Profile, PowerLoss, Calm, Degraded, Async, Durable, Slow)
 	case o.Profile.appliesAsync() && o.Workload == "server":
 		return errServerIsSynchronous
 	case o.Workload != "" && !slices.Contains(Workloads(), o.Workload):
@@ -109,8 +109,10 @@ func (s *Stats) fields() []statField {
 		{"failed snapshots", &s.SnapshotFailures}, {"failed starts", &s.StartFailures}, {"crashes", &s.Crashes},
 		{"frames", &s.Frames}, {"lost", &s.Lost}, {"doubled", &s.Doubled}, {"overtaken", &s.Overtaken}, {"whole at the end", &s.Whole}, {"halted", &s.Halted},
 	}
-	for i := range baseFaults {
-		fields = append(fields, statField{"fault " + faultTable[i].name, &s.Faults[i]})
+	for i := range faultKinds {
+		if i < baseFaults || i >= applyFaults {
+			fields = append(fields, statField{"fault " + faultTable[i].name, &s.Faults[i]})
+		}
 	}
 	return fields
 }
@@ -173,6 +175,8 @@ type simulation struct {
 	steadyTerm uint64 // see noteSteady; 0: none
 	leaderHung bool   // a leader's state machine has hung for its timeout
 
+	episode *episode // nil but in the profile Degraded
+
 	script     *Script
 	faults     random // of the fault that is happening
 	clientRand random
@@ -208,6 +212,10 @@ func Run(o Options) *Result {
 	s.faults, s.clientRand = newRandom(s.script.seed, streamFault, 0), newRandom(s.script.seed, streamClients, 0)
 	s.ghost = newGhost(s)
 	r := &Result{Seed: s.script.seed, Mode: s.script.mode, Params: s.p.String()}
+	if s.p.degraded {
+		s.episode = drawEpisode(s.script.seed, s.p.servers)
+		r.Params += "\n" + s.episode.String()
+	}
 	if s.p.workload == "server" {
 		s.drawService()
 		r.Params += "\n" + s.sp.String()
@@ -261,6 +269,9 @@ func (s *simulation) build() {
 		newSwarm(s)
 	}
 	s.scheduleFaults()
+	if s.episode != nil {
+		s.after(episodeStart, func() { s.episode.begin(s) })
+	}
 	if s.o.story != nil {
 		s.o.story(s)
 	}
@@ -277,6 +288,16 @@ func (s *simulation) fail(format string, args ...any) {
 // log adds a line to the trace.
 func (s *simulation) log(server uint16, format string, a, b, c uint64) {
 	s.trace.add(traceLine{at: s.now, server: server, format: format, a: a, b: b, c: c})
+}
+
+// leader is the server that leads and may take commands, nil if there is none.
+func (s *simulation) leader() *server {
+	for _, v := range s.servers {
+		if v.proc != nil && v.proc.lead.Mine {
+			return v
+		}
+	}
+	return nil
 }
 
 // founders are the raft ids of the first members.

@@ -15,16 +15,6 @@ func quietly(p *params) {
 	p.faultPhase = 12 * second
 }
 
-// leader is the server that leads and may take commands, nil if there is none.
-func (s *simulation) leader() *server {
-	for _, v := range s.servers {
-		if v.proc != nil && v.proc.lead.Mine {
-			return v
-		}
-	}
-	return nil
-}
-
 // gapsAfter runs healthy ensembles in which something happens to the leader again and again, and returns how long it took each
 // time, in simulated microseconds, until a command was answered in a later term. Ascending.
 func gapsAfter(t *testing.T, happens func(*server)) []int64 {

@@ -58,6 +58,9 @@ func (s *simulation) drawService() {
 	} else { // by a source of its own, so that the other seeds run as they would without it
 		s.sp.config.KeeperExtensions = newRandom(seed, streamKeeper, 0).chance(0.3)
 	}
+	if s.episode != nil {
+		s.sp.degrade(s.episode)
+	}
 	s.taskRand, s.lineRand, s.zkRand = newRandom(seed, streamTask, 0), newRandom(seed, streamLine, 0), newRandom(seed, streamSwarm, 0)
 }
 

@@ -34,7 +34,7 @@ func (c *zkClient) burst() {
 	if k == nil || !k.established || c.idles || k.session.closing == k || len(k.calls) > min(maxCalls, 4*s.sp.burst) {
 		return
 	}
-	if s.zkRand.chance(0.003) {
+	if s.zkRand.chance(0.003) && s.episode == nil {
 		k.session.closing = k
 		c.lock.has = false // as a client's Close does, before the server gives the lock to others
 		k.request(&zkCall{op: zk.OpCloseSession, number: -1, then: c.witness.asks(history.Op{Kind: history.Close})}, nil)

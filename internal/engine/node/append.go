@@ -12,6 +12,7 @@ type appendJob struct {
 	record    *raftlog.Record // nil when there is nothing to write
 	responses []*pb.Message
 	done      bool
+	grants    bool // see ballot
 }
 
 // storageAppend passes on what has to become durable. A commit index alone does not have to: it goes along with the
@@ -22,7 +23,7 @@ type appendJob struct {
 // term again, to number other entries alike.
 func (n *Node) storageAppend(m *pb.Message) {
 	job := appendJob{responses: append(m.GetResponses(), n.candidacy...), done: true}
-	n.candidacy = nil
+	n.candidacy, job.grants = nil, n.noteGrants(job.responses)
 	hard := n.hard
 	if m.Term != nil {
 		hard = &pb.HardState{Term: m.Term, Vote: m.Vote, Commit: m.Commit}
@@ -39,6 +40,8 @@ func (n *Node) storageAppend(m *pb.Message) {
 		if planted.AckBeforeSync.On() {
 			n.plantAcks(&job)
 		}
+		n.ahead.appended(m.GetEntries(), m.GetSnapshot() != nil)
+		n.writeQueued()
 		n.host.Append(job.record)
 	}
 	n.hard = hard
@@ -71,6 +74,8 @@ func (n *Node) Persisted(r *raftlog.Record) {
 		}
 		job.done = true
 		n.storage.Stable(r)
+		n.ahead.persisted(r.Entries)
+		n.writeEnded()
 		n.durableCommit = r.HardState.GetCommit()
 		n.reports.due = n.reports.due || r.Commit
 		if r.Snapshot != nil {
@@ -89,6 +94,9 @@ func (n *Node) Persisted(r *raftlog.Record) {
 func (n *Node) finishAppends() {
 	for len(n.appending) > 0 && n.appending[0].done && !n.restoring {
 		responses := n.appending[0].responses
+		if n.appending[0].grants {
+			n.grantSent()
+		}
 		n.appending[0] = appendJob{}
 		if n.appending = n.appending[1:]; len(n.appending) == 0 {
 			n.appending = nil
@@ -96,7 +104,7 @@ func (n *Node) finishAppends() {
 		for _, m := range responses {
 			if m.GetTo() == n.own {
 				n.step(m)
-			} else {
+			} else if !n.isOvertaken(m) {
 				n.send(m)
 			}
 		}

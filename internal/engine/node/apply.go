@@ -53,7 +53,7 @@ func (n *Node) applyBatch(e *pb.Entry) {
 	n.state.timeMs, n.stampMs = max(n.state.timeMs, r.timeMs), r.timeMs
 	c := Command{Index: e.GetIndex(), Term: e.GetTerm(), TimeMs: n.state.timeMs, ClockMs: r.timeMs}
 	if planted.LocalClock.On() {
-		c.TimeMs, c.ClockMs = n.nowMs, n.nowMs
+		c.TimeMs, c.ClockMs = n.nowMs(), n.nowMs()
 	}
 	var s segment
 	for {
@@ -142,6 +142,7 @@ func (n *Node) applyConfChange(e *pb.Entry) {
 	if votersChanged && n.lead == n.cfg.RaftID && !planted.ChangeReportedEarly.On() {
 		n.unconfirmed = e.GetIndex()
 	}
+	n.leading.votersTick = n.ticks
 	n.reviewHold()
 	n.rememberCommitted()
 	n.membersChanged(&cc)

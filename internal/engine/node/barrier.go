@@ -2,26 +2,32 @@ package node
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"go.etcd.io/raft/v3"
 
+	"gopherwood/internal/member"
 	"gopherwood/internal/planted"
 )
 
-// barriers turn raft's ReadIndex into "all that was committed when you asked is applied here". One request is in
-// flight; those that arrive meanwhile share the next one. A request is never repeated under the same number: an answer
-// to an earlier try could be older than a later asker.
+// barriers turn raft's ReadIndex into "all that was committed when you asked is applied here". Those that arrive while
+// a request is in flight share the next one, which goes when that is answered or has turned out to be slow. Each request
+// has a new number, a repeat too. An answer, however late, confirms the barriers that preceded its own request, and no
+// others.
 type barriers struct {
 	number    uint64 // of the last request
-	sentTick  uint64
-	inflight  []Waiter
+	sentTick  uint64 // of that
+	sentMs    int64  // likewise, on the monotonic clock
+	repeats   uint   // in a row without an answer; each doubles the wait
+	repeat    bool   // the requests in flight may be lost
 	waiting   []Waiter
-	confirmed []confirmedBarrier // ascending by index
-	held      int                // waiters in all three
+	inflight  []barrierGroup // ascending by the number of their first request
+	confirmed []barrierGroup // by the index that they wait for
+	held      int            // waiters in all three
 }
 
-type confirmedBarrier struct {
-	index   uint64
+type barrierGroup struct {
+	at      uint64
 	waiters []Waiter
 }
 
@@ -96,53 +102,60 @@ func (n *Node) popPassing() {
 	n.tell(p.w, nil)
 }
 
-// askBarrier sends the next ReadIndex if none is in flight. A leader waits until it has applied an entry of its own
-// term: raft makes sure of that by itself, except for a leader that is the only voter, whose commit index may lag
-// behind its own log after a restart.
+// askBarrier sends the next ReadIndex if one is due. A leader waits until it has applied an entry of its own term: raft
+// makes sure of that by itself, except for a leader that is the only voter, whose commit index may lag behind its own
+// log after a restart.
 func (n *Node) askBarrier() {
 	b := &n.barriers
-	if len(b.inflight) > 0 || len(b.waiting) == 0 || n.lead == 0 || n.held || n.lead == n.cfg.RaftID && !n.intake.ready {
+	next := len(b.waiting) > 0 && (len(b.inflight) == 0 || len(b.inflight) < maxBarrierRequests && n.clock.monoMs-b.sentMs >= maxBatchWaitMs)
+	if !next && !b.repeat || n.lead == 0 || n.held || n.lead == n.cfg.RaftID && !n.intake.ready {
 		return
 	}
-	b.inflight, b.waiting = b.waiting, nil
 	b.number++
+	if next {
+		b.inflight, b.waiting = append(b.inflight, barrierGroup{b.number, b.waiting}), nil
+	}
+	b.sentTick, b.sentMs, b.repeat = n.ticks, n.clock.monoMs, false
 	if planted.StaleRead.On() && n.lead == n.cfg.RaftID {
 		n.confirmBarriers([]raft.ReadState{{Index: n.applied.index, RequestCtx: n.barrierContext()}})
 		return
 	}
-	b.sentTick = n.ticks
 	n.raw.ReadIndex(n.barrierContext())
 }
 
-// barrierContext is unique among all members and starts: raft keys requests by it.
+// barrierContext is unique among all members and starts.
 func (n *Node) barrierContext() []byte {
 	c := binary.LittleEndian.AppendUint64(make([]byte, 0, 16), uint64(n.origin.id))
 	return binary.LittleEndian.AppendUint64(c, n.barriers.number)
 }
 
-// retryBarrier puts the request in flight back, to be asked anew; after a change of leader, and when no answer came.
+// retryBarrier repeats the request at once, after a change of the leader or of its connection.
 func (n *Node) retryBarrier() {
 	b := &n.barriers
-	if len(b.inflight) > 0 {
-		b.waiting = append(b.inflight, b.waiting...)
-		b.inflight = nil
-	}
+	b.repeat, b.repeats = len(b.inflight) > 0, 0
 }
 
 func (n *Node) tickBarrier() {
-	if n.ticks-n.barriers.sentTick >= retransmitTicks {
-		n.retryBarrier()
+	if b := &n.barriers; len(b.inflight) > 0 && !b.repeat && n.ticks-b.sentTick >= retransmitTicks<<b.repeats {
+		b.repeat, b.repeats = true, min(b.repeats+1, maxPatience)
 	}
 }
 
 func (n *Node) confirmBarriers(states []raft.ReadState) {
 	b := &n.barriers
 	for _, rs := range states {
-		if len(b.inflight) == 0 || string(rs.RequestCtx) != string(n.barrierContext()) {
-			continue // an earlier try
+		if len(rs.RequestCtx) != 16 || member.ID(binary.LittleEndian.Uint64(rs.RequestCtx)) != n.origin.id {
+			continue // of an earlier start
 		}
-		b.confirmed = append(b.confirmed, confirmedBarrier{index: rs.Index, waiters: b.inflight})
-		b.inflight = nil
+		number := binary.LittleEndian.Uint64(rs.RequestCtx[8:])
+		if planted.LateAnswerDropped.On() && number != b.number {
+			continue
+		}
+		count := 0
+		for ; count < len(b.inflight) && (b.inflight[count].at <= number || planted.LateAnswerConfirmsAll.On()); count++ {
+			b.confirmed = append(b.confirmed, barrierGroup{rs.Index, b.inflight[count].waiters})
+		}
+		b.inflight, b.repeats = slices.Delete(b.inflight, 0, count), 0
 	}
 	if len(b.confirmed) > 0 && !n.restoring { // Restored releases them: until then BeginBatch would wait for the state machine
 		n.beginBatch()
@@ -154,7 +167,7 @@ func (n *Node) confirmBarriers(states []raft.ReadState) {
 // releaseBarriers calls the waiters whose index is applied. The caller is inside a batch.
 func (n *Node) releaseBarriers() {
 	b := &n.barriers
-	for len(b.confirmed) > 0 && b.confirmed[0].index <= n.applied.index {
+	for len(b.confirmed) > 0 && b.confirmed[0].at <= n.applied.index {
 		waiters := b.confirmed[0].waiters
 		b.confirmed = b.confirmed[1:]
 		b.held -= len(waiters)

@@ -23,6 +23,7 @@ func (n *Node) rememberCommitted() {
 	n.hard = &pb.HardState{Term: n.hard.Term, Vote: n.hard.Vote, Commit: &index}
 	r := &raftlog.Record{HardState: n.hard, Commit: true}
 	n.appending = append(n.appending, appendJob{record: r})
+	n.writeQueued()
 	n.host.Append(r)
 }
 
@@ -59,9 +60,9 @@ func (n *Node) addCommitted(m *pb.Message) {
 	if t := m.GetType(); t != pb.MsgPreVoteResp && t != pb.MsgVoteResp || !m.GetReject() || m.GetTo() != n.asked.from {
 		return
 	}
-	// What is applied is on this disk and can't be overwritten any more. What is only known to be committed may stand
+	// What is stored is on this disk and can't be overwritten any more. What is only known to be committed may stand
 	// in a write under way, over another entry of that index, which the log would name.
-	index := min(n.applied.index, n.asked.last)
+	index := min(n.ahead.stored.index, n.asked.last)
 	term, err := n.storage.Term(index)
 	if err != nil || term == 0 {
 		return // compacted: whoever is so far behind gets a snapshot

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"time"
 
 	"gopherwood/internal/member"
 )
@@ -14,12 +15,16 @@ type Config struct {
 	RaftID member.ID
 	// Origin is this process's origin stream: of the same server, and higher than at every earlier start. Required.
 	Origin member.ID
+	// Tick is the time between two calls of Node.Tick. Default 20 ms.
+	Tick time.Duration
+	// SyncLimitTicks bounds how slow a disk or a link is taken to be when timeouts are adapted to it. Default 500.
+	SyncLimitTicks int
 	// ElectionTicks is raft's election timeout; the real one is drawn between this and twice this. Default 50.
 	ElectionTicks int
 	// HeartbeatTicks is the time between the leader's heartbeats, less than ElectionTicks. Default 5.
 	HeartbeatTicks int
 	// Inflight is how many batches the leader has in flight before it waits for the first to be applied, unless much
-	// has gathered meanwhile. Few make large batches. Default 1.
+	// has gathered meanwhile, or the first is slow. Few make large batches. Default 1.
 	Inflight int
 	// SnapshotBytes is how much log there is before a new snapshot is written, or the size of the last snapshot if that
 	// is larger. After a burst of commands a sixteenth of it is enough. Default 64 MiB.
@@ -58,7 +63,15 @@ func (c *Config) fill() error {
 	if c.Durable != nil && c.Applier == nil {
 		return errors.New("node: Durable needs an Applier")
 	}
+	c.SetDefaults()
+	return nil
+}
+
+// SetDefaults fills in the optional fields that are zero.
+func (c *Config) SetDefaults() {
 	setDefault(&c.ApplyTimeoutTicks, 250)
+	setDefault(&c.Tick, 20*time.Millisecond)
+	setDefault(&c.SyncLimitTicks, 500)
 	setDefault(&c.ElectionTicks, 50)
 	setDefault(&c.HeartbeatTicks, 5)
 	setDefault(&c.Inflight, defaultInflight)
@@ -67,10 +80,9 @@ func (c *Config) fill() error {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
-	return nil
 }
 
-func setDefault[T int | int64](p *T, v T) {
+func setDefault[T int | int64 | time.Duration](p *T, v T) {
 	if *p == 0 {
 		*p = v
 	}

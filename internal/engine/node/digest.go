@@ -115,7 +115,7 @@ func (n *Node) proposeCheck() {
 		last = own[len(own)-1]
 	}
 	s := segment{origin: checkOrigin, first: last.index, count: 1, data: binary.LittleEndian.AppendUint64([]byte{8}, last.sum)}
-	b := appendSegment(appendBatchHeader(nil, max(n.nowMs, n.intake.lastMs)), &s)
+	b := appendSegment(appendBatchHeader(nil, n.nextStampMs()), &s)
 	if err := n.raw.Step(&pb.Message{Type: pb.MsgProp.Enum(), From: &n.own, Entries: []*pb.Entry{{Data: b}}}); err == nil {
 		n.intake.inflight++
 	}

@@ -3,7 +3,7 @@
 // Events go in as method calls, effects come out as calls on a Host:
 //
 //	Now Tick Deliver Submit PeerUp PeerDown        Persisted SnapshotTaken SnapshotSent
-//	Barrier Transfer Stalled                       SnapshotReceived Restored
+//	Barrier Transfer Receiving                     SnapshotReceived Restored
 //	             │                                          │
 //	             ▼                                          ▼
 //	    ┌──────────────────────────── Node ────────────────────────────┐
@@ -27,6 +27,12 @@
 //
 // A leader accepts commands only after it has applied an entry of its own term: from then on State says exactly which
 // number it has to expect from each origin.
+//
+// # Slowness
+//
+// Members measure their disks (disk.go), and the round trips and clocks between them (link.go). Elections (ballot.go) and
+// a leader's timers (leading.go) adapt to that; the detection of a silent leader does not. A member whose own disk is
+// slow applies what the others have committed (ahead.go), and one whose clock is wrong uses theirs (clock.go).
 //
 // # Asynchronous apply
 //

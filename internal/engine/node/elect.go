@@ -57,7 +57,7 @@ func (n *Node) tryEager() {
 		*e = eager{}
 		return
 	}
-	if !e.armed || n.ticks < e.at || !n.isVoter() || !n.quorumConnected() || n.queue != nil && n.queue.stalled {
+	if !e.armed || n.ticks < e.at || !n.isVoter() || !n.quorumConnected() || n.queue != nil && n.queue.stalled || n.awaitsElection() {
 		return
 	}
 	e.tries++
@@ -78,6 +78,7 @@ func (n *Node) campaign() {
 // PeerUp says that messages from a member arrive again.
 func (n *Node) PeerUp(id member.ID) {
 	n.connected[id], n.reports.due = true, true
+	n.linkTo(id).reconnected()
 	if id == n.lead {
 		n.origin.rewind(n.origin.acked, n.ticks)
 		n.origin.patience = 0
@@ -101,6 +102,7 @@ func (n *Node) PeerDown(id member.ID) {
 		return
 	}
 	if n.lead == 0 && n.eager.armed && n.raw.BasicStatus().GetVote() == uint64(id) {
+		n.ballot.open = false
 		n.armEager(0) // it was about to lead
 	}
 	if id != n.lead || n.lead == 0 {
@@ -111,6 +113,7 @@ func (n *Node) PeerDown(id member.ID) {
 		return
 	}
 	n.leaderMayHaveChanged()
+	n.ballot.open = false
 	n.armEager(0)
 	n.tryEager()
 }
@@ -134,10 +137,5 @@ func (n *Node) yield(m *pb.Message) {
 
 // behind says whether the log of a candidate is known to be behind this member's.
 func (n *Node) behind(m *pb.Message) bool {
-	last, err := n.storage.LastIndex()
-	if err != nil {
-		return false
-	}
-	term, err := n.storage.Term(last)
-	return err == nil && (m.GetLogTerm() < term || m.GetLogTerm() == term && m.GetIndex() < last)
+	return position{m.GetIndex(), m.GetLogTerm()}.before(n.lastEntry())
 }

@@ -76,10 +76,10 @@ func (f *forks) verdict(id member.ID) uint64 {
 // an old copy. An anchor that is in dispute stays.
 func (n *Node) advanceAnchor() {
 	inConflict := func(m peer.Member) bool { return n.forks.inConflict(m.RaftID) }
-	if n.lead != 0 || n.applied.index <= n.forks.own.index || slices.ContainsFunc(n.state.members, inConflict) {
+	if n.lead != 0 || n.ahead.stored.index <= n.forks.own.index || slices.ContainsFunc(n.state.members, inConflict) {
 		return
 	}
-	if a := anchorUpTo(n.storage, n.applied.index); a.index > n.forks.own.index {
+	if a := anchorUpTo(n.storage, n.ahead.stored.index); a.index > n.forks.own.index {
 		n.forks.own = a
 	}
 }

@@ -62,12 +62,16 @@ func TestReusedTermIsDetected(t *testing.T) {
 }
 
 func TestReportWithoutAnchor(t *testing.T) {
-	const finished = 1
+	const timed = 6
+	const finished = 1 + timed
 	const trailer = 1 + 1 + 8 + 8 + finished
-	r := report{to: 7, applied: position{5, 2}, digests: []digest{{4, 9}}, anchor: anchor{position{3, 2}, 11}, verdict: 13, finished: 4, busy: true}
+	r := report{to: 7, applied: position{5, 2}, digests: []digest{{4, 9}}, anchor: anchor{position{3, 2}, 11}, verdict: 13, finished: 4, busy: true, timing: timing{1, 2, 3, 4, 5, 6}}
 	b := r.append(nil)
-	if got, ok := decodeReport(b); !ok || got.anchor != r.anchor || got.verdict != r.verdict || got.finished != 4 || !got.busy || got.wantsCheck {
+	if got, ok := decodeReport(b); !ok || got.anchor != r.anchor || got.verdict != r.verdict || got.finished != 4 || !got.busy || got.wantsCheck || got.timing != r.timing {
 		t.Errorf("%+v, %v", got, ok)
+	}
+	if got, ok := decodeReport(b[:len(b)-timed]); !ok || got.finished != 4 || got.timing != (timing{}) {
+		t.Errorf("without the timing: %+v, %v", got, ok)
 	}
 	if got, ok := decodeReport(b[:len(b)-finished]); !ok || got.anchor != r.anchor || got.finished != r.applied.index {
 		t.Errorf("without the finished index: %+v, %v", got, ok)

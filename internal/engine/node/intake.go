@@ -1,7 +1,6 @@
 package node
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 
@@ -26,6 +25,7 @@ type intake struct {
 	expect   map[member.ID]uint64 // origin → next number; looked up only, never walked
 	inflight int                  // batches proposed in this term and not yet applied
 	lastMs   int64                // last stamp given
+	sentMs   int64                // when the last batch was proposed, on the monotonic clock
 }
 
 func (in *intake) reset() {
@@ -104,7 +104,7 @@ func (n *Node) reportGap(origin member.ID, want uint64) {
 func (n *Node) becomeReady() {
 	in := &n.intake
 	in.ready = true
-	in.lastMs = cmp.Or(n.stampMs, n.state.timeMs)
+	in.lastMs = n.lastStampMs()
 	early := in.early
 	in.early = nil
 	for _, s := range early {
@@ -118,10 +118,9 @@ func (n *Node) becomeReady() {
 func (n *Node) propose() {
 	in := &n.intake
 	for in.ready && !n.held && len(in.queue) > 0 {
-		if f := in.inflight; f >= n.cfg.Inflight && (in.bytes < eagerEntryBytes || f >= hardInflightEntries) {
-			return
-		}
-		if !n.proposeBatch() {
+		much := in.bytes >= eagerEntryBytes && in.inflight < hardInflightEntries
+		slow := n.clock.monoMs-in.sentMs >= maxBatchWaitMs && in.inflight < maxInflightEntries
+		if in.inflight >= n.cfg.Inflight && !much && !slow || !n.proposeBatch() {
 			return
 		}
 	}
@@ -130,10 +129,7 @@ func (n *Node) propose() {
 // proposeBatch makes one entry. It reports false when raft takes none now, as during a transfer: what waits stays.
 func (n *Node) proposeBatch() bool {
 	in := &n.intake
-	stamp := n.nowMs
-	if in.lastMs-stamp <= maxStepBackMs {
-		stamp = max(stamp, in.lastMs)
-	}
+	stamp := n.nextStampMs()
 	size, take := 9, 0
 	for take < len(in.queue) && (take == 0 || size+len(in.queue[take].data) <= maxEntryBytes) {
 		size += len(in.queue[take].data) + 38
@@ -155,7 +151,7 @@ func (n *Node) proposeBatch() bool {
 	if err != nil {
 		panic(invariant("propose: %v", err))
 	}
-	in.lastMs = stamp
+	in.lastMs, in.sentMs = stamp, n.clock.monoMs
 	in.bytes -= bytes
 	clear(in.queue[:take])
 	if in.queue = in.queue[take:]; len(in.queue) == 0 {

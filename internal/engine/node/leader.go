@@ -2,6 +2,8 @@ package node
 
 import (
 	"math"
+	"slices"
+	"time"
 
 	"go.etcd.io/raft/v3"
 
@@ -20,7 +22,7 @@ func (n *Node) leaderMayHaveChanged() {
 	deposed := n.lead == n.cfg.RaftID && lead == 0
 	n.lead, n.term = lead, s.GetTerm()
 	if n.lead != 0 {
-		n.eager = eager{}
+		n.eager, n.ballot.open = eager{}, false
 	} else if deposed && n.quorumConnected() {
 		delay := uint64(eagerStartTicks) // by one who may not have the votes
 		if vote := member.ID(s.GetVote()); vote != 0 && vote != n.cfg.RaftID {
@@ -29,7 +31,7 @@ func (n *Node) leaderMayHaveChanged() {
 		n.armEager(delay)
 	}
 	n.heardLeader = n.ticks
-	n.leadTick, n.active = n.ticks, make(map[member.ID]uint64)
+	n.leadTick, n.active, n.leading.votersTick = n.ticks, make(map[member.ID]uint64), n.ticks
 	n.intake.reset()
 	n.changePending, n.makingWay = false, false
 	if !planted.NoResend.On() {
@@ -90,12 +92,18 @@ func (n *Node) Leadership() Leadership {
 	return Leadership{Leader: n.lead, Term: n.term, Mine: mine}
 }
 
-// MemberStatus is what the leader knows of a member; on other members only Member and Connected are set.
+// MemberStatus is what is known of a member. Only the leader knows Match and Active.
 type MemberStatus struct {
 	peer.Member
 	Connected bool
 	Match     uint64 // index up to which its log is known to agree with the leader's
 	Active    bool   // answered within the last election timeout
+
+	// Measured says that the next three are known: on every member, for itself and for those that report to it.
+	Measured    bool
+	DiskLatency time.Duration // of its longest recent log write, including the one in flight
+	RoundTrip   time.Duration // from this member
+	ClockOffset time.Duration // by which its wall clock is ahead of the ensemble's time
 }
 
 // Status is a replica's account of itself.
@@ -119,6 +127,10 @@ type Status struct {
 	Restoring, Stalled bool
 	// LagTicks is at least how long the oldest committed entry has been waiting for an Applier.
 	LagTicks uint64
+	// WriteAge is how long the log write in flight has taken, and CommitWait how long writes have been waiting without
+	// any being committed.
+	WriteAge, CommitWait time.Duration
+	QuorumPresent        bool // see Node.QuorumPresent
 }
 
 // Status makes an account of the replica. It allocates; call it for people, not per request.
@@ -133,6 +145,7 @@ func (n *Node) Status() Status {
 		Applied: n.applied.index, Commit: s.GetCommit(), LastIndex: last, SnapshotIndex: n.snap.index,
 		LogBytes: n.storage.BytesSince(n.snap.index), TimeMs: n.state.timeMs, Commands: n.commands,
 		Pending: int(n.origin.next - 1 - n.origin.acked), Joint: n.joint(), Restoring: n.restoring,
+		WriteAge: duration(n.writeAgeMs()), CommitWait: time.Duration(n.ticks-n.commitWait.tick) * n.cfg.Tick, QuorumPresent: n.QuorumPresent(),
 	}
 	if q := n.queue; q != nil {
 		st.Applied, st.Commands, st.Pending, st.Stalled = q.finished.index, q.commands, int(n.origin.next-1-q.acked), q.stalled
@@ -144,9 +157,32 @@ func (n *Node) Status() Status {
 			ms.Match, ms.Active = p.Match, p.RecentActive || m.RaftID == n.cfg.RaftID
 			ms.Connected = ms.Connected && (ms.Active || n.heardOf(m.RaftID)) // a frozen process keeps its sockets open
 		}
+		n.describeTiming(&ms)
 		st.Members = append(st.Members, ms)
 	}
 	return st
+}
+
+func (n *Node) describeTiming(m *MemberStatus) {
+	r, known := n.readingOf(m.RaftID)
+	switch {
+	case m.RaftID == n.cfg.RaftID:
+		m.DiskLatency = duration(n.diskMs())
+	case known && n.isPresent(m.RaftID):
+		m.DiskLatency, m.RoundTrip = duration(n.links[m.RaftID].diskMs), duration(n.links[m.RaftID].roundTripMs())
+	default:
+		return
+	}
+	offset := r.wallMs - n.nowMs()
+	m.Measured, m.ClockOffset = true, duration(offset-min(max(offset, -r.errorMs), r.errorMs)) // as much as is certain
+}
+
+// tickCommitWait restarts the wait when something is committed, or nothing waits.
+func (n *Node) tickCommitWait() {
+	commit := n.hard.GetCommit()
+	if commit != n.commitWait.index || commit >= n.lastEntry().index && n.origin.acked == n.origin.next-1 {
+		n.commitWait = commitSample{commit, n.ticks}
+	}
 }
 
 func (n *Node) role(s raft.StateType) string {
@@ -196,8 +232,7 @@ func (n *Node) Stop() {
 	}
 	n.origin.chunks = nil
 	n.failPassing(math.MaxUint64)
-	n.retryBarrier()
-	for _, b := range n.barriers.confirmed {
+	for _, b := range slices.Concat(n.barriers.confirmed, n.barriers.inflight) {
 		n.barriers.waiting = append(n.barriers.waiting, b.waiters...)
 	}
 	for _, w := range n.barriers.waiting {

@@ -11,6 +11,10 @@ const (
 	eagerEntryBytes = 16 << 10
 	// hardInflightEntries bounds what eagerEntryBytes allows.
 	hardInflightEntries = 16
+	// maxBatchWaitMs lets one more batch go when the last one has been in flight for that long, so that a command does not
+	// wait for two slow round trips or syncs. maxInflightEntries bounds what that allows.
+	maxBatchWaitMs     = 20
+	maxInflightEntries = 1024
 	// MaxIntakeBytes bounds the commands that wait at a leader. An origin has at most MaxOriginBytes unacknowledged, so that
 	// seven full origins still fit.
 	MaxIntakeBytes = 64 << 20
@@ -23,7 +27,9 @@ const (
 	retransmitTicks = 25
 	// maxPatience is how often that time doubles.
 	maxPatience = 4
-	// maxBarrierWaiters bounds the barriers that wait: for the one in flight, in it, or for their index to be applied.
+	// maxBarrierRequests bounds the ReadIndex requests in flight.
+	maxBarrierRequests = 256
+	// maxBarrierWaiters bounds the barriers that wait: for a request, for its answer, or for their index to be applied.
 	maxBarrierWaiters = 1 << 16
 	// maxQueuedMessages and maxQueuedMessageBytes bound the datagrams that wait for an Applier; more are dropped.
 	maxQueuedMessages     = 4096
@@ -36,9 +42,6 @@ const (
 	exportRetryTicks = 100
 	// exportRefusedTicks is the pause after its receiver could not store it.
 	exportRefusedTicks = 1500
-	// maxStepBackMs is how far a leader's clock may be behind the last stamp, and still repeat that stamp: clocks differ a
-	// little. Further behind, the last stamp was wrong, and the leader stamps its clock.
-	maxStepBackMs = 2000
 	// maxMembers bounds the members of an ensemble.
 	maxMembers = 64
 	// maxReports bounds the reports that are kept: those of members, and of servers that this member does not know yet.
@@ -65,12 +68,43 @@ const (
 	calmShare           = 16
 	bytesPerCalmCommand = 2 << 10
 
+	// diskWindowTicks is the least time for which a slow write counts as the disk's latency.
+	diskWindowTicks = 500
+	// slowDiskMs is the latency from which a member applies committed entries without waiting for its own disk.
+	slowDiskMs = 10
+	// fasterDiskFactor is how much faster than a stalled write other disks must be to count as better.
+	fasterDiskFactor = 4
+	// keptRoundTrips is how many samples a round-trip time is taken from.
+	keptRoundTrips = 3
+	// reportHeartbeats bounds the time between two reports, and a member that has missed missedReports is absent.
+	reportHeartbeats = 10
+	missedReports    = 3
+	// largeMessageBytes is the size from which a message is not sent again while it may be in transit.
+	largeMessageBytes = 16 << 10
+	// electionStepWrites is how many writes of a quorum one step of an election may take: the write that is in flight, that
+	// of the vote, and one to spare.
+	electionStepWrites = 3
+	// maxElectionDoublings bounds the backoff after failed terms, as Config.SyncLimitTicks does.
+	maxElectionDoublings = 16
+
+	// clockToleranceMs is how far two clocks may differ and still agree.
+	clockToleranceMs = 1000
+	// maxReportedMs bounds the times in a report, so that sums of them do not overflow.
+	maxReportedMs = 1 << 56
+	// clockStepMs is how far the wall clock may move against the monotonic one before it is compared with the others again.
+	clockStepMs = 100
+	// driftDivisor: a reading of another member's clock loses that fraction of its age in precision.
+	driftDivisor = 2000
+	// maxStepBackMs is how far a leader's clock may be behind the last stamp, and still repeat that stamp. Further behind,
+	// the last stamp was wrong, and the leader stamps its clock.
+	maxStepBackMs = 2 * clockToleranceMs
+
 	// maxInspectBytes bounds what Log reads at a time.
 	maxInspectBytes = 16 << 20
 
 	// Raft's own bounds (raft.Config).
 	raftMaxSizePerMsg       = 1 << 20
-	raftMaxInflightMsgs     = 256
+	raftMaxInflightMsgs     = 1 << 16 // a follower with a slow disk needs the entries of a whole sync
 	raftMaxInflightBytes    = 32 << 20
 	raftMaxUncommittedBytes = 64 << 20
 	raftMaxApplyBytes       = 2 << 20

@@ -194,7 +194,8 @@ func (n *Node) Changed() bool {
 
 // changing says whether a change of members is not complete.
 func (n *Node) changing() bool {
-	return n.changePending || len(n.confState.GetVotersOutgoing()) > 0 || n.queue != nil && n.queue.finished.index < n.queue.changeIndex
+	unstored := n.intake.ready && n.ahead.stored.term != n.term // Raft accepts none before it has handed out an entry of this term
+	return n.changePending || len(n.confState.GetVotersOutgoing()) > 0 || unstored || n.queue != nil && n.queue.finished.index < n.queue.changeIndex
 }
 
 // leaveJoint completes a change of members that raft has not completed by itself: it tries when an entry is applied,
@@ -278,6 +279,7 @@ func (n *Node) membersChanged(cc *pb.ConfChangeV2) {
 		if ch.GetType() == pb.ConfChangeRemoveNode {
 			n.state.removeMember(id)
 			delete(n.reports.from, id)
+			delete(n.links, id)
 			continue
 		}
 		was, _ := n.state.member(id)

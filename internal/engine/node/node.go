@@ -64,7 +64,7 @@ type Node struct {
 
 	raw     *raft.RawNode
 	storage Log
-	nowMs   int64
+	clock   clock
 	ticks   uint64
 
 	// What raft says.
@@ -91,6 +91,11 @@ type Node struct {
 	intake        intake
 	barriers      barriers
 	eager         eager
+	ballot        ballot
+	leading       leading
+	disk          disk
+	ahead         ahead
+	links         map[member.ID]*link // looked up only
 	snap          snapshots
 	exports       exports
 	digests       digests
@@ -103,6 +108,7 @@ type Node struct {
 	active        map[member.ID]uint64 // leader: tick at which a member was last known to answer
 	answered      map[member.ID]uint64 // tick of a member's last answer to a heartbeat on its present connection
 	leadTick      uint64               // tick of the last change of leader or term
+	commitWait    commitSample         // since when a write has been waiting for the commit index to pass that index
 	heardLeader   uint64               // tick of the leader's last message
 	toldLeader    uint64               // tick of the last message that went on its way to the leader
 	changePending bool                 // leader: it has proposed a change of members in this term that is not applied
@@ -132,7 +138,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		confState: conf, hard: hard, state: state,
 		applied:   position{snap.GetMetadata().GetIndex(), snap.GetMetadata().GetTerm()},
 		origin:    origin{id: cfg.Origin, next: 1},
-		connected: make(map[member.ID]bool), answered: make(map[member.ID]uint64),
+		connected: make(map[member.ID]bool), answered: make(map[member.ID]uint64), links: make(map[member.ID]*link),
 		reports: reports{from: make(map[member.ID]report)}, durableCommit: hard.GetCommit(),
 	}
 	n.forks = forks{own: lastAnchor(log), peers: make(map[member.ID]comparison)}
@@ -144,6 +150,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		}
 		n.applied, n.state, n.commitRaised = m.position, m.state, hard.GetCommit() < m.index
 	}
+	n.ahead.stored = n.applied
 	n.digests = digests{unverified: n.state != nil, suspect: n.state != nil}
 	if n.state == nil {
 		n.state = bootstrapState(conf)
@@ -199,13 +206,12 @@ func bootstrapState(conf *pb.ConfState) *State {
 	return s
 }
 
-// Now sets the time that the next proposals are stamped with, in milliseconds since the Unix epoch.
-func (n *Node) Now(ms int64) { n.nowMs = ms }
-
 // Tick is one step of logical time.
 func (n *Node) Tick() {
 	n.ticks++
-	n.raw.Tick()
+	n.tickRaft()
+	n.tickDisk()
+	n.tickCommitWait()
 	n.tickOrigin()
 	n.tickBarrier()
 	n.forgetSilentLeader()
@@ -227,10 +233,10 @@ func (n *Node) Tick() {
 	switch {
 	case n.queue != nil:
 		if n.tickQueue(); n.ticker != nil {
-			n.queue.next.tickMs = n.nowMs
+			n.queue.next.tickMs = n.nowMs()
 		}
 	case n.ticker != nil:
-		n.ticker.Tick(n.nowMs)
+		n.ticker.Tick(n.nowMs())
 	}
 }
 
@@ -289,6 +295,7 @@ func (n *Node) receiveRaft(m *peer.Message) {
 	case pb.MsgPreVote:
 		n.asked = asked{r.GetFrom(), r.GetIndex()}
 		n.countercampaign(r)
+		n.deferTo(r)
 		n.reports.due = true // the candidate and its voters may not know what it lacks
 	case pb.MsgVote:
 		n.asked = asked{r.GetFrom(), r.GetIndex()}
@@ -307,15 +314,36 @@ func (n *Node) receiveRaft(m *peer.Message) {
 	if !n.admissible(r) {
 		return
 	}
-	if member.ID(r.GetFrom()) == n.lead && r.GetType() != pb.MsgReadIndexResp { // which a removed member gets, too
-		n.heardLeader = n.ticks
+	n.heard(m.From, r)
+	if r.GetType() == pb.MsgPreVoteResp && !r.GetReject() && n.ballot.deferring {
+		return
 	}
 	if r.GetType() == pb.MsgApp && len(r.GetEntries()) > 0 && (n.restoring || n.backlogged()) {
 		// The leader sends them again. During a restore it repeats its probe with each heartbeat, and every response would wait
 		// for the end, and keep the message that it answers in memory.
 		return
 	}
+	if r.GetType() == pb.MsgApp {
+		n.skipCommitted(r)
+		defer n.acknowledgeStored(r)
+	}
 	n.step(r)
+}
+
+// heard notes what a Raft message proves about its sender.
+func (n *Node) heard(from member.ID, m *pb.Message) {
+	l := n.linkTo(from)
+	l.heardTick = n.ticks
+	switch t := m.GetType(); {
+	case m.GetTerm() < n.term:
+	case t == pb.MsgAppResp, t == pb.MsgHeartbeatResp:
+		l.answerTick = n.ticks
+	case t == pb.MsgApp, t == pb.MsgHeartbeat:
+		n.ballot.open = false
+	}
+	if member.ID(m.GetFrom()) == n.lead && m.GetType() != pb.MsgReadIndexResp { // which a removed member gets, too
+		n.heardLeader = n.ticks
+	}
 }
 
 func (n *Node) refuse(m *peer.Message, why string) {
@@ -359,6 +387,23 @@ func (n *Node) Flush() {
 		n.commitRaised = false
 		n.rememberCommitted()
 	}
+	for n.drain(); !n.interrupted && n.applyAhead() && !n.interrupted; {
+		n.drain()
+	}
+	if n.interrupted {
+		return
+	}
+	if n.reports.due {
+		n.sendReports()
+	}
+	n.maybeSnapshot()
+	if n.queue != nil {
+		n.startJob()
+	}
+}
+
+// drain carries out what Raft has ready, until it has nothing more.
+func (n *Node) drain() {
 	n.pump()
 	for n.raw.HasReady() {
 		rd := n.raw.Ready()
@@ -376,13 +421,6 @@ func (n *Node) Flush() {
 		}
 		n.pump()
 	}
-	if n.reports.due {
-		n.sendReports()
-	}
-	n.maybeSnapshot()
-	if n.queue != nil {
-		n.startJob()
-	}
 }
 
 // pump moves what waits: this server's commands to the leader, the leader's batches into raft, barriers into ReadIndex.
@@ -397,7 +435,7 @@ func (n *Node) dispatch(m *pb.Message) {
 	case m.GetTo() == raft.LocalAppendThread:
 		n.storageAppend(m)
 	case m.GetTo() == raft.LocalApplyThread:
-		n.apply(m.GetEntries())
+		n.applyStored(m.GetEntries())
 		if n.queue != nil && !planted.RaftAnsweredEarly.On() {
 			n.queue.next.responses = append(n.queue.next.responses, m.GetResponses()...)
 			return
@@ -411,7 +449,7 @@ func (n *Node) dispatch(m *pb.Message) {
 		n.sendSnapshot(m)
 	case m.GetType() == pb.MsgVote && !planted.CampaignBeforeVote.On():
 		n.candidacy = append(n.candidacy, m)
-	default:
+	case !n.repeatsProbe(m):
 		n.send(m)
 	}
 }
@@ -423,6 +461,7 @@ func (n *Node) send(m *pb.Message) {
 	case sent && n.outRaft.To == n.lead:
 		n.toldLeader = n.ticks
 	case !sent && n.lead == n.cfg.RaftID:
+		n.linkTo(n.outRaft.To).probe = position{}
 		n.raw.ReportUnreachable(m.GetTo())
 	}
 }

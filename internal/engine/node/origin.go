@@ -32,6 +32,7 @@ type origin struct {
 	passing []*passing // in the order of the calls; see BarrierAfter
 
 	progressTick uint64 // when acked last moved or everything was sent again
+	largeSentMs  int64  // when the last large chunk was sent, on the monotonic clock; 0: none was
 	rewindTick   uint64 // when a gap made the stream go back
 	patience     uint   // doublings of retransmitTicks, one for each time that everything was sent again
 }
@@ -92,6 +93,9 @@ func (n *Node) sendChunk(c *Chunk) bool {
 		Kind: peer.KindOrigin, From: n.cfg.RaftID, To: n.lead,
 		Origin: peer.OriginBatch{Origin: n.origin.id, First: c.first, Count: uint32(c.count()), Data: c.Data},
 	}
+	if len(c.Data) >= largeMessageBytes {
+		n.origin.largeSentMs = n.clock.monoMs
+	}
 	return n.host.Send(&n.outOrigin)
 }
 
@@ -99,7 +103,7 @@ func (n *Node) sendChunk(c *Chunk) bool {
 // knowing.
 func (n *Node) tickOrigin() {
 	o := &n.origin
-	if o.acked < o.sent && n.ticks-o.progressTick >= retransmitTicks<<o.patience && !planted.NoResend.On() {
+	if o.acked < o.sent && n.ticks-o.progressTick >= retransmitTicks<<o.patience && !n.inTransit(n.lead, o.largeSentMs) && !planted.NoResend.On() {
 		o.rewind(o.acked, n.ticks)
 		o.patience = min(o.patience+1, maxPatience) // the way may only be slow, and what is sent twice makes it slower
 	}

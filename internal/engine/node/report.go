@@ -8,7 +8,7 @@ import (
 	"gopherwood/internal/planted"
 )
 
-// report is what every member tells every other one once per election timeout, and sooner when it matters
+// report is what every member tells every other one about once a second, and sooner when it matters
 // (peer.TopicProgress, docs/format/peer.md). Raft's followers only talk to the leader and trust it; reports let them
 // outvote a wrong state (digest.go), notice a log that went back in time (rollback.go), and confirm a change of voters
 // (committed.go). Members of versions up to 0.2.0 send none.
@@ -21,8 +21,9 @@ type report struct {
 	digests    []digest // of its last checks, oldest first
 	anchor     anchor   // the sender's (fork.go)
 	verdict    uint64   // the sum of the receiver's anchor, if the sender has other data there
-	finished   uint64   // the index that the sender's state machine has reached; at most applied
+	finished   uint64   // the index that the sender's state machine has reached
 	busy       bool     // its state machine is being restored, or hangs
+	timing     timing   // link.go
 }
 
 // The flags of a report.
@@ -48,7 +49,11 @@ func (r *report) append(b []byte) []byte {
 	}
 	b = binary.AppendUvarint(binary.AppendUvarint(b, r.anchor.index), r.anchor.term)
 	b = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(b, r.anchor.sum), r.verdict)
-	return binary.AppendUvarint(b, r.finished)
+	b = binary.AppendUvarint(b, r.finished)
+	for _, v := range []int64{r.timing.sentMs, r.timing.echoMs, r.timing.heldMs, r.timing.wallMs, r.timing.diskMs, r.timing.nextWriteMs} {
+		b = binary.AppendUvarint(b, uint64(max(v, 0)))
+	}
+	return b
 }
 
 // decodeReport ignores trailing bytes and unknown flags, which later versions may add.
@@ -67,6 +72,11 @@ func decodeReport(b []byte) (r report, ok bool) {
 	}
 	if len(d.b) > 0 {
 		r.finished = d.uvarint()
+	}
+	if t := &r.timing; len(d.b) > 0 {
+		for _, v := range []*int64{&t.sentMs, &t.echoMs, &t.heldMs, &t.wallMs, &t.diskMs, &t.nextWriteMs} {
+			*v = int64(min(d.uvarint(), maxReportedMs))
+		}
 	}
 	return r, !d.bad
 }
@@ -106,10 +116,15 @@ func (n *Node) forgetReport(id member.ID) {
 
 // tickReports has progress reported with each heartbeat, so that the witnesses of a rollback are at most that far behind.
 func (n *Node) tickReports() {
-	moved := n.applied != n.reports.sent || n.Finished() != n.reports.finished
-	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 || n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 && moved {
+	moved := n.ahead.stored != n.reports.sent || n.Finished() != n.reports.finished || n.disk.records > 0
+	if n.ticks%n.reportTicks() == 0 || n.ticks%uint64(n.cfg.HeartbeatTicks) == 0 && moved {
 		n.reports.due = true
 	}
+}
+
+// reportTicks is the longest time between two reports.
+func (n *Node) reportTicks() uint64 {
+	return uint64(min(n.cfg.ElectionTicks, reportHeartbeats*n.cfg.HeartbeatTicks))
 }
 
 // PeerReachable says that messages to some member are no longer dropped. That may be later than PeerUp, and the member
@@ -117,12 +132,13 @@ func (n *Node) tickReports() {
 func (n *Node) PeerReachable() { n.reports.due = true }
 
 func (n *Node) sendReports() {
-	n.reports.due, n.reports.sent, n.reports.finished = false, n.applied, n.Finished()
-	r := report{applied: n.applied, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own, anchor: n.forks.own}
+	n.reports.due, n.reports.sent, n.reports.finished = false, n.ahead.stored, n.Finished()
+	r := report{applied: n.ahead.stored, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own, anchor: n.forks.own}
 	r.finished, r.busy = n.Finished(), n.busy()
 	for _, m := range n.state.members {
 		if m.ServerID != n.cfg.RaftID.Server() {
 			r.to, r.witnessed, r.verdict = m.RaftID, n.reports.from[m.RaftID].applied.index, n.forks.verdict(m.RaftID)
+			r.timing = n.timingFor(m.RaftID)
 			n.host.Send(peer.NewNotice(n.cfg.RaftID, m.ServerID, peer.TopicProgress, r.append(nil)))
 		}
 	}
@@ -133,6 +149,7 @@ func (n *Node) receiveReport(from member.ID, body []byte) {
 	if !ok || r.to != n.cfg.RaftID || n.compareHistories(from, &r) {
 		return
 	}
+	n.measure(from, r.timing)
 	if r.applied.term != n.applied.term {
 		// Only entries of one term prove that two logs share a prefix. The last member with writes that the others lost
 		// must stop as forked, and not be told that its state is wrong.

@@ -88,14 +88,7 @@ func (n *Node) admissible(m *pb.Message) bool {
 }
 
 // lacksCommitted reports whether another member has applied an entry that is not in this member's log.
-func (n *Node) lacksCommitted() bool {
-	last, err := n.storage.LastIndex()
-	if err != nil {
-		return false
-	}
-	term, err := n.storage.Term(last)
-	return err == nil && position{last, term}.before(n.reports.committed)
-}
+func (n *Node) lacksCommitted() bool { return n.lastEntry().before(n.reports.committed) }
 
 // contradicts reports whether a leader's entries rule out that its log has the last entry applied here. Raft does not
 // compare what is committed.

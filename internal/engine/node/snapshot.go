@@ -107,6 +107,7 @@ type snapshots struct {
 	index  uint64 // newest
 	bytes  int64  // its payload, 0 if unknown
 	taking *Snapshot
+	held   bool        // taking is not being written yet, because the log is not durable up to its index
 	ended  []*Snapshot // written, and to be closed once the state machine is restored
 	failed uint64      // tick of the last failure, to wait a while
 	err    error       // of the last attempt
@@ -190,9 +191,17 @@ func (n *Node) TakeSnapshot() error {
 		return fmt.Errorf("node: view of the state machine at %d: %w", n.applied.index, err)
 	}
 	n.snap.taking = n.newSnapshot()
-	n.snap.taking.view = view
-	n.host.TakeSnapshot(n.snap.taking)
+	n.snap.taking.view, n.snap.held = view, true
+	n.writeSnapshotIfStored()
 	return nil
+}
+
+// writeSnapshotIfStored has a snapshot written once it cannot be ahead of the log after a crash.
+func (n *Node) writeSnapshotIfStored() {
+	if s := &n.snap; s.held && (s.taking.Meta.GetIndex() <= n.ahead.stored.index || n.restoring) {
+		s.held = false
+		n.host.TakeSnapshot(s.taking)
+	}
 }
 
 // plantShort is the planted bug: the snapshot claims the entry after the last one that it holds.
@@ -362,6 +371,7 @@ func (n *Node) SnapshotReceived(m *pb.Message) (ignored bool) {
 func (n *Node) beginRestore() {
 	n.restoring, n.reports.due = true, true
 	if n.queue == nil {
+		n.writeSnapshotIfStored()
 		n.host.Restore(n.snap.index)
 		return
 	}
@@ -384,6 +394,7 @@ func (n *Node) Restored(index uint64, state *State, bytes int64) {
 	n.state, n.stampMs = state, 0
 	n.digests = digests{}
 	n.applied = position{index, snap.GetMetadata().GetTerm()}
+	n.ahead.stored = n.applied
 	n.confState = snap.GetMetadata().GetConfState()
 	n.reviewHold()
 	if n.durable != nil {

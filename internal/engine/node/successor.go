@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 
+	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/tracker"
 
 	"gopherwood/internal/member"
@@ -33,6 +34,9 @@ func (s successor) compare(o successor) int {
 func (n *Node) transferAmong(may func(id member.ID) bool) bool {
 	if n.lead != n.cfg.RaftID {
 		return false
+	}
+	if s := n.raw.BasicStatus(); s.LeadTransferee != raft.None && may(member.ID(s.LeadTransferee)) && n.connected[member.ID(s.LeadTransferee)] {
+		return true // tickLeader ends it if it takes too long
 	}
 	var best successor
 	for number, p := range n.raw.Status().Progress { // the choice does not depend on the order

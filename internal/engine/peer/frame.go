@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"time"
 )
 
 // frameHeaderBytes is a frame's length (4, of the body, little-endian) and the CRC32C of its body (4).
@@ -78,6 +79,7 @@ type frameReader struct {
 	r          io.Reader
 	buf        []byte // of fixed size, reused: no message aliases it
 	start, end int
+	receiving  func() // told while a long message arrives slowly; nil: nobody is
 }
 
 func newFrameReader(r io.Reader) *frameReader {
@@ -99,7 +101,11 @@ func (f *frameReader) next() (*Message, error) {
 		body := make([]byte, length)
 		have := copy(body, f.buf[f.start+frameHeaderBytes:f.end])
 		f.start, f.end = 0, 0
-		if body, err = readBody(f.r, body, have, sum); err != nil {
+		r := f.r
+		if f.receiving != nil {
+			r = &progressReader{r: r, tell: f.receiving, last: time.Now()}
+		}
+		if body, err = readBody(r, body, have, sum); err != nil {
 			return nil, err
 		}
 		return DecodeMessage(body)

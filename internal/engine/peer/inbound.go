@@ -168,7 +168,7 @@ func (t *Transport) serveMessages(conn net.Conn, h hello) error {
 	if p := (*t.peers.Load())[h.from]; p != nil {
 		p.retryNow()
 	}
-	err := t.deliver(conn)
+	err := t.deliver(conn, h.raftID)
 	t.cfg.Handler.PeerDown(h.from, h.raftID)
 	level := slog.LevelInfo
 	if errors.Is(err, ErrMalformed) || errors.Is(err, errChecksum) {
@@ -179,8 +179,11 @@ func (t *Transport) serveMessages(conn net.Conn, h hello) error {
 }
 
 // deliver reads messages until the connection ends or something on it is not a message.
-func (t *Transport) deliver(conn net.Conn) error {
+func (t *Transport) deliver(conn net.Conn, from member.ID) error {
 	r := newFrameReader(conn)
+	if t.cfg.Receiving != nil {
+		r.receiving = func() { t.cfg.Receiving(from) }
+	}
 	for {
 		m, err := r.next()
 		if err != nil {

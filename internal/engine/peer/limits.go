@@ -54,6 +54,10 @@ const (
 	// defaultHandshakeTimeout bounds the handshake, from the first byte to the last, on both sides.
 	defaultHandshakeTimeout = 5 * time.Second
 	dialTimeout             = 3 * time.Second
+	// slowHandshakes: a connection's stalledTimeout is longer by that many times the duration of its handshake.
+	slowHandshakes = 2
+	// progressEvery is how often Config.Receiving is told of one message.
+	progressEvery = 100 * time.Millisecond
 	// redialAfter is how long a dial runs before a sign of life from the peer restarts it.
 	redialAfter = 20 * time.Millisecond
 	// backoffMin and backoffMax bound the pause between attempts to connect; the first follows a loss at once.

@@ -231,7 +231,8 @@ func (p *outbound) connect(addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	tune(conn, stalledTimeout)
+	tcp, began := conn, time.Now()
+	tune(tcp, p.t.cfg.HandshakeTimeout)
 	conn = sock.Wrap(conn)
 	if !p.open(conn) {
 		conn.Close()
@@ -241,6 +242,7 @@ func (p *outbound) connect(addr string) (net.Conn, error) {
 	if conn, err = p.t.secure(conn, addr); err == nil {
 		err = greet(conn, hello{purpose: purposeMessages, from: p.t.cfg.ServerID, to: p.server, identity: own}, p.t.cfg.HandshakeTimeout)
 	}
+	tune(tcp, stalledTimeout+slowHandshakes*time.Since(began))
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.opening = nil

@@ -69,6 +69,8 @@ type Config struct {
 	Foreign func(server uint16, clusterID uint64, refusal *RefusedError)
 	// Dialled, if not nil, is told how each attempt to connect to a peer has ended. It must not block.
 	Dialled func(server uint16, err error)
+	// Receiving, if not nil, is told now and then while a long message from a peer is arriving. It must not block.
+	Receiving func(from member.ID)
 	// Logger is told of connections, refusals and losses; nil means slog.Default().
 	Logger *slog.Logger
 

@@ -1,0 +1,201 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+
+	"gopherwood/internal/engine/node"
+	front "gopherwood/internal/server"
+)
+
+// episode is the only fault of a run of the profile Degraded: disks or links are slow, or a clock is wrong, from
+// episodeStart until the end of the fault phase. All timeouts are production's, and progress is checked meanwhile.
+type episode struct {
+	syncUs, stallUs, roundTripUs int64
+	rate                         int64 // bytes per second
+	clockMs                      int64 // by which a clock is wrong
+	scope                        scope
+	kill                         bool // the leader is killed, and stays down
+	sessionMs                    int32
+
+	term     uint64          // at the start
+	killedAt int64           // 0: not yet
+	lost     int             // connections that clients had lost at the start
+	waits    map[uint16]wait // by server; looked up only
+}
+
+// scope says which servers an episode hits.
+type scope int
+
+const (
+	onAll scope = iota
+	onLeader
+	onFollower
+)
+
+// wait is since when a server has been waiting for the command after a given one.
+type wait struct {
+	done  uint64
+	since int64
+}
+
+func drawEpisode(seed uint64, servers int) *episode {
+	r := newRandom(seed, streamSlowness, 1)
+	e := &episode{scope: scope(r.pick([]int{3, 1, 1})), kill: r.chance(0.4), sessionMs: int32(r.pick([]int{1, 0, 1})+1) * 10_000, waits: map[uint16]wait{}}
+	switch r.pick([]int{6, 4, 4, 1, 2}) {
+	case 0:
+		e.syncUs = [...]int64{500, 1500, 5000}[r.IntN(3)] * millisecond
+	case 1:
+		e.stallUs = [...]int64{13, 60}[r.IntN(2)] * second
+	case 2:
+		e.roundTripUs = [...]int64{300, 1000}[r.IntN(2)] * millisecond
+	case 3:
+		e.rate, e.kill = narrowRate, false
+	default:
+		e.clockMs, e.scope = [...]int64{8 * hourMs, -8 * hourMs, 24 * hourMs}[r.IntN(3)], max(e.scope, onLeader)
+	}
+	if servers == 1 {
+		e.scope, e.kill, e.clockMs = onAll, false, 0
+	}
+	return e
+}
+
+// String tells what was drawn.
+func (e *episode) String() string {
+	return fmt.Sprintf("on %s: syncs of %d ms, a stall of %d s, round trips of %d ms, %d B/s, a clock off by %d h; leader killed %v",
+		[...]string{"all", "the leader", "a follower"}[e.scope], e.syncUs/millisecond, e.stallUs/second, e.roundTripUs/millisecond, e.rate, e.clockMs/hourMs, e.kill)
+}
+
+// degrade makes what was drawn a healthy ensemble with production's settings.
+func (p *params) degrade(r random, o *Options) {
+	var defaults node.Config
+	defaults.SetDefaults()
+	p.tickUs, p.electionTicks, p.heartbeatTicks, p.inflight = defaults.Tick.Microseconds(), defaults.ElectionTicks, defaults.HeartbeatTicks, defaults.Inflight
+	if o.Servers == 0 {
+		p.servers = 1 + 2*r.pick([]int{1, 7, 2})
+	}
+	p.degraded, p.observers, p.weights = true, 0, [faultKinds]int{}
+	p.lossy, p.loss, p.dup, p.refuse, p.stall = false, 0, 0, 0, 0
+	p.delayUs, p.syncUs, p.keepBytes = min(p.delayUs, millisecond), min(p.syncUs, 2*millisecond), defaults.KeepBytes
+	p.snapshotBytes = defaults.SnapshotBytes
+	p.submitUs, p.barrierUs, p.bulk = 300*millisecond, 300*millisecond, false
+	e := drawEpisode(o.Seed, p.servers)
+	p.faultPhase = episodeStart + max(e.stallUs+10*second, 12*e.syncUs, 25*second)
+	if o.Workload == "" {
+		p.workload = "server"
+	}
+	if e.rate > 0 {
+		p.workload = "ledger" // for its long commands
+	}
+}
+
+// degrade gives the servers production's settings, and the clients a moderate load and no troubles of their own.
+func (p *serviceParams) degrade(e *episode) {
+	p.config = front.Config{MinSessionTimeoutMs: 4000, MaxSessionTimeoutMs: 40_000, MaxOutstanding: front.DefaultMaxOutstanding, MaxOutBytes: front.DefaultMaxOutBytes}
+	p.sessionMs, p.trouble, p.clientTickUs, p.actUs = e.sessionMs, 0, 200*millisecond, second
+	p.burst, p.window, p.originWindow = min(p.burst, 4), 1<<20, node.MaxOriginBytes
+}
+
+// begin starts the fault, and the checks.
+func (e *episode) begin(s *simulation) {
+	leader := s.leader()
+	if leader == nil {
+		s.fail("a healthy ensemble has no leader")
+	}
+	victims := [...][]*server{s.servers, {leader}, {s.servers[int(leader.id)%len(s.servers)]}}[e.scope]
+	end := s.p.faultPhase
+	for _, v := range victims {
+		v.slow = slowdown{syncUs: e.syncUs, syncUntil: end, stallUntil: s.now + e.stallUs, lagUs: e.roundTripUs / 2, lagUntil: end}
+		v.stepClock(e.clockMs, end-s.now)
+		if e.rate > 0 {
+			v.slow.rate, v.slow.rateUntil = e.rate, end
+		}
+	}
+	e.term, e.lost = leader.proc.lead.Term, s.stats.Swarm.Drops+s.stats.Swarm.HungUp
+	if p := victims[0].proc; e.rate > 0 && s.p.workload == "ledger" {
+		p.run(func() {
+			p.submit([][]byte{append(ledgerCommand(s, s.newClient()), make([]byte, floodCommandBytes)...)}, nil)
+		})
+	}
+	if e.kill {
+		s.after(newRandom(s.script.seed, streamSlowness, 2).between(0, 6*second), func() {
+			if v := s.leader(); v != nil {
+				v.kill()
+				e.killedAt = s.now
+			}
+		})
+	}
+	e.check(s)
+}
+
+// slowsQuorum reports whether no majority can avoid the slow servers now.
+func (e *episode) slowsQuorum(s *simulation) bool {
+	return e.scope == onAll || e.killedAt != 0 && len(s.servers) == 3
+}
+
+// allowedUs is how long a request may have waited by now: for a commit, and after a kill also for an election.
+func (e *episode) allowedUs(s *simulation, since int64) int64 {
+	step := e.roundTripUs
+	allowed := 2*second + 3*step // the transfer of leadership from a stalled disk takes one of these seconds
+	if e.slowsQuorum(s) {
+		step += e.syncUs
+		allowed += 2*e.syncUs + max(0, episodeStart+e.stallUs-since)
+	}
+	if e.rate > 0 {
+		allowed += 3 * floodCommandBytes * second / e.rate
+	}
+	if e.killedAt != 0 && since < e.killedAt+2*second+electionWrites*step+e.stallUs {
+		allowed += 2*second + electionWrites*step
+	}
+	return allowed
+}
+
+// check fails the run if the fault does more than slow the servers down.
+func (e *episode) check(s *simulation) {
+	if s.calm {
+		return
+	}
+	s.after(100*millisecond, func() { e.check(s) })
+	for _, v := range s.servers {
+		if v.proc != nil {
+			e.checkServer(v.proc)
+		}
+	}
+	w := &s.stats.Swarm
+	// A client leaves a server that has not answered for two thirds of its timeout, and a server lets go of its clients
+	// during a long election.
+	patient := !e.slowsQuorum(s) || 3*(4*e.syncUs+e.stallUs) < 2*int64(e.sessionMs)*millisecond
+	if w.Drops+w.HungUp > e.lost && !e.kill && patient {
+		s.fail("a client has lost its connection")
+	}
+	if w.Expired > 0 && (!e.kill || e.sessionMs > 10_000 && e.syncUs < 5*second && e.stallUs == 0) {
+		s.fail("a client has lost its session")
+	}
+}
+
+func (e *episode) checkServer(p *process) {
+	s, id := p.sim, p.srv.id
+	w, known := e.waits[id]
+	if !known || p.done != w.done || p.done == p.seq {
+		w = wait{p.done, s.now}
+		e.waits[id] = w
+	}
+	if s.now-w.since > e.allowedUs(s, w.since) {
+		s.fail("server %d has been waiting for a command for %d ms", id, (s.now-w.since)/millisecond)
+	}
+	for _, since := range p.questions { // any order
+		if s.now-since > e.allowedUs(s, since) {
+			s.fail("server %d has been waiting for a barrier for too long", id)
+		}
+	}
+	st := p.node.Status()
+	if yields := e.scope == onLeader && e.syncUs+e.stallUs > 0; st.Leadership.Term != e.term && e.killedAt == 0 && !yields {
+		s.fail("server %d is in term %d, although the leader of term %d is no worse than the others", id, st.Leadership.Term, e.term)
+	}
+	if outpaced := time.Duration(p.node.OutpacedTicks()) * time.Duration(s.p.tickUs) * time.Microsecond; outpaced > time.Second && e.scope == onAll {
+		s.fail("server %d takes the others' disks for faster, although all are equally slow", id)
+	}
+	if off := st.TimeMs - (startMs + s.now/millisecond); off > maxStampErrorMs || p.done != p.seq && off < -hourMs {
+		s.fail("the log's time is off by %d ms", off)
+	}
+}
