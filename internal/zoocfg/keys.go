@@ -31,7 +31,8 @@ var keys = map[string]setter{
 	"clientPortAddress": host(func(c *Config) *string { return &c.ClientAddress }),
 	"tickTime":          number(1, math.MaxInt32/20, "in milliseconds, such as 2000", func(c *Config, n int64) { c.TickMs = n }),
 	"initLimit":         within(0, math.MaxInt32, "of ticks", func(c *Config, n int64) { c.InitLimit = int(n); c.Ignored = append(c.Ignored, "initLimit") }),
-	"syncLimit":         within(0, math.MaxInt32, "of ticks", func(c *Config, n int64) { c.SyncLimit = int(n); c.Ignored = append(c.Ignored, "syncLimit") }),
+	"syncLimit":         within(0, math.MaxInt32, "of ticks", func(c *Config, n int64) { c.SyncLimit = int(n) }),
+	"electionTimeout":   number(MinElectionTimeoutMs, MaxElectionTimeoutMs, "in milliseconds, such as 1000", func(c *Config, n int64) { c.ElectionTimeoutMs = n }),
 	// -1 is ZooKeeper's own way to say "the default" for both
 	"minSessionTimeout": number(math.MinInt32, math.MaxInt32, "in milliseconds", func(c *Config, n int64) {
 		if c.MinSessionMs = int32(max(1, n)); n == -1 {

@@ -149,7 +149,6 @@ var meaningless = map[string]string{
 	"ssl.quorum.handshakeDetectionTimeoutMillis":            "one timeout covers the whole handshake",
 	"ssl.sslProvider":                                       "Go's TLS implementation is used",
 	"syncEnabled":                                           "an observer always writes its own log",
-	"syncLimit":                                             "a lagging member gets the log or a snapshot until it has caught up; the value applies only to ZooKeeper standbys in a migration",
 	"tcpKeepAlive":                                          "members send each other heartbeats",
 	"test.allowDiscontinuousProposals":                      whyTesting,
 	"testingonly.initialZxid":                               whyTesting,

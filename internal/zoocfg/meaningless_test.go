@@ -42,7 +42,7 @@ func TestEveryKey(t *testing.T) {
 	for _, key := range known {
 		_, honoured := keyOf(key.name)
 		honoured = honoured || key.name == "superUser"
-		shown := slices.Contains([]string{"initLimit", "syncLimit", "dataLogDir"}, key.name) // and nothing else
+		shown := slices.Contains([]string{"initLimit", "dataLogDir"}, key.name) // and nothing else
 		if honoured == (key.here == "-") && !shown {
 			t.Errorf("%s: the table says %q; honoured: %v", key.name, key.here, honoured)
 		}

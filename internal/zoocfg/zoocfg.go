@@ -23,8 +23,9 @@ type Config struct {
 	ClientPort        int
 	ClientAddress     string // interface to listen on; "" all
 	TickMs            int64
-	InitLimit         int // in ticks; has no meaning here
-	SyncLimit         int // likewise
+	InitLimit         int // in ticks; only for a migration
+	SyncLimit         int // in ticks
+	ElectionTimeoutMs int64
 	MinSessionMs      int32
 	MaxSessionMs      int32
 	MaxClientCnxns    int // per address

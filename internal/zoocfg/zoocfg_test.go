@@ -46,7 +46,7 @@ autopurge.snapRetainCount=3
 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
 metricsProvider.httpPort=7000
 `, Config{TickMs: 2000, InitLimit: 10, SyncLimit: 5, ClientPort: 2181, MetricsPort: 7000, Prometheus: true,
-			RetainSnapshots: 3, Ignored: []string{"initLimit", "syncLimit"}}},
+			RetainSnapshots: 3, Ignored: []string{"initLimit"}}},
 		{"an ensemble", `
 server.2=zoo2:2888:3888:participant;10.0.0.2:2182
 server.1=zoo1:2888:3888;2181

@@ -47,6 +47,7 @@ type settings struct {
 	adminNames string // under which the admin port answers, besides the server's own
 	peerListen string
 	tickMs     int64
+	election   time.Duration
 	minMs      int32
 	maxMs      int32
 	perIP      int
@@ -95,6 +96,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.adminNames, "admin-hosts", "", "allowed Host headers besides IP addresses and the servers' own names, as a.example.org,b.example.org or * (default: checked only on loopback connections)")
 	f.StringVar(&s.peerListen, "peer-listen", "", "host:port to bind the peer port to (default: this server's address in --peers)")
 	f.Int64Var(&s.tickMs, "tick-ms", 2000, "tickTime, the granularity of session expiry; 3000 with a zoo.cfg that omits it")
+	f.DurationVar(&s.election, "election-timeout", time.Second, "how long the leader may be silent before another is elected, 200ms to 1m; the actual time is up to twice that (electionTimeout)")
 	f.Int32Var(&s.minMs, "min-session-timeout-ms", 0, "minimum session timeout (default: 2 ticks)")
 	f.Int32Var(&s.maxMs, "max-session-timeout-ms", 0, "maximum session timeout (default: 20 ticks)")
 	f.IntVar(&s.perIP, "max-client-cnxns", 0, "connection limit per client IP address (default: none, or 60 with a zoo.cfg)")
@@ -117,7 +119,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	s.admin.flags(f)
 	s.names.Flags(f)
 	s.console.flags(f)
-	cliutil.GroupFlags(f, "Ensemble", "config", "id", "peers", "peer-listen", "reconfig")
+	cliutil.GroupFlags(f, "Ensemble", "config", "id", "peers", "peer-listen", "reconfig", "election-timeout")
 	cliutil.GroupFlags(f, "Storage", "data-dir", "buffered-log")
 	s.history.flags(f)
 	cliutil.GroupFlags(f, "Client", "client-port", "client-address", "advertise", "max-client-cnxns", "linearizable-reads", "read-only-mode", "keeper-extensions")
@@ -172,6 +174,7 @@ func (s *settings) takeFile() {
 		take(s, "max-client-cnxns", &s.perIP, zooKeeperCnxns)
 	}
 	take(s, "tick-ms", &s.tickMs, f.TickMs)
+	take(s, "election-timeout", &s.election, time.Duration(f.ElectionTimeoutMs)*time.Millisecond)
 	take(s, "min-session-timeout-ms", &s.minMs, f.MinSessionMs)
 	take(s, "max-session-timeout-ms", &s.maxMs, f.MaxSessionMs)
 	if f.Has("maxClientCnxns") && !s.given("max-client-cnxns") {
@@ -306,6 +309,8 @@ func (s *settings) check() error {
 		return cliutil.Usagef("--tick-ms %d: give milliseconds, such as 2000", s.tickMs)
 	case s.minMs < 0 || s.maxMs < 0 || (s.minMs > 0 && s.maxMs > 0 && s.minMs > s.maxMs):
 		return cliutil.Usagef("session timeouts from %d to %d ms: the minimum must not exceed the maximum", s.minMs, s.maxMs)
+	case s.election.Milliseconds() < zoocfg.MinElectionTimeoutMs || s.election.Milliseconds() > zoocfg.MaxElectionTimeoutMs:
+		return cliutil.Usagef("--election-timeout %v is out of range; use 200ms to 1m, such as 2s", s.election)
 	case s.slow < 0:
 		return cliutil.Usagef("--slow-request %v: give a time such as 200ms, or 0 for none", s.slow)
 	case s.perIP < 0:

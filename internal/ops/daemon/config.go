@@ -40,7 +40,8 @@ type Config struct {
 	RetainSnapshots int    // likewise
 	AuditLog        string // file name, always on the real file system; "": no audit log
 
-	InitLimit, SyncLimit int // ZooKeeper's settings, in ticks
+	InitLimit, SyncLimit int           // ZooKeeper's settings, in ticks
+	ElectionTimeout      time.Duration // as in replica.Config
 
 	Clients ClientConfig
 	Peers   PeerConfig
@@ -157,6 +158,7 @@ func (e *Env) network() migrate.Network { return migrate.Network{Dial: e.Dial, L
 func (c *Config) setDefaults() {
 	c.Log = cmp.Or(c.Log, slog.Default())
 	c.Server.TickMs = cmp.Or(c.Server.TickMs, leadership.DefaultTickMs)
+	c.Server.ElectionGrace = cmp.Or(c.Server.ElectionGrace, max(server.DefaultElectionGrace, graceElections*c.ElectionTimeout))
 	c.Peers.BindRetries = cmp.Or(c.Peers.BindRetries, bindRetries)
 	c.Peers.MaxElectionConns = cmp.Or(c.Peers.MaxElectionConns, DefaultElectionConns)
 	c.Admin.HTTP.MaxConns = cmp.Or(c.Admin.HTTP.MaxConns, DefaultAdminConns)

@@ -29,3 +29,12 @@ const (
 	// servingPoll is how often hasData checks whether the server has its data.
 	servingPoll = 50 * time.Millisecond
 )
+
+const (
+	// defaultSyncLimit, in ticks, is that of ZooKeeper's sample configuration.
+	defaultSyncLimit = 5
+	// minSyncLimit bounds tickTime times syncLimit from below, so that a short tick does not make a server exit for a brief stall.
+	minSyncLimit = time.Second
+	// graceElections is for how many election timeouts new clients wait for a leader.
+	graceElections = 3
+)

@@ -61,6 +61,7 @@ func (c *Config) replicaConfig(srv *server.Server) replica.Config {
 	r := replica.Config{
 		Dir: c.DataDir, ServerID: member.Inside(c.Server.ID), Logger: c.Log,
 		BufferedLog: c.BufferedLog, SnapshotBytes: c.SnapshotBytes, RetainSnapshots: c.RetainSnapshots,
+		ElectionTimeout: c.ElectionTimeout, SyncLimit: max(c.ticks(cmp.Or(c.SyncLimit, defaultSyncLimit)), minSyncLimit),
 		Listen: c.Peers.Listen, Dial: c.Env.Dial, TLS: replica.TLSWith(c.Peers.TLS),
 		Strangers: srv.Migration().TakeZooKeeper, StrangerTimeout: srv.Migration().ZooKeeperTimeout,
 	}

@@ -1,0 +1,7 @@
+package zoocfg
+
+// The range of electionTimeout.
+const (
+	MinElectionTimeoutMs = 200
+	MaxElectionTimeoutMs = 60_000
+)
