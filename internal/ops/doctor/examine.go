@@ -101,6 +101,8 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	case s.Role == "loading": // see below
 	case s.Forming != "":
 		r.Add("error", s.Server, "start the servers that it is waiting for, or correct its server list; "+recoverRemedy, "it has not joined an ensemble yet: %s", s.Forming)
+	case s.Leader == 0 && reachesQuorum(s):
+		r.Add("error", s.Server, "a majority of the voters is connected, so wait for the election; if it does not end, check their disks and the network", "it has no leader")
 	case s.Leader == 0:
 		r.Add("error", s.Server, "make sure that a majority of the voters is running and reachable; "+recoverRemedy, "it has no leader")
 	}
@@ -176,6 +178,19 @@ func (r *Report) ensemble(s *admin.Status) {
 // connected reports whether s has a connection to m, or is m. A server that has lost its disk is not its predecessor.
 func connected(s *admin.Status, m admin.Member) bool {
 	return m.Connected || m.Server == s.Server && m.RaftID == s.RaftID
+}
+
+// reachesQuorum reports whether a member is connected to a majority of the voters.
+func reachesQuorum(s *admin.Status) bool {
+	voters, there := 0, 0
+	for _, m := range s.Members {
+		if m.Kind == "voter" {
+			if voters++; connected(s, m) {
+				there++
+			}
+		}
+	}
+	return there > voters/2
 }
 
 // rejoining reports whether a later incarnation of m is connected.
