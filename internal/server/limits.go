@@ -127,6 +127,9 @@ const (
 	// revalidateTries is how often a handshake asks the leader about its session, if the leader changes meanwhile.
 	revalidateTries = 2
 
+	// typicalSessionMs is the session timeout of the client that readiness speaks for.
+	typicalSessionMs = 10_000
+
 	// handshakeStallDivisor: a handshake is closed when no quorum has responded for this fraction of its session's
 	// timeout. Short sessions wait for up to minHandshakeStall, which is enough for the failover from a crashed leader.
 	handshakeStallDivisor = 5

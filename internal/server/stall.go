@@ -65,3 +65,11 @@ func (c *conn) awaitStep(b *barrier) error {
 	}
 	return nil
 }
+
+// IsOutOfTouch says whether s refuses handshakes although it knows a leader, or would let go of any client that it
+// admits: no quorum has responded lately.
+func IsOutOfTouch(s *Server) bool {
+	age := s.Age()
+	return s.contact.stall.exceeds(handshakeStallLimit(&s.cfg, typicalSessionMs), age) ||
+		s.contact.open.Load() > 0 && s.contact.silence(age, 0) > s.patience(s.cfg.MaxSessionTimeoutMs)
+}

@@ -40,6 +40,18 @@ func (h *handler) metrics(w http.ResponseWriter, _ *http.Request) {
 	for _, m := range s.Members {
 		fmt.Fprintf(&b, "replica_member_connected{server=\"%d\",kind=%q} %d\n", member.Number(m.Server), m.Kind, bit(m.Connected))
 	}
+	one("gauge", "commit_wait_seconds", "How long commands have been waiting without any being committed.", s.CommitWaitSeconds)
+	measured := func(name, help string, value func(Member) float64) {
+		fmt.Fprintf(&b, "# HELP replica_member_%s %s\n# TYPE replica_member_%s gauge\n", name, help, name)
+		for _, m := range s.Members {
+			if m.Measured {
+				fmt.Fprintf(&b, "replica_member_%s{server=\"%d\",kind=%q} %v\n", name, member.Number(m.Server), m.Kind, value(m))
+			}
+		}
+	}
+	measured("disk_latency_seconds", "Slowest write to a member's Raft log in the last 10 to 20 s.", func(m Member) float64 { return m.DiskSeconds })
+	measured("round_trip_seconds", "Round-trip time from this server to a member.", func(m Member) float64 { return m.RoundTripSeconds })
+	measured("clock_offset_seconds", "How far a member's clock is ahead of the ensemble's time.", func(m Member) float64 { return m.ClockOffsetSeconds })
 	if s.Leads {
 		fmt.Fprintf(&b, "# HELP replica_member_lag Replication lag of a member, in entries. Leader only.\n# TYPE replica_member_lag gauge\n")
 		for _, m := range s.Members {

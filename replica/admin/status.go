@@ -43,6 +43,10 @@ type Status struct {
 	LagSeconds    float64 `json:"apply_lag_seconds,omitempty"` // replica.Status.ApplyLag
 	Stopped       string  `json:"stopped,omitempty"`           // why, if the replica has stopped
 
+	QuorumConnected   bool    `json:"quorum_connected,omitempty"` // this and the next two are those of replica.Status
+	WriteAgeSeconds   float64 `json:"write_age_seconds,omitempty"`
+	CommitWaitSeconds float64 `json:"commit_wait_seconds,omitempty"`
+
 	ClockMs int64    `json:"clock_ms"` // this server's, when it was asked
 	Go      string   `json:"go"`
 	Members []Member `json:"members"`
@@ -83,6 +87,11 @@ type Member struct {
 	Connected  bool   `json:"connected"`
 	Active     bool   `json:"active"` // known to the leader only
 	Match      uint64 `json:"match"`  // likewise
+
+	Measured           bool    `json:"measured,omitempty"` // this and the next three are those of replica.MemberStatus
+	DiskSeconds        float64 `json:"disk_latency_seconds,omitempty"`
+	RoundTripSeconds   float64 `json:"round_trip_seconds,omitempty"`
+	ClockOffsetSeconds float64 `json:"clock_offset_seconds,omitempty"`
 }
 
 // StatusOf asks a replica of this process.
@@ -96,6 +105,7 @@ func StatusOf(r *replica.Replica) *Status {
 	}
 	out.Durable, out.Restoring, out.Stalled = s.Durable, s.Restoring, s.Stalled
 	out.LagSeconds = s.ApplyLag.Seconds()
+	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumConnected, s.WriteAge.Seconds(), s.CommitWait.Seconds()
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	if s.Ensemble != 0 {
 		out.Ensemble = hex(s.Ensemble)
@@ -114,6 +124,7 @@ func StatusOf(r *replica.Replica) *Status {
 		out.Members = append(out.Members, Member{
 			Server: m.ServerID, RaftID: hex(m.RaftID), Kind: kind, PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr,
 			Connected: m.Connected, Active: m.Active, Match: m.Match,
+			Measured: m.Measured, DiskSeconds: m.DiskLatency.Seconds(), RoundTripSeconds: m.RoundTrip.Seconds(), ClockOffsetSeconds: m.ClockOffset.Seconds(),
 		})
 	}
 	slices.SortStableFunc(out.Members, func(a, b Member) int { return cmp.Compare(member.Number(a.Server), member.Number(b.Server)) })

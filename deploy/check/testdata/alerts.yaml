@@ -80,6 +80,42 @@ tests:
       - {expr: *firing, eval_time: 3m}
       - {expr: *firing, eval_time: 12m, exp_samples: [{labels: '{alertname="GopherwoodDiskSlow", job="j", instance="bad"}', value: 1}]}
 
+  - name: GopherwoodDiskStalled
+    interval: 15s
+    input_series:
+      - {series: 'raft_disk_latency_ms{job="bad", instance="a"}', values: 2x10 5000+15000x30}
+      - {series: 'raft_disk_latency_ms{job="brief", instance="a"}', values: 2x18 13000 13000 2x20}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 2m}
+      - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="GopherwoodDiskStalled", job="bad", instance="a"}', value: 1}]}
+
+  - name: GopherwoodWritesStalled
+    interval: 15s
+    input_series:
+      - {series: 'raft_commit_wait_ms{job="bad", instance="a"}', values: 0x10 5000+15000x30}
+      - {series: 'raft_commit_wait_ms{job="brief", instance="a"}', values: 4000x40}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 2m}
+      - {expr: *firing, eval_time: 5m, exp_samples: [{labels: '{alertname="GopherwoodWritesStalled", job="bad"}', value: 1}]}
+
+  - name: GopherwoodLinkSlow
+    interval: 15s
+    input_series:
+      - {series: 'raft_round_trip_ms{job="bad", instance="a", key="2"}', values: 300x60}
+      - {series: 'raft_round_trip_ms{job="brief", instance="a", key="2"}', values: 1x20 900x10 80x30}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 3m}
+      - {expr: *firing, eval_time: 7m, exp_samples: [{labels: '{alertname="GopherwoodLinkSlow", job="bad", instance="a"}', value: 1}]}
+
+  - name: GopherwoodClockWrong
+    interval: 15s
+    input_series:
+      - {series: 'raft_clock_offset_ms{job="bad", instance="a"}', values: -28800000x60}
+      - {series: 'raft_clock_offset_ms{job="brief", instance="a"}', values: 28800000x8 0x52}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 3m}
+      - {expr: *firing, eval_time: 7m, exp_samples: [{labels: '{alertname="GopherwoodClockWrong", job="bad", instance="a"}', value: 1}]}
+
   - name: GopherwoodRequestsSlow # 5 of 100 requests take 1 to 2.5 s, or 5 of 1,000
     interval: 15s
     input_series:

@@ -53,3 +53,6 @@ const (
 	// preflightBarrier is how long a preflight waits for this server to catch up with ZooKeeper.
 	preflightBarrier = 3 * time.Second
 )
+
+// maxReadyCommitWait is how long a Java client with a session of 30 s waits for each of three servers.
+const maxReadyCommitWait = 10 * time.Second

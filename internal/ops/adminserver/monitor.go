@@ -239,6 +239,7 @@ func raftSamples(a *server.Account, st replica.Status, configured int) []sample 
 		{"server_list_differences", int64(len(st.OwnList().Differences)), gauge, "Differences between this server's configured server list and the actual membership."},
 		{"disk_full", boolean(st.DiskFull), gauge, "1 while a full disk blocks writes and new sessions."},
 	}
+	all = append(all, slownessSamples(&st)...)
 	if configured > 0 {
 		all = append(all, sample{"peer_state", peerState(a.Mode), text, ""},
 			sample{"synced_observers", syncedObservers(&st), gauge, "Observers within 1,000 entries of the commit index."})

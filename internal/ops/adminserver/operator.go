@@ -122,6 +122,10 @@ func (o *Operator) Ready() (ready bool, text string) {
 		return false, "the server is not applying writes"
 	case serving && st.DiskFull:
 		return false, "the disk is full: writes and new sessions are blocked until there is space"
+	case serving && server.IsOutOfTouch(o.srv):
+		return false, "a leader is known, but no quorum responds to this server, so it refuses clients; check its links to the other servers"
+	case serving && whyStalled(&st) != "":
+		return false, whyStalled(&st)
 	case serving:
 		return true, o.srv.Mode()
 	case st.Forming != "":

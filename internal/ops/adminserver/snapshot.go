@@ -11,9 +11,14 @@ import (
 	"gopherwood/internal/server"
 )
 
-// noQuorumRemedy is what to do when a snapshot fails for lack of a quorum.
-const noQuorumRemedy = "retry when the ensemble has a quorum. If the quorum is lost for good, run `gopherwood cluster recover`; " +
-	"for a possibly stale copy, run `gopherwood cluster backup --allow-stale`"
+// quorumRemedy is what to do when a snapshot fails for lack of a quorum. rep may be nil.
+func quorumRemedy(rep server.Replicator) string {
+	cause := "If the quorum is lost for good, run `gopherwood cluster recover`"
+	if rep != nil && rep.Status().QuorumConnected {
+		cause = "A majority is connected, so look for slow disks and links with `gopherwood cluster doctor`"
+	}
+	return "retry when the ensemble has a quorum. " + cause + "; for a possibly stale copy, run `gopherwood cluster backup --allow-stale`"
+}
 
 // gate admits one snapshot at a time, and one per interval.
 type gate struct {
@@ -49,7 +54,7 @@ func (o *Operator) snapshot(c *call) {
 	}
 	if err := server.ReadBarrier(o.srv, snapshotBarrierTimeout); err != nil { // first, so that a retry is not rate limited
 		o.snapshotErrors.Add(1)
-		c.fail(http.StatusServiceUnavailable, "a snapshot could miss acknowledged writes: "+err.Error()+"; "+noQuorumRemedy)
+		c.fail(http.StatusServiceUnavailable, "a snapshot could miss acknowledged writes: "+err.Error()+"; "+quorumRemedy(o.srv.Replica()))
 		return
 	}
 	if !o.mayAll(c) { // again: the first check may have seen a stale ACL, or the empty tree of a server that is starting

@@ -55,6 +55,10 @@ type serverRow struct {
 	AvgMs       float64
 	Connections int64
 	Version     string
+
+	Measured        bool // by this server
+	Disk, RoundTrip time.Duration
+	ClockOffset     string
 }
 
 type talker struct {
@@ -152,6 +156,7 @@ func (c *Console) statusBy(f said, m *admin.Member, own *admin.Status) *admin.St
 	s := &admin.Status{
 		Server: m.Server, RaftID: m.RaftID, Ensemble: own.Ensemble, Role: f["server_state"], Leader: own.Leader, Term: uint64(f.int("raft_term")), Applied: uint64(f.int("raft_applied_index")),
 		Commit: uint64(f.int("raft_commit_index")), LogBytes: f.int("raft_log_bytes"), DiskFull: f.int("disk_full") == 1, Phase: replica.Running.String(),
+		QuorumConnected: own.QuorumConnected && m.Connected,
 	}
 	if s.Role == "looking" {
 		s.Leader = 0
@@ -197,6 +202,7 @@ func (c *Console) serverRows(v *visit, view *overviewView, own *admin.Status, no
 		if at := a.what.int("raft_applied_index"); at > 0 {
 			r.Lag = max(0, commit-at)
 		}
+		r.setTiming(m)
 		if m.Kind != "voter" {
 			r.Role = m.Kind
 		}
@@ -216,6 +222,15 @@ func (c *Console) serverRows(v *visit, view *overviewView, own *admin.Status, no
 			view.Rate = max(0, view.Rate) + r.Rate
 		}
 		view.Servers = append(view.Servers, r)
+	}
+}
+
+func (r *serverRow) setTiming(m *admin.Member) {
+	duration := func(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
+	r.Measured, r.Disk, r.RoundTrip = m.Measured, duration(m.DiskSeconds), duration(m.RoundTripSeconds)
+	offset := duration(m.ClockOffsetSeconds).Round(100 * time.Millisecond)
+	if r.ClockOffset = offset.String(); offset > 0 {
+		r.ClockOffset = "+" + r.ClockOffset
 	}
 }
 

@@ -60,6 +60,8 @@ func Examine(all []Member) *Report {
 				do = "correct --admin"
 			} else if strings.Contains(m.Problem, "HTTPS") {
 				do = "give its address as https://HOST:PORT"
+			} else if strings.Contains(m.Problem, "timed out") {
+				do = "start it, correct --admin, or allow more time with --timeout"
 			} else if Best(all) == nil && i == len(all)-1 {
 				do += "; " + recoverRemedy
 			}
@@ -84,6 +86,7 @@ func Examine(all []Member) *Report {
 	} else {
 		r.foreign(all)
 	}
+	r.slowness(all)
 	if m := Best(all); m != nil {
 		r.ensemble(m.Status)
 		r.lists(m.Status)
@@ -101,8 +104,8 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	case s.Role == "loading": // see below
 	case s.Forming != "":
 		r.Add("error", s.Server, "start the servers that it is waiting for, or correct its server list; "+recoverRemedy, "it has not joined an ensemble yet: %s", s.Forming)
-	case s.Leader == 0 && reachesQuorum(s):
-		r.Add("error", s.Server, "a majority of the voters is connected, so wait for the election; if it does not end, check their disks and the network", "it has no leader")
+	case s.Leader == 0 && s.QuorumConnected:
+		r.Add("error", s.Server, "an election needs their disks: "+slowRemedy, "it has no leader, although a majority of the voters is connected")
 	case s.Leader == 0:
 		r.Add("error", s.Server, "make sure that a majority of the voters is running and reachable; "+recoverRemedy, "it has no leader")
 	}
@@ -130,8 +133,8 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	if s.LogBytes > maxHealthyLog {
 		r.Add("warning", s.Server, "take a snapshot: gopherwood cluster snapshot", "its Raft log has grown by %d MiB since the last snapshot", s.LogBytes>>20)
 	}
-	if skew := at.Sub(time.UnixMilli(s.ClockMs)).Abs(); s.ClockMs != 0 && skew > maxClockSkew {
-		r.Add("warning", s.Server, "synchronize the clocks, for example with NTP: timestamps come from the leader's clock", "its clock is off by %v from this machine's", skew.Round(time.Millisecond))
+	if skew := at.Sub(time.UnixMilli(s.ClockMs)).Abs(); s.ClockMs != 0 && skew > maxClockSkew && !isOverruled(s) {
+		r.Add("warning", s.Server, "synchronize the clocks, for example with NTP: timestamps come from the servers' clocks", "its clock is off by %v from this machine's", skew.Round(time.Millisecond))
 	}
 }
 
@@ -162,7 +165,7 @@ func (r *Report) ensemble(s *admin.Status) {
 		}
 	}
 	switch {
-	case voters > 0 && there <= voters/2:
+	case voters > 0 && there <= voters/2 && !s.QuorumConnected:
 		r.Add("error", 0, fmt.Sprintf("start %s: writes are unavailable; %s", list(away), recoverRemedy), "%d of %d voters are connected: no quorum", there, voters)
 	case voters > 1 && there == voters/2+1 && len(away) > 0:
 		r.Add("warning", 0, fmt.Sprintf("start %s soon", list(away)), "%d of %d voters are connected: the loss of one more stops all writes", there, voters)
@@ -178,19 +181,6 @@ func (r *Report) ensemble(s *admin.Status) {
 // connected reports whether s has a connection to m, or is m. A server that has lost its disk is not its predecessor.
 func connected(s *admin.Status, m admin.Member) bool {
 	return m.Connected || m.Server == s.Server && m.RaftID == s.RaftID
-}
-
-// reachesQuorum reports whether a member is connected to a majority of the voters.
-func reachesQuorum(s *admin.Status) bool {
-	voters, there := 0, 0
-	for _, m := range s.Members {
-		if m.Kind == "voter" {
-			if voters++; connected(s, m) {
-				there++
-			}
-		}
-	}
-	return there > voters/2
 }
 
 // rejoining reports whether a later incarnation of m is connected.

@@ -12,6 +12,16 @@ const (
 	// maxClockSkew is how far a server's clock may be from this machine's.
 	maxClockSkew = 2 * time.Second
 
+	// maxClockOffset is how far a server's clock may be from the ensemble's time.
+	maxClockOffset = time.Second
+
+	// maxHealthySync and maxHealthyRoundTrip lie well above a busy hard disk, and the distance across a continent.
+	maxHealthySync      = 400 * time.Millisecond
+	maxHealthyRoundTrip = 200 * time.Millisecond
+
+	// maxCommitWait is how long writes may wait before they count as failing: clients give up by then.
+	maxCommitWait = 10 * time.Second
+
 	// maxHealthyLog is how much log there may be since a snapshot: much more than what makes one.
 	maxHealthyLog = 4 << 30
 

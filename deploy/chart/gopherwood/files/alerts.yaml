@@ -23,7 +23,7 @@ groups:
           summary: "{{ $labels.job }} has no leader; writes are failing."
           description: >-
             A majority of its {{ $value }} voters must be running and connected. "gopherwood cluster doctor" lists the
-            servers to start. If a majority has lost its disks, see
+            servers to start, or the disks that are stalled. If a majority has lost its disks, see
             docs/operations/backup-restore.md#recover-from-quorum-loss.
 
       - alert: GopherwoodServerMissing
@@ -73,7 +73,45 @@ groups:
           summary: Disk syncs on {{ $labels.instance }} take {{ printf "%.0f" $value }} ms.
           description: >-
             Every write waits for a disk sync on a quorum. Check for other I/O (iostat -x 1) and for IOPS limits on the
-            volume. If this server is the leader, "gopherwood cluster transfer" moves leadership elsewhere.
+            volume.
+
+      - alert: GopherwoodDiskStalled
+        # fsynctime counts a sync only when it has ended.
+        expr: raft_disk_latency_ms > 10000 unless disk_full == 1
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is stalled.
+          description: >-
+            The server keeps serving while a quorum of the other disks works, but it adds no redundancy. Check its storage.
+
+      - alert: GopherwoodWritesStalled
+        expr: max by (job) (raft_commit_wait_ms) > 10000
+        labels: {severity: critical}
+        annotations:
+          summary: No write of {{ $labels.job }} has been committed for more than 10 s.
+          description: >-
+            "gopherwood cluster doctor" names stalled disks and slow links. Leave the servers running: they resume by
+            themselves.
+
+      - alert: GopherwoodLinkSlow
+        # Raise this for an ensemble that spans continents.
+        expr: max by (job, instance) (raft_round_trip_ms) > 200
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: A round trip from {{ $labels.instance }} to another server takes {{ $value }} ms.
+          description: >-
+            A write takes up to two round trips. Check the network's latency and bandwidth, and the servers' load.
+
+      - alert: GopherwoodClockWrong
+        expr: abs(raft_clock_offset_ms) > 1000
+        for: 5m # NTP corrects a clock sooner after a boot
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of {{ $labels.instance }} differs from the other servers' by {{ $value }} ms.
+          description: >-
+            Timestamps follow the majority's clocks meanwhile. Synchronize the clock, for example with NTP.
 
       - alert: GopherwoodRequestsSlow
         # One second is also what the log calls a slow request.
