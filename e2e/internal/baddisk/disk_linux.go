@@ -7,6 +7,8 @@ import (
 	"log"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
+	"strconv"
 	"sync"
 	"syscall"
 	"time"
@@ -24,6 +26,12 @@ type Trouble struct {
 	Slow       time.Duration // of every sync and durable write
 	Hang       bool          // nothing is answered until this is over
 	Lie        bool          // syncs and durable writes are answered, and nothing is durable
+
+	// Flush is how long each sync of a file or directory and each durable write occupies the disk. Unlike with Slow,
+	// they wait for each other. A change also applies to the one in progress.
+	Flush time.Duration
+	// Stall keeps all of those from completing. Unlike with Hang, what a page cache would serve goes on.
+	Stall bool
 }
 
 // Stats counts since the disk was mounted.
@@ -35,6 +43,8 @@ type Stats struct {
 // Disk is one mounted folder. Safe for concurrent use.
 type Disk struct {
 	server *fuse.Server
+
+	flushing chan struct{} // of one: full during a flush; a channel, because its senders are served in order
 
 	mu      sync.Mutex
 	changed sync.Cond // trouble
@@ -55,12 +65,16 @@ func Mount(below, above string, seed uint64) (*Disk, error) {
 	if _, err := os.Stat("/dev/fuse"); err != nil {
 		return nil, fmt.Errorf("baddisk: %w", err)
 	}
-	d := &Disk{files: make(map[string]*file), rand: rand.New(rand.NewPCG(seed, 1))}
+	d := &Disk{flushing: make(chan struct{}, 1), files: make(map[string]*file), rand: rand.New(rand.NewPCG(seed, 1))}
 	d.changed.L = &d.mu
 	root, err := fs.NewLoopbackRoot(below)
 	if err != nil {
 		return nil, fmt.Errorf("baddisk: %w", err)
 	}
+	// Mounting opens a file on the new mount. A child that inherited it would, in exec, wait for this process to serve
+	// its close, while this process may be waiting for the exec.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	never := time.Duration(0) // nothing is remembered by the kernel
 	d.server, err = fs.Mount(above, &node{root.(*fs.LoopbackNode), d}, &fs.Options{
 		EntryTimeout: &never, AttrTimeout: &never, NegativeTimeout: &never,
@@ -69,7 +83,20 @@ func Mount(below, above string, seed uint64) (*Disk, error) {
 	if err != nil {
 		return nil, fmt.Errorf("baddisk: mount %s: %w", above, err)
 	}
+	closeDevicesOnExec()
 	return d, nil
+}
+
+// closeDevicesOnExec keeps children from inheriting /dev/fuse, which go-fuse leaves inheritable. If this process died,
+// they would keep the mount alive, and one with a sync in progress could never end.
+func closeDevicesOnExec() {
+	links, _ := filepath.Glob("/proc/self/fd/*") // the pattern is valid
+	for _, link := range links {
+		fd, err := strconv.Atoi(filepath.Base(link))
+		if target, _ := os.Readlink(link); err == nil && target == "/dev/fuse" {
+			syscall.CloseOnExec(fd)
+		}
+	}
 }
 
 // Close ends all trouble and unmounts. Nobody has a file open any more.
@@ -152,6 +179,9 @@ func (d *Disk) lies() bool {
 
 // ready waits while the disk hangs, and says whether the operation fails.
 func (d *Disk) ready(fails func(Trouble) bool, durable bool) syscall.Errno {
+	if durable {
+		d.flush()
+	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for d.trouble.Hang {
@@ -168,6 +198,27 @@ func (d *Disk) ready(fails func(Trouble) bool, durable bool) syscall.Errno {
 		return syscall.EIO
 	}
 	return 0
+}
+
+// flush waits for earlier flushes, and then for as long as Trouble.Flush and Trouble.Stall say.
+func (d *Disk) flush() {
+	d.flushing <- struct{}{}
+	defer func() { <-d.flushing }()
+	began := time.Now()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for d.trouble.Stall {
+		d.changed.Wait()
+	}
+	for time.Since(began) < d.trouble.Flush {
+		timer := time.AfterFunc(d.trouble.Flush-time.Since(began), func() {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			d.changed.Broadcast()
+		})
+		d.changed.Wait()
+		timer.Stop()
+	}
 }
 
 // writes notes what a write to a file is about to replace.

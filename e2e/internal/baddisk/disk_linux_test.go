@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -166,5 +168,66 @@ func TestTrouble(t *testing.T) {
 	}
 	if s := d.Stats(); s.Failed != 3 {
 		t.Errorf("counted %+v", s)
+	}
+}
+
+// Every way to make something durable costs one flush, and flushes wait for each other.
+func TestFlush(t *testing.T) {
+	d, _, above := mounted(t)
+	plain, err := os.Create(filepath.Join(above, "plain"))
+	must(t, err)
+	defer plain.Close()
+	through, err := os.OpenFile(filepath.Join(above, "through"), os.O_CREATE|os.O_RDWR|syscall.O_DSYNC, 0o644)
+	must(t, err)
+	defer through.Close()
+	dir, err := os.Open(above)
+	must(t, err)
+	defer dir.Close()
+	syncs := []func() error{
+		plain.Sync,
+		dir.Sync,
+		func() error { return syscall.Fdatasync(int(plain.Fd())) },
+		func() error { _, err := through.WriteAt(make([]byte, 4096), 0); return err },
+	}
+	const flush = 300 * time.Millisecond
+	d.Set(Trouble{Flush: flush})
+	start := time.Now()
+	var all sync.WaitGroup
+	for _, call := range syncs {
+		all.Go(func() {
+			if err := call(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	all.Wait()
+	if took := time.Since(start); took < time.Duration(len(syncs))*flush {
+		t.Errorf("%d concurrent syncs of %v each took %v", len(syncs), flush, took)
+	}
+	if s := d.Stats(); s.Syncs != 3 { // directories are not counted
+		t.Errorf("counted %+v", s)
+	}
+
+	for _, trouble := range []Trouble{{Stall: true}, {Flush: time.Hour}} {
+		d.Set(trouble)
+		done := make(chan error)
+		go func() { done <- dir.Sync() }()
+		write(t, plain, []byte("not durable, so not delayed"), 0)
+		select {
+		case err := <-done:
+			t.Errorf("a sync returned during %+v: %v", trouble, err)
+		case <-time.After(100 * time.Millisecond):
+			d.Set(Trouble{})
+			must(t, <-done)
+		}
+	}
+}
+
+func TestChildrenDoNotInheritTheDevice(t *testing.T) {
+	mounted(t)
+	open, err := exec.Command("ls", "-l", "/proc/self/fd/").Output()
+	must(t, err)
+	if bytes.Contains(open, []byte("/dev/fuse")) {
+		t.Errorf("a child has these files open:\n%s", open)
 	}
 }

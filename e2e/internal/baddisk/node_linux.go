@@ -104,6 +104,34 @@ func (n *node) Rename(ctx context.Context, name string, parent fs.InodeEmbedder,
 	return errno
 }
 
+// OpendirHandle implements fs.NodeOpendirHandler.
+func (n *node) OpendirHandle(ctx context.Context, flags uint32) (fs.FileHandle, uint32, syscall.Errno) {
+	fh, fuseFlags, errno := n.LoopbackNode.OpendirHandle(ctx, flags)
+	if errno != 0 {
+		return nil, 0, errno
+	}
+	return &directory{fh.(listing), n.disk}, fuseFlags, 0
+}
+
+// listing is the library's open directory, without its sync.
+type listing interface {
+	fs.FileReaddirenter
+	fs.FileSeekdirer
+	fs.FileReleasedirer
+}
+
+// directory is an open directory.
+type directory struct {
+	listing
+	disk *Disk
+}
+
+// Fsyncdir implements fs.FileFsyncdirer. Names are durable at once, so it only takes time.
+func (d *directory) Fsyncdir(context.Context, uint32) syscall.Errno {
+	d.disk.flush()
+	return 0
+}
+
 // handle is an open file.
 type handle struct {
 	*fs.LoopbackFile
