@@ -1,6 +1,7 @@
 package ensemble
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -28,6 +30,8 @@ type Options struct {
 	Observers int
 	// TickMs is zoo.cfg's tickTime in ms; 0 means 500, so that session timeouts of 1 to 10 s can be had.
 	TickMs int
+	// InitLimit and SyncLimit are zoo.cfg's, in ticks; 0 means 20 and 10.
+	InitLimit, SyncLimit int
 	// ReapMs is how often containers and expired TTL nodes are looked for, in ms; 0 means 500.
 	ReapMs int
 	// MaxConnections is zoo.cfg's maxClientCnxns, the connections allowed from one address; 0 means no limit.
@@ -36,6 +40,8 @@ type Options struct {
 	Config []string
 	// Args are further arguments of `gopherwood serve`; {id} in them is the server's number.
 	Args []string
+	// JavaArgs are further options of ZooKeeper's JVM, which override the defaults.
+	JavaArgs []string
 	// Env are further environment variables of the servers, NAME=value.
 	Env []string
 	// Prefix is a command that runs the servers, such as prlimit; it has to exec them.
@@ -184,8 +190,8 @@ func (e *Ensemble) config(s *Server, o Options) string {
 	var b strings.Builder
 	for _, line := range []string{
 		fmt.Sprintf("tickTime=%d", o.TickMs),
-		"initLimit=20",
-		"syncLimit=10",
+		fmt.Sprintf("initLimit=%d", cmp.Or(o.InitLimit, 20)),
+		fmt.Sprintf("syncLimit=%d", cmp.Or(o.SyncLimit, 10)),
 		"dataDir=" + s.DataDir(),
 		fmt.Sprintf("clientPort=%d", s.ClientPort),
 		"clientPortAddress=" + s.Host,
@@ -231,12 +237,11 @@ func zookeeperCommand(config string, o Options) (path string, args []string, err
 		return "", nil, err
 	}
 	path, err = exec.LookPath("java")
-	return path, []string{
+	return path, slices.Concat([]string{
 		"-Xmx512m", "-XX:+UseSerialGC", "-cp", classPath,
 		"-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
 		fmt.Sprintf("-Dznode.container.checkIntervalMs=%d", o.ReapMs),
-		"org.apache.zookeeper.server.quorum.QuorumPeerMain", config,
-	}, err
+	}, o.JavaArgs, []string{"org.apache.zookeeper.server.quorum.QuorumPeerMain", config}), err
 }
 
 // StartAll starts the servers that do not run and waits until all serve and have caught up with each other.
