@@ -19,10 +19,10 @@ func needLong(t *testing.T) {
 	}
 }
 
-// TestUpgradeWithHistory upgrades from the last release, which has no history, and downgrades again.
+// TestUpgradeWithHistory upgrades from 0.2.0, which has no history, and downgrades again.
 func TestUpgradeWithHistory(t *testing.T) {
 	needLong(t)
-	e := ensemble.Start(t, ensemble.Options{Target: ensemble.Released, Servers: 3})
+	e := ensemble.Start(t, ensemble.Options{Target: ensemble.SecondRelease, Servers: 3})
 	s1, s2, s3 := e.Servers[0], e.Servers[1], e.Servers[2]
 	run := func(code int, args ...string) string { t.Helper(); return shellOn(t, e.Connect(), code, args...) }
 	replace := func(with ensemble.Target, servers ...*ensemble.Server) {
@@ -51,7 +51,7 @@ func TestUpgradeWithHistory(t *testing.T) {
 	run(0, "delete", "/app/config")
 	run(0, append(undoFor(t, e.Connect(), "/app/config"), "--plain")...)
 	run(0, "set", "/app/config", "v1")
-	replace(ensemble.Released, s1)
+	replace(ensemble.SecondRelease, s1)
 	run(0, "set", "/app/config", "v2")
 	equal(t, e)
 	_, err := clusterCommand(t, []*ensemble.Server{s1}, "snapshot") // so that it cannot replay what it has missed
@@ -71,7 +71,7 @@ func TestUpgradeWithHistory(t *testing.T) {
 	if got := strings.Join(values, " "); got != "v1 v2 v3" {
 		t.Errorf("the feed has the values %s", got)
 	}
-	replace(ensemble.Released, s1, s2, s3)
+	replace(ensemble.SecondRelease, s1, s2, s3)
 	run(0, "set", "/app/config", "v4")
 	replace(ensemble.Gopherwood, s1, s2, s3)
 
@@ -80,7 +80,7 @@ func TestUpgradeWithHistory(t *testing.T) {
 	mustSay(t, run(0, undoFor(t, e.Connect(), "/app")...), "no server can be downgraded", "Applied 3 steps")
 	equal(t, e)
 	noError(t, s3.Terminate())
-	noError(t, s3.Use(ensemble.Released))
+	noError(t, s3.Use(ensemble.SecondRelease))
 	noError(t, s3.Start())
 	select {
 	case <-s3.Ended():

@@ -136,7 +136,11 @@ func forEachRelease(t *testing.T, test func(*testing.T, ensemble.Target)) {
 	if target() != ensemble.Gopherwood {
 		t.Skip("there is one way only, from Gopherwood to Gopherwood")
 	}
-	for _, release := range []ensemble.Target{ensemble.FirstRelease, ensemble.Released} {
+	releases := []ensemble.Target{ensemble.Released, ensemble.SecondRelease}
+	if rounds(t) > 1 { // `make upgrade`; `make test` has time for two
+		releases = append(releases, ensemble.FirstRelease)
+	}
+	for _, release := range releases {
 		t.Run(string(release), func(t *testing.T) { test(t, release) })
 	}
 }

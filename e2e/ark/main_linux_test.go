@@ -17,7 +17,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("GOPHERWOOD_E2E") == "" {
 		os.Exit(m.Run())
 	}
-	build("GOPHERWOOD_E2E_RELEASED", ensemble.Released) // out here, where modules can be fetched
+	build("GOPHERWOOD_E2E_SECOND_RELEASE", ensemble.SecondRelease) // out here, where modules can be fetched
 	build("GOPHERWOOD_E2E_BINARY", ensemble.Gopherwood)
 	code, isInside, err := lan.Sandbox()
 	if isInside || err != nil {

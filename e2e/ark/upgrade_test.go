@@ -13,17 +13,17 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
-// TestUpgrade upgrades a cluster of the last release one server at a time, takes one back on the way, and adds a fourth,
+// TestUpgrade upgrades a cluster of 0.2.0 one server at a time, takes one back on the way, and adds a fourth,
 // while clients of both versions write and verify files.
 func TestUpgrade(t *testing.T) {
 	need(t)
 	r := &run{fleet: newGrowingFleet(t, 1)}
 	old := newShell(t, "GOPHERWOOD_ARK="+r.Connect())
 	var err error
-	old.path, err = ensemble.Binary(ensemble.Released)
+	old.path, err = ensemble.Binary(ensemble.SecondRelease)
 	r.must(err)
 	for _, s := range r.Servers {
-		r.must(s.Use(ensemble.Released))
+		r.must(s.Use(ensemble.SecondRelease))
 	}
 	r.start()
 	c := r.dial()
@@ -37,7 +37,7 @@ func TestUpgrade(t *testing.T) {
 	r.load.run(t.Context())
 	defer r.load.end()
 	r.load.again(func() { r.roundTrip(old, uint64(rounds.Add(1))) })
-	for i, target := range []ensemble.Target{ensemble.Gopherwood, ensemble.Released, ensemble.Gopherwood, ensemble.Gopherwood, ensemble.Gopherwood} {
+	for i, target := range []ensemble.Target{ensemble.Gopherwood, ensemble.SecondRelease, ensemble.Gopherwood, ensemble.Gopherwood, ensemble.Gopherwood} {
 		if s, err := c.Status(t.Context()); err != nil || s.FeatureLevel != 0 {
 			t.Fatalf("before step %d: %+v, %v", i, s, err)
 		}

@@ -20,7 +20,9 @@ const (
 	GopherwoodRace Target = "gopherwood-race"
 	// FirstRelease is the first released server, built from the repository's history.
 	FirstRelease Target = "gopherwood-first-release"
-	// Released is the latest released server, built likewise.
+	// SecondRelease is 0.2.0, built likewise. It is the last one without history and without Ark's feature levels.
+	SecondRelease Target = "gopherwood-second-release"
+	// Released is the latest released server, 0.3.0, built likewise.
 	Released Target = "gopherwood-released"
 	// ZooKeeper is Apache ZooKeeper from the libraries of the Java suites.
 	ZooKeeper Target = "zookeeper"
@@ -56,13 +58,10 @@ var built struct {
 	binary map[Target]string
 }
 
-// Binary builds cmd/gopherwood once per process and flavour and returns the program's path. GOPHERWOOD_E2E_BINARY names one that
-// is there already, and GOPHERWOOD_E2E_RELEASED one of the last release.
+// Binary builds cmd/gopherwood once per process and flavour and returns the program's path. GOPHERWOOD_E2E_BINARY names a
+// prebuilt binary of this version, GOPHERWOOD_E2E_RELEASED one of Released, and GOPHERWOOD_E2E_SECOND_RELEASE one of SecondRelease.
 func Binary(target Target) (string, error) {
-	if path := os.Getenv("GOPHERWOOD_E2E_RELEASED"); path != "" && target == Released {
-		return path, nil
-	}
-	if path := os.Getenv("GOPHERWOOD_E2E_BINARY"); path != "" {
+	if path := os.Getenv(binaryVariables[target]); path != "" {
 		return path, nil
 	}
 	built.mu.Lock()
@@ -84,7 +83,7 @@ func Binary(target Target) (string, error) {
 	switch target {
 	case GopherwoodRace:
 		args, cgo = append(args, "-race", "-pgo=off"), "CGO_ENABLED=1"
-	case FirstRelease, Released:
+	case FirstRelease, SecondRelease, Released:
 		args = append(args, "-pgo=off") // it need not be fast, but soon there
 	}
 	cmd := exec.Command("go", append(args, "./cmd/gopherwood")...)
@@ -100,7 +99,15 @@ func Binary(target Target) (string, error) {
 }
 
 // releaseCommits are what the released targets are built from.
-var releaseCommits = map[Target]string{FirstRelease: "c9c0059", Released: "88874ed"}
+var releaseCommits = map[Target]string{FirstRelease: "c9c0059", SecondRelease: "88874ed", Released: "c834442"}
+
+// binaryVariables name prebuilt binaries. A release never gets this version's, which would make an upgrade test vacuous.
+var binaryVariables = map[Target]string{
+	Gopherwood:     "GOPHERWOOD_E2E_BINARY",
+	GopherwoodRace: "GOPHERWOOD_E2E_BINARY",
+	SecondRelease:  "GOPHERWOOD_E2E_SECOND_RELEASE",
+	Released:       "GOPHERWOOD_E2E_RELEASED",
+}
 
 // releasedSources lays the released sources into the cache and returns their folder.
 func releasedSources(root, commit string) (string, error) {
