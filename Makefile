@@ -188,7 +188,7 @@ console: e2e-deps $(CACHE)/console/stamp ## screenshot and measure the console's
 	@scripts/deps console
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CONSOLE=1 go test -count=1 -timeout 30m -v ./e2e/console | scripts/quiet-tests
 
-upgrade: e2e-deps ## exchange the servers of an ensemble one by one, from the released version to this one and back, ten times, while clients work
+upgrade: e2e-deps ## exchange the servers of an ensemble one by one, from each released version to this one and back, ten times, while clients work
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_ROUNDS=10 go test -count=1 -timeout 60m -v -run TestUpgrade ./e2e
 
 migrate: e2e-deps migrate-deps ## move data and clients from real ZooKeepers of six versions to Gopherwood and back (some minutes)
@@ -201,6 +201,11 @@ migrate-round-trips: deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## switch and go b
 chaos: ## half an hour of failing networks, processes and disks under clients whose histories are judged; CHAOS_SECONDS, CHAOS_SEED (needs root)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CHAOS_SECONDS=$(or $(CHAOS_SECONDS),1800) GOPHERWOOD_CHAOS_SEED=$(or $(CHAOS_SEED),$(shell date +%s)) \
 		go test -count=1 -timeout 4h -v ./e2e/chaos | scripts/quiet-tests
+
+.PHONY: slow
+slow: deps $(JAVA)/lib.stamp ## compare with ZooKeeper on slow disks and slow links (needs root); CELLS=regexp, ONLY=gopherwood reuses ZooKeeper's saved results, PARALLEL
+	GOPHERWOOD_E2E=1 GOPHERWOOD_SLOW_CELLS='$(value CELLS)' GOPHERWOOD_SLOW_TARGET='$(ONLY)' GOPHERWOOD_SLOW_PARALLEL='$(PARALLEL)' \
+		go test -pgo=off -count=1 -timeout 3h -v -run TestTable ./e2e/slow | scripts/quiet-tests
 
 ark-compare: ## measure the file system, SeaweedFS and the disk under both in turns (up to ten minutes; needs root): ARGS='-only disk,ark' leaves SeaweedFS out, ARGS=-mount uses the mounts
 	$(if $(filter -mount --mount,$(ARGS)),@scripts/deps ark-compare)

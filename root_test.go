@@ -65,6 +65,7 @@ const lattice = `
 8 proofs    internal/sock/socktest  internal/state/tree/treetest  internal/server/servertest  internal/cli/clitest
 8 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw
 8 proofs    e2e/ark  e2e/systems  e2e/migrate  e2e/chaos  e2e/packages  e2e/recipes  e2e/names  e2e/clickhouse  e2e/internal/lan  e2e/internal/baddisk
+8 proofs    e2e/slow
 9 kits      replica/replicatest
 9 programs  cmd/gopherwood-sim  e2e/ark/compare
 

@@ -31,5 +31,7 @@
 //	GOPHERWOOD_E2E_KEEP=1                   keep the servers' logs, in .cache/e2e-logs, also when the test passed
 //	GOPHERWOOD_E2E_STRICT=1                 hold the figures to what was promised, on a machine that does nothing else
 //
+// The package slow below lists its own variables.
+//
 // Nothing imports this package.
 package e2e

@@ -1,0 +1,101 @@
+package slow
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+)
+
+// smallJVM lets dozens of JVMs share a small machine.
+var smallJVM = []string{"-Xms16m", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+	"-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
+	"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}
+
+// clients is a JVM that runs Clients.java.
+type clients struct {
+	t       *testing.T
+	in      io.Writer
+	started time.Time
+	ended   chan struct{}
+
+	mu     sync.Mutex
+	events []event // timed from started
+}
+
+// startClients starts the JVM, without sessions. It ends with the test.
+func startClients(t *testing.T, classPath, connect, logDir string) *clients {
+	log, err := os.Create(filepath.Join(logDir, "clients.log"))
+	must(t, err)
+	defer log.Close()
+	cmd := exec.Command("java", slices.Concat(smallJVM, []string{"-cp", classPath, "Clients", connect,
+		fmt.Sprint(writePause.Milliseconds()), fmt.Sprint(writeInterval.Milliseconds())})...)
+	cmd.Stderr = log
+	c := &clients{t: t, started: time.Now(), ended: make(chan struct{})}
+	c.in, err = cmd.StdinPipe()
+	must(t, err)
+	out, err := cmd.StdoutPipe()
+	must(t, err)
+	must(t, cmd.Start())
+	go c.read(out)
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill() // an earlier end is reported by since
+		<-c.ended
+		_ = cmd.Wait()
+	})
+	return c
+}
+
+func (c *clients) read(out io.Reader) {
+	defer close(c.ended)
+	for lines := bufio.NewScanner(out); lines.Scan(); {
+		client, what, _ := strings.Cut(lines.Text(), " ")
+		c.mu.Lock()
+		c.events = append(c.events, event{time.Since(c.started), client, what})
+		c.mu.Unlock()
+	}
+}
+
+// add starts a client of this kind at each server. The kind "writer" writes.
+func (c *clients) add(kind string, servers int, timeout time.Duration) {
+	for i, role := range roles[:servers] {
+		_, err := fmt.Fprintf(c.in, "%s-%s %d %d %t\n", kind, role, i, timeout.Milliseconds(), kind == "writer")
+		must(c.t, err)
+	}
+}
+
+// await waits until the client of this kind at each server has reported an event.
+func (c *clients) await(kind string, servers int, what string) {
+	for _, role := range roles[:servers] {
+		client := kind + "-" + role
+		for !slices.ContainsFunc(c.since(c.started), func(e event) bool { return e.client == client && e.what == what }) {
+			if time.Since(c.started) > readyLimit {
+				c.t.Fatalf("%s has not reported %q within %v, before any fault", client, what, readyLimit)
+			}
+			time.Sleep(pollEvery)
+		}
+	}
+}
+
+// since returns all events, timed from the given moment.
+func (c *clients) since(zero time.Time) []event {
+	select {
+	case <-c.ended:
+		c.t.Fatal("the clients' JVM has ended: see clients.log")
+	default:
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	events := slices.Clone(c.events)
+	for i := range events {
+		events[i].at -= zero.Sub(c.started)
+	}
+	return events
+}

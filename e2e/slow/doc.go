@@ -1,0 +1,27 @@
+// Package slow compares Gopherwood with Apache ZooKeeper on slow disks and slow links. Both run as real processes with
+// the same zoo.cfg (tickTime=2000, initLimit=10, syncLimit=5), and serve ZooKeeper's Java client.
+//
+// A cell of the table is a fault, the servers that have it, and whether the leader is killed:
+//
+//	sync-1.5s   every fsync, fdatasync and O_DSYNC write takes that long, and a disk does one at a time
+//	stall-13s   none of those completes for that long
+//	rtt-0.3s    the round-trip time between the affected servers and all others; clients' links are not delayed
+//
+// Each server starts with two sessions that know all servers: a writer with a timeout of 30 s, which has one write in
+// flight, pauses for 100 ms after each and starts at most four per second, and an idle session with a timeout of 10 s.
+// An expired session is replaced.
+//
+// The fault begins at 0 s. At 5 s the leader gets SIGKILL, if the cell says so, and is not restarted. At 8 s a new
+// client with a timeout of 30 s arrives at each server. Counting ends at 60 s, or 40 s after a stall has ended.
+//
+// TestTable (`make slow`) fails where Gopherwood is worse than ZooKeeper by more than the margins in limits_test.go and
+// the disconnects listed in required_test.go. TestShort (`make e2e`) runs three shortened cells without ZooKeeper.
+// Both need GOPHERWOOD_E2E=1, Linux, root, /dev/fuse and /dev/net/tun. TestTable's other variables:
+//
+//	GOPHERWOOD_SLOW_CELLS=stall.*all    a regular expression for the cells to run
+//	GOPHERWOOD_SLOW_TARGET=gopherwood   measure only this target (or zookeeper), and reuse the other's saved results
+//	GOPHERWOOD_SLOW_PARALLEL=12         how many ensembles run at once
+//	GOPHERWOOD_E2E_BINARY=path          run this gopherwood instead of building one
+//
+// Results and logs are saved in .cache/slow/TARGET/CELL. The table of all saved results is .cache/slow/table.md.
+package slow

@@ -1,0 +1,89 @@
+package slow
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// event is what a client reported.
+type event struct {
+	at     time.Duration // since the start of the fault
+	client string        // its kind and its first server, such as idle-follower1
+	what   string        // connected, disconnected, expired or wrote
+}
+
+// result is what one target did in one cell.
+type result struct {
+	Version string    // of the server
+	Began   time.Time // the fault
+	Window  time.Duration
+
+	Writes       int
+	Disconnected []string // the client, once for each time
+	Expired      []string // likewise
+	NewSessions  int      // new clients that got a session
+	LongestWait  time.Duration
+	Exits        int // servers that ended without being killed
+}
+
+// count adds up the events within the window.
+func count(events []event, window time.Duration) result {
+	r := result{Window: window}
+	var admitted []string
+	for _, e := range events {
+		switch {
+		case e.at < 0 || e.at > window:
+		case e.what == "wrote":
+			r.Writes++
+		case e.what == "disconnected":
+			r.Disconnected = append(r.Disconnected, e.client)
+		case e.what == "expired":
+			r.Expired = append(r.Expired, e.client)
+		case strings.HasPrefix(e.client, "new-") && !slices.Contains(admitted, e.client):
+			admitted = append(admitted, e.client)
+			r.LongestWait = max(r.LongestWait, e.at-newClientsAt)
+		}
+	}
+	r.NewSessions = len(admitted)
+	return r
+}
+
+const resultFile = "result.json"
+
+// save writes the result and the events that it was counted from.
+func (r result) save(dir string, events []event) error {
+	var lines []byte
+	for _, e := range events {
+		lines = fmt.Appendf(lines, "%s %7.3f %s %s\n", r.Began.Add(e.at).Format("15:04:05.000"), e.at.Seconds(), e.client, e.what)
+	}
+	b, err := json.MarshalIndent(r, "", "\t")
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(filepath.Join(dir, "events.log"), lines, 0o644), os.WriteFile(filepath.Join(dir, resultFile), b, 0o644))
+}
+
+// loadResult returns nil if the cell has not been measured, or with another window.
+func loadResult(dir string, c cell) (*result, error) {
+	b, err := os.ReadFile(filepath.Join(dir, resultFile))
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	var r result
+	if err := json.Unmarshal(b, &r); err != nil {
+		return nil, fmt.Errorf("%s: %w", dir, err)
+	}
+	if r.Window != c.window {
+		return nil, nil
+	}
+	return &r, nil
+}

@@ -1,0 +1,145 @@
+package slow
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// row is a cell with the results of both targets; nil means not measured.
+type row struct {
+	cell     cell
+	ours, zk *result
+	required required
+}
+
+// excused returns the clients whose disconnect was required and happened, and did not happen with ZooKeeper.
+func (r row) excused() []string {
+	return slices.DeleteFunc(slices.Clone(r.required.clients), func(client string) bool {
+		return !slices.Contains(r.ours.Disconnected, client) || slices.Contains(r.zk.Disconnected, client)
+	})
+}
+
+// worse returns the columns in which Gopherwood is worse than ZooKeeper beyond the margins.
+func (r row) worse() []string {
+	var columns []string
+	for _, c := range []struct {
+		name  string
+		worse bool
+	}{
+		{"writes", r.ours.Writes < r.zk.Writes*(100-writeMarginPercent)/100-writeMargin || r.ours.Writes == 0 && r.zk.Writes > 0},
+		{"disconnects", len(r.ours.Disconnected)-len(r.excused()) > len(r.zk.Disconnected)+disconnectMargin},
+		{"expired", len(r.ours.Expired) > len(r.zk.Expired)},
+		{"new sessions", r.ours.NewSessions < r.zk.NewSessions},
+		{"exits", r.ours.Exits > r.zk.Exits},
+	} {
+		if c.worse {
+			columns = append(columns, c.name)
+		}
+	}
+	return columns
+}
+
+func (r row) complete() bool { return r.ours != nil && r.zk != nil }
+
+func (r row) verdict() string {
+	switch {
+	case !r.complete():
+		return "not compared"
+	case len(r.worse()) > 0:
+		return "**worse: " + strings.Join(r.worse(), ", ") + "**"
+	case len(r.excused()) > 0:
+		return "ok, with required disconnects"
+	}
+	return "ok"
+}
+
+func (r *result) columns() []string {
+	if r == nil {
+		return slices.Repeat([]string{"-"}, 5)
+	}
+	sessions := fmt.Sprint(r.NewSessions)
+	if r.NewSessions > 0 {
+		sessions += fmt.Sprintf(" (%.1f s)", r.LongestWait.Seconds())
+	}
+	return []string{fmt.Sprint(r.Writes), fmt.Sprint(len(r.Disconnected)), fmt.Sprint(len(r.Expired)), sessions, fmt.Sprint(r.Exits)}
+}
+
+// markdown returns the table with its notes.
+func markdown(rows []row) string {
+	var table, notes strings.Builder
+	var versions []string
+	table.WriteString("Each column is Gopherwood / ZooKeeper.\n\n" +
+		"| Cell | Window | Writes | Disconnects | Expired | New sessions (longest wait) | Exits | Verdict |\n" +
+		"|---|---|---|---|---|---|---|---|\n")
+	for _, r := range rows {
+		fmt.Fprintf(&table, "| %v | %.0f s |", r.cell, r.cell.window.Seconds())
+		zk := r.zk.columns()
+		for i, ours := range r.ours.columns() {
+			fmt.Fprintf(&table, " %s / %s |", ours, zk[i])
+		}
+		fmt.Fprintf(&table, " %s |\n", r.verdict())
+		for _, measured := range []*result{r.ours, r.zk} {
+			if measured != nil && !slices.Contains(versions, measured.Version) {
+				versions = append(versions, measured.Version)
+			}
+		}
+		if r.complete() && len(r.excused()) > 0 {
+			fmt.Fprintf(&notes, "- %v (%s): %s\n", r.cell, strings.Join(r.excused(), ", "), r.required.reason)
+		}
+	}
+	fmt.Fprintf(&table, "\nNoise margins: %d%% plus %d writes; %d disconnect; none for the other columns. Waits are not judged.\n",
+		writeMarginPercent, writeMargin, disconnectMargin)
+	fmt.Fprintf(&table, "\nMeasured: %s.\n", strings.Join(versions, "; "))
+	if notes.Len() > 0 {
+		fmt.Fprintf(&table, "\nDisconnects that are required so that a lock never has two holders:\n\n%s", &notes)
+	}
+	return table.String()
+}
+
+func TestVerdict(t *testing.T) {
+	zk := result{Writes: 100, Disconnected: []string{"a"}, NewSessions: 3}
+	for _, c := range []struct {
+		want   string
+		change func(*row)
+	}{
+		{"ok", func(r *row) { r.ours.Writes = 82 }},
+		{"**worse: writes**", func(r *row) { r.ours.Writes = 81 }},
+		{"**worse: writes**", func(r *row) { r.ours.Writes, r.zk.Writes = 0, 1 }},
+		{"ok", func(r *row) { r.ours.Disconnected = []string{"a", "b"} }},
+		{"**worse: disconnects**", func(r *row) { r.ours.Disconnected = []string{"a", "b", "c"} }},
+		{"ok, with required disconnects", func(r *row) { r.ours.Disconnected = []string{"a", "b", "idle"} }},
+		{"**worse: disconnects**", func(r *row) { r.ours.Disconnected = []string{"a", "b", "idle", "idle"} }},
+		{"**worse: disconnects**", func(r *row) {
+			r.ours.Disconnected, r.zk.Disconnected = []string{"a", "b", "idle"}, []string{"idle"}
+		}},
+		{"**worse: expired**", func(r *row) { r.ours.Expired = []string{"idle"} }},
+		{"**worse: new sessions, exits**", func(r *row) { r.ours.NewSessions, r.ours.Exits = 2, 1 }},
+		{"not compared", func(r *row) { r.zk = nil }},
+	} {
+		r := row{ours: new(zk), zk: new(zk), required: required{clients: []string{"idle"}}}
+		c.change(&r)
+		if got := r.verdict(); got != c.want {
+			t.Errorf("%+v beside %+v: %s, want %s", r.ours, r.zk, got, c.want)
+		}
+	}
+}
+
+func TestCount(t *testing.T) {
+	got := count([]event{
+		{-time.Second, "writer-leader", "wrote"},
+		{time.Second, "writer-leader", "wrote"},
+		{2 * time.Second, "idle-leader", "disconnected"},
+		{3 * time.Second, "idle-leader", "expired"},
+		{4 * time.Second, "idle-leader", "connected"},
+		{newClientsAt + time.Second, "new-leader", "connected"},
+		{newClientsAt + 2*time.Second, "new-leader", "disconnected"},
+		{newClientsAt + 3*time.Second, "new-leader", "connected"},
+		{time.Hour, "writer-leader", "wrote"},
+	}, time.Minute)
+	if want := []string{"1", "2", "1", "1 (1.0 s)", "0"}; !slices.Equal(got.columns(), want) {
+		t.Errorf("counted %q, want %q", got.columns(), want)
+	}
+}
