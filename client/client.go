@@ -22,6 +22,7 @@ type Client struct {
 	servers []string
 	chroot  string
 	opts    Options
+	patient bool            // Options.ConnectTimeout was not set
 	life    context.Context // ends when nothing is to be sent any more
 	endLife context.CancelFunc
 	ended   chan struct{} // closed with the final state; endErr is set before
@@ -62,6 +63,7 @@ func Connect(ctx context.Context, servers string, o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	patient := o.ConnectTimeout == 0
 	if err := o.validate(len(list)); err != nil {
 		return nil, err
 	}
@@ -69,6 +71,7 @@ func Connect(ctx context.Context, servers string, o Options) (*Client, error) {
 		servers:  list,
 		chroot:   chroot,
 		opts:     o,
+		patient:  patient,
 		ended:    make(chan struct{}),
 		ready:    make(chan struct{}),
 		wake:     make(chan struct{}, 1),

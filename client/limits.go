@@ -50,6 +50,8 @@ const (
 
 	// minConnectTimeout is the least time that a server gets to accept a connection and grant a session.
 	minConnectTimeout = time.Second
+	// maxConnectTimeout bounds its doubling.
+	maxConnectTimeout = 30 * time.Second
 
 	// fourLetterReplyBytes bounds the answer to a four-letter word.
 	fourLetterReplyBytes = 16 << 20

@@ -69,18 +69,22 @@ type conn struct {
 
 // establish tries servers until one grants the session. Its error ends the client.
 func (c *Client) establish() (*conn, error) {
-	everReady := isClosed(c.ready)
+	everReady, timeout := isClosed(c.ready), c.opts.ConnectTimeout
 	for round := 0; ; round++ {
 		for _, i := range c.order() {
 			if c.life.Err() != nil {
 				return nil, ErrClosed
 			}
-			cn, err := c.attempt(c.servers[i])
+			began := time.Now()
+			cn, err := c.attempt(c.servers[i], timeout)
 			if err == nil {
 				return cn, nil
 			}
 			if isEnd(err) {
 				return nil, err
+			}
+			if c.patient && c.SessionID() == 0 && time.Since(began) >= timeout { // a new session takes a write, which may be slow
+				timeout = max(timeout, min(2*timeout, maxConnectTimeout))
 			}
 			c.failures[i] = err
 			c.opts.Logger.Info("client: cannot open a session", "server", c.servers[i], "err", err)
@@ -120,8 +124,8 @@ func (c *Client) pause(d time.Duration) bool {
 }
 
 // attempt connects to one server and asks for the session.
-func (c *Client) attempt(server string) (*conn, error) {
-	ctx, cancel := context.WithTimeout(c.life, c.opts.ConnectTimeout)
+func (c *Client) attempt(server string, timeout time.Duration) (*conn, error) {
+	ctx, cancel := context.WithTimeout(c.life, timeout)
 	defer cancel()
 	nc, err := c.opts.Dial(ctx, "tcp", server)
 	if err != nil {

@@ -25,7 +25,7 @@ type Options struct {
 	TLS *tls.Config
 	// HTTP makes the requests, in place of a client with TLS. It should have no Timeout.
 	HTTP *http.Client
-	// Timeout bounds one request to one server, not counting a feed's wait for changes. It is also how long an undo
+	// Timeout bounds the silence of a server during one request, not counting a feed's wait for changes. It is also how long an undo
 	// retries while no server answers. Zero is 30 s.
 	Timeout time.Duration
 	// Ensemble is the ID of the ensemble that the servers must belong to. Empty: that of the first to answer.

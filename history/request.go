@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/historywire"
+	"gopherwood/internal/idle"
 )
 
 // adminHeader must be in every request that changes something. A page in a browser cannot send it to another site.
@@ -29,8 +30,8 @@ type request struct {
 
 // send makes a request to one server. read must close the response's body.
 func (c *Client) send(ctx context.Context, s server, r request, read func(*http.Response) error) error {
-	limited, cancel := context.WithTimeout(ctx, c.options.Timeout+r.wait)
-	defer cancel()
+	limited, timer := idle.WithTimeout(ctx, c.options.Timeout+r.wait)
+	defer timer.Stop()
 	method := http.MethodGet
 	if r.post {
 		method = http.MethodPost
@@ -52,6 +53,7 @@ func (c *Client) send(ctx context.Context, s server, r request, read func(*http.
 	}
 	response, err := c.http.Do(req)
 	if err == nil {
+		response.Body = timer.Body(response.Body)
 		err = read(response)
 	} else if e, ok := errors.AsType[*url.Error](err); ok {
 		err = e.Err // the URL adds nothing to the address

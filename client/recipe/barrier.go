@@ -155,13 +155,13 @@ func (b *DoubleBarrier) Leave(ctx context.Context) error {
 		own := slices.Index(inside, b.place.name)
 		switch {
 		case len(inside) == 0 || len(inside) == 1 && own == 0:
-			err := errors.Join(b.place.leave(), deleteNode(ctx, b.Client, zk.Join(b.Path, readyNode)))
+			err := errors.Join(b.place.leaveUntil(ctx), deleteNode(ctx, b.Client, zk.Join(b.Path, readyNode)))
 			b.place = nil
 			return err
 		case own == 0:
 			err = gone(ctx, b.Client, zk.Join(b.Path, inside[len(inside)-1]))
 		default:
-			if err = b.place.leave(); err == nil {
+			if err = b.place.leaveUntil(ctx); err == nil {
 				err = gone(ctx, b.Client, zk.Join(b.Path, inside[0]))
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"time"
 
 	"gopherwood/client"
 	"gopherwood/zk"
@@ -140,13 +139,20 @@ func (p *place) remove() error {
 
 // leave is remove for whoever can't wait for ever. It has a context of its own: the caller's may be why it is called.
 func (p *place) leave() error {
+	ctx, cancel := context.WithTimeout(context.Background(), cleanPatience)
+	defer cancel()
+	return p.leaveUntil(ctx)
+}
+
+// leaveUntil is remove that goes on by itself when ctx ends.
+func (p *place) leaveUntil(ctx context.Context) error {
 	done := make(chan error, 1)
 	go func() { done <- p.remove() }() // it ends with the client at the latest
 	select {
 	case err := <-done:
 		return err
-	case <-time.After(cleanPatience):
-		return fmt.Errorf("recipe: %s is not deleted yet because no server responds; retrying until it is deleted or the session ends", p.dir)
+	case <-ctx.Done():
+		return fmt.Errorf("recipe: %s is not deleted yet because no server has responded in time; retrying until it is deleted or the session ends", p.dir)
 	}
 }
 

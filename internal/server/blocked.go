@@ -32,7 +32,7 @@ func (m *Migration) Blocked() string {
 		return "a rollback has disabled writes on this ensemble, and without follow (--follow) this server cannot see whether ZooKeeper has taken over"
 	case state.Pending:
 		return "a rollback has disabled writes on this ensemble, and ZooKeeper has no leader with all data yet"
-	case !m.srv.HasLeader() || m.srv.contact.silence(time.Duration(m.srv.now()), 0) < blockedAfter:
+	case !m.srv.HasLeader() || !m.srv.contact.stall.exceeds(blockedAfter, m.srv.Age()):
 		return ""
 	case state.Change != 0:
 		return "a cutover's reconfig is in doubt, and ZooKeeper needs a quorum of both ensembles to decide it"

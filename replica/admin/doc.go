@@ -39,7 +39,7 @@ const (
 	// maxErrorBytes bounds an error that it reads.
 	maxErrorBytes = 64 << 10
 	// changeTries is how often a change of members is tried while another one is in progress, changePauseMs apart.
-	changeTries   = 100
+	changeTries   = 400
 	changePauseMs = 50
 	// defaultEntries is how much of the log is shown if nothing else is asked for.
 	defaultEntries = 100

@@ -27,6 +27,8 @@ import (
 const (
 	// clusterTimeout is for what may have to wait for an election, or for a snapshot.
 	clusterTimeout = 30 * time.Second
+	// firstStatusTimeout is how long the first member may take for its status. The others get cliutil.WordTimeout more.
+	firstStatusTimeout = 10 * time.Second
 	// addWait is for a server that was started a moment ago.
 	addWait = 10 * time.Second
 )
@@ -138,8 +140,10 @@ func (c *Client) askEach(ctx context.Context) ([]*answered, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
+	ctx, cancel := context.WithTimeout(ctx, firstStatusTimeout)
 	defer cancel()
+	ctx, giveUp := context.WithCancelCause(ctx)
+	defer giveUp(nil)
 	all := make([]*answered, len(clients))
 	var wg sync.WaitGroup
 	for i, cl := range clients {
@@ -147,6 +151,8 @@ func (c *Client) askEach(ctx context.Context) ([]*answered, error) {
 			a := &answered{Addr: cl.Addr, client: cl}
 			if a.Status, a.err = cl.Status(ctx); a.err != nil {
 				a.Status, a.Error = nil, cliutil.Explain(a.err)
+			} else {
+				time.AfterFunc(cliutil.WordTimeout, func() { giveUp(context.DeadlineExceeded) })
 			}
 			a.at = time.Now()
 			all[i] = a

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/idle"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/vfs"
@@ -24,10 +25,19 @@ if --admin lists one; clients are not blocked.
 The file is verified as it arrives and is written atomically. "-" writes to standard output: keep that
 output only if the exit code is 0.
 
-For a service that keeps its state in a database, the default --timeout is 6 hours.`
+Without --timeout it fails after 30 seconds without progress, or 6 hours for a service that keeps its state
+in a database.`
 
 // databaseBackupTimeout replaces the default timeout where the state may be far larger than memory.
 const databaseBackupTimeout = 6 * time.Hour
+
+// backupPause is how long a backup without --timeout may make no progress.
+func backupPause(members []recovery.Member) time.Duration {
+	if recovery.KeepsStateOnDisk(members) {
+		return databaseBackupTimeout
+	}
+	return clusterTimeout
+}
 
 func (c *Client) backup() *cobra.Command {
 	allowStale := false
@@ -40,14 +50,18 @@ func (c *Client) backup() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if !cmd.Flags().Changed("timeout") && recovery.KeepsStateOnDisk(members) {
-				var stop context.CancelFunc
-				ctx, stop = untilSignalOr(cmd.Context(), databaseBackupTimeout)
+			progress := io.Discard
+			if !cmd.Flags().Changed("timeout") {
+				untilSignal, stop := cliutil.Until(cmd.Context())
 				defer stop()
+				var timer *idle.Timer
+				ctx, timer = idle.WithTimeout(untilSignal, backupPause(members))
+				defer timer.Stop()
+				progress = timer
 			}
 			var info replica.BackupInfo
 			write := func(w io.Writer) (err error) {
-				info, err = recovery.Backup(ctx, members, allowStale, w)
+				info, err = recovery.Backup(ctx, members, allowStale, io.MultiWriter(w, progress))
 				return err
 			}
 			told, name := cmd.OutOrStdout(), args[0]

@@ -159,7 +159,7 @@ func (c *call) closeTree(config string) {
 
 // setFirstACL sets the ACL of the nodes that there always are, where nobody has set one.
 func setFirstACL(server string, acl []zk.ACL) error {
-	ctx, cancel := context.WithTimeout(context.Background(), wordTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // for four writes to a disk that may be slow
 	defer cancel()
 	c, err := client.Connect(ctx, server, client.Options{ConnectRounds: 1})
 	if err != nil {

@@ -29,5 +29,5 @@ func (n Network) IsDown(l member.Line) bool {
 	return true
 }
 
-// downTimeout bounds the wait for a machine that says nothing.
-const downTimeout = 300 * time.Millisecond
+// downTimeout bounds the wait for a machine that says nothing. It covers a slow round trip.
+const downTimeout = 2 * time.Second

@@ -52,7 +52,7 @@ func (n Network) Members(ctx context.Context, servers string) (member.Lines, err
 
 // configured reads /zookeeper/config.
 func (n Network) configured(ctx context.Context, servers string) (member.Lines, error) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, sessionTimeout)
 	defer cancel()
 	c, err := n.session(ctx, servers)
 	if err != nil {
@@ -137,5 +137,12 @@ func (n Network) ownLine(ctx context.Context, addr string) (l member.Line, err e
 // askTimeout bounds each question to a ZooKeeper that is asked about itself.
 const askTimeout = 5 * time.Second
 
+// sessionTimeout bounds a question that needs a session, and so a write to ZooKeeper's disks. Servers that refuse
+// connections are tried sessionRounds times, which takes a few seconds.
+const (
+	sessionTimeout = 45 * time.Second
+	sessionRounds  = 12
+)
+
 // identifyTimeout bounds the wait for one of them that may be down.
-const identifyTimeout = time.Second
+const identifyTimeout = 3 * time.Second

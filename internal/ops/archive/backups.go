@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/idle"
 	"gopherwood/internal/ops/recovery"
 )
 
@@ -78,15 +79,15 @@ func (a *Archiver) backup(ctx context.Context) (backupID, error) {
 
 // download writes a backup to partFile, and reads it back.
 func (a *Archiver) download(ctx context.Context, h head) (id backupID, ensemble uint64, err error) {
-	ctx, cancel := context.WithTimeout(ctx, backupTimeout)
-	defer cancel()
+	ctx, timer := idle.WithTimeout(ctx, backupTimeout)
+	defer timer.Stop()
 	f, err := a.o.FS.Create(a.store.path(partFile))
 	if err != nil {
 		return id, 0, err
 	}
 	defer f.Close()
 	sum := crc32.New(castagnoli)
-	info, err := a.o.Ensemble.Backup(ctx, io.MultiWriter(f, sum))
+	info, err := a.o.Ensemble.Backup(ctx, io.MultiWriter(f, sum, timer))
 	if err != nil {
 		return id, 0, err
 	}

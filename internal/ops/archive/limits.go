@@ -23,7 +23,7 @@ const (
 	// each time.
 	minBackupPause = time.Second
 	maxBackupPause = time.Minute
-	// backupTimeout bounds the transfer of one backup.
+	// backupTimeout bounds a pause in the transfer of a backup, including the wait for its snapshot.
 	backupTimeout = 30 * time.Minute
 	// statusTimeout bounds the wait for the other members' status once one has answered.
 	statusTimeout = 2 * time.Second

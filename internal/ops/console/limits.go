@@ -71,6 +71,6 @@ const (
 	// askEvery is how old the other members' answers may be before they are asked again, askTimeout how long one may
 	// take, and askPatience how long a page waits if it has no answer at all.
 	askEvery    = 2 * time.Second
-	askTimeout  = 2 * time.Second
+	askTimeout  = 4 * time.Second
 	askPatience = 500 * time.Millisecond
 )

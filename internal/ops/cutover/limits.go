@@ -45,8 +45,8 @@ const (
 	restoreTimeout = time.Minute
 	// srvrTimeout is how long a ZooKeeper may take to answer srvr.
 	srvrTimeout = 3 * time.Second
-	// probeTimeout bounds a preflight session on ZooKeeper.
-	probeTimeout = 5 * time.Second
+	// probeTimeout bounds a preflight session on ZooKeeper: up to four writes, on disks that may be slow.
+	probeTimeout = 25 * time.Second
 	// closeTimeout is how long the session of a reconfig may take to reconnect, so that it can be closed.
 	closeTimeout = 4 * time.Second
 	// preflightTimeout is how long a member may take for its preflight checks.

@@ -61,7 +61,7 @@ func Examine(all []Member) *Report {
 			} else if strings.Contains(m.Problem, "HTTPS") {
 				do = "give its address as https://HOST:PORT"
 			} else if strings.Contains(m.Problem, "timed out") {
-				do = "start it, correct --admin, or allow more time with --timeout"
+				do = "check whether it is running, overloaded or behind a slow link, or correct --admin"
 			} else if Best(all) == nil && i == len(all)-1 {
 				do += "; " + recoverRemedy
 			}

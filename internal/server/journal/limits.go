@@ -36,7 +36,7 @@ const (
 	compressBytesPerMs = 256
 
 	tickInterval = time.Second // between checks of age and free space
-	syncTimeout  = 5 * time.Second
+	syncTimeout  = time.Hour   // a snapshot waits for a slow disk too: without the sync, a crash would leave a gap
 	purgeTimeout = time.Minute
 )
 
