@@ -176,7 +176,7 @@ func (c *Config) applyTimeoutTicks() int { return int(max(c.ApplyTimeout/c.Tick,
 
 // timers sets the node's timeouts.
 func (c *Config) timers(n *node.Config) {
-	n.Tick, n.ElectionTicks, n.SyncLimitTicks = c.Tick, int(c.ElectionTimeout/c.Tick), int(max(c.SyncLimit/c.Tick, 1))
+	n.TickUs, n.ElectionTicks, n.SyncLimitTicks = max(c.Tick.Microseconds(), 1), int(c.ElectionTimeout/c.Tick), int(max(c.SyncLimit/c.Tick, 1))
 	n.HeartbeatTicks = min(maxHeartbeatTicks, n.ElectionTicks/heartbeatsPerElection)
 }
 

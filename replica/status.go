@@ -183,17 +183,19 @@ func statusOf(of *node.Status) Status {
 	s := Status{
 		RaftID: uint64(of.RaftID), Origin: uint64(of.Origin), Leadership: leadershipOf(of.Leadership), Role: of.Role, Applied: of.Applied, Commit: of.Commit,
 		LastIndex: of.LastIndex, SnapshotIndex: of.SnapshotIndex, LogBytes: of.LogBytes, TimeMs: of.TimeMs, Commands: of.Commands,
-		QuorumConnected: of.QuorumPresent, WriteAge: of.WriteAge, CommitWait: of.CommitWait,
+		QuorumConnected: of.QuorumPresent, WriteAge: duration(of.WriteAgeMs), CommitWait: duration(of.CommitWaitMs),
 		Pending: of.Pending, Joint: of.Joint, Restoring: of.Restoring, Stalled: of.Stalled, Members: make([]MemberStatus, 0, len(of.Members)),
 	}
 	for _, m := range of.Members {
 		s.Members = append(s.Members, MemberStatus{
 			Member: memberOf(m.Member), Connected: m.Connected, Match: m.Match, Active: m.Active,
-			Measured: m.Measured, DiskLatency: m.DiskLatency, RoundTrip: m.RoundTrip, ClockOffset: m.ClockOffset,
+			Measured: m.Measured, DiskLatency: duration(m.DiskLatencyMs), RoundTrip: duration(m.RoundTripMs), ClockOffset: duration(m.ClockOffsetMs),
 		})
 	}
 	return s
 }
+
+func duration(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
 
 // ServerID is Config.ServerID.
 func (r *Replica) ServerID() uint16 { return r.cfg.ServerID }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"fmt"
-	"time"
 
 	"gopherwood/internal/engine/node"
 	front "gopherwood/internal/server"
@@ -70,7 +69,7 @@ func (e *episode) String() string {
 func (p *params) degrade(r random, o *Options) {
 	var defaults node.Config
 	defaults.SetDefaults()
-	p.tickUs, p.electionTicks, p.heartbeatTicks, p.inflight = defaults.Tick.Microseconds(), defaults.ElectionTicks, defaults.HeartbeatTicks, defaults.Inflight
+	p.tickUs, p.electionTicks, p.heartbeatTicks, p.inflight = defaults.TickUs, defaults.ElectionTicks, defaults.HeartbeatTicks, defaults.Inflight
 	if o.Servers == 0 {
 		p.servers = 1 + 2*r.pick([]int{1, 7, 2})
 	}
@@ -192,7 +191,7 @@ func (e *episode) checkServer(p *process) {
 	if yields := e.scope == onLeader && e.syncUs+e.stallUs > 0; st.Leadership.Term != e.term && e.killedAt == 0 && !yields {
 		s.fail("server %d is in term %d, although the leader of term %d is no worse than the others", id, st.Leadership.Term, e.term)
 	}
-	if outpaced := time.Duration(p.node.OutpacedTicks()) * time.Duration(s.p.tickUs) * time.Microsecond; outpaced > time.Second && e.scope == onAll {
+	if int64(p.node.OutpacedTicks())*s.p.tickUs > second && e.scope == onAll {
 		s.fail("server %d takes the others' disks for faster, although all are equally slow", id)
 	}
 	if off := st.TimeMs - (startMs + s.now/millisecond); off > maxStampErrorMs || p.done != p.seq && off < -hourMs {

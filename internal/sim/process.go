@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime/debug"
-	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -253,7 +252,7 @@ func (p *process) boot() error {
 		p.sim.stats.Replays++
 	}
 	cfg := node.Config{
-		RaftID: p.srv.raftID, Origin: p.origin, Tick: time.Duration(p.sim.p.tickUs) * time.Microsecond, ElectionTicks: p.sim.p.electionTicks, HeartbeatTicks: p.sim.p.heartbeatTicks,
+		RaftID: p.srv.raftID, Origin: p.origin, TickUs: p.sim.p.tickUs, ElectionTicks: p.sim.p.electionTicks, HeartbeatTicks: p.sim.p.heartbeatTicks,
 		Inflight: p.sim.p.inflight, SnapshotBytes: p.sim.p.snapshotBytes, KeepBytes: max(1, p.sim.p.keepBytes), Logger: slog.New(logHandler{p}),
 		ApplyTimeoutTicks: p.sim.p.applyTimeoutTicks, Ensemble: ensembleID, Resume: mark,
 	}

@@ -76,7 +76,7 @@ func (n *Node) reviewClock() {
 	case overruled && !c.overruled:
 		c.overruled, c.baseMs = true, best.wallMs-c.monoMs
 		n.log.Warn("this server's clock differs from the other servers'; using theirs for timestamps; synchronize the clocks, for example with NTP",
-			"offset", duration(own.wallMs-best.wallMs))
+			"offset_ms", own.wallMs-best.wallMs)
 	case overruled && !best.agrees(reading{wallMs: n.nowMs()}, tolerance):
 		c.baseMs = best.wallMs - c.monoMs
 	case !overruled && c.overruled:

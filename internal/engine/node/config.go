@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"time"
 
 	"gopherwood/internal/member"
 )
@@ -15,8 +14,8 @@ type Config struct {
 	RaftID member.ID
 	// Origin is this process's origin stream: of the same server, and higher than at every earlier start. Required.
 	Origin member.ID
-	// Tick is the time between two calls of Node.Tick. Default 20 ms.
-	Tick time.Duration
+	// TickUs is the time between two calls of Node.Tick, in microseconds. Default 20 ms.
+	TickUs int64
 	// SyncLimitTicks bounds how slow a disk or a link is taken to be when timeouts are adapted to it. Default 500.
 	SyncLimitTicks int
 	// ElectionTicks is raft's election timeout; the real one is drawn between this and twice this. Default 50.
@@ -70,7 +69,7 @@ func (c *Config) fill() error {
 // SetDefaults fills in the optional fields that are zero.
 func (c *Config) SetDefaults() {
 	setDefault(&c.ApplyTimeoutTicks, 250)
-	setDefault(&c.Tick, 20*time.Millisecond)
+	setDefault(&c.TickUs, 20_000)
 	setDefault(&c.SyncLimitTicks, 500)
 	setDefault(&c.ElectionTicks, 50)
 	setDefault(&c.HeartbeatTicks, 5)
@@ -82,7 +81,7 @@ func (c *Config) SetDefaults() {
 	}
 }
 
-func setDefault[T int | int64 | time.Duration](p *T, v T) {
+func setDefault[T int | int64](p *T, v T) {
 	if *p == 0 {
 		*p = v
 	}

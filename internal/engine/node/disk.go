@@ -61,7 +61,7 @@ func (n *Node) tickDisk() {
 		return
 	}
 	if n.OutpacedTicks() >= uint64(n.cfg.ElectionTicks) && n.transferAmong(n.hasFasterDisk) {
-		n.log.Warn("a write to the Raft log is stalled, and the other servers' disks are faster; transferring leadership", "stalled", duration(n.writeAgeMs()))
+		n.log.Warn("a write to the Raft log is stalled, and the other servers' disks are faster; transferring leadership", "stalled_ms", n.writeAgeMs())
 	}
 }
 

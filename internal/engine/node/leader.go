@@ -3,7 +3,6 @@ package node
 import (
 	"math"
 	"slices"
-	"time"
 
 	"go.etcd.io/raft/v3"
 
@@ -100,10 +99,10 @@ type MemberStatus struct {
 	Active    bool   // answered within the last election timeout
 
 	// Measured says that the next three are known: on every member, for itself and for those that report to it.
-	Measured    bool
-	DiskLatency time.Duration // of its longest recent log write, including the one in flight
-	RoundTrip   time.Duration // from this member
-	ClockOffset time.Duration // by which its wall clock is ahead of the ensemble's time
+	Measured      bool
+	DiskLatencyMs int64 // of its longest recent log write, including the one in flight
+	RoundTripMs   int64 // from this member
+	ClockOffsetMs int64 // by which its wall clock is ahead of the ensemble's time
 }
 
 // Status is a replica's account of itself.
@@ -127,10 +126,10 @@ type Status struct {
 	Restoring, Stalled bool
 	// LagTicks is at least how long the oldest committed entry has been waiting for an Applier.
 	LagTicks uint64
-	// WriteAge is how long the log write in flight has taken, and CommitWait how long writes have been waiting without
+	// WriteAgeMs is how long the log write in flight has taken, and CommitWaitMs how long writes have been waiting without
 	// any being committed.
-	WriteAge, CommitWait time.Duration
-	QuorumPresent        bool // see Node.QuorumPresent
+	WriteAgeMs, CommitWaitMs int64
+	QuorumPresent            bool // see Node.QuorumPresent
 }
 
 // Status makes an account of the replica. It allocates; call it for people, not per request.
@@ -145,7 +144,7 @@ func (n *Node) Status() Status {
 		Applied: n.applied.index, Commit: s.GetCommit(), LastIndex: last, SnapshotIndex: n.snap.index,
 		LogBytes: n.storage.BytesSince(n.snap.index), TimeMs: n.state.timeMs, Commands: n.commands,
 		Pending: int(n.origin.next - 1 - n.origin.acked), Joint: n.joint(), Restoring: n.restoring,
-		WriteAge: duration(n.writeAgeMs()), CommitWait: time.Duration(n.ticks-n.commitWait.tick) * n.cfg.Tick, QuorumPresent: n.QuorumPresent(),
+		WriteAgeMs: n.writeAgeMs(), CommitWaitMs: n.msOf(n.ticks - n.commitWait.tick), QuorumPresent: n.QuorumPresent(),
 	}
 	if q := n.queue; q != nil {
 		st.Applied, st.Commands, st.Pending, st.Stalled = q.finished.index, q.commands, int(n.origin.next-1-q.acked), q.stalled
@@ -167,14 +166,14 @@ func (n *Node) describeTiming(m *MemberStatus) {
 	r, known := n.readingOf(m.RaftID)
 	switch {
 	case m.RaftID == n.cfg.RaftID:
-		m.DiskLatency = duration(n.diskMs())
+		m.DiskLatencyMs = n.diskMs()
 	case known && n.isPresent(m.RaftID):
-		m.DiskLatency, m.RoundTrip = duration(n.links[m.RaftID].diskMs), duration(n.links[m.RaftID].roundTripMs())
+		m.DiskLatencyMs, m.RoundTripMs = n.links[m.RaftID].diskMs, n.links[m.RaftID].roundTripMs()
 	default:
 		return
 	}
 	offset := r.wallMs - n.nowMs()
-	m.Measured, m.ClockOffset = true, duration(offset-min(max(offset, -r.errorMs), r.errorMs)) // as much as is certain
+	m.Measured, m.ClockOffsetMs = true, offset-min(max(offset, -r.errorMs), r.errorMs) // as much as is certain
 }
 
 // tickCommitWait restarts the wait when something is committed, or nothing waits.

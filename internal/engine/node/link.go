@@ -2,7 +2,6 @@ package node
 
 import (
 	"slices"
-	"time"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -172,8 +171,6 @@ func (n *Node) Receiving(from member.ID) {
 	}
 }
 
-func (n *Node) msOf(ticks uint64) int64 { return int64(ticks) * n.cfg.Tick.Microseconds() / 1000 }
+func (n *Node) msOf(ticks uint64) int64 { return int64(ticks) * n.cfg.TickUs / 1000 }
 
-func (n *Node) ticksOf(ms int64) uint64 { return uint64(duration(ms) / n.cfg.Tick) }
-
-func duration(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
+func (n *Node) ticksOf(ms int64) uint64 { return uint64(ms * 1000 / n.cfg.TickUs) }
