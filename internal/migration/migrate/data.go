@@ -20,7 +20,7 @@ func (m *machine) Apply(c replica.Command) any {
 	if err := m.cmd.Decode(c.Data); err != nil {
 		panic(fmt.Sprintf("migrate: entry %d of term %d holds a command that this version cannot read: %v", c.Index, c.Term, err))
 	}
-	m.tree.Replay(tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: c.Origin}, &m.cmd, &m.res)
+	m.tree.Replay(tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: c.Origin}, &m.cmd, &m.res)
 	return nil
 }
 

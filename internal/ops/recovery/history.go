@@ -95,7 +95,7 @@ func (r *replayer) Apply(c replica.Command) any {
 	case tree.KindCreateSession, tree.KindConfig, tree.KindFollow, tree.KindRestore:
 		r.ours = true
 	}
-	r.tree.Replay(tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: c.Origin}, &r.cmd, &r.res)
+	r.tree.Replay(tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: c.Origin}, &r.cmd, &r.res)
 	return nil
 }
 

@@ -180,7 +180,11 @@ func (l *Leader) Tick() {
 
 // reap proposes to delete the container and TTL nodes that are due.
 func (l *Leader) reap() {
-	paths := l.state.Reapable(max(l.nowMs, l.timeMs), l.opts.MaxReap)
+	stampMs := l.nowMs // that the command will get
+	if l.state.Level() < tree.LevelClock {
+		stampMs = max(stampMs, l.timeMs)
+	}
+	paths := l.state.Reapable(stampMs, l.opts.MaxReap)
 	for part := range slices.Chunk(paths, maxReapPerCommand) {
 		cmd := tree.Command{Kind: tree.KindReap, Term: l.leadership.Term}
 		for _, p := range part {

@@ -119,7 +119,8 @@ type Command struct {
 // Env is what the log knows about the entry of a command.
 type Env struct {
 	Index, Term uint64 // of the entry
-	TimeMs      int64  // the leader's stamp, milliseconds since the Unix epoch; never falls
+	TimeMs      int64  // the log's time, milliseconds since the Unix epoch; never falls
+	ClockMs     int64  // the leader's clock, which may be lower and may step back; 0: TimeMs. See Stamp
 	Origin      uint64 // the server incarnation that sent the command
 }
 

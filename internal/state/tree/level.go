@@ -22,9 +22,11 @@ const (
 	LevelRevive = 5
 	// LevelKeeper has the operations of keeper.go.
 	LevelKeeper = 6
+	// LevelClock stamps changes with Env.ClockMs instead of Env.TimeMs, and keeps the state of clock.go.
+	LevelClock = 7
 
 	// MaxLevel is the highest level that this program knows.
-	MaxLevel = LevelKeeper
+	MaxLevel = LevelClock
 )
 
 // ErrTooNew is what a program says that meets a higher level than it knows.

@@ -69,3 +69,6 @@ const (
 	widthSample    = 1024
 	overflowSample = 64
 )
+
+// maxSkewMs is how far a stamp may be behind an earlier one without counting as a step back. Results depend on it.
+const maxSkewMs = 2000

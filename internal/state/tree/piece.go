@@ -122,7 +122,7 @@ func (t *Tree) forgetPieces(session int64) {
 // forgetOldPieces gives up those of local sessions that nobody has added to for long.
 func (t *Tree) forgetOldPieces(nowMs int64) {
 	for i := len(t.gathering) - 1; i >= 0; i-- {
-		if g := t.gathering[i]; g.local && nowMs-g.timeMs > stagedForMs {
+		if g := t.gathering[i]; g.local && t.clock.age(g.timeMs, nowMs) > stagedForMs {
 			t.ungather(i)
 		}
 	}
@@ -144,6 +144,7 @@ func (t *Tree) keepPieces(old *Tree) {
 		t.ungather(0)
 	}
 	t.setLevel(old.level)
+	t.clock = clock{}
 	t.gathering = old.gathering
 	for _, g := range t.gathering {
 		t.sum.digest += g.digest()

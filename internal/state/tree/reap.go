@@ -59,7 +59,7 @@ func (t *Tree) isReapable(id uint32, nowMs int64) bool {
 	case container:
 		return r.cversion > 0 || r.cversion < 0 && t.level >= LevelSequence
 	case ttl:
-		return nowMs-r.mtime > t.reap.at(uint32(r.owner)).ttl
+		return t.clock.age(r.mtime, nowMs) > t.reap.at(uint32(r.owner)).ttl
 	}
 	return false
 }
@@ -68,16 +68,21 @@ func (t *Tree) isReapable(id uint32, nowMs int64) bool {
 // candidates and goes on with the others at the next call. Only the writer may call it.
 func (t *Tree) Reapable(nowMs int64, limit int) []string {
 	var paths []string
+	steps := t.level >= LevelClock && t.clock.stepsAt(nowMs)
 	for n := min(t.reap.len, maxReapScan); n > 0 && len(paths) < min(limit, MaxEnded); n-- {
 		if t.reapNext++; t.reapNext > t.reap.len {
 			t.reapNext = 1
 		}
-		if id := t.reap.at(t.reapNext).id; t.isReapable(id, nowMs) {
+		if id := t.reap.at(t.reapNext).id; t.isReapable(id, nowMs) || steps && isFutureTTL(t.nodes.at(id), nowMs) {
 			paths = append(paths, string(t.appendPath(nil, id)))
 		}
 	}
 	return paths
 }
+
+// isFutureTTL says whether r is a TTL node whose time counts from the next step back. An idle tree learns of that step from
+// the KindReap that names the node, which does not delete it yet.
+func isFutureTTL(r *record, nowMs int64) bool { return r.kind() == ttl && r.mtime > nowMs+maxSkewMs }
 
 // reapNodes deletes the nodes that the leader of this term proposes, each under its own zxid, if they still are to be reaped.
 // Unlike ZooKeeper's deleteContainer it looks again: the node at the path may be another one by now.

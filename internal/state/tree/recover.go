@@ -24,6 +24,7 @@ func BeginHistory(t *Tree, floor int64) (sessions int) {
 		sessions++
 	}
 	t.Apply(Env{}, &Command{Kind: KindConfig, Ops: []Op{{Data: []byte{}}}}, &r)
+	t.clock = clock{}       // an archive may have added changes
 	if !t.FromZooKeeper() { // that mark keeps new sessions valid after a rollback to ZooKeeper
 		t.setReplaced(t.zxid) // for clients that carry their watches into a new session
 	}

@@ -192,7 +192,14 @@ func (d *loader) pieces() error {
 		d.t.gathering = append(d.t.gathering, g)
 		d.t.sum.digest += g.digest()
 	}
-	return nil
+	if level < LevelClock {
+		return nil
+	}
+	b, err := d.in.next(8 + 8)
+	if err == nil {
+		d.t.clock = clock{latestMs: int64(binary.LittleEndian.Uint64(b)), steppedMs: int64(binary.LittleEndian.Uint64(b[8:]))}
+	}
+	return err
 }
 
 // gathering reads a write of which some pieces have come.

@@ -96,7 +96,7 @@ func (t *Tree) unstage() {
 
 // forgetStaged gives up what nobody has added to for long: its sender is gone.
 func (t *Tree) forgetStaged(nowMs int64) {
-	if t.staged != nil && nowMs-t.staged.timeMs > stagedForMs {
+	if t.staged != nil && t.clock.age(t.staged.timeMs, nowMs) > stagedForMs {
 		t.unstage()
 	}
 }

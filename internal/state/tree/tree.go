@@ -37,6 +37,7 @@ type Tree struct {
 	sum      totals
 	staged   *staged // nil: nothing; see stage.go
 
+	clock     clock        // see clock.go
 	level     int          // see level.go
 	gathering []*gathering // by server, one each; see piece.go
 	replaced  int64        // zxid of the last KindRestore; 0: none
@@ -131,6 +132,11 @@ func isSpecial(path string) bool {
 func (t *Tree) Apply(env Env, c *Command, r *Result) {
 	t.acls.sweep()
 	t.drain()
+	if env.TimeMs = Stamp(t, env); t.follows != nil {
+		t.clock = clock{} // ZooKeeper gives the stamps
+	} else if t.level >= LevelClock {
+		t.clock = t.clock.at(env.TimeMs)
+	}
 	t.forgetStaged(env.TimeMs)
 	t.forgetOldPieces(env.TimeMs)
 	r.reset(t.zxid)

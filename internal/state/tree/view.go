@@ -25,6 +25,7 @@ type View struct {
 	staged   staged // id 0: nothing
 	replaced int64
 	level    int
+	clock    clock
 	pieces   []gathering
 	follows  *following
 	standby  *standby
@@ -39,6 +40,7 @@ func (t *Tree) View() *View {
 		zxid: t.zxid, sum: t.sum, digest: t.Digest(), count: len(t.sessions.byID),
 	}
 	v.replaced, v.level, v.pieces, v.follows, v.standby = t.replaced, t.level, t.shown(), t.shownFollowing(), t.standby
+	v.clock = t.clock
 	if t.staged != nil {
 		v.staged = *t.staged
 	}
@@ -196,6 +198,10 @@ func (e *encoder) pieces() {
 		}
 		e.w.Write(b)
 		e.w.Write(g.data)
+	}
+	if e.v.level >= LevelClock {
+		b := binary.LittleEndian.AppendUint64(e.b[:0], uint64(e.v.clock.latestMs))
+		e.w.Write(binary.LittleEndian.AppendUint64(b, uint64(e.v.clock.steppedMs)))
 	}
 }
 
