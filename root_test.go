@@ -35,7 +35,7 @@ const lattice = `
 1 core      internal/migration/quorumauth  internal/discovery/catalog  internal/ops/lockstate
 1 core      internal/ark/placement  internal/ark/topology  internal/ark/chain  internal/ark/namespace  internal/ark/buffer
 1 core      internal/ark/rebalance
-1 core      examples/fsmaster/core  internal/ops/trend  internal/historywire  internal/ops/adminport
+1 core      examples/fsmaster/core  internal/ops/trend  internal/state/timeline  internal/historywire  internal/ops/adminport
 2 edges     internal/wire  internal/engine/raftlog  internal/engine/peer  internal/migration/zkdata  internal/ark/wire
 2 edges     examples/fsmaster/journal  examples/fsmaster/fsclient  internal/server/journal
 3 node      internal/engine/node  internal/state/leadership  internal/migration/zab
@@ -123,7 +123,7 @@ may e2e  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/in
 
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
-var pure = []string{"internal/state/tree", "internal/state/watch", "internal/state/changelog", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/discovery/catalog", "internal/ops/lockstate",
+var pure = []string{"internal/state/tree", "internal/state/watch", "internal/state/changelog", "internal/state/timeline", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/discovery/catalog", "internal/ops/lockstate",
 	"internal/ark/placement", "internal/ark/rebalance", "internal/ark/topology", "internal/ark/chain", "internal/ark/namespace", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.

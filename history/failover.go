@@ -34,6 +34,9 @@ func (c *Client) failover(ctx context.Context, try func(server) error) error {
 		if f, ok := err.(final); ok {
 			return f.error
 		}
+		if clock, ok := errors.AsType[*change.ClockError](err); ok { // a server with less history might not notice
+			return clock
+		}
 		misses.add(c.servers[i], err)
 	}
 	return misses.err()
@@ -95,6 +98,9 @@ func serverError(s server, err error) *ServerError {
 	e := &ServerError{Addr: s.addr, StatusCode: refusal.Status(), Err: errors.New(refusal.Text)}
 	if refusal.Code == historywire.CodeOff || refusal.Code == historywire.CodeUnsupported {
 		e.Err = &explained{ErrDisabled, refusal.Text}
+	}
+	if refusal.Code == historywire.CodeClock {
+		e.Err = &explained{refusal.Unwrap(), refusal.Text}
 	}
 	return e
 }

@@ -24,7 +24,7 @@ type Source interface {
 	// thing yielded; errors.As finds a *change.GapError in it if the source lacks what comes next. The caller may keep
 	// and modify the pages.
 	Pages(ctx context.Context, f change.Filter, after, until int64) iter.Seq2[change.Page, error]
-	// Resolve returns the zxid that m stands for, or a *change.GapError.
+	// Resolve returns the zxid that m stands for, a *change.GapError, or a *change.ClockError.
 	Resolve(ctx context.Context, m change.Moment) (int64, error)
 }
 
@@ -53,7 +53,8 @@ func (c *Client) Now(ctx context.Context) (now Cursor, err error) {
 	return now, err
 }
 
-// Resolve returns the zxid that m stands for. A point in the future is ErrFuture.
+// Resolve returns the zxid that m stands for. A point in the future is ErrFuture, and a time at which a clock was wrong
+// is a *change.ClockError.
 func (c *Client) Resolve(ctx context.Context, m change.Moment) (int64, error) {
 	if m.IsTime && !m.IsNow {
 		return c.resolveTime(ctx, m)
@@ -81,6 +82,9 @@ func (c *Client) resolveTime(ctx context.Context, m change.Moment) (int64, error
 	})
 	if _, isGap := errors.AsType[*GapError](err); isGap && c.options.Archive != nil {
 		zxid, archiveErr := c.options.Archive.Resolve(ctx, m)
+		if _, isClock := errors.AsType[*change.ClockError](archiveErr); isClock {
+			return 0, archiveErr
+		}
 		if archiveErr != nil {
 			return 0, archiveFailed(err, archiveErr)
 		}

@@ -103,7 +103,8 @@ func mergeIntervals(all []change.Interval) (merged []change.Interval) {
 // Purge deletes the history before a time on all servers. An *UnavailableError names those that were missed, including
 // those of a version without history, which may still have its files. If the servers are of different ensembles and
 // Options.Ensemble is empty, none is purged. A time in the future is ErrFuture. To delete everything that has been
-// acknowledged, set before.IsNow: time.Now misses the latest changes if the leader's clock is ahead.
+// acknowledged, set before.IsNow: time.Now misses the latest changes if the leader's clock is ahead. A server that
+// cannot place the time because a clock was wrong purges nothing; errors.As finds its *change.ClockError.
 func (c *Client) Purge(ctx context.Context, before change.Moment) error {
 	cutoff := before.Time
 	switch err := checkTime(cutoff); {

@@ -91,6 +91,19 @@ func (e *GapError) Error() string {
 	return fmt.Sprintf("the history has a gap after zxid %#x", e.After)
 }
 
+// ClockError says that a time cannot be turned into a zxid, because a clock was wrong when the writes around it were
+// stamped. The time stands for one of the zxids from After to Through.
+type ClockError struct {
+	TimeMs         int64 // the time that was asked for
+	After, Through int64
+}
+
+// Error names the zxids.
+func (e *ClockError) Error() string {
+	return fmt.Sprintf("a server's clock was wrong, so the zxid at that time is unknown: it is between %#x and %#x; pass a zxid instead of the time",
+		e.After, e.Through)
+}
+
 // ResetError says that the whole tree was replaced, by a restore or a reload from ZooKeeper. Earlier cursors end there.
 type ResetError struct {
 	Zxid   int64 // a cursor from which the new history continues

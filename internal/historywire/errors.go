@@ -22,6 +22,7 @@ const (
 	CodeOff              Code = "off"              // the server records no history; counts as a gap
 	CodeGap              Code = "gap"              // see change.GapError
 	CodeReset            Code = "reset"            // see change.ResetError
+	CodeClock            Code = "clock"            // see change.ClockError
 	CodeAhead            Code = "ahead"            // the cursor is beyond the ensemble's last zxid, even after a read barrier
 	CodeNeedsLevel       Code = "needsLevel"       // nothing was revived; repeat with raiseLevel
 	CodeLevelUnsupported Code = "levelUnsupported" // nothing was revived; a member is down or of an older release
@@ -39,7 +40,7 @@ var statusOf = map[Code]int{
 	CodeAhead: http.StatusConflict, CodeNeedsLevel: http.StatusConflict, CodeLevelUnsupported: http.StatusConflict,
 	CodeMigrating: http.StatusConflict, CodeTooLarge: http.StatusRequestEntityTooLarge, CodeBusy: http.StatusTooManyRequests,
 	CodeUnavailable: http.StatusServiceUnavailable, CodeOutcomeUnknown: http.StatusGatewayTimeout,
-	CodeInternal: http.StatusInternalServerError,
+	CodeClock: http.StatusConflict, CodeInternal: http.StatusInternalServerError,
 }
 
 // impliedCodes are for answers without a code: from the admin port's guard, an older server, or a proxy.
@@ -50,14 +51,14 @@ var impliedCodes = map[int]Code{
 }
 
 // Error is a refusal, and the body that carries it. With CodeGap, CodeOff and CodeUnsupported it wraps a
-// *change.GapError, and with CodeReset a *change.ResetError.
+// *change.GapError, with CodeReset a *change.ResetError, and with CodeClock a *change.ClockError.
 type Error struct {
 	Text      string            `json:"error"`
 	Code      Code              `json:"code"`
 	Ensemble  string            `json:"ensemble,omitempty"`  // the server's, with CodeGap, CodeReset and CodeAhead
-	After     change.Hex        `json:"after,omitzero"`      // CodeGap: the cursor
-	Time      change.Millis     `json:"time,omitzero"`       // CodeGap: the time asked for. CodeReset: that of the reset
-	Zxid      change.Hex        `json:"zxid,omitzero"`       // CodeReset: where the new history begins. CodeAhead: the last zxid
+	After     change.Hex        `json:"after,omitzero"`      // CodeGap: the cursor. CodeClock: the earliest zxid that the time may stand for
+	Time      change.Millis     `json:"time,omitzero"`       // CodeGap, CodeClock: the time asked for. CodeReset: that of the reset
+	Zxid      change.Hex        `json:"zxid,omitzero"`       // CodeReset: where the new history begins. CodeAhead: the last zxid. CodeClock: the latest
 	Intervals []change.Interval `json:"intervals,omitempty"` // CodeGap: what the server has
 }
 
@@ -69,13 +70,15 @@ func Errorf(code Code, format string, args ...any) *Error {
 // Error is the text.
 func (e *Error) Error() string { return e.Text }
 
-// Unwrap returns the gap or the reset, if it is one.
+// Unwrap returns the gap, the reset or the clock error, if it is one.
 func (e *Error) Unwrap() error {
 	switch e.Code {
 	case CodeGap, CodeOff, CodeUnsupported:
 		return &change.GapError{After: int64(e.After), TimeMs: int64(e.Time), Intervals: e.Intervals}
 	case CodeReset:
 		return &change.ResetError{Zxid: int64(e.Zxid), TimeMs: int64(e.Time)}
+	case CodeClock:
+		return &change.ClockError{TimeMs: int64(e.Time), After: int64(e.After), Through: int64(e.Zxid)}
 	}
 	return nil
 }
@@ -106,6 +109,9 @@ func ErrorOf(err error) *Error {
 	}
 	if reset, ok := errors.AsType[*change.ResetError](err); ok {
 		return &Error{Text: err.Error(), Code: CodeReset, Zxid: change.Hex(reset.Zxid), Time: change.Millis(reset.TimeMs)}
+	}
+	if clock, ok := errors.AsType[*change.ClockError](err); ok {
+		return &Error{Text: err.Error(), Code: CodeClock, Time: change.Millis(clock.TimeMs), After: change.Hex(clock.After), Zxid: change.Hex(clock.Through)}
 	}
 	return &Error{Text: err.Error(), Code: CodeInternal}
 }

@@ -16,6 +16,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/client"
+	"gopherwood/history/change"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 	"gopherwood/zk"
@@ -91,6 +92,9 @@ func ExitCode(err error) int {
 		if errors.Is(err, c.is) {
 			return c.code
 		}
+	}
+	if _, ok := errors.AsType[*change.ClockError](err); ok {
+		return ExitNoHistory
 	}
 	if _, ok := errors.AsType[*client.ConnectError](err); ok {
 		return ExitNoServer

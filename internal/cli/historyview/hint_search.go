@@ -58,6 +58,8 @@ func (s deletionSearch) widen(ctx context.Context, d history.Deletion) (group, e
 			zxid, err := s.source.Resolve(ctx, change.Moment{Time: time.UnixMilli(start), IsTime: true})
 			if err == nil {
 				after, fromMs = zxid, start
+			} else if clock, ok := errors.AsType[*change.ClockError](err); ok {
+				after, fromMs = max(after, clock.After), start
 			} else if _, tooEarly := errors.AsType[*change.GapError](err); !tooEarly {
 				return group{}, err
 			}

@@ -39,10 +39,11 @@ func (v *View) remedy(err error) string {
 func exitCode(err error) int {
 	_, isGap := errors.AsType[*change.GapError](err)
 	_, isReset := errors.AsType[*change.ResetError](err)
+	_, isClock := errors.AsType[*change.ClockError](err)
 	_, isUnavailable := errors.AsType[*history.UnavailableError](err)
 	refusal, _ := errors.AsType[*history.ServerError](err)
 	switch {
-	case isGap, isReset, errors.Is(err, history.ErrDisabled), errors.Is(err, history.ErrExcluded):
+	case isGap, isReset, isClock, errors.Is(err, history.ErrDisabled), errors.Is(err, history.ErrExcluded):
 		return cliutil.ExitNoHistory
 	case errors.Is(err, history.ErrFuture):
 		return cliutil.ExitUsage
