@@ -59,7 +59,7 @@ func TestGoldenSegment(t *testing.T) {
 			f.must(vfs.WriteFile(f.mem, file, golden))
 			f.open()
 			p, err := f.Read(context.Background(), 6, 0, change.Filter{Path: "/", Scope: change.ScopeSubtree})
-			if err != nil || !reflect.DeepEqual(p.Transactions, txns) || f.Position() != (Position{12, startMs, 9}) {
+			if err != nil || !reflect.DeepEqual(p.Transactions, txns) || f.Position() != (Position{Index: 12, TimeMs: startMs, StampMs: startMs, Zxid: 9}) {
 				t.Errorf("read %+v, %v, at %+v", p, err, f.Position())
 			}
 			if b := f.held.agenda().stored[0]; b.payloadBytes < b.rawBytes != (name == "compressed") {

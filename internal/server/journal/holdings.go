@@ -1,9 +1,12 @@
 package journal
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"gopherwood/internal/state/timeline"
 )
 
 // holdings are the blocks that a journal has, in zxid order: stored, queue, tail. The Raft loop, the writer and readers
@@ -52,9 +55,9 @@ func (h *holdings) append(b *Batch) {
 	if h.tail != nil && b.After < h.tail.through {
 		h.dropAllLocked()
 	}
-	after, fromMs, records := b.After, b.FromMs, b.Records
+	after, fromMs, records, stampMs := b.After, b.FromMs, b.Records, cmp.Or(b.StampMs, b.TimeMs)
 	if lost {
-		after, fromMs, records, added = b.Through, b.TimeMs, nil, block{}
+		after, fromMs, records, added = b.Through, stampMs, nil, block{}
 		h.stats.Dropped++
 	}
 	switch t := h.tail; {
@@ -66,7 +69,8 @@ func (h *holdings) append(b *Batch) {
 		h.tail = &pending{block: block{after: after, through: after, fromMs: fromMs, untilMs: fromMs}}
 		h.dirty = true
 		h.stats.Gaps++
-	case t.rawBytes > 0 && t.rawBytes+len(records) > h.blockBytes:
+	case t.rawBytes > 0 && t.rawBytes+len(records) > h.blockBytes,
+		b.Through > t.through && timeline.StepsBack(t.untilMs, stampMs): // so that the headers show the step
 		h.sealLocked()
 	}
 	t := h.tail
@@ -75,7 +79,7 @@ func (h *holdings) append(b *Batch) {
 	}
 	h.dirty = h.dirty || b.Through != t.through || b.Index != t.index
 	if b.Through > t.through { // otherwise the time is not the log's
-		t.advance(max(added.untilMs, b.TimeMs))
+		t.advance(max(added.untilMs, stampMs))
 	}
 	t.through, t.index, t.timeMs, t.inherited = b.Through, b.Index, b.TimeMs, false
 	if t.rawBytes >= h.blockBytes {
@@ -135,12 +139,12 @@ func (h *holdings) dequeueLocked() {
 	h.queue = h.queue[1:]
 }
 
-// dropQueued drops the queue up to its last block with a record stamped before a time.
-func (h *holdings) dropQueued(beforeMs int64) {
+// dropQueued drops the queue up to its last block that is old.
+func (h *holdings) dropQueued(isOld func(*block) bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for i, p := range slices.Backward(h.queue) {
-		if p.hasBefore(beforeMs) {
+		if isOld(&p.block) {
 			for range i {
 				h.dequeueLocked()
 			}

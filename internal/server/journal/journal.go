@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"sync"
 	"time"
+
+	"gopherwood/internal/state/timeline"
 )
 
 // Journal is one server's history. Its methods are safe for concurrent use, except that with Options.Manual only one of
@@ -41,6 +43,7 @@ func Open(opts Options) (*Journal, error) {
 	w.ensemble = w.loadIdentity()
 	h.stored, h.ensemble = w.load(), w.ensemble
 	h.resumeLocked()
+	w.expiry = expiry{seenMs: j.Position().StampMs, seenAt: opts.Uptime()}
 	h.report(w.sizeBytes(), len(w.segments), "")
 	if !opts.Manual {
 		go j.run()
@@ -102,7 +105,7 @@ func (j *Journal) Position() Position {
 	j.held.mu.Lock()
 	defer j.held.mu.Unlock()
 	if t := j.held.tail; t != nil {
-		return Position{Index: t.index, TimeMs: t.timeMs, Zxid: t.through}
+		return Position{Index: t.index, TimeMs: t.timeMs, StampMs: t.untilMs, Zxid: t.through}
 	}
 	return Position{}
 }
@@ -124,10 +127,26 @@ func (j *Journal) Identify(ensemble string) {
 // Sync makes all batches durable. It returns within a bounded time; after an error, a crash may turn them into a gap.
 func (j *Journal) Sync() error { return j.do(syncTimeout, j.writer.sync) }
 
-// Purge removes every record stamped before a time, from disk and from memory. After an error, some may remain, or return
-// when the Raft log is replayed.
-func (j *Journal) Purge(beforeMs int64) error {
-	return j.do(purgeTimeout, func() error { return j.writer.purge(beforeMs) })
+// Purge is PurgeAt with the journal's own clock.
+func (j *Journal) Purge(beforeMs int64) error { return j.PurgeAt(beforeMs, j.opts.Now().UnixMilli()) }
+
+// PurgeAt removes every record from before a time, from disk and from memory. nowMs is as for ResolveAt. With a
+// *change.ClockError it has removed nothing. After another error, some may remain, or return when the Raft log is replayed.
+func (j *Journal) PurgeAt(beforeMs, nowMs int64) error {
+	if beforeMs != timeline.End {
+		beforeMs--
+	}
+	return j.do(purgeTimeout, func() error {
+		var p timeline.Point
+		err := j.inspect(func(v *view, r *blockReader) (b *block, err error) {
+			p, b, err = v.locate(r, beforeMs, nowMs)
+			return b, err
+		})
+		if err != nil {
+			return err
+		}
+		return j.writer.purge(p.Last)
+	})
 }
 
 // Step does one round of the writer's work. Only with Options.Manual may it be called from outside.

@@ -393,7 +393,7 @@ func TestWait(t *testing.T) {
 // TestConcurrentReaders is mainly for the race detector: buffers are reused, and files deleted and rewritten, under readers.
 func TestConcurrentReaders(t *testing.T) {
 	const writes = 3000
-	j, _ := Open(Options{FS: vfs.NewMem(1), Dir: testDir, MaxBytes: 50_000, Now: func() time.Time { return time.UnixMilli(startMs) }})
+	j, _ := Open(Options{FS: vfs.NewMem(1), Dir: testDir, MaxBytes: 50_000, Now: func() time.Time { return time.UnixMilli(startMs + writes) }})
 	defer j.Close()
 	j.Append(Batch{})
 	var readers sync.WaitGroup

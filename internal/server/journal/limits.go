@@ -35,6 +35,9 @@ const (
 	// compressBytesPerMs is the write rate up to which blocks are compressed. Above it, CPU time matters more.
 	compressBytesPerMs = 256
 
+	// minJump is the least step of the clock that delays expiry.
+	minJump = time.Minute
+
 	tickInterval = time.Second // between checks of age and free space
 	syncTimeout  = time.Hour   // a snapshot waits for a slow disk too: without the sync, a crash would leave a gap
 	purgeTimeout = time.Minute

@@ -18,7 +18,8 @@ type Options struct {
 	MinFree  int64         // history is deleted while less is free; 0: min(DefaultMinFree, 10 %); negative: no bound
 	Log      *slog.Logger  // nil: no log
 	Now      func() time.Time
-	Manual   bool // start no goroutine: the caller runs Step, and Sync, Purge and Close do their own I/O
+	Uptime   func() time.Duration // a monotonic clock; nil: what has passed by Now, whose times may have one
+	Manual   bool                 // start no goroutine: the caller runs Step, and Sync, Purge and Close do their own I/O
 
 	// Smaller bounds for tests; 0: those of limits.go.
 	BlockBytes, SegmentBytes, QueueBytes, PageBytes, ScanBytes int
@@ -44,6 +45,10 @@ func (o *Options) setDefaults() {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+	if o.Uptime == nil {
+		now, opened := o.Now, o.Now()
+		o.Uptime = func() time.Duration { return now().Sub(opened) }
+	}
 	o.MaxAge = cmp.Or(o.MaxAge, DefaultMaxAge)
 	o.MaxBytes = cmp.Or(o.MaxBytes, DefaultMaxBytes)
 	o.SegmentBytes = cmp.Or(o.SegmentBytes, int(min(segmentBytes, max(o.MaxBytes/minSegments, minSegmentBytes))))
@@ -58,15 +63,17 @@ type Batch struct {
 	After, Through int64  // it covers the zxids (After, Through]
 	Index          uint64 // of its last log entry
 	FromMs         int64  // if it begins an interval, the first time that it covers; 0: since the ensemble began
-	TimeMs         int64  // of its last log entry
+	TimeMs         int64  // the log's time at its last entry
+	StampMs        int64  // of that entry's changes, which is earlier while the log's time is ahead; 0: TimeMs
 	Records        []byte // changelog records in zxid order; may be empty
 }
 
 // Position identifies the last batch that a journal has taken. It outlives the deletion of that batch.
 type Position struct {
-	Index  uint64
-	TimeMs int64
-	Zxid   int64
+	Index   uint64
+	TimeMs  int64
+	StampMs int64 // of the last zxid
+	Zxid    int64
 }
 
 // Stats describe a journal, for metrics and status.

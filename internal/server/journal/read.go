@@ -174,37 +174,6 @@ func (s *scan) add(r *blockReader, b *block, end int64) error {
 	return nil
 }
 
-// Resolve returns the last zxid stamped at or before a time, or a *change.GapError. Zxids that changed no znode have no
-// timestamp in the journal, so the result may be an earlier one with the same tree.
-func (j *Journal) Resolve(timeMs int64) (zxid int64, err error) {
-	err = j.inspect(func(v *view, r *blockReader) (*block, error) {
-		i := v.len() - 1
-		for i >= 0 && v.at(i).fromMs > timeMs && !v.at(i).hasBefore(timeMs+1) { // fromMs may be from a clock that is ahead
-			i--
-		}
-		if i < 0 || timeMs >= v.at(i).untilMs && i < v.len()-1 {
-			return nil, &change.GapError{TimeMs: timeMs, Intervals: v.intervals()}
-		}
-		b := v.at(i)
-		if zxid = b.through; timeMs >= b.untilMs {
-			return nil, nil
-		}
-		zxid = b.after
-		records, err := r.records(b)
-		for err == nil && len(records) > 0 {
-			var record changelog.Record
-			if record, records, err = changelog.Next(records); err == nil && record.TimeMs() <= timeMs {
-				zxid = record.Zxid()
-			}
-		}
-		return b, err
-	})
-	if err != nil {
-		return 0, err
-	}
-	return zxid, nil
-}
-
 // Intervals returns what is held, oldest first. The last one also covers the time from its UntilMs to now.
 func (j *Journal) Intervals() []change.Interval {
 	v := j.held.view()

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"slices"
@@ -10,14 +11,16 @@ import (
 
 // retire drops the oldest segments while they exceed a bound. The next sweep deletes their files.
 func (w *writer) retire() {
-	cutoffMs := w.opts.Now().Add(-w.opts.MaxAge).UnixMilli()
+	nowMs := w.opts.Now().UnixMilli()
+	cutoffMs := w.expiry.cutoffMs(w.opts, nowMs)
+	noteFutureStamps(w.segments, nowMs)
 	if w.problem != "" {
-		w.held.dropQueued(cutoffMs)
+		w.held.dropQueued(func(b *block) bool { return b.hasBefore(cutoffMs) })
 	}
 	missing, excess := w.missingBytes(), w.sizeBytes()-w.opts.MaxBytes
 	for i, s := range w.segments {
 		last := i == len(w.segments)-1
-		if missing <= 0 && excess <= 0 && s.untilMs >= cutoffMs || last && !s.hasRecords {
+		if missing <= 0 && excess <= 0 && cmp.Or(s.boundMs, s.untilMs) >= cutoffMs || last && !s.hasRecords {
 			break
 		}
 		if last {
@@ -69,14 +72,14 @@ func (w *writer) missingBytes() int64 {
 	return int64(minFree) - int64(min(free, math.MaxInt64))
 }
 
-// purge removes the records stamped before a time.
-func (w *writer) purge(beforeMs int64) error {
+// purge removes the records up to a zxid.
+func (w *writer) purge(through int64) error {
 	if w.sync() != nil {
-		w.held.dropQueued(beforeMs)
+		w.held.dropQueued(func(b *block) bool { return b.rawBytes > 0 && b.after < through })
 	}
 	w.held.dropSpares()
 	w.packer = packer{}
-	if err := w.dropStored(beforeMs); err != nil {
+	if err := w.dropStored(through); err != nil {
 		return err
 	}
 	// The position must be durable as well, or a replay of the Raft log could bring the records back.
@@ -86,11 +89,11 @@ func (w *writer) purge(beforeMs int64) error {
 	return nil
 }
 
-// dropStored drops the blocks up to the last record stamped before a time, and keeps the rest of that record's block.
-func (w *writer) dropStored(beforeMs int64) error {
+// dropStored drops the blocks with the records up to a zxid, and keeps the rest of the last one.
+func (w *writer) dropStored(through int64) error {
 	stored := w.held.agenda().stored
 	for i, b := range slices.Backward(stored) {
-		if !b.hasBefore(beforeMs) {
+		if b.rawBytes == 0 || b.after >= through {
 			continue
 		}
 		r := blockReader{fs: w.opts.FS, dir: w.opts.Dir}
@@ -99,7 +102,7 @@ func (w *writer) dropStored(beforeMs int64) error {
 		if err != nil && !errors.Is(err, errDamaged) {
 			return err
 		}
-		with := map[*block]*block{b: b.since(beforeMs, records)}
+		with := map[*block]*block{b: b.since(through, records)}
 		for _, older := range stored[:i] {
 			with[older] = nil
 		}
@@ -111,17 +114,17 @@ func (w *writer) dropStored(beforeMs int64) error {
 	return nil
 }
 
-// since returns the part of b that follows its last record stamped before a time. Without records, that is nothing.
-func (b *block) since(beforeMs int64, records []byte) *block {
+// since returns the part of b that follows its records up to a zxid. Without records, that is nothing.
+func (b *block) since(through int64, records []byte) *block {
 	part := b.successor()
 	part.segment = b.segment
-	for fromMs := b.fromMs; len(records) > 0; {
+	for len(records) > 0 {
 		r, rest, err := changelog.Next(records)
 		if err != nil {
 			break
 		}
-		if records, fromMs = rest, max(fromMs, r.TimeMs()); r.TimeMs() < beforeMs {
-			part.after, part.fromMs, part.records = r.Zxid(), fromMs, rest
+		if records = rest; r.Zxid() <= through {
+			part.after, part.fromMs, part.records = r.Zxid(), r.TimeMs(), rest
 		}
 	}
 	part.records = slices.Clone(part.records)

@@ -30,6 +30,7 @@ type segment struct {
 	hasRecords       bool // in any of them
 	hasJunk          bool // bytes that belong to no block
 	startMs, untilMs int64
+	boundMs          int64 // replaces untilMs while that is in the future; 0 otherwise
 }
 
 // segmentName orders segments. A rewritten segment keeps its number and gets the next revision.
@@ -57,7 +58,7 @@ func (s *segment) add(b *block) {
 	if b.rawBytes > 0 {
 		s.hasRecords, s.startMs = true, min(s.startMs, b.oldestMs)
 	}
-	s.blocks++
+	s.blocks, s.boundMs = s.blocks+1, 0
 	s.untilMs = max(s.untilMs, b.untilMs)
 	b.segment = s
 }

@@ -17,6 +17,7 @@ type writer struct {
 	nextNumber uint64
 	ensemble   string // as stored
 	packer     packer
+	expiry     expiry
 	low        bool      // too little is free, and nothing is left to delete
 	dirtySince time.Time // when the tail was first seen with something new
 	unsynced   error     // why blocks that were written since the last sync may not be durable
@@ -101,7 +102,7 @@ func (w *writer) writeHead() error {
 // write appends a block to the active segment, or to a new one.
 func (w *writer) write(b *block) (err error) {
 	spanMs := min(segmentAge, w.opts.MaxAge/minSegments).Milliseconds()
-	if s := w.active; s != nil && (s.end >= int64(w.opts.SegmentBytes) || b.untilMs-s.startMs > spanMs) {
+	if s := w.active; s != nil && (s.end >= int64(w.opts.SegmentBytes) || b.untilMs-s.startMs > spanMs || s.untilMs-b.untilMs > spanMs) {
 		w.finishActive()
 	}
 	if w.active == nil {
