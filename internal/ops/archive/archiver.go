@@ -39,7 +39,7 @@ type Ensemble interface {
 type Point struct {
 	Ensemble string
 	Zxid     int64
-	TimeMs   int64 // on the leader's clock; every write acknowledged by then has a zxid up to Zxid
+	TimeMs   int64 // on the ensemble's clock; every write acknowledged by then has a zxid up to Zxid
 }
 
 // RefusedError says that an ensemble cannot be archived until an operator changes something.
@@ -162,7 +162,7 @@ func (a *Archiver) poll(ctx context.Context) (err error) {
 		a.endChain(h, fmt.Errorf("the ensemble has gone back to zxid %#x", p.Zxid))
 		return nil
 	}
-	switch err = a.pull(ctx, h, p); {
+	switch err = a.pull(ctx, h, p, began); {
 	case err == nil:
 		a.gapSince = time.Time{}
 		a.metrics.caughtUp(began)
@@ -183,7 +183,7 @@ func (a *Archiver) salvage(ctx context.Context) error {
 		if !found {
 			break
 		}
-		if err := a.store.addChanges(h.chain, &page, 0); err != nil {
+		if err := a.store.addChanges(h.chain, &page, 0, max(h.untilMs, time.Now().UnixMilli())); err != nil {
 			return err
 		}
 	}
@@ -208,10 +208,11 @@ func isDiscontinuity(err error) bool {
 	return isGap || isReset
 }
 
-// pull adds the changes up to p to the chain of h.
-func (a *Archiver) pull(ctx context.Context, h head, p Point) error {
+// pull adds the changes up to p to the chain of h. p was requested at began.
+func (a *Archiver) pull(ctx context.Context, h head, p Point, began time.Time) error {
+	nowMs := func() int64 { return p.TimeMs + time.Since(began).Milliseconds() }
 	if p.Zxid == h.through {
-		return a.store.addChanges(h.chain, &change.Page{After: p.Zxid, Through: p.Zxid}, p.TimeMs)
+		return a.store.addChanges(h.chain, &change.Page{After: p.Zxid, Through: p.Zxid}, p.TimeMs, nowMs())
 	}
 	for page, err := range a.o.Ensemble.Changes(ctx, h.through, p.Zxid) {
 		if err == nil && page.Ensemble != p.Ensemble {
@@ -221,9 +222,9 @@ func (a *Archiver) pull(ctx context.Context, h head, p Point) error {
 			return err
 		}
 		if page.Through >= p.Zxid {
-			return a.store.addChanges(h.chain, &page, p.TimeMs)
+			return a.store.addChanges(h.chain, &page, p.TimeMs, nowMs())
 		}
-		if err := a.store.addChanges(h.chain, &page, 0); err != nil {
+		if err := a.store.addChanges(h.chain, &page, 0, nowMs()); err != nil {
 			return err
 		}
 	}

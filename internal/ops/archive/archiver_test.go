@@ -182,7 +182,7 @@ func TestExpiryKeepsThePromisedTime(t *testing.T) {
 	_, points := build()
 	for i := range points {
 		r, all := build()
-		_, err := expire(r.disk, archiveDir, time.Duration(r.nowMs-all[i].timeMs)*time.Millisecond)
+		_, err := expire(r.disk, archiveDir, time.Duration(r.nowMs-all[i].timeMs)*time.Millisecond, time.Hour)
 		must(t, err)
 		for _, w := range all[i:] {
 			r.restores(w.byTime(), w)
@@ -193,7 +193,7 @@ func TestExpiryKeepsThePromisedTime(t *testing.T) {
 	}
 	r, all := build()
 	must(t, r.disk.FlipBit(r.files(backupSuffix)[3], 300, 1))
-	if removed, err := expire(r.disk, archiveDir, time.Second); err == nil || len(removed) > 0 {
+	if removed, err := expire(r.disk, archiveDir, time.Second, time.Hour); err == nil || len(removed) > 0 {
 		t.Errorf("with the last backup damaged: %v, %v", removed, err)
 	}
 	r.restores(all[0].byZxid(), all[0])

@@ -130,7 +130,7 @@ func (a *Archiver) check(ctx context.Context, id backupID) {
 }
 
 func (a *Archiver) expire() {
-	removed, err := expire(a.o.FS, a.o.Dir, a.o.Keep)
+	removed, err := expire(a.o.FS, a.o.Dir, a.o.Keep, a.o.Every)
 	if len(removed) > 0 {
 		a.o.Log.Info("expired files removed", "files", len(removed))
 	}

@@ -99,7 +99,7 @@ func (c *catalog) list() error {
 	}
 	c.chains = slices.SortedFunc(maps.Values(chains), func(a, b *chain) int { return cmp.Compare(a.number, b.number) })
 	for _, ch := range c.chains {
-		slices.SortFunc(ch.backups, func(a, b *backup) int { return cmp.Or(cmp.Compare(a.zxid, b.zxid), cmp.Compare(a.timeMs, b.timeMs)) })
+		slices.SortFunc(ch.backups, func(a, b *backup) int { return a.compare(b.backupID) })
 		c.findEnds(ch)
 	}
 	return nil
@@ -166,16 +166,18 @@ func (ch *chain) runFrom(zxid int64) run {
 	return nil
 }
 
-// end is the last zxid and the last time that any file of the chain tells of.
+// end is the last zxid that any file of the chain tells of, and the chain's last time, which may have stepped back.
 func (ch *chain) end() (p position) {
 	for _, s := range ch.segments {
-		p = position{cmp.Or(s.end.ensemble, p.ensemble), max(p.through, s.end.through), max(p.untilMs, s.end.untilMs)}
+		p = position{cmp.Or(s.end.ensemble, p.ensemble), max(p.through, s.end.through), cmp.Or(s.end.untilMs, p.untilMs)}
 		for _, b := range s.noted {
 			p.through = max(p.through, b.zxid)
 		}
 	}
-	for _, b := range ch.backups {
-		p.through, p.untilMs = max(p.through, b.zxid), max(p.untilMs, b.timeMs)
+	if n := len(ch.backups); n > 0 {
+		if b := ch.backups[n-1]; b.zxid > p.through || p.untilMs == 0 {
+			p.through, p.untilMs = max(p.through, b.zxid), b.timeMs
+		}
 	}
 	return p
 }
@@ -229,7 +231,7 @@ func (ch *chain) problems() (all []error) {
 	}
 	for _, s := range ch.segments {
 		for _, id := range s.noted {
-			if id.timeMs > oldest.timeMs && !slices.ContainsFunc(ch.backups, func(b *backup) bool { return b.backupID == id }) { // older ones have expired
+			if id.compare(oldest.backupID) > 0 && !slices.ContainsFunc(ch.backups, func(b *backup) bool { return b.backupID == id }) { // older ones have expired
 				all = append(all, damaged(id.name(), errMissing))
 			}
 		}

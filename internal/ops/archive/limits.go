@@ -1,6 +1,10 @@
 package archive
 
-import "time"
+import (
+	"time"
+
+	"gopherwood/internal/state/timeline"
+)
 
 // Defaults of Options.
 const (
@@ -27,16 +31,19 @@ const (
 	backupTimeout = 30 * time.Minute
 	// statusTimeout bounds the wait for the other members' status once one has answered.
 	statusTimeout = 2 * time.Second
-	// surveyInterval is how often the leader's clock is read.
+	// surveyInterval is how often the ensemble's clock is read.
 	surveyInterval = time.Minute
+	// maxSkew is how far clocks may differ and all be right.
+	maxSkew = timeline.SkewMs * time.Millisecond
 	// repeatInterval is how often a lasting failure is logged.
 	repeatInterval = time.Minute
 
-	// commitSlack is how long after its timestamp a write may still commit under a leader that has a quorum. A search for a
-	// time stops that far behind it.
+	// commitSlack is how long after its timestamp a write may still commit under a leader that has a quorum.
 	commitSlack = time.Minute
 	// maxRelistings bounds how often a reader starts over because the archiver has added or expired files.
 	maxRelistings = 3
+	// maxStepsShown bounds the steps back in time that Verify lists.
+	maxStepsShown = 20
 	// maxExcludedShown bounds the paths that a restore lists as text.
 	maxExcludedShown = 20
 )

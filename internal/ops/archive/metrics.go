@@ -41,7 +41,7 @@ func newMetrics(untilMs int64) *metrics {
 	m.verifyFailures = counter("verify_failures_total", "Checks that found damage, or a backup that the changes before it do not lead to.")
 	m.current.Store(new(time.Now()))
 	if untilMs != 0 {
-		m.caughtUp(time.UnixMilli(untilMs))
+		m.caughtUp(time.UnixMilli(min(untilMs, time.Now().UnixMilli()))) // a time in the future would hide the lag
 	}
 	return m
 }

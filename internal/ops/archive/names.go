@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -35,13 +36,18 @@ func parseSegmentName(name string) (s segmentID, ok bool) {
 // backupID is what the name of a backup file says about it.
 type backupID struct {
 	chain  int
-	timeMs int64  // no change in it is stamped later
+	timeMs int64  // no change in it was made later
 	zxid   int64  // its last
 	sum    uint32 // CRC-32C of the file
 }
 
 func (b backupID) name() string {
 	return fmt.Sprintf("%06d-%s-%#x-%08x%s", b.chain, time.UnixMilli(b.timeMs).UTC().Format(nameTime), b.zxid, b.sum, backupSuffix)
+}
+
+// compare orders the backups of a chain. Their times may step back.
+func (b backupID) compare(o backupID) int {
+	return cmp.Or(cmp.Compare(b.zxid, o.zxid), cmp.Compare(b.timeMs, o.timeMs))
 }
 
 func parseBackupName(name string) (b backupID, ok bool) {

@@ -28,11 +28,8 @@ func (r Range) String() string {
 	return fmt.Sprintf("%s to %s (%s)", stamp(int64(r.From)), stamp(int64(r.Until)), zxids)
 }
 
-func (r Range) covers(m change.Moment) bool {
-	if ms := change.Millis(m.Time.UnixMilli()); m.IsTime {
-		return r.Until != 0 && r.From <= ms && ms <= r.Until
-	}
-	return int64(r.FromZxid) <= m.Zxid && m.Zxid <= int64(r.ThroughZxid)
+func (r Range) covers(zxid int64) bool {
+	return int64(r.FromZxid) <= zxid && zxid <= int64(r.ThroughZxid)
 }
 
 func stamp(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }
@@ -68,11 +65,11 @@ func (c *catalog) ranges() []Range {
 	return all
 }
 
-// base returns the newest backup from which m can be reached as far as is known; nil if there is none.
-func base(chains []*chain, m change.Moment) (*chain, *backup) {
+// base returns the newest backup from which a zxid can be reached as far as is known; nil if there is none.
+func base(chains []*chain, zxid int64) (*chain, *backup) {
 	for _, ch := range slices.Backward(chains) {
 		for _, b := range slices.Backward(ch.backups) {
-			if b.damage == nil && ch.reach(b).covers(m) {
+			if b.damage == nil && ch.reach(b).covers(zxid) {
 				return ch, b
 			}
 		}
@@ -108,7 +105,18 @@ func (e *UncoveredError) Error() string {
 }
 
 func (c *catalog) uncovered(point string) error {
-	return &UncoveredError{Point: point, Ranges: c.ranges(), Damage: c.problems()}
+	return &UncoveredError{Point: point, Ranges: c.ranges(), Damage: append(c.problems(), c.futureEnds()...)}
+}
+
+// futureEnds names the chains whose end has a time in the future.
+func (c *catalog) futureEnds() (all []error) {
+	for _, ch := range c.chains {
+		if end := ch.end(); isFuture(end.untilMs, time.Now().UnixMilli()) {
+			all = append(all, fmt.Errorf("a clock was wrong: the changes up to zxid %#x end at %s, which is in the future; restore the last of them by zxid",
+				end.through, stamp(end.untilMs)))
+		}
+	}
+	return all
 }
 
 func describe(m change.Moment) string {

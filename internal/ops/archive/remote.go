@@ -31,7 +31,7 @@ type Remote struct {
 	// Backup does not use these.
 	history  *history.Client // nil before the first survey
 	ensemble uint64
-	surveyed time.Time // when the leader's clock read clockMs; zero after a failure
+	surveyed time.Time // when the ensemble's clock read clockMs; zero after a failure
 	clockMs  int64
 }
 
@@ -58,6 +58,16 @@ type answer struct {
 
 // clockAhead is how far the member's clock is ahead of this machine's, at least.
 func (a answer) clockAhead() time.Duration { return time.UnixMilli(a.Status.ClockMs).Sub(a.at) }
+
+// timekeeper returns the member whose clock counts: the first, unless most of the others contradict it.
+func timekeeper(answers []answer) answer {
+	sorted := slices.SortedFunc(slices.Values(answers), func(a, b answer) int { return cmp.Compare(a.clockAhead(), b.clockAhead()) })
+	low, high := sorted[(len(sorted)-1)/2], sorted[len(sorted)/2]
+	if ahead := answers[0].clockAhead(); ahead < low.clockAhead()-maxSkew || ahead > high.clockAhead()+maxSkew {
+		return low
+	}
+	return answers[0]
+}
 
 // ask returns the members that answer: the leader first, then those that know one.
 func (r *Remote) ask(ctx context.Context) ([]answer, error) {
@@ -116,7 +126,8 @@ func (r *Remote) survey(ctx context.Context) ([]answer, error) {
 		}
 		r.history, r.ensemble = h, id
 	}
-	r.surveyed, r.clockMs = best.at, best.Status.ClockMs
+	keeper := timekeeper(answers)
+	r.surveyed, r.clockMs = keeper.at, keeper.Status.ClockMs
 	return answers, nil
 }
 
@@ -208,7 +219,23 @@ var everything = change.Filter{Path: zk.Root, Scope: change.ScopeSubtree}
 
 // Changes implements Ensemble.
 func (r *Remote) Changes(ctx context.Context, after, until int64) iter.Seq2[change.Page, error] {
-	return r.history.Pages(ctx, everything, after, until)
+	return func(yield func(change.Page, error) bool) {
+		for page, err := range r.history.Pages(ctx, everything, after, until) {
+			if n := len(page.Transactions); n > 0 && page.Through == until {
+				r.doubt(page.Transactions[n-1].TimeMs)
+			}
+			if !yield(page, err) {
+				return
+			}
+		}
+	}
+}
+
+// doubt has the clock read again if a recent stamp is far from it, because the clock may have been stepped.
+func (r *Remote) doubt(stampMs int64) {
+	if off := time.UnixMilli(r.clockMs).Add(time.Since(r.surveyed)).Sub(time.UnixMilli(stampMs)); off.Abs() > pollInterval+maxSkew {
+		r.surveyed = time.Time{}
+	}
 }
 
 // Backup implements Ensemble.
@@ -226,7 +253,9 @@ func (r *Remote) Backup(ctx context.Context, w io.Writer) (replica.BackupInfo, e
 		err = refusedf("the servers refuse a backup: %w", err)
 	}
 	if i := slices.IndexFunc(answers, func(a answer) bool { return a.Status.Server == info.Server }); i >= 0 {
-		info.Time = info.Time.Add(max(0, answers[0].clockAhead()-answers[i].clockAhead())) // changes have the leader's time
+		if behind := timekeeper(answers).clockAhead() - answers[i].clockAhead(); behind > 0 || behind < -maxSkew {
+			info.Time = info.Time.Add(behind) // changes have the ensemble's time
+		}
 	}
 	return info, err
 }

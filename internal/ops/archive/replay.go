@@ -8,7 +8,6 @@ import (
 	"io"
 	"path/filepath"
 
-	"gopherwood/history/change"
 	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/state/changelog"
 	"gopherwood/internal/state/tree"
@@ -17,21 +16,20 @@ import (
 // errBroken says that reading has found the changes to end before the point that was wanted. The catalog knows why.
 var errBroken = errors.New("the changes are incomplete")
 
-// walk reads the changes of a run from one zxid up to a moment that the run is believed to cover.
+// walk reads the changes of a run from one zxid up to another that the run is believed to cover.
 type walk struct {
-	to     change.Moment
+	to     int64
 	record func(changelog.Record) error // nil: none are wanted
 	// advanced, if not nil, is called after each block with the zxid reached.
 	advanced func(zxid int64) error
 
-	zxid    int64 // reached so far
-	covered bool  // nothing that belongs to the moment is missing
-	done    bool  // nothing that follows belongs to it
+	zxid int64 // reached so far
+	done bool
 }
 
 func (w *walk) run(ctx context.Context, c *catalog, r run) error {
 	for _, s := range r {
-		if w.done = w.done || !w.to.IsTime && w.zxid == w.to.Zxid; w.done {
+		if w.done = w.done || w.zxid == w.to; w.done {
 			return nil
 		}
 		if s.start.through > w.zxid {
@@ -51,7 +49,7 @@ func (w *walk) run(ctx context.Context, c *catalog, r run) error {
 			return err
 		}
 	}
-	if !w.covered && !w.done {
+	if !w.done {
 		return errBroken
 	}
 	return nil
@@ -67,7 +65,7 @@ func (w *walk) block(s *segment, b *block) error {
 		if r, records, err = changelog.Next(records); err != nil || r.Zxid() <= w.zxid {
 			continue
 		}
-		if w.done = w.to.IsTime && r.TimeMs() > w.to.Time.UnixMilli() || !w.to.IsTime && r.Zxid() > w.to.Zxid; w.done {
+		if w.done = r.Zxid() > w.to; w.done {
 			break
 		}
 		if w.zxid = r.Zxid(); w.record != nil {
@@ -77,12 +75,7 @@ func (w *walk) block(s *segment, b *block) error {
 	if err != nil {
 		return damaged(s.name(), err)
 	}
-	switch ms := w.to.Time.UnixMilli(); {
-	case !w.to.IsTime:
-		w.zxid, w.done = min(b.through, w.to.Zxid), b.through >= w.to.Zxid
-	case !w.done:
-		w.zxid, w.covered, w.done = b.through, b.untilMs >= ms, b.untilMs > ms+commitSlack.Milliseconds()
-	}
+	w.zxid, w.done = min(b.through, w.to), b.through >= w.to
 	if w.advanced != nil {
 		return w.advanced(w.zxid)
 	}
@@ -138,8 +131,8 @@ func (c *catalog) readBackup(b *backup, read func(io.Reader) error) (err error) 
 	return nil
 }
 
-// rollForward applies the changes of a chain to s, up to a moment. After an error s is of no use.
-func (c *catalog) rollForward(ctx context.Context, ch *chain, s *state, to change.Moment) error {
+// rollForward applies the changes of a chain to s, up to a zxid. After an error s is of no use.
+func (c *catalog) rollForward(ctx context.Context, ch *chain, s *state, to int64) error {
 	w := walk{to: to, zxid: s.tree.LastZxid(), record: func(r changelog.Record) error {
 		tx, err := r.Decode(nil)
 		if err != nil {
@@ -148,7 +141,7 @@ func (c *catalog) rollForward(ctx context.Context, ch *chain, s *state, to chang
 		s.transactions, s.lastChangeMs = s.transactions+1, tx.TimeMs
 		return s.forward.Apply(&tx)
 	}}
-	w.done = !to.IsTime && to.Zxid == w.zxid
+	w.done = to == w.zxid
 	err := w.run(ctx, c, ch.runFrom(w.zxid))
 	s.forward.Advance(w.zxid)
 	return err

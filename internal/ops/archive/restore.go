@@ -31,7 +31,8 @@ type Restored struct {
 }
 
 // Restore makes a data directory with the state at a point of the archive in dir, which is on o.FS too. A nil point is the
-// latest. A point that cannot be restored exactly is an *UncoveredError, and leaves the target untouched.
+// latest. A point that cannot be restored exactly is an *UncoveredError or a *change.ClockError, and
+// leaves the target untouched.
 func Restore(ctx context.Context, o recovery.Options, dir string, at *change.Moment) (*Restored, error) {
 	for try := 1; ; try++ {
 		c, err := readCatalog(o.FS, dir)
@@ -53,15 +54,21 @@ func (c *catalog) restore(ctx context.Context, o recovery.Options, at *change.Mo
 	if o.ServerID != 0 {
 		r.Server = new(member.Number(o.ServerID))
 	}
-	to, chains, point := change.Moment{}, c.chains, "its latest state"
+	to, chains, point := int64(0), c.chains, "its latest state"
 	if at != nil {
-		if to, point = *at, describe(*at); at.IsTime {
-			r.Time = change.Millis(at.Time.UnixMilli())
+		if to, point = at.Zxid, describe(*at); at.IsTime {
+			ch, zxid, err := c.resolve(ctx, at.Time)
+			if err != nil {
+				return nil, fmt.Errorf("the archive cannot restore %s: %w", point, err)
+			}
+			if to, chains, r.Time = zxid, nil, change.Millis(at.Time.UnixMilli()); ch != nil {
+				chains = []*chain{ch}
+			}
 		}
 	} else if last := c.intactEnd(); last != nil {
-		to, chains = change.Moment{Zxid: last.end().through}, []*chain{last}
+		to, chains = last.end().through, []*chain{last}
 		tail := last.segments[len(last.segments)-1]
-		if tail.end.through == to.Zxid {
+		if tail.end.through == to && !isFuture(tail.end.untilMs, time.Now().UnixMilli()) {
 			r.Time = change.Millis(tail.end.untilMs)
 		}
 		if tail.torn {
@@ -107,8 +114,8 @@ func (c *catalog) intactEnd() *chain {
 	return last
 }
 
-// stateAt rolls the newest usable backup forward. It returns a nil state if none leads to the moment.
-func (c *catalog) stateAt(ctx context.Context, o recovery.Options, chains []*chain, to change.Moment) (*chain, *backup, *state, error) {
+// stateAt rolls the newest usable backup forward. It returns a nil state if none leads to the zxid.
+func (c *catalog) stateAt(ctx context.Context, o recovery.Options, chains []*chain, to int64) (*chain, *backup, *state, error) {
 	for {
 		ch, b := base(chains, to)
 		if b == nil {

@@ -61,7 +61,7 @@ func TestRestoreBeginsANewHistory(t *testing.T) {
 	r.write(tree.Op{Code: zk.OpSetData, Path: "/secret", Data: []byte("new")})
 	r.apply(&tree.Command{Kind: tree.KindCreateSession, Session: 2, Timeout: 4000})
 	r.apply(&tree.Command{Kind: tree.KindWrite, Session: 2, Ops: []tree.Op{{Code: zk.OpCreate, Path: "/lock", Mode: zk.ModeEphemeral, ACL: zk.OpenACL()}}})
-	point := r.archive(1)[0]
+	point := r.archive(2)[0]
 	r.backup()
 	r.tree.SkipZxids(1 << 60) // far ahead of the clock
 	r.oldest = r.tree.LastZxid()

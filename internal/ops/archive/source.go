@@ -40,11 +40,8 @@ func (s *Source) Resolve(ctx context.Context, m change.Moment) (int64, error) {
 		}
 		return m.Zxid, nil
 	}
-	if ch, b := base(c.chains, m); b != nil {
-		w := walk{to: m, zxid: b.zxid}
-		if err := w.run(ctx, c, ch.runFrom(b.zxid)); !errors.Is(err, errBroken) {
-			return w.zxid, err
-		}
+	if ch, zxid, err := c.resolve(ctx, m.Time); ch != nil || err != nil {
+		return zxid, err
 	}
 	return 0, c.gap(change.GapError{TimeMs: m.Time.UnixMilli()})
 }
@@ -75,7 +72,7 @@ func (c *catalog) pages(ctx context.Context, f change.Filter, after, until int64
 		until = end.through
 	}
 	page := change.Page{Ensemble: ensembleName(end.ensemble), After: after, Last: end.through}
-	w := walk{to: change.Moment{Zxid: max(after, min(until, end.through))}, zxid: after}
+	w := walk{to: max(after, min(until, end.through)), zxid: after}
 	w.record = func(r changelog.Record) error {
 		tx, err := r.Decode(f.Matches)
 		if len(tx.Changes) > 0 {

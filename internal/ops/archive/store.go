@@ -155,12 +155,15 @@ func (s *store) endChain(chain int) bool {
 }
 
 // addChanges appends a page to a chain. If untilMs is not 0, the chain then has all writes acknowledged by that time.
-func (s *store) addChanges(chain int, page *change.Page, untilMs int64) error {
+// nowMs is the ensemble's clock. A stamp that is later than that is wrong, and so is a time that the chain has reached.
+func (s *store) addChanges(chain int, page *change.Page, untilMs, nowMs int64) error {
 	var records []byte
 	for i := range page.Transactions {
 		tx := &page.Transactions[i]
 		records = changelog.Append(records, tx)
-		untilMs = max(untilMs, tx.TimeMs-1) // more may follow in its millisecond
+		if !isFuture(tx.TimeMs, nowMs) {
+			untilMs = max(untilMs, tx.TimeMs-1) // more may follow in its millisecond
+		}
 	}
 	payload := compress(records)
 	s.mu.Lock()
@@ -172,7 +175,10 @@ func (s *store) addChanges(chain int, page *change.Page, untilMs int64) error {
 		return fmt.Errorf("a server has sent the changes from zxid %#x to %#x, where those after %#x were due", page.After, page.Through, h.through)
 	}
 	p := position{s.head.ensemble, page.Through, max(untilMs, s.head.untilMs)}
-	if p.through == s.written.through && s.written.untilMs != 0 && p.untilMs-s.written.untilMs < idleInterval.Milliseconds() {
+	if untilMs != 0 && isFuture(s.head.untilMs, nowMs) {
+		p.untilMs = untilMs
+	}
+	if idleMs := p.untilMs - s.written.untilMs; p.through == s.written.through && s.written.untilMs != 0 && idleMs >= 0 && idleMs < idleInterval.Milliseconds() {
 		s.head.position = p
 		return nil
 	}

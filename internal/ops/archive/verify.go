@@ -6,8 +6,9 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
-	"gopherwood/history/change"
+	"gopherwood/internal/state/timeline"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 )
@@ -49,6 +50,7 @@ func (c *catalog) verify(ctx context.Context, o tree.Options) *Report {
 			return r
 		}
 	}
+	r.Notes = append(r.Notes, c.clockNotes(ctx)...)
 	var contradictions []error
 	for _, ch := range c.chains {
 		contradictions = append(contradictions, c.verifyChain(ctx, o, ch, r)...)
@@ -60,6 +62,25 @@ func (c *catalog) verify(ctx context.Context, o tree.Options) *Report {
 		r.Damage = append(r.Damage, "the archive has no backup yet")
 	}
 	return r
+}
+
+// clockNotes says where a clock was wrong.
+func (c *catalog) clockNotes(ctx context.Context) (notes []string) {
+	var previousMs int64
+	_ = c.readStamps(ctx, c.segments, func() {}, func(zxid, stampMs int64) { // the rest of Verify reports damage
+		if timeline.StepsBack(previousMs, stampMs) && len(notes) < maxStepsShown {
+			notes = append(notes, fmt.Sprintf("a clock was wrong: at zxid %#x the time steps back from %s to %s; restore points near it by zxid",
+				zxid, stamp(previousMs), stamp(stampMs)))
+		}
+		previousMs = stampMs
+	})
+	if isFuture(previousMs, time.Now().UnixMilli()) {
+		notes = append(notes, fmt.Sprintf("a clock was wrong: the last change has the time %s, which is in the future; restore recent points by zxid", stamp(previousMs)))
+	}
+	for _, err := range c.futureEnds() {
+		notes = append(notes, err.Error())
+	}
+	return notes
 }
 
 // verifyChain returns what does not fit together, although the files are intact.
@@ -77,20 +98,20 @@ func (c *catalog) verifyChain(ctx context.Context, o tree.Options, ch *chain, r 
 				r.Compared++
 			}
 		} else if previous != nil {
-			err = c.rollForward(ctx, ch, previous, change.Moment{Zxid: int64(reach.ThroughZxid)})
+			err = c.rollForward(ctx, ch, previous, int64(reach.ThroughZxid))
 		}
 		errs = append(errs, err)
 		previous, reach = s, ch.reach(b)
 	}
 	if previous != nil {
-		errs = append(errs, c.rollForward(ctx, ch, previous, change.Moment{Zxid: int64(reach.ThroughZxid)}))
+		errs = append(errs, c.rollForward(ctx, ch, previous, int64(reach.ThroughZxid)))
 	}
 	return slices.DeleteFunc(errs, func(err error) bool { return err == nil || errors.Is(err, errBroken) })
 }
 
 // compare rolls previous forward to the zxid of b, whose state is s, and checks that both are equal.
 func (c *catalog) compare(ctx context.Context, ch *chain, previous *state, b *backup, s *state) error {
-	if err := c.rollForward(ctx, ch, previous, change.Moment{Zxid: b.zxid}); err != nil {
+	if err := c.rollForward(ctx, ch, previous, b.zxid); err != nil {
 		return err
 	}
 	if err := previous.forward.Compare(s.tree); err != nil {
