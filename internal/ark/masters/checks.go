@@ -174,19 +174,19 @@ func (c *checks) view() (v fsck.View, orphansSince int64) {
 func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, error) {
 	v, since := c.view()
 	quarantine := c.l.m.cfg.Quarantine
-	if since != 0 && time.Since(time.UnixMicro(since)) > quarantine {
+	if since != 0 && c.state.clock.hasPassed(time.UnixMicro(since), quarantine) {
 		o.ExpiredBefore = since
 	}
 	r, err := fsck.Run(ctx, c, v, o)
 	if err != nil {
 		return r, err
 	}
-	s, next := &r.Summary, since
+	s, next, now := &r.Summary, since, c.state.clock.now()
 	switch {
 	case s.OrphanChunks == 0 && (s.Unchecked == 0 || o.ExpiredBefore != 0):
 		next = 0
-	case s.OrphanChunks > 0 && (since == 0 || o.ExpiredBefore != 0):
-		next = time.Now().UnixMicro()
+	case s.OrphanChunks > 0 && (since == 0 || o.ExpiredBefore != 0 || since > now.Add(clockJump).UnixMicro()):
+		next = now.UnixMicro()
 	}
 	if next != since {
 		err = c.Do(ctx, &wire.Command{Do: wire.NoteOrphans, Until: next})

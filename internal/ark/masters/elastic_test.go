@@ -59,7 +59,7 @@ func TestNewFilesAreSpreadOverTablesByTheirSize(t *testing.T) {
 
 // surveyOf has a server with one disk for each letter, which names its rack; capitals are down, and - is no rack.
 func surveyOf(servers string) *survey {
-	s := &survey{at: time.UnixMilli(1000), policy: topology.Policy{HealAfterMs: 5000}}
+	s := &survey{nowMs: 1000, policy: topology.Policy{HealAfterMs: 5000}}
 	for i, rack := range strings.Split(servers, "") {
 		name := strings.Trim(strings.ToLower(rack), "-x")
 		disk := rebalance.Disk{Slot: topology.SlotOf(uint16(i+1), 0), Rack: name, Up: rack == strings.ToLower(rack)}

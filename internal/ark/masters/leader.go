@@ -205,7 +205,7 @@ func (l *leader) tell() (int64, bool) {
 	l.m.state.mu.RLock()
 	until := l.m.state.until
 	l.m.state.mu.RUnlock()
-	now := max(time.Now().UnixMicro(), l.time+1)
+	now := max(l.m.state.clock.now().UnixMicro(), l.time+1)
 	if now >= until {
 		return 0, false
 	}
@@ -219,7 +219,7 @@ func (l *leader) extendClock() {
 	until := l.m.state.until
 	l.m.state.mu.RUnlock()
 	l.mu.Lock()
-	now := max(time.Now().UnixMicro(), l.time)
+	now := max(l.m.state.clock.now().UnixMicro(), l.time)
 	l.mu.Unlock()
 	if until-now < clockAhead.Microseconds()/2 {
 		l.propose(&wire.Command{Do: wire.Clock, Until: now + clockAhead.Microseconds()})

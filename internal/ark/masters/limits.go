@@ -78,7 +78,6 @@ const (
 	closeFiles  = 1000                   // closed by one command when a session ends
 	purgeWait   = 20 * time.Second       // for a chain to remove chunks
 	keepRemoved = 30 * time.Second       // so that its readers can pin it
-	pinWait     = 15 * time.Second       // for that, after an election
 
 	// writeLease is for how long storage takes a session's writes after its last sign of life, beyond clockAhead. It has
 	// to be over before SessionTimeout - MaxLease.
@@ -93,4 +92,11 @@ const (
 
 	followWait = 20 * time.Second // for a change, at most
 	answerWait = 10 * time.Second // for a majority
+)
+
+// Bounds of clock.
+const (
+	clockSkew  = 2 * time.Second // up to which the local clock counts as right
+	clockJump  = time.Minute     // from which a step of the clock restarts a quarantine
+	clockTrial = 24 * time.Hour  // how long after a start no quarantine ends, unless it is shorter
 )

@@ -50,7 +50,7 @@ func (m *mover) manage(q *wire.ManageRequest) (*wire.Estimate, error) {
 		return nil, wire.Refused(wire.NotReady, "the leader has not heard from all servers yet")
 	}
 	c := change{ManageRequest: q, before: f, after: f}
-	if err := c.prepare(time.Now()); err != nil {
+	if err := c.prepare(m.l.m.state.clock.now()); err != nil {
 		return nil, err
 	}
 	c.after.Apply(&c.edit)

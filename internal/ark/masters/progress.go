@@ -109,7 +109,7 @@ func (s *survey) gracePeriods() map[topology.Slot]int64 {
 	left := make(map[topology.Slot]int64)
 	for _, d := range s.disks {
 		if !d.Up && d.Leave == 0 && d.inUse {
-			left[d.Slot] = max(1, s.policy.HealAfterMs-d.down.Milliseconds(), s.policy.MaintenanceUntilMs-s.at.UnixMilli())
+			left[d.Slot] = max(1, s.policy.HealAfterMs-d.down.Milliseconds(), s.maintenanceLeftMs())
 		}
 	}
 	return left

@@ -39,6 +39,7 @@ func (s *State) end(now int64, c *wire.Command) (more bool) {
 	if more = s.names.End(id, closeFiles) || more; !more {
 		namespace.LocksOf(s.names).End(id)
 		delete(s.sessions, c.ID)
+		delete(s.heard, c.ID)
 	}
 	return more
 }
@@ -55,20 +56,24 @@ type fence struct {
 	at    time.Time
 }
 
-func (r *reaper) expire() {
+// silent returns the sessions that are to end. It does not use their Seen, which a wrong clock may have stamped.
+func (r *reaper) silent() (silent []session) {
 	const patience = SessionTimeout - MaxLease
-	var silent []session
 	state := r.l.m.state
 	state.mu.RLock()
 	for _, s := range state.sessions {
-		if s.Ended || time.Since(time.UnixMilli(s.Seen)) > patience && time.Since(r.l.began) > patience {
+		if s.Ended || time.Since(state.heard[s.ID]) > patience && time.Since(r.l.began) > patience {
 			silent = append(silent, session{ID: s.ID, Lease: s.Lease, Ended: s.Ended})
 		}
 	}
 	state.mu.RUnlock()
+	return silent
+}
+
+func (r *reaper) expire() {
 	earlier := r.fenced
 	r.fenced = make(map[uint64]fence)
-	for _, s := range silent {
+	for _, s := range r.silent() {
 		f, known := earlier[s.ID]
 		if !s.Ended && (!known || f.lease != s.Lease) {
 			f = r.fence(s.Lease)

@@ -37,7 +37,7 @@ func (s settler) run(ctx context.Context) {
 }
 
 func (s settler) settle(ctx context.Context, a namespace.Attr) {
-	if a.Recover == 0 && time.Since(time.UnixMilli(a.Changed)).Abs() < trimPatience {
+	if a.Recover == 0 && s.state.clock.now().Sub(time.UnixMilli(a.Changed)).Abs() < trimPatience {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, settleTimeout)

@@ -120,6 +120,7 @@ func (s *State) Restore(r io.Reader) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.value, s.layouts = v, layouts{}
+	clear(s.heard)
 	close(s.changed)
 	s.changed = make(chan struct{})
 	return nil

@@ -24,9 +24,11 @@ type State struct {
 	value
 	changed   chan struct{} // closed when the fleet changes
 	layouts   layouts
-	unmapped  uint64    // commands of clients that do not report what they have written
-	unsettled time.Time // when a chain that takes no writes changed last; not replicated
+	unmapped  uint64               // commands of clients that do not report what they have written
+	unsettled time.Time            // when a chain that takes no writes changed last; not replicated
+	heard     map[uint64]time.Time // when a command of each session was applied last; not replicated
 
+	clock  clock
 	leader atomic.Uint32 // server that leads; 0: none is known
 	halted atomic.Pointer[error]
 }
@@ -64,7 +66,7 @@ type last struct {
 
 // NewState returns an empty one.
 func NewState() *State {
-	return &State{chunkBytes: ChunkBytes, value: value{names: namespace.New(0), written: namespace.NewWritten(), sessions: make(map[uint64]*session)}, changed: make(chan struct{})}
+	return &State{chunkBytes: ChunkBytes, value: value{names: namespace.New(0), written: namespace.NewWritten(), sessions: make(map[uint64]*session)}, changed: make(chan struct{}), heard: make(map[uint64]time.Time)}
 }
 
 // BeginBatch implements replica.Batcher.
@@ -115,7 +117,7 @@ func (s *State) once(now int64, c *wire.Command) *wire.Done {
 	if v == nil || v.Ended && c.Do != wire.End {
 		return &wire.Done{Gone: true}
 	}
-	v.Seen = now
+	v.Seen, s.heard[v.ID] = now, time.Now()
 	l := v.Last[c.Channel]
 	switch {
 	case c.Seq == l.Seq && c.Seq > 0:
@@ -138,7 +140,7 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	switch c.Do {
 	case wire.Begin:
 		s.last++
-		s.sessions[s.last] = &session{ID: s.last, Seen: now}
+		s.sessions[s.last], s.heard[s.last] = &session{ID: s.last, Seen: now}, time.Now()
 		return &wire.Done{Session: s.last, Time: now * microseconds, Lease: s.renew(now, s.last)}
 	case wire.Alive:
 		return &wire.Done{Time: now * microseconds, Lease: s.renew(now, c.Session)}

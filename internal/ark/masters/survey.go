@@ -15,6 +15,7 @@ type survey struct {
 	fleet  topology.Fleet
 	policy topology.Policy
 	at     time.Time
+	nowMs  int64       // by the clock of the policy
 	disks  []diskState // in the order of the fleet
 	index  map[topology.Slot]int
 }
@@ -35,7 +36,15 @@ func (s *survey) disk(slot topology.Slot) diskState {
 	return diskState{Disk: rebalance.Disk{Slot: slot, Leave: topology.Heal}}
 }
 
-func (s *survey) inMaintenance() bool { return s.at.UnixMilli() < s.policy.MaintenanceUntilMs }
+func (s *survey) inMaintenance() bool { return s.maintenanceLeftMs() > 0 }
+
+// maintenanceLeftMs ignores an end that only a wrong clock can have set.
+func (s *survey) maintenanceLeftMs() int64 {
+	if leftMs := s.policy.MaintenanceUntilMs - s.nowMs; leftMs <= topology.MaxMaintenanceMs+clockJump.Milliseconds() {
+		return leftMs
+	}
+	return 0
+}
 
 // awaited says whether a disk is down that is expected back.
 func (s *survey) awaited() bool {
@@ -90,7 +99,7 @@ func (v *surveyor) survey(f topology.Fleet) *survey {
 	v.l.mu.Lock()
 	policy := v.l.settings(&f)
 	v.l.mu.Unlock()
-	s := &survey{fleet: f, policy: policy, at: time.Now(), disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse))}
+	s := &survey{fleet: f, policy: policy, at: time.Now(), nowMs: v.l.m.state.clock.now().UnixMilli(), disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse))}
 	for _, server := range f.Servers {
 		used, shunned := false, make([]bool, len(server.Disks))
 		v.l.mu.Lock()

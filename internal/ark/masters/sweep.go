@@ -17,12 +17,13 @@ import (
 type sweeper struct {
 	l        *leader
 	epoch    uint64
-	left     map[namespace.Inode][]uint32 // chains that may still have chunks, of files that all others have purged
-	deferred atomic.Int64                 // len(left)
+	left     map[namespace.Inode][]uint32  // chains that may still have chunks, of files that all others have purged
+	found    map[namespace.Inode]time.Time // when this leader first saw each removed file
+	deferred atomic.Int64                  // len(left)
 }
 
 func (s *sweeper) run(ctx context.Context) {
-	s.left = make(map[namespace.Inode][]uint32)
+	s.reset()
 	for sleep(ctx, sweepEvery) {
 		for from, more := namespace.Inode(0), true; more && ctx.Err() == nil && !s.l.rolledBack.Load(); {
 			var err error
@@ -33,26 +34,38 @@ func (s *sweeper) run(ctx context.Context) {
 	}
 }
 
-// sweep collects some, from an inode on. It returns where to go on, and whether to do that at once.
-func (s *sweeper) sweep(ctx context.Context, from namespace.Inode) (next namespace.Inode, more bool, err error) {
-	var dirs []namespace.Inode
-	var files []namespace.Attr
-	before, state := time.Now().Add(-s.l.m.cfg.KeepRemoved).UnixMilli(), s.l.m.state
-	state.mu.RLock()
-	all := state.names.Removed(from, sweepInodes)
-	for _, r := range all {
-		switch a, _ := state.names.Stat(r.ID); {
+func (s *sweeper) reset() {
+	s.left, s.found = make(map[namespace.Inode][]uint32), make(map[namespace.Inode]time.Time)
+}
+
+// due returns the directories, and the files that this leader has known to be removed for long enough: their readers have
+// had the time to pin them, whatever the clocks say. The state's lock is held.
+func (s *sweeper) due(removed []namespace.Removed) (dirs []namespace.Inode, files []namespace.Attr) {
+	now := time.Now()
+	for _, r := range removed {
+		switch a, _ := s.l.m.state.names.Stat(r.ID); {
 		case a.Kind == namespace.Dir:
 			dirs = append(dirs, r.ID)
-		case r.At < before:
+		case s.found[r.ID].IsZero():
+			s.found[r.ID] = now
+		case now.Sub(s.found[r.ID]) >= s.l.m.cfg.KeepRemoved:
 			files = append(files, a)
 		}
 	}
+	return dirs, files
+}
+
+// sweep collects some, from an inode on. It returns where to go on, and whether to do that at once.
+func (s *sweeper) sweep(ctx context.Context, from namespace.Inode) (next namespace.Inode, more bool, err error) {
+	state := s.l.m.state
+	state.mu.RLock()
+	all := state.names.Removed(from, sweepInodes)
+	dirs, files := s.due(all)
 	f := state.fleet
 	state.mu.RUnlock()
 	if s.epoch != f.Epoch { // which has forgotten those files
 		s.epoch = f.Epoch
-		clear(s.left)
+		s.reset()
 	}
 	if len(all) == sweepInodes {
 		next = all[len(all)-1].ID + 1
@@ -71,6 +84,9 @@ func (s *sweeper) sweep(ctx context.Context, from namespace.Inode) (next namespa
 	}
 	if purged := s.purge(ctx, &f, files); len(purged) > 0 {
 		_, err = s.l.call(ctx, &wire.Command{Do: wire.Forget, Inodes: purged})
+		for _, id := range purged {
+			delete(s.found, id)
+		}
 	}
 	return next, err == nil && (next != 0 || len(dirs) > 0), err
 }
@@ -87,8 +103,7 @@ func (s *sweeper) condemn(ctx context.Context, f *topology.Fleet, files []namesp
 		}
 	}
 	d := &wire.Done{}
-	// Readers could not pin while there was no leader.
-	if len(cmd.Inodes) > 0 && time.Since(s.l.began) > min(s.l.m.cfg.KeepRemoved, pinWait) {
+	if len(cmd.Inodes) > 0 {
 		var err error
 		if d, err = s.l.call(ctx, cmd); err != nil {
 			return nil, err

@@ -1,0 +1,81 @@
+package masters
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/virtualtime"
+	"gopherwood/replica"
+)
+
+const year = 365 * 24 * time.Hour
+
+// withLogTime returns a state whose log time is off by some duration, and a leader that has led it for long.
+func withLogTime(off time.Duration) (*history, *leader) {
+	h := newHistory()
+	h.now = time.Now().Add(off).UnixMilli()
+	m := &Master{state: h.State, cfg: Config{KeepRemoved: keepRemoved, Logger: slog.New(slog.DiscardHandler)}}
+	return h, &leader{m: m, term: &replica.Term{}, began: time.Now().Add(-time.Hour)}
+}
+
+func TestSilenceDoesNotDependOnTheLogTime(t *testing.T) {
+	for _, off := range []time.Duration{year, -year} {
+		virtualtime.Test(t, func(t *testing.T) {
+			h, l := withLogTime(off)
+			dead, live := h.do(&wire.Command{Do: wire.Begin}).Session, h.do(&wire.Command{Do: wire.Begin}).Session
+			time.Sleep(SessionTimeout)
+			h.do(&wire.Command{Do: wire.Alive, Session: live})
+			if got := (&reaper{l: l}).silent(); len(got) != 1 || got[0].ID != dead {
+				t.Errorf("log time off by %v: silent are %+v, want session %d", off, got, dead)
+			}
+		})
+	}
+}
+
+func TestRemovedFilesDoNotDependOnTheLogTime(t *testing.T) {
+	for _, off := range []time.Duration{year, -year} {
+		virtualtime.Test(t, func(t *testing.T) {
+			h, l := withLogTime(off)
+			session := h.do(&wire.Command{Do: wire.Begin}).Session
+			h.do(&wire.Command{Do: wire.Create, Session: session, Seq: 1, Path: "/f"})
+			h.do(&wire.Command{Do: wire.Remove, Session: session, Seq: 2, Path: "/f"})
+			h.do(&wire.Command{Do: wire.End, Session: session, ID: session, Seq: 3})
+			s := &sweeper{l: l}
+			s.reset()
+			for _, want := range []int{0, 0, 1} {
+				if _, files := s.due(h.names.Removed(0, sweepInodes)); len(files) != want {
+					t.Errorf("log time off by %v: %d files are due, want %d", off, len(files), want)
+				}
+				time.Sleep(keepRemoved / 2)
+			}
+		})
+	}
+}
+
+func TestQuarantineOutlastsAJumpOfTheClock(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s, since := NewState(), time.Now()
+		after := func(d, off time.Duration, want bool) {
+			t.Helper()
+			time.Sleep(d)
+			s.Tick(time.Now().Add(off).UnixMilli())
+			if got := s.clock.hasPassed(since, DefaultQuarantine); got != want || s.clock.now().Sub(time.Now().Add(off)).Abs() > time.Second {
+				t.Errorf("passed: %v, want %v; the time is %v", got, want, s.clock.now())
+			}
+		}
+		after(0, year, false) // a start with a wrong clock
+		after(time.Minute, 0, false)
+		after(2*clockTrial, year, false)
+		after(time.Minute, 0, false)
+		after(DefaultQuarantine, 0, true)
+	})
+}
+
+func TestMaintenanceFromAWrongClockEnds(t *testing.T) {
+	if s := (&survey{policy: topology.Policy{MaintenanceUntilMs: year.Milliseconds()}}); s.inMaintenance() {
+		t.Error("maintenance lasts for a year")
+	}
+}
