@@ -89,7 +89,8 @@ type Leadership struct {
 }
 
 // Ticker may be implemented by a state machine with regular work, such as looking, on the leader, for what is overdue
-// and proposing commands that end it. nowMs is this server's clock; the state may only change by a command.
+// and proposing commands that end it. nowMs is this server's clock, or the majority's if they differ by over a
+// second. The state may only change by a command.
 type Ticker interface {
 	Tick(nowMs int64)
 }

@@ -36,7 +36,7 @@
 //   - Messages are late. On lossy links they are also lost, doubled, overtaken and later than their connection; otherwise a link is a
 //     stream, as TCP is, that may be cut. Partitions, also in one direction and flapping, hold messages up, and break the connections if they last. Links are slow, connections half open.
 //     A dead process's connections close at once, those of a machine without power when the others notice.
-//   - Clocks are off, run fast or slow, and jump.
+//   - Clocks are off, run fast or slow, and jump, by hours too. The disks or the links of all servers are slow at once (faults_slow.go).
 //   - Leadership is handed over, servers are made voters and observers, left out and taken in again, snapshots are taken at any time, streams of snapshots fail on their way, and their
 //     answers get lost.
 //
@@ -102,6 +102,13 @@
 //   - Each view is closed once, and none is open during a Restore.
 //   - Waiters and barriers are released only after Commit, and a batch that changes nothing has none.
 //   - Only a database that was replaced is refused at a start, and a torn one is never resumed from.
+//
+// # Slowness
+//
+// The profile Degraded has production's timeouts, and one fault that lasts (degraded.go): syncs of 0.5 to 5 s, a stall of 13 or 60 s, round trips
+// of 300 ms or 1 s, a narrow link, or a wrong clock; on one server or on all; with or without the leader's death. While it lasts, commands and
+// barriers complete within a bound that follows from the fault, there is no election, disconnect or expiry that it does not require, no server
+// gives way to disks that are as slow as its own, and the log's time is right.
 //
 // # What is not simulated yet
 //

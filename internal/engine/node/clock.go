@@ -7,7 +7,7 @@ import (
 
 // clock is the time that this member uses: its own wall clock, unless the other voters' clocks contradict it. Their
 // readings are carried forward on the monotonic clock, so a step of the own wall clock is noticed before it is used,
-// and a voter that has stopped still counts (docs/decisions/time.md).
+// and a voter that has stopped still counts (docs/decisions/slowness.md).
 type clock struct {
 	wallMs, monoMs int64 // of the last Now
 	reviewedMs     int64 // wallMs - monoMs at the last review
