@@ -21,6 +21,7 @@ import (
 type digests struct {
 	own        []digest // of the last keptDigests checks, oldest first
 	at         uint64   // commands applied when the leader made its last check
+	atTick     uint64   // of that
 	requested  bool     // leader: a member has asked for a check
 	unverified bool     // the state was loaded from disk, and there was no check since
 	suspect    bool     // likewise, and no majority has agreed with it since
@@ -33,8 +34,12 @@ type digests struct {
 // digest is that of a replica's state at an index.
 type digest struct{ index, sum uint64 }
 
-// digestTicks is the time between checks.
-const digestTicks = 250
+// digestTicks is the time between checks. A check takes a write of its own, so on slow disks the time is at least
+// digestRest such writes.
+const (
+	digestTicks = 250
+	digestRest  = 50
+)
 
 // checkOrigin marks the segment of a check; no server has number 0.
 const checkOrigin = 0
@@ -86,7 +91,8 @@ func (d *digests) leaderHas(theirs digest) {
 // tickDigests proposes the checks that are due, and ends a dispute that no majority settles.
 func (n *Node) tickDigests() {
 	d := &n.digests
-	if n.ticks%digestTicks == 0 && n.commands != d.at || d.requested && n.ticks%uint64(n.cfg.ElectionTicks) == 0 {
+	due := n.ticks%digestTicks == 0 && n.commands != d.at && n.ticks-d.atTick >= digestRest*n.quorumWriteTicks()
+	if due || d.requested && n.ticks%uint64(n.cfg.ElectionTicks) == 0 {
 		n.proposeCheck()
 	}
 	if n.intake.ready {
@@ -109,7 +115,7 @@ func (n *Node) proposeCheck() {
 	if n.digester == nil || !n.intake.ready {
 		return
 	}
-	n.digests.at, n.digests.requested = n.commands, false
+	n.digests.at, n.digests.atTick, n.digests.requested = n.commands, n.ticks, false
 	last := digest{index: BootstrapIndex} // where no check is
 	if own := n.digests.own; len(own) > 0 {
 		last = own[len(own)-1]
