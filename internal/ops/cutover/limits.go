@@ -49,8 +49,9 @@ const (
 	probeTimeout = 25 * time.Second
 	// closeTimeout is how long the session of a reconfig may take to reconnect, so that it can be closed.
 	closeTimeout = 4 * time.Second
-	// preflightTimeout is how long a member may take for its preflight checks.
-	preflightTimeout = 30 * time.Second
+	// preflightTimeout is how long a member may take for its preflight checks. They take some tens of round trips to
+	// the old servers, and have to end before the admin port times the request out.
+	preflightTimeout = 100 * time.Second
 
 	// shortestSession and longestSession are asked for to learn ZooKeeper's limits on session timeouts. A probe that is
 	// killed leaves its session for as long as was granted, so longestSession is not larger.
