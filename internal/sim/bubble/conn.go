@@ -96,7 +96,8 @@ func (c *conn) Write(b []byte) (int, error) {
 func (c *conn) sendLocked(data []byte) {
 	n := c.owner.net
 	n.sent++
-	c.peer.in = append(c.peer.in, segment{time.Now().Add(n.latency + n.delay[c.from] + n.delay[c.to]), data})
+	latency := n.latency + n.delay[c.from] + n.delay[c.to] + n.slow[c.from][c.to]
+	c.peer.in = append(c.peer.in, segment{time.Now().Add(latency), data})
 	c.peer.signal()
 }
 

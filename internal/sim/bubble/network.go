@@ -22,10 +22,11 @@ type Network struct {
 	mu        sync.Mutex // guards the rest, and all endpoints, listeners and conns
 	listeners map[string]*listener
 	conns     []*conn
-	sent      int                             // segments since the last step
-	blocked   [MaxHosts + 1][MaxHosts + 1]int // number of faults that block the route
-	delay     [MaxHosts + 1]time.Duration     // added to all that the host sends or receives
-	dark      [MaxHosts + 1]bool              // without power: not even resets are sent
+	sent      int                                       // segments since the last step
+	blocked   [MaxHosts + 1][MaxHosts + 1]int           // number of faults that block the route
+	delay     [MaxHosts + 1]time.Duration               // added to all that the host sends or receives
+	slow      [MaxHosts + 1][MaxHosts + 1]time.Duration // added to each direction of the route
+	dark      [MaxHosts + 1]bool                        // without power: not even resets are sent
 }
 
 // Endpoint owns the sockets of one process.
@@ -64,6 +65,24 @@ func (n *Network) Delay(host uint16, d time.Duration) (undo func()) {
 	return func() { n.change(func() { n.delay[host] -= d }) }
 }
 
+// SlowLinks adds to the round trip of all routes between servers for which match is true.
+func (n *Network) SlowLinks(roundTrip time.Duration, match func(from, to uint16) bool) (undo func()) {
+	add := func(d time.Duration) { eachRoute(match, func(from, to uint16) { n.slow[from][to] += d }) }
+	n.change(func() { add(roundTrip / 2) })
+	return func() { n.change(func() { add(-roundTrip / 2) }) }
+}
+
+// eachRoute calls do for the routes between servers for which match is true.
+func eachRoute(match func(from, to uint16) bool, do func(from, to uint16)) {
+	for from := uint16(1); from <= MaxHosts; from++ {
+		for to := uint16(1); to <= MaxHosts; to++ {
+			if match(from, to) {
+				do(from, to)
+			}
+		}
+	}
+}
+
 // change alters the routes and lets all readers look again.
 func (n *Network) change(alter func()) {
 	n.mu.Lock()
@@ -76,15 +95,7 @@ func (n *Network) change(alter func()) {
 
 // Block stalls all routes between servers for which match is true.
 func (n *Network) Block(match func(from, to uint16) bool) (undo func()) {
-	add := func(delta int) {
-		for from := uint16(1); from <= MaxHosts; from++ {
-			for to := uint16(1); to <= MaxHosts; to++ {
-				if match(from, to) {
-					n.blocked[from][to] += delta
-				}
-			}
-		}
-	}
+	add := func(delta int) { eachRoute(match, func(from, to uint16) { n.blocked[from][to] += delta }) }
 	n.change(func() { add(1) })
 	return func() { n.change(func() { add(-1) }) }
 }
@@ -144,12 +155,23 @@ func (n *Network) Expire() (sent int) {
 
 // Dial connects to a listener. On a stalled route it waits, as a lost SYN does.
 func (e *Endpoint) Dial(ctx context.Context, addr string) (net.Conn, error) {
-	for pause := e.net.latency; Sleep(ctx, pause); pause = time.Second {
+	for pause := e.handshake(addr); Sleep(ctx, pause); pause = time.Second {
 		if c, err := e.connect(addr); c != nil || err != nil {
 			return c, err
 		}
 	}
 	return nil, ctx.Err()
+}
+
+// handshake is how long it takes to open a connection.
+func (e *Endpoint) handshake(addr string) time.Duration {
+	n := e.net
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if l := n.listeners[addr]; l != nil {
+		return n.latency + 2*n.slow[e.host][l.owner.host]
+	}
+	return n.latency
 }
 
 // connect returns neither a connection nor an error while the route is stalled.
