@@ -9,7 +9,6 @@ import (
 	"io"
 	"path"
 	"strings"
-	"time"
 
 	"gopherwood/internal/server"
 	"gopherwood/internal/sim/bubble"
@@ -22,47 +21,38 @@ const (
 	logDir  = dataDir + "/log"
 )
 
-// slowDisk delays the appends to a process's Raft log. Other writes take no time: some are made under a mutex, and
-// virtual time stands still while a goroutine waits for one.
-type slowDisk struct {
+// logReads keeps a power cut from failing the reads of a process's Raft log.
+type logReads struct {
 	vfs.FS
 	p *process
 }
 
 // OpenLog implements vfs.FS.
-func (d slowDisk) OpenLog(name string, create bool) (vfs.File, bool, error) {
+func (d logReads) OpenLog(name string, create bool) (vfs.File, bool, error) {
 	f, direct, err := d.FS.OpenLog(name, create)
 	if err == nil && !strings.Contains(strings.ToLower(name), "watermark") {
-		f = slowFile{f, d.p}
+		f = logFile{f, d.p}
 	}
 	return f, direct, err
 }
 
 // Open implements vfs.FS.
-func (d slowDisk) Open(name string) (vfs.File, error) {
+func (d logReads) Open(name string) (vfs.File, error) {
 	f, err := d.FS.Open(name)
 	if err == nil && strings.HasSuffix(name, ".log") {
-		f = slowFile{f, d.p}
+		f = logFile{f, d.p}
 	}
 	return f, err
 }
 
-type slowFile struct {
+type logFile struct {
 	vfs.File
 	p *process
 }
 
-// WriteAt implements vfs.File. The header and the zeros of a new segment are not appends.
-func (f slowFile) WriteAt(b []byte, off int64) (int, error) {
-	if off > 0 && !bubble.IsZero(b[:min(len(b), vfs.SectorSize)]) {
-		bubble.Sleep(f.p.ctx, time.Duration(f.p.diskLatency.Load()))
-	}
-	return f.File.WriteAt(b, off)
-}
-
 // ReadAt implements vfs.File. A process outlives a power cut until the next step, and Raft panics if it can't read its
 // log. So the process is disconnected, and the power returns for this read.
-func (f slowFile) ReadAt(b []byte, off int64) (int, error) {
+func (f logFile) ReadAt(b []byte, off int64) (int, error) {
 	n, err := f.File.ReadAt(b, off)
 	for errors.Is(err, vfs.ErrPowerOff) {
 		f.p.disconnect()

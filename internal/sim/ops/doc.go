@@ -12,6 +12,20 @@
 // each action the faults end, the operator follows the doctor's remedies until it reports a healthy ensemble, and all
 // members and clients are compared with the ledger. docs/testing.md lists the checks.
 //
+// # Slowness
+//
+// The action "slowness" has one of bubble.Slownesses as the only fault: slow syncs, a storage stall or slow links, on
+// all servers, on the leader or on a follower. While it lasts:
+//
+//   - Every server whose disk is not stalled acknowledges writes and admits sessions at bubble.Slowness.Pace.
+//   - No session with a timeout of 30 s is lost, and no server exits.
+//   - The doctor does not suggest "cluster recover".
+//   - A backup, a membership change or a leadership transfer returns in time, and is complete if it reports success.
+//     After it, or after the leader is killed, the ensemble serves again.
+//
+// When the slowness ends, all members serve within bubble.ResumeWithin. -ops.slow makes TestSlowness run every
+// combination.
+//
 // # Repeatability
 //
 // A seed fixes the ensemble, the actions, the random numbers behind faults and clients, and crypto/rand. It does not
@@ -21,5 +35,6 @@
 // # What is not simulated
 //
 // Command lines, configuration parsing, HTTP, TLS, wildcard addresses, mixed versions and TCP back-pressure. All hosts
-// share one clock. A pause stops the replica's loop, not the whole process. Only log appends take disk time.
+// share one clock. A pause stops the replica's loop, not the whole process. Only log appends take disk time, and during a
+// slowness the syncs of snapshots and history.
 package ops

@@ -44,6 +44,7 @@ var faultTable = []fault{
 	{"one-way partition", allFaults, (*injector).oneWay},
 	{"pause", allFaults, (*injector).pause},
 	{"hanging disk", allFaults, func(in *injector, h *host) func() { return in.slowDisk(h, maxFaultTime) }},
+	{"slowness everywhere", allFaults, (*injector).slowEverywhere},
 	{"full disk", allFaults, (*injector).fullDisk},
 	{"failing disk", allFaults, (*injector).failingDisk},
 }
@@ -149,8 +150,15 @@ func (in *injector) pause(h *host) func() {
 
 func (in *injector) slowDisk(h *host, limit time.Duration) func() {
 	p := h.process
-	p.diskLatency.Store(int64(bubble.UpTo(in.rng, limit)))
-	return func() { p.diskLatency.Store(int64(in.world.diskLatency)) }
+	p.slow.SetLatency(bubble.UpTo(in.rng, limit))
+	return func() { p.slow.SetLatency(in.world.diskLatency) }
+}
+
+// slowEverywhere mixes a slowness with other faults. The action "slowness" has it alone, and for longer.
+func (in *injector) slowEverywhere(*host) func() {
+	s := bubble.Pick(in.rng, bubble.Slownesses)
+	s.Stall = min(s.Stall, maxFaultTime) // it ends by itself
+	return in.world.slowHosts(s, allHosts()...)
 }
 
 func (in *injector) fullDisk(h *host) func() {

@@ -143,7 +143,9 @@ func (op *operator) checkRedundancy() {
 func diagnose(op *operator) {
 	op.faults.limit(noFaults)
 	// A disk that takes seconds per write is neither up nor down, so either verdict would be right.
-	lasting := slices.DeleteFunc(slices.Clone(faultTable), func(f fault) bool { return f.name == "hanging disk" })
+	lasting := slices.DeleteFunc(slices.Clone(faultTable), func(f fault) bool {
+		return f.name == "hanging disk" || f.name == "slowness everywhere"
+	})
 	for range 1 + op.rng.IntN(maxFaults) {
 		if f, h := bubble.Pick(op.rng, lasting), op.hosts[bubble.Pick(op.rng, op.members.voters())]; h.process != nil {
 			op.faults.begin(f, h, time.Hour)

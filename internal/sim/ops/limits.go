@@ -49,6 +49,8 @@ const (
 	sessionTimeout = 6 * time.Second
 	// maxThinkTime bounds a client's pause between requests.
 	maxThinkTime = 800 * time.Millisecond
+	// doctorEvery is how often the doctor is asked during a slowness.
+	doctorEvery = 500 * time.Millisecond
 	// detectWithin is how long a fault may last before the doctor has to see it.
 	detectWithin = bubble.KeepAliveTimeout + 2*time.Second
 )

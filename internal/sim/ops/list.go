@@ -24,6 +24,13 @@ func clientPort(id uint16) daemon.Address {
 
 func clientAddr(id uint16) string { return clientPort(id).String() }
 
+func clientAddrs(ids []uint16) (addrs []string) {
+	for _, id := range ids {
+		addrs = append(addrs, clientAddr(id))
+	}
+	return addrs
+}
+
 func (l serverList) ids() []uint16 { return slices.Sorted(maps.Keys(l)) }
 
 func (l serverList) members() (all []server.Member) {

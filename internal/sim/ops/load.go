@@ -28,10 +28,6 @@ type session struct {
 
 // connect opens a session on one of the servers. Any goroutine may call it.
 func (w *world) connect(ctx context.Context, seed uint64, ids ...uint16) (s *session, err error) {
-	var addrs []string
-	for _, id := range ids {
-		addrs = append(addrs, clientAddr(id))
-	}
 	s = new(session)
 	sockets := w.net.Endpoint(bubble.ClientHost, nil)
 	dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
@@ -42,7 +38,7 @@ func (w *world) connect(ctx context.Context, seed uint64, ids ...uint16) (s *ses
 		return c, err
 	}
 	options := client.Options{SessionTimeout: sessionTimeout, Rand: rand.NewPCG(seed, 0), Dial: dial}
-	s.Client, err = client.Connect(ctx, strings.Join(addrs, ","), options)
+	s.Client, err = client.Connect(ctx, strings.Join(clientAddrs(ids), ","), options)
 	return s, err
 }
 

@@ -29,11 +29,11 @@ type process struct {
 	sockets  *bubble.Endpoint
 	disk     *vfs.Mem
 	files    *vfs.Errors
+	slow     *bubble.SlowDisk
 	ensemble func() uint64   // may be called once the server has joined one
 	ctx      context.Context // ends with the process
 	cancel   context.CancelFunc
 
-	diskLatency atomic.Int64 // a time.Duration
 	paused      atomic.Bool
 	corruptNext atomic.Bool // the next create is applied with other data
 
@@ -46,14 +46,15 @@ func (w *world) spawn(h *host) (*process, error) {
 	p.ensemble = sync.OnceValue(func() uint64 { return ensembleOn(p.disk) })
 	p.sockets = w.net.Endpoint(h.id, p)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
-	p.diskLatency.Store(int64(w.diskLatency))
+	p.slow = bubble.NewSlowDisk(p.ctx, logReads{p.files, p})
+	p.slow.SetLatency(w.diskLatency)
 
 	c := daemon.Config{
 		Server:  server.Config{ID: uint64(h.id), Members: h.list.members(), StandaloneOff: true, Reconfig: w.manual},
 		Clients: daemon.ClientConfig{Plain: clientPort(h.id)},
 		DataDir: dataDir, SnapshotBytes: w.snapshotBytes, RetainSnapshots: w.retain, Log: w.trace.Logger(h.id),
 		Env: daemon.Env{
-			FS: slowDisk{p.files, p}, Dial: p.sockets.Dial,
+			FS: p.slow, Dial: p.sockets.Dial,
 			Listen:  func(addr string) (net.Listener, error) { return p.sockets.Listen(addr), nil },
 			Machine: func(s *server.Server) replica.StateMachine { p.Server = s; return p },
 		},

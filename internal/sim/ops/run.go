@@ -144,4 +144,5 @@ var actionTable = []action{
 	{"connect-without-quorum", 3, 5, connectWithoutQuorum},
 	{"exhaust-sequence", 3, 3, exhaustSequence},
 	{"diagnose", 1, 5, diagnose},
+	{"slowness", 1, 5, slowDown},
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"gopherwood/internal/sim/bubble"
 )
 
 var (
@@ -22,7 +24,7 @@ var (
 )
 
 // coverageSeeds is how many seeds are enough for every action, variant and fault to occur.
-const coverageSeeds = 500
+const coverageSeeds = 1000
 
 // variants are the branches within actions.
 var variants = []string{
@@ -87,6 +89,15 @@ func checkCoverage(t *testing.T, counts map[string]int) {
 	}
 	for _, f := range faultTable {
 		kinds = append(kinds, "fault: "+f.name)
+	}
+	for _, s := range bubble.Slownesses {
+		kinds = append(kinds, "slowness: "+s.String())
+	}
+	for _, s := range scopes {
+		kinds = append(kinds, "slowness on "+string(s))
+	}
+	for _, c := range slowCommands[1:] {
+		kinds = append(kinds, "during slowness: "+string(c))
 	}
 	for _, kind := range kinds {
 		if counts[kind] == 0 {

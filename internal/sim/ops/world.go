@@ -25,6 +25,8 @@ type world struct {
 	faults injector
 	tasks  sync.WaitGroup
 	counts map[string]int // Result.Counts
+
+	monitor func() // an action's check after each step; nil: none
 }
 
 // settings are the same for all servers.
@@ -70,6 +72,9 @@ func (w *world) tend() {
 		w.supervise(h)
 	}
 	w.faults.step()
+	if w.monitor != nil {
+		w.monitor()
+	}
 }
 
 func (w *world) wait(d time.Duration) {
