@@ -115,10 +115,10 @@ sim-apply: ## simulate asynchronous apply and state machines on disk (three minu
 		go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim -sim.profile $$profile -sim.seeds $(or $(SEEDS),1000) -sim.start $(or $(START),$(shell date +%s)) || exit; \
 	done
 
-sim-ops: ## simulate an operator's backups, recoveries and membership changes under faults (five minutes); SEEDS, START
+sim-ops: ## simulate an operator's backups, recoveries and membership changes under faults (ten minutes); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/ops -ops.seeds $(or $(SEEDS),2000) -ops.start $(or $(START),$(shell date +%s))
 
-sim-migration: ## simulate a migration from ZooKeeper with interrupted, repeated and out-of-order commands (five minutes); SEEDS, START
+sim-migration: ## simulate a migration from ZooKeeper with interrupted, repeated and out-of-order commands (a quarter of an hour); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/cutover -cutover.seeds $(or $(SEEDS),2000) -cutover.start $(or $(START),$(shell date +%s))
 
 sim-ark: ## simulate Ark's servers and clients under crashes, corruption, stale disks and restores, then while data moves; SEEDS, START

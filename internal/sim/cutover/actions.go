@@ -26,6 +26,7 @@ var actionTable = []action{
 	{"revert-configuration", 3, revertConfiguration},
 	{"toggle-follow", 2, toggleFollow},
 	{"fault", 2, func(op *operator) { op.inject(bubble.Pick(op.rng, faultTable)) }},
+	{"slowness", 1, slowDown},
 }
 
 // nextCommand runs a command that suits the phase.

@@ -22,6 +22,17 @@
 //
 // What such a rival acknowledges is void. The new servers must report it, and must not follow it.
 //
+// # Slowness
+//
+// The action "slowness" gives one new server or all of them slow syncs, a storage stall, or slow links to all other
+// servers, in any phase. While it lasts, every new server that is not stalled has to acknowledge writes and admit sessions
+// at bubble.Slowness.Pace. No session with a timeout of 30 s may be lost, and no server may exit. A command may follow
+// under the same slowness; it may fail, but the judge and the ledger apply. -cutover.slow makes TestSlowness run every
+// combination, without commands.
+//
+// There is one exception. While ZooKeeper is followed, a new server needs the Raft log to confirm its contact with
+// ZooKeeper. With syncs of 5 s or a stall of 60 s on all new servers, they only have to keep running, and to serve afterwards.
+//
 // # Repeatability
 //
 // As in package sim/ops, a seed does not fix the order of goroutines, so a failing seed may need several runs to fail
@@ -31,6 +42,6 @@
 //
 // Command lines, configuration parsing, cutover.LiveZooKeeper, TLS, SASL and wrong credentials. Standalone
 // ZooKeepers, versions before 3.8, other ensemble sizes, and membership changes. Restarts by hand during back, and
-// partitions within one side. Large data, slow disks, and whether sessions survive. Package zkmodel lists what the model
-// lacks.
+// partitions within one side. Large data, slow disks of old servers, and whether sessions survive a command. Package
+// zkmodel lists what the model lacks.
 package cutover

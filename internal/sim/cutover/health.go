@@ -6,7 +6,7 @@ import "time"
 func (w *world) watchHealth() {
 	last := w.ledger.lastWrite(newSide)
 	leader := w.newLeader()
-	if leader == nil || len(w.processes()) < servers || w.explained.IsZero() {
+	if leader == nil || len(w.processes()) < servers || w.explained.IsZero() || w.slow { // endure has its own checks
 		w.resetHealthClock()
 		return
 	}

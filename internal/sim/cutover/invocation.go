@@ -145,13 +145,17 @@ func (w *world) newInvocation(p plan, dryRun bool) *invocation {
 // run runs a command while the world goes on.
 func (in *invocation) run(command func(context.Context, *cutover.Migration) error) error {
 	w := in.world
-	ctx, cancel := context.WithTimeout(w.ctx, commandTimeout)
+	timeout := commandTimeout
+	if w.slow {
+		timeout = slowCommandTimeout
+	}
+	ctx, cancel := context.WithTimeout(w.ctx, timeout)
 	defer cancel()
 	m := &cutover.Migration{Ensemble: ensemble{in}, ZooKeeper: zooKeeper{in}, Backups: backups{in}, Out: in}
 	done := make(chan error, 1)
 	w.tasks.Go(func() { done <- command(ctx, m) })
 	due := in.due
-	for end := time.Now().Add(commandTimeout + cleanupTimeout); time.Now().Before(end); w.tend() {
+	for end := time.Now().Add(timeout + cleanupTimeout); time.Now().Before(end); w.tend() {
 		select {
 		case err := <-done:
 			return err

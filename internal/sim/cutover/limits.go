@@ -45,6 +45,8 @@ const (
 	// commandTimeout is the operator's patience with one command, and cleanupTimeout how long that may go on afterwards.
 	commandTimeout = 40 * time.Second
 	cleanupTimeout = 45 * time.Second
+	// slowCommandTimeout replaces commandTimeout during a slowness.
+	slowCommandTimeout = 2 * time.Minute
 	// askTimeout bounds one question for a server's status, as in the command line.
 	askTimeout = 3 * time.Second
 	// leaderPoll is how often a command looks for the leader during an election.

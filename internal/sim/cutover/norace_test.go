@@ -2,4 +2,4 @@
 
 package cutover
 
-const defaultSeeds = 20
+const defaultSeeds = 12

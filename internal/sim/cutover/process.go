@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/daemon"
 	"gopherwood/internal/server"
+	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/sim/cutover/zkmodel"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
@@ -31,6 +32,7 @@ type process struct {
 	operator *adminserver.Operator
 	sockets  *sockets
 	files    *vfs.Errors
+	slow     *bubble.SlowDisk
 	ctx      context.Context // ends with the process
 	cancel   context.CancelFunc
 	started  time.Time
@@ -41,12 +43,13 @@ func (w *world) spawn(h *newHost) *process {
 	p := &process{files: vfs.WithErrors(h.disk), started: time.Now()}
 	p.sockets = w.openSockets(h.id, p.lookup)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
+	p.slow = bubble.NewSlowDisk(p.ctx, p.files)
 	c := daemon.Config{
 		Server:  server.Config{ID: uint64(h.id), Members: newMembers()},
 		Clients: daemon.ClientConfig{Plain: daemon.Address{Port: zkmodel.ClientPort}},
 		DataDir: dataDir, InitLimit: initLimit, SyncLimit: syncLimit, Log: w.trace.Logger(h.id),
 		Env: daemon.Env{
-			FS: p.files, Listen: p.listen, Dial: p.dial, Lookup: lookup,
+			FS: p.slow, Listen: p.listen, Dial: p.dial, Lookup: lookup,
 			Machine: func(s *server.Server) replica.StateMachine { p.server = s; return s },
 		},
 	}

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"gopherwood/internal/sim/bubble"
 )
 
 var (
@@ -26,6 +28,7 @@ const coverageSeeds = 1000
 var variants = []string{
 	"trial", "repeated", "resumed", "dry run succeeds", "dry run fails", "start a standby", "files are copied", "files are not copied",
 	"phase: elected", "phase: returning", "phase: returned", "window: rival", "window: stale", "reported", "blocked",
+	"command during slowness",
 	"remedy: back", "remedy: undo", "remedy: restart the standby", "remedy: start the old servers",
 	"remedy: empty the old data directories", "remedy: give ZooKeeper its own members",
 }
@@ -82,6 +85,9 @@ func checkCoverage(t *testing.T, counts map[string]int) {
 	}
 	for _, f := range faultTable {
 		kinds = append(kinds, "fault: "+f.name)
+	}
+	for _, s := range bubble.Slownesses {
+		kinds = append(kinds, "slowness: "+s.String())
 	}
 	for _, kind := range kinds {
 		if counts[kind] == 0 {

@@ -32,6 +32,7 @@ type world struct {
 
 	original  member.Lines // of the old servers
 	firewall  firewall
+	slow      bool      // a slowness is in progress
 	disturbed time.Time // when a new server last stopped
 	explained time.Time // when the status last explained why writes fail, or had no need to
 }
