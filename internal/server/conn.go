@@ -106,7 +106,7 @@ type conn struct {
 	stats          connStats
 	stallLimit     time.Duration // of its handshake (stall.go); 0: none
 	handshakeLimit time.Duration // on its whole handshake; written by the reader
-	opening        *opening      // whose command is in flight; nil: none
+	opening        *opening      // whose command is in flight, and whose client waits for it; nil: none
 
 	removed bool // guarded by Server.mu
 }
@@ -243,7 +243,7 @@ func (c *conn) endedLocked(w waitFor) bool {
 func (c *conn) holdsLocked(w waitFor) bool {
 	switch w {
 	case waitSession:
-		return c.state == stateOpen && c.opening == nil || c.closing
+		return c.state == stateOpen || c.closing
 	case waitRoom:
 		if c.queue.len == 0 || planted.QueueUnbounded.On() {
 			return true

@@ -182,7 +182,7 @@ type opening struct {
 	revalidated bool        // by the leader (reclaim.go); constant once the command is proposed
 	askedNs     int64       // for that; likewise
 	proposedNs  int64       // likewise
-	answered    bool        // before its command was applied; guarded by c.mu
+	placeholder *request    // in the queue of a client that was answered before the command was applied; guarded by c.mu
 	left        atomic.Bool // Server.openings
 }
 
@@ -297,13 +297,12 @@ func (o *opening) finish(code zk.Code) {
 	c, s := o.c, o.c.srv
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.opening = nil; c.dead {
+	if c.opening = nil; c.dead || c.closing {
 		return
 	}
 	switch {
-	case o.answered && code != 0:
-		c.killLocked("its session ended while it was being resumed")
-	case o.answered:
+	case o.placeholder != nil:
+		o.releaseLocked(code)
 	case code != 0:
 		s.noisy.info("a client's session has expired or is unknown, or its password is wrong",
 			"client", c, "session", hex(o.id), "code", code)
@@ -321,10 +320,8 @@ func (o *opening) takeOver(res *tree.Result) bool {
 	c := o.c
 	c.mu.Lock()
 	dead := c.dead
-	if !dead {
+	if c.opening = nil; !dead && o.placeholder == nil {
 		c.session, c.timeoutMs = o.id, res.Session.TimeoutMs
-	}
-	if !o.answered {
 		c.movedNs.Store(0) // see begin
 	}
 	c.mu.Unlock()

@@ -124,7 +124,7 @@ const (
 	overduePingDivisor = 10
 	minOverduePing     = time.Second
 
-	// revalidateTries is how often a handshake asks the leader about its session, if the leader changes meanwhile.
+	// revalidateTries is how often a handshake asks the leader about its session, if there is an election meanwhile.
 	revalidateTries = 2
 
 	// typicalSessionMs is the session timeout of the client that readiness speaks for.

@@ -8,6 +8,7 @@ import (
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
+	"gopherwood/zk"
 )
 
 // A client comes back to its session while the leader may have proposed the session's end a moment before, and that may
@@ -75,7 +76,7 @@ func (o *opening) reclaim(cmd *tree.Command) error {
 }
 
 // revalidate asks the leader, and then for a barrier, which arrives after the answer and proves that the leader has not been
-// deposed. again says that the leader has changed meanwhile.
+// deposed. again says that the barrier may have waited for an election, so that the answer is missing or old.
 //
 // The barrier is needed in any case, because a proposal can't be withdrawn: one made without a quorum would commit when the
 // partition heals, and take the session from the server that its client has found meanwhile.
@@ -96,9 +97,9 @@ func (o *opening) revalidate() (again bool, err error) {
 	if err := c.awaitStep(b); err != nil {
 		return false, err
 	}
-	again = s.leaderChanges.Load() != changes
-	o.revalidated = len(answer) > 0 && !again
-	return again, nil
+	took, changed := time.Duration(s.now()-o.askedNs), s.leaderChanges.Load() != changes
+	o.revalidated = len(answer) > 0 && !changed
+	return changed || !o.revalidated && took > impatience || took > ms(o.timeoutMs)/4, nil
 }
 
 // begin precedes the proposal. A connection that may be answered before that is applied is its session's from now on: if
@@ -118,27 +119,46 @@ func (o *opening) begin() {
 
 // inspectLocked looks after an opening whose command is in flight. If that is slow to commit, it makes room for other
 // handshakes, and answers a client whose session is revalidated: that client would give up after a part of its timeout, and
-// find the next server as slow. Its requests are not read until the takeover is applied.
+// find the next server as slow. The takeover then heads the connection's queue like a sync, so only pings overtake it.
 //
 // A revalidation holds for the session's timeout from when it was asked for, and a client trusts an answer for two thirds.
 func (o *opening) inspectLocked(age time.Duration) {
-	c := o.c
+	c, s := o.c, o.c.srv
 	if age-time.Duration(o.proposedNs) <= impatience {
 		return
 	}
 	if !o.left.Load() {
-		c.srv.spawn(o.leave) // it locks the next connection
+		s.spawn(o.leave) // it locks the next connection
 	}
 	switch since, timeout := age-time.Duration(o.askedNs), ms(o.timeoutMs); {
 	case !o.revalidated || c.dead:
 	case since > timeout:
-		c.killLocked("the takeover of its session timed out waiting for the disks of a quorum")
-	case !o.answered && since <= timeout/3 && !c.srv.contact.stall.exceeds(c.stallLimit, age):
-		o.answered, c.state, c.timeoutMs = true, stateOpen, o.timeoutMs
+		c.killLocked("the takeover of its session timed out waiting for a quorum")
+	case since <= timeout/3 && !s.contact.stall.exceeds(c.stallLimit, age):
+		o.placeholder = s.newRequest(c, classSync, &wire.RequestHeader{Type: opTakeover}, o.proposedNs)
+		c.pushLocked(o.placeholder)
+		c.opening, c.state, c.timeoutMs = nil, stateOpen, o.timeoutMs
 		c.movedNs.Store(0)
 		o.answer(&wire.ConnectResponse{TimeOut: o.timeoutMs, SessionID: o.id, Passwd: o.passwd[:]})
-		c.heard.Store(true)
-		c.srv.spawn(c.flushNow)
+		c.wakeLocked()
+	}
+}
+
+// opTakeover marks the request that stands for a takeover in a queue. It has no reply.
+const opTakeover = zk.OpCreateSession
+
+// releaseLocked lets the requests go on that a client has sent after an early answer. The loop calls it.
+func (o *opening) releaseLocked(code zk.Code) {
+	c := o.c
+	switch {
+	case code != 0:
+		c.killLocked("its session ended while it was being resumed")
+	case c.movedNs.Load() != 0:
+		c.killLocked(reasonMoved)
+	default:
+		o.placeholder.ready = true
+		c.drainLocked()
+		c.srv.loop.touch(c)
 	}
 }
 

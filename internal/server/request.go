@@ -181,9 +181,11 @@ func (c *conn) drainLocked() {
 			if !r.ready {
 				return
 			}
-			if r.op == zk.OpSync {
+			switch r.op {
+			case opTakeover:
+			case zk.OpSync:
 				c.answerSync(r)
-			} else {
+			default:
 				c.answerRead(r)
 			}
 		case classRead:

@@ -39,21 +39,32 @@ func TestResumeNeedsNoDisk(t *testing.T) {
 		if inside := p.server.openings.inside; inside != 0 || len(p.pending) != 1 {
 			t.Errorf("%d handshakes hold up others, and %d commands wait", inside, len(p.pending))
 		}
+		read := c.send(zk.OpExists, &wire.GetDataRequest{Path: "/"})
+		p.housekeep(2 * time.Second)
+		c.replyIsTo(c.send(zk.OpPing, nil))
 		p.heal()
+		c.replyIsTo(read)
 		c.create("/a", "", zk.ModeEphemeral)
 	})
 }
 
-// The leader's word holds for one session timeout.
-func TestResumeEndsWithItsRevalidation(t *testing.T) {
+// The client may have gone on to a server that took the session over meanwhile, so what it has sent here is stale.
+func TestContestedResumeCarriesOutNothing(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		p, _, req := stall(t)
 		c := p.hello(req)
 		p.housekeep(time.Second)
 		c.frame()
-		p.housekeep(4 * time.Second)
-		c.ended()
+		c.send(zk.OpSetData, setReq("/", "stale"))
+		elsewhere := newClient(t, p.pipe(2))
+		elsewhere.handshake(&req)
 		p.heal()
+		c.ended()
+		again := newClient(t, p.pipe(0))
+		again.handshake(&req)
+		if data, _, _ := again.get("/", false); data != "" {
+			t.Errorf("the root has %q", data)
+		}
 	})
 }
 
@@ -92,15 +103,19 @@ func TestPingOvertakesStalledWrite(t *testing.T) {
 		c.connect()
 		synctest.Wait()
 		p.cut = true
-		c.send(zk.OpSetData, setReq("/", "slow"))
+		write := c.send(zk.OpSetData, setReq("/", "slow"))
 		p.housekeep(3 * time.Second)
-		ping := c.send(zk.OpPing, nil)
-		var h wire.ReplyHeader
-		d := wire.NewDecoder(c.frame())
-		if h.Decode(&d); h.Xid != ping || h.Err != zk.OK {
-			t.Errorf("the first reply is %+v, want that to the ping", h)
-		}
+		c.replyIsTo(c.send(zk.OpPing, nil))
 		p.heal()
-		c.frame()
+		c.replyIsTo(write)
 	})
+}
+
+func (c *rawClient) replyIsTo(xid int32) {
+	c.t.Helper()
+	var h wire.ReplyHeader
+	d := wire.NewDecoder(c.frame())
+	if h.Decode(&d); h.Xid != xid || h.Err != zk.OK {
+		c.t.Errorf("the next reply is %+v, want that to %d", h, xid)
+	}
 }

@@ -167,7 +167,7 @@ func (e *episode) check(s *simulation) {
 	if w.Drops+w.HungUp > e.lost && !e.kill && patient {
 		s.fail("a client has lost its connection")
 	}
-	if w.Expired > 0 && (!e.kill || e.sessionMs > 10_000 && e.syncUs < 5*second && e.stallUs == 0) {
+	if w.Expired > 0 {
 		s.fail("a client has lost its session")
 	}
 }

@@ -32,10 +32,11 @@ func (k *zkLink) reply(frame []byte) {
 		k.event(&h, &d)
 		return
 	}
-	k.session.established = k
-	if i := slices.IndexFunc(k.calls, func(c *zkCall) bool { return c.xid == zk.XidPing }); h.Xid == zk.XidPing && i > 0 && s.now-k.calls[0].sentAt > second {
-		k.calls = slices.Delete(k.calls, i, i+1) // it may overtake a request that has waited for long
+	if h.Xid == zk.XidPing && k.overtakingPing() {
 		return
+	}
+	if h.Xid != zk.XidPing {
+		k.session.established = k
 	}
 	if len(k.calls) == 0 || k.calls[0].xid != h.Xid {
 		k.fail("gets a reply to %d, and has %d requests under way, the oldest %d", h.Xid, len(k.calls), k.oldest())
@@ -70,6 +71,21 @@ func (k *zkLink) reply(frame []byte) {
 	if call.last {
 		k.client.idle = true
 	}
+}
+
+// overtakingPing takes the answer to a ping that is not the oldest request. That request, or the takeover of the session,
+// must have waited for long.
+func (k *zkLink) overtakingPing() bool {
+	i := slices.IndexFunc(k.calls, func(c *zkCall) bool { return c.xid == zk.XidPing })
+	since := k.openedAt
+	if k.session.established == k && i > 0 {
+		since = k.calls[0].sentAt
+	}
+	if i < 0 || k.client.sim.now-since <= second {
+		return false
+	}
+	k.calls = slices.Delete(k.calls, i, i+1)
+	return true
 }
 
 func (k *zkLink) oldest() int32 {
