@@ -131,6 +131,7 @@ sim-ark-scale: ## measure Ark's metadata leader with SERVERS ('18 180') simulate
 
 e2e: e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## real servers, real clients in five languages, kills under load, a failing network and failing disks, a live cutover and rollback; a few of ZooKeeper's, Curator's and kazoo's own tests
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 30m -p 1 -v ./e2e ./e2e/oracle ./e2e/chaos | scripts/quiet-tests
+	GOPHERWOOD_E2E=1 go test -count=1 -timeout 10m -v -run TestShort ./e2e/slow | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 15m -v ./e2e/upstream
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 10m ./e2e/recipes ./e2e/names
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 10m -v ./e2e/ark | scripts/quiet-tests

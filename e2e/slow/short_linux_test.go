@@ -19,7 +19,7 @@ func TestShort(t *testing.T) {
 		minWrites, maxWrites, maxDisconnects int
 	}{
 		// At most 12 writes complete before the kill.
-		{cell{fault: slowSync, amount: 1500 * time.Millisecond, scope: onAll, kill: true, window: 40 * time.Second}, 15, 84, 6},
+		{cell{fault: slowSync, amount: 1500 * time.Millisecond, scope: onAll, kill: true, window: 35 * time.Second}, 15, 75, 6},
 		{cell{fault: stall, amount: 13 * time.Second, scope: onAll, window: 35 * time.Second}, 100, 273, 10},
 		{cell{fault: roundTrip, amount: 300 * time.Millisecond, scope: onAll, window: 30 * time.Second}, 75, 231, 0},
 	} {
