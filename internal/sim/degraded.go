@@ -51,7 +51,7 @@ func drawEpisode(seed uint64, servers int) *episode {
 	case 3:
 		e.rate, e.kill = narrowRate, false
 	default:
-		e.clockMs, e.scope = [...]int64{8 * hourMs, -8 * hourMs, 24 * hourMs}[r.IntN(3)], max(e.scope, onLeader)
+		e.clockMs, e.scope = [...]int64{8 * hourMs, -8 * hourMs, 365 * 24 * hourMs}[r.IntN(3)], max(e.scope, onLeader)
 	}
 	if servers == 1 {
 		e.scope, e.kill, e.clockMs = onAll, false, 0

@@ -77,7 +77,7 @@ func (n *Node) measure(from member.ID, t timing) {
 	if t.echoMs != 0 && t.echoMs <= now+1 {
 		roundTrip = max(0, now+1-t.echoMs-t.heldMs)
 		copy(l.roundTrips[1:], l.roundTrips[:])
-		l.roundTrips[0], l.samples, l.echoedMs = roundTrip, min(l.samples+1, keptRoundTrips), t.echoMs
+		l.roundTrips[0], l.samples, l.echoedMs = roundTrip, min(l.samples+1, keptRoundTrips), t.echoMs-1
 	}
 	l.reading = reading{wallMs: t.wallMs + roundTrip/2, errorMs: roundTrip / 2, monoMs: now}
 	n.reviewClock()
