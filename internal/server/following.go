@@ -118,7 +118,7 @@ func (m *Migration) followChanged(whole bool) {
 func (m *Migration) carryOut(c replica.Command) {
 	var cmd tree.Command
 	var res tree.Result
-	env := tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs}
+	env := envOf(m.srv.tree, &c)
 	for before := m.srv.tree.LastZxid(); m.srv.tree.NextAsk(&env, &cmd, &res); before = m.srv.tree.LastZxid() {
 		m.keepTxns(before, &env, &cmd, &res)
 		c.Origin = env.Origin
@@ -137,7 +137,7 @@ func (m *Migration) carryOut(c replica.Command) {
 func (m *Migration) carryElected(c replica.Command) {
 	var cmd tree.Command
 	var res tree.Result
-	env := tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: c.Origin}
+	env := envOf(m.srv.tree, &c)
 	last := m.srv.tree.LastZxid()
 	for ; m.srv.tree.NextProposed(env, &cmd, &res); last = m.srv.tree.LastZxid() {
 		m.srv.applied(&c, &cmd, &res)

@@ -18,10 +18,11 @@ type recording struct {
 	started  atomic.Bool
 	recorder tree.Recorder
 
-	after  int64  // the zxid up to which the journal has been given everything
-	index  uint64 // of the last entry
-	timeMs int64  // of that entry
-	fromMs int64  // since when the state at after is known to be current, if it follows a gap
+	after   int64  // the zxid up to which the journal has been given everything
+	index   uint64 // of the last entry
+	timeMs  int64  // the log's time at that entry, which identifies it
+	stampMs int64  // of its changes
+	fromMs  int64  // since when the state at after is known to be current, if it follows a gap
 }
 
 // init returns the options of the tree to be recorded.
@@ -34,23 +35,30 @@ func (r *recording) init(s *Server) tree.Options {
 	return o
 }
 
-// next is called before each command is applied.
-func (r *recording) next(c *replica.Command) {
+// next is called before each command is applied, with the stamp that its changes get.
+func (r *recording) next(c *replica.Command, stampMs int64) {
 	if r.journal == nil || c.Index == r.index {
+		r.stampMs = stampMs // tree.LevelClock begins within an entry
 		return
 	}
 	switch {
 	case !r.recorder.Paused:
-		if r.recorder.Len() >= historyBatchBytes {
+		if r.recorder.Len() >= historyBatchBytes || stampMs < r.stampMs {
 			r.flush()
 		}
 	case c.Index > r.held.Index:
-		r.start(c.TimeMs)
-	case c.TimeMs > r.held.TimeMs: // not the entry that was recorded at this index
+		r.start(c.TimeMs, stampMs)
+	case !r.wasRecorded(c, stampMs):
 		r.rewind(c.Index)
-		r.start(c.TimeMs)
+		r.start(c.TimeMs, stampMs)
 	}
-	r.index, r.timeMs = c.Index, c.TimeMs
+	r.index, r.timeMs, r.stampMs = c.Index, c.TimeMs, stampMs
+}
+
+// wasRecorded reports whether an entry can be the one that the journal has at its index: it is not later than the journal's
+// end. While the log's time stands still, only the stamps tell.
+func (r *recording) wasRecorded(c *replica.Command, stampMs int64) bool {
+	return c.TimeMs <= r.held.TimeMs && (stampMs >= c.TimeMs || stampMs <= r.held.StampMs+maxLogAheadMs)
 }
 
 // rewind drops what the journal has and the log has lost.
@@ -60,11 +68,11 @@ func (r *recording) rewind(index uint64) {
 	r.held = r.journal.Position()
 }
 
-// start ends the pause. The state is current at timeMs.
-func (r *recording) start(timeMs int64) {
+// start ends the pause. The state is current at stampMs, when the log's time is at most timeMs.
+func (r *recording) start(timeMs, stampMs int64) {
 	r.recorder.Paused = false
-	r.index, r.timeMs = max(r.index, r.held.Index), max(r.timeMs, r.held.TimeMs)
-	r.jump(timeMs)
+	r.index, r.timeMs = max(r.index, r.held.Index), max(r.timeMs, r.held.TimeMs, timeMs)
+	r.jump(stampMs)
 	r.started.Store(true)
 }
 
@@ -73,7 +81,7 @@ func (r *recording) jump(timeMs int64) {
 	if r.after, r.fromMs = r.srv.tree.LastZxid(), timeMs; r.after == 0 {
 		r.fromMs = 0
 	}
-	r.journal.Append(journal.Batch{After: r.after, Through: r.after, Index: r.index, FromMs: r.fromMs, TimeMs: max(r.timeMs, timeMs)})
+	r.journal.Append(journal.Batch{After: r.after, Through: r.after, Index: r.index, FromMs: r.fromMs, TimeMs: max(r.timeMs, timeMs), StampMs: timeMs})
 }
 
 // restored is called after a snapshot has replaced the state.
@@ -89,18 +97,18 @@ func (r *recording) flush() {
 		return
 	}
 	taken := r.recorder.Take()
-	b := journal.Batch{After: r.after, Through: r.srv.tree.LastZxid(), Index: r.index, FromMs: r.fromMs, TimeMs: r.timeMs, Records: taken.Records}
+	b := journal.Batch{After: r.after, Through: r.srv.tree.LastZxid(), Index: r.index, FromMs: r.fromMs, TimeMs: r.timeMs, StampMs: r.stampMs, Records: taken.Records}
 	if taken.Restart != 0 {
-		b.After, b.FromMs = taken.Restart-1, r.timeMs
+		b.After, b.FromMs = taken.Restart-1, r.stampMs
 	}
 	if taken.Lost {
 		r.srv.log.Warn("a transaction changed too much data to be recorded, so the history has a gap", "after", hex(b.After), "through", hex(b.Through))
 	}
 	if taken.Lost || b.Through < b.After { // the latter: an empty tree was loaded from ZooKeeper
-		r.jump(r.timeMs)
+		r.jump(r.stampMs)
 	} else if b.Through > b.After {
 		r.journal.Append(b)
-		r.after, r.fromMs = b.Through, r.timeMs
+		r.after, r.fromMs = b.Through, r.stampMs
 	}
 }
 
@@ -118,7 +126,8 @@ func (r *recording) caughtUp() {
 	if r.srv.tree.LastZxid() < r.held.Zxid {
 		r.rewind(min(r.index+1, r.held.Index))
 	}
-	r.start(r.srv.clock().UnixMilli())
+	nowMs := r.srv.clock().UnixMilli()
+	r.start(nowMs, nowMs)
 }
 
 // isReadable reports whether the tree, whose ACLs protect the journal, is not behind it. The caller holds no lock.

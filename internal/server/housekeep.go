@@ -53,6 +53,7 @@ func (s *Server) Housekeep(age time.Duration) {
 	}
 	s.history.housekeep()
 	s.keeper.housekeep()
+	s.logTime.housekeep()
 	s.replay.housekeep(s, age)
 	s.slow.Write(s.log)
 	s.sequences.warn(s.log, age)

@@ -192,6 +192,7 @@ func (s *Server) Tick(nowMs int64) {
 	if s.ready.Load() {
 		s.lead.Tick()
 	}
+	s.logTime.tick(nowMs, s.lead)
 }
 
 // Message implements replica.MessageHandler: a datagram has come.

@@ -220,3 +220,10 @@ const (
 	maxReportedListings = 10
 	surveyRest          = 50
 )
+
+const (
+	// maxLogAheadMs is how far the log's time may be ahead of the clock before it counts as wrong. Less heals by itself.
+	maxLogAheadMs = 5000
+	// maxDurationMs is about the most that a time.Duration holds.
+	maxDurationMs = 9e12
+)

@@ -83,6 +83,7 @@ func (s *Server) EndBatch() {
 	s.zxid.Store(s.tree.LastZxid())
 	s.sequences.update(s.tree)
 	s.keeper.update(s.tree)
+	s.logTime.update(s.tree)
 	s.history.recording.flush()
 	l.inBatch = false
 	s.treeMu.Unlock()
@@ -180,15 +181,17 @@ func (s *Server) Apply(c replica.Command) any {
 		panic(fmt.Sprintf("server: entry %d of term %d holds a command that this version cannot read: %v", c.Index, c.Term, err))
 	}
 	s.nextEntry(&c)
-	s.history.recording.next(&c)
+	env := envOf(s.tree, &c)
+	s.history.recording.next(&c, env.TimeMs)
 	s.loop.applied++
 	s.loop.proposal.Add(int64(len(c.Data)))
 	doomed := s.ephemeralsOf(cmd)
 	s.loop.long = s.loop.long || cmd.Kind == tree.KindPiece || cmd.Kind == tree.KindImportStaged
-	before, env := s.tree.LastZxid(), tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: c.Origin}
+	before := s.tree.LastZxid()
 	s.tree.Apply(env, cmd, res)
 	s.migration.keepTxns(before, &env, cmd, res)
 	s.lead.Applied(c.TimeMs)
+	s.logTime.applied(&c, s.lead)
 	if res.Asked != 0 { // ZooKeeper has to answer it
 		if f := s.migration.following.follower.Load(); f != nil && s.lead.Leadership().Mine {
 			f.Asked()

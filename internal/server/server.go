@@ -53,6 +53,7 @@ type Server struct {
 	migration Migration
 	history   History
 	keeper    keeper
+	logTime   LogTime
 	replay    replayGuard
 	returns   returns
 	sequences sequenceGuard
@@ -147,7 +148,7 @@ func New(cfg Config) (*Server, error) {
 		s.countAway(away, since)
 	}
 	s.migration.init(s)
-	s.sequences.srv, s.keeper.srv = s, s
+	s.sequences.srv, s.keeper.srv, s.logTime.srv = s, s, s
 	s.keeper.update(s.tree)
 	s.lead = s.newLeader()
 	s.awaySinceNs.Store(1)

@@ -85,7 +85,7 @@ func (h *chronicle) apply(c *node.Command, body []byte, hash uint64) {
 	}
 	cmd, res := &h.command, &h.result.result
 	before := h.tree.LastZxid()
-	h.tree.Apply(tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, Origin: uint64(c.Origin)}, cmd, res)
+	h.tree.Apply(tree.Env{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin)}, cmd, res)
 	if own := h.result.hash(); own != hash {
 		h.sim.fail("a server's result for a command of kind %d in entry %d is not that of the tree alone", cmd.Kind, c.Index)
 	}

@@ -167,6 +167,15 @@ tests:
       - {expr: *firing, eval_time: 4m}
       - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="GopherwoodSequenceExhausted", job="bad"}', value: 1}]}
 
+  - name: GopherwoodLogTimeAhead
+    interval: 15s
+    input_series:
+      - {series: 'log_time_ahead_ms{job="bad", instance="a"}', values: 0x20 7200000x40}
+      - {series: 'log_time_ahead_ms{job="j", instance="a"}', values: 0x20 7200000x2 0x37}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 6m}
+      - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="GopherwoodLogTimeAhead", job="bad"}', value: 1}]}
+
   - name: GopherwoodNamesStale
     interval: 15s
     input_series:

@@ -28,6 +28,7 @@ func (c *Client) doctor() *cobra.Command {
 			report := &checkup{doctor.Examine(toDoctor(all)), all}
 			c.examineStandby(ctx, report)
 			examineSequences(ctx, report)
+			examineLogTime(ctx, report)
 			examineListings(ctx, report)
 			examineExposure(ctx, report)
 			examineHistory(ctx, report)

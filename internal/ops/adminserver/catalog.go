@@ -38,7 +38,7 @@ func MetricCatalog() (groups []MetricGroup, zero []Metric) {
 		}
 		groups = append(groups, g)
 	}
-	add("State", o.general(a), []sample{sequenceSample(0)})
+	add("State", o.general(a), []sample{sequenceSample(0), logTimeSample(0)})
 	add("Requests", o.requests(a))
 	add("Connections and sessions", clients(a))
 	add("Watches", watches(a.Stats))

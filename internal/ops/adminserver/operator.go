@@ -55,6 +55,7 @@ func New(cfg Config, srv *server.Server) *Operator {
 //	/metrics              for Prometheus
 //	/sequences            the highest sequence counters, as JSON
 //	/listings             the znodes with the largest lists of children, as JSON
+//	/logtime              how far the log's time is ahead, as JSON
 //	/exposure             what the settings leave open, as JSON
 //	/commands             the names of the commands (admin.commandURL)
 //	/commands/NAME        one of them, as JSON like ZooKeeper's AdminServer (server.admin.Commands)
@@ -68,6 +69,7 @@ func (o *Operator) Handler() http.Handler {
 	mux.HandleFunc("GET /readyz", o.serveReady)
 	mux.Handle("GET /metrics", o.metricsHandler())
 	mux.Handle("GET "+SequencesPath, sequenceReport{o.srv})
+	mux.Handle("GET "+LogTimePath, logTimeReport{o.srv})
 	mux.Handle("GET "+ListingsPath, listingsHandler(o))
 	mux.HandleFunc("GET "+ExposurePath, func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, ExposureOf(o)) })
 	mux.HandleFunc("GET /migration", o.migration)

@@ -135,6 +135,7 @@ func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, now m
 	}
 	report.Exposure(adminserver.ExposureOf(c.Operator), 0)
 	report.Sequences(visibleSequences(c.Server, v))
+	report.LogTime(c.Server.LogTime().Ahead())
 	report.Listings(visibleListings(c, v))
 	if c.hasHistory() {
 		if status, err := c.History.Status(); err == nil { // else the server is starting, which the page says

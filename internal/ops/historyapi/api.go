@@ -12,6 +12,8 @@ package historyapi
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"net/http"
 	"slices"
@@ -124,7 +126,7 @@ func (a *API) resolve(_ http.ResponseWriter, r *http.Request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	zxid, err := a.journal.Resolve(t.UnixMilli())
+	zxid, err := a.journal.ResolveAt(t.UnixMilli(), a.nowMs())
 	return historywire.Resolved{Zxid: change.Hex(zxid), Ensemble: ensemble}, inEnsemble(err, ensemble)
 }
 
@@ -181,7 +183,14 @@ func (a *API) purge(_ http.ResponseWriter, r *http.Request) (any, error) {
 	if _, err := a.ensemble(false); err != nil {
 		return nil, err
 	}
-	if err := a.journal.Purge(before.UnixMilli()); err != nil {
+	err = a.journal.PurgeAt(before.UnixMilli(), a.nowMs())
+	if clock, ok := errors.AsType[*change.ClockError](err); ok {
+		refusal := historywire.ErrorOf(clock)
+		refusal.Text = fmt.Sprintf(`nothing was purged: a server's clock was wrong, so it is unknown which of the zxids between %#x and %#x `+
+			`are from before that time; choose an earlier or a later time, or "now"`, clock.After, clock.Through)
+		return nil, refusal
+	}
+	if err != nil {
 		return nil, historywire.Errorf(historywire.CodeInternal, "the purge is incomplete: %v", err)
 	}
 	a.cfg.Log.Info("history purged", "before", r.URL.Query().Get("before"), "client", r.RemoteAddr)
@@ -190,6 +199,8 @@ func (a *API) purge(_ http.ResponseWriter, r *http.Request) (any, error) {
 	}
 	return a.Status()
 }
+
+func (a *API) nowMs() int64 { return a.cfg.Server.LogTime().NowMs() }
 
 func (a *API) enabled() error {
 	if a.journal == nil {

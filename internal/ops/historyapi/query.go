@@ -51,7 +51,7 @@ func (r *reading) start() (err error) {
 	case r.q.HasAfter:
 		p.After = r.q.After
 	case !r.q.Since.IsZero():
-		p.After, err = j.Resolve(r.q.Since.UnixMilli())
+		p.After, err = j.ResolveAt(r.q.Since.UnixMilli(), r.api.nowMs())
 	default:
 		p.Start = new(r.newest())
 		p.After = p.Start.After

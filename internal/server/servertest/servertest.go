@@ -32,6 +32,8 @@ type Options struct {
 	History bool
 	// Config may change what a server is told. Nil: nobody does.
 	Config func(*server.Config)
+	// Seed fills the first server's data directory. Nil: it is empty.
+	Seed func(dir string)
 	// Made gets each server before it serves. Nil: nobody does.
 	Made func(*Member)
 }
@@ -73,6 +75,9 @@ func Start(t testing.TB, o Options) *Ensemble {
 	for i, l := range listeners {
 		sc := server.Config{ID: uint64(i + 1), Members: members, ClientAddr: l.Addr().String(), Log: slog.New(slog.DiscardHandler)}
 		dir := t.TempDir()
+		if o.Seed != nil && i == 0 {
+			o.Seed(dir)
+		}
 		if o.History {
 			sc.Journal = openJournal(t, dir)
 		}

@@ -54,12 +54,25 @@ func (l *Leader) raiseLevel() {
 	}
 }
 
+// CorrectTime says that the log's time is ahead of the clock. A leader then proposes tree.LevelClock, unless ZooKeeper
+// gives the stamps.
+func (l *Leader) CorrectTime() {
+	if !l.leadership.Mine || l.state.Level() >= tree.LevelClock || l.state.Follows() {
+		return
+	}
+	was := l.levels.proposed
+	if l.proposeLevel(tree.LevelClock); l.levels.proposed && !was {
+		l.opts.Log.Warn("the log's time is ahead of the clock; raising the feature level, so that writes get the clock's time "+
+			"again. Servers can then no longer be downgraded to a version without that level", "level", tree.LevelClock)
+	}
+}
+
 // proposeLevel proposes a level if everybody supports it.
 func (l *Leader) proposeLevel(wanted int) {
 	v := &l.levels
 	var behind []uint16
 	for _, id := range v.everybody {
-		if v.said[id.Server()].knows < wanted {
+		if id != l.leadership.Leader && v.said[id.Server()].knows < wanted {
 			behind = append(behind, id.Server())
 		}
 	}
@@ -77,7 +90,7 @@ func (l *Leader) proposeLevel(wanted int) {
 // first.
 func (l *Leader) tellBehind(wanted int, behind []uint16) {
 	v := &l.levels
-	if l.nowMs-l.sinceMs < levelWaitMs || v.toldMs != 0 && l.nowMs-v.toldMs < levelTellMs && l.nowMs >= v.toldMs {
+	if l.fresh || l.nowMs >= l.sinceMs && l.nowMs-l.sinceMs < levelWaitMs || v.toldMs != 0 && l.nowMs-v.toldMs < levelTellMs && l.nowMs >= v.toldMs {
 		return
 	}
 	v.toldMs = l.nowMs
@@ -92,6 +105,8 @@ func (l *Leader) tellBehind(wanted int, behind []uint16) {
 		what = "undo is limited to --plain"
 	case tree.LevelKeeper:
 		what = "keeperExtensions has no effect"
+	case tree.LevelClock:
+		what = "the log's time is ahead of the clock, so ctime, mtime and history get a wrong time and TTL nodes do not expire"
 	case tree.LevelFollow:
 		what = "live migration and rollback are unavailable"
 	}

@@ -163,6 +163,16 @@ groups:
             Its sequence counter is at {{ $value | humanizePercentage }}. Move the application to a new parent znode, or stop it and delete and
             recreate this one.
 
+      - alert: GopherwoodLogTimeAhead
+        # The leader corrects it within seconds, unless a server is down or older.
+        expr: min by (job) (log_time_ahead_ms) / 1000 > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes in {{ $labels.job }} get a time that is {{ $value | humanizeDuration }} ahead, and TTL nodes do not expire."
+          description: >-
+            A clock was or is wrong. Check the clocks, then start and upgrade all servers: the leader then corrects the time by itself.
+
       - alert: GopherwoodNamesStale
         expr: max by (job, instance) (names_stale) == 1
         for: 1m
