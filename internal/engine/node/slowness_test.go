@@ -135,6 +135,7 @@ func TestLargeProbeIsNotRepeatedInTransit(t *testing.T) {
 		}
 		return msg.To.Server() == m.id.Server()
 	}
+	leader.node.cfg.SnapshotBytes = 1 << 30
 	leader.node.raw.ReportUnreachable(uint64(m.id))
 	leader.submit(strings.Repeat("x", largeMessageBytes))
 	for range 5 * secondTicks {
