@@ -38,8 +38,9 @@ const (
 	provenLeaderTicks = 10
 	// maxPredecessors bounds the recoveries in a row that a data directory remembers.
 	maxPredecessors = 16
-	// watermarkEvery is how often the log's durable watermark is written while it moves. On a slow disk its sync delays the
-	// log's, so the pause is watermarkRest times its duration, up to maxWatermarkEvery.
+	// watermarkEvery is how often the log's durable watermark is written while it moves. After a log write of slowSync or more
+	// the pause is watermarkRest times that write, up to maxWatermarkEvery.
+	slowSync          = 20 * time.Millisecond
 	watermarkEvery    = 100 * time.Millisecond
 	watermarkRest     = 50
 	maxWatermarkEvery = time.Minute

@@ -20,6 +20,7 @@ type logWriter struct {
 	staged  []*raftlog.Record // owned by the loop: added since the last kick
 	noSpace atomic.Bool       // the disk is full
 	moved   atomic.Bool       // something was written since the last watermark
+	lastNs  atomic.Int64      // how long the last write took
 	spare   chan struct{}     // asks for the next segment
 }
 
@@ -78,7 +79,7 @@ func (r *Replica) writeLog() {
 		if records = r.writer.take(records); records == nil {
 			return
 		}
-		began := r.observedNow()
+		began := time.Now()
 		err := w.Write(records)
 		for errors.Is(err, raftlog.ErrNoSpace) && r.waitForSpace() {
 			err = w.Write(records)
@@ -95,9 +96,11 @@ func (r *Replica) writeLog() {
 		if r.writer.noSpace.CompareAndSwap(true, false) {
 			r.log.Info("disk space is available again; writes resume")
 		}
+		took := time.Since(began)
+		r.writer.lastNs.Store(int64(took))
 		r.writer.moved.Store(true)
 		if r.cfg.Observer != nil {
-			r.cfg.Observer.Synced(time.Since(began))
+			r.cfg.Observer.Synced(took)
 		}
 		if r.dir.log.NeedsPrepare() {
 			select {
@@ -109,12 +112,12 @@ func (r *Replica) writeLog() {
 	}
 }
 
-// observedNow is the time, if somebody wants to know.
-func (r *Replica) observedNow() (now time.Time) {
-	if r.cfg.Observer != nil {
-		now = time.Now()
+// watermarkPause is the least time between two watermarks on a slow disk, whose syncs the log needs.
+func (w *logWriter) watermarkPause() time.Duration {
+	if last := time.Duration(w.lastNs.Load()); last >= slowSync {
+		return min(watermarkRest*last, maxWatermarkEvery)
 	}
-	return now
+	return 0
 }
 
 // waitForSpace pauses a writer that found the disk full, and is false when the replica stops.
@@ -133,7 +136,7 @@ func (r *Replica) waitForSpace() bool {
 // prepareLog is the goroutine that keeps a spare segment ready and the durable watermark fresh.
 func (r *Replica) prepareLog() {
 	defer r.tasks.Done()
-	timer := time.NewTimer(watermarkEvery)
+	timer, marked := time.NewTicker(watermarkEvery), time.Now()
 	defer timer.Stop()
 	for {
 		var err error
@@ -141,11 +144,9 @@ func (r *Replica) prepareLog() {
 		case <-r.writer.spare:
 			err = r.prepare()
 		case <-timer.C:
-			began := time.Now()
-			if r.writer.moved.Swap(false) {
-				err = r.dir.log.Watermark()
+			if time.Since(marked) >= r.writer.watermarkPause() && r.writer.moved.Swap(false) {
+				err, marked = r.dir.log.Watermark(), time.Now()
 			}
-			timer.Reset(min(max(watermarkEvery, watermarkRest*time.Since(began)), maxWatermarkEvery))
 			if err == nil && r.dir.log.NeedsPrepare() { // a compaction left something to remove
 				err = r.prepare()
 			}

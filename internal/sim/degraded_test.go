@@ -12,3 +12,19 @@ func TestDegraded(t *testing.T) {
 }
 
 const degradedSeeds = 40
+
+// lateReturns has clients come back around the time at which their sessions expire, while commits are slow.
+func lateReturns() Options {
+	return Options{Workload: "server", Profile: Calm, tune: func(p *params) { p.stall = 0.9 }, serve: func(p *serviceParams) {
+		p.sessionMs, p.trouble, p.weights = 1500, 0.1, [troubles]int{troubleAway: 1}
+	}}
+}
+
+func TestLateReturns(t *testing.T) {
+	o := lateReturns()
+	for o.Seed = *start; o.Seed < *start+*seeds/4; o.Seed++ {
+		if r := Run(o); r.Violation != "" {
+			t.Errorf("%s", r)
+		}
+	}
+}

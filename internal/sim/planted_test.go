@@ -66,9 +66,7 @@ func slownessSearch(b planted.Bug) Options {
 	case planted.LateAnswerConfirmsAll:
 		return Options{Workload: "ledger"}
 	case planted.ExpiringRevalidated:
-		return Options{Workload: "server", Profile: Calm, tune: func(p *params) { p.syncUs = 300 * millisecond }, serve: func(p *serviceParams) {
-			p.sessionMs, p.trouble, p.weights = 1500, 0.1, [troubles]int{troubleAway: 1}
-		}}
+		return lateReturns()
 	}
 	return Options{Profile: Degraded}
 }
