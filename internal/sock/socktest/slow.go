@@ -19,6 +19,7 @@ const packetsInFlight = 64
 type SlowNetwork struct {
 	BytesPerSecond int
 	Latency        time.Duration // one way
+	Delay          atomic.Int64  // nanoseconds that are added to Latency; may change at any time
 	Carried        atomic.Int64  // bytes that have passed the bottleneck
 	Cut            atomic.Bool   // nothing passes it
 
@@ -38,11 +39,11 @@ func (n *SlowNetwork) Listen(addr string) (net.Listener, error) {
 // Dial connects without the bottleneck.
 func (n *SlowNetwork) Dial(_ context.Context, addr string) (net.Conn, error) {
 	l, ok := n.listeners.Load(addr)
-	if !ok {
+	if !ok || l.(*listener).open.Err() != nil {
 		return nil, syscall.ECONNREFUSED
 	}
 	here, there := net.Pipe()
-	l.(*listener).conns <- there
+	l.(*listener).conns <- accepted{there}
 	return here, nil
 }
 
@@ -52,12 +53,14 @@ func (n *SlowNetwork) DialSlow(ctx context.Context, addr string) (net.Conn, erro
 	if err != nil {
 		return nil, err
 	}
-	time.Sleep(2 * n.Latency)
+	time.Sleep(2 * n.latency())
 	here, client := net.Pipe()
 	go n.forward(server, client)
 	go n.forward(client, server)
 	return here, nil
 }
+
+func (n *SlowNetwork) latency() time.Duration { return n.Latency + time.Duration(n.Delay.Load()) }
 
 func (n *SlowNetwork) forward(to, from net.Conn) {
 	inFlight := make(chan func(), packetsInFlight)
@@ -83,13 +86,18 @@ func (n *SlowNetwork) forward(to, from net.Conn) {
 		n.mu.Unlock()
 		time.Sleep(wait)
 		n.Carried.Add(int64(k))
-		arrival := time.Now().Add(n.Latency)
+		arrival := time.Now().Add(n.latency())
 		inFlight <- func() {
 			time.Sleep(time.Until(arrival))
 			_, _ = to.Write(packet[:k]) // if to is closed, the other direction closes from
 		}
 	}
 }
+
+// accepted is a server's end of a connection. Its peer has an IP address, which TLS may verify.
+type accepted struct{ net.Conn }
+
+func (accepted) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)} }
 
 type listener struct {
 	conns chan net.Conn
@@ -106,5 +114,16 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 }
 
-func (l *listener) Close() error   { l.close(); return nil }
+// Close also closes the connections that have not been accepted.
+func (l *listener) Close() error {
+	for l.close(); ; {
+		select {
+		case c := <-l.conns:
+			c.Close()
+		default:
+			return nil
+		}
+	}
+}
+
 func (l *listener) Addr() net.Addr { return &net.TCPAddr{} }
