@@ -11,3 +11,6 @@ const maxOwner = 256
 
 // stuckAfter is the age at which one operation counts as a stall although others complete.
 const stuckAfter = 10 * time.Second
+
+// syncWindow is for how long Watched.SyncTime remembers a slow sync at least, and half of the most.
+const syncWindow = 15 * time.Second

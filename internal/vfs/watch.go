@@ -13,6 +13,7 @@ import (
 type Watched struct {
 	fs            FS
 	reads, writes pending
+	syncs         syncTimes
 }
 
 // watching is set by the first Watch. It is process-wide because the scheduler is: one blocked raw system call, on any
@@ -34,6 +35,22 @@ func Watch(fsys FS) *Watched {
 // nothing is outstanding. An operation that has taken stuckAfter counts with its whole age, even while others complete.
 // Stalled never waits for the disk.
 func (w *Watched) Stalled() time.Duration { return max(w.reads.stalled(), w.writes.stalled()) }
+
+// SyncTime returns the duration of the slowest recently completed sync or direct write, and at least that of the last
+// one. Outstanding operations do not count. SyncTime never waits for the disk.
+func (w *Watched) SyncTime() time.Duration { return w.syncs.slowest(time.Since(w.writes.epoch)) }
+
+// timeSync records the duration of an operation that has made something durable.
+func (w *Watched) timeSync(op pendingOp) {
+	now := time.Since(w.writes.epoch)
+	w.syncs.add(now, now-op.start)
+}
+
+// endSync ends a sync of a file, or a direct write.
+func (w *Watched) endSync(op pendingOp) {
+	w.timeSync(op)
+	op.endWithProgress()
+}
 
 // Create implements FS.
 func (w *Watched) Create(name string) (File, error) {
@@ -89,7 +106,9 @@ func (w *Watched) Stat(name string) (int64, error) {
 
 // SyncDir implements FS.
 func (w *Watched) SyncDir(dir string) error {
-	defer w.writes.begin().end()
+	op := w.writes.begin()
+	defer op.end()
+	defer w.timeSync(op)
 	return w.fs.SyncDir(dir)
 }
 
@@ -161,7 +180,7 @@ func (f *watchedFile) WriteAt(b []byte, off int64) (int, error) {
 }
 
 func (f *watchedFile) Sync() error {
-	defer f.w.writes.begin().endWithProgress()
+	defer f.w.endSync(f.w.writes.begin())
 	return f.f.Sync()
 }
 
@@ -187,7 +206,7 @@ func (f *watchedFile) Close() error {
 
 func (f *watchedFile) endWrite(op pendingOp) {
 	if f.direct {
-		op.endWithProgress()
+		f.w.endSync(op)
 	} else {
 		op.end()
 	}

@@ -51,3 +51,27 @@ func TestStalled(t *testing.T) {
 		})
 	}
 }
+
+func TestSyncTime(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		w := Watch(NewMem(1))
+		direct, cached := &watchedFile{w, slowFile{}, true}, &watchedFile{w, slowFile{}, false}
+		expect := func(when string, seconds time.Duration) {
+			if got := w.SyncTime(); got != seconds*time.Second {
+				t.Errorf("%s: %v, want %d s", when, got, seconds)
+			}
+		}
+		go direct.WriteAt(nil, 5)
+		cached.WriteAt(nil, 2)
+		direct.ReadAt(nil, 2)
+		expect("before a sync has completed", 0)
+		time.Sleep(time.Hour)
+		expect("after idle time", 5)
+		direct.WriteAt(nil, 4)
+		direct.WriteAt(nil, 1)
+		time.Sleep(syncWindow - time.Second)
+		expect("soon after a faster sync", 4)
+		time.Sleep(syncWindow + time.Second)
+		expect("later", 1)
+	})
+}
