@@ -69,6 +69,8 @@ type Target struct {
 	times Times
 	host  Host
 
+	patience int64 // see ExtendPatience
+
 	now    int64
 	leased int64 // until then it may act
 	time   int64 // the masters' time, as last heard
@@ -151,6 +153,10 @@ func New(id topology.TargetID, times Times, host Host, stored []Stored, since in
 	return t
 }
 
+// ExtendPatience gives the next target ms to answer, if that is more than Times.Patience, until the next call. A target
+// with a slow disk must not have its neighbor evicted for being as slow. Leases and resends are not affected.
+func (t *Target) ExtendPatience(ms int64) { t.patience = ms }
+
 // Report is what to tell the masters; the caller adds Disk and Life.
 func (t *Target) Report() topology.Report {
 	r := topology.Report{Target: t.id, Chain: t.chain.Version, Whole: t.whole}
@@ -158,12 +164,13 @@ func (t *Target) Report() topology.Report {
 	if next == 0 || !t.able(t.chain.Version) {
 		return r
 	}
-	if t.sync != nil && t.now-t.sync.heard > t.times.Patience {
+	patience := max(t.times.Patience, t.patience)
+	if t.sync != nil && t.now-t.sync.heard > patience {
 		r.Silent = next
 	}
 	for _, c := range t.busy {
 		// Those behind wait for each other, and the last of them is to complain first.
-		if v := c.new; v.since > 0 && !v.written && t.now-v.since > t.times.Patience*int64(t.chain.Behind(t.id)) {
+		if v := c.new; v.since > 0 && !v.written && t.now-v.since > patience*int64(t.chain.Behind(t.id)) {
 			r.Silent = next
 		}
 	}

@@ -316,6 +316,11 @@ func TestSilent(t *testing.T) {
 	l.run()
 	wait(2 * times.Patience) // there is nothing to copy, and it has to answer all the same
 	says(0, 3, 0)
+
+	l.targets[2].ExtendPatience(4 * times.Patience)
+	says(0, 0, 0)
+	wait(3 * times.Patience)
+	says(0, 3, 0)
 }
 
 // TestClock: a client that writes without a pause does not move the chunk's time ahead of the masters', or others would

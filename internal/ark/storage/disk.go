@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -43,6 +44,7 @@ type disk struct {
 
 	failed   atomic.Pointer[error] // for good
 	hung     atomic.Bool           // for now
+	probing  atomic.Bool           // see responds
 	free     atomic.Uint64
 	capacity atomic.Uint64                       // 0: unknown
 	identity atomic.Pointer[chunkstore.Identity] // for others than the follower, which changes it
@@ -63,7 +65,7 @@ func newDisk(s *Server, dir string) *disk {
 // open opens the disk, or marks it as failed.
 func (d *disk) open(ctx context.Context) {
 	var opened *chunkstore.Disk
-	err := d.guard(func() (err error) {
+	err := d.guard(ctx, func() (err error) {
 		opened, err = chunkstore.Open(ctx, chunkstore.Config{Dir: d.dir, FS: d.fs, Logger: quiet(d.log), Lost: d.found})
 		if err == nil {
 			d.noteFree(opened.Free())
@@ -83,8 +85,9 @@ func (d *disk) open(ctx context.Context) {
 	}
 }
 
-// guard runs do, and gives up waiting if the disk hangs. undo is called if do succeeds after that.
-func (d *disk) guard(do func() error, undo func()) error {
+// guard runs do. It gives up waiting if ctx ends, or if the disk hangs while another one works: a stall of all disks
+// must not fail them. undo is called if do succeeds after that.
+func (d *disk) guard(ctx context.Context, do func() error, undo func()) error {
 	result, abandoned := make(chan error), make(chan struct{})
 	go func() {
 		err := do()
@@ -96,16 +99,50 @@ func (d *disk) guard(do func() error, undo func()) error {
 			}
 		}
 	}()
-	for d.fs.Stalled() < hungAtStart {
+	defer close(abandoned)
+	warn := sync.OnceFunc(func() { d.log.Warn("waiting for an unresponsive disk, as this server has no other that works") })
+	for alone := time.Duration(0); ; { // for how long only this disk has been stalled
 		select {
 		case err := <-result:
 			return err
+		case <-ctx.Done():
+			return ctx.Err()
 		case <-time.After(tick):
 		}
+		stalled := d.fs.Stalled()
+		if alone += tick; stalled < hungAfter || !slices.ContainsFunc(d.s.disks, (*disk).responds) {
+			alone = 0
+		}
+		switch {
+		case stalled < hungAtStart:
+		case alone >= max(hungAtStart, d.hangLimit())-hungAfter:
+			return errHung
+		case alone == 0:
+			warn()
+		}
 	}
-	close(abandoned)
-	return errHung
 }
+
+// responds says whether the disk is open and not stalled. As an idle disk shows no stall, it starts a sync, whose
+// outcome later calls see.
+func (d *disk) responds() bool {
+	if d.identity.Load() == nil || d.Err() != nil {
+		return false
+	}
+	if d.probing.CompareAndSwap(false, true) {
+		go func() {
+			defer d.probing.Store(false)
+			_ = d.fs.SyncDir(d.dir) // only its duration matters
+		}()
+	}
+	return d.fs.Stalled() < hungAfter
+}
+
+// syncTime is how slow the disk is known to be. Only completed syncs count, so a sudden hang does not raise it.
+func (d *disk) syncTime() time.Duration { return min(d.fs.SyncTime(), maxSyncTime) }
+
+// hangLimit is for how long the disk may make no progress.
+func (d *disk) hangLimit() time.Duration { return max(hungAfter, hungSyncs*d.syncTime()) }
 
 // Err is why the disk has failed for good, or nil.
 func (d *disk) Err() error {
@@ -143,10 +180,11 @@ func (d *disk) watch() {
 		d.fail(err)
 		return
 	}
-	switch hung := d.fs.Stalled() >= hungAfter; {
+	stalled, limit := d.fs.Stalled(), d.hangLimit()
+	switch hung := stalled >= limit; {
 	case hung == d.hung.Swap(hung):
 	case hung:
-		d.log.Warn("a disk is unresponsive, and is out of service until it responds again", "after", hungAfter)
+		d.log.Warn("a disk is unresponsive, and is out of service until it responds again", "after", limit)
 	default:
 		d.log.Info("a disk is responding again")
 	}

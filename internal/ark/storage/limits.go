@@ -40,8 +40,11 @@ const (
 	copyWait    = 2 * time.Second // for a copy to be written, before its sender may use the connection for others
 	lifeShift   = 20              // of a disk's life in reports; version 0.2.0 counts restarts of a target in the bits below
 
-	hungAfter   = 2 * time.Second  // without progress a disk leaves its chains
-	hungAtStart = 10 * time.Second // and a server starts without it
+	hungAfter   = 2 * time.Second  // without progress a disk leaves its chains, unless it is known to be slow
+	hungAtStart = 10 * time.Second // and a server starts without it, if it has another disk that works
+	hungSyncs   = 3                // times its recent sync time, for which a slow disk may make no progress
+	silentSyncs = 6                // the same for the next target of a chain, which may need several syncs in a row
+	maxSyncTime = 10 * time.Second // the most that these two allow for
 
 	scrubPause       = 30 * time.Second   // before a pass, at least
 	scrubDuty        = 20                 // and so many times as long as the last one took

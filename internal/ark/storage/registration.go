@@ -57,7 +57,9 @@ func (r *registration) join(ctx context.Context) error {
 			continue
 		}
 		id := chunkstore.Identity{FileSystem: f.ID, Disk: d.number, Server: s.cfg.Server, Place: i}
-		if err := d.guard(func() error { return d.Name(id) }, func() {}); err != nil {
+		if err := d.guard(ctx, func() error { return d.Name(id) }, func() {}); ctx.Err() != nil {
+			return ctx.Err()
+		} else if err != nil {
 			d.fail(err)
 		}
 	}

@@ -107,8 +107,9 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 func (s *Server) openDisks(ctx context.Context) error {
 	var wg sync.WaitGroup
 	for _, dir := range s.cfg.Dirs {
-		d := newDisk(s, dir)
-		s.disks = append(s.disks, d)
+		s.disks = append(s.disks, newDisk(s, dir))
+	}
+	for _, d := range s.disks {
 		wg.Go(func() { d.open(ctx) })
 	}
 	wg.Wait()

@@ -65,6 +65,7 @@ func (t *target) tick() {
 	now := t.s.now()
 	t.unpark()
 	t.noteTransfers(now)
+	t.core.ExtendPatience(silentSyncs * t.disk.syncTime().Milliseconds())
 	t.core.Tick(now)
 	for c := range t.calls {
 		if now-max(c.at, t.moving) > callTime.Milliseconds() {
