@@ -198,7 +198,11 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 		if err := r.attempt(ctx, &c.downloads, len(p), func() int {
 			at, changed = c.chain(f.layout, index)
 			t, q.Chain, q.Version = c.pickReplica(at, avoid), at.ID, at.Version
-			one := wire.WithIdleTimeout(ctx, patience)
+			limit := patience
+			if link := c.chart.Server(t.Slot().Server()); link != nil {
+				limit += link.Delay()
+			}
+			one := wire.WithIdleTimeout(ctx, limit)
 			defer one.Cancel()
 			if n, err = c.callWhileServing(one, one.CancelCause, t, wire.Read, q, nil, &answer, p); err != nil {
 				return 0

@@ -99,7 +99,8 @@ func (s search) unlisted(refusal *wire.Refusal) string {
 
 // ask sends a hedged request to addr, which is server i or the leader that it named.
 func (s search) ask(ctx context.Context, i uint32, addr string, patience time.Duration, answer any) error {
-	one := wire.WithIdleTimeout(ctx, patience)
+	link := s.chart.Link(addr)
+	one := wire.WithIdleTimeout(ctx, patience+link.Delay())
 	var other any
 	won := make(chan bool, 1)
 	timer := time.AfterFunc(s.hedgeAfter, func() {
@@ -108,7 +109,7 @@ func (s search) ask(ctx context.Context, i uint32, addr string, patience time.Du
 		}
 		won <- s.hedge(one, i, addr, other)
 	})
-	_, err := s.chart.Link(addr).Call(one, s.kind, s.request, nil, answer, nil)
+	_, err := link.Call(one, s.kind, s.request, nil, answer, nil)
 	one.Cancel()
 	hedgeWon := !timer.Stop() && <-won
 	switch {

@@ -23,6 +23,7 @@ const (
 	pingEvery     = 200 * time.Millisecond  // while a request has waited that long
 	silenceLimit  = 2500 * time.Millisecond // without a sign of life, after which all requests of a link fail
 	probeTime     = 600 * time.Millisecond  // the same for Link.Probe
+	delayTrips    = 3                       // round trips in Link.Delay: connect, TLS handshake and request
 	suspectTime   = 30 * time.Second        // for which a silent server is remembered
 	maxQueueDelay = 15 * time.Second        // the most congestion that timeouts allow for
 	reorderTime   = time.Second             // by which a healthy server may answer out of order

@@ -34,6 +34,8 @@ type Link struct {
 	reads   sharedSlot // for calls that receive small data, which must not queue behind writes
 	monitor monitor
 
+	roundTrip atomic.Int64 // nanoseconds; 0 until a request has waited long enough for a ping
+
 	mu       sync.Mutex
 	failed   error     // the last attempt to connect did, at the time
 	at       time.Time // at
@@ -90,8 +92,24 @@ func (l *Link) Call(ctx context.Context, k Kind, v any, data []byte, answer any,
 		return 0, fmt.Errorf("%w: %w", ErrNotSent, t.explain(err))
 	}
 	t.shared.Store(s)
+	sent := time.Now()
 	n, err := s.call(ctx, k, v, data, answer, into)
+	if isAnswer(err) {
+		l.noteAnswer(k, time.Since(sent))
+	}
 	return n, t.explain(err)
+}
+
+// Delay is the time to add to a timeout for the link's measured round trip.
+func (l *Link) Delay() time.Duration {
+	return delayTrips * min(time.Duration(l.roundTrip.Load()), silenceLimit)
+}
+
+// noteAnswer updates the round trip. Only a ping can raise it, as other requests also wait for the server's work.
+func (l *Link) noteAnswer(k Kind, took time.Duration) {
+	if k == ping || int64(took) < l.roundTrip.Load() {
+		l.roundTrip.Store(int64(took))
+	}
 }
 
 // Poll is Call for a request without data that the server holds for up to wait. The server is not pinged during that
@@ -142,7 +160,7 @@ func (l *Link) Interrupt() { l.interrupt(net.ErrClosed) }
 // contact with, and returns when it knows.
 func (l *Link) Probe() {
 	start := time.Now()
-	ctx := WithIdleTimeout(context.Background(), probeTime)
+	ctx := WithIdleTimeout(context.Background(), probeTime+l.Delay())
 	defer ctx.Cancel()
 	// The first sample may still report bytes from before the start.
 	if since := start.Add(sampleEvery); !l.ping(ctx) && !l.monitor.heard.after(since).After(since) {
@@ -203,6 +221,9 @@ func (l *Link) connect(ctx context.Context, t *transfer) (conn, error) {
 	defer cancel()
 	defer context.AfterFunc(t.epoch, cancel)()
 	c, err := l.dialer.dial(ctx, l.addr)
+	if err == nil && l.dialer.TLS != nil { // a TCP connection proves nothing: the kernel accepts for a frozen process
+		l.monitor.reads.Add(1)
+	}
 	deadline, limited := ctx.Deadline() // the dialer notices it before ctx does
 	if err != nil && ctx.Err() == nil && (!limited || time.Now().Before(deadline)) {
 		l.mu.Lock()
@@ -212,7 +233,8 @@ func (l *Link) connect(ctx context.Context, t *transfer) (conn, error) {
 	return c, err
 }
 
-// shared returns the connection of a slot. One caller makes it, and the others wait for that.
+// shared returns the connection of a slot. One caller starts to make it, and the others wait for that. The attempt
+// outlasts a caller that gives up: otherwise calls with a short timeout would never get a connection over a slow link.
 func (l *Link) shared(ctx context.Context, slot *sharedSlot) (*shared, error) {
 	if s := slot.conn.Load(); s != nil {
 		return s, nil
@@ -221,16 +243,35 @@ func (l *Link) shared(ctx context.Context, slot *sharedSlot) (*shared, error) {
 	defer l.monitor.end(t)
 	select {
 	case slot.dialing <- struct{}{}:
-		defer func() { <-slot.dialing }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	case <-t.epoch.Done():
 		return nil, context.Cause(t.epoch)
 	}
+	var s *shared
+	done := make(chan error, 1)
+	go func() {
+		defer func() { <-slot.dialing }()
+		var err error
+		s, err = l.connectShared(slot)
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return s, err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// connectShared makes the connection of a slot, unless it has one. Silence and Close end the attempt.
+func (l *Link) connectShared(slot *sharedSlot) (*shared, error) {
 	if s := slot.conn.Load(); s != nil {
 		return s, nil
 	}
-	c, err := l.connect(ctx, t)
+	t := l.monitor.begin(context.Background(), nil, nil)
+	defer l.monitor.end(t)
+	c, err := l.connect(context.Background(), t)
 	if err != nil {
 		return nil, t.explain(err)
 	}

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
 	"sync"
@@ -92,7 +93,7 @@ func (overdue) Deadline() (time.Time, bool) { return time.Unix(1, 0), true }
 func TestOneCallersDeadline(t *testing.T) {
 	addr, _ := serve(t, &Server{})
 	l := link(t, addr, &Dialer{})
-	if l.ping(overdue{t.Context()}) {
+	if _, err := l.Call(overdue{t.Context()}, Write, &note{}, make([]byte, smallBytes+1), nil, nil); !errors.Is(err, ErrNotSent) {
 		t.Fatal("connected after the deadline")
 	}
 	if _, err := l.Call(t.Context(), ping, nil, nil, nil, nil); err != nil {

@@ -110,3 +110,35 @@ func TestProbeInterruptsSilentServer(t *testing.T) {
 		}
 	})
 }
+
+func TestProbeAllowsForRoundTrip(t *testing.T) {
+	overSlowLink(t, func(t *testing.T, l *Link, network *socktest.SlowNetwork) {
+		network.Delay.Store(int64(time.Second / 2))
+		if _, err := l.Call(t.Context(), Ask, &note{}, nil, nil, nil); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if l.Probe(); l.Suspect() {
+			t.Error("a healthy link was interrupted")
+		}
+		network.Delay.Store(0)
+		time.Sleep(time.Minute)
+		if _, err := l.Call(t.Context(), Ask, &note{}, nil, nil, nil); err != nil || l.Delay() > sampleEvery {
+			t.Errorf("when the link is fast again: delay %v, %v", l.Delay(), err)
+		}
+	})
+}
+
+func TestConnectingOutlastsTheCaller(t *testing.T) {
+	overSlowLink(t, func(t *testing.T, l *Link, network *socktest.SlowNetwork) {
+		network.Delay.Store(int64(time.Second / 2))
+		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+		defer cancel()
+		if _, err := l.Call(ctx, Ask, &note{}, nil, nil, nil); !errors.Is(err, ErrNotSent) {
+			t.Errorf("got %v, want %v", err, ErrNotSent)
+		}
+		if time.Sleep(time.Second); l.control.conn.Load() == nil {
+			t.Error("the next call has no connection")
+		}
+	})
+}
