@@ -46,8 +46,9 @@ type Client struct {
 	begins chan struct{} // has one while a session is being made
 	holds  holds
 
-	requests  atomic.Int64 // commands since the last look for the leader
-	resolving atomic.Int32 // commands; see resolveLater
+	requests   atomic.Int64 // commands since the last look for the leader
+	commitTime atomic.Int64 // nanoseconds that the last answered command took
+	resolving  atomic.Int32 // commands; see resolveLater
 
 	uploads, downloads window
 
@@ -110,7 +111,8 @@ func (c *Client) shut() {
 
 // Close ends the session and the connection.
 func (c *Client) Close() error {
-	ctx, cancel := context.WithTimeout(c.ctx, dialTime)
+	// Not simply Config.Timeout: a program should exit soon when the cluster is down.
+	ctx, cancel := context.WithTimeout(c.ctx, dialTime+min(closeCommits*time.Duration(c.commitTime.Load()), c.cfg.Timeout))
 	defer cancel()
 	c.holds.drain(ctx)
 	c.mu.Lock()

@@ -13,6 +13,7 @@ const (
 	longestLease = time.Minute      // of a write that has been sent
 	closeDelay   = 50 * time.Millisecond
 	dialTime     = 10 * time.Second
+	closeCommits = 8 // times the duration of the last command, for which Close waits beyond dialTime
 	sessionTries = 4 // that may turn out to have ended, for one command
 
 	busyRequests = 20 // commands in pinEvery, from which on a client looks for the leader

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
@@ -114,7 +115,11 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 	c.requests.Add(1)
 	cmd.Session, cmd.Channel, cmd.Seq = s.id, ch.number, ch.seq
 	d := &wire.Done{}
+	sent := time.Now()
 	err := c.chart.Call(ctx, wire.Do, cmd, d)
+	if err == nil {
+		c.commitTime.Store(int64(time.Since(sent)))
+	}
 	if err == nil || ctx.Err() == nil || !c.resolveLater(s, *cmd, ch) {
 		c.orders <- ch
 	}
