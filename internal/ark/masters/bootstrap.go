@@ -21,7 +21,7 @@ func (l *leader) found() {
 	want := l.m.cfg.Servers
 	l.mu.Lock()
 	l.waits = fmt.Sprintf("%d of the %d servers with disks have registered", len(f.Servers), want)
-	there := !slices.ContainsFunc(f.Servers, func(s topology.Server) bool { return l.seen[s.ID] == nil })
+	there := !slices.ContainsFunc(f.Servers, func(s topology.Server) bool { return !l.seen[s.ID].confirms(s) })
 	l.mu.Unlock()
 	if len(f.Servers) < want || !there {
 		return
@@ -44,6 +44,13 @@ func (l *leader) found() {
 	if _, err := l.call(ctx, c); err == nil {
 		l.m.cfg.Logger.Info("new chains created", "chains", len(all), "copies", l.m.cfg.Copies)
 	}
+}
+
+// confirms says whether a server uses the disk numbers that it is registered with. A slow registration is sent twice,
+// which gives new disks two numbers; chains that were created with the wrong ones would never serve.
+func (s *seen) confirms(registered topology.Server) bool {
+	return s != nil && (s.level < topology.LevelIntegrity ||
+		slices.EqualFunc(s.disks, registered.Disks, func(d wire.Room, number uint64) bool { return d.Disk == number || d.Bad != "" }))
 }
 
 // fit changes chains that are about to be made, so that they respect racks, capacities and unequal numbers of disks.
