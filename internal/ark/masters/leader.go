@@ -221,7 +221,7 @@ func (l *leader) extendClock() {
 	l.mu.Lock()
 	now := max(l.m.state.clock.now().UnixMicro(), l.time)
 	l.mu.Unlock()
-	if until-now < clockAhead.Microseconds()/2 {
+	if until-now < clockRenew.Microseconds() {
 		l.propose(&wire.Command{Do: wire.Clock, Until: now + clockAhead.Microseconds()})
 	}
 }

@@ -39,6 +39,7 @@ const (
 	decideEvery = 20 * time.Millisecond
 	lookEvery   = 100 * time.Millisecond // for sessions that are over, and new servers
 	clockAhead  = 10 * time.Second       // for which a leader may tell the time before the masters agree on more
+	clockRenew  = 8 * time.Second        // left of clockAhead when it proposes more: a slower commit interrupts leases
 
 	turnsAtOnce = 1000 // chains that one command changes
 
