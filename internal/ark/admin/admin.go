@@ -18,6 +18,7 @@ import (
 	"slices"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/server"
 	replicaadmin "gopherwood/replica/admin"
 )
@@ -46,7 +47,7 @@ func New(s *server.Server) *Handler {
 	h.mux.Handle("GET /readyz", probe(func() error { return ready(s) }))
 	h.mux.Handle("GET /metrics", metricsHandler(s))
 	h.mux.HandleFunc("GET "+HealthPath, h.health)
-	newStatusPage(s.Config().ID, h.examine, func() ownState { return ownStateOf(s) }).route(h.mux)
+	newStatusPage(s.Config().ID, h.examineForPage, func() ownState { return ownStateOf(s) }).route(h.mux)
 	if m := s.Master(); m != nil {
 		h.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler(m.Replica(), replicaadmin.Options{Logger: s.Config().Logger}))
 	}
@@ -87,9 +88,39 @@ func (h *Handler) examine(ctx context.Context) Health {
 	if err == nil {
 		health.Findings = Examine(health.Status)
 	} else {
-		health.Findings = []Finding{{Level: Error, What: "no metadata leader responds, so no file can be read or written", Do: "start a majority of the servers in --masters"}}
+		health.Findings = []Finding{h.noStatus()}
 	}
 	return health
+}
+
+// examineForPage does not keep the page, which also shows this server's own disks, waiting for an absent leader.
+func (h *Handler) examineForPage(ctx context.Context) Health {
+	if !h.hearsLeader() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, pageTimeout)
+		defer cancel()
+	}
+	return h.examine(ctx)
+}
+
+// hearsLeader says whether this server's heartbeats are being answered.
+func (h *Handler) hearsLeader() bool {
+	disks := h.s.Storage()
+	return disks != nil && disks.Stats().HeartbeatAge <= masters.SilentAfter
+}
+
+// noStatus explains why the leader has not reported the status.
+func (h *Handler) noStatus() Finding {
+	if h.hearsLeader() {
+		return Finding{
+			Level: Warning, What: "the metadata leader is slow: it answers heartbeats, but has not reported the cluster's status in time",
+			Do: "check the metadata servers' load, disks and links",
+		}
+	}
+	return Finding{
+		Level: Error, What: "no metadata leader responds, so no file can be read or written",
+		Do: "start a majority of the servers in --masters; if they are running, check their disks and links",
+	}
 }
 
 func (h *Handler) dial(ctx context.Context) (c *ark.Client, err error) {

@@ -4,7 +4,9 @@ import "time"
 
 const (
 	// statusTimeout is how long a request waits for the metadata leader.
-	statusTimeout = 1500 * time.Millisecond
+	statusTimeout = 10 * time.Second
+	// pageTimeout replaces it for the status page of a server whose heartbeats are not answered either.
+	pageTimeout = 1500 * time.Millisecond
 
 	// pageStatusAge is how long all open status pages share one answer of the metadata leader.
 	pageStatusAge = time.Second
