@@ -45,10 +45,11 @@ type directory struct {
 	dryRun       bool   // RestoreConfig.DryRun
 	logger       *slog.Logger
 
-	lock  io.Closer // nil: not taken
-	id    identity
-	local localState
-	log   *raftlog.Log
+	lock        io.Closer // nil: not taken
+	id          identity
+	local       localState
+	localWriter localWriter
+	log         *raftlog.Log
 }
 
 // lockName is the file in the directory that says who uses it.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/peer"
@@ -26,7 +27,9 @@ type lists struct {
 	warning     string // the differences from the own list
 	warnInRound int    // when to log them
 	obstacle    string // why the leader could not apply the lists, as last logged
-	unsaved     bool   // the last save has failed
+
+	retry  atomic.Bool // the last save has failed, and no other is under way
+	warned atomic.Bool // of that
 }
 
 type heardList struct {
@@ -98,13 +101,19 @@ func (l *lists) membersChanged() {
 	l.save()
 }
 
-// save is repeated every round, so a failure is no reason to stop.
+// save writes in the background, because a slow disk must not delay heartbeats. It is repeated every round, so a failure
+// is no reason to stop.
 func (l *lists) save() {
-	err := l.r.dir.saveLocal()
-	if err != nil && !l.unsaved {
-		l.r.log.Warn("failed to save the server list state; retrying", "error", err)
+	if retry := l.retry.Swap(false); !l.r.dir.stageLocal() && !retry {
+		return
 	}
-	l.unsaved = err != nil
+	l.r.tasks.Go(func() {
+		err := l.r.dir.flushLocal()
+		if warned := l.warned.Swap(err != nil); err != nil && !warned {
+			l.r.log.Warn("failed to save the server list state; retrying", "error", err)
+		}
+		l.retry.Store(err != nil)
+	})
 }
 
 // receive takes another server's list.

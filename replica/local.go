@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/member"
@@ -23,8 +25,13 @@ type localState struct {
 	Durable bool               `json:"durable,omitempty"` // it is Durable
 	Checked bool               `json:"checked,omitempty"` // see fencing.checkFirstStart
 	Servers membership.Tracker `json:"servers"`
+}
 
-	saved []byte // the file's content
+// localWriter writes the latest content of the file, so that the loop goroutine need not wait for the disk.
+type localWriter struct {
+	staged atomic.Pointer[[]byte]
+	mu     sync.Mutex // held while writing
+	saved  *[]byte
 }
 
 const (
@@ -56,15 +63,35 @@ func (d *directory) loadLocal(id *identity) (err error) {
 
 // saveLocal writes the file if anything has changed.
 func (d *directory) saveLocal() error {
+	d.stageLocal()
+	return d.flushLocal()
+}
+
+// stageLocal encodes the state for flushLocal.
+func (d *directory) stageLocal() (changed bool) {
 	l := &d.local
 	l.Format, l.Origin, l.Machine, l.Durable = localFormat, d.id.Origin, d.machine, d.durable
 	b, err := json.Marshal(l)
-	if err == nil && !bytes.Equal(b, l.saved) {
-		err = vfs.WriteFile(d.fs, filepath.Join(d.path, localFile), b)
-	}
 	if err != nil {
-		return fmt.Errorf("replica: write %s: %w", localFile, err)
+		panic(fmt.Sprintf("replica: encode %s: %v", localFile, err))
 	}
-	l.saved = b
+	if was := d.localWriter.staged.Load(); was != nil && bytes.Equal(b, *was) {
+		return false
+	}
+	d.localWriter.staged.Store(&b)
+	return true
+}
+
+// flushLocal writes what was staged last. Any goroutine may call it.
+func (d *directory) flushLocal() error {
+	w := &d.localWriter
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if b := w.staged.Load(); b != w.saved {
+		if err := vfs.WriteFile(d.fs, filepath.Join(d.path, localFile), *b); err != nil {
+			return fmt.Errorf("replica: write %s: %w", localFile, err)
+		}
+		w.saved = b
+	}
 	return nil
 }

@@ -30,9 +30,8 @@ func (r *Replica) loop() {
 		}
 		r.echo.disarm()
 		runtime.Gosched() // whoever woke the loop made it run next; let those who are ready too put their commands into the same batch
-		r.timing.now = time.Now()
-		r.node.Now(r.timing.now.UnixMilli(), r.timing.now.Sub(r.published.base).Milliseconds())
 		if ticked {
+			r.readClock()
 			if r.applier != nil {
 				r.applier.tick()
 			}
@@ -40,6 +39,7 @@ func (r *Replica) loop() {
 			r.everyTick()
 		}
 		r.inbox.take(&work)
+		r.readClock() // after take, so that no message seems to have arrived before it was sent
 		for _, m := range work.messages {
 			if body, ok := m.Notice(peer.TopicList); ok {
 				r.lists.receive(m.From, body)
@@ -76,6 +76,11 @@ func (r *Replica) loop() {
 		r.writer.kick()
 		r.echo.arm(&work, r.node.Leadership)
 	}
+}
+
+func (r *Replica) readClock() {
+	r.timing.now = time.Now()
+	r.node.Now(r.timing.now.UnixMilli(), r.timing.now.Sub(r.published.base).Milliseconds())
 }
 
 // takeChunks takes what Propose and Barrier have collected. What it returned last is used again.

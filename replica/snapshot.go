@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
 	"gopherwood/internal/vfs"
 )
@@ -62,6 +63,8 @@ func (r *Replica) advance(s snapshotRequest) snapshotRequest {
 	switch {
 	case newest >= s.index:
 		s.done = true
+	case r.node.SnapshotAwaitsLog() && r.writer.noSpace.Load():
+		s.err = fmt.Errorf("replica: snapshot: the Raft log can't be written: %w", raftlog.ErrNoSpace)
 	case writing:
 	case s.started && err != nil:
 		s.err = err

@@ -146,7 +146,7 @@ func (r *run) read(h *wire.RequestHeader, body []byte) error {
 		if alive && c.longReads && c.queue.reads >= maxLongReads {
 			alive = c.waitLocked(waitAlone)
 		}
-		if alive && h.Type == zk.OpPing && c.isOverdueLocked(r.startNs) {
+		if alive && h.Type == zk.OpPing && c.mayPingOvertakeLocked(r.startNs) {
 			c.answerPingLocked(h)
 			c.mu.Unlock()
 			return nil

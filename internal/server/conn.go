@@ -33,6 +33,7 @@ type conn struct {
 	remote   netip.AddrPort // invalid for a connection that is no socket
 	handle   watch.Handle   // and slot in Server.conns
 	acceptNs int64
+	helloNs  int64 // when its ConnectRequest was read
 
 	// set by the reader in protect (tls.go), constant after it
 	raw    syscall.RawConn // nil for TLS and for a connection that is no socket

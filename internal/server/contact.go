@@ -28,7 +28,7 @@ func (c *contact) renew(s *Server, now time.Duration) {
 }
 
 // silence is for how long nothing proves that a connection's server is in touch: since the latest answered question, or
-// since the connection was made, whose session went through the log after that.
+// since the connection was made, whose session the leader confirmed after that.
 func (c *contact) silence(now time.Duration, madeNs int64) time.Duration {
 	return now - time.Duration(max(c.askedNs.Load(), madeNs))
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 	"sync/atomic"
 	"syscall"
+	"time"
 
 	"gopherwood/internal/certs"
 	"gopherwood/internal/sock"
@@ -15,7 +16,8 @@ import (
 )
 
 // A connection starts with a ConnectRequest, or with a four-letter word. A session is created or taken over by a
-// command, so every server knows whose it is; the answer is sent when that was applied here.
+// command, so every server knows whose it is. The answer is sent when that was applied here, unless the leader has
+// revalidated the session and the command is slow to commit (reclaim.go).
 
 // errEnded is returned by handshake when the connection has had its last reply.
 var errEnded = errors.New("ended in the handshake")
@@ -33,7 +35,7 @@ func (c *conn) handshake() error {
 		return &badRequest{"its first frame is not a ConnectRequest", err}
 	}
 	c.srv.stats.Received.Add(1)
-	c.takesReadOnly = req.ReadOnly
+	c.takesReadOnly, c.helloNs = req.ReadOnly, c.srv.now()
 	if c.srv.cfg.KeeperExtensions && req.SessionID == 0 { // ClickHouse never resumes a session
 		c.dialect = dialectUndecided
 	}
@@ -303,6 +305,11 @@ func (o *opening) finish(code zk.Code) {
 	switch {
 	case o.placeholder != nil:
 		o.releaseLocked(code)
+		c.wakeLocked()
+		return
+	case code == 0 && o.revalidated && time.Duration(s.now()-o.askedNs) > ms(o.timeoutMs):
+		c.killLocked(reasonTakeoverLate)
+		return
 	case code != 0:
 		s.noisy.info("a client's session has expired or is unknown, or its password is wrong",
 			"client", c, "session", hex(o.id), "code", code)
@@ -333,7 +340,7 @@ func (o *opening) takeOver(res *tree.Result) bool {
 
 // register makes the connection the one of its session on this server.
 func (o *opening) register() {
-	if old := o.c.srv.setSessionConn(o.id, o.c); old != nil && old != o.c {
+	if old := o.c.srv.setSessionConn(o.id, o.c); old != nil {
 		old.kill(reasonQuiet)
 	}
 }

@@ -108,7 +108,7 @@ func (c *conn) upgrade() error {
 	delete(s.locals, c.session)
 	s.mu.Unlock()
 	cmd := tree.Command{Kind: tree.KindCreateSession, Session: c.session, Timeout: l.timeoutMs, Passwd: l.passwd}
-	if old := s.setSessionConn(c.session, c); old != nil && old != c {
+	if old := s.setSessionConn(c.session, c); old != nil {
 		old.kill(reasonQuiet)
 	}
 	c.mu.Lock()

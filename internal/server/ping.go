@@ -11,10 +11,12 @@ import (
 // healthy connection for dead, give up its locks, and find the next server as slow. The answer promises no more than that
 // to an idle client: a server without contact to the ensemble closes both connections (housekeep.go).
 
-// isOverdueLocked says whether the oldest unanswered request has been waiting for long.
-func (c *conn) isOverdueLocked(nowNs int64) bool {
-	head := c.queue.head
-	return head != nil && time.Duration(nowNs-head.startNs) > max(ms(c.timeoutMs)/overduePingDivisor, minOverduePing)
+// mayPingOvertakeLocked says whether the oldest unanswered request has been waiting for long. Until a takeover is applied,
+// only contact to the ensemble says that the session is alive, so that must be recent.
+func (c *conn) mayPingOvertakeLocked(nowNs int64) bool {
+	head, timeout := c.queue.head, ms(c.timeoutMs)
+	return head != nil && time.Duration(nowNs-head.startNs) > max(timeout/overduePingDivisor, minOverduePing) &&
+		(!head.isTakeover() || c.srv.contact.silence(time.Duration(nowNs), c.acceptNs) <= timeout/3)
 }
 
 func (c *conn) answerPingLocked(h *wire.RequestHeader) {

@@ -133,19 +133,24 @@ func (o *opening) inspectLocked(age time.Duration) {
 	switch since, timeout := age-time.Duration(o.askedNs), ms(o.timeoutMs); {
 	case !o.revalidated || c.dead:
 	case since > timeout:
-		c.killLocked("the takeover of its session timed out waiting for a quorum")
+		c.killLocked(reasonTakeoverLate)
 	case since <= timeout/3 && !s.contact.stall.exceeds(c.stallLimit, age):
 		o.placeholder = s.newRequest(c, classSync, &wire.RequestHeader{Type: opTakeover}, o.proposedNs)
 		c.pushLocked(o.placeholder)
 		c.opening, c.state, c.timeoutMs = nil, stateOpen, o.timeoutMs
 		c.movedNs.Store(0)
 		o.answer(&wire.ConnectResponse{TimeOut: o.timeoutMs, SessionID: o.id, Passwd: o.passwd[:]})
+		s.stats.Sent.Add(1)
 		c.wakeLocked()
 	}
 }
 
+const reasonTakeoverLate = "the takeover of its session timed out waiting for a quorum"
+
 // opTakeover marks the request that stands for a takeover in a queue. It has no reply.
 const opTakeover = zk.OpCreateSession
+
+func (r *request) isTakeover() bool { return r.op == opTakeover && r.class == classSync }
 
 // releaseLocked lets the requests go on that a client has sent after an early answer. The loop calls it.
 func (o *opening) releaseLocked(code zk.Code) {

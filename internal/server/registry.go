@@ -90,11 +90,17 @@ func (r *registry) sessionConn(id int64) *conn {
 	return r.sessions[id]
 }
 
-// setSessionConn makes c the connection of a session and returns the one that was it.
-func (r *registry) setSessionConn(id int64, c *conn) (old *conn) {
+// setSessionConn makes c the connection of a session, unless its client has made a later one. It returns the one to close.
+func (r *registry) setSessionConn(id int64, c *conn) (replaced *conn) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	old = r.sessions[id]
+	old := r.sessions[id]
+	if old == c {
+		return nil
+	}
+	if old != nil && old.helloNs > c.helloNs {
+		return c
+	}
 	if !c.removed {
 		r.sessions[id] = c
 	}

@@ -166,7 +166,9 @@ func (c *conn) popLocked() {
 		c.srv.inTotal.Add(-int64(len(r.body)))
 	}
 	c.note(r.op, int32(r.xid), c.srv.loop.nowNs, c.srv.loop.since(r.startNs))
-	c.srv.loop.sent++
+	if !r.isTakeover() {
+		c.srv.loop.sent++
+	}
 	c.srv.freeRequest(r)
 }
 

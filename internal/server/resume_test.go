@@ -111,6 +111,33 @@ func TestPingOvertakesStalledWrite(t *testing.T) {
 	})
 }
 
+// An answer would make the client trust a session that nothing has confirmed lately.
+func TestPingWaitsForTakeoverWithoutContact(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		p, _, req := stall(t)
+		c := p.hello(req)
+		p.housekeep(time.Second)
+		c.frame()
+		p.server.rep = p
+		read := c.send(zk.OpExists, &wire.GetDataRequest{Path: "/"})
+		time.Sleep(ms(req.TimeOut)/3 + time.Millisecond)
+		ping := c.send(zk.OpPing, nil)
+		synctest.Wait()
+		p.heal()
+		c.replyIsTo(read)
+		c.replyIsTo(ping)
+	})
+}
+
+func TestEarlierHandshakeDoesNotReplaceLater(t *testing.T) {
+	r := registry{sessions: map[int64]*conn{}}
+	earlier, later := &conn{helloNs: 1}, &conn{helloNs: 2}
+	r.setSessionConn(7, later)
+	if replaced := r.setSessionConn(7, earlier); replaced != earlier || r.sessionConn(7) != later {
+		t.Error("the connection that the client has left replaces the one that it uses")
+	}
+}
+
 func (c *rawClient) replyIsTo(xid int32) {
 	c.t.Helper()
 	var h wire.ReplyHeader

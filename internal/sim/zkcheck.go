@@ -74,16 +74,17 @@ func (k *zkLink) reply(frame []byte) {
 }
 
 // overtakingPing takes the answer to a ping that is not the oldest request. That request, or the takeover of the session,
-// must have waited for long.
+// must have waited for long. From then on it is unknown which ping an answer belongs to.
 func (k *zkLink) overtakingPing() bool {
 	i := slices.IndexFunc(k.calls, func(c *zkCall) bool { return c.xid == zk.XidPing })
 	since := k.openedAt
 	if k.session.established == k && i > 0 {
 		since = k.calls[0].sentAt
 	}
-	if i < 0 || k.client.sim.now-since <= second {
+	if i < 0 || !k.overtaken && k.client.sim.now-since <= second {
 		return false
 	}
+	k.overtaken = true
 	k.calls = slices.Delete(k.calls, i, i+1)
 	return true
 }

@@ -66,6 +66,7 @@ type zkLink struct {
 	fresh       bool // it opens a new session
 	keeper      bool // it has read Keeper's feature flags, and so gets Keeper's form of a multiRead
 	over        bool
+	overtaken   bool // a ping may have been answered out of turn
 	openedAt    int64
 	madeAt      int64 // established
 	lastHeard   int64

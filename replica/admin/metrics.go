@@ -55,7 +55,7 @@ func (h *handler) metrics(w http.ResponseWriter, _ *http.Request) {
 	if s.Leads {
 		fmt.Fprintf(&b, "# HELP replica_member_lag Replication lag of a member, in entries. Leader only.\n# TYPE replica_member_lag gauge\n")
 		for _, m := range s.Members {
-			fmt.Fprintf(&b, "replica_member_lag{server=\"%d\",kind=%q} %d\n", member.Number(m.Server), m.Kind, s.Last-min(s.Last, m.Match))
+			fmt.Fprintf(&b, "replica_member_lag{server=\"%d\",kind=%q} %d\n", member.Number(m.Server), m.Kind, max(s.Last, s.Commit, m.Match)-m.Match)
 		}
 	}
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")

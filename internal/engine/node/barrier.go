@@ -22,7 +22,7 @@ type barriers struct {
 	repeat    bool   // the requests in flight may be lost
 	waiting   []Waiter
 	inflight  []barrierGroup // ascending by the number of their first request
-	confirmed []barrierGroup // by the index that they wait for
+	confirmed []barrierGroup // in the order of their answers; at is the index that they wait for
 	held      int            // waiters in all three
 }
 

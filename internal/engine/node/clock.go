@@ -7,7 +7,7 @@ import (
 
 // clock is the time that this member uses: its own wall clock, unless the other voters' clocks contradict it. Their
 // readings are carried forward on the monotonic clock, so a step of the own wall clock is noticed before it is used,
-// and a voter that has stopped still counts (docs/decisions/slowness.md).
+// and a voter that has stopped counts for a while (docs/decisions/slowness.md).
 type clock struct {
 	wallMs, monoMs int64 // of the last Now
 	reviewedMs     int64 // wallMs - monoMs at the last review
@@ -50,12 +50,12 @@ func (n *Node) nowMs() int64 {
 	return n.clock.wallMs
 }
 
-// readingOf is a member's wall clock now.
+// readingOf is a member's wall clock now. A reading expires once it is so imprecise that it would agree with wrong clocks.
 func (n *Node) readingOf(id member.ID) (r reading, known bool) {
 	if id == n.cfg.RaftID {
 		return reading{wallMs: n.clock.wallMs, monoMs: n.clock.monoMs}, true
 	}
-	if l := n.links[id]; l != nil && l.reading != (reading{}) {
+	if l := n.links[id]; l != nil && l.reading != (reading{}) && n.clock.monoMs-l.reading.monoMs <= clockToleranceMs*driftDivisor {
 		return l.reading.at(n.clock.monoMs), true
 	}
 	return reading{}, false

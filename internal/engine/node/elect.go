@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 
+	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/member"
@@ -123,6 +124,9 @@ func (n *Node) PeerDown(id member.ID) {
 func (n *Node) countercampaign(m *pb.Message) {
 	if n.lead == 0 && n.eager.armed && n.isVoter() && n.behind(m) {
 		n.eager.at = n.ticks
+		if n.ballot.unsent == 0 && !n.ballot.deferring && n.raw.BasicStatus().RaftState == raft.StatePreCandidate {
+			n.ballot.open = false // its own pre-vote was probably denied while the other still followed the lost leader
+		}
 	}
 }
 

@@ -158,6 +158,12 @@ func TestOneWrongClockIsNotStamped(t *testing.T) {
 			c.kill(c.followers()[0])
 			c.wrongMs[c.leader()] = 8 * hourMs
 		},
+		"ahead, and a voter died long ago": func(c *timed) {
+			c.kill(c.followers()[0])
+			c.monoMs += 24 * hourMs
+			c.run(5 * secondTicks)
+			c.wrongMs[c.leader()] = 30_000
+		},
 		"ahead, and another behind": func(c *timed) { c.wrongMs[c.leader()], c.wrongMs[c.followers()[0]] = hourMs, -hourMs },
 		"a follower behind":         func(c *timed) { c.wrongMs[c.followers()[0]] = -hourMs },
 	} {

@@ -104,16 +104,16 @@ func outgoingOf(m *pb.Message) outgoing {
 
 // snapshots is what is known of the snapshot files and of those under way.
 type snapshots struct {
-	index  uint64 // newest
-	bytes  int64  // its payload, 0 if unknown
-	taking *Snapshot
-	held   bool        // taking is not being written yet, because the log is not durable up to its index
-	ended  []*Snapshot // written, and to be closed once the state machine is restored
-	failed uint64      // tick of the last failure, to wait a while
-	err    error       // of the last attempt
-	out    []outgoing  // being streamed to others
-	at     uint64      // commands applied when it was taken or restored
-	calm   calm
+	index     uint64 // newest
+	bytes     int64  // its payload, 0 if unknown
+	taking    *Snapshot
+	awaitsLog bool        // taking is not being written yet, because the log is not durable up to its index
+	ended     []*Snapshot // written, and to be closed once the state machine is restored
+	failed    uint64      // tick of the last failure, to wait a while
+	err       error       // of the last attempt
+	out       []outgoing  // being streamed to others
+	at        uint64      // commands applied when it was taken or restored
+	calm      calm
 }
 
 // snapshotRetryTicks is how long the node waits after a snapshot could not be written, for want of space for example.
@@ -191,15 +191,15 @@ func (n *Node) TakeSnapshot() error {
 		return fmt.Errorf("node: view of the state machine at %d: %w", n.applied.index, err)
 	}
 	n.snap.taking = n.newSnapshot()
-	n.snap.taking.view, n.snap.held = view, true
+	n.snap.taking.view, n.snap.awaitsLog = view, true
 	n.writeSnapshotIfStored()
 	return nil
 }
 
 // writeSnapshotIfStored has a snapshot written once it cannot be ahead of the log after a crash.
 func (n *Node) writeSnapshotIfStored() {
-	if s := &n.snap; s.held && (s.taking.Meta.GetIndex() <= n.ahead.stored.index || n.restoring) {
-		s.held = false
+	if s := &n.snap; s.awaitsLog && (s.taking.Meta.GetIndex() <= n.ahead.stored.index || n.restoring) {
+		s.awaitsLog = false
 		n.host.TakeSnapshot(s.taking)
 	}
 }
@@ -217,6 +217,9 @@ func (n *Node) plantShort(at position) position {
 func (n *Node) SnapshotStatus() (index uint64, writing bool, err error) {
 	return n.snap.index, n.snap.taking != nil || n.queue != nil && n.queue.snapshotDue, n.snap.err
 }
+
+// SnapshotAwaitsLog reports whether a snapshot can't be written until more of the log is durable.
+func (n *Node) SnapshotAwaitsLog() bool { return n.snap.awaitsLog }
 
 // ExportError is why a member that needs the state of a Durable machine could not get it lately; otherwise nil.
 func (n *Node) ExportError() error {

@@ -153,7 +153,7 @@ func (r *Report) ensemble(s *admin.Status) {
 			}
 		}
 		known := s.Leads || m.Match != 0 // how far the member is
-		switch lag := s.Last - min(s.Last, m.Match); {
+		switch lag := max(s.Last, s.Commit, m.Match) - m.Match; {
 		case !connected && m.Kind != "guest" && s.Leader == 0: // no command works
 			r.Add("error", m.Server, "start it with its data directory; with an empty one it has no vote", "server %d has no connection to this %s", member.Number(s.Server), m.Kind)
 		case !connected && m.Kind != "guest" && rejoining(s, m):
