@@ -73,6 +73,7 @@ func (h *historyVolume) open() *journal.Journal {
 	o := v.sim.sp.history.journal
 	o.FS, o.Dir, o.Manual, o.Log = h.fs, historyDir, true, slog.New(slog.DiscardHandler)
 	o.Now = func() time.Time { return time.UnixMilli(v.clockMs()) }
+	o.Uptime = func() time.Duration { return time.Duration(v.sim.now) * time.Microsecond }
 	var err error
 	if h.journal, err = journal.Open(o); err != nil {
 		v.sim.fail("server %d cannot open its journal: %v", v.id, err)
