@@ -247,6 +247,26 @@ func TestSlowSyncsEverywhere(t *testing.T) {
 	}
 }
 
+// A replica with a slow disk waits for a neighbor that is somewhat slower still.
+func TestUnequalSlowDisks(t *testing.T) {
+	withSlowCluster(t, "2 to 5s", 1, func(c *slowCluster) {
+		c.startAll()
+		c.awaitHealthy()
+		c.writeAndRead()
+		before := c.changes.Load()
+		set := func(id uint16, d time.Duration) { c.disks[c.configs[id-1].Disks[0]].syncTime.Store(int64(d)) }
+		for id := range uint16(3) {
+			set(id+1, 1900*time.Millisecond) // below the least hang limit
+		}
+		c.writeAndRead()
+		set(2, 5*time.Second)
+		c.writeAndRead()
+		if n := c.changes.Load() - before; n > 0 {
+			c.Errorf("the topology has changed %d times", n)
+		}
+	})
+}
+
 func TestLongRoundTripsEverywhere(t *testing.T) {
 	for _, d := range []time.Duration{300 * time.Millisecond, time.Second} {
 		withSlowCluster(t, d.String(), 1, func(c *slowCluster) {
