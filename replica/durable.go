@@ -169,7 +169,7 @@ func (db *database) rejoinIfNeeded() error {
 	if r.dir.log = nil; err != nil {
 		return fmt.Errorf("replica: %w", err)
 	}
-	return r.admitted(r.dir.open())
+	return r.admit(r.dir.open)
 }
 
 // awaitLeader returns when another member has led for longer than a leader can without a quorum.

@@ -33,7 +33,7 @@ func (r *Replica) form() error {
 	}
 	if len(r.cfg.Peers) == 1 {
 		r.dir.id.Restored = true // the first of an ensemble, like one that was restored
-		return r.admitted(r.dir.found([]member.ID{r.dir.id.RaftID}))
+		return r.admit(func() error { return r.dir.found([]member.ID{r.dir.id.RaftID}) })
 	}
 	ask := time.NewTicker(formEvery)
 	defer ask.Stop()
@@ -133,7 +133,7 @@ func (r *Replica) decide(known map[uint16]peer.Probe, waited time.Duration) (boo
 			ids = append(ids, m.RaftID)
 		}
 		if slices.Contains(ids, r.dir.id.RaftID) {
-			return true, r.admitted(r.dir.found(ids))
+			return true, r.admit(func() error { return r.dir.found(ids) })
 		}
 		if p.Leader == 0 {
 			if info := *r.info.Load(); p.Established {
@@ -150,7 +150,7 @@ func (r *Replica) decide(known map[uint16]peer.Probe, waited time.Duration) (boo
 		join = p.ClusterID // also from one who does not know the founders, because it joined later itself
 	}
 	if join != 0 {
-		return true, r.admitted(r.dir.join(join))
+		return true, r.admit(func() error { return r.dir.join(join) })
 	}
 	silent := slices.ContainsFunc(r.cfg.Observers, func(server uint16) bool { return known[server].RaftID == 0 })
 	if silent && waited < absentTicks*r.cfg.Tick {
@@ -158,14 +158,15 @@ func (r *Replica) decide(known map[uint16]peer.Probe, waited time.Duration) (boo
 	}
 	if !exists && len(fresh) == r.cfg.voters() && !r.cfg.observes(r.cfg.ServerID) {
 		slices.Sort(fresh)
-		return true, r.admitted(r.dir.found(fresh))
+		return true, r.admit(func() error { return r.dir.found(fresh) })
 	}
 	return false, nil
 }
 
-// admitted tells the others that this server belongs to an ensemble now, unless err says that it came to nothing.
-func (r *Replica) admitted(err error) error {
-	if err != nil {
+// admit stores that this server belongs to an ensemble, which takes several syncs, and then tells the others.
+func (r *Replica) admit(store func() error) error {
+	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: "writing its first Raft log to disk"})
+	if err := store(); err != nil {
 		return err
 	}
 	r.info.Store(&peer.Probe{ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.founders()})

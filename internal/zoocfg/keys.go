@@ -32,7 +32,7 @@ var keys = map[string]setter{
 	"tickTime":          number(1, math.MaxInt32/20, "in milliseconds, such as 2000", func(c *Config, n int64) { c.TickMs = n }),
 	"initLimit":         within(0, math.MaxInt32, "of ticks", func(c *Config, n int64) { c.InitLimit = int(n); c.Ignored = append(c.Ignored, "initLimit") }),
 	"syncLimit":         within(0, math.MaxInt32, "of ticks", func(c *Config, n int64) { c.SyncLimit = int(n) }),
-	"electionTimeout":   number(MinElectionTimeoutMs, MaxElectionTimeoutMs, "in milliseconds, such as 1000", func(c *Config, n int64) { c.ElectionTimeoutMs = n }),
+	"electionTimeout":   setElectionTimeout,
 	// -1 is ZooKeeper's own way to say "the default" for both
 	"minSessionTimeout": number(math.MinInt32, math.MaxInt32, "in milliseconds", func(c *Config, n int64) {
 		if c.MinSessionMs = int32(max(1, n)); n == -1 {
@@ -221,6 +221,16 @@ func (c *Config) take(name, key, value string) (bad string) {
 	default:
 		c.Unknown = append(c.Unknown, name)
 	}
+	return ""
+}
+
+// setElectionTimeout refuses what it can't read: the key is not ZooKeeper's, so no existing file relies on a default.
+func setElectionTimeout(c *Config, v string) string {
+	n, ok := c.integer(v)
+	if !ok || n < MinElectionTimeoutMs || n > MaxElectionTimeoutMs {
+		return fmt.Sprintf("is not valid; give milliseconds from %d to %d, such as 1000", MinElectionTimeoutMs, MaxElectionTimeoutMs)
+	}
+	c.ElectionTimeoutMs = n
 	return ""
 }
 

@@ -298,7 +298,7 @@ func writeMembers(w io.Writer, s *admin.Status) error {
 	if err := t.Flush(); err != nil {
 		return err
 	}
-	_, err := fmt.Fprintf(w, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, s.Last, s.Snapshot, s.Phase, recovery.ServiceName(s.Machine))
+	_, err := fmt.Fprintf(w, "as server %d sees it: term %d, applied %d of %d, snapshot at %d, %s (%s)\n", numbers.Number(s.Server), s.Term, s.Applied, max(s.Last, s.Commit), s.Snapshot, s.Phase, recovery.ServiceName(s.Machine))
 	return err
 }
 
@@ -345,8 +345,11 @@ func (c *Client) addServer(ctx context.Context, cmd *cobra.Command, arg string, 
 	for {
 		s, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*admin.Status, error) { return cl.Add(ctx, id, observer) })
 		var e *admin.Error
-		if !errors.As(err, &e) || e.Status != http.StatusConflict || time.Now().After(late) {
+		if !errors.As(err, &e) || e.Status != http.StatusConflict {
 			return c.changed(cmd, s, err)
+		}
+		if time.Now().After(late) {
+			return fmt.Errorf("%w; on slow disks or links, raise --wait and --timeout", err)
 		}
 		select { // it may be about to catch up, or another change about to be over
 		case <-time.After(100 * time.Millisecond):

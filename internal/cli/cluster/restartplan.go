@@ -102,6 +102,8 @@ func voterProblem(voter admin.Member, view *admin.Status, all []doctor.Member) s
 		return "is not connected to the ensemble"
 	case s.DiskFull:
 		return "has a full disk"
+	case doctor.IsDiskStalled(s):
+		return "has a stalled disk"
 	case s.Stalled:
 		return "has a state machine that is not making progress"
 	case s.Restoring:

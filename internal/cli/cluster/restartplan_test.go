@@ -42,6 +42,7 @@ func TestRestartPlan(t *testing.T) {
 		"one is loading":        {voters: 3, change: func(a answers) { a[1].Status.Phase = "loading" }, refusal: "server 1 is loading"},
 		"a new disk":            {voters: 3, change: func(a answers) { a[2].Status.RaftID = "new" }, refusal: "server 2 has lost its data"},
 		"a full disk":           {voters: 3, change: func(a answers) { a[2].Status.DiskFull = true }, refusal: "server 2 has a full disk"},
+		"a stalled disk":        {voters: 3, change: func(a answers) { a[2].Status.WriteAgeSeconds = 13 }, refusal: "server 2 has a stalled disk"},
 		"resizing":              {voters: 3, change: func(a answers) { a[0].Status.Joint = true }, refusal: "a membership change is in progress"},
 		"no leader":             {voters: 1, change: func(a answers) { a[0].Status.Leader = 0 }, refusal: "has no leader"},
 		"never formed":          {voters: 1, change: func(a answers) { a[0].Status = &admin.Status{Forming: "waits for 1"} }},

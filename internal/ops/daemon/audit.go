@@ -4,7 +4,6 @@ import (
 	"log/slog"
 
 	"gopherwood/internal/server/audit"
-	"gopherwood/internal/shutdown"
 )
 
 // openAudit opens the audit log, if one is asked for, and notes the start; nil if none is.
@@ -24,7 +23,7 @@ func openAudit(name string, log *slog.Logger) (*audit.Log, error) {
 // closeAudit notes the stop. Nothing is lost that was added before.
 func closeAudit(l *audit.Log, log *slog.Logger) {
 	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStop, Result: audit.Invoked})
-	if err := shutdown.CloseWithin(shutdown.CloseTimeout, l.Close); err != nil {
+	if err := l.Close(); err != nil {
 		log.Error("closing the audit log", "error", err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/console"
@@ -64,7 +65,7 @@ func Start(ctx context.Context, cfg Config) (*Daemon, error) {
 		if d.server != nil {
 			_ = d.server.Close() // it has served no client
 		}
-		d.cleanUp()
+		d.cleanUp(shutdown.CloseTimeout)
 		return nil, err
 	}
 	d.serve()
@@ -199,28 +200,32 @@ func (d *Daemon) Operator() *adminserver.Operator { return d.operator }
 // AdminHandler returns the handler of the admin port, which exists even if the port is not open.
 func (d *Daemon) AdminHandler() http.Handler { return d.admin.http.Handler }
 
-// Shutdown transfers leadership, completes in-flight requests and closes the server. The first two steps have timeouts
-// of their own, and ctx can end them sooner. After a call of Shutdown or Close, both wait for it and return its result.
+// Shutdown transfers leadership, completes in-flight requests and closes the server. The first two steps share a
+// timeout, and ctx can end them sooner. After a call of Shutdown or Close, both wait for it and return its result.
 func (d *Daemon) Shutdown(ctx context.Context) error {
-	return d.stop(func() error {
+	return d.stop(shutdown.DrainTimeout, func() error {
+		ctx, cancel := context.WithTimeout(ctx, shutdown.HandoverTimeout+shutdown.DrainTimeout)
+		defer cancel()
 		d.transferLeadership(ctx)
 		d.drain(ctx)
-		return d.closeCore()
+		return errors.Join(d.replica.Close(), d.server.Close())
 	})
 }
 
-// Close stops the server without a leadership transfer. It waits at most shutdown.CloseTimeout for the replica, whose
-// disk may hang.
+// Close stops the server without a leadership transfer. It waits at most shutdown.CloseTimeout for each part, because
+// the disk may hang.
 func (d *Daemon) Close() error {
-	return d.stop(func() error { return shutdown.CloseWithin(shutdown.CloseTimeout, d.closeCore) })
+	return d.stop(shutdown.CloseTimeout, func() error {
+		return errors.Join(shutdown.CloseWithin(shutdown.CloseTimeout, d.replica.Close), shutdown.CloseWithin(shutdown.CloseTimeout, d.server.Close))
+	})
 }
 
-func (d *Daemon) stop(closeCore func() error) error {
+func (d *Daemon) stop(cleanupTimeout time.Duration, closeCore func() error) error {
 	if d.stopBegun.CompareAndSwap(false, true) { // not sync.Once: waiting for a mutex stops a simulation's clock
 		d.cancel()
 		d.admin.history.Close()
 		d.stopErr = closeCore()
-		d.cleanUp()
+		d.cleanUp(cleanupTimeout)
 		close(d.stopped)
 	}
 	<-d.stopped
@@ -231,7 +236,7 @@ func (d *Daemon) transferLeadership(ctx context.Context) {
 	if len(d.cfg.Server.Members) <= 1 && len(d.replica.Status().Members) <= 1 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, shutdown.HandoverTimeout)
+	ctx, cancel := context.WithTimeout(ctx, handoverTimeout(d.replica.Status()))
 	defer cancel()
 	switch err := d.replica.TransferLeadership(ctx); {
 	case err == nil, errors.Is(err, replica.ErrNotLeader):
@@ -242,6 +247,15 @@ func (d *Daemon) transferLeadership(ctx context.Context) {
 	}
 }
 
+// handoverTimeout allows for three of the slowest syncs and round trips, and leaves some of Shutdown's time for the drain.
+func handoverTimeout(s replica.Status) time.Duration {
+	var step time.Duration
+	for _, m := range s.Members {
+		step = max(step, m.DiskLatency+m.RoundTrip)
+	}
+	return min(shutdown.HandoverTimeout+3*step, shutdown.DrainTimeout)
+}
+
 func (d *Daemon) drain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, shutdown.DrainTimeout)
 	defer cancel()
@@ -250,13 +264,14 @@ func (d *Daemon) drain(ctx context.Context) {
 	}
 }
 
-func (d *Daemon) closeCore() error { return errors.Join(d.replica.Close(), d.server.Close()) }
-
 func (d *Daemon) onStop(cleanup func()) { d.cleanups = append(d.cleanups, cleanup) }
 
-func (d *Daemon) cleanUp() {
+// cleanUp bounds each step, because any of them may wait for a disk that hangs.
+func (d *Daemon) cleanUp(timeout time.Duration) {
 	for _, cleanup := range slices.Backward(d.cleanups) {
-		cleanup()
+		if err := shutdown.CloseWithin(timeout, func() error { cleanup(); return nil }); err != nil {
+			d.log.Warn("a part of the server did not stop, probably because the disk hangs", "error", err)
+		}
 	}
 }
 

@@ -102,6 +102,8 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	case s.Forming != "" && s.Durable:
 		r.Add("error", s.Server, "check the paths of its database and data directory, and start the other servers; delete nothing: its log says how to recover", "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Role == "loading": // see below
+	case strings.HasPrefix(s.Forming, "writing "):
+		r.Add("error", s.Server, "wait; if it lasts, check its storage", "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Forming != "":
 		r.Add("error", s.Server, "start the servers that it is waiting for, or correct its server list; "+recoverRemedy, "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Leader == 0 && s.QuorumConnected:

@@ -12,7 +12,7 @@ import (
 
 // slowRemedy is for a quorum that is connected, and makes no progress. No data is lost then, and a recovery would only
 // put it at risk.
-const slowRemedy = "check the disks and links of all servers, and leave them running: they resume by themselves"
+const slowRemedy = "start any server that is down; check the disks and links of the others, and leave them running: they resume by themselves"
 
 // slowness names slow disks, slow links and wrong clocks. Every member knows them of all that it hears from, so one
 // answer is enough; a server's own is preferred.
@@ -34,20 +34,27 @@ func (r *Report) slowness(all []Member) {
 			}
 		}
 	}
-	for _, s := range views {
-		r.links(s, pairs)
+	for _, own := range []bool{true, false} {
+		for _, s := range views {
+			if own != hasFastLink(s) {
+				r.links(s, pairs)
+			}
+		}
 	}
 	if i := slices.IndexFunc(views, func(s *admin.Status) bool { return s.Leader != 0 && seconds(s.CommitWaitSeconds) > maxCommitWait }); i >= 0 {
 		r.Add("error", 0, slowRemedy, "no write has been committed for %v", rounded(views[i].CommitWaitSeconds))
 	}
 }
 
+// IsDiskStalled reports whether a server's sync has been in progress for so long that its vote can't be counted on.
+func IsDiskStalled(s *admin.Status) bool { return seconds(s.WriteAgeSeconds) > maxCommitWait }
+
 // diskAndClock looks at what s has measured of m.
 func (r *Report) diskAndClock(s *admin.Status, m admin.Member) {
 	const do = "check its storage, other I/O (iostat -x 1) and IOPS limits"
 	switch own := m.Server == s.Server; {
 	case own && s.DiskFull: // it has a finding of its own
-	case own && seconds(s.WriteAgeSeconds) > maxCommitWait:
+	case own && IsDiskStalled(s):
 		r.Add("error", m.Server, do, "its disk is stalled: a sync has been in progress for %v", rounded(s.WriteAgeSeconds))
 	case seconds(m.DiskSeconds) > maxHealthySync:
 		r.Add("warning", m.Server, do, "its disk is slow: a recent sync took %v", rounded(m.DiskSeconds))
@@ -61,19 +68,35 @@ func (r *Report) diskAndClock(s *admin.Status, m admin.Member) {
 	}
 }
 
-// links names the slow links of s that are not in named yet.
+func hasFastLink(s *admin.Status) bool {
+	return slices.ContainsFunc(s.Members, func(m admin.Member) bool {
+		return m.Server != s.Server && m.Measured && m.Connected && seconds(m.RoundTripSeconds) <= maxHealthyRoundTrip
+	})
+}
+
+// links names the slow links of s that are not in named yet. If s has a fast one too, the cause is at their other ends.
 func (r *Report) links(s *admin.Status, named map[[2]uint16]bool) {
+	add := func(server uint16, trips ...string) {
+		r.Add("warning", server, "check the network's latency and bandwidth, and the servers' load; a write takes up to two round trips",
+			"its network is slow: a round trip takes %s", strings.Join(trips, " and "))
+	}
+	trip := func(s float64, to uint16) string {
+		return fmt.Sprintf("%v to server %d", rounded(s), member.Number(to))
+	}
 	var slow []string
 	for _, m := range s.Members {
 		pair := [2]uint16{min(s.Server, m.Server), max(s.Server, m.Server)}
-		if seconds(m.RoundTripSeconds) > maxHealthyRoundTrip && !named[pair] {
-			named[pair] = true
-			slow = append(slow, fmt.Sprintf("%v to server %d", rounded(m.RoundTripSeconds), member.Number(m.Server)))
+		if seconds(m.RoundTripSeconds) <= maxHealthyRoundTrip || named[pair] {
+			continue
+		}
+		if named[pair] = true; hasFastLink(s) {
+			add(m.Server, trip(m.RoundTripSeconds, s.Server))
+		} else {
+			slow = append(slow, trip(m.RoundTripSeconds, m.Server))
 		}
 	}
 	if len(slow) > 0 {
-		r.Add("warning", s.Server, "check the network's latency and bandwidth, and the servers' load; a write takes up to two round trips",
-			"its network is slow: a round trip takes %s", strings.Join(slow, " and "))
+		add(s.Server, slow...)
 	}
 }
 

@@ -30,9 +30,19 @@ func TestSlowness(t *testing.T) {
 				s.WriteAgeSeconds = 12.3
 			}
 		}, false, "2: its disk is stalled: a sync has been in progress for 12s\n0: no write has been committed for 12s\n"},
-		"slow link": {func(s *admin.Status) { s.Members[2-s.Server].RoundTripSeconds = 0.301 }, true, "1: its network is slow: a round trip takes 300ms to server 2\n"},
-		"clock":     {func(s *admin.Status) { s.Members[1].ClockOffsetSeconds = -28800 }, true, "2: its clock is 8h0m0s behind the ensemble's time\n"},
-		"election":  {func(s *admin.Status) { s.Leader, s.Leads = 0, false }, false, "1: it has no leader, although a majority of the voters is connected\n2: it has no leader, although a majority of the voters is connected\n"},
+		"slow link of a server that was not asked": {func(s *admin.Status) { s.Members[2].RoundTripSeconds = 0.301 }, true,
+			"3: its network is slow: a round trip takes 300ms to server 1\n3: its network is slow: a round trip takes 300ms to server 2\n"},
+		"slow link": {func(s *admin.Status) {
+			if s.Members[2-s.Server].RoundTripSeconds = 0.301; s.Server == 2 {
+				s.Members[2].RoundTripSeconds = 0.301
+			}
+		}, true, "2: its network is slow: a round trip takes 300ms to server 1 and 300ms to server 3\n"},
+		"bootstrap": {func(s *admin.Status) {
+			*s = admin.Status{Server: s.Server, Forming: "writing its first Raft log to disk"}
+		}, false,
+			"1: it has not joined an ensemble yet: writing its first Raft log to disk\n2: it has not joined an ensemble yet: writing its first Raft log to disk\n"},
+		"clock":    {func(s *admin.Status) { s.Members[1].ClockOffsetSeconds = -28800 }, true, "2: its clock is 8h0m0s behind the ensemble's time\n"},
+		"election": {func(s *admin.Status) { s.Leader, s.Leads = 0, false }, false, "1: it has no leader, although a majority of the voters is connected\n2: it has no leader, although a majority of the voters is connected\n"},
 	} {
 		var all []Member
 		for server := uint16(1); server <= 2; server++ {
