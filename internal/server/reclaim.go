@@ -65,6 +65,9 @@ func (o *opening) reclaim(cmd *tree.Command) error {
 	for try, again := 0, true; again && err == nil && try < revalidateTries; try++ {
 		again, err = o.revalidate()
 	}
+	if err == nil {
+		err = o.refuseIfSuperseded()
+	}
 	if err != nil || o.revalidated || s.returns.isRecent(cmd.Session, s.now(), s.recentNs()) {
 		return err
 	}
@@ -72,7 +75,19 @@ func (o *opening) reclaim(cmd *tree.Command) error {
 	if err := s.rep.Propose(cmd.Append(nil), b); err != nil {
 		return err
 	}
-	return c.awaitStep(b)
+	if err := c.awaitStep(b); err != nil {
+		return err
+	}
+	return o.refuseIfSuperseded()
+}
+
+// refuseIfSuperseded ends a handshake that a later one of its session has overtaken on this server. Its takeover could
+// bring the session back here after the client has left, and so let a stale write of the later connection through.
+func (o *opening) refuseIfSuperseded() error {
+	if later := o.c.srv.sessionConn(o.id); later != nil && later.helloNs > o.c.helloNs {
+		return o.c.refuse(reasonQuiet)
+	}
+	return nil
 }
 
 // revalidate asks the leader, and then for a barrier, which arrives after the answer and proves that the leader has not been

@@ -129,6 +129,31 @@ func TestPingWaitsForTakeoverWithoutContact(t *testing.T) {
 	})
 }
 
+// lateBarriers answers after a long round trip.
+type lateBarriers struct{ *partitioned }
+
+func (l lateBarriers) ReadIndex(w replica.Waiter) {
+	time.AfterFunc(100*time.Millisecond, func() { l.replicator.ReadIndex(w) })
+}
+
+func TestSupersededHandshakeProposesNothing(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		p, _, req := stall(t)
+		p.server.rep = lateBarriers{p}
+		earlier := p.hello(req)
+		time.Sleep(time.Millisecond)
+		synctest.Wait()
+		p.server.rep = stalledDisks{p}
+		p.hello(req)
+		time.Sleep(time.Second)
+		synctest.Wait()
+		if earlier.ended(); len(p.pending) != 1 {
+			t.Errorf("%d takeovers are proposed", len(p.pending))
+		}
+		p.heal()
+	})
+}
+
 func TestEarlierHandshakeDoesNotReplaceLater(t *testing.T) {
 	r := registry{sessions: map[int64]*conn{}}
 	earlier, later := &conn{helloNs: 1}, &conn{helloNs: 2}

@@ -11,7 +11,7 @@ import (
 // expiry decides what is too old. It does not believe a clock that has jumped far ahead until the clock has stayed there
 // for a while, because deleting cannot be undone.
 type expiry struct {
-	seenMs  int64         // the clock at the last look; at first, the newest stamp. 0: unknown
+	seenMs  int64         // the clock at the last look; at first the newest stamp, if there is one
 	seenAt  time.Duration // Options.Uptime then
 	resumes time.Duration // the uptime from which the clock is believed again
 }
@@ -19,7 +19,7 @@ type expiry struct {
 // cutoffMs returns the time before which history is too old.
 func (e *expiry) cutoffMs(o *Options, nowMs int64) int64 {
 	uptime, patience := o.Uptime(), o.MaxAge/minSegments
-	if jumpMs := nowMs - e.seenMs - (uptime - e.seenAt).Milliseconds(); e.seenMs != 0 && jumpMs > max(patience, minJump).Milliseconds() {
+	if jumpMs := nowMs - e.seenMs - (uptime - e.seenAt).Milliseconds(); jumpMs > max(patience, minJump).Milliseconds() {
 		e.resumes = uptime + patience
 		o.Log.Info("the clock is far ahead of the history's last time; old history is kept for a while, in case the clock is wrong", "for", patience)
 	}

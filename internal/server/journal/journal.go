@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync"
@@ -43,7 +44,7 @@ func Open(opts Options) (*Journal, error) {
 	w.ensemble = w.loadIdentity()
 	h.stored, h.ensemble = w.load(), w.ensemble
 	h.resumeLocked()
-	w.expiry = expiry{seenMs: j.Position().StampMs, seenAt: opts.Uptime()}
+	w.expiry = expiry{seenMs: cmp.Or(j.Position().StampMs, opts.Now().UnixMilli()), seenAt: opts.Uptime()}
 	h.report(w.sizeBytes(), len(w.segments), "")
 	if !opts.Manual {
 		go j.run()
