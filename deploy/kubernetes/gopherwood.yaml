@@ -126,7 +126,7 @@ spec:
         app.kubernetes.io/name: gopherwood
         app.kubernetes.io/instance: gopherwood
       annotations:
-        checksum/config: f64800d71a8474ca497bb6a569e3a42a8e41e1bc90bac46f0e6e263136c65760 # restarts the pods when the configuration changes
+        checksum/config: f54de4daf344fb838efcb1de332244a01e159c2a9f5c3bb18a0abfac7c9dd59e # restarts the pods when the configuration changes
         prometheus.io/scrape: "true"
         prometheus.io/port: "8080"
         prometheus.io/path: /metrics

@@ -3,15 +3,15 @@ package daemon
 import (
 	"log/slog"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/shutdown"
+	"gopherwood/internal/virtualtime"
 	"gopherwood/replica"
 )
 
 func TestCleanUpGoesOnAfterStepThatHangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		d, disk, portClosed := &Daemon{log: slog.New(slog.DiscardHandler)}, make(chan struct{}), false
 		defer close(disk)
 		d.onStop(func() { portClosed = true })
