@@ -97,6 +97,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.peerListen, "peer-listen", "", "host:port to bind the peer port to (default: this server's address in --peers)")
 	f.Int64Var(&s.tickMs, "tick-ms", 2000, "tickTime, the granularity of session expiry; 3000 with a zoo.cfg that omits it")
 	f.DurationVar(&s.election, "election-timeout", time.Second, "how long the leader may be silent before another is elected, 200ms to 1m; the actual time is up to twice that (electionTimeout)")
+	cliutil.Range(f, "election-timeout", zoocfg.MinElectionTimeoutMs*time.Millisecond, zoocfg.MaxElectionTimeoutMs*time.Millisecond)
 	f.Int32Var(&s.minMs, "min-session-timeout-ms", 0, "minimum session timeout (default: 2 ticks)")
 	f.Int32Var(&s.maxMs, "max-session-timeout-ms", 0, "maximum session timeout (default: 20 ticks)")
 	f.IntVar(&s.perIP, "max-client-cnxns", 0, "connection limit per client IP address (default: none, or 60 with a zoo.cfg)")
@@ -309,8 +310,6 @@ func (s *settings) check() error {
 		return cliutil.Usagef("--tick-ms %d: give milliseconds, such as 2000", s.tickMs)
 	case s.minMs < 0 || s.maxMs < 0 || (s.minMs > 0 && s.maxMs > 0 && s.minMs > s.maxMs):
 		return cliutil.Usagef("session timeouts from %d to %d ms: the minimum must not exceed the maximum", s.minMs, s.maxMs)
-	case s.election.Milliseconds() < zoocfg.MinElectionTimeoutMs || s.election.Milliseconds() > zoocfg.MaxElectionTimeoutMs:
-		return cliutil.Usagef("--election-timeout %v is out of range; use 200ms to 1m, such as 2s", s.election)
 	case s.slow < 0:
 		return cliutil.Usagef("--slow-request %v: give a time such as 200ms, or 0 for none", s.slow)
 	case s.perIP < 0:
