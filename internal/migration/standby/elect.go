@@ -102,7 +102,7 @@ func (s *Standby) isLinked(number uint8) bool {
 // tell answers the last question until there are no more.
 func (s *Standby) tell(nc net.Conn, asked <-chan zab.Vote, bell chan struct{}) {
 	var question *zab.Vote
-	told := zab.Vote{}
+	var told, last zab.Vote // since the question, and before it too
 	for {
 		select {
 		case v, ok := <-asked:
@@ -112,7 +112,7 @@ func (s *Standby) tell(nc net.Conn, asked <-chan zab.Vote, bell chan struct{}) {
 			question, told = &v, zab.Vote{}
 		default:
 		}
-		if a, known := s.word(); known && question != nil && (a.Role != told.Role || a.Leader != told.Leader || a.Round != told.Round || a.Zxid != told.Zxid) {
+		if a, known := s.word(); known && question != nil && !isSameVote(&a, &told) {
 			outdated := !s.e.Joins() && s.isOutdated(question)
 			switch {
 			case outdated:
@@ -125,7 +125,14 @@ func (s *Standby) tell(nc net.Conn, asked <-chan zab.Vote, bell chan struct{}) {
 					return
 				}
 			}
-			if outdated && !s.e.Wait(make(chan struct{}, 1), callEvery) { // it responds to each vote
+			// An outdated server responds to each vote, and so does one that is looking and does not count this one as a voter.
+			var pause time.Duration
+			if outdated {
+				pause = callEvery
+			} else if isSameVote(&a, &last) {
+				pause = repeatPause
+			}
+			if last = a; pause > 0 && !s.e.Wait(make(chan struct{}, 1), pause) {
 				return
 			}
 		}
@@ -133,6 +140,10 @@ func (s *Standby) tell(nc net.Conn, asked <-chan zab.Vote, bell chan struct{}) {
 			return
 		}
 	}
+}
+
+func isSameVote(a, b *zab.Vote) bool {
+	return a.Role == b.Role && a.Leader == b.Leader && a.Round == b.Round && a.Zxid == b.Zxid
 }
 
 func (s *Standby) write(nc net.Conn, b []byte) bool {

@@ -36,4 +36,6 @@ const (
 	refusalShown = 90 * time.Second
 	// leaderPoll is how often a server that was asked for the leader looks whether it is in touch with it; it is told of another one.
 	leaderPoll = time.Second
+	// repeatPause follows a vote that repeats the previous one.
+	repeatPause = 10 * time.Millisecond
 )
