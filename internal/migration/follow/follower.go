@@ -214,6 +214,14 @@ func (f *Follower) stand() (s stand) {
 	return s
 }
 
+// errOutdated ends an attempt that has outlasted its rollback. It would judge ZooKeeper's data by the wrong marker.
+var errOutdated = errors.New("a rollback was undone or begun while connecting")
+
+func (f *Follower) isOutdated(s stand) bool {
+	now := f.stand()
+	return now.decided || now.marker != s.marker
+}
+
 // strike notes that a transaction could not be taken over.
 func (f *Follower) strike(zxid int64) {
 	if zxid != f.struck {
@@ -260,8 +268,14 @@ func (f *Follower) follow(term uint64, s stand) error {
 			why = append(why, fmt.Errorf("server %d: %w", id, err))
 			continue // only the leader has its port open
 		}
+		if f.isOutdated(s) {
+			_ = nc.Close() // nothing was sent
+			return errOutdated
+		}
 		l := newLink(f, nc, term, s, line, lines)
-		err = s.explain(l.run())
+		if err = s.explain(l.run()); errors.Is(err, ErrStale) && f.isOutdated(s) {
+			err = errOutdated
+		}
 		f.note(func(a *Account) { a.Leader, a.Follows, a.Since = "", false, time.Time{} })
 		if errors.Is(err, ErrStale) {
 			f.unread = nil // another leader may have a DIFF

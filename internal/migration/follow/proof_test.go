@@ -48,3 +48,17 @@ func TestSourceOf(t *testing.T) {
 		t.Error(source)
 	}
 }
+
+type fixedState struct {
+	Ensemble
+	tree *tree.Tree
+}
+
+func (s fixedState) Read(f func(*tree.Tree)) { f(s.tree) }
+
+func TestAttemptOfAnotherRollbackIsOutdated(t *testing.T) {
+	f := &Follower{e: fixedState{tree: tree.New(tree.Options{})}}
+	if f.isOutdated(f.stand()) || !f.isOutdated(stand{marker: 5}) {
+		t.Error("an attempt must be outdated exactly if the marker has changed")
+	}
+}
