@@ -74,6 +74,9 @@ func (op *operator) startOldCopy(id uint16) {
 	old := bubble.Clone(op.hosts[id].disk)
 	op.awaitWrites()
 	op.settle()
+	r := op.hosts[id].process.replica
+	commit := r.Status().Commit // it may have applied that from the other members' disks
+	op.until(func() bool { return r.Status().LastIndex >= commit }, "server %d has stored the writes", id)
 	op.wait(2 * time.Second) // members report their progress once a second
 	op.crash(id)
 	op.pause(2 * time.Second)
