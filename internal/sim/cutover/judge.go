@@ -16,6 +16,7 @@ type judge struct {
 	state    state
 	applied  uint64            // the index at which state was first seen
 	finished time.Time         // when the standby was last released
+	resumed  time.Time         // when a rollback last ended
 	unfenced time.Time         // when the new servers were last unable to fence
 	meddled  bool              // old servers were restarted on wrong files or by hand, and no remedy has followed
 	diverged bool              // a rival has led, and its data directories were not emptied since
@@ -55,6 +56,7 @@ func (j *judge) update(s state, applied uint64) {
 				j.finished = time.Now()
 			}
 			if j.state.phase.isRollback() && !s.phase.isRollback() {
+				j.resumed = time.Now()
 				j.world.ledger.abandonRivalWrites()
 			}
 			j.state, j.applied, j.tookOver = s, applied, j.tookOver && s.phase.isRollback()
@@ -130,9 +132,10 @@ func (j *judge) hasTakenOver() (tookOver bool) {
 	return tookOver
 }
 
-func (j *judge) finishedAt() (at time.Time) {
-	j.locked(func() { at = j.finished })
-	return at
+// servedBeforeFinish is how long a server that started then had served without a rollback when the standby was released.
+func (j *judge) servedBeforeFinish(started time.Time) (d time.Duration) {
+	j.locked(func() { d = min(j.finished.Sub(started), j.finished.Sub(j.resumed)) })
+	return d
 }
 
 // meddle records that the operator restarts old servers outside the procedure.

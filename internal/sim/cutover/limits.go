@@ -57,7 +57,7 @@ const (
 	recoverWithin = 15 * time.Second
 	// reportWithin is how long a second ensemble may lead unreported.
 	reportWithin = 30 * time.Second
-	// rememberWithin is how long a server has to run before finish to remember the old servers after it.
+	// rememberWithin is how long a server has to serve before finish to remember the old servers after it.
 	rememberWithin = 11 * time.Second
 	// blockedWithin is how long writes may fail before the status has to say why.
 	blockedWithin = 20 * time.Second

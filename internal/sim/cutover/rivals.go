@@ -49,10 +49,10 @@ func (w *world) awaitReport() {
 }
 
 // knowsOldServers reports whether a server can find the old ones after finish. During a rollback it needs follow=. Otherwise
-// it has to have run for long enough before finish to note them.
+// it has to have served for long enough before finish to note them.
 func (w *world) knowsOldServers(h *newHost) bool {
 	if w.phase().isRollback() {
 		return h.follow
 	}
-	return w.judge.finishedAt().Sub(h.process.Load().started) > rememberWithin
+	return w.judge.servedBeforeFinish(h.process.Load().started) > rememberWithin
 }
