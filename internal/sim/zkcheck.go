@@ -85,7 +85,10 @@ func (k *zkLink) overtakingPing() bool {
 		return false
 	}
 	k.overtaken = true
-	k.calls = slices.Delete(k.calls, i, i+1)
+	call := k.calls[i]
+	if k.calls = slices.Delete(k.calls, i, i+1); call.then != nil {
+		call.then(&zkReply{})
+	}
 	return true
 }
 
