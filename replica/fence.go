@@ -42,9 +42,10 @@ func (f *fencing) init(r *Replica) {
 }
 
 // refuse is peer.Config.Foreign.
-func (f *fencing) refuse(server uint16, cluster uint64, e *peer.RefusedError) {
-	own := f.r.info.Load().ClusterID
+func (f *fencing) refuse(c peer.Caller, e *peer.RefusedError) {
+	server, cluster, own := c.Server, c.Cluster, f.r.info.Load().ClusterID
 	switch {
+	case e.Refusal == peer.RefusedService:
 	case !f.checking.Load() && replaces(own, cluster) && !planted.OldMembersNotFenced.On():
 		e.Refusal = peer.RefusedReplaced
 		e.Reason = fmt.Sprintf(`ensemble %x was replaced by %x with "gopherwood cluster recover" or "cluster restore"; start server %d with an empty data directory`,

@@ -99,7 +99,7 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 		c.killLocked("there is no quorum; the client accepts a read-only server, and reconnects in read-only mode")
 	case c.state == stateOpen && c.movedNs.Load() != 0 && age-time.Duration(c.movedNs.Load()) > ms(c.timeoutMs):
 		c.killLocked(reasonQuiet) // nobody misses it
-	case c.state == stateOpen && !slept && s.contact.silence(age, c.acceptNs) > s.patience(c.timeoutMs):
+	case c.state == stateOpen && !slept && s.contact.isLost(age, c.acceptNs, s.patience(c.timeoutMs), ms(c.timeoutMs)-2*s.reportEvery()):
 		c.killLocked("this server has had no contact with the ensemble for a third of the session timeout; the client can still fail over to another server")
 	}
 }

@@ -20,6 +20,7 @@ type link struct {
 	fp, tp   *process // its ends; nil while it is down
 	number   uint64   // of the connection
 	last     int64    // when the last thing on it arrives
+	urgent   int64    // when the last urgent message arrives, which overtakes the others
 	blocked  int      // partitions that cut it
 	silent   bool     // one end lost power: the other will find out
 	halfOpen bool     // one end has forgotten the connection: likewise
@@ -97,7 +98,8 @@ func (l *link) redial() {
 // arrive lets something happen at the far end, after all that was sent before it.
 func (l *link) arrive(do func()) {
 	at := max(l.last, l.sim.now+l.delay())
-	l.last = at
+	at = max(at, l.urgent)
+	l.last, l.urgent = at, at
 	p := l.tp
 	l.sim.heap.push(at, func() { p.run(do) })
 }
@@ -191,6 +193,11 @@ func (p *process) send(m *peer.Message) bool {
 
 func (l *link) transmit(frame []byte) {
 	s := l.sim
+	if m, err := peer.DecodeMessage(frame); err == nil && m.IsUrgent() && !s.p.lossy {
+		l.urgent = max(l.urgent, s.now+s.slowness()*l.delay())
+		l.deliverAt(l.urgent, frame)
+		return
+	}
 	if !s.p.lossy || s.calm {
 		at := l.throttle(max(l.last, s.now+s.slowness()*l.delay()), len(frame))
 		l.last = at

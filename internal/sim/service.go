@@ -306,6 +306,13 @@ type serverBarrier struct {
 	inner node.Waiter
 }
 
+// Confirmed implements node.Confirmer.
+func (b *serverBarrier) Confirmed() {
+	if c, ok := b.inner.(node.Confirmer); ok {
+		c.Confirmed()
+	}
+}
+
 // Done implements node.Waiter.
 func (b *serverBarrier) Done(_ any, err error) {
 	delete(b.p.questions, b)

@@ -31,6 +31,10 @@ type barrierGroup struct {
 	waiters []Waiter
 }
 
+// Confirmer may be implemented by a barrier's Waiter that wants to know when a majority has confirmed the leader, which on a
+// saturated link is long before the log is applied up to there. Confirmed is called at most once, before Done, by the node's owner.
+type Confirmer interface{ Confirmed() }
+
 // Barrier calls w once everything that was committed anywhere when Barrier was called is applied here. It waits for as
 // long as there is no leader.
 func (n *Node) Barrier(w Waiter) error {
@@ -154,6 +158,11 @@ func (n *Node) confirmBarriers(states []raft.ReadState) {
 		count := 0
 		for ; count < len(b.inflight) && (b.inflight[count].at <= number || planted.LateAnswerConfirmsAll.On()); count++ {
 			b.confirmed = append(b.confirmed, barrierGroup{rs.Index, b.inflight[count].waiters})
+			for _, w := range b.inflight[count].waiters {
+				if c, ok := w.(Confirmer); ok {
+					c.Confirmed()
+				}
+			}
 		}
 		b.inflight, b.repeats = slices.Delete(b.inflight, 0, count), 0
 	}

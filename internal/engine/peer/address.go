@@ -48,7 +48,7 @@ func (p *outbound) answered(addr string) {
 func (p *outbound) whereabouts() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.conn != nil && p.found != "" {
+	if p.connected() && p.found != "" {
 		return p.found
 	}
 	return p.addr

@@ -14,6 +14,9 @@
 // was queued while the writer was inside a system call leaves in the next one, so batches form by themselves. Only the
 // messages that confirm a linearizable read are written by Send itself, if the connection is idle and takes them at once.
 //
+// Between servers that support it, each direction has a second connection for urgent messages, which must not wait behind
+// log entries on a saturated link (urgent.go).
+//
 // The messages of one connection arrive in the order of Send and without gaps; when it breaks, what it held is lost and
 // nobody sends it again: raft and the origin streams repeat what matters. Handler.PeerDown fires as soon as the other
 // process is gone, because the kernel closes its connections; finding out that a silent peer is dead is left to raft's

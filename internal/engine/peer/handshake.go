@@ -17,10 +17,12 @@ import (
 //
 //	| magic 8 | version 2 | length 2 | body … | CRC32C of all before, 4 |
 //
-// This outline never changes, so that any two versions can at least tell each other that they do not fit.
+// This outline never changes, so that any two versions can at least tell each other that they do not fit. An extended hello
+// goes only to a server whose answer has offered it (service.go).
 const (
 	greetingMagic       = "gphrpeer"
 	greetingVersion     = 1
+	extendedVersion     = 2
 	greetingHeaderBytes = len(greetingMagic) + 4
 	maxGreetingBytes    = 2048
 	helloBytes          = 1 + 2 + 2 + 8 + 8
@@ -32,6 +34,7 @@ type purpose uint8
 const (
 	purposeMessages purpose = 1
 	purposeSnapshot purpose = 2
+	purposeUrgent   purpose = 3 // only in an extended hello
 )
 
 func (p purpose) String() string {
@@ -40,6 +43,8 @@ func (p purpose) String() string {
 		return "messages"
 	case purposeSnapshot:
 		return "snapshot"
+	case purposeUrgent:
+		return "urgent messages"
 	}
 	return fmt.Sprintf("purpose %d", uint8(p))
 }
@@ -49,6 +54,10 @@ type hello struct {
 	purpose  purpose
 	from, to uint16 // server ids
 	identity
+
+	extended bool // it has the following
+	service  Service
+	member   bool // see Caller.Member
 }
 
 // identity is what a server is besides its server id.
@@ -79,6 +88,9 @@ const (
 	RefusedReplaced Refusal = 8  // the accepting side's cluster has replaced the dialling side's
 	RefusedActive   Refusal = 9  // the accepting side's cluster has a quorum
 	RefusedEmpty    Refusal = 10 // it has none, and the accepting side has no data
+
+	RefusedService Refusal = 11 // the servers are of different services
+	RefusedAlone   Refusal = 12 // an urgent connection has no messages connection to belong to
 )
 
 // RefusedError is the other side's answer to a handshake that did not fit.
@@ -93,9 +105,9 @@ func (e *RefusedError) Error() string { return "peer: refused: " + e.Reason }
 // errNotPeer says that what connected does not speak this protocol at all.
 var errNotPeer = errors.New("peer: not a Gopherwood peer")
 
-func appendGreeting(body []byte) []byte {
+func appendGreeting(version uint16, body []byte) []byte {
 	b := append(make([]byte, 0, greetingHeaderBytes+len(body)+4), greetingMagic...)
-	b = binary.LittleEndian.AppendUint16(b, greetingVersion)
+	b = binary.LittleEndian.AppendUint16(b, version)
 	b = binary.LittleEndian.AppendUint16(b, uint16(len(body)))
 	b = append(b, body...)
 	return binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
@@ -139,7 +151,10 @@ func appendHello(h hello) []byte {
 	b = binary.LittleEndian.AppendUint16(b, h.to)
 	b = appendID(b, h.raftID)
 	b = binary.LittleEndian.AppendUint64(b, h.clusterID)
-	return appendGreeting(b)
+	if !h.extended {
+		return appendGreeting(greetingVersion, b)
+	}
+	return appendGreeting(extendedVersion, appendBool(appendString(appendString(b, h.service.Program), h.service.Name), h.member))
 }
 
 // readHello reads the dialling side's hello. A *RefusedError is one to answer with.
@@ -148,13 +163,16 @@ func readHello(r io.Reader) (h hello, err error) {
 	if err != nil {
 		return h, err
 	}
-	if version != greetingVersion {
-		reason := fmt.Sprintf("peer format version %d; this server speaks %d", version, greetingVersion)
+	if version != greetingVersion && version != extendedVersion {
+		reason := fmt.Sprintf("peer format version %d; this server speaks %d and %d", version, greetingVersion, extendedVersion)
 		return h, &RefusedError{Refusal: RefusedVersion, Reason: reason}
 	}
 	d := decoder{b: body}
 	h.purpose, h.from, h.to = purpose(d.uint8()), d.uint16(), d.uint16()
 	h.raftID, h.clusterID = d.id(), d.uint64()
+	if h.extended = version == extendedVersion; h.extended {
+		h.service, h.member = Service{d.string(MaxServiceBytes), d.string(MaxServiceBytes)}, d.bool()
+	}
 	return h, d.finish()
 }
 
@@ -164,7 +182,7 @@ func (h hello) check(server uint16, own identity) *RefusedError {
 		return &RefusedError{Refusal: r, Reason: fmt.Sprintf(format, args...)}
 	}
 	switch {
-	case h.purpose != purposeMessages && h.purpose != purposeSnapshot:
+	case h.purpose != purposeMessages && h.purpose != purposeSnapshot && (h.purpose != purposeUrgent || !h.extended):
 		return refuse(RefusedPurpose, "unknown %v", h.purpose)
 	case h.to != server:
 		return refuse(RefusedServer, "this is server %d, not %d: the address of server %d is wrong", member.Number(server), member.Number(h.to), member.Number(h.to))
@@ -178,52 +196,53 @@ func (h hello) check(server uint16, own identity) *RefusedError {
 	return nil
 }
 
-// appendAnswer is the accepting side's greeting; refused is nil when it accepts.
-func appendAnswer(refused *RefusedError) []byte {
-	if refused == nil {
-		return appendGreeting([]byte{0, 0})
-	}
-	reason := refused.Reason
-	if len(reason) > maxReasonBytes {
-		reason = reason[:maxReasonBytes]
-	}
-	return appendGreeting(appendString([]byte{uint8(refused.Refusal)}, reason))
+// appendAnswer is the accepting side's greeting, with refusal 0 if it accepts.
+func appendAnswer(refusal Refusal, reason string) []byte {
+	return appendGreeting(greetingVersion, appendString([]byte{uint8(refusal)}, reason))
 }
 
-// readAnswer returns nil if the other side accepts, a *RefusedError if it does not.
-func readAnswer(r io.Reader) error {
+// readAnswer returns a *RefusedError if the other side does not accept.
+func readAnswer(r io.Reader) (offer, error) {
 	version, body, err := readGreeting(r)
 	if err != nil {
-		return err
+		return offer{}, err
 	}
 	if version != greetingVersion {
 		reason := fmt.Sprintf("it speaks peer format version %d; this server speaks %d", version, greetingVersion)
-		return &RefusedError{Refusal: RefusedVersion, Reason: reason}
+		return offer{}, &RefusedError{Refusal: RefusedVersion, Reason: reason}
 	}
 	d := decoder{b: body}
 	refusal, reason := Refusal(d.uint8()), d.string(maxReasonBytes)
 	if err := d.finish(); err != nil {
-		return err
+		return offer{}, err
 	}
+	reason, o := cutOffer(reason)
 	if refusal != 0 {
-		return &RefusedError{Refusal: refusal, Reason: reason}
+		return o, &RefusedError{Refusal: refusal, Reason: reason}
 	}
-	return nil
+	return o, nil
 }
 
-// greet does the dialling side's handshake, within timeout.
-func greet(conn net.Conn, h hello, timeout time.Duration) error {
+// exchange does the dialling side's handshake, within timeout. A refusal comes with an offer, too.
+func exchange(conn net.Conn, h hello, timeout time.Duration) (offer, error) {
 	if err := conn.SetDeadline(time.Now().Add(timeout)); err != nil {
-		return err
+		return offer{}, err
 	}
 	if _, err := conn.Write(appendHello(h)); err != nil {
-		return err
+		return offer{}, err
 	}
-	if err := readAnswer(conn); err != nil {
-		if err == io.EOF {
-			err = fmt.Errorf("peer: connection closed without a response: %w", io.ErrUnexpectedEOF)
-		}
-		return explainAlert(err)
+	o, err := readAnswer(conn)
+	if err == io.EOF {
+		err = fmt.Errorf("peer: connection closed without a response: %w", io.ErrUnexpectedEOF)
 	}
-	return conn.SetDeadline(time.Time{})
+	if err != nil {
+		return o, explainAlert(err)
+	}
+	return o, conn.SetDeadline(time.Time{})
+}
+
+// greet is exchange for a connection beside the main one, whose handshake has dealt with the offer.
+func greet(conn net.Conn, h hello, timeout time.Duration) error {
+	_, err := exchange(conn, h, timeout)
+	return err
 }

@@ -54,24 +54,24 @@ func TestHelloGolden(t *testing.T) {
 	}
 	want = unhex(t, "6770687270656572 0100 0200 0000")
 	want = binary.LittleEndian.AppendUint32(want, crc32.Checksum(want, castagnoli))
-	if got := appendAnswer(nil); !bytes.Equal(got, want) {
+	if got := appendAnswer(0, ""); !bytes.Equal(got, want) {
 		t.Errorf("answer\n%x, want\n%x", got, want)
 	}
 }
 
 func TestAnswers(t *testing.T) {
 	long := &RefusedError{Refusal: RefusedCluster, Reason: strings.Repeat("long ", 1000)}
-	if err := readAnswer(bytes.NewReader(appendAnswer(long))); err == nil || err.Error() != "peer: refused: "+long.Reason[:maxReasonBytes] {
+	if _, err := readAnswer(bytes.NewReader(appendExtendedAnswer(long, Service{}))); err == nil || !strings.HasPrefix("peer: refused: "+long.Reason, err.Error()) || len(err.Error()) < 1000 {
 		t.Errorf("a long refusal reads as %v", err)
 	}
-	other := appendAnswer(nil)
+	other := appendAnswer(0, "")
 	other[8] = 2
 	sealGreeting(other)
-	if err := readAnswer(bytes.NewReader(other)); refusalOf(err) != RefusedVersion {
+	if _, err := readAnswer(bytes.NewReader(other)); refusalOf(err) != RefusedVersion {
 		t.Errorf("an answer of another version reads as %v", err)
 	}
 	for n := range other {
-		if err := readAnswer(bytes.NewReader(other[:n])); err == nil {
+		if _, err := readAnswer(bytes.NewReader(other[:n])); err == nil {
 			t.Errorf("an answer cut to %d bytes reads well", n)
 		}
 	}
@@ -84,7 +84,7 @@ func sealGreeting(b []byte) {
 
 func FuzzGreeting(f *testing.F) {
 	f.Add(appendHello(hello{purpose: purposeSnapshot, from: 1, to: 2}))
-	f.Add(appendAnswer(&RefusedError{Refusal: RefusedBusy, Reason: "busy"}))
+	f.Add(appendExtendedAnswer(&RefusedError{Refusal: RefusedBusy, Reason: "busy"}, Service{"ark", "a b"}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if h, err := readHello(bytes.NewReader(b)); err == nil && !bytes.HasPrefix(b, appendHello(h)) {
 			t.Fatalf("%x reads as %+v", b, h)
@@ -123,7 +123,7 @@ func TestHostileHandshakes(t *testing.T) {
 		logged  string
 	}{
 		{"HTTP", []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), 0, "not a Gopherwood peer"},
-		{"version 2", change(func(b []byte) { b[8] = 2 }), RefusedVersion, "version 2; this server speaks 1"},
+		{"version 3", change(func(b []byte) { b[8] = 3 }), RefusedVersion, "version 3; this server speaks 1 and 2"},
 		{"cluster", change(func(b []byte) { b[25] = 0xc2 }), RefusedCluster, "to ensemble c1, and server 2 to ensemble"},
 		{"server", change(func(b []byte) { b[15] = 9 }), RefusedServer, "this is server 1, not 9"},
 		{"cluster, for a snapshot", change(func(b []byte) { b[12], b[25] = 2, 0xc2 }), RefusedCluster, "to ensemble c1, and server 2 to ensemble"},
@@ -141,7 +141,7 @@ func TestHostileHandshakes(t *testing.T) {
 				t.Errorf("answered %x", answer)
 			}
 			if c.refusal != 0 {
-				if err := readAnswer(bytes.NewReader(answer)); refusalOf(err) != c.refusal || !strings.Contains(err.Error(), c.logged) {
+				if _, err := readAnswer(bytes.NewReader(answer)); refusalOf(err) != c.refusal || !strings.Contains(err.Error(), c.logged) {
 					t.Errorf("answered %v", err)
 				}
 			}
@@ -153,7 +153,7 @@ func TestHostileHandshakes(t *testing.T) {
 		"nothing":   nil,
 		"part":      good[:11],
 		"long":      change(func(b []byte) { b[10], b[11] = 0xff, 0xff }),
-		"too short": appendGreeting([]byte{1}),
+		"too short": appendGreeting(greetingVersion, []byte{1}),
 	} {
 		t.Run(name, func(t *testing.T) {
 			conn := dialRaw(t, a.addr())

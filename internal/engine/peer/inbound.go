@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"sync"
 	"time"
 
 	"gopherwood/internal/member"
@@ -17,7 +18,14 @@ import (
 type inbound struct {
 	conn  net.Conn
 	hello hello
+	up    chan struct{} // closed after PeerUp
 	done  chan struct{} // closed after PeerDown
+
+	// Guarded by Transport.mu.
+	ending bool
+	urgent net.Conn // the latest; nil: there was none
+
+	urgentReaders sync.WaitGroup
 }
 
 // acceptLoop takes connections until the listener is closed.
@@ -97,16 +105,15 @@ func (t *Transport) serveInbound(conn net.Conn) {
 		}
 	}
 	if err == nil {
-		if refused := h.check(t.cfg.ServerID, *t.own.Load()); refused != nil {
-			if refused.Refusal == RefusedCluster && t.cfg.Foreign != nil {
-				t.cfg.Foreign(h.from, h.clusterID, refused)
-			}
-			err = refused
-		}
+		err = t.checkHello(h)
 	}
-	if err == nil && h.purpose == purposeSnapshot {
+	switch {
+	case err != nil:
+	case h.purpose == purposeSnapshot:
 		err = t.serveSnapshot(conn, h)
-	} else if err == nil {
+	case h.purpose == purposeUrgent:
+		err = t.serveUrgent(conn, h)
+	default:
 		err = t.serveMessages(conn, h)
 	}
 	if err == nil {
@@ -115,9 +122,29 @@ func (t *Transport) serveInbound(conn net.Conn) {
 	t.logRefusal(conn, h, err)
 	var refused *RefusedError
 	if errors.As(err, &refused) {
-		_, _ = conn.Write(appendAnswer(refused)) // who is refused may be gone
+		_, _ = conn.Write(t.answer(refused)) // who is refused may be gone
 		linger(conn)
 	}
+}
+
+// checkHello returns a *RefusedError for a connection that is not for this server.
+func (t *Transport) checkHello(h hello) error {
+	refused := h.check(t.cfg.ServerID, *t.own.Load())
+	if h.extended && !t.cfg.Service.fits(h.service) {
+		refused = refuseService(t.cfg.ServerID, t.cfg.Service, h.from, h.service)
+	}
+	if refused == nil {
+		return nil
+	}
+	if r := refused.Refusal; t.cfg.Foreign != nil && (r == RefusedCluster || r == RefusedService) {
+		t.cfg.Foreign(Caller{Server: h.from, Cluster: h.clusterID, Member: h.member}, refused)
+	}
+	return refused
+}
+
+// answer is this server's greeting; refused is nil when it accepts.
+func (t *Transport) answer(refused *RefusedError) []byte {
+	return appendExtendedAnswer(refused, t.cfg.Service)
 }
 
 // offer gives a connection that is no peer's to who may want it. same has what is still to be read of the greeting.
@@ -142,7 +169,7 @@ const strangerBytes = 4
 
 // serveMessages delivers a peer's messages until the connection ends. An error is one of the handshake.
 func (t *Transport) serveMessages(conn net.Conn, h hello) error {
-	in := &inbound{conn: conn, hello: h, done: make(chan struct{})}
+	in := &inbound{conn: conn, hello: h, up: make(chan struct{}), done: make(chan struct{})}
 	defer close(in.done)
 	old, refused := t.enter(in)
 	if refused != nil {
@@ -154,7 +181,7 @@ func (t *Transport) serveMessages(conn net.Conn, h hello) error {
 		old.conn.Close()
 		<-old.done
 	}
-	if _, err := conn.Write(appendAnswer(nil)); err != nil {
+	if _, err := conn.Write(t.answer(nil)); err != nil {
 		return err
 	}
 	if err := conn.SetDeadline(time.Time{}); err != nil {
@@ -165,10 +192,12 @@ func (t *Transport) serveMessages(conn net.Conn, h hello) error {
 	}
 	t.log.Info("peer: up", "from", member.Number(h.from), "raft", h.raftID.String(), "addr", conn.RemoteAddr())
 	t.cfg.Handler.PeerUp(h.from, h.raftID)
+	close(in.up)
 	if p := (*t.peers.Load())[h.from]; p != nil {
 		p.retryNow()
 	}
 	err := t.deliver(conn, h.raftID)
+	t.endUrgent(in)
 	t.cfg.Handler.PeerDown(h.from, h.raftID)
 	level := slog.LevelInfo
 	if errors.Is(err, ErrMalformed) || errors.Is(err, errChecksum) {

@@ -16,6 +16,8 @@ const (
 	// maxAddrBytes bounds an address, maxReasonBytes the sentence of a refusal.
 	maxAddrBytes   = 512
 	maxReasonBytes = 1024
+	// MaxServiceBytes bounds each part of a Service.
+	MaxServiceBytes = 128
 )
 
 // Bounds and times of the transport. Those that Config can change are its defaults.
@@ -35,7 +37,7 @@ const (
 	// ownFrameBytes: a frame at least this long, not yet wholly read, is read into memory of its own, which the message keeps.
 	ownFrameBytes = 16 << 10
 	// defaultMaxInbound bounds the accepted connections, greeted or not.
-	defaultMaxInbound = 256
+	defaultMaxInbound = 384
 	// defaultMaxSnapshots bounds the snapshot streams, in each direction.
 	defaultMaxSnapshots = 2
 	// snapshotChunkBytes is the largest part of a snapshot that has its own checksum.

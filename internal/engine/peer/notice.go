@@ -22,8 +22,12 @@ func NewNotice(from member.ID, to uint16, topic Topic, body []byte) *Message {
 
 // Notice returns the body of m if it is a notice with that topic.
 func (m *Message) Notice(topic Topic) (body []byte, ok bool) {
-	if m.Kind != KindApp || m.To != member.MakeID(m.To.Server(), 0) || len(m.App) == 0 || Topic(m.App[0]) != topic {
+	if !m.isNotice() || len(m.App) == 0 || Topic(m.App[0]) != topic {
 		return nil, false
 	}
 	return m.App[1:], true
+}
+
+func (m *Message) isNotice() bool {
+	return m.Kind == KindApp && m.To == member.MakeID(m.To.Server(), 0)
 }

@@ -3,27 +3,19 @@ package peer
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"math/rand/v2"
 	"net"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
-
-	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/sock"
 )
 
-// outbound is the sending direction to one peer. Its run goroutine dials, and writes while connected:
-//
-//	Send ─ append ─► pending ─┐ swap   writing ─ one Write ─► conn
-//	                  ▲       └──────────►│
-//	                  └───── spare ◄──────┘
-//
-// len(pending) + writing <= MaxPendingBytes. pending is empty while conn is nil.
+// outbound is the sending direction to one peer. Its run goroutine dials, and serves the main lane while connected.
+// mu is taken before a lane's.
 type outbound struct {
 	// Constant.
 	t      *Transport
@@ -32,22 +24,20 @@ type outbound struct {
 	cancel context.CancelFunc
 	retry  chan struct{} // capacity 1: dial now and do not wait
 
+	main, urgent lane // see urgent.go
+
 	mu         sync.Mutex
 	addr       string
-	was        string    // its address before that, where it may still listen: it has not heard of its move yet; "" once addr has answered
-	alternates []string  // see SetAlternates
-	found      string    // where it answered last; "" after a move
-	filled     sync.Cond // pending is no longer empty, or conn is another
+	was        string   // its address before that, where it may still listen: it has not heard of its move yet; "" once addr has answered
+	alternates []string // see SetAlternates
+	found      string   // where it answered last; "" after a move
 	stopped    bool
-	conn       net.Conn // after the handshake; nil while there is none
-	greeted    identity // what the other side of conn was told
+	greeted    identity // what the other side of the main connection was told
 	opening    net.Conn // before and during the handshake
-	cause      error    // why the last conn ended
-	pending    []byte   // frames
-	writing    int      // bytes that the writer took from pending and has not written yet
-	spare      []byte
-	// smallWrites counts, of the writes from large buffers, those in a row that were small.
-	smallWrites int
+
+	// extended says that the peer's last answer has offered the extended hello. It is forgotten when a connection ends,
+	// because the peer may come back as an older version.
+	extended atomic.Bool
 
 	// Owned by run.
 	attempts int // to connect, since there was a stable connection
@@ -59,7 +49,8 @@ type outbound struct {
 
 func newOutbound(t *Transport, server uint16, addr string) *outbound {
 	p := &outbound{t: t, server: server, addr: addr, retry: make(chan struct{}, 1)}
-	p.filled.L = &p.mu
+	p.main.init(t, server)
+	p.urgent.init(t, server)
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
 	return p
 }
@@ -80,49 +71,10 @@ func (p *outbound) address() string {
 }
 
 func (p *outbound) send(m *Message) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.conn == nil {
-		return false
-	}
-	before := len(p.pending)
-	p.pending = appendFrame(p.pending, m)
-	size := len(p.pending) - before
-	if size > frameHeaderBytes+MaxMessageBytes {
-		p.t.log.Error("peer: message is too long to be sent", "to", member.Number(p.server), "kind", m.Kind, "bytes", size)
-	} else if len(p.pending)+p.writing <= p.t.cfg.MaxPendingBytes {
-		if before == 0 && p.writing == 0 && confirmsRead(m) {
-			p.pending = slices.Delete(p.pending, 0, sock.TryWrite(p.conn, p.pending))
-		}
-		if before == 0 && len(p.pending) > 0 {
-			p.filled.Signal()
-		}
-		return true
-	}
-	p.pending = p.pending[:before]
-	return false
+	return m.IsUrgent() && p.urgent.send(m) || p.main.send(m)
 }
 
-// confirmsRead says whether m is a step of raft's ReadIndex, for which a linearizable read waits. Send writes these to
-// an idle connection itself: waking the writer takes longer than the write, and there is nothing to batch them with.
-func confirmsRead(m *Message) bool {
-	if m.Kind != KindRaft {
-		return false
-	}
-	switch m.Raft.GetType() {
-	case pb.MsgReadIndex, pb.MsgReadIndexResp:
-		return true
-	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:
-		return len(m.Raft.GetContext()) > 0
-	}
-	return false
-}
-
-func (p *outbound) connected() bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.conn != nil
-}
+func (p *outbound) connected() bool { return p.main.connected() }
 
 // stop ends the connection and then run, without waiting for it.
 func (p *outbound) stop() {
@@ -133,15 +85,15 @@ func (p *outbound) stop() {
 	if p.opening != nil {
 		p.opening.Close()
 	}
-	p.dropLocked(p.conn, ErrClosed)
+	p.main.end(ErrClosed)
 }
 
 // renew ends a connection on which another identity than the present one was told.
 func (p *outbound) renew() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.conn != nil && p.greeted != *p.t.own.Load() {
-		p.dropLocked(p.conn, errRenewed)
+	if p.connected() && p.greeted != *p.t.own.Load() {
+		p.main.end(errRenewed)
 		p.retryNow()
 	}
 }
@@ -154,23 +106,6 @@ func (p *outbound) retryNow() {
 	case p.retry <- struct{}{}:
 	default:
 	}
-}
-
-// drop ends conn and forgets what was queued for it, if it still is the connection.
-func (p *outbound) drop(conn net.Conn, cause error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.dropLocked(conn, cause)
-}
-
-func (p *outbound) dropLocked(conn net.Conn, cause error) {
-	if conn == nil || p.conn != conn {
-		return
-	}
-	p.conn, p.cause = nil, cause
-	p.pending = nil
-	p.filled.Signal()
-	conn.Close()
 }
 
 // run dials and writes until stop.
@@ -191,7 +126,7 @@ func (p *outbound) run() {
 		p.t.log.Info("peer: connected", "to", member.Number(p.server), "addr", addr)
 		p.logged, p.failing, p.warned = refusalKey{}, time.Time{}, false
 		since := time.Now()
-		err = p.serve(conn)
+		err = p.serve(conn, addr)
 		if p.ctx.Err() != nil {
 			return
 		}
@@ -229,6 +164,7 @@ func backoff(attempts int) time.Duration {
 func (p *outbound) connect(addr string) (net.Conn, error) {
 	conn, err := p.dial(addr)
 	if err != nil {
+		p.extended.Store(false)
 		return nil, err
 	}
 	tcp, began := conn, time.Now()
@@ -240,7 +176,7 @@ func (p *outbound) connect(addr string) (net.Conn, error) {
 	}
 	own := *p.t.own.Load()
 	if conn, err = p.t.secure(conn, addr); err == nil {
-		err = greet(conn, hello{purpose: purposeMessages, from: p.t.cfg.ServerID, to: p.server, identity: own}, p.t.cfg.HandshakeTimeout)
+		err = p.greet(conn, own)
 	}
 	tune(tcp, stalledTimeout+slowHandshakes*time.Since(began))
 	p.mu.Lock()
@@ -258,8 +194,45 @@ func (p *outbound) connect(addr string) (net.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
-	p.conn, p.greeted, p.cause = conn, own, nil
+	p.main.attach(conn)
+	p.greeted = own
 	return conn, nil
+}
+
+// hello is the newest form that the peer is known to read.
+func (p *outbound) hello(purpose purpose, own identity) hello {
+	h := hello{purpose: purpose, from: p.t.cfg.ServerID, to: p.server, identity: own}
+	if p.extended.Load() {
+		h.extended, h.service, h.member = true, p.t.cfg.Service, p.t.hasMemberOn(p.server)
+	}
+	return h
+}
+
+// greet does the handshake of the main connection. A peer that refuses a plain hello gets the extended one at once, if it
+// reads that: it may act on what that adds.
+func (p *outbound) greet(conn net.Conn, own identity) error {
+	h := p.hello(purposeMessages, own)
+	a, err := exchange(conn, h, p.t.cfg.HandshakeTimeout)
+	if p.extended.Store(a.extended); a.extended && !p.t.cfg.Service.fits(a.service) {
+		err = refuseService(p.server, a.service, p.t.cfg.ServerID, p.t.cfg.Service)
+	}
+	if err != nil && a.extended && !h.extended {
+		p.retryNow()
+	}
+	return err
+}
+
+// serve writes what is queued until the main connection ends, and returns why it did.
+func (p *outbound) serve(conn net.Conn, addr string) error {
+	defer p.extended.Store(false)
+	if p.extended.Load() {
+		ctx, cancel := context.WithCancel(p.ctx)
+		var urgent sync.WaitGroup
+		urgent.Go(func() { p.keepUrgent(ctx, addr) })
+		defer urgent.Wait()
+		defer cancel()
+	}
+	return p.main.serve(conn)
 }
 
 // open notes a connection that stop has to close.
@@ -271,88 +244,6 @@ func (p *outbound) open(conn net.Conn) bool {
 	}
 	p.opening = conn
 	return true
-}
-
-// serve writes what is queued until the connection ends, and returns why it did.
-func (p *outbound) serve(conn net.Conn) error {
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		p.watch(conn)
-	}()
-	for {
-		buf := p.take(conn)
-		if buf == nil {
-			break
-		}
-		if err := p.write(conn, buf); err != nil {
-			p.drop(conn, err)
-		}
-		p.giveBack(buf)
-	}
-	<-ended
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.cause
-}
-
-// watch reads from a connection on which nothing comes, to learn at once when the other side has closed it.
-func (p *outbound) watch(conn net.Conn) {
-	var b [1]byte
-	n, err := conn.Read(b[:])
-	if n > 0 {
-		err = fmt.Errorf("%w: unexpected byte %#x on a send-only connection", ErrMalformed, b[0])
-	}
-	p.drop(conn, err)
-}
-
-// take waits for something to write and takes all of it; nil means that conn has ended.
-func (p *outbound) take(conn net.Conn) []byte {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for p.conn == conn && len(p.pending) == 0 {
-		p.filled.Wait()
-	}
-	if p.conn != conn {
-		return nil
-	}
-	buf := p.pending
-	p.pending, p.spare, p.writing = p.spare, nil, len(buf)
-	return buf
-}
-
-// giveBack ends the writing of what take returned. A large buffer is kept until many writes in a row have hardly used
-// it.
-func (p *outbound) giveBack(buf []byte) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.writing = 0
-	if cap(buf) > keepBufferBytes {
-		p.smallWrites++
-		if len(buf) >= cap(buf)/8 {
-			p.smallWrites = 0
-		}
-		if p.smallWrites >= maxSmallWrites {
-			return
-		}
-	}
-	p.spare = buf[:0]
-}
-
-// write writes buf, usually in one system call. Its deadline is for each part, so that a long queue to a slow peer is
-// no failure.
-func (p *outbound) write(conn net.Conn, buf []byte) error {
-	for len(buf) > 0 {
-		part := buf[:min(len(buf), maxWriteBytes)]
-		if err := conn.SetWriteDeadline(time.Now().Add(p.t.cfg.WriteTimeout)); err != nil {
-			return err
-		}
-		if _, err := conn.Write(part); err != nil {
-			return err
-		}
-		buf = buf[len(part):]
-	}
-	return nil
 }
 
 // logFailure tells of a failed attempt, but not of each one of a row. It is a warning once the other server is more than

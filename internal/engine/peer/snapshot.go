@@ -76,8 +76,7 @@ func (t *Transport) dialAndSend(ctx context.Context, to uint16, h SnapshotHeader
 	if err != nil {
 		return err
 	}
-	greeting := hello{purpose: purposeSnapshot, from: t.cfg.ServerID, to: to, identity: *t.own.Load()}
-	if err := greet(conn, greeting, t.cfg.HandshakeTimeout); err != nil {
+	if err := greet(conn, p.hello(purposeSnapshot, *t.own.Load()), t.cfg.HandshakeTimeout); err != nil {
 		return err
 	}
 	return t.sendSnapshot(ctx, conn, h, src, bytesPerSecond)
@@ -197,7 +196,7 @@ func (t *Transport) serveSnapshot(conn net.Conn, h hello) error {
 	default:
 		return &RefusedError{Refusal: RefusedBusy, Reason: fmt.Sprintf("already receiving %d snapshots", t.cfg.MaxSnapshots)}
 	}
-	if _, err := conn.Write(appendAnswer(nil)); err != nil {
+	if _, err := conn.Write(t.answer(nil)); err != nil {
 		return err
 	}
 	body, err := readFrame(conn, nil, maxSnapshotHeaderBytes)

@@ -19,8 +19,8 @@ import (
 )
 
 // Handler is what a Transport delivers to. Its methods are called on the transport's goroutines, concurrently for
-// different peers; for one peer, PeerUp, Deliver and PeerDown never overlap. They must not block for long: the
-// connection waits meanwhile, and so does Close. They must not call Close.
+// different peers; for one peer, Deliver comes between PeerUp and PeerDown, from each of its two connections. They must not
+// block for long: the connection waits meanwhile, and so does Close. They must not call Close.
 type Handler interface {
 	// Deliver takes a message, which is the handler's from then on. Whether it is for this raft id is the handler's to
 	// decide.
@@ -45,11 +45,20 @@ type SnapshotHeader struct {
 	Raft        *pb.Message // the MsgSnap to step when the file is stored, if the sender put it here; nil otherwise
 }
 
+// Caller is a server whose connection is refused.
+type Caller struct {
+	Server  uint16
+	Cluster uint64
+	// Member says that the caller's ensemble has a member with this server's id. Versions up to 0.3.0 never say so.
+	Member bool
+}
+
 // Config is the settings of a Transport.
 type Config struct {
 	ServerID  uint16    // 1…65535
 	RaftID    member.ID // 0 until SetIdentity
 	ClusterID uint64    // 0, unknown, fits every cluster
+	Service   Service
 	Handler   Handler
 
 	// Listen is the host:port to accept peers on; Listener, if not nil, is used in its place and is the Transport's to
@@ -65,8 +74,8 @@ type Config struct {
 	Strangers func(conn net.Conn, first []byte) (taken bool)
 	// StrangerTimeout, if not nil, says how long a connection may stay silent at first, where that exceeds HandshakeTimeout.
 	StrangerTimeout func() time.Duration
-	// Foreign, if not nil, is told of each connection from another cluster, and may make the refusal more specific.
-	Foreign func(server uint16, clusterID uint64, refusal *RefusedError)
+	// Foreign, if not nil, is told of each connection from another cluster or service, and may make the refusal more specific.
+	Foreign func(c Caller, refusal *RefusedError)
 	// Dialled, if not nil, is told how each attempt to connect to a peer has ended. It must not block.
 	Dialled func(server uint16, err error)
 	// Receiving, if not nil, is told now and then while a long message from a peer is arriving. It must not block.
@@ -126,7 +135,7 @@ var ErrClosed = errors.New("peer: transport is closed")
 // Transport connects one server with its peers. All its methods may be called from any goroutine.
 //
 // Goroutines: one accepts; each accepted connection has one; each peer has one that dials and writes, and while it is
-// connected one that waits for the connection's end; each SendSnapshot has one that waits for the verdict. Close waits
+// connected one that waits for the connection's end, and both again for its urgent connection; each SendSnapshot has one that waits for the verdict. Close waits
 // for all of them.
 type Transport struct {
 	// Constant after New.
@@ -219,6 +228,12 @@ func (t *Transport) SetMembers(raftIDs []member.ID) { t.members.Store(&raftIDs) 
 func (t *Transport) isMember(raftID member.ID) bool {
 	members := t.members.Load()
 	return members != nil && slices.Contains(*members, raftID)
+}
+
+// hasMemberOn reports whether some incarnation of a server is a member.
+func (t *Transport) hasMemberOn(server uint16) bool {
+	members := t.members.Load()
+	return members != nil && slices.ContainsFunc(*members, func(id member.ID) bool { return id.Server() == server })
 }
 
 // SetPeers makes the peers, server id to host:port, the ones that are dialled: it adds, removes and re-addresses. The

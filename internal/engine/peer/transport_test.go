@@ -16,8 +16,9 @@ import (
 	"gopherwood/internal/member"
 )
 
+// numbered takes the main connection.
 func numbered(n int) *Message {
-	return &Message{Kind: KindApp, From: id1, To: 5, App: binary.LittleEndian.AppendUint32(nil, uint32(n))}
+	return &Message{Kind: KindApp, From: id1, App: binary.LittleEndian.AppendUint32(nil, uint32(n))}
 }
 
 func number(m *Message) int { return int(binary.LittleEndian.Uint32(m.App)) }
@@ -310,7 +311,7 @@ func TestBackPressure(t *testing.T) {
 			t.Fatal("no bound")
 		}
 	}
-	p := (*a.peers.Load())[2]
+	p := &(*a.peers.Load())[2].main
 	p.mu.Lock()
 	queued := len(p.pending) + p.writing
 	p.mu.Unlock()
@@ -339,7 +340,7 @@ func TestBuffersShrink(t *testing.T) {
 		a.Send(2, numbered(n))
 		receive(t, b.messages, "message")
 	}
-	p := (*a.peers.Load())[2]
+	p := &(*a.peers.Load())[2].main
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if cap(p.pending) > keepBufferBytes || cap(p.spare) > keepBufferBytes {
@@ -423,7 +424,7 @@ func silentPeer(t *testing.T, answer []byte) (addr string, accepted <-chan hello
 
 // A connection whose other side takes nothing is given up and made anew; it does not hold the writer for ever.
 func TestHalfOpenConnectionIsGivenUp(t *testing.T) {
-	addr, accepted := silentPeer(t, appendAnswer(nil))
+	addr, accepted := silentPeer(t, appendAnswer(0, ""))
 	a := start(t, 1, func(c *Config, _ *recorder) { c.WriteTimeout = 50 * time.Millisecond })
 	a.SetPeers(map[uint16]string{2: addr})
 	if h := receive(t, accepted, "connection"); h.from != 1 || h.to != 2 || h.raftID != id1 || h.clusterID != 0xc1 {
@@ -462,7 +463,7 @@ func TestCloseDuringHandshake(t *testing.T) {
 
 // A peer whose address leads to something else that talks is no peer.
 func TestBytesOnTheSendingConnection(t *testing.T) {
-	addr, accepted := silentPeer(t, append(appendAnswer(nil), 'x'))
+	addr, accepted := silentPeer(t, append(appendAnswer(0, ""), 'x'))
 	a := start(t, 1, nil)
 	a.SetPeers(map[uint16]string{2: addr})
 	receive(t, accepted, "connection")
@@ -500,12 +501,12 @@ func TestNoCallbackBeforeSetPeers(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn.SetReadDeadline(time.Now().Add(20 * time.Millisecond))
-	if err := readAnswer(conn); !errors.Is(err, os.ErrDeadlineExceeded) {
+	if _, err := readAnswer(conn); !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Fatalf("answered %v", err)
 	}
 	conn.SetReadDeadline(time.Now().Add(guard))
 	tr.SetPeers(nil)
-	if err := readAnswer(conn); err != nil {
+	if _, err := readAnswer(conn); err != nil {
 		t.Fatal(err)
 	}
 	r.wantEvents(t, "up 2 none")

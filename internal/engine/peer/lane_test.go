@@ -16,16 +16,16 @@ func raftMessage(kind pb.MessageType, context []byte) *Message {
 	return &Message{Kind: KindRaft, From: 1, To: 2, Raft: &pb.Message{Type: kind.Enum(), Context: context}}
 }
 
-// withoutWriter returns a connected outbound whose writer does not run, and the other end of its connection.
-func withoutWriter(t *testing.T) (*outbound, net.Conn) {
+// withoutWriter returns a connected lane whose writer does not run, and the other end of its connection.
+func withoutWriter(t *testing.T) (*lane, net.Conn) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	p := newOutbound(start(t, 1, nil).Transport, 2, l.Addr().String())
-	t.Cleanup(p.cancel)
-	p.conn = sock.Wrap(dialRaw(t, p.addr))
+	p := new(lane)
+	p.init(start(t, 1, nil).Transport, 2)
+	p.attach(sock.Wrap(dialRaw(t, l.Addr().String())))
 	other, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)
@@ -84,7 +84,7 @@ func TestWriterCompletesADirectWrite(t *testing.T) {
 	conn, ended := p.conn, make(chan error)
 	go func() { ended <- p.serve(conn) }()
 	defer func() {
-		p.stop()
+		p.end(ErrClosed)
 		<-ended
 	}()
 	r := newFrameReader(other)

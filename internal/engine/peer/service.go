@@ -1,0 +1,66 @@
+package peer
+
+import (
+	"fmt"
+	"net/url"
+	"regexp"
+
+	"gopherwood/internal/member"
+)
+
+// Service is what an ensemble is for. Servers of different services never connect. An empty part fits every other, and
+// so does a server of a version up to 0.3.0.
+type Service struct {
+	Program string // the kind of server, such as "ark"
+	Name    string // given by its operator
+}
+
+func (s Service) fits(o Service) bool {
+	same := func(a, b string) bool { return a == "" || b == "" || a == b }
+	return same(s.Program, o.Program) && same(s.Name, o.Name)
+}
+
+// String is for messages.
+func (s Service) String() string {
+	if s.Name == "" {
+		return fmt.Sprintf("an unnamed %+q service", s.Program)
+	}
+	return fmt.Sprintf("the %+q service %q", s.Program, s.Name)
+}
+
+func refuseService(accepting uint16, its Service, dialling uint16, theirs Service) *RefusedError {
+	return &RefusedError{Refusal: RefusedService, Reason: fmt.Sprintf("server %d belongs to %v, and server %d to %v; check the ports in the server list, and the names",
+		member.Number(accepting), its, member.Number(dialling), theirs)}
+}
+
+// offer is what an answer says of its sender. It ends the reason, which is the only part of a handshake that older versions
+// don't check: they ignore it after an acceptance, and log it after a refusal.
+type offer struct {
+	extended bool // the sender reads an extended hello, and service is its own
+	service  Service
+}
+
+var offerPattern = regexp.MustCompile(` \[version 2 (\S*)/(\S*)\]$`)
+
+// appendExtendedAnswer is an answer with an offer; refused is nil for an acceptance.
+func appendExtendedAnswer(refused *RefusedError, s Service) []byte {
+	text := fmt.Sprintf(" [version 2 %s/%s]", url.QueryEscape(s.Program), url.QueryEscape(s.Name))
+	if refused == nil {
+		return appendAnswer(0, text)
+	}
+	return appendAnswer(refused.Refusal, refused.Reason[:min(len(refused.Reason), maxReasonBytes-len(text))]+text)
+}
+
+// cutOffer takes the offer off an answer's reason.
+func cutOffer(reason string) (string, offer) {
+	m := offerPattern.FindStringSubmatch(reason)
+	if m == nil {
+		return reason, offer{}
+	}
+	program, err1 := url.QueryUnescape(m[1])
+	name, err2 := url.QueryUnescape(m[2])
+	if err1 != nil || err2 != nil {
+		return reason, offer{}
+	}
+	return reason[:len(reason)-len(m[0])], offer{extended: true, service: Service{program, name}}
+}
