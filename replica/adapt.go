@@ -5,6 +5,7 @@ import (
 	"io"
 	"runtime/debug"
 	"slices"
+	"time"
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
@@ -30,7 +31,9 @@ type machine struct {
 	// running is the method of the user's that is being called, empty for none: whose a panic is.
 	running     string
 	index, term uint64        // of the last command
+	applied     bool          // in this batch
 	broken      bool          // it has panicked, and may hold its own locks
+	batchBegan  time.Duration // on published.now
 	held        []heldOutcome // until EndBatch
 	members     []Member      // used again for each call
 }
@@ -67,7 +70,7 @@ func (m *machine) core() node.StateMachine {
 }
 
 func (m *machine) Apply(c node.Command) any {
-	m.running, m.index, m.term = "Apply", c.Index, c.Term
+	m.running, m.index, m.term, m.applied = "Apply", c.Index, c.Term, true
 	result := m.sm.Apply(Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
 	m.running = ""
 	return result
@@ -81,6 +84,7 @@ func (d *digesting) Digest() uint64 {
 }
 
 func (m *machine) BeginBatch() {
+	m.batchBegan = m.r.published.now()
 	if !m.r.cfg.AsyncApply {
 		m.r.published.inBatch.Store(true)
 	}
@@ -102,6 +106,10 @@ func (m *machine) EndBatch() {
 	}
 	clear(m.held)
 	m.held = m.held[:0]
+	if m.applied {
+		m.applied = false
+		m.r.meters.apply.add(m.r.published.now()-m.batchBegan, 1)
+	}
 	if r := m.r; !r.cfg.AsyncApply && r.node != nil {
 		r.published.applied.Store(r.node.Finished())
 		r.published.inBatch.Store(false)
@@ -117,7 +125,7 @@ func (m *machine) Open() (mark []byte, err error) {
 
 func (m *machine) Commit(mark []byte) error {
 	m.running = "Commit"
-	err := m.durable.Commit(mark)
+	err := m.durable.Commit(slices.Clone(mark))
 	m.running = ""
 	return m.failed("Commit", err)
 }
@@ -215,7 +223,11 @@ type view struct {
 
 func (v *view) WriteTo(w io.Writer) (n int64, err error) {
 	defer v.m.recovered("View.WriteTo", &err)
-	n, err = v.View.WriteTo(w)
+	var late func()
+	if s, ok := w.(*snapshotWriter); ok {
+		late = s.spoil
+	}
+	n, err = writeChecked(w, late, v.View.WriteTo)
 	return n, v.m.failed("View.WriteTo", err)
 }
 
@@ -238,7 +250,7 @@ func (v *view) Close() {
 
 func (m *machine) Restore(r io.Reader) (err error) {
 	defer m.recovered("Restore", &err)
-	return m.failed("Restore", m.sm.Restore(r))
+	return m.failed("Restore", readChecked(r, m.sm.Restore))
 }
 
 // recovered makes a panic on a goroutine that is not the loop's an error.
@@ -278,7 +290,11 @@ func (e *MachineError) Error() string {
 	default:
 		s += " panicked in " + e.Method
 	}
-	return fmt.Sprintf("%s: %v; the command is in the log and is applied again at the next start, so fix the state machine on every member first\n%s", s, e.Panic, e.Stack)
+	remedy := "the log is intact, so fix the state machine and start it again"
+	if e.Method == "Apply" {
+		remedy = "the command is in the log and is applied again at the next start, so fix the state machine on every member first"
+	}
+	return fmt.Sprintf("%s: %v; %s\n%s", s, e.Panic, remedy, e.Stack)
 }
 
 // Unwrap is the error of the method.

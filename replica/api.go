@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/engine/node"
@@ -70,12 +71,16 @@ func (r *Replica) enqueue(ctx context.Context, data []byte, w Waiter) error {
 			p.first = time.Now()
 		}
 		p.open = p.take()
+		p.open.BeganNs = int64(r.published.now())
 	}
 	c := p.open
 	before := len(c.Data)
 	c.Data = binary.AppendUvarint(c.Data, uint64(len(data)))
 	c.Data = append(c.Data, data...)
 	c.Waiters = append(c.Waiters, w)
+	if _, ok := w.(*waiter); ok {
+		c.MayShrink = true
+	}
 	p.window += len(c.Data) - before
 	p.count++
 	if len(c.Data) >= maxChunkBytes {
@@ -133,7 +138,7 @@ const (
 func (p *proposals) acked(c *node.Chunk) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.window -= len(c.Data)
+	p.window -= len(c.Data) + c.Dropped
 	if cap(c.Data) <= keepChunk && len(p.free) < keepChunks {
 		clear(c.Waiters)
 		*c = node.Chunk{Data: c.Data[:0], Waiters: c.Waiters[:0]}
@@ -204,9 +209,39 @@ func (r *Replica) ToLeader(data []byte) {
 type waiter struct {
 	ch      chan outcome
 	machine *machine
+	state   atomic.Int32 // of its command
 }
 
-func (r *Replica) newWaiter() *waiter { return &waiter{make(chan outcome, 1), r.machine} }
+// The states of a command. Only a queued one changes to withdrawn.
+const (
+	commandQueued = iota
+	commandSent
+	commandWithdrawn
+)
+
+func (r *Replica) newWaiter() *waiter { return &waiter{ch: make(chan outcome, 1), machine: r.machine} }
+
+// Claim implements node.Withdrawable.
+func (w *waiter) Claim() bool { return w.state.CompareAndSwap(commandQueued, commandSent) }
+
+// Unclaim implements node.Withdrawable.
+func (w *waiter) Unclaim() { w.state.CompareAndSwap(commandSent, commandQueued) }
+
+// Withdrawn implements node.Withdrawable.
+func (w *waiter) Withdrawn() bool { return w.state.Load() == commandWithdrawn }
+
+// giveUp is the outcome for a caller who waits no longer.
+func (w *waiter) giveUp(cause error) outcome {
+	if w.state.CompareAndSwap(commandQueued, commandWithdrawn) {
+		return outcome{err: fmt.Errorf("%w: %w", withdrawnError{}, cause)}
+	}
+	select {
+	case o := <-w.ch:
+		return o
+	default:
+		return outcome{err: &unknownError{cause}}
+	}
+}
 
 type outcome struct {
 	result any
@@ -234,9 +269,9 @@ func (w *waiter) afterStop() outcome {
 
 // Do proposes a command and waits for its result, and for the end of its batch (Batcher). Its errors:
 //
-//   - ErrBusy: ctx had ended, or ended while there was no room for the command (the error is ctx.Err(), too). It is not
-//     applied.
-//   - ErrOutcomeUnknown: ctx ended before there was a result (the error is ctx.Err(), too), or the result was lost in a
+//   - ErrBusy: ctx ended before the command was sent, as when there is no leader or no room (the error is ctx.Err(), too). It is
+//     withdrawn, and never applied.
+//   - ErrOutcomeUnknown: ctx ended after it was sent (the error is ctx.Err(), too), or the result was lost in a
 //     snapshot. The command may be applied, or be applied later.
 //   - ErrClosed: the replica has stopped. As above, if the command was under way.
 //   - ErrTooLarge: nothing was done.
@@ -254,7 +289,8 @@ func (r *Replica) Do(ctx context.Context, data []byte) (any, error) {
 	case o := <-w.ch:
 		return o.result, o.err
 	case <-ctx.Done():
-		return nil, &unknownError{ctx.Err()}
+		o := w.giveUp(ctx.Err())
+		return o.result, o.err
 	case <-r.ctx.Done():
 		o := w.afterStop()
 		return o.result, o.err
@@ -266,6 +302,14 @@ type notProposedError struct{}
 
 func (notProposedError) Error() string        { return "replica: the command was not proposed" }
 func (notProposedError) Is(target error) bool { return target == ErrBusy }
+
+// withdrawnError is ErrBusy for a command that was taken back.
+type withdrawnError struct{}
+
+func (withdrawnError) Error() string {
+	return "replica: the command was withdrawn before it could be sent to a leader, and will not be applied"
+}
+func (withdrawnError) Is(target error) bool { return target == ErrBusy }
 
 // unknownError says that somebody did not wait for the outcome of a command.
 type unknownError struct{ cause error }
@@ -279,10 +323,14 @@ func (e *unknownError) Unwrap() error        { return e.cause }
 // Sync waits until everything that was committed anywhere before the call is applied here. A read of the state machine
 // after it is linearizable. It changes nothing, so it may be called again after any error.
 func (r *Replica) Sync(ctx context.Context) error {
-	w := r.newWaiter()
+	w, began := r.newWaiter(), r.published.now()
 	r.Barrier(w)
 	select {
 	case o := <-w.ch:
+		if o.err == nil {
+			r.freshness.advance(began)
+			r.meters.sync.add(r.published.now()-began, 1)
+		}
 		return o.err
 	case <-r.ctx.Done():
 		return w.afterStop().err

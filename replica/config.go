@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
 	"gopherwood/internal/vfs"
 )
@@ -24,7 +25,7 @@ var (
 	// ErrClosed says that the replica has stopped. A command that was under way may or may not have been applied, or be
 	// applied later.
 	ErrClosed = node.ErrClosed
-	// ErrBusy says that a bound is reached and nothing was taken: the command is not applied, and never will be.
+	// ErrBusy says that a bound is reached, or that Do gave up before it had sent its command: the command is not applied, and never will be.
 	ErrBusy = node.ErrBusy
 	// ErrReconfigInProgress says that an earlier change of members is not complete.
 	ErrReconfigInProgress = node.ErrReconfigInProgress
@@ -49,6 +50,9 @@ type Config struct {
 	// ServerID is this server's number in the ensemble, 1 to 65535. Required. People see 65535 as 0, in logs and over the
 	// admin port, so that it stands for server 0 where servers are numbered from 0.
 	ServerID uint16
+	// Name names the service, such as "orders-prod": up to 128 bytes of printable text. Servers with different names never
+	// connect, and refuse each other's data directories, so a wrong port or path does no harm. A server without a name joins any.
+	Name string
 	// Peers are all servers of the ensemble with the addresses that members talk on, this one included. Empty: this
 	// server alone. The members follow it: once a majority of the voters has restarted with the same edited list, and
 	// the new servers have caught up, the leader makes the change. A list that was not edited changes nothing.
@@ -58,10 +62,16 @@ type Config struct {
 	ManualMembership bool
 	// Joinable lets other servers join this one although Peers names no other: it listens at its address in Peers, and
 	// forms an ensemble of one that grows as Reconfigure says. Without it a server that is alone in Peers stays alone.
+	// With an empty directory it bootstraps anew, and stops with ErrFenced when members of its former ensemble reach it.
 	Joinable bool
 	// Observers are those of Peers that never vote: they follow, serve reads and pass writes on. A server that is one
 	// itself joins an ensemble that others have formed.
 	Observers []uint16
+	// Priority says how much this server is preferred as the leader, from -MaxPriority to MaxPriority. A leader transfers
+	// leadership to the voter with the highest priority above its own, once that has kept up for ten election timeouts without
+	// a slower disk. A voter with a negative priority leads only if no higher one can, and then hands over after one election
+	// timeout. Failover never waits for a preferred server. Default 0.
+	Priority int
 	// Listen is the address to accept members on. Default: this server's address in Peers.
 	Listen string
 	// Listener, if not nil, is used in Listen's place and becomes the replica's to close.
@@ -110,7 +120,15 @@ type Config struct {
 	// Logger takes what an operator should know. Default slog.Default().
 	Logger *slog.Logger
 
-	fs vfs.FS // nil: the operating system's; tests of this package have others
+	fs      vfs.FS // nil: the operating system's; tests of this package have others
+	program string // see RunAs
+}
+
+// RunAs is how the gopherwood program tells its own kinds of servers apart. Its argument can't be made outside this module.
+func (c *Config) RunAs(s peer.Service) { c.program, c.Name = s.Program, s.Name }
+
+func (c *Config) service() peer.Service {
+	return peer.Service{Program: cmp.Or(c.program, "replica"), Name: c.Name}
 }
 
 // KeepOn has the data directory be on another file system than the machine's: the tests of this module have some that lose power.
@@ -123,6 +141,12 @@ func (c *Config) validate() error {
 	}
 	if c.ServerID == 0 {
 		return errors.New("replica: ServerID is required, 1 to 65535")
+	}
+	if err := peer.CheckName(c.Name); err != nil {
+		return fmt.Errorf("replica: Name %w", err)
+	}
+	if c.Priority < -MaxPriority || c.Priority > MaxPriority {
+		return fmt.Errorf("replica: Priority %d is not between %d and %d", c.Priority, -MaxPriority, MaxPriority)
 	}
 	if _, ok := c.Peers[c.ServerID]; len(c.Peers) > 0 && !ok {
 		return fmt.Errorf("replica: Peers does not include this server (ID %d)", member.Number(c.ServerID))

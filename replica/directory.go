@@ -34,15 +34,17 @@ type directory struct {
 	// Constant.
 	fs           vfs.FS
 	path         string
-	server       uint16 // that it belongs to
-	alone        bool   // no other server has what is in it
-	joinable     bool   // it is the first, and others may join it
-	buffered     bool   // Config.BufferedLog
-	segmentBytes int64  // of the log; 0: the default
-	retain       int    // Config.RetainSnapshots
-	machine      string // Go type of the state machine
-	durable      bool   // it is Durable
-	dryRun       bool   // RestoreConfig.DryRun
+	server       uint16   // that it belongs to
+	alone        bool     // no other server has what is in it
+	joinable     bool     // it is the first, and others may join it
+	buffered     bool     // Config.BufferedLog
+	segmentBytes int64    // of the log; 0: the default
+	retain       int      // Config.RetainSnapshots
+	machine      string   // Go type of the state machine
+	durable      bool     // it is Durable
+	interfaces   []string // its other optional ones
+	name         string   // Config.Name
+	dryRun       bool     // RestoreConfig.DryRun
 	logger       *slog.Logger
 
 	lock        io.Closer // nil: not taken

@@ -27,7 +27,8 @@
 // A new ensemble is formed once, when all of its servers have seen each other. A server that comes later, with an empty
 // directory and the ensemble in its Peers, joins as a guest, which follows; Reconfigure makes it a voter, and so
 // does a rolling restart with edited Peers. One that lost
-// its disk is started with an empty directory under its old ServerID and takes its old place by itself.
+// its disk is started with an empty directory under its old ServerID and takes its old place by itself. Set Config.Name, so
+// that another service on the wrong ports can't.
 //
 // # What is promised
 //
@@ -37,15 +38,17 @@
 // next leader by themselves. Nobody above this package has to retry, or to know who leads.
 //
 // After Sync a read of the local state sees everything that was acknowledged anywhere before. Without it a read sees a
-// state that was true at some moment, not long ago, and never an earlier one than this member showed before.
+// state that was true at some moment, and Staleness says how long ago that may be. It does not go back while the process runs,
+// but it does at a restart: after Start it is empty or old until the member has caught up, which takes a quorum. So call Sync
+// once, or check Staleness, before serving reads.
 //
 // # Errors
 //
 // Each is told apart by errors.Is or errors.As, and says what happened to the command:
 //
 //	ErrTooLarge         not applied      the command is larger than MaxCommandBytes
-//	ErrBusy             not applied      too much is in flight, or ctx ended before Do had room for the command
-//	ErrOutcomeUnknown   may be applied   ctx ended before there was a result, or the result was lost in a snapshot
+//	ErrBusy             not applied      too much is in flight, or ctx ended before Do had sent the command to a leader
+//	ErrOutcomeUnknown   may be applied   ctx ended after the command was sent, or the result was lost in a snapshot
 //	ErrClosed           may be applied   the replica has stopped while the command was under way
 //	ErrNotLeader        not done         only the leader can do it; a *NotLeaderError says who leads
 //	ErrNoSuccessor      not done         no other server can take over leadership
@@ -58,7 +61,8 @@
 //
 // # Leadership
 //
-// To their users all members are equal, but some work must be done by one of them only: to expire what is overdue, to
+// Config.Priority says which servers should lead. To their users all members are equal, but
+// some work must be done by one of them only: to expire what is overdue, to
 // scan, to call other services. Terms is a channel of the terms in which this member leads. A term comes when the
 // member has not only been elected but has applied an entry of its own term, so that it knows all that was acknowledged
 // before; its Context ends with it. A leader that was paused may believe in its term for a while longer. So whatever it

@@ -22,8 +22,10 @@ import (
 //     and the rebuilt server is fenced.
 //   - From then on the new ensemble refuses members of the old one with peer.RefusedReplaced, which fences them. Two old
 //     members that return would otherwise elect a leader and serve.
+//   - A Joinable founder that has lost its disk bootstraps again, and dials nobody. It is fenced by a server of another
+//     ensemble that counts it as a member.
 //
-// Only an answer from an address that a server dials can fence it. So a restore drill elsewhere never stops production.
+// Otherwise only an answer from an address that a server dials can fence it. So a restore drill elsewhere never stops production.
 // Any goroutine may use it.
 type fencing struct {
 	r        *Replica
@@ -31,14 +33,17 @@ type fencing struct {
 	quorum   atomic.Bool // this member has a leader, or is connected to a quorum
 	held     atomic.Bool // it serves nobody, whatever quorum says: see hold
 	empty    atomic.Bool // its log has nothing
+	founder  atomic.Bool // it has bootstrapped alone, and is still the only voter
 
-	mu      sync.Mutex
-	answers map[uint16]peer.Refusal // while checking: by server; 0 for any other outcome
-	foreign map[uint16]time.Time    // when servers of other ensembles last tried to connect; at most maxPeers
+	mu       sync.Mutex
+	answers  map[uint16]peer.Refusal // while checking: by server; 0 for any other outcome
+	services map[uint16]string       // why listed servers of other services have refused this one
+	foreign  map[uint16]time.Time    // when servers of other ensembles last tried to connect; at most maxPeers
 }
 
 func (f *fencing) init(r *Replica) {
 	f.r, f.answers, f.foreign = r, make(map[uint16]peer.Refusal), make(map[uint16]time.Time)
+	f.services = make(map[uint16]string)
 }
 
 // refuse is peer.Config.Foreign.
@@ -46,6 +51,9 @@ func (f *fencing) refuse(c peer.Caller, e *peer.RefusedError) {
 	server, cluster, own := c.Server, c.Cluster, f.r.info.Load().ClusterID
 	switch {
 	case e.Refusal == peer.RefusedService:
+	case c.Member && f.founder.CompareAndSwap(true, false):
+		f.r.fatal(f.r.dir.fence(fmt.Sprintf("it has bootstrapped an ensemble of its own, but server %d knows it as a member of ensemble %x, so it has probably lost its disk. "+
+			"Add the other servers to its server list before it is started again", member.Number(server), cluster)))
 	case !f.checking.Load() && replaces(own, cluster) && !planted.OldMembersNotFenced.On():
 		e.Refusal = peer.RefusedReplaced
 		e.Reason = fmt.Sprintf(`ensemble %x was replaced by %x with "gopherwood cluster recover" or "cluster restore"; start server %d with an empty data directory`,
@@ -81,9 +89,15 @@ func (f *fencing) strangers() []uint16 {
 // dialled takes the outcome of an attempt to connect.
 func (f *fencing) dialled(server uint16, err error) {
 	refusal := peer.Refusal(0)
-	if e, ok := errors.AsType[*peer.RefusedError](err); ok {
+	e, refused := errors.AsType[*peer.RefusedError](err)
+	if refused {
 		refusal = e.Refusal
 	}
+	f.mu.Lock()
+	if delete(f.services, server); refusal == peer.RefusedService {
+		f.services[server] = e.Reason
+	}
+	f.mu.Unlock()
 	if f.checking.Load() {
 		f.mu.Lock()
 		f.answers[server] = cmp.Or(refusal, f.answers[server])
@@ -94,6 +108,33 @@ func (f *fencing) dialled(server uint16, err error) {
 				r.fatal(r.dir.fence(fmt.Sprintf("its ensemble was replaced by a restore or a recovery, and server %d belongs to the new one", member.Number(server))))
 			}
 		}, nil)
+	}
+}
+
+// otherService says why a listed server refuses this one as another service's; "" if it does not.
+func (f *fencing) otherService(server uint16) string {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.services[server]
+}
+
+// otherServices is how many do.
+func (f *fencing) otherServices() int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.services)
+}
+
+// awaitFormerEnsemble gives the members of an ensemble that a new founder may have belonged to the time to reach it, before it
+// acknowledges anything. Loop goroutine, before there is a node.
+func (f *fencing) awaitFormerEnsemble() error {
+	r := f.r
+	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: "checking that no other ensemble knows this server as a member"})
+	select {
+	case <-time.After(founderTicks * r.cfg.Tick):
+		return nil
+	case <-r.ctx.Done():
+		return ErrClosed
 	}
 }
 

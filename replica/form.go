@@ -33,19 +33,23 @@ func (r *Replica) form() error {
 	}
 	if len(r.cfg.Peers) == 1 {
 		r.dir.id.Restored = true // the first of an ensemble, like one that was restored
-		return r.admit(func() error { return r.dir.found([]member.ID{r.dir.id.RaftID}) })
+		if err := r.admit(func() error { return r.dir.found([]member.ID{r.dir.id.RaftID}) }); err != nil {
+			return err
+		}
+		return r.fencing.awaitFormerEnsemble()
 	}
 	ask := time.NewTicker(formEvery)
 	defer ask.Stop()
 	var work batchOfEvents
 	known := make(map[uint16]peer.Probe)
 	var lastLog time.Time
-	toldOfEnsemble, began := false, time.Now()
+	toldOfEnsemble, toldOfServices, began := false, 0, time.Now()
 	for {
 		select {
 		case <-ask.C:
 			r.probe()
-			if time.Since(lastLog) > formLogEvery || r.info.Load().Established && !toldOfEnsemble {
+			if time.Since(lastLog) > formLogEvery || r.info.Load().Established && !toldOfEnsemble || r.fencing.otherServices() != toldOfServices {
+				toldOfServices = r.fencing.otherServices()
 				toldOfEnsemble = r.info.Load().Established
 				lastLog = time.Now()
 				r.waitsFor(known)
@@ -99,7 +103,9 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 		if server == r.cfg.ServerID || r.cfg.observes(server) {
 			continue
 		}
-		if p, ok := known[server]; !ok {
+		if why := r.fencing.otherService(server); why != "" {
+			missing = append(missing, fmt.Sprintf("%d (%s): %s", member.Number(server), r.cfg.Peers[server], why))
+		} else if p, ok := known[server]; !ok {
 			missing = append(missing, fmt.Sprintf("%d (%s)", member.Number(server), r.cfg.Peers[server]))
 		} else if p.ClusterID == 0 && p.Established {
 			missing = append(missing, fmt.Sprintf("%d (%s), which has seen an earlier ensemble with data (restore that ensemble, or restart all servers to bootstrap an empty one)", member.Number(server), r.cfg.Peers[server]))

@@ -83,7 +83,7 @@ func (d *directory) begins(b *beginning) error {
 		if b.state == nil {
 			return nil
 		}
-		return b.state(io.Discard)
+		return writeStateChecked(io.Discard, b.state)
 	}
 	id, err := newIdentity(d.server)
 	if err != nil {
@@ -130,7 +130,7 @@ func (d *directory) writeFirst(first *pb.SnapshotMetadata, replicas []byte, stat
 		return err
 	}
 	if _, err = w.Write(replicas); err == nil {
-		err = state(w)
+		err = writeStateChecked(w, state)
 	}
 	if err != nil {
 		return errors.Join(err, w.Abort())

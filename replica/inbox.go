@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"sync"
+	"time"
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
@@ -152,6 +153,7 @@ func (h *host) Acked(c *node.Chunk) {
 	if h.cfg.Observer != nil {
 		h.timing.acked()
 	}
+	h.meters.command.add(h.published.now()-time.Duration(c.BeganNs), len(c.Waiters))
 	h.proposals.acked(c)
 }
 

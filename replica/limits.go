@@ -3,6 +3,8 @@ package replica
 import (
 	"cmp"
 	"time"
+
+	"gopherwood/internal/engine/node"
 )
 
 // The bounds of the driver.
@@ -87,6 +89,19 @@ const (
 	listExpiryRounds    = 4 * quietListRounds
 	listWarnRounds      = 8
 	listWarnAgainRounds = 2000
+	// changePatienceTicks is how long a change of members waits for what holds it up, or half of Config.SyncLimit.
+	changePatienceTicks = 250
+	// founderTicks is how long a Joinable server that has just founded an ensemble waits to be told that it had one before. The
+	// other servers dial it every half second.
+	founderTicks = 40
+	// maxTrailerBytes is how much of a snapshot a Restore may leave unread, besides padding: decoders don't read all trailers.
+	maxTrailerBytes = 16
+	// The leader is asked for its commit index every stalenessIdleTicks, and with each heartbeat for stalenessWatchedFor after
+	// a call of Staleness.
+	stalenessIdleTicks  = 25
+	stalenessWatchedFor = time.Minute
+	// MaxPriority bounds Config.Priority in both directions.
+	MaxPriority = node.MaxPriority
 	// maxStrangers bounds the servers that are neither configured nor members and are answered nevertheless.
 	maxStrangers = 16
 	// joinEvery is how often a server that is not yet a member asks to become one.

@@ -20,11 +20,13 @@ import (
 type localState struct {
 	Format int `json:"format"`
 	// Origin is at least the identity's. If it is less, a version that does not keep this file has run since.
-	Origin  member.ID          `json:"origin"`
-	Machine string             `json:"machine"`           // Go type of the state machine
-	Durable bool               `json:"durable,omitempty"` // it is Durable
-	Checked bool               `json:"checked,omitempty"` // see fencing.checkFirstStart
-	Servers membership.Tracker `json:"servers"`
+	Origin     member.ID          `json:"origin"`
+	Machine    string             `json:"machine"`              // Go type of the state machine
+	Durable    bool               `json:"durable,omitempty"`    // it is Durable
+	Name       string             `json:"name,omitempty"`       // Config.Name
+	Interfaces []string           `json:"interfaces,omitempty"` // the other optional ones of the state machine
+	Checked    bool               `json:"checked,omitempty"`    // see fencing.checkFirstStart
+	Servers    membership.Tracker `json:"servers"`
 }
 
 // localWriter writes the latest content of the file, so that the loop goroutine need not wait for the disk.
@@ -58,7 +60,10 @@ func (d *directory) loadLocal(id *identity) (err error) {
 	} else if d.local.Origin < id.Origin {
 		d.local.Servers = membership.Tracker{}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return d.checkOwner()
 }
 
 // saveLocal writes the file if anything has changed.
@@ -71,6 +76,7 @@ func (d *directory) saveLocal() error {
 func (d *directory) stageLocal() (changed bool) {
 	l := &d.local
 	l.Format, l.Origin, l.Machine, l.Durable = localFormat, d.id.Origin, d.machine, d.durable
+	l.Name, l.Interfaces = d.name, d.interfaces
 	b, err := json.Marshal(l)
 	if err != nil {
 		panic(fmt.Sprintf("replica: encode %s: %v", localFile, err))

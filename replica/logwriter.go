@@ -99,6 +99,7 @@ func (r *Replica) writeLog() {
 		took := time.Since(began)
 		r.writer.lastNs.Store(int64(took))
 		r.writer.moved.Store(true)
+		r.meters.logWrite.add(took, 1)
 		if r.cfg.Observer != nil {
 			r.cfg.Observer.Synced(took)
 		}

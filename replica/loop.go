@@ -74,6 +74,9 @@ func (r *Replica) loop() {
 		}
 		r.node.Flush()
 		r.writer.kick()
+		if monoMs, known := r.node.FreshAsOf(); known {
+			r.freshness.advance(duration(monoMs))
+		}
 		r.echo.arm(&work, r.node.Leadership)
 	}
 }
@@ -128,6 +131,8 @@ func (r *Replica) everyTick() {
 		r.fatal(err)
 	}
 	r.calm.Store(r.node.Calm())
+	r.node.Refresh(r.freshness.interval(&r.cfg, r.timing.now.Sub(r.published.base)).Milliseconds())
+	r.watchTerm()
 	if r.published.age() >= statusPatience {
 		r.publish()
 	}
@@ -139,6 +144,9 @@ func (r *Replica) everyTick() {
 	}
 	l := r.node.Leadership()
 	r.fencing.held.Store(r.node.Held())
+	if !r.node.SoleVoter() {
+		r.fencing.founder.Store(false)
+	}
 	r.fencing.empty.Store(len(r.lists.members) == 0)
 	r.fencing.quorum.Store(l.Leader != 0 || len(r.lists.members) > 0 && r.node.QuorumConnected())
 	applied, term := r.node.Applied()

@@ -2,6 +2,8 @@ package replica
 
 import (
 	"io"
+
+	"gopherwood/internal/member"
 )
 
 // Command is one replicated command, as Apply gets it.
@@ -51,14 +53,16 @@ type StateMachine interface {
 	View() (View, error)
 	// Restore replaces the state, whatever it was, by the one that a View wrote. It locks readers out. It is called
 	// at a start if there is a snapshot (but see Durable), and when a member that was away gets a snapshot from the leader.
-	// An error stops the replica: the state is neither the old one nor the new one.
+	// An error stops the replica: the state is neither the old one nor the new one. So does an error of r that it ignores, and
+	// returning with more than padding or a short trailer unread. r is valid during the call only.
 	Restore(r io.Reader) error
 }
 
 // View is a picture of a state machine at one moment.
 type View interface {
 	// WriteTo writes the picture, the same bytes for the same state. It runs on a goroutine of its own while Apply goes
-	// on. An error of w is to be returned.
+	// on. If w fails, the snapshot is discarded, whatever WriteTo returns. Flush all buffers before returning: a later
+	// write stops the replica.
 	WriteTo(w io.Writer) (int64, error)
 	// Close releases the picture. It is called once, after WriteTo has returned: where Apply is called, or, with
 	// Config.AsyncApply, on WriteTo's goroutine, so that an Apply may wait for it. Restore then waits until all views are closed.
@@ -81,12 +85,15 @@ type LeaderObserver interface {
 
 // Leadership says who leads.
 type Leadership struct {
-	Leader uint64 // raft id (Member.RaftID), 0 while there is none
+	Leader uint64 // raft id (Member.RaftID; see ServerID), 0 while there is none
 	Term   uint64
 	// Mine is true once this replica leads and has applied an entry of its own term, so that its state holds everything
 	// that was acknowledged before.
 	Mine bool
 }
+
+// ServerID is the leader's Config.ServerID; 0 while there is none.
+func (l Leadership) ServerID() uint16 { return member.ID(l.Leader).Server() }
 
 // Ticker may be implemented by a state machine with regular work, such as looking, on the leader, for what is overdue
 // and proposing commands that end it. nowMs is this server's clock, or the majority's if they differ by over a

@@ -1,8 +1,6 @@
 package replica
 
 import (
-	"cmp"
-	"context"
 	"maps"
 	"net"
 	"os"
@@ -11,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
@@ -107,6 +104,9 @@ func (r *Replica) meet(from member.ID, told []peer.Member) {
 		if slices.ContainsFunc(r.book.members, func(m peer.Member) bool { return m.RaftID == from }) {
 			return
 		}
+		if len(r.book.strangers) >= maxStrangers {
+			r.forgetStrangers()
+		}
 		if _, ok := r.book.strangers[server]; !ok && len(r.book.strangers) >= maxStrangers {
 			r.log.Warn("too many join requests from unknown servers; ignoring this one", "server", member.Number(server), "addr", addr)
 			return
@@ -117,6 +117,15 @@ func (r *Replica) meet(from member.ID, told []peer.Member) {
 		r.book.strangers[server] = addr
 		r.dialPeers()
 	}, nil)
+}
+
+// forgetStrangers drops those that are no longer connected, so that they keep nobody out.
+func (r *Replica) forgetStrangers() {
+	connected := make(map[uint16]bool)
+	for id := range r.up {
+		connected[id.Server()] = true
+	}
+	maps.DeleteFunc(r.book.strangers, func(server uint16, _ string) bool { return !connected[server] })
 }
 
 // describe is the members for a line of the log, as in "1 (a:2888), 2 (b:2888) observer".
@@ -203,120 +212,6 @@ func (r *Replica) warnOfNoQuorum() {
 		r.log.Warn("no quorum: start the other voters with their data directories, and check the network; "+recoverHint,
 			"for", since(r.leaderTick).Round(time.Second), "members", r.book.told)
 	}
-}
-
-// Reconfigure makes target the ensemble, all of it, and waits until the change is complete: a server that is a member
-// and not named leaves, except for guests, who may stay. Of each member of target ServerID, PeerAddr, ClientAddr and
-// Observer count; empty addresses stay as they were. The servers that are to become voters must have joined and caught
-// up (start them with an empty directory, with this ensemble in their Peers, and they follow as guests), so that the
-// change itself is quick; a majority of them must be there, or the error is a *NotSyncedError.
-//
-// Only the leader can do it: others, and a leader that is to leave and therefore hands leadership over, return a
-// *NotLeaderError. If ctx ends first the change may be made all the same.
-func (r *Replica) Reconfigure(ctx context.Context, target []Member) error {
-	begun := make(chan error, 1)
-	r.BeginReconfigure(target, func(err error) { begun <- err })
-	return r.changed(ctx, begun, &target)
-}
-
-// ChangeMembers calls change with the present ensemble, each server once and without guests, and then does what
-// Reconfigure does with what change returns. No other change of members comes in between. change is called on the loop
-// goroutine and must not block; if it returns an error, nothing is changed.
-func (r *Replica) ChangeMembers(ctx context.Context, change func(present []Member) ([]Member, error)) error {
-	begun := make(chan error, 1)
-	var target []Member
-	r.call(func() {
-		if r.node == nil || r.node.Held() || !r.node.Leadership().Mine {
-			begun <- r.notLeader()
-			return
-		}
-		var err error
-		target, err = change(r.ensemble())
-		if err == nil {
-			err = r.reconfigure(target)
-		}
-		begun <- err
-	}, func() { begun <- ErrClosed })
-	return r.changed(ctx, begun, &target)
-}
-
-// ensemble is every server that is not a guest, once: as a voter if one of its incarnations is. Loop goroutine.
-func (r *Replica) ensemble() []Member {
-	var all []Member
-	for _, voters := range []bool{true, false} {
-		for _, m := range r.node.State().Members() {
-			known := slices.ContainsFunc(all, func(k Member) bool { return k.ServerID == m.ServerID })
-			if m.Learner != voters && !known && (voters || m.Observer) {
-				all = append(all, memberOf(m))
-			}
-		}
-	}
-	return all
-}
-
-// changed waits until a change of members has begun, and then until it is complete. target is read after begun.
-func (r *Replica) changed(ctx context.Context, begun <-chan error, target *[]Member) error {
-	select {
-	case err := <-begun:
-		if err != nil {
-			return err
-		}
-	case <-r.ctx.Done():
-		return ErrClosed
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-	want := listOfMembers(*target)
-	poll := time.NewTicker(r.cfg.Tick)
-	defer poll.Stop()
-	for {
-		outcome, err := ask(ctx, r, func() error { return r.changeOutcome(want) })
-		if err != nil || outcome != ErrReconfigInProgress {
-			return cmp.Or(err, outcome)
-		}
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-}
-
-// changeOutcome is ErrReconfigInProgress while the last change is open. A leader that is deposed may lose the change that
-// it has proposed. Loop goroutine.
-func (r *Replica) changeOutcome(want membership.List) error {
-	switch l := r.node.Leadership(); {
-	case !r.node.Changed():
-		return ErrReconfigInProgress
-	case l.Mine && l.Term == r.shapedIn, want.SameRoles(r.lists.members):
-		return nil
-	case !r.node.Current():
-		return ErrReconfigInProgress
-	}
-	return r.notLeader()
-}
-
-// BeginReconfigure is the first half of Reconfigure: it does not wait for the change. done is called once, with nil if
-// the change is proposed, and with the error otherwise; on the loop goroutine, or on another one if the replica is
-// closed. A MembersObserver learns when the change is made.
-func (r *Replica) BeginReconfigure(target []Member, done func(error)) {
-	r.call(func() {
-		if r.node == nil || r.node.Held() {
-			done(r.notLeader())
-			return
-		}
-		done(r.reconfigure(target))
-	}, func() { done(ErrClosed) })
-}
-
-// reconfigure is node's on the loop goroutine. Once somebody has said who the members are, a restored server no longer
-// does so by itself (reform).
-func (r *Replica) reconfigure(target []Member) error {
-	err := r.node.Reconfigure(peerMembers(target))
-	if err == nil {
-		r.shapedIn = r.node.Leadership().Term
-	}
-	return r.explained(err)
 }
 
 // ToMember sends a datagram to the MessageHandler of a member, by its raft id, best effort; data becomes the replica's.

@@ -31,6 +31,11 @@ func Read(dir string, sm StateMachine) (index uint64, err error) {
 	case id == nil || !id.formed():
 		return 0, fmt.Errorf("replica: %s is not an initialized data directory", dir)
 	}
+	if local, err := readLocal(d.fs, dir); err != nil {
+		return 0, err
+	} else if local.Durable {
+		return 0, errDurableHidden(dir, local.Machine, fmt.Sprintf("%T", sm))
+	}
 	d.id, d.server = *id, id.RaftID.Server()
 	if err := d.take(fmt.Sprintf("read, process %d", os.Getpid())); err != nil {
 		return 0, err
@@ -117,7 +122,7 @@ func ReadBackup(backup io.Reader, sm StateMachine) (BackupInfo, error) {
 		return info, errCheckpointFile
 	}
 	if err != nil {
-		return info, fmt.Errorf("replica: the backup is corrupt: %w", err)
+		return info, fmt.Errorf("replica: the backup is corrupt, or the state machine can't read it: %w", err)
 	}
 	return info, nil
 }
@@ -166,6 +171,6 @@ func (r *reader) Apply(c node.Command) any {
 func (r *reader) View() (node.View, error) { return nil, errors.ErrUnsupported }
 
 // Restore implements node.StateMachine.
-func (r *reader) Restore(state io.Reader) error { return r.sm.Restore(state) }
+func (r *reader) Restore(state io.Reader) error { return readChecked(state, r.sm.Restore) }
 
 var _ node.StateMachine = (*reader)(nil)

@@ -10,15 +10,18 @@ import (
 // Phase is how far a start has come.
 type Phase int32
 
-// The phases of a start, in their order.
+// The phases of a start, in their order. A member that needs a snapshot from the leader later goes through Loading and Replaying
+// again.
 const (
-	// Forming: the ensemble has not been found yet; Status.Forming says what it waits for.
+	// Forming: the ensemble has not been found yet, and Status.Forming says what it waits for; or a member with an empty
+	// directory waits for the leader's snapshot.
 	Forming Phase = iota
 	// Loading: a snapshot is being read into the state machine.
 	Loading
 	// Replaying: what the log holds after the snapshot is being applied.
 	Replaying
-	// Running: all that the log held at the start is applied.
+	// Running: all that the log held at the start is applied; after a snapshot from the leader, all that was committed when that
+	// was loaded.
 	Running
 )
 
@@ -46,7 +49,7 @@ type Progress struct {
 	// Elapsed is how long the phase has taken, Left how long it should take from now on at the same speed; 0 while that can't be said.
 	Elapsed, Left time.Duration
 
-	// Loaded and Replayed are how long those phases took, once they are over. Replaying includes the wait for a leader,
+	// Loaded and Replayed are how long those phases first took, once they are over. Replaying includes the wait for a leader,
 	// who knows what is committed of the log's end.
 	Loaded, Replayed time.Duration
 	// Commands is how many the log held after the snapshot; 0 before they are applied.
@@ -62,10 +65,11 @@ type progress struct {
 
 	loaded, replayed atomic.Int64 // nanoseconds
 	commands         atomic.Int64
+	started          atomic.Bool // it has been Running
 }
 
 func (p *progress) begin(phase Phase, done, total int64) {
-	if Phase(p.phase.Load()) == Loading {
+	if Phase(p.phase.Load()) == Loading && !p.started.Load() {
 		p.loaded.Store(time.Now().UnixNano() - p.began.Load())
 	}
 	p.done.Store(done)
@@ -73,6 +77,13 @@ func (p *progress) begin(phase Phase, done, total int64) {
 	p.total.Store(total)
 	p.began.Store(time.Now().UnixNano())
 	p.phase.Store(int32(phase))
+}
+
+// replay begins the phase that ends at that index. Loop goroutine.
+func (p *progress) replay(r *Replica, to uint64) {
+	index, _ := r.node.Applied()
+	p.begin(Replaying, int64(index), int64(max(index, to)))
+	p.applied(r)
 }
 
 // applied notes, at the end of a batch, how far the replay is. Loop goroutine.
@@ -83,8 +94,10 @@ func (p *progress) applied(r *Replica) {
 	index := r.node.Finished()
 	if p.done.Store(int64(index)); int64(index) >= p.total.Load() {
 		took := time.Since(time.Unix(0, p.began.Load()))
-		p.replayed.Store(int64(took))
-		p.commands.Store(int64(r.node.Status().Commands))
+		if !p.started.Swap(true) {
+			p.replayed.Store(int64(took))
+			p.commands.Store(int64(r.node.Status().Commands))
+		}
 		p.phase.Store(int32(Running))
 		r.log.Info("log replay complete", "index", index, "took", took.Round(time.Millisecond))
 	}

@@ -28,6 +28,9 @@ func (p *published) blocked(waited time.Duration) bool {
 	return p.inBatch.Load() && (waited > 0 || p.age() > statusTimeout)
 }
 
+// now is the member's monotonic clock.
+func (p *published) now() time.Duration { return time.Since(p.base) }
+
 func (p *published) age() time.Duration { return time.Since(p.base) - time.Duration(p.ticked.Load()) }
 
 // load returns a copy that the caller may change; the zero value if there is none yet. timeout is Config.ApplyTimeout.

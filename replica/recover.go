@@ -105,6 +105,9 @@ func (s *source) suits(sm StateMachine) error {
 		if sm != nil && s.baseState != nil && s.baseState.IsCheckpoint() {
 			return fmt.Errorf("%w; pass the Durable state machine, or nil", node.ErrCheckpoint)
 		}
+		if sm != nil && s.Durable {
+			return errDurableHidden(s.Dir, s.Machine, fmt.Sprintf("%T", sm))
+		}
 		return nil
 	}
 	mark, err := durable.Open()
@@ -133,12 +136,15 @@ func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine) error
 		return err
 	}
 	view, err := sm.View()
+	if err == nil && view == nil {
+		err = errNilView
+	}
 	if err != nil {
-		return err
+		return fmt.Errorf("the state machine's View: %w", err)
 	}
 	defer view.Close()
 	state := func(w io.Writer) error {
-		_, err := view.WriteTo(w)
+		_, err := writeChecked(w, nil, view.WriteTo)
 		return err
 	}
 	if c.Change != nil {
@@ -165,7 +171,11 @@ func changed(state func(io.Writer) error, change func(io.Reader, io.Writer) erro
 		writer.Go(func() { to.CloseWithError(state(to)) })
 		defer writer.Wait()
 		defer r.Close()
-		return change(r, w)
+		if err := change(r, w); err != nil {
+			return err
+		}
+		_, err := io.Copy(io.Discard, r) // change may have ignored the writer's error
+		return err
 	}
 }
 

@@ -46,6 +46,8 @@ type Replica struct {
 	published published
 	viewEpoch atomic.Uint64 // a view's writer gives up when it changes
 	progress  progress
+	freshness freshness
+	meters    meters
 	terms     terms
 	fencing   fencing
 	calm      atomic.Bool // node.Calm, for the writer of a snapshot
@@ -81,6 +83,9 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	if sm == nil {
 		return nil, errors.New("replica: a state machine is required")
 	}
+	if err := checkNearlyDurable(sm, cfg.Logger); err != nil {
+		return nil, err
+	}
 	r := &Replica{cfg: cfg, log: cfg.Logger, stopped: make(chan struct{}), up: make(map[member.ID]bool)}
 	r.machine = r.adapt(sm)
 	if r.machine.durable != nil {
@@ -91,6 +96,7 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	}
 	r.dir = directory{fs: cfg.fs, path: cfg.Dir, server: cfg.ServerID, alone: cfg.alone(), joinable: cfg.Joinable && len(cfg.Peers) == 1, buffered: cfg.BufferedLog, logger: cfg.Logger}
 	r.dir.retain, r.dir.machine, r.dir.durable = cfg.RetainSnapshots, r.machine.name, r.database != nil
+	r.dir.name, r.dir.interfaces = cfg.Name, interfacesOf(sm)
 	r.dir.segmentBytes = segmentBytesFor(cfg.SnapshotBytes)
 	r.fencing.init(r)
 	r.hold.r = r
@@ -176,13 +182,14 @@ func (r *Replica) open() error {
 	r.info.Store(&peer.Probe{Established: hadData, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
 	r.fencing.empty.Store(r.dir.log == nil || r.dir.log.Empty())
 	r.fencing.held.Store(r.hold.needed())
+	r.fencing.founder.Store(r.dir.joinable && (!r.dir.id.formed() || r.dir.id.first() && stampOf(r.dir.id.ClusterID) == 0))
 	r.fencing.checking.Store(r.dir.id.first() && len(r.cfg.Peers) > 1 && !r.dir.local.Checked)
 	var protect *peer.TLS
 	if protect, r.certs, err = r.cfg.TLS.open(r.log); err != nil {
 		return err
 	}
 	r.transport, err = peer.New(peer.Config{
-		ServerID: r.cfg.ServerID, RaftID: r.dir.id.RaftID, ClusterID: r.dir.id.ClusterID,
+		ServerID: r.cfg.ServerID, RaftID: r.dir.id.RaftID, ClusterID: r.dir.id.ClusterID, Service: r.cfg.service(),
 		Handler: (*peerHandler)(r), Listen: r.cfg.Listen, Listener: r.cfg.Listener, Logger: r.log,
 		TLS: protect, Strangers: r.cfg.Strangers, StrangerTimeout: r.cfg.StrangerTimeout, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.dialled,
 		Receiving: (*peerHandler)(r).receiving, HandshakeTimeout: max(r.cfg.SyncLimit, minPeerTimeout), WriteTimeout: 2 * max(r.cfg.SyncLimit, minPeerTimeout),
@@ -280,7 +287,8 @@ func (r *Replica) start() error {
 func (r *Replica) nodeConfig() node.Config {
 	cfg := node.Config{
 		RaftID: r.dir.id.RaftID, Ensemble: r.dir.id.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log, Hold: r.hold.needed(),
-		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping,
+		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping, Priority: r.cfg.Priority,
+		CopyCommands: r.cfg.program == "", // the project's own state machines are known not to change them
 	}
 	r.cfg.timers(&cfg)
 	if r.applier != nil {
@@ -294,13 +302,9 @@ func (r *Replica) nodeConfig() node.Config {
 
 // replay notes what there is to be applied before this member has what its log held.
 func (r *Replica) replay() {
-	index, _ := r.node.Applied()
-	last, err := r.dir.log.LastIndex()
-	if err != nil {
-		last = index
+	if last, err := r.dir.log.LastIndex(); err != nil || last > 0 { // otherwise it is still to be let in
+		r.progress.replay(r, last)
 	}
-	r.progress.begin(Replaying, int64(index), int64(last))
-	r.progress.applied(r)
 }
 
 // load brings the state machine to the state that the node begins with, and completes cfg.

@@ -132,13 +132,14 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupI
 	}
 	defer d.release()
 	state := func(w io.Writer) error {
+		checked := &checkedReader{r: s} // Change may ignore an error
 		if c.Change != nil {
-			if err := c.Change(info, s, w); err != nil {
+			if err := c.Change(info, checked, w); err != nil {
 				return err
 			}
 			w = io.Discard // the end mark carries the check of the whole
 		}
-		_, err := io.Copy(w, s)
+		_, err := io.Copy(w, checked)
 		return err
 	}
 	if d.machine = info.Machine; info.Time.IsZero() {

@@ -98,7 +98,7 @@ func (r *Replica) writeSnapshot(s *node.Snapshot, w *snapshotWriter) (int64, err
 	if err != nil {
 		return 0, err
 	}
-	if err := file.Commit(); err != nil {
+	if err := w.commit(file, s.Meta.GetIndex()); err != nil {
 		return 0, err
 	}
 	return w.written, nil
@@ -190,7 +190,10 @@ func (h *host) Restore(index uint64) {
 			return
 		}
 		r.log.Info("snapshot loaded", "index", index, "took", time.Since(start).Round(time.Millisecond))
-		r.call(func() { r.node.Restored(index, state, bytes) }, nil)
+		r.call(func() {
+			r.node.Restored(index, state, bytes)
+			r.progress.replay(r, r.node.KnownCommit())
+		}, nil)
 	})
 }
 
@@ -206,11 +209,8 @@ func (r *Replica) loadSnapshot(index uint64) (*node.State, int64, error) {
 		return nil, 0, fmt.Errorf("replica: size of snapshot %d: %w", index, err)
 	}
 	f.Prefetch()
-	c := &countingReader{r: f, stopping: r.stopping}
-	if Phase(r.progress.phase.Load()) == Forming { // the start's
-		r.progress.begin(Loading, 0, size)
-		c.r = r.progress.read(f, f.Offset)
-	}
+	r.progress.begin(Loading, 0, size)
+	c := &countingReader{r: r.progress.read(f, f.Offset), stopping: r.stopping}
 	var state *node.State
 	if r.database != nil {
 		state, err = r.database.install(c, f.Meta())

@@ -3,6 +3,7 @@ package replica
 import (
 	"errors"
 	"io"
+	"sync"
 	"time"
 
 	"gopherwood/internal/engine/node"
@@ -22,6 +23,10 @@ type snapshotWriter struct {
 	began   time.Time
 	step    int
 	written int64
+
+	mu        sync.Mutex // held while the file is committed
+	spoiled   bool       // the view has written more after it had returned
+	committed uint64     // index of the file; 0: there is none
 }
 
 var (
@@ -46,6 +51,36 @@ func (p *snapshotWriter) write(s *node.Snapshot) (*raftlog.SnapshotWriter, error
 		return nil, errors.Join(err, file.Abort())
 	}
 	return file, nil
+}
+
+// commit makes the file count, unless it is known to be incomplete.
+func (p *snapshotWriter) commit(file *raftlog.SnapshotWriter, index uint64) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.spoiled {
+		return errors.Join(errUsedAfterReturn, file.Abort())
+	}
+	err := file.Commit()
+	if err == nil {
+		p.committed = index
+	}
+	return err
+}
+
+// spoil stops the member, whose view has written after it had reported success. The file lacks that, so it is set aside before the
+// log that it replaces is reused, and no other member gets it from here.
+func (p *snapshotWriter) spoil() {
+	r := p.r
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.spoiled = true
+	r.fatal(r.machine.failed("View.WriteTo", errUsedAfterReturn))
+	if p.committed == 0 {
+		return
+	}
+	if err := r.dir.log.SetSnapshotAside(p.committed); err != nil {
+		r.log.Error("a snapshot is incomplete and could not be set aside; move its file out of the data directory before the next start", "index", p.committed, "error", err)
+	}
 }
 
 func (p *snapshotWriter) Write(b []byte) (int, error) {

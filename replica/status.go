@@ -45,7 +45,7 @@ type Status struct {
 	ApplyLag time.Duration
 	// Lists compares the members with Config.Peers of this server and of those connected to it.
 	Lists []ListStatus
-	// Foreign are servers of another ensemble that have tried to connect within the last minute.
+	// Foreign are servers of another ensemble or service that have tried to connect within the last minute.
 	Foreign []uint16
 	// QuorumConnected says that this member hears from a majority of the voters, itself included. If there is no leader
 	// nevertheless, the election is slow, and no data is lost.
@@ -89,6 +89,8 @@ type MemberStatus struct {
 	Connected bool
 	Match     uint64 // index up to which its log is known to agree with the leader's
 	Active    bool   // answered within the last election timeout
+
+	Priority int // its Config.Priority, as it has last reported it to the member that was asked
 
 	// Measured says that the next three are known. Every member knows them of itself, and of the members that it hears
 	// from, except those of versions up to 0.3.0.
@@ -188,7 +190,7 @@ func statusOf(of *node.Status) Status {
 	}
 	for _, m := range of.Members {
 		s.Members = append(s.Members, MemberStatus{
-			Member: memberOf(m.Member), Connected: m.Connected, Match: m.Match, Active: m.Active,
+			Member: memberOf(m.Member), Connected: m.Connected, Match: m.Match, Active: m.Active, Priority: m.Priority,
 			Measured: m.Measured, DiskLatency: duration(m.DiskLatencyMs), RoundTrip: duration(m.RoundTripMs), ClockOffset: duration(m.ClockOffsetMs),
 		})
 	}
@@ -199,6 +201,9 @@ func duration(ms int64) time.Duration { return time.Duration(ms) * time.Millisec
 
 // ServerID is Config.ServerID.
 func (r *Replica) ServerID() uint16 { return r.cfg.ServerID }
+
+// Name is Config.Name.
+func (r *Replica) Name() string { return r.cfg.Name }
 
 // Machine is the Go type of the state machine, for people.
 func (r *Replica) Machine() string { return r.machine.name }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/member"
@@ -19,12 +20,16 @@ type Term struct {
 	cancel context.CancelCauseFunc
 }
 
-// Context ends when this member knows that it does not lead in this term any more, when its state machine has hung
-// for Config.ApplyTimeout (with AsyncApply), or when the replica stops. A process that was paused learns it late: whatever must not happen after the term has to be a command that carries Number.
+// Context ends when this member knows that it does not lead in this term any more, when the replica stops, or when its state
+// machine hangs: for Config.ApplyTimeout with AsyncApply, and otherwise for Config.ElectionTimeout, after which another voter may
+// lead. A process that was paused learns it late: whatever must not happen after the term has to be a command that carries Number.
 func (t *Term) Context() context.Context { return t.ctx }
 
 // errTermOver is why a Term's context ends.
 var errTermOver = errors.New("replica: this member is no longer the leader")
+
+// errTermUnconfirmed is another.
+var errTermUnconfirmed = fmt.Errorf("%w, or may not be: it has sent no heartbeats for an election timeout; if Apply can block, set Config.AsyncApply", errTermOver)
 
 // terms hands out the terms in which this member leads.
 type terms struct {
@@ -33,6 +38,11 @@ type terms struct {
 
 	mu  sync.Mutex
 	now *Term // nil while this member does not lead
+
+	// A loop that hangs sends no heartbeats, and would not learn that it has been replaced.
+	watchdog  *time.Timer // nil until the first term
+	expired   bool        // it has ended a term; the next one needs a quorum's confirmation
+	verifying bool        // that was asked for; the loop's
 }
 
 // Terms is a channel of the terms in which this member leads. A term comes once this member was elected and has applied
@@ -50,7 +60,63 @@ func (r *Replica) Terms() <-chan *Term { return r.terms.ch }
 // leaderChanged lets those know who don't wait for the state machine. Loop goroutine.
 func (r *Replica) leaderChanged(l node.Leadership) {
 	r.publish()
+	r.meters.elections.Store(r.node.Elections())
 	r.terms.leaderChanged(l)
+	r.watchTerm()
+}
+
+// watchTerm says that the loop is alive. After the watchdog has ended a term, it finds out whether this member still leads.
+// Loop goroutine.
+func (r *Replica) watchTerm() {
+	t := &r.terms
+	if !t.keepAlive(r.cfg.ElectionTimeout, r.node.SoleVoter()) {
+		return
+	}
+	t.verifying = r.node.Barrier(confirmation(func() {
+		t.mu.Lock()
+		t.expired, t.verifying = false, false
+		t.mu.Unlock()
+		t.leaderChanged(r.node.Leadership())
+	})) == nil
+}
+
+// confirmation is a barrier that only wants to know when a quorum has confirmed the leader.
+type confirmation func()
+
+// Confirmed implements node.Confirmer.
+func (f confirmation) Confirmed() { f() }
+
+// Done implements Waiter.
+func (confirmation) Done(any, error) {}
+
+// keepAlive puts the watchdog off, and reports whether leadership has to be verified. A sole voter can't be replaced.
+func (t *terms) keepAlive(timeout time.Duration, sole bool) (verify bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	switch {
+	case t.now == nil || sole:
+		t.stopWatchdogLocked()
+	case t.watchdog == nil:
+		t.watchdog = time.AfterFunc(timeout, t.expire)
+	default:
+		t.watchdog.Reset(timeout)
+	}
+	return t.expired && !t.verifying
+}
+
+func (t *terms) stopWatchdogLocked() {
+	if t.watchdog != nil {
+		t.watchdog.Stop()
+	}
+}
+
+func (t *terms) expire() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.now != nil {
+		t.expired = true
+		t.endLocked(errTermUnconfirmed)
+	}
 }
 
 // leaderChanged is called on the loop goroutine.
@@ -60,7 +126,7 @@ func (t *terms) leaderChanged(l node.Leadership) {
 	if t.now != nil && (!l.Mine || l.Term != t.now.Number) {
 		t.endLocked(errTermOver)
 	}
-	if !l.Mine || t.now != nil || t.ctx.Err() != nil {
+	if !l.Mine || t.now != nil || t.expired || t.ctx.Err() != nil {
 		return
 	}
 	t.now = &Term{Number: l.Term}
@@ -86,6 +152,7 @@ func (t *terms) close(why error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.endLocked(why)
+	t.stopWatchdogLocked()
 	close(t.ch)
 }
 

@@ -58,6 +58,8 @@ var supported = []Section{
 		{"peerType", "", "participant", "This server's role: participant or observer."},
 		{"reconfigEnabled", "reconfig", "false", "Allow dynamic reconfiguration by clients that may write /zookeeper/config."},
 		{"electionTimeout", "election-timeout", "1000", "Milliseconds for which the leader may be silent before another is elected, from 200 to 60000; the actual time is up to twice that. It need not cover slow disks or long round trips. Gopherwood only."},
+		{"leaderPriority", "leader-priority", "0", "How much this server is preferred as the leader, from -1000 to 1000. With a negative one it leads only if no other server can. Gopherwood only."},
+		{"ensembleName", "ensemble-name", "", "Up to 128 bytes. Servers with different names refuse each other's connections and data directories; one without a name joins any. Gopherwood only."},
 		{"syncLimit", "", "5", "The slowest sync or round trip, in ticks, that elections and peer connections wait for; at least 1 s. A server whose disk hangs for ten times as long exits, if the others can serve without it. In a migration it also applies to ZooKeeper standbys."},
 		{"standaloneEnabled", "", "true", "If false, a single server.N line starts a one-member ensemble, and a reconfig may leave a single voter."},
 		{"quorumListenOnAllIPs", "peer-listen", "false", "Bind the peer port to all interfaces instead of the host in server.N."},

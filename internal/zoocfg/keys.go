@@ -33,6 +33,8 @@ var keys = map[string]setter{
 	"initLimit":         within(0, math.MaxInt32, "of ticks", func(c *Config, n int64) { c.InitLimit = int(n); c.Ignored = append(c.Ignored, "initLimit") }),
 	"syncLimit":         within(0, math.MaxInt32, "of ticks", func(c *Config, n int64) { c.SyncLimit = int(n) }),
 	"electionTimeout":   setElectionTimeout,
+	"leaderPriority":    setLeaderPriority,
+	"ensembleName":      text(func(c *Config) *string { return &c.EnsembleName }),
 	// -1 is ZooKeeper's own way to say "the default" for both
 	"minSessionTimeout": number(math.MinInt32, math.MaxInt32, "in milliseconds", func(c *Config, n int64) {
 		if c.MinSessionMs = int32(max(1, n)); n == -1 {
@@ -231,6 +233,15 @@ func setElectionTimeout(c *Config, v string) string {
 		return fmt.Sprintf("is not valid; give milliseconds from %d to %d, such as 1000", MinElectionTimeoutMs, MaxElectionTimeoutMs)
 	}
 	c.ElectionTimeoutMs = n
+	return ""
+}
+
+func setLeaderPriority(c *Config, v string) string {
+	n, ok := c.integer(v)
+	if !ok || n < -MaxLeaderPriority || n > MaxLeaderPriority {
+		return fmt.Sprintf("is not valid; give a whole number from %d to %d, such as 10", -MaxLeaderPriority, MaxLeaderPriority)
+	}
+	c.LeaderPriority = int(n)
 	return ""
 }
 

@@ -26,6 +26,8 @@ type Config struct {
 	InitLimit         int // in ticks; only for a migration
 	SyncLimit         int // in ticks
 	ElectionTimeoutMs int64
+	LeaderPriority    int
+	EnsembleName      string
 	MinSessionMs      int32
 	MaxSessionMs      int32
 	MaxClientCnxns    int // per address

@@ -38,9 +38,8 @@ const (
 	maxAnswerBytes = 64 << 20
 	// maxErrorBytes bounds an error that it reads.
 	maxErrorBytes = 64 << 10
-	// changeTries is how often a change of members is tried while another one is in progress, changePauseMs apart.
-	changeTries   = 400
-	changePauseMs = 50
+	// changeTries is how often a change of members is tried while another one is in progress. Each try waits some seconds.
+	changeTries = 4
 	// defaultEntries is how much of the log is shown if nothing else is asked for.
 	defaultEntries = 100
 )

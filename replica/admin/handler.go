@@ -152,12 +152,7 @@ func (h *handler) add(ctx context.Context, req *http.Request) error {
 func (h *handler) changeMembers(ctx context.Context, change func([]replica.Member) ([]replica.Member, error)) error {
 	for try := 1; ; try++ {
 		err := h.r.ChangeMembers(ctx, change)
-		if !errors.Is(err, replica.ErrReconfigInProgress) || try == changeTries {
-			return err
-		}
-		select {
-		case <-time.After(changePauseMs * time.Millisecond):
-		case <-ctx.Done():
+		if !errors.Is(err, replica.ErrReconfigInProgress) || try == changeTries || ctx.Err() != nil {
 			return err
 		}
 	}

@@ -28,7 +28,8 @@ type Status struct {
 	Pending  int    `json:"pending"`
 	Joint    bool   `json:"joint,omitempty"`
 	Forming  string `json:"forming,omitempty"`
-	Machine  string `json:"machine"` // Go type of the state machine
+	Machine  string `json:"machine"`        // Go type of the state machine
+	Name     string `json:"name,omitempty"` // of the service
 
 	Phase       string  `json:"phase"` // of the start
 	Done        int64   `json:"done,omitempty"`
@@ -88,6 +89,8 @@ type Member struct {
 	Active     bool   `json:"active"` // known to the leader only
 	Match      uint64 `json:"match"`  // likewise
 
+	Priority int `json:"priority,omitempty"` // as the leader
+
 	Measured           bool    `json:"measured,omitempty"` // this and the next three are those of replica.MemberStatus
 	DiskSeconds        float64 `json:"disk_latency_seconds,omitempty"`
 	RoundTripSeconds   float64 `json:"round_trip_seconds,omitempty"`
@@ -104,7 +107,7 @@ func StatusOf(r *replica.Replica) *Status {
 		LeftSeconds: p.Left.Seconds(), DiskFull: s.DiskFull, SnapshotError: s.SnapshotError, ClockMs: time.Now().UnixMilli(), Go: runtime.Version(),
 	}
 	out.Durable, out.Restoring, out.Stalled = s.Durable, s.Restoring, s.Stalled
-	out.LagSeconds = s.ApplyLag.Seconds()
+	out.Name, out.LagSeconds = r.Name(), s.ApplyLag.Seconds()
 	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumConnected, s.WriteAge.Seconds(), s.CommitWait.Seconds()
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	if s.Ensemble != 0 {
@@ -123,7 +126,7 @@ func StatusOf(r *replica.Replica) *Status {
 		}
 		out.Members = append(out.Members, Member{
 			Server: m.ServerID, RaftID: hex(m.RaftID), Kind: kind, PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr,
-			Connected: m.Connected, Active: m.Active, Match: m.Match,
+			Connected: m.Connected, Active: m.Active, Match: m.Match, Priority: m.Priority,
 			Measured: m.Measured, DiskSeconds: m.DiskLatency.Seconds(), RoundTripSeconds: m.RoundTrip.Seconds(), ClockOffsetSeconds: m.ClockOffset.Seconds(),
 		})
 	}

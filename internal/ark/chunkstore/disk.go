@@ -13,6 +13,7 @@ import (
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/workerpool"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -79,6 +80,7 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 	d.canPatch.Store(d.id.Format >= FormatPOSIX)
 	rc := replica.Config{Dir: path.Join(cfg.Dir, "table"), ServerID: 1, SnapshotBytes: tableLogBytes, Logger: cfg.Logger}
 	rc.KeepOn(cfg.FS)
+	rc.RunAs(peer.Service{Program: "ark"})
 	var err error
 	if d.r, err = replica.Start(rc, machine{d}); err != nil {
 		if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok { // without the remedies for an ensemble

@@ -25,6 +25,7 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/sock"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -44,9 +45,10 @@ type Config struct {
 	Logger  *slog.Logger      // nil: slog.Default()
 	Rack    string            // its failure domain; empty: it shares none with another server
 
-	MinCopies  int           // up-to-date replicas that a write needs; see masters.Config
-	ScrubRate  int64         // see storage.Config
-	Quarantine time.Duration // how long orphaned and displaced chunks are kept; default: masters.DefaultQuarantine
+	ClusterName string        // replica.Config.Name of the metadata servers
+	MinCopies   int           // up-to-date replicas that a write needs; see masters.Config
+	ScrubRate   int64         // see storage.Config
+	Quarantine  time.Duration // how long orphaned and displaced chunks are kept; default: masters.DefaultQuarantine
 
 	Env Env
 }
@@ -222,6 +224,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 		ManualMembership: true, // a server that is listed for its disks does not get a vote
 		Dial:             env.Dial,
 	}
+	rc.RunAs(peer.Service{Program: "ark", Name: s.cfg.ClusterName})
 	if env.FS != nil {
 		rc.KeepOn(env.FS(s.cfg.Dir))
 	}

@@ -20,6 +20,7 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/ops/adminport"
 	"gopherwood/internal/shutdown"
 	"gopherwood/internal/sock"
@@ -36,6 +37,7 @@ type arkServeFlags struct {
 	address   string
 	listen    string
 	rack      string
+	cluster   string
 	servers   int
 	copies    int
 	integrity arkIntegrityFlags
@@ -78,6 +80,7 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 	f.StringVar(&s.listen, "listen", "", "host:port to listen on (default: as --address)")
 	f.IntVar(&s.servers, "wait-for", 0, "servers to wait for before bootstrap (default: the number of metadata servers)")
 	f.IntVar(&s.copies, "copies", 0, "replication factor at bootstrap; \"gopherwood ark config\" changes it later (default: 3, or --wait-for if lower)")
+	f.StringVar(&s.cluster, "cluster-name", "", "name of this file system; metadata servers with different names refuse each other (default: none, which joins any)")
 	f.StringVar(&s.rack, "rack", "", "failure domain; replicas are spread over racks (default: a rack of its own)")
 	f.StringVar(&s.admin, "admin-address", "", "address to bind the admin port to (default: all interfaces)")
 	f.IntVar(&s.adminPort, "admin-port", cliutil.ArkPort+2, `HTTP port for the status page, "gopherwood cluster", /healthz, /readyz and /metrics; 0 disables it`)
@@ -85,7 +88,7 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 	f.StringVar(&s.logFormat, "log-format", "text", "log format: text or json")
 	s.integrity.define(f)
 	s.tls.ArkFlags(f)
-	cliutil.GroupFlags(f, "Cluster", "id", "masters", "address", "listen", "rack", "wait-for", "copies", "min-copies")
+	cliutil.GroupFlags(f, "Cluster", "id", "masters", "cluster-name", "address", "listen", "rack", "wait-for", "copies", "min-copies")
 	cliutil.GroupFlags(f, "Storage", "data-dir", "disk", "scrub-rate", "quarantine")
 	cliutil.GroupFlags(f, "TLS", "tls-cert", "tls-key", "tls-ca")
 	cliutil.GroupFlags(f, "Monitoring", "admin-port", "admin-address", "log-level", "log-format")
@@ -129,7 +132,10 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	if err := topology.CheckRack(s.rack); err != nil {
 		return c, cliutil.Usagef("--rack %q is invalid: %w", s.rack, err)
 	}
-	c = server.Config{ID: uint16(s.id), Dir: s.dataDir, Disks: s.disks, Listen: s.listen, Servers: s.servers, Copies: s.copies, Rack: s.rack}
+	if err := peer.CheckName(s.cluster); err != nil {
+		return c, cliutil.Usagef("--cluster-name %w", err)
+	}
+	c = server.Config{ID: uint16(s.id), Dir: s.dataDir, Disks: s.disks, Listen: s.listen, Servers: s.servers, Copies: s.copies, Rack: s.rack, ClusterName: s.cluster}
 	if s.address != "" {
 		if c.Addr, err = arkAddr(s.address); err != nil {
 			return c, err

@@ -21,6 +21,7 @@ func (s *settings) daemonConfig(log *slog.Logger) daemon.Config {
 		Server: s.serverConfig(), Operator: s.operatorConfig(), Admin: s.adminConfig(),
 		DataDir: s.dataDir, BufferedLog: s.buffered, SnapshotBytes: f.SnapshotBytes, RetainSnapshots: f.RetainSnapshots,
 		AuditLog: s.auditLog(), InitLimit: f.InitLimit, SyncLimit: f.SyncLimit, ElectionTimeout: s.election, Follow: s.follow,
+		EnsembleName: s.ensemble, LeaderPriority: s.priority,
 		Clients: daemon.ClientConfig{
 			Plain: daemon.Address{Host: s.listen, Port: s.clientPort}, NoPlain: !s.isPlain(), Unified: s.unified(),
 			Secure:    daemon.Address{Host: cmp.Or(s.tls.host, f.Secure.Address), Port: s.securePort()},

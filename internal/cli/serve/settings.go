@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/engine/peer"
 	hosts "gopherwood/internal/member"
 	"gopherwood/internal/ops/daemon"
 	"gopherwood/internal/server"
@@ -48,6 +49,8 @@ type settings struct {
 	peerListen string
 	tickMs     int64
 	election   time.Duration
+	priority   int
+	ensemble   string // its name
 	minMs      int32
 	maxMs      int32
 	perIP      int
@@ -98,6 +101,9 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	f.Int64Var(&s.tickMs, "tick-ms", 2000, "tickTime, the granularity of session expiry; 3000 with a zoo.cfg that omits it")
 	f.DurationVar(&s.election, "election-timeout", time.Second, "how long the leader may be silent before another is elected, 200ms to 1m; the actual time is up to twice that (electionTimeout)")
 	cliutil.Range(f, "election-timeout", zoocfg.MinElectionTimeoutMs*time.Millisecond, zoocfg.MaxElectionTimeoutMs*time.Millisecond)
+	f.IntVar(&s.priority, "leader-priority", 0, "how much this server is preferred as the leader, -1000 to 1000; negative: it leads only if no other can (leaderPriority)")
+	cliutil.Range(f, "leader-priority", -zoocfg.MaxLeaderPriority, zoocfg.MaxLeaderPriority)
+	f.StringVar(&s.ensemble, "ensemble-name", "", "name of the ensemble; servers with different names refuse each other (default: none, which joins any; ensembleName)")
 	f.Int32Var(&s.minMs, "min-session-timeout-ms", 0, "minimum session timeout (default: 2 ticks)")
 	f.Int32Var(&s.maxMs, "max-session-timeout-ms", 0, "maximum session timeout (default: 20 ticks)")
 	f.IntVar(&s.perIP, "max-client-cnxns", 0, "connection limit per client IP address (default: none, or 60 with a zoo.cfg)")
@@ -120,7 +126,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	s.admin.flags(f)
 	s.names.Flags(f)
 	s.console.flags(f)
-	cliutil.GroupFlags(f, "Ensemble", "config", "id", "peers", "peer-listen", "reconfig", "election-timeout")
+	cliutil.GroupFlags(f, "Ensemble", "config", "id", "peers", "peer-listen", "reconfig", "election-timeout", "ensemble-name", "leader-priority")
 	cliutil.GroupFlags(f, "Storage", "data-dir", "buffered-log")
 	s.history.flags(f)
 	cliutil.GroupFlags(f, "Client", "client-port", "client-address", "advertise", "max-client-cnxns", "linearizable-reads", "read-only-mode", "keeper-extensions")
@@ -146,6 +152,9 @@ func (s *settings) resolve() error {
 	}
 	s.file = file
 	s.takeFile()
+	if err := peer.CheckName(s.ensemble); err != nil {
+		return cliutil.Usagef("--ensemble-name (ensembleName) %w", err)
+	}
 	s.readOnly = s.readOnly || s.file.ReadOnlyMode && !s.given("read-only-mode")
 	s.keeper = s.keeper || s.file.KeeperExtensions && !s.given("keeper-extensions")
 	s.reconfig = s.reconfig || s.file.ReconfigEnabled && !s.given("reconfig")
@@ -176,6 +185,8 @@ func (s *settings) takeFile() {
 	}
 	take(s, "tick-ms", &s.tickMs, f.TickMs)
 	take(s, "election-timeout", &s.election, time.Duration(f.ElectionTimeoutMs)*time.Millisecond)
+	take(s, "leader-priority", &s.priority, f.LeaderPriority)
+	take(s, "ensemble-name", &s.ensemble, f.EnsembleName)
 	take(s, "min-session-timeout-ms", &s.minMs, f.MinSessionMs)
 	take(s, "max-session-timeout-ms", &s.maxMs, f.MaxSessionMs)
 	if f.Has("maxClientCnxns") && !s.given("max-client-cnxns") {

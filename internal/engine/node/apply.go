@@ -45,7 +45,11 @@ func (n *Node) apply(entries []*pb.Entry) {
 // applyBatch applies the commands of one entry. An entry that can't be read is the same on every replica: it is logged and skipped from the
 // mistake on, so that the replicas stay equal; nothing that this program proposes is such an entry.
 func (n *Node) applyBatch(e *pb.Entry) {
-	r, err := readBatch(e.GetData())
+	data := e.GetData()
+	if n.cfg.CopyCommands {
+		data = slices.Clone(data)
+	}
+	r, err := readBatch(data)
 	if err != nil {
 		n.log.Error("cannot decode a committed entry; skipping it", "index", e.GetIndex(), "error", err)
 		return
@@ -89,7 +93,7 @@ func (n *Node) applySegment(c *Command, s *segment) error {
 			return errBatch
 		}
 		encoded := rest
-		c.Data, rest = rest[k:k+int(size)], rest[k+int(size):]
+		c.Data, rest = slices.Clip(rest[k:k+int(size)]), rest[k+int(size):]
 		if number < want && !planted.OriginDuplicate.On() {
 			continue
 		}

@@ -4,6 +4,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/member"
 	"gopherwood/internal/planted"
 )
 
@@ -73,13 +74,13 @@ func (n *Node) awaitsElection() bool {
 }
 
 // deferTo ends this member's pre-vote if it has crossed that of a better candidate: one with a longer log, or else a
-// lower id. On slow links and disks both would succeed, and the two would split the votes every time.
+// higher priority or a lower id. On slow links and disks both would succeed, and the two would split the votes every time.
 func (n *Node) deferTo(m *pb.Message) {
 	b, s := &n.ballot, n.raw.BasicStatus()
 	if s.RaftState != raft.StatePreCandidate || m.GetTerm() != s.GetTerm()+1 || b.deferredIn == m.GetTerm() {
 		return
 	}
-	if own, theirs := n.lastEntry(), (position{m.GetIndex(), m.GetLogTerm()}); own.before(theirs) || own == theirs && m.GetFrom() < n.own {
+	if own, theirs := n.lastEntry(), (position{m.GetIndex(), m.GetLogTerm()}); own.before(theirs) || own == theirs && n.precedes(member.ID(m.GetFrom())) {
 		b.deferring, b.deferredIn = true, m.GetTerm()
 	}
 }

@@ -28,6 +28,7 @@ type barriers struct {
 
 type barrierGroup struct {
 	at      uint64
+	sentMs  int64 // of its first request
 	waiters []Waiter
 }
 
@@ -65,9 +66,9 @@ func (p *passing) Done(_ any, err error) {
 }
 
 // BarrierAfter is Barrier for a waiter that is told behind those of this server's commands up to number after, and
-// before those of the next.
+// before those of the next. after counts withdrawn commands too, and is not below any that was submitted.
 func (n *Node) BarrierAfter(after uint64, w Waiter) error {
-	p := &passing{n: n, after: after, w: w}
+	p := &passing{n: n, after: after - n.origin.withdrawn, w: w}
 	if err := n.Barrier(p); err != nil {
 		return err
 	}
@@ -111,13 +112,14 @@ func (n *Node) popPassing() {
 // log after a restart.
 func (n *Node) askBarrier() {
 	b := &n.barriers
-	next := len(b.waiting) > 0 && (len(b.inflight) == 0 || len(b.inflight) < maxBarrierRequests && n.clock.monoMs-b.sentMs >= maxBatchWaitMs)
+	next := (len(b.waiting) > 0 || n.freshness.wanted) && (len(b.inflight) == 0 || len(b.inflight) < maxBarrierRequests && n.clock.monoMs-b.sentMs >= maxBatchWaitMs)
 	if !next && !b.repeat || n.lead == 0 || n.held || n.lead == n.cfg.RaftID && !n.intake.ready {
 		return
 	}
 	b.number++
 	if next {
-		b.inflight, b.waiting = append(b.inflight, barrierGroup{b.number, b.waiting}), nil
+		b.inflight, b.waiting = append(b.inflight, barrierGroup{b.number, n.clock.monoMs, b.waiting}), nil
+		n.freshness.wanted = false
 	}
 	b.sentTick, b.sentMs, b.repeat = n.ticks, n.clock.monoMs, false
 	if planted.StaleRead.On() && n.lead == n.cfg.RaftID {
@@ -157,8 +159,11 @@ func (n *Node) confirmBarriers(states []raft.ReadState) {
 		}
 		count := 0
 		for ; count < len(b.inflight) && (b.inflight[count].at <= number || planted.LateAnswerConfirmsAll.On()); count++ {
-			b.confirmed = append(b.confirmed, barrierGroup{rs.Index, b.inflight[count].waiters})
-			for _, w := range b.inflight[count].waiters {
+			g := b.inflight[count]
+			if n.freshness.confirmed(readPoint{rs.Index, g.sentMs}); len(g.waiters) > 0 {
+				b.confirmed = append(b.confirmed, barrierGroup{at: rs.Index, waiters: g.waiters})
+			}
+			for _, w := range g.waiters {
 				if c, ok := w.(Confirmer); ok {
 					c.Confirmed()
 				}

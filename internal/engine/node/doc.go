@@ -28,6 +28,8 @@
 // A leader accepts commands only after it has applied an entry of its own term: from then on State says exactly which
 // number it has to expect from each origin.
 //
+// A command that no leader has seen yet can be taken out of the stream again (withdraw.go).
+//
 // # Slowness
 //
 // Members measure their disks (disk.go), and the round trips and clocks between them (link.go). Elections (ballot.go) and

@@ -27,11 +27,11 @@ func (n *Node) armEager(delay uint64) {
 }
 
 // electionRank is this member's place among the voters that are not the lost leader and are connected; the order is by
-// raft id.
+// priority, and then by raft id.
 func (n *Node) electionRank() uint64 {
 	rank := uint64(0)
 	for id := range ids(n.confState.GetVoters()) {
-		if id < n.cfg.RaftID && n.connected[id] {
+		if n.precedes(id) && n.connected[id] {
 			rank++
 		}
 	}
@@ -58,7 +58,7 @@ func (n *Node) tryEager() {
 		*e = eager{}
 		return
 	}
-	if !e.armed || n.ticks < e.at || !n.isVoter() || !n.quorumConnected() || n.queue != nil && n.queue.stalled || n.awaitsElection() {
+	if !e.armed || n.ticks < e.at || !n.isVoter() || !n.quorumConnected() || n.queue != nil && n.queue.stalled || n.awaitsElection() || n.standsBack() {
 		return
 	}
 	e.tries++

@@ -2,6 +2,7 @@ package node
 
 import (
 	"encoding/binary"
+	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -203,7 +204,7 @@ func (s *step) applyTo(sm StateMachine, proceed func() bool) (result any, applie
 	c, rest := s.command, s.command.Data
 	for ; applied < s.count && proceed(); applied++ {
 		size, k := binary.Uvarint(rest)
-		c.Data, rest = rest[k:k+int(size)], rest[k+int(size):]
+		c.Data, rest = slices.Clip(rest[k:k+int(size)]), rest[k+int(size):]
 		result = sm.Apply(c)
 	}
 	return result, applied

@@ -19,6 +19,11 @@ func (n *Node) leaderMayHaveChanged() {
 		return
 	}
 	deposed := n.lead == n.cfg.RaftID && lead == 0
+	n.reviewPreference(n.lead)
+	if lead != 0 && s.GetTerm() != n.ledTerm {
+		n.ledTerm = s.GetTerm()
+		n.elections++
+	}
 	n.lead, n.term = lead, s.GetTerm()
 	if n.lead != 0 {
 		n.eager, n.ballot.open = eager{}, false
@@ -98,6 +103,8 @@ type MemberStatus struct {
 	Match     uint64 // index up to which its log is known to agree with the leader's
 	Active    bool   // answered within the last election timeout
 
+	Priority int // as it has reported it
+
 	// Measured says that the next three are known: on every member, for itself and for those that report to it.
 	Measured      bool
 	DiskLatencyMs int64 // of its longest recent log write, including the one in flight
@@ -156,6 +163,7 @@ func (n *Node) Status() Status {
 			ms.Match, ms.Active = p.Match, p.RecentActive || m.RaftID == n.cfg.RaftID
 			ms.Connected = ms.Connected && (ms.Active || n.heardOf(m.RaftID)) // a frozen process keeps its sockets open
 		}
+		ms.Priority = n.priorityOf(m.RaftID)
 		n.describeTiming(&ms)
 		st.Members = append(st.Members, ms)
 	}
@@ -196,6 +204,15 @@ func (n *Node) role(s raft.StateType) string {
 		return "candidate"
 	}
 }
+
+// Elections is in how many terms this member has known a leader since it started.
+func (n *Node) Elections() uint64 { return n.elections }
+
+// KnownCommit is the highest index that this member knows to be committed, whether it has the entry or not.
+func (n *Node) KnownCommit() uint64 { return max(n.hard.GetCommit(), n.reports.committed.index) }
+
+// SoleVoter reports whether no other member can become the leader.
+func (n *Node) SoleVoter() bool { return n.isSoleVoter() }
 
 // State is the replicated state beside the state machine; it is not to be changed.
 func (n *Node) State() *State { return n.state }

@@ -42,7 +42,7 @@ const (
 	exportRetryTicks = 100
 	// exportRefusedTicks is the pause after its receiver could not store it.
 	exportRefusedTicks = 1500
-	// maxMembers bounds the members of an ensemble.
+	// maxMembers bounds the members of an ensemble, apart from those that are about to replace a voter.
 	maxMembers = 64
 	// maxReports bounds the reports that are kept: those of members, and of servers that this member does not know yet.
 	maxReports = 2 * maxMembers
@@ -86,6 +86,16 @@ const (
 	electionStepWrites = 3
 	// maxElectionDoublings bounds the backoff after failed terms, as Config.SyncLimitTicks does.
 	maxElectionDoublings = 16
+
+	// MaxPriority bounds Config.Priority in both directions.
+	MaxPriority = 1000
+	// probationTimeouts is for how many election timeouts a voter must be fit before it gets leadership for its priority. That
+	// doubles, up to maxProbationDoublings times, while such transfers don't last for lastingTimeouts.
+	probationTimeouts     = 10
+	maxProbationDoublings = 6
+	lastingTimeouts       = 60
+	// standBackTimeouts is for how many election timeouts a voter with a negative priority waits for another one to win.
+	standBackTimeouts = 4
 
 	// clockToleranceMs is how far two clocks may differ and still agree.
 	clockToleranceMs = 1000

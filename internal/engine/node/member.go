@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"slices"
 
 	"go.etcd.io/raft/v3"
@@ -33,8 +34,9 @@ func (n *Node) receiveJoin(m *peer.Message) {
 		reply.Join.Reason = "its log has diverged from the leader's; one of them was started from an old copy of its data directory"
 	case n.isMember(want.RaftID):
 		reply.Join.OK = true
-	case len(n.state.members) >= maxMembers || !n.known(want.RaftID.Server()) && n.guests() >= maxGuests:
-		reply.Join.Reason = "the ensemble is full"
+	case !n.hasRoomFor(want.RaftID.Server()):
+		reply.Join.Reason = fmt.Sprintf("the ensemble is full: it takes %d members, %d of them without a role; remove those that are no longer used", maxMembers, maxGuests)
+		n.forgetSilentObserver()
 	case slices.ContainsFunc(n.votersOf(want.RaftID.Server()), n.heardOf):
 		reply.Join.Reason = "a server with this id is already running; give each server a unique id, or wait a moment if it has just crashed"
 	default:
@@ -44,6 +46,30 @@ func (n *Node) receiveJoin(m *peer.Message) {
 		n.addLearner(want)
 	}
 	n.host.Send(&reply)
+}
+
+// hasRoomFor reports whether a server may join. Learners never take the room of one that replaces a voter.
+func (n *Node) hasRoomFor(server uint16) bool {
+	if len(n.votersOf(server)) > 0 {
+		return len(n.state.members) < maxReports
+	}
+	return len(n.state.members) < maxMembers && (n.known(server) || n.guests() < maxGuests)
+}
+
+// forgetSilentObserver makes room in a full ensemble, if an observer has been gone for as long as a guest may be.
+func (n *Node) forgetSilentObserver() {
+	i := slices.IndexFunc(n.state.members, func(m peer.Member) bool { return m.Observer && n.isGone(m.RaftID) })
+	if i < 0 || len(n.state.members) < maxMembers {
+		return
+	}
+	id := n.state.members[i].RaftID
+	if n.proposeConfChange(&pb.ConfChangeV2{Changes: []*pb.ConfChangeSingle{change(pb.ConfChangeRemoveNode, id)}}) {
+		n.log.Warn("the ensemble is full; removing an observer that is no longer connected", "server", id.Number(), "raft", id.String())
+	}
+}
+
+func (n *Node) isGone(id member.ID) bool {
+	return n.ticks-max(n.active[id], n.leadTick) > guestGoneTicks
 }
 
 // known says whether some incarnation of a server is a member.
@@ -94,7 +120,7 @@ func (n *Node) forgetGuests() {
 	for i := range n.state.members {
 		m := &n.state.members[i]
 		switch {
-		case n.isGuest(m) && n.ticks-max(n.active[m.RaftID], n.leadTick) > guestGoneTicks:
+		case n.isGuest(m) && n.isGone(m.RaftID):
 			n.log.Info("removing a learner that is no longer connected", "server", m.RaftID.Number(), "raft", m.RaftID.String())
 		case n.superseded(m):
 			n.log.Info("an observer rejoined with a new data directory; removing its previous incarnation", "server", m.RaftID.Number(), "raft", m.RaftID.String())

@@ -77,6 +77,8 @@ type Node struct {
 	commands  uint64        // applied since New
 	stampMs   int64         // of the last batch applied since New or a restore; 0: none
 
+	ledTerm, elections uint64 // the last term with a known leader, and how many there were
+
 	durableCommit uint64 // the commit index on this member's disk
 	unconfirmed   uint64 // index of this leader's last change of voters, until confirmVoters; 0: none
 	soleTerm      uint64 // first term that this member has led since it is the only voter (sole.go); 0: none
@@ -90,6 +92,8 @@ type Node struct {
 	origin        origin
 	intake        intake
 	barriers      barriers
+	freshness     freshness
+	preference    preference
 	eager         eager
 	ballot        ballot
 	leading       leading
@@ -212,6 +216,7 @@ func (n *Node) Tick() {
 	n.tickRaft()
 	n.tickDisk()
 	n.tickCommitWait()
+	n.dropWithdrawn()
 	n.tickOrigin()
 	n.tickBarrier()
 	n.forgetSilentLeader()
@@ -222,6 +227,7 @@ func (n *Node) Tick() {
 		n.noteActive()
 		n.promoteLearners()
 		n.forgetGuests()
+		n.tickPreference()
 	}
 	if n.ticks%uint64(n.cfg.ElectionTicks) == 0 {
 		n.leaveJoint()
@@ -294,6 +300,9 @@ func (n *Node) receiveRaft(m *peer.Message) {
 		}
 	case pb.MsgPreVote:
 		n.asked = asked{r.GetFrom(), r.GetIndex()}
+		if n.behind(r) {
+			n.noteBehind(m.From)
+		}
 		n.countercampaign(r)
 		n.deferTo(r)
 		n.reports.due = true // the candidate and its voters may not know what it lacks
@@ -449,6 +458,7 @@ func (n *Node) dispatch(m *pb.Message) {
 		n.sendSnapshot(m)
 	case m.GetType() == pb.MsgVote && !planted.CampaignBeforeVote.On():
 		n.candidacy = append(n.candidacy, m)
+	case m.GetType() == pb.MsgPreVote && n.standsBack():
 	case !n.repeatsProbe(m):
 		n.send(m)
 	}

@@ -13,6 +13,10 @@ type Chunk struct {
 	Data    []byte
 	Waiters []Waiter
 
+	MayShrink bool  // some waiter is Withdrawable
+	Dropped   int   // bytes that were withdrawn from Data
+	BeganNs   int64 // the driver's
+
 	first uint64 // number of the first command, given by Submit
 	done  int    // commands applied
 }
@@ -28,6 +32,9 @@ type origin struct {
 	acked  uint64   // applied here up to that number
 	sent   uint64   // given to the present leader up to that number
 	chunks []*Chunk // ascending
+
+	released  uint64 // given to some leader up to that number
+	withdrawn uint64 // how many commands were (withdraw.go)
 
 	passing []*passing // in the order of the calls; see BarrierAfter
 
@@ -76,15 +83,32 @@ func (n *Node) sendOrigin() {
 		if c.last() <= o.sent {
 			continue
 		}
-		if n.lead == n.cfg.RaftID {
-			if !n.accept(segment{origin: o.id, first: c.first, count: c.count(), data: c.Data}) {
-				return
-			}
-		} else if !n.sendChunk(c) {
+		mayShrink := o.mayShrink(c)
+		if mayShrink && n.lead == n.cfg.RaftID && (n.held || !n.quorumConnected()) {
+			return // it can't be committed now, and once in the log it can't be withdrawn
+		}
+		if mayShrink && !c.claim() {
+			c.unclaim()
+			n.dropWithdrawn()
+			n.sendOrigin()
 			return
 		}
-		o.sent = c.last()
+		if !n.handOver(c) {
+			if mayShrink {
+				c.unclaim()
+			}
+			return
+		}
+		o.sent, o.released = c.last(), max(o.released, c.last())
 	}
+}
+
+// handOver gives a chunk to the leader, and is false if nothing of it has left.
+func (n *Node) handOver(c *Chunk) bool {
+	if n.lead == n.cfg.RaftID {
+		return n.accept(segment{origin: n.origin.id, first: c.first, count: c.count(), data: c.Data})
+	}
+	return n.sendChunk(c)
 }
 
 // sendChunk sends one chunk as one message. The driver bounds a chunk, so that it stays below peer.MaxMessageBytes.

@@ -24,12 +24,18 @@ type report struct {
 	finished   uint64   // the index that the sender's state machine has reached
 	busy       bool     // its state machine is being restored, or hangs
 	timing     timing   // link.go
+
+	// For priority.go.
+	priority    int
+	isolated    bool  // it does not hear a majority of the voters
+	lastWriteMs int64 // of its last log write, however long ago
 }
 
 // The flags of a report.
 const (
 	reportWantsCheck = 1
 	reportBusy       = 2
+	reportIsolated   = 4
 )
 
 func (r *report) append(b []byte) []byte {
@@ -39,6 +45,9 @@ func (r *report) append(b []byte) []byte {
 	}
 	if r.busy {
 		flags |= reportBusy
+	}
+	if r.isolated {
+		flags |= reportIsolated
 	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.to))
 	for _, v := range []uint64{r.applied.index, r.applied.term, r.commit, r.witnessed, flags, uint64(len(r.digests))} {
@@ -53,7 +62,7 @@ func (r *report) append(b []byte) []byte {
 	for _, v := range []int64{r.timing.sentMs, r.timing.echoMs, r.timing.heldMs, r.timing.wallMs, r.timing.diskMs, r.timing.nextWriteMs} {
 		b = binary.AppendUvarint(b, uint64(max(v, 0)))
 	}
-	return b
+	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(r.priority+MaxPriority)), uint64(r.lastWriteMs))
 }
 
 // decodeReport ignores trailing bytes and unknown flags, which later versions may add.
@@ -77,6 +86,9 @@ func decodeReport(b []byte) (r report, ok bool) {
 		for _, v := range []*int64{&t.sentMs, &t.echoMs, &t.heldMs, &t.wallMs, &t.diskMs, &t.nextWriteMs} {
 			*v = int64(min(d.uvarint(), maxReportedMs))
 		}
+	}
+	if r.isolated = flags&reportIsolated != 0; len(d.b) > 0 {
+		r.priority, r.lastWriteMs = int(min(d.uvarint(), 2*MaxPriority))-MaxPriority, int64(min(d.uvarint(), maxReportedMs))
 	}
 	return r, !d.bad
 }
@@ -135,6 +147,7 @@ func (n *Node) sendReports() {
 	n.reports.due, n.reports.sent, n.reports.finished = false, n.ahead.stored, n.Finished()
 	r := report{applied: n.ahead.stored, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own, anchor: n.forks.own}
 	r.finished, r.busy = n.Finished(), n.busy()
+	r.priority, r.isolated, r.lastWriteMs = n.cfg.Priority, !n.QuorumPresent(), n.disk.lastMs
 	for _, m := range n.state.members {
 		if m.ServerID != n.cfg.RaftID.Server() {
 			r.to, r.witnessed, r.verdict = m.RaftID, n.reports.from[m.RaftID].applied.index, n.forks.verdict(m.RaftID)

@@ -9,8 +9,8 @@ import (
 	"gopherwood/internal/member"
 )
 
-// Transfer hands leadership to the best connected voter: one that answers heartbeats, and then the one that has applied
-// most, or whose log is longest. It reports false if there is none, or if this replica does not lead.
+// Transfer hands leadership to the best connected voter: one that answers heartbeats, then the highest priority that has
+// caught up, and then the one that has applied most, or whose log is longest. It reports false if there is none, or if this replica does not lead.
 func (n *Node) Transfer() bool { return n.transferAmong(func(member.ID) bool { return true }) }
 
 // TransferTo is Transfer to a voter of that server, if it is connected.
@@ -22,13 +22,14 @@ func (n *Node) TransferTo(server uint16) bool {
 type successor struct {
 	id         member.ID
 	responsive int    // 1 or 0
+	priority   int    // below all others unless it has caught up
 	finished   uint64 // 0 without an Applier: then the length of the log says more than a report does
 	match      uint64
 }
 
 // compare orders successors; ties go to the lower id.
 func (s successor) compare(o successor) int {
-	return cmp.Or(cmp.Compare(s.responsive, o.responsive), cmp.Compare(s.finished, o.finished), cmp.Compare(s.match, o.match), cmp.Compare(o.id, s.id))
+	return cmp.Or(cmp.Compare(s.responsive, o.responsive), cmp.Compare(s.priority, o.priority), cmp.Compare(s.finished, o.finished), cmp.Compare(s.match, o.match), cmp.Compare(o.id, s.id))
 }
 
 func (n *Node) transferAmong(may func(id member.ID) bool) bool {
@@ -47,6 +48,9 @@ func (n *Node) transferAmong(may func(id member.ID) bool) bool {
 		}
 		if n.responsive(s.id) {
 			s.responsive = 1
+		}
+		if s.priority = -MaxPriority - 1; p.State == tracker.StateReplicate && p.Match >= n.preference.older.index {
+			s.priority = report.priority
 		}
 		if n.queue != nil {
 			s.finished = report.finished

@@ -37,7 +37,7 @@ const (
 	// ownFrameBytes: a frame at least this long, not yet wholly read, is read into memory of its own, which the message keeps.
 	ownFrameBytes = 16 << 10
 	// defaultMaxInbound bounds the accepted connections, greeted or not.
-	defaultMaxInbound = 384
+	defaultMaxInbound = 256
 	// defaultMaxSnapshots bounds the snapshot streams, in each direction.
 	defaultMaxSnapshots = 2
 	// snapshotChunkBytes is the largest part of a snapshot that has its own checksum.

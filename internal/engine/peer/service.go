@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"gopherwood/internal/member"
 )
@@ -13,6 +16,14 @@ import (
 type Service struct {
 	Program string // the kind of server, such as "ark"
 	Name    string // given by its operator
+}
+
+// CheckName refuses what can't be a Service's name. The error continues a sentence that begins with the setting.
+func CheckName(name string) error {
+	if len(name) > MaxServiceBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return fmt.Errorf("%.140q is not valid; use up to %d bytes of printable text", name, MaxServiceBytes)
+	}
+	return nil
 }
 
 func (s Service) fits(o Service) bool {

@@ -97,6 +97,9 @@ func (l *Log) DiscardSnapshot(index uint64) error {
 	return nil
 }
 
+// SetSnapshotAside renames a file whose contents have turned out to be wrong, so that the next Open falls back to the one before.
+func (l *Log) SetSnapshotAside(index uint64) error { return l.snaps.setAside(index) }
+
 // load finds the snapshot that the recovered log goes on from: the newest one that can be read and that the log reaches back to. It is also found if the log
 // begins at the very beginning, which has no file. Those that the disk doesn't give out are passed over, and unread says why.
 func (s *snapshots) load(l *Log) (found bool, unread, err error) {

@@ -42,6 +42,8 @@ type Config struct {
 
 	InitLimit, SyncLimit int           // ZooKeeper's settings, in ticks
 	ElectionTimeout      time.Duration // as in replica.Config
+	EnsembleName         string        // replica.Config.Name
+	LeaderPriority       int           // replica.Config.Priority
 
 	Clients ClientConfig
 	Peers   PeerConfig

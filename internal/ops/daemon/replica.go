@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
 	"gopherwood/internal/server"
 	"gopherwood/replica"
@@ -62,10 +63,11 @@ func (c *Config) replicaConfig(srv *server.Server) replica.Config {
 		Dir: c.DataDir, ServerID: member.Inside(c.Server.ID), Logger: c.Log,
 		BufferedLog: c.BufferedLog, SnapshotBytes: c.SnapshotBytes, RetainSnapshots: c.RetainSnapshots,
 		ElectionTimeout: c.ElectionTimeout, SyncLimit: max(c.ticks(cmp.Or(c.SyncLimit, defaultSyncLimit)), minSyncLimit),
-		Listen: c.Peers.Listen, Dial: c.Env.Dial, TLS: replica.TLSWith(c.Peers.TLS),
+		Priority: c.LeaderPriority, Listen: c.Peers.Listen, Dial: c.Env.Dial, TLS: replica.TLSWith(c.Peers.TLS),
 		Strangers: srv.Migration().TakeZooKeeper, StrangerTimeout: srv.Migration().ZooKeeperTimeout,
 	}
 	r.KeepOn(c.Env.FS)
+	r.RunAs(peer.Service{Program: "gopherwood", Name: c.EnsembleName})
 	if !c.Server.Unobserved {
 		r.Observer = srv
 	}

@@ -1,0 +1,51 @@
+package replica
+
+import (
+	"math"
+	"sync/atomic"
+	"time"
+)
+
+// freshness is the time as of which the local state is known to be complete. Times count from published.base. Any goroutine.
+type freshness struct {
+	asOf  atomic.Int64 // plus one; 0: it never was
+	asked atomic.Int64 // when Staleness was last called, plus one; 0: never
+}
+
+func (f *freshness) advance(to time.Duration) {
+	for was := f.asOf.Load(); was <= int64(to) && !f.asOf.CompareAndSwap(was, int64(to)+1); was = f.asOf.Load() {
+	}
+}
+
+func (f *freshness) staleness(now time.Duration) time.Duration {
+	if asOf := f.asOf.Load(); asOf != 0 {
+		return max(0, now-time.Duration(asOf-1))
+	}
+	return math.MaxInt64
+}
+
+// interval is how often the leader is asked. An idle ensemble whose users don't care stays quiet.
+func (f *freshness) interval(cfg *Config, now time.Duration) time.Duration {
+	if asked := f.asked.Load(); asked != 0 && now-time.Duration(asked) < stalenessWatchedFor {
+		return maxHeartbeatTicks * cfg.Tick
+	}
+	return stalenessIdleTicks * cfg.Tick
+}
+
+// Staleness is how far behind this member's state may be: a read that begins after the call sees every command that was
+// acknowledged anywhere longer ago than that. It is the largest Duration until the member has first caught up after Start, and
+// it keeps growing without a quorum, on a deposed leader too, and while Apply hangs.
+//
+//	if r.Staleness() > limit {
+//		err = r.Sync(ctx) // or refuse the read
+//	}
+//
+// It never blocks, and needs no synchronized clocks. On a healthy member it stays below 100 ms plus two round trips while it is
+// called at least once a minute; the first call after a longer pause may return up to 500 ms more.
+func (r *Replica) Staleness() time.Duration {
+	now := r.published.now()
+	if asked := r.freshness.asked.Load(); asked == 0 || now-time.Duration(asked) > time.Second { // rarely: readers share the cache line
+		r.freshness.asked.Store(int64(now) + 1)
+	}
+	return r.freshness.staleness(now)
+}
