@@ -118,7 +118,7 @@ func (t *Tree) follow(x *txn, c *Command) {
 	case t.level < LevelFollow, c.Term != x.env.Term, c.Stage == 0 && f == nil,
 		f == nil && t.zxid != 0, // a link that began before the ensemble had the say may come this far
 		f != nil && f.elected,
-		f != nil && c.Stage != 0 && len(f.proposed) > 0,      // a whole state does not say whether it was committed
+		f != nil && c.Stage != 0 && f.refusesSnapshot(t.level),
 		f != nil && f.handed != 0 && c.Epoch <= f.handed>>32: // who goes on from here has all of it, and leads a later epoch
 		x.r.Code = zk.ErrBadArguments
 		return

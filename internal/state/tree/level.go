@@ -22,7 +22,8 @@ const (
 	LevelRevive = 5
 	// LevelKeeper has the operations of keeper.go.
 	LevelKeeper = 6
-	// LevelClock stamps changes with Env.ClockMs instead of Env.TimeMs, and keeps the state of clock.go.
+	// LevelClock stamps changes with Env.ClockMs instead of Env.TimeMs, and keeps the state of clock.go. It also lets
+	// a snapshot of ZooKeeper's replace proposed transactions other than the membership change (join.go).
 	LevelClock = 7
 
 	// MaxLevel is the highest level that this program knows.
