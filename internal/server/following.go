@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/migration/follow"
+	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -203,6 +204,9 @@ func (h *followed) Propose(command []byte, done func(zk.Code, error)) error {
 	}
 	return h.rep.Propose(command, outcome(done))
 }
+
+// RequestLevel implements follow.Ensemble.
+func (h *followed) RequestLevel(level int) { h.rep.ToLeader(leadership.LevelMessage(level)) }
 
 // outcome is a waiter that wants to know the code.
 type outcome func(zk.Code, error)

@@ -27,6 +27,8 @@ type Ensemble interface {
 	// Propose proposes a command's bytes, and waits while there is no room for it. done, if it is not nil, is called when it
 	// was applied here, or given up. done may not wait for anything.
 	Propose(command []byte, done func(code zk.Code, err error)) error
+	// RequestLevel asks the leader once to raise the feature level, which it does if all servers support that level.
+	RequestLevel(level int)
 	// Heard are the sessions that were heard from since the last call, and their timeouts in ms.
 	Heard() iter.Seq2[int64, int32]
 	// Go runs f on a goroutine of its own.

@@ -16,6 +16,10 @@ const (
 	silence      = 2 * time.Minute
 	silentPings  = 10
 	leastSilence = 5 * time.Second
+	// levelPatience is how long a link waits for a feature level that it has requested, and levelPoll how often it
+	// repeats the request. It answers no ping meanwhile.
+	levelPatience = 2 * time.Second
+	levelPoll     = 50 * time.Millisecond
 	// stageBytes is what goes into the log at once of a state.
 	stageBytes = 2 << 20
 	// maxQueued bounds the transactions that have come and wait for the log, while a state goes there.

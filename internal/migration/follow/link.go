@@ -224,6 +224,11 @@ var errMembers = errors.New("ZooKeeper's membership has changed")
 
 // Exact implements zab.Host: what comes from here on is new.
 func (l *link) Exact(config string) error {
+	if l.loading != nil { // here, and not only in stage, so that the link does not count as following
+		if err := l.awaitSnapshotLevel(); err != nil {
+			return err
+		}
+	}
 	l.asks.setOld(config == "") // up to 3.4
 	source := sourceOf(config, l.lines, member.ParseContacts(l.from.follows.Source))
 	if isHandedOver(l.from.follows.Source, config, l.f.o.Number) { // a snapshot may come from a leader that has committed the reconfig

@@ -2,6 +2,7 @@ package follow
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -23,14 +24,14 @@ type loading struct {
 // ErrInexact is wrapped by the reason why a link has ended whose state did not become exact.
 var ErrInexact = errors.New("ZooKeeper's state cannot be loaded")
 
+// errSnapshotLevel ends a link whose snapshot the tree refuses below tree.LevelClock.
+var errSnapshotLevel = errors.New("ZooKeeper's leader sent a full snapshot during a cutover, and loading it needs " +
+	"a feature level that is not active yet; start and upgrade all servers of this ensemble")
+
 func (l *link) load(r *zab.Reader, zxid int64) error {
-	doubt := false
-	l.e.Read(func(t *tree.Tree) {
-		f, _ := t.Following()
-		doubt = f.Change != 0
-	})
-	if doubt {
-		return errDoubt // it would not say whether the change was committed
+	// The level is not requested yet: this leader may never get a quorum, and then none is needed.
+	if err := l.checkSnapshot(); errors.Is(err, errDoubt) {
+		return err
 	}
 	l.f.note(func(a *Account) { a.Zxid, a.Snapshots = zxid, a.Snapshots+1 })
 	t := tree.New(tree.Options{})
@@ -49,6 +50,40 @@ func (s *loading) apply(x *tree.Txn) error {
 	return s.im.Apply(x)
 }
 
+// checkSnapshot returns why the tree would refuse a snapshot now, or nil.
+func (l *link) checkSnapshot() (err error) {
+	l.e.Read(func(t *tree.Tree) {
+		switch f, _ := t.Following(); {
+		case f.Change != 0:
+			err = errDoubt
+		case f.Proposed != 0 && t.Level() < tree.LevelClock:
+			err = errSnapshotLevel
+		}
+	})
+	return err
+}
+
+// awaitSnapshotLevel is checkSnapshot, but requests the level if that is missing, and waits for it.
+//
+// Discarding the proposed transactions with a KindPropose would need no level. It could also discard a membership
+// change that a voter has logged and acknowledged since the check.
+func (l *link) awaitSnapshotLevel() error {
+	err := l.checkSnapshot()
+	if !errors.Is(err, errSnapshotLevel) {
+		return err
+	}
+	l.f.o.Log.Warn("ZooKeeper's leader sent a full snapshot during a cutover; raising the feature level to load it, once all "+
+		"servers support that. They can then no longer be downgraded to a version without it", "level", tree.LevelClock)
+	until, bell := l.e.Now().Add(levelPatience), NewBell()
+	for ; errors.Is(err, errSnapshotLevel) && l.e.Now().Before(until); err = l.checkSnapshot() {
+		l.e.RequestLevel(tree.LevelClock)
+		if !l.e.Wait(bell, levelPoll) {
+			return errLinkEnded
+		}
+	}
+	return err
+}
+
 // stage sends the state through the log and begins to follow with it.
 func (l *link) stage(s *loading, c *tree.Command) error {
 	sum, err := s.im.Settle()
@@ -58,15 +93,28 @@ func (l *link) stage(s *loading, c *tree.Command) error {
 	v := s.tree.View()
 	defer v.Close()
 	c.Sum = sum
-	return l.stageFor(c, v)
+	if err := l.stageFor(c, v); err != nil {
+		return err
+	}
+	if err := l.awaitSnapshotLevel(); err != nil { // the voters may have proposed transactions meanwhile
+		return err
+	}
+	if err := l.settle(c.Append(nil)); err != nil {
+		return cmp.Or(l.checkSnapshot(), err) // or even since that check
+	}
+	return nil
 }
 
 // stageTxn takes over a transaction that is too long for one entry of the log.
 func (l *link) stageTxn(txn []byte) error {
-	return l.stageFor(&tree.Command{Kind: tree.KindImportStaged}, bytes.NewReader(txn))
+	c := &tree.Command{Kind: tree.KindImportStaged}
+	if err := l.stageFor(c, bytes.NewReader(txn)); err != nil {
+		return err
+	}
+	return l.settle(c.Append(nil))
 }
 
-// stageFor stages bytes, and proposes the command that is about them.
+// stageFor stages bytes, and makes c refer to them.
 func (l *link) stageFor(c *tree.Command, from io.WriterTo) error {
 	w := &stager{l: l, id: rand.Uint64() | 1}
 	if _, err := from.WriteTo(w); err != nil {
@@ -76,7 +124,7 @@ func (l *link) stageFor(c *tree.Command, from io.WriterTo) error {
 		return err
 	}
 	c.Stage, c.Offset = w.id, uint64(w.size)
-	return l.settle(c.Append(nil))
+	return nil
 }
 
 // stager writes into the log.

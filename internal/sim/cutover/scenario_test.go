@@ -1,10 +1,12 @@
 package cutover
 
 import (
+	"strings"
 	"testing"
 	"time"
 
 	"gopherwood/internal/sim/cutover/zkmodel"
+	"gopherwood/internal/state/tree"
 )
 
 // scenario runs a script against a ZooKeeper with these settings.
@@ -118,4 +120,77 @@ func TestOldServersAreRememberedOverARestartAfterFinish(t *testing.T) {
 			return len(op.newLeader().process.Load().operator.Migration().Rivals) > 0
 		}, "the status reports the second ensemble")
 	})
+}
+
+// The voters log transactions that the leader's link has missed, and then that link gets a snapshot.
+func TestSnapshotReplacesProposedWrites(t *testing.T) {
+	scenario(t, zooKeeper39, func(op *operator) {
+		op.offerSnapshotOverProposals()
+		op.awaitServiceAtLevelClock()
+	})
+}
+
+func TestSnapshotOverProposedWritesWaitsForAllServers(t *testing.T) {
+	r := scenario(t, zooKeeper39, func(op *operator) {
+		for _, h := range op.news {
+			op.stopNew(h)
+		}
+		op.startNew(op.news[0]) // the next leader does not know which levels the third server supports
+		op.startNew(op.news[1])
+		op.until(recoverWithin, func() bool {
+			return op.newLeader() != nil && op.newLeader().process.Load().operator.Migration().Follows
+		}, "two new servers follow ZooKeeper")
+		leader := op.offerSnapshotOverProposals()
+		op.until(2*recoverWithin, func() bool {
+			return strings.Contains(leader.operator.Migration().Problem, "start and upgrade all servers")
+		}, "the status names the remedy")
+		op.startNew(op.news[2])
+		op.awaitServiceAtLevelClock()
+	})
+	if strings.Contains(r.Trace, "ahead of the clock") {
+		t.Error("the log blames the clock for the missing level")
+	}
+}
+
+// offerSnapshotOverProposals cuts the new leader off from ZooKeeper until the other servers have logged writes as
+// voters, and until it is too far behind for a DIFF. It returns that leader.
+func (op *operator) offerSnapshotOverProposals() *process {
+	host := op.newLeader()
+	leader := host.process.Load()
+	migration := leader.server.Migration()
+	reconnect := op.net.Block(func(a, b uint16) bool {
+		return isNewHost(a) != isNewHost(b) && (a == host.id || b == host.id)
+	})
+	written := len(op.ledger.writes())
+	op.until(2*recoverWithin, func() bool {
+		account, _, _ := migration.Following()
+		return !account.Follows && len(op.ledger.writes()) > written+5
+	}, "the link has ended, and ZooKeeper is ahead")
+	op.must(migration.Join(true), "join")
+	op.until(recoverWithin, func() bool {
+		_, state, _ := migration.Following()
+		return state.Proposed != 0
+	}, "the voters have logged a write")
+	if level := levelOf(leader); level >= tree.LevelClock {
+		op.fatalf("the level is %d before any snapshot needs it", level)
+	}
+	for _, h := range op.olds {
+		h.SetDiffLimit(2)
+	}
+	reconnect()
+	return leader
+}
+
+// awaitServiceAtLevelClock applies no remedy, unlike settle.
+func (op *operator) awaitServiceAtLevelClock() {
+	since := time.Now()
+	op.until(2*recoverWithin, func() bool { return op.serves(since) }, "the new servers follow ZooKeeper and serve")
+	if level := levelOf(op.newLeader().process.Load()); level != tree.LevelClock {
+		op.fatalf("the level is %d, want %d", level, tree.LevelClock)
+	}
+}
+
+func levelOf(p *process) (level int) {
+	p.server.Read(func(t *tree.Tree) { level = t.Level() })
+	return level
 }

@@ -107,6 +107,9 @@ func (l *Leader) tellBehind(wanted int, behind []uint16) {
 		what = "keeperExtensions has no effect"
 	case tree.LevelClock:
 		what = "the log's time is ahead of the clock, so ctime, mtime and history get a wrong time and TTL nodes do not expire"
+		if l.state.Follows() { // then only the link to ZooKeeper requests the level: see CorrectTime
+			what = "ZooKeeper's snapshot cannot be loaded after an interrupted cutover, so writes are blocked"
+		}
 	case tree.LevelFollow:
 		what = "live migration and rollback are unavailable"
 	}
