@@ -381,15 +381,20 @@ func TestNotLeaderSaysWhoLeads(t *testing.T) {
 
 // Whoever does not wait long enough learns what that means for the command.
 func TestImpatienceIsTyped(t *testing.T) {
+	s := storeEnsemble(t, 1)[0].start()
+	s.db.applying.shut(t)
+	applying, stop := context.WithCancel(t.Context())
+	go func() { s.db.applying.await(t); stop() }()
+	if _, err := s.r.Do(applying, number(2)); !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, context.Canceled) || errors.Is(err, ErrBusy) {
+		t.Errorf("a command that was sent: %v", err)
+	}
+	s.db.applying.open()
 	servers := ensemble(t, 3)
 	servers[0].add(1)
 	servers[1].r.Close()
 	servers[2].r.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := servers[0].r.Do(ctx, number(2)); !errors.Is(err, ErrOutcomeUnknown) || !errors.Is(err, context.DeadlineExceeded) {
-		t.Errorf("a command without a majority: %v", err)
-	}
 	if err := servers[0].r.Sync(ctx); !errors.Is(err, context.DeadlineExceeded) || errors.Is(err, ErrOutcomeUnknown) {
 		t.Errorf("a sync without a majority: %v", err)
 	}

@@ -150,6 +150,9 @@ func TestLoneServerRefusesAWrongDatabase(t *testing.T) {
 	s.start().want(6, 3)
 
 	s.r.Close()
+	if err := os.Remove(filepath.Join(s.cfg.Dir, localFile)); err != nil { // which would say so first
+		t.Fatal(err)
+	}
 	if receive(t, s.inMemory(false).start().r.Done()); !errors.Is(s.r.Err(), node.ErrCheckpoint) {
 		t.Errorf("a state machine that is not Durable: %v", s.r.Err())
 	}

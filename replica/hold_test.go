@@ -50,7 +50,11 @@ func (s *server) wantNoService() {
 	defer cancel()
 	synced := make(chan error, 1)
 	s.r.ReadIndex(WaiterFunc(func(_ any, err error) { synced <- err }))
-	if _, err := s.r.Do(ctx, number(0)); err == nil {
+	applied := make(chan error, 1)
+	if err := s.r.Propose(number(0), WaiterFunc(func(_ any, err error) { applied <- err })); err != nil {
+		s.t.Fatal(err)
+	}
+	if <-ctx.Done(); len(applied) > 0 {
 		s.t.Errorf("server %d has acknowledged a command", s.id)
 	}
 	if len(synced) > 0 {

@@ -60,9 +60,10 @@ func (r *Replica) Terms() <-chan *Term { return r.terms.ch }
 // leaderChanged lets those know who don't wait for the state machine. Loop goroutine.
 func (r *Replica) leaderChanged(l node.Leadership) {
 	r.publish()
-	r.meters.elections.Store(r.node.Elections())
-	r.terms.leaderChanged(l)
-	r.watchTerm()
+	if r.terms.leaderChanged(l); r.node != nil {
+		r.meters.elections.Store(r.node.Elections())
+		r.watchTerm()
+	}
 }
 
 // watchTerm says that the loop is alive. After the watchdog has ended a term, it finds out whether this member still leads.

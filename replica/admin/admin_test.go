@@ -236,7 +236,8 @@ func TestBackupLogAndMetrics(t *testing.T) {
 	}
 	defer resp.Body.Close()
 	text, err := io.ReadAll(resp.Body)
-	for _, want := range []string{"replica_leader 1\n", "replica_commands_total 3\n", `replica_member_connected{server="1",kind="voter"} 1`} {
+	for _, want := range []string{"replica_leader 1\n", "replica_commands_total 3\n", `replica_member_connected{server="1",kind="voter"} 1`,
+		"replica_elections_total 1\n", "# TYPE replica_command_duration_seconds histogram\n", `replica_apply_duration_seconds_bucket{le="+Inf"} 3`} {
 		if err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("the metrics lack %q: %s (%v)", want, text, err)
 		}

@@ -66,8 +66,13 @@ func TestReportWithoutAnchor(t *testing.T) {
 	const finished = 1 + timed
 	const trailer = 1 + 1 + 8 + 8 + finished
 	r := report{to: 7, applied: position{5, 2}, digests: []digest{{4, 9}}, anchor: anchor{position{3, 2}, 11}, verdict: 13, finished: 4, busy: true, timing: timing{1, 2, 3, 4, 5, 6}}
+	r.priority, r.isolated, r.lastWriteMs = -3, true, 7
 	b := r.append(nil)
-	if got, ok := decodeReport(b); !ok || got.anchor != r.anchor || got.verdict != r.verdict || got.finished != 4 || !got.busy || got.wantsCheck || got.timing != r.timing {
+	if got, ok := decodeReport(b); !ok || got.priority != -3 || !got.isolated || got.lastWriteMs != 7 {
+		t.Errorf("%+v, %v", got, ok)
+	}
+	b = b[:len(b)-3] // without the priority and the last write
+	if got, ok := decodeReport(b); !ok || got.priority != 0 || got.anchor != r.anchor || got.verdict != r.verdict || got.finished != 4 || !got.busy || got.wantsCheck || got.timing != r.timing {
 		t.Errorf("%+v, %v", got, ok)
 	}
 	if got, ok := decodeReport(b[:len(b)-timed]); !ok || got.finished != 4 || got.timing != (timing{}) {

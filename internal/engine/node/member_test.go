@@ -63,3 +63,37 @@ func TestLearnersThatWereLostAreRemoved(t *testing.T) {
 		t.Errorf("members %+v, want 3", m)
 	}
 }
+
+func TestDeadObserversKeepNobodyOut(t *testing.T) {
+	c := newCluster(t, 3)
+	c.tick(100)
+	join := func(m *replica, observer bool) bool {
+		for range 5 {
+			c.leader().node.Deliver(&peer.Message{Kind: peer.KindJoin, From: m.id, Join: peer.Join{Member: peer.Member{ServerID: m.id.Server(), RaftID: m.id, Observer: observer}}})
+			c.tick(5)
+		}
+		return c.leader().node.isMember(m.id)
+	}
+	for server := uint16(4); server <= maxMembers; server++ {
+		if !join(&replica{id: member.MakeID(server, 1)}, true) {
+			t.Fatalf("observer %d was refused", server)
+		}
+	}
+	newcomer := &replica{id: member.MakeID(100, 1)}
+	if join(newcomer, false) {
+		t.Fatal("a full ensemble has grown")
+	}
+	c.tick(guestGoneTicks)
+	if !join(newcomer, false) {
+		t.Fatal("no observer has made room")
+	}
+	lost := c.members[slices.IndexFunc(c.members, func(m *replica) bool { return m != c.leader() })]
+	c.kill(lost)
+	c.tick(200)
+	successor := c.start(member.MakeID(lost.id.Server(), 0x77), 2, nil)
+	c.connect()
+	join(successor, false)
+	if c.tick(200); !successor.node.isVoter() {
+		t.Error("a voter with a new disk has not returned")
+	}
+}
