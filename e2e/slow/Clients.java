@@ -19,14 +19,20 @@ import org.apache.zookeeper.client.StaticHostProvider;
  * Runs the sessions of one cell. Arguments: the connect string, and a writer's least pause and interval in ms.
  *
  * <p>Each line of input starts a client: its name, the index of its first server, its session timeout in ms, and
- * whether it writes. Each line of output is a name and an event: connected, disconnected, expired or wrote. The
- * process ends with its input.
+ * whether it writes. The line "size N" instead makes all writers write N bytes. Each line of output is a name and an
+ * event: connected, disconnected, expired or wrote. The process ends with its input.
  */
 public final class Clients {
+    private static volatile byte[] data = new byte[100];
+
     public static void main(String[] args) throws IOException {
         BufferedReader in = new BufferedReader(new InputStreamReader(System.in));
         for (String line; (line = in.readLine()) != null; ) {
             String[] f = line.split(" ");
+            if (f[0].equals("size")) {
+                data = new byte[Integer.parseInt(f[1])];
+                continue;
+            }
             Client client = new Client(f[0], args[0], Integer.parseInt(f[1]), Integer.parseInt(f[2]),
                     Boolean.parseBoolean(f[3]), Long.parseLong(args[1]), Long.parseLong(args[2]));
             new Thread(client, f[0]).start();
@@ -57,7 +63,6 @@ public final class Clients {
 
         /** Writes until the session expires. */
         private void write(ZooKeeper zk) throws InterruptedException, KeeperException {
-            byte[] data = new byte[100];
             while (zk.getState().isAlive()) {
                 long began = System.nanoTime();
                 try {

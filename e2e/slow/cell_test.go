@@ -12,7 +12,11 @@ const (
 	slowSync  fault = "sync"
 	stall     fault = "stall"
 	roundTrip fault = "rtt"
+	narrow    fault = "narrow"
 )
+
+// isOfLinks says whether the links are slow, and not the disks.
+func (f fault) isOfLinks() bool { return f == roundTrip || f == narrow }
 
 // scope says which servers have the fault.
 type scope string
@@ -62,12 +66,19 @@ func allCells() []cell {
 			cells = append(cells, c)
 		}
 	}
+	for _, s := range []scope{onLeader, onAll} {
+		cells = append(cells, cell{fault: narrow, scope: s, window: steadyWindow})
+	}
 	return cells
 }
 
 // String returns the cell's name, such as sync-1.5s-all-kill.
 func (c cell) String() string {
-	name := fmt.Sprintf("%s-%gs-%s", c.fault, c.amount.Seconds(), c.scope)
+	amount := fmt.Sprintf("%gs", c.amount.Seconds())
+	if c.fault == narrow {
+		amount = fmt.Sprintf("%dmbit", narrowMbits)
+	}
+	name := fmt.Sprintf("%s-%s-%s", c.fault, amount, c.scope)
 	if c.kill {
 		name += "-kill"
 	}

@@ -71,6 +71,12 @@ func (c *clients) add(kind string, servers int, timeout time.Duration) {
 	}
 }
 
+// setValueSize sets how many bytes the writers write from now on.
+func (c *clients) setValueSize(bytes int) {
+	_, err := fmt.Fprintf(c.in, "size %d\n", bytes)
+	must(c.t, err)
+}
+
 // await waits until the client of this kind at each server has reported an event.
 func (c *clients) await(kind string, servers int, what string) {
 	for _, role := range roles[:servers] {

@@ -3,9 +3,10 @@
 //
 // A cell of the table is a fault, the servers that have it, and whether the leader is killed:
 //
-//	sync-1.5s   every fsync, fdatasync and O_DSYNC write takes that long, and a disk does one at a time
-//	stall-13s   none of those completes for that long
-//	rtt-0.3s    the round-trip time between the affected servers and all others; clients' links are not delayed
+//	sync-1.5s     every fsync, fdatasync and O_DSYNC write takes that long, and a disk does one at a time
+//	stall-13s     none of those completes for that long
+//	rtt-0.3s      the round-trip time between the affected servers and all others; clients' links are not delayed
+//	narrow-4mbit  each of those links carries 4 Mbit/s in each direction, and the writers write 1 MB instead of 100 bytes
 //
 // Each server starts with two sessions that know all servers: a writer with a timeout of 30 s, which has one write in
 // flight, pauses for 100 ms after each and starts at most four per second, and an idle session with a timeout of 10 s.

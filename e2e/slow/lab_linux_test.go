@@ -86,7 +86,7 @@ func (l *lab) resultDir(target ensemble.Target, c cell) string {
 // host returns an address that no other server has had, so that a killed server's clients cannot reach another cell.
 // Only cells with slow links use the LAN, because forwarding its packets takes CPU time.
 func (l *lab) host(t *testing.T, c cell) ensemble.Host {
-	if c.fault != roundTrip {
+	if !c.fault.isOfLinks() {
 		n := l.loopbackHosts.Add(1)
 		return loopback(netip.AddrFrom4([4]byte{127, 73, byte(n >> 8), byte(n)}).String())
 	}

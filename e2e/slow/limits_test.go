@@ -12,6 +12,12 @@ const (
 	writeInterval = 250 * time.Millisecond
 )
 
+// The fault narrow.
+const (
+	narrowMbits = 4         // per second, in each direction of a link
+	largeValue  = 1_000_000 // bytes; ZooKeeper accepts requests of up to 1 MiB
+)
+
 // The schedule of a cell, from the start of the fault.
 const (
 	killAt       = 5 * time.Second

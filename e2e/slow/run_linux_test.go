@@ -76,6 +76,9 @@ func (r *run) start(target ensemble.Target, dir string) {
 		Target: target, Servers: n, TickMs: 2000, InitLimit: 10, SyncLimit: 5, JavaArgs: smallJVM, Furnish: r.mount,
 		ReapMs: 60_000, MaxConnections: 60, // ZooKeeper's defaults
 	}
+	if r.cell.fault == narrow {
+		o.JavaArgs = slices.Concat(smallJVM, []string{"-Xmx512m"}) // ZooKeeper keeps its last 500 writes in memory
+	}
 	for range n {
 		o.Hosts = append(o.Hosts, r.lab.host(r.t, r.cell))
 	}
@@ -100,7 +103,7 @@ func (r *run) start(target ensemble.Target, dir string) {
 
 // mount gives a server its disk.
 func (r *run) mount(s *ensemble.Server) error {
-	if r.cell.fault == roundTrip {
+	if r.cell.fault.isOfLinks() {
 		mountMemory(r.t, s.DataDir())
 		return nil
 	}
@@ -126,10 +129,20 @@ func (r *run) beginFault() {
 		case stall:
 			r.disks[s].Set(baddisk.Trouble{Stall: true})
 		case roundTrip:
-			for _, peer := range r.servers {
-				r.lab.lan.SetBoth(netip.MustParseAddr(s.Host), netip.MustParseAddr(peer.Host), lan.Weather{Delay: r.cell.amount / 2})
-			}
+			r.setLinks(s, lan.Weather{Delay: r.cell.amount / 2})
+		case narrow:
+			r.setLinks(s, lan.Weather{BytesPerSecond: narrowMbits * 1_000_000 / 8})
 		}
+	}
+	if r.cell.fault == narrow {
+		r.clients.setValueSize(largeValue)
+	}
+}
+
+// setLinks changes both directions of the links between s and the other servers.
+func (r *run) setLinks(s *ensemble.Server, w lan.Weather) {
+	for _, peer := range r.servers {
+		r.lab.lan.SetBoth(netip.MustParseAddr(s.Host), netip.MustParseAddr(peer.Host), w)
 	}
 }
 
