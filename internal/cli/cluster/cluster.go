@@ -381,12 +381,7 @@ func (c *Client) transfer() *cobra.Command {
 					return err
 				}
 			}
-			s, err := OnLeader(ctx, c, func(ctx context.Context, cl *admin.Client) (*admin.Status, error) {
-				if s, err := cl.Status(ctx); to != 0 && err == nil && s.Leads && s.Server == to {
-					return s, nil
-				}
-				return cl.Transfer(ctx, to)
-			})
+			s, err := c.transferTo(ctx, to)
 			return c.changed(cmd, s, err)
 		})
 }
