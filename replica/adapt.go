@@ -223,11 +223,12 @@ type view struct {
 
 func (v *view) WriteTo(w io.Writer) (n int64, err error) {
 	defer v.m.recovered("View.WriteTo", &err)
-	var late func()
-	if s, ok := w.(*snapshotWriter); ok {
-		late = s.spoil
+	s, ok := w.(*snapshotWriter)
+	if !ok {
+		n, err = writeChecked(w, nil, v.View.WriteTo)
+	} else {
+		n, err = s.writeView(v.View)
 	}
-	n, err = writeChecked(w, late, v.View.WriteTo)
 	return n, v.m.failed("View.WriteTo", err)
 }
 

@@ -141,6 +141,25 @@ func TestWriteAfterReturnSetsTheSnapshotAside(t *testing.T) {
 	}
 }
 
+func TestLateFirstWriteFailsTheBackup(t *testing.T) {
+	kept := make(chan io.Writer, 1)
+	r, err := Start(Config{Dir: t.TempDir(), ServerID: 1, Tick: 100 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)},
+		&lines{write: func(w io.Writer, _ []string) (int64, error) { kept <- w; return 0, nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	propose(t, r, 1)
+	go func() {
+		w := <-kept
+		time.Sleep(300 * time.Millisecond)
+		w.Write([]byte("late"))
+	}()
+	if _, err := r.Backup(within(t), io.Discard); err == nil {
+		t.Error("an empty backup was made")
+	}
+}
+
 func TestUnflushedBufferFailsTheSnapshot(t *testing.T) {
 	r := startAlone(t, t.TempDir(), &lines{write: func(w io.Writer, items []string) (int64, error) {
 		n, err := bufio.NewWriter(w).WriteString(items[0])

@@ -37,27 +37,28 @@ type fencing struct {
 
 	mu       sync.Mutex
 	answers  map[uint16]peer.Refusal // while checking: by server; 0 for any other outcome
-	services map[uint16]string       // why listed servers of other services have refused this one
+	services map[uint16]mismatch     // the last refusal between this server and one of another service; at most maxPeers
 	foreign  map[uint16]time.Time    // when servers of other ensembles last tried to connect; at most maxPeers
 }
 
 func (f *fencing) init(r *Replica) {
 	f.r, f.answers, f.foreign = r, make(map[uint16]peer.Refusal), make(map[uint16]time.Time)
-	f.services = make(map[uint16]string)
+	f.services = make(map[uint16]mismatch)
 }
 
 // refuse is peer.Config.Foreign.
 func (f *fencing) refuse(c peer.Caller, e *peer.RefusedError) {
 	server, cluster, own := c.Server, c.Cluster, f.r.info.Load().ClusterID
 	switch {
-	case e.Refusal == peer.RefusedService:
-	case c.Member && f.founder.CompareAndSwap(true, false):
-		f.r.fatal(f.r.dir.fence(fmt.Sprintf("it has bootstrapped an ensemble of its own, but server %d knows it as a member of ensemble %x, so it has probably lost its disk. "+
-			"Add the other servers to its server list before it is started again", member.Number(server), cluster)))
+	case e.Refusal == peer.RefusedService: // its data says nothing about this ensemble
+		f.noteService(server, e.Reason)
+		return
 	case !f.checking.Load() && replaces(own, cluster) && !planted.OldMembersNotFenced.On():
 		e.Refusal = peer.RefusedReplaced
 		e.Reason = fmt.Sprintf(`ensemble %x was replaced by %x with "gopherwood cluster recover" or "cluster restore"; start server %d with an empty data directory`,
 			cluster, own, member.Number(server))
+	case c.Member && f.founder.CompareAndSwap(true, false):
+		f.r.fatal(f.r.dir.fence(fmt.Sprintf(secondFounding+", but server %d knows it as a member of ensemble %x, so it has probably lost its disk", member.Number(server), cluster)))
 	case f.held.Load(): // it has data, and no quorum
 	case f.checking.Load() || f.quorum.Load():
 		e.Refusal = peer.RefusedActive
@@ -76,6 +77,7 @@ func (f *fencing) admitted(server uint16) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	delete(f.foreign, server)
+	delete(f.services, server)
 }
 
 // strangers are the servers of other ensembles that have tried to connect lately.
@@ -93,11 +95,9 @@ func (f *fencing) dialled(server uint16, err error) {
 	if refused {
 		refusal = e.Refusal
 	}
-	f.mu.Lock()
-	if delete(f.services, server); refusal == peer.RefusedService {
-		f.services[server] = e.Reason
+	if refusal == peer.RefusedService {
+		f.noteService(server, e.Reason)
 	}
-	f.mu.Unlock()
 	if f.checking.Load() {
 		f.mu.Lock()
 		f.answers[server] = cmp.Or(refusal, f.answers[server])
@@ -111,18 +111,32 @@ func (f *fencing) dialled(server uint16, err error) {
 	}
 }
 
-// otherService says why a listed server refuses this one as another service's; "" if it does not.
-func (f *fencing) otherService(server uint16) string {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.services[server]
+// mismatch is a refusal between two services.
+type mismatch struct {
+	reason string
+	at     time.Time
 }
 
-// otherServices is how many do.
-func (f *fencing) otherServices() int {
+func (f *fencing) noteService(server uint16, reason string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return len(f.services)
+	if _, known := f.services[server]; known || len(f.services) < maxPeers {
+		f.services[server] = mismatch{reason, time.Now()}
+	}
+}
+
+// otherServices says, by server, why it and this one have lately refused each other as different services.
+func (f *fencing) otherServices() (reasons map[uint16]string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	maps.DeleteFunc(f.services, func(_ uint16, m mismatch) bool { return time.Since(m.at) > serviceMemory })
+	for server, m := range f.services {
+		if reasons == nil {
+			reasons = make(map[uint16]string)
+		}
+		reasons[server] = m.reason
+	}
+	return reasons
 }
 
 // awaitFormerEnsemble gives the members of an ensemble that a new founder may have belonged to the time to reach it, before it

@@ -48,8 +48,8 @@ func (r *Replica) form() error {
 		select {
 		case <-ask.C:
 			r.probe()
-			if time.Since(lastLog) > formLogEvery || r.info.Load().Established && !toldOfEnsemble || r.fencing.otherServices() != toldOfServices {
-				toldOfServices = r.fencing.otherServices()
+			if time.Since(lastLog) > formLogEvery || r.info.Load().Established && !toldOfEnsemble || len(r.fencing.otherServices()) != toldOfServices {
+				toldOfServices = len(r.fencing.otherServices())
 				toldOfEnsemble = r.info.Load().Established
 				lastLog = time.Now()
 				r.waitsFor(known)
@@ -103,7 +103,7 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 		if server == r.cfg.ServerID || r.cfg.observes(server) {
 			continue
 		}
-		if why := r.fencing.otherService(server); why != "" {
+		if why := r.fencing.otherServices()[server]; why != "" {
 			missing = append(missing, fmt.Sprintf("%d (%s): %s", member.Number(server), r.cfg.Peers[server], why))
 		} else if p, ok := known[server]; !ok {
 			missing = append(missing, fmt.Sprintf("%d (%s)", member.Number(server), r.cfg.Peers[server]))

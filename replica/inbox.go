@@ -179,6 +179,9 @@ func (p *peerHandler) Deliver(m *peer.Message) {
 	switch m.Kind {
 	case peer.KindJoin:
 		r.meet(m.From, []peer.Member{m.Join.Member})
+		if leader := r.info.Load().Leader; m.To == 0 && leader != 0 && leader.Server() != r.cfg.ServerID && leader.Server() != m.From.Server() {
+			r.transport.Send(leader.Server(), &peer.Message{Kind: peer.KindJoin, From: m.From, To: leader, Join: m.Join}) // its list may lack the leader
+		}
 		r.inbox.deliver(m)
 	case peer.KindProbe:
 		r.meet(m.From, m.Probe.Members)

@@ -60,8 +60,11 @@ func errDurableHidden(dir, was, is string) error {
 func (d *directory) checkOwner() error {
 	was := &d.local
 	if was.Name != "" && d.name != "" && was.Name != d.name {
-		return fmt.Errorf("replica: the data in %s belongs to service %q, and this is %q; check the data directory. To rename a service, restart its servers without a name first",
+		return fmt.Errorf("replica: the data in %s belongs to service %q, and this is %q; check the data directory. To change the name, start once without one",
 			d.path, was.Name, d.name)
+	}
+	if was.Name != "" && d.name == "" {
+		d.logger.Warn("this server was started without the name that its data directory had; any service can now use the directory, and join it", "was", was.Name, "machine", d.machine)
 	}
 	if was.Durable && !d.durable {
 		return errDurableHidden(d.path, was.Machine, d.machine)

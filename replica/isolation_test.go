@@ -56,6 +56,9 @@ func TestTermEndsWhileTheLoopHangs(t *testing.T) {
 	}
 	s.db.applying.await(t)
 	receive(t, term.Context().Done())
+	if s.r.Status().Leadership.Mine {
+		t.Error("its status says that it leads")
+	}
 	leaderFirst(t, servers[1:])
 	s.db.applying.open()
 	s.want(1, 1)

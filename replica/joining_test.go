@@ -34,7 +34,7 @@ func TestNames(t *testing.T) {
 	s.cfg.Name = "queue"
 	s.start()
 	waitUntil(t, "it names the other service", func() bool { return strings.Contains(s.r.Status().Forming, `service "orders"`) })
-	waitUntil(t, "the others name it", func() bool { return slices.Contains(servers[0].r.Status().Foreign, 3) })
+	waitUntil(t, "the others name it", func() bool { return strings.Contains(servers[0].r.Status().OtherServices[3], `"queue"`) })
 	if s.db.get().count != 0 {
 		t.Error("it has the other service's state")
 	}
@@ -77,18 +77,34 @@ func TestWipedFounderIsFenced(t *testing.T) {
 	if s.r.Close(); !errors.Is(s.r.Err(), ErrFenced) {
 		t.Fatalf("it has stopped with %v", s.r.Err())
 	}
-	if _, err := Start(s.cfg, &sum{}); !errors.Is(err, ErrFenced) {
+	if _, err := Start(s.cfg, &sum{}); !errors.Is(err, ErrFenced) || strings.Contains(err.Error(), "cluster recover") {
 		t.Fatalf("its next start: %v", err)
 	}
 	s.wipe().cfg.Peers = servers[2].cfg.Peers
 	s.start().want(1, 1)
 }
 
+func TestJoinThroughAFollower(t *testing.T) {
+	servers := grown(t, "")
+	leaderFirst(t, servers)
+	servers[0].add(1)
+	follower, s := servers[1], storeEnsemble(t, 1)[0]
+	s.cfg.ServerID, s.cfg.ManualMembership = 4, true
+	s.cfg.Peers = map[uint16]string{4: freeAddr(t), follower.cfg.ServerID: follower.cfg.Peers[follower.cfg.ServerID]}
+	s.inMemory(false).start().add(2)
+	s.want(3, 2)
+	for _, l := range servers[0].r.Status().Lists {
+		if l.ServerID != 4 && len(l.Differences) > 0 {
+			t.Errorf("a list that only lacks members is reported: %+v", l)
+		}
+	}
+}
+
 func TestAnotherServiceFencesNoFounder(t *testing.T) {
 	s := grown(t, "orders")[0].wipe()
 	s.cfg.Name = "queue"
 	s.start()
-	waitUntil(t, "both have reached it", func() bool { return len(s.r.Status().Foreign) == 2 })
+	waitUntil(t, "both have reached it", func() bool { return len(s.r.Status().OtherServices) == 2 })
 	s.add(1)
 }
 

@@ -79,6 +79,10 @@ const (
 	maxLocalBytes = 256 << 10
 	// foreignMemory is how long the status names a server of another ensemble after it has tried to connect.
 	foreignMemory = time.Minute
+	// serviceMemory is the same for a server of another service, which tries twice a second.
+	serviceMemory = 5 * time.Second
+	// emptyViewTicks is how long a view that has written nothing gets to show that it does so too late.
+	emptyViewTicks = 50
 	// noQuorumAfter is how long a member is without a leader before its log names the remedies, and noQuorumEvery how
 	// often it does.
 	noQuorumAfter = 5 * time.Second

@@ -218,13 +218,22 @@ func (l *lists) handOver(plan membership.List) bool {
 	})
 }
 
+// differences are those between a list and the members. A service that manages its members itself need not list all of them;
+// the gopherwood program's lists are also its clients', or are rewritten.
+func (l *lists) differences(list membership.List) []membership.Difference {
+	cfg := &l.r.cfg
+	return slices.DeleteFunc(list.Differences(l.members), func(d membership.Difference) bool {
+		return cfg.ManualMembership && cfg.program == "" && d.Listed.Role == membership.None
+	})
+}
+
 // warn logs differences between the own list and the members once they have lasted for a moment, and again now and then.
 func (l *lists) warn() {
 	if l.r.node.Held() { // the hold says what is missing, and allows none of the commands
 		return
 	}
 	var texts, commands []string
-	for _, d := range l.own.List.Differences(l.members) {
+	for _, d := range l.differences(l.own.List) {
 		if texts = append(texts, d.String()); d.Command() != "" {
 			commands = append(commands, d.Command())
 		}
@@ -248,7 +257,7 @@ func (l *lists) status() (all []ListStatus) {
 	for _, server := range slices.Sorted(maps.Keys(reports)) {
 		report := reports[server]
 		s := ListStatus{ServerID: server, State: string(report.State), Moving: len(report.Moved) > 0}
-		for _, d := range report.List.Differences(l.members) {
+		for _, d := range l.differences(report.List) {
 			s.Differences = append(s.Differences, ListDifference{
 				ServerID: d.Server, Listed: string(d.Listed.Role), Actual: string(d.Actual.Role), ListedAddr: d.Listed.Addr, ActualAddr: d.Actual.Addr,
 			})

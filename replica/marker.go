@@ -70,7 +70,15 @@ func (d *directory) fence(why string) error {
 	return errors.Join(d.fencedError(why), d.mark(fencedFile, why))
 }
 
+// secondFounding begins the reason for fencing a founder that has bootstrapped again. The others have the data then.
+const secondFounding = "it has bootstrapped an ensemble of its own"
+
 func (d *directory) fencedError(why string) error {
+	if strings.HasPrefix(why, secondFounding) {
+		return fmt.Errorf("replica: %w: %s. To rejoin, add the other servers to its server list, move %s aside and start with an empty directory; "+
+			"writes that it has acknowledged alone stay in the old one. To give up the other servers' data instead, stop them and empty their directories, and remove %s",
+			ErrFenced, why, d.path, filepath.Join(d.path, fencedFile))
+	}
 	return fmt.Errorf("replica: %w: %s. To join the other servers, move %s aside and start with an empty directory. "+
 		`This server may hold writes that they lack: to continue from its data instead, stop all servers and run "gopherwood cluster recover --allow-data-loss" on it`, ErrFenced, why, d.path)
 }

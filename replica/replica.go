@@ -182,7 +182,7 @@ func (r *Replica) open() error {
 	r.info.Store(&peer.Probe{Established: hadData, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
 	r.fencing.empty.Store(r.dir.log == nil || r.dir.log.Empty())
 	r.fencing.held.Store(r.hold.needed())
-	r.fencing.founder.Store(r.dir.joinable && (!r.dir.id.formed() || r.dir.id.first() && stampOf(r.dir.id.ClusterID) == 0))
+	r.fencing.founder.Store(r.dir.joinable && (!r.dir.id.formed() || r.dir.id.first()))
 	r.fencing.checking.Store(r.dir.id.first() && len(r.cfg.Peers) > 1 && !r.dir.local.Checked)
 	var protect *peer.TLS
 	if protect, r.certs, err = r.cfg.TLS.open(r.log); err != nil {
@@ -213,9 +213,19 @@ func (r *Replica) run() {
 		r.machine.broken = true // perhaps in Restore; whoever waits is told without it
 	}
 	if r.node != nil {
-		r.node.Stop()
+		if err := r.stopNode(); err != nil {
+			r.log.Error("the state machine has panicked while this server was stopping", "error", err)
+			r.node.Stop() // without the state machine
+		}
 	}
 	r.shut()
+}
+
+// stopNode fails the waiters, inside a batch.
+func (r *Replica) stopNode() (err error) {
+	defer r.machine.guard(&err)
+	r.node.Stop()
+	return nil
 }
 
 // work is run without its end. It also ends when the state machine panics.

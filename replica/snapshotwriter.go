@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"io"
 	"sync"
@@ -51,6 +52,22 @@ func (p *snapshotWriter) write(s *node.Snapshot) (*raftlog.SnapshotWriter, error
 		return nil, errors.Join(err, file.Abort())
 	}
 	return file, nil
+}
+
+// writeView has the state machine's part written. An empty one may be right, but more often it is written by a goroutine that
+// has not run yet.
+func (p *snapshotWriter) writeView(v View) (int64, error) {
+	before := p.written
+	n, err := writeChecked(p, p.spoil, v.WriteTo)
+	if err != nil || p.written > before {
+		return n, err
+	}
+	select {
+	case <-time.After(emptyViewTicks * p.r.cfg.Tick):
+		return n, nil
+	case <-p.r.ctx.Done():
+		return n, context.Cause(p.r.ctx)
+	}
 }
 
 // commit makes the file count, unless it is known to be incomplete.

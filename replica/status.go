@@ -45,8 +45,10 @@ type Status struct {
 	ApplyLag time.Duration
 	// Lists compares the members with Config.Peers of this server and of those connected to it.
 	Lists []ListStatus
-	// Foreign are servers of another ensemble or service that have tried to connect within the last minute.
+	// Foreign are servers of another ensemble that have tried to connect within the last minute.
 	Foreign []uint16
+	// OtherServices says, by server, why it and this one have refused each other in the last seconds: see Config.Name.
+	OtherServices map[uint16]string
 	// QuorumConnected says that this member hears from a majority of the voters, itself included. If there is no leader
 	// nevertheless, the election is slow, and no data is lost.
 	QuorumConnected bool
@@ -104,10 +106,12 @@ type MemberStatus struct {
 // second at most. While the state machine holds up the loop, it returns what was true just before.
 func (r *Replica) Status() Status {
 	s := r.currentStatus()
+	s.OtherServices = r.fencing.otherServices()
+	s.Leadership.Mine = s.Leadership.Mine && !r.terms.isExpired()
 	if s.RaftID == 0 && r.ctx.Err() == nil {
 		if f := r.status.Load(); f != nil {
 			s = *f
-			s.Durable = r.database != nil
+			s.Durable, s.OtherServices = r.database != nil, r.fencing.otherServices()
 			return s
 		}
 	}

@@ -111,6 +111,12 @@ func (t *terms) stopWatchdogLocked() {
 	}
 }
 
+func (t *terms) isExpired() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.expired
+}
+
 func (t *terms) expire() {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"cmp"
+	"maps"
 	"runtime"
 	"slices"
 	"time"
@@ -56,6 +57,8 @@ type Status struct {
 	Differences []Difference `json:"list_differences,omitempty"`
 	// Foreign are the numbers of servers of another ensemble that have tried to connect within the last minute.
 	Foreign []uint64 `json:"foreign,omitempty"`
+	// OtherServices are the reasons of replica.Status.OtherServices, sorted.
+	OtherServices []string `json:"other_services,omitempty"`
 }
 
 // Difference is a replica.ListDifference with the list that it is in. Servers have the numbers that people know.
@@ -110,6 +113,7 @@ func StatusOf(r *replica.Replica) *Status {
 	out.Name, out.LagSeconds = r.Name(), s.ApplyLag.Seconds()
 	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumConnected, s.WriteAge.Seconds(), s.CommitWait.Seconds()
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
+	out.OtherServices = slices.Sorted(maps.Values(s.OtherServices))
 	if s.Ensemble != 0 {
 		out.Ensemble = hex(s.Ensemble)
 	}

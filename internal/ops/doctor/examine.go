@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"gopherwood/internal/member"
 	"gopherwood/replica/admin"
@@ -129,8 +130,14 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	}
 	if s.Role == "loading" { // it does not vote meanwhile
 		r.Add("error", s.Server, fmt.Sprintf("wait about %.0f more seconds", s.LeftSeconds), "it is loading its state, %d of %d", s.Done, s.Total)
+	} else if s.Phase == "forming" && s.Forming == "" {
+		r.Add("warning", s.Server, "wait; if that lasts, look at its log and the leader's", "its data directory is new, and it is waiting for the leader's snapshot")
 	} else if s.Phase != "running" && s.Forming == "" {
 		r.Add("warning", s.Server, fmt.Sprintf("wait about %.0f more seconds", s.LeftSeconds), "it is %s, %d of %d", s.Phase, s.Done, s.Total)
+	}
+	for _, reason := range s.OtherServices {
+		r.Add("warning", s.Server, "correct the wrong server's ports or its name (ensembleName, --cluster-name or Config.Name); to change a name, start it without one first",
+			"it can't connect with a server of another service: %s", strings.Map(printable, reason))
 	}
 	if s.LogBytes > maxHealthyLog {
 		r.Add("warning", s.Server, "take a snapshot: gopherwood cluster snapshot", "its Raft log has grown by %d MiB since the last snapshot", s.LogBytes>>20)
@@ -203,4 +210,12 @@ func list(servers []uint16) string {
 		fmt.Fprintf(&b, "server %d", member.Number(s))
 	}
 	return b.String()
+}
+
+// printable keeps another server's text from controlling the terminal.
+func printable(r rune) rune {
+	if unicode.IsPrint(r) {
+		return r
+	}
+	return unicode.ReplacementChar
 }

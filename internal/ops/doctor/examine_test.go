@@ -61,6 +61,8 @@ func TestExamine(t *testing.T) {
 		}, []Finding{{"error", 3, "is rejoining", "wait"}}},
 		{"no snapshot", func(s *admin.Status) { s.SnapshotError = "no ink" }, []Finding{{"error", 1, "its last snapshot failed: no ink", "fix the cause"}}},
 		{"starting", func(s *admin.Status) { s.Phase, s.Done, s.Total, s.LeftSeconds = "replaying the log", 2, 8, 6 }, []Finding{{"warning", 1, "it is replaying the log, 2 of 8", "wait about 6 more seconds"}}},
+		{"other name", func(s *admin.Status) { s.OtherServices = []string{"server 2 belongs to \x1b"} }, []Finding{{"warning", 1, "another service: server 2 belongs to \uFFFD", "ensembleName"}}},
+		{"new disk", func(s *admin.Status) { s.Phase = "forming" }, []Finding{{"warning", 1, "waiting for the leader's snapshot", "wait"}}},
 		{"long log", func(s *admin.Status) { s.LogBytes = 5 << 30 }, []Finding{{"warning", 1, "its Raft log has grown by 5120 MiB", "gopherwood cluster snapshot"}}},
 		{"log within the limit", func(s *admin.Status) { s.LogBytes = maxHealthyLog }, nil},
 		{"clock ahead", func(s *admin.Status) { s.ClockMs += 60_000 }, []Finding{{"warning", 1, "its clock is off by 1m0s", "NTP"}}},
