@@ -66,6 +66,9 @@ func (n *Node) awaitsElection() bool {
 		return false
 	}
 	wait := electionStepWrites * n.quorumWriteTicks()
+	if vote := member.ID(n.hard.GetVote()); n.priorityOf(vote) > n.cfg.Priority && vote != n.preference.lostLeader {
+		wait = max(wait, 2*n.roundTripTicks(vote)) // a preferred candidate may be much farther away than a majority
+	}
 	if n.term > n.applied.term+1 {
 		failed := min(n.term-n.applied.term-1, maxElectionDoublings)
 		wait += min(uint64(n.cfg.HeartbeatTicks)<<failed, uint64(n.cfg.SyncLimitTicks))

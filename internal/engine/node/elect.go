@@ -58,6 +58,8 @@ func (n *Node) tryEager() {
 		*e = eager{}
 		return
 	}
+	n.answerEarlyPreVotes()
+	n.resumeCampaign()
 	if !e.armed || n.ticks < e.at || !n.isVoter() || !n.quorumConnected() || n.queue != nil && n.queue.stalled || n.awaitsElection() || n.standsBack() {
 		return
 	}
@@ -122,6 +124,7 @@ func (n *Node) PeerDown(id member.ID) {
 // countercampaign answers a pre-vote of a member whose log is behind this one's: it can't win, so there is no need to
 // wait for it to fail.
 func (n *Node) countercampaign(m *pb.Message) {
+	n.keepPreVote(m)
 	if n.lead == 0 && n.eager.armed && n.isVoter() && n.behind(m) {
 		n.eager.at = n.ticks
 		if n.ballot.unsent == 0 && !n.ballot.deferring && n.raw.BasicStatus().RaftState == raft.StatePreCandidate {

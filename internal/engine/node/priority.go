@@ -1,9 +1,13 @@
 package node
 
 import (
+	"slices"
+
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 
+	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
 	"gopherwood/internal/planted"
 )
@@ -23,11 +27,19 @@ type preference struct {
 
 	// Of the transfers that this member has begun, in any term.
 	givenTick uint64 // of the last; 0: none
-	failures  uint   // in a row, after which the preferred voter did not lead for long
+	failures  uint   // in a row before the last, after which the preferred voter did not lead for long
 
 	// Without a leader.
 	lostLeader member.ID
+	commit     uint64             // when it was lost, or at the last resumeCampaign
 	behind     map[member.ID]bool // candidates whose logs are behind this member's; looked up only
+	early      []earlyPreVote     // at most one of each member
+}
+
+// earlyPreVote is a pre-vote that has arrived while this member still followed a leader.
+type earlyPreVote struct {
+	request *pb.Message
+	tick    uint64
 }
 
 // priorityOf is 0 for a member that has not reported one.
@@ -51,7 +63,7 @@ func (n *Node) reviewPreference(was member.ID) {
 		p.lostLeader = was
 	}
 	p.older = commitSample{n.hard.GetCommit(), n.ticks}
-	p.newer = p.older
+	p.newer, p.commit = p.older, n.raw.BasicStatus().GetCommit()
 }
 
 // standsBack reports whether this member leaves the election to the others.
@@ -61,7 +73,19 @@ func (n *Node) standsBack() bool {
 		return false
 	}
 	for id := range ids(n.confState.GetVoters()) {
-		if p := &n.preference; n.priorityOf(id) > n.cfg.Priority && n.connected[id] && !p.behind[id] && (id != p.lostLeader || n.hasSpokenSinceLeading(id)) {
+		if p := &n.preference; n.priorityOf(id) > n.cfg.Priority && n.connected[id] && !n.seemsBehind(id) && (id != p.lostLeader || n.hasSpokenSinceLeading(id)) {
+			return true
+		}
+	}
+	return false
+}
+
+// seemsBehind reports whether a voter's log is behind this member's, or it may never tell: one with a negative priority stands
+// back for a higher candidate whose log is behind, unless its own is longer, and then it campaigns anyway.
+func (n *Node) seemsBehind(id member.ID) bool {
+	behind, priority := n.preference.behind, n.priorityOf(id)
+	for candidate := range ids(n.confState.GetVoters()) {
+		if behind[candidate] && (candidate == id || priority < 0 && n.priorityOf(candidate) > priority) {
 			return true
 		}
 	}
@@ -90,13 +114,58 @@ func (n *Node) noteBehind(id member.ID) {
 	}
 }
 
+// keepPreVote saves the pre-vote of a candidate that may have missed the leader a moment before this member does. Raft ignores it.
+// Any other voter makes up for that with its own campaign, but one that stands back would wait for the candidate's next.
+func (n *Node) keepPreVote(m *pb.Message) {
+	p := &n.preference
+	if n.cfg.Priority >= 0 || n.lead == 0 || !n.isMember(member.ID(m.GetFrom())) {
+		return
+	}
+	p.early = slices.DeleteFunc(p.early, func(e earlyPreVote) bool { return e.request.GetFrom() == m.GetFrom() || n.isStale(e) })
+	p.early = append(p.early, earlyPreVote{m, n.ticks})
+}
+
+// isStale reports whether the leader has outlived the pre-vote: no member takes longer than that to miss it.
+func (n *Node) isStale(e earlyPreVote) bool {
+	return e.request.GetTerm() != n.term+1 || n.ticks-e.tick > 2*uint64(n.cfg.ElectionTicks)
+}
+
+// answerEarlyPreVotes is called without a leader. It takes the saved pre-votes as if they had been delayed.
+func (n *Node) answerEarlyPreVotes() {
+	early := n.preference.early
+	n.preference.early = nil
+	for _, e := range early {
+		if from := member.ID(e.request.GetFrom()); !n.isStale(e) && n.connected[from] {
+			n.Deliver(&peer.Message{Kind: peer.KindRaft, From: from, To: n.cfg.RaftID, Raft: e.request})
+		}
+	}
+}
+
+// resumeCampaign is called without a leader. A refusal that raises the commit index ends a campaign (learnCommitted), though the
+// others may have supported it. The voter that has refused would win instead, unless it stands back.
+func (n *Node) resumeCampaign() {
+	p := &n.preference
+	if n.hard.GetCommit() <= p.commit {
+		return
+	}
+	p.commit = n.hard.GetCommit()
+	for id := range ids(n.confState.GetVoters()) {
+		if n.priorityOf(id) < min(n.cfg.Priority, 0) && n.raw.BasicStatus().RaftState == raft.StateFollower {
+			n.ballot.open = n.ballot.unsent > 0
+			n.armEager(0)
+			return
+		}
+	}
+}
+
 // tickPreference is the leader's, once per heartbeat.
 func (n *Node) tickPreference() {
 	p := &n.preference
-	if n.ticks-p.newer.tick >= uint64(n.cfg.ElectionTicks)+electionStepWrites*n.quorumWriteTicks() {
+	if n.ticks-p.newer.tick >= n.keepUpTicks() {
 		p.older, p.newer = p.newer, commitSample{n.hard.GetCommit(), n.ticks}
 	}
-	best, bestPriority := member.ID(0), n.cfg.Priority
+	n.extendTransfer()
+	best, bestPriority, highestFit := member.ID(0), n.cfg.Priority, n.cfg.Priority
 	for id := range ids(n.confState.GetVoters()) {
 		priority := n.priorityOf(id)
 		if priority <= n.cfg.Priority || !n.isFit(id) {
@@ -109,6 +178,7 @@ func (n *Node) tickPreference() {
 		if p.fitSince[id] == 0 {
 			p.fitSince[id] = n.ticks
 		}
+		highestFit = max(highestFit, priority)
 		if priority > bestPriority && n.ticks-p.fitSince[id] >= n.probationTicks() {
 			best, bestPriority = id, priority
 		}
@@ -116,12 +186,43 @@ func (n *Node) tickPreference() {
 	if best == 0 || !n.intake.ready || n.held || n.changing() || n.joint() || n.leading.transferee != 0 {
 		return
 	}
+	if highestFit > bestPriority && n.ticks-p.fitSince[best] < 2*n.probationTicks() {
+		return // a better one is on probation, which saves a transfer
+	}
 	if n.transferAmong(func(id member.ID) bool { return id == best }) {
 		n.log.Info("transferring leadership to a server with a higher priority", "to", best.Number(), "priority", bestPriority)
 		if p.failures++; !n.gaveWayLately() {
 			p.failures = 0
 		}
 		p.givenTick, p.fitSince = n.ticks, nil
+	}
+}
+
+// keepUpTicks is how long a fit voter may take to acknowledge what is committed. Distance alone makes none unfit.
+func (n *Node) keepUpTicks() uint64 {
+	farthest := uint64(0)
+	for id := range ids(n.confState.GetVoters()) {
+		if n.priorityOf(id) > n.cfg.Priority {
+			farthest = max(farthest, n.roundTripTicks(id))
+		}
+	}
+	return uint64(n.cfg.ElectionTicks) + max(electionStepWrites*n.quorumWriteTicks(), farthest)
+}
+
+// roundTripTicks is 0 for a member that is not present, and at most Config.SyncLimitTicks.
+func (n *Node) roundTripTicks(id member.ID) uint64 {
+	if !n.isPresent(id) {
+		return 0
+	}
+	return min(n.ticksOf(n.links[id].roundTripMs()), uint64(n.cfg.SyncLimitTicks))
+}
+
+// extendTransfer starts the timeout of a transfer for priority only after the two round trips that it takes. tickLeader allows for
+// those of a majority, which may be much nearer than the preferred voter.
+func (n *Node) extendTransfer() {
+	l, given := &n.leading, n.preference.givenTick
+	if l.transferee != 0 && given != 0 && n.ticks-given < 2*n.roundTripTicks(member.ID(l.transferee)) {
+		l.transferTick = n.ticks
 	}
 }
 
@@ -138,7 +239,7 @@ func (n *Node) probationTicks() uint64 {
 		ticks = uint64(n.cfg.ElectionTicks)
 	}
 	if n.gaveWayLately() {
-		ticks <<= min(n.preference.failures, maxProbationDoublings)
+		ticks <<= min(n.preference.failures+1, maxProbationDoublings)
 	}
 	return ticks
 }
