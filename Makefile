@@ -119,6 +119,10 @@ sim-apply: ## simulate asynchronous apply and state machines on disk (three minu
 sim-degraded: ## simulate slow disks, slow links and wrong clocks with production's timeouts (five minutes); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim -sim.profile degraded -sim.seeds $(or $(SEEDS),2000) -sim.start $(or $(START),$(shell date +%s))
 
+.PHONY: sim-priority
+sim-priority: ## simulate leader priorities under slowness and failovers (three minutes); SEEDS, START
+	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim -sim.profile priority -sim.seeds $(or $(SEEDS),2000) -sim.start $(or $(START),$(shell date +%s))
+
 sim-ops: ## simulate an operator's backups, recoveries and membership changes under faults (ten minutes); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim/ops -ops.seeds $(or $(SEEDS),2000) -ops.start $(or $(START),$(shell date +%s))
 

@@ -65,19 +65,24 @@ func (e *episode) String() string {
 		[...]string{"all", "the leader", "a follower"}[e.scope], e.syncUs/millisecond, e.stallUs/second, e.roundTripUs/millisecond, e.rate, e.clockMs/hourMs, e.kill)
 }
 
-// degrade makes what was drawn a healthy ensemble with production's settings.
-func (p *params) degrade(r random, o *Options) {
-	var defaults node.Config
+// makeHealthy gives the ensemble production's settings, which it returns, and takes all faults away.
+func (p *params) makeHealthy() (defaults node.Config) {
 	defaults.SetDefaults()
 	p.tickUs, p.electionTicks, p.heartbeatTicks, p.inflight = defaults.TickUs, defaults.ElectionTicks, defaults.HeartbeatTicks, defaults.Inflight
+	p.observers, p.weights = 0, [faultKinds]int{}
+	p.lossy, p.loss, p.dup, p.refuse, p.stall = false, 0, 0, 0, 0
+	p.delayUs, p.syncUs, p.keepBytes = min(p.delayUs, millisecond), min(p.syncUs, 2*millisecond), defaults.KeepBytes
+	p.snapshotBytes, p.bulk = defaults.SnapshotBytes, false
+	return defaults
+}
+
+// degrade makes what was drawn a healthy ensemble with production's settings.
+func (p *params) degrade(r random, o *Options) {
 	if o.Servers == 0 {
 		p.servers = 1 + 2*r.pick([]int{1, 7, 2})
 	}
-	p.degraded, p.observers, p.weights = true, 0, [faultKinds]int{}
-	p.lossy, p.loss, p.dup, p.refuse, p.stall = false, 0, 0, 0, 0
-	p.delayUs, p.syncUs, p.keepBytes = min(p.delayUs, millisecond), min(p.syncUs, 2*millisecond), defaults.KeepBytes
-	p.snapshotBytes = defaults.SnapshotBytes
-	p.submitUs, p.barrierUs, p.bulk = 300*millisecond, 300*millisecond, false
+	p.makeHealthy()
+	p.degraded, p.submitUs, p.barrierUs = true, 300*millisecond, 300*millisecond
 	e := drawEpisode(o.Seed, p.servers)
 	p.faultPhase = episodeStart + max(e.stallUs+10*second, 12*e.syncUs, 25*second)
 	if o.Workload == "" {

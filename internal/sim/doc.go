@@ -110,6 +110,17 @@
 // barriers complete within a bound that follows from the fault, there is no election, disconnect or expiry that it does not require, no server
 // gives way to disks that are as slow as its own, and the log's time is right.
 //
+// # Leader priorities
+//
+// A third of the seeds of Mixed and Async above 1,000,000,000 have random priorities. The profile Priority has production's timeouts,
+// priorities as operators set them, and one episode (priority.go): slow links, a slow disk or flapping links on the preferred server,
+// or a leader that is killed or frozen. Its checks are in priority_check.go:
+//
+//   - A healthy leader gives way only to a higher priority, after a probation, and no more often than the episode explains.
+//   - The highest healthy priority leads soon after its probation, also over slow links.
+//   - A negative priority is not elected while a healthy higher one has as long a log.
+//   - A failover keeps to the same bound as with equal priorities, also if the lowest one alone has the last write.
+//
 // # What is not simulated yet
 //
 // Package replica's goroutines and what it does before there is a node (forming an ensemble, identity files, the wait for a leader before a member rejoins); of the server TLS, SASL, descriptors (lines go the

@@ -157,6 +157,9 @@ func (g *ghost) leader(p *process, l node.Leadership) {
 		g.leaders[l.Term] = leadership{raftID: l.Leader}
 		g.sim.stats.Leaders++
 		g.sim.elected(l.Term)
+		if c := g.sim.contest; c != nil {
+			c.elected(g.sim.of(uint64(l.Leader)), l.Term)
+		}
 		g.sim.troubleAt = g.sim.now
 	case was.raftID != l.Leader:
 		g.sim.fail("term %d has two leaders: %x, and %x says server %d", l.Term, was.raftID, l.Leader, p.srv.id)

@@ -53,6 +53,29 @@ const (
 	maxStampErrorMs = 2000
 	hourMs          = 3_600_000
 
+	// lastPlainSeed is the last seed of Mixed and Async that never has priorities, so that fixed seeds keep their meaning.
+	lastPlainSeed = 1_000_000_000
+	// In the profile Priority, leadership may be transferred at displaceAt, and the episode lasts from contestStart to contestEnd.
+	displaceAt   = 1500 * millisecond
+	contestStart = 4 * second
+	contestEnd   = 25 * second
+	// busyUs and idleUs are the mean times between two chunks of a server there.
+	busyUs = 500 * millisecond
+	idleUs = 10_000 * second
+	// probationTimeouts is for how many election timeouts a higher priority has to keep up before it leads.
+	probationTimeouts = 10
+	// settleUs, and handoverRoundTrips on slow links, is how much longer it may take until it does.
+	settleUs           = 3 * second
+	handoverRoundTrips = 8
+	// diskMemoryUs is for how long a node may hold a slow write against a disk.
+	diskMemoryUs = 20 * second
+	// maxDetours is how often a negative priority may give way to a flapping server: until its probation has doubled to more than
+	// a flap, and once after the last.
+	maxDetours = 4
+	// failoverUs, and failoverRoundTrips on slow links, is how long an election may take once a leader is missed.
+	failoverUs         = 300 * millisecond
+	failoverRoundTrips = 4
+
 	// maxSteps bounds a range of clients' steps in a script.
 	maxSteps = 1 << 24
 	// maxFaultPhase and maxClients bound what a script may ask for.

@@ -27,6 +27,9 @@ const (
 	// Degraded has production's timeouts, and no faults but slow disks, slow links, a wrong clock and a leader's death. The
 	// servers have to go on serving meanwhile.
 	Degraded Profile = "degraded"
+	// Priority has production's timeouts, leader priorities, and one episode of slowness or a leader's failure. The highest healthy
+	// priority has to lead, with no needless election.
+	Priority Profile = "priority"
 )
 
 // Mode says how much may go wrong at a time.
@@ -79,6 +82,9 @@ type params struct {
 
 	degraded bool // see episode
 
+	priorities string // of the servers, separated by spaces
+	contest    bool   // see contest
+
 	applyParams
 }
 
@@ -114,9 +120,13 @@ func drawParams(r random, o *Options) params {
 	if o.Profile == Degraded {
 		p.degrade(newRandom(o.Seed, streamSlowness, 3), o)
 	}
+	if o.Profile == Priority {
+		p.prioritize(newRandom(o.Seed, streamPriority, 1), o)
+	}
 	if o.Profile.appliesAsync() {
 		p.drawApply(newRandom(o.Seed, streamApply, 0), o)
 	}
+	p.mixPriorities(o)
 	return p
 }
 
@@ -178,7 +188,7 @@ func (p *params) fields() []paramField {
 		{"lossy", &p.lossy}, {"loss", &p.loss}, {"dup", &p.dup}, {"refuse", &p.refuse}, {"delay-us", &p.delayUs}, {"min-us", &p.minUs},
 		{"sync-us", &p.syncUs}, {"stall", &p.stall},
 		{"clients", &p.clients}, {"submit-us", &p.submitUs}, {"barrier-us", &p.barrierUs}, {"bulk", &p.bulk}, {"expiry-tick", &p.expiryTick},
-		{"fault-phase", &p.faultPhase}, {"down-us", &p.downUs}, {"degraded", &p.degraded},
+		{"fault-phase", &p.faultPhase}, {"down-us", &p.downUs}, {"degraded", &p.degraded}, {"priorities", &p.priorities}, {"contest", &p.contest},
 	}, p.applyParams.fields()...)
 }
 
@@ -216,6 +226,9 @@ func (p *params) validate() error {
 		return fmt.Errorf("sim: segment-bytes %d (at least %d), submit-us %d, barrier-us %d, fault-phase %d (at most %d), clients %d (1 to %d)",
 			p.segmentBytes, 32<<10, p.submitUs, p.barrierUs, p.faultPhase, maxFaultPhase, p.clients, maxClients)
 	}
+	if err := p.validatePriorities(); err != nil {
+		return err
+	}
 	return p.applyParams.validate(p.workload)
 }
 
@@ -224,5 +237,5 @@ func (p *params) String() string {
 	return fmt.Sprintf("%d servers (%d observers), %s, tick %d ms, election %d ticks, heartbeat %d; %d batches in flight, snapshot %d B, keep %d B, segment %d B, cache %d B, direct %v; "+
 		"lossy %v (%.3f lost, %.3f doubled), delay %d µs, sync %d µs, gather %d µs; %d clients, a chunk each %d ms; faults for %d s",
 		p.servers, p.observers, p.workload, p.tickUs/millisecond, p.electionTicks, p.heartbeatTicks, p.inflight, p.snapshotBytes, p.keepBytes, p.segmentBytes, p.cacheBytes, p.direct,
-		p.lossy, p.loss, p.dup, p.delayUs, p.syncUs, p.gatherUs, p.clients, p.submitUs/millisecond, p.faultPhase/second) + p.describe()
+		p.lossy, p.loss, p.dup, p.delayUs, p.syncUs, p.gatherUs, p.clients, p.submitUs/millisecond, p.faultPhase/second) + p.describe() + p.describePriorities()
 }

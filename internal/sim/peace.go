@@ -42,6 +42,9 @@ func (s *simulation) unrest() string {
 	if s.misplaced() {
 		return fmt.Sprintf("the configuration is still %v", s.ghost.conf())
 	}
+	if s.contest != nil {
+		return s.contest.unrest()
+	}
 	return ""
 }
 

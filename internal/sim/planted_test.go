@@ -39,6 +39,9 @@ func searches() []search {
 	for _, b := range planted.Slowness() {
 		all = append(all, search{bug: b, name: string(b), o: slownessSearch(b)})
 	}
+	for _, b := range planted.Priority() {
+		all = append(all, search{bug: b, name: string(b), o: Options{Profile: Priority}})
+	}
 	// A log that is not synced is found by counting durable copies. It has to be found, too, by what is lost.
 	return append(all, search{bug: planted.SyncLeftOut, name: string(planted.SyncLeftOut) + ", by what is lost", o: Options{Blind: true}})
 }

@@ -254,7 +254,7 @@ func (p *process) boot() error {
 	cfg := node.Config{
 		RaftID: p.srv.raftID, Origin: p.origin, TickUs: p.sim.p.tickUs, ElectionTicks: p.sim.p.electionTicks, HeartbeatTicks: p.sim.p.heartbeatTicks,
 		Inflight: p.sim.p.inflight, SnapshotBytes: p.sim.p.snapshotBytes, KeepBytes: max(1, p.sim.p.keepBytes), Logger: slog.New(logHandler{p}),
-		ApplyTimeoutTicks: p.sim.p.applyTimeoutTicks, Ensemble: ensembleID, Resume: mark,
+		ApplyTimeoutTicks: p.sim.p.applyTimeoutTicks, Ensemble: ensembleID, Resume: mark, Priority: p.srv.priority,
 	}
 	if p.applier != nil {
 		cfg.Applier = p.applier

@@ -34,6 +34,7 @@ const (
 	streamVolume
 	streamKeeper
 	streamSlowness
+	streamPriority
 )
 
 func newRandom(seed, kind, n uint64) random {

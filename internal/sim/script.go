@@ -127,7 +127,7 @@ func ReadScript(r io.Reader) (*Script, error) {
 
 func (s *Script) line(words []string) (err error) {
 	word, args := words[0], words[1:]
-	if len(args) == 0 && word != "workload" && word != "apply" {
+	if len(args) == 0 && word != "workload" && word != "apply" && word != "priorities" {
 		return fmt.Errorf("%q needs a value", word)
 	}
 	switch word {

@@ -21,6 +21,7 @@ type server struct {
 	disk         *disk
 	mode         applyMode // of its next process
 	db           *database // empty until the mode is applyDurable
+	priority     int
 	raftID       member.ID
 	incarnations uint64
 	starts       uint64
@@ -45,7 +46,7 @@ type server struct {
 }
 
 func newServer(s *simulation, id uint16) *server {
-	v := &server{sim: s, id: id, observer: int(id) > s.p.servers-s.p.observers}
+	v := &server{sim: s, id: id, priority: s.p.priorityOf(id), observer: int(id) > s.p.servers-s.p.observers}
 	v.founder, v.mode, v.db = !v.observer, s.p.modeOf(id), newDatabase(v)
 	seed := s.script.seed
 	v.diskRand, v.timeRand, v.netRand = newRandom(seed, streamDisk, uint64(id)), newRandom(seed, streamTime, uint64(id)), newRandom(seed, streamNet, uint64(id))

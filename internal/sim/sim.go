@@ -42,8 +42,8 @@ func (o *Options) Validate() error {
 	switch {
 	case o.Mode != "" && o.Mode != Safe && o.Mode != Beyond:
 		return fmt.Errorf("sim: mode %q; there are %s and %s", o.Mode, Safe, Beyond)
-	case o.Profile != Mixed && o.Profile != PowerLoss && o.Profile != Calm && o.Profile != Degraded && !o.Profile.appliesAsync():
-		return fmt.Errorf("sim: profile %q; there are %s, %s, %s, %s, %s, %s and none", o.Profile, PowerLoss, Calm, Degraded, Async, Durable, Slow)
+	case o.Profile != Mixed && o.Profile != PowerLoss && o.Profile != Calm && o.Profile != Degraded && o.Profile != Priority && !o.Profile.appliesAsync():
+		return fmt.Errorf("sim: profile %q; there are %s, %s, %s, %s, %s, %s, %s and none", o.Profile, PowerLoss, Calm, Degraded, Priority, Async, Durable, Slow)
 	case o.Profile.appliesAsync() && o.Workload == "server":
 		return errServerIsSynchronous
 	case o.Workload != "" && !slices.Contains(Workloads(), o.Workload):
@@ -176,6 +176,7 @@ type simulation struct {
 	leaderHung bool   // a leader's state machine has hung for its timeout
 
 	episode *episode // nil but in the profile Degraded
+	contest *contest // nil but in the profile Priority
 
 	script     *Script
 	faults     random // of the fault that is happening
@@ -215,6 +216,10 @@ func Run(o Options) *Result {
 	if s.p.degraded {
 		s.episode = drawEpisode(s.script.seed, s.p.servers)
 		r.Params += "\n" + s.episode.String()
+	}
+	if s.p.contest {
+		s.contest = newContest(s)
+		r.Params += "\n" + s.contest.String()
 	}
 	if s.p.workload == "server" {
 		s.drawService()
@@ -271,6 +276,9 @@ func (s *simulation) build() {
 	s.scheduleFaults()
 	if s.episode != nil {
 		s.after(episodeStart, func() { s.episode.begin(s) })
+	}
+	if s.contest != nil {
+		s.contest.schedule()
 	}
 	if s.o.story != nil {
 		s.o.story(s)
