@@ -34,6 +34,7 @@ type machine struct {
 	applied     bool          // in this batch
 	broken      bool          // it has panicked, and may hold its own locks
 	batchBegan  time.Duration // on published.now
+	commands    commandGuard
 	held        []heldOutcome // until EndBatch
 	members     []Member      // used again for each call
 }
@@ -52,6 +53,7 @@ type digesting struct {
 
 func (r *Replica) adapt(sm StateMachine) *machine {
 	m := &machine{sm: sm, name: fmt.Sprintf("%T", sm), r: r}
+	m.commands.on = r.cfg.program == "" && !r.cfg.alone()
 	m.batcher, _ = sm.(Batcher)
 	m.observer, _ = sm.(LeaderObserver)
 	m.ticker, _ = sm.(Ticker)
@@ -71,7 +73,7 @@ func (m *machine) core() node.StateMachine {
 
 func (m *machine) Apply(c node.Command) any {
 	m.running, m.index, m.term, m.applied = "Apply", c.Index, c.Term, true
-	result := m.sm.Apply(Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
+	result := m.commands.apply(m.sm, Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
 	m.running = ""
 	return result
 }

@@ -242,6 +242,17 @@ func TestChangedCommandReachesNobodyElse(t *testing.T) {
 	}
 }
 
+func TestChangedLargeCommandStopsTheMember(t *testing.T) {
+	s := storeEnsemble(t, 1)[0]
+	s.cfg.Peers, s.cfg.Joinable, s.sm = map[uint16]string{1: freeAddr(t)}, true, &lines{}
+	command := strings.Repeat("x", maxCopiedCommandBytes+1)
+	if _, err := s.start().r.Do(within(t), []byte(command)); !errors.Is(err, ErrClosed) || !strings.Contains(s.r.Err().Error(), commandChanged) {
+		t.Fatalf("Do: %v; stopped with %v", err, s.r.Err())
+	}
+	s.r.Close()
+	wantAfterRestart(t, s.cfg.Dir, []string{command})
+}
+
 type withoutFlush struct{ StateMachine }
 
 func (withoutFlush) Open() ([]byte, error) { return nil, nil }

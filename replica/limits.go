@@ -98,6 +98,8 @@ const (
 	// founderTicks is how long a Joinable server that has just founded an ensemble waits to be told that it had one before. The
 	// other servers dial it every half second.
 	founderTicks = 40
+	// maxCopiedCommandBytes is the largest command of which Apply gets a copy.
+	maxCopiedCommandBytes = 16 << 10
 	// maxTrailerBytes is how much of a snapshot a Restore may leave unread, besides padding: decoders don't read all trailers.
 	maxTrailerBytes = 16
 	// The leader is asked for its commit index every stalenessIdleTicks, and with each heartbeat for stalenessWatchedFor after

@@ -19,7 +19,7 @@ type Command struct {
 	TimeMs int64
 	// Origin is who proposed it: server id << 48 | the start of its process; Replica.Origin says this server's own.
 	Origin uint64
-	// Data is what was proposed. It is valid during Apply only; copy what is to be kept.
+	// Data is what was proposed. It is valid during Apply only, and must not be changed; copy what is to be kept.
 	Data []byte
 	// ClockMs is the leader's clock, and the same on every member too. It equals TimeMs, unless a wrong clock has put
 	// TimeMs ahead: TimeMs then stands still until that time has come, while ClockMs steps back and goes on.

@@ -298,7 +298,6 @@ func (r *Replica) nodeConfig() node.Config {
 	cfg := node.Config{
 		RaftID: r.dir.id.RaftID, Ensemble: r.dir.id.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log, Hold: r.hold.needed(),
 		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping, Priority: r.cfg.Priority,
-		CopyCommands: r.cfg.program == "", // the project's own state machines are known not to change them
 	}
 	r.cfg.timers(&cfg)
 	if r.applier != nil {

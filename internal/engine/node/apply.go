@@ -45,11 +45,7 @@ func (n *Node) apply(entries []*pb.Entry) {
 // applyBatch applies the commands of one entry. An entry that can't be read is the same on every replica: it is logged and skipped from the
 // mistake on, so that the replicas stay equal; nothing that this program proposes is such an entry.
 func (n *Node) applyBatch(e *pb.Entry) {
-	data := e.GetData()
-	if n.cfg.CopyCommands {
-		data = slices.Clone(data)
-	}
-	r, err := readBatch(data)
+	r, err := readBatch(e.GetData())
 	if err != nil {
 		n.log.Error("cannot decode a committed entry; skipping it", "index", e.GetIndex(), "error", err)
 		return

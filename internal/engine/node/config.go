@@ -35,8 +35,6 @@ type Config struct {
 	KeepBytes int64
 	// Priority says how much this member is preferred as the leader (priority.go). Default 0.
 	Priority int
-	// CopyCommands gives the state machine copies, so that it can't change the log's entries.
-	CopyCommands bool
 	// Hold keeps the node from taking commands and barriers for as long as no other member has voted; see Populate.
 	Hold bool
 	// Applier, if not nil, runs the state machine beside the node.
