@@ -90,6 +90,9 @@ func (p *params) degrade(r random, o *Options) {
 	}
 	if e.rate > 0 {
 		p.workload = "ledger" // for its long commands
+		if r.chance(0.7) {
+			p.barrierUs = idleUs // the heartbeats that confirm reads overtake them, and would hide that the others are held up
+		}
 	}
 }
 
