@@ -100,6 +100,8 @@ func TestWrongSettings(t *testing.T) {
 		{[]string{"--id", "1", "--peers", "1=a:1;x"}, `--peers: "1=a:1;x" has no valid client port after the semicolon`},
 		{[]string{"--client-port", "70000"}, "--client-port 70000 is not a port"},
 		{[]string{"--admin-port", "-1"}, "--admin-port -1 is not a port; use 1 to 65535, or 0 to disable it"},
+		{[]string{"--ensemble-name", "a\tb"}, `--ensemble-name (ensembleName) "a\tb" is not valid; use up to 128 bytes of printable text`},
+		{[]string{"--config", clitest.ZooCfg(t, "leaderPriority=1001", "")}, "leaderPriority=1001 is not valid; give a whole number from -1000 to 1000, such as 10"},
 		{[]string{"--tick-ms", "0"}, "--tick-ms 0: give milliseconds, such as 2000"},
 		{[]string{"--min-session-timeout-ms", "9", "--max-session-timeout-ms", "8"}, "session timeouts from 9 to 8 ms: the minimum must not exceed the maximum"},
 		{[]string{"--advertise", "nonsense"}, `--advertise "nonsense" is not host:port`},
@@ -116,6 +118,16 @@ func TestWrongSettings(t *testing.T) {
 	}
 	if !errors.As(cliutil.UsageError{Err: os.ErrExist}, new(cliutil.UsageError)) {
 		t.Error("usage errors are not found")
+	}
+}
+
+func TestNameAndPriority(t *testing.T) {
+	file := clitest.ZooCfg(t, "ensembleName=prod\nleaderPriority=-1", "")
+	if s, err := resolveArgs(t, "--config", file); err != nil || s.ensemble != "prod" || s.priority != -1 {
+		t.Errorf("from the file: %+v, %v", s, err)
+	}
+	if s, err := resolveArgs(t, "--config", file, "--ensemble-name", "", "--leader-priority", "0"); err != nil || s.ensemble != "" || s.priority != 0 {
+		t.Errorf("with flags: %+v, %v", s, err)
 	}
 }
 
