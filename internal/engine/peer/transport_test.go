@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -366,7 +367,11 @@ func TestOneWriteForAllThatWaits(t *testing.T) {
 	tokens <- struct{}{} // for the handshake
 	b := start(t, 2, nil)
 	a := start(t, 1, func(c *Config, _ *recorder) {
+		var dialled atomic.Bool
 		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			if dialled.Swap(true) {
+				return nil, errors.New("no urgent connection, which would take the tokens")
+			}
 			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 			return &gatedConn{Conn: conn, tokens: tokens, started: started}, err
 		}
