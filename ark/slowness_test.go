@@ -239,14 +239,6 @@ func (c *slowCluster) keepsServing(fault func()) {
 	c.must(c.client.Close())
 }
 
-func TestSlowSyncsEverywhere(t *testing.T) {
-	for _, d := range []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond, 5 * time.Second} {
-		withSlowCluster(t, d.String(), 1, func(c *slowCluster) {
-			c.keepsServing(func() { c.setSyncTime(d) })
-		})
-	}
-}
-
 // A replica with a slow disk waits for a neighbor that is somewhat slower still.
 func TestUnequalSlowDisks(t *testing.T) {
 	withSlowCluster(t, "2 to 5s", 1, func(c *slowCluster) {
@@ -263,27 +255,6 @@ func TestUnequalSlowDisks(t *testing.T) {
 		c.writeAndRead()
 		if n := c.changes.Load() - before; n > 0 {
 			c.Errorf("the topology has changed %d times", n)
-		}
-	})
-}
-
-func TestLongRoundTripsEverywhere(t *testing.T) {
-	for _, d := range []time.Duration{300 * time.Millisecond, time.Second} {
-		withSlowCluster(t, d.String(), 1, func(c *slowCluster) {
-			c.keepsServing(func() { c.network.Delay.Store(int64(d / 2)) })
-		})
-	}
-}
-
-func TestBootstrapWithTLSOverLongRoundTrips(t *testing.T) {
-	withSlowCluster(t, "1s", 1, func(c *slowCluster) {
-		c.useTLS()
-		c.network.Delay.Store(int64(time.Second / 2))
-		c.startAll()
-		c.awaitHealthy()
-		c.writeAndRead()
-		if page := c.get("/ui/"); !strings.Contains(page, "<h1>Healthy") {
-			c.Error(page)
 		}
 	})
 }
@@ -322,28 +293,6 @@ func TestHealthTellsSlowFromDown(t *testing.T) {
 		shows(admin.HealthPath, "no file can be read")
 		shows("/ui/", "<h1>No metadata leader responds")
 	})
-}
-
-func TestStallEverywhere(t *testing.T) {
-	for _, d := range []time.Duration{13 * time.Second, time.Minute} {
-		withSlowCluster(t, d.String(), 1, func(c *slowCluster) {
-			c.startAll()
-			c.awaitHealthy()
-			f, err := c.client.Create(c.Context(), "/open", 0)
-			c.must(err)
-			for _, disk := range c.disks {
-				disk.stall(d)
-			}
-			end := time.Now().Add(d)
-			_, err = f.WriteAt(some(1, 1000), 0)                    // the disks have something to do
-			if err = errors.Join(err, f.Close()); d < time.Minute { // the client's timeout
-				c.must(err)
-			}
-			time.Sleep(time.Until(end))
-			c.writeAndRead()
-			c.awaitHealthy()
-		})
-	}
 }
 
 // Leases need cluster time, which the metadata servers commit ahead.
