@@ -34,6 +34,8 @@ type BackupInfo struct {
 	// BackupStale and may not. Snapshot files, and backups of versions up to 0.2.0, have neither.
 	Complete bool `json:"complete,omitempty"`
 	Stale    bool `json:"stale,omitempty"`
+	// Ancestors are the ensembles that its own was rebuilt from, in the form of docs/format/lineage.md.
+	Ancestors string `json:"ancestors,omitempty"`
 }
 
 // ErrNoQuorum says that a member can't confirm that its state is current.
@@ -158,7 +160,7 @@ func (r *Replica) describeBackup(f vfs.File) (BackupInfo, error) {
 	defer s.Close()
 	return BackupInfo{
 		Index: s.Meta().GetIndex(), Term: s.Meta().GetTerm(), Ensemble: fmt.Sprintf("%016x", r.dir.id.ClusterID), Server: r.cfg.ServerID,
-		Machine: r.machine.name, Time: time.Now().UTC().Truncate(time.Millisecond), Size: size,
+		Machine: r.machine.name, Time: time.Now().UTC().Truncate(time.Millisecond), Size: size, Ancestors: r.descent.own().Ancestors().String(),
 	}, nil
 }
 
@@ -203,6 +205,15 @@ func readBackup(backup io.Reader) (info BackupInfo, s *raftlog.SnapshotReader, e
 		return info, nil, fmt.Errorf("replica: the backup is corrupt: %w", err)
 	}
 	return info, s, nil
+}
+
+// PeekBackup says what a backup holds by its header. It verifies nothing.
+func PeekBackup(backup io.Reader) (BackupInfo, error) {
+	info, s, err := readBackup(backup)
+	if err != nil {
+		return info, err
+	}
+	return info, s.Close()
 }
 
 // VerifyBackup reads a backup to its end and says what it holds. Every byte of the state in it is verified.

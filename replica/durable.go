@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
 )
 
@@ -122,7 +123,7 @@ func (db *database) mismatch() (*node.MarkError, error) {
 // directory does: it may be the last copy. A seeded directory has no past to compare with.
 func (db *database) mayReplace(s *node.Stored) error {
 	d := &db.r.dir
-	if !d.id.first() || stampOf(d.id.ClusterID) == 0 {
+	if !d.id.first() || !lineage.IsRebuilt(d.id.ClusterID) {
 		return nil
 	}
 	m, err := s.Foreign()
@@ -135,7 +136,7 @@ func (db *database) mayReplace(s *node.Stored) error {
 	}
 	var reason string
 	switch {
-	case !replaces(d.id.ClusterID, m.Ensemble()):
+	case !lineage.Replaces(d.id.ClusterID, m.Ensemble()):
 		reason = fmt.Sprintf("it belongs to ensemble %016x, which this directory does not replace", m.Ensemble())
 	case m.Index() > snapshot.GetMetadata().GetIndex():
 		reason = fmt.Sprintf("it is at index %d, and may hold writes that the restored state lacks", m.Index())

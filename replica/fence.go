@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
 	"gopherwood/internal/planted"
 )
@@ -19,7 +21,7 @@ import (
 //
 //   - Before its first start with other servers, a rebuilt server asks each of them. If one belongs to an ensemble that
 //     has a quorum, or a majority still has its data, the rebuild was a mistake,
-//     and the rebuilt server is fenced.
+//     and the rebuilt server is fenced. So it is if any of them holds data that its source lacks, until the operator consents.
 //   - From then on the new ensemble refuses members of the old one with peer.RefusedReplaced, which fences them. Two old
 //     members that return would otherwise elect a leader and serve.
 //   - A Joinable founder that has lost its disk bootstraps again, and dials nobody. It is fenced by a server of another
@@ -53,9 +55,10 @@ func (f *fencing) refuse(c peer.Caller, e *peer.RefusedError) {
 	case e.Refusal == peer.RefusedService: // its data says nothing about this ensemble
 		f.noteService(server, e.Reason)
 		return
-	case !f.checking.Load() && replaces(own, cluster) && !planted.OldMembersNotFenced.On():
+	case !f.checking.Load() && lineage.Replaces(own, cluster) && !planted.OldMembersNotFenced.On():
 		e.Refusal = peer.RefusedReplaced
-		e.Reason = fmt.Sprintf(`ensemble %x was replaced by %x with "gopherwood cluster recover" or "cluster restore"; start server %d with an empty data directory`,
+		f.r.descent.noteFenced(server, c.Lineage)
+		e.Reason = fmt.Sprintf(`ensemble %x was replaced by %x with "gopherwood cluster recover" or "cluster restore"; set the data of server %d aside, and start it with an empty data directory`,
 			cluster, own, member.Number(server))
 	case c.Member && f.founder.CompareAndSwap(true, false):
 		f.r.fatal(f.r.dir.fence(fmt.Sprintf(secondFounding+", but server %d knows it as a member of ensemble %x, so it has probably lost its disk", member.Number(server), cluster)))
@@ -105,10 +108,26 @@ func (f *fencing) dialled(server uint16, err error) {
 	} else if r := f.r; refusal == peer.RefusedReplaced {
 		r.call(func() {
 			if r.ctx.Err() == nil {
-				r.fatal(r.dir.fence(fmt.Sprintf("its ensemble was replaced by a restore or a recovery, and server %d belongs to the new one", member.Number(server))))
+				r.fatal(r.dir.fence(fmt.Sprintf("its ensemble was replaced by a restore or a recovery, and server %d belongs to the new one%s", member.Number(server), f.surplus(server))))
 			}
 		}, nil)
 	}
+}
+
+// surplus says what this server holds that the ensemble of another lacks. Loop goroutine.
+func (f *fencing) surplus(server uint16) string {
+	theirs, _ := f.r.descent.offeredBy(server)
+	if theirs == nil || f.r.dir.log == nil {
+		return ""
+	}
+	f.r.descent.tick()
+	switch v := lineage.Compare(theirs, f.r.descent.own()); v.Relation {
+	case lineage.Contained:
+		return ", which has all of this server's writes"
+	case lineage.Newer:
+		return "; this server holds " + v.Amount(writesAfter(f.r.dir.log, v.Fork)) + ", which the new one lacks"
+	}
+	return ""
 }
 
 // mismatch is a refusal between two services.
@@ -160,11 +179,14 @@ func (f *fencing) checkFirstStart() error {
 	r := f.r
 	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: "checking that the other servers do not belong to a different ensemble"})
 	for tick := 0; ; tick++ {
-		active, done := f.rivals(tick < absentTicks && stampOf(r.dir.id.ClusterID) != 0)
+		active, done := f.rivals(tick < absentTicks && lineage.IsRebuilt(r.dir.id.ClusterID))
 		if len(active) > 0 {
 			return r.dir.fence(fmt.Sprintf("its data directory bootstraps a new ensemble, but another ensemble is running on servers %d", member.Numbers(active)))
 		}
 		if done {
+			if err := f.refuseOlderSource(); err != nil {
+				return err
+			}
 			break
 		}
 		select {
@@ -178,6 +200,38 @@ func (f *fencing) checkFirstStart() error {
 	f.checking.Store(false)
 	r.dir.local.Checked = true
 	return r.dir.saveLocal()
+}
+
+// refuseOlderSource fences a rebuilt server if another one holds data that it lacks. Removing the fence is consent to the loss.
+func (f *fencing) refuseOlderSource() error {
+	r := f.r
+	ours := r.descent.ensembleWide()
+	ancestors := ours.Ancestors()
+	if len(ancestors) == 0 || ancestors.Last().Consent || planted.NewerPeerIgnored.On() {
+		return nil
+	}
+	var holders []string
+	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {
+		f.mu.Lock()
+		answer := f.answers[server]
+		f.mu.Unlock()
+		theirs, offered := r.descent.offeredBy(server)
+		if v := lineage.Compare(ours, theirs); v.Relation != lineage.Contained && !v.Consent {
+			holders = append(holders, fmt.Sprintf("server %d holds %s", member.Number(server), v.Amount(0)))
+		} else if !offered && answer == peer.RefusedCluster {
+			holders = append(holders, fmt.Sprintf("server %d holds data that may be newer, and its version does not say", member.Number(server)))
+		}
+	}
+	if holders == nil {
+		return nil
+	}
+	why := olderSource + ": " + strings.Join(holders, "; ")
+	if err := r.dir.mark(fencedFile, why); err != nil {
+		return errors.Join(r.dir.fencedError(why), err)
+	}
+	ancestors[len(ancestors)-1].Consent = true
+	r.dir.local.Ancestors = ancestors.String()
+	return errors.Join(r.dir.fencedError(why), r.dir.saveLocal())
 }
 
 // rivals are the servers that run an ensemble with a quorum, or are a majority with another ensemble's data. While

@@ -29,7 +29,9 @@ func (r *Replica) form() error {
 		return nil
 	}
 	if r.cfg.alone() {
-		return r.dir.found([]member.ID{r.dir.id.RaftID})
+		err := r.dir.found([]member.ID{r.dir.id.RaftID})
+		r.descent.formed(r.dir.id.ClusterID)
+		return err
 	}
 	if len(r.cfg.Peers) == 1 {
 		r.dir.id.Restored = true // the first of an ensemble, like one that was restored
@@ -86,7 +88,7 @@ func (r *Replica) probe() {
 func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 	if r.info.Load().Established {
 		why := "its data directory is empty, and the existing ensemble has no leader that could add it"
-		if aside := r.dir.dataSetAside(); aside != "" {
+		if aside := r.descent.setAside(); aside != "" {
 			why += " (to bootstrap without the data in " + aside + ", move that data elsewhere and restart)"
 		}
 		hint := recoverHint
@@ -176,6 +178,7 @@ func (r *Replica) admit(store func() error) error {
 		return err
 	}
 	r.info.Store(&peer.Probe{ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.founders()})
+	r.descent.formed(r.dir.id.ClusterID)
 	r.transport.SetIdentity(r.dir.id.RaftID, r.dir.id.ClusterID)
 	return nil
 }

@@ -15,7 +15,9 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
+	"gopherwood/internal/vfs"
 )
 
 // A directory comes to belong to an ensemble in one of three ways: found, join and begins. Each makes a log, and then
@@ -53,7 +55,7 @@ func (d *directory) mustBeEmpty(keep []string) error {
 		return fmt.Errorf("replica: data directory: %w", err)
 	}
 	allowed := append([]string{lockName, "lost+found", incompleteFile + ".tmp"}, keep...)
-	if slices.Contains(names, incompleteFile) {
+	if slices.Contains(names, incompleteFile) || d.neverFormed() {
 		allowed = append(allowed, incompleteFile, "log", identityFile, identityFile+".tmp", localFile, localFile+".tmp", predecessorsFile, predecessorsFile+".tmp")
 	} else if slices.Contains(names, identityFile) {
 		return fmt.Errorf("replica: %s already contains a server's data; move it away, or restore to an empty directory", d.path)
@@ -66,9 +68,15 @@ func (d *directory) mustBeEmpty(keep []string) error {
 	return nil
 }
 
+// neverFormed reports whether a server has started with the directory, and has found no ensemble.
+func (d *directory) neverFormed() bool {
+	id, _ := readIdentity(vfs.ReadOnly(d.fs), d.path) // one that can't be read counts as data
+	return id != nil && !id.formed()
+}
+
 // beginning is what the log of a new ensemble begins with.
 type beginning struct {
-	replaces     uint64                                        // the ensemble that the data are from; 0: none, or not known
+	source       func() lineage.Lineage                        // where the data are from, once state has run; nil: nowhere
 	index, term  uint64                                        // of the snapshot
 	replicas     *node.State                                   // the replicas' part of it
 	state        func(io.Writer) error                         // writes the state machine's; nil: the empty state at node.BootstrapIndex
@@ -90,8 +98,8 @@ func (d *directory) begins(b *beginning) error {
 		return err
 	}
 	id.Bootstrap, id.ClusterID, id.Restored = []member.ID{id.RaftID}, clusterOf([]member.ID{id.RaftID}), true
-	if b.replaces != 0 {
-		id.ClusterID = successorOf(b.replaces, time.Now().UnixMilli(), uint64(id.RaftID))
+	if b.source != nil {
+		id.ClusterID = lineage.Successor(b.source().Last().Ensemble, time.Now().UnixMilli(), uint64(id.RaftID))
 	}
 	d.id = *id
 	if err := d.freshLog(); err != nil {
@@ -99,6 +107,9 @@ func (d *directory) begins(b *beginning) error {
 	}
 	if err = errors.Join(d.fill(b), d.closeLog()); err == nil && len(b.predecessors) > 0 {
 		err = d.savePredecessors(b.predecessors)
+	}
+	if err == nil && b.source != nil {
+		d.local.Ancestors = b.source().String()
 	}
 	if err == nil {
 		err = d.save()

@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
 )
 
@@ -29,7 +30,7 @@ type hold struct {
 func (h *hold) needed() bool {
 	id, own := &h.r.dir.id, h.r.lists.own
 	grows := own.Base != nil && !h.othersVote(own.Base)
-	return id.first() && stampOf(id.ClusterID) == 0 && h.othersVote(own.List) && !grows
+	return id.first() && !lineage.IsRebuilt(id.ClusterID) && h.othersVote(own.List) && !grows
 }
 
 // othersVote reports whether a list has a voter other than this server.

@@ -208,6 +208,7 @@ func (p *peerHandler) receiving(from member.ID) {
 func (p *peerHandler) PeerUp(server uint16, id member.ID) {
 	r := (*Replica)(p)
 	r.fencing.admitted(server)
+	r.descent.admitted(server)
 	r.call(func() {
 		if r.node != nil {
 			r.node.PeerUp(id)

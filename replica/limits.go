@@ -75,6 +75,9 @@ const (
 	absentTicks = 100
 	// scanBytes is how much of a survivor's log is read at a time.
 	scanBytes = 4 << 20
+	// asidePoll is how often a server looks whether data that was set aside is still there.
+	asidePoll = 500 * time.Millisecond
+
 	// maxLocalBytes bounds the file "local", and a server list from another member.
 	maxLocalBytes = 256 << 10
 	// foreignMemory is how long the status names a server of another ensemble after it has tried to connect.

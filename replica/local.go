@@ -27,6 +27,8 @@ type localState struct {
 	Interfaces []string           `json:"interfaces,omitempty"` // the other optional ones of the state machine
 	Checked    bool               `json:"checked,omitempty"`    // see fencing.checkFirstStart
 	Servers    membership.Tracker `json:"servers"`
+	Ancestors  string             `json:"ancestors,omitempty"` // this and the next: see descent
+	Fenced     map[uint16]string  `json:"fenced,omitempty"`
 }
 
 // localWriter writes the latest content of the file, so that the loop goroutine need not wait for the disk.

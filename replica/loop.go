@@ -133,6 +133,7 @@ func (r *Replica) everyTick() {
 	r.calm.Store(r.node.Calm())
 	r.node.Refresh(r.freshness.interval(&r.cfg, r.timing.now.Sub(r.published.base)).Milliseconds())
 	r.watchTerm()
+	r.descent.tick()
 	if r.published.age() >= statusPatience {
 		r.publish()
 	}

@@ -73,14 +73,23 @@ func (d *directory) fence(why string) error {
 // secondFounding begins the reason for fencing a founder that has bootstrapped again. The others have the data then.
 const secondFounding = "it has bootstrapped an ensemble of its own"
 
+// olderSource begins the reason for fencing a rebuilt server that has found newer data before it served.
+const olderSource = "it was rebuilt without data that other servers hold"
+
 func (d *directory) fencedError(why string) error {
 	if strings.HasPrefix(why, secondFounding) {
 		return fmt.Errorf("replica: %w: %s. To rejoin, add the other servers to its server list, move %s aside and start with an empty directory; "+
 			"writes that it has acknowledged alone stay in the old one. To give up the other servers' data instead, stop them and empty their directories, and remove %s",
 			ErrFenced, why, d.path, filepath.Join(d.path, fencedFile))
 	}
-	return fmt.Errorf("replica: %w: %s. To join the other servers, move %s aside and start with an empty directory. "+
-		`This server may hold writes that they lack: to continue from its data instead, stop all servers and run "gopherwood cluster recover --allow-data-loss" on it`, ErrFenced, why, d.path)
+	if strings.HasPrefix(why, olderSource) {
+		return fmt.Errorf("replica: %w: %s. To keep that data, set this server's aside: then it rejoins if a majority of the voters has its data, and "+
+			`otherwise "gopherwood cluster recover" rebuilds the ensemble from the newest. To leave that data behind instead, remove %s and start again`,
+			ErrFenced, why, filepath.Join(d.path, fencedFile))
+	}
+	return fmt.Errorf("replica: %w: %s. Do not delete its data, which may hold writes that the other servers lack: set it aside in %s, and start with an "+
+		`otherwise empty directory to join them; "gopherwood cluster doctor" then says what is left there. To continue from its data instead, stop all servers and `+
+		`run "gopherwood cluster recover --allow-data-loss" on it`, ErrFenced, why, filepath.Join(d.path, asidePrefix))
 }
 
 // faulted records a node.Fault, and returns the error to stop the server with.
@@ -127,22 +136,4 @@ func (d *directory) moveLogAside(suffix string) (aside string, err error) {
 		return aside, fmt.Errorf("replica: move the log aside: %w", err)
 	}
 	return aside, nil
-}
-
-// asidePrefix begins the names of subdirectories in which an operator has set old data aside (docs/operations/backup-restore.md).
-const asidePrefix = "old"
-
-// dataSetAside returns such a subdirectory with the data of an ensemble of several servers; "" if there is none.
-func (d *directory) dataSetAside() string {
-	names, _ := d.fs.List(d.path) // open has just used the directory
-	for _, name := range names {
-		if !strings.HasPrefix(name, asidePrefix) {
-			continue
-		}
-		dir := filepath.Join(d.path, name)
-		if id, _ := readIdentity(vfs.ReadOnly(d.fs), dir); id != nil && id.formed() && len(id.Bootstrap) != 1 {
-			return dir
-		}
-	}
-	return ""
 }

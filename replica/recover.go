@@ -13,6 +13,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/planted"
 )
 
@@ -33,6 +34,8 @@ type Survivor struct {
 	Durable bool `json:"durable,omitempty"`
 	// Loss is the evidence that this log lacks acknowledged writes; "" if there is none.
 	Loss string `json:"loss,omitempty"`
+	// Running says that its server was running, so that the log may have grown since. Only a dry run without a target allows that.
+	Running bool `json:"running,omitempty"`
 }
 
 // Compare orders the survivors of one ensemble as a Raft election does. The greatest has every acknowledged write that
@@ -44,7 +47,7 @@ func (s Survivor) Compare(o Survivor) int {
 // Survey describes what Recover would find in from, to choose among several survivors. It changes nothing, and c may be
 // empty.
 func Survey(from string, c RestoreConfig) (Survivor, error) {
-	s, err := openSource(c.disk(), from)
+	s, err := c.openSource(from)
 	if err != nil {
 		return Survivor{}, err
 	}
@@ -70,7 +73,7 @@ func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
 	if c.Dir != "" && filepath.Clean(from) == filepath.Clean(c.Dir) {
 		return fmt.Errorf("replica: recover: %s is both source and target; the source stays unchanged, so move it aside first, or name another target", from)
 	}
-	s, err := openSource(c.disk(), from)
+	s, err := c.openSource(from)
 	if err != nil {
 		return err
 	}
@@ -81,15 +84,16 @@ func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
 	if err := s.suits(sm); err != nil {
 		return fmt.Errorf("replica: recover from %s: %w", from, err)
 	}
-	d, err := c.take("recover")
+	descent := c.descent(s.whole())
+	d, err := c.take("recover", descent)
 	if err != nil {
 		return err
 	}
 	defer d.release()
 	if d.machine, d.durable = s.Machine, s.Durable; sm == nil || durable != nil {
-		err = s.copyTo(d)
+		err = s.copyTo(d, descent)
 	} else {
-		err = s.replayTo(d, &c, sm)
+		err = s.replayTo(d, &c, sm, descent)
 	}
 	if err != nil {
 		return fmt.Errorf("replica: recover from %s: %w", from, err)
@@ -123,7 +127,7 @@ func (s *source) suits(sm StateMachine) error {
 }
 
 // replayTo begins d with a snapshot of the state at the end of the log.
-func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine) error {
+func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine, descent func() lineage.Lineage) error {
 	var log node.Log = s.log
 	if planted.RecoverCommittedOnly.On() {
 		log = shortLog{s.log, s.Commit}
@@ -152,7 +156,7 @@ func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine) error
 			return c.Change(BackupInfo{Index: s.Index, Term: s.Term, Ensemble: s.Ensemble, Server: s.Server, Machine: s.Machine, Time: s.Time}, r, w)
 		})
 	}
-	return d.begins(&beginning{replaces: s.cluster, replicas: replicas, index: s.Index, term: s.currentTerm, state: state})
+	return d.begins(&beginning{source: descent, replicas: replicas, index: s.Index, term: s.currentTerm, state: state})
 }
 
 // shortLog is for a planted bug.
@@ -180,8 +184,8 @@ func changed(state func(io.Writer) error, change func(io.Reader, io.Writer) erro
 }
 
 // copyTo begins d with the newest snapshot and the entries after it.
-func (s *source) copyTo(d *directory) error {
-	b := &beginning{replaces: s.cluster, index: s.base.GetIndex(), term: s.base.GetTerm()}
+func (s *source) copyTo(d *directory, descent func() lineage.Lineage) error {
+	b := &beginning{source: descent, index: s.base.GetIndex(), term: s.base.GetTerm()}
 	b.predecessors = append(s.predecessors, node.Predecessor{Ensemble: s.cluster, Index: s.Index})
 	if b.index > node.BootstrapIndex {
 		f, err := s.log.OpenSnapshot(b.index)

@@ -20,6 +20,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/vfs"
 )
 
@@ -302,23 +303,8 @@ func TestRetainedSnapshotsCanBeRestored(t *testing.T) {
 	if _, err := Restore(c, bytes.NewReader(copied)); err != nil {
 		t.Fatal(err)
 	}
-	if id, err := readIdentity(vfs.OS(), c.Dir); err != nil || !replaces(id.ClusterID, r.Status().Ensemble) {
+	if id, err := readIdentity(vfs.OS(), c.Dir); err != nil || !lineage.Replaces(id.ClusterID, r.Status().Ensemble) {
 		t.Errorf("a snapshot outside its directory does not fence its ensemble: %+v, %v", id, err)
-	}
-}
-
-func TestLineage(t *testing.T) {
-	const original, unrelated, now = 0xabcdef0123456789, 0x1234567812345679, stampEpochMs + 1e9
-	first := successorOf(original, now, math.MaxUint64)
-	sibling := successorOf(original, now+1000, 0)
-	twin := successorOf(original, now+1000, 2)                                  // made in the same moment
-	ids := []uint64{original, first, sibling, twin, successorOf(sibling, 0, 0)} // the last by a wrong clock
-	for i, a := range ids {
-		for j, b := range ids {
-			if replaces(a, b) != (i > j) || replaces(a, unrelated) {
-				t.Errorf("%x replaces %x: %v", a, b, replaces(a, b))
-			}
-		}
 	}
 }
 

@@ -50,6 +50,7 @@ type Replica struct {
 	meters    meters
 	terms     terms
 	fencing   fencing
+	descent   descent
 	calm      atomic.Bool // node.Calm, for the writer of a snapshot
 
 	dir       directory       // the loop's, but for what its type allows others
@@ -115,6 +116,8 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 		r.cancel(err)
 		return nil, errors.Join(err, r.abandon())
 	}
+	unread := r.dir.id.formed()
+	r.tasks.Go(func() { r.descent.watchSetAside(unread) })
 	r.tasks.Add(1)
 	go r.run()
 	r.tasks.Go(r.refuseAtStop)
@@ -172,13 +175,18 @@ func (r *Replica) open() error {
 	if err != nil {
 		return err
 	}
+	r.descent.open(r)
+	aside := r.descent.setAside()
+	if aside != "" && (r.cfg.alone() || len(r.cfg.Peers) == 1) {
+		return errSetAside(r.dir.path, aside)
+	}
 	if r.cfg.alone() {
 		if r.cfg.Listener != nil {
 			return ignoreClosed(r.cfg.Listener.Close()) // nobody is expected
 		}
 		return nil
 	}
-	hadData := !r.dir.id.formed() && (r.dir.dataSetAside() != "" || r.database.hasState()) // then it helps to form no empty ensemble
+	hadData := !r.dir.id.formed() && (aside != "" || r.database.hasState()) // then it helps to form no empty ensemble
 	r.info.Store(&peer.Probe{Established: hadData, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
 	r.fencing.empty.Store(r.dir.log == nil || r.dir.log.Empty())
 	r.fencing.held.Store(r.hold.needed())
@@ -192,6 +200,7 @@ func (r *Replica) open() error {
 		ServerID: r.cfg.ServerID, RaftID: r.dir.id.RaftID, ClusterID: r.dir.id.ClusterID, Service: r.cfg.service(),
 		Handler: (*peerHandler)(r), Listen: r.cfg.Listen, Listener: r.cfg.Listener, Logger: r.log,
 		TLS: protect, Strangers: r.cfg.Strangers, StrangerTimeout: r.cfg.StrangerTimeout, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.dialled,
+		Lineage: r.descent.offer, Offered: r.descent.heard,
 		Receiving: (*peerHandler)(r).receiving, HandshakeTimeout: max(r.cfg.SyncLimit, minPeerTimeout), WriteTimeout: 2 * max(r.cfg.SyncLimit, minPeerTimeout),
 	})
 	if err != nil {

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -14,6 +15,7 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
 	"gopherwood/internal/vfs"
 )
@@ -30,10 +32,29 @@ type RestoreConfig struct {
 	Change func(backup BackupInfo, state io.Reader, changed io.Writer) error
 	// DryRun checks the source, and Dir if there is one, and writes nothing.
 	DryRun bool
-	// AllowDataLoss lets Recover use a survivor that is known to lack acknowledged writes (Survivor.Loss).
+	// AllowDataLoss lets Recover use a survivor that is known to lack acknowledged writes (Survivor.Loss). It also
+	// accepts the loss of all that the source lacks: of newer or unrelated data that was set aside in Dir, or that other
+	// servers hold.
 	AllowDataLoss bool
+	// LeftBehind, if not nil, is called for each directory that was set aside in Dir and holds data that the source lacks.
+	LeftBehind func(LeftBehind)
 
-	fs vfs.FS // nil: the operating system's
+	fs  vfs.FS               // nil: the operating system's
+	end func(*lineage.Point) // nil: the source says where it ends
+}
+
+// AmendEnd is for this module's commands. They know the zxid at which the state ends, and may roll it forward in Change.
+func (c *RestoreConfig) AmendEnd(amend func(*lineage.Point)) { c.end = amend }
+
+// descent is the lineage that a rebuilt ensemble records for its source.
+func (c *RestoreConfig) descent(source lineage.Lineage) func() lineage.Lineage {
+	return func() lineage.Lineage {
+		last := source.Last()
+		if last.Consent = c.AllowDataLoss; c.end != nil {
+			c.end(&last.End)
+		}
+		return source.Ancestors().Then(last)
+	}
 }
 
 // KeepOn is like Config.KeepOn, for source and target.
@@ -47,8 +68,8 @@ func (c *RestoreConfig) disk() vfs.FS {
 }
 
 // take makes the directory that c names this process's own, sees that nothing is in it, and marks it as
-// incomplete until begins has succeeded.
-func (c *RestoreConfig) take(what string) (*directory, error) {
+// incomplete until begins has succeeded. source is nil for data that is from no ensemble.
+func (c *RestoreConfig) take(what string, source func() lineage.Lineage) (*directory, error) {
 	if (c.Dir == "" || c.ServerID == 0) && !c.DryRun {
 		return nil, fmt.Errorf("replica: %s: Dir and ServerID are required", what)
 	}
@@ -59,13 +80,19 @@ func (c *RestoreConfig) take(what string) (*directory, error) {
 	if c.Dir == "" {
 		return d, nil
 	}
-	if err := d.mustBeEmpty(c.Keep); err != nil || c.DryRun { // before the lock, too: a wrong target stays untouched
+	err := d.mustBeEmpty(c.Keep) // before the lock, too: a wrong target stays untouched
+	if err == nil && source != nil {
+		err = c.checkSetAside(source())
+	}
+	if err != nil || c.DryRun {
 		return d, err
 	}
-	if err := d.take(fmt.Sprintf("%s, process %d", what, os.Getpid())); err != nil {
+	if err := d.take(fmt.Sprintf("%s, process %d", what, os.Getpid())); errors.Is(err, vfs.ErrLocked) {
+		return nil, fmt.Errorf("%w; stop that server first", err)
+	} else if err != nil {
 		return nil, err
 	}
-	err := d.mustBeEmpty(c.Keep)
+	err = d.mustBeEmpty(c.Keep)
 	if err == nil {
 		err = d.mark(incompleteFile, "an interrupted "+what+" left it incomplete")
 	}
@@ -88,9 +115,10 @@ func (c *RestoreConfig) take(what string) (*directory, error) {
 //
 // Indexes, terms and time stamps go on from those of the backup. Servers of the former ensemble hold a history that this
 // one left: they stop with ErrFenced when they reach it. So does the restored server, at its first start, if the former
-// ensemble still has a quorum. An interrupted Restore leaves a directory that Start refuses and Restore accepts.
+// ensemble still has a quorum, or a server holds newer data. Such data in a subdirectory of c.Dir whose name begins with "old" is
+// ErrDataLoss. An interrupted Restore leaves a directory that Start refuses and Restore accepts.
 func Restore(c RestoreConfig, backup io.Reader) (BackupInfo, error) {
-	return restore(c, backup, raftlog.Identity{})
+	return restore(c, backup, raftlog.Identity{}, "")
 }
 
 // RestoreFile is Restore from a backup file, or from a snapshot file that a server has retained (Config.RetainSnapshots).
@@ -102,18 +130,19 @@ func RestoreFile(c RestoreConfig, name string) (BackupInfo, error) {
 	}
 	defer f.Close()
 	owner, _ := raftlog.Owner(c.disk(), filepath.Dir(name)) // zero outside a log directory
-	return restore(c, f, owner)
+	local, _ := readLocal(vfs.ReadOnly(c.disk()), filepath.Join(name, "..", ".."))
+	return restore(c, f, owner, local.Ancestors)
 }
 
-// restore goes by owner if the file does not say whose it is.
-func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupInfo, error) {
+// restore goes by owner and its ancestors if the file does not say whose it is.
+func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity, ancestors string) (BackupInfo, error) {
 	info, s, err := readBackup(backup)
 	if err != nil {
 		return BackupInfo{}, err
 	}
 	defer s.Close()
 	if cluster, server := splitOwner(owner); info.Ensemble == "" && cluster != 0 {
-		info.Ensemble, info.Server = fmt.Sprintf("%016x", cluster), server
+		info.Ensemble, info.Server, info.Ancestors = fmt.Sprintf("%016x", cluster), server, ancestors
 	}
 	old, err := strconv.ParseUint(info.Ensemble, 16, 64)
 	if err != nil {
@@ -126,7 +155,8 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupI
 	if replicas.IsCheckpoint() {
 		return BackupInfo{}, errCheckpointFile
 	}
-	d, err := c.take("restore")
+	source := c.descent(lineage.Of(info.Ancestors, old, lineage.Point{Term: info.Term, Index: info.Index, TimeMs: replicas.TimeMs()}))
+	d, err := c.take("restore", source)
 	if err != nil {
 		return BackupInfo{}, err
 	}
@@ -145,7 +175,7 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupI
 	if d.machine = info.Machine; info.Time.IsZero() {
 		info.Time = timeOf(replicas.TimeMs())
 	}
-	err = d.begins(&beginning{replaces: old, replicas: replicas, index: s.Meta().GetIndex(), term: s.Meta().GetTerm(), state: state})
+	err = d.begins(&beginning{source: source, replicas: replicas, index: s.Meta().GetIndex(), term: s.Meta().GetTerm(), state: state})
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
 	}
@@ -161,7 +191,7 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity) (BackupI
 // configured voters has joined it; Status.Forming says what it waits for. So if several servers were seeded, at most one of
 // the states is ever changed.
 func Seed(c RestoreConfig, state func(io.Writer) error) error {
-	d, err := c.take("seed")
+	d, err := c.take("seed", nil)
 	if err != nil {
 		return err
 	}

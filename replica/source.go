@@ -16,6 +16,7 @@ import (
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/vfs"
 )
 
@@ -29,9 +30,33 @@ type source struct {
 	base         *pb.SnapshotMetadata // the newest snapshot
 	baseState    *node.State          // its replicas' part; nil if it has no file
 	predecessors []node.Predecessor
+	ancestors    string
 }
 
-func openSource(fsys vfs.FS, from string) (*source, error) {
+// openSource keeps the survivor's server from starting meanwhile. A mere comparison also reads the log of one that runs.
+func (c *RestoreConfig) openSource(from string) (*source, error) {
+	s, err := readSource(c.disk(), from, func(d *directory) error { return d.take("recover") })
+	if !errors.Is(err, vfs.ErrLocked) {
+		return s, err
+	}
+	if !c.DryRun || c.Dir != "" {
+		return nil, fmt.Errorf("%w; stop that server first", err)
+	}
+	if s, err = peekSource(c.disk(), from); err == nil {
+		s.Running = true
+	}
+	return s, err
+}
+
+// peekSource takes no lock.
+func peekSource(fsys vfs.FS, from string) (*source, error) {
+	return readSource(fsys, from, func(d *directory) error {
+		d.lock = io.NopCloser(nil)
+		return nil
+	})
+}
+
+func readSource(fsys vfs.FS, from string, lock func(*directory) error) (*source, error) {
 	d := &directory{fs: vfs.ReadOnly(fsys), path: from, logger: slog.New(slog.DiscardHandler)}
 	names, err := fsys.List(from)
 	if err != nil {
@@ -41,14 +66,12 @@ func openSource(fsys vfs.FS, from string) (*source, error) {
 	if _, err := raftlog.Owner(fsys, from); err == nil {
 		d.path, logPath = filepath.Join(from, ".."), from
 	}
-	if err := d.take("recover"); errors.Is(err, vfs.ErrLocked) {
-		return nil, fmt.Errorf("%w; stop that server first", err)
-	} else if err != nil {
+	if err := lock(d); err != nil {
 		return nil, err
 	}
 	log, owner, err := raftlog.Inspect(fsys, logPath)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, errors.Join(noData(from, names), d.release())
+		return nil, errors.Join(noData(fsys, from, names), d.release())
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf(`replica: the log in %s can't be read; use another survivor, or "gopherwood cluster restore" with a backup or a .snap file: %w`, from, err), d.release())
@@ -57,7 +80,7 @@ func openSource(fsys vfs.FS, from string) (*source, error) {
 	s.cluster, s.Server = splitOwner(owner)
 	s.Dir, s.Ensemble = from, fmt.Sprintf("%016x", s.cluster)
 	if err = errors.Join(s.readDirectory(d, logPath), s.readLog()); err == nil && s.Index <= node.BootstrapIndex {
-		err = noData(from, names)
+		err = noData(fsys, from, names)
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.close())
@@ -65,15 +88,36 @@ func openSource(fsys vfs.FS, from string) (*source, error) {
 	return s, nil
 }
 
+var errNoData = errors.New("holds no data")
+
 // noData is the error for a directory without entries. It points to logs that were moved aside.
-func noData(dir string, names []string) error {
+func noData(fsys vfs.FS, dir string, names []string) error {
 	for _, name := range slices.Backward(names) {
 		if strings.HasPrefix(name, "log"+damagedSuffix) || strings.HasPrefix(name, "log"+staleSuffix) {
-			return fmt.Errorf("replica: %s holds no data, except for a log that was moved aside; if no better survivor exists, specify %s", dir, filepath.Join(dir, name))
+			return fmt.Errorf("replica: %s %w, except for a log that was moved aside; if no better survivor exists, specify %s", dir, errNoData, filepath.Join(dir, name))
 		}
 	}
-	return fmt.Errorf("replica: %s holds no data; specify the data directory of a server that kept its disk, or where "+
-		"its files were set aside; for a single .snap file use \"gopherwood cluster restore\"", dir)
+	d := directory{fs: fsys}
+	nearby := slices.Concat(d.namesIn(dir, asidePrefix), d.namesIn(filepath.Join(dir, ".."), asidePrefix))
+	nearby = slices.DeleteFunc(nearby, func(other string) bool { return other == filepath.Clean(dir) || !d.looksLikeData(other) })
+	if len(nearby) > 0 {
+		return fmt.Errorf("replica: %s %w, but data was set aside in %s; specify that", dir, errNoData, strings.Join(nearby, " and "))
+	}
+	return fmt.Errorf("replica: %s %w; specify the data directory of a server that kept its disk, or where "+
+		"its files were set aside; for a single .snap file use \"gopherwood cluster restore\"", dir, errNoData)
+}
+
+// whole is the lineage of the log up to its last entry, and written up to its last command.
+func (s *source) whole() lineage.Lineage {
+	end := lineage.Point{Term: s.Term, Index: s.Index}
+	if !s.Time.IsZero() {
+		end.TimeMs = s.Time.UnixMilli()
+	}
+	return lineage.Of(s.ancestors, s.cluster, end)
+}
+
+func (s *source) written() lineage.Lineage {
+	return lineage.Of(s.ancestors, s.cluster, endOfWrites(s.log))
 }
 
 func (s *source) close() error { return errors.Join(s.log.Close(), s.lock.Close()) }
@@ -81,7 +125,7 @@ func (s *source) close() error { return errors.Join(s.log.Close(), s.lock.Close(
 // readDirectory notes what the files beside the log say.
 func (s *source) readDirectory(d *directory, logPath string) error {
 	local, err := readLocal(d.fs, d.path)
-	s.Machine, s.Durable = local.Machine, local.Durable
+	s.Machine, s.Durable, s.ancestors = local.Machine, local.Durable, local.Ancestors
 	if err == nil {
 		s.predecessors, err = d.predecessors()
 	}

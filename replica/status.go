@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
 )
 
@@ -49,6 +50,11 @@ type Status struct {
 	Foreign []uint16
 	// OtherServices says, by server, why it and this one have refused each other in the last seconds: see Config.Name.
 	OtherServices map[uint16]string
+	// LeftBehind is data that the ensemble lacks: what was set aside in this server's data directory, and what other servers held
+	// when this one fenced them.
+	LeftBehind []LeftBehind
+	// Ancestors are the ensembles that this one was rebuilt from, in the form of docs/format/lineage.md.
+	Ancestors string
 	// QuorumConnected says that this member hears from a majority of the voters, itself included. If there is no leader
 	// nevertheless, the election is slow, and no data is lost.
 	QuorumConnected bool
@@ -107,6 +113,7 @@ type MemberStatus struct {
 func (r *Replica) Status() Status {
 	s := r.currentStatus()
 	s.OtherServices = r.fencing.otherServices()
+	s.LeftBehind, s.Ancestors = r.descent.leftBehind(), r.descent.own().Ancestors().String()
 	s.Leadership.Mine = s.Leadership.Mine && !r.terms.isExpired()
 	if s.RaftID == 0 && r.ctx.Err() == nil {
 		if f := r.status.Load(); f != nil {
@@ -182,7 +189,7 @@ func (r *Replica) loopStatus() Status {
 // describeDirectory fills in what is known without a node. Loop goroutine.
 func (r *Replica) describeDirectory(s *Status) {
 	id := &r.dir.id
-	s.RaftID, s.Ensemble, s.Rebuilt, s.Durable = uint64(id.RaftID), id.ClusterID, stampOf(id.ClusterID) != 0, r.database != nil
+	s.RaftID, s.Ensemble, s.Rebuilt, s.Durable = uint64(id.RaftID), id.ClusterID, lineage.IsRebuilt(id.ClusterID), r.database != nil
 }
 
 func statusOf(of *node.Status) Status {

@@ -16,6 +16,11 @@ const (
 	RetentionIgnored     Bug = "retention-ignored"      // two snapshots are kept, whatever is configured
 	SequenceWraps        Bug = "sequence-wraps"         // an exhausted sequence counter gives negative names
 	HandshakeUnanswered  Bug = "handshake-unanswered"   // a server without quorum leaves handshakes waiting
+	UndoTrustsPath       Bug = "undo-trusts-path"       // an undo takes any znode at a deleted path for the deleted one
+	NewerPeerIgnored     Bug = "newer-peer-ignored"     // a rebuilt server does not compare its source with other servers' data
+	SetAsideIgnored      Bug = "set-aside-ignored"      // nobody looks at data that was set aside
+	ArchiveTrustsFamily  Bug = "archive-trusts-family"  // any ensemble that was rebuilt from the same original continues an archive
+	BackupReplacesAny    Bug = "backup-replaces-any"    // a backup replaces any other
 )
 
 // Recovery lists them.
@@ -23,6 +28,6 @@ func Recovery() []Bug {
 	return []Bug{
 		BackupWithoutQuorum, RecoverCommittedOnly, RestoreKeepsSessions, RestoreReusesZxids, OldMembersNotFenced, LeaderDigestWins,
 		EditedListsIgnored, UneditedListsCount, DoctorIgnoresLists, OldDirectoryTrusted, ChangeReportedEarly, RetentionIgnored,
-		SequenceWraps, HandshakeUnanswered,
+		SequenceWraps, HandshakeUnanswered, UndoTrustsPath, NewerPeerIgnored, SetAsideIgnored, ArchiveTrustsFamily, BackupReplacesAny,
 	}
 }

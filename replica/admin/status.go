@@ -59,6 +59,17 @@ type Status struct {
 	Foreign []uint64 `json:"foreign,omitempty"`
 	// OtherServices are the reasons of replica.Status.OtherServices, sorted.
 	OtherServices []string `json:"other_services,omitempty"`
+
+	Ancestors  string       `json:"ancestors,omitempty"` // this and the next are those of replica.Status
+	LeftBehind []LeftBehind `json:"left_behind,omitempty"`
+}
+
+// LeftBehind is a replica.LeftBehind with the server's number as people know it.
+type LeftBehind struct {
+	Server     uint64 `json:"server"`
+	Dir        string `json:"dir,omitempty"`
+	Amount     string `json:"amount"`
+	Unexpected bool   `json:"unexpected,omitempty"`
 }
 
 // Difference is a replica.ListDifference with the list that it is in. Servers have the numbers that people know.
@@ -114,6 +125,10 @@ func StatusOf(r *replica.Replica) *Status {
 	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumConnected, s.WriteAge.Seconds(), s.CommitWait.Seconds()
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	out.OtherServices = slices.Sorted(maps.Values(s.OtherServices))
+	out.Ancestors = s.Ancestors
+	for _, l := range s.LeftBehind {
+		out.LeftBehind = append(out.LeftBehind, LeftBehind{member.Number(l.ServerID), l.Dir, l.Amount, l.Unexpected})
+	}
 	if s.Ensemble != 0 {
 		out.Ensemble = hex(s.Ensemble)
 	}

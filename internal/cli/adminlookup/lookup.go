@@ -31,6 +31,9 @@ type Options struct {
 	// on the client port would be sent there.
 	NeedTLS bool
 
+	// NoWords says that the client ports are another service's. All members are then expected to use the same admin port.
+	NoWords bool
+
 	DefaultPort int           // tried if a server has mntr disabled; 0: none
 	Timeout     time.Duration // of each request
 	Grace       time.Duration // how long other members are waited for after the first; 0: until they time out

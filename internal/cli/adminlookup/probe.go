@@ -54,6 +54,9 @@ func (o *Options) probe(ctx context.Context, t target) *result {
 	r := &result{target: t, found: t.url}
 	switch {
 	case strings.Contains(t.url, "://"):
+		if u, err := url.Parse(t.url); err == nil {
+			r.port, _ = strconv.Atoi(u.Port()) // 0 if it has none
+		}
 		r.status, r.err = o.status(ctx, t.url)
 	case t.url != "":
 		r.found, r.status, r.err = o.eitherScheme(ctx, t.url)
@@ -72,6 +75,9 @@ func (o *Options) probe(ctx context.Context, t target) *result {
 
 // adminPort asks a client port for the number.
 func (o *Options) adminPort(ctx context.Context, t target) (int, error) {
+	if o.NoWords {
+		return t.likelyPort, nil
+	}
 	text, err := o.word(ctx, t.client, "mntr")
 	if _, rest, ok := strings.Cut(text, "zk_admin_port\t"); ok {
 		number, _, _ := strings.Cut(rest, "\n")

@@ -148,18 +148,22 @@ func (c *Client) askEach(ctx context.Context) ([]*answered, error) {
 	var wg sync.WaitGroup
 	for i, cl := range clients {
 		wg.Go(func() {
-			a := &answered{Addr: cl.Addr, client: cl}
-			if a.Status, a.err = cl.Status(ctx); a.err != nil {
-				a.Status, a.Error = nil, cliutil.Explain(a.err)
-			} else {
+			if all[i] = askStatus(ctx, cl); all[i].err == nil {
 				time.AfterFunc(cliutil.WordTimeout, func() { giveUp(context.DeadlineExceeded) })
 			}
-			a.at = time.Now()
-			all[i] = a
 		})
 	}
 	wg.Wait()
 	return all, nil
+}
+
+func askStatus(ctx context.Context, cl *admin.Client) *answered {
+	a := &answered{Addr: cl.Addr, client: cl}
+	if a.Status, a.err = cl.Status(ctx); a.err != nil {
+		a.Status, a.Error = nil, cliutil.Explain(a.err)
+	}
+	a.at = time.Now()
+	return a
 }
 
 // toDoctor is what a doctor has to know of them.

@@ -26,6 +26,10 @@ restores any point that the archive covers.
 The archive holds all data, whatever the ACLs are. That needs the right to reconfigure the ensemble and
 admin.snapshot.enabled, or the server's own user on its host.
 
+An ensemble that was restored or recovered continues the archive only if it has all of its writes, or was
+restored to a chosen point, and the archived ensemble had stopped by then. Otherwise use another directory, or
+--accept-ensemble.
+
 --verify reads the whole archive without contacting a server, and prints what can be restored. It exits with
 1 if the archive is damaged.
 
@@ -43,6 +47,7 @@ const (
 type archiveFlags struct {
 	every, keep longDuration
 	metrics     string
+	accept      string
 	verify      bool
 }
 
@@ -70,6 +75,7 @@ func newArchiveCmd() *cobra.Command {
 	cliutil.AtLeast(flags, "every", time.Second)
 	cliutil.AtLeast(flags, "keep", time.Second)
 	flags.StringVar(&f.metrics, "metrics-listen", "", "serve Prometheus metrics at /metrics on this host:port")
+	flags.StringVar(&f.accept, "accept-ensemble", "", "let the rebuilt ensemble with this `ID` continue the archive, although it lacks some of its writes")
 	flags.BoolVar(&f.verify, "verify", false, "check the archive and exit")
 	flags.Lookup("json").Usage = "print the result of --verify, or the log, as JSON"
 	timeout := flags.Lookup("timeout")
@@ -110,7 +116,7 @@ func (c *Client) runArchiver(ctx context.Context, dir string, f *archiveFlags) (
 	}
 	remote := archive.NewRemote(members, c.Timeout)
 	defer remote.Close()
-	a, err := archive.Open(archive.Options{Dir: dir, Ensemble: remote, Every: time.Duration(f.every), Keep: time.Duration(f.keep), Tree: server.TreeOptions, Log: log})
+	a, err := archive.Open(archive.Options{Dir: dir, Ensemble: remote, Every: time.Duration(f.every), Keep: time.Duration(f.keep), Accept: f.accept, Tree: server.TreeOptions, Log: log})
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,7 +13,6 @@ import (
 	"gopherwood/internal/idle"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/recovery"
-	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 
@@ -23,7 +20,8 @@ const backupHelp = `The backup contains every write acknowledged before it began
 if --admin lists one; clients are not blocked.
 
 The file is verified as it arrives and is written atomically. "-" writes to standard output: keep that
-output only if the exit code is 0.
+output only if the exit code is 0. An existing backup with newer data, or another ensemble's, is not replaced
+(exit code 10).
 
 Without --timeout it fails after 30 seconds without progress, or 6 hours for a service that keeps its state
 in a database.`
@@ -60,28 +58,35 @@ func (c *Client) backup() *cobra.Command {
 				progress = timer
 			}
 			var info replica.BackupInfo
-			write := func(w io.Writer) (err error) {
-				info, err = recovery.Backup(ctx, members, allowStale, io.MultiWriter(w, progress))
-				return err
+			var head recovery.Head
+			write := func(w io.Writer) (_ replica.BackupInfo, err error) {
+				info, err = recovery.Backup(ctx, members, allowStale, io.MultiWriter(w, progress, &head))
+				return info, err
 			}
-			told, name := cmd.OutOrStdout(), args[0]
+			told, name, kept := cmd.OutOrStdout(), args[0], ""
 			switch {
 			case name != "-":
-				err = writeAtomically(name, write)
+				kept, err = recovery.SaveBackup(name, write)
 			case cliutil.IsTerminal(told):
 				return cliutil.Usagef("refusing to write a backup to a terminal; give a file name, or redirect standard output")
 			default:
-				err = write(told)
+				_, err = write(told)
 				told, name = cmd.ErrOrStderr(), "standard output"
 			}
-			if err != nil {
+			if _, ok := errors.AsType[*recovery.TargetError](err); ok {
+				return cliutil.UsageError{Err: err}
+			} else if err != nil {
 				return err
 			}
+			if kept != "" {
+				fmt.Fprintf(cmd.ErrOrStderr(), "The previous file is from before this ensemble was rebuilt, and was kept as %s.\n", kept)
+			}
+			summary := head.Summary(info)
 			if info.Stale {
 				fmt.Fprintln(cmd.ErrOrStderr(), `warning: this backup may be stale: it can lack acknowledged writes, even some on that server's disk, which "gopherwood cluster recover" would keep`)
 			}
-			return cliutil.Emit(told, c.json, jsonBackup{info, numbers.Number(info.Server)}, func(w io.Writer) error {
-				_, err := fmt.Fprintf(w, "%s holds the state of %s at index %d, from server %d, %d bytes\n", name, recovery.ServiceName(info.Machine), info.Index, numbers.Number(info.Server), info.Size)
+			return cliutil.Emit(told, c.json, jsonBackup{summary, numbers.Number(info.Server)}, func(w io.Writer) error {
+				_, err := fmt.Fprintf(w, "%s holds %s; from server %d, %d bytes\n", name, summary.State(), numbers.Number(info.Server), info.Size)
 				return err
 			})
 		})
@@ -101,25 +106,4 @@ func (c *Client) backupSources(ctx context.Context) (members []recovery.Member, 
 		}
 	}
 	return members, err
-}
-
-// writeAtomically writes to another name first, so that a failure leaves an earlier file as it is.
-func writeAtomically(name string, write func(io.Writer) error) error {
-	f, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part") // of its own, should two write at a time
-	if err != nil {
-		return cliutil.UsageError{Err: err}
-	}
-	if err = write(f); err == nil {
-		err = f.Sync()
-	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
-		err = os.Rename(f.Name(), name)
-	}
-	if err != nil {
-		return errors.Join(err, os.Remove(f.Name()))
-	}
-	return vfs.OS().SyncDir(filepath.Dir(name))
 }

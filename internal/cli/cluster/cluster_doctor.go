@@ -19,13 +19,17 @@ type checkup struct {
 }
 
 func (c *Client) doctor() *cobra.Command {
-	return c.command("doctor", "Diagnose problems and suggest fixes", "List the admin ports of all members. Warnings alone exit with 0.", cobra.NoArgs,
+	return c.command("doctor", "Diagnose problems and suggest fixes", "It finds the members that --admin leaves out, and names those that it can't reach. Warnings alone exit with 0.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
-			all, err := c.askEach(ctx)
+			all, missing, err := c.askMembers(ctx)
 			if err != nil {
 				return err
 			}
 			report := &checkup{doctor.Examine(toDoctor(all)), all}
+			for _, m := range missing {
+				report.Unexamined(toDoctor(all), numbers.Inside(m.Server), m.Reason)
+			}
+			examineSettings(ctx, all, report.Report)
 			c.examineStandby(ctx, report)
 			examineSequences(ctx, report)
 			examineLogTime(ctx, report)

@@ -15,11 +15,11 @@ Recovery runs offline and does not modify the survivors. The new data directory 
 the most up-to-date survivor, and so every acknowledged write on any of the given disks. All sessions end,
 and zxids continue above the old ones.
 
-  1. Stop all servers, and move their data directories aside.
-  2. Compare survivors with --dry-run: highest TERM wins, then highest INDEX.
+  1. Compare survivors with --dry-run: highest TERM wins, then highest INDEX.
+  2. Stop all servers, and set their data aside in DIR/old.
   3. Recover on ONE server.
-  4. Start it, then the others with empty directories. They become voters
-     once all of them have joined.
+  4. Start it, then the others. They become voters once all of them have
+     joined.
 
 Old servers that return with their data are fenced. If a majority of the voters still has its data, do not
 recover: start those, and the others with empty directories. This works for any service that embeds package
@@ -48,6 +48,6 @@ func newRecoverCmd() *cobra.Command {
 		},
 	}
 	f.declare(cmd, "the ID of the server that will use it (default: DIR/myid, or that of the only survivor)")
-	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false, "use a survivor that is corrupt, fenced or an old copy")
+	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false, "use a survivor that is corrupt, fenced or an old copy, and leave newer data behind")
 	return cmd
 }

@@ -17,8 +17,8 @@ import (
 const restartPoll = 500 * time.Millisecond
 
 const checkRestartHelp = `Changes nothing. Succeeds if the remaining voters are healthy, and keep a quorum while the others are gone
-and one of them restarts. Retries until the timeout, then exits with 11. List the admin ports of all
-remaining servers.`
+and one of them restarts. Retries until the timeout, then exits with 11. It finds the members that
+--admin leaves out, and warns of settings that differ between them.`
 
 func (c *Client) checkRestart() *cobra.Command {
 	var plan restartPlan
@@ -45,7 +45,7 @@ func (c *Client) checkRestart() *cobra.Command {
 func (c *Client) awaitRestartable(ctx context.Context, plan restartPlan) (*doctor.Report, error) {
 	var last *doctor.Report
 	for {
-		all, err := c.askEach(ctx)
+		all, _, err := c.askMembers(ctx)
 		if err != nil {
 			return nil, err
 		}
@@ -53,6 +53,7 @@ func (c *Client) awaitRestartable(ctx context.Context, plan restartPlan) (*docto
 			return last, nil
 		}
 		last = plan.examine(toDoctor(all))
+		examineSettings(ctx, all, last)
 		if last.Healthy && doctor.Best(toDoctor(all)) != nil { // silence counts only at the end: the network may not be ready
 			return last, nil
 		}

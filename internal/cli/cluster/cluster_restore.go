@@ -16,7 +16,6 @@ import (
 	"gopherwood/internal/ops/archive"
 	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/server"
-	"gopherwood/replica"
 )
 
 const restoreHelp = `Create a data directory from a backup, from a .snap file that a server has retained, or from the directory
@@ -27,17 +26,18 @@ Everything written after that state is lost; if a data directory has survived, "
 keeps more. All sessions end, and zxids continue above the old ones. "-" reads the backup from standard
 input.
 
-  1. Stop all servers, and move their data directories aside.
-  2. Restore on ONE server. Its ID is written to DIR/myid.
-  3. Start it, then the others with empty directories. They become voters
-     once all of them have joined.
+  1. Check the source with --dry-run.
+  2. Stop all servers, and set their data aside in DIR/old.
+  3. Restore on ONE server. Its ID is written to DIR/myid.
+  4. Start it, then the others. They become voters once all of them have
+     joined.
 
-Old servers that return with their data are fenced. To replace one lost disk, do not restore: start that
-server with an empty directory. This works for any service that embeds package replica; use the directory
-that the service passes to it. If the service keeps its state in a database, move that aside too, on every
-server.
+Newer data in DIR/old* stops the restore, and newer data on another server stops the first start. Old servers
+that return with their data are fenced. To replace one lost disk, do not restore: start that server with an
+empty directory. This works for any service that embeds package replica; use the directory that the service
+passes to it. If the service keeps its state in a database, move that aside too, on every server.
 
-Exit codes: 0 success, 1 other failure, 2 usage error.`
+Exit codes: 0 success, 1 other failure, 2 usage error, 10 data would be left behind without --allow-data-loss.`
 
 // rebuildFlags are those of restore and recover.
 type rebuildFlags struct {
@@ -94,7 +94,7 @@ func newRestoreCmd() *cobra.Command {
 			if cmd.Flags().Changed("at") {
 				return notAnArchive(args[0])
 			}
-			var info replica.BackupInfo
+			var info recovery.Summary
 			if args[0] == "-" {
 				info, err = recovery.Restore(o, cmd.InOrStdin())
 			} else if err = readableFile(args[0]); err == nil {
@@ -103,10 +103,11 @@ func newRestoreCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return f.print(cmd, jsonBackup{info, numbers.Number(info.Server)}, recovery.DescribeRestore(o, info))
+			return f.print(cmd, jsonBackup{&info, numbers.Number(info.Server)}, recovery.DescribeRestore(o, &info))
 		},
 	}
 	f.declare(cmd, "the ID of the server that will use it")
+	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false, "leave newer or unrelated data behind, in DIR/old* or on other servers; --at implies it")
 	cmd.Flags().StringVar(&at, "at", "", "the point of an archive to restore: a zxid, or a time such as 10m, 14:30 or 2026-01-02T14:30:00Z")
 	return cmd
 }
@@ -149,8 +150,8 @@ func readableFile(name string) error {
 	return nil
 }
 
-// jsonBackup is a replica.BackupInfo as --json prints it: with the server's number as people know it.
+// jsonBackup is a summary as --json prints it: with the server's number as people know it.
 type jsonBackup struct {
-	replica.BackupInfo
+	*recovery.Summary
 	Server uint64 `json:"server"`
 }

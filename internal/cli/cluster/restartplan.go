@@ -69,7 +69,7 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 		if len(p.keep) > 0 && !slices.Contains(p.keep, uint(id)) {
 			removals = append(removals, fmt.Sprintf("gopherwood cluster remove %d", id))
 		} else if !slices.ContainsFunc(all, func(o doctor.Member) bool { return o.Status == nil || o.Status.Server == m.Server }) {
-			r.Add("error", m.Server, "add its admin port to --admin", "server %d is not in --admin", id)
+			r.Add("error", m.Server, "add its admin port to --admin", "server %d is not in --admin, and its admin port was not found", id)
 		} else if problem := voterProblem(m, view, all); problem != "" {
 			r.Add("error", m.Server, "repair it first: gopherwood cluster doctor", "server %d %s", id, problem)
 		}
@@ -78,11 +78,29 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 		r.Add("error", 0, "use the IDs that gopherwood cluster members lists", "--keep names none of the voters")
 		return
 	}
-	// One or two voters never keep a quorum through a restart; that alone is no reason to refuse.
-	if running, quorum := max(0, voters-len(removals)-1), voters/2+1; len(removals) > 0 && running < quorum {
+	switch running, quorum, awaited := max(0, voters-len(removals)-1), voters/2+1, p.awaitedVoters(view); {
+	case running >= quorum:
+	case len(removals) == 0 && len(awaited) > 0:
+		r.Add("error", 0, "wait until they have joined: gopherwood cluster doctor", "servers %d are listed as voters, but have no vote: "+
+			"%d would run during a restart, and the quorum is %d", awaited, running, quorum)
+	case len(removals) == 0: // one or two voters never keep a quorum through a restart, so waiting does not help
+		r.Add("warning", 0, "expect a short outage, or grow the ensemble to three voters first", "%d of %d voters would run during a restart, and the quorum is %d", running, voters, quorum)
+	default:
 		r.Add("error", 0, "remove their votes first, on the leader: "+strings.Join(removals, "; "),
 			"%d of %d voters would leave: %d would run during a restart, and the quorum is %d", len(removals), voters, running, quorum)
 	}
+}
+
+// awaitedVoters are the servers that stay, that a list names as voters, and that have not become voters yet.
+func (p restartPlan) awaitedVoters(view *admin.Status) (servers []uint64) {
+	for _, d := range view.Differences {
+		stays := len(p.keep) == 0 || slices.Contains(p.keep, uint(d.Server))
+		if stays && d.Listed == "voter" && d.Actual != "voter" && !slices.Contains(servers, d.Server) {
+			servers = append(servers, d.Server)
+		}
+	}
+	slices.Sort(servers)
+	return servers
 }
 
 // voterProblem says why a voter can't be counted on; "" if it can.

@@ -57,3 +57,20 @@ func Portable(e *pb.Entry) (portable *pb.Entry, timeMs int64) {
 	}
 	return &pb.Entry{Index: e.Index, Term: e.Term}, 0
 }
+
+// Commands counts those in an entry, and returns its time stamp if there are any.
+func Commands(e *pb.Entry) (count int, timeMs int64) {
+	r, err := readBatch(e.GetData())
+	if err != nil || e.GetType() != pb.EntryNormal {
+		return 0, 0
+	}
+	var s segment
+	for {
+		if more, err := r.next(&s); err != nil || !more {
+			return count, timeMs
+		}
+		if s.origin != checkOrigin {
+			count, timeMs = count+int(s.count), r.timeMs
+		}
+	}
+}

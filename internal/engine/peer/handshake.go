@@ -58,6 +58,7 @@ type hello struct {
 	extended bool // it has the following
 	service  Service
 	member   bool // see Caller.Member
+	lineage  string
 }
 
 // identity is what a server is besides its server id.
@@ -154,7 +155,8 @@ func appendHello(h hello) []byte {
 	if !h.extended {
 		return appendGreeting(greetingVersion, b)
 	}
-	return appendGreeting(extendedVersion, appendBool(appendString(appendString(b, h.service.Program), h.service.Name), h.member))
+	b = appendBool(appendString(appendString(b, h.service.Program), h.service.Name), h.member)
+	return appendGreeting(extendedVersion, appendString(b, h.lineage))
 }
 
 // readHello reads the dialling side's hello. A *RefusedError is one to answer with.
@@ -172,6 +174,7 @@ func readHello(r io.Reader) (h hello, err error) {
 	h.raftID, h.clusterID = d.id(), d.uint64()
 	if h.extended = version == extendedVersion; h.extended {
 		h.service, h.member = Service{d.string(MaxServiceBytes), d.string(MaxServiceBytes)}, d.bool()
+		h.lineage = d.string(maxReasonBytes)
 	}
 	return h, d.finish()
 }

@@ -61,7 +61,7 @@ func TestHelloGolden(t *testing.T) {
 
 func TestAnswers(t *testing.T) {
 	long := &RefusedError{Refusal: RefusedCluster, Reason: strings.Repeat("long ", 1000)}
-	if _, err := readAnswer(bytes.NewReader(appendExtendedAnswer(long, Service{}))); err == nil || !strings.HasPrefix("peer: refused: "+long.Reason, err.Error()) || len(err.Error()) < 1000 {
+	if _, err := readAnswer(bytes.NewReader(appendExtendedAnswer(long, Service{}, ""))); err == nil || !strings.HasPrefix("peer: refused: "+long.Reason, err.Error()) || len(err.Error()) < 1000 {
 		t.Errorf("a long refusal reads as %v", err)
 	}
 	other := appendAnswer(0, "")
@@ -84,7 +84,7 @@ func sealGreeting(b []byte) {
 
 func FuzzGreeting(f *testing.F) {
 	f.Add(appendHello(hello{purpose: purposeSnapshot, from: 1, to: 2}))
-	f.Add(appendExtendedAnswer(&RefusedError{Refusal: RefusedBusy, Reason: "busy"}, Service{"ark", "a b"}))
+	f.Add(appendExtendedAnswer(&RefusedError{Refusal: RefusedBusy, Reason: "busy"}, Service{"ark", "a b"}, "1:2"))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if h, err := readHello(bytes.NewReader(b)); err == nil && !bytes.HasPrefix(b, appendHello(h)) {
 			t.Fatalf("%x reads as %+v", b, h)

@@ -137,14 +137,21 @@ func (t *Transport) checkHello(h hello) error {
 		return nil
 	}
 	if r := refused.Refusal; t.cfg.Foreign != nil && (r == RefusedCluster || r == RefusedService) {
-		t.cfg.Foreign(Caller{Server: h.from, Cluster: h.clusterID, Member: h.member}, refused)
+		t.cfg.Foreign(Caller{Server: h.from, Cluster: h.clusterID, Member: h.member, Lineage: h.lineage}, refused)
 	}
 	return refused
 }
 
 // answer is this server's greeting; refused is nil when it accepts.
 func (t *Transport) answer(refused *RefusedError) []byte {
-	return appendExtendedAnswer(refused, t.cfg.Service)
+	return appendExtendedAnswer(refused, t.cfg.Service, t.lineage())
+}
+
+func (t *Transport) lineage() string {
+	if t.cfg.Lineage == nil {
+		return ""
+	}
+	return t.cfg.Lineage()
 }
 
 // offer gives a connection that is no peer's to who may want it. same has what is still to be read of the greeting.

@@ -115,6 +115,9 @@ func (p *outbound) run() {
 		p.attempts++
 		addr := p.next()
 		conn, err := p.connect(addr)
+		if errors.Is(err, errHelloAgain) {
+			continue
+		}
 		if p.t.cfg.Dialled != nil {
 			p.t.cfg.Dialled(p.server, err)
 		}
@@ -204,6 +207,7 @@ func (p *outbound) hello(purpose purpose, own identity) hello {
 	h := hello{purpose: purpose, from: p.t.cfg.ServerID, to: p.server, identity: own}
 	if p.extended.Load() {
 		h.extended, h.service, h.member = true, p.t.cfg.Service, p.t.hasMemberOn(p.server)
+		h.lineage = p.t.lineage()
 	}
 	return h
 }
@@ -216,11 +220,19 @@ func (p *outbound) greet(conn net.Conn, own identity) error {
 	if p.extended.Store(a.extended); a.extended && !p.t.cfg.Service.fits(a.service) {
 		err = refuseService(p.server, a.service, p.t.cfg.ServerID, p.t.cfg.Service)
 	}
+	if a.lineage != "" && p.t.cfg.Offered != nil && refusalOf(err) != RefusedService {
+		p.t.cfg.Offered(p.server, a.lineage)
+	}
 	if err != nil && a.extended && !h.extended {
-		p.retryNow()
+		if p.retryNow(); refusalOf(err) == RefusedReplaced {
+			return errHelloAgain
+		}
 	}
 	return err
 }
+
+// errHelloAgain holds back a refusal that stops this server, until the peer has heard what it holds.
+var errHelloAgain = errors.New("peer: repeating the handshake in its extended form")
 
 // serve writes what is queued until the main connection ends, and returns why it did.
 func (p *outbound) serve(conn net.Conn, addr string) error {

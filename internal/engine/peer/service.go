@@ -49,13 +49,18 @@ func refuseService(accepting uint16, its Service, dialling uint16, theirs Servic
 type offer struct {
 	extended bool // the sender reads an extended hello, and service is its own
 	service  Service
+	lineage  string
 }
 
-var offerPattern = regexp.MustCompile(` \[version 2 (\S*)/(\S*)\]$`)
+var offerPattern = regexp.MustCompile(` \[version 2 (\S*)/(\S*)(?: (\S+))?\]$`)
 
 // appendExtendedAnswer is an answer with an offer; refused is nil for an acceptance.
-func appendExtendedAnswer(refused *RefusedError, s Service) []byte {
-	text := fmt.Sprintf(" [version 2 %s/%s]", url.QueryEscape(s.Program), url.QueryEscape(s.Name))
+func appendExtendedAnswer(refused *RefusedError, s Service, lineage string) []byte {
+	text := fmt.Sprintf(" [version 2 %s/%s", url.QueryEscape(s.Program), url.QueryEscape(s.Name))
+	if lineage != "" && len(text)+len(lineage)+2 <= maxReasonBytes {
+		text += " " + lineage
+	}
+	text += "]"
 	if refused == nil {
 		return appendAnswer(0, text)
 	}
@@ -73,5 +78,5 @@ func cutOffer(reason string) (string, offer) {
 	if err1 != nil || err2 != nil {
 		return reason, offer{}
 	}
-	return reason[:len(reason)-len(m[0])], offer{extended: true, service: Service{program, name}}
+	return reason[:len(reason)-len(m[0])], offer{extended: true, service: Service{program, name}, lineage: m[3]}
 }

@@ -51,6 +51,8 @@ type Caller struct {
 	Cluster uint64
 	// Member says that the caller's ensemble has a member with this server's id. Versions up to 0.3.0 never say so.
 	Member bool
+	// Lineage is the caller's Config.Lineage; "" before its extended hello.
+	Lineage string
 }
 
 // Config is the settings of a Transport.
@@ -76,6 +78,10 @@ type Config struct {
 	StrangerTimeout func() time.Duration
 	// Foreign, if not nil, is told of each connection from another cluster or service, and may make the refusal more specific.
 	Foreign func(c Caller, refusal *RefusedError)
+	// Lineage, if not nil, describes this server's data for each handshake, in a text without spaces. It must not block.
+	Lineage func() string
+	// Offered, if not nil, is told the Lineage in an answer, before Dialled is called. It must not block.
+	Offered func(server uint16, lineage string)
 	// Dialled, if not nil, is told how each attempt to connect to a peer has ended. It must not block.
 	Dialled func(server uint16, err error)
 	// Receiving, if not nil, is told now and then while a long message from a peer is arriving. It must not block.

@@ -57,6 +57,7 @@ func New(cfg Config, srv *server.Server) *Operator {
 //	/listings             the znodes with the largest lists of children, as JSON
 //	/logtime              how far the log's time is ahead, as JSON
 //	/exposure             what the settings leave open, as JSON
+//	/settings             those that should be the same on all servers, as JSON
 //	/commands             the names of the commands (admin.commandURL)
 //	/commands/NAME        one of them, as JSON like ZooKeeper's AdminServer (server.admin.Commands)
 //
@@ -72,6 +73,7 @@ func (o *Operator) Handler() http.Handler {
 	mux.Handle("GET "+LogTimePath, logTimeReport{o.srv})
 	mux.Handle("GET "+ListingsPath, listingsHandler(o))
 	mux.HandleFunc("GET "+ExposurePath, func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, ExposureOf(o)) })
+	mux.HandleFunc("GET "+SettingsPath, func(w http.ResponseWriter, _ *http.Request) { answerJSON(w, http.StatusOK, SettingsOf(o)) })
 	mux.HandleFunc("GET /migration", o.migration)
 	mux.Handle("POST /migration/preflight", preflighter{o})
 	mux.HandleFunc("POST /migration/switch", o.migrationStep(o.takeOver))

@@ -37,7 +37,7 @@ func routes(commandURL string) map[string]policy {
 		"GET /healthz": forProbes, "GET /readyz": forProbes, "GET /metrics": forProbes, "GET /replica/metrics": forProbes,
 
 		"GET /{$}": forAnybody, "GET /migration": forAnybody, "GET /replica/status": forAnybody, "GET " + SequencesPath: forAnybody, "GET " + ExposurePath: forAnybody,
-		"GET " + LogTimePath:  forAnybody,
+		"GET " + LogTimePath: forAnybody, "GET " + SettingsPath: forAnybody,
 		"GET " + ListingsPath: forAnybody, "GET " + commandURL: forAnybody, "GET " + commandURL + "/{$}": forAnybody,
 		"GET /debug/pprof/": forAnybody, "GET /debug/pprof/profile": forAnybody, "GET /debug/pprof/trace": forAnybody,
 		"GET /debug/pprof/symbol": forAnybody, "POST /debug/pprof/symbol": forAnybody,

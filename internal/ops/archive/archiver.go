@@ -8,7 +8,6 @@ import (
 	"io"
 	"iter"
 	"log/slog"
-	"strconv"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -37,9 +36,10 @@ type Ensemble interface {
 
 // Point is a position in an ensemble's history.
 type Point struct {
-	Ensemble string
-	Zxid     int64
-	TimeMs   int64 // on the ensemble's clock; every write acknowledged by then has a zxid up to Zxid
+	Ensemble  string
+	Ancestors string // as in replica.Status
+	Zxid      int64
+	TimeMs    int64 // on the ensemble's clock; every write acknowledged by then has a zxid up to Zxid
 }
 
 // RefusedError says that an ensemble cannot be archived until an operator changes something.
@@ -64,6 +64,7 @@ type Options struct {
 	Ensemble Ensemble
 	Every    time.Duration // between backups; 0: DefaultEvery
 	Keep     time.Duration // how far back from the archive's end points stay restorable; 0: DefaultKeep
+	Accept   string        // ID of an ensemble that may continue the archive, although it lacks some of its writes or is a clone
 	Tree     tree.Options
 	Log      *slog.Logger // nil: slog.Default()
 	FS       vfs.FS       // nil: the operating system's
@@ -87,7 +88,7 @@ func Open(o Options) (*Archiver, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Archiver{o: o, store: s, metrics: newMetrics(s.position().untilMs), wanted: make(chan struct{}, 1), polled: make(chan struct{}, 1)}
+	a := &Archiver{o: o, store: s, metrics: newMetrics(restorableUntil(o.FS, o.Dir)), wanted: make(chan struct{}, 1), polled: make(chan struct{}, 1)}
 	if damage != nil {
 		a.metrics.verifyFailures.Inc()
 		o.Log.Error(`the archive is damaged; "gopherwood cluster archive --verify" shows what can be restored`, "error", damage)
@@ -146,12 +147,15 @@ func signal(c chan struct{}) {
 // poll adds all changes that were acknowledged before the call to the live chain, or ends that chain.
 func (a *Archiver) poll(ctx context.Context) (err error) {
 	defer signal(a.polled)
+	if err := a.checkFiles(); err != nil {
+		return err
+	}
 	began, h := time.Now(), a.store.position()
 	p, err := a.o.Ensemble.Barrier(ctx)
 	if err != nil {
 		return errors.Join(err, a.store.flush(), a.salvage(ctx))
 	}
-	id, err := a.identify(p.Ensemble, h)
+	id, err := a.admit(p, h)
 	switch {
 	case err != nil || !h.live:
 		return err
@@ -241,18 +245,15 @@ func (a *Archiver) endChain(h head, why error) {
 	}
 }
 
-// familyShift selects the bits of an ensemble's ID that restores and recoveries preserve (replica/lineage.go).
-const familyShift = 46
-
-// identify parses an ensemble's ID, and refuses one that is neither the archive's nor rebuilt from the same original.
-func (a *Archiver) identify(ensemble string, h head) (uint64, error) {
-	id, err := strconv.ParseUint(ensemble, 16, 64)
-	switch {
-	case err != nil:
-		return 0, fmt.Errorf("a server has named the invalid ensemble %q", ensemble)
-	case h.ensemble != 0 && id>>familyShift != h.ensemble>>familyShift:
-		return 0, refusedf("%s is the archive of ensemble %s, but the servers belong to the unrelated ensemble %s; correct --admin, or use another directory",
-			a.o.Dir, ensembleName(h.ensemble), ensemble)
+// checkFiles starts over with what the directory holds if a file is gone that the latest state needs.
+func (a *Archiver) checkFiles() error {
+	loss := a.store.checkFiles()
+	if loss != nil {
+		a.metrics.verifyFailures.Inc()
+		a.metrics.gaps.Inc()
+		a.metrics.setBack(restorableUntil(a.o.FS, a.o.Dir))
+		a.o.Log.Error("the archive has lost a file, and its latest state can't be restored; a new chain begins with the next backup", "error", loss)
+		defer signal(a.wanted)
 	}
-	return id, nil
+	return a.store.reopenIfLost()
 }

@@ -30,7 +30,9 @@ func (a *Archiver) keepBackups(ctx context.Context) error {
 			taken = true
 			a.check(ctx, id)
 		}
-		a.expire() // also after a failure, which a full disk may have caused
+		if !isRefusal(err) {
+			a.expire() // also after a failure, which a full disk may have caused
+		}
 		if !sleep(ctx, min(pause, a.o.Every)) || err != nil {
 			continue
 		}
@@ -73,7 +75,7 @@ func (a *Archiver) backup(ctx context.Context) (backupID, error) {
 		a.o.Log.Warn("archiving a rebuilt ensemble in a new chain", "ensemble", ensembleName(ensemble), "previous", ensembleName(before.ensemble))
 	}
 	a.metrics.lastBackup.SetToCurrentTime()
-	a.o.Log.Info("backup archived", "file", id.name(), "zxid", change.Hex(id.zxid), "new_chain", began)
+	a.o.Log.Info("backup archived", "file", id.name(), "ensemble", ensembleName(ensemble), "zxid", change.Hex(id.zxid), "new_chain", began)
 	return id, nil
 }
 
@@ -91,14 +93,14 @@ func (a *Archiver) download(ctx context.Context, h head) (id backupID, ensemble 
 	if err != nil {
 		return id, 0, err
 	}
-	if ensemble, err = a.identify(info.Ensemble, h); err != nil {
-		return id, 0, err
-	}
 	if err = f.Sync(); err != nil {
 		return id, 0, err
 	}
 	id.timeMs, id.sum = info.Time.UnixMilli(), sum.Sum32()
-	id.zxid, err = recovery.LastZxid(io.NewSectionReader(f, 0, math.MaxInt64))
+	if id.zxid, err = recovery.LastZxid(io.NewSectionReader(f, 0, math.MaxInt64)); err != nil {
+		return id, 0, err
+	}
+	ensemble, err = a.admit(Point{Ensemble: info.Ensemble, Ancestors: info.Ancestors, Zxid: id.zxid}, h)
 	return id, ensemble, err
 }
 

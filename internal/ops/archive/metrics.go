@@ -31,7 +31,7 @@ func newMetrics(untilMs int64) *metrics {
 	counter := func(name, help string) prometheus.Counter {
 		return with.NewCounter(prometheus.CounterOpts{Name: prefix + name, Help: help})
 	}
-	with.NewGaugeFunc(prometheus.GaugeOpts{Name: prefix + "lag_seconds", Help: "Time since the archive was last known to hold every acknowledged write."},
+	with.NewGaugeFunc(prometheus.GaugeOpts{Name: prefix + "lag_seconds", Help: "Age of the latest state that can be restored from the archive."},
 		func() float64 { return max(0, time.Since(*m.current.Load()).Seconds()) })
 	m.lastSuccess = gauge("last_success_timestamp_seconds", "When the archive was last known to hold every acknowledged write; 0 if never.")
 	m.lastBackup = gauge("last_backup_timestamp_seconds", "When this process last added a backup; 0 if it has not.")
@@ -44,6 +44,11 @@ func newMetrics(untilMs int64) *metrics {
 		m.caughtUp(time.UnixMilli(min(untilMs, time.Now().UnixMilli()))) // a time in the future would hide the lag
 	}
 	return m
+}
+
+// setBack says that only the time up to untilMs can be restored; 0: nothing.
+func (m *metrics) setBack(untilMs int64) {
+	m.caughtUp(time.UnixMilli(min(untilMs, m.current.Load().UnixMilli())))
 }
 
 func (m *metrics) caughtUp(at time.Time) {

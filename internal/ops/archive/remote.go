@@ -29,10 +29,11 @@ type Remote struct {
 	http    *http.Client // unlike the members', it keeps connections open
 
 	// Backup does not use these.
-	history  *history.Client // nil before the first survey
-	ensemble uint64
-	surveyed time.Time // when the ensemble's clock read clockMs; zero after a failure
-	clockMs  int64
+	history   *history.Client // nil before the first survey
+	ensemble  uint64
+	ancestors string
+	surveyed  time.Time // when the ensemble's clock read clockMs; zero after a failure
+	clockMs   int64
 }
 
 // NewRemote returns the ensemble of the given members, which share their credentials and their HTTP client. The timeout
@@ -126,6 +127,12 @@ func (r *Remote) survey(ctx context.Context) ([]answer, error) {
 		}
 		r.history, r.ensemble = h, id
 	}
+	r.ancestors = ""
+	for _, a := range answers { // a member of an older version does not know them
+		if a.Status.Ensemble == best.Status.Ensemble {
+			r.ancestors = cmp.Or(r.ancestors, a.Status.Ancestors)
+		}
+	}
 	keeper := timekeeper(answers)
 	r.surveyed, r.clockMs = keeper.at, keeper.Status.ClockMs
 	return answers, nil
@@ -177,7 +184,7 @@ func (r *Remote) Barrier(ctx context.Context) (Point, error) {
 		r.surveyed = time.Time{} // the ensemble may be another one by now
 		return Point{}, err
 	}
-	return Point{Ensemble: cursor.Ensemble, Zxid: cursor.Zxid, TimeMs: nowMs}, nil
+	return Point{Ensemble: cursor.Ensemble, Ancestors: r.ancestors, Zxid: cursor.Zxid, TimeMs: nowMs}, nil
 }
 
 // Salvage implements Ensemble. It asks the members itself, because package history begins every read with a barrier.

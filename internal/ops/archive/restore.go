@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/member"
 	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/timetext"
 )
 
 // Restored says what Restore has done.
@@ -25,9 +27,12 @@ type Restored struct {
 	Znodes       int           `json:"znodes"`
 	Excluded     []string      `json:"excluded"` // znodes that have no data, because history did not record it
 	Warnings     []string      `json:"warnings"`
+	LeftBehind   []string      `json:"left_behind,omitempty"` // as in recovery.Summary
 	Dir          string        `json:"data_dir,omitempty"`
 	Server       *uint64       `json:"server,omitempty"`
 	DryRun       bool          `json:"dry_run"`
+
+	backupTime change.Millis
 }
 
 // Restore makes a data directory with the state at a point of the archive in dir, which is on o.FS too. A nil point is the
@@ -93,10 +98,12 @@ func (c *catalog) restore(ctx context.Context, o recovery.Options, at *change.Mo
 		return nil, errors.Join(errExpired, err)
 	}
 	defer f.Close()
-	if _, err := recovery.RestoreTree(o, f, s.tree, c.marks()); err != nil {
+	o.AllowDataLoss = o.AllowDataLoss || at != nil // whoever names a point means to lose what follows it
+	summary, err := recovery.RestoreTree(o, f, s.tree, int64(max(r.Time, r.LastChange)), c.marks())
+	if err != nil {
 		return nil, err
 	}
-	r.Znodes = s.tree.NodeCount()
+	r.Znodes, r.LeftBehind = s.tree.NodeCount(), summary.LeftBehind
 	return r, nil
 }
 
@@ -144,11 +151,12 @@ func (c *catalog) marks() (marks []recovery.Mark) {
 
 func (r *Restored) describe(c *catalog, ch *chain, b *backup, s *state) {
 	r.Ensemble, r.Zxid, r.Backup = ch.reach(b).Ensemble, change.Hex(s.tree.LastZxid()), b.name()
-	r.Transactions, r.LastChange = s.transactions, change.Millis(s.lastChangeMs)
+	r.Transactions, r.LastChange, r.backupTime = s.transactions, change.Millis(s.lastChangeMs), change.Millis(b.timeMs)
 	if r.Time < r.LastChange { // the archive ends with that change, not at a known time
 		r.Time = 0
 	}
 	r.Excluded = append(r.Excluded, s.forward.Excluded()...)
+	r.Warnings = append(r.Warnings, c.overlaps()...)
 	for _, err := range c.problems() {
 		r.Warnings = append(r.Warnings, "the archive is damaged, which does not affect this state: "+err.Error())
 	}
@@ -161,15 +169,16 @@ func tornNote(s *segment) string {
 // String is the report for people, without the next steps.
 func (r *Restored) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "Source: %s, rolled forward by %d transactions", r.Backup, r.Transactions)
+	fmt.Fprintf(&b, "Source: %s, ensemble %s, rolled forward by %d transactions", r.Backup, r.Ensemble, r.Transactions)
 	if r.LastChange != 0 {
 		fmt.Fprintf(&b, ", the last one at %s", stamp(int64(r.LastChange)))
 	}
 	point := "zxid " + r.Zxid.String()
-	if r.Time != 0 {
-		point = fmt.Sprintf("%s (%s)", stamp(int64(r.Time)), point)
+	if at := cmp.Or(r.Time, r.LastChange, r.backupTime); at != 0 {
+		point += ", " + timetext.Both(time.UnixMilli(int64(at)))
 	}
 	fmt.Fprintf(&b, ".\nState: %d znodes. All sessions end, and their ephemeral nodes are deleted.\nMissing: all writes after %s.\n", r.Znodes, point)
+	b.WriteString(recovery.DescribeLeftBehind(r.LeftBehind))
 	for _, w := range r.Warnings {
 		fmt.Fprintf(&b, "warning: %s\n", w)
 	}

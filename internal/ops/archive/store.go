@@ -31,14 +31,17 @@ type store struct {
 	size    int64    // of its durable blocks
 	dirty   bool     // a failed append may have left more
 	opened  time.Time
-	written position // in its last block; head.untilMs may be later
+	written position     // in its last block; head.untilMs may be later
+	needed  []neededFile // besides that file, to restore the live chain's end
+	lost    bool         // the directory has to be opened again
 }
 
 // head is where the newest chain stands.
 type head struct {
 	position
-	chain int  // 0: there is none
-	live  bool // changes may be added to it
+	chain  int  // 0: there is none
+	number int  // of its newest file of changes
+	live   bool // changes may be added to it
 }
 
 // errChainEnded refuses changes for a chain that is not the live one any more.
@@ -46,20 +49,39 @@ var errChainEnded = errors.New("the chain has ended")
 
 // openStore locks an archive, which it creates if need be. damage is what was found wrong with it.
 func openStore(fsys vfs.FS, dir string, now func() time.Time) (s *store, damage, err error) {
-	if err := checkDirectory(fsys, dir); err != nil {
-		return nil, nil, err
-	}
 	s = &store{fs: fsys, dir: dir, now: now}
-	host, _ := os.Hostname() // only for the message of whoever comes second
-	if s.lock, err = fsys.Lock(s.path(lockFile), fmt.Sprintf("process %d on %s", os.Getpid(), host)); errors.Is(err, vfs.ErrLocked) {
-		return nil, nil, fmt.Errorf("another archiver is using %s (%w)", dir, err)
-	} else if err != nil {
+	if damage, err = s.open(); err != nil {
 		return nil, nil, err
-	}
-	if damage, err = s.resume(); err != nil {
-		return nil, nil, errors.Join(err, s.lock.Close())
 	}
 	return s, damage, nil
+}
+
+func (s *store) open() (damage, err error) {
+	if err := checkDirectory(s.fs, s.dir); err != nil {
+		return nil, err
+	}
+	host, _ := os.Hostname() // only for the message of whoever comes second
+	if s.lock, err = s.fs.Lock(s.path(lockFile), fmt.Sprintf("process %d on %s", os.Getpid(), host)); errors.Is(err, vfs.ErrLocked) {
+		return nil, fmt.Errorf("another archiver is using %s (%w)", s.dir, err)
+	} else if err != nil {
+		return nil, err
+	}
+	if damage, err = s.resume(); err != nil {
+		return nil, errors.Join(err, s.release())
+	}
+	return damage, nil
+}
+
+// release closes the file and gives up the lock.
+func (s *store) release() (err error) {
+	if s.file != nil {
+		err = s.file.Close()
+	}
+	if s.lock != nil {
+		err = errors.Join(err, s.lock.Close())
+	}
+	s.file, s.lock, s.dirty = nil, nil, false
+	return err
 }
 
 // checkDirectory creates dir, and refuses one that is in use for something else.
@@ -114,8 +136,9 @@ func (s *store) resume() (damage, err error) {
 	}
 	s.size, s.opened, s.written = tail.size, s.now(), tail.end
 	s.dirty = true // the last block may be torn, or not yet durable
-	if s.head.live = c.intactEnd() == newest && len(newest.backups) > 0; s.head.live {
-		s.head.position = tail.end
+	if _, b := base([]*chain{newest}, newest.end().through); b != nil && c.intactEnd() == newest {
+		s.head.position, s.head.live = tail.end, true
+		s.needFrom(newest, b)
 	}
 	return damage, nil
 }
@@ -140,7 +163,9 @@ func (s *store) cutTornSeal(c *catalog) error {
 func (s *store) position() head {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.head
+	h := s.head
+	h.number = s.number
+	return h
 }
 
 // endChain stops adding changes to a chain, and reports whether it was live.
@@ -209,6 +234,9 @@ func (s *store) flush() error {
 func (s *store) addBackup(id backupID, ensemble uint64, before head) (_ backupID, began bool, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if s.lost {
+		return id, false, errors.New("the archive's directory has changed during the backup")
+	}
 	start := position{ensemble: ensemble, through: id.zxid}
 	if began = !s.head.live || ensemble != s.head.ensemble || id.zxid < before.through; began {
 		s.head.live = false
@@ -225,8 +253,10 @@ func (s *store) addBackup(id backupID, ensemble uint64, before head) (_ backupID
 		return id, began, err
 	}
 	if began {
-		s.head.position, s.head.live = start, true
+		s.head.position, s.head.live, before.number = start, true, s.number
 	}
+	s.needed = slices.DeleteFunc(s.needed, func(f neededFile) bool { return f.number < before.number })
+	s.need(id.name(), 0)
 	return id, began, s.append(kindBackup, s.head.position, []byte(id.name()))
 }
 
@@ -256,6 +286,7 @@ func (s *store) beginSegment(chain int, start position) error {
 			_ = s.repair()
 		}
 		_ = s.file.Close()
+		s.need(segmentID{s.head.chain, s.number}.name(), s.number)
 	}
 	s.number, s.file, s.size, s.dirty, s.opened, s.written = s.number+1, f, int64(len(first)), false, s.now(), start
 	return nil
@@ -301,8 +332,5 @@ func (s *store) close() (err error) {
 	if s.head.live {
 		err = s.append(kindChanges, s.head.position, nil)
 	}
-	if s.file != nil {
-		err = errors.Join(err, s.file.Close())
-	}
-	return errors.Join(err, s.lock.Close())
+	return errors.Join(err, s.release())
 }

@@ -50,7 +50,7 @@ func (c *catalog) verify(ctx context.Context, o tree.Options) *Report {
 			return r
 		}
 	}
-	r.Notes = append(r.Notes, c.clockNotes(ctx)...)
+	r.Notes = slices.Concat(r.Notes, c.clockNotes(ctx), c.overlaps())
 	var contradictions []error
 	for _, ch := range c.chains {
 		contradictions = append(contradictions, c.verifyChain(ctx, o, ch, r)...)

@@ -82,10 +82,11 @@ func Examine(all []Member) *Report {
 			r.Add("error", 0, "stop all of them and report this as a bug", "servers %d are leaders in the same term, %d", member.Numbers(who), term)
 		}
 	}
+	fenced := r.leftBehind(all)
 	if len(ensembles) > 1 {
 		r.split(ensembles)
 	} else {
-		r.foreign(all)
+		r.foreign(all, fenced)
 	}
 	r.slowness(all)
 	if m := Best(all); m != nil {

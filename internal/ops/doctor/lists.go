@@ -66,7 +66,7 @@ func (r *Report) split(ensembles map[string][]*admin.Status) {
 		groups = append(groups, list(servers)+" in "+id)
 	}
 	r.Add("error", 0, "list the members of one ensemble in --admin; if these should be one, each side may have writes of its "+
-		"own: back up both, choose one, and start the other side's servers with empty directories", "the members belong to %d different ensembles: %s", len(ensembles), strings.Join(groups, "; "))
+		"own: back up both, choose one, and start the other side's servers with their data set aside in old/", "the members belong to %d different ensembles: %s", len(ensembles), strings.Join(groups, "; "))
 }
 
 func groupDifferences(all []admin.Difference) (groups []listFinding) {
@@ -87,17 +87,19 @@ func groupDifferences(all []admin.Difference) (groups []listFinding) {
 	return groups
 }
 
-// foreign reports servers that have come back with another ensemble's data, as any member has seen them.
-func (r *Report) foreign(all []Member) {
+// foreign reports servers that have come back with another ensemble's data, as any member has seen them, unless they
+// are reported already.
+func (r *Report) foreign(all []Member, reported []uint64) {
 	var servers []uint64
 	for _, m := range all {
 		if m.Status != nil {
 			servers = append(servers, m.Status.Foreign...)
 		}
 	}
+	servers = slices.DeleteFunc(servers, func(server uint64) bool { return slices.Contains(reported, server) })
 	slices.Sort(servers)
 	for _, server := range slices.Compact(servers) {
-		r.Add("warning", member.Inside(server), "if its data directory is from before a restore or a recovery, stop it and start it with an empty one; otherwise correct its server list",
+		r.Add("warning", member.Inside(server), "if its data directory is from before a restore or a recovery, set its data aside in old/, without deleting it, and start it; otherwise correct its server list",
 			"within the last minute it tried to connect with another ensemble's data, and was refused")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"io"
 	"time"
 
+	"gopherwood/history/change"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 )
@@ -30,8 +31,8 @@ func zxidFloor(zxid int64, then, now time.Time) int64 {
 	return max(clock, zxid+since)
 }
 
-// newHistory is a replica.RestoreConfig.Change that applies tree.BeginHistory.
-func newHistory(o tree.Options) func(replica.BackupInfo, io.Reader, io.Writer) error {
+// newHistory is a replica.RestoreConfig.Change that applies tree.BeginHistory, and describes the tree in s.
+func newHistory(o tree.Options, s *Summary) func(replica.BackupInfo, io.Reader, io.Writer) error {
 	return func(backup replica.BackupInfo, state io.Reader, changed io.Writer) error {
 		in := bufio.NewReader(state)
 		if !tree.IsSnapshot(in) {
@@ -42,7 +43,10 @@ func newHistory(o tree.Options) func(replica.BackupInfo, io.Reader, io.Writer) e
 		if err := t.Restore(in); err != nil {
 			return err
 		}
-		return writeNewHistory(t, zxidFloor(t.LastZxid(), backup.Time, time.Now()), changed)
+		s.Zxid = change.Hex(t.LastZxid())
+		err := writeNewHistory(t, zxidFloor(t.LastZxid(), backup.Time, time.Now()), changed)
+		s.Znodes = t.NodeCount()
+		return err
 	}
 }
 
@@ -68,6 +72,7 @@ type replayer struct {
 	ours      bool  // the data are known to be a tree's: older data directories don't say
 	err       error // of the first command that could not be read
 	summary   TreeSummary
+	lastZxid  int64 // of the old ensemble
 
 	cmd tree.Command
 	res tree.Result
@@ -108,6 +113,7 @@ func (r *replayer) View() (replica.View, error) {
 		return nil, r.err
 	}
 	last := r.tree.LastZxid()
+	r.lastZxid = last
 	sessions := tree.BeginHistory(r.tree, zxidFloor(last, r.lastWrite, time.Now()))
 	r.summary = TreeSummary{LastZxid: fmt.Sprintf("%#x", last), Znodes: r.tree.NodeCount(), SessionsEnded: sessions}
 	return r.tree.View(), nil

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
@@ -33,14 +34,17 @@ func Recover(o Options, sources []string) (*Report, error) {
 		}
 	}
 	c := o.config(sources...)
+	r := &replayer{tree: tree.New(o.Tree), lastWrite: best.Time, ours: best.Machine != ""}
+	c.AmendEnd(func(end *lineage.Point) { end.Zxid = r.lastZxid })
 	err = errOtherService
 	if best.Machine == "" && !best.Durable || best.Machine == serverMachine {
-		r := &replayer{tree: tree.New(o.Tree), lastWrite: best.Time, ours: best.Machine != ""}
+		c.LeftBehind = noteLeftBehind(&report.LeftBehind)
 		if err = replica.Recover(best.Dir, c, r); err == nil {
 			report.Tree = &r.summary
 		}
 	}
 	if errors.Is(err, errOtherService) {
+		c.LeftBehind = noteLeftBehind(&report.LeftBehind)
 		err = replica.Recover(best.Dir, c, nil)
 	}
 	return report, o.finish(c, err)

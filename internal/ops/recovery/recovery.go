@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
@@ -30,9 +31,6 @@ type Options struct {
 
 // myIDFile is where a server with a zoo.cfg finds its number.
 const myIDFile = "myid"
-
-// maxMyIDBytes bounds myIDFile.
-const maxMyIDBytes = 64
 
 func (o *Options) disk() vfs.FS {
 	if o.FS == nil {
@@ -68,19 +66,20 @@ func topInside(dir, path string) string {
 }
 
 // Restore makes a data directory from a backup, or from a snapshot file.
-func Restore(o Options, backup io.Reader) (replica.BackupInfo, error) {
-	c := o.config()
-	c.Change = newHistory(o.Tree)
-	info, err := replica.Restore(c, backup)
-	return info, o.finish(c, err)
+func Restore(o Options, backup io.Reader) (Summary, error) {
+	return o.restore(o.config(), func(c replica.RestoreConfig) (replica.BackupInfo, error) { return replica.Restore(c, backup) })
 }
 
 // RestoreFile is Restore by file name (replica.RestoreFile).
-func RestoreFile(o Options, name string) (replica.BackupInfo, error) {
-	c := o.config(name)
-	c.Change = newHistory(o.Tree)
-	info, err := replica.RestoreFile(c, name)
-	return info, o.finish(c, err)
+func RestoreFile(o Options, name string) (Summary, error) {
+	return o.restore(o.config(name), func(c replica.RestoreConfig) (replica.BackupInfo, error) { return replica.RestoreFile(c, name) })
+}
+
+func (o *Options) restore(c replica.RestoreConfig, from func(replica.RestoreConfig) (replica.BackupInfo, error)) (s Summary, err error) {
+	c.Change, c.LeftBehind = newHistory(o.Tree, &s), noteLeftBehind(&s.LeftBehind)
+	c.AmendEnd(func(end *lineage.Point) { end.Zxid = int64(s.Zxid) })
+	s.BackupInfo, err = from(c)
+	return s, o.finish(c, err)
 }
 
 // finish completes a directory unless making it has failed.

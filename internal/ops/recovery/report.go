@@ -1,13 +1,13 @@
 package recovery
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"gopherwood/internal/member"
+	"gopherwood/internal/timetext"
 	"gopherwood/replica"
 )
 
@@ -19,6 +19,8 @@ type Report struct {
 	Dir       string       `json:"data_dir,omitempty"`
 	Server    *uint64      `json:"server,omitempty"`
 	DryRun    bool         `json:"dry_run"`
+	// LeftBehind is as in Summary.
+	LeftBehind []string `json:"left_behind,omitempty"`
 }
 
 // Survivor is a replica.Survivor with the server's number as people know it.
@@ -47,6 +49,9 @@ func (r *Report) Table() string {
 		if s.Loss != "" {
 			fmt.Fprintf(&b, "warning: %q and the other servers may not have the same acknowledged writes: %q\n", s.Dir, s.Loss)
 		}
+		if s.Running {
+			fmt.Fprintf(&b, "warning: the server of %q is running, so its log may still grow\n", s.Dir)
+		}
 	}
 	return b.String()
 }
@@ -55,14 +60,15 @@ func (r *Report) Table() string {
 func (r *Report) String() string {
 	var b strings.Builder
 	best := r.Survivors[0]
-	fmt.Fprintf(&b, "%s\nSource: %q, with its whole log up to index %d.\n", r.Table(), best.Dir, best.Index)
+	fmt.Fprintf(&b, "%s\nSource: %q, ensemble %s, with its whole log up to index %d.\n", r.Table(), best.Dir, best.Ensemble, best.Index)
 	if t := r.Tree; t != nil {
 		fmt.Fprintf(&b, "State: %d znodes, last zxid %s. All sessions (%d) end, and their ephemeral nodes are deleted.\n", t.Znodes, t.LastZxid, t.SessionsEnded)
 	}
 	if best.Durable {
 		fmt.Fprintf(&b, "State: in the service's own database, which is not copied. Start the recovered server with the database of server %d, and keep a copy of it.\n", best.Server)
 	}
-	fmt.Fprintf(&b, "May be missing: writes after %s that reached only servers not listed above, or listed with a warning.\n", stamp(best.Time))
+	fmt.Fprintf(&b, "May be missing: writes after %s that reached only servers not listed above, or listed with a warning.\n", bothZones(best.Time))
+	b.WriteString(DescribeLeftBehind(r.LeftBehind))
 	b.WriteString("If other disks have survived, compare them with --dry-run: the highest TERM wins, then the highest INDEX.\n")
 	if r.DryRun {
 		return b.String() + dryRunNote
@@ -75,15 +81,18 @@ const arkMachine = "*masters.State"
 
 // ServiceName is what messages call a state machine.
 func ServiceName(machine string) string {
-	if machine == arkMachine {
+	switch machine {
+	case arkMachine:
 		return "Ark's metadata service"
+	case serverMachine:
+		return "the coordination service"
 	}
 	return machine
 }
 
 // DescribeRestore says what Restore has done, and the next steps.
-func DescribeRestore(o Options, info replica.BackupInfo) string {
-	text := fmt.Sprintf("Source: the state of %s at index %d.\nMissing: all writes after %s.\n", cmp.Or(ServiceName(info.Machine), "a snapshot"), info.Index, stamp(info.Time))
+func DescribeRestore(o Options, info *Summary) string {
+	text := fmt.Sprintf("Source: %s.\nMissing: all writes after %s.\n", info.State(), bothZones(info.Time)) + DescribeLeftBehind(info.LeftBehind)
 	if info.Stale {
 		text += "warning: the backup was taken with --allow-stale, so earlier writes may be missing, too.\n"
 	}
@@ -108,7 +117,7 @@ func NextSteps(o Options) string {
 const dryRunNote = "Dry run: nothing was written.\n"
 
 func nextSteps(dir string, server uint64) string {
-	return fmt.Sprintf("%q holds a new ensemble. To replace the old one, stop all of its servers; start server %d with it, and the others with empty directories; then run \"gopherwood cluster doctor\".\n", dir, server)
+	return fmt.Sprintf("%q holds a new ensemble. To replace the old one, set the data of all its servers aside; start server %d with it, and then the others; then run \"gopherwood cluster doctor\".\n", dir, server)
 }
 
 func stamp(t time.Time) string {
@@ -116,4 +125,11 @@ func stamp(t time.Time) string {
 		return "-"
 	}
 	return t.UTC().Format("2006-01-02T15:04:05.000Z")
+}
+
+func bothZones(t time.Time) string {
+	if t.IsZero() {
+		return "-"
+	}
+	return timetext.Both(t)
 }

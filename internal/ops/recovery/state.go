@@ -5,6 +5,7 @@ import (
 	"io"
 	"time"
 
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 )
@@ -22,7 +23,7 @@ func LoadTree(o tree.Options, backup io.Reader) (*tree.Tree, replica.BackupInfo,
 // LastZxid verifies a backup of the coordination service and returns its last zxid, without holding its tree in memory.
 func LastZxid(backup io.Reader) (zxid int64, err error) {
 	_, err = readState(backup, func(state io.Reader) (err error) {
-		zxid, err = tree.SnapshotZxid(state)
+		zxid, _, err = tree.SnapshotHead(state)
 		return err
 	})
 	return zxid, err
@@ -50,9 +51,11 @@ type Mark struct {
 }
 
 // RestoreTree is Restore with t, which it modifies, in place of the backup's own tree. New zxids also exceed all that can
-// have followed the marks.
-func RestoreTree(o Options, backup io.Reader, t *tree.Tree, marks []Mark) (replica.BackupInfo, error) {
-	c := o.config()
+// have followed the marks. t has all writes up to untilMs.
+func RestoreTree(o Options, backup io.Reader, t *tree.Tree, untilMs int64, marks []Mark) (s Summary, err error) {
+	c, zxid := o.config(), t.LastZxid()
+	c.LeftBehind = noteLeftBehind(&s.LeftBehind)
+	c.AmendEnd(func(end *lineage.Point) { *end = lineage.Point{Zxid: zxid, TimeMs: max(untilMs, end.TimeMs)} }) // history has no indexes
 	c.Change = func(info replica.BackupInfo, _ io.Reader, changed io.Writer) error {
 		now := time.Now()
 		floor := zxidFloor(t.LastZxid(), info.Time, now)
@@ -61,6 +64,6 @@ func RestoreTree(o Options, backup io.Reader, t *tree.Tree, marks []Mark) (repli
 		}
 		return writeNewHistory(t, floor, changed)
 	}
-	info, err := replica.Restore(c, backup)
-	return info, o.finish(c, err)
+	s.BackupInfo, err = replica.Restore(c, backup)
+	return s, o.finish(c, err)
 }

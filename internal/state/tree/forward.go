@@ -238,9 +238,9 @@ func (f *Forward) Compare(other *Tree) error {
 	return nil
 }
 
-// SnapshotZxid returns the last zxid of the snapshot that r begins with. It does not load or verify the nodes.
-func SnapshotZxid(r io.Reader) (int64, error) {
+// SnapshotHead reads the last zxid and the number of znodes from the start of a snapshot.
+func SnapshotHead(r io.Reader) (zxid int64, znodes int, err error) {
 	d := loader{t: New(Options{}), in: input{r: r, buf: make([]byte, 0, inputSize)}}
-	_, err := d.header()
-	return d.t.zxid, err
+	_, err = d.header()
+	return d.t.zxid, int(d.nodes), err
 }

@@ -1,0 +1,95 @@
+package cluster
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+
+	"gopherwood/history/change"
+	"gopherwood/internal/cli/adminlookup"
+	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/historywire"
+	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/doctor"
+	"gopherwood/internal/ops/recovery"
+	"gopherwood/replica/admin"
+)
+
+// askMembers is askEach, also of the members that --admin leaves out. It returns those whose admin ports were not found.
+func (c *Client) askMembers(ctx context.Context) (all []*answered, missing []adminlookup.Missing, err error) {
+	if all, err = c.askEach(ctx); err != nil {
+		return nil, nil, err
+	}
+	unasked, silent := doctor.Unasked(toDoctor(all)), 0
+	for _, a := range all {
+		if a.err != nil {
+			silent++
+		}
+	}
+	if len(unasked) <= silent { // they are listed, and the report says that they don't answer
+		return all, nil, nil
+	}
+	from, _ := best(all)
+	url := from.Addr
+	if !strings.Contains(url, "://") {
+		url = "http://" + url
+	}
+	found, err := adminlookup.Find(ctx, adminlookup.Options{
+		Hints: []string{url}, HTTP: from.client.HTTP, Timeout: cliutil.WordTimeout, NoWords: !recovery.IsCoordinator(from.Status.Machine),
+	})
+	for _, server := range unasked {
+		a, reason := (*answered)(nil), ""
+		if err != nil {
+			reason = cliutil.Explain(err)
+		} else {
+			a, reason = askFound(ctx, found, numbers.Number(server), from.client)
+		}
+		if a != nil {
+			all = append(all, a)
+		} else {
+			missing = append(missing, adminlookup.Missing{Server: numbers.Number(server), Reason: reason})
+		}
+	}
+	return all, missing, nil
+}
+
+// askFound asks a member like the one that was given, or says why that is not possible.
+func askFound(ctx context.Context, found *adminlookup.Ensemble, server uint64, like *admin.Client) (a *answered, reason string) {
+	if i := slices.IndexFunc(found.Missing, func(m adminlookup.Missing) bool { return m.Server == server }); i >= 0 {
+		return nil, found.Missing[i].Reason
+	}
+	i := slices.IndexFunc(found.Ports, func(p adminlookup.Port) bool { return p.Server == server })
+	if i < 0 {
+		return nil, "it has left the ensemble"
+	}
+	client := *like
+	if client.Addr = found.Ports[i].URL; strings.HasPrefix(like.Addr, "https://") && !strings.HasPrefix(client.Addr, "https://") {
+		client.Authorization = "" // it is meant for TLS
+	}
+	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
+	defer cancel()
+	return askStatus(ctx, &client), ""
+}
+
+// examineSettings compares the members' settings. Older releases and other services don't say.
+func examineSettings(ctx context.Context, all []*answered, report *doctor.Report) {
+	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
+	defer cancel()
+	settings := doctor.Settings{}
+	for _, a := range all {
+		if a.err != nil {
+			continue
+		}
+		var values adminserver.Settings
+		if a.client.Ask(ctx, http.MethodGet, adminserver.SettingsPath, nil, &values) == nil {
+			settings.Add(a.Status.Server, values)
+		}
+		var history change.Status
+		if a.client.Ask(ctx, http.MethodGet, historywire.PathStatus, nil, &history) == nil {
+			settings.AddHistory(a.Status.Server, history)
+		}
+	}
+	report.Settings(settings)
+}

@@ -1,0 +1,43 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"gopherwood/internal/member"
+	"gopherwood/replica/admin"
+)
+
+// leftBehind reports data that the ensemble lacks. It is an error if nobody has accepted its loss.
+func (r *Report) leftBehind(all []Member) (servers []uint64) {
+	var seen []admin.LeftBehind
+	for _, m := range all {
+		if m.Status == nil {
+			continue
+		}
+		for _, l := range m.Status.LeftBehind {
+			if slices.ContainsFunc(seen, func(o admin.LeftBehind) bool { return o.Server == l.Server && o.Dir == l.Dir }) {
+				continue
+			}
+			seen = append(seen, l)
+			level, amount, dir := "warning", strings.Map(printable, l.Amount), strings.Map(printable, l.Dir)
+			if l.Unexpected {
+				level = "error"
+			}
+			if dir == "" {
+				servers = append(servers, l.Server)
+				r.Add(level, member.Inside(l.Server), "do not delete its data: set it aside in old/ and start the server, which then rejoins; "+getBack("DATA/old"),
+					"it was fenced, and its data directory holds %s, which this ensemble lacks", amount)
+			} else {
+				r.Add(level, member.Inside(l.Server), getBack(dir)+"; to give it up, move it out of the data directory", "%s holds %s, which this ensemble lacks", dir, amount)
+			}
+		}
+	}
+	return servers
+}
+
+func getBack(dir string) string {
+	return fmt.Sprintf(`to read that data, serve a copy: "gopherwood cluster recover %s --data-dir scratch --allow-data-loss"; `+
+		`to go back to it, and lose the writes since, set the data aside on all servers and recover from it`, dir)
+}

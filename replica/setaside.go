@@ -1,0 +1,121 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/lineage"
+	"gopherwood/internal/planted"
+	"gopherwood/internal/vfs"
+)
+
+// asidePrefix begins the names of subdirectories in which an operator has set old data aside (docs/operations/backup-restore.md).
+const asidePrefix = "old"
+
+// LeftBehind is data that an ensemble lacks, or may lack.
+type LeftBehind struct {
+	ServerID uint16 // that has it
+	Dir      string // where it was set aside there; "" for the data directory of a server that was fenced
+	Amount   string // whose data it is, and how much, for people
+	// Unexpected says that it is known to be newer than the ensemble's source, and that nobody has accepted its loss.
+	Unexpected bool
+}
+
+// asideLog is a log that was set aside.
+type asideLog struct {
+	dir     string
+	lineage lineage.Lineage // nil if it can't be read
+	err     error           // why not
+}
+
+// logsSetAside reads the logs in the subdirectories that asidePrefix names.
+func (d *directory) logsSetAside() (all []asideLog) {
+	if d.path == "" || planted.SetAsideIgnored.On() {
+		return nil
+	}
+	for _, top := range d.namesIn(d.path, asidePrefix) {
+		for _, dir := range append([]string{top}, d.namesIn(top, "log"+staleSuffix, "log"+damagedSuffix)...) {
+			if !d.looksLikeData(dir) {
+				continue
+			}
+			switch s, err := peekSource(d.fs, dir); {
+			case err == nil:
+				all = append(all, asideLog{dir: dir, lineage: s.written()})
+				_ = s.close() // it was only read
+			case !errors.Is(err, errNoData):
+				all = append(all, asideLog{dir: dir, err: err})
+			}
+		}
+	}
+	return all
+}
+
+// namesIn returns the paths of the entries that begin with one of the prefixes.
+func (d *directory) namesIn(dir string, prefixes ...string) (paths []string) {
+	names, _ := d.fs.List(dir) // it may be a file, or gone
+	for _, name := range names {
+		if slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }) {
+			paths = append(paths, filepath.Join(dir, name))
+		}
+	}
+	return paths
+}
+
+// looksLikeData reports whether dir is a log directory or has one, or may.
+func (d *directory) looksLikeData(dir string) bool {
+	names, err := d.fs.List(dir)
+	if err != nil {
+		return errors.Is(err, fs.ErrPermission)
+	}
+	_, err = raftlog.Owner(d.fs, dir)
+	return slices.Contains(names, "log") || !errors.Is(err, fs.ErrNotExist)
+}
+
+// beyond says what the log holds that ours lacks; false if there is nothing.
+func (a asideLog) beyond(fsys vfs.FS, ours lineage.Lineage) (left LeftBehind, v lineage.Verdict, found bool) {
+	if a.err != nil {
+		return LeftBehind{Dir: a.dir, Amount: "a log that can't be read, and may be newer"}, lineage.Verdict{Relation: lineage.Unknown}, true
+	}
+	if v = lineage.Compare(ours, a.lineage); v.Relation == lineage.Contained {
+		return left, v, false
+	}
+	writes := 0
+	if v.Relation == lineage.Newer {
+		if s, err := peekSource(fsys, a.dir); err == nil { // else the amount is less exact
+			writes = writesAfter(s.log, v.Fork)
+			_ = s.close()
+		}
+	}
+	return LeftBehind{Dir: a.dir, Amount: v.Amount(writes), Unexpected: v.Relation == lineage.Newer && !v.Consent}, v, true
+}
+
+// checkSetAside refuses to rebuild an ensemble from source beside data that source lacks, unless its loss is accepted.
+func (c *RestoreConfig) checkSetAside(source lineage.Lineage) error {
+	d := directory{fs: c.disk(), path: c.Dir}
+	var refusals []string
+	for _, a := range d.logsSetAside() {
+		left, v, found := a.beyond(d.fs, source)
+		if left.ServerID = c.ServerID; found && c.LeftBehind != nil {
+			c.LeftBehind(left)
+		}
+		if found && a.err == nil && !v.Consent && !c.AllowDataLoss {
+			refusals = append(refusals, a.dir+" holds "+left.Amount)
+		}
+	}
+	if refusals == nil {
+		return nil
+	}
+	return fmt.Errorf(`%w: %s. To continue from that data, use "gopherwood cluster recover" with that directory; to leave it behind, add --allow-data-loss`,
+		ErrDataLoss, strings.Join(refusals, "; "))
+}
+
+// errSetAside keeps a server that needs no others from bootstrapping an empty ensemble.
+func errSetAside(dir, aside string) error {
+	return fmt.Errorf(`replica: %s is empty, but data was set aside in %s. To continue from it, run "gopherwood cluster recover %[2]s --data-dir %[1]s", `+
+		`or restore a backup; to start without data, move it out of the data directory`, dir, aside)
+}
