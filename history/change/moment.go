@@ -1,6 +1,7 @@
 package change
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"regexp"
@@ -34,75 +35,63 @@ func (m Moment) String() string {
 //
 //	0x1f, 31                      a zxid
 //	now                           see Moment.IsNow
-//	10m, 10m ago, 1h30m, 7d       that long before now (see ParseDuration)
-//	14:30, 14:30:05               the most recent such time of day
+//	10m, 1h30m, 10 minutes ago    that long before now (see ParseDuration)
+//	14:30, 14:30:05 UTC, 2:30pm   the most recent such time of day
 //	today 14:30, yesterday 14:30
 //	2026-01-02, 2026-01-02 14:30  a date alone is its first instant
-//	2026-01-02 14:30:00 UTC       or with the abbreviation of now's location
 //	2026-01-02T14:30:00Z          RFC 3339
+//	Fri Jan 2 14:30:00 UTC 2026   and the other English forms of Java and date(1)
+//	@1767364200                   seconds since 1970
 //
-// A time without a zone is in now's location. Case does not matter, except that the unit M is rejected.
+// A time without a zone is in now's location. A zone is an offset or an abbreviation. Case does not matter. What could mean
+// two things is an error: the unit M, a number with a leading zero, a local time that occurred twice, and so on.
 func ParseMoment(text string, now time.Time) (Moment, error) {
 	if err := checkUnits(text); err != nil {
 		return Moment{}, err
 	}
-	s := strings.ToLower(strings.Join(strings.Fields(text), " "))
+	s := decoration.ReplaceAllString(strings.ToLower(strings.Join(strings.Fields(text), " ")), "")
 	digits, base := s, 10
 	if hex, ok := strings.CutPrefix(s, "0x"); ok {
 		digits, base = hex, 16
 	}
-	if zxid, err := strconv.ParseUint(digits, base, 63); err == nil {
+	if zxid, err := strconv.ParseUint(digits, base, 63); err == nil && base == 10 && len(s) > 1 && s[0] == '0' {
+		return Moment{}, fmt.Errorf("%q is ambiguous: write a time of day with a colon, as in 14:30, and a zxid as %#x", text, zxid)
+	} else if err == nil {
 		return Moment{Zxid: int64(zxid)}, nil
 	}
-	if t, ok := parseTime(s, now); ok {
+	switch t, err := parseTime(s, now); {
+	case err == nil:
 		return Moment{Time: t, IsTime: true, IsNow: s == "now"}, nil
+	case !errors.Is(err, errNoTime):
+		return Moment{}, fmt.Errorf("%q is ambiguous: %w", text, err)
 	}
 	return Moment{}, fmt.Errorf("%q is neither a zxid nor a time: use a form such as 0x1f, 10m, 7d, 14:30, "+
-		`"yesterday 14:30", "2026-01-02 14:30", 2026-01-02T14:30:00Z or now`, text)
+		`"yesterday 14:30", "2026-01-02 14:30 UTC", 2026-01-02T14:30:00Z or now`, text)
 }
+
+var (
+	// decoration is what gets copied along: the label of a Stat's field, or the same time in another zone.
+	decoration = regexp.MustCompile(`^(?:[cmp]?(?:zxid|time) ?[=:]? )| \(.*\)$`)
+	unixTime   = regexp.MustCompile(`^@(\d{1,11})(?:\.(\d{1,9}))?$`)
+)
 
 // parseTime parses s, which is in lower case.
-func parseTime(s string, now time.Time) (time.Time, bool) {
+func parseTime(s string, now time.Time) (time.Time, error) {
 	if s == "now" {
-		return now, true
+		return now, nil
 	}
-	if d, err := ParseDuration(strings.TrimSuffix(s, " ago")); err == nil {
-		return now.Add(-d), true
+	if m := unixTime.FindStringSubmatch(s); m != nil {
+		seconds, _ := strconv.ParseInt(m[1], 10, 64) // the pattern has checked them
+		return time.Unix(seconds, int64(number((m[2] + "000000000")[:9]))).In(now.Location()), nil
 	}
-	if clock, ok := strings.CutPrefix(s, "today "); ok {
-		return timeOfDay(clock, now, 0)
+	if d, err := parseAgo(s); err == nil {
+		return now.Add(-d), nil
 	}
-	if clock, ok := strings.CutPrefix(s, "yesterday "); ok {
-		return timeOfDay(clock, now, -1)
+	c, err := parseCalendar(s)
+	if err != nil {
+		return time.Time{}, err
 	}
-	if t, ok := timeOfDay(s, now, 0); ok {
-		if t.After(now) {
-			return timeOfDay(s, now, -1)
-		}
-		return t, true
-	}
-	s = strings.ToUpper(strings.Replace(s, " ", "T", 1))
-	// Package time would take an unknown abbreviation for UTC.
-	if t, err := time.ParseInLocation("2006-01-02T15:04:05 MST", s, now.Location()); err == nil {
-		return t, t.Location() == now.Location() || t.Location() == time.UTC
-	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, s, now.Location()); err == nil {
-			return t, true
-		}
-	}
-	return time.Time{}, false
-}
-
-// timeOfDay returns the time of day s on the date that is the given number of days after now's.
-func timeOfDay(s string, now time.Time, days int) (time.Time, bool) {
-	for _, layout := range []string{time.TimeOnly, "15:04"} {
-		if t, err := time.Parse(layout, s); err == nil {
-			year, month, day := now.Date()
-			return time.Date(year, month, day+days, t.Hour(), t.Minute(), t.Second(), t.Nanosecond(), now.Location()), true
-		}
-	}
-	return time.Time{}, false
+	return c.instant(now)
 }
 
 var monthsOrMinutes = regexp.MustCompile(`[0-9.]M($|[^Ss])`)

@@ -11,7 +11,7 @@ import (
 func TestParseMoment(t *testing.T) {
 	now := time.Date(2026, 3, 1, 12, 0, 0, 0, time.FixedZone("EET", 2*60*60))
 	for text, want := range map[string]string{
-		"0x1f": "0x1f", "0X1F": "0x1f", "31": "0x1f", "010": "0xa", "0": "0x0",
+		"0x1f": "0x1f", "0X1F": "0x1f", "31": "0x1f", "0": "0x0",
 		"Now":                       "now",
 		"10m":                       "2026-03-01T11:50:00+02:00",
 		" 10m  AGO ":                "2026-03-01T11:50:00+02:00",
