@@ -87,10 +87,10 @@ func TestLogWriterForgetsWhatItHasWritten(t *testing.T) {
 		w.add(&raftlog.Record{})
 	}
 	w.kick()
-	burst := w.take(nil)
+	burst := w.take(nil, nil)
 	w.add(&raftlog.Record{})
 	w.kick()
-	if got := w.take(burst); len(burst) != 3 || len(got) != 1 || got[0] == nil {
+	if got := w.take(burst, nil); len(burst) != 3 || len(got) != 1 || got[0] == nil {
 		t.Fatalf("took %d records, then %d", len(burst), len(got))
 	}
 	if burst[1] != nil || burst[2] != nil {

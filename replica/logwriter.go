@@ -16,6 +16,7 @@ type logWriter struct {
 	wake   sync.Cond
 	queue  []*raftlog.Record // guarded by mu
 	closed bool              // guarded by mu
+	rolls  []chan<- rolled   // guarded by mu; see requestRoll
 
 	staged  []*raftlog.Record // owned by the loop: added since the last kick
 	noSpace atomic.Bool       // the disk is full
@@ -44,6 +45,16 @@ func (w *logWriter) kick() {
 	w.staged = w.staged[:0]
 }
 
+// requestRoll has the writer go on in a new segment, after the records that it has taken.
+func (w *logWriter) requestRoll() <-chan rolled {
+	done := make(chan rolled, 1)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.rolls = append(w.rolls, done)
+	w.wake.Signal()
+	return done
+}
+
 func (w *logWriter) close() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -51,15 +62,25 @@ func (w *logWriter) close() {
 	w.wake.Signal()
 }
 
-// take waits for records and takes all; none when it is closed. What it returned last is used again, and holds nothing
+// take waits for records and takes all; none when it is closed. It calls roll for each requestRoll meanwhile.
+// What it returned last is used again, and holds nothing
 // while it waits.
-func (w *logWriter) take(last []*raftlog.Record) []*raftlog.Record {
+func (w *logWriter) take(last []*raftlog.Record, roll func() (uint64, error)) []*raftlog.Record {
 	clear(last)
 	into := last[:0]
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for len(w.queue) == 0 && !w.closed {
-		w.wake.Wait()
+	for (len(w.queue) == 0 || len(w.rolls) > 0) && !w.closed {
+		if len(w.rolls) == 0 {
+			w.wake.Wait()
+			continue
+		}
+		done := w.rolls[0]
+		w.rolls = w.rolls[1:]
+		w.mu.Unlock()
+		segment, err := roll()
+		done <- rolled{segment, err}
+		w.mu.Lock()
 	}
 	if w.closed {
 		return nil
@@ -74,9 +95,17 @@ func (w *logWriter) take(last []*raftlog.Record) []*raftlog.Record {
 func (r *Replica) writeLog() {
 	defer r.tasks.Done()
 	w := r.dir.log.Writer()
+	roll := func() (uint64, error) {
+		segment, err := w.Roll()
+		if err != nil && !errors.Is(err, raftlog.ErrNoSpace) && r.ctx.Err() == nil {
+			r.fatal(err)
+		}
+		r.writer.moved.Store(true)
+		return segment, err
+	}
 	var records []*raftlog.Record
 	for {
-		if records = r.writer.take(records); records == nil {
+		if records = r.writer.take(records, roll); records == nil {
 			return
 		}
 		began := time.Now()

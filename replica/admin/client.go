@@ -122,6 +122,11 @@ func (c *Client) Snapshot(ctx context.Context) (*Status, error) {
 	return c.change(ctx, "snapshot", nil)
 }
 
+// Purge has the member write a snapshot, and delete the log and the snapshots before it (replica.Replica.PurgeLog).
+func (c *Client) Purge(ctx context.Context) (*Status, error) {
+	return c.change(ctx, "purge", nil)
+}
+
 // Transfer has the leader hand over, to any member if server is 0.
 func (c *Client) Transfer(ctx context.Context, server uint16) (*Status, error) {
 	q := url.Values{}

@@ -12,6 +12,7 @@
 //	GET  backup                      a backup (replica.Backup), a stream             guarded
 //	GET  backup?stale=true           the same without a quorum (BackupStale)         guarded
 //	POST snapshot                    write a snapshot now                            guarded
+//	POST purge                       the same, and delete all before it (PurgeLog)   guarded
 //	POST transfer?to=ID              hand leadership over                            guarded, the leader only
 //	POST add?id=ID&observer=BOOL     make a server a voter or an observer            guarded, the leader only
 //	POST remove?id=ID                take a server out                               guarded, the leader only

@@ -52,11 +52,12 @@ func Handler(r *replica.Replica, o Options) http.Handler {
 	mux.HandleFunc("GET "+Prefix+"log", h.guarded(h.log))
 	mux.HandleFunc("GET "+Prefix+"backup", h.guarded(h.backup))
 	mux.HandleFunc("POST "+Prefix+"snapshot", h.guarded(h.change(h.snapshot)))
+	mux.HandleFunc("POST "+Prefix+"purge", h.guarded(h.change(h.purge)))
 	mux.HandleFunc("POST "+Prefix+"transfer", h.guarded(h.change(h.transfer)))
 	mux.HandleFunc("POST "+Prefix+"add", h.guarded(h.change(h.add)))
 	mux.HandleFunc("POST "+Prefix+"remove", h.guarded(h.change(h.remove)))
 	mux.HandleFunc(Prefix, func(w http.ResponseWriter, req *http.Request) {
-		fail(w, &Error{Status: http.StatusNotFound, Text: req.Method + " " + req.URL.Path + " is unknown; use GET for status, metrics, log and backup, and POST for snapshot, transfer, add and remove"})
+		fail(w, &Error{Status: http.StatusNotFound, Text: req.Method + " " + req.URL.Path + " is unknown; use GET for status, metrics, log and backup, and POST for snapshot, purge, transfer, add and remove"})
 	})
 	return mux
 }
@@ -125,6 +126,8 @@ func (h *handler) change(do func(ctx context.Context, req *http.Request) error) 
 }
 
 func (h *handler) snapshot(ctx context.Context, _ *http.Request) error { return h.r.Snapshot(ctx) }
+
+func (h *handler) purge(ctx context.Context, _ *http.Request) error { return h.r.PurgeLog(ctx) }
 
 func (h *handler) transfer(ctx context.Context, req *http.Request) error {
 	id, err := server(req, "to", true)
@@ -267,7 +270,7 @@ func explain(err error) *Error {
 	case errors.As(err, &hint):
 		e.Status, e.Leader = http.StatusMisdirectedRequest, hint.Leader.ServerID
 	case errors.As(err, &absent), errors.Is(err, replica.ErrReconfigInProgress), errors.Is(err, replica.ErrNoVoters), errors.Is(err, replica.ErrTwice),
-		errors.Is(err, replica.ErrNoSuccessor):
+		errors.Is(err, replica.ErrNoSuccessor), errors.Is(err, replica.ErrCopiesLeft):
 		e.Status = http.StatusConflict
 	}
 	return e

@@ -389,35 +389,3 @@ func (c *Client) transfer() *cobra.Command {
 			return c.changed(cmd, s, err)
 		})
 }
-
-func (c *Client) snapshot() *cobra.Command {
-	return c.command("snapshot", "Make each member in --admin write a snapshot now", "An unreachable member does not block the others.", cobra.NoArgs,
-		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
-			all, err := c.askEach(ctx)
-			if err != nil {
-				return err
-			}
-			var wg sync.WaitGroup
-			for _, a := range all {
-				if a.err == nil { // who does not even say how it is would keep the others waiting
-					wg.Go(func() { a.Status, a.err = a.client.Snapshot(ctx) })
-				}
-			}
-			wg.Wait()
-			var failed error
-			for _, a := range all {
-				if a.err != nil {
-					failed = errors.Join(failed, fmt.Errorf("%s: %w", a.Addr, a.err))
-					continue
-				}
-				err := c.Emit(cmd, a.Status, func(w io.Writer) error {
-					_, err := fmt.Fprintf(w, "server %d has a snapshot at %d\n", numbers.Number(a.Status.Server), a.Status.Snapshot)
-					return err
-				})
-				if err != nil {
-					return err
-				}
-			}
-			return failed
-		})
-}

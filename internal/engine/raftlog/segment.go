@@ -66,6 +66,8 @@ type segments struct {
 	awaited      atomic.Bool // it waits for the next segment
 	largeBatches atomic.Bool // its recent batches have largeBatchBytes on average
 
+	purges atomic.Int32 // under way; no segment is recycled meanwhile
+
 	mu    sync.Mutex
 	live  []*segment // by seq; the writer is in the last one
 	next  *segment   // prepared; nil if there is none
@@ -233,7 +235,7 @@ func (s *segments) makeDo(seq uint64, size int64) (*segment, error) {
 func (s *segments) reusable(size int64) (*segment, error) {
 	for {
 		s.mu.Lock()
-		if len(s.free) == 0 || s.free[0].seq >= s.keep {
+		if len(s.free) == 0 || s.free[0].seq >= s.keep || s.purges.Load() > 0 {
 			s.mu.Unlock()
 			return nil, nil
 		}
@@ -371,13 +373,16 @@ func (s *segments) grow(g *segment, size int64) (*segment, error) {
 }
 
 // tidy removes what nobody needs. The oldest goes first and durably, so that a crash leaves no hole in the numbers.
-func (s *segments) tidy() error {
+func (s *segments) tidy() error { return s.tidyDownTo(maxFree, 0) }
+
+// tidyDownTo leaves so many segments for recycling, and keeps none before a number for the previous snapshot.
+func (s *segments) tidyDownTo(spare int, before uint64) error {
 	s.mu.Lock()
 	old := 0
-	for old < len(s.free) && s.free[old].seq < s.keep {
+	for old < len(s.free) && s.free[old].seq < max(s.keep, before) {
 		old++
 	}
-	drop := slices.Clone(s.free[:max(0, old-maxFree)])
+	drop := slices.Clone(s.free[:max(0, old-spare)])
 	stay := slices.Clone(s.free[len(drop):])
 	names := slices.Clone(s.trash)
 	s.mu.Unlock()

@@ -69,7 +69,9 @@ func (s *snapshots) has(index uint64) bool {
 }
 
 // keep has those older than index removed, except the newest s.older of them.
-func (s *snapshots) keep(index uint64) {
+func (s *snapshots) keep(index uint64) { s.keepOnly(index, s.older) }
+
+func (s *snapshots) keepOnly(index uint64, older int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.stray = slices.DeleteFunc(s.stray, func(stray uint64) bool {
@@ -79,10 +81,10 @@ func (s *snapshots) keep(index uint64) {
 		return stray < index
 	})
 	i, _ := slices.BinarySearch(s.have, index)
-	for _, old := range s.have[:max(0, i-s.older)] {
+	for _, old := range s.have[:max(0, i-older)] {
 		s.trash(seqName(old, snapSuffix))
 	}
-	s.have = slices.Delete(s.have, 0, max(0, i-s.older))
+	s.have = slices.Delete(s.have, 0, max(0, i-older))
 }
 
 // DiscardSnapshot has a file removed that was received and will not be installed. Its name is free again on return.

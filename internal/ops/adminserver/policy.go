@@ -49,7 +49,7 @@ func routes(commandURL string) map[string]policy {
 
 		"GET /replica/backup": forExporters, "GET /replica/log": forExporters, "GET /debug/pprof/cmdline": forExporters,
 
-		"POST /replica/snapshot": forOperators, "POST /replica/transfer": forOperators, "POST /replica/add": forOperators, "POST /replica/remove": forOperators,
+		"POST /replica/snapshot": forOperators, "POST /replica/purge": forOperators, "POST /replica/transfer": forOperators, "POST /replica/add": forOperators, "POST /replica/remove": forOperators,
 		"POST /migration/preflight": forOperators, "POST /migration/join": forOperators, "POST /migration/switch": forOperators, "POST /migration/rest": forOperators,
 		"POST /migration/back": forOperators, "POST /migration/lead": forOperators, "POST /migration/finish": forOperators,
 	}

@@ -22,7 +22,7 @@ import (
 // patternOf is the text of a pattern in a source file; "" if it is computed.
 func patternOf(e ast.Expr) string {
 	known := map[string]string{
-		"Prefix": admin.Prefix, "CommandURL": "/commands", "SequencesPath": SequencesPath, "ListingsPath": ListingsPath, "ExposurePath": ExposurePath, "LogTimePath": LogTimePath, "pattern": "page",
+		"Prefix": admin.Prefix, "CommandURL": "/commands", "SequencesPath": SequencesPath, "ListingsPath": ListingsPath, "ExposurePath": ExposurePath, "LogTimePath": LogTimePath, "SettingsPath": SettingsPath, "pattern": "page",
 		"PathChanges": historywire.PathChanges, "PathExport": historywire.PathExport, "PathZxid": historywire.PathZxid, "PathStatus": historywire.PathStatus,
 		"PathSession": historywire.PathSession, "PathPurge": historywire.PathPurge, "PathRevive": historywire.PathRevive,
 	}
