@@ -32,6 +32,8 @@ type Options struct {
 	Ensemble string
 	// Export reads history without applying ACLs, as an archive needs it. Servers allow that only to operators.
 	Export bool
+	// Stale reads what the servers have without asking a quorum, as during an outage. The latest writes may be missing then.
+	Stale bool
 	// Archive supplies what no server has. Nil: there is none.
 	Archive Source
 	// OnRetry is called with the reason whenever a feed or an undo is about to pause and try again. It may be nil.

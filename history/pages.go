@@ -36,6 +36,9 @@ type Cursor struct {
 
 // Now returns a cursor after every write that was acknowledged before the call.
 func (c *Client) Now(ctx context.Context) (now Cursor, err error) {
+	if c.options.Stale {
+		return c.furthest(ctx)
+	}
 	// A server answers a cursor that is ahead of it with its last zxid, after a read barrier and without reading its
 	// journal.
 	q := historywire.Query{Filter: change.Filter{Path: zk.Root}, After: Latest, HasAfter: true, Sync: true}
@@ -74,11 +77,9 @@ func (c *Client) resolveTime(ctx context.Context, m change.Moment) (int64, error
 		return 0, err
 	}
 	var resolved historywire.Resolved
-	err := c.failover(ctx, func(s server) error {
-		if err := c.sendJSON(ctx, s, request{path: historywire.PathZxid, values: historywire.ZxidValues(m.Time)}, &resolved); err != nil {
-			return err
-		}
-		return c.pin(resolved.Ensemble)
+	err := c.failover(ctx, func(s server) (err error) {
+		resolved, err = c.askZxid(ctx, s, m.Time)
+		return err
 	})
 	if _, isGap := errors.AsType[*GapError](err); isGap && c.options.Archive != nil {
 		zxid, archiveErr := c.options.Archive.Resolve(ctx, m)
@@ -88,9 +89,56 @@ func (c *Client) resolveTime(ctx context.Context, m change.Moment) (int64, error
 		if archiveErr != nil {
 			return 0, archiveFailed(err, archiveErr)
 		}
-		return zxid, nil
+		return zxid, c.checkArchive(ctx, zxid)
 	}
 	return int64(resolved.Zxid), err
+}
+
+// checkArchive fails unless the archive's zxid is one of this ensemble.
+func (c *Client) checkArchive(ctx context.Context, zxid int64) error {
+	if _, err := c.Now(ctx); err != nil { // which pins the ensemble
+		return err
+	}
+	for page, err := range c.options.Archive.Pages(ctx, change.Filter{Path: zk.Root}, zxid, zxid) {
+		if err == nil {
+			err = c.pin(page.Ensemble)
+		}
+		if err != nil {
+			return fmt.Errorf("reading the archive: %w", err)
+		}
+	}
+	return nil
+}
+
+// askZxid has one server resolve a time.
+func (c *Client) askZxid(ctx context.Context, s server, t time.Time) (resolved historywire.Resolved, err error) {
+	if c.options.Stale { // the route for this needs a quorum
+		page, err := c.query(ctx, s, historywire.Query{Filter: change.Filter{Path: zk.Root}, Since: t})
+		return historywire.Resolved{Zxid: change.Hex(page.After), Ensemble: page.Ensemble}, err
+	}
+	if err := c.sendJSON(ctx, s, request{path: historywire.PathZxid, values: historywire.ZxidValues(t)}, &resolved); err != nil {
+		return resolved, err
+	}
+	return resolved, c.pin(resolved.Ensemble)
+}
+
+// furthest is Now without a quorum: the end of the longest history.
+func (c *Client) furthest(ctx context.Context) (Cursor, error) {
+	var now Cursor
+	var failed []*ServerError
+	for _, answer := range c.Status(ctx) {
+		if e, ok := errors.AsType[*ServerError](answer.Err); ok {
+			failed = append(failed, e)
+		}
+		for _, in := range answer.Status.Intervals {
+			now.Zxid = max(now.Zxid, in.Through)
+		}
+	}
+	if len(failed) == len(c.servers) {
+		return now, &UnavailableError{failed}
+	}
+	now.Ensemble = c.pinned()
+	return now, nil
 }
 
 // checkTime fails if t is in the future.

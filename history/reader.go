@@ -41,7 +41,7 @@ func (r *reader) advance(ctx context.Context) error {
 // follows each page that does not advance the cursor.
 func (r *reader) ask(ctx context.Context, s server) (change.Page, error) {
 	q := r.query
-	q.Sync, r.current = s != r.current, server{}
+	q.Sync, r.current = s != r.current && !r.c.options.Stale, server{}
 	page, err := r.c.query(ctx, s, q)
 	switch {
 	case historywire.CodeOf(err) == historywire.CodeAhead && q.Until == 0:
@@ -50,7 +50,7 @@ func (r *reader) ask(ctx context.Context, s server) (change.Page, error) {
 		return page, err
 	case page.Through > page.After:
 		r.current = s
-	case q.Until != 0 && q.Sync:
+	case q.Until != 0 && (q.Sync || r.c.options.Stale):
 		return page, fmt.Errorf("its history does not advance beyond zxid %#x", q.After)
 	}
 	return page, nil

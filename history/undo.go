@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -18,6 +19,9 @@ type UndoOptions struct {
 	// Through, if not 0, is Plan.Through of a plan that was reviewed or partly applied. Znodes that have changed after it
 	// are skipped, unless the change was a step of that plan.
 	Through int64
+	// Into, if not empty, is a path below which the deleted znodes are recreated that can't be put back in place. It stands for
+	// Path, and its parent must exist.
+	Into string
 }
 
 // Plan is what an undo would do.
@@ -35,6 +39,8 @@ type Plan struct {
 	// Revived are znodes that were deleted before Options.To, if that is a time, and that an undo has recreated after it.
 	// To finish that undo, the time is too late. With Options.Session or Options.Plain they are only candidates.
 	Revived []string
+
+	scaffolding map[string]bool // paths that are created only for the copies below them, and may exist
 }
 
 // Step is one write of a plan.
@@ -49,13 +55,15 @@ type Step struct {
 type Skip struct {
 	Path   string
 	Reason Reason
-	Lost   bool // the undo was meant to restore it; otherwise it is left alone by design
+	Lost   bool   // the undo was meant to restore it; otherwise it is left alone by design
+	Copy   string // where it is restored instead (UndoOptions.Into); "": nowhere
 }
 
 // Counter is the sequence counter of a znode.
 type Counter struct {
 	Path     string
 	Sequence int32
+	Collides bool // its lower value will give names that exist, so that sequential creates fail
 }
 
 // Reason is why a znode is skipped. Later versions may add reasons.
@@ -78,6 +86,8 @@ const (
 	ReasonRewritten      Reason = "rewritten"
 	ReasonLater          Reason = "later"
 	ReasonConflict       Reason = "conflict"
+	ReasonReplaced       Reason = "replaced"
+	ReasonExpired        Reason = "expired"
 )
 
 var explanations = map[Reason]string{
@@ -95,6 +105,8 @@ var explanations = map[Reason]string{
 	ReasonOtherSession:   "the session changed it, but did not delete it; omit --session to restore it",
 	ReasonRewritten:      "another session has written it since; to revert that too, use --overwrite without --session",
 	ReasonLater:          "it changed after the plan was made (--through)",
+	ReasonReplaced:       "it was deleted, and another znode has its path now",
+	ReasonExpired:        "its TTL had run out",
 	ReasonConflict:       "it was to be reverted, but changed after the plan was made; omit --through to plan again",
 }
 
@@ -112,9 +124,10 @@ func (r Reason) Explain() string {
 // The plan recreates deleted znodes, and missing ancestors of o.Path. Each keeps its ctime and its last version, which
 // rises by one if the data is not the last. Sequence counters become at least the highest that the path ever had, also
 // where a znode was deleted and created anew. Nothing else is done to existing znodes without o.Overwrite, and
-// ephemeral nodes are never touched. Planning again after an interrupted Apply gives the remaining steps.
+// ephemeral nodes are never touched. A deleted znode whose path was taken is lost, unless the new one equals it or o.Into is set.
+// Planning again after an interrupted Apply gives the remaining steps.
 func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
-	if err := zk.ValidatePath(o.Path); err != nil {
+	if err := cmp.Or(zk.ValidatePath(o.Path), checkInto(o)); err != nil {
 		return nil, err
 	}
 	to, err := c.Resolve(ctx, o.To)
@@ -146,7 +159,11 @@ func (c *Client) PlanUndo(ctx context.Context, o UndoOptions) (*Plan, error) {
 	if err := c.followAncestors(ctx, p, t); err != nil {
 		return nil, err
 	}
-	fillPlan(p, t)
+	copies, err := c.newCopier(ctx, p, t)
+	if err != nil {
+		return nil, err
+	}
+	fillPlan(p, t, copies)
 	if len(p.Steps) == 0 || o.Plain {
 		return p, nil
 	}

@@ -59,7 +59,7 @@ type applier struct {
 	c       *Client
 	options ApplyOptions
 	plan    *Plan
-	top     string       // the top-most path that is written
+	top     string       // all that is written is within it
 	plain   *plainWriter // nil if it is not needed
 
 	since    int64 // the writes of the batch in progress have later zxids
@@ -106,9 +106,7 @@ func (a *applier) prepare(ctx context.Context) error {
 	needsConn := false
 	for i := range a.plan.Steps {
 		s := &a.plan.Steps[i]
-		if needsConn = needsConn || a.isPlain(s); len(s.Path) < len(a.top) {
-			a.top = s.Path
-		}
+		needsConn, a.top = needsConn || a.isPlain(s), commonAncestor(a.top, s.Path)
 	}
 	if needsConn && a.options.Conn == nil {
 		return errors.New("history: a plain undo, or one of a very large value, needs ApplyOptions.Conn")
@@ -200,7 +198,7 @@ func (a *applier) count(batch []*write) {
 	for _, w := range batch {
 		switch {
 		case !w.known:
-		case w.code != zk.OK:
+		case w.code != zk.OK && !(w.code == zk.ErrNodeExists && a.plan.scaffolding[w.Path]):
 			a.failed = append(a.failed, w)
 		case !w.extra:
 			a.done++

@@ -17,18 +17,20 @@ type verdict struct {
 	remove  bool
 	skip    Reason
 	created int32 // children that the plan creates
+	taken   int64 // the sequence numbers below it may be those of children
 }
 
 // planner turns trails into steps.
 type planner struct {
 	*Plan
+	copies                         *copier // nil: there are none
 	writes, creates, deletes, acls []Step
 }
 
 // fillPlan sets the steps of p and what it skips.
-func fillPlan(p *Plan, t *trails) {
+func fillPlan(p *Plan, t *trails, copies *copier) {
 	all := slices.SortedFunc(maps.Values(t.byPath), func(a, b *trail) int { return comparePaths(a.path, b.path) })
-	pl := planner{Plan: p}
+	pl := planner{Plan: p, copies: copies}
 	for _, tr := range slices.Backward(all) {
 		if tr.path != zk.Root {
 			tr.parent = t.byPath[zk.Parent(tr.path)]
@@ -43,12 +45,21 @@ func fillPlan(p *Plan, t *trails) {
 		} else if tr.create && tr.parent != nil {
 			tr.parent.created++
 		}
+		if number, ok := sequenceOf(tr.path); ok && tr.parent != nil && (tr.create || tr.current != nil && !tr.remove) {
+			tr.parent.taken = max(tr.parent.taken, int64(number)+1)
+		}
 	}
 	for _, tr := range all {
 		pl.addSteps(tr)
 		if tr.skip != "" {
-			p.Skipped = append(p.Skipped, Skip{tr.path, tr.skip, pl.isLost(tr)})
+			pl.addSkip(Skip{Path: tr.path, Reason: tr.skip, Lost: pl.isLost(tr)}, tr, tr.target)
 		}
+		for _, n := range tr.displaced {
+			pl.addSkip(Skip{Path: tr.path, Reason: ReasonReplaced, Lost: true}, tr, n)
+		}
+	}
+	if copies != nil {
+		pl.creates = append(pl.creates, copies.steps()...)
 	}
 	// Counters rise before anything is created below them, containers get their old children before they lose the new
 	// ones, and ACLs, which may lock the caller out, come last.
@@ -57,10 +68,21 @@ func fillPlan(p *Plan, t *trails) {
 	p.Steps = slices.Concat(pl.writes, pl.creates, pl.deletes, pl.acls)
 }
 
+// addSkip lists n, and has it copied if it is a deleted znode that is lost otherwise.
+func (pl *planner) addSkip(s Skip, tr *trail, n *change.Node) {
+	if displaced := n != tr.target; s.Lost && pl.copies != nil && (displaced || tr.isMissing()) && isCopyable(n) {
+		s.Lost, s.Copy = false, pl.copies.add(tr.path, n, displaced)
+	}
+	pl.Skipped = append(pl.Skipped, s)
+}
+
 // isLost tells a skipped znode that cannot be restored from one that the undo leaves alone by design.
 func (pl *planner) isLost(tr *trail) bool {
+	if tr.isMissing() {
+		return true
+	}
 	switch tr.skip {
-	case ReasonConsumed, ReasonEphemeral, ReasonHasChildren, ReasonOtherSession, ReasonLater:
+	case ReasonExpired, ReasonConsumed, ReasonEphemeral, ReasonHasChildren, ReasonOtherSession, ReasonLater:
 		return false
 	}
 	return pl.Options.Overwrite || tr.current == nil
@@ -93,6 +115,8 @@ func (pl *planner) obstacleToCreate(tr *trail) Reason {
 	switch n := tr.target; {
 	case isEphemeral(n):
 		return ReasonEphemeral
+	case tr.expired && !tr.needed:
+		return ReasonExpired
 	case tr.late != "" && !(tr.reaped && tr.needed):
 		return tr.late
 	case tr.deleter == byOther && !tr.needed:
@@ -166,7 +190,7 @@ func raised(highest int32, keep bool) int32 {
 
 func (pl *planner) noteLostCounter(tr *trail, reached int32) {
 	if higher(reached, tr.sequence) != reached {
-		pl.LostCounters = append(pl.LostCounters, Counter{tr.path, tr.sequence})
+		pl.LostCounters = append(pl.LostCounters, Counter{tr.path, tr.sequence, tr.taken > int64(reached)})
 	}
 }
 
@@ -189,7 +213,10 @@ func (pl *planner) addRepairs(tr *trail) {
 		return
 	}
 	dataDiffers, aclDiffers := !sameData(current, target) && !isQuotaStats(tr.path), !interim && !sameACL(current, target)
-	switch {
+	switch reverts := pl.Options.Overwrite && tr.late == "" && !tr.rewritten && !isEphemeral(current); {
+	case tr.isMissing() && isCopyable(target) && !reverts:
+		tr.skip = ReasonReplaced
+		return
 	case isEphemeral(current) || isEphemeral(target):
 		if !same(current, target) {
 			tr.skip = ReasonEphemeral

@@ -137,7 +137,7 @@ func TestUndoOverwritesOnlyWhenTold(t *testing.T) {
 	r.Create(r.conn, "/app/locks/held", "", zk.ModeEphemeral)
 
 	o := history.UndoOptions{Path: "/app", To: at(to)}
-	wantSteps(t, r.plan(h, o), "skip /app/acl differs", "skip /app/data differs", "skip /app/kind kind", "skip /app/locks created",
+	wantSteps(t, r.plan(h, o), "skip /app/acl differs", "skip /app/data differs", "skip /app/kind replaced", "skip /app/locks created",
 		"skip /app/locks/held ephemeral", "skip /app/member ephemeral", "skip /app/new created", "skip /app/new/leaf created", "skip /app/raced differs")
 	o.Overwrite = true
 	p := r.plan(h, o)

@@ -2,7 +2,6 @@ package history
 
 import (
 	"slices"
-	"strings"
 
 	"gopherwood/history/change"
 	"gopherwood/zk"
@@ -43,6 +42,7 @@ type trail struct {
 	deleter        deletedBy
 	late           Reason // set if it has changed after UndoOptions.Through
 
+	loss
 	verdict // set by the planner
 }
 
@@ -58,12 +58,12 @@ const (
 
 // size is the memory that tr needs.
 func (tr *trail) size() int {
-	return nodeOverhead + len(tr.path) + dataBytes(tr.target) + dataBytes(tr.current)
+	return nodeOverhead + len(tr.path) + dataBytes(tr.target) + dataBytes(tr.current) + tr.displacedBytes
 }
 
 // follow takes the next change into account.
 func (t *trails) follow(tx *change.Transaction, c *change.Change) error {
-	if c.Path == configPath {
+	if c.Path == configPath || t.options.Into != "" && change.Within(c.Path, t.options.Into) {
 		return nil
 	}
 	if t.options.Session == 0 || t.options.Session == tx.Author.Session {
@@ -83,12 +83,13 @@ func (t *trails) follow(tx *change.Transaction, c *change.Change) error {
 	}
 	t.noteLate(tr, tx, c)
 	t.aim(tr, tx, c)
+	t.noteLoss(tr, tx, c)
 	t.noteRewrite(tr, tx, c)
 	t.noteDelete(tr, tx, c)
 	tr.move(c)
 	switch c.Op {
 	case change.OpCreate:
-		tr.restored = tr.restored || tr.target != nil && (tx.Cause == change.CauseUndo || t.isPlainRevival(tr))
+		t.noteCreate(tr, tx, c)
 	case change.OpDelete:
 		tr.restored, tr.reaped = tr.restored && tx.Cause != change.CauseUndo, tx.Cause == change.CauseReap
 	}
@@ -109,7 +110,7 @@ func (t *trails) aim(tr *trail, tx *change.Transaction, c *change.Change) {
 			tr.target = c.Before
 		}
 	case change.Within(c.Path, t.options.Path) && (session == 0 || session == tx.Author.Session):
-		tr.selected, tr.target, tr.restored, tr.deleter = true, c.Before, false, byNobody
+		tr.selected, tr.target, tr.restored, tr.deleter, tr.loss = true, c.Before, false, byNobody, loss{}
 	default:
 		tr.authorWithheld = tr.authorWithheld || tx.Author.Withheld
 		if c.Op == change.OpDelete && !tr.restored {
@@ -125,7 +126,7 @@ func (t *trails) noteRewrite(tr *trail, tx *change.Transaction, c *change.Change
 	case session == 0 || !tr.selected:
 	case tx.Author.Session != session:
 		tr.rewritten = tr.rewritten || c.Op != change.OpDelete && !tr.isStep(c)
-	case c.Op == change.OpDelete && tr.rewritten:
+	case c.Op == change.OpDelete && tr.rewritten && !(tr.gone && isEphemeral(c.Before)):
 		tr.target, tr.rewritten = c.Before, false
 	}
 }
@@ -230,14 +231,6 @@ func (t *trails) isIrrelevant(tr *trail) bool {
 	}
 	// It may be the parent of something that the session has deleted, unless it never had a child.
 	return tr.sequence == 0 && (tr.target == nil || !tr.selected && !tr.target.Withheld)
-}
-
-// isPlainRevival reports whether tr's creation looks like that of a plain undo, which is recorded as a client's. No
-// application creates a sequential node again under its old name and with its old data.
-func (t *trails) isPlainRevival(tr *trail) bool {
-	const digits = 10
-	suffix := tr.path[max(0, len(tr.path)-digits):]
-	return t.options.Plain && strings.Trim(suffix, "0123456789") == "" && sameData(tr.current, tr.target)
 }
 
 // interimPerms are the permissions of the entries that an undo appends to an ACL until the znode's children are back.

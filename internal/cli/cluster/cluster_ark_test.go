@@ -12,7 +12,7 @@ import (
 
 func TestRestoreNamesArk(t *testing.T) {
 	machine := fmt.Sprintf("%T", (*masters.State)(nil))
-	text := recovery.DescribeRestore(recovery.Options{}, replica.BackupInfo{Machine: machine})
+	text := recovery.DescribeRestore(recovery.Options{}, &recovery.Summary{BackupInfo: replica.BackupInfo{Machine: machine}})
 	if !strings.Contains(text, "Ark") || strings.Contains(text, machine) || strings.Contains(text, "database") {
 		t.Error(text)
 	}

@@ -3,6 +3,7 @@ package historyview
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"gopherwood/history"
@@ -19,6 +20,9 @@ type follower struct {
 	table        table
 	cursor       int64     // everything up to it is printed
 	failingSince time.Time // zero while pages arrive
+	heartbeat    time.Duration
+	printedAt    time.Time // of the last line
+	printed      int64     // its zxid
 	warned       bool      // of withheld values or authors
 }
 
@@ -30,7 +34,7 @@ func (v *View) Follow(ctx context.Context, q Query) error {
 		return err
 	}
 	v.note("%s Following after zxid %#x.", windowText(window), after)
-	f := &follower{View: v, filter: v.filter(q), table: table{view: v, paths: q.Recursive}, cursor: after}
+	f := &follower{View: v, filter: v.filter(q), table: table{view: v, paths: q.Recursive}, cursor: after, heartbeat: q.Heartbeat}
 	for gapAt := int64(-1); ; {
 		err = f.feed(ctx)
 		// A server that was down at the start, or has joined since, may have what the others lack.
@@ -90,8 +94,15 @@ func (f *follower) print(page change.Page) error {
 	if err := f.write(page.Transactions); err != nil {
 		return err
 	}
-	f.cursor = page.Through
-	return nil
+	if f.cursor = page.Through; len(page.Transactions) > 0 {
+		f.printed, f.printedAt = page.Transactions[len(page.Transactions)-1].Zxid, time.Now()
+	}
+	if f.heartbeat == 0 || f.printed == f.cursor || time.Since(f.printedAt) < f.heartbeat {
+		return nil
+	}
+	f.printed, f.printedAt = f.cursor, time.Now()
+	_, err := fmt.Fprintf(f.cfg.Out, `{"zxid":"%#x","changes":[]}`+"\n", f.cursor)
+	return err
 }
 
 func (f *follower) write(transactions []change.Transaction) error {

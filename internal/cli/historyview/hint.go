@@ -1,10 +1,12 @@
 package historyview
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"gopherwood/history"
 	"gopherwood/history/change"
@@ -16,7 +18,7 @@ import (
 type deletionFinder struct {
 	path     string // that was asked for
 	all      history.Deletions
-	restored map[string]int64 // the last zxid at which an undo has created a path
+	restored map[string]int64 // the last zxid at which an undo has created a path, or a descendant
 }
 
 func (f *deletionFinder) add(t change.Transaction) {
@@ -28,35 +30,68 @@ func (f *deletionFinder) add(t change.Transaction) {
 			if f.restored == nil {
 				f.restored = map[string]int64{}
 			}
-			f.restored[c.Path] = t.Zxid
+			for path := c.Path; f.restored[path] != t.Zxid; path = zk.Parent(path) {
+				if f.restored[path] = t.Zxid; path == zk.Root {
+					break
+				}
+			}
 		}
 	}
 }
 
-// candidates are picked both from the deletions whose top-most znode an undo has brought back, and from the others.
-func (f *deletionFinder) candidates() []history.Deletion {
-	all := f.all.List()
-	undone := slices.DeleteFunc(slices.Clone(all), func(d history.Deletion) bool { return !f.isUndone(d) })
-	return append(f.pick(slices.DeleteFunc(all, f.isUndone)), f.pick(undone)...)
+// candidates are picked both from the deletions of which an undo has brought something back, and from the others.
+func (f *deletionFinder) candidates() []history.Run {
+	var undone, others []history.Run
+	for _, r := range f.all.Runs() {
+		if f.isUndone(r) {
+			undone = append(undone, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	return append(f.pick(others), f.pick(undone)...)
 }
 
-func (f *deletionFinder) isUndone(d history.Deletion) bool { return f.restored[d.Path] > d.Zxid }
+func (f *deletionFinder) isUndone(r history.Run) bool { return f.restored[r.Path] > r.Zxid }
 
-// pick returns the last deletion of the path itself, or else the last one below it; and the largest, if that is another.
-func (f *deletionFinder) pick(all []history.Deletion) []history.Deletion {
-	if len(all) == 0 {
-		return nil
+// pick returns the runs that may be mistakes, the likeliest first. all is newest first.
+func (f *deletionFinder) pick(all []history.Run) (picked []history.Run) {
+	add := func(limit int, matches func(history.Run) bool) {
+		for _, r := range all {
+			if limit > 0 && matches(r) {
+				if limit--; !slices.ContainsFunc(picked, func(p history.Run) bool { return p.Zxid == r.Zxid }) {
+					picked = append(picked, r)
+				}
+			}
+		}
 	}
-	first := all[max(0, slices.IndexFunc(all, func(d history.Deletion) bool { return d.Path == f.path }))]
-	if largest := slices.MaxFunc(all, func(a, b history.Deletion) int { return a.Count - b.Count }); largest.Count > first.Count {
-		return []history.Deletion{first, largest}
+	add(1, func(r history.Run) bool { return r.Path == f.path && !r.Survives })
+	if len(picked) == 0 {
+		add(1, func(r history.Run) bool { return r.Bulk })
+		add(1, func(r history.Run) bool { return !r.Routine })
 	}
-	return []history.Deletion{first}
+	if len(all) > 0 && (len(picked) == 0 || !slices.ContainsFunc(picked, func(p history.Run) bool { return isNear(p, all[0]) })) {
+		add(1, func(history.Run) bool { return true })
+	}
+	largest := 0
+	for _, r := range all {
+		if !r.Routine {
+			largest = max(largest, r.Count)
+		}
+	}
+	add(1, func(r history.Run) bool { return !r.Routine && r.Count == largest })
+	add(maxHints, func(r history.Run) bool {
+		return !r.Routine && r.Author.Session != 0 && r.Author.Session == picked[0].Author.Session || r.Bulk && isNear(r, picked[0])
+	})
+	return picked
 }
+
+// isNear reports whether a ended after b began, or shortly before.
+func isNear(a, b history.Run) bool { return a.TimeMs >= b.FromMs-deletionLookback.Milliseconds() }
 
 // hint is a deletion, and the command that reverses it.
 type hint struct {
-	Path        string     `json:"path"` // the top-most znode
+	Path        string     `json:"path"` // the top-most znode, or the common ancestor of several
 	Count       int        `json:"count"`
 	To          change.Hex `json:"to"`
 	Session     change.Hex `json:"session,omitzero"`
@@ -69,8 +104,10 @@ type hint struct {
 
 	Earlier []earlier `json:"earlier,omitempty"`
 
-	asked   string // the path whose deletion was listed
+	run     history.Run
+	asked   string // the path whose deletion was listed; "" for several
 	timeMs  int64
+	related []history.Run       // see group
 	options history.UndoOptions // of Command
 	through int64               // the zxid of the last delete
 }
@@ -84,21 +121,18 @@ type earlier struct {
 	SameSession bool `json:"sameSession,omitempty"` // as far as the reader can tell
 }
 
-func (e *earlier) add(t change.Transaction) {
-	deletes, _ := countPersistent(t.Changes)
-	if e.Count == 0 {
-		e.To = change.Hex(t.Zxid - 1)
-	}
-	e.Count += deletes
-}
-
 func (h hint) text() string {
-	what := fmt.Sprintf("%s was deleted at %s", cliutil.Printable(h.asked), timeText(h.timeMs))
+	what := fmt.Sprintf("%s was deleted at %s", cliutil.Printable(cmp.Or(h.asked, h.Path)), timeText(h.timeMs))
 	switch {
-	case h.asked != h.Path:
+	case h.run.Survives:
+		what = fmt.Sprintf("%s below %s were deleted%s from %s to %s", count(h.Count, "znode"), cliutil.Printable(h.Path), h.author(), timeText(h.run.FromMs), timeText(h.run.TimeMs))
+	case h.asked != h.Path && h.asked != "":
 		what += fmt.Sprintf(", together with %s (%s)", cliutil.Printable(h.Path), count(h.Count, "znode"))
 	case h.Count > 1:
 		what += ", with " + count(h.Count-1, "descendant")
+	}
+	if h.run.Routine && h.Count > 1 {
+		what += ", one by one, as a queue's consumer does"
 	}
 	switch {
 	case h.Partial:
@@ -107,6 +141,22 @@ func (h hint) text() string {
 		return what + ".\nAn undo has restored only part of that. To finish it (omit --apply to see the plan):"
 	}
 	return what + ".\nTo undo that (omit --apply to see the plan):"
+}
+
+func (h hint) author() string {
+	a := h.run.Author
+	switch {
+	case len(a.Users) > 0:
+		return " by " + cliutil.Printable(strings.Join(a.Users, ","))
+	case a.Address != "":
+		return " by a client at " + cliutil.Printable(a.Address)
+	}
+	return ""
+}
+
+// covers reports whether h's command also reverses the deletion of o.
+func (h hint) covers(o hint) bool {
+	return h.Session == o.Session && change.Within(o.options.Path, h.options.Path) && h.To <= o.To && h.through >= o.through
 }
 
 // writeCaveats says what the command leaves out, or may.
@@ -129,10 +179,23 @@ func (h hint) writeCaveats(w io.Writer) {
 }
 
 // hintFor widens a deletion to the whole deleteall that it was part of, which the listing may not show.
-func (v *View) hintFor(ctx context.Context, d history.Deletion, window change.Interval) (hint, error) {
-	g, err := deletionSearch{v.history, v.whole(zk.Root), window}.find(ctx, d)
+func (v *View) hintFor(ctx context.Context, d history.Run, window change.Interval) (hint, error) {
+	g, err := v.search(window).find(ctx, d)
 	if err != nil {
 		return hint{}, err
+	}
+	return v.hintOf(ctx, d, g), nil
+}
+
+func (v *View) search(window change.Interval) deletionSearch {
+	return deletionSearch{v.history, v.whole(zk.Root), window}
+}
+
+// hintOf describes g, which was found from d.
+func (v *View) hintOf(ctx context.Context, d history.Run, g group) hint {
+	asked := ""
+	if !d.Survives {
+		asked = v.local(d.Path)
 	}
 	state := reviveState(v.history.Status(ctx))
 	u := Undo{Path: v.local(g.Path), Session: g.Author.Session, Plain: state == change.ReviveMigrating, Apply: true}
@@ -140,9 +203,43 @@ func (v *View) hintFor(ctx context.Context, d history.Deletion, window change.In
 		Path: u.Path, Count: g.Count, To: change.Hex(g.UndoTo), Session: change.Hex(u.Session),
 		Partial: g.partial, Truncated: g.truncated, Earlier: g.earlier,
 		Command: v.undoCommand(u, g.UndoTo), RaisesLevel: state == change.ReviveNeedsLevel,
-		asked: v.local(d.Path), timeMs: d.TimeMs, through: g.Zxid,
+		run: g.Run, related: g.related, asked: asked, timeMs: d.TimeMs, through: g.Zxid,
 		options: history.UndoOptions{Path: g.Path, To: change.Moment{Zxid: g.UndoTo}, Session: u.Session, Plain: u.Plain},
-	}, nil
+	}
+}
+
+// hints are the commands for the candidates, and for the deletions that are related to those.
+func (l *listing) hints(ctx context.Context, window change.Interval) (hints []hint) {
+	candidates := l.deletions.candidates()
+	listed := len(candidates)
+	for i := 0; i < min(len(candidates), maxSearches); i++ {
+		d, find := candidates[i], l.search(window).find
+		if i >= listed {
+			find = l.search(window).complete
+		}
+		g, err := find(ctx, d)
+		if err != nil {
+			l.note("The command that restores %s could not be worked out: %v", l.local(d.Path), err)
+			continue
+		}
+		h, needed := l.hintOf(ctx, d, g), true
+		if slices.ContainsFunc(hints, func(o hint) bool { return o.covers(h) }) {
+			continue
+		}
+		if undone := l.deletions.isUndone(d); undone || i >= listed { // the listing may not show its undo
+			if needed, err = l.isUnfinished(ctx, h); err != nil {
+				l.note("The command that restores %s could not be worked out: %v", l.local(d.Path), err)
+			}
+			h.Unfinished = undone
+		}
+		if needed {
+			hints, candidates = append(hints, h), append(candidates, h.related...)
+		}
+	}
+	if len(hints) > maxHints || len(candidates) > maxSearches {
+		l.note("There are more deletions than commands below; narrow the path or --since, or look again after the undo.")
+	}
+	return hints[:min(len(hints), maxHints)]
 }
 
 // isUnfinished reports whether a znode of the deletion is still missing, or has the interim ACL of an undo.

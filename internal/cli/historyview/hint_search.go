@@ -21,19 +21,36 @@ type deletionSearch struct {
 
 // group is a deletion as a search of its whole subtree has found it. It has no session if an author in it is withheld.
 type group struct {
-	history.Deletion
+	history.Run
 	after     int64 // where the search began
 	partial   bool  // whole deletes are withheld
 	truncated bool  // it begins right after the search did
 	earlier   []earlier
+	// related are deletions that may be part of the same mistake, and need commands of their own: the session's before a write or
+	// a pause, or in other subtrees, and interrupted runs from the same address.
+	related []history.Run
 }
 
 // find widens a deletion to the whole deleteall that it was part of.
-func (s deletionSearch) find(ctx context.Context, d history.Deletion) (group, error) {
+func (s deletionSearch) find(ctx context.Context, d history.Run) (group, error) {
 	g, err := s.widen(ctx, d)
 	if err != nil {
 		return g, err
 	}
+	return s.finish(ctx, g)
+}
+
+// complete is find for a related deletion, whose extent is known.
+func (s deletionSearch) complete(ctx context.Context, d history.Run) (group, error) {
+	after, _, err := s.lookBack(ctx, d.FromMs-deletionLookback.Milliseconds())
+	if err != nil {
+		return group{}, err
+	}
+	return s.finish(ctx, group{Run: d, after: min(after, d.UndoTo)})
+}
+
+// finish cuts g down to what one command restores, and notes the rest.
+func (s deletionSearch) finish(ctx context.Context, g group) (group, error) {
 	if g.Written > g.UndoTo && g.Author.Session != 0 {
 		last, err := s.sinceLastWrite(ctx, g.Deletion)
 		if err != nil {
@@ -41,28 +58,35 @@ func (s deletionSearch) find(ctx context.Context, d history.Deletion) (group, er
 		}
 		g.Deletion, g.truncated = last, g.truncated && last.UndoTo == g.UndoTo
 	}
-	g.earlier, err = s.leftOut(ctx, g)
-	return g, err
+	return g, s.noteLeftOut(ctx, &g)
+}
+
+// lookBack returns the zxid at a time, or the start of the history if that is later.
+func (s deletionSearch) lookBack(ctx context.Context, timeMs int64) (after, fromMs int64, err error) {
+	if timeMs <= s.window.FromMs {
+		return s.window.After, s.window.FromMs, nil
+	}
+	zxid, err := s.source.Resolve(ctx, change.Moment{Time: time.UnixMilli(timeMs), IsTime: true})
+	if clock, ok := errors.AsType[*change.ClockError](err); ok {
+		return max(s.window.After, clock.After), timeMs, nil
+	}
+	if _, tooEarly := errors.AsType[*change.GapError](err); tooEarly {
+		return s.window.After, s.window.FromMs, nil
+	}
+	return zxid, timeMs, err
 }
 
 // widen finds the largest deletion that includes d. It goes further back for as long as that may have begun earlier, unless
 // the znodes were still being written: a queue's consumer never pauses either.
-func (s deletionSearch) widen(ctx context.Context, d history.Deletion) (group, error) {
-	top, err := s.topOf(ctx, d)
+func (s deletionSearch) widen(ctx context.Context, d history.Run) (group, error) {
+	top, err := s.topOf(ctx, d.Deletion)
 	if err != nil {
 		return group{}, err
 	}
 	for span := deletionLookback; ; span *= 4 {
-		after, fromMs := s.window.After, s.window.FromMs
-		if start := d.FromMs - span.Milliseconds(); start > s.window.FromMs {
-			zxid, err := s.source.Resolve(ctx, change.Moment{Time: time.UnixMilli(start), IsTime: true})
-			if err == nil {
-				after, fromMs = zxid, start
-			} else if clock, ok := errors.AsType[*change.ClockError](err); ok {
-				after, fromMs = max(after, clock.After), start
-			} else if _, tooEarly := errors.AsType[*change.GapError](err); !tooEarly {
-				return group{}, err
-			}
+		after, fromMs, err := s.lookBack(ctx, d.FromMs-span.Milliseconds())
+		if err != nil {
+			return group{}, err
 		}
 		g, err := s.regroup(ctx, d, top, min(after, d.UndoTo))
 		exhausted := after <= s.window.After
@@ -78,8 +102,8 @@ func deletesIn(path string) change.Filter {
 }
 
 // regroup returns the largest deletion below top that includes d.
-func (s deletionSearch) regroup(ctx context.Context, d, top history.Deletion, after int64) (group, error) {
-	whole := group{Deletion: d, after: after}
+func (s deletionSearch) regroup(ctx context.Context, d history.Run, top history.Deletion, after int64) (group, error) {
+	whole := group{Run: d, after: after}
 	var groups history.Deletions
 	var lastAnonymous int64
 	for page, err := range s.source.Pages(ctx, deletesIn(top.Path), after, top.Zxid) {
@@ -98,11 +122,11 @@ func (s deletionSearch) regroup(ctx context.Context, d, top history.Deletion, af
 			groups.Add(t)
 		}
 	}
-	all := groups.List()
-	if i := slices.IndexFunc(all, func(g history.Deletion) bool {
+	all := groups.Runs()
+	if i := slices.IndexFunc(all, func(g history.Run) bool {
 		return change.Within(d.Path, g.Path) && g.UndoTo <= d.UndoTo && g.Zxid >= d.Zxid
 	}); i >= 0 {
-		whole.Deletion = all[i]
+		whole.Run = all[i]
 	}
 	if lastAnonymous > whole.UndoTo {
 		whole.Author = change.Author{Withheld: true}
@@ -127,29 +151,74 @@ func (s deletionSearch) lastUndo(ctx context.Context, g group) (int64, error) {
 	return last, nil
 }
 
-// leftOut counts the deletes in the searched history that an undo of g does not reverse. Those before another undo belong
-// to an earlier incident.
-func (s deletionSearch) leftOut(ctx context.Context, g group) ([]earlier, error) {
-	after, err := s.lastUndo(ctx, g)
+// noteLeftOut looks for the deletes around g that an undo of it does not reverse. Those before another undo belong to an earlier
+// incident.
+func (s deletionSearch) noteLeftOut(ctx context.Context, g *group) error {
+	after, err := s.lastUndo(ctx, *g)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	own, others := earlier{SameSession: true}, earlier{}
-	for page, err := range s.source.Pages(ctx, deletesIn(g.Path), after, g.Zxid) {
+	var before, outside, others history.Deletions
+	latest := g.Deletion // the session's last delete that follows without a pause
+scan:
+	for page, err := range s.source.Pages(ctx, deletesIn(s.root), after, history.Latest) {
 		if err != nil {
-			return nil, err
+			return err
 		}
 		for _, t := range page.Transactions {
+			if !(history.Deletion{FromMs: t.TimeMs}).ReachesBackTo(latest.TimeMs) && t.Zxid > g.Zxid {
+				break scan
+			}
+			inside, elsewhere := split(t, g.Path)
+			if t.Cause == g.Cause && t.Author.Session == g.Author.Session && t.Author.Session != 0 {
+				outside.Add(elsewhere)
+				latest.TimeMs = max(latest.TimeMs, t.TimeMs)
+			}
 			switch same := maybeSame(t.Author, g.Author); {
 			case same && t.Cause == g.Cause && t.Zxid <= g.UndoTo:
-				own.add(t)
-			case !same && t.Cause == change.CauseClient && t.Author.Address == g.Author.Address && slices.Equal(t.Author.Users, g.Author.Users):
-				others.add(t)
+				inside.Author = g.Author
+				before.Add(inside)
+			case !same && t.Cause == change.CauseClient && t.Zxid <= g.Zxid && t.Author.Address == g.Author.Address && slices.Equal(t.Author.Users, g.Author.Users):
+				others.Add(inside)
 			}
 		}
 	}
-	others.To = min(others.To, change.Hex(g.UndoTo))
-	return slices.DeleteFunc([]earlier{own, others}, func(e earlier) bool { return e.Count == 0 }), nil
+	g.relate(before.Runs(), earlier{SameSession: true}, func(r history.Run) bool { return !r.Routine && g.Author.Session != 0 })
+	g.relate(others.Runs(), earlier{To: change.Hex(g.UndoTo)}, func(r history.Run) bool { return r.Bulk })
+	for _, r := range outside.Runs() {
+		if !r.Routine && g.ReachesBackTo(r.TimeMs) {
+			g.related = append(g.related, r)
+		}
+	}
+	return nil
+}
+
+// relate adds the runs that deserve a command to g.related, and sums up the rest in e.
+func (g *group) relate(runs []history.Run, e earlier, deserves func(history.Run) bool) {
+	for _, r := range runs {
+		if deserves(r) {
+			g.related = append(g.related, r)
+		} else if e.Count += r.Count; e.To == 0 || change.Hex(r.UndoTo) < e.To {
+			e.To = change.Hex(r.UndoTo)
+		}
+	}
+	if e.Count > 0 {
+		g.earlier = append(g.earlier, e)
+	}
+}
+
+// split returns a transaction's changes within a subtree, and the others.
+func split(t change.Transaction, top string) (inside, outside change.Transaction) {
+	inside, outside = t, t
+	inside.Changes, outside.Changes = nil, nil
+	for _, c := range t.Changes {
+		if change.Within(c.Path, top) {
+			inside.Changes = append(inside.Changes, c)
+		} else {
+			outside.Changes = append(outside.Changes, c)
+		}
+	}
+	return inside, outside
 }
 
 // sinceLastWrite cuts a deletion down to what follows its session's last write in the subtree. An undo from further back

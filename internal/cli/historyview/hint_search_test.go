@@ -77,15 +77,19 @@ func TestDeletionSearch(t *testing.T) {
 		"50 minutes, from its start": {long, 0, change.Interval{}, "/app: 103 after 0, truncated false, []"},
 		"start has expired":          {long, 102, change.Interval{After: 3, FromMs: long[2].TimeMs}, "/app: 100 after 3, truncated true, []"},
 		"after a reset":              {long, 102, change.Interval{After: 3, FromMs: long[2].TimeMs, Reset: true}, "/app: 100 after 3, truncated false, []"},
-		"a pause":                    {paused, 3, change.Interval{}, "/app: 1 after 3, truncated false, [{2 0x0 true}]"},
+		"a pause":                    {paused, 3, change.Interval{}, "/app: 1 after 3, truncated false, [/app/a: 2 after 0]"},
 		"an earlier undo":            {undone, 3, change.Interval{}, "/app: 1 after 3, truncated false, []"},
 		"a queue in use":             {queue, 100, change.Interval{}, "/app: 21 after 80, truncated true, []"},
 	} {
 		var listed history.Deletions
 		listed.Add(c.log[c.asked])
-		g, err := deletionSearch{c.log, "/", c.window}.find(t.Context(), listed.List()[0])
-		if got := fmt.Sprintf("%s: %d after %d, truncated %t, %v", g.Path, g.Count, g.UndoTo, g.truncated, g.earlier); got != c.want || err != nil {
+		g, err := deletionSearch{c.log, "/", c.window}.find(t.Context(), listed.Runs()[0])
+		if got := fmt.Sprintf("%s: %d after %d, truncated %t, %v", g.Path, g.Count, g.UndoTo, g.truncated, related(g)); got != c.want || err != nil {
 			t.Errorf("%s: got %s, %v; want %s", name, got, err, c.want)
 		}
 	}
+}
+
+func related(g group) []string {
+	return mapped(g.related, func(r history.Run) string { return fmt.Sprintf("%s: %d after %d", r.Path, r.Count, r.UndoTo) })
 }

@@ -18,6 +18,9 @@ const (
 	lookupAgainAfter = 3 * time.Second
 	// deletionLookback is how long before a delete the beginning of its deleteall is first looked for.
 	deletionLookback = 10 * time.Minute
+	// maxHints bounds the undo commands below a listing, and maxSearches the deletions that are examined for them.
+	maxHints    = 10
+	maxSearches = 3 * maxHints
 	// windowTries is how often a listing of all history begins, if its oldest part expires at that very moment.
 	windowTries = 3
 	// progressInterval is the time between two lines of progress that do not go to a terminal.

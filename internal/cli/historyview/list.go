@@ -5,8 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
+	"time"
 
 	"gopherwood/history"
 	"gopherwood/history/change"
@@ -19,6 +19,7 @@ type Query struct {
 	Path      string
 	Recursive bool
 	After     *change.Moment // nil: from where history is complete
+	Heartbeat time.Duration  // how often Follow prints its position in JSON while nothing is selected; 0: never
 }
 
 func (v *View) filter(q Query) change.Filter {
@@ -118,7 +119,9 @@ func (l *listing) run(ctx context.Context, q Query) error {
 	if err != nil {
 		return err
 	}
-	l.through = after
+	if l.through = after; l.cfg.History.Stale {
+		l.note("Warning: no quorum was asked, so the latest changes may be missing.")
+	}
 	for page, err := range l.history.Pages(ctx, l.filter(q), after, history.Latest) {
 		if err == nil {
 			err = l.add(page)
@@ -127,19 +130,7 @@ func (l *listing) run(ctx context.Context, q Query) error {
 			return err
 		}
 	}
-	var hints []hint
-	for _, d := range l.deletions.candidates() {
-		h, err := l.hintFor(ctx, d, window)
-		undone := l.deletions.isUndone(d)
-		if err == nil && undone {
-			h.Unfinished, err = l.isUnfinished(ctx, h)
-		}
-		if err != nil {
-			l.note("The command that restores %s could not be worked out: %v", l.local(d.Path), err)
-		} else if (!undone || h.Unfinished) && !slices.ContainsFunc(hints, func(o hint) bool { return o.Command == h.Command }) {
-			hints = append(hints, h)
-		}
-	}
+	hints := l.hints(ctx, window)
 	if l.cfg.JSON {
 		return l.endJSON(window, after, hints)
 	}

@@ -3,7 +3,6 @@ package historyview
 import (
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"text/tabwriter"
 
@@ -19,8 +18,8 @@ func (r *undoReport) writePlan(w io.Writer) error {
 	if r.undo.Session != 0 {
 		whose = " by session " + cliutil.Hex(r.undo.Session)
 	}
-	fmt.Fprintf(w, "Plan to undo the changes in %s%s after %s: %s\n", cliutil.Printable(r.undo.Path), whose, pointText(p.To, r.undo.To), stepTotals(p.Steps))
-	if slices.ContainsFunc(p.Steps, func(s history.Step) bool { return s.Action == change.ActionDelete && s.Path == p.Options.Path }) {
+	fmt.Fprintf(w, "Plan to undo the changes in %s%s after %s: %s\n", cliutil.Printable(r.undo.Path), whose, r.point, stepTotals(p.Steps))
+	if r.deletesTop() {
 		fmt.Fprintf(w, "Warning: %s did not exist then, so this deletes all of it. Check --to.\n", cliutil.Printable(r.undo.Path))
 	}
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
@@ -50,7 +49,12 @@ func (r *undoReport) printable(path string) string { return cliutil.Printable(r.
 func (r *undoReport) writeSkipped(w io.Writer) {
 	var reasons []history.Reason
 	paths := map[history.Reason][]string{}
+	var copied []history.Skip
 	for _, s := range r.plan.Skipped {
+		if s.Copy != "" {
+			copied = append(copied, s)
+			continue
+		}
 		if paths[s.Reason] == nil {
 			reasons = append(reasons, s.Reason)
 		}
@@ -59,6 +63,10 @@ func (r *undoReport) writeSkipped(w io.Writer) {
 	for _, reason := range reasons {
 		fmt.Fprintf(w, "Skipping %s: %s\n", count(len(paths[reason]), "znode"), reason.Explain())
 		writeSome(w, paths[reason], maxListedSkips, r.printable)
+	}
+	if len(copied) > 0 {
+		fmt.Fprintf(w, "Restoring %s elsewhere:\n", count(len(copied), "znode"))
+		writeSome(w, copied, maxListedSkips, func(s history.Skip) string { return r.printable(s.Path) + " as " + r.printable(s.Copy) })
 	}
 }
 
@@ -113,6 +121,15 @@ func (v *View) stepText(s history.Step) string {
 
 // writeResult follows the plan.
 func (r *undoReport) writeResult(w io.Writer) error {
+	err := r.writeOutcome(w)
+	if command := r.intoCommand(); command != "" {
+		fmt.Fprintln(w, "To also restore, below a new path, the znodes that can't be put back in place:")
+		r.suggest(w, command)
+	}
+	return err
+}
+
+func (r *undoReport) writeOutcome(w io.Writer) error {
 	steps := len(r.plan.Steps)
 	u := r.undo
 	switch {
@@ -147,6 +164,7 @@ type planJSON struct {
 	Path         string        `json:"path"`
 	Ensemble     string        `json:"ensemble"`
 	To           change.Hex    `json:"to"`
+	Point        string        `json:"point"` // To with its time, for people
 	Through      change.Hex    `json:"through"`
 	RaisesLevel  bool          `json:"raisesLevel"`
 	NeedsPlain   bool          `json:"needsPlain,omitempty"`
@@ -168,11 +186,13 @@ type skipJSON struct {
 	Path   string         `json:"path"`
 	Reason history.Reason `json:"reason"`
 	Lost   bool           `json:"lost,omitempty"`
+	Copy   string         `json:"copy,omitempty"`
 }
 
 type counterJSON struct {
 	Path     string `json:"path"`
 	Sequence int32  `json:"sequence"`
+	Collides bool   `json:"collides,omitempty"`
 }
 
 type resultJSON struct {
@@ -189,11 +209,11 @@ type failureJSON struct {
 func (r *undoReport) json() planJSON {
 	p := r.plan
 	j := planJSON{
-		Path: r.undo.Path, Ensemble: p.Ensemble, To: change.Hex(p.To), Through: change.Hex(p.Through), Withheld: p.Withheld,
+		Path: r.undo.Path, Ensemble: p.Ensemble, To: change.Hex(p.To), Point: r.point, Through: change.Hex(p.Through), Withheld: p.Withheld,
 		RaisesLevel: r.raisesLevel(), NeedsPlain: p.Revive == change.ReviveMigrating,
 		Steps:        mapped(p.Steps, func(s history.Step) stepJSON { return stepJSON{s.Action, r.local(s.Path), s.Current, s.Target} }),
-		Skipped:      mapped(p.Skipped, func(s history.Skip) skipJSON { return skipJSON{r.local(s.Path), s.Reason, s.Lost} }),
-		LostCounters: mapped(p.LostCounters, func(c history.Counter) counterJSON { return counterJSON{r.local(c.Path), c.Sequence} }),
+		Skipped:      mapped(p.Skipped, r.skipJSON),
+		LostCounters: mapped(p.LostCounters, func(c history.Counter) counterJSON { return counterJSON{r.local(c.Path), c.Sequence, c.Collides} }),
 	}
 	if r.result != nil {
 		j.Result = &resultJSON{r.result.Done, mapped(r.result.Failed, func(f history.Failure) failureJSON {
@@ -201,6 +221,13 @@ func (r *undoReport) json() planJSON {
 		})}
 	}
 	return j
+}
+
+func (r *undoReport) skipJSON(s history.Skip) skipJSON {
+	if s.Copy != "" {
+		s.Copy = r.local(s.Copy)
+	}
+	return skipJSON{r.local(s.Path), s.Reason, s.Lost, s.Copy}
 }
 
 // mapped never returns nil, so that JSON shows [].

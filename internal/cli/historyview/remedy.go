@@ -4,21 +4,42 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strconv"
 
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/lineage"
 )
+
+const scratchRemedy = `restore an archive or a backup into a scratch directory ("gopherwood cluster restore SOURCE --data-dir scratch --id 1"), ` +
+	"serve that, and copy the znodes back"
+
+// beginsWithRebuild reports whether a gap lies before the ensemble was rebuilt. Zxids follow the clock then.
+func (v *View) beginsWithRebuild(gap *change.GapError) bool {
+	id, _ := strconv.ParseUint(v.ensemble.ID, 16, 64) // a server has written it
+	timeMs := gap.TimeMs
+	if timeMs == 0 {
+		timeMs = gap.After / lineage.ZxidsPerMs
+	}
+	return lineage.IsRebuilt(id) && timeMs < lineage.RebuiltAtMs(id)
+}
 
 // remedy is what the user can do about an error; "" if the error says it all.
 func (v *View) remedy(err error) string {
 	if reset, ok := errors.AsType[*change.ResetError](err); ok {
-		return fmt.Sprintf("choose %#x or a later point; for an earlier state, restore a backup or an archive (gopherwood cluster restore)", reset.Zxid)
+		return fmt.Sprintf("choose %#x or a later point; for an earlier state, %s", reset.Zxid, scratchRemedy)
 	}
 	gap, isGap := errors.AsType[*change.GapError](err)
 	switch {
 	case errors.Is(err, history.ErrDisabled) && (!isGap || len(gap.Intervals) == 0):
 		return "history needs a current version on at least one server, without --history=0"
+	case errors.Is(err, history.ErrOtherEnsemble) && v.cfg.History.Archive != nil:
+		return "nothing was changed. Check --archive; if it is this ensemble's from before a restore or a recovery, " + scratchRemedy
+	case isGap && v.beginsWithRebuild(gap):
+		return "history begins with the restore or the recovery that made this ensemble; for an earlier state, " + scratchRemedy
+	case errors.Is(err, history.ErrFuture):
+		return "a number is taken for a zxid, so write seconds since 1970 as @SECONDS; a time without a zone is local"
 	case isGap && len(v.ensemble.Missing) > 0:
 		return "no admin port was found for " + v.missing() + ", which might have it; list all admin ports in --admin, or choose a later point"
 	case isGap && v.cfg.History.Archive != nil:

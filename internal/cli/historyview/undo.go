@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"gopherwood/client"
@@ -23,6 +24,7 @@ type Undo struct {
 	Session   int64
 	Overwrite bool
 	Plain     bool
+	Into      string // see history.UndoOptions
 	Archive   string // the directory of Config.History.Archive, for suggested commands
 	Apply     bool
 }
@@ -46,6 +48,9 @@ func (v *View) undoCommand(u Undo, to int64) string {
 	if u.Plain {
 		args = append(args, "--plain")
 	}
+	if u.Into != "" {
+		args = append(args, "--into", u.Into)
+	}
 	if u.Archive != "" {
 		args = append(args, "--archive", u.Archive)
 	}
@@ -57,9 +62,11 @@ func (v *View) undoCommand(u Undo, to int64) string {
 
 // Undo prints the plan, and applies it if u says so. It then fails unless everything was restored.
 func (v *View) Undo(ctx context.Context, u Undo) error {
-	plan, err := v.history.PlanUndo(ctx, history.UndoOptions{
-		Path: v.whole(u.Path), To: u.To, Through: u.Through, Session: u.Session, Overwrite: u.Overwrite, Plain: u.Plain,
-	})
+	o := history.UndoOptions{Path: v.whole(u.Path), To: u.To, Through: u.Through, Session: u.Session, Overwrite: u.Overwrite, Plain: u.Plain}
+	if u.Into != "" {
+		o.Into = v.whole(u.Into)
+	}
+	plan, err := v.history.PlanUndo(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -69,7 +76,7 @@ func (v *View) Undo(ctx context.Context, u Undo) error {
 	if err := v.checkSelection(ctx, u, plan); err != nil {
 		return err
 	}
-	r := &undoReport{View: v, undo: u, plan: plan}
+	r := &undoReport{View: v, undo: u, plan: plan, point: v.describePoint(ctx, plan.To, u.To)}
 	if !v.cfg.JSON {
 		if err := cliutil.Emit(v.cfg.Out, false, nil, r.writePlan); err != nil {
 			return err
@@ -100,7 +107,7 @@ func (v *View) checkTime(ctx context.Context, u Undo, plan *history.Plan) error 
 	}
 	fmt.Fprintln(v.cfg.Err, "To finish an interrupted undo, use the command that it printed.")
 	if d != nil {
-		h, err := v.hintFor(ctx, *d, window)
+		h, err := v.hintFor(ctx, history.Run{Deletion: *d}, window)
 		if err != nil {
 			return err
 		}
@@ -167,6 +174,7 @@ type undoReport struct {
 	*View
 	undo   Undo
 	plan   *history.Plan
+	point  string          // of plan.To
 	result *history.Result // nil: it was not applied
 }
 
@@ -180,7 +188,34 @@ func (r *undoReport) pinnedCommand() string {
 	return r.undoCommand(u, r.plan.To)
 }
 
+// deletesTop reports whether the plan deletes the whole subtree.
+func (r *undoReport) deletesTop() bool {
+	return slices.ContainsFunc(r.plan.Steps, func(s history.Step) bool { return s.Action == change.ActionDelete && s.Path == r.plan.Options.Path })
+}
+
+// intoCommand restores elsewhere what this plan can't put back in place; "" if there is nothing of that kind.
+func (r *undoReport) intoCommand() string {
+	u := r.undo
+	if u.Into != "" || !slices.ContainsFunc(r.plan.Skipped, isDisplaced) {
+		return ""
+	}
+	u.Into, u.Apply = fmt.Sprintf("%s-restored-%#x", u.Path, r.plan.To), true
+	if u.Path == zk.Root {
+		u.Into = fmt.Sprintf("/restored-%#x", r.plan.To)
+	}
+	return r.undoCommand(u, r.plan.To)
+}
+
+func isDisplaced(s history.Skip) bool {
+	return s.Lost && (s.Reason == history.ReasonReplaced || s.Reason == history.ReasonParent || s.Reason == history.ReasonLater)
+}
+
 func (r *undoReport) apply(ctx context.Context) error {
+	if u := r.undo; r.deletesTop() && u.To.IsTime && u.Through == 0 {
+		fmt.Fprintln(r.cfg.Err, "If that is what you mean, apply this plan with:")
+		r.suggest(r.cfg.Err, r.pinnedCommand())
+		return &cliutil.CodeError{Code: cliutil.ExitRefused, Err: fmt.Errorf("%q did not exist at %s, and would be deleted; nothing was changed", u.Path, r.point)}
+	}
 	if r.raisesLevel() {
 		if r.cfg.JSON { // else the plan has just said it
 			fmt.Fprintln(r.cfg.Err, levelWarning)
@@ -212,19 +247,18 @@ func (r *undoReport) apply(ctx context.Context) error {
 
 // incomplete says what should have been restored and was not; nil if there is nothing.
 func (r *undoReport) incomplete() error {
-	lost := 0
-	for _, s := range r.plan.Skipped {
-		if s.Lost {
-			lost++
-		}
-	}
+	lost := slices.DeleteFunc(slices.Clone(r.plan.Skipped), func(s history.Skip) bool { return !s.Lost })
+	collision := slices.IndexFunc(r.plan.LostCounters, func(c history.Counter) bool { return c.Collides })
 	switch failed := r.result.Failed; {
 	case len(failed) > 0:
 		return fmt.Errorf("the undo is incomplete: %s failed, first %s %q: %w", count(len(failed), "step"), failed[0].Action, r.local(failed[0].Path), failed[0].Err)
 	case r.plan.WithheldLost > 0:
 		return fmt.Errorf("the undo is incomplete: %s could not be undone: %w", count(r.plan.WithheldLost, "change"), history.ErrWithheld)
-	case lost > 0:
-		return fmt.Errorf("the undo is incomplete: %s could not be restored; the plan says why", count(lost, "znode"))
+	case len(lost) > 0:
+		return fmt.Errorf("the undo is incomplete: %s could not be restored, first %q; the plan says why", count(len(lost), "znode"), r.local(lost[0].Path))
+	case collision >= 0:
+		return fmt.Errorf("the undo is incomplete: the sequence counter of %q is below its children's numbers, so sequential creates there will fail; "+
+			"repeat the undo without --plain to raise it, or consume those children first", r.local(r.plan.LostCounters[collision].Path))
 	}
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/shutdown"
+	"gopherwood/internal/timetext"
 	"gopherwood/zk"
 )
 
@@ -192,7 +193,34 @@ func pointText(zxid int64, m change.Moment) string {
 	if !m.IsTime || m.IsNow {
 		return fmt.Sprintf("zxid %#x", zxid)
 	}
-	return fmt.Sprintf("zxid %#x (%s)", zxid, m.Time.Local().Format(time.DateTime+" MST"))
+	return fmt.Sprintf("zxid %#x, %s", zxid, timetext.Both(m.Time))
+}
+
+// timeOf is the time of a zxid, or else of the first change after it that the reader can see; zero if there is none.
+func (v *View) timeOf(ctx context.Context, zxid int64) (t time.Time, exact bool) {
+	for _, after := range []int64{max(0, zxid-1), zxid} { // history may begin right after it
+		for page, err := range v.history.Pages(ctx, change.Filter{Path: zk.Root, Scope: change.ScopeSubtree}, after, history.Latest) {
+			if err == nil && len(page.Transactions) > 0 {
+				return time.UnixMilli(page.Transactions[0].TimeMs), page.Transactions[0].Zxid == zxid
+			}
+		}
+	}
+	return t, false
+}
+
+// describePoint is pointText with a time for a zxid, too.
+func (v *View) describePoint(ctx context.Context, zxid int64, m change.Moment) string {
+	if m.IsTime && !m.IsNow {
+		return pointText(zxid, m)
+	}
+	switch t, exact := v.timeOf(ctx, zxid); {
+	case t.IsZero():
+		return fmt.Sprintf("zxid %#x, with no change until now, %s", zxid, timetext.Both(time.Now()))
+	case exact:
+		return fmt.Sprintf("zxid %#x, %s", zxid, timetext.Both(t))
+	default:
+		return fmt.Sprintf("zxid %#x, before the change at %s", zxid, timetext.Both(t))
+	}
 }
 
 // count is "1 znode" or "2 znodes".

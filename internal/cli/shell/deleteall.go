@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os/signal"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -22,10 +24,8 @@ func newDeleteAllCmd() *cobra.Command {
 			if root == zk.Root || root == "/zookeeper" || strings.HasPrefix(root, "/zookeeper/") {
 				return cliutil.Usagef("deleteall %s: refused, because the service needs it; name another node", root)
 			}
-			n, err := DeleteAll(ctx, c, root, 0, s.progress)
-			if err != nil && n > 0 {
-				return fmt.Errorf("%w; %d znodes were deleted before that", err, n)
-			} else if err != nil {
+			n, err := deleteUntilInterrupt(ctx, c, root, s.progress)
+			if err != nil {
 				return err
 			}
 			v := struct {
@@ -36,6 +36,24 @@ func newDeleteAllCmd() *cobra.Command {
 		}))
 	cmd.Aliases = []string{"rmr"}
 	return cmd
+}
+
+// exitInterrupted is what a shell reports for a process that Ctrl-C has ended.
+const exitInterrupted = 128 + int(syscall.SIGINT)
+
+// deleteUntilInterrupt is DeleteAll whose error says how to get back what was deleted.
+func deleteUntilInterrupt(ctx context.Context, c *client.Client, root string, progress *Progress) (int64, error) {
+	ctx, stop := signal.NotifyContext(ctx, syscall.SIGINT)
+	defer stop()
+	n, err := DeleteAll(ctx, c, root, 0, progress)
+	remedy := "gopherwood history -R " + cliutil.ShellWord(root) + " prints the command that restores them"
+	switch {
+	case err != nil && ctx.Err() != nil: // batches in flight may still be applied
+		return n, &cliutil.CodeError{Code: exitInterrupted, Err: fmt.Errorf("interrupted; at least %d znodes were deleted, and %s", n, remedy)}
+	case err != nil && n > 0:
+		return n, fmt.Errorf("%w; %d znodes were deleted before that, and %s", err, n, remedy)
+	}
+	return n, err
 }
 
 // DeleteAll deletes a subtree. Like ZooKeeper's shell it deletes nothing unless it may read all of it, so it counts the

@@ -12,17 +12,24 @@ import (
 func newHistoryCmd() *cobra.Command {
 	h := &historyShell{Shell: &Shell{}}
 	var since, after momentFlag
-	var recursive, follow bool
+	var recursive, follow, cursors bool
 	cmd := h.command("history PATH", "Show who changed or deleted a znode, and when",
 		`Lists the changes oldest first; the znode need not exist. After a deletion it prints the undo command that reverses
 it. Values need READ and authors need ADMIN, both then and now.
 
 --follow then waits for more. It prints each change once and in order, also across a failover, and with --json one
-transaction per line. To resume, pass the last zxid to --after.
+transaction per line. To resume, pass the last zxid to --after. With --cursors that zxid stays recent on a quiet subtree.
 
 `+momentHelp, cobra.ExactArgs(1), func(args []string) (viewAction, error) {
 			q := historyview.Query{Path: args[0], Recursive: recursive, After: since.moment}
+			if cursors {
+				q.Heartbeat = cursorInterval
+			}
 			switch {
+			case cursors && !(follow && h.json):
+				return nil, cliutil.Usagef("--cursors needs --follow and --json")
+			case h.stale && follow:
+				return nil, cliutil.Usagef("--allow-stale and --follow exclude each other")
 			case after.moment == nil:
 			case since.moment != nil:
 				return nil, cliutil.Usagef("--since and --after exclude each other")
@@ -43,6 +50,8 @@ transaction per line. To resume, pass the last zxid to --after.
 	f.Var(&since, "since", "show only changes after this time (default: all that is available)")
 	f.Var(&after, "after", "show only changes after this zxid")
 	f.BoolVarP(&follow, "follow", "f", false, "keep printing changes until Ctrl-C")
+	f.BoolVar(&cursors, "cursors", false, "with --follow --json, also print the position as a transaction without changes while only other znodes change")
+	f.BoolVar(&h.stale, "allow-stale", false, "work without a quorum, from the servers in --admin; the latest changes may be missing")
 	cmd.AddCommand(newHistoryStatusCmd(), newHistoryPurgeCmd())
 	return cmd
 }
@@ -61,7 +70,8 @@ func newHistoryPurgeCmd() *cobra.Command {
 	var before momentFlag
 	cmd := h.command("purge --before TIME", "Delete old history on all servers",
 		`Deletes the history of the whole tree before a time, such as now, 7d or "2026-01-02 14:30". It needs the same right as
-"cluster add", and fails if it misses a server. The Raft log, snapshots, backups and archives keep their values.`,
+"cluster add", and fails if it misses a server. The Raft log and snapshots keep their values until "cluster snapshot
+--purge", and backups and archives until you delete them.`,
 		cobra.NoArgs, func([]string) (viewAction, error) {
 			if before.moment == nil || !before.moment.IsTime {
 				return nil, cliutil.Usagef("purge needs --before with a time, such as 7d or now")

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	momentHelp = `A point in history is a zxid (0x1f), or a time: 10m or 7d (that long ago), 14:30, "yesterday 14:30",
-"2026-01-02 14:30", or RFC 3339. Times without a zone are local.`
+	momentHelp = `A point in history is a zxid (0x1f), or a time: 10m or "2 hours ago", 14:30, "yesterday 14:30",
+"2026-01-02 14:30 UTC", RFC 3339, or what date, zkCli.sh and the console print. Times without a zone are local.`
 	adminHelp = `History is read from the admin ports, which are found through --server and get the same credentials. Use --admin
 if they are published under other addresses.`
 	historyExitHelp = `Exit codes: 0 success, 1 other failure, 2 usage error, 3 no such znode, 5 not authorized, 8 cannot connect, no quorum,
@@ -37,6 +37,7 @@ type historyShell struct {
 
 	needsSession bool           // the command reads or writes through the client port
 	thorough     bool           // historyview.Config.Thorough
+	stale        bool           // history.Options.Stale
 	archive      history.Source // nil: none
 }
 
@@ -83,6 +84,9 @@ func (h *historyShell) with(cmd *cobra.Command, do viewAction) error {
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		return errors.New("interrupted")
 	}
+	if cliutil.ExitCode(err) == cliutil.ExitNoServer && cmd.Flags().Lookup("allow-stale") != nil && !h.stale {
+		fmt.Fprintln(cmd.ErrOrStderr(), "Without a quorum, --allow-stale --admin HOST:PORT,... shows what the running servers have recorded.")
+	}
 	return err
 }
 
@@ -99,7 +103,7 @@ func (h *historyShell) config(cmd *cobra.Command) (cfg historyview.Config, err e
 	cfg = historyview.Config{
 		Chroot: chroot, Thorough: h.thorough, Out: cmd.OutOrStdout(), Err: cmd.ErrOrStderr(), JSON: h.json, ACLText: aclText,
 		Confirm: confirmer(cmd), Flags: connectionFlags(cmd), Authenticated: len(h.auth) > 0 || h.sasl != "",
-		History: history.Options{Authorization: authorization(o), HTTP: web, Timeout: h.timeout, Archive: h.archive},
+		History: history.Options{Authorization: authorization(o), HTTP: web, Timeout: h.timeout, Archive: h.archive, Stale: h.stale},
 		Lookup: adminlookup.Options{
 			Servers: servers, TLS: o.TLS, HTTP: web, NeedTLS: o.TLS != nil && (o.Auth != nil || o.SASL != nil),
 			DefaultPort: cliutil.DefaultAdminPort, Timeout: h.timeout,
@@ -115,7 +119,11 @@ func (h *historyShell) config(cmd *cobra.Command) (cfg historyview.Config, err e
 	case listed != "":
 		cfg.Lookup.Hints, err = cliutil.AdminList(strings.Split(listed, ","))
 	}
-	if h.needsSession || serverGiven || cfg.Lookup.Only == nil {
+	if h.stale && err == nil { // there is no session by which to recognize the ensemble's ports
+		if cfg.Lookup.Only = append(cfg.Lookup.Only, cfg.Lookup.Hints...); cfg.Lookup.Only == nil {
+			err = cliutil.Usagef("--allow-stale needs the servers' admin ports in --admin")
+		}
+	} else if h.needsSession || serverGiven || cfg.Lookup.Only == nil {
 		o.ConnectRounds = ConnectRounds
 		cfg.Dial = func(ctx context.Context) (*client.Client, error) {
 			ctx, cancel := context.WithTimeout(ctx, h.timeout)

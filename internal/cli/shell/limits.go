@@ -26,3 +26,6 @@ const (
 	progressDelay    = time.Second
 	progressInterval = 250 * time.Millisecond
 )
+
+// cursorInterval is the least time between two lines of history --cursors.
+const cursorInterval = 5 * time.Second

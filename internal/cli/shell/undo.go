@@ -15,7 +15,8 @@ const undoHelp = `Without --apply it only prints the plan. It recreates deleted 
 counters. Existing znodes stay as they are unless you add --overwrite. Ephemeral znodes never return.
 
 An undo consists of ordinary transactions: sessions continue, watches fire, and ACLs and quotas apply. It is not
-atomic. With --apply it fails if anything could not be restored.
+atomic. With --apply it fails if anything could not be restored, as when a client has created another znode at the same
+path. --into then restores those znodes elsewhere.
 
 Each run makes a new plan. To apply the plan that you have reviewed, or to finish an interrupted undo, use the command
 that it prints: that has a zxid for --to, and --through, which protects later changes.
@@ -42,6 +43,11 @@ func newUndoCmd() *cobra.Command {
 			if u.Session, err = parseSession(session); err != nil {
 				return nil, err
 			}
+			if u.Into != "" {
+				if err := checkPath(u.Into); err != nil {
+					return nil, err
+				}
+			}
 			if u.Archive != "" {
 				if h.archive, err = archive.OpenSource(u.Archive); err != nil {
 					return nil, cliutil.Usagef("--archive: %w", err)
@@ -54,6 +60,7 @@ func newUndoCmd() *cobra.Command {
 	f.Var(&through, "through", "leave znodes alone that changed after this zxid, at which the plan was made")
 	f.StringVar(&session, "session", "", "undo only what the session with this ID did")
 	f.BoolVar(&u.Overwrite, "overwrite", false, "also revert existing znodes, and delete those created since")
+	f.StringVar(&u.Into, "into", "", "restore the znodes that can't be put back in place below this new `path`")
 	f.StringVar(&u.Archive, "archive", "", `directory of "cluster archive", for history that the servers no longer have`)
 	f.BoolVar(&u.Plain, "plain", false, "use only ZooKeeper's operations, which cannot restore sequence counters and versions")
 	f.BoolVar(&u.Apply, "apply", false, "carry out the plan")

@@ -10,6 +10,7 @@ import (
 
 	"gopherwood/history"
 	"gopherwood/history/change"
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
@@ -35,7 +36,8 @@ type deletedEntry struct {
 	Siblings  bool // Path was not deleted, but many of its children were
 	At        time.Time
 	Author    authorView
-	Exists    bool   // again
+	Now       string // what is at Path now; "": nothing
+	ctimeMs   int64  // of the znode that was there
 	LeftOut   int    // znodes that the session had deleted there before, and that Undo does not restore
 	Truncated bool   // it may have begun before the next break
 	Undo      string // the command; "": it cannot reach back there
@@ -50,9 +52,10 @@ type deletes struct {
 }
 
 type deletedNode struct {
-	path  string
-	mzxid int64
-	txn   *change.Transaction // without changes
+	path    string
+	mzxid   int64
+	ctimeMs int64
+	txn     *change.Transaction // without changes
 }
 
 func (c *Console) deleted(v *visit) (any, error) {
@@ -87,12 +90,26 @@ func (c *Console) deleted(v *visit) (any, error) {
 	}
 	for i := range view.Entries {
 		if e := &view.Entries[i]; e.Break == nil {
-			e.Exists = !e.Siblings && c.exists(v, e.Path)
+			e.Now = c.successor(v, e)
 			e.noteOmissions(d.entries[skip+i+1:])
 			view.Rows++
 		}
 	}
 	return view, nil
+}
+
+// successor tells a restored znode, which has its creation time back, from another one at its path.
+func (c *Console) successor(v *visit, e *deletedEntry) (tag string) {
+	c.Server.Read(func(t *tree.Tree) {
+		switch stat, code := t.Exists(e.Path, v.auth); {
+		case e.Siblings || code != zk.OK || !t.Permits(e.Path, zk.PermRead, v.auth):
+		case stat.Ctime == e.ctimeMs:
+			tag = "restored"
+		default:
+			tag = "a new znode has this path"
+		}
+	})
+	return tag
 }
 
 // noteOmissions looks in the older entries for what e's command leaves out, or may.
@@ -119,7 +136,7 @@ func (d *deletes) take(t *change.Transaction) (more bool) {
 		if header == nil {
 			header = &change.Transaction{Zxid: t.Zxid, TimeMs: t.TimeMs, Cause: t.Cause, Author: t.Author}
 		}
-		d.found = append(d.found, deletedNode{c.Path, c.Before.Stat.Mzxid, header})
+		d.found = append(d.found, deletedNode{c.Path, c.Before.Stat.Mzxid, c.Before.Stat.Ctime, header})
 		d.total += deleteOverhead + len(c.Path)
 	}
 	return d.total < maxDeletesBytes
@@ -132,8 +149,14 @@ func (d *deletes) cross(b breakView) {
 
 // group turns what was found since the last break into entries.
 func (d *deletes) group() {
+	type deleteOf struct {
+		path string
+		zxid int64
+	}
 	var groups history.Deletions
+	ctimes := map[deleteOf]int64{}
 	for _, node := range slices.Backward(d.found) {
+		ctimes[deleteOf{node.path, node.txn.Zxid}] = node.ctimeMs
 		t := *node.txn
 		t.Changes = []change.Change{{Op: change.OpDelete, Path: node.path, Before: &change.Node{Stat: zk.Stat{Mzxid: node.mzxid}}}}
 		groups.Add(t)
@@ -141,6 +164,7 @@ func (d *deletes) group() {
 	d.found = nil
 	for rest := groups.List(); len(rest) > 0; {
 		e, taken := firstEntry(rest)
+		e.ctimeMs = ctimes[deleteOf{e.Path, e.Zxid}]
 		if rest = rest[taken:]; !d.replaced {
 			e.Undo = undoCommand(e.Deletion)
 		}

@@ -102,5 +102,21 @@ func (c *Console) exists(v *visit, path string) (readable bool) {
 	return readable
 }
 
+// historyReach says how far back this server's history is complete.
+func (c *Console) historyReach() string {
+	if !c.hasHistory() {
+		return "off"
+	}
+	s, err := c.History.Status()
+	if err != nil || len(s.Intervals) == 0 {
+		return "–"
+	}
+	newest := s.Intervals[len(s.Intervals)-1]
+	if newest.FromMs == 0 && !newest.Reset {
+		return "complete"
+	}
+	return ago(time.UnixMilli(newest.FromMs))
+}
+
 // historyLink leads to a znode's history.
 func historyLink(path string) string { return "history?path=" + url.QueryEscape(path) }

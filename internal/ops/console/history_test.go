@@ -169,7 +169,7 @@ func TestDeletedPage(t *testing.T) {
 
 	b := r.sites[0].browser(t)
 	first := b.get("deleted")
-	first.has(200, "5 znodes under /q", "/t with its descendants, 3 znodes exists again")
+	first.has(200, "5 znodes under /q", "/t with its descendants, 3 znodes a new znode has this path")
 	commands := append(first.texts("pre"), b.get(first.next()).texts("pre")...)
 	want := []string{
 		fmt.Sprintf("gopherwood undo /q --to %#x --session %s", made.Czxid+2, sessionID(c.SessionID())),

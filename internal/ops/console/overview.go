@@ -31,6 +31,7 @@ type overviewView struct {
 	Move             *adminserver.Migration // nil: none is under way
 	Account          *server.Account
 	Graphs           *graphsView
+	History          string // how far back it reaches on this server
 	Top              *metrics.Top
 	Clients          []talker
 	Paths            []talker
@@ -95,6 +96,7 @@ func (c *Console) overview(v *visit) (any, error) {
 	c.examine(v, view, own, now)
 	c.serverRows(v, view, own, now, earlier)
 	c.busiest(v, view)
+	view.History = c.historyReach()
 	view.Graphs = graphsOf(c.trend.Window(time.Now()))
 	return view, nil
 }

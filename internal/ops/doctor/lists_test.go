@@ -32,7 +32,7 @@ func TestListDifferences(t *testing.T) {
 func TestOldMemberIsReported(t *testing.T) {
 	s := leader()
 	s.Foreign = []uint64{4}
-	expect(t, "foreign", Examine([]Member{{Status: s, At: now}}), Finding{"warning", 4, "another ensemble", "empty"})
+	expect(t, "foreign", Examine([]Member{{Status: s, At: now}}), Finding{"warning", 4, "another ensemble", "without deleting it"})
 }
 
 func TestLostQuorumNamesOnlyRemediesThatWork(t *testing.T) {

@@ -8,22 +8,19 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/lineage"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 )
-
-// zxidsPerMs is more transactions than any ensemble applies in a millisecond. Zxids derived from the clock at this rate
-// stay below 2^53, which JSON and Prometheus represent exactly, until 2109.
-const zxidsPerMs = 2048
 
 // zxidFloor returns a zxid above all that an ensemble can have given out which was at zxid at the time then.
 //
 // It comes from the wall clock, because the state alone can't tell of earlier rebuilds: the same backup may be restored
 // twice, or an older one after a newer one. The state decides only where it is ahead of the clock.
 func zxidFloor(zxid int64, then, now time.Time) int64 {
-	clock, since := now.UnixMilli()*zxidsPerMs, int64(0)
+	clock, since := now.UnixMilli()*lineage.ZxidsPerMs, int64(0)
 	if !then.IsZero() {
-		since = max(0, now.Sub(then).Milliseconds()) * zxidsPerMs
+		since = max(0, now.Sub(then).Milliseconds()) * lineage.ZxidsPerMs
 	}
 	if zxid >= clock {
 		since += 1 << 32 // the clock can't be trusted

@@ -115,7 +115,7 @@ func TestRecoverRefusesALogThatItCannotReadWhole(t *testing.T) {
 func TestRestoreLeavesOtherStatesAlone(t *testing.T) {
 	for _, state := range []string{"", "x", "another service's state"} {
 		var changed bytes.Buffer
-		if err := newHistory(tree.Options{})(replica.BackupInfo{}, strings.NewReader(state), &changed); err != nil || changed.String() != state {
+		if err := newHistory(tree.Options{}, &Summary{})(replica.BackupInfo{}, strings.NewReader(state), &changed); err != nil || changed.String() != state {
 			t.Errorf("%q became %q, %v", state, &changed, err)
 		}
 	}
@@ -123,7 +123,7 @@ func TestRestoreLeavesOtherStatesAlone(t *testing.T) {
 
 func TestRestoreWarnsOtherServicesOfTheirDatabases(t *testing.T) {
 	for machine, want := range map[string]bool{"*main.Store": true, serverMachine: false, "": false} {
-		if text := DescribeRestore(Options{}, replica.BackupInfo{Machine: machine}); strings.Contains(text, "database") != want {
+		if text := DescribeRestore(Options{}, &Summary{BackupInfo: replica.BackupInfo{Machine: machine}}); strings.Contains(text, "database") != want {
 			t.Errorf("%q: %s", machine, text)
 		}
 	}

@@ -1,0 +1,93 @@
+package history
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"gopherwood/history/change"
+	"gopherwood/zk"
+)
+
+// copier plans copies below UndoOptions.Into of the deleted znodes that can't be put back in place.
+type copier struct {
+	plan   *Plan
+	trails map[string]*trail
+	made   map[string]*change.Node // what was created there since the undo's point
+	wanted map[string]*change.Node
+}
+
+// checkInto refuses a place for copies that the undo itself would change.
+func checkInto(o UndoOptions) error {
+	if o.Into == "" {
+		return nil
+	}
+	if err := zk.ValidatePath(o.Into); err != nil {
+		return err
+	}
+	if change.Within(o.Path, o.Into) {
+		return fmt.Errorf("%w: copies can't go to %s, which contains %s; choose a new path beside it", zk.ErrBadArguments, o.Into, o.Path)
+	}
+	return nil
+}
+
+// newCopier returns nil without UndoOptions.Into.
+func (c *Client) newCopier(ctx context.Context, p *Plan, t *trails) (*copier, error) {
+	if p.Options.Into == "" {
+		return nil, nil
+	}
+	cp := &copier{plan: p, trails: t.byPath, made: map[string]*change.Node{}, wanted: map[string]*change.Node{}}
+	creates := change.Filter{Path: p.Options.Into, Scope: change.ScopeSubtree, Op: change.OpCreate}
+	_, err := c.scan(ctx, creates, p.To, p.Through, func(_ *change.Transaction, ch *change.Change) error {
+		cp.made[ch.Path] = ch.After
+		return t.held.add(nodeOverhead + len(ch.Path) + dataBytes(ch.After))
+	})
+	return cp, err
+}
+
+func isCopyable(n *change.Node) bool { return !n.Withheld && !n.Excluded && !n.ACLMasked }
+
+// add plans a copy of n, which was at path, and returns where it is. The name of a displaced znode gets its czxid.
+func (cp *copier) add(path string, n *change.Node, displaced bool) string {
+	o := cp.plan.Options
+	to := o.Into + strings.TrimPrefix(path, strings.TrimSuffix(o.Path, "/"))
+	if displaced {
+		to += fmt.Sprintf("~%#x", n.Stat.Czxid)
+	}
+	step := Step{Action: change.ActionCreate, Path: to, Target: n}
+	if made := cp.made[to]; made == nil || !sameData(made, n) || made.Stat.Ctime != n.Stat.Ctime && !o.Plain && !step.isLarge() {
+		copied := *n
+		copied.Kind, copied.TTLMs = change.Persistent, 0 // it stays until somebody has looked at it
+		cp.wanted[to] = &copied
+	}
+	return to
+}
+
+// steps create the copies, and the znodes above them. Those get the ACLs of their originals, or else of a descendant.
+func (cp *copier) steps() (steps []Step) {
+	o := cp.plan.Options
+	cp.plan.scaffolding = map[string]bool{}
+	for _, path := range slices.SortedFunc(maps.Keys(cp.wanted), comparePaths) {
+		for below := cp.wanted[path]; path != o.Into && change.Within(path, o.Into); below = cp.wanted[path] {
+			if path = zk.Parent(path); cp.wanted[path] == nil {
+				cp.wanted[path], cp.plan.scaffolding[path] = &change.Node{Kind: change.Persistent, ACL: cp.aclOf(path, below)}, true
+				cp.wanted[path].Stat.Ctime = below.Stat.Ctime
+			}
+			cp.wanted[path].Sequence = max(cp.wanted[path].Sequence, 1) // which gets it an interim ACL
+		}
+	}
+	for _, path := range slices.SortedFunc(maps.Keys(cp.wanted), comparePaths) {
+		steps = append(steps, Step{change.ActionCreate, path, nil, cp.wanted[path]})
+	}
+	return steps
+}
+
+func (cp *copier) aclOf(path string, below *change.Node) []zk.ACL {
+	o := cp.plan.Options
+	if tr := cp.trails[strings.TrimSuffix(o.Path, "/")+strings.TrimPrefix(path, o.Into)]; tr != nil && tr.target != nil && !tr.target.Withheld && !tr.target.ACLMasked {
+		return tr.target.ACL
+	}
+	return below.ACL
+}
