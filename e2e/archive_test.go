@@ -26,7 +26,8 @@ import (
 var (
 	stepArchive       = step{"Archive continuously", 1}
 	stepVerifyArchive = step{"Archive continuously", 2}
-	stepRestoreAt     = step{"Restore to a point in time", 1}
+	stepRestoreAt     = step{"Restore to a point in time", 2}
+	stepCheckPoint    = step{"Restore to a point in time", 1}
 )
 
 // pointInTime archives an ensemble under load while its leader and the archiver are killed. It then destroys all servers,
@@ -78,9 +79,11 @@ func pointInTime(t *testing.T, book *runbook) {
 		t.Errorf("restore to a time after the loss: exit code %d, %s", code, stderr)
 	}
 
-	script := in.replace(stepRestoreAt, `"2026-01-02 14:30"`, at.Format(time.RFC3339Nano))
-	if out, err := in.shell(first, script).CombinedOutput(); err != nil {
-		t.Fatalf("%s%v\n%s", script, err, out)
+	for _, block := range []step{stepCheckPoint, stepRestoreAt} {
+		script := in.replace(block, `"2026-01-02 14:30"`, at.Format(time.RFC3339Nano))
+		if out, err := in.shell(first, script).CombinedOutput(); err != nil {
+			t.Fatalf("%s%v\n%s", script, err, out)
+		}
 	}
 	in.do(stepStart, in.Servers...)
 	in.untilHealthy(stepDoctor)

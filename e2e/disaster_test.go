@@ -81,10 +81,10 @@ func (q quorumLoss) run(t *testing.T, book *runbook) {
 		noError(t, s.Use(target()))
 	}
 
+	shows(t, "the dry run", in.do(stepCompare, survivor), "TERM", "INDEX", "May be missing")
 	in.do(stepSetAside, survivor)
 	source := filepath.Join(survivor.DataDir(), "old")
 	before := fingerprint(t, source)
-	shows(t, "the dry run", in.do(stepCompare, survivor), "TERM", "INDEX", "May be missing")
 	in.do(stepRecover, survivor)
 	writes := in.load.acknowledged()
 	in.do(stepStart, survivor)
@@ -181,6 +181,7 @@ func everythingLost(t *testing.T, book *runbook) {
 		for _, s := range in.Servers {
 			removeDisk(t, s)
 		}
+		shows(t, "the dry run", in.do(stepCheckBackup, first), "ensemble", "znodes")
 		in.do(stepSetAside, in.Servers...)
 		in.do(stepRestore, first)
 		in.do(stepStart, first, in.Servers[1-i], in.Servers[2])
@@ -219,17 +220,38 @@ func znodesDeleted(t *testing.T, book *runbook) {
 			t.Errorf("%s at %s: %q, %v", path, addr, data, err)
 		}
 	}
-	holds(in.openSnapshot(s, snapshots[0]))
+	holds(in.serveScratch(stepOpenSnapshot, s, "SNAPSHOT="+snapshots[0]))
 	in.load.verifyKept(in.Servers) // the standalone server has not disturbed the ensemble
 
 	zxid := in.createAbove("/after-snapshot", 0)
+	source := `"$DATA"/old/log/` + filepath.Base(snapshots[0])
 	in.do(stepSetAside, in.Servers...)
-	script := in.replace(stepRestore, "backup.gw", `"$DATA"/old/log/`+filepath.Base(snapshots[0]))
+	out, err := in.shell(s, in.replace(stepRestore, "backup.gw", source)).CombinedOutput()
+	if exit, ok := errors.AsType[*exec.ExitError](err); !ok || exit.ExitCode() != 10 {
+		t.Fatalf("a restore beside newer data: %v, want exit code 10\n%s", err, out)
+	}
+	in.do(stepGoBack, in.Servers...)
+	in.do(stepStart, in.Servers...)
+	in.untilHealthy(stepDoctor)
+	in.load.verifyKept(in.Servers)
+
+	in.do(stepSetAside, in.Servers...)
+	script := in.replace(stepRestore, "backup.gw", source+" --allow-data-loss")
 	if out, err := in.shell(s, script).CombinedOutput(); err != nil {
 		t.Fatalf("%s%v\n%s", script, err, out)
 	}
 	in.do(stepStart, in.Servers...)
 	in.untilHealthy(stepDoctor)
+	eventually(t, "the doctor's warning", func() error {
+		if out := in.do(stepDoctor, s); !strings.Contains(out, "old holds") {
+			return errors.New(out)
+		}
+		return nil
+	})
+	noError(t, os.Rename(filepath.Join(in.dir, "scratch"), filepath.Join(in.dir, "first-scratch")))
+	if _, _, err := goConnect(t, in.serveScratch(stepOpenLeftBehind, s), nil).Get("/after-snapshot"); err != nil {
+		t.Errorf("the data that was left behind: %v", err)
+	}
 	holds(in.Servers[2].Addr())
 	in.createAbove("/after-snapshot", zxid)
 	in.load.verifyExpired(in.Servers, writes)
@@ -245,14 +267,14 @@ func (in *incident) replace(at step, example, value string) string {
 	return before + value + after
 }
 
-// openSnapshot runs the runbook's standalone server on a free port until the test ends, and returns its address.
-func (in *incident) openSnapshot(s *ensemble.Server, snapshot string) string {
+// serveScratch runs the runbook's standalone server on a free port until the test ends, and returns its address.
+func (in *incident) serveScratch(at step, s *ensemble.Server, env ...string) string {
 	t := in.t
 	port, err := socktest.FreePort()
 	noError(t, err)
-	cmd := in.shell(s, in.replace(stepOpenSnapshot, "2281", fmt.Sprint(port)))
+	cmd := in.shell(s, in.replace(at, "2281", fmt.Sprint(port)))
 	var out strings.Builder
-	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Env, "SNAPSHOT="+snapshot), &out, &out
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Env, env...), &out, &out
 	noError(t, cmd.Start())
 	t.Cleanup(func() {
 		if err := cmd.Wait(); t.Failed() {

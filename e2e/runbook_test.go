@@ -24,19 +24,22 @@ type step struct {
 }
 
 var (
-	stepVariables     = step{"Backup and restore", 1}
-	stepBackup        = step{"Take backups", 1}
-	stepVerifyBackup  = step{"Take backups", 2}
-	stepSetAside      = step{"Set the data aside", 1}
-	stepRejoin        = step{"Replace a failed disk", 1}
-	stepRejoinDoctor  = step{"Replace a failed disk", 2}
-	stepCompare       = step{"Recover from quorum loss", 1}
-	stepRecover       = step{"Recover from quorum loss", 2}
-	stepStart         = step{"Recover from quorum loss", 3}
-	stepDoctor        = step{"Recover from quorum loss", 4}
-	stepRestore       = step{"Restore from a backup", 1}
-	stepListSnapshots = step{"Recover deleted znodes", 1}
-	stepOpenSnapshot  = step{"Recover deleted znodes", 2}
+	stepVariables      = step{"Backup and restore", 1}
+	stepBackup         = step{"Take backups", 1}
+	stepVerifyBackup   = step{"Take backups", 2}
+	stepSetAside       = step{"Set the data aside", 1}
+	stepRejoin         = step{"Replace a failed disk", 1}
+	stepRejoinDoctor   = step{"Replace a failed disk", 2}
+	stepCompare        = step{"Recover from quorum loss", 1}
+	stepRecover        = step{"Recover from quorum loss", 2}
+	stepStart          = step{"Recover from quorum loss", 3}
+	stepDoctor         = step{"Recover from quorum loss", 4}
+	stepCheckBackup    = step{"Restore from a backup", 1}
+	stepRestore        = step{"Restore from a backup", 2}
+	stepGoBack         = step{"Go back", 1}
+	stepOpenLeftBehind = step{"Data that was left behind", 1}
+	stepListSnapshots  = step{"Recover deleted znodes", 1}
+	stepOpenSnapshot   = step{"Recover deleted znodes", 2}
 )
 
 // runbook holds the code blocks of the page, and records which of them have been run.
