@@ -106,7 +106,7 @@ func TestHistoryAndUndo(t *testing.T) {
 	s.expect(0, "undo /app/config --apply --to "+v1, "nothing to do", "--overwrite")
 	s.expect(0, "undo /app/config --apply --overwrite --to "+v1, `"v2" -> "v1"`, "Applied 1 step")
 
-	s.expect(0, "undo /app --overwrite --to 1h", `after zxid 0x0 \(\d{4}-\d\d-\d\d `, "^Warning: /app did not exist then")
+	s.expect(0, "undo /app --overwrite --to 1h", `after zxid 0x0, \d{4}-\d\d-\d\d \S+ UTC`, "^Warning: /app did not exist then")
 	s.expect(cliutil.ExitNoNode, "undo /typo --apply --to "+v1, "check the path")
 	s.expect(1, "undo /app --apply --session 0x1234 --to "+v1, "session 0x1234 changed nothing")
 
@@ -140,7 +140,7 @@ func TestHistoryOfADropAfterOtherDeletes(t *testing.T) {
 	if o := run(t.Context(), script, "zkcli", "-server", s.client); o.code != 0 {
 		t.Fatal(o.out, o.err)
 	}
-	s.expect(0, suggested(t, s.expect(0, "history /t", "with 2 descendants", "leaves out 1 znode that the session")))
+	s.expect(0, suggested(t, s.expect(0, "history /t", "with 2 descendants", "undo /t/old --to")))
 	s.expect(0, "ls /t", "^kept$", "^new$", "!old")
 }
 
