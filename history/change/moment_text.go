@@ -186,7 +186,7 @@ func (c calendar) on(year, month, day int, local *time.Location) (time.Time, err
 		_, offset := wall.Add(near).In(local).Zone()
 		t := wall.Add(-time.Duration(offset) * time.Second).In(local)
 		name, actual := t.Zone()
-		if actual == offset && (c.zone == "" || c.zone == name) && !slices.ContainsFunc(readings, t.Equal) {
+		if actual == offset && (c.zone == "" || strings.EqualFold(c.zone, name)) && !slices.ContainsFunc(readings, t.Equal) {
 			readings = append(readings, t)
 		}
 	}
