@@ -54,6 +54,9 @@ func (cp *copier) add(path string, n *change.Node, displaced bool) string {
 	o := cp.plan.Options
 	to := o.Into + strings.TrimPrefix(path, strings.TrimSuffix(o.Path, "/"))
 	if displaced {
+		if to == o.Into { // nothing is created beside it
+			to += "/"
+		}
 		to += fmt.Sprintf("~%#x", n.Stat.Czxid)
 	}
 	step := Step{Action: change.ActionCreate, Path: to, Target: n}
