@@ -45,7 +45,7 @@ func (t *trails) noteLoss(tr *trail, tx *change.Transaction, c *change.Change) {
 	case !tr.ended:
 		tr.ended, tr.gone = true, counts && tx.Cause != change.CauseReap
 		tr.expired = tx.Cause == change.CauseReap && tr.target.Kind == change.TTL
-	case counts && tr.foreign && !isEphemeral(c.Before):
+	case counts && (tr.foreign || tr.equaled && o.Session != 0) && !isEphemeral(c.Before):
 		if tr.isMissing() {
 			tr.displaced, tr.displacedBytes = append(tr.displaced, tr.target), tr.displacedBytes+nodeOverhead+dataBytes(tr.target)
 		}
@@ -58,7 +58,9 @@ func (t *trails) noteCreate(tr *trail, tx *change.Transaction, c *change.Change)
 	if tr.target == nil {
 		return
 	}
-	revived := tx.Cause == change.CauseUndo || t.isPlainRevival(tr, c)
+	// An undo keeps the ctime. With another one it has brought back another znode that had this path.
+	revived := tx.Cause == change.CauseUndo && tr.current.Stat.Ctime == tr.target.Stat.Ctime ||
+		tx.Cause != change.CauseUndo && t.isPlainRevival(tr, c)
 	equal := tr.ended && tr.canEqual(tr.current)
 	tr.restored, tr.equaled = tr.restored || revived, tr.equaled || equal
 	tr.foreign = t.options.Session != 0 && t.options.Session != tx.Author.Session && !revived && !equal
