@@ -70,7 +70,8 @@ func fillPlan(p *Plan, t *trails, copies *copier) {
 
 // addSkip lists n, and has it copied if it is a deleted znode that is lost otherwise.
 func (pl *planner) addSkip(s Skip, tr *trail, n *change.Node) {
-	if displaced := n != tr.target; s.Lost && pl.copies != nil && (displaced || tr.isMissing()) && isCopyable(n) {
+	ancestor := !tr.selected && s.Reason == ReasonParent // another session has deleted it
+	if displaced := n != tr.target; s.Lost && pl.copies != nil && (displaced || ancestor || tr.isMissing()) && isCopyable(n) {
 		s.Lost, s.Copy = false, pl.copies.add(tr.path, n, displaced)
 	}
 	pl.Skipped = append(pl.Skipped, s)
