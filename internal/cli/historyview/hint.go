@@ -227,7 +227,7 @@ func (l *listing) hints(ctx context.Context, window change.Interval) (hints []hi
 			continue
 		}
 		if undone := l.deletions.isUndone(d); undone || i >= listed { // the listing may not show its undo
-			if needed, err = l.isUnfinished(ctx, h); err != nil {
+			if needed, err = l.isUnfinished(ctx, h, undone); err != nil {
 				l.note("The command that restores %s could not be worked out: %v", l.local(d.Path), err)
 			}
 			h.Unfinished = undone
@@ -242,11 +242,15 @@ func (l *listing) hints(ctx context.Context, window change.Interval) (hints []hi
 	return hints[:min(len(hints), maxHints)]
 }
 
-// isUnfinished reports whether a znode of the deletion is still missing, or has the interim ACL of an undo.
-func (v *View) isUnfinished(ctx context.Context, h hint) (bool, error) {
+// isUnfinished reports whether a znode of the deletion is still missing, or has the interim ACL of an undo. One that can't be
+// put back in place counts only until the deletion has been undone, since that undo has named it.
+func (v *View) isUnfinished(ctx context.Context, h hint, undone bool) (bool, error) {
 	plan, err := v.history.PlanUndo(ctx, h.options)
 	if err != nil {
 		return false, err
+	}
+	if !undone && slices.ContainsFunc(plan.Skipped, isDisplaced) {
+		return true, nil
 	}
 	return slices.ContainsFunc(plan.Steps, func(s history.Step) bool {
 		return s.Action != change.ActionSetSequence && s.Target.Stat.Czxid <= h.through
