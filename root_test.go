@@ -60,7 +60,7 @@ const lattice = `
 7 commands  internal/cli/dev  internal/cli/arkcmd  internal/cli/benchcmd  internal/cli/reference
 8 programs  cmd/gopherwood
 8 proofs    internal/sim  internal/sim/migration  internal/sim/ark  internal/sim/arkfs  internal/sim/ops  internal/sim/bubble
-8 proofs    internal/sim/cutover  internal/sim/cutover/zkmodel  internal/sim/arkscale  internal/doccheck
+8 proofs    internal/sim/cutover  internal/sim/cutover/zkmodel  internal/sim/arkscale  internal/sim/ops/server  internal/doccheck
 8 proofs    internal/fakezk  internal/ark/codec/codectest  internal/certs/certtest  internal/textfile/texttest
 8 proofs    internal/sock/socktest  internal/state/tree/treetest  internal/server/servertest  internal/cli/clitest
 8 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw
@@ -103,7 +103,7 @@ may internal/cli/zkcli  internal/cli/shell
 may internal/cli/migratecmd  internal/cli/cluster  internal/cli/serve
 may internal/cli/arkcmd  internal/cli/dev
 may internal/cli/clitest  internal/certs/certtest  internal/fakezk  internal/sock/socktest
-may internal/sim/ops  internal/sim/bubble
+may internal/sim/ops  internal/sim/bubble  internal/sim/ops/server
 may internal/sim/cutover  internal/sim/bubble  internal/sim/cutover/zkmodel
 may internal/sim/cutover/zkmodel  internal/sim/bubble
 may internal/sim/arkfs  internal/sim/bubble

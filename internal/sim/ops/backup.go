@@ -42,6 +42,8 @@ func (op *operator) keep(b backup) {
 	op.backups = append(op.backups, b)
 }
 
+func (op *operator) lastBackup() backup { return op.backups[len(op.backups)-1] }
+
 func (op *operator) takeBackup() {
 	id := bubble.Pick(op.rng, op.members.ids())
 	op.until(func() bool { return op.tryBackup(id) == nil }, "a backup of server %d succeeds", id)
@@ -123,7 +125,7 @@ func restoreSnapshot(op *operator) {
 	resume()
 
 	disk := op.newDisk()
-	op.copyData(h.disk, disk, sourcesDir) // the log next to a snapshot says which ensemble is to be fenced
+	op.copyFiles(h.disk, dataDir, disk, sourcesDir) // the log next to a snapshot says which ensemble is to be fenced
 	name := bubble.Pick(op.rng, bubble.FilesIn(disk, sourcesDir+"/log", ".snap"))
 	snapshot, err := raftlog.ReadSnapshot(bytes.NewReader(op.readFile(disk, name)), name)
 	op.must(err, "read a snapshot")

@@ -49,6 +49,9 @@ func exhaustSequence(op *operator) {
 	const parent, left = "/queue", 3
 	op.takeBackup()
 	op.crash(op.members.ids()...)
+	op.wait(time.Second) // for acknowledgements in flight
+	// The restore below drops the backup's znodes itself, so nobody has to report them as left behind.
+	op.ledger.update(op.ensemble, func(h *ensembleHistory) { h.required = nil })
 	id := bubble.Pick(op.rng, op.members.voters())
 	node := &tree.Foreign{Path: parent, ACL: zk.OpenACL(), Stat: zk.Stat{Cversion: math.MaxInt32 - left}}
 	op.replaceEnsemble(id, op.rebuild(id, op.newDisk(), op.restoreOnly(node)), nil)
@@ -89,7 +92,7 @@ func (op *operator) restoreOnly(node *tree.Foreign) func(recovery.Options) error
 	return func(o recovery.Options) error {
 		c := replica.RestoreConfig{Dir: o.Dir, ServerID: o.ServerID, Change: change, Logger: op.trace.Logger(o.ServerID)}
 		c.KeepOn(o.FS)
-		_, err := replica.Restore(c, bytes.NewReader(op.backups[len(op.backups)-1].data))
+		_, err := replica.Restore(c, bytes.NewReader(op.lastBackup().data))
 		return err
 	}
 }

@@ -119,7 +119,7 @@ func oldCopyInMajority(op *operator) {
 func oldCopyWithoutWitness(op *operator) {
 	stale, witnesses := op.loseMajorityOfCopies()
 	op.wait(time.Second)
-	op.ledger.update(op.ensemble, func(h *history) { h.forked = true })
+	op.ledger.update(op.ensemble, func(h *ensembleHistory) { h.forked = true })
 	witness := op.hosts[witnesses[0]]
 	held := op.heldOn(witness.disk)
 	op.start(stale...)

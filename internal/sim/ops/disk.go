@@ -1,16 +1,14 @@
 package ops
 
 import (
-	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"hash/crc32"
 	"io"
+	"os"
 	"path"
 	"strings"
 
-	"gopherwood/internal/server"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
 )
@@ -86,17 +84,36 @@ func (w *world) readFile(disk vfs.FS, name string) []byte {
 	return data
 }
 
-// copyData copies a server's data directory to dir on another disk.
-func (w *world) copyData(from, to vfs.FS, dir string) {
-	for _, name := range bubble.FilesIn(from, dataDir, "") {
-		target := dir + strings.TrimPrefix(name, dataDir)
+// copyFiles copies a directory to another disk.
+func (w *world) copyFiles(from vfs.FS, source string, to vfs.FS, dir string) {
+	for _, name := range bubble.FilesIn(from, source, "") {
+		target := dir + strings.TrimPrefix(name, source)
 		w.must(to.MkdirAll(path.Dir(target)), "copy")
-		data := w.readFile(from, name)
-		if path.Base(name) == "local" { // a recovery goes by the state machine's Go type, and ours is a wrapper
-			data = bytes.Replace(data, fmt.Appendf(nil, "%T", &process{}), fmt.Appendf(nil, "%T", &server.Server{}), 1)
-		}
-		w.must(vfs.WriteFile(to, target, data), "copy")
+		w.must(vfs.WriteFile(to, target, w.readFile(from, name)), "copy")
 	}
+}
+
+// removeFiles deletes files or empty directories durably.
+func (w *world) removeFiles(disk vfs.FS, names ...string) {
+	for _, name := range names {
+		w.must(errors.Join(disk.Remove(name), disk.SyncDir(path.Dir(name))), "remove")
+	}
+}
+
+func (w *world) removeAll(disk vfs.FS, name string) {
+	entries, _ := disk.List(name) // a file has none
+	for _, entry := range entries {
+		w.removeAll(disk, path.Join(name, entry))
+	}
+	w.removeFiles(disk, name)
+}
+
+// tempDir is a real directory, for code that takes no vfs.FS. It is removed with the run.
+func (w *world) tempDir() string {
+	dir, err := os.MkdirTemp("", "gopherwood-sim-")
+	w.must(err, "make a temporary directory")
+	w.tempDirs = append(w.tempDirs, dir)
+	return dir
 }
 
 // checksums has one for each file below dir.
@@ -109,11 +126,13 @@ func (w *world) checksums(disk vfs.FS, dir string) map[string]uint32 {
 }
 
 // ensembleOn reads the ensemble's ID from the identity file (docs/format/identity.md); 0 if there is none.
-func ensembleOn(disk *vfs.Mem) uint64 {
+func ensembleOn(disk *vfs.Mem) uint64 { return ensembleIn(disk, dataDir) }
+
+func ensembleIn(disk *vfs.Mem, dir string) uint64 {
 	var identity struct {
 		Ensemble uint64 `json:"cluster_id"`
 	}
-	data, err := vfs.ReadFile(bubble.Clone(disk), dataDir+"/identity", maxFileBytes) // the clone has power
+	data, err := vfs.ReadFile(bubble.Clone(disk), dir+"/identity", maxFileBytes) // the clone has power
 	if err != nil || json.Unmarshal(data, &identity) != nil {
 		return 0
 	}

@@ -10,7 +10,19 @@
 //
 // A run bootstraps an ensemble and performs a few actions (actionTable) while faults come and go (faultTable). After
 // each action the faults end, the operator follows the doctor's remedies until it reports a healthy ensemble, and all
-// members and clients are compared with the ledger. docs/testing.md lists the checks.
+// members and clients are compared with the ledger.
+//
+// # Mistakes
+//
+// Some actions make a second mistake: they rebuild an ensemble from an old source, start servers before the recovery,
+// give a backup file or an archive to a clone, or undo a deletion beside clients that create the same paths again.
+// Archivers, backups and undos then use the real admin port, over HTTP. By the ledger:
+//
+//   - An acknowledged write that a surviving disk, backup or archive holds is not left behind or replaced without a
+//     refusal or a finding of the doctor.
+//   - An archive restores all writes up to the time that its archiver's metrics claim. A restore to a zxid or a time has
+//     the writes before it, and none after it.
+//   - After an undo, each deleted znode is back or is named as lost. An undo into another path restores those.
 //
 // # Slowness
 //
@@ -34,7 +46,7 @@
 //
 // # What is not simulated
 //
-// Command lines, configuration parsing, HTTP, TLS, wildcard addresses, mixed versions and TCP back-pressure. All hosts
+// Command lines, configuration parsing, TLS, wildcard addresses, mixed versions and TCP back-pressure. All hosts
 // share one clock. A pause stops the replica's loop, not the whole process. Only log appends take disk time, and during a
 // slowness the syncs of snapshots and history.
 package ops

@@ -24,7 +24,7 @@ func (h *host) status() *admin.Status {
 // leader is the server that leads in the highest term, with its status; nil if none does.
 func (w *world) leader() (leader *host, status *admin.Status) {
 	for _, h := range w.hosts[1:] {
-		if h.process == nil || !h.process.IsLeading() {
+		if h.process == nil || h.hidden || !h.process.IsLeading() {
 			continue
 		}
 		if s := h.status(); s != nil && s.Leads && (status == nil || s.Term > status.Term) {
@@ -100,6 +100,10 @@ func (op *operator) settle() {
 	}
 	op.checkRedundancy()
 	op.awaitMembers()
+	for _, id := range op.members.ids() {
+		op.giveUp(id)
+	}
+	op.until(healthy, "the doctor has no error once the old data is gone")
 	op.verify()
 	for _, h := range op.hosts[1:] {
 		h.mayExit, h.exit = nil, nil
@@ -114,6 +118,10 @@ func (op *operator) follow(f doctor.Finding) {
 		op.count("remedy: cluster add", f.What)
 		op.clusterAdd(uint16(m[1][0] - '0'))
 	}
+	if strings.Contains(f.Do, "to give it up, move it out of the data directory") && f.Level == "error" {
+		op.count("remedy: give up old data", f.What)
+		op.giveUp(f.Server)
+	}
 	for _, id := range op.members.ids() {
 		h := op.hosts[id]
 		named := f.Server == id || strings.Contains(f.What, clientAddr(id))
@@ -122,7 +130,11 @@ func (op *operator) follow(f doctor.Finding) {
 		case h.exit == nil, strings.Contains(h.exit.Error(), "start it again, and it moves its log aside"):
 			op.count("remedy: start", f.What)
 			op.start(id)
-		case strings.Contains(h.exit.Error(), "empty"): // the last line of its log
+		case isFenced(h.exit) && strings.Contains(h.exit.Error(), "aside"): // the last line of its log
+			op.count("remedy: set aside", f.What)
+			op.setAside(id)
+			op.start(id)
+		case strings.Contains(h.exit.Error(), "empty"):
 			op.count("remedy: empty directory", f.What)
 			op.startEmpty(op.members, id)
 		}

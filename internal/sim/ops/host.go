@@ -18,6 +18,7 @@ type host struct {
 	disk    *vfs.Mem
 	list    serverList // in its configuration file
 	process *process   // nil: not running
+	hidden  bool       // it is not production's, and the clients do not know its port
 
 	enabled bool             // the supervisor keeps the server running
 	startAt time.Time        // but does not start it before this
@@ -111,7 +112,7 @@ func (w *world) startEmpty(list serverList, ids ...uint16) {
 func (w *world) setDisk(id uint16, disk *vfs.Mem) {
 	h := w.hosts[id]
 	w.kill(h)
-	h.disk, h.enabled, h.mayExit = disk, false, nil
+	h.disk, h.enabled, h.hidden, h.mayExit = disk, false, false, nil
 }
 
 // stop shuts servers down gracefully, one after the other.

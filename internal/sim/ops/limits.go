@@ -43,6 +43,14 @@ const (
 	convergeWithin = 40 * time.Second
 	// commandTimeout bounds one command of the operator.
 	commandTimeout = 8 * time.Second
+	// requestTimeout bounds one request for history.
+	requestTimeout = 2 * time.Second
+	// archiveEvery is the time between an archiver's backups.
+	archiveEvery = 4 * time.Second
+	// clockSlack is more than the difference of clocks that lineages allow for.
+	clockSlack = 3 * time.Second
+	// forgetGuestWithin is how long a leader may remember a guest that is silent.
+	forgetGuestWithin = 70 * time.Second
 	// quietTime is how long the operator watches for something that must not happen.
 	quietTime = 4 * time.Second
 	// sessionTimeout is that of all clients.

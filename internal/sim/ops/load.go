@@ -8,6 +8,7 @@ import (
 	"net"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/client"
 	"gopherwood/internal/sim/bubble"
@@ -95,7 +96,7 @@ func (a *application) work(ctx context.Context, s *session) {
 }
 
 func (a *application) create(ctx context.Context, s *session, ensemble uint64) {
-	floor := a.world.ledger.highestZxid()
+	floor, sent := a.world.ledger.highestZxid(), time.Now()
 	var burst []*client.Pending[client.Created]
 	for range 1 + a.rng.IntN(maxBurst) {
 		a.creates++
@@ -104,7 +105,7 @@ func (a *application) create(ctx context.Context, s *session, ensemble uint64) {
 	}
 	for _, pending := range burst {
 		if node, err := pending.Wait(ctx); err == nil {
-			a.world.ledger.acknowledged(ensemble, node.Path, node.Stat.Czxid, floor)
+			a.world.ledger.acknowledged(ensemble, node.Path, receipt{node.Stat.Czxid, sent, time.Now()}, floor)
 		} else if errors.Is(err, zk.ErrNodeExists) {
 			a.world.trace.Failf("a create was applied twice: %v", err)
 		}

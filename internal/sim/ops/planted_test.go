@@ -31,6 +31,11 @@ var symptoms = map[planted.Bug]struct{ action, failure string }{
 	planted.RetentionIgnored:     {"restore-snapshot", `retains \d snapshots`},
 	planted.SequenceWraps:        {"exhaust-sequence", "the sequence has wrapped"},
 	planted.HandshakeUnanswered:  {"connect-without-quorum", "a handshake without quorum"},
+	planted.UndoTrustsPath:       {"undo", "neither in place nor named as lost"},
+	planted.NewerPeerIgnored:     {"restore-beside-survivor", "rebuilt beside one with newer writes|nothing is wrong with it.*was replaced"},
+	planted.SetAsideIgnored:      {"recover-older-survivor", "left behind silently"},
+	planted.ArchiveTrustsFamily:  {"archive-clone", "has changed production's archive"},
+	planted.BackupReplacesAny:    {"backup-wrong-ensemble", "the nightly backup was replaced"},
 }
 
 func TestPlanted(t *testing.T) {

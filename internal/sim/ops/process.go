@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/ops/daemon"
 	"gopherwood/internal/server"
 	"gopherwood/internal/sim/bubble"
+	wrapper "gopherwood/internal/sim/ops/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -19,8 +20,8 @@ import (
 
 var errKilled = errors.New("the process was killed")
 
-// process is one run of a server, started as "gopherwood serve" does it. It is the replica's state machine, so that
-// it can observe, pause and corrupt the real one.
+// process is one run of a server, started as "gopherwood serve" does it. It wraps the state machine, to observe,
+// pause and corrupt it.
 type process struct {
 	*server.Server
 	daemon   *daemon.Daemon
@@ -49,14 +50,25 @@ func (w *world) spawn(h *host) (*process, error) {
 	p.slow = bubble.NewSlowDisk(p.ctx, logReads{p.files, p})
 	p.slow.SetLatency(w.diskLatency)
 
+	super, _ := server.DigestID(superUser, "") // the default algorithm exists
+	port := clientPort(h.id)
+	if h.hidden {
+		port.Port++
+	}
 	c := daemon.Config{
-		Server:  server.Config{ID: uint64(h.id), Members: h.list.members(), StandaloneOff: true, Reconfig: w.manual},
-		Clients: daemon.ClientConfig{Plain: clientPort(h.id)},
+		Server: server.Config{
+			ID: uint64(h.id), Members: h.list.members(), StandaloneOff: true, Reconfig: w.manual, SuperDigest: super,
+		},
+		Clients: daemon.ClientConfig{Plain: port},
+		Admin:   daemon.AdminConfig{HTTP: daemon.HTTPPort{Address: adminPort(h.id), Required: true}},
 		DataDir: dataDir, SnapshotBytes: w.snapshotBytes, RetainSnapshots: w.retain, Log: w.trace.Logger(h.id),
 		Env: daemon.Env{
 			FS: p.slow, Dial: p.sockets.Dial,
-			Listen:  func(addr string) (net.Listener, error) { return p.sockets.Listen(addr), nil },
-			Machine: func(s *server.Server) replica.StateMachine { p.Server = s; return p },
+			Listen: func(addr string) (net.Listener, error) { return p.sockets.Listen(addr), nil },
+			Machine: func(s *server.Server) replica.StateMachine {
+				p.Server = s
+				return &wrapper.Server{Server: s, BeforeApply: p.observe, AfterTick: p.waitWhilePaused}
+			},
 		},
 	}
 	var err error
@@ -92,8 +104,8 @@ func (p *process) kill() {
 	_ = p.daemon.Close()
 }
 
-// Apply implements replica.StateMachine.
-func (p *process) Apply(c replica.Command) any {
+// observe notes where a unique create is applied, and may corrupt it.
+func (p *process) observe(c *replica.Command) {
 	var cmd tree.Command
 	if cmd.Decode(c.Data) == nil && len(cmd.Ops) == 1 && string(cmd.Ops[0].Data) == payload {
 		p.ledger.applied(p.ensemble(), strings.Clone(cmd.Ops[0].Path), position{c.Index, c.Term})
@@ -101,12 +113,10 @@ func (p *process) Apply(c replica.Command) any {
 			c.Data = bytes.Replace(c.Data, []byte(payload), bytes.ToUpper([]byte(payload)), 1)
 		}
 	}
-	return p.Server.Apply(c)
 }
 
-// Tick implements replica.Ticker. A pause blocks the replica's loop here, where it holds no lock.
-func (p *process) Tick(nowMs int64) {
-	p.Server.Tick(nowMs)
+// waitWhilePaused blocks the replica's loop after a tick, where it holds no lock.
+func (p *process) waitWhilePaused() {
 	for p.paused.Load() && bubble.Sleep(p.ctx, stepEvery) {
 	}
 }

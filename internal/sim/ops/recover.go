@@ -54,12 +54,11 @@ func (op *operator) recoverOn(id uint16, survivors []uint16) {
 	var sources, required []string
 	for _, survivor := range op.shuffled(survivors) {
 		dir := fmt.Sprintf("%s/%d", sourcesDir, survivor)
-		op.copyData(op.hosts[survivor].disk, disk, dir)
+		op.copyFiles(op.hosts[survivor].disk, dataDir, disk, dir)
 		sources, required = append(sources, dir), append(required, op.heldOn(op.hosts[survivor].disk)...)
 	}
-	consent := false
 	command := func(o recovery.Options) error {
-		o.AllowDataLoss = consent
+		o.AllowDataLoss = op.consent
 		_, err := recovery.Recover(o, sources)
 		return err
 	}
@@ -70,7 +69,7 @@ func (op *operator) recoverOn(id uint16, survivors []uint16) {
 		if err := command(dryRun); !errors.Is(err, replica.ErrDataLoss) {
 			op.fatalf("a recovery from a fenced server does not ask for consent: %v", err)
 		}
-		consent = true
+		op.consent = true
 	}
 	if op.must(command(dryRun), "dry run"); disk.Steps() != steps {
 		op.fatalf("a dry run has written to the disk")
@@ -127,8 +126,8 @@ func (w *world) cutPoint(steps int64) int64 {
 // startsWithData reports whether a server accepts what an interrupted command has left. The operator then takes the
 // directory as complete, and it has to be.
 func (w *world) startsWithData(id uint16, disk *vfs.Mem) bool {
-	if len(bubble.FilesIn(disk, logDir, "")) == 0 && ensembleOn(disk) == 0 {
-		return false
+	if ensembleOn(disk) == 0 && (len(bubble.FilesIn(disk, logDir, "")) == 0 || dirsSetAside(disk) != nil) {
+		return false // with data set aside, it would only wait to join
 	}
 	defer w.net.Isolate(id)()
 	p, err := w.spawn(&host{id: id, disk: bubble.Clone(disk), list: w.hosts[id].list})
@@ -138,15 +137,20 @@ func (w *world) startsWithData(id uint16, disk *vfs.Mem) bool {
 	return err == nil
 }
 
+// adopt gives a server a rebuilt disk, whose ensemble is the current one from now on. All members have stopped.
+func (op *operator) adopt(id uint16, disk *vfs.Mem, required []string) {
+	op.wait(sessionTimeout) // lock holders that can't reach any server give up
+	op.ledger.forbid(op.ensemble, "an ensemble that was replaced")
+	op.ensemble = ensembleOn(disk)
+	op.ledger.update(op.ensemble, func(h *ensembleHistory) { h.required = slices.Clone(required) })
+	op.setDisk(id, disk)
+}
+
 // replaceEnsemble starts a rebuilt server after all members have stopped. Some of the others come back with their old
 // disks first, and have to be fenced.
 func (op *operator) replaceEnsemble(id uint16, disk *vfs.Mem, required []string) {
 	resume := op.faults.limit(noFaults)
-	op.wait(sessionTimeout) // lock holders that can't reach any server give up
-	op.ledger.forbid(op.ensemble, "an ensemble that was replaced")
-	op.ensemble = ensembleOn(disk)
-	op.ledger.update(op.ensemble, func(h *history) { h.required = slices.Clone(required) })
-	op.setDisk(id, disk)
+	op.adopt(id, disk, required)
 	others := op.shuffled(except(op.members.ids(), id))
 	old := others[:op.rng.IntN(len(others)+1)]
 	if len(old) <= len(op.members.voters())/2 {
@@ -163,8 +167,20 @@ func (op *operator) replaceEnsemble(id uint16, disk *vfs.Mem, required []string)
 		op.bringBack(old)
 	}
 	resume()
-	op.startEmpty(op.members, old...)
+	op.rejoin(old)
 	op.pause(2 * time.Second)
+}
+
+// rejoin starts fenced members again, each with its data set aside or with a new disk.
+func (op *operator) rejoin(fenced []uint16) {
+	for _, id := range fenced {
+		if op.oneIn(2) {
+			op.setAside(id)
+			op.start(id)
+		} else {
+			op.startEmpty(op.members, id)
+		}
+	}
 }
 
 // bringBack starts members of a replaced ensemble.
@@ -176,6 +192,9 @@ func (op *operator) bringBack(old []uint16) {
 	op.start(old...)
 	op.awaitExit("its ensemble was replaced", old...)
 	if op.faults.allowed < allFaults { // their disks could record it
+		for _, id := range old {
+			op.checkReported(id, dataDir)
+		}
 		defer op.net.Isolate(old...)()
 		op.start(old...)
 		op.awaitExit("it was fenced before", old...)

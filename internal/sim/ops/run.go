@@ -45,18 +45,15 @@ type operator struct {
 	*world
 	members  serverList // as intended
 	ensemble uint64     // ID of the current one
+	consent  bool       // in this action, the operator has accepted the loss of newer data
 	backups  []backup
 	clients  []*application
 }
 
 func (op *operator) run(o Options) {
 	ctx, cancel := context.WithCancel(context.Background())
-	defer func() {
-		cancel()
-		for _, h := range op.hosts[1:] {
-			op.kill(h)
-		}
-	}()
+	defer op.close()
+	defer cancel()
 	if o.Voters == 0 {
 		o.Voters = bubble.Pick(op.rng, []int{1, 3, 3, 3, 3, 5})
 	}
@@ -78,7 +75,9 @@ func (op *operator) run(o Options) {
 		}
 		op.count(a.name, "on ", op.members)
 		a.do(op)
+		op.stopExtras()
 		op.settle()
+		op.consent = false
 	}
 }
 
@@ -126,6 +125,15 @@ var actionTable = []action{
 	{"restore-snapshot", 1, 5, restoreSnapshot},
 	{"restore-by-mistake", 3, 5, restoreByMistake},
 	{"recover", 3, 5, recoverFromSurvivors},
+	{"restore-beside-survivor", 3, 5, restoreBesideSurvivor},
+	{"recover-older-survivor", 3, 5, recoverFromOlderSurvivor},
+	{"start-before-recovery", 1, 5, startBeforeRecovery},
+	{"backup-wrong-ensemble", 1, 5, backUpWrongEnsemble},
+	{"archive", 1, 5, archiveUnderFaults},
+	{"restore-archive", 1, 5, restoreArchive},
+	{"archive-clone", 1, 5, archiveClone},
+	{"undo", 1, 5, undoDeletion},
+	{"undo-from-archive", 1, 5, undoFromArchive},
 	{"grow", 1, 3, grow},
 	{"grow-and-stop", 1, 1, growAndStop},
 	{"grow-manually", 3, 3, growManually},

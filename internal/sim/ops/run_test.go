@@ -33,11 +33,18 @@ var variants = []string{
 	"edit: repeated restart", "edit: removed servers return", "edit: addresses after a disk replacement",
 	"command: add", "command: remove", "corrupt: log", "corrupt: leader", "corrupt: follower", "corrupt: restarted",
 	"remedy: start", "remedy: empty directory", "remedy: cluster add", "remedy: cluster recover",
+	"remedy: set aside", "remedy: give up old data", "left behind: reported",
+	"survivor: set aside", "survivor: given up", "survivor: recovered", "survivor: quorum returns",
+	"older survivor: back to the newer data", "backup: of an empty ensemble", "clone: from the archive", "clone: accepted",
+	"archiver: killed", "archiver: power loss", "archiver: full disk", "archiver: files deleted",
+	"archive: restore a zxid", "archive: restore a time", "archive: restore the end",
+	"undo: several deletions", "undo: interrupted deletion", "undo: into another path",
 	"verdict: healthy", "verdict: unhealthy",
 }
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400) // the heap is small, and much of the time would go into collecting it
+	initArchiveCodec()
 	os.Exit(m.Run())
 }
 

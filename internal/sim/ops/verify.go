@@ -34,42 +34,73 @@ func (op *operator) verify() {
 	op.trace.Printf("verified %d writes", len(required))
 }
 
-func holdsAll(t *tree.Tree, paths []string) error {
-	var lost []string
+func missingFrom(t *tree.Tree, paths []string) (lost []string) {
 	for _, path := range paths {
 		if data, _, code := t.Get(path, nil); code != zk.OK || string(data) != payload {
 			lost = append(lost, path)
 		}
 	}
-	if len(lost) > 0 {
+	return lost
+}
+
+func holdsAll(t *tree.Tree, paths []string) error {
+	if lost := missingFrom(t, paths); len(lost) > 0 {
 		return fmt.Errorf("%d of %d acknowledged writes are lost or corrupt, the first is %s", len(lost), len(paths), lost[0])
 	}
 	return nil
 }
 
+func holdsNone(t *tree.Tree, paths []string) error {
+	if n := len(paths) - len(missingFrom(t, paths)); n > 0 {
+		return fmt.Errorf("the state holds %d writes that were made later", n)
+	}
+	return nil
+}
+
+// checkRebuilt tests the state in a data directory that a restore has just made.
+func (w *world) checkRebuilt(disk *vfs.Mem, test func(*tree.Tree, []string) error, paths []string, what string) {
+	names := bubble.FilesIn(disk, logDir, ".snap")
+	if len(names) != 1 {
+		w.fatalf("a restore has left the snapshots %v", names)
+	}
+	w.must(w.testState(w.readFile(disk, names[0]), test, paths), what)
+}
+
 // checkBackup checks that a backup holds what it has to.
 func (w *world) checkBackup(b backup) {
+	w.must(w.testState(b.data, holdsAll, b.required), "incomplete backup")
+}
+
+// testState tests the tree in a backup or a snapshot.
+func (w *world) testState(file []byte, test func(*tree.Tree, []string) error, paths []string) error {
 	state, err := server.New(server.Config{Manual: true, Unobserved: true, Log: w.trace.Logger(bubble.ClientHost)})
 	w.must(err, "configure a server")
 	defer state.Close()
-	_, err = replica.ReadBackup(bytes.NewReader(b.data), state)
+	_, err = replica.ReadBackup(bytes.NewReader(file), state)
 	w.must(err, "read a backup")
-	state.Read(func(t *tree.Tree) { err = holdsAll(t, b.required) })
-	w.must(err, "incomplete backup")
+	state.Read(func(t *tree.Tree) { err = test(t, paths) })
+	return err
 }
 
 // heldOn returns the acknowledged writes on a stopped server's disk. It shares no logic with a recovery: a write is
 // there if the log has an entry with the index and term at which some server applied it.
-func (w *world) heldOn(disk *vfs.Mem) []string {
+func (w *world) heldOn(disk *vfs.Mem) []string { return w.heldIn(disk, dataDir) }
+
+// heldIn is heldOn for any data directory on the disk.
+func (w *world) heldIn(disk *vfs.Mem, dir string) []string {
+	ensemble := ensembleIn(disk, dir)
+	if len(w.ledger.required(ensemble)) == 0 {
+		return nil
+	}
 	disk = bubble.Clone(disk) // opening a log repairs it
-	owner, err := raftlog.Owner(disk, logDir)
+	owner, err := raftlog.Owner(disk, dir+"/log")
 	w.must(err, "identify a survivor's log")
-	log, err := raftlog.Open(disk, logDir, raftlog.Options{Identity: owner})
+	log, err := raftlog.Open(disk, dir+"/log", raftlog.Options{Identity: owner})
 	w.must(err, "open a survivor's log")
 	defer log.Close()
 	snapshot, err := log.Snapshot()
 	w.must(err, "find a survivor's snapshot")
-	return w.ledger.requiredAt(ensembleOn(disk), func(at position) bool {
+	return w.ledger.requiredAt(ensemble, func(at position) bool {
 		term, err := log.Term(at.index)
 		return at.index <= snapshot.GetMetadata().GetIndex() || err == nil && term == at.term
 	})

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -26,6 +27,10 @@ type world struct {
 	tasks  sync.WaitGroup
 	counts map[string]int // Result.Counts
 
+	terminal  *bubble.Endpoint // the sockets of the operator's commands
+	archivers []*archiver      // of the current action
+	tempDirs  []string
+
 	monitor func() // an action's check after each step; nil: none
 }
 
@@ -41,6 +46,7 @@ func newWorld(seed uint64) *world {
 	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), trace: bubble.NewTrace(), counts: map[string]int{}}
 	w.ledger = newLedger(w.trace)
 	w.net = bubble.NewNetwork(minLatency + bubble.UpTo(w.rng, 3*time.Millisecond))
+	w.terminal = w.net.Endpoint(bubble.ClientHost, nil)
 	w.settings = settings{
 		diskLatency:   bubble.UpTo(w.rng, 8*time.Millisecond),
 		snapshotBytes: bubble.Pick(w.rng, []int64{256 << 10, 1 << 20, 64 << 20}),
@@ -51,6 +57,31 @@ func newWorld(seed uint64) *world {
 		w.hosts[id] = &host{id: id, disk: w.newDisk()}
 	}
 	return w
+}
+
+// stopExtras stops what an action has run beside the ensemble: archivers and clones.
+func (w *world) stopExtras() {
+	for _, a := range w.archivers {
+		a.stop()
+	}
+	w.archivers = nil
+	for _, h := range w.hosts[1:] {
+		if h.hidden {
+			w.setDisk(h.id, w.newDisk())
+		}
+	}
+}
+
+// close ends all goroutines but the clients'.
+func (w *world) close() {
+	w.stopExtras()
+	w.terminal.Close()
+	for _, h := range w.hosts[1:] {
+		w.kill(h)
+	}
+	for _, dir := range w.tempDirs {
+		_ = os.RemoveAll(dir) // it is only litter
+	}
 }
 
 // step lets stepEvery pass.
