@@ -87,23 +87,18 @@ func isTorn(data []byte) bool {
 	return true
 }
 
-// The constructors fail only for invalid options.
-var (
-	encoder = sync.OnceValue(func() *zstd.Encoder {
-		e, _ := zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1))
-		return e
-	})
-	decoder = sync.OnceValue(func() *zstd.Decoder {
-		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1))
-		return d
-	})
-)
+// compressor is made on first use. Its constructor, like the decoder's, fails only for invalid options.
+type compressor struct {
+	once    sync.Once
+	encoder *zstd.Encoder
+}
 
-func compress(records []byte) []byte {
+func (c *compressor) compress(records []byte) []byte {
 	if len(records) == 0 {
 		return nil
 	}
-	return encoder().EncodeAll(records, nil)
+	c.once.Do(func() { c.encoder, _ = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1)) })
+	return c.encoder.EncodeAll(records, nil)
 }
 
 // records returns the block's history records (package changelog).
@@ -111,7 +106,9 @@ func (b *block) records() ([]byte, error) {
 	if b.kind != kindChanges || len(b.payload) == 0 {
 		return nil, nil
 	}
-	records, err := decoder().DecodeAll(b.payload, nil)
+	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1))
+	defer decoder.Close()
+	records, err := decoder.DecodeAll(b.payload, nil)
 	if err != nil {
 		return nil, fmt.Errorf("the changes after zxid %#x cannot be decompressed: %w", b.after, err)
 	}

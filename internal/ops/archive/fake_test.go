@@ -26,10 +26,6 @@ import (
 	"gopherwood/zk"
 )
 
-func init() { // the codecs make channels at their first use, which must not be inside a bubble
-	_, _ = (&block{kind: kindChanges, payload: compress([]byte("x"))}).records()
-}
-
 const (
 	archiveDir  = "/archive"
 	coordinator = "*server.Server"

@@ -23,6 +23,7 @@ type store struct {
 	dir  string
 	now  func() time.Time
 	lock io.Closer
+	zstd compressor
 
 	mu      sync.Mutex
 	head    head
@@ -190,7 +191,7 @@ func (s *store) addChanges(chain int, page *change.Page, untilMs, nowMs int64) e
 			untilMs = max(untilMs, tx.TimeMs-1) // more may follow in its millisecond
 		}
 	}
-	payload := compress(records)
+	payload := s.zstd.compress(records)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch h := s.head; {

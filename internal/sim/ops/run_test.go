@@ -44,7 +44,6 @@ var variants = []string{
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(400) // the heap is small, and much of the time would go into collecting it
-	initArchiveCodec()
 	os.Exit(m.Run())
 }
 
