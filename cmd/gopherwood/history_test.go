@@ -126,9 +126,10 @@ func TestHistoryOfAnInterruptedDeleteall(t *testing.T) {
 	s.do("create -p /w/a", "create /w/b")
 	before := s.zxid("/w/b")
 	s.do("delete /w/a", "deleteall /w")
-	out := s.expect(0, "history /w", "with 1 descendant", "leaves out 1 znode that other sessions")
-	to := regexp.MustCompile(`use --to (0x\w+)`).FindStringSubmatch(out)[1]
-	s.expect(0, "undo /w --apply --to "+to, "recreate 3 znodes")
+	out := s.expect(0, "history /w", "with 1 descendant", "/w/a was deleted")
+	for _, m := range undoLine.FindAllStringSubmatch(out, -1) {
+		s.expect(0, m[1])
+	}
 	s.expect(0, "diff /w --from "+before, "!^deleted")
 }
 

@@ -162,25 +162,18 @@ func (in *incident) meanwhile(limit int) {
 }
 
 // deleteAll sends a deleteall's requests, and stops after limit of them. It catches up with what is created meanwhile.
-// It does not stop before it has deleted a parent or a batch: until then history can't tell it from ordinary deletes, and may
-// suggest no command.
 func (in *incident) deleteAll(c *client.Client, top string, limit int) {
 	batch := []int{1, 3, 1000}[in.rng.IntN(3)]
-	recognizable := *undoAnywhere
-	var own []znode
-	for ; limit > 0 || !recognizable; limit-- {
+	for range limit {
 		paths := in.subtree(top)
 		if paths = paths[:min(batch, len(paths))]; len(paths) == 0 {
 			return
 		}
 		var txn client.Txn
-		earlier := len(own)
 		for _, p := range paths {
 			txn.Delete(p, -1)
 			if n := in.live[p]; !n.mode.IsEphemeral() {
-				isChild := func(d znode) bool { return zk.Parent(d.path) == p }
-				recognizable = recognizable || len(own) > earlier || slices.ContainsFunc(own, isChild)
-				in.deleted, own = append(in.deleted, n), append(own, n)
+				in.deleted = append(in.deleted, n)
 			}
 			delete(in.live, p)
 		}

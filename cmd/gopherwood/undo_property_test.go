@@ -14,10 +14,7 @@ import (
 	"gopherwood/zk"
 )
 
-var (
-	undoSeeds    = flag.Uint64("undo.seeds", 25, "how many incidents TestSuggestedUndoRestoresOrNamesEverything runs")
-	undoAnywhere = flag.Bool("undo.anywhere", false, "also interrupt deletions that history can't recognize yet; some seeds then fail")
-)
+var undoSeeds = flag.Uint64("undo.seeds", 25, "how many incidents TestSuggestedUndoRestoresOrNamesEverything runs")
 
 var (
 	undoLine = regexp.MustCompile(`(?m)^  gopherwood (undo .*?)( +#.*)?$`)

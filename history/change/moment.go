@@ -94,7 +94,7 @@ func parseTime(s string, now time.Time) (time.Time, error) {
 	return c.instant(now)
 }
 
-var monthsOrMinutes = regexp.MustCompile(`[0-9.]M($|[^Ss])`)
+var monthsOrMinutes = regexp.MustCompile(`[0-9.]M($|[^SsIi])`)
 
 // checkUnits rejects the unit M. Where it is meant as months, taking it for minutes would purge nearly everything.
 func checkUnits(text string) error {

@@ -83,6 +83,11 @@ func (f *deletionFinder) pick(all []history.Run) (picked []history.Run) {
 	add(maxHints, func(r history.Run) bool {
 		return !r.Routine && r.Author.Session != 0 && r.Author.Session == picked[0].Author.Session || r.Bulk && isNear(r, picked[0])
 	})
+	if !slices.ContainsFunc(picked, func(r history.Run) bool { return r.Bulk || r.Path == f.path && !r.Survives }) {
+		// A deleteall that was stopped before its first parent looks like any other client's deletes. The operator has to choose.
+		all = slices.SortedStableFunc(slices.Values(all), func(a, b history.Run) int { return b.Count - a.Count })
+		add(maxHints, func(r history.Run) bool { return isNear(r, picked[0]) })
+	}
 	return picked
 }
 

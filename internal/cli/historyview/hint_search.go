@@ -184,7 +184,7 @@ scan:
 		}
 	}
 	g.relate(before.Runs(), earlier{SameSession: true}, func(r history.Run) bool { return !r.Routine && g.Author.Session != 0 })
-	g.relate(others.Runs(), earlier{To: change.Hex(g.UndoTo)}, func(r history.Run) bool { return r.Bulk })
+	g.relate(others.Runs(), earlier{To: change.Hex(g.UndoTo)}, func(r history.Run) bool { return !r.Routine })
 	for _, r := range outside.Runs() {
 		if !r.Routine && g.ReachesBackTo(r.TimeMs) {
 			g.related = append(g.related, r)
