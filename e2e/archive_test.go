@@ -80,7 +80,7 @@ func pointInTime(t *testing.T, book *runbook) {
 	}
 
 	for _, block := range []step{stepCheckPoint, stepRestoreAt} {
-		script := in.replace(block, `"2026-01-02 14:30"`, at.Format(time.RFC3339Nano))
+		script := in.replace(block, `"2026-01-02 14:30 UTC"`, at.Format(time.RFC3339Nano))
 		if out, err := in.shell(first, script).CombinedOutput(); err != nil {
 			t.Fatalf("%s%v\n%s", script, err, out)
 		}

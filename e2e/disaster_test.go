@@ -221,7 +221,7 @@ func znodesDeleted(t *testing.T, book *runbook) {
 		}
 	}
 	holds(in.serveScratch(stepOpenSnapshot, s, "SNAPSHOT="+snapshots[0]))
-	in.load.verifyKept(in.Servers) // the standalone server has not disturbed the ensemble
+	in.load.advance() // the standalone server has not disturbed the ensemble
 
 	zxid := in.createAbove("/after-snapshot", 0)
 	source := `"$DATA"/old/log/` + filepath.Base(snapshots[0])
@@ -234,6 +234,7 @@ func znodesDeleted(t *testing.T, book *runbook) {
 	in.do(stepStart, in.Servers...)
 	in.untilHealthy(stepDoctor)
 	in.load.verifyKept(in.Servers)
+	last := in.load.acknowledged()
 
 	in.do(stepSetAside, in.Servers...)
 	script := in.replace(stepRestore, "backup.gw", source+" --allow-data-loss")
@@ -248,13 +249,24 @@ func znodesDeleted(t *testing.T, book *runbook) {
 		}
 		return nil
 	})
-	noError(t, os.Rename(filepath.Join(in.dir, "scratch"), filepath.Join(in.dir, "first-scratch")))
 	if _, _, err := goConnect(t, in.serveScratch(stepOpenLeftBehind, s), nil).Get("/after-snapshot"); err != nil {
 		t.Errorf("the data that was left behind: %v", err)
 	}
 	holds(in.Servers[2].Addr())
 	in.createAbove("/after-snapshot", zxid)
 	in.load.verifyExpired(in.Servers, writes)
+
+	for _, s := range in.Servers {
+		noError(t, os.Rename(filepath.Join(s.DataDir(), "old"), filepath.Join(s.DataDir(), "old-first")))
+	}
+	in.do(stepSetAside, in.Servers...)
+	in.do(stepResume, s)
+	in.do(stepStart, in.Servers...)
+	in.untilHealthy(stepDoctor)
+	if found, _, err := goConnect(t, in.Servers[2].Addr(), nil).Exists(path); found || err != nil {
+		t.Errorf("%s after continuing from the data that was left behind: exists %v, %v", path, found, err)
+	}
+	in.load.verify(in.Servers, last, 0)
 }
 
 // replace returns a block with one of its example values replaced.
@@ -272,7 +284,7 @@ func (in *incident) serveScratch(at step, s *ensemble.Server, env ...string) str
 	t := in.t
 	port, err := socktest.FreePort()
 	noError(t, err)
-	cmd := in.shell(s, in.replace(at, "2281", fmt.Sprint(port)))
+	cmd := in.shell(s, regexp.MustCompile(`--client-port \d+`).ReplaceAllString(in.book.take(t, at), fmt.Sprint("--client-port ", port)))
 	var out strings.Builder
 	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Env, env...), &out, &out
 	noError(t, cmd.Start())

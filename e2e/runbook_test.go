@@ -38,6 +38,7 @@ var (
 	stepRestore        = step{"Restore from a backup", 2}
 	stepGoBack         = step{"Go back", 1}
 	stepOpenLeftBehind = step{"Data that was left behind", 1}
+	stepResume         = step{"Data that was left behind", 2}
 	stepListSnapshots  = step{"Recover deleted znodes", 1}
 	stepOpenSnapshot   = step{"Recover deleted znodes", 2}
 )

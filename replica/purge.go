@@ -55,16 +55,19 @@ func (p purge) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for dropped := false; !dropped; {
+	for {
 		if err := p.r.Snapshot(ctx); err != nil {
 			return err
 		}
-		if dropped, err = ask(ctx, p.r, func() bool { return p.log.DropBefore(segment) }); err != nil {
+		dropped, err := ask(ctx, p.r, func() bool { return p.log.DropBefore(segment) })
+		if err != nil {
 			return err
+		}
+		if dropped {
+			return p.log.FinishPurge(segment)
 		}
 		time.Sleep(p.r.cfg.Tick) // the last entries before the roll may not be committed yet
 	}
-	return p.log.FinishPurge(segment)
 }
 
 // rolled is the outcome of raftlog.Writer.Roll.
