@@ -55,6 +55,7 @@ type fake struct {
 	noQuorum bool
 	backups  int
 
+	ancestors   string                 // as in Point
 	unreachable []*history.ServerError // named by a gap
 }
 
@@ -122,7 +123,7 @@ func (f *fake) Barrier(context.Context) (Point, error) {
 	if f.noQuorum {
 		return Point{}, errors.New("no quorum")
 	}
-	return Point{Ensemble: ensembleName(f.id), Zxid: f.tree.LastZxid(), TimeMs: f.nowMs}, f.down
+	return Point{Ensemble: ensembleName(f.id), Ancestors: f.ancestors, Zxid: f.tree.LastZxid(), TimeMs: f.nowMs}, f.down
 }
 
 func (f *fake) Salvage(ctx context.Context, from history.Cursor) (change.Page, bool) {
@@ -169,7 +170,9 @@ func (f *fake) Backup(_ context.Context, w io.Writer) (info replica.BackupInfo, 
 		return info, err
 	}
 	f.backups++
-	return wrapSnapshot(w, disk, "/d", f.id, f.nowMs)
+	info, err = wrapSnapshot(w, disk, "/d", f.id, f.nowMs)
+	info.Ancestors = f.ancestors
+	return info, err
 }
 
 // wrapSnapshot writes the snapshot of a data directory as a backup.
