@@ -63,7 +63,7 @@ func TestOneAddressLeadsToAllMembers(t *testing.T) {
 
 	stop(t, servers[2].running)
 	s.until("cluster doctor --admin "+s.admin, "no server that was asked hears from it")
-	s.expect(cliutil.ExitUnhealthy, "cluster doctor --admin "+s.admin, "server 3.* was not examined.*"+servers[2].admin, "!differs")
+	s.expect(cliutil.ExitUnhealthy, "cluster doctor --admin "+s.admin, "server 3.* was not examined.*"+servers[2].admin, "!differs", "!::")
 	o := run(t.Context(), "", "cluster", "check-restart", "--admin", s.admin, "--timeout", "1s")
 	if o.code != cliutil.ExitUnhealthy || !strings.Contains(o.out, "server 3 ") {
 		t.Errorf("check-restart without server 3: %+v", o)

@@ -235,8 +235,8 @@ func (l *lookup) whyMissing(m admin.Member, fellow *result) string {
 		case r.err != nil:
 			return r.reason().Error()
 		default: // a guess has led to another member
-			return addr + ": no answer, or that is not its address"
+			return addrText(addr) + ": no answer, or that is not its address"
 		}
 	}
-	return fmt.Sprintf("%s: no answer", addr)
+	return fmt.Sprintf("%s: no answer", addrText(addr))
 }

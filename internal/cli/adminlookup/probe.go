@@ -45,10 +45,13 @@ func (r *result) reason() error {
 	case r.client == "":
 		return fmt.Errorf("%s: %w", r.url, r.err)
 	case r.found == "" || errors.Is(r.err, ErrOlder):
-		return fmt.Errorf("%s: %w", r.client, r.err)
+		return fmt.Errorf("%s: %w", addrText(r.client), r.err)
 	}
-	return fmt.Errorf("%s, tried for %s: %w", r.found, r.client, r.err)
+	return fmt.Errorf("%s, tried for %s: %w", r.found, addrText(r.client), r.err)
 }
+
+// addrText is a client address for a message: only the host if the port is unknown.
+func addrText(addr string) string { return strings.TrimSuffix(addr, ":") }
 
 func (o *Options) probe(ctx context.Context, t target) *result {
 	r := &result{target: t, found: t.url}
