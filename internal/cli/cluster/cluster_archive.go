@@ -116,7 +116,10 @@ func (c *Client) runArchiver(ctx context.Context, dir string, f *archiveFlags) (
 	}
 	remote := archive.NewRemote(members, c.Timeout)
 	defer remote.Close()
-	a, err := archive.Open(archive.Options{Dir: dir, Ensemble: remote, Every: time.Duration(f.every), Keep: time.Duration(f.keep), Accept: f.accept, Tree: server.TreeOptions, Log: log})
+	a, err := archive.Open(archive.Options{
+		Dir: dir, Ensemble: remote, Sources: archive.SourcesOf(members), Every: time.Duration(f.every), Keep: time.Duration(f.keep), Accept: f.accept,
+		Tree: server.TreeOptions, Log: log,
+	})
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package archive
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"gopherwood/internal/lineage"
@@ -37,6 +38,8 @@ func (a *Archiver) admit(p Point, h head) (uint64, error) {
 		why = fmt.Sprintf("it holds %s, which they lack", v.Amount(0))
 	case v.Relation == lineage.Unknown && (p.Ancestors != "" || !lineage.Replaces(id, h.ensemble)):
 		why = fmt.Sprintf("they do not descend from its ensemble, %s", ensembleName(h.ensemble))
+	case id != h.ensemble && a.hasMoved():
+		why = fmt.Sprintf("ensemble %s was archived from other servers (%s), so theirs may be a clone", ensembleName(h.ensemble), strings.Join(a.sources, ", "))
 	default:
 		return id, nil
 	}

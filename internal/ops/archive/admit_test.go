@@ -40,6 +40,12 @@ func TestWhichEnsembleContinuesAnArchive(t *testing.T) {
 		"rolled back":               {func(r *rig, first, _ written) { r.rebuild(first, r.nowMs, false) }, "2 newer transactions"},
 		"clone":                     {func(r *rig, first, _ written) { r.rebuild(first, first.timeMs, true) }, "probably a clone"},
 		"clone of an idle ensemble": {func(r *rig, _, last written) { r.rebuild(last, last.timeMs, false) }, "probably a clone"},
+		"clone of the end, elsewhere": {func(r *rig, _, last written) {
+			r.sources = []string{"staging:8080"}
+			must(r.t, r.a.Close())
+			r.open(r.disk)
+			r.rebuild(last, r.nowMs, false)
+		}, "other servers (production:8080)"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)

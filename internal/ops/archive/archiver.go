@@ -65,6 +65,7 @@ type Options struct {
 	Every    time.Duration // between backups; 0: DefaultEvery
 	Keep     time.Duration // how far back from the archive's end points stay restorable; 0: DefaultKeep
 	Accept   string        // ID of an ensemble that may continue the archive, although it lacks some of its writes or is a clone
+	Sources  []string      // where the servers are, without spaces; a rebuilt ensemble elsewhere needs Accept
 	Tree     tree.Options
 	Log      *slog.Logger // nil: slog.Default()
 	FS       vfs.FS       // nil: the operating system's
@@ -78,6 +79,7 @@ type Archiver struct {
 	wanted  chan struct{} // a chain has ended, so a backup is needed
 	polled  chan struct{} // a poll has finished
 
+	sources  []string  // as noted in the archive
 	gapSince time.Time // when polls began to meet a gap; zero if they do not
 }
 
@@ -88,7 +90,7 @@ func Open(o Options) (*Archiver, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &Archiver{o: o, store: s, metrics: newMetrics(restorableUntil(o.FS, o.Dir)), wanted: make(chan struct{}, 1), polled: make(chan struct{}, 1)}
+	a := &Archiver{o: o, store: s, sources: s.readSources(), metrics: newMetrics(restorableUntil(o.FS, o.Dir)), wanted: make(chan struct{}, 1), polled: make(chan struct{}, 1)}
 	if damage != nil {
 		a.metrics.verifyFailures.Inc()
 		o.Log.Error(`the archive is damaged; "gopherwood cluster archive --verify" shows what can be restored`, "error", damage)
@@ -156,6 +158,9 @@ func (a *Archiver) poll(ctx context.Context) (err error) {
 		return errors.Join(err, a.store.flush(), a.salvage(ctx))
 	}
 	id, err := a.admit(p, h)
+	if err == nil {
+		err = a.noteSources()
+	}
 	switch {
 	case err != nil || !h.live:
 		return err
@@ -254,6 +259,7 @@ func (a *Archiver) checkFiles() error {
 		a.metrics.setBack(restorableUntil(a.o.FS, a.o.Dir))
 		a.o.Log.Error("the archive has lost a file, and its latest state can't be restored; a new chain begins with the next backup", "error", loss)
 		defer signal(a.wanted)
+		a.sources = nil // they may be gone too
 	}
 	return a.store.reopenIfLost()
 }

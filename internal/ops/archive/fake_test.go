@@ -196,6 +196,7 @@ func wrapSnapshot(w io.Writer, disk vfs.FS, dir string, ensemble uint64, nowMs i
 
 // rig steps an archiver of a fake.
 type rig struct {
+	sources []string
 	*fake
 	t    *testing.T
 	disk *vfs.Mem
@@ -215,7 +216,11 @@ func (r *rig) options(fsys vfs.FS) Options {
 func (r *rig) open(fsys vfs.FS) {
 	r.t.Helper()
 	var err error
-	r.a, err = Open(r.options(fsys))
+	o := r.options(fsys)
+	if o.Sources = r.sources; o.Sources == nil {
+		o.Sources = []string{"production:8080"}
+	}
+	r.a, err = Open(o)
 	must(r.t, err)
 }
 

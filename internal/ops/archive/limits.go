@@ -47,3 +47,6 @@ const (
 	// maxExcludedShown bounds the paths that a restore lists as text.
 	maxExcludedShown = 20
 )
+
+// maxSourcesBytes bounds the list of servers.
+const maxSourcesBytes = 64 << 10

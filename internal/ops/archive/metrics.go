@@ -69,6 +69,7 @@ type failureLog struct {
 	task    string
 	counter prometheus.Counter
 	logged  time.Time // zero while it works
+	refused bool      // the last failure was a refusal
 }
 
 // note records the outcome of an attempt.
@@ -80,8 +81,9 @@ func (f *failureLog) note(err error) {
 		f.logged = time.Time{}
 		return
 	}
-	if f.counter.Inc(); time.Since(f.logged) >= repeatInterval {
+	if f.counter.Inc(); time.Since(f.logged) >= repeatInterval || isRefusal(err) && !f.refused {
 		f.log.Error(f.task+" failed; retrying", "error", err)
 		f.logged = time.Now()
 	}
+	f.refused = isRefusal(err)
 }

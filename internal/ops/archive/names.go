@@ -14,6 +14,7 @@ import (
 // Names in an archive.
 const (
 	lockFile       = "archive.lock"
+	sourcesFile    = "servers"
 	partFile       = "backup.part"  // a backup that is being transferred
 	newSegmentFile = "changes.part" // a file of changes whose first block is being written
 	segmentSuffix  = ".changes"

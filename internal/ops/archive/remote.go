@@ -6,7 +6,9 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"net"
 	"net/http"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -265,4 +267,20 @@ func (r *Remote) Backup(ctx context.Context, w io.Writer) (replica.BackupInfo, e
 		}
 	}
 	return info, err
+}
+
+// SourcesOf names the members for Options.Sources. A loopback address is another server on each host.
+func SourcesOf(members []*admin.Client) (all []string) {
+	for _, m := range members {
+		_, addr, isURL := strings.Cut(m.Addr, "://")
+		if !isURL {
+			addr = m.Addr
+		}
+		if host, port, _ := net.SplitHostPort(strings.TrimSuffix(addr, "/")); host == "localhost" || net.ParseIP(host).IsLoopback() {
+			name, _ := os.Hostname() // then hosts can't be told apart
+			addr = net.JoinHostPort(strings.Replace(host, "localhost", "127.0.0.1", 1), port) + "@" + name
+		}
+		all = append(all, addr)
+	}
+	return all
 }

@@ -98,7 +98,7 @@ func (c *catalog) restore(ctx context.Context, o recovery.Options, at *change.Mo
 		return nil, errors.Join(errExpired, err)
 	}
 	defer f.Close()
-	o.AllowDataLoss = o.AllowDataLoss || at != nil // whoever names a point means to lose what follows it
+	o.RollsBack = at != nil // whoever names a point means to lose what follows it
 	summary, err := recovery.RestoreTree(o, f, s.tree, int64(max(r.Time, r.LastChange)), c.marks())
 	if err != nil {
 		return nil, err
