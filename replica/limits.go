@@ -9,6 +9,8 @@ import (
 
 // The bounds of the driver.
 const (
+	maxAsideDepth = 4 // of directories with old data inside each other
+
 	// maxInbox bounds the messages from other members that wait for the loop; then their connections wait.
 	maxInbox = 4096
 	// maxInboxBytes bounds what they hold; one message more may be taken.

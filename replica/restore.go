@@ -39,18 +39,22 @@ type RestoreConfig struct {
 	// LeftBehind, if not nil, is called for each directory that was set aside in Dir and holds data that the source lacks.
 	LeftBehind func(LeftBehind)
 
-	fs  vfs.FS               // nil: the operating system's
-	end func(*lineage.Point) // nil: the source says where it ends
+	fs        vfs.FS               // nil: the operating system's
+	end       func(*lineage.Point) // nil: the source says where it ends
+	rollsBack bool
 }
 
 // AmendEnd is for this module's commands. They know the zxid at which the state ends, and may roll it forward in Change.
 func (c *RestoreConfig) AmendEnd(amend func(*lineage.Point)) { c.end = amend }
 
+// RollBack is for this module's commands. It is AllowDataLoss, except beside unrelated data.
+func (c *RestoreConfig) RollBack() { c.rollsBack = true }
+
 // descent is the lineage that a rebuilt ensemble records for its source.
 func (c *RestoreConfig) descent(source lineage.Lineage) func() lineage.Lineage {
 	return func() lineage.Lineage {
 		last := source.Last()
-		if last.Consent = c.AllowDataLoss; c.end != nil {
+		if last.Consent = c.AllowDataLoss || c.rollsBack; c.end != nil {
 			c.end(&last.End)
 		}
 		return source.Ancestors().Then(last)

@@ -31,6 +31,7 @@ type asideLog struct {
 	dir     string
 	lineage lineage.Lineage // nil if it can't be read
 	err     error           // why not
+	corrupt bool            // lineage ends before the damage
 }
 
 // logsSetAside reads the logs in the subdirectories that asidePrefix names.
@@ -38,18 +39,28 @@ func (d *directory) logsSetAside() (all []asideLog) {
 	if d.path == "" || planted.SetAsideIgnored.On() {
 		return nil
 	}
-	for _, top := range d.namesIn(d.path, asidePrefix) {
+	for _, top := range d.asideIn(d.path, maxAsideDepth) {
 		for _, dir := range append([]string{top}, d.namesIn(top, "log"+staleSuffix, "log"+damagedSuffix)...) {
 			if !d.looksLikeData(dir) {
 				continue
 			}
 			switch s, err := peekSource(d.fs, dir); {
 			case err == nil:
-				all = append(all, asideLog{dir: dir, lineage: s.written()})
+				all = append(all, asideLog{dir: dir, lineage: s.written(), corrupt: s.log.Recovered().Corrupt != nil})
 				_ = s.close() // it was only read
 			case !errors.Is(err, errNoData):
 				all = append(all, asideLog{dir: dir, err: err})
 			}
+		}
+	}
+	return all
+}
+
+// asideIn also looks inside those directories: renaming old/ to a name that exists moves it there.
+func (d *directory) asideIn(dir string, depth int) (all []string) {
+	for _, sub := range d.namesIn(dir, asidePrefix) {
+		if all = append(all, sub); depth > 1 {
+			all = append(all, d.asideIn(sub, depth-1)...)
 		}
 	}
 	return all
@@ -81,7 +92,11 @@ func (a asideLog) beyond(fsys vfs.FS, ours lineage.Lineage) (left LeftBehind, v 
 	if a.err != nil {
 		return LeftBehind{Dir: a.dir, Amount: "a log that can't be read, and may be newer"}, lineage.Verdict{Relation: lineage.Unknown}, true
 	}
-	if v = lineage.Compare(ours, a.lineage); v.Relation == lineage.Contained {
+	switch v = lineage.Compare(ours, a.lineage); {
+	case a.corrupt && v.Relation != lineage.Foreign:
+		amount := fmt.Sprintf("a corrupt log of ensemble %016x, perhaps with newer writes beyond the damage", v.Theirs.Ensemble)
+		return LeftBehind{Dir: a.dir, Amount: amount, Unexpected: v.Relation == lineage.Newer && !v.Consent}, v, true
+	case v.Relation == lineage.Contained:
 		return left, v, false
 	}
 	writes := 0
@@ -103,7 +118,7 @@ func (c *RestoreConfig) checkSetAside(source lineage.Lineage) error {
 		if left.ServerID = c.ServerID; found && c.LeftBehind != nil {
 			c.LeftBehind(left)
 		}
-		if found && a.err == nil && !v.Consent && !c.AllowDataLoss {
+		if found && a.err == nil && !v.Consent && !c.AllowDataLoss && (!c.rollsBack || v.Relation == lineage.Foreign) {
 			refusals = append(refusals, a.dir+" holds "+left.Amount)
 		}
 	}

@@ -152,3 +152,53 @@ func TestRestoreBesideDataSetAside(t *testing.T) {
 		})
 	}
 }
+
+func TestRestoreLooksIntoNestedAndCorruptData(t *testing.T) {
+	t.Parallel()
+	for amount, spoil := range map[string]func(aside string) error{
+		"50 newer writes": func(aside string) error {
+			return errors.Join(os.Rename(aside, aside+"-2"), os.Mkdir(aside, 0o700), os.Rename(aside+"-2", filepath.Join(aside, "old")))
+		},
+		"a corrupt log": func(aside string) error {
+			segments, _ := filepath.Glob(filepath.Join(aside, "log", "*.log"))
+			b, err := os.ReadFile(segments[0])
+			used := len(bytes.TrimRight(b, "\x00"))
+			clear(b[used/4 : used/3])
+			return errors.Join(err, os.WriteFile(segments[0], b, 0o600))
+		},
+	} {
+		s := ensemble(t, 1)[0]
+		for range 50 {
+			s.add(1)
+		}
+		_, backup := s.backup()
+		for range 50 {
+			s.add(1)
+		}
+		if err := spoil(s.setAside("old")); err != nil {
+			t.Fatal(err)
+		}
+		if err := s.restore(backup, RestoreConfig{}); !errors.Is(err, ErrDataLoss) || !strings.Contains(err.Error(), amount) {
+			t.Errorf("%v, want %q", err, amount)
+		}
+	}
+}
+
+func TestRollingBackIsNoConsentToLoseUnrelatedData(t *testing.T) {
+	t.Parallel()
+	s, other := ensemble(t, 1)[0], ensemble(t, 1)[0]
+	s.add(1)
+	other.add(1)
+	_, own := s.backup()
+	_, foreign := other.backup()
+	s.add(1)
+	s.setAside("old")
+	var c RestoreConfig
+	c.RollBack()
+	if err := s.restore(foreign, c); !errors.Is(err, ErrDataLoss) {
+		t.Errorf("beside unrelated data: %v", err)
+	}
+	if err := s.restore(own, c); err != nil {
+		t.Errorf("beside newer data: %v", err)
+	}
+}

@@ -107,7 +107,7 @@ func newRestoreCmd() *cobra.Command {
 		},
 	}
 	f.declare(cmd, "the ID of the server that will use it")
-	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false, "leave newer or unrelated data behind, in DIR/old* or on other servers; --at implies it")
+	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false, "leave newer or unrelated data behind, in DIR/old* or on other servers; --at implies it for newer data")
 	cmd.Flags().StringVar(&at, "at", "", "the point of an archive to restore: a zxid, or a time such as 10m, 14:30 or 2026-01-02T14:30:00Z")
 	return cmd
 }

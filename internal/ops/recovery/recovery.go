@@ -26,6 +26,7 @@ type Options struct {
 	ServerID      uint16 // as in package replica. For Recover 0 is the one in Dir/myid, or else that of the only survivor
 	DryRun        bool
 	AllowDataLoss bool
+	RollsBack     bool // AllowDataLoss, for later writes of the same ensemble only
 	Tree          tree.Options
 }
 
@@ -44,7 +45,9 @@ func (o *Options) config(sources ...string) replica.RestoreConfig {
 	c := replica.RestoreConfig{
 		Dir: o.Dir, ServerID: o.ServerID, Keep: []string{myIDFile}, DryRun: o.DryRun, AllowDataLoss: o.AllowDataLoss, Logger: slog.New(slog.DiscardHandler),
 	}
-	c.KeepOn(o.disk())
+	if c.KeepOn(o.disk()); o.RollsBack {
+		c.RollBack()
+	}
 	for _, source := range sources {
 		if top := topInside(o.Dir, source); top != "" && top != "log" { // the new log would take that one's place
 			c.Keep = append(c.Keep, top)
