@@ -31,3 +31,9 @@ const (
 	// maxDeletionPause is the longest pause between a session's deletes in a subtree that still counts as one deletion.
 	maxDeletionPause = time.Minute
 )
+
+// Bounds of newcomers.
+const (
+	maxNewcomers = 100  // znodes below one parent
+	maxSweeps    = 4096 // parents and sessions, and about as many znodes that a plan names
+)

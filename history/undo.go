@@ -88,6 +88,7 @@ const (
 	ReasonConflict       Reason = "conflict"
 	ReasonReplaced       Reason = "replaced"
 	ReasonExpired        Reason = "expired"
+	ReasonNewer          Reason = "newer"
 )
 
 var explanations = map[Reason]string{
@@ -106,6 +107,7 @@ var explanations = map[Reason]string{
 	ReasonRewritten:      "another session has written it since; to revert that too, use --overwrite without --session",
 	ReasonLater:          "it changed after the plan was made (--through)",
 	ReasonReplaced:       "it was deleted, and another znode has its path now",
+	ReasonNewer:          "it was created after that point, and deleted with its parent; history -R prints a command that restores it",
 	ReasonExpired:        "its TTL had run out",
 	ReasonConflict:       "it was to be reverted, but changed after the plan was made; omit --through to plan again",
 }

@@ -58,6 +58,7 @@ func fillPlan(p *Plan, t *trails, copies *copier) {
 			pl.addSkip(Skip{Path: tr.path, Reason: ReasonReplaced, Lost: true}, tr, n)
 		}
 	}
+	pl.Skipped = append(pl.Skipped, t.newer.skips(t.byPath)...)
 	if copies != nil {
 		pl.creates = append(pl.creates, copies.steps()...)
 	}

@@ -12,6 +12,7 @@ type trails struct {
 	options UndoOptions
 	byPath  map[string]*trail
 	held    budget
+	newer   newcomers
 
 	selected int      // see Plan.Selected
 	revived  []string // see Plan.Revived
@@ -84,6 +85,9 @@ func (t *trails) follow(tx *change.Transaction, c *change.Change) error {
 	t.noteLate(tr, tx, c)
 	t.aim(tr, tx, c)
 	t.noteLoss(tr, tx, c)
+	if t.options.Session == 0 && !t.options.Overwrite && (t.options.Through == 0 || tx.Zxid <= t.options.Through) {
+		t.newer.note(tr, tx, c)
+	}
 	t.noteRewrite(tr, tx, c)
 	t.noteDelete(tr, tx, c)
 	tr.move(c)

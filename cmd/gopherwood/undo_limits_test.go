@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"testing"
 
 	"gopherwood/internal/cli/cliutil"
@@ -28,4 +29,25 @@ func TestPlainUndoListsALostCounterThatDoesNotCollide(t *testing.T) {
 	s.do("deleteall /q")
 	s.expect(0, "undo /q --plain --apply --to "+before, `/q \(was 2\)`)
 	s.expect(0, "create -s /q/n-", "n-0000000001")
+}
+
+func TestUndoFromTooEarlyNamesWhatWasCreatedSince(t *testing.T) {
+	s := newHistoryServer(t)
+	s.do("create -p /r/old", "create /mark")
+	before := s.zxid("/mark")
+	s.do("create /r/done", "delete /r/done", "create /r/late", "deleteall /r")
+	s.expect(cliutil.ExitOther, "undo /r --apply --to "+before, "/r/late", "created after that point", "!/r/done")
+	s.expect(0, suggested(t, s.expect(0, "history /r -R", "only part")))
+	s.expect(0, "ls /r", "^late$", "^old$", "!done")
+	s.expect(0, "undo /r --apply --to "+before)
+}
+
+func TestHistorySaysThatDeletionsHaveNoCommand(t *testing.T) {
+	s := newHistoryServer(t)
+	s.do("create -p /r/tree/a", "create /r/one", "deleteall /r/tree")
+	s.expect(0, "history /r -R", "undo /r/tree", "!more deletions")
+	for i := range 12 {
+		s.do(fmt.Sprintf("create -p /r/%d/a", i), fmt.Sprintf("deleteall /r/%d", i))
+	}
+	s.expect(0, "history /r -R", "more deletions than commands")
 }

@@ -41,6 +41,9 @@ var zoneMinutes = map[string]int{
 	"Z": 0, "UT": 0, "UTC": 0, "GMT": 0, "WET": 0, "WEST": 60, "CET": 60, "CEST": 120, "EET": 120, "EEST": 180, "MSK": 180, "SAST": 120,
 	"EST": -300, "EDT": -240, "MST": -420, "MDT": -360, "PDT": -420, "AKST": -540, "AKDT": -480, "HST": -600,
 	"JST": 540, "KST": 540, "HKT": 480, "SGT": 480, "AWST": 480, "ACST": 570, "ACDT": 630, "AEST": 600, "AEDT": 660, "NZST": 720, "NZDT": 780,
+	// Java prints these where the time zone database has only numbers.
+	"BRT": -180, "ART": -180, "UYT": -180, "CLT": -240, "CLST": -180, "VET": -240, "BOT": -240, "COT": -300, "PET": -300, "TRT": 180, "IRST": 210,
+	"AFT": 270, "UZT": 300, "PKT": 300, "NPT": 345, "MMT": 390, "ICT": 420, "WIB": 420, "MYT": 480, "PHT": 480,
 }
 
 func number(digits string) int {

@@ -49,6 +49,9 @@ func (f *deletionFinder) candidates() []history.Run {
 			others = append(others, r)
 		}
 	}
+	if len(undone) > 0 && len(others) > 0 && undone[0].Zxid > others[0].Zxid { // the latest come first
+		others, undone = undone, others
+	}
 	return append(f.pick(others), f.pick(undone)...)
 }
 
@@ -87,6 +90,9 @@ func (f *deletionFinder) pick(all []history.Run) (picked []history.Run) {
 		// A deleteall that was stopped before its first parent looks like any other client's deletes. The operator has to choose.
 		all = slices.SortedStableFunc(slices.Values(all), func(a, b history.Run) int { return b.Count - a.Count })
 		add(maxHints, func(r history.Run) bool { return isNear(r, picked[0]) })
+		if !slices.ContainsFunc(picked, func(r history.Run) bool { return !r.Routine }) {
+			slices.SortStableFunc(picked, func(a, b history.Run) int { return b.Count - a.Count })
+		}
 	}
 	return picked
 }
@@ -241,10 +247,21 @@ func (l *listing) hints(ctx context.Context, window change.Interval) (hints []hi
 			hints, candidates = append(hints, h), append(candidates, h.related...)
 		}
 	}
-	if len(hints) > maxHints || len(candidates) > maxSearches {
+	shown := hints[:min(len(hints), maxHints)]
+	if len(hints) > maxHints || len(candidates) > maxSearches || l.deletions.leavesOut(candidates, shown) {
 		l.note("There are more deletions than commands below; narrow the path or --since, or look again after the undo.")
 	}
-	return hints[:min(len(hints), maxHints)]
+	return shown
+}
+
+// leavesOut reports whether a deletion around the first hint's was not considered, and is not a consumer's.
+func (f *deletionFinder) leavesOut(considered []history.Run, hints []hint) bool {
+	return len(hints) > 0 && slices.ContainsFunc(f.all.Runs(), func(r history.Run) bool {
+		seen := slices.ContainsFunc(considered, func(o history.Run) bool { return o.Zxid == r.Zxid })
+		return !seen && !r.Routine && !f.isUndone(r) && isNear(r, hints[0].run) && !slices.ContainsFunc(hints, func(h hint) bool {
+			return h.run.Author.Session == r.Author.Session && change.Within(r.Path, h.run.Path) && int64(h.To) <= r.UndoTo
+		})
+	})
 }
 
 // isUnfinished reports whether a znode of the deletion is still missing, or has the interim ACL of an undo. One that can't be
