@@ -17,18 +17,18 @@ type configuredServer struct {
 	*running
 }
 
-// startConfigured starts a server for each text, which is added to its zoo.cfg, and waits until all serve. As on separate
-// machines, they have different addresses and the same admin port.
+// startConfigured starts a server for each text, which is added to its zoo.cfg, and waits until all serve. They have
+// different addresses and different admin ports.
 func startConfigured(t *testing.T, settings ...string) []*configuredServer {
 	l, err := net.Listen("tcp", "127.0.0.2:0")
 	if err != nil {
 		t.Skip("this system has only one loopback address:", err)
 	}
 	l.Close()
-	servers, lines, adminPort := make([]*configuredServer, len(settings)), "", clitest.UnusedPort(t)
+	servers, lines := make([]*configuredServer, len(settings)), ""
 	for i := range servers {
 		host := fmt.Sprintf("127.0.0.%d:", i+1)
-		s := &configuredServer{historyServer: historyServer{t, host + clitest.UnusedPort(t), host + adminPort}}
+		s := &configuredServer{historyServer: historyServer{t, host + clitest.UnusedPort(t), host + clitest.UnusedPort(t)}}
 		lines += fmt.Sprintf("server.%d=%s%s:%s;%s\n", i+1, host, clitest.UnusedPort(t), clitest.UnusedPort(t), s.client)
 		servers[i] = s
 	}
@@ -63,7 +63,7 @@ func TestOneAddressLeadsToAllMembers(t *testing.T) {
 
 	stop(t, servers[2].running)
 	s.until("cluster doctor --admin "+s.admin, "no server that was asked hears from it")
-	s.expect(cliutil.ExitUnhealthy, "cluster doctor --admin "+s.admin, "server 3.* was not examined.*"+servers[2].admin, "!differs", "!::")
+	s.expect(cliutil.ExitUnhealthy, "cluster doctor --admin "+s.admin, "server 3.* was not examined.*"+servers[2].client, "!differs", "!::")
 	o := run(t.Context(), "", "cluster", "check-restart", "--admin", s.admin, "--timeout", "1s")
 	if o.code != cliutil.ExitUnhealthy || !strings.Contains(o.out, "server 3 ") {
 		t.Errorf("check-restart without server 3: %+v", o)

@@ -36,8 +36,12 @@ func (c *Client) askMembers(ctx context.Context) (all []*answered, missing []adm
 	if !strings.Contains(url, "://") {
 		url = "http://" + url
 	}
+	var settings adminserver.Settings
+	brief, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
+	defer cancel()
+	_ = from.client.Ask(brief, http.MethodGet, adminserver.SettingsPath, nil, &settings) // without them the ports are guessed
 	found, err := adminlookup.Find(ctx, adminlookup.Options{
-		Hints: []string{url}, HTTP: from.client.HTTP, Timeout: cliutil.WordTimeout, NoWords: !recovery.IsCoordinator(from.Status.Machine),
+		Hints: []string{url}, Config: settings[adminserver.ServersKey], HTTP: from.client.HTTP, Timeout: cliutil.WordTimeout, NoWords: !recovery.IsCoordinator(from.Status.Machine),
 	})
 	for _, server := range unasked {
 		a, reason := (*answered)(nil), ""
@@ -84,6 +88,7 @@ func examineSettings(ctx context.Context, all []*answered, report *doctor.Report
 		}
 		var values adminserver.Settings
 		if a.client.Ask(ctx, http.MethodGet, adminserver.SettingsPath, nil, &values) == nil {
+			delete(values, adminserver.ServersKey)
 			settings.Add(a.Status.Server, values)
 		}
 		var history change.Status

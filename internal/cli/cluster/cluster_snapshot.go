@@ -43,7 +43,11 @@ func (c *Client) purgeLogs(ctx context.Context, cmd *cobra.Command) error {
 	}
 	err = c.snapshotEach(ctx, cmd, all, purgeLog, ", and nothing older")
 	for _, m := range missing {
-		err = errors.Join(err, fmt.Errorf("server %d was not purged: its admin port was not found (%s); start it, or add it to --admin, and repeat the purge", m.Server, m.Reason))
+		missed := fmt.Errorf("server %d was not purged: its admin port was not found (%s); start it, or add it to --admin, and repeat the purge", m.Server, m.Reason)
+		if err != nil {
+			missed = fmt.Errorf("%w; %w", err, missed)
+		}
+		err = missed
 	}
 	return err
 }

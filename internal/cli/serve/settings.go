@@ -88,7 +88,7 @@ type settings struct {
 
 func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.config, "config", "", "zoo.cfg file; flags override it, and it overrides -D in JVMFLAGS")
-	f.Uint64Var(&s.id, "id", 0, "server ID, 0 to 65534 (default: read from myid)")
+	f.Uint64Var(&s.id, "id", 0, "server ID, 0 to 65534 (default without --peers: read from myid)")
 	f.StringVar(&s.peers, "peers", "", "all members, including this one, as 1=host:2888,2=host:2888; append :observer for a non-voter, ;2181 for the client port")
 	f.StringVar(&s.dataDir, "data-dir", defaultDataDir, "directory for the Raft log, snapshots and history")
 	f.StringVar(&s.listen, "client-address", "", "address to bind the client port to (default: all interfaces)")

@@ -13,6 +13,9 @@ const SettingsPath = "/settings"
 // Settings are those that should be the same on all servers, by their keys in zoo.cfg. They hold no secrets.
 type Settings map[string]string
 
+// ServersKey has the lines of /zookeeper/config. They are replicated, and are there for finding the other servers.
+const ServersKey = "servers"
+
 // SettingsOf returns the values in effect.
 func SettingsOf(o *Operator) Settings {
 	c, security := &o.limits, &o.limits.Security
@@ -30,6 +33,8 @@ func SettingsOf(o *Operator) Settings {
 	} {
 		s[key] = fmt.Sprint(value)
 	}
+	s["linearizable-reads"] = fmt.Sprint(c.LinearizableReads)
+	s[ServersKey] = o.srv.Account().Members.Config(0)
 	return s
 }
 

@@ -24,7 +24,11 @@ func adminPort(id uint16) daemon.Address {
 
 // httpOver returns an HTTP client on the simulated network. It keeps no idle connections.
 func httpOver(sockets *bubble.Endpoint) *http.Client {
-	dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return sockets.Dial(ctx, addr) }
+	dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout) // it outlives its request
+		defer cancel()
+		return sockets.Dial(ctx, addr)
+	}
 	return &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}
 }
 

@@ -35,6 +35,7 @@ func Run(t *testing.T, o Options) (r Result) {
 		w.tasks.Go(func() { (&operator{world: w}).run(o) })
 		w.tasks.Wait()
 		r = Result{Failure: w.trace.Failure(), Trace: w.trace.String(), Counts: w.counts, Elapsed: w.trace.Elapsed()}
+		time.Sleep(requestTimeout) // see httpOver
 	})
 	return r
 }
