@@ -2,6 +2,7 @@ package peer
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"net"
 	"strings"
@@ -106,4 +107,28 @@ func TestOlderPeerIsSentNoLineage(t *testing.T) {
 			t.Fatal(got)
 		}
 	}
+}
+
+func TestReplacedServerLearnsItBesideAnAddressThatFails(t *testing.T) {
+	b := start(t, 2, func(c *Config, _ *recorder) {
+		c.ClusterID = 0xc2
+		c.Foreign = func(_ Caller, r *RefusedError) { r.Refusal = RefusedReplaced }
+	})
+	replaced := make(chan bool, 1000)
+	a := start(t, 1, func(c *Config, _ *recorder) {
+		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			if addr != b.addr() {
+				return nil, net.ErrClosed
+			}
+			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		}
+		c.Dialled = func(_ uint16, err error) {
+			if refusalOf(err) == RefusedReplaced {
+				replaced <- true
+			}
+		}
+	})
+	a.SetPeers(map[uint16]string{2: "127.0.0.1:1"})
+	a.SetAlternates(map[uint16][]string{2: {b.addr()}})
+	receive(t, replaced, "refusal")
 }

@@ -115,6 +115,9 @@ func (p *outbound) run() {
 		p.attempts++
 		addr := p.next()
 		conn, err := p.connect(addr)
+		if errors.Is(err, errHelloAgain) { // at the same address: a failure at another would bring back the plain hello
+			conn, err = p.connect(addr)
+		}
 		if errors.Is(err, errHelloAgain) {
 			continue
 		}
