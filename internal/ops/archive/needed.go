@@ -81,8 +81,9 @@ func restorableUntil(fsys vfs.FS, dir string) (untilMs int64) {
 	}
 	for _, ch := range slices.Backward(c.chains) {
 		for _, b := range slices.Backward(ch.backups) {
-			if size, err := fsys.Stat(filepath.Join(dir, b.name())); err == nil && size > 0 {
-				return max(b.timeMs, int64(ch.reach(b).Until))
+			// A backup's own time is that of its end, and it may lack the writes just before.
+			if size, err := fsys.Stat(filepath.Join(dir, b.name())); err == nil && size > 0 && ch.reach(b).Until != 0 {
+				return int64(ch.reach(b).Until)
 			}
 		}
 	}

@@ -30,7 +30,7 @@ func TestLostFileBeginsAChain(t *testing.T) {
 		lag  float64 // seconds
 	}{
 		"newest changes": {func(r *rig) { r.remove(r.files(segmentSuffix)[1]) }, 10},
-		"older changes":  {func(r *rig) { r.remove(r.files(segmentSuffix)[0]) }, 20},
+		"older changes":  {func(r *rig) { r.remove(r.files(segmentSuffix)[0]) }, math.Inf(1)},
 		"backup":         {func(r *rig) { r.remove(r.files(backupSuffix)[0]) }, math.Inf(1)},
 		"everything": {func(r *rig) {
 			for _, name := range r.files("") {
