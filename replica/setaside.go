@@ -46,7 +46,8 @@ func (d *directory) logsSetAside() (all []asideLog) {
 			}
 			switch s, err := peekSource(d.fs, dir); {
 			case err == nil:
-				all = append(all, asideLog{dir: dir, lineage: s.written(), corrupt: s.log.Recovered().Corrupt != nil})
+				corrupt := s.log.Recovered().Corrupt != nil && dir == top // the server has got the others again from its peers
+				all = append(all, asideLog{dir: dir, lineage: s.written(), corrupt: corrupt})
 				_ = s.close() // it was only read
 			case !errors.Is(err, errNoData):
 				all = append(all, asideLog{dir: dir, err: err})
