@@ -24,11 +24,9 @@ import (
 	"gopherwood/internal/cli/serve"
 	"gopherwood/internal/cli/shell"
 	"gopherwood/internal/cli/zkcli"
-	"gopherwood/internal/timetext"
 )
 
 func main() {
-	timetext.UsePOSIXZone()
 	if code, called := arkcmd.MountHelper(os.Args, func() []*cobra.Command { return newRootCmd().Commands() }, os.Stderr); called {
 		os.Exit(code)
 	}

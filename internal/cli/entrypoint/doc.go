@@ -21,6 +21,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"gopherwood/internal/timetext"
 )
 
 // The exit codes of the names here. Those of a server are its own.
@@ -76,6 +78,7 @@ var names = map[string]func(*call) int{
 
 // Main does what the name in argv[0] stands for, and otherwise gopherwood. It returns the exit code.
 func Main(argv []string, gopherwood func(args []string) int) int {
+	timetext.UsePOSIXZone()
 	c := &call{
 		name: filepath.Base(argv[0]), args: argv[1:], getenv: os.Getenv, environ: os.Environ, in: os.Stdin, out: os.Stdout, errs: os.Stderr,
 		gopherwood: gopherwood, exec: replace, readOnly: isReadOnly,
