@@ -78,7 +78,7 @@ func TestClusterCommands(t *testing.T) {
 	}
 	cluster(0, "snapshot", "--admin", addrs)
 	backup := filepath.Join(dir, "backup")
-	if text := cluster(0, "backup", backup, "--admin", addrs); !strings.Contains(text, "*server.Server") {
+	if text := cluster(0, "backup", backup, "--admin", addrs); !strings.Contains(text, "coordination service, ensemble ") {
 		t.Errorf("backup: %s", text)
 	}
 	piped := run(ctx, "", "cluster", "backup", "-", "--admin", addrs)
