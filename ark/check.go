@@ -57,8 +57,8 @@ type CheckSummary struct {
 type FileProblem struct {
 	Path string `json:"path"`
 	// Problem is, from worst to least: "missing" (no serving replica has some written data), "corrupt" (none has them
-	// intact), "unavailable" (no replica is serving), "outdated" (it may lack writes that were made in place), or
-	// "degraded" (it is readable, but a replica is corrupt).
+	// intact), "unavailable" (no replica is serving), "outdated" (it may lack writes that were made in place) or
+	// "overwritten" (it was changed after the backup that was restored), or "degraded" (it is readable, but a replica is corrupt).
 	Problem string `json:"problem"`
 	Offset  int64  `json:"offset"` // of the first chunk with that problem
 	Chunks  int64  `json:"chunks"`

@@ -15,7 +15,7 @@ type Config struct {
 	Servers []string
 	// TLS protects all connections; nil: they are plain. The servers need this client's certificate, and it theirs.
 	TLS *TLS
-	// Timeout is for how long an operation may make no progress, up to a minute. A slow transfer may take longer: use
+	// Timeout is for how long an operation may make no progress. A slow transfer may take longer: use
 	// a context to limit the total time. Default: a minute.
 	Timeout time.Duration
 	// Dial connects to a server. Default: TCP.

@@ -26,7 +26,8 @@
 // [File.Refresh], Sync or a lock; others see what it has written after its Sync or Close.
 //
 // A client that is silent for a minute loses its session. Its locks are then released, its late writes are refused, and
-// the files that it was writing get the length of their acknowledged data.
+// the files that it was writing get the length of their last Sync or acknowledged WriteAt. Write syncs by itself every
+// 256 MiB. When Write fails, the file ends at the first byte that was lost, or earlier.
 //
 // # Limits
 //

@@ -3,6 +3,8 @@ package ark
 import "time"
 
 const (
+	reportBytes = 256 << 20 // that Write sends before it reports the length by itself
+
 	relocateAfter = 3 * time.Second // a new file that waits for its chains begins again on others, once
 	replayBytes   = 1 << 20         // of a stream that are kept for that
 

@@ -59,8 +59,8 @@ func (c *Client) opened(ctx context.Context, op, name string, cmd *wire.Command)
 // OpenFile is like os.OpenFile, with the flags O_RDONLY, O_WRONLY, O_RDWR, O_CREATE, O_EXCL, O_TRUNC and O_APPEND; others
 // are refused. No umask applies. Of several clients that use O_CREATE and O_EXCL exactly one succeeds.
 //
-// With O_APPEND each Write gets a range at the end of the file that no other appender gets, on any host. That costs a
-// metadata command and is not buffered, so write records in batches.
+// With O_APPEND each Write gets a range at the end of the file that no other appender gets, on any host. That costs two
+// metadata commands and is not buffered, so write records in batches.
 func (c *Client) OpenFile(ctx context.Context, name string, flag int, perm fs.FileMode) (*File, error) {
 	mode := flag & (os.O_WRONLY | os.O_RDWR)
 	how := access{reads: mode != os.O_WRONLY, writes: mode != os.O_RDONLY, appends: flag&os.O_APPEND != 0}

@@ -25,6 +25,9 @@ type Status struct {
 
 	Settings Settings `json:"settings"`
 	Movement Movement `json:"movement"`
+
+	// MetadataFull says that no files can be created, because the disks of the metadata servers are full.
+	MetadataFull bool `json:"metadata_full,omitempty"`
 }
 
 // ServerStatus is how a server with disks is.
@@ -99,7 +102,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	for _, c := range w.Fleet.Chains {
 		s.Chains.MinCopies = max(s.Chains.MinCopies, c.Min, 1)
 	}
-	s.Chains.Copies = s.Settings.Copies
+	s.Chains.Copies, s.MetadataFull = s.Settings.Copies, w.Fleet.MetadataFull
 	return s, nil
 }
 

@@ -34,19 +34,25 @@ func (f *File) Write(p []byte) (int, error) {
 	return n, pathError("write", f.name, err)
 }
 
-// append writes at the end. It does not buffer: a truncation makes the range that it has reserved void.
+// append writes at the end. It does not buffer: other appenders wait until its range is reported.
 func (f *File) append(p []byte) (int, error) {
-	var at int64
-	err := f.out.failed()
-	if err == nil {
-		err = f.following(func() (err error) { at, err = f.core.Reserve(f.ctx, 0, int64(len(p))); return err })
-	}
-	if err != nil {
+	if err := f.out.failed(); err != nil {
 		return 0, err
 	}
-	n, err := f.out.write(p, at)
-	f.in.at = at + int64(n)
-	return n, cmp.Or(err, f.out.flush())
+	var at int64
+	n, err := 0, f.following(func() (err error) {
+		at, err = f.core.Buffered().Reserve(f.ctx, 0, int64(len(p)), func() error { return nil })
+		return err
+	})
+	if err == nil {
+		n, err = f.out.write(p, at)
+		f.in.at, err = at+int64(n), cmp.Or(err, f.sync(f.ctx))
+	}
+	if errors.Is(err, ErrUnknown) { // it may hold a range
+		f.out.fail(err, at)
+		err = f.out.flush()
+	}
+	return n, err
 }
 
 // ReadFrom implements io.ReaderFrom: it is Write with all that a reader has.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"io/fs"
 	"sync"
+	"time"
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/chain"
@@ -12,16 +13,19 @@ import (
 
 // writer gathers what Write is given, and sends it by chunks.
 type writer struct {
-	f    *File
-	buf  []byte // of one chunk, from off on
-	off  int64  // in the file
-	sent int64  // nothing behind this is on its way
-	free chan struct{}
-	turn sync.Mutex // of those who flush: ReadAt and WriteAt may do it at the same time
+	f          *File
+	buf        []byte // of one chunk, from off on
+	off        int64  // in the file
+	sent       int64  // nothing behind this is on its way
+	behind     int64  // bytes that were sent since the last flush
+	free       chan struct{}
+	discarding bool       // flush has found a failure
+	turn       sync.Mutex // of those who flush: ReadAt and WriteAt may do it at the same time
 
-	mu  sync.Mutex // what follows
-	wg  sync.WaitGroup
-	err error // that a Write or Sync has still to return
+	mu   sync.Mutex // what follows
+	wg   sync.WaitGroup
+	err  error // that a Write or Sync has still to return
+	lost int64 // with err: where the first data begin that were not written
 }
 
 func (w *writer) write(p []byte, at int64) (n int, err error) {
@@ -65,7 +69,7 @@ func (w *writer) room(at int64) ([]byte, error) {
 		w.free = make(chan struct{}, writing)
 	}
 	if len(w.buf) > 0 && w.off+int64(len(w.buf)) != at {
-		w.send()
+		w.sendBehind()
 	}
 	size := w.f.core.ChunkBytes()
 	if len(w.buf) == 0 {
@@ -87,8 +91,29 @@ func (w *writer) took(n int) {
 	at := w.off + int64(len(w.buf))
 	w.f.reaches(at)
 	if at%w.f.core.ChunkBytes() == 0 {
-		w.send()
+		w.sendBehind()
 	}
+}
+
+// sendBehind is send while the program goes on writing. Now and then it reports the length, which a crash would lose.
+func (w *writer) sendBehind() {
+	f := w.f
+	if err := f.core.Buffered().Begin(f.ctx); err != nil {
+		w.fail(err, w.off)
+	}
+	if w.send(); w.behind >= reportBytes && !f.core.IsDraft() && w.flush() == nil {
+		_ = f.core.Sync(f.ctx, nil) // the next one has the last word
+	}
+}
+
+// fail notes that data are lost, from an offset on.
+func (w *writer) fail(err error, from int64) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.err == nil {
+		w.err, w.lost = err, from
+	}
+	w.lost = min(w.lost, from)
 }
 
 // send has what has gathered written. Two parts of one chunk go one after the other, and what is written again goes
@@ -100,20 +125,20 @@ func (w *writer) send() {
 		return
 	}
 	w.buf = nil
+	if err := w.failed(); err != nil {
+		w.fail(err, off)
+		return
+	}
 	if off%size != 0 || off < w.sent {
 		w.wg.Wait()
 	}
-	w.sent = max(w.sent, off+int64(len(data)))
+	w.sent, w.behind = max(w.sent, off+int64(len(data))), w.behind+int64(len(data))
 	w.free <- struct{}{}
 	w.wg.Go(func() {
 		defer func() { <-w.free }()
-		err := w.f.core.Write(w.f.ctx, uint32(off/size), chain.Change{Whole: int64(len(data)) == size, Offset: off % size, Data: data})
-		w.mu.Lock()
-		defer w.mu.Unlock()
+		err := w.f.core.Buffered().Write(w.f.ctx, uint32(off/size), chain.Change{Whole: int64(len(data)) == size, Offset: off % size, Data: data})
 		if err != nil {
-			if w.err == nil {
-				w.err = err
-			}
+			w.fail(err, off)
 			return // somebody may still send the data
 		}
 		buffer.Put(data)
@@ -135,5 +160,31 @@ func (w *writer) flush() error {
 	defer w.turn.Unlock()
 	w.send()
 	w.wg.Wait()
-	return w.failed()
+	err := w.failed()
+	if err == nil {
+		w.f.core.Buffered().Complete(w.sent)
+		w.sent, w.behind = 0, 0
+	} else if !w.f.core.IsDraft() {
+		w.discard(err)
+	}
+	return err
+}
+
+// discard has the file end before the first data that are lost. After a timeout that goes on in the background.
+func (w *writer) discard(cause error) {
+	if w.discarding {
+		return
+	}
+	w.discarding = true
+	done := make(chan struct{})
+	go func(lost int64) {
+		defer close(done)
+		_ = w.f.core.Buffered().Discard(lost) // then the file is closed, which has the same effect
+	}(w.lost)
+	if !errors.Is(cause, ErrUnknown) {
+		select {
+		case <-done:
+		case <-time.After(w.f.c.core.Timeout()):
+		}
+	}
 }

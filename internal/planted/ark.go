@@ -58,9 +58,13 @@ const (
 	LateTrimCuts       Bug = "late-trim-cuts"       // a delayed trim cuts what was written after the truncation
 	PinIgnored         Bug = "pin-ignored"          // a removed file is collected while it is being read
 	LengthNotRecovered Bug = "length-not-recovered" // what a dead client has written without a sync is not looked for
+
+	GapsMeasured Bug = "gaps-measured" // the length of a dead mount's file is recovered from its chunks
+	GapsReported Bug = "gaps-reported" // a writer reports the highest end that was acknowledged
+	TurnsIgnored Bug = "turns-ignored" // an append is placed after another client's, which may never be written
 )
 
 // ArkSharing lists them.
 func ArkSharing() []Bug {
-	return []Bug{NoFencing, TrimSkipped, LateTrimCuts, PinIgnored, LengthNotRecovered}
+	return []Bug{NoFencing, TrimSkipped, LateTrimCuts, PinIgnored, LengthNotRecovered, GapsMeasured, GapsReported, TurnsIgnored}
 }

@@ -49,6 +49,7 @@ func Examine(s *ark.Status) []Finding {
 	for _, one := range s.Servers {
 		f.server(s, one)
 	}
+	f.add(s.MetadataFull, Error, "remove files, or make room beside their --data-dir", "the disks of the metadata servers are full, so no files can be created")
 	f.blocked(s)
 	f.suspended(s.Settings)
 	f.add(checked.OrphanedChunks > 0, Warning, "gopherwood ark fsck --salvage keeps them, and --delete-orphans frees their space now",
@@ -126,7 +127,7 @@ func (f *findings) disk(all *ark.Status, t ark.Target, d ark.DiskStatus) {
 	if Retired(d) {
 		return
 	}
-	f.add(d.Full, level, "add a server or a disk, or remove files; their space is free after 30 seconds", "%s is full", disk)
+	f.add(d.Full, level, "add a server or a disk, remove files (their space is free after 30 seconds), or move its replicas away with gopherwood ark drain", "%s is full", disk)
 	f.add(d.CorruptChunks > 0, Error, "they are repaired when an intact replica is reachable; gopherwood ark fsck lists the files", "%s has %d corrupt chunks", disk, d.CorruptChunks)
 	f.add(d.Warning != "", Warning, "it is refilled from the other replicas, if there are any; if the right disk is just not mounted, mount it and restart the server", "%s lost its data: %q", disk, d.Warning)
 	f.add(d.QuarantinedBytes > 0, Warning, "gopherwood ark fsck lists the files that need them, and those that have lost their names; --salvage recovers both", "%s keeps %d bytes in quarantine that a resync displaced", disk, d.QuarantinedBytes)

@@ -107,7 +107,7 @@ func (c *Client) write(parent context.Context, f *File, index uint32, w *wire.Wr
 		case err != nil || answer.Outcome == chain.Moved || answer.Outcome == chain.Busy:
 		case expired:
 			sent, err = 0, errExpired // no attempt so far can be applied any more
-		case answer.Outcome == chain.Late && sent == 1: // it has certainly not been done
+		case answer.Outcome == chain.Late && (sent == 1 || c.cfg.Timeout > remembered): // not done, or so long ago that it may be repeated
 			ch.seq++
 			w.Request.Seq, sent, err = ch.seq, 0, errLate
 		default:
@@ -217,7 +217,7 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 			return 0, false, ErrDamaged
 		case t == 0:
 			if len(avoid) > 0 && errors.Is(r.last, context.DeadlineExceeded) { // all replicas may just be slow
-				patience = min(2*patience, c.cfg.Timeout)
+				patience = min(2*patience, c.cfg.Timeout, defaultTimeout)
 			}
 			avoid, damaged = nil, nil
 			if err := r.again(ctx, changed, nil); err != nil {

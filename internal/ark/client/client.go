@@ -46,6 +46,9 @@ type Client struct {
 	begins chan struct{} // has one while a session is being made
 	holds  holds
 
+	started sync.Once
+	files   atomic.Uint64 // that were opened
+
 	requests   atomic.Int64 // commands since the last look for the leader
 	commitTime atomic.Int64 // nanoseconds that the last answered command took
 	resolving  atomic.Int32 // commands; see resolveLater
@@ -66,10 +69,25 @@ type channel struct {
 
 // Dial connects to the file system. It fails if no server answers within ten seconds.
 func Dial(ctx context.Context, cfg Config) (*Client, error) {
+	c, err := New(cfg)
+	if err != nil {
+		return nil, err
+	}
+	first := wire.WithIdleTimeout(ctx, DialTime)
+	defer first.Cancel()
+	if err := c.Connect(first); err != nil {
+		c.shut()
+		return nil, err
+	}
+	return c, nil
+}
+
+// New returns a client that can only be closed until Connect has succeeded.
+func New(cfg Config) (*Client, error) {
 	if len(cfg.Servers) == 0 {
 		return nil, errors.New("ark: Config.Servers is empty")
 	}
-	cfg.Timeout = min(cmp.Or(cfg.Timeout, defaultTimeout), maxTimeout)
+	cfg.Timeout = min(cmp.Or(cfg.Timeout, defaultTimeout), Forever)
 	c := &Client{cfg: cfg, orders: make(chan *channel, orders), begins: make(chan struct{}, 1)}
 	d := &wire.Dialer{Dial: cfg.Dial}
 	if cfg.TLS != nil {
@@ -89,15 +107,19 @@ func Dial(ctx context.Context, cfg Config) (*Client, error) {
 		c.writes[i] = &channel{number: uint32(orders + i), free: make(chan struct{}, 1)}
 		c.writes[i].free <- struct{}{}
 	}
-	first := wire.WithIdleTimeout(ctx, dialTime)
-	defer first.Cancel()
-	if err := c.chart.Refresh(first); err != nil {
-		c.shut()
-		return nil, fmt.Errorf("ark: %w", err)
-	}
-	c.tasks.Go(func() { c.chart.Run(c.ctx) })
-	c.tasks.Go(c.holds.run)
 	return c, nil
+}
+
+// Connect waits until a server answers, or ctx ends.
+func (c *Client) Connect(ctx context.Context) error {
+	if err := c.chart.Refresh(ctx); err != nil {
+		return fmt.Errorf("ark: %w", err)
+	}
+	c.started.Do(func() {
+		c.background(func() { c.chart.Run(c.ctx) })
+		c.background(c.holds.run)
+	})
+	return nil
 }
 
 func (c *Client) shut() {
@@ -112,7 +134,7 @@ func (c *Client) shut() {
 // Close ends the session and the connection.
 func (c *Client) Close() error {
 	// Not simply Config.Timeout: a program should exit soon when the cluster is down.
-	ctx, cancel := context.WithTimeout(c.ctx, dialTime+min(closeCommits*time.Duration(c.commitTime.Load()), c.cfg.Timeout))
+	ctx, cancel := context.WithTimeout(c.ctx, DialTime+min(closeCommits*time.Duration(c.commitTime.Load()), c.cfg.Timeout))
 	defer cancel()
 	c.holds.drain(ctx)
 	c.mu.Lock()
@@ -121,7 +143,7 @@ func (c *Client) Close() error {
 	c.mu.Unlock()
 	var err error
 	if s != nil {
-		err = c.chart.Call(ctx, wire.Do, &wire.Command{Do: wire.End, Session: s.id, Seq: 1 << 62}, &wire.Done{})
+		err = c.chart.Call(ctx, wire.Do, c.addressed(&wire.Command{Do: wire.End, Session: s.id, Seq: 1 << 62}), &wire.Done{})
 	}
 	c.shut()
 	return err
@@ -153,6 +175,21 @@ func (c *Client) within(parent context.Context) (*wire.IdleContext, context.Canc
 	return ctx, func() {
 		stop()
 		ctx.Cancel()
+	}
+}
+
+// WhileWriting returns a context that ends when the client has written nothing for a time.
+func (c *Client) WhileWriting(parent context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
+	ctx := wire.WithIdleTimeout(parent, limit)
+	ctx.QueueBehind(&c.uploads.progress)
+	return ctx, ctx.Cancel
+}
+
+// sleep ends early if the client is closed.
+func (c *Client) sleep(d time.Duration) {
+	select {
+	case <-time.After(d):
+	case <-c.ctx.Done():
 	}
 }
 
@@ -198,7 +235,7 @@ func (c *Client) Ask(ctx context.Context, q *wire.Query) (*wire.Answer, error) {
 	ctx, cancel := c.within(ctx)
 	defer cancel()
 	a := &wire.Answer{}
-	q.POSIX = c.Level() >= topology.LevelPOSIX
+	q.POSIX, q.FileSystem = c.Level() >= topology.LevelPOSIX, c.fileSystem()
 	if err := c.chart.Call(ctx, wire.Ask, q, a); err != nil {
 		return nil, err
 	}

@@ -78,6 +78,9 @@ func (f *File) Place(ctx context.Context, path string, length int64, set *namesp
 	return err
 }
 
+// IsDraft reports whether the file was made by Client.Draft.
+func (f *File) IsDraft() bool { return f.draft }
+
 // Writable says whether all chains of the file take writes.
 func (f *File) Writable() bool {
 	fleet, l := f.c.Fleet(), f.layout

@@ -35,7 +35,7 @@ var (
 )
 
 // describing are the commands whose replies describe at least one file.
-var describing = []wire.Op{wire.Open, wire.Create, wire.Draft, wire.MakeAt, wire.Sync, wire.Reserve, wire.Truncate}
+var describing = []wire.Op{wire.Open, wire.Create, wire.Draft, wire.MakeAt, wire.Sync, wire.Reserve, wire.Truncate, wire.Discard}
 
 // outcome is the error of a command's reply.
 func outcome(op wire.Op, d *wire.Done) error {
@@ -64,6 +64,8 @@ func is(e namespace.Error) error {
 		return syscall.ENOTEMPTY
 	case namespace.Loop:
 		return syscall.ELOOP
+	case namespace.NoSpace:
+		return ErrNoSpace
 	}
 	return e
 }

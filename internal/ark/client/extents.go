@@ -104,9 +104,21 @@ func (f *File) Read(ctx context.Context, index uint32, off int64, p []byte) erro
 
 // Write changes a chunk, durably. Others see a greater length after [File.Sync].
 func (f *File) Write(ctx context.Context, index uint32, change chain.Change) error {
-	leave, err := f.enter(ctx)
+	end, err := f.write(ctx, index, change)
 	if err != nil {
 		return err
+	}
+	if f.Buffered().Complete(end); f.buffered.Load() && end > f.Reported().Length { // it would not be measured after a crash
+		return f.Sync(ctx, nil)
+	}
+	return nil
+}
+
+// write returns where the change ends in the file.
+func (f *File) write(ctx context.Context, index uint32, change chain.Change) (int64, error) {
+	leave, err := f.enter(ctx)
+	if err != nil {
+		return 0, err
 	}
 	defer leave()
 	last := change.Last()
@@ -126,14 +138,14 @@ func (f *File) Write(ctx context.Context, index uint32, change chain.Change) err
 		})
 	}
 	if errors.Is(err, ErrRemoved) { // a file stays for as long as its writer's session
-		return ErrSession
+		return 0, ErrSession
 	}
 	if err == nil {
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.addLocked(index, end)
 	}
-	return err
+	return f.span(index, 0, end).End, err
 }
 
 // prepare makes the request for a write that ends at an offset of its chunk. Storage pads a chunk with zeros up to a

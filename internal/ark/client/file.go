@@ -21,8 +21,11 @@ type File struct {
 	epoch  uint64
 	draft  bool // it is written whole before anybody sees it, and needs neither pin nor fence
 	locks  Locks
+	number uint64 // within the client
 
 	unpinned  atomic.Bool
+	buffered  atomic.Bool             // the metadata servers know that it is; see Buffered
+	appends   atomic.Bool             // it may have reserved a range
 	abandoned atomic.Bool             // it has stopped writing without a full report
 	writer    atomic.Pointer[session] // that has it open for writing; nil: none
 	gate      *semaphore.Weighted     // writes and reports take one; what changes cuts takes all
@@ -36,12 +39,13 @@ type File struct {
 	quiet      time.Time      // when such writes can no longer be applied
 	unreported map[uint32]extent
 	end        int64  // of those, in the file
+	whole      int64  // up to which the next report may extend the length
 	reach      int64  // of all writes that were attempted since the last truncation
 	writes     uint64 // that were acknowledged
 }
 
 func (c *Client) file(a namespace.Attr, writer *session, draft bool) *File {
-	f := &File{c: c, id: a.ID, layout: a.Layout, epoch: c.Fleet().Epoch, draft: draft, gate: semaphore.NewWeighted(wholeGate), attr: a, since: a.Edits}
+	f := &File{c: c, id: a.ID, layout: a.Layout, epoch: c.Fleet().Epoch, draft: draft, number: c.files.Add(1), gate: semaphore.NewWeighted(wholeGate), attr: a, since: a.Edits}
 	if a.TrimTo == 0 {
 		f.cuts = a.Cuts
 	}
@@ -62,11 +66,13 @@ func (c *Client) Writer(ctx context.Context, cmd *wire.Command) (*File, []namesp
 	if c.Level() >= topology.LevelPOSIX {
 		cmd.Level = topology.LevelPOSIX
 	}
+	buffered := cmd.Flags&wire.Buffered != 0 && c.markBuffered(cmd)
 	d, s, err := c.doInAny(ctx, cmd)
 	if err != nil {
 		return nil, nil, err
 	}
 	f := c.file(d.Files[0], s, false)
+	f.buffered.Store(buffered)
 	if err := f.CatchUp(ctx); err != nil {
 		f.Release()
 		return nil, nil, err
@@ -74,9 +80,11 @@ func (c *Client) Writer(ctx context.Context, cmd *wire.Command) (*File, []namesp
 	return f, d.Files[1:], nil
 }
 
-// StartWriting opens the file for writing, too. It must not be open so already.
+// StartWriting opens the file for buffered writing, too. It must not be open so already.
 func (f *File) StartWriting(ctx context.Context) error {
-	d, s, err := f.c.doInAny(ctx, &wire.Command{Do: wire.Open, Level: topology.LevelPOSIX, Inode: f.id})
+	cmd := &wire.Command{Do: wire.Open, Level: topology.LevelPOSIX, Inode: f.id}
+	f.buffered.Store(f.c.markBuffered(cmd))
+	d, s, err := f.c.doInAny(ctx, cmd)
 	if err != nil {
 		return err
 	}
@@ -88,7 +96,7 @@ func (f *File) StartWriting(ctx context.Context) error {
 	return err
 }
 
-// StopWriting closes the file for writing, in the background. The metadata servers recover a length that was not
+// StopWriting closes the file for writing, in the background. The metadata servers measure or trim what was not
 // reported.
 func (f *File) StopWriting() {
 	s := f.writer.Swap(nil)
@@ -98,7 +106,7 @@ func (f *File) StopWriting() {
 		f.abandoned.Store(len(f.unreported) > 0 || f.doubt)
 		f.c.holds.close(s, f.id, f.abandoned.Load())
 	}
-	f.unreported, f.end, f.doubt = nil, 0, false
+	f.unreported, f.end, f.whole, f.doubt = nil, 0, 0, false
 }
 
 // Release ends the use of the file. Its locks are released in the background.

@@ -39,7 +39,7 @@ func (c *Client) Change(ctx context.Context, cmd *wire.Command) ([]namespace.Att
 
 // Space returns how much room there is for files. Later requests go to the leader, which it has found.
 func (c *Client) Space(ctx context.Context) (s wire.Space, err error) {
-	if err = c.Lead(ctx, wire.StatFS, nil, &s); err == nil {
+	if err = c.Lead(ctx, wire.StatFS, &wire.Since{FileSystem: c.fileSystem()}, &s); err == nil {
 		c.chart.FollowLeader()
 	}
 	return s, err

@@ -3,8 +3,14 @@ package client
 import "time"
 
 const (
+	// Forever is the Config.Timeout of a client that waits out any outage.
+	Forever = 100 * 365 * 24 * time.Hour
+	// DialTime is how long Dial waits for a server.
+	DialTime = 10 * time.Second
+
 	defaultTimeout = time.Minute
-	maxTimeout     = time.Minute // for as long storage remembers what it has done
+	remembered     = time.Minute      // for as long storage remembers what it has done
+	longestTurn    = 70 * time.Second // of an appender that has died
 
 	orders       = 64               // commands for the metadata servers, under way
 	channels     = 1021             // writes of chunks, under way: a prime, so that they spread
@@ -12,8 +18,7 @@ const (
 	pinEvery     = 5 * time.Second  // a removed file can be pinned for 30 seconds
 	longestLease = time.Minute      // of a write that has been sent
 	closeDelay   = 50 * time.Millisecond
-	dialTime     = 10 * time.Second
-	closeCommits = 8 // times the duration of the last command, for which Close waits beyond dialTime
+	closeCommits = 8 // times the duration of the last command, for which Close waits beyond DialTime
 	sessionTries = 4 // that may turn out to have ended, for one command
 
 	busyRequests = 20 // commands in pinEvery, from which on a client looks for the leader

@@ -149,12 +149,7 @@ func (l *Locks) handOver() {
 	f.mu.Lock()
 	wait := time.Until(f.quiet)
 	f.mu.Unlock()
-	if wait > 0 {
-		select {
-		case <-time.After(wait):
-		case <-c.ctx.Done():
-		}
-	}
+	c.sleep(wait)
 	for f.Unreported() && errors.Is(f.Sync(c.ctx, nil), ErrUnknown) && c.ctx.Err() == nil {
 	}
 	if f.abandoned.Swap(false) {

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
+	"math"
 	"slices"
 
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/planted"
 )
 
 // Unreported reports whether there are acknowledged writes that the metadata servers have not been told of.
@@ -26,9 +28,9 @@ func (f *File) Sync(ctx context.Context, set *namespace.Update) error { return f
 // Close is Sync and StopWriting in one command. Release is still to be called.
 func (f *File) Close(ctx context.Context) error {
 	f.mu.Lock()
-	doubt := f.doubt
+	doubt := f.doubt || f.end > f.boundLocked()
 	f.mu.Unlock()
-	if doubt { // the chunks have to be measured
+	if doubt { // the chunks have to be measured or trimmed
 		defer f.StopWriting()
 		return f.Sync(ctx, nil)
 	}
@@ -38,7 +40,7 @@ func (f *File) Close(ctx context.Context) error {
 func (f *File) report(ctx context.Context, set *namespace.Update, flags wire.Flags) error {
 	return f.asWriter(ctx, func(s *session) (*wire.Done, error) {
 		level := f.c.Level()
-		cmd, writes := f.pending(level, set, flags)
+		cmd, covered := f.pending(level, set, flags)
 		for ; len(cmd.Written) > wire.MaxRanges; cmd.Written = cmd.Written[wire.MaxRanges:] {
 			part := *cmd
 			part.Length, part.Written, part.Set, part.Flags = 0, cmd.Written[:wire.MaxRanges], nil, cmd.Flags&^wire.Closes
@@ -55,43 +57,55 @@ func (f *File) report(ctx context.Context, set *namespace.Update, flags wire.Fla
 			f.abandoned.Store(err != nil)
 		}
 		if err == nil && len(d.Files) > 0 {
-			f.reported(d, level, writes)
+			f.reported(d, level, covered)
 		}
 		return d, err
 	})
 }
 
-// pending returns the command that reports what has been written, and how many writes that covers.
-func (f *File) pending(level uint16, set *namespace.Update, flags wire.Flags) (*wire.Command, uint64) {
+// boundLocked is the greatest length that may be reported; see Buffered.
+func (f *File) boundLocked() int64 {
+	if planted.GapsReported.On() {
+		return math.MaxInt64
+	}
+	return max(f.attr.Length, f.whole)
+}
+
+// pending returns the command that reports what has been written, and the last write and the offset that it covers.
+func (f *File) pending(level uint16, set *namespace.Update, flags wire.Flags) (*wire.Command, extent) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	cmd := &wire.Command{Do: wire.Grow, Inode: f.id, Length: max(f.attr.Length, f.end), Cuts: f.cuts}
+	covered := extent{min(f.end, f.boundLocked()), f.writes}
+	cmd := &wire.Command{Do: wire.Grow, Inode: f.id, Length: max(f.attr.Length, covered.end), Cuts: f.cuts}
 	switch {
 	case level >= topology.LevelPOSIX:
 		if len(f.unreported) > 0 {
 			flags |= wire.Edited
 		}
-		cmd.Do, cmd.Level, cmd.Length, cmd.Set, cmd.Flags = wire.Sync, topology.LevelPOSIX, f.end, set, flags
+		cmd.Do, cmd.Level, cmd.Length, cmd.Set, cmd.Flags = wire.Sync, topology.LevelPOSIX, covered.end, set, flags
 	case flags&wire.Closes != 0:
 		cmd.Do = wire.Close
 	}
 	if level < topology.LevelIntegrity {
-		return cmd, f.writes
+		return cmd, covered
 	}
 	cmd.Level = max(cmd.Level, topology.LevelIntegrity)
 	for _, index := range slices.Sorted(maps.Keys(f.unreported)) {
 		r := f.span(index, 0, f.unreported[index].end)
+		if r.End = min(r.End, covered.end); r.Start >= r.End {
+			break
+		}
 		if n := len(cmd.Written); n > 0 && cmd.Written[n-1].End == r.Start {
 			cmd.Written[n-1].End = r.End
 		} else {
 			cmd.Written = append(cmd.Written, r)
 		}
 	}
-	return cmd, f.writes
+	return cmd, covered
 }
 
-// reported takes the reply to a report of so many writes.
-func (f *File) reported(d *wire.Done, level uint16, writes uint64) {
+// reported takes the reply to a report.
+func (f *File) reported(d *wire.Done, level uint16, covered extent) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.observeOwnLocked(d); level < topology.LevelIntegrity { // the metadata servers keep no ranges
@@ -99,29 +113,13 @@ func (f *File) reported(d *wire.Done, level uint16, writes uint64) {
 	}
 	f.end = 0
 	for index, e := range f.unreported {
-		if e.write <= writes {
+		if e.write <= covered.write && f.span(index, 0, e.end).End <= covered.end {
 			delete(f.unreported, index)
 		} else {
 			f.end = max(f.end, f.span(index, 0, e.end).End)
 		}
 	}
-}
-
-// Reserve returns the offset at which n bytes are to be appended: no other appender gets the same. The caller has yet to
-// write up to length.
-func (f *File) Reserve(ctx context.Context, length, n int64) (offset int64, err error) {
-	err = f.asWriter(ctx, func(s *session) (*wire.Done, error) {
-		f.mu.Lock()
-		cmd := &wire.Command{Do: wire.Reserve, Level: topology.LevelPOSIX, Inode: f.id, Cuts: f.cuts, Length: max(length, f.end), Bytes: n}
-		f.mu.Unlock()
-		d, err := f.c.doIn(ctx, s, cmd)
-		if err == nil {
-			offset = d.Offset
-			f.Observe(d.Files[0])
-		}
-		return d, err
-	})
-	return offset, err
+	f.whole = min(f.whole, f.end)
 }
 
 // Extend makes the file at least so long.

@@ -3,10 +3,12 @@ package client
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"time"
 
+	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -40,8 +42,8 @@ func (r *retry) again(ctx context.Context, changed <-chan struct{}, why error) e
 	}
 	start := time.Now()
 	r.wait = min(max(2*r.wait, firstWait), longWait)
-	if r.wait == longWait {
-		_ = r.c.chart.Refresh(ctx) // then there is nothing new
+	if r.wait == longWait && errors.Is(r.c.chart.Refresh(ctx), routing.ErrReplaced) { // after other errors there is nothing new
+		return routing.ErrReplaced
 	}
 	select {
 	case <-changed:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -50,7 +51,7 @@ func (c *Client) begin(ctx context.Context) (*session, error) {
 		return s, err
 	}
 	d := &wire.Done{}
-	err := c.chart.Call(ctx, wire.Do, &wire.Command{Do: wire.Begin}, d)
+	err := c.chart.Call(ctx, wire.Do, c.addressed(&wire.Command{Do: wire.Begin}), d)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -116,14 +117,14 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 	cmd.Session, cmd.Channel, cmd.Seq = s.id, ch.number, ch.seq
 	d := &wire.Done{}
 	sent := time.Now()
-	err := c.chart.Call(ctx, wire.Do, cmd, d)
+	err := c.chart.Call(ctx, wire.Do, c.addressed(cmd), d)
 	if err == nil {
 		c.commitTime.Store(int64(time.Since(sent)))
 	}
 	if err == nil || ctx.Err() == nil || !c.resolveLater(s, *cmd, ch) {
 		c.orders <- ch
 	}
-	c.hear(d.Time)
+	c.hear(max(d.Time, d.After))
 	raise(&s.lease, d.Lease)
 	switch {
 	case err != nil && ctx.Err() != nil:
@@ -137,6 +138,16 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 		return nil, errors.New(d.Text)
 	}
 	return d, outcome(cmd.Do, d)
+}
+
+// addressed adds the file system's ID to a command, and the time of its writes if it begins or reports some.
+func (c *Client) addressed(cmd *wire.Command) *wire.Command {
+	if f := c.Fleet(); f.Level >= topology.LevelBuffered {
+		if cmd.FileSystem = f.ID; cmd.Do == wire.Open || cmd.Do == wire.Sync || cmd.Do == wire.Place {
+			cmd.Level, cmd.Time = topology.LevelBuffered, c.time.Load()
+		}
+	}
+	return cmd
 }
 
 func opens(cmd *wire.Command) bool {
@@ -163,7 +174,7 @@ func (c *Client) resolveLater(s *session, cmd wire.Command, ch *channel) bool {
 		if cmd.Do == wire.Close {
 			probe = &cmd
 		}
-		err := c.chart.Call(c.ctx, wire.Do, probe, d)
+		err := c.chart.Call(c.ctx, wire.Do, c.addressed(probe), d)
 		c.orders <- ch
 		switch applied := d.Time == 0 && d.Error == 0; {
 		case err != nil || d.Gone:

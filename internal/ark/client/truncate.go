@@ -51,7 +51,7 @@ func (f *File) truncate(ctx context.Context, length int64, set *namespace.Update
 	switch f.unsure = errors.Is(err, ErrUnknown); {
 	case err == nil:
 		f.observeOwnLocked(d)
-		f.reach = min(f.reach, length)
+		f.reach, f.whole = min(f.reach, length), min(f.whole, length)
 	case d != nil && len(d.Files) > 0:
 		f.observeLocked(d.Files[0])
 	}
@@ -156,6 +156,7 @@ func (f *File) adopt(cuts uint64, written []namespace.Range) {
 			f.addLocked(index, r.End-r.Start)
 		}
 	}
+	f.whole = min(f.whole, f.end)
 }
 
 // cluster implements settle.Cluster.

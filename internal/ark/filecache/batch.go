@@ -15,6 +15,7 @@ type batch struct {
 	before   *batch        // of the same chunk, and being sent; nil: none
 	done     chan struct{} // closed when it has been sent, or given up; nil while it takes more
 	dropped  bool          // it is not to be sent
+	sent     bool          // it is on the wire, or was
 }
 
 type segment struct {

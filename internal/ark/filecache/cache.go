@@ -8,6 +8,7 @@ package filecache
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -72,15 +73,24 @@ type Access struct{ Writes, Appends bool }
 
 // Open opens a regular file, and fetches its attributes.
 func (c *Cache) Open(ctx context.Context, id namespace.Inode, how Access) (*Handle, error) {
+	a, err := c.client.Stat(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	return c.OpenAs(ctx, a, how)
+}
+
+// OpenAs is Open with attributes that were just fetched.
+func (c *Cache) OpenAs(ctx context.Context, a namespace.Attr, how Access) (*Handle, error) {
 	for {
-		if f := c.share(id); f != nil {
-			if err := f.reopen(ctx, how.Writes); err != nil {
+		if f := c.share(a.ID); f != nil {
+			if err := f.reopen(ctx, a, how.Writes); err != nil {
 				c.leave(f)
 				return nil, err
 			}
 			return c.handle(f, how), nil
 		}
-		core, err := c.openFirst(ctx, id, how.Writes)
+		core, err := c.openFirst(ctx, a, how.Writes)
 		if err != nil {
 			return nil, err
 		}
@@ -91,14 +101,10 @@ func (c *Cache) Open(ctx context.Context, id namespace.Inode, how Access) (*Hand
 	}
 }
 
-func (c *Cache) openFirst(ctx context.Context, id namespace.Inode, writes bool) (*client.File, error) {
+func (c *Cache) openFirst(ctx context.Context, a namespace.Attr, writes bool) (*client.File, error) {
 	if writes {
-		core, _, err := c.client.Writer(ctx, &wire.Command{Do: wire.Open, Inode: id})
+		core, _, err := c.client.Writer(ctx, &wire.Command{Do: wire.Open, Inode: a.ID, Flags: wire.Buffered})
 		return core, err
-	}
-	a, err := c.client.Stat(ctx, id)
-	if err != nil {
-		return nil, err
 	}
 	if a.Kind != namespace.File {
 		return nil, namespace.NotRegular
@@ -108,6 +114,7 @@ func (c *Cache) openFirst(ctx context.Context, id namespace.Inode, writes bool) 
 
 // Create carries out a wire.MakeAt that opens the file. It also returns the other inodes that it has changed.
 func (c *Cache) Create(ctx context.Context, cmd *wire.Command, how Access) (*Handle, []namespace.Attr, error) {
+	cmd.Flags |= wire.Buffered
 	core, changed, err := c.client.Writer(ctx, cmd)
 	if err != nil {
 		return nil, nil, err
@@ -209,7 +216,7 @@ func (c *Cache) Truncate(ctx context.Context, id namespace.Inode, length int64, 
 		return namespace.Attr{}, err
 	}
 	defer h.Close()
-	err = h.f.truncate(ctx, length, set)
+	err = h.f.truncate(ctx, h, length, set)
 	return h.Reported(), err
 }
 
@@ -238,10 +245,16 @@ func (c *Cache) Flush(ctx context.Context) error {
 	return nil
 }
 
-// Close refuses further writes, and flushes.
-func (c *Cache) Close(ctx context.Context) error {
+// Close refuses further writes, and flushes. It gives up after CloseWait without progress.
+func (c *Cache) Close(parent context.Context) error {
 	c.closed.Store(true)
-	return c.Flush(ctx)
+	ctx, cancel := c.client.WhileWriting(parent, CloseWait)
+	defer cancel()
+	err := c.Flush(ctx)
+	if err != nil && ctx.Err() != nil && parent.Err() == nil {
+		return fmt.Errorf("the servers have not responded for %v", CloseWait)
+	}
+	return err
 }
 
 // run writes back what has been dirty for long, and drops what was read ahead in vain.

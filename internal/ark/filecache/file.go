@@ -36,6 +36,7 @@ type file struct {
 	since    time.Time // of the first one
 	failures uint64    // of write-back
 	failure  error     // the last
+	loss     *loss     // nil unless a failure is being dealt with
 	lockers  map[lockOwner]*Handle
 }
 
@@ -47,10 +48,13 @@ func newFile(c *Cache, core *client.File, writes bool) *file {
 	return f
 }
 
-// reopen fetches the attributes for another handle.
-func (f *file) reopen(ctx context.Context, writes bool) error {
-	if !writes {
-		return f.core.Refresh(ctx)
+// reopen takes the current attributes for another handle.
+func (f *file) reopen(ctx context.Context, current namespace.Attr, writes bool) error {
+	if f.core.Observe(current); !writes {
+		return nil
+	}
+	if err := f.awaitCutBack(ctx); err != nil {
+		return err
 	}
 	if err := f.turn.take(ctx); err != nil {
 		return err
@@ -59,7 +63,7 @@ func (f *file) reopen(ctx context.Context, writes bool) error {
 	var err error
 	if f.writers == 0 {
 		err = f.core.StartWriting(ctx)
-	} else if err = f.core.Refresh(ctx); err == nil {
+	} else {
 		err = f.core.CatchUp(ctx)
 	}
 	if err == nil {
@@ -70,6 +74,7 @@ func (f *file) reopen(ctx context.Context, writes bool) error {
 
 // stopWriting takes a writer away.
 func (f *file) stopWriting() {
+	_ = f.awaitCutBack(f.c.ctx) // then closing has the rest trimmed
 	if f.turn.take(f.c.ctx) != nil {
 		return
 	}
@@ -87,7 +92,7 @@ func (f *file) attr() namespace.Attr {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	a := f.core.Attr()
-	a.Length = max(a.Length, f.dirty.end) + f.placing + int64(len(f.tail))
+	a.Length = f.endLocked() + f.placing + int64(len(f.tail))
 	if !f.modified.IsZero() {
 		a.Modified, a.ModifiedNs = unixmode.SplitTime(f.modified)
 		a.Changed, a.Holes = max(a.Changed, a.Modified), 0
@@ -100,7 +105,7 @@ func (f *file) placed() namespace.Attr {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	a := f.core.Attr()
-	a.Length = max(a.Length, f.dirty.end)
+	a.Length = f.endLocked()
 	return a
 }
 
@@ -118,19 +123,6 @@ func (f *file) touchLocked() {
 		f.since = now
 	}
 	f.modified = now
-	f.edits.Add(1)
-}
-
-// failLocked notes that data are lost. What has not been sent goes too: it would leave holes, or wait as long in vain.
-func (f *file) failLocked(err error) {
-	f.c.LoggerOf(f.id).Error("write-back failed; programs that have the file open get the error", "err", err)
-	f.failures, f.failure = f.failures+1, err
-	if errors.Is(err, client.ErrUnknown) {
-		f.timeouts.Add(1)
-	}
-	f.dirty.discardLocked()
-	f.c.dirty.Add(-int64(len(f.tail)))
-	f.tail = nil
 	f.edits.Add(1)
 }
 
@@ -161,7 +153,7 @@ func (f *file) syncInTurn(ctx context.Context, set *namespace.Update) (applied b
 	if err := f.placeTail(ctx); err != nil {
 		return false, err
 	}
-	if err := f.dirty.flush(ctx, 0, -1); err != nil {
+	if err := f.complete(ctx); err != nil {
 		return false, err
 	}
 	if f.timeouts.Load() != timeouts {
@@ -199,12 +191,18 @@ func (f *file) syncIfDue() {
 	}
 }
 
-func (f *file) truncate(ctx context.Context, length int64, set *namespace.Update) error {
+func (f *file) truncate(ctx context.Context, h *Handle, length int64, set *namespace.Update) error {
 	if err := f.turn.take(ctx); err != nil {
 		return err
 	}
 	defer f.turn.give()
 	if _, err := f.syncInTurn(ctx, nil); err != nil {
+		return err
+	}
+	if err := f.awaitCutBack(ctx); err != nil {
+		return err
+	}
+	if err := h.failure(); err != nil && length > f.placed().Length { // the program may count on the bytes that are lost
 		return err
 	}
 	defer f.edits.Add(1)
@@ -224,7 +222,7 @@ func (f *file) placeTail(ctx context.Context) error {
 		return err
 	}
 	f.mu.Lock()
-	tail, end := f.tail, f.dirty.end
+	tail, end, failures := f.tail, f.dirty.end, f.failures
 	f.tail, f.placing = nil, int64(len(tail))
 	f.mu.Unlock()
 	if len(tail) == 0 {
@@ -235,12 +233,12 @@ func (f *file) placeTail(ctx context.Context) error {
 	go func() { // a range that has been reserved must be filled, even if the caller is interrupted
 		defer close(placed)
 		defer f.appending.give()
-		at, err := f.core.Reserve(f.c.ctx, end, int64(len(tail)))
+		at, err := f.core.Buffered().Reserve(f.c.ctx, end, int64(len(tail)), func() error { return f.yield(failures) })
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		if f.placing = 0; err != nil {
-			f.failLocked(err)
-		} else {
+			f.failLocked(err, f.endLocked())
+		} else if f.failures == failures {
 			f.dirty.putLocked(tail, at)
 			f.dirty.sendAllLocked() // a truncation makes the range void
 			f.edits.Add(1)
@@ -249,4 +247,18 @@ func (f *file) placeTail(ctx context.Context) error {
 		f.c.written.signal()
 	}()
 	return await(ctx, placed)
+}
+
+// yield reports the ranges that were reserved so far, so that another appender gets its turn.
+func (f *file) yield(failures uint64) error {
+	err := f.complete(f.c.ctx)
+	f.mu.Lock()
+	if f.failures != failures {
+		err = f.failure
+	}
+	f.mu.Unlock()
+	if err != nil || !f.core.Unreported() {
+		return err
+	}
+	return f.core.Sync(f.c.ctx, nil)
 }

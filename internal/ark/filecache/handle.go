@@ -1,7 +1,9 @@
 package filecache
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"io/fs"
 	"sync/atomic"
 
@@ -25,7 +27,9 @@ func (c *Cache) handle(f *file, how Access) *Handle {
 	h := &Handle{f: f, how: how}
 	h.stream.f = f
 	f.mu.Lock()
-	h.failures = f.failures
+	if h.failures = f.failures; f.loss != nil && how.Writes { // it has come up while the file was being opened
+		h.failures--
+	}
 	f.mu.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -53,10 +57,23 @@ func (h *Handle) lost() error {
 	return nil
 }
 
-// failed returns why the handle's writes are not durable; nil if nothing is known to be wrong.
-func (h *Handle) failed() error {
+// failed is failure, but first waits until the file has the length from which a program may resume.
+func (h *Handle) failed(ctx context.Context) error {
+	err := h.failure()
+	if err != nil && !errors.Is(err, client.ErrUnknown) { // that has taken long enough
+		_ = h.f.awaitCutBack(ctx)
+	}
+	return err
+}
+
+// failure returns why the handle's writes are not durable; nil if nothing is known to be wrong.
+func (h *Handle) failure() error {
 	h.f.mu.Lock()
 	defer h.f.mu.Unlock()
+	return h.failureLocked()
+}
+
+func (h *Handle) failureLocked() error {
 	if h.f.failures != h.failures {
 		return h.f.failure
 	}
@@ -138,23 +155,27 @@ func (h *Handle) write(ctx context.Context, put func(*file) error) error {
 	if err := f.dirty.admit(ctx); err != nil {
 		return err
 	}
-	if err := h.failed(); err != nil {
-		return err
+	if err := h.change(put); err != nil {
+		return cmp.Or(h.failed(ctx), err)
 	}
-	if err := f.change(put); err != nil || !f.c.full.Load() {
-		return err
+	if !f.c.full.Load() {
+		return nil
 	}
 	if f.placeTail(ctx) == nil {
 		_ = f.dirty.flush(ctx, 0, -1) // after an interrupt the data are buffered, as usual
 	}
-	return h.failed()
+	return h.failed(ctx)
 }
 
-func (f *file) change(put func(*file) error) error {
+func (h *Handle) change(put func(*file) error) error {
+	f := h.f
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.c.closed.Load() {
 		return ErrClosed
+	}
+	if err := h.failureLocked(); err != nil {
+		return err
 	}
 	err := put(f)
 	if err == nil {
@@ -165,11 +186,11 @@ func (f *file) change(put func(*file) error) error {
 
 // Sync returns when all that has been written to the file is durable, and other clients that open it will see it.
 func (h *Handle) Sync(ctx context.Context) error {
-	if err := h.failed(); err != nil { // Close or the timer reports what is left
+	if err := h.failed(ctx); err != nil { // Close or the timer reports what is left
 		return err
 	}
 	_, err := h.f.sync(ctx, nil)
-	if failure := h.failed(); failure != nil {
+	if failure := h.failed(ctx); failure != nil {
 		return failure
 	}
 	return err
@@ -180,7 +201,7 @@ func (h *Handle) Truncate(ctx context.Context, length int64, set *namespace.Upda
 	if err := h.lost(); err != nil {
 		return err
 	}
-	return h.f.truncate(ctx, length, set)
+	return h.f.truncate(ctx, h, length, set)
 }
 
 // Extend makes the file at least so long. It reserves no space.
@@ -198,7 +219,7 @@ func (h *Handle) Close() {
 	f, c := h.f, h.f.c
 	h.stream.drop()
 	if h.how.Writes {
-		_, _ = f.sync(c.ctx, nil) // then the metadata servers recover the length
+		_, _ = f.sync(c.ctx, nil) // then the metadata servers trim the rest
 	}
 	h.releaseLocks()
 	if h.how.Writes {

@@ -2,6 +2,9 @@ package filecache
 
 import "time"
 
+// CloseWait is for how long Cache.Close waits for servers that do not respond.
+const CloseWait = time.Minute
+
 const (
 	fileDirtyBytes = 32 << 20 // of one file, beyond which its writers wait
 	sendsAtOnce    = 64       // chunks of one file that are being written back

@@ -22,7 +22,7 @@ type appendOrder struct {
 // the parts in between, but not for long: another client may have truncated the file.
 func (h *Handle) AppendPart(ctx context.Context, p []byte, expected int64) error {
 	o := &h.f.order
-	due := func() bool { return expected <= h.Attr().Length || h.failed() != nil }
+	due := func() bool { return expected <= h.Attr().Length || h.failure() != nil }
 	if err := o.enter(ctx, expected, due); err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package filecache
 import (
 	"context"
 	"errors"
+	"math"
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/chain"
@@ -122,11 +123,12 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 	f.mu.Lock()
 	b.before = nil
 	dropped := b.dropped
+	b.sent = !dropped
 	f.mu.Unlock()
 	var err error
 	if !dropped {
 		change := b.change(f.core.ChunkBytes())
-		if err = f.core.Write(c.ctx, index, change); err == nil && len(change.Pieces) > 0 {
+		if err = f.core.Buffered().Write(c.ctx, index, change); err == nil && len(change.Pieces) > 0 {
 			buffer.Put(change.Data)
 		}
 		c.full.Store(errors.Is(err, client.ErrNoSpace))
@@ -134,6 +136,7 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 	w.slots.give()
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	start := w.startOf(index, b)
 	if err == nil { // otherwise somebody may still send the data
 		b.free()
 	}
@@ -144,7 +147,7 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 	c.dirty.Add(-b.bytes)
 	c.sending.Add(-b.bytes)
 	if err != nil {
-		f.failLocked(err)
+		f.failLocked(err, start)
 	}
 	if w.bytes == 0 {
 		w.end = 0
@@ -153,14 +156,23 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 	c.written.signal()
 }
 
-// discardLocked gives up all that is not on the wire.
-func (w *writeBack) discardLocked() {
+// startOf is the offset in the file of a batch's first byte.
+func (w *writeBack) startOf(index uint32, b *batch) int64 {
+	return int64(index)*w.f.core.ChunkBytes() + b.segments[0].off
+}
+
+// discardLocked gives up all that is not on the wire, and returns where that begins.
+func (w *writeBack) discardLocked() int64 {
+	from := int64(math.MaxInt64)
 	for index, b := range w.chunks {
 		for one := b; one != nil; one = one.before {
-			one.dropped = true
+			if !one.sent && len(one.segments) > 0 {
+				one.dropped, from = true, min(from, w.startOf(index, one))
+			}
 		}
 		w.sendLocked(index, b)
 	}
+	return from
 }
 
 // flush waits until the data in a range of the file have been written back or given up. A negative to is no bound.

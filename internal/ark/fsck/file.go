@@ -3,7 +3,9 @@ package fsck
 import (
 	"context"
 
+	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -42,7 +44,7 @@ func (f *file) examined(at place) bool {
 
 func (f *file) note(p wire.Problem, at place) {
 	switch offset := int64(at.index) * f.size(); {
-	case p > f.worst.Problem:
+	case p.Rank() > f.worst.Problem.Rank():
 		f.worst = wire.FileProblem{Problem: p, Offset: offset, Chunks: 1}
 	case p == f.worst.Problem:
 		f.worst.Offset = min(f.worst.Offset, offset)
@@ -70,6 +72,9 @@ func (f *file) check(ctx context.Context) error {
 		}
 		found = true
 		f.note(f.judge(at, c), at)
+		if f.overwritten(at, c.newest()) {
+			f.note(wire.Overwritten, at)
+		}
 		// After a restart, replicas may list the length from before an acknowledged truncation until they commit it again.
 		if n := c.newest().Length; n > f.need(at) && f.scan.Sources == nil && f.Cuts == 0 {
 			f.record(at, n)
@@ -84,6 +89,12 @@ func (f *file) check(ctx context.Context) error {
 	}
 	f.releaseQuarantined()
 	return nil
+}
+
+// overwritten says whether a chunk within the length was written between the backup and its restore.
+func (f *file) overwritten(at place, l chain.Listed) bool {
+	s := f.scan
+	return s.BackupAt != 0 && l.At > s.BackupAt && l.Version.Chain < s.Fleet.Epoch<<topology.EpochShift && int64(at.index) < f.count() && s.Sources == nil
 }
 
 // judge returns the problem of a chunk on a chain that has answered; 0 if it has none.

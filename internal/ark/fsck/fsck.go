@@ -41,6 +41,7 @@ type View struct {
 	Written    namespace.Written
 	ChunkBytes uint32 // of new files
 	MaxLeadMs  int64  // by which the time of chunks may have been ahead of that of files
+	BackupAt   int64  // cluster time of the backup that was restored; 0: none, or its differences were accepted
 }
 
 // Options says what a check does besides comparing.
@@ -147,7 +148,7 @@ func (s *scan) name() {
 	for id, path := range namespace.RecoveryOf(s.Names).Paths(affected) {
 		p := s.problems[id]
 		p.Path = path
-		if r.Summary.Affected++; p.Problem >= wire.Corrupt {
+		if r.Summary.Affected++; p.Problem.Rank() >= wire.Corrupt {
 			r.Summary.Damaged++
 		}
 		if bytes += len(path); len(r.Files) < maxListed && bytes <= maxPathBytes {

@@ -61,3 +61,11 @@ func (m *Master) foreign(id uint64) error {
 	}
 	return nil
 }
+
+// own is foreign for a request that must not be answered by a cluster which is still bootstrapping either.
+func (m *Master) own(id uint64) error {
+	if f, _ := m.state.now(); id != 0 && f.ID == 0 {
+		return wire.Refused(wire.NotReady, "this server has no file system yet")
+	}
+	return m.foreign(id)
+}

@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -167,7 +168,7 @@ func (c *checks) view() (v fsck.View, orphansSince int64) {
 	s := c.state
 	s.mu.Lock() // taking a view of a tree changes it
 	defer s.mu.Unlock()
-	return fsck.View{Fleet: s.fleet, Names: s.names.View(), Written: s.written.View(), ChunkBytes: s.chunkBytes, MaxLeadMs: s.lineage.MaxLeadMs}, s.lineage.OrphansSince
+	return fsck.View{Fleet: s.fleet, Names: s.names.View(), Written: s.written.View(), ChunkBytes: s.chunkBytes, MaxLeadMs: s.lineage.MaxLeadMs, BackupAt: s.lineage.BackupAt}, s.lineage.OrphansSince
 }
 
 // check runs a check, and starts or ends the quarantine of the orphans that it finds.
@@ -178,6 +179,9 @@ func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, e
 		o.ExpiredBefore = since
 	}
 	r, err := fsck.Run(ctx, c, v, o)
+	if accepted := o.Salvage && err == nil && r.Summary.Unchecked == 0; o.Salvage || r.Summary.Salvaged > 0 {
+		err = cmp.Or(err, c.noteRewrite(accepted))
+	}
 	if err != nil {
 		return r, err
 	}
@@ -201,6 +205,14 @@ func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, e
 	defer c.mu.Unlock()
 	c.summary = *s
 	return r, err
+}
+
+// noteRewrite has clients drop what they have cached, even after a check that was cancelled.
+func (c *checks) noteRewrite(acceptOverwritten bool) error {
+	if c.Now().Level < topology.LevelBuffered {
+		return nil
+	}
+	return c.Do(c.l.term.Context(), &wire.Command{Do: wire.Rewritten, Level: topology.LevelBuffered, All: acceptOverwritten})
 }
 
 // Do implements fsck.Cluster.

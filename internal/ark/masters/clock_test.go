@@ -26,8 +26,7 @@ func TestSilenceDoesNotDependOnTheLogTime(t *testing.T) {
 		virtualtime.Test(t, func(t *testing.T) {
 			h, l := withLogTime(off)
 			dead, live := h.do(&wire.Command{Do: wire.Begin}).Session, h.do(&wire.Command{Do: wire.Begin}).Session
-			time.Sleep(SessionTimeout)
-			h.do(&wire.Command{Do: wire.Alive, Session: live})
+			h.keepAlive(live, SessionTimeout)
 			if got := (&reaper{l: l}).silent(); len(got) != 1 || got[0].ID != dead {
 				t.Errorf("log time off by %v: silent are %+v, want session %d", off, got, dead)
 			}
@@ -78,4 +77,29 @@ func TestMaintenanceFromAWrongClockEnds(t *testing.T) {
 	if s := (&survey{policy: topology.Policy{MaintenanceUntilMs: year.Milliseconds()}}); s.inMaintenance() {
 		t.Error("maintenance lasts for a year")
 	}
+}
+
+// keepAlive lets time pass in which the cluster works.
+func (h *history) keepAlive(session uint64, d time.Duration) {
+	for range d / time.Second {
+		time.Sleep(time.Second)
+		h.do(&wire.Command{Do: wire.Alive, Session: session})
+	}
+}
+
+func TestSessionsDoNotAgeWhileTheClusterIsFrozen(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		h, l := withLogTime(0)
+		r := &reaper{l: l}
+		late, live := h.do(&wire.Command{Do: wire.Begin}).Session, h.do(&wire.Command{Do: wire.Begin}).Session
+		h.keepAlive(live, SessionTimeout/2)
+		time.Sleep(10 * SessionTimeout)
+		before := r.silent()
+		if h.keepAlive(live, SessionTimeout*3/4); len(before)+len(r.silent()) > 0 {
+			t.Errorf("silent at once: %v, and soon after: %v", before, r.silent())
+		}
+		if h.keepAlive(live, SessionTimeout/2); len(r.silent()) != 1 || r.silent()[0].ID != late {
+			t.Errorf("silent in the end: %v", r.silent())
+		}
+	})
 }

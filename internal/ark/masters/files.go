@@ -28,7 +28,7 @@ func (s *State) file(now int64, c *wire.Command) *wire.Done {
 	case wire.Grow, wire.Close:
 		a, err = s.names.Grow(now, c.Inode, c.Length, c.Cuts)
 		if c.Do == wire.Close && err == nil {
-			err = s.names.Close(session, c.Inode)
+			err = s.posix(now).Close(session, c.Inode)
 		}
 		if err == nil && a.Cuts != c.Cuts && c.Length > 0 && s.fleet.Level >= topology.LevelPOSIX {
 			err = errTruncated
@@ -227,7 +227,7 @@ func (s *State) asked(q *wire.Query) (namespace.Attr, error) {
 func (s *State) answer(q *wire.Query) *wire.Answer {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	r := &wire.Answer{}
+	r := &wire.Answer{Moved: s.moved(q.Via), Generation: s.lineage.Generation}
 	a, err := s.asked(q)
 	if a.Kind.Special() && q.Inode == 0 && !q.Special && !q.List {
 		return &wire.Answer{Error: namespace.NotRegular}

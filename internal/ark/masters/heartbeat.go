@@ -16,6 +16,8 @@ type seen struct {
 	delayMs int64
 	deleted []string
 	rack    string
+
+	metadataLow bool
 }
 
 func (s *seen) up() bool { return s != nil && time.Since(s.at) < SilentAfter }
@@ -33,7 +35,7 @@ func (l *leader) hear(p *wire.Pulse) ([]bool, error) {
 		l.copies, l.copiesAtMs = p.Copies, p.CopiesAtMs
 	}
 	l.noteFull(&f, p)
-	l.seen[p.Server] = &seen{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack}
+	l.seen[p.Server] = &seen{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, p.MetadataLow}
 	if l.rolledBack.Load() {
 		return nil, errRestored
 	}

@@ -7,10 +7,10 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
-// layouts are the choices for new files while some chains take no writes. They depend on the fleet alone.
+// layouts are the choices for new files while some chains take no writes, or are full. They depend on the fleet alone.
 type layouts struct {
 	rev     uint64             // of the fleet that they are for
-	choices []namespace.Layout // empty: every chain is writable, or none
+	choices []namespace.Layout // empty: every chain is usable, or none
 }
 
 // layout chooses the chains of the next file.
@@ -39,17 +39,25 @@ func allWritable(f *topology.Fleet) bool {
 	return !slices.ContainsFunc(f.Chains, func(c topology.Chain) bool { return !c.Writable() })
 }
 
-// writableLayouts returns runs of writable chains, which clients of every version can follow. Those under half of the
-// longest are left out: a large file would have too few disks.
-func writableLayouts(f *topology.Fleet) (all []namespace.Layout) {
-	if allWritable(f) {
+// writableLayouts avoids full chains too, unless there are no others.
+func writableLayouts(f *topology.Fleet) []namespace.Layout {
+	if all := layoutsOn(f, func(c *topology.Chain) bool { return c.Writable() && !f.IsFull(c) }); len(all) > 0 {
+		return all
+	}
+	return layoutsOn(f, (*topology.Chain).Writable)
+}
+
+// layoutsOn returns runs of usable chains, which clients of every version can follow; nil if all are usable. Those under half of
+// the longest are left out: a large file would have too few disks.
+func layoutsOn(f *topology.Fleet, usable func(*topology.Chain) bool) (all []namespace.Layout) {
+	if !slices.ContainsFunc(f.Chains, func(c topology.Chain) bool { return !usable(&c) }) {
 		return nil
 	}
 	var longest uint32
 	for table, t := range f.Tables {
 		n, run := len(t.Chains), 0
 		for i := 2*n - 1; i >= 0; i-- { // twice, as a run may wrap around
-			if run++; !f.Chains[t.Chains[i%n]].Writable() {
+			if run++; !usable(&f.Chains[t.Chains[i%n]]) {
 				run = 0
 			}
 			if i < n && run > 0 {

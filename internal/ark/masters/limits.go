@@ -32,6 +32,10 @@ const (
 	DefaultQuarantine = 7 * 24 * time.Hour
 	// ReserveBytes of a disk are left for tables and for writes that have begun elsewhere.
 	ReserveBytes = 256 << 20
+	// MetadataReserveBytes of a metadata server's disk are left for the log, so that files can be removed.
+	MetadataReserveBytes = 160 << 20
+	// MetadataCopies times the size of the metadata are added to both reserves there: two snapshots, and the next one.
+	MetadataCopies = 3
 
 	copies        = 3  // of data, if there are as many servers
 	chainsPerDisk = 24 // so that the load of a lost one, and later of new ones, spreads
@@ -40,6 +44,10 @@ const (
 	lookEvery   = 100 * time.Millisecond // for sessions that are over, and new servers
 	clockAhead  = 10 * time.Second       // for which a leader may tell the time before the masters agree on more
 	clockRenew  = 8 * time.Second        // left of clockAhead when it proposes more: a slower commit interrupts leases
+
+	membersEvery = 2 * time.Second  // the metadata servers that clients are told of
+	outagePause  = 15 * time.Second // without a command, from which on the sessions' timeouts start anew
+	refillBytes  = 32 << 20         // beyond its reserve, from which on a disk that was full gets new files again
 
 	turnsAtOnce = 1000 // chains that one command changes
 

@@ -24,6 +24,12 @@ type lineage struct {
 	// MaxLeadMs is the most by which the masters' time may have been ahead of the log's. Every failover adds up to
 	// clockAhead, and the lead shrinks only as real time passes.
 	MaxLeadMs int64 `cbor:"7,keyasint,omitempty"`
+
+	// These need topology.LevelBuffered.
+
+	WrittenBy  int64  `cbor:"8,keyasint,omitempty"`  // cluster time; see State.noteBuffered
+	BackupAt   int64  `cbor:"9,keyasint,omitempty"`  // see fsck.View
+	Generation uint64 `cbor:"10,keyasint,omitempty"` // see wire.Answer
 }
 
 // age returns the lineage's Changes and Skipped.
@@ -91,6 +97,10 @@ func (s *State) integrity(now int64, c *wire.Command) *wire.Done {
 		s.lineage.OrphansSince = c.Until
 	case wire.ExtendLeases:
 		s.extraLeaseMs = c.Until
+	case wire.Rewritten:
+		if s.noteRewrite(now); c.All {
+			s.lineage.BackupAt = 0
+		}
 	case wire.Adopt:
 		return &wire.Done{Text: text(s.adopt(now, c.Orphans))}
 	default:
@@ -104,7 +114,12 @@ func (v *value) beginEpoch(now int64, c *wire.Command) {
 	v.fleet.Level = max(v.fleet.Level, c.Level)
 	v.fleet.BeginEpoch(c.Epoch)
 	v.skipTo(c.Epoch * 1000)
+	backup := v.lineage
 	v.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: v.lineage.Marks, Changes: c.Epoch << namespace.EpochShift, MaxLeadMs: v.lineage.MaxLeadMs}
+	if v.fleet.Level >= topology.LevelBuffered {
+		v.lineage.WrittenBy, v.lineage.BackupAt = backup.WrittenBy, backup.WrittenBy
+		v.noteRewrite(now)
+	}
 	for _, id := range namespace.RecoveryOf(v.names).CloseAll(now) {
 		v.written.Forget(id)
 	}

@@ -52,6 +52,7 @@ type Master struct {
 	end   context.CancelFunc
 
 	updates updates
+	members members
 }
 
 // Start starts a master.
@@ -79,6 +80,7 @@ func Start(cfg Config) (*Master, error) {
 	if m.r, err = replica.Start(cfg.Replica, m.state); err != nil {
 		return nil, err
 	}
+	m.done.Go(m.followMembers)
 	m.done.Go(func() {
 		for term := range m.r.Terms() {
 			m.lead(term)
@@ -89,6 +91,9 @@ func Start(cfg Config) (*Master, error) {
 
 // Replica is for those who look after it.
 func (m *Master) Replica() *replica.Replica { return m.r }
+
+// MetadataBytes estimates the size of a snapshot.
+func (m *Master) MetadataBytes() uint64 { return m.state.bytes.Load() }
 
 // Err says why the master can't go on; nil: it works.
 func (m *Master) Err() error { return cmp.Or(m.state.Err(), m.r.Err()) }
@@ -157,6 +162,10 @@ func (m *Master) ask(r *wire.Request) error {
 		}
 	}
 	m.after(r, func() {
+		if err := m.own(q.FileSystem); err != nil {
+			r.Refuse(err)
+			return
+		}
 		a := m.state.answer(q)
 		if err := m.state.explainGap(q, a); err != nil {
 			r.Refuse(err)
@@ -187,9 +196,10 @@ func (m *Master) do(r *wire.Request) error {
 	if err := validate(c); err != nil {
 		return err
 	}
-	if err := m.admit(c); err != nil {
+	if err := cmp.Or(m.own(c.FileSystem), m.admit(c)); err != nil {
 		return err
 	}
+	c.FileSystem = 0
 	err := m.r.TryPropose(codec.Append(nil, c), replica.WaiterFunc(func(result any, err error) {
 		if err = cmp.Or(err, m.state.Err()); err != nil {
 			r.Refuse(wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err))
@@ -214,7 +224,7 @@ func (m *Master) follow(r *wire.Request) error {
 	}
 	answer := func() {
 		f, _ := m.state.now()
-		r.Answer(m.updates.since(f, s.Rev), nil, nil)
+		r.Answer(m.updates.since(f, s.Rev, m.members.get()), nil, nil)
 	}
 	if s.WaitMs == 0 {
 		m.after(r, answer)

@@ -65,7 +65,7 @@ func TestRequests(t *testing.T) {
 	}{
 		{wire.Do, &wire.Command{Do: wire.Begin}, 99},
 		{wire.Do, &wire.Command{Do: wire.Clock, Session: 1, Until: 1 << 60}, wire.Unknown},
-		{wire.Do, &wire.Command{Do: wire.Hold + 1, Session: 1}, wire.Unknown},
+		{wire.Do, &wire.Command{Do: wire.Discard + 1, Session: 1}, wire.Unknown},
 		{wire.Do, &wire.Command{Do: wire.Join}, wire.Unknown},
 		{wire.Do, &wire.Command{Do: wire.MakeDir, Path: "/a"}, wire.Unknown},
 		{wire.Do, &wire.Command{Do: wire.MakeDir, Session: 1, Path: "a"}, wire.Invalid},

@@ -111,7 +111,7 @@ func (m *mover) outdated(s *survey) bool {
 
 // record has the masters agree on what the survey has found.
 func (m *mover) record(ctx context.Context, s *survey, e *topology.Edit) {
-	if _, err := m.l.call(ctx, &wire.Command{Do: wire.Configure, Level: topology.LevelElastic, Edit: e}); err != nil {
+	if _, err := m.l.call(ctx, &wire.Command{Do: wire.Configure, Level: s.fleet.Level, Edit: e}); err != nil {
 		return
 	}
 	log := m.l.m.cfg.Logger
@@ -119,6 +119,9 @@ func (m *mover) record(ctx context.Context, s *survey, e *topology.Edit) {
 		if lost && s.disk(slot).inUse {
 			log.Warn("a disk has been down for the grace period: its replicas are recreated elsewhere", "id", slot.Server(), "disk", slot.Disk())
 		}
+	}
+	if e.MetadataFull != nil && *e.MetadataFull {
+		log.Warn("the disks of the metadata servers are full: no files can be created until some are removed")
 	}
 	for slot := range e.Modes {
 		log.Info("a disk is empty, and has been removed from the cluster", "id", slot.Server(), "disk", slot.Disk())

@@ -39,7 +39,9 @@ func (p posix) do(c *wire.Command) *wire.Done {
 	case wire.Sync, wire.Truncate:
 		d.Edits, err = p.resize(c)
 	case wire.Reserve:
-		d.Offset, err = p.Reserve(id, c.Cuts, c.Length, c.Bytes)
+		d.Offset, err = p.reserve(c)
+	case wire.Discard:
+		err = p.Discard(appenderOf(c), id)
 	case wire.Trimmed:
 		err = p.Trimmed(id, c.Cuts)
 	case wire.Recovered:
@@ -199,7 +201,7 @@ func (p posix) resize(c *wire.Command) (edits uint64, err error) {
 		_, err = p.Tree.Set(p.Now, a.ID, c.Set.Apply)
 	}
 	if err == nil && c.Flags&wire.Closes != 0 {
-		err = p.Tree.Close(namespace.Session(c.Session), a.ID)
+		err = p.Close(namespace.Session(c.Session), a.ID)
 	}
 	return a.Edits, err
 }
@@ -241,10 +243,10 @@ func (p posix) hold(s namespace.Session, h *wire.Holds) {
 		p.pins.Unpin(s, id)
 	}
 	for _, id := range h.Close {
-		_ = p.Tree.Close(s, id) // then it is not open
+		_ = p.Close(s, id) // then it is not open
 	}
 	for _, id := range h.Abandon {
-		p.Abandon(id)
-		_ = p.Tree.Close(s, id) // likewise
+		p.Abandon(s, id)
+		_ = p.Close(s, id) // likewise
 	}
 }

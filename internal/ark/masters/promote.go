@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"cmp"
 	"context"
 
 	"gopherwood/internal/ark/fsck"
@@ -39,6 +40,9 @@ func (c *checks) promote(ctx context.Context, o fsck.Options) (wire.CheckReport,
 		if next := versions[promotions[i].Chain]; next != nil {
 			promotions[i].Applied, err = l.promote(next)
 		}
+	}
+	if o.Apply {
+		err = cmp.Or(err, c.noteRewrite(false))
 	}
 	return r, err
 }

@@ -36,12 +36,28 @@ func (s *State) end(now int64, c *wire.Command) (more bool) {
 	if s.fleet.Level >= topology.LevelIntegrity {
 		namespace.RecoveryOf(s.names).Touch(now, id, closeFiles)
 	}
-	if more = s.names.End(id, closeFiles) || more; !more {
+	if more = s.posix(now).End(id, closeFiles) || more; !more {
 		namespace.LocksOf(s.names).End(id)
 		delete(s.sessions, c.ID)
 		delete(s.heard, c.ID)
 	}
 	return more
+}
+
+// uptime is for how long commands have been applied without a pause. The leader proposes one every few seconds, so a pause
+// means that the cluster was frozen or stalled, and that no session could be renewed.
+type uptime struct{ since, last time.Time }
+
+func (u *uptime) tick() {
+	now := time.Now()
+	if now.Sub(u.last) > outagePause {
+		u.since = now
+	}
+	u.last = now
+}
+
+func (u *uptime) exceeds(d time.Duration) bool {
+	return time.Since(u.last) <= outagePause && time.Since(u.since) > d
 }
 
 // reaper ends the sessions that have been silent for too long. Before that it fences them: cluster time passes the
@@ -62,7 +78,7 @@ func (r *reaper) silent() (silent []session) {
 	state := r.l.m.state
 	state.mu.RLock()
 	for _, s := range state.sessions {
-		if s.Ended || time.Since(state.heard[s.ID]) > patience && time.Since(r.l.began) > patience {
+		if s.Ended || time.Since(state.heard[s.ID]) > patience && time.Since(r.l.began) > patience && state.uptime.exceeds(patience) {
 			silent = append(silent, session{ID: s.ID, Lease: s.Lease, Ended: s.Ended})
 		}
 	}

@@ -1,7 +1,7 @@
 package masters
 
 import (
-	"math"
+	"slices"
 
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -9,6 +9,11 @@ import (
 
 // statFS says how much space there is for files.
 func statFS(m *Master, r *wire.Request) error {
+	var q wire.Since
+	_ = r.Decode(&q) // clients up to version 0.3.0 send nothing
+	if err := m.own(q.FileSystem); err != nil {
+		return err
+	}
 	l, err := m.leader()
 	if err != nil {
 		return err
@@ -27,28 +32,60 @@ func statFS(m *Master, r *wire.Request) error {
 	return nil
 }
 
-// spaceOf divides the space of the disks by the replication factor. With no more servers than that each needs room for
-// everything.
+// spaceOf divides the space of the disks by the replication factor. Free space counts only on disks that have a chain without a
+// full disk, and only as far as other servers have room for the other replicas.
 func spaceOf(f *topology.Fleet, seen map[uint16]*seen) wire.Space {
-	var free, used, servers uint64
-	least := uint64(math.MaxUint64)
+	blocked := blockedDisks(f)
+	var free []uint64 // by server
+	var used uint64
 	for _, s := range f.Servers {
 		var own, disks uint64
 		for i := 0; seen[s.ID] != nil && i < len(seen[s.ID].disks); i++ {
 			if d := seen[s.ID].disks[i]; d.Bad == "" && s.UsageOf(i).Mode == topology.Active {
-				own, used, disks = own+max(d.Free, ReserveBytes)-ReserveBytes, used+uint64(d.Used), disks+1
+				if used, disks = used+uint64(d.Used), disks+1; !blocked[topology.SlotOf(s.ID, uint8(i))] {
+					own += max(d.Free, ReserveBytes) - ReserveBytes
+				}
 			}
 		}
 		if disks > 0 {
-			free, least, servers = free+own, min(least, own), servers+1
+			free = append(free, own)
 		}
 	}
-	copies := min(uint64(f.Settings().Copies), servers)
-	switch {
-	case copies == 0:
+	copies := min(f.Settings().Copies, len(free))
+	if copies == 0 {
 		return wire.Space{}
-	case copies == servers:
-		free = least * copies
 	}
-	return wire.Space{Total: (free + used) / copies, Free: free / copies}
+	usable := fit(free, copies)
+	return wire.Space{Total: usable + used/uint64(copies), Free: usable}
+}
+
+// blockedDisks are those whose chains are all full.
+func blockedDisks(f *topology.Fleet) map[topology.Slot]bool {
+	if !slices.ContainsFunc(f.Servers, func(s topology.Server) bool {
+		return slices.ContainsFunc(s.Usage, func(u topology.Usage) bool { return u.Full })
+	}) {
+		return nil
+	}
+	blocked := make(map[topology.Slot]bool)
+	for i := range f.Chains {
+		full := f.IsFull(&f.Chains[i])
+		for _, m := range f.Chains[i].Members {
+			before, known := blocked[m.Target.Slot()]
+			blocked[m.Target.Slot()] = full && (before || !known)
+		}
+	}
+	return blocked
+}
+
+// fit is how much data servers with so much room can take, with each copy on another one.
+func fit(room []uint64, copies int) uint64 {
+	slices.Sort(room)
+	var sum uint64
+	for _, n := range room {
+		sum += n
+	}
+	for last := len(room) - 1; room[last] > sum/uint64(copies); last-- { // it would get a copy of everything
+		sum, copies = sum-room[last], copies-1
+	}
+	return sum / uint64(copies)
 }

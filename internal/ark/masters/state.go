@@ -27,8 +27,10 @@ type State struct {
 	unmapped  uint64               // commands of clients that do not report what they have written
 	unsettled time.Time            // when a chain that takes no writes changed last; not replicated
 	heard     map[uint64]time.Time // when a command of each session was applied last; not replicated
+	uptime    uptime               // not replicated
 
 	clock  clock
+	bytes  atomic.Uint64 // see Master.MetadataBytes
 	leader atomic.Uint32 // server that leads; 0: none is known
 	halted atomic.Pointer[error]
 }
@@ -73,7 +75,10 @@ func NewState() *State {
 func (s *State) BeginBatch() { s.mu.Lock() }
 
 // EndBatch implements replica.Batcher.
-func (s *State) EndBatch() { s.mu.Unlock() }
+func (s *State) EndBatch() {
+	s.bytes.Store(s.names.Bytes(s.written))
+	s.mu.Unlock()
+}
 
 // LeaderChanged implements replica.LeaderObserver.
 func (s *State) LeaderChanged(l replica.Leadership) {
@@ -97,6 +102,7 @@ func (s *State) Apply(c replica.Command) any {
 		s.skipTo(uint64(c.TimeMs))
 	}
 	before := s.fleet
+	s.uptime.tick()
 	d := s.once(c.TimeMs, &cmd)
 	if s.fleet.Rev != before.Rev {
 		if s.fleetChanged != nil {
@@ -169,6 +175,9 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 		}
 		return &wire.Done{}
 	}
+	if s.lacksSpaceFor(c) {
+		return &wire.Done{Error: namespace.NoSpace}
+	}
 	if d := s.integrity(now, c); d != nil {
 		return d
 	}
@@ -184,6 +193,7 @@ func (s *State) do(now int64, c *wire.Command) *wire.Done {
 	}
 	if s.fleet.Level >= topology.LevelIntegrity && d.Error == 0 && d.Text == "" {
 		s.noteWritten(now, c, d)
+		s.noteBuffered(now, c, d)
 	}
 	return d
 }

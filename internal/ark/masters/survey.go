@@ -18,6 +18,8 @@ type survey struct {
 	nowMs  int64       // by the clock of the policy
 	disks  []diskState // in the order of the fleet
 	index  map[topology.Slot]int
+
+	metadataLow bool // on so many metadata servers that the others are no quorum
 }
 
 type diskState struct {
@@ -26,6 +28,7 @@ type diskState struct {
 	down  time.Duration // for how long
 	rack  string        // that its server reports
 	inUse bool
+	full  bool // as Usage.Full should be
 }
 
 // disk returns the state of a disk. One that its server no longer lists is lost.
@@ -100,6 +103,7 @@ func (v *surveyor) survey(f topology.Fleet) *survey {
 	policy := v.l.settings(&f)
 	v.l.mu.Unlock()
 	s := &survey{fleet: f, policy: policy, at: time.Now(), nowMs: v.l.m.state.clock.now().UnixMilli(), disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse))}
+	s.metadataLow = v.metadataLow()
 	for _, server := range f.Servers {
 		used, shunned := false, make([]bool, len(server.Disks))
 		v.l.mu.Lock()
@@ -121,6 +125,18 @@ func (v *surveyor) survey(f topology.Fleet) *survey {
 	return s
 }
 
+func (v *surveyor) metadataLow() bool {
+	v.l.mu.Lock()
+	defer v.l.mu.Unlock()
+	all, low := v.l.m.members.get(), 0
+	for _, id := range all {
+		if seen := v.l.seen[id]; seen != nil && seen.metadataLow {
+			low++
+		}
+	}
+	return low > 0 && 2*low >= len(all)
+}
+
 func (v *surveyor) disk(server *topology.Server, i int, seen *seen, up bool) diskState {
 	d := diskState{Disk: rebalance.Disk{Slot: topology.SlotOf(server.ID, uint8(i)), Rack: server.Rack}, Usage: server.UsageOf(i), rack: server.Rack}
 	var room wire.Room
@@ -130,6 +146,10 @@ func (v *surveyor) disk(server *topology.Server, i int, seen *seen, up bool) dis
 	d.Up, d.Capacity, d.inUse = up && room.Bad == "" && room.Disk == server.Disks[i], capacity(room), v.inUse[d.Slot]
 	if d.Room = int64(min(room.Free, unknownRoom)) - ReserveBytes; room.Free == 0 && !room.Full { // it can't tell
 		d.Room = unknownRoom
+	}
+	d.full = d.Full
+	if d.Up {
+		d.full = room.Full || d.Full && d.Room < refillBytes
 	}
 	if at, ok := v.filled[d.Slot]; ok && time.Since(at) < fullPause {
 		d.Room = min(d.Room, 1) // moves that are running may still fit
@@ -157,6 +177,9 @@ func (v *surveyor) disk(server *topology.Server, i int, seen *seen, up bool) dis
 // keeps it steady while freed space is on its way back.
 func capacity(r wire.Room) uint64 {
 	usable := min(r.Free, unknownRoom) + uint64(r.Used)
+	if r.Full { // 0 would be unknown
+		return min(r.Capacity, max(usable, ReserveBytes+1)-ReserveBytes)
+	}
 	return min(r.Capacity, usable+usable/capacityMargin)
 }
 
@@ -221,6 +244,9 @@ func (s *survey) edit() *topology.Edit {
 			e.Lost[d.Slot] = true
 		}
 	}
+	if s.fleet.Level >= topology.LevelBuffered {
+		s.editSpace(e)
+	}
 	if p := s.fleet.Policy; p.MaintenanceUntilMs != 0 && !s.inMaintenance() {
 		p.MaintenanceUntilMs, e.Policy = 0, &p
 	} else if p.CopiesAtMs != s.policy.CopiesAtMs {
@@ -229,9 +255,22 @@ func (s *survey) edit() *topology.Edit {
 	return e
 }
 
+// editSpace adds which disks have become full, or have room again.
+func (s *survey) editSpace(e *topology.Edit) {
+	e.Full = make(map[topology.Slot]bool)
+	for _, d := range s.disks {
+		if d.full != d.Full {
+			e.Full[d.Slot] = d.full
+		}
+	}
+	if s.metadataLow != s.fleet.MetadataFull {
+		e.MetadataFull = &s.metadataLow
+	}
+}
+
 // sameDisks says whether two surveys have the same disks in the same states.
 func (s *survey) sameDisks(o *survey) bool {
 	return o != nil && slices.EqualFunc(s.disks, o.disks, func(a, b diskState) bool {
-		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Rack, b.Rack), cmp.Compare(a.Leave, b.Leave)) == 0 && a.Up == b.Up
+		return cmp.Or(cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Rack, b.Rack), cmp.Compare(a.Leave, b.Leave)) == 0 && a.Up == b.Up && a.full == b.full
 	})
 }

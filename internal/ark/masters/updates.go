@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"slices"
 	"sync"
 
 	"gopherwood/internal/ark/codec"
@@ -12,15 +13,20 @@ import (
 type updates struct {
 	mu       sync.Mutex
 	from, to uint64 // revisions
+	masters  []uint16
 	encoded  func() codec.Raw
 }
 
 // since is [topology.Fleet.Since], encoded.
-func (u *updates) since(f topology.Fleet, rev uint64) codec.Raw {
+func (u *updates) since(f topology.Fleet, rev uint64, masters []uint16) codec.Raw {
 	u.mu.Lock()
-	if u.encoded == nil || u.from != rev || u.to != f.Rev {
-		u.from, u.to = rev, f.Rev
-		u.encoded = sync.OnceValue(func() codec.Raw { return codec.Append(nil, new(f.Since(rev))) })
+	if u.encoded == nil || u.from != rev || u.to != f.Rev || !slices.Equal(u.masters, masters) {
+		u.from, u.to, u.masters = rev, f.Rev, masters
+		u.encoded = sync.OnceValue(func() codec.Raw {
+			n := f.Since(rev)
+			n.Masters = masters
+			return codec.Append(nil, &n)
+		})
 	}
 	encoded := u.encoded
 	u.mu.Unlock()

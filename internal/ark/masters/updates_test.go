@@ -17,11 +17,11 @@ func TestRoutingUpdatesAreEncodedOnce(t *testing.T) {
 		fleet topology.Fleet
 		since uint64
 	}{{topology.Fleet{}, 0}, {older, 0}, {older, 1}, {newer, 1}, {newer, 2}, {older, 2}} {
-		got := u.since(q.fleet, q.since)
+		got := u.since(q.fleet, q.since, nil)
 		if want := codec.Append(nil, q.fleet.Since(q.since)); !bytes.Equal(codec.Append(nil, got), want) {
 			t.Errorf("from revision %d to %d: %x, want %x", q.since, q.fleet.Rev, got, want)
 		}
-		if again := u.since(q.fleet, q.since); &again[0] != &got[0] {
+		if again := u.since(q.fleet, q.since, nil); &again[0] != &got[0] {
 			t.Errorf("from revision %d to %d: encoded twice", q.since, q.fleet.Rev)
 		}
 	}

@@ -12,7 +12,7 @@ import (
 
 // validate refuses what a client can't have done.
 func validate(c *wire.Command) error {
-	known := c.Do == wire.Begin || c.Do == wire.Join && c.Server != nil || c.Do >= wire.End && c.Do <= wire.Hold && c.Session != 0
+	known := c.Do == wire.Begin || c.Do == wire.Join && c.Server != nil || c.Do >= wire.End && c.Do <= wire.Discard && c.Session != 0
 	if !known {
 		return wire.Refused(wire.Unknown, "the metadata servers do not support command %d; is the client a newer version?", c.Do)
 	}
@@ -29,7 +29,7 @@ func validate(c *wire.Command) error {
 	if c.Set != nil && !c.Set.Valid() {
 		return wire.Refused(wire.Invalid, "the mode or the modification time is out of range")
 	}
-	if c.Do >= wire.MakeAt && c.Do <= wire.Hold || c.Do == wire.Open && c.Inode != 0 && c.Level >= topology.LevelPOSIX {
+	if c.Do >= wire.MakeAt && c.Do <= wire.Discard || c.Do == wire.Open && c.Inode != 0 && c.Level >= topology.LevelPOSIX {
 		return checkPOSIX(c)
 	}
 	switch c.Do {
@@ -49,6 +49,9 @@ func validate(c *wire.Command) error {
 
 // levelOf is the lowest feature level at which every server applies a client's command in the same way.
 func levelOf(c *wire.Command) uint16 {
+	if c.Do == wire.Discard || c.Flags&wire.Buffered != 0 || c.Time != 0 || c.Edit != nil && (c.Edit.Full != nil || c.Edit.MetadataFull != nil) {
+		return topology.LevelBuffered
+	}
 	byNumber := c.Do >= wire.MakeAt && c.Do <= wire.Hold || c.Dir != 0 || c.ToDir != 0 || c.Name != "" || c.ToName != ""
 	if byNumber || c.Flags != 0 || c.Bytes != 0 || c.Value != "" || c.Lock != nil || c.Holds != nil || c.Set != nil && (c.Set.Accessed != nil || c.Set.AccessedNs != 0) {
 		return topology.LevelPOSIX

@@ -21,6 +21,7 @@ func (t *Tree) Make(now int64, dir Inode, name string, a Attr) (Attr, error) {
 	made := Attr{ID: t.last, Kind: a.Kind, Mode: a.Mode, UID: a.UID, GID: a.GID, Target: a.Target, Layout: a.Layout, Modified: now}
 	made.Major, made.Minor = a.Major, a.Minor
 	t.inodes.Set(&made)
+	t.texts += len(made.Target)
 	t.enter(now, dir, name, made.ID)
 	return t.Stat(made.ID)
 }
@@ -127,6 +128,7 @@ func (t *Tree) Rename(now int64, dir Inode, name string, to Inode, newName strin
 		t.leave(now, to, newName, old.ID)
 	}
 	t.entries.Delete(Entry{Dir: dir, Name: name})
+	t.texts -= len(name)
 	t.edit(a.ID, func(a *Attr) { a.Names-- })
 	t.edit(dir, func(d *Attr) { d.touch(now) })
 	t.enter(now, to, newName, a.ID)
@@ -193,6 +195,12 @@ func (t *Tree) End(s Session, limit int) (more bool) {
 	return more
 }
 
+// openedBy returns those files of a session that End closes next.
+func (t *Tree) openedBy(s Session, limit int) []Opened {
+	all, _ := upTo(limit, t.opened, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
+	return all
+}
+
 // upTo collects so many items from one on, as long as they belong to it, and says whether there are more.
 func upTo[T any](limit int, tree *btree.BTreeG[T], from T, belongs func(T) bool) (all []T, more bool) {
 	tree.Ascend(from, func(o T) bool {
@@ -208,7 +216,7 @@ func upTo[T any](limit int, tree *btree.BTreeG[T], from T, belongs func(T) bool)
 
 func (t *Tree) open(s Session, id Inode) {
 	o, _ := t.opened.Get(Opened{Session: s, ID: id})
-	t.opened.Set(Opened{s, id, o.Times + 1})
+	t.opened.Set(Opened{s, id, o.Times + 1, o.Buffered})
 	t.edit(id, func(a *Attr) { a.Open++ })
 }
 
@@ -216,6 +224,9 @@ func (t *Tree) close(o Opened, times uint32) {
 	t.edit(o.ID, func(a *Attr) {
 		if a.Open -= times; a.Writers() == 0 {
 			a.Reserved = 0
+		}
+		if o.Times == times {
+			a.endTurn(func(one Appender) bool { return one.Session == o.Session })
 		}
 	})
 	if o.Times -= times; o.Times == 0 {
@@ -262,7 +273,9 @@ func (t *Tree) Forget(id Inode) error {
 }
 
 func (t *Tree) forget(id Inode) {
-	t.inodes.Delete(&Attr{ID: id})
+	if a, ok := t.inodes.Delete(&Attr{ID: id}); ok {
+		t.texts -= len(a.Target)
+	}
 	t.removed.Delete(Removed{ID: id})
 	t.unsettled.Delete(id)
 	XattrsOf(t).forget(id)
@@ -272,6 +285,7 @@ func (t *Tree) forget(id Inode) {
 // enter adds an entry for an inode; the name is free.
 func (t *Tree) enter(now int64, dir Inode, name string, id Inode) {
 	t.entries.Set(Entry{dir, name, id})
+	t.texts += len(name)
 	t.removed.Delete(Removed{ID: id})
 	t.edit(dir, func(d *Attr) { d.touch(now) })
 	t.edit(id, func(a *Attr) {
@@ -286,6 +300,7 @@ func (t *Tree) enter(now int64, dir Inode, name string, id Inode) {
 // leave takes an entry away, and notes when it was an inode's last.
 func (t *Tree) leave(now int64, dir Inode, name string, id Inode) {
 	t.entries.Delete(Entry{Dir: dir, Name: name})
+	t.texts -= len(name)
 	t.edit(dir, func(d *Attr) { d.touch(now) })
 	t.edit(id, func(a *Attr) {
 		a.Names--

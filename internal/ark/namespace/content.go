@@ -1,6 +1,10 @@
 package namespace
 
-import "math"
+import (
+	"math"
+
+	"gopherwood/internal/planted"
+)
 
 // Contents changes what the tree knows of files' data: their lengths and their written ranges.
 //
@@ -58,16 +62,21 @@ func (c Contents) Report(id Inode, cuts uint64, length int64, written []Range) e
 // Reserve returns the offset at which a writer that knows of cuts and of a length may append n bytes.
 func (c Contents) Reserve(id Inode, cuts uint64, length, n int64) (int64, error) {
 	a, err := c.file(id, length)
+	if err != nil {
+		return 0, err
+	}
+	return c.reserve(&a, cuts, length, n)
+}
+
+func (c Contents) reserve(a *Attr, cuts uint64, length, n int64) (int64, error) {
 	at := max(a.Length, a.Reserved, length)
 	switch {
-	case err != nil:
-		return 0, err
 	case a.Cuts != cuts || a.Unsettled():
 		return 0, Behind
 	case n > a.MaxLength()-at:
 		return 0, TooLarge
 	}
-	c.Tree.edit(id, func(a *Attr) { a.Reserved = at + n })
+	c.Tree.edit(a.ID, func(a *Attr) { a.Reserved, a.Turns = at+n, nil })
 	return at, nil
 }
 
@@ -83,7 +92,7 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 	}
 	reach = max(reach, a.Length, a.Reserved, c.Written.End(id, Range{Start: length, End: math.MaxInt64}))
 	restored := uint64(id) <= c.Epoch<<EpochShift && a.Cuts < c.Epoch*stampsPerSecond
-	if a.Writers() > own || restored { // nobody knows where the others have written, or what was written after the backup
+	if a.Writers() > own || a.Excess || restored { // nobody knows where the others have written, or what was written after the backup
 		reach = a.MaxLength()
 	}
 	c.Written.Cut(id, length)
@@ -106,21 +115,24 @@ func (c Contents) Trimmed(id Inode, cuts uint64) error {
 	return err
 }
 
-// Abandon notes that a writer of a file may not have reported all that it has written.
-func (c Contents) Abandon(id Inode) {
+// Abandon notes that a writer of a file, which it is about to close, may not have reported all that it has written.
+func (c Contents) Abandon(s Session, id Inode) {
 	if a, err := c.file(id, 0); err == nil && (a.Names > 0 || a.Open > 1) {
+		o, _ := c.Tree.opened.Get(Opened{Session: s, ID: id})
 		c.Tree.edit(id, func(a *Attr) {
-			a.Edits = c.next(a.Edits)
-			a.Recover = a.Edits
+			if a.Edits = c.next(a.Edits); o.Buffered && !planted.GapsMeasured.On() {
+				a.Excess = true
+			} else {
+				a.Recover = a.Edits
+			}
 		})
 	}
 }
 
 // AbandonAll is Abandon for up to limit files of a session, those that [Tree.End] closes next.
 func (c Contents) AbandonAll(s Session, limit int) {
-	all, _ := upTo(limit, c.Tree.opened, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
-	for _, o := range all {
-		c.Abandon(o.ID)
+	for _, o := range c.Tree.openedBy(s, limit) {
+		c.Abandon(s, o.ID)
 	}
 }
 
@@ -140,6 +152,7 @@ func (c Contents) Recovered(id Inode, cuts, occasion uint64, written []Range) er
 		}
 		a.Recover, a.Edits = 0, c.next(a.Edits)
 	})
+	c.trimExcess(id, 0)
 	return nil
 }
 

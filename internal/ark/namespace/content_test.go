@@ -169,7 +169,7 @@ func TestLengthRecovery(t *testing.T) {
 	is(t, err, Behind)
 	is(t, c.Truncate(f, 0, 0, 0), Behind)
 
-	c.Abandon(f) // another writer, perhaps after the chunks were measured
+	c.Abandon(1, f) // another writer, perhaps after the chunks were measured
 	second, found := stat(t, c.Tree, f).Recover, []Range{{End: 10}, {Start: 50, End: 70}}
 	is(t, c.Recovered(f, 0, first, found), nil)
 	is(t, c.Recovered(f, 1, second, found), nil)
@@ -202,7 +202,7 @@ func TestHoles(t *testing.T) {
 	holes(legacy, 0) // it may have data from before ranges were recorded
 	id(c.Tree.Open(1, f))
 	holes(f, 60)
-	c.Abandon(f)
+	c.Abandon(1, f)
 	holes(f, 0) // the writer may have filled them
 }
 

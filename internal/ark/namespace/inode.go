@@ -79,6 +79,11 @@ type Attr struct {
 	Recover  uint64 `cbor:"27,keyasint,omitempty"`
 	Reserved int64  `cbor:"28,keyasint,omitempty"` // where the ranges end that appending writers have taken
 
+	// These need topology.LevelBuffered.
+
+	Excess bool   `cbor:"31,keyasint,omitempty"` // a writer that has failed may have left chunks beyond Length
+	Turns  *Turns `cbor:"32,keyasint,omitempty"`
+
 	// These are only in replies.
 
 	Subdirs uint32 `cbor:"29,keyasint,omitempty"` // of a directory
@@ -135,6 +140,10 @@ const (
 	NoAttribute // no such extended attribute
 	TooLarge    // a file, or an extended attribute
 	TooMany     // extended attributes or locks
+
+	// This needs topology.LevelBuffered.
+
+	NoSpace // for metadata
 )
 
 // Error says it in words.
@@ -170,6 +179,8 @@ func (e Error) Error() string {
 		return "the file or the extended attribute is too large"
 	case TooMany:
 		return "the file has too many locks or extended attributes"
+	case NoSpace:
+		return "the disks of the metadata servers are full: delete files, and wait 30 seconds"
 	}
 	return fmt.Sprintf("error %d", uint8(e))
 }

@@ -22,6 +22,12 @@ const (
 	// MaxLocks is how many locked ranges a file has.
 	MaxLocks = 1 << 16
 
+	turnPatienceMs = 1000 // for which an appender that was refused stays next in line
+
+	// What each takes in a snapshot at most, apart from its texts.
+	inodeBytes = 128
+	itemBytes  = 32
+
 	stampsPerSecond = 1_000_000
 
 	maxHoleRanges = 1024 // of a file, beyond which its holes are not counted

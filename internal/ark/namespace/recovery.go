@@ -25,8 +25,7 @@ func (r Recovery) Seal(id Inode, sealed bool) { r.t.edit(id, func(a *Attr) { a.S
 
 // Touch notes that up to limit files of a session, those that [Tree.End] closes next, may have been written until now.
 func (r Recovery) Touch(now int64, s Session, limit int) {
-	all, _ := upTo(limit, r.t.opened, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
-	for _, o := range all {
+	for _, o := range r.t.openedBy(s, limit) {
 		r.t.edit(o.ID, func(a *Attr) { a.Changed = now })
 	}
 }

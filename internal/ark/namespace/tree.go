@@ -22,6 +22,7 @@ type Tree struct {
 	locks     *btree.BTreeG[Lock]
 	subdirs   *btree.Map[Inode, uint32] // follows from the inodes
 	unsettled *btree.Set[Inode]         // likewise
+	texts     int                       // bytes of names, link targets and extended attributes
 }
 
 // Entry is a name in a directory.
@@ -44,6 +45,8 @@ type Opened struct {
 	Session Session `cbor:"1,keyasint"`
 	ID      Inode   `cbor:"2,keyasint"`
 	Times   uint32  `cbor:"3,keyasint"`
+
+	Buffered bool `cbor:"4,keyasint,omitempty"` // see Contents.Buffer
 }
 
 // New returns a tree with an empty root.
@@ -73,11 +76,17 @@ func empty() *Tree {
 // View is the tree as of now, for a reader that goes on while the tree changes. It costs next to nothing.
 func (t *Tree) View() *Tree {
 	return &Tree{t.inodes.Copy(), t.entries.Copy(), t.removed.Copy(), t.opened.Copy(), t.last,
-		t.xattrs.Copy(), t.pins.Copy(), t.locks.Copy(), t.subdirs.Copy(), t.unsettled.Copy()}
+		t.xattrs.Copy(), t.pins.Copy(), t.locks.Copy(), t.subdirs.Copy(), t.unsettled.Copy(), t.texts}
 }
 
 // Len is how many files, directories and links there are, with those that wait to be taken apart.
 func (t *Tree) Len() int { return t.inodes.Len() }
+
+// Bytes estimates the size of a snapshot of the tree and a record of written ranges, before compression.
+func (t *Tree) Bytes(w Written) uint64 {
+	items := t.entries.Len() + t.removed.Len() + t.opened.Len() + t.xattrs.Len() + t.pins.Len() + t.locks.Len() + w.Len()
+	return uint64(t.inodes.Len()*inodeBytes + items*itemBytes + t.texts)
+}
 
 // Names is how many there are.
 func (t *Tree) Names() int { return t.entries.Len() }

@@ -9,6 +9,8 @@ type Xattr struct {
 	Value string `cbor:"3,keyasint,omitempty"`
 }
 
+func (x *Xattr) bytes() int { return len(x.Name) + len(x.Value) }
+
 func xattrLess(a, b Xattr) bool { return a.ID < b.ID || a.ID == b.ID && a.Name < b.Name }
 
 // Xattrs are the extended attributes of a tree's inodes.
@@ -50,25 +52,28 @@ func (x Xattrs) Set(now int64, one Xattr) error {
 	if err := CheckXattr(one.Name, len(one.Value)); err != nil {
 		return err
 	}
-	count, bytes := uint32(1), len(one.Name)+len(one.Value)
+	count, bytes := uint32(1), one.bytes()
 	for _, o := range x.All(one.ID) {
 		if o.Name != one.Name {
-			count, bytes = count+1, bytes+len(o.Name)+len(o.Value)
+			count, bytes = count+1, bytes+o.bytes()
 		}
 	}
 	if count > MaxXattrs || bytes > MaxXattrBytes {
 		return TooMany
 	}
-	x.t.xattrs.Set(one)
+	old, _ := x.t.xattrs.Set(one)
+	x.t.texts += one.bytes() - old.bytes()
 	x.t.edit(one.ID, func(a *Attr) { a.Xattrs, a.Changed = count, now })
 	return nil
 }
 
 // Remove removes one.
 func (x Xattrs) Remove(now int64, id Inode, name string) error {
-	if _, ok := x.t.xattrs.Delete(Xattr{ID: id, Name: name}); !ok {
+	old, ok := x.t.xattrs.Delete(Xattr{ID: id, Name: name})
+	if !ok {
 		return NoAttribute
 	}
+	x.t.texts -= old.bytes()
 	x.t.edit(id, func(a *Attr) { a.Xattrs, a.Changed = a.Xattrs-1, now })
 	return nil
 }
@@ -76,5 +81,6 @@ func (x Xattrs) Remove(now int64, id Inode, name string) error {
 func (x Xattrs) forget(id Inode) {
 	for _, o := range x.All(id) {
 		x.t.xattrs.Delete(o)
+		x.t.texts -= o.bytes()
 	}
 }

@@ -15,7 +15,8 @@ import (
 
 // Chart is what a process knows. Any goroutine may use it.
 type Chart struct {
-	masters []string
+	given   []string
+	masters atomic.Pointer[addresses]
 	dialer  *wire.Dialer
 	at      atomic.Uint32 // the master that answered last
 	leads   atomic.Uint32 // the one that led
@@ -28,16 +29,18 @@ type Chart struct {
 	closed  bool
 }
 
-// New returns a chart that knows the masters' addresses.
+// New returns a chart that knows the addresses of some masters. It learns the others from them.
 func New(masters []string, d *wire.Dialer) *Chart {
-	return &Chart{masters: masters, dialer: d, links: make(map[string]*wire.Link), changed: make(chan struct{}), tenures: make(map[topology.TargetID]tenure)}
+	c := &Chart{given: masters, dialer: d, links: make(map[string]*wire.Link), changed: make(chan struct{}), tenures: make(map[topology.TargetID]tenure)}
+	c.masters.Store(&addresses{masters, masters})
+	return c
 }
 
 // Run follows the fleet until ctx ends. It asks two masters: one that is cut off says nothing, like one that has no
 // news.
 func (c *Chart) Run(ctx context.Context) {
 	var both sync.WaitGroup
-	for i := range min(2, len(c.masters)) {
+	for i := range 2 {
 		both.Go(func() { c.follow(ctx, i) })
 	}
 	both.Wait()
@@ -45,19 +48,30 @@ func (c *Chart) Run(ctx context.Context) {
 
 // follow does so at one master, and goes on to the one after the next if that fails.
 func (c *Chart) follow(ctx context.Context, at int) {
-	for ctx.Err() == nil {
-		f, _ := c.Fleet()
+	for wait := pause; ctx.Err() == nil; {
+		f, changed := c.Fleet()
+		masters := c.masters.Load().all
+		if len(masters) == 1 && at%2 == 1 {
+			select {
+			case <-changed:
+			case <-time.After(pollTime):
+			case <-ctx.Done():
+			}
+			continue
+		}
 		var n topology.Fleet
 		one := wire.WithIdleTimeout(ctx, pollTime+tryTime)
-		err := c.Link(c.masters[at]).Poll(one, wire.Follow, &wire.Since{FileSystem: f.ID, Rev: f.Rev, WaitMs: pollTime.Milliseconds()}, &n, pollTime)
+		err := c.Link(masters[at%len(masters)]).Poll(one, wire.Follow, &wire.Since{FileSystem: f.ID, Rev: f.Rev, WaitMs: pollTime.Milliseconds()}, &n, pollTime)
 		one.Cancel()
 		if err == nil {
 			c.merge(n)
+			wait = pause
 			continue
 		}
-		at = (at + 2) % len(c.masters)
+		at += 2
 		select {
-		case <-time.After(pause):
+		case <-time.After(wait):
+			wait = min(2*wait, longest)
 		case <-ctx.Done():
 		}
 	}
@@ -73,7 +87,7 @@ func (c *Chart) Fleet() (topology.Fleet, <-chan struct{}) {
 func (c *Chart) merge(n topology.Fleet) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if n.Rev > c.fleet.Rev {
+	if n.Rev > c.fleet.Rev && (c.fleet.ID == 0 || n.ID == c.fleet.ID) {
 		for _, id := range left(&c.fleet, n.Chains) {
 			if s, ok := c.fleet.Server(id); ok && c.links[s.Addr] != nil {
 				go c.links[s.Addr].Probe() // it may be cut off, or only have lost one disk
@@ -83,6 +97,9 @@ func (c *Chart) merge(n topology.Fleet) {
 		c.endTenuresLocked()
 		close(c.changed)
 		c.changed = make(chan struct{})
+	}
+	if n.ID == c.fleet.ID && n.Rev == c.fleet.Rev {
+		c.learn(&c.fleet, n.Masters)
 	}
 }
 

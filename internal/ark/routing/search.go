@@ -12,6 +12,9 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
+// ErrReplaced says that every metadata server belongs to another file system than at first.
+var ErrReplaced = errors.New("the servers now hold another file system: check their data directories, or connect again to use the new one")
+
 // search looks for a metadata server that answers a request. Requests are hedged: while one makes no progress, a second
 // search asks the other servers, and the first answer wins. So a silent server costs little, and a slow one is not cut off.
 type search struct {
@@ -25,15 +28,22 @@ type search struct {
 
 // run asks the servers in turn until one answers or refuses for good, or ctx ends.
 func (s search) run(ctx context.Context, first uint32, answer any) error {
-	masters := s.chart.masters
+	known := s.chart.masters.Load()
+	masters := known.all
 	count, wait, patience := uint32(len(masters)), pause, tryTime
 	var last error
+	var foreign []string // in this round
 	for n := uint32(0); ; n++ {
 		if i := (first + n) % count; !slices.Contains(s.waiting, masters[i]) {
 			err := s.ask(ctx, i, masters[i], patience, answer)
 			refusal, refused := errors.AsType[*wire.Refusal](err)
 			if refused && refusal.Code != wire.NotLeader && refusal.Code != wire.NotReady {
 				return err
+			}
+			if refused && *refusal == *wire.ErrForeign {
+				if foreign = append(foreign, masters[i]); known.replaced(foreign) {
+					return ErrReplaced
+				}
 			}
 			if leader := s.unlisted(refusal); leader != "" {
 				err = s.ask(ctx, i, leader, patience, answer)
@@ -57,7 +67,8 @@ func (s search) run(ctx context.Context, first uint32, answer any) error {
 		}
 		select {
 		case <-time.After(wait):
-			wait = min(2*wait, longest)
+			known = s.chart.masters.Load()
+			masters, count, foreign, wait = known.all, uint32(len(known.all)), nil, min(2*wait, longest)
 		case <-ctx.Done():
 			f, _ := s.chart.Fleet()
 			return &unanswered{last: last, ended: ctx.Err(), first: f.Rev == 0}
@@ -69,6 +80,12 @@ func (s search) run(ctx context.Context, first uint32, answer any) error {
 type unanswered struct {
 	last, ended error
 	first       bool // no server has answered before, so the addresses may be wrong
+}
+
+// TimedOut reports whether an error says that the last server which was asked has not answered, as opposed to failing.
+func TimedOut(err error) bool {
+	u, ok := errors.AsType[*unanswered](err)
+	return ok && errors.Is(u.last, context.DeadlineExceeded)
 }
 
 func (u *unanswered) Unwrap() []error { return []error{u.last, u.ended} }
@@ -91,7 +108,7 @@ func (s search) unlisted(refusal *wire.Refusal) string {
 	}
 	f, _ := s.chart.Fleet()
 	leader, ok := f.Server(refusal.Leader)
-	if !ok || slices.Contains(s.chart.masters, leader.Addr) || slices.Contains(s.waiting, leader.Addr) {
+	if !ok || slices.Contains(s.chart.masters.Load().all, leader.Addr) || slices.Contains(s.waiting, leader.Addr) {
 		return ""
 	}
 	return leader.Addr

@@ -164,9 +164,10 @@ func (s *Server) start(isMaster bool) (err error) {
 func (s *Server) Join(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	masterDir := ""
+	var masterDir string
+	var metadataBytes func() uint64
 	if s.master != nil {
-		masterDir = s.masterDir()
+		masterDir, metadataBytes = s.masterDir(), s.master.MetadataBytes
 		go func() { // a master that has stopped may be the one that the disks wait for
 			select {
 			case <-s.master.Replica().Done():
@@ -177,7 +178,7 @@ func (s *Server) Join(ctx context.Context) error {
 	}
 	disks, err := storage.Start(ctx, storage.Config{
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, MasterDir: masterDir, Chart: s.chart, Logger: s.cfg.Logger,
-		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack,
+		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, MetadataBytes: metadataBytes,
 		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{defaultDisk(s.cfg.Dir)}),
 	})
 	if err != nil {

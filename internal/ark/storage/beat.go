@@ -107,7 +107,7 @@ func (h *heart) beat(timeout time.Duration) bool {
 
 // pulse is a heartbeat without the targets' reports.
 func (s *Server) pulse() *wire.Pulse {
-	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay(), Deleted: s.deleted.list(), Rack: s.cfg.Rack}
+	p := &wire.Pulse{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay(), Deleted: s.deleted.list(), Rack: s.cfg.Rack, MetadataLow: s.metadata.low.Load()}
 	for _, d := range s.disks {
 		if p.Disks = append(p.Disks, d.state()); d.Err() != nil {
 			continue

@@ -239,7 +239,8 @@ func (d *disk) state() wire.Room {
 	sum := d.Summary()
 	r := wire.Room{Disk: d.number, Mark: sum.Mark, Quarantined: sum.Quarantined.Bytes, Capacity: d.capacity.Load(), Stored: sum.Stored.Bytes, Used: sum.Stored.Space}
 	if free := d.free.Load(); free != unknownSpace {
-		r.Free, r.Full = free, free < masters.ReserveBytes
+		r.Free = d.s.metadata.leftOn(r.Capacity, free)
+		r.Full = r.Free < masters.ReserveBytes
 	}
 	if w := d.warning.Load(); w != nil {
 		if all := d.targets(); len(all) == 0 && d.awaitsTargets() || slices.ContainsFunc(all, func(t *target) bool { return !t.current() }) {

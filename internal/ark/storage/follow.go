@@ -42,7 +42,7 @@ func (w *follower) run() {
 	for {
 		f, changed := d.s.cfg.Chart.Fleet()
 		if f.Level >= topology.LevelIntegrity {
-			if err := cmp.Or(d.Upgrade(int(f.Level)+1), d.NoteCopies(f.Policy.Copies, f.Policy.CopiesAtMs)); err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
+			if err := cmp.Or(d.Upgrade(min(int(f.Level)+1, chunkstore.FormatPOSIX)), d.NoteCopies(f.Policy.Copies, f.Policy.CopiesAtMs)); err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
 				d.fail(err)
 				return
 			}

@@ -34,6 +34,8 @@ type Config struct {
 	Logger      *slog.Logger
 	FS          func(dir string) vfs.FS // of each of Dirs, and of MasterDir's parent; nil: the machine's
 
+	MetadataBytes func() uint64 // the size of a snapshot in MasterDir; may be nil
+
 	ScrubRate  int64         // bytes a second that the scrub reads from each disk; 0: DefaultScrubRate, negative: no scrub
 	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
 }
@@ -49,6 +51,7 @@ type Server struct {
 	seq        atomic.Uint64       // of its own requests
 	targets    targetSet
 	heart      heart
+	metadata   metadataSpace
 	shares     shares
 	trips      roundTrips
 	deleted    deletedFiles
@@ -96,6 +99,9 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		s.tasks.Go(func() {
 			s.deleted.watch(s, s.cfg.FS(filepath.Dir(dir)), func() bool { return true }, chunkstore.ReplicaIdentity(dir))
 		})
+	}
+	if s.cfg.MetadataBytes != nil {
+		s.tasks.Go(func() { s.metadata.watch(s) })
 	}
 	s.tasks.Go(r.renew)
 	s.tasks.Go(s.step)

@@ -50,6 +50,11 @@ type Fleet struct {
 	Level   uint16   `cbor:"7,keyasint,omitempty"` // feature level in use
 	Epoch   uint64   `cbor:"8,keyasint,omitempty"` // grows with every restore of the metadata; 0: there was none
 	Policy  Policy   `cbor:"9,keyasint,omitzero"`
+
+	// MetadataFull says that commands which add to the namespace are refused. It needs LevelBuffered.
+	MetadataFull bool `cbor:"10,keyasint,omitempty"`
+	// Masters are the IDs of the metadata servers. They are only in replies to clients.
+	Masters []uint16 `cbor:"11,keyasint,omitempty"`
 }
 
 // The reasons to refuse a server.
@@ -194,7 +199,7 @@ func (f *Fleet) Extend(chains [][]Slot, version uint64, restored bool) error {
 
 // Since is what has changed after a revision: all servers, tables and chains that are newer.
 func (f *Fleet) Since(rev uint64) Fleet {
-	n := Fleet{ID: f.ID, Rev: f.Rev, Level: f.Level, Epoch: f.Epoch, Policy: f.Policy}
+	n := Fleet{ID: f.ID, Rev: f.Rev, Level: f.Level, Epoch: f.Epoch, Policy: f.Policy, MetadataFull: f.MetadataFull}
 	for _, s := range f.Servers {
 		if s.Rev > rev {
 			n.Servers = append(n.Servers, s)
@@ -238,5 +243,5 @@ func (f *Fleet) Merge(n Fleet) {
 			chains = append(chains, c)
 		}
 	}
-	*f = Fleet{ID: n.ID, Rev: n.Rev, Level: n.Level, Epoch: n.Epoch, Policy: n.Policy, Servers: servers, Tables: append(slices.Clip(f.Tables), tables...), Chains: chains}
+	*f = Fleet{ID: n.ID, Rev: n.Rev, Level: n.Level, Epoch: n.Epoch, Policy: n.Policy, MetadataFull: n.MetadataFull, Servers: servers, Tables: append(slices.Clip(f.Tables), tables...), Chains: chains}
 }

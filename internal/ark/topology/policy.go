@@ -54,6 +54,7 @@ func (m Mode) String() string {
 type Usage struct {
 	Mode Mode `cbor:"1,keyasint,omitempty"`
 	Lost bool `cbor:"2,keyasint,omitempty"` // it has been down for longer than Policy.HealAfterMs
+	Full bool `cbor:"3,keyasint,omitempty"` // new files avoid its chains; needs LevelBuffered
 }
 
 // UsageOf returns the usage of one of the server's disks.
@@ -93,22 +94,40 @@ func (s *Server) inherit(old *Server, staysRemoved bool) {
 	}
 }
 
+// IsFull says whether one of the disks that a chain writes to is.
+func (f *Fleet) IsFull(c *Chain) bool {
+	return slices.ContainsFunc(c.Members, func(m Member) bool {
+		s, _ := f.Server(m.Target.Slot().Server())
+		return m.State <= Syncing && s.UsageOf(int(m.Target.Slot().Disk())).Full
+	})
+}
+
 // Edit changes the settings of servers and disks, and the policy. What it does not mention stays.
 type Edit struct {
 	Policy *Policy           `cbor:"1,keyasint,omitempty"`
 	Racks  map[uint16]string `cbor:"2,keyasint,omitempty"`
 	Modes  map[Slot]Mode     `cbor:"3,keyasint,omitempty"`
 	Lost   map[Slot]bool     `cbor:"4,keyasint,omitempty"`
+
+	// These need LevelBuffered.
+
+	Full         map[Slot]bool `cbor:"5,keyasint,omitempty"`
+	MetadataFull *bool         `cbor:"6,keyasint,omitempty"`
 }
 
 // IsZero says whether the edit mentions nothing.
-func (e *Edit) IsZero() bool { return e.Policy == nil && len(e.Racks)+len(e.Modes)+len(e.Lost) == 0 }
+func (e *Edit) IsZero() bool {
+	return e.Policy == nil && e.MetadataFull == nil && len(e.Racks)+len(e.Modes)+len(e.Lost)+len(e.Full) == 0
+}
 
 // Apply makes an edit. Servers and disks that don't exist are ignored.
 func (f *Fleet) Apply(e *Edit) {
 	f.Rev++
 	if e.Policy != nil {
 		f.Policy = *e.Policy
+	}
+	if e.MetadataFull != nil {
+		f.MetadataFull = *e.MetadataFull
 	}
 	f.Servers = slices.Clone(f.Servers)
 	for i := range f.Servers {
@@ -125,6 +144,9 @@ func (f *Fleet) Apply(e *Edit) {
 			}
 			if lost, ok := e.Lost[slot]; ok {
 				usage[d].Lost = lost
+			}
+			if full, ok := e.Full[slot]; ok {
+				usage[d].Full = full
 			}
 			if usage[d] != s.UsageOf(d) {
 				s.Rev = f.Rev

@@ -60,7 +60,7 @@ type CheckRequest struct {
 	Apply         bool   `cbor:"6,keyasint,omitempty"` // and promote them
 }
 
-// Problem is what is wrong with a file. Higher ones are worse.
+// Problem is what is wrong with a file. See Rank.
 type Problem uint8
 
 // The problems.
@@ -70,14 +70,25 @@ const (
 	Unavailable                    // on a chain without a serving replica
 	Corrupt                        // on every serving replica
 	Missing                        // no serving replica has a written range
+
+	// Overwritten says that the file has changed since the backup that was restored. It ranks as Outdated.
+	Overwritten
 )
+
+// Rank orders problems by how bad they are.
+func (p Problem) Rank() Problem {
+	if p == Overwritten {
+		return Outdated
+	}
+	return p
+}
 
 // String names the problem.
 func (p Problem) String() string {
-	if p < Degraded || p > Missing {
+	if p < Degraded || p > Overwritten {
 		return "unknown"
 	}
-	return [...]string{"degraded", "outdated", "unavailable", "corrupt", "missing"}[p-Degraded]
+	return [...]string{"degraded", "outdated", "unavailable", "corrupt", "missing", "overwritten"}[p-Degraded]
 }
 
 // CheckSummary is the totals of a check.

@@ -45,6 +45,10 @@ const (
 	RemoveXattr // Name of Inode
 	SetLock     // Lock, or unlocks its range
 	Hold        // like Alive, and changes what the session has open
+
+	// This needs topology.LevelBuffered.
+
+	Discard // what the appender ID has written or reserved beyond the length of Inode
 )
 
 // Flags vary commands of topology.LevelPOSIX.
@@ -59,6 +63,9 @@ const (
 	NoReplace
 	Exchange
 	MustExist
+	// Buffered says, with Open, MakeAt, Sync and Reserve, that the session buffers its writes to the file. A Reserve then waits
+	// for the turn of the appender ID. It needs topology.LevelBuffered.
+	Buffered
 )
 
 // Commands of servers and of the master that leads.
@@ -87,6 +94,10 @@ const (
 	// This needs topology.LevelPOSIX.
 
 	Condemn // those of the removed Inodes that nobody has open are to be collected
+
+	// This needs topology.LevelBuffered.
+
+	Rewritten // chunks have been salvaged or promoted; with All, files that were overwritten after the backup are accepted
 )
 
 // Command changes what the masters agree on.
@@ -124,6 +135,11 @@ type Command struct {
 	Value  string          `cbor:"26,keyasint,omitempty"`
 	Lock   *namespace.Lock `cbor:"27,keyasint,omitempty"`
 	Holds  *Holds          `cbor:"28,keyasint,omitempty"`
+
+	// These need topology.LevelBuffered.
+
+	Time       int64  `cbor:"29,keyasint,omitempty"` // the latest of the sender's writes, in cluster time
+	FileSystem uint64 `cbor:"30,keyasint,omitempty"` // that the sender means; 0: any. It is not logged
 
 	Server *topology.Server  `cbor:"32,keyasint,omitempty"`
 	ID     uint64            `cbor:"33,keyasint,omitempty"`
@@ -189,6 +205,9 @@ type Done struct {
 	Offset int64             `cbor:"11,keyasint,omitempty"` // of Reserve
 	Edits  uint64            `cbor:"12,keyasint,omitempty"` // of the file, before Sync or Truncate
 	Inodes []namespace.Inode `cbor:"13,keyasint,omitempty"` // that Condemn has condemned
+
+	// After is a time that the sender's next writes must not precede. It is set at topology.LevelBuffered.
+	After int64 `cbor:"14,keyasint,omitempty"`
 }
 
 // Query asks for what is at Path, or in the directory there.
@@ -214,6 +233,11 @@ type Query struct {
 	Xattr  string          `cbor:"11,keyasint,omitempty"` // asks for the value of this extended attribute
 	Xattrs bool            `cbor:"12,keyasint,omitempty"` // asks for the names of all
 	Lock   *namespace.Lock `cbor:"13,keyasint,omitempty"` // asks what is in its way
+
+	// Servers up to version 0.3.0 ignore these.
+
+	FileSystem uint64            `cbor:"14,keyasint,omitempty"` // that the sender means; 0: any
+	Via        []namespace.Entry `cbor:"15,keyasint,omitempty"` // asks whether these names still lead to their inodes
 }
 
 // Answer is what a Query finds.
@@ -228,4 +252,8 @@ type Answer struct {
 
 	Value    string          `cbor:"7,keyasint,omitempty"` // with Query.Xattr
 	Conflict *namespace.Lock `cbor:"8,keyasint,omitempty"` // with Query.Lock
+
+	Moved []namespace.Entry `cbor:"9,keyasint,omitempty"` // those of Query.Via that do not
+	// Generation changes when the data of files may have changed without their Edits: at a restore, a salvage or a promotion.
+	Generation uint64 `cbor:"10,keyasint,omitempty"`
 }

@@ -35,7 +35,7 @@ const (
 	Look   Kind = 20 // nothing → Status: of the master that leads
 	Check  Kind = 21 // CheckRequest → CheckReport: of the master that leads
 	Manage Kind = 22 // ManageRequest → Estimate: of the master that leads
-	StatFS Kind = 23 // nothing → Space: of the metadata leader
+	StatFS Kind = 23 // Since or nothing → Space: of the metadata leader
 )
 
 // Requests to storage.
@@ -158,6 +158,8 @@ type Pulse struct {
 	// Copies and CopiesAtMs are the latest that its disks have recorded of topology.Policy.
 	Copies     int   `cbor:"12,keyasint,omitempty"`
 	CopiesAtMs int64 `cbor:"13,keyasint,omitempty"`
+
+	MetadataLow bool `cbor:"14,keyasint,omitempty"` // the disk with its metadata has no room for more
 }
 
 // Room is a disk's state. Space is in bytes.

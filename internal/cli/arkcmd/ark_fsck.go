@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -53,7 +54,7 @@ func newArkFsckCmd() *cobra.Command {
 		})
 	f := cmd.Flags()
 	f.BoolVar(&o.Quick, "quick", false, "compare with the disks' chunk tables only, and read no data")
-	f.BoolVar(&o.Salvage, "salvage", false, "turn orphaned chunks into files in /lost+found, and put quarantined chunks back where a file's are lost or older")
+	f.BoolVar(&o.Salvage, "salvage", false, "turn orphaned chunks into files in /lost+found, and put quarantined chunks back where a file's are lost or older; also accepts overwritten files")
 	f.BoolVar(&o.DeleteOrphans, "delete-orphans", false, "delete orphaned chunks now, and the quarantined chunks of healthy files")
 	f.BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
@@ -70,6 +71,9 @@ func (r arkReport) checkVerdict() error {
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have lost data: put them again, or remove them", r.DamagedFiles)}
 	case r.AbsentReplicas > 0:
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d chain replicas are down or resyncing, and were not checked: see gopherwood ark status", r.AbsentReplicas)}
+	case slices.ContainsFunc(r.Files, func(f ark.FileProblem) bool { return f.Problem == "overwritten" }):
+		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have problems; overwritten ones were changed after the restored backup, "+
+			"and may have a wrong length: write them again, or keep this list and accept them with --salvage", r.AffectedFiles)}
 	case r.AffectedFiles > 0:
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have problems", r.AffectedFiles)}
 	}

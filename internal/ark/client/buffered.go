@@ -1,0 +1,139 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"time"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// Buffered is a file as a write buffer uses it. The buffer sends chunks in parallel, so one that is acknowledged may lie beyond
+// another that is lost. The length therefore covers only what the buffer has called complete, and if this client dies, the
+// metadata servers trim the rest.
+type Buffered struct{ f *File }
+
+// Buffered returns that view of the file.
+func (f *File) Buffered() Buffered { return Buffered{f} }
+
+// Begin has to precede parallel writes, unless the file was opened with wire.Buffered.
+func (b Buffered) Begin(ctx context.Context) error {
+	if f := b.f; f.draft || f.buffered.Load() || f.c.Level() < topology.LevelBuffered {
+		return nil
+	}
+	err := b.f.report(ctx, nil, wire.Buffered)
+	b.f.buffered.Store(err == nil)
+	return err
+}
+
+// Write changes a chunk, durably.
+func (b Buffered) Write(ctx context.Context, index uint32, change chain.Change) error {
+	_, err := b.f.write(ctx, index, change)
+	return err
+}
+
+// Complete says that the buffer has nothing left, and has lost nothing, that extended the file up to an offset.
+func (b Buffered) Complete(end int64) {
+	b.f.mu.Lock()
+	defer b.f.mu.Unlock()
+	b.f.whole = max(b.f.whole, end)
+}
+
+// Discard ends the file at the first byte that the buffer has lost, or at the reported length if that is greater. No write may
+// be under way. It tries until it succeeds, or the session or the client ends.
+func (b Buffered) Discard(lost int64) error {
+	f, c := b.f, b.f.c
+	b.Complete(lost)
+	f.mu.Lock()
+	wait := time.Until(f.quiet)
+	f.mu.Unlock()
+	if f.appends.Load() { // a late write must not hit the next appender's data
+		c.sleep(wait)
+	}
+	for {
+		if err := b.discard(); !errors.Is(err, ErrUnknown) || c.ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+func (b Buffered) discard() error {
+	f, c := b.f, b.f.c
+	if err := f.Sync(c.ctx, nil); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	f.unreported, f.end, f.whole = nil, 0, 0
+	f.mu.Unlock()
+	s := f.writer.Load()
+	if s == nil || c.Level() < topology.LevelBuffered {
+		return nil
+	}
+	d, err := c.doIn(c.ctx, s, &wire.Command{Do: wire.Discard, Level: topology.LevelBuffered, Inode: f.id, ID: f.number})
+	if err == nil {
+		f.Observe(d.Files[0])
+	}
+	return err
+}
+
+// Reserve returns the offset at which n bytes are to be appended: no other appender gets the same. The caller has yet to
+// write up to length.
+//
+// Other appenders wait until the range is reported or discarded. When one is in the way, Reserve calls finish, which has to do
+// that for the caller's earlier ranges.
+func (b Buffered) Reserve(ctx context.Context, length, n int64, finish func() error) (int64, error) {
+	c, began := b.f.c, time.Now()
+	for pause := firstWait; ; pause = min(2*pause, lockPoll) {
+		at, err := b.reserve(ctx, length, n)
+		if !errors.Is(err, namespace.Locked) {
+			return at, err
+		}
+		if time.Since(began) > c.cfg.Timeout+longestTurn {
+			return 0, fmt.Errorf("%w (another client's append to the file is stalled)", ErrUnknown)
+		}
+		if err := finish(); err != nil {
+			return 0, err
+		}
+		length = 0
+		select {
+		case <-time.After(pause/2 + rand.N(pause/2)):
+		case <-ctx.Done():
+			return 0, ctx.Err()
+		}
+	}
+}
+
+func (b Buffered) reserve(ctx context.Context, length, n int64) (offset int64, err error) {
+	f := b.f
+	f.appends.Store(true)
+	err = f.asWriter(ctx, func(s *session) (*wire.Done, error) {
+		f.mu.Lock()
+		cmd := &wire.Command{Do: wire.Reserve, Level: topology.LevelPOSIX, Inode: f.id, Cuts: f.cuts, Length: max(length, f.end), Bytes: n}
+		f.mu.Unlock()
+		if f.c.markBuffered(cmd) {
+			cmd.ID = f.number
+		}
+		d, err := f.c.doIn(ctx, s, cmd)
+		if err == nil {
+			offset = d.Offset
+			f.Observe(d.Files[0])
+			f.buffered.Store(cmd.ID != 0)
+		}
+		return d, err
+	})
+	return offset, err
+}
+
+// markBuffered sets wire.Buffered if the cluster knows it, and reports whether it does.
+func (c *Client) markBuffered(cmd *wire.Command) bool {
+	if cmd.Flags &^= wire.Buffered; c.Level() < topology.LevelBuffered {
+		return false
+	}
+	cmd.Flags, cmd.Level = cmd.Flags|wire.Buffered, topology.LevelBuffered
+	return true
+}

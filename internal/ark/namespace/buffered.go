@@ -1,0 +1,121 @@
+package namespace
+
+// A buffered writer sends a file's chunks in parallel, after its program was told that they are written. When it fails, the
+// chunks beyond the length can have gaps that nothing tells from holes. So they are never measured: they are excess, and are
+// trimmed as soon as no other writer may have data there. All this needs topology.LevelBuffered.
+
+// Buffer notes that a session, which has a file open for writing, buffers its writes.
+func (c Contents) Buffer(s Session, id Inode) {
+	if o, ok := c.Tree.opened.Get(Opened{Session: s, ID: id}); ok && !o.Buffered {
+		o.Buffered = true
+		c.Tree.opened.Set(o)
+	}
+}
+
+// Discard gives up what a writer, which goes on, has written or reserved beyond the length.
+func (c Contents) Discard(by Appender, id Inode) error {
+	if _, err := c.file(id, 0); err != nil {
+		return err
+	}
+	c.Tree.edit(id, func(a *Attr) {
+		a.Excess, a.Edits = true, c.next(a.Edits)
+		a.endTurn(func(o Appender) bool { return o == by })
+	})
+	if _, open := c.Tree.opened.Get(Opened{Session: by.Session, ID: id}); open {
+		c.trimExcess(id, 1)
+	}
+	return nil
+}
+
+// trimExcess begins a truncation to the present length, unless the file has more than so many writers.
+func (c Contents) trimExcess(id Inode, writers uint32) {
+	if a, err := c.file(id, 0); err == nil && a.Excess && a.Writers() <= writers && a.Recover == 0 && a.Names+a.Open > 0 {
+		c.Written.Cut(id, a.Length)
+		c.Tree.edit(id, func(a *Attr) {
+			a.Excess, a.Cuts, a.TrimTo, a.Edits, a.Mapped = false, c.next(a.Cuts), a.MaxLength(), c.next(a.Edits), true
+		})
+	}
+}
+
+// Close is [Tree.Close] for a file that may have excess.
+func (c Contents) Close(s Session, id Inode) error {
+	err := c.Tree.Close(s, id)
+	c.trimExcess(id, 0)
+	return err
+}
+
+// End is [Tree.End] likewise.
+func (c Contents) End(s Session, limit int) (more bool) {
+	all := c.Tree.openedBy(s, limit)
+	more = c.Tree.End(s, limit)
+	for _, o := range all {
+		c.trimExcess(o.ID, 0)
+	}
+	return more
+}
+
+// Appender is one opening of a file.
+type Appender struct {
+	Session Session `cbor:"1,keyasint,omitempty"`
+	Number  uint64  `cbor:"2,keyasint,omitempty"` // within the session
+}
+
+// Turns says who may append to a file. Only one appender has ranges that the length does not cover yet, so that its failure
+// leaves no gap. The value never changes; it is replaced.
+type Turns struct {
+	Holder Appender `cbor:"1,keyasint,omitzero"`  // of the ranges from Length to Reserved; zero: they are an older client's
+	Next   Appender `cbor:"2,keyasint,omitzero"`  // was refused first
+	Asked  int64    `cbor:"3,keyasint,omitempty"` // when Next was refused last
+}
+
+func (a *Attr) turns() Turns {
+	if a.Turns == nil {
+		return Turns{}
+	}
+	return *a.Turns
+}
+
+func (a *Attr) setTurns(t Turns) {
+	if a.Turns = nil; t != (Turns{}) {
+		a.Turns = &t
+	}
+}
+
+// endTurn takes the ranges and the place in line from appenders that have gone.
+func (a *Attr) endTurn(gone func(Appender) bool) {
+	t := a.turns()
+	if gone(t.Holder) {
+		t.Holder, a.Reserved = Appender{}, 0
+	}
+	if gone(t.Next) {
+		t.Next, t.Asked = Appender{}, 0
+	}
+	a.setTurns(t)
+}
+
+// ReserveInTurn is [Contents.Reserve], but returns Locked while another appender has the turn or waits for it. length includes
+// the ranges that this one has taken before.
+func (c Contents) ReserveInTurn(by Appender, id Inode, cuts uint64, length, n int64) (int64, error) {
+	a, err := c.file(id, length)
+	if err != nil {
+		return 0, err
+	}
+	t, pending := a.turns(), a.Reserved > a.Length
+	yields := t.Next != Appender{} && t.Next != by && c.Now-t.Asked < turnPatienceMs
+	if yields || pending && t.Holder != by && t.Holder != (Appender{}) {
+		if t.Next, t.Asked = by, c.Now; !yields {
+			c.Tree.edit(id, func(a *Attr) { a.setTurns(t) })
+		}
+		return 0, Locked
+	}
+	if t.Holder == by { // it has not heard of ranges beyond length
+		a.Reserved = 0
+	} else if pending {
+		by = Appender{}
+	}
+	at, err := c.reserve(&a, cuts, length, n)
+	if err == nil {
+		c.Tree.edit(id, func(a *Attr) { a.setTurns(Turns{Holder: by}) })
+	}
+	return at, err
+}

@@ -1,0 +1,35 @@
+package storage
+
+import (
+	"path/filepath"
+	"sync/atomic"
+
+	"gopherwood/internal/ark/masters"
+)
+
+// metadataSpace watches the file system that holds this server's metadata. The zero value is that of a server without any.
+type metadataSpace struct {
+	capacity atomic.Uint64
+	reserve  atomic.Uint64 // for its snapshots and log, beyond the fixed reserves
+	low      atomic.Bool
+}
+
+func (m *metadataSpace) watch(s *Server) {
+	fsys := s.cfg.FS(filepath.Dir(s.cfg.MasterDir))
+	for s.sleep(beatEvery) {
+		reserve := masters.MetadataCopies * s.cfg.MetadataBytes()
+		capacity, _ := fsys.Capacity(s.cfg.MasterDir) // 0 is unknown
+		free, err := fsys.Free(s.cfg.MasterDir)
+		m.capacity.Store(capacity)
+		m.reserve.Store(reserve)
+		m.low.Store(err == nil && free < masters.MetadataReserveBytes+reserve)
+	}
+}
+
+// leftOn is what the metadata leave of a disk's free space. A file system of the same size is taken to be the same one.
+func (m *metadataSpace) leftOn(capacity, free uint64) uint64 {
+	if capacity != m.capacity.Load() {
+		return free
+	}
+	return free - min(free, m.reserve.Load())
+}
