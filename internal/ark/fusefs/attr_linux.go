@@ -54,13 +54,15 @@ func (m *mount) left(asked time.Time) time.Duration {
 }
 
 // enter gives the kernel a name for an inode, as of a time.
-func (m *mount) enter(a namespace.Attr, asked time.Time, out *fuse.EntryOut) {
+func (m *mount) enter(n entryName, a namespace.Attr, asked time.Time, out *fuse.EntryOut) {
 	a = m.current(m.known.fetched(a, asked))
 	m.known.with(a.ID, func(i *inode) { i.looked, i.lookedAt, i.length = versionOf(&a), time.Now(), a.Length })
 	out.NodeId = uint64(a.ID)
-	if a.Kind != namespace.Link { // links are switched to publish files, and an open could not tell
-		out.SetEntryTimeout(m.left(asked))
+	timeout := m.left(asked)
+	if a.Kind == namespace.Link || n.name == "" { // links are switched to publish files, and an open could not tell
+		timeout = 0
 	}
+	out.SetEntryTimeout(m.paths.cache(a.ID, n, timeout))
 	out.SetAttrTimeout(m.left(asked))
 	m.fill(&a, &out.Attr)
 }
@@ -74,20 +76,28 @@ func (m *mount) current(a namespace.Attr) namespace.Attr {
 	a = m.cache.Observe(a)
 	if i := m.known.get(a.ID); i.hasPages && i.pages != a.Edits {
 		if open, unchanged := m.cache.Unchanged(a.ID, i.pages); open && !unchanged {
-			go m.dropPages(a.ID, a.Edits) // the caller may hold their locks
+			go m.dropPages(m.client.Context(), a.ID, a.Edits) // the caller may hold their locks
 		}
 	}
 	return a
 }
 
 // dropPages has the kernel drop a file's pages and attributes, which are older than a value of Edits.
-func (m *mount) dropPages(id namespace.Inode, edits uint64) {
+func (m *mount) dropPages(ctx context.Context, id namespace.Inode, edits uint64) error {
+	if err := m.stalls.await(ctx, id, opRead, opWrite); err != nil {
+		return err
+	}
 	_ = m.server.InodeNotify(uint64(id), 0, 0) // then it does not have the inode
 	m.known.with(id, func(i *inode) { i.pages, i.hasPages = edits, true })
+	return nil
 }
 
 // stat returns an inode's attributes, at most Config.CacheTimeout old, and when they were asked for.
 func (m *mount) stat(ctx context.Context, id namespace.Inode) (namespace.Attr, time.Time, error) {
+	if id == namespace.Root {
+		a, asked := m.point.attr()
+		return a, asked, nil
+	}
 	if i := m.known.get(id); m.left(i.fetched) > 0 {
 		return m.current(i.attr), i.fetched, nil
 	}
@@ -113,11 +123,15 @@ func (m *mount) change(ctx context.Context, cmd *wire.Command) (namespace.Attr, 
 	if len(changed) == 0 {
 		return namespace.Attr{}, asked, syscall.EIO
 	}
-	if cmd.Do == wire.RenameAt {
-		m.known.named(changed[0].ID, cmd.ToDir, cmd.ToName)
-		if cmd.Flags&wire.Exchange != 0 && len(changed) > 1 && changed[1].ID != cmd.Dir {
-			m.known.named(changed[1].ID, cmd.Dir, cmd.Name)
+	from, to := entryName{cmd.Dir, cmd.Name}, entryName{cmd.ToDir, cmd.ToName}
+	if cmd.Do == wire.RenameAt || cmd.Do == wire.RemoveAt {
+		m.paths.rename(changed[0].ID, from, to)
+	}
+	if cmd.Do == wire.RenameAt && len(changed) > 1 && changed[1].ID != cmd.Dir {
+		if cmd.Flags&wire.Exchange == 0 {
+			from = entryName{}
 		}
+		m.paths.rename(changed[1].ID, to, from)
 	}
 	return changed[0], asked, nil
 }

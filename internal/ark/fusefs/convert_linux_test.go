@@ -30,7 +30,7 @@ func TestParseThread(t *testing.T) {
 		"of both kinds":      {status(sigint, sigterm, 0), running, thread{pending: sigint | sigterm}},
 		"one is blocked":     {status(sigint, sigterm, sigterm), running, thread{pending: sigint}},
 		"killed":             {status(sigkill, 0, 0), running, thread{pending: sigkill, killed: true}},
-		"closing its files":  {status(0, 0, 0), exiting, thread{killed: true}},
+		"closing its files":  {status(0, 0, 0), exiting, thread{killed: true, exiting: true}},
 		"a name with fields": {status(0, 0, 0), "7 (a) 1 1 1 1 1 1 1024 ) S 1 7 7 0 -1 4194304 9", thread{}},
 		"empty files":        {},
 	} {

@@ -36,9 +36,14 @@ type pageStart struct {
 
 const dots = 2
 
-func (d dirs) OpenDir(_ <-chan struct{}, _ *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
-	out.Fh = d.m.listing.add(&listing{})
-	return fuse.OK
+func (d dirs) OpenDir(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
+	return d.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
+		_, _, err := d.m.verify(ctx, &in.InHeader)
+		if err == nil {
+			out.Fh = d.m.listing.add(&listing{})
+		}
+		return err
+	})
 }
 
 func (d dirs) ReleaseDir(in *fuse.ReleaseIn) { d.m.listing.remove(in.Fh) }
@@ -55,8 +60,7 @@ func (d dirs) ReadDirPlus(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.Dir
 	return d.list(cancel, in, func(e fuse.DirEntry, a *namespace.Attr, asked time.Time) bool {
 		entry := out.AddDirLookupEntry(e)
 		if entry != nil && a != nil && asked.After(changed) && d.m.left(asked) > 0 { // or it might bring back a name that was removed
-			d.m.known.named(a.ID, node(&in.InHeader), e.Name)
-			d.m.enter(*a, asked, entry)
+			d.m.enter(entryName{node(&in.InHeader), e.Name}, *a, asked, entry)
 		}
 		return entry != nil
 	})

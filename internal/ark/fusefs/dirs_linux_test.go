@@ -36,7 +36,10 @@ func inMemory(t *testing.T, disk *vfs.Mem, log *slog.Logger) *FS {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close() })
-	fs, err := New(t.Context(), c, Config{CacheTimeout: DefaultCacheTimeout, Logger: log})
+	fs, err := New(c, Config{CacheTimeout: DefaultCacheTimeout, Logger: log})
+	if err == nil {
+		err = fs.Connect(t.Context())
+	}
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,9 @@ func (m *mount) with(cancel <-chan struct{}, in *fuse.InHeader, fh uint64, do fu
 	}
 	return m.serve(cancel, in, func(ctx context.Context) error {
 		err := do(ctx, h)
-		h.interrupted.Store(err != nil && ctx.Err() != nil)
+		if h.interrupted.Store(err != nil && ctx.Err() != nil); err != nil && h.Access().Writes && m.server != nil {
+			_ = m.server.InodeNotify(uint64(h.id), -1, 0) // the kernel's length may include data that are lost
+		}
 		return err
 	})
 }
@@ -80,7 +82,9 @@ func (f files) append(ctx context.Context, h *handle, in *fuse.WriteIn, data []b
 	if err := h.AppendPart(ctx, data, int64(in.Offset)); err != nil {
 		return err
 	}
-	_ = f.m.server.InodeNotify(uint64(h.id), int64(in.Offset), int64(len(data))) // Linux before 6.6 keeps the last page
+	if f.m.stalls.await(ctx, h.id, opRead) == nil {
+		_ = f.m.server.InodeNotify(uint64(h.id), int64(in.Offset), int64(len(data))) // Linux before 6.6 keeps the last page
+	}
 	if in.Flags&syscall.O_DSYNC == 0 {
 		return nil
 	}
@@ -141,10 +145,14 @@ func (f files) Flush(cancel <-chan struct{}, in *fuse.FlushIn) fuse.Status {
 
 // Release comes after the last close(2) or munmap(2), and nobody waits for it.
 func (f files) Release(_ <-chan struct{}, in *fuse.ReleaseIn) {
-	h := f.m.open.remove(in.Fh)
-	if h == nil {
-		return
+	if h := f.m.open.remove(in.Fh); h != nil && h.Access().Writes {
+		go f.release(h) // during an outage it would use up the kernel's background requests
+	} else if h != nil {
+		f.release(h)
 	}
+}
+
+func (f files) release(h *handle) {
 	if h.wrote.Load() {
 		_ = f.sync(f.m.client.Context(), h) // the cache logs what is lost
 	}

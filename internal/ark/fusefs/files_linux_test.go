@@ -59,8 +59,8 @@ func TestFailedWriteBackLogsThePath(t *testing.T) {
 
 func TestPathsThatAreNotKnown(t *testing.T) {
 	k := known{limit: 100}
-	k.named(10, 11, "orphan")
-	k.named(20, 20, "x")
+	k.with(10, func(i *inode) { i.dir, i.name = 11, "orphan" })
+	k.with(20, func(i *inode) { i.dir, i.name = 20, "x" })
 	for id, want := range map[namespace.Inode]string{
 		namespace.Root: "/", 9: "", 10: ".../orphan", 20: "..." + strings.Repeat("/x", maxLoggedDepth),
 	} {

@@ -7,15 +7,14 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
-	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
 )
 
 // FS is the file system: a fuse.RawFileSystem. Each group of requests has a type of its own.
@@ -41,34 +40,70 @@ type mount struct {
 	cache   *filecache.Cache
 	server  *fuse.Server
 	known   known
-	retries retries
+	paths   paths
+	stalls  stalls
+	point   mountPoint
 	open    table[*handle]
 	listing table[*listing]
 
-	mu      sync.Mutex // what follows
-	space   wire.Space
-	spaceAt time.Time
+	connected  chan struct{}             // closed by Connect
+	generation atomic.Uint64             // see wire.Answer; as last heard
+	gaveUp     atomic.Pointer[time.Time] // when an exiting process last stopped waiting for the servers
 }
 
-// New returns the file system of a client. It waits for a new cluster to bootstrap.
-func New(ctx context.Context, c *client.Client, cfg Config) (*FS, error) {
+// New returns the file system of a client, which need not be connected. Requests wait for Connect, except those that
+// mountPoint answers.
+func New(c *client.Client, cfg Config) (*FS, error) {
 	if cfg.Memory = cmp.Or(cfg.Memory, DefaultMemory); cfg.Memory < MinMemory {
 		return nil, fmt.Errorf("a mount needs at least %d MiB of memory", MinMemory>>20)
 	}
-	if err := c.Require(ctx, topology.LevelPOSIX); errors.Is(err, client.ErrUpgradeNeeded) {
-		return nil, fmt.Errorf("mounting is an %w: gopherwood ark status lists those that are not", err)
-	} else if err != nil {
-		return nil, err
-	}
-	if _, err := c.Space(ctx); err != nil {
-		return nil, err
-	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
-	m := &mount{cfg: cfg, client: c}
+	m := &mount{cfg: cfg, client: c, connected: make(chan struct{})}
 	spare := cfg.Memory - baseMemory
-	m.known.limit = int(spare / knownShare)
+	m.known.limit, m.paths.known, m.point.m = int(spare/knownShare), &m.known, m
+	m.point.space.Store(&knownSpace{})
 	m.cache = filecache.New(c, filecache.Config{Dirty: spare / dirtyShare, Ahead: spare / aheadShare, Logger: cfg.Logger, Path: m.known.path})
 	return &FS{names{m}, dirs{m}, files{m}, locks{m}, xattrs{m}, unsupported{fuse.NewDefaultRawFileSystem()}, m}, nil
+}
+
+// Connect waits for the servers, and for a new cluster to bootstrap. It may be repeated, but not concurrently.
+func (fs *FS) Connect(ctx context.Context) error {
+	m := fs.m
+	if m.isConnected() {
+		return nil
+	}
+	for _, step := range []func(context.Context) error{
+		m.client.Connect, func(ctx context.Context) error { return m.client.Require(ctx, topology.LevelPOSIX) }, m.point.fetchSpace, m.point.fetchRoot,
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	close(m.connected)
+	return nil
+}
+
+func (m *mount) isConnected() bool {
+	select {
+	case <-m.connected:
+		return true
+	default:
+		return false
+	}
+}
+
+func (m *mount) awaitConnection(ctx context.Context) error {
+	if m.isConnected() {
+		return nil
+	}
+	select {
+	case <-m.connected:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	case <-time.After(m.client.Timeout()):
+		return errors.New("no server has responded since the mount began")
+	}
 }
 
 // MountOptions are the options that the file system depends on.
@@ -95,32 +130,6 @@ func (*FS) String() string { return "ark" }
 
 // Init implements fuse.RawFileSystem.
 func (fs *FS) Init(s *fuse.Server) { fs.m.server = s }
-
-// StatFs implements fuse.RawFileSystem.
-func (fs *FS) StatFs(cancel <-chan struct{}, in *fuse.InHeader, out *fuse.StatfsOut) fuse.Status {
-	m := fs.m
-	return m.serve(cancel, in, func(ctx context.Context) (err error) {
-		m.mu.Lock()
-		s, at := m.space, m.spaceAt
-		m.mu.Unlock()
-		if time.Since(at) > spaceTimeout {
-			if s, err = m.client.Space(ctx); err != nil {
-				return err
-			}
-			if s.Free == 0 {
-				m.cache.NoteFull()
-			}
-			m.mu.Lock()
-			m.space, m.spaceAt = s, time.Now()
-			m.mu.Unlock()
-		}
-		*out = fuse.StatfsOut{
-			Blocks: s.Total / blockBytes, Bfree: s.Free / blockBytes, Bavail: s.Free / blockBytes, Files: s.Inodes + freeInodes, Ffree: freeInodes,
-			Bsize: blockBytes, Frsize: blockBytes, NameLen: namespace.MaxName,
-		}
-		return nil
-	})
-}
 
 // table numbers what the kernel has open.
 type table[T any] struct {

@@ -25,11 +25,16 @@ type inode struct {
 	lookedAt time.Time
 	length   int64 // that it was told then
 
-	pages    uint64 // the value of Edits that the kernel's pages are good for, with hasPages
-	hasPages bool
+	pages      uint64 // the value of Edits that the kernel's pages are good for, with hasPages
+	hasPages   bool
+	generation uint64 // of the cluster, when it was last opened
 
-	dir  namespace.Inode // with the name that this mount last saw, for the log
+	dir  namespace.Inode // with the name that this mount last saw
 	name string
+
+	// See paths. The slices never change; they are replaced.
+	cached  []cachedName
+	refused []refusal
 }
 
 // version differs after any change of a file or its names.
@@ -37,9 +42,15 @@ type version struct {
 	names   uint32
 	changed int64
 	edits   uint64
+	access  access
 }
 
-func versionOf(a *namespace.Attr) version { return version{a.Names, a.Changed, a.Edits} }
+// access is what the kernel checks before an open.
+type access struct{ mode, uid, gid uint32 }
+
+func versionOf(a *namespace.Attr) version {
+	return version{a.Names, a.Changed, a.Edits, access{a.Mode, a.UID, a.GID}}
+}
 
 // newer reports whether the metadata servers have certainly sent a after b.
 func newer(a, b *namespace.Attr) bool {
@@ -90,11 +101,6 @@ func (k *known) changed(a namespace.Attr, asked time.Time) {
 			i.looked = versionOf(&a)
 		}
 	})
-}
-
-// named notes a name of an inode.
-func (k *known) named(id, dir namespace.Inode, name string) {
-	k.with(id, func(i *inode) { i.dir, i.name = dir, name })
 }
 
 // path returns the path under which this mount last saw an inode. It starts with "..." if a directory was forgotten, and

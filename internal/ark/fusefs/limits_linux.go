@@ -16,10 +16,18 @@ const (
 
 	maxLoggedDepth = 64 // names in a path; those that the mount remembers can form a cycle after another host's renames
 
-	watchEvery  = 100 * time.Millisecond // the caller of a request that is slow
-	signalGrace = 3 * time.Second        // for which a request goes on after a signal that the caller handles
-	retryWindow = time.Second            // within which an open is the kernel's retry after ESTALE
-	maxRetrying = 4096                   // threads that are remembered for that
+	watchEvery      = 100 * time.Millisecond // the caller of a request that is slow
+	signalGrace     = 3 * time.Second        // for which a request goes on after a signal that the caller handles
+	retryWindow     = time.Second            // within which an open is the kernel's retry after ESTALE
+	maxRetrying     = 4096                   // threads, and names that were out of date, that are remembered for that
+	volatileFor     = 5 * time.Second        // for which such a name is not cached
+	maxRefusals     = 64                     // of one inode, for callers without a PID
+	maxCachedNames  = 8                      // of one inode
+	maxCheckedDepth = 256                    // directories above an inode whose names an open checks
+
+	exitWait        = 30 * time.Second       // without progress, for the write-back of an exiting process
+	hiddenCloseWait = 30 * time.Minute       // the same for any close(2) of a caller outside the mount's PID namespace
+	refreshWait     = 250 * time.Millisecond // for news of the mount point
 
 	flockTries = 4 // of a flock(2) that does not wait: the kernel releases one only after close(2) has returned
 	flockPause = 10 * time.Millisecond

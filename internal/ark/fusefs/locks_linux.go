@@ -92,7 +92,6 @@ func (l locks) set(cancel <-chan struct{}, in *fuse.LkIn, lock func(context.Cont
 		}
 		a := h.Attr()
 		l.m.known.fetched(h.Reported(), asked)
-		files(l).revalidate(h.Handle, &a)
-		return nil
+		return files(l).revalidate(l.m.client.Context(), h.Handle, &a) // not interrupted: the lock is held
 	})
 }

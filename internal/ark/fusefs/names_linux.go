@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"io/fs"
 	"slices"
 	"syscall"
 	"time"
@@ -24,19 +25,32 @@ func node(in *fuse.InHeader) namespace.Inode { return namespace.Inode(in.NodeId)
 func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
 	return n.m.serve(cancel, in, func(ctx context.Context) error {
 		asked := time.Now()
-		a, err := n.m.client.Lookup(ctx, node(in), name)
+		a, err := n.m.askVia(ctx, node(in), name)
+		next := resolving
 		if err != nil {
-			n.m.retries.note(in.Pid, asked, notFound)
-			return err
+			next = notFound
 		}
-		n.m.retries.note(in.Pid, asked, resolving)
-		n.m.known.named(a.ID, node(in), name)
-		n.m.enter(a, asked, out)
-		return nil
+		// An open checks the path to what is found. It does not come for a missing name, and sees only a link's target.
+		at, final := n.m.paths.retries.note(in.Pid, asked, next), errors.Is(err, fs.ErrNotExist) || a.Attr.Kind == namespace.Link
+		switch gone := errors.Is(err, client.ErrStale); {
+		case (gone || final && len(a.Moved) > 0) && n.m.paths.mayRefuse(in, at, name):
+			return syscall.ESTALE
+		case gone:
+			return syscall.ENOENT
+		case err == nil:
+			n.m.enter(entryName{node(in), name}, a.Attr, asked, out)
+		}
+		return err
 	})
 }
 
 func (n names) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {
+	if node(&in.InHeader) == namespace.Root { // also before the mount is connected
+		a, asked := n.m.point.attr()
+		out.SetTimeout(n.m.left(asked))
+		n.m.fill(&a, &out.Attr)
+		return fuse.OK
+	}
 	return n.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
 		a, asked, err := n.m.stat(ctx, node(&in.InHeader))
 		if i := n.m.known.get(node(&in.InHeader)); errors.Is(err, client.ErrStale) && i.attr.ID != 0 && i.attr.Names == 0 {
@@ -102,8 +116,7 @@ func (n names) add(cancel <-chan struct{}, in *fuse.InHeader, cmd *wire.Command,
 	return n.m.serve(cancel, in, func(ctx context.Context) error {
 		a, asked, err := n.m.change(ctx, cmd)
 		if err == nil {
-			n.m.known.named(a.ID, cmd.Dir, cmd.Name)
-			n.m.enter(a, asked, out)
+			n.m.enter(entryName{cmd.Dir, cmd.Name}, a, asked, out)
 		}
 		return err
 	})

@@ -20,41 +20,70 @@ func accessOf(flags uint32) filecache.Access {
 	return filecache.Access{Writes: writes, Appends: writes && flags&syscall.O_APPEND != 0}
 }
 
+// verify fetches the attributes for an open. It returns ESTALE if the kernel has come to the inode by an old name, or has
+// checked old permissions. It also returns what was known before.
+func (m *mount) verify(ctx context.Context, in *fuse.InHeader) (namespace.Attr, inode, error) {
+	before, asked := m.known.get(node(in)), time.Now()
+	at := m.paths.retries.note(in.Pid, asked, noRetry)
+	if at == notFound {
+		at = noRetry
+	}
+	a, err := m.askVia(ctx, node(in), "")
+	gone := errors.Is(err, client.ErrStale)
+	if err != nil && !gone {
+		return a.Attr, before, err
+	}
+	forgotten := before.lookedAt.IsZero() && node(in) != namespace.Root && (in.Pid != 0 || a.Attr.Names == 0)
+	byName := asked.Sub(before.lookedAt) < m.cfg.CacheTimeout+retryWindow
+	stale := gone || forgotten || len(a.Moved) > 0 || byName && before.looked.access != versionOf(&a.Attr).access
+	switch {
+	case stale && m.paths.mayRefuse(in, at, ""):
+		return a.Attr, before, syscall.ESTALE
+	case gone:
+		return a.Attr, before, syscall.ENOENT
+	case before.generation != a.Generation:
+		before.hasPages = false
+		m.known.with(a.Attr.ID, func(i *inode) { i.hasPages = false })
+	}
+	return m.known.fetched(a.Attr, asked), before, nil
+}
+
 func (f files) Open(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
-	m, id := f.m, node(&in.InHeader)
+	m := f.m
 	return m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
-		before, asked := m.known.get(id), time.Now()
-		retried := m.retries.note(in.Pid, asked, noRetry) == resolving
-		h, err := m.cache.Open(ctx, id, accessOf(in.Flags))
+		asked, generation := time.Now(), m.generation.Load()
+		current, before, err := m.verify(ctx, &in.InHeader)
+		if err != nil {
+			return err
+		}
+		h, err := m.cache.OpenAs(ctx, current, accessOf(in.Flags))
 		if err != nil {
 			return err
 		}
 		a := h.Attr()
 		m.known.fetched(h.Reported(), asked)
-		byName := asked.Sub(before.lookedAt) < m.cfg.CacheTimeout+retryWindow || before.lookedAt.IsZero() && a.Names == 0
-		changed := before.looked != versionOf(&a)
-		if changed && byName && !retried {
-			h.Close()
-			return syscall.ESTALE
-		}
-		if before.hasPages || changed || before.length != a.Length { // otherwise the kernel drops whatever pages it has
-			f.revalidate(h, &a)
+		if before.hasPages || before.looked != versionOf(&a) || before.length != a.Length { // otherwise the kernel drops whatever pages it has
+			if err := f.revalidate(ctx, h, &a); err != nil {
+				go h.Close() // it may wait for the servers
+				return err
+			}
 			out.OpenFlags = fuse.FOPEN_KEEP_CACHE
 		}
-		f.opened(h, &a, out)
+		f.opened(h, &a, generation, out)
 		return nil
 	})
 }
 
 // revalidate has the kernel drop a file's pages, unless they are as good as the attributes that were just fetched.
-func (f files) revalidate(h *filecache.Handle, a *namespace.Attr) {
+func (f files) revalidate(ctx context.Context, h *filecache.Handle, a *namespace.Attr) error {
 	if i := f.m.known.get(a.ID); !i.hasPages || !h.Unchanged(i.pages) {
-		f.m.dropPages(a.ID, a.Edits)
+		return f.m.dropPages(ctx, a.ID, a.Edits)
 	}
+	return nil
 }
 
-func (f files) opened(h *filecache.Handle, a *namespace.Attr, out *fuse.OpenOut) {
-	f.m.known.with(a.ID, func(i *inode) { i.pages, i.hasPages = a.Edits, true })
+func (f files) opened(h *filecache.Handle, a *namespace.Attr, generation uint64, out *fuse.OpenOut) {
+	f.m.known.with(a.ID, func(i *inode) { i.pages, i.hasPages, i.generation = a.Edits, true, generation })
 	if h.Access().Appends { // the kernel does not know where the data will go
 		out.OpenFlags |= fuse.FOPEN_DIRECT_IO
 	}
@@ -65,10 +94,10 @@ func (f files) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, ou
 	m := f.m
 	return m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
 		asked := time.Now()
-		retried := m.retries.note(in.Pid, asked, noRetry) != noRetry
+		at := m.paths.retries.note(in.Pid, asked, noRetry)
 		h, err := f.create(ctx, in, name)
 		for errors.Is(err, fs.ErrExist) && in.Flags&syscall.O_EXCL == 0 { // another client was first
-			if !retried {
+			if m.paths.mayRefuse(&in.InHeader, at, name) {
 				return syscall.ESTALE
 			}
 			if h, err = f.openExisting(ctx, in, name); errors.Is(err, fs.ErrNotExist) && !errors.Is(err, client.ErrStale) {
@@ -79,11 +108,10 @@ func (f files) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, ou
 			return err
 		}
 		a := h.Reported()
-		m.known.named(a.ID, node(&in.InHeader), name)
-		if m.enter(a, asked, &out.EntryOut); name == "" {
+		if m.enter(entryName{node(&in.InHeader), name}, a, asked, &out.EntryOut); name == "" {
 			out.Nlink = 1 // the kernel takes it away
 		}
-		f.opened(h, &a, &out.OpenOut)
+		f.opened(h, &a, m.generation.Load(), &out.OpenOut)
 		return nil
 	})
 }

@@ -23,9 +23,16 @@ import (
 func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(context.Context) error) fuse.Status {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	pid := in.Pid
-	defer time.AfterFunc(watchEvery, func() { watch(ctx, cancel, signaled, pid) }).Stop()
-	err := do(ctx)
+	pid, request := in.Pid, stall{node(in), in.Opcode, ctx.Done()}
+	defer time.AfterFunc(watchEvery, func() {
+		defer m.stalls.add(new(request))()
+		m.watch(ctx, signaled, pid, request.opcode)
+		cancel()
+	}).Stop()
+	err := m.awaitConnection(ctx)
+	if err == nil {
+		err = do(ctx)
+	}
 	if err == nil {
 		return fuse.OK
 	}
@@ -35,15 +42,24 @@ func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(conte
 	errno := errnoOf(err)
 	switch errno {
 	case syscall.ESTALE:
-		m.retries.expect(pid)
+		m.paths.retries.expect(pid)
 	case syscall.EIO:
 		m.cache.LoggerOf(node(in)).Warn("a request failed with EIO", "pid", pid, "err", err)
 	}
 	return fuse.Status(errno)
 }
 
-// watch interrupts a slow request when its caller is killed, or has a signal to handle that is meant to stop it.
-func watch(ctx context.Context, interrupt func(), signaled <-chan struct{}, pid uint32) {
+// FUSE's operation codes.
+const (
+	opRead  = 15
+	opWrite = 16
+	opFlush = 25
+)
+
+// watch returns when a slow request is over, or is to be interrupted: its caller is killed, has a signal to handle that is meant
+// to stop it, or is exiting and has waited long enough.
+func (m *mount) watch(ctx context.Context, signaled <-chan struct{}, pid, opcode uint32) {
+	var exit <-chan struct{}
 	for began := time.Now(); ; {
 		t, known := threadOf(pid)
 		stops := t.pending&^harmless != 0
@@ -54,15 +70,35 @@ func watch(ctx context.Context, interrupt func(), signaled <-chan struct{}, pid 
 			stops = false // it is blocked
 		}
 		if t.killed || stops && time.Since(began) > signalGrace {
-			interrupt()
 			return
+		}
+		if exit == nil && (t.exiting || !known && opcode == opFlush) { // it gets no signals
+			patience, stop := m.client.WhileWriting(ctx, m.exitPatience(known))
+			defer stop()
+			exit = patience.Done()
 		}
 		select {
 		case <-time.After(watchEvery):
+		case <-exit:
+			if ctx.Err() == nil {
+				m.gaveUp.Store(new(time.Now()))
+			}
+			return
 		case <-ctx.Done():
 			return
 		}
 	}
+}
+
+// exitPatience is for how long an exiting process waits for servers that do not respond. It closes its files one by one.
+func (m *mount) exitPatience(knownToExit bool) time.Duration {
+	switch last := m.gaveUp.Load(); {
+	case !knownToExit:
+		return hiddenCloseWait
+	case last != nil && time.Since(*last) < retryWindow:
+		return 0
+	}
+	return exitWait
 }
 
 func bit(s syscall.Signal) uint64 { return 1 << (s - 1) }
@@ -75,6 +111,7 @@ var harmless = bit(syscall.SIGURG) | bit(syscall.SIGCHLD) | bit(syscall.SIGWINCH
 type thread struct {
 	pending uint64 // signals that it does not block
 	killed  bool   // it is about to exit because of a signal, or is closing its files for that
+	exiting bool
 }
 
 func threadOf(pid uint32) (t thread, known bool) {
@@ -89,7 +126,7 @@ func threadOf(pid uint32) (t thread, known bool) {
 
 // parseThread reads the files status and stat; see proc(5).
 func parseThread(status, stat string) (t thread) {
-	const flagsField, signaledFlag = 6, 0x400 // after the name; PF_SIGNALED
+	const flagsField, exitingFlag, signaledFlag = 6, 0x4, 0x400 // after the name; PF_EXITING, PF_SIGNALED
 	var blocked uint64
 	for line := range strings.Lines(status) {
 		key, value, _ := strings.Cut(line, ":")
@@ -104,7 +141,7 @@ func parseThread(status, stat string) (t thread) {
 	t.killed = t.pending&bit(syscall.SIGKILL) != 0
 	if fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]); len(fields) > flagsField {
 		flags, _ := strconv.ParseUint(fields[flagsField], 10, 64)
-		t.killed = t.killed || flags&signaledFlag != 0
+		t.killed, t.exiting = t.killed || flags&signaledFlag != 0, flags&exitingFlag != 0
 	}
 	return t
 }

@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -38,6 +39,8 @@ func (x xattrs) GetXAttr(cancel <-chan struct{}, in *fuse.InHeader, name string,
 		return 0, fuse.ENOATTR
 	case !stored(name):
 		return 0, fuse.ENOTSUP
+	case node(in) == namespace.Root && !x.m.isConnected() && strings.HasPrefix(name, "security."):
+		return 0, fuse.ENOATTR
 	}
 	status = x.m.serve(cancel, in, func(ctx context.Context) error {
 		if strings.HasPrefix(name, "security.") { // ls -l asks for each file's label

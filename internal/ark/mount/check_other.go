@@ -15,3 +15,6 @@ func Check(string) (string, error) {
 
 // Resolve returns an absolute path.
 func Resolve(dir string) (string, error) { return filepath.Abs(dir) }
+
+// RunGuard reports that this process is no mount's guard.
+func RunGuard([]string) (bool, error) { return false, nil }

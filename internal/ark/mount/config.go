@@ -16,6 +16,9 @@ type Config struct {
 	AllowOther bool
 	// Flags are the kernel's options, from Options.Flags. They apply in order, after nosuid and nodev.
 	Flags []string
+	// Replaces names the mount on Dir whose process has died; see Mount.Guard. It stays until this one is ready, so that programs
+	// do not write to the directory below.
+	Replaces string
 	// Logger is required.
 	Logger *slog.Logger
 }

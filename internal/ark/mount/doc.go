@@ -6,5 +6,6 @@
 // connection, because go-fuse lets child processes inherit it and does not return fusermount3's messages.
 //
 // The serving process never accesses its own mount. A thread that waits for a FUSE reply cannot be killed, so a process
-// that was killed while waiting for itself would never exit.
+// that was killed while waiting for itself would never exit. Having the kernel drop pages can wait for a reply too,
+// so each mount has a guard process; see Mount.Guard.
 package mount

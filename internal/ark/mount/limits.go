@@ -12,6 +12,10 @@ const (
 	// drainTimeout is how long requests are still served after unmounting. It is used up only if files are still open,
 	// or the file system is also mounted elsewhere.
 	drainTimeout = time.Second
+	// exitWait is how long a killed process may take to exit before its guard takes it to be stuck.
+	exitWait = 500 * time.Millisecond
+	// restartPause is the least time between two starts of a process.
+	restartPause = time.Second
 	// repeatWindow is the time in which a second signal counts as a duplicate of the first: timeout(1) sends two.
 	repeatWindow = 500 * time.Millisecond
 )

@@ -32,19 +32,16 @@ type Mount struct {
 	dir      string
 	device   string        // tells this mount from a later one on the same directory
 	ended    chan struct{} // closed when the kernel has ended the connection
+	guard    guard
 }
 
 // New mounts a file system and starts serving it. After it succeeds, the caller must call Wait.
 func New(fs FileSystem, cfg Config) (*Mount, error) {
-	dir, err := Check(cfg.Dir)
-	if err != nil {
-		return nil, err
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("cannot create the mount point %q: %v", dir, errors.Unwrap(err))
-	}
-	if hasEntries(dir) {
-		cfg.Logger.Warn("the mount point is not empty; its files are hidden until it is unmounted")
+	dir, err := cfg.Dir, error(nil)
+	if cfg.Replaces == "" {
+		if dir, err = prepare(cfg); err != nil {
+			return nil, err
+		}
 	}
 	m := &Mount{fs: fs, attacher: kernel{}, log: cfg.Logger, dir: dir, ended: make(chan struct{})}
 	if !isRoot() {
@@ -53,6 +50,13 @@ func New(fs FileSystem, cfg Config) (*Mount, error) {
 		}
 	}
 	opts := fs.MountOptions()
+	if isOnTop(dir, cfg.Replaces) {
+		if err := m.attacher.detach(dir); err != nil {
+			return nil, fmt.Errorf("cannot remove the stale mount on %q: %v", dir, err)
+		}
+	} else if cfg.Replaces != "" {
+		return nil, fmt.Errorf("%q has been unmounted since its process died, and stays so", dir)
+	}
 	fd, err := m.attacher.attach(cfg.Source, dir, kernelOptions(cfg, &opts))
 	if err != nil {
 		return nil, fmt.Errorf("cannot mount on %q: %v", dir, err)
@@ -61,6 +65,21 @@ func New(fs FileSystem, cfg Config) (*Mount, error) {
 		return nil, errors.Join(fmt.Errorf("cannot mount on %q: %w", dir, err), m.attacher.detach(dir))
 	}
 	return m, nil
+}
+
+// prepare checks and creates the mount point, and returns its resolved path.
+func prepare(cfg Config) (string, error) {
+	dir, err := Check(cfg.Dir)
+	if err != nil {
+		return "", err
+	}
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return "", fmt.Errorf("cannot create the mount point %q: %v", dir, errors.Unwrap(err))
+	}
+	if hasEntries(dir) {
+		cfg.Logger.Warn("the mount point is not empty; its files are hidden until it is unmounted")
+	}
+	return dir, nil
 }
 
 func kernelOptions(cfg Config, opts *fuse.MountOptions) []string {
@@ -104,7 +123,9 @@ func (m *Mount) Wait(stop, giveUp context.Context) error {
 	var unmounted error
 	select {
 	case <-m.ended:
+		m.guard.cancelRestart()
 	case <-stop.Done():
+		m.guard.cancelRestart()
 		unmounted = m.unmount(giveUp)
 	}
 	closed := make(chan error, 1)
@@ -150,9 +171,11 @@ func (m *Mount) unmount(giveUp context.Context) (unsynced error) {
 }
 
 // isOnTop reports whether unmounting the directory would remove this mount.
-func (m *Mount) isOnTop() bool {
-	e, _ := mountedAt(m.dir) // New could read the table
-	return e != nil && e.device == m.device
+func (m *Mount) isOnTop() bool { return isOnTop(m.dir, m.device) }
+
+func isOnTop(dir, device string) bool {
+	e, _ := mountedAt(dir) // Check could read the table
+	return e != nil && e.device == device
 }
 
 // syncPages makes the kernel write the pages that programs have modified through mmap. Another process has to ask for

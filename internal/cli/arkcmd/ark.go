@@ -80,7 +80,7 @@ func (s *arkShell) connectionFlags(cmd *cobra.Command) {
 		servers = fmt.Sprintf("127.0.0.1:%d", cliutil.ArkPort)
 	}
 	f.StringVar(&s.servers, "servers", servers, "metadata servers, as host:port,host:port; overrides "+cliutil.ArkVariable)
-	f.DurationVar(&s.timeout, "timeout", time.Minute, "how long to retry unreachable servers; longer than 1m counts as 1m")
+	f.DurationVar(&s.timeout, "timeout", time.Minute, "how long to retry unreachable servers")
 	s.tls.ArkFlags(f)
 	cliutil.GroupFlags(f, "Connection", "servers", "timeout", "tls-cert", "tls-key", "tls-ca")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })

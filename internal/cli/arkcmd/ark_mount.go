@@ -1,6 +1,7 @@
 package arkcmd
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -25,7 +26,8 @@ type mountFlags struct {
 	cacheTimeout         time.Duration
 	options              string
 	background           bool
-	spawned              bool // this is the process that --background has started
+	spawned              bool   // this is the process that --background has started
+	replaces             string // this is the process that follows a crash; see mount.Config
 	logFile, logLevel    string
 	debugAddress         string
 
@@ -42,7 +44,7 @@ fusermount3 unless run as root.
 
 The command runs until the directory is unmounted. SIGINT, SIGTERM or SIGHUP writes back all data and unmounts,
 even if files are open; a second SIGINT or SIGTERM stops waiting for the servers. The exit code is 1 if data
-could not be written back.
+could not be written back. A background mount waits for servers that are late, and comes back if its process dies.
 
 ` + arkServersHelp,
 		Args: cliutil.UsageArgs(cobra.ExactArgs(1)),
@@ -66,7 +68,12 @@ could not be written back.
 	f.StringVar(&m.debugAddress, "debug-address", "", "serve Go profiles at /debug/pprof/ on this loopback address, such as 127.0.0.1:6060")
 	f.BoolVar(&m.spawned, "spawned", false, "")
 	f.Lookup("spawned").Hidden = true
+	f.StringVar(&m.replaces, "replaces", "", "")
+	f.Lookup("replaces").Hidden = true
 	m.connectionFlags(cmd)
+	timeout := f.Lookup("timeout")
+	m.timeout, timeout.DefValue, timeout.Usage = 0, "0", "how long calls wait for unreachable servers before they fail with EIO; 0 (default): without limit"
+	cliutil.AtLeast(f, "timeout", time.Duration(0))
 	return cmd, m
 }
 
@@ -88,24 +95,28 @@ func (m *mountFlags) check(f *pflag.FlagSet) error {
 	if m.logFile != "" && !m.background {
 		return cliutil.Usagef("--log-file needs --background; in the foreground the log goes to standard error")
 	}
-	for _, name := range []*string{&m.tls.Cert, &m.tls.Key, &m.tls.CA} { // they are reloaded after the directory changes
-		if *name == "" {
-			continue
-		}
-		if *name, err = filepath.Abs(*name); err != nil {
-			return err
+	for _, name := range []string{"tls-cert", "tls-key", "tls-ca"} { // they are reloaded after the directory changes
+		if path := f.Lookup(name).Value.String(); path != "" {
+			abs, err := filepath.Abs(path)
+			if err = cmp.Or(err, f.Set(name, abs)); err != nil {
+				return err
+			}
 		}
 	}
 	_, badLevel := cliutil.NewLogger(m.logLevel, "text")
 	_, badConnection := m.config()
-	return errors.Join(cliutil.CheckRanges(f), cliutil.CheckTimeout(m.timeout), badLevel, badConnection)
+	return errors.Join(cliutil.CheckRanges(f), badLevel, badConnection)
 }
 
 // spawnArgs is the command line of the background process.
-func spawnArgs(f *pflag.FlagSet, dir string) []string {
+func spawnArgs(f *pflag.FlagSet, dir string, more ...string) []string {
 	args := []string{"ark", "mount"}
-	f.Visit(func(flag *pflag.Flag) { args = append(args, "--"+flag.Name+"="+flag.Value.String()) })
-	return append(args, "--spawned", "--", dir)
+	f.Visit(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			args = append(args, "--"+flag.Name+"="+flag.Value.String())
+		}
+	})
+	return slices.Concat(args, more, []string{"--spawned", "--", dir})
 }
 
 // memorySize is a flag in bytes.

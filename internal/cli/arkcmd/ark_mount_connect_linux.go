@@ -1,42 +1,97 @@
 package arkcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/fusefs"
-	"gopherwood/internal/ark/mount"
+	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/shutdown"
 )
 
-// connect returns the cluster's file system, and a function that ends its session.
-func (m *mountFlags) connect(ctx context.Context, log *slog.Logger) (mount.FileSystem, func(), error) {
+// mountedCluster is the cluster's side of a mount.
+type mountedCluster struct {
+	client *client.Client
+	fs     *fusefs.FS
+}
+
+func (m *mountFlags) newCluster(log *slog.Logger) (*mountedCluster, error) {
 	config, err := m.config()
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, m.timeout)
-	defer cancel()
-	c, err := client.Dial(ctx, client.Config{Servers: config.Servers, TLS: (*client.TLS)(config.TLS), Timeout: config.Timeout})
-	if err != nil {
-		return nil, nil, fmt.Errorf("%w; check --servers and the TLS flags, and that the servers are running", err)
+	c := &mountedCluster{}
+	if c.client, err = client.New(client.Config{Servers: config.Servers, TLS: (*client.TLS)(config.TLS), Timeout: cmp.Or(m.timeout, client.Forever)}); err != nil {
+		return nil, err
 	}
-	disconnect := func() { _ = shutdown.CloseWithin(shutdown.CloseTimeout, c.Close) } // otherwise the session expires
 	settings := fusefs.Config{Memory: int64(m.memory), CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Logger: log}
 	if os.Geteuid() != 0 {
 		settings.Owner = &fusefs.Owner{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 	}
-	fs, err := fusefs.New(ctx, c, settings)
+	if c.fs, err = fusefs.New(c.client, settings); err != nil {
+		c.close()
+	}
+	return c, err
+}
+
+// close ends the session, which would otherwise expire.
+func (c *mountedCluster) close() { _ = shutdown.CloseWithin(shutdown.CloseTimeout, c.client.Close) }
+
+// connectFirst connects before mounting. A background mount without a timeout goes on if the servers are only late.
+func (m *mountFlags) connectFirst(ctx context.Context, c *mountedCluster, log *slog.Logger) error {
+	waits, limit := m.background && m.timeout == 0, cmp.Or(m.timeout, bootstrapWait)
+	if waits {
+		limit = client.DialTime
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	contact, stop := context.WithTimeout(ctx, cmp.Or(m.timeout, client.DialTime))
+	defer stop()
+	err := c.client.Connect(contact)
+	if err != nil && (!waits || !isOutage(err)) {
+		return fmt.Errorf("%w; check --servers and the TLS flags, and that the servers are running", err)
+	}
+	if err == nil {
+		err = c.connect(ctx)
+	}
+	if err != nil && waits && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		log.Warn("mounting without the servers; programs will wait for them. If they are running, unmount and check the addresses", "error", err)
+		return nil
+	}
+	return err
+}
+
+// isOutage tells servers that may come up from a wrong protocol or certificate.
+func isOutage(err error) bool {
+	op, _ := errors.AsType[*net.OpError](err)
+	_, refused := errors.AsType[*wire.Refusal](err)
+	return refused || op != nil && op.Op == "dial" || errors.Is(err, wire.ErrSilent) || routing.TimedOut(err)
+}
+
+func (c *mountedCluster) connect(ctx context.Context) error {
+	err := c.fs.Connect(ctx)
 	if errors.Is(err, client.ErrUpgradeNeeded) {
-		err = errors.New("the cluster cannot be mounted until all its servers are upgraded; gopherwood ark status lists those that remain")
+		return errors.New("the cluster cannot be mounted until all its servers are upgraded; gopherwood ark status lists those that remain")
 	}
-	if err != nil {
-		disconnect()
-		return nil, nil, err
+	return err
+}
+
+// keepConnecting is for a mount that has begun without the servers. It returns nil when they respond, or ctx ends.
+func (c *mountedCluster) keepConnecting(ctx context.Context) error {
+	for {
+		err := c.connect(ctx)
+		if err == nil || ctx.Err() != nil {
+			return nil
+		}
+		if !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrNoDisks) {
+			return err
+		}
 	}
-	return fs, disconnect, nil
 }

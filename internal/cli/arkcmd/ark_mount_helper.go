@@ -20,11 +20,12 @@ const (
 )
 
 // MountHelper runs the program as a helper of mount(8), if argv is such a call: by the name mount.ark, or from
-// mount.fuse3. commands is called for the program's commands, whose names are never taken for a server's.
+// mount.fuse3; and likewise as a mount's guard. commands is called for the program's commands, whose names are never taken for a server's.
 func MountHelper(argv []string, commands func() []*cobra.Command, stderr io.Writer) (code int, called bool) {
-	var err error
+	guard, err := mount.RunGuard(argv)
 	call, fromFuse := mount.ParseFuseCall(argv[1:])
 	switch {
+	case guard:
 	case filepath.Base(argv[0]) == mount.HelperName:
 		if call, err = mount.ParseCall(argv[1:]); err != nil {
 			err = cliutil.UsageError{Err: err}
@@ -32,7 +33,7 @@ func MountHelper(argv []string, commands func() []*cobra.Command, stderr io.Writ
 	case !fromFuse || slices.ContainsFunc(commands(), func(c *cobra.Command) bool { return c.Name() == argv[1] || c.HasAlias(argv[1]) }):
 		return 0, false
 	}
-	if err == nil {
+	if err == nil && !guard {
 		err = runMountCall(call)
 	}
 	if err != nil && !errors.Is(err, cliutil.ErrReported) {

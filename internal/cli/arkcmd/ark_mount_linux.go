@@ -29,8 +29,10 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 	if err != nil {
 		return err
 	}
-	if dir, err = mount.Check(dir); err != nil { // before waiting for servers
-		return err
+	if m.replaces == "" {
+		if dir, err = mount.Check(dir); err != nil { // before waiting for servers
+			return err
+		}
 	}
 	log, _ := cliutil.NewLogger(m.logLevel, "text") // check has seen the error
 	log = log.With("mount", dir)
@@ -44,27 +46,43 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 	debug.SetMemoryLimit(int64(m.memory) - programBytes)
 	defer governor.StartGC(uint64(m.memory) / garbageShare).Stop()
 
-	fs, disconnect, err := m.connect(signals.Stop, log)
-	if err != nil && signals.Stop.Err() != nil {
-		return errors.New("interrupted before the mount was ready")
-	} else if err != nil {
+	cluster, err := m.newCluster(log)
+	if err != nil {
 		return err
 	}
 	defer func() {
 		if signals.GiveUp.Err() == nil { // it waits for the servers too
-			disconnect()
+			cluster.close()
 		}
 	}()
-	mounted, err := mount.New(fs, mount.Config{Dir: dir, Source: m.servers, AllowOther: m.allowOther, Flags: m.kernelFlags, Logger: log})
+	if m.replaces == "" {
+		err = m.connectFirst(signals.Stop, cluster, log)
+	}
+	if signals.Stop.Err() != nil {
+		return errors.New("interrupted before the mount was ready")
+	} else if err != nil {
+		return err
+	}
+	mounted, err := mount.New(cluster.fs, mount.Config{Dir: dir, Source: m.servers, AllowOther: m.allowOther, Flags: m.kernelFlags, Replaces: m.replaces, Logger: log})
 	if err != nil {
 		return err
 	}
 	stop, abort := context.WithCancel(signals.Stop)
 	defer abort()
-	if err = ready(dir, log); err != nil {
+	if err = ready(dir, log, func(output *os.File) { mounted.Guard(m.restartCommand(cmd, dir), output) }); err != nil {
 		abort()
+		return errors.Join(err, mounted.Wait(stop, signals.GiveUp))
 	}
-	err = errors.Join(err, mounted.Wait(stop, signals.GiveUp))
+	failed := make(chan error, 1)
+	go func() {
+		err := cluster.keepConnecting(stop)
+		if failed <- err; err != nil {
+			abort()
+		}
+	}()
+	err = mounted.Wait(stop, signals.GiveUp)
+	abort()
+	err = errors.Join(<-failed, err)
 	if m.spawned && err != nil { // the log is shared, so it needs the time and the mount point
 		log.Error(cliutil.Explain(err))
 		return cliutil.ErrReported
@@ -74,21 +92,43 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 	return err
 }
 
-// announcer returns what to do when the mount is ready.
-func (m *mountFlags) announcer(cmd *cobra.Command) (func(dir string, log *slog.Logger) error, error) {
+// restartCommand is nil in the foreground, where that is up to whoever has started the mount.
+func (m *mountFlags) restartCommand(cmd *cobra.Command, dir string) func(replaces string) []string {
+	program, err := os.Executable()
+	if err != nil || !m.spawned {
+		return nil
+	}
+	return func(replaces string) []string {
+		return append([]string{program}, spawnArgs(cmd.Flags(), dir, "--replaces="+replaces)...)
+	}
+}
+
+// announcer returns what to do when the mount is ready. That starts its guard first.
+func (m *mountFlags) announcer(cmd *cobra.Command) (func(dir string, log *slog.Logger, guard func(output *os.File)) error, error) {
 	say := func(dir, more string) {
 		fmt.Fprintf(cmd.OutOrStdout(), "mounted %s on %s; %s\n", cliutil.Escaped(m.servers), cliutil.Escaped(dir), more)
 	}
 	if !m.spawned {
-		return func(dir string, _ *slog.Logger) error { say(dir, "Ctrl-C unmounts it"); return nil }, nil
+		return func(dir string, _ *slog.Logger, guard func(*os.File)) error {
+			guard(nil)
+			say(dir, "Ctrl-C unmounts it")
+			return nil
+		}, nil
+	}
+	if m.replaces != "" { // it has inherited the log
+		return func(_ string, log *slog.Logger, guard func(*os.File)) error {
+			guard(os.Stderr)
+			log.Error("the mount's process has died, and was replaced; files that were open have to be opened again", "pid", os.Getpid())
+			return nil
+		}, nil
 	}
 	background := mount.InBackground()
 	file, err := m.openLog(cmd)
 	if err != nil {
 		return nil, err
 	}
-	return func(dir string, log *slog.Logger) error {
-		defer file.Close()
+	return func(dir string, log *slog.Logger, guard func(*os.File)) error {
+		guard(file)
 		say(dir, fmt.Sprintf("process %d logs to %s", os.Getpid(), cliutil.Escaped(file.Name())))
 		if err := background.Detach(file); err != nil {
 			return err

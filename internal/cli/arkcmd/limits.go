@@ -5,6 +5,8 @@ import "time"
 const (
 	// pollInterval is how often a command that waits for data movement asks for the status.
 	pollInterval = 500 * time.Millisecond
+	// bootstrapWait is how long a mount waits for a new cluster to get its disks.
+	bootstrapWait = time.Minute
 	// pollTimeout bounds one such request, so that the command can say that nothing answers.
 	pollTimeout = 10 * time.Second
 	// confirmations is how many consecutive polls must agree on an outcome. A single one may predate the change that is

@@ -1,0 +1,172 @@
+package mount
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"os/exec"
+	"os/signal"
+	"runtime"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A guard is a second process that outlives the one that serves a mount. It aborts the connection if a thread of that process
+// is stuck in the kernel, and then it becomes the mount's next process if it was told how.
+//
+// It reads its orders from standard input. That ends when the process has exited; parentDied comes even if it is stuck.
+
+const (
+	guardName  = "ark-guard" // without the program's name, so that pkill does not end both
+	parentDied = syscall.SIGUSR1
+)
+
+// orders replace the earlier ones.
+type orders struct {
+	Dir, Device string
+	Restart     []string // the command that replaces the mount; nil: none
+}
+
+// guard is the serving process's side.
+type guard struct {
+	mu     sync.Mutex
+	orders orders
+	pipe   io.Writer // nil while there is no guard
+}
+
+// keep runs a guard until this process exits, and replaces one that is killed. It calls started after each attempt.
+func (g *guard) keep(output *os.File, log *slog.Logger, started func()) {
+	runtime.LockOSThread() // the signal comes when the thread ends that has started the guard
+	for ; ; time.Sleep(restartPause) {
+		cmd, err := g.start(output)
+		if started(); err != nil {
+			log.Warn("cannot start the process that cleans up after a crash of this one", "error", err)
+			return
+		}
+		_ = cmd.Wait() // it ends only if it is killed
+	}
+}
+
+func (g *guard) start(output *os.File) (*exec.Cmd, error) {
+	cmd := &exec.Cmd{Path: "/proc/self/exe", Args: []string{guardName}, Dir: "/", SysProcAttr: &syscall.SysProcAttr{Setsid: true, Pdeathsig: parentDied}}
+	if output != nil {
+		cmd.Stdout, cmd.Stderr = output, output
+	}
+	pipe, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.pipe = pipe
+	g.sendLocked()
+	return cmd, cmd.Start()
+}
+
+func (g *guard) sendLocked() {
+	if g.pipe != nil {
+		_ = json.NewEncoder(g.pipe).Encode(g.orders) // then the next guard gets them
+	}
+}
+
+// cancelRestart is for a mount that is meant to end.
+func (g *guard) cancelRestart() {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.orders.Restart = nil
+	g.sendLocked()
+}
+
+// Guard starts the mount's guard. If restart is not nil, it returns the command that mounts again after a crash, given a value
+// for Config.Replaces; output is then its log. The program has to call RunGuard first thing in main.
+func (m *Mount) Guard(restart func(replaces string) []string, output *os.File) {
+	if m.guard.orders = (orders{Dir: m.dir, Device: m.device}); restart != nil {
+		m.guard.orders.Restart = restart(m.device)
+	}
+	started := make(chan struct{})
+	go m.guard.keep(output, m.log, sync.OnceFunc(func() { close(started) }))
+	<-started
+}
+
+// RunGuard does a guard's work, and reports whether this process is one.
+func RunGuard(argv []string) (is bool, err error) {
+	if argv[0] != guardName {
+		return false, nil
+	}
+	_ = os.WriteFile("/proc/self/comm", []byte(guardName), 0)                               // for ps
+	signal.Notify(make(chan os.Signal, 1), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP) // unlike Ignore, this is not inherited
+	began := time.Now()
+	o := awaitExit()
+	if o.Restart == nil || !isOnTop(o.Dir, o.Device) {
+		return true, nil
+	}
+	time.Sleep(restartPause - time.Since(began))
+	return true, fmt.Errorf("cannot mount %q again: %w", o.Dir, syscall.Exec(o.Restart[0], o.Restart, os.Environ()))
+}
+
+// awaitExit returns the last orders.
+func awaitExit() (last orders) {
+	died, received := make(chan os.Signal, 1), make(chan orders)
+	signal.Notify(died, parentDied)
+	go func() {
+		defer close(received)
+		for in := json.NewDecoder(os.Stdin); ; {
+			var o orders
+			if in.Decode(&o) != nil {
+				return
+			}
+			received <- o
+		}
+	}()
+	var stuck <-chan time.Time
+	for {
+		select {
+		case o, open := <-received:
+			if !open {
+				return last
+			}
+			last = o
+		case <-died:
+			stuck = time.After(exitWait)
+		case <-stuck:
+			if abort(last.Device) != nil && isOnTop(last.Dir, last.Device) {
+				forceAbort(last.Dir)
+			}
+		}
+	}
+}
+
+// abort ends the FUSE connection of a device. Root does not need the control file system to be mounted.
+func abort(device string) error {
+	_, connection, _ := strings.Cut(device, ":")
+	if os.WriteFile("/sys/fs/fuse/connections/"+connection+"/abort", []byte("1"), 0) == nil {
+		return nil
+	}
+	config, err := unix.Fsopen("fusectl", unix.FSOPEN_CLOEXEC)
+	if err != nil {
+		return err
+	}
+	defer unix.Close(config)
+	created := unix.FsconfigCreate(config)
+	root, err := unix.Fsmount(config, unix.FSMOUNT_CLOEXEC, 0)
+	if err != nil {
+		return errors.Join(created, err)
+	}
+	defer unix.Close(root)
+	return os.WriteFile(fmt.Sprintf("/proc/self/fd/%d/%s/abort", root, connection), []byte("1"), 0)
+}
+
+// forceAbort is abort in a user namespace. The mount is kept busy, so that it stays in the table.
+func forceAbort(dir string) {
+	if fd, err := unix.Open(dir, unix.O_PATH|unix.O_CLOEXEC, 0); err == nil {
+		defer unix.Close(fd)
+	}
+	_ = unix.Unmount(dir, unix.UMOUNT_NOFOLLOW|unix.MNT_FORCE) // EBUSY
+}
