@@ -38,11 +38,13 @@ const dots = 2
 
 func (d dirs) OpenDir(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
 	return d.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
-		_, _, err := d.m.verify(ctx, &in.InHeader)
-		if err == nil {
-			out.Fh = d.m.listing.add(&listing{})
+		if node(&in.InHeader) != namespace.Root { // that has no path to check, and unmounting opens it during an outage
+			if _, _, err := d.m.verify(ctx, &in.InHeader); err != nil {
+				return err
+			}
 		}
-		return err
+		out.Fh = d.m.listing.add(&listing{})
+		return nil
 	})
 }
 
