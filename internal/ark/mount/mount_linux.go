@@ -50,14 +50,13 @@ func New(fs FileSystem, cfg Config) (*Mount, error) {
 		}
 	}
 	opts := fs.MountOptions()
+	attach := m.attacher.attach
 	if isOnTop(dir, cfg.Replaces) {
-		if err := m.attacher.detach(dir); err != nil {
-			return nil, fmt.Errorf("cannot remove the stale mount on %q: %v", dir, err)
-		}
+		attach = m.attacher.replace
 	} else if cfg.Replaces != "" {
 		return nil, fmt.Errorf("%q has been unmounted since its process died, and stays so", dir)
 	}
-	fd, err := m.attacher.attach(cfg.Source, dir, kernelOptions(cfg, &opts))
+	fd, err := attach(cfg.Source, dir, kernelOptions(cfg, &opts))
 	if err != nil {
 		return nil, fmt.Errorf("cannot mount on %q: %v", dir, err)
 	}
