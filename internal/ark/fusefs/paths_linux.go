@@ -1,6 +1,7 @@
 package fusefs
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -33,10 +34,17 @@ type cachedName struct {
 	until time.Time
 }
 
-// refusal is the last ESTALE for an inode, or for a name in it.
+// refusal is an ESTALE for a caller without a PID. It is kept with the inode of finding.top, or else with that of the request.
 type refusal struct {
-	at   time.Time
-	name string
+	at      time.Time
+	name    string // the last of the path
+	retried bool   // a request has been taken for its retry
+}
+
+// finding is what a request has found out about the names that led to it.
+type finding struct {
+	top   namespace.Inode // the highest whose name is out of date; 0: none
+	isNew bool            // some name was not known to be
 }
 
 // cache notes that the kernel gets a name, and returns for how much of a time it may cache that.
@@ -93,43 +101,58 @@ func (p *paths) to(id namespace.Inode) (via []namespace.Entry) {
 }
 
 // distrust keeps names from being cached for a while. A retry then can't find the same name out of date again.
-func (p *paths) distrust(moved []namespace.Entry) {
+func (p *paths) distrust(moved []namespace.Entry) (found finding) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.volatile == nil || len(p.volatile) >= maxRetrying {
 		p.volatile = make(map[entryName]time.Time)
 	}
 	for _, e := range moved {
-		p.volatile[entryName{e.Dir, e.Name}] = time.Now().Add(volatileFor)
+		n := entryName{e.Dir, e.Name}
+		found = finding{e.ID, found.isNew || time.Now().After(p.volatile[n])}
+		p.volatile[n] = time.Now().Add(volatileFor)
 	}
+	return found
 }
 
 // mayRefuse reports whether a request about an inode, or about a name in it, may fail with ESTALE. at is its thread's stage.
 //
-// Callers outside the mount's PID namespace all have the ID 0. Their retry is a request for the same name, or one for an inode
-// that has been looked up since it was refused.
-func (p *paths) mayRefuse(in *fuse.InHeader, at stage, name string) (may bool) {
+// Callers outside the mount's PID namespace all have the ID 0. Their retry ends in the same name, which has been looked up since.
+// It can come to another inode and still find a name out of date: a directory's old one, which a walk from the working directory or
+// by the new name does not pass. Once a retry has come, a further change is a reason to refuse again.
+func (p *paths) mayRefuse(in *fuse.InHeader, at stage, name string, found finding) (may bool) {
 	if in.Pid != 0 {
 		return at == noRetry
 	}
-	p.known.with(node(in), func(i *inode) {
-		recent := slices.DeleteFunc(slices.Clone(i.refused), func(r refusal) bool { return time.Since(r.at) > retryWindow })
-		may = !slices.ContainsFunc(recent, func(r refusal) bool { return r.name == name && (name != "" || i.lookedAt.After(r.at)) })
-		if may {
-			i.refused = append(recent[max(0, len(recent)-maxRefusals+1):], refusal{time.Now(), name})
+	lookedAt := time.Now()
+	if name == "" {
+		i := p.known.get(node(in))
+		name, lookedAt = i.name, i.lookedAt
+	}
+	matches := func(r refusal) bool { return r.name == name && !lookedAt.Before(r.at) }
+	p.known.with(cmp.Or(found.top, node(in)), func(i *inode) {
+		recent := slices.DeleteFunc(slices.Clone(i.refused), func(r refusal) bool {
+			return time.Since(r.at) > retryWindow || found.isNew && r.retried && r.name == name
+		})
+		if due := slices.IndexFunc(recent, func(r refusal) bool { return matches(r) && !r.retried }); due >= 0 {
+			recent[due].retried = true
 		}
+		if may = !slices.ContainsFunc(recent, matches); may {
+			recent = append(recent[max(0, len(recent)-maxRefusals+1):], refusal{at: time.Now(), name: name})
+		}
+		i.refused = recent
 	})
 	return may
 }
 
 // askVia asks about an inode, or about a name in it, and whether the kernel has come there by names that are out of date.
-func (m *mount) askVia(ctx context.Context, id namespace.Inode, name string) (*wire.Answer, error) {
+func (m *mount) askVia(ctx context.Context, id namespace.Inode, name string) (*wire.Answer, finding, error) {
 	a, err := m.client.Ask(ctx, &wire.Query{Inode: id, Name: name, Via: m.paths.to(id)})
 	if a == nil {
-		return &wire.Answer{}, err
+		return &wire.Answer{}, finding{}, err
 	}
 	if m.generation.Store(a.Generation); len(a.Moved) > 0 {
-		m.paths.distrust(a.Moved)
+		return a, m.paths.distrust(a.Moved), err
 	}
-	return a, err
+	return a, finding{}, err
 }
