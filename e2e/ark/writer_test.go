@@ -138,7 +138,7 @@ func (w *writer) pieces(n *name, size int64) {
 		return
 	}
 	w.space.take(size)
-	e := &editor{writer: w, f: f, o: o}
+	e := &editor{writer: w, f: f, o: o, streams: true}
 	for e.at < size && !f.isUnsure() {
 		e.write(min(size-e.at, 1+draw(w.rand, size/2+1)))
 		switch w.rand.IntN(8) {
@@ -176,6 +176,7 @@ type editor struct {
 	o       *ark.File
 	at, end int64          // of Write, and of all
 	gather  []func(moment) // of what was given to Write, and not synced yet
+	streams bool           // it uses Write, so the lengths after its calls of WriteAt may be reported before a sync
 }
 
 // place is where the next WriteAt begins: now and then behind the end.
@@ -200,6 +201,13 @@ func (e *editor) acked(done []func(moment), at moment, err error) {
 func (e *editor) writeAt(size, off int64) {
 	version, p := e.data(int(size), off)
 	done := e.f.writes(version, off, len(p), e.now())
+	if e.streams {
+		e.f.grows(e.end, e.now())
+		for at := off; at < off+size; {
+			at = min(off+size, (at/chunkBytes+1)*chunkBytes)
+			e.f.grows(at, e.now())
+		}
+	}
 	_, to, err := e.timed(writes, "WriteAt "+e.o.Name(), size, func() error {
 		n, err := e.o.WriteAt(p, off)
 		if err == nil && n != len(p) {
