@@ -2,6 +2,7 @@ package arkfs
 
 import (
 	"fmt"
+	"slices"
 
 	"gopherwood/ark"
 )
@@ -16,6 +17,12 @@ func (op *operator) check() (lost []string) {
 		return err
 	})
 	op.trace.Printf("Check: %+v", *r)
+	for _, path := range op.model.overwritten() {
+		if !slices.ContainsFunc(r.Files, func(f ark.FileProblem) bool { return f.Path == path }) {
+			op.fatalf("Check does not name %s, which was overwritten after the backup", path)
+		}
+		op.counts.add("check: overwritten file")
+	}
 	for _, f := range r.Files {
 		switch f.Problem {
 		case "missing", "corrupt":
@@ -26,6 +33,10 @@ func (op *operator) check() (lost []string) {
 				op.fatalf("Check names a file that has lost no write: %+v", f)
 			}
 			op.must(op.own.remove(op.ctx, f.Path), "remove an outdated file")
+		case "overwritten":
+			if !op.model.mayBeOverwritten(f.Path) {
+				op.fatalf("Check names a file that was not written after the backup: %+v", f)
+			}
 		default:
 			op.fatalf("Check names a file that should be healthy: %+v", f)
 		}

@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
@@ -30,6 +31,7 @@ type disk struct {
 
 	failed atomic.Bool
 	hung   atomic.Bool
+	full   atomic.Bool // other data have taken its free space
 }
 
 func (d *disk) isBad() bool { return d.failed.Load() || d.hung.Load() }
@@ -90,6 +92,14 @@ func (m *mount) OpenLog(name string, create bool) (vfs.File, bool, error) {
 		f = &mountedFile{File: f, mount: m, blocks: strings.Contains(name, "/blocks/")}
 	}
 	return f, direct, err
+}
+
+// Free implements vfs.FS.
+func (m *mount) Free(dir string) (uint64, error) {
+	if m.disk.full.Load() {
+		return masters.ReserveBytes / 2, nil
+	}
+	return m.FS.Free(dir)
 }
 
 // access waits for the disk.

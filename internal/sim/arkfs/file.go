@@ -31,6 +31,7 @@ type file struct {
 type write struct {
 	off    int
 	data   []byte
+	began  moment
 	acked  moment
 	synced moment // when the metadata got to know of it
 }

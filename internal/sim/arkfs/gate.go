@@ -5,6 +5,8 @@ import (
 	"context"
 	"net"
 	"sync"
+	"sync/atomic"
+	"syscall"
 	"time"
 
 	"gopherwood/internal/sim/bubble"
@@ -18,7 +20,14 @@ type gate struct {
 	mu      sync.Mutex
 	thawed  chan struct{} // nil unless frozen
 	delayed []func()
+
+	unreachable atomic.Pointer[string] // the address of a server to which all that is sent is lost
 }
+
+// cutOff makes a server unreachable for this client alone, so that its chains keep their members.
+func (g *gate) cutOff(addr string) { g.unreachable.Store(&addr) }
+
+func (g *gate) reconnect() { g.unreachable.Store(nil) }
 
 func (g *gate) freeze() {
 	g.mu.Lock()
@@ -74,12 +83,14 @@ func (g *gate) dial(ctx context.Context, addr string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &gatedConn{Conn: c, gate: g, closed: make(chan struct{})}, nil
+	return &gatedConn{Conn: c, gate: g, addr: addr, closed: make(chan struct{})}, nil
 }
 
 type gatedConn struct {
 	net.Conn
 	gate   *gate
+	addr   string
+	broken atomic.Bool // it has lost data, and delivers no more
 	once   sync.Once
 	closed chan struct{}
 }
@@ -99,6 +110,13 @@ func (c *gatedConn) Write(b []byte) (int, error) {
 	case <-c.closed:
 		return 0, net.ErrClosed
 	default:
+	}
+	if addr := c.gate.unreachable.Load(); addr != nil && *addr == c.addr {
+		c.broken.Store(true)
+		return len(b), nil
+	}
+	if c.broken.Load() {
+		return 0, syscall.ECONNRESET
 	}
 	data := bytes.Clone(b)
 	c.gate.send(func() { _, _ = c.Conn.Write(data) })

@@ -90,7 +90,7 @@ const (
 
 // The workloads on shared files.
 const (
-	// sharingOneIn is the share of ordinary seeds that begin with them.
+	// sharingOneIn is the share of ordinary seeds that begin with them. As many run the buffered writers.
 	sharingOneIn = 8
 	// peerCount is how many clients take part in all of them, and victimCount how many more one of them loses.
 	peerCount   = 3
@@ -113,6 +113,20 @@ const (
 	expiryWithin = 4 * masters.SessionTimeout
 	// workloadsWithin bounds them all.
 	workloadsWithin = 2 * expiryWithin
+)
+
+// The buffered writers.
+const (
+	// mishapsPerSeed is how many mishaps a seed draws, and writersPerMishap how many files each one strikes.
+	mishapsPerSeed   = 2
+	writersPerMishap = 3
+	// bufferedChunks is about how many chunks a writer writes after its last sync.
+	bufferedChunks = 8
+	// softTimeout is that of a writer that gives up when it is cut off.
+	softTimeout = 5 * time.Second
+	// maxStoppedTime and maxFrozenTime bound an outage beyond the timeout of sessions. Frozen servers cost CPU time.
+	maxStoppedTime = 10 * time.Minute
+	maxFrozenTime  = 20 * time.Second
 )
 
 // slowChunksPerSecond are the bandwidth limits during an operation.

@@ -99,9 +99,8 @@ func (s *scene) succeedHolder(path string) []byte {
 		s.did(theirs.Sync(), "sync")
 	}
 	s.writeAt(theirs, acked[synced:], synced)
-	if isCached(theirs) { // a read writes the data back, but does not report the length
-		_, err := theirs.ReadAt(make([]byte, len(acked)), 0)
-		s.did(err, "read")
+	if isCached(theirs) { // its unreported data are trimmed, which the mishaps of buffered writers judge
+		s.did(theirs.Sync(), "sync")
 	}
 
 	late := s.fill(1 + s.rng.IntN(len(acked)))

@@ -15,7 +15,8 @@ import (
 type model struct {
 	mu       sync.Mutex
 	now      moment
-	restored moment // when the metadata last went back in time
+	restored moment   // when the metadata last went back in time
+	backup   snapshot // to which they went
 	paths    map[string][]binding
 	files    []*file
 	pending  map[*change]bool
@@ -117,8 +118,8 @@ func (m *model) remove(root string, operation func() error) error {
 }
 
 func (m *model) write(f *file, off int, data []byte, operation func() error) error {
-	w := &write{off, data, never, never}
-	m.locked(func() { f.writes = append(f.writes, w) })
+	w := &write{off: off, data: data, acked: never, synced: never}
+	m.locked(func() { f.writes, w.began = append(f.writes, w), m.now })
 	err := operation()
 	if err == nil {
 		m.locked(func() { w.acked = m.now })

@@ -14,7 +14,7 @@ import (
 	"gopherwood/internal/sim/bubble"
 )
 
-// peer is a client of the workloads. Its timeout, the default, outlasts all faults.
+// peer is a client of the workloads. The default timeout outlasts all faults but an outage.
 type peer struct {
 	*ark.Client
 	core   *client.Client // with a session of its own, for the cache
@@ -26,13 +26,13 @@ type peer struct {
 	die    context.CancelFunc
 }
 
-func (w *world) newPeer(name string, rng *rand.Rand) *peer {
+func (w *world) newPeer(name string, rng *rand.Rand, timeout time.Duration) *peer {
 	p := &peer{name: name, gate: &gate{sockets: w.net.Endpoint(bubble.ClientHost, nil)}}
 	p.ctx, p.die = context.WithCancel(w.ctx)
 	var err error
-	p.Client, err = ark.Dial(p.ctx, ark.Config{Servers: shuffled(rng, metadataAddresses()), Dial: p.gate.dial})
+	p.Client, err = ark.Dial(p.ctx, ark.Config{Servers: shuffled(rng, metadataAddresses()), Timeout: timeout, Dial: p.gate.dial})
 	w.must(err, "connect")
-	p.core, err = client.Dial(p.ctx, client.Config{Servers: shuffled(rng, metadataAddresses()), Dial: p.gate.dial})
+	p.core, err = client.Dial(p.ctx, client.Config{Servers: shuffled(rng, metadataAddresses()), Timeout: timeout, Dial: p.gate.dial})
 	w.must(err, "connect")
 	budget := int64(w.chunkBytes) << rng.IntN(maxCacheShift)
 	p.cache = filecache.New(p.core, filecache.Config{Dirty: budget, Ahead: budget, Logger: w.trace.Logger(bubble.ClientHost)})
@@ -55,7 +55,7 @@ func (p *peer) kill() {
 }
 
 // newVictim returns a client that is going to be lost.
-func (s *scene) newVictim() *peer { return s.newPeer(s.name+" victim", s.rng) }
+func (s *scene) newVictim() *peer { return s.newPeer(s.name+" victim", s.rng, 0) }
 
 // strike kills or freezes a client, and reports whether it lives.
 func (s *scene) strike(p *peer) (frozen bool) {

@@ -28,6 +28,9 @@ var symptoms = map[planted.Bug]struct{ action, failure string }{
 	planted.LateTrimCuts:          {"share+interrupted-truncate", "wrong contents|read a shared file|Check names files"},
 	planted.PinIgnored:            {"share+removed", "read the removed file|wrong read of a removed file"},
 	planted.LengthNotRecovered:    {"share+lost-holder", "are not recovered"},
+	planted.GapsMeasured:          {"buffer+gap", "covers a lost byte|written data are missing"},
+	planted.GapsReported:          {"buffer+timeout", "covers a lost byte|written data are missing"},
+	planted.TurnsIgnored:          {"buffer+append", "no record begins|written data are missing"},
 }
 
 func TestPlanted(t *testing.T) {

@@ -16,11 +16,12 @@ import (
 
 // Options select a run. What they leave open is drawn from the seed.
 type Options struct {
-	Seed     uint64
-	Actions  []string // in order: names from actionTable or operationTable, or shareAction; "OPERATION+INTERRUPTION" also fixes the latter
-	Elastic  bool     // the first action that is drawn is an operation
-	Sharing  bool     // the action that is drawn, after any operation, is shareAction
-	NoFaults bool     // no background faults, only those that are part of an action
+	Seed      uint64
+	Actions   []string // in order: names from actionTable or operationTable, shareAction or bufferAction; "OPERATION+INTERRUPTION" also fixes the latter
+	Elastic   bool     // the first action that is drawn is an operation
+	Sharing   bool     // the action that is drawn, after any operation, is shareAction
+	Buffering bool     // it is bufferAction
+	NoFaults  bool     // no background faults, only those that are part of an action
 }
 
 // Result is the outcome of a run.
@@ -41,7 +42,7 @@ func Run(t *testing.T, o Options) (r Result) {
 			first = &found
 		}
 		w := newWorld(ctx, o.Seed, first)
-		if slices.ContainsFunc(o.Actions, func(name string) bool { return len(findWorkloads(name)) > 0 }) {
+		if slices.ContainsFunc(o.Actions, func(name string) bool { return len(findWorkloads(name))+len(findMishaps(name)) > 0 }) {
 			w.keepRemoved = sharedKeepRemoved
 		}
 		op := &operator{world: w, probe: newProbe(w), noFaults: o.NoFaults}
@@ -68,6 +69,8 @@ func (o Options) draw() []string {
 	case o.Elastic:
 	case o.Sharing:
 		return []string{shareAction}
+	case o.Buffering || o.Seed%sharingOneIn == sharingOneIn/2:
+		return []string{bufferAction}
 	case o.Seed%sharingOneIn == 0:
 		return []string{shareAction, ""}
 	default:
@@ -153,6 +156,9 @@ func (op *operator) choose(name string) action {
 	}
 	if workloads := findWorkloads(name); len(workloads) > 0 {
 		return action{shareAction, func(op *operator) { op.shareFiles(workloads) }}
+	}
+	if mishaps := findMishaps(name); len(mishaps) > 0 {
+		return action{bufferAction, func(op *operator) { op.bufferWrites(mishaps) }}
 	}
 	suitable := slices.DeleteFunc(slices.Clone(actionTable), func(a action) bool { return name != "" && a.name != name })
 	if len(suitable) == 0 {

@@ -11,12 +11,13 @@ import (
 )
 
 var (
-	seeds   = flag.Uint64("arkfs.seeds", defaultSeeds, "how many seeds to run")
-	start   = flag.Uint64("arkfs.start", 1, "the first seed")
-	actions = flag.String("arkfs.actions", "", "comma-separated actions; empty: drawn from the seed")
-	elastic = flag.Bool("arkfs.elastic", false, "begin every seed with an operation that moves replicas")
-	sharing = flag.Bool("arkfs.sharing", false, "run the workloads on shared files in every seed: truncation, open files, locks")
-	verbose = flag.Bool("arkfs.trace", false, "print the trace of runs that pass, too")
+	seeds     = flag.Uint64("arkfs.seeds", defaultSeeds, "how many seeds to run")
+	start     = flag.Uint64("arkfs.start", 1, "the first seed")
+	actions   = flag.String("arkfs.actions", "", "comma-separated actions; empty: drawn from the seed")
+	elastic   = flag.Bool("arkfs.elastic", false, "begin every seed with an operation that moves replicas")
+	sharing   = flag.Bool("arkfs.sharing", false, "run the workloads on shared files in every seed: truncation, open files, locks")
+	buffering = flag.Bool("arkfs.buffering", false, "run the buffered writers in every seed: full disks, killed clients, outages")
+	verbose   = flag.Bool("arkfs.trace", false, "print the trace of runs that pass, too")
 )
 
 // coverageSeeds is how many seeds are enough for every action, fault and check to occur.
@@ -28,6 +29,7 @@ var variants = []string{
 	"fault: stale image of a running disk", "fault: stale image of a stopped disk",
 	"fault: restored metadata again", "fault: rolled-back metadata again", "remedy: promotion",
 	"check: scrub", "check: lost file", "check: corrupt chain", "check: collected file", "check: quarantined file",
+	"check: overwritten file",
 }
 
 // elasticVariants are the branches within operations.
@@ -46,8 +48,15 @@ var sharingVariants = []string{
 	"check: exclusive create", "check: shared file", "client: cached file", "check: stale writer after a truncation",
 }
 
+// bufferingVariants are the branches within the mishaps of buffered writers.
+var bufferingVariants = []string{
+	"writer: sequential", "writer: sparse", "writer: random", "fault: full disk", "fault: cut-off client", "fault: stopped cluster",
+	"fault: frozen cluster", "client: no space", "client: resumes at once", "client: resumes later", "check: lost bytes",
+	"check: extended file", "check: records after a lost append", "check: lock after an outage", "check: new file avoids a full disk",
+}
+
 func TestSeeds(t *testing.T) {
-	o := Options{Elastic: *elastic, Sharing: *sharing}
+	o := Options{Elastic: *elastic, Sharing: *sharing, Buffering: *buffering}
 	if *actions != "" {
 		o.Actions = strings.Split(*actions, ",")
 	}
@@ -87,8 +96,10 @@ func checkCoverage(t *testing.T, counts map[string]int) {
 		}
 	} else if *sharing {
 		kinds = slices.Clone(sharingVariants)
+	} else if *buffering {
+		kinds = slices.Clone(bufferingVariants)
 	} else {
-		kinds = slices.Concat(variants, sharingVariants)
+		kinds = slices.Concat(variants, sharingVariants, bufferingVariants)
 		for _, a := range actionTable {
 			kinds = append(kinds, "action: "+a.name)
 		}
@@ -122,6 +133,18 @@ func TestSharing(t *testing.T) {
 	skipUnderRace(t)
 	if r := Run(t, Options{Seed: 1, Sharing: true}); r.Failure != "" {
 		t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
+	}
+}
+
+// TestBuffering runs each mishap of buffered writers once; -arkfs.buffering runs more seeds.
+func TestBuffering(t *testing.T) {
+	skipUnderRace(t)
+	for _, m := range mishapTable {
+		t.Run(m.name, func(t *testing.T) {
+			if r := Run(t, Options{Seed: 1, Actions: []string{bufferAction + "+" + m.name}, NoFaults: true}); r.Failure != "" {
+				t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
+			}
+		})
 	}
 }
 

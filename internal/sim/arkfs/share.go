@@ -68,11 +68,7 @@ func findWorkloads(name string) []workload {
 // seconds, when the clients are busy, and sometimes again when the sessions of the lost ones expire.
 func (op *operator) shareFiles(workloads []workload) {
 	defer op.pauseClients()()
-	var peers []*peer
-	for i := range peerCount {
-		peers = append(peers, op.newPeer(fmt.Sprint("p", i), op.newRand()))
-	}
-	op.until("the shared directory is made", func() error { return peers[0].MkdirAll(op.ctx, sharedDir, 0o755) })
+	peers := op.beginSharing(peerCount, 0)
 
 	began, outcomes := time.Now(), make([][]outcome, len(workloads))
 	var running atomic.Int32
@@ -103,7 +99,21 @@ func (op *operator) shareFiles(workloads []workload) {
 	if runUntil(workloadsWithin); running.Load() > 0 {
 		op.fatalf("%d workloads are stuck", running.Load())
 	}
-	op.verifyShared(peers[0], slices.Concat(outcomes...))
+	op.endSharing(peers, slices.Concat(outcomes...))
+}
+
+// beginSharing makes the shared directory, and returns n clients with a timeout.
+func (op *operator) beginSharing(n int, timeout time.Duration) (peers []*peer) {
+	for i := range n {
+		peers = append(peers, op.newPeer(fmt.Sprint("p", i), op.newRand(), timeout))
+	}
+	op.until("the shared directory is made", func() error { return peers[0].MkdirAll(op.ctx, sharedDir, 0o755) })
+	return peers
+}
+
+// endSharing verifies and removes the shared files, and closes the clients.
+func (op *operator) endSharing(peers []*peer, all []outcome) {
+	op.verifyShared(peers[0], all)
 	op.must(peers[0].RemoveAll(op.ctx, sharedDir), "remove the shared files")
 	for _, p := range peers {
 		op.must(p.Close(), "close a client")

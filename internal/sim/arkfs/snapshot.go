@@ -1,13 +1,16 @@
 package arkfs
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
 // snapshot is what a backup of the metadata may contain.
 type snapshot struct {
-	began  moment
-	tables int // chain tables that it has at least
-	paths  map[string][]*file
-	synced map[*file]int
+	began, ended moment
+	tables       int // chain tables that it has at least
+	paths        map[string][]*file
+	synced       map[*file]int
 }
 
 // snapshot describes the backup that take makes.
@@ -19,7 +22,7 @@ func (m *model) snapshot(tables int, take func()) snapshot {
 		}
 	})
 	take()
-	m.locked(func() {
+	s.ended = m.locked(func() {
 		for path := range m.paths {
 			s.paths[path] = m.candidatesLocked(path, s.began)
 		}
@@ -41,7 +44,7 @@ func (m *model) restore(s snapshot) (orphans []*file) {
 				results[path] = []*file{nil}
 			}
 		}
-		m.restored = m.now
+		m.restored, m.backup = m.now, s
 		m.replaceLocked(results)
 		for c := range m.pending {
 			m.allowLocked((*c)())
@@ -70,4 +73,28 @@ func (m *model) namedLocked() map[*file]bool {
 		}
 	}
 	return named
+}
+
+// mayBeOverwritten reports whether a path may lead to a file with a write that the restored backup does not know of.
+func (m *model) mayBeOverwritten(path string) (may bool) {
+	m.each(path, func(f *file) {
+		may = may || m.restored != 0 && slices.ContainsFunc(f.writes, func(w *write) bool { return w.synced > m.backup.began })
+	})
+	return may
+}
+
+// overwritten lists the files whose bytes were certainly changed between the backup and its restore. A chunk only has the
+// time of its last write, so files that may have been written since the restore are left out.
+func (m *model) overwritten() (paths []string) {
+	m.locked(func() {
+		for _, e := range m.certainLocked("") {
+			length := max(len(e.file.initial), m.backup.synced[e.file])
+			changed := slices.ContainsFunc(e.file.writes, func(w *write) bool { return w.began > m.backup.ended && w.off < length })
+			later := slices.ContainsFunc(e.file.writes, func(w *write) bool { return w.acked > m.restored })
+			if changed && !later && !e.file.atRisk {
+				paths = append(paths, e.path)
+			}
+		}
+	})
+	return paths
 }
