@@ -13,8 +13,19 @@ const (
 
 	// earliestExpiry is half of a session's timeout: no lock of a silent mount may be released sooner.
 	earliestExpiry = 30 * time.Second
-	// interruptLimit is half of the time after which a blocked call fails by itself.
+	// interruptLimit is ten times the grace period of a signal that a program handles.
 	interruptLimit = 30 * time.Second
+
+	// blockedAfter is how long a program stays in one system call before it counts as blocked.
+	blockedAfter = 500 * time.Millisecond
+
+	crashSpread = 150 * time.Millisecond // from the start of a writer's last writes to the kill of its mount, at most
+	filesAtOnce = 4                      // that are written while one disk is full
+	tightDisk   = 224 << 20              // bytes; less than the reserve, so such a disk is full
+
+	stallTries  = 8  // files, with each of which a thread of the mount may get stuck
+	stallChunks = 12 // of each; some are on the server that is stopped
+	openers     = 4  // threads that open one path
 
 	memoryJobs      = 32  // writers, and as many readers
 	listingCreators = 128 // goroutines

@@ -68,7 +68,8 @@ var mounts atomic.Int64
 // while their mount is stopped. Tests of dirty data are therefore not parallel, and start nothing while they have some.
 type mount struct {
 	*ensemble.Server
-	dir string
+	dir     string
+	mayFail bool // the test expects an exit code other than 0
 }
 
 // startMounted starts three servers and two mounts.
@@ -100,20 +101,46 @@ func (f *fleet) mount(flags ...string) *mount {
 		f.Cleanup(func() { watchdog.Stop() })
 	}
 	f.Cleanup(func() {
-		if !m.Running() && m.ExitCode() != 0 {
+		if !m.Running() && m.ExitCode() != 0 && !m.mayFail {
 			f.Errorf("the mount exited with code %d:\n%s", m.ExitCode(), m.LogTail())
 		}
 		_ = m.Signal(syscall.SIGCONT) // it may have ended
 		if err := m.Terminate(); err != nil {
 			f.Error(err)
 		}
-		_ = unix.Unmount(m.dir, unix.MNT_DETACH) // only a mount that died is still there
+		m.abort() // only a mount that died is still there
 	})
+	f.awaitMounted(m)
+	return m
+}
+
+func (f *fleet) awaitMounted(m *mount) {
+	f.Helper()
 	f.until("the file system is mounted", func() (bool, string) { return m.isMounted() || !m.Running(), m.LogTail() })
 	if !m.Running() {
-		f.FailNow() // the cleanup says why
+		f.Fatalf("the mount has ended with code %d", m.ExitCode()) // the cleanup shows its log
 	}
-	return m
+}
+
+// abort fails the calls that wait in the mount, and removes it.
+func (m *mount) abort() { _ = unix.Unmount(m.dir, unix.MNT_FORCE|unix.MNT_DETACH) } // it may be gone
+
+// crash sends SIGKILL to the mount's process, and waits for its end.
+func (f *fleet) crash(m *mount) {
+	f.Helper()
+	m.mayFail = true
+	m.KillNow()
+	f.awaitExit(m)
+}
+
+func (f *fleet) awaitExit(m *mount) {
+	f.Helper()
+	select {
+	case <-m.Ended():
+	case <-time.After(stepLimit):
+		m.abort()
+		f.Fatalf("the mount's process has not ended within %v:\n%s", stepLimit, m.LogTail())
+	}
 }
 
 func (m *mount) isMounted() bool {
