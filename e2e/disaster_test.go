@@ -93,6 +93,8 @@ func (q quorumLoss) run(t *testing.T, book *runbook) {
 		noError(t, err)
 		in.returnFenced(lost, oldDisks)
 		in.do(stepSetAside, lost...)
+		// The last leader may have logged writes that were never acknowledged. doctor reports those until they are given up.
+		noError(t, os.RemoveAll(filepath.Join(lost[0].DataDir(), "old")))
 	}
 	in.do(stepStart, lost...)
 	in.untilHealthy(stepDoctor)
