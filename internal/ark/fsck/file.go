@@ -2,6 +2,7 @@ package fsck
 
 import (
 	"context"
+	"slices"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/namespace"
@@ -91,10 +92,11 @@ func (f *file) check(ctx context.Context) error {
 	return nil
 }
 
-// overwritten says whether a chunk within the length was written between the backup and its restore.
+// overwritten says whether a chunk within the length was written between a backup and its restore.
 func (f *file) overwritten(at place, l chain.Listed) bool {
-	s := f.scan
-	return s.BackupAt != 0 && l.At > s.BackupAt && l.Version.Chain < s.Fleet.Epoch<<topology.EpochShift && int64(at.index) < f.count() && s.Sources == nil
+	return int64(at.index) < f.count() && f.scan.Sources == nil && slices.ContainsFunc(f.scan.Restores, func(r Restore) bool {
+		return l.At > r.BackupAt && l.Version.Chain < r.Epoch<<topology.EpochShift
+	})
 }
 
 // judge returns the problem of a chunk on a chain that has answered; 0 if it has none.

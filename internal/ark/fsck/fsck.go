@@ -39,9 +39,15 @@ type View struct {
 	Fleet      topology.Fleet
 	Names      *namespace.Tree
 	Written    namespace.Written
-	ChunkBytes uint32 // of new files
-	MaxLeadMs  int64  // by which the time of chunks may have been ahead of that of files
-	BackupAt   int64  // cluster time of the backup that was restored; 0: none, or its differences were accepted
+	ChunkBytes uint32    // of new files
+	MaxLeadMs  int64     // by which the time of chunks may have been ahead of that of files
+	Restores   []Restore // whose differences have not been accepted
+}
+
+// Restore is a restore of the metadata. Chunks that were written between the backup and the new epoch don't match them.
+type Restore struct {
+	Epoch    uint64 `cbor:"1,keyasint"`
+	BackupAt int64  `cbor:"2,keyasint"` // cluster time
 }
 
 // Options says what a check does besides comparing.

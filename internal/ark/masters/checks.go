@@ -168,7 +168,7 @@ func (c *checks) view() (v fsck.View, orphansSince int64) {
 	s := c.state
 	s.mu.Lock() // taking a view of a tree changes it
 	defer s.mu.Unlock()
-	return fsck.View{Fleet: s.fleet, Names: s.names.View(), Written: s.written.View(), ChunkBytes: s.chunkBytes, MaxLeadMs: s.lineage.MaxLeadMs, BackupAt: s.lineage.BackupAt}, s.lineage.OrphansSince
+	return fsck.View{Fleet: s.fleet, Names: s.names.View(), Written: s.written.View(), ChunkBytes: s.chunkBytes, MaxLeadMs: s.lineage.MaxLeadMs, Restores: s.lineage.Restores}, s.lineage.OrphansSince
 }
 
 // check runs a check, and starts or ends the quarantine of the orphans that it finds.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 
+	"gopherwood/internal/ark/fsck"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -27,9 +28,9 @@ type lineage struct {
 
 	// These need topology.LevelBuffered.
 
-	WrittenBy  int64  `cbor:"8,keyasint,omitempty"`  // cluster time; see State.noteBuffered
-	BackupAt   int64  `cbor:"9,keyasint,omitempty"`  // see fsck.View
-	Generation uint64 `cbor:"10,keyasint,omitempty"` // see wire.Answer
+	WrittenBy  int64          `cbor:"8,keyasint,omitempty"`  // cluster time; see State.noteBuffered
+	Restores   []fsck.Restore `cbor:"9,keyasint,omitempty"`  // whose differences have not been accepted; replaced, not changed
+	Generation uint64         `cbor:"10,keyasint,omitempty"` // see wire.Answer
 }
 
 // age returns the lineage's Changes and Skipped.
@@ -99,7 +100,7 @@ func (s *State) integrity(now int64, c *wire.Command) *wire.Done {
 		s.extraLeaseMs = c.Until
 	case wire.Rewritten:
 		if s.noteRewrite(now); c.All {
-			s.lineage.BackupAt = 0
+			s.lineage.Restores = nil
 		}
 	case wire.Adopt:
 		return &wire.Done{Text: text(s.adopt(now, c.Orphans))}
@@ -117,7 +118,9 @@ func (v *value) beginEpoch(now int64, c *wire.Command) {
 	backup := v.lineage
 	v.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: v.lineage.Marks, Changes: c.Epoch << namespace.EpochShift, MaxLeadMs: v.lineage.MaxLeadMs}
 	if v.fleet.Level >= topology.LevelBuffered {
-		v.lineage.WrittenBy, v.lineage.BackupAt = backup.WrittenBy, backup.WrittenBy
+		if v.lineage.WrittenBy, v.lineage.Restores = backup.WrittenBy, backup.Restores; backup.WrittenBy != 0 {
+			v.lineage.Restores = append(slices.Clip(backup.Restores), fsck.Restore{Epoch: v.fleet.Epoch, BackupAt: backup.WrittenBy})
+		}
 		v.noteRewrite(now)
 	}
 	for _, id := range namespace.RecoveryOf(v.names).CloseAll(now) {

@@ -18,6 +18,9 @@
 // some of the clients for longer than their sessions last. A third of the files are opened through the mount's write-back
 // cache. Only faults that lose no data strike meanwhile.
 //
+// The action "buffer" writes through that cache while a mishap (mishapTable) makes part of the write-back fail, fills a disk,
+// kills the client, or stops the whole cluster for minutes. The writer keeps its own record of every byte.
+//
 // # Properties
 //
 //   - Every read returns the right bytes or an error.
@@ -42,6 +45,11 @@
 //     expires; its acknowledged writes are then visible, and its late ones never land.
 //   - Appended records are neither lost nor overwritten. An exclusive create has one winner.
 //
+// Of buffered writers:
+//
+//   - A file has all that was synced, and its length covers no byte that was lost. Resuming it gives the right file.
+//   - A writer without a timeout keeps its data and locks through an outage. New files avoid a full disk.
+//
 // # Repeatability
 //
 // A seed fixes the cluster, the actions, and the random numbers behind faults and clients. It does not fix the order of
@@ -50,7 +58,7 @@
 //
 // # What is not simulated
 //
-// Command lines, HTTP, TLS, mixed versions, full disks, rebalancing by bytes, TCP back-pressure, the kernel's side of
+// Command lines, HTTP, TLS, mixed versions, rebalancing by bytes, TCP back-pressure, the kernel's side of
 // a mount, and the expiry of the quarantine. All hosts share one clock. Only log appends and block I/O take disk time,
-// hang or fail.
+// hang or fail. A full disk only reports that it is.
 package arkfs
