@@ -25,7 +25,10 @@ func TestMountFencing(t *testing.T) {
 	}
 	stale := f.open(a.path("file"), os.O_RDWR|os.O_CREATE)
 	f.must(flock(stale, unix.LOCK_EX), lockRange(stale, unix.F_SETLK, unix.F_WRLCK, 0, 0))
-	_, err := stale.Write(want)
+	const synced = chunkBytes + 100
+	_, err := stale.Write(want[:synced])
+	f.must(err, stale.Sync())
+	_, err = stale.Write(want[synced:])
 	f.must(err)
 	for _, s := range f.Servers {
 		f.until("the data are written back", func() (bool, string) { n := used(t, s); return n >= int64(len(want)), size(n) })
@@ -47,12 +50,14 @@ func TestMountFencing(t *testing.T) {
 	if released < earliestExpiry {
 		t.Errorf("the locks were released after only %v", released)
 	}
-	f.until("the length is recovered", func() (bool, string) { return length() == len(want), fmt.Sprint(length()) })
-	t.Logf("FIGURE the locks were released after %.0f s; the length was recovered from %d to %d bytes",
-		released.Seconds(), reported, length())
+	if n := length(); n != reported || n < synced {
+		t.Fatalf("the length is %d; %d bytes were synced, and %d reported", n, synced, reported)
+	}
+	t.Logf("FIGURE the locks were released after %.0f s; the file keeps %d of %d bytes", released.Seconds(), reported, len(want))
+	clear(want[reported:]) // what was written back but not reported must not come back
 	fill(want[:4096], 1, 3, 0)
 	_, err = next.WriteAt(want[:4096], 0)
-	f.must(err, next.Close(), a.Signal(syscall.SIGCONT))
+	f.must(err, next.Truncate(int64(len(want))), next.Close(), a.Signal(syscall.SIGCONT))
 
 	if err := stale.Sync(); !errors.Is(err, unix.EIO) {
 		t.Errorf("fsync after the session has expired: got %v, want EIO", err)
