@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 
 	"gopherwood/internal/ark/codec"
@@ -48,5 +49,39 @@ func TestLowerLevelsAreUnchanged(t *testing.T) {
 		if got := fmt.Sprintf("%.8x", digest.Sum(nil)); got != want {
 			t.Errorf("level %d: the digest is %s, want %s", level, got, want)
 		}
+	}
+}
+
+// TestLevelPOSIXIsUnchanged is the same for topology.LevelPOSIX, with the digest of the last version whose highest level
+// that was.
+func TestLevelPOSIXIsUnchanged(t *testing.T) {
+	h, r, digest := newPOSIX(t), rand.New(rand.NewPCG(1, 1)), sha256.New()
+	inodes := []namespace.Inode{1, 1, 1, 1}
+	var sessions [2]uint64
+	for step := range 3000 {
+		who := r.IntN(len(sessions))
+		c := anyCommand(r, h, inodes)
+		c.Session, c.Seq, c.Flags = sessions[who], uint64(step+1), c.Flags&(wire.MustExist<<1-1)
+		switch {
+		case step%1000 == 500:
+			c = &wire.Command{Do: wire.NewEpoch, Level: topology.LevelPOSIX, ID: 78, Epoch: uint64(h.ms/1000 + 1)}
+		case h.sessions[c.Session] == nil:
+			c = &wire.Command{Do: wire.Begin}
+		case r.IntN(100) == 0:
+			c.Do, c.ID = wire.End, c.Session
+		case validate(c) != nil:
+			continue
+		}
+		h.ms++
+		d := h.apply(c)
+		if sessions[who] = max(sessions[who], d.Session); len(d.Files) > 0 && !slices.Contains(inodes, d.Files[0].ID) {
+			inodes[r.IntN(len(inodes))] = d.Files[0].ID
+		}
+		if digest.Write(codec.Append(nil, d)); step%100 == 99 {
+			digest.Write(codectest.Snapshot(t, h))
+		}
+	}
+	if got, want := fmt.Sprintf("%.8x", digest.Sum(nil)), "adb78145da07b5ee"; got != want {
+		t.Errorf("the digest is %s, want %s", got, want)
 	}
 }

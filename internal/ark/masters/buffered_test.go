@@ -1,0 +1,291 @@
+package masters
+
+import (
+	"bytes"
+	"encoding/hex"
+	"fmt"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/codec/codectest"
+	"gopherwood/internal/ark/fsck"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// newBuffered returns a timeline at topology.LevelBuffered.
+func newBuffered(t *testing.T) *timeline {
+	h := newTimeline(t)
+	h.apply(&wire.Command{Do: wire.Upgrade, Level: topology.LevelBuffered, ID: 77})
+	return h
+}
+
+// stored restores the snapshot in the last line of a file in testdata, and also returns its bytes.
+func stored(t *testing.T, format int) (*State, []byte) {
+	t.Helper()
+	text, err := os.ReadFile(fmt.Sprint("testdata/state-", format))
+	if err != nil {
+		t.Fatal(err)
+	}
+	lines, s := strings.Fields(string(text)), NewState()
+	data, err := hex.DecodeString(lines[len(lines)-1])
+	if err == nil {
+		err = s.Restore(bytes.NewReader(data))
+	}
+	if err != nil {
+		t.Fatalf("format %d: %v", format, err)
+	}
+	return s, data
+}
+
+func TestEveryFormatIsRead(t *testing.T) {
+	for n := 1; n <= format; n++ {
+		if s, data := stored(t, n); int(s.fleet.Level) != n-1 || !bytes.Equal(codectest.Snapshot(t, s), data) {
+			t.Errorf("format %d is read as level %d, or written differently", n, s.fleet.Level)
+		}
+	}
+}
+
+// TestFormat5 goes on from a snapshot of format 4.
+func TestFormat5(t *testing.T) {
+	h := newPOSIX(t).fork(0)
+	var b strings.Builder
+	var channel uint32
+	do := func(session uint64, want namespace.Error, c wire.Command) *wire.Done {
+		t.Helper()
+		if c.Level = topology.LevelBuffered; session != 0 { // each reply stays in the snapshot
+			channel++
+			c.Session, c.Channel, c.Seq = session, channel, 1
+		}
+		d := h.apply(&c)
+		if d.Error != want || d.Text != "" || d.Gone {
+			t.Fatalf("command %d: %+v", c.Do, d)
+		}
+		fmt.Fprintf(&b, "%x\n", codec.Append(nil, &c))
+		return d
+	}
+	const epoch = 1_800_000_001
+	backupAt, slot := (h.ms+5)*microseconds, topology.SlotOf(1, 0)
+	do(0, 0, wire.Command{Do: wire.Upgrade, ID: 77})
+	one := do(0, 0, wire.Command{Do: wire.Begin}).Session
+	f := do(one, 0, wire.Command{Do: wire.MakeAt, Dir: namespace.Root, Name: "f", Node: &wire.Node{}, Flags: wire.Opens | wire.Buffered}).Files[0].ID
+	do(one, 0, wire.Command{Do: wire.Sync, Inode: f, Length: 50, Written: []namespace.Range{{End: 50}}, Flags: wire.Edited | wire.Buffered, Time: backupAt})
+	do(0, 0, wire.Command{Do: wire.Rewritten, All: true})
+	do(0, 0, wire.Command{Do: wire.NewEpoch, Term: h.term, ID: 78, Epoch: epoch})
+	do(0, 0, wire.Command{Do: wire.Rewritten})
+	one, two := do(0, 0, wire.Command{Do: wire.Begin}).Session, do(0, 0, wire.Command{Do: wire.Begin}).Session
+	do(one, 0, wire.Command{Do: wire.Open, Inode: f, Flags: wire.Buffered})
+	do(two, 0, wire.Command{Do: wire.Open, Inode: f})
+	do(one, 0, wire.Command{Do: wire.Discard, Inode: f, ID: 3})
+	do(one, 0, wire.Command{Do: wire.Reserve, Inode: f, Bytes: 5, ID: 3, Flags: wire.Buffered})
+	do(two, namespace.Locked, wire.Command{Do: wire.Reserve, Inode: f, Bytes: 5, ID: 4, Flags: wire.Buffered})
+	do(0, 0, wire.Command{Do: wire.Configure, Edit: &topology.Edit{Full: map[topology.Slot]bool{slot: true}, MetadataFull: new(true)}})
+	do(one, namespace.NoSpace, wire.Command{Do: wire.MakeDir, Path: "/d"})
+	codectest.Lines(t, "testdata/state-5", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, h)))
+
+	s, _ := stored(t, 5)
+	a, _ := s.names.Stat(f)
+	var opened []namespace.Opened
+	for p := range s.names.Parts {
+		if p.Opened != nil {
+			opened = append(opened, *p.Opened)
+		}
+	}
+	first, second := namespace.Session(one), namespace.Session(two)
+	turns := &namespace.Turns{Holder: namespace.Appender{Session: first, Number: 3}, Next: namespace.Appender{Session: second, Number: 4}, Asked: h.ms}
+	for field, v := range map[string][2]any{
+		"excess":        {a.Excess, true},
+		"turns":         {a.Turns, turns},
+		"opened":        {opened, []namespace.Opened{{Session: first, ID: f, Times: 1, Buffered: true}, {Session: second, ID: f, Times: 1}}},
+		"after":         {s.sessions[one].Last[3].Done.After, backupAt + 1},
+		"written by":    {s.lineage.WrittenBy, backupAt},
+		"restores":      {s.lineage.Restores, []fsck.Restore{{Epoch: epoch, BackupAt: backupAt}}},
+		"generation":    {s.lineage.Generation, uint64(epoch*1000 + 1)},
+		"metadata full": {s.fleet.MetadataFull, true},
+		"disk full":     {s.fleet.Servers[0].UsageOf(0).Full, true},
+	} {
+		if !reflect.DeepEqual(v[0], v[1]) {
+			t.Errorf("%s: %+v, want %+v", field, v[0], v[1])
+		}
+	}
+}
+
+// TestBufferedNeedsItsLevel: admit compares only the declared level with the cluster's.
+func TestBufferedNeedsItsLevel(t *testing.T) {
+	m := &Master{state: newPOSIX(t).State}
+	m.known.Store(&ensemble{id: 77})
+	for _, c := range []wire.Command{
+		{Do: wire.Discard}, {Do: wire.Open, Flags: wire.Buffered}, {Do: wire.Reserve, Flags: wire.Buffered}, {Do: wire.Sync, Time: 1},
+		{Do: wire.Alive, Edit: &topology.Edit{Full: map[topology.Slot]bool{1: true}}}, {Do: wire.Alive, Edit: &topology.Edit{MetadataFull: new(false)}},
+	} {
+		c.Session, c.Inode, c.Level = 1, 2, topology.LevelPOSIX
+		low := validate(&c)
+		c.Level = topology.LevelBuffered
+		if err, admitted := validate(&c), m.admit(&c) == nil; low == nil || err != nil || admitted {
+			t.Errorf("%+v: %v at level 3, and %v at level 4; a cluster at level 3 admits it: %v", c, low, err, admitted)
+		}
+	}
+	if err := m.admit(&wire.Command{Do: wire.Sync, Level: topology.LevelPOSIX}); err != nil {
+		t.Error(err)
+	}
+	if validate(&wire.Command{Do: wire.Rewritten, Session: 1, Level: topology.LevelBuffered}) == nil {
+		t.Error("a client may send Rewritten")
+	}
+}
+
+func TestLeaderRecordsFullDisksOnlyAtItsLevel(t *testing.T) {
+	s := surveyOf("---")
+	s.fleet.Level, s.disks[1].full, s.metadataLow = topology.LevelPOSIX, true, true
+	if e := s.edit(); !e.IsZero() {
+		t.Errorf("level 3: %+v", e)
+	}
+	s.fleet.Level = topology.LevelBuffered
+	if e := s.edit(); len(e.Full) != 1 || !e.Full[s.disks[1].Slot] || e.MetadataFull == nil || !*e.MetadataFull {
+		t.Errorf("level 4: %+v", e)
+	}
+	s.disks[1].Full, s.fleet.MetadataFull = true, true
+	if e := s.edit(); !e.IsZero() {
+		t.Errorf("recorded again: %+v", e)
+	}
+}
+
+func TestLeaderProposesNoRewrittenBelowItsLevel(t *testing.T) {
+	c := &checks{peers: &peers{state: newPOSIX(t).State}} // without a leader, a proposal would panic
+	if err := c.noteRewrite(true); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestBufferedWriterLeavesExcess(t *testing.T) {
+	for name, leave := range map[string]func(namespace.Inode) wire.Command{
+		"End":     func(namespace.Inode) wire.Command { return wire.Command{Do: wire.End} },
+		"Discard": func(f namespace.Inode) wire.Command { return wire.Command{Do: wire.Discard, Inode: f} },
+		"Hold": func(f namespace.Inode) wire.Command {
+			return wire.Command{Do: wire.Hold, Holds: &wire.Holds{Abandon: []namespace.Inode{f}}}
+		},
+	} {
+		h := newBuffered(t)
+		c := h.caller(topology.LevelBuffered)
+		f := c.create("f")
+		c.expect(0, wire.Command{Do: wire.Sync, Inode: f, Length: 7, Flags: wire.Edited | wire.Buffered})
+		c.expect(0, leave(f))
+		if a := h.stat(f); a.Length != 7 || a.Recover != 0 || a.Excess || a.TrimTo != a.MaxLength() {
+			t.Errorf("%s: %+v", name, a)
+		}
+	}
+}
+
+func TestEveryCloseTrimsExcess(t *testing.T) {
+	for _, do := range []wire.Op{wire.Close, wire.Sync, wire.Hold} {
+		h := newBuffered(t)
+		dead, last := h.caller(topology.LevelBuffered), h.caller(topology.LevelPOSIX)
+		f := last.create("f")
+		dead.expect(0, wire.Command{Do: wire.Open, Inode: f, Flags: wire.Buffered})
+		dead.expect(0, wire.Command{Do: wire.End})
+		before := h.stat(f)
+		last.expect(0, wire.Command{Do: do, Inode: f, Flags: wire.Closes, Holds: &wire.Holds{Close: []namespace.Inode{f}}})
+		if a := h.stat(f); !before.Excess || before.Unsettled() || a.Excess || a.TrimTo == 0 {
+			t.Errorf("command %d: %+v, and before it %+v", do, a, before)
+		}
+	}
+}
+
+func TestMetadataFull(t *testing.T) {
+	h := newBuffered(t)
+	c, root := h.caller(topology.LevelBuffered), namespace.Root
+	f, draft := c.create("f"), c.expect(0, wire.Command{Do: wire.Draft}).ID
+	c.create("g")
+	c.expect(0, wire.Command{Do: wire.SetXattr, Inode: f, Name: "user.a"})
+	refused := []wire.Command{
+		{Do: wire.MakeDir, Path: "/1"}, {Do: wire.Create, Path: "/2"}, {Do: wire.Draft},
+		{Do: wire.MakeNode, Path: "/3", Node: &wire.Node{Kind: namespace.FIFO}}, {Do: wire.HardLink, Inode: f, To: "/4"},
+		{Do: wire.MakeAt, Dir: root, Name: "5", Node: &wire.Node{}}, {Do: wire.LinkAt, Inode: f, Dir: root, Name: "6"},
+		{Do: wire.SetXattr, Inode: f, Name: "user.b"},
+	}
+	h.apply(&wire.Command{Do: wire.Configure, Edit: &topology.Edit{MetadataFull: new(true)}})
+	before := h.names.Bytes(h.written)
+	for _, cmd := range refused {
+		c.expect(namespace.NoSpace, cmd)
+	}
+	if after := h.names.Bytes(h.written); after != before {
+		t.Errorf("the metadata have grown from %d to %d bytes", before, after)
+	}
+	for _, cmd := range []wire.Command{
+		{Do: wire.Open, Inode: f}, {Do: wire.Sync, Inode: f, Length: 5, Flags: wire.Edited}, {Do: wire.Truncate, Inode: f},
+		{Do: wire.RemoveXattr, Inode: f, Name: "user.a"}, {Do: wire.Place, Inode: draft, Path: "/p"},
+		{Do: wire.Rename, Path: "/g", To: "/h"}, {Do: wire.RenameAt, Dir: root, Name: "h", ToDir: root, ToName: "i"},
+		{Do: wire.RemoveAt, Dir: root, Name: "i"}, {Do: wire.Remove, Path: "/p"},
+	} {
+		c.expect(0, cmd)
+	}
+	h.apply(&wire.Command{Do: wire.Configure, Edit: &topology.Edit{MetadataFull: new(false)}})
+	for _, cmd := range refused {
+		c.expect(0, cmd)
+	}
+}
+
+func TestWritersStartAfterReportedWrites(t *testing.T) {
+	h := newBuffered(t)
+	c, now := h.caller(topology.LevelBuffered), h.ms*microseconds
+	f := c.create("f")
+	for _, tt := range []struct{ time, want int64 }{
+		{0, now + microseconds},
+		{now + 5000, now + 5000},
+		{now + 2000, now + 5000},
+		{1 << 62, now + microseconds + clockSkew.Microseconds()},
+	} {
+		if d := c.send(wire.Command{Do: wire.Sync, Inode: f, Time: tt.time}); d.After != tt.want+1 {
+			t.Errorf("after a write at %d the next may be at %d, want %d", tt.time, d.After, tt.want+1)
+		}
+	}
+}
+
+func TestRestoresAreRemembered(t *testing.T) {
+	h := newBuffered(t)
+	var want []fsck.Restore
+	var generation uint64
+	check := func(after string) {
+		t.Helper()
+		v, _ := (&checks{peers: &peers{state: h.State}}).view()
+		next := h.answer(&wire.Query{Path: "/"}).Generation
+		if !slices.Equal(v.Restores, want) || next <= generation {
+			t.Errorf("after %s: restores %v, want %v; generation %d, and %d before", after, v.Restores, want, next, generation)
+		}
+		generation = next
+	}
+	restore := func(name string) {
+		h.caller(topology.LevelBuffered).create(name)
+		backupAt := (h.ms + 1) * microseconds
+		h = h.fork(time.Hour)
+		epoch := uint64(h.ms / 1000)
+		h.apply(&wire.Command{Do: wire.NewEpoch, Term: h.term, Level: topology.LevelBuffered, ID: epoch, Epoch: epoch})
+		want = append(want, fsck.Restore{Epoch: epoch, BackupAt: backupAt})
+	}
+	restore("a")
+	check("one restore")
+	restore("b")
+	check("the restore of a later backup")
+	h.apply(&wire.Command{Do: wire.Rewritten})
+	check("a promotion")
+	h.apply(&wire.Command{Do: wire.Rewritten, All: true})
+	want = nil
+	check("a salvage")
+	restore("c")
+	check("a restore after the salvage")
+}
+
+// TestBackupOfLowerLevelHasNoTime: with a time of zero, fsck would report every file as overwritten.
+func TestBackupOfLowerLevelHasNoTime(t *testing.T) {
+	h := newPOSIX(t)
+	h.caller(topology.LevelPOSIX).create("f")
+	h.apply(&wire.Command{Do: wire.NewEpoch, Level: topology.LevelBuffered, ID: 78, Epoch: 1_800_000_001})
+	if l := h.lineage; l.Restores != nil || l.Generation == 0 {
+		t.Errorf("%+v", l)
+	}
+}

@@ -1,0 +1,316 @@
+package namespace
+
+import (
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// bufferedFile returns a file of 100 bytes that sessions have open, with buffered writes.
+func bufferedFile(t *testing.T, sessions ...Session) (Contents, Inode) {
+	c, f := newContents()
+	for _, s := range sessions {
+		id(c.Tree.Open(s, f))
+		c.Buffer(s, f)
+	}
+	is(t, c.Report(f, 0, 100, []Range{{End: 100}}), nil)
+	return c, f
+}
+
+func endSession(c Contents, s Session) {
+	c.AbandonAll(s, 10)
+	c.End(s, 10)
+}
+
+func wantExcess(t *testing.T, c Contents, f Inode) {
+	t.Helper()
+	if a := stat(t, c.Tree, f); !a.Excess || a.TrimTo != 0 || a.Cuts != 0 {
+		t.Fatalf("want excess that is not trimmed yet: %+v", a)
+	}
+}
+
+func wantTrim(t *testing.T, c Contents, f Inode, length int64) {
+	t.Helper()
+	a := stat(t, c.Tree, f)
+	if a.Excess || a.Recover != 0 || a.Length != length || a.TrimTo != a.MaxLength() || a.Cuts < c.Stamp || len(c.Unsettled(0, 9)) != 1 {
+		t.Fatalf("want a trim of everything beyond %d: %+v", length, a)
+	}
+	if got := rangesOf(c.Written, f); !slices.Equal(got, []Range{{End: length}}) {
+		t.Fatalf("%v are written, want the first %d bytes", got, length)
+	}
+}
+
+func TestDeadBufferedWriterIsTrimmed(t *testing.T) {
+	for name, die := range map[string]func(Contents, Inode){
+		"session ends":   func(c Contents, _ Inode) { endSession(c, 1) },
+		"file abandoned": func(c Contents, f Inode) { c.Abandon(1, f); _ = c.Close(1, f) },
+		"opened twice":   func(c Contents, f Inode) { id(c.Tree.Open(1, f)); endSession(c, 1) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c, f := bufferedFile(t, 1)
+			PinsOf(c.Tree).Pin(9, f) // a reader does not delay it
+			c.Written.Add(f, Range{Start: 200, End: 300})
+			die(c, f)
+			wantTrim(t, c, f, 100)
+		})
+	}
+}
+
+func TestNothingToTrim(t *testing.T) {
+	c, f := bufferedFile(t, 1)
+	is(t, c.Close(1, f), nil)
+	if a := stat(t, c.Tree, f); a.Excess || a.Unsettled() {
+		t.Errorf("after a regular close: %+v", a)
+	}
+
+	c.Buffer(1, f) // not open
+	id(c.Tree.Open(1, f))
+	endSession(c, 1)
+	if a := stat(t, c.Tree, f); a.Excess || a.TrimTo != 0 || a.Recover == 0 {
+		t.Errorf("reopened without a buffer, and not measured: %+v", a)
+	}
+
+	c, f = bufferedFile(t, 1, 2)
+	endSession(c, 1)
+	is(t, c.Tree.Remove(1, Root, "f", false), nil)
+	is(t, c.Close(2, f), nil)
+	if a := stat(t, c.Tree, f); a.Unsettled() {
+		t.Errorf("a file that is about to be collected: %+v", a)
+	}
+}
+
+func TestExcessWaitsForTheLastWriter(t *testing.T) {
+	c, f := bufferedFile(t, 1, 2, 3)
+	endSession(c, 1)
+	wantExcess(t, c, f)
+	is(t, c.Close(2, f), nil)
+	wantExcess(t, c, f)
+	is(t, c.Report(f, 0, 150, []Range{{Start: 100, End: 150}}), nil)
+	is(t, c.Close(3, f), nil)
+	wantTrim(t, c, f, 150)
+}
+
+func TestExtendingAFileTrimsItsExcess(t *testing.T) {
+	c, f := bufferedFile(t, 1, 2)
+	endSession(c, 1)
+	is(t, c.Truncate(f, 500, 0, 1), nil)
+	if a := stat(t, c.Tree, f); a.TrimTo != a.MaxLength() {
+		t.Errorf("%+v", a)
+	}
+}
+
+func TestDiscard(t *testing.T) {
+	c, f := bufferedFile(t, 1)
+	is(t, c.Discard(Appender{1, 1}, f), nil)
+	wantTrim(t, c, f, 100)
+	is(t, c.Report(f, 0, 300, nil), Behind)
+	is(t, c.Discard(Appender{1, 1}, Root), IsDir)
+	is(t, c.Discard(Appender{1, 1}, 99), Stale)
+
+	c, f = bufferedFile(t, 1, 2)
+	is(t, c.Discard(Appender{1, 1}, f), nil)
+	wantExcess(t, c, f)
+
+	c, f = bufferedFile(t, 2) // the only writer is another session
+	is(t, c.Discard(Appender{1, 1}, f), nil)
+	wantExcess(t, c, f)
+}
+
+// TestMeasuredWriterBesideBufferedOne: the trim must not cut the acknowledged writes of the unbuffered one.
+func TestMeasuredWriterBesideBufferedOne(t *testing.T) {
+	for _, order := range [][]Session{{1, 2}, {2, 1}} {
+		c, f := bufferedFile(t, 1)
+		id(c.Tree.Open(2, f))
+		for _, s := range order {
+			endSession(c, s)
+		}
+		wantExcess(t, c, f)
+		is(t, c.Recovered(f, 0, stat(t, c.Tree, f).Recover, []Range{{Start: 100, End: 130}}), nil)
+		wantTrim(t, c, f, 130)
+	}
+}
+
+// appenders reserve ranges of 10 bytes in a file of 100.
+type appenders struct {
+	*testing.T
+	Contents
+	f Inode
+}
+
+var first, second, third = Appender{1, 1}, Appender{2, 1}, Appender{3, 1}
+
+func newAppenders(t *testing.T) *appenders {
+	c, f := bufferedFile(t, 1, 2, 3)
+	return &appenders{t, c, f}
+}
+
+func (a *appenders) gets(by Appender, length, want int64) {
+	a.Helper()
+	if at, err := a.ReserveInTurn(by, a.f, 0, length, 10); err != nil || at != want {
+		a.Fatalf("%v gets offset %d, %v; want %d", by, at, err, want)
+	}
+}
+
+func (a *appenders) waits(by Appender) {
+	a.Helper()
+	_, err := a.ReserveInTurn(by, a.f, 0, 0, 10)
+	is(a.T, err, Locked)
+}
+
+func (a *appenders) report(length int64) {
+	a.Helper()
+	is(a.T, a.Report(a.f, 0, length, nil), nil)
+}
+
+func TestTurnLastsUntilTheReport(t *testing.T) {
+	a := newAppenders(t)
+	a.gets(first, 0, 100)
+	a.gets(first, 110, 110)
+	a.gets(first, 110, 110) // the reply was lost
+	sameSession := Appender{first.Session, 2}
+	a.waits(sameSession)
+	a.report(110)
+	a.waits(sameSession)
+	a.report(120)
+	a.gets(sameSession, 0, 120)
+}
+
+func TestNextInLineGoesFirst(t *testing.T) {
+	a := newAppenders(t)
+	a.gets(first, 0, 100)
+	a.waits(second)
+	a.waits(third)
+	a.waits(first)
+	a.report(110)
+	a.waits(first)
+	a.waits(third)
+	a.gets(second, 0, 110)
+	a.waits(third)
+	a.report(120)
+	a.gets(third, 0, 120)
+}
+
+func TestPlaceInLineExpires(t *testing.T) {
+	a := newAppenders(t)
+	a.gets(first, 0, 100)
+	a.waits(second)
+	a.Now += turnPatienceMs - 1
+	a.waits(second) // renews it
+	a.report(110)
+	a.Now += turnPatienceMs - 1
+	a.waits(third)
+	a.Now++
+	a.gets(third, 0, 110)
+	a.Now += 100 * turnPatienceMs // a turn does not expire
+	a.waits(second)
+}
+
+func TestTurnEndsWithItsAppender(t *testing.T) {
+	for name, leave := range map[string]func(*appenders, Appender){
+		"session ends": func(a *appenders, by Appender) { endSession(a.Contents, by.Session) },
+		"close":        func(a *appenders, by Appender) { is(a.T, a.Contents.Close(by.Session, a.f), nil) },
+		"discard":      func(a *appenders, by Appender) { is(a.T, a.Discard(by, a.f), nil) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := newAppenders(t)
+			a.gets(first, 0, 100)
+			a.waits(second)
+			leave(a, first)
+			a.waits(third)
+			a.gets(second, 0, 100) // no gap
+
+			a = newAppenders(t)
+			a.gets(first, 0, 100)
+			a.waits(second)
+			leave(a, second)
+			a.gets(first, 110, 110)
+			a.waits(third)
+		})
+	}
+}
+
+func TestTurnOutlastsAnotherCloseInItsSession(t *testing.T) {
+	a := newAppenders(t)
+	id(a.Tree.Open(first.Session, a.f))
+	a.gets(first, 0, 100)
+	is(t, a.Close(first.Session, a.f), nil)
+	a.waits(second)
+}
+
+// TestOlderClientReservesBetweenTurns: it does not wait, and its range is never given out again.
+func TestOlderClientReservesBetweenTurns(t *testing.T) {
+	a := newAppenders(t)
+	a.gets(first, 0, 100)
+	if at, err := a.Reserve(a.f, 0, 0, 10); err != nil || at != 110 {
+		t.Fatalf("offset %d, %v", at, err)
+	}
+	a.gets(first, 110, 120)
+	a.gets(first, 110, 130)
+	endSession(a.Contents, first.Session)
+	a.gets(second, 0, 140)
+	a.report(150)
+	a.gets(second, 0, 150)
+	a.waits(third)
+}
+
+func TestViewKeepsItsTurns(t *testing.T) {
+	a := newAppenders(t)
+	a.gets(first, 0, 100)
+	view := a.Tree.View()
+	a.waits(second)
+	if got := stat(t, view, a.f).Turns; got == nil || *got != (Turns{Holder: first}) {
+		t.Errorf("%+v", got)
+	}
+}
+
+// TestBytesMatchRebuiltTree: a server that has restarted from a snapshot has the same estimate.
+func TestBytesMatchRebuiltTree(t *testing.T) {
+	for seed := range uint64(5) {
+		r, tree, written := rand.New(rand.NewPCG(seed, 3)), New(0), NewWritten()
+		for step := range 600 {
+			changeTexts(r, tree)
+			if step%10 != 9 {
+				continue
+			}
+			want := FromParts(tree.Parts).Bytes(written)
+			if got, view := tree.Bytes(written), tree.View().Bytes(written); got != want || view != want {
+				t.Fatalf("seed %d, step %d: %d bytes, and %d in a view; want %d", seed, step, got, view, want)
+			}
+		}
+	}
+}
+
+// changeTexts tries an operation on names, link targets or extended attributes.
+func changeTexts(r *rand.Rand, t *Tree) {
+	inode := func() Inode { return max(Root, t.last-Inode(r.IntN(8))%t.last) }
+	dir := func() Inode { return []Inode{Root, inode()}[r.IntN(2)] }
+	text := func() string { return strings.Repeat("x", 1+r.IntN(4)) }
+	switch r.IntN(12) {
+	case 0:
+		_, _ = t.Make(1, dir(), text(), Attr{Kind: Link, Target: text()})
+	case 1, 2:
+		_, _ = t.Make(1, dir(), text(), Attr{Kind: Kind(r.IntN(2)), Layout: layout})
+	case 3:
+		_ = t.Rename(1, dir(), text(), dir(), text())
+	case 4:
+		_ = Exchange(t, 1, dir(), text(), dir(), text())
+	case 5:
+		_, _ = t.Link(1, inode(), dir(), text())
+	case 6:
+		_, _ = t.Place(1, inode(), dir(), text())
+	case 7:
+		if a, err := t.Stat(inode()); err == nil {
+			_ = XattrsOf(t).Set(1, Xattr{ID: a.ID, Name: "user." + text(), Value: text()})
+		}
+	case 8:
+		_ = XattrsOf(t).Remove(1, inode(), "user."+text())
+	case 9, 10:
+		_ = t.Remove(1, dir(), text(), true)
+	case 11:
+		for _, removed := range t.removed.Items() {
+			_, _ = t.Empty(1, removed.ID, 1)
+			_ = t.Forget(removed.ID)
+		}
+	}
+}
