@@ -1,6 +1,7 @@
 package ark
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -90,7 +91,7 @@ type backgroundMount struct {
 	log    string
 }
 
-func (f *fleet) mountInBackground() *backgroundMount {
+func (f *fleet) mountInBackground(flags ...string) *backgroundMount {
 	f.Helper()
 	m := &backgroundMount{&mount{dir: publicDir(f.T)}, filepath.Join(f.TempDir(), "log")}
 	f.must(os.WriteFile(m.path("below"), nil, 0o644))
@@ -102,7 +103,7 @@ func (f *fleet) mountInBackground() *backgroundMount {
 			f.Logf("the log of the background mount:\n%s", log)
 		}
 	})
-	newShell(f.T).ok("mount", "--servers", f.Connect(), "--background", "--log-file", m.log, m.dir)
+	newShell(f.T).ok(append([]string{"mount", "--servers", f.Connect(), "--background", "--log-file", m.log, m.dir}, flags...)...)
 	return m
 }
 
@@ -197,6 +198,41 @@ func comesBack(f *fleet) {
 	f.Logf("FIGURE a background mount came back from %d kills, after %.1f s at most", kills, longest.Seconds())
 }
 
+// TestMountRemembers: a mount that comes back knows the servers that it had learned, and keeps to its cluster.
+func TestMountRemembers(t *testing.T) {
+	needFUSE(t)
+	t.Parallel()
+	f := newFleet(t, 3)
+	f.start()
+	m := f.mountInBackground("--servers", f.Servers[0].Addr())
+	f.must(os.WriteFile(m.path("file"), []byte("kept"), 0o644))
+	kill := func(n int) {
+		pid, _ := f.process(m, n)
+		f.must(unix.Kill(pid, unix.SIGKILL))
+		f.process(m, n+1)
+	}
+	f.Servers[0].Kill()
+	f.result(f.begin("cat", m.path("file")))
+	kill(0)
+	f.result(f.begin("cat", m.path("file")))
+
+	f.restart(func() {
+		for _, s := range f.Servers {
+			f.must(os.RemoveAll(dataDir(s)))
+		}
+	})
+	other := f.mount()
+	kill(1)
+	f.until("the mount refuses the other cluster", func() (bool, string) {
+		log, _ := os.ReadFile(m.log) // then it has no lines
+		return bytes.Contains(log, []byte("until the mount's own cluster is back")), string(log)
+	})
+	f.awaitBlocked(f.begin("touch", m.path("made")))
+	if got := f.tool("ls", other.dir); got != "" {
+		t.Errorf("the other cluster has %q", got)
+	}
+}
+
 // canMountBeneath reports whether this is Linux 6.5 or newer.
 func canMountBeneath() bool {
 	var major, minor int
@@ -213,6 +249,7 @@ func TestMountLateServers(t *testing.T) {
 	m := f.mountInBackground()
 	f.result(f.begin("stat", m.dir))
 	f.result(f.begin("stat", "-f", m.dir))
+	f.result(f.begin("df", "-a", m.dir))
 	early := f.begin("cp", "doc.go", m.path("early"))
 	f.awaitBlocked(early)
 	f.start()

@@ -30,7 +30,7 @@ func TestMountPaths(t *testing.T) {
 	} {
 		for part, run := range map[string]func(f *fleet, here, there string){
 			"Changed": changedPaths, "MovedDirectory": movedDirectory, "RenamedDirectory": renamedDirectory,
-			"ReplacedFile": replacedInLoop, "SwappedDirectory": swappedInLoop,
+			"ReplacedFile": replacedInLoop, "SwappedDirectory": swappedInLoop, "ReplacedLink": replacedLink,
 		} {
 			t.Run(name+"/"+part, func(t *testing.T) { run(f.in(t), m.path(name+part), other.path(name+part)) })
 		}
@@ -122,6 +122,15 @@ func movedDirectory(f *fleet, here, there string) {
 	expect("newer")
 	f.expect(here+"/a/work/sub/decoy", nil)
 	f.expect(here+"/a/work/sub/file", []byte("decoy"))
+}
+
+// replacedLink opens both names of a file after one has been given to another file.
+func replacedLink(f *fleet, here, there string) {
+	f.must(plant(there, "old"), os.Link(there+"/file", there+"/latest"))
+	f.expect(here+"/latest", []byte("old"))
+	f.must(plant(there+"/next", "new"), os.Rename(there+"/next/file", there+"/latest"))
+	f.expect(here+"/file", []byte("old"))
+	f.expect(here+"/latest", []byte("new"))
 }
 
 // renamedDirectory opens by the new name of a directory whose old one is still cached.

@@ -27,6 +27,8 @@ type Config struct {
 	TLS     *TLS
 	Timeout time.Duration
 	Dial    func(ctx context.Context, addr string) (net.Conn, error)
+
+	Inherited routing.Identity // of the client that this one replaces
 }
 
 // TLS has the names of PEM files. See ark.TLS.
@@ -98,6 +100,7 @@ func New(cfg Config) (*Client, error) {
 		d.TLS = c.source
 	}
 	c.chart = routing.New(cfg.Servers, d)
+	c.chart.Inherit(cfg.Inherited)
 	c.ctx, c.end = context.WithCancel(context.Background())
 	c.holds.init(c)
 	for i := range uint32(orders) {
@@ -192,6 +195,9 @@ func (c *Client) sleep(d time.Duration) {
 	case <-c.ctx.Done():
 	}
 }
+
+// Identity is for Config.Inherited.
+func (c *Client) Identity() routing.Identity { return c.chart.Identity() }
 
 // Fleet is the topology as last heard.
 func (c *Client) Fleet() topology.Fleet {

@@ -37,15 +37,17 @@ type pageStart struct {
 const dots = 2
 
 func (d dirs) OpenDir(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
-	return d.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
-		if node(&in.InHeader) != namespace.Root { // that has no path to check, and unmounting opens it during an outage
-			if _, _, err := d.m.verify(ctx, &in.InHeader); err != nil {
-				return err
-			}
-		}
+	status := fuse.OK
+	if node(&in.InHeader) != namespace.Root { // that has no path to check, and df and unmounting open it during an outage
+		status = d.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
+			_, _, err := d.m.verify(ctx, &in.InHeader)
+			return err
+		})
+	}
+	if status.Ok() {
 		out.Fh = d.m.listing.add(&listing{})
-		return nil
-	})
+	}
+	return status
 }
 
 func (d dirs) ReleaseDir(in *fuse.ReleaseIn) { d.m.listing.remove(in.Fh) }

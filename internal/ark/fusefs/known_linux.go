@@ -32,9 +32,7 @@ type inode struct {
 	dir  namespace.Inode // with the name that this mount last saw
 	name string
 
-	// See paths. The slices never change; they are replaced.
-	cached  []cachedName
-	refused []refusal
+	cached []cachedName // see paths; the slice never changes, it is replaced
 }
 
 // version differs after any change of a file or its names.

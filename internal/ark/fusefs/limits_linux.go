@@ -21,7 +21,6 @@ const (
 	retryWindow     = time.Second            // within which an open is the kernel's retry after ESTALE
 	maxRetrying     = 4096                   // threads, and names that were out of date, that are remembered for that
 	volatileFor     = 5 * time.Second        // for which such a name is not cached
-	maxRefusals     = 64                     // of one inode, for callers without a PID
 	maxCachedNames  = 8                      // of one inode
 	maxCheckedDepth = 256                    // directories above an inode whose names an open checks
 

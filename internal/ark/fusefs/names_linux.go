@@ -25,7 +25,7 @@ func node(in *fuse.InHeader) namespace.Inode { return namespace.Inode(in.NodeId)
 func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
 	return n.m.serve(cancel, in, func(ctx context.Context) error {
 		asked := time.Now()
-		a, found, err := n.m.askVia(ctx, node(in), name)
+		a, err := n.m.askVia(ctx, node(in), name)
 		next := resolving
 		if err != nil {
 			next = notFound
@@ -33,7 +33,7 @@ func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, ou
 		// An open checks the path to what is found. It does not come for a missing name, and sees only a link's target.
 		at, final := n.m.paths.retries.note(in.Pid, asked, next), errors.Is(err, fs.ErrNotExist) || a.Attr.Kind == namespace.Link
 		switch gone := errors.Is(err, client.ErrStale); {
-		case (gone || final && len(a.Moved) > 0) && n.m.paths.mayRefuse(in, at, name, found):
+		case (gone || final && len(a.Moved) > 0) && n.m.paths.mayRefuse(ctx, in, at):
 			return syscall.ESTALE
 		case gone:
 			return syscall.ENOENT

@@ -28,7 +28,7 @@ func (m *mount) verify(ctx context.Context, in *fuse.InHeader) (namespace.Attr, 
 	if at == notFound {
 		at = noRetry
 	}
-	a, found, err := m.askVia(ctx, node(in), "")
+	a, err := m.askVia(ctx, node(in), "")
 	gone := errors.Is(err, client.ErrStale)
 	if err != nil && !gone {
 		return a.Attr, before, err
@@ -37,7 +37,7 @@ func (m *mount) verify(ctx context.Context, in *fuse.InHeader) (namespace.Attr, 
 	byName := asked.Sub(before.lookedAt) < m.cfg.CacheTimeout+retryWindow
 	stale := gone || forgotten || len(a.Moved) > 0 || byName && before.looked.access != versionOf(&a.Attr).access
 	switch {
-	case stale && m.paths.mayRefuse(in, at, "", found):
+	case stale && m.paths.mayRefuse(ctx, in, at):
 		return a.Attr, before, syscall.ESTALE
 	case gone:
 		return a.Attr, before, syscall.ENOENT
@@ -97,7 +97,7 @@ func (f files) Create(cancel <-chan struct{}, in *fuse.CreateIn, name string, ou
 		at := m.paths.retries.note(in.Pid, asked, noRetry)
 		h, err := f.create(ctx, in, name)
 		for errors.Is(err, fs.ErrExist) && in.Flags&syscall.O_EXCL == 0 { // another client was first
-			if m.paths.mayRefuse(&in.InHeader, at, name, finding{}) {
+			if in.Pid != 0 && at == noRetry {
 				return syscall.ESTALE
 			}
 			if h, err = f.openExisting(ctx, in, name); errors.Is(err, fs.ErrNotExist) && !errors.Is(err, client.ErrStale) {

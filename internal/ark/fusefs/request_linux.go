@@ -29,6 +29,7 @@ func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(conte
 		m.watch(ctx, signaled, pid, request.opcode)
 		cancel()
 	}).Stop()
+	m.paths.noteCaller(in)
 	err := m.awaitConnection(ctx)
 	if err == nil {
 		err = do(ctx)
@@ -55,6 +56,9 @@ const (
 	opWrite = 16
 	opFlush = 25
 )
+
+// namingOps are those whose replies have names: LOOKUP, SYMLINK, MKNOD, MKDIR, LINK, CREATE and READDIRPLUS.
+var namingOps = []uint32{1, 6, 8, 9, 13, 35, 44}
 
 // watch returns when a slow request is over, or is to be interrupted: its caller is killed, has a signal to handle that is meant
 // to stop it, or is exiting and has waited long enough.

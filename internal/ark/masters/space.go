@@ -36,6 +36,9 @@ func statFS(m *Master, r *wire.Request) error {
 // full disk, and only as far as other servers have room for the other replicas.
 func spaceOf(f *topology.Fleet, seen map[uint16]*seen) wire.Space {
 	blocked := blockedDisks(f)
+	if !slices.ContainsFunc(f.Chains, func(c topology.Chain) bool { return !f.IsFull(&c) }) { // new files then use any chain
+		blocked = nil
+	}
 	var free []uint64 // by server
 	var used uint64
 	for _, s := range f.Servers {

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -24,8 +25,8 @@ import (
 // It reads its orders from standard input. That ends when the process has exited; parentDied comes even if it is stuck.
 
 const (
-	guardName  = "ark-guard" // without the program's name, so that pkill does not end both
-	parentDied = syscall.SIGUSR1
+	guardName  = "ark-guard"      // without the program's name, so that pkill does not end both
+	parentDied = syscall.SIGWINCH // harmless by default: it comes again for each thread that ends, even after the guard's exec
 )
 
 // orders replace the earlier ones.
@@ -38,6 +39,7 @@ type orders struct {
 type guard struct {
 	mu     sync.Mutex
 	orders orders
+	ending bool
 	pipe   io.Writer // nil while there is no guard
 }
 
@@ -80,19 +82,40 @@ func (g *guard) sendLocked() {
 func (g *guard) cancelRestart() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.orders.Restart = nil
+	g.orders.Restart, g.ending = nil, true
 	g.sendLocked()
 }
 
+func (g *guard) setRestart(command []string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.ending && !slices.Equal(command, g.orders.Restart) {
+		g.orders.Restart = command
+		g.sendLocked()
+	}
+}
+
 // Guard starts the mount's guard. If restart is not nil, it returns the command that mounts again after a crash, given a value
-// for Config.Replaces; output is then its log. The program has to call RunGuard first thing in main.
+// for Config.Replaces, and is called again and again; output is then its log. The program has to call RunGuard first thing in main.
 func (m *Mount) Guard(restart func(replaces string) []string, output *os.File) {
 	if m.guard.orders = (orders{Dir: m.dir, Device: m.device}); restart != nil {
-		m.guard.orders.Restart = restart(m.device)
+		m.guard.setRestart(restart(m.device))
+		go m.updateRestart(restart)
 	}
 	started := make(chan struct{})
 	go m.guard.keep(output, m.log, sync.OnceFunc(func() { close(started) }))
 	<-started
+}
+
+func (m *Mount) updateRestart(restart func(replaces string) []string) {
+	for {
+		select {
+		case <-time.After(restartPause):
+			m.guard.setRestart(restart(m.device))
+		case <-m.ended:
+			return
+		}
+	}
 }
 
 // RunGuard does a guard's work, and reports whether this process is one.
@@ -108,7 +131,7 @@ func RunGuard(argv []string) (is bool, err error) {
 		return true, nil
 	}
 	time.Sleep(restartPause - time.Since(began))
-	return true, fmt.Errorf("cannot mount %q again: %w", o.Dir, syscall.Exec(o.Restart[0], o.Restart, os.Environ()))
+	return true, fmt.Errorf("cannot run %q to mount %q again: %w", o.Restart[0], o.Dir, syscall.Exec(o.Restart[0], o.Restart, os.Environ()))
 }
 
 // awaitExit returns the last orders.

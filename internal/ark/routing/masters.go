@@ -14,15 +14,23 @@ type addresses struct {
 
 // learn takes the IDs of the metadata servers, in a fleet that has their addresses.
 func (c *Chart) learn(f *topology.Fleet, ids []uint16) {
-	next := addresses{all: slices.Clone(c.given)}
+	var members []string
 	for _, id := range ids {
 		if s, ok := f.Server(id); ok {
-			if next.members = append(next.members, s.Addr); !slices.Contains(next.all, s.Addr) {
-				next.all = append(next.all, s.Addr)
-			}
+			members = append(members, s.Addr)
 		}
 	}
-	if len(next.members) > 0 {
+	c.setMembers(members)
+}
+
+func (c *Chart) setMembers(members []string) {
+	next := addresses{all: slices.Clone(c.given), members: members}
+	for _, addr := range members {
+		if !slices.Contains(next.all, addr) {
+			next.all = append(next.all, addr)
+		}
+	}
+	if len(members) > 0 {
 		c.masters.Store(&next)
 	}
 }
@@ -30,4 +38,25 @@ func (c *Chart) learn(f *topology.Fleet, ids []uint16) {
 // replaced reports whether all metadata servers are among some addresses.
 func (a *addresses) replaced(foreign []string) bool {
 	return !slices.ContainsFunc(a.members, func(addr string) bool { return !slices.Contains(foreign, addr) })
+}
+
+// Identity is what a process passes on to one that takes its place.
+type Identity struct {
+	FileSystem uint64   // 0: not known yet
+	Masters    []string // their addresses
+}
+
+// Identity returns what the chart knows.
+func (c *Chart) Identity() Identity {
+	f, _ := c.Fleet()
+	return Identity{f.ID, c.masters.Load().members}
+}
+
+// Inherit takes the identity of an earlier chart. It has to precede all other calls.
+func (c *Chart) Inherit(id Identity) {
+	if id.FileSystem == 0 {
+		return
+	}
+	c.fleet.ID = id.FileSystem
+	c.setMembers(id.Masters)
 }

@@ -14,10 +14,8 @@ import (
 
 const arkCopyHelp = `
 
-
 Like cp -a, it preserves modes, modification times, owners (where permitted), symbolic links, hard links and special files, but not
 extended attributes. A symbolic link on the command line is followed. DIR/. copies the contents of DIR.
-
 
 Each file appears atomically and replaces one of the same name. A file that fails is named, the copy continues, and the exit code is not 0.
 To continue an interrupted copy of a directory, add --resume, and -T if that copy created the destination.`

@@ -18,13 +18,12 @@ import (
 
 const arkFsckHelp = `Reads every replica of every file, repairs corrupt ones, and names the files that have a problem:
 
-
   missing       no serving replica has some of the written data
   corrupt       no serving replica has it intact
   unavailable   the data is on servers or disks that are down
   outdated      a newer version of some data is in quarantine
+  overwritten   it was changed after the backup that was restored
   degraded      readable, but a corrupt replica could not be repaired
-
 
 It also lists orphaned chunks, which belong to no file: usually those written after a backup that was
 restored. The file system stays in use meanwhile. Exit code 11: a file has a problem, or a replica is absent.`
@@ -68,7 +67,7 @@ func (r arkReport) checkVerdict() error {
 	case r.AffectedFiles > 0 && r.QuarantinedChunks > 0 && r.AbsentReplicas == 0:
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have problems, and the quarantine may have their data: try --salvage before you remove them", r.AffectedFiles)}
 	case r.DamagedFiles > 0 && r.AbsentReplicas == 0:
-		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have lost data: put them again, or remove them", r.DamagedFiles)}
+		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d files have lost data: put them again, or remove them; then run this again", r.DamagedFiles)}
 	case r.AbsentReplicas > 0:
 		return &cliutil.CodeError{Code: cliutil.ExitUnhealthy, Err: fmt.Errorf("%d chain replicas are down or resyncing, and were not checked: see gopherwood ark status", r.AbsentReplicas)}
 	case slices.ContainsFunc(r.Files, func(f ark.FileProblem) bool { return f.Problem == "overwritten" }):

@@ -15,6 +15,7 @@ import (
 
 	"gopherwood/internal/ark/fusefs"
 	"gopherwood/internal/ark/mount"
+	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/cli/cliutil"
 )
 
@@ -26,8 +27,9 @@ type mountFlags struct {
 	cacheTimeout         time.Duration
 	options              string
 	background           bool
-	spawned              bool   // this is the process that --background has started
-	replaces             string // this is the process that follows a crash; see mount.Config
+	spawned              bool             // this is the process that --background has started
+	replaces             string           // this is the process that follows a crash; see mount.Config
+	inherited            routing.Identity // from the process that has crashed
 	logFile, logLevel    string
 	debugAddress         string
 
@@ -70,6 +72,10 @@ could not be written back. A background mount waits for servers that are late, a
 	f.Lookup("spawned").Hidden = true
 	f.StringVar(&m.replaces, "replaces", "", "")
 	f.Lookup("replaces").Hidden = true
+	f.Uint64Var(&m.inherited.FileSystem, "file-system", 0, "")
+	f.Lookup("file-system").Hidden = true
+	f.StringSliceVar(&m.inherited.Masters, "learned", nil, "")
+	f.Lookup("learned").Hidden = true
 	m.connectionFlags(cmd)
 	timeout := f.Lookup("timeout")
 	m.timeout, timeout.DefValue, timeout.Usage = 0, "0", "how long calls wait for unreachable servers before they fail with EIO; 0 (default): without limit"

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"time"
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/fusefs"
@@ -28,7 +29,9 @@ func (m *mountFlags) newCluster(log *slog.Logger) (*mountedCluster, error) {
 		return nil, err
 	}
 	c := &mountedCluster{}
-	if c.client, err = client.New(client.Config{Servers: config.Servers, TLS: (*client.TLS)(config.TLS), Timeout: cmp.Or(m.timeout, client.Forever)}); err != nil {
+	if c.client, err = client.New(client.Config{
+		Servers: config.Servers, TLS: (*client.TLS)(config.TLS), Timeout: cmp.Or(m.timeout, client.Forever), Inherited: m.inherited,
+	}); err != nil {
 		return nil, err
 	}
 	settings := fusefs.Config{Memory: int64(m.memory), CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Logger: log}
@@ -84,13 +87,18 @@ func (c *mountedCluster) connect(ctx context.Context) error {
 }
 
 // keepConnecting is for a mount that has begun without the servers. It returns nil when they respond, or ctx ends.
-func (c *mountedCluster) keepConnecting(ctx context.Context) error {
-	for {
-		err := c.connect(ctx)
-		if err == nil || ctx.Err() != nil {
+func (c *mountedCluster) keepConnecting(ctx context.Context, log *slog.Logger) error {
+	for told := false; ; {
+		switch err := c.connect(ctx); {
+		case err == nil || ctx.Err() != nil:
 			return nil
-		}
-		if !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrNoDisks) {
+		case errors.Is(err, routing.ErrReplaced):
+			if !told {
+				log.Error("programs wait until the mount's own cluster is back", "error", err)
+			}
+			told = true
+			time.Sleep(time.Second)
+		case !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, client.ErrNoDisks):
 			return err
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime/debug"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -69,13 +70,13 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 	}
 	stop, abort := context.WithCancel(signals.Stop)
 	defer abort()
-	if err = ready(dir, log, func(output *os.File) { mounted.Guard(m.restartCommand(cmd, dir), output) }); err != nil {
+	if err = ready(dir, log, func(output *os.File) { mounted.Guard(m.restartCommand(cmd, dir, cluster), output) }); err != nil {
 		abort()
 		return errors.Join(err, mounted.Wait(stop, signals.GiveUp))
 	}
 	failed := make(chan error, 1)
 	go func() {
-		err := cluster.keepConnecting(stop)
+		err := cluster.keepConnecting(stop, log)
 		if failed <- err; err != nil {
 			abort()
 		}
@@ -93,13 +94,15 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 }
 
 // restartCommand is nil in the foreground, where that is up to whoever has started the mount.
-func (m *mountFlags) restartCommand(cmd *cobra.Command, dir string) func(replaces string) []string {
+func (m *mountFlags) restartCommand(cmd *cobra.Command, dir string, c *mountedCluster) func(replaces string) []string {
 	program, err := os.Executable()
 	if err != nil || !m.spawned {
 		return nil
 	}
 	return func(replaces string) []string {
-		return append([]string{program}, spawnArgs(cmd.Flags(), dir, "--replaces="+replaces)...)
+		id := c.client.Identity()
+		return append([]string{program}, spawnArgs(cmd.Flags(), dir,
+			"--replaces="+replaces, fmt.Sprint("--file-system=", id.FileSystem), "--learned="+strings.Join(id.Masters, ","))...)
 	}
 }
 

@@ -18,10 +18,8 @@ import (
 const arkPromoteHelp = `A chain is unavailable when every replica with its latest writes is down. If one of those disks can be
 brought back, do that: nothing is lost. If not, this command lists the files that would lose data:
 
-
   missing    reading the lost parts will be an error
   outdated   the file was written in place, and may go back to older contents
-
 
 Nothing changes without --apply. Exit code 10: some chain could not be promoted.`
 
