@@ -289,3 +289,18 @@ func TestBackupOfLowerLevelHasNoTime(t *testing.T) {
 		t.Errorf("%+v", l)
 	}
 }
+
+// An old copy of the metadata takes commands before it is found out. They must not hide what was written after the copy.
+func TestRollbackIsDatedBeforeItsTerm(t *testing.T) {
+	h := newBuffered(t)
+	h.lineage.Ensemble = 7
+	h.caller(topology.LevelBuffered).create("before")
+	copiedAt := (h.ms + 1) * microseconds
+	h = h.fork(time.Hour)
+	h.caller(topology.LevelBuffered).create("after")
+	epoch := uint64(h.ms / 1000)
+	h.apply(&wire.Command{Do: wire.NewEpoch, Term: h.term, Level: topology.LevelBuffered, ID: 7, Epoch: epoch})
+	if want := []fsck.Restore{{Epoch: epoch, BackupAt: copiedAt}}; !slices.Equal(h.lineage.Restores, want) {
+		t.Errorf("got %v, want %v", h.lineage.Restores, want)
+	}
+}

@@ -31,6 +31,7 @@ type lineage struct {
 	WrittenBy  int64          `cbor:"8,keyasint,omitempty"`  // cluster time; see State.noteBuffered
 	Restores   []fsck.Restore `cbor:"9,keyasint,omitempty"`  // whose differences have not been accepted; replaced, not changed
 	Generation uint64         `cbor:"10,keyasint,omitempty"` // see wire.Answer
+	TermBegan  int64          `cbor:"11,keyasint,omitempty"` // WrittenBy at the start of Term
 }
 
 // age returns the lineage's Changes and Skipped.
@@ -118,8 +119,12 @@ func (v *value) beginEpoch(now int64, c *wire.Command) {
 	backup := v.lineage
 	v.lineage = lineage{Ensemble: c.ID, Term: c.Term, Marks: v.lineage.Marks, Changes: c.Epoch << namespace.EpochShift, MaxLeadMs: v.lineage.MaxLeadMs}
 	if v.fleet.Level >= topology.LevelBuffered {
-		if v.lineage.WrittenBy, v.lineage.Restores = backup.WrittenBy, backup.Restores; backup.WrittenBy != 0 {
-			v.lineage.Restores = append(slices.Clip(backup.Restores), fsck.Restore{Epoch: v.fleet.Epoch, BackupAt: backup.WrittenBy})
+		at := backup.WrittenBy
+		if backup.Ensemble == c.ID { // an old copy takes commands until the disks show that it is one
+			at = cmp.Or(backup.TermBegan, at)
+		}
+		if v.lineage.WrittenBy, v.lineage.Restores = backup.WrittenBy, backup.Restores; at != 0 {
+			v.lineage.Restores = append(slices.Clip(backup.Restores), fsck.Restore{Epoch: v.fleet.Epoch, BackupAt: at})
 		}
 		v.noteRewrite(now)
 	}

@@ -98,7 +98,7 @@ func (s *State) Apply(c replica.Command) any {
 		return s.halt(fmt.Errorf("it has feature level %d", cmd.Level))
 	}
 	if s.fleet.Level >= topology.LevelIntegrity && s.lineage.Term != c.Term {
-		s.lineage.Term = c.Term
+		s.lineage.Term, s.lineage.TermBegan = c.Term, s.lineage.WrittenBy
 		s.skipTo(uint64(c.TimeMs))
 	}
 	before := s.fleet

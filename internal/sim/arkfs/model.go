@@ -13,13 +13,14 @@ import (
 // the others when it succeeds. If it fails both remain, and no client changes that path again. Any goroutine may use
 // the model.
 type model struct {
-	mu       sync.Mutex
-	now      moment
-	restored moment   // when the metadata last went back in time
-	backup   snapshot // to which they went
-	paths    map[string][]binding
-	files    []*file
-	pending  map[*change]bool
+	mu          sync.Mutex
+	now         moment
+	restored    moment   // when the metadata last went back in time
+	backup      snapshot // to which they went
+	firstBackup moment   // when the earliest one that was restored began
+	paths       map[string][]binding
+	files       []*file
+	pending     map[*change]bool
 }
 
 // binding says that a path may lead to a file, or with nil to nothing, until some moment.

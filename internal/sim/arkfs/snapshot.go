@@ -1,6 +1,7 @@
 package arkfs
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -44,7 +45,7 @@ func (m *model) restore(s snapshot) (orphans []*file) {
 				results[path] = []*file{nil}
 			}
 		}
-		m.restored, m.backup = m.now, s
+		m.restored, m.backup, m.firstBackup = m.now, s, min(cmp.Or(m.firstBackup, s.began), s.began)
 		m.replaceLocked(results)
 		for c := range m.pending {
 			m.allowLocked((*c)())
@@ -75,10 +76,10 @@ func (m *model) namedLocked() map[*file]bool {
 	return named
 }
 
-// mayBeOverwritten reports whether a path may lead to a file with a write that the restored backup does not know of.
+// mayBeOverwritten reports whether a path may lead to a file with a write that a restored backup does not know of.
 func (m *model) mayBeOverwritten(path string) (may bool) {
 	m.each(path, func(f *file) {
-		may = may || m.restored != 0 && slices.ContainsFunc(f.writes, func(w *write) bool { return w.synced > m.backup.began })
+		may = may || m.restored != 0 && slices.ContainsFunc(f.writes, func(w *write) bool { return w.synced > m.firstBackup })
 	})
 	return may
 }
