@@ -81,6 +81,31 @@ func (b Buffered) discard() error {
 	return err
 }
 
+// mayTrimLocked reports whether a failed writer has left excess, and this one is the last and has nothing beyond the length. It
+// then trims that before it goes on, as a hole that it makes would show it.
+func (f *File) mayTrimLocked() bool {
+	a := &f.attr
+	return a.Excess && a.Writers() == 1 && f.writer.Load() != nil && max(f.end, a.Reserved) <= a.Length && !f.doubt
+}
+
+func (f *File) trimExcess(ctx context.Context) error {
+	s := f.writer.Load()
+	if s == nil {
+		return nil
+	}
+	d, err := f.c.doIn(ctx, s, &wire.Command{Do: wire.Discard, Level: topology.LevelBuffered, Inode: f.id, Flags: wire.MustExist})
+	if errors.Is(err, ErrUnknown) || ctx.Err() != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err == nil {
+		f.observeLocked(d.Files[0])
+	}
+	f.attr.Excess = false // one attempt is enough; the next command finds a session that has ended
+	return nil
+}
+
 // Reserve returns the offset at which n bytes are to be appended: no other appender gets the same. The caller has yet to
 // write up to length.
 //

@@ -62,7 +62,7 @@ func (f *File) truncate(ctx context.Context, length int64, set *namespace.Update
 func (f *File) behind() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return f.unsure || f.attr.Unsettled() || f.attr.Cuts != f.cuts
+	return f.unsure || f.attr.Unsettled() || f.attr.Cuts != f.cuts || f.mayTrimLocked()
 }
 
 // enter waits until the file can be written, and keeps it from catching up until leave is called.
@@ -117,7 +117,7 @@ func (f *File) catchUp(parent context.Context) error {
 
 func (f *File) step(ctx context.Context) error {
 	f.mu.Lock()
-	a, unsure, chunks := f.attr, f.unsure, slices.Sorted(maps.Keys(f.unreported))
+	a, unsure, trims, chunks := f.attr, f.unsure, f.mayTrimLocked() && f.attr.Cuts == f.cuts, slices.Sorted(maps.Keys(f.unreported))
 	f.mu.Unlock()
 	var written []namespace.Range
 	var err error
@@ -126,6 +126,8 @@ func (f *File) step(ctx context.Context) error {
 		a, err = f.c.Stat(ctx, f.id)
 	case a.Unsettled():
 		a, err = settle.Step(ctx, cluster{f.c}, a)
+	case trims:
+		return f.trimExcess(ctx)
 	default:
 		if len(chunks) > 0 {
 			r := namespace.Range{Start: f.span(chunks[0], 0, 0).Start, End: f.span(chunks[len(chunks)-1], 0, 1).End}

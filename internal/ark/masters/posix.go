@@ -41,7 +41,11 @@ func (p posix) do(c *wire.Command) *wire.Done {
 	case wire.Reserve:
 		d.Offset, err = p.reserve(c)
 	case wire.Discard:
-		err = p.Discard(appenderOf(c), id)
+		if c.Flags&wire.MustExist != 0 {
+			p.TrimAlone(namespace.Session(c.Session), id)
+		} else {
+			err = p.Discard(appenderOf(c), id)
+		}
 	case wire.Trimmed:
 		err = p.Trimmed(id, c.Cuts)
 	case wire.Recovered:

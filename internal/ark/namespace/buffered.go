@@ -21,10 +21,15 @@ func (c Contents) Discard(by Appender, id Inode) error {
 		a.Excess, a.Edits = true, c.next(a.Edits)
 		a.endTurn(func(o Appender) bool { return o == by })
 	})
-	if _, open := c.Tree.opened.Get(Opened{Session: by.Session, ID: id}); open {
+	c.TrimAlone(by.Session, id)
+	return nil
+}
+
+// TrimAlone trims a file's excess if a session, which has no data beyond the length, is its only writer.
+func (c Contents) TrimAlone(s Session, id Inode) {
+	if _, open := c.Tree.opened.Get(Opened{Session: s, ID: id}); open {
 		c.trimExcess(id, 1)
 	}
-	return nil
 }
 
 // trimExcess begins a truncation to the present length, unless the file has more than so many writers.

@@ -48,7 +48,7 @@ const (
 
 	// This needs topology.LevelBuffered.
 
-	Discard // what the appender ID has written or reserved beyond the length of Inode
+	Discard // what the appender ID has written or reserved beyond the length of Inode; with MustExist, only excess that it has
 )
 
 // Flags vary commands of topology.LevelPOSIX.
