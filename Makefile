@@ -44,12 +44,12 @@ run: ## start one server on port 2181 (more arguments: make run ARGS='--client-p
 	$(BUILD) -o $(RUN) ./cmd/gopherwood
 	exec $(RUN) serve $(ARGS)
 
-# The end-to-end tests mostly wait, so what needs only CPU time runs beside them, at a low priority.
+# The end-to-end tests mostly wait, so they run in two halves, and what needs only CPU time runs beside them at a low priority.
 test: deps ## everything: norace, race, check, planted, examples and e2e. Lists what it installs, then installs it with apt-get
 	@$(MAKE) --no-print-directory fmt
 	@$(MAKE) --no-print-directory -j 2 vet test-deps
 	@$(MAKE) --no-print-directory norace race
-	@$(MAKE) --no-print-directory -j 2 e2e background
+	@$(MAKE) --no-print-directory -j 3 e2e background
 
 # One at a time, as Maven does not lock its repository.
 test-deps:
@@ -137,12 +137,22 @@ sim-ark: ## simulate Ark's servers and clients under crashes, corruption, stale 
 sim-ark-scale: ## measure Ark's metadata leader with SERVERS ('18 180') simulated storage servers; PROFILES is a directory for CPU profiles
 	go test -pgo=off -count=1 -timeout 0 -v -run TestMeasure ./internal/sim/arkscale -arkscale.servers '$(or $(SERVERS),18 180)' -arkscale.profiles '$(abspath $(PROFILES))'
 
-e2e: e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## real servers, real clients in five languages, kills under load, a failing network and failing disks, a live cutover and rollback; a few of ZooKeeper's, Curator's and kazoo's own tests
-	GOPHERWOOD_E2E=1 go test -count=1 -timeout 30m -p 1 -v ./e2e ./e2e/oracle ./e2e/chaos | scripts/quiet-tests
+.PHONY: e2e-program e2e-servers e2e-others
+e2e: e2e-servers e2e-others ## real servers, real clients in five languages, kills under load, a failing network and failing disks, a live cutover and rollback; a few of ZooKeeper's, Curator's and kazoo's own tests
+
+# The tests would build it themselves, but both halves at once.
+e2e-program: e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp
+	CGO_ENABLED=0 go build -o $(RUN) ./cmd/gopherwood
+
+e2e-servers: e2e-program
+	GOPHERWOOD_E2E=1 go test -count=1 -timeout 30m -p 1 -v ./e2e ./e2e/chaos | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 10m -v -run TestShort ./e2e/slow | scripts/quiet-tests
+
+e2e-others: e2e-program
+	GOPHERWOOD_E2E=1 go test -count=1 -timeout 15m -v ./e2e/oracle | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 15m -v ./e2e/upstream
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 10m ./e2e/recipes ./e2e/names
-	GOPHERWOOD_E2E=1 go test -count=1 -timeout 10m -v ./e2e/ark | scripts/quiet-tests
+	GOPHERWOOD_E2E=1 go test -count=1 -timeout 15m -v ./e2e/ark | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 15m ./examples/fsmaster
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 10m -v -run 'TestRecorded|TestCutoverAndRollback' ./e2e/migrate | scripts/quiet-tests
 
