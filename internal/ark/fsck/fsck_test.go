@@ -24,6 +24,7 @@ type fake struct {
 	commands          []*wire.Command
 	purged            []namespace.Inode
 	released, written int
+	servedAt          int64 // of every replica
 }
 
 func replicaOf(chain uint32, server uint16) topology.TargetID {
@@ -75,7 +76,7 @@ func (f *fake) Call(_ context.Context, t topology.TargetID, _ wire.Kind, v any, 
 	case *wire.ListRequest:
 		a := answer.(*wire.Inventory)
 		a.Current, a.Chunks = true, slices.DeleteFunc(slices.Clone(f.disks[t]), func(l chain.Listed) bool { return l.Chunk < q.From || l.Chunk >= q.To })
-		if len(a.Chunks) > 2 && a.Chunks[1].Chunk != a.Chunks[2].Chunk {
+		if a.ServedAt = f.servedAt; len(a.Chunks) > 2 && a.Chunks[1].Chunk != a.Chunks[2].Chunk {
 			a.Chunks, a.Next = a.Chunks[:2], a.Chunks[2].Chunk
 		}
 	case *wire.FetchRequest:
@@ -157,6 +158,25 @@ func TestPromotionLists(t *testing.T) {
 	o.Apply = true
 	if f.run(o, want...); len(f.commands) != 1 || f.commands[0].Files[0].Inode != legacy {
 		t.Errorf("what the file lacks would read as a hole: %+v", f.commands)
+	}
+}
+
+// Failovers move the time of chunks ahead of that of files. A file that seems to be older than the promoted replica by less than
+// that may have been edited while the replica was away.
+func TestPromotionAllowsForTheClocksLead(t *testing.T) {
+	const leadMs = 40_000
+	for lead, want := range map[int64][]string{0: nil, leadMs: {"/edited outdated 100"}} {
+		f := newFake(t)
+		id := f.file("edited", 200, 0, 1)
+		a, err := f.Names.Stat(id)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.MaxLeadMs, f.servedAt = lead, (a.Changed+leadMs)*1000
+		for i := range 2 {
+			f.Fleet.Chains[1].Members[i].State = topology.Out
+		}
+		f.run(Options{Sources: map[uint32]topology.TargetID{1: replicaOf(1, 2)}}, want...)
 	}
 }
 

@@ -98,7 +98,6 @@ func TestOldCopyReusesNoIdentifier(t *testing.T) {
 	}
 }
 
-// TestEpochKeepsDrafts: a file that was being written at the backup may have been completed, so it is not collected.
 // Promote compares the times of chunks with those of files. Failovers in quick succession move the former far ahead.
 func TestLeadOfTheClockIsRemembered(t *testing.T) {
 	h := newTimeline(t)
@@ -111,6 +110,7 @@ func TestLeadOfTheClockIsRemembered(t *testing.T) {
 	}
 }
 
+// TestEpochKeepsDrafts: a file that was being written at the backup may have been completed, so it is not collected.
 func TestEpochKeepsDrafts(t *testing.T) {
 	h := newTimeline(t)
 	ids := h.identifiers()

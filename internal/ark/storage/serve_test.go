@@ -230,6 +230,32 @@ func TestDiskFails(t *testing.T) {
 	}
 }
 
+// TestRepairOnFailedDisk: a failed disk can't store a repair, which must not be taken for the loss of all replicas.
+func TestRepairOnFailedDisk(t *testing.T) {
+	a := begin(t)
+	a.await("the target is usable", func() bool { return a.targets.usable(id) != nil })
+	target := a.targets.usable(id)
+	givesUp := func(chunk chain.ChunkID) bool {
+		(&repair{t: target, id: chunk, version: chain.Version{Chain: 1, Seq: 1}}).record(syscall.EIO)
+		target.mu.Lock()
+		defer target.mu.Unlock()
+		_, is := target.irreparable[chunk]
+		return is
+	}
+	if !givesUp(wire.ChunkID(7, 0)) {
+		t.Error("a chunk that a working disk can't repair is not irreparable")
+	}
+	a.disk.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: "blocks", Last: -1, Err: syscall.EIO})
+	data := make([]byte, 1<<20)
+	a.await("the disk fails", func() bool {
+		_, _ = a.Call(t.Context(), wire.Write, &wire.Writing{Version: 1, Chunk: wire.ChunkID(8, 0), Sum: sum.Of(data)}, data, &wire.Wrote{}, nil) // it fails
+		return target.disk.Disk.Err() != nil
+	})
+	if givesUp(wire.ChunkID(7, 1)) {
+		t.Error("a chunk is irreparable because this disk has failed")
+	}
+}
+
 // TestCopyWaits: who brings a target up to date hears of a chunk when it is written there, and sends no more than the
 // disk takes.
 func TestCopyWaits(t *testing.T) {

@@ -148,39 +148,10 @@ func TestBuffering(t *testing.T) {
 	}
 }
 
-// TestAppendWhileHeadFails: a failed disk can't store a repair, which must not be taken for the loss of all replicas.
-// About every third run of this seed comes to that.
-func TestAppendWhileHeadFails(t *testing.T) {
-	skipUnderRace(t)
-	if r := Run(t, Options{Seed: 97, Sharing: true}); r.Failure != "" {
-		t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
-	}
-}
-
 // TestStaleImageOfRemovedDisk: the disk keeps its number, and must not fail for being behind its watermark.
 func TestStaleImageOfRemovedDisk(t *testing.T) {
 	skipUnderRace(t)
 	if r := Run(t, Options{Seed: 10, Actions: []string{"drain-server+earlier-disk"}}); r.Failure != "" {
 		t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
-	}
-}
-
-// TestJoinSentTwice: on this seed's slow network a new server's registration is applied twice, with different disk numbers.
-// It must get its share all the same.
-func TestJoinSentTwice(t *testing.T) {
-	skipUnderRace(t)
-	if r := Run(t, Options{Seed: 2035, Actions: []string{"pause+none"}}); r.Failure != "" {
-		t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
-	}
-}
-
-// TestPromoteAfterFailovers: each restart moves the masters' time ahead, and promote must still list the files that
-// were edited while the promoted replica was away. About every other run of this seed comes to that.
-func TestPromoteAfterFailovers(t *testing.T) {
-	skipUnderRace(t)
-	for range 4 {
-		if r := Run(t, Options{Seed: 1798238559}); r.Failure != "" {
-			t.Fatalf("%s\n\n%s", r.Trace, r.Failure)
-		}
 	}
 }

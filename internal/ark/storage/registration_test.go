@@ -1,0 +1,59 @@
+package storage
+
+import (
+	"log/slog"
+	"net"
+	"slices"
+	"testing"
+	"time"
+
+	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/vfs"
+)
+
+// A registration that is applied twice numbers a new disk twice. The server has to insist on the number that it was told.
+func TestJoinAppliedTwice(t *testing.T) {
+	const addr, told, kept = "192.0.2.1:7400", 5, 6
+	log, joins := slog.New(slog.DiscardHandler), make(chan []uint64, 1)
+	masters := &wire.Server{Logger: log, Serve: func(r *wire.Request) {
+		if r.Kind == wire.Follow {
+			r.Answer(&topology.Fleet{ID: 1, Rev: 1, Servers: []topology.Server{{ID: 1, Rev: 1, Addr: addr, Disks: []uint64{kept}}}}, nil, nil)
+			return
+		}
+		var c wire.Command
+		if r.Decode(&c) == nil && c.Do == wire.Join {
+			joins <- c.Server.Disks
+		}
+		r.Answer(&wire.Done{}, nil, nil)
+	}}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer l.Close()
+	go func() { _ = masters.Listen(l) }() // until Close
+	defer masters.Close()
+	chart := routing.New([]string{l.Addr().String()}, &wire.Dialer{})
+	defer chart.Close()
+	if err := chart.Refresh(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	fs := vfs.NewMem(1)
+	s := newServer(Config{Server: 1, Addr: addr, Dirs: []string{"/d"}, FS: func(string) vfs.FS { return fs }, Logger: log, Chart: chart})
+	if err := s.openDisks(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	s.disks[0].number = told
+	s.tasks.Go((&registration{s: s}).renew)
+	select {
+	case disks := <-joins:
+		if !slices.Equal(disks, []uint64{told}) {
+			t.Errorf("it has registered the disks %v, want %d", disks, told)
+		}
+	case <-time.After(patience):
+		t.Error("it has not registered again")
+	}
+}
