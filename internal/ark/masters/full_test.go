@@ -64,7 +64,7 @@ func TestFullDisksBlockTheirPartners(t *testing.T) {
 		"the partner has no other":      {fleetWith("1", "12", "34"), []uint16{1, 2}, 100},
 		"the partner has a later chain": {fleetWith("1", "12", "23", "34"), []uint16{1}, 150},
 		"and an earlier chain":          {fleetWith("1", "23", "12", "34"), []uint16{1}, 150},
-		"every chain is full":           {fleetWith("13", "12", "34"), []uint16{1, 2, 3, 4}, 0},
+		"every chain is full":           {fleetWith("13", "12", "34"), []uint16{1, 2, 3, 4}, 200}, // new files then use any
 		"the full disk takes no writes": {out, nil, 200},
 	} {
 		var blocked []uint16
