@@ -24,6 +24,7 @@ type file struct {
 	attr     namespace.Attr // zero until it has been looked up
 	atRisk   bool           // a fault may have destroyed data of it
 	unrouted bool           // a restore has forgotten its chain table
+	early    bool           // an old copy of the metadata may have taken it before that was noticed, and then dates it after the copy
 	leftOpen bool           // an Edit or Close has failed, so the session may keep the file from being collected
 }
 

@@ -40,6 +40,8 @@ func prepareRestore(op *operator) (restore func()) {
 // rollBackMetadata puts old copies of all metadata directories back, perhaps twice.
 func rollBackMetadata(op *operator) { prepareRollBack(op)() }
 
+const rolledBack = "rolled-back metadata"
+
 // prepareRollBack makes the copies.
 func prepareRollBack(op *operator) (rollBack func()) {
 	var images []*vfs.Mem
@@ -53,7 +55,7 @@ func prepareRollBack(op *operator) (rollBack func()) {
 			h.state.mem = clone(images[i])
 		}
 	}
-	return func() { op.goBack(s, "rolled-back metadata", replace) }
+	return func() { op.goBack(s, rolledBack, replace) }
 }
 
 // goBack lets the cluster move on from a snapshot, and has replace return the stopped metadata servers to it. Clients
@@ -71,7 +73,9 @@ func (op *operator) goBack(s snapshot, fault string, replace func()) {
 		resume := op.faults.suspend() // empty metadata servers that can't reach the restored one start a new cluster
 		replace()
 		op.stagger(shuffled(op.rng, op.hosts)...)
-		op.awaitServing()
+		if op.awaitServing(); fault == rolledBack {
+			op.model.noteEarly(s)
+		}
 		op.undone = true
 		resume()
 	}

@@ -79,9 +79,20 @@ func (m *model) namedLocked() map[*file]bool {
 // mayBeOverwritten reports whether a path may lead to a file with a write that a restored backup does not know of.
 func (m *model) mayBeOverwritten(path string) (may bool) {
 	m.each(path, func(f *file) {
-		may = may || m.restored != 0 && slices.ContainsFunc(f.writes, func(w *write) bool { return w.synced > m.firstBackup })
+		may = may || f.early || m.restored != 0 && slices.ContainsFunc(f.writes, func(w *write) bool { return w.synced > m.firstBackup })
 	})
 	return may
+}
+
+// noteEarly marks the files that were begun after a copy of the metadata, once the cluster has noticed that it runs on that.
+func (m *model) noteEarly(s snapshot) {
+	m.locked(func() {
+		for _, f := range m.files {
+			if _, older := s.synced[f]; !older {
+				f.early = true
+			}
+		}
+	})
 }
 
 // overwritten lists the files whose bytes were certainly changed between the backup and its restore. A chunk only has the
