@@ -96,7 +96,7 @@ func (g *guard) setRestart(command []string) {
 }
 
 // Guard starts the mount's guard. If restart is not nil, it returns the command that mounts again after a crash, given a value
-// for Config.Replaces, and is called again and again; output is then its log. The program has to call RunGuard first thing in main.
+// for Config.Replaces, and is polled for changes; output is then its log. The program has to call RunGuard first thing in main.
 func (m *Mount) Guard(restart func(replaces string) []string, output *os.File) {
 	if m.guard.orders = (orders{Dir: m.dir, Device: m.device}); restart != nil {
 		m.guard.setRestart(restart(m.device))

@@ -1,8 +1,8 @@
 package namespace
 
 // A buffered writer sends a file's chunks in parallel, after its program was told that they are written. When it fails, the
-// chunks beyond the length can have gaps that nothing tells from holes. So its failure starts no measuring: they are excess, and are
-// trimmed as soon as no other writer may have data there. All this needs topology.LevelBuffered.
+// chunks beyond the length can have gaps that nothing tells from holes. They are therefore excess: they do not
+// extend the file, and are trimmed as soon as no other writer may have data there. All this needs topology.LevelBuffered.
 
 // Buffer notes that a session, which has a file open for writing, buffers its writes.
 func (c Contents) Buffer(s Session, id Inode) {

@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/fusefs"
+	"gopherwood/internal/ark/mount"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/shutdown"
@@ -84,6 +85,21 @@ func (c *mountedCluster) connect(ctx context.Context) error {
 		return errors.New("the cluster cannot be mounted until all its servers are upgraded; gopherwood ark status lists those that remain")
 	}
 	return err
+}
+
+// serve waits until the mount has ended. It unmounts if the cluster turns out to be unusable.
+func (c *mountedCluster) serve(parent, giveUp context.Context, mounted *mount.Mount, log *slog.Logger) error {
+	stop, abort := context.WithCancel(parent)
+	failed := make(chan error, 1)
+	go func() {
+		err := c.keepConnecting(stop, log)
+		if failed <- err; err != nil {
+			abort()
+		}
+	}()
+	err := mounted.Wait(stop, giveUp)
+	abort()
+	return errors.Join(<-failed, err)
 }
 
 // keepConnecting is for a mount that has begun without the servers. It returns nil when they respond, or ctx ends.

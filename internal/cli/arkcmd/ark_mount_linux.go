@@ -74,16 +74,7 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 		abort()
 		return errors.Join(err, mounted.Wait(stop, signals.GiveUp))
 	}
-	failed := make(chan error, 1)
-	go func() {
-		err := cluster.keepConnecting(stop, log)
-		if failed <- err; err != nil {
-			abort()
-		}
-	}()
-	err = mounted.Wait(stop, signals.GiveUp)
-	abort()
-	err = errors.Join(<-failed, err)
+	err = cluster.serve(stop, signals.GiveUp, mounted, log)
 	if m.spawned && err != nil { // the log is shared, so it needs the time and the mount point
 		log.Error(cliutil.Explain(err))
 		return cliutil.ErrReported
