@@ -61,10 +61,10 @@ func TestValues(t *testing.T) {
 		}},
 		"tls": {"tls: {client: {enabled: true, existingSecret: a, auth: need}, quorum: {enabled: true, existingSecret: b}}",
 			func(o *chart.Objects, _ string) bool {
-				return strings.Contains(args(o), "--tls-ca=") && strings.Contains(args(o), "--peer-tls-ca=") && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 4
+				return strings.Contains(args(o), "--tls-ca=") && strings.Contains(args(o), "--peer-tls-ca=") && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 3
 			}},
 		"no disk": {"persistence: {enabled: false}", func(o *chart.Objects, _ string) bool {
-			return len(o.StatefulSet.Spec.VolumeClaimTemplates) == 0 && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 3
+			return len(o.StatefulSet.Spec.VolumeClaimTemplates) == 0 && len(o.StatefulSet.Spec.Template.Spec.Volumes) == 2
 		}},
 		"disk": {"persistence: {size: 20Gi, storageClass: fast, annotations: {a: b}}", func(o *chart.Objects, _ string) bool {
 			claim := o.StatefulSet.Spec.VolumeClaimTemplates[0]
@@ -79,17 +79,35 @@ func TestValues(t *testing.T) {
 		"nowhere in particular": {"podAntiAffinityPreset: none", func(o *chart.Objects, _ string) bool { return o.StatefulSet.Spec.Template.Spec.Affinity == nil }},
 		"settings": {"config: {jute.maxbuffer: 4194304, reconfigEnabled: true}\nextraFlags: [--log-format=json]\nextraEnvVars: [{name: GOGC, value: \"50\"}]",
 			func(o *chart.Objects, _ string) bool {
-				file := o.ConfigMaps[0].Data["zoo.cfg"]
+				file := o.StatefulSet.Spec.Template.Annotations["gopherwood/zoo.cfg"]
 				return strings.Contains(file, "\njute.maxbuffer=4194304\n") && strings.Contains(file, "\ntickTime=2000") && strings.HasSuffix(args(o), " --log-format=json")
 			}},
 		"fractions": {"config: {connection_throttle_drop_increase: 0.33, largeRequestMaxBytes: 2000000000}", func(o *chart.Objects, _ string) bool {
-			file := o.ConfigMaps[0].Data["zoo.cfg"]
+			file := o.StatefulSet.Spec.Template.Annotations["gopherwood/zoo.cfg"]
 			return strings.Contains(file, "_increase=0.33\n") && strings.Contains(file, "Bytes=2000000000\n")
 		}},
 		"an admin port that the probes reach": {"config: {admin.serverAddress: 0.0.0.0, admin.forceHttps: false}\nextraFlags: [--admin-tls-cert=a, --admin-tls-also-plain]",
 			func(o *chart.Objects, _ string) bool { return strings.Contains(args(o), "--admin-tls-cert=a") }},
 		"a temporary directory": {"", func(o *chart.Objects, _ string) bool {
 			return slices.ContainsFunc(o.StatefulSet.Spec.Template.Spec.Containers[0].VolumeMounts, func(m corev1.VolumeMount) bool { return m.MountPath == "/tmp" && !m.ReadOnly })
+		}},
+		"nothing that blocks a drain": {"", func(o *chart.Objects, _ string) bool {
+			return !slices.ContainsFunc(o.StatefulSet.Spec.Template.Spec.Volumes, func(v corev1.Volume) bool { return v.EmptyDir != nil })
+		}},
+		"a users file": {"extraVolumes: [{name: users, secret: {secretName: users}}]\nextraVolumeMounts: [{name: users, mountPath: /etc/gopherwood-users}]",
+			func(o *chart.Objects, _ string) bool {
+				has := func(pod corev1.PodSpec) bool {
+					mounts := pod.Containers[len(pod.Containers)-1].VolumeMounts
+					return pod.Volumes[1].Secret.SecretName == "users" && mounts[len(mounts)-1].MountPath == "/etc/gopherwood-users"
+				}
+				return has(o.StatefulSet.Spec.Template.Spec) && has(o.Hooks["pre-upgrade"].Spec.Template.Spec)
+			}},
+		"another scrape port": {"podAnnotations: {prometheus.io/port: '7000'}", func(o *chart.Objects, _ string) bool {
+			return o.StatefulSet.Spec.Template.Annotations["prometheus.io/port"] == "7000"
+		}},
+		"text stays text": {`config: {ensembleName: 'a: "b" #c \d {{e}}'}`, func(o *chart.Objects, _ string) bool {
+			file := o.StatefulSet.Spec.Template.Annotations["gopherwood/zoo.cfg"]
+			return strings.Contains(file, `=a: "b" #c \d {{e}}`+"\n") && file == o.Hooks["pre-upgrade"].Spec.Template.Annotations["gopherwood/zoo.cfg"]
 		}},
 		"closed": {"networkPolicy: {clients: [{namespaceSelector: {}}], monitors: [{podSelector: {matchLabels: {app: prometheus}}}]}",
 			func(o *chart.Objects, _ string) bool { return len(o.Policy.Spec.Ingress[2].From) == 1 }},
@@ -123,14 +141,28 @@ func TestWrongValues(t *testing.T) {
 		"config: {dataDir: /x}":                  "config.dataDir is the chart's own to set",
 		"config: {clientPortAddress: 127.0.0.1}": "would keep clients from the pods",
 		"tls: {client: {enabled: true, existingSecret: a, port: 2181}}": "one of the chart's other ports",
-		"config: {server.1: a}":                    "config.server.1 is the chart's own to set",
-		"config: {admin.serverAddress: localhost}": "config.admin.serverAddress would keep the probes from the admin port",
-		"config: {admin.forceHttps: true}":         "config.admin.forceHttps would keep the probes",
-		"extraFlags: [--admin-port=0]":             "--admin-port in extraFlags would keep the probes",
-		"extraFlags: [--admin-address=127.0.0.1]":  "--admin-address in extraFlags would keep the probes",
-		"extraFlags: [--admin-tls-cert=a]":         "--admin-tls-cert in extraFlags would keep the probes",
-		"extraFlags: [log-level debug]":            "/extraFlags/0",
-		"metrics: {serviceMonitor: {enable: 1}}":   "'enable' not allowed",
+		"config: {server.1: a}":                          "config.server.1 is the chart's own to set",
+		"config: {admin.serverAddress: localhost}":       "config.admin.serverAddress would keep the probes from the admin port",
+		"config: {admin.forceHttps: true}":               "config.admin.forceHttps would keep the probes",
+		"extraFlags: [--admin-port=0]":                   "--admin-port in extraFlags would keep the probes",
+		"extraFlags: [--admin-address=127.0.0.1]":        "--admin-address in extraFlags would keep the probes",
+		"extraFlags: [--admin-tls-cert=a]":               "--admin-tls-cert in extraFlags would keep the probes",
+		"persistence: {size: 20}":                        "/persistence/size",
+		"persistence: {size: '20'}":                      "/persistence/size",
+		"persistence: {size: 20m}":                       "/persistence/size",
+		"tls: {client: {existingSecret: a}}":             "set tls.client.enabled=true",
+		"tls: {client: {auth: need}}":                    "set tls.client.enabled=true",
+		"tls: {quorum: {existingSecret: a}}":             "set tls.quorum.enabled=true",
+		"podLabels: {app.kubernetes.io/name: zk}":        "podLabels.app.kubernetes.io/name identifies the pods",
+		"podLabels: {apps.kubernetes.io/pod-index: '1'}": "identifies the pods",
+		`config: {tickTime: "1\ndataDir=/x"}`:            "/config/tickTime",
+		"extraFlags: [--client-port=2182]":               "would keep the pods from serving clients",
+		"extraEnvVars: [{name: POD_INDEX, value: '1'}]":  "is the server ID",
+		"extraVolumes: [{name: data, emptyDir: {}}]":     "the name data in extraVolumes is taken",
+		"extraVolumeMounts: [{name: a, mountPath: /a}]":  "add it to extraVolumes",
+		"{extraVolumes: [{name: a, emptyDir: {}}], extraVolumeMounts: [{name: a, mountPath: /data/}]}": "in one of the chart's volumes",
+		"extraFlags: [log-level debug]":          "/extraFlags/0",
+		"metrics: {serviceMonitor: {enable: 1}}": "'enable' not allowed",
 	} {
 		if _, _, err := render(t, values); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v; want it to say %q", values, err, want)

@@ -12,33 +12,65 @@ import (
 	"gopherwood/deploy/check/chart"
 )
 
-// The pre-upgrade job asks about the servers that stay. The network policy admits it, and nothing takes it for a server.
-func TestUpgradeCheck(t *testing.T) {
-	o, _, err := render(t, "replicaCount: 2\nnetworkPolicy: {monitors: [{podSelector: {matchLabels: {app: prometheus}}}]}")
+// The jobs ask about the servers that stay, and parse what the servers will get. The network policy admits them, and nothing
+// takes them for servers.
+func TestHooks(t *testing.T) {
+	o, _, err := render(t, "replicaCount: 2\nextraFlags: [--pprof]\nnetworkPolicy: {clients: [{podSelector: {matchLabels: {app: kafka}}}]}")
 	if err != nil {
 		t.Fatal(err)
 	}
-	pod := o.Check.Spec.Template
-	if o.Check.Annotations["helm.sh/hook"] != "pre-upgrade" || !slices.Contains(pod.Spec.Containers[0].Args, "--keep=0,1") {
-		t.Errorf("not a pre-upgrade hook for servers 0 and 1: %+v", o.Check)
-	}
-	selects := func(selector map[string]string) bool {
-		return labels.SelectorFromSet(selector).Matches(labels.Set(pod.Labels))
-	}
-	if selects(o.StatefulSet.Spec.Selector.MatchLabels) {
-		t.Error("the job's pod counts as a server")
-	}
-	admitted := false
-	for _, rule := range o.Policy.Spec.Ingress {
-		for _, from := range rule.From {
-			admitted = admitted || len(rule.Ports) == 1 && rule.Ports[0].Port.StrVal == "admin" && selects(from.PodSelector.MatchLabels)
+	for _, event := range []string{"pre-upgrade", "pre-rollback"} {
+		containers := o.Hooks[event].Spec.Template.Spec.Containers
+		if !slices.Contains(containers[0].Args, "--keep=0,1") || !slices.Contains(containers[1].Command, "--dry-run") || strings.Join(containers[1].Args, " ") != args(o) {
+			t.Errorf("%s does not check servers 0 and 1 and their flags: %+v", event, containers)
 		}
 	}
-	if !admitted {
-		t.Error("the network policy keeps the job from the admin port")
+	for _, event := range []string{"pre-upgrade", "pre-rollback", "test"} {
+		selects := func(selector map[string]string) bool {
+			return labels.SelectorFromSet(selector).Matches(labels.Set(o.Hooks[event].Spec.Template.Labels))
+		}
+		if selects(o.StatefulSet.Spec.Selector.MatchLabels) {
+			t.Errorf("%s: the job's pod counts as a server", event)
+		}
+		if rule := o.Policy.Spec.Ingress[len(o.Policy.Spec.Ingress)-1]; len(rule.Ports) != 2 || !selects(rule.From[0].PodSelector.MatchLabels) {
+			t.Errorf("%s: the network policy does not admit the job: %+v", event, rule)
+		}
 	}
-	if o, _, err := render(t, "upgradeCheck: {enabled: false}"); err != nil || o.Check != nil {
-		t.Errorf("upgradeCheck.enabled=false leaves the job: %v", err)
+	if o, _, err := render(t, "upgradeCheck: {enabled: false}"); err != nil || len(o.Hooks) != 1 {
+		t.Errorf("upgradeCheck.enabled=false leaves a check: %v", err)
+	}
+}
+
+// An image of 0.3.0 gets only flags that it has.
+func TestHooksOfAnOlderImage(t *testing.T) {
+	o, _, err := render(t, "image: {tag: 0.3.0}")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if containers := o.Hooks["pre-upgrade"].Spec.Template.Spec.Containers; len(containers) != 1 || slices.Contains(containers[0].Args, "--descending") {
+		t.Errorf("%+v", containers)
+	}
+}
+
+// The ConfigMap of an older chart stays unchanged until no pod can need it.
+func TestOlderConfigMap(t *testing.T) {
+	type object = map[string]any
+	old := object{"kind": "ConfigMap", "data": object{"zoo.cfg": "tickTime=1\n"},
+		"metadata": object{"name": "gopherwood", "annotations": object{"meta.helm.sh/release-name": "gopherwood"}}}
+	for _, tt := range []struct {
+		annotation, updated string
+		kept                bool
+	}{{"", "a", true}, {"tickTime=2", "b", true}, {"tickTime=2", "a", false}} {
+		live := object{"kind": "StatefulSet", "metadata": object{"name": "gopherwood"}, "status": object{"currentRevision": "a", "updateRevision": tt.updated},
+			"spec": object{"template": object{"metadata": object{"annotations": object{"gopherwood/zoo.cfg": tt.annotation}}}}}
+		text, _, err := chart.RenderOver(chartFolder, common.ReleaseOptions{Name: "gopherwood", IsUpgrade: true}, nil, old, live)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o, err := chart.Decode(text)
+		if err != nil || (len(o.ConfigMaps) == 1) != tt.kept || tt.kept && o.ConfigMaps[0].Data["zoo.cfg"] != "tickTime=1\n" {
+			t.Errorf("%+v: %v in\n%s", tt, err, text)
+		}
 	}
 }
 
@@ -59,8 +91,18 @@ func TestUpgradeCheckOfRunningServers(t *testing.T) {
 			t.Fatal(err)
 		}
 		text, _, err := chart.RenderOver(chartFolder, common.ReleaseOptions{Name: "gopherwood", Namespace: "prod", IsUpgrade: true}, nil, live)
-		if err != nil || strings.Contains(text, "--allow-absent") == tt.mustAnswer {
-			t.Errorf("%+v: --allow-absent is wrong, or: %v", tt, err)
+		if err != nil {
+			t.Fatal(err)
+		}
+		o, err := chart.Decode(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		allows := func(event string) bool {
+			return slices.Contains(o.Hooks[event].Spec.Template.Spec.Containers[0].Args, "--allow-absent")
+		}
+		if allows("pre-upgrade") == tt.mustAnswer || !allows("pre-rollback") {
+			t.Errorf("%+v: --allow-absent is wrong", tt)
 		}
 	}
 }

@@ -19,6 +19,8 @@ config:
 
 extraFlags: [] # flags for gopherwood serve, such as --log-format=json
 extraEnvVars: [] # same format as a container's env
+extraVolumes: [] # same format as a pod's volumes, such as a secret with a keytab or a SASL users file
+extraVolumeMounts: [] # same format as a container's volumeMounts
 
 service:
   type: ClusterIP
@@ -29,7 +31,7 @@ service:
 persistence:
   enabled: true # if false, a replaced pod starts empty and resynchronizes from the leader
   storageClass: "" # default: the cluster's
-  size: 8Gi
+  size: 8Gi # with a unit
   accessModes: [ReadWriteOnce]
   annotations: {}
 
@@ -52,7 +54,7 @@ tls:
     enabled: false # mutual TLS between servers
     existingSecret: "" # the certificate must name the pods: docs/install/kubernetes.md#tls
 
-# A pre-upgrade job aborts the upgrade if a voter is unhealthy, or if a lower replicaCount would lose the quorum.
+# A job refuses an upgrade or a rollback if its configuration is invalid, or if it would lose the quorum.
 upgradeCheck:
   enabled: true # to skip it once: helm upgrade --no-hooks
 

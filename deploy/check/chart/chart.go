@@ -30,14 +30,16 @@ import (
 
 // Render returns the manifests that the chart in a folder makes of values, in one text, and its notes.
 func Render(folder string, release common.ReleaseOptions, values map[string]any) (manifests, notes string, err error) {
-	return RenderOver(folder, release, values, map[string]any{})
+	return RenderOver(folder, release, values)
 }
 
-// RenderOver is Render in a cluster where the templates' lookup finds the object live, if its kind and name match.
-func RenderOver(folder string, release common.ReleaseOptions, values, live map[string]any) (manifests, notes string, err error) {
+// RenderOver is Render in a cluster where the templates' lookup finds the live objects, by kind and name.
+func RenderOver(folder string, release common.ReleaseOptions, values map[string]any, live ...map[string]any) (manifests, notes string, err error) {
 	lookup := func(_, kind, _, name string) map[string]any {
-		if metadata, _ := live["metadata"].(map[string]any); live["kind"] == kind && metadata["name"] == name {
-			return live
+		for _, object := range live {
+			if metadata, _ := object["metadata"].(map[string]any); object["kind"] == kind && metadata["name"] == name {
+				return object
+			}
 		}
 		return map[string]any{}
 	}
@@ -69,7 +71,7 @@ func RenderOver(folder string, release common.ReleaseOptions, values, live map[s
 // Objects are the manifests of one release, by what they are.
 type Objects struct {
 	StatefulSet *appsv1.StatefulSet
-	Check       *batchv1.Job // runs before an upgrade
+	Hooks       map[string]*batchv1.Job // by event, such as pre-upgrade
 	Budget      *policyv1.PodDisruptionBudget
 	Policy      *networkingv1.NetworkPolicy
 	Services    []*corev1.Service
@@ -80,7 +82,7 @@ type Objects struct {
 
 // Decode reads manifests strictly.
 func Decode(manifests string) (*Objects, error) {
-	o := &Objects{Others: map[string]map[string]any{}}
+	o := &Objects{Hooks: map[string]*batchv1.Job{}, Others: map[string]map[string]any{}}
 	documents := yaml.NewYAMLReader(bufio.NewReader(strings.NewReader(manifests)))
 	for {
 		text, err := documents.Read()
@@ -109,8 +111,10 @@ func (o *Objects) add(kind string, text []byte) error {
 		o.StatefulSet = new(appsv1.StatefulSet)
 		return sigs.UnmarshalStrict(text, o.StatefulSet)
 	case "batch/v1 Job":
-		o.Check = new(batchv1.Job)
-		return sigs.UnmarshalStrict(text, o.Check)
+		job := new(batchv1.Job)
+		err := sigs.UnmarshalStrict(text, job)
+		o.Hooks[job.Annotations["helm.sh/hook"]] = job
+		return err
 	case "policy/v1 PodDisruptionBudget":
 		o.Budget = new(policyv1.PodDisruptionBudget)
 		return sigs.UnmarshalStrict(text, o.Budget)

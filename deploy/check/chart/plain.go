@@ -2,6 +2,7 @@ package chart
 
 import (
 	"os"
+	"slices"
 	"strings"
 
 	"helm.sh/helm/v4/pkg/chart/common"
@@ -17,9 +18,11 @@ func WritePlain(folder, file string) error {
 	if err != nil {
 		return err
 	}
+	documents := strings.Split(strings.TrimPrefix(manifests, "---\n"), "---\n")
+	documents = slices.DeleteFunc(documents, func(d string) bool { return strings.Contains(d, "helm.sh/hook:") })
 	var b strings.Builder
 	b.WriteString(header)
-	for line := range strings.Lines(strings.TrimPrefix(manifests, "---\n")) {
+	for line := range strings.Lines(strings.Join(documents, "---\n")) {
 		if s := strings.TrimSpace(line); !strings.HasPrefix(s, "helm.sh/chart:") && !strings.HasPrefix(s, "app.kubernetes.io/managed-by:") {
 			b.WriteString(line)
 		}

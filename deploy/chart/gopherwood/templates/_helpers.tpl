@@ -18,7 +18,7 @@ app.kubernetes.io/name: {{ include "gopherwood.name" . }}
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
-{{/* The pod of the pre-upgrade check. */}}
+{{/* The pods of the chart's jobs. */}}
 {{- define "gopherwood.checkSelector" -}}
 app.kubernetes.io/name: {{ include "gopherwood.name" . }}-check
 app.kubernetes.io/instance: {{ .Release.Name }}
@@ -58,46 +58,5 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- $name := include "gopherwood.fullname" . -}}
 {{- range $n := until (int .Values.replicaCount) -}}
 {{- if $n }},{{ end }}{{ include "gopherwood.host" (dict "name" $name "server" $n) }}:8080
-{{- end -}}
-{{- end }}
-
-{{/* What the schema can't say. */}}
-{{- define "gopherwood.check" -}}
-{{- range $part := list "client" "quorum" -}}
-{{- $tls := index $.Values.tls $part -}}
-{{- if and $tls.enabled (not $tls.existingSecret) -}}
-{{- fail (printf "tls.%s.enabled needs tls.%s.existingSecret, the name of a secret with tls.crt, tls.key and ca.crt" $part $part) -}}
-{{- end -}}
-{{- end -}}
-{{- range $key, $_ := .Values.config -}}
-{{- if or (hasPrefix "server." $key) (has $key (list "dataDir" "dataLogDir" "clientPort" "secureClientPort" "admin.serverPort" "admin.enableServer" "quorumListenOnAllIPs" "standaloneEnabled")) -}}
-{{- fail (printf "config.%s is the chart's own to set; remove it" $key) -}}
-{{- end -}}
-{{- end -}}
-{{- if not (has (index .Values.config "clientPortAddress" | default "0.0.0.0") (list "0.0.0.0" "::" "[::]")) -}}
-{{- fail "config.clientPortAddress would keep clients from the pods; remove it, and restrict access with networkPolicy" -}}
-{{- end -}}
-{{- if and .Values.tls.client.enabled (has (int .Values.tls.client.port) (list 2181 2888 3888 8080)) -}}
-{{- fail "tls.client.port is one of the chart's other ports; choose another, such as 2281" -}}
-{{- end -}}
-{{- include "gopherwood.checkProbes" . -}}
-{{- end }}
-
-{{/* The probes and the pre-upgrade check use plain HTTP on port 8080 of the pod's address. */}}
-{{- define "gopherwood.checkProbes" -}}
-{{- $remedy := "would keep the probes from the admin port; remove it, and restrict access with networkPolicy.monitors" -}}
-{{- $everywhere := list "0.0.0.0" "::" "[::]" -}}
-{{- $alsoPlain := or (has "--admin-tls-also-plain" .Values.extraFlags) (has "--admin-tls-also-plain=true" .Values.extraFlags) -}}
-{{- range $key, $value := .Values.config -}}
-{{- if or (and (eq $key "admin.serverAddress") (not (has $value $everywhere))) (and (eq $key "admin.forceHttps") (eq (toString $value | lower) "true")) -}}
-{{- fail (printf "config.%s %s" $key $remedy) -}}
-{{- end -}}
-{{- end -}}
-{{- range .Values.extraFlags -}}
-{{- $flag := splitList "=" . | first -}}
-{{- $value := splitList "=" . | last -}}
-{{- if or (and (eq $flag "--admin-port") (ne $value "8080")) (and (eq $flag "--admin-address") (not (has $value (concat $everywhere (list "")))) (not (hasPrefix "$(" $value))) (and (eq $flag "--admin-tls-cert") (not $alsoPlain)) -}}
-{{- fail (printf "%s in extraFlags %s" $flag $remedy) -}}
-{{- end -}}
 {{- end -}}
 {{- end }}

@@ -1,20 +1,16 @@
-{{- include "gopherwood.check" . -}}
+{{- /*
+Pods of chart versions up to 0.3.0 read zoo.cfg from this ConfigMap. It stays as it is while such a pod may still start.
+*/}}
+{{- $name := include "gopherwood.fullname" . }}
+{{- $old := lookup "v1" "ConfigMap" .Release.Namespace $name }}
+{{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
+{{- $rolling := ne (dig "status" "currentRevision" "" $live) (dig "status" "updateRevision" "" $live) }}
+{{- $mounted := not (dig "spec" "template" "metadata" "annotations" "gopherwood/zoo.cfg" "" $live) }}
+{{- if and (eq (dig "metadata" "annotations" "meta.helm.sh/release-name" "" $old) .Release.Name) (or $mounted $rolling) }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "gopherwood.fullname" . }}
+  name: {{ $name }}
   labels: {{- include "gopherwood.labels" . | nindent 4 }}
-data:
-  zoo.cfg: |
-    dataDir=/data
-    clientPort=2181
-    quorumListenOnAllIPs=true
-    # A server alone is an ensemble of one, so that others can join it.
-    standaloneEnabled=false
-    {{- if .Values.tls.quorum.enabled }}
-    # How the others know a new server, which is not in their lists yet: its address has a name in the cluster's DNS.
-    ssl.quorum.allowReverseDnsLookup=true
-    {{- end }}
-    {{- range $key, $value := .Values.config }}
-    {{ $key }}={{ if kindIs "float64" $value }}{{ toJson $value }}{{ else }}{{ $value }}{{ end }}
-    {{- end }}
+data: {{- toYaml $old.data | nindent 2 }}
+{{- end }}

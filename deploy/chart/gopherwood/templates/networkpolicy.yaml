@@ -25,9 +25,10 @@ spec:
       {{- with .Values.networkPolicy.monitors }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
-    {{- if and .Values.networkPolicy.monitors (include "gopherwood.checksUpgrades" .) }}
-    - ports:
+    {{- if or .Values.networkPolicy.monitors .Values.networkPolicy.clients }}
+    - ports: # the chart's own jobs
         - port: admin
+        - port: client
       from:
         - podSelector:
             matchLabels: {{- include "gopherwood.checkSelector" . | nindent 14 }}

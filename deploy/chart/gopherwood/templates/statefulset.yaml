@@ -1,3 +1,4 @@
+{{- include "gopherwood.check" . }}
 {{- $name := include "gopherwood.fullname" . }}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -12,6 +13,9 @@ spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $name }}-headless
   podManagementPolicy: Parallel # bootstrap needs all servers running
+  {{- if not .Values.persistence.enabled }}
+  minReadySeconds: 30 # without its volume, a new pod finds the others only when DNS caches have expired
+  {{- end }}
   selector:
     matchLabels: {{- include "gopherwood.selector" . | nindent 6 }}
   template:
@@ -20,13 +24,13 @@ spec:
         {{- include "gopherwood.selector" . | nindent 8 }}
         {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
       annotations:
-        checksum/config: {{ include (print .Template.BasePath "/configmap.yaml") . | sha256sum }} # restarts the pods when the configuration changes
+        gopherwood/zoo.cfg: |
+          {{- include "gopherwood.zooCfg" . | trim | nindent 10 }}
+        {{- $scrape := dict }}
         {{- if and .Values.metrics.annotations (not .Values.metrics.serviceMonitor.enabled) }}
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "8080"
-        prometheus.io/path: /metrics
+        {{- $scrape = dict "prometheus.io/scrape" "true" "prometheus.io/port" "8080" "prometheus.io/path" "/metrics" }}
         {{- end }}
-        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
+        {{- with mergeOverwrite $scrape .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -47,13 +51,7 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.labels['apps.kubernetes.io/pod-index']
-            - name: POD_NAMESPACE
-              valueFrom:
-                fieldRef:
-                  fieldPath: metadata.namespace
-            - name: GOPHERWOOD_ADMIN # default for gopherwood cluster under kubectl exec
-              value: {{ include "gopherwood.admin" . }}
-            {{- with .Values.extraEnvVars }}{{ toYaml . | nindent 12 }}{{ end }}
+            {{- include "gopherwood.env" . | nindent 12 }}
           ports:
             - name: client
               containerPort: 2181
@@ -84,32 +82,12 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
-            - name: tmp # for an uploaded snapshot, and the backup of gopherwood migrate
+            - name: data # for an uploaded snapshot, and the backup of gopherwood migrate; an emptyDir would block kubectl drain
               mountPath: /tmp
-            - name: config
-              mountPath: /etc/gopherwood
-              readOnly: true
-            {{- range $part := list "client" "quorum" }}
-            {{- if (index $.Values.tls $part).enabled }}
-            - name: tls-{{ $part }}
-              mountPath: /etc/gopherwood-tls/{{ $part }}
-              readOnly: true
-            {{- end }}
-            {{- end }}
+              subPath: tmp
+            {{- include "gopherwood.configMounts" . | nindent 12 }}
       volumes:
-        - name: tmp
-          emptyDir: {}
-        - name: config
-          configMap:
-            name: {{ $name }}
-        {{- range $part := list "client" "quorum" }}
-        {{- if (index $.Values.tls $part).enabled }}
-        - name: tls-{{ $part }}
-          secret:
-            secretName: {{ (index $.Values.tls $part).existingSecret }}
-            defaultMode: 0440
-        {{- end }}
-        {{- end }}
+        {{- include "gopherwood.configVolumes" . | nindent 8 }}
         {{- if not .Values.persistence.enabled }}
         - name: data
           emptyDir: {}
