@@ -67,6 +67,8 @@ func (r *Replica) dialled(server uint16, err error) {
 		if r.node != nil {
 			r.node.PeerReachable()
 			r.lists.send()
+			r.dir.local.LastIPs = r.transport.LastIPs()
+			r.lists.save()
 		}
 	}, nil)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"net/netip"
 	"path/filepath"
 	"sync"
 	"sync/atomic"
@@ -20,15 +21,16 @@ import (
 type localState struct {
 	Format int `json:"format"`
 	// Origin is at least the identity's. If it is less, a version that does not keep this file has run since.
-	Origin     member.ID          `json:"origin"`
-	Machine    string             `json:"machine"`              // Go type of the state machine
-	Durable    bool               `json:"durable,omitempty"`    // it is Durable
-	Name       string             `json:"name,omitempty"`       // Config.Name
-	Interfaces []string           `json:"interfaces,omitempty"` // the other optional ones of the state machine
-	Checked    bool               `json:"checked,omitempty"`    // see fencing.checkFirstStart
-	Servers    membership.Tracker `json:"servers"`
-	Ancestors  string             `json:"ancestors,omitempty"` // this and the next: see descent
-	Fenced     map[uint16]string  `json:"fenced,omitempty"`
+	Origin     member.ID             `json:"origin"`
+	Machine    string                `json:"machine"`              // Go type of the state machine
+	Durable    bool                  `json:"durable,omitempty"`    // it is Durable
+	Name       string                `json:"name,omitempty"`       // Config.Name
+	Interfaces []string              `json:"interfaces,omitempty"` // the other optional ones of the state machine
+	Checked    bool                  `json:"checked,omitempty"`    // see fencing.checkFirstStart
+	Servers    membership.Tracker    `json:"servers"`
+	Ancestors  string                `json:"ancestors,omitempty"` // this and the next: see descent
+	Fenced     map[uint16]string     `json:"fenced,omitempty"`
+	LastIPs    map[uint16]netip.Addr `json:"last_ips,omitempty"` // see peer.Config.LastIPs
 }
 
 // localWriter writes the latest content of the file, so that the loop goroutine need not wait for the disk.

@@ -35,21 +35,12 @@ func (p *outbound) next() string {
 	return all[(p.attempts-1)%len(all)]
 }
 
-// answered notes that the peer is at addr.
-func (p *outbound) answered(addr string) {
+// whereabouts is how the peer has answered since it last moved, or else where it should be.
+func (p *outbound) whereabouts() route {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.found = addr; addr == p.addr {
-		p.was = ""
-	}
-}
-
-// whereabouts is where the peer has answered since it last moved, or else where it should be.
-func (p *outbound) whereabouts() string {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.connected() && p.found != "" {
+	if p.connected() && p.found.addr != "" {
 		return p.found
 	}
-	return p.addr
+	return route{addr: p.addr}
 }

@@ -247,7 +247,7 @@ func (t *Transport) locate(m *Message, remote net.Addr) {
 			continue
 		}
 		if p := (*t.peers.Load())[m.From.Server()]; p != nil && (p.connected() || !member.IsIP(p.address())) {
-			told[i].PeerAddr = p.whereabouts()
+			told[i].PeerAddr = p.whereabouts().addr
 		} else if tcp, ok := remote.(*net.TCPAddr); ok {
 			if _, port, err := net.SplitHostPort(told[i].PeerAddr); err == nil {
 				told[i].PeerAddr = net.JoinHostPort(tcp.IP.String(), port)

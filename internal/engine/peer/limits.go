@@ -62,6 +62,11 @@ const (
 	progressEvery = 100 * time.Millisecond
 	// redialAfter is how long a dial runs before a sign of life from the peer restarts it.
 	redialAfter = 20 * time.Millisecond
+	// nameHeadStart is how long a dial by name runs before the peer's known IP address is dialled too.
+	nameHeadStart = 100 * time.Millisecond
+	// lastIPLifetime is how long after the start Config.LastIPs are dialled. It outlasts DNS caches; later, the addresses are
+	// likely to belong to somebody else.
+	lastIPLifetime = 2 * time.Minute
 	// backoffMin and backoffMax bound the pause between attempts to connect; the first follows a loss at once.
 	backoffMin = 10 * time.Millisecond
 	backoffMax = 500 * time.Millisecond

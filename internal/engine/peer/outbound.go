@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -28,9 +29,10 @@ type outbound struct {
 
 	mu         sync.Mutex
 	addr       string
-	was        string   // its address before that, where it may still listen: it has not heard of its move yet; "" once addr has answered
-	alternates []string // see SetAlternates
-	found      string   // where it answered last; "" after a move
+	was        string     // its address before that, where it may still listen: it has not heard of its move yet; "" once addr has answered
+	alternates []string   // see SetAlternates
+	found      route      // how it answered last; the zero value after a move
+	lastIP     netip.Addr // where it answered last
 	stopped    bool
 	greeted    identity // what the other side of the main connection was told
 	opening    net.Conn // before and during the handshake
@@ -48,7 +50,7 @@ type outbound struct {
 }
 
 func newOutbound(t *Transport, server uint16, addr string) *outbound {
-	p := &outbound{t: t, server: server, addr: addr, retry: make(chan struct{}, 1)}
+	p := &outbound{t: t, server: server, addr: addr, lastIP: t.cfg.LastIPs[server], retry: make(chan struct{}, 1)}
 	p.main.init(t, server)
 	p.urgent.init(t, server)
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
@@ -59,7 +61,7 @@ func newOutbound(t *Transport, server uint16, addr string) *outbound {
 func (p *outbound) move(addr string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.was, p.addr, p.found = p.addr, addr, ""
+	p.was, p.addr, p.found = p.addr, addr, route{}
 	p.retryNow()
 }
 
@@ -128,15 +130,15 @@ func (p *outbound) run() {
 			p.logFailure(addr, err)
 			continue
 		}
-		p.answered(addr)
-		p.t.log.Info("peer: connected", "to", member.Number(p.server), "addr", addr)
+		taken := p.whereabouts()
+		p.t.log.Info("peer: connected", "to", member.Number(p.server), "addr", taken.String())
 		p.logged, p.failing, p.warned = refusalKey{}, time.Time{}, false
 		since := time.Now()
-		err = p.serve(conn, addr)
+		err = p.serve(conn, taken)
 		if p.ctx.Err() != nil {
 			return
 		}
-		p.t.log.Info("peer: connection lost", "to", member.Number(p.server), "addr", addr, "err", err)
+		p.t.log.Info("peer: connection lost", "to", member.Number(p.server), "addr", taken.String(), "err", err)
 		if time.Since(since) >= stableAfter {
 			p.attempts = 0
 		}
@@ -166,13 +168,8 @@ func backoff(attempts int) time.Duration {
 	return d/2 + rand.N(d/2)
 }
 
-// connect dials, greets and makes the connection the one that Send uses.
-func (p *outbound) connect(addr string) (net.Conn, error) {
-	conn, err := p.dial(addr)
-	if err != nil {
-		p.extended.Store(false)
-		return nil, err
-	}
+// shake greets on a new connection and makes it the one that Send uses.
+func (p *outbound) shake(conn net.Conn, r route) (_ net.Conn, err error) {
 	tcp, began := conn, time.Now()
 	tune(tcp, p.t.cfg.HandshakeTimeout)
 	conn = sock.Wrap(conn)
@@ -181,8 +178,8 @@ func (p *outbound) connect(addr string) (net.Conn, error) {
 		return nil, ErrClosed
 	}
 	own := *p.t.own.Load()
-	if conn, err = p.t.secure(conn, addr); err == nil {
-		err = p.greet(conn, own)
+	if conn, err = p.t.secure(conn, r.addr); err == nil {
+		err = p.greet(conn, r, own)
 	}
 	tune(tcp, stalledTimeout+slowHandshakes*time.Since(began))
 	p.mu.Lock()
@@ -201,7 +198,10 @@ func (p *outbound) connect(addr string) (net.Conn, error) {
 		return nil, err
 	}
 	p.main.attach(conn)
-	p.greeted = own
+	p.greeted, p.found, p.lastIP = own, r, remoteIP(tcp)
+	if r.addr == p.addr {
+		p.was = ""
+	}
 	return conn, nil
 }
 
@@ -216,13 +216,21 @@ func (p *outbound) hello(purpose purpose, own identity) hello {
 }
 
 // greet does the handshake of the main connection. A peer that refuses a plain hello gets the extended one at once, if it
-// reads that: it may act on what that adds.
-func (p *outbound) greet(conn net.Conn, own identity) error {
-	h := p.hello(purposeMessages, own)
+// reads that: it may act on what that adds. At a guessed IP address there may be a stranger, which gets the plain hello and whose
+// refusal has no effect.
+func (p *outbound) greet(conn net.Conn, r route, own identity) error {
+	h, guessed := p.hello(purposeMessages, own), r.ip.IsValid()
+	if guessed {
+		h = hello{purpose: h.purpose, from: h.from, to: h.to, identity: own}
+	}
 	a, err := exchange(conn, h, p.t.cfg.HandshakeTimeout)
-	if p.extended.Store(a.extended); a.extended && !p.t.cfg.Service.fits(a.service) {
+	if a.extended && !p.t.cfg.Service.fits(a.service) {
 		err = refuseService(p.server, a.service, p.t.cfg.ServerID, p.t.cfg.Service)
 	}
+	if guessed && err != nil {
+		return err
+	}
+	p.extended.Store(a.extended)
 	if a.lineage != "" && p.t.cfg.Offered != nil && refusalOf(err) != RefusedService {
 		p.t.cfg.Offered(p.server, a.lineage)
 	}
@@ -238,12 +246,12 @@ func (p *outbound) greet(conn net.Conn, own identity) error {
 var errHelloAgain = errors.New("peer: repeating the handshake in its extended form")
 
 // serve writes what is queued until the main connection ends, and returns why it did.
-func (p *outbound) serve(conn net.Conn, addr string) error {
+func (p *outbound) serve(conn net.Conn, r route) error {
 	defer p.extended.Store(false)
 	if p.extended.Load() {
 		ctx, cancel := context.WithCancel(p.ctx)
 		var urgent sync.WaitGroup
-		urgent.Go(func() { p.keepUrgent(ctx, addr) })
+		urgent.Go(func() { p.keepUrgent(ctx, r) })
 		defer urgent.Wait()
 		defer cancel()
 	}

@@ -64,15 +64,15 @@ func (t *Transport) dialAndSend(ctx context.Context, to uint16, h SnapshotHeader
 	}
 	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
-	addr := p.whereabouts()
-	dialled, err := t.cfg.Dial(dialCtx, addr)
+	r := p.whereabouts()
+	dialled, err := t.cfg.Dial(dialCtx, r.String())
 	if err != nil {
 		return err
 	}
 	defer dialled.Close()
 	defer context.AfterFunc(ctx, func() { dialled.Close() })()
 	tune(dialled, t.cfg.SnapshotIdle)
-	conn, err := t.secure(dialled, addr)
+	conn, err := t.secure(dialled, r.addr)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -67,8 +68,10 @@ type Config struct {
 	// close.
 	Listen   string
 	Listener net.Listener
-	// Dial connects to a peer; nil means TCP.
+	// Dial connects to a peer; nil means TCP, by name and by the IP address that is known of the peer (route.go).
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
+	// LastIPs is what Transport.LastIPs returned before this start. It is only read.
+	LastIPs map[uint16]netip.Addr
 	// TLS protects all connections; nil: they are plain.
 	TLS *TLS
 	// Strangers is offered each accepted connection that does not begin as a peer's, with the bytes that have come, which it reads
@@ -145,13 +148,15 @@ var ErrClosed = errors.New("peer: transport is closed")
 // for all of them.
 type Transport struct {
 	// Constant after New.
-	cfg     Config
-	log     *slog.Logger
-	ctx     context.Context // ends with Close
-	cancel  context.CancelFunc
-	wg      sync.WaitGroup // every goroutine, and every SendSnapshot
-	sending chan struct{}  // a token for each snapshot being sent
-	storing chan struct{}  // and received
+	cfg      Config
+	log      *slog.Logger
+	ctx      context.Context // ends with Close
+	cancel   context.CancelFunc
+	wg       sync.WaitGroup // every goroutine, and every SendSnapshot
+	sending  chan struct{}  // a token for each snapshot being sent
+	storing  chan struct{}  // and received
+	created  time.Time
+	resolves bool // Config.Dial was nil
 
 	// Atomic. Written under mu; the map is replaced, never changed.
 	peers   atomic.Pointer[map[uint16]*outbound]
@@ -175,6 +180,7 @@ func New(cfg Config) (*Transport, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
+	resolves := cfg.Dial == nil
 	cfg.setDefaults()
 	listener := cfg.Listener
 	if listener == nil {
@@ -187,6 +193,8 @@ func New(cfg Config) (*Transport, error) {
 		cfg:      cfg,
 		log:      cfg.Logger,
 		listener: listener,
+		created:  time.Now(),
+		resolves: resolves,
 		sending:  make(chan struct{}, cfg.MaxSnapshots),
 		storing:  make(chan struct{}, cfg.MaxSnapshots),
 		accepted: map[net.Conn]struct{}{},

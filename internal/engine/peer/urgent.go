@@ -18,14 +18,14 @@ import (
 func (m *Message) IsUrgent() bool { return confirmsRead(m) || m.Kind == KindApp && !m.isNotice() }
 
 // keepUrgent keeps the urgent connection open until ctx ends.
-func (p *outbound) keepUrgent(ctx context.Context, addr string) {
+func (p *outbound) keepUrgent(ctx context.Context, r route) {
 	for attempts := 1; ; attempts++ {
 		began := time.Now()
-		err := p.serveUrgent(ctx, addr)
+		err := p.serveUrgent(ctx, r)
 		if ctx.Err() != nil {
 			return
 		}
-		p.t.log.Debug("peer: no connection for urgent messages; retrying", "to", member.Number(p.server), "addr", addr, "err", err)
+		p.t.log.Debug("peer: no connection for urgent messages; retrying", "to", member.Number(p.server), "addr", r.String(), "err", err)
 		if time.Since(began) >= stableAfter {
 			attempts = 1
 		}
@@ -38,10 +38,10 @@ func (p *outbound) keepUrgent(ctx context.Context, addr string) {
 }
 
 // serveUrgent connects, and writes until the connection or ctx ends.
-func (p *outbound) serveUrgent(ctx context.Context, addr string) error {
+func (p *outbound) serveUrgent(ctx context.Context, r route) error {
 	dialCtx, cancel := context.WithTimeout(ctx, p.t.cfg.HandshakeTimeout)
 	defer cancel()
-	tcp, err := p.t.cfg.Dial(dialCtx, addr)
+	tcp, err := p.t.cfg.Dial(dialCtx, r.String())
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (p *outbound) serveUrgent(ctx context.Context, addr string) error {
 	plain := sock.Wrap(tcp)
 	defer plain.Close()
 	defer context.AfterFunc(ctx, func() { plain.Close() })()
-	conn, err := p.t.secure(plain, addr)
+	conn, err := p.t.secure(plain, r.addr)
 	if err == nil {
 		err = greet(conn, p.hello(purposeUrgent, *p.t.own.Load()), p.t.cfg.HandshakeTimeout)
 	}
