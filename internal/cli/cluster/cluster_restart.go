@@ -37,6 +37,7 @@ func (c *Client) checkRestart() *cobra.Command {
 	f.UintSliceVar(&plan.keep, "keep", nil, "IDs of the remaining servers, such as 0,1,2 (default: all)")
 	cliutil.Range(f, "keep", 0, numbers.MaxNumber)
 	f.BoolVar(&plan.mayBeAbsent, "allow-absent", false, "succeed if no server answers, as before the first installation")
+	f.BoolVar(&plan.descending, "descending", false, "the highest ID restarts first and is ready before the next, as in a StatefulSet; allows a restart that repairs servers or the quorum")
 	f.StringVar(&plan.override, "override-hint", "", "how to skip this check, printed after a refusal")
 	return cmd
 }
@@ -54,7 +55,7 @@ func (c *Client) awaitRestartable(ctx context.Context, plan restartPlan) (*docto
 		}
 		last = plan.examine(toDoctor(all))
 		examineSettings(ctx, all, last)
-		if last.Healthy && doctor.Best(toDoctor(all)) != nil { // silence counts only at the end: the network may not be ready
+		if isConclusive(last, toDoctor(all)) {
 			return last, nil
 		}
 		select {

@@ -15,6 +15,7 @@ import (
 type restartPlan struct {
 	keep        []uint // IDs of the servers that stay; empty: all
 	mayBeAbsent bool   // no answer at all means that there is no ensemble
+	descending  bool   // the highest ID restarts first, and each server is ready before the next one stops
 	override    string // how to skip the check
 }
 
@@ -30,6 +31,8 @@ func (p restartPlan) examine(all []doctor.Member) *doctor.Report {
 		r.Add("error", 0, "check that the servers run, and that their admin ports can be reached from here", "no server answers: %s", all[0].Problem)
 	case len(best.Status.Members) == 0 && best.Status.Forming != "":
 		r.Add("warning", 0, "gopherwood cluster doctor shows what they wait for", "the ensemble has not bootstrapped, so there is no quorum to lose")
+	case best.Status.Leader == 0 && p.descending:
+		p.examineOutage(r, best.Status)
 	case best.Status.Leader == 0:
 		r.Add("error", 0, "restore the quorum first: gopherwood cluster doctor", "the ensemble has no leader")
 	case best.Status.Joint:
@@ -60,18 +63,26 @@ func isWrongPort(m doctor.Member) bool {
 func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []doctor.Member) {
 	voters := 0
 	var removals []string
+	var healthy, unhealthy []uint64
 	for _, m := range view.Members {
 		if m.Kind != "voter" {
 			continue
 		}
 		voters++
 		id := numbers.Number(m.Server)
-		if len(p.keep) > 0 && !slices.Contains(p.keep, uint(id)) {
+		if !p.keeps(id) {
 			removals = append(removals, fmt.Sprintf("gopherwood cluster remove %d", id))
 		} else if !slices.ContainsFunc(all, func(o doctor.Member) bool { return o.Status == nil || o.Status.Server == m.Server }) {
 			r.Add("error", m.Server, "add its admin port to --admin", "server %d is not in --admin, and its admin port was not found", id)
 		} else if problem := voterProblem(m, view, all); problem != "" {
-			r.Add("error", m.Server, "repair it first: gopherwood cluster doctor", "server %d %s", id, problem)
+			unhealthy = append(unhealthy, id)
+			if p.descending {
+				r.Add("warning", m.Server, "gopherwood cluster doctor shows more", "server %d %s", id, problem)
+			} else {
+				r.Add("error", m.Server, "repair it first: gopherwood cluster doctor", "server %d %s", id, problem)
+			}
+		} else {
+			healthy = append(healthy, id)
 		}
 	}
 	if len(removals) == voters {
@@ -79,8 +90,10 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 		return
 	}
 	switch running, quorum, awaited := max(0, voters-len(removals)-1), voters/2+1, p.awaitedVoters(view); {
+	case running >= quorum && p.descending:
+		examineOrder(r, healthy, unhealthy, quorum)
 	case running >= quorum:
-	case len(removals) == 0 && len(awaited) > 0:
+	case len(removals) == 0 && len(awaited) > 0 && !p.descending:
 		r.Add("error", 0, "wait until they have joined: gopherwood cluster doctor", "servers %d are listed as voters, but have no vote: "+
 			"%d would run during a restart, and the quorum is %d", awaited, running, quorum)
 	case len(removals) == 0: // one or two voters never keep a quorum through a restart, so waiting does not help
@@ -91,11 +104,54 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 	}
 }
 
+// examineOrder follows a restart from the highest ID down. An unhealthy server is healthy after its turn, or the restart ends there.
+func examineOrder(r *doctor.Report, healthy, unhealthy []uint64, quorum int) {
+	for _, id := range slices.Backward(slices.Sorted(slices.Values(slices.Concat(healthy, unhealthy)))) {
+		unhealthy = slices.DeleteFunc(unhealthy, func(other uint64) bool { return other == id })
+		others := slices.DeleteFunc(slices.Clone(healthy), func(other uint64) bool { return other == id })
+		if len(others) < quorum {
+			r.Add("error", numbers.Inside(id), fmt.Sprintf("repair servers %d first: gopherwood cluster doctor", unhealthy),
+				"while server %d restarts, %d healthy voters would run, and the quorum is %d", id, len(others), quorum)
+			return
+		}
+		healthy = append(others, id)
+	}
+}
+
+// examineOutage judges a change to an ensemble without a leader. It may be the repair, unless too few voters stay.
+func (p restartPlan) examineOutage(r *doctor.Report, view *admin.Status) {
+	voters, staying := 0, 0
+	for _, m := range view.Members {
+		if m.Kind != "voter" {
+			continue
+		}
+		if voters++; p.keeps(numbers.Number(m.Server)) {
+			staying++
+		}
+	}
+	if quorum := voters/2 + 1; voters > 0 && staying < quorum {
+		r.Add("error", 0, "keep more of the voters that gopherwood cluster members lists",
+			"the ensemble has no leader; %d of %d voters would stay, and the quorum is %d", staying, voters, quorum)
+		return
+	}
+	r.Add("warning", 0, "run gopherwood cluster doctor after the restart", "the ensemble has no leader, so there is no quorum to lose")
+}
+
+func (p restartPlan) keeps(id uint64) bool {
+	return len(p.keep) == 0 || slices.Contains(p.keep, uint(id))
+}
+
+// isConclusive reports whether there is no reason to examine again. Silence and a missing leader may pass: the network may not
+// be ready, or an election may be under way.
+func isConclusive(r *doctor.Report, all []doctor.Member) bool {
+	best := doctor.Best(all)
+	return r.Healthy && best != nil && (best.Status.Leader != 0 || len(best.Status.Members) == 0 && best.Status.Forming != "")
+}
+
 // awaitedVoters are the servers that stay, that a list names as voters, and that have not become voters yet.
 func (p restartPlan) awaitedVoters(view *admin.Status) (servers []uint64) {
 	for _, d := range view.Differences {
-		stays := len(p.keep) == 0 || slices.Contains(p.keep, uint(d.Server))
-		if stays && d.Listed == "voter" && d.Actual != "voter" && !slices.Contains(servers, d.Server) {
+		if p.keeps(d.Server) && d.Listed == "voter" && d.Actual != "voter" && !slices.Contains(servers, d.Server) {
 			servers = append(servers, d.Server)
 		}
 	}
