@@ -173,6 +173,12 @@ func (c *Config) grant(timeoutMs int32) int32 {
 // alone says that the server is no ensemble, and won't be one.
 func (c *Config) alone() bool { return len(c.Members) == 0 || len(c.Members) == 1 && !c.StandaloneOff }
 
+// Check returns the error that New would return.
+func (c Config) Check() error {
+	c = c.withDefaults()
+	return c.validate()
+}
+
 // validate looks at a Config that has its defaults.
 func (c *Config) validate() error {
 	switch {

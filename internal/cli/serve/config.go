@@ -11,8 +11,20 @@ import (
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/daemon"
 	"gopherwood/internal/server"
+	"gopherwood/internal/sock"
 	"gopherwood/internal/zoocfg"
 )
+
+// load reads what the settings name, and logs what is odd about them. Call closeCertificates even if it fails.
+func (s *settings) load(log *slog.Logger) (c daemon.Config, err error) {
+	s.explainKeys(log)
+	s.budget.announce(s, sock.FileLimit(), log)
+	c = s.daemonConfig(log)
+	if err = s.loadSecrets(&c, log); err == nil {
+		c.Names, err = s.namesConfig(log)
+	}
+	return c, err
+}
 
 // daemonConfig is the settings as package daemon wants them, except for what loadSecrets and namesConfig add.
 func (s *settings) daemonConfig(log *slog.Logger) daemon.Config {
@@ -63,13 +75,18 @@ func (s *settings) loadSecrets(c *daemon.Config, log *slog.Logger) (err error) {
 	return err
 }
 
-// closeCertificates stops watching the certificate files.
-func closeCertificates(c *daemon.Config) {
+// certificates are the sources in c. Some may be nil.
+func certificates(c *daemon.Config) []*certs.Source {
 	sources := []*certs.Source{c.Admin.TLS, c.Clients.TLS}
 	if c.Peers.TLS != nil {
 		sources = append(sources, c.Peers.TLS.Source)
 	}
-	for _, source := range sources {
+	return sources
+}
+
+// closeCertificates stops watching the certificate files.
+func closeCertificates(c *daemon.Config) {
+	for _, source := range certificates(c) {
 		if source != nil {
 			source.Close()
 		}

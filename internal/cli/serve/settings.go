@@ -36,6 +36,7 @@ const (
 type settings struct {
 	version    string // of the program
 	config     string
+	dry        bool
 	id         uint64
 	hasID      bool // somebody has said it
 	peers      string
@@ -88,6 +89,7 @@ type settings struct {
 
 func (s *settings) flags(f *pflag.FlagSet) {
 	f.StringVar(&s.config, "config", "", "zoo.cfg file; flags override it, and it overrides -D in JVMFLAGS")
+	f.BoolVar(&s.dry, "dry-run", false, "check the flags, the configuration, and the certificates and secrets that they name, then exit")
 	f.Uint64Var(&s.id, "id", 0, "server ID, 0 to 65534 (default without --peers: read from myid)")
 	f.StringVar(&s.peers, "peers", "", "all members, including this one, as 1=host:2888,2=host:2888; append :observer for a non-voter, ;2181 for the client port")
 	f.StringVar(&s.dataDir, "data-dir", defaultDataDir, "directory for the Raft log, snapshots and history")
@@ -126,7 +128,7 @@ func (s *settings) flags(f *pflag.FlagSet) {
 	s.admin.flags(f)
 	s.names.Flags(f)
 	s.console.flags(f)
-	cliutil.GroupFlags(f, "Ensemble", "config", "id", "peers", "peer-listen", "reconfig", "election-timeout", "ensemble-name", "leader-priority")
+	cliutil.GroupFlags(f, "Ensemble", "config", "dry-run", "id", "peers", "peer-listen", "reconfig", "election-timeout", "ensemble-name", "leader-priority")
 	cliutil.GroupFlags(f, "Storage", "data-dir", "buffered-log")
 	s.history.flags(f)
 	cliutil.GroupFlags(f, "Client", "client-port", "client-address", "advertise", "max-client-cnxns", "linearizable-reads", "read-only-mode", "keeper-extensions")
