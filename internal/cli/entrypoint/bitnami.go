@@ -95,7 +95,7 @@ func (c *call) bitnami() int {
 			return code
 		}
 	}
-	return c.fail(exitFailed, c.exec(c.args))
+	return c.become()
 }
 
 // bitnamiSetup is setup.sh.
@@ -115,9 +115,12 @@ func (c *call) bitnamiRun() int {
 			return c.fail(exitFailed, err)
 		}
 	}
-	serve := append(c.prepareServe(file), c.args...)
+	serve, err := c.prepareServe(file)
+	if err != nil {
+		return c.fail(exitUsage, err)
+	}
 	go c.closeTree(file)
-	return c.gopherwood(serve)
+	return c.gopherwood(append(serve, c.args...))
 }
 
 // bitnamiHealth is healthcheck.sh.
@@ -200,16 +203,27 @@ func (c *call) bitnamiLines(conf, data string) (lines, error) {
 		return nil, err
 	}
 	c.bitnamiTLS(&l)
+	if c.is("ZOO_TLS_CLIENT_ENABLE") && c.isForCurrentBitnami() && len(list(c.getenv("ZOO_SERVERS"))) <= 1 {
+		l.set("ZOO_TLS_CLIENT_ENABLE", clientAddressKey, "127.0.0.1") // Bitnami's has no plaintext port then; probes need one
+	}
+	if c.getenv("ZOO_FIPS_MODE") != "" {
+		l.set("ZOO_FIPS_MODE", "fips-mode", c.truth("ZOO_FIPS_MODE"))
+	}
 	if err := c.bitnamiLogins(&l, conf); err != nil {
 		return nil, err
 	}
+	c.bitnamiKeys(&l)
+	return l, nil
+}
+
+// bitnamiKeys adds the variables that are named after a key.
+func (c *call) bitnamiKeys(l *lines) {
 	for _, name := range c.prefixed("ZOO_CFG_") {
 		if name == "ZOO_CFG_EXTRA" { // the official image's
 			continue
 		}
 		l.set(name, strings.ReplaceAll(strings.TrimPrefix(name, "ZOO_CFG_"), "_", "."), c.getenv(name))
 	}
-	return l, nil
 }
 
 // list splits a value at spaces, commas and semicolons.

@@ -22,6 +22,7 @@ func bitnamiNames() []string {
 		"ZOO_LISTEN_ALLIPS_ENABLED", "ZOO_ENABLE_PROMETHEUS_METRICS", "ZOO_PROMETHEUS_METRICS_PORT_NUMBER", "ZOO_ENABLE_AUTH",
 		"ZOO_CLIENT_USER", "ZOO_CLIENT_PASSWORD", "ZOO_SERVER_USERS", "ZOO_SERVER_PASSWORDS", "ZOO_ENABLE_QUORUM_AUTH",
 		"ZOO_TLS_CLIENT_ENABLE", "ZOO_TLS_PORT_NUMBER", "ZOO_TLS_QUORUM_ENABLE", "ALLOW_ANONYMOUS_LOGIN", "ALLOW_EMPTY_PASSWORD",
+		"ZOO_ADMIN_SERVER_ADDRESS", "ZOO_FIPS_MODE",
 	}
 	for _, v := range bitnamiVariables {
 		names = append(names, v.name)
@@ -74,6 +75,8 @@ func (c *call) bitnamiLogins(l *lines, conf string) error {
 		return fmt.Errorf("ZOO_SERVER_USERS has %d names and ZOO_SERVER_PASSWORDS %d passwords; give each user one", len(users), len(passwords))
 	case !c.is("ZOO_ENABLE_AUTH"):
 		return c.checkAnonymous()
+	case c.is("ZOO_FIPS_MODE"):
+		return errors.New("ZOO_FIPS_MODE=yes disables DIGEST-MD5, which ZOO_ENABLE_AUTH needs; set ZOO_FIPS_MODE=no")
 	case len(users) == 0:
 		return errors.New("ZOO_ENABLE_AUTH=yes needs users: ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS, with commas between")
 	}
@@ -91,20 +94,45 @@ func (c *call) bitnamiLogins(l *lines, conf string) error {
 	if err := os.WriteFile(file, []byte(text.String()), 0o600); err != nil {
 		return cannotWrite(conf, "", err)
 	}
-	l.set("ZOO_ENABLE_AUTH", "java.security.auth.login.config", file)
+	l.set("ZOO_ENABLE_AUTH", jaasKey, file)
 	l.set("ZOO_ENABLE_AUTH", "authProvider.1", "org.apache.zookeeper.server.auth.SASLAuthenticationProvider")
+	c.bitnamiRequireLogin(l)
 	return nil
 }
 
-// checkAnonymous refuses a server without users only if a variable forbids one: Bitnami's image needs no consent to it.
+// isForCurrentBitnami says whether the variables were written for one of Bitnami's recent images, which are stricter than
+// the older ones with the same ZOO_ENABLE_AUTH and ZOO_TLS_CLIENT_ENABLE. They do not start without one of these two.
+func (c *call) isForCurrentBitnami() bool {
+	return c.getenv("ZOO_FIPS_MODE") != "" || c.getenv("ALLOW_EMPTY_PASSWORD") != ""
+}
+
+// bitnamiRequireLogin refuses anonymous clients where Bitnami's image would. Its older ones leave that to the ACLs.
+func (c *call) bitnamiRequireLogin(l *lines) {
+	if c.isForCurrentBitnami() {
+		l.set("ZOO_ENABLE_AUTH", "sessionRequireClientSASLAuth", "true")
+	}
+}
+
+// anonymousConsent are the variables that allow a server without users.
+var anonymousConsent = []string{"ALLOW_ANONYMOUS_LOGIN", "ALLOW_EMPTY_PASSWORD"}
+
+// forbidsAnonymous is the variable that forbids a server without users; "" if none does.
+func (c *call) forbidsAnonymous() string {
+	i := slices.IndexFunc(anonymousConsent, c.isNo)
+	if i < 0 || slices.ContainsFunc(anonymousConsent, c.is) {
+		return ""
+	}
+	return anonymousConsent[i]
+}
+
+// checkAnonymous refuses a server without users only if a variable forbids one: some of Bitnami's images need no consent.
 func (c *call) checkAnonymous() error {
 	const remedy = "set ZOO_ENABLE_AUTH=yes with ZOO_SERVER_USERS and ZOO_SERVER_PASSWORDS"
-	consent := []string{"ALLOW_ANONYMOUS_LOGIN", "ALLOW_EMPTY_PASSWORD"}
-	if slices.ContainsFunc(consent, c.is) {
+	if slices.ContainsFunc(anonymousConsent, c.is) {
 		return nil
 	}
-	if i := slices.IndexFunc(consent, c.isNo); i >= 0 {
-		return fmt.Errorf("authentication is disabled; allow that with %s=yes, or %s", consent[i], remedy)
+	if name := c.forbidsAnonymous(); name != "" {
+		return fmt.Errorf("authentication is disabled; allow that with %s=yes, or %s", name, remedy)
 	}
 	c.say("clients do not have to authenticate; to require that, %s", remedy)
 	return nil
@@ -136,19 +164,24 @@ const (
 // closeTree gives a new tree to the users of ZOO_SERVER_USERS, as Bitnami's image does at its first start: the root and what is
 // below /zookeeper. Server 1 does it. What has an ACL that somebody has set stays as it is.
 func (c *call) closeTree(config string) {
-	if err := c.withFiles("ZOO_ENABLE_AUTH", "ZOO_SERVER_USERS"); err != nil || !c.is("ZOO_ENABLE_AUTH") {
+	users, passwords := list(c.getenv("ZOO_SERVER_USERS")), list(c.getenv("ZOO_SERVER_PASSWORDS"))
+	if !c.is("ZOO_ENABLE_AUTH") {
 		return
 	}
-	loaded, err := zoocfg.Load(config)
+	loaded, err := zoocfg.LoadWith(config, c.getenv)
 	if err != nil || loaded.MyID != 1 || loaded.ClientPort == 0 {
 		return
 	}
 	var acl []zk.ACL
-	for _, user := range list(c.getenv("ZOO_SERVER_USERS")) {
+	for _, user := range users {
 		acl = append(acl, zk.ACL{Perms: zk.PermAll, ID: zk.ID{Scheme: "sasl", ID: user}})
 	}
+	options := client.Options{ConnectRounds: 1}
+	if enforced(loaded) != nil && len(users) > 0 && len(passwords) > 0 {
+		options.SASL = &client.SASL{Mechanism: "DIGEST-MD5", User: users[0], Password: passwords[0]}
+	}
 	for range closeTreeTries {
-		err = setFirstACL(own(c.clientHost(loaded), loaded.ClientPort), acl)
+		err = setFirstACL(own(c.clientHost(loaded), loaded.ClientPort), options, acl)
 		if err == nil {
 			return
 		}
@@ -158,10 +191,10 @@ func (c *call) closeTree(config string) {
 }
 
 // setFirstACL sets the ACL of the nodes that there always are, where nobody has set one.
-func setFirstACL(server string, acl []zk.ACL) error {
+func setFirstACL(server string, options client.Options, acl []zk.ACL) error {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute) // for four writes to a disk that may be slow
 	defer cancel()
-	c, err := client.Connect(ctx, server, client.Options{ConnectRounds: 1})
+	c, err := client.Connect(ctx, server, options)
 	if err != nil {
 		return err
 	}

@@ -30,6 +30,11 @@ var confluentTLSKeys = strings.Fields(`
 	keyStore.location keyStore.password keyStore.type trustStore.location trustStore.password trustStore.type
 	clientAuth enabledProtocols ciphersuites hostnameVerification crl ocsp context.supplier.class handshakeDetectionTimeoutMillis`)
 
+// kafkaVariables are the variables that Kafka's scripts put on Java's command line, in that order.
+var kafkaVariables = []string{
+	"KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_GC_LOG_OPTS", "KAFKA_JMX_OPTS", "KAFKA_LOG4J_OPTS", "KAFKA_OPTS", "EXTRA_ARGS",
+}
+
 // confluentSpelling has the words of keys that its variables divide or spell in another way.
 var confluentSpelling = strings.NewReplacer(
 	"keyStore", "keystore", "trustStore", "truststore", "maxbuffer", "maxBuffer", "ciphersuites", "cipherSuites",
@@ -78,10 +83,14 @@ func (c *call) confluentServerStart() int {
 	if len(c.args) != 1 {
 		return c.fail(exitUsage, errors.New("usage: zookeeper-server-start zookeeper.properties"))
 	}
-	for _, name := range []string{"KAFKA_HEAP_OPTS", "KAFKA_JVM_PERFORMANCE_OPTS", "KAFKA_OPTS", "EXTRA_ARGS"} {
+	for _, name := range kafkaVariables {
 		c.setenv("SERVER_JVMFLAGS", c.getenv("SERVER_JVMFLAGS")+" "+c.getenv(name))
 	}
-	return c.gopherwood(c.prepareServe(c.args[0]))
+	serve, err := c.prepareServe(c.args[0])
+	if err != nil {
+		return c.fail(exitUsage, err)
+	}
+	return c.gopherwood(serve)
 }
 
 // confluentFiles writes myid unless it is there, and zookeeper.properties at every start, as Confluent's image does.

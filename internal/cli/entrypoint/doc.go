@@ -13,7 +13,7 @@
 //
 // An entry point makes a zoo.cfg of the variables of its image, unless there is one, writes myid, and starts the server with
 // them. It takes over no data of a ZooKeeper: the server says how that is done. All images share the rules for variables of
-// another image (foreign.go), for those that restrict a listener (listeners.go), and for a read-only root (readonly.go).
+// another image (foreign.go), for those that restrict access (restrictions.go), and for a read-only root (readonly.go).
 package entrypoint
 
 import (

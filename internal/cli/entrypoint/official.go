@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -67,7 +68,30 @@ func (c *call) official() int {
 		}
 		// A shell, say, does without them.
 	}
+	return c.become()
+}
+
+// become replaces the process by the command in the arguments. If that is gopherwood serve, which reads no variables
+// of the images, their restrictions are applied here.
+func (c *call) become() int {
+	if startsServer(c.args) && filepath.Base(c.args[0]) == "gopherwood" {
+		flags, err := c.restrict(configFlag(c.args))
+		if err != nil {
+			return c.fail(exitUsage, err)
+		}
+		c.args = slices.Insert(c.args, 2, flags...)
+	}
 	return c.fail(exitFailed, c.exec(c.args))
+}
+
+// configFlag is the value of --config; "" if there is none.
+func configFlag(args []string) string {
+	for _, arg := range args {
+		if file, ok := strings.CutPrefix(arg, "--config="); ok {
+			return file
+		}
+	}
+	return dashed(args)["-config"]
 }
 
 // startsServer says whether a command is the server, which is to run as a user of its own.

@@ -52,7 +52,10 @@ func (c *call) zkServer() int {
 	if filepath.Base(file) == file { // a bare name is one in that folder
 		file = c.configFile(dir, file)
 	}
-	serve := c.prepareServe(file)
+	serve, err := c.prepareServe(file)
+	if err != nil && slices.Contains([]string{"start-foreground", "start", "restart", "print-cmd"}, args[0]) {
+		return c.fail(exitUsage, err)
+	}
 	switch args[0] {
 	case "start-foreground":
 		return c.gopherwood(serve)
@@ -83,12 +86,17 @@ func (c *call) zkCli() int {
 }
 
 // prepareServe sets up the server's environment, and returns its arguments.
-func (c *call) prepareServe(config string) []string {
+func (c *call) prepareServe(config string) ([]string, error) {
 	c.chooseTempDir(config)
+	jvmFlags, err := c.value("JVMFLAGS")
+	if err != nil {
+		return nil, err
+	}
 	// Java itself reads these, before and after its command line.
 	c.setenv("SERVER_JVMFLAGS", strings.TrimSpace(c.getenv("JAVA_TOOL_OPTIONS")+" "+c.getenv("JDK_JAVA_OPTIONS")+" "+c.getenv("SERVER_JVMFLAGS")))
-	c.setenv("JVMFLAGS", strings.TrimSpace(c.getenv("JVMFLAGS")+" "+c.getenv("_JAVA_OPTIONS")))
-	return slices.Concat([]string{"serve", "--config", config}, c.logLevel(), c.listenerFlags())
+	c.setenv("JVMFLAGS", strings.TrimSpace(jvmFlags+" "+c.getenv("_JAVA_OPTIONS")))
+	flags, err := c.restrict(config)
+	return slices.Concat([]string{"serve", "--config", config}, c.logLevel(), flags), err
 }
 
 // logLevel is the flag for the level that the variables name, in the words of Java's loggers.
@@ -248,7 +256,7 @@ func (c *call) ask(config *zoocfg.Config, word string, timeout time.Duration) (s
 
 // clientHost is the address on which the server listens for clients; "" for all.
 func (c *call) clientHost(config *zoocfg.Config) string {
-	return cmp.Or(c.clientAddress(), config.ClientAddress, config.ClientInterface(config.MyID))
+	return cmp.Or(narrowed(c.restrictions(), clientAddressKey, config.ClientAddress), config.ClientAddress, config.ClientInterface(config.MyID))
 }
 
 // clientPort is the plaintext port that a configuration gives the server with that ID; 0 if it names none.

@@ -130,7 +130,9 @@ func TestReadOnlyRoot(t *testing.T) {
 			t.Fatalf("%s: %v", image, err)
 		}
 		file := c.configFile(c.dir+filepath.Dir(conf), filepath.Base(conf))
-		c.prepareServe(file)
+		if _, err := c.prepareServe(file); err != nil {
+			t.Fatalf("%s: %v", image, err)
+		}
 		beside := c.file(strings.TrimPrefix(filepath.Dir(file), c.dir) + "/java.env")
 		if exists(c.dir+conf) || !exists(file) || beside != "mounted" || !strings.HasSuffix(c.getenv("TMPDIR"), "/data") {
 			t.Errorf("%s: configuration in %s, java.env %q, TMPDIR=%s", image, file, beside, c.getenv("TMPDIR"))
