@@ -187,7 +187,7 @@ upstream: upstream-deps ## all of ZooKeeper's, Curator's and kazoo's own tests (
 systems: systems-deps ## Kafka, HBase, Solr, Spring Cloud, and PostgreSQL under Patroni, on three servers whose leader dies (some minutes)
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 30m -v ./e2e/systems
 
-must-show: e2e-deps ## the fault tests and figures in full size (about a quarter of an hour)
+must-show: $(JAVA)/classes.stamp ## the fault tests and figures in full size (about a quarter of an hour)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_STRICT=1 GOPHERWOOD_E2E_ROUNDS=10 GOPHERWOOD_E2E_SECONDS=600 GOPHERWOOD_E2E_ZNODES=1000000 GOPHERWOOD_E2E_SESSIONS=20000 GOPHERWOOD_E2E_STORM=10000 \
 		go test -count=1 -timeout 90m -v -run 'TestFault|TestBounds|TestRestart|TestSnapshot|TestSoak' ./e2e | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 GOPHERWOOD_ORACLE_SEEDS=2000 GOPHERWOOD_ORACLE_OPS=300 go test -count=1 -timeout 90m -v ./e2e/oracle | scripts/quiet-tests
@@ -195,7 +195,7 @@ must-show: e2e-deps ## the fault tests and figures in full size (about a quarter
 huge-trees: ## list, count and delete CHILDREN ('1000000 10000000') children of one znode; time, memory and another client's latency (ten minutes, 8 GB of memory)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_CHILDREN='$(or $(CHILDREN),1000000 10000000)' go test -count=1 -timeout 60m -v -run TestHugeListing ./e2e
 
-names: e2e-deps $(CACHE)/names/stamp ## find registered services with dig, dnsmasq, unbound, CoreDNS, HAProxy, nginx, Envoy and Prometheus, set up as docs/guides/service-discovery.md says
+names: $(JAVA)/classes.stamp $(CACHE)/venv.stamp $(CACHE)/names/stamp ## find registered services with dig, dnsmasq, unbound, CoreDNS, HAProxy, nginx, Envoy and Prometheus, set up as docs/guides/service-discovery.md says
 	@scripts/deps names
 	PATH="$$PATH:/usr/sbin" GOPHERWOOD_E2E=1 GOPHERWOOD_NAMES=1 go test -count=1 -timeout 5m -v ./e2e/names
 
@@ -203,17 +203,17 @@ names: e2e-deps $(CACHE)/names/stamp ## find registered services with dig, dnsma
 clickhouse: $(CACHE)/clickhouse/stamp ## run ClickHouse's own client against three servers, with and without keeperExtensions (installs about 1 GB from PyPI)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CLICKHOUSE=1 go test -count=1 -timeout 10m -v ./e2e/clickhouse
 
-console: e2e-deps $(CACHE)/console/stamp ## screenshot and measure the console's pages (into .cache/console), and retake docs/img/console.png (eight minutes; Debian)
+console: $(CACHE)/console/stamp ## screenshot and measure the console's pages (into .cache/console), and retake docs/img/console.png (eight minutes; Debian)
 	@scripts/deps console
 	GOPHERWOOD_E2E=1 GOPHERWOOD_CONSOLE=1 go test -count=1 -timeout 30m -v ./e2e/console | scripts/quiet-tests
 
-upgrade: e2e-deps ## exchange the servers of an ensemble one by one, from each released version to this one and back, ten times, while clients work
+upgrade: deps-git $(JAVA)/lib.stamp ## exchange the servers of an ensemble one by one, from each released version to this one and back, ten times, while clients work
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_ROUNDS=10 go test -count=1 -timeout 60m -v -run TestUpgrade ./e2e
 
-migrate: e2e-deps migrate-deps ## move data and clients from real ZooKeepers of six versions to Gopherwood and back (some minutes)
+migrate: deps-c-client $(JAVA)/classes.stamp $(CACHE)/venv.stamp migrate-deps ## move data and clients from real ZooKeepers of six versions to Gopherwood and back (some minutes)
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 60m -v ./e2e/migrate | scripts/quiet-tests
 
-migrate-round-trips: deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## switch and go back five times with 500,000 znodes and 2,000 sessions under load, and once with TLS and SASL; sizes: e2e/migrate/doc.go
+migrate-round-trips: $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## switch and go back five times with 500,000 znodes and 2,000 sessions under load, and once with TLS and SASL; sizes: e2e/migrate/doc.go
 	GOPHERWOOD_E2E=1 GOPHERWOOD_MIGRATE_ROUND_TRIPS=$(or $(GOPHERWOOD_MIGRATE_ROUND_TRIPS),5) \
 		go test -count=1 -timeout 90m -v -run TestRoundTrips ./e2e/migrate
 
@@ -222,7 +222,7 @@ chaos: ## half an hour of failing networks, processes and disks under clients wh
 		go test -count=1 -timeout 4h -v ./e2e/chaos | scripts/quiet-tests
 
 .PHONY: slow
-slow: deps $(JAVA)/lib.stamp ## compare with ZooKeeper on slow disks and slow links (needs root); CELLS=regexp, ONLY=gopherwood reuses ZooKeeper's saved results, PARALLEL
+slow: $(JAVA)/lib.stamp ## compare with ZooKeeper on slow disks and slow links (needs root); CELLS=regexp, ONLY=gopherwood reuses ZooKeeper's saved results, PARALLEL
 	GOPHERWOOD_E2E=1 GOPHERWOOD_SLOW_CELLS='$(value CELLS)' GOPHERWOOD_SLOW_TARGET='$(ONLY)' GOPHERWOOD_SLOW_PARALLEL='$(PARALLEL)' \
 		go test -pgo=off -count=1 -timeout 3h -v -run TestTable ./e2e/slow | scripts/quiet-tests
 
@@ -260,9 +260,15 @@ clean: ## remove what was built and fetched here
 deps: ## list what make test needs and is missing, and install the Debian packages among it
 	@scripts/deps $(if $(filter test deps,$(MAKECMDGOALS)),test)
 
+# One group of scripts/deps. A rule names the group of the programs that it runs, so a target installs only what it needs.
+DEPS := $(addprefix deps-,git c-client java python python-dev systems)
+.PHONY: $(DEPS)
+$(DEPS): deps-%:
+	@scripts/deps $*
+
 e2e-deps: deps $(JAVA)/classes.stamp $(CACHE)/venv.stamp $(CACHE)/c/suite
 
-$(JAVA)/lib.stamp: e2e/java/pom.xml
+$(JAVA)/lib.stamp: e2e/java/pom.xml | deps-java
 	rm -rf $(JAVA)/lib
 	mkdir -p $(JAVA)
 	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(JAVA)/lib
@@ -274,22 +280,22 @@ $(JAVA)/classes.stamp: $(JAVA)/lib.stamp $(wildcard e2e/java/src/gopherwood/*.ja
 	javac --release 17 -encoding UTF-8 -nowarn -d $(JAVA)/classes -cp '$(JAVA)/lib/*' e2e/java/src/gopherwood/*.java
 	touch $@
 
-$(CACHE)/venv.stamp: e2e/python/requirements.txt
+$(CACHE)/venv.stamp: e2e/python/requirements.txt | deps-python
 	rm -rf $(CACHE)/venv
 	mkdir -p $(CACHE)
 	python3 -m venv $(CACHE)/venv
 	$(CACHE)/venv/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
-$(CACHE)/c/suite: e2e/c/suite.c
+$(CACHE)/c/suite: e2e/c/suite.c | deps-c-client
 	mkdir -p $(CACHE)/c
 	gcc -std=gnu11 -O1 -g -Wall -Wextra -o $@ $< -lzookeeper_mt -lpthread
 
 # The projects' own tests, as they were released, and the adapter in front of them.
 
-upstream-deps: deps $(UPSTREAM)/classes.stamp $(UPSTREAM)/venv.stamp
+upstream-deps: $(UPSTREAM)/classes.stamp $(UPSTREAM)/venv.stamp
 
-$(UPSTREAM)/lib.stamp: e2e/upstream/java/pom.xml
+$(UPSTREAM)/lib.stamp: e2e/upstream/java/pom.xml | deps-java
 	rm -rf $(UPSTREAM)/lib
 	mkdir -p $(UPSTREAM)
 	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(UPSTREAM)/lib
@@ -302,21 +308,21 @@ $(UPSTREAM)/classes.stamp: $(UPSTREAM)/lib.stamp $(shell find e2e/upstream/java/
 	cp -r e2e/upstream/java/resources/. $(UPSTREAM)/classes
 	touch $@
 
-$(UPSTREAM)/venv.stamp: e2e/upstream/python/requirements.txt
+$(UPSTREAM)/venv.stamp: e2e/upstream/python/requirements.txt | deps-python-dev
 	rm -rf $(UPSTREAM)/venv
 	mkdir -p $(UPSTREAM)
 	python3 -m venv $(UPSTREAM)/venv
 	$(UPSTREAM)/venv/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
-$(CACHE)/names/stamp: e2e/names/requirements.txt
+$(CACHE)/names/stamp: e2e/names/requirements.txt | deps-python
 	rm -rf $(@D)
 	python3 -m venv $(@D)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	GOBIN=$(abspath $(@D)/bin) go install github.com/coredns/coredns@v1.15.0 # takes minutes
 	touch $@
 
-$(CACHE)/clickhouse/stamp: e2e/clickhouse/requirements.txt
+$(CACHE)/clickhouse/stamp: e2e/clickhouse/requirements.txt | deps-python
 	rm -rf $(@D)
 	python3 -m venv $(@D)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
@@ -324,21 +330,17 @@ $(CACHE)/clickhouse/stamp: e2e/clickhouse/requirements.txt
 
 # Systems that keep their coordination in ZooKeeper, and a program that loads each.
 
-systems-deps: systems-tools e2e-deps $(SYSTEMS)/spring/stamp $(SYSTEMS)/kafka/stamp $(SYSTEMS)/hbase/stamp $(SYSTEMS)/solr/stamp $(SYSTEMS)/patroni/stamp
-
-.PHONY: systems-tools
-systems-tools:
-	@scripts/deps systems
+systems-deps: $(JAVA)/classes.stamp $(SYSTEMS)/spring/stamp $(SYSTEMS)/kafka/stamp $(SYSTEMS)/hbase/stamp $(SYSTEMS)/solr/stamp $(SYSTEMS)/patroni/stamp
 
 .SECONDEXPANSION:
-$(SYSTEMS)/%/stamp: e2e/systems/%/pom.xml $$(wildcard e2e/systems/%/*.java) | systems-tools
+$(SYSTEMS)/%/stamp: e2e/systems/%/pom.xml $$(wildcard e2e/systems/%/*.java) | deps-systems
 	rm -rf $(@D)
 	mkdir -p $(@D)/classes
 	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(@D)/lib
 	javac --release 17 -encoding UTF-8 -nowarn -d $(@D)/classes -cp '$(@D)/lib/*' $(word 2,$^)
 	touch $@
 
-$(SYSTEMS)/patroni/stamp: e2e/systems/patroni/requirements.txt | systems-tools
+$(SYSTEMS)/patroni/stamp: e2e/systems/patroni/requirements.txt | deps-systems
 	rm -rf $(@D)
 	mkdir -p $(@D)
 	/usr/bin/python3 -m venv $(@D)
@@ -347,7 +349,7 @@ $(SYSTEMS)/patroni/stamp: e2e/systems/patroni/requirements.txt | systems-tools
 
 # The library that has a browser look at the console.
 
-$(CACHE)/console/stamp: e2e/console/requirements.txt
+$(CACHE)/console/stamp: e2e/console/requirements.txt | deps-python
 	rm -rf $(@D)
 	python3 -m venv $(@D)/venv
 	$(@D)/venv/bin/python -m pip install --quiet --disable-pip-version-check -r $<
@@ -355,9 +357,9 @@ $(CACHE)/console/stamp: e2e/console/requirements.txt
 
 # ZooKeeper's servers, a folder for each version.
 
-migrate-deps: deps $(MIGRATE_VERSIONS:%=$(MIGRATE)/%/stamp)
+migrate-deps: $(MIGRATE_VERSIONS:%=$(MIGRATE)/%/stamp)
 
-$(MIGRATE)/%/stamp: e2e/migrate/pom.xml
+$(MIGRATE)/%/stamp: e2e/migrate/pom.xml | deps-java
 	rm -rf $(@D)
 	mkdir -p $(@D)
 	mvn -B -q -f $< dependency:copy-dependencies -Dzookeeper.version=$* -Dslf4j.version=$(if $(filter 3.9.%,$*),2.0.13,1.7.36) \
