@@ -26,14 +26,40 @@ type peer struct {
 	die    context.CancelFunc
 }
 
-func (w *world) newPeer(name string, rng *rand.Rand, timeout time.Duration) *peer {
+// newPeer tries until it connects: Dial gives up after client.DialTime, which two background faults can outlast.
+func (op *operator) newPeer(name string, rng *rand.Rand, timeout time.Duration) (p *peer) {
+	op.until(name+" has connected", func() (err error) {
+		p, err = op.dialPeer(name, rng, timeout)
+		return err
+	})
+	return p
+}
+
+// newPeer is the operator's, for a goroutine that does not drive the faults.
+func (s *scene) newPeer(name string, timeout time.Duration) *peer {
+	for ; ; s.sleep(bubble.StepEvery) {
+		p, err := s.dialPeer(name, s.rng, timeout)
+		if err == nil {
+			return p
+		}
+		s.trace.Logf(name, "connect: %v", err)
+	}
+}
+
+func (w *world) dialPeer(name string, rng *rand.Rand, timeout time.Duration) (*peer, error) {
 	p := &peer{name: name, gate: &gate{sockets: w.net.Endpoint(bubble.ClientHost, nil)}}
 	p.ctx, p.die = context.WithCancel(w.ctx)
 	var err error
 	p.Client, err = ark.Dial(p.ctx, ark.Config{Servers: shuffled(rng, metadataAddresses()), Timeout: timeout, Dial: p.gate.dial})
-	w.must(err, "connect")
+	if err != nil {
+		p.kill()
+		return nil, err
+	}
 	p.core, err = client.Dial(p.ctx, client.Config{Servers: shuffled(rng, metadataAddresses()), Timeout: timeout, Dial: p.gate.dial})
-	w.must(err, "connect")
+	if err != nil {
+		p.kill()
+		return nil, errors.Join(err, p.Client.Close())
+	}
 	budget := int64(w.chunkBytes) << rng.IntN(maxCacheShift)
 	p.cache = filecache.New(p.core, filecache.Config{Dirty: budget, Ahead: budget, Logger: w.trace.Logger(bubble.ClientHost)})
 	w.tasks.Go(func() {
@@ -42,7 +68,7 @@ func (w *world) newPeer(name string, rng *rand.Rand, timeout time.Duration) *pee
 		p.gate.thaw()
 		_ = p.Close() // it can't reach anybody
 	})
-	return p
+	return p, nil
 }
 
 // Close closes both sessions.
@@ -55,7 +81,7 @@ func (p *peer) kill() {
 }
 
 // newVictim returns a client that is going to be lost.
-func (s *scene) newVictim() *peer { return s.newPeer(s.name+" victim", s.rng, 0) }
+func (s *scene) newVictim() *peer { return s.newPeer(s.name+" victim", 0) }
 
 // strike kills or freezes a client, and reports whether it lives.
 func (s *scene) strike(p *peer) (frozen bool) {

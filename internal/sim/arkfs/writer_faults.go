@@ -15,7 +15,7 @@ import (
 
 // killWriter kills a client at any moment of its writes and its sync.
 func killWriter(s *scene, path string, _ *stage) outcome {
-	victim := s.newPeer(path+" victim", s.rng, client.Forever)
+	victim := s.newPeer(path+" victim", client.Forever)
 	w := s.newWriter(victim, path)
 	result := s.during(w.finish)
 	s.sleep(time.Duration(s.rng.IntN(3)) * bubble.UpTo(s.rng, callLatencies*s.net.Latency()+s.diskLatency))
@@ -27,7 +27,7 @@ func killWriter(s *scene, path string, _ *stage) outcome {
 
 // killWriterWithGap kills a client that has written some chunks beyond one that it can't write.
 func killWriterWithGap(s *scene, path string, _ *stage) outcome {
-	victim := s.newPeer(path+" victim", s.rng, client.Forever)
+	victim := s.newPeer(path+" victim", client.Forever)
 	w := s.newWriter(victim, path)
 	result := s.during(w.leaveGap(s, victim))
 	s.sleep(reportWithin)
@@ -39,7 +39,7 @@ func killWriterWithGap(s *scene, path string, _ *stage) outcome {
 
 // timeOutWriter has a client give up on a chunk, after it has written later ones.
 func timeOutWriter(s *scene, path string, _ *stage) outcome {
-	victim := s.newPeer(path+" victim", s.rng, softTimeout)
+	victim := s.newPeer(path+" victim", softTimeout)
 	w := s.newWriter(victim, path)
 	_ = w.leaveGap(s, victim)() // the writer has recorded whether it has synced
 	victim.gate.reconnect()
@@ -68,7 +68,7 @@ func (s *scene) cutOff(p *peer, path string, index int) {
 
 // loseAppender kills an appender that has a range which it can't fill. Other clients then append to the file.
 func loseAppender(s *scene, path string, _ *stage) outcome {
-	victim := s.newPeer(path+" victim", s.rng, client.Forever)
+	victim := s.newPeer(path+" victim", client.Forever)
 	records := make([][][]byte, 1+len(s.peers))
 	appendOne := func(s *scene, f handle, who, size int) error {
 		records[who] = append(records[who], s.fill(patternBytes+size))
