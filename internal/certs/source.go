@@ -42,7 +42,7 @@ type Options struct {
 	CheckClientName bool
 	// ReverseDNS lets CheckClientName look up the names of a client's address.
 	ReverseDNS bool
-	// Fixed: the files are read once (client.certReload=false).
+	// Fixed: the files are not watched (client.certReload=false); only Reload reads them again.
 	Fixed bool
 	// DialOnly: no connections are accepted, so that there need not be a key.
 	DialOnly bool
@@ -71,8 +71,8 @@ type Source struct {
 
 	material atomic.Pointer[material]
 
-	// owned by the watcher, before Watch by Open
-	stamps []stamp
+	loading sync.Mutex // held while the files are read
+	stamps  []stamp    // guarded by loading
 
 	quit    chan struct{}
 	closing sync.Once
@@ -153,19 +153,36 @@ func (s *Source) watch() {
 // refresh reads the files if they have changed since they were read last. What cannot be used is told once, until the
 // files change again: whoever replaces two files one after the other has a pair in between that does not fit.
 func (s *Source) refresh() {
-	now := s.look()
-	if slices.EqualFunc(now, s.stamps, stamp.same) {
+	s.loading.Lock()
+	defer s.loading.Unlock()
+	if slices.EqualFunc(s.look(), s.stamps, stamp.same) {
 		return
 	}
-	s.stamps = now
+	if err := s.reloadLocked(); err != nil {
+		s.log.Error("TLS: the changed files cannot be used; keeping the previous certificates", "for", s.opts.Name, "error", err)
+	}
+}
+
+// Reload reads the files now, even if they look unchanged or are Fixed. After an error the previous material stays.
+func (s *Source) Reload() error {
+	s.loading.Lock()
+	defer s.loading.Unlock()
+	return s.reloadLocked()
+}
+
+func (s *Source) reloadLocked() error {
+	s.stamps = s.look()
 	m, err := s.load()
 	if err != nil {
-		s.log.Error("TLS: the changed files cannot be used; keeping the previous certificates", "for", s.opts.Name, "error", err)
-		return
+		return err
 	}
 	s.material.Store(m)
 	s.log.Info("TLS: certificates reloaded; new connections use them", append([]any{"for", s.opts.Name}, m.describe()...)...)
+	return nil
 }
+
+// Name is Options.Name.
+func (s *Source) Name() string { return s.opts.Name }
 
 func (s *Source) look() []stamp {
 	var all []stamp

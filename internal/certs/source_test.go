@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -260,5 +261,19 @@ func TestRules(t *testing.T) {
 	}
 	if CheckType("pem") != "" || CheckType("BCFKS") == "" || CheckType("doc") == "" {
 		t.Error("types of stores")
+	}
+}
+
+func TestReload(t *testing.T) {
+	ca := certtest.NewAuthority(t, "CA")
+	s := side{leaf: certtest.Leaf{Name: "old"}, of: ca, trust: ca, rules: Options{Fixed: true}}.open(t, false)
+	subject := func() string { return s.ClientConfig().Certificates[0].Leaf.Subject.CommonName }
+	certtest.Write(t, s.opts.Key.File, []byte("not a certificate"))
+	if err := s.Reload(); err == nil || subject() != "old" {
+		t.Errorf("with an invalid file: %v, subject %q", err, subject())
+	}
+	ca.Issue(t, certtest.Leaf{Name: "new"}).Files(t, filepath.Dir(s.opts.Key.File), "own")
+	if err := s.Reload(); err != nil || subject() != "new" {
+		t.Errorf("with new files: %v, subject %q", err, subject())
 	}
 }

@@ -25,7 +25,7 @@ func (r *run) sasl(h *wire.RequestHeader, body []byte) error {
 		return nil
 	}
 	if c.sasl == nil {
-		c.sasl = sasl.NewExchange(security.SASL)
+		c.sasl = sasl.NewExchange(c.srv.saslMechanisms())
 	}
 	answer, user, err := c.sasl.Step(req.Token)
 	if err == nil && user != "" {

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -96,6 +97,23 @@ func (c *Security) admit(acl []zk.ACL) {
 // (AuthenticationHelper.enforceAuthentication).
 func (c *Security) isAdmitted(ids []zk.ID) bool {
 	return len(c.Enforce) == 0 || slices.ContainsFunc(ids, func(id zk.ID) bool { return slices.Contains(c.Enforce, id.Scheme) })
+}
+
+// SetSASL replaces the SASL mechanisms, and with them the users and keys, for later logins. Without any, every login
+// fails. It cannot enable SASL, because that changes which ACLs are valid.
+func (s *Server) SetSASL(mechanisms []sasl.Mechanism) error {
+	if len(s.cfg.Security.SASL) == 0 && len(mechanisms) > 0 {
+		return errors.New("the server started without SASL users or a keytab; restart it to enable SASL")
+	}
+	s.mechanisms.Store(&mechanisms)
+	return nil
+}
+
+func (s *Server) saslMechanisms() []sasl.Mechanism {
+	if reloaded := s.mechanisms.Load(); reloaded != nil {
+		return *reloaded
+	}
+	return s.cfg.Security.SASL
 }
 
 // turnAway answers a request of a connection that has not proved what this server wants to know.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/internal/member"
+	"gopherwood/internal/sasl"
 	"gopherwood/internal/server/audit"
 	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/sock"
@@ -84,10 +85,11 @@ type Server struct {
 	lead *leadership.Leader
 
 	// atomic
-	draining     atomic.Bool            // Drain was called
-	observes     atomic.Bool            // it has no vote
-	zxid         atomic.Int64           // the tree's last, as of the last batch
-	movedTo      atomic.Pointer[string] // see clientAddr
+	draining     atomic.Bool                      // Drain was called
+	observes     atomic.Bool                      // it has no vote
+	zxid         atomic.Int64                     // the tree's last, as of the last batch
+	movedTo      atomic.Pointer[string]           // see clientAddr
+	mechanisms   atomic.Pointer[[]sasl.Mechanism] // see SetSASL; nil: those of cfg
 	nextSession  atomic.Int64
 	outTotal     atomic.Int64 // bytes of large backlogs
 	inTotal      atomic.Int64 // bytes of long requests and of waiting reads

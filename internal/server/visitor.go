@@ -36,7 +36,7 @@ const mechanismOfTickets = "GSSAPI"
 
 // SASLIdentities is what a SASL user proves by a password.
 func (s *Server) SASLIdentities(name, password string) ([]zk.ID, error) {
-	mechanisms := slices.DeleteFunc(slices.Clone(s.cfg.Security.SASL), func(m sasl.Mechanism) bool { return m.Name() == mechanismOfTickets })
+	mechanisms := slices.DeleteFunc(slices.Clone(s.saslMechanisms()), func(m sasl.Mechanism) bool { return m.Name() == mechanismOfTickets })
 	if len(mechanisms) == 0 {
 		return nil, ErrNoPasswords
 	}

@@ -44,7 +44,7 @@ func New(s *server.Server) *Handler {
 	h := &Handler{s: s, mux: http.NewServeMux(), client: make(chan *ark.Client, 1)}
 	h.client <- nil
 	h.mux.Handle("GET /healthz", probe(func() error { return alive(s) }))
-	h.mux.Handle("GET /readyz", probe(func() error { return ready(s) }))
+	h.mux.Handle("GET /readyz", probe(func() error { return Ready(s) }))
 	h.mux.Handle("GET /metrics", metricsHandler(s))
 	h.mux.HandleFunc("GET "+HealthPath, h.health)
 	newStatusPage(s.Config().ID, h.examineForPage, func() ownState { return ownStateOf(s) }).route(h.mux)

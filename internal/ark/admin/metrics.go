@@ -34,7 +34,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	if m := c.s.Master(); m != nil {
 		cluster = m.Status()
 	}
-	e.server(flag(ready(c.s) == nil), flag(cluster != nil), int64(c.s.Fleet().Level))
+	e.server(flag(Ready(c.s) == nil), flag(cluster != nil), int64(c.s.Fleet().Level))
 	if disks := c.s.Storage(); disks != nil {
 		own := ownServer(c.s.Fleet(), c.s.Config().ID)
 		for i, d := range disks.Stats().Disks {

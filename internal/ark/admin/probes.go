@@ -32,8 +32,8 @@ func alive(s *server.Server) error {
 	return s.Err()
 }
 
-// ready says why the next server of a rolling restart should wait.
-func ready(s *server.Server) error {
+// Ready says why the next server of a rolling restart should wait.
+func Ready(s *server.Server) error {
 	disks := s.Storage()
 	if err := alive(s); err != nil || disks == nil {
 		return cmp.Or(err, errStarting)
@@ -41,7 +41,7 @@ func ready(s *server.Server) error {
 	return readiness(s.Fleet(), s.Config().ID, disks.Stats())
 }
 
-// readiness is ready for a server that has started. A failed disk beside working ones is no reason to wait, as waiting
+// readiness is Ready for a server that has started. A failed disk beside working ones is no reason to wait, as waiting
 // does not help. Neither is a move, which adds a replica before it takes one away.
 func readiness(f topology.Fleet, id uint16, stats storage.Stats) error {
 	own := ownServer(f, id)

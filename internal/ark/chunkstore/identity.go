@@ -40,8 +40,11 @@ const FormatPOSIX = 4
 
 // VitalFiles are files in a disk's directory that it does not use while it is open, but can't be opened without.
 func VitalFiles(dir string) []string {
-	return []string{path.Join(dir, identityName), ReplicaIdentity(path.Join(dir, "table"))}
+	return []string{IdentityFile(dir), ReplicaIdentity(path.Join(dir, "table"))}
 }
+
+// IdentityFile is the file that makes a directory a disk.
+func IdentityFile(dir string) string { return path.Join(dir, identityName) }
 
 // ReplicaIdentity is the file that every data directory of package replica has (docs/format/identity.md).
 func ReplicaIdentity(dir string) string { return path.Join(dir, "identity") }

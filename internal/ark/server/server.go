@@ -74,6 +74,14 @@ func (e *Env) listen(addr string) (net.Listener, error) {
 	return net.Listen("tcp", addr)
 }
 
+// checkMounted is storage.Config.CheckMounted.
+func (e *Env) checkMounted() func(dir string) error {
+	if e.FS != nil {
+		return nil
+	}
+	return mountTables{expected: "/etc/fstab", mounted: "/proc/self/mounts"}.check
+}
+
 // Server is a running server.
 type Server struct {
 	cfg     Config
@@ -83,6 +91,7 @@ type Server struct {
 	storage atomic.Pointer[storage.Server]
 	chart   *routing.Chart
 	source  *certs.Source // nil: no TLS
+	members *certs.Source // for Raft, which also checks the names of those that connect; nil: no TLS, or no master
 	end     context.CancelFunc
 	tasks   sync.WaitGroup
 }
@@ -180,6 +189,7 @@ func (s *Server) Join(ctx context.Context) error {
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, MasterDir: masterDir, Chart: s.chart, Logger: s.cfg.Logger,
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, MetadataBytes: metadataBytes,
 		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{defaultDisk(s.cfg.Dir)}),
+		CheckMounted: s.cfg.Env.checkMounted(),
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)
@@ -219,9 +229,13 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	if err != nil {
 		return nil, err
 	}
+	secured, err := s.memberTLS()
+	if err != nil {
+		return nil, err
+	}
 	env := &s.cfg.Env
 	rc := replica.Config{
-		Dir: s.masterDir(), ServerID: s.cfg.ID, Peers: peers, Joinable: len(peers) == 1, Listen: listen, TLS: s.cfg.TLS, Logger: s.cfg.Logger,
+		Dir: s.masterDir(), ServerID: s.cfg.ID, Peers: peers, Joinable: len(peers) == 1, Listen: listen, TLS: replica.TLSWith(secured), Logger: s.cfg.Logger,
 		ManualMembership: true, // a server that is listed for its disks does not get a vote
 		Dial:             env.Dial,
 	}
@@ -242,6 +256,24 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 		KeepRemoved: env.KeepRemoved, Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
 		FleetChanged: env.FleetChanged,
 	})
+}
+
+// memberTLS reads the certificates for Raft here, not in package replica, so that Certificates can return them.
+func (s *Server) memberTLS() (_ *peer.TLS, err error) {
+	t := s.cfg.TLS
+	if t == nil {
+		return nil, nil
+	}
+	s.members, err = certs.Open(certs.Options{
+		Name: "members", Log: s.cfg.Logger, CheckClientName: true,
+		Key:   certs.Store{Setting: "the certificate", File: t.CertFile, KeyFile: t.KeyFile},
+		Trust: certs.Store{Setting: "the CA certificates", File: t.CAFile},
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.members.Watch()
+	return &peer.TLS{Source: s.members, Dial: !t.DialPlain, AlsoPlain: t.AlsoPlain}, nil
 }
 
 // NextPort is the address with the port after it.
@@ -295,6 +327,11 @@ func (s *Server) TLS() *tls.Config {
 	return s.source.ServerConfig()
 }
 
+// Certificates is the key material in use.
+func (s *Server) Certificates() []*certs.Source {
+	return slices.DeleteFunc([]*certs.Source{s.source, s.members}, func(c *certs.Source) bool { return c == nil })
+}
+
 // Fleet is the topology as last heard.
 func (s *Server) Fleet() topology.Fleet {
 	f, _ := s.chart.Fleet()
@@ -343,8 +380,8 @@ func (s *Server) Close() error {
 		errs = append(errs, s.master.Close())
 	}
 	s.tasks.Wait()
-	if s.source != nil {
-		s.source.Close()
+	for _, source := range s.Certificates() {
+		source.Close()
 	}
 	return errors.Join(errs...)
 }

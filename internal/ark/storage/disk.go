@@ -44,6 +44,7 @@ type disk struct {
 
 	failed   atomic.Pointer[error] // for good
 	hung     atomic.Bool           // for now
+	absent   atomic.Bool           // its directory held no disk at the start
 	probing  atomic.Bool           // see responds
 	free     atomic.Uint64
 	capacity atomic.Uint64                       // 0: unknown
@@ -66,6 +67,9 @@ func newDisk(s *Server, dir string) *disk {
 func (d *disk) open(ctx context.Context) {
 	var opened *chunkstore.Disk
 	err := d.guard(ctx, func() (err error) {
+		if err := d.awaitMount(ctx); err != nil {
+			return err
+		}
 		opened, err = chunkstore.Open(ctx, chunkstore.Config{Dir: d.dir, FS: d.fs, Logger: quiet(d.log), Lost: d.found})
 		if err == nil {
 			d.noteFree(opened.Free())

@@ -27,6 +27,9 @@ const (
 	paceStep      = 100 * time.Millisecond // for which a move sleeps at a time, and may run ahead of its rate
 	minMoveBytes  = 4 << 10                // that a smaller chunk counts as for that rate
 
+	mountPatience  = 20 * time.Second // for which a start waits for a disk to be mounted
+	mountPollEvery = 250 * time.Millisecond
+
 	lookForFilesEvery = time.Second // see deletedFiles
 
 	writeBytes   = 256 << 20 // of clients' data that are on their way to disks

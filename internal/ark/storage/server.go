@@ -34,6 +34,9 @@ type Config struct {
 	Logger      *slog.Logger
 	FS          func(dir string) vfs.FS // of each of Dirs, and of MasterDir's parent; nil: the machine's
 
+	// CheckMounted returns an error if a directory's file system is not mounted yet. Nil: mounts are never late.
+	CheckMounted func(dir string) error
+
 	MetadataBytes func() uint64 // the size of a snapshot in MasterDir; may be nil
 
 	ScrubRate  int64         // bytes a second that the scrub reads from each disk; 0: DefaultScrubRate, negative: no scrub
@@ -55,7 +58,8 @@ type Server struct {
 	shares     shares
 	trips      roundTrips
 	deleted    deletedFiles
-	replaced   atomic.Pointer[error] // by another process with this server's ID
+	replaced   atomic.Pointer[error]  // by another process with this server's ID
+	arrived    atomic.Pointer[string] // see Arrived
 	ctx        context.Context
 	end        context.CancelFunc
 	tasks      sync.WaitGroup
@@ -85,6 +89,9 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		return nil, errors.Join(err, s.closeDisks())
 	}
 	for _, d := range s.disks {
+		if d.Disk == nil && d.absent.Load() {
+			s.tasks.Go(d.awaitArrival)
+		}
 		if d.Err() != nil {
 			continue
 		}

@@ -59,6 +59,7 @@ func (s *arkShell) command(use, short, long string, args cobra.PositionalArgs, r
 			if err := cliutil.CheckTimeout(s.timeout); err != nil {
 				return err
 			}
+			s.defaultToLocalCluster(cmd)
 			return runUntilSignal(cmd.Context(), func(ctx context.Context) error {
 				c, err := s.dial(ctx)
 				if err != nil {
@@ -84,6 +85,13 @@ func (s *arkShell) connectionFlags(cmd *cobra.Command) {
 	s.tls.ArkFlags(f)
 	cliutil.GroupFlags(f, "Connection", "servers", "timeout", "tls-cert", "tls-key", "tls-ca")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })
+}
+
+// defaultToLocalCluster selects the cluster of this machine's service, unless servers were given.
+func (s *arkShell) defaultToLocalCluster(cmd *cobra.Command) {
+	if !cmd.Flags().Changed("servers") && os.Getenv(cliutil.ArkVariable) == "" {
+		s.servers = localServers(serviceRuntimeDir, s.servers)
+	}
 }
 
 func (s *arkShell) config() (ark.Config, error) {

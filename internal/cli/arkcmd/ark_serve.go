@@ -2,7 +2,6 @@ package arkcmd
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -22,7 +21,6 @@ import (
 	"gopherwood/internal/cli/governor"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/ops/adminport"
-	"gopherwood/internal/shutdown"
 	"gopherwood/internal/sock"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -48,8 +46,9 @@ type arkServeFlags struct {
 	logFormat string
 }
 
-func newArkServeCmd() *cobra.Command {
-	s := &arkServeFlags{}
+func newArkServeCmd() *cobra.Command { return new(arkServeFlags).command() }
+
+func (s *arkServeFlags) command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "serve",
 		Short: "Run an Ark server",
@@ -64,6 +63,12 @@ The cluster bootstraps once --wait-for servers have joined. A server or a --disk
 share of the data automatically. To replace a lost disk, start the server with its old ID and an empty
 directory; it resyncs. To retire a server or a disk, see "gopherwood ark remove".
 
+A --disk is not initialized while its file system is listed in /etc/fstab but not mounted. The server waits
+20 seconds for such a mount, then runs without the disk, and restarts itself when the disk appears.
+
+SIGHUP reloads the TLS certificates. Under systemd (Type=notify) the server reports readiness once /readyz
+succeeds, or after 30 seconds.
+
 Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configuration.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
@@ -75,7 +80,7 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 	f.IntVar(&s.id, "id", 1, "server ID, 1 to 65535")
 	f.StringVar(&s.dataDir, "data-dir", "ark-data", "directory for metadata, and for file data without --disk")
 	f.StringArrayVar(&s.disks, "disk", nil, "directory for file data; repeat for each disk")
-	f.StringVar(&s.masters, "masters", "", "all metadata servers, as 1=host:port,2=host:port (default: only this server)")
+	f.StringVar(&s.masters, "masters", "", "all metadata servers, as 1=host:port,2=host:port; the port defaults to 7400 (default: only this server)")
 	f.StringVar(&s.address, "address", "", "host:port advertised to clients and other servers (default: from --masters)")
 	f.StringVar(&s.listen, "listen", "", "host:port to listen on (default: as --address)")
 	f.IntVar(&s.servers, "wait-for", 0, "servers to wait for before bootstrap (default: the number of metadata servers)")
@@ -118,6 +123,18 @@ func arkAddr(given string) (string, error) {
 	return addr, nil
 }
 
+// withDefaultPorts completes the addresses in the value of --masters. It leaves invalid ones for the parser to report.
+func withDefaultPorts(masters string) string {
+	entries := strings.Split(masters, ",")
+	for i, entry := range entries {
+		id, given, _ := strings.Cut(strings.TrimSpace(entry), "=")
+		if addr, err := arkAddr(given); err == nil {
+			entries[i] = id + "=" + addr
+		}
+	}
+	return strings.Join(entries, ",")
+}
+
 // config is what the server is told.
 func (s *arkServeFlags) config() (c server.Config, err error) {
 	if s.id < 1 || s.id > 65535 {
@@ -141,7 +158,7 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 			return c, err
 		}
 	}
-	if c.Masters, err = replica.ParsePeers(s.masters); err != nil {
+	if c.Masters, err = replica.ParsePeers(withDefaultPorts(s.masters)); err != nil {
 		return c, cliutil.UsageError{Err: fmt.Errorf("--masters: %w", err)}
 	}
 	if len(c.Masters) == 0 {
@@ -163,50 +180,6 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	}
 	err = s.integrity.apply(&c)
 	return c, err
-}
-
-func (s *arkServeFlags) run(ctx context.Context, version string) error {
-	log, err := cliutil.NewLogger(s.logLevel, s.logFormat)
-	if err != nil {
-		return err
-	}
-	c, err := s.config()
-	if err != nil {
-		return err
-	}
-	c.Logger = log.With("server", s.id)
-	ctx, stop := cliutil.Until(ctx)
-	defer stop()
-	srv, err := server.Open(c)
-	if err != nil {
-		return s.explain(err)
-	}
-	stopAdmin := s.serveAdmin(srv, c.Logger)
-	if err := srv.Join(ctx); err != nil {
-		stopAdmin()
-		_ = shutdown.CloseWithin(shutdown.CloseTimeout, srv.Close) // err says more
-		if ctx.Err() != nil {
-			return nil // told to stop while it waited for the others
-		}
-		return s.explain(err)
-	}
-	c.Logger.Info("serving", "version", version, "address", cmp.Or(c.Addr, c.Masters[c.ID]), "data", s.dataDir)
-	look := time.NewTicker(time.Second)
-	defer look.Stop()
-	for ctx.Err() == nil && srv.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-look.C:
-		}
-	}
-	stopAdmin()
-	if err := srv.Err(); err != nil {
-		return errors.Join(fmt.Errorf("stopping after a fatal error: %w", err), shutdown.CloseWithin(shutdown.CloseTimeout, srv.Close))
-	}
-	c.Logger.Info("shutting down")
-	bounded, cancel := context.WithTimeout(context.Background(), shutdown.HandoverTimeout)
-	defer cancel()
-	return shutdown.CloseWithin(shutdown.DrainTimeout, func() error { return srv.Shutdown(bounded) })
 }
 
 // explain turns what the packages say into a sentence for whoever starts a server.

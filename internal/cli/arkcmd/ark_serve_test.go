@@ -1,6 +1,9 @@
 package arkcmd
 
 import (
+	"net"
+	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -17,5 +20,43 @@ func TestInvalidAddressesAreQuotedAsGiven(t *testing.T) {
 		if got, err := arkAddr(given); got != want {
 			t.Errorf("%q: %q, %v; want %q", given, got, err, want)
 		}
+	}
+}
+
+func TestPackagedExamples(t *testing.T) {
+	text, err := os.ReadFile("../../../packaging/files/gopherwood-ark.default")
+	examples := regexp.MustCompile(`(?m)^#GOPHERWOOD_ARK_ARGS="(.*)"$`).FindAllStringSubmatch(string(text), -1)
+	if len(examples) == 0 {
+		t.Fatal("no examples:", err)
+	}
+	for _, example := range examples {
+		var s arkServeFlags
+		if err := s.command().ParseFlags(strings.Fields(example[1])); err != nil {
+			t.Fatal(err)
+		}
+		if c, err := s.config(); err != nil || c.Masters[2] != "b.example.org:7400" {
+			t.Errorf("%s: %v, %v", example[0], c.Masters, err)
+		}
+	}
+}
+
+func TestLocalServers(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, standalone := t.TempDir(), l.Addr().String()
+	if err := publishServers(dir, map[uint16]string{1: "a:7400", 2: "b:7400"}); err != nil {
+		t.Fatal(err)
+	}
+	if got := localServers(dir, standalone); got != standalone {
+		t.Errorf("beside a standalone server: %q", got)
+	}
+	l.Close()
+	if got := localServers(dir, standalone); got != "a:7400,b:7400" {
+		t.Errorf("on a member: %q", got)
+	}
+	if got := localServers(t.TempDir(), standalone); got != standalone {
+		t.Errorf("without the service: %q", got)
 	}
 }

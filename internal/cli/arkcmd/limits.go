@@ -9,6 +9,8 @@ const (
 	bootstrapWait = time.Minute
 	// pollTimeout bounds one such request, so that the command can say that nothing answers.
 	pollTimeout = 10 * time.Second
+	// probeTimeout bounds the check for a server on the loopback address.
+	probeTimeout = time.Second
 	// confirmations is how many consecutive polls must agree on an outcome. A single one may predate the change that is
 	// waited for, or come from a leader that has just been replaced.
 	confirmations = 3

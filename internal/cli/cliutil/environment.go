@@ -40,7 +40,7 @@ func Variables() []Variable {
 	return []Variable{
 		{ServerVariable, "server", "Connection string for the client commands. Default: " + DefaultServer + "."},
 		{AdminVariable, "admin", "Admin addresses for cluster, migrate and top. Default: " + DefaultAdmin + ". The history commands try them too."},
-		{ArkVariable, "servers", "Metadata servers for the ark commands. Default: 127.0.0.1:" + strconv.Itoa(ArkPort) + "."},
+		{ArkVariable, "servers", "Metadata servers for the ark commands. Default: 127.0.0.1:" + strconv.Itoa(ArkPort) + ", or the cluster of a running gopherwood-ark.service."},
 		{AuthVariable, "auth", "Credentials, as scheme:credentials."},
 		{PasswordVariable, "sasl", "SASL password, if the flag has none."},
 		{tlsCAVariable, "tls-ca", "CA file for the client and admin commands; enables TLS for client connections."},

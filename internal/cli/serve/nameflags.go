@@ -36,19 +36,22 @@ func (s *settings) namesConfig(log *slog.Logger) (c daemon.NamesConfig, err erro
 		log.Warn("clients must authenticate, but DNS is unauthenticated; restrict it with --dns-address or a firewall")
 	}
 	return daemon.NamesConfig{
-		Roots: roots, Subtrees: f.Subtrees, MaxStale: f.MaxStale, Self: s.ownAddrs(),
+		Roots: roots, Subtrees: f.Subtrees, MaxStale: f.MaxStale, Self: s.ownAddrs(net.InterfaceAddrs, log),
 		DNS: daemon.Address{Host: f.Host, Port: f.Port}, Zones: f.Zones, TTL: f.TTL, MaxDNSConns: s.budget.dns,
 	}, nil
 }
 
 // ownAddrs are those by which others know this server: the configured one, or else those of its interfaces.
-func (s *settings) ownAddrs() (addrs []netip.Addr) {
+func (s *settings) ownAddrs(interfaces func() ([]net.Addr, error), log *slog.Logger) (addrs []netip.Addr) {
 	for _, text := range []string{s.names.Host, s.listen, hostOf(s.advertise)} {
 		if a, err := netip.ParseAddr(text); err == nil && !a.IsUnspecified() {
 			return []netip.Addr{a.Unmap()}
 		}
 	}
-	all, _ := net.InterfaceAddrs() // none: loopback
+	all, err := interfaces()
+	if err != nil && s.names.Port != 0 {
+		log.Error("cannot list this machine's addresses, so DNS gives 127.0.0.1 for the name server; set --dns-address, or allow AF_NETLINK sockets", "error", err)
+	}
 	for _, ifaddr := range all {
 		if p, err := netip.ParsePrefix(ifaddr.String()); err == nil && p.Addr().IsGlobalUnicast() {
 			addrs = append(addrs, p.Addr().Unmap())

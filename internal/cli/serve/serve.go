@@ -12,8 +12,8 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
+	"gopherwood/internal/cli/service"
 	"gopherwood/internal/ops/daemon"
-	"gopherwood/internal/sock"
 )
 
 // signalPause is how long after the first signal a second one is taken for the same.
@@ -35,6 +35,9 @@ SIGTERM or Ctrl-C transfers leadership, completes in-flight requests and exits; 
 immediately. Under systemd (Type=notify) the server reports readiness once it serves requests, or after 30
 seconds without a quorum.
 
+SIGHUP reloads the TLS certificates, the SASL users and the keytab. If a file is invalid, the error is
+logged and the previous contents stay in use.
+
 Unless GOGC is set, the garbage collector's headroom is a tenth of the live heap, and at least 16 MiB.
 Unless GOMAXPROCS is set, the server uses one CPU while it needs less than half of one, and all CPUs above
 that.
@@ -45,6 +48,9 @@ Exit codes: 0 stopped by a signal, 1 fatal error, 2 invalid configuration.`,
 			s.version = cmd.Root().Version
 			if err := s.resolve(); err != nil {
 				return err
+			}
+			if s.dry {
+				return s.dryRun(cmd.OutOrStdout())
 			}
 			defer governor.StartGC(governor.MinHeadroom).Stop()
 			defer governor.StartProcs()()
@@ -65,15 +71,12 @@ func (s *settings) serve(ctx context.Context) error {
 	log = log.With("server", s.id)
 	ctx, stopSignals := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stopSignals()
+	hangups := service.CatchHangups()
+	defer hangups.Release()
 
-	s.explainKeys(log)
-	s.budget.announce(s, sock.FileLimit(), log)
-	config := s.daemonConfig(log)
+	config, err := s.load(log)
 	defer closeCertificates(&config)
-	if err := s.loadSecrets(&config, log); err != nil {
-		return err
-	}
-	if config.Names, err = s.namesConfig(log); err != nil {
+	if err != nil {
 		return err
 	}
 	d, err := daemon.Start(ctx, config)
@@ -84,19 +87,20 @@ func (s *settings) serve(ctx context.Context) error {
 	case err != nil:
 		return s.explain(err)
 	}
-	manager := followServer(d.Operator(), d.Replica(), log)
-	defer manager.close()
+	notifier := service.Notify(d.Operator().Ready, d.Replica(), log)
+	defer notifier.Close()
+	defer hangups.Serve(s.reloadables(&config, d.Server(), log), log)()
 
 	select {
 	case cause := <-d.Err():
-		manager.stopping()
+		notifier.Stopping()
 		return errors.Join(s.explain(cause), d.Close())
 	case <-ctx.Done():
 	}
 	// Another signal ends the process, but not the second of a pair: Ctrl-C reaches a server under dev twice.
 	defer time.AfterFunc(signalPause, stopSignals).Stop()
 	log.Info("shutting down: transferring leadership and draining requests")
-	manager.stopping()
+	notifier.Stopping()
 	if err := d.Shutdown(context.Background()); err != nil {
 		return err
 	}

@@ -103,6 +103,9 @@ func taken(etype int32) bool {
 	return false
 }
 
+// Replace makes a, which must not be in use yet, share the replay cache of the Acceptor that it replaces.
+func (a *Acceptor) Replace(old *Acceptor) { a.replays = old.replays }
+
 // Name implements sasl.Mechanism.
 func (a *Acceptor) Name() string { return name }
 

@@ -349,3 +349,15 @@ func FuzzKeytab(f *testing.F) {
 		}
 	})
 }
+
+func TestReplayCacheSurvivesAReload(t *testing.T) {
+	old, reloaded := acceptor(t, sasl.Names{}), acceptor(t, sasl.Names{})
+	reloaded.Replace(old)
+	hello := newInitiator(t, ticketOptions{}).hello(t)
+	if _, _, err := old.Start().Step(hello); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := reloaded.Start().Step(hello); !errors.Is(err, errReplay) {
+		t.Errorf("an authenticator twice: %v", err)
+	}
+}

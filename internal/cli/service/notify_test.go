@@ -1,4 +1,4 @@
-package serve
+package service
 
 import (
 	"log/slog"
@@ -19,7 +19,7 @@ func TestStartedWithoutTheOthers(t *testing.T) {
 	const wait = 200 * time.Millisecond
 	var looks atomic.Int32
 	var loaded atomic.Int64
-	m := startFollowing(wait, slog.New(slog.DiscardHandler), func() condition {
+	m := startNotifier(wait, slog.New(slog.DiscardHandler), func() condition {
 		if looks.Add(1) < 10 {
 			loaded.Store(time.Now().UnixNano())
 			return condition{loading: true, text: "loading"}
@@ -33,5 +33,5 @@ func TestStartedWithoutTheOthers(t *testing.T) {
 	if waited := time.Since(time.Unix(0, loaded.Load())); waited < wait {
 		t.Errorf("counts as started %v after loading, want %v", waited, wait)
 	}
-	m.close()
+	m.Close()
 }

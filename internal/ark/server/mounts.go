@@ -1,0 +1,43 @@
+package server
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// mountTables names two files in the format of fstab(5).
+type mountTables struct{ expected, mounted string }
+
+// check returns an error if dir is on a file system that is expected but not mounted. Without the tables, as on systems
+// other than Linux, it returns nil.
+func (t mountTables) check(dir string) error {
+	mounted := mountPoints(t.mounted)
+	dir, err := filepath.Abs(dir)
+	if err != nil || len(mounted) == 0 {
+		return nil
+	}
+	for _, point := range mountPoints(t.expected) {
+		if !strings.HasPrefix(dir+"/", point+"/") || slices.Contains(mounted, point) {
+			continue
+		}
+		if target, err := filepath.EvalSymlinks(point); err != nil || !slices.Contains(mounted, target) {
+			return fmt.Errorf("%s is listed in %s, but is not mounted: mount it, or remove its line", point, t.expected)
+		}
+	}
+	return nil
+}
+
+// mountPoints is the second column of a table.
+func mountPoints(table string) (points []string) {
+	text, _ := os.ReadFile(table) // a missing table is an empty one
+	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
+	for line := range strings.Lines(string(text)) {
+		if f := strings.Fields(line); len(f) > 1 && f[0][0] != '#' && f[1][0] == '/' {
+			points = append(points, filepath.Clean(unescape.Replace(f[1])))
+		}
+	}
+	return points
+}

@@ -1,0 +1,51 @@
+package service
+
+import (
+	"errors"
+	"log/slog"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"gopherwood/internal/cli/clitest"
+)
+
+type logLines chan string
+
+func (l logLines) Write(b []byte) (int, error) {
+	l <- string(b)
+	return len(b), nil
+}
+
+// A signal during startup is not lost, and one part's error does not keep the next from being reloaded.
+func TestHangupDuringStartup(t *testing.T) {
+	h := CatchHangups()
+	defer h.Release()
+	self, err := os.FindProcess(os.Getpid())
+	if err == nil {
+		err = self.Signal(syscall.SIGHUP)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for end := time.Now().Add(clitest.Patience); len(h.signals) == 0 && time.Now().Before(end); {
+		time.Sleep(time.Millisecond)
+	}
+	lines := make(logLines, 2)
+	defer h.Serve([]Reloadable{
+		{"users", func() error { return errors.New("line 3 is invalid") }},
+		{"keys", func() error { return nil }},
+	}, slog.New(slog.NewTextHandler(lines, nil)))()
+	for _, want := range []string{`cannot reload the users; keeping the previous ones" error="line 3 is invalid"`, "reloaded=keys failed=users"} {
+		select {
+		case line := <-lines:
+			if !strings.Contains(line, want) {
+				t.Errorf("logged %q, want %q", line, want)
+			}
+		case <-time.After(clitest.Patience):
+			t.Fatalf("%q was not logged", want)
+		}
+	}
+}
