@@ -18,14 +18,13 @@ deploy-check: $(PROMETHEUS)/promtool ## check the chart, the manifests, the aler
 $(PROMETHEUS)/promtool:
 	deploy/check/prometheus $(PROMETHEUS)
 
-# The pods are in namespaces for network, mounts and processes that end with the test, whatever happens.
-deploy-test: $(PROMETHEUS)/promtool ## run the manifests' pods in the container image, and the dashboard's queries against a real Prometheus (needs root; some minutes)
-	$(MAKE) --no-print-directory image IMAGE_ARCHES=$(shell go env GOARCH)
-	@scripts/deps image
+# The first step says why if this host cannot run the cluster. TESTS selects tests, as go test -run does.
+deploy-test: ## run the Kubernetes page's commands with the image, the chart, Helm and Prometheus in a one-node cluster (needs root)
+	@deploy/lab/kube deps
+	$(MAKE) --no-print-directory $(PROMETHEUS)/promtool image IMAGE_ARCHES=$(shell go env GOARCH)
 	go -C deploy/check vet -tags grafana ./...
 	go -C deploy/check tool staticcheck -tags grafana ./...
 	go -C deploy/check test -count=1 -tags grafana ./board
-	go -C deploy/check test -c -o $(CURDIR)/$(CACHE)/pods.test ./pods
-	cd deploy/check/pods && GOPHERWOOD_PROMETHEUS=$(CURDIR)/$(PROMETHEUS)/prometheus \
-		GOPHERWOOD_PODS=$(CURDIR)/dist/image/gopherwood-$(shell cat VERSION)-$(shell go env GOARCH).tar \
-		unshare --net --mount --pid --fork --kill-child --mount-proc $(CURDIR)/$(CACHE)/pods.test -test.v -test.timeout 10m
+	GOPHERWOOD_PROMETHEUS=$(abspath $(PROMETHEUS))/prometheus \
+		GOPHERWOOD_KUBERNETES=$(CURDIR)/dist/image/gopherwood-$(shell cat VERSION)-$(shell go env GOARCH).tar \
+		go test -count=1 -timeout 60m -v -run '$(TESTS)' ./e2e/kubernetes

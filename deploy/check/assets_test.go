@@ -51,8 +51,8 @@ func TestAlerts(t *testing.T) {
 	if err == nil {
 		err = yaml.Unmarshal(text, &rules)
 	}
-	if err == nil && len(o.ConfigMaps) != 2 {
-		t.Error("want the board in a config map of its own")
+	if err == nil && len(o.ConfigMaps) != 1 {
+		t.Error("want the dashboard in a config map")
 	}
 	tests, readErr := os.ReadFile("testdata/alerts.yaml")
 	if err != nil || readErr != nil || len(rules.Groups) == 0 {

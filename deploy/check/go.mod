@@ -3,7 +3,6 @@ module gopherwood/deploy/check
 go 1.26.0
 
 require (
-	github.com/go-zookeeper/zk v1.0.4
 	github.com/grafana/grafana-foundation-sdk/go v0.0.22
 	helm.sh/helm/v4 v4.3.2
 	k8s.io/api v0.37.2

@@ -1,23 +1,5 @@
 # A three-server Gopherwood ensemble: kubectl apply -f gopherwood.yaml
 # Generated from the Helm chart by "make deploy". See docs/install/kubernetes.md.
-apiVersion: v1
-kind: ConfigMap
-metadata:
-  name: gopherwood
-  labels:
-    app.kubernetes.io/name: gopherwood
-    app.kubernetes.io/instance: gopherwood
-    app.kubernetes.io/version: "0.4.0"
-data:
-  zoo.cfg: |
-    dataDir=/data
-    clientPort=2181
-    quorumListenOnAllIPs=true
-    # A server alone is an ensemble of one, so that others can join it.
-    standaloneEnabled=false
-    maxClientCnxns=0
-    tickTime=2000
----
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -116,6 +98,8 @@ spec:
   replicas: 3
   serviceName: gopherwood-headless
   podManagementPolicy: Parallel # bootstrap needs all servers running
+  updateStrategy: # without rollingUpdate: its default, partition 0, would recreate every deleted pod from a bad revision
+    type: RollingUpdate
   selector:
     matchLabels:
       app.kubernetes.io/name: gopherwood
@@ -126,10 +110,17 @@ spec:
         app.kubernetes.io/name: gopherwood
         app.kubernetes.io/instance: gopherwood
       annotations:
-        checksum/config: f54de4daf344fb838efcb1de332244a01e159c2a9f5c3bb18a0abfac7c9dd59e # restarts the pods when the configuration changes
-        prometheus.io/scrape: "true"
-        prometheus.io/port: "8080"
+        gopherwood/zoo.cfg: |
+          dataDir=/data
+          clientPort=2181
+          quorumListenOnAllIPs=true
+          # A single server is an ensemble of one, so that others can join it.
+          standaloneEnabled=false
+          maxClientCnxns=0
+          tickTime=2000
         prometheus.io/path: /metrics
+        prometheus.io/port: "8080"
+        prometheus.io/scrape: "true"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -208,17 +199,19 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
-            - name: tmp # for an uploaded snapshot, and the backup of gopherwood migrate
+            - name: data # for an uploaded snapshot, and the backup of gopherwood migrate; an emptyDir would block kubectl drain
               mountPath: /tmp
+              subPath: tmp
             - name: config
               mountPath: /etc/gopherwood
               readOnly: true
       volumes:
-        - name: tmp
-          emptyDir: {}
         - name: config
-          configMap:
-            name: gopherwood
+          downwardAPI:
+            items:
+              - path: zoo.cfg
+                fieldRef:
+                  fieldPath: metadata.annotations['gopherwood/zoo.cfg']
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -68,7 +68,7 @@ volumeMounts: {{- include "gopherwood.configMounts" . | nindent 2 }}
           args:
             - --admin={{ include "gopherwood.admin" .root }}
             - --keep={{ until (int .root.Values.replicaCount) | join "," }}
-            - --timeout=15s
+            - --timeout=45s # longer than DNS caches keep the address of a replaced pod
             - --override-hint=to proceed anyway, use helm {{ .command }} --no-hooks
             {{- if $current }}
             - --descending

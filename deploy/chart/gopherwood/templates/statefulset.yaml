@@ -13,6 +13,8 @@ spec:
   replicas: {{ .Values.replicaCount }}
   serviceName: {{ $name }}-headless
   podManagementPolicy: Parallel # bootstrap needs all servers running
+  updateStrategy: # without rollingUpdate: its default, partition 0, would recreate every deleted pod from a bad revision
+    type: RollingUpdate
   {{- if not .Values.persistence.enabled }}
   minReadySeconds: 30 # without its volume, a new pod finds the others only when DNS caches have expired
   {{- end }}
