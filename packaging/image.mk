@@ -33,6 +33,8 @@ image-check: ## look at the source of what makes the images, and test it on smal
 	go -C packaging/image tool staticcheck ./...
 	go -C packaging/image test ./...
 
-image-test: image ## run the images as their users do: with the variables and scripts of ZooKeeper's images, alone and as three (needs root)
-	@scripts/deps image
-	GOPHERWOOD_IMAGES=$(CURDIR)/dist/image go -C packaging/image test -count=1 -timeout 15m -v .
+# The first step says why if this host cannot run the engine. TESTS selects tests, as go test -run does.
+image-test: ## run the Docker page's commands and Compose files with the three images in a Docker engine of its own (needs root)
+	@deploy/lab/engine deps
+	$(MAKE) --no-print-directory image IMAGE_ARCHES=$(shell go env GOARCH)
+	GOPHERWOOD_DOCKER=1 go test -count=1 -timeout 20m -v -run '$(TESTS)' ./e2e/docker
