@@ -51,7 +51,7 @@ const lattice = `
 5 services  internal/ark/transfer  internal/ark/admin  internal/ark/mount
 5 services  examples/fsmaster/raftha  examples/fsmaster/zkha  examples/fsmaster/stage
 6 support   internal/cli/cliutil  internal/cli/governor  internal/cli/entrypoint  internal/cli/watchdog
-6 support   internal/cli/adminlookup  internal/cli/historyview
+6 support   internal/cli/adminlookup  internal/cli/historyview  internal/cli/service
 6 assembly  internal/ops/daemon
 6 programs  examples/kv  examples/fsmaster  examples/fsmaster/compare  examples/fsmaster/splitbrain  scripts/module-path
 6 programs  scripts/benchmark-chart
@@ -65,7 +65,7 @@ const lattice = `
 8 proofs    internal/sock/socktest  internal/state/tree/treetest  internal/server/servertest  internal/cli/clitest
 8 proofs    e2e  e2e/oracle  e2e/upstream  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw
 8 proofs    e2e/ark  e2e/systems  e2e/migrate  e2e/chaos  e2e/packages  e2e/recipes  e2e/names  e2e/clickhouse  e2e/internal/lan  e2e/internal/baddisk
-8 proofs    e2e/slow
+8 proofs    e2e/slow  e2e/docker  e2e/kubernetes  e2e/systemd  e2e/internal/lab  e2e/internal/manual  e2e/internal/recorder
 9 kits      replica/replicatest
 9 programs  cmd/gopherwood-sim  e2e/ark/compare
 
@@ -118,6 +118,11 @@ may e2e/ark  e2e/internal/ensemble  e2e/internal/lan
 may e2e/clickhouse  e2e/internal/ensemble
 may e2e/names  e2e/internal/ensemble  internal/sock/socktest
 may e2e/packages  e2e/internal/ensemble  e2e/internal/lan
+may e2e/internal/lab  e2e/internal/ensemble
+may e2e/internal/manual  e2e/internal/ensemble
+may e2e/docker  e2e/internal/ensemble  e2e/internal/lab  e2e/internal/manual  e2e/internal/recorder
+may e2e/kubernetes  e2e/internal/ensemble  e2e/internal/lab  e2e/internal/manual  e2e/internal/recorder
+may e2e/systemd  e2e/internal/ensemble  e2e/internal/lab  e2e/internal/manual  e2e/internal/recorder
 may e2e/migrate  e2e/internal/cutproxy  e2e/internal/ensemble
 may e2e  e2e/internal/ensemble  e2e/internal/cutproxy  e2e/internal/load  e2e/internal/raw  internal/sock/socktest
 `

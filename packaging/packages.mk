@@ -1,10 +1,11 @@
-# Packages, and what they lay on a machine. e2e/packages installs them.
+# Packages, and what they lay on a machine. e2e/systemd and e2e/packages install them.
 
 .PHONY: install uninstall packages packages-check packages-test
 check: packages-check
 
 export PREFIX ?= /usr/local
 export DESTDIR
+RELEASED_PACKAGES := $(CACHE)/packages/c834442
 
 install: ## install the program, its manual, completions and units below PREFIX (/usr/local), all below DESTDIR
 	@test -x gopherwood || $(MAKE) build
@@ -23,13 +24,16 @@ packages-check: ## look at what the packages hold: scripts, units, manual
 	@scripts/deps packages-check
 	packaging/check
 
-packages-test: packages $(CACHE)/packages/debian.tar ## install, upgrade and remove the packages on systems of their own, and follow the quickstart there (some minutes, needs root)
+# The first step says why if this host cannot run the machines. TESTS selects tests, as go test -run does.
+packages-test: ## run the Linux page's commands with the packages on machines that boot systemd: install, reboot, upgrade, remove (needs root)
+	@deploy/lab/machines deps
 	@scripts/deps packages-test
+	$(MAKE) --no-print-directory packages $(RELEASED_PACKAGES)/SHA256SUMS
 	lintian --fail-on error,warning dist/gopherwood*.deb
-	GOPHERWOOD_PACKAGES=$(CURDIR)/dist GOPHERWOOD_SYSTEM=$(CURDIR)/$(CACHE)/packages/debian.tar go test -count=1 -timeout 15m -v ./e2e/packages
+	GOPHERWOOD_PACKAGES=$(CURDIR)/dist GOPHERWOOD_PACKAGES_RELEASED=$(abspath $(RELEASED_PACKAGES)) \
+		go test -count=1 -p 1 -timeout 30m -v -run '$(TESTS)' ./e2e/systemd ./e2e/packages
 
-$(CACHE)/packages/debian.tar:
-	@scripts/deps packages-test
-	@mkdir -p $(@D)
-	mmdebstrap --quiet --variant=minbase --format=tar bookworm $@.new
-	mv $@.new $@
+# The packages of a release, as its own scripts make them.
+$(CACHE)/packages/%/SHA256SUMS:
+	sources=$$(mktemp -d) && trap 'rm -rf "$$sources"' EXIT && set -o pipefail && git archive $* | tar -x -C "$$sources" && \
+		GOFLAGS=-pgo=off "$$sources/packaging/pack" $(abspath $(@D)) $(shell go env GOARCH)

@@ -3,23 +3,19 @@ package packages
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"runtime"
 	"testing"
+	"time"
 
-	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lan"
 )
 
-const (
-	// made names the folder with today's packages.
-	made = "GOPHERWOOD_PACKAGES"
-	// before names the one with those of the released program.
-	before = "GOPHERWOOD_PACKAGES_BEFORE"
-	// systemTar names an archive of the smallest Debian that has apt.
-	systemTar = "GOPHERWOOD_SYSTEM"
-)
+// made names the directory with the packages.
+const made = "GOPHERWOOD_PACKAGES"
+
+// patience bounds the wait for a server's output.
+const patience = 30 * time.Second
 
 // notHere is why the tests can't run here.
 var notHere error
@@ -30,36 +26,11 @@ func TestMain(m *testing.M) {
 		notHere = fmt.Errorf("needs root and packages: make packages-test")
 		os.Exit(m.Run())
 	}
-	if os.Getenv(before) == "" { // out here, where modules can be fetched
-		if err := packReleased(); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-	}
 	code, isInside, notHere = lan.Sandbox()
 	if isInside || notHere != nil {
 		code = m.Run()
 	}
 	os.Exit(code)
-}
-
-// packReleased packs the released program as today's is packed.
-func packReleased() error {
-	root, err := ensemble.Root()
-	if err != nil {
-		return err
-	}
-	program, err := ensemble.Binary(ensemble.FirstRelease)
-	if err != nil {
-		return err
-	}
-	folder := filepath.Join(root, ".cache", "packages", "before")
-	pack := exec.Command(filepath.Join(root, "packaging", "pack"), folder, runtime.GOARCH)
-	pack.Env = append(os.Environ(), "VERSION=0.1.0", "PROGRAM="+program)
-	if out, err := pack.CombinedOutput(); err != nil {
-		return fmt.Errorf("pack the released program: %w\n%s", err, out)
-	}
-	return os.Setenv(before, folder)
 }
 
 func need(t *testing.T) {

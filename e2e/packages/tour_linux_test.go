@@ -20,27 +20,32 @@ import (
 // gives.
 func TestTourWithNothingElse(t *testing.T) {
 	need(t)
-	for kind, unpack := range map[string]func(s *system){
-		"deb": func(s *system) {
-			out, err := exec.Command("dpkg-deb", "--extract", deb(t, made), s.dir).CombinedOutput()
-			if err != nil {
-				t.Fatalf("dpkg-deb: %v\n%s", err, out)
-			}
-		},
-		"rpm": func(s *system) { s.rpm("-i", "--nodeps", "--noscripts", rpm(t, made)) },
+	for kind, unpack := range map[string]string{
+		"deb": `dpkg-deb --extract "$1" "$0"`,
+		"rpm": `rpm --root "$0" -i --nodeps --noscripts "$2"`,
 	} {
 		t.Run(kind, func(t *testing.T) {
-			s := &system{t: t, dir: t.TempDir()}
-			unpack(s)
-			s.mount("proc", "/proc")
-			s.mount("tmpfs", "/tmp")
-			must(t, os.Mkdir(s.path("/dev"), 0o755))
-			must(t, unix.Mknod(s.path("/dev/null"), unix.S_IFCHR|0o666, int(unix.Mkdev(1, 3))))
+			root := t.TempDir()
+			if out, err := exec.Command("sh", "-c", unpack, root, deb(t, made), rpm(t, made)).CombinedOutput(); err != nil {
+				t.Fatalf("%s: %v\n%s", unpack, err, out)
+			}
+			mount(t, "proc", root+"/proc")
+			mount(t, "tmpfs", root+"/tmp")
+			must(t, os.Mkdir(root+"/dev", 0o755))
+			must(t, unix.Mknod(root+"/dev/null", unix.S_IFCHR|0o666, int(unix.Mkdev(1, 3))))
 			here := t.TempDir()
-			must(t, os.WriteFile(filepath.Join(here, "gopherwood"), []byte("#!/bin/sh\nexec chroot "+s.dir+" /usr/bin/gopherwood \"$@\"\n"), 0o755))
+			must(t, os.WriteFile(filepath.Join(here, "gopherwood"), []byte("#!/bin/sh\nexec chroot "+root+" /usr/bin/gopherwood \"$@\"\n"), 0o755))
 			tour(t, here)
 		})
 	}
+}
+
+// mount mounts a file system until the test ends.
+func mount(t *testing.T, kind, at string) {
+	t.Helper()
+	must(t, os.MkdirAll(at, 0o755))
+	must(t, unix.Mount(kind, at, kind, 0, ""))
+	t.Cleanup(func() { must(t, unix.Unmount(at, unix.MNT_DETACH)) })
 }
 
 // readTour returns the commands of the quickstart up to the servers' start, those after it, and what they print.

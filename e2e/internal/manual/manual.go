@@ -4,11 +4,14 @@ package manual
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
 )
+
+var fence = regexp.MustCompile("\n *```")
 
 // Step is a command with the output that the page shows for it, or the text of a block without commands.
 type Step struct{ Command, Output, Text string }
@@ -27,7 +30,7 @@ func Steps(t testing.TB, page, heading string) (all []Step) {
 	}
 	_, section, _ := strings.Cut("\n"+string(text), "\n"+heading+"\n")
 	section, _, _ = strings.Cut(section, "\n## ")
-	for i, block := range strings.Split(section, "\n```") {
+	for i, block := range fence.Split(section, -1) {
 		if i%2 == 1 {
 			_, block, _ = strings.Cut(block, "\n") // the language
 			all = append(all, parse(block+"\n")...)
