@@ -77,7 +77,8 @@ type Config struct {
 	// Listener, if not nil, is used in Listen's place and becomes the replica's to close.
 	Listener net.Listener
 
-	// Dial connects to another member. Default: TCP.
+	// Dial connects to another member, always at its listed address. Default: TCP, which also tries the IP address that a
+	// member connects from, so that a stale DNS answer does not delay it.
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
 	// Strangers, if not nil, is offered each connection to Listen that does not begin as another server's, with its first bytes,
 	// which it reads again. true: it has served the connection to its end.

@@ -23,14 +23,14 @@ func TestOperations(t *testing.T) {
 
 	c.restartAll("rolling restart", "kubectl rollout restart statefulset/gopherwood")
 
-	n.replaceFollowers()
-	c.Check("two pods replaced together")
-
 	n.drain()
 	c.checkSession("drain")
 
 	n.replaceVolume()
 	c.checkSession("volume replaced")
+
+	n.replaceFollowers()
+	c.Check("two pods replaced together")
 }
 
 // verifyInstallation runs the page's commands for a new ensemble.
