@@ -18,6 +18,9 @@ func TestOperations(t *testing.T) {
 	}
 	c.checkSession("helm test")
 
+	n.replaceVolume()
+	c.checkSession("volume replaced")
+
 	n.expandVolumes()
 	c.checkSession("volumes expanded")
 
@@ -25,9 +28,6 @@ func TestOperations(t *testing.T) {
 
 	n.drain()
 	c.checkSession("drain")
-
-	n.replaceVolume()
-	c.checkSession("volume replaced")
 
 	n.replaceFollowers()
 	c.Check("two pods replaced together")

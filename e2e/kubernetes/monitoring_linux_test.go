@@ -108,7 +108,7 @@ type panel struct {
 	Targets []struct{ Expr string }
 }
 
-// checkPanels returns an error for the first query that has no number to show.
+// checkPanels returns an error for the first query that has no number to show. An idle operation's quantile is NaN.
 func checkPanels(panels []panel) error {
 	variables := strings.NewReplacer("$job", "gopherwood", "$instance", ".*", "$__rate_interval", "1m")
 	for _, p := range panels {
@@ -117,7 +117,7 @@ func checkPanels(panels []panel) error {
 			if err := askPrometheus("query?query="+url.QueryEscape(variables.Replace(q.Expr)), &data); err != nil {
 				return err
 			}
-			if len(data.Result) == 0 || slices.ContainsFunc(data.Result, func(r struct{ Value [2]any }) bool { return r.Value[1] == "NaN" }) {
+			if !slices.ContainsFunc(data.Result, func(r struct{ Value [2]any }) bool { return r.Value[1] != "NaN" }) {
 				return fmt.Errorf("panel %q: %s returns %v", p.Title, q.Expr, data.Result)
 			}
 		}
