@@ -20,14 +20,14 @@ import (
 var groups = []string{"sim", "cli", "ops", "server", "migration", "discovery", "state", "ark", "engine"}
 
 // ungrouped are the other directories below internal: small packages that several groups use.
-var ungrouped = []string{"bench", "certs", "doccheck", "fakezk", "historywire", "idle", "lease", "lineage", "locknode", "member", "planted", "sasl", "shutdown", "sock", "textdiff", "textfile", "timetext", "vfs", "virtualtime", "webui", "wire", "zoocfg"}
+var ungrouped = []string{"bench", "certs", "doccheck", "fakezk", "fstab", "historywire", "idle", "lease", "lineage", "locknode", "member", "planted", "sasl", "shutdown", "sock", "textdiff", "textfile", "timetext", "vfs", "virtualtime", "webui", "wire", "zoocfg"}
 
 // lattice is who may import whom. A line is a layer: its number, its name, its packages. A package may import those of the
 // layers with smaller numbers, never one of its own layer or above, save what a line "may" says. A new package gets its place here
 // first.
 const lattice = `
 0 ground    zk  internal/vfs  internal/sock  internal/certs  internal/certs/keystore  internal/member
-0 ground    internal/locknode  internal/sasl  internal/planted  internal/textfile  internal/virtualtime  internal/webui
+0 ground    internal/locknode  internal/sasl  internal/planted  internal/fstab  internal/textfile  internal/virtualtime  internal/webui
 0 ground    internal/server/audit  internal/server/metrics  history/change  internal/state/changelog
 0 ground    internal/textdiff  internal/idle  internal/shutdown  internal/timetext  internal/lineage
 0 ground    internal/ark/codec  internal/ark/sum  internal/ark/workerpool  internal/ark/unixmode

@@ -106,3 +106,22 @@ func TestUpgradeCheckOfRunningServers(t *testing.T) {
 		}
 	}
 }
+
+// A new name would give the servers new volumes. Another release in the namespace is no obstacle.
+func TestRename(t *testing.T) {
+	installed, _, err := render(t, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	live, err := runtime.DefaultUnstructuredConverter.ToUnstructured(installed.StatefulSet)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for release, refused := range map[string]bool{"gopherwood": true, "other": false} {
+		options := common.ReleaseOptions{Name: release, Namespace: "prod", IsUpgrade: true}
+		_, _, err := chart.RenderOver(chartFolder, options, map[string]any{"fullnameOverride": "zookeeper"}, live)
+		if (err != nil) != refused || refused && !strings.Contains(err.Error(), "renaming gopherwood to zookeeper") {
+			t.Errorf("release %s: %v", release, err)
+		}
+	}
+}

@@ -19,7 +19,7 @@ func TestMonitoring(t *testing.T) {
 	n := newNamespace(t, "monitoring")
 	c := n.install(n.command("Install", "helm install"))
 	n.defineOperatorKinds()
-	c.restartAll("monitoring enabled", n.command("Monitoring", "helm upgrade"))
+	c.restartAll("monitoring enabled", n.command("Monitoring", "helm upgrade")+" --set extraFlags={--dns-port=5353}") // for the metrics of names
 	n.run("kubectl get servicemonitor gopherwood")
 	n.run("kubectl get prometheusrule gopherwood -o jsonpath={.spec} >alerts.yaml")
 	var dashboard struct{ Panels []panel }

@@ -16,7 +16,7 @@ func TestScaling(t *testing.T) {
 
 	// At once, while DNS still has the pods' old addresses.
 	before := n.pods()
-	n.refuse("helm rollback gopherwood", "voters would leave", "cluster remove 4")
+	n.refuse("helm rollback gopherwood", "voters would leave", "cluster remove 4 --admin localhost:8080")
 	n.run("helm rollback gopherwood 2") // the deployed revision; Helm has left the refused one pending
 	n.expectReplaced(before, 0)
 	n.repeat(n.command("Scaling", "cluster members"))

@@ -36,7 +36,8 @@ func TestStandalone(t *testing.T) {
 	m.run("sed -i 's/^#GOPHERWOOD_ARGS/GOPHERWOOD_ARGS/' /etc/default/gopherwood; systemctl restart gopherwood")
 	m.until(`journalctl -o cat -u gopherwood | grep '^{.*"serving"'`)
 
-	m.run(`echo 'GOPHERWOOD_ARGS="--dns-port 53"' >/etc/default/gopherwood; systemctl restart gopherwood`)
+	m.run(`echo 'GOPHERWOOD_ARGS="--dns-port 53 --data-dir /tmp/zookeeper"' >/etc/default/gopherwood; systemctl restart gopherwood`)
+	m.run("gopherwood create /kept; systemctl restart gopherwood; gopherwood stat /kept")
 	dns := net.Resolver{PreferGo: true, Dial: func(_ context.Context, network, _ string) (net.Conn, error) {
 		return m.lab.Dial(network, m.address(53), time.Second)
 	}}
@@ -129,6 +130,8 @@ func TestMistakes(t *testing.T) {
 		{"chmod 600 " + settings, "2", []string{settings, "make it readable for the server's user"}},
 		{"mkdir /srv/data; " + defaults("GOPHERWOOD_ARGS='--data-dir /srv/data'"), "1", []string{"/srv/data", "owner"}},
 		{"install -d -o gopherwood /usr/data; " + defaults("GOPHERWOOD_ARGS='--data-dir /usr/data'"), "1", []string{"/usr/data", "read-only"}},
+		{"install -d -o gopherwood /srv/disk; echo 'none /srv/disk tmpfs nofail' >/etc/fstab; " + defaults("GOPHERWOOD_ARGS='--data-dir /srv/disk'"),
+			"1", []string{"/srv/disk is listed in /etc/fstab, but is not mounted"}},
 		{"install -d -o gopherwood " + data + "/version-2", "2", []string{"contains ZooKeeper data", "gopherwood migrate import"}},
 	} {
 		m.run("rm -rf " + data + "/*; chmod 644 " + settings + "; " + defaults("") + "; " + c.mistake)

@@ -36,6 +36,9 @@ func Render(folder string, release common.ReleaseOptions, values map[string]any)
 // RenderOver is Render in a cluster where the templates' lookup finds the live objects, by kind and name.
 func RenderOver(folder string, release common.ReleaseOptions, values map[string]any, live ...map[string]any) (manifests, notes string, err error) {
 	lookup := func(_, kind, _, name string) map[string]any {
+		if name == "" {
+			return map[string]any{"items": slices.DeleteFunc(slices.Clone(live), func(o map[string]any) bool { return o["kind"] != kind })}
+		}
 		for _, object := range live {
 			if metadata, _ := object["metadata"].(map[string]any); object["kind"] == kind && metadata["name"] == name {
 				return object

@@ -26,6 +26,7 @@ import (
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
 	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/fstab"
 	"gopherwood/internal/sock"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
@@ -79,7 +80,7 @@ func (e *Env) checkMounted() func(dir string) error {
 	if e.FS != nil {
 		return nil
 	}
-	return mountTables{expected: "/etc/fstab", mounted: "/proc/self/mounts"}.check
+	return fstab.CheckMounted
 }
 
 // Server is a running server.

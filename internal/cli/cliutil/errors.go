@@ -45,6 +45,9 @@ func EndBySignal(err error) {
 // ErrUnhealthy is the outcome of doctor when something is wrong.
 var ErrUnhealthy = errors.New("the ensemble is unhealthy")
 
+// ErrUnsafeRestart is the outcome of check-restart when it refuses.
+var ErrUnsafeRestart = errors.New("the restart is unsafe")
+
 // LateError is a command whose time was over, with the reason for it that the servers gave.
 type LateError struct {
 	Err error

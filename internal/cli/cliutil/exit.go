@@ -83,6 +83,7 @@ func ExitCode(err error) int {
 		{ErrNoQuorum, ExitNoServer},
 		{replica.ErrDataLoss, ExitRefused},
 		{ErrUnhealthy, ExitUnhealthy},
+		{ErrUnsafeRestart, ExitUnhealthy},
 		{fs.ErrNotExist, ExitNoNode},
 		{syscall.ENOTEMPTY, ExitNotEmpty}, // which is an fs.ErrExist, too
 		{fs.ErrExist, ExitExists},

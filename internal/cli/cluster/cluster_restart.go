@@ -31,7 +31,7 @@ func (c *Client) checkRestart() *cobra.Command {
 			if err := c.Emit(cmd, report, func(w io.Writer) error { return plan.writeText(w, report) }); err != nil || report.Healthy {
 				return err
 			}
-			return cliutil.ErrUnhealthy
+			return cliutil.ErrUnsafeRestart
 		})
 	f := cmd.Flags()
 	f.UintSliceVar(&plan.keep, "keep", nil, "IDs of the remaining servers, such as 0,1,2 (default: all)")

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 
@@ -71,7 +72,7 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 		voters++
 		id := numbers.Number(m.Server)
 		if !p.keeps(id) {
-			removals = append(removals, fmt.Sprintf("gopherwood cluster remove %d", id))
+			removals = append(removals, fmt.Sprintf("gopherwood cluster remove %d%s", id, p.localAdmin(all)))
 		} else if !slices.ContainsFunc(all, func(o doctor.Member) bool { return o.Status == nil || o.Status.Server == m.Server }) {
 			r.Add("error", m.Server, "add its admin port to --admin", "server %d is not in --admin, and its admin port was not found", id)
 		} else if problem := voterProblem(m, view, all); problem != "" {
@@ -102,6 +103,19 @@ func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []d
 		r.Add("error", 0, "remove their votes first, on the leader: "+strings.Join(removals, "; "),
 			"%d of %d voters would leave: %d would run during a restart, and the quorum is %d", len(removals), voters, running, quorum)
 	}
+}
+
+// localAdmin is the flag that a command needs in a pod. There, GOPHERWOOD_ADMIN names all pods, and only requests to
+// localhost need no credentials.
+func (p restartPlan) localAdmin(all []doctor.Member) string {
+	if !p.descending || len(all) == 0 {
+		return ""
+	}
+	_, port, err := net.SplitHostPort(strings.TrimPrefix(all[0].Addr, "http://"))
+	if err != nil {
+		return ""
+	}
+	return " --admin localhost:" + port
 }
 
 // examineOrder follows a restart from the highest ID down. An unhealthy server is healthy after its turn, or the restart ends there.

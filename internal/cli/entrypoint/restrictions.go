@@ -31,6 +31,9 @@ func (c *call) restrict(file string) ([]string, error) {
 	flags := listenerFlags(asked, config)
 	c.narrowWords(asked, config, file)
 	for _, r := range asked {
+		if r.key == adminKey && !config.AdminDisabled && !isYes(r.value) && !isNo(r.value) {
+			return nil, fmt.Errorf("%s is %q, which would leave the admin port open; set it to true or false", r.variable, r.value)
+		}
 		if !rules[r.key](config, r.value) {
 			return nil, notApplied(r, file)
 		}

@@ -56,6 +56,7 @@ func TestRestrictions(t *testing.T) {
 		{images: "bitnami", variables: "ZOO_ENABLE_ADMIN_SERVER_FILE=DIR/file", file: "off", mounted: "#", want: "[--admin-port 0]"},
 		{images: "official", variables: "ZOO_ADMIN_SERVER_ADDRESS=192.0.2.1|ZOOKEEPER_ADMIN_SERVER_ADDRESS=192.0.2.2", want: refused("ZOOKEEPER_ADMIN_SERVER_ADDRESS")},
 		{images: all, variables: "ZOOKEEPER_ADMIN_ENABLE_SERVER=false", want: "[--admin-port 0]"},
+		{images: "official", variables: `ZOO_ADMINSERVER_ENABLED="false"`, want: "would leave the admin port open"},
 		{images: all, variables: "JVMFLAGS=-Dzookeeper.admin.enableServer=false", want: "[--admin-port 0]"},
 		{images: all, variables: "KAFKA_OPTS=-Dzookeeper.clientPortAddress=127.0.0.1", want: "[--client-address 127.0.0.1]"},
 		{images: "official confluent", variables: "ZOO_CFG_clientPortAddress=127.0.0.1", want: "[--client-address 127.0.0.1]"},

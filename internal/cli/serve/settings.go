@@ -154,6 +154,9 @@ func (s *settings) resolve() error {
 	}
 	s.file = file
 	s.takeFile()
+	if err := checkMounted(s.dataDir); err != nil {
+		return err
+	}
 	if err := peer.CheckName(s.ensemble); err != nil {
 		return cliutil.Usagef("--ensemble-name (ensembleName) %w", err)
 	}

@@ -27,6 +27,20 @@
 {{- end -}}
 {{- include "gopherwood.checkProbes" . -}}
 {{- include "gopherwood.checkCollisions" . -}}
+{{- include "gopherwood.checkName" . -}}
+{{- end }}
+
+{{/* Under another name the servers would get new volumes. */}}
+{{- define "gopherwood.checkName" -}}
+{{- $name := include "gopherwood.fullname" . -}}
+{{- if and .Release.IsUpgrade (not (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) -}}
+{{- range dig "items" list (lookup "apps/v1" "StatefulSet" .Release.Namespace "") -}}
+{{- $labels := dig "metadata" "labels" dict . -}}
+{{- if and (eq (get $labels "app.kubernetes.io/instance") $.Release.Name) (eq (get $labels "helm.sh/chart" | splitList "-" | initial | join "-") $.Chart.Name) -}}
+{{- fail (printf "renaming %s to %s would replace the ensemble with an empty one; restore nameOverride and fullnameOverride" .metadata.name $name) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}
 {{- end }}
 
 {{/* What the chart or Kubernetes sets on the pods must not be replaced. */}}

@@ -1,4 +1,6 @@
-package server
+// Package fstab tells whether a directory's file system is still to be mounted. A server must not initialize such a
+// directory: it would start empty, on the file system beneath the mount point.
+package fstab
 
 import (
 	"fmt"
@@ -8,11 +10,15 @@ import (
 	"strings"
 )
 
+// CheckMounted returns an error if dir is on a file system that /etc/fstab lists, but that is not mounted.
+func CheckMounted(dir string) error {
+	return mountTables{expected: "/etc/fstab", mounted: "/proc/self/mounts"}.check(dir)
+}
+
 // mountTables names two files in the format of fstab(5).
 type mountTables struct{ expected, mounted string }
 
-// check returns an error if dir is on a file system that is expected but not mounted. Without the tables, as on systems
-// other than Linux, it returns nil.
+// check returns nil without the tables, as on systems other than Linux.
 func (t mountTables) check(dir string) error {
 	mounted := mountPoints(t.mounted)
 	dir, err := filepath.Abs(dir)
