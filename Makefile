@@ -55,8 +55,9 @@ test: deps ## everything: norace, race, check, planted, examples and e2e. Lists 
 test-deps:
 	@$(MAKE) --no-print-directory -j 1 e2e-deps upstream-deps $(MIGRATE)/$(CUTOVER_VERSION)/stamp
 
+# One at a time, or they would take the job slots of the end-to-end tests.
 background:
-	@nice -n 15 $(MAKE) --no-print-directory check planted examples
+	@nice -n 15 $(MAKE) --no-print-directory -j 1 check planted examples
 
 quick: vet ## go vet and go test ./... without the race detector; needs nothing but Go
 	$(TEST) ./...
@@ -96,7 +97,7 @@ race: ## the Go tests under the race detector, except the packages that run in o
 	$(RACE) -run TestViewsWhileWriting ./internal/state/tree
 
 planted: ## plant bugs that the simulators must find
-	go test -pgo=off -count=1 -tags planted -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/cutover ./internal/sim/arkfs
+	go test -pgo=off -count=1 -timeout 30m -tags planted -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/cutover ./internal/sim/arkfs
 
 .PHONY: examples replica-must-show
 # The ledger is a module of its own, which ./... leaves out. Without cgo, Pebble does not compile zstd's C sources.
