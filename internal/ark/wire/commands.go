@@ -242,6 +242,10 @@ type Query struct {
 	Via        []namespace.Entry `cbor:"15,keyasint,omitempty"` // asks whether these entries still refer to their inodes
 
 	Guards bool `cbor:"16,keyasint,omitempty"` // asks for QueryResult.Guards; it needs topology.LevelBatched
+
+	// NamesOnly, with List, asks for Inodes and Kinds instead of Attrs. Older servers ignore it, so read the answer with
+	// [QueryResult.Listed].
+	NamesOnly bool `cbor:"17,keyasint,omitempty"`
 }
 
 // Guard is the mode and owner of a directory that not every user may search.
@@ -270,4 +274,17 @@ type QueryResult struct {
 	// Guards describes the directories in which names of Query.Path, and of its symbolic links, were looked up, even if
 	// that failed. It omits those that every user may search.
 	Guards []Guard `cbor:"11,keyasint,omitempty"`
+
+	// With Query.NamesOnly, these have one element for each of Names, and Attrs is empty.
+
+	Inodes []namespace.Inode `cbor:"12,keyasint,omitempty"`
+	Kinds  []namespace.Kind  `cbor:"13,keyasint,omitempty"` // encoded as a byte string
+}
+
+// Listed returns the inode number and kind of Names[i] in a listing, with or without attributes.
+func (r *QueryResult) Listed(i int) (namespace.Inode, namespace.Kind) {
+	if len(r.Attrs) > 0 {
+		return r.Attrs[i].ID, r.Attrs[i].Kind
+	}
+	return r.Inodes[i], r.Kinds[i]
 }
