@@ -21,8 +21,14 @@ func (s *State) runQuery(q *wire.Query) *wire.QueryResult {
 		var list []namespace.Entry
 		list, err = s.names.List(a.ID, q.After, min(max(q.Count, 1), MaxList))
 		for _, e := range list {
+			r.Names = append(r.Names, e.Name)
+			if q.NamesOnly {
+				e, _ := s.names.Stat(e.ID) // only for its Kind
+				r.Inodes, r.Kinds = append(r.Inodes, e.ID), append(r.Kinds, e.Kind)
+				continue
+			}
 			one, _ := s.names.Stat(e.ID) // every entry has an inode
-			r.Names, r.Attrs = append(r.Names, e.Name), append(r.Attrs, one)
+			r.Attrs = append(r.Attrs, one)
 		}
 	}
 	if r.Attr = a; err == nil && q.POSIX {
