@@ -3,6 +3,7 @@ package fusefs
 import (
 	"cmp"
 	"context"
+	"slices"
 	"sort"
 	"sync"
 	"time"
@@ -13,18 +14,18 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// dirs serves the requests that list directories.
+// dirs serves the requests that list directories. With READDIRPLUS_AUTO, the kernel sends READDIRPLUS at offset 0 and
+// after a lookup in the directory, and READDIR otherwise. One listing may therefore alternate between them.
 type dirs struct{ m *mount }
 
-// listing is an open directory. It holds one page of entries. An offset is a position in the listing: "." and ".." are
-// 0 and 1, and the names follow in order.
+// listing is an open directory. It holds one page of entries, and a cursor for each page before it. An offset is a
+// position in the listing: "." and ".." are 0 and 1, and the names follow in order.
 type listing struct {
 	mu        sync.Mutex
-	dir       namespace.Attr
-	start     uint64 // position of the page
-	names     []string
-	attrs     []namespace.Attr
-	requested time.Time // zero: there is no page
+	start     uint64            // position of the page
+	page      *wire.QueryResult // nil if there is none
+	attrs     []namespace.Attr  // empty, or one for each name of the page; zero for a name that has changed since
+	requested time.Time         // of attrs
 	starts    []pageStart
 }
 
@@ -35,6 +36,14 @@ type pageStart struct {
 }
 
 const dots = 2
+
+// detail is what a request needs to know about each entry.
+type detail bool
+
+const (
+	namesOnly detail = false
+	withAttrs detail = true
+)
 
 func (d dirs) OpenDir(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
 	status := fuse.OK
@@ -56,12 +65,12 @@ func (d dirs) ReleaseDir(in *fuse.ReleaseIn) { d.m.listing.remove(in.Fh) }
 func (dirs) FsyncDir(<-chan struct{}, *fuse.FsyncIn) fuse.Status { return fuse.OK }
 
 func (d dirs) ReadDir(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
-	return d.list(cancel, in, func(e fuse.DirEntry, _ *namespace.Attr, _ time.Time) bool { return out.AddDirEntry(e) })
+	return d.list(cancel, in, namesOnly, func(e fuse.DirEntry, _ *namespace.Attr, _ time.Time) bool { return out.AddDirEntry(e) })
 }
 
 func (d dirs) ReadDirPlus(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
 	changed := d.m.inodes.get(node(&in.InHeader)).changed
-	return d.list(cancel, in, func(e fuse.DirEntry, a *namespace.Attr, requested time.Time) bool {
+	return d.list(cancel, in, withAttrs, func(e fuse.DirEntry, a *namespace.Attr, requested time.Time) bool {
 		entry := out.AddDirLookupEntry(e)
 		if entry != nil && a != nil && requested.After(changed) && d.m.remainingTTL(requested) > 0 { // or it might bring back a name that was removed
 			d.m.fillEntry(entryName{node(&in.InHeader), e.Name}, *a, requested, entry)
@@ -70,8 +79,9 @@ func (d dirs) ReadDirPlus(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.Dir
 	})
 }
 
-// list calls add with entries from the request's offset on, until it returns false or a page ends.
-func (d dirs) list(cancel <-chan struct{}, in *fuse.ReadIn, add func(fuse.DirEntry, *namespace.Attr, time.Time) bool) fuse.Status {
+// list calls add with entries from the request's offset on, until it returns false or a page ends. An entry's attributes
+// may be nil.
+func (d dirs) list(cancel <-chan struct{}, in *fuse.ReadIn, need detail, add func(fuse.DirEntry, *namespace.Attr, time.Time) bool) fuse.Status {
 	l := d.m.listing.get(in.Fh)
 	if l == nil {
 		return fuse.EBADF
@@ -80,40 +90,76 @@ func (d dirs) list(cancel <-chan struct{}, in *fuse.ReadIn, add func(fuse.DirEnt
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if in.Offset == 0 {
-			l.requested, l.starts = time.Time{}, []pageStart{{dots, ""}}
+			l.page, l.starts = nil, nil
 		}
-		if err := d.seek(ctx, l, node(&in.InHeader), max(in.Offset, dots)); err != nil {
+		if err := d.seek(ctx, l, node(&in.InHeader), max(in.Offset, dots), need); err != nil {
 			return err
 		}
-		for at, more := in.Offset, true; more && at < l.start+uint64(len(l.names)); at++ {
-			if at < dots {
-				id := [dots]namespace.Inode{l.dir.ID, cmp.Or(l.dir.Parent, l.dir.ID)}[at]
-				more = add(fuse.DirEntry{Mode: fuse.S_IFDIR, Name: ".."[:at+1], Ino: uint64(id), Off: at + 1}, nil, l.requested)
-				continue
+		if need == withAttrs && len(l.attrs) == 0 && in.Offset < l.end() {
+			if err := d.fetchAttrs(ctx, l); err != nil {
+				return err
 			}
-			a := &l.attrs[at-l.start]
-			more = add(fuse.DirEntry{Mode: a.Kind.TypeBits(), Name: l.names[at-l.start], Ino: uint64(a.ID), Off: at + 1}, a, l.requested)
+		}
+		for at, more := in.Offset, true; more && at < l.end(); at++ {
+			e, a := l.entry(at)
+			more = add(e, a, l.requested)
 		}
 		return nil
 	})
 }
 
 // seek fetches the page that contains position, or the last page.
-func (d dirs) seek(ctx context.Context, l *listing, dir namespace.Inode, position uint64) error {
+func (d dirs) seek(ctx context.Context, l *listing, dir namespace.Inode, position uint64, need detail) error {
 	if len(l.starts) == 0 {
 		l.starts = []pageStart{{dots, ""}}
 	}
-	for l.requested.IsZero() || position < l.start || position >= l.start+listNames && len(l.names) == listNames {
+	for l.page == nil || position < l.start || position >= l.end() && len(l.page.Names) == listNames {
 		i := sort.Search(len(l.starts), func(i int) bool { return l.starts[i].position > position }) - 1
 		requested := time.Now()
-		a, err := d.m.client.Ask(ctx, &wire.Query{Inode: dir, List: true, After: l.starts[i].after, Count: listNames})
+		a, err := d.m.client.Ask(ctx, &wire.Query{Inode: dir, List: true, After: l.starts[i].after, Count: listNames, NamesOnly: need == namesOnly})
 		if err != nil {
 			return err
 		}
-		l.dir, l.start, l.names, l.attrs, l.requested = a.Attr, l.starts[i].position, a.Names, a.Attrs, requested
-		if l.starts = l.starts[:i+1]; len(l.names) == listNames {
-			l.starts = append(l.starts, pageStart{l.start + listNames, l.names[listNames-1]})
+		l.start, l.page, l.attrs, l.requested = l.starts[i].position, a, a.Attrs, requested
+		if l.starts = l.starts[:i+1]; len(a.Names) == listNames {
+			l.starts = append(l.starts, pageStart{l.end(), a.Names[listNames-1]})
 		}
 	}
 	return nil
+}
+
+// fetchAttrs adds attributes to a page that was fetched without them. It does not replace the page: if the directory has
+// changed, positions would shift, and the caller would miss names or get them twice.
+func (d dirs) fetchAttrs(ctx context.Context, l *listing) error {
+	requested, after := time.Now(), l.starts[(l.start-dots)/listNames].after
+	now, err := d.m.client.Ask(ctx, &wire.Query{Inode: l.page.Attr.ID, List: true, After: after, Count: listNames})
+	if err != nil {
+		return err
+	}
+	l.attrs, l.requested = make([]namespace.Attr, len(l.page.Names)), requested
+	for i, name := range l.page.Names {
+		id, _ := l.page.Listed(i)
+		if at, found := slices.BinarySearch(now.Names, name); found && now.Attrs[at].ID == id {
+			l.attrs[i] = now.Attrs[at]
+		}
+	}
+	return nil
+}
+
+// end returns the position after the page.
+func (l *listing) end() uint64 { return l.start + uint64(len(l.page.Names)) }
+
+// entry returns ".", ".." or an entry of the page, and its attributes if they are known.
+func (l *listing) entry(position uint64) (fuse.DirEntry, *namespace.Attr) {
+	if dir := &l.page.Attr; position < dots {
+		id := [dots]namespace.Inode{dir.ID, cmp.Or(dir.Parent, dir.ID)}[position]
+		return fuse.DirEntry{Mode: fuse.S_IFDIR, Name: ".."[:position+1], Ino: uint64(id), Off: position + 1}, nil
+	}
+	i := int(position - l.start)
+	id, kind := l.page.Listed(i)
+	e := fuse.DirEntry{Mode: kind.TypeBits(), Name: l.page.Names[i], Ino: uint64(id), Off: position + 1}
+	if len(l.attrs) == 0 || l.attrs[i].ID == 0 {
+		return e, nil
+	}
+	return e, &l.attrs[i]
 }

@@ -65,13 +65,14 @@ func TestListing(t *testing.T) {
 			all.Wait()
 		}
 		var dir fuse.OpenOut
-		// lists reads from an offset to the end, as the kernel does with a buffer for 100 entries.
+		// lists reads from an offset to the end, as the kernel does with a buffer for 100 entries. Every third
+		// request asks for attributes.
 		lists := func(offset uint64, want []string) {
 			t.Helper()
 			var got []string
 			for from, before := offset, -1; len(got) > before && len(got) <= len(want); {
 				before = len(got)
-				status := fs.list(nil, &fuse.ReadIn{InHeader: root, Fh: dir.Fh, Offset: from}, func(e fuse.DirEntry, _ *namespace.Attr, _ time.Time) bool {
+				status := fs.list(nil, &fuse.ReadIn{InHeader: root, Fh: dir.Fh, Offset: from}, len(got)%300 == 100, func(e fuse.DirEntry, _ *namespace.Attr, _ time.Time) bool {
 					if len(got)-before == 100 {
 						return false
 					}
@@ -108,5 +109,58 @@ func TestListing(t *testing.T) {
 		}
 		fs.OpenDir(nil, &fuse.OpenIn{InHeader: root}, &dir)
 		lists(listNames+dots+1, want[listNames+dots+2:]) // an offset without a listing before it
+	})
+}
+
+// TestListingAttributes: READDIR fetches no attributes, and READDIRPLUS adds them to the same page, even after changes.
+func TestListingAttributes(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		fs, root := inMemory(t, vfs.NewMem(1), nil), fuse.InHeader{NodeId: uint64(namespace.Root)}
+		must := func(status fuse.Status) {
+			t.Helper()
+			if !status.Ok() {
+				t.Fatal(status)
+			}
+		}
+		inodes := map[string]uint64{}
+		create := func(name string) uint64 {
+			var out fuse.EntryOut
+			must(fs.Mknod(nil, &fuse.MknodIn{InHeader: root, Mode: syscall.S_IFIFO}, name, &out))
+			return out.NodeId
+		}
+		for _, name := range []string{"a", "b", "c", "d", "e"} {
+			inodes[name] = create(name)
+		}
+		var dir fuse.OpenOut
+		must(fs.OpenDir(nil, &fuse.OpenIn{InHeader: root}, &dir))
+		// lists expects names, each followed by "+" if it has attributes.
+		lists := func(offset uint64, need detail, want string) {
+			t.Helper()
+			got := ""
+			must(fs.list(nil, &fuse.ReadIn{InHeader: root, Fh: dir.Fh, Offset: offset}, need, func(e fuse.DirEntry, a *namespace.Attr, _ time.Time) bool {
+				if e.Off > dots && (e.Ino != inodes[e.Name] || e.Mode != syscall.S_IFIFO) {
+					t.Errorf("%+v, want a FIFO with inode %d", e, inodes[e.Name])
+				}
+				if got += e.Name; a != nil && uint64(a.ID) == e.Ino {
+					got += "+"
+				} else if a != nil {
+					t.Errorf("%+v has the attributes of inode %d", e, a.ID)
+				}
+				return true
+			}))
+			if got != want {
+				t.Errorf("from offset %d: %q, want %q", offset, got, want)
+			}
+		}
+		lists(0, withAttrs, "...a+b+c+d+e+")
+		lists(dots+1, namesOnly, "b+c+d+e+") // the page is also what an older server answers to NamesOnly
+
+		must(fs.ReadDir(nil, &fuse.ReadIn{InHeader: root, Fh: dir.Fh}, fuse.NewDirEntryList(make([]byte, 4096), 0)))
+		lists(dots, namesOnly, "abcde")
+		for _, name := range []string{"a", "c", "d"} {
+			must(fs.Unlink(nil, &root, name))
+		}
+		create("d")
+		lists(dots+1, withAttrs, "b+cde+")
 	})
 }
