@@ -28,6 +28,13 @@ var fileTypes = [...]fs.FileMode{
 	namespace.BlockDevice: fs.ModeDevice,
 }
 
+func fileType(k namespace.Kind) fs.FileMode {
+	if int(k) >= len(fileTypes) {
+		return fs.ModeIrregular
+	}
+	return fileTypes[k]
+}
+
 // info is an fs.FileInfo and an fs.DirEntry.
 type info struct {
 	name string
@@ -36,6 +43,7 @@ type info struct {
 
 func (i info) Name() string               { return i.name }
 func (i info) IsDir() bool                { return i.attr.Kind == namespace.Dir }
+func (i info) Type() fs.FileMode          { return fileType(i.attr.Kind) }
 func (i info) Mode() fs.FileMode          { return i.Type() | unixmode.FromBits(i.attr.Mode) }
 func (i info) Info() (fs.FileInfo, error) { return i, nil }
 
@@ -48,13 +56,6 @@ func (i info) Size() int64 {
 
 func (i info) ModTime() time.Time {
 	return time.UnixMilli(i.attr.Modified).Add(time.Duration(i.attr.ModifiedNs))
-}
-
-func (i info) Type() fs.FileMode {
-	if int(i.attr.Kind) >= len(fileTypes) {
-		return fs.ModeIrregular
-	}
-	return fileTypes[i.attr.Kind]
 }
 
 func (i info) Sys() any {

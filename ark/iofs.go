@@ -35,7 +35,7 @@ func (d dirFS) Open(name string) (fs.File, error) {
 		return nil, renamed(err, name)
 	}
 	if i.IsDir() {
-		return &openDir{d: d, name: name, info: i}, nil
+		return &openDir{name: name, info: i, pages: pager{c: d.c, dir: p}}, nil
 	}
 	if !i.Mode().IsRegular() {
 		return nil, pathError("open", name, namespace.NotRegular)
@@ -118,11 +118,10 @@ func (d dirFS) Sub(name string) (fs.FS, error) {
 
 // openDir is a directory that is being read.
 type openDir struct {
-	d    dirFS
-	name string
-	info fs.FileInfo
-	list []fs.DirEntry
-	read bool
+	name  string
+	info  fs.FileInfo
+	pages pager
+	list  []fs.DirEntry // fetched, but not yet returned
 }
 
 func (o *openDir) Stat() (fs.FileInfo, error) { return o.info, nil }
@@ -134,12 +133,12 @@ func (o *openDir) Read([]byte) (int, error) {
 
 // ReadDir implements fs.ReadDirFile.
 func (o *openDir) ReadDir(n int) ([]fs.DirEntry, error) {
-	if !o.read {
-		all, err := o.d.ReadDir(o.name)
+	for !o.pages.done && (n <= 0 || len(o.list) < n) {
+		page, err := o.pages.next(o.pages.c.ctx)
 		if err != nil {
-			return nil, err
+			return nil, renamed(err, o.name)
 		}
-		o.list, o.read = all, true
+		o.list = append(o.list, page...)
 	}
 	if n <= 0 {
 		n = len(o.list)

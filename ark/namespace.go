@@ -32,23 +32,6 @@ func (c *Client) stat(ctx context.Context, name string, q *wire.Query) (fs.FileI
 	return info{path.Base(q.Path), a.Attr}, nil
 }
 
-// ReadDir returns the entries of a directory, sorted by name.
-func (c *Client) ReadDir(ctx context.Context, name string) (all []fs.DirEntry, err error) {
-	for after := ""; ; {
-		a, err := c.core.Ask(ctx, &wire.Query{Path: clean(name), List: true, After: after, Count: listNames})
-		if err != nil {
-			return nil, pathError("readdir", name, err)
-		}
-		for i, n := range a.Names {
-			all = append(all, info{n, a.Attrs[i]})
-			after = n
-		}
-		if len(a.Names) < listNames {
-			return all, nil
-		}
-	}
-}
-
 // change executes a command on a path.
 func (c *Client) change(ctx context.Context, op, name string, cmd *wire.Command) error {
 	cmd.Path = clean(name)

@@ -19,9 +19,10 @@ import (
 
 // tap is the network of one client of a memoryCluster. It counts the requests, and may interfere with them.
 type tap struct {
-	level  uint16          // if not 0, the client is told that the cluster has this feature level
-	before func(wire.Kind) // if not nil, is called before a request is passed on
-	silent sync.Map        // addresses to which requests are lost
+	level  uint16            // if not 0, the client is told that the cluster has this feature level
+	before func(wire.Kind)   // if not nil, is called before a request is passed on
+	query  func(*wire.Query) // if not nil, may change a query
+	silent sync.Map          // addresses to which requests are lost
 
 	mu   sync.Mutex
 	sent map[wire.Kind]map[string]int // by address
@@ -90,6 +91,10 @@ func (tp *tap) run(addr string, client, server net.Conn) {
 		}
 		if tp.before != nil {
 			tp.before(k)
+		}
+		if q := new(wire.Query); tp.query != nil && k == wire.KindQuery && codec.Decode(record, q) == nil {
+			tp.query(q)
+			record = codec.Append(nil, q)
 		}
 		_, silent := tp.silent.Load(addr)
 		return record, !silent
