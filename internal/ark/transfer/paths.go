@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"path"
 	"slices"
 	"strings"
@@ -45,13 +46,13 @@ func Lstat(ctx context.Context, client *ark.Client, name string) (fs.FileInfo, e
 	return client.Lstat(ctx, name)
 }
 
-// ReadDir lists the directory that a path leads to.
-func ReadDir(ctx context.Context, client *ark.Client, name string) ([]fs.DirEntry, error) {
+// List lists the directory that a path leads to, as [ark.Client.List] does.
+func List(ctx context.Context, client *ark.Client, name string, o ark.ListOptions) iter.Seq2[fs.DirEntry, error] {
 	name, err := resolve(ctx, client, name)
 	if err != nil {
-		return nil, err
+		return func(yield func(fs.DirEntry, error) bool) { yield(nil, err) }
 	}
-	return client.ReadDir(ctx, name)
+	return client.List(ctx, name, o)
 }
 
 // resolve returns an equivalent path without "..". It keeps the last component and a trailing slash, except that a

@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"gopherwood/ark"
 )
 
 // tree maps paths to "/" for a directory, "->" and the target for a symbolic link, or the data of a file.
@@ -274,12 +276,14 @@ func (f *fixture) runArk(c pathCase) (string, error) {
 		}
 		return map[fs.FileMode]string{fs.ModeDir: "directory", fs.ModeSymlink: "symbolic link"}[i.Mode().Type()], nil
 	case "ls":
-		entries, err := ReadDir(ctx, f.client, p[0])
 		var names []string
-		for _, e := range entries {
+		for e, err := range List(ctx, f.client, p[0], ark.ListOptions{NamesOnly: true}) {
+			if err != nil {
+				return "", err
+			}
 			names = append(names, e.Name())
 		}
-		return strings.Join(names, " "), err
+		return strings.Join(names, " "), nil
 	case "get":
 		return "", f.get(p[0], p[1], Options{})
 	case "put":

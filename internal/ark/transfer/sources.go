@@ -3,6 +3,7 @@ package transfer
 import (
 	"context"
 	"io/fs"
+	"iter"
 	"os"
 	"strings"
 	"syscall"
@@ -27,17 +28,20 @@ func (localSource) lstat(_ context.Context, name string) (metadata, error) {
 	return m, err
 }
 
-func (s localSource) list(ctx context.Context, dir string) ([]child, error) {
-	entries, err := os.ReadDir(dir)
-	children := make([]child, len(entries))
-	for i, d := range entries {
-		if ctx.Err() != nil {
-			return nil, ctx.Err()
+// list holds all names, because it has to sort them.
+func (s localSource) list(ctx context.Context, dir string) iter.Seq2[child, error] {
+	return func(yield func(child, error) bool) {
+		entries, err := os.ReadDir(dir)
+		for _, d := range entries {
+			c := child{name: d.Name()}
+			if c.metadata, c.err = s.lstat(ctx, join(dir, c.name)); !yield(c, nil) {
+				return
+			}
 		}
-		children[i].name = d.Name()
-		children[i].metadata, children[i].err = s.lstat(ctx, join(dir, d.Name()))
+		if err != nil {
+			yield(child{}, err)
+		}
 	}
-	return children, err
 }
 
 func localMetadata(i fs.FileInfo, err error) (metadata, error) {
@@ -63,19 +67,29 @@ func (s arkSource) lstat(ctx context.Context, name string) (metadata, error) {
 	return arkMetadata(Lstat(ctx, s.client, name))
 }
 
-func (s arkSource) list(ctx context.Context, dir string) ([]child, error) {
-	entries, err := s.client.ReadDir(ctx, dir)
-	children := make([]child, len(entries))
-	for i, d := range entries {
-		c := &children[i]
-		// Servers refuse such names, but staying inside the destination must not depend on them.
-		if c.name = d.Name(); meansContents(c.name) || strings.Contains(c.name, "/") {
-			c.err = fs.ErrInvalid
-			continue
+func (s arkSource) list(ctx context.Context, dir string) iter.Seq2[child, error] {
+	return func(yield func(child, error) bool) {
+		for d, err := range s.client.List(ctx, dir, ark.ListOptions{}) {
+			if err != nil {
+				yield(child{}, err)
+				return
+			}
+			if !yield(arkChild(d), nil) {
+				return
+			}
 		}
-		c.metadata, c.err = arkMetadata(d.Info())
 	}
-	return children, err
+}
+
+func arkChild(d fs.DirEntry) child {
+	c := child{name: d.Name()}
+	// Servers refuse such names, but staying inside the destination must not depend on them.
+	if meansContents(c.name) || strings.Contains(c.name, "/") {
+		c.err = fs.ErrInvalid
+		return c
+	}
+	c.metadata, c.err = arkMetadata(d.Info())
+	return c
 }
 
 func arkMetadata(i fs.FileInfo, err error) (metadata, error) {

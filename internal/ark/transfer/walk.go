@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"iter"
 	"slices"
 )
 
@@ -12,8 +13,8 @@ type source interface {
 	// stat follows symbolic links, and lstat does not.
 	stat(ctx context.Context, name string) (metadata, error)
 	lstat(ctx context.Context, name string) (metadata, error)
-	// list returns a directory's entries by name; with an error, those that it could read.
-	list(ctx context.Context, dir string) ([]child, error)
+	// list yields a directory's entries by name. An error ends the listing.
+	list(ctx context.Context, dir string) iter.Seq2[child, error]
 }
 
 // child is an entry of a directory: its metadata as of lstat, or an error.
@@ -41,12 +42,12 @@ func (w walker) walk(ctx context.Context, e *entry, ancestors []fileID) {
 	if !w.visit(e) || !e.mode.IsDir() {
 		return
 	}
-	children, err := w.source.list(ctx, e.from)
-	if err != nil {
-		w.fail(e.from, err)
-	}
 	ancestors = append(ancestors, e.id)
-	for _, c := range children {
+	for c, err := range w.source.list(ctx, e.from) {
+		if err != nil {
+			w.fail(e.from, err)
+			return
+		}
 		if ctx.Err() != nil {
 			return
 		}

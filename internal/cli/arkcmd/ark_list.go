@@ -1,11 +1,14 @@
 package arkcmd
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"strconv"
 	"strings"
 	"syscall"
@@ -91,48 +94,92 @@ func arkLs() *cobra.Command {
 	s := &arkListing{}
 	cmd := s.command("ls [PATH]", "List a directory", "With -l, a symbolic link to a directory is followed only if PATH ends with a slash.", cobra.MaximumNArgs(1),
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
-			all, err := s.entries(ctx, c, append(args, "/")[0])
-			if err != nil {
-				return err
-			}
-			return s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return s.write(w, all) })
+			return s.print(cmd.OutOrStdout(), s.entries(ctx, c, append(args, "/")[0]))
 		})
 	cmd.Flags().BoolVarP(&s.long, "long", "l", false, "show mode, size, modification time and link target")
 	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
 	return cmd
 }
 
-func (s *arkListing) entries(ctx context.Context, c *ark.Client, name string) ([]arkEntry, error) {
-	i, err := transfer.Lstat(ctx, c, name)
-	if err != nil {
-		return nil, err
+// entries yields what ls prints. Without -l and --json, only Name and Dir may be set.
+func (s *arkListing) entries(ctx context.Context, c *ark.Client, name string) iter.Seq2[arkEntry, error] {
+	return func(yield func(arkEntry, error) bool) {
+		i, err := transfer.Lstat(ctx, c, name)
+		if err != nil {
+			yield(arkEntry{}, err)
+			return
+		}
+		follow := i.Mode().Type() == fs.ModeSymlink && !s.long
+		if !i.IsDir() && !follow {
+			yield(entryOf(i), nil)
+			return
+		}
+		o, started := ark.ListOptions{NamesOnly: !s.long && !s.json}, false
+		for d, err := range transfer.List(ctx, c, name, o) {
+			var e arkEntry
+			switch {
+			case follow && !started && (transfer.LeadsNowhere(err) || errors.Is(err, syscall.ENOTDIR)):
+				e, err = entryOf(i), nil
+			case err != nil:
+			case o.NamesOnly:
+				e = arkEntry{Name: d.Name(), Dir: d.IsDir()}
+			default:
+				listed, _ := d.Info() // it came with the listing
+				e = entryOf(listed)
+			}
+			if started = true; !yield(e, err) {
+				return
+			}
+		}
 	}
-	itself, follow := []arkEntry{entryOf(i)}, i.Mode().Type() == fs.ModeSymlink && !s.long
-	if !i.IsDir() && !follow {
-		return itself, nil
-	}
-	list, err := transfer.ReadDir(ctx, c, name)
-	if follow && (transfer.LeadsNowhere(err) || errors.Is(err, syscall.ENOTDIR)) {
-		return itself, nil
-	}
-	all := make([]arkEntry, len(list))
-	for n, d := range list {
-		i, _ := d.Info() // it came with the listing
-		all[n] = entryOf(i)
-	}
-	return all, err
 }
 
-func (s *arkListing) write(w io.Writer, all []arkEntry) error {
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	for _, e := range all {
-		if s.long {
-			fmt.Fprintln(t, e.longLine())
-		} else {
-			fmt.Fprintln(t, e.shortLine())
+// print writes entries as they arrive, except with -l, whose column widths depend on all of them.
+func (s *arkListing) print(w io.Writer, entries iter.Seq2[arkEntry, error]) error {
+	out := bufio.NewWriter(w)
+	var err error
+	if s.json {
+		err = writeJSONArray(out, entries)
+	} else {
+		err = s.emit(out, nil, func(w io.Writer) error { return s.writeLines(w, entries) })
+	}
+	return cmp.Or(err, out.Flush())
+}
+
+func (s *arkListing) writeLines(w io.Writer, entries iter.Seq2[arkEntry, error]) error {
+	t, line := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0), (*arkEntry).shortLine
+	if s.long {
+		w, line = t, (*arkEntry).longLine
+	}
+	for e, err := range entries {
+		if err == nil {
+			_, err = fmt.Fprintln(w, line(&e))
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return t.Flush()
+}
+
+// writeJSONArray leaves the array open after an error, so that a partial listing does not parse.
+func writeJSONArray(w io.Writer, entries iter.Seq2[arkEntry, error]) error {
+	before, end := "[", "[]\n"
+	for e, err := range entries {
+		if err != nil {
+			return err
+		}
+		b, err := cliutil.JSON(e)
+		if err == nil {
+			_, err = fmt.Fprintf(w, "%s%s", before, b)
+		}
+		if err != nil {
+			return err
+		}
+		before, end = ",", "]\n"
+	}
+	_, err := io.WriteString(w, end)
+	return err
 }
 
 func arkStat() *cobra.Command {
