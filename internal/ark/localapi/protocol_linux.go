@@ -29,6 +29,7 @@ type request struct {
 	Mode     string  `json:"mode"`
 	Perm     uint32  `json:"perm"`
 	Commit   bool    `json:"commit"`
+	NoAttrs  bool    `json:"no_attrs"`
 
 	names []string
 }

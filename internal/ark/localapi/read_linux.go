@@ -36,7 +36,8 @@ func (c *conn) lookup(ctx context.Context, q wire.Query, need uint32) (*wire.Que
 }
 
 func serveList(ctx context.Context, c *conn, q *request, r *response) error {
-	list, err := c.lookup(ctx, wire.Query{Path: q.names[0], List: true, After: q.names[1], Count: maxItems}, mayRead|maySearch)
+	page := wire.Query{Path: q.names[0], List: true, After: q.names[1], Count: maxItems, NamesOnly: q.NoAttrs}
+	list, err := c.lookup(ctx, page, mayRead|maySearch)
 	if err != nil {
 		return err
 	}

@@ -163,6 +163,9 @@ func naming(w *world) {
 	if r := do(0, "list", "/n", "a"); !slices.Equal(r.names, []string{"b", "d", "link"}) || r.More || r.Attrs[1].Mode != syscall.S_IFDIR|0o755 || r.Attrs[2].Mode&syscall.S_IFMT != syscall.S_IFLNK {
 		w.Errorf("%+v", r)
 	}
+	if r := p.expect(0, head{"op": "list", "no_attrs": true}, "/n", "a"); !slices.Equal(r.names, []string{"b", "d", "link"}) || r.Attrs != nil {
+		w.Errorf("%+v", r)
+	}
 	r := do(syscall.ENOENT, "stat", "/n/link", "/n/none", "/n")
 	if a := r.Attrs[0]; a.Mode != syscall.S_IFREG|0o644 || a.Size != 4 || a.MtimeNs != modified.UnixNano() || a.Nlink != 1 || r.Attrs[1] != nil || r.Attrs[2].Nlink != 3 {
 		w.Errorf("%+v, %+v", a, r)

@@ -77,15 +77,26 @@ def kind_of(client: Client, name: bytes, *, follow: bool = True) -> int | None:
         raise
 
 
-def entries(client: Client, directory: bytes) -> Iterator[tuple[bytes, Head]]:
-    """Yield the path and the attributes of each entry. Links are not followed."""
+def _pages(client: Client, directory: bytes, *, no_attrs: bool) -> Iterator[tuple[list[bytes], Sequence[Head]]]:
     prefix, after = directory.rstrip(b"/") + b"/", b""
+    head = {"op": "list", "no_attrs": no_attrs}
     while True:
-        page = client.read(partial(Channel.request, head={"op": "list"}, names=[directory, after]))
-        yield from zip((prefix + name for name in page["names"]), page.get("attrs", ()), strict=True)
+        page = client.read(partial(Channel.request, head=head, names=[directory, after]))
+        yield [prefix + name for name in page["names"]], page.get("attrs", ())
         if not page.get("more"):
             return
         after = page["names"][-1]
+
+
+def entries(client: Client, directory: bytes) -> Iterator[tuple[bytes, Head]]:
+    """Yield the path and the attributes of each entry. Links are not followed."""
+    for paths, attrs in _pages(client, directory, no_attrs=False):
+        yield from zip(paths, attrs, strict=True)
+
+
+def list_paths(client: Client, directory: bytes) -> list[str]:
+    """Return the path of each entry, without fetching attributes."""
+    return [os.fsdecode(path) for paths, _ in _pages(client, directory, no_attrs=True) for path in paths]
 
 
 def list_directory(client: Client, directory: bytes) -> list[Info]:

@@ -76,12 +76,12 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
 
     def ls(self, path: Path, detail: bool = True, **kwargs: Any) -> list[Any]:
         try:
-            infos = _entries.list_directory(self._client, encode(path))
+            return (_entries.list_directory if detail else _entries.list_paths)(self._client, encode(path))
         except (NotADirectoryError, PermissionError):
-            infos = [self.info(path)]
-            if infos[0]["type"] == "directory":
+            info = self.info(path)
+            if info["type"] == "directory":
                 raise
-        return infos if detail else [info["name"] for info in infos]
+            return [info if detail else info["name"]]
 
     def walk(
         self,
