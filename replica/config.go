@@ -132,6 +132,8 @@ type Config struct {
 	login   *peer.Login     // see LogInWith
 	memory  memlimit.Plan   // see FitInto
 	sources []*certs.Source // see ReportCertificates
+
+	background *node.Background // see FlushIn
 }
 
 // RunAs is how the gopherwood program tells its own kinds of servers apart. Its argument can't be made outside this module.
@@ -142,6 +144,9 @@ func (c *Config) LogInWith(l *peer.Login) { c.login = l }
 
 // FitInto is how the gopherwood program bounds buffers under a memory limit. Its argument can't be made outside this module.
 func (c *Config) FitInto(p memlimit.Plan) { c.memory = p }
+
+// FlushIn is how the gopherwood program flushes its databases while commands are applied. Its argument can't be made outside this module.
+func (c *Config) FlushIn(b *node.Background) { c.background = b }
 
 func (c *Config) service() peer.Service {
 	return peer.Service{Program: cmp.Or(c.program, "replica"), Name: c.Name}

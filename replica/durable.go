@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -68,6 +69,9 @@ type database struct {
 // open reads the mark. It runs before the directory gets an identity, so that a refusal leaves that empty.
 func (db *database) open() (err error) {
 	r := db.r
+	if b := r.cfg.background; b != nil {
+		b.AwaitLog = db.awaitLog
+	}
 	if db.mark, err = r.machine.Open(); err != nil || len(db.mark) == 0 || len(r.cfg.Peers) > 1 {
 		return err
 	}
@@ -259,4 +263,25 @@ func (db *database) install(snapshot io.Reader, meta *pb.SnapshotMetadata) (stat
 		r.log.Warn("failed to replace the snapshot by a checkpoint; a restart before the next checkpoint restores it again", "error", err)
 	}
 	return state, nil
+}
+
+// awaitLog is node.Background.AwaitLog.
+func (db *database) awaitLog(ctx context.Context) error {
+	r := db.r
+	var applied uint64 // when the loop was first asked
+	for {
+		logged, err := ask(ctx, r, func() bool {
+			if r.node == nil {
+				return true
+			}
+			if applied == 0 {
+				applied, _ = r.node.Applied()
+			}
+			return r.node.Logged() >= applied
+		})
+		if logged || err != nil {
+			return err
+		}
+		time.Sleep(r.cfg.Tick)
+	}
 }

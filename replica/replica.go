@@ -315,7 +315,7 @@ func (r *Replica) nodeConfig() node.Config {
 		cfg.Applier = r.applier
 	}
 	if r.database != nil {
-		cfg.Durable = r.machine
+		cfg.Durable, cfg.Background = r.machine, r.cfg.background != nil
 	}
 	return cfg
 }

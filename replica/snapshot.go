@@ -81,7 +81,14 @@ func (h *host) TakeSnapshot(s *node.Snapshot) {
 	w := r.snapshotWriter()
 	r.tasks.Go(func() {
 		start := time.Now()
-		bytes, err := r.writeSnapshot(s, w)
+		var bytes int64
+		var err error
+		if b := r.cfg.background; b != nil {
+			err = b.Flush(r.ctx)
+		}
+		if err == nil {
+			bytes, err = r.writeSnapshot(s, w)
+		}
 		switch {
 		case err != nil:
 		case r.database != nil:

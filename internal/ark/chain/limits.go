@@ -4,7 +4,8 @@ package chain
 const (
 	maxWaiting   = 1024 // writes, and reads, that wait for a dirty chunk
 	maxWriters   = 256  // clients whose last request a chunk records
-	resyncWindow = 256  // chunks that a resync compares or copies at a time
+	resyncWindow = 256  // chunks that a resync compares or copies at a time, on average
+	pageChunks   = 256  // that a target asks its host for at a time
 	maxEarly     = 64   // messages that are buffered because they arrived early; the others are resent
 )
 

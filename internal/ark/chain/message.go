@@ -84,6 +84,11 @@ type Message struct {
 	Since  int64             `cbor:"11,keyasint,omitempty"` // with ResyncDone: see Target.since
 }
 
+// NeedsChunk reports whether the receiver may call Host.Lookup for the message.
+func (m *Message) NeedsChunk() bool {
+	return m.Kind == Update || m.Kind == Safe || m.Kind == Compare || m.Kind == Copy
+}
+
 // Outcome is how a client's request ended.
 type Outcome uint8
 

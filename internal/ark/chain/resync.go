@@ -11,11 +11,17 @@ import (
 // compared, and copied if it differs; a chunk that is written before that is forwarded whole. Finally the successor
 // removes the chunks that it was not told about.
 type resync struct {
-	left  []*chunk
-	open  []*chunk // being compared or copied
-	sent  int64    // when ResyncDone was last sent
-	heard int64    // when the successor last responded
+	next    ChunkID  // the first name that has not been listed
+	listed  bool     // all have been
+	listing bool     // the host is asked for more
+	open    []*chunk // being compared or copied
+	sent    int64    // when ResyncDone was last sent
+	heard   int64    // when the successor last responded
 }
+
+// hasPassed reports whether the successor has a chunk that exists and is not in flight: it has been compared, or was created
+// since.
+func (s *resync) hasPassed(id ChunkID) bool { return s.listed || id < s.next }
 
 // begin adds a chunk to those in flight.
 func (s *resync) begin(c *chunk) {
@@ -46,20 +52,44 @@ func (t *Target) advanceResync() {
 		return
 	}
 	if t.resync == nil {
-		t.resync = &resync{left: slices.Clone(t.list), heard: t.now}
-	}
-	s := t.resync
-	for len(s.left) > 0 && len(s.open) < resyncWindow {
-		c := s.left[0]
-		s.left = s.left[1:]
-		if c.syncedIn != t.chain.Version && t.chunks[c.id] == c {
-			s.begin(c)
-			t.compare(c)
+		t.resync = &resync{heard: t.now}
+		for _, c := range t.dirty { // the host may not list a chunk whose first version it is still writing
+			t.beginCompare(c)
 		}
 	}
-	if len(s.open) == 0 && (s.sent == 0 || t.now-s.sent >= t.times.Resend) {
+	s := t.resync
+	if !s.listed && !s.listing && len(s.open) < resyncWindow/2 {
+		s.listing = true
+		t.listPage(s.next, t.comparePage)
+	}
+	if s.listed && len(s.open) == 0 && (s.sent == 0 || t.now-s.sent >= t.times.Resend) {
 		s.sent = t.now
 		t.send(&Message{Kind: ResyncDone, To: next.Target, Since: t.since})
+	}
+}
+
+// comparePage starts the comparison of the chunks that the host has listed.
+func (t *Target) comparePage(ids []ChunkID, next ChunkID) {
+	s := t.resync
+	if s.listing = false; !t.canServe(t.chain.Version) {
+		return // Tick lists them again
+	}
+	if len(s.open) == 0 { // the successor has had nothing to respond to
+		s.heard = t.now
+	}
+	for _, id := range ids {
+		if c := t.find(id); c != nil {
+			t.beginCompare(c)
+		}
+	}
+	s.next, s.listed = next, next == ""
+	t.advanceResync()
+}
+
+func (t *Target) beginCompare(c *chunk) {
+	if c.syncedIn != t.chain.Version && c.resyncIndex == 0 {
+		t.resync.begin(c)
+		t.compare(c)
 	}
 }
 
@@ -92,7 +122,7 @@ func (t *Target) handleCompareResult(c *chunk, same bool) {
 		t.advanceResync()
 		return
 	}
-	if c.syncedIn == t.chain.Version {
+	if c.resyncIndex == 0 {
 		return // a response from before the copy arrived
 	}
 	c.comparedAt = t.now
@@ -123,7 +153,7 @@ func (t *Target) AllowPartialUpdates() { t.partialUpdates = true }
 
 // hasBase reports whether a syncing target has received, in this chain version, the version that an Update changes.
 func (t *Target) hasBase(m *Message) bool {
-	c := t.chunks[m.Chunk]
+	c := t.find(m.Chunk)
 	return c != nil && c.verifiedIn == t.chain.Version && c.committed.base() == m.Base && (c.pending == nil || !c.pending.copy)
 }
 
@@ -134,7 +164,7 @@ func (t *Target) invalidate(c *chunk, v Version) {
 	if t.state != topology.Syncing || c.verifiedIn == t.chain.Version {
 		return
 	}
-	c.verifiedIn = t.chain.Version
+	t.noteVerified(c)
 	if planted.OldCopyTrusted.On() || c.hasPending(v) || !c.lost && c.pending == nil && c.committed.Version == v {
 		return
 	}
@@ -143,6 +173,11 @@ func (t *Target) invalidate(c *chunk, v Version) {
 		t.clearPending(c)
 		t.host.Drop(c.id)
 	}
+}
+
+func (t *Target) noteVerified(c *chunk) {
+	c.verifiedIn = t.chain.Version
+	t.host.NoteVerified(c.id, c.verifiedIn)
 }
 
 // hasPending reports whether v is the chunk's pending version, and is intact.
@@ -175,7 +210,7 @@ func (t *Target) handleResync(m *Message) {
 
 // handleCompare tells the predecessor whether this target has its version of a chunk.
 func (t *Target) handleCompare(m *Message) {
-	c, v := t.chunks[m.Chunk], m.Record.Version
+	c, v := t.find(m.Chunk), m.Record.Version
 	answer := &Message{Kind: Differs, To: m.From, Chunk: m.Chunk, Record: Record{Version: v}}
 	switch {
 	case c == nil, c.lost && c.verifiedIn != t.chain.Version:
@@ -187,7 +222,8 @@ func (t *Target) handleCompare(m *Message) {
 			answer.Kind = Same
 		}
 	case c.committed.Version == v:
-		answer.Kind, c.verifiedIn = Same, t.chain.Version
+		answer.Kind = Same
+		t.noteVerified(c)
 		if c.pending != nil {
 			t.clearPending(c)
 			t.host.Drop(c.id)
@@ -201,13 +237,30 @@ func (t *Target) finishResync(since int64) {
 	if t.resyncedIn == t.chain.Version || t.finishingIn == t.chain.Version {
 		return
 	}
-	for i := len(t.list) - 1; i >= 0; i-- { // backward, as removing a chunk moves the last one into its place
-		if c := t.list[i]; c.verifiedIn != t.chain.Version && !planted.RemovedStays.On() {
-			t.remove(c)
+	t.finishingIn, t.since = t.chain.Version, max(t.since, since)
+	for _, c := range slices.Clone(t.dirty) { // the host may not list them
+		t.removeUnverified(c)
+	}
+	t.listPage("", t.finishPage)
+}
+
+func (t *Target) finishPage(ids []ChunkID, next ChunkID) {
+	for _, id := range ids {
+		if c := t.find(id); c != nil {
+			t.removeUnverified(c)
 		}
 	}
-	t.finishingIn, t.since = t.chain.Version, max(t.since, since)
-	t.host.Barrier(t.chain.Version, t.since)
+	if next != "" {
+		t.listPage(next, t.finishPage)
+	} else {
+		t.host.Barrier(t.chain.Version, t.since)
+	}
+}
+
+func (t *Target) removeUnverified(c *chunk) {
+	if c.verifiedIn != t.chain.Version && !planted.RemovedStays.On() {
+		t.remove(c)
+	}
 }
 
 // BarrierDone tells the target that all calls before Host.Barrier are durable.

@@ -49,6 +49,16 @@ import (
 // Host carries out a target's decisions. Its methods must not call the target. The calls for one chunk become durable
 // in order: a crash leaves a prefix of them. Calls for different chunks may be reordered.
 type Host interface {
+	// Lookup returns a clean chunk, which is zero if there is none. It is called only for the chunk of a request or a
+	// message, and for those of Load and List, so the host can have it in memory by then.
+	Lookup(ChunkID) Stored
+	// Load calls then, later and like an event, while it has the chunks in memory.
+	Load(ids []ChunkID, then func(now int64))
+	// List is Load for up to limit chunks, tombstones too, whose names are at least from, in order. It includes all that
+	// existed at the call and still exist. next is where to continue; "" at the end.
+	List(from ChunkID, limit int, then func(now int64, ids []ChunkID, next ChunkID))
+	// NoteVerified sets a chunk's Stored.VerifiedIn, until the process ends.
+	NoteVerified(id ChunkID, chain uint64)
 	// Persist makes a pending version of a chunk durable, beside the committed one and replacing any other pending one.
 	// The host then calls Target.Persisted with the same ticket.
 	Persist(ticket uint64, id ChunkID, r *Record, c Change)
@@ -73,12 +83,13 @@ type Times struct {
 	Retention        int64 // for how long requests and tombstones are kept, so that clients may retry
 }
 
-// Stored is a chunk as found on disk at startup.
+// Stored is a chunk as the host has it.
 type Stored struct {
-	ID        ChunkID
-	Committed Record
-	Pending   *Record // nil: the chunk is clean
-	Lost      bool    // the data of one of them are corrupt: a resync is to copy the chunk
+	ID         ChunkID
+	Committed  Record
+	Pending    *Record // nil: the chunk is clean
+	Lost       bool    // the data of one of them are corrupt: a resync is to copy the chunk
+	VerifiedIn uint64  // see Host.NoteVerified
 }
 
 // Target is one replica of a chain's chunks.
@@ -94,17 +105,18 @@ type Target struct {
 	leaseEnd    int64 // it may act until then
 	clusterTime int64 // as last heard
 	chain       topology.Chain
-	state       topology.State // its own in the chain
-	fenced      bool           // see topology.Member
-	chunks      map[ChunkID]*chunk
-	list        []*chunk    // the same, in a deterministic order
-	dirty       []*chunk    // those with a pending version
-	tombstones  []tombstone // oldest first
-	since       int64       // a request for an absent chunk is refused if it was issued earlier: its tombstone may have expired
-	seq         uint64      // of the last version that it assigned as the head
-	resyncedIn  uint64      // chain version in which its own resync completed
-	finishingIn uint64      // chain version in which it waits for BarrierDone
-	resync      *resync     // of the successor
+	state       topology.State     // its own in the chain
+	fenced      bool               // see topology.Member
+	chunks      map[ChunkID]*chunk // those in memory
+	list        []*chunk           // the same, in a deterministic order
+	dirty       []*chunk           // those with a pending version
+	tombstones  []tombstone        // oldest first
+	expiring    bool               // the first of them are being loaded
+	since       int64              // a request for an absent chunk is refused if it was issued earlier: its tombstone may have expired
+	seq         uint64             // of the last version that it assigned as the head
+	resyncedIn  uint64             // chain version in which its own resync completed
+	finishingIn uint64             // chain version in which it waits for BarrierDone
+	resync      *resync            // of the successor
 
 	msgSeq     uint64              // of its last message
 	ticket     uint64              // of the last Persist
@@ -150,22 +162,16 @@ type pendingVersion struct {
 	waiters      []any
 }
 
-type tombstone struct {
-	chunk   *chunk
-	version Version
-	at      int64
-}
-
-// New returns a target with the state found on disk. It is inactive until the first call of RenewLease.
+// New returns a target, given its dirty chunks and its tombstones, of which it needs only the version. It is inactive until the first call of RenewLease.
 func New(id topology.TargetID, times Times, host Host, stored []Stored, since int64) *Target {
 	t := &Target{id: id, times: times, host: host, chunks: make(map[ChunkID]*chunk), state: topology.Out, since: since}
 	for _, s := range stored {
-		c := t.chunk(s.ID)
-		c.committed, c.lost = s.Committed, s.Lost
 		if s.Committed.Removed {
-			t.tombstones = append(t.tombstones, tombstone{c, s.Committed.Version, 0})
+			t.tombstones = append(t.tombstones, tombstone{s.ID, s.Committed.Version, 0})
 		}
 		if s.Pending != nil {
+			c := t.add(s.ID)
+			c.committed, c.lost = s.Committed, s.Lost
 			t.setPending(c, &pendingVersion{Record: *s.Pending, durable: true})
 		}
 	}
@@ -184,7 +190,7 @@ func (t *Target) Report() topology.Report {
 		return r
 	}
 	timeout := max(t.times.SuccessorTimeout, t.timeout)
-	if t.resync != nil && t.now-t.resync.heard > timeout {
+	if t.resync != nil && !t.resync.listing && t.now-t.resync.heard > timeout {
 		r.Unresponsive = next
 	}
 	for _, c := range t.dirty {
@@ -259,6 +265,7 @@ func (t *Target) Current(now int64) bool { return t.state == topology.Serving &&
 func (t *Target) Tick(now int64) {
 	t.now = now
 	t.replays.rotate(now, t.times.Retention/4)
+	t.unlinkIdle()
 	if !t.canServe(t.chain.Version) {
 		return
 	}
@@ -268,21 +275,6 @@ func (t *Target) Tick(now int64) {
 	t.resendCompares()
 	t.advanceResync()
 	t.expireTombstones()
-}
-
-// expireTombstones removes the tombstones that are older than Times.Retention.
-func (t *Target) expireTombstones() {
-	for len(t.tombstones) > 0 && (t.now-t.tombstones[0].at > t.times.Retention || planted.RemovedForgotten.On()) {
-		g := t.tombstones[0]
-		t.tombstones = t.tombstones[1:]
-		if c := g.chunk; c.pending == nil && c.committed.Version == g.version && t.chunks[c.id] == c {
-			if !planted.RemovedForgotten.On() {
-				t.since = max(t.since, c.committed.At+1)
-			}
-			t.host.Barrier(0, t.since)
-			t.remove(c)
-		}
-	}
 }
 
 func (t *Target) remove(c *chunk) {
@@ -316,25 +308,6 @@ func (t *Target) persist(c *chunk, v *pendingVersion) {
 	v.ticket = t.ticket
 	t.setPending(c, v)
 	t.host.Persist(v.ticket, c.id, &v.Record, v.change)
-}
-
-func (t *Target) chunk(id ChunkID) *chunk {
-	c := t.chunks[id]
-	if c == nil {
-		c = &chunk{id: id, listIndex: len(t.list)}
-		t.chunks[id], t.list = c, append(t.list, c)
-	}
-	return c
-}
-
-// unlink removes a chunk from the target's memory only.
-func (t *Target) unlink(c *chunk) {
-	t.resync.done(c)
-	n := len(t.list) - 1
-	t.list[c.listIndex], t.list[n].listIndex = t.list[n], c.listIndex
-	t.list[n] = nil
-	t.list = t.list[:n]
-	delete(t.chunks, c.id)
 }
 
 func (t *Target) send(m *Message) {

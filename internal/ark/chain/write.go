@@ -111,10 +111,10 @@ func (t *Target) Read(now int64, r Read) {
 // TryRead is Read without waiting: it returns the answer, which is Busy if the chunk is dirty.
 func (t *Target) TryRead(now int64, r Read) Answer {
 	t.now = now
-	c := t.chunks[r.Chunk]
-	switch {
-	case !t.canServe(r.Chain) || t.state != topology.Serving || t.fenced:
+	if !t.canServe(r.Chain) || t.state != topology.Serving || t.fenced {
 		return Answer{Outcome: Moved}
+	}
+	switch c := t.find(r.Chunk); {
 	case c == nil:
 		return Answer{Time: t.clusterTime}
 	case c.pending == nil || planted.ReadsInEffectOnly.On():
@@ -229,7 +229,7 @@ func (t *Target) commit(c *chunk, copied bool) {
 		t.resync.done(c)
 	}
 	if v.Removed {
-		t.tombstones = append(t.tombstones, tombstone{c, v.Version, t.now})
+		t.tombstones = append(t.tombstones, tombstone{c.id, v.Version, t.now})
 	}
 	if predecessor := t.chain.Predecessor(t.id); predecessor != 0 {
 		kind := Ack
@@ -320,7 +320,7 @@ func (t *Target) fromPredecessor(m *Message) {
 // handleSafe notes that a version is durable on all predecessors. Its Update, which is larger, may not have arrived
 // yet.
 func (t *Target) handleSafe(m *Message) {
-	c, v := t.chunks[m.Chunk], m.Record.Version
+	c, v := t.find(m.Chunk), m.Record.Version
 	switch {
 	case c != nil && c.pending != nil && c.pending.Version == v:
 		c.pending.safe = true

@@ -1,10 +1,8 @@
 package chunkstore
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
-	"maps"
 	"math/bits"
 	"path"
 	"slices"
@@ -13,6 +11,7 @@ import (
 	"github.com/tidwall/btree"
 	"golang.org/x/sync/errgroup"
 
+	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/vfs"
 )
 
@@ -25,10 +24,12 @@ func (p place) number() uint64               { return uint64(p) << 8 >> 8 }
 
 // block is a place that is in use. The fields are guarded by Disk.mu.
 type block struct {
-	place  place    // constant
-	images []*image // in use, the oldest first
-	end    int64    // the length of the longest
-	stamp  uint32   // the last one given to an image
+	place   place         // constant
+	images  []*image      // in use, the oldest first
+	end     int64         // the length of the longest
+	stamp   uint32        // the last one given to an image
+	durable int           // items of the durable table
+	version chain.Version // of the last item that was decoded
 }
 
 // classOf returns the class of the smallest blocks that hold n bytes.
@@ -57,13 +58,13 @@ type blocks struct {
 type class struct {
 	size     int64
 	next     uint64
-	free     *btree.BTreeG[uint64] // free blocks that still have disk space, which makes them faster to write
-	holes    *btree.BTreeG[uint64] // free ones that have been punched
-	unused   int                   // the fewest blocks in free during this round of reclaimEvery
-	surplus  int                   // blocks in free that are to be punched
-	shrink   bool                  // the files may reach beyond next
-	atOpen   int64                 // bytes that the files took when the disk was opened
-	stranded int64                 // bytes that holes still take, on a file system that cannot punch
+	free     bitmap // free blocks that still have disk space, which makes them faster to write
+	holes    bitmap // free ones that have been punched
+	unused   int    // the fewest blocks in free during this round of reclaimEvery
+	surplus  int    // blocks in free that are to be punched
+	shrink   bool   // the files may reach beyond next
+	atOpen   int64  // bytes that the files took when the disk was opened
+	stranded int64  // bytes that holes still take, on a file system that cannot punch
 
 	filesMu ioLock
 	files   []*blockFile
@@ -81,12 +82,9 @@ func openBlocks(fs vfs.FS, dir string) (*blocks, error) {
 	b := &blocks{fs: fs, dir: dir, allowed: make(chan struct{}), full: make(chan struct{}, 1), stopped: make(chan struct{})}
 	b.reclaim = sync.OnceFunc(func() { close(b.allowed) })
 	b.stop = sync.OnceFunc(func() { close(b.stopped) })
-	numbers := func() *btree.BTreeG[uint64] {
-		return btree.NewBTreeGOptions(cmp.Less[uint64], btree.Options{NoLocks: true})
-	}
 	for i := range b.class {
 		c := &b.class[i]
-		*c = class{size: smallestBlock << i, free: numbers(), holes: numbers(), filesMu: newIOLock()}
+		*c = class{size: smallestBlock << i, filesMu: newIOLock()}
 		for err == nil && slices.Contains(names, c.fileName(len(c.files))) {
 			err = b.addFile(c)
 		}
@@ -103,25 +101,21 @@ func openBlocks(fs vfs.FS, dir string) (*blocks, error) {
 
 // claim marks the blocks that are in use; all others are free. It must be called before any other method.
 //
-// Which parts of the files have space is not recorded. If a class takes more than its data need, all its free blocks and
-// all slack are punched again.
-func (b *blocks) claim(used map[place]*block) {
-	var needed [classes]int64
-	for p, one := range used {
-		needed[p.class()] += roundUp(one.end, vfs.BlockSize)
-	}
-	for _, p := range slices.Sorted(maps.Keys(used)) {
-		c := &b.class[p.class()]
-		free := c.holes
-		if n := needed[p.class()]; c.atOpen > n+n/slackShare {
-			free = c.free
-			b.noteSlackLocked(p, used[p].end)
+// Which parts of the files have space is not recorded. If a class takes more than the bytes that it needs, all its free
+// blocks are punched again. claim returns the classes whose slack has to be, too.
+func (b *blocks) claim(used *usedBlocks, needed [classes]int64) (slack [classes]bool) {
+	for i := range b.class {
+		c := &b.class[i]
+		if last, ok := used.class[i].max(); ok {
+			c.next = last + 1
 		}
-		for ; c.next < p.number(); c.next++ {
-			free.Set(c.next)
+		if c.atOpen > needed[i]+needed[i]/slackShare {
+			c.free, slack[i] = used.class[i].gaps(), c.size > zeroedBlock && c.next > 0
+		} else {
+			c.holes = used.class[i].gaps()
 		}
-		c.next = p.number() + 1
 	}
+	return slack
 }
 
 // allocate returns a free block for n bytes.
@@ -130,11 +124,11 @@ func (b *blocks) allocate(n int64) place {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	c := &b.class[i]
-	number, hasSpace := c.free.PopMin()
-	c.unused, c.surplus = min(c.unused, c.free.Len()), min(c.surplus, c.free.Len())
+	number, hasSpace := c.free.popMin()
+	c.unused, c.surplus = min(c.unused, c.free.count), min(c.surplus, c.free.count)
 	if !hasSpace {
 		var ok bool
-		if number, ok = c.holes.PopMin(); !ok {
+		if number, ok = c.holes.popMin(); !ok {
 			number, hasSpace = c.next, c.shrink
 			c.next++
 		}
@@ -167,10 +161,15 @@ func (b *blocks) shorten(p place, end int64) {
 }
 
 func (b *blocks) noteSlackLocked(p place, end int64) {
-	size, end := b.class[p.class()].size, roundUp(end, vfs.BlockSize)
-	if size > zeroedBlock && size-end > end/slackShare {
-		b.slack.Set(p, end)
+	if hasSlack(p, end) {
+		b.slack.Set(p, roundUp(end, vfs.BlockSize))
 	}
+}
+
+// hasSlack reports whether a block has enough space after the end of its data for a punch.
+func hasSlack(p place, end int64) bool {
+	size, end := int64(smallestBlock)<<p.class(), roundUp(end, vfs.BlockSize)
+	return size > zeroedBlock && size-end > end/slackShare
 }
 
 // release frees a block.
@@ -182,7 +181,7 @@ func (b *blocks) release(p place) {
 		b.freed = true
 		return
 	}
-	b.class[p.class()].free.Set(p.number())
+	b.class[p.class()].free.set(p.number())
 }
 
 func (c *class) fileOf(number uint64) int { return int(number / uint64(fileBytes/c.size)) }
@@ -267,4 +266,11 @@ func (b *blocks) close() error {
 		}
 	}
 	return g.Wait()
+}
+
+// slackBlocks returns how many blocks wait for their slack to be punched.
+func (b *blocks) slackBlocks() int {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.slack.Len()
 }

@@ -1,139 +1,87 @@
 package chunkstore
 
 import (
-	"context"
-	"errors"
-	"fmt"
+	"cmp"
 	"log/slog"
-	"path"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/workerpool"
-	"gopherwood/internal/engine/peer"
-	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 
 // Config describes a disk.
 type Config struct {
-	Dir    string
-	FS     vfs.FS // nil: the OS's
-	Logger *slog.Logger
+	Dir      string
+	FS       vfs.FS          // nil: the OS's
+	Cache    *database.Cache // nil: a small one
+	Logger   *slog.Logger
+	Progress *slog.Logger // for the progress of a conversion; default: Logger
 	// Lost is called for a chunk that is found to be corrupt, possibly more than once. It must not block.
 	Lost func(topology.TargetID, chain.ChunkID)
+	// CachedRows is how many unused rows stay in memory, and the most that change between two saves. Default: cachedRows. For tests.
+	CachedRows int
 }
 
 // Disk is an open disk. It is safe for concurrent use.
+//
+// Its methods for one chunk wait for the disk unless that chunk's row is in memory; see [Disk.Load]. After an error of the
+// database, chunks seem to be absent: check [Disk.Err] before telling anybody so.
 type Disk struct {
 	cfg       Config
 	fs        vfs.FS
 	id        Identity
+	idFormat  int // of disk.json; 0 if there is none
 	r         *replica.Replica
+	db        *database.DB
 	blocks    *blocks
 	pages     pageSumCache
 	sums      *sumFiles
 	callbacks callbackQueue
-	pool      *workerpool.Pool // for writes, which also count in tasks
+	pool      *workerpool.Pool // for writes and for reads of rows, which also count in tasks
 	tasks     sync.WaitGroup
 	closed    chan struct{} // closed when writes are to give up
+	saveDue   chan struct{} // wakes keepSaving
+	opening   []*entry      // held until the disk is open
 
 	canPatch atomic.Bool // disk.json has FormatPOSIX
+	failed   atomic.Pointer[error]
+	broken   chan struct{} // closed when failed is set
+
+	saving   ioLock // held during a save, before applying
+	applying ioLock // held during a batch of the log
 
 	order      sync.Mutex // keeps changes in the same order in live and in the log; guards what follows
 	batch      []*change  // applied to live and not proposed yet
 	scratch    []byte     // their encoding
-	backlog    []proposal // bounded by the writes that the server admits
+	backlog    []proposal // bounded by the writes that the server admits, and by awaitBacklog
 	flushTimer *time.Timer
 
-	mu         sync.Mutex  // guards what follows, and blocks and images
-	live       table       // with all changes, durable or not
-	durable    table       // as after a power loss
+	mu         sync.Mutex // guards what follows, and blocks and images
+	live       table      // with all changes, durable or not
+	durable    table      // as after a power loss
+	rows       rows
+	mark       []byte      // of the durable table; see replica.Durable
 	running    bool        // the log has been replayed
 	proposed   [][]*change // applied to live and not yet to durable, by proposal
+	unapplied  int         // the changes in it
 	writing    map[key]*write
 	small      small // data that are not in their blocks yet
 	merger     merger
 	torn       map[topology.TargetID]bool // see topology.Freshness
 	unreadable error                      // why the log could not be replayed
-	failed     error
-	broken     chan struct{} // closed when failed is set
-}
-
-// Open opens the disk in a directory, which may be empty.
-func Open(ctx context.Context, cfg Config) (*Disk, error) {
-	if cfg.FS == nil {
-		cfg.FS = vfs.OS()
-	}
-	d := &Disk{
-		cfg: cfg, fs: cfg.FS, durable: newTable(), writing: make(map[key]*write), broken: make(chan struct{}), closed: make(chan struct{}), pool: workerpool.New(),
-		torn: make(map[topology.TargetID]bool),
-	}
-	d.small.more.L, d.merger.changed.L, d.merger.d = &d.mu, &d.mu, d
-	d.flushTimer = time.AfterFunc(batchDelay, d.flush)
-	if err := d.readIdentity(); err != nil {
-		return nil, err
-	}
-	d.canPatch.Store(d.id.Format >= FormatPOSIX)
-	rc := replica.Config{Dir: path.Join(cfg.Dir, "table"), ServerID: 1, SnapshotBytes: tableLogBytes, Logger: cfg.Logger}
-	rc.KeepOn(cfg.FS)
-	rc.RunAs(peer.Service{Program: "ark"})
-	var err error
-	if d.r, err = replica.Start(rc, machine{d}); err != nil {
-		if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok { // without the remedies for an ensemble
-			err = corrupt
-		}
-		return nil, fmt.Errorf("open the disk in %s: %w", cfg.Dir, err)
-	}
-	if err = d.r.Sync(ctx); err == nil {
-		err = d.validate()
-	}
-	if err == nil {
-		d.blocks, err = openBlocks(cfg.FS, path.Join(cfg.Dir, "blocks"))
-	}
-	if err != nil {
-		if d.r.Err() != nil {
-			err = d.r.Err()
-		}
-		return nil, errors.Join(fmt.Errorf("open the disk in %s: %w", cfg.Dir, err), d.r.Close())
-	}
-	d.sums = newSumFiles(d.blocks)
-	d.recoverBlocks()
-	d.callbacks.start()
-	d.markTruncated()
-	d.dropTorn()
-	d.tasks.Go(d.blocks.punch)
-	d.tasks.Go(d.flushSmall)
-	d.tasks.Go(d.merger.run)
-	d.tasks.Go(func() { d.sums.run(d.closed) })
-	d.tasks.Go(func() {
-		<-d.r.Done()
-		d.fail(d.r.Err())
-	})
-	opened := make(chan struct{})
-	d.order.Lock()
-	d.log(&change{Kind: begin}, func() { close(opened) })
-	d.order.Unlock()
-	select {
-	case <-opened:
-		return d, nil
-	case <-d.broken:
-		err = d.Err()
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
-	return nil, errors.Join(fmt.Errorf("open the disk in %s: %w", cfg.Dir, err), d.Close())
 }
 
 // Generation returns how often the disk has been opened.
 func (d *Disk) Generation() uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.live.lives
+	return d.live.Lives
 }
 
 // Failed is closed when the disk can't be used any more; Err says why.
@@ -141,42 +89,16 @@ func (d *Disk) Failed() <-chan struct{} { return d.broken }
 
 // Err returns why the disk has failed, or nil.
 func (d *Disk) Err() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.failed
+	if err := d.failed.Load(); err != nil {
+		return *err
+	}
+	return d.db.Err()
 }
 
 func (d *Disk) fail(err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.failed == nil {
-		if err == nil {
-			err = replica.ErrClosed
-		}
-		d.failed = err
+	if d.failed.CompareAndSwap(nil, new(cmp.Or(err, replica.ErrClosed))) {
 		close(d.broken)
 	}
-}
-
-// Close makes all changes durable, unless the disk takes too long. The disk must not be used afterward, and all Chunks
-// must have been released.
-func (d *Disk) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
-	defer cancel()
-	if d.Err() == nil {
-		_ = d.sync(ctx) // an error leaves the disk as a crash would, which is safe
-	}
-	close(d.closed)
-	d.mu.Lock()
-	d.small.more.Broadcast()
-	d.merger.changed.Broadcast()
-	d.mu.Unlock()
-	err := d.r.Close()
-	d.callbacks.stop() // a callback may start more writes
-	d.blocks.stop()
-	d.tasks.Wait()
-	d.pool.Close()
-	return errors.Join(err, d.blocks.close())
 }
 
 func (d *Disk) isClosed() bool {
@@ -188,48 +110,41 @@ func (d *Disk) isClosed() bool {
 	}
 }
 
-// Stored returns a target's chunks, and the since of its last Barrier. It must be called before the target's first
-// change.
-func (d *Disk) Stored(t topology.TargetID) (all []chain.Stored, since int64) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.live.of(t, "", func(r row) bool {
-		s := chain.Stored{ID: r.Chunk}
-		if r.Committed != nil {
-			s.Committed, s.Lost = r.Committed.Record, r.Committed.Lost
-		}
-		if r.Pending != nil {
-			s.Pending = &r.Pending.Record
-			s.Lost = s.Lost || r.Pending.Lost
-		}
-		all = append(all, s)
-		return true
-	})
-	s, _ := d.live.since.Get(sinceOf(t))
-	return all, s.Time
+// Lookup returns a chunk's state; see chain.Host.
+func (d *Disk) Lookup(t topology.TargetID, id chain.ChunkID) chain.Stored {
+	e := d.lock(key{t, id})
+	defer d.unlock(e)
+	s := e.live.stored()
+	if e.verified.Life == d.live.Lives {
+		s.VerifiedIn = e.verified.Chain
+	}
+	return s
 }
 
-func sinceOf(t topology.TargetID) since { return since{Target: t} }
+// Describe describes one chunk; its lengths are 0 if there is none.
+func (d *Disk) Describe(t topology.TargetID, id chain.ChunkID) chain.Listed {
+	e := d.lock(key{t, id})
+	defer d.unlock(e)
+	return e.live.listed()
+}
 
-// Chunks returns the names of a target's chunks with a prefix, including those that have only a pending version.
-func (d *Disk) Chunks(t topology.TargetID, prefix chain.ChunkID) (all []chain.ChunkID) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.live.of(t, prefix, func(r row) bool {
-		if r.Pending != nil && !r.Pending.Record.Removed || r.Committed != nil && !r.Committed.Record.Removed {
-			all = append(all, r.Chunk)
-		}
-		return true
-	})
-	return all
+// NoteVerified sets what Lookup returns as VerifiedIn, until the disk is closed; see chain.Host.
+func (d *Disk) NoteVerified(t topology.TargetID, id chain.ChunkID, version uint64) {
+	e := d.lock(key{t, id})
+	defer d.unlock(e)
+	e.verified = verified{d.live.Lives, version}
+	d.rows.noteChange(e)
+	d.wakeSaver()
 }
 
 // Commit commits a chunk's pending version; see chain.Host. It does not wait for a sync: Persist has made the version
 // durable.
 func (d *Disk) Commit(t topology.TargetID, id chain.ChunkID, v chain.Version) {
+	e := d.hold(key{t, id})
+	defer d.release(e)
 	d.order.Lock()
 	defer d.order.Unlock()
-	d.log(&change{Kind: commit, Target: t, Chunk: id, Version: v}, nil)
+	d.log(e.change(commit, v), nil)
 }
 
 // Drop discards a chunk's pending version.
@@ -239,14 +154,16 @@ func (d *Disk) Drop(t topology.TargetID, id chain.ChunkID) { d.forget(drop, key{
 func (d *Disk) Remove(t topology.TargetID, id chain.ChunkID) { d.forget(remove, key{t, id}) }
 
 func (d *Disk) forget(k kind, at key) {
+	e := d.hold(at)
+	defer d.release(e)
 	d.order.Lock()
 	defer d.order.Unlock()
 	d.mu.Lock()
 	delete(d.writing, at)
-	r := d.live.get(at)
+	r := e.live
 	d.mu.Unlock()
 	if r.Pending != nil || k == remove && r.Committed != nil {
-		d.log(&change{Kind: k, Target: at.target, Chunk: at.chunk}, nil)
+		d.log(e.change(k, chain.Version{}), nil)
 	}
 }
 

@@ -1,7 +1,7 @@
 // Package chunkstore stores the chunks of one disk.
 //
 //	disk.json              the disk's identity
-//	table/                 the chunk table: a single-member replica, with its log and snapshots
+//	table/                 the chunk table: a single-member replica, with its log and its database
 //	blocks/4k.0 … 16m.0    blocks of one size per file, each a power of two; a chunk is in one block
 //	blocks/64k.0.sums …    a cache of their page checksums
 //
@@ -32,6 +32,10 @@
 // and overwrites, are cached in memory and in files beside the blocks; a cache miss reads the whole part. A corrupt chunk
 // is marked as lost, and keeps its block until the caller repairs it from another disk.
 //
-// The methods of a [Disk] that a target's host needs never block on I/O. Their callbacks run on a separate goroutine,
-// one at a time.
+// The rows of the table are in a database. Memory has those that were used lately, those that the database lacks, and those
+// that are more than one committed version in a block of its own; an index lists the last kind, so a start reads no others.
+// Beyond that a disk takes up to three bits of memory for each block.
+//
+// The methods of a [Disk] that a target's host needs do not block on I/O while the chunk's row is in memory. Their callbacks
+// run on a separate goroutine, one at a time.
 package chunkstore

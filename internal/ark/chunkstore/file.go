@@ -1,6 +1,7 @@
 package chunkstore
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"path"
@@ -171,5 +172,15 @@ type ioLock chan struct{}
 func newIOLock() ioLock  { return make(ioLock, 1) }
 func (l ioLock) lock()   { l <- struct{}{} }
 func (l ioLock) unlock() { <-l }
+
+// lockUntil returns false if ctx ends first.
+func (l ioLock) lockUntil(ctx context.Context) bool {
+	select {
+	case l <- struct{}{}:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
 
 func roundUp(n, unit int64) int64 { return (n + unit - 1) / unit * unit }

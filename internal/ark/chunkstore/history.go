@@ -5,6 +5,7 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/vfs"
 )
 
 // history summarizes what a target has stored over time. It outlasts the chunks themselves.
@@ -16,8 +17,12 @@ type history struct {
 	ServedAt int64  `cbor:"4,keyasint,omitempty"`
 	Deleted  uint64 `cbor:"5,keyasint,omitempty"` // see topology.Report
 
-	corrupt, rows, quarantined int // chunks
-	usage                      Usage
+	// These summarize its rows. Only the database has them.
+
+	Rows        int   `cbor:"6,keyasint,omitempty"`
+	Corrupt     int   `cbor:"7,keyasint,omitempty"`
+	Quarantined int   `cbor:"8,keyasint,omitempty"`
+	Usage       Usage `cbor:"9,keyasint,omitzero"`
 }
 
 // retired returns the history of a target that is being deleted.
@@ -36,8 +41,9 @@ func (r *row) count() int {
 
 // Usage is an amount of committed chunks.
 type Usage struct {
-	Chunks, Bytes int64
-	Space         int64 // disk space, including their rows
+	Chunks int64 `cbor:"1,keyasint,omitempty"`
+	Bytes  int64 `cbor:"2,keyasint,omitempty"`
+	Space  int64 `cbor:"3,keyasint,omitempty"` // disk space, including their rows
 }
 
 func (u *Usage) add(i *item, sign int64) {
@@ -62,21 +68,23 @@ func (r *row) isCorrupt() bool {
 
 // updateSummaries updates the table's summaries for a row that has changed.
 func (t *table) updateSummaries(old, now row) {
+	t.need(old.Committed, -1)
+	t.need(now.Committed, 1)
 	if now.Target&quarantineBit != 0 {
-		t.quarantined.add(old.Committed, -1)
-		t.quarantined.add(now.Committed, 1)
-		h := t.history[now.Target&^quarantineBit]
-		h.quarantined += now.count() - old.count()
-		t.history[now.Target&^quarantineBit] = h
+		t.Quarantined.add(old.Committed, -1)
+		t.Quarantined.add(now.Committed, 1)
+		h := t.History[now.Target&^quarantineBit]
+		h.Quarantined += now.count() - old.count()
+		t.History[now.Target&^quarantineBit] = h
 		return
 	}
-	t.stored.add(old.Committed, -1)
-	t.stored.add(now.Committed, 1)
-	t.highest = max(t.highest, now.Chunk)
-	h := t.history[now.Target]
-	h.rows += now.count() - old.count()
-	h.usage.add(old.Committed, -1)
-	h.usage.add(now.Committed, 1)
+	t.Stored.add(old.Committed, -1)
+	t.Stored.add(now.Committed, 1)
+	t.Highest = max(t.Highest, now.Chunk)
+	h := t.History[now.Target]
+	h.Rows += now.count() - old.count()
+	h.Usage.add(old.Committed, -1)
+	h.Usage.add(now.Committed, 1)
 	if i := now.Pending; i != nil {
 		h.Stored = later(h.Stored, i.Record.Version)
 	}
@@ -86,15 +94,21 @@ func (t *table) updateSummaries(old, now row) {
 			h.ServedAt = max(h.ServedAt, i.Record.At)
 		}
 	}
-	switch k := (key{now.Target, now.Chunk}); {
+	switch {
 	case now.isCorrupt() && !old.isCorrupt():
-		h.corrupt++
-		t.corrupt.Set(k)
+		h.Corrupt++
+		t.Corrupt++
 	case old.isCorrupt() && !now.isCorrupt():
-		h.corrupt--
-		t.corrupt.Delete(k)
+		h.Corrupt--
+		t.Corrupt--
 	}
-	t.history[now.Target] = h
+	t.History[now.Target] = h
+}
+
+func (t *table) need(i *item, sign int64) {
+	if i != nil && i.Place != 0 {
+		t.Needed[i.Place.class()] += sign * roundUp(i.Length, vfs.BlockSize)
+	}
 }
 
 func later(a, b chain.Version) chain.Version {
@@ -120,7 +134,7 @@ type Summary struct {
 func (d *Disk) Summary() Summary {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return Summary{d.durable.mark, d.live.upgraded, d.live.stored, d.live.quarantined, d.live.corrupt.Len(), d.live.highest, d.live.witnessed}
+	return Summary{d.durable.Mark, d.live.Upgraded, d.live.Stored, d.live.Quarantined, d.live.Corrupt, d.live.Highest, d.live.Witnessed}
 }
 
 // TargetSummary describes one target's contents.
@@ -136,8 +150,8 @@ type TargetSummary struct {
 func (d *Disk) SummaryOf(t topology.TargetID) TargetSummary {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	h := d.live.history[t]
-	return TargetSummary{ServedAt: h.ServedAt, Corrupt: h.corrupt, Quarantined: h.quarantined, Space: h.usage.Space, Deleted: h.Deleted, Fresh: topology.Freshness{
+	h := d.live.History[t]
+	return TargetSummary{ServedAt: h.ServedAt, Corrupt: h.Corrupt, Quarantined: h.Quarantined, Space: h.Usage.Space, Deleted: h.Deleted, Fresh: topology.Freshness{
 		Served: h.Served, Stored: [2]uint64{h.Stored.Chain, h.Stored.Seq}, Committed: [2]uint64{h.Committed.Chain, h.Committed.Seq}, Torn: d.torn[t],
 	}}
 }
@@ -148,7 +162,7 @@ func (d *Disk) Serve(t topology.TargetID, version uint64) bool {
 	d.order.Lock()
 	defer d.order.Unlock()
 	d.mu.Lock()
-	upgraded := d.live.upgraded
+	upgraded := d.live.Upgraded
 	delete(d.torn, t)
 	d.mu.Unlock()
 	if upgraded {

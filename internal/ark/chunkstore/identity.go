@@ -7,13 +7,15 @@ import (
 	"io/fs"
 	"path"
 	"strings"
+	"syscall"
 
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/vfs"
 )
 
 // Identity identifies a disk and its owner.
 type Identity struct {
-	Format     int    `json:"format"`
+	Format     int    `json:"format"`      // up to FormatPOSIX; see identityFile
 	FileSystem uint64 `json:"file_system"` // 0: none yet
 	Disk       uint64 `json:"disk"`        // the number that the metadata servers assigned
 	Server     uint16 `json:"server"`
@@ -24,12 +26,20 @@ type Identity struct {
 	CopiesAtMs int64 `json:"copies_at_ms,omitempty"`
 }
 
+// identityFile is disk.json. A disk is converted to format 5 by itself, but gets the features of formats 2 to 4 only when its
+// cluster supports them. Features says how far that is, and is Identity.Format.
+type identityFile struct {
+	Identity
+	Features int `json:"features,omitempty"`
+}
+
 // ScrubFile is the file in a disk's directory that holds the scrub's position.
 const ScrubFile = "scrub.json"
 
 const (
 	identityName = "disk.json"
-	format       = FormatPOSIX // the highest; a disk has format 1 until Upgrade
+	tableDir     = "table"
+	format       = 5 // has the table in a database
 )
 
 // FormatElastic is the format that records deleted targets; see [Disk.Delete].
@@ -40,7 +50,7 @@ const FormatPOSIX = 4
 
 // VitalFiles returns the files in a disk's directory that are unused while it is open, but are needed to open it.
 func VitalFiles(dir string) []string {
-	return []string{IdentityFile(dir), ReplicaIdentity(path.Join(dir, "table"))}
+	return []string{IdentityFile(dir), ReplicaIdentity(path.Join(dir, tableDir))}
 }
 
 // IdentityFile is the file that makes a directory a disk.
@@ -75,11 +85,26 @@ func (d *Disk) readIdentity() error {
 	if _, err := f.ReadAt(b, 0); err != nil && size > 0 {
 		return fmt.Errorf("open a disk: %w", err)
 	}
-	if err := json.Unmarshal(b, &d.id); err != nil {
+	var file identityFile
+	if err := json.Unmarshal(b, &file); err != nil {
 		return fmt.Errorf("%s can't be read (%w); if the disk is new, remove it, and if it has data, restore the file from a copy", name, err)
 	}
-	if d.id.Format < 1 || d.id.Format > format {
+	if d.id, d.idFormat = file.Identity, file.Format; d.id.Format < 1 || d.id.Format > format {
 		return ConfigError{fmt.Errorf("%s has format %d, and this version reads up to %d: use the version that wrote it, or a later one", name, d.id.Format, format)}
+	}
+	if file.Format == format {
+		d.id.Format = min(max(file.Features, 1), FormatPOSIX)
+	}
+	return nil
+}
+
+// noteConverted makes earlier versions refuse the disk, whose table they can't read any more.
+func (d *Disk) noteConverted() error {
+	if d.idFormat == 0 {
+		return nil
+	}
+	if err := d.writeIdentity(d.id); !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
+		return err
 	}
 	return nil
 }
@@ -91,7 +116,7 @@ func (d *Disk) checkEmpty() error {
 		return err
 	}
 	for _, n := range names {
-		if n != "table" && n != "blocks" && n != identityName+".new" && n != "lost+found" && !strings.HasPrefix(n, ScrubFile) {
+		if n != tableDir && n != tableDir+database.AsideSuffix && n != "blocks" && n != identityName+".new" && n != "lost+found" && !strings.HasPrefix(n, ScrubFile) {
 			return ConfigError{fmt.Errorf("%s contains %q and is not an Ark disk: specify an empty directory", d.cfg.Dir, n)}
 		}
 	}
@@ -116,7 +141,7 @@ func (d *Disk) NoteCopies(copies int, atMs int64) error {
 	return d.writeIdentity(id)
 }
 
-// Upgrade gives the disk format 2, 3 or 4, unless it has a higher one. Version 0.2.0 refuses them. It must be called
+// Upgrade gives the disk the features of format 2, 3 or 4, unless it has more. It must be called
 // after SetIdentity, by one goroutine at a time.
 func (d *Disk) Upgrade(to int) error {
 	id := d.id
@@ -131,10 +156,12 @@ func (d *Disk) Upgrade(to int) error {
 }
 
 func (d *Disk) writeIdentity(id Identity) error {
-	if id == d.id {
+	if id == d.id && d.idFormat == format {
 		return nil
 	}
-	b, err := json.Marshal(id)
+	file := identityFile{id, id.Format}
+	file.Format = format
+	b, err := json.Marshal(file)
 	if err != nil {
 		return err
 	}
@@ -142,7 +169,7 @@ func (d *Disk) writeIdentity(id Identity) error {
 	if err := replace(d.fs, name, append(b, '\n')); err != nil {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
-	d.id = id
+	d.id, d.idFormat = id, format
 	d.canPatch.Store(id.Format >= FormatPOSIX)
 	return nil
 }

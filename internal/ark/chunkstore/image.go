@@ -12,7 +12,7 @@ import (
 // It is in use, and in its block's images, as long as a reader, a writer or a table that a crash could leave refers to
 // it. Guarded by Disk.mu, except that patches, and fields that are constant while it is in use, may be read without.
 type image struct {
-	block   *block // nil during log replay
+	block   *block
 	length  int64
 	patches atomic.Pointer[patches] // the list only loses those that have been merged
 	uses    int
@@ -107,8 +107,13 @@ func (d *Disk) useImage(im *image, by int) (last bool) {
 		end = max(end, other.length)
 	}
 	if end == 0 {
+		delete(d.rows.blocks, b.place)
+	}
+	switch {
+	case !d.running: // see blocks.claim
+	case end == 0:
 		d.blocks.release(b.place)
-	} else if end < b.end {
+	case end < b.end:
 		d.blocks.shorten(b.place, end)
 	}
 	b.end = end

@@ -24,8 +24,16 @@ const (
 	slackShare   = 64              // unused space up to this fraction of the data is not worth a punch
 	trimPause    = 9               // the pause after punching a block's slack, as a multiple of the time that took
 
-	rowBytes      = 256      // the approximate size of a chunk's row in a snapshot
-	tableLogBytes = 16 << 20 // between snapshots of a small table; a few times that must fit into a full disk's reserve
+	rowBytes      = 256      // the approximate size of a chunk's row
+	tableLogBytes = 16 << 20 // between checkpoints of the table; a few times that must fit into a full disk's reserve
+
+	cachedRows     = 8192                // decoded rows that stay in memory while they are unused, at about 1 KiB each
+	evictTries     = 4                   // rows that a release looks at; a few are in use by readers
+	saveRows       = 2048                // changed rows that are written to the database together
+	maxUnsavedRows = 8 * saveRows        // at which the log waits for the database
+	maxUnapplied   = 8 * maxBatchChanges // changes at which bulk work waits for the log
+	scanActive     = 256                 // rows that a scan takes from memory at a time
+	maxSlack       = 4096                // blocks that wait for their slack to be punched, beyond which findSlack waits
 
 	batchDelay      = 20 * time.Millisecond // the longest that a change without a callback waits to be batched with others
 	maxBatchChanges = 1000
@@ -36,7 +44,7 @@ const (
 	smallFlushInterval = 100 * time.Millisecond // between flushes of them
 
 	chunkPatches       = 384                   // pages of a version, which must fit into half a command; with more the chunk is rewritten
-	diskPatches        = 4096                  // pages in memory and in a snapshot; with more, writes wait for the merger
+	diskPatches        = 4096                  // pages in memory and in the database; with more, writes wait for the merger
 	mergesAtOnce       = 4                     // blocks, which leaves some of writesAtOnce to foreground writes
 	mergeInterval      = 50 * time.Millisecond // between rounds of merging, unless half of diskPatches are in use
 	maxIdleMergeRounds = 3                     // rounds that merge nothing, after which writes rewrite their chunks instead of waiting

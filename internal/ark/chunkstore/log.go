@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/replica"
@@ -25,11 +26,13 @@ func (d *Disk) log(c *change, done func()) {
 }
 
 // stage applies a change to the live table. It becomes durable together with the next one that is logged. d.order is
-// held.
+// held, and so is the change's entry.
 func (d *Disk) stage(c *change) {
+	if d.db.Err() != nil { // the row may have been misread
+		return
+	}
 	d.mu.Lock()
-	d.use(c.Item, 1) // until the durable table has it: the live one may drop it before that
-	d.live.apply(c, d.use)
+	d.applyLive(c)
 	d.mu.Unlock()
 	d.scratch = codec.Append(d.scratch, c)
 	if d.batch = append(d.batch, c); len(d.batch) == 1 {
@@ -44,7 +47,7 @@ func (d *Disk) propose(done func()) {
 		return
 	}
 	d.mu.Lock()
-	d.proposed = append(d.proposed, d.batch)
+	d.proposed, d.unapplied = append(d.proposed, d.batch), d.unapplied+len(d.batch)
 	d.mu.Unlock()
 	var w replica.Waiter
 	if done != nil {
@@ -92,4 +95,18 @@ func (d *Disk) flush() {
 func (d *Disk) sync(ctx context.Context) error {
 	d.flush()
 	return d.r.Sync(ctx)
+}
+
+// awaitBacklog waits while many changes are not durable or not saved, unless the disk fails or is closed. Whoever makes
+// changes without waiting for each calls it now and then.
+func (d *Disk) awaitBacklog() {
+	for d.Err() == nil && !d.isClosed() {
+		d.mu.Lock()
+		long := d.unapplied >= maxUnapplied || d.rows.changed >= maxUnsavedRows
+		d.mu.Unlock()
+		if !long {
+			return
+		}
+		time.Sleep(batchDelay)
+	}
 }

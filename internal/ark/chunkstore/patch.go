@@ -70,7 +70,7 @@ func (l patches) copyTo(pages []byte, from int64) {
 	}
 }
 
-// savedPatch is a patch as encoded in the log and in snapshots.
+// savedPatch is a patch as encoded in the log and in the database.
 type savedPatch struct {
 	Page int64  `cbor:"1,keyasint"`
 	Data []byte `cbor:"2,keyasint,omitempty"` // empty: the same as in the committed version
@@ -89,7 +89,7 @@ func (l patches) save(committed patches) (saved []savedPatch) {
 }
 
 // restore builds the image of a decoded item. A shared patch that the committed version lacks was merged before the
-// snapshot was written.
+// row was saved.
 func (i *item) restore(saved []savedPatch, committed *item) {
 	if i == nil || i.Place == 0 {
 		return

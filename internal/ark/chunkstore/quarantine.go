@@ -31,18 +31,32 @@ func (q Quarantine) key(id chain.ChunkID, at int64) key {
 // Add preserves the current data of a chunk, if it has any, whatever happens to the chunk later. It copies nothing.
 func (q Quarantine) Add(id chain.ChunkID, now time.Time) {
 	d, k := q.d, key{q.target, id}
+	e := d.hold(k)
+	defer d.release(e)
 	d.order.Lock()
 	defer d.order.Unlock()
 	d.mu.Lock()
-	r := d.live.get(k)
+	r := e.live
 	i := r.Committed
 	if i == nil && d.writing[k] == nil {
 		i = r.Pending // its commit may have been lost in a crash
 	}
-	d.mu.Unlock()
-	if i != nil && i.Place != 0 {
-		d.insert(q.key(id, now.UnixMicro()), i)
+	if i == nil || i.Place == 0 {
+		d.mu.Unlock()
+		return
 	}
+	added, _ := d.holdLocked(q.key(id, now.UnixMicro()), false) // the database has no row of this microsecond yet
+	d.mu.Unlock()
+	d.insert(added, i)
+	d.release(added)
+}
+
+// original returns the key of the chunk that a quarantined row has come from, if k is such a row's.
+func (k key) original() (key, bool) {
+	if k.target&quarantineBit == 0 {
+		return key{}, false
+	}
+	return key{k.target &^ quarantineBit, k.chunk[:len(k.chunk)-stampBytes]}, true
 }
 
 // List is like [Disk.List]. A chunk may be there in several versions.
@@ -66,4 +80,7 @@ func (q Quarantine) Versions(id chain.ChunkID, v chain.Version) (all []*Chunk) {
 }
 
 // Delete deletes an entry that List has returned.
-func (q Quarantine) Delete(l chain.Listed) { q.d.forget(remove, q.key(l.Chunk, l.Quarantined)) }
+func (q Quarantine) Delete(l chain.Listed) {
+	q.d.awaitBacklog()
+	q.d.forget(remove, q.key(l.Chunk, l.Quarantined))
+}

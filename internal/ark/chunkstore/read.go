@@ -22,9 +22,9 @@ type Chunk struct {
 // Committed returns a chunk's committed version, or nil if there is no chunk.
 func (d *Disk) Committed(t topology.TargetID, id chain.ChunkID) *Chunk {
 	k := key{t, id}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	i := d.live.get(k).Committed
+	e := d.lock(k)
+	defer d.unlock(e)
+	i := e.live.Committed
 	if i == nil || i.Record.Removed {
 		return nil
 	}
@@ -36,9 +36,9 @@ func (d *Disk) Committed(t topology.TargetID, id chain.ChunkID) *Chunk {
 // being written.
 func (d *Disk) Version(t topology.TargetID, id chain.ChunkID, v chain.Version) *Chunk {
 	k := key{t, id}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	r := d.live.get(k)
+	e := d.lock(k)
+	defer d.unlock(e)
+	r := e.live
 	if w := d.writing[k]; w != nil && w.record.Version == v {
 		r.Pending = nil
 	}
@@ -125,8 +125,10 @@ func (c *Chunk) mark() {
 	if c.d.Summary().Upgraded {
 		k = damage
 	}
+	e := c.d.hold(c.key)
+	defer c.d.release(e)
 	c.d.order.Lock()
-	c.d.log(&change{Kind: k, Target: c.key.target, Chunk: c.key.chunk, Version: c.item.Record.Version}, nil)
+	c.d.log(e.change(k, c.item.Record.Version), nil)
 	c.d.order.Unlock()
 }
 

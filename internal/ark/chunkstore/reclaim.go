@@ -52,7 +52,7 @@ func (b *blocks) markAllUnused() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for i := range b.class {
-		b.class[i].unused = b.class[i].free.Len()
+		b.class[i].unused = b.class[i].free.count
 	}
 }
 
@@ -61,7 +61,7 @@ func (b *blocks) beginRound() {
 	defer b.mu.Unlock()
 	for i := range b.class {
 		c := &b.class[i]
-		c.surplus, c.unused = c.unused, c.free.Len()
+		c.surplus, c.unused = c.unused, c.free.count
 	}
 }
 
@@ -88,15 +88,15 @@ func (b *blocks) punchRun(i int) bool {
 	err := b.punchRange(placeOf(i, first), 0, int64(count)*c.size)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	to := c.holes
+	to := &c.holes
 	if err != nil {
-		to, c.surplus = c.free, 0
+		to, c.surplus = &c.free, 0
 	}
 	for n := range count {
-		to.Set(first + n)
+		to.set(first + n)
 	}
-	for last, ok := c.holes.Max(); ok && last == c.next-1; last, ok = c.holes.Max() {
-		c.holes.PopMax()
+	for last, ok := c.holes.max(); ok && last == c.next-1; last, ok = c.holes.max() {
+		c.holes.clear(last)
 		c.next, c.shrink = last, true
 	}
 	return err == nil
@@ -105,11 +105,11 @@ func (b *blocks) punchRun(i int) bool {
 // takeRun takes adjacent surplus blocks out of free.
 func (c *class) takeRun() (first, count uint64) {
 	for c.surplus > 0 && int64(count)*c.size < releaseBytes {
-		n, _ := c.free.Max()
+		n, _ := c.free.max()
 		if count > 0 && (n != first-1 || c.fileOf(n) != c.fileOf(first)) {
 			break
 		}
-		c.free.PopMax()
+		c.free.clear(n)
 		first, count, c.surplus = n, count+1, c.surplus-1
 	}
 	c.unused = max(0, c.unused-int(count))
@@ -154,7 +154,7 @@ func (b *blocks) trimOne() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.freed {
-		c.free.Set(p.number())
+		c.free.set(p.number())
 	} else if err != nil {
 		b.slack.Set(p, end)
 	}
@@ -176,7 +176,7 @@ func (b *blocks) measureStranded(c *class) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err == nil && !c.shrink {
-		c.stranded = max(0, allocated-(int64(c.next)-int64(c.holes.Len()))*c.size)
+		c.stranded = max(0, allocated-(int64(c.next)-int64(c.holes.count))*c.size)
 	}
 }
 
@@ -186,7 +186,7 @@ func (b *blocks) strandedBytes() (n uint64) {
 	defer b.mu.Unlock()
 	for i := range b.class {
 		c := &b.class[i]
-		n += uint64(min(c.stranded, int64(c.holes.Len())*c.size))
+		n += uint64(min(c.stranded, int64(c.holes.count)*c.size))
 	}
 	return n
 }

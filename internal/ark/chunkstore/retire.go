@@ -11,8 +11,8 @@ import (
 func (d *Disk) Targets() (all []topology.TargetID) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for t, h := range d.live.history {
-		if h.Served > 0 || h.rows > 0 || h.quarantined > 0 {
+	for t, h := range d.live.History {
+		if h.Served > 0 || h.Rows > 0 || h.Quarantined > 0 {
 			all = append(all, t)
 		}
 	}
@@ -31,20 +31,9 @@ func (d *Disk) Delete(t topology.TargetID, version uint64) {
 	for _, w := range writes {
 		d.forget(remove, w.key)
 	}
-	for some := d.chunkBatch(t); len(some) > 0; some = d.chunkBatch(t) {
-		for _, id := range some {
-			d.Remove(t, id)
+	for page := range d.rowPages(chunksOf(t, "", "")) {
+		for _, r := range page {
+			d.Remove(t, r.Chunk)
 		}
 	}
-}
-
-// chunkBatch returns as many of a target's chunks as can be listed without holding the lock for long.
-func (d *Disk) chunkBatch(t topology.TargetID) (some []chain.ChunkID) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.live.of(t, "", func(r row) bool {
-		some = append(some, r.Chunk)
-		return len(some) < maxBatchChanges
-	})
-	return some
 }

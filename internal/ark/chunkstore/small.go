@@ -11,7 +11,7 @@ import (
 	"gopherwood/internal/ark/buffer"
 )
 
-// small holds the data of items that are in the table's log, and in snapshots, but not yet in their blocks. Guarded by
+// small holds the data of items that are in the table's log, or its database, but not yet in their blocks. Guarded by
 // Disk.mu.
 type small struct {
 	data  map[*item][]byte

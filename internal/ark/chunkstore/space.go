@@ -1,41 +1,47 @@
 package chunkstore
 
-// recoverBlocks determines which blocks are in use, after the log has been replayed.
-func (d *Disk) recoverBlocks() {
+import (
+	"slices"
+	"time"
+)
+
+// recoverBlocks tells the allocator which blocks are in use, after the log has been replayed; see blocks.claim.
+func (d *Disk) recoverBlocks() (slack [classes]bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	used := make(map[place]*block)
-	first := make(map[*block]*item) // of blocks that take small data
-	shared := make(map[*block]bool) // by several versions, which implies that their small data have been flushed
-	d.durable.rows.Scan(func(r row) bool {
-		for _, i := range []*item{r.Committed, r.Pending} {
-			if i == nil || i.Place == 0 {
-				continue
-			}
-			b := used[i.Place]
-			if b == nil {
-				b = &block{place: i.Place}
-				used[i.Place] = b
-			}
-			i.image.uses = 2 // by both tables
-			b.add(i.image)
-			d.merger.hold(i.image)
-			if other := first[b]; other != nil {
-				shared[b] = shared[b] || other.Record.Version != i.Record.Version
-			} else if i.Place.class() <= classOf(smallBytes) {
-				first[b] = i
+	for _, e := range d.opening {
+		d.releaseLocked(e)
+	}
+	d.opening, d.running = nil, true
+	return d.blocks.claim(&d.rows.used, d.durable.Needed)
+}
+
+// findSlack has the slack of all blocks of some classes punched. It reads all rows, no faster than that happens.
+func (d *Disk) findSlack(in [classes]bool) {
+	if !slices.Contains(in[:], true) {
+		return
+	}
+	for page := range d.rowPages(allKeys) {
+		for _, r := range page {
+			if i := r.Committed; i != nil && i.Place != 0 && in[i.Place.class()] && hasSlack(i.Place, i.Length) {
+				d.noteSlack(r.key())
 			}
 		}
-		return true
-	})
-	for i := range d.small.data {
-		if b := i.image.block; b == nil || shared[b] { // nil: it has been replaced
-			d.small.forget(i)
+		for d.blocks.slackBlocks() >= maxSlack && !d.isClosed() {
+			select {
+			case <-time.After(reclaimEvery):
+			case <-d.closed:
+			}
 		}
 	}
-	d.blocks.claim(used)
-	d.live = d.durable.clone()
-	d.running = true
+}
+
+func (d *Disk) noteSlack(k key) {
+	e := d.lock(k)
+	defer d.unlock(e)
+	if i := e.live.Committed; i != nil && i.image != nil {
+		d.blocks.shorten(i.Place, i.image.block.end)
+	}
 }
 
 // Reclaim lets the disk return unused space to the file system from now on. It does not block, and may be called again.

@@ -1,10 +1,7 @@
 package chunkstore
 
 import (
-	"cmp"
 	"maps"
-
-	"github.com/tidwall/btree"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/topology"
@@ -41,10 +38,27 @@ type key struct {
 
 // row is a chunk's entry in the table.
 type row struct {
-	Target    topology.TargetID `cbor:"1,keyasint"`
-	Chunk     chain.ChunkID     `cbor:"2,keyasint"`
+	Target    topology.TargetID `cbor:"1,keyasint,omitempty"`
+	Chunk     chain.ChunkID     `cbor:"2,keyasint,omitempty"`
 	Committed *item             `cbor:"3,keyasint,omitempty"`
 	Pending   *item             `cbor:"4,keyasint,omitempty"` // nil: the chunk is clean
+}
+
+func (r *row) key() key { return key{r.Target, r.Chunk} }
+
+func (r *row) hasData() bool { return r.Committed.hasData() || r.Pending.hasData() }
+
+func (r *row) isTombstone() bool { return r.Committed != nil && r.Committed.Record.Removed }
+
+func (r *row) stored() chain.Stored {
+	s := chain.Stored{ID: r.Chunk, Lost: r.isCorrupt()}
+	if r.Committed != nil {
+		s.Committed = r.Committed.Record
+	}
+	if r.Pending != nil {
+		s.Pending = &r.Pending.Record
+	}
+	return s
 }
 
 // kind is the type of a change. The numbers are part of the disk format.
@@ -75,6 +89,8 @@ const (
 	keepPatched // like keep, for an item with Patches
 )
 
+func (k kind) changesRow() bool { return k <= remove || k == lose || k == damage || k == keepPatched }
+
 // change is a command of the table.
 type change struct {
 	Kind    kind              `cbor:"1,keyasint"`
@@ -85,63 +101,55 @@ type change struct {
 	Since   int64             `cbor:"6,keyasint,omitempty"`
 	Small   []byte            `cbor:"7,keyasint,omitempty"` // with keep: the data, which go to the item's block later
 	Patches []savedPatch      `cbor:"8,keyasint,omitempty"` // with keepPatched: all that the item has
+
+	entry *entry // of its row, if it has one
 }
 
-// table is the index of a disk's chunks.
+// change returns a change of an entry's row.
+func (e *entry) change(k kind, v chain.Version) *change {
+	return &change{Kind: k, Target: e.key.target, Chunk: e.key.chunk, Version: v, entry: e}
+}
+
+// table is the state of a disk's chunk table apart from its rows.
 type table struct {
-	rows  *btree.BTreeG[row]
-	since *btree.BTreeG[since]
-	lives uint64 // times that the disk was opened
+	Lives uint64                      `cbor:"1,keyasint"` // times that the disk was opened
+	Since map[topology.TargetID]int64 `cbor:"2,keyasint"` // of each target's last chain.Host.Barrier
 
-	upgraded            bool   // to format 2
-	mark                uint64 // changes of data since then
-	history             map[topology.TargetID]history
-	corrupt             *btree.BTreeG[key]
-	stored, quarantined Usage
-	witnessed           uint64
-	highest             chain.ChunkID
-}
+	Upgraded  bool                          `cbor:"3,keyasint,omitempty"` // to format 2
+	Mark      uint64                        `cbor:"4,keyasint,omitempty"` // changes of data since then
+	History   map[topology.TargetID]history `cbor:"5,keyasint"`
+	Witnessed uint64                        `cbor:"6,keyasint,omitempty"`
 
-// since is the argument of a target's last chain.Host.Barrier.
-type since struct {
-	Target topology.TargetID `cbor:"1,keyasint"`
-	Time   int64             `cbor:"2,keyasint"`
+	// These summarize the rows.
+
+	Stored      Usage          `cbor:"7,keyasint"`
+	Quarantined Usage          `cbor:"8,keyasint"`
+	Corrupt     int            `cbor:"9,keyasint,omitempty"`
+	Highest     chain.ChunkID  `cbor:"10,keyasint,omitempty"`
+	Needed      [classes]int64 `cbor:"11,keyasint"` // bytes of the committed versions, in whole pages
 }
 
 func newTable() table {
-	options := btree.Options{NoLocks: true}
-	return table{
-		rows: btree.NewBTreeGOptions(func(a, b row) bool {
-			return cmp.Or(cmp.Compare(a.Target, b.Target), cmp.Compare(a.Chunk, b.Chunk)) < 0
-		}, options),
-		since: btree.NewBTreeGOptions(func(a, b since) bool { return a.Target < b.Target }, options),
-		corrupt: btree.NewBTreeGOptions(func(a, b key) bool {
-			return cmp.Or(cmp.Compare(a.target, b.target), cmp.Compare(a.chunk, b.chunk)) < 0
-		}, options),
-		history: make(map[topology.TargetID]history),
-	}
+	return table{Since: make(map[topology.TargetID]int64), History: make(map[topology.TargetID]history)}
 }
 
-// clone is cheap: the trees are copy-on-write.
 func (t *table) clone() table {
 	c := *t
-	c.rows, c.since, c.corrupt, c.history = t.rows.Copy(), t.since.Copy(), t.corrupt.Copy(), maps.Clone(t.history)
+	c.Since, c.History = maps.Clone(t.Since), maps.Clone(t.History)
 	return c
 }
 
-func (t *table) get(k key) row {
-	r, _ := t.rows.Get(row{Target: k.target, Chunk: k.chunk})
-	r.Target, r.Chunk = k.target, k.chunk
-	return r
+// count advances Mark for a change of data.
+func (t *table) count(k kind) {
+	if t.Upgraded && (k == keep || k == keepPatched || k == commit || k == settle || k == serve) {
+		t.Mark++
+	}
 }
 
-// apply applies a change. It calls use for each item that the table gains (1) or loses (-1).
-func (t *table) apply(c *change, use func(*item, int)) {
-	r := t.get(key{c.Target, c.Chunk})
-	old := r
-	if t.upgraded && (c.Kind == keep || c.Kind == keepPatched || c.Kind == commit || c.Kind == settle || c.Kind == serve) {
-		t.mark++
-	}
+// applyTo applies a change to a row. It calls use for each item that the table gains (1) or loses (-1).
+func (t *table) applyTo(r *row, c *change, use func(*item, int)) {
+	old := *r
+	t.count(c.Kind)
 	switch c.Kind {
 	case keep, keepPatched:
 		use(c.Item, 1)
@@ -168,39 +176,27 @@ func (t *table) apply(c *change, use func(*item, int)) {
 		r.Committed = &item{Record: r.Committed.Record, Length: r.Committed.Length, Lost: true}
 	case damage:
 		r.Committed, r.Pending = r.Committed.markedCorrupt(c.Version), r.Pending.markedCorrupt(c.Version)
-	case serve:
-		h := t.history[c.Target]
-		h.Served, h.Deleted = c.Version.Chain, 0
-		t.history[c.Target] = h
-		return
-	case retire:
-		t.history[c.Target] = t.history[c.Target].retired(c.Version.Chain)
-		return
-	case witness:
-		t.witnessed = c.Version.Seq
-		return
-	case upgrade:
-		t.upgraded = true
-		return
-	case settle:
-		old, _ := t.since.Get(since{Target: c.Target})
-		t.since.Set(since{c.Target, max(old.Time, c.Since)})
-		return
-	case begin:
-		t.lives++
-		return
 	}
-	t.updateSummaries(old, r)
-	if r.Pending == nil && r.Committed == nil {
-		t.rows.Delete(r)
-		return
-	}
-	t.rows.Set(r)
+	t.updateSummaries(old, *r)
 }
 
-// of yields the rows of a target whose chunk names have a prefix, until yield returns false.
-func (t *table) of(target topology.TargetID, prefix chain.ChunkID, yield func(row) bool) {
-	t.rows.Ascend(row{Target: target, Chunk: prefix}, func(r row) bool {
-		return r.Target == target && len(r.Chunk) >= len(prefix) && r.Chunk[:len(prefix)] == prefix && yield(r)
-	})
+// apply applies a change that concerns no row.
+func (t *table) apply(c *change) {
+	t.count(c.Kind)
+	switch c.Kind {
+	case serve:
+		h := t.History[c.Target]
+		h.Served, h.Deleted = c.Version.Chain, 0
+		t.History[c.Target] = h
+	case retire:
+		t.History[c.Target] = t.History[c.Target].retired(c.Version.Chain)
+	case witness:
+		t.Witnessed = c.Version.Seq
+	case upgrade:
+		t.Upgraded = true
+	case settle:
+		t.Since[c.Target] = max(t.Since[c.Target], c.Since)
+	case begin:
+		t.Lives++
+	}
 }

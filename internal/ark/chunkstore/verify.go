@@ -10,35 +10,85 @@ import (
 	"gopherwood/internal/vfs"
 )
 
-// validate refuses a table whose log could not be replayed in full.
-func (d *Disk) validate() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.unreadable
-}
-
 // markTruncated marks chunks as corrupt if their block files are absent or too short, which a scrub would take long to
-// find. It must run before anything is written.
+// find. It must run before anything is written. It reads all rows only if a file ends before a block of a saved one does.
 func (d *Disk) markTruncated() {
-	d.mu.Lock()
-	all := d.live.clone()
-	d.mu.Unlock()
-	if !all.upgraded {
+	if !d.Summary().Upgraded {
 		return // format 1 would give up their blocks, and the files may yet be put back
 	}
-	n := 0
-	all.rows.Scan(func(r row) bool {
-		if i := r.Committed; i != nil && i.Place != 0 && !i.Lost && d.smallOf(i) == nil {
-			if f, off, err := d.blocks.file(i.Place); err == nil && i.inBlock() > 0 && f.size < off+i.inBlock() {
-				(&Chunk{d, key{r.Target, r.Chunk}, i}).mark()
+	pages, n := slices.Values([][]row{d.activeRows()}), 0
+	if d.filesAreShort() {
+		pages = d.rowPages(allKeys)
+	}
+	for page := range pages {
+		for _, r := range page {
+			if r.Committed != nil && r.Committed.Place != 0 && d.markIfTruncated(r) {
 				n++
 			}
 		}
-		return true
-	})
+	}
 	if n > 0 {
 		d.cfg.Logger.Error("files in blocks/ are missing or truncated; their chunks will be repaired from other replicas", "chunks", n)
 	}
+}
+
+// filesAreShort reports whether a file lacks a part of a used block whose row is not active. Files end with a whole block,
+// unless the disk was full.
+func (d *Disk) filesAreShort() bool {
+	active := make(map[place]bool)
+	for _, r := range d.activeRows() {
+		for _, i := range []*item{r.Committed, r.Pending} {
+			if i != nil {
+				active[i.Place] = true
+			}
+		}
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i := range d.blocks.class {
+		c, used := &d.blocks.class[i], &d.rows.used.class[i]
+		for file, perFile := 0, uint64(fileBytes/c.size); uint64(file)*perFile < c.next; file++ {
+			first := uint64(file) * perFile
+			end := min(first+perFile, c.next)
+			if file < len(c.files) {
+				first += uint64(c.files[file].size / c.size)
+			}
+			for n := first; n < end; n++ {
+				if used.has(n) && !active[placeOf(i, n)] {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
+func (d *Disk) markIfTruncated(r row) bool {
+	f, off, err := d.blocks.file(r.Committed.Place)
+	if err != nil || r.Committed.Lost || f.size >= off+r.Committed.Length {
+		return false
+	}
+	c := d.Committed(r.Target, r.Chunk)
+	if c == nil {
+		return false
+	}
+	defer c.Release()
+	truncated := d.smallOf(c.item) == nil && c.item.inBlock() > 0 && f.size < off+c.item.inBlock()
+	if truncated {
+		c.mark()
+	}
+	return truncated
+}
+
+// activeRows returns the live rows of the active entries, which include all that have a pending version.
+func (d *Disk) activeRows() (all []row) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.rows.active.Scan(func(e *entry) bool {
+		all = append(all, e.live)
+		return true
+	})
+	return all
 }
 
 // inBlock is how far the item's block must have been written.
@@ -49,19 +99,15 @@ func (i *item) inBlock() int64 {
 
 // dropTorn drops pending versions whose data had not all been written when the power failed.
 func (d *Disk) dropTorn() {
-	d.mu.Lock()
-	all := d.live.clone()
-	d.mu.Unlock()
-	all.rows.Scan(func(r row) bool {
+	for _, r := range d.activeRows() {
 		if r.Pending == nil || r.Pending.Place == 0 || r.Pending.Lost {
-			return true
+			continue
 		}
-		if c := (&Chunk{d, key{r.Target, r.Chunk}, r.Pending}); !c.intact() {
+		if c := (&Chunk{d, r.key(), r.Pending}); !c.intact() {
 			d.torn[r.Target] = true
 			d.forget(drop, c.key)
 		}
-		return true
-	})
+	}
 }
 
 // intact reads all data and compares them with their checksums. Unlike Read it does not fill the checksum cache,
@@ -118,24 +164,26 @@ func (c *Chunk) Repair(data []byte) error {
 			return err
 		}
 	}
+	e := d.hold(c.key)
+	defer d.release(e)
 	d.order.Lock()
 	defer d.order.Unlock()
 	d.mu.Lock()
-	r, busy := d.live.get(c.key), d.writing[c.key] != nil
+	r, busy := e.live, d.writing[c.key] != nil
 	d.mu.Unlock()
 	if busy || r.Pending != nil || r.Committed == nil || r.Committed.Record.Version != c.Version() {
 		return ErrChanged
 	}
 	if r.Committed.Lost { // otherwise another repair was faster
-		d.insert(c.key, w.item)
+		d.insert(e, w.item)
 	}
 	return nil
 }
 
 // insert adds and commits an item whose data are already durable. d.order is held.
-func (d *Disk) insert(k key, i *item) {
-	c := d.keepChange(k, i)
+func (d *Disk) insert(e *entry, i *item) {
+	c := d.keepChange(e, i)
 	c.Small = d.smallOf(i)
 	d.stage(c)
-	d.log(&change{Kind: commit, Target: k.target, Chunk: k.chunk, Version: i.Record.Version}, nil)
+	d.log(e.change(commit, i.Record.Version), nil)
 }

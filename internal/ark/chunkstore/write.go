@@ -19,6 +19,7 @@ import (
 type write struct {
 	d      *Disk
 	key    key
+	entry  *entry // held until the end
 	record chain.Record
 	change chain.Change
 	base   *item // the version that it builds on; nil: none
@@ -59,11 +60,12 @@ func (d *Disk) Persist(t topology.TargetID, id chain.ChunkID, r *chain.Record, c
 // begin registers the write, which supersedes earlier writes of the chunk.
 func (w *write) begin() {
 	d, c := w.d, &w.change
+	w.entry = d.hold(w.key)
 	d.order.Lock()
 	defer d.order.Unlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if now := d.live.get(w.key).Committed; now != nil && !now.Record.Removed && !c.Whole && !c.Remove {
+	if now := w.entry.live.Committed; now != nil && !now.Record.Removed && !c.Whole && !c.Remove {
 		w.base = now
 		d.use(now, 1)
 	}
@@ -80,7 +82,7 @@ func (w *write) end() {
 	if d.writing[w.key] == w {
 		delete(d.writing, w.key)
 	}
-	d.mu.Unlock()
+	d.unlock(w.entry)
 	close(w.finished)
 	d.tasks.Done()
 }
@@ -119,7 +121,7 @@ func (w *write) logItem() bool {
 	defer d.order.Unlock()
 	wanted := w.isLatest()
 	if wanted {
-		c := d.keepChange(w.key, w.item)
+		c := d.keepChange(w.entry, w.item)
 		if w.tryInline() {
 			c.Small = w.small
 		}
@@ -132,12 +134,12 @@ func (w *write) logItem() bool {
 }
 
 // keepChange returns the change that makes an item the chunk's pending version. d.order is held.
-func (d *Disk) keepChange(k key, i *item) *change {
-	c := &change{Kind: keep, Target: k.target, Chunk: k.chunk, Item: i}
-	if i.unmerged() != nil {
+func (d *Disk) keepChange(e *entry, i *item) *change {
+	c := e.change(keep, chain.Version{})
+	if c.Item = i; i.unmerged() != nil {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		c.Kind, c.Patches = keepPatched, i.unmerged().save(d.live.get(k).Committed.unmerged())
+		c.Kind, c.Patches = keepPatched, i.unmerged().save(e.live.Committed.unmerged())
 	}
 	return c
 }
@@ -258,7 +260,9 @@ func (w *write) useNewBlock(data []byte, pages []uint32) {
 	i := w.item
 	i.Length, i.Sums = int64(len(data)), sum.Parts(0, len(data), pages)
 	i.Place, i.image = w.d.blocks.allocate(i.Length), &image{length: i.Length, uses: 1}
-	(&block{place: i.Place}).add(i.image)
+	w.d.mu.Lock()
+	w.d.blockAt(i.Place).add(i.image)
+	w.d.mu.Unlock()
 	w.d.notePages(i, 0, pages)
 	w.pages, w.pooled = wholePages(data)
 }

@@ -32,7 +32,7 @@ func (f *file) locate(index int64) location {
 // minLength returns how long a chunk must be.
 func (f *file) minLength(at location) int64 {
 	start := int64(at.index) * f.size()
-	return max(0, f.scan.Written.End(f.ID, namespace.Range{Start: start, End: start + f.size()})-start)
+	return max(0, namespace.WrittenOf(f.scan.Names).End(f.ID, namespace.Range{Start: start, End: start + f.size()})-start)
 }
 
 func (f *file) present(at location) bool {
@@ -87,6 +87,9 @@ func (f *file) check(ctx context.Context) error {
 	if !f.Sealed {
 		f.checkUnrecorded(found)
 	}
+	if err := f.scan.Names.Err(); err != nil {
+		return err
+	}
 	if f.worst.Problem != 0 {
 		f.scan.problems[f.ID] = f.worst
 	}
@@ -126,7 +129,7 @@ func (f *file) classify(at location, c *chunk) wire.Problem {
 // findGaps looks for written ranges without a chunk.
 func (f *file) findGaps() {
 	gaps := 0
-	for r := range f.scan.Written.Within(f.ID, namespace.Range{End: f.size() << 32}) {
+	for r := range namespace.WrittenOf(f.scan.Names).Within(f.ID, namespace.Range{End: f.size() << 32}) {
 		for i := r.Start / f.size(); i*f.size() < r.End && gaps < maxGaps; i++ {
 			at := f.locate(i)
 			if f.present(at) || !f.examined(at) {

@@ -39,7 +39,6 @@ type Cluster interface {
 type View struct {
 	Topology   topology.Cluster
 	Names      *namespace.Tree
-	Written    namespace.Written
 	ChunkBytes uint32    // of new files
 	MaxLeadMs  int64     // by which the time of chunks may have been ahead of that of files
 	Restores   []Restore // whose differences have not been accepted
@@ -69,10 +68,11 @@ type Options struct {
 type scan struct {
 	View
 	Options
-	cluster  Cluster
-	problems map[namespace.Inode]wire.FileProblem
-	seen     []wire.FileRange                     // to be recorded as written
-	garbage  map[topology.TargetID][]chain.Listed // to be released from the quarantine
+	cluster   Cluster
+	problems  map[namespace.Inode]wire.FileProblem
+	pathBytes int                                  // of the affected files so far
+	seen      []wire.FileRange                     // to be recorded as written
+	garbage   map[topology.TargetID][]chain.Listed // to be released from the quarantine
 
 	mu        sync.Mutex // guards the fields below, and the batch, while targets are queried
 	report    wire.CheckReport
@@ -85,34 +85,49 @@ func Run(ctx context.Context, c Cluster, v View, o Options) (wire.CheckReport, e
 		View: v, Options: o, cluster: c, problems: make(map[namespace.Inode]wire.FileProblem),
 		garbage: make(map[topology.TargetID][]chain.Listed), unchecked: make(map[topology.TargetID]bool),
 	}
-	tree := namespace.RecoveryOf(v.Names)
-	for from := namespace.Inode(0); from <= tree.Last(); {
-		var files []*namespace.Attr
-		to, chunks := tree.Last()+1, int64(0)
-		for a := range tree.Files(from) {
-			if chunks >= batchChunks {
-				to = a.ID
-				break
-			}
-			files, chunks = append(files, a), chunks+1+a.Length/int64(a.Layout.ChunkBytes)
-		}
-		if err := s.compare(ctx, files, from, to); err != nil {
+	for from, last := namespace.Inode(0), namespace.RecoveryOf(v.Names).Last(); from <= last; {
+		var err error
+		if from, err = s.compare(ctx, from); err != nil {
 			return wire.CheckReport{}, err
 		}
-		from = to
+		if len(s.problems) >= maxProblems {
+			s.resolvePaths()
+		}
 	}
 	s.resolvePaths()
 	s.report.Summary.Unchecked, s.report.Summary.AtMs = int64(len(s.unchecked)), time.Now().UnixMilli()
-	return s.report, nil
+	return s.report, v.Names.Err()
 }
 
-// compare checks the files, and finds the orphans, in a range of inode numbers.
-func (s *scan) compare(ctx context.Context, files []*namespace.Attr, from, to namespace.Inode) error {
+// nextFiles returns a batch of files, starting at an inode number, and the number at which the next one starts.
+func (s *scan) nextFiles(from namespace.Inode) (files []namespace.Attr, to namespace.Inode) {
+	tree, chunks := namespace.RecoveryOf(s.Names), int64(0)
+	for a := range tree.Files(from) {
+		if chunks >= batchChunks {
+			return files, a.ID
+		}
+		files, chunks = append(files, a), chunks+1+a.Length/int64(a.Layout.ChunkBytes)
+	}
+	return files, tree.Last() + 1
+}
+
+// compare checks the files, and finds the orphans, in a range of inode numbers. It returns the end of that range.
+func (s *scan) compare(ctx context.Context, from namespace.Inode) (namespace.Inode, error) {
+	files, to := s.nextFiles(from)
+	if err := s.Names.Err(); err != nil { // the chunks of unread files would pass for orphans
+		return 0, err
+	}
 	b, err := s.collect(ctx, from, to)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	for _, a := range files {
+	return b.to, s.check(ctx, files, b)
+}
+
+// check compares files with the inventory of a batch, as far as that reaches.
+func (s *scan) check(ctx context.Context, files []namespace.Attr, b *batch) error {
+	for i := 0; i < len(files) && files[i].ID < b.to; i++ {
+		a := &files[i]
 		if a.Nlink > 0 {
 			s.report.Summary.Files++
 			f := &file{scan: s, batch: b, Attr: a, chunks: b.inodes[a.ID]}
@@ -123,6 +138,9 @@ func (s *scan) compare(ctx context.Context, files []*namespace.Attr, from, to na
 			s.discard(b.inodes[a.ID])
 		}
 		delete(b.inodes, a.ID)
+	}
+	if err := s.Names.Err(); err != nil {
+		return err
 	}
 	for some := range slices.Chunk(s.seen, wire.MaxRanges) {
 		if err := s.cluster.Do(ctx, &wire.Command{Op: wire.OpRecordWritten, Files: some}); err != nil {
@@ -139,12 +157,13 @@ func (s *scan) compare(ctx context.Context, files []*namespace.Attr, from, to na
 	return nil
 }
 
-// resolvePaths puts the paths of the affected files into the report.
+// resolvePaths puts the paths of the affected files into the report, and forgets them. It reads all directories.
 func (s *scan) resolvePaths() {
 	if len(s.problems) == 0 {
 		return
 	}
-	r, bytes := &s.report, 0
+	defer clear(s.problems)
+	r := &s.report
 	affected := func(id namespace.Inode) bool {
 		if s.problems[id].Problem == 0 {
 			return false
@@ -158,7 +177,7 @@ func (s *scan) resolvePaths() {
 		if r.Summary.Affected++; p.Problem.Rank() >= wire.Corrupt {
 			r.Summary.Damaged++
 		}
-		if bytes += len(path); len(r.Files) < maxListed && bytes <= maxPathBytes {
+		if s.pathBytes += len(path); len(r.Files) < maxListed && s.pathBytes <= maxPathBytes {
 			r.Files = append(r.Files, p)
 		}
 	}

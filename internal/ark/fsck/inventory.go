@@ -17,6 +17,8 @@ import (
 
 // batch is the disks' inventory for a range of inodes.
 type batch struct {
+	to       namespace.Inode // its end, which is lowered if there are too many chunks
+	listed   int             // so far
 	inodes   map[namespace.Inode]map[location]*chunk
 	replicas map[uint32]int   // by chain: how many have listed their chunks
 	servedAt map[uint32]int64 // by chain: see wire.Inventory
@@ -49,7 +51,7 @@ func (c *chunk) newest() (l chain.Listed) {
 // collect lists the serving replicas, or the sources of a promotion. Replicas that move meanwhile are listed on their
 // new disks.
 func (s *scan) collect(ctx context.Context, from, to namespace.Inode) (*batch, error) {
-	b := &batch{make(map[namespace.Inode]map[location]*chunk), make(map[uint32]int), make(map[uint32]int64)}
+	b := &batch{to: to, inodes: make(map[namespace.Inode]map[location]*chunk), replicas: make(map[uint32]int), servedAt: make(map[uint32]int64)}
 	for asked := make(map[topology.TargetID]bool); ; {
 		var g errgroup.Group
 		g.SetLimit(listsAtOnce)
@@ -59,20 +61,49 @@ func (s *scan) collect(ctx context.Context, from, to namespace.Inode) (*batch, e
 				if !asked[m.Target] && (s.Sources == nil && m.Joining == 0 || s.Sources[c.ID] == m.Target) {
 					asked[m.Target] = true
 					g.Go(func() error {
-						return s.listReplica(ctx, b, &wire.ListRequest{Target: m.Target, From: wire.ChunkPrefix(from), To: wire.ChunkPrefix(to), Verify: s.Verify})
+						return s.listReplica(ctx, b, &wire.ListRequest{Target: m.Target, From: wire.ChunkPrefix(from), Verify: s.Verify})
 					})
 				}
 			}
 		}
 		if err := cmp.Or(g.Wait(), ctx.Err()); err != nil || len(asked) == before {
+			s.cut(b)
 			return b, err
 		}
 	}
 }
 
+// cut drops what was listed before the end of a batch was lowered. The next batch lists it again.
+func (s *scan) cut(b *batch) {
+	total := &s.report.Summary
+	for id, chunks := range b.inodes {
+		if id < b.to {
+			continue
+		}
+		for _, c := range chunks {
+			for _, l := range c.replicas {
+				total.Chunks, total.Bytes = total.Chunks-1, total.Bytes-l.Length
+			}
+			total.Quarantined -= int64(len(c.quarantined))
+		}
+		delete(b.inodes, id)
+	}
+}
+
+// end returns the name at which the listing of a target is to end, if it continues at next.
+func (s *scan) end(b *batch, next chain.ChunkID) chain.ChunkID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if b.listed >= batchListed && len(next) >= wire.ChunkIDBytes {
+		id, _ := wire.SplitChunkID(next[:wire.ChunkIDBytes])
+		b.to = min(b.to, id+1) // a file is not split
+	}
+	return wire.ChunkPrefix(b.to)
+}
+
 // listReplica adds one replica's inventory to a batch.
 func (s *scan) listReplica(ctx context.Context, b *batch, q *wire.ListRequest) error {
-	all, err := s.list(ctx, q)
+	all, err := s.list(ctx, b, q)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	switch t := q.Target; {
@@ -120,15 +151,18 @@ func (b *batch) add(t topology.TargetID, all *wire.Inventory) (quarantined int64
 }
 
 // list gets all pages of a target's inventory.
-func (s *scan) list(ctx context.Context, q *wire.ListRequest) (*wire.Inventory, error) {
+func (s *scan) list(ctx context.Context, b *batch, q *wire.ListRequest) (*wire.Inventory, error) {
 	all := &wire.Inventory{}
 	for q.From != "" {
+		if q.To = s.end(b, q.From); q.From >= q.To {
+			break
+		}
 		page, err := s.page(ctx, q)
 		if err != nil {
 			return nil, err
 		}
 		all.Chunks, all.ServedAt, q.From = append(all.Chunks, page.Chunks...), page.ServedAt, page.Next
-		s.count(page)
+		s.count(b, page)
 	}
 	return all, nil
 }
@@ -153,10 +187,11 @@ func (s *scan) page(ctx context.Context, q *wire.ListRequest) (page *wire.Invent
 	return nil, cmp.Or(err, errNotServing)
 }
 
-func (s *scan) count(page *wire.Inventory) {
+func (s *scan) count(b *batch, page *wire.Inventory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	total := &s.report.Summary
+	b.listed += len(page.Chunks)
 	total.Repaired += int64(page.Repaired)
 	for _, l := range page.Chunks {
 		if l.Quarantined == 0 {

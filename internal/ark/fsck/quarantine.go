@@ -57,6 +57,9 @@ func (f *file) salvage(ctx context.Context, at location, c *chunk) error {
 		f.note(wire.Outdated, at)
 		return nil
 	}
+	if err := s.Names.Err(); err != nil {
+		return err
+	}
 	if err := s.putBack(ctx, q, have); err != nil {
 		if s.Salvage {
 			return fmt.Errorf("salvage a chunk on chain %d: %w; run the command again", at.chain, err)

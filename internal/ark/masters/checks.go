@@ -163,17 +163,16 @@ func (c *checks) serve(j *job) {
 	j.report, j.err = report, err
 }
 
-// view returns a snapshot of the state, and when the quarantine of orphans began.
+// view returns a snapshot of the state, and when the quarantine of orphans began. The caller releases its Names.
 func (c *checks) view() (v fsck.View, orphansSince int64) {
-	s := c.state
-	s.mu.Lock() // taking a view of a tree changes it
-	defer s.mu.Unlock()
-	return fsck.View{Topology: s.cluster, Names: s.names.View(), Written: s.written.View(), ChunkBytes: s.chunkBytes, MaxLeadMs: s.lineage.MaxLeadMs, Restores: s.lineage.Restores}, s.lineage.OrphansSince
+	s := c.state.read()
+	return fsck.View{Topology: s.cluster, Names: s.names, ChunkBytes: c.state.chunkBytes, MaxLeadMs: s.lineage.MaxLeadMs, Restores: s.lineage.Restores}, s.lineage.OrphansSince
 }
 
 // check runs a check, and starts or ends the quarantine of the orphans that it finds.
 func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, error) {
 	v, since := c.view()
+	defer v.Names.Release()
 	quarantine := c.l.m.cfg.Quarantine
 	if since != 0 && c.state.clock.hasPassed(time.UnixMicro(since), quarantine) {
 		o.ExpiredBefore = since
@@ -229,8 +228,8 @@ func (c *checks) CurrentTopology() topology.Cluster {
 
 // Named implements fsck.Cluster.
 func (c *checks) Named(id namespace.Inode, truncations uint64) bool {
-	c.state.mu.RLock()
-	defer c.state.mu.RUnlock()
-	a, err := c.state.names.Stat(id)
+	v := c.state.read()
+	defer v.release()
+	a, err := v.names.Stat(id)
 	return err == nil && a.Nlink > 0 && a.Truncations == truncations
 }

@@ -32,8 +32,9 @@ const (
 	ReserveBytes = 256 << 20
 	// MetadataReserveBytes of a metadata server's disk are left for the log, so that files can be removed.
 	MetadataReserveBytes = 160 << 20
-	// MetadataCopies times the metadata size is added to both reserves on that disk: two snapshots, and the next one.
-	MetadataCopies = 3
+	// MetadataCopies times the size of the database is added to both reserves on that disk: for a snapshot that is sent or
+	// received, and for the database that is made of it.
+	MetadataCopies = 2
 
 	copies        = 3  // default replication factor, given enough servers
 	chainsPerDisk = 24 // enough to spread the load of a lost disk, and to fill new ones
@@ -46,6 +47,9 @@ const (
 	membersEvery = 2 * time.Second  // refreshes the list of metadata servers for clients
 	outagePause  = 15 * time.Second // a longer gap between commands restarts the session timeouts
 	refillBytes  = 32 << 20         // free space beyond the reserve at which a full disk gets new files again
+
+	flushCommands = 16_384          // between flushes of the database, and so about the most that a restart replays
+	closeTimeout  = 2 * time.Second // for the last flush
 
 	maxChainUpdates = 1000 // chains per command
 
@@ -81,10 +85,16 @@ const (
 
 	sweepEvery    = 500 * time.Millisecond // between scans for removed files
 	sweepBatch    = 1000                   // inodes per batch
-	purgeDirBatch = 1000                   // entries that one command unlinks from a removed directory
-	closeBatch    = 1000                   // files that one command closes when a session ends
-	purgeTimeout  = 20 * time.Second       // for a chain to remove chunks
-	keepRemoved   = 30 * time.Second       // how long a removed file is kept, so that its readers can pin it
+	sweepDirs     = 16                     // removed directories per batch
+	sweepViews    = 16                     // views of the namespace per keepRemoved; a file is collected up to two of those intervals late
+	maxPending    = 100_000                // files whose remaining chains are remembered
+	retryDuty     = 10                     // the pause after a round that left many files, as a multiple of its duration
+	maxRetryPause = time.Minute
+	purgeDirBatch = 1000             // entries that one command unlinks from a removed directory
+	forgetBatch   = 100_000          // removed files that a new epoch forgets; the others are collected as usual
+	closeBatch    = 1000             // files that one command closes when a session ends
+	purgeTimeout  = 20 * time.Second // for a chain to remove chunks
+	keepRemoved   = 30 * time.Second // how long a removed file is kept, so that its readers can pin it
 
 	// writeLease is how long storage accepts a session's writes after its last renewal, beyond clockAhead. It must
 	// expire before SessionTimeout - MaxLease.

@@ -25,6 +25,10 @@ func serveLookups(m *Master, r *wire.Request) error {
 				results[i] = *m.state.runQuery(q)
 			}
 		}
+		if err := m.checkReads(); err != nil {
+			r.Refuse(err)
+			return
+		}
 		r.Reply(&wire.LookupsResponse{Results: results}, nil, nil)
 	})
 	return nil

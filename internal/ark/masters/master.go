@@ -6,14 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"path"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/ark/workerpool"
+	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 
@@ -37,7 +40,9 @@ type Config struct {
 	ClusterChanged func(before, after topology.Cluster)
 	// Quarantine is how long orphaned chunks are kept. Default: [DefaultQuarantine].
 	Quarantine time.Duration
-	Dialer     *wire.Dialer // connects to storage servers
+	FS         vfs.FS          // of Replica.Dir; nil: the OS's
+	Cache      *database.Cache // nil: a small one
+	Dialer     *wire.Dialer    // connects to storage servers
 	Logger     *slog.Logger
 }
 
@@ -74,14 +79,22 @@ func Start(cfg Config) (*Master, error) {
 	cfg.ChainsPerDisk = cmp.Or(cfg.ChainsPerDisk, chainsPerDisk)
 	cfg.KeepRemoved = cmp.Or(cfg.KeepRemoved, keepRemoved)
 	cfg.Quarantine = cmp.Or(cfg.Quarantine, DefaultQuarantine)
-	m := &Master{cfg: cfg, state: NewState()}
+	if cfg.FS == nil {
+		cfg.FS = vfs.OS()
+	}
+	if err := database.CheckRoom(cfg.FS, cfg.Replica.Dir); err != nil {
+		return nil, err
+	}
+	m := &Master{cfg: cfg, state: NewState(database.Config{FS: cfg.FS, Dir: path.Join(cfg.Replica.Dir, database.DirName), Cache: cfg.Cache, Logger: cfg.Logger})}
+	m.state.storage.replaceable = len(cfg.Replica.Peers) > 1
 	m.state.chunkBytes = cmp.Or(cfg.ChunkBytes, ChunkBytes)
 	m.state.clusterChanged = cfg.ClusterChanged
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.pool = workerpool.Until(m.ctx.Done())
 	var err error
-	if m.r, err = replica.Start(cfg.Replica, m.state); err != nil {
-		return nil, err
+	if m.r, err = m.startReplica(); err != nil {
+		m.cancel()
+		return nil, errors.Join(err, m.state.Close())
 	}
 	m.done.Go(m.pollMembers)
 	m.done.Go(func() {
@@ -92,11 +105,23 @@ func Start(cfg Config) (*Master, error) {
 	return m, nil
 }
 
+func (m *Master) startReplica() (*replica.Replica, error) {
+	cfg, st := m.cfg.Replica, &m.state.storage
+	st.background.Flush = m.state.checkpoint
+	cfg.KeepOn(m.cfg.FS)
+	cfg.FlushIn(&st.background)
+	r, err := replica.Start(cfg, m.state)
+	if err == nil {
+		st.db.WaitForSpace(true)
+	}
+	return r, err
+}
+
 // Replica returns the underlying Raft replica, for administration.
 func (m *Master) Replica() *replica.Replica { return m.r }
 
-// MetadataBytes estimates the size of a snapshot.
-func (m *Master) MetadataBytes() uint64 { return m.state.bytes.Load() }
+// MetadataBytes returns the size of the database.
+func (m *Master) MetadataBytes() uint64 { return m.state.storage.bytes.Load() }
 
 // Err returns the error that has stopped the server, or nil.
 func (m *Master) Err() error { return cmp.Or(m.state.Err(), m.r.Err()) }
@@ -112,17 +137,22 @@ func (m *Master) Status() *wire.Status {
 // Shutdown transfers leadership and stops the server.
 func (m *Master) Shutdown(ctx context.Context) error {
 	m.cancel()
-	err := m.r.Shutdown(ctx)
-	m.done.Wait()
-	return err
+	m.state.storage.db.WaitForSpace(false)
+	if m.Err() == nil {
+		bounded, cancel := context.WithTimeout(ctx, closeTimeout)
+		defer cancel()
+		_ = m.state.checkpoint(bounded) // it only shortens the next start
+	}
+	return errors.Join(m.r.Shutdown(ctx), m.Close())
 }
 
 // Close stops the server immediately.
 func (m *Master) Close() error {
 	m.cancel()
+	m.state.storage.db.WaitForSpace(false)
 	err := m.r.Close()
 	m.done.Wait()
-	return err
+	return errors.Join(err, m.state.Close())
 }
 
 // Serve handles a request to the metadata servers.
@@ -172,12 +202,21 @@ func (m *Master) serveQuery(r *wire.Request) error {
 			return
 		}
 		a := m.state.runQuery(q)
-		if err := m.state.explainGap(q, a); err != nil {
+		gap := m.state.explainGap(q, a)
+		if err := cmp.Or(m.checkReads(), gap); err != nil {
 			r.Refuse(err)
 			return
 		}
 		r.Reply(a, nil, nil)
 	})
+	return nil
+}
+
+// checkReads refuses to answer from a database that has failed, in which files seem to be absent.
+func (m *Master) checkReads() error {
+	if err := m.state.Err(); err != nil {
+		return wire.Refused(wire.NotReady, "this metadata server can't read its database: %v", err)
+	}
 	return nil
 }
 

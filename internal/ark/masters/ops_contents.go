@@ -69,9 +69,9 @@ func (t txn) extended(c *wire.Command, a namespace.Attr, err error) *wire.Result
 		t.contents().Edited(c.Inode)
 	}
 	for _, r := range c.Written {
-		t.written.Add(c.Inode, r)
+		t.written().Add(c.Inode, r)
 	}
-	if c.Level < topology.LevelIntegrity && c.Length > 0 && !t.written.Covers(c.Inode, namespace.Range{End: c.Length}) {
+	if c.Level < topology.LevelIntegrity && c.Length > 0 && !t.written().Covers(c.Inode, namespace.Range{End: c.Length}) {
 		t.unmapped++
 	}
 	return reply(a, nil)

@@ -2,7 +2,6 @@ package masters
 
 import (
 	"gopherwood/internal/ark/namespace"
-	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -31,9 +30,6 @@ func (t txn) markForGC(c *wire.Command) *wire.Result {
 func (t txn) deleteInodes(c *wire.Command) *wire.Result {
 	for _, id := range c.Inodes {
 		_ = t.names.DeleteInode(id) // it may have been dropped before
-		if _, err := t.names.Stat(id); err != nil && t.cluster.Level >= topology.LevelIntegrity {
-			t.written.Forget(id)
-		}
 	}
 	return &wire.Result{}
 }

@@ -99,7 +99,7 @@ func (t txn) linkTemp(c *wire.Command) *wire.Result {
 		err = t.names.Close(sessionOf(c), c.Inode)
 	}
 	if err == nil && t.cluster.Level >= topology.LevelIntegrity {
-		t.written.Add(c.Inode, namespace.Range{End: c.Length})
+		t.written().Add(c.Inode, namespace.Range{End: c.Length})
 		namespace.RecoveryOf(t.names).Seal(c.Inode, true)
 	}
 	return reply(a, err)

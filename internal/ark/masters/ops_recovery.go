@@ -3,6 +3,7 @@ package masters
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 
@@ -32,9 +33,11 @@ func (t txn) newEpoch(c *wire.Command) *wire.Result {
 		}
 		t.advanceGeneration()
 	}
-	for _, id := range namespace.RecoveryOf(t.names).CloseAll(t.now) {
-		t.written.Forget(id)
+	limit := math.MaxInt
+	if t.cluster.Level >= topology.LevelDatabase {
+		limit = forgetBatch
 	}
+	namespace.RecoveryOf(t.names).CloseAll(t.now, limit)
 	clear(t.sessions)
 	return &wire.Result{}
 }
@@ -58,7 +61,7 @@ func (t txn) setWatermarks(c *wire.Command) *wire.Result {
 func (t txn) recordWritten(c *wire.Command) *wire.Result {
 	for _, f := range c.Files {
 		if a, err := t.names.Stat(f.Inode); err == nil && a.Truncations == f.Truncations {
-			t.written.Add(f.Inode, f.Range)
+			t.written().Add(f.Inode, f.Range)
 		}
 	}
 	return &wire.Result{}
@@ -80,7 +83,7 @@ func (t txn) adoptOrphans(c *wire.Command) *wire.Result {
 		if err := namespace.RecoveryOf(t.names).Adopt(t.now, dir.ID, name, a); err != nil {
 			return &wire.Result{Text: fmt.Sprintf("%s/%s: %v", lostAndFound, name, err)}
 		}
-		t.written.Add(a.ID, namespace.Range{End: a.Length}) // it is unknown whether a gap was a hole
+		t.written().Add(a.ID, namespace.Range{End: a.Length}) // it is unknown whether a gap was a hole
 	}
 	return &wire.Result{}
 }

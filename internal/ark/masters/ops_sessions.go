@@ -62,7 +62,7 @@ func (t txn) closeSession(c *wire.Command) *wire.Result {
 		if c.Session == 0 && c.Until != one.Lease {
 			return &wire.Result{}
 		}
-		one.Ended = true
+		one.Ended, one.saved = true, false
 		if !planted.LengthNotRecovered.On() {
 			t.contents().AbandonAll(id, closeBatch)
 		}

@@ -14,6 +14,7 @@ import (
 func (c *checks) promote(ctx context.Context, o fsck.Options) (wire.CheckReport, error) {
 	l := c.l
 	v, _ := c.view()
+	defer v.Names.Release()
 	var promotions []wire.Promotion
 	versions := make(map[uint32]*topology.Chain)
 	o.Sources = make(map[uint32]topology.TargetID)

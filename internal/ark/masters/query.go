@@ -5,34 +5,37 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// runQuery serves a query from this server's state.
+// runQuery serves a query from this server's state. The result is void if Err returns an error afterward.
 func (s *State) runQuery(q *wire.Query) *wire.QueryResult {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	r := &wire.QueryResult{Moved: s.moved(q.Via), Generation: s.lineage.Generation}
+	v := s.read()
+	defer v.release()
+	return v.answer(q)
+}
+
+func (v *value) answer(q *wire.Query) *wire.QueryResult {
+	r := &wire.QueryResult{Moved: v.moved(q.Via), Generation: v.lineage.Generation}
 	if q.Guards && q.Inode == 0 {
-		r.Guards = s.guards(q)
+		r.Guards = v.guards(q)
 	}
-	a, err := s.resolve(q)
+	a, err := v.resolve(q)
 	if a.Kind.Special() && q.Inode == 0 && !q.Special && !q.List {
 		return &wire.QueryResult{Error: namespace.NotRegular, Guards: r.Guards}
 	}
 	if err == nil && q.List {
 		var list []namespace.Entry
-		list, err = s.names.List(a.ID, q.After, min(max(q.Count, 1), MaxList))
+		list, err = v.names.List(a.ID, q.After, min(max(q.Count, 1), MaxList))
 		for _, e := range list {
 			r.Names = append(r.Names, e.Name)
 			if q.NamesOnly {
-				e, _ := s.names.Stat(e.ID) // only for its Kind
 				r.Inodes, r.Kinds = append(r.Inodes, e.ID), append(r.Kinds, e.Kind)
 				continue
 			}
-			one, _ := s.names.Stat(e.ID) // every entry has an inode
+			one, _ := v.names.Stat(e.ID) // every entry has an inode
 			r.Attrs = append(r.Attrs, one)
 		}
 	}
 	if r.Attr = a; err == nil && q.POSIX {
-		err = s.addPOSIX(q, r)
+		err = v.addPOSIX(q, r)
 	}
 	r.Error, _ = splitError(err)
 	return r
@@ -73,19 +76,19 @@ func (s *State) explainGap(q *wire.Query, a *wire.QueryResult) error {
 	if q.Inode == 0 || a.Error != 0 || a.Attr.Kind != namespace.File || q.POSIX && q.Range == nil {
 		return nil
 	}
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	now, err := s.names.Stat(q.Inode)
+	v := s.read()
+	defer v.release()
+	now, err := v.names.Stat(q.Inode)
 	if err != nil { // it has just been collected
 		a.Error = namespace.NotFound
 		return nil
 	}
 	if q.Range != nil {
-		a.Attr, a.WrittenTo, a.Mapped = now, s.written.End(q.Inode, *q.Range), now.Mapped || s.written.Has(q.Inode)
+		a.Attr, a.WrittenTo, a.Mapped = now, v.written().End(q.Inode, *q.Range), now.Mapped || v.written().Has(q.Inode)
 		return nil
 	}
 	// Clients of the initial level ask this way about an absent chunk, and take it for a hole unless they get an error.
-	if a.Attr.Open == 0 && s.written.Covers(q.Inode, namespace.Range{End: a.Attr.Length}) {
+	if a.Attr.Open == 0 && v.written().Covers(q.Inode, namespace.Range{End: a.Attr.Length}) {
 		return wire.Refused(wire.Invalid, "data is missing from this file: run gopherwood ark fsck")
 	}
 	return nil

@@ -20,10 +20,9 @@ type settler struct {
 func (s settler) run(ctx context.Context) {
 	for sleep(ctx, settleEvery) {
 		for from := namespace.Inode(0); ctx.Err() == nil && !s.l.rolledBack.Load(); {
-			s.state.mu.RLock()
-			files := s.state.contentsAt(0).Unsettled(from, maxParallelSettles)
-			s.state.mu.RUnlock()
-			if len(files) == 0 {
+			v := s.state.read()
+			files := v.contentsAt(0).Unsettled(from, maxParallelSettles)
+			if v.release(); len(files) == 0 || s.state.Err() != nil {
 				break
 			}
 			var all sync.WaitGroup

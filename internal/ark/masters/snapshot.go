@@ -1,7 +1,6 @@
 package masters
 
 import (
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -10,17 +9,20 @@ import (
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
-	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
 )
 
 // view is a point-in-time snapshot of the state.
-type view struct{ value }
+type view struct{ *value }
 
-// format is the highest snapshot format. A snapshot uses the lowest that can hold it: its feature level plus one.
-const format = int(topology.MaxLevel) + 1
+const (
+	// format is the highest snapshot format. A snapshot uses the lowest that can hold it: its feature level plus one.
+	format = int(topology.MaxLevel) + 1
+	// dumpFormat is the first that has the namespace as a dump of its database.
+	dumpFormat = int(topology.LevelDatabase) + 1
+)
 
-// snapshotHeader begins a snapshot; sessions, written ranges and names follow.
+// snapshotHeader begins a snapshot; the sessions and the namespace follow.
 type snapshotHeader struct {
 	Cluster  topology.Cluster `cbor:"1,keyasint"`
 	Last     uint64           `cbor:"2,keyasint,omitempty"`
@@ -34,59 +36,70 @@ type snapshotHeader struct {
 	ExtraLeaseMs int64   `cbor:"9,keyasint,omitempty"`
 }
 
+func (v *value) header() snapshotHeader {
+	return snapshotHeader{v.cluster, v.lastSession, v.files, v.reservedUntil, len(v.sessions), int(v.cluster.Level) + 1, v.lineage, v.written().Len(), v.extraLeaseMs}
+}
+
+// value returns a state without sessions and without a namespace.
+func (h *snapshotHeader) value() value {
+	return value{cluster: h.Cluster, lastSession: h.Last, files: h.Files, reservedUntil: h.Until, sessions: make(map[uint64]*session), lineage: h.Lineage, extraLeaseMs: h.ExtraLeaseMs}
+}
+
+func (h *snapshotHeader) checkFormat() error {
+	if h.Format > format {
+		return fmt.Errorf("masters: the metadata has format %d, and this version reads up to %d: use the version that wrote it, or a later one", h.Format, format)
+	}
+	return nil
+}
+
 // View implements replica.StateMachine.
 func (s *State) View() (replica.View, error) {
 	if err := s.Err(); err != nil {
 		return nil, err
 	}
-	s.mu.Lock() // taking a view of a tree changes it
-	defer s.mu.Unlock()
-	v := view{s.value}
-	v.names, v.written, v.lineage.Marks = s.names.View(), s.written.View(), maps.Clone(s.lineage.Marks)
-	v.sessions = make(map[uint64]*session, len(s.sessions))
+	v := s.read()
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	v.lineage.Marks, v.sessions = maps.Clone(s.lineage.Marks), make(map[uint64]*session, len(s.sessions))
 	for id, one := range s.sessions {
-		v.sessions[id] = &session{one.ID, one.Seen, maps.Clone(one.Last), one.Lease, one.Ended}
+		v.sessions[id] = &session{ID: one.ID, Seen: one.Seen, Last: maps.Clone(one.Last), Lease: one.Lease, Ended: one.Ended}
 	}
-	return v, nil
+	return view{v}, nil
 }
 
 // WriteTo implements replica.View.
 func (v view) WriteTo(w io.Writer) (int64, error) {
-	out := codec.Writer{W: w}
-	err := out.Write(snapshotHeader{v.cluster, v.lastSession, v.files, v.reservedUntil, len(v.sessions), int(v.cluster.Level) + 1, v.lineage, v.written.Len(), v.extraLeaseMs})
+	out, h := &codec.Writer{W: w}, v.header()
+	err := out.Write(h)
 	for _, id := range slices.Sorted(maps.Keys(v.sessions)) {
 		if err == nil {
 			err = out.Write(v.sessions[id])
 		}
 	}
-	for id, r := range v.written.All {
-		if err == nil {
-			err = out.Write(wire.FileRange{Inode: id, Range: r})
-		}
+	switch {
+	case err != nil:
+	case h.Format >= dumpFormat:
+		err = v.names.Dump(out)
+	default:
+		err = writeParts(v.names, out.Write)
 	}
-	v.names.Parts(func(p namespace.Part) bool {
-		if err == nil {
-			err = out.Write(p)
-		}
-		return err == nil
-	})
 	return out.N, err
 }
 
 // Close implements replica.View.
-func (view) Close() {}
+func (v view) Close() { v.release() }
 
-// Restore implements replica.StateMachine.
+// Restore implements replica.StateMachine. Readers see the old state until it returns.
 func (s *State) Restore(r io.Reader) error {
 	in := codec.NewReader(r)
 	var h snapshotHeader
 	if err := in.Read(&h); err != nil {
 		return fmt.Errorf("masters: invalid snapshot header: %w", err)
 	}
-	if h.Format > format {
-		return fmt.Errorf("masters: a snapshot has format %d, and this version reads up to %d: use the version that wrote it, or a later one", h.Format, format)
+	if err := h.checkFormat(); err != nil {
+		return err
 	}
-	v := value{cluster: h.Cluster, lastSession: h.Last, files: h.Files, reservedUntil: h.Until, sessions: make(map[uint64]*session), lineage: h.Lineage, extraLeaseMs: h.ExtraLeaseMs, written: namespace.NewWritten()}
+	v := h.value()
 	for range h.Sessions {
 		one := &session{}
 		if err := in.Read(one); err != nil {
@@ -94,31 +107,22 @@ func (s *State) Restore(r io.Reader) error {
 		}
 		v.sessions[one.ID] = one
 	}
-	for range h.Ranges {
-		var r wire.FileRange
-		if err := in.Read(&r); err != nil {
-			return fmt.Errorf("masters: a written range in a snapshot can't be read: %w", err)
-		}
-		v.written.Add(r.Inode, r.Range)
+	st := &s.storage
+	st.turn <- struct{}{}
+	defer func() { <-st.turn }()
+	var err error
+	if h.Format >= dumpFormat {
+		v.names, err = namespace.LoadDump(st.db, in)
+	} else {
+		v.names, err = convert(st.db, in, h.Ranges, st.cfg.Logger)
 	}
-	var failed error
-	v.names = namespace.FromParts(func(yield func(namespace.Part) bool) {
-		for more := true; more; {
-			var p namespace.Part
-			if err := in.Read(&p); err != nil {
-				if !errors.Is(err, io.EOF) {
-					failed = fmt.Errorf("masters: a name in a snapshot can't be read: %w", err)
-				}
-				return
-			}
-			more = yield(p)
-		}
-	})
-	if failed != nil {
-		return failed
+	if err != nil {
+		st.db.Fail(err) // it holds a part of a namespace
+		return fmt.Errorf("masters: %w", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.names.Release()
 	s.value, s.layouts = v, layouts{}
 	clear(s.lastActive)
 	close(s.changed)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -15,7 +16,8 @@ import (
 	"gopherwood/replica"
 )
 
-// State is the replicated state machine of the metadata servers. It implements replica.StateMachine.
+// State is the replicated state machine of the metadata servers. It implements replica.StateMachine and
+// replica.Durable.
 type State struct {
 	chunkBytes     uint32                               // of new files
 	clusterChanged func(before, after topology.Cluster) // may be nil
@@ -29,10 +31,12 @@ type State struct {
 	lastActive   map[uint64]time.Time // when each session last had a command applied; not replicated
 	uptime       uptime               // not replicated
 
-	clock  clock
-	bytes  atomic.Uint64 // see Master.MetadataBytes
-	leader atomic.Uint32 // the leader's server ID; 0: unknown
-	halted atomic.Pointer[error]
+	viewing sync.Mutex // with mu held for reading: taking a view of a tree changes it
+	storage storage
+	closed  atomic.Bool
+	clock   clock
+	leader  atomic.Uint32 // the leader's server ID; 0: unknown
+	halted  atomic.Pointer[error]
 }
 
 // value is the replicated part of State.
@@ -43,7 +47,6 @@ type value struct {
 	lastSession   uint64 // the highest session ID assigned
 	files         uint64 // files created; selects the first chain of the next one
 	reservedUntil int64  // upper bound on the cluster time issued, in microseconds
-	written       namespace.Written
 	lineage       lineage
 	extraLeaseMs  int64 // see leases
 }
@@ -58,6 +61,8 @@ type session struct {
 
 	Lease int64 `cbor:"4,keyasint,omitempty"` // cluster time until which storage accepts its writes
 	Ended bool  `cbor:"5,keyasint,omitempty"` // some of its files are still to be closed
+
+	saved bool // the database has it as it is; guarded by storage.turn
 }
 
 // lastCommand is a channel's latest command, kept to deduplicate retries.
@@ -66,18 +71,12 @@ type lastCommand struct {
 	Result wire.Result `cbor:"2,keyasint"`
 }
 
-// NewState returns an empty State.
-func NewState() *State {
-	return &State{chunkBytes: ChunkBytes, value: value{names: namespace.New(0), written: namespace.NewWritten(), sessions: make(map[uint64]*session)}, changed: make(chan struct{}), lastActive: make(map[uint64]time.Time)}
-}
-
-// BeginBatch implements replica.Batcher.
-func (s *State) BeginBatch() { s.mu.Lock() }
-
-// EndBatch implements replica.Batcher.
-func (s *State) EndBatch() {
-	s.bytes.Store(s.names.Bytes(s.written))
-	s.mu.Unlock()
+// NewState returns the State in a database. It can be used after Open.
+func NewState(cfg database.Config) *State {
+	return &State{
+		chunkBytes: ChunkBytes, changed: make(chan struct{}), lastActive: make(map[uint64]time.Time),
+		storage: storage{cfg: cfg, turn: make(chan struct{}, 1), sessions: make(map[uint64]bool)},
+	}
 }
 
 // LeaderChanged implements replica.LeaderObserver.
@@ -104,6 +103,7 @@ func (s *State) Apply(c replica.Command) any {
 	}
 	before := s.cluster
 	s.uptime.tick()
+	s.storage.unflushed++
 	d := s.applyOnce(c.TimeMs, &cmd)
 	if s.cluster.Rev != before.Rev {
 		if s.clusterChanged != nil {
@@ -124,7 +124,7 @@ func (s *State) applyOnce(now int64, c *wire.Command) *wire.Result {
 	if v == nil || v.Ended && c.Op != wire.OpCloseSession {
 		return &wire.Result{NoSession: true}
 	}
-	v.Seen, s.lastActive[v.ID] = now, time.Now()
+	v.Seen, v.saved, s.lastActive[v.ID] = now, false, time.Now()
 	l := v.Last[c.Channel]
 	switch {
 	case c.Seq == l.Seq && c.Seq > 0:
@@ -149,13 +149,27 @@ func (s *State) halt(why error) *wire.Result {
 	return &wire.Result{Text: err.Error()}
 }
 
-// Err returns the error that has halted the state machine, or nil.
+// Err returns the error that has halted the state machine or has failed its database, or nil.
 func (s *State) Err() error {
 	if err := s.halted.Load(); err != nil {
 		return *err
 	}
-	return nil
+	return s.storage.db.Err()
 }
+
+// read returns the state, without its sessions and watermarks, for reading without a lock: the namespace may have to wait
+// for the disk. The caller releases it, and checks Err before it acts on what it has read.
+func (s *State) read() *value {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	s.viewing.Lock()
+	defer s.viewing.Unlock()
+	v := s.value
+	v.names, v.sessions, v.lineage.Marks = s.names.View(), nil, nil
+	return &v
+}
+
+func (v *value) release() { v.names.Release() }
 
 // currentCluster returns the topology, and a channel that is closed when it changes.
 func (s *State) currentCluster() (topology.Cluster, <-chan struct{}) {

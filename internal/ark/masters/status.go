@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
@@ -17,7 +18,7 @@ func (l *leader) status() *wire.Status {
 	state := l.m.state
 	state.mu.RLock()
 	s.Cluster, s.Inodes, s.Sessions = state.cluster, state.names.Names(), len(state.sessions)
-	s.Removed = max(0, len(state.names.Removed(0, sweepBatch+deferred))-deferred)
+	s.Removed = max(0, namespace.GarbageOf(state.names).Len()-deferred)
 	state.mu.RUnlock()
 	s.Movement, s.Cluster.Servers = l.mover.movement(s.Cluster.Rev), l.listed(s.Cluster.Servers)
 	l.mu.Lock()

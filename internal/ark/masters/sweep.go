@@ -14,81 +14,149 @@ import (
 
 // sweeper is the garbage collector: it deletes the chunks of removed files, and empties removed directories. An
 // unwritable chain delays only the deletion of its own chunks.
+//
+// A file is due once this leader has known it to be removed for long enough: its readers have then had time to pin it,
+// regardless of clocks. That takes no memory per file, as the sweeper keeps old views of the namespace.
 type sweeper struct {
 	l             *leader
 	epoch         uint64
-	pendingChains map[namespace.Inode][]uint32  // by file, the chains that have not purged it yet
-	firstSeen     map[namespace.Inode]time.Time // when this leader first saw each removed file
-	deferred      atomic.Int64                  // len(left)
+	views         []agedView                   // oldest first; at most the first is due
+	pendingChains map[namespace.Inode][]uint32 // of up to maxPending files, the chains that have not purged them yet
+	delayed       int                          // files of this round that a chain has not purged
+	deferred      atomic.Int64                 // likewise, of the last round
+}
+
+type agedView struct {
+	*value
+	at time.Time
 }
 
 func (s *sweeper) run(ctx context.Context) {
 	s.reset()
-	for sleep(ctx, sweepEvery) {
-		for from, more := namespace.Inode(0), true; more && ctx.Err() == nil && !s.l.rolledBack.Load(); {
-			var err error
-			if from, more, err = s.sweep(ctx, from); err != nil {
-				s.l.m.cfg.Logger.Debug("garbage collection is delayed", "err", err)
-			}
+	defer s.reset()
+	for pause := sweepEvery; sleep(ctx, pause); {
+		began := time.Now()
+		if err := s.round(ctx); err != nil {
+			s.l.m.cfg.Logger.Debug("garbage collection is delayed", "err", err)
+		}
+		if pause = sweepEvery; s.delayed > sweepBatch { // retrying them all must not keep a CPU busy
+			pause = min(max(pause, retryDuty*time.Since(began)), maxRetryPause)
 		}
 	}
 }
 
 func (s *sweeper) reset() {
-	s.pendingChains, s.firstSeen = make(map[namespace.Inode][]uint32), make(map[namespace.Inode]time.Time)
+	for _, v := range s.views {
+		v.release()
+	}
+	s.views, s.pendingChains = nil, make(map[namespace.Inode][]uint32)
 }
 
-// due returns the directories, and the files that this leader has known to be removed for long enough: their readers
-// have had time to pin them, regardless of clocks. The state's lock is held.
-func (s *sweeper) due(removed []namespace.Removed) (dirs []namespace.Inode, files []namespace.Attr) {
-	now := time.Now()
-	for _, r := range removed {
-		switch a, _ := s.l.m.state.names.Stat(r.ID); {
-		case a.Kind == namespace.Dir:
-			dirs = append(dirs, r.ID)
-		case s.firstSeen[r.ID].IsZero():
-			s.firstSeen[r.ID] = now
-		case now.Sub(s.firstSeen[r.ID]) >= s.l.m.cfg.KeepRemoved:
+// round empties the removed directories, and collects the files that are due, in alternating batches.
+func (s *sweeper) round(ctx context.Context) error {
+	s.delayed = 0
+	var nextDir, nextFile namespace.Inode
+	for moreDirs, moreFiles := true, true; (moreDirs || moreFiles) && ctx.Err() == nil && !s.l.rolledBack.Load(); {
+		s.age()
+		var err error
+		if nextDir, moreDirs, err = s.purgeDirs(ctx, nextDir); err != nil {
+			return err
+		}
+		if !moreFiles { // a large directory takes long, and more files become due meanwhile
+			nextFile, s.delayed = 0, 0
+		}
+		if nextFile, moreFiles, err = s.collect(ctx, nextFile); err != nil {
+			return err
+		}
+	}
+	s.deferred.Store(int64(s.delayed))
+	return nil
+}
+
+// age adds a view if it is time for one, and drops those that a later one replaces.
+func (s *sweeper) age() {
+	keep, now := s.l.m.cfg.KeepRemoved, s.l.m.state.read()
+	if s.epoch != now.cluster.Epoch { // a new epoch invalidates what is tracked here
+		s.epoch = now.cluster.Epoch
+		s.reset()
+	}
+	for len(s.views) > 1 && time.Since(s.views[1].at) >= keep {
+		s.views[0].release()
+		s.views = slices.Delete(s.views, 0, 1)
+	}
+	switch n := len(s.views); {
+	case namespace.GarbageOf(now.names).Len() == 0:
+		s.reset()
+	case n == 0 || time.Since(s.views[n-1].at) >= keep/sweepViews:
+		s.views = append(s.views, agedView{now, time.Now()})
+		return
+	}
+	now.release()
+}
+
+// purgeDirs unlinks about one batch of entries from the removed directories, starting at inode from. It returns where to
+// continue, and whether there may be more.
+func (s *sweeper) purgeDirs(ctx context.Context, from namespace.Inode) (next namespace.Inode, more bool, err error) {
+	v := s.l.m.state.read()
+	dirs := namespace.GarbageOf(v.names).Dirs(from, sweepDirs)
+	v.release()
+	for _, id := range dirs {
+		s.l.m.state.prefetchPurge(id)
+		d, err := s.l.call(ctx, &wire.Command{Op: wire.OpPurgeDir, Inode: id})
+		if err != nil || d.More {
+			return id, true, err
+		}
+		next = id + 1
+	}
+	return next, len(dirs) > 0 || from > 0, nil // subdirectories may have lower numbers
+}
+
+// prefetchPurge reads what the next OpPurgeDir of a directory needs into the cache. Heartbeats wait for commands, so these
+// should not wait for the disk a thousand times.
+func (s *State) prefetchPurge(dir namespace.Inode) {
+	v := s.read()
+	defer v.release()
+	for _, e := range v.names.NextPurged(dir, purgeDirBatch) {
+		_, _ = v.names.Stat(e.ID)
+	}
+}
+
+// due returns the files that are due among a batch of inodes, starting at from, and where the next batch starts; 0 if there
+// is none.
+func (s *sweeper) due(from namespace.Inode) (files []namespace.Attr, next namespace.Inode, err error) {
+	if len(s.views) == 0 || time.Since(s.views[0].at) < s.l.m.cfg.KeepRemoved {
+		return nil, 0, nil
+	}
+	now := s.l.m.state.read()
+	defer now.release()
+	ids := namespace.GarbageOf(s.views[0].names).All(from, sweepBatch)
+	for _, id := range ids {
+		if a, still := namespace.GarbageOf(now.names).Stat(id); !still {
+			delete(s.pendingChains, id)
+		} else if a.Kind != namespace.Dir {
 			files = append(files, a)
 		}
 	}
-	return dirs, files
+	if len(ids) == sweepBatch {
+		next = ids[len(ids)-1] + 1
+	}
+	return files, next, now.names.Err()
 }
 
-// sweep collects one batch, starting at inode from. It returns where to continue, and whether to do so immediately.
-func (s *sweeper) sweep(ctx context.Context, from namespace.Inode) (next namespace.Inode, more bool, err error) {
-	state := s.l.m.state
-	state.mu.RLock()
-	all := state.names.Removed(from, sweepBatch)
-	dirs, files := s.due(all)
-	f := state.cluster
-	state.mu.RUnlock()
-	if s.epoch != f.Epoch { // a new epoch invalidates what is tracked here
-		s.epoch = f.Epoch
-		s.reset()
-	}
-	if len(all) == sweepBatch {
-		next = all[len(all)-1].ID + 1
-	}
-	for _, id := range dirs {
-		for more := true; more; {
-			d, err := s.l.call(ctx, &wire.Command{Op: wire.OpPurgeDir, Inode: id})
-			if err != nil {
-				return 0, false, err
-			}
-			more = d.More
-		}
+// collect collects one batch, starting at inode from. It returns where to continue, and whether there is more.
+func (s *sweeper) collect(ctx context.Context, from namespace.Inode) (next namespace.Inode, more bool, err error) {
+	files, next, err := s.due(from)
+	f, _ := s.l.m.state.currentCluster()
+	if err != nil || f.Epoch != s.epoch {
+		return 0, false, err
 	}
 	if files, err = s.markForGC(ctx, &f, files); err != nil {
 		return 0, false, err
 	}
 	if purged := s.purge(ctx, &f, files); len(purged) > 0 {
 		_, err = s.l.call(ctx, &wire.Command{Op: wire.OpDeleteInodes, Inodes: purged})
-		for _, id := range purged {
-			delete(s.firstSeen, id)
-		}
 	}
-	return next, err == nil && (next != 0 || len(dirs) > 0), err
+	return next, next != 0, err
 }
 
 // markForGC marks the files that no reader has pinned, so that none can pin them any more, and returns them.
@@ -135,12 +203,16 @@ func (s *sweeper) purge(ctx context.Context, f *topology.Cluster, files []namesp
 	wg.Wait()
 	for i := range files {
 		id := files[i].ID
-		if s.pendingChains[id] = slices.Clone(slices.DeleteFunc(s.pendingChains[id], func(c uint32) bool { return done[c] })); len(s.pendingChains[id]) == 0 {
-			delete(s.pendingChains, id)
+		left := slices.DeleteFunc(s.pendingChains[id], func(c uint32) bool { return done[c] })
+		if delete(s.pendingChains, id); len(left) == 0 {
 			purged = append(purged, id)
+			continue
+		}
+		if s.delayed++; len(s.pendingChains) < maxPending { // otherwise all its chains are asked again
+			s.pendingChains[id] = slices.Clone(left)
 		}
 	}
-	s.deferred.Store(int64(len(s.pendingChains)))
+	s.deferred.Store(max(s.deferred.Load(), int64(s.delayed)))
 	return purged
 }
 

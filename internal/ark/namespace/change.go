@@ -1,10 +1,6 @@
 package namespace
 
-import (
-	"strings"
-
-	"github.com/tidwall/btree"
-)
+import "strings"
 
 // Make creates an inode of any kind, with the kind, mode, owner, target, device numbers and layout of a.
 func (t *Tree) Make(now int64, dir Inode, name string, a Attr) (Attr, error) {
@@ -17,11 +13,10 @@ func (t *Tree) Make(now int64, dir Inode, name string, a Attr) (Attr, error) {
 	case len(a.Target) > MaxTarget:
 		return Attr{}, TooLong
 	}
-	t.last++
-	made := Attr{ID: t.last, Kind: a.Kind, Mode: a.Mode, UID: a.UID, GID: a.GID, Target: a.Target, Layout: a.Layout, Modified: now}
+	t.totals.Last++
+	made := Attr{ID: t.totals.Last, Kind: a.Kind, Mode: a.Mode, UID: a.UID, GID: a.GID, Target: a.Target, Layout: a.Layout, Modified: now}
 	made.Major, made.Minor = a.Major, a.Minor
-	t.inodes.Set(&made)
-	t.stringBytes += len(made.Target)
+	t.insert(&inode{Attr: made})
 	t.addEntry(now, dir, name, made.ID)
 	return t.Stat(made.ID)
 }
@@ -32,11 +27,11 @@ func (t *Tree) CreateTemp(now int64, s Session, a Attr) (Attr, error) {
 	if a.Kind != File || !a.Layout.valid() {
 		return Attr{}, Invalid
 	}
-	t.last++
-	t.inodes.Set(&Attr{ID: t.last, Mode: a.Mode, UID: a.UID, GID: a.GID, Layout: a.Layout, Modified: now, Changed: now})
-	t.removed.Set(Removed{ID: t.last, At: now})
-	t.open(s, t.last)
-	return t.Stat(t.last)
+	t.totals.Last++
+	made := Attr{ID: t.totals.Last, Mode: a.Mode, UID: a.UID, GID: a.GID, Layout: a.Layout, Modified: now, Changed: now}
+	t.insert(&inode{Attr: made, removed: true, removedAt: now})
+	t.open(s, made.ID)
+	return t.Stat(made.ID)
 }
 
 // LinkReplace links a file into a directory, replacing any file with that name.
@@ -127,10 +122,7 @@ func (t *Tree) Rename(now int64, dir Inode, name string, to Inode, newName strin
 		}
 		t.removeEntry(now, to, newName, old.ID)
 	}
-	t.entries.Delete(Entry{Dir: dir, Name: name})
-	t.stringBytes -= len(name)
-	t.edit(a.ID, func(a *Attr) { a.Nlink-- })
-	t.edit(dir, func(d *Attr) { d.touch(now) })
+	t.removeEntry(now, dir, name, a.ID)
 	t.addEntry(now, to, newName, a.ID)
 	return nil
 }
@@ -146,7 +138,7 @@ func (t *Tree) Set(now int64, id Inode, change func(a *Attr)) (Attr, error) {
 	old.Mode, old.UID, old.GID, old.Modified, old.Changed = a.Mode, a.UID, a.GID, a.Modified, now
 	old.ModifiedNs = a.ModifiedNs
 	old.Accessed, old.AccessedNs, old.HasAccessed = a.Accessed, a.AccessedNs, a.HasAccessed
-	t.inodes.Set(&old)
+	t.edit(id, func(a *Attr) { *a = old })
 	return old, nil
 }
 
@@ -188,7 +180,7 @@ func (t *Tree) Close(s Session, id Inode) error {
 
 // CloseSession closes up to limit files of an ended session, and reports whether there are more.
 func (t *Tree) CloseSession(s Session, limit int) (more bool) {
-	all, more := upTo(limit, t.opened, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
+	all, more := t.opened.upTo(limit, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
 	for _, o := range all {
 		t.close(o, o.Count)
 	}
@@ -197,21 +189,8 @@ func (t *Tree) CloseSession(s Session, limit int) (more bool) {
 
 // openedBy returns the files that CloseSession closes next.
 func (t *Tree) openedBy(s Session, limit int) []Opened {
-	all, _ := upTo(limit, t.opened, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
+	all, _ := t.opened.upTo(limit, Opened{Session: s}, func(o Opened) bool { return o.Session == s })
 	return all
-}
-
-// upTo returns up to limit items, starting at from and while belongs is true, and reports whether there are more.
-func upTo[T any](limit int, tree *btree.BTreeG[T], from T, belongs func(T) bool) (all []T, more bool) {
-	tree.Ascend(from, func(o T) bool {
-		more = belongs(o) && len(all) == limit
-		if !belongs(o) || more {
-			return false
-		}
-		all = append(all, o)
-		return true
-	})
-	return all, more
 }
 
 func (t *Tree) open(s Session, id Inode) {
@@ -248,14 +227,24 @@ func (t *Tree) PurgeDir(now int64, id Inode, limit int) (more bool, err error) {
 	case a.Nlink > 0 || id == Root:
 		return false, Exists
 	}
-	list, more := upTo(limit, t.entries, Entry{Dir: id}, func(e Entry) bool { return e.Dir == id })
-	for _, e := range list {
-		t.removeEntry(now, id, e.Name, e.ID)
+	for _, t.purged = range t.NextPurged(id, limit) {
+		t.removeEntry(now, id, t.purged.Name, t.purged.ID)
 	}
-	if !more {
+	if more = !t.isEmpty(id); !more {
 		t.deleteInode(id)
 	}
 	return more, nil
+}
+
+// NextPurged returns the entries that PurgeDir removes next.
+func (t *Tree) NextPurged(id Inode, limit int) []Entry {
+	switch {
+	case t.isEmpty(id):
+		return nil
+	case t.purged.Dir == id: // a removed directory gets no new entries
+		return t.entriesAfter(id, t.purged.Name, limit)
+	}
+	return t.entriesAfter(id, "", limit)
 }
 
 // DeleteInode deletes a removed file whose chunks are gone.
@@ -273,46 +262,32 @@ func (t *Tree) DeleteInode(id Inode) error {
 	return nil
 }
 
-func (t *Tree) deleteInode(id Inode) {
-	if a, ok := t.inodes.Delete(&Attr{ID: id}); ok {
-		t.stringBytes -= len(a.Target)
-	}
-	t.removed.Delete(Removed{ID: id})
-	t.unsettled.Delete(id)
-	XattrsOf(t).deleteAll(id)
-	LocksOf(t).deleteAll(id)
-}
-
 // addEntry links an inode into a directory. The name must be free.
 func (t *Tree) addEntry(now int64, dir Inode, name string, id Inode) {
-	t.entries.Set(Entry{dir, name, id})
-	t.stringBytes += len(name)
-	t.removed.Delete(Removed{ID: id})
-	t.edit(dir, func(d *Attr) { d.touch(now) })
-	t.edit(id, func(a *Attr) {
-		a.Nlink++
-		a.Changed = now
-		if a.Kind == Dir {
-			a.Parent = dir
+	e := Entry{Dir: dir, Name: name, ID: id}
+	t.update(id, func(n *inode) {
+		n.Nlink++
+		n.Changed, n.removed, n.removedAt, n.markedForGC = now, false, 0, false
+		if e.Kind = n.Kind; n.Kind == Dir {
+			n.Parent = dir
 		}
 	})
+	t.insertEntry(e, func(d *Attr) { d.touch(now) })
 }
 
 // removeEntry unlinks an entry, and marks the inode as removed if that was its last link.
 func (t *Tree) removeEntry(now int64, dir Inode, name string, id Inode) {
-	t.entries.Delete(Entry{Dir: dir, Name: name})
-	t.stringBytes -= len(name)
-	t.edit(dir, func(d *Attr) { d.touch(now) })
-	t.edit(id, func(a *Attr) {
-		a.Nlink--
-		a.Changed = now
-		if a.Kind == Dir {
-			a.Parent = 0
+	e := Entry{Dir: dir, Name: name, ID: id}
+	t.update(id, func(n *inode) {
+		n.Changed = now
+		if n.Nlink--; n.Nlink == 0 {
+			n.removed, n.removedAt = true, now
+		}
+		if e.Kind = n.Kind; n.Kind == Dir {
+			n.Parent = 0
 		}
 	})
-	if a, _ := t.Stat(id); a.Nlink == 0 {
-		t.removed.Set(Removed{ID: id, At: now})
-	}
+	t.deleteEntry(e, func(d *Attr) { d.touch(now) })
 }
 
 // file returns the attributes of a regular file.
@@ -332,7 +307,7 @@ func (t *Tree) checkNameFree(dir Inode, name string) error {
 	if err := t.checkEntry(dir, name); err != nil {
 		return err
 	}
-	if _, ok := t.entries.Get(Entry{Dir: dir, Name: name}); ok {
+	if _, ok := t.entry(dir, name); ok {
 		return Exists
 	}
 	return nil
@@ -361,12 +336,8 @@ func checkName(name string) error {
 }
 
 func (t *Tree) isEmpty(dir Inode) bool {
-	empty := true
-	t.entries.Ascend(Entry{Dir: dir}, func(e Entry) bool {
-		empty = e.Dir != dir
-		return false
-	})
-	return empty
+	n, _ := t.get(dir)
+	return n.entries == 0
 }
 
 // inside reports whether directory id is other or one of its descendants.

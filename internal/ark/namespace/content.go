@@ -12,9 +12,8 @@ import (
 // been trimmed, [Contents.FinishTruncate] settles it. Nothing extends the file in between, so old data never reappear.
 // Likewise a file is unsettled from the failure of a writer until its chunks have been measured.
 type Contents struct {
-	Tree    *Tree
-	Written Written
-	Now     int64
+	Tree *Tree
+	Now  int64
 	// Stamp is the lower bound for new counter values, and grows with time. Chunks and caches remember counters, so
 	// those of a restored tree must not repeat.
 	Stamp uint64
@@ -50,7 +49,7 @@ func (c Contents) Report(id Inode, truncations uint64, length int64, written []R
 		return Behind
 	}
 	for _, r := range written {
-		c.Written.Add(id, r)
+		WrittenOf(c.Tree).Add(id, r)
 	}
 	c.Tree.edit(id, func(a *Attr) {
 		a.Length, a.Edits, a.Mapped, a.Sealed = max(a.Length, length), c.next(a.Edits), true, false
@@ -91,12 +90,12 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 	if a.Unsettled() {
 		return Behind
 	}
-	reach = max(reach, a.Length, a.Reserved, c.Written.End(id, Range{Start: length, End: math.MaxInt64}))
+	reach = max(reach, a.Length, a.Reserved, WrittenOf(c.Tree).End(id, Range{Start: length, End: math.MaxInt64}))
 	restored := uint64(id) <= c.Epoch<<EpochShift && a.Truncations < c.Epoch*stampsPerSecond
 	if a.Writers() > own || a.Excess || restored { // the extent of others' writes, or of writes after the backup, is unknown
 		reach = a.MaxLength()
 	}
-	c.Written.Truncate(id, length)
+	WrittenOf(c.Tree).Truncate(id, length)
 	c.Tree.edit(id, func(a *Attr) {
 		if length < reach {
 			a.Truncations, a.TrimTo = c.next(a.Truncations), reach
@@ -144,9 +143,11 @@ func (c Contents) RecoverLength(id Inode, truncations, recoveryID uint64, writte
 	if err != nil || a.Truncations != truncations || a.Recover != recoveryID || recoveryID == 0 || a.TrimTo != 0 {
 		return err
 	}
+	for _, r := range written {
+		WrittenOf(c.Tree).Add(id, r)
+	}
 	c.Tree.edit(id, func(a *Attr) {
 		for _, r := range written {
-			c.Written.Add(id, r)
 			if r.End > a.Length && r.End <= a.MaxLength() {
 				a.Length = r.End
 				a.touch(c.Now)
@@ -160,25 +161,28 @@ func (c Contents) RecoverLength(id Inode, truncations, recoveryID uint64, writte
 
 // Unsettled returns up to limit unsettled files, starting at inode from.
 func (c Contents) Unsettled(from Inode, limit int) (all []Attr) {
-	c.Tree.unsettled.Ascend(from, func(id Inode) bool {
+	for id := range c.Tree.indexed(unsettledTable, c.Tree.totals.Unsettled, from) {
 		if a, err := c.file(id, 0); err == nil {
 			all = append(all, a)
 		}
-		return len(all) < limit
-	})
+		if len(all) >= limit {
+			break
+		}
+	}
 	return all
 }
 
 // Describe fills in the attributes that are only in replies.
 func (c Contents) Describe(a *Attr) {
 	if a.Kind == Dir {
-		a.Subdirs, _ = c.Tree.subdirs.Get(a.ID)
+		n, _ := c.Tree.get(a.ID)
+		a.Subdirs = uint32(n.subdirs)
 	}
 	if !a.Mapped || a.ID.Legacy() || a.Length == 0 || a.Recover != 0 {
 		return
 	}
 	holes, ranges := a.Length, 0
-	for r := range c.Written.Within(a.ID, Range{End: a.Length}) {
+	for r := range WrittenOf(c.Tree).Within(a.ID, Range{End: a.Length}) {
 		if holes, ranges = holes-(r.End-r.Start), ranges+1; ranges > maxHoleRanges {
 			return
 		}

@@ -5,11 +5,11 @@
 //	          7 "a"    → 8                  8 file, 2 names
 //	          9 "b"    → 8                  9 dir, in 1
 //
-// An unlinked file is deleted when no session has it open: it is then in [Tree.Removed] until its chunks are gone, too.
+// An unlinked file is deleted when no session has it open: it is then [Garbage] until its chunks are gone, too.
 // A directory may be removed recursively: its contents are deleted later, in batches, so no operation takes long.
 //
 // The metadata servers replicate a [Tree]. It has no clock and no randomness, and each operation depends only on its
-// arguments; one that fails changes nothing. The caller checks permissions.
+// arguments; one that fails changes nothing. The caller checks permissions. The records are in a database (package kv).
 package namespace
 
 import (

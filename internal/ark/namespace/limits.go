@@ -24,9 +24,8 @@ const (
 
 	appendWaiterTimeoutMs = 1000 // for which an appender that was refused stays next in line
 
-	// Maximum sizes in a snapshot, without strings.
-	inodeBytes = 128
-	itemBytes  = 32
+	dumpBlockBytes = 64 << 10
+	walkPage       = 1000 // entries of a directory that a walk reads at a time
 
 	stampsPerSecond = 1_000_000
 

@@ -34,6 +34,14 @@ func (l *Lock) sameOwner(o *Lock) bool {
 	return l.ID == o.ID && l.Flock == o.Flock && l.Session == o.Session && l.Owner == o.Owner
 }
 
+func lockKey(l Lock) []byte {
+	var flock uint64
+	if l.Flock {
+		flock = 1
+	}
+	return key(lockTable, uint64(l.ID), flock, uint64(l.Session), l.Owner, uint64(l.Start))
+}
+
 func lockLess(a, b Lock) bool {
 	if a.ID == b.ID && a.Flock != b.Flock {
 		return b.Flock
@@ -48,7 +56,7 @@ type Locks struct{ t *Tree }
 func LocksOf(t *Tree) Locks { return Locks{t} }
 
 func (l Locks) of(id Inode) []Lock {
-	all, _ := upTo(math.MaxInt, l.t.locks, Lock{ID: id}, func(o Lock) bool { return o.ID == id })
+	all, _ := l.t.locks.upTo(math.MaxInt, Lock{ID: id}, func(o Lock) bool { return o.ID == id })
 	return all
 }
 
@@ -71,7 +79,7 @@ func (l Locks) Conflict(want Lock) (found *Lock) {
 func (l Locks) Set(want Lock) (holds bool, err error) {
 	first := want
 	first.Start = 0
-	own, _ := upTo(math.MaxInt, l.t.locks, first, func(o Lock) bool { return o.sameOwner(&want) })
+	own, _ := l.t.locks.upTo(math.MaxInt, first, func(o Lock) bool { return o.sameOwner(&want) })
 	switch {
 	case l.Conflict(want) != nil:
 		return len(own) > 0, Locked

@@ -6,6 +6,8 @@ type Pin struct {
 	ID      Inode   `cbor:"2,keyasint"`
 }
 
+func pinKey(p Pin) []byte { return key(pinTable, uint64(p.Session), uint64(p.ID)) }
+
 func pinLess(a, b Pin) bool { return a.Session < b.Session || a.Session == b.Session && a.ID < b.ID }
 
 // Pins are the readers' leases. A reader need not pin a file at once: a removed file can be pinned until it is marked
@@ -17,16 +19,11 @@ func PinsOf(t *Tree) Pins { return Pins{t} }
 
 // Stat is [Tree.Stat] for a client that has the inode's number. It returns Stale once the inode is being collected.
 func (p Pins) Stat(id Inode) (Attr, error) {
-	a, err := p.t.Stat(id)
-	if err != nil || a.Nlink == 0 && id != Root && (a.Kind == Dir || p.markedForGC(id)) {
+	n, found := p.t.get(id)
+	if !found || n.removed && (n.Kind == Dir || n.markedForGC) {
 		return Attr{}, Stale
 	}
-	return a, nil
-}
-
-func (p Pins) markedForGC(id Inode) bool {
-	r, _ := p.t.removed.Get(Removed{ID: id})
-	return r.MarkedForGC
+	return n.Attr, nil
 }
 
 // Pin pins a file, unless it is pinned by the session already, or stale.
@@ -34,21 +31,21 @@ func (p Pins) Pin(s Session, id Inode) {
 	if a, err := p.Stat(id); err != nil || a.Kind != File {
 		return
 	}
-	if _, had := p.t.pins.Set(Pin{s, id}); !had {
+	if had := p.t.pins.Set(Pin{s, id}); !had {
 		p.t.edit(id, func(a *Attr) { a.Open, a.Readers = a.Open+1, a.Readers+1 })
 	}
 }
 
 // Unpin releases a pin, if there is one.
 func (p Pins) Unpin(s Session, id Inode) {
-	if _, had := p.t.pins.Delete(Pin{s, id}); had {
+	if had := p.t.pins.Delete(Pin{s, id}); had {
 		p.t.edit(id, func(a *Attr) { a.Open, a.Readers = a.Open-1, a.Readers-1 })
 	}
 }
 
 // CloseSession releases up to limit pins of a session, and reports whether there are more.
 func (p Pins) CloseSession(s Session, limit int) (more bool) {
-	all, more := upTo(limit, p.t.pins, Pin{Session: s}, func(o Pin) bool { return o.Session == s })
+	all, more := p.t.pins.upTo(limit, Pin{Session: s}, func(o Pin) bool { return o.Session == s })
 	for _, o := range all {
 		p.Unpin(s, o.ID)
 	}
@@ -69,11 +66,9 @@ func (p Pins) Open(s Session, id Inode) (Attr, error) {
 
 // MarkForGC marks a removed inode for garbage collection. It returns false if the inode is open or not removed.
 func (p Pins) MarkForGC(id Inode) bool {
-	r, removed := p.t.removed.Get(Removed{ID: id})
-	if a, _ := p.t.Stat(id); !removed || a.Open > 0 {
+	if n, _ := p.t.get(id); !n.isGarbage() {
 		return false
 	}
-	r.MarkedForGC = true
-	p.t.removed.Set(r)
+	p.t.update(id, func(n *inode) { n.markedForGC = true })
 	return true
 }

@@ -1,10 +1,11 @@
 package namespace
 
 import (
+	"encoding/binary"
 	"iter"
 	"math"
 
-	"github.com/tidwall/btree"
+	"gopherwood/internal/ark/kv"
 )
 
 // Range is the bytes of a file from Start up to, but not including, End.
@@ -15,59 +16,96 @@ type Range struct {
 
 // Written records which ranges of files have been written, so that lost data can be told from holes. It is a lower
 // bound: a range on record must exist, and others may.
-type Written struct{ spans *btree.BTreeG[span] } // of one file they neither overlap nor touch
+type Written struct{ t *Tree }
 
-type span struct {
-	id         Inode
-	start, end int64
-}
-
-// NewWritten returns an empty record.
-func NewWritten() Written {
-	return Written{btree.NewBTreeGOptions(func(a, b span) bool { return a.id < b.id || a.id == b.id && a.end < b.end }, btree.Options{NoLocks: true})}
-}
-
-// View returns a snapshot that can be read while w changes.
-func (w Written) View() Written { return Written{w.spans.Copy()} }
+// WrittenOf returns the written ranges of a tree's files. Those of one file neither overlap nor touch.
+func WrittenOf(t *Tree) Written { return Written{t} }
 
 // Len returns the number of ranges.
-func (w Written) Len() int { return w.spans.Len() }
+func (w Written) Len() int { return w.t.totals.Ranges }
 
-// first returns a file's first span that ends at or after an offset.
-func (w Written) first(id Inode, offset int64) (s span, ok bool) {
-	w.spans.Ascend(span{id: id, end: offset}, func(o span) bool {
-		s, ok = o, o.id == id
-		return false
-	})
-	return s, ok
+func rangeKey(id Inode, end int64) []byte { return key(rangeTable, uint64(id), uint64(max(end, 0))) }
+
+// from yields a file's ranges that end at or after an offset.
+func (w Written) from(n *inode, offset int64) iter.Seq[Range] {
+	return func(yield func(Range) bool) {
+		if n.writtenTo > 0 && n.writtenTo >= offset && !yield(Range{End: n.writtenTo}) || n.ranges == 0 {
+			return
+		}
+		for k, value := range w.t.store.Scan(kv.Range{From: rangeKey(n.ID, offset), To: kv.Prefix(key(rangeTable, n.ID)).To}) {
+			start, _ := binary.Uvarint(value)
+			if !yield(Range{Start: int64(start), End: int64(binary.BigEndian.Uint64(k[numberKeyBytes:]))}) {
+				return
+			}
+		}
+	}
 }
 
-// Add records a range.
+// first returns a file's first range that ends at or after an offset.
+func (w Written) first(id Inode, offset int64) (Range, bool) {
+	n, _ := w.t.get(id)
+	for r := range w.from(&n, offset) {
+		return r, true
+	}
+	return Range{}, false
+}
+
+// replace replaces a run of a file's ranges by what merge returns for it, which may be empty. The run is those that end at
+// or after from, and start at or before to.
+func (w Written) replace(id Inode, from, to int64, merge func(run []Range) Range) {
+	w.t.update(id, func(n *inode) {
+		var run []Range
+		for r := range w.from(n, from) {
+			if r.Start > to {
+				break
+			}
+			run = append(run, r)
+		}
+		for _, r := range run {
+			if w.t.totals.Ranges--; r.Start == 0 {
+				n.writtenTo = 0
+			} else {
+				w.t.store.Delete(rangeKey(id, r.End))
+				n.ranges--
+			}
+		}
+		r := merge(run)
+		if r.Start >= r.End {
+			return
+		}
+		if w.t.totals.Ranges++; r.Start == 0 {
+			n.writtenTo = r.End
+		} else {
+			w.t.store.Insert(rangeKey(id, r.End), binary.AppendUvarint(nil, uint64(r.Start)))
+			n.ranges++
+		}
+	})
+}
+
+// Add records a range of a file that exists.
 func (w Written) Add(id Inode, r Range) {
 	if r.Start < 0 || r.Start >= r.End {
 		return
 	}
-	for s, ok := w.first(id, r.Start); ok && s.start <= r.End; s, ok = w.first(id, r.Start) {
-		r.Start, r.End = min(r.Start, s.start), max(r.End, s.end)
-		w.spans.Delete(s)
-	}
-	w.spans.Set(span{id, r.Start, r.End})
+	w.replace(id, r.Start, r.End, func(run []Range) Range {
+		if len(run) == 0 {
+			return r
+		}
+		return Range{Start: min(r.Start, run[0].Start), End: max(r.End, run[len(run)-1].End)}
+	})
 }
-
-// Forget drops all ranges of a file.
-func (w Written) Forget(id Inode) { w.Truncate(id, 0) }
 
 // Truncate drops the ranges beyond a length.
 func (w Written) Truncate(id Inode, length int64) {
 	if length == math.MaxInt64 { // nothing is beyond it, and length+1 would overflow
 		return
 	}
-	for s, ok := w.first(id, length+1); ok; s, ok = w.first(id, length+1) {
-		w.spans.Delete(s)
-		if s.start < length {
-			w.spans.Set(span{id, s.start, length})
+	w.replace(id, length+1, math.MaxInt64, func(run []Range) Range {
+		if len(run) == 0 {
+			return Range{}
 		}
-	}
+		return Range{Start: run[0].Start, End: length}
+	})
 }
 
 // Has reports whether a file has any range on record.
@@ -79,15 +117,18 @@ func (w Written) Has(id Inode) bool {
 // Covers reports whether all of a range is on record.
 func (w Written) Covers(id Inode, r Range) bool {
 	s, ok := w.first(id, r.End)
-	return ok && s.start <= r.Start
+	return ok && s.Start <= r.Start
 }
 
 // Within yields the written parts of a range, in order.
 func (w Written) Within(id Inode, r Range) iter.Seq[Range] {
 	return func(yield func(Range) bool) {
-		w.spans.Ascend(span{id: id, end: r.Start + 1}, func(s span) bool {
-			return s.id == id && s.start < r.End && yield(Range{Start: max(s.start, r.Start), End: min(s.end, r.End)})
-		})
+		n, _ := w.t.get(id)
+		for s := range w.from(&n, r.Start+1) {
+			if s.Start >= r.End || !yield(Range{Start: max(s.Start, r.Start), End: min(s.End, r.End)}) {
+				return
+			}
+		}
 	}
 }
 
@@ -101,5 +142,7 @@ func (w Written) End(id Inode, r Range) (end int64) {
 
 // All yields the ranges of all files, in order.
 func (w Written) All(yield func(Inode, Range) bool) {
-	w.spans.Scan(func(s span) bool { return yield(s.id, Range{Start: s.start, End: s.end}) })
+	each(w.t.inodes(0), func(n *inode) bool {
+		return each(w.from(n, 0), func(r Range) bool { return yield(n.ID, r) })
+	})
 }

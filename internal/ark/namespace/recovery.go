@@ -15,10 +15,10 @@ type Recovery struct{ t *Tree }
 func RecoveryOf(t *Tree) Recovery { return Recovery{t} }
 
 // Last returns the highest inode number that was allocated or skipped.
-func (r Recovery) Last() Inode { return r.t.last }
+func (r Recovery) Last() Inode { return r.t.totals.Last }
 
 // Skip leaves all inode numbers up to to unused.
-func (r Recovery) Skip(to Inode) { r.t.last = max(r.t.last, to) }
+func (r Recovery) Skip(to Inode) { r.t.totals.Last = max(r.t.totals.Last, to) }
 
 // Seal sets [Attr.Sealed] of a file that exists.
 func (r Recovery) Seal(id Inode, sealed bool) { r.t.edit(id, func(a *Attr) { a.Sealed = sealed }) }
@@ -31,23 +31,26 @@ func (r Recovery) Touch(now int64, s Session, limit int) {
 	}
 }
 
-// CloseAll closes the files of all sessions. It deletes and returns the inodes of all unnamed files, but leaves their
-// chunks: in a restored tree they may be files that were completed after the backup, and must not be collected.
-func (r Recovery) CloseAll(now int64) (forgotten []Inode) {
+// CloseAll closes the files of all sessions. It deletes the inodes of those that have no name, but leaves their chunks: in a
+// restored tree they may be files that were completed after the backup, and must not be collected. It does the same for
+// the files among the first limit inodes of the garbage.
+func (r Recovery) CloseAll(now int64, limit int) {
+	unnamed := GarbageOf(r.t).All(0, limit)
 	for _, p := range r.t.pins.Items() {
 		PinsOf(r.t).Unpin(p.Session, p.ID)
+		unnamed = append(unnamed, p.ID)
 	}
-	r.t.locks.Clear()
+	for _, l := range r.t.locks.Items() {
+		r.t.locks.Delete(l)
+	}
 	for _, o := range r.t.opened.Items() {
 		r.t.close(o, o.Count)
 		r.t.edit(o.ID, func(a *Attr) { a.Changed = now })
+		unnamed = append(unnamed, o.ID)
 	}
-	for _, o := range r.t.removed.Items() {
-		if r.t.DeleteInode(o.ID) == nil {
-			forgotten = append(forgotten, o.ID)
-		}
+	for _, id := range unnamed {
+		_ = r.t.DeleteInode(id) // it refuses directories and linked files
 	}
-	return forgotten
 }
 
 // Adopt creates a file under an inode number that the tree has skipped or deleted.
@@ -55,21 +58,21 @@ func (r Recovery) Adopt(now int64, dir Inode, name string, a Attr) error {
 	if _, err := r.t.Stat(a.ID); err == nil {
 		return Exists
 	}
-	if a.ID > r.t.last || !a.Layout.valid() {
+	if a.ID > r.t.totals.Last || !a.Layout.valid() {
 		return Invalid
 	}
 	if err := r.t.checkNameFree(dir, name); err != nil {
 		return err
 	}
-	r.t.inodes.Set(&Attr{ID: a.ID, Mode: 0o600, Layout: a.Layout, Length: a.Length, Modified: a.Modified})
+	r.t.insert(&inode{Attr: Attr{ID: a.ID, Mode: 0o600, Layout: a.Layout, Length: a.Length, Modified: a.Modified}})
 	r.t.addEntry(now, dir, name, a.ID)
 	return nil
 }
 
-// Files yields the regular files starting at inode from, including unnamed ones. The caller must not modify them.
-func (r Recovery) Files(from Inode) iter.Seq[*Attr] {
-	return func(yield func(*Attr) bool) {
-		r.t.inodes.Ascend(&Attr{ID: from}, func(a *Attr) bool { return a.Kind != File || yield(a) })
+// Files yields the regular files starting at inode from, including unnamed ones.
+func (r Recovery) Files(from Inode) iter.Seq[Attr] {
+	return func(yield func(Attr) bool) {
+		each(r.t.inodes(from), func(n *inode) bool { return n.Kind != File || yield(n.Attr) })
 	}
 }
 
@@ -79,14 +82,16 @@ func (r Recovery) Paths(wanted func(Inode) bool) iter.Seq2[Inode, string] {
 }
 
 func (r Recovery) walk(dir Inode, prefix []byte, wanted func(Inode) bool, yield func(Inode, string) bool) bool {
-	more := true
-	r.t.entries.Ascend(Entry{Dir: dir}, func(e Entry) bool {
-		if e.Dir != dir {
-			return false
+	for page := r.t.entriesAfter(dir, "", walkPage); len(page) > 0; page = r.t.entriesAfter(dir, page[len(page)-1].Name, walkPage) {
+		for _, e := range page {
+			path := append(append(prefix, '/'), e.Name...)
+			if wanted(e.ID) && !yield(e.ID, string(path)) || e.Kind == Dir && !r.walk(e.ID, path, wanted, yield) {
+				return false
+			}
 		}
-		path := append(append(prefix, '/'), e.Name...)
-		more = (!wanted(e.ID) || yield(e.ID, string(path))) && r.walk(e.ID, path, wanted, yield)
-		return more
-	})
-	return more
+		if len(page) < walkPage {
+			break
+		}
+	}
+	return true
 }

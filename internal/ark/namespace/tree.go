@@ -3,26 +3,25 @@ package namespace
 import (
 	"cmp"
 
-	"github.com/tidwall/btree"
+	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/kv"
 )
 
 // Session is a client that has files open.
 type Session uint64
 
-// Tree is the namespace.
+// Tree is the namespace, in a database. One goroutine at a time may use it; others read a [Tree.View].
+//
+// After an error of the database, inodes and entries seem to be absent. Check [Tree.Err] before acting on a result.
 type Tree struct {
-	inodes  *btree.BTreeG[*Attr] // values are immutable
-	entries *btree.BTreeG[Entry]
-	removed *btree.BTreeG[Removed]
-	opened  *btree.BTreeG[Opened]
-	last    Inode // highest inode number allocated
+	store  *kv.Store
+	totals totals
 
-	xattrs      *btree.BTreeG[Xattr]
-	pins        *btree.BTreeG[Pin]
-	locks       *btree.BTreeG[Lock]
-	subdirs     *btree.Map[Inode, uint32] // derived from the inodes
-	unsettled   *btree.Set[Inode]         // likewise
-	stringBytes int                       // bytes of names, link targets and extended attributes
+	opened cached[Opened]
+	pins   cached[Pin]
+	locks  cached[Lock]
+
+	purged Entry // the last that PurgeDir has removed, so that it need not skip the deleted records before it again
 }
 
 // Entry is a name in a directory.
@@ -30,6 +29,7 @@ type Entry struct {
 	Dir  Inode  `cbor:"1,keyasint"`
 	Name string `cbor:"2,keyasint"`
 	ID   Inode  `cbor:"3,keyasint"`
+	Kind Kind   `cbor:"-"`
 }
 
 // Removed is an inode without links.
@@ -49,52 +49,71 @@ type Opened struct {
 	Buffered bool `cbor:"4,keyasint,omitempty"` // see Contents.Buffer
 }
 
-// New returns a tree with an empty root.
-func New(now int64) *Tree {
-	t := empty()
-	t.last = Root
-	t.inodes.Set(&Attr{ID: Root, Kind: Dir, Mode: 0o755, Modified: now, Changed: now})
+func openedKey(o Opened) []byte { return key(openedTable, uint64(o.Session), uint64(o.ID)) }
+
+func openedLess(a, b Opened) bool {
+	return cmp.Or(cmp.Compare(a.Session, b.Session), cmp.Compare(a.ID, b.ID)) < 0
+}
+
+// Open returns the tree in a database; it has only an empty root if there is none. The caller releases it.
+func Open(db kv.DB) *Tree {
+	t := load(db)
+	if t.totals.Last == 0 {
+		t.totals.Last = Root
+		t.insert(&inode{Attr: Attr{ID: Root, Kind: Dir, Mode: 0o755}})
+	}
 	return t
 }
 
-func empty() *Tree {
-	options := btree.Options{NoLocks: true}
-	return &Tree{
-		inodes: btree.NewBTreeGOptions(func(a, b *Attr) bool { return a.ID < b.ID }, options),
-		entries: btree.NewBTreeGOptions(func(a, b Entry) bool {
-			return a.Dir < b.Dir || a.Dir == b.Dir && a.Name < b.Name
-		}, options),
-		removed: btree.NewBTreeGOptions(func(a, b Removed) bool { return a.ID < b.ID }, options),
-		opened: btree.NewBTreeGOptions(func(a, b Opened) bool {
-			return cmp.Or(cmp.Compare(a.Session, b.Session), cmp.Compare(a.ID, b.ID)) < 0
-		}, options),
-		xattrs: btree.NewBTreeGOptions(xattrLess, options), pins: btree.NewBTreeGOptions(pinLess, options),
-		locks: btree.NewBTreeGOptions(lockLess, options), subdirs: new(btree.Map[Inode, uint32]), unsettled: new(btree.Set[Inode]),
+func load(db kv.DB) *Tree {
+	store := kv.NewStore(db)
+	t := &Tree{
+		store: store, opened: loadCached(store, openedTable, openedKey, openedLess), pins: loadCached(store, pinTable, pinKey, pinLess),
+		locks: loadCached(store, lockTable, lockKey, lockLess),
 	}
+	if value, found := store.Get([]byte{totalsTable}); found {
+		t.fail(codec.Decode(value, &t.totals))
+	}
+	return t
 }
 
-// View returns a cheap copy-on-write snapshot that can be read while the tree changes.
+// View returns a cheap snapshot that can be read while the tree changes. The caller releases it.
 func (t *Tree) View() *Tree {
-	return &Tree{t.inodes.Copy(), t.entries.Copy(), t.removed.Copy(), t.opened.Copy(), t.last,
-		t.xattrs.Copy(), t.pins.Copy(), t.locks.Copy(), t.subdirs.Copy(), t.unsettled.Copy(), t.stringBytes}
+	store := t.store.View()
+	return &Tree{store: store, totals: t.totals, opened: t.opened.view(store), pins: t.pins.view(store), locks: t.locks.view(store), purged: t.purged}
 }
+
+// Release releases a tree or a view, and discards the changes that were not saved.
+func (t *Tree) Release() { t.store.Close() }
+
+// SaveDue reports whether enough has changed for [Tree.Saved]. Until then the changes are in memory.
+func (t *Tree) SaveDue() bool { return t.store.Full() }
+
+// Saved commits the changes to the database, atomically with those in b, and returns the tree that takes the place of t.
+// That may wait for the disk, so it only reads t: views can be taken meanwhile. The caller then releases t.
+func (t *Tree) Saved(b kv.Batch) (*Tree, error) {
+	b.Set([]byte{totalsTable}, codec.Append(nil, t.totals))
+	store, err := t.store.Spilled(b)
+	saved := *t
+	saved.store, saved.opened.store, saved.pins.store, saved.locks.store = store, store, store, store
+	return &saved, err
+}
+
+// Err returns the error of the database, or nil.
+func (t *Tree) Err() error { return t.store.DB().Err() }
+
+func (t *Tree) fail(err error) { t.store.DB().Fail(err) }
 
 // Len returns the number of inodes, including removed ones that await deletion.
-func (t *Tree) Len() int { return t.inodes.Len() }
-
-// Bytes estimates the size of a snapshot of the tree and a record of written ranges, before compression.
-func (t *Tree) Bytes(w Written) uint64 {
-	items := t.entries.Len() + t.removed.Len() + t.opened.Len() + t.xattrs.Len() + t.pins.Len() + t.locks.Len() + w.Len()
-	return uint64(t.inodes.Len()*inodeBytes + items*itemBytes + t.stringBytes)
-}
+func (t *Tree) Len() int { return t.totals.Inodes }
 
 // Names returns the number of directory entries.
-func (t *Tree) Names() int { return t.entries.Len() }
+func (t *Tree) Names() int { return t.totals.Names }
 
 // Stat returns an inode's attributes.
 func (t *Tree) Stat(id Inode) (Attr, error) {
-	if a, ok := t.inodes.Get(&Attr{ID: id}); ok {
-		return *a, nil
+	if n, found := t.get(id); found {
+		return n.Attr, nil
 	}
 	return Attr{}, NotFound
 }
@@ -104,37 +123,19 @@ func (t *Tree) Lookup(dir Inode, name string) (Attr, error) {
 	if _, err := t.dir(dir); err != nil {
 		return Attr{}, err
 	}
-	e, ok := t.entries.Get(Entry{Dir: dir, Name: name})
-	if !ok {
+	e, found := t.entry(dir, name)
+	if !found {
 		return Attr{}, NotFound
 	}
 	return t.Stat(e.ID)
 }
 
-// List returns up to limit entries of a directory, in order, that come after a name.
-func (t *Tree) List(dir Inode, after string, limit int) (list []Entry, err error) {
-	if _, err := t.dir(dir); err != nil {
+// List returns up to limit entries of a directory, in order, that come after a name. It reads no inode of theirs.
+func (t *Tree) List(dir Inode, after string, limit int) ([]Entry, error) {
+	if _, err := t.dir(dir); err != nil || limit <= 0 || t.isEmpty(dir) {
 		return nil, err
 	}
-	t.entries.Ascend(Entry{Dir: dir, Name: after}, func(e Entry) bool {
-		if e.Dir == dir && len(list) < limit && (e.Name != after || after == "") {
-			list = append(list, e)
-		}
-		return e.Dir == dir && len(list) < limit
-	})
-	return list, nil
-}
-
-// Removed returns up to limit inodes that are neither linked nor open, starting at from. For a file, the caller deletes
-// the chunks and then calls [Tree.DeleteInode]; for a directory, it calls [Tree.PurgeDir].
-func (t *Tree) Removed(from Inode, limit int) (list []Removed) {
-	t.removed.Ascend(Removed{ID: from}, func(r Removed) bool {
-		if a, _ := t.Stat(r.ID); a.Open == 0 { // it is there
-			list = append(list, r)
-		}
-		return len(list) < limit
-	})
-	return list
+	return t.entriesAfter(dir, after, limit), nil
 }
 
 // dir returns a directory that is not removed.
@@ -149,33 +150,4 @@ func (t *Tree) dir(id Inode) (Attr, error) {
 		return a, NotFound
 	}
 	return a, nil
-}
-
-// edit changes an inode.
-func (t *Tree) edit(id Inode, change func(a *Attr)) {
-	a, _ := t.Stat(id) // the caller has seen it
-	parent, unsettled := a.Parent, a.Unsettled()
-	change(&a)
-	t.inodes.Set(&a)
-	t.index(&a, parent, unsettled)
-}
-
-// index updates the derived indexes for an inode, given its previous parent and whether it was unsettled.
-func (t *Tree) index(a *Attr, parent Inode, unsettled bool) {
-	count := func(dir Inode, by int) {
-		if n, _ := t.subdirs.Get(dir); dir != 0 && int(n)+by > 0 {
-			t.subdirs.Set(dir, uint32(int(n)+by))
-		} else {
-			t.subdirs.Delete(dir)
-		}
-	}
-	if a.Parent != parent {
-		count(parent, -1)
-		count(a.Parent, 1)
-	}
-	if a.Unsettled() {
-		t.unsettled.Insert(a.ID)
-	} else if unsettled {
-		t.unsettled.Delete(a.ID)
-	}
 }

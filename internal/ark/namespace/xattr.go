@@ -1,6 +1,12 @@
 package namespace
 
-import "strings"
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"gopherwood/internal/ark/kv"
+)
 
 // Xattr is an extended attribute.
 type Xattr struct {
@@ -11,7 +17,7 @@ type Xattr struct {
 
 func (x *Xattr) bytes() int { return len(x.Name) + len(x.Value) }
 
-func xattrLess(a, b Xattr) bool { return a.ID < b.ID || a.ID == b.ID && a.Name < b.Name }
+func (x *Xattr) key() []byte { return nameKey(xattrTable, x.ID, x.Name) }
 
 // Xattrs are the extended attributes of a tree's inodes.
 type Xattrs struct{ t *Tree }
@@ -21,17 +27,26 @@ func XattrsOf(t *Tree) Xattrs { return Xattrs{t} }
 
 // Get returns an attribute's value.
 func (x Xattrs) Get(id Inode, name string) (string, error) {
-	one, ok := x.t.xattrs.Get(Xattr{ID: id, Name: name})
-	if !ok {
+	value, found := x.t.store.Get(nameKey(xattrTable, id, name))
+	if !found {
 		return "", NoAttribute
 	}
-	return one.Value, nil
+	return string(value), nil
 }
 
 // All returns an inode's attributes, sorted by name.
 func (x Xattrs) All(id Inode) []Xattr {
-	all, _ := upTo(MaxXattrs, x.t.xattrs, Xattr{ID: id}, func(o Xattr) bool { return o.ID == id })
-	return all
+	return slices.Collect(x.in(kv.Prefix(key(xattrTable, id))))
+}
+
+func (x Xattrs) in(r kv.Range) iter.Seq[Xattr] {
+	return func(yield func(Xattr) bool) {
+		for k, value := range x.t.store.Scan(r) {
+			if !yield(Xattr{inodeIn(k), string(k[numberKeyBytes:]), string(value)}) {
+				return
+			}
+		}
+	}
 }
 
 // CheckXattr validates an attribute's name and the size of its value.
@@ -61,26 +76,23 @@ func (x Xattrs) Set(now int64, one Xattr) error {
 	if count > MaxXattrs || bytes > MaxXattrBytes {
 		return TooMany
 	}
-	old, _ := x.t.xattrs.Set(one)
-	x.t.stringBytes += one.bytes() - old.bytes()
+	x.t.store.Set(one.key(), []byte(one.Value))
 	x.t.edit(one.ID, func(a *Attr) { a.Xattrs, a.Changed = count, now })
 	return nil
 }
 
 // Remove removes an attribute.
 func (x Xattrs) Remove(now int64, id Inode, name string) error {
-	old, ok := x.t.xattrs.Delete(Xattr{ID: id, Name: name})
-	if !ok {
-		return NoAttribute
+	if _, err := x.Get(id, name); err != nil {
+		return err
 	}
-	x.t.stringBytes -= old.bytes()
+	x.t.store.Delete(nameKey(xattrTable, id, name))
 	x.t.edit(id, func(a *Attr) { a.Xattrs, a.Changed = a.Xattrs-1, now })
 	return nil
 }
 
 func (x Xattrs) deleteAll(id Inode) {
 	for _, o := range x.All(id) {
-		x.t.xattrs.Delete(o)
-		x.t.stringBytes -= o.bytes()
+		x.t.store.Delete(o.key())
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/storage"
@@ -50,6 +51,7 @@ type Config struct {
 	MinCopies   int           // up-to-date replicas that a write needs; see masters.Config
 	ScrubRate   int64         // see storage.Config
 	Quarantine  time.Duration // how long orphaned and displaced chunks are kept; default: masters.DefaultQuarantine
+	CacheBytes  int64         // for the namespace and the chunk tables together; default: database.DefaultCacheBytes
 
 	Env Env
 }
@@ -66,6 +68,7 @@ type Env struct {
 	ChunkBytes    uint32
 	ChainsPerDisk int
 	KeepRemoved   time.Duration
+	CachedRows    int
 }
 
 func (e *Env) listen(addr string) (net.Listener, error) {
@@ -85,16 +88,18 @@ func (e *Env) checkMounted() func(dir string) error {
 
 // Server is a running server.
 type Server struct {
-	cfg     Config
-	wire    *wire.Server
-	listen  net.Listener
-	master  *masters.Master // nil: not a metadata server
-	storage atomic.Pointer[storage.Server]
-	router  *routing.Router
-	source  *certs.Source // nil: no TLS
-	members *certs.Source // for Raft, which also checks the names of those that connect; nil: no TLS, or not a metadata server
-	cancel  context.CancelFunc
-	tasks   sync.WaitGroup
+	cfg        Config
+	cache      *database.Cache
+	closeCache func()
+	wire       *wire.Server
+	listen     net.Listener
+	master     *masters.Master // nil: not a metadata server
+	storage    atomic.Pointer[storage.Server]
+	router     *routing.Router
+	source     *certs.Source // nil: no TLS
+	members    *certs.Source // for Raft, which also checks the names of those that connect; nil: no TLS, or not a metadata server
+	cancel     context.CancelFunc
+	tasks      sync.WaitGroup
 }
 
 // Start starts a server. It returns once its disks have joined the cluster, which needs a quorum of the metadata
@@ -131,7 +136,8 @@ func Open(cfg Config) (*Server, error) {
 	if cfg.Listen == "" {
 		cfg.Listen = cfg.Addr
 	}
-	s := &Server{cfg: cfg}
+	s := &Server{cfg: cfg, cache: database.NewCache(cmp.Or(cfg.CacheBytes, database.DefaultCacheBytes), 1+len(cfg.Disks))}
+	s.closeCache = sync.OnceFunc(s.cache.Close)
 	err := s.start(isMaster)
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -191,7 +197,7 @@ func (s *Server) Join(ctx context.Context) error {
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, MasterDir: masterDir, Router: s.router, Logger: s.cfg.Logger,
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, MetadataBytes: metadataBytes,
 		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{defaultDisk(s.cfg.Dir)}),
-		CheckMounted: s.cfg.Env.checkMounted(), Certificates: s.source,
+		CheckMounted: s.cfg.Env.checkMounted(), Certificates: s.source, Cache: s.cache, CachedRows: s.cfg.Env.CachedRows,
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)
@@ -242,8 +248,9 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 		Dial:             env.Dial,
 	}
 	rc.RunAs(peer.Service{Program: "ark", Name: s.cfg.ClusterName})
+	var fsys vfs.FS
 	if env.FS != nil {
-		rc.KeepOn(env.FS(s.cfg.Dir))
+		fsys = env.FS(s.cfg.Dir)
 	}
 	if env.Listen != nil {
 		if rc.Listener, err = env.Listen(listen); err != nil {
@@ -256,7 +263,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	return masters.Start(masters.Config{
 		Replica: rc, MinCopies: s.cfg.MinCopies, Quarantine: s.cfg.Quarantine, ChunkBytes: env.ChunkBytes, ChainsPerDisk: env.ChainsPerDisk,
 		KeepRemoved: env.KeepRemoved, Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
-		ClusterChanged: env.ClusterChanged,
+		ClusterChanged: env.ClusterChanged, FS: fsys, Cache: s.cache,
 	})
 }
 
@@ -354,6 +361,18 @@ func (s *Server) Err() error {
 	return nil
 }
 
+// Corrupt returns the error of a database that was found to be corrupt while the server ran, or nil. The server is then to be
+// closed and started again, which verifies that database, and has it refilled if that confirms it.
+func (s *Server) Corrupt() error {
+	if s.master != nil && errors.Is(s.master.Err(), database.ErrCorrupt) {
+		return s.master.Err()
+	}
+	if disks := s.storage.Load(); disks != nil {
+		return disks.Corrupt()
+	}
+	return nil
+}
+
 // Shutdown transfers the metadata leadership, if this server has it, and stops.
 func (s *Server) Shutdown(ctx context.Context) error {
 	if s.master == nil {
@@ -383,6 +402,7 @@ func (s *Server) Close() error {
 		errs = append(errs, s.master.Close())
 	}
 	s.tasks.Wait()
+	s.closeCache()
 	for _, source := range s.Certificates() {
 		source.Close()
 	}

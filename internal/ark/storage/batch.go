@@ -27,6 +27,18 @@ type batchRead struct {
 	release  []func() // called when the data have been sent
 }
 
+// placedPiece is the index of a piece in the request, and its target.
+type placedPiece struct {
+	index  int
+	target *target
+}
+
+// pieceAnswer is what a chain says about a piece.
+type pieceAnswer struct {
+	status wire.PieceStatus
+	time   int64 // see chain.Answer
+}
+
 // diskReads are the pieces of a batch on one disk.
 type diskReads struct {
 	reads  []chunkstore.Read
@@ -64,7 +76,7 @@ func checkPieces(pieces []wire.Piece) error {
 }
 
 func (b *batchRead) run() {
-	disks := b.open()
+	disks := b.group()
 	ctx, cancel := context.WithTimeout(b.s.ctx, batchTime)
 	defer cancel()
 	defer context.AfterFunc(ctx, b.respond)()
@@ -80,66 +92,89 @@ func (b *batchRead) run() {
 	b.respond()
 }
 
-// open takes the committed version of each piece's chunk, and records the results of those that can't be read.
-func (b *batchRead) open() map[*disk]*diskReads {
-	disks := make(map[*disk]*diskReads, 1)
+// group divides the pieces among the disks, and records the results of those that no disk has.
+func (b *batchRead) group() map[*disk][]placedPiece {
+	disks := make(map[*disk][]placedPiece, 1)
 	b.response.Results = make([]wire.PieceResult, 0, len(b.pieces))
 	for i, p := range b.pieces {
-		t := b.s.targets.forClients(p.Chain)
-		c, status := b.committed(t, &p)
-		if c == nil {
-			b.response.Results = append(b.response.Results, wire.PieceResult{Piece: i, Status: status})
-			continue
+		if t := b.s.targets.forClients(p.Chain); t != nil {
+			disks[t.disk] = append(disks[t.disk], placedPiece{i, t})
+		} else {
+			b.response.Results = append(b.response.Results, wire.PieceResult{Piece: i, Status: wire.PieceMoved})
 		}
-		some := disks[t.disk]
-		if some == nil {
-			some = &diskReads{}
-			disks[t.disk] = some
-			t.disk.yield.noteClient(b.s.now())
-		}
-		some.reads = append(some.reads, chunkstore.Read{Chunk: c, Offset: p.Offset, Bytes: p.Bytes})
-		some.pieces, some.bytes = append(some.pieces, i), some.bytes+int64(p.Bytes)
 	}
 	return disks
 }
 
-// committed returns the chunk of a piece, or else why it can't be read. t may be nil.
-func (b *batchRead) committed(t *target, p *wire.Piece) (*chunkstore.Chunk, wire.PieceStatus) {
-	if t == nil {
-		return nil, wire.PieceMoved
+// open takes the committed version of the chunks of a disk's pieces, and records the results of those that can't be read.
+// It takes at most half of batchTime to read their rows, and leaves the other pieces for the next request.
+func (b *batchRead) open(d *disk, pieces []placedPiece) (some diskReads) {
+	began := b.s.now()
+	d.yield.noteClient(began)
+	for _, at := range pieces {
+		p := &b.pieces[at.index]
+		c, a := b.committed(at.target, p)
+		if at.target.broken() && c == nil {
+			a.status = wire.PieceMoved
+		}
+		if b.note(at.index, a, c == nil); c != nil {
+			some.reads = append(some.reads, chunkstore.Read{Chunk: c, Offset: p.Offset, Bytes: p.Bytes})
+			some.pieces, some.bytes = append(some.pieces, at.index), some.bytes+int64(p.Bytes)
+		}
+		if b.s.now()-began > batchTime.Milliseconds()/2 {
+			break
+		}
 	}
+	return some
+}
+
+// note adds the chain's answer for a piece to the response, unless that has been sent.
+func (b *batchRead) note(piece int, a pieceAnswer, final bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.sent {
+		return
+	}
+	if b.response.Time = max(b.response.Time, a.time); final {
+		b.response.Results = append(b.response.Results, wire.PieceResult{Piece: piece, Status: a.status})
+	}
+}
+
+// committed returns the chunk of a piece, or else why it can't be read.
+func (b *batchRead) committed(t *target, p *wire.Piece) (*chunkstore.Chunk, pieceAnswer) {
 	id := wire.ChunkID(p.Inode, p.Index)
+	defer t.disk.Hold(t.id, id)()
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if b.s.ctx.Err() != nil {
-		return nil, wire.PieceMoved
+		return nil, pieceAnswer{status: wire.PieceMoved}
 	}
 	a := t.core.TryRead(b.s.now(), chain.Read{Chain: p.Version, Chunk: id})
-	b.response.Time = max(b.response.Time, a.Time)
 	switch {
 	case a.Outcome == chain.Busy:
-		return nil, wire.PieceBusy
+		return nil, pieceAnswer{wire.PieceBusy, a.Time}
 	case a.Outcome != chain.OK:
-		return nil, wire.PieceMoved
+		return nil, pieceAnswer{wire.PieceMoved, a.Time}
 	case a.Version == chain.Version{}:
-		return nil, wire.PieceShort
+		return nil, pieceAnswer{wire.PieceShort, a.Time}
 	}
 	c := t.disk.Committed(t.id, id)
 	if c == nil {
-		return nil, wire.PieceShort
+		return nil, pieceAnswer{wire.PieceShort, a.Time}
 	}
 	if c.Length() >= p.Offset+int64(p.Bytes) {
-		return c, wire.PieceRead
+		return c, pieceAnswer{wire.PieceRead, a.Time}
 	}
 	defer c.Release()
 	if c.Lost() {
-		return nil, wire.PieceLost
+		return nil, pieceAnswer{wire.PieceLost, a.Time}
 	}
-	return nil, wire.PieceShort
+	return nil, pieceAnswer{wire.PieceShort, a.Time}
 }
 
 // read reads the pieces of a disk, once they fit into its read budget.
-func (b *batchRead) read(ctx context.Context, d *disk, some *diskReads) {
+func (b *batchRead) read(ctx context.Context, d *disk, pieces []placedPiece) {
+	some := b.open(d, pieces)
 	defer func() {
 		for _, r := range some.reads {
 			r.Chunk.Release()

@@ -16,6 +16,7 @@ import (
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -73,7 +74,7 @@ func (d *disk) open(ctx context.Context) {
 		if err := d.awaitMount(ctx); err != nil {
 			return err
 		}
-		opened, err = chunkstore.Open(ctx, chunkstore.Config{Dir: d.dir, FS: d.fs, Logger: quiet(d.log), Lost: d.onCorrupt})
+		opened, err = chunkstore.Open(ctx, chunkstore.Config{Dir: d.dir, FS: d.fs, Cache: d.s.cfg.Cache, CachedRows: d.s.cfg.CachedRows, Logger: quiet(d.log), Progress: d.log, Lost: d.onCorrupt})
 		if err == nil {
 			d.noteFree(opened.Free())
 			d.noteCapacity()
@@ -174,6 +175,9 @@ func (d *disk) fail(err error) {
 }
 
 func (d *disk) logFailure() {
+	if errors.Is(d.Err(), database.ErrCorrupt) { // see Server.Corrupt
+		return
+	}
 	d.log.Error("a disk has failed and is out of service: repair or replace it, then restart this server", "err", d.Err())
 }
 

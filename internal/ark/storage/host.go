@@ -22,6 +22,40 @@ func (h host) callback(tell func(now int64)) func() {
 	}
 }
 
+func (h host) Lookup(id chain.ChunkID) chain.Stored { return h.disk.Lookup(h.id, id) }
+
+func (h host) NoteVerified(id chain.ChunkID, version uint64) { h.disk.NoteVerified(h.id, id, version) }
+
+func (h host) Load(ids []chain.ChunkID, then func(now int64)) {
+	h.background(func() { h.withRows(ids, then) })
+}
+
+func (h host) List(from chain.ChunkID, limit int, then func(int64, []chain.ChunkID, chain.ChunkID)) {
+	h.background(func() {
+		ids, next := h.disk.Names(h.id, from, limit), chain.ChunkID("")
+		if len(ids) == limit {
+			next = after(ids[limit-1])
+		}
+		h.withRows(ids, func(now int64) { then(now, ids, next) })
+	})
+}
+
+func (h host) background(do func()) {
+	if h.s.ctx.Err() == nil {
+		h.s.tasks.Go(do)
+	}
+}
+
+// withRows loads the rows of some chunks, and then runs tell with the target's lock held, unless that has ended.
+func (h host) withRows(ids []chain.ChunkID, tell func(now int64)) {
+	defer h.disk.Hold(h.id, ids...)()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !h.closed && !h.broken() {
+		tell(h.s.now())
+	}
+}
+
 func (h host) Persist(ticket uint64, id chain.ChunkID, r *chain.Record, c chain.Change) {
 	if h.is(topology.Syncing) && (c.Lost || h.disk.Describe(h.id, id).Version.Compare(r.Version) > 0) {
 		h.disk.Quarantine(h.id).Add(id, time.Now()) // what is here may be better than what replaces it
@@ -58,7 +92,7 @@ func (h host) Send(m *chain.Message) {
 		linkTo = h.s.cfg.Router.Background
 	}
 	link := linkTo(m.To.Slot().Server())
-	if link == nil {
+	if link == nil || h.broken() {
 		return
 	}
 	p := &wire.ForwardRequest{Message: *m, Sum: sum.All(m.Change.Offset, len(m.Change.Data), m.Change.Sums)}

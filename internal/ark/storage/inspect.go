@@ -22,10 +22,14 @@ func (in inspector) serve(r *wire.Request, q any, id *topology.TargetID, do func
 	}
 	t := in.s.targets.usable(*id)
 	if t == nil {
-		return wire.Refused(wire.NotReady, "this server has no working replica of chain %d", id.Chain())
+		return errNoReplica(*id)
 	}
 	in.s.tasks.Go(func() { do(t) })
 	return nil
+}
+
+func errNoReplica(id topology.TargetID) error {
+	return wire.Refused(wire.NotReady, "this server has no working replica of chain %d", id.Chain())
 }
 
 func (in inspector) list(r *wire.Request) error {
@@ -35,9 +39,10 @@ func (in inspector) list(r *wire.Request) error {
 		if q.Verify {
 			limit = verifyChunks
 		}
-		t.mu.Lock()
-		a := &wire.Inventory{Current: t.core.Current(in.s.now()), Chunks: t.disk.List(t.id, q.From, q.To, limit), ServedAt: t.disk.SummaryOf(t.id).ServedAt}
-		t.mu.Unlock()
+		version := t.knownChain().Version
+		a := &wire.Inventory{Current: t.current(), ServedAt: t.disk.SummaryOf(t.id).ServedAt}
+		a.Chunks = t.disk.List(t.id, q.From, q.To, limit)
+		a.Current = a.Current && t.knownChain().Version == version // otherwise a resync may have removed some
 		more := len(a.Chunks) == limit
 		if q.Verify {
 			n := in.verify(t, a)
@@ -51,7 +56,10 @@ func (in inspector) list(r *wire.Request) error {
 			a.Next = after(quarantined[listChunks-1].Chunk)
 			a.Chunks = slices.DeleteFunc(a.Chunks, func(l chain.Listed) bool { return l.Chunk > a.Next })
 		}
-		a.Chunks = append(a.Chunks, quarantined...)
+		if a.Chunks = append(a.Chunks, quarantined...); t.broken() {
+			r.Refuse(errNoReplica(t.id))
+			return
+		}
 		r.Reply(a, nil, nil)
 	})
 }

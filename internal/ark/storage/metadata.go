@@ -10,7 +10,7 @@ import (
 // metadataSpace watches the file system that holds this server's metadata. The zero value suits a server without any.
 type metadataSpace struct {
 	capacity atomic.Uint64
-	reserve  atomic.Uint64 // for its snapshots and log, beyond the fixed reserves
+	reserve  atomic.Uint64 // for copies of its database, beyond the fixed reserves
 	low      atomic.Bool
 }
 

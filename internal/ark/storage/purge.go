@@ -26,21 +26,23 @@ func (s *Server) purge(r *wire.Request) error {
 		var failed atomic.Bool
 		var wg sync.WaitGroup
 		free := make(chan struct{}, purgesAtOnce)
-		for _, id := range p.Inodes {
-			for _, chunk := range t.disk.Chunks(t.id, wire.ChunkPrefix(id)) {
-				free <- struct{}{}
-				wg.Add(1)
-				t.remove(s, chunk, func(ok bool) {
-					if !ok {
-						failed.Store(true)
-					}
-					<-free
-					wg.Done()
-				})
-			}
+		prefixes := make([]chain.ChunkID, len(p.Inodes))
+		for i, id := range p.Inodes {
+			prefixes[i] = wire.ChunkPrefix(id)
+		}
+		for _, chunk := range t.disk.Chunks(t.id, prefixes...) {
+			free <- struct{}{}
+			wg.Add(1)
+			t.remove(s, chunk, func(ok bool) {
+				if !ok {
+					failed.Store(true)
+				}
+				<-free
+				wg.Done()
+			})
 		}
 		wg.Wait()
-		if failed.Load() {
+		if failed.Load() || t.broken() {
 			r.Refuse(wire.Refused(wire.NotReady, "chain %d has changed", p.Chain))
 			return
 		}
@@ -51,7 +53,7 @@ func (s *Server) purge(r *wire.Request) error {
 
 // remove removes a chunk from all replicas, by a write through its chain.
 func (t *target) remove(s *Server, chunk chain.ChunkID, done func(ok bool)) {
-	t.request(func(a chain.Answer) { done(a.Outcome == chain.OK) }, func(core *chain.Target, now int64, from any) {
+	t.request(chunk, func(a chain.Answer) { done(a.Outcome == chain.OK) }, func(core *chain.Target, now int64, from any) {
 		core.Write(now, chain.Write{
 			Request: chain.Request{Client: 1<<63 | t.disk.number, Seq: s.seq.Add(1), IssuedAt: t.clusterTime}, Chain: t.chain.Version, Chunk: chunk,
 			Change: chain.Change{Remove: true}, From: from,

@@ -118,10 +118,13 @@ func (s *Server) read(r *wire.Request) error {
 		r.Reply(&wire.ReadResponse{Answer: moved}, nil, nil)
 		return nil
 	}
-	t.request(func(a chain.Answer) {
+	t.request(q.Chunk, func(a chain.Answer) {
 		var c *chunkstore.Chunk
 		if a.Outcome == chain.OK && a.Version != (chain.Version{}) {
 			c = t.disk.Committed(t.id, q.Chunk) // the version in the answer, as the target is locked
+		}
+		if c == nil && t.broken() {
+			a = moved
 		}
 		if c == nil {
 			r.Reply(&wire.ReadResponse{Answer: a}, nil, nil)
@@ -182,20 +185,23 @@ func (s *Server) receive(r *wire.Request) error {
 		return wire.Refused(wire.Invalid, "the ranges of a change do not fit its data")
 	}
 	t := s.targets.usable(m.To)
-	if t != nil && sum.All(m.Change.Offset, len(r.Data), m.Change.Sums) == p.Sum { // otherwise it will be resent
-		t.receive(m)
-		if m.Kind == chain.Copy { // backpressure: the source of a resync sends no faster than this disk writes
-			s.tasks.Go(func() {
-				select {
-				case <-t.disk.Written(t.id, m.Chunk):
-				case <-time.After(copyWait):
-				case <-s.ctx.Done():
-				}
-				r.Reply(nil, nil, nil)
-			})
-			return nil
-		}
+	if t == nil || sum.All(m.Change.Offset, len(r.Data), m.Change.Sums) != p.Sum { // it will be resent
+		r.Reply(nil, nil, nil)
+		return nil
 	}
-	r.Reply(nil, nil, nil)
+	t.receive(m, func() {
+		if m.Kind != chain.Copy || s.ctx.Err() != nil {
+			r.Reply(nil, nil, nil)
+			return
+		}
+		s.tasks.Go(func() { // backpressure: the source of a resync sends no faster than this disk writes
+			select {
+			case <-t.disk.Written(t.id, m.Chunk):
+			case <-time.After(copyWait):
+			case <-s.ctx.Done():
+			}
+			r.Reply(nil, nil, nil)
+		})
+	})
 	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/workerpool"
@@ -39,7 +40,9 @@ type Config struct {
 	// CheckMounted returns an error if a directory's file system is not mounted yet. Nil: mounts are never late.
 	CheckMounted func(dir string) error
 
-	MetadataBytes func() uint64 // the size of a snapshot in MasterDir; may be nil
+	MetadataBytes func() uint64   // the size of the database in MasterDir; may be nil
+	Cache         *database.Cache // for the chunk tables; nil: a small one each
+	CachedRows    int             // see chunkstore.Config
 
 	ScrubRate  int64         // bytes per second that the scrub reads from each disk; 0: DefaultScrubRate, negative: no scrub
 	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
@@ -161,6 +164,16 @@ func (s *Server) Err() error {
 		errs = append(errs, fmt.Errorf("the disk in %s has failed: %w", d.dir, d.Err()))
 	}
 	return errors.Join(errs...)
+}
+
+// Corrupt returns the error of a disk whose chunk table was found to be corrupt, or nil. Only a new Server can refill it.
+func (s *Server) Corrupt() error {
+	for _, d := range s.disks {
+		if d.Disk != nil && errors.Is(d.Disk.Err(), database.ErrCorrupt) {
+			return d.Disk.Err()
+		}
+	}
+	return nil
 }
 
 // Replaced returns an error if another process has joined with this server's ID.

@@ -142,19 +142,32 @@ func (t *target) is(state topology.State) bool {
 	return ok && m.State == state
 }
 
-// request registers a client's request and runs f, which passes it to the chain. answer is called once, with the
+// broken reports whether the disk has failed. Chunks may then have seemed absent, so nothing more is sent or answered.
+func (t *target) broken() bool { return t.disk.Disk.Err() != nil }
+
+// withRow runs f with the target's lock held, once a chunk's row is in memory. No lock is held, and no connection waits, while
+// the row is read: the disk may hang.
+func (t *target) withRow(id chain.ChunkID, f func()) {
+	t.disk.Load(t.id, id, func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		f()
+	})
+}
+
+// request registers a client's request for a chunk and runs f, which passes it to the chain. answer is called once, with the
 // result.
-func (t *target) request(answer func(chain.Answer), f func(core *chain.Target, now int64, from any)) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.s.ctx.Err() != nil {
-		answer(moved)
-		return
-	}
-	c := &call{t.s.now(), answer}
-	t.disk.yield.noteClient(c.at)
-	t.calls[c] = struct{}{}
-	f(t.core, t.s.now(), c)
+func (t *target) request(id chain.ChunkID, answer func(chain.Answer), f func(core *chain.Target, now int64, from any)) {
+	t.withRow(id, func() {
+		if t.s.ctx.Err() != nil {
+			answer(moved)
+			return
+		}
+		c := &call{t.s.now(), answer}
+		t.disk.yield.noteClient(c.at)
+		t.calls[c] = struct{}{}
+		f(t.core, t.s.now(), c)
+	})
 }
 
 // rejectAll answers Moved to all requests in flight.
@@ -168,16 +181,29 @@ func (t *target) rejectAll() {
 // reply answers a request, once.
 func (t *target) reply(c *call, a chain.Answer) {
 	if _, ok := t.calls[c]; ok {
-		delete(t.calls, c)
+		if delete(t.calls, c); t.broken() {
+			a = moved
+		}
 		c.answer(a)
 	}
 }
 
-func (t *target) receive(m *chain.Message) {
+// receive passes a message to the chain, and then calls done.
+func (t *target) receive(m *chain.Message, done func()) {
+	pass := func() {
+		if m.Kind == chain.Slow {
+			t.lastTransit = t.s.now()
+		}
+		if t.s.ctx.Err() == nil {
+			t.core.Receive(t.s.now(), m)
+		}
+		done()
+	}
+	if m.NeedsChunk() {
+		t.withRow(m.Chunk, pass)
+		return
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if m.Kind == chain.Slow {
-		t.lastTransit = t.s.now()
-	}
-	t.core.Receive(t.s.now(), m)
+	pass()
 }

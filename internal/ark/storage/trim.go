@@ -65,10 +65,11 @@ func (tr trimmer) run(t *target, q *wire.TrimRequest) (m *wire.TrimResponse, ok 
 		}
 		free <- struct{}{}
 		all.Add(1)
-		t.request(func(a chain.Answer) {
-			ok = ok && a.Outcome == chain.OK
-			if n := t.disk.Describe(t.id, chunk).Length; q.Measure && n > 0 {
-				m.Written = append(m.Written, namespace.Range{Start: start, End: start + n})
+		t.request(chunk, func(a chain.Answer) {
+			if ok = ok && a.Outcome == chain.OK; ok && q.Measure {
+				if n := t.disk.Describe(t.id, chunk).Length; n > 0 {
+					m.Written = append(m.Written, namespace.Range{Start: start, End: start + n})
+				}
 			}
 			<-free
 			all.Done()
@@ -77,5 +78,5 @@ func (tr trimmer) run(t *target, q *wire.TrimRequest) (m *wire.TrimResponse, ok 
 		})
 	}
 	all.Wait()
-	return m, ok
+	return m, ok && !t.broken()
 }

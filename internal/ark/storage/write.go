@@ -15,8 +15,10 @@ type clientWrite struct {
 // write submits a client's write. The reply is sent through host.Answer, when the write commits or is refused.
 func (t *target) write(r *wire.Request, q *wire.WriteRequest) {
 	w := &clientWrite{WriteRequest: q}
-	t.request(func(a chain.Answer) {
-		w.response.Answer = a
+	t.request(q.Chunk, func(a chain.Answer) {
+		if w.response.Answer = a; t.broken() {
+			w.response = wire.WriteResponse{Answer: moved}
+		}
 		r.Reply(&w.response, nil, nil)
 	}, func(_ *chain.Target, now int64, from any) {
 		w.call = from.(*call)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/service"
@@ -42,9 +43,15 @@ func (s *arkServeFlags) run(ctx context.Context, version string) error {
 	return nil
 }
 
+const restartingCorrupt = "restarting to verify and refill a corrupt database"
+
 // runServer runs one server. It returns nil before ctx has ended if another has to take its place.
 func (s *arkServeFlags) runServer(ctx context.Context, c server.Config, version string, hangups *service.Hangups) error {
 	srv, err := server.Open(c)
+	if errors.Is(err, database.ErrCorrupt) {
+		c.Logger.Error(restartingCorrupt, "err", err)
+		return nil
+	}
 	if err != nil {
 		return s.explain(err)
 	}
@@ -59,6 +66,8 @@ func (s *arkServeFlags) runServer(ctx context.Context, c server.Config, version 
 	notifier.Close()
 	stopAdmin()
 	switch err := srv.Err(); {
+	case srv.Corrupt() != nil && ctx.Err() == nil:
+		c.Logger.Error(restartingCorrupt, "err", srv.Corrupt())
 	case joinErr != nil:
 		_ = shutdown.CloseWithin(shutdown.CloseTimeout, srv.Close) // joinErr says more
 		if ctx.Err() != nil {
@@ -78,11 +87,11 @@ func (s *arkServeFlags) runServer(ctx context.Context, c server.Config, version 
 	return shutdown.CloseWithin(shutdown.DrainTimeout, func() error { return srv.Shutdown(bounded) })
 }
 
-// awaitEnd returns when ctx ends, the server fails, or a disk that was absent arrives.
+// awaitEnd returns when ctx ends, the server fails, a database is corrupt, or a disk that was absent arrives.
 func awaitEnd(ctx context.Context, srv *server.Server) {
 	poll := time.NewTicker(time.Second)
 	defer poll.Stop()
-	for ctx.Err() == nil && srv.Err() == nil && srv.Storage().Arrived() == "" {
+	for ctx.Err() == nil && srv.Err() == nil && srv.Corrupt() == nil && srv.Storage().Arrived() == "" {
 		select {
 		case <-ctx.Done():
 		case <-poll.C:

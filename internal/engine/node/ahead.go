@@ -15,7 +15,8 @@ import (
 //	stored <= applied <= committed
 //
 // What assumes this member's own disk goes by stored: reports, refusals, and the writing of snapshots. Changes of
-// membership wait for the disk, and so does a state machine with an Applier, which may store its position.
+// membership wait for the disk, and so does a state machine with an Applier, which may store its position, unless it
+// has a Background.
 type ahead struct {
 	unstable []*pb.Entry // the end of Raft's log that is not durable yet; consecutive
 	stored   position    // the last entry that is applied and durable here
@@ -55,9 +56,17 @@ func (n *Node) lastEntry() position {
 	return position{last, term}
 }
 
+// Logged returns the index up to which the log is durable.
+func (n *Node) Logged() uint64 {
+	if u := n.ahead.unstable; len(u) > 0 {
+		return u[0].GetIndex() - 1
+	}
+	return n.lastEntry().index
+}
+
 // outrunsDisk reports whether this member does not wait for its own disk now.
 func (n *Node) outrunsDisk() bool {
-	return n.queue == nil && n.disk.records > 0 && n.diskMs() >= slowDiskMs && !n.restoring && !planted.OwnDiskAwaited.On()
+	return (n.queue == nil || n.cfg.Background) && n.disk.records > 0 && n.diskMs() >= slowDiskMs && !n.restoring && !planted.OwnDiskAwaited.On()
 }
 
 // applyAhead applies the committed entries that are not durable here, and reports whether there were any. Raft has no

@@ -45,6 +45,8 @@ type Config struct {
 	ApplyTimeoutTicks int
 	// Durable, if not nil, keeps the state machine's state on disk. It needs an Applier.
 	Durable Durable
+	// Background says that Durable buffers its commits, and is flushed by the Host before it writes a checkpoint.
+	Background bool
 	// Ensemble goes into Durable's marks.
 	Ensemble uint64
 	// Resume is where Durable's state is, from Stored.Resume; nil: at the newest snapshot.

@@ -127,7 +127,7 @@ func (j *Job) Run(proceed func() bool) error {
 	case s == nil:
 	case cb.durable == nil:
 		s.view, s.err = cb.sm.View()
-	case !planted.CompactUnflushed.On():
+	case !cb.background && !planted.CompactUnflushed.On():
 		if err := cb.durable.Flush(); err != nil {
 			return err
 		}

@@ -87,18 +87,19 @@ type Digester interface {
 
 // callbacks is a state machine with the optional interfaces that it implements; the others are nil.
 type callbacks struct {
-	sm       StateMachine
-	batcher  Batcher
-	observer LeaderObserver
-	ticker   Ticker
-	handler  MessageHandler
-	digester Digester
-	watcher  MembersObserver
-	durable  Durable
+	sm         StateMachine
+	batcher    Batcher
+	observer   LeaderObserver
+	ticker     Ticker
+	handler    MessageHandler
+	digester   Digester
+	watcher    MembersObserver
+	durable    Durable
+	background bool // see Config.Background
 }
 
-func callbacksOf(sm StateMachine, durable Durable) callbacks {
-	c := callbacks{sm: sm, durable: durable}
+func callbacksOf(sm StateMachine, durable Durable, background bool) callbacks {
+	c := callbacks{sm: sm, durable: durable, background: background}
 	c.batcher, _ = sm.(Batcher)
 	c.observer, _ = sm.(LeaderObserver)
 	c.ticker, _ = sm.(Ticker)

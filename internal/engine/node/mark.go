@@ -101,3 +101,9 @@ func advanceMark(mark []byte, applied []step) []byte {
 	}
 	return m.encode()
 }
+
+// IsComplete reports whether a mark is that of a whole state, and not of an interrupted Install.
+func IsComplete(mark []byte) bool {
+	m, err := decodeMark(mark)
+	return err == nil && m.index > 0
+}

@@ -138,7 +138,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		return nil, fmt.Errorf("node: %w", err)
 	}
 	n := &Node{
-		cfg: cfg, own: uint64(cfg.RaftID), log: cfg.Logger, host: host, callbacks: callbacksOf(sm, cfg.Durable), storage: log,
+		cfg: cfg, own: uint64(cfg.RaftID), log: cfg.Logger, host: host, callbacks: callbacksOf(sm, cfg.Durable, cfg.Background), storage: log,
 		confState: conf, hard: hard, state: state,
 		applied:   position{snap.GetMetadata().GetIndex(), snap.GetMetadata().GetTerm()},
 		origin:    origin{id: cfg.Origin, next: 1},

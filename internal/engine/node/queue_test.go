@@ -242,7 +242,7 @@ func (r *recorder) Done(any, error)          { r.note("done") }
 
 func TestDurableDigestFollowsACommit(t *testing.T) {
 	r := &recorder{}
-	cb := callbacksOf(r, r)
+	cb := callbacksOf(r, r, false)
 	j := &Job{callbacks: &cb, steps: []step{
 		{kind: stepCommands, command: Command{Data: []byte("\x01a")}, count: 1}, {kind: stepResult, waiter: r}, {kind: stepEntry, value: []byte("1")},
 		{kind: stepCheck, value: &check{}}, {kind: stepEntry, value: []byte("2")},

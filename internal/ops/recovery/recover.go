@@ -45,7 +45,11 @@ func Recover(o Options, sources []string) (*Report, error) {
 	}
 	if errors.Is(err, errOtherService) {
 		c.LeftBehind = noteLeftBehind(&report.LeftBehind)
-		err = replica.Recover(best.Dir, c, nil)
+		if best.Machine == arkMachine && best.Durable {
+			err = o.recoverArk(best.Dir, c)
+		} else {
+			err = replica.Recover(best.Dir, c, nil)
+		}
 	}
 	return report, o.finish(c, err)
 }

@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
 	"gopherwood/internal/state/tree"
@@ -44,7 +45,7 @@ func (o *Options) disk() vfs.FS {
 // config lets the sources lie inside the target, which may be the mount point of the only volume.
 func (o *Options) config(sources ...string) replica.RestoreConfig {
 	c := replica.RestoreConfig{
-		Dir: o.Dir, LogDirs: o.LogDirs, ServerID: o.ServerID, Keep: []string{myIDFile}, DryRun: o.DryRun, AllowDataLoss: o.AllowDataLoss, Logger: slog.New(slog.DiscardHandler),
+		Dir: o.Dir, LogDirs: o.LogDirs, ServerID: o.ServerID, Keep: []string{myIDFile, database.DirName}, DryRun: o.DryRun, AllowDataLoss: o.AllowDataLoss, Logger: slog.New(slog.DiscardHandler),
 	}
 	if c.KeepOn(o.disk()); o.RollsBack {
 		c.RollBack()
@@ -94,7 +95,7 @@ func (o *Options) finish(c replica.RestoreConfig, err error) error {
 	if err := WriteMyID(o.disk(), o.Dir, member.Number(o.ServerID)); err != nil || o.FS != nil {
 		return err
 	}
-	if err := inheritOwner(o.Dir, c.Keep); err != nil && !errors.Is(err, fs.ErrPermission) { // some filesystems have fixed owners
+	if err := inheritOwner(o.Dir, withoutDatabase(c.Keep)); err != nil && !errors.Is(err, fs.ErrPermission) { // some filesystems have fixed owners
 		return fmt.Errorf("the data directory is complete, but belongs to root (%w); give it to the server's user with chown -R", err)
 	}
 	return nil

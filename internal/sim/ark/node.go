@@ -147,10 +147,12 @@ func (n *node) start() {
 				if s.new != nil {
 					st.Pending = &s.new.Record
 				}
-				stored = append(stored, st)
+				if st.Pending != nil || st.Committed.Removed {
+					stored = append(stored, st)
+				}
 			}
 		}
-		n.targets[id] = chain.New(id, n.w.times, &host{n, id, n.life}, stored, p.since)
+		n.targets[id] = chain.New(id, n.w.times, &host{n, id, n.life, make(map[chain.ChunkID]uint64)}, stored, p.since)
 		if n.life%3 != 0 { // otherwise it behaves as in a cluster that is being upgraded
 			n.targets[id].AllowPartialUpdates()
 		}
@@ -269,9 +271,45 @@ type host struct {
 	n    *node
 	id   topology.TargetID
 	life uint64
+
+	verified map[chain.ChunkID]uint64
 }
 
 func (h *host) target() *chain.Target { return h.n.targets[h.id] }
+
+func (h *host) Lookup(id chain.ChunkID) chain.Stored {
+	s := h.n.live.part(h.id).chunks[id].inEffect
+	if s == nil {
+		return chain.Stored{}
+	}
+	return chain.Stored{ID: id, Committed: s.Record, Lost: s.lost, VerifiedIn: h.verified[id]}
+}
+
+func (h *host) NoteVerified(id chain.ChunkID, version uint64) { h.verified[id] = version }
+
+func (h *host) Load(_ []chain.ChunkID, then func(now int64)) {
+	h.n.w.after(h.n.w.between(0, 8), func() {
+		if h.n.life == h.life && h.n.up {
+			then(h.n.clock())
+		}
+	})
+}
+
+// List returns short pages, so that chunks change between them.
+func (h *host) List(from chain.ChunkID, _ int, then func(int64, []chain.ChunkID, chain.ChunkID)) {
+	var ids []chain.ChunkID
+	for id, s := range h.n.live.part(h.id).chunks {
+		if id >= from && s != (slot{}) {
+			ids = append(ids, id)
+		}
+	}
+	slices.Sort(ids)
+	var next chain.ChunkID
+	if n := 1 + h.n.w.r.IntN(3); n < len(ids) {
+		ids, next = ids[:n], ids[n-1]+"\x00"
+	}
+	h.Load(ids, func(now int64) { then(now, ids, next) })
+}
 
 func (h *host) Persist(ticket uint64, id chain.ChunkID, r *chain.Record, c chain.Change) {
 	next := &item{Record: *r}

@@ -1,0 +1,151 @@
+package chunkstore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"time"
+
+	"gopherwood/internal/ark/database"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/workerpool"
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/vfs"
+	"gopherwood/replica"
+)
+
+// Open opens the disk in a directory, which may be empty. It converts the table of an earlier version.
+//
+// It sets a corrupt table aside, and goes on with an empty one. The metadata servers recognize that by the disk's
+// generation and watermark, and have it refilled; until then its blocks stay as they are.
+func Open(ctx context.Context, cfg Config) (*Disk, error) {
+	if cfg.FS == nil {
+		cfg.FS = vfs.OS()
+	}
+	cfg.CachedRows, cfg.Progress = cmp.Or(cfg.CachedRows, cachedRows), cmp.Or(cfg.Progress, cfg.Logger)
+	d, err := open(ctx, cfg)
+	if !errors.Is(err, database.ErrCorrupt) && !errors.Is(err, replica.ErrDatabaseMismatch) {
+		return d, err
+	}
+	aside, failed := database.SetAside(cfg.FS, path.Join(cfg.Dir, tableDir))
+	if failed != nil {
+		return nil, fmt.Errorf("%v; it can't be set aside: %w", err, failed)
+	}
+	if errors.Is(err, replica.ErrDatabaseMismatch) { // without the remedies for an ensemble
+		err = errors.New("its database is missing, or does not match its log")
+	}
+	cfg.Logger.Error("the chunk table is corrupt, and the disk will be refilled from the other replicas; check the disk", "err", err, "kept", aside)
+	return open(ctx, cfg)
+}
+
+func open(ctx context.Context, cfg Config) (*Disk, error) {
+	d := newDisk(cfg)
+	if err := d.readIdentity(); err != nil {
+		return nil, err
+	}
+	d.canPatch.Store(d.id.Format >= FormatPOSIX)
+	if err := database.CheckRoom(cfg.FS, path.Join(cfg.Dir, tableDir)); err != nil {
+		return nil, ConfigError{err}
+	}
+	if err := d.openTable(ctx); err != nil {
+		return nil, fmt.Errorf("open the disk in %s: %w", cfg.Dir, err)
+	}
+	if err := d.start(ctx); err != nil {
+		return nil, errors.Join(fmt.Errorf("open the disk in %s: %w", cfg.Dir, err), d.Close())
+	}
+	return d, nil
+}
+
+func newDisk(cfg Config) *Disk {
+	d := &Disk{
+		cfg: cfg, fs: cfg.FS, rows: newRows(), writing: make(map[key]*write), torn: make(map[topology.TargetID]bool),
+		broken: make(chan struct{}), closed: make(chan struct{}), saveDue: make(chan struct{}, 1), saving: newIOLock(), applying: newIOLock(),
+	}
+	d.small.more.L, d.merger.changed.L, d.merger.d = &d.mu, &d.mu, d
+	return d
+}
+
+// openTable opens the table, replays its log, and opens the files of blocks.
+func (d *Disk) openTable(ctx context.Context) (err error) {
+	rc := replica.Config{Dir: path.Join(d.cfg.Dir, tableDir), ServerID: 1, SnapshotBytes: tableLogBytes, Logger: d.cfg.Logger}
+	rc.KeepOn(d.fs)
+	rc.RunAs(peer.Service{Program: "ark"})
+	rc.FlushIn(&node.Background{Flush: d.checkpoint}) // a single member applies nothing that is not in its log
+	if d.r, err = replica.Start(rc, machine{d}); err == nil {
+		if err = d.r.Sync(ctx); err == nil {
+			d.blocks, err = openBlocks(d.fs, path.Join(d.cfg.Dir, "blocks"))
+		}
+		if err != nil {
+			err = errors.Join(cmp.Or(d.r.Err(), err), d.r.Close())
+		}
+	}
+	if corrupt, ok := errors.AsType[*raftlog.CorruptError](err); ok { // without the remedies for an ensemble
+		err = corrupt
+	}
+	if err != nil && d.db != nil {
+		err = errors.Join(err, d.db.Close())
+	}
+	return err
+}
+
+// start recovers from a crash, starts the background tasks, and records that the disk has been opened.
+func (d *Disk) start(ctx context.Context) error {
+	d.sums, d.pool, d.flushTimer = newSumFiles(d.blocks), workerpool.New(), time.AfterFunc(time.Hour, d.flush)
+	slack := d.recoverBlocks()
+	d.callbacks.start()
+	d.tasks.Go(d.keepSaving)
+	d.tasks.Go(func() {
+		select {
+		case <-d.r.Done():
+		case <-d.db.Failed():
+		}
+		d.fail(cmp.Or(d.db.Err(), d.r.Err()))
+	})
+	d.markTruncated()
+	d.dropTorn()
+	d.tasks.Go(d.blocks.punch)
+	d.tasks.Go(d.flushSmall)
+	d.tasks.Go(d.merger.run)
+	d.tasks.Go(func() { d.sums.run(d.closed) })
+	d.tasks.Go(func() { d.findSlack(slack) })
+	opened := make(chan struct{})
+	d.order.Lock()
+	d.log(&change{Kind: begin}, func() { close(opened) })
+	d.order.Unlock()
+	select {
+	case <-opened:
+	case <-d.broken:
+		return d.Err()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	d.db.WaitForSpace(true)
+	return d.noteConverted()
+}
+
+// Close makes all changes durable, unless the disk takes too long. The disk must not be used afterward, and all Chunks
+// must have been released.
+func (d *Disk) Close() error {
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
+	d.db.WaitForSpace(false)
+	if d.Err() == nil && d.sync(ctx) == nil { // an error leaves the disk as a crash would, which is safe
+		_ = d.checkpoint(ctx)
+	}
+	close(d.closed)
+	d.mu.Lock()
+	d.small.more.Broadcast()
+	d.merger.changed.Broadcast()
+	d.mu.Unlock()
+	err := d.r.Close()
+	d.callbacks.stop() // a callback may start more writes
+	d.blocks.stop()
+	d.tasks.Wait()
+	d.flushTimer.Stop()
+	d.pool.Close()
+	return errors.Join(err, d.db.Close(), d.blocks.close())
+}

@@ -1,0 +1,235 @@
+package database
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"syscall"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
+
+	"gopherwood/internal/vfs"
+)
+
+// ErrCorrupt is matched by the error of a database whose files are damaged.
+var ErrCorrupt = errors.New("the database is corrupt")
+
+var errClosed = errors.New("the database is closed")
+
+// Cache is the block cache that the databases of a server share.
+type Cache struct{ blocks *pebble.Cache }
+
+// NewCache returns a cache of the given size. It adds room for the recent changes of each database, which the engine
+// charges to it.
+func NewCache(bytes int64, databases int) *Cache {
+	return &Cache{pebble.NewCache(bytes + int64(databases)*2*memTableBytes)}
+}
+
+// Close frees the cache once its databases are closed.
+func (c *Cache) Close() { c.blocks.Unref() }
+
+// Config describes a database.
+type Config struct {
+	FS     vfs.FS
+	Dir    string // the caller keeps other processes out of it
+	Cache  *Cache // nil: a small one of its own
+	Logger *slog.Logger
+}
+
+// DB is an open database.
+type DB struct {
+	cfg         Config
+	files       *files
+	options     *pebble.Options
+	compactions *compactions
+	engine      *pebble.DB
+	scrub       sync.WaitGroup
+
+	err    atomic.Pointer[error]
+	failed chan struct{} // closed when err is set
+	full   atomic.Bool   // the last flush or compaction has met a full disk
+
+	mu    sync.Mutex
+	users int       // operations and snapshots that need the engine
+	idle  sync.Cond // on mu: users is 0
+}
+
+// Open opens or creates a database. Until [DB.WaitForSpace], a full disk fails it.
+func Open(cfg Config) (*DB, error) {
+	db := &DB{cfg: cfg, failed: make(chan struct{})}
+	db.idle.L, db.files, db.compactions = &db.mu, &files{fs: cfg.FS, db: db}, newCompactions(db)
+	db.options = db.engineOptions()
+	if err := db.open(); err != nil {
+		return nil, fmt.Errorf("open %s: %w", cfg.Dir, err)
+	}
+	db.compactions.start()
+	db.scrub.Go(db.scrubPeriodically)
+	return db, nil
+}
+
+func (db *DB) open() (err error) {
+	if err := db.cfg.FS.MkdirAll(db.cfg.Dir); err != nil {
+		return err
+	}
+	if err := db.checkFormat(); err != nil {
+		return err
+	}
+	if db.engine, err = pebble.Open(db.cfg.Dir, db.options); err != nil {
+		if cause := db.files.lastErr.Load(); cause != nil {
+			return *cause
+		}
+		return fmt.Errorf("%w: %v", ErrCorrupt, err) // the disk works, so its contents are at fault
+	}
+	db.verifyIfSuspect()
+	if err := db.Err(); err != nil {
+		return errors.Join(errors.Unwrap(err), db.engine.Close())
+	}
+	return nil
+}
+
+func (db *DB) engineOptions() *pebble.Options {
+	o := &pebble.Options{
+		FS: db.files, Logger: engineLogger{db}, FormatMajorVersion: engineFormat, DisableWAL: true, MaxOpenFiles: openFiles,
+		CacheSize: MinCacheBytes + 2*memTableBytes, MemTableSize: memTableBytes, MemTableStopWritesThreshold: memTables,
+		LBaseMaxBytes: baseLevelBytes, L0StopWritesThreshold: maxLevel0,
+		EventListener: &pebble.EventListener{
+			BackgroundError: db.backgroundError,
+			DataCorruption:  func(info pebble.DataCorruptionInfo) { db.failRead(info.Details) },
+			FlushEnd:        func(info pebble.FlushInfo) { db.full.Store(db.full.Load() && info.Err != nil) },
+		},
+	}
+	if db.cfg.Cache != nil {
+		o.Cache = db.cfg.Cache.blocks
+	}
+	for i := range o.Levels {
+		o.Levels[i].FilterPolicy = bloom.FilterPolicy(filterBits)
+	}
+	o.Levels[len(o.Levels)-1].FilterPolicy = pebble.NoFilterPolicy // those would crowd the cache, and most keys sought exist
+	o.Experimental.CompactionScheduler = db.compactions
+	o.EnsureDefaults()
+	return o
+}
+
+// backgroundError handles the error of a flush or a compaction, which the engine retries.
+func (db *DB) backgroundError(err error) {
+	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.ENOENT) {
+		db.failRead(err)
+	} else if db.Err() == nil && db.full.CompareAndSwap(false, true) {
+		db.cfg.Logger.Warn("a database can't be written; retrying", "dir", db.cfg.Dir, "err", err)
+	}
+}
+
+// WaitForSpace sets whether writes wait for space on a full disk, or fail the database. They must not wait while the
+// owner can't be stopped.
+func (db *DB) WaitForSpace(wait bool) { db.files.patient.Store(wait) }
+
+// Err implements kv.DB.
+func (db *DB) Err() error {
+	if err := db.err.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// Failed is closed when the database has failed or is being closed.
+func (db *DB) Failed() <-chan struct{} { return db.failed }
+
+// Fail implements kv.DB.
+func (db *DB) Fail(err error) {
+	if err != nil && db.err.CompareAndSwap(nil, new(fmt.Errorf("%s: %w", db.cfg.Dir, err))) {
+		close(db.failed)
+	}
+}
+
+// failRead is Fail for an error of the engine. A nil error is ignored.
+func (db *DB) failRead(err error) {
+	if err != nil && db.Err() == nil && isCorruption(err) {
+		db.markSuspect(err)
+		err = fmt.Errorf("%w: %v", ErrCorrupt, err)
+	}
+	db.Fail(err)
+}
+
+// acquire keeps the engine open until release. It returns false if the database has failed.
+func (db *DB) acquire() bool {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if db.Err() != nil {
+		return false
+	}
+	db.users++
+	return true
+}
+
+func (db *DB) release() {
+	db.mu.Lock()
+	defer db.mu.Unlock()
+	if db.users--; db.users == 0 {
+		db.idle.Broadcast()
+	}
+}
+
+// Flush makes all committed batches durable.
+func (db *DB) Flush(ctx context.Context) error {
+	if done := db.StartFlush(); done != nil {
+		select {
+		case <-done:
+		case <-db.failed:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return db.Err()
+}
+
+// StartFlush is Flush without waiting. It returns a channel that is closed at its end, or nil after a failure.
+func (db *DB) StartFlush() <-chan struct{} {
+	if !db.acquire() {
+		return nil
+	}
+	defer db.release()
+	done, err := db.engine.AsyncFlush()
+	db.Fail(err)
+	return done
+}
+
+// Bytes returns the disk space that the database takes.
+func (db *DB) Bytes() uint64 {
+	if !db.acquire() {
+		return 0
+	}
+	defer db.release()
+	return db.engine.Metrics().DiskSpaceUsage()
+}
+
+// Close closes the database without flushing it, once its snapshots are closed. It is called once.
+func (db *DB) Close() error {
+	db.Fail(errClosed)
+	db.scrub.Wait()
+	db.mu.Lock()
+	for db.users > 0 {
+		db.idle.Wait()
+	}
+	db.mu.Unlock()
+	return db.engine.Close()
+}
+
+// engineLogger implements pebble.Logger.
+type engineLogger struct{ db *DB }
+
+func (engineLogger) Infof(string, ...any) {}
+
+func (l engineLogger) Errorf(format string, args ...any) {
+	if l.db.Err() == nil {
+		l.db.cfg.Logger.Warn("the database engine reports an error", "dir", l.db.cfg.Dir, "err", fmt.Sprintf(format, args...))
+	}
+}
+
+// Fatalf is for the engine's broken invariants. No I/O error gets here; see files.
+func (l engineLogger) Fatalf(format string, args ...any) {
+	panic(fmt.Sprintf("database %s: %s", l.db.cfg.Dir, fmt.Sprintf(format, args...)))
+}

@@ -1,0 +1,99 @@
+package database
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"strings"
+
+	"gopherwood/internal/vfs"
+)
+
+// DirName is the subdirectory of a replica's data directory that holds its database, so that both are moved and
+// deleted together.
+const DirName = "database"
+
+// CheckRoom returns an error if a replica's state is still in a snapshot file, and its disk may be too full to convert
+// that. It changes nothing, so the version that wrote the file still starts afterward.
+func CheckRoom(fsys vfs.FS, replicaDir string) error {
+	if _, err := fsys.List(path.Join(replicaDir, DirName)); err == nil {
+		return nil
+	}
+	var largest int64
+	names, _ := fsys.List(path.Join(replicaDir, "log")) // a new replica has none
+	for _, name := range names {
+		if size, err := fsys.Stat(path.Join(replicaDir, "log", name)); err == nil && strings.HasSuffix(name, ".snap") {
+			largest = max(largest, size)
+		}
+	}
+	need := uint64(conversionFactor*largest + conversionBytes)
+	if free, err := fsys.Free(replicaDir); largest > 0 && err == nil && free < need {
+		return fmt.Errorf("converting %s to a database needs %d MiB, and its disk has %d MiB free: free some space, or start the previous version; nothing was changed",
+			replicaDir, (need+1<<20-1)>>20, free>>20)
+	}
+	return nil
+}
+
+// SetAside renames a corrupt directory, and returns its new name. It deletes the one that was set aside before.
+func SetAside(fsys vfs.FS, dir string) (string, error) {
+	aside := dir + AsideSuffix
+	if err := removeAll(fsys, aside); err != nil {
+		return "", err
+	}
+	if err := fsys.Rename(dir, aside); err != nil {
+		return "", err
+	}
+	return aside, fsys.SyncDir(path.Dir(dir))
+}
+
+// AsideSuffix ends the name of a directory that was set aside.
+const AsideSuffix = ".corrupt"
+
+func removeAll(fsys vfs.FS, name string) error {
+	children, _ := fsys.List(name) // a file has none
+	for _, child := range children {
+		if err := removeAll(fsys, path.Join(name, child)); err != nil {
+			return err
+		}
+	}
+	if err := fsys.Remove(name); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}
+
+// Copy replaces the database in one directory by a durable copy of that in another, which is closed. If there is none, the
+// copy is empty.
+func Copy(fsys vfs.FS, from, to string) error {
+	names, err := fsys.List(from)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if err := errors.Join(removeAll(fsys, to), fsys.MkdirAll(to)); err != nil {
+		return err
+	}
+	for _, name := range names {
+		if err := copyFile(fsys, path.Join(from, name), path.Join(to, name)); err != nil {
+			return err
+		}
+	}
+	return fsys.SyncDir(to)
+}
+
+func copyFile(fsys vfs.FS, from, to string) error {
+	source, err := vfs.ReadOnly(fsys).Open(from)
+	if err != nil {
+		return err
+	}
+	defer source.Close()
+	copied, err := fsys.Create(to)
+	if err != nil {
+		return err
+	}
+	if _, err = io.Copy(copied, source); err == nil {
+		err = copied.Sync()
+	}
+	return errors.Join(err, copied.Close())
+}

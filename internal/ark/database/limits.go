@@ -1,0 +1,36 @@
+package database
+
+import (
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+const (
+	// DefaultCacheBytes is the default size of a server's cache, and MinCacheBytes the least that works well.
+	DefaultCacheBytes = 128 << 20
+	MinCacheBytes     = 8 << 20
+
+	engineFormat = pebble.FormatTableFormatV6 // the first in which every byte of a table has a checksum
+
+	memTableBytes  = 4 << 20  // of recent changes; a restart replays about as much
+	memTables      = 4        // a database holds this many while its disk lags, and then makes writers wait
+	baseLevelBytes = 16 << 20 // which bounds what merging a few memtables rewrites
+	maxLevel0      = 1000     // sublevels at which writers wait for compaction; reads slow down long before
+	openFiles      = 256      // per database
+	filterBits     = 10       // per key: one lookup of an absent key in a hundred reads a block
+
+	loadBatchBytes = 1 << 20 // see Batch.CommitIfFull
+
+	retryPause = 200 * time.Millisecond // after the engine has met a full disk, or has failed
+
+	scrubRest     = 10               // the pause after each table, as a multiple of the time that it took
+	scrubDuty     = 100              // likewise after each pass, within these bounds
+	minScrubPause = 30 * time.Second // also before the first pass
+	maxScrubPause = 24 * time.Hour
+
+	// A conversion needs this multiple of the compressed snapshot's size, and a fixed amount.
+	conversionFactor = 4
+	conversionBytes  = 16 << 20
+	progressEvery    = 5 * time.Second
+)
