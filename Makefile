@@ -225,6 +225,11 @@ $(CACHE)/fstools/stamp:
 ark-scaling: ## take Ark from three servers to six to four under load, with and without kills; report data moved, balance and latency (eight minutes, 5 GB of disk)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_MIB=768 go test -count=1 -timeout 60m -v -run TestScaling ./e2e/ark | scripts/quiet-tests
 
+.PHONY: ark-files
+ark-files: ## measure Ark's memory, restarts, fsck, backup and catch-up with FILES ('1000000 10000000') files; drops the page cache if root; KEEP is a directory that keeps the cluster for the next run
+	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_FILES='$(or $(FILES),1000000 10000000)' GOPHERWOOD_E2E_KEEP='$(abspath $(or $(KEEP),$(GOPHERWOOD_E2E_KEEP)))' \
+		go test -pgo=off -count=1 -timeout 0 -v -run TestManyFiles ./e2e/ark
+
 split-brain: ## pause the active master of a service: with an election and a journal, with fencing, with Raft inside (half a minute)
 	go run ./examples/fsmaster/splitbrain
 

@@ -17,6 +17,8 @@
 // TestScaling takes a cluster from three servers to six and then to four under the same kind of load, and TestSelfHealing
 // destroys one of five.
 //
+// TestManyFiles grows a cluster to millions of files, and measures its memory, restarts and maintenance.
+//
 // The other tests are what users do: the commands, wrong directories, certificates, a client that is killed, a disk
 // that fills.
 //
@@ -29,4 +31,6 @@
 //	GOPHERWOOD_E2E_PAUSE=10      seconds between two kills, at least
 //	GOPHERWOOD_E2E_SEED=1        what the load draws its choices and data from
 //	GOPHERWOOD_E2E_MIB=1536      how much data TestScaling moves around; if set, it also measures a round without kills
+//	GOPHERWOOD_E2E_FILES='9 99'  the numbers of files at which TestManyFiles measures; if set, it drops the page cache
+//	GOPHERWOOD_E2E_KEEP=/srv/x   where TestManyFiles keeps its cluster; a later run creates only the missing files
 package ark

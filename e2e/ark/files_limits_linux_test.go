@@ -1,0 +1,31 @@
+package ark
+
+import "time"
+
+const (
+	shortSizes     = "3000"    // files, unless GOPHERWOOD_E2E_FILES is set
+	shortEntries   = 1500      // of the large directory then
+	largeEntries   = 1_000_000 // of the large directory, at most
+	smallEntries   = 1000      // of each other directory
+	dataEvery      = 10        // one of this many files has data
+	leastFileBytes = 1 << 10
+	mostFileBytes  = 4 << 10
+
+	populateClients = 2       // each has at most 64 commands in flight
+	emptyCreators   = 1000    // goroutines
+	emptyLinks      = 2       // a server takes 512 requests at a time from each
+	dataCreators    = 256     // goroutines
+	populateBatch   = 100_000 // files between two records of the progress
+	progressEvery   = 15 * time.Second
+
+	rateInFlight  = 64
+	rateTime      = 5 * time.Second
+	shortRateTime = 100 * time.Millisecond
+	sampleFiles   = 500 // that are verified, and as many again with data
+	sampleShare   = 50  // but no more than one in this many
+
+	// phaseLimit replaces stepLimit for whatever takes longer with more files.
+	phaseLimit   = 30 * time.Minute
+	collectLimit = 2 * time.Minute // for garbage collection; then its progress is reported
+	collectPoll  = 250 * time.Millisecond
+)

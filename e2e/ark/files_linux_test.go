@@ -1,0 +1,383 @@
+package ark
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"gopherwood/ark"
+	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/ark/wire"
+)
+
+// TestManyFiles grows one cluster through some numbers of files, and measures it at each.
+func TestManyFiles(t *testing.T) {
+	need(t)
+	list := os.Getenv("GOPHERWOOD_E2E_FILES")
+	if list == "" {
+		t.Parallel()
+	}
+	var sizes []int
+	for word := range strings.FieldsSeq(cmp.Or(list, shortSizes)) {
+		n, err := strconv.Atoi(word)
+		if err != nil || n < 1 || len(sizes) > 0 && n <= sizes[len(sizes)-1] {
+			t.Fatalf("GOPHERWOOD_E2E_FILES=%s: want ascending numbers of files", list)
+		}
+		sizes = append(sizes, n)
+	}
+	root, err := filepath.Abs(cmp.Or(os.Getenv("GOPHERWOOD_E2E_KEEP"), t.TempDir()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	large := min(sizes[0], largeEntries)
+	if list == "" {
+		large = shortEntries
+	}
+	m := &measurement{population: startPopulation(t, root, large), short: list == ""}
+	for len(sizes) > 0 && sizes[0] < max(m.Files, m.Large) {
+		t.Logf("skipping %d files: the cluster in %s is larger", sizes[0], root)
+		sizes = sizes[1:]
+	}
+	if len(sizes) == 0 {
+		t.Fatalf("no size is left: ask for at least %d files, or name another directory", max(m.Files, m.Large))
+	}
+	for i, n := range sizes {
+		m.populate(n)
+		m.diskUsage()
+		m.restartKilled()
+		m.restartFollower()
+		m.fsck()
+		m.backup()
+		m.catchUp()
+		if i == 0 {
+			t.Run("mount", m.list)
+		}
+		m.restartTerminated() // last, because it adds many files
+	}
+	m.removeLarge()
+}
+
+// measurement has a method for each phase of TestManyFiles.
+type measurement struct {
+	*population
+	short bool // other tests run meanwhile
+}
+
+// row prints one figure.
+func (m *measurement) row(what, format string, args ...any) {
+	m.Helper()
+	m.Logf("FIGURE | %8d | %-40s | %s", m.Files, what, fmt.Sprintf(format, args...))
+}
+
+func (m *measurement) populate(n int) {
+	m.resetPeaks()
+	began := time.Now()
+	created := m.growTo(n)
+	m.row("populate", "%d files in %s, %.0f per second", created, since(began), float64(created)/time.Since(began).Seconds())
+	m.memory("populate")
+	m.awaitReady()
+}
+
+func (m *measurement) diskUsage() {
+	s := m.Servers[0]
+	names, chunks := int64(m.status().Files), m.total(m.Servers[:1], "ark_disk_chunks")
+	for _, d := range []struct {
+		parent, name, unit string
+		count              int64
+	}{
+		{dataDir(s), "master", "file", names}, {dataDir(s), "master/database", "file", names},
+		{diskDir(s), "table", "chunk", chunks}, {diskDir(s), "table/database", "chunk", chunks},
+	} {
+		if _, err := os.Stat(filepath.Join(d.parent, d.name)); err != nil && strings.HasSuffix(d.name, "database") {
+			continue
+		}
+		n, err := allocatedBytes(filepath.Join(d.parent, d.name))
+		m.must(err)
+		m.row("on disk: "+d.name, "%s, %d bytes for each of %d %ss", size(n), n/max(d.count, 1), d.count, d.unit)
+	}
+}
+
+// restartKilled also measures lookups, which need a restart for a cold cache.
+func (m *measurement) restartKilled() {
+	last := make([]string, rateInFlight)
+	m.must(inParallel(m.Context(), len(last), 0, len(last), func(ctx context.Context, i int) error {
+		last[i] = extraPath()
+		return m.clients[0].WriteFile(ctx, last[i], contents(last[i]))
+	}))
+	m.KillAll()
+	cache := m.startAll("SIGKILL")
+	lookup := func(ctx context.Context) error {
+		_, err := m.core.Ask(ctx, &wire.Query{Path: m.path(rand.IntN(m.Files))})
+		return err
+	}
+	m.rate("lookups, "+cache, lookup)
+	m.rate("lookups, warm cache", lookup)
+	m.memory("restart and lookups")
+	for _, name := range last {
+		m.must(m.verify(m.Context(), name, contents(name)))
+	}
+	m.verifySample()
+	m.awaitReady()
+}
+
+// restartTerminated also measures creates.
+func (m *measurement) restartTerminated() {
+	began := time.Now()
+	m.terminate(m.Servers...)
+	m.row("SIGTERM: all have exited", "%s", since(began))
+	cache := m.startAll("SIGTERM")
+	m.rate("creates, "+cache, func(ctx context.Context) error {
+		_, err := m.core.Do(ctx, createCommand(m.dirs[rand.IntN(len(m.dirs))], extraName()))
+		return err
+	})
+	m.memory("restart and creates")
+	m.verifySample()
+	m.awaitReady()
+}
+
+// startAll starts the servers, and times a new client's first read. It returns the state of the page cache.
+func (m *measurement) startAll(after string) (cache string) {
+	cache = m.dropPageCache()
+	name, began := m.path(m.randomWithData()), time.Now()
+	for _, s := range m.Servers {
+		m.must(s.Start())
+	}
+	c := m.connect()
+	defer c.Close()
+	var found *wire.QueryResult
+	m.await("the first lookup", func(ctx context.Context) (err error) {
+		if found, err = c.Ask(ctx, &wire.Query{Path: name}); ctx.Err() == nil {
+			m.must(err) // only a timeout is retried
+		}
+		return err
+	})
+	m.row(after+": first lookup, "+cache, "%s", since(began))
+	file, got := c.Reader(found.Attr), make([]byte, found.Attr.Length)
+	defer file.Release()
+	m.must(file.Read(m.Context(), 0, 0, got), sameBytes(got, contents(name)))
+	m.row(after+": first read, "+cache, "%s", since(began))
+	return cache
+}
+
+// rate repeats an operation, with rateInFlight at a time.
+func (m *measurement) rate(what string, do func(context.Context) error) {
+	m.Helper()
+	limit := rateTime
+	if m.short {
+		limit = shortRateTime
+	}
+	m.followLeader()
+	var done atomic.Int64
+	began := time.Now()
+	m.must(inParallel(m.Context(), rateInFlight, 0, rateInFlight, func(ctx context.Context, _ int) (err error) {
+		for ; err == nil && time.Since(began) < limit; done.Add(1) {
+			err = do(ctx)
+		}
+		return err
+	}))
+	m.row(what, "%.0f per second", float64(done.Load())/time.Since(began).Seconds())
+}
+
+func (m *measurement) restartFollower() {
+	_, s := m.roles()
+	s.Kill()
+	cache, name := m.dropPageCache(), m.path(m.randomWithData())
+	link := wire.NewLink(s.Addr(), &wire.Dialer{}) // a client would turn to another server
+	defer link.Close()
+	began, found := time.Now(), &wire.QueryResult{}
+	m.must(s.Start())
+	m.await("the follower answers", func(ctx context.Context) error {
+		_, err := link.Call(ctx, wire.KindQuery, &wire.Query{Path: name, POSIX: true}, nil, found, nil)
+		return err
+	})
+	m.row("killed follower: query, "+cache, "%s", since(began))
+	if found.Error != 0 || found.Attr.Length != int64(len(contents(name))) {
+		m.Errorf("server %d describes %s as %+v", s.ID, name, found)
+	}
+	m.awaitReady()
+	m.verifySample()
+}
+
+func (m *measurement) fsck() {
+	m.await("all chains are whole", func(ctx context.Context) error { return errorUnless(whole(ctx, m.clients[0])) })
+	m.resetPeaks()
+	began := time.Now()
+	out := m.program("ark", "fsck", "--json", "--servers", m.Connect())
+	var got ark.CheckSummary
+	m.must(json.Unmarshal(out, &got))
+	m.row("fsck", "%s for %d files and %d chunk replicas", since(began), got.CheckedFiles, got.CheckedChunks)
+	m.memory("fsck")
+	if got.AffectedFiles+got.AbsentReplicas+got.RepairedChunks+got.OrphanedChunks+got.QuarantinedChunks > 0 ||
+		got.CheckedChunks < int64(m.Files/dataEvery*maxMasters) {
+		m.Errorf("fsck has found something, or missed chunks: %s", out)
+	}
+}
+
+func (m *measurement) backup() {
+	_, s := m.roles()
+	name := filepath.Join(m.TempDir(), "backup")
+	m.resetPeaks()
+	began := time.Now()
+	m.program("cluster", "backup", name, "--admin", strings.TrimPrefix(s.AdminURL(), "http://"), "--timeout", phaseLimit.String())
+	info, err := os.Stat(name)
+	m.must(err)
+	m.row("backup", "%s, %s, from server %d", since(began), size(info.Size()), s.ID)
+	m.memory("backup")
+	m.must(os.Remove(name))
+}
+
+// catchUp deletes a follower's metadata, and waits until it has a copy again.
+func (m *measurement) catchUp() {
+	leader, s := m.roles()
+	before, err := raftStatus(m.Context(), leader)
+	m.must(err)
+	m.resetPeaks()
+	m.terminate(s)
+	m.must(os.RemoveAll(filepath.Join(dataDir(s), "master")))
+	writes := m.whileWriting(func() {
+		began := time.Now()
+		m.must(s.Start())
+		m.await("the wiped server catches up", func(ctx context.Context) error { return caughtUp(ctx, s, leader) })
+		m.row("wiped server: a voter that has caught up", "%s, server %d", since(began), s.ID)
+	})
+	m.row("wiped server: longest write", "%s", writes)
+	m.memory("wiped server")
+	for _, s := range m.Servers {
+		after, err := raftStatus(m.Context(), s)
+		if m.must(err); after.Term != before.Term || after.Leader != before.Leader {
+			m.Errorf("server %d has leader %d in term %d; before the catch-up, server %d led in term %d",
+				s.ID, after.Leader, after.Term, before.Leader, before.Term)
+		}
+	}
+	m.awaitReady()
+	m.verifySample()
+}
+
+func (m *measurement) list(t *testing.T) {
+	needFUSE(t)
+	f := m.in(t)
+	mounted := f.mount()
+	began := time.Now()
+	listing := f.tool("ls", "-U", mounted.path(largeDir))
+	took := since(began)
+	peak, err := mounted.PeakBytes()
+	f.must(err, checkListing(listing, m.Large))
+	m.row("ls -U through a mount", "%s for %d names; the mount's peak memory is %s", took, strings.Count(listing, "\n")+1, size(peak))
+}
+
+func (m *measurement) removeLarge() {
+	m.LargeRemoved = true
+	m.save()
+	m.resetPeaks()
+	writes := m.whileWriting(func() {
+		began := time.Now()
+		m.program("ark", "rm", "-r", largeDir, "--servers", m.Connect(), "--timeout", phaseLimit.String())
+		m.row("rm -r: the command", "%s", since(began))
+		m.awaitCollected()
+	})
+	m.row("rm -r: longest write", "%s", writes)
+	m.memory("rm -r")
+	if _, err := m.clients[0].Stat(m.Context(), largeDir); !errors.Is(err, os.ErrNotExist) {
+		m.Errorf("%s after its removal: %v", largeDir, err)
+	}
+}
+
+// awaitCollected reports the time of garbage collection, or its progress. The status counts at most 1,000 removed
+// files, so progress is measured in chunks.
+func (m *measurement) awaitCollected() {
+	began, chunks := time.Now(), m.total(m.Servers[:1], "ark_disk_chunks")
+	var deleted int64
+	var idle time.Duration // removed files are kept for a while
+	for ; !collected(m.status()); time.Sleep(collectPoll) {
+		before := chunks
+		chunks = m.total(m.Servers[:1], "ark_disk_chunks")
+		if deleted += max(0, before-chunks); deleted == 0 {
+			idle = time.Since(began)
+		}
+		if time.Since(began) > collectLimit {
+			m.row("rm -r: garbage collection", "unfinished after %s: about %d of %d files, %.0f per second after the first %.0f s",
+				since(began), deleted*dataEvery, m.Large, float64(deleted*dataEvery)/(time.Since(began)-idle).Seconds(), idle.Seconds())
+			return
+		}
+	}
+	m.row("rm -r: garbage collection", "%s; no chunk was deleted in the first %.0f s", since(began), idle.Seconds())
+}
+
+func collected(s *ark.Status) bool { return s.Removed+s.Deferred == 0 }
+
+// whileWriting runs a phase under a light load of verified writes, and describes the longest.
+func (m *measurement) whileWriting(phase func()) string {
+	var stop atomic.Bool
+	defer stop.Store(true)
+	var longest time.Duration
+	var names []string
+	failed := make(chan error, 1)
+	go func() {
+		var err error
+		for ; err == nil && (len(names) == 0 || !stop.Load()); time.Sleep(m.writePause()) {
+			name, began := extraPath(), time.Now()
+			err = m.clients[0].WriteFile(m.Context(), name, contents(name))
+			longest, names = max(longest, time.Since(began)), append(names, name)
+		}
+		failed <- err
+	}()
+	phase()
+	stop.Store(true)
+	m.must(<-failed)
+	m.must(inParallel(m.Context(), rateInFlight, 0, len(names), func(ctx context.Context, i int) error {
+		return m.verify(ctx, names[i], contents(names[i]))
+	}))
+	return fmt.Sprintf("%d ms, of %d writes", longest.Milliseconds(), len(names))
+}
+
+func (m *measurement) writePause() time.Duration {
+	if m.short {
+		return collectPoll
+	}
+	return lightPause
+}
+
+// terminate stops servers at the same time. Unlike Server.Terminate, it allows for a long shutdown.
+func (m *measurement) terminate(servers ...*ensemble.Server) {
+	for _, s := range servers {
+		m.must(s.Signal(syscall.SIGTERM))
+	}
+	for _, s := range servers {
+		select {
+		case <-s.Ended():
+		case <-time.After(phaseLimit):
+			m.Fatalf("server %d has not ended within %v of SIGTERM", s.ID, phaseLimit)
+		}
+		if s.ExitCode() != 0 {
+			m.Errorf("server %d has exited with code %d after SIGTERM:\n%s", s.ID, s.ExitCode(), s.LogTail())
+		}
+	}
+}
+
+// program runs a command that has to succeed, and returns its standard output.
+func (m *measurement) program(args ...string) []byte {
+	m.Helper()
+	path, err := ensemble.Binary(ensemble.Gopherwood)
+	m.must(err)
+	ctx, cancel := context.WithTimeout(m.Context(), phaseLimit)
+	defer cancel()
+	var stderr strings.Builder
+	c := tool(ctx, path, args...)
+	c.Stderr = &stderr
+	out, err := c.Output()
+	if err != nil {
+		m.Fatalf("gopherwood %s: %v\n%s%s", strings.Join(args, " "), err, out[:min(len(out), toolTail)], &stderr)
+	}
+	return out
+}

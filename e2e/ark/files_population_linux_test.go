@@ -1,0 +1,346 @@
+package ark
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"gopherwood/ark"
+	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+const largeDir = "/large"
+
+// manifest is what a later run needs to know to reuse a cluster's directory.
+type manifest struct {
+	Ports        [maxMasters]struct{ Client, Admin int } // the cluster's metadata has the addresses
+	Large        int                                     // files with lower numbers are in largeDir
+	Files        int                                     // files with lower numbers have been created
+	LargeRemoved bool
+}
+
+// population is a cluster with numbered files. The number determines a file's path and its contents.
+type population struct {
+	*fleet
+	manifest
+	root    string
+	core    *client.Client    // for commands and lookups
+	clients []*ark.Client     // for files with data
+	dirs    []namespace.Inode // by number; 0 is largeDir
+}
+
+// startPopulation starts the cluster in root. If that is new, its large directory will have large entries.
+func startPopulation(t *testing.T, root string, large int) *population {
+	p := &population{fleet: &fleet{T: t}, manifest: manifest{Large: large}, root: root}
+	saved, err := os.ReadFile(p.manifestPath())
+	if !errors.Is(err, fs.ErrNotExist) {
+		p.must(err, json.Unmarshal(saved, &p.manifest))
+	}
+	p.Ensemble = ensemble.Programs(t, maxMasters, func(e *ensemble.Ensemble, s *ensemble.Server) []string {
+		for i, one := range e.Servers { // the arguments of each have the addresses of all
+			ports := &p.Ports[i]
+			if ports.Client == 0 {
+				ports.Client, ports.Admin = one.ClientPort, one.AdminPort
+			}
+			one.ClientPort, one.PeerPort, one.AdminPort = ports.Client, ports.Client+1, ports.Admin
+		}
+		s.Dir = filepath.Join(root, fmt.Sprint("server-", s.ID))
+		p.must(os.MkdirAll(s.Dir, 0o755))
+		return serveArgs(e, s)
+	})
+	p.save()
+	for _, s := range p.Servers {
+		p.must(s.Start())
+	}
+	p.awaitReady()
+	for range populateClients {
+		cfg := p.config()
+		cfg.Timeout = phaseLimit
+		c, err := ark.Dial(t.Context(), cfg)
+		p.must(err)
+		t.Cleanup(func() { _ = c.Close() }) // every write has been acknowledged
+		p.clients = append(p.clients, c)
+	}
+	p.core = p.connect()
+	t.Cleanup(func() { _ = p.core.Close() })
+	p.must(p.core.Require(t.Context(), topology.LevelBatched))
+	if p.LargeRemoved {
+		p.Logf("%s was removed by an earlier run: waiting for garbage collection, and creating it again", largeDir)
+		p.await("garbage collection finishes", func(context.Context) error {
+			time.Sleep(collectPoll)
+			return errorUnless(collected(p.status()), "removed files are left")
+		})
+	}
+	return p
+}
+
+func (p *population) manifestPath() string { return filepath.Join(p.root, "manifest.json") }
+
+func (p *population) save() {
+	b, err := json.Marshal(p.manifest)
+	temp := p.manifestPath() + ".new"
+	p.must(err, os.WriteFile(temp, b, 0o644))
+	p.must(os.Rename(temp, p.manifestPath()))
+}
+
+// connect returns a client as soon as a server responds. The caller closes it.
+func (p *population) connect() *client.Client {
+	c, err := client.New(client.Config{Servers: p.config().Servers, Timeout: phaseLimit})
+	p.must(err)
+	p.await("a server responds", func(ctx context.Context) error { return c.Connect(ctx) })
+	return c
+}
+
+// await retries something for up to phaseLimit, unless a server has ended.
+func (p *population) await(what string, try func(context.Context) error) {
+	p.Helper()
+	for end := time.Now().Add(phaseLimit); ; time.Sleep(lookEvery) {
+		ctx, cancel := context.WithTimeout(p.Context(), client.DialTime)
+		err := try(ctx)
+		if cancel(); err == nil {
+			return
+		}
+		for _, s := range p.Servers {
+			if !s.Running() {
+				p.Fatalf("%s: server %d has ended with code %d", what, s.ID, s.ExitCode())
+			}
+		}
+		if time.Now().After(end) {
+			p.Fatalf("%s: not within %v: %v", what, phaseLimit, err)
+		}
+	}
+}
+
+// awaitReady waits until all replicas of all servers are up to date.
+func (p *population) awaitReady() {
+	p.Helper()
+	for _, s := range p.Servers {
+		p.await("the servers are ready", func(ctx context.Context) error { _, err := adminGet(ctx, s, "/readyz"); return err })
+	}
+}
+
+func (p *population) status() *ark.Status {
+	p.Helper()
+	s, err := p.clients[0].Status(p.Context())
+	p.must(err)
+	return s
+}
+
+func (p *population) roles() (leader, follower *ensemble.Server) {
+	id := int(p.status().Leader)
+	return p.Servers[id-1], p.Servers[id%len(p.Servers)]
+}
+
+// followLeader saves the requests of core a detour through a follower.
+func (p *population) followLeader() {
+	_, err := p.core.Space(p.Context())
+	p.must(err)
+}
+
+func (p *population) dirOf(i int) int {
+	if i < p.Large {
+		return 0
+	}
+	return 1 + (i-p.Large)/smallEntries
+}
+
+func dirPath(dir int) string {
+	if dir == 0 {
+		return largeDir
+	}
+	return fmt.Sprintf("/dir-%05d", dir)
+}
+
+func fileName(i int) string { return fmt.Sprintf("file-%07d", i) }
+
+func (p *population) path(i int) string { return dirPath(p.dirOf(i)) + "/" + fileName(i) }
+
+// contents derives a file's data from its path.
+func contents(path string) []byte {
+	sum := uint64(crc32.ChecksumIEEE([]byte(path)))
+	return pattern(sum+1, leastFileBytes+int(sum%(mostFileBytes-leastFileBytes+1)))
+}
+
+// growTo creates what is missing of the first n files, and returns how many that were.
+func (p *population) growTo(n int) (created int) {
+	p.followLeader()
+	p.makeDirs(p.dirOf(n-1) + 1)
+	if p.LargeRemoved {
+		p.createRange(0, p.Large, func(int) {})
+		created, p.LargeRemoved = p.Large, false
+		p.save()
+	}
+	created += n - p.Files
+	p.createRange(p.Files, n, func(done int) { p.Files = done; p.save() })
+	return created
+}
+
+// makeDirs finds or creates the first n directories.
+func (p *population) makeDirs(n int) {
+	from := len(p.dirs)
+	p.dirs = append(p.dirs, make([]namespace.Inode, n-from)...)
+	p.must(inParallel(p.Context(), rateInFlight, from, n, func(ctx context.Context, dir int) error {
+		if _, err := p.core.Do(ctx, &wire.Command{Op: wire.OpMkdir, Path: dirPath(dir), Mode: 0o755, All: true}); err != nil {
+			return err
+		}
+		found, err := p.core.Ask(ctx, &wire.Query{Path: dirPath(dir)})
+		if err == nil {
+			p.dirs[dir] = found.Attr.ID
+		}
+		return err
+	}))
+}
+
+// createRange creates the files in [from, to), and calls reached whenever all below some number exist.
+func (p *population) createRange(from, to int, reached func(int)) {
+	var created atomic.Int64
+	ctx, stop := context.WithCancel(p.Context())
+	var logger errgroup.Group
+	logger.Go(func() error { p.logProgress(ctx, &created, from, to); return nil })
+	defer func() { stop(); _ = logger.Wait() }()
+	for ; from < to; from += populateBatch {
+		end := min(to, from+populateBatch)
+		leader, _ := p.roles()
+		// Files with data have their own goroutines: they are slower, and would soon occupy all.
+		g, ctx := errgroup.WithContext(ctx)
+		g.Go(func() error {
+			return inParallel(ctx, dataCreators, (from+dataEvery-1)/dataEvery, (end+dataEvery-1)/dataEvery, func(ctx context.Context, k int) error {
+				defer created.Add(1)
+				name := p.path(k * dataEvery)
+				return p.clients[k%len(p.clients)].WriteFile(ctx, name, contents(name))
+			})
+		})
+		g.Go(func() error { return p.createEmpties(ctx, leader.Addr(), from, end, &created) })
+		p.must(g.Wait())
+		reached(end)
+	}
+}
+
+// createEmpties creates the empty files in [from, to). Sending the commands without a client halves the CPU time.
+func (p *population) createEmpties(ctx context.Context, leader string, from, to int, created *atomic.Int64) error {
+	var links [emptyLinks]*wire.Link
+	for i := range links {
+		links[i] = wire.NewLink(leader, &wire.Dialer{})
+		defer links[i].Close()
+	}
+	var opened wire.Result
+	if _, err := links[0].Call(ctx, wire.KindCommand, &wire.Command{Op: wire.OpOpenSession}, nil, &opened, nil); err != nil {
+		p.Logf("creating files through a client, which is slower: %v", err)
+	}
+	defer func() { // the replies that the session remembers would count as memory; if this fails, it expires
+		cmd := &wire.Command{Op: wire.OpCloseSession, Session: opened.Session, Channel: emptyCreators, Seq: 1}
+		_, _ = links[0].Call(ctx, wire.KindCommand, cmd, nil, &wire.Result{}, nil)
+	}()
+	return inParallel(ctx, emptyCreators, 0, emptyCreators, func(ctx context.Context, channel int) error {
+		ctx, cancel := context.WithCancel(ctx) // so that the goroutines do not contend for one
+		defer cancel()
+		cmd := createCommand(0, "")
+		cmd.Session, cmd.Channel = opened.Session, uint32(channel)
+		for i := from + channel; i < to; i += emptyCreators {
+			if i%dataEvery == 0 {
+				continue
+			}
+			cmd.Seq, cmd.Dir, cmd.Name = cmd.Seq+1, p.dirs[p.dirOf(i)], fileName(i)
+			var r wire.Result
+			_, err := links[channel%emptyLinks].Call(ctx, wire.KindCommand, cmd, nil, &r, nil)
+			if err != nil || r.Error != 0 || len(r.Files) == 0 { // a client retries, and explains errors
+				_, err = p.core.Do(ctx, createCommand(cmd.Dir, cmd.Name))
+			}
+			if err != nil && !errors.Is(err, fs.ErrExist) { // the first attempt or an interrupted run may have created it
+				return fmt.Errorf("create %s: %w", p.path(i), err)
+			}
+			created.Add(1)
+		}
+		return nil
+	})
+}
+
+func (p *population) logProgress(ctx context.Context, created *atomic.Int64, from, to int) {
+	for before := int64(0); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(progressEvery):
+		}
+		now := created.Load()
+		p.Logf("%d of %d files, %.0f per second", int64(from)+now, to, float64(now-before)/progressEvery.Seconds())
+		before = now
+	}
+}
+
+// createCommand creates an empty file without opening it.
+func createCommand(dir namespace.Inode, name string) *wire.Command {
+	set := &namespace.Update{Mode: new(uint32(0o644))}
+	return &wire.Command{Op: wire.OpCreateAt, Level: topology.LevelPOSIX, Dir: dir, Name: name, Node: &wire.Node{}, Set: set}
+}
+
+// randomWithData returns the number of a file that has data.
+func (p *population) randomWithData() int { return rand.IntN(p.Files) / dataEvery * dataEvery }
+
+// verifySample reads random files.
+func (p *population) verifySample() {
+	p.Helper()
+	n := min(sampleFiles, p.Files/sampleShare+1)
+	p.must(inParallel(p.Context(), rateInFlight, 0, 2*n, func(ctx context.Context, k int) error {
+		i, want := rand.IntN(p.Files), []byte(nil)
+		if k < n {
+			i = p.randomWithData()
+		}
+		if i%dataEvery == 0 {
+			want = contents(p.path(i))
+		}
+		return p.verify(ctx, p.path(i), want)
+	}))
+}
+
+func (p *population) verify(ctx context.Context, name string, want []byte) error {
+	got, err := p.clients[0].ReadFile(ctx, name)
+	if err == nil {
+		err = sameBytes(got, want)
+	}
+	if err != nil {
+		return fmt.Errorf("verify %s: %w", name, err)
+	}
+	return nil
+}
+
+// extraName returns a new name for a file that is not part of the numbered ones.
+func extraName() string { return fmt.Sprintf("extra-%016x", rand.Uint64()) }
+
+// extraPath returns a new path outside the large directory.
+func extraPath() string { return "/" + extraName() }
+
+// inParallel calls do for the numbers in [from, to), until one call fails.
+func inParallel(ctx context.Context, goroutines, from, to int, do func(context.Context, int) error) error {
+	g, ctx := errgroup.WithContext(ctx)
+	var taken atomic.Int64
+	for range goroutines {
+		g.Go(func() error {
+			for {
+				i := from + int(taken.Add(1)) - 1
+				if i >= to || ctx.Err() != nil {
+					return ctx.Err()
+				}
+				if err := do(ctx, i); err != nil {
+					return err
+				}
+			}
+		})
+	}
+	return g.Wait()
+}
