@@ -10,6 +10,7 @@ const (
 	// DefaultCacheBytes is the default size of a server's cache, and MinCacheBytes the least that works well.
 	DefaultCacheBytes = 128 << 20
 	MinCacheBytes     = 8 << 20
+	MaxCacheBytes     = 1 << 40
 
 	engineFormat = pebble.FormatTableFormatV6 // the first in which every byte of a table has a checksum
 

@@ -23,14 +23,23 @@ var (
 	}
 )
 
+// parseSize returns the bytes of a number with a unit, which may be negative or infinite.
+func parseSize(text string) (float64, error) {
+	parts := sizeSyntax.FindStringSubmatch(text)
+	if parts == nil || sizeUnits[parts[2]] == 0 {
+		return 0, errors.New("use a number and a unit, such as 100MiB, 1.5GiB or 200MB")
+	}
+	n, _ := strconv.ParseFloat(parts[1], 64) // one that is too large is infinite
+	return n * sizeUnits[parts[2]], nil
+}
+
 // Set implements pflag.Value.
 func (r *moveRate) Set(text string) error {
-	parts := sizeSyntax.FindStringSubmatch(strings.TrimSuffix(text, "/s"))
-	if parts == nil || sizeUnits[parts[2]] == 0 {
-		return errors.New("use a number and a unit, such as 100MiB, 1.5GiB or 200MB")
+	n, err := parseSize(strings.TrimSuffix(text, "/s"))
+	if err != nil {
+		return err
 	}
-	n, err := strconv.ParseFloat(parts[1], 64)
-	if n *= sizeUnits[parts[2]]; err != nil || n < topology.MinMoveRate || n > topology.MaxMoveRate {
+	if n < topology.MinMoveRate || n > topology.MaxMoveRate {
 		return fmt.Errorf("it is out of range; use %dKiB to %dTiB", topology.MinMoveRate>>10, topology.MaxMoveRate>>40)
 	}
 	*r = moveRate(n)

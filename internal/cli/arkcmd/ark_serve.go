@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/cli/cliutil"
@@ -39,6 +40,7 @@ type arkServeFlags struct {
 	cluster   string
 	servers   int
 	copies    int
+	cache     cacheSize
 	integrity arkIntegrityFlags
 	tls       cliutil.PEMFiles
 	admin     string
@@ -94,10 +96,12 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 	f.IntVar(&s.adminPort, "admin-port", cliutil.ArkPort+2, `HTTP port for the status page, "gopherwood cluster", /healthz, /readyz and /metrics; 0 disables it`)
 	f.StringVar(&s.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	f.StringVar(&s.logFormat, "log-format", "text", "log format: text or json")
+	s.cache = database.DefaultCacheBytes
+	f.Var(&s.cache, "metadata-cache", "memory for caching the namespace and the chunk tables, which are on disk")
 	s.integrity.define(f)
 	s.tls.ArkFlags(f)
 	cliutil.GroupFlags(f, "Cluster", "id", "masters", "cluster-name", "address", "listen", "rack", "wait-for", "copies", "min-copies")
-	cliutil.GroupFlags(f, "Storage", "data-dir", "disk", "scrub-rate", "quarantine")
+	cliutil.GroupFlags(f, "Storage", "data-dir", "disk", "metadata-cache", "scrub-rate", "quarantine")
 	cliutil.GroupFlags(f, "TLS", "tls-cert", "tls-key", "tls-ca")
 	cliutil.GroupFlags(f, "Monitoring", "admin-port", "admin-address", "log-level", "log-format")
 	cliutil.Range(f, "admin-port", 0, cliutil.MaxPort)
@@ -181,6 +185,7 @@ func (s *arkServeFlags) config() (c server.Config, err error) {
 	if s.tls.Cert != "" {
 		c.TLS = &replica.TLS{CertFile: s.tls.Cert, KeyFile: s.tls.Key, CAFile: s.tls.CA}
 	}
+	c.CacheBytes = int64(s.cache)
 	err = s.integrity.apply(&c)
 	return c, err
 }
