@@ -26,6 +26,8 @@ type Config struct {
 	Lost func(topology.TargetID, chain.ChunkID)
 	// CachedRows is how many unused rows stay in memory, and the most that change between two saves. Default: cachedRows. For tests.
 	CachedRows int
+	// CheckpointBytes is how much the table's log grows between two checkpoints. Default: tableLogBytes. For tests.
+	CheckpointBytes int64
 }
 
 // Disk is an open disk. It is safe for concurrent use.

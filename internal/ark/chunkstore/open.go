@@ -71,7 +71,7 @@ func newDisk(cfg Config) *Disk {
 
 // openTable opens the table, replays its log, and opens the files of blocks.
 func (d *Disk) openTable(ctx context.Context) (err error) {
-	rc := replica.Config{Dir: path.Join(d.cfg.Dir, tableDir), ServerID: 1, SnapshotBytes: tableLogBytes, Logger: d.cfg.Logger}
+	rc := replica.Config{Dir: path.Join(d.cfg.Dir, tableDir), ServerID: 1, SnapshotBytes: cmp.Or(d.cfg.CheckpointBytes, tableLogBytes), Logger: d.cfg.Logger}
 	rc.KeepOn(d.fs)
 	rc.RunAs(peer.Service{Program: "ark"})
 	rc.FlushIn(&node.Background{Flush: d.checkpoint}) // a single member applies nothing that is not in its log

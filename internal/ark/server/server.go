@@ -68,7 +68,9 @@ type Env struct {
 	ChunkBytes    uint32
 	ChainsPerDisk int
 	KeepRemoved   time.Duration
-	CachedRows    int
+
+	CachedRows      int   // see chunkstore.Config
+	CheckpointBytes int64 // likewise
 }
 
 func (e *Env) listen(addr string) (net.Listener, error) {
@@ -198,6 +200,7 @@ func (s *Server) Join(ctx context.Context) error {
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, MetadataBytes: metadataBytes,
 		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{defaultDisk(s.cfg.Dir)}),
 		CheckMounted: s.cfg.Env.checkMounted(), Certificates: s.source, Cache: s.cache, CachedRows: s.cfg.Env.CachedRows,
+		CheckpointBytes: s.cfg.Env.CheckpointBytes,
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)

@@ -74,7 +74,10 @@ func (d *disk) open(ctx context.Context) {
 		if err := d.awaitMount(ctx); err != nil {
 			return err
 		}
-		opened, err = chunkstore.Open(ctx, chunkstore.Config{Dir: d.dir, FS: d.fs, Cache: d.s.cfg.Cache, CachedRows: d.s.cfg.CachedRows, Logger: quiet(d.log), Progress: d.log, Lost: d.onCorrupt})
+		opened, err = chunkstore.Open(ctx, chunkstore.Config{
+			Dir: d.dir, FS: d.fs, Cache: d.s.cfg.Cache, Logger: quiet(d.log), Progress: d.log, Lost: d.onCorrupt,
+			CachedRows: d.s.cfg.CachedRows, CheckpointBytes: d.s.cfg.CheckpointBytes,
+		})
 		if err == nil {
 			d.noteFree(opened.Free())
 			d.noteCapacity()

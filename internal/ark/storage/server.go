@@ -40,9 +40,10 @@ type Config struct {
 	// CheckMounted returns an error if a directory's file system is not mounted yet. Nil: mounts are never late.
 	CheckMounted func(dir string) error
 
-	MetadataBytes func() uint64   // the size of the database in MasterDir; may be nil
-	Cache         *database.Cache // for the chunk tables; nil: a small one each
-	CachedRows    int             // see chunkstore.Config
+	MetadataBytes   func() uint64   // the size of the database in MasterDir; may be nil
+	Cache           *database.Cache // for the chunk tables; nil: a small one each
+	CachedRows      int             // see chunkstore.Config
+	CheckpointBytes int64           // likewise
 
 	ScrubRate  int64         // bytes per second that the scrub reads from each disk; 0: DefaultScrubRate, negative: no scrub
 	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
