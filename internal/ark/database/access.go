@@ -1,6 +1,7 @@
 package database
 
 import (
+	"bytes"
 	"errors"
 	"iter"
 	"slices"
@@ -39,23 +40,21 @@ func (db *DB) scan(from pebble.Reader, ranges []kv.Range) iter.Seq2[[]byte, []by
 			return
 		}
 		defer db.release()
-		it, err := from.NewIter(&pebble.IterOptions{LowerBound: ranges[0].From, UpperBound: ranges[0].To})
+		it, err := from.NewIter(&pebble.IterOptions{LowerBound: ranges[0].From, UpperBound: ranges[len(ranges)-1].To})
 		if err != nil {
 			db.failRead(err)
 			return
 		}
 		defer func() { db.failRead(it.Close()) }()
-		for i, r := range ranges {
-			if i > 0 {
-				it.SetBounds(r.From, r.To)
+		ok := it.First()
+		for _, r := range ranges {
+			if ok && bytes.Compare(it.Key(), r.From) < 0 { // so most empty ranges cost no seek
+				ok = it.SeekGE(r.From)
 			}
-			for ok := it.SeekGE(r.From); ok; ok = it.Next() {
+			for ; ok && bytes.Compare(it.Key(), r.To) < 0; ok = it.Next() {
 				if !yield(it.Key(), it.Value()) {
 					return
 				}
-			}
-			if it.Error() != nil { // the next seek would clear it
-				return
 			}
 		}
 	}

@@ -11,7 +11,7 @@ import "iter"
 type Reader interface {
 	// Get returns a key's value, which must not be modified, and whether there is one.
 	Get(key []byte) (value []byte, found bool)
-	// Scan yields the records of some ranges, as of one moment, in order within each. They are valid until the next one.
+	// Scan yields the records of sorted, disjoint ranges, in order and as of one moment. They are valid until the next one.
 	Scan(ranges ...Range) iter.Seq2[[]byte, []byte]
 }
 
