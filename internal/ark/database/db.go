@@ -197,13 +197,21 @@ func (db *DB) StartFlush() <-chan struct{} {
 	return done
 }
 
-// Bytes returns the disk space that the database takes.
-func (db *DB) Bytes() uint64 {
+// Bytes returns the disk space that the database's tables take. Unlike the engine's metrics, it does not wait for a
+// sync of the manifest.
+func (db *DB) Bytes() (total uint64) {
 	if !db.acquire() {
 		return 0
 	}
 	defer db.release()
-	return db.engine.Metrics().DiskSpaceUsage()
+	levels, err := db.engine.SSTables()
+	db.failRead(err)
+	for _, tables := range levels {
+		for _, t := range tables {
+			total += t.Size
+		}
+	}
+	return total
 }
 
 // Close closes the database without flushing it, once its snapshots are closed. It is called once.
