@@ -80,10 +80,13 @@ func (s snapshot) Scan(ranges ...kv.Range) iter.Seq2[[]byte, []byte] {
 	return s.db.scan(s.engine, ranges)
 }
 
+// Close leaves its work to a goroutine, which DB.Close waits for: the engine may wait for a sync of the manifest.
 func (s snapshot) Close() {
 	if s.engine != nil {
-		s.db.Fail(s.engine.Close())
-		s.db.release()
+		go func() {
+			defer s.db.release()
+			s.db.Fail(s.engine.Close())
+		}()
 	}
 }
 
