@@ -57,6 +57,7 @@ func Snapshot(t *testing.T, m interface{ View() (replica.View, error) }) []byte 
 	if err != nil {
 		t.Fatal(err)
 	}
+	defer v.Close()
 	var b bytes.Buffer
 	if n, err := v.WriteTo(&b); err != nil || n != int64(b.Len()) {
 		t.Fatalf("%d of %d bytes, %v", n, b.Len(), err)
