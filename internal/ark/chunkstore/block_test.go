@@ -46,11 +46,11 @@ func TestBlocks(t *testing.T) {
 				if b, err = openBlocks(fs, "/b"); err != nil {
 					t.Fatal(err)
 				}
-				claimed := make(map[place]*block)
+				var claimed usedBlocks
 				for _, p := range used {
-					claimed[p] = &block{place: p, end: 1}
+					claimed.set(p, true)
 				}
-				b.claim(claimed)
+				b.claim(&claimed, [classes]int64{})
 			}
 		}
 	}

@@ -65,7 +65,7 @@ func TestBadPage(t *testing.T) {
 	if got := <-lost; got != target {
 		t.Errorf("target %d is named", got)
 	}
-	if all, _ := d.Stored(target); len(all) != 2 || !all[0].Lost || all[1].Lost {
+	if all := d.List(target, "", "", 9); len(all) != 2 || !all[0].Corrupt || all[1].Corrupt {
 		t.Errorf("%+v", all)
 	}
 	commitIt(t, d, "b", 2, chain.Change{Offset: 20_000, Data: testData(2, 10)})
@@ -74,18 +74,16 @@ func TestBadPage(t *testing.T) {
 	}
 }
 
-// TestViewAtStart: a snapshot may begin while the disk is being opened.
-func TestViewAtStart(t *testing.T) {
-	b, err := openBlocks(vfs.NewMem(1), "/b")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for range 5000 {
-		d := &Disk{durable: newTable(), blocks: b}
+// TestSaveAtStart: a checkpoint may begin while the disk is being opened.
+func TestSaveAtStart(t *testing.T) {
+	m := machineOf(t)
+	replayAll(m, sampleChanges()...)
+	want := recordsOf(t, m)
+	for range 500 {
 		var wg sync.WaitGroup
-		wg.Go(d.recoverBlocks)
-		if _, err := (machine{d}).View(); err != nil {
-			t.Error(err)
+		wg.Go(func() { m.recoverBlocks() })
+		if got := recordsOf(t, m); got != want {
+			t.Errorf("saved\n%s\nwant\n%s", got, want)
 		}
 		wg.Wait()
 	}

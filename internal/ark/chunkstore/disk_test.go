@@ -23,16 +23,22 @@ import (
 
 const target topology.TargetID = 7
 
-func open(t testing.TB, fs vfs.FS) (*Disk, error) {
+// openCaching opens a disk that caches so many rows; 0 is the default.
+func openCaching(t testing.TB, fs vfs.FS, rows int) (*Disk, error) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	return Open(ctx, Config{Dir: "/d", FS: fs, Logger: slog.New(slog.DiscardHandler)})
+	return Open(ctx, Config{Dir: "/d", FS: fs, Logger: slog.New(slog.DiscardHandler), CachedRows: rows})
 }
 
 func mustOpen(t testing.TB, fs vfs.FS) *Disk {
 	t.Helper()
-	d, err := open(t, fs)
+	return mustOpenCaching(t, fs, 0)
+}
+
+func mustOpenCaching(t testing.TB, fs vfs.FS, rows int) *Disk {
+	t.Helper()
+	d, err := openCaching(t, fs, rows)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -289,7 +295,7 @@ func TestCorruption(t *testing.T) {
 	mustClose(t, d)
 	d = mustOpen(t, mem)
 	defer mustClose(t, d)
-	if all, _ := d.Stored(target); len(all) != 1 || !all[0].Lost {
+	if all := d.List(target, "", "", 9); len(all) != 1 || !all[0].Corrupt || !d.Lookup(target, "a").Lost {
 		t.Errorf("%+v", all)
 	}
 	if !persistIt(d, "a", 2, chain.Change{Whole: true, Data: testData(2, 100_000)}) {

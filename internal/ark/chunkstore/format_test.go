@@ -3,13 +3,19 @@ package chunkstore
 import (
 	"bytes"
 	"encoding/hex"
+	"errors"
 	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/codec/codectest"
+	"gopherwood/internal/ark/kv"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
@@ -50,7 +56,64 @@ func machineOf(t *testing.T) machine {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return machine{&Disk{durable: newTable(), blocks: b}}
+	m := machine{newDisk(Config{Dir: "/d", FS: vfs.NewMem(1), Logger: slog.New(slog.DiscardHandler), Progress: slog.New(slog.DiscardHandler), CachedRows: 1})}
+	if _, err := m.Open(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = m.db.Close() })
+	m.blocks = b
+	return m
+}
+
+func replayAll(m machine, changes ...*change) {
+	for _, c := range changes {
+		m.Apply(replica.Command{Data: codec.Append(nil, c)})
+	}
+}
+
+// recordsOf saves a table, and returns the records of its database: a key and a value in each line.
+func recordsOf(t *testing.T, m machine) string {
+	t.Helper()
+	if err := errors.Join(m.Commit([]byte("mark")), m.save(t.Context())); err != nil {
+		t.Fatal(err)
+	}
+	var b strings.Builder
+	for key, value := range m.db.Scan(kv.Range{From: []byte{0}, To: []byte{0xff}}) {
+		fmt.Fprintf(&b, "%x:%x\n", key, value)
+	}
+	return b.String()
+}
+
+// snapshotOf saves a table, and returns what its database has as a snapshot of the disk formats below 5.
+func snapshotOf(t *testing.T, m machine) []byte {
+	t.Helper()
+	if m.r == nil {
+		recordsOf(t, m)
+	}
+	var saved savedHeader
+	value, _ := m.db.Get([]byte{headerTable})
+	if err := codec.Decode(value, &saved); err != nil {
+		t.Fatal(err)
+	}
+	from := saved.Table
+	h := snapshotHeader{Lives: from.Lives}
+	for _, id := range slices.Sorted(maps.Keys(from.Since)) {
+		h.Since = append(h.Since, since{id, from.Since[id]})
+	}
+	if from.Upgraded {
+		h.Upgraded, h.Mark, h.Witnessed, h.History = true, from.Mark, from.Witnessed, map[topology.TargetID]history{}
+		for id, one := range from.History {
+			one.Rows, one.Corrupt, one.Quarantined, one.Usage = 0, 0, 0, Usage{}
+			h.History[id] = one
+		}
+	}
+	b := codec.Append(nil, h)
+	for key, value := range m.db.Scan(kv.Prefix([]byte{rowsTable})) {
+		s := m.decodeRow(keyOf(key), value)
+		s.Shared, s.Verified = false, verified{}
+		b = codec.Append(b, s)
+	}
+	return b
 }
 
 // TestFormat: format 1 is read and written exactly as recorded. A different encoding needs another file in testdata and
@@ -63,7 +126,7 @@ func TestFormat(t *testing.T) {
 		m.Apply(replica.Command{Data: record})
 		fmt.Fprintf(&b, "%x\n", record)
 	}
-	fmt.Fprintf(&b, "%x\n", codectest.Snapshot(t, m))
+	fmt.Fprintf(&b, "%x\n", snapshotOf(t, m))
 	lines := codectest.Lines(t, table1, b.String())
 	last := len(lines) - 1
 	old, restored := machineOf(t), machineOf(t)
@@ -78,11 +141,34 @@ func TestFormat(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if got, want := codectest.Snapshot(t, restored), codectest.Snapshot(t, old); !bytes.Equal(got, want) {
+	if got, want := snapshotOf(t, restored), snapshotOf(t, old); !bytes.Equal(got, want) {
 		t.Errorf("the snapshot has\n%x\nand the changes come to\n%x", got, want)
 	}
-	if old.durable.lives != 1 || old.durable.rows.Len() != 3 || old.small.bytes != 2 || restored.small.bytes != 2 {
-		t.Errorf("%d lives, %d chunks, %d and %d small bytes", old.durable.lives, old.durable.rows.Len(), old.small.bytes, restored.small.bytes)
+	if old.durable.Lives != 1 || len(slices.Collect(old.rowsIn(allKeys))) != 3 || old.small.bytes != 2 || restored.small.bytes != 2 {
+		t.Errorf("%d lives, %d chunks, %d and %d small bytes", old.durable.Lives, len(slices.Collect(old.rowsIn(allKeys))), old.small.bytes, restored.small.bytes)
 	}
 	codectest.Example(t, "../../../docs/format/ark-disk.md", lines[1])
+}
+
+// TestFormat5: the database's records, and disk.json in the last line, are written exactly as recorded.
+func TestFormat5(t *testing.T) {
+	m, first := machineOf(t), sampleChanges()[1]
+	removed, quarantined := sampleChanges()[5], Quarantine{target: first.Target}.key(first.Chunk, 5)
+	patches := samplePatches()
+	replayAll(m, sampleChanges()...)
+	replayAll(m, &change{Kind: upgrade}, &change{Kind: witness, Version: chain.Version{Seq: 8}},
+		&change{Kind: serve, Target: first.Target, Version: chain.Version{Chain: 3}},
+		&change{Kind: commit, Target: removed.Target, Chunk: removed.Chunk, Version: removed.Item.Record.Version},
+		&change{Kind: keep, Target: quarantined.target, Chunk: quarantined.chunk, Item: first.Item, Small: first.Small},
+		&change{Kind: commit, Target: quarantined.target, Chunk: quarantined.chunk, Version: first.Item.Record.Version},
+		patches[0])
+	m.NoteVerified(first.Target, first.Chunk, 3)
+	if err := errors.Join(m.SetIdentity(Identity{FileSystem: 5, Disk: 3, Server: 1}), m.Upgrade(FormatPOSIX), m.NoteCopies(2, 1000)); err != nil {
+		t.Fatal(err)
+	}
+	identity, err := vfs.ReadFile(m.fs, IdentityFile("/d"), 4096)
+	if err != nil {
+		t.Fatal(err)
+	}
+	codectest.Lines(t, "testdata/table-5", recordsOf(t, m)+string(identity))
 }

@@ -27,16 +27,16 @@ func TestFormat2(t *testing.T) {
 		m.Apply(replica.Command{Data: codec.Append(nil, c)})
 		fmt.Fprintf(&b, "%x\n", codec.Append(nil, c))
 	}
-	snapshot, restored := codectest.Snapshot(t, m), machineOf(t)
+	snapshot, restored := snapshotOf(t, m), machineOf(t)
 	codectest.Lines(t, "testdata/table-2", fmt.Sprintf("%s%x\n", &b, snapshot))
 	if err := restored.Restore(bytes.NewReader(snapshot)); err != nil {
 		t.Fatal(err)
 	}
-	if got := restored.durable; got.mark != 1 || got.witnessed != 8 || !maps.Equal(got.history, m.durable.history) || got.history[id].corrupt != 1 {
-		t.Errorf("mark %d, %+v; want %+v", got.mark, got.history, m.durable.history)
+	if got := restored.durable; got.Mark != 1 || got.Witnessed != 8 || !maps.Equal(got.History, m.durable.History) || got.History[id].Corrupt != 1 {
+		t.Errorf("mark %d, %+v; want %+v", got.Mark, got.History, m.durable.History)
 	}
 	m.Apply(replica.Command{Data: codec.Append(nil, &change{Kind: keepPatched + 1})})
-	if m.validate() == nil {
+	if m.Commit(nil) == nil {
 		t.Error("an unknown change is skipped")
 	}
 }
@@ -138,9 +138,11 @@ func TestBlockOfDroppedVersion(t *testing.T) {
 	defer d.order.Unlock()
 	first, second := &write{d: d, item: &item{}}, &write{d: d, item: &item{}}
 	first.useNewBlock(testData(1, 10), nil)
-	d.stage(&change{Kind: keep, Target: target, Chunk: "a", Item: first.item})
+	e := d.hold(key{target, "a"})
+	defer d.release(e)
+	d.stage(d.keepChange(e, first.item))
 	(&Chunk{d: d, item: first.item}).Release()
-	d.stage(&change{Kind: drop, Target: target, Chunk: "a"})
+	d.stage(e.change(drop, chain.Version{}))
 	if second.useNewBlock(testData(2, 10), nil); second.item.Place == first.item.Place {
 		t.Error("the block is reused")
 	}

@@ -17,20 +17,23 @@ import (
 
 var modelSeeds = flag.Uint64("seeds", 4, "how many seeds TestPatchModel runs")
 
-// TestPatchModel compares a disk of format 4 with plain slices, through overwrites, truncations and power cuts.
+// TestPatchModel compares a disk of format 4 with plain slices, through overwrites, truncations and power cuts. Each seed
+// also runs with so few cached rows that they are saved and evicted all the time.
 func TestPatchModel(t *testing.T) {
 	for seed := range *modelSeeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			virtualtime.Test(t, func(t *testing.T) {
-				m := &model{T: t, rng: rand.New(rand.NewPCG(seed, 4)), direct: seed%4 > 0, data: map[uint64][]byte{}}
-				m.open(vfs.NewMem(seed))
-				defer func() { _ = m.d.Close() }() // it may have lost power
-				for range 250 {
-					m.step()
-				}
-				m.drain()
+		for _, rows := range []int{0, 1 + int(seed%4)} {
+			t.Run(fmt.Sprintf("%d/rows=%d", seed, rows), func(t *testing.T) {
+				virtualtime.Test(t, func(t *testing.T) {
+					m := &model{T: t, rng: rand.New(rand.NewPCG(seed, 4+uint64(rows))), direct: seed%4 > 0, rows: rows, data: map[uint64][]byte{}}
+					m.open(vfs.NewMem(seed))
+					defer func() { _ = m.d.Close() }() // it may have lost power
+					for range 250 {
+						m.step()
+					}
+					m.drain()
+				})
 			})
-		})
+		}
 	}
 }
 
@@ -39,6 +42,7 @@ type model struct {
 	*testing.T
 	rng    *rand.Rand
 	direct bool
+	rows   int // see Config.CachedRows
 	mem    *vfs.Mem
 	d      *Disk
 
@@ -47,6 +51,7 @@ type model struct {
 	committed [3]uint64         // by chunk
 	kept      [3]uint64         // acknowledged, and neither committed nor dropped
 	readers   []*Chunk
+	added     int64 // chunks that were quarantined
 }
 
 func modelChunk(n int) chain.ChunkID     { return chain.ChunkID(fmt.Sprint("c", n)) }
@@ -54,7 +59,11 @@ func versionOf(seq uint64) chain.Version { return chain.Version{Chain: 1, Seq: s
 
 func (m *model) open(mem *vfs.Mem) {
 	mem.SetDirect(m.direct)
-	m.mem, m.d, m.readers = mem, openPOSIX(m, &meter{Mem: mem}), nil
+	m.mem, m.d, m.readers = mem, mustOpenCaching(m, &meter{Mem: mem}, m.rows), nil
+	if err := m.d.Upgrade(FormatPOSIX); err != nil {
+		m.Fatal(err)
+	}
+	checkRecount(m, m.d)
 	m.d.Reclaim()
 }
 
@@ -71,8 +80,9 @@ func (m *model) step() {
 		}
 	case p < 78:
 		m.release(min(1, len(m.readers)))
-	case p < 79:
-		m.d.Quarantine(target).Add(modelChunk(n), time.UnixMicro(int64(m.seq)))
+	case p < 79, p < 82 && m.rows > 0:
+		m.added++
+		m.d.Quarantine(target).Add(modelChunk(n), time.UnixMicro(m.added))
 	case p < 83:
 		m.clearQuarantine()
 	case p < 86:
@@ -83,6 +93,9 @@ func (m *model) step() {
 		m.cutPower()
 	default:
 		time.Sleep([]time.Duration{mergeInterval, 4 * mergeInterval, reclaimEvery}[m.rng.IntN(3)])
+	}
+	for i := 0; i < m.rows && m.rng.IntN(4) > 0; i++ { // these displace the others
+		m.d.Lookup(target, chain.ChunkID(fmt.Sprint("absent", m.seq, i)))
 	}
 	for _, seq := range []uint64{m.committed[n], m.kept[n]} {
 		if seq != 0 {
@@ -238,4 +251,5 @@ func (m *model) drain() {
 	for n, seq := range m.committed {
 		m.checkVersion(n, seq)
 	}
+	checkRecount(m, m.d)
 }

@@ -274,33 +274,39 @@ func TestOlderFormats(t *testing.T) {
 	}
 }
 
+// samplePatches continues sampleChanges with the changes of format 4.
+func samplePatches() []*change {
+	first := sampleChanges()[1]
+	patched := func(seq uint64, list ...savedPatch) *change {
+		i := &item{Record: chain.Record{Version: versionOf(seq), Truncations: 1}, Length: 8194, Place: placeOf(2, 1), Sums: []uint32{uint32(seq)}}
+		return &change{Kind: keepPatched, Target: first.Target, Chunk: first.Chunk, Item: i, Patches: list}
+	}
+	return []*change{
+		patched(7, savedPatch{2, []byte("ab")}),
+		{Kind: commit, Target: first.Target, Chunk: first.Chunk, Version: versionOf(7)},
+		patched(8, savedPatch{0, []byte("cd")}, savedPatch{Page: 1}, savedPatch{Page: 2}),
+	}
+}
+
 func TestFormat4(t *testing.T) {
 	m, restored, first := machineOf(t), machineOf(t), sampleChanges()[1]
 	for _, c := range append(sampleChanges(), &change{Kind: upgrade}) {
 		m.Apply(replica.Command{Data: codec.Append(nil, c)})
 	}
-	patched := func(seq uint64, list ...savedPatch) *change {
-		i := &item{Record: chain.Record{Version: versionOf(seq), Truncations: 1}, Length: 8194, Place: placeOf(2, 1), Sums: []uint32{uint32(seq)}}
-		return &change{Kind: keepPatched, Target: first.Target, Chunk: first.Chunk, Item: i, Patches: list}
-	}
 	var b strings.Builder
-	for _, c := range []*change{
-		patched(7, savedPatch{2, []byte("ab")}),
-		{Kind: commit, Target: first.Target, Chunk: first.Chunk, Version: versionOf(7)},
-		patched(8, savedPatch{0, []byte("cd")}, savedPatch{Page: 1}, savedPatch{Page: 2}),
-	} {
+	for _, c := range samplePatches() {
 		m.Apply(replica.Command{Data: codec.Append(nil, c)})
 		fmt.Fprintf(&b, "%x\n", codec.Append(nil, c))
 	}
-	lines := codectest.Lines(t, "testdata/table-4", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, m)))
+	lines := codectest.Lines(t, "testdata/table-4", fmt.Sprintf("%s%x\n", &b, snapshotOf(t, m)))
 	snapshot, err := hex.DecodeString(lines[len(lines)-1])
 	if err = errors.Join(err, restored.Restore(bytes.NewReader(snapshot))); err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range []machine{m, restored} {
-		r := m.durable.get(key{first.Target, first.Chunk})
-		if l := r.Pending.unmerged(); m.durable.mark != 3 || len(l) != 2 || string(l[0].data) != "cd" || string(l[1].data) != "ab" || l[1] != r.Committed.unmerged().of(2) {
-			t.Errorf("mark %d, patches %+v", m.durable.mark, l.save(nil))
+		r := m.hold(key{first.Target, first.Chunk}).durable
+		if l := r.Pending.unmerged(); m.durable.Mark != 3 || len(l) != 2 || string(l[0].data) != "cd" || string(l[1].data) != "ab" || l[1] != r.Committed.unmerged().of(2) {
+			t.Errorf("mark %d, patches %+v", m.durable.Mark, l.save(nil))
 		}
 	}
 }

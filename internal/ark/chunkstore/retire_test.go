@@ -19,12 +19,12 @@ func TestFormat3(t *testing.T) {
 	for _, c := range append(sampleChanges(), &change{Kind: upgrade}, &change{Kind: serve, Target: id, Version: chain.Version{Chain: 3}}, last) {
 		m.Apply(replica.Command{Data: codec.Append(nil, c)})
 	}
-	snapshot := codectest.Snapshot(t, m)
+	snapshot := snapshotOf(t, m)
 	codectest.Lines(t, "testdata/table-3", fmt.Sprintf("%x\n%x\n", codec.Append(nil, last), snapshot))
 	if err := restored.Restore(bytes.NewReader(snapshot)); err != nil {
 		t.Fatal(err)
 	}
-	if h := restored.durable.history[id]; h.Deleted != 9 || h.Served != 0 || h.rows != 2 {
+	if h := restored.durable.History[id]; h.Deleted != 9 || h.Served != 0 || h.Rows != 2 {
 		t.Errorf("%+v", h)
 	}
 }

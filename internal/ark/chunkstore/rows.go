@@ -124,9 +124,15 @@ func (d *Disk) release(e *entry) {
 }
 
 // Load calls f while a chunk's row is in memory, so that the methods for that chunk do not wait for the disk. That is at
-// once if it can be, and otherwise on another goroutine. The calls for one chunk keep their order.
+// once if it can be, and otherwise on another goroutine. The calls for one chunk keep their order, until Close begins.
 func (d *Disk) Load(t topology.TargetID, id chain.ChunkID, f func()) {
 	d.mu.Lock()
+	if d.isClosed() { // no task may start any more
+		d.mu.Unlock()
+		defer d.Hold(t, id)()
+		f()
+		return
+	}
 	e, isNew := d.holdLocked(key{t, id}, true)
 	loaded := e.loaded
 	if loaded == nil && e.waiting == nil {
