@@ -90,7 +90,7 @@ func TestChangeForSyncing(t *testing.T) {
 // TestPartialUpdateFallsBack: an update that is not acknowledged is resent whole.
 func TestPartialUpdateFallsBack(t *testing.T) {
 	restart := func(l *testChain, has ...Stored) {
-		l.targets[2] = New(2, times, &host{l, 2}, has, 0)
+		l.start(2, has...)
 		l.renewLeases()
 	}
 	for name, mishap := range map[string]func(*testChain, *Message){
@@ -98,7 +98,7 @@ func TestPartialUpdateFallsBack(t *testing.T) {
 		"another base":  func(_ *testChain, m *Message) { m.Base.Seq++ },
 		"missing chunk": func(l *testChain, _ *Message) { restart(l) },
 		"unverified chunk": func(l *testChain, _ *Message) {
-			restart(l, Stored{ID: "a", Committed: l.targets[1].chunks["a"].committed})
+			restart(l, Stored{ID: "a", Committed: l.hosts[1].Lookup("a").Committed})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -130,6 +130,9 @@ type Target struct {
 // the predecessor then reports the target as silent, and the metadata servers have it resynced.
 func (t *Target) Unexpected() int { return t.unexpected }
 
+// Buffered returns how many messages wait for RenewLease, which may call Host.Lookup for them.
+func (t *Target) Buffered() int { return len(t.early) }
+
 type chunk struct {
 	id          ChunkID
 	committed   Record

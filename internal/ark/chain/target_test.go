@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/tidwall/btree"
+
 	"gopherwood/internal/ark/topology"
 )
 
@@ -17,6 +19,7 @@ type testChain struct {
 	now     int64
 	chain   topology.Chain
 	targets map[topology.TargetID]*Target
+	hosts   map[topology.TargetID]*host
 	mail    []*Message
 	disks   []func()
 	log     []string // what is committed where, and the answers
@@ -26,13 +29,23 @@ type testChain struct {
 
 func newTestChain(t testing.TB, states ...topology.State) *testChain {
 	l := &testChain{TB: t, now: 1000, chain: topology.Chain{Version: 1}, targets: map[topology.TargetID]*Target{}, sent: map[Kind]int{}}
+	l.hosts = map[topology.TargetID]*host{}
 	for i, s := range states {
 		id := topology.TargetID(i + 1)
 		l.chain.Members = append(l.chain.Members, topology.Member{Target: id, State: s})
-		l.targets[id] = New(id, times, &host{l, id}, nil, 0)
+		l.start(id)
 	}
 	l.renewLeases()
 	return l
+}
+
+// start starts a target on a disk that has some clean chunks.
+func (l *testChain) start(id topology.TargetID, has ...Stored) {
+	h := &host{testChain: l, id: id, pending: map[ChunkID]pendingVersion{}}
+	for _, s := range has {
+		h.stored.Set(s.ID, s)
+	}
+	l.hosts[id], l.targets[id] = h, New(id, times, h, has, 0)
 }
 
 // reconfigure makes the next chain version.
@@ -93,18 +106,59 @@ func (l *testChain) want(want ...string) {
 
 type host struct {
 	*testChain
-	id topology.TargetID
+	id      topology.TargetID
+	stored  btree.Map[ChunkID, Stored]
+	pending map[ChunkID]pendingVersion
 }
 
-func (h *host) Persist(ticket uint64, id ChunkID, _ *Record, _ Change) {
+func (h *host) Lookup(id ChunkID) Stored {
+	s, _ := h.stored.Get(id)
+	return s
+}
+
+func (h *host) Load(_ []ChunkID, then func(int64)) {
+	h.disks = append(h.disks, func() { then(h.now) })
+}
+
+// List lists at once and responds later, so that the page may be out of date.
+func (h *host) List(from ChunkID, limit int, then func(int64, []ChunkID, ChunkID)) {
+	var ids []ChunkID
+	var next ChunkID
+	h.stored.Ascend(from, func(id ChunkID, _ Stored) bool {
+		if ids = append(ids, id); len(ids) == limit {
+			next = id + "\x00"
+		}
+		return next == ""
+	})
+	h.Load(ids, func(now int64) { then(now, ids, next) })
+}
+
+func (h *host) NoteVerified(id ChunkID, chain uint64) {
+	s := h.Lookup(id)
+	s.VerifiedIn = chain
+	h.stored.Set(id, s)
+}
+
+func (h *host) Persist(ticket uint64, id ChunkID, r *Record, c Change) {
+	h.pending[id] = pendingVersion{Record: *r, change: c}
 	h.disks = append(h.disks, func() { h.targets[h.id].Persisted(h.now, ticket, id) })
 }
 
 func (h *host) Commit(id ChunkID, v Version) {
+	s, p := h.Lookup(id), h.pending[id]
+	s.ID, s.Committed, s.Lost = id, p.Record, p.change.Lost || s.Lost && !p.change.Whole
+	h.stored.Set(id, s)
+	delete(h.pending, id)
 	h.log = append(h.log, fmt.Sprintf("%d has %s in %d.%d", h.id, id, v.Chain, v.Seq))
 }
-func (h *host) Drop(ChunkID)      {}
-func (h *host) Remove(id ChunkID) { h.log = append(h.log, fmt.Sprintf("%d removes %s", h.id, id)) }
+
+func (h *host) Drop(id ChunkID) { delete(h.pending, id) }
+
+func (h *host) Remove(id ChunkID) {
+	h.Drop(id)
+	h.stored.Delete(id)
+	h.log = append(h.log, fmt.Sprintf("%d removes %s", h.id, id))
+}
 
 func (h *host) Barrier(chain uint64, _ int64) {
 	if chain != 0 {
@@ -214,6 +268,7 @@ func TestTombstoneExpiry(t *testing.T) {
 	l.now += times.Retention + 1
 	l.renewLeases()
 	l.targets[1].Tick(l.now)
+	l.run()
 	l.want("1 removes a")
 	l.request(Write{Request: Request{Client: 1, Seq: 1, IssuedAt: born}, Chain: 1, Chunk: "a"})
 	l.want("1.1: late")
@@ -260,7 +315,7 @@ func TestShortAbsence(t *testing.T) {
 	l.log, l.sent = nil, map[Kind]int{}
 	l.reconfigure(topology.Serving, topology.Syncing)
 	l.run()
-	l.want("2 has c500 in 2.1001", "2 has new in 2.1002", "2 has c7xx in 2.1003")
+	l.want("2 has c500 in 2.1001", "2 has c7xx in 2.1003", "2 has new in 2.1002")
 	if l.sent[Copy] != 3 || l.sent[Compare] != 1002 {
 		t.Errorf("%d copies after %d questions", l.sent[Copy], l.sent[Compare])
 	}
@@ -342,14 +397,16 @@ func TestClock(t *testing.T) {
 func TestRestart(t *testing.T) {
 	l := newTestChain(t, topology.Serving)
 	gone := Record{Version: Version{1, 1}, Removed: true, At: 5}
-	l.targets[1] = New(1, times, &host{l, 1}, []Stored{{ID: "a", Committed: gone}}, 0)
+	l.start(1, Stored{ID: "a", Committed: gone})
 	l.renewLeases()
 	l.now += times.Retention
 	l.renewLeases()
 	l.targets[1].Tick(l.now)
+	l.run()
 	l.want()
 	l.now += 2
 	l.targets[1].Tick(l.now)
+	l.run()
 	l.want("1 removes a")
 }
 
@@ -360,7 +417,7 @@ func TestLost(t *testing.T) {
 	l.write(1, 2, "b")
 	l.run()
 	restart := func(lost bool) {
-		l.targets[2] = New(2, times, &host{l, 2}, []Stored{{ID: "a", Committed: l.targets[1].chunks["a"].committed, Lost: lost}, {ID: "b", Committed: l.targets[1].chunks["b"].committed}}, 0)
+		l.start(2, Stored{ID: "a", Committed: l.hosts[1].Lookup("a").Committed, Lost: lost}, l.hosts[1].Lookup("b"))
 		l.log, l.sent = nil, map[Kind]int{}
 		l.reconfigure(topology.Serving, topology.Syncing)
 	}

@@ -122,5 +122,6 @@ func (t *target) close() (version uint64, ok bool) {
 	}
 	t.closed = true
 	t.rejectAll()
+	t.releaseHeld()
 	return t.discarded, true
 }

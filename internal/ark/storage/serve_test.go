@@ -44,9 +44,14 @@ const testTimeout = 20 * time.Second
 // startTestServer starts a testServer.
 func startTestServer(t testing.TB) *testServer {
 	t.Helper()
+	return startTestServerOn(t, vfs.NewMem(1), 0)
+}
+
+func startTestServerOn(t testing.TB, base vfs.FS, cachedRows int) *testServer {
+	t.Helper()
 	log := slog.New(slog.DiscardHandler)
-	fs := vfs.WithErrors(vfs.NewMem(1))
-	s := newServer(Config{Server: 1, Dirs: []string{"/d"}, FS: func(string) vfs.FS { return fs }, Logger: log, Router: routing.New(nil, &wire.Dialer{})})
+	fs := vfs.WithErrors(base)
+	s := newServer(Config{Server: 1, CachedRows: cachedRows, Dirs: []string{"/d"}, FS: func(string) vfs.FS { return fs }, Logger: log, Router: routing.New(nil, &wire.Dialer{})})
 	if err := errors.Join(s.openDisks(t.Context()), s.Err()); err != nil {
 		t.Fatal(err)
 	}

@@ -30,6 +30,7 @@ type target struct {
 	closed      bool           // it is being deleted
 	calls       map[*call]struct{}
 	parked      []*clientWrite
+	held        []func() // release the rows of the messages that core has buffered
 	sending     map[transfer]*wire.IdleContext
 	noted       int64                           // when core was last told of those transfers
 	lastTransit int64                           // when data were last known to be in transit down the chain
@@ -37,7 +38,7 @@ type target struct {
 	irreparable map[chain.ChunkID]chain.Version // that no replica had intact at the last attempt
 }
 
-// call is a client's request in flight.
+// call is a client's request in flight, or a message that waits for its row.
 type call struct {
 	at     int64
 	answer func(chain.Answer) // called with the target's lock held
@@ -125,7 +126,9 @@ func (t *target) renewLease(sent int64, g heartbeat.Grant, time int64) {
 		t.served = t.chain.Version
 	}
 	t.clusterTime = max(t.clusterTime, time)
-	t.core.RenewLease(t.s.now(), sent, *c, time)
+	if t.core.RenewLease(t.s.now(), sent, *c, time); t.core.Buffered() == 0 {
+		t.releaseHeld()
+	}
 	t.unpark()
 }
 
@@ -145,33 +148,50 @@ func (t *target) is(state topology.State) bool {
 // broken reports whether the disk has failed. Chunks may then have seemed absent, so nothing more is sent or answered.
 func (t *target) broken() bool { return t.disk.Disk.Err() != nil }
 
-// withRow runs f with the target's lock held, once a chunk's row is in memory. No lock is held, and no connection waits, while
-// the row is read: the disk may hang.
-func (t *target) withRow(id chain.ChunkID, f func()) {
+// withRow registers a call, and runs f with the target's lock held once a chunk's row is in memory. No lock is held, and no
+// connection waits, while the row is read: the disk may hang. If the call has been answered by then, f does not run.
+func (t *target) withRow(id chain.ChunkID, answer func(chain.Answer), f func(*call)) {
+	c := &call{t.s.now(), answer}
+	if !t.register(c) {
+		return
+	}
 	t.disk.Load(t.id, id, func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		f()
+		if t.s.ctx.Err() != nil {
+			t.reply(c, moved)
+		} else if _, waits := t.calls[c]; waits {
+			f(c)
+		}
 	})
+}
+
+// register adds a call to those in flight. If the server is stopping, it answers the call instead and returns false.
+func (t *target) register(c *call) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.s.ctx.Err() != nil {
+		c.answer(moved)
+		return false
+	}
+	t.calls[c] = struct{}{}
+	return true
 }
 
 // request registers a client's request for a chunk and runs f, which passes it to the chain. answer is called once, with the
 // result.
 func (t *target) request(id chain.ChunkID, answer func(chain.Answer), f func(core *chain.Target, now int64, from any)) {
-	t.withRow(id, func() {
-		if t.s.ctx.Err() != nil {
-			answer(moved)
-			return
-		}
-		c := &call{t.s.now(), answer}
+	t.withRow(id, answer, func(c *call) {
 		t.disk.yield.noteClient(c.at)
-		t.calls[c] = struct{}{}
 		f(t.core, t.s.now(), c)
 	})
 }
 
 // rejectAll answers Moved to all requests in flight.
 func (t *target) rejectAll() {
+	for _, w := range t.parked {
+		w.release()
+	}
 	t.parked = nil
 	for c := range t.calls {
 		t.reply(c, moved)
@@ -188,22 +208,33 @@ func (t *target) reply(c *call, a chain.Answer) {
 	}
 }
 
-// receive passes a message to the chain, and then calls done.
+// receive passes a message to the chain, and then calls done. It drops a message whose row takes too long to read.
 func (t *target) receive(m *chain.Message, done func()) {
-	pass := func() {
-		if m.Kind == chain.Slow {
-			t.lastTransit = t.s.now()
-		}
-		if t.s.ctx.Err() == nil {
-			t.core.Receive(t.s.now(), m)
-		}
-		done()
-	}
 	if m.NeedsChunk() {
-		t.withRow(m.Chunk, pass)
+		t.withRow(m.Chunk, func(chain.Answer) { done() }, func(c *call) {
+			before := t.core.Buffered()
+			if t.core.Receive(t.s.now(), m); t.core.Buffered() > before {
+				t.held = append(t.held, t.disk.Hold(t.id, m.Chunk))
+			}
+			t.reply(c, chain.Answer{})
+		})
 		return
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	pass()
+	if m.Kind == chain.Slow {
+		t.lastTransit = t.s.now()
+	}
+	if t.s.ctx.Err() == nil {
+		t.core.Receive(t.s.now(), m)
+	}
+	done()
+}
+
+// releaseHeld lets the rows of buffered messages be evicted. t.mu is held.
+func (t *target) releaseHeld() {
+	for _, release := range t.held {
+		release()
+	}
+	t.held = nil
 }

@@ -9,6 +9,7 @@ import (
 type clientWrite struct {
 	*wire.WriteRequest
 	call     *call
+	release  func() // its row, while it is parked
 	response wire.WriteResponse
 }
 
@@ -32,6 +33,7 @@ func (t *target) submit(now int64, w *clientWrite) {
 	current := t.core.Current(now)
 	early := w.Version > t.chain.Version || !current && t.chain.Head() == t.id
 	if early && wire.IsBulk(len(w.Change.Data)) && now-w.call.at < parkTime {
+		w.release = t.disk.Hold(t.id, w.Chunk) // unpark must not wait for the disk
 		t.parked = append(t.parked, w)
 		return
 	}
@@ -52,7 +54,9 @@ func (t *target) unpark() {
 	parked := t.parked
 	t.parked = nil
 	for _, w := range parked {
+		release := w.release
 		t.submit(t.s.now(), w)
+		release()
 	}
 }
 
