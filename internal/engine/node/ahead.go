@@ -56,8 +56,11 @@ func (n *Node) lastEntry() position {
 	return position{last, term}
 }
 
-// Logged returns the index up to which the log is durable.
+// Logged returns an index up to which the log on disk is Raft's.
 func (n *Node) Logged() uint64 {
+	if slices.ContainsFunc(n.appending, func(j appendJob) bool { return !j.done && j.record.Snapshot != nil }) {
+		return n.ahead.stored.index // unstable has forgotten the entries that the snapshot replaces
+	}
 	if u := n.ahead.unstable; len(u) > 0 {
 		return u[0].GetIndex() - 1
 	}

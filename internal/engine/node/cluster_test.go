@@ -159,13 +159,14 @@ func (m *replica) Diverged(err *DivergedError)    { m.diverged = err }
 
 // cluster steps some members until nothing moves.
 type cluster struct {
-	t       *testing.T
-	members []*replica
-	wire    [][]byte
-	streams []*pb.Message
-	cut     map[[2]uint16]bool
-	drop    func(*peer.Message) bool
-	async   bool // members have a testApplier
+	t          *testing.T
+	members    []*replica
+	wire       [][]byte
+	streams    []*pb.Message
+	cut        map[[2]uint16]bool
+	drop       func(*peer.Message) bool
+	async      bool // members have a testApplier
+	background bool // and Config.Background
 }
 
 func newCluster(t *testing.T, n int) *cluster { return (&cluster{}).form(t, n) }
@@ -200,6 +201,7 @@ func (c *cluster) start(id member.ID, origin uint64, conf *pb.ConfState) *replic
 	if c.async {
 		m.applier = &testApplier{}
 		cfg.Applier, cfg.KeepBytes = m.applier, asyncKeepEntries*100
+		cfg.Background = c.background
 	}
 	n, err := New(cfg, m.log, nil, m.sm, m)
 	if err != nil {

@@ -27,6 +27,7 @@ type Job struct {
 	// For ApplyDone.
 	end       position // of the last entry
 	commands  uint64   // Node.commands there
+	stored    uint64   // the index that responses report to Raft as applied
 	acked     uint64   // of this server's origin stream
 	chunks    []*Chunk
 	responses []*pb.Message

@@ -221,7 +221,7 @@ func (n *Node) Changed() bool {
 // changing says whether a change of members is not complete.
 func (n *Node) changing() bool {
 	unstored := n.intake.ready && n.ahead.stored.term != n.term // Raft accepts none before it has handed out an entry of this term
-	return n.changePending || len(n.confState.GetVotersOutgoing()) > 0 || unstored || n.queue != nil && n.queue.finished.index < n.queue.changeIndex
+	return n.changePending || len(n.confState.GetVotersOutgoing()) > 0 || unstored || n.queue != nil && n.queue.reported < n.queue.changeIndex
 }
 
 // leaveJoint completes a change of members that raft has not completed by itself: it tries when an entry is applied,

@@ -30,7 +30,8 @@ type Applier interface {
 //	finished <= Node.applied <= committed
 //
 // One job runs while the next one is filled. Raft is told that entries are applied only when their job is done, and
-// hands out no more than raftMaxApplyBytes meanwhile, which bounds the queue.
+// hands out no more than raftMaxApplyBytes meanwhile, which bounds the queue. What is applied ahead of the disk is
+// bounded by backlogged.
 type queue struct {
 	applier Applier
 	next    *Job // being filled
@@ -42,7 +43,9 @@ type queue struct {
 	acked    uint64   // of this server's origin stream, there
 	mark     []byte   // Durable: of finished
 
-	// changeIndex must be finished before Raft accepts a membership change; until then it silently drops them.
+	// reported is the index up to which Raft knows that entries are applied. It is below finished after applyAhead.
+	reported uint64
+	// changeIndex must be reported before Raft accepts a membership change; until then it silently drops them.
 	changeIndex  uint64
 	barriers     int  // waiters of barriers in both jobs
 	messageBytes int  // of next.messages
@@ -61,7 +64,7 @@ type commitSample struct{ index, tick uint64 }
 
 func (n *Node) newQueue() *queue {
 	q := &queue{applier: n.cfg.Applier, next: &Job{callbacks: &n.callbacks}, spare: &Job{callbacks: &n.callbacks}}
-	q.finished, q.mark = n.applied, n.mark()
+	q.finished, q.reported, q.mark = n.applied, n.applied.index, n.mark()
 	return q
 }
 
@@ -128,6 +131,7 @@ func (n *Node) startJob() {
 		return
 	}
 	j.end, j.commands, j.acked, j.mark = n.applied, n.commands, n.origin.acked, q.mark
+	j.stored = n.ahead.stored.index
 	q.running, q.next, q.spare = j, q.spare, nil
 	q.messageBytes, q.idleTicks = 0, 0
 	q.applier.Apply(j)
@@ -140,6 +144,7 @@ func (n *Node) ApplyDone(j *Job) {
 		panic(invariant("a job is done that was not started"))
 	}
 	q.running, q.finished, q.commands, q.acked, q.mark = nil, j.end, j.commands, j.acked, j.mark
+	q.reported = j.stored
 	q.barriers -= j.barriers
 	for _, c := range j.chunks {
 		n.host.Acked(c)
@@ -158,7 +163,8 @@ func (n *Node) ApplyDone(j *Job) {
 		if planted.SnapshotStateAhead.On() {
 			s.state = n.state.clone()
 		}
-		n.host.TakeSnapshot(s)
+		n.snap.awaitsLog = true
+		n.writeSnapshotIfStored()
 	}
 	if j.export != nil {
 		q.applier.Export(j.export)

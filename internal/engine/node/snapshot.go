@@ -373,8 +373,7 @@ func (n *Node) SnapshotReceived(m *pb.Message) (ignored bool) {
 // beginRestore has the newest snapshot loaded. An Applier first finishes its jobs, and its views are closed.
 func (n *Node) beginRestore() {
 	n.restoring, n.reports.due = true, true
-	if n.queue == nil {
-		n.writeSnapshotIfStored()
+	if n.writeSnapshotIfStored(); n.queue == nil {
 		n.host.Restore(n.snap.index)
 		return
 	}
@@ -404,7 +403,7 @@ func (n *Node) Restored(index uint64, state *State, bytes int64) {
 		n.exports.bytes, bytes = bytes, 0 // checkpoints cost the same, whatever the size of the state
 	}
 	if q := n.queue; q != nil {
-		q.finished, q.mark = n.applied, n.mark()
+		q.finished, q.reported, q.mark = n.applied, index, n.mark()
 	}
 	n.snap.index, n.snap.bytes, n.snap.at = index, bytes, n.commands
 	n.reports.due = true
