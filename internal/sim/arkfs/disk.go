@@ -2,16 +2,11 @@ package arkfs
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"path"
-	"strings"
 	"sync/atomic"
-	"syscall"
 	"testing/synctest"
-	"time"
 
-	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
@@ -32,6 +27,10 @@ type disk struct {
 	failed atomic.Bool
 	hung   atomic.Bool
 	full   atomic.Bool // other data have taken its free space
+
+	slow    atomic.Int64 // a time.Duration that is added to each access
+	stallIn atomic.Int32 // if positive, the syncs of its database stall from the one with this number on
+	damaged atomic.Bool  // the current action has tampered with its database
 }
 
 func (d *disk) isBad() bool { return d.failed.Load() || d.hung.Load() }
@@ -74,69 +73,4 @@ func removeAll(mem *vfs.Mem, name string) (err error) {
 		err = errors.Join(err, removeAll(mem, path.Join(name, child)))
 	}
 	return errors.Join(err, mem.Remove(name), mem.SyncDir(path.Dir(name)))
-}
-
-// mount is a disk as one process sees it. Only log appends and block I/O take time, hang or fail: other operations may
-// be made under a mutex, and virtual time stands still while a goroutine waits for one.
-type mount struct {
-	vfs.FS
-	disk    *disk
-	ctx     context.Context // ends with the process
-	latency time.Duration
-}
-
-// OpenLog implements vfs.FS.
-func (m *mount) OpenLog(name string, create bool) (vfs.File, bool, error) {
-	f, direct, err := m.FS.OpenLog(name, create)
-	if err == nil && !strings.Contains(strings.ToLower(name), "watermark") {
-		f = &mountedFile{File: f, mount: m, blocks: strings.Contains(name, "/blocks/")}
-	}
-	return f, direct, err
-}
-
-// Free implements vfs.FS.
-func (m *mount) Free(dir string) (uint64, error) {
-	if m.disk.full.Load() {
-		return masters.ReserveBytes / 2, nil
-	}
-	return m.FS.Free(dir)
-}
-
-// access waits for the disk.
-func (m *mount) access() error {
-	time.Sleep(m.latency)
-	for m.disk.hung.Load() && bubble.Sleep(m.ctx, bubble.StepEvery) {
-	}
-	if m.disk.failed.Load() {
-		return syscall.EIO
-	}
-	return nil
-}
-
-type mountedFile struct {
-	vfs.File
-	mount  *mount
-	blocks bool // a block file; otherwise a log segment
-}
-
-// ReadAt implements vfs.File.
-func (f *mountedFile) ReadAt(b []byte, off int64) (int, error) {
-	if f.blocks {
-		if err := f.mount.access(); err != nil {
-			return 0, err
-		}
-	}
-	return f.File.ReadAt(b, off)
-}
-
-// WriteAt implements vfs.File. Preallocation and segment headers take no time.
-func (f *mountedFile) WriteAt(b []byte, off int64) (int, error) {
-	if bubble.IsZero(b) || off == 0 && !f.blocks {
-		return f.File.WriteAt(b, off)
-	}
-	if err := f.mount.access(); err != nil {
-		return 0, err
-	}
-	defer time.Sleep(f.mount.latency) // a power cut may fall between the write and its sync
-	return f.File.WriteAt(b, off)
 }

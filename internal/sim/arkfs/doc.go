@@ -21,6 +21,10 @@
 // The action "buffer" writes through that cache while a mishap (mishapTable) makes part of the write-back fail, fills a disk,
 // kills the client, or stops the whole cluster for minutes. The writer keeps its own record of every byte.
 //
+// Most runs give the embedded databases (the namespace and the chunk tables) tiny caches and frequent checkpoints, so that
+// rows are saved, evicted and read again, and power cuts fall into flushes and compactions. The actions
+// "damaged-namespace" and "damaged-table" tamper with the files of one database (damageTable).
+//
 // # Properties
 //
 //   - Every read returns the right bytes or an error.
@@ -29,6 +33,8 @@
 //     known to be corrupt is not counted.
 //   - Check names the unreadable files, and no others. Promote lists all files that lose writes.
 //   - The chunks of removed files are collected. Those that a restore has orphaned are kept.
+//   - A damaged database is refilled, and its metadata server votes again. Without such a fault no database is found
+//     corrupt, and no metadata server rejoins as a new member, even if its disk was slow when it lost power.
 //   - A planned move never lowers redundancy. The watcher judges every change of a chain: a serving replica is fenced
 //     before it is removed, and either only while enough others serve on distinct servers. Meanwhile the auditor reads
 //     images of the disks, which must hold as many right copies of old files as the faults have left.
@@ -59,6 +65,7 @@
 // # What is not simulated
 //
 // Command lines, HTTP, TLS, mixed versions, rebalancing by bytes, TCP back-pressure, the kernel's side of
-// a mount, and the expiry of the quarantine. All hosts share one clock. Only log appends and block I/O take disk time,
-// hang or fail. A full disk only reports that it is.
+// a mount, and the expiry of the quarantine. All hosts share one clock. Only log appends, block I/O, the syncs of a
+// database and the reads of a chunk table take disk time, hang or fail. The namespace never outgrows its write-back
+// buffer between two checkpoints. A full disk only reports that it is.
 package arkfs

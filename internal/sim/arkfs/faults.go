@@ -34,6 +34,36 @@ var faultTable = []fault{
 	{"one-way partition", func(in *injector, h *host) func() {
 		return in.world.Net.Block(func(from, to uint16) bool { return to == h.id && from != to })
 	}},
+	{"slow metadata disk", slowMetadataDisk},
+	{"stalled flush", stalledFlush},
+}
+
+// slowMetadataDisk lets a metadata server apply entries that its log lacks, and often ends with a power cut.
+func slowMetadataDisk(in *injector, h *host) (undo func()) {
+	h = in.world.metadataHosts()[(h.id-1)%metadataServers]
+	in.world.Trace.Printf("the metadata disk of server %d is slow", h.id)
+	h.state.slow.Store(int64(bubble.UpTo(in.rng, maxDiskDelay)))
+	return func() {
+		if in.rng.IntN(3) > 0 {
+			in.world.Count("fault: power cut with a slow metadata disk", "server ", h.id)
+			in.world.powerOff(h)
+		}
+		h.state.slow.Store(0)
+	}
+}
+
+// stalledFlush stops each database of a server at one of its next syncs, and ends with a power cut.
+func stalledFlush(in *injector, h *host) (undo func()) {
+	disks := h.allDisks()
+	for _, d := range disks {
+		d.stallIn.Store(1 + in.rng.Int32N(maxSyncsBeforeStall))
+	}
+	return func() {
+		in.world.powerOff(h)
+		for _, d := range disks {
+			d.stallIn.Store(0)
+		}
+	}
 }
 
 func (in *injector) step() {

@@ -1,18 +1,16 @@
 package arkfs
 
 import (
-	"context"
+	"errors"
 	"fmt"
-	"net"
+	"io/fs"
 	"slices"
-	"sync/atomic"
 	"testing/synctest"
 	"time"
 
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/sim/bubble"
 	"gopherwood/internal/vfs"
-	"gopherwood/replica"
 )
 
 const stateDir = "/state"
@@ -28,9 +26,14 @@ type host struct {
 	enabled bool      // the supervisor keeps the server running
 	startAt time.Time // but does not start it before this
 	away    bool      // it is not started when the others are
+
+	raftID    uint64 // of its metadata server, when that was last verified
+	mayRejoin bool   // since then a fault has given it a reason to rejoin as a new member
 }
 
 func (h *host) allDisks() []*disk { return append([]*disk{h.state}, h.mounted()...) }
+
+func (h *host) isDamaged() bool { return anyDamaged(h.allDisks()) }
 
 // server is nil until the host's server has started.
 func (h *host) server() *server.Server {
@@ -49,71 +52,17 @@ func metadataAddresses() (all []string) {
 	return all
 }
 
-// process is one run of a server.
-type process struct {
-	sockets *bubble.Endpoint
-	cancel  context.CancelFunc
-	server  atomic.Pointer[server.Server]
-	refusal atomic.Pointer[error] // why it did not start
-}
-
-func (p *process) err() error {
-	if s := p.server.Load(); s != nil {
-		return s.Err()
-	}
-	if err := p.refusal.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
-
-func (w *world) spawn(h *host) *process {
-	ctx, cancel := context.WithCancel(w.ctx)
-	p := &process{sockets: w.Net.Endpoint(h.id, nil), cancel: cancel}
-	mounts := map[string]vfs.FS{}
-	for _, d := range h.allDisks() {
-		mounts[d.dir] = &mount{FS: d.mem, disk: d, ctx: ctx, latency: bubble.UpTo(w.faults.rng, w.diskLatency)}
-	}
-	cfg := server.Config{
-		ID: h.id, Dir: stateDir, Addr: address(h.id), Masters: map[uint16]string{}, Servers: w.servers, Copies: w.copies,
-		Rack: h.rack, Logger: w.Trace.Logger(h.id),
-		Env: server.Env{
-			FS:             func(dir string) vfs.FS { return mounts[dir] },
-			Listen:         func(addr string) (net.Listener, error) { return p.sockets.Listen(addr), nil },
-			Dial:           p.sockets.Dial,
-			Replica:        func(c *replica.Config) { c.SnapshotBytes = w.snapshotBytes },
-			ClusterChanged: w.watcher.clusterChanged,
-			ChunkBytes:     uint32(w.chunkBytes), ChainsPerDisk: w.chainsPerDisk, KeepRemoved: w.keepRemoved,
-		},
-	}
-	for _, m := range w.metadataHosts() {
-		cfg.Masters[m.id] = address(m.id)
-	}
-	for _, d := range h.mounted() {
-		cfg.Disks = append(cfg.Disks, d.dir)
-	}
-	w.Tasks.Go(func() {
-		s, err := server.Start(ctx, cfg)
-		if err != nil {
-			p.refusal.Store(&err)
-			return
-		}
-		p.server.Store(s)
-		<-ctx.Done()
-		_ = s.Close() // its disks and sockets are gone
-	})
-	return p
-}
-
-// supervise notices exits, and starts the server when that is due. A server may only exit when it has no working disk.
+// supervise notices exits, and starts the server when that is due. A server may only exit when it has no working disk,
+// or misses a file that the operator has deleted.
 func (w *world) supervise(h *host) {
 	staysDown := h.process == nil && (!h.enabled || time.Now().Before(h.startAt))
-	if staysDown || slices.ContainsFunc(h.disks, (*disk).isBad) {
+	if staysDown || slices.ContainsFunc(h.disks, (*disk).isBad) || h.isDamaged() {
 		w.watcher.disturb(h)
 	}
 	if h.process != nil && h.process.err() != nil {
 		w.Trace.Printf("server %d exits: %v", h.id, h.process.err())
-		if slices.ContainsFunc(h.mounted(), func(d *disk) bool { return !d.isBad() }) {
+		missesFile := h.isDamaged() && errors.Is(h.process.err(), fs.ErrNotExist)
+		if !missesFile && slices.ContainsFunc(h.mounted(), func(d *disk) bool { return !d.isBad() }) {
 			w.Fatalf("server %d has stopped although it has a working disk: %v", h.id, h.process.err())
 		}
 		w.kill(h)
@@ -129,6 +78,9 @@ func (w *world) kill(h *host) { w.end(h, bubble.Clone) }
 
 // powerOff kills the server without a word to its peers, and loses some of what was not synced.
 func (w *world) powerOff(h *host) {
+	if h.process != nil && h.process.syncing.Load() > 0 {
+		w.CountSilently("timing: power cut in a flush or compaction")
+	}
 	w.Net.PowerOff(h.id)
 	w.end(h, func(mem *vfs.Mem) *vfs.Mem { return mem.Crash(nil) })
 }

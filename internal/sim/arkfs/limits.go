@@ -42,6 +42,10 @@ const (
 	maxBatch = 4
 	// maxVictims bounds the files that one action corrupts.
 	maxVictims = 4
+	// maxCachedRows bounds the rows that a chunk table keeps in memory, in the runs that limit them.
+	maxCachedRows = 8
+	// maxSyncsBeforeStall covers the syncs of a flush and of the compaction after it.
+	maxSyncsBeforeStall = 4
 	// patternBytes is how many random bytes identify a place in a file.
 	patternBytes = 16
 	// scanBytes is how much of a block file is searched at a time. So many zeros mark the end of its used part.
@@ -59,6 +63,10 @@ const (
 	maxFaultTime = 2 * time.Second
 	// maxDelay bounds the latency that a slow network adds.
 	maxDelay = 200 * time.Millisecond
+	// maxDiskDelay bounds the latency that a slow metadata disk adds.
+	maxDiskDelay = time.Second
+	// corruptionPoll is how often a process asks its server whether a database is corrupt.
+	corruptionPoll = time.Second
 	// maxPause bounds the time between the steps of an action. It is enough to evict a server and write without it.
 	maxPause = 2500 * time.Millisecond
 	// maxThinkTime bounds a client's pause between operations.

@@ -71,6 +71,9 @@ func (op *operator) goBack(s snapshot, fault string, replace func()) {
 		op.Count("fault: " + fault)
 		op.orphans = append(op.orphans, op.model.restore(s)...)
 		resume := op.faults.suspend() // empty metadata servers that can't reach the restored one start a new cluster
+		for _, h := range op.metadataHosts() {
+			h.mayRejoin = true
+		}
 		replace()
 		op.stagger(shuffled(op.Rand, op.hosts)...)
 		if op.awaitServing(); fault == rolledBack {

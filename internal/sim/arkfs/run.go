@@ -113,6 +113,7 @@ func (op *operator) run(o Options) {
 func (op *operator) bootstrap(elastic bool) {
 	op.start(op.hosts...)
 	op.awaitServing()
+	op.verifyVoters()
 	op.own = op.newApplication("op", commandTimeout)
 	for i := range clientCount {
 		// With short timeouts many outcomes are unknown; with long ones requests outlast the faults.
@@ -177,4 +178,6 @@ var actionTable = []action{
 	{"restore", restoreMetadata},
 	{"roll-back", rollBackMetadata},
 	{"collect", collectGarbage},
+	{"damaged-namespace", damageNamespace},
+	{"damaged-table", damageChunkTable},
 }

@@ -29,6 +29,23 @@ var variants = []string{
 	"check: overwritten file", "client: ReadFiles", "client: ReadRanges", "client: File.ReadRanges",
 }
 
+// databaseVariants are what happens to the embedded databases.
+func databaseVariants() []string {
+	kinds := []string{
+		"timing: power cut in a flush or compaction", "fault: power cut with a slow metadata disk",
+		"remedy: restart for a corrupt database", "check: rejoined metadata server",
+	}
+	for _, database := range []string{namespaceKind, chunkTableKind} {
+		for _, event := range []string{"checkpoint", "sync", "compacted", "read", "set aside"} {
+			kinds = append(kinds, database+": "+event)
+		}
+		for _, d := range damageTable {
+			kinds = append(kinds, "fault: "+database+": "+d.name)
+		}
+	}
+	return kinds
+}
+
 // elasticVariants are the branches within operations.
 var elasticVariants = []string{
 	"move: heal", "move: replicate", "move: drain", "move: balance", "move: adopted", "timing: during a move", "timing: after the moves",
@@ -86,7 +103,7 @@ func expectedKinds() []string {
 	} else if *buffering {
 		kinds = slices.Clone(bufferingVariants)
 	} else {
-		kinds = slices.Concat(variants, sharingVariants, bufferingVariants)
+		kinds = slices.Concat(variants, databaseVariants(), sharingVariants, bufferingVariants)
 		for _, a := range actionTable {
 			kinds = append(kinds, "action: "+a.name)
 		}
@@ -123,6 +140,12 @@ func TestBuffering(t *testing.T) {
 			mustPass(t, Options{Seed: 1, Actions: []string{bufferAction + "+" + m.name}, NoFaults: true})
 		})
 	}
+}
+
+// TestDamagedDatabases damages each kind of database once.
+func TestDamagedDatabases(t *testing.T) {
+	skipUnderRace(t)
+	mustPass(t, Options{Seed: 1, Actions: []string{"damaged-namespace", "damaged-table"}})
 }
 
 // TestStaleImageOfRemovedDisk: the disk keeps its number, and must not fail for being behind its watermark.

@@ -14,6 +14,7 @@ import (
 func (op *operator) settle() {
 	defer op.heal()()
 	op.Trace.Printf("verify")
+	op.verifyVoters()
 	lost := op.check()
 	intact := slices.DeleteFunc(op.model.allPaths(), func(path string) bool { return slices.Contains(lost, path) })
 	inParallel(op.world, lost, op.verifyLost)

@@ -27,12 +27,12 @@ type world struct {
 type settings struct {
 	chunkBytes                 int
 	chainsPerDisk              int
-	snapshotBytes              int64
 	diskLatency                time.Duration // at most
 	servers, disksEach, copies int           // at bootstrap
 	racks                      int           // labels; 0: servers have none
 	keepRemoved                time.Duration
 	unequal                    bool // capacities
+	databases                  databaseSettings
 }
 
 // newWorld draws a cluster. first is the run's first operation, or nil if it has none.
@@ -47,7 +47,7 @@ func newWorld(ctx context.Context, seed uint64, first *operation) *world {
 		// The store logs chunks of up to 16 KiB. Over 64 KiB they have several checksums, and their own connections.
 		chunkBytes:    bubble.Pick(w.Rand, []int{4 << 10, 8 << 10, 24 << 10, 24 << 10, 80 << 10}),
 		chainsPerDisk: 2 + w.Rand.IntN(2),
-		snapshotBytes: bubble.Pick(w.Rand, []int64{1 << 20, 64 << 20}),
+		databases:     drawDatabaseSettings(rand.New(rand.NewPCG(w.Rand.Uint64(), 0))),
 		keepRemoved:   keepRemoved,
 		diskLatency:   bubble.UpTo(w.Rand, 8*time.Millisecond),
 	}
