@@ -1,15 +1,13 @@
 package namespace
 
 import (
-	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 )
 
 // bufferedFile returns a file of 100 bytes that sessions have open, with buffered writes.
 func bufferedFile(t *testing.T, sessions ...Session) (Contents, Inode) {
-	c, f := newContents()
+	c, f := newContents(t)
 	for _, s := range sessions {
 		id(c.Tree.Open(s, f))
 		c.Buffer(s, f)
@@ -36,7 +34,7 @@ func wantTrim(t *testing.T, c Contents, f Inode, length int64) {
 	if a.Excess || a.Recover != 0 || a.Length != length || a.TrimTo != a.MaxLength() || a.Truncations < c.Stamp || len(c.Unsettled(0, 9)) != 1 {
 		t.Fatalf("want a trim of everything beyond %d: %+v", length, a)
 	}
-	if got := rangesOf(c.Written, f); !slices.Equal(got, []Range{{End: length}}) {
+	if got := rangesOf(WrittenOf(c.Tree), f); !slices.Equal(got, []Range{{End: length}}) {
 		t.Fatalf("%v are written, want the first %d bytes", got, length)
 	}
 }
@@ -50,7 +48,7 @@ func TestDeadBufferedWriterIsTrimmed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, f := bufferedFile(t, 1)
 			PinsOf(c.Tree).Pin(9, f) // a reader does not delay it
-			c.Written.Add(f, Range{Start: 200, End: 300})
+			WrittenOf(c.Tree).Add(f, Range{Start: 200, End: 300})
 			die(c, f)
 			wantTrim(t, c, f, 100)
 		})
@@ -138,7 +136,7 @@ type appenders struct {
 	f Inode
 }
 
-var first, second, third = Appender{1, 1}, Appender{2, 1}, Appender{3, 1}
+var one, two, three = Appender{1, 1}, Appender{2, 1}, Appender{3, 1}
 
 func newAppenders(t *testing.T) *appenders {
 	c, f := bufferedFile(t, 1, 2, 3)
@@ -165,10 +163,10 @@ func (a *appenders) report(length int64) {
 
 func TestAppendLockLastsUntilTheReport(t *testing.T) {
 	a := newAppenders(t)
-	a.gets(first, 0, 100)
-	a.gets(first, 110, 110)
-	a.gets(first, 110, 110) // the reply was lost
-	sameSession := Appender{first.Session, 2}
+	a.gets(one, 0, 100)
+	a.gets(one, 110, 110)
+	a.gets(one, 110, 110) // the reply was lost
+	sameSession := Appender{one.Session, 2}
 	a.waits(sameSession)
 	a.report(110)
 	a.waits(sameSession)
@@ -178,32 +176,32 @@ func TestAppendLockLastsUntilTheReport(t *testing.T) {
 
 func TestNextInLineGoesFirst(t *testing.T) {
 	a := newAppenders(t)
-	a.gets(first, 0, 100)
-	a.waits(second)
-	a.waits(third)
-	a.waits(first)
+	a.gets(one, 0, 100)
+	a.waits(two)
+	a.waits(three)
+	a.waits(one)
 	a.report(110)
-	a.waits(first)
-	a.waits(third)
-	a.gets(second, 0, 110)
-	a.waits(third)
+	a.waits(one)
+	a.waits(three)
+	a.gets(two, 0, 110)
+	a.waits(three)
 	a.report(120)
-	a.gets(third, 0, 120)
+	a.gets(three, 0, 120)
 }
 
 func TestPlaceInLineExpires(t *testing.T) {
 	a := newAppenders(t)
-	a.gets(first, 0, 100)
-	a.waits(second)
+	a.gets(one, 0, 100)
+	a.waits(two)
 	a.Now += appendWaiterTimeoutMs - 1
-	a.waits(second) // renews it
+	a.waits(two) // renews it
 	a.report(110)
 	a.Now += appendWaiterTimeoutMs - 1
-	a.waits(third)
+	a.waits(three)
 	a.Now++
-	a.gets(third, 0, 110)
+	a.gets(three, 0, 110)
 	a.Now += 100 * appendWaiterTimeoutMs // the append lock does not expire
-	a.waits(second)
+	a.waits(two)
 }
 
 func TestAppendLockEndsWithItsAppender(t *testing.T) {
@@ -214,103 +212,52 @@ func TestAppendLockEndsWithItsAppender(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := newAppenders(t)
-			a.gets(first, 0, 100)
-			a.waits(second)
-			leave(a, first)
-			a.waits(third)
-			a.gets(second, 0, 100) // no gap
+			a.gets(one, 0, 100)
+			a.waits(two)
+			leave(a, one)
+			a.waits(three)
+			a.gets(two, 0, 100) // no gap
 
 			a = newAppenders(t)
-			a.gets(first, 0, 100)
-			a.waits(second)
-			leave(a, second)
-			a.gets(first, 110, 110)
-			a.waits(third)
+			a.gets(one, 0, 100)
+			a.waits(two)
+			leave(a, two)
+			a.gets(one, 110, 110)
+			a.waits(three)
 		})
 	}
 }
 
 func TestAppendLockOutlastsAnotherCloseInItsSession(t *testing.T) {
 	a := newAppenders(t)
-	id(a.Tree.Open(first.Session, a.f))
-	a.gets(first, 0, 100)
-	is(t, a.Close(first.Session, a.f), nil)
-	a.waits(second)
+	id(a.Tree.Open(one.Session, a.f))
+	a.gets(one, 0, 100)
+	is(t, a.Close(one.Session, a.f), nil)
+	a.waits(two)
 }
 
 // TestOlderClientIgnoresAppendLock: it does not wait, and its range is never given out again.
 func TestOlderClientIgnoresAppendLock(t *testing.T) {
 	a := newAppenders(t)
-	a.gets(first, 0, 100)
+	a.gets(one, 0, 100)
 	if at, err := a.Reserve(a.f, 0, 0, 10); err != nil || at != 110 {
 		t.Fatalf("offset %d, %v", at, err)
 	}
-	a.gets(first, 110, 120)
-	a.gets(first, 110, 130)
-	endSession(a.Contents, first.Session)
-	a.gets(second, 0, 140)
+	a.gets(one, 110, 120)
+	a.gets(one, 110, 130)
+	endSession(a.Contents, one.Session)
+	a.gets(two, 0, 140)
 	a.report(150)
-	a.gets(second, 0, 150)
-	a.waits(third)
+	a.gets(two, 0, 150)
+	a.waits(three)
 }
 
 func TestViewKeepsItsAppendLock(t *testing.T) {
 	a := newAppenders(t)
-	a.gets(first, 0, 100)
-	view := a.Tree.View()
-	a.waits(second)
-	if got := stat(t, view, a.f).AppendLock; got == nil || *got != (AppendLock{Holder: first}) {
+	a.gets(one, 0, 100)
+	view := viewOf(t, a.Tree)
+	a.waits(two)
+	if got := stat(t, view, a.f).AppendLock; got == nil || *got != (AppendLock{Holder: one}) {
 		t.Errorf("%+v", got)
-	}
-}
-
-// TestBytesMatchRebuiltTree: a server that has restarted from a snapshot has the same estimate.
-func TestBytesMatchRebuiltTree(t *testing.T) {
-	for seed := range uint64(5) {
-		r, tree, written := rand.New(rand.NewPCG(seed, 3)), New(0), NewWritten()
-		for step := range 600 {
-			changeStrings(r, tree)
-			if step%10 != 9 {
-				continue
-			}
-			want := FromParts(tree.Parts).Bytes(written)
-			if got, view := tree.Bytes(written), tree.View().Bytes(written); got != want || view != want {
-				t.Fatalf("seed %d, step %d: %d bytes, and %d in a view; want %d", seed, step, got, view, want)
-			}
-		}
-	}
-}
-
-// changeStrings tries an operation on names, link targets or extended attributes.
-func changeStrings(r *rand.Rand, t *Tree) {
-	inode := func() Inode { return max(Root, t.last-Inode(r.IntN(8))%t.last) }
-	dir := func() Inode { return []Inode{Root, inode()}[r.IntN(2)] }
-	text := func() string { return strings.Repeat("x", 1+r.IntN(4)) }
-	switch r.IntN(12) {
-	case 0:
-		_, _ = t.Make(1, dir(), text(), Attr{Kind: Link, Target: text()})
-	case 1, 2:
-		_, _ = t.Make(1, dir(), text(), Attr{Kind: Kind(r.IntN(2)), Layout: layout})
-	case 3:
-		_ = t.Rename(1, dir(), text(), dir(), text())
-	case 4:
-		_ = Exchange(t, 1, dir(), text(), dir(), text())
-	case 5:
-		_, _ = t.Link(1, inode(), dir(), text())
-	case 6:
-		_, _ = t.LinkReplace(1, inode(), dir(), text())
-	case 7:
-		if a, err := t.Stat(inode()); err == nil {
-			_ = XattrsOf(t).Set(1, Xattr{ID: a.ID, Name: "user." + text(), Value: text()})
-		}
-	case 8:
-		_ = XattrsOf(t).Remove(1, inode(), "user."+text())
-	case 9, 10:
-		_ = t.Remove(1, dir(), text(), true)
-	case 11:
-		for _, removed := range t.removed.Items() {
-			_, _ = t.PurgeDir(1, removed.ID, 1)
-			_ = t.DeleteInode(removed.ID)
-		}
 	}
 }

@@ -29,8 +29,8 @@ func makeDir(tree *Tree, dir Inode, name string) Inode {
 }
 
 // newContents returns a tree with the empty file /f.
-func newContents() (Contents, Inode) {
-	c := Contents{Tree: New(0), Written: NewWritten(), Now: 5, Stamp: 1000}
+func newContents(t *testing.T) (Contents, Inode) {
+	c := Contents{Tree: newTree(t), Now: 5, Stamp: 1000}
 	return c, makeFile(c.Tree, "f")
 }
 
@@ -43,13 +43,13 @@ func TestWrittenTruncate(t *testing.T) {
 	for length, want := range map[int64][]Range{
 		0: nil, 10: nil, 11: {{Start: 10, End: 11}}, 20: {a}, 30: {a}, 39: {a, {Start: 30, End: 39}}, 40: {a, b}, 99: {a, b},
 	} {
-		w := NewWritten()
+		w := newWritten(t)
 		for id := range Inode(3) {
-			w.Add(id, a)
-			w.Add(id, b)
+			w.Add(firstFile+id, a)
+			w.Add(firstFile+id, b)
 		}
-		if w.Truncate(1, length); !slices.Equal(rangesOf(w, 1), want) || w.Len() != 4+len(want) {
-			t.Errorf("cut at %d: %v of %d ranges, want %v", length, rangesOf(w, 1), w.Len(), want)
+		if w.Truncate(firstFile+1, length); !slices.Equal(rangesOf(w, firstFile+1), want) || w.Len() != 4+len(want) {
+			t.Errorf("cut at %d: %v of %d ranges, want %v", length, rangesOf(w, firstFile+1), w.Len(), want)
 		}
 	}
 }
@@ -70,7 +70,7 @@ func TestTruncateReach(t *testing.T) {
 		"written on record": {length: 100, written: 170, trimTo: 170},
 		"another writer":    {length: 200, writers: 2, own: 1, trimTo: all},
 	} {
-		c, f := newContents()
+		c, f := newContents(t)
 		PinsOf(c.Tree).Pin(9, f) // a reader has written nothing
 		for range tt.writers {
 			id(c.Tree.Open(1, f))
@@ -84,17 +84,17 @@ func TestTruncateReach(t *testing.T) {
 		if a.Length != tt.length || a.TrimTo != tt.trimTo || (a.Truncations >= c.Stamp) != (tt.trimTo != 0) || a.Reserved != 0 || a.Edits <= before.Edits {
 			t.Errorf("%s: %+v", name, a)
 		}
-		if got := rangesOf(c.Written, f); !slices.Equal(got, []Range{{End: min(100, tt.length)}}) {
+		if got := rangesOf(WrittenOf(c.Tree), f); !slices.Equal(got, []Range{{End: min(100, tt.length)}}) {
 			t.Errorf("%s: %v are written", name, got)
 		}
 	}
 }
 
 func TestNothingExtendsAFileBeforeItIsTrimmed(t *testing.T) {
-	c, f := newContents()
+	c, f := newContents(t)
 	is(t, c.Report(f, 0, 100, nil), nil)
 	is(t, c.Truncate(f, 10, 0, 0), nil)
-	c.Tree = FromParts(c.Tree.Parts)
+	c.Tree = rebuilt(t, c.Tree)
 	truncations := stat(t, c.Tree, f).Truncations
 	is(t, c.FinishTruncate(f, truncations-1), nil) // of an earlier truncation
 	if all := c.Unsettled(0, 9); len(all) != 1 || all[0].ID != f {
@@ -121,7 +121,7 @@ func TestNothingExtendsAFileBeforeItIsTrimmed(t *testing.T) {
 }
 
 func TestContentsRefuse(t *testing.T) {
-	c, f := newContents()
+	c, f := newContents(t)
 	a := stat(t, c.Tree, f)
 	is(t, c.Truncate(Root, 0, 0, 0), IsDir)
 	is(t, c.Truncate(f+9, 0, 0, 0), Stale)
@@ -136,7 +136,7 @@ func TestContentsRefuse(t *testing.T) {
 }
 
 func TestReserve(t *testing.T) {
-	c, f := newContents()
+	c, f := newContents(t)
 	reserve := func(known, want int64) {
 		t.Helper()
 		if at, err := c.Reserve(f, 0, known, 10); at != want || err != nil {
@@ -157,7 +157,7 @@ func TestReserve(t *testing.T) {
 }
 
 func TestLengthRecovery(t *testing.T) {
-	c, f := newContents()
+	c, f := newContents(t)
 	temp := id(c.Tree.CreateTemp(1, 1, Attr{Layout: layout}))
 	id(c.Tree.Open(1, f))
 	c.AbandonAll(1, 9)
@@ -178,13 +178,13 @@ func TestLengthRecovery(t *testing.T) {
 	}
 	is(t, c.RecoverLength(f, 0, second, found), nil)
 	is(t, c.RecoverLength(f, 0, 0, []Range{{End: 99}}), nil)
-	if a := stat(t, c.Tree, f); a.Unsettled() || a.Length != 70 || a.Edits <= second || !slices.Equal(rangesOf(c.Written, f), found) {
-		t.Errorf("%+v with %v", a, rangesOf(c.Written, f))
+	if a := stat(t, c.Tree, f); a.Unsettled() || a.Length != 70 || a.Edits <= second || !slices.Equal(rangesOf(WrittenOf(c.Tree), f), found) {
+		t.Errorf("%+v with %v", a, rangesOf(WrittenOf(c.Tree), f))
 	}
 }
 
 func TestHoles(t *testing.T) {
-	c, legacy := newContents()
+	c, legacy := newContents(t)
 	RecoveryOf(c.Tree).Skip(1 << 50)
 	f := makeFile(c.Tree, "g")
 	holes := func(f Inode, want int64) {
@@ -208,7 +208,7 @@ func TestHoles(t *testing.T) {
 
 // A restored file may have chunks anywhere, from after the backup.
 func TestTruncateAfterRestore(t *testing.T) {
-	c, f := newContents()
+	c, f := newContents(t)
 	c.Epoch, c.Stamp = 7, 7*stampsPerSecond
 	for _, want := range []int64{int64(layout.ChunkBytes) << 32, 50} {
 		is(t, c.Report(f, stat(t, c.Tree, f).Truncations, 50, nil), nil)

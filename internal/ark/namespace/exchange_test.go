@@ -7,7 +7,7 @@ import (
 )
 
 func TestExchange(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	f, d := makeFile(tree, "f"), makeDir(tree, Root, "d")
 	sub := makeDir(tree, d, "sub")
 	id(tree.Link(1, f, d, "link"))
@@ -21,8 +21,8 @@ func TestExchange(t *testing.T) {
 		t.Fatal("the tree has changed")
 	}
 	is(t, Exchange(tree, 3, Root, "f", d, "sub"), nil)
-	if id(tree.Lookup(Root, "f")) != sub || id(tree.Lookup(d, "sub")) != f || len(tree.Removed(0, 9)) > 0 {
-		t.Errorf("entries %+v; removed %+v", tree.entries.Items(), tree.Removed(0, 9))
+	if id(tree.Lookup(Root, "f")) != sub || id(tree.Lookup(d, "sub")) != f || len(garbage(tree, 9)) > 0 {
+		t.Errorf("entries %+v; removed %+v", allEntries(tree), garbage(tree, 9))
 	}
 	if a, b := stat(t, tree, sub), stat(t, tree, f); a.Parent != Root || a.Nlink != 1 || b.Nlink != 2 || stat(t, tree, d).Modified != 3 {
 		t.Errorf("%+v and %+v", a, b)
@@ -37,9 +37,9 @@ func TestExchange(t *testing.T) {
 // TestSubdirs compares the count with the entries, through all that moves directories.
 func TestSubdirs(t *testing.T) {
 	for seed := range uint64(4) {
-		r, tree := rand.New(rand.NewPCG(seed, 0)), New(0)
+		r, tree := rand.New(rand.NewPCG(seed, 0)), newTree(t)
 		for step := range 300 {
-			all := tree.inodes.Items()
+			all := allInodes(tree)
 			dir, to := all[r.IntN(len(all))].ID, all[r.IntN(len(all))].ID
 			name, toName := string(rune('a'+r.IntN(2))), string(rune('a'+r.IntN(2)))
 			switch r.IntN(12) { // many of these fail
@@ -50,26 +50,28 @@ func TestSubdirs(t *testing.T) {
 			case 4:
 				_ = tree.Remove(1, dir, name, true)
 			case 5:
-				for _, gone := range tree.Removed(0, 9) {
+				for _, gone := range garbage(tree, 9) {
 					_, _ = tree.PurgeDir(1, gone.ID, 1)
 					_ = tree.DeleteInode(gone.ID)
 				}
 			case 6:
-				tree = FromParts(tree.View().Parts)
+				tree = rebuilt(t, tree)
+			case 8:
+				saveOrReopen(t, r, tree)
 			case 7:
 				_, _ = tree.Make(1, dir, name, Attr{Layout: layout})
 			default:
 				_, _ = tree.Make(1, dir, name, Attr{Kind: Dir})
 			}
 			want := map[Inode]uint32{}
-			for _, e := range tree.entries.Items() {
+			for _, e := range allEntries(tree) {
 				if stat(t, tree, e.ID).Kind == Dir {
 					want[e.Dir]++
 				}
 			}
-			for _, p := range tree.inodes.Items() {
-				a := *p
-				if (Contents{Tree: tree}).Describe(&a); a.Subdirs != want[a.ID] || tree.subdirs.Len() != len(want) {
+			for _, n := range allInodes(tree) {
+				a := n.Attr
+				if (Contents{Tree: tree}).Describe(&a); a.Subdirs != want[a.ID] || n.subdirs != uint64(want[a.ID]) {
 					t.Fatalf("seed %d, step %d: inode %d has %d subdirectories of %v", seed, step, a.ID, a.Subdirs, want)
 				}
 			}

@@ -68,7 +68,7 @@ func randomLock(r *rand.Rand) Lock {
 
 func TestLocksModel(t *testing.T) {
 	for seed := range uint64(5) {
-		r, tree, m := rand.New(rand.NewPCG(seed, 0)), New(0), lockModel{}
+		r, tree, m := rand.New(rand.NewPCG(seed, 0)), newTree(t), lockModel{}
 		for step := range 400 {
 			want := randomLock(r)
 			switch r.IntN(40) {
@@ -80,7 +80,9 @@ func TestLocksModel(t *testing.T) {
 					}
 				}
 			case 1:
-				tree = FromParts(tree.Parts)
+				tree = rebuilt(t, tree)
+			case 2, 3:
+				saveOrReopen(t, r, tree)
 			default:
 				conflict := LocksOf(tree).Conflict(want)
 				if conflict != nil && (!m.ranges()[*conflict] || !m.blocks(ownerOf(*conflict), want)) {
@@ -100,7 +102,7 @@ func TestLocksModel(t *testing.T) {
 }
 
 func TestLockLimit(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	for i := range int64(MaxLocks) {
 		tree.locks.Load(Lock{ID: 2, Start: 4 * i, End: 4*i + 3, Mode: Shared})
 	}

@@ -3,7 +3,7 @@ package namespace
 import "testing"
 
 func TestPinKeepsRemovedFile(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	f, pins := makeFile(tree, "f"), PinsOf(tree)
 	if pins.MarkForGC(f) {
 		t.Fatal("a file with a name is condemned")
@@ -17,7 +17,7 @@ func TestPinKeepsRemovedFile(t *testing.T) {
 		t.Errorf("%+v", a)
 	}
 	for _, s := range []Session{1, 2} {
-		if pins.MarkForGC(f) || len(tree.Removed(0, 9)) > 0 || tree.DeleteInode(f) == nil {
+		if pins.MarkForGC(f) || len(garbage(tree, 9)) > 0 || tree.DeleteInode(f) == nil {
 			t.Fatalf("the file is collected while session %d pins it", s)
 		}
 		pins.Unpin(s, f)
@@ -28,7 +28,7 @@ func TestPinKeepsRemovedFile(t *testing.T) {
 		}
 	}
 
-	tree = FromParts(tree.Parts)
+	tree = rebuilt(t, tree)
 	pins = PinsOf(tree)
 	pins.Pin(1, f)
 	_, err := pins.Open(1, f)
@@ -39,7 +39,7 @@ func TestPinKeepsRemovedFile(t *testing.T) {
 }
 
 func TestPinsEndInBatches(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	pins := PinsOf(tree)
 	pins.Pin(1, Root) // only files are pinned
 	for _, name := range []string{"a", "b", "c"} {
@@ -53,7 +53,7 @@ func TestPinsEndInBatches(t *testing.T) {
 }
 
 func TestRemovedDirectoryIsStale(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	d := makeDir(tree, Root, "d")
 	is(t, tree.Remove(2, Root, "d", false), nil)
 	_, err := PinsOf(tree).Stat(d)
@@ -63,14 +63,15 @@ func TestRemovedDirectoryIsStale(t *testing.T) {
 }
 
 func TestForgetLeavesNothing(t *testing.T) {
-	c, f := newContents()
+	c, f := newContents(t)
 	is(t, c.Truncate(f, 0, 9, 0), nil)
 	is(t, XattrsOf(c.Tree).Set(1, Xattr{f, "a", "b"}), nil)
 	_, err := LocksOf(c.Tree).Set(Lock{ID: f, Flock: true, End: 1, Mode: Shared})
 	is(t, err, nil)
 	is(t, c.Tree.Remove(2, Root, "f", false), nil)
 	is(t, c.Tree.DeleteInode(f), nil)
-	if left := parts(c.Tree); len(left) != len(parts(New(0))) || c.Tree.unsettled.Len() > 0 {
-		t.Errorf("%+v are left, and %d unsettled files", left, c.Tree.unsettled.Len())
+	recount(t, c.Tree)
+	if left := parts(c.Tree); len(left) != len(parts(newTree(t))) || c.Tree.totals.Unsettled > 0 {
+		t.Errorf("%+v are left, and %d unsettled files", left, c.Tree.totals.Unsettled)
 	}
 }

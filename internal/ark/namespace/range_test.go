@@ -10,11 +10,11 @@ import (
 // TestWritten compares the record with a flag for each byte.
 func TestWritten(t *testing.T) {
 	const files, size = 3, 120
-	rng, w := rand.New(rand.NewPCG(1, 2)), NewWritten()
-	var model [files][size]bool
+	rng, w := rand.New(rand.NewPCG(1, 2)), newWritten(t)
+	var model [firstFile + files][size]bool
 	pick := func() (Inode, Range) {
 		start := rng.Int64N(size - 10)
-		return Inode(rng.IntN(files)), Range{Start: start, End: start + 1 + rng.Int64N(10)}
+		return firstFile + Inode(rng.IntN(files)), Range{Start: start, End: start + 1 + rng.Int64N(10)}
 	}
 	for step := range 5000 {
 		id, r := pick()
@@ -23,8 +23,12 @@ func TestWritten(t *testing.T) {
 			model[id][i] = true
 		}
 		if rng.IntN(20) == 0 {
-			w.Forget(id)
+			w.Truncate(id, 0)
 			clear(model[id][:])
+		}
+		if step%50 == 0 {
+			saveOrReopen(t, rng, w.t)
+			recount(t, w.t)
 		}
 		id, r = pick()
 		var end int64
@@ -40,9 +44,9 @@ func TestWritten(t *testing.T) {
 }
 
 func TestCutAtTheLargestLength(t *testing.T) {
-	w := NewWritten()
-	w.Add(1, Range{End: 5})
-	if w.Truncate(1, math.MaxInt64); !w.Covers(1, Range{End: 5}) || w.End(1, Range{End: math.MaxInt64}) != 5 {
+	w := newWritten(t)
+	w.Add(firstFile, Range{End: 5})
+	if w.Truncate(firstFile, math.MaxInt64); !w.Covers(firstFile, Range{End: 5}) || w.End(firstFile, Range{End: math.MaxInt64}) != 5 {
 		t.Error("the range has changed")
 	}
 }

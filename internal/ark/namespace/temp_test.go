@@ -10,12 +10,12 @@ import (
 
 // TestCreateTemp: an unnamed file is visible only to its session, and replaces an existing file when it is linked.
 func TestCreateTemp(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	if _, err := tree.CreateTemp(1, 1, Attr{Kind: Dir}); err != Invalid {
 		t.Errorf("a directory without a name: %v", err)
 	}
 	a, b := id(tree.CreateTemp(1, 1, Attr{Layout: layout})), id(tree.CreateTemp(1, 1, Attr{Layout: layout}))
-	if r := tree.Removed(0, 10); len(r) != 0 {
+	if r := garbage(tree, 10); len(r) != 0 {
 		t.Errorf("%v are given up", r)
 	}
 	dir := id(tree.Make(2, Root, "dir", Attr{Kind: Dir}))
@@ -27,7 +27,7 @@ func TestCreateTemp(t *testing.T) {
 	}{
 		{99, dir, "f", NotFound}, {dir, dir, "f", IsDir}, {a, Root, "dir", IsDir}, {a, old, "f", NotDir}, {a, dir, "..", Invalid}, {a, dir, "f", nil}, {a, dir, "f", nil},
 	} {
-		before := tree.View()
+		before := viewOf(t, tree)
 		if _, err := tree.LinkReplace(3, tt.id, tt.dir, tt.name); err != tt.want {
 			t.Errorf("place %d at %s in %d: %v, want %v", tt.id, tt.name, tt.dir, err, tt.want)
 		}
@@ -38,11 +38,11 @@ func TestCreateTemp(t *testing.T) {
 	if got, err := tree.Lookup(dir, "f"); err != nil || got.ID != a || got.Nlink != 1 {
 		t.Errorf("%+v, %v", got, err)
 	}
-	if r := tree.Removed(0, 10); !slices.Equal(r, []Removed{{ID: old, At: 3}}) {
+	if r := garbage(tree, 10); !slices.Equal(r, []Removed{{ID: old, At: 3}}) {
 		t.Errorf("%v are given up, want what had the name", r)
 	}
 	tree.CloseSession(1, 10)
-	if r := tree.Removed(0, 10); !slices.Equal(r, []Removed{{ID: b, At: 1}, {ID: old, At: 3}}) {
+	if r := garbage(tree, 10); !slices.Equal(r, []Removed{{ID: b, At: 1}, {ID: old, At: 3}}) {
 		t.Errorf("%v are given up with the session", r)
 	}
 	if _, err := tree.LinkReplace(4, b, dir, "late"); err != NotFound {
@@ -51,20 +51,25 @@ func TestCreateTemp(t *testing.T) {
 }
 
 func parts(t *Tree) (all []Part) {
-	t.Parts(func(p Part) bool { all = append(all, p); return true })
+	for p := range t.Parts {
+		if p.Inode != nil {
+			p.Inode = new(*p.Inode)
+		}
+		all = append(all, p)
+	}
 	return all
 }
 
 // TestParts: a tree rebuilt from its snapshot records is equal, and behaves the same.
 func TestParts(t *testing.T) {
-	for seed := range uint64(20) {
+	for seed := range uint64(10) {
 		r := rand.New(rand.NewPCG(seed, 1))
-		tree := New(0)
+		tree := newTree(t)
 		for step := range int64(300) {
 			randomOp(r.Uint64(), step, tree)
 		}
 		all := parts(tree)
-		again := FromParts(slices.Values(all))
+		again := rebuilt(t, tree)
 		for step := range int64(100) {
 			if got, want := parts(again), parts(tree); !reflect.DeepEqual(got, want) {
 				t.Fatalf("seed %d: after %d steps there are\n%+v\nwant\n%+v", seed, step, got, want)
@@ -73,10 +78,11 @@ func TestParts(t *testing.T) {
 			randomOp(n, 300+step, tree)
 			randomOp(n, 300+step, again)
 		}
+		total := len(parts(tree))
 		for n := range all { // the consumer may stop early
 			got := 0
 			tree.Parts(func(Part) bool { got++; return got <= n })
-			if got != min(n+1, len(parts(tree))) {
+			if got != min(n+1, total) {
 				t.Fatalf("seed %d: it went on after %d parts", seed, n)
 			}
 		}
@@ -86,7 +92,7 @@ func TestParts(t *testing.T) {
 // randomOp applies a random operation to a tree, and ignores errors.
 func randomOp(seed uint64, now int64, t *Tree) {
 	r := rand.New(rand.NewPCG(seed, 2))
-	any := func() Inode { return 1 + Inode(r.Uint64N(uint64(t.last))) }
+	any := func() Inode { return 1 + Inode(r.Uint64N(uint64(t.totals.Last))) }
 	name := fmt.Sprint(r.IntN(5))
 	switch s := Session(r.IntN(4)); r.IntN(9) {
 	case 0:

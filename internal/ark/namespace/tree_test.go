@@ -3,6 +3,7 @@ package namespace
 import (
 	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -164,7 +165,7 @@ func (m *model) rename(dir Inode, name string, to Inode, newName string) error {
 func TestModel(t *testing.T) {
 	for seed := range uint64(40) {
 		r := rand.New(rand.NewPCG(seed, 5))
-		tree := New(0)
+		tree := newTree(t)
 		m := &model{nodes: map[Inode]*node{Root: {id: Root, kind: Dir, children: map[string]*node{}, open: map[Session]int{}}}, last: Root}
 		name := func() string { return [...]string{"a", "b", "c", "d", ".."}[r.IntN(5)] }
 		any := func() Inode {
@@ -210,7 +211,7 @@ func TestModel(t *testing.T) {
 					n.open[s]++
 				}
 			case 11: // what the metadata servers do in the background
-				for _, d := range tree.Removed(0, 2) {
+				for _, d := range garbage(tree, 2) {
 					if attr, _ := tree.Stat(d.ID); attr.Kind != Dir {
 						got = errors.Join(got, tree.DeleteInode(d.ID))
 						delete(m.nodes, d.ID)
@@ -226,6 +227,7 @@ func TestModel(t *testing.T) {
 			}
 			if step%100 == 0 {
 				compare(t, tree, m)
+				saveOrReopen(t, r, tree)
 			}
 		}
 		for s := range Session(3) {
@@ -262,8 +264,11 @@ func compare(t *testing.T, tree *Tree, m *model) {
 	if tree.Len() != len(m.nodes) {
 		t.Fatalf("%d inodes, want %d", tree.Len(), len(m.nodes))
 	}
+	recount(t, tree)
 	removed := map[Inode]bool{}
-	tree.removed.Scan(func(r Removed) bool { removed[r.ID] = true; return true })
+	for n := range tree.inodes(0) {
+		removed[n.ID] = n.removed
+	}
 	for id, n := range m.nodes { // any order
 		a, err := tree.Stat(id)
 		open := 0
@@ -274,18 +279,14 @@ func compare(t *testing.T, tree *Tree, m *model) {
 			t.Fatalf("%d is %+v (removed %v), want %+v; %v", id, a, removed[id], n, err)
 		}
 		count := 0
-		tree.entries.Ascend(Entry{Dir: id}, func(e Entry) bool {
-			if e.Dir != id {
-				return false
-			}
+		for _, e := range tree.entriesAfter(id, "", math.MaxInt) {
 			if count++; n.children[e.Name] == nil || n.children[e.Name].id != e.ID {
 				t.Fatalf("%d has %s as %d, want %+v", id, e.Name, e.ID, n.children[e.Name])
 			}
 			if c, _ := tree.Stat(e.ID); c.Kind == Dir && c.Parent != id {
 				t.Fatalf("%d is in %d and says %d", e.ID, id, c.Parent)
 			}
-			return true
-		})
+		}
 		if count != len(n.children) {
 			t.Fatalf("%d has %d entries, want %d", id, count, len(n.children))
 		}
@@ -294,7 +295,7 @@ func compare(t *testing.T, tree *Tree, m *model) {
 
 // TestLength: a writer's length report counts only if its truncation counter is current.
 func TestLength(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	f := id(tree.Make(1, Root, "f", Attr{Layout: layout}))
 	length := func(a Attr, err error) string { return fmt.Sprint(a.Length, " ", a.Truncations, " ", err) }
 	for _, tt := range []struct{ got, want string }{
@@ -311,21 +312,21 @@ func TestLength(t *testing.T) {
 
 // TestOpenFileSurvivesUnlink: an open file survives its last unlink, and can't be opened after its last close.
 func TestOpenFileSurvivesUnlink(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	f := id(tree.Make(1, Root, "f", Attr{Layout: layout}))
 	id(tree.Open(1, f))
 	if err := tree.Remove(2, Root, "f", false); err != nil {
 		t.Fatal(err)
 	}
-	if r := tree.Removed(0, 10); len(r) != 0 || tree.DeleteInode(f) != Exists {
+	if r := garbage(tree, 10); len(r) != 0 || tree.DeleteInode(f) != Exists {
 		t.Errorf("an open file is given up: %v", r)
 	}
 	id(tree.Open(2, f))
 	if tree.CloseSession(1, 10) || tree.CloseSession(2, 10) {
 		t.Error("a session has more files than it opened")
 	}
-	if _, err := tree.Open(3, f); err != NotFound || !slices.Equal(tree.Removed(0, 10), []Removed{{ID: f, At: 2}}) {
-		t.Errorf("opened after its end: %v; removed: %v", err, tree.Removed(0, 10))
+	if _, err := tree.Open(3, f); err != NotFound || !slices.Equal(garbage(tree, 10), []Removed{{ID: f, At: 2}}) {
+		t.Errorf("opened after its end: %v; removed: %v", err, garbage(tree, 10))
 	}
 	if err := tree.DeleteInode(f); err != nil || tree.Len() != 1 {
 		t.Errorf("%v, %d inodes are left", err, tree.Len())
@@ -334,7 +335,7 @@ func TestOpenFileSurvivesUnlink(t *testing.T) {
 
 // TestRemovedTree: nothing can be created in a removed subtree.
 func TestRemovedTree(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	a := id(tree.Make(1, Root, "a", Attr{Kind: Dir}))
 	b := id(tree.Make(1, a, "b", Attr{Kind: Dir}))
 	id(tree.Make(1, Root, "data", Attr{Kind: Dir}))
@@ -350,7 +351,7 @@ func TestRemovedTree(t *testing.T) {
 }
 
 func TestList(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	for i := range 10 {
 		id(tree.Make(1, Root, fmt.Sprint(i), Attr{Kind: Dir}))
 	}
@@ -374,7 +375,7 @@ func TestList(t *testing.T) {
 }
 
 func TestNames(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	for name, want := range map[string]error{
 		"": Invalid, ".": Invalid, "..": Invalid, "a/b": Invalid, "a\x00": Invalid, strings.Repeat("x", MaxName+1): TooLong,
 		strings.Repeat("x", MaxName): nil, "…": nil, " ": nil, "-rf": nil, "a\nb": nil,
@@ -387,11 +388,11 @@ func TestNames(t *testing.T) {
 
 // TestView: a view stays as it is, also for a goroutine that reads it meanwhile.
 func TestView(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	for i := range 1000 {
 		id(tree.Make(1, Root, fmt.Sprint(i), Attr{Layout: layout}))
 	}
-	view := tree.View()
+	view := viewOf(t, tree)
 	done := make(chan int)
 	go func() {
 		list, _ := view.List(Root, "", 1<<20)
@@ -402,6 +403,9 @@ func TestView(t *testing.T) {
 			t.Fatal(err)
 		}
 		id(tree.Make(1, Root, fmt.Sprint("new", i), Attr{Layout: layout}))
+		if i%300 == 0 {
+			save(t, tree)
+		}
 	}
 	if n := <-done; n != 1000 {
 		t.Errorf("the view has %d entries", n)
@@ -421,9 +425,11 @@ func TestChains(t *testing.T) {
 }
 
 func BenchmarkMake(b *testing.B) {
-	tree := New(0)
+	tree := newTree(b)
 	b.ReportAllocs()
 	for i := 0; b.Loop(); i++ {
-		id(tree.Make(1, Root, fmt.Sprint(i), Attr{Layout: layout}))
+		if id(tree.Make(1, Root, fmt.Sprint(i), Attr{Layout: layout})); tree.SaveDue() {
+			save(b, tree)
+		}
 	}
 }

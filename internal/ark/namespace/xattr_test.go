@@ -8,7 +8,7 @@ import (
 )
 
 func TestXattrs(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	f, x := makeFile(tree, "f"), XattrsOf(tree)
 	for _, one := range []Xattr{{f, "b", "old"}, {f, "a", ""}, {Root, "c", "root"}, {f, "b", "new"}} {
 		is(t, x.Set(7, one), nil)
@@ -16,7 +16,7 @@ func TestXattrs(t *testing.T) {
 	if all, a := x.All(f), stat(t, tree, f); !slices.Equal(all, []Xattr{{f, "a", ""}, {f, "b", "new"}}) || a.Xattrs != 2 || a.Changed != 7 || a.Modified == 7 {
 		t.Errorf("%+v of %+v", all, a)
 	}
-	view := XattrsOf(tree.View())
+	view := XattrsOf(viewOf(t, tree))
 	is(t, x.Remove(8, f, "b"), nil)
 	is(t, x.Remove(9, f, "b"), NoAttribute)
 	if _, err := x.Get(f, "b"); err != NoAttribute || stat(t, tree, f).Xattrs != 1 || stat(t, tree, f).Changed != 8 {
@@ -28,7 +28,7 @@ func TestXattrs(t *testing.T) {
 }
 
 func TestXattrLimits(t *testing.T) {
-	tree := New(0)
+	tree := newTree(t)
 	x, large := XattrsOf(tree), strings.Repeat("v", MaxXattrValue)
 	is(t, x.Set(1, Xattr{Root, "", ""}), Invalid)
 	is(t, x.Set(1, Xattr{Root, "a\x00", ""}), Invalid)
@@ -45,7 +45,7 @@ func TestXattrLimits(t *testing.T) {
 
 	many := makeFile(tree, "many")
 	for i := range MaxXattrs - 1 {
-		tree.xattrs.Set(Xattr{many, fmt.Sprint(i), ""})
+		tree.store.Set(nameKey(xattrTable, many, fmt.Sprint(i)), nil)
 	}
 	is(t, x.Set(1, Xattr{many, "last", ""}), nil)
 	is(t, x.Set(1, Xattr{many, "last", "again"}), nil)
