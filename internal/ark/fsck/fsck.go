@@ -81,6 +81,11 @@ type scan struct {
 
 // Run checks all files.
 func Run(ctx context.Context, c Cluster, v View, o Options) (wire.CheckReport, error) {
+	return run(ctx, c, v, o, maxProblems)
+}
+
+// run looks up the paths of the affected files whenever it has found keep of them.
+func run(ctx context.Context, c Cluster, v View, o Options, keep int) (wire.CheckReport, error) {
 	s := &scan{
 		View: v, Options: o, cluster: c, problems: make(map[namespace.Inode]wire.FileProblem),
 		garbage: make(map[topology.TargetID][]chain.Listed), unchecked: make(map[topology.TargetID]bool),
@@ -90,7 +95,7 @@ func Run(ctx context.Context, c Cluster, v View, o Options) (wire.CheckReport, e
 		if from, err = s.compare(ctx, from); err != nil {
 			return wire.CheckReport{}, err
 		}
-		if len(s.problems) >= maxProblems {
+		if len(s.problems) >= keep {
 			s.resolvePaths()
 		}
 	}

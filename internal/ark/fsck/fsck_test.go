@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/database/databasetest"
+	"gopherwood/internal/ark/kv"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/topology"
@@ -20,6 +22,7 @@ const chunkBytes, chains = 100, 3
 type fake struct {
 	*testing.T
 	View
+	db                kv.DB
 	disks             map[topology.TargetID][]chain.Listed
 	commands          []*wire.Command
 	purged            []namespace.Inode
@@ -32,7 +35,9 @@ func replicaOf(chain uint32, server uint16) topology.TargetID {
 }
 
 func newFake(t *testing.T) *fake {
-	f := &fake{T: t, View: View{Names: namespace.New(0), Written: namespace.NewWritten(), ChunkBytes: chunkBytes}, disks: make(map[topology.TargetID][]chain.Listed)}
+	db := databasetest.Open(t)
+	f := &fake{T: t, db: db, View: View{Names: namespace.Open(db), ChunkBytes: chunkBytes}, disks: make(map[topology.TargetID][]chain.Listed)}
+	t.Cleanup(func() { f.Names.Release() })
 	f.Topology.Tables = []topology.Table{{Chains: []uint32{0, 1, 2}}}
 	for c := range uint32(chains) {
 		f.Topology.Chains = append(f.Topology.Chains, topology.Chain{ID: c, Members: []topology.Member{{Target: replicaOf(c, 1)}, {Target: replicaOf(c, 2)}}})
@@ -58,7 +63,7 @@ func (f *fake) file(name string, length int64, chunks ...uint32) namespace.Inode
 // put is file for one that was written in full.
 func (f *fake) put(name string, length int64, chunks ...uint32) namespace.Inode {
 	id := f.file(name, length, chunks...)
-	f.Written.Add(id, namespace.Range{End: length})
+	namespace.WrittenOf(f.Names).Add(id, namespace.Range{End: length})
 	namespace.RecoveryOf(f.Names).Seal(id, true)
 	return id
 }

@@ -12,7 +12,7 @@ func TestTruncatedChunkIsNotRecorded(t *testing.T) {
 	f := newFake(t)
 	id := f.put("truncated", 100)
 	f.store(id, 0, chain.Listed{Length: 100, Pending: 30}, 1, 2)
-	c := namespace.Contents{Tree: f.Names, Written: f.Written}
+	c := namespace.Contents{Tree: f.Names}
 	if err := c.Truncate(id, 30, 0, 0); err != nil {
 		t.Fatal(err)
 	}

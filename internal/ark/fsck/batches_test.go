@@ -1,0 +1,115 @@
+package fsck
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"testing"
+
+	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// crowded is a fake in which every inode number from 2 to last has one chunk, on chain 0.
+type crowded struct {
+	*fake
+	last namespace.Inode
+}
+
+func (c crowded) Call(_ context.Context, t topology.TargetID, _ wire.Kind, v any, _ []byte, answer any, _ []byte) (int, error) {
+	q, a := v.(*wire.ListRequest), answer.(*wire.Inventory)
+	a.Current = true
+	from, _ := wire.SplitChunkID((q.From + "\x00\x00\x00\x00")[:wire.ChunkIDBytes])
+	page := 700 * int(t.Slot().Server()) // the replicas' pages end at different files
+	for id := max(from, 2); t.Chain() == 0 && id <= c.last && wire.ChunkID(id, 0) < q.To; id++ {
+		if len(a.Chunks) == page {
+			a.Next = wire.ChunkID(id, 0)
+			break
+		}
+		a.Chunks = append(a.Chunks, chain.Listed{Chunk: wire.ChunkID(id, 0), Length: chunkBytes})
+	}
+	return 0, nil
+}
+
+// TestBatchEndsEarly: every chunk is counted once, and a file beyond the lowered end is not taken for an orphan.
+func TestBatchEndsEarly(t *testing.T) {
+	const orphans = batchListed/2 + 5000 // of two replicas each
+	f := newFake(t)
+	f.put("before", chunkBytes)
+	namespace.RecoveryOf(f.Names).Skip(2 + orphans)
+	c, batches := crowded{f, f.put("after", chunkBytes)}, 0
+	r, err := Run(t.Context(), batchCounter{c, &batches}, f.View, Options{DeleteOrphans: true})
+	if s := r.Summary; err != nil || s.Files != 2 || s.Affected != 0 || s.Deleted != orphans || s.Chunks != 2*(orphans+2) || s.Bytes != s.Chunks*chunkBytes {
+		t.Fatalf("%+v, %v", s, err)
+	}
+	for i, id := range f.purged {
+		if id != namespace.Inode(3+i) || id == c.last {
+			t.Fatalf("purge %d is of inode %d", i, id)
+		}
+	}
+	if batches < 2 {
+		t.Errorf("%d batches", batches)
+	}
+}
+
+// batchCounter counts the batches by their listings of one replica.
+type batchCounter struct {
+	crowded
+	batches *int
+}
+
+func (p batchCounter) Call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
+	if t == replicaOf(1, 1) { // it has one page
+		*p.batches++
+	}
+	return p.crowded.Call(ctx, t, k, v, data, answer, into)
+}
+
+func TestMoreAffectedFilesThanAreKept(t *testing.T) {
+	f := newFake(t)
+	for i := range 5 {
+		f.file(fmt.Sprint(9-i), batchChunks*chunkBytes) // a batch of its own, without chunks
+	}
+	r, err := run(t.Context(), f, f.View, Options{}, 2)
+	var paths string
+	for _, p := range r.Files {
+		paths += p.Path
+	}
+	if s := r.Summary; err != nil || s.Affected != 5 || s.Damaged != 5 || paths != "/8/9/6/7/5" { // sorted within each lookup
+		t.Errorf("%+v with %s, %v", s, paths, err)
+	}
+}
+
+// failing is a fake whose database fails while the disks are listed.
+type failing struct{ *fake }
+
+func (f failing) CurrentTopology() topology.Cluster {
+	f.db.Fail(io.ErrClosedPipe)
+	return f.Topology
+}
+
+// TestFailedDatabase: its files seem to be absent, so their chunks would pass for orphans.
+func TestFailedDatabase(t *testing.T) {
+	for _, when := range []string{"before", "during"} {
+		f := newFake(t)
+		f.put("file", 100, 0)
+		f.store(f.put("quarantined", 100, 0), 0, chain.Listed{Quarantined: 1}, 1)
+		namespace.RecoveryOf(f.Names).Skip(20)
+		f.store(10, 0, chain.Listed{}, 1, 2)
+		saved, err := f.Names.Saved(f.db.NewBatch())
+		f.Names.Release()
+		if f.Names = saved; err != nil {
+			t.Fatal(err)
+		}
+		if when == "before" {
+			f.db.Fail(io.ErrClosedPipe)
+		}
+		_, err = Run(t.Context(), failing{f}, f.View, Options{DeleteOrphans: true})
+		if !errors.Is(err, io.ErrClosedPipe) || len(f.purged)+len(f.commands)+f.released+f.written > 0 {
+			t.Errorf("failed %s the check: %v; purged %v, released %d, %d commands", when, err, f.purged, f.released, len(f.commands))
+		}
+	}
+}
