@@ -68,7 +68,9 @@ func (f *files) Create(name string, _ enginefs.DiskWriteCategory) (enginefs.File
 
 func (f *files) Open(name string, _ ...enginefs.OpenOption) (enginefs.File, error) {
 	if err := f.db.Err(); err != nil {
-		time.Sleep(retryPause) // the file may never have been written, and the engine would retry at once
+		if !errors.Is(err, errClosed) { // Close would wait for the pause
+			time.Sleep(retryPause) // the file may never have been written, and the engine would retry at once
+		}
 		return nil, err
 	}
 	handle, err := f.fs.Open(name)
