@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 
 	"gopherwood/internal/vfs"
@@ -63,6 +64,15 @@ func removeAll(fsys vfs.FS, name string) error {
 	}
 	return nil
 }
+
+// HasRecords reports whether the closed database in a directory may have any records.
+func HasRecords(fsys vfs.FS, dir string) bool {
+	names, _ := fsys.List(dir) // there may be none
+	return slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, tableSuffix) })
+}
+
+// Remove deletes a closed database, if there is one.
+func Remove(fsys vfs.FS, dir string) error { return removeAll(fsys, dir) }
 
 // Copy replaces the database in one directory by a durable copy of that in another, which is closed. If there is none, the
 // copy is empty.

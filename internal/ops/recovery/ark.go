@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/replica"
 )
 
@@ -17,16 +18,38 @@ import (
 func (o *Options) recoverArk(from string, c replica.RestoreConfig) error {
 	check := c
 	check.DryRun = true
-	if err := replica.Recover(from, check, nil); err != nil || c.DryRun {
+	if err := replica.Recover(from, check, nil); err != nil || c.Dir == "" {
 		return err
 	}
-	if filepath.Base(from) == "log" {
-		from = filepath.Dir(from)
-	}
 	cfg := database.Config{FS: o.disk(), Dir: filepath.Join(c.Dir, database.DirName), Logger: c.Logger}
-	if err := database.Copy(cfg.FS, filepath.Join(from, database.DirName), cfg.Dir); err != nil {
-		return fmt.Errorf("copy the database of %s: %w", from, err)
+	if database.HasRecords(cfg.FS, cfg.Dir) { // it may be the last copy
+		return fmt.Errorf("%s already holds a database; move it aside first, or specify another directory", cfg.Dir)
 	}
+	if c.DryRun {
+		return nil
+	}
+	err := database.Copy(cfg.FS, o.databaseOf(from), cfg.Dir)
+	if err != nil {
+		err = fmt.Errorf("copy the database of %s: %w", from, err)
+	} else {
+		err = recoverWith(cfg, from, c)
+	}
+	if err != nil { // the copy would be in the way of the next attempt
+		return errors.Join(err, database.Remove(cfg.FS, cfg.Dir))
+	}
+	return nil
+}
+
+// databaseOf returns the database of a survivor, which is a data directory or a log directory in one.
+func (o *Options) databaseOf(survivor string) string {
+	if _, err := raftlog.Owner(o.disk(), survivor, o.LogDirs...); err == nil {
+		return filepath.Join(survivor, "..", database.DirName)
+	}
+	return filepath.Join(survivor, database.DirName)
+}
+
+// recoverWith builds the new directory around the copy of the survivor's database.
+func recoverWith(cfg database.Config, from string, c replica.RestoreConfig) error {
 	state := masters.NewState(cfg)
 	defer state.Close() // nothing was written to it
 	c.LeftBehind = nil  // the check has reported that
