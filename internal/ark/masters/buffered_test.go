@@ -33,7 +33,7 @@ func stored(t *testing.T, format int) (*State, []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	lines, s := strings.Fields(string(text)), NewState()
+	lines, s := strings.Fields(string(text)), newState(t)
 	data, err := hex.DecodeString(lines[len(lines)-1])
 	if err == nil {
 		err = s.Restore(bytes.NewReader(data))
@@ -209,11 +209,11 @@ func TestMetadataFull(t *testing.T) {
 		{Op: wire.OpSetXattr, Inode: f, Name: "user.b"},
 	}
 	h.apply(&wire.Command{Op: wire.OpConfigure, Edit: &topology.Edit{MetadataFull: new(true)}})
-	before := h.names.Bytes(h.written)
+	before := partBytes(t, h.State)
 	for _, cmd := range refused {
 		c.expect(namespace.NoSpace, cmd)
 	}
-	if after := h.names.Bytes(h.written); after != before {
+	if after := partBytes(t, h.State); after != before {
 		t.Errorf("the metadata have grown from %d to %d bytes", before, after)
 	}
 	for _, cmd := range []wire.Command{
@@ -253,6 +253,7 @@ func TestRestoresAreRemembered(t *testing.T) {
 	check := func(after string) {
 		t.Helper()
 		v, _ := (&checks{peers: &peers{state: h.State}}).view()
+		defer v.Names.Release()
 		next := h.runQuery(&wire.Query{Path: "/"}).Generation
 		if !slices.Equal(v.Restores, want) || next <= generation {
 			t.Errorf("after %s: restores %v, want %v; generation %d, and %d before", after, v.Restores, want, next, generation)

@@ -14,8 +14,8 @@ import (
 const year = 365 * 24 * time.Hour
 
 // withLogTime returns a state whose log time is off by some duration, and a leader that has led it for long.
-func withLogTime(off time.Duration) (*history, *leader) {
-	h := newHistory()
+func withLogTime(t *testing.T, off time.Duration) (*history, *leader) {
+	h := newHistory(t)
 	h.now = time.Now().Add(off).UnixMilli()
 	m := &Master{state: h.State, cfg: Config{KeepRemoved: keepRemoved, Logger: slog.New(slog.DiscardHandler)}}
 	return h, &leader{m: m, term: &replica.Term{}, began: time.Now().Add(-time.Hour)}
@@ -24,7 +24,7 @@ func withLogTime(off time.Duration) (*history, *leader) {
 func TestSilenceDoesNotDependOnTheLogTime(t *testing.T) {
 	for _, off := range []time.Duration{year, -year} {
 		virtualtime.Test(t, func(t *testing.T) {
-			h, l := withLogTime(off)
+			h, l := withLogTime(t, off)
 			dead, live := h.do(&wire.Command{Op: wire.OpOpenSession}).Session, h.do(&wire.Command{Op: wire.OpOpenSession}).Session
 			h.keepAlive(live, SessionTimeout)
 			if got := (&reaper{l: l}).silent(); len(got) != 1 || got[0].ID != dead {
@@ -37,15 +37,16 @@ func TestSilenceDoesNotDependOnTheLogTime(t *testing.T) {
 func TestRemovedFilesDoNotDependOnTheLogTime(t *testing.T) {
 	for _, off := range []time.Duration{year, -year} {
 		virtualtime.Test(t, func(t *testing.T) {
-			h, l := withLogTime(off)
+			h, l := withLogTime(t, off)
 			session := h.do(&wire.Command{Op: wire.OpOpenSession}).Session
 			h.do(&wire.Command{Op: wire.OpCreate, Session: session, Seq: 1, Path: "/f"})
 			h.do(&wire.Command{Op: wire.OpRemove, Session: session, Seq: 2, Path: "/f"})
 			h.do(&wire.Command{Op: wire.OpCloseSession, Session: session, ID: session, Seq: 3})
 			s := &sweeper{l: l}
-			s.reset()
+			defer s.reset()
 			for _, want := range []int{0, 0, 1} {
-				if _, files := s.due(h.names.Removed(0, sweepBatch)); len(files) != want {
+				s.age()
+				if files, _, err := s.due(0); err != nil || len(files) != want {
 					t.Errorf("log time off by %v: %d files are due, want %d", off, len(files), want)
 				}
 				time.Sleep(keepRemoved / 2)
@@ -56,7 +57,7 @@ func TestRemovedFilesDoNotDependOnTheLogTime(t *testing.T) {
 
 func TestQuarantineOutlastsAJumpOfTheClock(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		s, since := NewState(), time.Now()
+		s, since := newState(t), time.Now()
 		after := func(d, off time.Duration, want bool) {
 			t.Helper()
 			time.Sleep(d)
@@ -89,7 +90,7 @@ func (h *history) keepAlive(session uint64, d time.Duration) {
 
 func TestSessionsDoNotAgeWhileTheClusterIsFrozen(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
-		h, l := withLogTime(0)
+		h, l := withLogTime(t, 0)
 		r := &reaper{l: l}
 		late, live := h.do(&wire.Command{Op: wire.OpOpenSession}).Session, h.do(&wire.Command{Op: wire.OpOpenSession}).Session
 		h.keepAlive(live, SessionTimeout/2)

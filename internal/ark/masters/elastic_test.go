@@ -48,7 +48,7 @@ func TestFormat3(t *testing.T) {
 }
 
 func TestNewFilesAreSpreadOverTablesByTheirSize(t *testing.T) {
-	s := NewState()
+	s := newState(t)
 	s.cluster = topology.Cluster{Level: topology.LevelElastic, Chains: make([]topology.Chain, 4), Tables: []topology.Table{{Chains: []uint32{0}}, {Chains: []uint32{1, 2, 3}}}}
 	for s.files = 0; s.files < 8; s.files++ {
 		if l := s.layout(); s.cluster.Tables[l.Table].Chains[l.First] != uint32(s.files%4) {

@@ -58,7 +58,7 @@ func TestFormat(t *testing.T) {
 			t.Errorf("command %d: %+v", i, d)
 		}
 	}
-	s := NewState()
+	s := newState(t)
 	var b strings.Builder
 	for i, c := range sampleCommands() {
 		data := codec.Append(nil, c)
@@ -67,7 +67,7 @@ func TestFormat(t *testing.T) {
 	}
 	fmt.Fprintf(&b, "%x\n", codectest.Snapshot(t, s))
 	lines := codectest.Lines(t, state1, b.String())
-	old, restored := NewState(), NewState()
+	old, restored := newState(t), newState(t)
 	for i, line := range lines {
 		data, err := hex.DecodeString(line)
 		if err != nil {
@@ -88,7 +88,7 @@ func TestFormat(t *testing.T) {
 // TestLaterFormat: a snapshot of a later version is refused, not partly read.
 func TestLaterFormat(t *testing.T) {
 	later := codec.Append(nil, snapshotHeader{Format: format + 1})
-	if err := NewState().Restore(bytes.NewReader(later)); err == nil || !strings.Contains(err.Error(), "use the version") {
+	if err := newState(t).Restore(bytes.NewReader(later)); err == nil || !strings.Contains(err.Error(), "use the version") {
 		t.Errorf("it says %v", err)
 	}
 }

@@ -39,7 +39,7 @@ func TestLayoutsAvoidFullChains(t *testing.T) {
 		"full and read-only ones":    {clusterWith("1", "12", "2", "34", "41"), []int{2}},
 		"all writable ones are full": {clusterWith("1", "12", "2", "3", "41"), []int{0, 3}},
 	} {
-		s, used := NewState(), map[int]bool{}
+		s, used := newState(t), map[int]bool{}
 		for s.cluster = tt.cluster; s.files < 8; s.files++ {
 			l := s.layout()
 			for chunk := range uint64(8) {

@@ -20,7 +20,7 @@ import (
 // The digests are those of the last version whose highest level was topology.LevelElastic.
 func TestLowerLevelsAreUnchanged(t *testing.T) {
 	for level, want := range []string{"b1b096971651def5", "85c606dd361e1e08", "7f27dfaab6f5a0cf"} {
-		h, r, digest := newHistory(), rand.New(rand.NewPCG(1, 1)), sha256.New()
+		h, r, digest := newHistory(t), rand.New(rand.NewPCG(1, 1)), sha256.New()
 		if level > 0 {
 			h.do(&wire.Command{Op: wire.OpUpgrade, Level: uint16(level)})
 		}
@@ -83,5 +83,43 @@ func TestLevelPOSIXIsUnchanged(t *testing.T) {
 	}
 	if got, want := fmt.Sprintf("%.8x", digest.Sum(nil)), "adb78145da07b5ee"; got != want {
 		t.Errorf("the digest is %s, want %s", got, want)
+	}
+}
+
+// TestLevelsBelowDatabaseAreUnchanged has the digests of the last version whose highest level was topology.LevelBatched.
+func TestLevelsBelowDatabaseAreUnchanged(t *testing.T) {
+	for level, want := range map[uint16]string{topology.LevelBuffered: "c8f6c46d9dde318c", topology.LevelBatched: "a17e4de431f7c1af"} {
+		h, r, digest := newPOSIX(t), rand.New(rand.NewPCG(2, uint64(level))), sha256.New()
+		h.apply(&wire.Command{Op: wire.OpUpgrade, Level: level, ID: 77})
+		inodes := []namespace.Inode{1, 1, 1, 1}
+		var sessions [2]uint64
+		for step := range 6000 {
+			who := r.IntN(len(sessions))
+			c := anyCommand(r, h, inodes)
+			c.Session, c.Seq, c.Level, c.Replace = sessions[who], uint64(step+1), level, level == topology.LevelBatched && r.IntN(4) == 0
+			switch {
+			case step%1000 == 500:
+				c = &wire.Command{Op: wire.OpNewEpoch, Level: level, ID: 78, Epoch: uint64(h.ms/1000 + 1)}
+			case h.sessions[c.Session] == nil:
+				c = &wire.Command{Op: wire.OpOpenSession}
+			case r.IntN(100) == 0:
+				c.Op, c.ID = wire.OpCloseSession, c.Session
+			case r.IntN(20) == 0:
+				c = &wire.Command{Op: []wire.Op{wire.OpPurgeDir, wire.OpMarkForGC, wire.OpDeleteInodes}[r.IntN(3)], Inode: c.Inode, Inodes: inodes}
+			case validate(c) != nil:
+				continue
+			}
+			h.ms++
+			d := h.apply(c)
+			if sessions[who] = max(sessions[who], d.Session); len(d.Files) > 0 && !slices.Contains(inodes, d.Files[0].ID) {
+				inodes[r.IntN(len(inodes))] = d.Files[0].ID
+			}
+			if digest.Write(codec.Append(nil, d)); step%100 == 99 {
+				digest.Write(codectest.Snapshot(t, h))
+			}
+		}
+		if got := fmt.Sprintf("%.8x", digest.Sum(nil)); got != want {
+			t.Errorf("level %d: the digest is %s, want %s", level, got, want)
+		}
 	}
 }

@@ -24,7 +24,7 @@ type timeline struct {
 }
 
 func newTimeline(t *testing.T) *timeline {
-	h := &timeline{t, NewState(), 2, 1_800_000_000_000}
+	h := &timeline{t, newState(t), 2, 1_800_000_000_000}
 	for _, c := range sampleCommands() {
 		h.apply(c)
 	}
@@ -39,7 +39,7 @@ func (h *timeline) apply(c any) *wire.Result {
 
 // fork returns a copy of the state, in a later term.
 func (h *timeline) fork(later time.Duration) *timeline {
-	o := &timeline{h.T, NewState(), h.term + 1, h.ms + later.Milliseconds()}
+	o := &timeline{h.T, newState(h.T), h.term + 1, h.ms + later.Milliseconds()}
 	if err := o.Restore(bytes.NewReader(codectest.Snapshot(h.T, h))); err != nil {
 		h.Fatal(err)
 	}
@@ -76,7 +76,7 @@ func TestFormat2(t *testing.T) {
 	}
 	fmt.Fprintf(&b, "%x\n", codectest.Snapshot(t, h))
 	codectest.Lines(t, "testdata/state-2", b.String())
-	if o := h.fork(0); !bytes.Equal(codectest.Snapshot(t, o), codectest.Snapshot(t, h)) || !o.written.Covers(50, namespace.Range{End: 7}) || o.lineage.Marks[1] != 40 {
+	if o := h.fork(0); !bytes.Equal(codectest.Snapshot(t, o), codectest.Snapshot(t, h)) || !o.written().Covers(50, namespace.Range{End: 7}) || o.lineage.Marks[1] != 40 {
 		t.Error("the restored state differs")
 	}
 }

@@ -20,7 +20,7 @@ type fixture struct {
 }
 
 func newFixture(t *testing.T) *fixture {
-	h := newHistory()
+	h := newHistory(t)
 	h.cluster.Level = topology.LevelIntegrity
 	n := &fixture{h, t, h.do(&wire.Command{Op: wire.OpOpenSession}).Session}
 	n.expect(0, wire.Command{Op: wire.OpMkdir, Path: "/d/sub", All: true})

@@ -4,5 +4,5 @@ package masters
 
 const (
 	commands         = 2000
-	firstSeed, seeds = 1, 1
+	firstSeed, seeds = 3, 1 // a short one: each restart opens a database
 )

@@ -60,7 +60,7 @@ func TestOnlyTheLeaderSendsItsOperations(t *testing.T) {
 }
 
 func TestLeaderWaitsForTheLevelOfAnOperation(t *testing.T) {
-	l := &leader{m: &Master{state: NewState()}}
+	l := &leader{m: &Master{state: newState(t)}}
 	for _, c := range []wire.Command{{Op: wire.OpSetWatermarks}, {Op: wire.OpMarkForGC}, {Op: wire.OpRename}} {
 		if _, err := l.encode(&c); err == nil {
 			t.Errorf("command %d is logged at the initial level", c.Op)

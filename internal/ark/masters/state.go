@@ -1,7 +1,6 @@
 package masters
 
 import (
-	"cmp"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -87,8 +86,11 @@ func (s *State) LeaderChanged(l replica.Leadership) {
 // Apply implements replica.StateMachine. It runs the command's handler from the operations table, under the lock that
 // BeginBatch took. The result is a *wire.Result.
 func (s *State) Apply(c replica.Command) any {
+	if err := s.Err(); err != nil {
+		return &wire.Result{Text: err.Error()}
+	}
 	var cmd wire.Command
-	if err := cmp.Or(s.Err(), codec.Decode(c.Data, codec.Exact{V: &cmd})); err != nil {
+	if err := codec.Decode(c.Data, codec.Exact{V: &cmd}); err != nil {
 		return s.halt(err)
 	}
 	if cmd.Term != 0 && cmd.Term != c.Term {

@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 	"gopherwood/replica/replicatest"
 )
@@ -81,8 +82,9 @@ func randomLeaderCommand(r *rand.Rand, file namespace.Inode) *wire.Command {
 
 func TestConforms(t *testing.T) {
 	replicatest.Test(t, replicatest.Kit{
-		New:      func() replica.StateMachine { return NewState() },
+		New:      func() replica.StateMachine { return NewState(inMemory(vfs.NewMem(1))) },
 		Command:  func(r *rand.Rand) []byte { return codec.Append(nil, random(r)) },
+		NewDisk:  func() replicatest.Disk { return &memoryDisk{mem: vfs.NewMem(1)} },
 		Commands: commands, Seed: firstSeed, Seeds: seeds,
 	})
 }
@@ -93,8 +95,8 @@ type history struct {
 	now int64
 }
 
-func newHistory() *history {
-	h := &history{State: NewState()}
+func newHistory(t *testing.T) *history {
+	h := &history{State: newState(t)}
 	h.do(&wire.Command{Op: wire.OpBootstrap, ID: 5})
 	h.do(&wire.Command{Op: wire.OpRegisterServer, Server: &topology.Server{ID: 1, Addr: "a:1", Disks: []uint64{0}}})
 	h.do(&wire.Command{Op: wire.OpCreateTables, Chains: [][]topology.Slot{{topology.SlotOf(1, 0)}, {topology.SlotOf(1, 0)}}})
@@ -112,7 +114,7 @@ func (h *history) do(c *wire.Command) *wire.Result {
 // TestExactlyOnce: a retried command gets the same result, and has no further effect. After a later command on the same
 // channel it is rejected.
 func TestExactlyOnce(t *testing.T) {
-	h := newHistory()
+	h := newHistory(t)
 	s := h.do(&wire.Command{Op: wire.OpOpenSession}).Session
 	create := &wire.Command{Op: wire.OpCreate, Session: s, Channel: 1, Seq: 7, Path: "/f"}
 	first := h.do(create)
@@ -136,7 +138,7 @@ func TestExactlyOnce(t *testing.T) {
 
 // TestSessionEnds: closing a session removes its unnamed files and closes its other files, in batches.
 func TestSessionEnds(t *testing.T) {
-	h := newHistory()
+	h := newHistory(t)
 	s := h.do(&wire.Command{Op: wire.OpOpenSession}).Session
 	other := h.do(&wire.Command{Op: wire.OpOpenSession}).Session
 	temps := h.do(&wire.Command{Op: wire.OpCreateTemp, Session: s, Seq: 1, Count: MaxTempFiles}).Files
@@ -147,7 +149,7 @@ func TestSessionEnds(t *testing.T) {
 		t.Errorf("%+v", d)
 	}
 	h.do(&wire.Command{Op: wire.OpOpen, Session: s, Seq: 3, Path: "/placed"})
-	if n := len(h.names.Removed(0, 10)); n != 0 {
+	if n := len(namespace.GarbageOf(h.names).All(0, 10)); n != 0 {
 		t.Errorf("%d files are given up while somebody has them open", n)
 	}
 	rounds := 1
@@ -156,7 +158,7 @@ func TestSessionEnds(t *testing.T) {
 	if want := MaxTempFiles/closeBatch + 1; rounds != want {
 		t.Errorf("it ended in %d steps, want %d", rounds, want)
 	}
-	if n := len(h.names.Removed(0, 2*MaxTempFiles)); n != MaxTempFiles-1 {
+	if n := len(namespace.GarbageOf(h.names).All(0, 2*MaxTempFiles)); n != MaxTempFiles-1 {
 		t.Errorf("%d files go, want %d", n, MaxTempFiles-1)
 	}
 	if a := h.runQuery(&wire.Query{Path: "/placed"}); a.Error != 0 || a.Attr.Open != 0 {
@@ -180,7 +182,7 @@ func TestSessionEnds(t *testing.T) {
 
 // TestDeposed: the commands of a deposed leader change nothing.
 func TestDeposed(t *testing.T) {
-	h := newHistory()
+	h := newHistory(t)
 	update := &wire.Command{Op: wire.OpUpdateChain, Chain: &topology.Chain{Version: 2}}
 	for _, tt := range []struct{ term, version uint64 }{{1, 1}, {3, 1}, {2, 2}} {
 		update.Term = tt.term
@@ -193,7 +195,7 @@ func TestDeposed(t *testing.T) {
 
 // TestPaths checks the results of commands that take paths.
 func TestPaths(t *testing.T) {
-	h := newHistory()
+	h := newHistory(t)
 	s, seq := h.do(&wire.Command{Op: wire.OpOpenSession}).Session, uint64(0)
 	for _, tt := range []struct {
 		do       wire.Op

@@ -1,0 +1,198 @@
+package masters
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"strings"
+	"syscall"
+	"testing"
+
+	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/codec/codectest"
+	"gopherwood/internal/ark/database"
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/vfs"
+	"gopherwood/replica"
+)
+
+const dataDir = "/metadata"
+
+func inMemory(fsys vfs.FS) database.Config {
+	return database.Config{FS: fsys, Dir: dataDir + "/" + database.DirName, Logger: slog.New(slog.DiscardHandler)}
+}
+
+// newState returns an empty state, which is closed when the test ends.
+func newState(t *testing.T) *State { return openState(t, inMemory(vfs.NewMem(1))) }
+
+func openState(t *testing.T, cfg database.Config) *State {
+	t.Helper()
+	s := NewState(cfg)
+	t.Cleanup(func() { must(t, s.Close()) })
+	_, err := s.Open()
+	must(t, err)
+	return s
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// partBytes returns the size of the namespace in a snapshot of an old format.
+func partBytes(t *testing.T, s *State) int64 {
+	out := &codec.Writer{W: new(bytes.Buffer)}
+	must(t, writeParts(s.names, out.Write))
+	return out.N
+}
+
+// memoryDisk implements replicatest.Disk.
+type memoryDisk struct {
+	mem   *vfs.Mem
+	state *State
+}
+
+func (d *memoryDisk) Machine() (replica.StateMachine, error) {
+	d.state = NewState(inMemory(d.mem))
+	return d.state, nil
+}
+
+func (d *memoryDisk) LosePower(r *rand.Rand) error {
+	d.mem = d.mem.Crash(r)
+	if len(d.state.storage.turn) > 0 { // within a batch
+		d.state.EndBatch()
+	}
+	return d.state.Close()
+}
+
+// restart flushes the state, and opens its database again.
+func (h *timeline) restart() {
+	h.BeginBatch()
+	err := h.Commit([]byte("mark"))
+	h.EndBatch()
+	must(h.T, errors.Join(err, h.Flush(), h.Close()))
+	h.State = openState(h.T, h.storage.cfg)
+}
+
+// TestRestartsChangeNothing: all that a command changes reaches the database, and all of it is in a snapshot.
+func TestRestartsChangeNothing(t *testing.T) {
+	running, restarted, r := newPOSIX(t), newPOSIX(t), rand.New(rand.NewPCG(1, 2))
+	inodes := []namespace.Inode{1, 1, 1, 1}
+	var sessions [2]uint64
+	for step := range 2000 {
+		who := r.IntN(len(sessions))
+		c := anyCommand(r, running, inodes)
+		c.Session, c.Seq = sessions[who], uint64(step+1)
+		switch one := running.sessions[c.Session]; {
+		case step == 500:
+			c = &wire.Command{Op: wire.OpUpgrade, Level: topology.MaxLevel, ID: 77}
+		case step == 1500:
+			c = &wire.Command{Op: wire.OpNewEpoch, Level: topology.MaxLevel, ID: 78, Epoch: uint64(running.ms/1000 + 1)}
+		case one == nil:
+			c = &wire.Command{Op: wire.OpOpenSession}
+		case r.IntN(100) == 0:
+			c = &wire.Command{Op: wire.OpCloseSession, ID: one.ID, Until: one.Lease}
+		case validate(c) != nil:
+			continue
+		}
+		running.ms, restarted.ms = running.ms+1, restarted.ms+1
+		d := running.apply(c)
+		if got := restarted.apply(c); !bytes.Equal(codec.Append(nil, got), codec.Append(nil, d)) {
+			t.Fatalf("step %d, %+v: %+v, want %+v", step, c, got, d)
+		}
+		if sessions[who] = max(sessions[who], d.Session); len(d.Files) > 0 {
+			inodes[r.IntN(len(inodes))] = d.Files[0].ID
+		}
+		if r.IntN(25) > 0 {
+			continue
+		}
+		if r.IntN(4) == 0 {
+			must(t, restarted.Restore(bytes.NewReader(codectest.Snapshot(t, running))))
+		}
+		if restarted.restart(); !bytes.Equal(codectest.Snapshot(t, restarted), codectest.Snapshot(t, running)) {
+			t.Fatalf("step %d: the state differs after a restart", step)
+		}
+	}
+}
+
+// TestFormat7 continues from a snapshot of format 4, and has records in every table.
+func TestFormat7(t *testing.T) {
+	h := newPOSIX(t).fork(0)
+	var b strings.Builder
+	var session, seq uint64
+	do := func(c wire.Command) *wire.Result {
+		t.Helper()
+		if c.Level, c.Session = topology.LevelDatabase, session; session != 0 {
+			seq++
+			c.Seq = seq
+		}
+		d := h.apply(&c)
+		if d.Error != 0 || d.Text != "" || d.NoSession {
+			t.Fatalf("command %d: %+v", c.Op, d)
+		}
+		fmt.Fprintf(&b, "%x\n", codec.Append(nil, &c))
+		return d
+	}
+	do(wire.Command{Op: wire.OpUpgrade, ID: 77})
+	session = do(wire.Command{Op: wire.OpOpenSession}).Session
+	f := do(wire.Command{Op: wire.OpCreateAt, Dir: namespace.Root, Name: "f", Node: &wire.Node{}, Flags: wire.Opens}).Files[0].ID
+	do(wire.Command{Op: wire.OpCreateAt, Dir: namespace.Root, Name: "l", Node: &wire.Node{Kind: namespace.Link, Target: "f"}})
+	do(wire.Command{Op: wire.OpSync, Inode: f, Length: 50, Written: []namespace.Range{{End: 10}, {Start: 20, End: 50}}, Flags: wire.Edited})
+	do(wire.Command{Op: wire.OpTruncate, Inode: f, Length: 30})
+	do(wire.Command{Op: wire.OpSetXattr, Inode: f, Name: "user.a"})
+	do(lockAll(f))
+	do(pin(f))
+	codectest.Lines(t, "testdata/state-7", fmt.Sprintf("%s%x\n", &b, codectest.Snapshot(t, h)))
+
+	s, _ := stored(t, 7)
+	if a, err := s.names.Resolve(namespace.Root, "/l"); err != nil || a != h.stat(f) || s.written().End(f, namespace.Range{End: 50}) != 30 {
+		t.Errorf("%+v, %v", a, err)
+	}
+}
+
+// TestFailedDatabaseIsNotALaterVersion: the operator is to check the disk, not to upgrade the server.
+func TestFailedDatabaseIsNotALaterVersion(t *testing.T) {
+	h := newHistory(t)
+	h.storage.db.Fail(syscall.EIO)
+	d := h.do(&wire.Command{Op: wire.OpOpenSession})
+	if err := h.Err(); d.Session != 0 || !errors.Is(err, syscall.EIO) || strings.Contains(err.Error(), "later version") {
+		t.Errorf("%+v, %v", d, err)
+	}
+}
+
+// TestFailedDatabaseAnswersNothing: its files would seem to be absent.
+func TestFailedDatabaseAnswersNothing(t *testing.T) {
+	for name, fail := range map[string]func(*State){
+		"before the request": func(s *State) { s.storage.db.Fail(syscall.EIO) },
+		"during the request": func(s *State) {
+			must(t, s.checkpoint(t.Context()))
+			s.BeginBatch()
+			defer s.EndBatch()
+			b := s.storage.db.NewBatch()
+			b.Set([]byte("i\x00\x00\x00\x00\x00\x00\x00\x01"), nil) // the root's record
+			must(t, b.Commit())
+			s.names.Release()
+			s.names = namespace.Open(s.storage.db)
+		},
+	} {
+		for kind, request := range map[wire.Kind]any{
+			wire.KindQuery:   &wire.Query{Path: "/"},
+			wire.KindLookups: &wire.LookupsRequest{Queries: []*wire.Query{{Path: "/", POSIX: true}}},
+		} {
+			m, link := startMaster(t)
+			if code(t, link, wire.KindCommand, &wire.Command{Op: wire.OpOpenSession}) != 99 || code(t, link, kind, request) != 99 {
+				t.Fatalf("request %d is refused by a healthy server", kind)
+			}
+			fail(m.state)
+			if got := code(t, link, kind, request); got != wire.NotReady {
+				t.Errorf("a failure %s %d: code %d", name, kind, got)
+			}
+		}
+	}
+}
