@@ -52,8 +52,7 @@ func (m *metadataServer) open(sockets *bubble.Endpoint, servers int) error {
 	for id := uint16(1); id <= metadataServers; id++ {
 		raft.Peers[id] = raftAddress(id)
 	}
-	raft.KeepOn(m.disk)
-	master, err := masters.Start(masters.Config{Replica: raft, Servers: servers, Dialer: &wire.Dialer{Dial: dial}, Logger: log})
+	master, err := masters.Start(masters.Config{Replica: raft, FS: m.disk, Servers: servers, Dialer: &wire.Dialer{Dial: dial}, Logger: log})
 	if err != nil {
 		return err
 	}
