@@ -15,6 +15,7 @@ import (
 type Store struct {
 	db      DB
 	changes *btree.Map[string, change]
+	cache   *cache
 	bytes   int       // of all values that were set
 	base    *snapshot // of the database without the changes; nil once the store is closed
 }
@@ -34,7 +35,13 @@ type snapshot struct {
 
 // NewStore returns a store without buffered changes. The caller closes it.
 func NewStore(db DB) *Store {
-	return &Store{db: db, changes: btree.NewMap[string, change](changesDegree), base: newSnapshot(db)}
+	s := newStore(db, &cache{})
+	s.cache.base = s.base
+	return s
+}
+
+func newStore(db DB, c *cache) *Store {
+	return &Store{db: db, changes: btree.NewMap[string, change](changesDegree), cache: c, base: newSnapshot(db)}
 }
 
 func newSnapshot(db DB) *snapshot {
@@ -51,7 +58,7 @@ func (s *Store) View() *Store {
 	if s.base != nil {
 		s.base.users.Add(1)
 	}
-	return &Store{db: s.db, changes: s.changes.Copy(), base: s.base}
+	return &Store{db: s.db, changes: s.changes.Copy(), cache: s.cache, base: s.base}
 }
 
 // Close discards the buffered changes. It may be called again.
@@ -71,7 +78,12 @@ func (s *Store) Get(key []byte) ([]byte, bool) {
 	if buffered || s.base == nil {
 		return c.value, buffered && !c.deleted
 	}
-	return s.base.Get(key)
+	if c, cached := s.cache.get(s.base, key); cached {
+		return c.value, !c.deleted
+	}
+	value, found := s.base.Get(key)
+	s.cache.add(s.base, key, change{value: value, deleted: !found})
+	return value, found
 }
 
 // Insert adds a record whose key is absent. It keeps the value.
@@ -140,5 +152,7 @@ func (s *Store) Spilled(b Batch) (*Store, error) {
 		return true
 	})
 	err := b.Commit()
-	return NewStore(s.db), err
+	next := newStore(s.db, s.cache)
+	s.cache.advance(s, next.base)
+	return next, err
 }

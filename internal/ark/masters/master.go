@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/ark/workerpool"
+	"gopherwood/internal/engine/node"
 	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
@@ -222,12 +223,12 @@ func (m *Master) checkReads() error {
 
 // afterReadIndex calls do once this server has applied everything that was committed before the call. It refuses r on failure.
 func (m *Master) afterReadIndex(r *wire.Request, do func()) {
-	m.r.ReadIndex(replica.WaiterFunc(func(_ any, err error) {
+	m.r.ReadIndex(node.Reader(func(err error) {
 		if err = cmp.Or(err, m.state.Err()); err != nil {
 			r.Refuse(wire.Refused(wire.NotReady, "the metadata servers have no quorum: %v", err))
 			return
 		}
-		m.pool.Do(do) // the state is locked here
+		m.pool.Do(do) // the state may be locked here
 	}))
 }
 

@@ -36,6 +36,13 @@ type barrierGroup struct {
 // saturated link is long before the log is applied up to there. Confirmed is called at most once, before Done, by the node's owner.
 type Confirmer interface{ Confirmed() }
 
+// Reader is a barrier's Waiter that needs no batch and no order. With an Applier, the node's owner tells it itself if the state
+// machine has nothing left to apply, which saves two goroutine switches.
+type Reader func(error)
+
+// Done implements Waiter.
+func (r Reader) Done(_ any, err error) { r(err) }
+
 // Barrier calls w once everything that was committed anywhere when Barrier was called is applied here. It waits for as
 // long as there is no leader.
 func (n *Node) Barrier(w Waiter) error {

@@ -100,7 +100,9 @@ func (n *Node) Finished() uint64 { return n.finished().index }
 
 // tell gives a waiter its outcome, after everything that was applied before.
 func (n *Node) tell(w Waiter, err error) {
-	if _, internal := w.(*passing); internal || n.queue == nil || planted.BarrierBeforeApply.On() {
+	_, internal := w.(*passing)
+	_, reads := w.(Reader)
+	if internal || n.queue == nil || reads && n.queue.finished == n.applied || planted.BarrierBeforeApply.On() {
 		w.Done(nil, err)
 		return
 	}
