@@ -95,7 +95,7 @@ func (db *DB) engineOptions() *pebble.Options {
 	o := &pebble.Options{
 		FS: db.files, Logger: engineLogger{db}, FormatMajorVersion: engineFormat, DisableWAL: true, MaxOpenFiles: openFiles,
 		CacheSize: MinCacheBytes + 2*memTableBytes, MemTableSize: memTableBytes, MemTableStopWritesThreshold: memTables,
-		LBaseMaxBytes: baseLevelBytes, L0StopWritesThreshold: maxLevel0,
+		LBaseMaxBytes: baseLevelBytes, L0CompactionThreshold: level0Threshold, L0StopWritesThreshold: maxLevel0,
 		EventListener: &pebble.EventListener{
 			BackgroundError: db.backgroundError,
 			DataCorruption:  func(info pebble.DataCorruptionInfo) { db.failRead(info.Details) },
@@ -109,6 +109,7 @@ func (db *DB) engineOptions() *pebble.Options {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(filterBits)
 	}
 	o.Levels[len(o.Levels)-1].FilterPolicy = pebble.NoFilterPolicy // those would crowd the cache, and most keys sought exist
+	o.TargetFileSizes[0], o.TargetFileSizes[1] = 2*tableBytes, tableBytes
 	o.Experimental.CompactionScheduler = db.compactions
 	o.EnsureDefaults()
 	return o

@@ -14,12 +14,14 @@ const (
 
 	engineFormat = pebble.FormatTableFormatV6 // the first in which every byte of a table has a checksum
 
-	memTableBytes  = 4 << 20  // of recent changes; a restart replays about as much
-	memTables      = 4        // a database holds this many while its disk lags, and then makes writers wait
-	baseLevelBytes = 16 << 20 // which bounds what merging a few memtables rewrites
-	maxLevel0      = 1000     // sublevels at which writers wait for compaction; reads slow down long before
-	openFiles      = 256      // per database
-	filterBits     = 10       // per key: one lookup of an absent key in a hundred reads a block
+	memTableBytes   = 4 << 20   // of recent changes; a restart replays about as much
+	memTables       = 4         // a database holds this many while its disk lags, and then makes writers wait
+	baseLevelBytes  = 1 << 20   // which bounds what merging level 0 rewrites; a memtable compresses to a tenth
+	level0Threshold = 8         // half as many flushes are merged together
+	tableBytes      = 512 << 10 // in the base level, and twice that in each one below
+	maxLevel0       = 1000      // sublevels at which writers wait for compaction; reads slow down long before
+	openFiles       = 256       // per database
+	filterBits      = 10        // per key: one lookup of an absent key in a hundred reads a block
 
 	loadBatchBytes = 1 << 20 // see Batch.CommitIfFull
 
