@@ -12,8 +12,6 @@ const (
 	mostFileBytes  = 4 << 10
 
 	populateClients = 2       // each has at most 64 commands in flight
-	emptyCreators   = 1000    // goroutines
-	emptyLinks      = 2       // a server takes 512 requests at a time from each
 	dataCreators    = 256     // goroutines
 	populateBatch   = 100_000 // files between two records of the progress
 	progressEvery   = 15 * time.Second

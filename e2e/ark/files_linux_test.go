@@ -21,7 +21,7 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// TestManyFiles grows one cluster through some numbers of files, and measures it at each.
+// TestManyFiles measures a cluster for each of some numbers of files.
 func TestManyFiles(t *testing.T) {
 	need(t)
 	list := os.Getenv("GOPHERWOOD_E2E_FILES")
@@ -40,32 +40,31 @@ func TestManyFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	large := min(sizes[0], largeEntries)
-	if list == "" {
-		large = shortEntries
-	}
-	m := &measurement{population: startPopulation(t, root, large), short: list == ""}
-	for len(sizes) > 0 && sizes[0] < max(m.Files, m.Large) {
-		t.Logf("skipping %d files: the cluster in %s is larger", sizes[0], root)
-		sizes = sizes[1:]
-	}
-	if len(sizes) == 0 {
-		t.Fatalf("no size is left: ask for at least %d files, or name another directory", max(m.Files, m.Large))
-	}
 	for i, n := range sizes {
-		m.populate(n)
-		m.diskUsage()
-		m.restartKilled()
-		m.restartFollower()
-		m.fsck()
-		m.backup()
-		m.catchUp()
-		if i == 0 {
-			t.Run("mount", m.list)
-		}
-		m.restartTerminated() // last, because it adds many files
+		t.Run(fmt.Sprint(n), func(t *testing.T) {
+			large := min(n, largeEntries)
+			if list == "" {
+				large = shortEntries
+			}
+			m := &measurement{population: startPopulation(t, filepath.Join(root, fmt.Sprint(n)), n, large), short: list == ""}
+			m.run(i == len(sizes)-1)
+		})
 	}
-	m.removeLarge()
+}
+
+func (m *measurement) run(last bool) {
+	m.populate()
+	m.diskUsage()
+	m.restartKilled()
+	m.restartFollower()
+	m.fsck()
+	m.backup()
+	m.catchUp()
+	m.Run("mount", m.list)
+	m.restartTerminated() // last, because it adds many files
+	if last {
+		m.removeLarge()
+	}
 }
 
 // measurement has a method for each phase of TestManyFiles.
@@ -80,11 +79,12 @@ func (m *measurement) row(what, format string, args ...any) {
 	m.Logf("FIGURE | %8d | %-40s | %s", m.Files, what, fmt.Sprintf(format, args...))
 }
 
-func (m *measurement) populate(n int) {
+func (m *measurement) populate() {
+	m.memory("load")
 	m.resetPeaks()
 	began := time.Now()
-	created := m.growTo(n)
-	m.row("populate", "%d files in %s, %.0f per second", created, since(began), float64(created)/time.Since(began).Seconds())
+	created := m.complete()
+	m.row("populate", "%d files with data in %s, %.0f per second", created, since(began), float64(created)/time.Since(began).Seconds())
 	m.memory("populate")
 	m.awaitReady()
 }
@@ -277,8 +277,7 @@ func (m *measurement) list(t *testing.T) {
 }
 
 func (m *measurement) removeLarge() {
-	m.LargeRemoved = true
-	m.save()
+	m.must(os.Remove(m.manifestPath())) // a later run has to start over
 	m.resetPeaks()
 	writes := m.whileWriting(func() {
 		began := time.Now()

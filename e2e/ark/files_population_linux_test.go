@@ -28,10 +28,10 @@ const largeDir = "/large"
 
 // manifest is what a later run needs to know to reuse a cluster's directory.
 type manifest struct {
-	Ports        [maxMasters]struct{ Client, Admin int } // the cluster's metadata has the addresses
-	Large        int                                     // files with lower numbers are in largeDir
-	Files        int                                     // files with lower numbers have been created
-	LargeRemoved bool
+	Ports [maxMasters]struct{ Client, Admin int } // the cluster's metadata has the addresses
+	Large int                                     // files with lower numbers are in largeDir
+	Size  int                                     // the files in the end
+	Files int                                     // those with lower numbers have been created; 0 until the cluster is seeded
 }
 
 // population is a cluster with numbered files. The number determines a file's path and its contents.
@@ -44,9 +44,10 @@ type population struct {
 	dirs    []namespace.Inode // by number; 0 is largeDir
 }
 
-// startPopulation starts the cluster in root. If that is new, its large directory will have large entries.
-func startPopulation(t *testing.T, root string, large int) *population {
-	p := &population{fleet: &fleet{T: t}, manifest: manifest{Large: large}, root: root}
+// startPopulation starts the cluster in root. If that is new, it has the empty ones of size files, of which large are in its
+// large directory.
+func startPopulation(t *testing.T, root string, size, large int) *population {
+	p := &population{fleet: &fleet{T: t}, manifest: manifest{Size: size, Large: large}, root: root}
 	saved, err := os.ReadFile(p.manifestPath())
 	if !errors.Is(err, fs.ErrNotExist) {
 		p.must(err, json.Unmarshal(saved, &p.manifest))
@@ -63,11 +64,17 @@ func startPopulation(t *testing.T, root string, large int) *population {
 		p.must(os.MkdirAll(s.Dir, 0o755))
 		return serveArgs(e, s)
 	})
+	if p.Files == 0 {
+		p.seed()
+		p.Files = 1
+	}
 	p.save()
+	began := time.Now()
 	for _, s := range p.Servers {
 		p.must(s.Start())
 	}
 	p.awaitReady()
+	p.Logf("the servers are ready after %s", since(began))
 	for range populateClients {
 		cfg := p.config()
 		cfg.Timeout = phaseLimit
@@ -79,13 +86,6 @@ func startPopulation(t *testing.T, root string, large int) *population {
 	p.core = p.connect()
 	t.Cleanup(func() { _ = p.core.Close() })
 	p.must(p.core.Require(t.Context(), topology.LevelBatched))
-	if p.LargeRemoved {
-		p.Logf("%s was removed by an earlier run: waiting for garbage collection, and creating it again", largeDir)
-		p.await("garbage collection finishes", func(context.Context) error {
-			time.Sleep(collectPoll)
-			return errorUnless(collected(p.status()), "removed files are left")
-		})
-	}
 	return p
 }
 
@@ -176,28 +176,33 @@ func contents(path string) []byte {
 	return pattern(sum+1, leastFileBytes+int(sum%(mostFileBytes-leastFileBytes+1)))
 }
 
-// growTo creates what is missing of the first n files, and returns how many that were.
-func (p *population) growTo(n int) (created int) {
+// complete creates the files with data that are missing, and returns how many that were.
+func (p *population) complete() int {
 	p.followLeader()
-	p.makeDirs(p.dirOf(n-1) + 1)
-	if p.LargeRemoved {
-		p.createRange(0, p.Large, func(int) {})
-		created, p.LargeRemoved = p.Large, false
+	p.findDirs(p.dirOf(p.Size-1) + 1)
+	var created atomic.Int64
+	ctx, stop := context.WithCancel(p.Context())
+	var logger errgroup.Group
+	logger.Go(func() error { p.logProgress(ctx, &created); return nil })
+	defer func() { stop(); _ = logger.Wait() }()
+	for p.Files < p.Size {
+		end := min(p.Size, p.Files+populateBatch)
+		p.must(inParallel(ctx, dataCreators, p.Files/dataEvery, (end+dataEvery-1)/dataEvery, func(ctx context.Context, k int) error {
+			defer created.Add(1)
+			name := p.path(k * dataEvery)
+			return p.clients[k%len(p.clients)].WriteFile(ctx, name, contents(name))
+		}))
+		p.Files = end
 		p.save()
 	}
-	created += n - p.Files
-	p.createRange(p.Files, n, func(done int) { p.Files = done; p.save() })
-	return created
+	return int(created.Load())
 }
 
-// makeDirs finds or creates the first n directories.
-func (p *population) makeDirs(n int) {
+// findDirs finds the first n directories.
+func (p *population) findDirs(n int) {
 	from := len(p.dirs)
 	p.dirs = append(p.dirs, make([]namespace.Inode, n-from)...)
 	p.must(inParallel(p.Context(), rateInFlight, from, n, func(ctx context.Context, dir int) error {
-		if _, err := p.core.Do(ctx, &wire.Command{Op: wire.OpMkdir, Path: dirPath(dir), Mode: 0o755, All: true}); err != nil {
-			return err
-		}
 		found, err := p.core.Ask(ctx, &wire.Query{Path: dirPath(dir)})
 		if err == nil {
 			p.dirs[dir] = found.Attr.ID
@@ -206,71 +211,7 @@ func (p *population) makeDirs(n int) {
 	}))
 }
 
-// createRange creates the files in [from, to), and calls reached whenever all below some number exist.
-func (p *population) createRange(from, to int, reached func(int)) {
-	var created atomic.Int64
-	ctx, stop := context.WithCancel(p.Context())
-	var logger errgroup.Group
-	logger.Go(func() error { p.logProgress(ctx, &created, from, to); return nil })
-	defer func() { stop(); _ = logger.Wait() }()
-	for ; from < to; from += populateBatch {
-		end := min(to, from+populateBatch)
-		leader, _ := p.roles()
-		// Files with data have their own goroutines: they are slower, and would soon occupy all.
-		g, ctx := errgroup.WithContext(ctx)
-		g.Go(func() error {
-			return inParallel(ctx, dataCreators, (from+dataEvery-1)/dataEvery, (end+dataEvery-1)/dataEvery, func(ctx context.Context, k int) error {
-				defer created.Add(1)
-				name := p.path(k * dataEvery)
-				return p.clients[k%len(p.clients)].WriteFile(ctx, name, contents(name))
-			})
-		})
-		g.Go(func() error { return p.createEmpties(ctx, leader.Addr(), from, end, &created) })
-		p.must(g.Wait())
-		reached(end)
-	}
-}
-
-// createEmpties creates the empty files in [from, to). Sending the commands without a client halves the CPU time.
-func (p *population) createEmpties(ctx context.Context, leader string, from, to int, created *atomic.Int64) error {
-	var links [emptyLinks]*wire.Link
-	for i := range links {
-		links[i] = wire.NewLink(leader, &wire.Dialer{})
-		defer links[i].Close()
-	}
-	var opened wire.Result
-	if _, err := links[0].Call(ctx, wire.KindCommand, &wire.Command{Op: wire.OpOpenSession}, nil, &opened, nil); err != nil {
-		p.Logf("creating files through a client, which is slower: %v", err)
-	}
-	defer func() { // the replies that the session remembers would count as memory; if this fails, it expires
-		cmd := &wire.Command{Op: wire.OpCloseSession, Session: opened.Session, Channel: emptyCreators, Seq: 1}
-		_, _ = links[0].Call(ctx, wire.KindCommand, cmd, nil, &wire.Result{}, nil)
-	}()
-	return inParallel(ctx, emptyCreators, 0, emptyCreators, func(ctx context.Context, channel int) error {
-		ctx, cancel := context.WithCancel(ctx) // so that the goroutines do not contend for one
-		defer cancel()
-		cmd := createCommand(0, "")
-		cmd.Session, cmd.Channel = opened.Session, uint32(channel)
-		for i := from + channel; i < to; i += emptyCreators {
-			if i%dataEvery == 0 {
-				continue
-			}
-			cmd.Seq, cmd.Dir, cmd.Name = cmd.Seq+1, p.dirs[p.dirOf(i)], fileName(i)
-			var r wire.Result
-			_, err := links[channel%emptyLinks].Call(ctx, wire.KindCommand, cmd, nil, &r, nil)
-			if err != nil || r.Error != 0 || len(r.Files) == 0 { // a client retries, and explains errors
-				_, err = p.core.Do(ctx, createCommand(cmd.Dir, cmd.Name))
-			}
-			if err != nil && !errors.Is(err, fs.ErrExist) { // the first attempt or an interrupted run may have created it
-				return fmt.Errorf("create %s: %w", p.path(i), err)
-			}
-			created.Add(1)
-		}
-		return nil
-	})
-}
-
-func (p *population) logProgress(ctx context.Context, created *atomic.Int64, from, to int) {
+func (p *population) logProgress(ctx context.Context, created *atomic.Int64) {
 	for before := int64(0); ; {
 		select {
 		case <-ctx.Done():
@@ -278,7 +219,7 @@ func (p *population) logProgress(ctx context.Context, created *atomic.Int64, fro
 		case <-time.After(progressEvery):
 		}
 		now := created.Load()
-		p.Logf("%d of %d files, %.0f per second", int64(from)+now, to, float64(now-before)/progressEvery.Seconds())
+		p.Logf("%d files, %.0f per second", now, float64(now-before)/progressEvery.Seconds())
 		before = now
 	}
 }

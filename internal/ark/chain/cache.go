@@ -21,6 +21,9 @@ func (t *Target) find(id ChunkID) *chunk {
 	}
 	c := t.add(id)
 	c.committed, c.lost, c.verifiedIn = s.Committed, s.Lost, s.VerifiedIn
+	if _, ok := t.verifiedRange(id); ok {
+		c.verifiedIn = t.chain.Version
+	}
 	if t.resync != nil && t.resync.hasPassed(id) {
 		c.syncedIn = t.chain.Version
 	}

@@ -6,6 +6,7 @@ const (
 	maxWriters   = 256  // clients whose last request a chunk records
 	resyncWindow = 256  // chunks that a resync compares or copies at a time, on average
 	pageChunks   = 256  // that a target asks its host for at a time
+	rangeChunks  = 1024 // whose digest a resync compares at a time
 	maxEarly     = 64   // messages that are buffered because they arrived early; the others are resent
 )
 

@@ -66,6 +66,12 @@ const (
 	ResyncDone                // to a syncing successor: all chunks have been compared or copied
 	ResyncDoneAck             // acknowledges that
 	Slow                      // to the predecessor: the version has arrived, and is still in transit toward the tail
+
+	// These need topology.LevelDatabase.
+
+	CompareRange // to a syncing successor: do its chunks from Chunk up to Until have this Digest?
+	SameRange    // they do
+	RangeDiffers // they do not
 )
 
 // Message goes from a target to its predecessor or successor. Messages may be lost, delayed and duplicated; one that
@@ -82,6 +88,13 @@ type Message struct {
 	Change Change            `cbor:"9,keyasint"`            // if it is Whole and has no data, the host fills in the chunk
 	Safe   bool              `cbor:"10,keyasint,omitempty"` // with Update: implies a Safe message
 	Since  int64             `cbor:"11,keyasint,omitempty"` // with ResyncDone: see Target.since
+	Until  ChunkID           `cbor:"12,keyasint,omitempty"` // with CompareRange; "" is no bound
+	Digest uint64            `cbor:"13,keyasint,omitempty"` // likewise
+}
+
+// NamesChunk reports whether Chunk is the name of a chunk, as opposed to a bound or nothing.
+func (m *Message) NamesChunk() bool {
+	return m.Kind != ResyncDone && m.Kind != ResyncDoneAck && m.Kind < CompareRange
 }
 
 // NeedsChunk reports whether the receiver may call Host.Lookup for the message.

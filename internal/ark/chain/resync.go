@@ -14,6 +14,9 @@ type resync struct {
 	next    ChunkID  // the first name that has not been listed
 	listed  bool     // all have been
 	listing bool     // the host is asked for more
+	asked   *Message // the CompareRange that waits for its response
+	askedAt int64
+	differs *names   // the range whose chunks are being listed
 	open    []*chunk // being compared or copied
 	sent    int64    // when ResyncDone was last sent
 	heard   int64    // when the successor last responded
@@ -22,6 +25,12 @@ type resync struct {
 // hasPassed reports whether the successor has a chunk that exists and is not in flight: it has been compared, or was created
 // since.
 func (s *resync) hasPassed(id ChunkID) bool { return s.listed || id < s.next }
+
+func (s *resync) endListing(now int64) {
+	if s.listing = false; len(s.open) == 0 { // the successor has had nothing to respond to
+		s.heard = now
+	}
+}
 
 // begin adds a chunk to those in flight.
 func (s *resync) begin(c *chunk) {
@@ -58,9 +67,12 @@ func (t *Target) advanceResync() {
 		}
 	}
 	s := t.resync
-	if !s.listed && !s.listing && len(s.open) < resyncWindow/2 {
-		s.listing = true
-		t.listPage(s.next, t.comparePage)
+	if !s.listed && !s.listing && s.asked == nil && len(s.open) < resyncWindow/2 {
+		if s.listing = true; t.ranges && (s.differs == nil || !s.differs.has(s.next)) {
+			t.compareNextRange()
+		} else {
+			t.listPage(s.next, t.comparePage)
+		}
 	}
 	if s.listed && len(s.open) == 0 && (s.sent == 0 || t.now-s.sent >= t.times.Resend) {
 		s.sent = t.now
@@ -71,11 +83,8 @@ func (t *Target) advanceResync() {
 // comparePage starts the comparison of the chunks that the host has listed.
 func (t *Target) comparePage(ids []ChunkID, next ChunkID) {
 	s := t.resync
-	if s.listing = false; !t.canServe(t.chain.Version) {
+	if s.endListing(t.now); !t.canServe(t.chain.Version) {
 		return // Tick lists them again
-	}
-	if len(s.open) == 0 { // the successor has had nothing to respond to
-		s.heard = t.now
 	}
 	for _, id := range ids {
 		if c := t.find(id); c != nil {
@@ -97,6 +106,9 @@ func (t *Target) beginCompare(c *chunk) {
 func (t *Target) resendCompares() {
 	if t.resync == nil {
 		return
+	}
+	if s := t.resync; s.asked != nil && t.now-s.askedAt >= t.times.Resend {
+		t.sendRange()
 	}
 	for _, c := range t.resync.open {
 		if t.now-c.comparedAt >= t.times.Resend {
@@ -190,6 +202,8 @@ func (t *Target) handleResync(m *Message) {
 	switch m.Kind {
 	case Compare:
 		t.handleCompare(m)
+	case CompareRange:
+		t.handleCompareRange(m)
 	case Copy:
 		c := t.chunk(m.Chunk)
 		t.invalidate(c, m.Record.Version)
@@ -241,7 +255,20 @@ func (t *Target) finishResync(since int64) {
 	for _, c := range slices.Clone(t.dirty) { // the host may not list them
 		t.removeUnverified(c)
 	}
-	t.listPage("", t.finishPage)
+	t.finishFrom("")
+}
+
+// finishFrom continues finishResync at a name.
+func (t *Target) finishFrom(from ChunkID) {
+	r, verified := t.verifiedRange(from)
+	switch {
+	case !verified:
+		t.listPage(from, t.finishPage)
+	case r.to != "":
+		t.listPage(r.to, t.finishPage)
+	default:
+		t.host.Barrier(t.chain.Version, t.since)
+	}
 }
 
 func (t *Target) finishPage(ids []ChunkID, next ChunkID) {
@@ -251,7 +278,7 @@ func (t *Target) finishPage(ids []ChunkID, next ChunkID) {
 		}
 	}
 	if next != "" {
-		t.listPage(next, t.finishPage)
+		t.finishFrom(next)
 	} else {
 		t.host.Barrier(t.chain.Version, t.since)
 	}

@@ -57,6 +57,9 @@ type Host interface {
 	// List is Load for up to limit chunks, tombstones too, whose names are at least from, in order. It includes all that
 	// existed at the call and still exist. next is where to continue; "" at the end.
 	List(from ChunkID, limit int, then func(now int64, ids []ChunkID, next ChunkID))
+	// Digest calls then, later and like an event, with the digest of up to limit chunks, tombstones too, whose names are at least
+	// from and less than to; an empty to is no bound. next is where to continue; "" if it has covered them all.
+	Digest(from, to ChunkID, limit int, then func(now int64, d Digest, next ChunkID))
 	// NoteVerified sets a chunk's Stored.VerifiedIn, until the process ends.
 	NoteVerified(id ChunkID, chain uint64)
 	// Persist makes a pending version of a chunk durable, beside the committed one and replacing any other pending one.
@@ -100,6 +103,7 @@ type Target struct {
 
 	timeout        int64 // see ExtendTimeout
 	partialUpdates bool  // see AllowPartialUpdates
+	ranges         bool  // see AllowRanges
 
 	now         int64
 	leaseEnd    int64 // it may act until then
@@ -116,6 +120,8 @@ type Target struct {
 	seq         uint64             // of the last version that it assigned as the head
 	resyncedIn  uint64             // chain version in which its own resync completed
 	finishingIn uint64             // chain version in which it waits for BarrierDone
+	digestingIn uint64             // chain version in which it waits for the digest that CompareRange has asked for
+	verified    []names            // in this chain version, sorted; as if each of their chunks had been compared
 	resync      *resync            // of the successor
 
 	msgSeq     uint64              // of its last message
@@ -237,7 +243,7 @@ func (t *Target) RenewLease(now, sent int64, c topology.Chain, time int64) {
 func (t *Target) reconfigure(c topology.Chain) {
 	t.chain, t.state, t.replays, t.safe = c, topology.Out, replayFilter{}, make(map[ChunkID]Version)
 	t.resync.end()
-	t.resync = nil
+	t.resync, t.verified = nil, nil
 	m, member := c.Member(t.id)
 	if t.fenced = m.Fenced; member {
 		t.state = m.State

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/cespare/xxhash/v2"
 	"github.com/tidwall/btree"
 
 	"gopherwood/internal/ark/topology"
@@ -131,6 +132,23 @@ func (h *host) List(from ChunkID, limit int, then func(int64, []ChunkID, ChunkID
 		return next == ""
 	})
 	h.Load(ids, func(now int64) { then(now, ids, next) })
+}
+
+func (h *host) Digest(from, to ChunkID, limit int, then func(int64, Digest, ChunkID)) {
+	var d Digest
+	var next ChunkID
+	h.stored.Ascend(from, func(id ChunkID, s Stored) bool {
+		if to != "" && id >= to {
+			return false
+		}
+		if limit--; limit < 0 {
+			next = id
+		} else if s.Committed.Version != (Version{}) {
+			d.Sum, d.Lost = d.Sum+xxhash.Sum64String(fmt.Sprint(id, s.Committed.Version)), d.Lost || s.Lost
+		}
+		return next == ""
+	})
+	h.Load(nil, func(now int64) { then(now, d, next) })
 }
 
 func (h *host) NoteVerified(id ChunkID, chain uint64) {

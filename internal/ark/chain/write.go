@@ -298,7 +298,9 @@ func (t *Target) Receive(now int64, m *Message) {
 		if t.resync != nil {
 			t.resync.heard = now
 		}
-		if c := t.chunks[m.Chunk]; c != nil {
+		if m.Kind == SameRange || m.Kind == RangeDiffers {
+			t.handleRangeResult(m)
+		} else if c := t.chunks[m.Chunk]; c != nil {
 			t.fromSuccessor(c, m)
 		}
 	}
@@ -310,7 +312,7 @@ func (t *Target) fromPredecessor(m *Message) {
 		t.handleUpdate(m)
 	case Safe:
 		t.handleSafe(m)
-	case Compare, Copy, ResyncDone:
+	case Compare, CompareRange, Copy, ResyncDone:
 		if t.state == topology.Syncing {
 			t.handleResync(m)
 		}

@@ -12,7 +12,7 @@ import (
 
 // file is the check of one file.
 type file struct {
-	*namespace.Attr
+	*namespace.StoredFile
 	scan   *scan
 	batch  *batch
 	chunks map[location]*chunk
@@ -32,7 +32,7 @@ func (f *file) locate(index int64) location {
 // minLength returns how long a chunk must be.
 func (f *file) minLength(at location) int64 {
 	start := int64(at.index) * f.size()
-	return max(0, namespace.WrittenOf(f.scan.Names).End(f.ID, namespace.Range{Start: start, End: start + f.size()})-start)
+	return max(0, f.WrittenEnd(namespace.Range{Start: start, End: start + f.size()})-start)
 }
 
 func (f *file) present(at location) bool {
@@ -129,7 +129,7 @@ func (f *file) classify(at location, c *chunk) wire.Problem {
 // findGaps looks for written ranges without a chunk.
 func (f *file) findGaps() {
 	gaps := 0
-	for r := range namespace.WrittenOf(f.scan.Names).Within(f.ID, namespace.Range{End: f.size() << 32}) {
+	for r := range f.Within(namespace.Range{End: f.size() << 32}) {
 		for i := r.Start / f.size(); i*f.size() < r.End && gaps < maxGaps; i++ {
 			at := f.locate(i)
 			if f.present(at) || !f.examined(at) {

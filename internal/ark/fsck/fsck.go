@@ -61,6 +61,9 @@ type Options struct {
 	Sources map[uint32]topology.TargetID
 	Apply   bool // those are about to be promoted
 
+	// Rest is the pause between batches, as a multiple of the time that the last one took.
+	Rest int
+
 	Progress func(wire.CheckSummary) // may be nil
 }
 
@@ -68,11 +71,12 @@ type Options struct {
 type scan struct {
 	View
 	Options
-	cluster   Cluster
-	problems  map[namespace.Inode]wire.FileProblem
-	pathBytes int                                  // of the affected files so far
-	seen      []wire.FileRange                     // to be recorded as written
-	garbage   map[topology.TargetID][]chain.Listed // to be released from the quarantine
+	cluster    Cluster
+	problems   map[namespace.Inode]wire.FileProblem
+	pathBytes  int // of the affected files so far
+	batchBegan time.Time
+	seen       []wire.FileRange                     // to be recorded as written
+	garbage    map[topology.TargetID][]chain.Listed // to be released from the quarantine
 
 	mu        sync.Mutex // guards the fields below, and the batch, while targets are queried
 	report    wire.CheckReport
@@ -91,6 +95,9 @@ func run(ctx context.Context, c Cluster, v View, o Options, keep int) (wire.Chec
 		garbage: make(map[topology.TargetID][]chain.Listed), unchecked: make(map[topology.TargetID]bool),
 	}
 	for from, last := namespace.Inode(0), namespace.RecoveryOf(v.Names).Last(); from <= last; {
+		if !s.rest(ctx) {
+			return wire.CheckReport{}, ctx.Err()
+		}
 		var err error
 		if from, err = s.compare(ctx, from); err != nil {
 			return wire.CheckReport{}, err
@@ -104,8 +111,21 @@ func run(ctx context.Context, c Cluster, v View, o Options, keep int) (wire.Chec
 	return s.report, v.Names.Err()
 }
 
+// rest is called before each batch. It returns false if ctx ends first.
+func (s *scan) rest(ctx context.Context) bool {
+	if s.Rest > 0 && !s.batchBegan.IsZero() {
+		select {
+		case <-time.After(min(time.Duration(s.Rest)*time.Since(s.batchBegan), maxRest)):
+		case <-ctx.Done():
+			return false
+		}
+	}
+	s.batchBegan = time.Now()
+	return true
+}
+
 // nextFiles returns a batch of files, starting at an inode number, and the number at which the next one starts.
-func (s *scan) nextFiles(from namespace.Inode) (files []namespace.Attr, to namespace.Inode) {
+func (s *scan) nextFiles(from namespace.Inode) (files []namespace.StoredFile, to namespace.Inode) {
 	tree, chunks := namespace.RecoveryOf(s.Names), int64(0)
 	for a := range tree.Files(from) {
 		if chunks >= batchChunks {
@@ -130,12 +150,12 @@ func (s *scan) compare(ctx context.Context, from namespace.Inode) (namespace.Ino
 }
 
 // check compares files with the inventory of a batch, as far as that reaches.
-func (s *scan) check(ctx context.Context, files []namespace.Attr, b *batch) error {
+func (s *scan) check(ctx context.Context, files []namespace.StoredFile, b *batch) error {
 	for i := 0; i < len(files) && files[i].ID < b.to; i++ {
 		a := &files[i]
 		if a.Nlink > 0 {
 			s.report.Summary.Files++
-			f := &file{scan: s, batch: b, Attr: a, chunks: b.inodes[a.ID]}
+			f := &file{scan: s, batch: b, StoredFile: a, chunks: b.inodes[a.ID]}
 			if err := f.check(ctx); err != nil {
 				return err
 			}

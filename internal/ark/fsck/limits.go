@@ -8,6 +8,7 @@ const (
 	listsAtOnce = 16      // targets that are asked at a time
 	listTries   = 8       // to get a page from a target that is between two leases
 	listPause   = 100 * time.Millisecond
+	maxRest     = 5 * time.Second  // between batches
 	callTime    = time.Minute      // for one request to a storage server
 	clockSkew   = 10 * time.Second // between the clocks of metadata servers
 

@@ -134,7 +134,7 @@ func (c *checks) run(ctx context.Context) {
 		if !possible || began.Before(earliest) || t == checked && began.Before(latest) {
 			continue
 		}
-		r, err := c.check(ctx, fsck.Options{})
+		r, err := c.check(ctx, fsck.Options{Rest: checkRest})
 		checked, earliest, latest = t, time.Now().Add(checkDuty*time.Since(began)), time.Now().Add(checkEvery)
 		if s := r.Summary; err != nil || s.Affected+s.OrphanChunks+s.Quarantined+s.Unchecked > 0 {
 			latest = time.Now().Add(min(max(recheckEvery, recheckDuty*time.Since(began)), checkEvery))

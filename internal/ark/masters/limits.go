@@ -79,6 +79,7 @@ const (
 	recheckDuty  = 100                    // or this multiple of the last check's duration, if longer
 	checkPause   = time.Second            // minimum pause between checks
 	checkDuty    = 10                     // and at least this multiple of the last check's duration
+	checkRest    = 4                      // between the batches of a background check, as a multiple of their duration
 	maxChecks    = 16                     // operators' checks, running or queued
 	pollWait     = 200 * time.Millisecond // a poll waits this long for the result before it reports progress
 	abandonAfter = 10 * time.Second       // a check that is not polled for this long is cancelled

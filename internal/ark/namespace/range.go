@@ -27,12 +27,12 @@ func (w Written) Len() int { return w.t.totals.Ranges }
 func rangeKey(id Inode, end int64) []byte { return key(rangeTable, uint64(id), uint64(max(end, 0))) }
 
 // from yields a file's ranges that end at or after an offset.
-func (w Written) from(n *inode, offset int64) iter.Seq[Range] {
+func (w Written) from(id Inode, n written, offset int64) iter.Seq[Range] {
 	return func(yield func(Range) bool) {
 		if n.writtenTo > 0 && n.writtenTo >= offset && !yield(Range{End: n.writtenTo}) || n.ranges == 0 {
 			return
 		}
-		for k, value := range w.t.store.Scan(kv.Range{From: rangeKey(n.ID, offset), To: kv.Prefix(key(rangeTable, n.ID)).To}) {
+		for k, value := range w.t.store.Scan(kv.Range{From: rangeKey(id, offset), To: kv.Prefix(key(rangeTable, id)).To}) {
 			start, _ := binary.Uvarint(value)
 			if !yield(Range{Start: int64(start), End: int64(binary.BigEndian.Uint64(k[numberKeyBytes:]))}) {
 				return
@@ -44,7 +44,7 @@ func (w Written) from(n *inode, offset int64) iter.Seq[Range] {
 // first returns a file's first range that ends at or after an offset.
 func (w Written) first(id Inode, offset int64) (Range, bool) {
 	n, _ := w.t.get(id)
-	for r := range w.from(&n, offset) {
+	for r := range w.from(id, n.written, offset) {
 		return r, true
 	}
 	return Range{}, false
@@ -55,7 +55,7 @@ func (w Written) first(id Inode, offset int64) (Range, bool) {
 func (w Written) replace(id Inode, from, to int64, merge func(run []Range) Range) {
 	w.t.update(id, func(n *inode) {
 		var run []Range
-		for r := range w.from(n, from) {
+		for r := range w.from(id, n.written, from) {
 			if r.Start > to {
 				break
 			}
@@ -120,11 +120,30 @@ func (w Written) Covers(id Inode, r Range) bool {
 	return ok && s.Start <= r.Start
 }
 
+// StoredFile is a file as it was read from a tree, which must not change while it is in use.
+type StoredFile struct {
+	Attr
+	t       *Tree
+	written written
+}
+
+func (w Written) file(id Inode) *StoredFile {
+	n, _ := w.t.get(id)
+	return &StoredFile{n.Attr, w.t, n.written}
+}
+
 // Within yields the written parts of a range, in order.
 func (w Written) Within(id Inode, r Range) iter.Seq[Range] {
+	return func(yield func(Range) bool) { w.file(id).Within(r)(yield) }
+}
+
+// End is where the written bytes in a range end; 0 if it has none.
+func (w Written) End(id Inode, r Range) int64 { return w.file(id).WrittenEnd(r) }
+
+// Within is [Written.Within].
+func (f *StoredFile) Within(r Range) iter.Seq[Range] {
 	return func(yield func(Range) bool) {
-		n, _ := w.t.get(id)
-		for s := range w.from(&n, r.Start+1) {
+		for s := range WrittenOf(f.t).from(f.ID, f.written, r.Start+1) {
 			if s.Start >= r.End || !yield(Range{Start: max(s.Start, r.Start), End: min(s.End, r.End)}) {
 				return
 			}
@@ -132,9 +151,9 @@ func (w Written) Within(id Inode, r Range) iter.Seq[Range] {
 	}
 }
 
-// End is where the written bytes in a range end; 0 if it has none.
-func (w Written) End(id Inode, r Range) (end int64) {
-	for part := range w.Within(id, r) {
+// WrittenEnd is [Written.End].
+func (f *StoredFile) WrittenEnd(r Range) (end int64) {
+	for part := range f.Within(r) {
 		end = part.End
 	}
 	return end
@@ -143,6 +162,6 @@ func (w Written) End(id Inode, r Range) (end int64) {
 // All yields the ranges of all files, in order.
 func (w Written) All(yield func(Inode, Range) bool) {
 	each(w.t.inodes(0), func(n *inode) bool {
-		return each(w.from(n, 0), func(r Range) bool { return yield(n.ID, r) })
+		return each(w.from(n.ID, n.written, 0), func(r Range) bool { return yield(n.ID, r) })
 	})
 }

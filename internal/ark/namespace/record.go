@@ -51,12 +51,17 @@ type inode struct {
 
 	entries, subdirs uint64 // of a directory
 
-	writtenTo int64  // the end of the written range that starts at 0; most files have no other
-	ranges    uint64 // in rangeTable
+	written
 
 	removed     bool // it has no links; see Removed for the next two
 	removedAt   int64
 	markedForGC bool
+}
+
+// written is what an inode's record says about its written ranges.
+type written struct {
+	writtenTo int64  // the end of the one that starts at 0; most files have no other
+	ranges    uint64 // in rangeTable
 }
 
 // isGarbage reports whether the inode awaits deletion.

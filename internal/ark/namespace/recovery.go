@@ -70,9 +70,9 @@ func (r Recovery) Adopt(now int64, dir Inode, name string, a Attr) error {
 }
 
 // Files yields the regular files starting at inode from, including unnamed ones.
-func (r Recovery) Files(from Inode) iter.Seq[Attr] {
-	return func(yield func(Attr) bool) {
-		each(r.t.inodes(from), func(n *inode) bool { return n.Kind != File || yield(n.Attr) })
+func (r Recovery) Files(from Inode) iter.Seq[StoredFile] {
+	return func(yield func(StoredFile) bool) {
+		each(r.t.inodes(from), func(n *inode) bool { return n.Kind != File || yield(StoredFile{n.Attr, r.t, n.written}) })
 	}
 }
 

@@ -40,6 +40,13 @@ func (h host) List(from chain.ChunkID, limit int, then func(int64, []chain.Chunk
 	})
 }
 
+func (h host) Digest(from, to chain.ChunkID, limit int, then func(int64, chain.Digest, chain.ChunkID)) {
+	h.background(func() {
+		d, next := h.disk.Digest(h.id, from, to, limit)
+		h.withRows(nil, func(now int64) { then(now, d, next) })
+	})
+}
+
 func (h host) background(do func()) {
 	if h.s.ctx.Err() == nil {
 		h.s.tasks.Go(do)

@@ -175,7 +175,7 @@ func (s *Server) receive(r *wire.Request) error {
 		return err
 	}
 	m := &p.Message
-	if m.Kind != chain.ResyncDone && m.Kind != chain.ResyncDoneAck {
+	if m.NamesChunk() {
 		if err := check(m.Chunk, m.Change.Offset, len(r.Data)); err != nil {
 			return err
 		}

@@ -112,8 +112,12 @@ func (t *target) renewLease(sent int64, g heartbeat.Grant, time int64) {
 	}
 	if c.Version > t.chain.Version {
 		t.chain = *c
-		if f, _ := t.s.cfg.Router.Cluster(); f.Level >= topology.LevelBatched {
+		f, _ := t.s.cfg.Router.Cluster()
+		if f.Level >= topology.LevelBatched {
 			t.core.AllowPartialUpdates()
+		}
+		if f.Level >= topology.LevelDatabase {
+			t.core.AllowRanges()
 		}
 		for _, ctx := range t.sending {
 			ctx.Cancel() // the successor refuses messages of an old chain version

@@ -19,7 +19,8 @@ const (
 	// LevelBatched adds batched lookups and reads, the guards of a path, links that replace an entry, and partial updates for
 	// a syncing replica.
 	LevelBatched
-	// LevelDatabase adds snapshots of the metadata that are dumps of its database, and bounds the work of a new epoch.
+	// LevelDatabase adds snapshots of the metadata that are dumps of its database, a bound on the work of a new epoch, and
+	// resyncs that compare digests of ranges.
 	LevelDatabase
 
 	// MaxLevel is the highest level that this version supports.

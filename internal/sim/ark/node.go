@@ -2,8 +2,11 @@ package ark
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/cespare/xxhash/v2"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/topology"
@@ -155,6 +158,7 @@ func (n *node) start() {
 		n.targets[id] = chain.New(id, n.w.times, &host{n, id, n.life, make(map[chain.ChunkID]uint64)}, stored, p.since)
 		if n.life%3 != 0 { // otherwise it behaves as in a cluster that is being upgraded
 			n.targets[id].AllowPartialUpdates()
+			n.targets[id].AllowRanges()
 		}
 	}
 	n.report(n.life)
@@ -309,6 +313,28 @@ func (h *host) List(from chain.ChunkID, _ int, then func(int64, []chain.ChunkID,
 		ids, next = ids[:n], ids[n-1]+"\x00"
 	}
 	h.Load(ids, func(now int64) { then(now, ids, next) })
+}
+
+// Digest often covers few chunks, so that there are several ranges.
+func (h *host) Digest(from, to chain.ChunkID, limit int, then func(int64, chain.Digest, chain.ChunkID)) {
+	if h.n.w.oneIn(2) && to == "" {
+		limit = 1 + h.n.w.r.IntN(3)
+	}
+	var d chain.Digest
+	var next chain.ChunkID
+	chunks := h.n.live.part(h.id).chunks
+	for _, id := range slices.Sorted(maps.Keys(chunks)) {
+		i := chunks[id].inEffect
+		if i == nil || id < from || to != "" && id >= to {
+			continue
+		}
+		if limit--; limit < 0 {
+			next = id
+			break
+		}
+		d.Sum, d.Lost = d.Sum+xxhash.Sum64String(fmt.Sprint(id, i.Version)), d.Lost || i.lost
+	}
+	h.Load(nil, func(now int64) { then(now, d, next) })
 }
 
 func (h *host) Persist(ticket uint64, id chain.ChunkID, r *chain.Record, c chain.Change) {
