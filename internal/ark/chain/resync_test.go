@@ -78,6 +78,9 @@ func TestResyncPages(t *testing.T) {
 		if seed%2 == 0 {
 			l.targets[1].AllowPartialUpdates()
 		}
+		if seed >= 4 {
+			l.targets[1].AllowRanges()
+		}
 		l.changeAny() // it is dirty at the start
 		l.reconfigure(topology.Serving, topology.Syncing)
 		for steps := 0; l.targets[2].Report().SyncedIn != l.chain.Version; steps++ {
@@ -136,4 +139,41 @@ func TestResyncInAnyOrder(t *testing.T) {
 		t.Error("the resync has not ended")
 	}
 	l.checkEqual()
+}
+
+// TestResyncRanges: only the chunks of the range that differs are compared, and a chunk that is only there is removed.
+func TestResyncRanges(t *testing.T) {
+	const ranges = 5
+	l := &staleChain{testChain: newTestChain(t, topology.Serving, topology.Serving), rng: rand.New(rand.NewPCG(1, 1))}
+	name := func(i int) ChunkID { return ChunkID(fmt.Sprintf("c%05d", i)) }
+	for i := range ranges * rangeChunks {
+		l.seq++
+		l.change(l.seq, name(i), overwrite)
+	}
+	l.run()
+	l.reconfigure(topology.Serving, topology.Out)
+	l.change(l.seq+1, name(rangeChunks+1), overwrite)
+	l.change(l.seq+2, name(rangeChunks+2), Change{Remove: true})
+	l.run()
+	l.now += times.Retention + 1 // the tombstone expires
+	l.renewLeases()
+	l.targets[1].Tick(l.now)
+	l.run()
+
+	l.targets[1].AllowRanges()
+	l.reconfigure(topology.Serving, topology.Syncing)
+	sent := make(map[Kind]int)
+	for steps := 0; l.targets[2].Report().SyncedIn != l.chain.Version; steps++ {
+		if steps == 1000 {
+			t.Fatal("the resync does not end")
+		}
+		for _, m := range l.mail {
+			sent[m.Kind]++
+		}
+		l.step()
+	}
+	l.checkEqual()
+	if sent[CompareRange] != ranges || sent[RangeDiffers] != 1 || sent[Compare] != rangeChunks || sent[Copy] != 1 {
+		t.Errorf("messages by kind: %v", sent)
+	}
 }
