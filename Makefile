@@ -30,6 +30,9 @@ VCS   = $(shell git status --porcelain >/dev/null 2>&1 && echo true || echo fals
 # Without cgo the program is static, so it runs on machines with an older C library than this one, or with none.
 BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 
+# Where cgo is on, Pebble would otherwise compile the C sources of zstd, which Ark does not use.
+export GOFLAGS += -tags=pebblegozstd
+
 # What the fault tests of the quick run do; `make must-show` takes more.
 export GOPHERWOOD_E2E_ROUNDS ?= 1
 
@@ -105,7 +108,7 @@ race: ## the Go tests under the race detector, except the packages that run in o
 	$(RACE) -run TestViewsWhileWriting ./internal/state/tree
 
 planted: ## plant bugs that the simulators must find
-	go test -pgo=off -count=1 -timeout 30m -tags planted -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/cutover ./internal/sim/arkfs
+	go test -pgo=off -count=1 -timeout 30m -tags planted,pebblegozstd -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/cutover ./internal/sim/arkfs
 
 .PHONY: examples replica-must-show
 # The ledger is a module of its own, which ./... leaves out. Without cgo, Pebble does not compile zstd's C sources.

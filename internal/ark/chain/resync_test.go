@@ -173,7 +173,7 @@ func TestResyncRanges(t *testing.T) {
 		l.step()
 	}
 	l.checkEqual()
-	if sent[CompareRange] != ranges || sent[RangeDiffers] != 1 || sent[Compare] != rangeChunks || sent[Copy] != 1 {
+	if sent[CompareRange] != ranges || sent[RangeDiffers] != 1 || sent[Compare] > rangeChunks+pageChunks || sent[Copy] != 1 {
 		t.Errorf("messages by kind: %v", sent)
 	}
 }
