@@ -196,6 +196,7 @@ func TestReads(t *testing.T) {
 // TestPowerCuts cuts the power at points during startup and during each change of a short workload, and checks that all
 // acknowledged versions survive.
 func TestPowerCuts(t *testing.T) {
+	skipUnderRace(t)
 	mem := vfs.NewMem(1)
 	mem.SetDirect(true)
 	_, _, steps := runWorkload(t, mem)

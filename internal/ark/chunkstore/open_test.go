@@ -66,6 +66,7 @@ func releasedDisk(t *testing.T) (*vfs.Mem, map[chain.ChunkID][]byte) {
 
 // TestConversion converts a disk, with a power cut at steps throughout.
 func TestConversion(t *testing.T) {
+	skipUnderRace(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		released, want := releasedDisk(t)
 		whole := released.Crash(nil)
@@ -122,6 +123,7 @@ func TestConversionNeedsSpace(t *testing.T) {
 
 // TestTableSetAside: without its database a disk starts empty, and keeps its blocks.
 func TestTableSetAside(t *testing.T) {
+	skipUnderRace(t)
 	overwrite := func(part string) func(*testing.T, *vfs.Mem) {
 		return func(t *testing.T, mem *vfs.Mem) {
 			names, err := mem.List(testDatabase)

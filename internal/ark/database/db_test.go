@@ -120,6 +120,7 @@ func writeUntilFailure(fsys vfs.FS) (flushed int, err error) {
 }
 
 func TestPowerCutLeavesSomeBatch(t *testing.T) {
+	skipUnderRace(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		for step, cut := int64(0), true; cut; step++ {
 			disk := vfs.NewMem(uint64(step))

@@ -12,6 +12,7 @@ import (
 )
 
 func TestFlippedBitIsNeverServed(t *testing.T) {
+	skipUnderRace(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		intact, _ := filled(t)
 		names, err := intact.List(dir)

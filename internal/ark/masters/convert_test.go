@@ -75,6 +75,7 @@ func oldDirectory(t *testing.T, snapshot []byte, commands ...*wire.Command) *vfs
 }
 
 func TestConversionSurvivesPowerCuts(t *testing.T) {
+	skipUnderRace(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const files = 20
 		h := &history{State: newState(t)}

@@ -1,0 +1,7 @@
+//go:build !race
+
+package chunkstore
+
+import "testing"
+
+func skipUnderRace(*testing.T) {}

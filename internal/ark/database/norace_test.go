@@ -1,0 +1,7 @@
+//go:build !race
+
+package database
+
+import "testing"
+
+func skipUnderRace(*testing.T) {}
