@@ -34,7 +34,7 @@ internal/ark:       admin transfer mount
 internal/ark:       localapi fusefs server filecache storage chunkstore client masters database fsck heartbeat routing settle wire
 internal/ark:       chain rebalance buffer namespace kv topology codec placement sum unixmode workerpool
 .:                  replica/admin replica internal/sasl/peerauth
-internal/engine:    node peer membership raftlog
+internal/engine:    node peer membership raftlog background
 internal:           sasl/krb5 certs lease lineage sasl certs/keystore filewatch fstab idle member memlimit planted
 internal:           shellword shutdown sock textdiff textfile timetext vfs virtualtime webui
 `

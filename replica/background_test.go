@@ -7,13 +7,13 @@ import (
 	"testing"
 	"time"
 
-	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/background"
 	"gopherwood/internal/vfs"
 )
 
-// flushInBackground has the member's database flushed by a node.Background, which passes the gate first.
-func (s *storeServer) flushInBackground(flushing *gate) *node.Background {
-	b := &node.Background{}
+// flushInBackground has the member's database flushed by a background.Flusher, which passes the gate first.
+func (s *storeServer) flushInBackground(flushing *gate) *background.Flusher {
+	b := &background.Flusher{}
 	b.Flush = func(ctx context.Context) error {
 		flushing.pass()
 		state := s.db.get()

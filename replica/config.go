@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/certs"
+	"gopherwood/internal/engine/background"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
@@ -133,7 +134,7 @@ type Config struct {
 	memory  memlimit.Plan   // see FitInto
 	sources []*certs.Source // see ReportCertificates
 
-	background *node.Background // see FlushIn
+	background *background.Flusher // see FlushIn
 }
 
 // RunAs is how the gopherwood program tells its own kinds of servers apart. Its argument can't be made outside this module.
@@ -146,7 +147,7 @@ func (c *Config) LogInWith(l *peer.Login) { c.login = l }
 func (c *Config) FitInto(p memlimit.Plan) { c.memory = p }
 
 // FlushIn is how the gopherwood program flushes its databases while commands are applied. Its argument can't be made outside this module.
-func (c *Config) FlushIn(b *node.Background) { c.background = b }
+func (c *Config) FlushIn(b *background.Flusher) { c.background = b }
 
 func (c *Config) service() peer.Service {
 	return peer.Service{Program: cmp.Or(c.program, "replica"), Name: c.Name}

@@ -265,7 +265,7 @@ func (db *database) install(snapshot io.Reader, meta *pb.SnapshotMetadata) (stat
 	return state, nil
 }
 
-// awaitLog is node.Background.AwaitLog.
+// awaitLog is background.Flusher.AwaitLog.
 func (db *database) awaitLog(ctx context.Context) error {
 	r := db.r
 	var applied uint64 // when the loop was first asked

@@ -11,7 +11,7 @@ import (
 	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/workerpool"
-	"gopherwood/internal/engine/node"
+	"gopherwood/internal/engine/background"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/vfs"
@@ -74,7 +74,7 @@ func (d *Disk) openTable(ctx context.Context) (err error) {
 	rc := replica.Config{Dir: path.Join(d.cfg.Dir, tableDir), ServerID: 1, SnapshotBytes: cmp.Or(d.cfg.CheckpointBytes, tableLogBytes), Logger: d.cfg.Logger}
 	rc.KeepOn(d.fs)
 	rc.RunAs(peer.Service{Program: "ark"})
-	rc.FlushIn(&node.Background{Flush: d.checkpoint}) // a single member applies nothing that is not in its log
+	rc.FlushIn(&background.Flusher{Flush: d.checkpoint}) // a single member applies nothing that is not in its log
 	if d.r, err = replica.Start(rc, machine{d}); err == nil {
 		if err = d.r.Sync(ctx); err == nil {
 			d.blocks, err = openBlocks(d.fs, path.Join(d.cfg.Dir, "blocks"))

@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/kv"
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/engine/background"
 	"gopherwood/internal/engine/node"
 	"gopherwood/replica"
 )
@@ -29,7 +30,7 @@ func sessionKey(id uint64) []byte { return binary.BigEndian.AppendUint64(session
 type storage struct {
 	cfg         database.Config
 	replaceable bool // other servers have the state too
-	background  node.Background
+	background  background.Flusher
 
 	db    *database.DB  // set by State.Open
 	bytes atomic.Uint64 // see Master.MetadataBytes

@@ -16,7 +16,7 @@ import (
 //
 // What assumes this member's own disk goes by stored: reports, refusals, and the writing of snapshots. Changes of
 // membership wait for the disk, and so does a state machine with an Applier, which may store its position, unless it
-// has a Background.
+// has Config.Background.
 type ahead struct {
 	unstable []*pb.Entry // the end of Raft's log that is not durable yet; consecutive
 	stored   position    // the last entry that is applied and durable here

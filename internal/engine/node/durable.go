@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -24,17 +23,6 @@ type Durable interface {
 	Commit(mark []byte) error
 	// Flush makes all commits durable.
 	Flush() error
-}
-
-// Background keeps a slow disk from holding up the commands of a Durable machine that buffers its commits in memory. Like
-// a machine without a database, such a one is given committed entries that are not durable on this member yet.
-type Background struct {
-	// Flush takes the place of Durable.Flush before a checkpoint. It runs where that is written, while commands are
-	// applied, and not before the checkpoint's entry is in this member's log.
-	Flush func(context.Context) error
-	// AwaitLog is set by the node's owner. It returns when all that has been applied is in this member's log. The machine
-	// calls it before a commit may reach its disk.
-	AwaitLog func(context.Context) error
 }
 
 // ErrCheckpoint says that a snapshot file was expected to hold a state, and is a checkpoint.
