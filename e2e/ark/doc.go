@@ -17,6 +17,8 @@
 // TestScaling takes a cluster from three servers to six and then to four under the same kind of load, and TestSelfHealing
 // destroys one of five.
 //
+// TestUpgrade upgrades a cluster of each release under load, and kills servers while they convert their directories.
+//
 // TestManyFiles grows a cluster to millions of files, and measures its memory, restarts and maintenance.
 //
 // The other tests are what users do: the commands, wrong directories, certificates, a client that is killed, a disk
@@ -27,7 +29,8 @@
 //
 // They run with GOPHERWOOD_E2E=1, which `make e2e` sets. More variables:
 //
-//	GOPHERWOOD_E2E_SECONDS=600   how long TestKills has load (default 25); from 60 on a disk is emptied, and slow things are waited for
+//	GOPHERWOOD_E2E_SECONDS=600   how long TestKills has load (default 25); from 60 on a disk is emptied, and slow things are waited for;
+//	                             each 60 add a kill to each step of TestUpgrade, which from 60 on also covers 0.2.0
 //	GOPHERWOOD_E2E_PAUSE=10      seconds between two kills, at least
 //	GOPHERWOOD_E2E_SEED=1        what the load draws its choices and data from
 //	GOPHERWOOD_E2E_MIB=1536      how much data TestScaling moves around; if set, it also measures a round without kills

@@ -38,4 +38,14 @@ const (
 	ballastFiles = 96
 	// shortBallastMiB is the size of all those files in the short tests.
 	shortBallastMiB = 48
+
+	earlyFiles   = 4        // that the old client writes before an upgrade
+	loggedBytes  = 16 << 10 // the largest write whose data goes to the log of a chunk table
+	loggedAtOnce = 64       // such writes
+	// roundTripPause is the pause before each file of the old client, which leaves CPU time for others.
+	roundTripPause = 200 * time.Millisecond
+	// conversionKillWindow is how long after the creation of its database a server is killed, at most.
+	conversionKillWindow = 50 * time.Millisecond
+	// startKillWindow is the same for a kill after a start.
+	startKillWindow = 300 * time.Millisecond
 )

@@ -3,7 +3,15 @@ package ark
 import (
 	"bytes"
 	"fmt"
+	"io/fs"
+	"maps"
+	"math/rand/v2"
 	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,72 +21,306 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
-// TestUpgrade upgrades a cluster of 0.2.0 one server at a time, takes one back on the way, and adds a fourth,
-// while clients of both versions write and verify files.
+// TestUpgrade upgrades a cluster of each release one server at a time, with kills, and downgrades one on the way, while
+// clients of both versions write and verify files. In the end it restores a backup that the release has taken.
 func TestUpgrade(t *testing.T) {
 	need(t)
-	r := &run{fleet: newGrowingFleet(t, 1)}
-	old := newShell(t, "GOPHERWOOD_ARK="+r.Connect())
-	var err error
-	old.path, err = ensemble.Binary(ensemble.SecondRelease)
-	r.must(err)
-	for _, s := range r.Servers {
-		r.must(s.Use(ensemble.SecondRelease))
-	}
-	r.start()
-	c := r.dial()
-	sparse := r.writeSparse(c, "/sparse")
-	r.load, err = newLoad(t.Context(), 1, []*ark.Client{c}, r.fault)
-	r.must(err)
-	var rounds atomic.Int64
-	for range 4 {
-		r.roundTrip(old, uint64(rounds.Add(1)))
-	}
-	r.load.run(t.Context())
-	defer r.load.end()
-	r.load.again(func() { r.roundTrip(old, uint64(rounds.Add(1))) })
-	for i, target := range []ensemble.Target{ensemble.Gopherwood, ensemble.SecondRelease, ensemble.Gopherwood, ensemble.Gopherwood, ensemble.Gopherwood} {
-		if s, err := c.Status(t.Context()); err != nil || s.FeatureLevel != 0 {
-			t.Fatalf("before step %d: %+v, %v", i, s, err)
+	t.Run("0.2.0", func(t *testing.T) {
+		if setting(t, "GOPHERWOOD_E2E_SECONDS", 25) < longRun {
+			t.Skip("this release is covered by `make ark`")
 		}
-		s := r.Servers[max(0, i-2)]
-		r.must(s.Terminate(), s.Use(target), s.Start())
-		r.awaitHTTP(s, "/healthz", http.StatusOK)
-		before := rounds.Load()
-		r.until("the old client goes on", func() (bool, string) { return rounds.Load() > before+1, "" })
-		r.until("all chains are whole", func() (bool, string) { return whole(t.Context(), c) })
+		u := startRelease(t, ensemble.SecondRelease, topology.LevelInitial)
+		u.backUp() // a snapshot of a chunk table would need four times as many writes as with 0.3.0
+		u.roll()
+		u.addServer()
+		u.verify()
+		u.restore()
+		u.loseDisks()
+	})
+	t.Run("0.3.0", func(t *testing.T) {
+		u := startRelease(t, ensemble.Released, topology.LevelPOSIX)
+		u.snapshotChunkTables()
+		u.backUp()
+		u.roll()
+		u.verify()
+		u.restore()
+	})
+}
+
+// upgrade is a cluster that begins with a release.
+type upgrade struct {
+	*run
+	release  ensemble.Target
+	level    int    // the release's highest feature level
+	old, now *shell // of the release, and of this version
+	rand     *rand.Rand
+
+	sparse     []byte       // the contents of /sparse
+	smallFiles int          // that snapshotChunkTables has written
+	rounds     atomic.Int64 // round trips of the old client
+}
+
+// startRelease starts three servers of a release, and writes some files.
+func startRelease(t *testing.T, release ensemble.Target, level uint16) *upgrade {
+	r := &run{
+		fleet: newGrowingFleet(t, 1), seconds: setting(t, "GOPHERWOOD_E2E_SECONDS", 25),
+		seed: setting(t, "GOPHERWOOD_E2E_SEED", int(time.Now().UnixNano()%1e6)),
 	}
-	r.awaitStatus(c, "the level rises", func(s *ark.Status) bool {
+	t.Logf("seed %d", r.seed)
+	env := "GOPHERWOOD_ARK=" + r.Connect()
+	u := &upgrade{run: r, release: release, level: int(level), old: newShell(t, env), now: newShell(t, env)}
+	var err error
+	u.old.path, err = ensemble.Binary(release)
+	u.must(err)
+	for _, s := range u.Servers {
+		u.must(s.Use(release))
+	}
+	u.start()
+	u.look = u.dial()
+	u.awaitStatus(u.look, "the release has its level", func(s *ark.Status) bool { return s.FeatureLevel == u.level })
+	u.load, err = newLoad(t.Context(), uint64(u.seed), []*ark.Client{u.look}, u.fault)
+	u.must(err)
+	u.load.light, u.rand = true, u.load.chance(writers+1)
+	u.sparse = u.writeSparse(u.look, "/sparse")
+	for range earlyFiles {
+		u.nextRoundTrip()
+	}
+	return u
+}
+
+// snapshotChunkTables writes small files, whose data goes to the logs of the chunk tables, until each has a snapshot.
+func (u *upgrade) snapshotChunkTables() {
+	u.until("each chunk table has a snapshot", func() (bool, string) {
+		var all sync.WaitGroup
+		for range loggedAtOnce {
+			name, data := loggedFile(u.smallFiles)
+			u.smallFiles++
+			all.Go(func() {
+				if err := u.look.WriteFile(u.Context(), name, data); err != nil {
+					u.fault(err.Error())
+				}
+			})
+		}
+		all.Wait()
+		lacks := func(s *ensemble.Server) bool { return !hasSnapshot(filepath.Join(diskDir(s), "table")) }
+		return !slices.ContainsFunc(u.Servers, lacks), fmt.Sprint(u.smallFiles, " files")
+	})
+}
+
+// backUp takes a backup with the release, and leaves each server with a snapshot of the namespace.
+func (u *upgrade) backUp() {
+	u.old.cluster(0, "", "backup", "backup", "--admin", u.Servers[0].AdminURL())
+	for _, s := range u.Servers {
+		u.old.cluster(0, "", "snapshot", "--admin", s.AdminURL())
+		if !hasSnapshot(masterDir(s)) {
+			u.Fatalf("server %d has no snapshot of the namespace", s.ID)
+		}
+	}
+}
+
+// roll upgrades all servers under load. The first one is downgraded and upgraded again before the last one's turn.
+func (u *upgrade) roll() {
+	u.load.run(u.Context())
+	defer u.load.end()
+	u.load.again(u.nextRoundTrip)
+	first, second, last := u.Servers[0], u.Servers[1], u.Servers[2]
+	u.convert(first)
+	u.checkRefusal(first)
+	u.convert(second)
+	u.downgrade(first, second)
+	u.convert(first)
+	u.convert(last)
+	u.awaitStatus(u.look, "the level rises", func(s *ark.Status) bool {
 		return s.FeatureLevel == int(topology.MaxLevel) && s.Chains.MinCopies == 2 && s.LastCheck.CheckedFiles > 0
 	})
-	r.load.end()
-	r.load.stop.Store(false) // only the old client goes on; TestScaling covers the new one
-	r.load.again(func() { r.roundTrip(old, uint64(rounds.Add(1))) })
-	_, err = c.Admin().Configure(t.Context(), ark.Change{MoveRate: 1 << 30})
-	r.must(err)
-	began := time.Now()
-	r.grow()
-	r.awaitStatus(c, "the fourth server has its share", func(s *ark.Status) bool { return balanced(s, r.Servers) })
-	t.Logf("FIGURE the fourth server had its share after %.1f s", time.Since(began).Seconds())
-	r.load.end()
-	r.roundTrip(old, 0)
-	for n := range uint64(5) { // the first four were written before the upgrade
-		r.readBack(old, n)
+	for range u.killsEach() {
+		s := u.Servers[u.rand.IntN(len(u.Servers))]
+		u.killAfter(s, startKillWindow)
+		u.resume(s)
 	}
-	r.readAll([]*ark.Client{c})
-	t.Logf("FIGURE %d writes of the new client and %d round trips of the old one", r.load.version.Load(), rounds.Load())
-	if got, err := c.ReadFile(t.Context(), "/sparse"); err != nil || !bytes.Equal(got, sparse) || old.ok("cat", "/sparse") != string(sparse) {
-		t.Errorf("the sparse file differs: %v", err)
-	}
-	if report, err := c.Check(t.Context(), ark.CheckOptions{}); err != nil || report.AffectedFiles+report.OrphanedChunks > 0 {
-		t.Errorf("%+v, %v", report, err)
-	}
+}
 
-	r.replaceDisks(r.Servers...) // what the release has written is now an error for both, and not zeros
-	now := newShell(t, old.env...)
-	now.ok("promote", "--apply")
-	now.refused(1, "part of the file is missing", "cat", "/old1")
-	old.refused(1, "missing from this file", "cat", "/old1")
+// killsEach is how often a server is killed after a start, in each step.
+func (u *upgrade) killsEach() int { return 1 + u.seconds/longRun }
+
+// convert restarts a server with this version, and kills it while it starts.
+func (u *upgrade) convert(s *ensemble.Server) {
+	if st, err := u.look.Status(u.Context()); err != nil || st.FeatureLevel != u.level {
+		u.Fatalf("before the upgrade of server %d: %+v, %v", s.ID, st, err)
+	}
+	u.must(s.Terminate(), s.Use(ensemble.Gopherwood), s.Start())
+	// On a busy machine, a delay from the start of the process would usually end before any conversion.
+	dir := []string{masterDir(s), filepath.Join(diskDir(s), "table")}[u.rand.IntN(2)]
+	u.until("a conversion begins", func() (bool, string) {
+		_, err := os.Stat(filepath.Join(dir, "database"))
+		return err == nil, s.LogTail()
+	})
+	u.killAfter(s, conversionKillWindow)
+	for range u.killsEach() {
+		u.must(s.Start())
+		u.killAfter(s, startKillWindow)
+	}
+	u.resume(s)
+}
+
+// killAfter kills a server at a random moment within a window.
+func (u *upgrade) killAfter(s *ensemble.Server, window time.Duration) {
+	time.Sleep(time.Duration(u.rand.Int64N(int64(window))))
+	if !s.Running() {
+		u.Fatalf("server %d has exited with code %d: %s", s.ID, s.ExitCode(), s.LogTail())
+	}
+	s.Kill()
+	u.kills = append(u.kills, &kill{at: u.load.now(), server: s.ID})
+}
+
+// resume starts a server, and waits until the cluster can do without another one.
+func (u *upgrade) resume(s *ensemble.Server) {
+	u.must(s.Start())
+	u.awaitHTTP(s, "/readyz", http.StatusOK)
+	u.settle()
+}
+
+// settle waits until the old client makes progress, and all chains are whole.
+func (u *upgrade) settle() {
+	before := u.rounds.Load()
+	u.until("the old client goes on", func() (bool, string) { return u.rounds.Load() > before+1, "" })
+	u.until("all chains are whole", func() (bool, string) { return whole(u.Context(), u.look) })
+}
+
+// checkRefusal starts the release on converted directories. It must say why it exits, and leave the data unchanged.
+func (u *upgrade) checkRefusal(s *ensemble.Server) {
+	u.must(s.Terminate())
+	before := u.dataFiles(s)
+	out, code := u.old.run(serveArgs(u.Ensemble, s)[1:]...)
+	if code != 1 || !strings.Contains(out, "use the version that wrote it") && !strings.Contains(out, "start the version that is") {
+		u.Errorf("the release exits with code %d on converted directories, and prints: %s", code, out)
+	}
+	if after := u.dataFiles(s); !maps.Equal(before, after) {
+		u.Errorf("the release has changed converted directories from\n%v to\n%v", before, after)
+	}
+	u.resume(s)
+}
+
+// dataFiles returns the size and modification time of a server's files, except for those that every start rewrites.
+func (u *upgrade) dataFiles(s *ensemble.Server) map[string]string {
+	files := map[string]string{}
+	u.must(fs.WalkDir(os.DirFS(dataDir(s)), ".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() || slices.Contains([]string{"LOCK", "identity", "local", "watermark"}, d.Name()) {
+			return err
+		}
+		info, err := d.Info()
+		if err == nil {
+			files[path] = fmt.Sprint(info.Size(), info.ModTime().UnixNano())
+		}
+		return err
+	}))
+	return files
+}
+
+// downgrade empties a server and starts it with the release. An upgraded metadata leader refills it.
+func (u *upgrade) downgrade(s, leader *ensemble.Server) {
+	var admins []string
+	for _, one := range u.Servers {
+		admins = append(admins, one.AdminURL())
+	}
+	u.now.cluster(0, "", "transfer", fmt.Sprint(leader.ID), "--admin", strings.Join(admins, ","))
+	u.awaitStatus(u.look, "an upgraded server leads", func(st *ark.Status) bool { return int(st.Leader) == leader.ID })
+	u.must(s.Terminate(), os.RemoveAll(masterDir(s)), os.RemoveAll(diskDir(s)), s.Use(u.release), s.Start())
+	u.awaitHTTP(s, "/healthz", http.StatusOK) // 0.2.0 has no /readyz
+	u.until("the leader has sent a snapshot", func() (bool, string) { return hasSnapshot(masterDir(s)), s.LogTail() })
+	u.settle()
+}
+
+// addServer adds a fourth server while the old client works; TestScaling covers the new one.
+func (u *upgrade) addServer() {
+	u.load.stop.Store(false)
+	u.load.again(u.nextRoundTrip)
+	defer u.load.end()
+	_, err := u.look.Admin().Configure(u.Context(), ark.Change{MoveRate: 1 << 30})
+	u.must(err)
+	began := time.Now()
+	u.grow()
+	u.awaitStatus(u.look, "the fourth server has its share", func(s *ark.Status) bool { return balanced(s, u.Servers) })
+	u.Logf("FIGURE the fourth server had its share after %.1f s", time.Since(began).Seconds())
+}
+
+// verify reads all files, and runs fsck.
+func (u *upgrade) verify() {
+	u.load.light = false
+	u.roundTrip(u.old, 0)
+	for n := range uint64(u.rounds.Load()) {
+		u.readBack(u.old, n+1)
+	}
+	u.readAll(u.load.clients)
+	u.readEarlyFiles(u.look)
+	if report, err := u.look.Check(u.Context(), ark.CheckOptions{}); err != nil || report.AffectedFiles+report.OrphanedChunks > 0 {
+		u.Errorf("fsck: %+v, %v", report, err)
+	}
+	u.Logf("FIGURE %d kills; %d small files, %d writes and %d reads of the new client, and %d round trips of the old one",
+		len(u.kills), u.smallFiles, u.load.tally.calls[writes], u.load.tally.calls[reads], u.rounds.Load())
+}
+
+// readEarlyFiles verifies what was written before the backup.
+func (u *upgrade) readEarlyFiles(c *ark.Client) {
+	for n := range uint64(earlyFiles) {
+		u.readBack(u.now, n+1)
+	}
+	for n := range u.smallFiles {
+		name, want := loggedFile(n)
+		if got, err := c.ReadFile(u.Context(), name); err != nil || !bytes.Equal(got, want) {
+			u.Fatalf("%s differs: %v", name, err)
+		}
+	}
+	if got, err := c.ReadFile(u.Context(), "/sparse"); err != nil || !bytes.Equal(got, u.sparse) || u.old.ok("cat", "/sparse") != string(u.sparse) {
+		u.Errorf("the sparse file differs: %v", err)
+	}
+}
+
+// restore replaces the metadata by the release's backup, with this version.
+func (u *upgrade) restore() {
+	u.must(u.look.Close())
+	u.restart(func() {
+		for _, s := range u.Servers {
+			u.must(os.RemoveAll(masterDir(s)))
+		}
+		u.now.cluster(0, "", "restore", filepath.Join(u.old.dir, "backup"), "--data-dir", masterDir(u.Servers[0]), "--id", "1")
+	})
+	c := u.dial()
+	u.awaitStatus(c, "the level rises again, and all chains are whole", func(s *ark.Status) bool {
+		return s.FeatureLevel == int(topology.MaxLevel) && s.Chains.All > 0 && s.Chains.Whole == s.Chains.All
+	})
+	u.readEarlyFiles(c)
+	u.now.refused(3, "file does not exist", "cat", "/old0") // newer than the backup
+	if report, err := c.Check(u.Context(), ark.CheckOptions{}); err != nil || report.AffectedFiles > 0 {
+		u.Errorf("fsck after the restore: %+v, %v", report, err)
+	}
+}
+
+// loseDisks checks that lost data which the release has written is an error for both clients, and not zeros.
+func (u *upgrade) loseDisks() {
+	u.replaceDisks(u.Servers...)
+	u.now.ok("promote", "--apply")
+	u.now.refused(1, "part of the file is missing", "cat", "/old1")
+	u.old.refused(1, "missing from this file", "cat", "/old1")
+}
+
+func (u *upgrade) nextRoundTrip() {
+	time.Sleep(roundTripPause)
+	u.roundTrip(u.old, uint64(u.rounds.Add(1)))
+}
+
+func masterDir(s *ensemble.Server) string { return filepath.Join(dataDir(s), "master") }
+
+// hasSnapshot says whether the directory of a replica has a snapshot file.
+func hasSnapshot(dir string) bool {
+	files, _ := filepath.Glob(filepath.Join(dir, "log", "*.snap")) // the pattern is valid
+	return len(files) > 0
+}
+
+func loggedFile(n int) (name string, data []byte) {
+	data = make([]byte, loggedBytes)
+	fill(data, 2, uint64(n+1), 0)
+	return fmt.Sprint("/small", n), data
 }
 
 func oldFile(n uint64) (name string, data []byte) {
