@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
+	"syscall"
 	"time"
 
 	"gopherwood/ark"
@@ -129,6 +131,8 @@ func (f *findings) disk(all *ark.Status, t ark.Target, d ark.DiskStatus) {
 	replace := "repair it, or replace it with an empty one, and restart the server"
 	if d.Unreachable {
 		replace = "check the server's --address and --listen, and the firewall"
+	} else if strings.Contains(d.Bad, syscall.ENOSPC.Error()) {
+		replace = "free some space there, and restart the server"
 	}
 	level := Error
 	if all.Chains.All > 0 && d.Serving+d.Behind == 0 {

@@ -50,7 +50,12 @@ const FormatPOSIX = 4
 
 // VitalFiles returns the files in a disk's directory that are unused while it is open, but are needed to open it.
 func VitalFiles(dir string) []string {
-	return []string{IdentityFile(dir), ReplicaIdentity(path.Join(dir, tableDir))}
+	return []string{IdentityFile(dir), ReplicaIdentity(path.Join(dir, tableDir)), path.Join(dir, tableDir, database.DirName)}
+}
+
+// CheckRoom is database.CheckRoom for a disk's directory.
+func CheckRoom(fsys vfs.FS, dir string) error {
+	return database.CheckRoom(fsys, path.Join(dir, tableDir))
 }
 
 // IdentityFile is the file that makes a directory a disk.
@@ -116,11 +121,15 @@ func (d *Disk) checkEmpty() error {
 		return err
 	}
 	for _, n := range names {
-		if n != tableDir && n != tableDir+database.AsideSuffix && n != "blocks" && n != identityName+".new" && n != "lost+found" && !strings.HasPrefix(n, ScrubFile) {
+		if n != tableDir && !isSetAside(n) && n != "blocks" && n != identityName+".new" && n != "lost+found" && !strings.HasPrefix(n, ScrubFile) {
 			return ConfigError{fmt.Errorf("%s contains %q and is not an Ark disk: specify an empty directory", d.cfg.Dir, n)}
 		}
 	}
 	return nil
+}
+
+func isSetAside(name string) bool {
+	return strings.HasPrefix(name, tableDir) && strings.HasSuffix(name, database.AsideSuffix)
 }
 
 // Identity returns the disk's identity.

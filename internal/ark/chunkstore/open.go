@@ -20,14 +20,20 @@ import (
 
 // Open opens the disk in a directory, which may be empty. It converts the table of an earlier version.
 //
-// It sets a corrupt table aside, and goes on with an empty one. The metadata servers recognize that by the disk's
-// generation and watermark, and have it refilled; until then its blocks stay as they are.
+// It sets a corrupt table aside, unless its log can rebuild it, and goes on with an empty one. The metadata servers recognize
+// that by the disk's generation and watermark, and have it refilled; until then its blocks stay as they are.
 func Open(ctx context.Context, cfg Config) (*Disk, error) {
 	if cfg.FS == nil {
 		cfg.FS = vfs.OS()
 	}
 	cfg.CachedRows, cfg.Progress = cmp.Or(cfg.CachedRows, cachedRows), cmp.Or(cfg.Progress, cfg.Logger)
 	d, err := open(ctx, cfg)
+	if errors.Is(err, database.ErrCorrupt) { // the log of a young table is complete
+		if aside, failed := database.SetAside(cfg.FS, path.Join(cfg.Dir, tableDir, database.DirName)); failed == nil {
+			cfg.Logger.Error("the database of the chunk table is corrupt; trying to rebuild it from its log; check the disk", "err", err, "kept", aside)
+			d, err = open(ctx, cfg)
+		}
+	}
 	if !errors.Is(err, database.ErrCorrupt) && !errors.Is(err, replica.ErrDatabaseMismatch) {
 		return d, err
 	}
@@ -38,7 +44,7 @@ func Open(ctx context.Context, cfg Config) (*Disk, error) {
 	if errors.Is(err, replica.ErrDatabaseMismatch) { // without the remedies for an ensemble
 		err = errors.New("its database is missing, or does not match its log")
 	}
-	cfg.Logger.Error("the chunk table is corrupt, and the disk will be refilled from the other replicas; check the disk", "err", err, "kept", aside)
+	cfg.Logger.Error("the chunk table is lost: the disk is refilled from other replicas, and data without one is unavailable; check the disk", "err", err, "kept", aside)
 	return open(ctx, cfg)
 }
 
@@ -48,7 +54,7 @@ func open(ctx context.Context, cfg Config) (*Disk, error) {
 		return nil, err
 	}
 	d.canPatch.Store(d.id.Format >= FormatPOSIX)
-	if err := database.CheckRoom(cfg.FS, path.Join(cfg.Dir, tableDir)); err != nil {
+	if err := CheckRoom(cfg.FS, cfg.Dir); err != nil {
 		return nil, ConfigError{err}
 	}
 	if err := d.openTable(ctx); err != nil {

@@ -38,6 +38,8 @@ type Config struct {
 	Dir    string // the caller keeps other processes out of it
 	Cache  *Cache // nil: a small one of its own
 	Logger *slog.Logger
+	// ReadOnly opens a database that exists, verifies all of it, and changes nothing.
+	ReadOnly bool
 }
 
 // DB is an open database.
@@ -60,6 +62,9 @@ type DB struct {
 
 // Open opens or creates a database. Until [DB.WaitForSpace], a full disk fails it.
 func Open(cfg Config) (*DB, error) {
+	if cfg.ReadOnly {
+		cfg.FS = vfs.ReadOnly(cfg.FS)
+	}
 	db := &DB{cfg: cfg, failed: make(chan struct{})}
 	db.idle.L, db.files, db.compactions = &db.mu, &files{fs: cfg.FS, db: db}, newCompactions(db)
 	db.options = db.engineOptions()
@@ -72,7 +77,7 @@ func Open(cfg Config) (*DB, error) {
 }
 
 func (db *DB) open() (err error) {
-	if err := db.cfg.FS.MkdirAll(db.cfg.Dir); err != nil {
+	if err := db.cfg.FS.MkdirAll(db.cfg.Dir); err != nil && !db.cfg.ReadOnly {
 		return err
 	}
 	if err := db.checkFormat(); err != nil {
@@ -93,7 +98,7 @@ func (db *DB) open() (err error) {
 
 func (db *DB) engineOptions() *pebble.Options {
 	o := &pebble.Options{
-		FS: db.files, Logger: engineLogger{db}, FormatMajorVersion: engineFormat, DisableWAL: true, MaxOpenFiles: openFiles,
+		FS: db.files, Logger: engineLogger{db}, FormatMajorVersion: engineFormat, DisableWAL: true, ReadOnly: db.cfg.ReadOnly, MaxOpenFiles: openFiles,
 		CacheSize: MinCacheBytes + 2*memTableBytes, MemTableSize: memTableBytes, MemTableStopWritesThreshold: memTables,
 		LBaseMaxBytes: baseLevelBytes, L0CompactionThreshold: level0Threshold, L0StopWritesThreshold: maxLevel0,
 		EventListener: &pebble.EventListener{

@@ -226,7 +226,9 @@ func TestCheckRoom(t *testing.T) {
 	}{
 		"enough":      {"log/1.snap", need, false},
 		"too little":  {"log/1.snap", need - 1, true},
-		"no snapshot": {"log/1.seg", 1, false},
+		"no snapshot": {"log/1.seg", 1, true},
+		"new":         {"LOCK", 1, false},
+		"set aside":   {DirName + AsideSuffix + "/1.sst", 1, false},
 		"converted":   {DirName + "/1.sst", 1, false},
 	} {
 		disk, file := vfs.NewMem(1), path.Join("/replica", tt.file)
@@ -235,6 +237,20 @@ func TestCheckRoom(t *testing.T) {
 		steps := disk.Steps()
 		if err := CheckRoom(disk, "/replica"); (err != nil) != tt.refused || disk.Steps() != steps {
 			t.Errorf("%s: %v, after %d changes", name, err, disk.Steps()-steps)
+		}
+	}
+}
+
+func TestSetAsideKeepsTheFirst(t *testing.T) {
+	disk := vfs.NewMem(1)
+	for _, content := range []string{"first", "second", "third"} {
+		must(t, errors.Join(disk.MkdirAll("/db"), vfs.WriteFile(disk, "/db/file", []byte(content))))
+		_, err := SetAside(disk, "/db")
+		must(t, err)
+	}
+	for dir, want := range map[string]string{"/db.corrupt": "first", "/db.last.corrupt": "third"} {
+		if got, err := vfs.ReadFile(disk, dir+"/file", 100); string(got) != want {
+			t.Errorf("%s has %q (%v), want %q", dir, got, err, want)
 		}
 	}
 }

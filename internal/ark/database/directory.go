@@ -16,11 +16,13 @@ import (
 // deleted together.
 const DirName = "database"
 
-// CheckRoom returns an error if a replica's state is still in a snapshot file, and its disk may be too full to convert
-// that. It changes nothing, so the version that wrote the file still starts afterward.
+// CheckRoom returns an error if a replica has a log but no database, and its disk may be too full for the conversion. It
+// changes nothing, so the version that wrote the log still starts afterward.
 func CheckRoom(fsys vfs.FS, replicaDir string) error {
-	if _, err := fsys.List(path.Join(replicaDir, DirName)); err == nil {
-		return nil
+	for _, converted := range []string{DirName, DirName + AsideSuffix} {
+		if _, err := fsys.List(path.Join(replicaDir, converted)); err == nil {
+			return nil
+		}
 	}
 	var largest int64
 	names, _ := fsys.List(path.Join(replicaDir, "log")) // a new replica has none
@@ -30,16 +32,20 @@ func CheckRoom(fsys vfs.FS, replicaDir string) error {
 		}
 	}
 	need := uint64(conversionFactor*largest + conversionBytes)
-	if free, err := fsys.Free(replicaDir); largest > 0 && err == nil && free < need {
+	if free, err := fsys.Free(replicaDir); len(names) > 0 && err == nil && free < need {
 		return fmt.Errorf("converting %s to a database needs %d MiB, and its disk has %d MiB free: free some space, or start the previous version; nothing was changed",
 			replicaDir, (need+1<<20-1)>>20, free>>20)
 	}
 	return nil
 }
 
-// SetAside renames a corrupt directory, and returns its new name. It deletes the one that was set aside before.
+// SetAside renames a corrupt directory, and returns its new name. The first one stays, as it has the most data; later ones
+// replace each other.
 func SetAside(fsys vfs.FS, dir string) (string, error) {
 	aside := dir + AsideSuffix
+	if _, err := fsys.List(aside); err == nil {
+		aside = dir + ".last" + AsideSuffix
+	}
 	if err := removeAll(fsys, aside); err != nil {
 		return "", err
 	}

@@ -48,6 +48,10 @@ func (db *DB) markSuspect(cause error) {
 // a cable instead.
 func (db *DB) verifyIfSuspect() {
 	marker := path.Join(db.cfg.Dir, suspectFile)
+	if db.cfg.ReadOnly {
+		db.verify(0)
+		return
+	}
 	if _, err := db.cfg.FS.Stat(marker); err != nil {
 		return
 	}
@@ -83,8 +87,9 @@ func (db *DB) verify(rest time.Duration) {
 	for _, tables := range levels {
 		for _, t := range tables {
 			began := time.Now()
-			if err := db.verifyTable(path.Join(db.cfg.Dir, t.BackingSSTNum.String()+tableSuffix)); !errors.Is(err, fs.ErrNotExist) { // it has been compacted
-				db.failRead(err)
+			name := t.BackingSSTNum.String() + tableSuffix
+			if err := db.verifyTable(path.Join(db.cfg.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // or it has been compacted
+				db.failRead(fmt.Errorf("%s: %w", name, err))
 			}
 			if !db.sleep(rest * time.Since(began)) {
 				return

@@ -114,6 +114,8 @@ func (m *Master) startReplica() (*replica.Replica, error) {
 	r, err := replica.Start(cfg, m.state)
 	if err == nil {
 		st.db.WaitForSpace(true)
+	} else if errors.Is(err, replica.ErrDatabaseMismatch) { // without the remedies for programmers
+		err = fmt.Errorf(`%s is missing, or does not belong to the log beside it; put the right one back, or move %s aside and restore a backup with "gopherwood cluster restore"`, st.cfg.Dir, cfg.Dir)
 	}
 	return r, err
 }
@@ -123,6 +125,9 @@ func (m *Master) Replica() *replica.Replica { return m.r }
 
 // MetadataBytes returns the size of the database.
 func (m *Master) MetadataBytes() uint64 { return m.state.storage.bytes.Load() }
+
+// DatabaseFailed is closed when the database has failed. Without a quorum, no command stops the replica then.
+func (m *Master) DatabaseFailed() <-chan struct{} { return m.state.storage.db.Failed() }
 
 // Err returns the error that has stopped the server, or nil.
 func (m *Master) Err() error { return cmp.Or(m.state.Err(), m.r.Err()) }

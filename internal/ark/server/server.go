@@ -138,6 +138,9 @@ func Open(cfg Config) (*Server, error) {
 	if cfg.Listen == "" {
 		cfg.Listen = cfg.Addr
 	}
+	if err := checkRoom(&cfg); err != nil {
+		return nil, err
+	}
 	s := &Server{cfg: cfg, cache: database.NewCache(cmp.Or(cfg.CacheBytes, database.DefaultCacheBytes), 1+len(cfg.Disks))}
 	s.closeCache = sync.OnceFunc(s.cache.Close)
 	err := s.start(isMaster)
@@ -190,6 +193,8 @@ func (s *Server) Join(ctx context.Context) error {
 		go func() { // the disks may be waiting for this metadata server, so give up if it stops
 			select {
 			case <-s.master.Replica().Done():
+				cancel()
+			case <-s.master.DatabaseFailed():
 				cancel()
 			case <-ctx.Done():
 			}

@@ -22,6 +22,9 @@ func (d *deletedFiles) watch(s *Server, fsys vfs.FS, needed func() bool, names .
 	for s.sleep(fileCheckInterval) {
 		for _, name := range names {
 			_, err := fsys.Stat(name)
+			if err != nil { // it may be a directory
+				_, err = fsys.List(name)
+			}
 			if d.note(name, errors.Is(err, fs.ErrNotExist) && needed()) {
 				s.cfg.Logger.Error("a file has been deleted, so its directory will not survive a restart: see gopherwood ark status", "file", name)
 			}

@@ -110,7 +110,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	}
 	if dir := s.cfg.MasterDir; dir != "" {
 		s.tasks.Go(func() {
-			s.deleted.watch(s, s.cfg.FS(filepath.Dir(dir)), func() bool { return true }, chunkstore.ReplicaIdentity(dir))
+			s.deleted.watch(s, s.cfg.FS(filepath.Dir(dir)), func() bool { return true }, chunkstore.ReplicaIdentity(dir), filepath.Join(dir, database.DirName))
 		})
 	}
 	if s.cfg.MetadataBytes != nil {

@@ -97,7 +97,7 @@ Exit codes: 0 stopped by SIGTERM or Ctrl-C, 1 fatal error, 2 invalid configurati
 	f.StringVar(&s.logLevel, "log-level", "info", "log level: debug, info, warn or error")
 	f.StringVar(&s.logFormat, "log-format", "text", "log format: text or json")
 	s.cache = database.DefaultCacheBytes
-	f.Var(&s.cache, "metadata-cache", "memory for caching the namespace and the chunk tables, which are on disk")
+	f.Var(&s.cache, "metadata-cache", "memory for caching the namespace and the chunk tables, which are on disk; at least 8MiB")
 	s.integrity.define(f)
 	s.tls.ArkFlags(f)
 	cliutil.GroupFlags(f, "Cluster", "id", "masters", "cluster-name", "address", "listen", "rack", "wait-for", "copies", "min-copies")

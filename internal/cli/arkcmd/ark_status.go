@@ -56,7 +56,11 @@ func (s arkStatus) verdict() error {
 }
 
 func (s arkStatus) write(w io.Writer) error {
-	fmt.Fprintf(w, "metadata leader: server %d; %d files and directories\n", s.Leader, s.Files)
+	var removed string
+	if s.Removed > 0 {
+		removed = fmt.Sprintf("; %d removed ones await garbage collection", s.Removed)
+	}
+	fmt.Fprintf(w, "metadata leader: server %d; %d files and directories%s\n", s.Leader, s.Files, removed)
 	switch c := s.Chains; {
 	case s.Waits != "":
 		fmt.Fprintf(w, "not bootstrapped yet: %s\n", cliutil.Printable(s.Waits))

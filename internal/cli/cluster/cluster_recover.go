@@ -23,7 +23,8 @@ and zxids continue above the old ones.
 
 Old servers that return with their data are fenced. If a majority of the voters still has its data, do not
 recover: start those, and the others with empty directories. This works for any service that embeds package
-replica. If the service keeps its state in a database, the recovered server needs the chosen survivor's.
+replica. If the service keeps its state in a database, the recovered server needs the chosen survivor's;
+Ark's is verified and copied.
 
 Exit codes: 0 success, 1 other failure, 2 usage error, 10 known data loss without --allow-data-loss.`
 

@@ -10,6 +10,7 @@ import (
 	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/engine/raftlog"
+	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 
@@ -18,24 +19,35 @@ import (
 func (o *Options) recoverArk(from string, c replica.RestoreConfig) error {
 	check := c
 	check.DryRun = true
-	if err := replica.Recover(from, check, nil); err != nil || c.Dir == "" {
+	if err := replica.Recover(from, check, nil); err != nil {
 		return err
 	}
-	cfg := database.Config{FS: o.disk(), Dir: filepath.Join(c.Dir, database.DirName), Logger: c.Logger}
-	if database.HasRecords(cfg.FS, cfg.Dir) { // it may be the last copy
-		return fmt.Errorf("%s already holds a database; move it aside first, or specify another directory", cfg.Dir)
+	c.LeftBehind, check.LeftBehind = nil, nil // that has been reported
+	fsys, source, target := o.disk(), o.databaseOf(from), filepath.Join(c.Dir, database.DirName)
+	if c.Dir != "" && database.HasRecords(fsys, target) { // it may be the last copy
+		return fmt.Errorf("%s already holds a database; move it aside first, or specify another directory", target)
 	}
-	if c.DryRun {
-		return nil
+	if s, err := replica.Survey(from, check); err != nil || s.Running { // its files change
+		return err
 	}
-	err := database.Copy(cfg.FS, o.databaseOf(from), cfg.Dir)
-	if err != nil {
-		err = fmt.Errorf("copy the database of %s: %w", from, err)
-	} else {
-		err = recoverWith(cfg, from, c)
+	cfg := database.Config{FS: fsys, Dir: source, Logger: c.Logger, ReadOnly: true}
+	if !database.HasRecords(fsys, source) { // the log may be complete
+		cfg.FS, cfg.ReadOnly = vfs.NewMem(0), false
+	}
+	state := masters.NewState(cfg)
+	defer state.Close() // nothing was written to it
+	switch err := replica.Recover(from, check, state); {
+	case errors.Is(err, replica.ErrDatabaseMismatch):
+		return seedFrom(state, from, c)
+	case err != nil || c.DryRun:
+		return err
+	}
+	err := database.Copy(fsys, source, target)
+	if err == nil {
+		err = replica.Recover(from, c, nil)
 	}
 	if err != nil { // the copy would be in the way of the next attempt
-		return errors.Join(err, database.Remove(cfg.FS, cfg.Dir))
+		return errors.Join(err, database.Remove(fsys, target))
 	}
 	return nil
 }
@@ -48,19 +60,15 @@ func (o *Options) databaseOf(survivor string) string {
 	return filepath.Join(survivor, database.DirName)
 }
 
-// recoverWith builds the new directory around the copy of the survivor's database.
-func recoverWith(cfg database.Config, from string, c replica.RestoreConfig) error {
-	state := masters.NewState(cfg)
-	defer state.Close() // nothing was written to it
-	c.LeftBehind = nil  // the check has reported that
-	err := replica.Recover(from, c, state)
+// seedFrom builds the new directory from a survivor's database alone.
+func seedFrom(state *masters.State, from string, c replica.RestoreConfig) error {
 	switch {
-	case !errors.Is(err, replica.ErrDatabaseMismatch):
-		return err
 	case !state.HasFileSystem():
 		return fmt.Errorf("the database of %s is missing or incomplete: use another survivor, or restore a backup", from)
 	case !c.AllowDataLoss:
 		return fmt.Errorf("%w: the log of %s does not continue its database. To proceed with the database alone, add --allow-data-loss", replica.ErrDataLoss, from)
+	case c.DryRun:
+		return nil
 	}
 	return replica.Seed(c, func(w io.Writer) error {
 		view, err := state.View()

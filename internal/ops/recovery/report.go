@@ -64,7 +64,7 @@ func (r *Report) String() string {
 	if t := r.Tree; t != nil {
 		fmt.Fprintf(&b, "State: %d znodes, last zxid %s. All sessions (%d) end, and their ephemeral nodes are deleted.\n", t.Znodes, t.LastZxid, t.SessionsEnded)
 	}
-	if best.Durable {
+	if best.Durable && best.Machine != arkMachine {
 		fmt.Fprintf(&b, "State: in the service's own database, which is not copied. Start the recovered server with the database of server %d, and keep a copy of it.\n", best.Server)
 	}
 	fmt.Fprintf(&b, "May be missing: writes after %s that reached only servers not listed above, or listed with a warning.\n", bothZones(best.Time))
