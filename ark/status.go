@@ -15,7 +15,7 @@ type Status struct {
 	Chains  ChainStatus    `json:"chains"`
 	Files   int            `json:"files"`   // including directories
 	Clients int            `json:"clients"` // clients with a session
-	Removed int            `json:"removed"` // removed files and directories whose space is not yet reclaimed; capped at 1000
+	Removed int            `json:"removed"` // removed files and directories whose space is not yet reclaimed
 
 	Deferred     int          `json:"deferred"`                    // removed files whose space cannot be reclaimed until a chain is writable
 	FeatureLevel int          `json:"feature_level"`               // in use; it rises when all servers support a higher one

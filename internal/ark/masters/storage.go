@@ -66,7 +66,7 @@ func (st *storage) open() (*database.DB, error) {
 	case !errors.Is(err, database.ErrCorrupt):
 		return db, err
 	case !st.replaceable:
-		return nil, fmt.Errorf(`%v; no other metadata server has a copy, so check the disk, and restore a backup with "gopherwood cluster restore"`, err)
+		return nil, fmt.Errorf(`%v; check the disk, and recover from another metadata server if there is one, or restore a backup with "gopherwood cluster restore"`, err)
 	}
 	aside, failed := database.SetAside(st.cfg.FS, st.cfg.Dir)
 	if failed != nil {

@@ -58,7 +58,7 @@ func (s arkStatus) verdict() error {
 func (s arkStatus) write(w io.Writer) error {
 	var removed string
 	if s.Removed > 0 {
-		removed = fmt.Sprintf("; %d removed ones await garbage collection", s.Removed)
+		removed = fmt.Sprintf("; %d more await garbage collection", s.Removed)
 	}
 	fmt.Fprintf(w, "metadata leader: server %d; %d files and directories%s\n", s.Leader, s.Files, removed)
 	switch c := s.Chains; {
