@@ -160,7 +160,7 @@ func (n *Node) Status() Status {
 	for _, m := range n.state.members {
 		ms := MemberStatus{Member: m, Connected: n.connected[m.RaftID] || m.RaftID == n.cfg.RaftID}
 		if p, ok := s.Progress[uint64(m.RaftID)]; ok {
-			ms.Match, ms.Active = p.Match, p.RecentActive || m.RaftID == n.cfg.RaftID
+			ms.Match, ms.Active = p.Match, p.RecentActive || m.RaftID == n.cfg.RaftID || n.hasAnswered(m.RaftID)
 			ms.Connected = ms.Connected && (ms.Active || n.heardOf(m.RaftID)) // a frozen process keeps its sockets open
 		}
 		ms.Priority = n.priorityOf(m.RaftID)

@@ -62,6 +62,13 @@ func (n *Node) hasLostQuorum() bool {
 	return !n.majority(responds) && n.ticks-n.leading.votersTick >= limit+n.ticksOf(n.quorumMs(0, (*link).roundTripMs))
 }
 
+// hasAnswered reports whether a member has responded to this leader within the last election timeout. Raft's own flag
+// is cleared at each quorum check.
+func (n *Node) hasAnswered(id member.ID) bool {
+	l := n.links[id]
+	return l != nil && l.answerTick > n.leadTick && n.ticks-l.answerTick < uint64(n.cfg.ElectionTicks)
+}
+
 // isQuorumActive reports whether Raft's own check would pass.
 func (n *Node) isQuorumActive() bool {
 	active := make(map[member.ID]bool) // looked up only

@@ -97,3 +97,33 @@ func TestDeadObserversKeepNobodyOut(t *testing.T) {
 		t.Error("a voter with a new disk has not returned")
 	}
 }
+
+// The quorum check clears Raft's flags, which must not show in the status.
+func TestActiveBetweenHeartbeats(t *testing.T) {
+	c := newCluster(t, 3)
+	timeout := c.members[0].node.cfg.ElectionTicks
+	c.tick(3 * timeout)
+	leader := c.leader()
+	active := func() (count int) {
+		for _, m := range leader.node.Status().Members {
+			if m.Active {
+				count++
+			}
+		}
+		return count
+	}
+	for tick := range 2 * timeout {
+		for _, m := range c.members {
+			m.node.Tick()
+		}
+		if got := active(); got != 3 {
+			t.Fatalf("tick %d: %d active members before the responses, want 3", tick, got)
+		}
+		c.settle()
+	}
+	c.kill(c.members[slices.IndexFunc(c.members, func(m *replica) bool { return m != leader })])
+	c.tick(timeout + 1)
+	if got := active(); got != 2 {
+		t.Errorf("%d active members an election timeout after a kill, want 2", got)
+	}
+}
