@@ -29,7 +29,7 @@ func TestLyingDisks(t *testing.T) {
 		disk.Set(baddisk.Trouble{Lie: true})
 	}
 	c := b.embark(s)
-	time.Sleep(2 * time.Second) // the load, not synchronisation
+	b.awaitWrites(c, 200)
 	if err := b.d.cutPower(0, b.e.Servers...); err != nil {
 		t.Fatal(err)
 	}
@@ -54,6 +54,19 @@ func TestLyingDisks(t *testing.T) {
 	if found["real time"] == 0 || found["linearizable"] == 0 { // for Replay it is a server that lags behind
 		t.Errorf("three disks lost what was acknowledged, and the checks found %v", found)
 	}
+}
+
+// awaitWrites waits until the raw clients have that many acknowledged writes, however slow the machine is.
+func (b *bottle) awaitWrites(c *crew, want int64) {
+	b.Helper()
+	var acked int64
+	for end := time.Now().Add(healLimit); acked < want && time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+		acked = 0
+		for _, one := range c.clients {
+			acked += one.acked.Load()
+		}
+	}
+	b.Logf("%d writes were acknowledged", acked)
 }
 
 // anyReader reads all nodes through the first server that lets it: some may never come back from such a loss.
