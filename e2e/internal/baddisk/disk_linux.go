@@ -222,11 +222,11 @@ func (d *Disk) flush() {
 }
 
 // writes notes what a write to a file is about to replace.
-func (d *Disk) writes(f *os.File, off int64, n int) error {
+func (d *Disk) writes(f *os.File, path string, off int64, n int) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.stats.Writes++
-	k, err := d.fileLocked(f)
+	k, err := d.fileLocked(f, path)
 	if err != nil {
 		return err
 	}
@@ -244,15 +244,15 @@ func (d *Disk) writes(f *os.File, off int64, n int) error {
 }
 
 // fileLocked is what is to lose of a file, from now on.
-func (d *Disk) fileLocked(f *os.File) (*file, error) {
-	k := d.files[f.Name()]
+func (d *Disk) fileLocked(f *os.File, path string) (*file, error) {
+	k := d.files[path]
 	if k == nil {
 		st, err := f.Stat()
 		if err != nil {
 			return nil, err
 		}
 		k = &file{size: st.Size(), before: make(map[int64][sectorBytes]byte)}
-		d.files[f.Name()] = k
+		d.files[path] = k
 	}
 	return k, nil
 }

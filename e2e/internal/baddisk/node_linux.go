@@ -48,7 +48,7 @@ func access(flags uint32) int {
 }
 
 func (n *node) handle(f *os.File, flags uint32) *handle {
-	return &handle{LoopbackFile: fs.NewLoopbackFileFromOS(f), f: f, disk: n.disk, durable: flags&(syscall.O_SYNC|syscall.O_DSYNC) != 0}
+	return &handle{LoopbackFile: fs.NewLoopbackFileFromOS(f), f: f, node: n, disk: n.disk, durable: flags&(syscall.O_SYNC|syscall.O_DSYNC) != 0}
 }
 
 // Create implements fs.NodeCreater.
@@ -65,7 +65,7 @@ func (n *node) Create(ctx context.Context, name string, flags, mode uint32, out 
 	if err != nil {
 		return nil, nil, 0, fs.ToErrno(err)
 	}
-	return inode, n.handle(f, flags), fuse.FOPEN_DIRECT_IO, 0
+	return inode, inode.Operations().(*node).handle(f, flags), fuse.FOPEN_DIRECT_IO, 0
 }
 
 // Setattr implements fs.NodeSetattrer. What a shorter file loses is lost at once.
@@ -136,6 +136,7 @@ func (d *directory) Fsyncdir(context.Context, uint32) syscall.Errno {
 type handle struct {
 	*fs.LoopbackFile
 	f       *os.File
+	node    *node // has the file's current name, which a rename changes
 	disk    *Disk
 	durable bool // opened O_DSYNC or O_SYNC
 }
@@ -154,14 +155,14 @@ func (h *handle) Write(ctx context.Context, data []byte, off int64) (uint32, sys
 		return 0, errno
 	}
 	if !h.durable || h.disk.lies() {
-		if err := h.disk.writes(h.f, off, len(data)); err != nil {
+		if err := h.disk.writes(h.f, h.node.below(), off, len(data)); err != nil {
 			return 0, fs.ToErrno(err)
 		}
 		return h.LoopbackFile.Write(ctx, data, off)
 	}
 	n, errno := h.LoopbackFile.Write(ctx, data, off)
 	if errno == 0 {
-		h.disk.wroteThrough(h.f.Name(), off, int(n))
+		h.disk.wroteThrough(h.node.below(), off, int(n))
 	}
 	return n, errno
 }
@@ -170,7 +171,7 @@ func (h *handle) Write(ctx context.Context, data []byte, off int64) (uint32, sys
 func (h *handle) Fsync(context.Context, uint32) syscall.Errno {
 	errno := h.disk.ready(func(t Trouble) bool { return t.FailSyncs }, true)
 	if errno == 0 && !h.disk.lies() {
-		h.disk.synced(h.f.Name())
+		h.disk.synced(h.node.below())
 	}
 	return errno
 }
