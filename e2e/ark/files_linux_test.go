@@ -292,8 +292,8 @@ func (m *measurement) removeLarge() {
 	}
 }
 
-// awaitCollected reports the time of garbage collection, or its progress. The status counts at most 1,000 removed
-// files, so progress is measured in chunks.
+// awaitCollected reports the time of garbage collection, or its progress. Progress is measured in chunks, so it
+// understates the rate while empty files are collected.
 func (m *measurement) awaitCollected() {
 	began, chunks := time.Now(), m.total(m.Servers[:1], "ark_disk_chunks")
 	var deleted int64

@@ -243,9 +243,13 @@ func (l *listener) Accept() (net.Conn, error) {
 // Close implements net.Listener.
 func (l *listener) Close() error {
 	l.ready.L.Lock()
-	defer l.ready.L.Unlock()
-	l.closed = true
+	unaccepted := l.backlog
+	l.closed, l.backlog = true, nil
 	l.ready.Broadcast()
+	l.ready.L.Unlock()
+	for _, c := range unaccepted { // as the kernel does
+		c.Close()
+	}
 	return nil
 }
 
