@@ -24,6 +24,6 @@ const (
 
 	// phaseLimit replaces stepLimit for whatever takes longer with more files.
 	phaseLimit   = 30 * time.Minute
-	collectLimit = 2 * time.Minute // for garbage collection; then its progress is reported
+	collectLimit = 10 * time.Minute // for garbage collection; then its progress is reported
 	collectPoll  = 250 * time.Millisecond
 )

@@ -292,25 +292,17 @@ func (m *measurement) removeLarge() {
 	}
 }
 
-// awaitCollected reports the time of garbage collection, or its progress. Progress is measured in chunks, so it
-// understates the rate while empty files are collected.
+// awaitCollected reports the time of garbage collection, or its progress.
 func (m *measurement) awaitCollected() {
-	began, chunks := time.Now(), m.total(m.Servers[:1], "ark_disk_chunks")
-	var deleted int64
-	var idle time.Duration // removed files are kept for a while
-	for ; !collected(m.status()); time.Sleep(collectPoll) {
-		before := chunks
-		chunks = m.total(m.Servers[:1], "ark_disk_chunks")
-		if deleted += max(0, before-chunks); deleted == 0 {
-			idle = time.Since(began)
-		}
+	began, first := time.Now(), m.status()
+	for now := first; !collected(now); now = m.status() {
 		if time.Since(began) > collectLimit {
-			m.row("rm -r: garbage collection", "unfinished after %s: about %d of %d files, %.0f per second after the first %.0f s",
-				since(began), deleted*dataEvery, m.Large, float64(deleted*dataEvery)/(time.Since(began)-idle).Seconds(), idle.Seconds())
+			m.row("rm -r: garbage collection", "unfinished after %s: about %d of %d files", since(began), first.Files-now.Files, m.Large)
 			return
 		}
+		time.Sleep(collectPoll)
 	}
-	m.row("rm -r: garbage collection", "%s; no chunk was deleted in the first %.0f s", since(began), idle.Seconds())
+	m.row("rm -r: garbage collection", "%s for %d files", since(began), m.Large)
 }
 
 func collected(s *ark.Status) bool { return s.Removed+s.Deferred == 0 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/bloom"
 
+	"gopherwood/internal/sock"
 	"gopherwood/internal/vfs"
 )
 
@@ -20,17 +21,23 @@ var ErrCorrupt = errors.New("the database is corrupt")
 
 var errClosed = errors.New("the database is closed")
 
-// Cache is the block cache that the databases of a server share.
-type Cache struct{ blocks *pebble.Cache }
+// Cache has the blocks and the open tables that the databases of a server share.
+type Cache struct {
+	blocks *pebble.Cache
+	tables *pebble.FileCache
+}
 
 // NewCache returns a cache of the given size. It adds room for the recent changes of each database, which the engine
 // charges to it.
 func NewCache(bytes int64, databases int) *Cache {
-	return &Cache{pebble.NewCache(bytes + int64(databases)*2*memTableBytes)}
+	return &Cache{pebble.NewCache(bytes + int64(databases)*2*memTableBytes), pebble.NewFileCache(1, min(maxOpenTables, sock.FileLimit()/4))}
 }
 
 // Close frees the cache once its databases are closed.
-func (c *Cache) Close() { c.blocks.Unref() }
+func (c *Cache) Close() {
+	c.tables.Unref()
+	c.blocks.Unref()
+}
 
 // Config describes a database.
 type Config struct {
@@ -108,7 +115,7 @@ func (db *DB) engineOptions() *pebble.Options {
 		},
 	}
 	if db.cfg.Cache != nil {
-		o.Cache = db.cfg.Cache.blocks
+		o.Cache, o.FileCache = db.cfg.Cache.blocks, db.cfg.Cache.tables
 	}
 	for i := range o.Levels {
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(filterBits)

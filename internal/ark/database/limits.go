@@ -20,7 +20,8 @@ const (
 	level0Threshold = 8         // half as many flushes are merged together
 	tableBytes      = 512 << 10 // in the base level, and twice that in each one below
 	maxLevel0       = 1000      // sublevels at which writers wait for compaction; reads slow down long before
-	openFiles       = 256       // per database
+	openFiles       = 256       // of a database without a Cache
+	maxOpenTables   = 1 << 16   // of a Cache, and at most a quarter of the process's limit; a lookup should not have to open one
 	filterBits      = 10        // per key: one lookup of an absent key in a hundred reads a block
 
 	loadBatchBytes = 1 << 20 // see Batch.CommitIfFull

@@ -41,6 +41,7 @@ type disk struct {
 	copies   *semaphore.Weighted // chunks being copied by resyncs
 	urgent   *semaphore.Weighted // chunks being forwarded whole for a client's write, which must not wait for copies
 	checks   *semaphore.Weighted // inventories that read the data
+	digests  *semaphore.Weighted // a resync has dozens of chains, whose scans together would keep all CPUs from requests
 	corrupt  chan struct{}       // wakes the repairer
 	discards chan struct{}       // wakes the reconciler
 
@@ -61,7 +62,8 @@ var errHung = errors.New("it does not complete reads or writes")
 
 func newDisk(s *Server, dir string) *disk {
 	return &disk{
-		s: s, dir: dir, fs: vfs.Watch(s.cfg.FS(dir)), log: s.cfg.Logger.With("dir", dir), corrupt: make(chan struct{}, 1), discards: make(chan struct{}, 1),
+		digests: semaphore.NewWeighted(1),
+		s:       s, dir: dir, fs: vfs.Watch(s.cfg.FS(dir)), log: s.cfg.Logger.With("dir", dir), corrupt: make(chan struct{}, 1), discards: make(chan struct{}, 1),
 		reads:  semaphore.NewWeighted(max(readBytes/int64(len(s.cfg.Dirs)), chunkstore.MaxChunkBytes)),
 		copies: semaphore.NewWeighted(copiesAtOnce), urgent: semaphore.NewWeighted(copiesAtOnce), checks: semaphore.NewWeighted(checksAtOnce),
 	}

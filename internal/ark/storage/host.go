@@ -42,7 +42,11 @@ func (h host) List(from chain.ChunkID, limit int, then func(int64, []chain.Chunk
 
 func (h host) Digest(from, to chain.ChunkID, limit int, then func(int64, chain.Digest, chain.ChunkID)) {
 	h.background(func() {
+		if h.disk.digests.Acquire(h.s.ctx, 1) != nil {
+			return
+		}
 		d, next := h.disk.Digest(h.id, from, to, limit)
+		h.disk.digests.Release(1)
 		h.withRows(nil, func(now int64) { then(now, d, next) })
 	})
 }
