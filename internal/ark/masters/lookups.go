@@ -5,7 +5,7 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// serveLookups serves many queries after one ReadIndex. Each is linearizable, but they are not atomic together.
+// serveLookups serves many queries after one ReadIndex. They all read the same view.
 func serveLookups(m *Master, r *wire.Request) error {
 	var batch wire.LookupsRequest
 	if err := r.Decode(&batch); err != nil {
@@ -19,10 +19,12 @@ func serveLookups(m *Master, r *wire.Request) error {
 			r.Refuse(err)
 			return
 		}
+		v := m.state.read()
+		defer v.release()
 		results := make([]wire.QueryResult, len(batch.Queries))
 		for i, q := range batch.Queries {
 			if results[i].Error = checkLookup(q); results[i].Error == 0 {
-				results[i] = *m.state.runQuery(q)
+				results[i] = *v.answer(q)
 			}
 		}
 		if err := m.checkReads(); err != nil {

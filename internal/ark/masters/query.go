@@ -64,7 +64,7 @@ func (v *value) addPOSIX(q *wire.Query, r *wire.QueryResult) (err error) {
 // moved returns the entries that no longer lead to their inodes.
 func (v *value) moved(via []namespace.Entry) (moved []namespace.Entry) {
 	for _, e := range via {
-		if a, err := v.names.Lookup(e.Dir, e.Name); err != nil || a.ID != e.ID {
+		if !v.names.Has(e) {
 			moved = append(moved, e)
 		}
 	}

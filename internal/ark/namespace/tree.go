@@ -130,6 +130,15 @@ func (t *Tree) Lookup(dir Inode, name string) (Attr, error) {
 	return t.Stat(e.ID)
 }
 
+// Has reports whether a directory that is not removed has an entry. Unlike Lookup, it does not read the entry's inode.
+func (t *Tree) Has(e Entry) bool {
+	if now, found := t.entry(e.Dir, e.Name); !found || now.ID != e.ID {
+		return false
+	}
+	_, err := t.dir(e.Dir)
+	return err == nil
+}
+
 // List returns up to limit entries of a directory, in order, that come after a name. It reads no inode of theirs.
 func (t *Tree) List(dir Inode, after string, limit int) ([]Entry, error) {
 	if _, err := t.dir(dir); err != nil || limit <= 0 || t.isEmpty(dir) {
