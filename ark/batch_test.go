@@ -45,7 +45,11 @@ func withBatchTest(t *testing.T, servers int, test func(*batchTest)) {
 		disk := &seekingDisk{FS: cfg.Env.FS("")}
 		b.seeking = append(b.seeking, disk)
 		cfg.Env.FS, cfg.Env.ChunkBytes = func(string) vfs.FS { return disk }, batchChunk
-		cfg.Env.ClusterChanged = func(_, _ topology.Cluster) { b.changes.Add(1) }
+		cfg.Env.ClusterChanged = func(before, after topology.Cluster) {
+			if before.NoInline == after.NoInline { // the leader notices late that it is the only metadata server
+				b.changes.Add(1)
+			}
+		}
 	}, func(_ *testing.T, m *memoryCluster) {
 		b.memoryCluster = m
 		b.other, _ = m.client()

@@ -68,3 +68,13 @@ const (
 func ArkSharing() []Bug {
 	return []Bug{NoFencing, TrimSkipped, LateTrimCuts, PinIgnored, LengthNotRecovered, GapsMeasured, GapsReported, TurnsIgnored}
 }
+
+// The bugs of directory delegations, which need that simulation too.
+const (
+	QueryNotRecalled    Bug = "query-not-recalled"    // a lookup in a delegated directory does not wait for its holder
+	AncestorNotRecalled Bug = "ancestor-not-recalled" // a directory above a delegated one is renamed without a recall
+	EarlyRevocation     Bug = "early-revocation"      // a delegation is revoked before its holder's lease is over
+)
+
+// ArkDelegations lists them.
+func ArkDelegations() []Bug { return []Bug{QueryNotRecalled, AncestorNotRecalled, EarlyRevocation} }

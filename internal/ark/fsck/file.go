@@ -62,6 +62,9 @@ func (f *file) record(at location, n int64) {
 }
 
 func (f *file) check(ctx context.Context) error {
+	if f.Inline { // the database's checksums protect it
+		return nil
+	}
 	found := false
 	for at, c := range f.chunks {
 		if at != f.locate(int64(at.index)) {

@@ -17,8 +17,9 @@ type serverReport struct {
 	deleted []string
 	rack    string
 
-	metadataLow  bool
-	certificates []wire.CertificateProblem
+	metadataLow   bool
+	metadataTight bool
+	certificates  []wire.CertificateProblem
 }
 
 func (s *serverReport) up() bool { return s != nil && time.Since(s.at) < SilentAfter }
@@ -36,7 +37,7 @@ func (l *leader) recordHeartbeat(p *wire.Heartbeat) ([]bool, error) {
 		l.copies, l.copiesAtMs = p.Copies, p.CopiesAtMs
 	}
 	l.noteFull(&f, p)
-	l.seen[p.Server] = &serverReport{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, p.MetadataLow, p.Certificates}
+	l.seen[p.Server] = &serverReport{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, p.MetadataLow, p.MetadataTight, p.Certificates}
 	if l.rolledBack.Load() {
 		return nil, errRestored
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
 )
 
 // Times are the coordinator's timeouts. A storage server's lease lasts half of Evict from its heartbeat.
@@ -35,6 +36,10 @@ const (
 	// MetadataCopies times the size of the database is added to both reserves on that disk: for a snapshot that is sent or
 	// received, and for the database that is made of it.
 	MetadataCopies = 2
+	// InlineReserveBytes of each metadata server's disk, and twice the room for those copies, are not used for inline data.
+	InlineReserveBytes = 1 << 30
+	// MaxInlineBytes bounds all inline data, and so what they add to a backup and to the refill of a server.
+	MaxInlineBytes = 16 << 30
 
 	copies        = 3  // default replication factor, given enough servers
 	chainsPerDisk = 24 // enough to spread the load of a lost disk, and to fill new ones
@@ -105,6 +110,13 @@ const (
 	maxParallelSettles = 16                     // files settled concurrently
 	trimGrace          = 2 * time.Second        // time for a truncating client to trim the file before the leader does
 	settleTimeout      = time.Minute            // for one file
+
+	moveTimeout = 20 * time.Second // for moving a file's inline data to its chunk
+	moveClient  = 1                // the chain.Request.Client of those writes; no session has that number
+
+	revokeAfter  = wire.DelegationLease * 5 / 4 // from a recall; the margin is for clock drift
+	maxGrantList = 256                          // names that come with a delegation
+	maxDeferral  = time.Minute                  // the time of a deferred change may differ from the log's by this much
 
 	microseconds = 1000 // per millisecond: storage times are in microseconds, log times in milliseconds
 

@@ -19,21 +19,32 @@ func serveLookups(m *Master, r *wire.Request) error {
 			r.Refuse(err)
 			return
 		}
-		v := m.state.read()
-		defer v.release()
-		results := make([]wire.QueryResult, len(batch.Queries))
-		for i, q := range batch.Queries {
-			if results[i].Error = checkLookup(q); results[i].Error == 0 {
-				results[i] = *v.answer(q)
-			}
-		}
-		if err := m.checkReads(); err != nil {
-			r.Refuse(err)
-			return
-		}
-		r.Reply(&wire.LookupsResponse{Results: results}, nil, nil)
+		answerLookups(m, r, batch.Queries)
 	})
 	return nil
+}
+
+func answerLookups(m *Master, r *wire.Request, queries []*wire.Query) {
+	v := m.state.read()
+	defer v.release()
+	results, bytes := make([]wire.QueryResult, len(queries)), 0
+	for i, q := range queries {
+		if results[i].Error = checkLookup(q); results[i].Error != 0 {
+			continue
+		}
+		q.Data = q.Data && bytes+namespace.MaxInline <= wire.MaxBatchBytes
+		result, o := v.tryQuery(q)
+		if o != nil {
+			m.obstacles.retryAfter(o, r, func() { answerLookups(m, r, queries) })
+			return
+		}
+		results[i], bytes = *result, bytes+len(result.Data)
+	}
+	if err := m.checkReads(); err != nil {
+		r.Refuse(err)
+		return
+	}
+	r.Reply(&wire.LookupsResponse{Results: results}, nil, nil)
 }
 
 // checkLookup returns the result of a query that may not be in a batch, or 0.

@@ -186,3 +186,12 @@ func TestFormat6(t *testing.T) {
 		t.Errorf("the name leads to inode %d, not %d: %v", a.ID, unnamed, err)
 	}
 }
+
+// runQuery is tryQuery for a state that has no obstacles.
+func (s *State) runQuery(q *wire.Query) *wire.QueryResult {
+	r, o := s.tryQuery(q)
+	if o != nil {
+		panic(o)
+	}
+	return r
+}

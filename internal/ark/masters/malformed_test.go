@@ -26,8 +26,8 @@ func anyCommand(r *rand.Rand, h *timeline, inodes []namespace.Inode) *wire.Comma
 	c := &wire.Command{
 		Op: wire.Op(int(wire.OpKeepAlive) + r.IntN(int(wire.OpUpdateOpenFiles-wire.OpCloseSession))), Level: topology.LevelPOSIX, Path: "/" + name(), To: "/" + name(), All: r.IntN(2) == 0,
 		Count: r.IntN(2), Inode: inode(), Length: size(), Written: []namespace.Range{{Start: oneOf(r, -1, size()), End: size()}}, Replace: r.IntN(2) == 0,
-		Dir: oneOf(r, namespace.Root, inode()), Name: name(), ToDir: oneOf(r, namespace.Root, inode()), ToName: name(), Flags: wire.Flags(r.Uint32() & r.Uint32()),
-		Bytes: size(), Set: oneOf(r, nil, &namespace.Update{Mode: new(uint32(setgid))}), Node: oneOf(r, nil, &wire.Node{}, &wire.Node{Kind: namespace.Kind(r.IntN(4))}),
+		Dir: oneOf(r, namespace.Root, inode()), Name: name(), ToDir: oneOf(r, namespace.Root, inode()), ToName: name(), Flags: wire.Flags(uint8(r.Uint32() & r.Uint32())),
+		Bytes: size(), Set: oneOf(r, nil, &namespace.Update{Mode: new(uint32(namespace.Setgid))}), Node: oneOf(r, nil, &wire.Node{}, &wire.Node{Kind: namespace.Kind(r.IntN(4))}),
 		Lock:      oneOf(r, nil, &namespace.Lock{ID: inode(), Session: 1, Start: size(), End: size(), Mode: namespace.LockMode(r.IntN(3))}),
 		OpenFiles: oneOf(r, nil, &wire.OpenFileChanges{Pin: ids(), Unpin: ids(), Close: ids(), Abandon: ids()}),
 	}

@@ -58,9 +58,10 @@ type Master struct {
 	ctx            context.Context
 	cancel         context.CancelFunc
 
-	pool    *workerpool.Pool
-	updates updates
-	members members
+	pool      *workerpool.Pool
+	updates   updates
+	members   members
+	obstacles obstacles
 }
 
 // Start starts a metadata server.
@@ -97,6 +98,7 @@ func Start(cfg Config) (*Master, error) {
 		m.cancel()
 		return nil, errors.Join(err, m.state.Close())
 	}
+	m.obstacles = obstacles{m, newPeers(m)}
 	m.done.Go(m.pollMembers)
 	m.done.Go(func() {
 		for term := range m.r.Terms() {
@@ -157,6 +159,7 @@ func (m *Master) Close() error {
 	m.cancel()
 	m.state.storage.db.WaitForSpace(false)
 	err := m.r.Close()
+	m.obstacles.peers.close()
 	m.done.Wait()
 	return errors.Join(err, m.state.Close())
 }
@@ -169,6 +172,8 @@ func (m *Master) Serve(r *wire.Request) {
 		err = m.serveQuery(r)
 	case wire.KindLookups:
 		err = serveLookups(m, r)
+	case wire.KindRenew:
+		err = serveRenew(m, r)
 	case wire.KindCommand:
 		err = m.serveCommand(r)
 	case wire.KindWatch:
@@ -207,15 +212,23 @@ func (m *Master) serveQuery(r *wire.Request) error {
 			r.Refuse(err)
 			return
 		}
-		a := m.state.runQuery(q)
-		gap := m.state.explainGap(q, a)
-		if err := cmp.Or(m.checkReads(), gap); err != nil {
-			r.Refuse(err)
-			return
-		}
-		r.Reply(a, nil, nil)
+		m.answerQuery(r, q)
 	})
 	return nil
+}
+
+func (m *Master) answerQuery(r *wire.Request, q *wire.Query) {
+	a, o := m.state.tryQuery(q)
+	if o != nil {
+		m.obstacles.retryAfter(o, r, func() { m.answerQuery(r, q) })
+		return
+	}
+	gap := m.state.explainGap(q, a)
+	if err := cmp.Or(m.checkReads(), gap); err != nil {
+		r.Refuse(err)
+		return
+	}
+	r.Reply(a, nil, nil)
 }
 
 // checkReads refuses to answer from a database that has failed, in which files seem to be absent.
@@ -251,17 +264,25 @@ func (m *Master) serveCommand(r *wire.Request) error {
 		return err
 	}
 	c.FileSystem = 0 // it is not logged
-	err := m.r.TryPropose(codec.Append(nil, c), replica.WaiterFunc(func(result any, err error) {
+	m.propose(r, codec.Append(nil, c))
+	return nil
+}
+
+func (m *Master) propose(r *wire.Request, command []byte) {
+	err := m.r.TryPropose(command, replica.WaiterFunc(func(result any, err error) {
 		if err = cmp.Or(err, m.state.Err()); err != nil {
-			r.Refuse(wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err))
-			return
+			r.Refuse(errUnavailable(err))
+		} else if o, blocked := result.(*obstacle); blocked {
+			m.obstacles.retryAfter(o, r, func() { m.propose(r, command) })
+		} else {
+			r.Reply(result, nil, nil)
 		}
-		r.Reply(result, nil, nil)
 	}))
-	if err != nil && !errors.Is(err, replica.ErrTooLarge) { // overloaded or stopping: the client may try another server
-		return wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err)
+	if errors.Is(err, replica.ErrTooLarge) {
+		r.Refuse(err)
+	} else if err != nil { // overloaded or stopping: the client may try another server
+		r.Refuse(errUnavailable(err))
 	}
-	return err
 }
 
 // serveWatch is a long poll for topology changes.

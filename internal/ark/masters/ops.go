@@ -21,7 +21,8 @@ type sender uint8
 const (
 	fromSession sender = 1 << iota // a client, within its session
 	fromAnyone                     // a client or a storage server, without a session
-	fromLeader                     // the leader itself; never accepted from the network
+	fromLeader                     // a metadata server itself, usually the leader; never accepted from the network
+	fromBatch                      // a client, as a part of wire.OpBatch
 )
 
 // effect says what an operation does to files. Each includes those before it.
@@ -44,6 +45,7 @@ const (
 	elastic   = topology.LevelElastic
 	posix     = topology.LevelPOSIX
 	buffered  = topology.LevelBuffered
+	small     = topology.LevelSmallFiles
 )
 
 // operations has a row for every wire.Op. The handlers of each group are in the file that it names.
@@ -77,12 +79,24 @@ var operations = map[wire.Op]operation{
 	wire.OpOpen:            {fromSession, initial, checkOpen, txn.open, changesFiles},
 	wire.OpExtend:          {fromSession, initial, nil, txn.extend, changesFiles},
 	wire.OpClose:           {fromSession, initial, nil, txn.close, changesFiles},
-	wire.OpSync:            {fromSession, posix, checkSizes, txn.sync, changesFiles},
+	wire.OpSync:            {fromSession | fromBatch, posix, checkSizes, txn.sync, changesFiles},
 	wire.OpReserveAppend:   {fromSession, posix, checkSizes, txn.reserveAppend, changesFiles},
 	wire.OpTruncate:        {fromSession, posix, checkSizes, txn.truncate, changesFiles},
 	wire.OpDiscardUnsynced: {fromSession, buffered, checkSizes, txn.discardUnsynced, changesFiles},
 	wire.OpFinishTruncate:  {fromSession | fromLeader, posix, checkSizes, txn.finishTruncate, changesFiles},
 	wire.OpRecoverLength:   {fromSession | fromLeader, posix, checkSizes, txn.recoverLength, changesFiles},
+
+	// ops_inline.go
+	wire.OpWriteInline: {fromSession | fromBatch, small, checkWriteInline, txn.writeInline, changesFiles},
+	wire.OpBeginMove:   {fromLeader, small, nil, txn.beginMove, noFiles},
+	wire.OpFinishMove:  {fromLeader, small, nil, txn.finishMove, usesFiles},
+
+	// ops_delegations.go; wire.OpBatch is in ops_batch.go
+	wire.OpDeferredCreate: {fromBatch, small, checkSizes, txn.deferredCreate, changesFiles},
+	wire.OpDeferredUnlink: {fromBatch, small, checkSizes, txn.deferredUnlink, changesFiles},
+	wire.OpRelease:        {fromBatch, small, checkRelease, txn.release, noFiles},
+	wire.OpRecall:         {fromLeader, small, nil, txn.recall, noFiles},
+	wire.OpRevoke:         {fromLeader, small, nil, txn.revoke, noFiles},
 
 	// ops_attributes.go
 	wire.OpSetAttr:     {fromSession, integrity, checkSubject, txn.setAttr, changesFiles},

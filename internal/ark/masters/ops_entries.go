@@ -6,12 +6,10 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-const setgid = 0o2000
-
 // createAt creates an inode of any kind as Name in Dir.
 func (t txn) createAt(c *wire.Command) *wire.Result {
 	id, err := t.createInode(c)
-	return t.describe(c, err, id)
+	return t.withGrant(c, t.describe(c, err, id))
 }
 
 // createInode creates the inode and its entry. A regular file gets a layout, but no chunks until it is written.
@@ -42,9 +40,9 @@ func (t txn) createInode(c *wire.Command) (namespace.Inode, error) {
 	}
 	_, err = t.names.Set(t.now, a.ID, func(a *namespace.Attr) {
 		a.Accessed, a.HasAccessed = t.now, true
-		if c.Set.Apply(a); dir.Mode&setgid != 0 {
+		if c.Set.Apply(a); dir.Mode&namespace.Setgid != 0 {
 			if a.GID = dir.GID; a.Kind == namespace.Dir {
-				a.Mode |= setgid
+				a.Mode |= namespace.Setgid
 			}
 		}
 	})
@@ -76,7 +74,7 @@ func (t txn) unlinkAt(c *wire.Command) *wire.Result {
 	case !wantDir && a.Kind == namespace.Dir:
 		return t.describe(c, namespace.IsDir)
 	}
-	return t.describe(c, t.names.Remove(t.now, c.Dir, c.Name, false), a.ID)
+	return t.withGrant(c, t.describe(c, t.names.Remove(t.now, c.Dir, c.Name, false), a.ID))
 }
 
 func (t txn) renameAt(c *wire.Command) *wire.Result {

@@ -38,6 +38,7 @@ func (t txn) newEpoch(c *wire.Command) *wire.Result {
 		limit = forgetBatch
 	}
 	namespace.RecoveryOf(t.names).CloseAll(t.now, limit)
+	t.delegations().EndAll(t.now, func(namespace.Delegation) bool { return true })
 	clear(t.sessions)
 	return &wire.Result{}
 }

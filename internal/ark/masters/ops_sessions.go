@@ -73,6 +73,7 @@ func (t txn) closeSession(c *wire.Command) *wire.Result {
 	}
 	if more = t.contents().CloseSession(id, closeBatch) || more; !more {
 		namespace.LocksOf(t.names).CloseSession(id)
+		t.delegations().EndAll(t.now, func(d namespace.Delegation) bool { return d.Session == id })
 		delete(t.sessions, c.ID)
 		delete(t.lastActive, c.ID)
 	}

@@ -212,10 +212,10 @@ func TestCommandsByNumber(t *testing.T) {
 	mkdir := func(dir namespace.Inode, set *namespace.Update) namespace.Attr {
 		return c.expect(0, wire.Command{Op: wire.OpCreateAt, Dir: dir, Name: "d", Node: &wire.Node{Kind: namespace.Dir}, Set: set})
 	}
-	f, d := c.create("f"), mkdir(root, &namespace.Update{Mode: new(uint32(setgid)), GID: new(uint32(7))}).ID
+	f, d := c.create("f"), mkdir(root, &namespace.Update{Mode: new(uint32(namespace.Setgid)), GID: new(uint32(7))}).ID
 	sub := mkdir(d, &namespace.Update{Mode: new(uint32(0o755)), GID: new(uint32(8))})
-	if sub.GID != 7 || sub.Mode != setgid|0o755 {
-		t.Errorf("in a setgid directory: %+v", sub)
+	if sub.GID != 7 || sub.Mode != namespace.Setgid|0o755 {
+		t.Errorf("in a namespace.Setgid directory: %+v", sub)
 	}
 	c.expect(namespace.Exists, wire.Command{Op: wire.OpCreateAt, Dir: root, Name: "f", Node: &wire.Node{}, Flags: wire.Opens})
 	c.expect(namespace.Exists, wire.Command{Op: wire.OpLinkAt, Inode: c.create("g"), Dir: root, Name: "f"})

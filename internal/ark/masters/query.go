@@ -5,11 +5,18 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// runQuery serves a query from this server's state. The result is void if Err returns an error afterward.
-func (s *State) runQuery(q *wire.Query) *wire.QueryResult {
+// tryQuery serves a query from this server's state. The result is void if there is an obstacle, or if Err returns an error
+// afterward.
+func (s *State) tryQuery(q *wire.Query) (*wire.QueryResult, *obstacle) {
 	v := s.read()
 	defer v.release()
-	return v.answer(q)
+	return v.tryQuery(q)
+}
+
+func (v *value) tryQuery(q *wire.Query) (*wire.QueryResult, *obstacle) {
+	conflicts := v.delegations().Watch(q.Holder)
+	r := v.answer(q)
+	return r, obstacleToQuery(q, r, conflicts)
 }
 
 func (v *value) answer(q *wire.Query) *wire.QueryResult {
@@ -48,6 +55,9 @@ func (v *value) addPOSIX(q *wire.Query, r *wire.QueryResult) (err error) {
 	for i := range r.Attrs {
 		contents.Describe(&r.Attrs[i])
 	}
+	if q.Data && r.Attr.Inline {
+		r.Data = contents.Inline().Read(r.Attr.ID)
+	}
 	switch xattrs := namespace.XattrsOf(v.names); {
 	case q.Xattr != "":
 		r.Value, err = xattrs.Get(r.Attr.ID, q.Xattr)
@@ -83,11 +93,17 @@ func (s *State) explainGap(q *wire.Query, a *wire.QueryResult) error {
 		a.Error = namespace.NotFound
 		return nil
 	}
+	if q.Range != nil && now.Inline {
+		return wire.Refused(wire.NotReady, "the file has just been rewritten")
+	}
 	if q.Range != nil {
 		a.Attr, a.WrittenTo, a.Mapped = now, v.written().End(q.Inode, *q.Range), now.Mapped || v.written().Has(q.Inode)
 		return nil
 	}
 	// Clients of the initial level ask this way about an absent chunk, and take it for a hole unless they get an error.
+	if a.Attr.Inline {
+		return wire.Refused(wire.Invalid, "the file was rewritten while it was being read: open it again")
+	}
 	if a.Attr.Open == 0 && v.written().Covers(q.Inode, namespace.Range{End: a.Attr.Length}) {
 		return wire.Refused(wire.Invalid, "data is missing from this file: run gopherwood ark fsck")
 	}

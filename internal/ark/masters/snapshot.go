@@ -127,5 +127,6 @@ func (s *State) Restore(r io.Reader) error {
 	clear(s.lastActive)
 	close(s.changed)
 	s.changed = make(chan struct{})
+	s.signalRecall()
 	return nil
 }

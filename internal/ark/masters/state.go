@@ -24,6 +24,7 @@ type State struct {
 	mu sync.RWMutex // guards the following fields
 	value
 	changed      chan struct{} // closed when the topology changes
+	recalled     chan struct{} // closed when namespace.Delegations.Recalls changes
 	layouts      layouts
 	unmapped     uint64               // commands from clients that do not report written ranges
 	unwritableAt time.Time            // when an unwritable chain last changed; not replicated
@@ -73,7 +74,7 @@ type lastCommand struct {
 // NewState returns the State in a database. It can be used after Open.
 func NewState(cfg database.Config) *State {
 	return &State{
-		chunkBytes: ChunkBytes, changed: make(chan struct{}), lastActive: make(map[uint64]time.Time),
+		chunkBytes: ChunkBytes, changed: make(chan struct{}), recalled: make(chan struct{}), lastActive: make(map[uint64]time.Time),
 		storage: storage{cfg: cfg, turn: make(chan struct{}, 1), sessions: make(map[uint64]bool)},
 	}
 }
@@ -84,7 +85,7 @@ func (s *State) LeaderChanged(l replica.Leadership) {
 }
 
 // Apply implements replica.StateMachine. It runs the command's handler from the operations table, under the lock that
-// BeginBatch took. The result is a *wire.Result.
+// BeginBatch took. The result is a *wire.Result, or the *obstacle that has kept the command from being applied.
 func (s *State) Apply(c replica.Command) any {
 	if err := s.Err(); err != nil {
 		return &wire.Result{Text: err.Error()}
@@ -103,7 +104,7 @@ func (s *State) Apply(c replica.Command) any {
 		s.lineage.Term, s.lineage.TermBegan = c.Term, s.lineage.WrittenBy
 		s.skipTo(uint64(c.TimeMs))
 	}
-	before := s.cluster
+	before, recalls := s.cluster, s.delegations().Recalls()
 	s.uptime.tick()
 	s.storage.unflushed++
 	d := s.applyOnce(c.TimeMs, &cmd)
@@ -114,11 +115,14 @@ func (s *State) Apply(c replica.Command) any {
 		close(s.changed)
 		s.changed = make(chan struct{})
 	}
+	if s.delegations().Recalls() != recalls {
+		s.signalRecall()
+	}
 	return d
 }
 
 // applyOnce applies a command, unless it is a duplicate on its channel.
-func (s *State) applyOnce(now int64, c *wire.Command) *wire.Result {
+func (s *State) applyOnce(now int64, c *wire.Command) any {
 	if c.Session == 0 {
 		return txn{s, now}.do(c)
 	}
@@ -134,6 +138,9 @@ func (s *State) applyOnce(now int64, c *wire.Command) *wire.Result {
 	case c.Seq < l.Seq:
 		return &wire.Result{Text: "a delayed duplicate of an earlier command"}
 	}
+	if o := s.obstacleToCommand(c); o != nil {
+		return o
+	}
 	d := txn{s, now}.do(c)
 	if v.Last == nil {
 		v.Last = make(map[uint32]lastCommand)
@@ -142,6 +149,18 @@ func (s *State) applyOnce(now int64, c *wire.Command) *wire.Result {
 		v.Last[c.Channel] = lastCommand{c.Seq, *d}
 	}
 	return d
+}
+
+func (s *State) signalRecall() {
+	close(s.recalled)
+	s.recalled = make(chan struct{})
+}
+
+// nextRecall returns a channel that is closed when a delegation is recalled, or a recalled one changes.
+func (s *State) nextRecall() <-chan struct{} {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.recalled
 }
 
 // halt stops applying commands: skipping one that it does not understand would make this server diverge.

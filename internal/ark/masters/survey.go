@@ -20,6 +20,7 @@ type survey struct {
 	index   map[topology.Slot]int
 
 	metadataLow bool // disk space is low on so many metadata servers that the rest are no quorum
+	noInline    bool // the value that Cluster.NoInline should have
 }
 
 type diskState struct {
@@ -103,7 +104,7 @@ func (v *surveyor) survey(f topology.Cluster) *survey {
 	policy := v.l.settings(&f)
 	v.l.mu.Unlock()
 	s := &survey{cluster: f, policy: policy, at: time.Now(), nowMs: v.l.m.state.clock.now().UnixMilli(), disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse))}
-	s.metadataLow = v.metadataLow()
+	s.metadataLow, s.noInline = v.metadataLow(), f.Level >= topology.LevelSmallFiles && v.noInline(policy.Copies)
 	for _, server := range f.Servers {
 		used, unreachable := false, make([]bool, len(server.Disks))
 		v.l.mu.Lock()
@@ -135,6 +136,17 @@ func (v *surveyor) metadataLow() bool {
 		}
 	}
 	return low > 0 && 2*low >= len(all)
+}
+
+// noInline reports whether the metadata servers are too full for inline data, or too few to replace a chain.
+func (v *surveyor) noInline(copies int) bool {
+	state := v.l.m.state.read()
+	defer state.release()
+	v.l.mu.Lock()
+	defer v.l.mu.Unlock()
+	all := v.l.m.members.get()
+	return state.contentsAt(0).Inline().Bytes() >= MaxInlineBytes || max(len(all), len(v.l.m.cfg.Replica.Peers), 1) < copies ||
+		slices.ContainsFunc(all, func(id uint16) bool { return v.l.seen[id] != nil && v.l.seen[id].metadataTight })
 }
 
 func (v *surveyor) disk(server *topology.Server, i int, seen *serverReport, up bool) diskState {
@@ -265,6 +277,9 @@ func (s *survey) editSpace(e *topology.Edit) {
 	}
 	if s.metadataLow != s.cluster.MetadataFull {
 		e.MetadataFull = &s.metadataLow
+	}
+	if s.noInline != s.cluster.NoInline {
+		e.NoInline = &s.noInline
 	}
 }
 

@@ -20,6 +20,12 @@ func validate(c *wire.Command) error {
 	if c.Op == wire.OpCloseSession {
 		c.ID, c.Until = c.Session, 0
 	}
+	return checkFields(c)
+}
+
+// checkFields is the part of validate that does not depend on how a command has arrived.
+func checkFields(c *wire.Command) error {
+	op := operations[c.Op]
 	if c.Channel >= MaxChannels || c.Count > MaxTempFiles || c.Length < 0 {
 		return wire.Refused(wire.Invalid, "channel %d, count %d or length %d is out of range", c.Channel, c.Count, c.Length)
 	}
@@ -44,6 +50,8 @@ func levelOf(c *wire.Command) uint16 { return max(operations[c.Op].level, levelO
 
 func levelOfFields(c *wire.Command) uint16 {
 	switch {
+	case c.Flags >= wire.Delegate, c.Data != nil, c.Holder != 0, c.Batch != nil, c.At != 0, c.Edit != nil && c.Edit.NoInline != nil:
+		return topology.LevelSmallFiles
 	case c.Flags&wire.Buffered != 0, c.Time != 0, c.Edit != nil && (c.Edit.Full != nil || c.Edit.MetadataFull != nil):
 		return topology.LevelBuffered
 	case c.Dir != 0, c.ToDir != 0, c.Name != "", c.ToName != "", c.Flags != 0, c.Bytes != 0, c.Value != "", c.Lock != nil, c.OpenFiles != nil,

@@ -1,6 +1,9 @@
 package namespace
 
-import "strings"
+import (
+	"cmp"
+	"strings"
+)
 
 // Make creates an inode of any kind, with the kind, mode, owner, target, device numbers and layout of a.
 func (t *Tree) Make(now int64, dir Inode, name string, a Attr) (Attr, error) {
@@ -78,6 +81,19 @@ func (t *Tree) Link(now int64, id, dir Inode, name string) (Attr, error) {
 		return a, NotFound
 	}
 	if err := t.checkNameFree(dir, name); err != nil {
+		return a, err
+	}
+	t.addEntry(now, dir, name, id)
+	return t.Stat(id)
+}
+
+// LinkTemp gives an open, unnamed file a name that is free.
+func (t *Tree) LinkTemp(now int64, id, dir Inode, name string) (Attr, error) {
+	a, err := t.file(id)
+	if err == nil && (a.Nlink > 0 || a.Open == 0) {
+		err = NotFound
+	}
+	if err = cmp.Or(err, t.checkNameFree(dir, name)); err != nil {
 		return a, err
 	}
 	t.addEntry(now, dir, name, id)
@@ -322,10 +338,11 @@ func (t *Tree) checkEntry(dir Inode, name string) error {
 	if !t.inside(dir, Root) {
 		return NotFound
 	}
-	return checkName(name)
+	return CheckName(name)
 }
 
-func checkName(name string) error {
+// CheckName returns an error unless a directory can have an entry of that name.
+func CheckName(name string) error {
 	switch {
 	case len(name) > MaxName:
 		return TooLong

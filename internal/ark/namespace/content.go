@@ -81,7 +81,7 @@ func (c Contents) reserve(a *Attr, truncations uint64, length, n int64) (int64, 
 }
 
 // Truncate sets a file's length, shorter or longer. own is how many times the caller has the file open for writing, and
-// it has written nothing beyond reach.
+// it has written nothing beyond reach. The file must not be moving; see Inline.
 func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 	a, err := c.file(id, length)
 	if err != nil {
@@ -91,19 +91,32 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 		return Behind
 	}
 	reach = max(reach, a.Length, a.Reserved, WrittenOf(c.Tree).End(id, Range{Start: length, End: math.MaxInt64}))
-	restored := uint64(id) <= c.Epoch<<EpochShift && a.Truncations < c.Epoch*stampsPerSecond
-	if a.Writers() > own || a.Excess || restored { // the extent of others' writes, or of writes after the backup, is unknown
+	restored := c.restored(&a)
+	switch {
+	case a.Inline && !restored:
+		reach = 0 // it has no chunks
+	case a.Writers() > own || a.Excess || restored: // the extent of others' writes, or of writes after the backup, is unknown
 		reach = a.MaxLength()
+	}
+	if a.Inline {
+		c.Inline().truncate(id, length)
 	}
 	WrittenOf(c.Tree).Truncate(id, length)
 	c.Tree.edit(id, func(a *Attr) {
 		if length < reach {
 			a.Truncations, a.TrimTo = c.next(a.Truncations), reach
+		} else if length < a.Length {
+			a.Truncations = c.next(a.Truncations)
 		}
 		a.Length, a.Reserved, a.Edits, a.Mapped, a.Sealed = length, 0, c.next(a.Edits), true, false
 		a.touch(c.Now)
 	})
 	return nil
+}
+
+// restored reports whether a file may have chunks that were written after the backup that it was restored from.
+func (c Contents) restored(a *Attr) bool {
+	return uint64(a.ID) <= c.Epoch<<EpochShift && a.Truncations < c.Epoch*stampsPerSecond
 }
 
 // FinishTruncate records that the chunks have been trimmed for the truncation with this counter value.

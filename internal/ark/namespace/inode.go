@@ -99,6 +99,11 @@ type Attr struct {
 	Excess     bool        `cbor:"31,keyasint,omitempty"` // a writer that has failed may have left chunks beyond Length
 	AppendLock *AppendLock `cbor:"32,keyasint,omitempty"`
 
+	// These need topology.LevelSmallFiles; see Inline.
+
+	Inline bool   `cbor:"33,keyasint,omitempty"` // the data are in the metadata, and not in chunks
+	Moving uint64 `cbor:"34,keyasint,omitempty"` // if not 0, identifies the move of those data to a chunk
+
 	// These are only in replies.
 
 	Subdirs uint32 `cbor:"29,keyasint,omitempty"` // of a directory
@@ -159,6 +164,11 @@ const (
 	// This needs topology.LevelBuffered.
 
 	NoSpace // for metadata
+
+	// These need topology.LevelSmallFiles.
+
+	NotInline // the data have to be written to the file's chunks
+	Revoked   // the delegation under which a change was deferred
 )
 
 // Error implements error.
@@ -196,6 +206,10 @@ func (e Error) Error() string {
 		return "the file has too many locks or extended attributes"
 	case NoSpace:
 		return "the disks of the metadata servers are full: delete files, and wait 30 seconds"
+	case NotInline:
+		return "the data do not fit into the metadata"
+	case Revoked:
+		return "another client took over the directory while this one was unreachable"
 	}
 	return fmt.Sprintf("error %d", uint8(e))
 }

@@ -8,6 +8,8 @@ const (
 	MaxFollow = 40
 	// ModeBits are the permission, setuid, setgid and sticky bits, as in chmod(2).
 	ModeBits = 0o7777
+	// Setgid is the bit by which a directory passes its group to new entries.
+	Setgid = 0o2000
 	// MaxModifiedNs is the last nanosecond of a millisecond.
 	MaxModifiedNs = 999_999
 	// MaxStripe bounds the chains that a file is striped over.
@@ -21,6 +23,12 @@ const (
 	MaxXattrBytes = 256 << 10
 	// MaxLocks bounds a file's locked ranges.
 	MaxLocks = 1 << 16
+	// MaxInline bounds a file's inline data.
+	MaxInline = 16 << 10
+
+	maxDelegations = 4096   // in a cluster, with those that were recalled lately
+	contendedAfter = 2      // recalls; a single one is often a handover to the next job
+	contendedMs    = 10_000 // for which the last recall is remembered
 
 	appendWaiterTimeoutMs = 1000 // for which an appender that was refused stays next in line
 

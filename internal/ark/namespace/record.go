@@ -9,6 +9,8 @@ import (
 // records sort by them. The tree owns all keys that begin with a lowercase letter.
 const (
 	totalsTable      = 'a' // one record
+	delegationTable  = 'b' // directory: a Delegation
+	inlineTable      = 'd' // inode: its data
 	entryTable       = 'e' // directory, name: kind and inode
 	garbageTable     = 'g' // inode that is neither linked nor open
 	garbageDirsTable = 'h' // those of them that are directories
@@ -75,7 +77,7 @@ func (n *inode) numbers(f *fields) {
 	number(f, &n.Modified)
 	f.time(&n.Changed, n.Modified)
 	f.time(&n.Accessed, n.Modified)
-	f.flags(&n.HasAccessed, &n.Mapped, &n.Sealed, &n.removed, &n.markedForGC, &n.Excess)
+	f.flags(&n.HasAccessed, &n.Mapped, &n.Sealed, &n.removed, &n.markedForGC, &n.Excess, &n.Inline)
 	number(f, &n.Layout.ChunkBytes)
 	number(f, &n.Layout.First)
 	number(f, &n.Layout.Stripe)
@@ -107,6 +109,7 @@ func (n *inode) numbers(f *fields) {
 	number(f, &lock.Next.Session)
 	number(f, &lock.Next.Number)
 	number(f, &lock.RefusedAt)
+	number(f, &n.Moving)
 	if f.decoding && lock != (AppendLock{}) {
 		n.AppendLock = new(lock)
 	}

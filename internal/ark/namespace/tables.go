@@ -18,6 +18,10 @@ type totals struct {
 	Garbage     int   `cbor:"5,keyasint,omitempty"` // the records of garbageTable; likewise the next two
 	GarbageDirs int   `cbor:"6,keyasint,omitempty"`
 	Unsettled   int   `cbor:"7,keyasint,omitempty"`
+
+	InlineBytes int64  `cbor:"8,keyasint,omitempty"`
+	Serial      uint64 `cbor:"9,keyasint,omitempty"`  // the highest Delegation.Serial
+	Recalls     uint64 `cbor:"10,keyasint,omitempty"` // see Delegations.Recalls
 }
 
 // get returns an inode's record.
@@ -75,6 +79,9 @@ func (t *Tree) deleteInode(id Inode) {
 	if !found {
 		return
 	}
+	if n.Inline {
+		Contents{Tree: t}.Inline().drop(id)
+	}
 	t.store.Delete(key(inodeTable, id))
 	t.totals.Inodes--
 	t.index(id, n.membership(), membership{})
@@ -123,6 +130,7 @@ func (t *Tree) indexed(table byte, count int, from Inode) iter.Seq[Inode] {
 
 // entry returns an entry of a directory.
 func (t *Tree) entry(dir Inode, name string) (e Entry, found bool) {
+	t.conflicts.Add(dir)
 	e = Entry{Dir: dir, Name: name}
 	value, found := t.store.Get(nameKey(entryTable, dir, name))
 	if found {

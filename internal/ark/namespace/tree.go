@@ -21,6 +21,9 @@ type Tree struct {
 	pins   cached[Pin]
 	locks  cached[Lock]
 
+	delegations cached[Delegation]
+	conflicts   *Conflicts // nil unless searches are being watched
+
 	purged Entry // the last that PurgeDir has removed, so that it need not skip the deleted records before it again
 }
 
@@ -69,7 +72,7 @@ func load(db kv.DB) *Tree {
 	store := kv.NewStore(db)
 	t := &Tree{
 		store: store, opened: loadCached(store, openedTable, openedKey, openedLess), pins: loadCached(store, pinTable, pinKey, pinLess),
-		locks: loadCached(store, lockTable, lockKey, lockLess),
+		locks: loadCached(store, lockTable, lockKey, lockLess), delegations: loadCached(store, delegationTable, delegationKey, delegationLess),
 	}
 	if value, found := store.Get([]byte{totalsTable}); found {
 		t.fail(codec.Decode(value, &t.totals))
@@ -80,7 +83,10 @@ func load(db kv.DB) *Tree {
 // View returns a cheap snapshot that can be read while the tree changes. The caller releases it.
 func (t *Tree) View() *Tree {
 	store := t.store.View()
-	return &Tree{store: store, totals: t.totals, opened: t.opened.view(store), pins: t.pins.view(store), locks: t.locks.view(store), purged: t.purged}
+	return &Tree{
+		store: store, totals: t.totals, opened: t.opened.view(store), pins: t.pins.view(store), locks: t.locks.view(store),
+		delegations: t.delegations.view(store), purged: t.purged,
+	}
 }
 
 // Release releases a tree or a view, and discards the changes that were not saved.
@@ -95,7 +101,7 @@ func (t *Tree) Saved(b kv.Batch) (*Tree, error) {
 	b.Set([]byte{totalsTable}, codec.Append(nil, t.totals))
 	store, err := t.store.Spilled(b)
 	saved := *t
-	saved.store, saved.opened.store, saved.pins.store, saved.locks.store = store, store, store, store
+	saved.store, saved.opened.store, saved.pins.store, saved.locks.store, saved.delegations.store = store, store, store, store, store
 	return &saved, err
 }
 
@@ -141,6 +147,7 @@ func (t *Tree) Has(e Entry) bool {
 
 // List returns up to limit entries of a directory, in order, that come after a name. It reads no inode of theirs.
 func (t *Tree) List(dir Inode, after string, limit int) ([]Entry, error) {
+	t.conflicts.Add(dir)
 	if _, err := t.dir(dir); err != nil || limit <= 0 || t.isEmpty(dir) {
 		return nil, err
 	}

@@ -12,6 +12,7 @@ type metadataSpace struct {
 	capacity atomic.Uint64
 	reserve  atomic.Uint64 // for copies of its database, beyond the fixed reserves
 	low      atomic.Bool
+	tight    atomic.Bool // too low for inline data
 }
 
 func (m *metadataSpace) watch(s *Server) {
@@ -23,6 +24,11 @@ func (m *metadataSpace) watch(s *Server) {
 		m.capacity.Store(capacity)
 		m.reserve.Store(reserve)
 		m.low.Store(err == nil && free < masters.MetadataReserveBytes+reserve)
+		need := masters.InlineReserveBytes + 2*reserve
+		if m.tight.Load() { // so that a compaction does not flip it
+			need += need / 8
+		}
+		m.tight.Store(err == nil && free < need)
 	}
 }
 

@@ -55,6 +55,8 @@ type Cluster struct {
 	MetadataFull bool `cbor:"10,keyasint,omitempty"`
 	// Masters are the IDs of the metadata servers. They are only in replies to clients.
 	Masters []uint16 `cbor:"11,keyasint,omitempty"`
+	// NoInline means that the metadata servers accept no further inline data. It needs LevelSmallFiles.
+	NoInline bool `cbor:"12,keyasint,omitempty"`
 }
 
 // The reasons to refuse a server.
@@ -201,7 +203,7 @@ func (f *Cluster) Extend(chains [][]Slot, version uint64, restored bool) error {
 
 // ChangesSince returns the servers, tables and chains that changed after a revision.
 func (f *Cluster) ChangesSince(rev uint64) Cluster {
-	n := Cluster{ID: f.ID, Rev: f.Rev, Level: f.Level, Epoch: f.Epoch, Policy: f.Policy, MetadataFull: f.MetadataFull}
+	n := Cluster{ID: f.ID, Rev: f.Rev, Level: f.Level, Epoch: f.Epoch, Policy: f.Policy, MetadataFull: f.MetadataFull, NoInline: f.NoInline}
 	for _, s := range f.Servers {
 		if s.Rev > rev {
 			n.Servers = append(n.Servers, s)
@@ -245,5 +247,5 @@ func (f *Cluster) Merge(n Cluster) {
 			chains = append(chains, c)
 		}
 	}
-	*f = Cluster{ID: n.ID, Rev: n.Rev, Level: n.Level, Epoch: n.Epoch, Policy: n.Policy, MetadataFull: n.MetadataFull, Servers: servers, Tables: append(slices.Clip(f.Tables), tables...), Chains: chains}
+	*f = Cluster{ID: n.ID, Rev: n.Rev, Level: n.Level, Epoch: n.Epoch, Policy: n.Policy, MetadataFull: n.MetadataFull, NoInline: n.NoInline, Servers: servers, Tables: append(slices.Clip(f.Tables), tables...), Chains: chains}
 }

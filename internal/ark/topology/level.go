@@ -22,7 +22,9 @@ const (
 	// LevelDatabase adds snapshots of the metadata that are dumps of its database, a bound on the work of a new epoch, and
 	// resyncs that compare digests of ranges.
 	LevelDatabase
+	// LevelSmallFiles adds inline data, directory delegations and batches of commands.
+	LevelSmallFiles
 
 	// MaxLevel is the highest level that this version supports.
-	MaxLevel = LevelDatabase
+	MaxLevel = LevelSmallFiles
 )

@@ -113,11 +113,13 @@ type Edit struct {
 
 	Full         map[Slot]bool `cbor:"5,keyasint,omitempty"`
 	MetadataFull *bool         `cbor:"6,keyasint,omitempty"`
+
+	NoInline *bool `cbor:"7,keyasint,omitempty"` // it needs LevelSmallFiles
 }
 
 // IsZero reports whether the edit mentions nothing.
 func (e *Edit) IsZero() bool {
-	return e.Policy == nil && e.MetadataFull == nil && len(e.Racks)+len(e.Modes)+len(e.Lost)+len(e.Full) == 0
+	return e.Policy == nil && e.MetadataFull == nil && e.NoInline == nil && len(e.Racks)+len(e.Modes)+len(e.Lost)+len(e.Full) == 0
 }
 
 // Apply applies an edit. Servers and disks that don't exist are ignored.
@@ -128,6 +130,9 @@ func (f *Cluster) Apply(e *Edit) {
 	}
 	if e.MetadataFull != nil {
 		f.MetadataFull = *e.MetadataFull
+	}
+	if e.NoInline != nil {
+		f.NoInline = *e.NoInline
 	}
 	f.Servers = slices.Clone(f.Servers)
 	for i := range f.Servers {

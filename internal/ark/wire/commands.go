@@ -49,10 +49,18 @@ const (
 	// This needs topology.LevelBuffered.
 
 	OpDiscardUnsynced // discards what appender ID wrote or reserved beyond the length of Inode; with MustExist, only existing excess
+
+	// These need topology.LevelSmallFiles.
+
+	OpWriteInline    // puts Data at the ranges Written of Inode, as of Truncations, and applies Set; see namespace.Inline
+	OpBatch          // applies the commands of Batch in order; each has its own result
+	OpDeferredCreate // in a batch: applies Set to the unnamed Inode, and links it as Name in Dir
+	OpDeferredUnlink // in a batch: removes Name from Dir, which must be a link to Inode
+	OpRelease        // in a batch: ends the delegations of Holder for the directories Inodes
 )
 
 // Flags modify commands of topology.LevelPOSIX.
-type Flags uint8
+type Flags uint16
 
 // The flags.
 const (
@@ -66,6 +74,8 @@ const (
 	// Buffered, with OpOpen, OpCreateAt, OpSync and OpReserveAppend, means that the session buffers its writes to the
 	// file. OpReserveAppend then waits until appender ID gets the append lock. It needs topology.LevelBuffered.
 	Buffered
+	// Delegate, with OpCreateAt and OpUnlinkAt, asks that Dir be delegated to Holder. It needs topology.LevelSmallFiles.
+	Delegate
 )
 
 // Operations of servers and of the metadata leader.
@@ -98,6 +108,13 @@ const (
 	// This needs topology.LevelBuffered.
 
 	OpInvalidateCaches // records that chunks were salvaged or promoted; All accepts files that were overwritten after the backup
+
+	// These need topology.LevelSmallFiles. Any metadata server may propose them.
+
+	OpBeginMove  // freezes the inline data of Inode; the move ID, which has failed, is replaced by one from Time on
+	OpFinishMove // records that the move ID has written the inline data of Inode to its chunk, at Time
+	OpRecall     // recalls the delegations of the directories Inodes
+	OpRevoke     // ends all delegations of the holder of the directory Inode, if that one has the serial number ID
 )
 
 // Command is a change to the replicated metadata.
@@ -156,6 +173,13 @@ type Command struct {
 	Next   []topology.Chain    `cbor:"42,keyasint,omitempty"`
 	Edit   *topology.Edit      `cbor:"43,keyasint,omitempty"`
 	Tables [][][]topology.Slot `cbor:"44,keyasint,omitempty"`
+
+	// These need topology.LevelSmallFiles.
+
+	Data   []byte           `cbor:"45,keyasint,omitempty"`
+	Holder namespace.Holder `cbor:"46,keyasint,omitempty"` // whose delegations need no recall
+	Batch  []*Command       `cbor:"47,keyasint,omitempty"`
+	At     int64            `cbor:"48,keyasint,omitempty"` // in a batch: when the change was deferred, in milliseconds
 }
 
 // MakesFile reports whether the command creates regular files, which need chains assigned.
@@ -210,6 +234,11 @@ type Result struct {
 
 	// After is a time that the sender's next writes must not precede. It is set at topology.LevelBuffered.
 	After int64 `cbor:"14,keyasint,omitempty"`
+
+	// These are set at topology.LevelSmallFiles.
+
+	Batch []Result `cbor:"15,keyasint,omitempty"` // one for each command of the batch; deferred ones have no Files
+	Grant *Grant   `cbor:"16,keyasint,omitempty"` // nil unless the directory was delegated
 }
 
 // Query looks up Path, or lists the directory there.
@@ -246,6 +275,11 @@ type Query struct {
 	// NamesOnly, with List, asks for Inodes and Kinds instead of Attrs. Older servers ignore it, so read the answer with
 	// [QueryResult.Listed].
 	NamesOnly bool `cbor:"17,keyasint,omitempty"`
+
+	// These are ignored below topology.LevelSmallFiles.
+
+	Data   bool             `cbor:"18,keyasint,omitempty"` // asks for the file's inline data
+	Holder namespace.Holder `cbor:"19,keyasint,omitempty"` // whose delegations need no recall
 }
 
 // Guard is the mode and owner of a directory that not every user may search.
@@ -279,6 +313,8 @@ type QueryResult struct {
 
 	Inodes []namespace.Inode `cbor:"12,keyasint,omitempty"`
 	Kinds  []namespace.Kind  `cbor:"13,keyasint,omitempty"` // encoded as a byte string
+
+	Data []byte `cbor:"14,keyasint,omitempty"` // with Query.Data; a batch of lookups has up to MaxBatchBytes, and omits the rest
 }
 
 // Listed returns the inode number and kind of Names[i] in a listing, with or without attributes.

@@ -17,6 +17,14 @@ const (
 	MaxBatch = 1024
 	// MaxBatchBytes bounds the data of those pieces.
 	MaxBatchBytes = 4 << 20
+	// MaxCommands bounds the commands of an [OpBatch], and MaxCommandBytes their data.
+	MaxCommands     = 256
+	MaxCommandBytes = 256 << 10
+
+	// DelegationLease is how long a holder may use a delegation after it has asked for it, or for its renewal.
+	DelegationLease = 2 * time.Second
+	// RenewWait is how long a [RenewRequest] waits for a recall. A client would send a slower request to other servers too.
+	RenewWait = 250 * time.Millisecond
 
 	copyBytes   = 16 << 10 // most data that are copied to be batched with other frames
 	headBytes   = 512      // that are allocated for a frame without its data

@@ -37,6 +37,7 @@ const (
 	KindManage    Kind = 22 // ManageRequest → Estimate: leader only
 	KindStatFS    Kind = 23 // WatchRequest or nothing → Space: leader only
 	KindLookups   Kind = 24 // LookupsRequest → LookupsResponse: like KindQuery
+	KindRenew     Kind = 25 // RenewRequest → RenewResponse: long poll, on any metadata server
 )
 
 // Requests to storage servers.
@@ -164,6 +165,8 @@ type Heartbeat struct {
 	MetadataLow bool `cbor:"14,keyasint,omitempty"` // its metadata disk is nearly full
 
 	Certificates []CertificateProblem `cbor:"15,keyasint,omitempty"`
+
+	MetadataTight bool `cbor:"16,keyasint,omitempty"` // its metadata disk has no room for inline data
 }
 
 // CertificateProblem is a certs.Problem.
@@ -248,3 +251,6 @@ type ServerState struct {
 
 // ErrForeign refuses a request with the ID of another file system.
 var ErrForeign = Refused(NotReady, "this address belongs to another file system")
+
+// ErrNoRoomToMove refuses a request that needs a file's inline data in a chunk.
+var ErrNoRoomToMove = Refused(Invalid, "a small file has to move to the storage servers, whose disks are full: delete files, and wait 30 seconds")
