@@ -26,14 +26,14 @@ func (c *Client) Open(ctx context.Context, name string) (*File, error) {
 }
 
 func (c *Client) reader(ctx context.Context, name string) (*client.File, error) {
-	a, err := c.core.Ask(ctx, &wire.Query{Path: clean(name)})
+	a, err := c.core.Ask(ctx, &wire.Query{Path: clean(name), Data: true})
 	switch {
 	case err != nil:
 		return nil, err
 	case a.Attr.Kind == namespace.Dir:
 		return nil, syscall.EISDIR
 	}
-	return c.core.Reader(a.Attr), nil
+	return c.core.ReaderOf(a), nil
 }
 
 // Create creates an empty file, replacing any existing one, and opens it for reading and writing. The file is visible

@@ -69,10 +69,16 @@ func (c *Client) ReadRanges(ctx context.Context, ranges []Range) {
 func (c *Client) readRangesOnce(ctx context.Context, ranges []Range) {
 	pieces, replicas := make([]piece, 0, len(ranges)), c.replicas()
 	for _, r := range ranges {
+		a := r.File.Reported()
+		loaded := a.Inline && r.File.loaded(a.Edits) != nil
 		for p, off, size := r.Data, r.Offset, r.File.ChunkBytes(); len(p) > 0; {
 			n := min(int64(len(p)), size-off%size, pieceBytes)
 			pieces = append(pieces, piece{file: r.File, index: uint32(off / size), off: off % size, data: p[:n]})
-			replicas.assign(&pieces[len(pieces)-1], nil)
+			if one := &pieces[len(pieces)-1]; loaded {
+				one.done, one.err = true, one.readAlone(ctx)
+			} else if !a.Inline {
+				replicas.assign(one, nil)
+			}
 			p, off = p[n:], off+n
 		}
 	}

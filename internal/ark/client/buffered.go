@@ -159,6 +159,6 @@ func (c *Client) markBuffered(cmd *wire.Command) bool {
 	if cmd.Flags &^= wire.Buffered; c.Level() < topology.LevelBuffered {
 		return false
 	}
-	cmd.Flags, cmd.Level = cmd.Flags|wire.Buffered, topology.LevelBuffered
+	cmd.Flags, cmd.Level = cmd.Flags|wire.Buffered, max(cmd.Level, topology.LevelBuffered)
 	return true
 }

@@ -5,8 +5,8 @@
 // chunk.go). A write is durable when it returns, but the file's length grows only with a report: a command that gives
 // the metadata servers the length and the written ranges (report.go).
 //
-// Nothing here is buffered; [Buffered] is for callers that have a buffer. Any goroutine may use a [Client] and a
-// [File].
+// No data are buffered here; [Buffered] is for callers that have a buffer. Only [Dirs] defers commands. Any goroutine may use a
+// [Client] and a [File].
 package client
 
 import (
@@ -35,6 +35,8 @@ type Config struct {
 	Timeout time.Duration
 	Dial    func(ctx context.Context, addr string) (net.Conn, error)
 
+	LeaseClock func() time.Time // measures the leases of delegations; nil: time.Now. For tests
+
 	Inherited routing.Identity // of the client that this one replaces
 }
 
@@ -54,6 +56,8 @@ type Client struct {
 	tasks           sync.WaitGroup
 	sessionSem      chan struct{} // semaphore, held while a session is being created
 	holds           holds
+	dirs            Dirs
+	deferred        queue
 	pool            *workerpool.Pool // for batches; it ends with ctx
 
 	started sync.Once
@@ -100,6 +104,9 @@ func New(cfg Config) (*Client, error) {
 		return nil, errors.New("ark: Config.Servers is empty")
 	}
 	cfg.Timeout = min(cmp.Or(cfg.Timeout, defaultTimeout), Forever)
+	if cfg.LeaseClock == nil {
+		cfg.LeaseClock = time.Now
+	}
 	c := &Client{cfg: cfg, commandChannels: make(chan *channel, maxCommands), sessionSem: make(chan struct{}, 1)}
 	d := &wire.Dialer{Dial: cfg.Dial}
 	if cfg.TLS != nil {
@@ -113,6 +120,8 @@ func New(cfg Config) (*Client, error) {
 	c.router.Inherit(cfg.Inherited)
 	c.ctx, c.end = context.WithCancel(context.Background())
 	c.holds.init(c)
+	c.dirs.init(c)
+	c.deferred.init(c)
 	c.pool = workerpool.Until(c.ctx.Done())
 	read := func(ctx context.Context, pieces []*piece) { c.askServer(ctx, pieces) }
 	c.smallReads.init(c.ctx, c.pool, wire.SmallBytes, read) // they stay on the shared connection, ahead of bulk data
@@ -154,6 +163,7 @@ func (c *Client) Close() error {
 	// Not simply Config.Timeout: a program should exit soon when the cluster is down.
 	ctx, cancel := context.WithTimeout(c.ctx, DialTime+min(closeCommits*time.Duration(c.commitTime.Load()), c.cfg.Timeout))
 	defer cancel()
+	_ = c.deferred.flush(ctx) // Dirs.Close reports what is lost
 	c.holds.drain(ctx)
 	c.mu.Lock()
 	s := c.session
@@ -258,10 +268,13 @@ func (c *Client) Ask(ctx context.Context, q *wire.Query) (*wire.QueryResult, err
 	if len(q.Path) > wire.MaxPath {
 		return nil, fmt.Errorf("%w: a path has %d bytes; the limit is %d", namespace.TooLong, len(q.Path), wire.MaxPath)
 	}
-	if q.IsLookup() {
-		return c.askCombined(ctx, q)
+	if q.Inode != 0 {
+		q.Holder = c.dirs.currentHolder()
 	}
-	return c.askAlone(ctx, q)
+	if q.IsLookup() {
+		return c.deferred.ask(ctx, q, c.askCombined)
+	}
+	return c.deferred.ask(ctx, q, c.askAlone)
 }
 
 func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult, error) {

@@ -86,7 +86,7 @@ func (f *File) resolveShort(ctx context.Context, index uint32, from, to int64, r
 
 // Read fills p from a chunk, with zeros where nothing has been written.
 func (f *File) Read(ctx context.Context, index uint32, off int64, p []byte) error {
-	if len(p) > 0 && len(p) <= combineBytes {
+	if len(p) > 0 && len(p) <= combineBytes && !f.Reported().Inline {
 		return f.c.readCombined(ctx, f, index, off, p)
 	}
 	return f.readAlone(ctx, index, off, p, 0)
@@ -94,6 +94,9 @@ func (f *File) Read(ctx context.Context, index uint32, off int64, p []byte) erro
 
 // readAlone is Read with requests of its own. It tries suspect, unless that is 0, after the other replicas.
 func (f *File) readAlone(ctx context.Context, index uint32, off int64, p []byte, suspect topology.TargetID) error {
+	if done, err := f.readInline(ctx, index, off, p); done {
+		return err
+	}
 	n, _, err := f.c.read(ctx, f, index, off, p, suspect)
 	if err != nil || n == len(p) {
 		return err
@@ -131,7 +134,10 @@ func (f *File) write(ctx context.Context, index uint32, change chain.Change) (in
 	defer leave()
 	last := change.Last()
 	end := last.Offset + int64(last.Length)
-	w, err := f.prepare(index, change, end)
+	var w *wire.WriteRequest
+	if err = f.leaveInline(ctx); err == nil {
+		w, err = f.prepare(index, change, end)
+	}
 	if err == nil {
 		err = f.c.write(ctx, f, index, w)
 	}

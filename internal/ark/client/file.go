@@ -23,12 +23,15 @@ type File struct {
 	locks  Locks
 	number uint64 // within the client
 
+	created *creation // nil unless it was created in a delegated directory
+
 	unpinned  atomic.Bool
 	buffered  atomic.Bool             // the metadata servers know that writes are buffered; see Buffered
 	appends   atomic.Bool             // it may have reserved a range
 	abandoned atomic.Bool             // it has stopped writing without a full report
 	writer    atomic.Pointer[session] // the session that has it open for writing, or nil
-	gate      *semaphore.Weighted     // held shared by writes and reports, exclusively to change truncations
+	inline    atomic.Pointer[inlineData]
+	gate      *semaphore.Weighted // held shared by writes and reports, exclusively to change truncations
 
 	mu              sync.Mutex     // guards the fields below
 	attr            namespace.Attr // the latest from the metadata servers
@@ -57,6 +60,13 @@ func (c *Client) file(a namespace.Attr, writer *session, temp bool) *File {
 	return f
 }
 
+// ReaderOf is Reader for the result of a query with Data.
+func (c *Client) ReaderOf(r *wire.QueryResult) *File {
+	f := c.Reader(r.Attr)
+	f.Preload(r)
+	return f
+}
+
 // Reader opens a regular file for reading, given freshly fetched attributes.
 func (c *Client) Reader(a namespace.Attr) *File { return c.file(a, nil, false) }
 
@@ -64,7 +74,7 @@ func (c *Client) Reader(a namespace.Attr) *File { return c.file(a, nil, false) }
 // command has changed.
 func (c *Client) Writer(ctx context.Context, cmd *wire.Command) (*File, []namespace.Attr, error) {
 	if c.Level() >= topology.LevelPOSIX {
-		cmd.Level = topology.LevelPOSIX
+		cmd.Level = max(cmd.Level, topology.LevelPOSIX)
 	}
 	buffered := cmd.Flags&wire.Buffered != 0 && c.markBuffered(cmd)
 	d, s, err := c.doInAnySession(ctx, cmd)

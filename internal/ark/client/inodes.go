@@ -27,7 +27,7 @@ func (c *Client) Lookup(ctx context.Context, dir namespace.Inode, name string) (
 }
 
 // Change executes a command of topology.LevelPOSIX, and returns the changed inodes, the command's subject first.
-// It overwrites cmd.Level: use Do for a command of a higher level.
+// It needs no cmd.Level.
 func (c *Client) Change(ctx context.Context, cmd *wire.Command) ([]namespace.Attr, error) {
 	cmd.Level = topology.LevelPOSIX
 	d, err := c.Do(ctx, cmd)

@@ -40,6 +40,14 @@ const (
 	combinedLookups = 64               // in one request
 	combineWait     = time.Millisecond // the longest that a request waits for others
 
+	deferDelay    = 20 * time.Millisecond // the longest that a deferred change waits for others
+	busyWindow    = time.Second           // a client asks for a delegation if it has changed a directory this recently
+	idleRelease   = time.Second           // after which an unused delegation is released
+	maxDelegated  = 128                   // directories of one client
+	maxKnownNames = 16 << 10              // of one of them
+	maxAllNames   = 64 << 10              // of all of them
+	maxFailedDirs = 1024                  // whose lost changes are remembered one by one
+
 	slowAttempts = 3               // an operation survives this many failed attempts, however slow
 	readTry      = 2 * time.Second // without progress, before another replica is asked
 	firstWait    = 5 * time.Millisecond

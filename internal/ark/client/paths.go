@@ -23,7 +23,7 @@ func (c *Client) Readers(ctx context.Context, paths []string, permit func(*Looku
 	index := make(map[string]int)
 	for _, p := range paths {
 		if _, ok := index[p]; !ok {
-			index[p], lookups = len(lookups), append(lookups, Lookup{Query: wire.Query{Path: p, Guards: permit != nil}})
+			index[p], lookups = len(lookups), append(lookups, Lookup{Query: wire.Query{Path: p, Guards: permit != nil, Data: true}})
 		}
 	}
 	c.LookupAll(ctx, lookups)
@@ -39,7 +39,7 @@ func (c *Client) Readers(ctx context.Context, paths []string, permit func(*Looku
 		case l.Result.Attr.Kind == namespace.Dir:
 			distinct[i].Err = syscall.EISDIR
 		default:
-			distinct[i].File = c.Reader(l.Result.Attr)
+			distinct[i].File = c.ReaderOf(l.Result)
 		}
 	}
 	files = make([]Opened, len(paths))

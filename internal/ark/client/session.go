@@ -105,6 +105,12 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 	if s.ended.Load() {
 		return nil, ErrSession
 	}
+	if d, sent, err := c.deferred.precede(ctx, s, cmd); sent {
+		return d, err
+	} else if err != nil {
+		c.resolveLater(s, *cmd, nil)
+		return nil, err
+	}
 	var ch *channel
 	select {
 	case ch = <-c.commandChannels:
@@ -116,7 +122,8 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 	c.requests.Add(1)
 	cmd.Session, cmd.Channel, cmd.Seq = s.id, ch.number, ch.seq
 	d := &wire.Result{}
-	sent := time.Now()
+	c.dirs.identify(cmd)
+	sent, leased := time.Now(), c.cfg.LeaseClock()
 	err := c.router.Call(ctx, wire.KindCommand, c.addressed(cmd), d)
 	if err == nil {
 		c.commitTime.Store(int64(time.Since(sent)))
@@ -124,13 +131,20 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 	if err == nil || ctx.Err() == nil || !c.resolveLater(s, *cmd, ch) {
 		c.commandChannels <- ch
 	}
+	if err != nil && ctx.Err() != nil {
+		err = fmt.Errorf("%w: %w", ErrUnknown, err)
+	}
+	if c.dirs.observe(s, cmd, d, leased, err); err != nil {
+		return nil, err
+	}
+	return c.received(s, cmd, d)
+}
+
+// received processes the reply to a command, and returns it as send does.
+func (c *Client) received(s *session, cmd *wire.Command, d *wire.Result) (*wire.Result, error) {
 	c.observeTime(max(d.Time, d.After))
 	raise(&s.lease, d.Lease)
 	switch {
-	case err != nil && ctx.Err() != nil:
-		return nil, fmt.Errorf("%w: %w", ErrUnknown, err)
-	case err != nil:
-		return nil, err
 	case d.NoSession:
 		s.ended.Store(true)
 		return nil, ErrSession
@@ -140,11 +154,15 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 	return d, outcome(cmd.Op, d)
 }
 
-// addressed adds the file system's ID to a command, and the time of its writes if it begins or reports some.
+// addressed adds the file system's ID to a command, and the time of its writes if it begins or reports some. An open also declares
+// that this client knows inline data.
 func (c *Client) addressed(cmd *wire.Command) *wire.Command {
 	if f := c.Cluster(); f.Level >= topology.LevelBuffered {
 		if cmd.FileSystem = f.ID; cmd.Op == wire.OpOpen || cmd.Op == wire.OpSync || cmd.Op == wire.OpLinkTemp {
-			cmd.Level, cmd.Time = topology.LevelBuffered, c.time.Load()
+			cmd.Level, cmd.Time = max(cmd.Level, topology.LevelBuffered), c.time.Load()
+		}
+		if cmd.Op == wire.OpOpen && f.Level >= topology.LevelSmallFiles {
+			cmd.Level = topology.LevelSmallFiles
 		}
 	}
 	return cmd

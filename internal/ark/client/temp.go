@@ -91,3 +91,10 @@ func (f *File) Writable() bool {
 	}
 	return true
 }
+
+// releaseTemps closes the preallocated files, which would count as files, and whose layouts get out of date.
+func (c *Client) releaseTemps() {
+	for f, _ := c.takeTemp(); f != nil; f, _ = c.takeTemp() {
+		f.Release()
+	}
+}

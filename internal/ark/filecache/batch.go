@@ -6,6 +6,7 @@ import (
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/namespace"
 )
 
 // batch is the dirty data of one chunk that goes into one write.
@@ -16,6 +17,9 @@ type batch struct {
 	done     chan struct{} // closed when it has been sent or abandoned; nil while it accepts data
 	dropped  bool          // it is not to be sent
 	sent     bool          // it is on the wire, or was
+
+	set      *namespace.Update // of the sync that has sent it; may be nil
+	reported bool              // it went inline, together with set
 }
 
 type segment struct {

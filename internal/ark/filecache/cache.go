@@ -10,6 +10,7 @@
 package filecache
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,7 +74,7 @@ func (c *Cache) LoggerOf(id namespace.Inode) *slog.Logger {
 }
 
 // Access is the mode in which a file is opened.
-type Access struct{ Writes, Appends bool }
+type Access struct{ Writes, Appends, Exclusive bool }
 
 // Open opens a regular file, and fetches its attributes.
 func (c *Cache) Open(ctx context.Context, id namespace.Inode, how Access) (*Handle, error) {
@@ -116,10 +117,11 @@ func (c *Cache) openFirst(ctx context.Context, a namespace.Attr, writes bool) (*
 	return c.client.Reader(a), nil
 }
 
-// Create executes a wire.OpCreateAt that opens the file. It also returns the other inodes that it has changed.
+// Create executes a wire.OpCreateAt that opens the file, or defers it; see client.Dirs. It also returns the other inodes that it
+// has changed.
 func (c *Cache) Create(ctx context.Context, cmd *wire.Command, how Access) (*Handle, []namespace.Attr, error) {
 	cmd.Flags |= wire.Buffered
-	core, changed, err := c.client.Writer(ctx, cmd)
+	core, changed, err := c.client.Dirs().Create(ctx, cmd, how.Exclusive || !how.Writes) // only a writer's close syncs
 	if err != nil {
 		return nil, nil, err
 	}
@@ -201,6 +203,9 @@ func (c *Cache) Unchanged(id namespace.Inode, edits uint64) (open, unchanged boo
 func (c *Cache) SetAttr(ctx context.Context, id namespace.Inode, set *namespace.Update) (namespace.Attr, error) {
 	if f := c.acquire(id); f != nil {
 		defer c.release(f)
+		if f.deferSet(ctx, set) {
+			return f.core.Reported(), nil
+		}
 		if applied, err := f.sync(ctx, set); applied || err != nil {
 			return f.core.Reported(), err
 		}
@@ -254,7 +259,7 @@ func (c *Cache) Close(parent context.Context) error {
 	c.closed.Store(true)
 	ctx, cancel := c.client.WhileWriting(parent, CloseWait)
 	defer cancel()
-	err := c.Flush(ctx)
+	err := cmp.Or(c.Flush(ctx), c.client.Dirs().Close(ctx))
 	if err != nil && ctx.Err() != nil && parent.Err() == nil {
 		return fmt.Errorf("the servers have not responded for %v", CloseWait)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
 )
 
 // Handle is an open file description.
@@ -46,6 +47,9 @@ func (h *Handle) Attr() namespace.Attr { return h.f.attr() }
 // Reported returns the latest attributes as the metadata servers have sent them.
 func (h *Handle) Reported() namespace.Attr { return h.f.core.Reported() }
 
+// Preload is [client.File.Preload].
+func (h *Handle) Preload(r *wire.QueryResult) { h.f.core.Preload(r) }
+
 // Unchanged reports whether only this cache has changed the file's data since Attr.Edits was edits.
 func (h *Handle) Unchanged(edits uint64) bool { return h.f.unchanged(edits) }
 
@@ -77,7 +81,7 @@ func (h *Handle) failureLocked() error {
 	if h.f.failures != h.failures {
 		return h.f.failure
 	}
-	return h.lost()
+	return cmp.Or(h.f.core.DeferredErr(), h.lost())
 }
 
 // Read fills p, or as much of it as the file has.
@@ -201,6 +205,9 @@ func (h *Handle) Sync(ctx context.Context) error {
 		return err
 	}
 	_, err := h.f.sync(ctx, nil)
+	if err == nil {
+		err = h.f.core.AwaitDeferred(ctx)
+	}
 	if failure := h.failureAfterTrim(ctx); failure != nil {
 		return failure
 	}

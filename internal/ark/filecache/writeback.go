@@ -8,6 +8,7 @@ import (
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/namespace"
 )
 
 // writeBack is the dirty data of a file. The batches of one chunk are sent in order, those of different chunks
@@ -129,14 +130,21 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 	b.before = nil
 	dropped := b.dropped
 	b.sent = !dropped
+	small := index == 0 && w.end <= namespace.MaxInline
 	f.mu.Unlock()
 	var err error
 	if !dropped {
 		change := b.change(f.core.ChunkBytes())
-		if err = f.core.Buffered().Write(c.ctx, index, change); err == nil && len(change.Pieces) > 0 {
-			buffer.Put(change.Data)
+		if small {
+			b.reported, err = f.core.Buffered().WriteInline(c.ctx, change, b.set)
+		}
+		if !b.reported && err == nil {
+			err = f.core.Buffered().Write(c.ctx, index, change)
 		}
 		c.full.Store(errors.Is(err, client.ErrNoSpace))
+		if err == nil && len(change.Pieces) > 0 {
+			buffer.Put(change.Data)
+		}
 	}
 	w.slots.release()
 	f.mu.Lock()
@@ -159,6 +167,20 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 	}
 	close(b.done)
 	c.written.signal()
+}
+
+// attach adds set to the file's dirty data, if they are a single batch that has not been sent, and returns that. Otherwise it
+// returns nil.
+func (w *writeBack) attach(set *namespace.Update) *batch {
+	w.f.mu.Lock()
+	defer w.f.mu.Unlock()
+	b := w.chunks[0]
+	if len(w.chunks) != 1 || b == nil || b.done != nil {
+		return nil
+	}
+	b.set = set
+	w.sendLocked(0, b)
+	return b
 }
 
 // startOf is the offset in the file of a batch's first byte.

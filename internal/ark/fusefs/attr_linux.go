@@ -110,7 +110,7 @@ func (m *mount) stat(ctx context.Context, id namespace.Inode) (namespace.Attr, t
 // change executes a command, and returns the inode that it applies to and when it was sent.
 func (m *mount) change(ctx context.Context, cmd *wire.Command) (namespace.Attr, time.Time, error) {
 	requested := time.Now()
-	changed, err := m.client.Change(ctx, cmd)
+	changed, err := m.client.Dirs().Change(ctx, cmd)
 	if err != nil {
 		return namespace.Attr{}, requested, err
 	}

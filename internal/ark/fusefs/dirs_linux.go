@@ -49,7 +49,7 @@ func (d dirs) OpenDir(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut
 	status := fuse.OK
 	if node(&in.InHeader) != namespace.Root { // the root has no path to check, and df and unmounting open it during an outage
 		status = d.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
-			_, _, err := d.m.verify(ctx, &in.InHeader, nil)
+			_, _, err := d.m.verify(ctx, &in.InHeader, nil, false)
 			return err
 		})
 	}
@@ -61,8 +61,10 @@ func (d dirs) OpenDir(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut
 
 func (d dirs) ReleaseDir(in *fuse.ReleaseIn) { d.m.listing.remove(in.Fh) }
 
-// FsyncDir has nothing to do: a change of a directory is durable when it returns.
-func (dirs) FsyncDir(<-chan struct{}, *fuse.FsyncIn) fuse.Status { return fuse.OK }
+// FsyncDir waits for the deferred changes.
+func (d dirs) FsyncDir(cancel <-chan struct{}, in *fuse.FsyncIn) fuse.Status {
+	return d.m.serve(cancel, &in.InHeader, func(ctx context.Context) error { return d.m.client.Dirs().Sync(ctx, node(&in.InHeader)) })
+}
 
 func (d dirs) ReadDir(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
 	return d.list(cancel, in, namesOnly, func(e fuse.DirEntry, _ *namespace.Attr, _ time.Time) bool { return out.AddDirEntry(e) })

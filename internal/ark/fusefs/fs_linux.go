@@ -15,6 +15,7 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
 )
 
 // FS is the file system: a fuse.RawFileSystem. Each group of requests has a type of its own.
@@ -64,7 +65,15 @@ func New(c *client.Client, cfg Config) (*FS, error) {
 	m.inodes.limit, m.paths.inodes, m.point.m = int(spare/inodeCacheShare), &m.inodes, m
 	m.point.space.Store(&cachedSpace{})
 	m.cache = filecache.New(c, filecache.Config{Dirty: spare / dirtyShare, Ahead: spare / aheadShare, Logger: cfg.Logger, Path: m.inodes.path})
+	if !cfg.DirSync {
+		c.Dirs().Defer(m.noteLost)
+	}
 	return &FS{names{m}, dirs{m}, files{m}, locks{m}, xattrs{m}, unsupported{fuse.NewDefaultRawFileSystem()}, m}, nil
+}
+
+// noteLost logs a deferred change that has failed.
+func (m *mount) noteLost(cmd *wire.Command, err error) {
+	m.cache.LoggerOf(cmp.Or(cmd.Dir, cmd.Inode)).Error("a change in a directory is lost; the directory's next fsync fails, and so does the close of a new file", "name", cmd.Name, "err", err)
 }
 
 // Connect waits for the servers, and for a new cluster to bootstrap. It may be repeated, but not concurrently.

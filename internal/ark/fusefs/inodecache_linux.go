@@ -101,6 +101,11 @@ func (k *inodeCache) changed(a namespace.Attr, requested time.Time) {
 	})
 }
 
+// unlinked records a deferred removal of one of an inode's names. The next use fetches its attributes.
+func (k *inodeCache) unlinked(id namespace.Inode) {
+	k.with(id, func(i *inode) { i.attr.Nlink, i.fetched, i.changed = max(i.attr.Nlink, 1)-1, time.Time{}, time.Now() })
+}
+
 // path returns the path under which this mount last saw an inode. It starts with "..." if a directory was forgotten, and
 // is empty if the inode's own name was.
 func (k *inodeCache) path(id namespace.Inode) (path string) {

@@ -25,7 +25,7 @@ func node(in *fuse.InHeader) namespace.Inode { return namespace.Inode(in.NodeId)
 func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
 	return n.m.serve(cancel, in, func(ctx context.Context) error {
 		requested := time.Now()
-		a, err := n.m.queryVia(ctx, node(in), name)
+		a, err := n.m.queryVia(ctx, node(in), name, n.m.openers.opens(in.Pid))
 		next := resolving
 		if err != nil {
 			next = notFound
@@ -170,7 +170,20 @@ func (m *mount) do(cancel <-chan struct{}, in *fuse.InHeader, cmd *wire.Command)
 }
 
 func (n names) Unlink(cancel <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {
-	return n.m.do(cancel, in, &wire.Command{Op: wire.OpUnlinkAt, Dir: node(in), Name: name})
+	m := n.m
+	return m.serve(cancel, in, func(ctx context.Context) error {
+		requested := time.Now()
+		deferred, err := m.client.Dirs().Unlink(ctx, node(in), name)
+		switch {
+		case deferred != nil:
+			m.inodes.changed(deferred.Dir, requested)
+			m.inodes.unlinked(deferred.Inode)
+			m.paths.rename(deferred.Inode, entryName{node(in), name}, entryName{})
+		case err == nil:
+			_, _, err = m.change(ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: node(in), Name: name})
+		}
+		return err
+	})
 }
 
 func (n names) Rmdir(cancel <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {

@@ -17,12 +17,18 @@ import (
 
 func accessOf(flags uint32) filecache.Access {
 	writes := flags&syscall.O_ACCMODE != syscall.O_RDONLY
-	return filecache.Access{Writes: writes, Appends: writes && flags&syscall.O_APPEND != 0}
+	return filecache.Access{Writes: writes, Appends: writes && flags&syscall.O_APPEND != 0, Exclusive: flags&syscall.O_EXCL != 0}
+}
+
+// verified is the result of a query for an open, and the newest known attributes.
+type verified struct {
+	attr   namespace.Attr
+	result *wire.QueryResult
 }
 
 // verify fetches the attributes for an open. It returns ESTALE if the kernel reached the inode by a stale name, or
 // checked stale permissions. It also returns the previously cached state. own may be nil; see ownLookup.
-func (m *mount) verify(ctx context.Context, in *fuse.InHeader, own *lookup) (namespace.Attr, inode, error) {
+func (m *mount) verify(ctx context.Context, in *fuse.InHeader, own *lookup, data bool) (*verified, inode, error) {
 	before, requested := m.inodes.get(node(in)), time.Now()
 	at := m.paths.retries.note(in.Pid, requested, noRetry)
 	if at == notFound {
@@ -33,25 +39,25 @@ func (m *mount) verify(ctx context.Context, in *fuse.InHeader, own *lookup) (nam
 	if own != nil {
 		a, requested = own.result, own.requested
 	} else {
-		a, err = m.queryVia(ctx, node(in), "")
+		a, err = m.queryVia(ctx, node(in), "", data)
 	}
 	gone := errors.Is(err, client.ErrStale)
 	if err != nil && !gone {
-		return a.Attr, before, err
+		return nil, before, err
 	}
 	forgotten := before.lookedAt.IsZero() && node(in) != namespace.Root && (in.Pid != 0 || a.Attr.Nlink == 0)
 	byName := requested.Sub(before.lookedAt) < m.cfg.CacheTimeout+retryWindow
 	stale := gone || forgotten || len(a.Moved) > 0 || byName && before.looked.access != versionOf(&a.Attr).access
 	switch {
 	case stale && m.paths.mayRefuse(ctx, in, at):
-		return a.Attr, before, syscall.ESTALE
+		return nil, before, syscall.ESTALE
 	case gone:
-		return a.Attr, before, syscall.ENOENT
+		return nil, before, syscall.ENOENT
 	case before.generation != a.Generation:
 		before.hasPages = false
 		m.inodes.with(a.Attr.ID, func(i *inode) { i.hasPages = false })
 	}
-	return m.inodes.fetched(a.Attr, requested), before, nil
+	return &verified{m.inodes.fetched(a.Attr, requested), a}, before, nil
 }
 
 // ownLookup returns the lookup that an open's system call has made, or nil if the open may have done without one.
@@ -74,14 +80,15 @@ func (f files) Open(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) 
 		if own != nil {
 			requested = own.requested
 		}
-		current, before, err := m.verify(ctx, &in.InHeader, own)
+		current, before, err := m.verify(ctx, &in.InHeader, own, in.Flags&syscall.O_ACCMODE != syscall.O_WRONLY)
 		if err != nil {
 			return err
 		}
-		h, err := m.cache.OpenWithAttr(ctx, current, accessOf(in.Flags))
+		h, err := m.cache.OpenWithAttr(ctx, current.attr, accessOf(in.Flags))
 		if err != nil {
 			return err
 		}
+		h.Preload(current.result)
 		a := h.Attr()
 		m.inodes.fetched(h.Reported(), requested)
 		if before.hasPages || before.looked != versionOf(&a) || before.length != a.Length { // otherwise the kernel drops whatever pages it has

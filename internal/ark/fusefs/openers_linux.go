@@ -53,6 +53,14 @@ func (o *openers) noteLookup(pid uint32, result *wire.QueryResult, requested tim
 	return reusable
 }
 
+// opens reports whether a thread's next lookup is probably that of an open.
+func (o *openers) opens(pid uint32) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	t := o.threads[pid]
+	return t.opens && t.looked == 0
+}
+
 // noteOpen records a thread's open, and returns the lookup that it may reuse, or nil.
 func (o *openers) noteOpen(pid uint32, id namespace.Inode) *lookup {
 	o.mu.Lock()

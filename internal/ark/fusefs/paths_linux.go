@@ -129,8 +129,9 @@ func (p *paths) mayRefuse(ctx context.Context, in *fuse.InHeader, at stage) bool
 }
 
 // queryVia queries an inode, or a name in it, and also checks whether the kernel reached it by stale names.
-func (m *mount) queryVia(ctx context.Context, id namespace.Inode, name string) (*wire.QueryResult, error) {
-	a, err := m.client.Ask(ctx, &wire.Query{Inode: id, Name: name, Via: m.paths.cachedPath(id)})
+// With data, the result includes those of a small file.
+func (m *mount) queryVia(ctx context.Context, id namespace.Inode, name string, data bool) (*wire.QueryResult, error) {
+	a, err := m.client.Dirs().Lookup(ctx, &wire.Query{Inode: id, Name: name, Via: m.paths.cachedPath(id), Data: data})
 	if a == nil {
 		return &wire.QueryResult{}, err
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"net"
+	"slices"
 	"time"
 
 	"gopherwood/internal/ark/client"
@@ -28,6 +29,7 @@ func (m *mountFlags) newCluster(log *slog.Logger) (c *mountedCluster, err error)
 		return nil, err
 	}
 	settings := fusefs.Config{Memory: int64(m.memory), CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Owner: shownOwner(), Logger: log}
+	settings.DirSync = slices.Contains(m.kernelFlags, "dirsync") || slices.Contains(m.kernelFlags, "sync")
 	if c.fs, err = fusefs.New(c.client, settings); err != nil {
 		closeSession(c.client)
 	}
