@@ -50,6 +50,9 @@
 //   - Locks exclude each other, and pass the file's contents on. That of a lost client is released when its session
 //     expires; its acknowledged writes are then visible, and its late ones never land.
 //   - Appended records are neither lost nor overwritten. An exclusive create has one winner.
+//   - A small file has the same contents inline, while it moves to its chunk, and afterwards, also for released readers.
+//   - Names are linearizable while a client defers changes, is cut off, and has a drifting clock. A change that is lost has no
+//     effect, and is reported by the directory's sync and by the file's close.
 //
 // Of buffered writers:
 //
@@ -65,7 +68,7 @@
 // # What is not simulated
 //
 // Command lines, HTTP, TLS, mixed versions, rebalancing by bytes, TCP back-pressure, the kernel's side of
-// a mount, and the expiry of the quarantine. All hosts share one clock. Only log appends, block I/O, the syncs of a
+// a mount, and the expiry of the quarantine. All servers share one clock. Only log appends, block I/O, the syncs of a
 // database and the reads of a chunk table take disk time, hang or fail. The namespace never outgrows its write-back
 // buffer between two checkpoints. A full disk only reports that it is.
 package arkfs

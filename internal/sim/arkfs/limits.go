@@ -111,6 +111,15 @@ const (
 	appendSteps     = 12
 	exclusiveRounds = 6
 	removedReads    = 4
+	smallSteps      = 24
+	nameRounds      = 3
+	holderSteps     = 24
+	intruderSteps   = 5
+	// nameCount is how many names the clients compete for, and maxFreeze bounds the time for which the first is cut off.
+	nameCount = 4
+	maxFreeze = 6 * time.Second
+	// maxDrift bounds the error in the rate of a client's clock. Delegations tolerate a fifth.
+	maxDrift = 0.19
 	// maxCacheShift bounds the binary logarithm of the chunks that a cache holds.
 	maxCacheShift = 8
 	// callLatencies is about how many network latencies a write or a truncation takes.

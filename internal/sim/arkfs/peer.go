@@ -55,7 +55,7 @@ func (w *world) dialPeer(name string, rng *rand.Rand, timeout time.Duration) (*p
 		p.kill()
 		return nil, err
 	}
-	p.core, err = client.Dial(p.ctx, client.Config{Servers: shuffled(rng, metadataAddresses()), Timeout: timeout, Dial: p.gate.dial})
+	p.core, err = client.Dial(p.ctx, client.Config{Servers: shuffled(rng, metadataAddresses()), Timeout: timeout, Dial: p.gate.dial, LeaseClock: driftingClock(rng)})
 	if err != nil {
 		p.kill()
 		return nil, errors.Join(err, p.Client.Close())
@@ -69,6 +69,12 @@ func (w *world) dialPeer(name string, rng *rand.Rand, timeout time.Duration) (*p
 		_ = p.Close() // it can't reach anybody
 	})
 	return p, nil
+}
+
+// driftingClock returns a clock that runs up to maxDrift too slow or too fast.
+func driftingClock(rng *rand.Rand) func() time.Time {
+	began, rate := time.Now(), 1+maxDrift*(2*rng.Float64()-1)
+	return func() time.Time { return began.Add(time.Duration(float64(time.Since(began)) * rate)) }
 }
 
 // Close closes both sessions.

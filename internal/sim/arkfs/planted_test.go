@@ -31,10 +31,13 @@ var symptoms = map[planted.Bug]struct{ action, failure string }{
 	planted.GapsMeasured:          {"buffer+gap", "covers a lost byte|written data are missing"},
 	planted.GapsReported:          {"buffer+timeout", "covers a lost byte|written data are missing"},
 	planted.TurnsIgnored:          {"buffer+append", "no record begins|written data are missing"},
+	planted.QueryNotRecalled:      {"share+names", "not linearizable"},
+	planted.AncestorNotRecalled:   {"share+names", "not linearizable"},
+	planted.EarlyRevocation:       {"share+names", "not linearizable"},
 }
 
 func TestPlanted(t *testing.T) {
-	for _, bug := range slices.Concat(planted.ArkIntegrity(), planted.ArkElastic(), planted.ArkSharing()) {
+	for _, bug := range slices.Concat(planted.ArkIntegrity(), planted.ArkElastic(), planted.ArkSharing(), planted.ArkDelegations()) {
 		t.Run(string(bug), func(t *testing.T) {
 			symptom, ok := symptoms[bug]
 			if !ok {

@@ -35,6 +35,8 @@ var workloadTable = []workload{
 	{"lost-holder", loseLockHolder},
 	{"append", appendRecords},
 	{"exclusive", createExclusively},
+	{"small", editSmallFile},
+	{"names", shareNames},
 }
 
 // outcome judges a file on a healed cluster.
@@ -142,6 +144,9 @@ func (op *operator) verifyShared(reader *peer, all []outcome) {
 		op.Must(o.judge(data), "wrong contents of "+o.path)
 		attr, err := op.probe.lookup(o.path)
 		op.Must(err, "look up "+o.path)
+		if attr.Inline { // it needs no chunk
+			return
+		}
 		want := resized(data, max(len(data), o.extent))
 		for _, r := range op.replicasOf(attr, len(want)) {
 			op.Must(sameBytes(r.data, want[r.off:][:len(r.data)]), fmt.Sprintf("wrong replica of %s, %v", o.path, r))
