@@ -28,8 +28,9 @@ const (
 
 	retryPause = 200 * time.Millisecond // after the engine has met a full disk, or has failed
 
-	scrubRest     = 10               // the pause after each table, as a multiple of the time that it took
-	scrubDuty     = 100              // likewise after each pass, within these bounds
+	scrubRest     = 10 // the pause after each table, as a multiple of the time that it took
+	maxScrubRest  = 5 * time.Second
+	scrubRate     = 100 << 10        // bytes per second of the pause after a pass, within the bounds below; a stall must not lengthen that
 	minScrubPause = 30 * time.Second // also before the first pass
 	maxScrubPause = 24 * time.Hour
 

@@ -63,9 +63,8 @@ func (db *DB) verifyIfSuspect() {
 
 func (db *DB) scrubPeriodically() {
 	for pause := minScrubPause; db.sleep(pause); {
-		began := time.Now()
 		db.verify(scrubRest)
-		pause = min(max(scrubDuty*time.Since(began), minScrubPause), maxScrubPause)
+		pause = min(max(time.Duration(db.Bytes()/scrubRate)*time.Second, minScrubPause), maxScrubPause)
 	}
 }
 
@@ -91,7 +90,7 @@ func (db *DB) verify(rest time.Duration) {
 			if err := db.verifyTable(path.Join(db.cfg.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) { // or it has been compacted
 				db.failRead(fmt.Errorf("%s: %w", name, err))
 			}
-			if !db.sleep(rest * time.Since(began)) {
+			if !db.sleep(min(rest*time.Since(began), maxScrubRest)) {
 				return
 			}
 		}

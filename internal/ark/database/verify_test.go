@@ -4,6 +4,7 @@ import (
 	"errors"
 	"path"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -62,6 +63,35 @@ func TestScrubFindsCorruption(t *testing.T) {
 			}
 		})
 	}
+}
+
+// stalling is a disk that takes a minute to open the next file.
+type stalling struct {
+	vfs.FS
+	next atomic.Bool
+}
+
+func (s *stalling) Open(name string) (vfs.File, error) {
+	if s.next.Swap(false) {
+		time.Sleep(time.Minute)
+	}
+	return s.FS.Open(name)
+}
+
+func TestStallDoesNotPostponeTheScrub(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		disk, table := filled(t)
+		slow := &stalling{FS: disk}
+		db := mustOpen(t, slow)
+		time.Sleep(minScrubPause / 2)
+		slow.next.Store(true)
+		time.Sleep(minScrubPause + time.Minute)
+		must(t, disk.FlipBit(table, 10, 0))
+		if time.Sleep(2 * minScrubPause); slow.next.Load() || !errors.Is(db.Err(), ErrCorrupt) {
+			t.Errorf("after the next scrub: %v", db.Err())
+		}
+		must(t, db.Close())
+	})
 }
 
 func TestLaterFormatIsNotCorruption(t *testing.T) {
