@@ -125,7 +125,7 @@ const slowChunk = 128 << 10
 
 func (c *slowCluster) addDisk(id uint16, name string) (dir string) {
 	dir, mem := fmt.Sprint("/", id, "/", name), vfs.NewMem(1)
-	mem.SetCapacity(1 << 30)
+	mem.SetCapacity(2 << 30) // with room for inline data
 	c.disks[dir] = &slowDisk{FS: mem}
 	return dir
 }
