@@ -76,7 +76,7 @@ func (ds *Dirs) createDeferred(ctx context.Context, cmd *wire.Command) (*File, n
 		temp.Release()
 		return nil, namespace.Attr{}, nil
 	}
-	a, set, at := temp.Reported(), *cmd.Set, d.touch()
+	a, set, at := temp.Reported(), *cmd.Set, d.touch(ds.logTime)
 	set.Modified, set.Accessed = &at, &at
 	if d.attr.Mode&namespace.Setgid != 0 {
 		set.GID = new(d.attr.GID)
@@ -105,7 +105,7 @@ func (f *File) DeferSet(ctx context.Context, set *namespace.Update) bool {
 		return false
 	}
 	f.mu.Lock()
-	at := max(d.now(), f.attr.Changed)
+	at := max(ds.logTime.now(), f.attr.Changed)
 	set.Apply(&f.attr)
 	f.attr.Changed = at
 	f.mu.Unlock()

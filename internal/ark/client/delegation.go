@@ -16,12 +16,10 @@ type delegation struct {
 	holder  namespace.Holder
 	attr    namespace.Attr // with the deferred changes
 
-	grantedAt int64     // by the log's clock, in milliseconds
-	granted   time.Time // when that was heard
-	until     time.Time // by clock
-	clock     func() time.Time
-	used      time.Time
-	released  bool // it may not be used, and its release is queued
+	until    time.Time // by clock
+	clock    func() time.Time
+	used     time.Time
+	released bool // it may not be used, and its release is queued
 
 	names    map[string]knownName
 	complete bool // there are no other names
@@ -48,14 +46,24 @@ func (d *delegation) find(name string) (n knownName, known bool) {
 	return n, (known || d.complete) && d.changing == 0
 }
 
-// now returns the time for a deferred change. It follows the metadata servers' clock, not this host's.
-func (d *delegation) now() int64 {
-	return max(d.attr.Changed, d.grantedAt+time.Since(d.granted).Milliseconds())
+// logTime gives deferred changes the time of the metadata servers, not that of this host. It lags by the latency of a commit.
+type logTime struct {
+	ms    int64
+	heard time.Time
+}
+
+func (t logTime) now() int64 { return t.ms + time.Since(t.heard).Milliseconds() }
+
+// noteTime records the log's time at a recent command, so that this host's drift does not add up.
+func (ds *Dirs) noteTime(ms int64) {
+	ds.mu.Lock()
+	defer ds.mu.Unlock()
+	ds.logTime = logTime{ms, time.Now()}
 }
 
 // touch records a deferred change of the directory, and returns its time.
-func (d *delegation) touch() int64 {
-	at := d.now()
+func (d *delegation) touch(clock logTime) int64 {
+	at := max(d.attr.Changed, clock.now())
 	d.attr.Modified, d.attr.ModifiedNs, d.attr.Changed, d.used = at, 0, at, time.Now()
 	d.changes++
 	return at
@@ -84,9 +92,10 @@ func (ds *Dirs) grantLocked(s *session, cmd *wire.Command, r *wire.Result, sent 
 		return
 	}
 	d := &delegation{
-		session: s, holder: cmd.Holder, attr: r.Files[i], grantedAt: r.Files[i].Changed, granted: now, until: sent.Add(wire.DelegationLease), clock: ds.c.cfg.LeaseClock, used: now,
+		session: s, holder: cmd.Holder, attr: r.Files[i], until: sent.Add(wire.DelegationLease), clock: ds.c.cfg.LeaseClock, used: now,
 		names: make(map[string]knownName), complete: g.Complete, path: make(map[namespace.Entry]bool),
 	}
+	ds.logTime = logTime{d.attr.Changed, now}
 	for i, name := range g.Names {
 		ds.learnLocked(d, name, knownName{g.Inodes[i], g.Kinds[i] == namespace.Dir})
 	}

@@ -35,6 +35,7 @@ type Dirs struct {
 	knownNames int
 	renewing   bool
 	lastChange time.Time
+	logTime    logTime
 	failed     map[namespace.Inode]error // the first lost change of each directory, until it is reported; under 0, of any other
 }
 
@@ -206,7 +207,7 @@ func (ds *Dirs) deferUnlink(dir namespace.Inode, name string) (deferred *Deferre
 		return nil, known
 	}
 	ds.learnLocked(d, name, knownName{})
-	ds.queueLocked(d, &wire.Command{Op: wire.OpDeferredUnlink, Inode: n.id, Dir: dir, Name: name, At: d.touch()}, nil)
+	ds.queueLocked(d, &wire.Command{Op: wire.OpDeferredUnlink, Inode: n.id, Dir: dir, Name: name, At: d.touch(ds.logTime)}, nil)
 	return &Deferred{n.id, d.attr}, true
 }
 

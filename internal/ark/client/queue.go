@@ -142,6 +142,9 @@ func (q *queue) commit(b *commandBatch) {
 	if err == nil && len(d.Batch) != len(b.entries) {
 		err = errBatchLength
 	}
+	if err == nil {
+		c.dirs.noteTime(time.UnixMicro(d.Time).UnixMilli())
+	}
 	for i, e := range b.entries {
 		switch {
 		case err != nil:

@@ -12,7 +12,7 @@ func init() {
 // batch applies several commands of one session. None of them has to wait for another client.
 func (t txn) batch(c *wire.Command) *wire.Result {
 	t.delegations().NoteProgress(c.Holder)
-	all := &wire.Result{Batch: make([]wire.Result, len(c.Batch))}
+	all := &wire.Result{Time: t.now * microseconds, Batch: make([]wire.Result, len(c.Batch))}
 	for i, one := range c.Batch {
 		one.Session, one.Time = c.Session, c.Time
 		then := t

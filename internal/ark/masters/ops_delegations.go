@@ -44,6 +44,9 @@ func (t txn) deferredUnlink(c *wire.Command) *wire.Result {
 	default:
 		err = t.names.Remove(t.now, c.Dir, c.Name, false)
 	}
+	if err == nil && a.Changed > t.now { // clients would take the attributes for older ones
+		_, err = t.names.Set(a.Changed, a.ID, func(*namespace.Attr) {})
+	}
 	return reply(namespace.Attr{}, err)
 }
 

@@ -187,6 +187,16 @@ func TestRevocation(t *testing.T) {
 	}
 }
 
+func TestDeferredUnlinkKeepsTheChangeTime(t *testing.T) {
+	c := newSmall(t)
+	dir, _ := c.delegate("/x")
+	before := c.runQuery(&wire.Query{POSIX: true, Inode: dir, Name: "f", Holder: holder}).Attr
+	c.send(wire.Command{Op: wire.OpBatch, Batch: []*wire.Command{{Op: wire.OpDeferredUnlink, Dir: dir, Name: "f", Inode: before.ID, Holder: holder, At: c.ms - 5}}})
+	if a := c.stat(before.ID); a.Nlink != 0 || a.Changed != before.Changed {
+		t.Errorf("%+v, and before %+v", a, before)
+	}
+}
+
 func TestContendedDirectory(t *testing.T) {
 	c := newSmall(t)
 	for i, want := range []bool{true, true, false, true} {
