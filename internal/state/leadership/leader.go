@@ -88,6 +88,7 @@ type Leader struct {
 	// On the leader: the change that is being made, and the lines that it asked for.
 	job   *reconfigJob
 	asked member.Lines
+	done  *reconfigJob // the last that was completed; a retransmission may have crossed its answer
 	// Likewise: until when an expected server may be being let in, 0 for none, and which was tried last.
 	admitMs int64
 	tried   uint64

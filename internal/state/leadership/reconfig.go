@@ -45,6 +45,10 @@ func (l *Leader) askedToReconfig(from member.ID, data []byte) {
 	}
 	number := binary.LittleEndian.Uint64(data)
 	answer := func(code zk.Code) { l.host.Tell(from, outcomeMessage(number, code)) }
+	if l.done != nil && l.done.from == from && l.done.number == number {
+		answer(zk.OK)
+		return
+	}
 	if l.busyAdmitting() { // a matter of round trips
 		answer(AskAgain)
 		return
@@ -180,7 +184,7 @@ func (l *Leader) settleReconfig() {
 		}
 	}
 	l.host.Tell(l.job.from, outcomeMessage(l.job.number, zk.OK))
-	l.job, l.asked = nil, nil
+	l.done, l.job, l.asked = l.job, nil, nil
 }
 
 // nextEnsemble is the ensemble that a request asks for.
