@@ -7,7 +7,7 @@
 //	results := c.ReadFiles(ctx, names)               // many small files, with a few requests
 //	err = fs.WalkDir(c.FS("/models"), ".", …)        // an io/fs file system
 //
-// File data flows directly between the client and the storage servers; the metadata servers hold only the namespace and
+// File data flows directly between the client and the storage servers; the metadata servers hold the namespace, small files that mounts have written, and
 // the placement of chunks.
 //
 // # Guarantees

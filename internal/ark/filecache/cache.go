@@ -3,7 +3,8 @@
 //
 // A write is copied into a batch for its chunk (writeback.go). The batch goes to the storage servers when a sequential
 // writer fills the chunk, when memory runs short, before a read of its range, or at a sync, which a timer also starts.
-// A sync waits for the batches, and then reports the length and the written ranges to the metadata servers.
+// A sync waits for the batches, and then reports the length and the written ranges to the metadata servers. A small
+// file's only batch goes there too, in the same command.
 //
 // Consistency between clients is close-to-open: [Cache.Open] and a lock fetch the attributes, and [Handle.Sync] and an
 // unlock return when the data are durable and the length is reported. Any goroutine may use a Cache and a Handle.

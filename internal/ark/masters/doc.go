@@ -1,5 +1,5 @@
 // Package masters implements the metadata servers. They replicate the topology (servers, disks and chains) and the
-// namespace. File data never passes through them.
+// namespace. Of file data they have only those of small files; see namespace.Inline.
 //
 //	clients ── Command, Query ──▶ any server ──▶ replica ──▶ State: topology and namespace, the same on each
 //	storage ── Heartbeat ───────▶ the leader: reconfigures chains (topology.Coordinator), expires sessions, collects garbage

@@ -1,4 +1,4 @@
-// Package namespace is the file system's tree: files, directories and symbolic links, apart from their data.
+// Package namespace is the file system's tree: files, directories and symbolic links, and the data of small files.
 //
 //	entries   1 "data" → 7         inodes   1 dir              of a file: its length, and on which
 //	          1 "run"  → 9                  7 dir, in 1        chains its chunks are (Layout)
