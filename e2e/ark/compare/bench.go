@@ -141,13 +141,16 @@ func (b *bench) measure(ctx context.Context, w *workload, remount bool, report f
 	if err := errors.Join(settle(b.stage.dir), b.stage.profile(fmt.Sprintf("%d-%s", b.Round, w.name))); err != nil {
 		return err
 	}
-	before := readUsage()
+	before := b.readUsage(ctx)
 	began := time.Now()
 	operations, err := w.run(b, ctx, w)
 	took := time.Since(began)
-	used := readUsage().since(before)
+	used := b.readUsage(ctx).since(before)
 	if err = errors.Join(err, b.stage.profile("")); err == nil && w.check != nil {
 		err = w.check(b, ctx, w)
+	}
+	if err == nil && w.tree != "" {
+		operations, err = countEntries(b.writer + w.tree)
 	}
 	if err != nil {
 		return err

@@ -2,10 +2,12 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -87,4 +89,19 @@ func childrenTime() time.Duration {
 	var u unix.Rusage
 	_ = unix.Getrusage(unix.RUSAGE_CHILDREN, &u) // it fails only for bad arguments
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
+}
+
+// diskFlushes counts the cache flushes of the disk that has a directory. It is 0 if the kernel does not tell.
+func diskFlushes(dir string) int64 {
+	const flushesField = 15
+	var s unix.Stat_t
+	if unix.Stat(dir, &s) != nil {
+		return 0
+	}
+	disk := fmt.Sprintf("/sys/dev/block/%d:%d/", unix.Major(s.Dev), unix.Minor(s.Dev))
+	if exists(disk + "partition") {
+		disk += "../"
+	}
+	stat, _ := os.ReadFile(disk + "stat")
+	return integerAt(strings.Fields(string(stat)), flushesField)
 }

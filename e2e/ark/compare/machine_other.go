@@ -21,3 +21,4 @@ func processorTime(int) (time.Duration, error) { return 0, errLinux }
 func isFUSE(string) bool                       { return false }
 func detach(string) error                      { return errLinux }
 func childrenTime() time.Duration              { return 0 }
+func diskFlushes(string) int64                 { return 0 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -134,16 +133,4 @@ func (b *bench) list(ctx context.Context, w *workload) (int, error) {
 		err = fmt.Errorf("ls shows %d files of %d", n, w.files.count)
 	}
 	return n, err
-}
-
-// packSources keeps an archive of two trees of Go's sources in memory, so that unpacking reads nothing from the disk.
-func (b *bench) packSources(ctx context.Context, _ *workload) error {
-	out, err := b.stage.run(ctx, nil, "tar", "-c", "-C", b.GoRoot+"/src", "--mode=u+w", "net", "encoding")
-	b.archive = []byte(out)
-	return err
-}
-
-func (b *bench) untar(ctx context.Context, _ *workload) (int, error) {
-	out, err := b.stage.run(ctx, bytes.NewReader(b.archive), "tar", "-xv", "--no-same-owner", "-C", b.writer)
-	return strings.Count(out, "\n"), err
 }

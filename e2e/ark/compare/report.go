@@ -14,6 +14,8 @@ type result struct {
 	CPU         float64 // µs per operation
 	DiskKiB     float64 // read per operation
 	OtherCPUs   float64 // used meanwhile by everything else
+
+	Seconds, Requests, Flushes float64 // the last two per operation
 }
 
 func newResult(system, row string, operations int, took time.Duration, u usage) result {
@@ -22,6 +24,7 @@ func newResult(system, row string, operations int, took time.Duration, u usage) 
 		System: system, Row: row, Rate: n / took.Seconds(),
 		CPU: u.cpu.Seconds() * 1e6 / n, DiskKiB: float64(u.diskBytes) / 1024 / n,
 		OtherCPUs: max(0, (u.machineCPU-u.cpu).Seconds()/took.Seconds()),
+		Seconds:   took.Seconds(), Requests: float64(u.requests) / n, Flushes: float64(u.flushes) / n,
 	}
 }
 
@@ -66,7 +69,7 @@ func (r report) versusPeers(system string, w *workload) string {
 
 // table has a line for each workload and system, in Markdown.
 func (r report) table(rows []workload) string {
-	cells := [][]string{{"workload", "system", "per second", "CPU µs/op", "disk KiB/op", "other CPUs",
+	cells := [][]string{{"workload", "system", "per second", "seconds", "CPU µs/op", "requests/op", "flushes/op", "disk KiB/op", "other CPUs",
 		"Ark / fastest three-replica peer", "Ark / baseline"}}
 	for _, w := range rows {
 		for _, m := range mountables {
@@ -99,7 +102,10 @@ func (r report) line(m mountable, w *workload) []string {
 	return []string{
 		w.title, m.title,
 		spread(values(func(one result) float64 { return one.Rate }), ""),
+		number(median(values(func(one result) float64 { return one.Seconds }))),
 		number(median(values(func(one result) float64 { return one.CPU }))),
+		number(median(values(func(one result) float64 { return one.Requests }))),
+		number(median(values(func(one result) float64 { return one.Flushes }))),
 		number(median(values(func(one result) float64 { return one.DiskKiB }))),
 		spread(others, "") + noisy, peers, baseline,
 	}

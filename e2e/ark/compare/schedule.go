@@ -176,6 +176,7 @@ func (s *schedule) print() {
 	}
 	fmt.Printf(`%s
 Medians (min–max). CPU time and disk reads are those of the servers, the mounts and the load, per operation or MiB.
+"requests" are the TCP segments that the mounts have sent, and "flushes" those of the disk's cache.
 "other CPUs" is everything else, with kernel threads and the hypervisor; distrust a row above %v, which has a "!".
 Sizes: -mib %d -files %d -entries %d -samples %d -span %v
 Data is durable: %s.

@@ -27,6 +27,7 @@ type workload struct {
 
 	readOnly bool   // its files are a data set that is written once
 	python   bool   // it runs in Python processes
+	tree     string // if set, the operations are the entries in this directory afterward
 	versus   string // if set, only Ark runs it, and is compared with this row of the peers
 
 	prepare func(*bench, context.Context, *workload) error // not measured; may be nil
@@ -97,7 +98,7 @@ func metadataWrites(z sizes) []workload {
 	return slices.Concat(
 		shapes(z, "create", "create", workload{prepare: (*bench).makeDirs, run: (*bench).write, check: (*bench).checkWritten}),
 		shapes(z, "remove", "remove", workload{prepare: (*bench).provide, run: (*bench).remove}),
-		[]workload{{name: "untar", title: "untar, entries", prepare: (*bench).packSources, run: (*bench).untar}},
+		programs(),
 	)
 }
 
