@@ -27,7 +27,8 @@ func TestMountSmallFiles(t *testing.T) {
 		run  func(f *fleet, a, b *mount)
 	}{
 		{"Inline", inlineFiles}, {"Recall", deferredChangesAreSeen}, {"Attributes", attributesOfNewFiles}, {"Released", releasedClients},
-		{"FrozenHolder", frozenHolder}, {"DirSync", dirSync}, {"Races", exclusiveRaces},
+		{"FrozenHolder", frozenHolder}, {"UnreportedLoss", unreportedLoss}, {"Removals", removalsSeeChanges},
+		{"DirSync", dirSync}, {"Races", exclusiveRaces},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.run(f.in(t), a, b) })
 	}
@@ -175,6 +176,42 @@ func frozenHolder(f *fleet, _, b *mount) {
 		f.Errorf("the other mount's exclusive create: %v; the holder's close: %v, and its fsync of the directory: %v", taken, closed, synced)
 	}
 	f.expect(b.path("frozen/2"), pattern(1, 100))
+}
+
+// unreportedLoss unmounts after a removal was lost, and no fsync has reported that.
+func unreportedLoss(f *fleet, _, b *mount) {
+	a, attempt := f.mount(), 0
+	f.until("a removal is lost", func() (bool, string) { // it may be committed before the mount stops
+		attempt++
+		dir := fmt.Sprint("lost", attempt)
+		f.busyDir(a, dir)
+		f.must(syscall.Unlink(a.path(dir, "0")), a.Signal(syscall.SIGSTOP))
+		_, err := os.Stat(b.path(dir, "0"))
+		f.must(a.Signal(syscall.SIGCONT))
+		return err == nil, a.LogTail()
+	})
+	a.mayFail = true
+	f.must(a.Signal(syscall.SIGTERM))
+	if f.awaitExit(a); a.ExitCode() != 1 {
+		f.Errorf("the mount exited with code %d:\n%s", a.ExitCode(), a.LogTail())
+	}
+}
+
+// removalsSeeChanges changes a directory from one mount while the other has listed it ahead of its removals.
+func removalsSeeChanges(f *fleet, a, b *mount) {
+	name := func(m *mount, i int) string { return m.path("removals", fmt.Sprint("file", i)) }
+	f.must(os.Mkdir(b.path("removals"), 0o755))
+	for i := range 9 {
+		f.must(os.WriteFile(name(b, i), pattern(1, 100), 0o644))
+	}
+	held := f.open(name(b, 6), os.O_WRONLY)
+	for i := range 5 {
+		f.must(syscall.Unlink(name(a, i)))
+	}
+	_, err := held.Write(pattern(2, 200))
+	f.must(err, held.Close())
+	f.expect(name(a, 6), pattern(2, 200))
+	f.must(os.Remove(name(b, 7)), os.Mkdir(name(a, 7), 0o755))
 }
 
 // exclusiveRaces has two mounts compete for names in a directory that one of them holds, while that is frozen or killed.

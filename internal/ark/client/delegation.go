@@ -26,6 +26,8 @@ type delegation struct {
 	changes  int  // counts the starts and ends of changes, so that a lookup can tell whether one was concurrent
 	changing int  // commands in flight
 
+	ahead lookAhead
+
 	path       map[namespace.Entry]bool // entries above the directory that were seen since the grant
 	generation uint64                   // see wire.QueryResult
 }
@@ -113,7 +115,7 @@ func (ds *Dirs) releaseLocked(d *delegation) {
 		return
 	}
 	ds.knownNames -= len(d.names)
-	d.released, d.names = true, nil
+	d.released, d.names, d.ahead.files = true, nil, nil
 	dir := d.attr.ID
 	cmd := &wire.Command{Op: wire.OpRelease, Holder: d.holder, Inodes: []namespace.Inode{dir}}
 	ds.c.deferred.add(d.session, cmd, func(*wire.Result, error) { // if it has failed, the delegation is revoked when it is in the way

@@ -213,7 +213,7 @@ func (ds *Dirs) deferUnlink(dir namespace.Inode, name string) (deferred *Deferre
 
 // queueLocked defers a command. If that fails, the directory keeps the error, and so does the file unless it is nil.
 func (ds *Dirs) queueLocked(d *delegation, cmd *wire.Command, file *creation) {
-	cmd.Holder, ds.lastChange = d.holder, time.Now()
+	cmd.Holder, ds.lastChange, d.ahead.removing = d.holder, time.Now(), cmd.Op == wire.OpDeferredUnlink
 	b := ds.c.deferred.add(d.session, cmd, func(_ *wire.Result, err error) {
 		if err == nil {
 			return

@@ -70,13 +70,13 @@ func (h *holds) run() {
 	for ticks := 1; ; {
 		select {
 		case <-clock.C:
-			h.flush(ctx, true, ticks%int(aliveEvery/pinEvery) == 0)
+			h.flush(ctx, withPins, ticks%int(aliveEvery/pinEvery) == 0)
 			h.findLeader(ctx)
 			ticks++
 		case <-h.wake:
 			select {
 			case <-time.After(closeDelay):
-				h.flush(ctx, false, false)
+				h.flush(ctx, someCloses, false)
 			case <-ctx.Done():
 			}
 		case <-ctx.Done():
@@ -95,17 +95,26 @@ func (h *holds) findLeader(ctx context.Context) {
 }
 
 // drain sends the queued closes. Files that are still open when a session ends need length recovery.
-func (h *holds) drain(ctx context.Context) { h.flush(ctx, false, false) }
+func (h *holds) drain(ctx context.Context) { h.flush(ctx, allCloses, false) }
 
-// flush sends all queued closes. With pins it also sends pin changes, and with alive at least a heartbeat.
-func (h *holds) flush(ctx context.Context, pins, alive bool) {
+// flushScope says what a flush sends.
+type flushScope uint8
+
+const (
+	someCloses flushScope = iota // at least those that were queued before it
+	allCloses
+	withPins
+)
+
+// flush sends queued changes, and with alive at least a heartbeat.
+func (h *holds) flush(ctx context.Context, what flushScope, alive bool) {
 	select {
 	case h.sending <- struct{}{}:
 		defer func() { <-h.sending }()
 	case <-ctx.Done():
 		return
 	}
-	posix := h.c.Level() >= topology.LevelPOSIX
+	posix, pins := h.c.Level() >= topology.LevelPOSIX, what == withPins
 	for ctx.Err() == nil {
 		s, err := h.c.currentSession()
 		if s == nil && err == nil && pins && posix && h.reading() {
@@ -122,6 +131,9 @@ func (h *holds) flush(ctx context.Context, pins, alive bool) {
 			cmd = &wire.Command{Op: wire.OpKeepAlive}
 		}
 		_, _ = h.c.send(ctx, s, cmd) // it fails only when the session or the client ends
+		if b := cmd.OpenFiles; b != nil && what == someCloses && len(b.Close)+len(b.Abandon) < wire.MaxOpenFileChanges {
+			return // closes that have been queued meanwhile wait for others
+		}
 		alive = false
 	}
 }

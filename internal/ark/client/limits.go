@@ -48,6 +48,12 @@ const (
 	maxAllNames   = 64 << 10              // of all of them
 	maxFailedDirs = 1024                  // whose lost changes are remembered one by one
 
+	firstAhead   = 256 // entries that a client lists to save the lookups of removals, at first
+	minAhead     = 64
+	maxAhead     = 512
+	aheadPerHit  = 4 // entries that it may list for each lookup saved
+	aheadPerMiss = 2 // and for each that it could not save
+
 	slowAttempts = 3               // an operation survives this many failed attempts, however slow
 	readTry      = 2 * time.Second // without progress, before another replica is asked
 	firstWait    = 5 * time.Millisecond

@@ -24,6 +24,9 @@ func node(in *fuse.InHeader) namespace.Inode { return namespace.Inode(in.NodeId)
 
 func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
 	return n.m.serve(cancel, in, func(ctx context.Context) error {
+		if n.lookupRecent(ctx, in, name, out) {
+			return nil
+		}
 		requested := time.Now()
 		a, err := n.m.queryVia(ctx, node(in), name, n.m.openers.opens(in.Pid))
 		next := resolving
@@ -45,6 +48,18 @@ func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, ou
 		}
 		return err
 	})
+}
+
+// lookupRecent answers a lookup with attributes that were fetched ahead, if there are any. A retry needs current ones.
+func (n names) lookupRecent(ctx context.Context, in *fuse.InHeader, name string, out *fuse.EntryOut) bool {
+	m := n.m
+	a, requested, ok := m.client.Dirs().Recent(ctx, node(in), name, m.cfg.CacheTimeout)
+	if !ok || m.paths.retries.expects(in.Pid) || m.inodes.get(a.ID).changed.After(requested) {
+		return false
+	}
+	m.openers.forget(in.Pid)
+	m.fillEntry(entryName{node(in), name}, a, requested, out)
+	return true
 }
 
 func (n names) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.AttrOut) fuse.Status {

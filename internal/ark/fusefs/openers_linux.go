@@ -53,6 +53,13 @@ func (o *openers) noteLookup(pid uint32, result *wire.QueryResult, requested tim
 	return reusable
 }
 
+// forget records a lookup that has not asked the servers.
+func (o *openers) forget(pid uint32) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	delete(o.threads, pid)
+}
+
 // opens reports whether a thread's next lookup is probably that of an open.
 func (o *openers) opens(pid uint32) bool {
 	o.mu.Lock()

@@ -35,6 +35,13 @@ func (r *retries) expect(pid uint32) {
 	r.threads[pid] = retry{time.Now(), resolving}
 }
 
+// expects reports whether a thread may be retrying.
+func (r *retries) expects(pid uint32) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return pid == 0 || time.Since(r.threads[pid].at) < retryWindow
+}
+
 // note records the result of a thread's request that arrived at the given time, however long it has taken. It returns
 // the thread's previous stage.
 func (r *retries) note(pid uint32, came time.Time, next stage) stage {

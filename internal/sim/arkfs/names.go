@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
@@ -127,6 +128,11 @@ func (m *mounted) work(s *scene, steps, names int) {
 
 func (m *mounted) lookup(s *scene, i int) namespace.Inode {
 	op := m.begin(m.name, i)
+	if a, _, ok := m.core.Dirs().Recent(m.ctx, m.dir, strconv.Itoa(i), time.Second); ok {
+		s.CountSilently("client: lookup from a listing")
+		m.end(op, fmt.Sprintf("%d is listed as %d", i, a.ID), func(d *directory) bool { return d.names[i] == a.ID })
+		return a.ID
+	}
 	r, err := m.core.Dirs().Lookup(m.ctx, &wire.Query{Inode: m.dir, Name: strconv.Itoa(i), Via: m.via})
 	s.found(err, "look up")
 	id, moved := r.Attr.ID, len(r.Moved) > 0

@@ -60,7 +60,7 @@ var sharingVariants = []string{
 	"client: truncation down", "client: truncation up", "check: truncation under a writer", "check: interrupted truncation",
 	"check: removed while open", "check: increment under a lock", "check: recovered length", "check: fenced write",
 	"check: exclusive create", "check: shared file", "client: cached file", "check: stale writer after a truncation",
-	"check: inline data", "client: released reader", "check: linearizable names", "client: deferred removal", "client: lost change", "check: closed file of a dead holder",
+	"check: inline data", "client: released reader", "check: linearizable names", "client: deferred removal", "client: lookup from a listing", "client: lost change", "check: closed file of a dead holder",
 }
 
 // bufferingVariants are the branches within the mishaps of buffered writers.
