@@ -42,7 +42,7 @@ func shareNames(s *scene) (all []outcome) {
 		m.core.Dirs().Defer(func(cmd *wire.Command, err error) {
 			s.Count("client: lost change", m.name, ": ", cmd.Name, ": ", err)
 			m.losses.Add(1)
-			current.Load().noteLost(cmd)
+			current.Load().noteLost(m.name, cmd)
 		})
 		mounts[i] = m
 	}

@@ -39,7 +39,7 @@ type nameHistory struct {
 	mu   sync.Mutex
 	now  int64
 	all  []*nameOp
-	lost []*nameOp // only change, changed and lostKnownAt are set
+	lost []*nameOp // only client, change, changed and lostKnownAt are set
 }
 
 func (h *nameHistory) tick() int64 {
@@ -61,11 +61,11 @@ func (h *nameHistory) end(op *nameOp, text string, step func(*directory) bool) {
 }
 
 // noteLost records that a client has learned that a deferred change has failed.
-func (h *nameHistory) noteLost(cmd *wire.Command) {
+func (h *nameHistory) noteLost(client string, cmd *wire.Command) {
 	at := h.tick()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.lost = append(h.lost, &nameOp{change: cmd.Op, changed: cmd.Inode, lostKnownAt: at})
+	h.lost = append(h.lost, &nameOp{client: client, change: cmd.Op, changed: cmd.Inode, lostKnownAt: at})
 }
 
 func (h *nameHistory) isLost(change wire.Op, id namespace.Inode) bool {
@@ -78,7 +78,7 @@ func (h *nameHistory) isLost(change wire.Op, id namespace.Inode) bool {
 func (h *nameHistory) dropLost() {
 	for _, l := range h.lost {
 		for _, op := range h.all {
-			if op.change != l.change || op.changed != l.changed {
+			if op.change != l.change || op.changed != l.changed || op.client != l.client || op.call > l.lostKnownAt {
 				continue
 			}
 			op.lost = true
