@@ -27,7 +27,7 @@ func TestMountSmallFiles(t *testing.T) {
 		run  func(f *fleet, a, b *mount)
 	}{
 		{"Inline", inlineFiles}, {"Recall", deferredChangesAreSeen}, {"Attributes", attributesOfNewFiles}, {"Released", releasedClients},
-		{"FrozenHolder", frozenHolder}, {"UnreportedLoss", unreportedLoss}, {"Removals", removalsSeeChanges},
+		{"FrozenHolder", frozenHolder}, {"UnreportedLoss", unreportedLoss}, {"AfterALoss", callsAfterALoss}, {"Removals", removalsSeeChanges},
 		{"DirSync", dirSync}, {"Races", exclusiveRaces},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.run(f.in(t), a, b) })
@@ -81,6 +81,10 @@ func deferredChangesAreSeen(f *fleet, a, b *mount) {
 func attributesOfNewFiles(f *fleet, a, b *mount) {
 	f.busyDir(a, "attributes")
 	f.must(os.Chown(a.path("attributes"), 0, 77), os.Chmod(a.path("attributes"), fs.ModeSetgid|0o755))
+	unlinked, st := f.open(a.path("attributes/unlinked"), os.O_WRONLY|os.O_CREATE), unix.Stat_t{}
+	if f.must(syscall.Unlink(unlinked.Name()), unlinked.Chmod(0o600), unix.Fstat(int(unlinked.Fd()), &st), unlinked.Close()); st.Nlink != 0 {
+		f.Errorf("an unlinked file has %d links", st.Nlink)
+	}
 	modified := time.Unix(1_000_000_000, 123)
 	for i, flag := range []int{0, os.O_EXCL, 0, os.O_EXCL} {
 		name, want := fmt.Sprint("attributes/new", i), pattern(1, 100+i/2*chunkBytes)
@@ -195,6 +199,30 @@ func unreportedLoss(f *fleet, _, b *mount) {
 	if f.awaitExit(a); a.ExitCode() != 1 {
 		f.Errorf("the mount exited with code %d:\n%s", a.ExitCode(), a.LogTail())
 	}
+}
+
+// callsAfterALoss goes on like a program that does not know that its new file was lost.
+func callsAfterALoss(f *fleet, _, b *mount) {
+	a, attempt := f.mount(), 0
+	a.mayFail = true
+	f.until("a creation is lost", func() (bool, string) {
+		attempt++
+		dir := fmt.Sprint("after", attempt)
+		f.busyDir(a, dir)
+		file := f.open(a.path(dir, "new"), os.O_RDWR|os.O_CREATE)
+		f.must(a.Signal(syscall.SIGSTOP))
+		taken := syscall.Link(b.path(dir, "1"), b.path(dir, "new"))
+		f.must(a.Signal(syscall.SIGCONT))
+		locked, renamed := unix.Flock(int(file.Fd()), unix.LOCK_EX), syscall.Rename(a.path(dir, "new"), a.path(dir, "2"))
+		if closed := file.Close(); taken == nil && (locked != unix.EIO || renamed != unix.EIO || closed == nil) {
+			f.Errorf("flock: %v; rename: %v; close: %v", locked, renamed, closed)
+		}
+		return taken == nil, a.LogTail()
+	})
+	f.until("the mount renames again", func() (bool, string) {
+		return syscall.Rename(a.path("after1/0"), a.path("after1/3")) == nil, a.LogTail()
+	})
+	f.crash(a)
 }
 
 // removalsSeeChanges changes a directory from one mount while the other has listed it ahead of its removals.

@@ -283,7 +283,7 @@ func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult
 	a := &wire.QueryResult{}
 	q.POSIX, q.FileSystem = c.Level() >= topology.LevelPOSIX, c.fileSystem()
 	if err := c.router.Call(ctx, wire.KindQuery, q, a); err != nil {
-		return nil, err
+		return nil, mapRefusal(err)
 	}
 	return a, mapError(a.Error)
 }

@@ -13,10 +13,11 @@ import (
 
 // creation is the state of a file that was created in a delegated directory.
 type creation struct {
-	dir     *delegation
-	synced  atomic.Bool                  // no further changes of attributes are deferred
-	last    atomic.Pointer[commandBatch] // with a deferred change of the file
-	failure atomic.Pointer[error]        // of the first that was lost
+	dir      *delegation
+	removals uint64                       // Dirs.removals; after another, the file's link count may be out of date
+	synced   atomic.Bool                  // no further changes of attributes are deferred
+	last     atomic.Pointer[commandBatch] // with a deferred change of the file
+	failure  atomic.Pointer[error]        // of the first that was lost
 }
 
 // Create is [Client.Writer] for a wire.OpCreateAt with wire.Buffered. Unless exclusive is set, it may defer the command.
@@ -25,6 +26,9 @@ func (ds *Dirs) Create(ctx context.Context, cmd *wire.Command, exclusive bool) (
 		if f, dir, err := ds.createDeferred(ctx, cmd); f != nil || err != nil {
 			return f, []namespace.Attr{dir}, err
 		}
+	}
+	if err := ds.checkChange(ctx, cmd); err != nil {
+		return nil, nil, err
 	}
 	end := ds.begin(cmd)
 	f, changed, err := ds.c.Writer(ctx, cmd)
@@ -36,7 +40,7 @@ func (ds *Dirs) Create(ctx context.Context, cmd *wire.Command, exclusive bool) (
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	if d := ds.held[cmd.Dir]; d != nil && cmd.Name != "" {
-		f.created = &creation{dir: d}
+		f.created = &creation{dir: d, removals: ds.removals}
 	}
 	return f, changed, nil
 }
@@ -84,7 +88,7 @@ func (ds *Dirs) createDeferred(ctx context.Context, cmd *wire.Command) (*File, n
 	set.Apply(&a)
 	a.Nlink, a.Changed = 1, at
 	f := c.file(a, d.session, false)
-	f.created = &creation{dir: d}
+	f.created = &creation{dir: d, removals: ds.removals}
 	f.buffered.Store(true)
 	ds.learnLocked(d, cmd.Name, knownName{id: a.ID})
 	ds.queueLocked(d, &wire.Command{Op: wire.OpDeferredCreate, Flags: wire.Buffered, Inode: a.ID, Dir: cmd.Dir, Name: cmd.Name, Set: &set, At: at}, f.created)
@@ -101,7 +105,7 @@ func (f *File) DeferSet(ctx context.Context, set *namespace.Update) bool {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	d := created.dir
-	if !d.valid() || f.writer.Load() != d.session {
+	if !d.valid() || f.writer.Load() != d.session || created.removals != ds.removals {
 		return false
 	}
 	f.mu.Lock()

@@ -17,9 +17,6 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// ErrDeferredLost is matched by the error of a change that had been deferred.
-var ErrDeferredLost = errors.New("a change that was already acknowledged has failed")
-
 // Dirs looks up and changes names by directory, for a mount. In a directory that is delegated to this client, it knows which
 // names are missing, and defers creations and removals (delegation.go, queue.go).
 //
@@ -36,14 +33,15 @@ type Dirs struct {
 	renewing   bool
 	lastChange time.Time
 	logTime    logTime
-	failed     map[namespace.Inode]error // the first lost change of each directory, until it is reported; under 0, of any other
+	losses     losses // until Sync reports them
+	removals   uint64 // that were deferred
 }
 
 // Dirs returns the client's directories.
 func (c *Client) Dirs() *Dirs { return &c.dirs }
 
 func (ds *Dirs) init(c *Client) {
-	ds.c, ds.held, ds.failed = c, make(map[namespace.Inode]*delegation), make(map[namespace.Inode]error)
+	ds.c, ds.held, ds.losses = c, make(map[namespace.Inode]*delegation), make(losses)
 }
 
 // Defer allows changes to be deferred. It precedes all other calls. lost learns of each that fails, and must not block.
@@ -55,6 +53,14 @@ func (ds *Dirs) currentHolder() namespace.Holder { return namespace.Holder(ds.ho
 
 // Lookup is [Client.Ask] for a query by inode.
 func (ds *Dirs) Lookup(ctx context.Context, q *wire.Query) (*wire.QueryResult, error) {
+	r, err := ds.lookup(ctx, q)
+	if lost := ds.checkName(q.Inode, q.Name); lost != nil {
+		return nil, lost
+	}
+	return r, err
+}
+
+func (ds *Dirs) lookup(ctx context.Context, q *wire.Query) (*wire.QueryResult, error) {
 	ds.mu.Lock()
 	d := ds.held[q.Inode]
 	if !d.valid() || q.Name == "" || len(q.Name) > namespace.MaxName {
@@ -88,6 +94,9 @@ func (ds *Dirs) Lookup(ctx context.Context, q *wire.Query) (*wire.QueryResult, e
 
 // Change is [Client.Change] for a command that may add or remove names. It is never deferred.
 func (ds *Dirs) Change(ctx context.Context, cmd *wire.Command) ([]namespace.Attr, error) {
+	if err := ds.checkChange(ctx, cmd); err != nil {
+		return nil, err
+	}
 	end := ds.begin(cmd)
 	changed, err := ds.c.Change(ctx, cmd)
 	end(changed, err)
@@ -206,6 +215,7 @@ func (ds *Dirs) deferUnlink(dir namespace.Inode, name string) (deferred *Deferre
 	if !known || n.id == 0 || n.isDir {
 		return nil, known
 	}
+	ds.removals++
 	ds.learnLocked(d, name, knownName{})
 	ds.queueLocked(d, &wire.Command{Op: wire.OpDeferredUnlink, Inode: n.id, Dir: dir, Name: name, At: d.touch(ds.logTime)}, nil)
 	return &Deferred{n.id, d.attr}, true
@@ -222,23 +232,19 @@ func (ds *Dirs) queueLocked(d *delegation, cmd *wire.Command, file *creation) {
 		if file != nil {
 			file.failure.CompareAndSwap(nil, &err)
 		}
-		ds.noteLoss(d, err)
 		ds.lost(cmd, err)
+		ds.noteLoss(d, cmd.Name, err)
 	})
 	if file != nil {
 		file.last.Store(b)
 	}
 }
 
-func (ds *Dirs) noteLoss(d *delegation, err error) {
+func (ds *Dirs) noteLoss(d *delegation, name string, err error) {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	ds.releaseLocked(d)
-	dir := d.attr.ID
-	if ds.failed[dir] == nil && len(ds.failed) >= maxFailedDirs {
-		dir = 0
-	}
-	ds.failed[dir] = cmp.Or(ds.failed[dir], err)
+	ds.losses.add(d.attr.ID, name, err)
 }
 
 // Sync waits until all deferred changes are durable. It fails if one in a directory was lost since the last call for that.
@@ -248,9 +254,7 @@ func (ds *Dirs) Sync(ctx context.Context, dir namespace.Inode) error {
 	}
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
-	err := cmp.Or(ds.failed[dir], ds.failed[0])
-	delete(ds.failed, dir)
-	return err
+	return ds.losses.take(dir)
 }
 
 // Close releases all delegations, and waits until the deferred changes are durable. It fails if one was lost, and Sync has not
@@ -264,8 +268,8 @@ func (ds *Dirs) Close(ctx context.Context) error {
 	err := ds.c.deferred.flush(ctx)
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
-	for _, lost := range ds.failed {
-		err = cmp.Or(err, lost)
+	for _, lost := range ds.losses {
+		err = cmp.Or(err, lost.err)
 	}
 	return err
 }

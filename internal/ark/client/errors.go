@@ -45,6 +45,14 @@ func outcome(op wire.Op, d *wire.Result) error {
 	return mapError(d.Error)
 }
 
+// mapRefusal converts the error of a request to the metadata servers.
+func mapRefusal(err error) error {
+	if refusal, ok := errors.AsType[*wire.Refusal](err); ok && *refusal == *wire.ErrNoRoomToMove {
+		return ErrNoSpace
+	}
+	return err
+}
+
 // mapError converts a namespace error to its standard Go equivalent.
 func mapError(e namespace.Error) error {
 	switch e {

@@ -72,9 +72,6 @@ func (f *File) leaveInline(ctx context.Context) error {
 		return nil
 	}
 	r, err := f.c.Ask(ctx, &wire.Query{Inode: f.id, Range: &namespace.Range{}})
-	if refusal, ok := errors.AsType[*wire.Refusal](err); ok && *refusal == *wire.ErrNoRoomToMove {
-		return ErrNoSpace
-	}
 	switch {
 	case errors.Is(err, ErrStale):
 		return ErrRemoved

@@ -43,6 +43,7 @@ const (
 	deferDelay    = 20 * time.Millisecond // the longest that a deferred change waits for others
 	busyWindow    = time.Second           // a client asks for a delegation if it has changed a directory this recently
 	idleRelease   = time.Second           // after which an unused delegation is released
+	lossWindow    = time.Second           // from the first call that fails because of a lost change, for which others do too
 	maxDelegated  = 128                   // directories of one client
 	maxKnownNames = 16 << 10              // of one of them
 	maxAllNames   = 64 << 10              // of all of them

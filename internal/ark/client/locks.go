@@ -98,7 +98,10 @@ func (l *Locks) set(ctx context.Context, want namespace.Lock, result chan<- erro
 	case ctx.Err() != nil:
 		return
 	default:
-		if err = l.send(want); err == nil {
+		if err = l.f.AwaitDeferred(ctx); err == nil { // otherwise another client may lock another file of this name
+			err = l.send(want)
+		}
+		if err == nil {
 			err = l.f.CatchUp(ctx)
 		}
 	}

@@ -135,7 +135,7 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 		err = fmt.Errorf("%w: %w", ErrUnknown, err)
 	}
 	if c.dirs.observe(s, cmd, d, leased, err); err != nil {
-		return nil, err
+		return nil, mapRefusal(err)
 	}
 	return c.received(s, cmd, d)
 }

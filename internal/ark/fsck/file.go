@@ -63,6 +63,9 @@ func (f *file) record(at location, n int64) {
 
 func (f *file) check(ctx context.Context) error {
 	if f.Inline { // the database's checksums protect it
+		if at := f.locate(0); f.present(at) && f.overwritten(at, f.chunks[at].newest()) { // released clients read that chunk
+			f.scan.problems[f.ID] = wire.FileProblem{Problem: wire.Overwritten, Chunks: 1}
+		}
 		return nil
 	}
 	found := false

@@ -47,3 +47,17 @@ func TestOverwrittenRanksBetweenDegradedAndMissing(t *testing.T) {
 	f.storeAt(degraded, 1, 101, 4)
 	f.run(Options{}, "/degraded overwritten 100", "/gap missing 100")
 }
+
+func TestInlineFileThatHasGrownSinceTheBackup(t *testing.T) {
+	f := newFake(t)
+	f.Restores = []Restore{{Epoch: 5, BackupAt: 100}}
+	for name, writtenAt := range map[string]int64{"grown": 101, "emptied": 100} {
+		id := f.file(name, 0)
+		_, _ = f.Names.Open(1, id)
+		if err := (namespace.Contents{Tree: f.Names}).Inline().Write(1, id, 0, []namespace.Range{{End: 1}}, []byte("a")); err != nil {
+			t.Fatal(err)
+		}
+		f.storeAt(id, 0, writtenAt, 4)
+	}
+	f.run(Options{}, "/grown overwritten 0")
+}

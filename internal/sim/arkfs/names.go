@@ -105,8 +105,10 @@ func (s *scene) contend(d *sharedNames, holder, other *mounted) {
 func (m *mounted) work(s *scene, steps, names int) {
 	losses := m.losses.Load()
 	for range steps {
-		switch i := s.Rand.IntN(names); {
-		case m.lookup(s, i) == 0:
+		i := s.Rand.IntN(names)
+		switch id, ok := m.lookup(s, i); {
+		case !ok:
+		case id == 0:
 			m.create(s, i)
 		case s.OneIn(5):
 			m.rename(s, i, s.Rand.IntN(names))
@@ -126,18 +128,30 @@ func (m *mounted) work(s *scene, steps, names int) {
 	}
 }
 
-func (m *mounted) lookup(s *scene, i int) namespace.Inode {
+func (m *mounted) lookup(s *scene, i int) (_ namespace.Inode, ok bool) {
 	op := m.begin(m.name, i)
 	if a, _, ok := m.core.Dirs().Recent(m.ctx, m.dir, strconv.Itoa(i), time.Second); ok {
 		s.CountSilently("client: lookup from a listing")
 		m.end(op, fmt.Sprintf("%d is listed as %d", i, a.ID), func(d *directory) bool { return d.names[i] == a.ID })
-		return a.ID
+		return a.ID, true
 	}
 	r, err := m.core.Dirs().Lookup(m.ctx, &wire.Query{Inode: m.dir, Name: strconv.Itoa(i), Via: m.via})
+	if m.toldOfLoss(s, err) {
+		return 0, false
+	}
 	s.found(err, "look up")
 	id, moved := r.Attr.ID, len(r.Moved) > 0
 	m.end(op, fmt.Sprintf("%d is %d; moved: %v", i, id, moved), func(d *directory) bool { return d.names[i] == id && d.moved == moved })
-	return id
+	return id, true
+}
+
+// toldOfLoss reports whether a call has done nothing because an earlier change was lost.
+func (m *mounted) toldOfLoss(s *scene, err error) bool {
+	told := errors.Is(err, client.ErrDeferredLost)
+	if told && m.losses.Load() == 0 {
+		s.Fatalf("%s reports a loss that it has not had", m.name)
+	}
+	return told
 }
 
 // found reports whether a call has succeeded. It may only fail for a missing name.
@@ -151,6 +165,9 @@ func (s *scene) found(err error, what string) bool {
 func (m *mounted) create(s *scene, i int) {
 	op := m.begin(m.name, i)
 	h, err := m.createFile(strconv.Itoa(i), s.OneIn(4))
+	if m.toldOfLoss(s, err) {
+		return
+	}
 	if errors.Is(err, fs.ErrExist) {
 		m.end(op, fmt.Sprint(i, " exists"), func(d *directory) bool { return d.names[i] != 0 })
 		return
@@ -195,7 +212,9 @@ func (m *mounted) unlink(s *scene, i int) {
 	} else if err == nil {
 		_, err = dirs.Change(m.ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: m.dir, Name: strconv.Itoa(i)})
 	}
-	m.endRemoval(op, s.found(err, "unlink"))
+	if !m.toldOfLoss(s, err) {
+		m.endRemoval(op, s.found(err, "unlink"))
+	}
 }
 
 func (d *sharedNames) endRemoval(op *nameOp, found bool) {
@@ -209,6 +228,9 @@ func (d *sharedNames) endRemoval(op *nameOp, found bool) {
 func (m *mounted) rename(s *scene, from, to int) {
 	op := m.begin(m.name, -1)
 	_, err := m.core.Dirs().Change(m.ctx, &wire.Command{Op: wire.OpRenameAt, Dir: m.dir, Name: strconv.Itoa(from), ToDir: m.dir, ToName: strconv.Itoa(to)})
+	if m.toldOfLoss(s, err) {
+		return
+	}
 	found := s.found(err, "rename")
 	m.end(op, fmt.Sprint("rename ", from, " to ", to, ": ", found), func(d *directory) bool {
 		id := d.names[from]
