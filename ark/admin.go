@@ -114,6 +114,10 @@ type Change struct {
 	PauseRebalancing *bool
 	// Maintenance suspends self-healing and rebalancing for the given duration. A duration of 0 ends maintenance mode.
 	Maintenance *time.Duration
+	// Trash is how long the trash keeps what is removed. 0 turns it off.
+	Trash *time.Duration
+	// Roles, if true, refuses certificates without a role.
+	Roles *bool
 	// DryRun returns the estimate without changing anything.
 	DryRun bool
 }
@@ -123,6 +127,10 @@ type Change struct {
 func (a Admin) Configure(ctx context.Context, c Change) (*Estimate, error) {
 	q := &wire.ManageRequest{
 		DryRun: c.DryRun, Copies: c.Copies, AllowFewer: c.AllowFewer, HealAfterMs: millisecondsUp(c.HealAfter), MoveRate: c.MoveRate, Paused: c.PauseRebalancing,
+		Roles: c.Roles,
+	}
+	if c.Trash != nil {
+		q.TrashMs = new(millisecondsUp(*c.Trash))
 	}
 	if c.Maintenance != nil {
 		q.MaintenanceMs = new(millisecondsUp(*c.Maintenance))

@@ -63,7 +63,7 @@ func start(t testing.TB, n int) *cluster {
 		log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	for i := range f.configs {
-		f.configs[i] = server.Config{ID: uint16(i + 1), Dir: t.TempDir(), Masters: masters, Logger: log.With("server", i+1)}
+		f.configs[i] = server.Config{ID: uint16(i + 1), Dir: t.TempDir(), Masters: masters, Logger: log.With("server", i+1), Env: server.Env{Trash: -1}}
 	}
 	var wg sync.WaitGroup
 	for i := range n {

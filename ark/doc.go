@@ -31,6 +31,8 @@
 // writes are rejected, and each file that it was writing keeps the length of the last Sync or acknowledged WriteAt.
 // Write syncs automatically every 256 MiB. When Write fails, the file ends at or before the first byte that was lost.
 //
+// [Client.Trash] restores removed files, [Client.Quotas] limits directories, and [Client.Sessions] lists and evicts clients.
+//
 // # Limits
 //
 // File names are limited to 255 bytes and paths to 4096. Truncation, locks, extended attributes and most flags of

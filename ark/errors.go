@@ -4,6 +4,7 @@ import (
 	"io/fs"
 
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/wire"
 )
 
 var (
@@ -26,6 +27,12 @@ var (
 	// ErrUpgradeNeeded means that the cluster's feature level is too low for the operation. It matches
 	// errors.ErrUnsupported.
 	ErrUpgradeNeeded = client.ErrUpgradeNeeded
+	// ErrQuota means that the quota of a directory would be exceeded. It matches syscall.EDQUOT.
+	ErrQuota = client.ErrQuota
+	// ErrEvicted means that an operator has evicted the client, which can only be closed. It matches ErrSession.
+	ErrEvicted = client.ErrEvicted
+	// ErrForbidden is matched by the error of a request that the certificate's role does not allow, as is fs.ErrPermission.
+	ErrForbidden = wire.ErrForbidden
 	// ErrLocked means that another owner holds a conflicting lock.
 	ErrLocked = client.ErrLocked
 	// ErrNoAttribute means that the file has no such extended attribute.

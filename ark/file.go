@@ -253,6 +253,13 @@ func (f *File) WriteRanges(ctx context.Context, ranges []Range) error {
 	if err := f.out.flush(); err != nil {
 		return pathError("write", f.name, err)
 	}
+	for i := range ranges {
+		if r := &ranges[i]; len(r.Data) > 0 {
+			if r.Err = f.core.Admit(ctx, r.Offset+int64(len(r.Data)), func(ctx context.Context) error { return f.core.Sync(ctx, nil) }); r.Err != nil {
+				return pathError("write", f.name, r.Err)
+			}
+		}
+	}
 	defer f.edits.Add(1)
 	var g errgroup.Group
 	g.SetLimit(maxParallel)

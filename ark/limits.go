@@ -16,3 +16,6 @@ const (
 	listNames = 1000
 	openTries = 100 // attempts while other clients create and remove the same name
 )
+
+// pollEvery is the interval at which a method asks whether the servers have finished its work.
+const pollEvery = 200 * time.Millisecond

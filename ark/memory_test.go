@@ -58,7 +58,7 @@ func inMemoryWith(t *testing.T, n int, adjust func(*server.Config), test func(*t
 				ID: uint16(i + 1), Dir: "/s", Masters: masters, Addr: fmt.Sprint("127.0.0.1:", 7410+10*i), Servers: n, Logger: slog.New(slog.DiscardHandler),
 				Env: server.Env{
 					FS: func(string) vfs.FS { return disk }, Listen: m.network.Listen, Dial: m.connect,
-					ChainsPerDisk: 2, ChunkBytes: smallChunk, KeepRemoved: keepRemoved,
+					ChainsPerDisk: 2, ChunkBytes: smallChunk, KeepRemoved: keepRemoved, Trash: -1,
 				},
 			})
 			adjust(&m.configs[i])

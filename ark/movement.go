@@ -7,13 +7,15 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// Settings are the cluster's settings for data movement; see [Change].
+// Settings are the cluster's settings; see [Change].
 type Settings struct {
 	Copies            int       `json:"copies"`
 	HealAfterMs       int64     `json:"heal_after_ms"`
 	MoveRate          int64     `json:"move_rate"` // bytes per second and server
 	RebalancingPaused bool      `json:"rebalancing_paused"`
 	MaintenanceUntil  time.Time `json:"maintenance_until,omitzero"` // zero outside maintenance mode
+	TrashMs           int64     `json:"trash_ms"`                   // 0: the trash is off
+	Roles             bool      `json:"roles"`                      // are required
 }
 
 // Movement reports the progress of rebalancing, draining and self-healing.
@@ -51,7 +53,7 @@ type Blocked struct {
 }
 
 func settingsOf(p topology.Policy) Settings {
-	s := Settings{Copies: p.Copies, HealAfterMs: p.HealAfterMs, MoveRate: p.MoveRate, RebalancingPaused: p.Paused}
+	s := Settings{Copies: p.Copies, HealAfterMs: p.HealAfterMs, MoveRate: p.MoveRate, RebalancingPaused: p.Paused, TrashMs: p.TrashMs, Roles: p.Roles}
 	if p.MaintenanceUntilMs != 0 {
 		s.MaintenanceUntil = time.UnixMilli(p.MaintenanceUntilMs)
 	}

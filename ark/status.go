@@ -26,6 +26,9 @@ type Status struct {
 	Settings Settings `json:"settings"`
 	Movement Movement `json:"movement"`
 
+	TrashFiles int64 `json:"trash_files"` // including directories
+	TrashBytes int64 `json:"trash_bytes"`
+
 	// MetadataFull reports that no files can be created, because the disks of the metadata servers are full.
 	MetadataFull bool `json:"metadata_full,omitempty"`
 }
@@ -100,7 +103,7 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		Leader: w.Leader, Waits: w.Waits, Servers: []ServerStatus{}, Files: w.Inodes, Clients: w.Sessions, Removed: w.Removed,
 		Deferred: w.Deferred, FeatureLevel: int(w.Cluster.Level), UpgradeWaits: w.UpgradeWaits, Epoch: w.Cluster.Epoch, LastCheck: summaryOf(w.Checked),
 		Chains:   ChainStatus{All: len(w.Cluster.Chains), Whole: h.Healthy, Fewer: h.Degraded, Waiting: h.Unavailable, ReadOnly: h.ReadOnly, FewestCopies: h.Fewest},
-		Settings: settingsOf(w.Cluster.Settings()), Movement: movementOf(&w.Movement),
+		Settings: settingsOf(w.Cluster.Settings()), Movement: movementOf(&w.Movement), TrashFiles: w.Trash.Files, TrashBytes: w.Trash.Bytes,
 	}
 	for i, one := range w.Cluster.Servers {
 		s.Servers = append(s.Servers, serverStatus(one, w.Seen[i], h.Disks, w.Movement.HealInMs))

@@ -39,6 +39,9 @@ func (f *File) append(p []byte) (int, error) {
 	if err := f.out.failed(); err != nil {
 		return 0, err
 	}
+	if err := f.core.Admit(f.ctx, f.core.Attr().Length+int64(len(p)), f.sync); err != nil {
+		return 0, err
+	}
 	var at int64
 	n, err := 0, f.trackChanges(func() (err error) {
 		at, err = f.core.Buffered().Reserve(f.ctx, 0, int64(len(p)), func() error { return nil })

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,6 +30,9 @@ type writer struct {
 }
 
 func (w *writer) write(p []byte, at int64) (n int, err error) {
+	if err := w.f.core.Admit(w.f.ctx, at+int64(len(p)), w.f.sync); err != nil {
+		return 0, err
+	}
 	for len(p) > 0 {
 		room, err := w.room(at)
 		if err != nil {
@@ -49,8 +53,12 @@ func (w *writer) readFrom(r io.Reader, at int64) (n int64, err error) {
 			return n, err
 		}
 		k, err := r.Read(room)
+		if w.f.core.Allows(at + int64(k)) {
+			w.advance(k)
+		} else if _, err := w.write(slices.Clone(room[:k]), at); err != nil { // it may send the buffer
+			return n, err
+		}
 		n, at = n+int64(k), at+int64(k)
-		w.advance(k)
 		if errors.Is(err, io.EOF) {
 			return n, nil
 		}

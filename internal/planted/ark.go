@@ -78,3 +78,12 @@ const (
 
 // ArkDelegations lists them.
 func ArkDelegations() []Bug { return []Bug{QueryNotRecalled, AncestorNotRecalled, EarlyRevocation} }
+
+// Bugs of Ark's quotas and evictions.
+const (
+	LinksNotCharged Bug = "links-not-charged" // a file that grows is charged to only one of its directories
+	EvictedUnfenced Bug = "evicted-unfenced"  // an evicted session is closed while storage still accepts its writes
+)
+
+// ArkTeams lists them.
+func ArkTeams() []Bug { return []Bug{LinksNotCharged, EvictedUnfenced} }

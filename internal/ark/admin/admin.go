@@ -7,12 +7,15 @@
 //	/ui/          the same as a web page; / redirects there
 //	/replica/…    on metadata servers: package replica/admin
 //
-// With TLS, everything but the two probes needs a client certificate.
+// With TLS, everything but the two probes needs a client certificate. Any role may read the status; the guarded routes of package
+// replica/admin need the role admin.
 package admin
 
 import (
 	"context"
+	"crypto/x509"
 	"encoding/json"
+	"errors"
 	"maps"
 	"net/http"
 	"slices"
@@ -21,6 +24,8 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
 	replicaadmin "gopherwood/replica/admin"
 )
@@ -32,6 +37,8 @@ const HealthPath = "/ark/health"
 type Health struct {
 	Status   *ark.Status `json:"status,omitempty"` // nil if no metadata leader answers
 	Findings []Finding   `json:"findings"`
+
+	sessions []ark.Session // only for the status page
 }
 
 // Handler serves the routes. The caller's listener does TLS, and sets http.Request.TLS.
@@ -51,19 +58,47 @@ func New(s *server.Server) *Handler {
 	h.mux.HandleFunc("GET "+HealthPath, h.health)
 	newStatusPage(s.Config().ID, h.examineForPage, func() ownState { return ownStateOf(s) }).route(h.mux)
 	if m := s.Master(); m != nil {
-		h.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler(m.Replica(), replicaadmin.Options{Logger: s.Config().Logger}))
+		h.mux.Handle(replicaadmin.Prefix, replicaadmin.Handler(m.Replica(), replicaadmin.Options{Logger: s.Config().Logger, Authorize: h.authorizeChange}))
 	}
 	return h
 }
 
 // ServeHTTP implements http.Handler.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	certified := r.TLS != nil && len(r.TLS.PeerCertificates) > 0
-	if h.s.Config().TLS != nil && !certified && r.URL.Path != "/healthz" && r.URL.Path != "/readyz" {
-		http.Error(w, "this server uses TLS: connect with HTTPS and a client certificate (--tls-cert, --tls-key, --tls-ca)", http.StatusForbidden)
-		return
+	if r.URL.Path != "/healthz" && r.URL.Path != "/readyz" {
+		if _, err := h.authorize(r, wire.RoleReader); err != nil {
+			w.Header().Set("Content-Type", "application/json")
+			w.WriteHeader(http.StatusForbidden)
+			_ = json.NewEncoder(w).Encode(replicaadmin.Error{Text: err.Error()}) // the client has gone
+			return
+		}
 	}
 	h.mux.ServeHTTP(w, r)
+}
+
+func (h *Handler) authorize(r *http.Request, need wire.Role) (wire.Peer, error) {
+	var chain []*x509.Certificate
+	if r.TLS != nil {
+		chain = r.TLS.PeerCertificates
+	}
+	p := wire.NewPeer(r.RemoteAddr, chain)
+	if h.s.Config().TLS != nil && len(chain) == 0 {
+		return p, errors.New("this server uses TLS: connect with HTTPS and a client certificate (--tls-cert, --tls-key, --tls-ca)")
+	}
+	return p, h.s.Authorize(&p, need)
+}
+
+// authorizeChange guards backups, the Raft log and changes of the metadata servers.
+func (h *Handler) authorizeChange(r *http.Request) error {
+	by, err := h.authorize(r, wire.RoleAdmin)
+	if err != nil {
+		return err
+	}
+	if !replicaadmin.FromOwner(r) {
+		return errors.New("only local requests from root or the server's user are allowed; send the request from the server's host (sudo)")
+	}
+	h.s.Config().Logger.Info("an operator has sent a request to the admin port", "by", by.String(), "what", r.URL.RequestURI())
+	return nil
 }
 
 // Close ends the handler's connections.
@@ -107,7 +142,15 @@ func (h *Handler) examineForPage(ctx context.Context) Health {
 		ctx, cancel = context.WithTimeout(ctx, pageTimeout)
 		defer cancel()
 	}
-	return h.examine(ctx)
+	health := h.examine(ctx)
+	if health.Status != nil && health.Status.FeatureLevel >= int(topology.LevelSharing) {
+		ctx, cancel := context.WithTimeout(ctx, pageTimeout)
+		defer cancel()
+		if c, err := h.dial(ctx); err == nil {
+			health.sessions, _ = c.Sessions().All(ctx) // the page then has only their number
+		}
+	}
+	return health
 }
 
 // leaderResponds reports whether this server's heartbeats are being answered.

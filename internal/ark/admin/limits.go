@@ -12,8 +12,12 @@ const (
 	pageStatusAge = time.Second
 	// maxPageStreams bounds the pages that update themselves. Each holds one of the admin port's connections.
 	maxPageStreams = 32
-	// pageFindings, pageMoves and pageDisks bound the rows of the page's lists.
+	// These bound the rows of the page's lists.
 	pageFindings = 12
 	pageMoves    = 25
 	pageDisks    = 64
+	pageClients  = 50
+
+	// silentClientMs is when a client counts as silent. A live one is heard from every 10 seconds.
+	silentClientMs = 15_000
 )

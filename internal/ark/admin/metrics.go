@@ -1,14 +1,18 @@
 package admin
 
 import (
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/storage"
 	"gopherwood/internal/ark/topology"
@@ -50,6 +54,9 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	if cluster != nil {
 		e.cluster(cluster)
 		e.movement(cluster)
+		for _, q := range masters.Quotas(c.s.Master()) {
+			e.quota(q)
+		}
 	}
 }
 
@@ -61,6 +68,7 @@ func MetricCatalog(to chan<- prometheus.Metric) {
 	e.disk(0, storage.DiskStats{})
 	e.cluster(&wire.Status{Cluster: topology.Cluster{Servers: make([]topology.Server, 1)}, Seen: make([]wire.ServerState, 1)})
 	e.movement(&wire.Status{})
+	e.quota(wire.QuotaInfo{Use: namespace.QuotaUse{Quota: namespace.Quota{Limit: namespace.Usage{Bytes: 1, Files: 1}}}})
 }
 
 type emitter struct {
@@ -125,7 +133,9 @@ func (e emitter) cluster(s *wire.Status) {
 	e.emit("chains_unavailable", int64(h.Unavailable), "Chains without a serving replica.")
 	e.emit("fewest_replicas", int64(h.Fewest), "Lowest number of intact replicas in any chain.")
 	e.emit("files", int64(s.Inodes), "Files and directories.")
-	e.emit("sessions", int64(s.Sessions), "Client sessions with recent writes.")
+	e.emit("sessions", int64(s.Sessions), "Connected clients.")
+	e.emit("trash_files", s.Trash.Files, "Files and directories in the trash.")
+	e.emit("trash_bytes", s.Trash.Bytes, "Their lengths.")
 	e.emit("damaged_files", s.Checked.Damaged, "Files with missing or corrupt data at the last check.")
 	e.emit("orphaned_bytes", s.Checked.OrphanBytes, "Data without a file at the last check.")
 	e.emit("gc_deferred_files", int64(s.Deferred), "Deleted files whose space cannot be reclaimed until a chain is writable.")
@@ -134,6 +144,22 @@ func (e emitter) cluster(s *wire.Status) {
 		server := emitter{e.to, prometheus.Labels{"server": strconv.Itoa(int(one.ID))}}
 		server.emit("server_up", flag(!Down(s.Seen[i].AgoMs)), "0 if the server sends no heartbeats.")
 		server.emit("server_deleted_files", int64(len(s.Seen[i].Deleted)), "Files that the server needs at its next start, and that have been deleted.")
+	}
+}
+
+// quota quotes a path that is not UTF-8, which keeps the labels distinct.
+func (e emitter) quota(q wire.QuotaInfo) {
+	if !utf8.ValidString(q.Path) || q.Path == "" {
+		q.Path = fmt.Sprintf("%q, inode %d", q.Path, q.Use.Dir)
+	}
+	e.labels = prometheus.Labels{"path": q.Path}
+	e.emit("quota_used_bytes", q.Use.Used.Bytes, "Lengths of the files below a directory with a quota.")
+	e.emit("quota_used_files", q.Use.Used.Files, "Files and directories below it.")
+	if limit := q.Use.Limit.Bytes; limit > 0 {
+		e.emit("quota_limit_bytes", limit, "Its limit for bytes, if it has one.")
+	}
+	if limit := q.Use.Limit.Files; limit > 0 {
+		e.emit("quota_limit_files", limit, "Its limit for files, if it has one.")
 	}
 }
 

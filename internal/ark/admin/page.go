@@ -21,7 +21,7 @@ var pageTemplate = sync.OnceValue(func() *template.Template {
 	return template.Must(template.New("").Funcs(template.FuncMap{
 		"asset": webui.Asset, "visible": webui.Visible, "count": webui.Count, "bytes": webui.Bytes,
 		"plural": func(n int, noun string) string { return webui.Plural(int64(n), noun) },
-		"span":   timeSpan, "cause": blockedCause,
+		"span":   timeSpan, "cause": blockedCause, "state": SessionState,
 	}).Parse(pageText))
 })
 

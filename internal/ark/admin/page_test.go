@@ -43,7 +43,7 @@ func pageMux(examine func(context.Context) Health, own ownState) *http.ServeMux 
 }
 
 func pageOf(s *ark.Status, f ...Finding) *http.ServeMux {
-	return pageMux(func(context.Context) Health { return Health{s, f} }, ownState{})
+	return pageMux(func(context.Context) Health { return Health{Status: s, Findings: f} }, ownState{})
 }
 
 func getPage(h http.Handler, target string) *httptest.ResponseRecorder {
@@ -132,7 +132,9 @@ func TestPageShowsTextAsText(t *testing.T) {
 		Servers: []topology.Server{{ID: 1, Addr: "A" + text, Rack: "R" + text}},
 	}
 	for status, also := range map[*ark.Status]string{s: "refilling: " + shown, nil: "D" + shown} {
-		w := getPage(pageMux(func(context.Context) Health { return Health{status, []Finding{{Error, "W" + text, "F" + text}}} }, own), "/ui/")
+		w := getPage(pageMux(func(context.Context) Health {
+			return Health{status, []Finding{{Error, "W" + text, "F" + text}}, []ark.Session{{Host: text, Address: text, Certificate: text, Purpose: text}, {Process: &ark.Process{Program: text}}}}
+		}, own), "/ui/")
 		pageShows(t, w, "A"+shown, "R"+shown, "W"+shown, "F"+shown, "failed: "+shown, also)
 		if body := w.Body.String(); strings.Contains(body, "<img src=x") || strings.ContainsAny(body, "\r\u202e") {
 			t.Errorf("not escaped: %s", body)

@@ -32,6 +32,7 @@ type pageView struct {
 	Disks            firstRows[diskRow]
 	Filtered         bool // Disks omits those that need no attention
 	Moves            firstRows[ark.Move]
+	Sessions         firstRows[ark.Session]
 }
 
 // ownState is what a server knows without the leader.
@@ -124,7 +125,7 @@ func newPageView(h Health, self, selected uint16, own func() ownState) *pageView
 		slices.SortStableFunc(listed, func(a, b diskRow) int { return cmp.Compare(b.Severity, a.Severity) })
 		v.Disks = firstRowsOf(listed, pageDisks)
 	}
-	v.Moves = firstRowsOf(v.Movement.Running, pageMoves)
+	v.Moves, v.Sessions = firstRowsOf(v.Movement.Running, pageMoves), firstClients(h.sessions)
 	return v
 }
 

@@ -227,6 +227,7 @@ func (c *Client) askServer(parent context.Context, pieces []*piece) (delivered i
 			delivered += len(p.data)
 		}
 	}
+	c.identity.read.Add(int64(delivered))
 	return delivered
 }
 

@@ -92,6 +92,7 @@ func (c *Client) write(parent context.Context, f *File, index uint32, w *wire.Wr
 			}
 			if changed, err = c.sendWrite(ctx, f.layout, index, w, &answer); err == nil && answer.Outcome == chain.OK {
 				delivered = len(w.Change.Data)
+				c.identity.written.Add(int64(delivered))
 			}
 			return delivered
 		}); err != nil {
@@ -223,6 +224,8 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 			if err := r.backoff(ctx, changed, nil); err != nil {
 				return 0, false, err
 			}
+		case errors.Is(err, wire.ErrForbidden):
+			return 0, false, err
 		case err != nil:
 			if r.last, avoid = err, append(avoid, t); ctx.Err() != nil {
 				return 0, false, r.timedOut()
@@ -236,6 +239,7 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 		case sum.Of(p[:n]) != answer.Sum:
 			r.last, avoid = errChecksum, append(avoid, t)
 		default:
+			c.identity.read.Add(int64(n))
 			return n, answer.Version != chain.Version{}, nil
 		}
 	}

@@ -35,6 +35,8 @@ type Config struct {
 	Timeout time.Duration
 	Dial    func(ctx context.Context, addr string) (net.Conn, error)
 
+	Purpose string // of a mount or an agent, for the list of clients
+
 	LeaseClock func() time.Time // measures the leases of delegations; nil: time.Now. For tests
 
 	Inherited routing.Identity // of the client that this one replaces
@@ -55,6 +57,7 @@ type Client struct {
 	end             context.CancelFunc
 	tasks           sync.WaitGroup
 	sessionSem      chan struct{} // semaphore, held while a session is being created
+	identity        identity
 	holds           holds
 	dirs            Dirs
 	deferred        queue
@@ -119,6 +122,7 @@ func New(cfg Config) (*Client, error) {
 	c.router = routing.New(cfg.Servers, d)
 	c.router.Inherit(cfg.Inherited)
 	c.ctx, c.end = context.WithCancel(context.Background())
+	c.identity.init(cfg.Purpose)
 	c.holds.init(c)
 	c.dirs.init(c)
 	c.deferred.init(c)
@@ -268,6 +272,9 @@ func (c *Client) Ask(ctx context.Context, q *wire.Query) (*wire.QueryResult, err
 	if len(q.Path) > wire.MaxPath {
 		return nil, fmt.Errorf("%w: a path has %d bytes; the limit is %d", namespace.TooLong, len(q.Path), wire.MaxPath)
 	}
+	if err := c.identity.check(); err != nil {
+		return nil, err
+	}
 	if q.Inode != 0 {
 		q.Holder = c.dirs.currentHolder()
 	}
@@ -286,6 +293,16 @@ func (c *Client) askAlone(ctx context.Context, q *wire.Query) (*wire.QueryResult
 		return nil, mapRefusal(err)
 	}
 	return a, mapError(a.Error)
+}
+
+// Read sends a request of topology.LevelSharing that any metadata server can answer.
+func (c *Client) Read(ctx context.Context, k wire.Kind, v, answer any) error {
+	if err := c.Require(ctx, topology.LevelSharing); err != nil {
+		return err
+	}
+	ctx, cancel := c.opContext(ctx)
+	defer cancel()
+	return c.router.Call(ctx, k, v, answer)
 }
 
 // Lead sends a request that only the metadata leader can answer.

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -90,6 +91,9 @@ func (ds *Dirs) createDeferred(ctx context.Context, cmd *wire.Command) (*File, n
 	f := c.file(a, d.session, false)
 	f.created = &creation{dir: d, removals: ds.removals}
 	f.buffered.Store(true)
+	if c.Level() >= topology.LevelSharing { // a delegation has that much room
+		f.allowed.Store(wire.QuotaStep)
+	}
 	ds.learnLocked(d, cmd.Name, knownName{id: a.ID})
 	ds.queueLocked(d, &wire.Command{Op: wire.OpDeferredCreate, Flags: wire.Buffered, Inode: a.ID, Dir: cmd.Dir, Name: cmd.Name, Set: &set, At: at}, f.created)
 	return f, d.attr, nil

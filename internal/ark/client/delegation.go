@@ -185,7 +185,7 @@ func (ds *Dirs) identify(cmd *wire.Command) {
 		cmd.Holder = ds.currentHolder()
 	}
 	if cmd.Holder != 0 {
-		cmd.Level = topology.LevelSmallFiles
+		cmd.Level = max(cmd.Level, topology.LevelSmallFiles)
 	}
 }
 

@@ -175,13 +175,13 @@ func (ds *Dirs) recordLocked(cmd *wire.Command, changed []namespace.Attr, from, 
 
 // Unlink removes a name that is not a directory's. It does nothing unless it can defer that: the caller then gets nil, and
 // uses Change.
-func (ds *Dirs) Unlink(ctx context.Context, dir namespace.Inode, name string) (deferred *Deferred, err error) {
+func (ds *Dirs) Unlink(ctx context.Context, dir namespace.Inode, name string, by *namespace.Process) (deferred *Deferred, err error) {
 	if ds.isDelegated(dir) {
 		err = ds.c.deferred.admit(ctx)
 	}
 	for looked := false; err == nil; looked = true {
 		var known bool
-		if deferred, known = ds.deferUnlink(dir, name); known || looked {
+		if deferred, known = ds.deferUnlink(dir, name, by); known || looked {
 			return deferred, nil
 		}
 		if _, err = ds.Lookup(ctx, &wire.Query{Inode: dir, Name: name}); errors.Is(err, ErrStale) {
@@ -204,7 +204,7 @@ func (ds *Dirs) isDelegated(dir namespace.Inode) bool {
 }
 
 // deferUnlink returns false if it could defer the removal after a lookup.
-func (ds *Dirs) deferUnlink(dir namespace.Inode, name string) (deferred *Deferred, decided bool) {
+func (ds *Dirs) deferUnlink(dir namespace.Inode, name string, by *namespace.Process) (deferred *Deferred, decided bool) {
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	d := ds.held[dir]
@@ -217,7 +217,7 @@ func (ds *Dirs) deferUnlink(dir namespace.Inode, name string) (deferred *Deferre
 	}
 	ds.removals++
 	ds.learnLocked(d, name, knownName{})
-	ds.queueLocked(d, &wire.Command{Op: wire.OpDeferredUnlink, Inode: n.id, Dir: dir, Name: name, At: d.touch(ds.logTime)}, nil)
+	ds.queueLocked(d, &wire.Command{Op: wire.OpDeferredUnlink, Inode: n.id, Dir: dir, Name: name, At: d.touch(ds.logTime), By: by}, nil)
 	return &Deferred{n.id, d.attr}, true
 }
 

@@ -13,14 +13,16 @@ import (
 
 // The errors of package ark, which describes them.
 var (
-	ErrUnknown       = errors.New("timed out; outcome unknown")
-	ErrNoSpace       = errors.New("the disks are full: delete files, and wait 30 seconds")
-	ErrDamaged       = errors.New("no replica has an intact copy of this data: run gopherwood ark fsck")
-	ErrMissing       = fmt.Errorf("part of the file is missing: %w", ErrDamaged)
-	ErrRemoved       = errors.New("the file was removed or replaced more than 30 seconds ago")
-	ErrSession       = errors.New("this client's session expired: its locks are released, files that it was writing are closed, and unnamed ones are deleted")
-	ErrNoDisks       = errors.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
-	ErrUpgradeNeeded = fmt.Errorf("%w until all servers of the cluster are upgraded", errors.ErrUnsupported)
+	ErrUnknown             = errors.New("timed out; outcome unknown")
+	ErrNoSpace             = errors.New("the disks are full: delete files, and wait 30 seconds")
+	ErrDamaged             = errors.New("no replica has an intact copy of this data: run gopherwood ark fsck")
+	ErrMissing             = fmt.Errorf("part of the file is missing: %w", ErrDamaged)
+	ErrRemoved             = errors.New("the file was removed or replaced more than 30 seconds ago")
+	ErrSession             = errors.New("this client's session expired: its locks are released, files that it was writing are closed, and unnamed ones are deleted")
+	ErrNoDisks             = errors.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
+	ErrUpgradeNeeded       = fmt.Errorf("%w until all servers of the cluster are upgraded", errors.ErrUnsupported)
+	ErrQuota               = fmt.Errorf("%w: remove files, or see gopherwood ark quota", syscall.EDQUOT)
+	ErrEvicted       error = evictedError{}
 
 	ErrLocked      error = namespace.Locked
 	ErrNoAttribute error = namespace.NoAttribute
@@ -33,6 +35,13 @@ var (
 	ErrClosed = errors.New("the client is closed")
 	errNoFile = errors.New("the metadata service's reply names no file; try again with a new client")
 )
+
+type evictedError struct{}
+
+func (evictedError) Error() string {
+	return "an operator has evicted this client: start it again, or mount again"
+}
+func (evictedError) Unwrap() error { return ErrSession }
 
 // fileReplyOps are the commands whose replies describe at least one file.
 var fileReplyOps = []wire.Op{wire.OpOpen, wire.OpCreate, wire.OpCreateTemp, wire.OpCreateAt, wire.OpSync, wire.OpReserveAppend, wire.OpTruncate, wire.OpDiscardUnsynced}
@@ -74,6 +83,8 @@ func mapError(e namespace.Error) error {
 		return syscall.ELOOP
 	case namespace.NoSpace:
 		return ErrNoSpace
+	case namespace.OverQuota:
+		return ErrQuota
 	}
 	return e
 }
@@ -87,6 +98,8 @@ var errnos = []struct {
 	{ErrStale, syscall.ESTALE},
 	{ErrRemoved, syscall.ESTALE},
 	{ErrNoSpace, syscall.ENOSPC},
+	{ErrQuota, syscall.EDQUOT},
+	{wire.ErrForbidden, syscall.EACCES},
 	{ErrLocked, syscall.EAGAIN},
 	{ErrNoAttribute, syscall.ENODATA},
 	{fs.ErrNotExist, syscall.ENOENT},

@@ -30,6 +30,7 @@ type File struct {
 	appends   atomic.Bool             // it may have reserved a range
 	abandoned atomic.Bool             // it has stopped writing without a full report
 	writer    atomic.Pointer[session] // the session that has it open for writing, or nil
+	allowed   atomic.Int64            // the length up to which quotas are known to allow writes
 	inline    atomic.Pointer[inlineData]
 	gate      *semaphore.Weighted // held shared by writes and reports, exclusively to change truncations
 
@@ -53,6 +54,7 @@ func (c *Client) file(a namespace.Attr, writer *session, temp bool) *File {
 		f.truncations = a.Truncations
 	}
 	f.locks.f = f
+	f.allow(0, nil)
 	f.writer.Store(writer)
 	if !temp {
 		c.holds.addReaders(a.ID, 1)
@@ -83,6 +85,7 @@ func (c *Client) Writer(ctx context.Context, cmd *wire.Command) (*File, []namesp
 	}
 	f := c.file(d.Files[0], s, false)
 	f.buffered.Store(buffered)
+	f.allow(d.Files[0].Length, d.Room)
 	if err := f.CatchUp(ctx); err != nil {
 		f.Release()
 		return nil, nil, err
@@ -99,6 +102,7 @@ func (f *File) StartWriting(ctx context.Context) error {
 		return err
 	}
 	f.writer.Store(s)
+	f.allow(d.Files[0].Length, d.Room)
 	f.Observe(d.Files[0])
 	if err = f.CatchUp(ctx); err != nil {
 		f.StopWriting()
@@ -178,6 +182,7 @@ func (f *File) observeLocked(a namespace.Attr) {
 
 // observeOwnLocked records the reply to a command by which this File changed the data.
 func (f *File) observeOwnLocked(d *wire.Result) {
+	f.allow(d.Files[0].Length, d.Room)
 	since, alone := f.since, d.Edits == f.attr.Edits
 	if f.observeLocked(d.Files[0]); alone {
 		f.since = since

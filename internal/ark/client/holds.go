@@ -67,10 +67,13 @@ func (h *holds) close(s *session, id namespace.Inode, abandon bool) {
 func (h *holds) run() {
 	ctx, clock := h.c.ctx, time.NewTicker(pinEvery)
 	defer clock.Stop()
+	if h.c.identity.wantsSession() {
+		h.flush(ctx, withPins, false)
+	}
 	for ticks := 1; ; {
 		select {
 		case <-clock.C:
-			h.flush(ctx, withPins, ticks%int(aliveEvery/pinEvery) == 0)
+			h.flush(ctx, withPins, ticks%int(aliveEvery/pinEvery) == 0 || h.c.identity.hasNews() && h.c.Level() >= topology.LevelSharing)
 			h.findLeader(ctx)
 			ticks++
 		case <-h.wake:
@@ -90,7 +93,7 @@ func (h *holds) findLeader(ctx context.Context) {
 	if h.c.requests.Swap(0) >= busyRequests && h.c.Level() >= topology.LevelPOSIX {
 		ctx, cancel := context.WithTimeout(ctx, findTime)
 		defer cancel()
-		_, _ = h.c.Space(ctx) // on failure, requests keep being forwarded
+		_, _ = h.c.Space(ctx, 0) // on failure, requests keep being forwarded
 	}
 }
 
@@ -117,7 +120,7 @@ func (h *holds) flush(ctx context.Context, what flushScope, alive bool) {
 	posix, pins := h.c.Level() >= topology.LevelPOSIX, what == withPins
 	for ctx.Err() == nil {
 		s, err := h.c.currentSession()
-		if s == nil && err == nil && pins && posix && h.reading() {
+		if s == nil && err == nil && pins && (posix && h.reading() || h.c.Level() >= topology.LevelSharing && h.c.identity.wantsSession()) {
 			s, _ = h.c.ensureSession(ctx) // on failure, the next flush retries
 		}
 		if s == nil {
@@ -129,6 +132,9 @@ func (h *holds) flush(ctx context.Context, what flushScope, alive bool) {
 		}
 		if cmd == nil {
 			cmd = &wire.Command{Op: wire.OpKeepAlive}
+		}
+		if alive {
+			h.c.identity.describe(cmd, h.c.Level())
 		}
 		_, _ = h.c.send(ctx, s, cmd) // it fails only when the session or the client ends
 		if b := cmd.OpenFiles; b != nil && what == someCloses && len(b.Close)+len(b.Abandon) < wire.MaxOpenFileChanges {

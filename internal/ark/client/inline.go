@@ -62,6 +62,7 @@ func (f *File) readInline(ctx context.Context, index uint32, off int64, p []byte
 		n = copy(p, data[off:])
 	}
 	clear(p[n:])
+	f.c.identity.read.Add(int64(n))
 	return true, nil
 }
 
@@ -114,6 +115,7 @@ func (b Buffered) WriteInline(ctx context.Context, change chain.Change, set *nam
 		return false, nil
 	}
 	if err == nil {
+		f.c.identity.written.Add(int64(len(cmd.Data)))
 		f.mu.Lock()
 		defer f.mu.Unlock()
 		f.observeOwnLocked(d)

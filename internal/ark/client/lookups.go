@@ -50,7 +50,10 @@ func (c *Client) askBatch(ctx context.Context, batch []*Lookup) error {
 		l.Query.POSIX, q.Queries[i] = true, &l.Query
 	}
 	c.requests.Add(1)
-	err := c.router.Call(ctx, wire.KindLookups, q, answer)
+	err := c.identity.check()
+	if err == nil {
+		err = c.router.Call(ctx, wire.KindLookups, q, answer)
+	}
 	if err == nil && len(answer.Results) != len(batch) {
 		err = errBatchLength
 	}

@@ -33,7 +33,7 @@ func (c *Client) currentSession() (*session, error) {
 	if c.session != nil && c.session.ended.Load() {
 		c.session = nil
 	}
-	return c.session, nil
+	return c.session, c.identity.check()
 }
 
 // ensureSession returns the session, a new one if there is none.
@@ -51,7 +51,7 @@ func (c *Client) ensureSession(ctx context.Context) (*session, error) {
 		return s, err
 	}
 	d := &wire.Result{}
-	err := c.router.Call(ctx, wire.KindCommand, c.addressed(&wire.Command{Op: wire.OpOpenSession}), d)
+	err := c.router.Call(ctx, wire.KindCommand, c.addressed(c.identity.describe(&wire.Command{Op: wire.OpOpenSession}, c.Level())), d)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
@@ -59,7 +59,11 @@ func (c *Client) ensureSession(ctx context.Context) (*session, error) {
 		return nil, ErrClosed
 	case err != nil:
 		return nil, err
+	case d.Evicted:
+		c.identity.evicted.Store(true)
+		return nil, ErrEvicted
 	}
+	c.identity.lastSession.Store(d.Session)
 	c.observeTime(d.Time)
 	c.session = &session{id: d.Session}
 	c.session.lease.Store(d.Lease)
@@ -145,10 +149,14 @@ func (c *Client) received(s *session, cmd *wire.Command, d *wire.Result) (*wire.
 	c.observeTime(max(d.Time, d.After))
 	raise(&s.lease, d.Lease)
 	switch {
+	case d.Evicted:
+		s.ended.Store(true)
+		c.identity.evicted.Store(true)
+		return nil, ErrEvicted
 	case d.NoSession:
 		s.ended.Store(true)
 		return nil, ErrSession
-	case d.Text != "":
+	case d.Text != "" && d.Error == 0:
 		return nil, errors.New(d.Text)
 	}
 	return d, outcome(cmd.Op, d)
@@ -163,6 +171,9 @@ func (c *Client) addressed(cmd *wire.Command) *wire.Command {
 		}
 		if cmd.Op == wire.OpOpen && f.Level >= topology.LevelSmallFiles {
 			cmd.Level = topology.LevelSmallFiles
+		}
+		if f.Level >= topology.LevelSharing && (cmd.By != nil || cmd.Op == wire.OpBatch) {
+			cmd.Level = topology.LevelSharing
 		}
 	}
 	return cmd

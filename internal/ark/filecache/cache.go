@@ -185,6 +185,9 @@ func (c *Cache) Observe(a namespace.Attr) namespace.Attr {
 	return f.attr()
 }
 
+// Dirty returns the bytes that are not written back yet.
+func (c *Cache) Dirty() int64 { return c.dirty.Load() }
+
 // NoteFull makes writes wait for their write-back, until one ends without client.ErrNoSpace.
 func (c *Cache) NoteFull() { c.full.Store(true) }
 

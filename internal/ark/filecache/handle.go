@@ -133,7 +133,7 @@ func (h *Handle) Write(ctx context.Context, p []byte, off int64) error {
 	if err := h.f.placeTail(ctx); err != nil {
 		return err
 	}
-	return h.write(ctx, func(f *file) error {
+	return h.write(ctx, off+int64(len(p)), func(f *file) error {
 		if off < 0 || off > f.core.ChunkBytes()<<32-int64(len(p)) {
 			return namespace.TooLarge
 		}
@@ -152,19 +152,22 @@ func (h *Handle) Append(ctx context.Context, p []byte) error {
 			return err
 		}
 	}
-	return h.write(ctx, func(f *file) error {
+	return h.write(ctx, h.Attr().Length+int64(len(p)), func(f *file) error {
 		f.tail = append(f.tail, p...)
 		f.c.dirty.Add(int64(len(p)))
 		return nil
 	})
 }
 
-// write calls put with the file locked, when there is room. While the disks are full it also waits for the write-back:
+// write calls put with the file locked, when there is room for data up to an offset. While the disks are full it also waits for the write-back:
 // many programs, and all shells, check only write(2).
-func (h *Handle) write(ctx context.Context, put func(*file) error) error {
+func (h *Handle) write(ctx context.Context, end int64, put func(*file) error) error {
 	f := h.f
 	if !h.how.Writes {
 		return fs.ErrInvalid
+	}
+	if err := f.core.Admit(ctx, end, h.Sync); err != nil {
+		return err
 	}
 	if err := f.dirty.admit(ctx); err != nil {
 		return err

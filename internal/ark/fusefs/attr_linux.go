@@ -92,7 +92,7 @@ func (m *mount) dropPages(ctx context.Context, id namespace.Inode, edits uint64)
 
 // stat returns an inode's attributes, at most Config.CacheTimeout old, and when they were requested.
 func (m *mount) stat(ctx context.Context, id namespace.Inode) (namespace.Attr, time.Time, error) {
-	if id == namespace.Root {
+	if id == m.inodes.rootID() {
 		a, requested := m.point.attr()
 		return a, requested, nil
 	}
@@ -107,8 +107,9 @@ func (m *mount) stat(ctx context.Context, id namespace.Inode) (namespace.Attr, t
 	return m.current(m.inodes.fetched(a, requested)), requested, nil
 }
 
-// change executes a command, and returns the inode that it applies to and when it was sent.
+// change executes a command, and returns the inode that it applies to and when it was sent. It converts the kernel's numbers.
 func (m *mount) change(ctx context.Context, cmd *wire.Command) (namespace.Attr, time.Time, error) {
+	cmd.Inode, cmd.Dir, cmd.ToDir = m.inode(cmd.Inode), m.inode(cmd.Dir), m.inode(cmd.ToDir)
 	requested := time.Now()
 	changed, err := m.client.Dirs().Change(ctx, cmd)
 	if err != nil {

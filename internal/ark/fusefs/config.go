@@ -11,6 +11,7 @@ import (
 type Config struct {
 	Memory       int64         // bytes for the whole process; 0: DefaultMemory
 	CacheTimeout time.Duration // for which names and attributes are cached; 0: not at all
+	Subdir       string        // the directory that is mounted; empty: the root
 	ReadOnly     bool
 	DirSync      bool            // no change of a directory is deferred
 	Owner        *unixmode.Owner // shown as the owner of root's files; nil shows root

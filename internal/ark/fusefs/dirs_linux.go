@@ -71,7 +71,7 @@ func (d dirs) ReadDir(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntr
 }
 
 func (d dirs) ReadDirPlus(cancel <-chan struct{}, in *fuse.ReadIn, out *fuse.DirEntryList) fuse.Status {
-	changed := d.m.inodes.get(node(&in.InHeader)).changed
+	changed := d.m.inodes.get(d.m.inode(node(&in.InHeader))).changed
 	return d.list(cancel, in, withAttrs, func(e fuse.DirEntry, a *namespace.Attr, requested time.Time) bool {
 		entry := out.AddDirLookupEntry(e)
 		if entry != nil && a != nil && requested.After(changed) && d.m.remainingTTL(requested) > 0 { // or it might bring back a name that was removed

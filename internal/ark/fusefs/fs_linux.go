@@ -36,17 +36,19 @@ type unsupported struct{ fuse.RawFileSystem }
 
 // mount is what all requests share.
 type mount struct {
-	cfg     Config
-	client  *client.Client
-	cache   *filecache.Cache
-	server  *fuse.Server
-	inodes  inodeCache
-	paths   paths
-	openers openers
-	stalls  stalls
-	point   mountPoint
-	open    table[*handle]
-	listing table[*listing]
+	cfg      Config
+	client   *client.Client
+	cache    *filecache.Cache
+	server   *fuse.Server
+	inodes   inodeCache
+	paths    paths
+	openers  openers
+	callers  callers
+	counters counters
+	stalls   stalls
+	point    mountPoint
+	open     table[*handle]
+	listing  table[*listing]
 
 	connected  chan struct{}             // closed by Connect
 	generation atomic.Uint64             // see wire.QueryResult; as last received
@@ -73,6 +75,7 @@ func New(c *client.Client, cfg Config) (*FS, error) {
 
 // noteLost logs a deferred change that has failed.
 func (m *mount) noteLost(cmd *wire.Command, err error) {
+	m.counters.lost.Add(1)
 	m.cache.LoggerOf(cmp.Or(cmd.Dir, cmd.Inode)).Error("a change in a directory is lost; the directory's next fsync fails, and so does the close of a new file", "name", cmd.Name, "err", err)
 }
 
@@ -83,7 +86,8 @@ func (fs *FS) Connect(ctx context.Context) error {
 		return nil
 	}
 	for _, step := range []func(context.Context) error{
-		m.client.Connect, func(ctx context.Context) error { return m.client.Require(ctx, topology.LevelPOSIX) }, m.point.fetchSpace, m.point.fetchRoot,
+		m.client.Connect, func(ctx context.Context) error { return m.client.Require(ctx, topology.LevelPOSIX) },
+		m.point.findRoot, m.point.fetchSpace, m.point.fetchRoot,
 	} {
 		if err := step(ctx); err != nil {
 			return err
@@ -166,6 +170,12 @@ func (t *table[T]) get(n uint64) T {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.all[n]
+}
+
+func (t *table[T]) len() int {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return len(t.all)
 }
 
 func (t *table[T]) remove(n uint64) T {

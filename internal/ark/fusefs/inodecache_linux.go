@@ -3,6 +3,7 @@ package fusefs
 import (
 	"cmp"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/namespace"
@@ -10,7 +11,8 @@ import (
 
 // inodeCache holds the state of recently used inodes, in two generations. An eviction only costs time.
 type inodeCache struct {
-	limit int // of each generation
+	limit int           // of each generation
+	root  atomic.Uint64 // the subdirectory that is mounted, or 0
 
 	mu       sync.Mutex
 	now, old map[namespace.Inode]*inode
@@ -53,6 +55,10 @@ func versionOf(a *namespace.Attr) version {
 // newer reports whether the metadata servers have certainly sent a after b.
 func newer(a, b *namespace.Attr) bool {
 	return a.Edits > b.Edits || a.Edits == b.Edits && a.Changed > b.Changed
+}
+
+func (k *inodeCache) rootID() namespace.Inode {
+	return cmp.Or(namespace.Inode(k.root.Load()), namespace.Root)
 }
 
 // with calls use with an inode's record, which is empty if there was none.
@@ -109,7 +115,7 @@ func (k *inodeCache) unlinked(id namespace.Inode) {
 // path returns the path under which this mount last saw an inode. It starts with "..." if a directory was forgotten, and
 // is empty if the inode's own name was.
 func (k *inodeCache) path(id namespace.Inode) (path string) {
-	for depth := 0; id != namespace.Root; depth++ {
+	for depth := 0; id != k.rootID(); depth++ {
 		i := k.get(id)
 		switch {
 		case i.name == "" && depth == 0:

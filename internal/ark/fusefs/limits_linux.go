@@ -28,6 +28,8 @@ const (
 	reuseWindow = time.Millisecond // from the answer to a lookup to the open that reuses it
 	statPause   = time.Second      // for which a thread gets cached names after it has not opened an uncached one
 
+	callersFor = time.Second // for which the process of a thread is remembered
+
 	exitWait        = 30 * time.Second       // without progress, for the write-back of an exiting process
 	hiddenCloseWait = 30 * time.Minute       // the same for any close(2) of a caller outside the mount's PID namespace
 	refreshWait     = 250 * time.Millisecond // wait for fresh attributes or space of the mount point

@@ -2,8 +2,11 @@ package fusefs
 
 import (
 	"context"
+	"fmt"
+	"path"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/hanwen/go-fuse/v2/fuse"
@@ -54,9 +57,26 @@ func (r *refresher) run(refresh func()) {
 	}
 }
 
+// findRoot resolves Config.Subdir. The mount then stays with that directory, whatever its name.
+func (p *mountPoint) findRoot(ctx context.Context) error {
+	dir := path.Clean("/" + p.m.cfg.Subdir)
+	if dir == "/" {
+		return nil
+	}
+	r, err := p.m.client.Ask(ctx, &wire.Query{Path: dir, Special: true})
+	if err == nil && r.Attr.Kind != namespace.Dir {
+		err = syscall.ENOTDIR
+	}
+	if err != nil {
+		return fmt.Errorf("cannot mount the subdirectory %q: %w; check --subdir, or create it with gopherwood ark mkdir", dir, err)
+	}
+	p.m.inodes.root.Store(uint64(r.Attr.ID))
+	return nil
+}
+
 func (p *mountPoint) fetchRoot(ctx context.Context) error {
 	requested := time.Now()
-	a, err := p.m.client.Stat(ctx, namespace.Root)
+	a, err := p.m.client.Stat(ctx, p.m.inodes.rootID())
 	if err == nil {
 		p.root.Store(new(p.m.inodes.fetched(a, requested)))
 	}
@@ -64,7 +84,7 @@ func (p *mountPoint) fetchRoot(ctx context.Context) error {
 }
 
 func (p *mountPoint) fetchSpace(ctx context.Context) error {
-	s, err := p.m.client.Space(ctx)
+	s, err := p.m.client.Space(ctx, p.m.inodes.rootID())
 	if err == nil {
 		if p.space.Store(&cachedSpace{s, time.Now()}); s.Free == 0 {
 			p.m.cache.NoteFull()
@@ -81,10 +101,10 @@ func (p *mountPoint) refresh(r *refresher, fetch func(context.Context) error) {
 
 // attr returns the root's attributes, and when they were requested.
 func (p *mountPoint) attr() (namespace.Attr, time.Time) {
-	if p.m.remainingTTL(p.m.inodes.get(namespace.Root).fetched) == 0 {
+	if p.m.remainingTTL(p.m.inodes.get(p.m.inodes.rootID()).fetched) == 0 {
 		p.refresh(&p.rootRefresh, p.fetchRoot)
 	}
-	if i := p.m.inodes.get(namespace.Root); i.attr.ID != 0 {
+	if i := p.m.inodes.get(p.m.inodes.rootID()); i.attr.ID != 0 {
 		return i.attr, i.fetched
 	}
 	if a := p.root.Load(); a != nil {
@@ -100,8 +120,12 @@ func (fs *FS) StatFs(_ <-chan struct{}, _ *fuse.InHeader, out *fuse.StatfsOut) f
 		p.refresh(&p.spaceRefresh, p.fetchSpace)
 	}
 	s := p.space.Load()
+	free := uint64(freeInodes)
+	if s.FreeInodes != nil {
+		free = *s.FreeInodes
+	}
 	*out = fuse.StatfsOut{
-		Blocks: s.Total / blockBytes, Bfree: s.Free / blockBytes, Bavail: s.Free / blockBytes, Files: s.Inodes + freeInodes, Ffree: freeInodes,
+		Blocks: s.Total / blockBytes, Bfree: s.Free / blockBytes, Bavail: s.Free / blockBytes, Files: s.Inodes + free, Ffree: free,
 		Bsize: blockBytes, Frsize: blockBytes, NameLen: namespace.MaxName,
 	}
 	return fuse.OK

@@ -22,6 +22,14 @@ type names struct{ m *mount }
 
 func node(in *fuse.InHeader) namespace.Inode { return namespace.Inode(in.NodeId) }
 
+// inode converts one of the kernel's numbers, of which namespace.Root is the directory that is mounted.
+func (m *mount) inode(id namespace.Inode) namespace.Inode {
+	if id == namespace.Root {
+		return m.inodes.rootID()
+	}
+	return id
+}
+
 func (n names) Lookup(cancel <-chan struct{}, in *fuse.InHeader, name string, out *fuse.EntryOut) fuse.Status {
 	return n.m.serve(cancel, in, func(ctx context.Context) error {
 		if n.lookupRecent(ctx, in, name, out) {
@@ -187,26 +195,26 @@ func (m *mount) do(cancel <-chan struct{}, in *fuse.InHeader, cmd *wire.Command)
 func (n names) Unlink(cancel <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {
 	m := n.m
 	return m.serve(cancel, in, func(ctx context.Context) error {
-		requested := time.Now()
-		deferred, err := m.client.Dirs().Unlink(ctx, node(in), name)
+		requested, by := time.Now(), m.remover(in)
+		deferred, err := m.client.Dirs().Unlink(ctx, node(in), name, by)
 		switch {
 		case deferred != nil:
 			m.inodes.changed(deferred.Dir, requested)
 			m.inodes.unlinked(deferred.Inode)
 			m.paths.rename(deferred.Inode, entryName{node(in), name}, entryName{})
 		case err == nil:
-			_, _, err = m.change(ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: node(in), Name: name})
+			_, _, err = m.change(ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: node(in), Name: name, By: by})
 		}
 		return err
 	})
 }
 
 func (n names) Rmdir(cancel <-chan struct{}, in *fuse.InHeader, name string) fuse.Status {
-	return n.m.do(cancel, in, &wire.Command{Op: wire.OpUnlinkAt, Dir: node(in), Name: name, Flags: wire.IsDir})
+	return n.m.do(cancel, in, &wire.Command{Op: wire.OpUnlinkAt, Dir: node(in), Name: name, Flags: wire.IsDir, By: n.m.remover(in)})
 }
 
 func (n names) Rename(cancel <-chan struct{}, in *fuse.RenameIn, name, toName string) fuse.Status {
-	cmd := &wire.Command{Op: wire.OpRenameAt, Dir: node(&in.InHeader), Name: name, ToDir: namespace.Inode(in.Newdir), ToName: toName}
+	cmd := &wire.Command{Op: wire.OpRenameAt, Dir: node(&in.InHeader), Name: name, ToDir: namespace.Inode(in.Newdir), ToName: toName, By: n.m.remover(&in.InHeader)}
 	switch in.Flags {
 	case 0:
 	case unix.RENAME_NOREPLACE:

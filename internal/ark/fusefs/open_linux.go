@@ -45,7 +45,7 @@ func (m *mount) verify(ctx context.Context, in *fuse.InHeader, own *lookup, data
 	if err != nil && !gone {
 		return nil, before, err
 	}
-	forgotten := before.lookedAt.IsZero() && node(in) != namespace.Root && (in.Pid != 0 || a.Attr.Nlink == 0)
+	forgotten := before.lookedAt.IsZero() && node(in) != m.inodes.rootID() && (in.Pid != 0 || a.Attr.Nlink == 0)
 	byName := requested.Sub(before.lookedAt) < m.cfg.CacheTimeout+retryWindow
 	stale := gone || forgotten || len(a.Moved) > 0 || byName && before.looked.access != versionOf(&a.Attr).access
 	switch {

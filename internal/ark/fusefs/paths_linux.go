@@ -84,7 +84,7 @@ func (p *paths) rename(id namespace.Inode, from, to entryName) {
 // cachedPath returns the cached names of an inode and of its ancestors.
 func (p *paths) cachedPath(id namespace.Inode) (via []namespace.Entry) {
 	now := time.Now()
-	for depth := 0; id != namespace.Root && id != 0 && depth < maxCheckedDepth; depth++ {
+	for depth := 0; id != p.inodes.rootID() && id != 0 && depth < maxCheckedDepth; depth++ {
 		p.inodes.with(id, func(i *inode) {
 			for _, c := range i.cached {
 				if now.Before(c.until) {

@@ -14,12 +14,13 @@ import (
 	"gopherwood/internal/ark/client"
 )
 
-// serve executes a request, which ends early if its caller is interrupted.
+// serve executes a request, which ends early if its caller is interrupted. Within do, node(in) is the inode's number in Ark.
 //
 // The kernel reports any signal, and Go and Java programs get harmless ones all the time. EINTR for those would make
 // programs notice every failover, and repeat changes that have been made. So serve inspects the caller's pending
 // signals.
 func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(context.Context) error) fuse.Status {
+	defer m.counters.noteRequest(in.Opcode, time.Now())
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	pid, request := in.Pid, stall{node(in), in.Opcode, ctx.Done()}
@@ -31,6 +32,7 @@ func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(conte
 	m.paths.noteCaller(in)
 	err := m.awaitConnection(ctx)
 	if err == nil {
+		in.NodeId = uint64(m.inode(node(in)))
 		err = do(ctx)
 	}
 	if err == nil {
@@ -40,7 +42,7 @@ func (m *mount) serve(signaled <-chan struct{}, in *fuse.InHeader, do func(conte
 		return fuse.EINTR
 	}
 	errno := client.Errno(err)
-	switch errno {
+	switch m.counters.noteError(errno); errno {
 	case syscall.ESTALE:
 		m.paths.retries.expect(pid)
 	case syscall.EIO:

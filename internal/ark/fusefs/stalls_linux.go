@@ -21,6 +21,12 @@ type stall struct {
 	done   <-chan struct{}
 }
 
+func (s *stalls) len() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.all)
+}
+
 // add registers a stall, and returns a function that removes it.
 func (s *stalls) add(one *stall) func() {
 	s.mu.Lock()

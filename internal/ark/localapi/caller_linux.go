@@ -17,6 +17,7 @@ import (
 // caller has the credentials with which a process connected.
 type caller struct {
 	uid, gid uint32
+	pid      uint32
 	groups   []uint32
 	owner    *unixmode.Owner // see Config
 }
@@ -36,7 +37,7 @@ func callerOf(socket *net.UnixConn) (c caller, err error) {
 	failed := raw.Control(func(fd uintptr) {
 		var cred *unix.Ucred
 		if cred, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil {
-			c.uid, c.gid = cred.Uid, cred.Gid
+			c.uid, c.gid, c.pid = cred.Uid, cred.Gid, uint32(cred.Pid)
 			c.groups, err = peerGroups(fd)
 		}
 	})

@@ -2,11 +2,16 @@ package localapi
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"net"
+	"os"
 	"path"
+	"strings"
 	"syscall"
 	"time"
+
+	"gopherwood/internal/ark/namespace"
 
 	"golang.org/x/sys/unix"
 )
@@ -54,6 +59,15 @@ func (c *conn) release() {
 	c.buffer.release()
 	c.handles.closeAll()
 	c.s.users.leave(c.user)
+}
+
+// remover returns wire.Command.By.
+func (c *conn) remover() *namespace.Process {
+	if !c.s.client.KeepsTrash() {
+		return nil
+	}
+	name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", c.caller.pid)) // it may be in another PID namespace
+	return &namespace.Process{UID: c.caller.uid, PID: c.caller.pid, Program: strings.TrimSpace(string(name))}
 }
 
 // run serves requests until the connection ends.

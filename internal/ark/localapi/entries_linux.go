@@ -107,7 +107,7 @@ func remove(ctx context.Context, c *conn, p string, flags wire.Flags) error {
 		err = e.checkRemoval()
 	}
 	if err == nil {
-		_, err = c.s.client.Change(ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: e.dir.ID, Name: e.name, Flags: flags})
+		_, err = c.s.client.Change(ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: e.dir.ID, Name: e.name, Flags: flags, By: c.remover()})
 	}
 	return err
 }
@@ -130,7 +130,7 @@ func serveRename(ctx context.Context, c *conn, q *request, _ *response) error {
 		}
 	}
 	return to.place(ctx, to.checkChange, func(replace bool) error {
-		cmd := &wire.Command{Op: wire.OpRenameAt, Dir: from.dir.ID, Name: from.name, ToDir: to.dir.ID, ToName: to.name}
+		cmd := &wire.Command{Op: wire.OpRenameAt, Dir: from.dir.ID, Name: from.name, ToDir: to.dir.ID, ToName: to.name, By: c.remover()}
 		if !replace {
 			cmd.Flags = wire.NoReplace
 		}

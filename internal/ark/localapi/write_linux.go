@@ -143,7 +143,7 @@ func (w *writer) commit(ctx context.Context) error {
 		}
 	}
 	return e.place(ctx, w.checkName, func(replace bool) error {
-		_, err := e.c.s.client.Do(ctx, &wire.Command{Op: wire.OpLinkAt, Level: topology.LevelBatched, Inode: w.attr().ID, Dir: e.dir.ID, Name: e.name, Replace: replace})
+		_, err := e.c.s.client.Do(ctx, &wire.Command{Op: wire.OpLinkAt, Level: topology.LevelBatched, Inode: w.attr().ID, Dir: e.dir.ID, Name: e.name, Replace: replace, By: e.c.remover()})
 		return err
 	})
 }

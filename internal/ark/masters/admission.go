@@ -30,6 +30,8 @@ func (e *ensemble) restored(v *value) bool {
 
 var errRestored = wire.Refused(wire.NotReady, "the metadata was restored, and is not yet reconciled with the disks: see gopherwood ark status")
 
+var errNaming = wire.Refused(wire.NotReady, "the directories are still being indexed after the upgrade")
+
 // admit refuses a valid command that must not be logged now.
 func (m *Master) admit(c *wire.Command) error {
 	if len(c.Written) > wire.MaxRanges {
@@ -48,6 +50,10 @@ func (m *Master) admit(c *wire.Command) error {
 		return errRestored
 	case c.Level > s.cluster.Level: // this server may only be lagging
 		return wire.Refused(wire.NotReady, "the request needs feature level %d, and the cluster is at %d: upgrade all servers", c.Level, s.cluster.Level)
+	case s.cluster.MetadataFull && operations[c.Op].effect == addsFiles && s.trash().Totals().Entries > 0:
+		return wire.Refused(wire.NotReady, "the disks of the metadata servers are full, and the trash is being deleted")
+	case c.Op == wire.OpSetQuota && s.dirNames().Pending():
+		return errNaming
 	case c.MakesFile() && time.Since(s.unwritableAt) < failoverWait && !allWritable(&s.cluster):
 		return wire.Refused(wire.NotReady, "chains are failing over") // a new file would use only the chains that recover first
 	}

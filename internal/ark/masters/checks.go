@@ -44,14 +44,14 @@ func (c *checks) last() wire.CheckSummary {
 }
 
 // poll returns the result of a check, or its progress.
-func (c *checks) poll(q wire.CheckRequest) (*wire.CheckReport, error) {
+func (c *checks) poll(q wire.CheckRequest, by *wire.Peer) (*wire.CheckReport, error) {
 	if f, _ := c.state.currentCluster(); f.Level < topology.LevelIntegrity {
 		return nil, wire.Refused(wire.Invalid, "this needs all servers upgraded: gopherwood ark status lists those that are not")
 	}
 	if c.l.rolledBack.Load() || c.l.now() <= Times.Evict {
 		return nil, wire.Refused(wire.NotReady, "the leader has not heard from all servers yet")
 	}
-	j, err := c.job(q)
+	j, err := c.job(q, by)
 	if err != nil {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (c *checks) poll(q wire.CheckRequest) (*wire.CheckReport, error) {
 }
 
 // job returns the job of a request, which it queues if it is new.
-func (c *checks) job(q wire.CheckRequest) (*job, error) {
+func (c *checks) job(q wire.CheckRequest, by *wire.Peer) (*job, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if j := c.jobs[q.ID]; j != nil {
@@ -89,6 +89,9 @@ func (c *checks) job(q wire.CheckRequest) (*job, error) {
 		defer c.mu.Unlock()
 		delete(c.jobs, q.ID)
 	})}
+	if q.DeleteOrphans || q.Salvage || q.Apply {
+		c.l.m.cfg.Logger.Info("an operator has started a repair", "by", by, "delete_orphans", q.DeleteOrphans, "salvage", q.Salvage, "promote", q.Apply)
+	}
 	c.jobs[q.ID] = j
 	c.queue <- j
 	return j, nil

@@ -16,6 +16,7 @@ type serverReport struct {
 	delayMs int64
 	deleted []string
 	rack    string
+	role    wire.Role
 
 	metadataLow   bool
 	metadataTight bool
@@ -25,7 +26,7 @@ type serverReport struct {
 func (s *serverReport) up() bool { return s != nil && time.Since(s.at) < SilentAfter }
 
 // recordHeartbeat records a heartbeat, and returns for each of its reports whether it may be answered.
-func (l *leader) recordHeartbeat(p *wire.Heartbeat) ([]bool, error) {
+func (l *leader) recordHeartbeat(p *wire.Heartbeat, role wire.Role) ([]bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f, _ := l.m.state.currentCluster()
@@ -36,8 +37,10 @@ func (l *leader) recordHeartbeat(p *wire.Heartbeat) ([]bool, error) {
 	if p.CopiesAtMs > l.copiesAtMs {
 		l.copies, l.copiesAtMs = p.Copies, p.CopiesAtMs
 	}
-	l.noteFull(&f, p)
-	l.seen[p.Server] = &serverReport{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, p.MetadataLow, p.MetadataTight, p.Certificates}
+	if l.noteFull(&f, p); p.Starved {
+		l.trash.starved.Store(true)
+	}
+	l.seen[p.Server] = &serverReport{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, role, p.MetadataLow, p.MetadataTight, p.Certificates}
 	if l.rolledBack.Load() {
 		return nil, errRestored
 	}
@@ -87,7 +90,7 @@ func (l *leader) heartbeatResponse(p *wire.Heartbeat, heard []bool) (a *wire.Hea
 	defer l.mu.Unlock()
 	f, _ := l.m.state.currentCluster()
 	l.coordinator.Policy = l.settings(&f)
-	a = &wire.HeartbeatResponse{ExtraLeaseMs: l.leases.granted}
+	a = &wire.HeartbeatResponse{ExtraLeaseMs: l.leases.granted, Reclaimable: l.trash.reclaimable()}
 	a.Changes, _ = l.m.state.changesAndSkipped()
 	if a.Time, ok = l.issueTime(); !ok || l.rolledBack.Load() {
 		return nil, false

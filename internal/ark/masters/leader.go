@@ -26,6 +26,7 @@ type leader struct {
 	peers    *peers
 	checks   *checks
 	sweeper  sweeper
+	trash    trashKeeper
 	reaper   reaper
 	mover    *mover
 
@@ -58,7 +59,7 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 		seen: make(map[uint16]*serverReport), marks: make(map[uint64]uint64), unsaved: make(map[uint64]uint64), lastReportSet: rand.Uint64N(1 << 62),
 		reported: make(map[topology.TargetID]bool),
 	}
-	l.checks, l.sweeper.l, l.reaper.l, l.mover = newChecks(l), l, l, newMover(l)
+	l.checks, l.sweeper.l, l.trash.l, l.reaper.l, l.mover = newChecks(l), l, l, l, newMover(l)
 	m.state.mu.RLock()
 	defer m.state.mu.RUnlock()
 	l.lastIssued, l.base, l.baseChanges = m.state.reservedUntil, m.state.cluster.Chains, m.state.lineage.Changes
@@ -85,6 +86,8 @@ func (m *Master) lead(term *replica.Term) {
 	defer m.activeLeader.Store(nil)
 	l.propose(&wire.Command{Op: wire.OpReserveTime}) // the first command of a term skips identifiers
 	tasks.Go(func() { l.sweeper.run(ctx) })
+	tasks.Go(func() { l.trash.run(ctx) })
+	tasks.Go(func() { runCounter(ctx, l) })
 	tasks.Go(func() { settler{l.peers, l}.run(ctx) })
 	tasks.Go(func() { l.checks.run(ctx) })
 	tasks.Go(func() { l.mover.run(ctx) })

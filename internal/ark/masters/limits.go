@@ -118,6 +118,19 @@ const (
 	maxGrantList = 256                          // names that come with a delegation
 	maxDeferral  = time.Minute                  // the time of a deferred change may differ from the log's by this much
 
+	deferredFiles = 4 * wire.MaxCommands // room in a quota that a delegation needs; a holder has up to three batches queued
+	countBatch    = 1000                 // entries that one command counts
+	nameBatch     = 2000                 // entries that one command visits to name directories
+
+	trashScan      = 4096             // entries that one page of the trash reads
+	trashFreeShare = 10               // the trash makes way while less than 1/trashFreeShare of the space is free
+	reclaimPause   = 2 * time.Second  // after its data were collected, before it makes way again
+	reclaimTime    = 10 * time.Second // after that, for which writes to a full chain still wait
+
+	maxEvicted  = 1024    // sessions whose clients are refused a new one
+	listedLocks = 16      // of a file, in the description of a session
+	pathScan    = 500_000 // entries that are read to find the paths of a session's files
+
 	microseconds = 1000 // per millisecond: storage times are in microseconds, log times in milliseconds
 
 	maxWatchWait   = 20 * time.Second // longest wait of a topology watch

@@ -59,3 +59,21 @@ func checkLookup(q *wire.Query) namespace.Error {
 	}
 	return 0
 }
+
+// serveRead answers a request from a view that has all that was committed before it.
+func serveRead(m *Master, r *wire.Request, fileSystem uint64, answer func(*value) any) error {
+	m.afterReadIndex(r, func() {
+		v := m.state.read()
+		defer v.release()
+		err := m.requireOwn(fileSystem)
+		if err == nil {
+			a := answer(v)
+			if err = m.checkReads(); err == nil {
+				r.Reply(a, nil, nil)
+				return
+			}
+		}
+		r.Refuse(err)
+	})
+	return nil
+}

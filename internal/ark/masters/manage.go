@@ -25,7 +25,7 @@ func (m *Master) serveManage(r *wire.Request) error {
 		return err
 	}
 	m.afterReadIndex(r, func() {
-		e, err := l.mover.manage(q)
+		e, err := l.mover.manage(q, r.Peer)
 		if err != nil {
 			r.Refuse(err)
 			return
@@ -38,7 +38,7 @@ func (m *Master) serveManage(r *wire.Request) error {
 func refuse(format string, args ...any) error { return wire.Refused(wire.Invalid, format, args...) }
 
 // manage applies a change if a plan shows that it is feasible.
-func (m *mover) manage(q *wire.ManageRequest) (*wire.Estimate, error) {
+func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, error) {
 	defer m.lock()()
 	f, ready := m.ready()
 	switch {
@@ -48,6 +48,9 @@ func (m *mover) manage(q *wire.ManageRequest) (*wire.Estimate, error) {
 		return nil, refuse("this needs all servers upgraded: gopherwood ark status lists those that are not")
 	case !ready:
 		return nil, wire.Refused(wire.NotReady, "the leader has not heard from all servers yet")
+	}
+	if err := checkSharing(m.l, &f, q, by); err != nil {
+		return nil, err
 	}
 	c := change{ManageRequest: q, before: f, after: f}
 	if err := c.prepare(m.l.m.state.clock.now()); err != nil {
@@ -66,10 +69,10 @@ func (m *mover) manage(q *wire.ManageRequest) (*wire.Estimate, error) {
 	if !q.DryRun && !c.edit.IsZero() {
 		ctx, cancel := context.WithTimeout(m.l.term.Context(), requestTimeout)
 		defer cancel()
-		if _, err := m.l.call(ctx, &wire.Command{Op: wire.OpConfigure, Level: topology.LevelElastic, Edit: &c.edit}); err != nil {
+		if _, err := m.l.call(ctx, &wire.Command{Op: wire.OpConfigure, Level: f.Level, Edit: &c.edit}); err != nil {
 			return nil, wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err)
 		}
-		m.l.m.cfg.Logger.Info("an operator has changed disks or settings", "disks", len(c.edit.Modes), "mode", q.Mode, "settings", fmt.Sprintf("%+v", s.policy))
+		m.l.m.cfg.Logger.Info("an operator has changed disks or settings", "by", by, "disks", len(c.edit.Modes), "mode", q.Mode, "settings", changedSettings(f.Settings(), s.policy))
 	}
 	return m.estimate(s, plan, c.notes(s, m.l.m.r.Status().Members)), nil
 }
@@ -148,6 +151,12 @@ func (c *change) policy(now time.Time) (topology.Policy, error) {
 	if c.Paused != nil {
 		p.Paused = *c.Paused
 	}
+	if c.TrashMs != nil {
+		p.TrashMs = *c.TrashMs
+	}
+	if c.Roles != nil {
+		p.Roles = *c.Roles
+	}
 	if c.MaintenanceMs != nil {
 		if p.MaintenanceUntilMs = 0; *c.MaintenanceMs > 0 {
 			p.MaintenanceUntilMs = now.UnixMilli() + *c.MaintenanceMs
@@ -202,6 +211,12 @@ func (c *change) notes(s *survey, metadata []replica.MemberStatus) (notes []stri
 		if c.Mode != topology.Active && !m.Learner && slices.ContainsFunc(c.Disks, func(r wire.DiskRef) bool { return r.Server == m.ServerID && r.Disk < 0 }) {
 			notes = append(notes, fmt.Sprintf("server %d is also a metadata server, and stays one: keep it running, or replace it with gopherwood cluster first", m.ServerID))
 		}
+	}
+	if c.TrashMs != nil && *c.TrashMs == 0 {
+		notes = append(notes, "what is in the trash stays there until space is short, or until gopherwood ark trash empty")
+	}
+	if c.Roles != nil && *c.Roles {
+		notes = append(notes, "clients whose certificate has no role are refused; gopherwood ark clients shows them")
 	}
 	if c.Copies == 2 {
 		notes = append(notes, "with two replicas, one failure stops writes unless the metadata servers run with --min-copies 1")

@@ -37,6 +37,8 @@ type Config struct {
 	ChainsPerDisk int
 	// KeepRemoved is how long the chunks of a removed file stay. Default 30 s. For tests.
 	KeepRemoved time.Duration
+	// Trash is topology.Policy.TrashMs of a new cluster; negative: off. Default: a day. For tests.
+	Trash time.Duration
 	// ClusterChanged is called, with the state locked, for each command that changes the topology. For tests.
 	ClusterChanged func(before, after topology.Cluster)
 	// Quarantine is how long orphaned chunks are kept. Default: [DefaultQuarantine].
@@ -80,6 +82,7 @@ func Start(cfg Config) (*Master, error) {
 	}
 	cfg.ChainsPerDisk = cmp.Or(cfg.ChainsPerDisk, chainsPerDisk)
 	cfg.KeepRemoved = cmp.Or(cfg.KeepRemoved, keepRemoved)
+	cfg.Trash = max(0, cmp.Or(cfg.Trash, topology.DefaultTrashMs*time.Millisecond))
 	cfg.Quarantine = cmp.Or(cfg.Quarantine, DefaultQuarantine)
 	if cfg.FS == nil {
 		cfg.FS = vfs.OS()
@@ -174,6 +177,12 @@ func (m *Master) Serve(r *wire.Request) {
 		err = serveLookups(m, r)
 	case wire.KindRenew:
 		err = serveRenew(m, r)
+	case wire.KindTrash:
+		err = serveTrash(m, r)
+	case wire.KindQuotas:
+		err = serveQuotas(m, r)
+	case wire.KindClients:
+		err = serveClients(m, r)
 	case wire.KindCommand:
 		err = m.serveCommand(r)
 	case wire.KindWatch:
@@ -257,13 +266,15 @@ func (m *Master) serveCommand(r *wire.Request) error {
 	if err := r.Decode(codec.Exact{V: c}); err != nil {
 		return err
 	}
-	if err := validate(c); err != nil {
+	if err := cmp.Or(r.Peer.Require(roleFor(c)), validate(c)); err != nil {
 		return err
 	}
 	if err := cmp.Or(m.requireOwn(c.FileSystem), m.admit(c)); err != nil {
 		return err
 	}
 	c.FileSystem = 0 // it is not logged
+	stamp(m.state, c, r.Peer)
+	audit(m, c, r.Peer)
 	m.propose(r, codec.Append(nil, c))
 	return nil
 }
@@ -346,7 +357,7 @@ func (m *Master) serveHeartbeat(r *wire.Request) error {
 	if err := m.rejectForeign(p.FileSystem); err != nil {
 		return err
 	}
-	heard, err := l.recordHeartbeat(p)
+	heard, err := l.recordHeartbeat(p, r.Peer.Role)
 	if err != nil {
 		return err
 	}
@@ -393,7 +404,7 @@ func (m *Master) serveCheck(r *wire.Request) error {
 		return err
 	}
 	m.afterReadIndex(r, func() {
-		report, err := l.checks.poll(q)
+		report, err := l.checks.poll(q, r.Peer)
 		if err != nil {
 			r.Refuse(err)
 			return

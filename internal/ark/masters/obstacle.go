@@ -16,6 +16,7 @@ import (
 type obstacle struct {
 	delegated []namespace.Inode // directories to recall
 	inline    namespace.Inode   // or else a file whose data have to be in a chunk
+	uncounted namespace.Inode   // or else a directory whose usage has to be known
 }
 
 func delegationObstacle(c *namespace.Conflicts) *obstacle {
@@ -36,6 +37,9 @@ func (v *value) obstacleToCommand(c *wire.Command) *obstacle {
 			return o
 		}
 	}
+	if dir := v.uncountedMove(c); dir != 0 {
+		return &obstacle{uncounted: dir}
+	}
 	var a namespace.Attr
 	switch opensForChunks := c.Op == wire.OpOpen && c.Level < topology.LevelSmallFiles; {
 	case opensForChunks && !opensByInode(c):
@@ -51,7 +55,7 @@ func (v *value) obstacleToCommand(c *wire.Command) *obstacle {
 
 // visitSubjects looks up all that a command names.
 func (v *value) visitSubjects(c *wire.Command, conflicts *namespace.Conflicts) {
-	moves := (c.Op == wire.OpRemove || c.Op == wire.OpRename || c.Op == wire.OpRenameAt) && !planted.AncestorNotRecalled.On()
+	moves := (c.Op == wire.OpRemove || c.Op == wire.OpRename || c.Op == wire.OpRenameAt || c.Op == wire.OpSetQuota) && !planted.AncestorNotRecalled.On()
 	visit := func(a namespace.Attr, err error) {
 		if conflicts.Add(a.ID); err == nil && moves && a.Kind == namespace.Dir {
 			conflicts.AddBelow(a.ID)
@@ -67,6 +71,11 @@ func (v *value) visitSubjects(c *wire.Command, conflicts *namespace.Conflicts) {
 	for _, e := range []namespace.Entry{{Dir: c.Dir, Name: c.Name}, {Dir: c.ToDir, Name: c.ToName}} {
 		if e.Dir != 0 {
 			visit(v.names.Lookup(e.Dir, e.Name))
+		}
+	}
+	for _, item := range c.Items {
+		if item.To != "" {
+			visit(v.names.ResolveNoFollow(namespace.Root, item.To))
 		}
 	}
 	conflicts.Add(c.Inode)
@@ -106,12 +115,16 @@ func (all obstacles) remove(ctx context.Context, o *obstacle) error {
 	if len(o.delegated) > 0 {
 		return recaller{all}.recall(ctx, o.delegated)
 	}
+	if o.uncounted != 0 { // the retry meets it again until it is complete
+		_, err := all.call(ctx, &wire.Command{Op: wire.OpCount, Inode: o.uncounted})
+		return err
+	}
 	return inlineMover{all}.move(ctx, o.inline)
 }
 
 // call proposes a command of this server's own, and waits for the result.
 func (all obstacles) call(ctx context.Context, c *wire.Command) (*wire.Result, error) {
-	c.Level = topology.LevelSmallFiles
+	c.Level = operations[c.Op].level
 	d, err := all.m.r.Do(ctx, codec.Append(nil, c))
 	if err = cmp.Or(err, all.m.state.Err()); err != nil {
 		return nil, errUnavailable(err)

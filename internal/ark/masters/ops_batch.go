@@ -6,7 +6,7 @@ import (
 
 // The handler of a batch uses the table of operations, so the table's declaration can't name it.
 func init() {
-	operations[wire.OpBatch] = operation{fromSession, small, checkBatch, txn.batch, usesFiles}
+	operations[wire.OpBatch] = operation{fromSession, writer, small, checkBatch, txn.batch, usesFiles}
 }
 
 // batch applies several commands of one session. None of them has to wait for another client.
@@ -14,7 +14,7 @@ func (t txn) batch(c *wire.Command) *wire.Result {
 	t.delegations().NoteProgress(c.Holder)
 	all := &wire.Result{Time: t.now * microseconds, Batch: make([]wire.Result, len(c.Batch))}
 	for i, one := range c.Batch {
-		one.Session, one.Time = c.Session, c.Time
+		one.Session, one.Time, one.Clock = c.Session, c.Time, c.Clock
 		then := t
 		if limit := maxDeferral.Milliseconds(); one.At > t.now-limit && one.At < t.now+limit {
 			then.now = one.At

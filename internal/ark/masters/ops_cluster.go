@@ -90,8 +90,17 @@ func (t txn) extendLeases(c *wire.Command) *wire.Result {
 
 // upgrade raises the feature level.
 func (t txn) upgrade(c *wire.Command) *wire.Result {
-	t.cluster.Level = max(t.cluster.Level, c.Level)
+	if t.raiseLevel(c.Level); c.Level >= topology.LevelSharing && len(t.cluster.Tables) == 0 {
+		t.cluster.Policy.TrashMs = c.Until
+	}
 	t.cluster.Rev++
 	t.lineage.Ensemble = cmp.Or(t.lineage.Ensemble, c.ID)
 	return &wire.Result{}
+}
+
+func (t txn) raiseLevel(to uint16) {
+	if t.cluster.Level = max(t.cluster.Level, to); t.cluster.Level >= topology.LevelSharing {
+		t.dirNames().Begin()
+		t.dirNames().Step(nameBatch)
+	}
 }

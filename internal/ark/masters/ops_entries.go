@@ -29,6 +29,7 @@ func (t txn) createInode(c *wire.Command) (namespace.Inode, error) {
 	}
 	if c.Name == "" && opens { // O_TMPFILE
 		a, err = t.names.CreateTemp(t.now, sessionOf(c), a)
+		t.quotas().Intend(a.ID, c.Dir)
 	} else if a, err = t.names.Make(t.now, c.Dir, c.Name, a); err == nil && opens {
 		_, err = t.names.Open(sessionOf(c), a.ID)
 	}

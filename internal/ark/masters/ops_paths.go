@@ -88,6 +88,11 @@ func (t txn) giveName(id namespace.Inode, p string) (namespace.Attr, error) {
 
 // linkTemp gives a completely written temporary file its name and length, and closes it.
 func (t txn) linkTemp(c *wire.Command) *wire.Result {
+	if t.quotas().Len() > 0 {
+		if dir, name, _ := t.parent(c.Path); t.quotas().AdmitFile(dir, name, c.Length) != nil {
+			return reply(namespace.Attr{}, namespace.OverQuota)
+		}
+	}
 	if _, err := t.giveName(c.Inode, c.Path); err != nil {
 		return reply(namespace.Attr{}, err)
 	}
@@ -117,6 +122,9 @@ func (t txn) mknod(c *wire.Command) *wire.Result {
 	if old, err := t.names.Lookup(dir, name); err == nil && c.Replace {
 		if old.Kind == namespace.Dir {
 			return reply(namespace.Attr{}, namespace.IsDir)
+		}
+		if t.quotas().AdmitFile(dir, "", 0) != nil {
+			return reply(namespace.Attr{}, namespace.OverQuota)
 		}
 		if err := t.names.Remove(t.now, dir, name, false); err != nil {
 			return reply(namespace.Attr{}, err)

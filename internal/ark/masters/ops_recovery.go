@@ -18,7 +18,7 @@ const lostAndFound = "/lost+found"
 
 // newEpoch separates a restored state from the history that it has lost.
 func (t txn) newEpoch(c *wire.Command) *wire.Result {
-	t.cluster.Level = max(t.cluster.Level, c.Level)
+	t.raiseLevel(c.Level)
 	t.cluster.BeginEpoch(c.Epoch)
 	t.skipTo(c.Epoch * 1000)
 	backup := t.lineage

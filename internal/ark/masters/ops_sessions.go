@@ -2,6 +2,7 @@ package masters
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"gopherwood/internal/ark/namespace"
@@ -10,9 +11,13 @@ import (
 	"gopherwood/internal/planted"
 )
 
-func (t txn) openSession(*wire.Command) *wire.Result {
+func (t txn) openSession(c *wire.Command) *wire.Result {
+	if slices.Contains(t.evicted, c.ID) {
+		return &wire.Result{NoSession: true, Evicted: true}
+	}
 	t.lastSession++
 	t.sessions[t.lastSession], t.lastActive[t.lastSession] = &session{ID: t.lastSession, Seen: t.now}, time.Now()
+	t.sessions[t.lastSession].describe(c, t.now)
 	return &wire.Result{Session: t.lastSession, Time: t.now * microseconds, Lease: t.renew(t.lastSession)}
 }
 
@@ -78,4 +83,22 @@ func (t txn) closeSession(c *wire.Command) *wire.Result {
 		delete(t.lastActive, c.ID)
 	}
 	return &wire.Result{More: more}
+}
+
+// evict stops a session from renewing its write lease and its delegations. It keeps its locks until the reaper has fenced it.
+func (t txn) evict(c *wire.Command) *wire.Result {
+	s := t.sessions[c.ID]
+	if s == nil {
+		return &wire.Result{Error: namespace.NotFound}
+	}
+	if !s.Evicted {
+		s.Evicted, s.saved = true, false
+		t.evicted = append(slices.Clone(t.evicted[max(0, len(t.evicted)+1-maxEvicted):]), s.ID)
+	}
+	for _, d := range slices.Collect(t.delegations().All) {
+		if d.Session == namespace.Session(s.ID) {
+			t.delegations().Recall(d.Dir)
+		}
+	}
+	return &wire.Result{}
 }

@@ -1,39 +1,18 @@
 package masters
 
 import (
-	"go/ast"
-	"go/parser"
-	"go/token"
-	"go/types"
-	"path/filepath"
-	"strconv"
 	"testing"
 
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/ark/wire/wiretest"
 )
 
 // declaredOps reads the constants of type wire.Op from the source.
 func declaredOps(t *testing.T) map[wire.Op]string {
-	names, _ := filepath.Glob("../wire/*.go")
-	fset := token.NewFileSet()
-	var files []*ast.File
-	for _, name := range names {
-		f, err := parser.ParseFile(fset, name, nil, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if f.Name.Name == "wire" {
-			files = append(files, f)
-		}
-	}
-	pkg, _ := (&types.Config{Error: func(error) {}}).Check("wire", fset, files, nil) // the constants need no imports
 	ops := map[wire.Op]string{}
-	for _, name := range pkg.Scope().Names() {
-		if c, ok := pkg.Scope().Lookup(name).(*types.Const); ok && c.Type().String() == "wire.Op" {
-			n, _ := strconv.Atoi(c.Val().String())
-			ops[wire.Op(n)] = name
-		}
+	for number, name := range wiretest.Constants(t, "Op") {
+		ops[wire.Op(number)] = name
 	}
 	return ops
 }
@@ -44,7 +23,7 @@ func TestEveryOperationHasARow(t *testing.T) {
 		t.Errorf("package wire declares %d operations, and the table has %d rows", len(ops), len(operations))
 	}
 	for number, name := range ops {
-		if op := operations[number]; op.from == 0 || op.apply == nil || op.level > topology.MaxLevel {
+		if op := operations[number]; op.from == 0 || op.role == wire.NoRole || op.apply == nil || op.level > topology.MaxLevel {
 			t.Errorf("wire.%s needs a complete row in ops.go", name)
 		}
 	}

@@ -58,6 +58,9 @@ func (v *value) addPOSIX(q *wire.Query, r *wire.QueryResult) (err error) {
 	if q.Data && r.Attr.Inline {
 		r.Data = contents.Inline().Read(r.Attr.ID)
 	}
+	if q.Room {
+		r.Room = v.roomOf(r.Attr.ID)
+	}
 	switch xattrs := namespace.XattrsOf(v.names); {
 	case q.Xattr != "":
 		r.Value, err = xattrs.Get(r.Attr.ID, q.Xattr)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/planted"
 )
 
 // uptime measures how long commands have been applied without a pause. The leader proposes one every few seconds, so a
@@ -22,7 +23,7 @@ func (u *uptime) exceeds(d time.Duration) bool {
 	return time.Since(u.last) <= outagePause && time.Since(u.since) > d
 }
 
-// reaper expires idle sessions. It fences them first: cluster time passes the end of their write lease, and every
+// reaper expires idle and evicted sessions. It fences them first: cluster time passes the end of their write lease, and every
 // storage server either learns that time or loses its own lease.
 type reaper struct {
 	l      *leader
@@ -38,10 +39,11 @@ type fence struct {
 func (r *reaper) silent() (silent []session) {
 	const idleLimit = SessionTimeout - MaxLease
 	state := r.l.m.state
+	reach := state.clock.now().Add(writeLease + clockAhead + clockSkew).UnixMicro() // so that evictions in a row do not drive cluster time further ahead
 	state.mu.RLock()
 	for _, s := range state.sessions {
-		if s.Ended || time.Since(state.lastActive[s.ID]) > idleLimit && time.Since(r.l.began) > idleLimit && state.uptime.exceeds(idleLimit) {
-			silent = append(silent, session{ID: s.ID, Lease: s.Lease, Ended: s.Ended})
+		if s.Ended || s.Evicted && s.Lease <= reach || time.Since(state.lastActive[s.ID]) > idleLimit && time.Since(r.l.began) > idleLimit && state.uptime.exceeds(idleLimit) {
+			silent = append(silent, session{ID: s.ID, Lease: s.Lease, Ended: s.Ended, Evicted: s.Evicted, Peer: s.Peer, Client: s.Client})
 		}
 	}
 	state.mu.RUnlock()
@@ -53,11 +55,11 @@ func (r *reaper) expire() {
 	r.fenced = make(map[uint64]fence)
 	for _, s := range r.silent() {
 		f, known := earlier[s.ID]
-		if !s.Ended && (!known || f.lease != s.Lease) {
+		if !s.Ended && (!known || f.lease != s.Lease) && (!s.Evicted || !planted.EvictedUnfenced.On()) {
 			f = r.fence(s.Lease)
 		}
-		if r.fenced[s.ID] = f; s.Ended || time.Since(f.at) > MaxLease {
-			r.l.m.cfg.Logger.Debug("client session expired", "session", s.ID)
+		if r.fenced[s.ID] = f; s.Ended || time.Since(f.at) > max(MaxLease, revokeAfter) {
+			r.l.m.cfg.Logger.Info("closing the session of a client that is silent or evicted", "session", s.ID, "client", s.label())
 			r.l.propose(&wire.Command{Op: wire.OpCloseSession, ID: s.ID, Until: s.Lease})
 		}
 	}

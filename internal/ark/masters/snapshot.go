@@ -31,18 +31,19 @@ type snapshotHeader struct {
 	Sessions int              `cbor:"5,keyasint,omitempty"`
 	Format   int              `cbor:"6,keyasint"`
 
-	Lineage      lineage `cbor:"7,keyasint,omitzero"`
-	Ranges       int     `cbor:"8,keyasint,omitempty"`
-	ExtraLeaseMs int64   `cbor:"9,keyasint,omitempty"`
+	Lineage      lineage  `cbor:"7,keyasint,omitzero"`
+	Ranges       int      `cbor:"8,keyasint,omitempty"`
+	ExtraLeaseMs int64    `cbor:"9,keyasint,omitempty"`
+	Evicted      []uint64 `cbor:"10,keyasint,omitempty"`
 }
 
 func (v *value) header() snapshotHeader {
-	return snapshotHeader{v.cluster, v.lastSession, v.files, v.reservedUntil, len(v.sessions), int(v.cluster.Level) + 1, v.lineage, v.written().Len(), v.extraLeaseMs}
+	return snapshotHeader{v.cluster, v.lastSession, v.files, v.reservedUntil, len(v.sessions), int(v.cluster.Level) + 1, v.lineage, v.written().Len(), v.extraLeaseMs, v.evicted}
 }
 
 // value returns a state without sessions and without a namespace.
 func (h *snapshotHeader) value() value {
-	return value{cluster: h.Cluster, lastSession: h.Last, files: h.Files, reservedUntil: h.Until, sessions: make(map[uint64]*session), lineage: h.Lineage, extraLeaseMs: h.ExtraLeaseMs}
+	return value{cluster: h.Cluster, lastSession: h.Last, files: h.Files, reservedUntil: h.Until, sessions: make(map[uint64]*session), lineage: h.Lineage, extraLeaseMs: h.ExtraLeaseMs, evicted: h.Evicted}
 }
 
 func (h *snapshotHeader) checkFormat() error {
@@ -62,7 +63,10 @@ func (s *State) View() (replica.View, error) {
 	defer s.mu.RUnlock()
 	v.lineage.Marks, v.sessions = maps.Clone(s.lineage.Marks), make(map[uint64]*session, len(s.sessions))
 	for id, one := range s.sessions {
-		v.sessions[id] = &session{ID: one.ID, Seen: one.Seen, Last: maps.Clone(one.Last), Lease: one.Lease, Ended: one.Ended}
+		v.sessions[id] = &session{
+			ID: one.ID, Seen: one.Seen, Last: maps.Clone(one.Last), Lease: one.Lease, Ended: one.Ended,
+			Peer: one.Peer, Client: one.Client, ReportedAt: one.ReportedAt, ReadRate: one.ReadRate, WriteRate: one.WriteRate, Evicted: one.Evicted,
+		}
 	}
 	return view{v}, nil
 }

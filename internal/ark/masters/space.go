@@ -9,7 +9,7 @@ import (
 
 // serveStatFS replies with the total and free space for files.
 func serveStatFS(m *Master, r *wire.Request) error {
-	var q wire.WatchRequest
+	var q wire.SpaceRequest
 	_ = r.Decode(&q) // clients up to version 0.3.0 send nothing
 	if err := m.requireOwn(q.FileSystem); err != nil {
 		return err
@@ -18,17 +18,18 @@ func serveStatFS(m *Master, r *wire.Request) error {
 	if err != nil {
 		return err
 	}
-	m.state.mu.RLock()
-	f, inodes := m.state.cluster, m.state.names.Len()
-	m.state.mu.RUnlock()
+	v := m.state.read()
+	defer v.release()
+	f := v.cluster
 	l.mu.Lock()
 	space, heard := spaceOf(&f, l.seen), len(l.seen)
 	l.mu.Unlock()
 	if heard < len(f.Servers) && l.now() <= Times.Evict {
 		return wire.Refused(wire.NotReady, "the new leader has not heard from all servers yet")
 	}
-	space.Inodes = uint64(inodes)
-	r.Reply(&space, nil, nil)
+	space.Free = min(space.Total, space.Free+uint64(max(0, v.trash().Totals().Frees))) // the trash makes way
+	space.Inodes = uint64(v.names.Len())
+	r.Reply(new(v.withinQuotas(space, q.Dir)), nil, nil)
 	return nil
 }
 

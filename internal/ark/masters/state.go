@@ -2,6 +2,7 @@ package masters
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -48,7 +49,8 @@ type value struct {
 	files         uint64 // files created; selects the first chain of the next one
 	reservedUntil int64  // upper bound on the cluster time issued, in microseconds
 	lineage       lineage
-	extraLeaseMs  int64 // see leases
+	extraLeaseMs  int64    // see leases
+	evicted       []uint64 // the last maxEvicted sessions that were evicted; copied on write
 }
 
 // session is a client session.
@@ -61,6 +63,15 @@ type session struct {
 
 	Lease int64 `cbor:"4,keyasint,omitempty"` // cluster time until which storage accepts its writes
 	Ended bool  `cbor:"5,keyasint,omitempty"` // some of its files are still to be closed
+
+	// These need topology.LevelSharing.
+
+	Peer       wire.Peer        `cbor:"6,keyasint,omitzero"`
+	Client     *wire.ClientInfo `cbor:"7,keyasint,omitempty"` // as last reported; it is not modified
+	ReportedAt int64            `cbor:"8,keyasint,omitempty"`
+	ReadRate   int64            `cbor:"9,keyasint,omitempty"`
+	WriteRate  int64            `cbor:"10,keyasint,omitempty"`
+	Evicted    bool             `cbor:"11,keyasint,omitempty"`
 
 	saved bool // the database has it as it is; guarded by storage.turn
 }
@@ -127,8 +138,8 @@ func (s *State) applyOnce(now int64, c *wire.Command) any {
 		return txn{s, now}.do(c)
 	}
 	v := s.sessions[c.Session]
-	if v == nil || v.Ended && c.Op != wire.OpCloseSession {
-		return &wire.Result{NoSession: true}
+	if v == nil || v.Evicted || v.Ended && c.Op != wire.OpCloseSession || !v.admits(c) {
+		return &wire.Result{NoSession: true, Evicted: slices.Contains(s.evicted, c.Session)}
 	}
 	v.Seen, v.saved, s.lastActive[v.ID] = now, false, time.Now()
 	l := v.Last[c.Channel]
@@ -141,6 +152,7 @@ func (s *State) applyOnce(now int64, c *wire.Command) any {
 	if o := s.obstacleToCommand(c); o != nil {
 		return o
 	}
+	v.describe(c, now)
 	d := txn{s, now}.do(c)
 	if v.Last == nil {
 		v.Last = make(map[uint32]lastCommand)

@@ -18,6 +18,8 @@ func (l *leader) status() *wire.Status {
 	state := l.m.state
 	state.mu.RLock()
 	s.Cluster, s.Inodes, s.Sessions = state.cluster, state.names.Names(), len(state.sessions)
+	trash := state.trash().Totals()
+	s.Trash, s.Inodes = trash.Size, s.Inodes-int(trash.Size.Files-trash.Entries) // the entries of its trees have names
 	s.Removed = max(0, namespace.GarbageOf(state.names).Len()-deferred)
 	state.mu.RUnlock()
 	s.Movement, s.Cluster.Servers = l.mover.movement(s.Cluster.Rev), l.listed(s.Cluster.Servers)

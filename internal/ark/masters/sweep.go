@@ -55,8 +55,8 @@ func (s *sweeper) reset() {
 // round empties the removed directories, and collects the files that are due, in alternating batches.
 func (s *sweeper) round(ctx context.Context) error {
 	s.delayed = 0
-	var nextDir, nextFile namespace.Inode
-	for moreDirs, moreFiles := true, true; (moreDirs || moreFiles) && ctx.Err() == nil && !s.l.rolledBack.Load(); {
+	var nextDir, nextFile, nextExpired namespace.Inode
+	for moreDirs, moreFiles := true, true; (moreDirs || moreFiles || nextExpired != 0) && ctx.Err() == nil && !s.l.rolledBack.Load(); {
 		s.age()
 		var err error
 		if nextDir, moreDirs, err = s.purgeDirs(ctx, nextDir); err != nil {
@@ -65,7 +65,11 @@ func (s *sweeper) round(ctx context.Context) error {
 		if !moreFiles { // a large directory takes long, and more files become due meanwhile
 			nextFile, s.delayed = 0, 0
 		}
-		if nextFile, moreFiles, err = s.collect(ctx, nextFile); err != nil {
+		if nextFile, err = s.collect(ctx, s.due, nextFile); err != nil {
+			return err
+		}
+		moreFiles = nextFile != 0
+		if nextExpired, err = s.collect(ctx, s.expired, nextExpired); err != nil {
 			return err
 		}
 	}
@@ -129,7 +133,17 @@ func (s *sweeper) due(from namespace.Inode) (files []namespace.Attr, next namesp
 	}
 	now := s.l.m.state.read()
 	defer now.release()
-	ids := namespace.GarbageOf(s.views[0].names).All(from, sweepBatch)
+	return s.stillGarbage(now, namespace.GarbageOf(s.views[0].names).All(from, sweepBatch))
+}
+
+// expired is like due, for the files that have waited in the trash.
+func (s *sweeper) expired(from namespace.Inode) (files []namespace.Attr, next namespace.Inode, err error) {
+	now := s.l.m.state.read()
+	defer now.release()
+	return s.stillGarbage(now, namespace.GarbageOf(now.names).Expired(from, sweepBatch))
+}
+
+func (s *sweeper) stillGarbage(now *value, ids []namespace.Inode) (files []namespace.Attr, next namespace.Inode, err error) {
 	for _, id := range ids {
 		if a, still := namespace.GarbageOf(now.names).Stat(id); !still {
 			delete(s.pendingChains, id)
@@ -143,20 +157,20 @@ func (s *sweeper) due(from namespace.Inode) (files []namespace.Attr, next namesp
 	return files, next, now.names.Err()
 }
 
-// collect collects one batch, starting at inode from. It returns where to continue, and whether there is more.
-func (s *sweeper) collect(ctx context.Context, from namespace.Inode) (next namespace.Inode, more bool, err error) {
-	files, next, err := s.due(from)
+// collect collects one batch of due or expired, starting at inode from. It returns where to continue; 0 if there is no more.
+func (s *sweeper) collect(ctx context.Context, batch func(namespace.Inode) ([]namespace.Attr, namespace.Inode, error), from namespace.Inode) (next namespace.Inode, err error) {
+	files, next, err := batch(from)
 	f, _ := s.l.m.state.currentCluster()
 	if err != nil || f.Epoch != s.epoch {
-		return 0, false, err
+		return 0, err
 	}
 	if files, err = s.markForGC(ctx, &f, files); err != nil {
-		return 0, false, err
+		return 0, err
 	}
 	if purged := s.purge(ctx, &f, files); len(purged) > 0 {
 		_, err = s.l.call(ctx, &wire.Command{Op: wire.OpDeleteInodes, Inodes: purged})
 	}
-	return next, next != 0, err
+	return next, err
 }
 
 // markForGC marks the files that no reader has pinned, so that none can pin them any more, and returns them.

@@ -25,9 +25,16 @@ func (t txn) do(c *wire.Command) *wire.Result {
 	case op.effect == addsFiles && t.cluster.MetadataFull:
 		return &wire.Result{Error: namespace.NoSpace}
 	}
+	t.trash().SetRemover(t.removerOf(c))
 	d := op.apply(t, c)
+	if d.Error == namespace.OverQuota {
+		d.Text = d.Error.Error() // for older clients
+	}
 	if d.Error != 0 || d.Text != "" {
 		return d
+	}
+	if len(d.Files) > 0 && d.Files[0].Kind == namespace.File {
+		d.Room = t.roomOf(d.Files[0].ID)
 	}
 	if op.effect >= changesFiles && c.Session != 0 && t.cluster.Level >= topology.LevelIntegrity {
 		t.lineage.Changes++

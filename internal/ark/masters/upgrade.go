@@ -23,7 +23,7 @@ func (l *leader) upgrade() {
 		l.rolledBack.Store(true) // the new epoch raises the level, too
 		return
 	}
-	_, err := l.call(l.term.Context(), &wire.Command{Op: wire.OpUpgrade, Level: topology.MaxLevel, ID: l.ensemble.id})
+	_, err := l.call(l.term.Context(), &wire.Command{Op: wire.OpUpgrade, Level: topology.MaxLevel, ID: l.ensemble.id, Until: l.m.cfg.Trash.Milliseconds()})
 	if err == nil && len(f.Tables) > 0 {
 		l.m.cfg.Logger.Info("all servers are upgraded; earlier versions can no longer open their data", "feature_level", topology.MaxLevel)
 	}

@@ -16,7 +16,7 @@ func validate(c *wire.Command) error {
 	if op.from&fromAnyone == 0 && (op.from&fromSession == 0 || c.Session == 0) {
 		return errUnsupported(c)
 	}
-	c.Term = 0
+	c.Term, c.Peer, c.Clock = 0, nil, 0
 	if c.Op == wire.OpCloseSession {
 		c.ID, c.Until = c.Session, 0
 	}
@@ -35,6 +35,9 @@ func checkFields(c *wire.Command) error {
 	if c.Set != nil && !c.Set.Valid() {
 		return wire.Refused(wire.Invalid, "the mode or the modification time is out of range")
 	}
+	if c.By != nil && len(c.By.Program) > wire.MaxLabel || c.Client != nil && max(len(c.Client.Host), len(c.Client.Purpose), len(c.Client.Process.Program)) > wire.MaxLabel {
+		return wire.Refused(wire.Invalid, "the name of a client or a program has up to %d bytes", wire.MaxLabel)
+	}
 	if op.validate == nil {
 		return nil
 	}
@@ -50,6 +53,8 @@ func levelOf(c *wire.Command) uint16 { return max(operations[c.Op].level, levelO
 
 func levelOfFields(c *wire.Command) uint16 {
 	switch {
+	case c.By != nil, c.Client != nil, c.Quota != nil, c.Items != nil, c.Peer != nil, c.Clock != 0:
+		return topology.LevelSharing
 	case c.Flags >= wire.Delegate, c.Data != nil, c.Holder != 0, c.Batch != nil, c.At != 0, c.Edit != nil && c.Edit.NoInline != nil:
 		return topology.LevelSmallFiles
 	case c.Flags&wire.Buffered != 0, c.Time != 0, c.Edit != nil && (c.Edit.Full != nil || c.Edit.MetadataFull != nil):

@@ -33,6 +33,7 @@ var (
 	valued = map[string]string{
 		"memory": "1GiB", "cache_timeout": "10s", "timeout": "30s", "log_file": "FILE", "log_level": "debug",
 		"tls_cert": "FILE", "tls_key": "FILE", "tls_ca": "FILE", "debug_address": "127.0.0.1:6060", "socket": "FILE",
+		"subdir": "/projects/a", "metrics_address": ":9409",
 	}
 )
 

@@ -16,6 +16,9 @@ func (t *Tree) Make(now int64, dir Inode, name string, a Attr) (Attr, error) {
 	case len(a.Target) > MaxTarget:
 		return Attr{}, TooLong
 	}
+	if err := QuotasOf(t).AdmitFile(dir, name, 0); err != nil {
+		return Attr{}, err
+	}
 	t.totals.Last++
 	made := Attr{ID: t.totals.Last, Kind: a.Kind, Mode: a.Mode, UID: a.UID, GID: a.GID, Target: a.Target, Layout: a.Layout, Modified: now}
 	made.Major, made.Minor = a.Major, a.Minor
@@ -50,13 +53,14 @@ func (t *Tree) LinkReplace(now int64, id, dir Inode, name string) (Attr, error) 
 		return a, err
 	}
 	switch old, err := t.Lookup(dir, name); {
-	case err != nil:
 	case old.ID == id:
 		return a, nil
 	case old.Kind == Dir:
 		return a, IsDir
-	default:
-		t.removeEntry(now, dir, name, old.ID)
+	case QuotasOf(t).admitInode(id, 0, dir, name) != nil:
+		return a, OverQuota
+	case err == nil:
+		t.discard(now, dir, name, old.ID)
 	}
 	t.addEntry(now, dir, name, id)
 	return t.Stat(id)
@@ -80,14 +84,14 @@ func (t *Tree) Link(now int64, id, dir Inode, name string) (Attr, error) {
 	case a.Nlink == 0:
 		return a, NotFound
 	}
-	if err := t.checkNameFree(dir, name); err != nil {
+	if err := cmp.Or(t.checkNameFree(dir, name), QuotasOf(t).admitInode(id, 0, dir, name)); err != nil {
 		return a, err
 	}
 	t.addEntry(now, dir, name, id)
 	return t.Stat(id)
 }
 
-// LinkTemp gives an open, unnamed file a name that is free.
+// LinkTemp gives an open, unnamed file a name that is free, whatever the quotas.
 func (t *Tree) LinkTemp(now int64, id, dir Inode, name string) (Attr, error) {
 	a, err := t.file(id)
 	if err == nil && (a.Nlink > 0 || a.Open == 0) {
@@ -109,7 +113,10 @@ func (t *Tree) Remove(now int64, dir Inode, name string, all bool) error {
 	if a.Kind == Dir && !all && !t.isEmpty(a.ID) {
 		return NotEmpty
 	}
-	t.removeEntry(now, dir, name, a.ID)
+	if t.remover != nil && !t.inside(dir, Root) { // it is in the trash
+		return NotFound
+	}
+	t.discard(now, dir, name, a.ID)
 	return nil
 }
 
@@ -125,18 +132,19 @@ func (t *Tree) Rename(now int64, dir Inode, name string, to Inode, newName strin
 	if a.Kind == Dir && t.inside(to, a.ID) {
 		return Invalid
 	}
-	if old, err := t.Lookup(to, newName); err == nil {
-		switch {
-		case old.ID == a.ID:
-			return nil // hard links to one file: both stay
-		case a.Kind == Dir && old.Kind != Dir:
-			return NotDir
-		case a.Kind != Dir && old.Kind == Dir:
-			return IsDir
-		case old.Kind == Dir && !t.isEmpty(old.ID):
-			return NotEmpty
-		}
-		t.removeEntry(now, to, newName, old.ID)
+	switch old, err := t.Lookup(to, newName); {
+	case old.ID == a.ID:
+		return nil // hard links to one file: both stay
+	case err == nil && a.Kind == Dir && old.Kind != Dir:
+		return NotDir
+	case a.Kind != Dir && old.Kind == Dir:
+		return IsDir
+	case old.Kind == Dir && !t.isEmpty(old.ID):
+		return NotEmpty
+	case QuotasOf(t).admitInode(a.ID, dir, to, newName) != nil:
+		return OverQuota
+	case err == nil:
+		t.discard(now, to, newName, old.ID)
 	}
 	t.removeEntry(now, dir, name, a.ID)
 	t.addEntry(now, to, newName, a.ID)
@@ -234,17 +242,19 @@ func (t *Tree) close(o Opened, times uint32) {
 // PurgeDir removes up to limit entries from a removed directory, and reports whether there are more. It deletes the
 // directory once it is empty.
 func (t *Tree) PurgeDir(now int64, id Inode, limit int) (more bool, err error) {
-	a, err := t.Stat(id)
+	d, found := t.get(id)
 	switch {
-	case err != nil:
-		return false, err
-	case a.Kind != Dir:
+	case !found:
+		return false, NotFound
+	case d.Kind != Dir:
 		return false, NotDir
-	case a.Nlink > 0 || id == Root:
+	case d.Nlink > 0 || id == Root || d.trashed > 0:
 		return false, Exists
 	}
 	for _, t.purged = range t.NextPurged(id, limit) {
-		t.removeEntry(now, id, t.purged.Name, t.purged.ID)
+		if t.removeEntry(now, id, t.purged.Name, t.purged.ID); d.expired {
+			t.update(t.purged.ID, func(n *inode) { n.expired = true })
+		}
 	}
 	if more = !t.isEmpty(id); !more {
 		t.deleteInode(id)
@@ -265,13 +275,13 @@ func (t *Tree) NextPurged(id Inode, limit int) []Entry {
 
 // DeleteInode deletes a removed file whose chunks are gone.
 func (t *Tree) DeleteInode(id Inode) error {
-	a, err := t.Stat(id)
+	n, found := t.get(id)
 	switch {
-	case err != nil:
-		return err
-	case a.Kind == Dir:
+	case !found:
+		return NotFound
+	case n.Kind == Dir:
 		return IsDir
-	case a.Nlink > 0 || a.Open > 0:
+	case n.Nlink > 0 || n.Open > 0 || n.trashed > 0:
 		return Exists
 	}
 	t.deleteInode(id)
@@ -287,15 +297,20 @@ func (t *Tree) addEntry(now int64, dir Inode, name string, id Inode) {
 		if e.Kind = n.Kind; n.Kind == Dir {
 			n.Parent = dir
 		}
+		if t.totals.Naming && n.Kind == Dir {
+			n.name = name
+		} else if t.totals.Naming && n.Kind == File {
+			n.lastDir = dir
+		}
 	})
 	t.insertEntry(e, func(d *Attr) { d.touch(now) })
 }
 
 // removeEntry unlinks an entry, and marks the inode as removed if that was its last link.
 func (t *Tree) removeEntry(now int64, dir Inode, name string, id Inode) {
-	e := Entry{Dir: dir, Name: name, ID: id}
+	e, counted := Entry{Dir: dir, Name: name, ID: id}, false
 	t.update(id, func(n *inode) {
-		n.Changed = now
+		n.Changed, counted = now, n.isCounted()
 		if n.Nlink--; n.Nlink == 0 {
 			n.removed, n.removedAt = true, now
 		}
@@ -303,6 +318,9 @@ func (t *Tree) removeEntry(now int64, dir Inode, name string, id Inode) {
 			n.Parent = 0
 		}
 	})
+	if counted {
+		CountsOf(t).unlinking(e)
+	}
 	t.deleteEntry(e, func(d *Attr) { d.touch(now) })
 }
 
@@ -367,4 +385,10 @@ func (t *Tree) inside(id, other Inode) bool {
 		id = a.Parent
 	}
 	return false
+}
+
+// inTrash reports whether an inode may be restored.
+func (t *Tree) inTrash(id Inode) bool {
+	n, _ := t.get(id)
+	return n.trashed > 0
 }

@@ -48,6 +48,9 @@ func (c Contents) Report(id Inode, truncations uint64, length int64, written []R
 	if a.Truncations != truncations || a.TrimTo != 0 {
 		return Behind
 	}
+	if len(written) == 0 && length-a.Length > QuotasOf(c.Tree).RoomOf(id) { // it only allocates
+		return OverQuota
+	}
 	for _, r := range written {
 		WrittenOf(c.Tree).Add(id, r)
 	}
@@ -90,6 +93,9 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 	if a.Unsettled() {
 		return Behind
 	}
+	if length-a.Length > QuotasOf(c.Tree).RoomOf(id) {
+		return OverQuota
+	}
 	reach = max(reach, a.Length, a.Reserved, WrittenOf(c.Tree).End(id, Range{Start: length, End: math.MaxInt64}))
 	restored := c.restored(&a)
 	switch {
@@ -130,7 +136,7 @@ func (c Contents) FinishTruncate(id Inode, truncations uint64) error {
 
 // Abandon records that a session, which is about to close a file, may not have reported all its writes.
 func (c Contents) Abandon(s Session, id Inode) {
-	if a, err := c.file(id, 0); err == nil && (a.Nlink > 0 || a.Open > 1) {
+	if a, err := c.file(id, 0); err == nil && (a.Nlink > 0 || a.Open > 1 || c.Tree.inTrash(id)) {
 		o, _ := c.Tree.opened.Get(Opened{Session: s, ID: id})
 		c.Tree.edit(id, func(a *Attr) {
 			if a.Edits = c.next(a.Edits); o.Buffered && !planted.GapsMeasured.On() {

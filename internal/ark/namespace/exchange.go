@@ -16,6 +16,8 @@ func Exchange(t *Tree, now int64, dir Inode, name string, to Inode, toName strin
 		return nil
 	case a.Kind == Dir && t.inside(to, a.ID), b.Kind == Dir && t.inside(dir, b.ID):
 		return Invalid
+	case QuotasOf(t).admitInode(a.ID, dir, to, toName) != nil, QuotasOf(t).admitInode(b.ID, to, dir, name) != nil:
+		return OverQuota
 	}
 	t.removeEntry(now, dir, name, a.ID)
 	t.removeEntry(now, to, toName, b.ID)

@@ -2,7 +2,7 @@ package namespace
 
 import "iter"
 
-// Garbage is the inodes that are neither linked nor open. For a file, the caller deletes the chunks and then calls
+// Garbage is the inodes that are not linked, open or in the trash. For a file, the caller deletes the chunks and then calls
 // [Tree.DeleteInode]; for a directory, it calls [Tree.PurgeDir].
 type Garbage struct{ t *Tree }
 
@@ -21,6 +21,14 @@ func (g Garbage) All(from Inode, limit int) []Inode {
 func (g Garbage) Dirs(from Inode, limit int) []Inode {
 	return first(limit, g.t.indexed(garbageDirsTable, g.t.totals.GarbageDirs, from))
 }
+
+// Expired is like All, for the files that have left the trash too late for a reader to pin them.
+func (g Garbage) Expired(from Inode, limit int) []Inode {
+	return first(limit, g.t.indexed(expiredTable, g.t.totals.Expired, from))
+}
+
+// HasExpired reports whether Expired has files, or may get some from a removed directory.
+func (g Garbage) HasExpired() bool { return g.t.totals.Expired+g.t.totals.GarbageDirs > 0 }
 
 // Stat returns the attributes of an inode, if it is garbage.
 func (g Garbage) Stat(id Inode) (Attr, bool) {

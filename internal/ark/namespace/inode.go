@@ -6,6 +6,7 @@
 //	          9 "b"    → 8                  9 dir, in 1
 //
 // An unlinked file is deleted when no session has it open: it is then [Garbage] until its chunks are gone, too.
+// While there is a [Trash], that keeps it first. [Quotas] limit what [Counts] sums up for a directory.
 // A directory may be removed recursively: its contents are deleted later, in batches, so no operation takes long.
 //
 // The metadata servers replicate a [Tree]. It has no clock and no randomness, and each operation depends only on its
@@ -169,6 +170,10 @@ const (
 
 	NotInline // the data have to be written to the file's chunks
 	Revoked   // the delegation under which a change was deferred
+
+	// This needs topology.LevelSharing.
+
+	OverQuota
 )
 
 // Error implements error.
@@ -210,6 +215,8 @@ func (e Error) Error() string {
 		return "the data do not fit into the metadata"
 	case Revoked:
 		return "another client took over the directory while this one was unreachable"
+	case OverQuota:
+		return "disk quota exceeded: remove files, or see gopherwood ark quota"
 	}
 	return fmt.Sprintf("error %d", uint8(e))
 }

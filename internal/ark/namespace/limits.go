@@ -25,6 +25,12 @@ const (
 	MaxLocks = 1 << 16
 	// MaxInline bounds a file's inline data.
 	MaxInline = 16 << 10
+	// MaxQuotas bounds the directories with a quota.
+	MaxQuotas = 10_000
+	// MaxKeptPath bounds the path of what goes to the trash, to four times what a system call accepts.
+	MaxKeptPath = 16 << 10
+
+	countPage = 32 // entries of a directory that are counted at a time
 
 	maxDelegations = 4096   // in a cluster, with those that were recalled lately
 	contendedAfter = 2      // recalls; a single one is often a handover to the next job

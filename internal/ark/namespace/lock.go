@@ -60,6 +60,9 @@ func (l Locks) of(id Inode) []Lock {
 	return all
 }
 
+// All yields all locks.
+func (l Locks) All(yield func(Lock) bool) { l.t.locks.Scan(yield) }
+
 // Conflict returns another owner's lock that conflicts with want; nil if there is none.
 func (l Locks) Conflict(want Lock) (found *Lock) {
 	l.t.locks.Ascend(Lock{ID: want.ID, Flock: want.Flock}, func(o Lock) bool {

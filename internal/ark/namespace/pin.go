@@ -1,5 +1,7 @@
 package namespace
 
+import "iter"
+
 // Pin records that a session reads a file, which therefore survives unlinking.
 type Pin struct {
 	Session Session `cbor:"1,keyasint"`
@@ -24,6 +26,20 @@ func (p Pins) Stat(id Inode) (Attr, error) {
 		return Attr{}, Stale
 	}
 	return n.Attr, nil
+}
+
+// Of yields the files that a session has pinned.
+func (p Pins) Of(s Session) iter.Seq[Inode] {
+	return func(yield func(Inode) bool) {
+		p.t.pins.Ascend(Pin{Session: s}, func(o Pin) bool { return o.Session == s && yield(o.ID) })
+	}
+}
+
+// WrittenBy yields the files that a session has open for writing.
+func (p Pins) WrittenBy(s Session) iter.Seq[Inode] {
+	return func(yield func(Inode) bool) {
+		p.t.opened.Ascend(Opened{Session: s}, func(o Opened) bool { return o.Session == s && yield(o.ID) })
+	}
 }
 
 // Pin pins a file, unless it is pinned by the session already, or stale.

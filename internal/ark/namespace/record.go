@@ -10,16 +10,22 @@ import (
 const (
 	totalsTable      = 'a' // one record
 	delegationTable  = 'b' // directory: a Delegation
+	cursorTable      = 'c' // directory: the name up to which it has been counted
 	inlineTable      = 'd' // inode: its data
 	entryTable       = 'e' // directory, name: kind and inode
 	garbageTable     = 'g' // inode that is neither linked nor open
 	garbageDirsTable = 'h' // those of them that are directories
 	inodeTable       = 'i' // inode: its record
+	expiredTable     = 'j' // those of the garbage that need not wait for readers
+	linkTable        = 'k' // inode, directory: further counted entries
 	lockTable        = 'l' // inode, flock, session, owner, start: a Lock
 	openedTable      = 'o' // session, inode: an Opened
 	pinTable         = 'p' // session, inode: a Pin
+	quotaTable       = 'q' // directory: a Quota
 	rangeTable       = 'r' // inode, end: the start of a written range, unless that is 0
+	trashTable       = 't' // a TrashID: a TrashEntry
 	unsettledTable   = 'u' // inode
+	uncountedTable   = 'v' // directory in the trash whose size is not known: its TrashID
 	xattrTable       = 'x' // inode, name: the value
 	endOfTables      = 'z' + 1
 )
@@ -58,6 +64,14 @@ type inode struct {
 	removed     bool // it has no links; see Removed for the next two
 	removedAt   int64
 	markedForGC bool
+
+	// These need topology.LevelSharing.
+
+	name    string // of a directory; see DirNames
+	lastDir Inode  // that a regular file was last linked into, or made for
+	trashed uint64 // entries of the trash
+	expired bool   // see Trash.Drop
+	counting
 }
 
 // written is what an inode's record says about its written ranges.
@@ -67,7 +81,7 @@ type written struct {
 }
 
 // isGarbage reports whether the inode awaits deletion.
-func (n *inode) isGarbage() bool { return n.removed && n.Open == 0 }
+func (n *inode) isGarbage() bool { return n.removed && n.Open == 0 && n.trashed == 0 }
 
 // numbers visits the fields in the order of their encoding, the usual ones first. New ones go at the end.
 func (n *inode) numbers(f *fields) {
@@ -77,7 +91,7 @@ func (n *inode) numbers(f *fields) {
 	number(f, &n.Modified)
 	f.time(&n.Changed, n.Modified)
 	f.time(&n.Accessed, n.Modified)
-	f.flags(&n.HasAccessed, &n.Mapped, &n.Sealed, &n.removed, &n.markedForGC, &n.Excess, &n.Inline)
+	f.flags(&n.HasAccessed, &n.Mapped, &n.Sealed, &n.removed, &n.markedForGC, &n.Excess, &n.Inline, &n.expired, &n.tracked, &n.complete)
 	number(f, &n.Layout.ChunkBytes)
 	number(f, &n.Layout.First)
 	number(f, &n.Layout.Stripe)
@@ -110,12 +124,18 @@ func (n *inode) numbers(f *fields) {
 	number(f, &lock.Next.Number)
 	number(f, &lock.RefusedAt)
 	number(f, &n.Moving)
+	number(f, &n.lastDir)
+	number(f, &n.trashed)
+	number(f, &n.countedIn)
+	number(f, &n.moreLinks)
+	number(f, &n.used.Bytes)
+	number(f, &n.used.Files)
 	if f.decoding && lock != (AppendLock{}) {
 		n.AppendLock = new(lock)
 	}
 }
 
-// encode returns a bit for each number that is not 0, those numbers, and a link's target. CBOR takes ten times as long
+// encode returns a bit for each number that is not 0, those numbers, and a link's target or a directory's name. CBOR takes ten times as long
 // to decode.
 func (n *inode) encode() []byte {
 	var f fields
@@ -128,8 +148,8 @@ func (n *inode) encode() []byte {
 			present, numbers = present|1<<i, binary.AppendUvarint(numbers, v)
 		}
 	}
-	b := make([]byte, 0, binary.MaxVarintLen64+len(numbers)+len(n.Target))
-	return append(append(binary.AppendUvarint(b, present), numbers...), n.Target...)
+	b := make([]byte, 0, binary.MaxVarintLen64+len(numbers)+len(n.Target)+len(n.name))
+	return append(append(binary.AppendUvarint(b, present), numbers...), n.Target+n.name...)
 }
 
 func (n *inode) decode(id Inode, b []byte) error {
@@ -146,7 +166,10 @@ func (n *inode) decode(id Inode, b []byte) error {
 	}
 	*n = inode{}
 	n.numbers(&f)
-	if n.ID, n.Target = id, string(b[size:]); present>>f.next != 0 {
+	if n.ID, n.Target = id, string(b[size:]); n.Kind == Dir {
+		n.name, n.Target = n.Target, ""
+	}
+	if present>>f.next != 0 {
 		return errRecord
 	}
 	return nil
@@ -190,9 +213,16 @@ func (f *fields) flags(all ...*bool) {
 	}
 }
 
+// countedBit is beside the kind in the first byte of an entry.
+const countedBit = 0x80
+
 // encode returns the value of an entry.
 func (e *Entry) encode() []byte {
-	return binary.AppendUvarint(append(make([]byte, 0, 1+binary.MaxVarintLen64), byte(e.Kind)), uint64(e.ID))
+	kind := byte(e.Kind)
+	if e.counted {
+		kind |= countedBit
+	}
+	return binary.AppendUvarint(append(make([]byte, 0, 1+binary.MaxVarintLen64), kind), uint64(e.ID))
 }
 
 func (e *Entry) decode(value []byte) error {
@@ -200,6 +230,6 @@ func (e *Entry) decode(value []byte) error {
 		return errRecord
 	}
 	id, _ := binary.Uvarint(value[1:])
-	e.Kind, e.ID = Kind(value[0]), Inode(id)
+	e.Kind, e.ID, e.counted = Kind(value[0]&^countedBit), Inode(id), value[0]&countedBit != 0
 	return nil
 }

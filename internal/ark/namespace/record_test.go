@@ -38,10 +38,14 @@ func TestRecordHasEveryField(t *testing.T) {
 	for i := range 200 {
 		var n inode
 		if i%10 > 0 {
-			for _, field := range []any{&n.Attr, &n.entries, &n.subdirs, &n.writtenTo, &n.ranges, &n.removed, &n.removedAt, &n.markedForGC} {
+			for _, field := range []any{&n.Attr, &n.entries, &n.subdirs, &n.writtenTo, &n.ranges, &n.removed, &n.removedAt, &n.markedForGC,
+				&n.lastDir, &n.trashed, &n.expired, &n.countedIn, &n.moreLinks, &n.used, &n.tracked, &n.complete} {
 				fill(t, r, reflect.ValueOf(field).Elem())
 			}
 			n.Subdirs, n.Holes = 0, 0 // only in replies
+			if n.Kind == Dir {
+				n.name, n.Target = n.Target, ""
+			}
 			n.setAppendLock(n.appendLock())
 		}
 		if err := got.decode(n.ID, n.encode()); err != nil || !reflect.DeepEqual(got, n) {

@@ -22,6 +22,11 @@ type totals struct {
 	InlineBytes int64  `cbor:"8,keyasint,omitempty"`
 	Serial      uint64 `cbor:"9,keyasint,omitempty"`  // the highest Delegation.Serial
 	Recalls     uint64 `cbor:"10,keyasint,omitempty"` // see Delegations.Recalls
+
+	Naming  bool        `cbor:"11,keyasint,omitempty"` // see DirNames
+	NamedTo string      `cbor:"12,keyasint,omitempty"` // the key of the last entry that it has visited; empty: all
+	Trash   TrashTotals `cbor:"13,keyasint,omitzero"`
+	Expired int         `cbor:"14,keyasint,omitempty"` // the records of expiredTable
 }
 
 // get returns an inode's record.
@@ -61,10 +66,13 @@ func (t *Tree) update(id Inode, change func(n *inode)) {
 	if !found { // the database has failed
 		return
 	}
-	before := n.membership()
+	before, length := n.membership(), n.Length
 	change(&n)
+	n.expired = n.expired && n.isGarbage()
 	t.store.Set(key(inodeTable, id), n.encode())
-	t.index(id, before, n.membership())
+	if t.index(id, before, n.membership()); n.Length != length && n.isCounted() {
+		CountsOf(t).resized(&n, n.Length-length)
+	}
 }
 
 // edit is update for the attributes.
@@ -88,14 +96,18 @@ func (t *Tree) deleteInode(id Inode) {
 	if n.Xattrs > 0 {
 		XattrsOf(t).deleteAll(id)
 	}
+	if n.tracked && !n.complete {
+		CountsOf(t).dropCursor(id)
+	}
+	t.quotas.Delete(Quota{Dir: id})
 	LocksOf(t).deleteAll(id)
 }
 
 // membership says which indexes list an inode.
-type membership struct{ garbage, garbageDir, unsettled bool }
+type membership struct{ garbage, garbageDir, unsettled, expired bool }
 
 func (n *inode) membership() membership {
-	return membership{n.isGarbage(), n.isGarbage() && n.Kind == Dir, n.Unsettled()}
+	return membership{n.isGarbage(), n.isGarbage() && n.Kind == Dir, n.Unsettled(), n.expired && n.Kind != Dir}
 }
 
 func (t *Tree) index(id Inode, before, after membership) {
@@ -111,6 +123,7 @@ func (t *Tree) index(id Inode, before, after membership) {
 	set(garbageTable, &t.totals.Garbage, before.garbage, after.garbage)
 	set(garbageDirsTable, &t.totals.GarbageDirs, before.garbageDir, after.garbageDir)
 	set(unsettledTable, &t.totals.Unsettled, before.unsettled, after.unsettled)
+	set(expiredTable, &t.totals.Expired, before.expired, after.expired)
 }
 
 // indexed yields the inodes of an index that has count records, from a number on. An empty index is not scanned: it may
@@ -151,9 +164,11 @@ func (t *Tree) entries(r kv.Range) iter.Seq[Entry] {
 	}
 }
 
+func entriesOf(dir Inode) kv.Range { return kv.Prefix(key(entryTable, dir)) }
+
 // entriesAfter returns up to limit entries of a directory that come after a name.
 func (t *Tree) entriesAfter(dir Inode, after string, limit int) (list []Entry) {
-	for e := range t.entries(kv.Range{From: nameKey(entryTable, dir, after+"\x00"), To: kv.Prefix(key(entryTable, dir)).To}) {
+	for e := range t.entries(kv.Range{From: nameKey(entryTable, dir, after+"\x00"), To: entriesOf(dir).To}) {
 		if list = append(list, e); len(list) >= limit {
 			break
 		}
@@ -164,7 +179,9 @@ func (t *Tree) entriesAfter(dir Inode, after string, limit int) (list []Entry) {
 // insertEntry adds an entry whose name is free, and counts it in its directory, to which it applies change.
 func (t *Tree) insertEntry(e Entry, change func(*Attr)) {
 	t.store.Insert(nameKey(entryTable, e.Dir, e.Name), e.encode())
-	t.countEntry(e, 1, change)
+	if tracked := t.countEntry(e, 1, change); tracked {
+		CountsOf(t).linked(e)
+	}
 }
 
 // deleteEntry undoes insertEntry.
@@ -173,14 +190,16 @@ func (t *Tree) deleteEntry(e Entry, change func(*Attr)) {
 	t.countEntry(e, -1, change)
 }
 
-func (t *Tree) countEntry(e Entry, by int, change func(*Attr)) {
+func (t *Tree) countEntry(e Entry, by int, change func(*Attr)) (tracked bool) {
 	t.totals.Names += by
 	t.update(e.Dir, func(d *inode) {
 		if d.entries += uint64(by); e.Kind == Dir {
 			d.subdirs += uint64(by)
 		}
 		change(&d.Attr)
+		tracked = d.tracked
 	})
+	return tracked
 }
 
 // cached is a table that is also kept in memory, as its size depends only on what clients have open.

@@ -24,6 +24,9 @@ type Tree struct {
 	delegations cached[Delegation]
 	conflicts   *Conflicts // nil unless searches are being watched
 
+	quotas  cached[Quota]
+	remover *Remover // nil: removals are final
+
 	purged Entry // the last that PurgeDir has removed, so that it need not skip the deleted records before it again
 }
 
@@ -33,6 +36,8 @@ type Entry struct {
 	Name string `cbor:"2,keyasint"`
 	ID   Inode  `cbor:"3,keyasint"`
 	Kind Kind   `cbor:"-"`
+
+	counted bool // see Counts
 }
 
 // Removed is an inode without links.
@@ -73,6 +78,7 @@ func load(db kv.DB) *Tree {
 	t := &Tree{
 		store: store, opened: loadCached(store, openedTable, openedKey, openedLess), pins: loadCached(store, pinTable, pinKey, pinLess),
 		locks: loadCached(store, lockTable, lockKey, lockLess), delegations: loadCached(store, delegationTable, delegationKey, delegationLess),
+		quotas: loadCached(store, quotaTable, quotaKey, quotaLess),
 	}
 	if value, found := store.Get([]byte{totalsTable}); found {
 		t.fail(codec.Decode(value, &t.totals))
@@ -85,7 +91,7 @@ func (t *Tree) View() *Tree {
 	store := t.store.View()
 	return &Tree{
 		store: store, totals: t.totals, opened: t.opened.view(store), pins: t.pins.view(store), locks: t.locks.view(store),
-		delegations: t.delegations.view(store), purged: t.purged,
+		delegations: t.delegations.view(store), quotas: t.quotas.view(store), purged: t.purged,
 	}
 }
 
@@ -102,6 +108,7 @@ func (t *Tree) Saved(b kv.Batch) (*Tree, error) {
 	store, err := t.store.Spilled(b)
 	saved := *t
 	saved.store, saved.opened.store, saved.pins.store, saved.locks.store, saved.delegations.store = store, store, store, store, store
+	saved.quotas.store = store
 	return &saved, err
 }
 

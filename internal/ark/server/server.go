@@ -68,6 +68,7 @@ type Env struct {
 	ChunkBytes    uint32
 	ChainsPerDisk int
 	KeepRemoved   time.Duration
+	Trash         time.Duration // see masters.Config
 
 	CachedRows      int   // see chunkstore.Config
 	CheckpointBytes int64 // likewise
@@ -95,7 +96,8 @@ type Server struct {
 	closeCache func()
 	wire       *wire.Server
 	listen     net.Listener
-	master     *masters.Master // nil: not a metadata server
+	master     *masters.Master                // nil: not a metadata server
+	started    atomic.Pointer[masters.Master] // the same, for its own connections, which precede that
 	storage    atomic.Pointer[storage.Server]
 	router     *routing.Router
 	source     *certs.Source // nil: no TLS
@@ -168,14 +170,15 @@ func (s *Server) start(isMaster bool) (err error) {
 		if s.master, err = s.startMaster(dialer); err != nil {
 			return err
 		}
+		s.started.Store(s.master)
 	}
-	s.wire = &wire.Server{Serve: s.serve, Admit: s.admit, TLS: s.source, Logger: s.cfg.Logger, MaxConns: sock.FileLimit() / 2} // the rest is for disks, the log and other ports
-	s.tasks.Go(func() { _ = s.wire.Listen(s.listen) })                                                                         // it ends when the listener is closed
 	var all []string
 	for _, id := range slices.Sorted(maps.Keys(s.cfg.Masters)) {
 		all = append(all, s.cfg.Masters[id])
 	}
 	s.router = routing.New(all, dialer)
+	s.wire = &wire.Server{Serve: s.serve, Admit: s.admit, TLS: s.source, Logger: s.cfg.Logger, MaxConns: sock.FileLimit() / 2} // the rest is for disks, the log and other ports
+	s.tasks.Go(func() { _ = s.wire.Listen(s.listen) })                                                                         // it ends when the listener is closed
 	following, end := context.WithCancel(context.Background())
 	s.cancel = end
 	s.tasks.Go(func() { s.router.Run(following) })
@@ -270,7 +273,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	}
 	return masters.Start(masters.Config{
 		Replica: rc, MinCopies: s.cfg.MinCopies, Quarantine: s.cfg.Quarantine, ChunkBytes: env.ChunkBytes, ChainsPerDisk: env.ChainsPerDisk,
-		KeepRemoved: env.KeepRemoved, Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
+		KeepRemoved: env.KeepRemoved, Trash: env.Trash, Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
 		ClusterChanged: env.ClusterChanged, FS: fsys, Cache: s.cache,
 	})
 }
@@ -290,7 +293,7 @@ func (s *Server) memberTLS() (_ *peer.TLS, err error) {
 		return nil, err
 	}
 	s.members.Watch()
-	return &peer.TLS{Source: s.members, Dial: !t.DialPlain, AlsoPlain: t.AlsoPlain}, nil
+	return &peer.TLS{Source: s.members, Dial: !t.DialPlain, AlsoPlain: t.AlsoPlain, Authorize: s.authorizeMember}, nil
 }
 
 // NextPort returns addr with its port incremented.
@@ -309,7 +312,10 @@ func NextPort(addr string) (string, error) {
 // serve dispatches a request: the kinds from wire.KindWrite on are for storage, the others for the metadata server.
 func (s *Server) serve(r *wire.Request) {
 	disks := s.storage.Load()
-	switch {
+	switch refusal := s.authorizeRequest(r); {
+	case refusal != nil:
+		r.Drop()
+		r.Refuse(refusal)
 	case r.Kind >= wire.KindWrite && disks != nil:
 		disks.Serve(r)
 	case r.Kind >= wire.KindWrite:

@@ -91,6 +91,7 @@ func (h *heartbeater) beat(timeout time.Duration) bool {
 	}
 	s.trips.add(sent, s.now(), a.ExtraLeaseMs)
 	s.checkMarks(a.Marks)
+	s.reclaimable.Store(a.Reclaimable)
 	for _, d := range s.disks {
 		if d.unavailable() == nil {
 			d.Witness(a.Changes)
@@ -109,6 +110,7 @@ func (h *heartbeater) beat(timeout time.Duration) bool {
 // newHeartbeat returns a heartbeat without the targets' reports.
 func (s *Server) newHeartbeat() *wire.Heartbeat {
 	p := &wire.Heartbeat{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay(), Deleted: s.deleted.list(), Rack: s.cfg.Rack, MetadataLow: s.metadata.low.Load(), MetadataTight: s.metadata.tight.Load()}
+	p.Starved = s.starved.Swap(false)
 	for _, problem := range certs.Problems(certs.Expiries(s.cfg.Certificates), time.Now()) {
 		p.Certificates = append(p.Certificates, wire.CertificateProblem(problem))
 	}

@@ -80,6 +80,9 @@ func (s *Server) write(r *wire.Request) error {
 	switch {
 	case t == nil:
 		r.Reply(&wire.WriteResponse{Answer: moved}, nil, nil)
+	case !w.Change.Remove && t.full.Load() && s.reclaimable.Load():
+		s.starved.Store(true)
+		r.Reply(&wire.WriteResponse{Answer: chain.Answer{Outcome: chain.Busy}}, nil, nil)
 	case !w.Change.Remove && t.full.Load():
 		r.Reply(&wire.WriteResponse{NoSpace: true}, nil, nil)
 	default:

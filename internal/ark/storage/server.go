@@ -66,6 +66,8 @@ type Server struct {
 	deleted     deletedFiles
 	replaced    atomic.Pointer[error]  // by another process with this server's ID
 	arrived     atomic.Pointer[string] // see Arrived
+	reclaimable atomic.Bool            // see wire.HeartbeatResponse
+	starved     atomic.Bool            // see wire.Heartbeat
 	ctx         context.Context
 	cancel      context.CancelFunc
 	tasks       sync.WaitGroup

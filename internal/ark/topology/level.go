@@ -24,7 +24,9 @@ const (
 	LevelDatabase
 	// LevelSmallFiles adds inline data, directory delegations and batches of commands.
 	LevelSmallFiles
+	// LevelSharing adds the trash, quotas, descriptions and eviction of clients, and the setting that requires roles.
+	LevelSharing
 
 	// MaxLevel is the highest level that this version supports.
-	MaxLevel = LevelSmallFiles
+	MaxLevel = LevelSharing
 )

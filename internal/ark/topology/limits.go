@@ -19,3 +19,9 @@ const (
 	// MaxMaintenanceMs bounds the maintenance mode, so that a forgotten one ends.
 	MaxMaintenanceMs = 30 * 24 * 3600_000
 )
+
+// The default of Policy.TrashMs in a new cluster, and its maximum.
+const (
+	DefaultTrashMs = 24 * 60 * 60 * 1000
+	MaxTrashMs     = 366 * DefaultTrashMs
+)

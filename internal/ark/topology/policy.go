@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// Policy is the operator's settings for data movement. Zero values stand for the defaults; see [Cluster.Settings].
+// Policy is the operator's settings. Zero values stand for the defaults; see [Cluster.Settings].
 type Policy struct {
 	Copies      int   `cbor:"1,keyasint,omitempty"` // replication factor
 	HealAfterMs int64 `cbor:"2,keyasint,omitempty"` // for which a disk is down before its replicas are recreated
@@ -19,6 +19,11 @@ type Policy struct {
 	MaintenanceUntilMs int64 `cbor:"5,keyasint,omitempty"`
 	// CopiesAtMs is when Copies was set. Disks record both, so that restoring older metadata does not delete replicas.
 	CopiesAtMs int64 `cbor:"6,keyasint,omitempty"`
+
+	// These need LevelSharing.
+
+	TrashMs int64 `cbor:"7,keyasint,omitempty"` // for which the trash keeps what is removed; 0: it is off
+	Roles   bool  `cbor:"8,keyasint,omitempty"` // certificates without a role are refused
 }
 
 // Settings is the policy with the defaults filled in.

@@ -11,7 +11,7 @@ type Op uint8
 // Client operations. Each of a client's channels numbers its commands and has one in flight at a time, so a retry gets
 // the same result.
 const (
-	OpOpenSession  Op = iota + 1 // opens a session
+	OpOpenSession  Op = iota + 1 // opens a session; from topology.LevelSharing on, ID is the client's last one
 	OpCloseSession               // closes the session and its files
 	OpKeepAlive                  // keeps the session alive
 	OpMkdir                      // creates the directory Path, with its parents if All
@@ -57,6 +57,13 @@ const (
 	OpDeferredCreate // in a batch: applies Set to the unnamed Inode, and links it as Name in Dir
 	OpDeferredUnlink // in a batch: removes Name from Dir, which must be a link to Inode
 	OpRelease        // in a batch: ends the delegations of Holder for the directories Inodes
+
+	// These need topology.LevelSharing.
+
+	OpSetQuota  // sets the Quota of the directory at Path
+	OpRestore   // takes Items out of the trash
+	OpDropTrash // deletes Items of the trash; All, from the leader: no reader can still pin them
+	OpEvict     // refuses all further commands of session ID, which the leader then fences and closes
 )
 
 // Flags modify commands of topology.LevelPOSIX.
@@ -87,7 +94,7 @@ const (
 	OpReserveTime                   // records that no timestamp from Until on has been issued
 	OpPurgeDir                      // removes entries of the removed directory Inode
 	OpDeleteInodes                  // deletes the removed Inodes, whose chunks are gone
-	OpUpgrade                       // raises the feature level to Level; ID is the metadata ensemble's
+	OpUpgrade                       // raises the feature level to Level; ID is the metadata ensemble's, and Until a new cluster's Policy.TrashMs
 	OpNewEpoch                      // begins Epoch after the metadata were restored into ensemble ID
 	OpSetWatermarks                 // records that disks have reached Marks
 	OpRecordWritten                 // records that the chains were seen to hold these ranges of Files
@@ -115,6 +122,11 @@ const (
 	OpFinishMove // records that the move ID has written the inline data of Inode to its chunk, at Time
 	OpRecall     // recalls the delegations of the directories Inodes
 	OpRevoke     // ends all delegations of the holder of the directory Inode, if that one has the serial number ID
+
+	// These need topology.LevelSharing.
+
+	OpNameDirs // continues to record the names of directories
+	OpCount    // continues to count the usage of the directory Inode; any metadata server may propose it
 )
 
 // Command is a change to the replicated metadata.
@@ -180,6 +192,18 @@ type Command struct {
 	Holder namespace.Holder `cbor:"46,keyasint,omitempty"` // whose delegations need no recall
 	Batch  []*Command       `cbor:"47,keyasint,omitempty"`
 	At     int64            `cbor:"48,keyasint,omitempty"` // in a batch: when the change was deferred, in milliseconds
+
+	// These need topology.LevelSharing.
+
+	By     *namespace.Process `cbor:"49,keyasint,omitempty"` // on whose behalf a mount or an agent sends it
+	Client *ClientInfo        `cbor:"50,keyasint,omitempty"` // with OpOpenSession, OpKeepAlive and OpUpdateOpenFiles
+	Quota  *QuotaChange       `cbor:"51,keyasint,omitempty"`
+	Items  []TrashItem        `cbor:"52,keyasint,omitempty"`
+
+	// The server that receives a command adds these.
+
+	Peer  *Peer `cbor:"53,keyasint,omitempty"` // to OpOpenSession, to a command with Client, and to all of a reader
+	Clock int64 `cbor:"54,keyasint,omitempty"` // the servers' time in milliseconds, while the trash is on
 }
 
 // MakesFile reports whether the command creates regular files, which need chains assigned.
@@ -239,6 +263,12 @@ type Result struct {
 
 	Batch []Result `cbor:"15,keyasint,omitempty"` // one for each command of the batch; deferred ones have no Files
 	Grant *Grant   `cbor:"16,keyasint,omitempty"` // nil unless the directory was delegated
+
+	// These are set at topology.LevelSharing.
+
+	Room     *int64               `cbor:"17,keyasint,omitempty"` // bytes by which the first of Files may grow; nil: no quota applies
+	Restored []namespace.Restored `cbor:"18,keyasint,omitempty"` // one for each of Command.Items
+	Evicted  bool                 `cbor:"19,keyasint,omitempty"` // with NoSession: it has been evicted, or the session ID before it
 }
 
 // Query looks up Path, or lists the directory there.
@@ -280,6 +310,8 @@ type Query struct {
 
 	Data   bool             `cbor:"18,keyasint,omitempty"` // asks for the file's inline data
 	Holder namespace.Holder `cbor:"19,keyasint,omitempty"` // whose delegations need no recall
+
+	Room bool `cbor:"20,keyasint,omitempty"` // asks for QueryResult.Room; it needs topology.LevelSharing
 }
 
 // Guard is the mode and owner of a directory that not every user may search.
@@ -315,6 +347,7 @@ type QueryResult struct {
 	Kinds  []namespace.Kind  `cbor:"13,keyasint,omitempty"` // encoded as a byte string
 
 	Data []byte `cbor:"14,keyasint,omitempty"` // with Query.Data; a batch of lookups has up to MaxBatchBytes, and omits the rest
+	Room *int64 `cbor:"15,keyasint,omitempty"` // see Result.Room
 }
 
 // Listed returns the inode number and kind of Names[i] in a listing, with or without attributes.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"time"
 
@@ -129,10 +130,19 @@ const (
 	NotLeader             // this server is not the metadata leader
 	NotReady              // temporary: retry, here or on another server
 	Invalid               // the request is invalid
+	Forbidden             // the certificate's role does not allow it
 )
 
 // Error implements error.
 func (r *Refusal) Error() string { return r.Text }
+
+// ErrForbidden is matched by every refusal with the code Forbidden.
+var ErrForbidden = errors.New("the certificate's role does not allow this")
+
+// Is makes such a refusal match ErrForbidden and fs.ErrPermission.
+func (r *Refusal) Is(target error) bool {
+	return r.Code == Forbidden && (target == ErrForbidden || target == fs.ErrPermission)
+}
 
 // Refused returns a Refusal with a formatted message.
 func Refused(c Code, format string, args ...any) *Refusal {

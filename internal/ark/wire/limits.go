@@ -20,6 +20,14 @@ const (
 	// MaxCommands bounds the commands of an [OpBatch], and MaxCommandBytes their data.
 	MaxCommands     = 256
 	MaxCommandBytes = 256 << 10
+	// MaxItems bounds the entries of the trash in a command, and MaxCommandBytes their paths.
+	MaxItems = 500
+	// QuotaStep is the most that a writer under a quota extends a file by before it reports that, and asks again.
+	QuotaStep = 64 << 20
+	// MaxLabel bounds the bytes of each text that describes a client.
+	MaxLabel = 255
+	// MaxListedFiles bounds the files of a [SessionInfo].
+	MaxListedFiles = 1000
 
 	// DelegationLease is how long a holder may use a delegation after it has asked for it, or for its renewal.
 	DelegationLease = 2 * time.Second

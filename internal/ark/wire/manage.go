@@ -14,7 +14,9 @@ type ManageRequest struct {
 	HealAfterMs   int64  `cbor:"6,keyasint,omitempty"`
 	MoveRate      int64  `cbor:"7,keyasint,omitempty"`
 	Paused        *bool  `cbor:"8,keyasint,omitempty"`
-	MaintenanceMs *int64 `cbor:"9,keyasint,omitempty"` // from now on; 0 ends it
+	MaintenanceMs *int64 `cbor:"9,keyasint,omitempty"`  // from now on; 0 ends it
+	TrashMs       *int64 `cbor:"10,keyasint,omitempty"` // 0 turns the trash off
+	Roles         *bool  `cbor:"11,keyasint,omitempty"`
 }
 
 // DiskRef names a disk, or all disks of a server.

@@ -35,9 +35,12 @@ const (
 	KindStatus    Kind = 20 // nothing → Status: leader only
 	KindCheck     Kind = 21 // CheckRequest → CheckReport: leader only
 	KindManage    Kind = 22 // ManageRequest → Estimate: leader only
-	KindStatFS    Kind = 23 // WatchRequest or nothing → Space: leader only
+	KindStatFS    Kind = 23 // SpaceRequest or nothing → Space: leader only
 	KindLookups   Kind = 24 // LookupsRequest → LookupsResponse: like KindQuery
 	KindRenew     Kind = 25 // RenewRequest → RenewResponse: long poll, on any metadata server
+	KindTrash     Kind = 26 // TrashRequest → TrashPage: like KindQuery, as are the next two
+	KindQuotas    Kind = 27 // SpaceRequest → []QuotaInfo: those that apply to Dir, or all
+	KindClients   Kind = 28 // ClientsRequest → []SessionInfo
 )
 
 // Requests to storage servers.
@@ -102,6 +105,8 @@ type Space struct {
 	Total  uint64 `cbor:"1,keyasint,omitempty"`
 	Free   uint64 `cbor:"2,keyasint,omitempty"`
 	Inodes uint64 `cbor:"3,keyasint,omitempty"` // in use
+
+	FreeInodes *uint64 `cbor:"4,keyasint,omitempty"` // nil: no quota limits them
 }
 
 // WriteResponse is the response to a [WriteRequest].
@@ -167,6 +172,7 @@ type Heartbeat struct {
 	Certificates []CertificateProblem `cbor:"15,keyasint,omitempty"`
 
 	MetadataTight bool `cbor:"16,keyasint,omitempty"` // its metadata disk has no room for inline data
+	Starved       bool `cbor:"17,keyasint,omitempty"` // a write is waiting for the space of the trash
 }
 
 // CertificateProblem is a certs.Problem.
@@ -212,6 +218,8 @@ type HeartbeatResponse struct {
 	// ReportSets has, by disk index, the number that a disk may send instead of its reports; 0: it must send them. All
 	// targets of a disk that has sent this number count as Unchanged.
 	ReportSets []uint64 `cbor:"10,keyasint,omitempty"`
+
+	Reclaimable bool `cbor:"11,keyasint,omitempty"` // the trash can free space, so writes to a full chain are to wait
 }
 
 // WatchRequest asks for the topology changes after a revision.
@@ -238,6 +246,7 @@ type Status struct {
 	Deferred     int                       `cbor:"11,keyasint,omitempty"` // removed files whose space waits for an unavailable chain
 	Checked      CheckSummary              `cbor:"12,keyasint,omitzero"`  // the last comparison of the namespace with the disks
 	Movement     Movement                  `cbor:"13,keyasint,omitzero"`
+	Trash        namespace.Usage           `cbor:"14,keyasint,omitzero"`
 }
 
 // ServerState is what a server has last reported about itself.

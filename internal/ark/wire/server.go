@@ -41,6 +41,7 @@ type Server struct {
 type Request struct {
 	Kind Kind
 	Data []byte // from package buffer; the handler owns it
+	Peer *Peer  // shared by the requests of a connection
 
 	record []byte // valid during Serve
 	number uint64
@@ -151,13 +152,14 @@ func (s *Server) handleConn(c net.Conn) error {
 	if err := c.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
 		return err
 	}
+	peer := NewPeer(c.RemoteAddr().String(), nil)
 	if s.TLS != nil {
 		secure := s.TLS.Server(c)
 		if err := secure.Handshake(); err != nil {
 			s.Logger.Warn("refused a connection: "+certs.Explain(err), "from", c.RemoteAddr(), "err", err)
 			return nil
 		}
-		c = secure
+		c, peer = secure, NewPeer(c.RemoteAddr().String(), secure.ConnectionState().PeerCertificates)
 	} else {
 		c = sock.Wrap(c)
 	}
@@ -180,12 +182,12 @@ func (s *Server) handleConn(c net.Conn) error {
 		defer s.wg.Done()
 		out.run()
 	}()
-	err = s.readRequests(in, out)
+	err = s.readRequests(in, out, &peer)
 	out.end(net.ErrClosed)
 	return err
 }
 
-func (s *Server) readRequests(in *reader, out *outbox) error {
+func (s *Server) readRequests(in *reader, out *outbox, peer *Peer) error {
 	ctx, cancel := context.WithCancel(s.ctx)
 	defer cancel()
 	free := make(chan struct{}, maxInFlight)
@@ -212,7 +214,7 @@ func (s *Server) readRequests(in *reader, out *outbox) error {
 		}
 		free <- struct{}{}
 		var once sync.Once
-		s.Serve(&Request{Kind: f.kind, Data: data, record: f.record, number: f.number, out: out, done: func() {
+		s.Serve(&Request{Kind: f.kind, Data: data, Peer: peer, record: f.record, number: f.number, out: out, done: func() {
 			once.Do(func() {
 				room()
 				<-free

@@ -8,6 +8,7 @@ import (
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
+	"crypto/tls"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/asn1"
@@ -55,6 +56,11 @@ func NewAuthority(t testing.TB, name string) *Authority {
 		t.Fatal(err)
 	}
 	return &Authority{parse(t, der), key}
+}
+
+// AuthorityOf returns an existing CA with an ECDSA key.
+func AuthorityOf(ca tls.Certificate) *Authority {
+	return &Authority{ca.Leaf, ca.PrivateKey.(*ecdsa.PrivateKey)}
 }
 
 // Issue makes a certificate.

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"io"
 	"net"
@@ -21,6 +22,8 @@ type TLS struct {
 	Dial bool
 	// AlsoPlain: connections without TLS are taken, too, while the members change over.
 	AlsoPlain bool
+	// Authorize, if not nil, may refuse the verified certificates of a member that connects.
+	Authorize func(chain []*x509.Certificate) error
 }
 
 // tlsError is a failure of TLS, told apart from others in the log.
@@ -60,6 +63,11 @@ func (t *Transport) checkName(conn net.Conn, h hello) *RefusedError {
 	c, ok := conn.(*certs.Conn)
 	if !ok {
 		return nil
+	}
+	if t.cfg.TLS.Authorize != nil {
+		if err := t.cfg.TLS.Authorize(c.ConnectionState().PeerCertificates); err != nil {
+			return &RefusedError{Refusal: RefusedIdentity, Reason: err.Error()}
+		}
 	}
 	var hosts []string
 	if p := (*t.peers.Load())[h.from]; p != nil {

@@ -1,0 +1,105 @@
+package ark
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+)
+
+// Quota is the limits of a directory, and its usage. Everything below the directory counts: each name as a file, and for each name
+// of a regular file its length.
+type Quota struct {
+	Path     string `json:"path"`
+	MaxBytes int64  `json:"max_bytes"` // 0: no limit
+	MaxFiles int64  `json:"max_files"` // likewise
+	Bytes    int64  `json:"bytes"`
+	Files    int64  `json:"files"`
+	Counting bool   `json:"counting,omitempty"` // the quota is new, and Bytes and Files are still incomplete
+}
+
+// Limits holds new limits for [Quotas.Set]. A nil field leaves its limit unchanged, and 0 removes it.
+type Limits struct{ Bytes, Files *int64 }
+
+// Quotas are the limits of directories. A change that would exceed one fails with [ErrQuota].
+type Quotas struct{ c *Client }
+
+// Quotas returns the file system's quotas.
+func (c *Client) Quotas() Quotas { return Quotas{c} }
+
+// Set changes the limits of a directory, and waits until its usage has been counted. Without limits it has no quota.
+func (q Quotas) Set(ctx context.Context, dir string, l Limits) (Quota, error) {
+	err := q.c.core.Require(ctx, topology.LevelSharing)
+	var d *wire.Result
+	if err == nil {
+		d, err = q.c.core.Do(ctx, &wire.Command{Op: wire.OpSetQuota, Level: topology.LevelSharing, Path: clean(dir), Quota: (*wire.QuotaChange)(&l)})
+	}
+	if errors.Is(err, namespace.TooMany) {
+		err = &RefusedError{fmt.Sprintf("a cluster has up to %d quotas: remove one first", namespace.MaxQuotas)}
+	}
+	for err == nil {
+		var all []wire.QuotaInfo
+		switch all, err = q.above(ctx, d.Files[0].ID); {
+		case err != nil:
+		case len(all) == 0 || all[0].Use.Dir != d.Files[0].ID:
+			return Quota{Path: clean(dir)}, nil
+		case !all[0].Use.Counting:
+			return quotaOf(all[0]), nil
+		default:
+			err = pause(ctx, pollEvery)
+		}
+	}
+	return Quota{}, pathError("set quota", dir, err)
+}
+
+// Of returns the quotas that apply to a directory: its own and those above it, the nearest first.
+func (q Quotas) Of(ctx context.Context, dir string) ([]Quota, error) {
+	a, err := q.c.core.Ask(ctx, &wire.Query{Path: clean(dir)})
+	if err == nil && a.Attr.Kind != namespace.Dir {
+		err = namespace.NotDir
+	}
+	if err != nil {
+		return nil, pathError("quota", dir, err)
+	}
+	all, err := q.above(ctx, a.Attr.ID)
+	return quotasOf(all), err
+}
+
+// All returns all quotas, sorted by path.
+func (q Quotas) All(ctx context.Context) ([]Quota, error) {
+	all, err := q.above(ctx, 0)
+	slices.SortFunc(all, func(a, b wire.QuotaInfo) int { return cmp.Compare(a.Path, b.Path) })
+	return quotasOf(all), err
+}
+
+func (q Quotas) above(ctx context.Context, dir namespace.Inode) (all []wire.QuotaInfo, err error) {
+	err = q.c.core.Read(ctx, wire.KindQuotas, &wire.SpaceRequest{FileSystem: q.c.core.Cluster().ID, Dir: dir}, &all)
+	return all, err
+}
+
+func quotasOf(all []wire.QuotaInfo) []Quota {
+	quotas := make([]Quota, len(all))
+	for i, q := range all {
+		quotas[i] = quotaOf(q)
+	}
+	return quotas
+}
+
+func quotaOf(q wire.QuotaInfo) Quota {
+	return Quota{q.Path, q.Use.Limit.Bytes, q.Use.Limit.Files, q.Use.Used.Bytes, q.Use.Used.Files, q.Use.Counting}
+}
+
+func pause(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,63 @@
+package fusefs
+
+import (
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// opNames are FUSE's operations that mount.serve executes, by their codes.
+var opNames = [...]string{
+	1: "lookup", 3: "getattr", 4: "setattr", 5: "readlink", 6: "symlink", 8: "mknod", 9: "mkdir", 10: "unlink", 11: "rmdir", 12: "rename", 13: "link",
+	14: "open", 15: "read", 16: "write", 20: "fsync", 21: "setxattr", 22: "getxattr", 23: "listxattr", 24: "removexattr", 25: "flush", 27: "opendir",
+	28: "readdir", 30: "fsyncdir", 31: "getlk", 32: "setlk", 33: "setlkw", 35: "create", 43: "fallocate", 44: "readdirplus", 45: "rename", 51: "create",
+}
+
+// counters are a mount's statistics.
+type counters struct {
+	lost     atomic.Int64
+	requests [len(opNames)]struct{ count, nanoseconds atomic.Int64 }
+
+	mu     sync.Mutex
+	errors map[syscall.Errno]int64
+}
+
+func (c *counters) noteRequest(opcode uint32, began time.Time) {
+	if int(opcode) < len(c.requests) {
+		c.requests[opcode].count.Add(1)
+		c.requests[opcode].nanoseconds.Add(int64(time.Since(began)))
+	}
+}
+
+func (c *counters) noteError(errno syscall.Errno) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.errors == nil {
+		c.errors = make(map[syscall.Errno]int64)
+	}
+	c.errors[errno]++
+}
+
+// Stats returns the mount's statistics. It does not wait for the servers.
+func (fs *FS) Stats() Stats {
+	m := fs.m
+	s := Stats{
+		Connected: m.isConnected(), Evicted: m.client.Evicted(), Requests: make(map[string]Requests), Errors: make(map[string]int64), Slow: m.stalls.len(),
+		OpenFiles: m.open.len(), DirtyBytes: m.cache.Dirty(), LostChanges: m.counters.lost.Load(),
+	}
+	s.ReadBytes, s.WrittenBytes = m.client.Traffic()
+	m.counters.mu.Lock()
+	defer m.counters.mu.Unlock()
+	for opcode, op := range opNames {
+		if r, sum := &m.counters.requests[opcode], s.Requests[op]; op != "" {
+			s.Requests[op] = Requests{sum.Count + r.count.Load(), sum.Time + time.Duration(r.nanoseconds.Load())}
+		}
+	}
+	for errno, n := range m.counters.errors {
+		s.Errors[unix.ErrnoName(errno)] = n
+	}
+	return s
+}

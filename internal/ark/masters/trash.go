@@ -1,0 +1,40 @@
+package masters
+
+import (
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/wire"
+)
+
+func serveTrash(m *Master, r *wire.Request) error {
+	var q wire.TrashRequest
+	if err := r.Decode(&q); err != nil {
+		return err
+	}
+	if r.Peer.Role >= wire.RoleAdmin {
+		q.UID = 0
+	}
+	return serveRead(m, r, q.FileSystem, func(v *value) any { return trashPage(v.trash(), &q) })
+}
+
+func trashPage(trash namespace.Trash, q *wire.TrashRequest) *wire.TrashPage {
+	page, scanned, bytes := &wire.TrashPage{Privileged: q.UID == 0}, 0, 0
+	for e := range trash.After(q.After) {
+		switch below := namespace.IsWithin(e.Path, q.Path); {
+		case !below && (e.Kind != namespace.Dir || !namespace.IsWithin(q.Path, e.Path)):
+		case concerns(&e, q.UID):
+			page.Entries, bytes = append(page.Entries, e), bytes+len(e.Path)
+		case below || e.Tree:
+			page.Hidden++
+		}
+		if scanned++; scanned == trashScan || bytes >= wire.MaxCommandBytes {
+			page.Next = &e.ID
+			break
+		}
+	}
+	return page
+}
+
+// concerns reports whether a user has removed an entry, or owns it or the directory that it was in.
+func concerns(e *namespace.TrashEntry, uid uint32) bool {
+	return uid == 0 || uid == e.UID || uid == e.Dir.UID || e.By.Process != nil && uid == e.By.Process.UID
+}

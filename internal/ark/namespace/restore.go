@@ -1,0 +1,139 @@
+package namespace
+
+import (
+	"path"
+	"strings"
+)
+
+// Restored is the outcome of restoring an entry of the trash.
+type Restored uint8
+
+// The outcomes. With the first three, the entry has left the trash.
+const (
+	RestoredWhole Restored = iota
+	// RestoredMerged means that the directory exists again, and RestoredUnlike that it has another mode or owner.
+	RestoredMerged
+	RestoredUnlike
+	// RestoredSplit means that the entries of the tree have become entries of the trash, and RestoredAgain that some are left.
+	RestoredSplit
+	RestoredAgain
+	RestoredGone // it is no longer in the trash
+	RestoredExists
+	RestoredNotDir // something above it is not a directory
+	RestoredOverQuota
+)
+
+// Restorer takes entries out of the trash. It replaces nothing, and follows no symbolic links.
+type Restorer struct {
+	Trash Trash
+	Now   int64
+	Work  int // entries of trees that it may still split off
+}
+
+// Restore links an entry at a clean, absolute path other than the root. A tree that can't be linked whole is split.
+func (r *Restorer) Restore(id TrashID, to string) Restored {
+	t := r.Trash.t
+	e, found := r.Trash.get(id)
+	if !found {
+		return RestoredGone
+	}
+	above, name := path.Split(to)
+	dir, err := r.makeDirs(above, e.Dir)
+	if err == OverQuota {
+		return RestoredOverQuota
+	} else if err != nil {
+		return RestoredNotDir
+	}
+	n, _ := t.get(e.Inode)
+	there, err := t.Lookup(dir, name)
+	switch exists := err == nil; {
+	case exists && there.ID == e.Inode:
+		r.Trash.Drop(id, false)
+		return RestoredWhole
+	case exists && (there.Kind != Dir || e.Kind != Dir):
+		return RestoredExists
+	case e.Tree && (exists || QuotasOf(t).MustCount(e.Inode, dir)):
+		return r.Split(id)
+	case exists:
+		if r.Trash.Drop(id, false); there.owner() != n.owner() {
+			return RestoredUnlike
+		}
+		return RestoredMerged
+	case QuotasOf(t).admitInode(e.Inode, 0, dir, name) != nil:
+		return RestoredOverQuota
+	case e.Kind == Dir && !e.Tree:
+		r.remake(&n, dir, name)
+	default:
+		t.addEntry(r.Now, dir, name, e.Inode)
+	}
+	r.Trash.Drop(id, false)
+	return RestoredWhole
+}
+
+// makeDirs returns the directory at a path. Of those that are missing, it makes the last like the one that an entry was in, and
+// the others private to that one's owner.
+func (r *Restorer) makeDirs(p string, last Owner) (Inode, error) {
+	t, dir := r.Trash.t, Root
+	names := strings.FieldsFunc(p, func(c rune) bool { return c == '/' })
+	for i, name := range names {
+		a, err := t.Lookup(dir, name)
+		if err == NotFound {
+			if a = (Attr{Kind: Dir, Mode: 0o700, UID: last.UID, GID: last.GID}); i == len(names)-1 {
+				a.Mode = last.Mode
+			}
+			a, err = t.Make(r.Now, dir, name, a)
+		}
+		if err != nil {
+			return 0, err
+		}
+		dir = a.ID
+	}
+	_, err := t.dir(dir)
+	return dir, err
+}
+
+// remake makes a copy of an empty directory. It needs a new number: a kernel that has seen its rmdir refuses the old one for as
+// long as a program uses it.
+func (r *Restorer) remake(old *inode, dir Inode, name string) {
+	t := r.Trash.t
+	t.totals.Last++
+	made := old.Attr
+	made.ID, made.Xattrs = t.totals.Last, 0
+	t.insert(&inode{Attr: made, counting: counting{tracked: old.tracked, complete: old.tracked}})
+	t.addEntry(r.Now, dir, name, made.ID)
+	if old.Xattrs > 0 {
+		for _, x := range XattrsOf(t).All(old.ID) {
+			_ = XattrsOf(t).Set(r.Now, Xattr{made.ID, x.Name, x.Value}) // they were within the limits
+		}
+	}
+	if q, found := t.quotas.Get(Quota{Dir: old.ID}); found {
+		t.quotas.Delete(q)
+		t.quotas.Set(Quota{made.ID, q.Limit})
+	}
+}
+
+// Split turns the entries of a tree into entries of the trash, as if they had been removed one by one.
+func (r *Restorer) Split(id TrashID) Restored {
+	t := r.Trash.t
+	e, found := r.Trash.get(id)
+	switch {
+	case !found:
+		return RestoredGone
+	case r.Work <= 0:
+		return RestoredAgain
+	}
+	r.Trash.delete(&e)
+	before, _ := t.get(e.Inode)
+	for _, one := range t.entriesAfter(e.Inode, e.SplitTo, r.Work) {
+		e.SplitTo = one.Name
+		t.removeEntry(r.Now, one.Dir, one.Name, one.ID)
+		t.totals.Trash.Last++
+		r.Trash.keep(TrashEntry{ID: TrashID{Seq: id.Seq, Part: t.totals.Trash.Last}, Path: e.Path + "/" + one.Name, By: e.By, Inode: one.ID}, one.Dir)
+		r.Work--
+	}
+	t.edit(e.Inode, func(a *Attr) { a.Modified, a.ModifiedNs = before.Modified, before.ModifiedNs })
+	if r.Trash.insert(e); !t.isEmpty(e.Inode) {
+		return RestoredAgain
+	}
+	return RestoredSplit
+}

@@ -1,0 +1,77 @@
+package server
+
+import (
+	"crypto/x509"
+
+	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/wire"
+)
+
+// roles has the lowest role for every wire.Kind. Commands also need the role of their operation; see package masters.
+var roles = map[wire.Kind]wire.Role{
+	wire.KindQuery:   wire.RoleReader,
+	wire.KindLookups: wire.RoleReader,
+	wire.KindCommand: wire.RoleReader,
+	wire.KindWatch:   wire.RoleReader,
+	wire.KindStatus:  wire.RoleReader,
+	wire.KindStatFS:  wire.RoleReader,
+	wire.KindTrash:   wire.RoleReader,
+	wire.KindQuotas:  wire.RoleReader,
+	wire.KindClients: wire.RoleReader,
+	wire.KindRead:    wire.RoleReader,
+	wire.KindReads:   wire.RoleReader,
+
+	wire.KindRenew: wire.RoleWriter,
+	wire.KindWrite: wire.RoleWriter,
+	wire.KindTrim:  wire.RoleWriter,
+
+	wire.KindCheck:  wire.RoleAdmin,
+	wire.KindManage: wire.RoleAdmin,
+
+	wire.KindHeartbeat: wire.RoleServer,
+	wire.KindForward:   wire.RoleServer,
+	wire.KindPurge:     wire.RoleServer,
+	wire.KindList:      wire.RoleServer,
+	wire.KindFetch:     wire.RoleServer,
+	wire.KindRelease:   wire.RoleServer,
+	wire.KindIdentify:  wire.RoleServer,
+}
+
+func (s *Server) authorizeRequest(r *wire.Request) error {
+	need, known := roles[r.Kind]
+	if !known {
+		return wire.Refused(wire.Unknown, "this server does not support request %d; is the client a newer version?", r.Kind)
+	}
+	return s.Authorize(r.Peer, need)
+}
+
+// Authorize refuses a peer that lacks a role. Without TLS, everybody has all.
+func (s *Server) Authorize(p *wire.Peer, need wire.Role) error {
+	if p.Role != wire.NoRole || s.cfg.TLS == nil {
+		return p.Require(need)
+	}
+	if m := s.started.Load(); m != nil { // it knows even without a quorum
+		if masters.RequiresRoles(m) {
+			return wire.ErrNoRole
+		}
+		if s.storage.Load() == nil {
+			return nil
+		}
+	}
+	switch f := s.Cluster(); {
+	case f.Policy.Roles:
+		return wire.ErrNoRole
+	case f.Rev == 0 && s.storage.Load() != nil:
+		return wire.Refused(wire.NotReady, "server %d is starting", s.cfg.ID)
+	}
+	return nil
+}
+
+// authorizeMember checks the certificate of a Raft connection.
+func (s *Server) authorizeMember(chain []*x509.Certificate) error {
+	p := wire.NewPeer("", chain)
+	if m := s.started.Load(); p.Role == wire.NoRole && m != nil && masters.RequiresRoles(m) {
+		return wire.ErrNoRole
+	}
+	return p.Require(wire.RoleServer)
+}
