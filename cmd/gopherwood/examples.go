@@ -207,5 +207,29 @@ gopherwood ark maintenance off`,
 	"gopherwood ark config": `
 gopherwood ark config
 gopherwood ark config --heal-after 15m --move-rate 500MiB
-gopherwood ark config --copies 3 --dry-run`,
+gopherwood ark config --copies 3 --dry-run
+gopherwood ark config --trash 72h`,
+	"gopherwood ark trash": `
+gopherwood ark trash list
+gopherwood ark trash restore /data`,
+	"gopherwood ark trash list": `
+gopherwood ark trash list --since 2h
+gopherwood ark trash list /data --files`,
+	"gopherwood ark trash restore": `
+gopherwood ark trash restore /data
+gopherwood ark trash restore /data --removal 5f0c2a9e41d7 --into /old`,
+	"gopherwood ark trash empty": `
+gopherwood ark trash empty /scratch`,
+	"gopherwood ark quota": `
+gopherwood ark quota
+gopherwood ark quota /projects/a --bytes 2TiB --files 1000000
+gopherwood ark quota /projects/a --bytes none`,
+	"gopherwood ark certs": `
+gopherwood ark certs certs --server a,b,c
+gopherwood ark certs certs --writer alice`,
+	"gopherwood ark clients": `
+gopherwood ark clients
+gopherwood ark clients 29467711478307`,
+	"gopherwood ark evict": `
+gopherwood ark evict 29467711478307`,
 }

@@ -39,6 +39,7 @@ var sections = map[string][]struct{ title, commands string }{
 		{"Files", "mount agent put get cat ls stat cp mv rm mkdir"},
 		{"Operations", "status fsck promote"},
 		{"Scaling and data movement", "drain remove rebalance maintenance config"},
+		{"Sharing", "trash quota certs clients evict"},
 	},
 }
 

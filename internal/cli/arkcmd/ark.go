@@ -19,8 +19,8 @@ const arkServersHelp = "--servers or " + cliutil.ArkVariable + " lists metadata 
 
 const arkHelp = arkServersHelp + `
 
-Exit codes: 0 success, 1 other failure, 2 usage error, 3 no such file, 4 file exists, 7 directory not empty,
-8 timed out.`
+Exit codes: 0 success, 1 other failure, 2 usage error, 3 no such file, 4 file exists, 5 not allowed for the
+certificate's role, 7 directory not empty, 8 timed out.`
 
 // arkShell is the flags that all commands have that talk to the file system.
 type arkShell struct {
@@ -42,6 +42,7 @@ clients read and write it directly on the storage servers.
 	}
 	cmd.AddCommand(newArkServeCmd(), dev.NewArkCommand(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd())
 	cmd.AddCommand(newArkDrainCmd(), newArkRemoveCmd(), newArkRebalanceCmd(), newArkMaintenanceCmd(), newArkConfigCmd())
+	cmd.AddCommand(newArkTrashCmd(), newArkQuotaCmd(), newArkClientsCmd(), newArkEvictCmd(), newArkCertsCmd())
 	mountCmd, _ := newArkMountCmd()
 	cmd.AddCommand(mountCmd, newArkAgentCmd())
 	cmd.AddCommand(arkFileCommands()...)

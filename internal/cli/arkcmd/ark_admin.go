@@ -16,8 +16,8 @@ import (
 
 const arkAdminHelp = arkServersHelp + `
 
-Exit codes: 0 success, 1 other failure, 2 usage error, 8 timed out, 10 refused by the cluster, and nothing was
-changed.`
+Exit codes: 0 success, 1 other failure, 2 usage error, 5 not allowed for the certificate's role, 8 timed out,
+10 refused by the cluster, and nothing was changed.`
 
 // adminCommand makes a command that uses [ark.Admin].
 func (s *arkShell) adminCommand(use, short, long string, args cobra.PositionalArgs, run arkRun) *cobra.Command {

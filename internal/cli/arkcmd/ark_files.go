@@ -43,7 +43,7 @@ func arkMv() *cobra.Command {
 
 func arkRm() *cobra.Command {
 	s, all := &arkShell{}, false
-	cmd := s.command("rm PATH...", "Remove files and empty directories", "Space is reclaimed after 30 seconds.", cobra.MinimumNArgs(1),
+	cmd := s.command("rm PATH...", "Remove files and empty directories", `They go to the trash if that is on; see "gopherwood ark trash". Otherwise their space is free after 30 seconds.`, cobra.MinimumNArgs(1),
 		func(ctx context.Context, _ *cobra.Command, c *ark.Client, args []string) error {
 			for _, name := range args {
 				if err := transfer.Remove(ctx, c, name, all); err != nil {

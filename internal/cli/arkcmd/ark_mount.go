@@ -3,6 +3,7 @@ package arkcmd
 import (
 	"errors"
 	"fmt"
+	"net"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -20,14 +21,16 @@ import (
 // mountFlags is the command line of ark mount.
 type mountFlags struct {
 	hostFlags
-	cacheTimeout time.Duration
-	options      string
-	background   bool
-	spawned      bool             // this is the process that --background has started
-	replaces     string           // this is the process that follows a crash; see mount.Config
-	inherited    routing.Identity // from the process that has crashed
-	logFile      string
-	debugAddress string
+	cacheTimeout   time.Duration
+	options        string
+	background     bool
+	spawned        bool             // this is the process that --background has started
+	replaces       string           // this is the process that follows a crash; see mount.Config
+	inherited      routing.Identity // from the process that has crashed
+	logFile        string
+	debugAddress   string
+	metricsAddress string
+	subdir         string
 
 	kernelFlags []string // from options
 }
@@ -61,6 +64,8 @@ could not be written back. A background mount waits for servers that are late, a
 	f.BoolVar(&m.background, "background", false, "return when the mount is ready, and keep serving in the background")
 	f.StringVar(&m.logFile, "log-file", "", "log of a background mount (default: gopherwood-mount.log in /var/log for root, else in ~/.local/state)")
 	f.StringVar(&m.debugAddress, "debug-address", "", "serve Go profiles at /debug/pprof/ on this loopback address, such as 127.0.0.1:6060")
+	f.StringVar(&m.metricsAddress, "metrics-address", "", "serve Prometheus metrics at /metrics on this host:port, without TLS, such as :9409")
+	f.StringVar(&m.subdir, "subdir", "", "mount this directory of the file system instead of its root; it is not a security boundary")
 	f.BoolVar(&m.spawned, "spawned", false, "")
 	f.Lookup("spawned").Hidden = true
 	f.StringVar(&m.replaces, "replaces", "", "")
@@ -87,6 +92,12 @@ func (m *mountFlags) check(f *pflag.FlagSet) error {
 	}
 	if addr, err := netip.ParseAddrPort(m.debugAddress); m.debugAddress != "" && (err != nil || !addr.Addr().IsLoopback()) {
 		return cliutil.Usagef("--debug-address %q is not a loopback address with a port; use one such as 127.0.0.1:6060", m.debugAddress)
+	}
+	if _, _, err := net.SplitHostPort(m.metricsAddress); m.metricsAddress != "" && err != nil {
+		return cliutil.Usagef("--metrics-address %q has no port; use one such as :9409 or 127.0.0.1:9409", m.metricsAddress)
+	}
+	if f.Changed("subdir") && m.subdir == "" {
+		return cliutil.Usagef("--subdir is empty; give a directory, or / for the root")
 	}
 	if m.logFile != "" && !m.background {
 		return cliutil.Usagef("--log-file needs --background; in the foreground the log goes to standard error")

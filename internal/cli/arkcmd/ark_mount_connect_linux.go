@@ -23,12 +23,13 @@ type mountedCluster struct {
 	fs     *fusefs.FS
 }
 
-func (m *mountFlags) newCluster(log *slog.Logger) (c *mountedCluster, err error) {
+func (m *mountFlags) newCluster(dir string, log *slog.Logger) (c *mountedCluster, err error) {
 	c = &mountedCluster{}
-	if c.client, err = m.newClient(m.inherited); err != nil {
+	if c.client, err = m.newClient("mount "+dir, m.inherited); err != nil {
 		return nil, err
 	}
 	settings := fusefs.Config{Memory: int64(m.memory), CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Owner: shownOwner(), Logger: log}
+	settings.Subdir = m.subdir
 	settings.DirSync = slices.Contains(m.kernelFlags, "dirsync") || slices.Contains(m.kernelFlags, "sync")
 	if c.fs, err = fusefs.New(c.client, settings); err != nil {
 		closeSession(c.client)
@@ -75,7 +76,7 @@ func (m *mountFlags) connectFirst(ctx context.Context, c *mountedCluster, log *s
 func isOutage(err error) bool {
 	op, _ := errors.AsType[*net.OpError](err)
 	_, refused := errors.AsType[*wire.Refusal](err)
-	return refused || op != nil && op.Op == "dial" || errors.Is(err, wire.ErrSilent) || routing.TimedOut(err)
+	return refused && !errors.Is(err, wire.ErrForbidden) || op != nil && op.Op == "dial" || errors.Is(err, wire.ErrSilent) || routing.TimedOut(err)
 }
 
 func (c *mountedCluster) connect(ctx context.Context) error {

@@ -5,9 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
-	"net/http"
-	"net/http/pprof"
 	"os"
 	"os/exec"
 	"strings"
@@ -44,7 +41,7 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 	}
 	defer m.limitMemory()()
 
-	cluster, err := m.newCluster(log)
+	cluster, err := m.newCluster(dir, log)
 	if err != nil {
 		return err
 	}
@@ -53,6 +50,11 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 			closeSession(cluster.client)
 		}
 	}()
+	stopMetrics, err := m.serveMetrics(cluster.fs, log)
+	if err != nil {
+		return err
+	}
+	defer stopMetrics()
 	if m.replaces == "" {
 		err = m.connectFirst(signals.Stop, cluster, log)
 	}
@@ -169,19 +171,4 @@ func spawnMount(ctx context.Context, cmd *cobra.Command, dir string) error {
 		return &cliutil.CodeError{Code: exit.ExitCode()}
 	}
 	return err
-}
-
-func serveProfiles(address string, log *slog.Logger) (stop func(), err error) {
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		return nil, fmt.Errorf("--debug-address: %v", err)
-	}
-	mux := http.NewServeMux()
-	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
-	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
-	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
-	server := &http.Server{Handler: mux, ReadHeaderTimeout: pollTimeout}
-	go server.Serve(l) // until Close
-	log.Info("serving profiles", "url", "http://"+l.Addr().String()+"/debug/pprof/")
-	return func() { _ = server.Close() }, nil
 }

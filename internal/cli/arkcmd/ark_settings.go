@@ -31,7 +31,7 @@ func newArkConfigCmd() *cobra.Command {
 		}
 		return cobra.NoArgs(cmd, args)
 	}
-	cmd := s.adminCommand("config", "Show or change the replication and self-healing settings", arkConfigHelp, validate,
+	cmd := s.adminCommand("config", "Show or change the settings for replication, self-healing, the trash and roles", arkConfigHelp, validate,
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, _ []string) error {
 			r, err := configure(ctx, c, change)
 			if err != nil {
@@ -44,10 +44,46 @@ func newArkConfigCmd() *cobra.Command {
 	f.BoolVar(&change.AllowFewer, "force", false, "allow a lower replication factor, which deletes replicas")
 	f.DurationVar(&change.HealAfter, "heal-after", 0, "how long a disk is down before its replicas are recreated elsewhere")
 	f.Var((*moveRate)(&change.MoveRate), "move-rate", "data per second that each server sends, and receives, for moves, such as 100MiB")
+	f.Var(funcFlag{"duration", func(text string) (err error) {
+		change.Trash, err = parseRetention(text)
+		return err
+	}}, "trash", `how long the trash keeps removed files, such as 72h, or "off"`)
+	f.Var(funcFlag{"on|off", func(text string) error {
+		if change.Roles = new(text == "on"); text != "on" && text != "off" {
+			return errors.New(`use "on" or "off"`)
+		}
+		return nil
+	}}, "roles", "whether certificates without a role are refused")
 	f.BoolVar(&change.DryRun, "dry-run", false, "show how much would be copied, and change nothing")
 	cliutil.Range(f, "copies", 1, topology.MaxCopies)
 	cliutil.Range(f, "heal-after", topology.MinHealAfterMs*time.Millisecond, topology.MaxHealAfterMs*time.Millisecond)
 	return cmd
+}
+
+// funcFlag is a flag that calls a function. kind names its value in the help.
+type funcFlag struct {
+	kind string
+	set  func(string) error
+}
+
+// Set implements pflag.Value.
+func (f funcFlag) Set(text string) error { return f.set(text) }
+
+// String implements pflag.Value.
+func (funcFlag) String() string { return "" }
+
+// Type implements pflag.Value.
+func (f funcFlag) Type() string { return f.kind }
+
+func parseRetention(text string) (*time.Duration, error) {
+	if text == "off" {
+		return new(time.Duration), nil
+	}
+	d, err := time.ParseDuration(text)
+	if most := topology.MaxTrashMs * time.Millisecond; err != nil || d < time.Second || d > most {
+		return nil, fmt.Errorf(`use a duration from 1s to %s, such as 72h, or "off"`, arkadmin.Compact(most))
+	}
+	return &d, nil
 }
 
 func newArkMaintenanceCmd() *cobra.Command {
@@ -109,6 +145,14 @@ func (r settingsResult) writeConfig(w io.Writer) error {
 	fmt.Fprintf(w, "move-rate    %s/s\n", bytesOf(uint64(s.MoveRate)))
 	fmt.Fprintf(w, "rebalancing  %s\n", rebalancingOf(s))
 	fmt.Fprintf(w, "maintenance  %s\n", maintenanceOf(s))
+	trash, roles := "off", "off"
+	if s.TrashMs > 0 {
+		trash = arkadmin.Compact(time.Duration(s.TrashMs) * time.Millisecond)
+	}
+	if s.Roles {
+		roles = "on"
+	}
+	fmt.Fprintf(w, "trash        %s\nroles        %s\n", trash, roles)
 	return r.writeConsequences(w)
 }
 

@@ -60,6 +60,9 @@ func (s arkStatus) write(w io.Writer) error {
 	if s.Removed > 0 {
 		removed = fmt.Sprintf("; %d more await garbage collection", s.Removed)
 	}
+	if s.TrashFiles > 0 {
+		removed += fmt.Sprintf("; the trash has %d, with %s", s.TrashFiles, bytesOf(uint64(s.TrashBytes)))
+	}
 	fmt.Fprintf(w, "metadata leader: server %d; %d files and directories%s\n", s.Leader, s.Files, removed)
 	switch c := s.Chains; {
 	case s.Waits != "":

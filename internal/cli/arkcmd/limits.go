@@ -18,6 +18,10 @@ const (
 	reportInterval = 10 * time.Second
 	// maxListedMoves bounds the running moves in text output.
 	maxListedMoves = 20
+	// maxListedRemovals bounds those that a restore mentions in text output.
+	maxListedRemovals = 5
+	// maxMetricsConns bounds the connections to a mount's metrics.
+	maxMetricsConns = 16
 	// maxMountMemory bounds --memory.
 	maxMountMemory = 1 << 40
 )

@@ -87,6 +87,7 @@ func ExitCode(err error) int {
 		{fs.ErrNotExist, ExitNoNode},
 		{syscall.ENOTEMPTY, ExitNotEmpty}, // which is an fs.ErrExist, too
 		{fs.ErrExist, ExitExists},
+		{ark.ErrForbidden, ExitNoAuth},
 		{ark.ErrUnknown, ExitNoServer},
 		{ark.ErrNoDisks, ExitNoServer},
 	} {

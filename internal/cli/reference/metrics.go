@@ -1,6 +1,7 @@
 package reference
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/ark/fusefs"
 	"gopherwood/internal/ops/adminserver"
 )
 
@@ -63,7 +65,11 @@ func Metrics(server, replica string) (string, error) {
 		"`ark_feature_level` and `ark_disk_*`; only the metadata leader exports the others.")
 	ark, err := gather(arkadmin.MetricCatalog)
 	p.metrics(ark)
-	return p.String(), err
+	p.heading(3, "Mounts")
+	p.prose("At `/metrics` of `gopherwood ark mount --metrics-address`.")
+	mount, failed := gather(fusefs.MetricCatalog)
+	p.metrics(mount)
+	return p.String(), errors.Join(err, failed)
 }
 
 func (p *page) metrics(all []adminserver.Metric) {

@@ -1,0 +1,122 @@
+package arkcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"gopherwood/ark"
+)
+
+const arkTrashHelp = `The trash keeps what was removed, or replaced by a rename or an upload, for the time that "gopherwood ark
+config --trash" sets. It does not keep data that was overwritten or truncated in place.
+
+A user sees what they have removed, what they own, and what was in their directories. Root sees all, and so
+does a certificate with the role admin. Paths are those in Ark, not in a mount.`
+
+const arkTrashListHelp = `Each line is a removal: all that one process has removed at or below PATH. --files lists the entries instead.
+A directory that "gopherwood ark rm -r" has removed is one entry.`
+
+const arkTrashRestoreHelp = `It restores the only removal at or below PATH, or else the last one that removed PATH itself. Nothing is
+replaced: directories that exist again are merged, and an entry whose name is taken stays in the trash and is
+named as a conflict. The exit code is then 4, and --into with the same --removal restores those elsewhere. An
+interrupted restore can be repeated with the same --removal.`
+
+func newArkTrashCmd() *cobra.Command {
+	cmd := &cobra.Command{Use: "trash", Short: "List, restore or delete removed files", Long: arkTrashHelp}
+	cmd.AddCommand(newTrashListCmd(), newTrashRestoreCmd(), newTrashEmptyCmd())
+	return cmd
+}
+
+// trashCommand makes a command that selects entries.
+func (s *arkShell) trashCommand(use, short, long string, args cobra.PositionalArgs, f *ark.TrashFilter, run func(context.Context, io.Writer, ark.Trash) error) *cobra.Command {
+	cmd := s.command(use, short, long, args, func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
+		if len(args) > 0 {
+			f.Path = args[0]
+		}
+		return run(ctx, cmd.OutOrStdout(), c.Trash())
+	})
+	cmd.Flags().StringVar(&f.Removal, "removal", "", `only the removal with this ID, from "gopherwood ark trash list"`)
+	cmd.Flags().Var((*sinceFlag)(&f.Since), "since", "only what was removed since then: a duration such as 30m, or a time as the list shows it")
+	cmd.Flags().BoolVar(&s.json, "json", false, "print JSON")
+	return cmd
+}
+
+// onePath is cobra.ExactArgs(1) that refuses an empty argument, as from an unset variable.
+func onePath(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 || args[0] == "" {
+		return errors.New("give a path, or / for the whole trash")
+	}
+	return cobra.ExactArgs(1)(cmd, args)
+}
+
+func newTrashListCmd() *cobra.Command {
+	s, f, files := &arkShell{}, ark.TrashFilter{}, false
+	cmd := s.trashCommand("list [PATH]", "Show who has removed what", arkTrashListHelp, cobra.MaximumNArgs(1), &f, func(ctx context.Context, w io.Writer, t ark.Trash) error {
+		if files {
+			return s.listEntries(ctx, w, t, f)
+		}
+		all, hidden, err := t.Removals(ctx, f)
+		if err != nil {
+			return err
+		}
+		r := removalList{append([]ark.Removal{}, all...), hidden}
+		return s.emit(w, r, r.write)
+	})
+	cmd.Flags().BoolVar(&files, "files", false, "list each entry; with --json, one object on each line")
+	return cmd
+}
+
+func newTrashRestoreCmd() *cobra.Command {
+	s, o := &arkShell{}, ark.RestoreOptions{}
+	cmd := s.trashCommand("restore PATH", "Put back a file, or a whole rm -rf", arkTrashRestoreHelp, onePath, &o.TrashFilter, func(ctx context.Context, w io.Writer, t ark.Trash) error {
+		report, err := t.Restore(ctx, o)
+		return s.reportRestore(w, report, err)
+	})
+	cmd.Flags().BoolVar(&o.All, "all", false, "restore every removal; of several entries with one path, the newest gets it")
+	cmd.Flags().StringVar(&o.Into, "into", "", "restore to this path instead of PATH")
+	return cmd
+}
+
+func newTrashEmptyCmd() *cobra.Command {
+	s, f := &arkShell{}, ark.TrashFilter{}
+	const long = "It deletes the entries at or below PATH; / is the whole trash. Their space is free after 30 seconds."
+	return s.trashCommand("empty PATH", "Delete removed files for good", long, onePath, &f, func(ctx context.Context, w io.Writer, t ark.Trash) error {
+		files, hidden, err := t.Empty(ctx, f)
+		if err != nil {
+			return err
+		}
+		return s.emit(w, map[string]int64{"files": files, "hidden": hidden}, func(w io.Writer) error {
+			fmt.Fprintf(w, "deleted %d files and directories\n", files)
+			return writeHidden(w, hidden)
+		})
+	})
+}
+
+// sinceFlag is a time in the past.
+type sinceFlag time.Time
+
+// Set implements pflag.Value.
+func (f *sinceFlag) Set(text string) error {
+	if d, err := time.ParseDuration(text); err == nil && d > 0 {
+		*f = sinceFlag(time.Now().Add(-d))
+		return nil
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, time.DateOnly} {
+		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
+			*f = sinceFlag(t)
+			return nil
+		}
+	}
+	return errors.New("use a duration such as 30m, or a time such as 2026-01-02T14:30:05Z")
+}
+
+// String implements pflag.Value.
+func (*sinceFlag) String() string { return "" }
+
+// Type implements pflag.Value.
+func (*sinceFlag) Type() string { return "time" }
