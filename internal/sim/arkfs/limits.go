@@ -83,6 +83,10 @@ const (
 	reportWithin = time.Second
 	// scrubWithin is enough for a complete scrub pass to begin and end.
 	scrubWithin = 35 * time.Second
+	// shortTrash ends before keepRemoved, so removed files are collected at about the same time as without a trash.
+	shortTrash = time.Second
+	// quotaRounds of quotaSteps changes by each client precede a recount. quotaFiles is a limit that they reach.
+	quotaRounds, quotaSteps, quotaFiles = 2, 8, 5
 	// keepRemoved is the delay of garbage collection.
 	keepRemoved = 2 * time.Second
 	// moveBeginsWithin is how long the first move of an operation is waited for.

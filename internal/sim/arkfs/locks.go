@@ -80,13 +80,18 @@ func countUnderLock(s *scene) []outcome {
 func loseLockHolder(s *scene) []outcome {
 	all := make([]outcome, victimCount)
 	s.each(len(all), func(s *scene, i int) {
-		all[i] = outcome{path: s.path(i), judge: oneOf(s.succeedHolder(s.path(i)))}
+		all[i] = outcome{path: s.path(i), judge: oneOf(s.succeedHolder(s.path(i), expiry))}
 	})
 	return all
 }
 
+// ending is how the session of a lost client ends.
+type ending bool
+
+const expiry, eviction ending = false, true
+
 // succeedHolder takes a lock over from a lost client, and returns the file's contents.
-func (s *scene) succeedHolder(path string) []byte {
+func (s *scene) succeedHolder(path string, by ending) []byte {
 	victim, flock := s.newVictim(), s.OneIn(2)
 	s.newFile(path, nil)
 	theirs := s.open(victim, path, os.O_RDWR)
@@ -119,9 +124,12 @@ func (s *scene) succeedHolder(path string) []byte {
 		frozen, result = s.strike(victim), s.during(write)
 	}
 	lost := time.Now()
+	if by == eviction {
+		s.evictHolderOf(path)
+	}
 
 	s.did(ours.Lock(s.ctx, s.drawLock(flock, 0)), "lock %s after its holder", path)
-	if waited := time.Since(lost); waited < masters.SessionTimeout/2 {
+	if waited := time.Since(lost); by == expiry && waited < masters.SessionTimeout/2 {
 		s.Fatalf("the lock on %s was released %v after its holder was lost", path, waited)
 	}
 	history := versions{all: [][]byte{acked, overwritten(acked, late, 0)}}
@@ -141,7 +149,9 @@ func (s *scene) succeedHolder(path string) []byte {
 			s.refused(err, ark.ErrSession, "write after the session has expired")
 		}
 		_ = theirs.Close() // fails likewise
-		s.did(s.open(victim, path, os.O_RDWR).Close(), "close a file of the next session")
+		if by == expiry {
+			s.did(s.open(victim, path, os.O_RDWR).Close(), "close a file of the next session")
+		}
 		s.CountSilently("check: fenced write")
 	}
 	s.did(ours.Close(), "close %s", path)

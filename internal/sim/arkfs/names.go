@@ -205,7 +205,7 @@ func (m *mounted) closeFiles(s *scene) {
 
 func (m *mounted) unlink(s *scene, i int) {
 	op, dirs := m.begin(m.name, i), m.core.Dirs()
-	deferred, err := dirs.Unlink(m.ctx, m.dir, strconv.Itoa(i))
+	deferred, err := dirs.Unlink(m.ctx, m.dir, strconv.Itoa(i), nil)
 	if deferred != nil {
 		s.CountSilently("client: deferred removal")
 		op.change, op.changed = wire.OpDeferredUnlink, deferred.Inode

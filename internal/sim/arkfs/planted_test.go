@@ -33,11 +33,13 @@ var symptoms = map[planted.Bug]struct{ action, failure string }{
 	planted.TurnsIgnored:          {"buffer+append", "no record begins|written data are missing"},
 	planted.QueryNotRecalled:      {"share+names", "not linearizable"},
 	planted.AncestorNotRecalled:   {"share+names", "not linearizable"},
+	planted.LinksNotCharged:       {"team", "differs from a recount"},
+	planted.EvictedUnfenced:       {"team", "a late write has landed"},
 	planted.EarlyRevocation:       {"share+names", "not linearizable"},
 }
 
 func TestPlanted(t *testing.T) {
-	for _, bug := range slices.Concat(planted.ArkIntegrity(), planted.ArkElastic(), planted.ArkSharing(), planted.ArkDelegations()) {
+	for _, bug := range slices.Concat(planted.ArkIntegrity(), planted.ArkElastic(), planted.ArkSharing(), planted.ArkDelegations(), planted.ArkTeams()) {
 		t.Run(string(bug), func(t *testing.T) {
 			symptom, ok := symptoms[bug]
 			if !ok {

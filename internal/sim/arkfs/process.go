@@ -53,7 +53,7 @@ func (w *world) serverConfig(h *host, p *process) server.Config {
 			Dial:           p.sockets.Dial,
 			Replica:        func(c *replica.Config) { c.SnapshotBytes = w.databases.namespaceLogBytes },
 			ClusterChanged: w.watcher.clusterChanged,
-			ChunkBytes:     uint32(w.chunkBytes), ChainsPerDisk: w.chainsPerDisk, KeepRemoved: w.keepRemoved,
+			ChunkBytes:     uint32(w.chunkBytes), ChainsPerDisk: w.chainsPerDisk, KeepRemoved: w.keepRemoved, Trash: w.trash,
 			CachedRows: w.databases.cachedRows, CheckpointBytes: w.databases.tableLogBytes,
 		},
 	}

@@ -17,7 +17,7 @@ import (
 // Options select a run. What they leave open is drawn from the seed.
 type Options struct {
 	Seed      uint64
-	Actions   []string // in order: names from actionTable or operationTable, shareAction or bufferAction; "OPERATION+INTERRUPTION" also fixes the latter
+	Actions   []string // in order: names from actionTable or operationTable, shareAction, bufferAction or teamAction; "OPERATION+INTERRUPTION" also fixes the latter
 	Elastic   bool     // the first action that is drawn is an operation
 	Sharing   bool     // the action that is drawn, after any operation, is shareAction
 	Buffering bool     // it is bufferAction
@@ -34,7 +34,9 @@ func Run(t *testing.T, o Options) (r bubble.Result) {
 			first = &found
 		}
 		w := newWorld(ctx, o.Seed, first)
-		if slices.ContainsFunc(o.Actions, func(name string) bool { return len(findWorkloads(name))+len(findMishaps(name)) > 0 }) {
+		if slices.ContainsFunc(o.Actions, func(name string) bool {
+			return name == teamAction || len(findWorkloads(name))+len(findMishaps(name)) > 0
+		}) {
 			w.keepRemoved = sharedKeepRemoved
 		}
 		op := &operator{world: w, probe: newProbe(w), noFaults: o.NoFaults}
@@ -62,6 +64,8 @@ func (o Options) draw() []string {
 		return []string{shareAction}
 	case o.Buffering || o.Seed%sharingOneIn == sharingOneIn/2:
 		return []string{bufferAction}
+	case o.Seed%sharingOneIn == 1:
+		return []string{teamAction, ""}
 	case o.Seed%sharingOneIn == 0:
 		return []string{shareAction, ""}
 	default:
@@ -150,6 +154,9 @@ func (op *operator) choose(name string) action {
 	}
 	if mishaps := findMishaps(name); len(mishaps) > 0 {
 		return action{bufferAction, func(op *operator) { op.bufferWrites(mishaps) }}
+	}
+	if name == teamAction {
+		return action{name, shareWithTeam}
 	}
 	suitable := slices.DeleteFunc(slices.Clone(actionTable), func(a action) bool { return name != "" && a.name != name })
 	if len(suitable) == 0 {

@@ -63,6 +63,9 @@ var sharingVariants = []string{
 	"check: inline data", "client: released reader", "check: linearizable names", "client: deferred removal", "client: lookup from a listing", "client: lost change", "check: closed file of a dead holder",
 }
 
+// teamVariants are the branches within shareWithTeam.
+var teamVariants = []string{"client: over quota", "check: recounted usage", "check: conflict of a restore", "check: evicted client"}
+
 // bufferingVariants are the branches within the mishaps of buffered writers.
 var bufferingVariants = []string{
 	"writer: sequential", "writer: sparse", "writer: random", "fault: full disk", "fault: cut-off client", "fault: stopped cluster",
@@ -104,7 +107,7 @@ func expectedKinds() []string {
 	} else if *buffering {
 		kinds = slices.Clone(bufferingVariants)
 	} else {
-		kinds = slices.Concat(variants, databaseVariants(), sharingVariants, bufferingVariants)
+		kinds = slices.Concat(variants, databaseVariants(), sharingVariants, bufferingVariants, teamVariants)
 		for _, a := range actionTable {
 			kinds = append(kinds, "action: "+a.name)
 		}
@@ -131,6 +134,12 @@ func TestOperations(t *testing.T) {
 func TestSharing(t *testing.T) {
 	skipUnderRace(t)
 	mustPass(t, Options{Seed: 1, Sharing: true})
+}
+
+// TestTeam runs the workloads of the trash, quotas and eviction; -arkfs.actions team runs more seeds.
+func TestTeam(t *testing.T) {
+	skipUnderRace(t)
+	mustPass(t, Options{Seed: 1, Actions: []string{teamAction}})
 }
 
 // TestBuffering runs each mishap of buffered writers once; -arkfs.buffering runs more seeds.

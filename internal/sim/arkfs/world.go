@@ -30,7 +30,7 @@ type settings struct {
 	diskLatency                time.Duration // at most
 	servers, disksEach, copies int           // at bootstrap
 	racks                      int           // labels; 0: servers have none
-	keepRemoved                time.Duration
+	keepRemoved, trash         time.Duration
 	unequal                    bool // capacities
 	databases                  databaseSettings
 }
@@ -49,6 +49,7 @@ func newWorld(ctx context.Context, seed uint64, first *operation) *world {
 		chainsPerDisk: 2 + w.Rand.IntN(2),
 		databases:     drawDatabaseSettings(rand.New(rand.NewPCG(w.Rand.Uint64(), 0))),
 		keepRemoved:   keepRemoved,
+		trash:         []time.Duration{-1, shortTrash, shortTrash}[seed%3],
 		diskLatency:   bubble.UpTo(w.Rand, 8*time.Millisecond),
 	}
 	w.servers, w.disksEach, w.copies = metadataServers+w.Rand.IntN(maxServers-metadataServers+1), 1+w.Rand.IntN(maxDisks), replicas
