@@ -279,6 +279,7 @@ func (m *measurement) list(t *testing.T) {
 func (m *measurement) removeLarge() {
 	m.must(os.Remove(m.manifestPath())) // a later run has to start over
 	m.resetPeaks()
+	m.program("ark", "config", "--trash", "off", "--servers", m.Connect())
 	writes := m.whileWriting(func() {
 		began := time.Now()
 		m.program("ark", "rm", "-r", largeDir, "--servers", m.Connect(), "--timeout", phaseLimit.String())

@@ -148,7 +148,7 @@ func (p *population) roles() (leader, follower *ensemble.Server) {
 
 // followLeader saves the requests of core a detour through a follower.
 func (p *population) followLeader() {
-	_, err := p.core.Space(p.Context())
+	_, err := p.core.Space(p.Context(), 0)
 	p.must(err)
 }
 

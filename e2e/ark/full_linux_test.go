@@ -20,14 +20,14 @@ const (
 )
 
 // TestFullDisk: one of three disks is full. Writes are refused, and say why; reading and removing go on; and so do
-// writes when there is room.
+// writes, for which the trash makes way.
 func TestFullDisk(t *testing.T) {
 	need(t)
 	if noSandbox != nil {
 		t.Skip(noSandbox)
 	}
 	f, s := newFleet(t, 3), newShell(t)
-	small := f.limitDisk(f.Servers[0])
+	f.limitDisk(f.Servers[0])
 	f.start()
 	c := f.dial()
 	s.env = []string{"GOPHERWOOD_ARK=" + f.Connect()}
@@ -51,22 +51,18 @@ func TestFullDisk(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if setting(t, "GOPHERWOOD_E2E_SECONDS", 25) < longRun { // who can't wait for half a minute takes a larger disk
-		if err := unix.Mount("", small, "", unix.MS_REMOUNT, fmt.Sprintf("size=%d", largeDisk)); err != nil {
-			t.Fatal(err)
-		}
-	}
+	t.Parallel() // the trash keeps them for 30 s
 	began := time.Now()
-	f.until("a file can be written again", func() (bool, string) {
-		err := c.WriteFile(t.Context(), "/again", []byte("again"))
-		return err == nil, fmt.Sprint(err)
-	})
-	t.Logf("FIGURE %d files of %s on a disk of %s; %.1f s after some were removed, or it was made larger, there was room again", files, size(fullFile), size(smallDisk), time.Since(began).Seconds())
-	more := 0
-	f.until("the room can be used", func() (bool, string) { // each server learns of it from its own heartbeat
-		more += f.fillUp(c, files+more)
-		return more >= half/2, fmt.Sprintf("%d files were removed, and there was room for %d", half, more)
-	})
+	time.Sleep(time.Second) // each server learns of the trash from its own heartbeat
+	f.must(c.WriteFile(t.Context(), "/again", []byte("again")))
+	t.Logf("FIGURE %d files of %s on a disk of %s; a write has waited until %.1f s after some were removed", files, size(fullFile), size(smallDisk), time.Since(began).Seconds())
+	if st, err := c.Status(t.Context()); err != nil || st.TrashFiles == 0 || st.TrashFiles == int64(half) {
+		t.Errorf("%d files were removed, and the trash has %d; %v", half, st.TrashFiles, err)
+	}
+	more := f.fillUp(c, files)
+	if st, err := c.Status(t.Context()); err != nil || st.TrashFiles > 0 || more < half-1 {
+		t.Errorf("%d files were removed, there was room for %d, and the trash still has %d; %v", half, more, st.TrashFiles, err)
+	}
 	for i := half; i < files; i++ {
 		f.has(c, i)
 	}
