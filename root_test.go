@@ -19,7 +19,7 @@ import (
 const importOrder = `
 .:                  replica/replicatest
 internal/sim:       cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
-internal:           server/servertest ark/database/databasetest ark/codec/codectest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
+internal:           server/servertest ark/database/databasetest ark/codec/codectest ark/wire/wiretest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
 internal/cli:       migratecmd serve cluster zkcli arkcmd entrypoint reference shell benchcmd dev historyview cliutil
 internal/cli:       adminlookup service governor watchdog
 internal/ops:       daemon console cutover doctor historyapi adminserver archive recovery locks adminport lockstate trend
@@ -29,7 +29,7 @@ internal/discovery: feeds . dnsd catalog hosts
 .:                  history internal/zoocfg internal/historywire internal/bench
 internal/state:     leadership tree changelog timeline watch
 .:                  client/recipe client history/change internal/wire internal/locknode zk
-internal/ark:       admin transfer mount
+internal/ark:       admin transfer mount pki
 .:                  ark
 internal/ark:       localapi fusefs server filecache storage chunkstore client masters database fsck heartbeat routing settle wire
 internal/ark:       chain rebalance buffer namespace kv topology codec placement sum unixmode workerpool
