@@ -46,7 +46,9 @@ func TestPlanted(t *testing.T) {
 				t.Fatal("the bug is missing from symptoms")
 			}
 			o := Options{Actions: []string{symptom.action}, NoFaults: true}
-			planted.Plant(string(bug))
+			if !planted.Plant(string(bug)) {
+				t.Fatal("planted.Plant does not know the bug")
+			}
 			defer planted.Plant("")
 			bubble.FindFailure(t, symptom.failure, plantedSeeds, o.runSeed)
 		})
