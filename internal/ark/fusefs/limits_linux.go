@@ -3,7 +3,7 @@ package fusefs
 import "time"
 
 const (
-	baseMemory = 32 << 20 // of Config.Memory, for the program itself
+	baseMemory = 40 << 20 // of Config.Memory, for the program itself
 	// Shares of the rest, as divisors. What they leave is for requests, connections and garbage.
 	dirtyShare      = 4
 	aheadShare      = 5

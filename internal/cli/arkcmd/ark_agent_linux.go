@@ -52,6 +52,7 @@ func (h *hostFlags) runAgent(cmd *cobra.Command) error {
 
 // limitMemory applies --memory until stop is called.
 func (h *hostFlags) limitMemory() (stop func()) {
+	governor.ReleaseProgram()
 	debug.SetMemoryLimit(int64(h.memory) - programBytes)
 	return governor.StartGC(uint64(h.memory) / garbageShare).Stop
 }
