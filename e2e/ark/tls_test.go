@@ -33,7 +33,7 @@ func TestTLS(t *testing.T) {
 	admin := strings.TrimPrefix(one.AdminURL(), "http://")
 	f.awaitHTTP(one, "/readyz", http.StatusOK)
 	f.awaitHTTP(one, "/metrics", http.StatusForbidden)
-	s.cluster(5, "HTTPS only", "backup", "backup", "--admin", admin)
+	s.cluster(5, "connect with HTTPS", "backup", "backup", "--admin", admin)
 	s.cluster(8, "certificate", "backup", "backup", "--admin", admin, "--tls-ca", ca)
 	s.cluster(0, "", append([]string{"backup", "backup", "--admin", admin}, with...)...)
 	s.cluster(0, "healthy", append([]string{"doctor", "--admin", admin}, with...)...)
