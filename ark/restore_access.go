@@ -7,18 +7,17 @@ import (
 	"math"
 	"os"
 	"path"
-	"slices"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
 
 // restoreAccess decides into which directories a user may restore. It looks up each one once.
 type restoreAccess struct {
-	c      *Client
-	uid    uint32
-	groups []int
-	dirs   map[string]dirAccess
+	c    *Client
+	user unixmode.User
+	dirs map[string]dirAccess
 }
 
 // dirAccess is what a user may do in a directory. A missing one is writable if they may make it.
@@ -32,12 +31,16 @@ func newRestoreAccess(ctx context.Context, t Trash) (*restoreAccess, error) {
 		return nil, err
 	}
 	groups, _ := os.Getgroups() // without them, less is permitted
-	return &restoreAccess{t.c, q.UID, append(groups, os.Getegid()), make(map[string]dirAccess)}, nil
+	user := unixmode.User{UID: q.UID, GID: uint32(os.Getegid())}
+	for _, gid := range groups {
+		user.Groups = append(user.Groups, uint32(gid))
+	}
+	return &restoreAccess{t.c, user, make(map[string]dirAccess)}, nil
 }
 
 // permits reports whether an entry may be restored at a path. A user can always undo their own removal.
 func (a *restoreAccess) permits(ctx context.Context, p *pending, to string) (bool, error) {
-	if a == nil || to == p.path && p.by != nil && p.by.UID == a.uid {
+	if a == nil || to == p.path && p.by != nil && p.by.UID == a.user.UID {
 		return true, nil
 	}
 	dir, err := a.of(ctx, path.Dir(to))
@@ -66,12 +69,7 @@ func (a *restoreAccess) of(ctx context.Context, dir string) (access dirAccess, e
 }
 
 func (a *restoreAccess) in(dir *namespace.Attr) dirAccess {
-	const search, write = 1, 2
-	mode := dir.Mode
-	if dir.UID == a.uid {
-		mode = search | write // they could change it
-	} else if slices.Contains(a.groups, int(dir.GID)) {
-		mode >>= 3
-	}
-	return dirAccess{mode&search != 0, mode&(search|write) == search|write}
+	mode := dir.Mode | 0o700 // its owner could change it
+	may := func(need uint32) bool { return a.user.May(need, mode, dir.UID, dir.GID) }
+	return dirAccess{may(unixmode.Search), may(unixmode.Search | unixmode.Write)}
 }

@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -193,14 +194,6 @@ func permits(a *fuse.Attr, caller fuse.Owner, flags uint32) bool {
 	if flags&syscall.O_TRUNC != 0 {
 		need |= 2
 	}
-	granted := a.Mode & (a.Mode >> 3)
-	switch {
-	case caller.Uid == 0:
-		return true
-	case caller.Uid == a.Uid:
-		granted = a.Mode >> 6
-	case caller.Gid == a.Gid:
-		granted = a.Mode >> 3
-	}
-	return granted&need == need
+	user, member := unixmode.User{UID: caller.Uid, GID: caller.Gid}, unixmode.User{UID: caller.Uid, GID: a.Gid}
+	return user.May(need, a.Mode, a.Uid, a.Gid) && member.May(need, a.Mode, a.Uid, a.Gid)
 }

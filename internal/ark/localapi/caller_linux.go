@@ -3,7 +3,6 @@ package localapi
 import (
 	"cmp"
 	"net"
-	"slices"
 	"syscall"
 	"unsafe"
 
@@ -16,18 +15,10 @@ import (
 
 // caller has the credentials with which a process connected.
 type caller struct {
-	uid, gid uint32
-	pid      uint32
-	groups   []uint32
-	owner    *unixmode.Owner // see Config
+	unixmode.User
+	pid   uint32
+	owner *unixmode.Owner // see Config
 }
-
-// The permission bits of one class of users.
-const (
-	mayRead   = 4
-	mayWrite  = 2
-	maySearch = 1
-)
 
 func callerOf(socket *net.UnixConn) (c caller, err error) {
 	raw, err := socket.SyscallConn()
@@ -37,8 +28,8 @@ func callerOf(socket *net.UnixConn) (c caller, err error) {
 	failed := raw.Control(func(fd uintptr) {
 		var cred *unix.Ucred
 		if cred, err = unix.GetsockoptUcred(int(fd), unix.SOL_SOCKET, unix.SO_PEERCRED); err == nil {
-			c.uid, c.gid, c.pid = cred.Uid, cred.Gid, uint32(cred.Pid)
-			c.groups, err = peerGroups(fd)
+			c.UID, c.GID, c.pid = cred.Uid, cred.Gid, uint32(cred.Pid)
+			c.Groups, err = peerGroups(fd)
 		}
 	})
 	return c, cmp.Or(failed, err)
@@ -57,24 +48,14 @@ func peerGroups(fd uintptr) ([]uint32, error) {
 	}
 }
 
-func (c *caller) inGroup(gid uint32) bool { return gid == c.gid || slices.Contains(c.groups, gid) }
-
 // owns is also true for root.
 func (c *caller) owns(a *namespace.Attr) bool {
 	uid, _ := c.owner.Of(a.UID, a.GID)
-	return c.uid == 0 || c.uid == uid
+	return c.UID == 0 || c.UID == uid
 }
 
 func (c *caller) checkMode(mode, uid, gid, need uint32) error {
-	switch uid, gid = c.owner.Of(uid, gid); {
-	case c.uid == 0:
-		return nil
-	case c.uid == uid:
-		mode >>= 6
-	case c.inGroup(gid):
-		mode >>= 3
-	}
-	if mode&need != need {
+	if uid, gid = c.owner.Of(uid, gid); !c.May(need, mode, uid, gid) {
 		return syscall.EACCES
 	}
 	return nil
@@ -91,7 +72,7 @@ func (c *caller) checkLookup(l *client.Lookup, need uint32) error {
 		return l.Err
 	}
 	for _, g := range l.Result.Guards {
-		if err := c.checkMode(g.Mode, g.UID, g.GID, maySearch); err != nil {
+		if err := c.checkMode(g.Mode, g.UID, g.GID, unixmode.Search); err != nil {
 			return err
 		}
 	}

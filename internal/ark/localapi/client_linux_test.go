@@ -230,7 +230,7 @@ func (a *api) as(who caller) *program {
 		a.must(err, f.Close())
 	}
 	p := a.program(ends[0])
-	p.user, err = a.s.users.join(who.uid)
+	p.user, err = a.s.users.join(who.UID)
 	a.must(err)
 	who.owner = a.s.cfg.Owner
 	c := newConn(a.s, ends[1].(*net.UnixConn), who, p.user)

@@ -67,7 +67,7 @@ func (c *conn) remover() *namespace.Process {
 		return nil
 	}
 	name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", c.caller.pid)) // it may be in another PID namespace
-	return &namespace.Process{UID: c.caller.uid, PID: c.caller.pid, Program: strings.TrimSpace(string(name))}
+	return &namespace.Process{UID: c.caller.UID, PID: c.caller.pid, Program: strings.TrimSpace(string(name))}
 }
 
 // run serves requests until the connection ends.

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -29,7 +30,7 @@ func findEntry(ctx context.Context, c *conn, p string) (*entry, error) {
 		return nil, syscall.ENOTDIR
 	}
 	if name != "" { // otherwise it is the root, which exists
-		if err := c.caller.check(&parent.Attr, maySearch); err != nil {
+		if err := c.caller.check(&parent.Attr, unixmode.Search); err != nil {
 			return nil, err
 		}
 	}
@@ -51,7 +52,7 @@ func (e *entry) checkChange() error {
 		return syscall.EBUSY
 	}
 	who := &e.c.caller
-	if err := who.check(&e.dir, mayWrite|maySearch); err != nil {
+	if err := who.check(&e.dir, unixmode.Write|unixmode.Search); err != nil {
 		return err
 	}
 	if e.existing != nil && e.dir.Mode&syscall.S_ISVTX != 0 && !who.owns(&e.dir) && !who.owns(e.existing) {
@@ -78,7 +79,7 @@ func (e *entry) checkCreation() error {
 
 // creation returns the command that creates the entry for the caller.
 func (e *entry) creation(kind namespace.Kind, perm uint32) *wire.Command {
-	set := &namespace.Update{Mode: new(perm & uint32(fs.ModePerm)), UID: new(e.c.caller.uid), GID: new(e.c.caller.gid)}
+	set := &namespace.Update{Mode: new(perm & uint32(fs.ModePerm)), UID: new(e.c.caller.UID), GID: new(e.c.caller.GID)}
 	return &wire.Command{Op: wire.OpCreateAt, Dir: e.dir.ID, Name: e.name, Node: &wire.Node{Kind: kind}, Set: set}
 }
 
@@ -125,7 +126,7 @@ func serveRename(ctx context.Context, c *conn, q *request, _ *response) error {
 		return err
 	}
 	if from.existing.Kind == namespace.Dir && from.dir.ID != to.dir.ID { // its ".." changes
-		if err := c.caller.check(from.existing, mayWrite); err != nil {
+		if err := c.caller.check(from.existing, unixmode.Write); err != nil {
 			return err
 		}
 	}

@@ -22,8 +22,11 @@ const (
 
 // callers are root, the owner of most files, two members of their group, and somebody else.
 var callers = map[string]caller{
-	"root": {}, "alice": {uid: alice, gid: staff}, "bob": {uid: bob, gid: staff},
-	"carol": {uid: carol, gid: guests, groups: []uint32{7, staff}}, "eve": {uid: eve, gid: guests, groups: []uint32{7}},
+	"root":  {},
+	"alice": {User: unixmode.User{UID: alice, GID: staff}},
+	"bob":   {User: unixmode.User{UID: bob, GID: staff}},
+	"carol": {User: unixmode.User{UID: carol, GID: guests, Groups: []uint32{7, staff}}},
+	"eve":   {User: unixmode.User{UID: eve, GID: guests, Groups: []uint32{7}}},
 }
 
 // try performs an operation. Besides those of the protocol, the modes of open are operations, which do not commit.
@@ -250,12 +253,12 @@ func (a *api) dialAs(who caller) (socket net.Conn, err error) {
 	go func() {
 		defer close(done)
 		runtime.LockOSThread() // the thread ends with the goroutine
-		_, _, errno := unix.RawSyscall(unix.SYS_SETGROUPS, uintptr(len(who.groups)), uintptr(unsafe.Pointer(unsafe.SliceData(who.groups))), 0)
+		_, _, errno := unix.RawSyscall(unix.SYS_SETGROUPS, uintptr(len(who.Groups)), uintptr(unsafe.Pointer(unsafe.SliceData(who.Groups))), 0)
 		if errno == 0 {
-			_, _, errno = unix.RawSyscall(unix.SYS_SETRESGID, 0, uintptr(who.gid), 0)
+			_, _, errno = unix.RawSyscall(unix.SYS_SETRESGID, 0, uintptr(who.GID), 0)
 		}
 		if errno == 0 {
-			_, _, errno = unix.RawSyscall(unix.SYS_SETRESUID, 0, uintptr(who.uid), 0)
+			_, _, errno = unix.RawSyscall(unix.SYS_SETRESUID, 0, uintptr(who.UID), 0)
 		}
 		if errno != 0 {
 			err = errno
@@ -295,7 +298,7 @@ func realCredentials(w *world) {
 		p.receive()
 		p.expect(want, opening("r"), "/real/staff")
 		p.expect(0, head{"op": "mkdir", "perm": 0o700}, "/real/"+name)
-		p.owned("/real/"+name, 0o700, callers[name].uid, guests)
+		p.owned("/real/"+name, 0o700, callers[name].UID, guests)
 	}
 	w.must(os.Chmod(private.s.cfg.Socket, 0o666)) // as between its creation and the server's chmod, with a umask of 0
 	socket, err := private.dialAs(callers["eve"])

@@ -7,6 +7,7 @@ import (
 	"syscall"
 
 	"gopherwood/internal/ark/client"
+	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -37,7 +38,7 @@ func (c *conn) lookup(ctx context.Context, q wire.Query, need uint32) (*wire.Que
 
 func serveList(ctx context.Context, c *conn, q *request, r *response) error {
 	page := wire.Query{Path: q.names[0], List: true, After: q.names[1], Count: maxItems, NamesOnly: q.NoAttrs}
-	list, err := c.lookup(ctx, page, mayRead|maySearch)
+	list, err := c.lookup(ctx, page, unixmode.Read|unixmode.Search)
 	if err != nil {
 		return err
 	}
@@ -54,7 +55,7 @@ func (c *conn) openReaders(ctx context.Context, names []string) ([]client.Opened
 	for i, name := range names {
 		paths[i] = clean(name)
 	}
-	return c.s.client.Readers(ctx, paths, func(l *client.Lookup) error { return c.caller.checkLookup(l, mayRead) })
+	return c.s.client.Readers(ctx, paths, func(l *client.Lookup) error { return c.caller.checkLookup(l, unixmode.Read) })
 }
 
 func serveRead(ctx context.Context, c *conn, q *request, r *response) error {

@@ -101,11 +101,11 @@ func (s *Server) admit(socket *net.UnixConn) (*conn, error) {
 	if err != nil {
 		return nil, refuse(syscall.EACCES, "the local API cannot identify the caller, which needs Linux 4.13: %v", err)
 	}
-	if !s.cfg.AllowOther && who.uid != 0 && int(who.uid) != os.Geteuid() {
+	if !s.cfg.AllowOther && who.UID != 0 && int(who.UID) != os.Geteuid() {
 		return nil, refuse(syscall.EACCES, "the local API serves only user %d: start it with --allow-other", os.Geteuid())
 	}
 	who.owner = s.cfg.Owner
-	u, err := s.users.join(who.uid)
+	u, err := s.users.join(who.UID)
 	if err != nil {
 		return nil, err
 	}

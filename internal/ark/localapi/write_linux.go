@@ -53,7 +53,7 @@ func (w *writer) checkName() error {
 	case e.existing.Kind == namespace.Dir:
 		return syscall.EISDIR
 	}
-	if err := w.entry.c.caller.check(w.entry.existing, mayWrite); err != nil {
+	if err := w.entry.c.caller.check(w.entry.existing, unixmode.Write); err != nil {
 		return err
 	}
 	return w.entry.checkChange()
@@ -63,7 +63,7 @@ func (w *writer) checkName() error {
 func openAppender(ctx context.Context, c *conn, q *request) (handle, error) {
 	w, how := &writer{}, filecache.Access{Writes: true, Appends: true}
 	for try := 1; ; try++ {
-		found, err := c.lookup(ctx, wire.Query{Path: q.names[0]}, mayWrite)
+		found, err := c.lookup(ctx, wire.Query{Path: q.names[0]}, unixmode.Write)
 		if err == nil {
 			w.file, err = appendTo(ctx, c, &found.Attr, how)
 			return w, err
@@ -118,7 +118,7 @@ func serveWrite(ctx context.Context, c *conn, q *request, _ *response) error {
 
 // dropPrivileges clears the setuid and setgid bits before a write, as the kernel would.
 func dropPrivileges(ctx context.Context, c *conn, id namespace.Inode) error {
-	if c.caller.uid == 0 {
+	if c.caller.UID == 0 {
 		return nil
 	}
 	a, err := c.s.client.Stat(ctx, id)

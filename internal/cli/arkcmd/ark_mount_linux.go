@@ -55,6 +55,11 @@ func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
 		return err
 	}
 	defer stopMetrics()
+	return m.mountAndServe(cmd, signals, cluster, dir, ready, log)
+}
+
+// mountAndServe mounts a cluster on dir, and returns when it is unmounted.
+func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, cluster *mountedCluster, dir string, ready announcement, log *slog.Logger) (err error) {
 	if m.replaces == "" {
 		err = m.connectFirst(signals.Stop, cluster, log)
 	}
@@ -103,8 +108,10 @@ func (m *mountFlags) restartCommand(cmd *cobra.Command, dir string, c *mountedCl
 	}
 }
 
-// announcer returns what to do when the mount is ready. That starts its guard first.
-func (m *mountFlags) announcer(cmd *cobra.Command) (func(dir string, log *slog.Logger, guard func(output *os.File)) error, error) {
+// announcement starts a mount's guard, and then reports that the mount is ready.
+type announcement func(dir string, log *slog.Logger, guard func(output *os.File)) error
+
+func (m *mountFlags) announcer(cmd *cobra.Command) (announcement, error) {
 	say := func(dir, more string) {
 		fmt.Fprintf(cmd.OutOrStdout(), "mounted %s on %s; %s\n", cliutil.Escaped(m.servers), cliutil.Escaped(dir), more)
 	}
