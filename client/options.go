@@ -56,7 +56,8 @@ type Options struct {
 	OnState func(StateChange)
 
 	// ConnectTimeout bounds one attempt at one server. Zero is SessionTimeout divided by the number of servers, at
-	// least 1 s; until there is a session, that doubles with each attempt that times out, up to 30 s.
+	// least 1 s, for each handshake (TLS, session, SASL); until there is a session, that doubles with each
+	// attempt that times out, up to 30 s.
 	ConnectTimeout time.Duration
 
 	// ConnectRounds is how many times Connect tries all servers before it fails with a *ConnectError; zero is until its

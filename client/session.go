@@ -135,24 +135,35 @@ func (c *Client) attempt(server string, timeout time.Duration) (*conn, error) {
 		return nil, err
 	}
 	nc = sock.Wrap(nc)
-	stop := context.AfterFunc(ctx, func() { _ = nc.SetDeadline(time.Unix(1, 0)) })
-	if c.opts.TLS != nil {
-		nc, err = secure(ctx, nc, c.opts.TLS, server)
-	}
 	var resp wire.ConnectResponse
-	if err == nil {
-		err = c.handshake(nc, &resp)
+	var steps []func(context.Context) error
+	if c.opts.TLS != nil {
+		steps = append(steps, func(ctx context.Context) (err error) {
+			nc, err = secure(ctx, nc, c.opts.TLS, server)
+			return err
+		})
 	}
-	if err == nil && c.opts.SASL != nil {
-		c.keep(&resp)
-		err = c.proveSASL(nc)
+	steps = append(steps, func(context.Context) error { return c.handshake(nc, &resp) })
+	if c.opts.SASL != nil {
+		steps = append(steps, func(context.Context) error {
+			c.keep(&resp)
+			return c.proveSASL(nc)
+		})
 	}
-	if err == nil && !stop() { // the deadline struck; it must not strike later
-		err = ctx.Err()
-	}
-	if err != nil {
-		_ = nc.Close()
-		return nil, err
+	socket := nc
+	for _, step := range steps {
+		stop := context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Unix(1, 0)) })
+		if err = step(ctx); !stop() && err == nil { // the deadline struck; it must not strike later
+			err = ctx.Err()
+		}
+		if err != nil {
+			_ = nc.Close()
+			return nil, err
+		}
+		if c.patient { // in a reconnect storm each step waits in a queue, and starting over would waste those that are done
+			ctx, cancel = context.WithTimeout(c.life, timeout)
+			defer cancel()
+		}
 	}
 	return c.granted(nc, server, &resp), nil
 }
