@@ -87,6 +87,9 @@ type Follower struct {
 	resyncs    int   // how many transactions have forced a resync from a snapshot
 	resyncZxid int64 // the last of those transactions
 	resyncErr  error // why one could not be applied; nil: a snapshot has been loaded since
+
+	handed   int64     // the last rollback's reconfig; owned by Run
+	handedAt time.Time // when it was first seen
 }
 
 // Status reports a Follower's state to operators.
@@ -97,6 +100,7 @@ type Status struct {
 	Zxid      int64     // of the last transaction received
 	Proposed  int64     // of the leader's last proposal, as of its last ping
 	HeardAt   time.Time // when the leader was last heard from
+	NextPing  time.Time // when its next ping is expected; zero before the second one
 	Txns      int64     // received since this server started
 	Digests   int64     // how many of them had a digest, which was compared
 	Links     int64     // how many links were established
@@ -182,6 +186,9 @@ func (f *Follower) Run() {
 			retry = minRetry
 		}
 		wait, retry = retry, min(2*retry, maxRetry)
+		if stale == "" && f.awaitsHeir(&stand.follows) {
+			wait = max(wait-f.e.Now().Sub(began), time.Millisecond)
+		}
 		notBefore = f.e.Now().Add(wait)
 		f.updateStatus(func(a *Status) { a.Problem, a.Stale, a.StaleAt = err.Error(), stale, began })
 		f.o.Log.Warn("lost the link to ZooKeeper; retrying", "error", err, "after", wait)
@@ -195,6 +202,14 @@ type position struct {
 	follows       tree.Following
 	zxid          int64 // 0: a snapshot is needed
 	marker        int64 // of the last rollback; 0: none
+}
+
+// awaitsHeir reports whether a rollback by reconfig has begun recently, and ZooKeeper has no leader yet.
+func (f *Follower) awaitsHeir(s *tree.Following) bool {
+	if s.Handed != f.handed {
+		f.handed, f.handedAt = s.Handed, f.e.Now()
+	}
+	return s.Pending && !s.Returned && f.e.Now().Sub(f.handedAt) < heirWait
 }
 
 func (f *Follower) position() (s position) {
@@ -249,13 +264,7 @@ func (f *Follower) follow(term uint64, s position) error {
 		why := cmp.Or(f.resyncErr, errDigestMismatch)
 		return fmt.Errorf("transaction 0x%x could not be applied, nor could %d before it (%w): investigate, then start this server again", f.resyncZxid, maxResyncs, why)
 	}
-	lines, err := f.servers()
-	if errors.Is(err, ErrUncertain) {
-		err = nil // following does not need the full list
-	}
-	if known := member.ParseContacts(s.follows.Source); err != nil && len(known) > 0 {
-		lines, err = known, nil
-	}
+	lines, err := f.candidates(&s)
 	if err != nil {
 		return err
 	}
@@ -265,6 +274,7 @@ func (f *Follower) follow(term uint64, s position) error {
 		if line.Observer {
 			continue
 		}
+		began := f.e.Now()
 		nc, err := f.o.Dial(line.PeerAddr())
 		if err != nil {
 			why = append(why, fmt.Errorf("server %d: %w", id, err))
@@ -275,6 +285,9 @@ func (f *Follower) follow(term uint64, s position) error {
 			return errOutdated
 		}
 		l := newLink(f, nc, term, s, line, lines)
+		if f.awaitsHeir(&s.follows) {
+			l.timeout = min(heirTimeout+heirTrips*f.e.Now().Sub(began), joinTimeout)
+		}
 		if err = s.explain(l.run()); errors.Is(err, ErrStale) && f.isOutdated(s) {
 			err = errOutdated
 		}
@@ -295,6 +308,22 @@ func (f *Follower) follow(term uint64, s position) error {
 		why = append(why, fmt.Errorf("server %d: %w", id, err))
 	}
 	return errors.Join(why...)
+}
+
+// candidates returns the servers among which ZooKeeper's leader is.
+func (f *Follower) candidates(s *position) (member.Lines, error) {
+	known := member.ParseContacts(s.follows.Source)
+	if len(known) > 0 && f.awaitsHeir(&s.follows) { // a query would need the leader that is being waited for
+		return known, nil
+	}
+	lines, err := f.servers()
+	switch {
+	case err == nil, errors.Is(err, ErrUncertain): // following does not need the full list
+		return lines, nil
+	case len(known) > 0:
+		return known, nil
+	}
+	return nil, err
 }
 
 // linked and unlink set the link that Wake notifies.

@@ -11,6 +11,12 @@ const (
 	idle = 200 * time.Millisecond
 	// joinTimeout bounds the wait for the leader's epoch (LEADERINFO).
 	joinTimeout = 10 * time.Second
+	// heirTimeout, plus heirTrips times as long as connecting took, replaces it during a rollback by reconfig. The designated
+	// leader keeps its port open even if the others have tired of waiting for it, and have elected another.
+	heirTimeout = 500 * time.Millisecond
+	heirTrips   = 4
+	// heirWait is how long that applies. After it, ZooKeeper may have been set up anew, and is asked for its members again.
+	heirWait = time.Minute
 	// maxReadTimeout is the longest that a leader may be silent: it pings twice per tick, and ticks are shorter than a
 	// minute. Once pings arrive, the timeout is missedPings ping intervals, and at least minReadTimeout.
 	maxReadTimeout = 2 * time.Minute

@@ -115,7 +115,7 @@ func (l *link) read() error {
 			return err
 		}
 		if !l.joined {
-			l.joined = true
+			l.joined, l.timeout = true, joinTimeout
 			l.f.linked(l)
 		}
 		if l.learner.Loads() {
@@ -292,9 +292,12 @@ func readTimeoutAt(last, now time.Time, before time.Duration) time.Duration {
 
 // Heard implements zab.Host.
 func (l *link) Heard(proposed int64, add func(session int64, timeoutMs int32)) {
-	now := l.e.Now()
+	now, next := l.e.Now(), time.Time{}
+	if !l.pingedAt.IsZero() {
+		next = now.Add(now.Sub(l.pingedAt))
+	}
 	l.timeout, l.pingedAt = readTimeoutAt(l.pingedAt, now, l.timeout), now
-	l.f.updateStatus(func(a *Status) { a.HeardAt, a.Proposed = now, proposed })
+	l.f.updateStatus(func(a *Status) { a.HeardAt, a.NextPing, a.Proposed = now, next, proposed })
 	for id, timeoutMs := range l.e.Heard() {
 		add(id, timeoutMs)
 	}

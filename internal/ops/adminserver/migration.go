@@ -76,6 +76,8 @@ type Migration struct {
 	Clients map[uint64]int `json:"sessionsByServer,omitempty"`
 	// Refused says why an old server may not join the standby over this server, by its ID.
 	Refused map[uint64]string `json:"refused,omitempty"`
+	// NextPingMs is how long it is until ZooKeeper's leader is expected to ping; 0 if that is unknown.
+	NextPingMs int64 `json:"nextPingMs,omitempty"`
 	// KeeperExtensions says that this server runs with that setting, which ZooKeeper lacks.
 	KeeperExtensions bool `json:"keeperExtensions,omitempty"`
 }
@@ -139,6 +141,7 @@ func (o *Operator) Migration() *Migration {
 	if a.Stale != "" {
 		m.StaleMs = time.Since(a.StaleAt).Milliseconds()
 	}
+	m.NextPingMs = max(time.Until(a.NextPing).Milliseconds(), 0)
 	if !a.HeardAt.IsZero() {
 		m.HeardMs = time.Since(a.HeardAt).Milliseconds()
 	}

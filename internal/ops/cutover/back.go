@@ -178,6 +178,10 @@ func (b *rollback) awaitZooKeeper(ctx context.Context) (*adminserver.Migration, 
 		return nil, errors.New("the rollback was undone meanwhile")
 	case s.Stale != "":
 		return nil, b.refuseStale(ctx, s)
+	case s.Blocked != "": // until ZooKeeper has answered the first of the writes that waited
+		if now, err := b.awaitFor(ctx, linkWait, func(s *adminserver.Migration) bool { return s.Blocked == "" }); err == nil {
+			return now, nil
+		}
 	}
 	return s, nil
 }

@@ -101,7 +101,7 @@ func (w *world) status() *adminserver.Migration {
 		s.Original, s.KeeperExtensions = w.original, w.keeperExtensions
 	}
 	if s.Follows {
-		s.Leader = w.server(w.zkLeader).PeerAddr()
+		s.Leader, s.NextPingMs = w.server(w.zkLeader).PeerAddr(), untilPing(time.Now()).Milliseconds()
 	}
 	for _, z := range w.servers {
 		if z.up && z.standby && !w.firewall && !w.finished { // Behind is 0, as from a member that lags itself
@@ -118,6 +118,11 @@ func (w *world) status() *adminserver.Migration {
 	}
 	s.Standby = append(s.Standby, w.phantoms...)
 	return s
+}
+
+// untilPing is the time until ZooKeeper's leader pings, which it does every second.
+func untilPing(now time.Time) time.Duration {
+	return now.Truncate(time.Second).Add(time.Second).Sub(now)
 }
 
 func hex(zxid int64) string { return "0x" + strconv.FormatInt(zxid, 16) }

@@ -31,6 +31,7 @@ type zooKeeperState struct {
 	reconfigDropped  bool          // it is then found not to have been committed
 	reconfigInFlight bool
 	reconfigAddrs    []string
+	reconfigAt       time.Time
 	reconfigMembers  string
 }
 
@@ -95,7 +96,7 @@ func (w *world) Reconfig(ctx context.Context, addrs []string, members string) er
 		if w.state != "following" || w.inDoubt {
 			return zk.ErrReconfigInProgress
 		}
-		w.reconfigAddrs, w.reconfigMembers = addrs, members
+		w.reconfigAddrs, w.reconfigMembers, w.reconfigAt = addrs, members, time.Now()
 		if slices.ContainsFunc(w.members, func(m *fakeMember) bool { return !m.down && !m.votes() }) {
 			w.violate("reconfig before all new servers vote")
 		}

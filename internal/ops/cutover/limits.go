@@ -26,6 +26,10 @@ const (
 	// rescueWait is how long the new servers vote at a ZooKeeper without a leader, in case it waits for them. ZooKeeper
 	// pauses for up to a minute between two rounds of an election.
 	rescueWait = 70 * time.Second
+	// reconfigLead is how long before ZooKeeper's next ping the reconfig is sent, so that it is committed by then.
+	reconfigLead = 300 * time.Millisecond
+	// maxPingWait bounds the wait for that moment.
+	maxPingWait = 5 * time.Second
 	// reconfigTimeout is how long ZooKeeper may take for a change of its members.
 	reconfigTimeout = 30 * time.Second
 	// lostReplyWait is how long a reconfig whose reply was lost may still be on its way to ZooKeeper's leader. If the new

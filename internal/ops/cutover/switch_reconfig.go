@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"gopherwood/client"
 	"gopherwood/internal/member"
@@ -84,7 +85,23 @@ func (h *handover) prepare(ctx context.Context) (err error) {
 	if err := h.verdict(ctx, f); err != nil {
 		return err
 	}
+	if !h.DryRun {
+		h.awaitQuorumCheck(ctx)
+	}
 	return h.checkUnchanged(ctx)
+}
+
+// awaitQuorumCheck waits until shortly before ZooKeeper's leader pings. Once it has handed over, that leader keeps its
+// clients waiting until it checks its quorum, which it does before every second ping.
+func (h *handover) awaitQuorumCheck(ctx context.Context) {
+	var wait time.Duration
+	_, err := h.awaitFor(ctx, 2*reconfigLead, func(s *adminserver.Migration) bool {
+		wait = time.Duration(s.NextPingMs)*time.Millisecond - reconfigLead
+		return wait >= 0
+	})
+	if err == nil && wait <= maxPingWait {
+		sleep(ctx, wait)
+	}
 }
 
 // checkJoined runs the members' checks, and waits for their votes unless those have failed.

@@ -35,6 +35,9 @@ func TestSwitchByReconfig(t *testing.T) {
 			if want := []string{"zk1:2181", "zk2:2181", "zk3:2181"}; !slices.Equal(w.reconfigAddrs, want) {
 				t.Errorf("reconfig went to %q, want %q", w.reconfigAddrs, want)
 			}
+			if left := untilPing(w.reconfigAt); left > reconfigLead {
+				t.Errorf("the reconfig was sent %v before ZooKeeper's leader checks its quorum", left)
+			}
 			lines, _ := member.ParseConfig(strings.ReplaceAll(w.reconfigMembers, ",", "\n"))
 			var voters []string
 			for _, l := range lines.Voters() {

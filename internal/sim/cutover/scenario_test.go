@@ -195,3 +195,22 @@ func levelOf(p *process) (level int) {
 	p.server.Read(func(t *tree.Tree) { level = t.Level() })
 	return level
 }
+
+// A designated leader that was too slow keeps its quorum port open, and answers nobody, while the others elect another.
+func TestRollbackDoesNotWaitForALeaderWithoutFollowers(t *testing.T) {
+	scenario(t, zooKeeper39, func(op *operator) {
+		op.succeed(switchByReconfig)
+		op.olds[0].disable()
+		op.until(recoverWithin, func() bool { return !op.olds[0].serves() }, "old server 1 has stopped")
+		silent := op.openSockets(servers+1, nil)
+		defer silent.Close()
+		silent.Listen(zkmodel.QuorumPort)
+		began := time.Now()
+		_, err := op.invoke(back, plan{}, false)
+		op.Must(err, "back")
+		if took := time.Since(began); took > 5*time.Second {
+			op.Fatalf("the rollback took %v", took)
+		}
+		op.expectPhase(phaseFollowing)
+	})
+}
