@@ -61,6 +61,10 @@ func validateElements(path string) (last int, err error) {
 	last = 1
 	for i := 1; i < len(path); {
 		c := path[i]
+		if c > '/' && c < 0x7f { // nearly all
+			i++
+			continue
+		}
 		if c >= utf8.RuneSelf {
 			r, size := utf8.DecodeRuneInString(path[i:])
 			if !isAllowed(r) {

@@ -165,6 +165,7 @@ func (p *packer) pack(b *block, records []byte) []byte {
 			payload = compressed
 		}
 	}
-	b.filter, b.payloadBytes, b.payloadSum = p.filter.build(records), len(payload), checksum(payload)
+	b.payloadBytes, b.payloadSum = len(payload), checksum(payload) // first: its sequential reads fill the CPU's cache faster
+	b.filter = p.filter.build(records)
 	return payload
 }

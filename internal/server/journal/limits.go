@@ -23,12 +23,12 @@ const (
 	minBlocks       = 4           // blocks shrink so that this many fit into a segment and the queue
 	minFreeShare    = 10          // the default MinFree is at most this fraction of the volume
 
-	DefaultQueueBytes = 256 << 20 // of records that wait for a slow disk; beyond it the oldest become a gap
-	failingQueueBytes = 8 << 20   // the same while the disk fails or is low, which may last
-	spareBuffers      = 8         // block buffers kept for reuse
+	DefaultQueueBytes = 256 << 20      // of records that wait for a slow disk; beyond it the oldest become a gap
+	failingQueueBytes = 8 << 20        // the same while the disk fails or is low, which may last
+	spareBuffers      = wakeBlocks + 4 // block buffers kept for reuse
 
 	// wakeBlocks is how many queued blocks wake the writer before its next tick. Each wakeup also wakes Go's monitor thread.
-	wakeBlocks = 4
+	wakeBlocks = 16
 
 	// syncBytes bounds unsynced data, so that a sync never occupies the disk for long while the Raft log needs it.
 	syncBytes = 4 << 20

@@ -139,6 +139,10 @@ func (d *decoder) byte() byte {
 }
 
 func (d *decoder) uvarint() uint64 {
+	if b := d.b; len(b) > 0 && b[0] < 0x80 {
+		d.b = b[1:]
+		return uint64(b[0])
+	}
 	v, n := binary.Uvarint(d.b)
 	if n <= 0 {
 		d.fail()

@@ -4,6 +4,8 @@ package changelog
 
 import (
 	"encoding/binary"
+	"math/bits"
+	"slices"
 
 	"gopherwood/history/change"
 	"gopherwood/zk"
@@ -23,18 +25,35 @@ const (
 
 // Append adds the record of a transaction to b.
 func Append(b []byte, t *change.Transaction) []byte {
-	start := len(b)
-	b = AppendHeader(b, t)
+	e := Encoder{Records: b}
+	e.Begin(t)
 	for i := range t.Changes {
-		b = AppendChange(b, t.Zxid, t.TimeMs, &t.Changes[i])
+		c := &t.Changes[i]
+		e.Before(c.Op, c.Path, c.Before)
+		e.After(c.After, c.Parent)
 	}
-	Finish(b[start:])
-	return b
+	e.Finish()
+	return e.Records
 }
 
-// AppendHeader begins the record of t, without its changes. AppendChange adds those, and Finish completes it.
-func AppendHeader(b []byte, t *change.Transaction) []byte {
-	b = append(b, 0, 0, 0, 0)
+// Encoder appends records piece by piece, so that a tree can encode each image while it has it at hand. A copy of an
+// Encoder is a savepoint: assigning it back discards what was added since.
+type Encoder struct {
+	Records []byte
+
+	record       int // offset of the last record
+	zxid, timeMs int64
+
+	// of the last change
+	op          change.Op
+	body, after int    // offsets
+	data        []byte // before it
+}
+
+// Begin starts the record of t, without its changes.
+func (e *Encoder) Begin(t *change.Transaction) {
+	e.record, e.zxid, e.timeMs = len(e.Records), t.Zxid, t.TimeMs
+	b := append(e.Records, 0, 0, 0, 0)
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.Zxid))
 	b = binary.LittleEndian.AppendUint64(b, uint64(t.TimeMs))
 	b = append(b, byte(t.Cause), flagIf(t.Author.Withheld, flagWithheld))
@@ -44,51 +63,58 @@ func AppendHeader(b []byte, t *change.Transaction) []byte {
 	for _, user := range t.Author.Users {
 		b = appendString(b, user)
 	}
-	return b
+	e.Records = b
 }
 
-// Finish sets the length of a record. It may be called again after more changes were added.
-func Finish(record []byte) { binary.LittleEndian.PutUint32(record, uint32(len(record)-lengthBytes)) }
+// Zxid is that of the last record.
+func (e *Encoder) Zxid() int64 { return e.zxid }
 
-// AppendChange adds a change to the record at the end of b, which has the given zxid and time.
-func AppendChange(b []byte, zxid, timeMs int64, c *change.Change) []byte {
-	b = appendString(append(b, byte(c.Op)), c.Path)
-	start := len(b)
+// Before starts a change. A create has no node before it. The node's data must not change until the last call of After.
+func (e *Encoder) Before(op change.Op, path string, n *change.Node) {
+	b := appendString(append(e.Records, byte(op)), path)
+	e.op, e.body, e.data = op, len(b), nil
 	b = append(b, 0, 0, 0, 0)
-	if c.Op != change.OpCreate {
-		b = appendNode(b, zxid, timeMs, c.Before, false)
-	}
-	if c.Op != change.OpDelete {
-		b = appendNode(b, zxid, timeMs, c.After, c.Op != change.OpCreate && sameData(c.Before, c.After))
-	}
-	if c.Op == change.OpCreate || c.Op == change.OpDelete {
-		b = appendCounters(appendCounters(b, zxid, c.Parent.Before), zxid, c.Parent.After)
-		open := isOpen(c.Parent.ACL)
-		if b = append(b, flagIf(open, flagOpenACL)); !open {
-			b = appendACL(b, c.Parent.ACL)
+	if op != change.OpCreate {
+		if b = e.appendNode(b, n, false); !n.Withheld {
+			e.data = n.Data
 		}
 	}
-	Finish(b[start:])
-	return b
+	e.Records, e.after = b, len(b)
 }
 
-func sameData(a, b *change.Node) bool {
-	return len(a.Data) > 0 && !a.Withheld && string(a.Data) == string(b.Data)
+// After completes a change; a second call replaces the first. A delete has no node, and only it and a create have a parent.
+func (e *Encoder) After(n *change.Node, parent *change.Parent) {
+	b := e.Records[:e.after]
+	if e.op != change.OpDelete {
+		b = e.appendNode(b, n, len(e.data) > 0 && string(e.data) == string(n.Data))
+	}
+	if e.op == change.OpCreate || e.op == change.OpDelete {
+		b = e.appendCounters(e.appendCounters(b, parent.Before), parent.After)
+		open := isOpen(parent.ACL)
+		if b = append(b, flagIf(open, flagOpenACL)); !open {
+			b = appendACL(b, parent.ACL)
+		}
+	}
+	setLength(b[e.body:])
+	e.Records = b
 }
 
-func appendNode(b []byte, zxid, timeMs int64, n *change.Node, sameData bool) []byte {
+// Finish completes the last record. It may be called again after more changes were added.
+func (e *Encoder) Finish() {
+	setLength(e.Records[e.record:])
+	e.data = nil
+}
+
+func setLength(b []byte) { binary.LittleEndian.PutUint32(b, uint32(len(b)-lengthBytes)) }
+
+func (e *Encoder) appendNode(b []byte, n *change.Node, sameData bool) []byte {
 	if n.Withheld {
 		return append(b, flagWithheld)
 	}
 	open, s := isOpen(n.ACL), &n.Stat
 	b = append(b, flagIf(n.Excluded, flagExcluded)|flagIf(n.ACLMasked, flagACLMasked)|flagIf(sameData, flagSameData)|flagIf(open, flagOpenACL), byte(n.Kind))
-	b = binary.AppendVarint(b, zxid-s.Czxid)
-	b = binary.AppendVarint(b, zxid-s.Mzxid)
-	b = binary.AppendVarint(b, timeMs-s.Ctime)
-	b = binary.AppendVarint(b, timeMs-s.Mtime)
-	b = binary.AppendVarint(b, int64(s.Version))
-	b = binary.AppendVarint(b, int64(s.Aversion))
-	b = appendCounters(b, zxid, n.Counters())
+	b = appendVarints(b, e.zxid-s.Czxid, e.zxid-s.Mzxid, e.timeMs-s.Ctime, e.timeMs-s.Mtime, int64(s.Version), int64(s.Aversion),
+		int64(n.Sequence), int64(s.NumChildren), e.zxid-s.Pzxid)
 	switch n.Kind {
 	case change.Ephemeral:
 		b = binary.LittleEndian.AppendUint64(b, uint64(s.EphemeralOwner))
@@ -109,10 +135,28 @@ func appendNode(b []byte, zxid, timeMs int64, n *change.Node, sameData bool) []b
 	return append(binary.AppendUvarint(b, uint64(len(n.Data))+1), n.Data...)
 }
 
-func appendCounters(b []byte, zxid int64, c change.Counters) []byte {
-	b = binary.AppendVarint(b, int64(c.Sequence))
-	b = binary.AppendVarint(b, int64(c.NumChildren))
-	return binary.AppendVarint(b, zxid-c.Pzxid)
+func (e *Encoder) appendCounters(b []byte, c change.Counters) []byte {
+	return appendVarints(b, int64(c.Sequence), int64(c.NumChildren), e.zxid-c.Pzxid)
+}
+
+// appendVarints is binary.AppendVarint for each value. It does not branch on the length of small ones, which is hard to
+// predict.
+func appendVarints(b []byte, values ...int64) []byte {
+	at := len(b)
+	b = slices.Grow(b, len(values)*binary.MaxVarintLen64)
+	b = b[:cap(b)]
+	for _, v := range values {
+		u := uint64(v<<1) ^ uint64(v>>63)
+		if u >= 1<<28 {
+			at += binary.PutUvarint(b[at:], u)
+			continue
+		}
+		more := (bits.Len64(u|1) - 1) * 37 >> 8 // divided by 7
+		groups := u&0x7f | u<<1&0x7f00 | u<<2&0x7f0000 | u<<3&0x7f000000
+		binary.LittleEndian.PutUint32(b[at:], uint32(groups|0x808080&(1<<(8*more&63)-1)))
+		at += more + 1
+	}
+	return b[:at]
 }
 
 func appendACL(b []byte, acl []zk.ACL) []byte {
@@ -129,7 +173,7 @@ func appendString(b []byte, s string) []byte {
 }
 
 func isOpen(acl []zk.ACL) bool {
-	return len(acl) == 1 && acl[0].Perms == zk.PermAll && acl[0].ID == zk.WorldAnyone
+	return len(acl) == 1 && acl[0].Perms == zk.PermAll && acl[0].ID.Scheme == "world" && acl[0].ID.ID == "anyone"
 }
 
 func flagIf(set bool, flag byte) byte {

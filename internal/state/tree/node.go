@@ -58,17 +58,19 @@ func (r *record) numChildren() int32 {
 }
 
 // stat is the record as clients see it (DataNode.copyStat).
-func (r *record) stat() zk.Stat {
+func (r *record) stat() (s zk.Stat) {
+	r.fillStat(&s)
+	return s
+}
+
+// fillStat is stat without a copy, which stalls the CPU while the fields are still being stored.
+func (r *record) fillStat(s *zk.Stat) {
 	n := r.numChildren()
-	s := zk.Stat{
-		Czxid: r.czxid, Mzxid: r.mzxid, Ctime: r.ctime, Mtime: r.mtime,
-		Version: r.version, Cversion: r.cversion*2 - n, Aversion: r.aversion,
-		DataLength: max(r.dataLen, 0), NumChildren: n, Pzxid: r.pzxid,
-	}
-	if r.kind() == ephemeral {
+	s.Czxid, s.Mzxid, s.Pzxid, s.Ctime, s.Mtime = r.czxid, r.mzxid, r.pzxid, r.ctime, r.mtime
+	s.Version, s.Cversion, s.Aversion = r.version, r.cversion*2-n, r.aversion
+	if s.DataLength, s.NumChildren, s.EphemeralOwner = max(r.dataLen, 0), n, 0; r.kind() == ephemeral {
 		s.EphemeralOwner = r.owner
 	}
-	return s
 }
 
 // nextVersion is what a version becomes (PrepRequestProcessor.checkAndIncVersion): after an overflow it skips -1, which a

@@ -17,25 +17,26 @@ type Recorder struct {
 	Exclude []string // subtrees whose data is left out
 	Paused  bool     // nothing is recorded
 
-	pending []pendingChange    // since the last commit
-	header  change.Transaction // of the pending changes
-	names   []byte             // what header's users point into
+	out     changelog.Encoder
+	header  change.Transaction // of the last record
+	names   []byte             // what its users point into
+	restart int64              // see Recording.Restart
+	lost    bool               // see Recording.Lost
 
-	records  []byte
-	last     int   // offset of the last record, which may still grow
-	lastZxid int64 // its zxid; 0: there is none
-	restart  int64 // see Recording.Restart
-	lost     bool  // see Recording.Lost
+	// since the last commit
+	pending   bool              // there are changes that may still be rolled back
+	committed changelog.Encoder // out before them
+	tooLarge  bool              // some of them were left out
+	last      pendingChange
 }
 
-// pendingChange is a change that may still be rolled back or corrected. Its data aliases blobs, which last until the
-// commit.
+// pendingChange is the last change, whose result may still be corrected.
 type pendingChange struct {
-	op            change.Op
-	path          string
-	id, parentID  uint32
-	before, after change.Node
-	parent        change.Parent
+	out          *changelog.Encoder
+	op           change.Op
+	id, parentID uint32
+	excluded     bool
+	parent       change.Parent
 }
 
 // Recording is what a Recorder has collected.
@@ -49,13 +50,13 @@ type Recording struct {
 }
 
 // Len is the size of the records that Take would return.
-func (r *Recorder) Len() int { return len(r.records) }
+func (r *Recorder) Len() int { return len(r.out.Records) }
 
 // Take returns what was recorded since the last call. It is valid until the next Apply.
 func (r *Recorder) Take() Recording {
-	taken := Recording{Records: r.records, Restart: r.restart, Lost: r.lost}
-	if r.records, r.lastZxid, r.restart, r.lost = r.records[:0], 0, 0, false; cap(r.records) > maxRecordScratch {
-		r.records = nil
+	taken := Recording{Records: r.out.Records, Restart: r.restart, Lost: r.lost}
+	if r.out, r.restart, r.lost = (changelog.Encoder{Records: taken.Records[:0]}), 0, false; cap(taken.Records) > maxRecordScratch {
+		r.out.Records, r.committed.Records = nil, nil
 	}
 	return taken
 }
@@ -87,15 +88,24 @@ func (r *Recorder) begin(t *Tree, x *txn, op change.Op, path string, id, parent 
 	if !r.isOn() || x.cause == 0 || op == change.OpSetData && path == configPath {
 		return nil
 	}
-	if len(r.pending) == 0 {
-		r.setHeader(x)
+	if !r.pending {
+		r.pending, r.committed = true, r.out
+		if r.out.Zxid() != x.zxid { // the end of a session commits several times under one zxid
+			r.setHeader(x)
+			r.out.Begin(&r.header)
+		}
 	}
-	r.pending = slices.Grow(r.pending, 1)[:len(r.pending)+1]
-	p := &r.pending[len(r.pending)-1]
-	p.op, p.path, p.id, p.parentID = op, orRoot(path), id, parent
+	if r.tooLarge = r.Len() > maxRecordedBytes; r.tooLarge {
+		return nil
+	}
+	p := &r.last
+	p.out, p.op, p.id, p.parentID, path = &r.out, op, id, parent, orRoot(path)
+	p.excluded = slices.ContainsFunc(r.Exclude, func(top string) bool { return change.Within(path, top) })
+	var before change.Node
 	if id != 0 {
-		fillImage(t, &p.before, id)
+		p.fillImage(t, &before)
 	}
+	r.out.Before(op, path, &before)
 	if parent != 0 {
 		p.parent.Before, p.parent.ACL = countersOf(t.nodes.at(parent)), t.acls.at(t.nodes.at(parent).acl).list
 	}
@@ -107,20 +117,22 @@ func (p *pendingChange) end(t *Tree, id uint32) {
 	if p == nil {
 		return
 	}
+	var after change.Node
 	if p.id = id; p.op != change.OpDelete {
-		fillImage(t, &p.after, id)
+		p.fillImage(t, &after)
 	}
 	if p.parentID != 0 {
 		p.parent.After = countersOf(t.nodes.at(p.parentID))
 	}
+	p.out.After(&after, &p.parent)
 }
 
 // amend notes the last change's result again, after numbers of node id were corrected.
 func (r *Recorder) amend(t *Tree, id uint32) {
-	if r == nil || len(r.pending) == 0 {
+	if r == nil || !r.pending || r.tooLarge {
 		return
 	}
-	if p := &r.pending[len(r.pending)-1]; p.id == id || p.parentID == id {
+	if p := &r.last; p.id == id || p.parentID == id {
 		p.end(t, p.id)
 	}
 }
@@ -145,40 +157,21 @@ func (r *Recorder) setHeader(x *txn) {
 	}
 }
 
-// commit encodes the pending changes. The end of a session commits several times under one zxid.
+// commit keeps the pending changes.
 func (r *Recorder) commit() {
-	if r == nil || len(r.pending) == 0 {
+	if r == nil || !r.pending {
 		return
 	}
-	h := &r.header
-	if r.lastZxid != h.Zxid {
-		r.last, r.lastZxid = len(r.records), h.Zxid
-		r.records = changelog.AppendHeader(r.records, h)
+	r.out.Finish()
+	if r.pending = false; r.Len() > maxRecordedBytes {
+		r.out, r.committed, r.lost = changelog.Encoder{}, changelog.Encoder{}, true
 	}
-	for i := range r.pending {
-		p := &r.pending[i]
-		if slices.ContainsFunc(r.Exclude, func(top string) bool { return change.Within(p.path, top) }) {
-			p.before.Data, p.before.Excluded, p.after.Data, p.after.Excluded = nil, true, nil, true
-		}
-		r.records = changelog.AppendChange(r.records, h.Zxid, h.TimeMs, &change.Change{Op: p.op, Path: p.path, Before: &p.before, After: &p.after, Parent: &p.parent})
-		if len(r.records) > maxRecordedBytes {
-			r.records, r.lost = nil, true
-			r.forget()
-			return
-		}
-	}
-	changelog.Finish(r.records[r.last:])
-	r.forget()
 }
 
 // forget drops the pending changes.
 func (r *Recorder) forget() {
-	if r == nil {
-		return
-	}
-	clear(r.pending)
-	if r.pending = r.pending[:0]; cap(r.pending) > maxScratch {
-		r.pending = nil
+	if r != nil && r.pending {
+		r.out, r.pending = r.committed, false
 	}
 }
 
@@ -187,20 +180,28 @@ func (r *Recorder) reset(previous, zxid, timeMs int64) {
 	if !r.isOn() || zxid == 0 {
 		return
 	}
+	records := r.out.Records
 	if zxid <= previous {
-		r.records, r.restart = r.records[:0], zxid
+		records, r.restart = records[:0], zxid
 	}
-	r.lastZxid = 0
-	r.records = changelog.Append(r.records, &change.Transaction{Zxid: zxid, TimeMs: timeMs, Cause: change.CauseReset})
+	r.out = changelog.Encoder{Records: changelog.Append(records, &change.Transaction{Zxid: zxid, TimeMs: timeMs, Cause: change.CauseReset})}
 }
 
 // imageKinds are the kinds of node in history records.
 var imageKinds = [...]change.Kind{persistent: change.Persistent, ephemeral: change.Ephemeral, container: change.Container, ttl: change.TTL}
 
+// fillImage describes the changed node in n, without its data if that is excluded.
+func (p *pendingChange) fillImage(t *Tree, n *change.Node) {
+	if fillImage(t, n, p.id); p.excluded {
+		n.Data, n.Excluded = nil, true
+	}
+}
+
 // fillImage describes node id in n, whose data then aliases the tree.
 func fillImage(t *Tree, n *change.Node, id uint32) {
 	r := t.nodes.at(id)
-	n.Data, n.Stat, n.ACL, n.Kind, n.Sequence = t.data(r), r.stat(), t.acls.at(r.acl).list, imageKinds[r.kind()], r.cversion
+	r.fillStat(&n.Stat)
+	n.Data, n.ACL, n.Kind, n.Sequence = t.data(r), t.acls.at(r.acl).list, imageKinds[r.kind()], r.cversion
 	if r.kind() == ttl {
 		n.TTLMs = t.ownerValue(r)
 	}
