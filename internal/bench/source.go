@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 
@@ -30,13 +31,14 @@ func newNumbered(op zk.OpCode, path string, build func(path string) interface{ A
 	return numbered{frame: template(op, build(full)), at: at}
 }
 
-// put appends the frame with number n.
-func (t *numbered) put(c *conn, n int) {
+// put appends the frame with number n, and returns it.
+func (t *numbered) put(c *conn, n int) []byte {
 	f := c.frame(t.frame)
 	for i := t.at + nameDigits - 1; i >= t.at; i-- {
 		f[i] = byte('0' + n%10)
 		n /= 10
 	}
+	return f
 }
 
 func setOf(path string, data []byte) numbered {
@@ -83,7 +85,11 @@ func (s *random) next(c *conn) (int, bool) {
 	r := s.rng.Uint64()
 	n := int((r >> 32) * uint64(s.keys) >> 32)
 	if r&(1<<32-1) < s.writes {
-		s.set.put(c, n)
+		// Each set changes the value, as real ones do: history stores an unchanged value only once.
+		f := s.set.put(c, n)
+		var fresh [8]byte
+		binary.LittleEndian.PutUint64(fresh[:], r)
+		copy(f[s.set.at+nameDigits+4:len(f)-4], fresh[:]) // between the data's length and the version
 		return s.setSlot, true
 	}
 	s.get.put(c, n)
