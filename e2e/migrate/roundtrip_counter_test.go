@@ -18,10 +18,23 @@ type counter struct {
 	version int32 // after the last write that is known to be applied; run's
 
 	mu      sync.Mutex
-	last    time.Time     // of the last acknowledgement
-	writes  int           // since take
-	longest time.Duration // between two acknowledgements, since take
-	err     error         // that has ended run
+	last    time.Time // of the last acknowledgement
+	writes  int       // since take
+	longest pause     // since take
+	err     error     // that has ended run
+}
+
+// pause is the time between two acknowledgements.
+type pause struct {
+	from   time.Time
+	length time.Duration
+}
+
+func longer(a, b pause) pause {
+	if b.length > a.length {
+		return b
+	}
+	return a
 }
 
 // run writes until ctx ends or something is wrong.
@@ -47,7 +60,7 @@ func (w *counter) write(ctx context.Context) error {
 	w.version++
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.writes, w.longest, w.last = w.writes+1, max(w.longest, time.Since(w.last)), time.Now()
+	w.writes, w.longest, w.last = w.writes+1, longer(w.longest, pause{w.last, time.Since(w.last)}), time.Now()
 	return nil
 }
 
@@ -65,11 +78,11 @@ func (w *counter) resolve(ctx context.Context) error {
 }
 
 // take returns the figures since the last call. A pause that still lasts counts with its length so far.
-func (w *counter) take() (writes int, longest time.Duration, err error) {
+func (w *counter) take() (writes int, longest pause, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	writes, longest, err = w.writes, max(w.longest, time.Since(w.last)), w.err
-	if w.writes, w.longest = 0, 0; writes == 0 && err == nil {
+	writes, longest, err = w.writes, longer(w.longest, pause{w.last, time.Since(w.last)}), w.err
+	if w.writes, w.longest = 0, (pause{}); writes == 0 && err == nil {
 		err = errors.New("no write was acknowledged")
 	}
 	return writes, longest, err

@@ -79,23 +79,26 @@ func (c *crowd) close() {
 	}
 }
 
-// step runs do under load, wants every session and every write to have survived it, and logs the longest write pause.
-func (c *crowd) step(t *testing.T, name string, do func()) {
+// step runs do under load, wants every session and every write to have survived it, and returns each writer's longest pause.
+func (c *crowd) step(t *testing.T, name string, do func()) (pauses []pause) {
 	t.Helper()
 	began := time.Now()
 	do()
 	took := time.Since(began)
 	time.Sleep(stepSettles)
 	c.wantSessions(t, name)
-	writes, longest := 0, time.Duration(0)
-	for _, w := range c.writers {
-		n, pause, err := w.take()
+	var writes int
+	var longest [len(groups)]time.Duration
+	for i, w := range c.writers {
+		n, p, err := w.take()
 		if err != nil {
 			t.Fatalf("%s: %s: %v", name, w.path, err)
 		}
-		writes, longest = writes+n, max(longest, pause)
+		writes, pauses = writes+n, append(pauses, p)
+		longest[i%len(groups)] = max(longest[i%len(groups)], p.length.Round(time.Millisecond))
 	}
-	t.Logf("FIGURE %s: took %v, %d writes, longest write pause %v", name, took.Round(time.Millisecond), writes, longest.Round(time.Millisecond))
+	t.Logf("FIGURE %s: took %v, %d writes; longest write pause of clients of %q: %v", name, took.Round(time.Millisecond), writes, groups, longest)
+	return pauses
 }
 
 // wantSessions wants every session to be served, and to own its znode still.

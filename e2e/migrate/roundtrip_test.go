@@ -52,7 +52,7 @@ func largeEnsembles(t *testing.T, theirConfig, theirEnv, ourConfig []string) (th
 	const tickMs = 2000
 	o := handingOver("3.9.5")
 	o.TickMs = tickMs
-	o.Env = append([]string{"_JAVA_OPTIONS=-Xmx2g"}, theirEnv...)
+	o.Env = append([]string{"_JAVA_OPTIONS=-Xmx2g " + timelineLogging}, theirEnv...)
 	o.Config = slices.Concat(o.Config, []string{"snapCount=100000", "preAllocSize=65536"}, theirConfig)
 	theirs = ensemble.New(t, o)
 
@@ -78,18 +78,36 @@ func roundTrips(t *testing.T, theirs, ours *ensemble.Ensemble, a access, trips i
 
 	c.step(t, "following", func() {})
 	for trip := 1; trip <= trips; trip++ {
-		c.step(t, fmt.Sprintf("switch %d", trip), func() {
+		pauses := c.step(t, fmt.Sprintf("switch %d", trip), func() {
 			run(t, "migrate", "switch", "--admin", admins(ours), "--zookeeper-auth", "digest:"+string(super.Auth))
 			standingBy(t, ours, 3)
 		})
-		c.step(t, fmt.Sprintf("back %d", trip), func() {
+		logTimeline(t, pauses, theirs, ours)
+		pauses = c.step(t, fmt.Sprintf("back %d", trip), func() {
 			run(t, "migrate", "back", "--admin", admins(ours))
 			followed(t, ours)
 		})
+		logTimeline(t, pauses, theirs, ours)
+		startAll(t, theirs) // a designated leader that was too slow waits for followers until initLimit
 	}
+	logTimeline(t, c.step(t, "ZooKeeper's own failover", func() { failOver(t, theirs) }), theirs, ours)
+	startAll(t, theirs)
 	c.stopWriting(t)
 	nothingLost(t, before, theirs, ours)
 	c.wantSessions(t, "at the end")
+}
+
+// failOver kills ZooKeeper's leader, and waits for the next. A rollback cannot be faster than that election.
+func failOver(t *testing.T, theirs *ensemble.Ensemble) {
+	t.Helper()
+	leader, err := theirs.Leader()
+	if err == nil {
+		leader.Kill()
+		_, err = theirs.Leader()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 func startAll(t *testing.T, e *ensemble.Ensemble) {
@@ -138,9 +156,11 @@ type access struct {
 	acl          []zk.ACL // of the clients' znodes
 }
 
-// connect opens session number i, with a timeout that is common in production. In turn, the sessions know the old servers,
-// the new ones, and both.
+// groups are the servers that the sessions know, in turn.
+var groups = [...]string{"old servers", "new servers", "both"}
+
+// connect opens session number i, with a timeout that is common in production.
 func (a access) connect(t *testing.T, i int) (*client.Client, error) {
 	a.options.SessionTimeout = 30 * time.Second
-	return client.Connect(t.Context(), []string{a.theirs, a.ours, a.theirs + "," + a.ours}[i%3], a.options)
+	return client.Connect(t.Context(), []string{a.theirs, a.ours, a.theirs + "," + a.ours}[i%len(groups)], a.options)
 }
