@@ -289,6 +289,16 @@ ark-compare: ## measure Ark, SeaweedFS and the disk in turns (up to ten minutes;
 	$(if $(filter -mount --mount,$(ARGS)),@scripts/deps ark-compare)
 	go run ./e2e/ark/compare $(ARGS)
 
+.PHONY: compare
+compare: $(JAVA)/lib.stamp ## benchmark three servers beside ZooKeeper and etcd (a quarter of an hour): ARGS='-h' lists the flags
+	go -C scripts/etcd build -o $(abspath $(CACHE))/etcd/load .
+	go -C scripts/etcd build -o $(abspath $(CACHE))/etcd/etcd go.etcd.io/etcd/server/v3
+	scripts/compare -t 4 -e $(CACHE)/etcd $(ARGS)
+
+.PHONY: restart-time
+restart-time: deps-git ## restart three servers with ZNODES (10000000) znodes, in turn with the last release (five minutes, 8 GB of memory)
+	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_RESTART_ZNODES=$(or $(ZNODES),10000000) go test -count=1 -timeout 60m -v -run TestRestartTime ./e2e
+
 replica-compare: ## benchmark the replica library, hashicorp/raft and dragonboat in turns (four minutes): ARGS='-help' lists the flags
 	go -C replica/compare run . $(ARGS)
 
@@ -296,8 +306,8 @@ observe-cost: ## what metrics, slow log and top talkers cost (three minutes; on 
 	scripts/observe-cost -c
 
 .PHONY: history-cost
-history-cost: ## what recording the history costs (two minutes; on a machine that does nothing else)
-	scripts/observe-cost -H -t 3 -n 5 -l 'set:63:1 set:15:32'
+history-cost: ## what recording the history costs (five minutes; on a machine that does nothing else)
+	scripts/observe-cost -H -t 2 -n 11 -l 'set:63:1 set:15:32 create:15:32'
 
 bench: ## Go benchmarks of every package
 	go test -run '^$$' -bench . -benchmem ./...

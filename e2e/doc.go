@@ -16,6 +16,7 @@
 //	GOPHERWOOD_E2E_ROUNDS=10                rounds of the fault tests (default 1)
 //	GOPHERWOOD_E2E_SECONDS=600              length of the soak test (default 20)
 //	GOPHERWOOD_E2E_ZNODES=1000000           size of the restart test (default 100000)
+//	GOPHERWOOD_E2E_RESTART_ZNODES=10000000  size of TestRestartTime, which is skipped otherwise
 //	GOPHERWOOD_E2E_SESSIONS=20000           size of the idle-session test (default 2000)
 //	GOPHERWOOD_E2E_STORM=10000              sessions of the reconnect storm (default 500); above 1000 the leader dies as well
 //	GOPHERWOOD_ORACLE_SEEDS=2000            random scripts that e2e/oracle compares with ZooKeeper, for each of two ensembles (default 40)

@@ -27,7 +27,7 @@ const (
 	// pauses for up to a minute between two rounds of an election.
 	rescueWait = 70 * time.Second
 	// reconfigLead is how long before ZooKeeper's next ping the reconfig is sent, so that it is committed by then.
-	reconfigLead = 300 * time.Millisecond
+	reconfigLead = 500 * time.Millisecond
 	// maxPingWait bounds the wait for that moment.
 	maxPingWait = 5 * time.Second
 	// reconfigTimeout is how long ZooKeeper may take for a change of its members.
