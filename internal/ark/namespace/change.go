@@ -60,7 +60,7 @@ func (t *Tree) LinkReplace(now int64, id, dir Inode, name string) (Attr, error) 
 	case QuotasOf(t).admitInode(id, 0, dir, name) != nil:
 		return a, OverQuota
 	case err == nil:
-		t.discard(now, dir, name, old.ID)
+		t.discard(now, dir, name, old.ID, TrashOf(t).pathFor(dir, name))
 	}
 	t.addEntry(now, dir, name, id)
 	return t.Stat(id)
@@ -113,10 +113,11 @@ func (t *Tree) Remove(now int64, dir Inode, name string, all bool) error {
 	if a.Kind == Dir && !all && !t.isEmpty(a.ID) {
 		return NotEmpty
 	}
-	if t.remover != nil && !t.inside(dir, Root) { // it is in the trash
+	p := TrashOf(t).pathFor(dir, name)
+	if t.remover != nil && p == "" && !t.inside(dir, Root) { // it is in the trash
 		return NotFound
 	}
-	t.discard(now, dir, name, a.ID)
+	t.discard(now, dir, name, a.ID, p)
 	return nil
 }
 
@@ -144,7 +145,7 @@ func (t *Tree) Rename(now int64, dir Inode, name string, to Inode, newName strin
 	case QuotasOf(t).admitInode(a.ID, dir, to, newName) != nil:
 		return OverQuota
 	case err == nil:
-		t.discard(now, to, newName, old.ID)
+		t.discard(now, to, newName, old.ID, TrashOf(t).pathFor(to, newName))
 	}
 	t.removeEntry(now, dir, name, a.ID)
 	t.addEntry(now, to, newName, a.ID)
@@ -308,9 +309,16 @@ func (t *Tree) addEntry(now int64, dir Inode, name string, id Inode) {
 
 // removeEntry unlinks an entry, and marks the inode as removed if that was its last link.
 func (t *Tree) removeEntry(now int64, dir Inode, name string, id Inode) {
-	e, counted := Entry{Dir: dir, Name: name, ID: id}, false
-	t.update(id, func(n *inode) {
-		n.Changed, counted = now, n.isCounted()
+	t.unlink(now, Entry{Dir: dir, Name: name, ID: id}, false)
+}
+
+// unlink is removeEntry. With toTrash, the inode gets a reference for an entry of the trash.
+func (t *Tree) unlink(now int64, e Entry, toTrash bool) {
+	var counted bool
+	t.update(e.ID, func(n *inode) {
+		if n.Changed, counted = now, n.isCounted(); toTrash {
+			n.trashed++
+		}
 		if n.Nlink--; n.Nlink == 0 {
 			n.removed, n.removedAt = true, now
 		}

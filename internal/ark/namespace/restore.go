@@ -126,9 +126,8 @@ func (r *Restorer) Split(id TrashID) Restored {
 	before, _ := t.get(e.Inode)
 	for _, one := range t.entriesAfter(e.Inode, e.SplitTo, r.Work) {
 		e.SplitTo = one.Name
-		t.removeEntry(r.Now, one.Dir, one.Name, one.ID)
 		t.totals.Trash.Last++
-		r.Trash.keep(TrashEntry{ID: TrashID{Seq: id.Seq, Part: t.totals.Trash.Last}, Path: e.Path + "/" + one.Name, By: e.By, Inode: one.ID}, one.Dir)
+		r.Trash.keep(r.Now, one.Dir, one.Name, TrashEntry{ID: TrashID{Seq: id.Seq, Part: t.totals.Trash.Last}, Path: e.Path + "/" + one.Name, By: e.By, Inode: one.ID})
 		r.Work--
 	}
 	t.edit(e.Inode, func(a *Attr) { a.Modified, a.ModifiedNs = before.Modified, before.ModifiedNs })

@@ -104,23 +104,29 @@ func (tr Trash) get(id TrashID) (e TrashEntry, found bool) {
 	return e, found
 }
 
-// discard removes an entry of a directory for good, or to the trash.
-func (t *Tree) discard(now int64, dir Inode, name string, id Inode) {
-	t.removeEntry(now, dir, name, id)
-	if t.remover == nil {
-		return
+// pathFor returns the path under which an entry would go to the trash; "" if it would be removed for good.
+func (tr Trash) pathFor(dir Inode, name string) (p string) {
+	if tr.t.remover != nil {
+		p, _ = DirNamesOf(tr.t).Path(dir, name)
 	}
-	if p, err := DirNamesOf(t).Path(dir, name); err == nil {
-		t.totals.Trash.Last++
-		TrashOf(t).keep(TrashEntry{ID: TrashID{Seq: t.totals.Trash.Last}, Path: p, By: *t.remover, Inode: id}, dir)
-	}
+	return p
 }
 
-// keep adds an entry for an inode that has just left a directory.
-func (tr Trash) keep(e TrashEntry, dir Inode) {
+// discard removes an entry of a directory. p is from [Trash.pathFor].
+func (t *Tree) discard(now int64, dir Inode, name string, id Inode, p string) {
+	if p == "" {
+		t.removeEntry(now, dir, name, id)
+		return
+	}
+	t.totals.Trash.Last++
+	TrashOf(t).keep(now, dir, name, TrashEntry{ID: TrashID{Seq: t.totals.Trash.Last}, Path: p, By: *t.remover, Inode: id})
+}
+
+// keep moves an entry of a directory to the trash.
+func (tr Trash) keep(now int64, dir Inode, name string, e TrashEntry) {
+	tr.t.unlink(now, Entry{Dir: dir, Name: name, ID: e.Inode}, true)
 	d, _ := tr.t.get(dir)
 	e.Dir = d.owner()
-	tr.t.update(e.Inode, func(n *inode) { n.trashed++ })
 	tr.insert(e)
 }
 
