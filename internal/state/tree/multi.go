@@ -147,9 +147,10 @@ func (t *Tree) rollback(before totals) {
 		}
 	}
 	t.forget()
-	if !planted.HistoryKeepsRollback.On() {
-		t.options.Recorder.forget()
+	if planted.HistoryKeepsRollback.On() {
+		t.options.Recorder.commit()
 	}
+	t.options.Recorder.forget()
 	t.sum = before
 }
 
