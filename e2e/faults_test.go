@@ -395,6 +395,7 @@ func TestFaultStandstill(t *testing.T) {
 		}
 	}
 	for _, s := range e.Servers {
+		firstServed(t, s) // the deposed leader refuses clients until it has caught up
 		r.verify(t, s.Addr())
 	}
 }
