@@ -14,7 +14,7 @@ func TestPlantedHistory(t *testing.T) {
 	defer planted.Plant("")
 	symptoms := map[planted.Bug]string{
 		planted.HistoryNotSynced:     "no snapshot or disk fault explains",
-		planted.HistoryKeepsRollback: "is recorded",
+		planted.HistoryKeepsRollback: "are recorded, but the events",
 		planted.HistoryGapUnreported: "it skips zxid",
 	}
 	for _, bug := range planted.History() {
