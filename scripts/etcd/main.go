@@ -18,6 +18,7 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -51,7 +52,7 @@ func run(o options) error {
 	l := &load{group: g, prefix: fmt.Sprintf("/bench/%d/", time.Now().UnixNano())}
 	servers := strings.Split(o.servers, ",")
 	for i := range o.connections {
-		c, err := clientv3.New(clientv3.Config{Endpoints: []string{servers[i%len(servers)]}})
+		c, err := clientv3.New(clientv3.Config{Endpoints: []string{servers[i%len(servers)]}, Logger: zap.NewNop()}) // it would log each request that the end cancels
 		if err != nil {
 			return err
 		}
