@@ -62,6 +62,8 @@ type class struct {
 	holes    bitmap // free ones that have been punched
 	unused   int    // the fewest blocks in free during this round of reclaimEvery
 	surplus  int    // blocks in free that are to be punched
+	punching int    // blocks that are being punched
+	stuck    bool   // the last punch has failed
 	shrink   bool   // the files may reach beyond next
 	atOpen   int64  // bytes that the files took when the disk was opened
 	stranded int64  // bytes that holes still take, on a file system that cannot punch

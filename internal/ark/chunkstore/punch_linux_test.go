@@ -182,6 +182,26 @@ func TestWriteDuringPunch(t *testing.T) {
 	})
 }
 
+func TestReleasingLastsUntilThePunch(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		resume := make(chan struct{})
+		s := newSpaceTest(t, punchFS{vfs.OS(), func() { <-resume }})
+		releasing := func(when string, want uint64) {
+			time.Sleep(3 * reclaimEvery)
+			if got := s.d.Releasing(); got != want {
+				t.Errorf("%s: %d bytes are being released, want %d", when, got, want)
+			}
+		}
+		s.add(longChunk, "a", "b", "c")
+		s.remove("a", "c")
+		releasing("before Reclaim", 0)
+		s.d.Reclaim()
+		releasing("during a slow punch", 2*longChunk)
+		close(resume)
+		releasing("afterward", 0)
+	})
+}
+
 func TestFreeWithoutPunching(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		s := newSpaceTest(t, vfs.NewMem(1))

@@ -81,6 +81,7 @@ func (b *blocks) punchRun(i int) bool {
 	c := &b.class[i]
 	b.mu.Lock()
 	first, count := c.takeRun()
+	c.punching = int(count)
 	b.mu.Unlock()
 	if count == 0 {
 		return false
@@ -88,6 +89,7 @@ func (b *blocks) punchRun(i int) bool {
 	err := b.punchRange(placeOf(i, first), 0, int64(count)*c.size)
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	c.punching, c.stuck = 0, err != nil
 	to := &c.holes
 	if err != nil {
 		to, c.surplus = &c.free, 0
@@ -178,6 +180,23 @@ func (b *blocks) measureStranded(c *class) {
 	if err == nil && !c.shrink {
 		c.stranded = max(0, allocated-(int64(c.next)-int64(c.holes.count))*c.size)
 	}
+}
+
+// releasingBytes is the size of the free blocks that punch has yet to get to.
+func (b *blocks) releasingBytes() (n uint64) {
+	select {
+	case <-b.allowed:
+	default:
+		return 0
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for i := range b.class {
+		if c := &b.class[i]; !c.stuck {
+			n += uint64(int64(c.free.count+c.punching) * c.size)
+		}
+	}
+	return n
 }
 
 // strandedBytes is the space in free blocks that the file system will not take back.

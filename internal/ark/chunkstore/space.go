@@ -57,3 +57,6 @@ func (d *Disk) Free() (uint64, error) {
 	n, err := d.fs.Free(d.cfg.Dir)
 	return n + d.blocks.strandedBytes(), err
 }
+
+// Releasing returns the size of the freed blocks whose space is about to be returned to the file system.
+func (d *Disk) Releasing() uint64 { return d.blocks.releasingBytes() }

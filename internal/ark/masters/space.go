@@ -47,7 +47,7 @@ func spaceOf(f *topology.Cluster, seen map[uint16]*serverReport) wire.Space {
 		for i := 0; seen[s.ID] != nil && i < len(seen[s.ID].disks); i++ {
 			if d := seen[s.ID].disks[i]; d.Bad == "" && s.UsageOf(i).Mode == topology.Active {
 				if used, disks = used+uint64(d.Used), disks+1; !blocked[topology.SlotOf(s.ID, uint8(i))] {
-					own += max(d.Free, ReserveBytes) - ReserveBytes
+					own += max(d.Free+d.Releasing, ReserveBytes) - ReserveBytes
 				}
 			}
 		}

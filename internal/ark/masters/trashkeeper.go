@@ -2,10 +2,12 @@ package masters
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -84,20 +86,35 @@ func (k *trashKeeper) reclaimable() bool {
 	return hasData(s.trash().Totals()) || k.freedWithin(reclaimTime)
 }
 
-// shortage returns the bytes to free. One full disk counts only if a write waits for it: new files avoid it anyway.
+// shortage returns the bytes to free.
 func (k *trashKeeper) shortage(v *value) int64 {
 	starved := k.starved.Swap(false)
-	if !hasData(v.trash().Totals()) || k.freedWithin(reclaimPause) { // the disks may not show that yet
+	if !hasData(v.trash().Totals()) || k.freedWithin(reclaimPause) { // the heartbeats may not show that yet
 		return 0
 	}
 	k.l.mu.Lock()
-	space := spaceOf(&v.cluster, k.l.seen)
-	k.l.mu.Unlock()
+	defer k.l.mu.Unlock()
+	return missingSpace(&v.cluster, k.l.seen, starved)
+}
+
+// missingSpace returns the bytes to free beyond those that the disks are releasing, however long they take for that. One full disk
+// counts only if a write is starved: new files avoid it anyway.
+func missingSpace(f *topology.Cluster, seen map[uint16]*serverReport, starved bool) int64 {
+	space := spaceOf(f, seen)
 	low := int64(space.Total / trashFreeShare)
-	if missing := low - int64(space.Free); missing > 0 || starved {
+	if missing := low - int64(space.Free); missing > 0 || starved && anyStaysFull(seen) {
 		return max(missing, 0) + low/2 + 1
 	}
 	return 0
+}
+
+func anyStaysFull(seen map[uint16]*serverReport) bool {
+	for _, s := range seen {
+		if slices.ContainsFunc(s.disks, func(d wire.DiskState) bool { return d.Full && d.Free+d.Releasing < ReserveBytes }) {
+			return true
+		}
+	}
+	return false
 }
 
 // choose returns the entries to drop now, and whether they have data.

@@ -45,17 +45,18 @@ type disk struct {
 	corrupt  chan struct{}       // wakes the repairer
 	discards chan struct{}       // wakes the reconciler
 
-	failed   atomic.Pointer[error] // permanently
-	hung     atomic.Bool           // temporarily
-	absent   atomic.Bool           // its directory held no disk at the start
-	probing  atomic.Bool           // see responds
-	free     atomic.Uint64
-	capacity atomic.Uint64                       // 0: unknown
-	identity atomic.Pointer[chunkstore.Identity] // a copy for other goroutines than the reconciler, which changes it
-	warning  atomic.Pointer[string]              // until it has been refilled
-	counters counters
-	wave     waveSize
-	yield    yield
+	failed    atomic.Pointer[error] // permanently
+	hung      atomic.Bool           // temporarily
+	absent    atomic.Bool           // its directory held no disk at the start
+	probing   atomic.Bool           // see responds
+	free      atomic.Uint64
+	releasing atomic.Uint64                       // measured before free, so that no space is missing from their sum
+	capacity  atomic.Uint64                       // 0: unknown
+	identity  atomic.Pointer[chunkstore.Identity] // a copy for other goroutines than the reconciler, which changes it
+	warning   atomic.Pointer[string]              // until it has been refilled
+	counters  counters
+	wave      waveSize
+	yield     yield
 }
 
 var errHung = errors.New("it does not complete reads or writes")
@@ -220,11 +221,13 @@ func (d *disk) measure() {
 		if round%capacityEvery == 0 {
 			d.noteCapacity()
 		}
+		releasing := d.Releasing()
 		n, err := d.Free()
 		if errors.Is(err, fs.ErrNotExist) {
 			d.fail(fmt.Errorf("its directory is gone: %w", err))
 		}
 		d.noteFree(n, err)
+		d.releasing.Store(releasing)
 	}
 }
 
@@ -257,6 +260,9 @@ func (d *disk) state() wire.DiskState {
 	if free := d.free.Load(); free != unknownSpace {
 		r.Free = d.s.metadata.leftOn(r.Capacity, free)
 		r.Full = r.Free < masters.ReserveBytes
+		if d.s.reclaimable.Load() {
+			r.Releasing = d.releasing.Load()
+		}
 	}
 	if w := d.warning.Load(); w != nil {
 		if all := d.targets(); len(all) == 0 && d.awaitsTargets() || slices.ContainsFunc(all, func(t *target) bool { return !t.current() }) {

@@ -200,6 +200,9 @@ type DiskState struct {
 	Used      int64  `cbor:"11,keyasint,omitempty"` // by chunks, including rounding and the chunk table
 	// Unreachable is set by the leader, with Bad: the fault is in the network or the server's address.
 	Unreachable bool `cbor:"12,keyasint,omitempty"`
+	// Releasing is the space of deleted chunks that Free will soon include. It is sent only after
+	// HeartbeatResponse.Reclaimable, which shows that the leader can read it.
+	Releasing uint64 `cbor:"13,keyasint,omitempty"`
 }
 
 // HeartbeatResponse is the response to a [Heartbeat].
