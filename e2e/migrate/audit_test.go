@@ -31,6 +31,9 @@ func TestFollowAudit(t *testing.T) {
 	if err := c.Delete(t.Context(), "/missing", client.AnyVersion); err == nil {
 		t.Fatal("a node that was never there is deleted")
 	}
+	if err := ours.Servers[0].Terminate(); err != nil { // the log is written in the background
+		t.Fatal(err)
+	}
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
