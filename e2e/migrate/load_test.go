@@ -182,7 +182,7 @@ func (w *loader) step(ctx context.Context) error {
 		_, err = w.c.Multi(ctx, t)
 	default:
 		o := client.Options{SessionTimeout: sessionTimeout, ConnectRounds: 1}
-		other, failed := client.Connect(ctx, w.servers, o)
+		other, failed := client.Connect(context.WithoutCancel(ctx), w.servers, o) // or the session could appear after the load has ended
 		if failed != nil {
 			return zk.ErrConnectionLoss
 		}
