@@ -39,7 +39,7 @@ type standingBy struct {
 func (b *standingBy) init(s *Server) {
 	handover := func() int64 {
 		if f := s.migration.following.follower.Load(); f != nil {
-			return f.Status().Handover
+			return f.HandoverEpoch()
 		}
 		return 0
 	}

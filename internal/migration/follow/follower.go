@@ -73,8 +73,9 @@ type Follower struct {
 
 	voteSignal *Signal // wakes Vote
 
-	switching atomic.Bool // a cutover has begun, and its outcome is not known
-	ready     atomic.Bool // ZooKeeper's servers may be stopped for it
+	switching atomic.Bool  // a cutover has begun, and its outcome is not known
+	ready     atomic.Bool  // ZooKeeper's servers may be stopped for it
+	handover  atomic.Int64 // see HandoverEpoch
 
 	mu sync.Mutex
 	// guarded by mu
@@ -111,7 +112,6 @@ type Status struct {
 	Stale     string    // why the ZooKeeper that leads is not followed (ErrStale); "": it is, or none leads
 	StaleAt   time.Time // when the attempt that found this began
 	Votes     bool      // this server votes in the ZooKeeper ensemble, for a cutover
-	Handover  int64     // the epoch of the leader that this server has last seen hand over; 0: none
 }
 
 // New returns the Follower of a server.
@@ -130,6 +130,9 @@ func (f *Follower) Status() Status {
 	a.Switching, a.Ready = f.switching.Load(), f.ready.Load()
 	return a
 }
+
+// HandoverEpoch returns the epoch of the leader that this server has last seen hand over; 0 if it has seen none.
+func (f *Follower) HandoverEpoch() int64 { return f.handover.Load() }
 
 // updateStatus calls do with the status locked.
 func (f *Follower) updateStatus(do func(*Status)) {
@@ -232,7 +235,7 @@ func (f *Follower) position() (s position) {
 }
 
 // errOutdated ends an attempt that has outlasted its rollback. It would judge ZooKeeper's data by the wrong marker.
-var errOutdated = errors.New("a rollback was undone or begun while connecting")
+var errOutdated = errors.New("the source of truth changed while connecting")
 
 func (f *Follower) isOutdated(s position) bool {
 	now := f.position()
@@ -313,7 +316,9 @@ func (f *Follower) follow(term uint64, s position) error {
 // candidates returns the servers among which ZooKeeper's leader is.
 func (f *Follower) candidates(s *position) (member.Lines, error) {
 	known := member.ParseContacts(s.follows.Source)
-	if len(known) > 0 && f.awaitsHeir(&s.follows) { // a query would need the leader that is being waited for
+	// A query needs a session, and so a commit. That waits for the new leader in a rollback. In a cutover it can wait for the
+	// reconfig, which our voters acknowledge only after this link has delivered the transactions before it.
+	if len(known) > 0 && (f.awaitsHeir(&s.follows) || s.follows.Joining) {
 		return known, nil
 	}
 	lines, err := f.servers()

@@ -270,7 +270,7 @@ func (v *voter) UpToDate(config string) {
 
 // Activated implements zab.VoterHost.
 func (v *voter) Activated(zxid int64) {
-	v.f.updateStatus(func(a *Status) { a.Handover = v.epoch })
+	v.f.handover.Store(v.epoch)
 	for i := range v.pending { // the old voters have these, too: log them so that the histories match
 		if c := v.pending[i].command; c != nil {
 			_ = v.e.Propose(c, nil) // a closed server notices by itself

@@ -101,7 +101,9 @@ func (v *Voter) follow(p *Packet) error {
 		}
 		v.host.Activated(p.Zxid)
 	case KindPing:
-		v.host.Send(&Packet{Kind: KindPing, Zxid: p.Zxid, Data: []byte{}}) // null would be an error
+		if v.phase == phaseFollows { // the leader drops a connection whose first packet after the sync is not the ACK of NEWLEADER
+			v.host.Send(&Packet{Kind: KindPing, Zxid: p.Zxid, Data: []byte{}}) // null would be an error
+		}
 	case KindCommit:
 		v.host.Committed(p.Zxid)
 	case KindSync, KindRevalidate:

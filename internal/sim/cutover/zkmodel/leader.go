@@ -137,7 +137,7 @@ func (l *leader) tick() {
 		return
 	}
 	for _, h := range l.handlers {
-		if h.told == stageSynced {
+		if h.told >= stageAccepted { // also while the ACK of NEWLEADER is outstanding
 			sendPacket(h.conn, zab.KindPing, l.ahead.zxid, nil)
 		}
 	}
