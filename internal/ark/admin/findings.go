@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/masters"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/certs"
 )
 
@@ -79,7 +80,11 @@ func (f *findings) bootstrap(s *ark.Status) {
 }
 
 func (f *findings) upgrade(s *ark.Status) {
-	f.add(len(s.UpgradeWaits) > 0, Warning, "start them with this version; until then no data is rebalanced or healed, and stale disks and missing data may go undetected",
+	missing := "this version's new features are unavailable"
+	if s.FeatureLevel < int(topology.LevelElastic) {
+		missing = "no data is rebalanced or healed, and stale disks and missing data may go undetected"
+	}
+	f.add(len(s.UpgradeWaits) > 0, Warning, "start them with this version, after which there is no downgrade; until then "+missing,
 		"the upgrade is waiting for servers %v", s.UpgradeWaits)
 }
 

@@ -109,3 +109,13 @@ func TestRoughly(t *testing.T) {
 		}
 	}
 }
+
+func TestUpgradeWarningFitsTheLevel(t *testing.T) {
+	for level, limited := range map[uint16]bool{topology.LevelInitial: true, topology.LevelPOSIX: false} {
+		var f findings
+		f.upgrade(&ark.Status{FeatureLevel: int(level), UpgradeWaits: []uint16{2}})
+		if text := fmt.Sprint(f); !strings.Contains(text, "no downgrade") || strings.Contains(text, "no data is rebalanced") != limited {
+			t.Errorf("level %d: %s", level, text)
+		}
+	}
+}
