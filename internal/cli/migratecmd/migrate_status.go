@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cluster"
+	"gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/cutover"
 	"gopherwood/internal/ops/doctor"
@@ -142,7 +143,17 @@ func (p *statusWriter) standby() {
 		}
 		p.linef("  ZooKeeper's server %d at %s %s; last heard %v ago", z.ID, z.Addr, how, ago(z.HeardMs))
 	}
-	if p.State == "leading" && p.MayFollow && len(p.Standby) == 0 && p.Lines != "" {
+	if p.State != "leading" || !p.MayFollow {
+		return
+	}
+	old, _ := member.ParseConfig(p.Servers) // it was written by the server
+	for _, l := range old.Voters() {
+		connected := slices.ContainsFunc(p.Standby, func(z adminserver.Standby) bool { return z.ID == l.ID })
+		if len(p.Standby) > 0 && !connected && p.Refused[l.ID] == "" {
+			p.linef(`  ZooKeeper's server %d at %s is not connected to this server; if that lasts, run "gopherwood cluster doctor"`, l.ID, l.Host)
+		}
+	}
+	if len(p.Standby) == 0 && p.Lines != "" {
 		p.linef("  there is no standby; an old server becomes one when started with these lines in place of its server.N lines:")
 		for l := range strings.Lines(p.Lines) {
 			p.linef("    %s", strings.TrimSpace(l))
