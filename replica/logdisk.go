@@ -99,7 +99,7 @@ func (l *logDisk) attach() error {
 }
 
 func moveCommand(dataDir, to string) string {
-	return fmt.Sprintf("gopherwood cluster move-log --data-dir %s --to %s", shellword.Quote(dataDir), shellword.Quote(to))
+	return fmt.Sprintf("gopherwood cluster move-log --data-dir %s --to %s", shellword.Quote(vfs.Absolute(dataDir)), shellword.Quote(vfs.Absolute(to)))
 }
 
 func (l *logDisk) explain(err error) error {

@@ -48,3 +48,11 @@ func SameDir(a, b string) bool {
 	infoB, errB := os.Stat(b)
 	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
+
+// Absolute returns a name that is valid in any working directory, for advice to a user; name itself if that is unknown.
+func Absolute(name string) string {
+	if abs, err := filepath.Abs(name); err == nil {
+		return abs
+	}
+	return name
+}

@@ -34,7 +34,7 @@ func unusedLogDir(c *Config) string {
 	if _, err := raftlog.Owner(cmp.Or(c.FS, vfs.OS()), filepath.Join(c.DataDir, "log")); err != nil { // there is no log yet
 		return ""
 	}
-	return c.LogDir
+	return vfs.Absolute(c.LogDir)
 }
 
 func (o *Operator) dirs() dirs {

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"gopherwood/internal/server"
+	"gopherwood/internal/vfs"
 	"gopherwood/replica"
 )
 
@@ -24,7 +25,7 @@ type Resources struct {
 // ResourcesOf looks at a server.
 func ResourcesOf(o *Operator) Resources {
 	r := limitsOf(o.srv)
-	r.UnusedLogDir, r.DataDir = unusedLogDir(&o.cfg), o.cfg.DataDir
+	r.UnusedLogDir, r.DataDir = unusedLogDir(&o.cfg), vfs.Absolute(o.cfg.DataDir)
 	return r
 }
 

@@ -21,6 +21,7 @@ func MoveLog(dataDir, to string) (segments string, err error) {
 	if to, err = filepath.Abs(to); err != nil { // the answer goes into a configuration file
 		return "", err
 	}
+	dataDir = vfs.Absolute(dataDir) // or the answer could be relative to it
 	moved := replica.MoveLog(replica.Config{Dir: dataDir, LogDir: to})
 	home := filepath.Join(dataDir, "log")
 	segments, err = raftlog.Locate(vfs.OS(), home)
