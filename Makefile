@@ -246,7 +246,7 @@ upstream: upstream-deps ## all of ZooKeeper's, Curator's and kazoo's own tests (
 systems: systems-deps ## Kafka, HBase, Solr, Spring Cloud, and PostgreSQL under Patroni, on three servers whose leader dies (some minutes)
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 30m -v ./e2e/systems
 
-must-show: $(JAVA)/classes.stamp ## the fault tests and figures in full size (about a quarter of an hour)
+must-show: $(JAVA)/classes.stamp ## the fault tests and figures in full size (about 40 minutes)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_STRICT=1 GOPHERWOOD_E2E_ROUNDS=10 GOPHERWOOD_E2E_SECONDS=600 GOPHERWOOD_E2E_ZNODES=1000000 GOPHERWOOD_E2E_SESSIONS=20000 GOPHERWOOD_E2E_STORM=10000 \
 		go test -count=1 -timeout 90m -v -run 'TestFault|TestBounds|TestRestart|TestSnapshot|TestSoak' ./e2e | scripts/quiet-tests
 	GOPHERWOOD_E2E=1 GOPHERWOOD_ORACLE_SEEDS=2000 GOPHERWOOD_ORACLE_OPS=300 go test -count=1 -timeout 90m -v ./e2e/oracle | scripts/quiet-tests
@@ -290,7 +290,7 @@ ark-compare: ## measure Ark, SeaweedFS and the disk in turns (up to ten minutes;
 	go run ./e2e/ark/compare $(ARGS)
 
 .PHONY: compare
-compare: $(JAVA)/lib.stamp ## benchmark three servers beside ZooKeeper and etcd (a quarter of an hour): ARGS='-h' lists the flags
+compare: $(JAVA)/lib.stamp ## benchmark three servers beside ZooKeeper and etcd (20 minutes): ARGS='-h' lists the flags
 	go -C scripts/etcd build -o $(abspath $(CACHE))/etcd/load .
 	go -C scripts/etcd build -o $(abspath $(CACHE))/etcd/etcd go.etcd.io/etcd/server/v3
 	scripts/compare -t 4 -e $(CACHE)/etcd $(ARGS)
@@ -303,7 +303,7 @@ replica-compare: ## benchmark the replica library, hashicorp/raft and dragonboat
 	go -C replica/compare run . $(ARGS)
 
 observe-cost: ## what metrics, slow log and top talkers cost (three minutes; on a machine that does nothing else)
-	scripts/observe-cost -c
+	scripts/observe-cost
 
 .PHONY: history-cost
 history-cost: ## what recording the history costs (five minutes; on a machine that does nothing else)
