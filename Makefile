@@ -302,7 +302,7 @@ restart-time: deps-git ## restart three servers with ZNODES (10000000) znodes, i
 replica-compare: ## benchmark the replica library, hashicorp/raft and dragonboat in turns (four minutes): ARGS='-help' lists the flags
 	go -C replica/compare run . $(ARGS)
 
-observe-cost: ## what metrics, slow log and top talkers cost (three minutes; on a machine that does nothing else)
+observe-cost: ## what metrics, slow log and top talkers cost (five minutes; on a machine that does nothing else)
 	scripts/observe-cost
 
 .PHONY: history-cost

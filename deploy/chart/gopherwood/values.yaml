@@ -40,7 +40,7 @@ persistence:
     size: 8Gi # with a unit; at least 1Gi, and twice the size of a snapshot
     move: "" # in an existing release: to-log-volume, or to-data-volume to go back: docs/install/kubernetes.md#log-volume
 
-# The tree is in memory: about 280 MiB for a million znodes of 100 bytes, and twice that during a restore. Near the
+# The tree is in memory: about 290 MiB for a million znodes of 100 bytes, and twice that during a restore. Near the
 # memory limit, writes that add data are refused.
 resources:
   requests:
