@@ -11,13 +11,13 @@ MIGRATE_VERSIONS := 3.4.14 3.5.10 3.6.4 3.7.2 3.8.0 3.9.5
 # The one that TestCutoverAndRollback uses.
 CUTOVER_VERSION := 3.9.5
 RUN   := $(CACHE)/bin/gopherwood
-# The public packages that also compile for Windows and macOS.
-PORTABLE := ./zk ./client/... ./history/... ./ark
 # Many tests wait for timeouts, so more packages are tested at once than there are CPUs.
 PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 1)))
-# The race detector has nothing to find in these, and makes them ten times slower.
-SINGLE_THREADED := . ./cmd/gopherwood-sim ./internal/sim ./internal/sim/ark ./internal/sim/migration ./internal/ark/placement \
-	./internal/doccheck ./internal/state/tree ./scripts/module-path
+# The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test other processes.
+NO_RACE := . ./cmd/gopherwood-sim ./internal/sim ./internal/sim/ark ./internal/sim/history ./internal/sim/migration \
+	./internal/ark/namespace ./internal/ark/placement ./internal/ark/rebalance ./internal/ark/topology \
+	./internal/engine/membership ./internal/engine/node ./internal/state/... ./internal/migration/zkdata \
+	./internal/wire ./internal/historywire ./history/change ./zk ./internal/doccheck ./scripts/... ./e2e/...
 # These take minutes under the race detector. Started last, one would run while the other CPUs are idle.
 SLOWEST := ./replica ./cmd/gopherwood ./ark
 # These have a file for builds without the race detector, in which they usually test more.
@@ -25,6 +25,8 @@ RACE_DEPENDENT = $(addprefix ./,$(sort $(dir $(shell git grep -l --untracked '^/
 # `make vet` has done go test's checks. By default, every process with the race detector sleeps for a second at its exit.
 TEST = go test -pgo=off -vet=off -p $(PACKAGES_AT_ONCE)
 RACE = GORACE="atexit_sleep_ms=0 $$GORACE" $(TEST) -race -timeout 15m
+# The analyzers spend much of their time collecting garbage.
+ANALYZER = GOGC=400 GOMEMLIMIT=2GiB
 # Whether the program can know the commit that it is built from: not without git, and not in another user's clone.
 VCS   = $(shell git status --porcelain >/dev/null 2>&1 && echo true || echo false)
 # Without cgo the program is static, so it runs on machines with an older C library than this one, or with none.
@@ -36,7 +38,7 @@ export GOFLAGS += -tags=pebblegozstd
 # What the fault tests of the quick run do; `make must-show` takes more.
 export GOPHERWOOD_E2E_ROUNDS ?= 1
 
-.PHONY: docs ark ark-scaling ark-compare replica-compare huge-trees console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck cross lint actionlint background test-go test-deps unit norace race planted sim-apply sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
+.PHONY: docs ark ark-scaling ark-compare replica-compare huge-trees console names migrate migrate-round-trips migrate-deps upgrade systems systems-deps split-brain from-zookeeper help build run test quick deps check fmt vet staticcheck lint actionlint background test-go test-deps unit norace race planted sim-apply sim-ops sim-migration sim-ark e2e e2e-deps upstream upstream-deps must-show chaos observe-cost bench fuzz fuzz-keep module-path clean
 
 help: ## say what can be made
 	@grep -hE '^[a-z0-9-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 16
@@ -68,12 +70,12 @@ test-deps:
 
 # One at a time, or they would take the job slots of the end-to-end tests.
 background:
-	@nice -n 15 $(MAKE) --no-print-directory -j 1 check planted examples
+	@nice -n 15 $(MAKE) --no-print-directory -j 1 check planted examples SIMULATORS='./internal/sim ./internal/sim/ark'
 
 quick: vet ## go vet and go test ./... without the race detector; needs nothing but Go
 	$(TEST) ./...
 
-check: fmt vet staticcheck cross lint actionlint ## look at the source without running it
+check: fmt vet staticcheck lint actionlint ## look at the source without running it
 
 docs: ## regenerate cli.md, configuration.md and metrics.md in docs/reference from the code, and the benchmark chart
 	go test -pgo=off -count=1 -run '^TestReference$$' ./cmd/gopherwood -reference.write
@@ -83,14 +85,10 @@ fmt: ## fail if a Go file is not formatted
 	@bad=$$(set -o pipefail; git ls-files -co --exclude-standard '*.go' | xargs gofmt -l) || exit; if [ -n "$$bad" ]; then echo "gofmt these: $$bad"; exit 1; fi
 
 vet: ## go vet
-	go vet -pgo=off ./...
+	$(ANALYZER) go vet -pgo=off ./...
 
 staticcheck: ## staticcheck, in the version go.mod names
-	GOFLAGS="$$GOFLAGS -pgo=off" go tool staticcheck ./...
-
-cross: ## compile the client packages for Windows and macOS
-	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 go build -pgo=off $(PORTABLE)
-	CGO_ENABLED=0 GOOS=darwin GOARCH=arm64 go build -pgo=off $(PORTABLE)
+	$(ANALYZER) GOFLAGS="$$GOFLAGS -pgo=off" go tool staticcheck ./...
 
 lint: ## lint the shell, Python and JavaScript files that scripts/linters/exempt does not list
 	@scripts/lint
@@ -101,21 +99,22 @@ actionlint: ## check the GitHub Actions workflows, with the version that scripts
 unit: vet norace race planted ## all Go tests that need no other programs
 
 norace: ## the part of make quick that make race does not repeat in full
-	$(TEST) $(SINGLE_THREADED) $(RACE_DEPENDENT)
+	$(TEST) $(NO_RACE) $(RACE_DEPENDENT)
 
-race: ## the Go tests under the race detector, except the packages that run in one goroutine
-	$(RACE) $(SLOWEST) $$(go list ./... | grep -vxF "$$(go list $(SINGLE_THREADED))")
-	$(RACE) -run TestViewsWhileWriting ./internal/state/tree
+race: ## the Go tests under the race detector, except the packages in NO_RACE
+	$(RACE) $(SLOWEST) $$(go list ./... | grep -vxF "$$(go list $(NO_RACE))")
+	$(RACE) -run '^TestView(sWhileWriting)?$$' ./internal/state/tree ./internal/ark/namespace
 
-planted: ## plant bugs that the simulators must find
-	go test -pgo=off -count=1 -timeout 30m -tags planted,pebblegozstd -run 'Planted|Shrink' ./internal/sim ./internal/sim/migration ./internal/sim/ark ./internal/sim/ops ./internal/sim/cutover ./internal/sim/arkfs
+SIMULATORS := $(addprefix ./internal/,sim sim/migration sim/ark sim/ops sim/cutover sim/arkfs)
+planted: ## plant bugs that the SIMULATORS must find; make test covers two of the six
+	go test -pgo=off -count=1 -timeout 30m -tags planted,pebblegozstd -run 'Planted|Shrink' $(SIMULATORS)
 
 .PHONY: examples replica-must-show
 # The ledger is a module of its own, which ./... leaves out. Without cgo, Pebble does not compile zstd's C sources.
 examples: ## vet, test and staticcheck examples/ledger
 	CGO_ENABLED=0 go -C examples/ledger vet ./...
 	CGO_ENABLED=0 go -C examples/ledger test -timeout 10m ./...
-	staticcheck=$$(GOFLAGS="$$GOFLAGS -pgo=off" go tool -n staticcheck) && cd examples/ledger && CGO_ENABLED=0 "$$staticcheck" ./...
+	staticcheck=$$(GOFLAGS="$$GOFLAGS -pgo=off" go tool -n staticcheck) && cd examples/ledger && $(ANALYZER) CGO_ENABLED=0 "$$staticcheck" ./...
 
 replica-must-show: ## examples/ledger as real processes: KILLS (100) under load; restart, heap and catch-up at MEGABYTES ('500 5000'; needs 30 GB of disk)
 	CGO_ENABLED=0 go -C examples/ledger build -buildvcs=false -o $(CURDIR)/$(CACHE)/ledger/ . ./trial

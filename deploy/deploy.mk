@@ -10,9 +10,9 @@ deploy: ## generate the plain manifests and the Grafana dashboard
 	go -C deploy/check run ./render ../chart/gopherwood ../kubernetes/gopherwood.yaml
 
 # Not from the cache of results, which doesn't see the chart beside the module. Vet reads all of Kubernetes' libraries:
-# deploy-test has it.
+# deploy-test has it. Those libraries compile faster without optimization.
 deploy-check: $(PROMETHEUS)/promtool ## check the chart, the manifests, the alert rules and the dashboard without running a server
-	go -C deploy/check test -count=1 -vet=off ./...
+	go -C deploy/check test -count=1 -vet=off -gcflags='k8s.io/...=-N -l -dwarf=false' ./...
 	$(PROMETHEUS)/promtool test rules deploy/check/testdata/alerts.yaml deploy/check/testdata/ark-alerts.yaml
 
 $(PROMETHEUS)/promtool:

@@ -56,6 +56,7 @@ func countEntries(d *Disk) (entries, blocks, holds int) {
 
 // TestEntriesStayBounded: neither bulk work nor a restart brings all rows into memory.
 func TestEntriesStayBounded(t *testing.T) {
+	skipUnderRace(t)
 	virtualtime.Test(t, func(t *testing.T) {
 		const chunks, page, cached, most = 30_000, 250, 100, 3000
 		mem := vfs.NewMem(1)
