@@ -82,7 +82,7 @@ func (l *logDisk) attach() error {
 		}
 		at, _ := filepath.Abs(filepath.Dir(segments)) // Attach has done the same
 		return fmt.Errorf("replica: the Raft log of %s is in %s, which is not the configured log directory (dataLogDir); configure that one, or run: %s",
-			d.path, at, moveCommand(d.path, cmp.Or(l.dir, d.path)))
+			vfs.Absolute(d.path), at, moveCommand(d.path, cmp.Or(l.dir, d.path)))
 	default:
 		if err := l.take(); err != nil {
 			return err

@@ -84,7 +84,7 @@ func (f *findings) upgrade(s *ark.Status) {
 	if s.FeatureLevel < int(topology.LevelElastic) {
 		missing = "no data is rebalanced or healed, and stale disks and missing data may go undetected"
 	}
-	f.add(len(s.UpgradeWaits) > 0, Warning, "start them with this version, after which there is no downgrade; until then "+missing,
+	f.add(len(s.UpgradeWaits) > 0, Warning, "back up the metadata and start them with this version, after which there is no downgrade; until then "+missing,
 		"the upgrade is waiting for servers %v", s.UpgradeWaits)
 }
 
