@@ -93,6 +93,10 @@ func TestFollow(t *testing.T) {
 				time.Sleep(3 * time.Second)
 				killLeaders(t, 3*time.Second, zk, ours)
 			}
+			// The counts are the last leader's, which may not have found ZooKeeper's new leader yet.
+			for until := time.Now().Add(time.Minute); moveStatus(t, ours).Txns < 100 && time.Now().Before(until); {
+				time.Sleep(100 * time.Millisecond)
+			}
 			here.end()
 			theirs.end()
 			alike(t, zk, ours)
