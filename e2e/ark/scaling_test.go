@@ -112,7 +112,10 @@ func (r *scaling) move(phase string, changing, final []*ensemble.Server) (moved 
 		r.awaitHTTP(victim, "/healthz", http.StatusOK)
 		r.until("all chains are whole", func() (bool, string) { return whole(r.Context(), r.look) })
 	}
-	r.awaitStatus(r.look, "the data is balanced", func(s *ark.Status) bool { seen = s; return done(s) })
+	// Moves yield to the load, so how long all of them take depends on the disk. Only the wait for the next one is limited.
+	for last := []int(nil); last == nil || !done(seen); last = serving(seen) {
+		r.awaitStatus(r.look, "a move finishes", func(s *ark.Status) bool { seen = s; return done(s) || !slices.Equal(serving(s), last) })
+	}
 	r.Logf("FIGURE %s: %.1f s, %d kills, %d of them during moves: %s", phase, time.Since(began).Seconds(), r.scalingPlan.kills, interrupted, r.load.tally.takeLatency())
 	r.until("the old replicas are deleted", func() (bool, string) {
 		n := r.total(r.Servers, "ark_disk_replicas")
@@ -169,6 +172,15 @@ func balanced(s *ark.Status, on []*ensemble.Server) bool {
 		}
 	}
 	return s.Movement.Settled && s.Chains.Copies == 3 && s.Chains.Whole == s.Chains.All && replicas > 0 && found == replicas
+}
+
+// serving returns the number of replicas that each server serves.
+func serving(s *ark.Status) []int {
+	counts := make([]int, len(s.Servers))
+	for i, one := range s.Servers {
+		counts[i] = one.Serving
+	}
+	return counts
 }
 
 // loaded is a cluster with files that never change, its ballast, and a light load.
