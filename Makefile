@@ -235,7 +235,7 @@ ark-files: ## measure Ark's memory, restarts, fsck, backup and catch-up with FIL
 split-brain: ## pause the active master of a service: with an election and a journal, with fencing, with Raft inside (half a minute)
 	go run ./examples/fsmaster/splitbrain
 
-from-zookeeper: ## measure the same service both ways (a quarter of an hour)
+from-zookeeper: ## measure the same service both ways (four minutes)
 	go run ./examples/fsmaster/compare
 
 upstream: upstream-deps ## all of ZooKeeper's, Curator's and kazoo's own tests (about an hour); counts in .cache/upstream/summary.txt
@@ -268,7 +268,7 @@ console: $(CACHE)/console/stamp ## screenshot and measure the console's pages (i
 upgrade: deps-git $(JAVA)/lib.stamp ## exchange the servers of an ensemble one by one, from each released version to this one and back, ten times, while clients work
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_ROUNDS=10 go test -count=1 -timeout 60m -v -run TestUpgrade ./e2e
 
-migrate: deps-c-client $(JAVA)/classes.stamp $(CACHE)/venv.stamp migrate-deps ## move data and clients from real ZooKeepers of six versions to Gopherwood and back (some minutes)
+migrate: deps-c-client $(JAVA)/classes.stamp $(CACHE)/venv.stamp migrate-deps ## move data and clients from real ZooKeepers of six versions to Gopherwood and back (up to 45 minutes)
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 60m -v ./e2e/migrate | scripts/quiet-tests
 
 migrate-round-trips: $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## switch and go back five times with 500,000 znodes and 2,000 sessions under load, and once with TLS and SASL; sizes: e2e/migrate/doc.go
@@ -308,8 +308,8 @@ observe-cost: ## what metrics, slow log and top talkers cost (five minutes; on a
 history-cost: ## what recording the history costs (five minutes; on a machine that does nothing else)
 	scripts/observe-cost -H -t 2 -n 11 -l 'set:63:1 set:15:32 create:15:32'
 
-bench: ## Go benchmarks of every package
-	go test -run '^$$' -bench . -benchmem ./...
+bench: ## Go benchmarks of every package, or of PACKAGES
+	go test -run '^$$' -bench . -benchmem $(or $(PACKAGES),./...)
 
 fuzz: ## every fuzz test for FUZZTIME (20s) each
 	scripts/fuzz $(or $(FUZZTIME),20s)

@@ -1,6 +1,6 @@
 // Command compare measures fsmaster both ways on one machine in one run, and prints a table for docs/reference/benchmarks.md.
 //
-//	go run ./examples/fsmaster/compare                          a quarter of an hour
+//	go run ./examples/fsmaster/compare                          four minutes
 //	go run ./examples/fsmaster/compare -rounds 3 -seconds 5 -inodes 100000
 //
 // Three masters of each kind, as processes. --ha=zookeeper also has three Gopherwood servers (or the ZooKeeper that -zookeeper names) and a shared directory on the
