@@ -26,7 +26,9 @@ func (l *leader) bootstrap() {
 	if len(f.Servers) < want || !allConfirmed {
 		return
 	}
-	l.upgrade()
+	if l.upgrade(); !l.levelSettled() {
+		return
+	}
 	ctx, cancel := context.WithTimeout(l.term.Context(), requestTimeout)
 	defer cancel()
 	var tables [][][]topology.Slot
@@ -44,6 +46,20 @@ func (l *leader) bootstrap() {
 	if _, err := l.call(ctx, c); err == nil {
 		l.m.cfg.Logger.Info("new chains created", "chains", len(all), "copies", l.m.cfg.Copies)
 	}
+}
+
+// levelSettled reports whether the feature level is the highest, or a server of an earlier version holds it down. Otherwise the
+// order in which servers start would decide whether a new cluster gets the trash, and chains that respect its racks.
+func (l *leader) levelSettled() bool {
+	if f, _ := l.m.state.currentCluster(); f.Level >= topology.MaxLevel {
+		return true
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.upgradeWaits) > 0 {
+		l.waitReason = fmt.Sprintf("servers %v have not reported to the leader; start them if they are not running", l.upgradeWaits)
+	}
+	return slices.ContainsFunc(l.upgradeWaits, func(id uint16) bool { return l.seen[id] != nil && l.seen[id].level < topology.MaxLevel })
 }
 
 // confirms reports whether a server uses the disk numbers that it is registered with. A slow registration is sent
