@@ -209,7 +209,7 @@ $(CACHE)/configs/stamp: e2e/configs/pom.xml | deps-java
 	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(@D)/lib
 	touch $@
 
-ark: ## kill one server of the file system after the other while programs write and read, and judge every byte (a quarter of an hour)
+ark: ## kill one server of the file system after the other while programs write and read, and judge every byte (20 minutes)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_SECONDS=600 go test -count=1 -timeout 60m -v ./e2e/ark | scripts/quiet-tests
 
 .PHONY: ark-mount
@@ -224,7 +224,7 @@ $(CACHE)/fstools/stamp:
 	cargo install --quiet --locked --root $(@D) pjdfstest@0.2.2 fsx@0.3.2
 	touch $@
 
-ark-scaling: ## take Ark from three servers to six to four under load, with and without kills; report data moved, balance and latency (eight minutes, 5 GB of disk)
+ark-scaling: ## take Ark from three servers to six to four under load, with and without kills; report data moved, balance and latency (11 minutes, 10 GB of disk)
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_MIB=768 go test -count=1 -timeout 60m -v -run TestScaling ./e2e/ark | scripts/quiet-tests
 
 .PHONY: ark-files

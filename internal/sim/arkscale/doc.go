@@ -15,31 +15,30 @@
 // # Results
 //
 // "make sim-ark-scale" simulates servers with 16 disks each and 24 replicas per disk. A new replica is complete after
-// 2.5 s, and there are no clients or files. The figures are from machine B of docs/reference/benchmarks.md, which was busy
-// with other work; that affects the CPU times. Ranges are from two runs.
+// 2.5 s, and there are no clients or files. The figures are from one run on the machine of docs/reference/benchmarks.md.
 //
 // The leader's load per second of virtual time: requests served, per-replica reports received, check requests sent,
 // traffic and CPU time.
 //
-//	Servers  State                        Requests     Reports          Checks         MB in    MB out   CPU ms
-//	18       Idle                         302          0                0              0.25     0.08     20-33
-//	         Every replica being written  302          3,500            0              0.57     0.14     34-45
-//	         A server dies, first 3 s     306          4,400            2,200          0.68     0.44     80-130
-//	         Healing, 2.7 s               337          13,000           2,400          1.4      1.3      130-200
-//	         New leader, first 3 s        800-820      39,000           2,300          16-17    0.3      90-130
-//	         Baseline                     306          116,000          0              10       1.1      360-430
-//	180      Idle                         3,018        0                0              2.4      0.68     170-250
-//	         Every replica being written  3,017        35,000           0              5.7      1.3      340
-//	         A server dies, first 3 s     3,218        12,000           23,000         4.2      3.8      780-1,060
-//	         Healing, 2.7 s               3,600-4,000  42,000-61,000    0              6.6-8.6  10       500-880
-//	         New leader, first 3 s        7,000-8,300  290,000-410,000  14,000-22,000  120-180  2.3-2.5  880-920
-//	         Baseline                     3,050        1,150,000        0              105      11       3,900-4,100
+//	Servers  State                        Requests  Reports    Checks  MB in  MB out  CPU ms
+//	18       Idle                         302       0          0       0.25   0.08    35
+//	         Every replica being written  302       3,500      0       0.57   0.14    39
+//	         A server dies, first 3 s     306       4,400      2,200   0.68   0.44    180
+//	         Healing, 2.7 s               356       16,000     2,500   1.7    1.4     240
+//	         New leader, first 3 s        636       23,000     2,300   8.9    0.28    120
+//	         Baseline                     306       116,000    0       10     1.1     430
+//	180      Idle                         3,018     0          0       2.4    0.68    220
+//	         Every replica being written  3,017     35,000     0       5.7    1.3     380
+//	         A server dies, first 3 s     3,218     12,000     0       3.8    2.9     430
+//	         Healing, 2.7 s               3,827     53,000     25,000  8.1    11      1,450
+//	         New leader, first 3 s        6,761     265,000    23,000  109    2.6     1,480
+//	         Baseline                     3,050     1,150,000  0       105    11      5,670
 //
 // Its memory (not its resident size), and the time to fail over the dead server's 384 replicas:
 //
 //	Servers  Chains  Memory, idle  After healing  Failover
 //	18       2,304   6 MiB         7 MiB          0.56 s
-//	180      23,040  51-53 MiB     55-62 MiB      0.60 s
+//	180      23,040  52 MiB        59 MiB         0.58 s
 //
 // Notes:
 //
@@ -47,7 +46,7 @@
 //   - The new leader is measured from the moment the old one loses power. No replica is evicted. Until there is a leader,
 //     storage servers retry their heartbeats with all reports, which causes most of that traffic.
 //   - A topology change starts a background check, which sends one request to each replica. Checks are spaced out, so one
-//     may or may not fall into the healing.
+//     may fall into the failover or into the healing.
 //   - Bytes include Raft's messages; requests do not.
 //   - A CPU sample is 10 ms. CPU time excludes TLS.
 //   - The failover times show timeouts only.
