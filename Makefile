@@ -268,7 +268,7 @@ console: $(CACHE)/console/stamp ## screenshot and measure the console's pages (i
 upgrade: deps-git $(JAVA)/lib.stamp ## exchange the servers of an ensemble one by one, from each released version to this one and back, ten times, while clients work
 	GOPHERWOOD_E2E=1 GOPHERWOOD_E2E_ROUNDS=10 go test -count=1 -timeout 60m -v -run TestUpgrade ./e2e
 
-migrate: deps-c-client $(JAVA)/classes.stamp $(CACHE)/venv.stamp migrate-deps ## move data and clients from real ZooKeepers of six versions to Gopherwood and back (up to 45 minutes)
+migrate: deps-c-client $(JAVA)/classes.stamp $(CACHE)/venv.stamp migrate-deps ## move data and clients from real ZooKeepers of six versions to Gopherwood and back (under an hour)
 	GOPHERWOOD_E2E=1 go test -count=1 -timeout 60m -v ./e2e/migrate | scripts/quiet-tests
 
 migrate-round-trips: $(MIGRATE)/$(CUTOVER_VERSION)/stamp ## switch and go back five times with 500,000 znodes and 2,000 sessions under load, and once with TLS and SASL; sizes: e2e/migrate/doc.go
