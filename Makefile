@@ -342,10 +342,10 @@ $(JAVA)/lib.stamp: e2e/java/pom.xml | deps-java
 	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(JAVA)/lib
 	touch $@
 
-$(JAVA)/classes.stamp: $(JAVA)/lib.stamp $(wildcard e2e/java/src/gopherwood/*.java)
+$(JAVA)/classes.stamp: Makefile $(JAVA)/lib.stamp $(wildcard e2e/java/src/gopherwood/*.java e2e/*/clients/*.java)
 	rm -rf $(JAVA)/classes
 	mkdir -p $(JAVA)/classes
-	javac --release 17 -encoding UTF-8 -nowarn -d $(JAVA)/classes -cp '$(JAVA)/lib/*' e2e/java/src/gopherwood/*.java
+	javac --release 17 -encoding UTF-8 -nowarn -d $(JAVA)/classes -cp '$(JAVA)/lib/*' $(filter %.java,$^)
 	touch $@
 
 $(CACHE)/venv.stamp: e2e/python/requirements.txt | deps-python

@@ -24,7 +24,7 @@ func testBack(t *testing.T, version string) {
 	j := newJanitor(t, theirs)
 	run(t, "migrate", "switch", "--by-stopping", "--admin", admins(ours), "--stop-command", j.command("stop"), "--start-command", j.command("start"))
 
-	g := group{servers: theirs.Connect() + "," + ours.Connect()}
+	g := group{servers: bothEnsembles(theirs, ours)}
 	g.tell(t, "at Gopherwood")
 	g.clients = survivors(t, g.servers, watched)
 	writers := startWriters(t, g.servers)

@@ -92,9 +92,8 @@ func startProgram(t *testing.T, name string, cmd *exec.Cmd) *survivor {
 		for range s.lines {
 		}
 		_ = cmd.Wait() // it was killed
-		if t.Failed() {
-			text := complaints.String()
-			t.Logf("%s: %s", name, text[max(0, len(text)-2000):])
+		if text := complaints.String(); t.Failed() && text != "" {
+			t.Logf("end of the log of client %s:\n%s", name, text[max(0, len(text)-2000):])
 		}
 	})
 	return s
@@ -134,7 +133,7 @@ func survivors(t *testing.T, servers, watched string) []*survivor {
 		startOwn(t, servers, "/survivor own", watched),
 		startGo(t, servers, "/survivor go", watched),
 		startKazoo(t, "clients/survivor.py", servers, "/survivor kazoo", watched),
-		startJava(t, "clients/Survivor.java", servers, "/survivor java", watched),
+		startJava(t, "Survivor", servers, "/survivor java", watched),
 		startProgram(t, "c", exec.Command(program, servers, "/survivor c", watched)),
 	}
 	for _, s := range all {
@@ -195,6 +194,16 @@ func testClientsStay(t *testing.T, version string, servers int) {
 	}
 	open(back) // not before: a ZooKeeper that starts may keep a connection and never answer it
 	g.stay(t, "back at ZooKeeper")
+}
+
+// bothEnsembles returns a connection string with an odd number of addresses, as docs/migration/live.md advises: with an even
+// number, the C client tries only every second one (ZOOKEEPER-2466).
+func bothEnsembles(theirs, ours *ensemble.Ensemble) string {
+	servers := theirs.Connect() + "," + ours.Connect()
+	if (len(theirs.Servers)+len(ours.Servers))%2 == 0 {
+		servers += "," + ours.Servers[0].Addr()
+	}
+	return servers
 }
 
 // watched is the node that all survivors watch.

@@ -151,7 +151,7 @@ func TestSwitchAlone(t *testing.T) {
 func testSwitch(t *testing.T, version string, theirs *ensemble.Ensemble, args ...string) {
 	ours := followers(t, theirs, 3)
 	followed(t, ours)
-	g := group{servers: theirs.Connect() + "," + ours.Connect()}
+	g := group{servers: bothEnsembles(theirs, ours)}
 	g.tell(t, "at ZooKeeper")
 	g.clients = survivors(t, g.servers, watched)
 	writers := startWriters(t, g.servers)

@@ -25,7 +25,7 @@ func startWriters(t *testing.T, servers string) []*writer {
 		kazoo, java := fmt.Sprintf("/written kazoo %d", writers), fmt.Sprintf("/written java %d", writers)
 		all = append(all,
 			&writer{startKazoo(t, "clients/writer.py", servers, kazoo), kazoo},
-			&writer{startJava(t, "clients/Writer.java", servers, java), java})
+			&writer{startJava(t, "Writer", servers, java), java})
 	}
 	for _, w := range all {
 		if err := w.expect("ready"); err != nil {

@@ -106,7 +106,7 @@ func (r *rig) register() (curator io.Closer) {
 	if err = errors.Join(err, failed); err != nil {
 		r.Fatal(err)
 	}
-	java, curator := r.start("java", "-Xmx128m", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classPath, "clients/Register.java", r.zk, "billing", "127.0.0.1", r.backend)
+	java, curator := r.start("java", "-Xmx128m", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classPath, "Register", r.zk, "billing", "127.0.0.1", r.backend)
 	python, _ := r.start(filepath.Join(cache, "venv", "bin", "python"), "clients/register.py", r.zk, "127.0.0.1", r.backend)
 	for _, out := range []*bufio.Scanner{java, python} {
 		for out.Scan() && out.Text() != "ready" {
@@ -190,7 +190,7 @@ func TestRegistered(t *testing.T) {
 	r.start(binary, "register", "ours", "127.0.0.1:"+r.backend, "--tag", "v2", "--server", r.zk, "--check", "/")
 	r.resolves(r.dns, "v2.ours.gopherwood.", 1)
 	classPath, _ := ensemble.ClassPath() // it was there before
-	java, _ := r.start("java", "-Xmx128m", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classPath, "clients/Register.java", r.zk, "ours", "192.0.2.1", "1")
+	java, _ := r.start("java", "-Xmx128m", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classPath, "Register", r.zk, "ours", "192.0.2.1", "1")
 	var found []string
 	for java.Scan() && java.Text() != "ready" {
 		found = append(found, java.Text())

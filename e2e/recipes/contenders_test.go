@@ -62,7 +62,7 @@ func startLibraries(t *testing.T, servers string) map[string]*library {
 	return map[string]*library{
 		"kazoo": startLibrary(t, filepath.Join(cache, "venv", "bin", "python"), "clients/contender.py", servers),
 		"Curator": startLibrary(t, "java", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1",
-			"-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classPath, "clients/Contender.java", servers),
+			"-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classPath, "Contender", servers),
 	}
 }
 

@@ -78,7 +78,7 @@ func holders(args ...string) (map[string]func() *exec.Cmd, error) {
 			return exec.Command(filepath.Join(cache, "venv", "bin", "python"), append([]string{"clients/holder.py"}, args...)...)
 		},
 		"Curator": func() *exec.Cmd {
-			java := []string{"-Xmx128m", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classPath, "clients/Holder.java"}
+			java := []string{"-Xmx128m", "-XX:+UseSerialGC", "-Dorg.slf4j.simpleLogger.defaultLogLevel=off", "-cp", classPath, "Holder"}
 			return exec.Command("java", append(java, args...)...)
 		},
 		"Go": func() *exec.Cmd {

@@ -54,7 +54,7 @@ func TestFoundByName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	b.run("curator", exec.Command("java", "-Xmx128m", "-cp", classPath, "../names/clients/Register.java", connect, "billing", "", "80"))
+	b.run("curator", exec.Command("java", "-Xmx128m", "-cp", classPath, "Register", connect, "billing", "", "80"))
 	p := startPatroniOn(b, func(name string) string { return "pg-" + name })
 
 	controller := func() string {

@@ -33,11 +33,12 @@ def main():
                 stat = client.exists(node)
                 break
             except (ConnectionLoss, OperationTimeoutError, SessionExpiredError) as e:
-                if client.client_id is None or client.client_id[0] != session:
+                now = client.client_id  # None while it is not connected
+                if now is not None and now[0] != session:
                     say("bad: the session is gone:", repr(e))
                     return
                 time.sleep(0.05)
-        if client.client_id[0] != session or stat is None or stat.ephemeralOwner != session:
+        if stat is None or stat.ephemeralOwner != session:  # the node ends with its session
             say("bad: session", client.client_id, "instead of", hex(session), "node", stat)
         else:
             say("ok")

@@ -25,7 +25,8 @@ class Lost(Exception):
 def settled(client, node, session):
     """The version once nothing of this session's is under way any more."""
     while True:
-        if client.client_id is not None and client.client_id[0] != session:  # None: it is not connected
+        now = client.client_id  # None while it is not connected
+        if now is not None and now[0] != session:
             raise Lost("the session is gone")
         try:
             client.sync(node)
