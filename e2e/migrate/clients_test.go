@@ -28,14 +28,22 @@ type survivor struct {
 // survivorLimit is how long a survivor may take to say what it has to.
 const survivorLimit = 30 * time.Second
 
+// startLimit is how long a client may take to start, as a JVM or Python starts slowly on a busy machine.
+const startLimit = 3 * time.Minute
+
+// started waits until the survivor has its session.
+func (s *survivor) started() error {
+	return s.await("ready", startLimit, func(line string) bool { return strings.HasPrefix(line, "ready") })
+}
+
 // expect waits for a line and drops those before it, unless one of them says that something is wrong.
 func (s *survivor) expect(want string) error {
-	return s.await(want, func(line string) bool { return line == want || want == "ready" && strings.HasPrefix(line, want) })
+	return s.await(want, survivorLimit, func(line string) bool { return line == want })
 }
 
 // await is expect for a line that is not known whole.
-func (s *survivor) await(want string, is func(line string) bool) error {
-	limit := time.After(survivorLimit)
+func (s *survivor) await(want string, limit time.Duration, is func(line string) bool) error {
+	timedOut := time.After(limit)
 	for {
 		select {
 		case line, ok := <-s.lines:
@@ -48,8 +56,8 @@ func (s *survivor) await(want string, is func(line string) bool) error {
 			if is(line) {
 				return nil
 			}
-		case <-limit:
-			return fmt.Errorf("%s has not said %q for %v", s.name, want, survivorLimit)
+		case <-timedOut:
+			return fmt.Errorf("%s has not said %q for %v", s.name, want, limit)
 		}
 	}
 }
@@ -137,7 +145,7 @@ func survivors(t *testing.T, servers, watched string) []*survivor {
 		startProgram(t, "c", exec.Command(program, servers, "/survivor c", watched)),
 	}
 	for _, s := range all {
-		if err := s.expect("ready"); err != nil {
+		if err := s.started(); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -28,7 +28,7 @@ func startWriters(t *testing.T, servers string) []*writer {
 			&writer{startJava(t, "Writer", servers, java), java})
 	}
 	for _, w := range all {
-		if err := w.expect("ready"); err != nil {
+		if err := w.started(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -52,7 +52,7 @@ func connect(t *testing.T, servers string) *client.Client {
 func (w *writer) end(ctx context.Context, c *client.Client) (writes int, gap time.Duration, err error) {
 	asked := w.ask() // one that has ended has said why
 	ms := 0
-	err = w.await("wrote ...", func(line string) bool {
+	err = w.await("wrote ...", survivorLimit, func(line string) bool {
 		n, _ := fmt.Sscanf(line, "wrote %d, longest gap %d", &writes, &ms)
 		return n == 2
 	})
