@@ -16,7 +16,7 @@ const StopRival = "stop that server and all its followers, and keep them stopped
 const ReachOldServer = "let the new servers reach its client port and its election port; if the old servers are gone for good, run gopherwood migrate finish"
 
 // startStandby is what to do about one that does not follow.
-const startStandby = `start it; if it finds no leader, give it the server.N lines in standbyLines of "gopherwood migrate status --json". If you no longer need rollback: gopherwood migrate finish`
+const startStandby = `after a cutover by stopping, or if it finds no leader, give it the server.N lines in standbyLines of "gopherwood migrate status --json"; then start it. If you no longer need rollback: gopherwood migrate finish`
 
 // Blocked adds an error if the migration keeps a server's writes from succeeding. server is 0 for the whole ensemble.
 func (r *Report) Blocked(m *adminserver.Migration, server uint16) {
