@@ -169,7 +169,7 @@ func (h *Handler) noStatus() Finding {
 	}
 	return Finding{
 		Level: Error, What: "no metadata leader responds, so no file can be read or written",
-		Do: "start a majority of the servers in --masters; if they are running, check their disks and links",
+		Do: "start a majority of the servers in --masters, or all of them in a new cluster; if they are running, check their disks and links",
 	}
 }
 

@@ -79,12 +79,13 @@ func (f *findings) bootstrap(s *ark.Status) {
 	f.add(s.Waits != "", Error, "start the remaining servers", "no data can be stored yet: %q", s.Waits)
 }
 
+// upgrade is silent during a bootstrap or a restore, whose own finding names the servers that it waits for.
 func (f *findings) upgrade(s *ark.Status) {
 	missing := "this version's new features are unavailable"
 	if s.FeatureLevel < int(topology.LevelElastic) {
 		missing = "no data is rebalanced or healed, and stale disks and missing data may go undetected"
 	}
-	f.add(len(s.UpgradeWaits) > 0, Warning, "back up the metadata and start them with this version, after which there is no downgrade; until then "+missing,
+	f.add(len(s.UpgradeWaits) > 0 && s.Waits == "", Warning, "back up the metadata and start them with this version, after which there is no downgrade; until then "+missing,
 		"the upgrade is waiting for servers %v", s.UpgradeWaits)
 }
 

@@ -110,6 +110,13 @@ func TestRoughly(t *testing.T) {
 	}
 }
 
+func TestNoUpgradeWarningBeforeBootstrap(t *testing.T) {
+	got := fmt.Sprint(Examine(&ark.Status{Waits: "servers [2] have not reported", UpgradeWaits: []uint16{2}}))
+	if strings.Contains(got, "upgrade") || !strings.Contains(got, "servers [2]") {
+		t.Error(got)
+	}
+}
+
 func TestUpgradeWarningFitsTheLevel(t *testing.T) {
 	for level, limited := range map[uint16]bool{topology.LevelInitial: true, topology.LevelPOSIX: false} {
 		var f findings

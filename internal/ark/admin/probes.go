@@ -23,7 +23,7 @@ func probe(check func() error) http.HandlerFunc {
 	}
 }
 
-var errStarting = errors.New("starting: opening the disks, or waiting for a quorum of the metadata servers")
+var errStarting = errors.New("starting: opening the disks, or waiting for a quorum of the metadata servers (all of them in a new cluster)")
 
 func alive(s *server.Server) error {
 	if s.Storage() == nil {

@@ -12,18 +12,14 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// bootstrap creates the first chains once all expected servers have registered.
+// bootstrap creates the first chains once enough servers are running. One that joined and is down gets its share if it returns.
 func (l *leader) bootstrap() {
 	f, _ := l.m.state.currentCluster()
 	if len(f.Tables) > 0 {
 		return
 	}
-	want := l.m.cfg.Servers
-	l.mu.Lock()
-	l.waitReason = fmt.Sprintf("%d of the %d servers with disks have registered", len(f.Servers), want)
-	allConfirmed := !slices.ContainsFunc(f.Servers, func(s topology.Server) bool { return !l.seen[s.ID].confirms(s) })
-	l.mu.Unlock()
-	if len(f.Servers) < want || !allConfirmed {
+	servers, ready := l.firstServers(f.Servers)
+	if !ready {
 		return
 	}
 	if l.upgrade(); !l.levelSettled() {
@@ -33,19 +29,48 @@ func (l *leader) bootstrap() {
 	defer cancel()
 	var tables [][][]topology.Slot
 	for disk := range topology.MaxDisks {
-		if t := l.newTable(f.Servers, uint8(disk)); t != nil {
+		if t := l.newTable(servers, uint8(disk)); t != nil {
 			tables = append(tables, t)
 		}
 	}
 	all := slices.Concat(tables...)
 	c := &wire.Command{Op: wire.OpCreateTables, Chains: all}
 	if now, _ := l.m.state.currentCluster(); now.Level >= topology.LevelElastic {
-		l.adjustPlacement(f.Servers, all)
+		l.adjustPlacement(servers, all)
 		c = &wire.Command{Op: wire.OpAddTables, Level: topology.LevelElastic, Tables: tables}
 	}
 	if _, err := l.call(ctx, c); err == nil {
 		l.m.cfg.Logger.Info("new chains created", "chains", len(all), "copies", l.m.cfg.Copies)
 	}
+}
+
+// firstServers returns the servers that get the first chains, and whether they are ready for them.
+func (l *leader) firstServers(registered []topology.Server) (servers []topology.Server, ready bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var unconfirmed []uint16
+	for _, s := range registered {
+		if !l.mayBeUp(s.ID) {
+			continue
+		}
+		servers = append(servers, s)
+		if !l.seen[s.ID].confirms(s) {
+			unconfirmed = append(unconfirmed, s.ID)
+		}
+	}
+	switch want := l.m.cfg.Servers; {
+	case len(servers) < want:
+		l.waitReason = fmt.Sprintf("%d of the %d servers with disks are running", len(servers), want)
+	case len(unconfirmed) > 0:
+		l.waitReason = notReported(unconfirmed)
+	default:
+		return servers, true
+	}
+	return nil, false
+}
+
+func notReported(servers []uint16) string {
+	return fmt.Sprintf("servers %v have not reported to the leader; start them if they are not running", servers)
 }
 
 // levelSettled reports whether the feature level is the highest, or a server of an earlier version holds it down. Otherwise the
@@ -57,7 +82,7 @@ func (l *leader) levelSettled() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.upgradeWaits) > 0 {
-		l.waitReason = fmt.Sprintf("servers %v have not reported to the leader; start them if they are not running", l.upgradeWaits)
+		l.waitReason = notReported(l.upgradeWaits)
 	}
 	return slices.ContainsFunc(l.upgradeWaits, func(id uint16) bool { return l.seen[id] != nil && l.seen[id].level < topology.MaxLevel })
 }

@@ -25,6 +25,9 @@ type serverReport struct {
 
 func (s *serverReport) up() bool { return s != nil && time.Since(s.at) < SilentAfter }
 
+// mayBeUp reports whether a server is up, or this leader is too new to tell. The caller holds l.mu.
+func (l *leader) mayBeUp(id uint16) bool { return l.seen[id].up() || time.Since(l.began) < SilentAfter }
+
 // recordHeartbeat records a heartbeat, and returns for each of its reports whether it may be answered.
 func (l *leader) recordHeartbeat(p *wire.Heartbeat, role wire.Role) ([]bool, error) {
 	l.mu.Lock()

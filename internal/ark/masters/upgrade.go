@@ -3,7 +3,6 @@ package masters
 import (
 	"maps"
 	"slices"
-	"time"
 
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -47,7 +46,7 @@ func (l *leader) upgradable(f *topology.Cluster, level uint16) bool {
 			}
 		}
 		for _, s := range f.Servers {
-			if l.seen[s.ID].up() || len(f.Chains) == 0 || time.Since(l.began) < SilentAfter {
+			if l.mayBeUp(s.ID) || len(f.Chains) == 0 && l.rolledBack.Load() {
 				needed[s.ID] = true
 			}
 		}

@@ -108,7 +108,7 @@ func (d *moveDisplay) show(s *ark.Status) {
 }
 
 func (d *moveDisplay) showSilence() {
-	d.tell([]arkadmin.Finding{{Level: arkadmin.Warning, What: "no metadata leader responds; retrying", Do: "start a majority of the servers in --masters"}})
+	d.tell([]arkadmin.Finding{{Level: arkadmin.Warning, What: "no metadata leader responds; retrying", Do: "start a majority of the servers in --masters, or all of them in a new cluster"}})
 }
 
 func (d *moveDisplay) tell(obstacles []arkadmin.Finding) {
