@@ -154,14 +154,19 @@ func (f *file) findGaps() {
 // ranges.
 func (f *file) checkUnrecorded(found bool) {
 	s := f.scan
-	for i := range min(f.count(), int64(f.Layout.Stripe)) {
+	chains := min(f.count(), int64(f.Layout.Stripe))
+	unreported := f.Writers() > 0 || f.Recover != 0
+	if unreported && s.Sources != nil { // a promotion may also lose acknowledged writes beyond the length
+		chains = int64(f.Layout.Stripe)
+	}
+	for i := range chains {
 		switch at := f.locate(i); {
 		case !f.examined(at):
 		case f.batch.replicas[at.chain] == 0:
 			if f.minLength(at) == 0 {
 				f.note(wire.Unavailable, at)
 			}
-		case s.Sources != nil && (f.Writers() > 0 || (f.Changed+s.MaxLeadMs+clockSkew.Milliseconds())*1000 >= f.batch.servedAt[at.chain]):
+		case s.Sources != nil && (unreported || (f.Changed+s.MaxLeadMs+clockSkew.Milliseconds())*1000 >= f.batch.servedAt[at.chain]):
 			f.note(wire.Outdated, at)
 			if f.ID.Legacy() {
 				f.assumeWritten(i)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 
@@ -183,6 +184,32 @@ func TestPromotionAllowsForTheClocksLead(t *testing.T) {
 		}
 		f.run(Options{Sources: map[uint32]topology.TargetID{1: replicaOf(1, 2)}}, want...)
 	}
+}
+
+// Acknowledged writes may lie beyond the recorded length, while their writer has not synced or has died.
+func TestPromotionListsUnreportedWrites(t *testing.T) {
+	const session = 7
+	f := newFake(t)
+	f.file("closed", 0)
+	for _, name := range []string{"open", "abandoned"} {
+		id := f.file(name, 0)
+		if _, err := f.Names.Open(session, id); err != nil {
+			t.Fatal(err)
+		}
+		if name == "abandoned" {
+			namespace.Contents{Tree: f.Names}.Abandon(session, id)
+			if err := f.Names.Close(session, id); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for i := range 2 {
+		f.Topology.Chains[1].Members[i].State = topology.Out
+	}
+	f.servedAt = math.MaxInt64 // the replica served after the files' last recorded change
+	f.run(Options{})
+	f.run(Options{Sources: map[uint32]topology.TargetID{1: replicaOf(1, 2)}}, "/abandoned outdated 100", "/open outdated 100")
+	f.run(Options{Sources: map[uint32]topology.TargetID{1: 0}}, "/abandoned unavailable 100", "/open unavailable 100")
 }
 
 func TestOrphans(t *testing.T) {
