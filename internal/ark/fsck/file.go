@@ -29,10 +29,20 @@ func (f *file) locate(index int64) location {
 	return location{table[f.Layout.Chain(uint64(index), len(table))], uint32(index)}
 }
 
+// prefix returns the first n bytes of a chunk, as far as they are within the file's length. Writes beyond that are not
+// synced, and may be lost without damage.
+func (f *file) prefix(at location, n int64) namespace.Range {
+	start := int64(at.index) * f.size()
+	return namespace.Range{Start: start, End: max(start, min(start+n, f.Length))}
+}
+
 // minLength returns how long a chunk must be.
 func (f *file) minLength(at location) int64 {
-	start := int64(at.index) * f.size()
-	return max(0, f.WrittenEnd(namespace.Range{Start: start, End: start + f.size()})-start)
+	r := f.prefix(at, f.size())
+	if r.Start == r.End {
+		return 0
+	}
+	return max(0, f.WrittenEnd(r)-r.Start)
 }
 
 func (f *file) present(at location) bool {
@@ -55,10 +65,11 @@ func (f *file) note(p wire.Problem, at location) {
 	}
 }
 
-// record queues the first n bytes of a chunk to be recorded as written.
+// record queues the first n bytes of a chunk to be recorded as written, unless they are already.
 func (f *file) record(at location, n int64) {
-	start := int64(at.index) * f.size()
-	f.scan.seen = append(f.scan.seen, wire.FileRange{Inode: f.ID, Truncations: f.Truncations, Range: namespace.Range{Start: start, End: start + n}})
+	if r := f.prefix(at, n); r.End-r.Start > f.minLength(at) {
+		f.scan.seen = append(f.scan.seen, wire.FileRange{Inode: f.ID, Truncations: f.Truncations, Range: r})
+	}
 }
 
 func (f *file) check(ctx context.Context) error {
@@ -85,8 +96,8 @@ func (f *file) check(ctx context.Context) error {
 			f.note(wire.Overwritten, at)
 		}
 		// After a restart, replicas may list the length from before an acknowledged truncation until they commit it again.
-		if n := c.newest().Length; n > f.minLength(at) && f.scan.Sources == nil && f.Truncations == 0 {
-			f.record(at, n)
+		if f.scan.Sources == nil && f.Truncations == 0 {
+			f.record(at, c.newest().Length)
 		}
 	}
 	f.findGaps()
@@ -135,7 +146,7 @@ func (f *file) classify(at location, c *chunk) wire.Problem {
 // findGaps looks for written ranges without a chunk.
 func (f *file) findGaps() {
 	gaps := 0
-	for r := range f.Within(namespace.Range{End: f.size() << 32}) {
+	for r := range f.Within(namespace.Range{End: f.Length}) {
 		for i := r.Start / f.size(); i*f.size() < r.End && gaps < maxGaps; i++ {
 			at := f.locate(i)
 			if f.present(at) || !f.examined(at) {
