@@ -52,6 +52,9 @@ func sizeGain(c *chain, from, to *disk) float64 {
 	return c.size * ((2*from.size-c.size)/from.weight - (2*to.size+c.size)/to.weight)
 }
 
+// nearlyEmpty reports whether the cluster has too little data for bytes to cause or prevent a move.
+func (l *layout) nearlyEmpty() bool { return l.unit*float64(len(l.chains)) <= minSkewBytes }
+
 // byCount chooses a replica whose move evens out the counts, and whose size best evens out the bytes too. It prefers
 // one that has to be copied anyway.
 func (l *layout) byCount(from, to *disk) (best *chain, more bool) {
@@ -65,7 +68,7 @@ func (l *layout) byCount(from, to *disk) (best *chain, more bool) {
 		if slices.Contains(c.current, from) {
 			cost += extraCopyPenalty
 		}
-		if cost < least && gain+sizeGain(c, from, to) > minGain && l.allows(c, from, to) {
+		if cost < least && (l.nearlyEmpty() || gain+sizeGain(c, from, to) > minGain) && l.allows(c, from, to) {
 			if cost += l.overlap(c, from, to); cost < least {
 				best, least = c, cost
 			}
@@ -77,7 +80,7 @@ func (l *layout) byCount(from, to *disk) (best *chain, more bool) {
 // byBytes chooses the replica whose move best evens out two disks whose usage is far apart.
 func (l *layout) byBytes(from, to *disk) (best *chain, more bool) {
 	full, empty := from.size/from.weight, to.size/to.weight
-	if full-empty <= full*maxSkew || (full-empty)*l.unit <= minSkewBytes {
+	if l.nearlyEmpty() || full-empty <= full*maxSkew || (full-empty)*l.unit <= minSkewBytes {
 		return nil, false
 	}
 	most := minGain - countGain(from, to)

@@ -166,6 +166,22 @@ func TestFewChainsHaveData(t *testing.T) {
 	}
 }
 
+// A few small files must not decide where the data that follow them go.
+func TestNearlyEmptyDisksGetTheirShareOfReplicas(t *testing.T) {
+	c := Cluster{Copies: 1, Balance: true}
+	c.servers(1, "", 200, 300)
+	small, large := c.Disks[0].Slot, c.Disks[1].Slot
+	for range 6 {
+		c.Chains = append(c.Chains,
+			Chain{Disks: []topology.Slot{small}, Bytes: 20 << 10, Serving: 1, Healthy: true},
+			Chain{Disks: []topology.Slot{large}, Bytes: 80 << 10, Serving: 1, Healthy: true})
+	}
+	c.settle(t, 4)
+	if replicas, _ := c.usage(); replicas[small] != 5 || replicas[large] != 7 {
+		t.Errorf("%v", replicas)
+	}
+}
+
 func TestBytesAloneMoveOnlyWhenFarApart(t *testing.T) {
 	for size, want := range map[int64]bool{1 << 20: false, gib: true} {
 		c := Cluster{Copies: 1, Balance: true}
