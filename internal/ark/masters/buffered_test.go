@@ -238,7 +238,8 @@ func TestWritersStartAfterReportedWrites(t *testing.T) {
 		{0, now + microseconds},
 		{now + 5000, now + 5000},
 		{now + 2000, now + 5000},
-		{1 << 62, now + microseconds + clockSkew.Microseconds()},
+		{now + 3*clockAhead.Microseconds(), now + 3*clockAhead.Microseconds()}, // the lead of a history that a restore has lost
+		{1 << 62, now + microseconds + maxWriterLead.Microseconds()},
 	} {
 		if d := c.send(wire.Command{Op: wire.OpSync, Inode: f, Time: tt.time}); d.After != tt.want+1 {
 			t.Errorf("after a write at %d the next may be at %d, want %d", tt.time, d.After, tt.want+1)

@@ -49,6 +49,10 @@ const (
 	clockAhead    = 10 * time.Second       // how much cluster time a leader reserves at once
 	clockRenew    = 8 * time.Second        // it reserves more when this much is left: a slower commit interrupts leases
 
+	// maxWriterLead is how far the time of a reported write may be ahead of cluster time. Clients and storage servers that
+	// outlive a restore keep the time of the lost history, which each of its failovers has advanced by up to clockAhead.
+	maxWriterLead = 10 * time.Minute
+
 	membersEvery = 2 * time.Second  // refreshes the list of metadata servers for clients
 	outagePause  = 15 * time.Second // a longer gap between commands restarts the session timeouts
 	refillBytes  = 32 << 20         // free space beyond the reserve at which a full disk gets new files again

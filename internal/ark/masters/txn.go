@@ -54,7 +54,7 @@ func (t txn) noteUse(c *wire.Command, d *wire.Result) {
 		t.contents().Buffer(sessionOf(c), d.Files[0].ID)
 	}
 	logged := (t.now + 1) * microseconds
-	t.lineage.WrittenBy = max(t.lineage.WrittenBy, logged, min(c.Time, max(t.reservedUntil, logged)+clockSkew.Microseconds()))
+	t.lineage.WrittenBy = max(t.lineage.WrittenBy, logged, min(c.Time, max(t.reservedUntil, logged)+maxWriterLead.Microseconds()))
 	if c.Level >= topology.LevelBuffered {
 		d.After = t.lineage.WrittenBy + 1
 	}
