@@ -15,9 +15,9 @@ func corruptReplicas(op *operator) {
 	op.auditor.excuse(n)
 	victims := shuffled(op.NewRand(), op.model.certain(prefix))
 	for _, e := range victims[:min(len(victims), maxVictims)] {
-		spared := false // an open file is not collected, so removing it would not end its corruption
+		spared := false // removing the file would not end the corruption of an open file, or of an orphan with its bytes
 		if n == replicas {
-			op.model.locked(func() { spared, e.file.atRisk = e.file.leftOpen, true })
+			op.model.locked(func() { spared, e.file.atRisk = e.file.leftOpen || e.file.retried, true })
 		}
 		if !spared {
 			op.corrupt(e, n)

@@ -25,6 +25,7 @@ type file struct {
 	atRisk   bool           // a fault may have destroyed data of it
 	unrouted bool           // a restore has forgotten its chain table
 	early    bool           // an old copy of the metadata may have taken it before that was noticed, and then dates it after the copy
+	retried  bool           // a restore may have orphaned an earlier attempt to write it, which has the same bytes
 	leftOpen bool           // an Edit or Close has failed, so the session may keep the file from being collected
 }
 

@@ -76,9 +76,8 @@ func (op *operator) goBack(s snapshot, fault string, replace func()) {
 		}
 		replace()
 		op.stagger(shuffled(op.Rand, op.hosts)...)
-		if op.awaitServing(); fault == rolledBack {
-			op.model.noteEarly(s)
-		}
+		op.awaitServing()
+		op.model.noteRecovered(s, fault == rolledBack)
 		op.undone = true
 		resume()
 	}

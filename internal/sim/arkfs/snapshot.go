@@ -84,12 +84,12 @@ func (m *model) mayBeOverwritten(path string) (may bool) {
 	return may
 }
 
-// noteEarly marks the files that were begun after a copy of the metadata, once the cluster has noticed that it runs on that.
-func (m *model) noteEarly(s snapshot) {
+// noteRecovered marks the files that were begun after a snapshot, once the cluster serves again from it.
+func (m *model) noteRecovered(s snapshot, oldCopy bool) {
 	m.locked(func() {
 		for _, f := range m.files {
 			if _, older := s.synced[f]; !older {
-				f.early = true
+				f.early, f.retried = f.early || oldCopy, true
 			}
 		}
 	})
