@@ -47,11 +47,27 @@ func TestHandoverKilled(t *testing.T) {
 				writers := append(startWriters(t, theirs.Connect()), startWriters(t, ours.Connect())...)
 				movedThough(t, ours, victim, "leading", "ready to vote", "migrate", "switch", "--zookeeper-auth", "digest:"+string(super.Auth))
 				standingBy(t, ours, 3)
+				falseAlarms := mismatchesAfterRestart(t, theirs, victim)
 				ended(t, connect(t, ours.Connect()), writers, "there")
-				follow(t, ours, theirs)
+				followAfter(t, ours, theirs, falseAlarms)
 			})
 		}
 	}
+}
+
+// mismatchesAfterRestart returns the digest mismatches that a restarted ZooKeeper server has counted so far. It may have
+// caught up from a fuzzy snapshot of ZooKeeper's leader, and then counts the transactions that the snapshot already
+// contains. A server that has really diverged goes on counting.
+func mismatchesAfterRestart(t *testing.T, theirs *ensemble.Ensemble, restarted *ensemble.Server) map[*ensemble.Server]int {
+	t.Helper()
+	if !slices.Contains(theirs.Servers, restarted) {
+		return nil
+	}
+	n, err := countDigestMismatches(restarted)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return map[*ensemble.Server]int{restarted: n}
 }
 
 // TestBackKilled does the same on the way back.

@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -95,17 +96,28 @@ func testExport(t *testing.T, version string, from taken, servers int) {
 }
 
 // digestMismatches says whether a ZooKeeper has found a state that is not what its digest says; none before 3.6 looks.
-func digestMismatches(s *ensemble.Server) error {
+func digestMismatches(s *ensemble.Server) error { return digestMismatchesBeyond(s, 0) }
+
+// digestMismatchesBeyond is digestMismatches for a server that had already counted some.
+func digestMismatchesBeyond(s *ensemble.Server, known int) error {
+	n, err := countDigestMismatches(s)
+	if err == nil && n > known {
+		return fmt.Errorf("server %d has found %d wrong digests", s.ID, n-known)
+	}
+	return err
+}
+
+func countDigestMismatches(s *ensemble.Server) (int, error) {
 	answer, err := ensemble.Word(s.Addr(), "mntr")
 	if err != nil {
-		return err
+		return 0, err
 	}
 	for line := range strings.Lines(answer) {
-		if n, ok := strings.CutPrefix(line, "zk_digest_mismatches_count\t"); ok && strings.TrimSpace(n) != "0" {
-			return fmt.Errorf("server %d has found %s wrong digests", s.ID, strings.TrimSpace(n))
+		if n, ok := strings.CutPrefix(line, "zk_digest_mismatches_count\t"); ok {
+			return strconv.Atoi(strings.TrimSpace(n))
 		}
 	}
-	return nil
+	return 0, nil
 }
 
 // report fails the test with the first differences.

@@ -97,6 +97,12 @@ func testStandby(t *testing.T, version string) {
 // follow waits until ZooKeepers that follow show what the ensemble has.
 func follow(t *testing.T, ours, theirs *ensemble.Ensemble) {
 	t.Helper()
+	followAfter(t, ours, theirs, nil)
+}
+
+// followAfter is follow for servers that have already counted some digest mismatches.
+func followAfter(t *testing.T, ours, theirs *ensemble.Ensemble, mismatches map[*ensemble.Server]int) {
+	t.Helper()
 	for _, z := range theirs.Servers {
 		for until := time.Now().Add(20 * time.Second); ; time.Sleep(200 * time.Millisecond) {
 			differences, err := compare(t.Context(), ours.Servers[0], z) // each time: sessions of clients that have gone end late
@@ -107,7 +113,7 @@ func follow(t *testing.T, ours, theirs *ensemble.Ensemble) {
 				t.Fatalf("ZooKeeper's server %d shows something else: %v\n%v", z.ID, err, differences[:min(len(differences), 10)])
 			}
 		}
-		if err := digestMismatches(z); err != nil {
+		if err := digestMismatchesBeyond(z, mismatches[z]); err != nil {
 			t.Error(err)
 		}
 	}
