@@ -173,6 +173,7 @@ func (f *file) checkUnrecorded(found bool) {
 	for i := range chains {
 		switch at := f.locate(i); {
 		case !f.examined(at):
+		case i >= f.count() && f.worst.Problem.Rank() >= wire.Outdated && f.batch.replicas[at.chain] > 0: // it may have no such chunk
 		case f.batch.replicas[at.chain] == 0:
 			if f.minLength(at) == 0 {
 				f.note(wire.Unavailable, at)

@@ -210,6 +210,12 @@ func TestPromotionListsUnreportedWrites(t *testing.T) {
 	f.run(Options{})
 	f.run(Options{Sources: map[uint32]topology.TargetID{1: replicaOf(1, 2)}}, "/abandoned outdated 100", "/open outdated 100")
 	f.run(Options{Sources: map[uint32]topology.TargetID{1: 0}}, "/abandoned unavailable 100", "/open unavailable 100")
+	all := map[uint32]topology.TargetID{0: replicaOf(0, 2), 1: replicaOf(1, 2), 2: replicaOf(2, 2)}
+	for _, p := range f.run(Options{Sources: all}, "/abandoned outdated 0", "/open outdated 0").Files {
+		if p.Chunks != 1 {
+			t.Errorf("chunks that may not exist are counted: %+v", p)
+		}
+	}
 }
 
 func TestOrphans(t *testing.T) {
