@@ -41,6 +41,7 @@ func TestPromote(t *testing.T) {
 	s.prints(0, `missing      /late\x1b`, "promote")
 	s.prints(11, "unavailable  /early", "fsck")
 	s.prints(0, "1 files are affected", "promote", "--apply")
+	s.prints(11, "1 files have missing or corrupt data", "status", "--check")
 	s.prints(0, "nothing to promote", "promote", "--apply")
 	s.refused(1, "part of the file is missing", "cat", "/late\x1b")
 	f.until("all chains are whole", func() (bool, string) { return whole(t.Context(), c) })

@@ -3,6 +3,7 @@ package masters
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"gopherwood/internal/ark/fsck"
 	"gopherwood/internal/ark/topology"
@@ -42,10 +43,20 @@ func (c *checks) promote(ctx context.Context, o fsck.Options) (wire.CheckReport,
 			promotions[i].Applied, err = l.promote(next)
 		}
 	}
+	if slices.ContainsFunc(promotions, func(p wire.Promotion) bool { return p.Applied }) {
+		c.noteDamaged(r.Summary.Damaged)
+	}
 	if o.Apply {
 		err = cmp.Or(err, c.invalidateCaches(false))
 	}
 	return r, err
+}
+
+// noteDamaged makes the status show the files that a promotion has damaged, without waiting for the next check.
+func (c *checks) noteDamaged(files int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.summary.Damaged, c.summary.Affected = max(c.summary.Damaged, files), max(c.summary.Affected, files)
 }
 
 // promote commits a promotion as the next version of its chain, unless the chain or its disks have changed since.
