@@ -33,7 +33,7 @@ type file struct {
 type write struct {
 	off    int
 	data   []byte
-	began  moment
+	after  moment // when its handle's last Sync, or else its opening, began
 	acked  moment
 	synced moment // when the metadata got to know of it
 }

@@ -150,7 +150,7 @@ func (a *application) edit(ctx context.Context, e entry) error {
 
 // writeAndClose overwrites, appends and leaves holes.
 func (a *application) writeAndClose(ctx context.Context, handle *ark.File, e entry, opened moment) error {
-	length := lengthOf(handle)
+	length, contacted := lengthOf(handle), opened
 	synced := func(operation string, err error) error {
 		if err == nil {
 			a.model.unlessRestored(opened, func() { e.file.sync(opened, a.model.now, length) })
@@ -163,7 +163,7 @@ func (a *application) writeAndClose(ctx context.Context, handle *ark.File, e ent
 		if last := maxChunks*a.world.chunkBytes - len(data); off > last {
 			off = a.rng.IntN(last)
 		}
-		err := a.model.write(e.file, off, data, func() error {
+		err := a.model.write(e.file, off, data, contacted, func() error {
 			_, err := handle.WriteAt(data, int64(off))
 			return a.log("WriteAt", fmt.Sprintf("%s, %d bytes at %d", e.path, len(data), off), err)
 		})
@@ -171,8 +171,10 @@ func (a *application) writeAndClose(ctx context.Context, handle *ark.File, e ent
 			break
 		}
 		length = max(length, off+len(data))
-		if a.rng.IntN(3) == 0 && synced("Sync", handle.Sync()) != nil {
-			break
+		if a.rng.IntN(3) == 0 {
+			if contacted = a.model.tick(); synced("Sync", handle.Sync()) != nil {
+				break
+			}
 		}
 		bubble.Sleep(ctx, bubble.UpTo(a.rng, maxThinkTime/maxEdits))
 	}

@@ -118,9 +118,9 @@ func (m *model) remove(root string, operation func() error) error {
 	}, operation)
 }
 
-func (m *model) write(f *file, off int, data []byte, operation func() error) error {
-	w := &write{off: off, data: data, acked: never, synced: never}
-	m.locked(func() { f.writes, w.began = append(f.writes, w), m.now })
+func (m *model) write(f *file, off int, data []byte, after moment, operation func() error) error {
+	w := &write{off: off, data: data, after: after, acked: never, synced: never}
+	m.locked(func() { f.writes = append(f.writes, w) })
 	err := operation()
 	if err == nil {
 		m.locked(func() { w.acked = m.now })

@@ -96,12 +96,13 @@ func (m *model) noteRecovered(s snapshot, oldCopy bool) {
 }
 
 // overwritten lists the files whose bytes were certainly changed between the backup and its restore. A chunk only has the
-// time of its last write, so files that may have been written since the restore are left out.
+// time of its last write, so files that may have been written since the restore are left out. That time is certain to follow
+// the backup only if the writer has heard from the metadata servers since.
 func (m *model) overwritten() (paths []string) {
 	m.locked(func() {
 		for _, e := range m.certainLocked("") {
 			length := max(len(e.file.initial), m.backup.synced[e.file])
-			changed := slices.ContainsFunc(e.file.writes, func(w *write) bool { return w.began > m.backup.ended && w.off < length })
+			changed := slices.ContainsFunc(e.file.writes, func(w *write) bool { return w.after > m.backup.ended && w.off < length })
 			later := slices.ContainsFunc(e.file.writes, func(w *write) bool { return w.acked > m.restored })
 			if changed && !later && !e.file.atRisk {
 				paths = append(paths, e.path)
