@@ -19,7 +19,7 @@ const arkPromoteHelp = `A chain is unavailable when every replica with its lates
 brought back, do that: nothing is lost. If not, this command lists the files that would lose data:
 
   missing    reading the lost parts will be an error
-  outdated   the file is open for writing or was recently written in place, and may go back to older contents
+  outdated   open or written in place, and may go back to older contents
 
 Nothing changes without --apply. Exit code 10: some chain could not be promoted.`
 
