@@ -143,13 +143,16 @@ func moreFiles(t *testing.T, want int) int {
 	if int(l.Cur) >= want {
 		return int(l.Cur)
 	}
-	more := syscall.Rlimit{Cur: uint64(want), Max: max(l.Max, uint64(want))}
+	more := syscall.Rlimit{Cur: atLeast(l.Cur, want), Max: atLeast(l.Max, want)}
 	if err := syscall.Setrlimit(syscall.RLIMIT_NOFILE, &more); err != nil {
 		t.Logf("open files stay limited to %d: %v", l.Cur, err)
 		return int(l.Cur)
 	}
 	return want
 }
+
+// atLeast raises a resource limit, which is signed on FreeBSD.
+func atLeast[T int64 | uint64](limit T, want int) T { return max(limit, T(want)) }
 
 // TestBoundsSilentWatcher has a client that sets a watch on everything and never reads its events, while others write: it is closed at
 // a bound, and the server's memory stays within it.

@@ -4,4 +4,4 @@ package admin
 
 import "net/netip"
 
-func isOwners(_, _ netip.AddrPort) bool { return true }
+func isOwnerSocket(_, _ netip.AddrPort) bool { return true }

@@ -101,7 +101,7 @@ var errnos = []struct {
 	{ErrQuota, syscall.EDQUOT},
 	{wire.ErrForbidden, syscall.EACCES},
 	{ErrLocked, syscall.EAGAIN},
-	{ErrNoAttribute, syscall.ENODATA},
+	{ErrNoAttribute, errnoNoAttribute},
 	{fs.ErrNotExist, syscall.ENOENT},
 	{fs.ErrExist, syscall.EEXIST},
 	{fs.ErrInvalid, syscall.EINVAL},
