@@ -60,6 +60,7 @@ func (r *Replica) dialPeers() {
 
 // dialled is peer.Config.Dialled. What was sent to the server before the connection was open has been dropped.
 func (r *Replica) dialled(server uint16, err error) {
+	r.refusals.dialled(server, err)
 	if r.fencing.dialled(server, err); err != nil {
 		return
 	}

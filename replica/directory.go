@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
 	"gopherwood/internal/vfs"
@@ -53,6 +55,7 @@ type directory struct {
 	localWriter localWriter
 	logDisk     logDisk
 	log         *raftlog.Log
+	findings    findings // of this start
 }
 
 // lockName is the file in the directory that says who uses it.
@@ -77,47 +80,54 @@ func (d *directory) take(owner string) (err error) {
 // identify reads who the server is, or makes it up, and names the stream of this start. voters is how many servers are
 // to form the ensemble.
 func (d *directory) identify(voters int) error {
-	if err := d.mayStart(); err != nil {
+	f := &d.findings
+	switch {
+	case d.alone:
+		f.List = admission.ListAlone
+	case d.joinable:
+		f.List = admission.ListJoinable
+	case voters == 1:
+		f.List = admission.ListObservers
+	}
+	var err error
+	if f.Marker, f.marker, err = d.readMarker(); err != nil {
 		return err
 	}
-	id, err := readIdentity(d.fs, d.path)
-	if err != nil {
-		return err
-	}
-	if id == nil {
-		if _, err := d.fs.List(d.logPath()); err == nil && !isLogDir(d.fs, d.logPath()) { // a new log would take its place
-			return fmt.Errorf("replica: %s contains a Raft log, but its identity file %q is missing; restore that file too, or move the directory away to start with an empty one; %s", d.path, identityFile, recoverHint)
-		}
-		if id, err = newIdentity(d.server); err != nil {
+	for _, gather := range []func() error{d.loadIdentity, d.loadLocal, d.logDisk.attach} {
+		err := gather()
+		if err = cmp.Or(d.check(), err); err != nil { // a marker also explains files that can't be read
 			return err
 		}
-	}
-	if have := id.RaftID.Server(); have != d.server {
-		return fmt.Errorf("replica: the data in %s belongs to server %d, this is server %d; check the server id and the data directory", d.path, member.Number(have), member.Number(d.server))
-	}
-	if len(id.Bootstrap) == 1 && voters > 1 && !id.Restored {
-		return fmt.Errorf("replica: the data in %s belongs to a standalone server; to use it in an ensemble, create a new directory from it and start all servers, "+
-			"the others with empty directories (gopherwood cluster recover; or gopherwood cluster backup, gopherwood cluster restore)", d.path)
-	}
-	if len(id.Bootstrap) == 1 && d.joinable {
-		id.Restored = true // it was alone, and now others may join it
-	}
-	if id.formed() && len(id.Bootstrap) != 1 && d.alone {
-		return fmt.Errorf("replica: the data in %s belongs to a multi-server ensemble, but only this server is configured; list all of them, or use another directory; %s", d.path, recoverHint)
-	}
-	if err := d.loadLocal(id); err != nil {
-		return err
-	}
-	d.id = *id
-	if err := d.logDisk.attach(); err != nil {
-		return err
 	}
 	d.id.newOrigin(time.Now().UnixMilli())
 	return d.save()
 }
 
+// loadIdentity reads the identity, or makes one up.
+func (d *directory) loadIdentity() error {
+	id, err := readIdentity(d.fs, d.path)
+	if err != nil {
+		return err
+	}
+	if id == nil {
+		if _, err := d.fs.List(d.logPath()); err == nil && !isLogDir(d.fs, d.logPath()) {
+			d.findings.Identity = admission.IdentityMissing
+			return nil
+		}
+		if id, err = newIdentity(d.server); err != nil {
+			return err
+		}
+	}
+	if len(id.Bootstrap) == 1 && d.joinable {
+		id.Restored = true // it was alone, and now others may join it
+	}
+	d.id, d.findings.Identity = *id, id.kind(d.server)
+	return nil
+}
+
 // save writes the identity down.
 func (d *directory) save() error {
+	d.findings.Identity = d.id.kind(d.server)
 	if err := d.saveLocal(); err != nil { // first: see localState.Origin
 		return err
 	}
@@ -133,50 +143,31 @@ func (d *directory) open() error {
 	if !d.id.formed() {
 		return nil
 	}
-	if err := d.retireStale(); err != nil {
-		return err
+	if f := &d.findings; f.Marker != admission.MarkerStale {
+		err := d.openLog()
+		if damage, corrupt := errors.AsType[*raftlog.CorruptError](err); corrupt {
+			f.Log, f.log = admission.LogCorrupt, damage
+		} else if err != nil {
+			return err
+		} else if d.log.Empty() {
+			f.Log = admission.LogEmpty
+		}
 	}
-	was := d.id.RaftID
-	if err := d.openLog(); err != nil || !d.log.Empty() || d.id.RaftID != was {
-		return err
+	v, err := d.decide()
+	if v.Action == admission.Rejoin {
+		return d.rejoin(v.Reason)
 	}
-	if err := d.closeLog(); err != nil {
-		return fmt.Errorf("replica: %w", err)
-	}
-	d.log = nil
-	if d.alone || d.id.first() {
-		return fmt.Errorf("replica: the log in %s is missing; put it back, rebuild the directory (gopherwood cluster restore, gopherwood cluster recover), or empty %s to start without data", d.logPath(), d.path)
-	}
-	if len(d.id.Bootstrap) > 0 {
-		d.logger.Error("the Raft log is missing; this server rejoins as a new member", "dir", d.logPath())
-	}
-	return d.startOver()
+	return err
 }
 
-// startOver gives the server a new incarnation and an empty log.
-func (d *directory) startOver() error {
-	if err := d.renew(); err != nil {
-		return err
-	}
-	if err := d.freshLog(); err != nil || d.id.Format != splitFormat {
-		return err
-	}
-	return d.save()
-}
-
-// openLog opens the log of a member. A log that is damaged where it can't be by a crash is put aside: the member comes
-// back as another incarnation.
+// openLog opens the log of a member.
 func (d *directory) openLog() error {
 	o := raftlog.Options{NoDirect: d.buffered, RetainSnapshots: d.retain, SegmentBytes: d.segmentBytes}
 	binary.LittleEndian.PutUint64(o.Identity[:], d.id.ClusterID)
 	binary.LittleEndian.PutUint64(o.Identity[8:], uint64(d.id.RaftID))
 	l, err := raftlog.Open(d.fs, d.logPath(), o)
-	var damage *raftlog.CorruptError
-	if errors.As(err, &damage) && !d.alone && !d.id.first() {
-		return d.condemn(damage)
-	}
-	if damage != nil {
-		return fmt.Errorf(`replica: %w; "gopherwood cluster recover" salvages what precedes the corruption, and "gopherwood cluster restore" takes a backup`, err)
+	if _, corrupt := errors.AsType[*raftlog.CorruptError](err); corrupt {
+		return errCorruptLog(err)
 	}
 	if err != nil {
 		return fmt.Errorf("replica: %w", err)
@@ -191,29 +182,6 @@ func (d *directory) openLog() error {
 // splitOwner takes apart the identity that openLog gives a log.
 func splitOwner(id raftlog.Identity) (cluster uint64, server uint16) {
 	return binary.LittleEndian.Uint64(id[:]), member.ID(binary.LittleEndian.Uint64(id[8:])).Server()
-}
-
-// condemn moves a damaged log aside and gives the server a new incarnation, which will join its ensemble as a learner.
-// If the process dies in between, open finds no log under the old one.
-func (d *directory) condemn(damage error) error {
-	aside, err := d.moveLogAside(damagedSuffix)
-	if err != nil {
-		return errors.Join(damage, err)
-	}
-	d.logger.Error("the Raft log is corrupt before its tail; this server moves it aside and rejoins as a new member; check the disk", "error", damage, "kept", aside)
-	return d.startOver()
-}
-
-// renew gives the server a new incarnation in the same ensemble.
-func (d *directory) renew() error {
-	id, err := newIdentity(d.server)
-	if err != nil {
-		return err
-	}
-	id.ClusterID = d.id.ClusterID
-	id.Origin = d.id.Origin
-	d.id = *id
-	return d.save()
 }
 
 // freshLog opens an empty log. Files of an earlier try, which never counted, are removed.

@@ -10,11 +10,11 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/lineage"
-	"gopherwood/internal/member"
 )
 
 // Durable may be implemented by a state machine that keeps its state in a database. It implies Config.AsyncApply.
@@ -72,15 +72,8 @@ func (db *database) open() (err error) {
 	if b := r.cfg.background; b != nil {
 		b.AwaitLog = db.awaitLog
 	}
-	if db.mark, err = r.machine.Open(); err != nil || len(db.mark) == 0 || len(r.cfg.Peers) > 1 {
-		return err
-	}
-	if err := r.dir.mayStart(); err != nil {
-		return err
-	}
-	id, err := readIdentity(r.dir.fs, r.dir.path)
-	if err == nil && (id == nil || !id.formed()) {
-		err = fmt.Errorf("replica: %w: the database holds a state, but %s has no Raft log; %s", ErrDatabaseMismatch, r.dir.path, databaseHint)
+	if db.mark, err = r.machine.Open(); db.hasState() {
+		r.dir.findings.Database = admission.DatabaseHasState
 	}
 	return err
 }
@@ -99,33 +92,30 @@ func (db *database) stored() (*node.Stored, error) {
 	return s, err
 }
 
-// mismatch says why the member can't go on with its log; nil if it can. Where there is nobody to rejoin, that is the error.
-func (db *database) mismatch() (*node.MarkError, error) {
+// compare finds out whether the database and the log belong together.
+func (db *database) compare() error {
 	d := &db.r.dir
 	if d.log == nil {
-		return nil, nil
+		return nil
 	}
 	s, err := db.stored()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if s.NeedsInstall() {
-		return nil, db.mayReplace(s)
+		return db.compareWithRestored(s)
 	}
 	_, err = s.Resume(d.log)
-	mismatch, ok := errors.AsType[*node.MarkError](err)
-	switch {
-	case !ok:
-		return nil, err
-	case len(db.r.cfg.Peers) <= 1 || d.id.first():
-		return nil, fmt.Errorf("replica: %w %s: %s; %s", ErrDatabaseMismatch, d.path, mismatch.Reason, databaseHint)
+	if mismatch, ok := errors.AsType[*node.MarkError](err); ok {
+		d.findings.Database, d.findings.database = admission.DatabaseMismatch, mismatch.Reason
+		return nil
 	}
-	return mismatch, nil
+	return err
 }
 
-// mayReplace keeps the first start of a restored or recovered directory from overwriting a database that has more than the
-// directory does: it may be the last copy. A seeded directory has no past to compare with.
-func (db *database) mayReplace(s *node.Stored) error {
+// compareWithRestored finds out whether the first start of a restored or recovered directory would overwrite a database
+// that has more: it may be the last copy. A seeded directory has no past to compare with.
+func (db *database) compareWithRestored(s *node.Stored) error {
 	d := &db.r.dir
 	if !d.id.first() || !lineage.IsRebuilt(d.id.ClusterID) {
 		return nil
@@ -147,68 +137,8 @@ func (db *database) mayReplace(s *node.Stored) error {
 	default:
 		return nil
 	}
-	return fmt.Errorf("replica: %w %s: %s. To use the restored state, move the database aside on every server and start with an empty one; "+
-		`to keep the database's state, move this directory aside, then put the former one back or run "gopherwood cluster recover" on that; `+
-		"if only the database is left, pass its View to replica.Seed",
-		ErrDatabaseMismatch, d.path, reason)
-}
-
-// rejoinIfNeeded gives up a log that does not match the database. It does so only once the others have shown that they work
-// without this member: if all were started with a wrong path to their databases, none loses anything.
-func (db *database) rejoinIfNeeded() error {
-	r := db.r
-	mismatch, err := db.mismatch()
-	if mismatch == nil {
-		return err
-	}
-	why := mismatch.Error() + "; it rejoins as a new member once the other servers have a leader"
-	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why})
-	r.log.Error("this server can't resume: " + why + "; otherwise " + databaseHint)
-	if err := db.awaitLeader(); err != nil {
-		return err
-	}
-	if err := r.dir.mark(staleFile, mismatch.Error()); err != nil {
-		return err
-	}
-	err = r.dir.closeLog()
-	if r.dir.log = nil; err != nil {
-		return fmt.Errorf("replica: %w", err)
-	}
-	return r.admit(r.dir.open)
-}
-
-// awaitLeader returns when another member has led for longer than a leader can without a quorum.
-func (db *database) awaitLeader() error {
-	r := db.r
-	ask := time.NewTicker(formEvery)
-	defer ask.Stop()
-	var work batchOfEvents
-	var leader member.ID
-	var since time.Time
-	for {
-		select {
-		case <-ask.C:
-			r.probe()
-		case <-r.inbox.wake:
-		case <-r.ctx.Done():
-			return ErrClosed
-		}
-		r.inbox.take(&work)
-		for _, c := range work.calls {
-			c.run()
-		}
-		for _, m := range work.messages {
-			switch leads := m.Probe.Leader == m.From; {
-			case m.Kind != peer.KindProbeReply || m.Probe.ClusterID != r.dir.id.ClusterID:
-			case !leads && m.From == leader:
-				leader = 0
-			case leads && m.From != leader:
-				leader, since = m.From, time.Now()
-			case leads && time.Since(since) > 2*r.cfg.ElectionTimeout+provenLeaderTicks*r.cfg.Tick:
-				return nil
-			}
-		}
-	}
+	d.findings.Database, d.findings.database = admission.DatabaseNewer, reason
+	return nil
 }
 
 // load makes the state machine ready for the node. It returns the mark to resume from, or else the state of the snapshot that it has installed.

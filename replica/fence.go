@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/lineage"
 	"gopherwood/internal/member"
@@ -31,92 +32,92 @@ import (
 // Any goroutine may use it.
 type fencing struct {
 	r        *Replica
-	checking atomic.Bool // the first start's question is open
-	quorum   atomic.Bool // this member has a leader, or is connected to a quorum
-	held     atomic.Bool // it serves nobody, whatever quorum says: see hold
-	empty    atomic.Bool // its log has nothing
-	founder  atomic.Bool // it has bootstrapped alone, and is still the only voter
+	standing atomic.Pointer[standing] // written by whoever drives the replica
+	stopOnce sync.Once
 
-	mu       sync.Mutex
-	answers  map[uint16]peer.Refusal // while checking: by server; 0 for any other outcome
-	services map[uint16]mismatch     // the last refusal between this server and one of another service; at most maxPeers
-	logins   map[uint16]mismatch     // the last failed SASL login to each server; at most maxPeers
-	foreign  map[uint16]time.Time    // when servers of other ensembles last tried to connect; at most maxPeers
+	mu      sync.Mutex
+	answers map[uint16]peer.Refusal // while checking: by server; 0 for any other outcome
 }
 
-func (f *fencing) init(r *Replica) {
-	f.r, f.answers, f.foreign = r, make(map[uint16]peer.Refusal), make(map[uint16]time.Time)
-	f.services, f.logins = make(map[uint16]mismatch), make(map[uint16]mismatch)
+// standing is how this server treats servers of other ensembles.
+type standing struct {
+	answer   peer.Refusal
+	checking bool // it has not served yet, so it replaces nobody
+	founder  bool // it has bootstrapped alone, and is still the only voter
+}
+
+// open sets the standing of a server that has no node yet.
+func (f *fencing) open(r *Replica) {
+	d := &r.dir
+	f.r, f.answers = r, make(map[uint16]peer.Refusal)
+	s := standing{answer: peer.RefusedCluster, checking: d.findings.Peers == admission.PeersUnchecked}
+	s.founder = d.joinable && (!d.id.formed() || d.id.first())
+	switch {
+	case d.findings.Imported: // it has data, and no quorum
+	case s.checking:
+		s.answer = peer.RefusedActive
+	case d.log == nil || d.log.Empty():
+		s.answer = peer.RefusedEmpty
+	}
+	f.standing.Store(&s)
+}
+
+// tick keeps the standing up to date with the node. Loop goroutine.
+func (f *fencing) tick() {
+	n, was := f.r.node, f.standing.Load()
+	s := standing{answer: peer.RefusedCluster, founder: was.founder && n.SoleVoter()}
+	switch empty := len(f.r.lists.members) == 0; {
+	case n.Held():
+	case n.Leadership().Leader != 0 || (!empty && n.QuorumConnected()):
+		s.answer = peer.RefusedActive
+	case empty:
+		s.answer = peer.RefusedEmpty
+	}
+	if s != *was {
+		f.standing.Store(new(s))
+	}
 }
 
 // refuse is peer.Config.Foreign.
 func (f *fencing) refuse(c peer.Caller, e *peer.RefusedError) {
 	server, cluster, own := c.Server, c.Cluster, f.r.info.Load().ClusterID
-	switch {
+	switch s := f.standing.Load(); {
 	case e.Refusal == peer.RefusedService: // its data says nothing about this ensemble
-		f.note(f.services, server, e.Reason)
+		f.r.refusals.services.note(server, e.Reason)
 		return
-	case !f.checking.Load() && lineage.Replaces(own, cluster) && !planted.OldMembersNotFenced.On():
+	case !s.checking && lineage.Replaces(own, cluster) && !planted.OldMembersNotFenced.On():
 		e.Refusal = peer.RefusedReplaced
 		f.r.descent.noteFenced(server, c.Lineage)
 		e.Reason = fmt.Sprintf(`ensemble %x was replaced by %x with "gopherwood cluster recover" or "cluster restore"; set the data of server %d aside, and start it with an empty data directory`,
 			cluster, own, member.Number(server))
-	case c.Member && f.founder.CompareAndSwap(true, false):
-		f.r.fatal(f.r.dir.fence(fmt.Sprintf(secondFounding+", but server %d knows it as a member of ensemble %x, so it has probably lost its disk", member.Number(server), cluster)))
-	case f.held.Load(): // it has data, and no quorum
-	case f.checking.Load() || f.quorum.Load():
-		e.Refusal = peer.RefusedActive
-	case f.empty.Load():
-		e.Refusal = peer.RefusedEmpty
+	case c.Member && s.founder:
+		f.stop(admission.FaultKnownElsewhere, fmt.Errorf(secondFounding+", but server %d knows it as a member of "+
+			"ensemble %x, so it has probably lost its disk", member.Number(server), cluster))
+	default:
+		e.Refusal = s.answer
 	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if _, known := f.foreign[server]; known || len(f.foreign) < maxPeers {
-		f.foreign[server] = time.Now()
-	}
+	f.r.refusals.foreign.note(server, e.Reason)
 }
 
-// admitted notes that a server has connected, and so belongs to no other ensemble.
-func (f *fencing) admitted(server uint16) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	delete(f.foreign, server)
-	delete(f.services, server)
-}
-
-// strangers are the servers of other ensembles that have tried to connect lately.
-func (f *fencing) strangers() []uint16 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	maps.DeleteFunc(f.foreign, func(_ uint16, at time.Time) bool { return time.Since(at) > foreignMemory })
-	return slices.Sorted(maps.Keys(f.foreign))
+func (f *fencing) stop(fault admission.Fault, witness error) {
+	f.stopOnce.Do(func() { f.r.fatal(f.r.dir.stopFor(fault, witness)) })
 }
 
 // dialled takes the outcome of an attempt to connect.
 func (f *fencing) dialled(server uint16, err error) {
 	refusal := peer.Refusal(0)
-	e, refused := errors.AsType[*peer.RefusedError](err)
-	if refused {
+	if e, refused := errors.AsType[*peer.RefusedError](err); refused {
 		refusal = e.Refusal
 	}
-	if refusal == peer.RefusedService {
-		f.note(f.services, server, e.Reason)
-	}
-	if refusal == peer.RefusedLogin {
-		f.note(f.logins, server, e.Reason)
-	} else if err == nil {
-		f.mu.Lock()
-		delete(f.logins, server)
-		f.mu.Unlock()
-	}
-	if f.checking.Load() {
+	if f.standing.Load().checking {
 		f.mu.Lock()
 		f.answers[server] = cmp.Or(refusal, f.answers[server])
 		f.mu.Unlock()
 	} else if r := f.r; refusal == peer.RefusedReplaced {
 		r.call(func() {
 			if r.ctx.Err() == nil {
-				r.fatal(r.dir.fence(fmt.Sprintf("its ensemble was replaced by a restore or a recovery, and server %d belongs to the new one%s", member.Number(server), f.surplus(server))))
+				f.stop(admission.FaultReplaced, fmt.Errorf("its ensemble was replaced by a restore or a recovery, "+
+					"and server %d belongs to the new one%s", member.Number(server), f.surplus(server)))
 			}
 		}, nil)
 	}
@@ -138,36 +139,6 @@ func (f *fencing) surplus(server uint16) string {
 	return ""
 }
 
-// mismatch is a refusal between two services.
-type mismatch struct {
-	reason string
-	at     time.Time
-}
-
-func (f *fencing) note(all map[uint16]mismatch, server uint16, reason string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if _, known := all[server]; known || len(all) < maxPeers {
-		all[server] = mismatch{reason, time.Now()}
-	}
-}
-
-// otherServices says, by server, why it and this one have lately refused each other as different services.
-func (f *fencing) otherServices() map[uint16]string { return f.recent(f.services) }
-
-func (f *fencing) recent(all map[uint16]mismatch) (reasons map[uint16]string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	maps.DeleteFunc(all, func(_ uint16, m mismatch) bool { return time.Since(m.at) > serviceMemory })
-	for server, m := range all {
-		if reasons == nil {
-			reasons = make(map[uint16]string)
-		}
-		reasons[server] = m.reason
-	}
-	return reasons
-}
-
 // awaitFormerEnsemble gives the members of an ensemble that a new founder may have belonged to the time to reach it, before it
 // acknowledges anything. Loop goroutine, before there is a node.
 func (f *fencing) awaitFormerEnsemble() error {
@@ -183,20 +154,18 @@ func (f *fencing) awaitFormerEnsemble() error {
 
 // checkFirstStart waits until every listed server was dialled once. Loop goroutine, before there is a node.
 func (f *fencing) checkFirstStart() error {
-	if !f.checking.Load() {
-		return nil
-	}
-	r := f.r
+	r, found := f.r, &f.r.dir.findings
 	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: "checking that the other servers do not belong to a different ensemble"})
 	for tick := 0; ; tick++ {
-		active, done := f.rivals(tick < absentTicks && lineage.IsRebuilt(r.dir.id.ClusterID))
-		if len(active) > 0 {
-			return r.dir.fence(fmt.Sprintf("its data directory bootstraps a new ensemble, but another ensemble is running on servers %d", member.Numbers(active)))
+		found.Peers, found.witness = f.survey(tick < absentTicks && lineage.IsRebuilt(r.dir.id.ClusterID))
+		v, err := r.dir.decide()
+		if v.Reason == admission.OlderSource && !errors.Is(err, errUnmarked) {
+			return errors.Join(err, f.presumeConsent())
 		}
-		if done {
-			if err := f.refuseOlderSource(); err != nil {
-				return err
-			}
+		if err != nil {
+			return err
+		}
+		if v.Reason != admission.FirstStart {
 			break
 		}
 		select {
@@ -206,21 +175,35 @@ func (f *fencing) checkFirstStart() error {
 		}
 	}
 	r.status.Store(nil)
-	f.quorum.Store(true)
-	f.checking.Store(false)
+	f.standing.Store(&standing{answer: f.standing.Load().answer})
 	r.dir.local.Checked = true
 	return r.dir.saveLocal()
 }
 
-// refuseOlderSource fences a rebuilt server if another one holds data that it lacks. Removing the fence is consent to the loss.
-func (f *fencing) refuseOlderSource() error {
+// survey sums up the answers to the first start, and gives the evidence.
+func (f *fencing) survey(patient bool) (_ admission.Peers, witness error) {
+	active, done := f.rivals(patient)
+	if len(active) > 0 {
+		return admission.PeersRival, fmt.Errorf("its data directory bootstraps a new ensemble, but another ensemble "+
+			"is running on servers %d", member.Numbers(active))
+	}
+	if !done {
+		return admission.PeersUnchecked, nil
+	}
+	if holders := f.newerData(); holders != nil {
+		return admission.PeersNewer, errors.New(olderSource + ": " + strings.Join(holders, "; "))
+	}
+	return 0, nil
+}
+
+// newerData describes the data that other servers hold and this rebuilt one lacks, unless its loss was accepted.
+func (f *fencing) newerData() (holders []string) {
 	r := f.r
 	ours := r.descent.ensembleWide()
 	ancestors := ours.Ancestors()
 	if len(ancestors) == 0 || ancestors.Last().Consent || planted.NewerPeerIgnored.On() {
 		return nil
 	}
-	var holders []string
 	for _, server := range slices.Sorted(maps.Keys(r.cfg.Peers)) {
 		f.mu.Lock()
 		answer := f.answers[server]
@@ -232,16 +215,16 @@ func (f *fencing) refuseOlderSource() error {
 			holders = append(holders, fmt.Sprintf("server %d holds data that may be newer, and its version does not say", member.Number(server)))
 		}
 	}
-	if holders == nil {
-		return nil
-	}
-	why := olderSource + ": " + strings.Join(holders, "; ")
-	if err := r.dir.mark(fencedFile, why); err != nil {
-		return errors.Join(r.dir.fencedError(why), err)
-	}
+	return holders
+}
+
+// presumeConsent prepares the next start of a server that is fenced beside newer data: to remove the fence is to accept
+// the loss.
+func (f *fencing) presumeConsent() error {
+	ancestors := f.r.descent.own().Ancestors()
 	ancestors[len(ancestors)-1].Consent = true
-	r.dir.local.Ancestors = ancestors.String()
-	return errors.Join(r.dir.fencedError(why), r.dir.saveLocal())
+	f.r.dir.local.Ancestors = ancestors.String()
+	return f.r.dir.saveLocal()
 }
 
 // rivals are the servers that run an ensemble with a quorum, or are a majority with another ensemble's data. While
@@ -266,7 +249,7 @@ func (f *fencing) rivals(patient bool) (active []uint16, done bool) {
 			absent++
 		}
 	}
-	if f.held.Load() { // it can't outvote them, and they may be as many different imports
+	if f.r.dir.findings.Imported { // it can't outvote them, and they may be as many different imports
 		return active, done
 	}
 	if len(withData) > cfg.voters()/2 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
 )
@@ -23,23 +24,22 @@ import (
 //     ensemble, the same wherever it is computed. An observer waits until it is formed, and joins. A majority is not
 //     enough here: the servers that are missing might be the ones that hold the data.
 
-// form finds the ensemble; it returns at once for a member of one.
-func (r *Replica) form() error {
-	if r.dir.log != nil {
-		return nil
-	}
+// formAlone bootstraps the ensemble of a server that lists no other.
+func (r *Replica) formAlone() error {
 	if r.cfg.alone() {
 		err := r.dir.found([]member.ID{r.dir.id.RaftID})
 		r.descent.formed(r.dir.id.ClusterID)
 		return err
 	}
-	if len(r.cfg.Peers) == 1 {
-		r.dir.id.Restored = true // the first of an ensemble, like one that was restored
-		if err := r.admit(func() error { return r.dir.found([]member.ID{r.dir.id.RaftID}) }); err != nil {
-			return err
-		}
-		return r.fencing.awaitFormerEnsemble()
+	r.dir.id.Restored = true // the first of an ensemble, like one that was restored
+	if err := r.admit(func() error { return r.dir.found([]member.ID{r.dir.id.RaftID}) }); err != nil {
+		return err
 	}
+	return r.fencing.awaitFormerEnsemble()
+}
+
+// form finds the ensemble.
+func (r *Replica) form() error {
 	ask := time.NewTicker(formEvery)
 	defer ask.Stop()
 	var work batchOfEvents
@@ -50,8 +50,8 @@ func (r *Replica) form() error {
 		select {
 		case <-ask.C:
 			r.probe()
-			if time.Since(lastLog) > formLogEvery || r.info.Load().Established && !toldOfEnsemble || len(r.fencing.otherServices()) != toldOfServices {
-				toldOfServices = len(r.fencing.otherServices())
+			if time.Since(lastLog) > formLogEvery || r.info.Load().Established && !toldOfEnsemble || len(r.refusals.otherServices()) != toldOfServices {
+				toldOfServices = len(r.refusals.otherServices())
 				toldOfEnsemble = r.info.Load().Established
 				lastLog = time.Now()
 				r.waitsFor(known)
@@ -70,8 +70,15 @@ func (r *Replica) form() error {
 				r.hear(m.Probe.Members)
 			}
 		}
-		if done, err := r.decide(known, time.Since(began)); done || err != nil {
+		s := r.survey(known, time.Since(began))
+		r.dir.findings.Peers, r.dir.findings.witness = s.peers, s.conflict
+		switch v, err := r.dir.decide(); {
+		case err != nil:
 			return err
+		case v.Action == admission.Bootstrap:
+			return r.admit(func() error { return r.dir.found(s.founders) })
+		case v.Action == admission.Join:
+			return r.admit(func() error { return r.dir.join(s.ensemble) })
 		}
 	}
 }
@@ -105,7 +112,7 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 		if server == r.cfg.ServerID || r.cfg.observes(server) {
 			continue
 		}
-		if why := r.fencing.otherServices()[server]; why != "" {
+		if why := r.refusals.otherServices()[server]; why != "" {
 			missing = append(missing, fmt.Sprintf("%d (%s): %s", member.Number(server), r.cfg.Peers[server], why))
 		} else if p, ok := known[server]; !ok {
 			missing = append(missing, fmt.Sprintf("%d (%s)", member.Number(server), r.cfg.Peers[server]))
@@ -124,8 +131,16 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 	r.log.Info("waiting for other servers: a new ensemble bootstraps once all of its servers have responded; start the missing servers, or correct the server list", "missing", missing)
 }
 
-// decide applies the three rules to what the peers said. Replies are looked at in the order of server ids.
-func (r *Replica) decide(known map[uint16]peer.Probe, waited time.Duration) (bool, error) {
+// survey is what the peers of an empty server have said. The zero value is nothing conclusive.
+type survey struct {
+	peers    admission.Peers
+	founders []member.ID // with PeersBootstrap
+	ensemble uint64      // with PeersHaveLeader
+	conflict error       // with PeersInEnsembles
+}
+
+// survey finds out which of the three cases holds. Replies are looked at in the order of server ids.
+func (r *Replica) survey(known map[uint16]peer.Probe, waited time.Duration) survey {
 	join, exists := uint64(0), r.info.Load().Established
 	fresh := []member.ID{r.dir.id.RaftID}
 	for _, server := range slices.Sorted(maps.Keys(known)) {
@@ -141,7 +156,7 @@ func (r *Replica) decide(known map[uint16]peer.Probe, waited time.Duration) (boo
 			ids = append(ids, m.RaftID)
 		}
 		if slices.Contains(ids, r.dir.id.RaftID) {
-			return true, r.admit(func() error { return r.dir.found(ids) })
+			return survey{peers: admission.PeersBootstrap, founders: ids}
 		}
 		if p.Leader == 0 {
 			if info := *r.info.Load(); p.Established {
@@ -152,23 +167,24 @@ func (r *Replica) decide(known map[uint16]peer.Probe, waited time.Duration) (boo
 			continue
 		}
 		if join != 0 && join != p.ClusterID {
-			return false, fmt.Errorf("replica: the servers in the list belong to different ensembles, %016x and %016x; correct the list, or, if data was "+
-				"imported or restored on several servers, keep one server's data and restart the others with empty data directories", join, p.ClusterID)
+			conflict := fmt.Errorf("the servers in the list belong to different ensembles, %016x and %016x",
+				join, p.ClusterID)
+			return survey{peers: admission.PeersInEnsembles, conflict: conflict}
 		}
 		join = p.ClusterID // also from one who does not know the founders, because it joined later itself
 	}
 	if join != 0 {
-		return true, r.admit(func() error { return r.dir.join(join) })
+		return survey{peers: admission.PeersHaveLeader, ensemble: join}
 	}
 	silent := slices.ContainsFunc(r.cfg.Observers, func(server uint16) bool { return known[server].RaftID == 0 })
 	if silent && waited < absentTicks*r.cfg.Tick {
-		return false, nil // an observer may be the one that has the data
+		return survey{} // an observer may be the one that has the data
 	}
 	if !exists && len(fresh) == r.cfg.voters() && !r.cfg.observes(r.cfg.ServerID) {
 		slices.Sort(fresh)
-		return true, r.admit(func() error { return r.dir.found(fresh) })
+		return survey{peers: admission.PeersBootstrap, founders: fresh}
 	}
-	return false, nil
+	return survey{}
 }
 
 // admit stores that this server belongs to an ensemble, which takes several syncs, and then tells the others.

@@ -65,7 +65,7 @@ func (h *hold) step() {
 
 // reason is the cause of the hold and its remedy, for Status.Forming.
 func (h *hold) reason() string {
-	voters, foreign := h.voters(), h.r.fencing.strangers()
+	voters, foreign := h.voters(), h.r.refusals.strangers()
 	var rivals, absent []uint16
 	for _, v := range voters {
 		switch {

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
+	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/member"
 	"gopherwood/internal/vfs"
 )
@@ -46,6 +47,21 @@ func (id *identity) formed() bool { return id.ClusterID != 0 }
 
 // first says that no other server has voted in the ensemble yet, so that none is known to have the data.
 func (id *identity) first() bool { return id.Restored && len(id.Bootstrap) == 1 }
+
+// kind classifies the identity for the server that starts with it.
+func (id *identity) kind(server uint16) admission.Identity {
+	switch {
+	case id.RaftID.Server() != server:
+		return admission.IdentityOtherServer
+	case !id.formed():
+		return admission.IdentityNew
+	case id.first():
+		return admission.IdentityFirst
+	case len(id.Bootstrap) == 1:
+		return admission.IdentityStandalone
+	}
+	return admission.IdentityMember
+}
 
 // readIdentity reads the file; nil without an error when there is none.
 func readIdentity(fsys vfs.FS, dir string) (*identity, error) {

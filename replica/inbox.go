@@ -1,10 +1,10 @@
 package replica
 
 import (
-	"errors"
 	"sync"
 	"time"
 
+	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/engine/raftlog"
@@ -164,11 +164,11 @@ func (h *host) MembersChanged(members []peer.Member) {
 }
 
 func (h *host) Diverged(err *node.DivergedError) {
-	var marking error
+	var stop error = err
 	if err.OnDisk { // otherwise each restart would serve the wrong state until the next check
-		marking = h.dir.mark(staleFile, "its snapshot differs from the majority's state")
+		stop = h.dir.stopFor(admission.FaultWrongSnapshot, err)
 	}
-	(*Replica)(h).fatal(errors.Join(err, marking))
+	(*Replica)(h).fatal(stop)
 }
 
 // peerHandler is what the transport delivers to, on its goroutines.
@@ -207,7 +207,7 @@ func (p *peerHandler) receiving(from member.ID) {
 
 func (p *peerHandler) PeerUp(server uint16, id member.ID) {
 	r := (*Replica)(p)
-	r.fencing.admitted(server)
+	r.refusals.admitted(server)
 	r.descent.admitted(server)
 	r.call(func() {
 		if r.node != nil {

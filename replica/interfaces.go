@@ -5,6 +5,8 @@ import (
 	"log/slog"
 	"reflect"
 	"slices"
+
+	"gopherwood/internal/engine/admission"
 )
 
 // An optional interface disappears without a compile error: behind a wrapper, or when a method's signature changes. The data
@@ -56,22 +58,21 @@ func errDurableHidden(dir, was, is string) error {
 		ErrDatabaseMismatch, dir, was, is, durableHint)
 }
 
-// checkOwner compares this start with what the last one has recorded, before anything is overwritten.
-func (d *directory) checkOwner() error {
+// compareOwner compares this start with what the last one has recorded, before anything is overwritten.
+func (d *directory) compareOwner() admission.Owner {
 	was := &d.local
 	if was.Name != "" && d.name != "" && was.Name != d.name {
-		return fmt.Errorf("replica: the data in %s belongs to service %q, and this is %q; check the data directory. To change the name, start once without one",
-			d.path, was.Name, d.name)
+		return admission.OwnerOtherName
 	}
 	if was.Name != "" && d.name == "" {
 		d.logger.Warn("this server was started without the name that its data directory had; any service can now use the directory, and join it", "was", was.Name, "machine", d.machine)
 	}
 	if was.Durable && !d.durable {
-		return errDurableHidden(d.path, was.Machine, d.machine)
+		return admission.OwnerWasDurable
 	}
 	if gone := slices.DeleteFunc(slices.Clone(was.Interfaces), func(name string) bool { return slices.Contains(d.interfaces, name) }); len(gone) > 0 {
 		d.logger.Error("the state machine no longer implements interfaces that it had at the last start, so their methods are not called; "+
 			"unless that is intended, forward them through every wrapper", "machine", d.machine, "was", was.Machine, "interfaces", gone)
 	}
-	return nil
+	return 0
 }

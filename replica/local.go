@@ -57,17 +57,15 @@ func readLocal(fsys vfs.FS, dir string) (l localState, err error) {
 	return l, nil
 }
 
-// loadLocal reads what the last start of id has left.
-func (d *directory) loadLocal(id *identity) (err error) {
-	if d.local, err = readLocal(d.fs, d.path); !id.formed() {
+// loadLocal reads what the last start has left.
+func (d *directory) loadLocal() (err error) {
+	if d.local, err = readLocal(d.fs, d.path); !d.id.formed() {
 		d.local = localState{}
-	} else if d.local.Origin < id.Origin {
+	} else if d.local.Origin < d.id.Origin {
 		d.local.Servers = membership.Tracker{}
 	}
-	if err != nil {
-		return err
-	}
-	return d.checkOwner()
+	d.findings.Owner = d.compareOwner()
+	return err
 }
 
 // saveLocal writes the file if anything has changed.

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
 	"gopherwood/internal/shellword"
@@ -70,7 +71,7 @@ func (l *logDisk) attach() error {
 	segments, err := raftlog.Locate(d.fs, d.logPath(), l.dir)
 	switch {
 	case err != nil:
-		return l.explain(err)
+		return l.note(err)
 	case segments == d.logPath():
 		if l.dir != "" {
 			d.logger.Warn("the Raft log is in the data directory, not in the configured log directory; to move it, stop this server and run: "+
@@ -78,23 +79,35 @@ func (l *logDisk) attach() error {
 		}
 	case !vfs.SameDir(filepath.Dir(segments), l.dir) || l.dir == "":
 		if _, err := raftlog.Attach(d.fs, d.logPath(), l.dir); err != nil {
-			return l.explain(err)
+			return l.note(err)
 		}
 		at, _ := filepath.Abs(filepath.Dir(segments)) // Attach has done the same
-		return fmt.Errorf("replica: the Raft log of %s is in %s, which is not the configured log directory (dataLogDir); configure that one, or run: %s",
+		d.findings.Log = admission.LogElsewhere
+		d.findings.log = fmt.Errorf("the Raft log of %s is in %s, which is not the configured log directory "+
+			"(dataLogDir); configure that one, or run: %s",
 			vfs.Absolute(d.path), at, moveCommand(d.path, cmp.Or(l.dir, d.path)))
+		return nil
 	default:
 		if err := l.take(); err != nil {
 			return err
 		}
 	}
 	if _, err := raftlog.Attach(d.fs, d.logPath(), l.dir); err != nil {
-		return l.explain(err)
+		return l.note(err)
 	}
 	d.id.setSplit(segments != d.logPath())
 	if others := l.others(); len(others) > 0 {
 		d.logger.Warn("the log directory also holds logs that were set aside, or whose data directory is gone; delete them when they are no longer needed", "logs", others)
 	}
+	return nil
+}
+
+// note records a missing disk as a finding, and returns any other error.
+func (l *logDisk) note(err error) error {
+	if _, missing := errors.AsType[*raftlog.MissingError](err); !missing {
+		return l.explain(err)
+	}
+	l.d.findings.Log, l.d.findings.log = admission.LogDiskMissing, err
 	return nil
 }
 

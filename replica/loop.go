@@ -154,12 +154,7 @@ func (r *Replica) everyTick() {
 		r.reform()
 	}
 	l := r.node.Leadership()
-	r.fencing.held.Store(r.node.Held())
-	if !r.node.SoleVoter() {
-		r.fencing.founder.Store(false)
-	}
-	r.fencing.empty.Store(len(r.lists.members) == 0)
-	r.fencing.quorum.Store(l.Leader != 0 || len(r.lists.members) > 0 && r.node.QuorumConnected())
+	r.fencing.tick()
 	applied, term := r.node.Applied()
 	r.info.Store(&peer.Probe{
 		Established: applied > node.BootstrapIndex, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID,

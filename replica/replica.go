@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"gopherwood/internal/certs"
+	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
@@ -50,6 +51,7 @@ type Replica struct {
 	meters    meters
 	terms     terms
 	fencing   fencing
+	refusals  refusals
 	descent   descent
 	calm      atomic.Bool // node.Calm, for the writer of a snapshot
 
@@ -100,7 +102,6 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	r.dir.name, r.dir.interfaces = cfg.Name, interfacesOf(sm)
 	r.dir.logDisk.use(&r.dir, cfg.LogDir)
 	r.dir.segmentBytes = segmentBytesFor(cfg.SnapshotBytes)
-	r.fencing.init(r)
 	r.hold.r = r
 	r.terms.ch = make(chan *Term, 1)
 	r.ctx, r.cancel = context.WithCancelCause(context.Background())
@@ -168,7 +169,9 @@ func (r *Replica) open() error {
 		err = r.dir.open()
 	}
 	if err == nil && r.database != nil {
-		_, err = r.database.mismatch()
+		if err = r.database.compare(); err == nil {
+			err = r.dir.check()
+		}
 	}
 	if err == nil {
 		err = r.lists.open(r)
@@ -177,9 +180,14 @@ func (r *Replica) open() error {
 		return err
 	}
 	r.descent.open(r)
-	aside := r.descent.setAside()
-	if aside != "" && (r.cfg.alone() || len(r.cfg.Peers) == 1) {
-		return errSetAside(r.dir.path, aside)
+	found := &r.dir.findings
+	found.aside = r.descent.setAside()
+	found.SetAside, found.Imported = found.aside != "", r.hold.needed()
+	if r.dir.id.first() && len(r.cfg.Peers) > 1 && !r.dir.local.Checked {
+		found.Peers = admission.PeersUnchecked
+	}
+	if err := r.dir.check(); err != nil {
+		return err
 	}
 	if r.cfg.alone() {
 		if r.cfg.Listener != nil {
@@ -187,12 +195,9 @@ func (r *Replica) open() error {
 		}
 		return nil
 	}
-	hadData := !r.dir.id.formed() && (aside != "" || r.database.hasState()) // then it helps to form no empty ensemble
+	hadData := !r.dir.id.formed() && (found.SetAside || r.database.hasState()) // then it helps to form no empty ensemble
 	r.info.Store(&peer.Probe{Established: hadData, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID, Members: r.introduction()})
-	r.fencing.empty.Store(r.dir.log == nil || r.dir.log.Empty())
-	r.fencing.held.Store(r.hold.needed())
-	r.fencing.founder.Store(r.dir.joinable && (!r.dir.id.formed() || r.dir.id.first()))
-	r.fencing.checking.Store(r.dir.id.first() && len(r.cfg.Peers) > 1 && !r.dir.local.Checked)
+	r.fencing.open(r)
 	var protect *peer.TLS
 	if protect, r.certs, err = r.cfg.TLS.open(r.log); err != nil {
 		return err
@@ -243,27 +248,46 @@ func (r *Replica) work() (err error) {
 	if !r.cfg.AsyncApply {
 		defer r.machine.guard(&err)
 	}
-	if r.database != nil {
-		if err := r.database.rejoinIfNeeded(); err != nil {
-			return err
-		}
-	}
-	if err := r.fencing.checkFirstStart(); err != nil {
+	v, err := r.awaitAdmission()
+	if err != nil {
 		return err
 	}
-	if err := r.form(); err != nil {
-		return err
-	}
-	if err := r.start(); err != nil {
+	if err := r.start(v); err != nil {
 		return err
 	}
 	r.loop()
 	return nil
 }
 
+// awaitAdmission follows the verdicts on the directory until it may have a node.
+func (r *Replica) awaitAdmission() (admission.Verdict, error) {
+	for {
+		v, err := r.dir.decide()
+		switch {
+		case err != nil:
+		case v.Action == admission.Bootstrap:
+			err = r.formAlone()
+		case v.Action == admission.Rejoin:
+			err = r.admit(func() error { return r.dir.rejoin(v.Reason) })
+		case v.Reason == admission.NoEnsemble:
+			err = r.form()
+		case v.Reason == admission.NobodyToRejoin:
+			err = r.awaitRejoin()
+		case v.Reason == admission.FirstStart:
+			err = r.fencing.checkFirstStart()
+		default:
+			return v, nil
+		}
+		if err != nil {
+			return v, err
+		}
+	}
+}
+
 // start makes the node out of the log.
-func (r *Replica) start() error {
+func (r *Replica) start(v admission.Verdict) error {
 	cfg := r.nodeConfig()
+	cfg.Hold = v.Action != admission.Serve
 	state, err := r.load(&cfg)
 	if err != nil {
 		return err
@@ -306,7 +330,7 @@ func (r *Replica) start() error {
 
 func (r *Replica) nodeConfig() node.Config {
 	cfg := node.Config{
-		RaftID: r.dir.id.RaftID, Ensemble: r.dir.id.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log, Hold: r.hold.needed(),
+		RaftID: r.dir.id.RaftID, Ensemble: r.dir.id.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log,
 		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping, Priority: r.cfg.Priority,
 		InflightBytes: r.cfg.memory.Buffer(),
 	}

@@ -133,13 +133,3 @@ func (c *RestoreConfig) checkSetAside(source lineage.Lineage) error {
 	return fmt.Errorf(`%w: %s. To continue from that data, use "gopherwood cluster recover" with that directory; to leave it behind, add --allow-data-loss`,
 		ErrDataLoss, strings.Join(refusals, "; "))
 }
-
-// errSetAside keeps a server that needs no others from bootstrapping an empty ensemble.
-func errSetAside(dir, aside string) error {
-	if raftlog.IsSegmentDir(filepath.Base(aside)) {
-		return fmt.Errorf("replica: %s is empty, but the log directory holds the Raft log %s. Mount the data directory that belongs to it, "+
-			"or check both settings; to start without data, move that log elsewhere", dir, aside)
-	}
-	return fmt.Errorf(`replica: %s is empty, but data was set aside in %s. To continue from it, run "gopherwood cluster recover %[2]s --data-dir %[1]s", `+
-		`or restore a backup; to start without data, move it out of the data directory`, dir, aside)
-}

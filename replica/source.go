@@ -140,10 +140,8 @@ func (s *source) readDirectory(d *directory, logPath string) error {
 	if strings.Contains(filepath.Base(logPath), staleSuffix) {
 		s.Loss = "the log was moved aside as an old copy, or for a diverged snapshot"
 	}
-	for _, marker := range []string{staleFile, fencedFile, incompleteFile} {
-		why, merr := d.marked(marker)
-		s.Loss, err = cmp.Or(why, s.Loss), errors.Join(err, merr)
-	}
+	_, m, unread := d.readMarker()
+	s.Loss, err = cmp.Or(m.text, s.Loss), errors.Join(err, unread)
 	if corrupt := s.log.Recovered().Corrupt; corrupt != nil {
 		s.Loss = fmt.Sprintf("the log is corrupt, and only the part before the corruption can be used (%v)", corrupt)
 	}

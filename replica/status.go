@@ -114,13 +114,13 @@ type MemberStatus struct {
 // second at most. While the state machine holds up the loop, it returns what was true just before.
 func (r *Replica) Status() Status {
 	s := r.currentStatus()
-	s.OtherServices, s.FailedLogins = r.fencing.otherServices(), r.fencing.recent(r.fencing.logins)
+	s.OtherServices, s.FailedLogins = r.refusals.otherServices(), r.refusals.failedLogins()
 	s.LeftBehind, s.Ancestors = r.descent.leftBehind(), r.descent.own().Ancestors().String()
 	s.Leadership.Mine = s.Leadership.Mine && !r.terms.isExpired()
 	if s.RaftID == 0 && r.ctx.Err() == nil {
 		if f := r.status.Load(); f != nil {
 			s = *f
-			s.Durable, s.OtherServices = r.database != nil, r.fencing.otherServices()
+			s.Durable, s.OtherServices = r.database != nil, r.refusals.otherServices()
 			return s
 		}
 	}
@@ -180,7 +180,7 @@ func (r *Replica) loopStatus() Status {
 	}
 	r.describeDirectory(&s)
 	s.ApplyLag = time.Duration(of.LagTicks) * r.cfg.Tick
-	s.Lists, s.Foreign = r.lists.status(), r.fencing.strangers()
+	s.Lists, s.Foreign = r.lists.status(), r.refusals.strangers()
 	s.DiskFull = r.writer.noSpace.Load()
 	if r.node.Held() {
 		s.Role, s.Forming, s.Leadership = "forming", r.hold.reason(), Leadership{Term: s.Leadership.Term}
