@@ -14,6 +14,18 @@ import (
 	"gopherwood/internal/cli/clitest"
 )
 
+func TestAllUnitsAlwaysRestart(t *testing.T) {
+	units, _ := filepath.Glob("../../packaging/files/*.service")
+	if len(units) == 0 {
+		t.Fatal("found no units")
+	}
+	for _, name := range units {
+		if unit, err := os.ReadFile(name); !strings.Contains(string(unit), "\nRestart=always\n") {
+			t.Errorf("%s lacks Restart=always (error: %v)", name, err)
+		}
+	}
+}
+
 // TestUnitRestarts: the systemd unit restarts the server after the exit statuses of a crash and of a transient error.
 func TestUnitRestarts(t *testing.T) {
 	unit, err := os.ReadFile("../../packaging/files/gopherwood.service")
@@ -26,8 +38,8 @@ func TestUnitRestarts(t *testing.T) {
 		}
 		return values
 	}
-	if got := append(setting("Restart"), setting("StartLimitIntervalSec")...); !slices.Equal(got, []string{"on-failure", "0"}) {
-		t.Errorf("Restart and StartLimitIntervalSec are %q, want restarts after failures without a limit", got)
+	if got := append(setting("Restart"), setting("StartLimitIntervalSec")...); !slices.Equal(got, []string{"always", "0"}) {
+		t.Errorf("Restart and StartLimitIntervalSec are %q, want restarts without a limit", got)
 	}
 	socket := filepath.Join(t.TempDir(), "notify")
 	news := clitest.ListenAsSystemd(t, socket)
@@ -46,7 +58,7 @@ func TestUnitRestarts(t *testing.T) {
 	if err := crashed.Process.Signal(syscall.SIGABRT); err != nil {
 		t.Fatal(err)
 	}
-	final := slices.Concat([]string{"0"}, setting("SuccessExitStatus"), setting("RestartPreventExitStatus"))
+	final := setting("RestartPreventExitStatus")
 	for cause, cmd := range map[string]*exec.Cmd{"a crash": crashed, "an address that is not up yet": serve("192.0.2.99")} {
 		_ = cmd.Wait()
 		if status := strconv.Itoa(cmd.ProcessState.ExitCode()); slices.Contains(final, status) {
