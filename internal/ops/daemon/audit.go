@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"gopherwood/internal/server/audit"
+	"gopherwood/internal/shutdown"
 	"gopherwood/internal/vfs"
 )
 
@@ -25,10 +26,10 @@ func openAudit(name, dataDir string, log *slog.Logger) (*audit.Log, error) {
 	return l, nil
 }
 
-// closeAudit notes the stop. Nothing is lost that was added before.
+// closeAudit notes the stop. It waits a bounded time for the last entries, as the file may be a blocked pipe.
 func closeAudit(l *audit.Log, log *slog.Logger) {
 	l.Add(&audit.Event{User: audit.ServerUser(), Operation: audit.OpStop, Result: audit.Invoked})
-	if err := l.Close(); err != nil {
-		log.Error("closing the audit log", "error", err)
+	if err := shutdown.CloseWithin(shutdown.CloseTimeout, l.Close); err != nil {
+		log.Error("cannot close the audit log; its last entries may be lost", "error", err)
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"time"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/sys/unix"
 )
 
 // Result is how a change ended.
@@ -75,11 +77,18 @@ type Log struct {
 // Open appends to a file, or makes it. Losses are told to log.
 func Open(name string, log *slog.Logger) (*Log, error) {
 	l := &Log{name: name, log: log}
-	if err := l.open(); err != nil {
-		return nil, err
+	if !isWritablePipe(name) { // opening a pipe waits for its reader, so the writer does that
+		if err := l.open(); err != nil {
+			return nil, err
+		}
 	}
 	l.start()
 	return l, nil
+}
+
+func isWritablePipe(name string) bool {
+	info, err := os.Stat(name)
+	return err == nil && info.Mode()&os.ModeNamedPipe != 0 && unix.Access(name, unix.W_OK) == nil
 }
 
 // New writes to w, which belongs to the log's writer until Close.
