@@ -12,8 +12,6 @@ package main
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -32,9 +30,9 @@ import (
 
 func main() {
 	if code, called := arkcmd.MountHelper(os.Args, func() []*cobra.Command { return newRootCmd().Commands() }, os.Stderr); called {
-		os.Exit(code)
+		cliutil.Exit(code)
 	}
-	os.Exit(entrypoint.Main(os.Args, execute))
+	cliutil.Exit(entrypoint.Main(os.Args, execute))
 }
 
 // execute carries out a command line and returns the exit code.
@@ -42,9 +40,7 @@ func execute(args []string) int {
 	root := newRootCmd()
 	root.SetArgs(args)
 	err := root.ExecuteContext(context.Background())
-	if err != nil && !errors.Is(err, cliutil.ErrReported) {
-		fmt.Fprintln(os.Stderr, "gopherwood: "+cliutil.Explain(err))
-	}
+	cliutil.Report(os.Stderr, err)
 	cliutil.EndBySignal(err)
 	return cliutil.ExitCode(err)
 }

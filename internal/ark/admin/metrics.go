@@ -18,6 +18,7 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs"
+	"gopherwood/internal/logqueue"
 )
 
 func metricsHandler(s *server.Server) http.Handler {
@@ -95,6 +96,7 @@ func (e emitter) server(ready, leader, level int64) {
 	e.emit("ready", ready, "1 if /readyz succeeds.")
 	e.emit("metadata_leader", leader, "1 on the metadata leader, which exports the cluster-wide metrics.")
 	e.emit("feature_level", level, "Feature level that the cluster uses.")
+	e.emit("log_lines_dropped_total", logqueue.Dropped(), logqueue.DroppedHelp)
 }
 
 func (e emitter) certificate(c certs.Expiry) {

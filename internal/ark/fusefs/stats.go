@@ -4,6 +4,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"gopherwood/internal/logqueue"
 )
 
 // Stats is what a mount has done since it started.
@@ -44,6 +46,7 @@ func (s Stats) Collect(to chan<- prometheus.Metric) {
 	emit(counter, "read_bytes_total", nil, float64(s.ReadBytes), "File data read from the servers, also for the local API.")
 	emit(counter, "written_bytes_total", nil, float64(s.WrittenBytes), "File data written to them.")
 	emit(counter, "lost_changes_total", nil, float64(s.LostChanges), "Deferred changes that have failed.")
+	emit(counter, "log_lines_dropped_total", nil, float64(logqueue.Dropped()), logqueue.DroppedHelp)
 }
 
 // MetricCatalog collects each of a mount's metrics once, for the reference documentation.

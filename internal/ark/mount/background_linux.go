@@ -91,5 +91,10 @@ func OpenDefaultLog() (*os.File, error) {
 
 // OpenLog opens a file for appending.
 func OpenLog(name string) (*os.File, error) {
+	if info, err := os.Stat(name); err == nil && info.Mode()&os.ModeNamedPipe != 0 {
+		if pipe, err := os.OpenFile(name, os.O_RDWR, 0); err == nil { // O_WRONLY would wait for a reader
+			return pipe, nil
+		}
+	}
 	return os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o640)
 }

@@ -18,10 +18,12 @@ import (
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
+	"gopherwood/internal/logqueue"
 	"gopherwood/internal/shutdown"
 )
 
 func (h *hostFlags) runAgent(cmd *cobra.Command) error {
+	logqueue.Protect()
 	signals := mount.WatchSignals(cmd.Context())
 	defer signals.Release()
 	log, _ := cliutil.NewLogger(h.logLevel, "text") // check has seen the error
@@ -45,7 +47,8 @@ func (h *hostFlags) runAgent(cmd *cobra.Command) error {
 		return fmt.Errorf("%w; choose another --socket", err)
 	}
 	defer api.Close()
-	fmt.Fprintf(cmd.OutOrStdout(), "serving %s on %s; Ctrl-C stops it\n", cliutil.Escaped(h.servers), cliutil.Escaped(cfg.Socket))
+	fmt.Fprintf(logqueue.For(cmd.OutOrStdout()), "serving %s on %s; Ctrl-C stops it\n",
+		cliutil.Escaped(h.servers), cliutil.Escaped(cfg.Socket))
 	<-signals.Stop.Done()
 	return nil
 }

@@ -1,8 +1,6 @@
 package arkcmd
 
 import (
-	"errors"
-	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
@@ -36,9 +34,7 @@ func MountHelper(argv []string, commands func() []*cobra.Command, stderr io.Writ
 	if err == nil && !guard {
 		err = runMountCall(call)
 	}
-	if err != nil && !errors.Is(err, cliutil.ErrReported) {
-		fmt.Fprintln(stderr, "gopherwood: "+cliutil.Explain(err))
-	}
+	cliutil.Report(stderr, err)
 	switch cliutil.ExitCode(err) {
 	case cliutil.ExitOK:
 		return 0, true

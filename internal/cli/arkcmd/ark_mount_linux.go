@@ -13,9 +13,11 @@ import (
 
 	"gopherwood/internal/ark/mount"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/logqueue"
 )
 
 func (m *mountFlags) run(cmd *cobra.Command, dir string) error {
+	logqueue.Protect()
 	signals := mount.WatchSignals(cmd.Context())
 	defer signals.Release()
 	if m.background && !m.spawned {
@@ -87,6 +89,7 @@ func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, c
 	}
 	err = cluster.serve(stop, signals.GiveUp, mounted, log)
 	if m.spawned && err != nil { // the log is shared, so it needs the time and the mount point
+		logqueue.Flush() // makes room in a full queue
 		log.Error(cliutil.Explain(err))
 		return cliutil.ErrReported
 	} else if m.spawned {
@@ -113,7 +116,8 @@ type announcement func(dir string, log *slog.Logger, guard func(output *os.File)
 
 func (m *mountFlags) announcer(cmd *cobra.Command) (announcement, error) {
 	say := func(dir, more string) {
-		fmt.Fprintf(cmd.OutOrStdout(), "mounted %s on %s; %s\n", cliutil.Escaped(m.servers), cliutil.Escaped(dir), more)
+		fmt.Fprintf(logqueue.For(cmd.OutOrStdout()), "mounted %s on %s; %s\n",
+			cliutil.Escaped(m.servers), cliutil.Escaped(dir), more)
 	}
 	if !m.spawned {
 		return func(dir string, _ *slog.Logger, guard func(*os.File)) error {
@@ -137,7 +141,7 @@ func (m *mountFlags) announcer(cmd *cobra.Command) (announcement, error) {
 	return func(dir string, log *slog.Logger, guard func(*os.File)) error {
 		guard(file)
 		say(dir, fmt.Sprintf("process %d logs to %s", os.Getpid(), cliutil.Escaped(file.Name())))
-		if err := background.Detach(file); err != nil {
+		if err := logqueue.Redirect(func() error { return background.Detach(file) }); err != nil {
 			return err
 		}
 		log.Info("mounted", "servers", m.servers, "pid", os.Getpid())
@@ -156,7 +160,8 @@ func (m *mountFlags) openLog(cmd *cobra.Command) (*os.File, error) {
 	}
 	file, err := mount.OpenDefaultLog()
 	if err != nil {
-		fmt.Fprintf(cmd.ErrOrStderr(), "gopherwood: the mount will have no log (%s); set --log-file\n", cliutil.Explain(err))
+		fmt.Fprintf(logqueue.For(cmd.ErrOrStderr()), "gopherwood: the mount will have no log (%s); set --log-file\n",
+			cliutil.Explain(err))
 		return mount.OpenLog(os.DevNull)
 	}
 	return file, nil

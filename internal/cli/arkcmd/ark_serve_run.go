@@ -13,12 +13,14 @@ import (
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/service"
+	"gopherwood/internal/logqueue"
 	"gopherwood/internal/shutdown"
 	"gopherwood/replica"
 )
 
 // run serves until a signal or a fatal error.
 func (s *arkServeFlags) run(ctx context.Context, version string) error {
+	logqueue.Protect()
 	log, err := cliutil.NewLogger(s.logLevel, s.logFormat)
 	if err != nil {
 		return err

@@ -2,10 +2,13 @@ package cliutil
 
 import (
 	"errors"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
 	"time"
+
+	"gopherwood/internal/logqueue"
 )
 
 // CodeError is an error with an exit code of its own. Without an inner one there is nothing to say.
@@ -29,6 +32,19 @@ func (e *CodeError) Unwrap() error { return e.Err }
 // Is says of an error without a text that it has been told.
 func (e *CodeError) Is(target error) bool { return e.Err == nil && target == ErrReported }
 
+// Report prints the error that has ended a command, unless the command has done so.
+func Report(stderr io.Writer, err error) {
+	if err != nil && !errors.Is(err, ErrReported) {
+		logqueue.PrintFatal(stderr, "gopherwood: "+Explain(err))
+	}
+}
+
+// Exit flushes the queued output and ends the process.
+func Exit(code int) {
+	logqueue.Flush()
+	os.Exit(code)
+}
+
 // EndBySignal ends this process by the signal that has ended its command, so that a shell's loop around it ends, too, and a service
 // manager knows. It returns if there was none, or if nothing can end this process so: the first one of a container.
 func EndBySignal(err error) {
@@ -37,6 +53,7 @@ func EndBySignal(err error) {
 		return
 	}
 	signal.Reset(e.Signal)
+	logqueue.Flush()
 	if syscall.Kill(os.Getpid(), e.Signal) == nil && os.Getpid() != 1 {
 		time.Sleep(time.Second) // it is on its way
 	}

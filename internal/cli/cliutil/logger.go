@@ -2,10 +2,11 @@ package cliutil
 
 import (
 	"log/slog"
-	"os"
+
+	"gopherwood/internal/logqueue"
 )
 
-// NewLogger writes to standard error.
+// NewLogger writes to standard error through its queue, so a blocked reader does not block the caller.
 func NewLogger(atLeast, format string) (*slog.Logger, error) {
 	var level slog.Level
 	if err := level.UnmarshalText([]byte(atLeast)); err != nil {
@@ -14,9 +15,10 @@ func NewLogger(atLeast, format string) (*slog.Logger, error) {
 	o := &slog.HandlerOptions{Level: level}
 	switch format {
 	case "text":
-		return slog.New(slog.NewTextHandler(os.Stderr, o)), nil
+		return slog.New(slog.NewTextHandler(logqueue.Stderr, o)), nil
 	case "json":
-		return slog.New(slog.NewJSONHandler(os.Stderr, o)), nil
+		logqueue.Stderr.UseJSON()
+		return slog.New(slog.NewJSONHandler(logqueue.Stderr, o)), nil
 	}
 	return nil, Usagef("--log-format %q: give text or json", format)
 }

@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/history/change"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/logqueue"
 	"gopherwood/internal/ops/archive"
 	"gopherwood/internal/server"
 )
@@ -102,6 +103,7 @@ func (c *Client) verifyArchive(ctx context.Context, cmd *cobra.Command, dir stri
 }
 
 func (c *Client) runArchiver(ctx context.Context, dir string, f *archiveFlags) (err error) {
+	logqueue.Protect()
 	members, err := c.Clients()
 	if err != nil {
 		return err

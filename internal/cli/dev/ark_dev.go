@@ -17,6 +17,7 @@ import (
 	"gopherwood/ark"
 	"gopherwood/internal/ark/mount"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/logqueue"
 )
 
 // NewArkCommand returns the command ark dev.
@@ -42,6 +43,7 @@ On Linux, the mount or else an agent serves the local API for Python programs.`,
 }
 
 func (f *devFlags) runArk(cmd *cobra.Command, mountPoint string) error {
+	logqueue.Protect()
 	if err := f.check(); err != nil {
 		return err
 	}
@@ -70,7 +72,7 @@ func (f *devFlags) runArk(cmd *cobra.Command, mountPoint string) error {
 	defer signals.Release()
 	ctx, stopServers := context.WithCancel(context.WithoutCancel(cmd.Context())) // they outlive the mount
 	defer stopServers()
-	e := &devEnsemble{out: &prefixer{w: cmd.OutOrStdout()}, binary: binary, ctx: ctx}
+	e := &devEnsemble{out: &prefixer{w: logqueue.For(cmd.OutOrStdout())}, binary: binary, ctx: ctx}
 	f.describeArkServers(e, dir, first)
 	e.out.printf("data in %s; Ctrl-C stops all\n", dir)
 	for i := range e.args {

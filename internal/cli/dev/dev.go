@@ -20,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/logqueue"
 	"gopherwood/internal/migration/migrate"
 	"gopherwood/internal/shutdown"
 )
@@ -85,6 +86,7 @@ type devEnsemble struct {
 }
 
 func (f *devFlags) run(cmd *cobra.Command) error {
+	logqueue.Protect()
 	if err := f.check(); err != nil {
 		return err
 	}
@@ -106,7 +108,7 @@ func (f *devFlags) run(cmd *cobra.Command) error {
 	defer runtime.UnlockOSThread()
 	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	e := &devEnsemble{out: &prefixer{w: cmd.OutOrStdout()}, binary: binary, ctx: ctx}
+	e := &devEnsemble{out: &prefixer{w: logqueue.For(cmd.OutOrStdout())}, binary: binary, ctx: ctx}
 	e.console = fmt.Sprintf("http://127.0.0.1:%d/", ports[0].admin)
 	for i := range ports {
 		e.args = append(e.args, f.serveArgs(dir, ports, i))
@@ -155,7 +157,7 @@ func (f *devFlags) dir() (dir string, remove func(), err error) {
 	}
 	return dir, func() {
 		if err := os.RemoveAll(dir); err != nil {
-			fmt.Fprintln(os.Stderr, "gopherwood: the data could not be removed:", err)
+			fmt.Fprintln(logqueue.Stderr, "gopherwood: the data could not be removed:", err)
 		}
 	}, nil
 }

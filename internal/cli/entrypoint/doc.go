@@ -22,6 +22,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"gopherwood/internal/logqueue"
 	"gopherwood/internal/timetext"
 )
 
@@ -80,8 +81,8 @@ var names = map[string]func(*call) int{
 func Main(argv []string, gopherwood func(args []string) int) int {
 	timetext.UsePOSIXZone()
 	c := &call{
-		name: filepath.Base(argv[0]), args: argv[1:], getenv: os.Getenv, environ: os.Environ, in: os.Stdin, out: os.Stdout, errs: os.Stderr,
-		gopherwood: gopherwood, exec: replace, readOnly: isReadOnly,
+		name: filepath.Base(argv[0]), args: argv[1:], getenv: os.Getenv, environ: os.Environ, in: os.Stdin,
+		out: os.Stdout, errs: logqueue.Stderr, gopherwood: gopherwood, exec: replace, readOnly: isReadOnly,
 		setenv: func(name, value string) { _ = os.Setenv(name, value) }, // fails only for an invalid name or a NUL
 	}
 	if do, ok := names[c.name]; ok {

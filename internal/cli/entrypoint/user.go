@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"syscall"
+
+	"gopherwood/internal/logqueue"
 )
 
 // becomeUser gives folders to a user and its group, which have the same number, and makes the process theirs.
@@ -59,5 +61,6 @@ func replace(args []string) error {
 	if err != nil {
 		return fmt.Errorf("there is no program %s in this image; for a Gopherwood command, run: gopherwood %s", args[0], args[0])
 	}
+	logqueue.Flush()
 	return fmt.Errorf("%s: %w", path, syscall.Exec(path, args, os.Environ()))
 }

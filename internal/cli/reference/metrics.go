@@ -62,7 +62,8 @@ func Metrics(server, replica string) (string, error) {
 	p.metrics(parseMetrics(replica))
 	p.heading(2, "Ark")
 	p.prose("At `/metrics` of `gopherwood ark serve`. Every server exports `ark_ready`, `ark_metadata_leader`, " +
-		"`ark_feature_level` and `ark_disk_*`; only the metadata leader exports the others.")
+		"`ark_feature_level`, `ark_log_lines_dropped_total` and `ark_disk_*`; " +
+		"only the metadata leader exports the others.")
 	ark, err := gather(arkadmin.MetricCatalog)
 	p.metrics(ark)
 	p.heading(3, "Mounts")

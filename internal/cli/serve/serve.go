@@ -13,6 +13,7 @@ import (
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/governor"
 	"gopherwood/internal/cli/service"
+	"gopherwood/internal/logqueue"
 	"gopherwood/internal/memlimit"
 	"gopherwood/internal/ops/daemon"
 )
@@ -48,6 +49,7 @@ that.
 Exit codes: 0 stopped by a signal, 1 fatal error, 2 invalid configuration.`,
 		Args: cliutil.UsageArgs(cobra.NoArgs),
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			logqueue.Protect()
 			s.version = cmd.Root().Version
 			if err := s.resolve(); err != nil {
 				return err

@@ -15,6 +15,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/watchdog"
+	"gopherwood/internal/logqueue"
 )
 
 // The exit codes of commands that run another one, as timeout(1) has them. Everything else is that one's own.
@@ -78,7 +79,7 @@ func (c *child) run(ctx context.Context, signals <-chan os.Signal) error {
 	job := watchdog.Job{
 		Args: c.args, Env: c.env, Stdin: c.in, Stdout: c.out, Stderr: c.err,
 		Grace: c.grace, Descendants: c.lease != nil, Foreground: c.lent, Lease: c.lease, Ended: c.ended,
-		Warn: func(text string) { fmt.Fprintln(c.err, "gopherwood: "+text) },
+		Warn: func(text string) { fmt.Fprintln(logqueue.For(c.err), "gopherwood: "+text) },
 	}
 	if c.in == nil {
 		job.Stdin = os.Stdin

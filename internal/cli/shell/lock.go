@@ -14,6 +14,7 @@ import (
 	"gopherwood/client/recipe"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/watchdog"
+	"gopherwood/internal/logqueue"
 )
 
 // holder runs a command while it holds something.
@@ -94,6 +95,7 @@ func checkOwnPath(path string) error { return ownError(checkPath(path)) }
 
 // run waits for what hold waits for, and runs the command behind the path while it lasts.
 func (h *holder) run(cmd *cobra.Command, args []string, what string, hold contender) error {
+	logqueue.Protect()
 	signals, stop := catchSignals()
 	defer stop()
 	ctx, cancel := context.WithCancel(cmd.Context())
@@ -148,7 +150,7 @@ func runHolding(cmd *cobra.Command, command []string, what string, c *client.Cli
 		err = &cliutil.CodeError{Err: fmt.Errorf("%s is lost, so the command was stopped: %w", what, cause), Code: ExitOwn}
 	}
 	if left := held.Release(); left != nil {
-		fmt.Fprintln(cmd.ErrOrStderr(), "gopherwood: "+cliutil.Explain(left))
+		fmt.Fprintln(logqueue.For(cmd.ErrOrStderr()), "gopherwood: "+cliutil.Explain(left))
 	}
 	return err
 }

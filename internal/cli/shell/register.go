@@ -21,6 +21,7 @@ import (
 	"gopherwood/client/recipe"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/discovery/catalog"
+	"gopherwood/internal/logqueue"
 	"gopherwood/zk"
 )
 
@@ -154,13 +155,14 @@ func (r *registration) ownHost() (string, error) {
 }
 
 func (r *registration) run(cmd *cobra.Command, command []string) error {
+	logqueue.Protect()
 	var o client.Options
 	if err := r.complete(&o); err != nil {
 		return ownError(err)
 	}
 	o.SessionTimeout = r.session
 	r.say = func(format string, args ...any) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "gopherwood: "+format+"\n", args...)
+		fmt.Fprintf(logqueue.For(cmd.ErrOrStderr()), "gopherwood: "+format+"\n", args...)
 	}
 	if catalog.Canonical(zk.Base(r.path)) == "" {
 		r.say("warning: %q can't be a DNS name, which needs an ASCII letter or digit in each part; only ZooKeeper's clients will find it", zk.Base(r.path))

@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/logqueue"
 	"gopherwood/zk"
 )
 
@@ -69,7 +70,7 @@ func (f *watchFlags) follow(ctx context.Context, s *Shell, cmd *cobra.Command, a
 	q := s.inquire(first)
 	c, err := s.connect(first, client.Options{
 		WatchBuffer: watchBuffer,
-		OnState:     func(change client.StateChange) { reportState(cmd.ErrOrStderr(), change) },
+		OnState:     func(change client.StateChange) { reportState(logqueue.For(cmd.ErrOrStderr()), change) },
 	})
 	if err = q.explain(err); err != nil {
 		return err

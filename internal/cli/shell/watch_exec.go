@@ -10,6 +10,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/logqueue"
 )
 
 const execHelp = `With --exec, a command runs once at the start and again after changes, never concurrently. Changes during a
@@ -21,6 +22,7 @@ const execGrace = 10 * time.Second
 
 // runEach runs the command behind the path for the events of a watch.
 func (f *watchFlags) runEach(ctx context.Context, s *Shell, cmd *cobra.Command, command []string, c *client.Client, w *client.Watch) error {
+	logqueue.Protect()
 	signals, stop := catchSignals()
 	defer stop()
 	var input bytes.Buffer
@@ -33,7 +35,8 @@ func (f *watchFlags) runEach(ctx context.Context, s *Shell, cmd *cobra.Command, 
 		case code == ExitNotFound || code == exitCantRun:
 			return &cliutil.CodeError{Err: fmt.Errorf("%s can't be run", command[0]), Code: code}
 		case code != 0:
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s exited with code %d; the next change runs it again\n", command[0], code)
+			fmt.Fprintf(logqueue.For(cmd.ErrOrStderr()), "%s exited with code %d; the next change runs it again\n",
+				command[0], code)
 		}
 		input.Reset()
 		for first := true; first || len(w.Events()) > 0; first = false {

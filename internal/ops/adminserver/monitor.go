@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"gopherwood/internal/logqueue"
 	"gopherwood/internal/member"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/metrics"
@@ -71,6 +72,7 @@ func (o *Operator) general(a *server.Account) []sample {
 		{"local_sessions", 0, gauge, "Always 0: local sessions are not counted."},
 		{"open_file_descriptor_count", open, gauge, "Open file descriptors of the process."},
 		{"max_file_descriptor_count", limit, gauge, "Limit of open file descriptors."},
+		{"log_lines_dropped", logqueue.Dropped(), counter, logqueue.DroppedHelp},
 		{"last_zxid", a.Zxid, gauge, "Zxid of the last transaction that this server has applied."},
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"gopherwood/internal/logqueue"
 )
 
 // metrics are an Archiver's. docs/operations/backup-restore.md lists them.
@@ -39,6 +41,8 @@ func newMetrics(untilMs int64) *metrics {
 	m.pollFailures = counter("poll_failures_total", "Failed attempts to fetch and store changes.")
 	m.backupFailures = counter("backup_failures_total", "Failed attempts to take a backup.")
 	m.verifyFailures = counter("verify_failures_total", "Checks that found damage, or a backup that the changes before it do not lead to.")
+	with.NewCounterFunc(prometheus.CounterOpts{Name: prefix + "log_lines_dropped_total", Help: logqueue.DroppedHelp},
+		func() float64 { return float64(logqueue.Dropped()) })
 	m.current.Store(new(time.Now()))
 	if untilMs != 0 {
 		m.caughtUp(time.UnixMilli(min(untilMs, time.Now().UnixMilli()))) // a time in the future would hide the lag
