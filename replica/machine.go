@@ -112,7 +112,8 @@ type MessageHandler interface {
 // Digester may be implemented by a state machine that can say in one number, cheaply, what its state is: a sum over
 // hashes of its parts, for example, brought up to date by each command. Members compare their digests every few
 // seconds. A member whose digest differs from that of a majority of the voters logs an error and stops, also if it
-// leads. If no majority agrees within some seconds, those stop that differ from the leader.
+// leads. If no majority agrees within some seconds, all keep running, and those that differ from the leader log an
+// error and set Status.Disputed.
 type Digester interface {
 	Digest() uint64
 }

@@ -42,6 +42,8 @@ type Status struct {
 	Restoring bool
 	// Stalled is true while the state machine has made no progress for Config.ApplyTimeout.
 	Stalled bool
+	// Disputed is true while this member's digest differs from the leader's, and no majority decides; see Digester.
+	Disputed bool
 	// ApplyLag is, with AsyncApply, at least how long the oldest committed command has been waiting for the state machine.
 	ApplyLag time.Duration
 	// Lists compares the members with Config.Peers of this server and of those connected to it.
@@ -199,7 +201,8 @@ func statusOf(of *node.Status) Status {
 		RaftID: uint64(of.RaftID), Origin: uint64(of.Origin), Leadership: leadershipOf(of.Leadership), Role: of.Role, Applied: of.Applied, Commit: of.Commit,
 		LastIndex: of.LastIndex, SnapshotIndex: of.SnapshotIndex, LogBytes: of.LogBytes, TimeMs: of.TimeMs, Commands: of.Commands,
 		QuorumConnected: of.QuorumPresent, WriteAge: duration(of.WriteAgeMs), CommitWait: duration(of.CommitWaitMs),
-		Pending: of.Pending, Joint: of.Joint, Restoring: of.Restoring, Stalled: of.Stalled, Members: make([]MemberStatus, 0, len(of.Members)),
+		Pending: of.Pending, Joint: of.Joint, Restoring: of.Restoring, Stalled: of.Stalled, Disputed: of.Disputed,
+		Members: make([]MemberStatus, 0, len(of.Members)),
 	}
 	for _, m := range of.Members {
 		s.Members = append(s.Members, MemberStatus{

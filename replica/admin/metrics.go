@@ -27,6 +27,8 @@ func (h *handler) metrics(w http.ResponseWriter, _ *http.Request) {
 	b.one("gauge", "disk_full", "1 while a full disk blocks writes.", bit(s.DiskFull))
 	b.one("gauge", "snapshot_failed", "1 if the last snapshot attempt failed.", bit(s.SnapshotError != ""))
 	b.one("gauge", "apply_stalled", "1 while the state machine has made no progress for ApplyTimeout.", bit(s.Stalled))
+	b.one("gauge", "state_disputed", "1 while this server's digest differs from the leader's, and no majority decides.",
+		bit(s.Disputed))
 	b.one("gauge", "apply_lag_seconds", "With AsyncApply, how long committed commands have been waiting for the state machine.", s.LagSeconds)
 	b.one("gauge", "restoring", "1 while a snapshot from the leader is being restored.", bit(s.Restoring))
 	b.one("gauge", "stopped", "1 if the replica has stopped.", bit(s.Stopped != ""))

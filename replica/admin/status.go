@@ -42,6 +42,7 @@ type Status struct {
 	Durable       bool    `json:"durable,omitempty"`           // the state is in a database
 	Restoring     bool    `json:"restoring,omitempty"`         // the member is loading a snapshot from the leader
 	Stalled       bool    `json:"stalled,omitempty"`           // its state machine makes no progress
+	Disputed      bool    `json:"disputed,omitempty"`          // its digest differs from the leader's
 	LagSeconds    float64 `json:"apply_lag_seconds,omitempty"` // replica.Status.ApplyLag
 	Stopped       string  `json:"stopped,omitempty"`           // the error that stopped the replica, if any
 
@@ -128,7 +129,7 @@ func StatusOf(r *replica.Replica) *Status {
 		Pending: s.Pending, Joint: s.Joint, Forming: s.Forming, Machine: r.Machine(), Phase: p.Phase.String(), Done: p.Done, Total: p.Total,
 		LeftSeconds: p.Left.Seconds(), DiskFull: s.DiskFull, SnapshotError: s.SnapshotError, ClockMs: time.Now().UnixMilli(), Go: runtime.Version(),
 	}
-	out.Durable, out.Restoring, out.Stalled = s.Durable, s.Restoring, s.Stalled
+	out.Durable, out.Restoring, out.Stalled, out.Disputed = s.Durable, s.Restoring, s.Stalled, s.Disputed
 	out.Name, out.LagSeconds = r.Name(), s.ApplyLag.Seconds()
 	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumConnected, s.WriteAge.Seconds(), s.CommitWait.Seconds()
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)

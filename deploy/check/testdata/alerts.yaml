@@ -58,6 +58,15 @@ tests:
       - {expr: *firing, eval_time: 5m}
       - {expr: *firing, eval_time: 10m, exp_samples: [{labels: '{alertname="GopherwoodLeaderChanges", job="bad"}', value: 1}]}
 
+  - name: GopherwoodStateDisputed
+    interval: 15s
+    input_series:
+      - {series: 'raft_state_disputed{job="j", instance="bad"}', values: 0x20 1x20 0x20}
+      - {series: 'raft_state_disputed{job="j", instance="b"}', values: 0x60}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 8m, exp_samples: [{labels: '{alertname="GopherwoodStateDisputed", job="j", instance="bad"}', value: 1}]}
+      - {expr: *firing, eval_time: 14m}
+
   - name: GopherwoodDiskFull
     interval: 15s
     input_series:

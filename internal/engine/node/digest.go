@@ -15,9 +15,10 @@ import (
 // origin 0. Every replica computes its digest there and reports it to the others (report.go). A replica that a majority
 // of the voters contradicts must not serve any more (Host.Diverged), leader or not.
 //
-// Without such a majority the leader counts as right: a follower that differs from it waits disputeTimeouts for more
-// votes, and then stops. For members that send no reports, each check also carries the leader's digest of the check
-// before. That one may be from a leader that was outvoted later, so it only opens a dispute, too.
+// Without such a majority no replica stops: the leader may be the wrong one, or the digest itself, and stopping its
+// followers would cost the quorum. A follower that differs from it waits disputeTimeouts for more votes, and then tells
+// the operator. For members that send no reports, each check also carries the leader's digest of the check before. That
+// one may be from a leader that was outvoted later, so it only opens a dispute, too.
 type digests struct {
 	own        []digest // of the last keptDigests checks, oldest first
 	at         uint64   // commands applied when the leader made its last check
@@ -26,9 +27,10 @@ type digests struct {
 	unverified bool     // the state was loaded from disk, and there was no check since
 	suspect    bool     // likewise, and no majority has agreed with it since
 
-	dispute *DivergedError // with a leader; nil: none
-	waited  int            // ticks of the dispute under the present leader
-	stopped bool           // Host.Diverged was called
+	dispute  *DivergedError // with a leader; nil: none
+	waited   int            // ticks of the dispute under the present leader
+	reported bool           // the dispute has outlasted disputeTimeouts
+	stopped  bool           // Host.Diverged was called
 }
 
 // digest is that of a replica's state at an index.
@@ -44,29 +46,24 @@ const (
 // checkOrigin marks the segment of a check; no server has number 0.
 const checkOrigin = 0
 
-// DivergedError says that this replica's state differs from the majority's, or from the leader's.
+// DivergedError says that this replica's state differs from the majority's.
 type DivergedError struct {
 	Index        uint64 // of the log
 	Mine, Theirs uint64 // digests of the state there
-	Outvoted     bool   // Theirs is the digest of a majority of the voters; otherwise the leader's
 	OnDisk       bool   // its state is Durable, or outvoted ever since it loaded its snapshot, so a restart would not correct it
 }
 
 // Error names the place and both digests, and says what to do.
 func (e *DivergedError) Error() string {
-	if e.Outvoted {
-		remedy := "start it again to rebuild its state from its log, or with an empty data directory"
-		if e.OnDisk {
-			remedy = "start it again, and it moves its log aside and rejoins as a new member"
-		}
-		return fmt.Sprintf("node: this server's state has diverged: at index %d its digest is %016x, and that of a majority of the voters is %016x; "+
-			"check its hardware; %s", e.Index, e.Mine, e.Theirs, remedy)
+	remedy := "start it again to rebuild its state from its log, or with an empty data directory"
+	if e.OnDisk {
+		remedy = "start it again, and it moves its log aside and rejoins as a new member"
 	}
-	return fmt.Sprintf("node: the state at index %d has digest %016x here and %016x at the leader, and there is no majority to decide which is correct; start all "+
-		"voters and then this server again, or compare the members' digests and let the diverged member rejoin with an empty data directory", e.Index, e.Mine, e.Theirs)
+	return fmt.Sprintf("node: this server's state has diverged: at index %d its digest is %016x, "+
+		"and that of a majority of the voters is %016x; check its hardware; %s", e.Index, e.Mine, e.Theirs, remedy)
 }
 
-func (d *digests) wantsCheck() bool { return d.unverified || d.dispute != nil }
+func (d *digests) wantsCheck() bool { return d.unverified || (d.dispute != nil && !d.reported) }
 
 // find returns the digest at index.
 func find(all []digest, index uint64) (digest, bool) {
@@ -88,7 +85,7 @@ func (d *digests) leaderHas(theirs digest) {
 	}
 }
 
-// tickDigests proposes the checks that are due, and ends a dispute that no majority settles.
+// tickDigests proposes the checks that are due, and reports a dispute that no majority settles.
 func (n *Node) tickDigests() {
 	d := &n.digests
 	due := n.ticks%digestTicks == 0 && n.commands != d.at && n.ticks-d.atTick >= digestRest*n.quorumWriteTicks()
@@ -99,15 +96,21 @@ func (n *Node) tickDigests() {
 		d.dispute = nil
 	}
 	if d.dispute == nil || n.leadTick == n.ticks-1 {
-		d.waited = 0
+		d.waited, d.reported = 0, false
 		return
 	}
 	_, leaderReports := n.reports.from[n.lead]
 	if !n.Current() || leaderReports && n.agreed(digest{d.dispute.Index, d.dispute.Mine}) {
 		return // a later check may settle it, or the leader is about to stop
 	}
-	if d.waited++; d.waited > disputeTimeouts*n.cfg.ElectionTicks {
-		n.diverged(d.dispute)
+	if d.waited++; d.waited > disputeTimeouts*n.cfg.ElectionTicks && !d.reported {
+		d.reported = true
+		n.log.Error("this server's state differs from the leader's, and there is no majority to decide which is "+
+			"correct; both keep serving; start all voters, or restart one server at a time", "index", d.dispute.Index,
+			"digest", fmt.Sprintf("%016x", d.dispute.Mine), "leader_digest", fmt.Sprintf("%016x", d.dispute.Theirs))
+		if planted.LeaderDigestWins.On() {
+			n.diverged(d.dispute)
+		}
 	}
 }
 
@@ -165,7 +168,7 @@ func (n *Node) compareDigests() {
 		}
 		for id := range ids(n.confState.GetVoters()) {
 			if theirs, ok := find(n.reports.from[id].digests, mine.index); ok && n.agreed(theirs) {
-				n.diverged(&DivergedError{Index: mine.index, Mine: mine.sum, Theirs: theirs.sum, Outvoted: true, OnDisk: n.digests.suspect || n.durable != nil})
+				n.diverged(&DivergedError{Index: mine.index, Mine: mine.sum, Theirs: theirs.sum, OnDisk: n.digests.suspect || n.durable != nil})
 				return
 			}
 		}

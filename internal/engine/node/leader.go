@@ -131,6 +131,8 @@ type Status struct {
 	// Restoring is true while a snapshot from the leader is being loaded, and Stalled while the state machine has made no
 	// progress for Config.ApplyTimeoutTicks.
 	Restoring, Stalled bool
+	// Disputed is true while this member's digest differs from the leader's, and no majority decides.
+	Disputed bool
 	// LagTicks is at least how long the oldest committed entry has been waiting for an Applier.
 	LagTicks uint64
 	// WriteAgeMs is how long the log write in flight has taken, and CommitWaitMs how long writes have been waiting without
@@ -153,6 +155,7 @@ func (n *Node) Status() Status {
 		Pending: int(n.origin.next - 1 - n.origin.acked), Joint: n.joint(), Restoring: n.restoring,
 		WriteAgeMs: n.writeAgeMs(), CommitWaitMs: n.msOf(n.ticks - n.commitWait.tick), QuorumPresent: n.QuorumPresent(),
 	}
+	st.Disputed = n.digests.reported
 	if q := n.queue; q != nil {
 		st.Applied, st.Commands, st.Pending, st.Stalled = q.finished.index, q.commands, int(n.origin.next-1-q.acked), q.stalled
 		st.LagTicks = n.ticks - q.lag.tick

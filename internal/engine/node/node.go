@@ -33,7 +33,7 @@ type Host interface {
 	Acked(c *Chunk)
 	// MembersChanged says who the members are now; the slice is not to be changed or kept.
 	MembersChanged(m []peer.Member)
-	// Diverged says that this replica's state differs from the majority's or the leader's. It must not serve any more.
+	// Diverged says that this replica's state differs from the majority's. It must not serve any more.
 	Diverged(err *DivergedError)
 }
 

@@ -82,7 +82,7 @@ func TestDivergedLeaderIsOutvoted(t *testing.T) {
 	for range 3 {
 		c.write("more", digestTicks)
 	}
-	if leader.diverged == nil || !leader.diverged.Outvoted || a.dead || b.dead {
+	if leader.diverged == nil || a.dead || b.dead {
 		t.Fatalf("leader: %v; followers: %v, %v", leader.diverged, a.diverged, b.diverged)
 	}
 	c.wantJournals([]string{"first", "more", "more", "more"})
@@ -94,19 +94,34 @@ func TestDisputeIsSettledWhenTheThirdVoterReturns(t *testing.T) {
 	c.kill(b)
 	leader.sm.commands[0] = "bit rot"
 	c.write("more", 2*digestTicks)
-	if a.diverged == nil || a.diverged.Outvoted || leader.dead {
+	if a.dead || leader.dead || !a.node.Status().Disputed {
 		t.Fatalf("without a majority: follower %v, leader %v", a.diverged, leader.diverged)
 	}
-	a.restartWith(a.copyOfLog())
 	b.restartWith(b.copyOfLog())
 	c.tick(200)
 	c.write("again", 3*digestTicks)
-	if !leader.dead || a.dead || b.dead {
+	if !leader.dead || a.dead || b.dead || a.node.Status().Disputed {
 		t.Errorf("with a majority: leader %v; followers %v, %v", leader.diverged, a.diverged, b.diverged)
 	}
 }
 
-func TestFollowersStopIfALeaderWithoutReportsDiffers(t *testing.T) {
+// A digest that depends on more than the commands differs on every server.
+func TestDigestsThatAllDifferStopNoServer(t *testing.T) {
+	c, leader, a, b := threeWithoutSnapshots(t)
+	a.sm.commands[0], b.sm.commands[0] = "one", "another"
+	c.write("more", 3*digestTicks)
+	for _, m := range c.members {
+		if m.dead || m.node.Status().Disputed != (m != leader) {
+			t.Fatalf("server %d: %v, %+v", m.id.Server(), m.diverged, m.node.Status())
+		}
+	}
+	before := leader.node.applied
+	if c.tick(digestTicks); leader.node.applied != before {
+		t.Error("checks that settle nothing are repeated while there are no writes")
+	}
+}
+
+func TestFollowersReportALeaderWithoutReportsThatDiffers(t *testing.T) {
 	c, leader, a, b := threeWithoutSnapshots(t)
 	c.drop = func(m *peer.Message) bool {
 		return isReport(m) && (m.From == leader.id || m.To.Server() == leader.id.Server())
@@ -117,7 +132,7 @@ func TestFollowersStopIfALeaderWithoutReportsDiffers(t *testing.T) {
 	leader.sm.commands[0] = "bit rot"
 	c.write("more", digestTicks)
 	c.write("more", 2*digestTicks)
-	if a.diverged == nil || b.diverged == nil {
+	if a.dead || b.dead || !a.node.Status().Disputed || !b.node.Status().Disputed {
 		t.Errorf("followers: %v, %v", a.diverged, b.diverged)
 	}
 }

@@ -239,6 +239,8 @@ func raftSamples(a *server.Account, st replica.Status, configured int) []sample 
 		{"raft_applied_index", int64(st.Applied), gauge, "Index of the last Raft entry applied by this server."},
 		{"raft_log_bytes", st.LogBytes, gauge, "Size of the Raft log since the last snapshot, in bytes."},
 		{"server_list_differences", int64(len(st.OwnList().Differences)), gauge, "Differences between this server's configured server list and the actual membership."},
+		{"raft_state_disputed", boolean(st.Disputed), gauge,
+			"1 while this server's digest differs from the leader's, and no majority decides."},
 		{"disk_full", boolean(st.DiskFull), gauge, "1 while a full disk blocks writes and new sessions."},
 	}
 	all = append(all, slownessSamples(&st)...)

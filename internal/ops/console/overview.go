@@ -160,7 +160,7 @@ func (c *Console) statusBy(f said, m *admin.Member, own *admin.Status) *admin.St
 	s := &admin.Status{
 		Server: m.Server, RaftID: m.RaftID, Ensemble: own.Ensemble, Role: f["server_state"], Leader: own.Leader, Term: uint64(f.int("raft_term")), Applied: uint64(f.int("raft_applied_index")),
 		Commit: uint64(f.int("raft_commit_index")), LogBytes: f.int("raft_log_bytes"), DiskFull: f.int("disk_full") == 1, Phase: replica.Running.String(),
-		QuorumConnected: own.QuorumConnected && m.Connected,
+		QuorumConnected: own.QuorumConnected && m.Connected, Disputed: f.int("raft_state_disputed") == 1,
 	}
 	if s.Role == "looking" {
 		s.Leader = 0

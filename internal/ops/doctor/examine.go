@@ -121,6 +121,10 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	if s.DiskFull {
 		r.Add("error", s.Server, "free space on its data directory's filesystem, or on its log directory's", "its disk is full; writes are blocked")
 	}
+	if s.Disputed {
+		r.Add("error", s.Server, "start all voters; if they are running, restart one server at a time",
+			"its state differs from the leader's, and there is no majority to decide which is correct")
+	}
 	switch {
 	case s.Stalled:
 		r.Add("error", s.Server, "check its database and disk, and take a goroutine dump; restart it if it does not recover", "its state machine is not making progress, at index %d", s.Applied)

@@ -50,6 +50,8 @@ func TestExamine(t *testing.T) {
 		{"no leader", func(s *admin.Status) { s.Leader, s.Leads = 0, false }, []Finding{{"error", 1, "it has no leader", "cluster recover"}}},
 		{"disk full", func(s *admin.Status) { s.DiskFull = true }, []Finding{{"error", 1, "its disk is full", "free space"}}},
 		{"stalled", func(s *admin.Status) { s.Stalled, s.Applied = true, 7 }, []Finding{{"error", 1, "its state machine is not making progress, at index 7", "check its database"}}},
+		{"disputed", func(s *admin.Status) { s.Disputed = true },
+			[]Finding{{"error", 1, "its state differs from the leader's", "start all voters"}}},
 		{"restoring", func(s *admin.Status) { s.Restoring = true }, []Finding{{"warning", 1, "it is restoring a snapshot", "wait"}}},
 		{"slow", func(s *admin.Status) { s.LagSeconds = 9 }, []Finding{{"warning", 1, "its state machine is more than 9 s behind", "reduce the write load"}}},
 		{"no transfer", func(s *admin.Status) { s.SnapshotError, s.Durable = "no space", true }, []Finding{{"error", 1, "transfer of the state failed", "both data directories"}}},

@@ -56,6 +56,14 @@ groups:
             Writes pause during each election. Look for a server in a restart loop, CPU or memory starvation, or packet
             loss.
 
+      - alert: GopherwoodStateDisputed
+        expr: raft_state_disputed == 1 # the server has already waited for a majority
+        labels: {severity: critical}
+        annotations:
+          summary: The state of {{ $labels.instance }} differs from the leader's.
+          description: >-
+            No majority decides which is correct. Start all voters; if they are running, restart one server at a time.
+
       - alert: GopherwoodDiskFull
         expr: disk_full == 1 # writes are already blocked
         labels: {severity: critical}
