@@ -7,15 +7,16 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"syscall"
 
 	"gopherwood/internal/vfs"
 )
 
-// load reads the block headers of all segments. What it cannot read is left for the first sweep to delete.
+// load reads the block headers of all segments. What is damaged is left for the first sweep to delete.
 func (w *writer) load() (stored []*block) {
 	files, err := w.opts.FS.List(w.opts.Dir)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		w.unreadable(w.opts.Dir, err)
+	if err != nil && !isAbsent(err) {
+		w.suspend(w.opts.Dir, err)
 	}
 	w.held.unswept = !errors.Is(err, fs.ErrNotExist) // a missing directory is created only by the first write
 	var names []segmentName
@@ -30,8 +31,13 @@ func (w *writer) load() (stored []*block) {
 		if i+1 < len(names) && names[i+1].number == name.number {
 			continue // a crash interrupted its replacement
 		}
+		f, err := w.opts.FS.Open(w.path(name))
+		if err != nil {
+			w.suspend(w.path(name), err)
+			break
+		}
 		s := &segment{name: name}
-		blocks, err := s.load(w.opts.FS, w.path(name))
+		blocks, err := s.load(f)
 		if err != nil {
 			w.unreadable(w.path(name), err)
 		}
@@ -44,7 +50,22 @@ func (w *writer) load() (stored []*block) {
 		}
 		w.segments, stored = append(w.segments, s), append(stored, blocks...)
 	}
+	if w.suspended != nil {
+		w.segments = nil
+		return nil
+	}
 	return stored
+}
+
+func isAbsent(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR)
+}
+
+// suspend keeps this process from using or deleting any of the files, after an error that says nothing about the
+// records in them, such as a wrong owner.
+func (w *writer) suspend(file string, err error) {
+	w.suspended = fmt.Errorf("the stored history is kept, but not used; repair or remove %s, and restart: %w",
+		file, err)
 }
 
 func (w *writer) unreadable(file string, err error) {
@@ -53,11 +74,8 @@ func (w *writer) unreadable(file string, err error) {
 }
 
 // load returns the segment's blocks, and an error if any are lost. If a crash left it unfinished, load finishes it.
-func (s *segment) load(fsys vfs.FS, file string) ([]*block, error) {
-	f, err := fsys.Open(file)
-	if err != nil {
-		return nil, err
-	}
+// It closes f.
+func (s *segment) load(f vfs.File) (_ []*block, err error) {
 	var durable, indexBytes int64
 	if s.sizeBytes, err = f.Size(); err == nil {
 		durable, indexBytes, err = readSegmentHeader(f, s.sizeBytes)
@@ -175,11 +193,11 @@ func readHeader(f io.ReaderAt, offset, sizeBytes int64) (*block, error) {
 // identityFile holds the ensemble's ID, followed by its checksum.
 const identityFile = "ensemble"
 
-// loadIdentity returns "" if none is stored, and an ID that no ensemble has if it is unreadable.
+// loadIdentity returns "" if none is stored, or if it is unreadable.
 func (w *writer) loadIdentity() string {
 	file := path.Join(w.opts.Dir, identityFile)
 	b, err := vfs.ReadFile(w.opts.FS, file, maxIdentityBytes)
-	if errors.Is(err, fs.ErrNotExist) {
+	if isAbsent(err) {
 		return ""
 	}
 	if n := len(b) - 4; err == nil && n >= 0 && le.Uint32(b[n:]) == checksum(b[:n]) {
@@ -188,8 +206,8 @@ func (w *writer) loadIdentity() string {
 	if err == nil {
 		err = errDamaged
 	}
-	w.unreadable(file, err)
-	return "\x00"
+	w.suspend(file, err)
+	return ""
 }
 
 func (w *writer) storeIdentity(ensemble string) error {

@@ -26,6 +26,10 @@ func (w *writer) retire() {
 		if last {
 			w.keepPosition()
 		}
+		if missing > 0 {
+			w.shortage.unseen += s.sizeBytes
+			w.opts.Log.Warn("disk space is low; deleting the oldest history early", "file", w.path(s.name))
+		}
 		w.held.dropSegment(s)
 		missing, excess = missing-s.sizeBytes, excess-s.sizeBytes
 		if last {
@@ -69,7 +73,24 @@ func (w *writer) missingBytes() int64 {
 	if err != nil {
 		return 0
 	}
-	return int64(minFree) - int64(min(free, math.MaxInt64))
+	return w.shortage.missing(int64(minFree), int64(min(free, math.MaxInt64)))
+}
+
+// shortage keeps one lack of space from being paid for again in every round. A file system may report freed space late,
+// or never if one of its snapshots holds the files.
+type shortage struct {
+	free   int64 // bytes, at the last look
+	unseen int64 // bytes that were deleted for this shortage, and have not shown up as free
+}
+
+// missing counts the unseen bytes as free. Other files may have taken them instead, so it does that only while half of
+// the reserve is left for the Raft log.
+func (s *shortage) missing(reserve, free int64) int64 {
+	s.unseen, s.free = max(0, s.unseen-max(0, free-s.free)), free
+	if free >= reserve || free < reserve/2 {
+		s.unseen = 0
+	}
+	return reserve - free - s.unseen
 }
 
 // purge removes the records up to a zxid.

@@ -17,6 +17,9 @@ const rewriteFile = "rewrite.tmp"
 // sweep makes the files hold exactly the stored blocks, and then stores the ensemble's ID. Nothing may be written until it
 // has succeeded: dropped history must not turn up again next to newer history, or under another ID.
 func (w *writer) sweep() error {
+	if w.suspended != nil {
+		return w.suspended
+	}
 	for {
 		a := w.held.agenda()
 		if !a.unswept {

@@ -18,6 +18,8 @@ type writer struct {
 	ensemble   string // as stored
 	packer     packer
 	expiry     expiry
+	shortage   shortage
+	suspended  error     // see suspend
 	low        bool      // too little is free, and nothing is left to delete
 	dirtySince time.Time // when the tail was first seen with something new
 	unsynced   error     // why blocks that were written since the last sync may not be durable
