@@ -177,7 +177,7 @@ func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, e
 	v, since := c.view()
 	defer v.Names.Release()
 	quarantine := c.l.m.cfg.Quarantine
-	if since != 0 && c.state.clock.hasPassed(time.UnixMicro(since), quarantine) {
+	if since != 0 && c.state.clock.HasPassed(time.UnixMicro(since), quarantine) {
 		o.ExpiredBefore = since
 	}
 	r, err := fsck.Run(ctx, c, v, o)

@@ -5,9 +5,10 @@ import (
 	"time"
 )
 
-// clock is the wall-clock time that the metadata servers agree on (replica.Ticker), for periods that outlast a leader.
+// Clock is the wall-clock time that the metadata servers agree on (replica.Ticker), for periods that outlast a leader.
 // Shorter ones use the monotonic clock. The log's time suits neither: a wrong clock can leave it far ahead.
-type clock struct {
+// A storage server keeps one of its own time, to notice when that jumps. The zero value is ready for use.
+type Clock struct {
 	mu     sync.Mutex
 	agreed time.Time // at the last tick
 	ticked time.Time // local time of the last tick; zero before the first
@@ -16,9 +17,10 @@ type clock struct {
 }
 
 // Tick implements replica.Ticker.
-func (s *State) Tick(nowMs int64) { s.clock.set(time.UnixMilli(nowMs)) }
+func (s *State) Tick(nowMs int64) { s.clock.Set(time.UnixMilli(nowMs)) }
 
-func (c *clock) set(agreed time.Time) {
+// Set gives the clock a reading of the wall clock, without a monotonic part.
+func (c *Clock) Set(agreed time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
@@ -31,7 +33,7 @@ func (c *clock) set(agreed time.Time) {
 }
 
 // now returns the local time, which is more precise, unless it is too far from the agreed time.
-func (c *clock) now() time.Time {
+func (c *Clock) now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	local := time.Now()
@@ -41,9 +43,9 @@ func (c *clock) now() time.Time {
 	return local
 }
 
-// hasPassed reports whether a period has elapsed since a time, with enough certainty to delete data. A clock jump
+// HasPassed reports whether a period has elapsed since a time, with enough certainty to delete data. A clock jump
 // restarts the period. After startup, the clock has up to clockProbation to be corrected.
-func (c *clock) hasPassed(since time.Time, period time.Duration) bool {
+func (c *Clock) HasPassed(since time.Time, period time.Duration) bool {
 	passed := c.now().Sub(since) > period
 	c.mu.Lock()
 	defer c.mu.Unlock()

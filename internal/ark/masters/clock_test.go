@@ -62,7 +62,7 @@ func TestQuarantineOutlastsAJumpOfTheClock(t *testing.T) {
 			t.Helper()
 			time.Sleep(d)
 			s.Tick(time.Now().Add(off).UnixMilli())
-			if got := s.clock.hasPassed(since, DefaultQuarantine); got != want || s.clock.now().Sub(time.Now().Add(off)).Abs() > time.Second {
+			if got := s.clock.HasPassed(since, DefaultQuarantine); got != want || s.clock.now().Sub(time.Now().Add(off)).Abs() > time.Second {
 				t.Errorf("passed: %v, want %v; the time is %v", got, want, s.clock.now())
 			}
 		}

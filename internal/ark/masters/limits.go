@@ -141,7 +141,7 @@ const (
 	requestTimeout = 10 * time.Second // for a commit or a probe
 )
 
-// Bounds of clock.
+// Bounds of Clock.
 const (
 	clockSkew      = 2 * time.Second // the local clock is trusted within this offset
 	clockJump      = time.Minute     // a larger step of the clock restarts a quarantine

@@ -35,7 +35,7 @@ type State struct {
 	viewing sync.Mutex // with mu held for reading: taking a view of a tree changes it
 	storage storage
 	closed  atomic.Bool
-	clock   clock
+	clock   Clock
 	leader  atomic.Uint32 // the leader's server ID; 0: unknown
 	halted  atomic.Pointer[error]
 }

@@ -153,5 +153,5 @@ func (k *trashKeeper) isOver(e *namespace.TrashEntry, keepMs int64) bool {
 	if since.Sub(clock.now()) > clockJump { // the clock was wrong, so the period counts from its correction
 		since = time.Time{}
 	}
-	return keepMs > 0 && clock.hasPassed(since, time.Duration(keepMs)*time.Millisecond)
+	return keepMs > 0 && clock.HasPassed(since, time.Duration(keepMs)*time.Millisecond)
 }
