@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"time"
 
@@ -37,9 +38,31 @@ func (s *arkServeFlags) run(ctx context.Context, version string) error {
 	if err := publishServers(os.Getenv("RUNTIME_DIRECTORY"), c.Masters); err != nil {
 		c.Logger.Warn("cannot publish the metadata servers' addresses, so commands on this machine need --servers", "err", err)
 	}
-	for ctx.Err() == nil {
-		if err := s.runServer(ctx, c, version, hangups); err != nil {
+	return keepRestarting(ctx, c.Logger, func() error { return s.runServer(ctx, c, version, hangups) })
+}
+
+const (
+	maxRestartPause = time.Minute
+	lastingRun      = 10 * time.Minute // after which a restart counts as having helped
+)
+
+// keepRestarting calls run until it fails or ctx ends. It backs off while restarts do not help, as with faulty memory:
+// each one makes the chains of all the server's disks fail over and resync.
+func keepRestarting(ctx context.Context, log *slog.Logger, run func() error) error {
+	for pause := time.Duration(0); ctx.Err() == nil; pause = min(max(2*pause, time.Second), maxRestartPause) {
+		began := time.Now()
+		if err := run(); err != nil || ctx.Err() != nil {
 			return err
+		}
+		if time.Since(began) >= lastingRun {
+			pause = 0
+		}
+		if pause > 0 {
+			log.Warn("this server restarts repeatedly; check its memory and disks", "pause", pause)
+		}
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
 		}
 	}
 	return nil
