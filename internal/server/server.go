@@ -282,13 +282,11 @@ func (s *Server) serve(l net.Listener, g *guard) error {
 // acceptRetry is how long Serve waits when the system has no room for another connection.
 const acceptRetry = 50 * time.Millisecond
 
+// isTemporary reports whether a listener is still usable after an error. Linux also passes on the network errors of the
+// new connection, and those must not stop the server; see accept(2).
 func isTemporary(err error) bool {
-	for _, e := range []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOBUFS, syscall.ENOMEM, syscall.ECONNABORTED} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
+	errno, ok := errors.AsType[syscall.Errno](err)
+	return ok && errno != syscall.EBADF && errno != syscall.EINVAL && errno != syscall.ENOTSOCK
 }
 
 // ServeConn serves one connection on a goroutine of its own.
