@@ -94,7 +94,7 @@ func (w *reconciler) discard() {
 			d.Delete(t.id, version)
 			d.Reclaim()
 			w.deleted[t.id], w.rev = version, 0 // it may have been added again since
-			d.log.Debug("deleted a replica that has moved", "chain", t.id.Chain())
+			d.log.Info("deleted a replica that has moved", "chain", t.id.Chain())
 		}
 	}
 }

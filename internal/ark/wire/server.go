@@ -7,7 +7,9 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"sync"
+	"syscall"
 	"time"
 
 	"gopherwood/internal/ark/buffer"
@@ -138,7 +140,9 @@ func (s *Server) serve(c net.Conn) {
 		c.Close()
 	}()
 	err := s.handleConn(c)
-	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) && s.ctx.Err() == nil {
+	if errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, syscall.ETIMEDOUT) {
+		s.Logger.Info("closed a connection that made no progress", "from", c.RemoteAddr(), "err", err)
+	} else if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) && s.ctx.Err() == nil {
 		s.Logger.Debug("connection closed", "from", c.RemoteAddr(), "err", err)
 	}
 }

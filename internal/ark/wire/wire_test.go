@@ -40,7 +40,9 @@ func serve(t testing.TB, s *Server) (addr string, stop func()) {
 }
 
 func serveOn(t testing.TB, s *Server, l net.Listener) func() {
-	s.Logger = slog.New(slog.DiscardHandler)
+	if s.Logger == nil {
+		s.Logger = slog.New(slog.DiscardHandler)
+	}
 	over := make(chan error, 1)
 	go func() { over <- s.Listen(l) }()
 	stop := sync.OnceFunc(func() {
@@ -335,6 +337,24 @@ func TestFrozenClient(t *testing.T) {
 		}
 		if f, err := newReader(other).next(); err != nil || f.kind != kindResponse {
 			t.Errorf("the other one has to wait: %v", err)
+		}
+	})
+}
+
+func TestStalledConnectionIsLogged(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		l, log := make(pipes), &strings.Builder{}
+		stop := serveOn(t, &Server{Serve: echo, Logger: slog.New(slog.NewTextHandler(log, nil))}, l)
+		for _, request := range [][]byte{nil, appendHead(nil, KindWrite, 1, &note{}, 100_000)} { // idle, and stalled
+			c := l.dial()
+			defer c.Close()
+			if _, err := c.Write(append([]byte(preamble), request...)); err != nil {
+				t.Fatal(err)
+			}
+		}
+		time.Sleep(2 * stallTimeout)
+		if stop(); strings.Count(log.String(), "made no progress") != 1 {
+			t.Errorf("want one line: %s", log)
 		}
 	})
 }

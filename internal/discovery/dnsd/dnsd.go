@@ -95,7 +95,8 @@ func (s *Server) Listen(addr string) error {
 		return errors.Join(err, l.Close())
 	}
 	handler := dns.HandlerFunc(s.serve)
-	s.tcp = &dns.Server{Listener: &bounded{Listener: l, room: make(chan struct{}, cmp.Or(s.cfg.MaxConns, maxConns))}, Handler: handler, IdleTimeout: func() time.Duration { return connIdle }}
+	limited := &bounded{Listener: l, room: make(chan struct{}, cmp.Or(s.cfg.MaxConns, maxConns)), log: s.log}
+	s.tcp = &dns.Server{Listener: limited, Handler: handler, IdleTimeout: func() time.Duration { return connIdle }}
 	s.udp = &dns.Server{PacketConn: pc, Handler: handler, UDPSize: maxUDPBytes}
 	for _, srv := range []*dns.Server{s.tcp, s.udp} {
 		ready := make(chan struct{})
@@ -154,7 +155,9 @@ func (s *Server) warnCut(name string) {
 // bounded is a listener with so many connections at a time. Who comes when there is no room is hung up on.
 type bounded struct {
 	net.Listener
-	room chan struct{}
+	room   chan struct{}
+	log    *slog.Logger
+	warned time.Time // owned by the caller of Accept
 }
 
 // Accept implements net.Listener.
@@ -169,6 +172,10 @@ func (b *bounded) Accept() (net.Conn, error) {
 			return &counted{Conn: nc, leave: sync.OnceFunc(func() { <-b.room })}, nil
 		default:
 			_ = nc.Close() // nothing was said
+			if time.Since(b.warned) >= warnSeconds*time.Second {
+				b.warned = time.Now()
+				b.log.Warn("too many DNS connections over TCP; refusing new ones", "limit", cap(b.room))
+			}
 		}
 	}
 }

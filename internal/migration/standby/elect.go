@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"errors"
 	"net"
+	"sync"
 	"time"
 
 	"gopherwood/internal/migration/zab"
@@ -104,6 +105,10 @@ func (s *Standby) isLinked(number uint8) bool {
 func (s *Standby) sendVotes(nc net.Conn, asked <-chan zab.Vote, signal chan struct{}) {
 	var question *zab.Vote
 	var told, last zab.Vote // the last vote sent since the peer's, and the last one overall
+	logFence := sync.OnceFunc(func() {
+		s.o.Log.Warn("fencing an old ZooKeeper server that has its configuration from before the cutover",
+			"address", nc.RemoteAddr())
+	})
 	for {
 		select {
 		case v, ok := <-asked:
@@ -117,7 +122,9 @@ func (s *Standby) sendVotes(nc net.Conn, asked <-chan zab.Vote, signal chan stru
 			outdated := !s.e.Joins() && s.isOutdated(question)
 			switch {
 			case outdated:
-				a.Config = s.fence(question)
+				if a.Config = s.fence(question); a.Config != nil {
+					logFence()
+				}
 			case a.Config == nil:
 				a.Config = question.Config
 			}

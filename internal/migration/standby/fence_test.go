@@ -67,6 +67,9 @@ func TestFence(t *testing.T) {
 			if fenced := err == nil && lines[1].Observer && version == ours<<32; fenced != c.fenced || !fenced && err == nil {
 				t.Errorf("it is told %q, %v", v.Config, err)
 			}
+			if c.fenced {
+				s.wantLog("fencing an old ZooKeeper server")
+			}
 		}))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 )
@@ -46,6 +47,17 @@ func TestFull(t *testing.T) {
 	for _, nc := range []net.Conn{first, second} {
 		if _, err := http.ReadResponse(bufio.NewReader(nc), nil); err != nil {
 			t.Errorf("a busy one: %v", err)
+		}
+	}
+}
+
+func TestFullPortIsLoggedOnce(t *testing.T) {
+	var log strings.Builder
+	s := NewServer(nil, 1, time.Hour, slog.New(slog.NewTextHandler(&log, nil)))
+	for _, want := range []int{0, 1, 1} {
+		nc, _ := net.Pipe()
+		if s.ConnState(nc, http.StateNew); strings.Count(log.String(), "is full") != want {
+			t.Errorf("want %d warnings: %s", want, &log)
 		}
 	}
 }
