@@ -1,11 +1,16 @@
 package replica
 
 import (
+	"crypto/sha256"
+	"encoding/binary"
+	"maps"
 	"net"
+	"net/netip"
 	"slices"
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
+	"gopherwood/internal/vfs"
 )
 
 // addresses are all places where each server may listen, the most likely one first. Loop goroutine.
@@ -23,7 +28,7 @@ func (r *Replica) addresses() map[uint16][]string {
 	for _, m := range r.book.members {
 		add(m.ServerID, m.PeerAddr)
 	}
-	for _, more := range []map[uint16]string{r.book.strangers, r.cfg.Peers, own.Former} {
+	for _, more := range []map[uint16]string{r.book.strangers, r.cfg.Peers, r.lists.next, own.Former} {
 		for server, addr := range more {
 			add(server, addr)
 		}
@@ -40,7 +45,31 @@ func (r *Replica) addresses() map[uint16][]string {
 		}
 		add(server, addr)
 	}
+	// A member that was away learns from the others where its new leader is, whom it would not admit otherwise.
+	for _, from := range slices.Sorted(maps.Keys(r.lists.heard)) {
+		if applied, _ := r.node.Applied(); r.lists.heard[from].Applied > applied {
+			for server, e := range r.lists.heard[from].Members {
+				add(server, e.Addr)
+			}
+		}
+	}
 	return all
+}
+
+// instance is peer.Config.Instance.
+func (r *Replica) instance() peer.Instance {
+	place := sha256.Sum256([]byte(vfs.PlaceOf(r.dir.lock)))
+	return peer.Instance{
+		ID: binary.LittleEndian.Uint64(place[:]) | 1, Start: uint64(r.dir.id.Origin), Previous: uint64(r.dir.previous),
+		Moving: len(r.lists.own.Moved) > 0,
+	}
+}
+
+// lastIPs is peer.Config.LastIPs. The IP address of a name says nothing about another name.
+func (r *Replica) lastIPs() map[uint16]netip.Addr {
+	ips := maps.Clone(r.dir.local.LastIPs)
+	maps.DeleteFunc(ips, func(server uint16, _ netip.Addr) bool { return slices.Contains(r.lists.own.Moved, server) })
+	return ips
 }
 
 // peers is the most likely address of each server that is known.

@@ -125,7 +125,8 @@ type Config struct {
 	BufferedLog bool
 	// Observer, if not nil, is told how long the stages of commands take.
 	Observer Observer
-	// Logger takes what an operator should know. Default slog.Default().
+	// Logger takes what an operator should know. It is called synchronously, so a handler that blocks stalls this
+	// member. Default slog.Default().
 	Logger *slog.Logger
 
 	fs      vfs.FS          // nil: the operating system's; tests of this package have others

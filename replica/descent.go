@@ -66,11 +66,11 @@ func (s *descent) tick() {
 	}
 }
 
-// formed names the ensemble of a server that had none.
+// formed names the ensemble of a server that has just got a new log.
 func (s *descent) formed(ensemble uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.ensemble = ensemble
+	s.ensemble, s.end, s.scanned = ensemble, lineage.Point{}, 0
 }
 
 // own is the lineage of this server's data; nil before it has an ensemble.

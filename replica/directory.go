@@ -55,7 +55,8 @@ type directory struct {
 	localWriter localWriter
 	logDisk     logDisk
 	log         *raftlog.Log
-	findings    findings // of this start
+	previous    member.ID // the origin of the start before this one
+	findings    findings  // of this start
 }
 
 // lockName is the file in the directory that says who uses it.
@@ -99,6 +100,7 @@ func (d *directory) identify(voters int) error {
 			return err
 		}
 	}
+	d.previous = d.id.Origin
 	d.id.newOrigin(time.Now().UnixMilli())
 	return d.save()
 }
@@ -143,15 +145,14 @@ func (d *directory) open() error {
 	if !d.id.formed() {
 		return nil
 	}
-	if f := &d.findings; f.Marker != admission.MarkerStale {
-		err := d.openLog()
-		if damage, corrupt := errors.AsType[*raftlog.CorruptError](err); corrupt {
-			f.Log, f.log = admission.LogCorrupt, damage
-		} else if err != nil {
-			return err
-		} else if d.log.Empty() {
-			f.Log = admission.LogEmpty
-		}
+	f, err := &d.findings, d.openLog()
+	switch damage, corrupt := errors.AsType[*raftlog.CorruptError](err); {
+	case corrupt:
+		f.Log, f.log = admission.LogCorrupt, damage
+	case err != nil:
+		return err
+	case d.log.Empty():
+		f.Log = admission.LogEmpty
 	}
 	v, err := d.decide()
 	if v.Action == admission.Rejoin {

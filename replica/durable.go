@@ -95,7 +95,7 @@ func (db *database) stored() (*node.Stored, error) {
 // compare finds out whether the database and the log belong together.
 func (db *database) compare() error {
 	d := &db.r.dir
-	if d.log == nil {
+	if d.log == nil || d.findings.Marker == admission.MarkerStale {
 		return nil
 	}
 	s, err := db.stored()

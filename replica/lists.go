@@ -22,6 +22,7 @@ type lists struct {
 	members membership.List
 	changed uint64               // index at which members last changed
 	heard   map[uint16]heardList // from connected servers; at most maxPeers
+	next    map[uint16]string    // the addresses of the last NotePeers
 	round   int
 
 	warning     string // the differences from the own list
@@ -124,7 +125,7 @@ func (l *lists) receive(from member.ID, body []byte) {
 		return
 	}
 	l.heard[from.Server()] = h
-	if !maps.Equal(was.List, h.List) || !slices.Equal(was.Moved, h.Moved) {
+	if !maps.Equal(was.List, h.List) || !slices.Equal(was.Moved, h.Moved) || !maps.Equal(was.Members, h.Members) {
 		l.r.dialPeers()
 	}
 }
@@ -160,7 +161,9 @@ func (l *lists) anyPending() bool {
 
 func (l *lists) report() membership.Report {
 	applied, _ := l.r.node.Applied()
-	return l.own.Report(applied)
+	report := l.own.Report(applied)
+	report.Members = l.members
+	return report
 }
 
 func (l *lists) send() {
@@ -269,10 +272,14 @@ func (l *lists) status() (all []ListStatus) {
 
 // NotePeers says what Config.Peers and Config.Observers will be at the next start. A service that rereads or rewrites
 // its configuration may call it, so that a list which was brought up to date with the members is no longer reported as
-// different, and is not taken for an edit later. It never changes the members.
+// different, and is not taken for an edit later. It never changes the members. Its addresses are dialled too, so a
+// server that moves to one of them is admitted before this one restarts.
 func (r *Replica) NotePeers(peers map[uint16]string, observers []uint16) {
-	list := listOf(peers, observers)
+	list, next := listOf(peers, observers), maps.Clone(peers)
 	r.call(func() {
+		if r.lists.next = next; r.transport != nil {
+			r.dialPeers()
+		}
 		if l := &r.lists; r.node != nil && l.own.List != nil && r.node.Current() {
 			l.own.Reloaded(list, l.members)
 			l.save()

@@ -17,7 +17,7 @@ import (
 // Markers are files in the data directory that decide about the next start. Each holds a sentence for people.
 const (
 	fencedFile     = "FENCED"     // the server must not run; only an operator removes it
-	staleFile      = "STALE"      // the log went back in time, or its snapshot is wrong; the next start moves it aside
+	staleFile      = "STALE"      // the log went back in time, or its snapshot is wrong; it is moved aside to rejoin
 	incompleteFile = "INCOMPLETE" // a restore or a recovery is writing the directory, or was interrupted
 )
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"time"
 
 	"gopherwood/internal/engine/admission"
@@ -101,12 +102,17 @@ func (d *directory) renew() error {
 }
 
 // awaitRejoin waits until the others have shown that they work without this member. So if all were started with a wrong
-// path to their databases, none loses anything.
+// path to their databases, or were told by a copy of the ensemble that they are stale, none loses anything.
 func (r *Replica) awaitRejoin() error {
 	f := &r.dir.findings
 	why := f.doubt() + "; it rejoins as a new member once the other servers have a leader"
 	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: why})
-	r.log.Error("this server can't resume: " + why + "; otherwise " + databaseHint)
+	otherwise := databaseHint
+	if f.Marker == admission.MarkerStale {
+		otherwise = "it keeps its log. If that finding came from a copy of the ensemble, stop the copy, remove " +
+			filepath.Join(r.dir.path, staleFile) + " and restart this server; " + recoverHint
+	}
+	r.log.Error("this server can't resume: " + why + "; otherwise " + otherwise)
 	if err := r.awaitLeader(); err != nil {
 		return err
 	}

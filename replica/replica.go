@@ -183,7 +183,7 @@ func (r *Replica) open() error {
 	found := &r.dir.findings
 	found.aside = r.descent.setAside()
 	found.SetAside, found.Imported = found.aside != "", r.hold.needed()
-	if r.dir.id.first() && len(r.cfg.Peers) > 1 && !r.dir.local.Checked {
+	if r.dir.id.first() && found.Marker == 0 && len(r.cfg.Peers) > 1 && !r.dir.local.Checked {
 		found.Peers = admission.PeersUnchecked
 	}
 	if err := r.dir.check(); err != nil {
@@ -206,7 +206,7 @@ func (r *Replica) open() error {
 		ServerID: r.cfg.ServerID, RaftID: r.dir.id.RaftID, ClusterID: r.dir.id.ClusterID, Service: r.cfg.service(),
 		Handler: (*peerHandler)(r), Listen: r.cfg.Listen, Listener: r.cfg.Listener, Logger: r.log,
 		TLS: protect, Login: r.cfg.login, Strangers: r.cfg.Strangers, StrangerTimeout: r.cfg.StrangerTimeout, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.dialled,
-		Lineage: r.descent.offer, Offered: r.descent.heard, LastIPs: r.dir.local.LastIPs,
+		Lineage: r.descent.offer, Offered: r.descent.heard, LastIPs: r.lastIPs(), Instance: r.instance(), Listed: r.cfg.Peers,
 		Receiving: (*peerHandler)(r).receiving, HandshakeTimeout: max(r.cfg.SyncLimit, minPeerTimeout), WriteTimeout: 2 * max(r.cfg.SyncLimit, minPeerTimeout),
 	})
 	if err != nil {
@@ -271,7 +271,7 @@ func (r *Replica) awaitAdmission() (admission.Verdict, error) {
 			err = r.admit(func() error { return r.dir.rejoin(v.Reason) })
 		case v.Reason == admission.NoEnsemble:
 			err = r.form()
-		case v.Reason == admission.NobodyToRejoin:
+		case v.Reason == admission.NobodyToRejoin, v.Reason == admission.UnconfirmedStale:
 			err = r.awaitRejoin()
 		case v.Reason == admission.FirstStart:
 			err = r.fencing.checkFirstStart()

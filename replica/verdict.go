@@ -16,7 +16,7 @@ import (
 var ErrFenced = errors.New("this server is fenced")
 
 // ErrRolledBack says that a server has stopped because its data directory is an old copy. At the next start it moves
-// its log aside and rejoins as a new member.
+// its log aside and rejoins as a new member, once the other servers have a leader.
 var ErrRolledBack = errors.New("this server's data directory was rolled back to an older state")
 
 // recoverHint ends messages about a server whose data may be the last copy.
@@ -90,8 +90,8 @@ func (d *directory) enforce(f *findings) (admission.Verdict, error) {
 func (d *directory) explain(reason admission.Reason, f *findings) error {
 	switch reason {
 	case admission.RolledBack:
-		return fmt.Errorf("replica: %w: %w; start it again, and it moves its log aside and rejoins as a new member; %s",
-			ErrRolledBack, f.witness, recoverHint)
+		return fmt.Errorf("replica: %w: %w; start it again, and it moves its log aside and rejoins as a new member "+
+			"once the other servers have a leader; %s", ErrRolledBack, f.witness, recoverHint)
 	case admission.WrongSnapshot:
 		return f.witness
 	case admission.Incomplete:

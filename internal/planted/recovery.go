@@ -22,6 +22,7 @@ const (
 	SetAsideIgnored      Bug = "set-aside-ignored"      // nobody looks at data that was set aside
 	ArchiveTrustsFamily  Bug = "archive-trusts-family"  // any ensemble that was rebuilt from the same original continues an archive
 	BackupReplacesAny    Bug = "backup-replaces-any"    // a backup replaces any other
+	CopyAdmitted         Bug = "copy-admitted"          // a caller is taken for the member whose IDs it has
 )
 
 // Recovery lists them.
@@ -30,6 +31,6 @@ func Recovery() []Bug {
 		BackupWithoutQuorum, RecoverCommittedOnly, RestoreKeepsSessions, RestoreReusesZxids, OldMembersNotFenced, LeaderDigestWins,
 		EditedListsIgnored, UneditedListsCount, DoctorIgnoresLists, OldDirectoryTrusted, ChangeReportedEarly, RetentionIgnored,
 		SequenceWraps, HandshakeUnanswered, UndoTrustsPath, NewerPeerIgnored, SetAsideIgnored, ArchiveTrustsFamily, BackupReplacesAny,
-		MovedLogNotSynced,
+		MovedLogNotSynced, CopyAdmitted,
 	}
 }

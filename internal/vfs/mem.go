@@ -37,6 +37,7 @@ type Mem struct {
 	steps    int64             // mutating steps so far
 	cutAt    int64             // the power goes off when steps gets here; -1: never
 	locks    map[string]string // lock file → owner
+	boot     string            // see PlaceOf; a Crash does not pass it on
 }
 
 type memDir struct {
@@ -393,6 +394,15 @@ type memLock struct {
 	m    *Mem
 	name string
 	once sync.Once
+}
+
+func (l *memLock) place() (string, error) {
+	l.m.mu.Lock()
+	defer l.m.mu.Unlock()
+	if l.m.boot == "" {
+		l.m.boot = PlaceOf(nil)
+	}
+	return l.m.boot + l.name, nil
 }
 
 // Close frees the lock.

@@ -179,6 +179,14 @@ func (l flocked) Close() error {
 	return l.f.Close()
 }
 
+func (l flocked) place() (string, error) {
+	var st unix.Stat_t
+	boot, noBoot := bootID()
+	host, noHost := os.Hostname()
+	err := errors.Join(noBoot, noHost, unix.Fstat(int(l.f.Fd()), &st))
+	return fmt.Sprintf("%s %x %d %d", host, boot, st.Dev, st.Ino), err
+}
+
 // lockFile locks f, exclusively or shared, or closes it.
 func (fsys osFS) lockFile(f *os.File, how int) (held io.Closer, err error) {
 	held = flocked{f}

@@ -46,11 +46,12 @@ const (
 	NewerDatabase     Reason = "newer-database"
 	DataSetAside      Reason = "data-set-aside"
 
-	StaleLog       Reason = "stale-log"
-	CorruptLog     Reason = "corrupt-log"
-	MissingLog     Reason = "missing-log"
-	WrongDatabase  Reason = "wrong-database"
-	NobodyToRejoin Reason = "nobody-to-rejoin"
+	StaleLog         Reason = "stale-log"
+	UnconfirmedStale Reason = "unconfirmed-stale"
+	CorruptLog       Reason = "corrupt-log"
+	MissingLog       Reason = "missing-log"
+	WrongDatabase    Reason = "wrong-database"
+	NobodyToRejoin   Reason = "nobody-to-rejoin"
 
 	RivalEnsemble Reason = "rival-ensemble"
 	OlderSource   Reason = "older-source"
@@ -108,7 +109,8 @@ var table = []struct {
 
 	// The data cannot be used. It is replaced only if other servers have it too.
 	{Refuse, OnlyLogStale, func(f Facts) bool { return f.isStale() && f.isAlone() }},
-	{Rejoin, StaleLog, Facts.isStale},
+	{Rejoin, StaleLog, func(f Facts) bool { return f.isStale() && (f.Peers == PeersHaveLeader || f.Log != 0) }},
+	{Wait, UnconfirmedStale, Facts.isStale},
 	{Refuse, OnlyLogCorrupt, func(f Facts) bool { return f.Log == LogCorrupt && f.hasOnlyCopy() }},
 	{Rejoin, CorruptLog, func(f Facts) bool { return f.Log == LogCorrupt }},
 	{Refuse, OnlyLogMissing, func(f Facts) bool { return f.Log == LogEmpty && f.hasOnlyCopy() }},

@@ -65,7 +65,7 @@ var promises = []struct {
 		return a != Rejoin || (f.List != ListAlone && (f.Identity != IdentityFirst || f.Marker == MarkerStale))
 	}},
 	{"a readable log is given up only to a working ensemble", func(f Facts, a Action) bool {
-		return a != Rejoin || f.Log != 0 || f.Peers == PeersHaveLeader || f.Marker == MarkerStale
+		return a != Rejoin || f.Log != 0 || f.Peers == PeersHaveLeader
 	}},
 	{"a log with writes that the others lack is kept", func(f Facts, a Action) bool {
 		return a == Fence || (f.Fault != FaultReplaced && f.Fault != FaultKnownElsewhere && f.Fault != FaultForked)

@@ -15,7 +15,8 @@ type Report struct {
 	State   State    `json:"state"`
 	Rebuilt bool     `json:"rebuilt,omitempty"`
 	Moved   []uint16 `json:"moved,omitempty"`
-	Applied uint64   `json:"applied"` // State and Moved account for all changes up to this index
+	Applied uint64   `json:"applied"`           // State and Moved account for all changes up to this index
+	Members List     `json:"members,omitempty"` // as of Applied
 }
 
 // Plan returns the members that the lists ask for, or nil if they ask for no change that can be made now. reports are

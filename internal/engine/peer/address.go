@@ -4,12 +4,13 @@ import "slices"
 
 // SetAlternates gives the peers of the last SetPeers further addresses, which are dialled in turn while the first one
 // fails: during a rolling change of hosts or ports, nobody knows for certain where a server listens. The handshake
-// rejects any other server found there.
+// rejects any other server found there, and is refused by the original of which this ensemble is a copy.
 func (t *Transport) SetAlternates(alternates map[uint16][]string) {
 	for server, p := range *t.peers.Load() {
 		p.mu.Lock()
 		if !slices.Equal(p.alternates, alternates[server]) {
 			p.alternates = alternates[server]
+			clear(p.answers)
 			p.retryNow()
 		}
 		p.mu.Unlock()

@@ -13,19 +13,21 @@ func (p *outbound) connect(addr string) (net.Conn, error) {
 	byName := route{addr: addr}
 	conn, taken, err := p.dial(func() []route { return p.routes(addr) })
 	if err != nil {
-		p.extended.Store(false)
 		return nil, err
 	}
 	reached := remoteIP(conn)
 	if conn, err = p.shake(conn, taken); err == nil || errors.Is(err, errHelloAgain) {
 		return conn, err
 	}
+	if taken != byName && refusalOf(err) == RefusedInstance { // it is about to call back
+		return nil, err
+	}
 	if taken != byName {
 		return p.connectBy(byName)
 	}
 	if routes := p.routes(addr); len(routes) > 1 && routes[1].ip != reached {
-		if conn, failed := p.connectBy(routes[1]); failed == nil {
-			return conn, nil
+		if conn, failed := p.connectBy(routes[1]); failed == nil || errors.Is(failed, errHelloAgain) {
+			return conn, failed
 		}
 	}
 	return nil, err

@@ -14,6 +14,8 @@
 // was queued while the writer was inside a system call leaves in the next one, so batches form by themselves. Only the
 // messages that confirm a linearizable read are written by Send itself, if the connection is idle and takes them at once.
 //
+// A caller is admitted only if it is the server that this one reaches by dialling, and not a copy of it (instance.go).
+//
 // Between servers that support it, each direction has a second connection for urgent messages, which must not wait behind
 // log entries on a saturated link (urgent.go).
 //

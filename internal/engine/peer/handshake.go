@@ -17,13 +17,14 @@ import (
 //
 //	| magic 8 | version 2 | length 2 | body … | CRC32C of all before, 4 |
 //
-// This outline never changes, so that any two versions can at least tell each other that they do not fit. An extended hello
-// goes only to a server whose answer has offered it (service.go).
+// This outline never changes, so that any two versions can at least tell each other that they do not fit. Which hello
+// a server gets is negotiated (version.go).
 const (
 	greetingMagic       = "gphrpeer"
 	greetingVersion     = 1
 	extendedVersion     = 2
 	loginVersion        = 3 // no hello: see login.go
+	instanceVersion     = 4
 	greetingHeaderBytes = len(greetingMagic) + 4
 	maxGreetingBytes    = 2048
 	helloBytes          = 1 + 2 + 2 + 8 + 8
@@ -60,6 +61,9 @@ type hello struct {
 	service  Service
 	member   bool // see Caller.Member
 	lineage  string
+
+	instance Instance // if it has an ID, the hello is extended, and has the following
+	unlisted bool     // the address that was dialled is not from the caller's configuration
 }
 
 // identity is what a server is besides its server id.
@@ -94,6 +98,8 @@ const (
 	RefusedService Refusal = 11 // the servers are of different services
 	RefusedAlone   Refusal = 12 // an urgent connection has no messages connection to belong to
 	RefusedLogin   Refusal = 13 // a login is missing, not enabled, or has failed
+
+	RefusedInstance Refusal = 14 // the dialling side may be a copy of the server that it claims to be
 )
 
 // RefusedError is the other side's answer to a handshake that did not fit.
@@ -158,7 +164,13 @@ func appendHello(h hello) []byte {
 		return appendGreeting(greetingVersion, b)
 	}
 	b = appendBool(appendString(appendString(b, h.service.Program), h.service.Name), h.member)
-	return appendGreeting(extendedVersion, appendString(b, h.lineage))
+	if b = appendString(b, h.lineage); h.instance.ID == 0 {
+		return appendGreeting(extendedVersion, b)
+	}
+	for _, v := range []uint64{h.instance.ID, h.instance.Start, h.instance.Previous} {
+		b = binary.LittleEndian.AppendUint64(b, v)
+	}
+	return appendGreeting(instanceVersion, appendBool(appendBool(b, h.instance.Moving), h.unlisted))
 }
 
 // readHello reads the dialling side's hello. A *RefusedError is one to answer with.
@@ -171,16 +183,22 @@ func readHello(r io.Reader) (h hello, err error) {
 }
 
 func parseHello(version uint16, body []byte) (h hello, err error) {
-	if version != greetingVersion && version != extendedVersion {
-		reason := fmt.Sprintf("peer format version %d; this server speaks %d and %d", version, greetingVersion, extendedVersion)
+	if version != greetingVersion && version != extendedVersion && version != instanceVersion {
+		reason := fmt.Sprintf("peer format version %d; this server speaks %d to %d", version, greetingVersion, instanceVersion)
 		return h, &RefusedError{Refusal: RefusedVersion, Reason: reason}
 	}
 	d := decoder{b: body}
 	h.purpose, h.from, h.to = purpose(d.uint8()), d.uint16(), d.uint16()
 	h.raftID, h.clusterID = d.id(), d.uint64()
-	if h.extended = version == extendedVersion; h.extended {
+	if h.extended = version != greetingVersion; h.extended {
 		h.service, h.member = Service{d.string(MaxServiceBytes), d.string(MaxServiceBytes)}, d.bool()
 		h.lineage = d.string(maxReasonBytes)
+	}
+	if version == instanceVersion {
+		h.instance, h.unlisted = Instance{d.uint64(), d.uint64(), d.uint64(), d.bool()}, d.bool()
+		if h.instance.ID == 0 {
+			return h, fmt.Errorf("%w: a hello without an instance", ErrMalformed)
+		}
 	}
 	return h, d.finish()
 }
@@ -216,16 +234,19 @@ func readAnswer(r io.Reader) (offer, error) {
 	if err != nil {
 		return offer{}, err
 	}
-	if version != greetingVersion {
+	if version != greetingVersion && version != instanceVersion {
 		reason := fmt.Sprintf("it speaks peer format version %d; this server speaks %d", version, greetingVersion)
 		return offer{}, &RefusedError{Refusal: RefusedVersion, Reason: reason}
 	}
 	d := decoder{b: body}
 	refusal, reason := Refusal(d.uint8()), d.string(maxReasonBytes)
+	reason, o := cutOffer(reason)
+	if version == instanceVersion {
+		o.instance = d.uint64()
+	}
 	if err := d.finish(); err != nil {
 		return offer{}, err
 	}
-	reason, o := cutOffer(reason)
 	if refusal != 0 {
 		return o, &RefusedError{Refusal: refusal, Reason: reason}
 	}

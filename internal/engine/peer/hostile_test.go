@@ -61,7 +61,7 @@ func TestHelloGolden(t *testing.T) {
 
 func TestAnswers(t *testing.T) {
 	long := &RefusedError{Refusal: RefusedCluster, Reason: strings.Repeat("long ", 1000)}
-	if _, err := readAnswer(bytes.NewReader(appendExtendedAnswer(long, Service{}, ""))); err == nil || !strings.HasPrefix("peer: refused: "+long.Reason, err.Error()) || len(err.Error()) < 1000 {
+	if _, err := readAnswer(bytes.NewReader(appendExtendedAnswer(long, offer{}))); err == nil || !strings.HasPrefix("peer: refused: "+long.Reason, err.Error()) || len(err.Error()) < 1000 {
 		t.Errorf("a long refusal reads as %v", err)
 	}
 	other := appendAnswer(0, "")
@@ -84,7 +84,7 @@ func sealGreeting(b []byte) {
 
 func FuzzGreeting(f *testing.F) {
 	f.Add(appendHello(hello{purpose: purposeSnapshot, from: 1, to: 2}))
-	f.Add(appendExtendedAnswer(&RefusedError{Refusal: RefusedBusy, Reason: "busy"}, Service{"ark", "a b"}, "1:2"))
+	f.Add(appendExtendedAnswer(&RefusedError{Refusal: RefusedBusy, Reason: "busy"}, offer{true, Service{"ark", "a b"}, "1:2", 7}))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		if h, err := readHello(bytes.NewReader(b)); err == nil && !bytes.HasPrefix(b, appendHello(h)) {
 			t.Fatalf("%x reads as %+v", b, h)
@@ -124,7 +124,7 @@ func TestHostileHandshakes(t *testing.T) {
 	}{
 		{"HTTP", []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"), 0, "not a Gopherwood peer"},
 		{"a login", appendGreeting(loginVersion, nil), RefusedLogin, "SASL, which is not enabled here"},
-		{"version 4", change(func(b []byte) { b[8] = 4 }), RefusedVersion, "version 4; this server speaks 1 and 2"},
+		{"version 5", change(func(b []byte) { b[8] = 5 }), RefusedVersion, "version 5; this server speaks 1 to 4"},
 		{"cluster", change(func(b []byte) { b[25] = 0xc2 }), RefusedCluster, "to ensemble c1, and server 2 to ensemble"},
 		{"server", change(func(b []byte) { b[15] = 9 }), RefusedServer, "this is server 1, not 9"},
 		{"cluster, for a snapshot", change(func(b []byte) { b[12], b[25] = 2, 0xc2 }), RefusedCluster, "to ensemble c1, and server 2 to ensemble"},

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/member"
@@ -20,6 +21,8 @@ type inbound struct {
 	hello hello
 	up    chan struct{} // closed after PeerUp
 	done  chan struct{} // closed after PeerDown
+
+	delivered atomic.Uint64 // messages
 
 	// Guarded by Transport.mu.
 	ending bool
@@ -100,12 +103,18 @@ func (t *Transport) serveInbound(conn net.Conn) {
 	tune(tcp, stalledTimeout)
 	h, err := t.receiveHello(unread)
 	if err == nil {
+		h, err = t.answerVersionQuery(conn, h)
+	}
+	if err == nil {
 		if refused := t.checkName(conn, h); refused != nil {
 			err = refused
 		}
 	}
 	if err == nil {
 		err = t.checkHello(h)
+	}
+	if err == nil {
+		err = t.checkInstance(h, remoteIP(tcp))
 	}
 	switch {
 	case err != nil:
@@ -123,7 +132,7 @@ func (t *Transport) serveInbound(conn net.Conn) {
 	var refused *RefusedError
 	if errors.As(err, &refused) {
 		if refused.Refusal != RefusedLogin {
-			_, _ = conn.Write(t.answer(refused)) // who is refused may be gone
+			_, _ = conn.Write(t.answer(h, refused)) // who is refused may be gone
 		}
 		linger(conn)
 	}
@@ -138,15 +147,20 @@ func (t *Transport) checkHello(h hello) error {
 	if refused == nil {
 		return nil
 	}
-	if r := refused.Refusal; t.cfg.Foreign != nil && (r == RefusedCluster || r == RefusedService) {
+	astray := h.unlisted && h.instance.Moving // perhaps a staging copy, which says nothing about this ensemble
+	if r := refused.Refusal; t.cfg.Foreign != nil && !astray && (r == RefusedCluster || r == RefusedService) {
 		t.cfg.Foreign(Caller{Server: h.from, Cluster: h.clusterID, Member: h.member, Lineage: h.lineage}, refused)
 	}
 	return refused
 }
 
-// answer is this server's greeting; refused is nil when it accepts.
-func (t *Transport) answer(refused *RefusedError) []byte {
-	return appendExtendedAnswer(refused, t.cfg.Service, t.lineage())
+// answer is this server's greeting in response to h; refused is nil when it accepts.
+func (t *Transport) answer(h hello, refused *RefusedError) []byte {
+	o := offer{service: t.cfg.Service, lineage: t.lineage()}
+	if h.instance.ID != 0 {
+		o.instance = t.cfg.Instance.ID
+	}
+	return appendExtendedAnswer(refused, o)
 }
 
 func (t *Transport) lineage() string {
@@ -190,7 +204,7 @@ func (t *Transport) serveMessages(conn net.Conn, h hello) error {
 		old.conn.Close()
 		<-old.done
 	}
-	if _, err := conn.Write(t.answer(nil)); err != nil {
+	if _, err := conn.Write(t.answer(h, nil)); err != nil {
 		return err
 	}
 	if err := conn.SetDeadline(time.Time{}); err != nil {
@@ -205,7 +219,7 @@ func (t *Transport) serveMessages(conn net.Conn, h hello) error {
 	if p := (*t.peers.Load())[h.from]; p != nil {
 		p.retryNow()
 	}
-	err := t.deliver(conn, h.raftID)
+	err := t.deliver(conn, in)
 	t.endUrgent(in)
 	t.cfg.Handler.PeerDown(h.from, h.raftID)
 	level := slog.LevelInfo
@@ -217,16 +231,17 @@ func (t *Transport) serveMessages(conn net.Conn, h hello) error {
 }
 
 // deliver reads messages until the connection ends or something on it is not a message.
-func (t *Transport) deliver(conn net.Conn, from member.ID) error {
+func (t *Transport) deliver(conn net.Conn, in *inbound) error {
 	r := newFrameReader(conn)
 	if t.cfg.Receiving != nil {
-		r.receiving = func() { t.cfg.Receiving(from) }
+		r.receiving = func() { t.cfg.Receiving(in.hello.raftID) }
 	}
 	for {
 		m, err := r.next()
 		if err != nil {
 			return err
 		}
+		in.delivered.Add(1)
 		t.locate(m, conn.RemoteAddr())
 		t.cfg.Handler.Deliver(m)
 	}
@@ -275,6 +290,7 @@ func (t *Transport) enter(in *inbound) (old *inbound, refused *RefusedError) {
 			member.Number(in.hello.from), old.conn.RemoteAddr())}
 	}
 	t.inbound[in.hello.from] = in
+	t.instances.admit(in)
 	return old, nil
 }
 
@@ -290,6 +306,9 @@ func (t *Transport) leave(in *inbound) {
 func (t *Transport) logRefusal(conn net.Conn, h hello, err error) {
 	if err == io.EOF { // a peer that has abandoned its attempt, or a check of the port
 		t.log.Debug("peer: a connection was closed before its handshake", "addr", conn.RemoteAddr())
+		return
+	}
+	if refusalOf(err) == RefusedInstance && t.instances.isRecent(h) {
 		return
 	}
 	if t.ctx.Err() == nil && t.tellRefusal(refusalKey{server: h.from, refusal: refusalOf(err)}) {

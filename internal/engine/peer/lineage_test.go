@@ -15,12 +15,12 @@ func TestLineageInGreetings(t *testing.T) {
 		if got, err := readHello(bytes.NewReader(appendHello(h))); err != nil || got != h {
 			t.Errorf("%+v reads as %+v, %v", h, got, err)
 		}
-		if got, err := readAnswer(bytes.NewReader(appendExtendedAnswer(nil, h.service, h.lineage))); err != nil || got != (offer{true, h.service, h.lineage}) {
+		if got, err := readAnswer(bytes.NewReader(appendExtendedAnswer(nil, offer{true, h.service, h.lineage, 0}))); err != nil || got != (offer{true, h.service, h.lineage, 0}) {
 			t.Errorf("an answer with %q reads as %+v, %v", h.lineage, got, err)
 		}
 	}
 	tooLong := strings.Repeat("1", maxReasonBytes)
-	if got, err := readAnswer(bytes.NewReader(appendExtendedAnswer(nil, h.service, tooLong))); err != nil || got != (offer{true, h.service, ""}) {
+	if got, err := readAnswer(bytes.NewReader(appendExtendedAnswer(nil, offer{true, h.service, tooLong, 0}))); err != nil || got != (offer{true, h.service, "", 0}) {
 		t.Errorf("an answer with a lineage that does not fit reads as %+v, %v", got, err)
 	}
 }
@@ -74,11 +74,11 @@ func TestReplacedServerTellsItsLineageBeforeItStops(t *testing.T) {
 			c.ClusterID = 0xc2
 			c.Foreign = func(c Caller, r *RefusedError) { r.Refusal = RefusedReplaced; callers <- c }
 		})
-		if got := receive(t, dialler(t, b.addr(), lineage), "outcome"); got != fmt.Sprint("2 answers ", uint8(RefusedReplaced)) || len(callers) < 2 {
+		if got := receive(t, dialler(t, b.addr(), lineage), "outcome"); got != fmt.Sprint("2 answers ", uint8(RefusedReplaced)) || len(callers) < 1 {
 			t.Fatalf("%q after %d hellos", got, len(callers))
 		}
-		if first, second := <-callers, <-callers; first.Lineage != "" || second.Lineage != want {
-			t.Errorf("the hellos have the lineages %q and %q, want none and %q", first.Lineage, second.Lineage, want)
+		if first := <-callers; first.Lineage != want {
+			t.Errorf("the hello has the lineage %q, want %q", first.Lineage, want)
 		}
 	}
 }
@@ -92,6 +92,7 @@ func TestOlderPeerIsSentNoLineage(t *testing.T) {
 	defer listener.Close()
 	events := dialler(t, listener.Addr().String(), func() string { return "ours" })
 	for range 2 {
+		answerAsOlder(t, listener, nil)
 		conn, err := listener.Accept()
 		if err != nil {
 			t.Fatal(err)

@@ -264,7 +264,7 @@ func TestForgedRefusalHasNoEffect(t *testing.T) {
 		}
 		defer conn.Close()
 		conn.SetDeadline(time.Now().Add(guard))
-		conn.Write(appendExtendedAnswer(&RefusedError{RefusedReplaced, "forged"}, Service{}, "forged"))
+		conn.Write(appendExtendedAnswer(&RefusedError{RefusedReplaced, "forged"}, offer{lineage: "forged"}))
 		var all bytes.Buffer
 		all.ReadFrom(conn)
 		received <- all.Bytes()

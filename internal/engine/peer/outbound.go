@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/member"
@@ -34,23 +33,24 @@ type outbound struct {
 	found      route      // how it answered last; the zero value after a move
 	lastIP     netip.Addr // where it answered last
 	stopped    bool
-	greeted    identity // what the other side of the main connection was told
-	opening    net.Conn // before and during the handshake
-
-	// extended says that the peer's last answer has offered the extended hello. It is forgotten when a connection ends,
-	// because the peer may come back as an older version.
-	extended atomic.Bool
+	greeted    identity         // what the other side of the main connection was told
+	opening    net.Conn         // before and during the handshake
+	version    uint16           // of the hello of the main connection
+	instance   uint64           // at its other end
+	answers    map[route]uint64 // see noteAnswer
 
 	// Owned by run.
-	attempts int // to connect, since there was a stable connection
-	logged   refusalKey
-	loggedAt time.Time
-	failing  time.Time // since when no attempt has succeeded; zero: the last one has
-	warned   bool      // of that
+	reads    uint16                // the version of the hello that the peer reads; 0: not known
+	attempts int                   // to connect, since there was a stable connection
+	loggedAt map[Refusal]time.Time // by kind of failure, as the addresses of a peer may fail differently
+	doubted  time.Time             // of the first RefusedInstance since the last connection
+	failing  time.Time             // since when no attempt has succeeded; zero: the last one has
+	warned   bool                  // of that
 }
 
 func newOutbound(t *Transport, server uint16, addr string) *outbound {
 	p := &outbound{t: t, server: server, addr: addr, lastIP: t.cfg.LastIPs[server], retry: make(chan struct{}, 1)}
+	p.answers, p.loggedAt = map[route]uint64{}, map[Refusal]time.Time{}
 	p.main.init(t, server)
 	p.urgent.init(t, server)
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
@@ -116,12 +116,12 @@ func (p *outbound) run() {
 	for p.pause() {
 		p.attempts++
 		addr := p.next()
-		conn, err := p.connect(addr)
-		if errors.Is(err, errHelloAgain) { // at the same address: a failure at another would bring back the plain hello
-			conn, err = p.connect(addr)
+		if p.reads != instanceVersion { // it may have been upgraded
+			p.reads = 0
 		}
+		conn, err := p.connect(addr)
 		if errors.Is(err, errHelloAgain) {
-			continue
+			conn, err = p.connect(addr)
 		}
 		if p.t.cfg.Dialled != nil {
 			p.t.cfg.Dialled(p.server, err)
@@ -132,7 +132,8 @@ func (p *outbound) run() {
 		}
 		taken := p.whereabouts()
 		p.t.log.Info("peer: connected", "to", member.Number(p.server), "addr", taken.String())
-		p.logged, p.failing, p.warned = refusalKey{}, time.Time{}, false
+		p.failing, p.doubted, p.warned = time.Time{}, time.Time{}, false
+		clear(p.loggedAt)
 		since := time.Now()
 		err = p.serve(conn, taken)
 		if p.ctx.Err() != nil {
@@ -178,8 +179,9 @@ func (p *outbound) shake(conn net.Conn, r route) (_ net.Conn, err error) {
 		return nil, ErrClosed
 	}
 	own := *p.t.own.Load()
+	var instance uint64
 	if conn, err = p.t.secure(conn, r.addr); err == nil {
-		err = p.greet(conn, r, own)
+		instance, err = p.greet(conn, r, own)
 	}
 	tune(tcp, stalledTimeout+slowHandshakes*time.Since(began))
 	p.mu.Lock()
@@ -199,56 +201,59 @@ func (p *outbound) shake(conn net.Conn, r route) (_ net.Conn, err error) {
 	}
 	p.main.attach(conn)
 	p.greeted, p.found, p.lastIP = own, r, remoteIP(tcp)
+	p.version, p.instance = p.reads, instance
 	if r.addr == p.addr {
 		p.was = ""
 	}
 	return conn, nil
 }
 
-// hello is the newest form that the peer is known to read.
-func (p *outbound) hello(purpose purpose, own identity) hello {
-	h := hello{purpose: purpose, from: p.t.cfg.ServerID, to: p.server, identity: own}
-	if p.extended.Load() {
-		h.extended, h.service, h.member = true, p.t.cfg.Service, p.t.hasMemberOn(p.server)
-		h.lineage = p.t.lineage()
+// hello returns the hello of a version for a route.
+func (p *outbound) hello(version uint16, purpose purpose, r route, own identity) hello {
+	cfg := &p.t.cfg
+	h := hello{purpose: purpose, from: cfg.ServerID, to: p.server, identity: own, extended: version != greetingVersion}
+	if !r.ip.IsValid() { // a stranger at a guessed IP address is told nothing that it might act on
+		h.service, h.member, h.lineage = cfg.Service, p.t.hasMemberOn(p.server), p.t.lineage()
 	}
+	if version == instanceVersion {
+		h.instance = cfg.Instance
+	}
+	h.unlisted = !p.isListed(r)
 	return h
 }
 
-// greet does the handshake of the main connection. A peer that refuses a plain hello gets the extended one at once, if it
-// reads that: it may act on what that adds. At a guessed IP address there may be a stranger, which gets the plain hello and whose
-// refusal has no effect.
-func (p *outbound) greet(conn net.Conn, r route, own identity) error {
-	h, guessed := p.hello(purposeMessages, own), r.ip.IsValid()
-	if guessed {
-		h = hello{purpose: h.purpose, from: h.from, to: h.to, identity: own}
-	}
-	a, err := exchange(conn, h, p.t.cfg.HandshakeTimeout)
-	if a.extended && !p.t.cfg.Service.fits(a.service) {
-		err = refuseService(p.server, a.service, p.t.cfg.ServerID, p.t.cfg.Service)
-	}
-	if guessed && err != nil {
-		return err
-	}
-	p.extended.Store(a.extended)
-	if a.lineage != "" && p.t.cfg.Offered != nil && refusalOf(err) != RefusedService {
-		p.t.cfg.Offered(p.server, a.lineage)
-	}
-	if err != nil && a.extended && !h.extended {
-		if p.retryNow(); refusalOf(err) == RefusedReplaced {
-			return errHelloAgain
-		}
-	}
-	return err
+// sideHello is the hello of a connection beside the main one.
+func (p *outbound) sideHello(purpose purpose, r route) hello {
+	p.mu.Lock()
+	version := p.version
+	p.mu.Unlock()
+	return p.hello(version, purpose, r, *p.t.own.Load())
 }
 
-// errHelloAgain holds back a refusal that stops this server, until the peer has heard what it holds.
-var errHelloAgain = errors.New("peer: repeating the handshake in its extended form")
+// greet does the handshake of the main connection, and returns the instance that has answered.
+func (p *outbound) greet(conn net.Conn, r route, own identity) (instance uint64, err error) {
+	if err := p.negotiate(conn, r); err != nil {
+		return 0, err
+	}
+	a, err := exchange(conn, p.hello(p.reads, purposeMessages, r, own), p.t.cfg.HandshakeTimeout)
+	if refusalOf(err) == RefusedVersion && p.reads == instanceVersion { // it was downgraded
+		return 0, p.downgrade(r, a)
+	}
+	if a.extended && !p.t.cfg.Service.fits(a.service) {
+		return 0, refuseService(p.server, a.service, p.t.cfg.ServerID, p.t.cfg.Service)
+	}
+	if err == nil || (refusalOf(err) == RefusedInstance && a.instance != 0) {
+		p.noteAnswer(r, a.instance)
+	}
+	if a.lineage != "" && p.t.cfg.Offered != nil && (err == nil || !r.ip.IsValid()) {
+		p.t.cfg.Offered(p.server, a.lineage)
+	}
+	return a.instance, err
+}
 
 // serve writes what is queued until the main connection ends, and returns why it did.
 func (p *outbound) serve(conn net.Conn, r route) error {
-	defer p.extended.Store(false)
-	if p.extended.Load() {
+	if p.reads != greetingVersion {
 		ctx, cancel := context.WithCancel(p.ctx)
 		var urgent sync.WaitGroup
 		urgent.Go(func() { p.keepUrgent(ctx, r) })
@@ -278,17 +283,28 @@ func (p *outbound) logFailure(addr string, err error) {
 	if p.failing.IsZero() {
 		p.failing = time.Now()
 	}
-	key := refusalKey{server: p.server, refusal: refusalOf(err)}
-	late := key.refusal != refusalOther || time.Since(p.failing) >= startTime
+	refusal := refusalOf(err)
+	late := refusal != refusalOther || time.Since(p.failing) >= startTime
+	if refusal == RefusedInstance && !p.isRefusedForLong() {
+		return
+	}
 	level := slog.LevelDebug
-	if key != p.logged || late && !p.warned || time.Since(p.loggedAt) >= logAgainAfter {
+	if time.Since(p.loggedAt[refusal]) >= logAgainAfter || (late && !p.warned) {
 		level = slog.LevelInfo
 		if late {
 			level = slog.LevelWarn
 		}
-		p.logged, p.loggedAt, p.warned = key, time.Now(), late
+		p.loggedAt[refusal], p.warned = time.Now(), p.warned || late
 	}
 	p.t.log.Log(p.ctx, level, "peer: cannot connect; retrying", "to", member.Number(p.server), "addr", addr, "err", err)
+}
+
+// isRefusedForLong reports whether RefusedInstance has outlasted the time that a peer needs to call back.
+func (p *outbound) isRefusedForLong() bool {
+	if p.doubted.IsZero() {
+		p.doubted = time.Now()
+	}
+	return time.Since(p.doubted) >= startTime
 }
 
 // refusalKey is what makes two failures the same for the log.

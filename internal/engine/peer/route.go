@@ -45,7 +45,7 @@ func (t *Transport) mayBypass(addr string) bool {
 	return t.resolves && err != nil
 }
 
-// routes are the one by name and, if there is one, that by the address from which the peer is connected. Just after the start,
+// routes are the one by name and, if there is one, that by the address from which the peer has called. Just after the start,
 // when this server may have moved and nobody can connect, the address from before the start stands in.
 func (p *outbound) routes(addr string) []route {
 	t, all := p.t, []route{{addr: addr}}
@@ -56,7 +56,7 @@ func (p *outbound) routes(addr string) []route {
 	t.mu.Lock()
 	if in := t.inbound[p.server]; in != nil {
 		ip = remoteIP(in.conn)
-	} else if time.Since(t.created) < lastIPLifetime {
+	} else if ip = t.instances.successorIP(p.server); !ip.IsValid() && time.Since(t.created) < lastIPLifetime {
 		ip = t.cfg.LastIPs[p.server]
 	}
 	t.mu.Unlock()

@@ -55,6 +55,7 @@ func TestMovedPeer(t *testing.T) {
 			b := start(t, 2, func(c *Config, r *recorder) { named(c, r); store(snapshots)(c, r); c.Listen = "127.0.0.2:0" })
 			start(t, 3, func(c *Config, r *recorder) { named(c, r); c.Listen = "127.0.0.3" + portOf(b) })
 			resolve(a, stale)
+			a.instances.admit(&inbound{hello: hello{from: 2, instance: Instance{ID: 1}}}) // its previous start
 			resolve(b, noSuchHost)
 			a.SetPeers(map[uint16]string{2: "moved" + portOf(b)})
 			b.SetPeers(map[uint16]string{1: a.addr()})
@@ -77,6 +78,9 @@ func TestLastIPs(t *testing.T) {
 	b := start(t, 2, at("127.0.0.2:0"))
 	a := start(t, 1, func(c *Config, _ *recorder) { c.LastIPs = map[uint16]netip.Addr{2: netip.MustParseAddr("127.0.0.2")} })
 	resolve(a, silence)
+	resolve(b, silence)
+	b.instances.admit(&inbound{hello: hello{from: 1, instance: Instance{ID: 1}}}) // its previous start
+	b.SetPeers(map[uint16]string{1: "moved" + portOf(a)})
 	a.SetPeers(map[uint16]string{2: "moved" + portOf(b)})
 	eventually(t, "connected", func() bool { return a.Connected(2) })
 
@@ -113,5 +117,30 @@ func TestStrangerAtGuessedAddress(t *testing.T) {
 	b.wantEvents(t, "up 1 1-a1")
 	if reported.Load() != 0 {
 		t.Error("the stranger's refusal was reported")
+	}
+}
+
+// Only a server's next start is dialled where it calls from. The others are copies.
+func TestCopyIsNoSuccessor(t *testing.T) {
+	ip := netip.MustParseAddr("127.0.0.2")
+	for name, c := range map[string]struct {
+		caller       Instance
+		beside, want bool
+	}{
+		"the next start":        {caller: Instance{ID: 2, Start: 6, Previous: 5}, want: true},
+		"beside its original":   {caller: Instance{ID: 2, Start: 6, Previous: 5}, beside: true},
+		"an earlier copy":       {caller: Instance{ID: 2, Start: 6, Previous: 4}},
+		"with edited addresses": {caller: Instance{ID: 2, Start: 6, Previous: 5, Moving: true}},
+		"an older version":      {},
+	} {
+		s := instances{byServer: map[uint16]*claimants{}}
+		original := &inbound{hello: hello{from: 2, instance: Instance{ID: 1, Start: 5}}}
+		s.admit(original)
+		if s.refuse(hello{from: 2, instance: c.caller}, ip); c.beside {
+			original.delivered.Add(1)
+		}
+		if got := s.successorIP(2); (got == ip) != c.want {
+			t.Errorf("%s: the successor is at %v", name, got)
+		}
 	}
 }

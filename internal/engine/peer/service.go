@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"encoding/binary"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -50,21 +51,27 @@ type offer struct {
 	extended bool // the sender reads an extended hello, and service is its own
 	service  Service
 	lineage  string
+	instance uint64 // follows the reason, in the answer to a hello that has one
 }
 
 var offerPattern = regexp.MustCompile(` \[version 2 (\S*)/(\S*)(?: (\S+))?\]$`)
 
 // appendExtendedAnswer is an answer with an offer; refused is nil for an acceptance.
-func appendExtendedAnswer(refused *RefusedError, s Service, lineage string) []byte {
-	text := fmt.Sprintf(" [version 2 %s/%s", url.QueryEscape(s.Program), url.QueryEscape(s.Name))
-	if lineage != "" && len(text)+len(lineage)+2 <= maxReasonBytes {
-		text += " " + lineage
+func appendExtendedAnswer(refused *RefusedError, o offer) []byte {
+	text := fmt.Sprintf(" [version 2 %s/%s", url.QueryEscape(o.service.Program), url.QueryEscape(o.service.Name))
+	if o.lineage != "" && len(text)+len(o.lineage)+2 <= maxReasonBytes {
+		text += " " + o.lineage
 	}
 	text += "]"
-	if refused == nil {
-		return appendAnswer(0, text)
+	var refusal Refusal
+	if refused != nil {
+		refusal, text = refused.Refusal, refused.Reason[:min(len(refused.Reason), maxReasonBytes-len(text))]+text
 	}
-	return appendAnswer(refused.Refusal, refused.Reason[:min(len(refused.Reason), maxReasonBytes-len(text))]+text)
+	if o.instance == 0 {
+		return appendAnswer(refusal, text)
+	}
+	body := appendString([]byte{uint8(refusal)}, text)
+	return appendGreeting(instanceVersion, binary.LittleEndian.AppendUint64(body, o.instance))
 }
 
 // cutOffer takes the offer off an answer's reason.

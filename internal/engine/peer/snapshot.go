@@ -76,7 +76,10 @@ func (t *Transport) dialAndSend(ctx context.Context, to uint16, h SnapshotHeader
 	if err != nil {
 		return err
 	}
-	if err := greet(conn, p.hello(purposeSnapshot, *t.own.Load()), t.cfg.HandshakeTimeout); err != nil {
+	if !p.connected() || r != p.whereabouts() { // nothing is known of who answers there
+		return errors.New("it is not connected")
+	}
+	if err := greet(conn, p.sideHello(purposeSnapshot, r), t.cfg.HandshakeTimeout); err != nil {
 		return err
 	}
 	return t.sendSnapshot(ctx, conn, h, src, bytesPerSecond)
@@ -196,7 +199,7 @@ func (t *Transport) serveSnapshot(conn net.Conn, h hello) error {
 	default:
 		return &RefusedError{Refusal: RefusedBusy, Reason: fmt.Sprintf("already receiving %d snapshots", t.cfg.MaxSnapshots)}
 	}
-	if _, err := conn.Write(t.answer(nil)); err != nil {
+	if _, err := conn.Write(t.answer(h, nil)); err != nil {
 		return err
 	}
 	body, err := readFrame(conn, nil, maxSnapshotHeaderBytes)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -52,7 +53,7 @@ type Caller struct {
 	Cluster uint64
 	// Member says that the caller's ensemble has a member with this server's id. Versions up to 0.3.0 never say so.
 	Member bool
-	// Lineage is the caller's Config.Lineage; "" before its extended hello.
+	// Lineage is the caller's Config.Lineage; "" if its hello is not extended.
 	Lineage string
 }
 
@@ -63,6 +64,11 @@ type Config struct {
 	ClusterID uint64    // 0, unknown, fits every cluster
 	Service   Service
 	Handler   Handler
+
+	// Instance is this server's. Without an ID it gets a random one.
+	Instance Instance
+	// Listed are the addresses in this server's configuration, as opposed to those that its data remembers; nil: all are.
+	Listed map[uint16]string
 
 	// Listen is the host:port to accept peers on; Listener, if not nil, is used in its place and is the Transport's to
 	// close.
@@ -122,6 +128,9 @@ func (c *Config) setDefaults() {
 			return dialer.DialContext(ctx, "tcp", addr)
 		}
 	}
+	if c.Instance.ID == 0 {
+		c.Instance.ID = rand.Uint64() | 1
+	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
@@ -167,6 +176,8 @@ type Transport struct {
 	// members is the raft ids of the ensemble; nil before it is known.
 	members atomic.Pointer[[]member.ID]
 
+	instances instances
+
 	mu       sync.Mutex
 	listener net.Listener
 	started  bool // acceptLoop runs
@@ -203,6 +214,7 @@ func New(cfg Config) (*Transport, error) {
 		inbound:  map[uint16]*inbound{},
 		refusals: map[refusalKey]time.Time{},
 	}
+	t.instances.byServer = map[uint16]*claimants{}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	t.peers.Store(&map[uint16]*outbound{})
 	t.own.Store(&identity{raftID: cfg.RaftID, clusterID: cfg.ClusterID})
@@ -256,7 +268,7 @@ func (t *Transport) hasMemberOn(server uint16) bool {
 // own server id is skipped. The first call starts the transport; its peers may be nil. It does not wait for
 // connections, and what is queued for a peer that goes is dropped. A connection to one that moves stays while it lasts,
 // for that may be how it hears of it; then both addresses are tried. Connections from servers that are not in the map
-// are taken all the same: a server that wants to join is in nobody's.
+// are taken if they list this one: a server that wants to join is in nobody's.
 func (t *Transport) SetPeers(peers map[uint16]string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -364,6 +364,7 @@ func (c *gatedConn) Write(b []byte) (int, error) {
 // All that is sent during one system call leaves in the next.
 func TestOneWriteForAllThatWaits(t *testing.T) {
 	tokens, started := make(chan struct{}, 10), make(chan struct{}, 10)
+	tokens <- struct{}{} // for the version query
 	tokens <- struct{}{} // for the handshake
 	b := start(t, 2, nil)
 	a := start(t, 1, func(c *Config, _ *recorder) {
@@ -376,7 +377,9 @@ func TestOneWriteForAllThatWaits(t *testing.T) {
 			return &gatedConn{Conn: conn, tokens: tokens, started: started}, err
 		}
 	})
-	link(t, a, b)
+	a.SetPeers(map[uint16]string{2: b.addr()})
+	eventually(t, "connected", func() bool { return a.Connected(2) })
+	receive(t, started, "version query")
 	receive(t, started, "handshake")
 	a.Send(2, numbered(0))
 	receive(t, started, "write")
@@ -414,7 +417,9 @@ func silentPeer(t *testing.T, answer []byte) (addr string, accepted <-chan hello
 				continue
 			}
 			conn.Write(answer)
-			hellos <- h
+			if answer == nil || h != versionQuery(h.from, h.to) {
+				hellos <- h
+			}
 		}
 		for _, conn := range conns {
 			conn.Close()

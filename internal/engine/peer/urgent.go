@@ -52,7 +52,7 @@ func (p *outbound) serveUrgent(ctx context.Context, r route) error {
 	defer context.AfterFunc(ctx, func() { plain.Close() })()
 	conn, err := p.t.secure(plain, r.addr)
 	if err == nil {
-		err = greet(conn, p.hello(purposeUrgent, *p.t.own.Load()), p.t.cfg.HandshakeTimeout)
+		err = greet(conn, p.sideHello(purposeUrgent, r), p.t.cfg.HandshakeTimeout)
 	}
 	if err != nil {
 		return err
@@ -74,11 +74,11 @@ func (t *Transport) serveUrgent(conn net.Conn, h hello) error {
 	case <-in.done: // its handshake has failed
 		return nil
 	}
-	if _, err := conn.Write(t.answer(nil)); err != nil {
+	if _, err := conn.Write(t.answer(h, nil)); err != nil {
 		return nil // it was replaced, or the main connection has ended and says why
 	}
 	if conn.SetDeadline(time.Time{}) == nil {
-		err := t.deliver(conn, h.raftID)
+		err := t.deliver(conn, in)
 		t.log.Debug("peer: a connection for urgent messages has ended", "from", member.Number(h.from), "err", err)
 	}
 	return nil
@@ -90,7 +90,7 @@ func (t *Transport) enterUrgent(conn net.Conn, h hello) *inbound {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	in := t.inbound[h.from]
-	if in == nil || in.ending || in.hello.identity != h.identity {
+	if in == nil || in.ending || in.hello.identity != h.identity || in.hello.instance != h.instance {
 		return nil
 	}
 	if in.urgent != nil {

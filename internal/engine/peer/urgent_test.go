@@ -71,6 +71,7 @@ func TestOlderPeerGetsOnlyWhatItReads(t *testing.T) {
 	a := start(t, 1, func(c *Config, _ *recorder) { c.Service = Service{"replica", "kv"} })
 	a.SetPeers(map[uint16]string{2: l.Addr().String()})
 	for range 2 {
+		answerAsOlder(t, l, nil)
 		conn, err := l.Accept()
 		if err != nil {
 			t.Fatal(err)

@@ -15,7 +15,8 @@ import (
 	"gopherwood/replica"
 )
 
-// rereadEvery is how often the configuration files are read again while they differ from the ensemble's members.
+// rereadEvery is how often the configuration files are read again while they differ from the ensemble's members, or a
+// member is away.
 const rereadEvery = time.Second
 
 // listFollower connects the server list in the configuration files with the running ensemble: it rewrites dynamic files
@@ -75,11 +76,16 @@ func (f *listFollower) start(rep *replica.Replica) {
 				f.write(unwritten)
 				unwritten = ""
 			}
-			if len(list.Differences) > 0 {
+			if len(list.Differences) > 0 || lacksContact(&status) {
 				f.note(rep)
 			}
 		}
 	})
+}
+
+// lacksContact reports whether some member is not connected. It may have moved to an address that only the files have.
+func lacksContact(s *replica.Status) bool {
+	return slices.ContainsFunc(s.Members, func(m replica.MemberStatus) bool { return m.RaftID != s.RaftID && !m.Connected })
 }
 
 // wouldLoseEdit reports whether the files hold a list that is still to be applied, and must not be overwritten.

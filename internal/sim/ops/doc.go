@@ -24,6 +24,12 @@
 //     the writes before it, and none after it.
 //   - After an undo, each deleted znode is back or is named as lost. An undo into another path restores those.
 //
+// # Copies
+//
+// Other actions run copies of data directories beside their originals, and start and stop both in any order. No
+// original exits, loses a write or learns an address of a copy. A copy of the ensemble serves, and one of a single
+// member does not.
+//
 // # Slowness
 //
 // The action "slowness" has one of bubble.Slownesses as the only fault: slow syncs, a storage stall or slow links, on

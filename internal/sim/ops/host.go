@@ -1,6 +1,7 @@
 package ops
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"syscall"
@@ -20,12 +21,16 @@ type host struct {
 	logDir  string     // likewise: dataLogDir
 	process *process   // nil: not running
 	hidden  bool       // it is not production's, and the clients do not know its port
+	copyOn  uint16     // it is a copy of server id, on this machine; 0: it is none
 
 	enabled bool             // the supervisor keeps the server running
 	startAt time.Time        // but does not start it before this
 	mayExit func(error) bool // the exits that the current action provokes; nil: none
 	exit    error            // the last of those
 }
+
+// machine is its number in the network.
+func (h *host) machine() uint16 { return cmp.Or(h.copyOn, h.id) }
 
 func isFenced(err error) bool     { return errors.Is(err, replica.ErrFenced) }
 func isRolledBack(err error) bool { return errors.Is(err, replica.ErrRolledBack) }
@@ -55,7 +60,7 @@ func (w *world) supervise(h *host) {
 	if h.process != nil || !h.enabled || time.Now().Before(h.startAt) {
 		return
 	}
-	w.Net.PowerOn(h.id)
+	w.Net.PowerOn(h.machine())
 	var err error
 	if h.process, err = w.spawn(h); err != nil {
 		h.startAt = time.Now().Add(restartDelay)

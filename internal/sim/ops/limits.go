@@ -20,6 +20,8 @@ const (
 	maxFaults = 2
 	// maxInterruptions bounds the power cuts during one restore or recovery.
 	maxInterruptions = 3
+	// copyToggles is how often a copy or an original is started or stopped in one action.
+	copyToggles = 16
 	// maxSegmentsPerStep is far more network traffic than this load can cause.
 	maxSegmentsPerStep = 5000
 	// maxFileBytes bounds a file that the simulator reads whole.

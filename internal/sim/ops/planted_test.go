@@ -35,6 +35,7 @@ var symptoms = map[planted.Bug]struct{ action, failure string }{
 	planted.NewerPeerIgnored:     {"restore-beside-survivor", "rebuilt beside one with newer writes|nothing is wrong with it.*was replaced"},
 	planted.SetAsideIgnored:      {"recover-older-survivor", "left behind silently"},
 	planted.ArchiveTrustsFamily:  {"archive-clone", "has changed production's archive"},
+	planted.CopyAdmitted:         {"staging-copy", "a copy has affected|nothing is wrong with it"},
 	planted.MovedLogNotSynced:    {"move-log", "an interrupted move"},
 	planted.BackupReplacesAny:    {"backup-wrong-ensemble", "the nightly backup was replaced"},
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"strings"
 	"sync"
@@ -45,7 +46,7 @@ type process struct {
 func (w *world) spawn(h *host) (*process, error) {
 	p := &process{ledger: w.ledger, disk: h.disk, files: vfs.WithErrors(h.disk)}
 	p.ensemble = sync.OnceValue(func() uint64 { return ensembleOn(p.disk) })
-	p.sockets = w.Net.Endpoint(h.id, p)
+	p.sockets = w.Net.Endpoint(h.machine(), p)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.slow = bubble.NewSlowDisk(p.ctx, logReads{p.files, p})
 	p.slow.SetLatency(w.diskLatency)
@@ -70,6 +71,12 @@ func (w *world) spawn(h *host) (*process, error) {
 				return &wrapper.Server{Server: s, BeforeApply: p.observe, AfterTick: p.waitWhilePaused}
 			},
 		},
+	}
+	if h.copyOn != 0 { // it can't take its original's addresses, even if its file has them
+		p.ledger, c.Log = newLedger(w.Trace), c.Log.With("copy", true)
+		c.Env.Listen = func(addr string) (net.Listener, error) {
+			return p.sockets.Listen(fmt.Sprintf("s%d%s%s", h.id, copyDomain, addr[strings.LastIndex(addr, ":"):])), nil
+		}
 	}
 	var err error
 	if p.daemon, err = daemon.Start(p.ctx, c); err != nil {

@@ -35,6 +35,8 @@ var variants = []string{
 	"archive: restore a zxid", "archive: restore a time", "archive: restore the end",
 	"undo: several deletions", "undo: interrupted deletion", "undo: into another path",
 	"move-log: killed", "move-log: power cut",
+	"copy: of stopped servers", "copy: with recorded addresses", "copy: of a majority",
+	"copy: with an address of its own",
 	"verdict: healthy", "verdict: unhealthy",
 }
 

@@ -20,6 +20,7 @@ type world struct {
 
 	terminal  *bubble.Endpoint // the sockets of the operator's commands
 	archivers []*archiver      // of the current action
+	copies    []*host          // likewise
 	tempDirs  []string
 
 	monitor func() // an action's check after each step; nil: none
@@ -56,7 +57,10 @@ func (w *world) stopExtras() {
 	for _, a := range w.archivers {
 		a.stop()
 	}
-	w.archivers = nil
+	for _, h := range w.copies {
+		w.kill(h)
+	}
+	w.archivers, w.copies = nil, nil
 	for _, h := range w.hosts[1:] {
 		if h.hidden {
 			w.setDisk(h.id, w.newDisk())
@@ -78,7 +82,7 @@ func (w *world) close() {
 
 // afterStep is World.AfterStep.
 func (w *world) afterStep() {
-	for _, h := range w.hosts[1:] {
+	for _, h := range slices.Concat(w.hosts[1:], w.copies) {
 		w.supervise(h)
 	}
 	w.faults.step()
