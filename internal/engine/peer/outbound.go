@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -225,7 +226,7 @@ func (p *outbound) hello(version uint16, purpose purpose, r route, own identity)
 // sideHello is the hello of a connection beside the main one.
 func (p *outbound) sideHello(purpose purpose, r route) hello {
 	p.mu.Lock()
-	version := p.version
+	version := cmp.Or(p.version, instanceVersion)
 	p.mu.Unlock()
 	return p.hello(version, purpose, r, *p.t.own.Load())
 }

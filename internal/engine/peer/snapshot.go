@@ -76,10 +76,11 @@ func (t *Transport) dialAndSend(ctx context.Context, to uint16, h SnapshotHeader
 	if err != nil {
 		return err
 	}
-	if !p.connected() || r != p.whereabouts() { // nothing is known of who answers there
-		return errors.New("it is not connected")
+	greeting := p.sideHello(purposeSnapshot, r)
+	if greeting.instance.ID == 0 && !p.mayDowngrade(r) {
+		return errOlderUnlisted
 	}
-	if err := greet(conn, p.sideHello(purposeSnapshot, r), t.cfg.HandshakeTimeout); err != nil {
+	if err := greet(conn, greeting, t.cfg.HandshakeTimeout); err != nil {
 		return err
 	}
 	return t.sendSnapshot(ctx, conn, h, src, bytesPerSecond)
