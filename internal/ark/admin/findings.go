@@ -119,6 +119,9 @@ func (f *findings) server(all *ark.Status, s ark.ServerStatus) {
 func (f *findings) downServer(all *ark.Status, s ark.ServerStatus) {
 	const start = "start it; if its disks are lost, with empty directories and the same --id"
 	down := fmt.Sprintf("server %d at %q is down", s.ID, s.Addr)
+	if s.Addr == "" {
+		down = fmt.Sprintf("server %d has not started since the metadata servers moved", s.ID)
+	}
 	switch {
 	case s.Serving+s.Behind > 0:
 		f.add(true, Error, start, "%s%s", down, healing(all, s.Disks...))

@@ -82,6 +82,11 @@ func (m *Master) lead(term *replica.Term) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	defer l.peers.close()
+	for (relocation{m}).finish(l) != nil {
+		if !sleep(ctx, maintainEvery) {
+			return
+		}
+	}
 	m.activeLeader.Store(l)
 	defer m.activeLeader.Store(nil)
 	l.propose(&wire.Command{Op: wire.OpReserveTime}) // the first command of a term skips identifiers

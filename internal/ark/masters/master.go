@@ -24,6 +24,10 @@ import (
 // Config configures a metadata server.
 type Config struct {
 	Replica replica.Config
+	// Addr is this server's advertised address, and Masters are the configured ones of all metadata servers. They show
+	// whether the metadata was moved or copied here.
+	Addr    string
+	Masters map[uint16]string
 	// Servers is how many storage servers must register before the first chains are created. Default: the number of
 	// metadata servers.
 	Servers int
@@ -307,6 +311,10 @@ func (m *Master) serveWatch(r *wire.Request) error {
 	}
 	answer := func() {
 		f, _ := m.state.currentCluster()
+		if err := (relocation{m}).check(&f); err != nil {
+			r.Refuse(err)
+			return
+		}
 		r.Reply(m.updates.since(f, s.Rev, m.members.get()), nil, nil)
 	}
 	if s.WaitMs == 0 {

@@ -129,7 +129,7 @@ var operations = map[wire.Op]operation{
 	wire.OpDeleteInodes: {fromLeader, server, initial, nil, txn.deleteInodes, noFiles},
 
 	// ops_cluster.go
-	wire.OpRegisterServer: {fromAnyone, server, initial, checkRegisterServer, txn.registerServer, noFiles},
+	wire.OpRegisterServer: {fromAnyone | fromLeader, server, initial, checkRegisterServer, txn.registerServer, noFiles},
 	wire.OpBootstrap:      {fromLeader, server, initial, nil, txn.bootstrap, noFiles},
 	wire.OpCreateTables:   {fromLeader, server, initial, nil, txn.createTables, noFiles},
 	wire.OpAddTables:      {fromLeader, server, elastic, nil, txn.addTables, noFiles},

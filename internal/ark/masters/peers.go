@@ -13,11 +13,14 @@ import (
 
 // peers are the leader's links to storage servers.
 type peers struct {
-	state *State
-	links *routing.Router
+	state      *State
+	relocation relocation
+	links      *routing.Router
 }
 
-func newPeers(m *Master) *peers { return &peers{m.state, routing.New(nil, m.cfg.Dialer)} }
+func newPeers(m *Master) *peers {
+	return &peers{m.state, relocation{m}, routing.New(nil, m.cfg.Dialer)}
+}
 
 func (p *peers) close() { p.links.Close() }
 
@@ -25,7 +28,7 @@ func (p *peers) close() { p.links.Close() }
 func (p *peers) Call(ctx context.Context, t topology.TargetID, k wire.Kind, v any, data []byte, answer any, into []byte) (int, error) {
 	f, _ := p.state.currentCluster()
 	s, ok := f.Server(t.Slot().Server())
-	if !ok {
+	if !ok || p.relocation.isPending(&f) {
 		return 0, errors.New("the chain is unavailable")
 	}
 	return p.links.Link(s.Addr).Call(ctx, k, v, data, answer, into)

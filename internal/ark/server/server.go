@@ -191,8 +191,9 @@ func (s *Server) Join(ctx context.Context) error {
 	defer cancel()
 	var masterDir string
 	var metadataBytes func() uint64
+	var awaitMember func(context.Context) error
 	if s.master != nil {
-		masterDir, metadataBytes = s.masterDir(), s.master.MetadataBytes
+		masterDir, metadataBytes, awaitMember = s.masterDir(), s.master.MetadataBytes, s.master.Replica().Sync
 		go func() { // the disks may be waiting for this metadata server, so give up if it stops
 			select {
 			case <-s.master.Replica().Done():
@@ -208,7 +209,7 @@ func (s *Server) Join(ctx context.Context) error {
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, MetadataBytes: metadataBytes,
 		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{defaultDisk(s.cfg.Dir)}),
 		CheckMounted: s.cfg.Env.checkMounted(), Certificates: s.source, Cache: s.cache, CachedRows: s.cfg.Env.CachedRows,
-		CheckpointBytes: s.cfg.Env.CheckpointBytes,
+		CheckpointBytes: s.cfg.Env.CheckpointBytes, AwaitMember: awaitMember,
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)
@@ -274,7 +275,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	return masters.Start(masters.Config{
 		Replica: rc, MinCopies: s.cfg.MinCopies, Quarantine: s.cfg.Quarantine, ChunkBytes: env.ChunkBytes, ChainsPerDisk: env.ChainsPerDisk,
 		KeepRemoved: env.KeepRemoved, Trash: env.Trash, Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
-		ClusterChanged: env.ClusterChanged, FS: fsys, Cache: s.cache,
+		ClusterChanged: env.ClusterChanged, FS: fsys, Cache: s.cache, Addr: s.cfg.Addr, Masters: s.cfg.Masters,
 	})
 }
 

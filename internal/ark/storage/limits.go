@@ -81,5 +81,6 @@ const (
 	expireEvery  = time.Hour              // between checks for expired quarantined chunks
 
 	goneAfter      = 2 * time.Second // a server that was told to stop sends no more heartbeats by then
+	twinCheckEvery = 5 * time.Second // see twins.watch
 	quorumLogDelay = 3 * time.Second // at startup, before logging that the metadata servers have no quorum
 )

@@ -35,14 +35,22 @@ func (r *registration) join(ctx context.Context) error {
 	if err := r.arrange(&f); err != nil {
 		return err
 	}
-	if err := r.checkUniqueID(ctx, &f); err != nil {
+	if err := s.twins.check(ctx, &f); err != nil {
 		return err
+	}
+	if s.cfg.AwaitMember != nil && s.twins.hasMoved(&f) && len(s.twins.registeredDisks(&f)) > 0 {
+		if err := s.cfg.AwaitMember(ctx); err != nil {
+			return err
+		}
 	}
 	heard := &wire.HeartbeatResponse{}
 	if err := s.cfg.Router.CallLeader(ctx, wire.KindHeartbeat, s.newHeartbeat(), heard); err != nil {
 		return err
 	}
 	if f, err = r.cluster(ctx); err != nil { // there may be a new epoch now
+		return err
+	}
+	if err := s.twins.checkCurrent(&f, heard.Marks); err != nil {
 		return err
 	}
 	for _, d := range s.disks {
@@ -139,7 +147,7 @@ func (r *registration) checkRollback(d *disk, f *topology.Cluster, mark uint64) 
 		warning = "its disk.json has no disk number"
 	case d.number == 0:
 		warning = "it is unexpectedly empty (replaced, or not mounted?)"
-	case planted.StaleDiskTrusted.On(), mark <= d.Summary().Mark && !d.generationSeen(f):
+	case planted.StaleDiskTrusted.On(), !d.isBehind(f, mark):
 		return
 	case d.generation == 1:
 		warning = "its chunk table was lost"
@@ -149,6 +157,11 @@ func (r *registration) checkRollback(d *disk, f *topology.Cluster, mark uint64) 
 	d.log.Warn("a disk will be refilled from the other replicas: " + warning)
 	d.warning.Store(&warning)
 	d.number = 0
+}
+
+// isBehind reports whether the metadata servers know a later state of the disk.
+func (d *disk) isBehind(f *topology.Cluster, mark uint64) bool {
+	return mark > d.Summary().Mark || d.generationSeen(f)
 }
 
 // generationSeen reports whether the metadata servers have already seen the disk's current generation, or a later one.
@@ -192,6 +205,9 @@ func (r *registration) renew() {
 			if _, err := r.register(s.ctx, &f); err != nil && s.ctx.Err() == nil {
 				s.cfg.Logger.Error("the restored metadata servers refuse this server", "err", err)
 			}
+		case known && me.Addr == "": // the metadata servers have moved
+			listed = false
+			_, _ = r.register(s.ctx, &f) // the next change of the topology retries
 		case me.Addr == s.cfg.Addr:
 			// A duplicated request gives a new disk two numbers, and the response may have had the obsolete one.
 			if listed = true; !slices.EqualFunc(me.Disks, s.disks, func(n uint64, d *disk) bool { return n == d.number }) {
@@ -207,33 +223,6 @@ func (r *registration) renew() {
 		case <-changed:
 		case <-s.ctx.Done():
 			return
-		}
-	}
-}
-
-// checkUniqueID checks that no running server has this one's ID, as joining would displace it.
-func (r *registration) checkUniqueID(ctx context.Context, f *topology.Cluster) error {
-	s := r.s
-	other, ok := f.Server(s.cfg.Server)
-	if !ok || other.Addr == s.cfg.Addr {
-		return nil // two servers can't listen on one address
-	}
-	for until := time.Now().Add(goneAfter); ; {
-		w := &wire.Status{}
-		if err := s.cfg.Router.CallLeader(ctx, wire.KindStatus, nil, w); err != nil {
-			return err
-		}
-		i := slices.IndexFunc(w.Cluster.Servers, func(o topology.Server) bool { return o.ID == s.cfg.Server })
-		if i < 0 || w.Seen[i].AgoMs < 0 || w.Seen[i].AgoMs > goneAfter.Milliseconds()/2 {
-			return nil
-		}
-		if time.Now().After(until) {
-			return fmt.Errorf("server %d is running at %s: stop that one, or give this one a different ID", s.cfg.Server, other.Addr)
-		}
-		select {
-		case <-time.After(heartbeatInterval):
-		case <-ctx.Done():
-			return ctx.Err()
 		}
 	}
 }

@@ -46,6 +46,7 @@ func (s *Server) Serve(r *wire.Request) {
 	case wire.KindRelease:
 		err = inspector{s}.release(r)
 	case wire.KindIdentify:
+		s.twins.identified.Add(1)
 		r.Reply(&wire.Identity{FileSystem: s.fileSystem, Server: s.cfg.Server}, nil, nil)
 	default:
 		err = wire.Refused(wire.Unknown, "the storage server does not support request %d; is the client a newer version?", r.Kind)

@@ -40,6 +40,10 @@ type Config struct {
 	// CheckMounted returns an error if a directory's file system is not mounted yet. Nil: mounts are never late.
 	CheckMounted func(dir string) error
 
+	// AwaitMember returns once the other metadata servers have admitted this server's, which they don't do for a clone.
+	// Nil: it has none.
+	AwaitMember func(context.Context) error
+
 	MetadataBytes   func() uint64   // the size of the database in MasterDir; may be nil
 	Cache           *database.Cache // for the chunk tables; nil: a small one each
 	CachedRows      int             // see chunkstore.Config
@@ -62,6 +66,7 @@ type Server struct {
 	heartbeater heartbeater
 	metadata    metadataSpace
 	shares      shares
+	twins       twins
 	trips       roundTrips
 	deleted     deletedFiles
 	replaced    atomic.Pointer[error]  // by another process with this server's ID
@@ -81,6 +86,7 @@ func newServer(cfg Config) *Server {
 	s := &Server{cfg: cfg, began: time.Now(), writeBudget: semaphore.NewWeighted(writeBytes), pool: workerpool.New()}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.heartbeater.s, s.heartbeater.wakeup = s, make(chan struct{}, 1)
+	s.twins.s = s
 	s.seq.Store(uint64(s.began.UnixNano()))
 	return s
 }
@@ -119,6 +125,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		s.tasks.Go(func() { s.metadata.watch(s) })
 	}
 	s.tasks.Go(r.renew)
+	s.tasks.Go(s.twins.watch)
 	s.tasks.Go(s.tickLoop)
 	s.tasks.Go(s.heartbeater.run)
 	return s, nil

@@ -2,6 +2,7 @@ package wire
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -19,6 +20,9 @@ type Dialer struct {
 }
 
 func (d *Dialer) connect(ctx context.Context, addr string) (net.Conn, error) {
+	if addr == "" {
+		return nil, errors.New("the server has not registered since the metadata servers moved")
+	}
 	if d.Dial != nil {
 		return d.Dial(ctx, addr)
 	}

@@ -1,0 +1,125 @@
+package ark_test
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"gopherwood/ark"
+	"gopherwood/internal/ark/server"
+)
+
+// startWithStorageServer starts three metadata servers, and a fourth server that only stores data.
+func startWithStorageServer(t *testing.T) *cluster {
+	f := start(t, 3)
+	c := f.configs[0]
+	c.ID, c.Dir, c.Addr = 4, t.TempDir(), pair(t)
+	f.configs, f.servers = append(f.configs, c), append(f.servers, nil)
+	f.startAll(3)
+	return f
+}
+
+func (f *cluster) startAll(servers ...int) {
+	var wg sync.WaitGroup
+	for _, i := range servers {
+		wg.Go(func() { f.start(i) })
+	}
+	if wg.Wait(); f.Failed() {
+		f.FailNow()
+	}
+}
+
+// copyOf stops a server, and returns its configuration with a copy of its directory.
+func (f *cluster) copyOf(i int) server.Config {
+	f.stop(i)
+	c := f.configs[i]
+	c.Dir = f.TempDir()
+	if err := os.CopyFS(c.Dir, os.DirFS(f.configs[i].Dir)); err != nil {
+		f.Fatal(err)
+	}
+	return c
+}
+
+// A metadata server and a storage server of the copy never start, so nothing replaces their recorded addresses.
+func TestStagingCopyLeavesItsOriginalAlone(t *testing.T) {
+	f, data := startWithStorageServer(t), some(1, 100_000)
+	production := f.dial()
+	if err := production.WriteFile(t.Context(), "/kept", data); err != nil {
+		t.Fatal(err)
+	}
+	originals := []string{f.configs[3].Addr}
+	for _, addr := range f.configs[0].Masters {
+		originals = append(originals, addr)
+	}
+	staging := &cluster{TB: t, servers: make([]*server.Server, 2)}
+	masters := map[uint16]string{1: pair(t), 2: pair(t), 3: pair(t)}
+	for i := range 3 {
+		f.stop(i)
+	}
+	for i := range staging.servers {
+		c := f.copyOf(i)
+		c.Masters = masters
+		c.Env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			if slices.Contains(originals, addr) {
+				t.Errorf("the copy dials its original at %s", addr)
+			}
+			return new(net.Dialer).DialContext(ctx, "tcp", addr)
+		}
+		staging.configs = append(staging.configs, c)
+		t.Cleanup(func() { staging.stop(i) })
+	}
+	f.startAll(0, 1, 2)
+	staging.startAll(0, 1)
+
+	c := staging.dial()
+	if err := c.Remove(t.Context(), "/kept"); err != nil {
+		t.Fatal(err)
+	}
+	for client, wantOriginal := range map[*ark.Client]bool{production: true, c: false} {
+		status, err := client.Status(t.Context())
+		if err != nil || len(status.Servers) != 4 {
+			t.Fatal(status, err)
+		}
+		for _, s := range status.Servers {
+			if slices.Contains(originals, s.Addr) != wantOriginal {
+				t.Errorf("original: %t, and server %d is at %q", wantOriginal, s.ID, s.Addr)
+			}
+		}
+	}
+	if got, err := production.ReadFile(t.Context(), "/kept"); err != nil || !bytes.Equal(got, data) {
+		t.Errorf("the original's file has %d bytes, %v", len(got), err)
+	}
+}
+
+func TestCloneOfAStorageServerNeverTakesItsPlace(t *testing.T) {
+	f := startWithStorageServer(t)
+	elsewhere, identical := f.copyOf(3), f.copyOf(3)
+	elsewhere.Addr, identical.Listen = pair(t), pair(t)
+	wantRefusal := func(text string) {
+		for _, clone := range []server.Config{elsewhere, identical} {
+			s, err := server.Start(t.Context(), clone)
+			if err == nil {
+				t.Fatal("the clone has joined;", s.Close())
+			} else if !strings.Contains(err.Error(), text) {
+				t.Errorf("%v, want %q", err, text)
+			}
+		}
+	}
+	f.startAll(3)
+	wantRefusal("server 4 is running at")
+	f.stop(3)
+	wantRefusal("was started beside its original")
+
+	f.configs[3] = f.copyOf(3)
+	f.configs[3].Addr = pair(t)
+	f.startAll(3)
+	defer f.stop(3)
+	if status, err := f.dial().Status(t.Context()); err != nil || status.Servers[3].Addr != f.configs[3].Addr {
+		t.Errorf("after a move: %+v, %v", status, err)
+	}
+}

@@ -1,0 +1,128 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/vfs"
+)
+
+// copyFile marks a disk that was started beside its original. Without it, a service manager's restarts would have the copy
+// take the original's place as soon as that restarts.
+const copyFile = "COPY"
+
+// twins keeps two processes from serving with one server ID.
+type twins struct {
+	s          *Server
+	identified atomic.Uint64 // how often this process has said who it is
+}
+
+// answersAt reports whether another process answers at addr as this server.
+func (t *twins) answersAt(ctx context.Context, addr string) bool {
+	ctx, cancel := context.WithTimeout(ctx, goneAfter)
+	defer cancel()
+	var id wire.Identity
+	before := t.identified.Load()
+	_, err := t.s.cfg.Router.Link(addr).Call(ctx, wire.KindIdentify, nil, nil, &id, nil)
+	return err == nil && id == wire.Identity{FileSystem: t.s.fileSystem, Server: t.s.cfg.Server} &&
+		t.identified.Load() == before
+}
+
+// check refuses to join if that would displace a running server, now or at an earlier start.
+func (t *twins) check(ctx context.Context, f *topology.Cluster) error {
+	cfg := &t.s.cfg
+	other, _ := f.Server(cfg.Server)
+	for _, d := range t.registeredDisks(f) {
+		if _, err := d.fs.Stat(filepath.Join(d.dir, copyFile)); err == nil {
+			return errCopy(d)
+		}
+	}
+	if t.answersAt(ctx, cfg.Addr) {
+		return t.refuse(f, cfg.Addr)
+	}
+	for until := time.Now().Add(goneAfter); t.hasMoved(f); {
+		if runs, err := t.runsAt(ctx, other.Addr); err != nil || !runs {
+			return err
+		}
+		if time.Now().After(until) {
+			return t.refuse(f, other.Addr)
+		}
+		if !sleep(ctx, heartbeatInterval) {
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// watch stops a server whose address leads to another process, as when a clone was started before its original.
+func (t *twins) watch() {
+	for s := t.s; s.sleep(twinCheckEvery); {
+		if t.answersAt(s.ctx, s.cfg.Addr) {
+			f, _ := s.cfg.Router.Cluster()
+			s.replaced.Store(new(t.refuse(&f, s.cfg.Addr)))
+			return
+		}
+	}
+}
+
+// hasMoved reports whether this server is registered at another address.
+func (t *twins) hasMoved(f *topology.Cluster) bool {
+	other, _ := f.Server(t.s.cfg.Server)
+	return other.Addr != "" && other.Addr != t.s.cfg.Addr
+}
+
+// runsAt reports whether the leader hears from this server ID, or a process with it answers at addr. A new leader has not
+// heard from anybody yet.
+func (t *twins) runsAt(ctx context.Context, addr string) (bool, error) {
+	s, w := t.s, &wire.Status{}
+	if err := s.cfg.Router.CallLeader(ctx, wire.KindStatus, nil, w); err != nil {
+		return false, err
+	}
+	i := slices.IndexFunc(w.Cluster.Servers, func(o topology.Server) bool { return o.ID == s.cfg.Server })
+	heard := i >= 0 && w.Seen[i].AgoMs >= 0 && w.Seen[i].AgoMs <= goneAfter.Milliseconds()/2
+	return heard || t.answersAt(ctx, addr), nil
+}
+
+// checkCurrent refuses to move a server whose disks have all been used elsewhere since they were copied.
+func (t *twins) checkCurrent(f *topology.Cluster, marks map[uint64]uint64) error {
+	disks := t.registeredDisks(f)
+	isCurrent := func(d *disk) bool { return !d.isBehind(f, marks[d.number]) || d.generation == 1 }
+	if !t.hasMoved(f) || len(disks) == 0 || slices.ContainsFunc(disks, isCurrent) {
+		return nil
+	}
+	other, _ := f.Server(t.s.cfg.Server)
+	return fmt.Errorf("server %d has run at %s since these disks were copied: start that one, copy its disks again, "+
+		"or replace it with empty directories; if its disks are lost, and this copy is needed, start it once with "+
+		"--address %[2]s --listen %s", other.ID, other.Addr, t.s.cfg.Addr)
+}
+
+// registeredDisks are the working disks that have the number of one of the registered server's.
+func (t *twins) registeredDisks(f *topology.Cluster) []*disk {
+	known, _ := f.Server(t.s.cfg.Server)
+	return slices.DeleteFunc(slices.Clone(t.s.disks), func(d *disk) bool {
+		return d.Err() != nil || !slices.Contains(known.Disks, d.number)
+	})
+}
+
+func (t *twins) refuse(f *topology.Cluster, addr string) error {
+	err := fmt.Errorf("server %d is running at %s: stop that one, or give this one a different ID", t.s.cfg.Server, addr)
+	if disks := t.registeredDisks(f); len(disks) > 0 {
+		d := disks[0]
+		return errors.Join(err, cmp.Or(vfs.WriteFile(d.fs, filepath.Join(d.dir, copyFile), nil), errCopy(d)))
+	}
+	return err
+}
+
+func errCopy(d *disk) error {
+	return fmt.Errorf("the disk in %s is a copy, and was started beside its original; to move the server, stop the "+
+		"original and copy its disks again; for a staging cluster, correct --masters and --address, and remove %s",
+		d.dir, filepath.Join(d.dir, copyFile))
+}
