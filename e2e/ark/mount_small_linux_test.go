@@ -104,7 +104,7 @@ func attributesOfNewFiles(f *fleet, a, b *mount) {
 }
 
 func releasedClients(f *fleet, a, _ *mount) {
-	releases := []ensemble.Target{ensemble.Released}
+	releases := []ensemble.Target{ensemble.ThirdRelease}
 	if os.Getenv("GOPHERWOOD_MOUNT") != "" {
 		releases = append(releases, ensemble.SecondRelease)
 	}

@@ -38,7 +38,7 @@ func TestUpgrade(t *testing.T) {
 		u.loseDisks()
 	})
 	t.Run("0.3.0", func(t *testing.T) {
-		u := startRelease(t, ensemble.Released, topology.LevelPOSIX)
+		u := startRelease(t, ensemble.ThirdRelease, topology.LevelPOSIX)
 		u.snapshotChunkTables()
 		u.backUp()
 		u.roll()

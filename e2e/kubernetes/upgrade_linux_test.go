@@ -8,7 +8,7 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 )
 
-// The commit of ensemble.Released, and the image that its chart names.
+// The commit of ensemble.ThirdRelease, and the image that its chart names.
 const (
 	releasedCommit = "c834442"
 	releasedImage  = repository + ":0.2.0"
@@ -17,7 +17,7 @@ const (
 // The latest release, with its own chart and program, is upgraded and rolled back.
 func TestUpgradeFromRelease(t *testing.T) {
 	n := newNamespace(t, "upgrade")
-	program, err := ensemble.Binary(ensemble.Released)
+	program, err := ensemble.Binary(ensemble.ThirdRelease)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,9 @@ const (
 	FirstRelease Target = "gopherwood-first-release"
 	// SecondRelease is 0.2.0, built likewise. It is the last one without history and without Ark's feature levels.
 	SecondRelease Target = "gopherwood-second-release"
-	// Released is the latest released server, 0.3.0, built likewise.
+	// ThirdRelease is 0.3.0, built likewise. It is the last one that keeps Ark's metadata in memory.
+	ThirdRelease Target = "gopherwood-third-release"
+	// Released is the latest released server, 0.4.0, built likewise.
 	Released Target = "gopherwood-released"
 	// ZooKeeper is Apache ZooKeeper from the libraries of the Java suites.
 	ZooKeeper Target = "zookeeper"
@@ -83,7 +85,7 @@ func Binary(target Target) (string, error) {
 	switch target {
 	case GopherwoodRace:
 		args, cgo = append(args, "-race", "-pgo=off"), "CGO_ENABLED=1"
-	case FirstRelease, SecondRelease, Released:
+	case FirstRelease, SecondRelease, ThirdRelease, Released:
 		args = append(args, "-pgo=off") // it need not be fast, but soon there
 	}
 	cmd := exec.Command("go", append(args, "./cmd/gopherwood")...)
@@ -99,13 +101,16 @@ func Binary(target Target) (string, error) {
 }
 
 // releaseCommits are what the released targets are built from.
-var releaseCommits = map[Target]string{FirstRelease: "c9c0059", SecondRelease: "88874ed", Released: "c834442"}
+var releaseCommits = map[Target]string{
+	FirstRelease: "c9c0059", SecondRelease: "88874ed", ThirdRelease: "c834442", Released: "41f7242",
+}
 
 // binaryVariables name prebuilt binaries. A release never gets this version's, which would make an upgrade test vacuous.
 var binaryVariables = map[Target]string{
 	Gopherwood:     "GOPHERWOOD_E2E_BINARY",
 	GopherwoodRace: "GOPHERWOOD_E2E_BINARY",
 	SecondRelease:  "GOPHERWOOD_E2E_SECOND_RELEASE",
+	ThirdRelease:   "GOPHERWOOD_E2E_THIRD_RELEASE",
 	Released:       "GOPHERWOOD_E2E_RELEASED",
 }
 
