@@ -21,6 +21,10 @@ type Options struct {
 	MaxReap    int          // how many nodes one such look deletes
 	LeastVotes int          // a reconfig has to leave so many voters
 
+	// MonotonicMs reads a monotonic clock. The time given to Clock may step, and is stale after a stall of the caller, so
+	// a session expires only when both clocks agree. If it is nil, Clock alone decides.
+	MonotonicMs func() int64
+
 	NoClientAddrs bool // members announce no client addresses
 
 	Heard func(session int64) // told of each session that was heard from, while a ZooKeeper has the say and keeps their clocks
@@ -98,7 +102,7 @@ type Leader struct {
 func New(o Options, host Host, state State) *Leader {
 	return &Leader{
 		opts: o, host: host, state: state, addrs: make(map[uint64]string), outdated: make(map[uint64]int64),
-		live: newLiveness(livenessOptions{TickMs: o.TickMs, PauseMs: o.PauseMs}),
+		live: newLiveness(livenessOptions{TickMs: o.TickMs, PauseMs: o.PauseMs, MonotonicMs: o.MonotonicMs}),
 	}
 }
 

@@ -15,6 +15,13 @@ const (
 	// maxReportIDs bounds the sessions in one datagram to the leader.
 	maxReportIDs = 4096
 
+	// MaxRenewIDs bounds the sessions in one RenewMessage.
+	MaxRenewIDs = maxReportIDs
+
+	// A session is promised its timeout and a promiseMarginDivisor-th more, which allows for clock drift and for the
+	// delivery of the last bytes to its client.
+	promiseMarginDivisor = 100
+
 	// maxMembers bounds the members that a leader keeps a client address of.
 	maxMembers = 64
 

@@ -11,6 +11,8 @@ import (
 type livenessOptions struct {
 	TickMs  int64 // length of a bucket (tickTime); 0: DefaultTickMs
 	PauseMs int64 // a longer gap between Ticks is a pause of the leader itself; 0: half a tick
+
+	MonotonicMs func() int64 // see Options
 }
 
 // none ends a list; index 0 of sessions is not used.
@@ -22,6 +24,7 @@ type entry struct {
 	dueMs      int64
 	timeoutMs  int64
 	sinceMs    int64 // when its timeout began to count
+	promisedMs int64 // it does not expire before this time of the monotonic clock
 	forgiven   bool  // since it was heard last
 	expiring   bool  // Tick has reported it as due, so its expiry may be in the log
 	next, prev uint32
@@ -92,6 +95,9 @@ func (l *liveness) Add(id int64, timeoutMs int32) {
 		return
 	}
 	i, known := l.byID[id]
+	if known && l.sessions[i].expiring {
+		return
+	}
 	if known {
 		l.unlink(i)
 	} else {
@@ -99,15 +105,16 @@ func (l *liveness) Add(id int64, timeoutMs int32) {
 		l.byID[id] = i
 	}
 	e := entry{id: id, timeoutMs: max(1, int64(timeoutMs)), sinceMs: l.nowMs} // 0 marks a free entry
-	e.expiring = known && l.sessions[i].expiring
+	l.promise(&e)
 	l.sessions[i] = e
 	l.link(i, l.roundUp(l.nowMs+e.timeoutMs))
 }
 
-// Touch is a sign of life: the session has its full timeout again. An unknown one is ignored.
+// Touch is a sign of life: the session has its full timeout again. An unknown one is ignored. So is one that is
+// expiring: it can never be revalidated, so it has to become due again if its expiry was lost.
 func (l *liveness) Touch(id int64) {
 	i, ok := l.byID[id]
-	if !ok {
+	if !ok || l.sessions[i].expiring {
 		return
 	}
 	e := &l.sessions[i]
@@ -122,7 +129,18 @@ func (l *liveness) Touch(id int64) {
 func (l *liveness) Revalidate(id int64) bool {
 	l.Touch(id)
 	i, known := l.byID[id]
-	return known && (!l.sessions[i].expiring || planted.ExpiringRevalidated.On())
+	if !known || (l.sessions[i].expiring && !planted.ExpiringRevalidated.On()) {
+		return false
+	}
+	l.promise(&l.sessions[i])
+	return true
+}
+
+// promise keeps a session for its timeout from this instant on, because servers answer its client on that assumption.
+func (l *liveness) promise(e *entry) {
+	if l.opts.MonotonicMs != nil {
+		e.promisedMs = l.opts.MonotonicMs() + e.timeoutMs + e.timeoutMs/promiseMarginDivisor
+	}
 }
 
 // Walk yields every session and when it is due, in no particular order, until yield returns false.
@@ -172,8 +190,12 @@ func (l *liveness) expire(bucket int64, dst []int64) []int64 {
 	delete(l.buckets, bucket)
 	for i != none {
 		next := l.sessions[i].next
-		dst, l.sessions[i].expiring = append(dst, l.sessions[i].id), true
-		l.link(i, bucket+retryTicks*l.opts.TickMs)
+		if e := &l.sessions[i]; l.opts.MonotonicMs != nil && l.opts.MonotonicMs() <= e.promisedMs {
+			l.link(i, bucket+l.opts.TickMs)
+		} else {
+			dst, e.expiring = append(dst, e.id), true
+			l.link(i, bucket+retryTicks*l.opts.TickMs)
+		}
 		i = next
 	}
 	return dst

@@ -101,9 +101,13 @@ type model struct {
 	timeouts map[int64]int64
 	heard    map[int64]int64 // when its timeout began to count
 	paused   map[int64]int64 // and how long later pauses took; no entry before the first
+	expiring map[int64]bool
 }
 
 func (m *model) set(id, timeout int64) {
+	if m.expiring[id] {
+		return
+	}
 	m.timeouts[id], m.heard[id] = timeout, m.now
 	delete(m.paused, id)
 	m.due[id] = m.tickAfter(m.now + timeout)
@@ -127,7 +131,7 @@ func (m *model) tick(now int64) (due []int64) {
 	m.now = now
 	for id, at := range m.due {
 		for at <= now { // a tick may pass several buckets, and a session may be due in more than one
-			due = append(due, id)
+			due, m.expiring[id] = append(due, id), true
 			at += retryTicks * m.opts.TickMs
 		}
 		m.due[id] = at
@@ -141,7 +145,7 @@ func TestAgainstModel(t *testing.T) {
 		opts := livenessOptions{TickMs: rapid.Int64Range(1, 50).Draw(t, "tick"), PauseMs: rapid.Int64Range(1, 200).Draw(t, "pause")}
 		l := newLiveness(opts)
 		m := &model{opts: opts, due: map[int64]int64{}, timeouts: map[int64]int64{}, heard: map[int64]int64{}, paused: map[int64]int64{}}
-		m.now = 1000
+		m.now, m.expiring = 1000, map[int64]bool{}
 		l.Lead(m.now, none2)
 		id := rapid.Int64Range(1, 6)
 		t.Repeat(map[string]func(*rapid.T){
@@ -162,6 +166,7 @@ func TestAgainstModel(t *testing.T) {
 				l.Remove(id)
 				delete(m.timeouts, id)
 				delete(m.due, id)
+				delete(m.expiring, id)
 				delete(m.paused, id)
 			},
 			"tick": func(t *rapid.T) {
@@ -172,6 +177,7 @@ func TestAgainstModel(t *testing.T) {
 				}
 			},
 			"again": func(t *rapid.T) {
+				clear(m.expiring)
 				l.Lead(m.now, func(yield func(int64, int32) bool) {
 					for _, id := range slices.Sorted(maps.Keys(m.timeouts)) {
 						if !yield(id, int32(m.timeouts[id])) {
@@ -256,5 +262,23 @@ func TestTouchAllocatesNothing(t *testing.T) {
 		}
 	}); n > 1 { // the buckets' map may move its entries once in a while
 		t.Errorf("%v allocations per tick", n)
+	}
+}
+
+// Neither a stale tick nor steps of the wall clock shorten the timeout of a session that was revalidated.
+func TestPromiseIsKept(t *testing.T) {
+	for name, c := range map[string]struct{ staleMs, wallStepMs int64 }{"stall": {900, 10}, "steps": {0, 500}} {
+		monoMs := int64(0)
+		l := newLiveness(livenessOptions{TickMs: 100, PauseMs: 1000, MonotonicMs: func() int64 { return monoMs }})
+		l.Lead(0, none2)
+		l.Add(1, 4000)
+		monoMs = c.staleMs
+		l.Revalidate(1)
+		for wallMs := monoMs; len(l.Tick(wallMs, nil)) == 0; wallMs += c.wallStepMs {
+			monoMs += 10
+		}
+		if lived := monoMs - c.staleMs; lived < 4000 || lived > 4200 {
+			t.Errorf("%s: the session expired after %d ms", name, lived)
+		}
 	}
 }

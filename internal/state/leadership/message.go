@@ -18,6 +18,8 @@ import (
 //	| 5 | level                               raise the level now, if all support it; older leaders ignore it
 //	| 6 | number uint64 | session int64       a client is back; answered by a 4 if its session has its full timeout again. Older leaders ignore it
 //	| 7 | bytes int64 | short                 to every member: room for znodes under the sender's memory limit. Older versions ignore it
+//	| 8 | number uint64 | session int64 …     a 6 for at most MaxRenewIDs sessions; answered by a 9. Older leaders ignore it
+//	| 9 | number uint64 | renewed …           a byte for each of them: 1 if it has its full timeout again
 //
 // Numbers are little endian. A datagram that is lost is made up for by the next: clients ping three times per timeout,
 // and who asks for other members asks until there is an answer.
@@ -29,6 +31,8 @@ const (
 	kindLevel      = 5
 	kindRevalidate = 6
 	kindMemory     = 7
+	kindRenew      = 8
+	kindRenewed    = 9
 )
 
 // AskAgain is no code of ZooKeeper's: it stays between the members.
@@ -115,7 +119,7 @@ func ParseOutcome(data []byte) (number uint64, code zk.Code, ok bool) {
 
 // Message takes a datagram of a server, this one or another. What is not for a leader is ignored.
 func (l *Leader) Message(from member.ID, data []byte) {
-	if len(data) == 0 || data[0] == kindOutcome || !l.leadership.Mine {
+	if len(data) == 0 || data[0] == kindOutcome || data[0] == kindRenewed || !l.leadership.Mine {
 		return
 	}
 	kind, data := data[0], data[1:]
@@ -136,6 +140,8 @@ func (l *Leader) Message(from member.ID, data []byte) {
 		if len(data) == 16 && !l.state.Follows() && l.live.Revalidate(int64(binary.LittleEndian.Uint64(data[8:]))) {
 			l.host.Tell(from, outcomeMessage(binary.LittleEndian.Uint64(data), zk.OK))
 		}
+	case kindRenew:
+		l.renew(from, data)
 	case kindLevel:
 		if len(data) == 1 && int(data[0]) > l.state.Level() && data[0] <= tree.MaxLevel {
 			l.proposeLevel(int(data[0]))
