@@ -22,7 +22,7 @@ func All() []Bug { return slices.Clone(all) }
 // Plant switches a bug on, and any other off; an empty name only does the latter. It reports false for a name that there is not. Nothing else may run
 // meanwhile.
 func Plant(name string) bool {
-	if name != "" && !slices.Contains(slices.Concat(all, Server(), Move(), Cutover(), Lease(), Ark(), ArkIntegrity(), ArkElastic(), ArkSharing(), ArkDelegations(), ArkTeams(), Recovery(), Apply(), History(), Slowness(), Priority()), Bug(name)) {
+	if name != "" && !slices.Contains(slices.Concat(all, Server(), Move(), Cutover(), Lease(), Stalls(), Ark(), ArkIntegrity(), ArkElastic(), ArkSharing(), ArkDelegations(), ArkTeams(), Recovery(), Apply(), History(), Slowness(), Priority()), Bug(name)) {
 		return false
 	}
 	planted = Bug(name)

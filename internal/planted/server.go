@@ -20,6 +20,20 @@ const (
 	LongWritesTogether    Bug = "long-writes-together"   // the writes that go in pieces do not wait for each other
 )
 
+// The bugs that show when one of a server's goroutines stalls.
+const (
+	AnsweredWithoutProof Bug = "answered-without-proof" // a client is answered although its session is not being reported
+	LeaseCoversTimeout   Bug = "lease-covers-timeout"   // a client is answered until its session may expire
+)
+
+// NoSessionLease reports whether servers answer without a session lease, which would make two other bugs harmless.
+func NoSessionLease() bool {
+	return AnsweredWithoutProof.On() || HeldWhileCutOff.On() || PingsProveLife.On()
+}
+
+// Stalls lists them.
+func Stalls() []Bug { return []Bug{AnsweredWithoutProof, LeaseCoversTimeout} }
+
 // The bugs of clients that hold a lock.
 const (
 	PingsProveLife    Bug = "pings-prove-life"    // an answered ping is taken for a proof that the session is alive

@@ -339,7 +339,12 @@ func TestOutstanding(t *testing.T) {
 	e.await(3)
 	e.members[0].server.Housekeep(0)
 	e.mu.Lock()
-	waiting := len(e.log)
+	waiting := 0
+	for _, p := range e.log {
+		if p.data != nil {
+			waiting++
+		}
+	}
 	e.mu.Unlock()
 	if waiting > 5 {
 		t.Errorf("%d writes were taken, the bound is 5", waiting)

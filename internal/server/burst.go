@@ -341,6 +341,7 @@ func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replic
 	}
 	if h.Type == zk.OpCloseSession {
 		c.stop, c.saidGoodbye = true, true
+		c.lease.closed.Store(true)
 	}
 	q.writing, r.writing = r.writing, 0
 	if err := do(data, q); err != nil {

@@ -127,7 +127,8 @@ type Config struct {
 	// Runtime is what the server has of goroutines and time; nil: Go's own. A simulation brings another.
 	Runtime Runtime
 
-	// Manual leaves out the goroutine that calls Housekeep, for tests that call it themselves.
+	// Manual leaves out the housekeeping goroutines, for tests that call Housekeep themselves. Sessions then expire by
+	// the times given to Tick alone.
 	Manual bool
 }
 

@@ -74,6 +74,8 @@ type conn struct {
 	heard   atomic.Bool  // since the last report to the leader
 	movedNs atomic.Int64 // now() when another server took the session over; 0: none did
 
+	lease lease
+
 	// owned by the loop
 	dirty bool
 
@@ -180,7 +182,6 @@ func (s *Server) newConn(nc net.Conn, g *guard) *conn {
 
 // serve is the reader.
 func (c *conn) serve() {
-	defer c.teardown()
 	err := c.protect()
 	if err == nil {
 		err = c.handshake()
@@ -189,10 +190,13 @@ func (c *conn) serve() {
 		err = c.requests()
 	}
 	if err != nil && !c.isClosing() {
-		c.explain(err)
+		log := c.explain(err)
+		c.teardown() // first, because logging may block
+		log()
 		return
 	}
 	c.finish()
+	c.teardown()
 }
 
 // requests reads and handles requests until the connection is to end. nil: its last reply is under way.
@@ -202,7 +206,10 @@ func (c *conn) requests() error {
 		if err != nil || c.stop {
 			return err
 		}
-		if err := c.fill(want); err != nil {
+		c.lease.listening.Store(true)
+		err = c.fill(want)
+		c.lease.listening.Store(false)
+		if err != nil {
 			return err
 		}
 		if c.srv.draining.Load() {
@@ -391,7 +398,7 @@ func (c *conn) teardown() {
 	c.followers = nil
 	c.srv.inTotal.Add(-int64(c.queue.bytes))
 	c.queue = queue{}
-	c.out = nil
+	c.out, c.lease.held = nil, nil
 	c.srv.outTotal.Add(-int64(c.counted))
 	c.counted = 0
 	c.mu.Unlock()
@@ -431,33 +438,35 @@ func (c *conn) follow(old *conn) bool {
 	return alive
 }
 
-// explain logs why a connection ended, if that is worth a line.
-func (c *conn) explain(err error) {
+// explain returns a function that logs why a connection ended, if that is worth a line.
+func (c *conn) explain(err error) (log func()) {
 	c.mu.Lock()
 	reason, session := c.reason, c.session
 	c.mu.Unlock()
 	var bad *badRequest
 	var length *wire.LengthError
+	msg, args := "closed a client's connection", []any{"client", c, "session", hex(session)}
 	switch {
 	case reason == reasonQuiet:
-		return
+		return func() {}
 	case reason != "":
-		c.srv.noisy.warn("closed a client's connection: "+reason, "client", c, "session", hex(session))
+		msg += ": " + reason
 	case errors.As(err, &length):
-		args := []any{"client", c, "session", hex(session), "bytes", length.Length, "limit", length.Max}
+		msg += ": it sent a frame that is too long or malformed (jute.maxbuffer is the limit)"
+		args = append(args, "bytes", length.Length, "limit", length.Max)
 		if session != 0 && length.Length > 0 {
 			args = append(args, c.describeOversized()...)
 		}
-		c.srv.noisy.warn("closed a client's connection: it sent a frame that is too long or malformed (jute.maxbuffer is the limit)", args...)
 	case errors.As(err, &bad):
-		c.srv.noisy.warn("closed a client's connection: "+bad.reason, "client", c, "session", hex(session), "error", bad.err)
+		msg, args = msg+": "+bad.reason, append(args, "error", bad.err)
 	case isHangUp(err), errors.Is(err, replica.ErrClosed):
 		c.srv.stats.Dropped.Add(1)
-		c.srv.log.Debug("client disconnected", "client", c, "session", hex(session))
+		return func() { c.srv.log.Debug("client disconnected", args...) }
 	default:
 		c.srv.stats.Dropped.Add(1)
-		c.srv.noisy.warn("closed a client's connection", "client", c, "session", hex(session), "error", err)
+		args = append(args, "error", err)
 	}
+	return func() { c.srv.noisy.warn(msg, args...) }
 }
 
 // isHangUp says whether an error is what reading or writing says when the other side has gone, or when this one has let

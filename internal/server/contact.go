@@ -1,35 +1,134 @@
 package server
 
 import (
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
-	"gopherwood/replica"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/zk"
 )
 
-// contact is how long ago this server was in touch with the ensemble, proven by questions that a majority answers. That
-// a leader is known says less: one that hears it may not be heard by it, and a leader that was paused does not know yet
-// that it leads nobody. Meanwhile the sessions of its clients run out elsewhere.
+// contact tracks the probes by which this server proves that it reaches a quorum, and that its clients' sessions are
+// alive. Knowing a leader proves less: the leader may not hear this server, or may have been deposed during a pause.
 type contact struct {
-	askedNs atomic.Int64 // now() when the latest question was asked that has been answered
-	// confirmedNs is the same for a question that a majority has confirmed, while this server may still lack entries.
-	confirmedNs atomic.Int64
-	open        atomic.Int32 // questions without an answer
-	stall       stallClock
+	srv      *Server // constant
+	renewals renewals
+	stall    stallClock
+
+	// atomic
+	askedNs     atomic.Int64 // when the latest probe began whose barrier was applied
+	confirmedNs atomic.Int64 // the same for one that a quorum has confirmed, while this server may still lack entries
+	provedNs    atomic.Int64 // when a probe last succeeded, or this server began to serve
+	open        atomic.Int32 // probes whose barrier has not ended
+
+	mu sync.Mutex
+	// guarded by mu
+	probes []*probe // that may still be acknowledged
+	number uint64   // of the next probe
+	leader leaderView
 }
 
-// renew asks once more. An answer proves no more than that its question has arrived; so one is asked each time, and not
-// only after the one before was answered.
-func (c *contact) renew(s *Server, now time.Duration) {
-	c.stall.probed(now)
-	if c.open.Load() >= maxContacts {
+func (c *contact) init(s *Server) {
+	c.srv, c.renewals.srv = s, s
+	c.number = uint64(s.start.UnixNano()) ^ 1<<63 // distinct from those of an earlier start, and from those of outcomes
+}
+
+// newProbe begins a probe.
+func (c *contact) newProbe(age time.Duration) *probe {
+	s := c.srv
+	return &probe{
+		contact: c, age: age, askedNs: s.now(), epoch: s.leaderChanges.Load(), following: s.migration.following.on.Load(),
+	}
+}
+
+// register numbers p, and returns how the leader is known to respond. A probe is kept for a round after its barrier,
+// which may overtake the acknowledgments.
+func (c *contact) register(p *probe) ackKind {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	oldest := p.askedNs - int64(c.srv.reportEvery())
+	c.probes = slices.DeleteFunc(c.probes, func(o *probe) bool { return o.doneNs != 0 && o.doneNs < oldest })
+	c.probes = append(c.probes, p)
+	leader := c.leaderLocked()
+	p.number, p.ignored = c.number, leader.ignored
+	c.number += uint64(len(p.conns)) + 1
+	return leader.acks
+}
+
+// leaderLocked returns what is known about the current leader.
+func (c *contact) leaderLocked() *leaderView {
+	if epoch := c.srv.leaderChanges.Load(); epoch != c.leader.epoch {
+		c.leader = leaderView{epoch: epoch}
+	}
+	return &c.leader
+}
+
+// leaderStaleness is how much too early the leader may restart a timeout. Up to version 0.4.0 it counts from its last
+// tick, and notices only a gap between ticks that is longer than leaderPause.
+func (c *contact) leaderStaleness() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.leaderLocked().acks == acksBatched || c.srv.migration.following.on.Load() {
+		return 0
+	}
+	return leaderPause(&c.srv.cfg)
+}
+
+// take handles a datagram if it acknowledges a probe. The loop calls it.
+func (c *contact) take(data []byte) {
+	if number, renewed, ok := leadership.ParseRenewed(data); ok {
+		c.acknowledge(acksBatched, number, renewed)
+	} else if number, code, ok := leadership.ParseOutcome(data); ok && code == zk.OK {
+		c.acknowledge(acksSingle, number, []byte{1})
+	}
+}
+
+func (c *contact) acknowledge(kind ackKind, number uint64, renewed []byte) {
+	p := c.find(number)
+	if p == nil {
 		return
 	}
-	c.open.Add(1)
-	s.migration.reach(0, &question{s, int64(now)})
+	p.update(func(leader *leaderView) {
+		leader.acks, p.answered = max(leader.acks, kind), true
+		conns := p.conns[number-p.number:]
+		for i := range min(len(conns), len(renewed)) {
+			if renewed[i] == 1 {
+				p.acked = append(p.acked, conns[i])
+			}
+		}
+	})
 }
 
-// silence is for how long nothing proves that a connection's server is in touch: since the latest answered question, or
+// find returns the probe that a request's number belongs to, or nil.
+func (c *contact) find(number uint64) *probe {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, p := range slices.Backward(c.probes) {
+		if number-p.number <= uint64(len(p.conns)) {
+			return p
+		}
+	}
+	return nil
+}
+
+// flushHeld has a flusher retry the output that any of conns holds.
+func (c *contact) flushHeld(conns []*conn) {
+	var held []*conn
+	for _, conn := range conns {
+		if conn.lease.holding.Load() {
+			held = append(held, conn)
+		}
+	}
+	if len(held) > 0 && !c.srv.isClosed() {
+		f := c.srv.flushes.Get().(*flush)
+		f.conns, f.endNs = append(f.conns[:0], held...), 0
+		c.srv.spawn(f.run)
+	}
+}
+
+// silence is for how long nothing proves that a connection's server is in touch: since the latest applied probe, or
 // since the connection was made, whose session the leader confirmed after that.
 func (c *contact) silence(now time.Duration, madeNs int64) time.Duration {
 	return now - time.Duration(max(c.askedNs.Load(), madeNs))
@@ -40,33 +139,4 @@ func (c *contact) silence(now time.Duration, madeNs int64) time.Duration {
 func (c *contact) isLost(now time.Duration, madeNs int64, patience, maxLag time.Duration) bool {
 	silence := c.silence(now, madeNs)
 	return silence > patience && (silence > maxLag || now-time.Duration(c.confirmedNs.Load()) > patience)
-}
-
-// question is a Waiter. Its Done comes on the loop goroutine, or on another when the replica is closed.
-type question struct {
-	s       *Server
-	askedNs int64
-}
-
-var _ replica.Waiter = (*question)(nil)
-
-// Confirmed implements node.Confirmer. It does not count during a migration: the entries that this server lacks may hand
-// the sessions to ZooKeeper.
-func (q *question) Confirmed() {
-	if m, c := &q.s.migration, &q.s.contact; m.standby.theirs.Load() == nil && !m.following.on.Load() {
-		c.confirmedNs.Store(max(c.confirmedNs.Load(), q.askedNs))
-	}
-}
-
-// Done implements replica.Waiter.
-func (q *question) Done(result any, err error) {
-	if err == nil && q.s.migration.hold(q, result) {
-		return
-	}
-	c := &q.s.contact
-	c.open.Add(-1)
-	if err == nil {
-		c.stall.reset()
-		c.askedNs.Store(max(c.askedNs.Load(), q.askedNs)) // answers come one at a time
-	}
 }

@@ -29,7 +29,8 @@
 //	loop          the replica's: every method of machine.go, snapshot.go and leader.go, and all Done
 //	flusher       sends what the loop appended in a batch; ends with it
 //	writer        sends to one client that does not read fast enough; ends when it has
-//	acceptors, housekeeper
+//	renewer       sends probes for connections whose output waits for a lease (lease.go); ends when there are none
+//	acceptors, housekeeper, chores
 //
 // Where any of them waits is in runtime.go (a condition, a time, an answer that somebody posts), in a net.Conn, or in
 // the Replicator: Config.Runtime lets a simulation run them as tasks, one at a time.

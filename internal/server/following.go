@@ -84,7 +84,7 @@ func (m *Migration) followChanged(whole bool) {
 	f.on.Store(on)
 	if silent := state.Elected || state.Returned; f.silent.Swap(silent) != silent && silent {
 		for n, w := range f.asked { // in any order: whether this server is in touch is for the ensemble to say from here on
-			if q, ok := w.(*question); ok {
+			if q, ok := w.(*probe); ok {
 				delete(f.asked, n)
 				q.Done(nil, replica.ErrOutcomeUnknown)
 			}

@@ -316,10 +316,25 @@ func (o *opening) finish(code zk.Code) {
 		o.answerInvalid()
 	default:
 		c.state = stateOpen
+		o.beginLeaseLocked()
 		o.answer(&wire.ConnectResponse{TimeOut: c.timeoutMs, SessionID: c.session, Passwd: o.passwd[:]})
 	}
 	s.loop.sent++
 	c.wakeLocked()
+}
+
+// beginLeaseLocked starts the connection's lease with what the handshake has proven.
+func (o *opening) beginLeaseLocked() {
+	c, s := o.c, o.c.srv
+	askedNs := o.proposedNs // the timeout starts when the leader, or ZooKeeper, handles the command
+	switch {
+	case o.revalidated:
+		askedNs = o.askedNs
+	case o.attach && !s.migration.following.on.Load(): // its expiry may be in flight, so the response waits for a probe
+		askedNs -= int64(ms(c.timeoutMs))
+	}
+	c.lease.provenNs.Store(discount(askedNs, s.contact.leaderStaleness(), c.timeoutMs))
+	c.lease.begin(c.timeoutMs)
 }
 
 // takeOver makes the connection the session's. false: it died while it waited.

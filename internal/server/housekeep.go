@@ -1,78 +1,71 @@
 package server
 
 import (
+	"slices"
 	"time"
 
 	"gopherwood/internal/planted"
 )
 
-// housekeeping looks after the connections now and then, until the server is closed.
-func (s *Server) housekeeping() {
-	for s.pause(s.reportEvery()) {
-		s.Housekeep(time.Duration(s.now()))
-	}
+// Housekeep does one round of the housekeeper and of the chores, for a server with Config.Manual. age is the server's age.
+func (s *Server) Housekeep(age time.Duration) {
+	s.house.round(age)
+	s.chores.round(age)
 }
 
-// house is what one round needs, kept for the next.
+// house is the state of the housekeeper, which reports sessions and ends connections that are overdue.
 type house struct {
+	srv    *Server
 	conns  []*conn
-	heard  []int64
 	locals []int64
-	paced  time.Duration // age at which the top talkers' pace was set
 	last   time.Duration // age at the round before
 }
 
-// Housekeep is one round: it tells the leader which sessions were heard from, and ends connections whose handshake
-// takes too long or that have waited too long for the ensemble. age is the server's age. One goroutine calls it.
-func (s *Server) Housekeep(age time.Duration) {
-	h := &s.house
-	h.conns, h.heard, h.locals = s.appendConns(h.conns[:0]), h.heard[:0], h.locals[:0]
-	s.contact.renew(s, age)
-	slept := age-h.last > 2*s.reportEvery() // whoever slept has to ask before it judges
-	h.last = age
-	away := s.away()
-	for _, c := range h.conns {
-		heard := c.heard.Swap(false) || c.isWaitedFor()
-		if heard {
-			c.mu.Lock()
-			switch {
-			case c.state != stateOpen || c.readOnly:
-			case c.local:
-				h.locals = append(h.locals, c.session)
-			case !c.dead: // also one whose session has moved: who took it may have been the same client, which did not wait for the answer
-				h.heard = append(h.heard, c.session)
-			}
-			c.mu.Unlock()
-		}
-		s.inspect(c, age, away, heard, slept)
-	}
-	clear(h.conns)
-	h.heard = s.migration.housekeep(h.heard)
-	if s.cfg.LocalSessions {
-		s.keepLocals(age, h.locals)
-	}
-	s.history.housekeep()
-	s.keeper.housekeep()
-	s.logTime.housekeep()
-	s.replay.housekeep(s, age)
-	s.slow.Write(s.log)
-	s.sequences.warn(s.log, age)
-	s.memory.warn(age)
-	if s.top != nil && age-h.paced >= time.Second {
-		s.top.Pace(s.stats.Received.Load(), (age - h.paced).Seconds())
-		h.paced = age
-	}
-	if s.ready.Load() && s.leader.Load() != 0 {
-		s.report(h.heard)
+func (h *house) run() {
+	for h.srv.pause(h.srv.reportEvery()) {
+		h.round(h.srv.Age())
 	}
 }
 
-// isWaitedFor says whether the client waits for this server, or for its turn, so that nothing more of it is read: that
-// its pings are not heard is not its fault. A session does not expire because its server is busy.
-func (c *conn) isWaitedFor() bool {
+// round sends a probe with the sessions that were heard from, whether or not the previous one was answered, and ends
+// connections whose handshake takes too long or that have waited too long for the ensemble.
+func (h *house) round(age time.Duration) {
+	s := h.srv
+	h.conns, h.locals = s.appendConns(h.conns[:0]), h.locals[:0]
+	slept := age-h.last > 2*s.reportEvery() // whoever slept has to ask before it judges
+	h.last = age
+	away, p := s.away(), s.contact.newProbe(age)
+	for _, c := range h.conns {
+		s.inspect(c, age, away, h.collect(c, p), slept)
+	}
+	p.send(s.migration.housekeep(slices.Clip(p.sessions)))
+	s.contact.flushHeld(h.conns) // events that were held while the reader was busy
+	clear(h.conns)
+	if s.cfg.LocalSessions {
+		s.keepLocals(age, h.locals)
+	}
+}
+
+// collect adds the session of c to the round if its client was active.
+func (h *house) collect(c *conn, p *probe) (heard bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.queue.len > 0 || c.waitFor == waitTurn
+	heard = c.heard.Swap(false) || c.lease.reportAgain || c.isWaitedForLocked()
+	c.lease.reportAgain = false
+	switch {
+	case !heard || c.state != stateOpen || c.readOnly:
+	case c.local:
+		h.locals = append(h.locals, c.session)
+	case !c.dead: // also if its session has moved: the same client may have taken it, and not waited for the answer
+		p.addLocked(c)
+	}
+	return heard
+}
+
+// isWaitedForLocked says whether the client waits for this server, or for its turn, so that nothing more of it is read:
+// that its pings are not heard is not its fault. A session does not expire because its server is busy.
+func (c *conn) isWaitedForLocked() bool {
+	return c.queue.len > 0 || c.waitFor == waitTurn || (c.lease.held != nil && c.lease.starvedNs != 0)
 }
 
 // inspect ends c if it is time.
@@ -102,6 +95,8 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 		c.killLocked(reasonQuiet) // nobody misses it
 	case c.state == stateOpen && !slept && s.contact.isLost(age, c.acceptNs, s.patience(c.timeoutMs), ms(c.timeoutMs)-2*s.reportEvery()):
 		c.killLocked("this server has had no contact with the ensemble for a third of the session timeout, or lags by all of it; the client can still fail over to another server")
+	case !slept && c.lease.isStarvedLocked(age, s.patience(c.timeoutMs)):
+		c.killLocked(reasonNoProof)
 	}
 }
 

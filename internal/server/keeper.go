@@ -38,7 +38,7 @@ type keeper struct {
 	needsLevel atomic.Bool  // it would, if all members supported them
 	deadlineNs atomic.Int64 // end of the wait for the level, shared by all connections; 0: not begun
 
-	// owned by the housekeeper
+	// owned by the chores
 	announced, wasActive bool
 }
 

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/planted"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
@@ -22,12 +21,18 @@ import (
 func (s *Server) newLeader() *leadership.Leader {
 	o := leadership.Options{
 		Configured: s.configured, StartedMs: s.start.UnixMilli(),
-		TickMs: s.cfg.TickMs, PauseMs: int64(s.cfg.MinSessionTimeoutMs) / 4, ReportMs: s.reportEvery().Milliseconds(),
+		TickMs: s.cfg.TickMs, PauseMs: leaderPause(&s.cfg).Milliseconds(), ReportMs: s.reportEvery().Milliseconds(),
 		Heard: s.migration.following.note, ReapMs: s.cfg.ReapInterval.Milliseconds(), MaxReap: s.cfg.MaxReap, LeastVotes: s.leastVotes(), NoClientAddrs: s.cfg.NoClientAddr,
 		Log: s.log, Often: s.noisy.info,
 	}
+	if !s.cfg.Manual {
+		o.MonotonicMs = func() int64 { return s.Age().Milliseconds() }
+	}
 	return leadership.New(o, (*leaderHost)(s), s.tree)
 }
+
+// leaderPause is the gap between two ticks above which a leader concludes that it was paused.
+func leaderPause(cfg *Config) time.Duration { return ms(cfg.MinSessionTimeoutMs) / 4 }
 
 // leastVotes is how many voters a reconfig has to leave.
 func (s *Server) leastVotes() int {
@@ -102,6 +107,7 @@ func (h *leaderHost) Reached() string {
 func (h *leaderHost) Tell(to member.ID, data []byte) {
 	if l := h.lead.Leadership(); l.Mine && to == l.Leader {
 		h.outcomes.take(data)
+		h.contact.take(data)
 		return
 	}
 	h.rep.ToMember(uint64(to), data)
@@ -200,6 +206,7 @@ func (s *Server) Tick(nowMs int64) {
 // Message implements replica.MessageHandler: a datagram has come.
 func (s *Server) Message(from uint64, data []byte) {
 	s.outcomes.take(data)
+	s.contact.take(data)
 	s.memory.heard(from, data)
 	s.lead.Message(member.ID(from), data)
 }
@@ -209,12 +216,8 @@ func (s *Server) reportEvery() time.Duration {
 	return min(max(ms(s.cfg.MinSessionTimeoutMs)/8, 50*time.Millisecond), 500*time.Millisecond)
 }
 
-// report tells the leader which sessions were heard from, and where clients reach this server. The housekeeper calls
-// it.
+// report tells the leader which sessions were heard from, and where clients reach this server.
 func (s *Server) report(heard []int64) {
-	if planted.ReportIncomplete.On() && len(heard) > 0 {
-		heard = heard[1:]
-	}
 	for data := range leadership.SessionReports(heard, s.sequences.wantedLevel(s.wantedLevel())) {
 		s.rep.ToLeader(data)
 	}

@@ -158,7 +158,7 @@ const (
 	// leaderMissed is how long a leader has been silent, on average, when its followers notice it (replica.Config.Tick).
 	leaderMissed = 1500 * time.Millisecond
 
-	// maxContacts bounds the questions without an answer by which a server knows whether it is in touch with the ensemble.
+	// maxContacts bounds the housekeeper's probes in flight.
 	maxContacts = 128
 
 	// sequenceMargin is how many of a znode's last sequence numbers are refused below tree.LevelSequence. It has to exceed
@@ -179,6 +179,27 @@ const (
 	// logBurst and logInterval: lines of one kind that clients can provoke, per interval; the rest is counted.
 	logBurst    = 10
 	logInterval = time.Second
+)
+
+// Bounds of session leases.
+const (
+	// leaseDivisor: output is sent for this fraction of the session timeout after a proof. Clients trust it for the rest.
+	leaseDivisor = 3
+	// staleClockDivisor: at most this fraction of the session timeout is deducted for an older leader's stale clock.
+	staleClockDivisor = 10
+
+	// renewEvery is the least time between two probes on demand, and maxRenewals bounds those in flight.
+	renewEvery  = 5 * time.Millisecond
+	maxRenewals = 8
+
+	// maxRevalidations bounds the datagrams of one probe to a leader of version 0.4.0, and maxTrialRevalidations those to
+	// a leader of an unknown version. The other sessions are reported all the same, and proven on demand.
+	maxRevalidations      = 2048
+	maxTrialRevalidations = 32
+
+	// maxIgnoredProbes is after how many successive probes a leader that confirms barriers, but has never acknowledged a
+	// session, is taken for a version older than 0.4.0.
+	maxIgnoredProbes = 3
 )
 
 // Bounds of the history.

@@ -113,6 +113,7 @@ func (c *conn) upgrade() error {
 	}
 	c.mu.Lock()
 	c.local = false
+	c.lease.provenNs.Store(discount(s.now(), s.contact.leaderStaleness(), c.timeoutMs))
 	c.mu.Unlock()
 	return s.rep.Propose(cmd.Append(nil), (*upgraded)(c))
 }
@@ -127,6 +128,8 @@ func (u *upgraded) Done(result any, err error) {
 		c.kill("its local session could not be upgraded to a global session: " + err.Error())
 	} else if code := result.(*tree.Result).Code; code != zk.OK {
 		c.kill("its local session could not be upgraded to a global session: " + code.Error())
+	} else {
+		c.lease.begin(c.timeoutMs)
 	}
 }
 

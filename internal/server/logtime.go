@@ -20,7 +20,7 @@ type LogTime struct {
 	tickMs    atomic.Int64 // the clock at the last tick; 0: there was none
 	corrected atomic.Bool  // the tree has reached the level
 
-	// owned by the housekeeper
+	// owned by the chores
 	asked  bool // the replica has told the time of the snapshot that the server started from
 	warned bool
 }

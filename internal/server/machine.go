@@ -322,11 +322,13 @@ func (s *Server) ended(kind tree.Kind, origin uint64, closed []tree.ClosedSessio
 			continue
 		}
 		s.stats.Expired.Add(1)
-		if s.lead.Leadership().Mine { // one server's word is enough
-			s.noisy.info("session expired", "session", hex(e.ID))
-		}
 		if c != nil {
 			c.kill("its session has expired")
+		}
+	}
+	if kind == tree.KindExpire && s.lead.Leadership().Mine { // only one server logs it, and last, because that may block
+		for _, e := range closed {
+			s.noisy.info("session expired", "session", hex(e.ID))
 		}
 	}
 }

@@ -49,7 +49,7 @@ type Memory struct {
 	reports []memoryReport // the latest of each voter
 	own     memoryReport   // as it was last sent
 
-	// owned by the housekeeper
+	// owned by the chores
 	logged   memoryLevel
 	loggedAt time.Duration
 }

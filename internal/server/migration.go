@@ -17,8 +17,8 @@ type Migration struct {
 
 	wants atomic.Bool // the ensemble is to reach tree.LevelRollback
 
-	// owned by the housekeeper
-	calling, warned bool
+	calling bool // owned by the housekeeper
+	warned  bool // owned by the chores
 }
 
 func (m *Migration) init(s *Server) {
@@ -66,12 +66,16 @@ func (m *Migration) housekeep(heard []int64) []int64 {
 	if cfg.Rejoin != nil && m.following.follower.Load() == nil {
 		m.startFollower(*cfg.Rejoin)
 	}
-	if on && cfg.Follow == nil && !m.warned && m.srv.IsServing() {
+	return m.appendHeld(m.standby.appendHeard(heard))
+}
+
+// warn logs once that the configuration no longer says what the server does.
+func (m *Migration) warn() {
+	if m.following.on.Load() && m.srv.cfg.Follow == nil && !m.warned && m.srv.IsServing() {
 		m.warned = true
 		m.srv.log.Warn("follow (--follow) is not set, but ZooKeeper is the source of truth of this data directory, so it is still followed; " +
 			`set follow again, or cut over with "gopherwood migrate switch"`)
 	}
-	return m.appendHeld(m.standby.appendHeard(heard))
 }
 
 // appendHeld appends the sessions whose old server is on its way back, and those that are on none yet.

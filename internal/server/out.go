@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"syscall"
@@ -15,15 +16,18 @@ import (
 //	the reader     after a run of requests; it may wait for the client to read
 //	a flusher      for what the loop appended in a batch; it never waits
 //	a writer       exists only while a client does not take what a flusher had for it
+//
+// Every write needs the session's lease. Without it the buffer is held, and the next flush resumes it (lease.go).
 type outBuffer struct {
-	b []byte
+	b    []byte
+	sent int // bytes of b
 }
 
 func (p *pools) newOut() *outBuffer { return p.outs.Get().(*outBuffer) }
 
 func (p *pools) freeOut(o *outBuffer) {
 	if cap(o.b) <= pooledBytes {
-		o.b = o.b[:0]
+		o.b, o.sent = o.b[:0], 0
 		p.outs.Put(o)
 	}
 }
@@ -65,6 +69,9 @@ func (c *conn) settleLocked() {
 func (c *conn) take() *outBuffer {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.lease.held != nil && !c.dead {
+		return c.lease.takeHeldLocked(c.srv.now())
+	}
 	if c.writing || c.dead || c.out == nil {
 		return nil
 	}
@@ -86,7 +93,7 @@ func (c *conn) wrote(o *outBuffer) *outBuffer {
 	c.srv.freeOut(o)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.inflight, c.eventBytes = 0, 0
+	c.inflight, c.eventBytes, c.lease.starvedNs = 0, 0, 0
 	if c.out != nil && !c.dead {
 		next := c.takeLocked()
 		c.wakeLocked() // what is left may be little enough
@@ -103,13 +110,12 @@ func (c *conn) wrote(o *outBuffer) *outBuffer {
 // flushNow sends what a client takes without waiting for it, and leaves the rest to a writer of its own.
 func (c *conn) flushNow() {
 	for o := c.take(); o != nil; o = c.wrote(o) {
-		n, err := c.writeOnce(o.b)
-		if err != nil {
-			c.writeFailed(err)
+		if err := c.writeOnce(o); err != nil {
+			c.writeFailed(o, err)
 			return
 		}
-		if n < len(o.b) {
-			c.srv.spawn(func() { c.writeRest(o, n) })
+		if o.sent < len(o.b) {
+			c.srv.spawn(func() { c.writeRest(o) })
 			return
 		}
 	}
@@ -118,24 +124,25 @@ func (c *conn) flushNow() {
 // flushWait sends everything and waits for the client. Only the reader calls it, with no lock held.
 func (c *conn) flushWait() {
 	if o := c.take(); o != nil {
-		c.writeRest(o, 0)
+		c.writeRest(o)
 	}
 }
 
-// writeRest is the writer's work from byte n of o on.
-func (c *conn) writeRest(o *outBuffer, n int) {
+// writeRest is the writer's work from o on.
+func (c *conn) writeRest(o *outBuffer) {
 	for ; o != nil; o = c.wrote(o) {
-		if err := c.writeAll(o.b[n:]); err != nil {
-			c.writeFailed(err)
+		if err := c.writeAll(o); err != nil {
+			c.writeFailed(o, err)
 			return
 		}
-		n = 0
 	}
 }
 
-// writeFailed ends a connection that cannot be written to.
-func (c *conn) writeFailed(err error) {
+// writeFailed holds o if the lease has lapsed, and otherwise ends a connection that cannot be written to.
+func (c *conn) writeFailed(o *outBuffer, err error) {
 	switch {
+	case errors.Is(err, errNoProof):
+		c.holdOutput(o)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.kill("it is not reading its responses")
 	case isHangUp(err):
@@ -146,25 +153,33 @@ func (c *conn) writeFailed(err error) {
 	}
 }
 
-// writeAll writes b in chunks, each with a deadline. A chunk that was taken is a sign of life.
-func (c *conn) writeAll(b []byte) error {
-	n, err := c.writeOnce(b)
-	if err != nil || n == len(b) {
+// writeAll writes the rest of o in chunks, each with a deadline. A chunk that was taken is a sign of life.
+func (c *conn) writeAll(o *outBuffer) error {
+	err := c.writeOnce(o)
+	if err != nil || o.sent == len(o.b) {
 		return err
 	}
-	for b = b[n:]; len(b) > 0; b = b[n:] {
-		if err = c.limitWrite(c.srv.clock().Add(c.srv.cfg.WriteTimeout)); err != nil {
-			return err
-		}
-		if n, err = c.stream.Write(b[:min(len(b), writeChunk)]); err != nil {
-			return err
-		}
-		c.heard.Store(true)
+	for err == nil && o.sent < len(o.b) {
+		err = c.writeNextChunk(o)
 	}
 	if c.raw == nil {
-		return nil // every write has a deadline of its own
+		return err // every write has a deadline of its own
 	}
-	return c.limitWrite(time.Time{}) // or writeOnce would fail from then on
+	return cmp.Or(err, c.limitWrite(time.Time{})) // or writeOnce would fail from then on
+}
+
+func (c *conn) writeNextChunk(o *outBuffer) error {
+	if err := c.limitWrite(c.srv.clock().Add(c.srv.cfg.WriteTimeout)); err != nil {
+		return err
+	}
+	if !c.mayWrite() {
+		return errNoProof
+	}
+	n, err := c.stream.Write(o.b[o.sent:min(len(o.b), o.sent+writeChunk)])
+	if o.sent += n; err == nil {
+		c.heard.Store(true)
+	}
+	return err
 }
 
 // limitWrite sets a deadline for writes, or takes it back, unless the connection was killed meanwhile.
@@ -177,17 +192,20 @@ func (c *conn) limitWrite(t time.Time) error {
 	return c.nc.SetWriteDeadline(t)
 }
 
-// writeOnce writes what goes without waiting. n < len(b) says that the client does not take it all now.
-func (c *conn) writeOnce(b []byte) (n int, err error) {
+// writeOnce writes as much of o as goes without waiting.
+func (c *conn) writeOnce(o *outBuffer) error {
 	if c.raw == nil {
-		return 0, nil
+		return nil
 	}
-	c.wbuf, c.wn, c.werr = b, 0, nil
+	if !c.mayWrite() {
+		return errNoProof
+	}
+	c.wbuf, c.wn, c.werr = o.b, o.sent, nil
 	if err := c.raw.Write(c.onWrite); err != nil {
-		return 0, err
+		return err
 	}
-	c.wbuf = nil
-	return c.wn, c.werr
+	c.wbuf, o.sent = nil, c.wn
+	return c.werr
 }
 
 // writeReady is called by writeOnce with the descriptor.

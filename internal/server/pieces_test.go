@@ -137,12 +137,20 @@ func TestLongWriteBeforeAllKnow(t *testing.T) {
 	})
 }
 
+// urgent lets a leader's datagrams and barriers overtake a log that is held, as they overtake a slow disk.
+type urgent struct{ *replicator }
+
+func (u urgent) ReadIndex(w replica.Waiter) { u.do(func() { w.Done(nil, nil) }) }
+func (u urgent) ToLeader(data []byte)       { u.do(func() { u.server.Message(u.leads.Leader, data) }) }
+
 // Pings are answered while the pieces of a write wait for slow disks, and the requests behind it keep their order.
 func TestPingOvertakesLongWrite(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		e := inPieces(t, 1, tree.LevelPieces)
 		c := e.piped(0)
 		c.create("/a", "", 0)
+		synctest.Wait()
+		e.members[0].server.rep = urgent{e.members[0]}
 		e.hold()
 		long := strings.Repeat("x", 4000)
 		write := c.send(zk.OpSetData, setReq("/a", long))

@@ -154,6 +154,7 @@ func (o *opening) inspectLocked(age time.Duration) {
 		c.pushLocked(o.placeholder)
 		c.opening, c.state, c.timeoutMs = nil, stateOpen, o.timeoutMs
 		c.movedNs.Store(0)
+		o.beginLeaseLocked()
 		o.answer(&wire.ConnectResponse{TimeOut: o.timeoutMs, SessionID: o.id, Passwd: o.passwd[:]})
 		s.stats.Sent.Add(1)
 		c.wakeLocked()

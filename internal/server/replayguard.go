@@ -15,7 +15,7 @@ type replayGuard struct {
 	covered atomic.Int64 // those that the last snapshot contains
 	busy    atomic.Bool  // a snapshot is being taken
 
-	// owned by the housekeeper
+	// owned by the chores
 	checkAt time.Duration // the server's age at the next check
 	seen    int64         // ops at the last one
 }

@@ -23,7 +23,7 @@ type sequenceGuard struct {
 	needsLevel atomic.Bool  // and the level is not active
 	deadlineNs atomic.Int64 // end of the wait for the level, shared so that a pipeline waits once; 0: not begun
 
-	// owned by the housekeeper
+	// owned by the chores
 	checkAt, warnAt time.Duration   // the server's age at the next check, and when the warnings are repeated
 	warned          map[string]bool // paths that were logged since then, and whether as exhausted
 }

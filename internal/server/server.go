@@ -109,7 +109,8 @@ type Server struct {
 	outcomes     outcomes
 	stint        sock.Stint // not used under a Runtime: a simulation's processor is its own
 
-	house house // owned by the housekeeper
+	house  house  // owned by the housekeeper
+	chores chores // owned by their goroutine
 }
 
 // New makes a server with an empty tree.
@@ -122,7 +123,7 @@ func New(cfg Config) (*Server, error) {
 		runner: runner{rt: cfg.Runtime, quit: make(chan struct{})}, cfg: cfg, log: cfg.Log, stint: sock.Stint{Pieces: stintBursts},
 		watches: watch.New(cfg.Watches),
 	}
-	s.history.srv = s
+	s.history.srv, s.house.srv, s.chores.srv = s, s, s
 	s.tree = tree.New(s.history.recording.init(s))
 	s.start = s.clock()
 	s.standing.time, s.outcomes.time = &s.runner, &s.runner
@@ -149,8 +150,10 @@ func New(cfg Config) (*Server, error) {
 	}
 	s.standing.served = func(away, since time.Duration) {
 		s.contact.stall.reset()
+		s.contact.provedNs.Store(s.now())
 		s.countAway(away, since)
 	}
+	s.contact.init(s)
 	s.migration.init(s)
 	s.sequences.srv, s.keeper.srv, s.logTime.srv = s, s, s
 	s.memory.init(s)
@@ -172,7 +175,8 @@ func (s *Server) Attach(rep Replicator) {
 	s.ready.Store(true)
 	s.beginToCatchUp()
 	if !s.cfg.Manual {
-		s.spawn(s.housekeeping)
+		s.spawn(s.house.run)
+		s.spawn(s.chores.run)
 	}
 	s.migration.start()
 }

@@ -67,9 +67,10 @@ func (c *conn) awaitStep(b *barrier) error {
 }
 
 // IsOutOfTouch says whether s refuses handshakes although it knows a leader, or would let go of any client that it
-// admits: no quorum has responded lately.
+// admits: no quorum has responded lately, or no probe has succeeded.
 func IsOutOfTouch(s *Server) bool {
 	age := s.Age()
 	return s.contact.stall.exceeds(handshakeStallLimit(&s.cfg, typicalSessionMs), age) ||
-		s.contact.open.Load() > 0 && s.contact.silence(age, 0) > s.patience(s.cfg.MaxSessionTimeoutMs)
+		(s.contact.open.Load() > 0 && s.contact.silence(age, 0) > s.patience(s.cfg.MaxSessionTimeoutMs)) ||
+		age-time.Duration(s.contact.provedNs.Load()) > s.patience(typicalSessionMs)
 }

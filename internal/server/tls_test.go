@@ -250,7 +250,7 @@ func TestTLSRefused(t *testing.T) {
 			if _, err := io.Copy(io.Discard, nc); err != nil && !isHangUp(err) {
 				t.Errorf("the end of the connection: %v", err)
 			}
-			e.members[0].server.awaitNoConns(t)
+			e.members[0].server.wg.Wait() // the reader logs after it has closed the connection
 			if !strings.Contains(log.String(), c.want) {
 				t.Errorf("the log does not say %q:\n%s", c.want, log.String())
 			}

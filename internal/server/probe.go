@@ -1,0 +1,178 @@
+package server
+
+import (
+	"slices"
+	"time"
+
+	"gopherwood/internal/planted"
+	"gopherwood/internal/state/leadership"
+	"gopherwood/replica"
+)
+
+// probe is a report of active sessions, followed by a barrier. It proves that a session is alive for its timeout from
+// askedNs on once two responses have arrived, in either order and with no change of the leader or the term:
+//
+//   - The leader has acknowledged the session, so that leader does not expire it earlier.
+//   - A quorum has confirmed the barrier, so any other leader begins later, and restarts all timeouts.
+//
+// Neither needs a disk.
+type probe struct {
+	// constant once it is sent
+	contact   *contact
+	age       time.Duration // of the server, as the sender was told it
+	askedNs   int64         // now() before anything was sent
+	epoch     uint64        // standing.leaderChanges then
+	onDemand  bool
+	following bool // ZooKeeper owns the sessions
+	conns     []*conn
+	sessions  []int64 // of conns
+	number    uint64  // a request about the sessions from index i on has number + i
+	ignored   int     // leaderView.ignored when it was sent
+
+	// guarded by contact.mu
+	acked     []*conn // whose leases are yet to be extended
+	answered  bool    // the leader has acknowledged the probe, or is not expected to
+	confirmed bool
+	doneNs    int64 // now() plus one when the barrier ended
+}
+
+var _ replica.Waiter = (*probe)(nil)
+
+// addLocked adds the session of c, whose mu the caller holds.
+func (p *probe) addLocked(c *conn) {
+	p.conns, p.sessions = append(p.conns, c), append(p.sessions, c.session)
+	c.lease.reportedNs = max(c.lease.reportedNs, p.askedNs)
+}
+
+// send reports the sessions in heard, which begins with the probe's own, and requests the proof.
+func (p *probe) send(heard []int64) {
+	c, s := p.contact, p.contact.srv
+	c.stall.probed(p.age)
+	hasLeader := s.ready.Load() && s.leader.Load() != 0
+	if planted.ReportIncomplete.On() && len(p.sessions) > 0 {
+		p.sessions[0] = p.sessions[len(p.sessions)-1] // so the first is taken for acknowledged
+	}
+	if hasLeader {
+		s.report(heard)
+	}
+	if !p.onDemand && c.open.Load() >= maxContacts {
+		return
+	}
+	c.open.Add(1)
+	if acks := c.register(p); hasLeader && !p.following {
+		p.requestAcks(acks)
+	}
+	s.migration.reach(0, p)
+}
+
+// requestAcks asks in each way that the leader may understand.
+func (p *probe) requestAcks(acks ackKind) {
+	rep, count := p.contact.srv.rep, len(p.sessions)
+	for i := 0; i == 0 || i < count; i += leadership.MaxRenewIDs {
+		rep.ToLeader(leadership.RenewMessage(p.number+uint64(i), p.sessions[i:min(count, i+leadership.MaxRenewIDs)]))
+	}
+	singles := 0
+	switch acks {
+	case acksUnknown:
+		singles = maxTrialRevalidations
+	case acksSingle:
+		singles = maxRevalidations
+	}
+	for i, id := range p.sessions[:min(count, singles)] {
+		rep.ToLeader(leadership.RevalidateMessage(p.number+uint64(i), id))
+	}
+}
+
+// Confirmed implements node.Confirmer. It does not count during a migration: the entries that this server lacks may hand
+// the sessions to ZooKeeper.
+func (p *probe) Confirmed() {
+	c := p.contact
+	if m := &c.srv.migration; m.standby.theirs.Load() == nil && !m.following.on.Load() {
+		c.confirmedNs.Store(max(c.confirmedNs.Load(), int64(p.age)))
+		p.update(func(*leaderView) { p.confirmed = true })
+	}
+}
+
+// Done implements replica.Waiter. Without an error it is called on the loop goroutine.
+func (p *probe) Done(result any, err error) {
+	c := p.contact
+	if err == nil && c.srv.migration.hold(p, result) {
+		return
+	}
+	c.open.Add(-1)
+	if err == nil {
+		c.stall.reset()
+		c.askedNs.Store(max(c.askedNs.Load(), int64(p.age)))
+		p.update(p.applied)
+	}
+	c.mu.Lock()
+	p.doneNs = c.srv.now() + 1
+	c.mu.Unlock()
+	if p.onDemand {
+		c.renewals.inFlight.Add(-1)
+		for _, conn := range p.conns {
+			conn.lease.requested.Store(false)
+		}
+		c.flushHeld(p.conns) // those that still lack proof request it again
+	}
+}
+
+// applied notes that the barrier has ended. Neither ZooKeeper nor a leader older than 0.4.0 acknowledges reports. There
+// the barrier stands in for that: it has followed the report, and has applied any expiry that was committed.
+func (p *probe) applied(leader *leaderView) {
+	p.confirmed = true
+	if !p.following {
+		leader.noteIgnored(p)
+	}
+	switch {
+	case p.following || leader.isSilent():
+		p.answered, p.acked = true, slices.Clone(p.conns)
+	case len(p.conns) == 0 && leader.acks != acksBatched: // older leaders have nothing to acknowledge
+		p.answered = true
+	}
+}
+
+// update applies a response under contact.mu, unless the leader has changed, and extends the leases that are proven.
+func (p *probe) update(apply func(*leaderView)) {
+	c := p.contact
+	var proven []*conn
+	c.mu.Lock()
+	if leader := c.leaderLocked(); leader.epoch == p.epoch {
+		if apply(leader); p.answered && p.confirmed {
+			proven, p.acked = p.acked, nil
+			c.provedNs.Store(c.srv.now())
+		}
+	}
+	c.mu.Unlock()
+	stale := c.leaderStaleness()
+	for _, conn := range proven {
+		conn.extendLease(p.askedNs, stale)
+	}
+	c.flushHeld(proven)
+}
+
+// ackKind is how a leader acknowledges sessions.
+type ackKind uint8
+
+const (
+	acksUnknown ackKind = iota
+	acksSingle          // version 0.4.0 answers one leadership.RevalidateMessage per session
+	acksBatched         // later versions answer leadership.RenewMessage
+)
+
+// leaderView is what the responses of the current leader have shown.
+type leaderView struct {
+	epoch   uint64 // standing.leaderChanges
+	acks    ackKind
+	ignored int // probes, each sent after the previous one's barrier had ended, while acks was unknown
+}
+
+// noteIgnored counts a probe whose barrier has ended. The first only shows that the leader is ready, so it may be empty.
+func (v *leaderView) noteIgnored(p *probe) {
+	if v.acks == acksUnknown && p.ignored == v.ignored && (v.ignored == 0 || len(p.conns) > 0) {
+		v.ignored++
+	}
+}
+
+// isSilent reports whether the leader is taken for a version that acknowledges nothing.
+func (v *leaderView) isSilent() bool { return v.acks == acksUnknown && v.ignored >= maxIgnoredProbes }
