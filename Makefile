@@ -130,6 +130,10 @@ sim-apply: ## simulate asynchronous apply and state machines on disk (three minu
 sim-degraded: ## simulate slow disks, slow links and wrong clocks with production's timeouts (five minutes); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim -sim.profile degraded -sim.seeds $(or $(SEEDS),2000) -sim.start $(or $(START),$(shell date +%s))
 
+.PHONY: sim-stalls
+sim-stalls: ## stall each kind of a server's goroutines, and check that no lock has two holders (ten minutes); SEEDS, START
+	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim -sim.profile stalls -sim.seeds $(or $(SEEDS),2000) -sim.start $(or $(START),$(shell date +%s))
+
 .PHONY: sim-priority
 sim-priority: ## simulate leader priorities under slowness and failovers (three minutes); SEEDS, START
 	go test -pgo=off -count=1 -timeout 0 -v -run TestSeeds ./internal/sim -sim.profile priority -sim.seeds $(or $(SEEDS),2000) -sim.start $(or $(START),$(shell date +%s))

@@ -110,6 +110,9 @@
 // barriers complete within a bound that follows from the fault, there is no election, disconnect or expiry that it does not require, no server
 // gives way to disks that are as slow as its own, and the log's time is right.
 //
+// The profile Stalls stops each kind of a server's goroutines in turn, and then several at once, for longer than a
+// session (stalls.go). No session may expire, and no lock may pass on, while its client still trusts its connection.
+//
 // # Leader priorities
 //
 // A third of the seeds of Mixed and Async above 1,000,000,000 have random priorities. The profile Priority has production's timeouts,

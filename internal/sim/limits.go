@@ -42,6 +42,12 @@ const (
 
 	// episodeStart is when the fault of the profile Degraded begins.
 	episodeStart = 5 * second
+
+	// The profile Stalls has stallTurns turns of stallTurnUs with one stall each, and sessions of stallSessionMs.
+	stallTurns     = roleCount + 3
+	stallTurnUs    = 7 * second
+	stallSessionMs = 3000
+
 	// electionWrites is how many round trips and syncs a failover may take: for each of the pre-vote, two votes and the first
 	// entry, one that is in flight and its own.
 	electionWrites = 8

@@ -225,6 +225,9 @@ func (e serverEnd) Read(b []byte) (int, error) {
 	}
 }
 
+// HasUnread stands in for sock.HasUnread.
+func (e serverEnd) HasUnread() bool { return len(e.up.unread) > 0 }
+
 // Write implements net.Conn.
 func (e serverEnd) Write(b []byte) (n int, err error) {
 	l := e.line

@@ -27,6 +27,8 @@ const (
 	// Degraded has production's timeouts, and no faults but slow disks, slow links, a wrong clock and a leader's death. The
 	// servers have to go on serving meanwhile.
 	Degraded Profile = "degraded"
+	// Stalls has production's Raft timeouts, and stalls each kind of a server's goroutines in turn for longer than a session.
+	Stalls Profile = "stalls"
 	// Priority has production's timeouts, leader priorities, and one episode of slowness or a leader's failure. The highest healthy
 	// priority has to lead, with no needless election.
 	Priority Profile = "priority"
@@ -81,6 +83,7 @@ type params struct {
 	weights    [faultKinds]int // of the faults; with faultUs they are drawn from and not part of a script
 
 	degraded bool // see episode
+	stalls   bool // see scheduleStalls
 
 	priorities string // of the servers, separated by spaces
 	contest    bool   // see contest
@@ -119,6 +122,9 @@ func drawParams(r random, o *Options) params {
 	p.narrow(o)
 	if o.Profile == Degraded {
 		p.degrade(newRandom(o.Seed, streamSlowness, 3), o)
+	}
+	if o.Profile == Stalls {
+		p.stallEach(newRandom(o.Seed, streamSlowness, 3), o)
 	}
 	if o.Profile == Priority {
 		p.prioritize(newRandom(o.Seed, streamPriority, 1), o)
@@ -189,6 +195,7 @@ func (p *params) fields() []paramField {
 		{"sync-us", &p.syncUs}, {"stall", &p.stall},
 		{"clients", &p.clients}, {"submit-us", &p.submitUs}, {"barrier-us", &p.barrierUs}, {"bulk", &p.bulk}, {"expiry-tick", &p.expiryTick},
 		{"fault-phase", &p.faultPhase}, {"down-us", &p.downUs}, {"degraded", &p.degraded}, {"priorities", &p.priorities}, {"contest", &p.contest},
+		{"stalls", &p.stalls},
 	}, p.applyParams.fields()...)
 }
 

@@ -78,6 +78,25 @@ func TestPlantedLease(t *testing.T) {
 	}
 }
 
+// TestPlantedStalls checks that a server which answers without sufficient proof is found out.
+func TestPlantedStalls(t *testing.T) {
+	defer planted.Plant("")
+	for _, bug := range planted.Stalls() {
+		if !planted.Plant(string(bug)) {
+			t.Fatal("there is no such bug")
+		}
+		seed, violation := uint64(0), ""
+		for violation == "" && seed < stallSeeds {
+			seed++
+			violation = Run(Options{Seed: seed, Profile: Stalls}).Violation
+		}
+		if !strings.Contains(violation, "holds itself connected") {
+			t.Errorf("%s is not found", bug)
+		}
+		t.Logf("%s, seed %d: %s", bug, seed, violation)
+	}
+}
+
 // serverSearch has no undos: no bug needs them, and they would change the course of the seeds that find the rare ones early.
 func serverSearch(seed uint64) Options {
 	return Options{Seed: seed, Workload: "server", serve: func(p *serviceParams) { p.history.revives = false }}

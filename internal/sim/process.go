@@ -25,6 +25,9 @@ type process struct {
 	paused bool
 	held   []func() // what happened meanwhile
 
+	stall       stall
+	loopStalled bool // like paused, but the server's other goroutines go on
+
 	log     *raftlog.Log
 	writer  *raftlog.Writer
 	node    *node.Node // nil while it asks to join
@@ -69,7 +72,7 @@ func (p *process) at(us int64, do func()) {
 func (p *process) run(do func()) {
 	switch {
 	case p.dead:
-	case p.paused:
+	case p.loopWaits():
 		p.held = append(p.held, do)
 	default:
 		p.guarded(func() {
@@ -147,10 +150,10 @@ func (p *process) scheduleFlush() {
 	p.busyFlush = true
 	p.sim.after(p.srv.timeRand.between(0, p.sim.p.gatherUs), func() {
 		p.busyFlush = false
-		if !p.dead && p.paused {
+		if !p.dead && p.loopWaits() {
 			p.held = append(p.held, func() {})
 		}
-		if p.dead || p.paused {
+		if p.dead || p.loopWaits() {
 			return
 		}
 		p.guarded(func() {
@@ -291,7 +294,7 @@ func (p *process) tick() {
 		if p.dead {
 			return
 		}
-		if !p.paused {
+		if !p.loopWaits() {
 			p.run(func() {
 				if p.applier != nil {
 					p.applier.tick()
@@ -320,6 +323,13 @@ func (p *process) resume() {
 	}
 	p.sim.log(p.srv.id, lineGoesOn, 0, 0, 0)
 	p.paused = false
+	p.runHeld()
+}
+
+func (p *process) loopWaits() bool { return p.paused || p.loopStalled }
+
+// runHeld catches up on what happened while the loop waited.
+func (p *process) runHeld() {
 	held := p.held
 	p.held = nil
 	for _, do := range held {

@@ -141,6 +141,9 @@ const goneWithin = 300 * millisecond
 
 // nobodyHas checks that a session that has ended has no connection left, but the one on which its client has asked for that.
 func (sv *service) nobodyHas(session int64) {
+	if st := sv.p.stall; st.roles&roleReader != 0 && sv.p.sim.now < st.until+goneWithin {
+		return // a stalled reader cannot close its connection
+	}
 	for _, l := range sv.lines {
 		if k := l.link; !l.closed && k.established && k.session.id == session && k.session.closing != k {
 			k.fail("is still served, and its session has ended")
@@ -354,6 +357,7 @@ func (sv *service) ToMember(to uint64, data []byte) {
 
 // ToLeader implements server.Replicator.
 func (sv *service) ToLeader(data []byte) {
+	sv.tasks.stallPoint()
 	sv.call(func() {
 		if sv.p.node != nil {
 			sv.p.node.ToLeader(data)
@@ -369,6 +373,7 @@ func (sv *service) Status() replica.Status { return replica.Status{Ensemble: ens
 
 // yieldNow lets others run first, more often than not not.
 func (ts *tasks) yieldNow(r random) {
+	ts.stallPoint()
 	if ts.p.sim.running != nil && !ts.closing && r.chance(0.2) {
 		ts.Park(new(int), time.Duration(r.between(1, 200))*time.Microsecond)
 	}

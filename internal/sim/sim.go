@@ -42,8 +42,8 @@ func (o *Options) Validate() error {
 	switch {
 	case o.Mode != "" && o.Mode != Safe && o.Mode != Beyond:
 		return fmt.Errorf("sim: mode %q; there are %s and %s", o.Mode, Safe, Beyond)
-	case o.Profile != Mixed && o.Profile != PowerLoss && o.Profile != Calm && o.Profile != Degraded && o.Profile != Priority && !o.Profile.appliesAsync():
-		return fmt.Errorf("sim: profile %q; there are %s, %s, %s, %s, %s, %s, %s and none", o.Profile, PowerLoss, Calm, Degraded, Priority, Async, Durable, Slow)
+	case o.Profile != Mixed && o.Profile != PowerLoss && o.Profile != Calm && o.Profile != Degraded && o.Profile != Stalls && o.Profile != Priority && !o.Profile.appliesAsync():
+		return fmt.Errorf("sim: profile %q; there are %s, %s, %s, %s, %s, %s, %s, %s and none", o.Profile, PowerLoss, Calm, Degraded, Stalls, Priority, Async, Durable, Slow)
 	case o.Profile.appliesAsync() && o.Workload == "server":
 		return errServerIsSynchronous
 	case o.Workload != "" && !slices.Contains(Workloads(), o.Workload):
@@ -175,6 +175,8 @@ type simulation struct {
 	steadyTerm uint64 // see noteSteady; 0: none
 	leaderHung bool   // a leader's state machine has hung for its timeout
 
+	stalledRoles role // that have been stalled so far
+
 	episode *episode // nil but in the profile Degraded
 	contest *contest // nil but in the profile Priority
 
@@ -276,6 +278,9 @@ func (s *simulation) build() {
 	s.scheduleFaults()
 	if s.episode != nil {
 		s.after(episodeStart, func() { s.episode.begin(s) })
+	}
+	if s.p.stalls {
+		s.scheduleStalls()
 	}
 	if s.contest != nil {
 		s.contest.schedule()

@@ -61,6 +61,9 @@ func (s *simulation) drawService() {
 	if s.episode != nil {
 		s.sp.degrade(s.episode)
 	}
+	if s.p.stalls {
+		s.sp.stallEach()
+	}
 	s.taskRand, s.lineRand, s.zkRand = newRandom(seed, streamTask, 0), newRandom(seed, streamLine, 0), newRandom(seed, streamSwarm, 0)
 }
 
@@ -240,6 +243,9 @@ func (w *swarm) sessionEnded(id int64, l *life) {
 	k := se.client.link
 	if k == nil || k.session != se || !k.established {
 		return // it has stopped: it knows that it is not connected
+	}
+	if w.sim.p.stalls && !se.client.trustsConnection() {
+		return // it leaves at its next tick
 	}
 	w.overlaps(k)
 	if !w.sim.peaceful() {

@@ -27,6 +27,7 @@ type tasks struct {
 // task is one of them.
 type task struct {
 	of      *tasks
+	role    role // set in the profile Stalls only
 	next    func() (struct{}, bool)
 	yield   func(struct{}) bool
 	key     any    // it waits for; nil: nothing
@@ -46,8 +47,12 @@ func (ts *tasks) Now() time.Time {
 // Go implements server.Runtime.
 func (ts *tasks) Go(f func()) {
 	t := &task{of: ts}
+	if ts.p.sim.p.stalls {
+		t.role = roleOf(f)
+	}
 	t.next, _ = iter.Pull(func(yield func(struct{}) bool) {
 		t.yield = yield
+		ts.stallPoint()
 		f()
 	})
 	ts.all = append(ts.all, t)
@@ -83,6 +88,7 @@ func (ts *tasks) Park(key any, d time.Duration) {
 		})
 	}
 	t.yield(struct{}{})
+	ts.stallPoint()
 }
 
 // Wake implements server.Runtime.

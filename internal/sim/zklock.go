@@ -40,7 +40,7 @@ type holder struct {
 // prove asks for a proof now and then.
 func (l *locker) prove() {
 	c := l.client
-	if asked := c.clock(); l.node != "" && asked-l.asked >= lease.Every(c.timeout()) {
+	if asked := c.clock(); l.node != "" && asked-l.asked >= lease.Every(c.timeout()) && !c.sim.p.stalls {
 		l.asked = asked
 		proven := func(r *zkReply) {
 			if r.code == zk.OK {
@@ -56,8 +56,14 @@ func (l *locker) prove() {
 	}
 }
 
-// holds says whether its program, which asks right now, thinks that it has the lock.
-func (l *locker) holds() bool { return l.has && l.lease.Alive(l.client.clock()) }
+// holds says whether its program, which asks right now, thinks that it has the lock. In the profile Stalls it has no
+// lease of its own, and stops only at a lost connection.
+func (l *locker) holds() bool {
+	if l.client.sim.p.stalls {
+		return l.has && l.client.trustsConnection()
+	}
+	return l.has && l.lease.Alive(l.client.clock())
+}
 
 // alone fails if two have the lock. One may begin to think so with every answer.
 func (l *locker) alone() {

@@ -1,0 +1,130 @@
+package sim
+
+import (
+	"reflect"
+	"runtime"
+	"strings"
+	"time"
+
+	front "gopherwood/internal/server"
+)
+
+// role is a set of kinds of a server's goroutines.
+type role uint
+
+const (
+	roleHousekeeper role = 1 << iota
+	roleChores
+	roleRenewer
+	roleReader
+	roleFlusher
+	roleWriter
+	roleOther // the short-lived ones, such as those that close a socket
+	roleLoop
+	roleLogWriter
+
+	roleCount = iota
+)
+
+// roleOf tells a task's role by the name of its function. TestStalls fails if a role is no longer recognized.
+func roleOf(f func()) role {
+	name := runtime.FuncForPC(reflect.ValueOf(f).Pointer()).Name()
+	for i, part := range []string{"house).run", "chores).run", "renewals).run", "conn).serve", "flush).send", "flushNow"} {
+		if strings.Contains(name, part) {
+			return 1 << i
+		}
+	}
+	return roleOther
+}
+
+// stall stops some of a process's goroutines while the others go on.
+type stall struct {
+	roles role
+	until int64
+	skip  int // stall points to pass first, so that a goroutine also stops in the middle of its work
+}
+
+// stallEach makes what was drawn a healthy ensemble with production's settings, for the profile Stalls.
+func (p *params) stallEach(r random, o *Options) {
+	if o.Servers == 0 {
+		p.servers = 1 + 2*r.pick([]int{1, 8, 1})
+	}
+	p.makeHealthy()
+	if p.servers == 5 {
+		p.observers = 1
+	}
+	p.stalls, p.workload, p.faultPhase = true, "server", episodeStart+stallTurns*stallTurnUs
+}
+
+// stallEach gives the clients long-held locks and no troubles of their own. Short ticks leave an expiry little slack.
+func (p *serviceParams) stallEach() {
+	p.config = front.Config{
+		TickMs: p.config.TickMs, MinSessionTimeoutMs: stallSessionMs, MaxSessionTimeoutMs: stallSessionMs,
+		MaxOutstanding: front.DefaultMaxOutstanding, MaxOutBytes: front.DefaultMaxOutBytes,
+	}
+	p.clients, p.sessionMs, p.lockers, p.holdUs = max(p.clients, 4), stallSessionMs, 0.7, stallTurnUs
+	p.trouble, p.actUs, p.burst, p.window = 0, 2*second, min(p.burst, 2), 1<<20
+}
+
+// scheduleStalls stalls each role in turn, then all that report or close, and then random sets of them. The victim is
+// mostly the server of the lock's holder.
+func (s *simulation) scheduleStalls() {
+	r := newRandom(s.script.seed, streamSlowness, 4)
+	for _, c := range s.swarm.clients {
+		c.idles = r.chance(0.5)
+	}
+	for i, turn := range r.Perm(stallTurns) {
+		roles := role(1) << turn
+		if turn == roleCount {
+			roles = roleHousekeeper | roleRenewer | roleOther
+		} else if turn > roleCount {
+			roles = role(r.IntN(1 << roleCount))
+		}
+		s.after(episodeStart+int64(i)*stallTurnUs+r.between(0, second), func() {
+			victim := s.servers[r.IntN(len(s.servers))]
+			for _, c := range s.swarm.clients {
+				if c.lock.holds() && r.chance(0.8) {
+					victim = s.servers[c.link.server-1]
+				}
+			}
+			us := r.between(stallSessionMs*millisecond*5/4, stallTurnUs-second)
+			victim.proc.beginStall(stall{roles: roles, until: s.now + us, skip: r.IntN(8)})
+		})
+	}
+}
+
+func (p *process) beginStall(st stall) {
+	s := p.sim
+	s.log(p.srv.id, "has the goroutines %b stalled for %d ms", uint64(st.roles), uint64((st.until-s.now)/millisecond), 0)
+	p.stall, s.troubleAt = st, st.until
+	s.stalledRoles |= st.roles & (roleLoop | roleLogWriter)
+	if st.roles&roleLogWriter != 0 {
+		p.stalled = st.until
+	}
+	if st.roles&roleLoop != 0 {
+		p.loopStalled = true
+		s.after(st.until-s.now, func() {
+			p.loopStalled = false
+			p.runHeld()
+		})
+	}
+}
+
+// stallPoint stops the running task if its role is stalled. Tasks pass one when they start, when they have waited, and
+// when they call the replica.
+func (ts *tasks) stallPoint() {
+	s, st := ts.p.sim, &ts.p.stall
+	if s.running == nil || ts.closing || s.now >= st.until || s.running.role&st.roles == 0 {
+		return
+	}
+	if st.skip--; st.skip < 0 {
+		s.stalledRoles |= s.running.role
+		ts.Park(new(int), time.Duration(st.until-s.now)*time.Microsecond)
+	}
+}
+
+// trustsConnection reports whether a client with an exact timer would still regard its session as connected.
+func (c *zkClient) trustsConnection() bool {
+	k := c.link
+	return k != nil && k.established && k.session.closing == nil && c.sim.now-k.lastHeard <= c.timeout()*2/3
+}
