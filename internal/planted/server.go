@@ -22,7 +22,7 @@ const (
 
 // The bugs that show when one of a server's goroutines stalls.
 const (
-	AnsweredWithoutProof Bug = "answered-without-proof" // a client is answered although its session is not being reported
+	AnsweredWithoutProof Bug = "answered-without-proof" // a client is answered although its session is not reported
 	LeaseCoversTimeout   Bug = "lease-covers-timeout"   // a client is answered until its session may expire
 )
 

@@ -39,7 +39,8 @@ func (c *contact) init(s *Server) {
 func (c *contact) newProbe(age time.Duration) *probe {
 	s := c.srv
 	return &probe{
-		contact: c, age: age, askedNs: s.now(), epoch: s.leaderChanges.Load(), following: s.migration.following.on.Load(),
+		contact: c, age: age, askedNs: s.now(), epoch: s.leaderChanges.Load(),
+		following: s.migration.following.on.Load(),
 	}
 }
 

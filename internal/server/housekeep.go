@@ -7,7 +7,7 @@ import (
 	"gopherwood/internal/planted"
 )
 
-// Housekeep does one round of the housekeeper and of the chores, for a server with Config.Manual. age is the server's age.
+// Housekeep does one round of the housekeeper and of the chores, with Config.Manual. age is the server's age.
 func (s *Server) Housekeep(age time.Duration) {
 	s.house.round(age)
 	s.chores.round(age)

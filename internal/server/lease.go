@@ -70,8 +70,8 @@ func discount(askedNs int64, stale time.Duration, timeoutMs int32) int64 {
 
 // mayWrite reports whether the writer may send the buffer that it has taken.
 //
-// Events for a client that has stopped pinging are an exception. A renewal would keep a dead client's session alive, and
-// such a client does not keep to the protocol's timing anyway. It gets them for as long as its session is sure to live.
+// Events for a client that has stopped pinging are an exception. A renewal would keep a dead client's session alive,
+// and such a client does not keep to the protocol's timing anyway. It gets them while its session is sure to live.
 func (c *conn) mayWrite() bool {
 	l := &c.lease
 	if l.covers(c.srv.now()) {

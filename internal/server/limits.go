@@ -183,7 +183,7 @@ const (
 
 // Bounds of session leases.
 const (
-	// leaseDivisor: output is sent for this fraction of the session timeout after a proof. Clients trust it for the rest.
+	// leaseDivisor: output is sent for this fraction of the timeout after a proof. Clients trust it for the rest.
 	leaseDivisor = 3
 	// staleClockDivisor: at most this fraction of the session timeout is deducted for an older leader's stale clock.
 	staleClockDivisor = 10
@@ -192,7 +192,7 @@ const (
 	renewEvery  = 5 * time.Millisecond
 	maxRenewals = 8
 
-	// maxRevalidations bounds the datagrams of one probe to a leader of version 0.4.0, and maxTrialRevalidations those to
+	// maxRevalidations bounds the datagrams of one probe to a leader of 0.4.0, and maxTrialRevalidations those to
 	// a leader of an unknown version. The other sessions are reported all the same, and proven on demand.
 	maxRevalidations      = 2048
 	maxTrialRevalidations = 32

@@ -83,8 +83,8 @@ func (p *probe) requestAcks(acks ackKind) {
 	}
 }
 
-// Confirmed implements node.Confirmer. It does not count during a migration: the entries that this server lacks may hand
-// the sessions to ZooKeeper.
+// Confirmed implements node.Confirmer. It does not count during a migration: the entries that this server lacks may
+// hand the sessions to ZooKeeper.
 func (p *probe) Confirmed() {
 	c := p.contact
 	if m := &c.srv.migration; m.standby.theirs.Load() == nil && !m.following.on.Load() {
@@ -167,7 +167,7 @@ type leaderView struct {
 	ignored int // probes, each sent after the previous one's barrier had ended, while acks was unknown
 }
 
-// noteIgnored counts a probe whose barrier has ended. The first only shows that the leader is ready, so it may be empty.
+// noteIgnored counts a probe whose barrier has ended. The first shows that the leader is ready, and may be empty.
 func (v *leaderView) noteIgnored(p *probe) {
 	if v.acks == acksUnknown && p.ignored == v.ignored && (v.ignored == 0 || len(p.conns) > 0) {
 		v.ignored++

@@ -27,7 +27,7 @@ const (
 	// Degraded has production's timeouts, and no faults but slow disks, slow links, a wrong clock and a leader's death. The
 	// servers have to go on serving meanwhile.
 	Degraded Profile = "degraded"
-	// Stalls has production's Raft timeouts, and stalls each kind of a server's goroutines in turn for longer than a session.
+	// Stalls stops each kind of a server's goroutines in turn for longer than a session.
 	Stalls Profile = "stalls"
 	// Priority has production's timeouts, leader priorities, and one episode of slowness or a leader's failure. The highest healthy
 	// priority has to lead, with no needless election.

@@ -18,6 +18,6 @@ func TestStalls(t *testing.T) {
 		sum.Add(&r.Stats)
 	}
 	if w := &sum.Swarm; stalled != 1<<roleCount-1 || w.Expired == 0 || w.Locks < stallSeeds {
-		t.Errorf("too little happened: roles %b stalled, %d sessions expired, %d locks taken", stalled, w.Expired, w.Locks)
+		t.Errorf("too little happened: roles %b stalled, %d expiries, %d locks", stalled, w.Expired, w.Locks)
 	}
 }

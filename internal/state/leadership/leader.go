@@ -21,7 +21,7 @@ type Options struct {
 	MaxReap    int          // how many nodes one such look deletes
 	LeastVotes int          // a reconfig has to leave so many voters
 
-	// MonotonicMs reads a monotonic clock. The time given to Clock may step, and is stale after a stall of the caller, so
+	// MonotonicMs reads a monotonic clock. The time given to Clock may step, and is stale after a stall, so
 	// a session expires only when both clocks agree. If it is nil, Clock alone decides.
 	MonotonicMs func() int64
 

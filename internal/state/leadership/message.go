@@ -18,7 +18,7 @@ import (
 //	| 5 | level                               raise the level now, if all support it; older leaders ignore it
 //	| 6 | number uint64 | session int64       a client is back; answered by a 4 if its session has its full timeout again. Older leaders ignore it
 //	| 7 | bytes int64 | short                 to every member: room for znodes under the sender's memory limit. Older versions ignore it
-//	| 8 | number uint64 | session int64 …     a 6 for at most MaxRenewIDs sessions; answered by a 9. Older leaders ignore it
+//	| 8 | number uint64 | session int64 …     a 6 for many sessions; answered by a 9. Older leaders ignore it
 //	| 9 | number uint64 | renewed …           a byte for each of them: 1 if it has its full timeout again
 //
 // Numbers are little endian. A datagram that is lost is made up for by the next: clients ping three times per timeout,
