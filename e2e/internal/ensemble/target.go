@@ -61,7 +61,7 @@ var built struct {
 }
 
 // Binary builds cmd/gopherwood once per process and flavour and returns the program's path. GOPHERWOOD_E2E_BINARY names a
-// prebuilt binary of this version, GOPHERWOOD_E2E_RELEASED one of Released, and GOPHERWOOD_E2E_SECOND_RELEASE one of SecondRelease.
+// prebuilt binary of this version, GOPHERWOOD_E2E_RELEASED one of Released, and so on (binaryVariables).
 func Binary(target Target) (string, error) {
 	if path := os.Getenv(binaryVariables[target]); path != "" {
 		return path, nil
