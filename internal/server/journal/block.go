@@ -38,6 +38,9 @@ type reset struct{ zxid, timeMs int64 }
 // errDamaged marks bytes that are not what was written.
 var errDamaged = errors.New("damaged")
 
+// errUnread marks a failed attempt to read, which says nothing about the stored bytes.
+var errUnread = errors.New("cannot read the history")
+
 // fixedHeaderBytes is the size of a block's header without its resets and its filter.
 const fixedHeaderBytes = 80
 

@@ -197,7 +197,7 @@ func (h *holdings) dropSegment(s *segment) {
 	h.unswept = true
 }
 
-// dropDamaged drops a block that cannot be read. It reports false if the block was no longer held.
+// dropDamaged drops a block whose bytes are wrong or gone. It reports false if the block was no longer held.
 func (h *holdings) dropDamaged(damaged *block) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()

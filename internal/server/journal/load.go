@@ -38,8 +38,12 @@ func (w *writer) load() (stored []*block) {
 		}
 		s := &segment{name: name}
 		blocks, err := s.load(f)
+		if errors.Is(err, errUnread) {
+			w.suspend(w.path(name), err)
+			break
+		}
 		if err != nil {
-			w.unreadable(w.path(name), err)
+			w.reportDamage(w.path(name), err)
 		}
 		if len(blocks) == 0 {
 			continue
@@ -68,17 +72,19 @@ func (w *writer) suspend(file string, err error) {
 		file, err)
 }
 
-func (w *writer) unreadable(file string, err error) {
+func (w *writer) reportDamage(file string, err error) {
 	w.held.countError()
 	w.opts.Log.Warn("cannot read a history file; the history has a gap", "file", file, "error", err)
 }
 
 // load returns the segment's blocks, and an error if any are lost. If a crash left it unfinished, load finishes it.
-// It closes f.
+// It closes f. After errUnread, the file is unchanged.
 func (s *segment) load(f vfs.File) (_ []*block, err error) {
 	var durable, indexBytes int64
 	if s.sizeBytes, err = f.Size(); err == nil {
 		durable, indexBytes, err = readSegmentHeader(f, s.sizeBytes)
+	} else {
+		err = fmt.Errorf("%w: %w", errUnread, err)
 	}
 	if err != nil || durable == 0 {
 		f.Close()
@@ -107,7 +113,7 @@ func (s *segment) load(f vfs.File) (_ []*block, err error) {
 // readSegmentHeader returns a durable offset of 0 for a file whose creation a crash interrupted.
 func readSegmentHeader(f io.ReaderAt, sizeBytes int64) (durable, indexBytes int64, err error) {
 	var h [segmentHeaderBytes]byte
-	if n, err := f.ReadAt(h[:], 0); n < len(h) && !errors.Is(err, io.EOF) {
+	if err := readFull(f, h[:], 0); errors.Is(err, errUnread) {
 		return 0, 0, err
 	}
 	switch version := le.Uint32(h[8:]); {
@@ -150,12 +156,19 @@ func readIndex(f io.ReaderAt, at, indexBytes int64) (blocks []*block) {
 
 // walk reads a segment block by block, up to the first that is incomplete. Beyond the durable offset that is a torn
 // write, which the Raft log repeats, and no error. It never searches for a later block: a znode's data could imitate one.
+// After errUnread it returns no blocks, because the end is unknown.
 func walk(f io.ReaderAt, durable, sizeBytes int64) (blocks []*block, err error) {
 	var r blockReader
 	offset := int64(segmentHeaderBytes)
 	for offset < sizeBytes {
 		b, err := readHeader(f, offset, sizeBytes)
-		if err != nil || len(blocks) > 0 && !follows(blocks[len(blocks)-1], b) || b.end() > durable && r.readPayload(f, b) != nil {
+		if err == nil && b.end() > durable {
+			err = r.readPayload(f, b)
+		}
+		if errors.Is(err, errUnread) {
+			return nil, err
+		}
+		if err != nil || (len(blocks) > 0 && !follows(blocks[len(blocks)-1], b)) {
 			break
 		}
 		blocks, offset = append(blocks, b), b.end()
@@ -173,12 +186,15 @@ func follows(previous, b *block) bool {
 
 func readHeader(f io.ReaderAt, offset, sizeBytes int64) (*block, error) {
 	h := make([]byte, fixedHeaderBytes)
-	if n, _ := f.ReadAt(h, offset); n < len(h) || headerLength(h) > sizeBytes-offset {
+	if err := readFull(f, h, offset); err != nil {
+		return nil, err
+	}
+	if headerLength(h) > sizeBytes-offset {
 		return nil, errDamaged
 	}
 	h = make([]byte, headerLength(h))
-	if n, _ := f.ReadAt(h, offset); n < len(h) {
-		return nil, errDamaged
+	if err := readFull(f, h, offset); err != nil {
+		return nil, err
 	}
 	b, err := parseHeader(h)
 	if err != nil {

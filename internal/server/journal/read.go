@@ -60,6 +60,9 @@ func (j *Journal) inspect(read func(*view, *blockReader) (*block, error)) error 
 		v := j.held.view()
 		b, err := read(v, r)
 		v.release()
+		if errors.Is(err, errUnread) {
+			j.held.countError()
+		}
 		if b == nil || b.segment == nil || !errors.Is(err, errDamaged) {
 			return err
 		}

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"errors"
 	"log/slog"
 	"path"
 	"strings"
@@ -84,4 +85,70 @@ func TestDeletionThatFreesNothingIsNotRepeated(t *testing.T) {
 	if f.onDisk("value-") {
 		t.Error("history is kept although the Raft log is about to run out of space")
 	}
+}
+
+func TestFailedReadAtTheStartDeletesNothing(t *testing.T) {
+	for nth := 1; ; nth++ {
+		f := newFixture(t, 1, small)
+		f.write(50)
+		f.must(f.Sync()) // the last segment has no index
+		fsys := vfs.WithErrors(f.mem, &vfs.Rule{Ops: vfs.OpRead, Nth: nth, Last: -1, Err: syscall.EIO})
+		log := f.openOn(fsys)
+		f.Step()
+		f.open()
+		if f.wantHeld("0-50"); log.Len() == 0 {
+			return // a start has fewer reads
+		}
+	}
+}
+
+func TestFailedReadOfAQueryDeletesNothing(t *testing.T) {
+	f := newFixture(t, 1, small)
+	f.write(100)
+	f.must(f.Sync())
+	f.fs.Add(&vfs.Rule{Ops: vfs.OpRead, Err: syscall.EIO})
+	if _, err := f.Read(t.Context(), 0, 0, everything); !errors.Is(err, syscall.EIO) || f.Stats().Errors != 1 {
+		t.Errorf("the query returns %v, with %+v", err, f.Stats())
+	}
+	f.Step()
+	f.wantHeld("0-100")
+}
+
+func TestFailedReadOfAPurgeDeletesNothingElse(t *testing.T) {
+	for name, rule := range map[string]*vfs.Rule{
+		"resolving the time":      {Ops: vfs.OpRead, Err: syscall.EIO},
+		"the block that is split": {Ops: vfs.OpRead, Nth: 2, Err: syscall.EIO},
+		"a block that is copied":  {Ops: vfs.OpRead, Nth: 3, Err: syscall.EIO},
+		"opening the segment":     {Ops: vfs.OpOpen, Path: ".seg", Nth: 3, Err: syscall.EMFILE},
+		"creating the copy":       {Ops: vfs.OpCreate, Path: rewriteFile, Err: syscall.EMFILE},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, 1, small)
+			f.write(100)
+			f.must(f.Sync())
+			f.fs.Add(rule)
+			if err := f.Purge(startMs + 2); !errors.Is(err, rule.Err) {
+				t.Errorf("the purge returns %v", err)
+			}
+			f.must(f.Purge(startMs + 2))
+			if f.wantHeld("1-100"); f.onDisk("value-1.") {
+				t.Error("the purged record is still stored")
+			}
+		})
+	}
+}
+
+func TestUnreadableSegmentIsNotCopiedRepeatedly(t *testing.T) {
+	f := newFixture(t, 1, small)
+	f.write(100)
+	f.must(f.Sync())
+	file := f.segmentFiles()[0]
+	f.fs.Add(&vfs.Rule{Ops: vfs.OpRead, Path: file, Nth: 3, Last: -1, Err: syscall.EIO})
+	_ = f.Purge(startMs + 2)
+	before := f.fs.Count(vfs.OpCreate)
+	if f.Step(); f.fs.Count(vfs.OpCreate) != before || !strings.Contains(f.Stats().Problem, "remove "+file) {
+		t.Fatalf("%d more copies, with %+v", f.fs.Count(vfs.OpCreate)-before, f.Stats())
+	}
+	f.must(f.mem.Remove(file)) // as the message says
+	f.must(f.Purge(startMs + 2))
 }

@@ -161,7 +161,7 @@ func (r *blockReader) records(b *block) ([]byte, error) {
 			return nil, fmt.Errorf("%w: %w", errDamaged, err)
 		}
 		if err != nil {
-			return nil, err
+			return nil, fmt.Errorf("%w: %w", errUnread, err)
 		}
 		r.segment, r.file = b.segment, f
 	}
@@ -184,8 +184,8 @@ func (r *blockReader) records(b *block) ([]byte, error) {
 
 func (r *blockReader) readPayload(f io.ReaderAt, b *block) error {
 	r.payload = slices.Grow(r.payload[:0], b.payloadBytes)[:b.payloadBytes]
-	if n, err := f.ReadAt(r.payload, b.end()-int64(b.payloadBytes)); n < len(r.payload) {
-		return fmt.Errorf("%w: %w", errDamaged, err)
+	if err := readFull(f, r.payload, b.end()-int64(b.payloadBytes)); err != nil {
+		return err
 	}
 	if checksum(r.payload) != b.payloadSum {
 		return fmt.Errorf("block checksum: %w", errDamaged)
@@ -198,4 +198,16 @@ func (r *blockReader) close() {
 		r.file.Close()
 	}
 	r.segment, r.file = nil, nil
+}
+
+// readFull fills b. Its error matches errDamaged if the file is too short, and otherwise errUnread.
+func readFull(f io.ReaderAt, b []byte, offset int64) error {
+	switch n, err := f.ReadAt(b, offset); {
+	case n == len(b):
+		return nil
+	case errors.Is(err, io.EOF):
+		return fmt.Errorf("%w: %w", errDamaged, err)
+	default:
+		return fmt.Errorf("%w: %w", errUnread, err)
+	}
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"syscall"
 
 	"gopherwood/internal/vfs"
 )
@@ -58,6 +59,10 @@ func (w *writer) sweepOnce() error {
 			continue
 		}
 		rewritten, err := w.rewrite(s, live[s])
+		if errors.Is(err, errUnread) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+			return fmt.Errorf("a history file is kept until it can be rewritten; to give it up, remove %s: %w",
+				w.path(s.name), err)
+		}
 		if err != nil {
 			w.held.dropSegment(s)
 			w.held.countError()
@@ -84,6 +89,13 @@ func (w *writer) removeOthers() error {
 
 // rewrite copies blocks of s into its next revision, which replaces it.
 func (w *writer) rewrite(s *segment, blocks []*block) (*segment, error) {
+	if slices.Contains(blocks, w.unread) { // so that a bad sector does not cost a copy in every round
+		r := blockReader{fs: w.opts.FS, dir: w.opts.Dir}
+		_, err := r.records(w.unread)
+		if r.close(); errors.Is(err, errUnread) {
+			return nil, err
+		}
+	}
 	name, temporary := segmentName{s.name.number, s.name.revision + 1}, path.Join(w.opts.Dir, rewriteFile)
 	out, err := createSegment(w.opts.FS, temporary, name)
 	if err != nil {
@@ -114,6 +126,7 @@ func (w *writer) copyBlocks(out *segmentFile, blocks []*block) (copies map[*bloc
 			continue
 		}
 		if err != nil {
+			w.unread = b
 			return nil, err
 		}
 		c := *b

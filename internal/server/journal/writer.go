@@ -20,6 +20,7 @@ type writer struct {
 	expiry     expiry
 	shortage   shortage
 	suspended  error     // see suspend
+	unread     *block    // at which a rewrite last failed to read
 	low        bool      // too little is free, and nothing is left to delete
 	dirtySince time.Time // when the tail was first seen with something new
 	unsynced   error     // why blocks that were written since the last sync may not be durable
