@@ -50,7 +50,7 @@ func (l *Leader) raiseLevel() {
 		}
 	}
 	if wanted != 0 {
-		l.proposeLevel(wanted)
+		l.proposeLevel(wanted, "raising the feature level, because a server's settings or data need it")
 	}
 }
 
@@ -60,15 +60,12 @@ func (l *Leader) CorrectTime() {
 	if !l.leadership.Mine || l.state.Level() >= tree.LevelClock || l.state.Follows() {
 		return
 	}
-	was := l.levels.proposed
-	if l.proposeLevel(tree.LevelClock); l.levels.proposed && !was {
-		l.opts.Log.Warn("the log's time is ahead of the clock; raising the feature level, so that writes get the clock's time "+
-			"again. Servers can then no longer be downgraded to a version without that level", "level", tree.LevelClock)
-	}
+	l.proposeLevel(tree.LevelClock,
+		"the log's time is ahead of the clock; raising the feature level, so that writes get the clock's time again")
 }
 
-// proposeLevel proposes a level if everybody supports it.
-func (l *Leader) proposeLevel(wanted int) {
+// proposeLevel proposes a level if everybody supports it, and then logs the announcement.
+func (l *Leader) proposeLevel(wanted int, announcement string) {
 	v := &l.levels
 	var behind []uint16
 	for _, id := range v.everybody {
@@ -82,7 +79,10 @@ func (l *Leader) proposeLevel(wanted int) {
 		v.proposed = true
 		if err := l.host.Propose(&tree.Command{Kind: tree.KindLevel, Level: wanted}, func() { v.proposed = false }); err != nil {
 			v.proposed = false // the next Tick tries again
+			return
 		}
+		l.opts.Log.Warn(announcement+". Servers can then no longer be downgraded to a version without that level",
+			"feature_level", wanted)
 	}
 }
 

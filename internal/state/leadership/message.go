@@ -144,7 +144,7 @@ func (l *Leader) Message(from member.ID, data []byte) {
 		l.renew(from, data)
 	case kindLevel:
 		if len(data) == 1 && int(data[0]) > l.state.Level() && data[0] <= tree.MaxLevel {
-			l.proposeLevel(int(data[0]))
+			l.proposeLevel(int(data[0]), "raising the feature level, because an operation needs it")
 		}
 	case kindAddress:
 		id := from.Number()
