@@ -154,6 +154,7 @@ func (d *directory) open() error {
 	case d.log.Empty():
 		f.Log = admission.LogEmpty
 	}
+	f.Repeated = len(d.namesIn(d.path, "log"+staleSuffix, "log"+damagedSuffix)) >= maxLogsAside
 	v, err := d.decide()
 	if v.Action == admission.Rejoin {
 		return d.rejoin(v.Reason)
@@ -175,6 +176,9 @@ func (d *directory) openLog() error {
 	}
 	if kept := l.Recovered().FellBack; kept != "" {
 		d.logger.Error("the newest snapshot is unreadable; trying the previous one and the log; check the disk", "snapshot", kept)
+	}
+	if cut := l.Recovered().Cut; cut > 0 {
+		d.logger.Warn("discarded the Raft log's incomplete tail, which is expected after a crash", "batches", cut)
 	}
 	d.log = l
 	return nil

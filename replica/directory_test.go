@@ -1,10 +1,16 @@
 package replica
 
 import (
+	"bytes"
 	"errors"
 	"log/slog"
+	"strings"
+	"syscall"
 	"testing"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"gopherwood/internal/engine/raftlog"
 	"gopherwood/internal/member"
 	"gopherwood/internal/vfs"
 )
@@ -80,5 +86,23 @@ func TestDirectoryPowerLoss(t *testing.T) {
 				t.Errorf("outcomes %v, want some of both", outcomes)
 			}
 		})
+	}
+}
+
+func TestTornTailIsLogged(t *testing.T) {
+	disk := vfs.WithErrors(vfs.NewMem(1))
+	d, log := bootstrapped(t, disk), &strings.Builder{}
+	d.logger = slog.New(slog.NewTextHandler(log, nil))
+	if err := d.openLog(); err != nil || log.Len() > 0 {
+		t.Fatalf("after a crash between writes: %v, %s", err, log)
+	}
+	last, _ := d.log.LastIndex()
+	entry := &pb.Entry{Index: new(last + 1), Term: new(uint64(9)), Data: bytes.Repeat([]byte("x"), 16<<10)}
+	disk.Add(&vfs.Rule{Ops: vfs.OpWrite, Err: syscall.EIO, Written: 4096})
+	if d.log.Writer().Write([]*raftlog.Record{{Entries: []*pb.Entry{entry}}}) == nil {
+		t.Fatal("the write was not torn")
+	}
+	if err := d.openLog(); err != nil || !strings.Contains(log.String(), "incomplete tail") {
+		t.Errorf("after a torn write: %v, %q", err, log)
 	}
 }

@@ -127,6 +127,14 @@ func (d *directory) explain(reason admission.Reason, f *findings) error {
 	case admission.OnlyLogStale:
 		return fmt.Errorf("replica: the log in %s can't be trusted: %s; list the other servers, and it rejoins "+
 			"them; %s", d.path, f.marker.text, recoverHint)
+	case admission.RepeatedRejoin:
+		why := f.doubt()
+		if f.Log == admission.LogCorrupt {
+			why = f.log.Error()
+		}
+		return fmt.Errorf("replica: rejoining has not helped: at least %d logs were moved aside, and this one can't "+
+			"be used either: %s. Check the disk, and that all servers compute the same state and digest; then move "+
+			"log%s* and log%s* out of %s, and start again", maxLogsAside, why, staleSuffix, damagedSuffix, d.path)
 	case admission.OnlyLogCorrupt:
 		return errCorruptLog(f.log)
 	case admission.OnlyLogMissing:

@@ -19,6 +19,7 @@ type Facts struct {
 	Fault    Fault
 	SetAside bool // older data lies in a subdirectory, or in the log directory
 	Imported bool // the data was seeded here, and a majority of the listed voters has yet to replicate it
+	Repeated bool // the logs that earlier rejoins moved aside have reached their limit
 }
 
 // List says which other servers the configuration has.
@@ -126,3 +127,14 @@ func (f Facts) isStale() bool     { return f.Marker == MarkerStale && !f.isNew()
 
 // hasOnlyCopy reports whether no other server is known to have the data.
 func (f Facts) hasOnlyCopy() bool { return f.isAlone() || f.isFirst() }
+
+// movesLogAside reports whether a rejoin is due that would move a log aside.
+func (f Facts) movesLogAside() bool {
+	switch {
+	case f.isStale():
+		return f.Peers == PeersHaveLeader || f.Log != 0
+	case f.Log != 0:
+		return f.Log == LogCorrupt && !f.hasOnlyCopy()
+	}
+	return f.Database == DatabaseMismatch && f.Peers == PeersHaveLeader && !f.isFirst() && f.listsOthers()
+}

@@ -45,6 +45,7 @@ const (
 	OnlyDatabaseWrong Reason = "only-database-wrong"
 	NewerDatabase     Reason = "newer-database"
 	DataSetAside      Reason = "data-set-aside"
+	RepeatedRejoin    Reason = "repeated-rejoin"
 
 	StaleLog         Reason = "stale-log"
 	UnconfirmedStale Reason = "unconfirmed-stale"
@@ -109,6 +110,7 @@ var table = []struct {
 
 	// The data cannot be used. It is replaced only if other servers have it too.
 	{Refuse, OnlyLogStale, func(f Facts) bool { return f.isStale() && f.isAlone() }},
+	{Refuse, RepeatedRejoin, func(f Facts) bool { return f.Repeated && f.movesLogAside() }},
 	{Rejoin, StaleLog, func(f Facts) bool { return f.isStale() && (f.Peers == PeersHaveLeader || f.Log != 0) }},
 	{Wait, UnconfirmedStale, Facts.isStale},
 	{Refuse, OnlyLogCorrupt, func(f Facts) bool { return f.Log == LogCorrupt && f.hasOnlyCopy() }},

@@ -9,7 +9,7 @@ func combinations(yield func(Facts) bool) {
 		f := Facts{
 			digit(&rest, lists), digit(&rest, markers), digit(&rest, identities), digit(&rest, owners),
 			digit(&rest, logs), digit(&rest, databases), digit(&rest, peers), digit(&rest, faults),
-			digit(&rest, uint8(2)) == 1, digit(&rest, uint8(2)) == 1,
+			digit(&rest, uint8(2)) == 1, digit(&rest, uint8(2)) == 1, digit(&rest, uint8(2)) == 1,
 		}
 		if rest > 0 || !yield(f) {
 			return
@@ -69,6 +69,17 @@ var promises = []struct {
 	}},
 	{"a log with writes that the others lack is kept", func(f Facts, a Action) bool {
 		return a == Fence || (f.Fault != FaultReplaced && f.Fault != FaultKnownElsewhere && f.Fault != FaultForked)
+	}},
+	{"the limit stops exactly the rejoins that move a log aside", func(f Facts, a Action) bool {
+		if !f.Repeated {
+			return true
+		}
+		f.Repeated = false
+		v := Decide(f)
+		if v.Action == Rejoin && v.Reason != MissingLog {
+			return a == Refuse
+		}
+		return a == v.Action
 	}},
 	{"a fence needs evidence", func(f Facts, a Action) bool { return a != Fence || f.Fault != 0 || isOutvoted(f) }},
 	{"exactly the logs that went wrong are distrusted", func(f Facts, a Action) bool {
