@@ -184,8 +184,7 @@ func (op *operator) offerSnapshotOverProposals() *process {
 
 // awaitServiceAtLevelClock applies no remedy, unlike settle.
 func (op *operator) awaitServiceAtLevelClock() {
-	since := time.Now()
-	op.until(2*recoverWithin, func() bool { return op.serves(since) }, "the new servers follow ZooKeeper and serve")
+	op.awaitService()
 	if level := levelOf(op.newLeader().process.Load()); level != tree.LevelClock {
 		op.Fatalf("the level is %d, want %d", level, tree.LevelClock)
 	}
