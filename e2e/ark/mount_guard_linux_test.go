@@ -148,6 +148,17 @@ func TestMountBackground(t *testing.T) {
 	f := newFleet(t, 1)
 	f.start()
 	t.Run("SIGKILL", func(t *testing.T) { comesBack(f.in(t)) })
+	t.Run("mounted over", func(t *testing.T) {
+		f := f.in(t)
+		m := f.mountInBackground()
+		pid, guard := f.process(m, 0)
+		f.must(unix.Mount("tmpfs", m.dir, "tmpfs", 0, ""))
+		defer func() { f.must(unix.Unmount(m.dir, 0)) }()
+		f.must(os.WriteFile(m.path("above"), nil, 0o644))
+		f.must(unix.Kill(pid, unix.SIGKILL))
+		f.awaitGone(pid, guard)
+		f.expect(m.path("above"), nil)
+	})
 	for name, end := range map[string]func(m *backgroundMount, pid int) error{
 		"umount":  func(m *backgroundMount, _ int) error { return unix.Unmount(m.dir, 0) },
 		"SIGTERM": func(_ *backgroundMount, pid int) error { return unix.Kill(pid, unix.SIGTERM) },
