@@ -1,6 +1,7 @@
 package server
 
 import (
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -12,14 +13,18 @@ import (
 )
 
 // partitioned is a Replicator whose server believes in its leader, but whose requests are delayed while cut is set.
-// The tests order all access with synctest.Wait.
+// The tests order their own access with synctest.Wait.
 type partitioned struct {
 	*replicator
 	cut     bool
 	pending []proposal
+
+	proposing sync.Mutex // the renewer and the housekeeper may call Propose at once
 }
 
 func (p *partitioned) Propose(data []byte, w replica.Waiter) error {
+	p.proposing.Lock()
+	defer p.proposing.Unlock()
 	p.pending = append(p.pending, proposal{from: p.replicator, data: data, w: w})
 	if !p.cut {
 		p.deliver()
