@@ -24,6 +24,7 @@ func (op *operator) copyDisks(list serverList, ids ...uint16) {
 		op.Count("copy: of stopped servers", ids)
 		op.stop(ids...)
 	}
+	op.faults.limit(noFaults)() // or the copy of a full disk would stay full
 	machine := op.spares(1)[0]
 	for _, id := range ids {
 		h := op.hosts[id]
@@ -125,6 +126,7 @@ func moveVolumes(op *operator) {
 	}
 	for _, id := range moving {
 		op.stop(id)
+		op.faults.limit(noFaults)() // as in copyDisks
 		op.setDisk(id, bubble.Clone(op.hosts[id].disk))
 		op.start(id)
 		op.awaitReady(id)
