@@ -115,8 +115,8 @@ const (
 	MaxPriority = node.MaxPriority
 	// maxStrangers bounds the servers that are neither configured nor members and are answered nevertheless.
 	maxStrangers = 16
-	// maxLogsAside is how many logs a server moves aside before it refuses to rejoin. Each stands for one failed disk or
-	// one rollback, so a server only gets there if rejoining does not help.
+	// maxLogsAside is how many logs a server moves aside before it refuses to rejoin. Each stands for one failed disk
+	// or one rollback, so a server only gets there if rejoining does not help.
 	maxLogsAside = 16
 	// joinEvery is how often a server that is not yet a member asks to become one.
 	joinEvery = 300 * time.Millisecond

@@ -66,7 +66,9 @@ func (d *directory) unmark(name string) error {
 // readMarker returns the marker that takes precedence; zero values if there is none.
 func (d *directory) readMarker() (admission.Marker, marker, error) {
 	files := map[admission.Marker]string{
-		admission.MarkerIncomplete: incompleteFile, admission.MarkerFenced: fencedFile, admission.MarkerStale: staleFile,
+		admission.MarkerIncomplete: incompleteFile,
+		admission.MarkerFenced:     fencedFile,
+		admission.MarkerStale:      staleFile,
 	}
 	for _, kind := range slices.Sorted(maps.Keys(files)) {
 		switch b, err := vfs.ReadFile(d.fs, filepath.Join(d.path, files[kind]), maxIdentity); {

@@ -206,7 +206,8 @@ func (r *Replica) open() error {
 		ServerID: r.cfg.ServerID, RaftID: r.dir.id.RaftID, ClusterID: r.dir.id.ClusterID, Service: r.cfg.service(),
 		Handler: (*peerHandler)(r), Listen: r.cfg.Listen, Listener: r.cfg.Listener, Logger: r.log,
 		TLS: protect, Login: r.cfg.login, Strangers: r.cfg.Strangers, StrangerTimeout: r.cfg.StrangerTimeout, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.dialled,
-		Lineage: r.descent.offer, Offered: r.descent.heard, LastIPs: r.lastIPs(), Instance: r.instance(), Listed: r.cfg.Peers,
+		Lineage: r.descent.offer, Offered: r.descent.heard, LastIPs: r.lastIPs(),
+		Instance: r.instance(), Listed: r.cfg.Peers,
 		Receiving: (*peerHandler)(r).receiving, HandshakeTimeout: max(r.cfg.SyncLimit, minPeerTimeout), WriteTimeout: 2 * max(r.cfg.SyncLimit, minPeerTimeout),
 	})
 	if err != nil {

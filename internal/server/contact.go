@@ -135,8 +135,9 @@ func (c *contact) silence(now time.Duration, madeNs int64) time.Duration {
 	return now - time.Duration(max(c.askedNs.Load(), madeNs))
 }
 
-// isLost says whether a connection has to go. A server that only lags, as behind a saturated link, reports its sessions to a
-// confirmed leader, and so they don't expire. It keeps them unless it could miss an event for a whole session timeout.
+// isLost says whether a connection has to go. A server that only lags, as behind a saturated link, reports its sessions
+// to a confirmed leader, and so they don't expire. It keeps them unless it could miss an event for a whole session
+// timeout.
 func (c *contact) isLost(now time.Duration, madeNs int64, patience, maxLag time.Duration) bool {
 	silence := c.silence(now, madeNs)
 	return silence > patience && (silence > maxLag || now-time.Duration(c.confirmedNs.Load()) > patience)

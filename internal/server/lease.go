@@ -51,7 +51,8 @@ func (l *lease) covers(nowNs int64) bool {
 	if planted.LeaseCoversTimeout.On() {
 		timeout *= leaseDivisor
 	}
-	return nowNs <= l.provenNs.Load()+timeout/leaseDivisor || timeout == 0 || l.closed.Load() || planted.NoSessionLease()
+	return nowNs <= l.provenNs.Load()+timeout/leaseDivisor || timeout == 0 || l.closed.Load() ||
+		planted.NoSessionLease()
 }
 
 // extendLease records the proof of a probe that began at askedNs, from a leader whose clock may be stale by some time.

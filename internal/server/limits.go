@@ -197,8 +197,8 @@ const (
 	maxRevalidations      = 2048
 	maxTrialRevalidations = 32
 
-	// maxIgnoredProbes is after how many successive probes a leader that confirms barriers, but has never acknowledged a
-	// session, is taken for a version older than 0.4.0.
+	// maxIgnoredProbes is after how many successive probes a leader that confirms barriers, but has never acknowledged
+	// a session, is taken for a version older than 0.4.0.
 	maxIgnoredProbes = 3
 )
 

@@ -261,16 +261,6 @@ func TestTLSRefused(t *testing.T) {
 	}
 }
 
-// awaitNoConns waits until every connection has been taken down.
-func (s *Server) awaitNoConns(t *testing.T) {
-	t.Helper()
-	for end := time.Now().Add(testDeadline); s.connCount.Load() > 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the connection is still there")
-		}
-	}
-}
-
 // TestTLSSlow: a handshake that does not go on ends after the time for handshakes, and costs no accept loop nor another
 // client anything.
 func TestTLSSlow(t *testing.T) {

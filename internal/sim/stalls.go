@@ -96,7 +96,8 @@ func (s *simulation) scheduleStalls() {
 
 func (p *process) beginStall(st stall) {
 	s := p.sim
-	s.log(p.srv.id, "has the goroutines %b stalled for %d ms", uint64(st.roles), uint64((st.until-s.now)/millisecond), 0)
+	s.log(p.srv.id, "has the goroutines %b stalled for %d ms",
+		uint64(st.roles), uint64((st.until-s.now)/millisecond), 0)
 	p.stall, s.troubleAt = st, st.until
 	s.stalledRoles |= st.roles & (roleLoop | roleLogWriter)
 	if st.roles&roleLogWriter != 0 {

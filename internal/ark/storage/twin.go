@@ -15,8 +15,8 @@ import (
 	"gopherwood/internal/vfs"
 )
 
-// copyFile marks a disk that was started beside its original. Without it, a service manager's restarts would have the copy
-// take the original's place as soon as that restarts.
+// copyFile marks a disk that was started beside its original. Without it, a service manager's restarts would have the
+// copy take the original's place as soon as that restarts.
 const copyFile = "COPY"
 
 // twins keeps two processes from serving with one server ID.
@@ -79,8 +79,8 @@ func (t *twins) hasMoved(f *topology.Cluster) bool {
 	return other.Addr != "" && other.Addr != t.s.cfg.Addr
 }
 
-// runsAt reports whether the leader hears from this server ID, or a process with it answers at addr. A new leader has not
-// heard from anybody yet.
+// runsAt reports whether the leader hears from this server ID, or a process with it answers at addr. A new leader has
+// not heard from anybody yet.
 func (t *twins) runsAt(ctx context.Context, addr string) (bool, error) {
 	s, w := t.s, &wire.Status{}
 	if err := s.cfg.Router.CallLeader(ctx, wire.KindStatus, nil, w); err != nil {
@@ -113,7 +113,8 @@ func (t *twins) registeredDisks(f *topology.Cluster) []*disk {
 }
 
 func (t *twins) refuse(f *topology.Cluster, addr string) error {
-	err := fmt.Errorf("server %d is running at %s: stop that one, or give this one a different ID", t.s.cfg.Server, addr)
+	err := fmt.Errorf("server %d is running at %s: stop that one, or give this one a different ID",
+		t.s.cfg.Server, addr)
 	if disks := t.registeredDisks(f); len(disks) > 0 {
 		d := disks[0]
 		return errors.Join(err, cmp.Or(vfs.WriteFile(d.fs, filepath.Join(d.dir, copyFile), nil), errCopy(d)))

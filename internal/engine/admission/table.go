@@ -103,7 +103,9 @@ var table = []struct {
 
 	// An empty directory looks for its ensemble.
 	{Refuse, DataSetAside, func(f Facts) bool { return f.isNew() && !f.listsOthers() && f.SetAside }},
-	{Bootstrap, NewEnsemble, func(f Facts) bool { return f.isNew() && (!f.listsOthers() || f.Peers == PeersBootstrap) }},
+	{Bootstrap, NewEnsemble, func(f Facts) bool {
+		return f.isNew() && (!f.listsOthers() || f.Peers == PeersBootstrap)
+	}},
 	{Refuse, SeveralEnsembles, func(f Facts) bool { return f.isNew() && f.Peers == PeersInEnsembles }},
 	{Join, ExistingEnsemble, func(f Facts) bool { return f.isNew() && f.Peers == PeersHaveLeader }},
 	{Wait, NoEnsemble, Facts.isNew},

@@ -184,7 +184,8 @@ func readHello(r io.Reader) (h hello, err error) {
 
 func parseHello(version uint16, body []byte) (h hello, err error) {
 	if version != greetingVersion && version != extendedVersion && version != instanceVersion {
-		reason := fmt.Sprintf("peer format version %d; this server speaks %d to %d", version, greetingVersion, instanceVersion)
+		reason := fmt.Sprintf("peer format version %d; this server speaks %d to %d",
+			version, greetingVersion, instanceVersion)
 		return h, &RefusedError{Refusal: RefusedVersion, Reason: reason}
 	}
 	d := decoder{b: body}

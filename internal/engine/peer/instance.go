@@ -143,8 +143,8 @@ func (t *Transport) checkInstance(h hello, ip netip.Addr) error {
 	}
 	return &RefusedError{RefusedInstance, fmt.Sprintf("server %d expects server %d at %s, and has not reached "+
 		"the caller there, so that may be a copy, which must list only other copies; if the server has moved, stop "+
-		"it at its old address, and give the other servers the new list; otherwise check that this address is reachable",
-		member.Number(t.cfg.ServerID), member.Number(h.from), p.address())}
+		"it at its old address, and give the other servers the new list; otherwise check that this address "+
+		"is reachable", member.Number(t.cfg.ServerID), member.Number(h.from), p.address())}
 }
 
 // noteAnswer records which instance has answered on a route.

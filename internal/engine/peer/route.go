@@ -45,8 +45,8 @@ func (t *Transport) mayBypass(addr string) bool {
 	return t.resolves && err != nil
 }
 
-// routes are the one by name and, if there is one, that by the address from which the peer has called. Just after the start,
-// when this server may have moved and nobody can connect, the address from before the start stands in.
+// routes are the one by name and, if there is one, that by the address from which the peer has called. Just after the
+// start, when this server may have moved and nobody can connect, the address from before the start stands in.
 func (p *outbound) routes(addr string) []route {
 	t, all := p.t, []route{{addr: addr}}
 	if !t.mayBypass(addr) {

@@ -67,7 +67,8 @@ type Config struct {
 
 	// Instance is this server's. Without an ID it gets a random one.
 	Instance Instance
-	// Listed are the addresses in this server's configuration, as opposed to those that its data remembers; nil: all are.
+	// Listed are the addresses in this server's configuration, as opposed to those that its data remembers; nil: all
+	// are.
 	Listed map[uint16]string
 
 	// Listen is the host:port to accept peers on; Listener, if not nil, is used in its place and is the Transport's to

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Older versions refuse a hello that they don't know, and take any that they know for a member's. So a server first asks
-// which version the other one reads, with a hello that all read and that changes nothing: it announces a snapshot, and
-// has no IDs. A server of this version answers with its instance, and reads the real hello on the same connection.
+// Older versions refuse a hello that they don't know, and take any that they know for a member's. So a server first
+// asks which version the other one reads, with a hello that all read and that changes nothing: it announces a snapshot,
+// and has no IDs. A server of this version answers with its instance, and reads the real hello on the same connection.
 
 var (
 	errHelloAgain    = errors.New("peer: repeating the handshake in an earlier version")

@@ -85,7 +85,9 @@ func (f *listFollower) start(rep *replica.Replica) {
 
 // lacksContact reports whether some member is not connected. It may have moved to an address that only the files have.
 func lacksContact(s *replica.Status) bool {
-	return slices.ContainsFunc(s.Members, func(m replica.MemberStatus) bool { return m.RaftID != s.RaftID && !m.Connected })
+	return slices.ContainsFunc(s.Members, func(m replica.MemberStatus) bool {
+		return m.RaftID != s.RaftID && !m.Connected
+	})
 }
 
 // wouldLoseEdit reports whether the files hold a list that is still to be applied, and must not be overwritten.
