@@ -47,6 +47,7 @@ func connectWithoutQuorum(op *operator) {
 // exhaustSequence restores a state in which a sequence counter is about to overflow, and uses it up.
 func exhaustSequence(op *operator) {
 	const parent, left = "/queue", 3
+	op.awaitWrites() // or after a restore, clients may have seen far higher zxids than the ledger
 	op.takeBackup()
 	op.crash(op.members.ids()...)
 	op.Wait(time.Second) // for acknowledgements in flight
