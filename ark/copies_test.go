@@ -113,7 +113,15 @@ func TestCloneOfAStorageServerNeverTakesItsPlace(t *testing.T) {
 	f.startAll(3)
 	wantRefusal("server 4 is running at")
 	f.stop(3)
-	wantRefusal("was started beside its original")
+	wantRefusal("another copy of it was serving")
+
+	stalled, err := net.Listen("tcp", f.configs[3].Addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	elsewhere.Dir = f.copyOf(3).Dir
+	wantRefusal("another copy of it was serving")
+	stalled.Close()
 
 	f.configs[3] = f.copyOf(3)
 	f.configs[3].Addr = pair(t)

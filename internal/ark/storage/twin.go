@@ -27,13 +27,21 @@ type twins struct {
 
 // answersAt reports whether another process answers at addr as this server.
 func (t *twins) answersAt(ctx context.Context, addr string) bool {
+	answers, _ := t.identify(ctx, addr)
+	return answers
+}
+
+// identify is answersAt. It also reports whether a process has the port, and is stalled.
+func (t *twins) identify(ctx context.Context, addr string) (answers, stalled bool) {
 	ctx, cancel := context.WithTimeout(ctx, goneAfter)
 	defer cancel()
 	var id wire.Identity
 	before := t.identified.Load()
-	_, err := t.s.cfg.Router.Link(addr).Call(ctx, wire.KindIdentify, nil, nil, &id, nil)
-	return err == nil && id == wire.Identity{FileSystem: t.s.fileSystem, Server: t.s.cfg.Server} &&
-		t.identified.Load() == before
+	if _, err := t.s.cfg.Router.Link(addr).Call(ctx, wire.KindIdentify, nil, nil, &id, nil); err != nil {
+		timedOut := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, wire.ErrSilent)
+		return false, timedOut && !errors.Is(err, wire.ErrNotSent)
+	}
+	return id.FileSystem == t.s.fileSystem && id.Server == t.s.cfg.Server && t.identified.Load() == before, false
 }
 
 // check refuses to join if that would displace a running server, now or at an earlier start.
@@ -87,8 +95,11 @@ func (t *twins) runsAt(ctx context.Context, addr string) (bool, error) {
 		return false, err
 	}
 	i := slices.IndexFunc(w.Cluster.Servers, func(o topology.Server) bool { return o.ID == s.cfg.Server })
-	heard := i >= 0 && w.Seen[i].AgoMs >= 0 && w.Seen[i].AgoMs <= goneAfter.Milliseconds()/2
-	return heard || t.answersAt(ctx, addr), nil
+	if i >= 0 && w.Seen[i].AgoMs >= 0 && w.Seen[i].AgoMs <= goneAfter.Milliseconds()/2 {
+		return true, nil
+	}
+	answers, stalled := t.identify(ctx, addr)
+	return answers || (stalled && len(t.registeredDisks(&w.Cluster)) > 0), nil // empty disks may replace a hung server
 }
 
 // checkCurrent refuses to move a server whose disks have all been used elsewhere since they were copied.
@@ -113,17 +124,16 @@ func (t *twins) registeredDisks(f *topology.Cluster) []*disk {
 }
 
 func (t *twins) refuse(f *topology.Cluster, addr string) error {
-	err := fmt.Errorf("server %d is running at %s: stop that one, or give this one a different ID",
-		t.s.cfg.Server, addr)
+	remedy := errors.New("stop that one, or give this one a different ID")
 	if disks := t.registeredDisks(f); len(disks) > 0 {
 		d := disks[0]
-		return errors.Join(err, cmp.Or(vfs.WriteFile(d.fs, filepath.Join(d.dir, copyFile), nil), errCopy(d)))
+		remedy = cmp.Or(vfs.WriteFile(d.fs, filepath.Join(d.dir, copyFile), nil), errCopy(d))
 	}
-	return err
+	return fmt.Errorf("server %d is running at %s: %w", t.s.cfg.Server, addr, remedy)
 }
 
 func errCopy(d *disk) error {
-	return fmt.Errorf("the disk in %s is a copy, and was started beside its original; to move the server, stop the "+
-		"original and copy its disks again; for a staging cluster, correct --masters and --address, and remove %s",
-		d.dir, filepath.Join(d.dir, copyFile))
+	return fmt.Errorf("the disk in %s was started while another copy of it was serving; to move the server here, stop "+
+		"the other one, and copy its disks again or start with empty ones; for a staging cluster, correct --masters "+
+		"and --address, and remove %s", d.dir, filepath.Join(d.dir, copyFile))
 }
