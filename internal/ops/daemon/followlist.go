@@ -98,11 +98,28 @@ func (f *listFollower) wouldLoseEdit(config string, status *replica.Status) bool
 	if _, listed := lines[f.cfg.Server.ID]; !listed && list.State != string(membership.Applied) {
 		return true // this server is about to be added, and could not start from a list without it
 	}
-	if pending && list.State != string(membership.Applied) || list.Moving {
+	if (pending && list.State != string(membership.Applied)) || isUnsettled(lines, f.known, status) {
 		return true
 	}
 	file := f.reread()
 	return !f.cfg.Server.Reconfig && file != nil && !slices.Equal(file.Servers, f.known) // it waits for the next start
+}
+
+// isUnsettled reports whether lines may have an address that a member has left. In a copy of an ensemble that is the
+// original's, which must not get into the files: they say whom this server may trust.
+func isUnsettled(lines member.Lines, inFile []member.Line, s *replica.Status) bool {
+	unknown := len(s.Members) == 0 // as while the replica starts or stops
+	if unknown || slices.ContainsFunc(s.Lists, func(l replica.ListStatus) bool { return l.Moving }) {
+		return true
+	}
+	return slices.ContainsFunc(s.Members, func(m replica.MemberStatus) bool {
+		line, listed := lines[member.Number(m.ServerID)]
+		isKnown := func(l member.Line) bool { return l.PeerAddr() == line.PeerAddr() }
+		if !listed || line.Unspecified() || m.RaftID == s.RaftID || slices.ContainsFunc(inFile, isKnown) {
+			return false
+		}
+		return !m.Connected || m.PeerAddr != line.PeerAddr()
+	})
 }
 
 func (f *listFollower) write(config string) {
