@@ -21,14 +21,17 @@ func (r *Replica) addresses() map[uint16][]string {
 			all[server] = append(all[server], addr)
 		}
 	}
-	own := r.lists.own
+	own, listed := r.lists.own, maps.Clone(r.cfg.Peers)
+	for server, e := range own.List { // it follows the configuration while the server runs
+		listed[server] = e.Addr
+	}
 	for _, server := range own.Moved {
-		add(server, r.cfg.Peers[server])
+		add(server, listed[server])
 	}
 	for _, m := range r.book.members {
 		add(m.ServerID, m.PeerAddr)
 	}
-	for _, more := range []map[uint16]string{r.book.strangers, r.cfg.Peers, r.lists.next, own.Former} {
+	for _, more := range []map[uint16]string{r.book.strangers, listed, r.lists.next, own.Former} {
 		for server, addr := range more {
 			add(server, addr)
 		}

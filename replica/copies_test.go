@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -67,6 +68,12 @@ func TestCopiedDirectoryMovesOnceTheOthersListIt(t *testing.T) {
 	}
 	moved.add(2)
 	servers[0].wantSum(3, 2)
+	for _, s := range servers[:2] {
+		waitUntil(t, "the old address is forgotten", func() bool {
+			addrs, _ := ask(t.Context(), s.r, s.r.addresses)
+			return slices.Equal(addrs[3], []string{peers[3]})
+		})
+	}
 }
 
 // A false finding, such as version 0.4.0 took from a copy, must not cost a majority its logs.

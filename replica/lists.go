@@ -135,6 +135,7 @@ func (l *lists) step() {
 	n := l.r.node
 	l.round++
 	maps.DeleteFunc(l.heard, func(_ uint16, h heardList) bool { return l.round-h.round > listExpiryRounds })
+	l.adoptAddresses()
 	if !l.own.Pending() && l.round%quietListRounds != 1 && !l.anyPending() {
 		return
 	}
@@ -147,6 +148,16 @@ func (l *lists) step() {
 	l.send()
 	if n.Leadership().Mine && n.Changed() && !(l.r.dir.id.Restored && len(l.r.cfg.Peers) > 1) { // see reform
 		l.apply()
+	}
+}
+
+// adoptAddresses takes those of NotePeers at which their servers have answered.
+func (l *lists) adoptAddresses() {
+	applied, _ := l.r.node.Applied()
+	for server, addr := range l.next {
+		if l.r.transport.ConnectedAt(server, addr) {
+			l.own.Found(server, addr, applied)
+		}
 	}
 }
 

@@ -65,12 +65,15 @@ func agreedRoles(members List, reports map[uint16]Report) List {
 // it; otherwise "". So the ensemble never records an address at which nobody listens.
 func agreedAddr(server uint16, members List, reports map[uint16]Report) string {
 	moved := func(id uint16) bool { return slices.Contains(reports[id].Moved, server) }
-	if !moved(server) && !members.Majority(moved) {
-		return ""
-	}
+	edited := moved(server) || members.Majority(moved)
 	for _, by := range members.IDs() {
 		addr := reports[by].List[server].Addr
 		lists := func(id uint16) bool { return sameAddr(reports[id].List[server].Addr, addr) }
+		// Neither a wildcard in the server's own line nor the first list of an empty server shows an edit.
+		dissents := func(id uint16) bool { return members[id].Role == Voter && !lists(id) }
+		if !edited && (!moved(by) || slices.ContainsFunc(members.IDs(), dissents)) {
+			continue
+		}
 		if !member.Nowhere(addr) && lists(server) && members.Majority(lists) && !outnumbered(server, addr, members, reports) {
 			return addr
 		}

@@ -138,6 +138,17 @@ func (t *Tracker) Reloaded(list, members List) {
 	t.settle(Applied)
 }
 
+// Found takes the address at which a server was reached after the configuration was edited, with the log applied up to
+// index. That edit then counts without a restart.
+func (t *Tracker) Found(server uint16, addr string, index uint64) {
+	if was, listed := t.List[server]; listed && was.Addr != addr {
+		t.List = maps.Clone(t.List)
+		t.List[server] = Entry{was.Role, addr}
+		t.addressEdited(server, was.Addr, t.List[server])
+		t.Since = index
+	}
+}
+
 // Pending reports whether some part of an edit is still to be applied.
 func (t *Tracker) Pending() bool { return t.State == Edited || len(t.Moved) > 0 }
 

@@ -1,6 +1,11 @@
 package peer
 
-import "slices"
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"maps"
+	"slices"
+)
 
 // SetAlternates gives the peers of the last SetPeers further addresses, which are dialled in turn while the first one
 // fails: during a rolling change of hosts or ports, nobody knows for certain where a server listens. The handshake
@@ -44,4 +49,49 @@ func (p *outbound) whereabouts() route {
 		return p.found
 	}
 	return route{addr: p.addr}
+}
+
+// ConnectedAt reports whether the connection to a peer was made to that address.
+func (t *Transport) ConnectedAt(server uint16, addr string) bool {
+	p := (*t.peers.Load())[server]
+	if p == nil {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.connected() && p.found.addr == addr
+}
+
+// listDigest is a server list in a hello: for each server, its ID and a checksum of its address.
+type listDigest string
+
+const digestEntryBytes = 2 + 4
+
+func digestEntry(server uint16, addr string) listDigest {
+	id := binary.LittleEndian.AppendUint16(nil, server)
+	return listDigest(binary.LittleEndian.AppendUint32(id, crc32.Checksum([]byte(addr), castagnoli)))
+}
+
+func digestOf(list map[uint16]string) (d listDigest) {
+	for _, server := range slices.Sorted(maps.Keys(list))[:min(len(list), maxDigestEntries)] {
+		d += digestEntry(server, list[server])
+	}
+	return d
+}
+
+// isOtherEnsemble reports whether a list has most of the peers that it names elsewhere than this server does.
+func (t *Transport) isOtherEnsemble(d listDigest) bool {
+	balance := 0
+	for ; len(d) >= digestEntryBytes; d = d[digestEntryBytes:] {
+		server := binary.LittleEndian.Uint16([]byte(d[:2]))
+		same := func(addr string) bool { return digestEntry(server, addr) == d[:digestEntryBytes] }
+		switch p := (*t.peers.Load())[server]; {
+		case p == nil:
+		case slices.ContainsFunc(p.candidates(), same):
+			balance++
+		default:
+			balance--
+		}
+	}
+	return balance < 0
 }

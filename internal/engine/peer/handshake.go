@@ -62,8 +62,9 @@ type hello struct {
 	member   bool // see Caller.Member
 	lineage  string
 
-	instance Instance // if it has an ID, the hello is extended, and has the following
-	unlisted bool     // the address that was dialled is not from the caller's configuration
+	instance Instance   // if it has an ID, the hello is extended, and has the following
+	unlisted bool       // the address that was dialled is not from the caller's configuration
+	list     listDigest // of that configuration
 }
 
 // identity is what a server is besides its server id.
@@ -170,7 +171,8 @@ func appendHello(h hello) []byte {
 	for _, v := range []uint64{h.instance.ID, h.instance.Start, h.instance.Previous} {
 		b = binary.LittleEndian.AppendUint64(b, v)
 	}
-	return appendGreeting(instanceVersion, appendBool(appendBool(b, h.instance.Moving), h.unlisted))
+	b = appendBool(appendBool(b, h.instance.Moving), h.unlisted)
+	return appendGreeting(instanceVersion, appendString(b, string(h.list)))
 }
 
 // readHello reads the dialling side's hello. A *RefusedError is one to answer with.
@@ -197,6 +199,7 @@ func parseHello(version uint16, body []byte) (h hello, err error) {
 	}
 	if version == instanceVersion {
 		h.instance, h.unlisted = Instance{d.uint64(), d.uint64(), d.uint64(), d.bool()}, d.bool()
+		h.list = listDigest(d.string(maxDigestEntries * digestEntryBytes))
 		if h.instance.ID == 0 {
 			return h, fmt.Errorf("%w: a hello without an instance", ErrMalformed)
 		}

@@ -131,12 +131,14 @@ func (t *Transport) checkInstance(h hello, ip netip.Addr) error {
 		return nil
 	case t.instances.wasAdmittedLast(h), p != nil && p.hasAnswered(h.instance.ID), planted.CopyAdmitted.On():
 		return nil
-	case p == nil && (!h.unlisted || joining): // one of the two is new to the ensemble
+	case p == nil && joining:
+		return nil
+	case p == nil && !h.unlisted && !t.isOtherEnsemble(h.list): // it was removed, or is yet to be added
 		return nil
 	case p == nil:
-		return &RefusedError{RefusedInstance, fmt.Sprintf("servers %d and %d do not list each other, so one may "+
-			"belong to a copy of the ensemble; if not, correct the server lists",
-			member.Number(t.cfg.ServerID), member.Number(h.from))}
+		return &RefusedError{RefusedInstance, fmt.Sprintf("server %d does not know server %d, whose list has other "+
+			"addresses, so that may be a copy; if it is to join, correct the lists, or start it with an empty data "+
+			"directory", member.Number(t.cfg.ServerID), member.Number(h.from))}
 	}
 	if t.instances.refuse(h, ip) { // only once: it restarts a dial, which a copy must not keep from completing
 		p.retryNow()

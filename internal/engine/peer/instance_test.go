@@ -34,6 +34,9 @@ func TestCopyIsRefused(t *testing.T) {
 			"a copy":            {from: 2, instance: Instance{ID: 2}},
 			"a copy of 0.4.0":   {from: 2},
 			"a server it added": {from: 4, instance: Instance{ID: 2}, unlisted: true},
+			"one that lists the original too": {
+				from: 4, instance: Instance{ID: 2}, list: digestOf(map[uint16]string{1: a.addr(), 2: "copy:1"}),
+			},
 		} {
 			h.to, h.clusterID, h.extended = 1, 0xc1, true
 			for _, h.purpose = range []purpose{purposeMessages, purposeUrgent, purposeSnapshot} {

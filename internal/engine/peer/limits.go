@@ -45,6 +45,8 @@ const (
 	defaultMaxSnapshots = 2
 	// snapshotChunkBytes is the largest part of a snapshot that has its own checksum.
 	snapshotChunkBytes = 256 << 10
+	// maxDigestEntries bounds the servers of a list that a hello describes.
+	maxDigestEntries = 64
 	// maxClaimants bounds the instances that are remembered for one server ID.
 	maxClaimants = 16
 	// maxRefusalsKept bounds the refusals remembered so as not to log them again.

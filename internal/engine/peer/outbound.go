@@ -62,6 +62,10 @@ func newOutbound(t *Transport, server uint16, addr string) *outbound {
 func (p *outbound) move(addr string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.connected() && p.found.addr == addr { // it has arrived already
+		p.was, p.addr = "", addr
+		return
+	}
 	p.was, p.addr, p.found = p.addr, addr, route{}
 	p.retryNow()
 }
@@ -217,7 +221,7 @@ func (p *outbound) hello(version uint16, purpose purpose, r route, own identity)
 		h.service, h.member, h.lineage = cfg.Service, p.t.hasMemberOn(p.server), p.t.lineage()
 	}
 	if version == instanceVersion {
-		h.instance = cfg.Instance
+		h.instance, h.list = cfg.Instance, digestOf(cfg.Listed)
 	}
 	h.unlisted = !p.isListed(r)
 	return h
