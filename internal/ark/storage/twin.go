@@ -98,8 +98,11 @@ func (t *twins) runsAt(ctx context.Context, addr string) (bool, error) {
 	if i >= 0 && w.Seen[i].AgoMs >= 0 && w.Seen[i].AgoMs <= goneAfter.Milliseconds()/2 {
 		return true, nil
 	}
+	if len(t.registeredDisks(&w.Cluster)) == 0 { // empty disks may replace a server that is hung or cut off
+		return false, nil
+	}
 	answers, stalled := t.identify(ctx, addr)
-	return answers || (stalled && len(t.registeredDisks(&w.Cluster)) > 0), nil // empty disks may replace a hung server
+	return answers || stalled, nil
 }
 
 // checkCurrent refuses to move a server whose disks have all been used elsewhere since they were copied.
