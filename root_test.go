@@ -35,7 +35,7 @@ internal/ark:       localapi fusefs server filecache storage chunkstore client m
 internal/ark:       chain rebalance buffer namespace kv topology codec placement sum unixmode workerpool
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background
-internal:           sasl/krb5 certs lease lineage sasl certs/keystore filewatch fstab idle member memlimit planted
+internal:           sasl/krb5 certs lease lineage sasl certs/keystore filewatch fstab idle member memlimit planted poll
 internal:           logqueue shellword shutdown sock textdiff textfile timetext vfs virtualtime webui
 `
 
