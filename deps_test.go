@@ -6,13 +6,13 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 // TestTargetsInstallWhatTheyNeed compares the Debian packages in a dry run of each target with the programs it uses.
 func TestTargetsInstallWhatTheyNeed(t *testing.T) {
-	if _, err := exec.LookPath("make"); err != nil {
-		t.Skip("needs make")
-	}
+	testenv.NeedProgram(t, "make")
 	const java, python, c = " default-jdk-headless maven", " python3 python3-venv", " gcc libc6-dev"
 	for target, packages := range map[string]string{
 		"build":               "",

@@ -36,7 +36,7 @@ internal/ark:       chain rebalance buffer namespace kv topology codec placement
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background
 internal:           sasl/krb5 certs lease lineage sasl certs/keystore filewatch fstab idle member memlimit planted poll
-internal:           logqueue shellword shutdown sock textdiff textfile timetext vfs virtualtime webui
+internal:           logqueue shellword shutdown sock testenv textdiff textfile timetext vfs virtualtime webui
 `
 
 // programs are the directories that may import any package, and that no listed package may import.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/testenv"
 )
 
 // kdc is MIT's Kerberos for one test, with all its files in a folder.
@@ -37,7 +38,7 @@ func startKDC(t *testing.T) *kdc {
 	t.Helper()
 	server, ok := sbin("krb5kdc")
 	if _, admin := sbin("kadmin.local"); !ok || !admin {
-		t.Skip("no krb5kdc here; scripts/deps installs krb5-kdc and krb5-admin-server")
+		testenv.Missing(t, "krb5kdc; install krb5-kdc and krb5-admin-server")
 	}
 	k := &kdc{t: t, dir: t.TempDir()}
 	l := listener(t)
@@ -84,7 +85,7 @@ func (k *kdc) run(name string, args ...string) {
 	k.t.Helper()
 	path, ok := sbin(name)
 	if !ok {
-		k.t.Skipf("no %s here", name)
+		testenv.Missing(k.t, name, " is not installed")
 	}
 	cmd := exec.Command(path, args...)
 	cmd.Env = k.env

@@ -16,6 +16,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/testenv"
 	"gopherwood/zk"
 )
 
@@ -23,7 +24,7 @@ import (
 func memoryGroups(t *testing.T, limitsMiB ...int) (prefix []string) {
 	own, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
-		t.Skip("there are no cgroups")
+		testenv.Missing(t, "cgroups")
 	}
 	parent, file := "/sys/fs/cgroup", "memory.max" // in version 2, a group with processes can't have limited children
 	for line := range strings.Lines(string(own)) {
@@ -35,11 +36,11 @@ func memoryGroups(t *testing.T, limitsMiB ...int) (prefix []string) {
 	for i, limit := range limitsMiB {
 		dir := base + "server-" + strconv.Itoa(i+1)
 		if err := os.Mkdir(dir, 0o755); err != nil {
-			t.Skipf("cannot create a cgroup: %v", err)
+			testenv.Missing(t, "cannot create a cgroup: ", err)
 		}
 		t.Cleanup(func() { _ = os.Remove(dir) }) // after the servers have ended
 		if err := os.WriteFile(filepath.Join(dir, file), []byte(strconv.Itoa(limit<<20)), 0); err != nil {
-			t.Skipf("cannot limit a cgroup's memory: %v", err)
+			testenv.Missing(t, "cannot limit a cgroup's memory: ", err)
 		}
 	}
 	return []string{"sh", "-c", `echo $$ >"$0${PWD##*/}/cgroup.procs" && exec "$@"`, base}

@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
+	"gopherwood/internal/testenv"
 )
 
 // TestBoundsSaturatedPorts: with 2,048 descriptors and idle connections beyond that on every port, a client that is
@@ -47,7 +48,7 @@ func TestBoundsSaturatedPorts(t *testing.T) {
 	defer c.Close()
 	ports := []int{s.AdminPort, extra[0], extra[1], s.PeerPort, s.ClientPort}
 	if moreFiles(t, len(ports)*each+1000) < len(ports)*each+1000 {
-		t.Skip("the test itself may not open enough files")
+		testenv.Missing(t, "a higher limit on open files; raise it with ulimit -n")
 	}
 	for _, port := range ports {
 		for range each {

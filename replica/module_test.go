@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 // shell runs a script in a folder, without a network, and returns what it prints. The go command has the module cache
@@ -100,7 +102,7 @@ func readLesson(page string) lesson {
 func TestPagesWorkAsWritten(t *testing.T) {
 	t.Parallel()
 	if err := exec.Command("git", "ls-files", "--error-unmatch", "doc.go").Run(); err != nil {
-		t.Skip("this test needs git and a checkout:", err)
+		testenv.Missing(t, "git and a clone of the repository: ", err)
 	}
 	checkout := filepath.Join(t.TempDir(), "gopherwood")
 	shell(t, "..", `

@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/testenv"
 )
 
 const (
@@ -24,7 +25,7 @@ const (
 func TestFullDisk(t *testing.T) {
 	need(t)
 	if noSandbox != nil {
-		t.Skip(noSandbox)
+		testenv.Missing(t, noSandbox)
 	}
 	f, s := newFleet(t, 3), newShell(t)
 	f.limitDisk(f.Servers[0])

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/testenv"
 )
 
 // needFUSE skips a test unless end-to-end tests were asked for and can mount. `make ark-mount` fails instead.
@@ -34,7 +35,7 @@ func needFUSE(t *testing.T) {
 	if os.Getenv("GOPHERWOOD_MOUNT") != "" {
 		t.Fatalf("FUSE is not available: %v", err)
 	}
-	t.Skipf("THE MOUNT IS NOT TESTED, because FUSE is not available: %v", err)
+	testenv.Missing(t, "FUSE: ", err)
 }
 
 // needAllMountTests skips a test that is not part of the short run.

@@ -12,6 +12,7 @@ import (
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/e2e/internal/raw"
 	"gopherwood/internal/sim/history"
+	"gopherwood/internal/testenv"
 )
 
 // noSandbox is why there is none; nil in the sandbox.
@@ -49,7 +50,7 @@ func TestChaos(t *testing.T) {
 		t.Skip("end-to-end tests run with `make e2e` (GOPHERWOOD_E2E=1)")
 	}
 	if noSandbox != nil {
-		t.Skip(noSandbox)
+		testenv.Missing(t, noSandbox)
 	}
 	seed := setting(t, "GOPHERWOOD_CHAOS_SEED", 1)
 	end := time.Now().Add(time.Duration(setting(t, "GOPHERWOOD_CHAOS_SECONDS", 60)) * time.Second)

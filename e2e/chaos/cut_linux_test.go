@@ -7,6 +7,7 @@ import (
 
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/e2e/internal/raw"
+	"gopherwood/internal/testenv"
 )
 
 // TestLongCut: all links between the servers are cut for so long that the kernel sends again only now and then. When they are whole, the ensemble serves at
@@ -16,7 +17,7 @@ func TestLongCut(t *testing.T) {
 		t.Skip("end-to-end tests run with `make e2e` (GOPHERWOOD_E2E=1)")
 	}
 	if noSandbox != nil {
-		t.Skip(noSandbox)
+		testenv.Missing(t, noSandbox)
 	}
 	b := newBottle(t, 1, 3)
 	write := func(limit time.Duration) time.Duration {

@@ -7,6 +7,7 @@ import (
 
 	"gopherwood/e2e/internal/baddisk"
 	"gopherwood/internal/sim/history"
+	"gopherwood/internal/testenv"
 )
 
 // TestLyingDisks is the test's own test. All disks say that all is durable when nothing is, and then all lose power: acknowledged writes are lost, and
@@ -16,11 +17,11 @@ func TestLyingDisks(t *testing.T) {
 		t.Skip("end-to-end tests run with `make e2e` (GOPHERWOOD_E2E=1)")
 	}
 	if noSandbox != nil {
-		t.Skip(noSandbox)
+		testenv.Missing(t, noSandbox)
 	}
 	b := newBottle(t, 1, 3)
 	if len(b.d.disks) == 0 {
-		t.Skip("there are no disks that lie")
+		testenv.Missing(t, "FUSE, for disks that ignore syncs")
 	}
 	b.round = 1
 	s := b.newStage()

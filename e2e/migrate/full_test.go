@@ -2,12 +2,14 @@ package migrate
 
 import (
 	"bytes"
+	"fmt"
 	"os/exec"
 	"testing"
 	"time"
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/testenv"
 )
 
 // TestFollowFullDisk fills the disks here: ZooKeeper goes on as if nothing had been, and is followed again when there is room.
@@ -18,7 +20,7 @@ func TestFollowFullDisk(t *testing.T) {
 	o.Config = append(o.Config, "follow="+theirs.Connect())
 	o.Furnish = func(s *ensemble.Server) error {
 		if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=40m", "tmpfs", s.DataDir()).CombinedOutput(); err != nil {
-			t.Skipf("no file system of its own can be mounted here: %v: %s", err, out)
+			testenv.Missing(t, fmt.Sprintf("cannot mount a file system: %v: %s", err, out))
 		}
 		t.Cleanup(func() { _ = exec.Command("umount", "-l", s.DataDir()).Run() }) // the directory can't be removed then
 		return nil

@@ -1,7 +1,6 @@
 package packages
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/lan"
+	"gopherwood/internal/testenv"
 )
 
 // made names the directory with the packages.
@@ -23,7 +23,6 @@ var notHere error
 func TestMain(m *testing.M) {
 	code, isInside := 0, false
 	if os.Getenv(made) == "" {
-		notHere = fmt.Errorf("needs root and packages: make packages-test")
 		os.Exit(m.Run())
 	}
 	code, isInside, notHere = lan.Sandbox()
@@ -35,8 +34,11 @@ func TestMain(m *testing.M) {
 
 func need(t *testing.T) {
 	t.Helper()
+	if os.Getenv(made) == "" {
+		t.Skip("runs with `make packages-test`")
+	}
 	if notHere != nil {
-		t.Skip(notHere)
+		testenv.Missing(t, notHere)
 	}
 }
 

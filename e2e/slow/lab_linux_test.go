@@ -15,6 +15,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lan"
+	"gopherwood/internal/testenv"
 )
 
 // noSandbox is why the tests cannot make networks and mounts; nil in the sandbox.
@@ -59,10 +60,10 @@ func newLab(t *testing.T) *lab {
 		t.Skip("end-to-end tests run with `make e2e` (GOPHERWOOD_E2E=1)")
 	}
 	if noSandbox != nil {
-		t.Skip(noSandbox)
+		testenv.Missing(t, noSandbox)
 	}
 	if _, err := os.Stat("/dev/fuse"); err != nil {
-		t.Skipf("needs FUSE: %v", err)
+		testenv.Missing(t, "FUSE: ", err)
 	}
 	cache, err := ensemble.Cache()
 	must(t, err)

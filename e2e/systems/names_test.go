@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/testenv"
 )
 
 // isolated is set in the copy of the test that runs in namespaces of its own.
@@ -106,7 +107,7 @@ func (b *stage) resolves(service string, want func() []string) {
 // isolate runs the test again with a network, a host name and a resolver configuration of its own.
 func isolate(t *testing.T) {
 	if os.Geteuid() != 0 {
-		t.Skip("namespaces with a second user, for PostgreSQL, need root")
+		testenv.Missing(t, "root, for namespaces with a second user")
 	}
 	binary, err := ensemble.Binary(ensemble.Gopherwood)
 	if err != nil {

@@ -6,12 +6,12 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 func TestShellExamples(t *testing.T) {
-	if _, err := exec.LookPath("bash"); err != nil {
-		t.Skip("needs bash")
-	}
+	testenv.NeedProgram(t, "bash")
 	verify(t, brokenShell, map[string]string{
 		"good.md":    "´´´console\n$ for h in a b; do\n  echo $h; done\nit's output\n$ true\n´´´\n´´´\nit's a diagram\n´´´",
 		"quote.md":   "1. Run:\n\n   ´´´sh\n   echo 'a\n   ´´´",

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 // checkout copies the module's files that git knows into a folder of their own and returns its name and what is in them.
@@ -23,7 +25,7 @@ func checkout(t *testing.T) (dir string, files map[string][]byte) {
 	list.Dir = "../.."
 	names, err := list.Output()
 	if err != nil {
-		t.Skip("this test needs git and a checkout:", err)
+		testenv.Missing(t, "git and a clone of the repository: ", err)
 	}
 	all := strings.Split(strings.TrimSuffix(string(names), "\x00"), "\x00")
 	var inner []string // folders with modules of their own

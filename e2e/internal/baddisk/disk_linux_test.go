@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/lan"
+	"gopherwood/internal/testenv"
 )
 
 var noSandbox error
@@ -29,12 +30,12 @@ func TestMain(m *testing.M) {
 func mounted(t *testing.T) (d *Disk, below, above string) {
 	t.Helper()
 	if noSandbox != nil {
-		t.Skip(noSandbox)
+		testenv.Missing(t, noSandbox)
 	}
 	below, above = t.TempDir(), t.TempDir()
 	d, err := Mount(below, above, 1)
 	if err != nil {
-		t.Skip(err)
+		testenv.Missing(t, err)
 	}
 	t.Cleanup(func() {
 		if err := d.Close(); err != nil {

@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"testing"
 	"time"
+
+	"gopherwood/internal/testenv"
 )
 
 var noSandbox error
@@ -35,7 +37,7 @@ func TestMain(m *testing.M) {
 func pair(t *testing.T) (l *LAN, server, client *Host) {
 	t.Helper()
 	if noSandbox != nil {
-		t.Skip(noSandbox)
+		testenv.Missing(t, noSandbox)
 	}
 	l, err := New(1, netip.MustParseAddr("10.73.0.254"))
 	if err != nil {
@@ -146,7 +148,7 @@ func TestLAN(t *testing.T) {
 
 func TestAlone(t *testing.T) {
 	if noSandbox != nil {
-		t.Skip(noSandbox)
+		testenv.Missing(t, noSandbox)
 	}
 	cmd := exec.Command("/proc/self/exe")
 	cmd.Env = append(os.Environ(), lookAround+"=1")

@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/testenv"
 )
 
 const (
@@ -291,7 +292,7 @@ func realCredentials(w *world) {
 	for name, want := range map[string]syscall.Errno{"carol": 0, "eve": syscall.EACCES} {
 		socket, err := shared.dialAs(callers[name])
 		if err == syscall.EPERM || err == syscall.EINVAL {
-			w.Skip("only root can connect as other users")
+			testenv.Missing(w, "root, to connect as other users")
 		}
 		w.must(err)
 		p := w.program(socket)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/testenv"
+
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 	"golang.org/x/sys/unix"
@@ -26,12 +28,12 @@ func mountEmpty(t *testing.T, onClose func() error) *Mount {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "new")
 	if _, err := Check(dir); err != nil {
-		t.Skipf("no FUSE: %v", err)
+		testenv.Missing(t, "FUSE: ", err)
 	}
 	empty := emptyFS{fs.NewNodeFS(new(fs.Inode), &fs.Options{}), onClose}
 	m, err := New(empty, Config{Dir: dir, Source: "a:1,b:2", Logger: slog.New(slog.DiscardHandler)})
 	if err != nil && strings.Contains(err.Error(), "SYS_ADMIN") {
-		t.Skipf("no FUSE: %v", err)
+		testenv.Missing(t, "FUSE: ", err)
 	} else if err != nil {
 		t.Fatal(err)
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"gopherwood/ark"
+	"gopherwood/internal/testenv"
 )
 
 // tree maps paths to "/" for a directory, "->" and the target for a symbolic link, or the data of a file.
@@ -153,7 +154,7 @@ func TestPaths(t *testing.T) {
 	})
 	t.Run("coreutils", func(t *testing.T) {
 		if version, _ := exec.Command("mv", "--version").Output(); !strings.Contains(string(version), "GNU coreutils") {
-			t.Skip("GNU coreutils are not installed")
+			testenv.Missing(t, "GNU coreutils")
 		}
 		f := newFixture(t, c)
 		f.checkCases(os.DirFS("t"), f.runCoreutils, f.makePathTree)

@@ -15,6 +15,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/journal"
+	"gopherwood/internal/testenv"
 	"gopherwood/zk"
 )
 
@@ -214,9 +215,7 @@ func TestShellWord(t *testing.T) {
 	if strings.ContainsAny(script, "\u202e\u00a0") {
 		t.Errorf("invisible characters in %q", script)
 	}
-	if _, err := exec.LookPath("bash"); err != nil {
-		t.Skip(err)
-	}
+	testenv.NeedProgram(t, "bash")
 	if got, err := exec.Command("bash", "-c", script).Output(); err != nil || string(got) != strings.Join(paths, "\n")+"\n" {
 		t.Errorf("%s gave %q, %v", script, got, err)
 	}
