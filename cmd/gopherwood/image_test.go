@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/testenv"
 )
 
 // imageNames are the names by which newContainer has the program.
@@ -23,6 +24,8 @@ func TestMain(m *testing.M) {
 	if slices.Contains(append(imageNames, "gopherwood"), filepath.Base(os.Args[0])) {
 		main()
 	}
+	// The servers in this process must not report to a systemd service that runs the tests.
+	_, _ = os.Unsetenv("NOTIFY_SOCKET"), os.Unsetenv("RUNTIME_DIRECTORY")
 	os.Exit(m.Run())
 }
 
@@ -63,8 +66,10 @@ func newContainer(t *testing.T, env ...string) *container {
 			err = os.Symlink("gopherwood", filepath.Join(bin, name))
 		}
 	}
-	if err == nil {
-		err = os.Chmod(dir, 0o755)
+	for _, name := range []string{".", "bin", "bin/gopherwood", "conf", "data", "datalog", "logs"} {
+		if err == nil {
+			err = os.Chmod(filepath.Join(dir, name), 0o755) // whatever the umask
+		}
 	}
 	if err == nil && os.Getuid() == 0 {
 		err = os.Chown(dir+"/conf", 1000, 1000) // as in the image
@@ -85,6 +90,9 @@ func (c *container) command(stdin string, args ...string) *exec.Cmd {
 // TestEntryPoint starts a server as the official image is started, by its entry point with variables, uses it as people use a
 // container, and stops it as an engine does. The image itself is tested by `make image-test`.
 func TestEntryPoint(t *testing.T) {
+	if os.Getuid() == 0 {
+		testenv.NeedSharedTempDir(t)
+	}
 	client, admin, peer := clitest.UnusedPort(t), clitest.UnusedPort(t), clitest.UnusedPort(t)
 	c := newContainer(t, "ZOO_MY_ID=7", "ZOO_SERVERS=server.7=localhost:"+peer+":3888;"+client, "ZOO_CFG_EXTRA=admin.serverPort="+admin)
 	server := c.command("", "docker-entrypoint.sh", "zkServer.sh", "start-foreground")
@@ -172,6 +180,7 @@ func TestCannotWrite(t *testing.T) {
 	}
 	server := c.command("", "docker-entrypoint.sh", "zkServer.sh", "start-foreground")
 	if os.Getuid() == 0 { // whom no permission stops
+		testenv.NeedSharedTempDir(t)
 		server.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: 1000, Gid: 1000}}
 	}
 	out, err := server.CombinedOutput()

@@ -17,6 +17,7 @@ import (
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/shell"
 	"gopherwood/internal/fakezk"
+	"gopherwood/internal/testenv"
 )
 
 func TestLockCodes(t *testing.T) {
@@ -100,6 +101,7 @@ func hasGone(pid string) bool {
 
 // TestLockSignals has the command run a shell that has started a daemon. Whatever happens, both are gone when the lock is free.
 func TestLockSignals(t *testing.T) {
+	testenv.LinuxOnly(t, "stopping a process that has left its group")
 	for name, tt := range map[string]struct {
 		do   func(s *fakezk.Server, p *os.Process)
 		code int
@@ -139,6 +141,7 @@ func TestLockSignals(t *testing.T) {
 
 // The command inherits the program's descriptors, and no others.
 func TestLockPassesDescriptors(t *testing.T) {
+	testenv.LinuxOnly(t, "/proc")
 	clitest.FakeServer(t)
 	const script = "ls /proc/$$/fd; :"
 	descriptors := func(p *exec.Cmd) string {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/testenv"
 )
 
 // fullPipe returns a pipe that blocks every write until it is read.
@@ -48,7 +49,7 @@ func startWithOutput(t *testing.T, c *container, output *os.File, args ...string
 
 // serveWithOutput returns a server that is ready, and its client and admin addresses.
 func serveWithOutput(t *testing.T, c *container, output *os.File, flags ...string) (_ *exec.Cmd, client, admin string) {
-	socket := filepath.Join(t.TempDir(), "notify")
+	socket := testenv.SocketPath(t)
 	news := clitest.ListenAsSystemd(t, socket)
 	c.env = append(c.env, "NOTIFY_SOCKET="+socket)
 	client, admin = clitest.UnusedPort(t), clitest.UnusedPort(t)

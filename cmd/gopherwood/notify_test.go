@@ -1,18 +1,23 @@
 package main
 
 import (
-	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/testenv"
 )
 
 // TestServeNotifies starts a server as systemd does, with both kinds of sockets.
 func TestServeNotifies(t *testing.T) {
-	for _, socket := range []string{filepath.Join(t.TempDir(), "notify"), "@gopherwood-test-" + clitest.UnusedPort(t)} {
+	sockets := []string{testenv.SocketPath(t)}
+	if runtime.GOOS == "linux" { // other systems have no abstract sockets
+		sockets = append(sockets, "@gopherwood-test-"+clitest.UnusedPort(t))
+	}
+	for _, socket := range sockets {
 		news := clitest.ListenAsSystemd(t, socket)
 		t.Setenv("NOTIFY_SOCKET", socket)
 		client := clitest.UnusedPort(t)
@@ -34,7 +39,7 @@ func TestServeNotifies(t *testing.T) {
 
 // TestServeNotifiesOfItsEnsemble starts one server of two: it says whom it waits for.
 func TestServeNotifiesOfItsEnsemble(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "notify")
+	socket := testenv.SocketPath(t)
 	news := clitest.ListenAsSystemd(t, socket)
 	t.Setenv("NOTIFY_SOCKET", socket)
 	peers := "1=127.0.0.1:" + clitest.UnusedPort(t) + ",2=127.0.0.1:" + clitest.UnusedPort(t)

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -14,11 +13,12 @@ import (
 
 	"gopherwood/internal/certs/certtest"
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/testenv"
 )
 
 // startService runs a server as systemd does, and waits until it is ready. hangUp returns the result that it logs.
 func startService(t *testing.T, args ...string) (statuses []string, hangUp func() string) {
-	socket := filepath.Join(t.TempDir(), "notify")
+	socket := testenv.SocketPath(t)
 	news := clitest.ListenAsSystemd(t, socket)
 	cmd := newContainer(t, "NOTIFY_SOCKET="+socket).command("", slices.Concat([]string{"gopherwood"}, args, []string{"--admin-port", "0", "--data-dir", t.TempDir()})...)
 	log, w, err := os.Pipe()

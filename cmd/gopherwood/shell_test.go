@@ -10,6 +10,8 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -421,7 +423,11 @@ func TestBench(t *testing.T) {
 	if got.code != 0 || got.err != "" || !strings.Contains(got.out, "mixed: 2 connections × depth 2, 100 B, 10 keys, 90% reads on 127.0.0.1:") {
 		t.Errorf("%+v", got)
 	}
-	got = run(t.Context(), "", "bench", "connect", "--connections", "2", "--duration", "50ms", "--warmup", "0s", "--json", "--pid", "1", "--pid", "2")
+	args := strings.Fields("bench connect --connections 2 --duration 50ms --warmup 0s --json")
+	if runtime.GOOS == "linux" { // --pid reads /proc
+		args = append(args, "--pid", strconv.Itoa(os.Getpid()), "--pid", strconv.Itoa(os.Getppid()))
+	}
+	got = run(t.Context(), "", args...)
 	if !json.Valid([]byte(got.out)) || got.code != 0 {
 		t.Errorf("%+v", got)
 	}

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/testenv"
 )
 
 func TestAllUnitsAlwaysRestart(t *testing.T) {
@@ -41,7 +42,7 @@ func TestUnitRestarts(t *testing.T) {
 	if got := append(setting("Restart"), setting("StartLimitIntervalSec")...); !slices.Equal(got, []string{"always", "0"}) {
 		t.Errorf("Restart and StartLimitIntervalSec are %q, want restarts without a limit", got)
 	}
-	socket := filepath.Join(t.TempDir(), "notify")
+	socket := testenv.SocketPath(t)
 	news := clitest.ListenAsSystemd(t, socket)
 	c := newContainer(t, "NOTIFY_SOCKET="+socket)
 	serve := func(address string) *exec.Cmd {

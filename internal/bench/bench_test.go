@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -15,6 +16,7 @@ import (
 	"go.uber.org/goleak"
 
 	"gopherwood/internal/fakezk"
+	"gopherwood/internal/testenv"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -80,7 +82,11 @@ func TestLoads(t *testing.T) {
 		t.Run(string(op), func(t *testing.T) {
 			s, addr := fake(t)
 			before := s.Nodes()
-			cfg := Config{Op: op, Servers: []string{addr}, Connections: 3, Keys: 20, SizeBytes: 50, ReadRatio: 0.5, Warmup: 10 * time.Millisecond, Pids: []int{os.Getpid()}}
+			cfg := Config{Op: op, Servers: []string{addr}, Connections: 3, Keys: 20, SizeBytes: 50, ReadRatio: 0.5,
+				Warmup: 10 * time.Millisecond}
+			if runtime.GOOS == "linux" { // processes are measured through /proc
+				cfg.Pids = []int{os.Getpid()}
+			}
 			if op.pipelines() {
 				cfg.Depth = 4
 			}
@@ -94,7 +100,7 @@ func TestLoads(t *testing.T) {
 					t.Errorf("%s: %+v", k.Name, k)
 				}
 			}
-			if len(r.Processes) != 1 || r.Processes[0].RSSBytes == 0 {
+			if len(r.Processes) != len(cfg.Pids) || len(cfg.Pids) > 0 && r.Processes[0].RSSBytes == 0 {
 				t.Errorf("processes %+v", r.Processes)
 			}
 			if s.Nodes() != before || s.Sessions() != 0 {
@@ -375,6 +381,7 @@ func TestMinimalServer(t *testing.T) {
 }
 
 func TestRunWithFloor(t *testing.T) {
+	testenv.LinuxOnly(t, "/proc")
 	t.Setenv("BENCH_TEST_MINIMAL", "1")
 	_, addr := fake(t)
 	cfg := Config{Op: OpNotify, Servers: []string{addr}, Connections: 2, Duration: time.Millisecond, FloorCommand: []string{os.Args[0]}}

@@ -12,6 +12,9 @@ import (
 
 func TestShellExamples(t *testing.T) {
 	testenv.NeedProgram(t, "bash")
+	if exec.Command("bash", "-c", "((BASH_VERSINFO[0] >= 4))").Run() != nil {
+		testenv.Missing(t, "bash 4 or newer, which reports unterminated here-documents")
+	}
 	verify(t, brokenShell, map[string]string{
 		"good.md":    "´´´console\n$ for h in a b; do\n  echo $h; done\nit's output\n$ true\n´´´\n´´´\nit's a diagram\n´´´",
 		"quote.md":   "1. Run:\n\n   ´´´sh\n   echo 'a\n   ´´´",

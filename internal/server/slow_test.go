@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gopherwood/internal/testenv"
 	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
@@ -204,6 +205,7 @@ func (f waiterFunc) Done(any, error) { f() }
 // TestGivenUp: a client has stopped waiting for its turn at one server and is served by another. When its turn comes,
 // its session stays where it is.
 func TestGivenUp(t *testing.T) {
+	testenv.LinuxOnly(t, "sock.HasHungUp")
 	virtualtime.Test(t, func(t *testing.T) {
 		e := newEnsemble(t, 2, nil)
 		e.members[0].server.openings.limit = 1

@@ -17,6 +17,9 @@ func files(t *testing.T, static, dynamic string) (dir string, f *Follower) {
 		}
 	}
 	path := filepath.Join(dir, "zoo.cfg")
+	if err := os.Chmod(path, 0o640); err != nil { // whatever the umask
+		t.Fatal(err)
+	}
 	c, err := Load(path)
 	if err != nil {
 		t.Fatal(err)

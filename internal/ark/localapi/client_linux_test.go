@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -24,6 +23,7 @@ import (
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/testenv"
 	"gopherwood/internal/vfs"
 )
 
@@ -102,19 +102,6 @@ func (w *world) lacks(name string) {
 	}
 }
 
-// socketPath is shorter than a name in testing.T.TempDir.
-func socketPath(t *testing.T) string {
-	dir, err := os.MkdirTemp("", "api")
-	if err == nil {
-		t.Cleanup(func() { os.RemoveAll(dir) })
-		err = os.Chmod(dir, 0o755)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return filepath.Join(dir, "s")
-}
-
 // api is a Server whose client waits for the cluster without limit, like a mount's.
 type api struct {
 	*world
@@ -142,7 +129,8 @@ func (w *world) listen(cfg Config) *api {
 		return cuttable{conn, &a.cut}, err
 	}})
 	w.must(err)
-	cfg.Socket, cfg.Servers, cfg.Memory, cfg.Logger = socketPath(w.T), []string{clusterAddr}, 256<<20, slog.New(slog.DiscardHandler)
+	cfg.Socket = testenv.SocketPath(w.T)
+	cfg.Servers, cfg.Memory, cfg.Logger = []string{clusterAddr}, 256<<20, slog.New(slog.DiscardHandler)
 	a.s, err = Listen(c, cfg)
 	w.must(err)
 	w.Cleanup(func() {

@@ -288,6 +288,7 @@ func realCredentials(w *world) {
 		}
 	}
 
+	testenv.NeedSharedTempDir(w)
 	w.file("/real/staff", 0o640, alice, staff)
 	for name, want := range map[string]syscall.Errno{"carol": 0, "eve": syscall.EACCES} {
 		socket, err := shared.dialAs(callers[name])

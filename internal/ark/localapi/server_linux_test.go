@@ -18,6 +18,8 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
 	"golang.org/x/sys/unix"
+
+	"gopherwood/internal/testenv"
 )
 
 // TestLocalAPI shares a cluster among its parts. Each has its own servers and names.
@@ -462,7 +464,7 @@ func closing(w *world) {
 }
 
 func TestSocketTakeover(t *testing.T) {
-	w, path := &world{T: t}, socketPath(t)
+	w, path := &world{T: t}, testenv.SocketPath(t)
 	first, err := listen(path, 0o600)
 	w.must(err)
 	if _, err := listen(path, 0o600); err == nil || !strings.Contains(err.Error(), "another process") {
@@ -490,7 +492,7 @@ func TestSocketTakeover(t *testing.T) {
 }
 
 func TestSocketDirectory(t *testing.T) {
-	w, parent := &world{T: t}, filepath.Dir(socketPath(t))
+	w, parent := &world{T: t}, filepath.Dir(testenv.SocketPath(t))
 	dir := filepath.Join(parent, "dir")
 	w.must(ensureOwnDir(dir), ensureOwnDir(dir), os.Symlink(dir, dir+".link"))
 	if ensureOwnDir(dir+".link") == nil {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -136,7 +137,7 @@ func sparse(f *fixture) {
 	var in, out unix.Stat_t
 	f.must(err, file.Truncate(3<<19+1), file.Close(), f.put("in", "/t", Options{}), f.get("/t", "out", Options{}), unix.Stat("in", &in), unix.Stat("out", &out))
 	f.wantSameTrees("in", "out")
-	if out.Blocks > in.Blocks+128 {
+	if runtime.GOOS == "linux" && out.Blocks > in.Blocks+128 { // APFS may fill small holes
 		f.Errorf("%d blocks became %d", in.Blocks, out.Blocks)
 	}
 }

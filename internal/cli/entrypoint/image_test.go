@@ -24,7 +24,11 @@ type called struct {
 // newCall makes one whose folders are in a directory of the test's own.
 func newCall(t *testing.T, name string, env map[string]string, args ...string) *called {
 	t.Helper()
-	c := &called{dir: t.TempDir()}
+	dir, err := filepath.EvalSymlinks(t.TempDir()) // mount tables have resolved paths
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := &called{dir: dir}
 	env = maps.Clone(env)
 	if env == nil {
 		env = map[string]string{}

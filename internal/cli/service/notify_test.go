@@ -2,18 +2,18 @@ package service
 
 import (
 	"log/slog"
-	"path/filepath"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/testenv"
 )
 
 // TestStartedWithoutTheOthers sees that loading may take its time, and looking for the others not for ever.
 func TestStartedWithoutTheOthers(t *testing.T) {
-	socket := filepath.Join(t.TempDir(), "notify")
+	socket := testenv.SocketPath(t)
 	news := clitest.ListenAsSystemd(t, socket)
 	t.Setenv("NOTIFY_SOCKET", socket)
 	const wait = 200 * time.Millisecond

@@ -489,7 +489,7 @@ func TestConfigIsChecked(t *testing.T) {
 		{Config{Handler: newRecorder()}, "ServerID is 0"},
 		{Config{ServerID: 1, RaftID: id2, Handler: newRecorder()}, "does not belong to server 1"},
 		{Config{ServerID: 1}, "Handler is nil"},
-		{Config{ServerID: 1, Handler: newRecorder(), Listen: "256.0.0.1:1"}, "listen for peers"},
+		{Config{ServerID: 1, Handler: newRecorder(), Listen: "127.0.0.1:65536"}, "listen for peers"},
 	} {
 		if tr, err := New(c.cfg); err == nil || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%+v: %v, %v", c.cfg, tr, err)

@@ -2,6 +2,7 @@ package adminserver
 
 import (
 	"regexp"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -25,7 +26,7 @@ func TestFourLetterWords(t *testing.T) {
 		"cons": `(?s) /127\.0\.0\.1:\d+\[\d\]\(queued=0,recved=2,sent=2,sid=0x\d[0-9a-f]+,lop=EXIS,est=\d+,to=10000,lcxid=0x2,lzxid=0x2,lresp=\d+,llat=\d+,minlat=\d+,avglat=\d+,maxlat=\d+\)\n.*\n\n$`,
 		"mntr": `(?s)^zk_version\t3\.9.*\nzk_server_state\tleader\n.*zk_znode_count\t6\nzk_watch_count\t1\nzk_ephemerals_count\t1\n.*zk_synced_followers\t2\n`,
 		"conf": `(?s)^clientPort=\d+\n.*\ntickTime=2000\nmaxClientCnxns=0\nminSessionTimeout=4000\nmaxSessionTimeout=40000\n.*serverId=\d\n.*membership: \nserver\.1=`,
-		"envi": `(?s)^Environment:\nzookeeper\.version=3\.9\.\d.*\nhost\.name=.*\nos\.name=linux\n`,
+		"envi": `(?s)^Environment:\nzookeeper\.version=3\.9\.\d.*\nhost\.name=.*\nos\.name=` + runtime.GOOS + `\n`,
 		"dirs": `^datadir_size: \d+\nlogdir_size: \d+\n$`,
 		"wchs": `^1 connections watching 1 paths\nTotal watches:1\n$`,
 		"dump": `^dump is not executed because it is not in the whitelist\.\n$`,
