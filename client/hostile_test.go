@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
@@ -58,7 +59,7 @@ func TestHostileServers(t *testing.T) {
 				}
 				c, err := client.Connect(t.Context(), "a", client.Options{Dial: dial})
 				check(t, err)
-				ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+				ctx, cancel := context.WithTimeout(t.Context(), poll.Scale(20*time.Second))
 				defer cancel()
 				_, err = c.Set(ctx, "/x", nil, -1)
 				if !errors.Is(err, zk.ErrConnectionLoss) || !client.OutcomeUnknown(err) {

@@ -16,6 +16,7 @@ import (
 	"gopherwood/history"
 	"gopherwood/history/change"
 	"gopherwood/internal/historywire"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
 )
@@ -132,7 +133,7 @@ func TestFeedAcrossFailures(t *testing.T) {
 		}
 	}
 	r.conn = r.Client(r.Which("follower"), patient)
-	r.Until("a write succeeds", func() bool {
+	poll.Until(r.t, "a write succeeds", func() bool {
 		_, err := r.conn.Create(t.Context(), "/app/6", nil, client.CreateOptions{})
 		return err == nil || errors.Is(err, zk.ErrNodeExists)
 	})
@@ -259,7 +260,10 @@ func TestPurgeNamesMissedServers(t *testing.T) {
 	h := r.client(history.Options{})
 	_, err := h.Window(t.Context())
 	r.check(err)
-	r.Until("all have started", func() bool { s := h.Status(t.Context()); return s[0].Err == nil && s[2].Err == nil })
+	poll.Until(r.t, "all have started", func() bool {
+		s := h.Status(t.Context())
+		return s[0].Err == nil && s[2].Err == nil
+	})
 	err = h.Purge(t.Context(), change.Moment{IsNow: true})
 	if missed, ok := errors.AsType[*history.UnavailableError](err); !ok || len(missed.Servers) != 1 || missed.Servers[0].Addr != r.ports[1].addr {
 		t.Errorf("got %v", err)

@@ -19,6 +19,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/history"
 	"gopherwood/history/change"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
 )
@@ -102,7 +103,7 @@ func (w *workload) record() map[string]znode {
 
 // await waits until the server has deleted path.
 func (w *workload) await(path string) {
-	w.Until(path+" is deleted", func() bool {
+	poll.Until(w.t, path+" is deleted", func() bool {
 		_, exists := w.record()[path]
 		return !exists
 	})

@@ -14,6 +14,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/history"
 	"gopherwood/history/change"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
 )
@@ -112,7 +113,7 @@ func TestAt(t *testing.T) {
 	ctx, h := t.Context(), r.client(history.Options{})
 	r.make("/app")
 	then := time.UnixMilli(r.tree(r.conn, "/app")["/app"].Stat.Mtime)
-	r.Until("the clock has moved on", func() bool {
+	poll.Until(r.t, "the clock has moved on", func() bool {
 		r.set("/app", "new")
 		return r.tree(r.conn, "/app")["/app"].Stat.Mtime > then.UnixMilli()
 	})

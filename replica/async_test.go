@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 // inEachMode runs a test with a state machine on the loop, one beside it, and a Durable one.
@@ -170,11 +172,11 @@ func TestHungLeaderIsReplaced(t *testing.T) {
 	servers[1].add(1)
 	receive(t, term.Context().Done())
 	leaderFirst(t, servers[1:])
-	waitUntil(t, "the status says that it hangs", func() bool { return hung.r.Status().Stalled })
+	poll.Until(t, "the status says that it hangs", func() bool { return hung.r.Status().Stalled })
 	servers[2].add(2)
 	hung.db.applying.open()
 	hung.want(3, 2)
-	waitUntil(t, "the status says that it works", func() bool { return !hung.r.Status().Stalled })
+	poll.Until(t, "the status says that it works", func() bool { return !hung.r.Status().Stalled })
 }
 
 func TestSlowStateMachineHoldsUpPropose(t *testing.T) {
@@ -209,7 +211,7 @@ func TestViewIsClosedWhileApplyWaits(t *testing.T) {
 	s.r.Propose(number(2), nil)
 	s.db.applying.await(t)
 	s.db.writing.open()
-	waitUntil(t, "the view is closed", func() bool { return s.db.openViews.Load() == 0 })
+	poll.Until(t, "the view is closed", func() bool { return s.db.openViews.Load() == 0 })
 	s.db.applying.open()
 	snapshot.Wait()
 	s.r.Close()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"os"
@@ -15,6 +16,7 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/poll"
 )
 
 // faulty is a sum that goes wrong where it is told to.
@@ -372,11 +374,7 @@ func TestNotLeaderSaysWhoLeads(t *testing.T) {
 	if err := leader.r.TransferLeadershipTo(within(t), want.id); err != nil {
 		t.Fatal(err)
 	}
-	for ctx := within(t); !want.r.Status().Leadership.Mine; {
-		if ctx.Err() != nil {
-			t.Fatalf("server %d does not lead after a transfer to it", want.id)
-		}
-	}
+	poll.Until(t, "the target of the transfer leads", func() bool { return want.r.Status().Leadership.Mine })
 }
 
 // Whoever does not wait long enough learns what that means for the command.
@@ -468,7 +466,7 @@ func TestBackupOfAFollowerBecomesAnEnsemble(t *testing.T) {
 	for _, s := range servers {
 		s.wantSum(190, 20)
 	}
-	for ctx := within(t); ; {
+	poll.NoError(t, "the ensemble forms", func() error {
 		voters := 0
 		s := servers[1].r.Status()
 		for _, m := range s.Members {
@@ -477,13 +475,8 @@ func TestBackupOfAFollowerBecomesAnEnsemble(t *testing.T) {
 			}
 		}
 		joint := slices.ContainsFunc(servers, func(s *server) bool { return s.r.Status().Joint }) // who has not heard that it is over needs the old voter
-		if voters == 3 && !joint {
-			break
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("the ensemble does not form: %+v", s.Members)
-		}
-	}
+		return poll.Expect(voters == 3 && !joint, "%+v", s.Members)
+	})
 	servers[1].r.Close() // the one that was restored: the other two are a majority
 	servers[0].add(5)
 	servers[2].wantSum(195, 21)
@@ -556,20 +549,19 @@ func TestProgressOfReplay(t *testing.T) {
 	r.Close()
 	gate := &gated{open: make(chan struct{})}
 	r = startAlone(t, dir, gate)
-	for ctx := within(t); r.Progress().Phase != Replaying; {
-		if ctx.Err() != nil {
-			t.Fatalf("it is %v", r.Progress())
-		}
+	waitPhase := func(want Phase) {
+		t.Helper()
+		poll.NoError(t, fmt.Sprint("the phase is ", want), func() error {
+			p := r.Progress()
+			return poll.Expect(p.Phase == want, "it is %v", p)
+		})
 	}
+	waitPhase(Replaying)
 	if p := r.Progress(); p.Total < 5 || p.Done >= p.Total {
 		t.Errorf("while replaying: %+v", p)
 	}
 	close(gate.open)
-	for ctx := within(t); r.Progress().Phase != Running; {
-		if ctx.Err() != nil {
-			t.Fatalf("it is %v", r.Progress())
-		}
-	}
+	waitPhase(Running)
 	if p := r.Progress(); p.Commands != 5 || p.Replayed <= 0 || p.Loaded != 0 {
 		t.Errorf("afterwards: %+v", p)
 	}
@@ -578,8 +570,7 @@ func TestProgressOfReplay(t *testing.T) {
 	}
 	r.Close()
 	r = startAlone(t, dir, &sum{})
-	for ctx := within(t); r.Progress().Phase != Running && ctx.Err() == nil; {
-	}
+	waitPhase(Running)
 	if p := r.Progress(); p.Commands != 0 || p.Loaded <= 0 {
 		t.Errorf("after a snapshot: %+v", p)
 	}

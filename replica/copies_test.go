@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 // copyOf copies a stopped server's directory, for a server with another list.
@@ -69,7 +71,7 @@ func TestCopiedDirectoryMovesOnceTheOthersListIt(t *testing.T) {
 	moved.add(2)
 	servers[0].wantSum(3, 2)
 	for _, s := range servers[:2] {
-		waitUntil(t, "the old address is forgotten", func() bool {
+		poll.Until(t, "the old address is forgotten", func() bool {
 			addrs, _ := ask(t.Context(), s.r, s.r.addresses)
 			return slices.Equal(addrs[3], []string{peers[3]})
 		})
@@ -91,7 +93,7 @@ func TestStaleMajorityKeepsItsLogs(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.start()
-		waitUntil(t, "it waits", func() bool { return strings.Contains(s.r.Status().Forming, "a copy said so") })
+		poll.Until(t, "it waits", func() bool { return strings.Contains(s.r.Status().Forming, "a copy said so") })
 	}
 	servers[0].r.Close()
 	if err := os.Remove(filepath.Join(servers[0].dir, staleFile)); err != nil {

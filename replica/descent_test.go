@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/lineage"
+	"gopherwood/internal/poll"
 )
 
 func TestRebuiltServerIsFencedBesideNewerData(t *testing.T) {
@@ -135,7 +136,7 @@ func TestAncestorsAreRecordedAndLearned(t *testing.T) {
 	joiner := servers[1]
 	joiner.start()
 	joiner.waitVoters(1, 2)
-	waitUntil(t, "the new member has learned them", func() bool { return joiner.r.Status().Ancestors != "" })
+	poll.Until(t, "the new member has learned them", func() bool { return joiner.r.Status().Ancestors != "" })
 	info, _ := check(joiner)
 	s.r.Close()
 	joiner.r.Close()

@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/vfs"
 )
 
@@ -176,7 +177,9 @@ func TestMemberWithoutItsDatabaseRejoins(t *testing.T) {
 	for _, s := range servers {
 		s.newDatabase()
 		s.start()
-		waitUntil(t, "it says why it waits", func() bool { return strings.Contains(s.r.Status().Forming, "it is empty") })
+		poll.Until(t, "it says why it waits", func() bool {
+			return strings.Contains(s.r.Status().Forming, "it is empty")
+		})
 	}
 	for i, s := range servers[:2] {
 		s.r.Close()
@@ -270,7 +273,7 @@ func TestIgnoredSnapshotIsRemoved(t *testing.T) {
 	if err := (*peerHandler)(s.r).Snapshot(h, io.NewSectionReader(file, 0, info.Size)); err != nil || len(s.snapshotFiles()) > 0 {
 		t.Errorf("%v, %v", s.snapshotFiles(), err)
 	}
-	waitUntil(t, "the file is gone", func() bool {
+	poll.Until(t, "the file is gone", func() bool {
 		left, _ := filepath.Glob(filepath.Join(s.cfg.Dir, "log", "*.*.tmp"))
 		return len(left) == 0
 	})

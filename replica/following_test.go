@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -11,6 +10,7 @@ import (
 
 	"gopherwood/internal/engine/peer"
 	"gopherwood/internal/member"
+	"gopherwood/internal/poll"
 )
 
 // follows is an Observer that is told how the others follow.
@@ -76,21 +76,14 @@ func TestFollowObserver(t *testing.T) {
 	other.start()
 	other.add(1)
 	f := seen[leader.id]
-	told := func() (all bool, what string) {
+	// The leader may hear of it after the command was applied elsewhere.
+	poll.NoError(t, "the observer is told", func() error {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		return len(f.log) >= 2 && len(f.acks) == 2 && slices.Contains(f.snaps, other.id) && f.sending > 0,
-			fmt.Sprintf("%v followed from the log and %v with a snapshot, %d at a time; acknowledgements %v", f.log, f.snaps, f.sending, f.acks)
-	}
-	for ctx := within(t); ; time.Sleep(time.Millisecond) { // the leader may hear of it after the command was applied elsewhere
-		all, what := told()
-		if all {
-			break
-		}
-		if ctx.Err() != nil {
-			t.Fatal(what)
-		}
-	}
+		return poll.Expect(len(f.log) >= 2 && len(f.acks) == 2 && slices.Contains(f.snaps, other.id) && f.sending > 0,
+			"%v followed from the log and %v with a snapshot, %d at a time; acknowledgements %v",
+			f.log, f.snaps, f.sending, f.acks)
+	})
 }
 
 // TestFollowsFromASnapshot: a member that has taken over a snapshot may say so before the leader knows that all of it was sent.

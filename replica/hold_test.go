@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 // unstarted returns n servers of one list, with empty directories.
@@ -40,7 +42,7 @@ func (s *server) restartEmpty() {
 
 func (s *server) waitForming(text string) {
 	s.t.Helper()
-	waitUntil(s.t, "the status says "+text, func() bool { return strings.Contains(s.r.Status().Forming, text) })
+	poll.Until(s.t, "the status says "+text, func() bool { return strings.Contains(s.r.Status().Forming, text) })
 }
 
 // wantNoService proposes the number 0, and wants neither that nor a barrier to be answered.
@@ -99,11 +101,13 @@ func TestSeedNeedsAMajorityOfTheConfiguredVoters(t *testing.T) {
 	for _, s := range []*server{seeded, second, observer} {
 		s.start()
 	}
-	waitUntil(t, "both have joined", func() bool { return len(observer.r.Status().Members) == 3 })
+	poll.Until(t, "both have joined", func() bool { return len(observer.r.Status().Members) == 3 })
 	seeded.r.Close() // the hold outlasts a restart
 	seeded.start()
 	seeded.waitForming("servers [3 4 5] have not joined")
-	waitUntil(t, "it follows", func() bool { return second.r.Status().Leadership.Term == seeded.r.Status().Leadership.Term })
+	poll.Until(t, "it follows", func() bool {
+		return second.r.Status().Leadership.Term == seeded.r.Status().Leadership.Term
+	})
 	second.wantNoService()
 	if err := seeded.r.Reconfigure(within(t), voting(1, 2)); err == nil {
 		t.Error("two of five servers were made the ensemble")
@@ -111,7 +115,7 @@ func TestSeedNeedsAMajorityOfTheConfiguredVoters(t *testing.T) {
 
 	third.start()
 	second.wantSum(7, 2)
-	waitUntil(t, "the change is complete", func() bool { return !seeded.r.Status().Joint })
+	poll.Until(t, "the change is complete", func() bool { return !seeded.r.Status().Joint })
 	third.r.Close()
 	seeded.wantNoService() // two of the three that have joined are no majority of five
 	for _, s := range servers[2:5] {

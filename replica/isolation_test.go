@@ -6,6 +6,8 @@ import (
 	"math"
 	"testing"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 func briefly(t *testing.T) context.Context {
@@ -29,16 +31,16 @@ func TestUnsentCommandIsWithdrawn(t *testing.T) {
 	s.add(1)
 	servers[1].r.Close()
 	servers[2].r.Close()
-	waitUntil(t, "there is no leader", func() bool { return s.r.Status().Leadership.Leader == 0 })
+	poll.Until(t, "there is no leader", func() bool { return s.r.Status().Leadership.Leader == 0 })
 	giveUp(s)
 	if err := s.r.Propose(number(2), nil); err != nil {
 		t.Fatal(err)
 	}
 	giveUp(s)
-	waitUntil(t, "only one is pending", func() bool { return s.r.Status().Pending == 1 })
+	poll.Until(t, "only one is pending", func() bool { return s.r.Status().Pending == 1 })
 	servers[1].start()
 	s.want(3, 2)
-	waitUntil(t, "no bytes count as in flight", func() bool {
+	poll.Until(t, "no bytes count as in flight", func() bool {
 		s.r.proposals.mu.Lock()
 		defer s.r.proposals.mu.Unlock()
 		return s.r.proposals.window == 0
@@ -98,19 +100,19 @@ func TestStaleness(t *testing.T) {
 	servers[0].add(1)
 	acknowledged := time.Now()
 	s.db.applying.await(t)
-	waitUntil(t, "the leader is fresher", func() bool { return servers[0].r.Staleness() < time.Since(acknowledged)/2 })
+	poll.Until(t, "the leader is fresher", func() bool { return servers[0].r.Staleness() < time.Since(acknowledged)/2 })
 	if isFreshAsOf(acknowledged) {
 		t.Error("it is fresh without the command")
 	}
 	s.db.applying.open()
-	waitUntil(t, "it has caught up", func() bool { return isFreshAsOf(acknowledged) })
+	poll.Until(t, "it has caught up", func() bool { return isFreshAsOf(acknowledged) })
 	if s.db.get().count != 1 {
 		t.Error("the command is not visible")
 	}
 	servers[0].r.Close()
 	servers[2].r.Close()
 	alone := time.Now()
-	waitUntil(t, "there is no leader", func() bool { return s.r.Status().Leadership.Leader == 0 })
+	poll.Until(t, "there is no leader", func() bool { return s.r.Status().Leadership.Leader == 0 })
 	if isFreshAsOf(alone) {
 		t.Error("it is fresh without a quorum")
 	}
@@ -120,7 +122,7 @@ func TestMetrics(t *testing.T) {
 	s := storeEnsemble(t, 1)[0].start()
 	s.add(1, 2, 3)
 	s.want(6, 3)
-	waitUntil(t, "all commands are counted", func() bool { return s.r.Metrics().Command.Count == 3 })
+	poll.Until(t, "all commands are counted", func() bool { return s.r.Metrics().Command.Count == 3 })
 	m := s.r.Metrics()
 	if m.Elections != 1 || m.Sync.Count != 1 || m.Apply.Count != 3 || m.LogWrite.Count < 3 || m.Command.Seconds == 0 || m.Command.Buckets[len(bucketLimits)-1].Count != 3 {
 		t.Errorf("%+v", m)
@@ -133,8 +135,8 @@ func TestPreferredServerLeads(t *testing.T) {
 		s.cfg.Priority = i - 1
 	}
 	leads := func(s *storeServer) func() bool { return func() bool { return s.r.Status().Leadership.Mine } }
-	waitUntil(t, "the highest priority leads", leads(startInMemory(servers)[2]))
+	poll.Until(t, "the highest priority leads", leads(startInMemory(servers)[2]))
 	servers[2].r.Close()
-	waitUntil(t, "the next leads", leads(servers[1]))
-	waitUntil(t, "the highest leads again", leads(servers[2].inMemory(false).start()))
+	poll.Until(t, "the next leads", leads(servers[1]))
+	poll.Until(t, "the highest leads again", leads(servers[2].inMemory(false).start()))
 }

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 func startInMemory(servers []*storeServer) []*storeServer {
@@ -33,8 +35,12 @@ func TestNames(t *testing.T) {
 	s := servers[2].wipe()
 	s.cfg.Name = "queue"
 	s.start()
-	waitUntil(t, "it names the other service", func() bool { return strings.Contains(s.r.Status().Forming, `service "orders"`) })
-	waitUntil(t, "the others name it", func() bool { return strings.Contains(servers[0].r.Status().OtherServices[3], `"queue"`) })
+	poll.Until(t, "it names the other service", func() bool {
+		return strings.Contains(s.r.Status().Forming, `service "orders"`)
+	})
+	poll.Until(t, "the others name it", func() bool {
+		return strings.Contains(servers[0].r.Status().OtherServices[3], `"queue"`)
+	})
 	if s.db.get().count != 0 {
 		t.Error("it has the other service's state")
 	}
@@ -104,7 +110,7 @@ func TestAnotherServiceFencesNoFounder(t *testing.T) {
 	s := grown(t, "orders")[0].wipe()
 	s.cfg.Name = "queue"
 	s.start()
-	waitUntil(t, "both have reached it", func() bool { return len(s.r.Status().OtherServices) == 2 })
+	poll.Until(t, "both have reached it", func() bool { return len(s.r.Status().OtherServices) == 2 })
 	s.add(1)
 }
 
@@ -124,17 +130,17 @@ func TestProgressWithANewDisk(t *testing.T) {
 	s := servers[2].wipe()
 	s.db.restoring.shut(t)
 	s.start()
-	for s.db.restoring.waiting.Load() == 0 && t.Context().Err() == nil {
+	poll.Options{Interval: time.Millisecond}.Until(t, "Restore is called", func() bool {
 		if p := s.r.Progress(); p.Phase > Loading {
 			t.Fatalf("without a state: %+v", p)
 		}
-		time.Sleep(time.Millisecond)
-	}
+		return s.db.restoring.waiting.Load() > 0
+	})
 	if p := s.r.Progress(); p.Phase != Loading {
 		t.Errorf("in Restore: %+v", p)
 	}
 	s.db.restoring.open()
-	waitUntil(t, "it runs", func() bool { return s.r.Progress().Phase == Running })
+	poll.Until(t, "it runs", func() bool { return s.r.Progress().Phase == Running })
 	if got := s.db.get(); got.count != 2 {
 		t.Errorf("it runs with %d commands", got.count)
 	}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"gopherwood/internal/poll"
 )
 
 // roll restarts servers one at a time with a list.
@@ -59,7 +61,7 @@ func TestUneditedListsUndoNothing(t *testing.T) {
 	}
 	roll(servers[0].peers, servers[1], servers[0], servers[2])
 	var status Status
-	waitUntil(t, "all lists are known", func() bool {
+	poll.Until(t, "all lists are known", func() bool {
 		status = fourth.r.Status()
 		return len(status.Lists) == 4
 	})
@@ -68,7 +70,7 @@ func TestUneditedListsUndoNothing(t *testing.T) {
 			t.Errorf("%+v", l)
 		}
 	}
-	waitUntil(t, "the updated list is taken", func() bool {
+	poll.Until(t, "the updated list is taken", func() bool {
 		servers[0].r.NotePeers(fourth.peers, nil)
 		status = servers[0].r.Status()
 		return len(status.Lists) > 0 && len(status.OwnList().Differences) == 0
@@ -105,7 +107,7 @@ func TestEveryAddressCanBeEdited(t *testing.T) {
 			}
 		}
 		for _, s := range servers {
-			waitUntil(t, how+": the addresses are recorded", func() bool {
+			poll.Until(t, how+": the addresses are recorded", func() bool {
 				status := s.r.Status()
 				own := status.OwnList()
 				return own.ServerID != 0 && !own.Moving && len(own.Differences) == 0

@@ -8,7 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"time"
+
+	"gopherwood/internal/poll"
 )
 
 // newcomer starts one more server, which knows the others and itself; they do not know it.
@@ -23,20 +24,22 @@ func newcomer(t *testing.T, servers []*server, id uint16) *server {
 func reconfigure(t *testing.T, servers []*server, target []Member) {
 	t.Helper()
 	ctx := within(t)
-	for ctx.Err() == nil {
+	poll.NoError(t, "the leader makes the change", func() error {
+		var refusals error
 		for _, s := range servers {
 			err := s.r.Reconfigure(ctx, target)
 			var absent *NotSyncedError
 			switch {
 			case err == nil:
-				return
+				return nil
 			case errors.Is(err, ErrNotLeader), errors.Is(err, ErrReconfigInProgress), errors.As(err, &absent):
+				refusals = errors.Join(refusals, err)
 			default:
 				t.Fatal(err)
 			}
 		}
-	}
-	t.Fatal("nobody made the change")
+		return refusals
+	})
 }
 
 func voting(ids ...uint16) []Member {
@@ -50,11 +53,10 @@ func voting(ids ...uint16) []Member {
 // waitRole waits until a server has a role.
 func (s *server) waitRole(role string) {
 	s.t.Helper()
-	for ctx := within(s.t); s.r.Status().Role != role; {
-		if ctx.Err() != nil {
-			s.t.Fatalf("server %d is a %s, want a %s", s.id, s.r.Status().Role, role)
-		}
-	}
+	poll.NoError(s.t, fmt.Sprintf("server %d is a %s", s.id, role), func() error {
+		got := s.r.Status().Role
+		return poll.Expect(got == role, "it is a %s", got)
+	})
 }
 
 func TestEnsembleGrowsAndShrinks(t *testing.T) {
@@ -147,14 +149,11 @@ func TestRemovedObserverIsAGuest(t *testing.T) {
 	o.start()
 	waitFollows := func(observer bool) {
 		t.Helper()
-		for ctx := within(t); ; time.Sleep(time.Millisecond) {
-			if slices.ContainsFunc(servers[0].r.Status().Members, func(m MemberStatus) bool { return m.ServerID == 4 && m.Observer == observer }) {
-				return
-			}
-			if ctx.Err() != nil {
-				t.Fatalf("no server 4 that observes=%v among %+v", observer, servers[0].r.Status().Members)
-			}
-		}
+		wanted := func(m MemberStatus) bool { return m.ServerID == 4 && m.Observer == observer }
+		poll.NoError(t, fmt.Sprint("server 4 is listed with observer=", observer), func() error {
+			members := servers[0].r.Status().Members
+			return poll.Expect(slices.ContainsFunc(members, wanted), "%+v", members)
+		})
 	}
 	waitFollows(true)
 	o.add(7)
@@ -245,9 +244,8 @@ func waitMoved(t *testing.T, from, to string) {
 		}
 		return err == nil
 	}
-	for ctx := within(t); accepts(from) || !accepts(to); time.Sleep(10 * time.Millisecond) {
-		if ctx.Err() != nil {
-			t.Fatalf("%s accepts: %v, %s: %v", from, accepts(from), to, accepts(to))
-		}
-	}
+	poll.NoError(t, "the port has moved", func() error {
+		old, moved := accepts(from), accepts(to)
+		return poll.Expect(!old && moved, "%s accepts: %v, %s: %v", from, old, to, moved)
+	})
 }

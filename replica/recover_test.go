@@ -20,21 +20,13 @@ import (
 	"time"
 
 	"gopherwood/internal/lineage"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/vfs"
 )
 
-func waitUntil(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for ctx := within(t); !holds(); time.Sleep(5 * time.Millisecond) {
-		if ctx.Err() != nil {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
-
 func (s *server) waitVoters(want ...uint16) {
 	s.t.Helper()
-	waitUntil(s.t, fmt.Sprintf("server %d knows the connected voters %d", s.id, want), func() bool {
+	poll.Until(s.t, fmt.Sprintf("server %d knows the connected voters %d", s.id, want), func() bool {
 		status := s.r.Status()
 		var voters []uint16
 		for _, m := range status.Members {
@@ -50,7 +42,7 @@ func (s *server) waitVoters(want ...uint16) {
 
 func (s *server) waitStopped(want error) {
 	s.t.Helper()
-	waitUntil(s.t, "the server stops", func() bool { return s.r.Err() != nil })
+	poll.Until(s.t, "the server stops", func() bool { return s.r.Err() != nil })
 	if err := s.r.Err(); !errors.Is(err, want) || !strings.Contains(err.Error(), "cluster recover") {
 		s.t.Fatalf("server %d: %v, want %v", s.id, err, want)
 	}
@@ -139,7 +131,9 @@ func TestEmptyServersWaitForTheRecovery(t *testing.T) {
 	for _, o := range servers[1:] {
 		o.dir = t.TempDir()
 		o.start()
-		waitUntil(t, "it has seen the ensemble", func() bool { return strings.Contains(o.r.Status().Forming, "no leader") })
+		poll.Until(t, "it has seen the ensemble", func() bool {
+			return strings.Contains(o.r.Status().Forming, "no leader")
+		})
 	}
 	c := RestoreConfig{Dir: t.TempDir(), ServerID: 1}
 	if err := Recover(s.dir, c, &sum{}); !errors.Is(err, vfs.ErrLocked) {
@@ -192,7 +186,9 @@ func TestOldCopyOfADirectoryRejoinsAsANewMember(t *testing.T) {
 		t.Fatal("it still leads")
 	}
 	has := s.r.Status().Applied
-	waitUntil(t, "the leader knows what it has", func() bool { return leaderOf(t, servers[1:]...).r.Status().Members[0].Match >= has })
+	poll.Until(t, "the leader knows what it has", func() bool {
+		return leaderOf(t, servers[1:]...).r.Status().Members[0].Match >= has
+	})
 	s.r.Close()
 	s.dir = old
 	s.start()
@@ -286,7 +282,7 @@ func TestRetainedSnapshotsCanBeRestored(t *testing.T) {
 		}
 	}
 	var kept []string
-	waitUntil(t, "four are left", func() bool {
+	poll.Until(t, "four are left", func() bool {
 		kept, _ = filepath.Glob(filepath.Join(dir, "log", "*.snap"))
 		return len(kept) == 4
 	})
@@ -336,7 +332,7 @@ func TestDivergedSnapshotIsReplaced(t *testing.T) {
 	for _, o := range slices.Backward(servers) {
 		restart(o)
 	}
-	waitUntil(t, "it is outvoted", func() bool { return s.r.Err() != nil })
+	poll.Until(t, "it is outvoted", func() bool { return s.r.Err() != nil })
 	restart(s)
 	s.waitVoters(1, 2, 3)
 	s.wantSum(1, 1)
@@ -416,7 +412,7 @@ func TestDataSetAsidePreventsAnEmptyEnsemble(t *testing.T) {
 	for _, s := range servers {
 		s.start()
 	}
-	waitUntil(t, "they say why they wait", func() bool {
+	poll.Until(t, "they say why they wait", func() bool {
 		return strings.Contains(servers[1].r.Status().Forming, "move that data") && strings.Contains(servers[0].r.Status().Forming, "earlier ensemble")
 	})
 }

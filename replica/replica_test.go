@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,6 +19,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 )
 
@@ -125,23 +127,19 @@ func ensemble(t *testing.T, n int) []*server {
 }
 
 func within(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout())
 	t.Cleanup(cancel)
 	return ctx
 }
 
 func leaderOf(t *testing.T, servers ...*server) *server {
 	t.Helper()
-	ctx := within(t)
-	for ctx.Err() == nil {
-		for _, s := range servers {
-			if s.r.Status().Leadership.Mine {
-				return s
-			}
-		}
-	}
-	t.Fatal("no leader")
-	return nil
+	var leader int
+	poll.Until(t, "a server leads", func() bool {
+		leader = slices.IndexFunc(servers, func(s *server) bool { return s.r.Status().Leadership.Mine })
+		return leader >= 0
+	})
+	return servers[leader]
 }
 
 func (s *server) add(n uint64) {
@@ -321,8 +319,7 @@ func TestDirectoryWithoutItsIdentityIsNotTaken(t *testing.T) {
 // waitReplaced waits until the ensemble has three voters and was is none of them.
 func waitReplaced(t *testing.T, was uint64, servers []*server) {
 	t.Helper()
-	ctx := within(t)
-	for ctx.Err() == nil {
+	poll.NoError(t, "the new incarnation replaces its predecessor", func() error {
 		st := leaderOf(t, servers...).r.Status()
 		voters := 0
 		for _, m := range st.Members {
@@ -333,12 +330,8 @@ func waitReplaced(t *testing.T, was uint64, servers []*server) {
 				voters++
 			}
 		}
-		if voters == 3 && !st.Joint {
-			return
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	t.Fatalf("the new incarnation did not take its predecessor's place: %+v", servers[0].r.Status().Members)
+		return poll.Expect(voters == 3 && !st.Joint, "%+v", st.Members)
+	})
 }
 
 func TestShutdownHandsOver(t *testing.T) {

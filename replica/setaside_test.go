@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/poll"
 )
 
 // setAside stops the server, and moves its data into a subdirectory, which it returns.
@@ -45,7 +47,7 @@ func (s *server) restore(backup []byte, c RestoreConfig) error {
 func (s *server) waitLeftBehind(want LeftBehind) {
 	s.t.Helper()
 	var all []LeftBehind
-	waitUntil(s.t, "the status names the data that was left behind", func() bool {
+	poll.Until(s.t, "the status names the data that was left behind", func() bool {
 		all = s.r.Status().LeftBehind
 		return len(all) == 1 && all[0].Dir == want.Dir
 	})
@@ -56,7 +58,7 @@ func (s *server) waitLeftBehind(want LeftBehind) {
 
 func (s *server) waitNothingLeftBehind() {
 	s.t.Helper()
-	waitUntil(s.t, "nothing is left behind", func() bool { return len(s.r.Status().LeftBehind) == 0 })
+	poll.Until(s.t, "nothing is left behind", func() bool { return len(s.r.Status().LeftBehind) == 0 })
 }
 
 func TestSingleServerDoesNotBootstrapBesideDataSetAside(t *testing.T) {

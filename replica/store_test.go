@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 // gate blocks callers while it is shut.
@@ -49,7 +51,7 @@ func (g *gate) pass() {
 
 func (g *gate) await(t *testing.T) {
 	t.Helper()
-	waitUntil(t, "the state machine is in the call", func() bool { return g.waiting.Load() > 0 })
+	poll.Until(t, "the state machine is in the call", func() bool { return g.waiting.Load() > 0 })
 }
 
 // tally is the state of a store.
@@ -258,7 +260,7 @@ func (s *storeServer) want(total, count uint64) {
 // leaderFirst waits for a leader and moves it to the front.
 func leaderFirst(t *testing.T, servers []*storeServer) {
 	t.Helper()
-	waitUntil(t, "there is a leader", func() bool {
+	poll.Until(t, "there is a leader", func() bool {
 		i := slices.IndexFunc(servers, func(s *storeServer) bool { return s.r.Status().Leadership.Mine })
 		if i > 0 {
 			servers[0], servers[i] = servers[i], servers[0]

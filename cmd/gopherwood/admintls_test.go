@@ -16,6 +16,7 @@ import (
 	"gopherwood/internal/certs/certtest"
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/poll"
 )
 
 // browser asks an admin port: with TLS it trusts ca, and shows show if there is one.
@@ -185,17 +186,10 @@ func TestAdminTLSReload(t *testing.T) {
 		t.Errorf("cluster members with TLS: %+v", out)
 	}
 	issue()
-	deadline := time.Now().Add(clitest.Patience)
-	for {
+	poll.NoError(t, "the new certificate is served", func() error {
 		status, serial := fetch(t, ask, "https://127.0.0.1:"+admin+"/readyz", "")
-		if status == "200" && serial != first {
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("still certificate %s after it was replaced: %s", serial, status)
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+		return poll.Expect(status == "200" && serial != first, "certificate %s, status %s", serial, status)
+	})
 	nc, err := net.Dial("tcp", "127.0.0.1:"+admin)
 	if err != nil {
 		t.Fatal(err)

@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/poll"
 )
 
 // configuredServer is a member of an ensemble that was started from zoo.cfg files.
@@ -47,8 +48,9 @@ func startConfigured(t *testing.T, settings ...string) []*configuredServer {
 // until repeats a command until its output has a text. It is for what the servers notice only after a while.
 func (s *historyServer) until(line, text string) {
 	s.t.Helper()
-	wait(s.t, line+" prints "+text, func() bool {
-		return strings.Contains(run(s.t.Context(), "", invocations("gopherwood " + line)[0]...).out, text)
+	poll.NoError(s.t, line+" prints "+text, func() error {
+		got := run(s.t.Context(), "", invocations("gopherwood " + line)[0]...)
+		return poll.Expect(strings.Contains(got.out, text), "%+v", got)
 	})
 }
 

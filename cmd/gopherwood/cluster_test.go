@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/zoocfg"
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
@@ -126,16 +126,13 @@ func TestClusterCommands(t *testing.T) {
 	if out := run(ctx, "", "get", "/a", "--server", "127.0.0.1:"+client["2"]); out.code != 0 || out.out != "blue" {
 		t.Errorf("after the restore: %+v", out)
 	}
-	for { // once it is a member among others, it forgets that it was alone
+	poll.NoError(t, "the restored server forgets that it was alone", func() error {
 		id, err := os.ReadFile(filepath.Join(dir, "one", "identity"))
-		if err != nil || ctx.Err() != nil {
-			t.Fatalf("the restored server's identity is still %s (%v)", id, err)
+		if err != nil {
+			t.Fatal(err)
 		}
-		if !strings.Contains(string(id), "restored") {
-			break
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
+		return poll.Expect(!strings.Contains(string(id), "restored"), "its identity is %s", id)
+	})
 }
 
 func stop(t *testing.T, r *running) {
@@ -149,13 +146,8 @@ func stop(t *testing.T, r *running) {
 func awaitLeader(ctx context.Context, t *testing.T, addr string) {
 	t.Helper()
 	c := &admin.Client{Addr: addr}
-	for {
+	poll.NoError(t, addr+" leads", func() error {
 		s, err := c.Status(ctx)
-		if err == nil && s.Leads {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("%s does not lead", addr)
-		}
-	}
+		return poll.Expect(err == nil && s.Leads, "%+v, %v", s, err)
+	})
 }

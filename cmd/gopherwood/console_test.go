@@ -5,9 +5,9 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/poll"
 )
 
 // TestConsole: the admin port's root leads browsers to the console, and gives everybody else the plain list of pages, which is all
@@ -73,18 +73,13 @@ func TestConsole(t *testing.T) {
 // awaitGraphs waits for the first sample, which a server takes as soon as it has its data.
 func awaitGraphs(t *testing.T, c *http.Client, url string) {
 	t.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+	poll.NoError(t, "the overview's graphs have data", func() error {
 		resp, err := c.Get(url)
 		if err != nil {
 			t.Fatal(err)
 		}
 		b, err := io.ReadAll(resp.Body)
 		resp.Body.Close()
-		if strings.Contains(string(b), "Sessions, ensemble: now 0") {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("the overview's graphs have no data: %v, %s", err, b)
-		}
-	}
+		return poll.Expect(strings.Contains(string(b), "Sessions, ensemble: now 0"), "%v, %s", err, b)
+	})
 }

@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/fakezk"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -46,7 +47,7 @@ func TestInterruptedDeleteallSaysHowToRestore(t *testing.T) {
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	wait(t, "a transaction is not answered", stalled.Load)
+	poll.Until(t, "a transaction is not answered", stalled.Load)
 	if err := p.Process.Signal(os.Interrupt); err != nil {
 		t.Fatal(err)
 	}

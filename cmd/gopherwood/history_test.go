@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/poll"
 )
 
 // historyServer is a standalone server on which a test runs commands.
@@ -262,9 +263,9 @@ func TestHistoryFollow(t *testing.T) {
 		go func() {
 			code <- runTo(ctx, &out, &errs, "", append([]string{"history", "/a", "--follow"}, flags...)...)
 		}()
-		wait(t, "the start", func() bool { return strings.Contains(errs.String(), "Following") })
+		poll.Until(t, "the start", func() bool { return strings.Contains(errs.String(), "Following") })
 		s.do(meanwhile)
-		wait(t, until, func() bool { return strings.Contains(out.String(), until) })
+		poll.Until(t, until, func() bool { return strings.Contains(out.String(), until) })
 		interrupt()
 		if code := <-code; code != 0 {
 			t.Fatalf("exit code %d: %s", code, errs.String())

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/testenv"
 )
 
@@ -105,13 +106,11 @@ func TestEntryPoint(t *testing.T) {
 	go func() { ended <- server.Wait() }()
 	defer func() { _ = server.Process.Kill() }()
 
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(50 * time.Millisecond) {
-		if out, err := c.command("", "zkServer.sh", "status").Output(); err == nil && string(out) == "Mode: standalone\n" {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatalf("no server:\n%s", log.String())
-		}
+	if err := (poll.Options{}).Wait("the server serves", func() error {
+		out, err := c.command("", "zkServer.sh", "status").Output()
+		return poll.Expect(err == nil && string(out) == "Mode: standalone\n", "%q, %v", out, err)
+	}); err != nil {
+		t.Fatalf("%v\n%s", err, log.String())
 	}
 	for _, tt := range []struct {
 		stdin string
@@ -143,7 +142,7 @@ func TestEntryPoint(t *testing.T) {
 		if err != nil {
 			t.Errorf("stopped with %v:\n%s", err, log.String())
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(clitest.Patience):
 		t.Errorf("it did not stop:\n%s", log.String())
 	}
 }

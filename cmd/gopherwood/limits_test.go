@@ -19,6 +19,7 @@ import (
 	"gopherwood/internal/certs/certtest"
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/poll"
 )
 
 // serveOnLoopback starts a server, and waits until its admin port says that it is ready. Unlike newHistoryServer, it
@@ -36,7 +37,7 @@ func serveOnLoopback(t *testing.T, by *http.Client, scheme string, flags ...stri
 
 func awaitReady(t *testing.T, by *http.Client, admin string) {
 	t.Helper()
-	wait(t, admin+" is ready", func() bool {
+	poll.Until(t, admin+" is ready", func() bool {
 		resp, err := by.Get(admin + "/readyz")
 		return err == nil && resp.Body.Close() == nil && resp.StatusCode == http.StatusOK
 	})

@@ -17,8 +17,12 @@ import (
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/shell"
 	"gopherwood/internal/fakezk"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/testenv"
 )
+
+// promptly bounds the cleanup after a command, which must not wait for a process or a session to end by itself.
+var promptly = poll.Options{Timeout: 10 * time.Second}
 
 func TestLockCodes(t *testing.T) {
 	s := clitest.FakeServer(t)
@@ -65,7 +69,7 @@ func TestLockCodes(t *testing.T) {
 			}
 		})
 	}
-	wait(t, "one session is left", func() bool { return s.Sessions() == 1 })
+	promptly.Until(t, "one session is left", func() bool { return s.Sessions() == 1 })
 }
 
 // program is this program in a process of its own.
@@ -82,15 +86,6 @@ func codeOf(p *exec.Cmd) int {
 		return shell.ExitSignal + int(s.Signal())
 	}
 	return p.ProcessState.ExitCode()
-}
-
-func wait(t *testing.T, what string, f func() bool) {
-	t.Helper()
-	for until := time.Now().Add(10 * time.Second); !f(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(until) {
-			t.Fatal("not in time: " + what)
-		}
-	}
 }
 
 // hasGone says whether a process has gone.
@@ -123,13 +118,13 @@ func TestLockSignals(t *testing.T) {
 				t.Fatal(err)
 			}
 			var pids []string
-			wait(t, "the command runs", func() bool {
+			poll.Until(t, "the command runs", func() bool {
 				b, _ := os.ReadFile(file)
 				pids = strings.Fields(string(b))
 				return len(pids) == 2
 			})
 			tt.do(s, p.Process)
-			wait(t, "both processes are gone", func() bool { return hasGone(pids[0]) && hasGone(pids[1]) })
+			promptly.Until(t, "both processes are gone", func() bool { return hasGone(pids[0]) && hasGone(pids[1]) })
 			_ = p.Process.Signal(syscall.SIGCONT) // it may have ended
 			_ = p.Wait()
 			if code := codeOf(p); code != tt.code {
@@ -178,7 +173,7 @@ func TestLockWaitInterrupted(t *testing.T) {
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	wait(t, "it waits", waiting(2))
+	poll.Until(t, "it waits", waiting(2))
 	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
@@ -186,7 +181,7 @@ func TestLockWaitInterrupted(t *testing.T) {
 	if code := codeOf(p); code != 143 {
 		t.Errorf("exit code %d", code)
 	}
-	wait(t, "its node is gone", waiting(1))
+	promptly.Until(t, "its node is gone", waiting(1))
 }
 
 func TestElectSeen(t *testing.T) {
@@ -195,7 +190,7 @@ func TestElectSeen(t *testing.T) {
 	if err := p.Start(); err != nil {
 		t.Fatal(err)
 	}
-	wait(t, "it leads", func() bool { return run(t.Context(), "", "elect", "/e", "--who").out == "here:1\n" })
+	poll.Until(t, "it leads", func() bool { return run(t.Context(), "", "elect", "/e", "--who").out == "here:1\n" })
 	if got := run(t.Context(), "", "elect", "/e", "--who", "--json"); !strings.HasPrefix(got.out, `{"data":"here:1","token":`) {
 		t.Errorf("%+v", got)
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -88,11 +89,10 @@ func (h *host) start() { h.run = launch(h.t, "serve", "--config", filepath.Join(
 // await waits until srvr says this mode.
 func (h *host) await(mode string) {
 	h.t.Helper()
-	for end := time.Now().Add(clitest.Patience); awaitMode(h.t, h.clients) != mode; time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			h.t.Fatalf("%s is a %s, want a %s", h.line, awaitMode(h.t, h.clients), mode)
-		}
-	}
+	poll.NoError(h.t, h.line+" is a "+mode, func() error {
+		got := awaitMode(h.t, h.clients)
+		return poll.Expect(got == mode, "it is a %s", got)
+	})
 }
 
 // listed is the file that zoo.cfg names.
@@ -123,11 +123,10 @@ func TestReconfigBeforeTheStart(t *testing.T) {
 			t.Fatalf("adding %s: %v\n%s", h.line, code, config)
 		}
 	}
-	for end := time.Now().Add(clitest.Patience); !strings.Contains(one.listed(), three.line); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("the file says\n%s", one.listed())
-		}
-	}
+	poll.NoError(t, "the file lists server 3", func() error {
+		listed := one.listed()
+		return poll.Expect(strings.Contains(listed, three.line), "it says\n%s", listed)
+	})
 	stop(t, one.run) // it comes back with a list of three, and is still enough
 	one.start()
 	one.await("leader")

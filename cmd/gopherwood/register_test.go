@@ -11,6 +11,7 @@ import (
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/cli/shell"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -31,19 +32,19 @@ func TestRegister(t *testing.T) {
 		t.Fatal(err)
 	}
 	list := func() string { return run(t.Context(), "", "services", "web").out }
-	wait(t, "it is looked at", func() bool { return s.Connections() == 1 })
+	poll.Until(t, "it is looked at", func() bool { return s.Connections() == 1 })
 	if got := run(t.Context(), "", "services", "web"); got.code != cliutil.ExitNoNode {
 		t.Errorf("it is registered before it is well: %+v", got)
 	}
 	there := func() bool { return strings.Contains(list(), addr+"  up     v2") }
 	well.Store(true)
-	wait(t, "it is registered", there)
+	poll.Until(t, "it is registered", there)
 	well.Store(false)
-	wait(t, "it is taken out", func() bool { return !there() })
+	poll.Until(t, "it is taken out", func() bool { return !there() })
 	well.Store(true)
-	wait(t, "it is registered again", there)
+	poll.Until(t, "it is registered again", there)
 	s.ExpireAll()
-	wait(t, "it is registered with another session", there)
+	poll.Until(t, "it is registered with another session", there)
 	if got := run(t.Context(), "", "services"); !strings.Contains(got.out, "web   1   1    curator") {
 		t.Errorf("%+v", got)
 	}
@@ -108,5 +109,7 @@ func TestRegisterChecksSecureInstanceByHTTPS(t *testing.T) {
 		_ = p.Process.Signal(syscall.SIGTERM)
 		_ = p.Wait()
 	}()
-	wait(t, "it is registered", func() bool { return strings.Contains(run(t.Context(), "", "services", "web").out, addr) })
+	poll.Until(t, "it is registered", func() bool {
+		return strings.Contains(run(t.Context(), "", "services", "web").out, addr)
+	})
 }

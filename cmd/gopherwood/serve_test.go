@@ -10,12 +10,12 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"gopherwood/client"
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/migration/migrate"
+	"gopherwood/internal/poll"
 )
 
 // running is a command at work in this process.
@@ -51,22 +51,15 @@ func modeOf(ctx context.Context, addr string) string {
 }
 
 // awaitMode waits until the server at addr says that it serves.
-func awaitMode(t *testing.T, addr string) string {
+func awaitMode(t *testing.T, addr string) (mode string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), clitest.Patience)
-	defer cancel()
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		if mode := modeOf(ctx, addr); mode != "" && mode != "looking" {
-			return mode
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			t.Fatalf("%s does not serve", addr)
-		}
-	}
+	poll.NoError(t, addr+" serves", func() error {
+		ctx, cancel := context.WithTimeout(t.Context(), clitest.Patience)
+		defer cancel()
+		mode = modeOf(ctx, addr)
+		return poll.Expect(mode != "" && mode != "looking", "its mode is %q", mode)
+	})
+	return mode
 }
 
 // TestServe starts a server, looks at its ports, and tells it to stop; a second one on its directory, or on its port,
@@ -129,27 +122,22 @@ func TestServeThree(t *testing.T) {
 			"--client-address", "127.0.0.1", "--client-port", clients[i], "--admin-port", "0", "--data-dir", filepath.Join(dir, strconv.Itoa(i))))
 	}
 	leader := -1
-	for end := time.Now().Add(clitest.Patience); leader < 0; { // between two looks another one may have taken over
+	leads := func(port string) bool { return awaitMode(t, "127.0.0.1:"+port) == "leader" }
+	poll.Until(t, "a server leads", func() bool { // between two looks another one may have taken over
 		for i := range 3 {
-			if awaitMode(t, "127.0.0.1:"+clients[i]) == "leader" {
+			if leads(clients[i]) {
 				leader = i
 			}
 		}
-		if time.Now().After(end) {
-			t.Fatal("nobody leads")
-		}
-	}
+		return leader >= 0
+	})
 	servers[leader].cancel()
 	if err := <-servers[leader].done; err != nil {
 		t.Error(err)
 	}
 	servers = slices.Delete(servers, leader, leader+1)
 	clients = slices.Delete(clients, leader, leader+1)
-	for end := time.Now().Add(clitest.Patience); awaitMode(t, "127.0.0.1:"+clients[0]) != "leader" && awaitMode(t, "127.0.0.1:"+clients[1]) != "leader"; {
-		if time.Now().After(end) {
-			t.Fatal("nobody took over")
-		}
-	}
+	poll.Until(t, "another server takes over", func() bool { return leads(clients[0]) || leads(clients[1]) })
 	for _, s := range servers {
 		s.cancel()
 	}

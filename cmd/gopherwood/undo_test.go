@@ -6,12 +6,13 @@ import (
 	"time"
 
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/poll"
 )
 
 // timeAfterAll is a time that separates the writes so far from those to come.
 func (s *historyServer) timeAfterAll() string {
 	now := time.Now()
-	wait(s.t, "the next millisecond", func() bool { return time.Now().UnixMilli() > now.UnixMilli() })
+	poll.Until(s.t, "the next millisecond", func() bool { return time.Now().UnixMilli() > now.UnixMilli() })
 	return now.Format(time.RFC3339Nano)
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -37,12 +38,12 @@ func TestWatchExec(t *testing.T) {
 	go func() {
 		done <- runTo(ctx, log, log, "", "watch", "/w", "--exec", "--", "sh", "-c", "echo begin; cat; sleep 0.02; echo end; exit 5")
 	}()
-	wait(t, "it runs at the start", func() bool { return text() == "begin\n"+ended })
+	poll.Until(t, "it runs at the start", func() bool { return text() == "begin\n"+ended })
 	for range changes {
 		s.Do(zk.OpSetData, "/w", "x")
 		time.Sleep(time.Millisecond)
 	}
-	wait(t, "it has run for all changes", func() bool {
+	poll.Until(t, "it has run for all changes", func() bool {
 		return strings.Count(text(), "NodeDataChanged /w") == changes && strings.HasSuffix(text(), ended)
 	})
 	runs := strings.Count(text(), "begin")
@@ -69,7 +70,7 @@ func TestWatchExecEnds(t *testing.T) {
 	}
 	done := make(chan outcome)
 	go func() { done <- run(t.Context(), "", "watch", "/w", "-n", "2", "--exec", "--", "cat") }()
-	wait(t, "it watches", func() bool { return s.Connections() == 1 && len(s.Log()) > 0 })
+	poll.Until(t, "it watches", func() bool { return s.Connections() == 1 && len(s.Log()) > 0 })
 	for i := 0; ; i++ {
 		select {
 		case got := <-done:

@@ -14,6 +14,7 @@ import (
 	"gopherwood/examples/fsmaster/core"
 	"gopherwood/examples/fsmaster/fsclient"
 	"gopherwood/examples/fsmaster/stage"
+	"gopherwood/internal/poll"
 )
 
 // newStage builds the binaries and starts a ZooKeeper of one server.
@@ -22,7 +23,7 @@ func newStage(t *testing.T) (*stage.Stage, context.Context) {
 	if os.Getenv("GOPHERWOOD_E2E") == "" {
 		t.Skip("it starts processes; set GOPHERWOOD_E2E=1")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Scale(3*time.Minute))
 	t.Cleanup(cancel)
 	s, err := stage.New(t.TempDir())
 	if err != nil {

@@ -6,7 +6,6 @@ package poll
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -45,12 +44,7 @@ func NoError(t TB, what string, check func() error) {
 // Until is like the function [Until], with these options.
 func (o Options) Until(t TB, what string, holds func() bool) {
 	t.Helper()
-	o.NoError(t, what, func() error {
-		if !holds() {
-			return errors.New("the condition is still false")
-		}
-		return nil
-	})
+	o.NoError(t, what, func() error { return Expect(holds(), "the condition is still false") })
 }
 
 // NoError is like the function [NoError], with these options.
@@ -77,6 +71,14 @@ func (o Options) Wait(what string, check func() error) error {
 		}
 		time.Sleep(cmp.Or(o.Interval, backoff))
 	}
+}
+
+// Expect returns nil if ok, and otherwise an error that describes the current state. It is for the end of a check.
+func Expect(ok bool, format string, args ...any) error {
+	if ok {
+		return nil
+	}
+	return fmt.Errorf(format, args...)
 }
 
 // Timeout returns the default timeout, scaled, for a context, select or socket deadline that guards against a hang.

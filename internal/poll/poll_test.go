@@ -31,7 +31,7 @@ func TestTimeoutReportsLastState(t *testing.T) {
 		var r recorder
 		calls := 0
 		options := Options{Timeout: 5 * time.Second, Interval: time.Second}
-		options.NoError(&r, "a leader", func() error { calls++; return fmt.Errorf("state %d", calls) })
+		options.NoError(&r, "a leader", func() error { calls++; return Expect(false, "state %d", calls) })
 		if want := `timed out after 10s waiting for "a leader": state 11`; r.failure != want {
 			t.Errorf("got %q, want %q", r.failure, want)
 		}

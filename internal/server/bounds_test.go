@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
@@ -220,9 +221,8 @@ func TestInputBound(t *testing.T) {
 	first, second, third := e.client(0), e.client(0), e.client(0)
 	before := s.stats.RecvBytes.Load()
 	first.write(big[:140<<10])
-	for s.stats.RecvBytes.Load() < before+140<<10 { // until its buffer does not grow any more: it must not be the one that meets the bound
-		time.Sleep(time.Millisecond)
-	}
+	// Its buffer must stop growing first, so that it is not the one that meets the bound.
+	poll.Until(t, "the first part is read", func() bool { return s.stats.RecvBytes.Load() >= before+140<<10 })
 	second.nc.Write(big[:140<<10])
 	second.ended()
 	first.write(big[140<<10:])

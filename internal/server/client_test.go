@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -31,7 +32,7 @@ type rawClient struct {
 type record interface{ Append([]byte) []byte }
 
 // testDeadline ends a test that waits for something that does not come.
-const testDeadline = 20 * time.Second
+var testDeadline = poll.Scale(20 * time.Second)
 
 func newClient(t testing.TB, nc net.Conn) *rawClient {
 	if err := nc.SetDeadline(time.Now().Add(testDeadline)); err != nil && !errors.Is(err, io.ErrClosedPipe) {

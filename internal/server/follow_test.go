@@ -5,6 +5,7 @@ import (
 	"sync"
 	"testing"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/state/leadership"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
@@ -51,7 +52,7 @@ func TestSessionFollowsItsConnection(t *testing.T) {
 		defer close(done)
 		b.connect()
 	}()
-	eventually(t, func() bool {
+	poll.Until(t, "the new connection waits", func() bool {
 		for _, c := range s.conns() {
 			c.mu.Lock()
 			waits, isOpen := c.waitFor == waitEnded, c.state == stateOpen
@@ -87,7 +88,7 @@ func TestOutstandingAuth(t *testing.T) {
 	c.write(frames)
 	s := e.members[0].server
 	of := s.conns()[0]
-	eventually(t, func() bool {
+	poll.Until(t, "the connection stops reading", func() bool {
 		if n := s.Load().Longest; n > 5 {
 			t.Fatalf("%d requests wait, the bound is 5", n)
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/member"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server/audit"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
@@ -412,7 +413,11 @@ func TestKeeperReadsAreLinearizable(t *testing.T) {
 		c := e.greeted(0, advertised)
 		e.hold()
 		c.send(op, r)
-		eventually(t, func() bool { e.mu.Lock(); defer e.mu.Unlock(); return len(e.log) == 1 }) // its barrier
+		poll.Until(t, "the barrier is proposed", func() bool { // its barrier
+			e.mu.Lock()
+			defer e.mu.Unlock()
+			return len(e.log) == 1
+		})
 		e.release()
 		if h, _ := c.reply(); h.Err != zk.OK {
 			t.Errorf("%v: %v", op, h.Err)

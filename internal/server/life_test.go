@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
 	"gopherwood/zk"
@@ -154,9 +154,7 @@ func TestEarlyClientWaits(t *testing.T) {
 	e := newEnsemble(t, 1, nil)
 	s := e.members[0].server
 	early := newClient(t, e.dial(0))
-	for len(s.conns()) == 0 {
-		runtime.Gosched()
-	}
+	poll.Until(t, "the connection is accepted", func() bool { return len(s.conns()) > 0 })
 	e.do(func() {
 		if err := s.Restore(&snapshot); err != nil {
 			t.Error(err)

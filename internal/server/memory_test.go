@@ -12,6 +12,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/member"
 	"gopherwood/internal/memlimit"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/virtualtime"
 	"gopherwood/internal/wire"
@@ -107,7 +108,7 @@ func TestMemoryFullRefusesOnlyGrowth(t *testing.T) {
 	}
 	e.hold() // so each refusal is decided before the writes that precede it are applied
 	c.write(pipeline)
-	eventually(t, func() bool { return e.memoryOf(0).Refused > 0 })
+	poll.Until(t, "a write is refused", func() bool { return e.memoryOf(0).Refused > 0 })
 	e.release()
 	for i, s := range steps {
 		h, d := c.reply()

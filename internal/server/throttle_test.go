@@ -7,23 +7,11 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
-
-// eventually waits until something holds that goroutines of the server bring about.
-func eventually(t *testing.T, holds func() bool) {
-	t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for n := 0; !holds(); n++ {
-		if n > 20_000 {
-			t.Fatal("it never holds")
-		}
-		<-tick.C
-	}
-}
 
 func TestTokens(t *testing.T) {
 	b := newTokens(Throttle{Tokens: 3, FillTimeMs: 10, FillCount: 1}, false)
@@ -97,11 +85,11 @@ func TestTurns(t *testing.T) {
 	for i, c := range []*rawClient{first, second, gone, third} {
 		c.send(zk.OpCreate, createReq("/n-", "", zk.ModePersistentSequential))
 		e.await(1)
-		eventually(t, func() bool { return waiting() == i })
+		poll.Until(t, "the client waits", func() bool { return waiting() == i })
 	}
 	s.sessionConn(gone.session).kill(reasonQuiet)
 	gone.ended()
-	eventually(t, func() bool { return waiting() == 2 })
+	poll.Until(t, "two clients wait", func() bool { return waiting() == 2 })
 	e.release()
 	for i, c := range []*rawClient{first, second, third} {
 		_, d := c.reply()
@@ -124,7 +112,11 @@ func TestWaitedTooLong(t *testing.T) {
 	e.await(1)
 	second.send(zk.OpCreate, createReq("/b", "", zk.ModePersistent))
 	s := e.members[0].server
-	eventually(t, func() bool { s.turns.mu.Lock(); defer s.turns.mu.Unlock(); return len(s.turns.waiting) == 1 })
+	poll.Until(t, "one client waits", func() bool {
+		s.turns.mu.Lock()
+		defer s.turns.mu.Unlock()
+		return len(s.turns.waiting) == 1
+	})
 	e.release()
 	if h, _ := second.reply(); h.Err != zk.ErrThrottledOp {
 		t.Errorf("%v", h.Err)
@@ -146,9 +138,9 @@ func TestGlobalOutstanding(t *testing.T) {
 	for range 5 {
 		a.send(zk.OpCreate, createReq("/n-", "", zk.ModePersistentSequential))
 	}
-	eventually(t, func() bool { return s.outstanding.Load() == 3 })
+	poll.Until(t, "three requests are outstanding", func() bool { return s.outstanding.Load() == 3 })
 	b.send(zk.OpCreate, createReq("/b", "", zk.ModePersistent))
-	eventually(t, func() bool { return s.outstanding.Load() == 4 })
+	poll.Until(t, "four requests are outstanding", func() bool { return s.outstanding.Load() == 4 })
 	e.release()
 	for range 5 {
 		if h, _ := a.reply(); h.Err != zk.OK {
@@ -193,9 +185,13 @@ func TestBusyServerKeepsSessions(t *testing.T) {
 	e.noSync = true
 	e.mu.Unlock()
 	working.send(zk.OpSync, &wire.SyncRequest{Path: "/"}) // takes the only turn
-	eventually(t, func() bool { return s.outstanding.Load() == 1 })
+	poll.Until(t, "one request is outstanding", func() bool { return s.outstanding.Load() == 1 })
 	waiting.send(zk.OpCreate, createReq("/b", "", zk.ModePersistent))
-	eventually(t, func() bool { s.turns.mu.Lock(); defer s.turns.mu.Unlock(); return len(s.turns.waiting) == 1 })
+	poll.Until(t, "one client waits", func() bool {
+		s.turns.mu.Lock()
+		defer s.turns.mu.Unlock()
+		return len(s.turns.waiting) == 1
+	})
 	e.tick(50)
 	for at := int64(1000); at <= 30_000; at += 1000 { // the timeout is 10 s
 		s.Housekeep(time.Duration(s.now()))

@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/internal/certs"
 	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -273,11 +274,7 @@ func TestTLSSlow(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for end := time.Now().Add(testDeadline); s.stats.TLSHandshakes.Load() < 2; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the handshakes have not begun")
-		}
-	}
+	poll.Until(t, "the handshakes have begun", func() bool { return s.stats.TLSHandshakes.Load() >= 2 })
 	third := e.through(g)
 	if _, err := third.Write([]byte{0x16}); err != nil {
 		t.Fatal(err)
@@ -286,11 +283,7 @@ func TestTLSSlow(t *testing.T) {
 		t.Errorf("a third handshake at a time: %d, %v", n, err)
 	}
 	second.Close()
-	for end := time.Now().Add(testDeadline); s.stats.TLSHandshakes.Load() > 1; time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatal("the second handshake has not ended")
-		}
-	}
+	poll.Until(t, "the second handshake has ended", func() bool { return s.stats.TLSHandshakes.Load() <= 1 })
 	c := newClient(t, secureTest(e.through(g), g.source))
 	c.connect()
 	s.Housekeep(time.Duration(s.now()) + 2*time.Minute)

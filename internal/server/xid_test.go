@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
@@ -126,7 +127,7 @@ func TestXid64Refused(t *testing.T) {
 		if reply, err := io.ReadAll(c.nc); len(reply) != 0 || err != nil || e.sessions(0) != 0 {
 			t.Errorf("%s: reply %x, %v; %d sessions", hint, reply, err, e.sessions(0))
 		}
-		eventually(t, func() bool { return strings.Contains(log.String(), hint) })
+		poll.Until(t, "the hint is logged", func() bool { return strings.Contains(log.String(), hint) })
 	}
 }
 

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 // pair returns both ends of a loopback connection, wrapped.
@@ -91,7 +93,7 @@ func TestGiveUpOnWhoDoesNotRead(t *testing.T) {
 	if err := GiveUpAfter(a.(*conn).TCPConn, 500*time.Millisecond); err != nil {
 		t.Fatal(err)
 	}
-	if err := a.SetWriteDeadline(time.Now().Add(20 * time.Second)); err != nil {
+	if err := a.SetWriteDeadline(time.Now().Add(poll.Timeout())); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := a.Write(make([]byte, 64<<20)); !errors.Is(err, syscall.ETIMEDOUT) {

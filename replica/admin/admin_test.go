@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 	"gopherwood/replica"
 )
@@ -82,7 +84,7 @@ func ports(t *testing.T, n int) map[uint16]string {
 }
 
 func within(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout())
 	t.Cleanup(cancel)
 	return ctx
 }
@@ -90,33 +92,29 @@ func within(t *testing.T) context.Context {
 // leader waits for one and returns it.
 func leader(t *testing.T, servers []*service) *service {
 	t.Helper()
-	for ctx := within(t); ctx.Err() == nil; {
-		for _, s := range servers {
-			if st, err := s.admin.Status(ctx); err == nil && st.Leads {
-				return s
-			}
-		}
-	}
-	t.Fatal("no leader")
-	return nil
+	ctx, found := within(t), -1
+	poll.Until(t, "a server leads", func() bool {
+		found = slices.IndexFunc(servers, func(s *service) bool {
+			st, err := s.admin.Status(ctx)
+			return err == nil && st.Leads
+		})
+		return found >= 0
+	})
+	return servers[found]
 }
 
 // onLeader tries until the leader has done it: the leader may change in between, and a server may need a moment to catch
 // up.
 func onLeader(t *testing.T, servers []*service, do func(c *Client) error) {
 	t.Helper()
-	ctx := within(t)
-	var err error
-	for ctx.Err() == nil {
-		err = do(leader(t, servers).admin)
+	poll.NoError(t, "the leader accepts the request", func() error {
+		err := do(leader(t, servers).admin)
 		var e *Error
-		if !errors.As(err, &e) || !e.NotLeader() && e.Status != http.StatusConflict {
-			break
+		if err != nil && (!errors.As(err, &e) || (!e.NotLeader() && e.Status != http.StatusConflict)) {
+			t.Fatal(err)
 		}
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
+		return err
+	})
 }
 
 func kinds(s *Status) string {

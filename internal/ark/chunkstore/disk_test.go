@@ -12,12 +12,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/vfs"
 )
 
@@ -26,7 +26,7 @@ const target topology.TargetID = 7
 // openCaching opens a disk that caches so many rows; 0 is the default.
 func openCaching(t testing.TB, fs vfs.FS, rows int) (*Disk, error) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout())
 	defer cancel()
 	return Open(ctx, Config{Dir: "/d", FS: fs, Logger: slog.New(slog.DiscardHandler), CachedRows: rows})
 }
@@ -233,7 +233,7 @@ func TestPowerCuts(t *testing.T) {
 // before each change.
 func runWorkload(t *testing.T, mem *vfs.Mem) (durable, under map[chain.ChunkID][]byte, steps []int64) {
 	durable, under, steps = map[chain.ChunkID][]byte{}, map[chain.ChunkID][]byte{}, []int64{0}
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout())
 	defer cancel()
 	d, err := Open(ctx, Config{Dir: "/d", FS: mem, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {

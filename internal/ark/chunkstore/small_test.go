@@ -3,26 +3,21 @@ package chunkstore
 import (
 	"bytes"
 	"testing"
-	"time"
 
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/vfs"
 )
 
 // awaitSmallFlushed waits until all small data are in their blocks.
 func awaitSmallFlushed(t *testing.T, d *Disk) {
 	t.Helper()
-	for end := time.Now().Add(5 * time.Second); ; time.Sleep(time.Millisecond) {
+	poll.NoError(t, "small data are in their blocks", func() error {
 		d.mu.Lock()
 		n := len(d.small.data)
 		d.mu.Unlock()
-		if n == 0 {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%d data don't get to their blocks", n)
-		}
-	}
+		return poll.Expect(n == 0, "%d are not", n)
+	})
 }
 
 // TestSmallReplay: replaying small data from the log does not overwrite what has been appended since.

@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/poll"
 )
 
 // newCluster plays the servers of a cluster that has no chains yet. Server 1 is its metadata server.
@@ -31,20 +32,17 @@ func (c *newCluster) join(id, level uint16) {
 	c.beats[id] = &wire.Heartbeat{Server: id, Level: level, Disks: []wire.DiskState{{Disk: done.Disks[0]}}}
 }
 
-func (c *newCluster) await(holds func(*wire.Status) bool) *wire.Status {
-	for end := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
+func (c *newCluster) await(holds func(*wire.Status) bool) (s *wire.Status) {
+	c.t.Helper()
+	poll.Options{Interval: 10 * time.Millisecond}.NoError(c.t, "the expected status", func() error {
 		for _, beat := range c.beats {
 			code(c.t, c.link, wire.KindHeartbeat, beat)
 		}
-		s := &wire.Status{}
+		s = &wire.Status{}
 		_, err := c.link.Call(c.t.Context(), wire.KindStatus, nil, nil, s, nil)
-		if err == nil && holds(s) {
-			return s
-		}
-		if time.Now().After(end) {
-			c.t.Fatalf("timed out: %+v, %v", s, err)
-		}
-	}
+		return poll.Expect(err == nil && holds(s), "%+v, %v", s, err)
+	})
+	return s
 }
 
 func hasChains(s *wire.Status) bool { return len(s.Cluster.Chains) > 0 }

@@ -10,12 +10,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"gopherwood/internal/ark/codec"
 	"gopherwood/internal/ark/codec/codectest"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/vfs"
 	"gopherwood/internal/virtualtime"
 	"gopherwood/replica"
@@ -50,7 +50,7 @@ func startOn(fsys vfs.FS) (*Master, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), poll.Timeout())
 	defer cancel()
 	if err := m.r.Sync(ctx); err != nil {
 		return nil, errors.Join(err, m.Err(), m.Close())

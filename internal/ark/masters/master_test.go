@@ -6,10 +6,10 @@ import (
 	"log/slog"
 	"net"
 	"testing"
-	"time"
 
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/poll"
 	"gopherwood/replica"
 )
 
@@ -40,7 +40,7 @@ func startMaster(t *testing.T) (*Master, *wire.Link) {
 // code returns the refusal code of a request, or 99 if it succeeds.
 func code(t *testing.T, link *wire.Link, k wire.Kind, v any) wire.Code {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout())
 	defer cancel()
 	_, err := link.Call(ctx, k, v, nil, nil, nil)
 	var r *wire.Refusal

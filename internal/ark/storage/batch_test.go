@@ -66,7 +66,8 @@ func TestPieceStatuses(t *testing.T) {
 	for i := range 2*chunkstore.MaxBatch + 1 { // several waves
 		pieces, want = append(pieces, wire.Piece{Version: 1, Inode: 7, Offset: int64(99_000 - 701*i), Bytes: 1000 - i}), append(want, wire.PieceRead)
 	}
-	a.await("every piece has its status", func() bool { // on a busy machine the lease may lapse, or pieces be postponed
+	// On a busy machine the lease may lapse, or pieces be postponed.
+	promptly.Until(a, "every piece has its status", func() bool {
 		results, data, err := a.readPieces(&wire.ReadsRequest{Pieces: pieces})
 		if err != nil || len(results) != len(pieces) {
 			t.Fatalf("%d results, %v", len(results), err)
@@ -85,5 +86,5 @@ func TestPieceStatuses(t *testing.T) {
 		return slices.Equal(got, want)
 	})
 	disk := a.targets.get(id).disk
-	a.await("the read budget is free", func() bool { return disk.reads.TryAcquire(readBytes) })
+	promptly.Until(a, "the read budget is free", func() bool { return disk.reads.TryAcquire(readBytes) })
 }

@@ -27,7 +27,7 @@ func TestWrongClockEndsNoQuarantine(t *testing.T) {
 		}
 	}
 	a.cfg.Quarantine = time.Nanosecond
-	a.await("the quarantine ends", func() bool {
+	promptly.Until(a, "the quarantine ends", func() bool {
 		d.expireBy(&jumped)
 		return len(q.List("", "", 1)) == 0
 	})

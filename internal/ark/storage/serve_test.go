@@ -22,6 +22,7 @@ import (
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/vfs"
 )
 
@@ -38,8 +39,11 @@ type testServer struct {
 	stop  func()
 }
 
+// promptly times out before callTimeout, which must not be what makes a condition true.
+var promptly = poll.Options{Timeout: 20 * time.Second, Interval: time.Millisecond}
+
 // testTimeout bounds each wait in a test.
-const testTimeout = 20 * time.Second
+var testTimeout = poll.Scale(promptly.Timeout)
 
 // startTestServer starts a testServer.
 func startTestServer(t testing.TB) *testServer {
@@ -85,16 +89,6 @@ func startTestServerOn(t testing.TB, base vfs.FS, cachedRows int) *testServer {
 	})
 	t.Cleanup(a.stop)
 	return a
-}
-
-// await waits until a condition holds.
-func (a *testServer) await(what string, is func() bool) {
-	a.Helper()
-	for end := time.Now().Add(testTimeout); !is(); time.Sleep(time.Millisecond) {
-		if time.Now().After(end) {
-			a.Fatal("in vain: " + what)
-		}
-	}
 }
 
 // retry repeats a request as clients do, until the target serves it: on a busy machine its lease may lapse briefly.
@@ -200,8 +194,8 @@ func TestCloseWhilePurging(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.chain.Store(&topology.Chain{Version: 2, Members: []topology.Member{{Target: id}, {Target: topology.TargetOf(0, topology.SlotOf(2, 0))}}}) // the successor is offline
-	a.await("the target hears of it", func() bool { return a.targets.get(id).report().Chain == 2 })
-	a.await("somebody waits", func() bool {
+	promptly.Until(a, "the target hears of it", func() bool { return a.targets.get(id).report().Chain == 2 })
+	promptly.Until(a, "somebody waits", func() bool {
 		a.Post(wire.KindPurge, &wire.PurgeRequest{Inodes: []namespace.Inode{7}}, nil) // again, in case it was refused
 		target := a.targets.get(id)
 		target.mu.Lock()
@@ -228,7 +222,7 @@ func TestDiskFails(t *testing.T) {
 	if _, err := a.Call(ctx, wire.KindWrite, &wire.WriteRequest{Version: 1, Chunk: wire.ChunkID(7, 0), Sum: sum.Of(data)}, data, &w, nil); err != nil || w.Outcome != chain.Moved {
 		t.Errorf("outcome %d, %v", w.Outcome, err)
 	}
-	a.await("there is room again", func() bool { return a.writeBudget.TryAcquire(writeBytes) })
+	promptly.Until(a, "there is room again", func() bool { return a.writeBudget.TryAcquire(writeBytes) })
 	if err := a.Err(); !errors.Is(err, syscall.EIO) {
 		t.Errorf("the server says %v", err)
 	}
@@ -237,7 +231,7 @@ func TestDiskFails(t *testing.T) {
 // TestRepairOnFailedDisk: a failed disk can't store a repair, which must not be taken for the loss of all replicas.
 func TestRepairOnFailedDisk(t *testing.T) {
 	a := startTestServer(t)
-	a.await("the target is usable", func() bool { return a.targets.usable(id) != nil })
+	promptly.Until(a, "the target is usable", func() bool { return a.targets.usable(id) != nil })
 	target := a.targets.usable(id)
 	givesUp := func(chunk chain.ChunkID) bool {
 		(&repair{t: target, id: chunk, version: chain.Version{Chain: 1, Seq: 1}}).record(syscall.EIO)
@@ -251,7 +245,7 @@ func TestRepairOnFailedDisk(t *testing.T) {
 	}
 	a.disk.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: "blocks", Last: -1, Err: syscall.EIO})
 	data := make([]byte, 1<<20)
-	a.await("the disk fails", func() bool {
+	promptly.Until(a, "the disk fails", func() bool {
 		_, _ = a.Call(t.Context(), wire.KindWrite, &wire.WriteRequest{Version: 1, Chunk: wire.ChunkID(8, 0), Sum: sum.Of(data)}, data, &wire.WriteResponse{}, nil) // it fails
 		return target.disk.Disk.Err() != nil
 	})
@@ -265,7 +259,7 @@ func TestCopyWaits(t *testing.T) {
 	a := startTestServer(t)
 	from := topology.TargetOf(0, topology.SlotOf(2, 0))
 	a.chain.Store(&topology.Chain{Version: 2, Members: []topology.Member{{Target: from}, {Target: id, State: topology.Syncing}}})
-	a.await("the target hears of it", func() bool { return a.targets.get(id).report().Chain == 2 })
+	promptly.Until(a, "the target hears of it", func() bool { return a.targets.get(id).report().Chain == 2 })
 	a.disk.Add(&vfs.Rule{Ops: vfs.OpWrite, Path: "blocks", Last: -1, Err: syscall.ENOSPC}) // then it tries again
 	before := a.disk.Count(vfs.OpWrite)
 	data := make([]byte, 1<<20)
@@ -276,7 +270,7 @@ func TestCopyWaits(t *testing.T) {
 		}}, data, nil, nil)
 		answered <- err
 	}()
-	a.await("the disk has tried twice", func() bool { return a.disk.Count(vfs.OpWrite) > before+2 })
+	promptly.Until(a, "the disk has tried twice", func() bool { return a.disk.Count(vfs.OpWrite) > before+2 })
 	select {
 	case err := <-answered:
 		t.Errorf("there is an answer before the data are written: %v", err)

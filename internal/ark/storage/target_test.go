@@ -72,7 +72,7 @@ func startCold(t *testing.T) (*testServer, *hangingFS) {
 	a.stop()
 	a = startTestServerOn(t, fs, 1)
 	t.Cleanup(func() { close(fs.resume) })
-	a.await("the target has a lease", a.targets.get(id).current)
+	promptly.Until(a, "the target has a lease", a.targets.get(id).current)
 	return a, fs
 }
 
@@ -81,7 +81,7 @@ func (a *testServer) returns(what string, f func()) {
 	a.Helper()
 	var done atomic.Bool
 	go func() { f(); done.Store(true) }()
-	a.await(what, done.Load)
+	promptly.Until(a, what, done.Load)
 }
 
 // TestRowOnHungDisk: requests and messages that wait for a row block neither the target nor their budget.
@@ -96,13 +96,13 @@ func TestRowOnHungDisk(t *testing.T) {
 		})
 		target.receive(&chain.Message{Kind: chain.Update, Chunk: coldChunk}, func() { answers.Add(1) })
 	})
-	a.await("the row is being read", func() bool { return fs.waiting.Load() > 0 })
+	promptly.Until(a, "the row is being read", func() bool { return fs.waiting.Load() > 0 })
 	a.returns("the target reports", func() {
 		target.report()
 		target.renewLease(a.now(), heartbeat.Grant{Chain: a.chain.Load()}, time.Now().UnixMicro())
 		a.disks[0].state()
 	})
-	a.await("both are answered once the disk counts as hung", func() bool {
+	promptly.Until(a, "both are answered once the disk counts as hung", func() bool {
 		a.disks[0].hung.Store(true)
 		target.tick()
 		return answers.Load() == 2
@@ -116,12 +116,12 @@ func TestWaitingKeepsRow(t *testing.T) {
 	from := topology.TargetOf(0, topology.SlotOf(2, 0))
 	var received atomic.Bool
 	target.receive(&chain.Message{Kind: chain.Compare, Chain: 2, From: from, To: id, Seq: 1, Chunk: coldChunk}, func() { received.Store(true) })
-	a.await("the message is buffered", received.Load)
+	promptly.Until(a, "the message is buffered", received.Load)
 	target.request(other, func(chain.Answer) {}, func(_ *chain.Target, now int64, from any) {
 		from.(*call).at += testTimeout.Milliseconds() // it stays parked
 		target.submit(now, &clientWrite{call: from.(*call), WriteRequest: &wire.WriteRequest{Version: 2, Chunk: other, Change: chain.Change{Data: make([]byte, 1<<20)}}})
 	})
-	a.await("the write is parked", func() bool {
+	promptly.Until(a, "the write is parked", func() bool {
 		target.mu.Lock()
 		defer target.mu.Unlock()
 		return len(target.parked) == 1
@@ -146,7 +146,7 @@ func TestWaitingKeepsRow(t *testing.T) {
 		t.Error("a row has been evicted")
 	}
 	a.chain.Store(&topology.Chain{Version: 2, Members: []topology.Member{{Target: from}, {Target: id, State: topology.Syncing}}})
-	a.await("the rows are released", func() bool { return !inMemory(coldChunk) && !inMemory(other) })
+	promptly.Until(a, "the rows are released", func() bool { return !inMemory(coldChunk) && !inMemory(other) })
 }
 
 // TestUnreadableRow: a chunk whose row can't be read is not reported as absent.
@@ -159,5 +159,5 @@ func TestUnreadableRow(t *testing.T) {
 	if _, err := a.Call(ctx, wire.KindRead, &wire.ReadRequest{Version: 1, Chunk: coldChunk, Bytes: 1}, nil, &r, make([]byte, 1)); err != nil || r.Outcome != chain.Moved {
 		t.Errorf("%+v, %v", r, err)
 	}
-	a.await("the disk fails", func() bool { return a.Err() != nil })
+	promptly.Until(a, "the disk fails", func() bool { return a.Err() != nil })
 }

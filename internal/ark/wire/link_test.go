@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 // soon fails the test unless an event happens in time.
@@ -16,7 +18,7 @@ func soon(t *testing.T, what string, happens <-chan struct{}) {
 	t.Helper()
 	select {
 	case <-happens:
-	case <-time.After(5 * time.Second):
+	case <-time.After(poll.Scale(5 * time.Second)):
 		t.Fatal("not " + what)
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"gopherwood/internal/ark/buffer"
 	"gopherwood/internal/certs"
 	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/virtualtime"
 )
 
@@ -171,17 +172,13 @@ func TestServerRestart(t *testing.T) {
 		t.Skip(err) // another process has taken the port
 	}
 	serveOn(t, &Server{Serve: echo}, again)
-	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Scale(5*time.Second))
 	defer cancel()
 	for _, size := range []int{10, 1 << 20} {
-		for {
-			if _, err := l.Call(ctx, KindWrite, &note{}, make([]byte, size), &note{}, nil); err == nil {
-				break
-			} else if ctx.Err() != nil {
-				t.Fatal(err)
-			}
-			time.Sleep(dialPause / 10) // it remembers for a moment that the dial failed
-		}
+		poll.NoError(t, "the link reconnects", func() error { // it remembers for a moment that the dial failed
+			_, err := l.Call(ctx, KindWrite, &note{}, make([]byte, size), &note{}, nil)
+			return err
+		})
 	}
 }
 

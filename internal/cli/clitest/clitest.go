@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/certs/certtest"
 	"gopherwood/internal/fakezk"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 )
 
@@ -23,7 +24,7 @@ func SecretFile(t *testing.T, text string) string {
 }
 
 // Patience ends a test that waits for something that does not come.
-const Patience = 20 * time.Second
+var Patience = poll.Scale(20 * time.Second)
 
 // UnusedPort is a port that was free a moment ago.
 func UnusedPort(t *testing.T) string {

@@ -12,6 +12,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/servertest"
 	"gopherwood/replica/admin"
@@ -60,7 +61,7 @@ func TestEndSession(t *testing.T) {
 	idOf := func(c *client.Client) string { return fmt.Sprintf("%#x", uint64(c.SessionID())) }
 	expired := func(c *client.Client) {
 		t.Helper()
-		e.Until("the client is told", func() bool { return c.Err() != nil })
+		poll.Until(t, "the client is told", func() bool { return c.Err() != nil })
 		if !errors.Is(c.Err(), zk.ErrSessionExpired) {
 			t.Errorf("the client has ended with %v", c.Err())
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/poll"
 )
 
 type logLines chan string
@@ -30,9 +31,7 @@ func TestHangupDuringStartup(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(clitest.Patience); len(h.signals) == 0 && time.Now().Before(end); {
-		time.Sleep(time.Millisecond)
-	}
+	poll.Until(t, "the signal arrives", func() bool { return len(h.signals) > 0 })
 	lines := make(logLines, 2)
 	defer h.Serve([]Reloadable{
 		{Name: "users", Reload: func() error { return errors.New("line 3 is invalid") }},

@@ -232,7 +232,7 @@ func TestInboundIsBounded(t *testing.T) {
 	for range 3 {
 		idle = append(idle, dialRaw(t, a.addr()))
 	}
-	eventually(t, "full", func() bool {
+	guarded.Until(t, "full", func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		return len(a.accepted) == 3
@@ -240,7 +240,7 @@ func TestInboundIsBounded(t *testing.T) {
 	wantClosed(t, dialRaw(t, a.addr()))
 	a.log.wantLine(t, "refused", "connection limit reached (3 peer connections)")
 	idle[0].Close()
-	eventually(t, "room", func() bool {
+	guarded.Until(t, "room", func() bool {
 		a.mu.Lock()
 		defer a.mu.Unlock()
 		return len(a.accepted) == 2

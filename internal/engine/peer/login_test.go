@@ -103,7 +103,7 @@ func TestLoginStages(t *testing.T) {
 						return
 					}
 					receive(t, snapshots, "snapshot")
-					eventually(t, "an urgent connection", (*a.peers.Load())[2].urgent.connected)
+					guarded.Until(t, "an urgent connection", (*a.peers.Load())[2].urgent.connected)
 					a.Send(2, datagram("urgent"))
 					a.Send(2, &Message{Kind: KindJoin, From: id1, To: id2})
 					receive(t, b.messages, "message")

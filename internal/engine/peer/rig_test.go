@@ -18,10 +18,14 @@ import (
 	"go.uber.org/goleak"
 
 	"gopherwood/internal/member"
+	"gopherwood/internal/poll"
 )
 
 // guard is how long a test waits for what must happen before it calls it a failure. Nothing is asserted about times.
-const guard = 20 * time.Second
+var guard = poll.Scale(guarded.Timeout)
+
+// guarded times out before defaultSnapshotIdle, which must not be what makes a condition true.
+var guarded = poll.Options{Timeout: 20 * time.Second, Interval: time.Millisecond}
 
 func TestMain(m *testing.M) {
 	if addr := os.Getenv(victimEnv); addr != "" {
@@ -82,16 +86,6 @@ func receive[T any](t *testing.T, ch <-chan T, what string) T {
 	}
 }
 
-// eventually waits for a condition that no callback tells of.
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(guard); !cond(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("not %s after %v", what, guard)
-		}
-	}
-}
-
 // journal collects log lines.
 type journal struct {
 	mu sync.Mutex
@@ -113,7 +107,7 @@ func (j *journal) String() string {
 // wantLine waits for a line that has all the words.
 func (j *journal) wantLine(t *testing.T, words ...string) {
 	t.Helper()
-	eventually(t, fmt.Sprintf("a log line with %q", words), func() bool {
+	guarded.Until(t, fmt.Sprintf("a log line with %q", words), func() bool {
 		for line := range strings.Lines(j.String()) {
 			all := true
 			for _, w := range words {
@@ -171,11 +165,8 @@ func link(t testing.TB, members ...*rig) {
 			if server == m.cfg.ServerID {
 				continue
 			}
-			for deadline := time.Now().Add(guard); !m.Connected(server); time.Sleep(time.Millisecond) {
-				if time.Now().After(deadline) {
-					t.Fatalf("server %d is not connected to %d", m.cfg.ServerID, server)
-				}
-			}
+			what := fmt.Sprintf("server %d is connected to %d", m.cfg.ServerID, server)
+			guarded.Until(t, what, func() bool { return m.Connected(server) })
 		}
 	}
 }

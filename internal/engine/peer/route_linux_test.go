@@ -59,7 +59,7 @@ func TestMovedPeer(t *testing.T) {
 			resolve(b, noSuchHost)
 			a.SetPeers(map[uint16]string{2: "moved" + portOf(b)})
 			b.SetPeers(map[uint16]string{1: a.addr()})
-			eventually(t, "connected", func() bool { return a.Connected(2) })
+			guarded.Until(t, "connected", func() bool { return a.Connected(2) })
 			a.Send(2, numbered(1))
 			receive(t, b.messages, "message")
 			file := randomFile(100)
@@ -82,7 +82,7 @@ func TestLastIPs(t *testing.T) {
 	b.instances.admit(&inbound{hello: hello{from: 1, instance: Instance{ID: 1}}}) // its previous start
 	b.SetPeers(map[uint16]string{1: "moved" + portOf(a)})
 	a.SetPeers(map[uint16]string{2: "moved" + portOf(b)})
-	eventually(t, "connected", func() bool { return a.Connected(2) })
+	guarded.Until(t, "connected", func() bool { return a.Connected(2) })
 
 	late := start(t, 3, func(c *Config, _ *recorder) { c.LastIPs = a.LastIPs() })
 	late.created = late.created.Add(-lastIPLifetime)

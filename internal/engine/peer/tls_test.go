@@ -65,7 +65,7 @@ func TestTLSChangeOver(t *testing.T) {
 	secure := start(t, 3, withTLS(t, ca, ca, nil, func(c *TLS) { c.AlsoPlain = true }))
 	both.SetPeers(map[uint16]string{1: plain.addr(), 3: secure.addr()})
 	secure.SetPeers(map[uint16]string{2: both.addr()})
-	eventually(t, "connected", func() bool { return both.Connected(3) && secure.Connected(2) && both.Connected(1) })
+	guarded.Until(t, "connected", func() bool { return both.Connected(3) && secure.Connected(2) && both.Connected(1) })
 }
 
 // TestTLSRefused: a member that does not fit is refused, both sides say why, and nothing of it is delivered.

@@ -114,7 +114,7 @@ func TestPeerRestartsUnderAnotherID(t *testing.T) {
 	b.Close()
 	b.wantEvents(t, "down 1 1-a1")
 	a.wantEvents(t, "down 2 2-a2")
-	eventually(t, "disconnected", func() bool { return !a.Connected(2) })
+	guarded.Until(t, "disconnected", func() bool { return !a.Connected(2) })
 	again := start(t, 2, func(c *Config, _ *recorder) { c.RaftID, c.Listen = 2<<48|0xbb, b.addr() })
 	link(t, a, again)
 	a.wantEvents(t, "up 2 2-bb")
@@ -178,7 +178,7 @@ func TestPeerConnectsAgainDuringDeliver(t *testing.T) {
 	if _, err := first.Write(appendFrame(nil, numbered(1))); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the message in Deliver", a.atGate.Load)
+	guarded.Until(t, "the message in Deliver", a.atGate.Load)
 	second := dialRaw(t, a.addr())
 	h := hello{purpose: purposeMessages, from: 2, to: 1, identity: identity{raftID: 2<<48 | 0xbb, clusterID: 0xc1}}
 	if _, err := second.Write(appendHello(h)); err != nil {
@@ -233,10 +233,10 @@ func TestPeerProcessKilled(t *testing.T) {
 	}
 	a.SetPeers(map[uint16]string{2: addr})
 	a.wantEvents(t, "up 2 2-a2")
-	eventually(t, "connected", func() bool { return a.Connected(2) })
+	guarded.Until(t, "connected", func() bool { return a.Connected(2) })
 	victim.Process.Kill()
 	a.wantEvents(t, "down 2 2-a2")
-	eventually(t, "disconnected", func() bool { return !a.Connected(2) })
+	guarded.Until(t, "disconnected", func() bool { return !a.Connected(2) })
 	if a.Send(2, numbered(0)) {
 		t.Error("sent to a dead process")
 	}
@@ -253,7 +253,7 @@ func TestSetPeersMovesAndRemoves(t *testing.T) {
 	receive(t, old.messages, "message on the connection that there was")
 	old.Close()
 	moved.wantEvents(t, "up 1 1-a1")
-	eventually(t, "connected", func() bool { return a.Connected(2) })
+	guarded.Until(t, "connected", func() bool { return a.Connected(2) })
 	a.SetPeers(map[uint16]string{2: moved.addr()}) // no change: no new connection
 	if !a.Send(2, numbered(4)) {
 		t.Error("dropped")
@@ -273,7 +273,7 @@ func TestSetIdentity(t *testing.T) {
 	a.wantEvents(t, "up 2 none")
 	joiner.SetIdentity(2<<48|9, 0xc1)
 	a.wantEvents(t, "down 2 none", "up 2 2-9")
-	eventually(t, "connected", func() bool { return joiner.Connected(1) })
+	guarded.Until(t, "connected", func() bool { return joiner.Connected(1) })
 	joiner.SetIdentity(2<<48|9, 0xc1) // no change: no new connection
 	if !joiner.Send(1, numbered(1)) {
 		t.Error("dropped")
@@ -323,7 +323,7 @@ func TestBackPressure(t *testing.T) {
 	for i := range sent {
 		receive(t, b.messages, fmt.Sprintf("message %d of %d", i, sent))
 	}
-	eventually(t, "room again", func() bool { return a.Send(2, m) })
+	guarded.Until(t, "room again", func() bool { return a.Send(2, m) })
 	receive(t, b.messages, "message after the jam")
 }
 
@@ -378,7 +378,7 @@ func TestOneWriteForAllThatWaits(t *testing.T) {
 		}
 	})
 	a.SetPeers(map[uint16]string{2: b.addr()})
-	eventually(t, "connected", func() bool { return a.Connected(2) })
+	guarded.Until(t, "connected", func() bool { return a.Connected(2) })
 	receive(t, started, "version query")
 	receive(t, started, "handshake")
 	a.Send(2, numbered(0))
@@ -440,7 +440,7 @@ func TestHalfOpenConnectionIsGivenUp(t *testing.T) {
 	if h := receive(t, accepted, "connection"); h.from != 1 || h.to != 2 || h.raftID != id1 || h.clusterID != 0xc1 {
 		t.Errorf("hello %+v", h)
 	}
-	eventually(t, "connected", func() bool { return a.Connected(2) })
+	guarded.Until(t, "connected", func() bool { return a.Connected(2) })
 	for a.Send(2, &Message{Kind: KindApp, App: make([]byte, 4<<20)}) {
 	}
 	receive(t, accepted, "second connection")
@@ -530,7 +530,7 @@ func TestCloseAtAnyMoment(t *testing.T) {
 		a.SetPeers(peers)
 		b.SetPeers(peers)
 		if i%2 == 0 {
-			eventually(t, "connected", func() bool { return a.Connected(2) })
+			guarded.Until(t, "connected", func() bool { return a.Connected(2) })
 		}
 		var wg sync.WaitGroup
 		for range 3 {

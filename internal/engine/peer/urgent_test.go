@@ -29,7 +29,7 @@ func TestUrgentMessagesOvertake(t *testing.T) {
 	a, b := start(t, 1, nil), start(t, 2, func(c *Config, r *recorder) { c.Handler = holder{r, release} })
 	defer close(release)
 	link(t, a, b)
-	eventually(t, "an urgent connection", (*a.peers.Load())[2].urgent.connected)
+	guarded.Until(t, "an urgent connection", (*a.peers.Load())[2].urgent.connected)
 	a.Send(2, NewNotice(id1, 2, TopicProgress, nil))
 	for _, text := range []string{"first", "second"} {
 		a.Send(2, datagram(text))
@@ -81,11 +81,11 @@ func TestOlderPeerGetsOnlyWhatItReads(t *testing.T) {
 			t.Fatalf("hello %+v, %v", h, err)
 		}
 		conn.Write(appendAnswer(0, ""))
-		eventually(t, "sent", func() bool { return a.Send(2, datagram("urgent")) })
+		guarded.Until(t, "sent", func() bool { return a.Send(2, datagram("urgent")) })
 		if m, err := newFrameReader(conn).next(); err != nil || !bytes.Equal(m.App, []byte("urgent")) {
 			t.Fatalf("message %+v, %v", m, err)
 		}
 		conn.Close()
-		eventually(t, "disconnected", func() bool { return !a.Connected(2) })
+		guarded.Until(t, "disconnected", func() bool { return !a.Connected(2) })
 	}
 }

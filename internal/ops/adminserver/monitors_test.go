@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
 )
@@ -72,7 +73,7 @@ func TestRoleCounters(t *testing.T) {
 	}
 	zxid := leader.srv.Account().Zxid
 	for _, m := range r.members {
-		r.until("all have it", func() bool { return m.srv.Account().Zxid >= zxid })
+		poll.Until(r.t, "all have it", func() bool { return m.srv.Account().Zxid >= zxid })
 		mode := m.srv.Mode()
 		leads, votes := mode == "leader", mode != "observer"
 		for name, counts := range map[string]bool{
@@ -186,7 +187,7 @@ func TestReadOnlyLine(t *testing.T) {
 	for _, m := range r.members[1:] {
 		m.Close()
 	}
-	r.until("it is read-only", left.srv.IsReadOnly)
+	poll.Until(r.t, "it is read-only", left.srv.IsReadOnly)
 	for _, word := range []string{"srvr", "stat"} {
 		if got := r.word(left, word); !regexp.MustCompile(`^Zookeeper version: .*` + line + `(.*\n)*Mode: read-only\n`).MatchString(got) {
 			t.Errorf("%s:\n%s", word, got)

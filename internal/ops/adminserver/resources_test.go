@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/memlimit"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
 )
@@ -34,7 +35,7 @@ func TestMemoryFull(t *testing.T) {
 	c, small := r.client(m), r.backup(m)
 	r.create(c, "/filler", strings.Repeat("x", limit), zk.ModePersistent)
 	for _, m := range r.members {
-		r.until("all are full", func() bool { return r.metric(m, "memory_full") == 1 })
+		poll.Until(r.t, "all are full", func() bool { return r.metric(m, "memory_full") == 1 })
 		if data, most := r.metric(m, "memory_data_bytes"), r.metric(m, "memory_data_limit_bytes"); data < limit || most != limit {
 			t.Errorf("%v of %v bytes", data, most)
 		}
@@ -48,7 +49,7 @@ func TestMemoryFull(t *testing.T) {
 	if err := c.Delete(t.Context(), "/filler", client.AnyVersion); err != nil {
 		t.Fatal(err)
 	}
-	r.until("there is room", func() bool { return r.metric(m, "memory_full") == 0 })
+	poll.Until(r.t, "there is room", func() bool { return r.metric(m, "memory_full") == 0 })
 	if w := m.ask("POST", "/commands/restore", anyBody, bytes.NewReader(small)); w.Code != http.StatusOK {
 		t.Errorf("restore with room: %d %s", w.Code, w.Body)
 	}

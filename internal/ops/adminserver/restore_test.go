@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
@@ -47,7 +48,7 @@ func TestRestore(t *testing.T) {
 		t.Fatalf("%d %s, want %s", w.Code, w.Body, want)
 	}
 	for _, m := range r.members {
-		r.until("all have the restored state", func() bool {
+		poll.Until(r.t, "all have the restored state", func() bool {
 			there, later := false, false
 			m.srv.Read(func(t *tree.Tree) {
 				_, _, _, there = t.WatchState("/big2")

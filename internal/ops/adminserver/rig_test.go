@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gopherwood/client"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/servertest"
 	"gopherwood/replica"
@@ -56,16 +57,10 @@ func newRigWith(t *testing.T, n, observers int, change func(*server.Config, *Con
 	return r
 }
 
-// until waits for something that comes by itself.
-func (r *rig) until(what string, holds func() bool) {
-	r.t.Helper()
-	r.ensemble.Until(what, holds)
-}
-
 // synced waits until the leader knows that so many others have what it has: a majority is enough for an answer.
 func (r *rig) synced(leader *rigMember, others float64) {
 	r.t.Helper()
-	r.until("the others have everything", func() bool { return r.metric(leader, "synced_followers") == others })
+	poll.Until(r.t, "the others have everything", func() bool { return r.metric(leader, "synced_followers") == others })
 }
 
 // leader and follower are one of each.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
 )
@@ -20,7 +21,7 @@ func TestSequenceMetrics(t *testing.T) {
 		if w := m.ask("POST", "/commands/restore", anyBody, bytes.NewReader(snapshot)); w.Code != 200 {
 			t.Fatal(w.Code, w.Body)
 		}
-		r.until("the level is active", func() (active bool) {
+		poll.Until(r.t, "the level is active", func() (active bool) {
 			m.srv.Read(func(t *tree.Tree) { active = t.Level() == tree.LevelSequence })
 			return active
 		})

@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/poll"
 )
 
 // The first request reaches a leader that has not noticed its loss, the second a server without a leader. Neither counts
@@ -23,6 +25,6 @@ func TestSnapshotNeedsQuorum(t *testing.T) {
 			!strings.Contains(body, "gopherwood cluster recover") || !strings.Contains(body, "gopherwood cluster backup --allow-stale") {
 			t.Fatalf("%d %q", w.Code, body)
 		}
-		r.until("the leader steps down", func() bool { return !survivor.srv.HasLeader() })
+		poll.Until(r.t, "the leader steps down", func() bool { return !survivor.srv.HasLeader() })
 	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/internal/migration/zab"
 	"gopherwood/internal/migration/zkdata"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
 	"gopherwood/zk"
@@ -46,7 +47,7 @@ func (r *rig) takeOver(source string) *rigMember {
 			r.t.Errorf("after command %d /migration has %s, want the state %s", c.Kind, got, states[c.Kind])
 		}
 	}
-	r.until("all know it", func() bool {
+	poll.Until(r.t, "all know it", func() bool {
 		for _, m := range r.members {
 			if _, _, may := m.srv.Migration().Standby(); !may {
 				return false
@@ -103,9 +104,11 @@ func TestStandbyMetrics(t *testing.T) {
 	r.follow(leader, 1)
 	r.follow(r.follower(), 3)
 	for m, key := range map[*rigMember]string{leader: "1", r.follower(): "3"} {
-		r.until("it follows", func() bool { return strings.Contains(m.get("/metrics"), `standby_follows{key="`+key+`"} 1`) })
+		poll.Until(r.t, "it follows", func() bool {
+			return strings.Contains(m.get("/metrics"), `standby_follows{key="`+key+`"} 1`)
+		})
 		r.create(r.client(m), "/"+key, "", zk.ModePersistent)
-		r.until("it has everything", func() bool { return r.metric(m, `standby_behind{key="`+key+`"}`) == 0 })
+		poll.Until(r.t, "it has everything", func() bool { return r.metric(m, `standby_behind{key="`+key+`"}`) == 0 })
 		if s := r.metric(m, `standby_silence_seconds{key="`+key+`"}`); s < 0 || s > 10 {
 			t.Errorf("heard %v s ago", s)
 		}

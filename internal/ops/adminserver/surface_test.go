@@ -17,9 +17,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
 )
@@ -45,7 +45,7 @@ type surface struct {
 func useLikeClients(t *testing.T, addr string) {
 	t.Helper()
 	connect := func() *client.Client {
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), poll.Timeout())
 		defer cancel()
 		c, err := client.Connect(ctx, addr, client.Options{})
 		if err != nil {
@@ -289,7 +289,9 @@ func TestSurface(t *testing.T) {
 			})
 			m := r.which(role)
 			useLikeClients(t, m.addr)
-			r.until("the leader has written /zookeeper/config", func() bool { return servers == 1 || m.srv.EnsembleConfig() != "" })
+			poll.Until(r.t, "the leader has written /zookeeper/config", func() bool {
+				return servers == 1 || m.srv.EnsembleConfig() != ""
+			})
 			metrics := m.get("/metrics") // some words reset them
 			got, err := r.surfaceOf(m).names()
 			if err != nil {

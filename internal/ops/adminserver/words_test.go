@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
 )
@@ -16,7 +17,9 @@ func TestFourLetterWords(t *testing.T) {
 	c := r.client(leader)
 	r.create(c, "/a", "x", zk.ModeEphemeral)
 	r.watch(c, "/a")
-	r.until("the members' addresses are written", func() bool { return strings.Count(leader.srv.EnsembleConfig(), ";127.0.0.1:") == 3 })
+	poll.Until(r.t, "the members' addresses are written", func() bool {
+		return strings.Count(leader.srv.EnsembleConfig(), ";127.0.0.1:") == 3
+	})
 	r.synced(leader, 2)
 	for word, want := range map[string]string{
 		"ruok": `^imok$`,

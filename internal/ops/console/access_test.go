@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sasl"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
@@ -35,7 +36,9 @@ func TestAccess(t *testing.T) {
 	session := "clients?session=" + sessionID(c.SessionID())
 	s := r.sites[0]
 	him, other := s.loggedIn(t, bob), s.browser(t)
-	r.Until("the locks are known", func() bool { return strings.Contains(him.get("locks").main(), "Locks and elections 3 ") })
+	poll.Until(r.t, "the locks are known", func() bool {
+		return strings.Contains(him.get("locks").main(), "Locks and elections 3 ")
+	})
 
 	for _, page := range []struct {
 		link  string
@@ -126,7 +129,9 @@ func TestEnforce(t *testing.T) {
 			r.Create(c, "/vault", "gold", zk.ModePersistent, acl)
 			r.Create(c, "/vault/x-lock-", "copper", zk.ModeEphemeralSequential, acl)
 			him, other := r.sites[0].loggedIn(t, bob), r.sites[0].browser(t)
-			r.Until("the lock is known", func() bool { return strings.Contains(him.get("locks").main(), "/vault") })
+			poll.Until(r.t, "the lock is known", func() bool {
+				return strings.Contains(him.get("locks").main(), "/vault")
+			})
 			for link, shown := range map[string]string{
 				"": "/vault", "tree": "vault", "tree?path=/vault": "gold", "data?path=/vault": "gold", "locks": "/vault", "locks?path=/vault": "copper",
 				"clients?session=" + sessionID(c.SessionID()): "/vault/x-lock-",

@@ -23,8 +23,8 @@ import (
 // four-letter words that monitors use, when somebody looks.
 type ensemble struct {
 	srv     *server.Server
-	figures poll[said]
-	clients poll[[]connection]
+	figures poller[said]
+	clients poller[[]connection]
 	rounds  rounds
 }
 
@@ -154,8 +154,8 @@ type answer[T any] struct {
 	err  error // why it has said nothing
 }
 
-// poll asks all members the same now and then, while somebody wants to know.
-type poll[T any] struct {
+// poller asks all members the same now and then, while somebody wants to know.
+type poller[T any] struct {
 	ask    func(ctx context.Context, id uint64, addr string) (T, error)
 	rounds *rounds
 
@@ -168,7 +168,7 @@ type poll[T any] struct {
 
 // get is the newest answers, and those before them. Nobody waits for new ones but who has none, and not for a member
 // that hangs.
-func (p *poll[T]) get(members map[uint64]string) (now, earlier map[uint64]answer[T]) {
+func (p *poller[T]) get(members map[uint64]string) (now, earlier map[uint64]answer[T]) {
 	p.mu.Lock()
 	old := time.Since(p.at) > 2*askEvery // nobody has looked for a while
 	if p.asking == nil && time.Since(p.at) >= askEvery && p.rounds.ctx.Err() == nil {
@@ -192,7 +192,7 @@ func (p *poll[T]) get(members map[uint64]string) (now, earlier map[uint64]answer
 }
 
 // round asks each member once.
-func (p *poll[T]) round(members map[uint64]string) {
+func (p *poller[T]) round(members map[uint64]string) {
 	ctx, cancel := context.WithTimeout(p.rounds.ctx, askTimeout)
 	defer cancel()
 	var wg sync.WaitGroup

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -72,12 +73,12 @@ func TestEnsemble(t *testing.T) {
 		clients[uint64(i+1)] = r.Client(s.Member, client.Options{})
 	}
 	b := asked.browser(t)
-	r.Until("a follower shows all servers", func() bool {
+	poll.Until(r.t, "a follower shows all servers", func() bool {
 		asked.forget()
 		main := text(b.get("").first("table"))
 		return strings.Count(main, " follower ")+strings.Count(main, " leader ") == 3 && strings.Count(main, "1.2.3") == 3 && strings.Contains(main, r.Members[0].Addr) && strings.Contains(main, r.Members[2].Addr)
 	})
-	r.Until("and all clients", func() bool {
+	poll.Until(r.t, "and all clients", func() bool {
 		asked.forget()
 		main := b.get("clients").main()
 		for id, c := range clients {
@@ -98,7 +99,9 @@ func TestEnsemble(t *testing.T) {
 	for _, m := range r.Members[1:] {
 		m.Close()
 	}
-	r.Until("the last one knows that it is alone", func() bool { return !left.Server.HasLeader() && !left.Server.IsServing() })
+	poll.Until(r.t, "the last one knows that it is alone", func() bool {
+		return !left.Server.HasLeader() && !left.Server.IsServing()
+	})
 	for i := range left.pages.pages {
 		link := link(&left.pages.pages[i])
 		quick := false
@@ -116,7 +119,7 @@ func TestEnsemble(t *testing.T) {
 			t.Errorf("%q takes too long", link)
 		}
 	}
-	r.Until("the overview says what is wrong", func() bool {
+	poll.Until(r.t, "the overview says what is wrong", func() bool {
 		left.forget()
 		main := b.get("").main()
 		return strings.Contains(main, "no quorum") && strings.Contains(main, "Server 2") && strings.Contains(main, "Server 3") && !strings.Contains(main, "Healthy")
@@ -142,7 +145,7 @@ func TestSilentMember(t *testing.T) {
 		return usual(ctx, id, addr)
 	}
 	b := s.browser(t)
-	r.Until("the overview tells of both", func() bool {
+	poll.Until(r.t, "the overview tells of both", func() bool {
 		main := b.get("").main()
 		return strings.Contains(main, "no response yet") && strings.Contains(main, "Server 3 : no response on client address") && !strings.Contains(main, "Healthy")
 	})

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/net/html"
 
 	"gopherwood/internal/ops/trend"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
 )
@@ -87,7 +88,7 @@ func TestGraphsOfServer(t *testing.T) {
 		for i := range 10 {
 			r.Create(c, fmt.Sprint("/secret", i), "", zk.ModePersistent, only(bob))
 		}
-		r.Until("the writes are counted", func() bool {
+		poll.Until(r.t, "the writes are counted", func() bool {
 			now := readingOf(s.Server)
 			return now.Requests >= first.Requests+10 && now.Writes.Count >= first.Writes.Count+10 && now.Writes.Sum > 0
 		})

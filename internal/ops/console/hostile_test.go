@@ -11,6 +11,7 @@ import (
 	"golang.org/x/net/html"
 
 	"gopherwood/client"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/webui"
 	"gopherwood/zk"
 )
@@ -138,7 +139,7 @@ func TestStoredTextStaysText(t *testing.T) {
 		t.Errorf("only %d texts can be names", len(sessions))
 	}
 	b := r.sites[0].browser(t)
-	r.Until("locks and services are known", func() bool {
+	poll.Until(r.t, "locks and services are known", func() bool {
 		return strings.Contains(b.get("locks").main(), fmt.Sprintf("elections %d ", len(sessions))) && r.sites[0].pages.Names.Account().Nodes == 2+5*len(hostile)
 	})
 

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/net/html"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/zk"
 )
@@ -34,7 +35,7 @@ func TestPages(t *testing.T) {
 	}
 	r.Create(c, "/controller", "{}", zk.ModeEphemeral)
 	b := r.sites[0].loggedIn(t, "bob:secret")
-	r.Until("the locks and services are known", func() bool {
+	poll.Until(r.t, "the locks and services are known", func() bool {
 		locks := b.get("locks").main()
 		return strings.Contains(locks, "/locks/a") && strings.Contains(locks, "/locks/b") && strings.Contains(locks, "/election") && strings.Contains(locks, "/controller") &&
 			strings.Contains(b.get("names").main(), "web")

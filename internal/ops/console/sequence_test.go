@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/tree/treetest"
@@ -19,7 +20,7 @@ func TestSequenceFinding(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		r.Until("the snapshot is restored", func() bool { return s.Server.Account().Zxid > 0 })
+		poll.Until(r.t, "the snapshot is restored", func() bool { return s.Server.Account().Zxid > 0 })
 		page := s.browser(t).get("/ui/").main()
 		if !strings.Contains(page, "is at 75%") || strings.Contains(page, "/busy-queue") == hidden {
 			t.Errorf("path hidden: %v\n%s", hidden, page)

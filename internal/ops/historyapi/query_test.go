@@ -13,6 +13,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/history/change"
 	"gopherwood/internal/historywire"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/journal"
 	"gopherwood/zk"
@@ -198,7 +199,7 @@ func TestWithoutQuorum(t *testing.T) {
 	r.Members[1].Close()
 	r.Members[2].Close()
 	r.refused(<-waiting, historywire.CodeUnavailable, "quorum")
-	r.Until("it has no leader", func() bool { return !r.Members[0].Server.HasLeader() })
+	poll.Until(r.t, "it has no leader", func() bool { return !r.Members[0].Server.HasLeader() })
 	r.refused(r.get("?path=/a&wait=1ns&after="+end), historywire.CodeUnavailable, "quorum")
 	for _, wait := range []string{"", "&wait=50s"} {
 		if got := summary(r.page(r.get("?path=/a&after=0" + wait))); got != "create /a" {

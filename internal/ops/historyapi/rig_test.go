@@ -16,6 +16,7 @@ import (
 	"gopherwood/history/change"
 	"gopherwood/internal/historywire"
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/servertest"
 	"gopherwood/zk"
@@ -70,7 +71,7 @@ func newRig(t *testing.T, o options) *rig {
 		},
 	})
 	t.Cleanup(r.api.Close)
-	r.Until("the history is readable", func() bool { _, err := r.api.ensemble(true); return err == nil })
+	poll.Until(r.t, "the history is readable", func() bool { _, err := r.api.ensemble(true); return err == nil })
 	return r
 }
 
@@ -165,7 +166,7 @@ func (r *rig) end() string {
 // awaitWaiters returns once n requests wait for a change.
 func (r *rig) awaitWaiters(n int) {
 	r.t.Helper()
-	r.Until("the readers wait", func() bool {
+	poll.Until(r.t, "the readers wait", func() bool {
 		r.api.waiters.mu.Lock()
 		defer r.api.waiters.mu.Unlock()
 		return r.api.waiters.count == n

@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/internal/ops/recovery"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/servertest"
 	"gopherwood/internal/state/tree"
@@ -28,7 +29,7 @@ func TestLogTimeAheadIsCorrected(t *testing.T) {
 				},
 			})
 			for _, m := range e.Members { // without any client
-				e.Until("the level is raised", func() (raised bool) {
+				poll.Until(t, "the level is raised", func() (raised bool) {
 					m.Server.Read(func(t *tree.Tree) { raised = t.Level() == tree.LevelClock })
 					return raised && m.Server.LogTime().Ahead() == 0
 				})
@@ -46,7 +47,7 @@ func TestLogTimeAheadIsCorrected(t *testing.T) {
 			if _, _, err := c.Get(t.Context(), "/keeper/feature_flags"); !errors.Is(err, zk.ErrNoNode) {
 				t.Errorf("the level has enabled Keeper's extensions: %v", err)
 			}
-			e.Until("the TTL node expires", func() bool {
+			poll.Until(t, "the TTL node expires", func() bool {
 				_, exists, err := c.Exists(t.Context(), "/ttl")
 				return err == nil && !exists
 			})

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/internal/server/journal"
 	"gopherwood/replica"
@@ -20,9 +21,6 @@ import (
 
 // Tick makes elections short.
 const Tick = 5 * time.Millisecond
-
-// patience is how long something may take that comes by itself. Only a test that fails waits for so long.
-const patience = 20 * time.Second
 
 // Options are what Start is told. The zero value is one server with nothing special.
 type Options struct {
@@ -101,7 +99,7 @@ func Start(t testing.TB, o Options) *Ensemble {
 		e.Members = append(e.Members, m)
 		t.Cleanup(m.Close)
 	}
-	e.Until("all serve", func() bool {
+	poll.Until(e.t, "all serve", func() bool {
 		for _, m := range e.Members {
 			if !m.Server.IsServing() {
 				return false
@@ -139,20 +137,10 @@ func (m *Member) Close() {
 	_ = m.Server.Close()
 }
 
-// Until waits for something that comes by itself.
-func (e *Ensemble) Until(what string, holds func() bool) {
-	e.t.Helper()
-	for end := time.Now().Add(patience); !holds(); time.Sleep(Tick) {
-		if time.Now().After(end) {
-			e.t.Fatalf("it does not come to this: %s", what)
-		}
-	}
-}
-
 // Which is a server in a mode, such as "leader" or "follower", as soon as there is one.
 func (e *Ensemble) Which(mode string) (found *Member) {
 	e.t.Helper()
-	e.Until("there is a "+mode, func() bool {
+	poll.Until(e.t, "there is a "+mode, func() bool {
 		for _, m := range e.Members {
 			if m.Server.Mode() == mode {
 				found = m
@@ -166,7 +154,7 @@ func (e *Ensemble) Which(mode string) (found *Member) {
 // Client opens a session at a server, which ends with the test.
 func (e *Ensemble) Client(m *Member, o client.Options) *client.Client {
 	e.t.Helper()
-	ctx, cancel := context.WithTimeout(e.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(e.t.Context(), poll.Timeout())
 	defer cancel()
 	c, err := client.Connect(ctx, m.Addr, o)
 	if err != nil {
