@@ -19,7 +19,7 @@ import (
 const importOrder = `
 .:                  replica/replicatest
 internal/sim:       cutover ops arkfs . ops/server arkscale migration cutover/zkmodel ark bubble history
-internal:           server/servertest ark/database/databasetest ark/codec/codectest ark/wire/wiretest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
+internal:           server/servertest ark/arktest ark/database/databasetest ark/codec/codectest ark/wire/wiretest state/tree/treetest cli/clitest fakezk certs/certtest doccheck sock/socktest textfile/texttest
 internal/cli:       migratecmd serve cluster zkcli arkcmd entrypoint reference shell benchcmd dev historyview cliutil
 internal/cli:       adminlookup service governor watchdog
 internal/ops:       daemon console cutover doctor historyapi adminserver archive recovery locks adminport lockstate trend

@@ -2,112 +2,47 @@ package ark_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
-	"net"
-	"slices"
-	"strconv"
-	"sync"
 	"testing"
 	"testing/fstest"
-	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/sock/socktest"
 )
-
-// testTimeout ends a test that hangs.
-const testTimeout = time.Minute
 
 // cluster is a set of servers in this process.
 type cluster struct {
 	testing.TB
-	configs []server.Config
-	servers []*server.Server
-}
-
-// pair returns the address of the first of two consecutive free ports.
-func pair(t testing.TB) string {
-	t.Helper()
-	for last := 0; ; {
-		port, err := socktest.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if port == last+1 {
-			return net.JoinHostPort("127.0.0.1", strconv.Itoa(last))
-		}
-		last = port
-	}
+	*arktest.Cluster
 }
 
 func start(t testing.TB, n int) *cluster {
 	t.Helper()
-	f := &cluster{TB: t, configs: make([]server.Config, n), servers: make([]*server.Server, n)}
-	masters := make(map[uint16]string)
-	for i := range n {
-		masters[uint16(i+1)] = pair(t)
-	}
-	log := slog.New(slog.DiscardHandler)
+	return &cluster{t, arktest.Start(t, arktest.Options{Servers: n, Config: func(cfg *server.Config) {
+		cfg.Env.Trash = -1
+		logIfVerbose(t, cfg, slog.LevelDebug)
+	}})}
+}
+
+func logIfVerbose(t testing.TB, cfg *server.Config, level slog.Level) {
 	if testing.Verbose() {
-		log = slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelDebug}))
-	}
-	for i := range f.configs {
-		f.configs[i] = server.Config{ID: uint16(i + 1), Dir: t.TempDir(), Masters: masters, Logger: log.With("server", i+1), Env: server.Env{Trash: -1}}
-	}
-	var wg sync.WaitGroup
-	for i := range n {
-		wg.Go(func() { f.start(i) })
-	}
-	wg.Wait()
-	if t.Failed() {
-		t.FailNow()
-	}
-	t.Cleanup(func() {
-		for i := range f.servers {
-			f.stop(i)
-		}
-	})
-	return f
-}
-
-func (f *cluster) start(i int) {
-	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
-	defer cancel()
-	s, err := server.Start(ctx, f.configs[i])
-	if err != nil {
-		f.Errorf("server %d: %v", i+1, err)
-		return
-	}
-	f.servers[i] = s
-}
-
-func (f *cluster) stop(i int) {
-	if s := f.servers[i]; s != nil {
-		f.servers[i] = nil
-		if err := s.Close(); err != nil {
-			f.Errorf("server %d: %v", i+1, err)
-		}
+		handler := slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: level})
+		cfg.Logger = slog.New(handler).With("server", cfg.ID)
 	}
 }
 
 func (f *cluster) dial() *ark.Client {
 	f.Helper()
-	var addrs []string
-	for _, a := range f.configs[0].Masters {
-		addrs = append(addrs, a)
-	}
-	c, err := ark.Dial(f.Context(), ark.Config{Servers: addrs})
+	c, err := ark.Dial(f.Context(), ark.Config{Servers: f.Addrs()})
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -232,7 +167,7 @@ func TestWrites(t *testing.T) {
 // attr is what the metadata servers know of a file.
 func (f *cluster) attr(path string) namespace.Attr {
 	f.Helper()
-	known := routing.New(slices.Collect(maps.Values(f.configs[0].Masters)), &wire.Dialer{})
+	known := routing.New(f.Addrs(), &wire.Dialer{})
 	defer known.Close()
 	var a wire.QueryResult
 	if err := known.Call(f.Context(), wire.KindQuery, &wire.Query{Path: path}, &a); err != nil || a.Error != 0 {

@@ -354,15 +354,15 @@ func TestBatchFailover(t *testing.T) {
 			begin func() (end func())
 		}{
 			{"silent server", func() func() {
-				b.tap.silent.Store(b.configs[1].Addr, true)
-				otherTap.silent.Store(b.configs[1].Addr, true)
+				b.tap.silent.Store(b.Configs[1].Addr, true)
+				otherTap.silent.Store(b.Configs[1].Addr, true)
 				return func() { b.tap.silent.Clear(); otherTap.silent.Clear() }
 			}},
 			{"corrupt replicas", func() func() {
-				size, err := b.disks[1].Stat("/s/disk/blocks/64k.0")
+				size, err := b.Disks[1].Stat("/s/disk/blocks/64k.0")
 				b.must(err)
 				for off := int64(0); off < size; off += 4096 {
-					b.must(b.disks[1].FlipBit("/s/disk/blocks/64k.0", off, 0))
+					b.must(b.Disks[1].FlipBit("/s/disk/blocks/64k.0", off, 0))
 				}
 				return func() {}
 			}},
@@ -371,8 +371,8 @@ func TestBatchFailover(t *testing.T) {
 				return func() { b.seeking[2].hung.Store(false) }
 			}},
 			{"dead server", func() func() {
-				b.down.Store(b.configs[2].Addr, true)
-				b.stop(2)
+				b.down.Store(b.Configs[2].Addr, true)
+				b.Stop(2)
 				return func() {}
 			}},
 		} {
@@ -417,7 +417,7 @@ func TestBatchesOnBusyDisk(t *testing.T) {
 		bad := ""
 		for range 200 { // the disk finishes what the client has given up on
 			time.Sleep(50 * time.Millisecond)
-			bad = cmp.Or(bad, b.servers[1].Storage().Stats().Disks[0].State.Bad)
+			bad = cmp.Or(bad, b.Servers[1].Storage().Stats().Disks[0].State.Bad)
 		}
 		if n := b.changes.Load() - before; n > 0 || bad != "" {
 			b.Errorf("the disk was taken out of service (%s), and the topology has changed %d times", bad, n)

@@ -30,7 +30,7 @@ func TestFailedPut(t *testing.T) {
 func TestCloseWithoutServers(t *testing.T) {
 	servers := start(t, 1)
 	c := servers.dial()
-	servers.stop(0)
+	servers.Stop(0)
 	waits := make(chan error)
 	go func() { waits <- c.Mkdir(t.Context(), "/d", 0o755) }()
 	select {

@@ -7,39 +7,26 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/server"
 )
 
 // startWithStorageServer starts three metadata servers, and a fourth server that only stores data.
 func startWithStorageServer(t *testing.T) *cluster {
 	f := start(t, 3)
-	c := f.configs[0]
-	c.ID, c.Dir, c.Addr = 4, t.TempDir(), pair(t)
-	f.configs, f.servers = append(f.configs, c), append(f.servers, nil)
-	f.startAll(3)
+	f.Add(nil)
 	return f
-}
-
-func (f *cluster) startAll(servers ...int) {
-	var wg sync.WaitGroup
-	for _, i := range servers {
-		wg.Go(func() { f.start(i) })
-	}
-	if wg.Wait(); f.Failed() {
-		f.FailNow()
-	}
 }
 
 // copyOf stops a server, and returns its configuration with a copy of its directory.
 func (f *cluster) copyOf(i int) server.Config {
-	f.stop(i)
-	c := f.configs[i]
+	f.Stop(i)
+	c := f.Configs[i]
 	c.Dir = f.TempDir()
-	if err := os.CopyFS(c.Dir, os.DirFS(f.configs[i].Dir)); err != nil {
+	if err := os.CopyFS(c.Dir, os.DirFS(f.Configs[i].Dir)); err != nil {
 		f.Fatal(err)
 	}
 	return c
@@ -52,29 +39,27 @@ func TestStagingCopyLeavesItsOriginalAlone(t *testing.T) {
 	if err := production.WriteFile(t.Context(), "/kept", data); err != nil {
 		t.Fatal(err)
 	}
-	originals := []string{f.configs[3].Addr}
-	for _, addr := range f.configs[0].Masters {
+	originals := []string{f.Configs[3].Addr}
+	for _, addr := range f.Configs[0].Masters {
 		originals = append(originals, addr)
 	}
-	staging := &cluster{TB: t, servers: make([]*server.Server, 2)}
-	masters := map[uint16]string{1: pair(t), 2: pair(t), 3: pair(t)}
+	staging := &cluster{t, arktest.New(t, arktest.Options{Servers: 3})}
 	for i := range 3 {
-		f.stop(i)
+		f.Stop(i)
 	}
-	for i := range staging.servers {
+	for i := range 2 {
 		c := f.copyOf(i)
-		c.Masters = masters
+		c.Masters = staging.Configs[i].Masters
 		c.Env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			if slices.Contains(originals, addr) {
 				t.Errorf("the copy dials its original at %s", addr)
 			}
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)
 		}
-		staging.configs = append(staging.configs, c)
-		t.Cleanup(func() { staging.stop(i) })
+		staging.Configs[i] = c
 	}
-	f.startAll(0, 1, 2)
-	staging.startAll(0, 1)
+	f.Start(0, 1, 2)
+	staging.Start(0, 1)
 
 	c := staging.dial()
 	if err := c.Remove(t.Context(), "/kept"); err != nil {
@@ -99,7 +84,7 @@ func TestStagingCopyLeavesItsOriginalAlone(t *testing.T) {
 func TestCloneOfAStorageServerNeverTakesItsPlace(t *testing.T) {
 	f := startWithStorageServer(t)
 	elsewhere, identical := f.copyOf(3), f.copyOf(3)
-	elsewhere.Addr, identical.Listen = pair(t), pair(t)
+	elsewhere.Addr, identical.Listen = arktest.FreeAddr(t), arktest.FreeAddr(t)
 	wantRefusal := func(text string) {
 		for _, clone := range []server.Config{elsewhere, identical} {
 			s, err := server.Start(t.Context(), clone)
@@ -110,12 +95,12 @@ func TestCloneOfAStorageServerNeverTakesItsPlace(t *testing.T) {
 			}
 		}
 	}
-	f.startAll(3)
+	f.Start(3)
 	wantRefusal("server 4 is running at")
-	f.stop(3)
+	f.Stop(3)
 	wantRefusal("another copy of it was serving")
 
-	stalled, err := net.Listen("tcp", f.configs[3].Addr)
+	stalled, err := net.Listen("tcp", f.Configs[3].Addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -123,11 +108,11 @@ func TestCloneOfAStorageServerNeverTakesItsPlace(t *testing.T) {
 	wantRefusal("another copy of it was serving")
 	stalled.Close()
 
-	f.configs[3] = f.copyOf(3)
-	f.configs[3].Addr = pair(t)
-	f.startAll(3)
-	defer f.stop(3)
-	if status, err := f.dial().Status(t.Context()); err != nil || status.Servers[3].Addr != f.configs[3].Addr {
+	f.Configs[3] = f.copyOf(3)
+	f.Configs[3].Addr = arktest.FreeAddr(t)
+	f.Start(3)
+	defer f.Stop(3)
+	if status, err := f.dial().Status(t.Context()); err != nil || status.Servers[3].Addr != f.Configs[3].Addr {
 		t.Errorf("after a move: %+v, %v", status, err)
 	}
 }

@@ -5,12 +5,12 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/sum"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/poll"
 )
 
 // TestDamage: corrupt data is never returned, and is repaired from the other replicas.
@@ -22,7 +22,7 @@ func TestDamage(t *testing.T) {
 	if err := c.WriteFile(ctx, "/f", want); err != nil {
 		t.Fatal(err)
 	}
-	f, err := os.OpenFile(filepath.Join(servers.configs[0].Dir, "disk", "blocks", "4m.0"), os.O_RDWR, 0)
+	f, err := os.OpenFile(filepath.Join(servers.Configs[0].Dir, "disk", "blocks", "4m.0"), os.O_RDWR, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestDamage(t *testing.T) {
 	f.Close()
 
 	inode := servers.attr("/f").ID
-	known := routing.New([]string{servers.configs[0].Masters[1]}, &wire.Dialer{})
+	known := routing.New(servers.Addrs(), &wire.Dialer{})
 	defer known.Close()
 	whole := func(index int) bool { // reports whether the first server has an intact copy of a chunk
 		if err := known.Refresh(ctx); err != nil {
@@ -57,18 +57,16 @@ func TestDamage(t *testing.T) {
 		}
 		return false
 	}
-	for end, right := time.Now().Add(testTimeout), 0; right < chunks; {
-		if time.Now().After(end) {
-			t.Fatalf("%d of %d chunks are whole", right, chunks)
-		}
+	poll.NoError(t, "all chunks are repaired", func() error {
 		if got, err := c.ReadFile(ctx, "/f"); err != nil || !bytes.Equal(got, want) {
 			t.Fatalf("other data, %v", err)
 		}
-		right = 0
+		right := 0
 		for i := range chunks {
 			if whole(i) {
 				right++
 			}
 		}
-	}
+		return poll.Expect(right == chunks, "%d of %d are whole", right, chunks)
+	})
 }

@@ -6,12 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"log"
-	"log/slog"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/vfs"
 )
 
 // Read a batch of samples with one request to each server.
@@ -42,15 +41,11 @@ func ExampleClient_ReadFiles() {
 
 // dialExample starts a server in memory, and connects to it.
 func dialExample(ctx context.Context) (c *ark.Client, stop func()) {
-	const addr = "127.0.0.1:7400"
-	network, disk := &socktest.SlowNetwork{}, vfs.NewMem(1)
-	disk.SetCapacity(1 << 30)
-	s, err := server.Start(ctx, server.Config{
-		ID: 1, Dir: "/s", Masters: map[uint16]string{1: addr}, Logger: slog.New(slog.DiscardHandler),
-		Env: server.Env{FS: func(string) vfs.FS { return disk }, Listen: network.Listen, Dial: network.Dial, ChainsPerDisk: 2},
-	})
+	network := &socktest.SlowNetwork{}
+	cfg, _ := arktest.MemoryConfig(network)
+	s, err := server.Start(ctx, cfg)
 	if err == nil {
-		c, err = ark.Dial(ctx, ark.Config{Servers: []string{addr}, Dial: network.Dial})
+		c, err = ark.Dial(ctx, ark.Config{Servers: []string{arktest.MemoryAddr}, Dial: network.Dial})
 	}
 	if err != nil {
 		log.Fatal(err)

@@ -5,10 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"maps"
 	"net"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -16,12 +13,13 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/vfs"
 	"gopherwood/internal/virtualtime"
 )
 
@@ -37,7 +35,6 @@ type memoryCluster struct {
 	ctx     context.Context
 	network socktest.SlowNetwork
 	down    sync.Map // addresses of the servers that are stopped
-	disks   []*vfs.Mem
 }
 
 // inMemory runs a test with n servers.
@@ -48,23 +45,14 @@ func inMemory(t *testing.T, n int, test func(*testing.T, *memoryCluster)) {
 // inMemoryWith is inMemory with a change to each server's configuration.
 func inMemoryWith(t *testing.T, n int, adjust func(*server.Config), test func(*testing.T, *memoryCluster)) {
 	virtualtime.Test(t, func(t *testing.T) {
-		m := &memoryCluster{cluster: &cluster{TB: t, servers: make([]*server.Server, n)}, ctx: t.Context()}
-		masters := map[uint16]string{1: "127.0.0.1:7410"}
-		for i := range n {
-			disk := vfs.NewMem(1)
-			disk.SetCapacity(1 << 30)
-			m.disks = append(m.disks, disk)
-			m.configs = append(m.configs, server.Config{
-				ID: uint16(i + 1), Dir: "/s", Masters: masters, Addr: fmt.Sprint("127.0.0.1:", 7410+10*i), Servers: n, Logger: slog.New(slog.DiscardHandler),
-				Env: server.Env{
-					FS: func(string) vfs.FS { return disk }, Listen: m.network.Listen, Dial: m.connect,
-					ChainsPerDisk: 2, ChunkBytes: smallChunk, KeepRemoved: keepRemoved, Trash: -1,
-				},
-			})
-			adjust(&m.configs[i])
-			m.start(i)
-			t.Cleanup(func() { m.stop(i) })
+		m := &memoryCluster{ctx: t.Context()}
+		config := func(cfg *server.Config) {
+			cfg.Env.Dial = m.connect
+			cfg.Env.ChunkBytes, cfg.Env.KeepRemoved, cfg.Env.Trash = smallChunk, keepRemoved, -1
+			adjust(cfg)
 		}
+		options := arktest.Options{Servers: n, Masters: 1, Network: &m.network, Config: config}
+		m.cluster = &cluster{t, arktest.Start(t, options)}
 		c, _ := m.client()
 		m.awaitWhole(c)
 		m.must(c.Close())
@@ -81,10 +69,7 @@ func (m *memoryCluster) connect(ctx context.Context, addr string) (net.Conn, err
 
 func (m *memoryCluster) awaitWhole(c *ark.Client) {
 	m.Helper()
-	m.await("all chains are whole", func() bool {
-		s, err := c.Status(m.ctx)
-		return err == nil && isWhole(s)
-	})
+	awaitStatus(m, c, "all chains are whole", isWhole)
 }
 
 // link is the network of one client. What it loses ends the connection.
@@ -121,7 +106,7 @@ func (m *memoryCluster) client() (*ark.Client, *link) {
 		}
 		return linkConn{conn, l}, nil
 	}
-	c, err := ark.Dial(m.ctx, ark.Config{Servers: []string{m.configs[0].Addr}, Dial: dial, Timeout: 2 * time.Second})
+	c, err := ark.Dial(m.ctx, ark.Config{Servers: m.Addrs(), Dial: dial, Timeout: 2 * time.Second})
 	m.must(err)
 	m.Cleanup(func() { c.Close() })
 	return c, l
@@ -158,7 +143,7 @@ func (m *memoryCluster) has(c *ark.Client, name string, want []byte) {
 // ask returns what the metadata servers know of an inode.
 func (m *memoryCluster) ask(q wire.Query) (namespace.Attr, namespace.Error) {
 	m.Helper()
-	known := routing.New(slices.Collect(maps.Values(m.configs[0].Masters)), &wire.Dialer{Dial: m.connect})
+	known := routing.New(m.Addrs(), &wire.Dialer{Dial: m.connect})
 	defer known.Close()
 	var a wire.QueryResult
 	q.POSIX = true
@@ -169,7 +154,7 @@ func (m *memoryCluster) ask(q wire.Query) (namespace.Attr, namespace.Error) {
 // awaitFiles waits until so many inodes are left, with the root.
 func (m *memoryCluster) awaitFiles(c *ark.Client, n uint64) {
 	m.Helper()
-	m.await(fmt.Sprint(n, " inodes are left"), func() bool {
+	poll.Until(m, fmt.Sprint(n, " inodes are left"), func() bool {
 		s, err := c.StatFS(m.ctx)
 		return err == nil && s.Files == n
 	})

@@ -15,6 +15,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/poll"
 )
 
 func TestOpenFileFlags(t *testing.T) {
@@ -63,7 +64,7 @@ func TestOpenFileFlags(t *testing.T) {
 		m.must(err)
 		m.fails(second(f.Write([]byte("X"))), fs.ErrInvalid)
 		m.fails(f.Truncate(1), fs.ErrInvalid)
-		m.await("the reader is no writer", func() bool {
+		poll.Until(m, "the reader is no writer", func() bool {
 			a, _ := m.ask(wire.Query{Path: "/g"})
 			return a.Writers() == 0 && a.Mode == 0o640
 		})
@@ -163,7 +164,7 @@ func TestOpenThatTimedOutLeavesNothingOpen(t *testing.T) {
 				t.Fatalf("%s has %d writers; the command should have been applied once", name, writers(name))
 			}
 			link.losesReplies.Store(false)
-			m.await(name+" is closed", func() bool { return writers(name) == 0 })
+			poll.Until(m, name+" is closed", func() bool { return writers(name) == 0 })
 		}
 	})
 }
@@ -177,7 +178,7 @@ func TestStatFS(t *testing.T) {
 		}
 		const size = 16 * smallChunk
 		m.must(c.WriteFile(m.ctx, "/f", some(1, size)))
-		m.await("the file counts", func() bool {
+		poll.Until(m, "the file counts", func() bool {
 			s, err := c.StatFS(m.ctx)
 			return err == nil && s.Files == 2 && s.Total-s.Free >= size
 		})

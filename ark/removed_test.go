@@ -4,9 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
-	"maps"
 	"os"
-	"slices"
 	"testing"
 
 	"gopherwood/ark"
@@ -18,7 +16,7 @@ import (
 // purge removes the chunks of files at once, without the metadata servers.
 func (f *cluster) purge(ids ...namespace.Inode) {
 	f.Helper()
-	c := routing.New(slices.Collect(maps.Values(f.configs[0].Masters)), &wire.Dialer{Dial: f.configs[0].Env.Dial})
+	c := routing.New(f.Addrs(), &wire.Dialer{Dial: f.Configs[0].Env.Dial})
 	defer c.Close()
 	if err := c.Refresh(f.Context()); err != nil {
 		f.Fatal(err)

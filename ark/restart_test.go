@@ -6,6 +6,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 // TestRestart: a server is stopped and started again, and concurrent reads, writes and creates see only a
@@ -42,13 +44,14 @@ func TestRestart(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	servers.stop(int(s.Leader) - 1)
-	servers.start(int(s.Leader) - 1)
-	for s.Chains.Whole = 0; s.Chains.Whole < s.Chains.All; time.Sleep(20 * time.Millisecond) { // until all data have all copies again
+	servers.Stop(int(s.Leader) - 1)
+	servers.Start(int(s.Leader) - 1)
+	poll.NoError(t, "all chains are whole", func() error {
 		if s, err = c.Status(ctx); err != nil {
 			t.Fatal(err)
 		}
-	}
+		return poll.Expect(s.Chains.Whole >= s.Chains.All, "%+v", s.Chains)
+	})
 	close(over)
 	wg.Wait()
 	t.Log("the longest pauses:", longest)

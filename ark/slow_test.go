@@ -5,7 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
+	"math"
 	"net"
 	"slices"
 	"strings"
@@ -14,27 +14,19 @@ import (
 	"time"
 
 	"gopherwood/ark"
-	"gopherwood/internal/ark/server"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/vfs"
 	"gopherwood/internal/virtualtime"
 )
 
 // dialInMemory starts a server on a network inside a synctest bubble, and connects to it with a timeout of 2 s.
 func dialInMemory(t *testing.T, network *socktest.SlowNetwork, dial func(context.Context, string) (net.Conn, error)) *ark.Client {
 	t.Cleanup(func() { time.Sleep(time.Minute) }) // packets in flight
-	const addr = "127.0.0.1:7400"
-	disk := vfs.NewMem(1)
-	s, err := server.Start(t.Context(), server.Config{
-		ID: 1, Dir: "/s", Masters: map[uint16]string{1: addr}, Logger: slog.New(slog.DiscardHandler),
-		Env: server.Env{FS: func(string) vfs.FS { return disk }, Listen: network.Listen, Dial: network.Dial, ChainsPerDisk: 2},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { s.Close() })
+	servers := arktest.New(t, arktest.Options{Network: network})
+	servers.Disks[0].SetCapacity(math.MaxInt64)
+	servers.StartAll()
 	time.Sleep(3 * time.Second) // until the chains serve
-	c, err := ark.Dial(t.Context(), ark.Config{Servers: []string{addr}, Dial: dial, Timeout: 2 * time.Second})
+	c, err := ark.Dial(t.Context(), ark.Config{Servers: servers.Addrs(), Dial: dial, Timeout: 2 * time.Second})
 	if err != nil {
 		t.Fatal(err)
 	}

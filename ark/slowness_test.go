@@ -5,22 +5,19 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/admin"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/certs/certtest"
@@ -94,26 +91,20 @@ type slowCluster struct {
 func withSlowCluster(t *testing.T, name string, dataDisks int, test func(*slowCluster)) {
 	t.Run(name, func(t *testing.T) {
 		virtualtime.Test(t, func(t *testing.T) {
-			c := &slowCluster{cluster: &cluster{TB: t, servers: make([]*server.Server, 3)}, disks: make(map[string]*slowDisk)}
+			c := &slowCluster{disks: make(map[string]*slowDisk)}
 			c.network.BytesPerSecond = 1 << 30
-			log := slog.New(slog.DiscardHandler)
-			if testing.Verbose() {
-				log = slog.New(slog.NewTextHandler(t.Output(), nil))
-			}
-			masters := map[uint16]string{1: "127.0.0.1:7410", 2: "127.0.0.1:7420", 3: "127.0.0.1:7430"}
-			for id := uint16(1); id <= 3; id++ {
-				cfg := server.Config{
-					ID: id, Dir: c.addDisk(id, "metadata"), Masters: masters, Logger: log.With("server", id),
-					Env: server.Env{
-						FS: func(dir string) vfs.FS { return c.disks[dir] }, Listen: c.network.Listen, Dial: c.network.DialSlow,
-						ChainsPerDisk: 2, ChunkBytes: slowChunk, ClusterChanged: func(_, _ topology.Cluster) { c.changes.Add(1) },
-					},
-				}
+			config := func(cfg *server.Config) {
+				logIfVerbose(t, cfg, slog.LevelInfo)
+				cfg.Dir = c.addDisk(cfg.ID, "metadata")
 				for i := range dataDisks {
-					cfg.Disks = append(cfg.Disks, c.addDisk(id, fmt.Sprint("data", i)))
+					cfg.Disks = append(cfg.Disks, c.addDisk(cfg.ID, fmt.Sprint("data", i)))
 				}
-				c.configs = append(c.configs, cfg)
+				cfg.Env.FS = func(dir string) vfs.FS { return c.disks[dir] }
+				cfg.Env.Dial, cfg.Env.ChunkBytes = c.network.DialSlow, slowChunk
+				cfg.Env.ClusterChanged = func(_, _ topology.Cluster) { c.changes.Add(1) }
 			}
+			options := arktest.Options{Servers: 3, Network: &c.network, Config: config, StartTimeout: 5 * time.Minute}
+			c.cluster = &cluster{t, arktest.New(t, options)}
 			t.Cleanup(c.close)
 			test(c)
 		})
@@ -134,22 +125,14 @@ func (c *slowCluster) useTLS() {
 	dir, ca := c.TempDir(), certtest.NewAuthority(c, "ca")
 	cert, key := ca.Issue(c, certtest.Leaf{Name: "ark"}).Files(c, dir, "ark")
 	c.tls = &ark.TLS{CertFile: cert, KeyFile: key, CAFile: ca.File(c, dir, "ca.crt")}
-	for i := range c.configs {
-		c.configs[i].TLS = &replica.TLS{CertFile: cert, KeyFile: key, CAFile: c.tls.CAFile}
+	for i := range c.Configs {
+		c.Configs[i].TLS = &replica.TLS{CertFile: cert, KeyFile: key, CAFile: c.tls.CAFile}
 	}
 }
 
 // startAll starts the servers and a client.
 func (c *slowCluster) startAll() {
-	ctx, cancel := context.WithTimeout(c.Context(), 5*time.Minute)
-	defer cancel()
-	errs := make([]error, len(c.servers))
-	var wg sync.WaitGroup
-	for i := range c.servers {
-		wg.Go(func() { c.servers[i], errs[i] = server.Start(ctx, c.configs[i]) })
-	}
-	wg.Wait()
-	c.must(errors.Join(errs...))
+	c.StartAll()
 	c.connect()
 }
 
@@ -160,7 +143,7 @@ func (c *slowCluster) connect() {
 		c.must(c.client.Close())
 	}
 	var err error
-	c.client, err = ark.Dial(c.Context(), ark.Config{Servers: slices.Sorted(maps.Values(c.configs[0].Masters)), Dial: c.network.DialSlow, TLS: c.tls})
+	c.client, err = ark.Dial(c.Context(), ark.Config{Servers: c.Addrs(), Dial: c.network.DialSlow, TLS: c.tls})
 	c.must(err)
 }
 
@@ -169,9 +152,7 @@ func (c *slowCluster) stopAll() {
 		c.client.Close()
 		c.client = nil
 	}
-	for i := range c.servers {
-		c.stop(i)
-	}
+	c.StopAll()
 }
 
 func (c *slowCluster) close() {
@@ -189,11 +170,8 @@ func (c *slowCluster) setSyncTime(d time.Duration) {
 // awaitHealthy waits until all chains are whole, and checks that no server has stopped and no disk is out of service.
 func (c *slowCluster) awaitHealthy() {
 	c.Helper()
-	c.await("all chains are whole", func() bool {
-		s, err := c.client.Status(c.Context())
-		return err == nil && isWhole(s)
-	})
-	for i, s := range c.servers {
+	awaitStatus(c, c.client, "all chains are whole", isWhole)
+	for i, s := range c.Servers {
 		c.must(s.Err())
 		for k, d := range s.Storage().Stats().Disks {
 			if d.State.Bad != "" {
@@ -246,7 +224,7 @@ func TestUnequalSlowDisks(t *testing.T) {
 		c.awaitHealthy()
 		c.writeAndRead()
 		before := c.changes.Load()
-		set := func(id uint16, d time.Duration) { c.disks[c.configs[id-1].Disks[0]].syncTime.Store(int64(d)) }
+		set := func(id uint16, d time.Duration) { c.disks[c.Configs[id-1].Disks[0]].syncTime.Store(int64(d)) }
 		for id := range uint16(3) {
 			set(id+1, 1900*time.Millisecond) // below the least hang limit
 		}
@@ -261,7 +239,7 @@ func TestUnequalSlowDisks(t *testing.T) {
 
 // get requests a path of the first server's admin port.
 func (c *slowCluster) get(path string) string {
-	h, w, r := admin.New(c.servers[0]), httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)
+	h, w, r := admin.New(c.Servers[0]), httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, path, nil)
 	defer h.Close()
 	r.TLS = &tls.ConnectionState{PeerCertificates: []*x509.Certificate{{}}}
 	h.ServeHTTP(w, r)
@@ -271,7 +249,7 @@ func (c *slowCluster) get(path string) string {
 func TestHealthTellsSlowFromDown(t *testing.T) {
 	withSlowCluster(t, "new connections hang", 1, func(c *slowCluster) {
 		var hangs atomic.Bool
-		c.configs[0].Env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		c.Configs[0].Env.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			if hangs.Load() {
 				<-ctx.Done()
 				return nil, ctx.Err()
@@ -288,8 +266,8 @@ func TestHealthTellsSlowFromDown(t *testing.T) {
 		hangs.Store(true)
 		shows(admin.HealthPath, "leader is slow")
 		shows("/ui/", "<h1>The metadata leader is slow")
-		c.stop(1)
-		c.stop(2)
+		c.Stop(1)
+		c.Stop(2)
 		shows(admin.HealthPath, "no file can be read")
 		shows("/ui/", "<h1>No metadata leader responds")
 	})
@@ -303,7 +281,7 @@ func TestReadsOutlastShortMetadataStall(t *testing.T) {
 		c.writeAndRead()
 		for range 3 {
 			time.Sleep(4 * time.Second)
-			for _, cfg := range c.configs {
+			for _, cfg := range c.Configs {
 				c.disks[cfg.Dir].stall(7 * time.Second)
 			}
 			for range 15 {
@@ -320,7 +298,7 @@ func TestReadsOutlastShortMetadataStall(t *testing.T) {
 func TestStallAtStart(t *testing.T) {
 	for _, disks := range []int{1, 2} {
 		withSlowCluster(t, fmt.Sprint("all of ", disks), disks, func(c *slowCluster) {
-			for _, cfg := range c.configs {
+			for _, cfg := range c.Configs {
 				for i, dir := range cfg.Disks {
 					c.disks[dir].stall(time.Minute + time.Duration(i)*time.Second)
 				}
@@ -339,11 +317,11 @@ func TestStallAtStart(t *testing.T) {
 	withSlowCluster(t, "one of 2", 2, func(c *slowCluster) {
 		c.startAll()
 		c.awaitHealthy()
-		c.stop(0)
+		c.Stop(0)
 		c.disks["/1/data1"].stall(time.Minute)
 		began := time.Now()
-		c.start(0)
-		if disks := c.servers[0].Storage().Stats().Disks; time.Since(began) > 15*time.Second || disks[0].State.Bad != "" || disks[1].State.Bad == "" {
+		c.Start(0)
+		if disks := c.Servers[0].Storage().Stats().Disks; time.Since(began) > 15*time.Second || disks[0].State.Bad != "" || disks[1].State.Bad == "" {
 			c.Errorf("after %v: %+v", time.Since(began), disks)
 		}
 	})

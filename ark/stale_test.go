@@ -3,42 +3,27 @@ package ark_test
 import (
 	"bytes"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/server"
+	"gopherwood/internal/poll"
 )
-
-func (f *cluster) await(what string, holds func() bool) {
-	f.Helper()
-	for until := time.Now().Add(testTimeout); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(until) {
-			f.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
 
 // awaitStatus asks with a client of its own, as one that outlives a rollback of the servers would notice that.
 func (f *cluster) awaitStatus(what string, holds func(*ark.Status) bool) {
 	f.Helper()
-	f.withClient(func(c *ark.Client) {
-		f.await(what, func() bool {
-			s, err := c.Status(f.Context())
-			return err == nil && holds(s)
-		})
-	})
+	f.withClient(func(c *ark.Client) { awaitStatus(f, c, what, holds) })
 }
 
 func (f *cluster) withClient(do func(*ark.Client)) {
 	f.Helper()
-	c, err := ark.Dial(f.Context(), ark.Config{Servers: slices.Collect(maps.Values(f.configs[0].Masters))})
+	c, err := ark.Dial(f.Context(), ark.Config{Servers: f.Addrs()})
 	f.must(err)
 	do(c)
 	f.must(c.Close())
@@ -57,15 +42,9 @@ func isWhole(s *ark.Status) bool {
 
 // restartAll stops all servers, calls meanwhile, and waits until all data have all replicas again.
 func (f *cluster) restartAll(meanwhile func()) {
-	for i := range f.servers {
-		f.stop(i)
-	}
+	f.StopAll()
 	meanwhile()
-	var wg sync.WaitGroup
-	for i := range f.servers {
-		wg.Go(func() { f.start(i) })
-	}
-	wg.Wait()
+	f.StartAll()
 	f.awaitStatus("all chains are whole", isWhole)
 }
 
@@ -87,7 +66,7 @@ func TestDiskOfAnAbandonedHistory(t *testing.T) {
 	servers.awaitStatus("all chains are whole", isWhole)
 	var rollBack []func()
 	servers.restartAll(func() {
-		for _, cfg := range servers.configs {
+		for _, cfg := range servers.Configs {
 			rollBack = append(rollBack, servers.image(cfg.Dir))
 		}
 	})
@@ -103,16 +82,16 @@ func TestDiskOfAnAbandonedHistory(t *testing.T) {
 	write("/abandoned", 20)
 	var abandonedDisk func()
 	servers.restartAll(func() {
-		abandonedDisk = servers.image(filepath.Join(servers.configs[2].Dir, "disk"))
+		abandonedDisk = servers.image(filepath.Join(servers.Configs[2].Dir, "disk"))
 		for _, restore := range rollBack {
 			restore()
 		}
 	})
 	write("/present", 8)
 
-	servers.stop(2)
+	servers.Stop(2)
 	abandonedDisk()
-	servers.start(2)
+	servers.Start(2)
 	servers.awaitStatus("the disk is in sync, with its own chunks in quarantine", func(s *ark.Status) bool {
 		return isWhole(s) && slices.ContainsFunc(s.Servers, func(s ark.ServerStatus) bool { return s.Disks[0].QuarantinedBytes > 0 })
 	})
@@ -136,11 +115,11 @@ func TestDeletedFilesAreReported(t *testing.T) {
 	servers.awaitStatus("all chains are whole", isWhole)
 	names := []string{"disk/disk.json", "disk/table/identity", "master/identity"}
 	for i, name := range names {
-		servers.must(os.Remove(filepath.Join(servers.configs[i].Dir, name)))
+		servers.must(os.Remove(filepath.Join(servers.Configs[i].Dir, name)))
 	}
 	servers.awaitStatus("each server reports its file", func(s *ark.Status) bool {
 		return slices.EqualFunc(s.Servers, names, func(s ark.ServerStatus, name string) bool {
-			return slices.Equal(s.DeletedFiles, []string{filepath.Join(servers.configs[s.ID-1].Dir, name)})
+			return slices.Equal(s.DeletedFiles, []string{filepath.Join(servers.Configs[s.ID-1].Dir, name)})
 		})
 	})
 }
@@ -148,26 +127,26 @@ func TestDeletedFilesAreReported(t *testing.T) {
 func TestServerNoticesThatItWasReplaced(t *testing.T) {
 	t.Parallel()
 	servers := start(t, 1)
-	cfg := servers.configs[0]
-	cfg.ID, cfg.Dir, cfg.Addr = 2, t.TempDir(), pair(t)
+	cfg := servers.Configs[0]
+	cfg.ID, cfg.Dir, cfg.Addr = 2, t.TempDir(), arktest.FreeAddr(t)
 	link := &gate{}
 	cfg.Env.Dial = link.dial
 	first, err := server.Start(t.Context(), cfg)
 	servers.must(err)
 	defer first.Close()
-	servers.await("the server sees itself", func() bool {
+	poll.Until(servers, "the server sees itself", func() bool {
 		f := first.Cluster()
 		_, ok := f.Server(2)
 		return ok
 	})
 
 	link.set(closed)
-	cfg.Dir, cfg.Addr, cfg.Env.Dial = t.TempDir(), pair(t), nil
+	cfg.Dir, cfg.Addr, cfg.Env.Dial = t.TempDir(), arktest.FreeAddr(t), nil
 	second, err := server.Start(t.Context(), cfg)
 	servers.must(err)
 	defer second.Close()
 	link.set(open)
-	servers.await("the first process fails", func() bool { return first.Err() != nil })
+	poll.Until(servers, "the first process fails", func() bool { return first.Err() != nil })
 	if !strings.Contains(first.Err().Error(), cfg.Addr) || second.Err() != nil {
 		t.Errorf("the first: %v; the second: %v", first.Err(), second.Err())
 	}

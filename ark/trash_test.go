@@ -20,7 +20,7 @@ func withTrash(t *testing.T, test func(*memoryCluster, *ark.Client)) {
 }
 
 func (m *memoryCluster) patientClient() *ark.Client {
-	c, err := ark.Dial(m.ctx, ark.Config{Servers: []string{m.configs[0].Addr}, Dial: m.connect})
+	c, err := ark.Dial(m.ctx, ark.Config{Servers: m.Addrs(), Dial: m.connect})
 	m.must(err)
 	m.Cleanup(func() { c.Close() })
 	return c

@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/poll"
 )
 
 func resized(data []byte, n int) []byte {
@@ -111,7 +112,7 @@ func TestLeaderFinishesTruncation(t *testing.T) {
 		f := m.open(a, "/f", os.O_RDWR)
 		link.losesReplies.Store(true)
 		m.fails(f.Truncate(5), ark.ErrUnknown)
-		m.await("the chunks are cut", func() bool {
+		poll.Until(m, "the chunks are cut", func() bool {
 			attr, _ := m.ask(wire.Query{Path: "/f"})
 			return attr.Length == 5 && !attr.Unsettled()
 		})
@@ -127,15 +128,15 @@ func TestResyncAfterTruncation(t *testing.T) {
 		c, _ := m.client()
 		data := some(1, 6*smallChunk)
 		m.must(c.WriteFile(m.ctx, "/f", data))
-		m.down.Store(m.configs[2].Addr, true)
-		m.stop(2)
-		m.await("the chains go on without the server", func() bool {
+		m.down.Store(m.Configs[2].Addr, true)
+		m.Stop(2)
+		poll.Until(m, "the chains go on without the server", func() bool {
 			s, err := c.Status(m.ctx)
 			return err == nil && s.Chains.Fewer == s.Chains.All
 		})
 		m.must(c.Truncate(m.ctx, "/f", 5))
 		m.down.Clear()
-		m.start(2)
+		m.Start(2)
 		m.awaitWhole(c)
 		m.must(c.Truncate(m.ctx, "/f", int64(len(data))))
 		for range 10 { // each read picks a replica at random

@@ -1,15 +1,15 @@
 package main
 
 import (
-	"log/slog"
-	"strconv"
+	"fmt"
 	"strings"
 	"testing"
-	"time"
 
+	"gopherwood/internal/ark/arktest"
 	arkserver "gopherwood/internal/ark/server"
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
+	"gopherwood/internal/poll"
 )
 
 func TestArkUsageErrors(t *testing.T) {
@@ -41,29 +41,10 @@ func TestArkUsageErrors(t *testing.T) {
 
 // startArk starts server 1, a metadata server, and server 2. The replication factor is 1.
 func startArk(t *testing.T) {
-	masters := map[uint16]string{1: arkAddress(t)}
-	t.Setenv(cliutil.ArkVariable, masters[1])
-	for i, addr := range []string{masters[1], arkAddress(t)} {
-		s, err := arkserver.Start(t.Context(), arkserver.Config{
-			ID: uint16(i + 1), Dir: t.TempDir(), Masters: masters, Addr: addr, Servers: 2, Copies: 1, Rack: "r" + strconv.Itoa(i+1),
-			Logger: slog.New(slog.DiscardHandler), Env: arkserver.Env{ChainsPerDisk: 2},
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = s.Close() })
-	}
-}
-
-// arkAddress has a free port, and so is the next one.
-func arkAddress(t *testing.T) string {
-	for last := ""; ; {
-		addr := "127.0.0.1:" + clitest.UnusedPort(t)
-		if next, _ := arkserver.NextPort(last); next == addr {
-			return last
-		}
-		last = addr
-	}
+	c := arktest.Start(t, arktest.Options{Servers: 2, Masters: 1, Config: func(cfg *arkserver.Config) {
+		cfg.Copies, cfg.Rack, cfg.Env.ChainsPerDisk = 1, fmt.Sprint("r", cfg.ID), 2
+	}})
+	t.Setenv(cliutil.ArkVariable, c.Addrs()[0])
 }
 
 // Each line is a command on the same cluster: its exit code, and a part of its output. It is repeated until it has
@@ -94,14 +75,10 @@ func TestArkScaling(t *testing.T) {
 		{"drain 2:0 --cancel", 0, "in service: disk 2:0"},
 		{"rebalance --resume", 0, "rebalancing is on"},
 	} {
-		for deadline := time.Now().Add(clitest.Patience); ; time.Sleep(20 * time.Millisecond) {
+		poll.NoError(t, c.line, func() error {
 			got := run(t.Context(), "contents", strings.Fields("ark "+c.line)...)
-			if got.code == c.code && strings.Contains(got.out+got.err, c.want) {
-				break
-			}
-			if time.Now().After(deadline) {
-				t.Fatalf("%s: %+v, want %d and %q", c.line, got, c.code, c.want)
-			}
-		}
+			ok := got.code == c.code && strings.Contains(got.out+got.err, c.want)
+			return poll.Expect(ok, "%+v, want %d and %q", got, c.code, c.want)
+		})
 	}
 }

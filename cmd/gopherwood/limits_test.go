@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/certs/certtest"
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/cli/cliutil"
@@ -154,10 +155,10 @@ func TestArkCertificateExpiry(t *testing.T) {
 		t.Fatal(err)
 	}
 	certtest.Write(t, in("two.crt"), append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Cert.Raw}), pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...))
-	master, admins := arkAddress(t), []string{}
+	master, admins := arktest.FreeAddr(t), []string{}
 	for i, flags := range [][]string{
 		{"--tls-cert", in("both.pem"), "--tls-ca", in("ca.crt")},
-		{"--tls-cert", own.File(t, dir, "storage.pem"), "--tls-ca", in("two.crt"), "--address", arkAddress(t)},
+		{"--tls-cert", own.File(t, dir, "storage.pem"), "--tls-ca", in("two.crt"), "--address", arktest.FreeAddr(t)},
 	} {
 		port := clitest.UnusedPort(t)
 		admins = append(admins, "https://127.0.0.1:"+port)

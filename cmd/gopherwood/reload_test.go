@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/certs/certtest"
 	"gopherwood/internal/cli/clitest"
 	"gopherwood/internal/testenv"
@@ -93,7 +94,8 @@ func TestServeReloads(t *testing.T) {
 
 func TestArkServeNotifiesAndReloads(t *testing.T) {
 	dir, _ := clitest.TLSDir(t)
-	statuses, hangUp := startService(t, "ark", "serve", "--address", arkAddress(t), "--tls-cert", dir+"/both.pem", "--tls-ca", dir+"/ca.crt")
+	statuses, hangUp := startService(t, "ark", "serve", "--address", arktest.FreeAddr(t),
+		"--tls-cert", dir+"/both.pem", "--tls-ca", dir+"/ca.crt")
 	if !slices.Contains(statuses, "STATUS=serving") {
 		t.Errorf("ready after %q", statuses)
 	}

@@ -13,21 +13,18 @@ import (
 	"testing/synctest"
 	"time"
 
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
-	"gopherwood/internal/vfs"
 	"gopherwood/internal/virtualtime"
 )
 
-const (
-	addr      = "127.0.0.1:7400"
-	diskBytes = 1 << 30
-	chunk     = 16 << 10
-)
+const chunk = 16 << 10
 
 var (
 	reads, writes, appends = Access{}, Access{Writes: true}, Access{Writes: true, Appends: true}
@@ -37,23 +34,17 @@ var (
 // cluster is one server, on a disk and a network in memory, in virtual time.
 type cluster struct {
 	*testing.T
+	*arktest.Cluster
 	ctx     context.Context
 	network socktest.SlowNetwork
-	disk    *vfs.Mem
-	stop    func() // the server
 }
 
 func inMemory(t *testing.T, chunkBytes uint32, test func(*cluster)) {
 	virtualtime.Test(t, func(t *testing.T) {
-		c := &cluster{T: t, ctx: t.Context(), disk: vfs.NewMem(1)}
-		c.disk.SetCapacity(diskBytes)
-		s, err := server.Start(c.ctx, server.Config{
-			ID: 1, Dir: "/s", Masters: map[uint16]string{1: addr}, Logger: slog.New(slog.DiscardHandler),
-			Env: server.Env{FS: func(string) vfs.FS { return c.disk }, Listen: c.network.Listen, Dial: c.network.Dial, ChainsPerDisk: 2, ChunkBytes: chunkBytes},
-		})
-		c.must(err)
-		c.stop = sync.OnceFunc(func() { s.Close() })
-		t.Cleanup(c.stop)
+		c := &cluster{T: t, ctx: t.Context()}
+		c.Cluster = arktest.Start(t, arktest.Options{Network: &c.network, Config: func(cfg *server.Config) {
+			cfg.Env.ChunkBytes = chunkBytes
+		}})
 		test(c)
 	})
 }
@@ -70,7 +61,7 @@ func (c *cluster) fails(err, want error) {
 // cache returns that of a new client.
 func (c *cluster) cache(cfg Config) *Cache {
 	c.Helper()
-	one, err := client.Dial(c.ctx, client.Config{Servers: []string{addr}, Dial: c.network.Dial})
+	one, err := client.Dial(c.ctx, client.Config{Servers: c.Addrs(), Dial: c.network.Dial})
 	c.must(err)
 	c.Cleanup(func() { one.Close() })
 	c.must(one.Require(c.ctx, topology.LevelPOSIX))
@@ -107,9 +98,7 @@ func (c *cluster) has(cache *Cache, id namespace.Inode, want []byte) {
 func (c *cluster) empty(cache *Cache) {
 	c.Helper()
 	synctest.Wait()
-	for end := time.Now().Add(time.Minute); cache.ahead.Load() != 0 && time.Now().Before(end); {
-		time.Sleep(tick) // blocks are in flight
-	}
+	poll.Options{Interval: tick}.Until(c, "no block is read ahead", func() bool { return cache.ahead.Load() == 0 })
 	cache.mu.Lock()
 	defer cache.mu.Unlock()
 	counts := [...]int64{cache.dirty.Load(), cache.sending.Load(), cache.ahead.Load(), cache.streams.Load(), int64(len(cache.files)), int64(len(cache.handles))}
@@ -182,15 +171,15 @@ func TestFailedWriteBack(t *testing.T) {
 		id := c.create(cache, "f")
 		h, other, reader := c.open(cache, id, writes), c.open(cache, id, writes), c.open(cache, id, reads)
 		c.must(errors.Join(h.Write(c.ctx, []byte("kept"), 0), h.Sync(c.ctx)))
-		c.disk.SetCapacity(diskBytes / 8) // less than the reserve
-		time.Sleep(3 * time.Second)       // the server notices
+		c.Disks[0].SetCapacity(arktest.DiskBytes / 8) // less than the reserve
+		time.Sleep(3 * time.Second)                   // the server notices
 		c.must(h.Write(c.ctx, []byte("lost"), chunk))
 		c.fails(h.Sync(c.ctx), client.ErrNoSpace)
 		shell := c.open(cache, id, Access{Writes: true, Appends: true})
 		c.fails(shell.Append(c.ctx, []byte("lost")), client.ErrNoSpace)
 		shell.Close()
 
-		c.disk.SetCapacity(diskBytes)
+		c.Disks[0].SetCapacity(arktest.DiskBytes)
 		time.Sleep(3 * time.Second)
 		later := c.open(cache, id, writes)
 		c.must(errors.Join(later.Write(c.ctx, []byte("!"), 4), later.Sync(c.ctx)))
@@ -210,7 +199,7 @@ func TestSyncsTimeOutTogether(t *testing.T) {
 	inMemory(t, chunk, func(c *cluster) {
 		cache := c.cache(roomy)
 		h := c.open(cache, c.create(cache, "f"), writes)
-		c.stop()
+		c.StopAll()
 		c.must(h.Write(c.ctx, []byte("x"), 0))
 		began, results := time.Now(), make(chan error)
 		for range 4 {

@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/poll"
 )
 
 // doomed are data that a corruptingConn never delivers intact.
@@ -31,7 +32,7 @@ func (c *cluster) corruptingCache() *Cache {
 		}
 		return corruptingConn{conn}, nil
 	}
-	one, err := client.Dial(c.ctx, client.Config{Servers: []string{addr}, Dial: dial, Timeout: 2 * time.Second})
+	one, err := client.Dial(c.ctx, client.Config{Servers: c.Addrs(), Dial: dial, Timeout: 2 * time.Second})
 	c.must(err)
 	c.Cleanup(func() { one.Close() })
 	c.must(one.Require(c.ctx, topology.LevelBuffered))
@@ -63,11 +64,9 @@ func loseChunk(t *testing.T, how Access) {
 		}
 		c.has(other, id, nil)
 		c.fails(<-synced, client.ErrUnknown)
-		for end := time.Now().Add(5 * time.Minute); h.f.awaitTrim(c.ctx) != nil; { // an appender waits out its lease
-			if time.Now().After(end) {
-				c.Fatal("the file is not cut back")
-			}
-		}
+		poll.Options{Timeout: 5 * time.Minute}.NoError(c, "the file is cut back", func() error {
+			return h.f.awaitTrim(c.ctx) // an appender waits out its lease
+		})
 		c.has(other, id, kept)
 		c.has(cache, id, kept)
 

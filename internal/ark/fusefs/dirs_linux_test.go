@@ -11,6 +11,7 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/server"
@@ -21,17 +22,11 @@ import (
 
 // inMemory returns a file system that is not mounted, of a server on a disk and a network in memory.
 func inMemory(t *testing.T, disk *vfs.Mem, log *slog.Logger) *FS {
-	const addr = "127.0.0.1:7400"
 	network := &socktest.SlowNetwork{}
-	s, err := server.Start(t.Context(), server.Config{
-		ID: 1, Dir: "/s", Masters: map[uint16]string{1: addr}, Logger: slog.New(slog.DiscardHandler),
-		Env: server.Env{FS: func(string) vfs.FS { return disk }, Listen: network.Listen, Dial: network.Dial, ChainsPerDisk: 2},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { s.Close() })
-	c, err := client.Dial(t.Context(), client.Config{Servers: []string{addr}, Dial: network.Dial})
+	servers := arktest.Start(t, arktest.Options{Network: network, Config: func(cfg *server.Config) {
+		cfg.Env.FS = func(string) vfs.FS { return disk }
+	}})
+	c, err := client.Dial(t.Context(), client.Config{Servers: servers.Addrs(), Dial: network.Dial})
 	if err != nil {
 		t.Fatal(err)
 	}

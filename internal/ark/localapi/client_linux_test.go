@@ -19,19 +19,22 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/server"
 	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 	"gopherwood/internal/testenv"
-	"gopherwood/internal/vfs"
 )
 
 const (
-	clusterAddr = "127.0.0.1:7400" // on the network in memory
+	clusterAddr = arktest.MemoryAddr
 	chunkBytes  = 64 << 10
-	testTimeout = 30 * time.Second // ends a wait in vain
 )
+
+// promptly times out before a session could expire, which must not be what releases a resource.
+var promptly = poll.Options{Timeout: 30 * time.Second, Interval: 2 * time.Millisecond}
 
 // world is a cluster of one server in memory. It runs in real time, because virtual time cannot wait for Unix sockets.
 type world struct {
@@ -41,14 +44,11 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	w, disk := &world{T: t, network: &socktest.SlowNetwork{}}, vfs.NewMem(1)
-	disk.SetCapacity(1 << 30)
-	s, err := server.Start(t.Context(), server.Config{
-		ID: 1, Dir: "/s", Masters: map[uint16]string{1: clusterAddr}, Logger: slog.New(slog.DiscardHandler),
-		Env: server.Env{FS: func(string) vfs.FS { return disk }, Listen: w.network.Listen, Dial: w.network.Dial, ChainsPerDisk: 2, ChunkBytes: chunkBytes},
-	})
-	w.must(err)
-	t.Cleanup(func() { s.Close() })
+	w := &world{T: t, network: &socktest.SlowNetwork{}}
+	arktest.Start(t, arktest.Options{Network: w.network, Config: func(cfg *server.Config) {
+		cfg.Env.ChunkBytes = chunkBytes
+	}})
+	var err error
 	w.admin, err = ark.Dial(t.Context(), ark.Config{Servers: []string{clusterAddr}, Dial: w.network.Dial})
 	w.must(err)
 	t.Cleanup(func() { w.admin.Close() })
@@ -60,15 +60,6 @@ func (w *world) must(errs ...error) {
 	w.Helper()
 	if err := errors.Join(errs...); err != nil {
 		w.Fatal(err)
-	}
-}
-
-func (w *world) await(what string, holds func() bool) {
-	w.Helper()
-	for end := time.Now().Add(testTimeout); !holds(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			w.Fatal("in vain: " + what)
-		}
 	}
 }
 
@@ -251,7 +242,7 @@ func (p *program) send(h head, names ...string) {
 
 func (p *program) receive() *reply {
 	p.Helper()
-	p.must(p.socket.SetReadDeadline(time.Now().Add(testTimeout)))
+	p.must(p.socket.SetReadDeadline(time.Now().Add(poll.Scale(promptly.Timeout))))
 	lengths, control := make([]byte, 8), make([]byte, unix.CmsgSpace(4))
 	_, n, _, _, err := p.socket.ReadMsgUnix(lengths[:1], control)
 	p.must(err)
@@ -276,7 +267,7 @@ func (p *program) receive() *reply {
 
 // isClosed reports whether the server ends the connection without sending more.
 func (p *program) isClosed() bool {
-	p.must(p.socket.SetReadDeadline(time.Now().Add(testTimeout)))
+	p.must(p.socket.SetReadDeadline(time.Now().Add(poll.Scale(promptly.Timeout))))
 	_, err := p.socket.Read(make([]byte, 1))
 	return err == io.EOF || errors.Is(err, syscall.ECONNRESET)
 }

@@ -241,7 +241,7 @@ func isFree(quota *semaphore.Weighted, n int64) bool {
 // awaitReleased waits until the only program of a server holds nothing.
 func (a *api) awaitReleased(p *program) {
 	a.Helper()
-	a.await("the connection is released", func() bool { return a.connections() == 0 })
+	promptly.Until(a, "the connection is released", func() bool { return a.connections() == 0 })
 	if u := p.user; !isFree(u.bufferBytes, userBufferBytes) || !isFree(u.handles, userHandles) || !isFree(u.requests, userRequests) {
 		a.Error("a quota is still in use")
 	}
@@ -269,7 +269,7 @@ func disconnect(w *world) {
 	a.awaitReleased(p)
 	w.lacks("/dis/new")
 	w.has("/dis/old", "/dis/old")
-	w.await("both unnamed files are up for collection", func() bool { return removed() >= before+2 })
+	promptly.Until(w, "both unnamed files are up for collection", func() bool { return removed() >= before+2 })
 }
 
 // outage: a request that waits for the cluster ends with its caller, and has no effect when the cluster returns.
@@ -282,10 +282,12 @@ func outage(w *world) {
 	writer.send(commit(h))
 	reader.send(head{"op": "read"}, "/ready")
 	for _, p := range []*program{reader, writer} {
-		w.await("the request is in progress", func() bool { return !isFree(p.user.requests, userRequests) })
+		promptly.Until(w, "the request is in progress", func() bool { return !isFree(p.user.requests, userRequests) })
 		w.must(p.socket.Close())
 	}
-	w.await("the reader is released during the outage", func() bool { return a.connections() <= 1 && isFree(reader.user.bufferBytes, userBufferBytes) })
+	promptly.Until(w, "the reader is released during the outage", func() bool {
+		return a.connections() <= 1 && isFree(reader.user.bufferBytes, userBufferBytes)
+	})
 	time.Sleep(2 * watchEvery) // the server has noticed that the writer is gone, too
 	a.cut.Store(false)
 	a.awaitReleased(writer)
@@ -313,7 +315,7 @@ func limits(w *world) {
 	p, same, other := a.as(callers["eve"]), a.as(callers["eve"]), a.as(callers["bob"])
 	// exhaust takes n units of a quota, as the same user's other connections would.
 	exhaust := func(quota *semaphore.Weighted, n int64) (release func()) {
-		w.await("the quota is free", func() bool { return quota.TryAcquire(n) })
+		promptly.Until(w, "the quota is free", func() bool { return quota.TryAcquire(n) })
 		return func() { quota.Release(n) }
 	}
 
@@ -382,7 +384,7 @@ func connectionLimits(w *world) {
 		}
 		w.must(last.socket.Close())
 		leaveAll()
-		w.await("all have left", func() bool { return a.connections() == 0 })
+		promptly.Until(w, "all have left", func() bool { return a.connections() == 0 })
 	}
 	for range userConnections - 1 {
 		join(uint32(os.Geteuid()))
@@ -423,7 +425,7 @@ func malformed(w *world) {
 			w.Errorf("%q does not end the connection with %v", tt.frame, tt.want)
 		}
 	}
-	w.await("those connections are released", func() bool { return a.connections() == 0 })
+	promptly.Until(w, "those connections are released", func() bool { return a.connections() == 0 })
 
 	p, _ := a.dial() // it has no buffer
 	if r := p.expect(0, head{"op": "read", "unknown": "field"}, "/ready"); r.Need == 0 || len(r.Sizes) > 0 {
@@ -459,7 +461,7 @@ func closing(w *world) {
 	if _, err := os.Lstat(a.s.cfg.Socket); !p.isClosed() || !os.IsNotExist(err) {
 		w.Errorf("the connection or the socket is left: %v", err)
 	}
-	w.await("the connection is released", func() bool { return a.connections() == 0 })
+	promptly.Until(w, "the connection is released", func() bool { return a.connections() == 0 })
 	w.lacks("/closing")
 }
 

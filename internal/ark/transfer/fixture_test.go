@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
@@ -13,32 +12,16 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/arktest"
 	"gopherwood/internal/ark/server"
-	"gopherwood/internal/sock/socktest"
 )
 
 // startServer returns a client of a cluster with one server.
 func startServer(t *testing.T) *ark.Client {
-	addr := ""
-	for last := 0; addr == ""; { // a server needs two consecutive ports
-		port, err := socktest.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if port == last+1 {
-			addr = fmt.Sprint("127.0.0.1:", last)
-		}
-		last = port
-	}
-	s, err := server.Start(t.Context(), server.Config{
-		ID: 1, Dir: t.TempDir(), Masters: map[uint16]string{1: addr}, Logger: slog.New(slog.DiscardHandler),
-		Env: server.Env{ChunkBytes: 64 << 10, ChainsPerDisk: 2},
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = s.Close() })
-	c, err := ark.Dial(t.Context(), ark.Config{Servers: []string{addr}})
+	servers := arktest.Start(t, arktest.Options{Config: func(cfg *server.Config) {
+		cfg.Env.ChunkBytes, cfg.Env.ChainsPerDisk = 64<<10, 2
+	}})
+	c, err := ark.Dial(t.Context(), ark.Config{Servers: servers.Addrs()})
 	if err != nil {
 		t.Fatal(err)
 	}
