@@ -19,6 +19,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"gopherwood/internal/migration/migrate"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 	"gopherwood/internal/state/tree"
 )
@@ -44,7 +45,7 @@ func pointInTime(t *testing.T, book *runbook) {
 	noError(t, err)
 	leader.Kill()
 	record.advance()
-	eventually(t, "a restorable time", func() error {
+	poll.NoError(t, "a restorable time", func() error {
 		if _, stdout, stderr := runTool(t, "cluster", "archive", archive, "--verify", "--json"); !strings.Contains(stdout, `"until"`) {
 			return errors.New(stdout + stderr)
 		}
@@ -138,7 +139,7 @@ func (a *archiverProcess) end(signal syscall.Signal) error {
 func (a *archiverProcess) await(metric string, atLeast float64) {
 	a.t.Helper()
 	line := regexp.MustCompile(`(?m)^gopherwood_archive_` + metric + ` (.*)$`)
-	eventually(a.t, metric, func() error {
+	poll.NoError(a.t, metric, func() error {
 		response, err := http.Get("http://" + a.metrics + "/metrics")
 		if err != nil {
 			return err
@@ -208,7 +209,7 @@ func (w *recordedWriters) progress() (counts [3]int, zxid int64) {
 func (w *recordedWriters) advance() int64 {
 	w.t.Helper()
 	before, zxid := w.progress()
-	eventually(w.t, "recorded writes", func() error {
+	poll.NoError(w.t, "recorded writes", func() error {
 		now, _ := w.progress()
 		for i := range now {
 			if now[i] < before[i]+goLoadStep {

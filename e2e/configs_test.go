@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 )
 
@@ -74,17 +75,20 @@ func tryConfig(t *testing.T, text string, command func(config string) *exec.Cmd)
 		<-ended
 	}()
 	addr := fmt.Sprintf("127.0.0.1:%d", ports[0])
-	for limit := time.After(30 * time.Second); ; time.Sleep(50 * time.Millisecond) {
+	serves := false
+	if err := (poll.Options{Interval: retryEvery}).Wait("the server serves or exits", func() error {
 		select {
 		case <-ended:
-			return outcome{"serves": "no"}
-		case <-limit:
-			t.Fatalf("neither serves nor ends:\n%s", log.String())
+			return nil
 		default:
+			serves = grantsSession(addr)
+			return poll.Expect(serves, "it grants no session")
 		}
-		if grantsSession(addr) {
-			break
-		}
+	}); err != nil {
+		t.Fatalf("%v\n%s", err, log.String())
+	}
+	if !serves {
+		return outcome{"serves": "no"}
 	}
 	seen := outcome{"serves": "yes"}
 	for _, ask := range []int32{1, 5000, 90_000_000} {

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 )
 
@@ -157,7 +158,7 @@ func (in *incident) returnFenced(servers []*ensemble.Server, disks []string) {
 	}
 	in.do(stepStart, servers...)
 	for _, s := range servers {
-		eventually(t, "fencing", func() error {
+		poll.NoError(t, "fencing", func() error {
 			if s.Running() {
 				return fmt.Errorf("server %d still runs with its old data", s.ID)
 			}
@@ -209,7 +210,7 @@ func znodesDeleted(t *testing.T, book *runbook) {
 		in.snapshot(s)
 	}
 	var snapshots []string
-	eventually(t, "three retained snapshots", func() error { // older ones are purged in the background
+	poll.NoError(t, "three retained snapshots", func() error { // older ones are purged in the background
 		out, err := in.try(stepListSnapshots, s)
 		if snapshots = regexp.MustCompile(`(?m)^/.*\.snap$`).FindAllString(out, -1); len(snapshots) != 3 {
 			return errors.New(out)
@@ -245,7 +246,7 @@ func znodesDeleted(t *testing.T, book *runbook) {
 	}
 	in.do(stepStart, in.Servers...)
 	in.untilHealthy(stepDoctor)
-	eventually(t, "the doctor's warning", func() error {
+	poll.NoError(t, "the doctor's warning", func() error {
 		if out := in.do(stepDoctor, s); !strings.Contains(out, "old holds") {
 			return errors.New(out)
 		}

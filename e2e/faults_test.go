@@ -17,6 +17,7 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/load"
 	"gopherwood/e2e/internal/raw"
+	"gopherwood/internal/poll"
 )
 
 // The load of the fault tests.
@@ -53,6 +54,7 @@ type running struct {
 	clients    []*load.Client
 	errs       []error // by client, after wait
 	stop, mark atomic.Bool
+	ended      [faultClients]atomic.Bool
 	all        sync.WaitGroup
 }
 
@@ -73,9 +75,28 @@ func startLoad(t *testing.T, folder string, addrs []string) *running {
 		r.clients = append(r.clients, c)
 	}
 	for i, c := range r.clients {
-		r.all.Go(func() { r.errs[i] = c.Run(&r.stop, &r.mark) })
+		r.all.Go(func() {
+			r.errs[i] = c.Run(&r.stop, &r.mark)
+			r.ended[i].Store(true)
+		})
 	}
 	return r
+}
+
+// runFor lets the load run for d, and then until a write that was sent after the call has been acknowledged to every
+// client that is still running. Thus a slow machine cannot leave a phase of a test without writes.
+func (r *running) runFor(t *testing.T, d time.Duration) {
+	t.Helper()
+	sent := make([]int64, len(r.clients)) // at most
+	for i, c := range r.clients {
+		sent[i] = c.Acked.Load() + faultDepth
+	}
+	time.Sleep(d)
+	for i, c := range r.clients {
+		poll.Until(t, fmt.Sprintf("client %d makes progress", i), func() bool {
+			return c.Acked.Load() > sent[i] || r.ended[i].Load()
+		})
+	}
 }
 
 // acked is how many writes have been acknowledged, after wait.
@@ -141,12 +162,12 @@ func leaderKilled(t *testing.T, e *ensemble.Ensemble, folder string) (first, wor
 	}
 	r := startLoad(t, folder, followers)
 	probes := openProbes(t, folder, followers)
-	time.Sleep(time.Second) // the load, not synchronisation
+	r.runFor(t, time.Second)
 	r.mark.Store(true)
 	killed := time.Now()
 	leader.Kill()
 	first = firstWrite(t, probes).Sub(killed)
-	time.Sleep(1500 * time.Millisecond)
+	r.runFor(t, 1500*time.Millisecond)
 	r.stop.Store(true)
 	waitLoad(t, r)
 	for i, err := range r.errs {
@@ -237,12 +258,12 @@ func waitLoad(t *testing.T, r *running) {
 	}()
 	select {
 	case <-done:
-	case <-time.After(time.Minute):
+	case <-time.After(poll.Timeout()):
 		for _, c := range r.clients {
 			c.Conn.Close()
 		}
 		<-done
-		t.Error("writes were not answered within a minute")
+		t.Errorf("writes were not answered within %v", poll.Timeout())
 	}
 }
 
@@ -277,7 +298,7 @@ func allKilled(t *testing.T, e *ensemble.Ensemble, folder string) *running {
 		addrs[i] = s.Addr()
 	}
 	r := startLoad(t, folder, addrs)
-	time.Sleep(time.Second) // the load, not synchronisation
+	r.runFor(t, time.Second)
 	e.KillAll()
 	waitLoad(t, r)
 	for i, err := range r.errs {
@@ -328,7 +349,7 @@ func TestFaultTerminated(t *testing.T) {
 			}
 		}
 		r := startLoad(t, fmt.Sprintf("/term%d", i), others)
-		time.Sleep(300 * time.Millisecond)
+		r.runFor(t, 300*time.Millisecond)
 		r.mark.Store(true)
 		start := time.Now()
 		if err := ending.Terminate(); err != nil {
@@ -338,7 +359,7 @@ func TestFaultTerminated(t *testing.T) {
 		if code := ending.ExitCode(); code != 0 {
 			t.Errorf("server %d ended with code %d\n%s", ending.ID, code, ending.LogTail())
 		}
-		time.Sleep(300 * time.Millisecond)
+		r.runFor(t, 300*time.Millisecond)
 		r.stop.Store(true)
 		waitLoad(t, r)
 		var silence time.Duration
@@ -378,7 +399,7 @@ func TestFaultStandstill(t *testing.T) {
 		}
 	}
 	r := startLoad(t, "/still", followers)
-	time.Sleep(300 * time.Millisecond)
+	r.runFor(t, 300*time.Millisecond)
 	if err := leader.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
@@ -386,7 +407,7 @@ func TestFaultStandstill(t *testing.T) {
 	if err := leader.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(time.Second)
+	r.runFor(t, time.Second)
 	r.stop.Store(true)
 	waitLoad(t, r)
 	for i, err := range r.errs {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 
 	"github.com/go-zookeeper/zk"
 )
@@ -53,7 +54,7 @@ func goConnect(t *testing.T, connect string, events zk.EventCallback) *zk.Conn {
 	conn, _, err := zk.Connect(strings.Split(connect, ","), goLoadTimeout, zk.WithLogger(quiet{}), zk.WithEventCallback(events))
 	noError(t, err)
 	t.Cleanup(conn.Close)
-	eventually(t, "connect to "+connect, func() error {
+	poll.NoError(t, "connect to "+connect, func() error {
 		_, err := conn.Sync("/")
 		return err
 	})
@@ -121,7 +122,7 @@ func (l *goLoad) advance() {
 	for _, s := range l.sessions {
 		goals = append(goals, s.writes.Load()+goLoadStep)
 	}
-	eventually(l.t, "writes", func() error {
+	poll.NoError(l.t, "writes", func() error {
 		for i, s := range l.sessions {
 			if s.expired.Load() {
 				l.t.Fatalf("session %#x has expired", s.id)
@@ -158,7 +159,7 @@ func (l *goLoad) verifyKept(servers []*ensemble.Server) {
 // given writes and no ephemeral node.
 func (l *goLoad) verifyExpired(servers []*ensemble.Server, writes []string) {
 	l.t.Helper()
-	eventually(l.t, "session expiry", func() error {
+	poll.NoError(l.t, "session expiry", func() error {
 		for _, s := range l.sessions {
 			if !s.expired.Load() {
 				return fmt.Errorf("session %#x is in %v", s.id, s.conn.State())

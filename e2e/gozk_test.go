@@ -14,12 +14,13 @@ import (
 
 	"gopherwood/e2e/internal/cutproxy"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 
 	"github.com/go-zookeeper/zk"
 )
 
 // goLimit is how long a check waits for what must come; a limit, not a measurement.
-const goLimit = 40 * time.Second
+var goLimit = poll.Scale(40 * time.Second)
 
 // goTimeout is the session timeout of ordinary clients: long, so that a slow machine expires nobody by accident.
 const goTimeout = 9 * time.Second

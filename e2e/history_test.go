@@ -20,6 +20,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/history/change"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -79,7 +80,7 @@ func startChangeFeed(t *testing.T, servers, path string) *changeFeed {
 
 func (f *changeFeed) await(t *testing.T, file, text string) {
 	t.Helper()
-	eventually(t, "the feed prints "+text, func() error {
+	poll.NoError(t, "the feed prints "+text, func() error {
 		if b, _ := os.ReadFile(file); strings.Contains(string(b), text) {
 			return nil
 		}
@@ -167,7 +168,7 @@ func (q *queueLoad) end() {
 func (q *queueLoad) awaitProgress(t *testing.T) {
 	t.Helper()
 	produced, consumed := q.produced.Load()+3, q.consumed.Load()+3
-	eventually(t, "the producer and the consumer work", func() error {
+	poll.NoError(t, "the producer and the consumer work", func() error {
 		if q.produced.Load() < produced || q.consumed.Load() < consumed {
 			return errors.New("they do not")
 		}
@@ -207,7 +208,7 @@ func TestUndoQueueWhileLeaderDies(t *testing.T) {
 	vandal, err := client.Connect(ctx, survivor.Addr(), client.Options{SessionTimeout: 30 * time.Second})
 	noError(t, err)
 	defer vandal.Close()
-	eventually(t, "deleteall", func() error {
+	poll.NoError(t, "deleteall", func() error {
 		_, err := vandal.DeleteAll(ctx, queuePath, client.DeleteAllOptions{})
 		return err
 	})
@@ -228,7 +229,7 @@ func TestUndoQueueWhileLeaderDies(t *testing.T) {
 	<-killed
 	q.awaitProgress(t)
 	q.end()
-	eventually(t, "the last write", func() error {
+	poll.NoError(t, "the last write", func() error {
 		_, err := c.Create(ctx, "/jobs/end", nil, client.CreateOptions{})
 		if errors.Is(err, zk.ErrNodeExists) {
 			return nil

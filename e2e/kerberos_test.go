@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/testenv"
 )
 
@@ -59,17 +59,14 @@ func startKDC(t *testing.T) *kdc {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
 	})
-	for limit := time.Now().Add(suiteLimit); ; {
+	poll.NoError(t, "the KDC listens", func() error {
 		c, err := net.Dial("tcp", addr)
 		if err == nil {
 			c.Close()
-			return k
 		}
-		if time.Now().After(limit) {
-			t.Fatal("the KDC does not listen: ", err)
-		}
-		time.Sleep(20 * time.Millisecond)
-	}
+		return err
+	})
+	return k
 }
 
 func (k *kdc) path(name string) string { return filepath.Join(k.dir, name) }

@@ -4,12 +4,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
+	"gopherwood/internal/poll"
 )
 
 // TestFaultTwoOfFive kills the leader and a follower of five servers at once: the clients of the other three notice nothing.
@@ -35,12 +35,12 @@ func TestFaultTwoOfFive(t *testing.T) {
 		}
 	}
 	r := startLoad(t, "/five", others)
-	time.Sleep(500 * time.Millisecond)
+	r.runFor(t, 500*time.Millisecond)
 	leader.KillNow()
 	second.KillNow()
 	leader.Kill()
 	second.Kill()
-	time.Sleep(2 * time.Second)
+	r.runFor(t, 2*time.Second)
 	r.stop.Store(true)
 	waitLoad(t, r)
 	for i, err := range r.errs {
@@ -106,7 +106,7 @@ func TestFaultDiskLost(t *testing.T) {
 	e := ensemble.Start(t, ensemble.Options{Target: target(), Servers: 3})
 	addrs := []string{e.Servers[0].Addr(), e.Servers[1].Addr(), e.Servers[2].Addr()}
 	r := startLoad(t, "/disk", addrs)
-	time.Sleep(500 * time.Millisecond)
+	r.runFor(t, 500*time.Millisecond)
 	r.stop.Store(true)
 	waitLoad(t, r)
 	if err := errors.Join(r.errs...); err != nil {
@@ -141,12 +141,8 @@ func TestFaultDiskLost(t *testing.T) {
 // another server only then.
 func votes(t *testing.T, s *ensemble.Server) {
 	t.Helper()
-	deadline := time.Now().Add(30 * time.Second)
-	for time.Now().Before(deadline) {
-		if answer, err := ensemble.Word(s.Addr(), "srvr"); err == nil && (strings.Contains(answer, "Mode: follower") || strings.Contains(answer, "Mode: leader")) {
-			return
-		}
-		time.Sleep(50 * time.Millisecond)
-	}
-	t.Fatal("the server that lost its disk has no vote after 30 s")
+	poll.NoError(t, "the server that lost its disk votes", func() error {
+		mode, err := ensemble.Mode(s.Addr())
+		return poll.Expect(err == nil && (mode == "follower" || mode == "leader"), "mode %q, %v", mode, err)
+	})
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // TestOperations asks three servers as operators do: ZooKeeper's own client for four-letter words, HTTP for the admin port and Prometheus, the
@@ -77,7 +78,7 @@ func httpGet(t *testing.T, url, auth string) (*http.Response, []byte) {
 }
 
 func tryGet(ctx context.Context, url, auth string) (*http.Response, []byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, poll.Scale(20*time.Second))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -134,24 +135,16 @@ func operationsLog(t *testing.T, s *ensemble.Server) {
 		`msg="slow request" .*took=\S+ op=set_data path=/ops client=127\.0\.0\.1:\d+ session=0x1\w+ xid=\d+ .*(sync|commit)=`,
 		`preAllocSize is ignored: `, `no\.such\.key is an unknown key`,
 	}
-	deadline := time.Now().Add(20 * time.Second)
-	for {
+	poll.NoError(t, "the log has all lines", func() error {
 		log, err := os.ReadFile(filepath.Join(s.Dir, "log"))
 		if err != nil {
 			t.Fatal(err)
 		}
-		missing := ""
 		for _, want := range wants {
 			if !regexp.MustCompile(want).Match(log) {
-				missing = want
+				return fmt.Errorf("no %s in\n%s", want, s.LogTail())
 			}
 		}
-		switch {
-		case missing == "":
-			return
-		case time.Now().After(deadline):
-			t.Fatalf("no %s in the log\n%s", missing, s.LogTail())
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+		return nil
+	})
 }

@@ -11,17 +11,19 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/replica/admin"
 )
 
 const (
-	// stepLimit bounds one step of an operator's procedure; a limit, not a measurement.
-	stepLimit = time.Minute
 	// retryEvery is the pause between two checks of a condition.
 	retryEvery = 50 * time.Millisecond
 	// unchangedFor is how long a test watches for a membership change that must not happen.
 	unchangedFor = 2 * time.Second
 )
+
+// stepLimit bounds one step of an operator's procedure; a limit, not a measurement.
+var stepLimit = poll.Timeout()
 
 // needGopherwood skips a test of commands that ZooKeeper does not have.
 func needGopherwood(t *testing.T) {
@@ -36,20 +38,6 @@ func noError(t *testing.T, err error) {
 	t.Helper()
 	if err != nil {
 		t.Fatal(err)
-	}
-}
-
-// eventually repeats try until it succeeds.
-func eventually(t *testing.T, what string, try func() error) {
-	t.Helper()
-	for end := time.Now().Add(stepLimit); ; time.Sleep(retryEvery) {
-		err := try()
-		if err == nil {
-			return
-		}
-		if time.Now().After(end) {
-			t.Fatalf("%s: timed out: %v", what, err)
-		}
 	}
 }
 
@@ -103,13 +91,13 @@ func checkVoters(t *testing.T, servers []*ensemble.Server) error {
 
 func awaitVoters(t *testing.T, servers []*ensemble.Server) {
 	t.Helper()
-	eventually(t, "voters", func() error { return checkVoters(t, servers) })
+	poll.NoError(t, "voters", func() error { return checkVoters(t, servers) })
 }
 
 // makeLeader transfers the leadership to s.
 func makeLeader(t *testing.T, servers []*ensemble.Server, s *ensemble.Server) {
 	t.Helper()
-	eventually(t, "leadership transfer", func() error {
+	poll.NoError(t, "leadership transfer", func() error {
 		if mode, _ := ensemble.Mode(s.Addr()); mode == "leader" {
 			return nil
 		}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // program returns the path of the gopherwood program.
@@ -120,7 +121,7 @@ func TestDev(t *testing.T) {
 	case servers = <-connect:
 	case err := <-ended:
 		t.Fatalf("dev ended: %v", err)
-	case <-time.After(time.Minute):
+	case <-time.After(poll.Timeout()):
 		t.Fatal("dev printed no connection string")
 	}
 	if code, _, stderr := runTool(t, "create", "/dev", "x", "--server", servers, "--timeout", "30s"); code != 0 {
@@ -134,7 +135,7 @@ func TestDev(t *testing.T) {
 		if err != nil {
 			t.Errorf("after Ctrl-C: %v", err)
 		}
-	case <-time.After(time.Minute):
+	case <-time.After(poll.Timeout()):
 		t.Fatal("dev did not end after Ctrl-C")
 	}
 	for server := range strings.SplitSeq(servers, ",") {

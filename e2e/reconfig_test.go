@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 )
 
@@ -85,7 +86,7 @@ func TestReconfig(t *testing.T) {
 	if err != nil || now == leader || now == four {
 		t.Errorf("server %d leads (%v), want one of those that stayed", now.ID, err)
 	}
-	time.Sleep(time.Second) // a while in the new ensemble
+	r.runFor(t, time.Second) // a while in the new ensemble
 	r.stop.Store(true)
 	waitLoad(t, r)
 	for i, err := range r.errs {
@@ -108,7 +109,7 @@ func TestObservers(t *testing.T) {
 		t.Errorf("server 4 is a %s (%v), want an observer", mode, err)
 	}
 	r := startLoad(t, "/observed", []string{o.Addr()})
-	time.Sleep(time.Second)
+	r.runFor(t, time.Second)
 	r.stop.Store(true)
 	waitLoad(t, r)
 	for i, err := range r.errs {
@@ -140,14 +141,10 @@ func TestReadOnlyMode(t *testing.T) {
 	for _, s := range e.Servers[:2] {
 		s.Kill()
 	}
-	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
-		if mode, err := ensemble.Word(left.Addr(), "isro"); err == nil && mode == "ro" {
-			break
-		}
-		if time.Now().After(end) {
-			t.Fatal("the server does not become read-only")
-		}
-	}
+	poll.NoError(t, "the server is read-only", func() error {
+		mode, err := ensemble.Word(left.Addr(), "isro")
+		return poll.Expect(err == nil && mode == "ro", "%q, %v", mode, err)
+	})
 	for _, c := range [][2]string{{"get /kept", `value`}, {"set /kept other", `(?i)read-only`}, {"ls /", `kept`}} { // a waiting shell waits for more
 		out, _ := zookeeperMain(t, append([]string{"-server", left.Addr(), "-r"}, strings.Fields(c[0])...)...).CombinedOutput()
 		if !shellPattern(c[1], "").Match(out) {
@@ -240,12 +237,10 @@ func accepts(addr string) bool {
 // awaitPort waits until one port is closed and another serves.
 func awaitPort(t *testing.T, from, to string) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); ; time.Sleep(20 * time.Millisecond) {
-		if mode, err := ensemble.Mode(to); err == nil && mode != "" && !accepts(from) {
-			return
+	poll.NoError(t, "the port has moved", func() error {
+		if mode, err := ensemble.Mode(to); err != nil || mode == "" {
+			return fmt.Errorf("%s does not serve: %v", to, err)
 		}
-		if time.Now().After(end) {
-			t.Fatalf("%s accepts: %v, %s: %v", from, accepts(from), to, accepts(to))
-		}
-	}
+		return poll.Expect(!accepts(from), "%s still accepts", from)
+	})
 }

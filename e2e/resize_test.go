@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 var (
@@ -86,7 +87,7 @@ func awaitListed(t *testing.T, servers []*ensemble.Server) {
 	want := serverList(servers)
 	for _, s := range servers {
 		conn := goConnect(t, s.Addr(), nil)
-		eventually(t, fmt.Sprint("the list of server ", s.ID), func() error {
+		poll.NoError(t, fmt.Sprint("the list of server ", s.ID), func() error {
 			config, _, err := conn.Get("/zookeeper/config")
 			if err != nil {
 				return err
@@ -104,7 +105,7 @@ func awaitListed(t *testing.T, servers []*ensemble.Server) {
 		})
 		conn.Close()
 	}
-	eventually(t, "doctor", func() error {
+	poll.NoError(t, "doctor", func() error {
 		out, err := clusterCommand(t, servers, "doctor")
 		if err == nil && !saysHealthy.MatchString(out) {
 			return errors.New(out)

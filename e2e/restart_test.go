@@ -8,6 +8,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
+	"gopherwood/internal/poll"
 )
 
 // folderNodes is how many of the restart test's nodes share a parent.
@@ -122,19 +123,18 @@ func held(t *testing.T, servers, n int, resident int64, restart time.Duration) {
 // firstServed returns when a write through the server is answered first.
 func firstServed(t *testing.T, s *ensemble.Server) time.Time {
 	t.Helper()
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(2 * time.Millisecond) {
+	if err := (poll.Options{Interval: 2 * time.Millisecond}).Wait("the first write", func() error {
 		c, err := raw.Dial(s.Addr(), raw.Session{TimeoutMs: faultTimeoutMs})
 		if err != nil {
-			continue
+			return err
 		}
 		r, err := c.Call(raw.Create(nil, 1, "/after-", nil, raw.PersistentSequential))
 		c.Close()
-		if err == nil && r.Err == 0 {
-			return time.Now()
-		}
+		return poll.Expect(err == nil && r.Err == 0, "error %d, %v", r.Err, err)
+	}); err != nil {
+		t.Fatalf("%v\n%s", err, s.LogTail())
 	}
-	t.Fatalf("no write was taken within a minute\n%s", s.LogTail())
-	return time.Time{}
+	return time.Now()
 }
 
 // count fails the test unless all nodes of fill are there.

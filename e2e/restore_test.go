@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
+	"gopherwood/internal/poll"
 )
 
 // TestRestore puts a snapshot back through the admin port of a follower: first in peace, then while the leader is killed. Whatever the answer is, all servers come to
@@ -112,7 +113,7 @@ func hasMarker(t *testing.T, s *ensemble.Server) bool {
 // postSnapshot is what curl --data-binary does.
 func postSnapshot(t *testing.T, s *ensemble.Server, snapshot []byte) (status int, answer string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Scale(90*time.Second))
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodPost, s.AdminURL()+"/commands/restore", bytes.NewReader(snapshot))
 	if err != nil {
@@ -132,15 +133,16 @@ func postSnapshot(t *testing.T, s *ensemble.Server, snapshot []byte) (status int
 }
 
 // snapshotPatience covers elections, slow disks and the expiry of sessions; nothing is measured by it.
-const snapshotPatience = 90 * time.Second
+var snapshotPatience = poll.Options{Timeout: 90 * time.Second, Interval: 200 * time.Millisecond}
 
 // getSnapshot downloads a server's state. It retries, as a server refuses during an election and while it catches up.
-func getSnapshot(t *testing.T, s *ensemble.Server) []byte {
+func getSnapshot(t *testing.T, s *ensemble.Server) (snapshot []byte) {
 	t.Helper()
-	for deadline := time.Now().Add(snapshotPatience); ; time.Sleep(200 * time.Millisecond) {
+	snapshotPatience.NoError(t, fmt.Sprint("a snapshot of server ", s.ID), func() error {
 		resp, b, err := tryGet(t.Context(), s.AdminURL()+"/commands/snapshot", "digest any:body")
 		if err == nil && resp.StatusCode == http.StatusOK {
-			return b
+			snapshot = b
+			return nil
 		}
 		if err == nil {
 			err = fmt.Errorf("%s: %s", resp.Status, b)
@@ -148,24 +150,17 @@ func getSnapshot(t *testing.T, s *ensemble.Server) []byte {
 		if !s.Running() {
 			t.Fatalf("server %d ended with code %d: %v", s.ID, s.ExitCode(), err)
 		}
-		if time.Now().After(deadline) {
-			t.Fatalf("server %d gave no snapshot within %v: %v", s.ID, snapshotPatience, err)
-		}
-	}
+		return err
+	})
+	return snapshot
 }
 
 // equalStates waits until the snapshots of all servers are the same bytes: sessions may be expiring.
 func equalStates(t *testing.T, e *ensemble.Ensemble) {
 	t.Helper()
-	for deadline := time.Now().Add(snapshotPatience); ; time.Sleep(200 * time.Millisecond) {
-		late := time.Now().After(deadline)
+	snapshotPatience.NoError(t, "all snapshots are equal", func() error {
 		first := getSnapshot(t, e.Servers[0])
 		other := slices.IndexFunc(e.Servers[1:], func(s *ensemble.Server) bool { return !bytes.Equal(getSnapshot(t, s), first) })
-		if other < 0 {
-			return
-		}
-		if late {
-			t.Fatalf("the snapshots of servers %d and %d still differ after %v", e.Servers[0].ID, e.Servers[1+other].ID, snapshotPatience)
-		}
-	}
+		return poll.Expect(other < 0, "those of servers %d and %d differ", e.Servers[0].ID, e.Servers[1+other].ID)
+	})
 }

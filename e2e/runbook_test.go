@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 const runbookPage = "../docs/operations/backup-restore.md"
@@ -161,7 +162,7 @@ var saysHealthy = regexp.MustCompile(`(?m)^healthy\b`)
 // untilHealthy repeats a block that runs doctor, and then checks the voters independently.
 func (in *incident) untilHealthy(at step) {
 	in.t.Helper()
-	eventually(in.t, "doctor", func() error {
+	poll.NoError(in.t, "doctor", func() error {
 		out, err := in.try(at, in.Servers[0])
 		if err == nil && !saysHealthy.MatchString(out) {
 			return errors.New(out)

@@ -10,10 +10,10 @@ import (
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/raw"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/testenv"
 )
 
@@ -71,11 +71,12 @@ func TestBoundsSaturatedPorts(t *testing.T) {
 		}
 	}
 	kinds := map[string]bool{}
-	for until := time.Now().Add(time.Minute); !kinds[".snap"] && time.Now().Before(until); time.Sleep(10 * time.Millisecond) {
+	poll.NoError(t, "a snapshot is written", func() error {
 		for _, name := range slices.DeleteFunc(logFiles(), func(name string) bool { return slices.Contains(before, name) }) {
 			kinds[filepath.Ext(name)] = true
 		}
-	}
+		return poll.Expect(kinds[".snap"], "new files: %v", kinds)
+	})
 	r, err := http.Get(s.AdminURL() + "/readyz")
 	if err != nil {
 		t.Fatal(err)

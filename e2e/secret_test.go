@@ -23,6 +23,7 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // TestLeakedSecretIsRemoved follows "Remove a leaked secret" of docs/operations/history.md, and searches all files.
@@ -49,7 +50,7 @@ func TestLeakedSecretIsRemoved(t *testing.T) {
 			t.Errorf("a purge of the logs without server 3: %v", err)
 		}
 		noError(t, missed.Start())
-		eventually(t, "the repeated purge", l.purge)
+		poll.NoError(t, "the repeated purge", l.purge)
 		l.finish()
 	})
 }
@@ -77,7 +78,7 @@ func newLeak(t *testing.T) *leak {
 	l.create("/kept", l.kept)
 	l.create("/deleted", l.value)
 	l.do(stepBackup, l.Servers[0])
-	eventually(t, "the secret is in every kind of file", func() error {
+	poll.NoError(t, "the secret is in every kind of file", func() error {
 		if _, err := clusterCommand(t, l.Servers, "snapshot"); err != nil {
 			return err
 		}

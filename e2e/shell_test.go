@@ -12,10 +12,11 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // shellReply bounds the wait for one command's output.
-const shellReply = 30 * time.Second
+var shellReply = poll.Scale(30 * time.Second)
 
 // shellCommands are typed into one running shell of ZooKeeper, in this order. $R is the test's own folder. Each want is a regular
 // expression that must be found in the command's output, in order; an empty list wants no output at all.

@@ -13,10 +13,11 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // suiteLimit bounds one suite's run; the programs have limits for their single checks.
-const suiteLimit = 8 * time.Minute
+var suiteLimit = poll.Scale(8 * time.Minute)
 
 // need skips the test unless end-to-end tests were asked for.
 func need(t *testing.T) {

@@ -19,6 +19,7 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/certs"
 	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/poll"
 )
 
 // keys are the files of one test: authorities and, signed by ours, certificates by name.
@@ -237,12 +238,10 @@ func toolConfig(t *testing.T, ca string) *certs.Source {
 // awaitLog waits until a server has logged a text.
 func awaitLog(t *testing.T, s *ensemble.Server, text string) {
 	t.Helper()
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if b, err := os.ReadFile(s.LogPath()); err == nil && strings.Contains(string(b), text) {
-			return
-		}
-	}
-	t.Fatalf("server %d does not log %q:\n%s", s.ID, text, s.LogTail())
+	poll.NoError(t, fmt.Sprintf("server %d logs %s", s.ID, text), func() error {
+		b, err := os.ReadFile(s.LogPath())
+		return poll.Expect(err == nil && strings.Contains(string(b), text), "its log ends with\n%s", s.LogTail())
+	})
 }
 
 // TestTLSMembers: a member whose certificate is foreign takes no part, and takes part as soon as it has one of ours, without a restart.

@@ -15,6 +15,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -108,9 +109,8 @@ func digest(s *ensemble.Server) (string, error) {
 // equal waits until all servers have the same state.
 func equal(t *testing.T, e *ensemble.Ensemble) {
 	t.Helper()
-	var seen []string
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
-		seen = seen[:0]
+	poll.Options{Interval: 100 * time.Millisecond}.NoError(t, "all servers have the same state", func() error {
+		var seen []string
 		for _, s := range e.Servers {
 			d, err := digest(s)
 			if err != nil {
@@ -118,11 +118,8 @@ func equal(t *testing.T, e *ensemble.Ensemble) {
 			}
 			seen = append(seen, d)
 		}
-		if seen[0] == seen[1] && seen[1] == seen[2] {
-			return
-		}
-	}
-	t.Fatalf("the servers have different states: %q", seen)
+		return poll.Expect(seen[0] == seen[1] && seen[1] == seen[2], "%q", seen)
+	})
 }
 
 // TestUpgrade exchanges the servers of an ensemble one by one, from each released version to today's and back, while clients work: no session ends, no write is lost,
@@ -221,7 +218,7 @@ func TestUpgradeKeepsMembers(t *testing.T) {
 				t.Parallel()
 				e := ensemble.Start(t, ensemble.Options{Target: release, Servers: 4, Joiners: c.joiners})
 				voters := e.Servers[:c.voters]
-				eventually(t, "cluster "+c.command, func() error {
+				poll.NoError(t, "cluster "+c.command, func() error {
 					_, err := clusterCommand(t, e.Servers, c.command, "4")
 					if differs := checkVoters(t, voters); differs != nil {
 						return errors.Join(err, differs)
@@ -243,7 +240,7 @@ func TestUpgradeKeepsMembers(t *testing.T) {
 						noError(t, checkVoters(t, voters))
 					}
 				}
-				eventually(t, "the difference is reported", func() error {
+				poll.NoError(t, "the difference is reported", func() error {
 					if metric(t, e.Servers[0], "server_list_differences") == 0 {
 						return errors.New("server_list_differences is 0")
 					}

@@ -22,6 +22,7 @@ import (
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/poll"
 )
 
 const largeDir = "/large"
@@ -109,21 +110,19 @@ func (p *population) connect() *client.Client {
 // await retries something for up to phaseLimit, unless a server has ended.
 func (p *population) await(what string, try func(context.Context) error) {
 	p.Helper()
-	for end := time.Now().Add(phaseLimit); ; time.Sleep(lookEvery) {
+	poll.Options{Timeout: phaseLimit, Interval: lookEvery}.NoError(p, what, func() error {
 		ctx, cancel := context.WithTimeout(p.Context(), client.DialTime)
 		err := try(ctx)
 		if cancel(); err == nil {
-			return
+			return nil
 		}
 		for _, s := range p.Servers {
 			if !s.Running() {
 				p.Fatalf("%s: server %d has ended with code %d", what, s.ID, s.ExitCode())
 			}
 		}
-		if time.Now().After(end) {
-			p.Fatalf("%s: not within %v: %v", what, phaseLimit, err)
-		}
-	}
+		return err
+	})
 }
 
 // awaitReady waits until all replicas of all servers are up to date.

@@ -11,10 +11,10 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // need skips a test unless it was asked for.
@@ -156,15 +156,10 @@ func whole(ctx context.Context, c *ark.Client) (bool, string) {
 // until waits for something, which says how it is meanwhile.
 func (f *fleet) until(what string, holds func() (bool, string)) {
 	f.Helper()
-	for end := time.Now().Add(stepLimit); ; time.Sleep(lookEvery) {
+	poll.Options{Timeout: stepLimit, Interval: lookEvery}.NoError(f, what, func() error {
 		ok, how := holds()
-		if ok {
-			return
-		}
-		if time.Now().After(end) {
-			f.Fatalf("%s: not within %v; %s", what, stepLimit, how)
-		}
-	}
+		return poll.Expect(ok, "%s", how)
+	})
 }
 
 func (f *fleet) must(errs ...error) {

@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/testenv"
 )
 
@@ -138,9 +139,9 @@ func (f *fleet) awaitExit(m *mount) {
 	f.Helper()
 	select {
 	case <-m.Ended():
-	case <-time.After(stepLimit):
+	case <-time.After(poll.Scale(stepLimit)):
 		m.abort()
-		f.Fatalf("the mount's process has not ended within %v:\n%s", stepLimit, m.LogTail())
+		f.Fatalf("the mount's process has not ended within %v:\n%s", poll.Scale(stepLimit), m.LogTail())
 	}
 }
 

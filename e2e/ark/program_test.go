@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // shell runs the program as a user does, in a directory of its own.
@@ -40,7 +41,7 @@ func (s *shell) command(ctx context.Context, args ...string) *exec.Cmd {
 // run returns what a command prints, errors too, and its exit code.
 func (s *shell) run(args ...string) (out string, code int) {
 	s.Helper()
-	ctx, cancel := context.WithTimeout(s.Context(), stepLimit)
+	ctx, cancel := context.WithTimeout(s.Context(), poll.Scale(stepLimit))
 	defer cancel()
 	b, err := s.command(ctx, args...).CombinedOutput()
 	var exit *exec.ExitError
@@ -95,7 +96,7 @@ func (l *lines) Write(p []byte) (int, error) {
 // await returns the first line that has something in it.
 func (l *lines) await(t *testing.T, what string) string {
 	t.Helper()
-	limit := time.After(stepLimit)
+	limit := time.After(poll.Scale(stepLimit))
 	var before []string
 	for {
 		select {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"gopherwood/internal/poll"
 )
 
 // TestDev is the tour of docs/ark/README.md: a file system on this machine, and everything that one does with files.
@@ -119,7 +121,7 @@ func (s *shell) interrupts() {
 	s.write("large", data)
 	s.ok("put", "large", "/large")
 	for sig, args := range map[syscall.Signal][]string{syscall.SIGINT: {"put", "-", "/partial"}, syscall.SIGTERM: {"cat", "/large"}} {
-		ctx, cancel := context.WithTimeout(s.Context(), stepLimit)
+		ctx, cancel := context.WithTimeout(s.Context(), poll.Scale(stepLimit))
 		defer cancel()
 		c := s.command(ctx, args...)
 		in, inErr := c.StdinPipe()

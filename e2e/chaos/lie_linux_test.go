@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/baddisk"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sim/history"
 	"gopherwood/internal/testenv"
 )
@@ -71,17 +72,15 @@ func (b *bottle) awaitWrites(c *crew, want int64) {
 }
 
 // anyReader reads all nodes through the first server that lets it: some may never come back from such a loss.
-func (b *bottle) anyReader(s *stage) *history.Client {
+func (b *bottle) anyReader(s *stage) (log *history.Client) {
 	b.Helper()
-	var err error
-	for end := time.Now().Add(healLimit); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	poll.Options{Timeout: healLimit}.NoError(b, "a server can be read", func() (err error) {
 		for _, server := range b.e.Servers {
-			var log *history.Client
 			if log, err = s.reader(server.Addr(), here{}); err == nil {
-				return log
+				break
 			}
 		}
-	}
-	b.Fatalf("no server can be read: %v", err)
-	return nil
+		return err
+	})
+	return log
 }

@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -208,13 +209,10 @@ func TestLeaderKill(t *testing.T) {
 			p.fillMap()
 			leader.Kill()
 			const more = "insert into d.k select number + 1000, 2 from numbers(1000)"
-			for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-				if _, err := p.try(more); err == nil {
-					break
-				} else if time.Now().After(deadline) {
-					t.Fatal(err)
-				}
-			}
+			poll.Options{Interval: 100 * time.Millisecond}.NoError(t, "an insert after the failover", func() error {
+				_, err := p.try(more)
+				return err
+			})
 			if n := p.requests(sumRows, "2000\t3000"); n > batched {
 				t.Errorf("a scan takes %d requests", n)
 			}

@@ -8,9 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 const (
@@ -43,16 +43,14 @@ func startKDC(t *testing.T) *kdc {
 	}
 	cmd := k.command(t, "krb5kdc", "-n", "-r", homeRealm, "-r", trustedRealm)
 	start(t, cmd)
-	for end := time.Now().Add(kdcLimit); ; time.Sleep(pollEvery) {
+	poll.NoError(t, "the KDC listens", func() error {
 		c, err := net.Dial("tcp", addr)
 		if err == nil {
 			c.Close()
-			return k
 		}
-		if time.Now().After(end) {
-			t.Fatal("the KDC does not listen: ", err)
-		}
-	}
+		return err
+	})
+	return k
 }
 
 func (k *kdc) conf() string { return filepath.Join(k.dir, "krb5.conf") }

@@ -11,11 +11,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/certs/certtest"
+	"gopherwood/internal/poll"
 )
 
 // TestGopherwoodKerberosRollout enables quorum.auth by ZooKeeper's three rolling restarts, renews the servers' key without a
@@ -113,7 +113,7 @@ func startWriter(t *testing.T, servers string) *writer {
 func (w *writer) awaitProgress(t *testing.T) {
 	t.Helper()
 	before := w.count.Load()
-	await(t, "further writes", func() bool { return w.count.Load() >= before+50 })
+	poll.Until(t, "further writes", func() bool { return w.count.Load() >= before+50 })
 }
 
 func connect(t *testing.T, servers string) *client.Client {
@@ -127,16 +127,9 @@ func connect(t *testing.T, servers string) *client.Client {
 // awaitLog waits for a text after an offset in a server's log.
 func awaitLog(t *testing.T, s *ensemble.Server, offset int, text string) {
 	t.Helper()
-	await(t, fmt.Sprintf("%q in the log of server %d", text, s.ID), func() bool { return strings.Contains(read(t, s.LogPath())[offset:], text) })
-}
-
-func await(t *testing.T, what string, happened func() bool) {
-	t.Helper()
-	for end := time.Now().Add(stepLimit); !happened(); time.Sleep(pollEvery) {
-		if time.Now().After(end) {
-			t.Fatal("timed out waiting for ", what)
-		}
-	}
+	poll.Until(t, fmt.Sprintf("%q in the log of server %d", text, s.ID), func() bool {
+		return strings.Contains(read(t, s.LogPath())[offset:], text)
+	})
 }
 
 func must(t *testing.T, err error) {

@@ -14,6 +14,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/e2e/internal/cutproxy"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -29,7 +30,7 @@ type survivor struct {
 const survivorLimit = 30 * time.Second
 
 // startLimit is how long a client may take to start, as a JVM or Python starts slowly on a busy machine.
-const startLimit = 3 * time.Minute
+var startLimit = poll.Scale(3 * time.Minute)
 
 // started waits until the survivor has its session.
 func (s *survivor) started() error {

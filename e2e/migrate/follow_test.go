@@ -3,6 +3,7 @@ package migrate
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os/exec"
 	"path/filepath"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -31,19 +33,16 @@ func alike(t *testing.T, zk, ours *ensemble.Ensemble) {
 		t.Fatal(err)
 	}
 	for _, s := range ours.Servers {
-		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute) // there may be hundreds of thousands of nodes
-		for {
+		comparing := poll.Options{Timeout: 5 * time.Minute, Interval: 200 * time.Millisecond} // the tree may be large
+		if err := comparing.Wait(fmt.Sprintf("server %d shows what ZooKeeper shows", s.ID), func() error {
+			ctx, cancel := context.WithTimeout(t.Context(), poll.Scale(comparing.Timeout))
+			defer cancel()
 			differences, err := compare(ctx, leader, s) // each time: what clients had asked for when they ended may still be done
-			if err == nil && len(differences) == 0 {
-				break
-			}
-			if ctx.Err() != nil {
-				t.Errorf("server %d shows something else than ZooKeeper: %v\n%v", s.ID, err, differences[:min(len(differences), 10)])
-				break
-			}
-			time.Sleep(200 * time.Millisecond)
+			return poll.Expect(err == nil && len(differences) == 0,
+				"%v\n%v", err, differences[:min(len(differences), 10)])
+		}); err != nil {
+			t.Error(err)
 		}
-		cancel()
 	}
 }
 
@@ -94,9 +93,10 @@ func TestFollow(t *testing.T) {
 				killLeaders(t, 3*time.Second, zk, ours)
 			}
 			// The counts are the last leader's, which may not have found ZooKeeper's new leader yet.
-			for until := time.Now().Add(time.Minute); moveStatus(t, ours).Txns < 100 && time.Now().Before(until); {
-				time.Sleep(100 * time.Millisecond)
-			}
+			statusPoll.NoError(t, "100 transactions are followed", func() error {
+				s := moveStatus(t, ours)
+				return poll.Expect(s.Txns >= 100, "%+v", s)
+			})
 			here.end()
 			theirs.end()
 			alike(t, zk, ours)
@@ -160,13 +160,8 @@ c.reconfig(joining=None, leaving=sys.argv[2], new_members=None); c.stop()`
 	if out, err := exec.Command(filepath.Join(cache, "venv", "bin", "python"), "-c", program, leader.Addr(), leaving).CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	for until := time.Now().Add(20 * time.Second); ; time.Sleep(100 * time.Millisecond) {
+	statusPoll.NoError(t, "server "+leaving+" is known to have left", func() error {
 		s := moveStatus(t, ours)
-		if s.Follows && !strings.Contains(s.Servers, "server."+leaving+"=") {
-			break
-		}
-		if time.Now().After(until) {
-			t.Fatalf("server %s has left, and these are thought to decide: %s (%+v)", leaving, s.Servers, s)
-		}
-	}
+		return poll.Expect(s.Follows && !strings.Contains(s.Servers, "server."+leaving+"="), "%+v", s)
+	})
 }

@@ -13,6 +13,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/poll"
 )
 
 // victims are processes of each kind that may die while the say moves.
@@ -135,19 +136,17 @@ func movedThough(t *testing.T, ours *ensemble.Ensemble, victim *ensemble.Server,
 		t.Log("the command has ended: ", cmd.Wait())
 	}
 	once(kill)
-	for until := time.Now().Add(90 * time.Second); ; time.Sleep(100 * time.Millisecond) {
+	poll.Options{Timeout: 90 * time.Second, Interval: statusPoll.Interval}.NoError(t, "state "+state, func() error {
 		s := moveStatus(t, ours)
 		if s.State == state && (state == "leading" || s.Follows) {
-			return
+			return nil
 		}
 		if unchanged(s, state) {
 			t.Log("nothing has changed; once more")
 			once(func() {})
 		}
-		if time.Now().After(until) {
-			t.Fatalf("it does not end: %+v", s)
-		}
-	}
+		return fmt.Errorf("%+v", s)
+	})
 }
 
 func unchanged(s adminserver.Migration, state string) bool {

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"gopherwood/client"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -104,7 +105,7 @@ func (c *crowd) step(t *testing.T, name string, do func()) (pauses []pause) {
 // wantSessions wants every session to be served, and to own its znode still.
 func (c *crowd) wantSessions(t *testing.T, when string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), crowdPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Scale(crowdPatience))
 	defer cancel()
 	err := c.each(func(i int) error {
 		stat, err := currentStat(ctx, c.sessions[i], ownedPath(i))
@@ -123,7 +124,7 @@ func (c *crowd) stopWriting(t *testing.T) {
 	t.Helper()
 	c.stop()
 	c.writing.Wait()
-	ctx, cancel := context.WithTimeout(t.Context(), crowdPatience)
+	ctx, cancel := context.WithTimeout(t.Context(), poll.Scale(crowdPatience))
 	defer cancel()
 	for _, w := range c.writers {
 		if err := w.resolve(ctx); err != nil || w.err != nil {

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // TestStandby has ZooKeepers follow the ensemble that has taken over from them, with clients on both sides, while leaders die.
@@ -37,20 +39,15 @@ func setServers(s *ensemble.Server, lines string) error {
 // standingBy waits until so many ZooKeepers follow.
 func standingBy(t *testing.T, ours *ensemble.Ensemble, n int) {
 	t.Helper()
-	for until := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+	statusPoll.NoError(t, fmt.Sprint(n, " ZooKeepers follow"), func() error {
 		s, follow := moveStatus(t, ours), 0
 		for _, z := range s.Standby {
 			if z.Follows {
 				follow++
 			}
 		}
-		if follow == n {
-			return
-		}
-		if time.Now().After(until) {
-			t.Fatalf("%d ZooKeepers do not follow: %+v", n, s)
-		}
-	}
+		return poll.Expect(follow == n, "%+v", s)
+	})
 }
 
 // takenOver is an ensemble that has taken over from ZooKeepers by stopping them.
@@ -104,15 +101,12 @@ func follow(t *testing.T, ours, theirs *ensemble.Ensemble) {
 func followAfter(t *testing.T, ours, theirs *ensemble.Ensemble, mismatches map[*ensemble.Server]int) {
 	t.Helper()
 	for _, z := range theirs.Servers {
-		for until := time.Now().Add(20 * time.Second); ; time.Sleep(200 * time.Millisecond) {
+		what := fmt.Sprintf("ZooKeeper's server %d shows the same", z.ID)
+		poll.Options{Timeout: 20 * time.Second, Interval: 200 * time.Millisecond}.NoError(t, what, func() error {
 			differences, err := compare(t.Context(), ours.Servers[0], z) // each time: sessions of clients that have gone end late
-			if err == nil && len(differences) == 0 {
-				break
-			}
-			if time.Now().After(until) {
-				t.Fatalf("ZooKeeper's server %d shows something else: %v\n%v", z.ID, err, differences[:min(len(differences), 10)])
-			}
-		}
+			return poll.Expect(err == nil && len(differences) == 0,
+				"%v\n%v", err, differences[:min(len(differences), 10)])
+		})
 		if err := digestMismatchesBeyond(z, mismatches[z]); err != nil {
 			t.Error(err)
 		}

@@ -14,6 +14,7 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/poll"
 )
 
 // janitor stops and starts ZooKeepers for commands that only know their numbers.
@@ -88,18 +89,16 @@ func moveStatus(t *testing.T, ours *ensemble.Ensemble) (s adminserver.Migration)
 	return s
 }
 
+// statusPoll paces the calls of moveStatus.
+var statusPoll = poll.Options{Interval: 100 * time.Millisecond}
+
 // followed waits until Gopherwoods follow a ZooKeeper.
 func followed(t *testing.T, ours *ensemble.Ensemble) {
 	t.Helper()
-	for until := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+	statusPoll.NoError(t, "the ensemble follows ZooKeeper", func() error {
 		s := moveStatus(t, ours)
-		if s.Follows {
-			return
-		}
-		if time.Now().After(until) {
-			t.Fatalf("it does not follow: %+v", s)
-		}
-	}
+		return poll.Expect(s.Follows, "%+v", s)
+	})
 }
 
 // TestSwitch takes over from ZooKeepers by stopping them, under clients that write, hold sessions and watch, and goes back.

@@ -13,6 +13,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // versions are the ZooKeepers that `make migrate-deps` fetches.
@@ -172,7 +173,7 @@ func takeEnsemble(t *testing.T, version string, n amount) taken {
 }
 
 // takeLimit bounds how long a ZooKeeper is worked with.
-const takeLimit = 3 * time.Minute
+var takeLimit = poll.Scale(3 * time.Minute)
 
 // keepData copies a server's directory as it is now.
 func keepData(t *testing.T, s *ensemble.Server) string {

@@ -21,6 +21,7 @@ import (
 
 	"gopherwood/client"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 )
 
@@ -147,14 +148,12 @@ func (r *rig) many() {
 // until waits for something.
 func (r *rig) until(what string, f func() (string, bool)) {
 	r.Helper()
-	last := ""
-	for end := time.Now().Add(20 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		var ok bool
-		if last, ok = f(); ok {
-			return
-		}
+	if err := (poll.Options{Timeout: 20 * time.Second}).Wait(what, func() error {
+		state, ok := f()
+		return poll.Expect(ok, "%s", state)
+	}); err != nil {
+		r.Error(err)
 	}
-	r.Errorf("%s: not in time; last: %s", what, last)
 }
 
 // lookUp asks a DNS server with Go's own resolver.

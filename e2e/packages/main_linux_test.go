@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
-	"time"
 
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/internal/testenv"
@@ -13,9 +12,6 @@ import (
 
 // made names the directory with the packages.
 const made = "GOPHERWOOD_PACKAGES"
-
-// patience bounds the wait for a server's output.
-const patience = 30 * time.Second
 
 // notHere is why the tests can't run here.
 var notHere error

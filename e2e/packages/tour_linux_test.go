@@ -1,6 +1,7 @@
 package packages
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // TestTourWithNothingElse takes the quickstart on a file system that has the package's files and what the kernel
@@ -98,11 +100,10 @@ func shell(t *testing.T, folder, script string) (cmd *exec.Cmd, output func() st
 // await waits until an output holds a text.
 func await(t *testing.T, output func() string, text string) {
 	t.Helper()
-	for end := time.Now().Add(patience); !strings.Contains(output(), text); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("there is no %q in:\n%s", text, output())
-		}
-	}
+	poll.NoError(t, text, func() error {
+		got := output()
+		return poll.Expect(strings.Contains(got, text), "the output is:\n%s", got)
+	})
 }
 
 // tour does what the quickstart says, in a folder that has ./gopherwood, or the sources.
@@ -132,15 +133,16 @@ func tour(t *testing.T, folder string) {
 	// watch may come too late for a change that nobody types, and miss one while it looks for another server.
 	seen := func(n int) {
 		t.Helper()
-		for end := time.Now().Add(patience); strings.Count(output(), "NodeDataChanged /greeting") < n; time.Sleep(100 * time.Millisecond) {
+		poll.Options{Interval: 100 * time.Millisecond}.NoError(t, fmt.Sprint(n, " watched changes"), func() error {
+			if strings.Count(output(), "NodeDataChanged /greeting") >= n {
+				return nil
+			}
 			set, said := shell(t, folder, address+"\n./gopherwood set /greeting again")
 			if err := set.Wait(); err != nil {
 				t.Fatalf("set: %v\n%s", err, said())
 			}
-			if time.Now().After(end) {
-				t.Fatalf("watch has not seen %d changes:\n%s", n, output())
-			}
-		}
+			return fmt.Errorf("the output is:\n%s", output())
+		})
 	}
 	seen(1)
 	must(t, syscall.Kill(leader(t, servers()), syscall.SIGKILL))

@@ -19,6 +19,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/client/recipe"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 )
 
 // holderVariable has the test program be a holder (clients/holder.py) in Go.
@@ -159,8 +160,8 @@ func TestOneLock(t *testing.T) {
 				running[i] = start(names[i])
 				killed++
 			}
-		case <-time.After(time.Minute):
-			t.Fatalf("nobody has had the lock for a minute, after %v", had)
+		case <-time.After(poll.Timeout()):
+			t.Fatalf("nobody has had the lock for %v, after %v", poll.Timeout(), had)
 		}
 	}
 	t.Logf("FIGURE %d turns %v, %d kills: never two holders; longest wait for the next one %v", all, had, killed, longest.Round(time.Millisecond))

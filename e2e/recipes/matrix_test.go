@@ -14,6 +14,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/client/recipe"
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/zk"
 )
 
@@ -149,11 +150,9 @@ func (m *meeting) run(t *testing.T, c *client.Client, root string) {
 		second.expect(t, "the second", held)
 		first.expect(t, "the first", mixed)
 	case "queue":
-		for until := time.Now().Add(patience); sessionsBelow(t, c, root) <= before && len(second.events) == 0; time.Sleep(20 * time.Millisecond) {
-			if time.Now().After(until) {
-				t.Fatal("the second has created no node")
-			}
-		}
+		poll.Until(t, "the second creates a node", func() bool {
+			return sessionsBelow(t, c, root) > before || len(second.events) > 0
+		})
 		select {
 		case event := <-first.events:
 			t.Fatalf("the first does not go on holding: %s", event)
@@ -176,7 +175,7 @@ func (c contender) expect(t *testing.T, who, pattern string) {
 		if !regexp.MustCompile("^" + pattern).MatchString(event) {
 			t.Fatalf("%s: %q, want %q", who, event, pattern)
 		}
-	case <-time.After(patience):
+	case <-time.After(poll.Scale(patience)):
 		t.Fatalf("%s: nothing happens, want %q", who, pattern)
 	}
 }

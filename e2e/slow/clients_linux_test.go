@@ -12,6 +12,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 // smallJVM lets dozens of JVMs share a small machine.
@@ -81,12 +83,10 @@ func (c *clients) setValueSize(bytes int) {
 func (c *clients) await(kind string, servers int, what string) {
 	for _, role := range roles[:servers] {
 		client := kind + "-" + role
-		for !slices.ContainsFunc(c.since(c.started), func(e event) bool { return e.client == client && e.what == what }) {
-			if time.Since(c.started) > readyLimit {
-				c.t.Fatalf("%s has not reported %q within %v, before any fault", client, what, readyLimit)
-			}
-			time.Sleep(pollEvery)
-		}
+		reported := func(e event) bool { return e.client == client && e.what == what }
+		poll.Until(c.t, client+" reports "+what+" before any fault", func() bool {
+			return slices.ContainsFunc(c.since(c.started), reported)
+		})
 	}
 }
 

@@ -41,10 +41,6 @@ const (
 	defaultParallel = 12
 	// maxStarting is how many of them start at once, which is when JVMs need the most CPU time.
 	maxStarting = 3
-	// readyLimit bounds the wait for the clients' sessions and first writes, before the fault.
-	readyLimit = 60 * time.Second
 	// warmUp is how long the clients work before the fault.
 	warmUp = 2 * time.Second
-	// pollEvery is the pause between two checks of whether the clients are ready.
-	pollEvery = 50 * time.Millisecond
 )

@@ -16,6 +16,7 @@ import (
 	"github.com/go-zookeeper/zk"
 
 	"gopherwood/e2e/internal/ensemble"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 )
 
@@ -93,12 +94,7 @@ func (b *stage) children(path string) []string {
 func (b *stage) until(what string, holds func() bool) {
 	b.Helper()
 	began := time.Now()
-	for !holds() {
-		if time.Since(began) > stepLimit {
-			b.Fatalf("%s: not within %v", what, stepLimit)
-		}
-		time.Sleep(100 * time.Millisecond)
-	}
+	poll.Options{Timeout: stepLimit, Interval: 100 * time.Millisecond}.Until(b, what, holds)
 	b.Logf("%s: %.1f s", what, time.Since(began).Seconds())
 }
 
@@ -214,12 +210,12 @@ func (p *program) finish() {
 	if _, err := io.WriteString(p.in, "end\n"); err != nil {
 		p.b.Fatal(err)
 	}
-	limit, stop := context.WithTimeout(p.b.Context(), stepLimit)
+	limit, stop := context.WithTimeout(p.b.Context(), poll.Scale(stepLimit))
 	defer stop()
 	select {
 	case <-p.ended:
 	case <-limit.Done():
-		p.b.Fatalf("the load did not end within %v", stepLimit)
+		p.b.Fatalf("the load did not end within %v", poll.Scale(stepLimit))
 	}
 	lines := strings.Split(strings.TrimSpace(string(p.output())), "\n")
 	p.b.Log(lines[len(lines)-1])

@@ -13,8 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
 )
 
@@ -274,14 +274,14 @@ func (e *Ensemble) CatchUp() error {
 		}
 	}
 	for _, s := range e.Servers {
-		for end := time.Now().Add(readyLimit); s.Running(); time.Sleep(pollEvery) {
+		if err := readiness.Wait("catching up", func() error {
+			if !s.Running() {
+				return nil
+			}
 			zxid, err := Zxid(s.Addr())
-			if err == nil && zxid >= newest {
-				break
-			}
-			if time.Now().After(end) {
-				return fmt.Errorf("ensemble: server %d is at zxid %#x after %v, others at %#x: %v", s.ID, zxid, readyLimit, newest, err)
-			}
+			return poll.Expect(err == nil && zxid >= newest, "at zxid %#x, others at %#x: %v", zxid, newest, err)
+		}); err != nil {
+			return fmt.Errorf("ensemble: server %d: %w", s.ID, err)
 		}
 	}
 	return nil
@@ -297,18 +297,20 @@ func (e *Ensemble) Connect() string {
 }
 
 // Leader returns the server that says it leads, waiting for one; a standalone server counts.
-func (e *Ensemble) Leader() (*Server, error) {
-	for end := time.Now().Add(readyLimit); time.Now().Before(end); time.Sleep(pollEvery) {
+func (e *Ensemble) Leader() (leader *Server, err error) {
+	err = readiness.Wait("a leader", func() error {
 		for _, s := range e.Servers {
 			if !s.Running() {
 				continue
 			}
 			if mode, err := Mode(s.Addr()); err == nil && (mode == "leader" || mode == "standalone") {
-				return s, nil
+				leader = s
+				return nil
 			}
 		}
-	}
-	return nil, errors.New("ensemble: no server says that it leads")
+		return errors.New("ensemble: no server says that it leads")
+	})
+	return leader, err
 }
 
 // KillAll kills every server at the same moment and waits for their ends.

@@ -1,6 +1,10 @@
 package ensemble
 
-import "time"
+import (
+	"time"
+
+	"gopherwood/internal/poll"
+)
 
 const (
 	// readyLimit is how long a server may take from its start to its first served request. It is generous because
@@ -17,3 +21,6 @@ const (
 	// logTail is how much of a server's log a failed test prints.
 	logTail = 4 << 10
 )
+
+// readiness waits for a state of the servers.
+var readiness = poll.Options{Timeout: readyLimit, Interval: pollEvery}

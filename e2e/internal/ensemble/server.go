@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"gopherwood/internal/poll"
 )
 
 // Server is one process of an ensemble. Its methods are for one goroutine at a time.
@@ -175,7 +177,8 @@ func (s *Server) wait() {
 
 // WaitServing returns when the server answers srvr with a mode, or an error when it ended or the limit passed.
 func (s *Server) WaitServing(ctx context.Context) (mode string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, readyLimit)
+	limit := poll.Scale(readyLimit)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
 		if mode, err = Mode(s.Addr()); err == nil {
@@ -183,7 +186,7 @@ func (s *Server) WaitServing(ctx context.Context) (mode string, err error) {
 		}
 		select {
 		case <-ctx.Done():
-			return "", fmt.Errorf("ensemble: server %d does not serve after %v: %w", s.ID, readyLimit, err)
+			return "", fmt.Errorf("ensemble: server %d does not serve after %v: %w", s.ID, limit, err)
 		case <-s.ended:
 			return "", fmt.Errorf("ensemble: server %d ended with code %d\n%s", s.ID, s.ExitCode(), s.LogTail())
 		case <-time.After(pollEvery):

@@ -29,6 +29,9 @@ type Client struct {
 	CreatesSent, CreatesAcked int
 	Paths                     []string // of the acknowledged creates, by k
 
+	// Acked is SetsAcked + CreatesAcked. Unlike those, it may be read during Run.
+	Acked atomic.Int64
+
 	// Answered holds the times of the answers since the mark was set.
 	Answered []time.Time
 
@@ -98,6 +101,7 @@ func (c *Client) Run(stop, mark *atomic.Bool) error {
 		if err := c.take(r); err != nil {
 			return err
 		}
+		c.Acked.Add(1)
 		if !stop.Load() {
 			if err := c.send(); err != nil {
 				return err

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/go-zookeeper/zk"
+
+	"gopherwood/internal/poll"
 )
 
 const (
@@ -91,15 +93,12 @@ func (r *Recorder) run() {
 
 func (r *Recorder) awaitWrite() {
 	r.t.Helper()
-	for began := time.Now(); time.Since(began) < maxWait; time.Sleep(interval) {
+	began := time.Now()
+	poll.Options{Timeout: maxWait, Interval: interval}.Until(r.t, "a write is acknowledged", func() bool {
 		r.mu.Lock()
-		written := r.last.After(began)
-		r.mu.Unlock()
-		if written {
-			return
-		}
-	}
-	r.t.Fatalf("no write was acknowledged for %v", maxWait)
+		defer r.mu.Unlock()
+		return r.last.After(began)
+	})
 }
 
 func (r *Recorder) take() (Result, []string) {
@@ -133,17 +132,14 @@ func (r *Recorder) Check(operation string) Result {
 
 func (r *Recorder) stored() map[string]bool {
 	r.t.Helper()
-	for began := time.Now(); ; time.Sleep(interval) {
-		children, _, err := r.conn.Children(r.dir)
-		if err == nil {
-			stored := map[string]bool{}
-			for _, name := range children {
-				stored[name] = true
-			}
-			return stored
-		}
-		if time.Since(began) > maxWait {
-			r.t.Fatal(err)
-		}
+	var children []string
+	poll.Options{Timeout: maxWait, Interval: interval}.NoError(r.t, "the list of writes", func() (err error) {
+		children, _, err = r.conn.Children(r.dir)
+		return err
+	})
+	stored := map[string]bool{}
+	for _, name := range children {
+		stored[name] = true
 	}
+	return stored
 }
