@@ -9,9 +9,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"gopherwood/internal/testenv"
 )
 
 func TestSlowSyncsEverywhere(t *testing.T) {
+	testenv.Long(t)
 	for _, d := range []time.Duration{500 * time.Millisecond, 1500 * time.Millisecond, 5 * time.Second} {
 		withSlowCluster(t, d.String(), 1, func(c *slowCluster) {
 			c.keepsServing(func() { c.setSyncTime(d) })
@@ -20,6 +23,7 @@ func TestSlowSyncsEverywhere(t *testing.T) {
 }
 
 func TestLongRoundTripsEverywhere(t *testing.T) {
+	testenv.Long(t)
 	for _, d := range []time.Duration{300 * time.Millisecond, time.Second} {
 		withSlowCluster(t, d.String(), 1, func(c *slowCluster) {
 			c.keepsServing(func() { c.network.Delay.Store(int64(d / 2)) })
@@ -28,6 +32,7 @@ func TestLongRoundTripsEverywhere(t *testing.T) {
 }
 
 func TestBootstrapWithTLSOverLongRoundTrips(t *testing.T) {
+	testenv.Long(t)
 	withSlowCluster(t, "1s", 1, func(c *slowCluster) {
 		c.useTLS()
 		c.network.Delay.Store(int64(time.Second / 2))
@@ -41,6 +46,7 @@ func TestBootstrapWithTLSOverLongRoundTrips(t *testing.T) {
 }
 
 func TestStallEverywhere(t *testing.T) {
+	testenv.Long(t)
 	for _, d := range []time.Duration{13 * time.Second, time.Minute} {
 		withSlowCluster(t, d.String(), 1, func(c *slowCluster) {
 			c.startAll()

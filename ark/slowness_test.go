@@ -22,6 +22,7 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/certs/certtest"
 	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/testenv"
 	"gopherwood/internal/vfs"
 	"gopherwood/internal/virtualtime"
 	"gopherwood/replica"
@@ -296,6 +297,7 @@ func TestReadsOutlastShortMetadataStall(t *testing.T) {
 }
 
 func TestStallAtStart(t *testing.T) {
+	testenv.Long(t)
 	for _, disks := range []int{1, 2} {
 		withSlowCluster(t, fmt.Sprint("all of ", disks), disks, func(c *slowCluster) {
 			for _, cfg := range c.Configs {
@@ -328,6 +330,7 @@ func TestStallAtStart(t *testing.T) {
 }
 
 func TestOneDiskHangs(t *testing.T) {
+	testenv.Long(t)
 	withSlowCluster(t, "after a slow period", 1, func(c *slowCluster) {
 		c.startAll()
 		c.setSyncTime(1500 * time.Millisecond)

@@ -16,6 +16,7 @@ import (
 // as it is.
 func shell(t *testing.T, dir, script string, env ...string) string {
 	t.Helper()
+	testenv.NeedProgram(t, "bash")
 	sh := exec.Command("bash", "-ec", script)
 	sh.Dir = dir
 	sh.Env = append(os.Environ(), "GOPROXY=off", "GOSUMDB=off", "GOWORK=off", "GOFLAGS="+os.Getenv("GOFLAGS")+" -modcacherw")
@@ -33,6 +34,7 @@ func shell(t *testing.T, dir, script string, env ...string) string {
 
 // Nothing that one has to name is internal.
 func TestAnotherModuleCanUseAllOfIt(t *testing.T) {
+	testenv.Long(t)
 	root, err := filepath.Abs("..")
 	if err != nil {
 		t.Fatal(err)
@@ -100,6 +102,7 @@ func readLesson(page string) lesson {
 
 // The example in replica/README.md works as written, from a clone and from a git server.
 func TestPagesWorkAsWritten(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	if err := exec.Command("git", "ls-files", "--error-unmatch", "doc.go").Run(); err != nil {
 		testenv.Missing(t, "git and a clone of the repository: ", err)

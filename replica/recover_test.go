@@ -21,6 +21,7 @@ import (
 
 	"gopherwood/internal/lineage"
 	"gopherwood/internal/poll"
+	"gopherwood/internal/testenv"
 	"gopherwood/internal/vfs"
 )
 
@@ -219,6 +220,7 @@ func onMemory(t *testing.T, fsys vfs.FS, dir string, commands ...uint64) (uint64
 }
 
 func TestInterruptedRecoveryCanBeRepeated(t *testing.T) {
+	testenv.Long(t)
 	t.Parallel()
 	base, chance := vfs.NewMem(1), rand.New(rand.NewPCG(1, 2))
 	if _, err := onMemory(t, base, "old", 1, 2, 4); err != nil {

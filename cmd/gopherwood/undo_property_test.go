@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/testenv"
 	"gopherwood/zk"
 )
 
@@ -24,7 +25,7 @@ var (
 func TestSuggestedUndoRestoresOrNamesEverything(t *testing.T) {
 	s := newHistoryServer(t)
 	seeds := []uint64{77, 129, 319} // regressions that the first seeds miss
-	for seed := range *undoSeeds {
+	for seed := range testenv.Size(3, *undoSeeds) {
 		seeds = append(seeds, seed)
 	}
 	slices.Sort(seeds)

@@ -3,12 +3,15 @@ package sim
 import (
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 // applySeeds is how many seeds a plain run of the tests takes of each profile with an applier.
 const applySeeds = 16
 
 func TestApplyProfiles(t *testing.T) {
+	testenv.Long(t)
 	var sum Stats
 	run := func(o Options) {
 		r := Run(o)

@@ -6,11 +6,14 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 // TestCanary holds what everything here rests on: a seed is a simulation, down to the last byte on the network, in this process, again in
 // this process, and in another. A release of Go or of raft that draws chance from somewhere else ends it.
 func TestCanary(t *testing.T) {
+	testenv.Long(t)
 	if os.Getenv("GOPHERWOOD_SIM_CANARY") != "" {
 		fmt.Println(canary())
 		return

@@ -1,10 +1,14 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"gopherwood/internal/testenv"
+)
 
 // TestDegraded runs production's timeouts under slow disks, slow links and wrong clocks.
 func TestDegraded(t *testing.T) {
-	for seed := uint64(1); seed <= degradedSeeds; seed++ {
+	for seed := uint64(1); seed <= testenv.Size[uint64](4, degradedSeeds); seed++ {
 		if r := Run(Options{Seed: seed, Profile: Degraded}); r.Violation != "" {
 			t.Fatalf("%s\nrun it again: go run ./cmd/gopherwood-sim -seed %d -profile %s", r, seed, Degraded)
 		}
@@ -21,6 +25,7 @@ func lateReturns() Options {
 }
 
 func TestLateReturns(t *testing.T) {
+	testenv.Long(t)
 	o := lateReturns()
 	for o.Seed = *start; o.Seed < *start+*seeds/4; o.Seed++ {
 		if r := Run(o); r.Violation != "" {

@@ -3,13 +3,15 @@ package sim
 import (
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 const prioritySeeds = 50
 
 // TestPriority runs leader priorities under slow links, slow disks, flapping links and failovers.
 func TestPriority(t *testing.T) {
-	for seed := uint64(1); seed <= prioritySeeds; seed++ {
+	for seed := uint64(1); seed <= testenv.Size[uint64](2, prioritySeeds); seed++ {
 		if r := Run(Options{Seed: seed, Profile: Priority}); r.Violation != "" {
 			t.Fatalf("%s\nrun it again: go run ./cmd/gopherwood-sim -seed %d -profile %s", r, seed, Priority)
 		}
@@ -18,6 +20,7 @@ func TestPriority(t *testing.T) {
 
 // TestMixedPriorities runs the first seeds that have priorities under all faults, from the text of their scripts.
 func TestMixedPriorities(t *testing.T) {
+	testenv.Long(t)
 	for _, profile := range []Profile{Mixed, Async} {
 		o := Options{Seed: lastPlainSeed, Profile: profile, Workload: "ledger"}
 		for left := 2; left > 0; o.Seed++ {

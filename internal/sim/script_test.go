@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 // TestScripts runs the scripts of testdata, each of which showed a mistake once.
@@ -36,6 +38,7 @@ func TestScripts(t *testing.T) {
 
 // TestScriptIsTheSeed holds that a seed and what it spells out are the same simulation, in each mode.
 func TestScriptIsTheSeed(t *testing.T) {
+	testenv.Long(t)
 	for _, mode := range []Mode{Safe, Beyond} {
 		for seed := uint64(1); seed <= 2; seed++ {
 			o := Options{Seed: seed, Mode: mode}
@@ -96,6 +99,7 @@ func TestStepsLeftOut(t *testing.T) {
 // TestPicture draws pictures until everything that they can show has happened, and holds that each is whole, and that the run was not another one for being
 // watched.
 func TestPicture(t *testing.T) {
+	testenv.Long(t)
 	wanted := map[string]bool{}
 	for _, f := range pictureFormats {
 		wanted[f] = true

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"gopherwood/internal/testenv"
 )
 
 // How many seeds a plain run of the tests takes: of any workload, and with the real server.
@@ -39,6 +41,7 @@ func envUint(name string, def uint64) uint64 {
 
 // TestServerSeeds is TestSeeds with the real server and its clients.
 func TestServerSeeds(t *testing.T) {
+	testenv.Long(t)
 	if *workload != "" || *traceTo != "" || *seeds != defaultSeeds {
 		t.Skip("TestSeeds is meant")
 	}
@@ -76,7 +79,7 @@ func TestSeeds(t *testing.T) {
 		o.Trace = f
 	}
 	ran := 0
-	for seed := *start; seed < *start+*seeds; seed++ {
+	for seed := *start; seed < *start+testenv.Size(min(*seeds, 10), *seeds); seed++ {
 		o.Seed = seed
 		r := Run(o)
 		ran++

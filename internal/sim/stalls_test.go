@@ -1,11 +1,16 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"gopherwood/internal/testenv"
+)
 
 const stallSeeds = 20
 
 // TestStalls checks that no two clients hold a lock while a server's goroutines stall for longer than a session.
 func TestStalls(t *testing.T) {
+	testenv.Long(t)
 	var stalled role
 	var sum Stats
 	for seed := uint64(1); seed <= stallSeeds; seed++ {

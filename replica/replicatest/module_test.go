@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 // somebodysTest is a test of somebody else's module. Its state machine has no mistake.
@@ -43,6 +45,7 @@ func TestConforms(t *testing.T) {
 
 // The kit is for others: a module of somebody else's can use it.
 func TestAnotherModuleCanUseTheKit(t *testing.T) {
+	testenv.Long(t)
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

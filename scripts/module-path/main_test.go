@@ -71,6 +71,7 @@ func read(t *testing.T, dir string, names map[string][]byte) map[string][]byte {
 }
 
 func TestAnotherPathAndBack(t *testing.T) {
+	testenv.Long(t)
 	if out, err := exec.Command("go", "mod", "download").CombinedOutput(); err != nil { // the module graph needs what no package does
 		t.Fatalf("%v: %s", err, out)
 	}

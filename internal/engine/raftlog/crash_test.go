@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"testing"
 
+	"gopherwood/internal/testenv"
 	"gopherwood/internal/vfs"
 )
 
@@ -149,7 +150,7 @@ func TestEveryCrash(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/direct=%v", s.name, direct), func(t *testing.T) {
 				t.Parallel()
 				crashes, steps := 0, int64(0)
-				for cut := int64(0); ; cut += crashEvery {
+				for cut := int64(0); ; cut += testenv.Size[int64](7, crashEvery) {
 					mem := vfs.NewMem(uint64(cut))
 					mem.SetDirect(direct)
 					mem.CutPower(cut)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"gopherwood/internal/testenv"
 	"gopherwood/internal/vfs"
 )
 
@@ -137,7 +138,7 @@ func TestEveryCrashDuringAPurge(t *testing.T) {
 	for _, direct := range []bool{false, true} {
 		t.Run(fmt.Sprintf("direct=%v", direct), func(t *testing.T) {
 			t.Parallel()
-			for cut, off := int64(0), true; off; cut += crashEvery {
+			for cut, off := int64(0), true; off; cut += testenv.Size[int64](7, crashEvery) {
 				mem := vfs.NewMem(uint64(cut))
 				mem.SetDirect(direct)
 				h := newHarness(t, mem, smallSegments)

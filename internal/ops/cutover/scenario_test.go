@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/testenv"
 	"gopherwood/internal/virtualtime"
 )
 
@@ -72,7 +73,7 @@ func eachFault(t *testing.T, calls []string, test func(*testing.T, map[callID]fa
 				continue
 			}
 			for i, f := range allFaults {
-				if (len(name)+n+i)%faultStride != 0 {
+				if (len(name)+n+i)%testenv.Size(9, faultStride) != 0 {
 					continue
 				}
 				virtualtime.Test(t, func(t *testing.T) {

@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 // defaultSeeds is how many seeds a plain run of the tests takes.
@@ -23,7 +25,7 @@ func TestSeeds(t *testing.T) {
 	}
 	seeds, err := strconv.ParseUint(os.Getenv("GOPHERWOOD_ARK_SEEDS"), 10, 64)
 	if err != nil {
-		seeds = defaultSeeds
+		seeds = testenv.Size[uint64](15, defaultSeeds)
 	}
 	var all Stats
 	bad := 0

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/sim/bubble"
+	"gopherwood/internal/testenv"
 )
 
 var (
@@ -86,8 +87,8 @@ func TestSeeds(t *testing.T) {
 		o.Actions = strings.Split(*actions, ",")
 	}
 	counts := seeds.Run(t, o.runSeed)
-	if seeds.Count >= coverageSeeds && *actions == "" {
-		bubble.CheckCoverage(t, counts, expectedKinds())
+	if *actions == "" {
+		seeds.CheckCoverage(t, counts, expectedKinds(), coverageSeeds)
 	}
 }
 
@@ -120,6 +121,7 @@ func expectedKinds() []string {
 
 // TestOperations runs a few of the operations that move replicas; -arkfs.elastic draws from all.
 func TestOperations(t *testing.T) {
+	testenv.Long(t)
 	for i, action := range []string{"replace-servers+earlier-backup", "add-server+crash", "heal+none"} {
 		t.Run(action, func(t *testing.T) {
 			if i > 0 {
@@ -132,6 +134,7 @@ func TestOperations(t *testing.T) {
 
 // TestSharing runs all workloads on shared files once; -arkfs.sharing runs more seeds.
 func TestSharing(t *testing.T) {
+	testenv.Long(t)
 	skipUnderRace(t)
 	mustPass(t, Options{Seed: 1, Sharing: true})
 }
@@ -144,6 +147,7 @@ func TestTeam(t *testing.T) {
 
 // TestBuffering runs each mishap of buffered writers once; -arkfs.buffering runs more seeds.
 func TestBuffering(t *testing.T) {
+	testenv.Long(t)
 	skipUnderRace(t)
 	for _, m := range mishapTable {
 		t.Run(m.name, func(t *testing.T) {

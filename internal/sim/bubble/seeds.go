@@ -54,15 +54,6 @@ func (s *Seeds) Run(t *testing.T, run func(t *testing.T, seed uint64) Result) ma
 	return counts
 }
 
-// CheckCoverage fails the test for each kind of event that has not occurred.
-func CheckCoverage(t *testing.T, counts map[string]int, kinds []string) {
-	for _, kind := range kinds {
-		if counts[kind] == 0 {
-			t.Errorf("%q never occurred", kind)
-		}
-	}
-}
-
 // FindFailure fails the test unless a seed from 1 to last ends with a failure that matches the regular expression.
 func FindFailure(t *testing.T, pattern string, last uint64, run func(t *testing.T, seed uint64) Result) {
 	symptom := regexp.MustCompile(pattern)

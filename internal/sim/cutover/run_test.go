@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"gopherwood/internal/sim/bubble"
+	"gopherwood/internal/testenv"
 )
 
 var seeds = bubble.SeedFlags("cutover", defaultSeeds, 1)
@@ -42,10 +43,9 @@ func (o Options) runSeed(t *testing.T, seed uint64) bubble.Result {
 }
 
 func TestSeeds(t *testing.T) {
+	seeds.Count = testenv.Size(min(seeds.Count, 3), seeds.Count)
 	counts := seeds.Run(t, Options{}.runSeed)
-	if seeds.Count >= coverageSeeds {
-		bubble.CheckCoverage(t, counts, expectedKinds())
-	}
+	seeds.CheckCoverage(t, counts, expectedKinds(), coverageSeeds)
 }
 
 // expectedKinds lists the events that must occur in coverageSeeds seeds.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"gopherwood/internal/sim/bubble"
+	"gopherwood/internal/testenv"
 )
 
 var allSlow = flag.Bool("cutover.slow", false, "run every slowness on all servers and on the leader, before and after a switch")
@@ -40,6 +41,7 @@ func TestSlowness(t *testing.T) {
 
 // In a seed a command may fail. With these a cutover must not.
 func TestSwitchUnderSlowness(t *testing.T) {
+	testenv.Long(t)
 	for _, s := range []bubble.Slowness{{Sync: 500 * time.Millisecond}, {RoundTrip: time.Second}} {
 		t.Run(s.String(), func(t *testing.T) {
 			scenario(t, zooKeeper39, func(op *operator) {

@@ -6,11 +6,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/testenv"
 )
 
 // TestMove runs fixed seeds, or as many fresh ones as GOPHERWOOD_MOVE_SEEDS says, from GOPHERWOOD_MOVE_FIRST on.
 func TestMove(t *testing.T) {
-	first, n := uint64(1), 60
+	first, n := uint64(1), testenv.Size(10, 60)
 	if text := os.Getenv("GOPHERWOOD_MOVE_SEEDS"); text != "" {
 		var err error
 		if n, err = strconv.Atoi(text); err != nil {

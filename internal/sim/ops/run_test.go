@@ -65,8 +65,8 @@ func TestSeeds(t *testing.T) {
 		o.Actions = strings.Split(*actions, ",")
 	}
 	counts := seeds.Run(t, o.runSeed)
-	if seeds.Count >= coverageSeeds && *actions == "" && *voters == 0 {
-		bubble.CheckCoverage(t, counts, expectedKinds())
+	if *actions == "" && *voters == 0 {
+		seeds.CheckCoverage(t, counts, expectedKinds(), coverageSeeds)
 	}
 }
 
