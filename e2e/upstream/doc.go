@@ -21,7 +21,8 @@
 //
 //	GOPHERWOOD_UPSTREAM=all                 all of them
 //	GOPHERWOOD_UPSTREAM_ONLY=Client,Stat    only the classes whose names contain one of these
-//	GOPHERWOOD_UPSTREAM_ONCE=1              no second attempt for what fails unexpectedly
+//	GOPHERWOOD_UPSTREAM_ONCE=1              no second attempt for the classes that are listed as unreliable
+//	GOPHERWOOD_UPSTREAM_PART=2/3            every third class, starting with the second
 //	GOPHERWOOD_E2E_BINARY=path              run this gopherwood instead of building one
 //
 // Nothing imports this package.

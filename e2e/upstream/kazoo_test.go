@@ -41,7 +41,7 @@ func TestKazoo(t *testing.T) {
 	defer cancel()
 	xml := filepath.Join(dir, "report.xml")
 	args := []string{"-m", "pytest", "-q", "-p", "no:cacheprovider", "--rootdir", packages[0], "--timeout", "180", "--junitxml", xml}
-	for _, class := range chosen(l) {
+	for _, class := range chosen(t, l) {
 		args = append(args, pytestName(packages[0], class))
 	}
 	cmd := exec.CommandContext(ctx, filepath.Join(cache, "venv", "bin", "python"), args...)

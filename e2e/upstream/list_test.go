@@ -12,14 +12,16 @@ import (
 // list is one project's tests, read from a file of sections:
 //
 //	run:                 classes, all of whose tests run
-//	quick:               classes or class#method of those that run, for every `make test`
+//	quick:               classes or class#method of those that run, for every `make ci`
 //	fails: reason        class#method of those that run and can't pass, or whole classes
+//	retry: reason        classes that run, and get a second attempt because they are unreliable
 //	apart: reason        classes, or class#method of those that run, that don't run at all
 //
 // A section's head begins at the line's start and its names are indented. A # at the start of a line is a comment.
 type list struct {
 	run   []string
 	quick []string
+	retry []string
 	fails map[string]string // class#method or class, to the reason
 	apart map[string]string // class or class#method, to the reason
 }
@@ -42,7 +44,8 @@ func readList(file string) (*list, error) {
 			var ok bool
 			kind, reason, ok = strings.Cut(name, ":")
 			reason = strings.TrimSpace(reason)
-			if wants := kind == "fails" || kind == "apart"; !ok || !slices.Contains([]string{"run", "quick", "fails", "apart"}, kind) || wants != (reason != "") {
+			wants := kind == "fails" || kind == "apart" || kind == "retry"
+			if !ok || (!wants && kind != "run" && kind != "quick") || wants != (reason != "") {
 				return nil, fmt.Errorf("%s:%d: %q is no head of a section", file, n, line)
 			}
 		default:
@@ -63,6 +66,8 @@ func (l *list) add(kind, reason, name string) error {
 		l.run = append(l.run, name)
 	case "quick":
 		l.quick = append(l.quick, name)
+	case "retry":
+		l.retry = append(l.retry, name)
 	case "fails", "apart":
 		to := l.fails
 		if kind == "apart" {

@@ -1,6 +1,7 @@
 package upstream
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -50,7 +51,7 @@ func runJUnit(t *testing.T, project, pattern string) {
 		t.Errorf("%s.txt does not name %s", project, class)
 	}
 	j := &junit{project: project, list: l, dir: dir, binary: binary, cache: cache}
-	results, again := j.runAll(t, chosen(l))
+	results, again := j.runAll(t, chosen(t, l))
 	started, err := j.started()
 	if err != nil {
 		t.Fatal(err)
@@ -87,7 +88,7 @@ func prepare(t *testing.T, project string) (l *list, dir, binary string) {
 }
 
 // chosen returns what is to run of a list.
-func chosen(l *list) []string {
+func chosen(t *testing.T, l *list) []string {
 	names := l.quick
 	if all() {
 		names = l.run
@@ -97,13 +98,26 @@ func chosen(l *list) []string {
 		names = l.run
 	}
 	parts := strings.Split(only, ",")
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+	return slices.DeleteFunc(partOf(t, names), func(name string) bool {
 		return !slices.ContainsFunc(parts, func(part string) bool { return strings.Contains(name, part) })
 	})
 }
 
-// runAll runs the named classes and methods, several at a time. A class with an unexpected failure gets one more attempt, because these
-// tests wait for real seconds on a machine that is busy; what passed only then is told.
+// partOf returns the names that GOPHERWOOD_UPSTREAM_PART selects: for 2/3, every third one, starting with the second.
+func partOf(t *testing.T, names []string) (selected []string) {
+	var part, parts int
+	text := cmp.Or(os.Getenv("GOPHERWOOD_UPSTREAM_PART"), "1/1")
+	if _, err := fmt.Sscanf(text, "%d/%d", &part, &parts); err != nil || part < 1 || part > min(parts, len(names)) {
+		t.Fatalf("GOPHERWOOD_UPSTREAM_PART=%s: want a part such as 2/3", text)
+	}
+	for i := part - 1; i < len(names); i += parts {
+		selected = append(selected, names[i])
+	}
+	return selected
+}
+
+// runAll runs the named classes and methods, several at a time. A class that is listed as unreliable gets a second
+// attempt; again names the tests that passed only then.
 func (j *junit) runAll(t *testing.T, names []string) (results []result, again []string) {
 	var (
 		mu   sync.Mutex
@@ -115,7 +129,8 @@ func (j *junit) runAll(t *testing.T, names []string) (results []result, again []
 			for name := range work {
 				first, err := j.run(t.Context(), worker, name, "")
 				var passedNow []string
-				if err == nil && j.unexpected(first) && os.Getenv("GOPHERWOOD_UPSTREAM_ONCE") == "" {
+				mayRetry := slices.Contains(j.list.retry, name) && os.Getenv("GOPHERWOOD_UPSTREAM_ONCE") == ""
+				if err == nil && mayRetry && j.unexpected(first) {
 					first, passedNow = j.secondAttempt(t.Context(), worker, name, first)
 				}
 				mu.Lock()
