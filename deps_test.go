@@ -13,8 +13,10 @@ import (
 // TestTargetsInstallWhatTheyNeed compares the Debian packages in a dry run of each target with the programs it uses.
 func TestTargetsInstallWhatTheyNeed(t *testing.T) {
 	testenv.NeedProgram(t, "make")
+	testenv.NeedProgram(t, "bash")
 	const java, python, c = " default-jdk-headless maven", " python3 python3-venv", " gcc libc6-dev"
 	for target, packages := range map[string]string{
+		"test":                "",
 		"build":               "",
 		"image":               "mmdebstrap",
 		"slow":                java,
@@ -24,7 +26,7 @@ func TestTargetsInstallWhatTheyNeed(t *testing.T) {
 		"console":             "chromium fonts-dejavu-core" + python,
 		"upstream":            "python3-dev" + java + python + c,
 		"migrate":             "libzookeeper-mt-dev" + java + python + c,
-		"must-show":           java,
+		"faults":              java,
 		"systems":             "dnsmasq-base iproute2 postgresql python3-venv" + java,
 		"names":               "bind9-dnsutils dnsmasq-base dnsperf haproxy nginx-light prometheus unbound" + java + python,
 	} {

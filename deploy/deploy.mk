@@ -3,17 +3,22 @@
 
 PROMETHEUS := $(CACHE)/prometheus
 
-.PHONY: deploy deploy-check deploy-test
+.PHONY: deploy deploy-check deploy-lint deploy-test
 check: deploy-check
 
 deploy: ## generate the plain manifests and the Grafana dashboard
 	go -C deploy/check run ./render ../chart/gopherwood ../kubernetes/gopherwood.yaml
 
 # Not from the cache of results, which doesn't see the chart beside the module. Vet reads all of Kubernetes' libraries:
-# deploy-test has it. Those libraries compile faster without optimization.
+# deploy-lint has it. Those libraries compile faster without optimization.
 deploy-check: $(PROMETHEUS)/promtool ## check the chart, the manifests, the alert rules and the dashboard without running a server
-	go -C deploy/check test -count=1 -vet=off -gcflags='k8s.io/...=-N -l -dwarf=false' ./...
+	$(GO) -C deploy/check test -count=1 -vet=off $(if $(VERBOSE),-v) -gcflags='k8s.io/...=-N -l -dwarf=false' ./...
 	$(PROMETHEUS)/promtool test rules deploy/check/testdata/alerts.yaml deploy/check/testdata/ark-alerts.yaml
+
+deploy-lint: ## vet and staticcheck the chart's tests, and check the dashboard with Grafana's libraries
+	$(GO) -C deploy/check vet -tags grafana ./...
+	$(GO) -C deploy/check tool staticcheck -tags grafana ./...
+	$(GO) -C deploy/check test -count=1 -tags grafana ./board
 
 $(PROMETHEUS)/promtool:
 	deploy/check/prometheus $(PROMETHEUS)
@@ -22,9 +27,6 @@ $(PROMETHEUS)/promtool:
 deploy-test: ## run the Kubernetes page's commands with the image, the chart, Helm and Prometheus in a one-node cluster (needs root)
 	@deploy/lab/kube deps
 	$(MAKE) --no-print-directory $(PROMETHEUS)/promtool image IMAGE_ARCHES=$(shell go env GOARCH)
-	go -C deploy/check vet -tags grafana ./...
-	go -C deploy/check tool staticcheck -tags grafana ./...
-	go -C deploy/check test -count=1 -tags grafana ./board
 	GOPHERWOOD_PROMETHEUS=$(abspath $(PROMETHEUS))/prometheus \
 		GOPHERWOOD_KUBERNETES=$(CURDIR)/dist/image/gopherwood-$(shell cat VERSION)-$(shell go env GOARCH).tar \
-		go test -count=1 -timeout 60m -v -run '$(TESTS)' ./e2e/kubernetes
+		$(call go_test,60m,./e2e/kubernetes)

@@ -6,7 +6,7 @@
 //
 // The tests that ZooKeeper, Curator and kazoo publish of themselves are in the package upstream below (`make upstream`).
 //
-// They are slow and want other languages' tools, so they run only with GOPHERWOOD_E2E=1, which `make e2e` and `make test` set
+// They are slow and want other languages' tools, so they run only with GOPHERWOOD_E2E=1, which `make e2e` and `make ci` set
 // after they have brought what is needed. More variables:
 //
 //	GOPHERWOOD_E2E_TARGET=zookeeper   run the suites against Apache ZooKeeper: a check that fails there is the check's fault

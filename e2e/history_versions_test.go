@@ -10,7 +10,7 @@ import (
 	"gopherwood/internal/cli/cliutil"
 )
 
-// needLong skips a test that `make test` has no time for.
+// needLong skips a test that `make ci` has no time for.
 func needLong(t *testing.T) {
 	t.Helper()
 	needGopherwood(t)

@@ -134,7 +134,7 @@ func forEachRelease(t *testing.T, test func(*testing.T, ensemble.Target)) {
 		t.Skip("there is one way only, from Gopherwood to Gopherwood")
 	}
 	releases := []ensemble.Target{ensemble.Released, ensemble.ThirdRelease, ensemble.SecondRelease}
-	if rounds(t) > 1 { // `make upgrade`; `make test` has time for three
+	if rounds(t) > 1 { // `make upgrade`; `make ci` has time for three
 		releases = append(releases, ensemble.FirstRelease)
 	}
 	for _, release := range releases {

@@ -31,7 +31,7 @@ packages-test: ## run the Linux page's commands with the packages on machines th
 	$(MAKE) --no-print-directory packages $(RELEASED_PACKAGES)/SHA256SUMS
 	lintian --fail-on error,warning dist/gopherwood*.deb
 	GOPHERWOOD_PACKAGES=$(CURDIR)/dist GOPHERWOOD_PACKAGES_RELEASED=$(abspath $(RELEASED_PACKAGES)) \
-		go test -count=1 -p 1 -timeout 30m -v -run '$(TESTS)' ./e2e/systemd ./e2e/packages
+		$(call go_test,30m,$(or $(PACKAGES),./e2e/systemd ./e2e/packages))
 
 # The packages of a release, as its own scripts make them.
 $(CACHE)/packages/%/SHA256SUMS:

@@ -16,27 +16,33 @@ concurrency:
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [ubuntu-24.04, macos-15]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
     steps:
       - uses: actions/checkout@v6
         with:
-          fetch-depth: 0 # the upgrade test builds released commits
           persist-credentials: false
-      # go-version-file would install the exact patch release that go.mod names, which lacks later security fixes.
-      - name: Read Go's minor version from go.mod
-        id: go
-        run: sed -nE 's/^go ([0-9]+\.[0-9]+).*/version=\1/p' go.mod >>"$GITHUB_OUTPUT"
-      - uses: actions/setup-go@v6
+      - uses: ./.github/actions/setup
         with:
-          go-version: ${{ steps.go.outputs.version }}
-          check-latest: true
-          cache: false # it would save the runner's caches, not root's
-      - name: Run the Go tests without root
-        run: make quick
-      # Without root, the tests with failing networks and disks are skipped: they need namespaces, TUN and FUSE.
-      - name: Run all tests
-        run: sudo env "PATH=$PATH" CI=true .ci/run
+          cache: test
+      - run: make test
+
+  ci:
+    strategy:
+      fail-fast: false
+      matrix:
+        include: # TestWorkflowsRunEveryStage checks that these cover the table
+          - stages: check
+          - stages: unit
+          - stages: e2e
+    uses: ./.github/workflows/stages.yml
+    with:
+      tier: ci
+      stages: ${{ matrix.stages }}
 
   govulncheck:
     runs-on: ubuntu-24.04
@@ -45,11 +51,7 @@ jobs:
       - uses: actions/checkout@v6
         with:
           persist-credentials: false
-      - name: Read Go's minor version from go.mod
-        id: go
-        run: sed -nE 's/^go ([0-9]+\.[0-9]+).*/version=\1/p' go.mod >>"$GITHUB_OUTPUT"
-      - uses: actions/setup-go@v6
+      - uses: ./.github/actions/setup
         with:
-          go-version: ${{ steps.go.outputs.version }}
-          check-latest: true
+          cache: govulncheck
       - run: go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./...

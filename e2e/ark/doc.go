@@ -24,7 +24,7 @@
 // The other tests are what users do: the commands, wrong directories, certificates, a client that is killed, a disk
 // that fills.
 //
-// The tests whose names begin with TestMount run ordinary programs on FUSE mounts; docs/testing.md lists them and
+// The tests whose names begin with TestMount run ordinary programs on FUSE mounts; README.md lists them and
 // their sizes.
 //
 // They run with GOPHERWOOD_E2E=1, which `make e2e` sets. More variables:

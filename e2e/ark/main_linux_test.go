@@ -1,7 +1,6 @@
 package ark
 
 import (
-	"fmt"
 	"os"
 	"testing"
 
@@ -17,8 +16,10 @@ func TestMain(m *testing.M) {
 	if os.Getenv("GOPHERWOOD_E2E") == "" {
 		os.Exit(m.Run())
 	}
-	build("GOPHERWOOD_E2E_SECOND_RELEASE", ensemble.SecondRelease) // out here, where modules can be fetched
-	build("GOPHERWOOD_E2E_BINARY", ensemble.Gopherwood)
+	// Build out here, where modules can be fetched.
+	prebuild("GOPHERWOOD_E2E_BINARY", ensemble.Gopherwood)
+	prebuild("GOPHERWOOD_E2E_SECOND_RELEASE", ensemble.SecondRelease)
+	prebuild("GOPHERWOOD_E2E_THIRD_RELEASE", ensemble.ThirdRelease)
 	code, isInside, err := lan.Sandbox()
 	if isInside || err != nil {
 		noSandbox = err
@@ -27,13 +28,9 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func build(variable string, target ensemble.Target) {
-	path, err := ensemble.Binary(target)
-	if err == nil {
-		err = os.Setenv(variable, path)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
+// prebuild ignores errors, such as a release that a shallow clone lacks: the tests that need the program report them.
+func prebuild(variable string, target ensemble.Target) {
+	if path, err := ensemble.Binary(target); err == nil {
+		_ = os.Setenv(variable, path)
 	}
 }

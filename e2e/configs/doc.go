@@ -2,7 +2,7 @@
 // and compares what ZooKeeper's Java client may do on each.
 //
 // TestZooKeeper checks that ZooKeeper's outcome is the recorded one; with -configs.record it records it instead. TestGopherwood
-// compares Gopherwood's outcome with the recording. `make configs` runs both, and `make test` only the second. Both need
+// compares Gopherwood's outcome with the recording. `make configs` runs both, and `make ci` only the second. Both need
 // GOPHERWOOD_E2E=1, Java and MIT Kerberos. TestGopherwoodKerberosRollout enables Kerberos between the servers of a running ensemble.
 //
 //	GOPHERWOOD_E2E=1 go test ./e2e/configs -run TestZooKeeper/kafka-plain -configs.record

@@ -6,7 +6,7 @@
 //	its directory ──▶ gopherwood migrate import     ──▶ every node ┘ are equal
 //
 // Six versions stand for the lines from 3.4 to 3.9. They and their JVMs take some minutes, so `make migrate` runs these
-// tests. `make test` has one live cutover and rollback (TestCutoverAndRollback), and imports small recorded directories of
+// tests. `make ci` has one live cutover and rollback (TestCutoverAndRollback), and imports small recorded directories of
 // testdata. Variables:
 //
 //	GOPHERWOOD_MIGRATE_SAMPLES=folder   TestSamples writes directories of all versions there, and what is in them

@@ -84,7 +84,7 @@ func TestThereAndBack(t *testing.T) {
 	}
 }
 
-// TestCutoverAndRollback is one round of TestThereAndBack, for `make test`.
+// TestCutoverAndRollback is one round of TestThereAndBack, for `make ci`.
 func TestCutoverAndRollback(t *testing.T) {
 	need(t)
 	testThereAndBack(t, "3.9.5")

@@ -4,5 +4,5 @@
 // and restarts all of them in turn, of which the system must notice nothing, and kills the system's own leader, whose place another must take. In the end everything
 // that was acknowledged must be there.
 //
-// They fetch some 300 MB and take some minutes, so `make systems` runs them and `make test` does not.
+// They fetch some 300 MB and take some minutes, so `make systems` runs them and `make ci` does not.
 package systems

@@ -101,7 +101,7 @@ def test_directory_that_others_control_is_ignored(sockets, monkeypatch):
         assert not fake.greeted
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root")
+@pytest.mark.skipif(os.geteuid() != 0, reason="missing prerequisite: root")
 def test_another_users_process_is_trusted_only_by_name(sockets):
     sockets.chmod(0o777)
     os.seteuid(12345)

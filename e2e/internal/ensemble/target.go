@@ -1,6 +1,7 @@
 package ensemble
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -8,6 +9,9 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
+
+	"gopherwood/internal/testenv"
 )
 
 // Target says which servers to run.
@@ -86,7 +90,7 @@ func Binary(target Target) (string, error) {
 	case GopherwoodRace:
 		args, cgo = append(args, "-race", "-pgo=off"), "CGO_ENABLED=1"
 	case FirstRelease, SecondRelease, ThirdRelease, Released:
-		args = append(args, "-pgo=off") // it need not be fast, but soon there
+		args = append(args, "-pgo=off", "-gcflags=./...=-l -dwarf=false") // it need not be fast, but soon there
 	}
 	cmd := exec.Command("go", append(args, "./cmd/gopherwood")...)
 	cmd.Dir, cmd.Env = root, append(os.Environ(), cgo)
@@ -120,16 +124,24 @@ func releasedSources(root, commit string) (string, error) {
 	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
 		return dir, nil
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	archive, err := exec.Command("git", "-C", root, "archive", commit).Output()
+	if err != nil {
+		return "", fmt.Errorf("ensemble: %scommit %s; use a git clone, or run git fetch --unshallow (%w)",
+			testenv.MissingPrefix, commit, err)
+	}
+	// The directory appears only when it is complete, so an interrupted run does not break the next one.
+	partial := fmt.Sprintf("%s.%d", dir, os.Getpid())
+	defer os.RemoveAll(partial)
+	if err := os.MkdirAll(partial, 0o755); err != nil {
 		return "", err
 	}
-	lay := exec.Command("sh", "-c", `git archive "$1" | tar -x -C "$2"`, "sh", commit, dir)
-	lay.Dir = root
-	if out, err := lay.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("ensemble: the released sources: %w\n%s", err, out)
+	unpack := exec.Command("tar", "-x", "-f", "-", "-C", partial)
+	unpack.Stdin = bytes.NewReader(archive)
+	if out, err := unpack.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("ensemble: unpack commit %s: %w\n%s", commit, err, out)
 	}
-	if _, err := os.Stat(filepath.Join(dir, "go.mod")); err != nil {
-		return "", fmt.Errorf("ensemble: this clone does not have commit %s; fetch the whole history", commit)
+	if err := syscall.Rename(partial, dir); err != nil && !errors.Is(err, os.ErrExist) { // another process was faster
+		return "", err
 	}
 	return dir, nil
 }

@@ -1,4 +1,5 @@
-// Command trial measures and stresses three ledger processes on this machine. `make replica-must-show` runs it.
+// Command trial measures and stresses three ledger processes on this machine.
+// `make ledger-kills` and `make ledger-sizes` run it.
 //
 //	trial --ledger BINARY --megabytes 500    restart time, heap, and the catch-up of a wiped member at that state size
 //	trial --ledger BINARY --kills 100        SIGKILL under load; then every member must match the clients' record

@@ -18,7 +18,7 @@ SAMPLES, BATCH, WORKERS, EPOCHS = 1024, 16, 4, 3
 @pytest.fixture
 def agent(cluster, sockets):
     if not os.access("/dev/fuse", os.R_OK | os.W_OK):
-        pytest.skip("needs /dev/fuse")
+        pytest.skip("missing prerequisite: /dev/fuse")
     with Mount(cluster, sockets / "mount.sock", sockets / "mnt") as mount:
         yield mount
 

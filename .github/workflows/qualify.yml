@@ -1,0 +1,28 @@
+name: Qualify
+
+on:
+  push:
+    tags: ["v*"]
+  schedule:
+    - cron: "43 1 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  qualify:
+    strategy:
+      fail-fast: false
+      matrix:
+        include: # TestWorkflowsRunEveryStage checks that these cover the table
+          - stages: sim planted fuzz
+          - stages: build-program upstream differential configs clickhouse systems names console
+          - stages: build-program migrate upgrade
+          - stages: build-program faults chaos slow huge-trees ledger split-brain
+          - stages: build-program ark mount python-integration
+          - stages: deploy-lint docker packages kubernetes
+    uses: ./.github/workflows/stages.yml
+    with:
+      tier: qualify
+      stages: ${{ matrix.stages }}
