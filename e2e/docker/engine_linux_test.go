@@ -11,10 +11,8 @@ import (
 
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lab"
+	"gopherwood/internal/poll"
 )
-
-// patience bounds the wait for a command to succeed.
-const patience = time.Minute
 
 var (
 	engine *lab.Lab
@@ -115,15 +113,10 @@ func (s *shell) fails(code int, text, command string) {
 // until repeats a command until it succeeds.
 func (s *shell) until(command string) {
 	s.t.Helper()
-	for began := time.Now(); ; time.Sleep(200 * time.Millisecond) {
+	poll.Options{Interval: 200 * time.Millisecond}.NoError(s.t, command, func() error {
 		_, err := s.try(command)
-		if err == nil {
-			return
-		}
-		if time.Since(began) > patience {
-			s.t.Fatal(err)
-		}
-	}
+		return err
+	})
 }
 
 func (s *shell) write(name, text string) {

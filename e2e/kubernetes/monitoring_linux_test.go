@@ -29,7 +29,7 @@ func TestMonitoring(t *testing.T) {
 	}
 
 	n.startPrometheus()
-	n.await(func() error {
+	n.await("data in all panels", func() error {
 		for _, workload := range []string{"mixed", "create", "connect"} {
 			n.run("kubectl exec gopherwood-1 -- gopherwood bench " + workload + " --connections=4 --duration=1s --server=gopherwood:2181")
 		}
@@ -41,7 +41,7 @@ func TestMonitoring(t *testing.T) {
 	}
 
 	n.run("kubectl scale statefulset gopherwood --replicas=1")
-	n.await(func() error {
+	n.await("the alert", func() error {
 		if names := n.alerts(); !slices.Contains(names, "GopherwoodNoLeader") {
 			return fmt.Errorf("two of three servers are gone, and the alerts are %v", names)
 		}

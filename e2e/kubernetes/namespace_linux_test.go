@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/manual"
+	"gopherwood/internal/poll"
 )
 
 const (
@@ -48,7 +49,8 @@ func newNamespace(t *testing.T, name string) *namespace {
 
 // try runs a command line inside the lab.
 func (n *namespace) try(command string) (string, error) {
-	return kube.Do(nil, "run", "env", "-C", n.dir, "timeout", fmt.Sprint(maxWait.Seconds()), "bash", "-o", "pipefail", "-c", command)
+	return kube.Do(nil, "run", "env", "-C", n.dir, "timeout", fmt.Sprint(poll.Scale(maxWait).Seconds()),
+		"bash", "-o", "pipefail", "-c", command)
 }
 
 // run ends the test unless the command succeeds and prints all of want.
@@ -84,24 +86,16 @@ func (n *namespace) expect(command, out string, want []string) {
 // repeat runs a command until it succeeds.
 func (n *namespace) repeat(command string) {
 	n.Helper()
-	n.await(func() error {
+	n.await(command, func() error {
 		_, err := n.try(command)
 		return err
 	})
 }
 
 // await polls until the condition returns nil.
-func (n *namespace) await(condition func() error) {
+func (n *namespace) await(what string, condition func() error) {
 	n.Helper()
-	for began := time.Now(); ; time.Sleep(pollInterval) {
-		err := condition()
-		if err == nil {
-			return
-		}
-		if time.Since(began) > maxWait {
-			n.Fatalf("after %v: %v", maxWait, err)
-		}
-	}
+	poll.Options{Timeout: maxWait, Interval: pollInterval}.NoError(n, what, condition)
 }
 
 // save writes a file in the working directory.

@@ -41,7 +41,7 @@ func TestScaling(t *testing.T) {
 func (n *namespace) removeVoters() {
 	n.Helper()
 	for _, command := range n.commands("Scaling", "cluster remove") {
-		n.await(func() error {
+		n.await(command, func() error {
 			leader, _, err := findLeader(n.pods())
 			if err == nil {
 				_, err = n.try(strings.Replace(command, "gopherwood-2", leader, 1))

@@ -72,7 +72,7 @@ func (n *namespace) expectReplaced(before []pod, want int) {
 func (n *namespace) awaitRollout(size int) {
 	n.Helper()
 	n.run(n.command("Install", "rollout status"))
-	n.await(func() error {
+	n.await("ready pods and voters", func() error {
 		pods := n.pods()
 		if len(pods) != size || slices.ContainsFunc(pods, func(p pod) bool { return !p.isReady() }) {
 			return fmt.Errorf("want %d ready pods: %+v", size, pods)

@@ -85,7 +85,7 @@ func (n *namespace) forceBadValue() {
 	n.Helper()
 	before := n.pods()
 	n.run(n.upgrade(badValue + " --no-hooks"))
-	n.await(func() error {
+	n.await("a crash of pod 2", func() error {
 		if pods := n.pods(); len(pods) < 3 || pods[2].Metadata.UID == before[2].Metadata.UID || pods[2].restarts() == 0 {
 			return fmt.Errorf("pod 2 has not crashed: %+v", pods)
 		}

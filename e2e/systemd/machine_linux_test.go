@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/e2e/internal/lab"
+	"gopherwood/internal/poll"
 )
 
 // These variables name directories with packages.
@@ -85,7 +86,7 @@ func (m *machine) address(port int) string { return fmt.Sprintf("10.202.0.%d:%d"
 
 func (m *machine) do(stdin io.Reader, script string) (string, error) {
 	return m.lab.Do(stdin, "on", m.name, "env", "-C", "/root", "DEBIAN_FRONTEND=noninteractive",
-		"timeout", fmt.Sprint(maxWait.Seconds()), "bash", "-ec", script)
+		"timeout", fmt.Sprint(poll.Scale(maxWait).Seconds()), "bash", "-ec", script)
 }
 
 func (m *machine) try(script string) (string, error) { return m.do(nil, script) }
@@ -106,15 +107,10 @@ func (m *machine) run(script string, patterns ...string) string {
 // until repeats a script until it succeeds.
 func (m *machine) until(script string) {
 	m.Helper()
-	for began := time.Now(); ; time.Sleep(pollInterval) {
+	poll.Options{Timeout: maxWait, Interval: pollInterval}.NoError(m, script, func() error {
 		_, err := m.try(script)
-		if err == nil {
-			return
-		}
-		if time.Since(began) > maxWait {
-			m.Fatal(err)
-		}
-	}
+		return err
+	})
 }
 
 // feed runs a script with an input.
