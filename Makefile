@@ -12,9 +12,10 @@ BUILD = CGO_ENABLED=0 go build -buildvcs=$(VCS)
 # Where cgo is on, Pebble would otherwise compile the C sources of zstd, which Ark does not use.
 export GOFLAGS += -tags=pebblegozstd
 
-# The test tiers spend much of their time compiling. They need no debug information, and Go's tools need not collect
-# garbage before they are large.
-test ci qualify e2e: export GOFLAGS += -buildvcs=false -gcflags=all=-dwarf=false '-toolexec=env GOGC=off GOMEMLIMIT=1GiB'
+# The test tiers spend much of their time compiling. They need no debug information, and Go's tools can collect garbage
+# less often. The profile would compile every package once more, so only make qualify tests the optimized program.
+test ci qualify e2e: export GOFLAGS += -buildvcs=false -gcflags=all=-dwarf=false '-toolexec=env GOGC=400'
+ci e2e: export GOFLAGS += -pgo=off
 
 .PHONY: build run test ci qualify docs module-path clean help help-all
 
@@ -35,6 +36,10 @@ ci qualify e2e:
 	@CGO_ENABLED=0 go build -o $(CACHE)/bin/stages ./scripts/stages
 	@exec $(CACHE)/bin/stages -stages "$$STAGES" -budget "$$BUDGET" \
 		$(if $(call is_on,FRESH),-fresh) $(if $(call is_on,LIST),-list) $(@:e2e=ci)
+
+ifneq ($(filter ci qualify,$(MAKECMDGOALS)),)
+.NOTPARALLEL: # one tier at a time, even with -j
+endif
 
 is_on = $(filter-out 0 no false,$($(1)))
 

@@ -32,7 +32,7 @@ go_test = $(GO) test -pgo=off -vet=off -count=1 -p 1 -v -timeout $(1) -run '$(or
 	-skip '$(value SKIP)' $(2) $(if $(VERBOSE),,| scripts/quiet-tests)
 e2e_test = GOPHERWOOD_E2E=1 $(call go_test,$(1),$(2),$(3))
 # Runs pytest in an environment under .cache.
-PYTEST = GOPHERWOOD_E2E_BINARY=$(abspath $(RUN)) PYTHONDONTWRITEBYTECODE=1 $(CACHE)/$(1)/bin/python -m pytest -rfEs $(if $(VERBOSE),-v,-q)
+PYTEST = GOPHERWOOD_E2E_BINARY="$(abspath $(RUN))" PYTHONDONTWRITEBYTECODE=1 $(CACHE)/$(1)/bin/python -m pytest -rfEs $(if $(VERBOSE),-v,-q)
 
 .PHONY: check fmt vet staticcheck lint actionlint quick unit norace race race-build race-slowest race-others \
 	examples python e2e e2e-program e2e-releases e2e-package
@@ -53,7 +53,7 @@ lint: ## lint the shell, Python and JavaScript files that scripts/linters/exempt
 	@scripts/lint
 
 actionlint: ## check the GitHub Actions workflows, with the version that scripts/linters/go.mod names
-	$(GO) -C scripts/linters tool actionlint $(abspath $(wildcard .github/workflows/*.y*ml))
+	$(GO) -C scripts/linters tool actionlint "$(CURDIR)"/.github/workflows/*.y*ml
 
 quick: test
 
@@ -91,6 +91,7 @@ e2e: FRESH = 1
 # The tests would build these themselves, but several at once, and beside tests that depend on timing.
 e2e-program:
 	$(GO) build -o $(RUN) ./cmd/gopherwood
+	$(GO) build -pgo=cmd/gopherwood/default.pgo unicode/utf8 # checks the profile, even if GOFLAGS turns it off
 
 e2e-releases:
 	$(GO) run ./e2e/internal/prebuild $(addprefix gopherwood-,released third-release second-release)
