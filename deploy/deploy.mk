@@ -27,6 +27,6 @@ $(PROMETHEUS)/promtool:
 deploy-test: ## run the Kubernetes page's commands with the image, the chart, Helm and Prometheus in a one-node cluster (needs root)
 	@deploy/lab/kube deps
 	$(MAKE) --no-print-directory $(PROMETHEUS)/promtool image IMAGE_ARCHES=$(shell go env GOARCH)
-	GOPHERWOOD_PROMETHEUS=$(abspath $(PROMETHEUS))/prometheus \
-		GOPHERWOOD_KUBERNETES=$(CURDIR)/dist/image/gopherwood-$(shell cat VERSION)-$(shell go env GOARCH).tar \
+	GOPHERWOOD_PROMETHEUS="$(abspath $(PROMETHEUS))/prometheus" \
+		GOPHERWOOD_KUBERNETES="$(CURDIR)/dist/image/gopherwood-$(shell cat VERSION)-$(shell go env GOARCH).tar" \
 		$(call go_test,60m,./e2e/kubernetes)

@@ -16,8 +16,8 @@ image: $(IMAGE_ARCHES:%=$(IMAGE_CACHE)/base-%.tar) ## build the container images
 		GOARCH=$$arch $(BUILD) -trimpath -ldflags='-s -w' -o $(IMAGE_CACHE)/gopherwood-$$arch ./cmd/gopherwood || exit 1; done
 	packaging/licences >$(IMAGE_CACHE)/licences
 	go -C packaging/image run . -version $(shell cat VERSION) -commit '$(shell git rev-parse HEAD 2>/dev/null)' -created $(IMAGE_EPOCH) \
-		-licences $(CURDIR)/$(IMAGE_CACHE)/licences -out $(CURDIR)/dist/image \
-		$(foreach arch,$(IMAGE_ARCHES),-arch $(arch)=$(CURDIR)/$(IMAGE_CACHE)/base-$(arch).tar,$(CURDIR)/$(IMAGE_CACHE)/gopherwood-$(arch))
+		-licences "$(CURDIR)/$(IMAGE_CACHE)/licences" -out "$(CURDIR)/dist/image" \
+		$(foreach arch,$(IMAGE_ARCHES),-arch "$(arch)=$(CURDIR)/$(IMAGE_CACHE)/base-$(arch).tar,$(CURDIR)/$(IMAGE_CACHE)/gopherwood-$(arch)")
 	@du -h dist/image/*.tar
 
 # What Debian has fixed since comes with: rm -r .cache/image

@@ -30,10 +30,10 @@ packages-test: ## run the Linux page's commands with the packages on machines th
 	@scripts/deps packages-test
 	$(MAKE) --no-print-directory packages $(RELEASED_PACKAGES)/SHA256SUMS
 	lintian --fail-on error,warning dist/gopherwood*.deb
-	GOPHERWOOD_PACKAGES=$(CURDIR)/dist GOPHERWOOD_PACKAGES_RELEASED=$(abspath $(RELEASED_PACKAGES)) \
+	GOPHERWOOD_PACKAGES="$(CURDIR)/dist" GOPHERWOOD_PACKAGES_RELEASED="$(abspath $(RELEASED_PACKAGES))" \
 		$(call go_test,30m,$(or $(PACKAGES),./e2e/systemd ./e2e/packages))
 
 # The packages of a release, as its own scripts make them.
 $(CACHE)/packages/%/SHA256SUMS:
 	sources=$$(mktemp -d) && trap 'rm -rf "$$sources"' EXIT && set -o pipefail && git archive $* | tar -x -C "$$sources" && \
-		GOFLAGS=-pgo=off "$$sources/packaging/pack" $(abspath $(@D)) $(shell go env GOARCH)
+		GOFLAGS=-pgo=off "$$sources/packaging/pack" "$(abspath $(@D))" $(shell go env GOARCH)

@@ -23,7 +23,7 @@ jobs:
           persist-credentials: false
       - uses: ./.github/actions/setup
         with:
-          cache: ${{ inputs.tier == 'ci' && inputs.stages || inputs.tier }}
+          cache: ${{ inputs.tier }} ${{ inputs.stages }}
       - if: inputs.tier == 'qualify'
         uses: mamba-org/setup-micromamba@v2
       # Root is for namespaces, TUN, FUSE and cgroups.
@@ -34,7 +34,7 @@ jobs:
       - name: Publish the report
         if: always()
         run: |
-          sudo chown -R "$USER" ~/caches .cache
+          sudo chown -R "$USER" ~/caches .
           { echo '```'; make -s "$TIER" LIST=1; echo '```'; } >>"$GITHUB_STEP_SUMMARY"
       - if: always()
         uses: actions/upload-artifact@v4
@@ -44,3 +44,6 @@ jobs:
           path: |
             .cache/stages
             .cache/e2e-logs
+            .cache/slow
+            **/testdata/fuzz
+            !.cache/released

@@ -97,6 +97,7 @@ func hasGone(pid string) bool {
 // TestLockSignals has the command run a shell that has started a daemon. Whatever happens, both are gone when the lock is free.
 func TestLockSignals(t *testing.T) {
 	testenv.LinuxOnly(t, "stopping a process that has left its group")
+	testenv.NeedProgram(t, "setsid")
 	for name, tt := range map[string]struct {
 		do   func(s *fakezk.Server, p *os.Process)
 		code int

@@ -26,7 +26,7 @@ e2e-deps: deps $(JAVA)/classes.stamp $(CACHE)/venv.stamp $(CACHE)/c/suite $(CACH
 $(JAVA)/lib.stamp: e2e/java/pom.xml | deps-java
 	rm -rf $(JAVA)/lib
 	mkdir -p $(JAVA)
-	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(JAVA)/lib
+	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$(CURDIR)/$(JAVA)/lib"
 	touch $@
 
 $(JAVA)/classes.stamp: scripts/make/deps.mk $(JAVA)/lib.stamp $(wildcard e2e/java/src/gopherwood/*.java e2e/*/clients/*.java)
@@ -53,10 +53,10 @@ upstream-deps: $(UPSTREAM)/classes.stamp $(UPSTREAM)/venv.stamp
 $(UPSTREAM)/lib.stamp: e2e/upstream/java/pom.xml | deps-java
 	rm -rf $(UPSTREAM)/lib
 	mkdir -p $(UPSTREAM)
-	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(UPSTREAM)/lib
+	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$(CURDIR)/$(UPSTREAM)/lib"
 	touch $@
 
-$(UPSTREAM)/classes.stamp: $(UPSTREAM)/lib.stamp $(shell find e2e/upstream/java/src e2e/upstream/java/resources -type f)
+$(UPSTREAM)/classes.stamp: $(UPSTREAM)/lib.stamp $(shell find e2e/upstream/java/src e2e/upstream/java/resources -type f 2>/dev/null || true)
 	rm -rf $(UPSTREAM)/classes
 	mkdir -p $(UPSTREAM)/classes
 	javac --release 17 -encoding UTF-8 -nowarn -d $(UPSTREAM)/classes -cp '$(UPSTREAM)/lib/*' $(filter %.java,$^)
@@ -74,7 +74,7 @@ $(CACHE)/names/stamp: e2e/names/requirements.txt | deps-python
 	rm -rf $(@D)
 	python3 -m venv $(@D)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
-	GOBIN=$(abspath $(@D)/bin) go install github.com/coredns/coredns@v1.15.0 # takes minutes
+	GOBIN="$(abspath $(@D)/bin)" go install github.com/coredns/coredns@v1.15.0 # takes minutes
 	touch $@
 
 $(CACHE)/clickhouse/stamp: e2e/clickhouse/requirements.txt | deps-python
@@ -97,13 +97,13 @@ $(CACHE)/python/stamp: python/tests/requirements.txt | deps-python
 $(CACHE)/python-integration/stamp: python/tests/integration/requirements.txt
 	@command -v micromamba >/dev/null || { echo "missing prerequisite: micromamba, to install PyTorch"; exit 1; }
 	rm -rf $(@D)
-	micromamba create -q -y -p $(abspath $(@D)) -c conda-forge python=3.13 pip pytorch-cpu=2.14.1
+	micromamba create -q -y -p "$(abspath $(@D))" -c conda-forge python=3.13 pip pytorch-cpu=2.14.1
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
 $(CACHE)/configs/stamp: e2e/configs/pom.xml | deps-java
 	rm -rf $(@D)
-	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(@D)/lib
+	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$(CURDIR)/$(@D)/lib"
 	touch $@
 
 $(CACHE)/fstools/stamp:
@@ -120,7 +120,7 @@ systems-deps: $(JAVA)/classes.stamp $(SYSTEMS)/spring/stamp $(SYSTEMS)/kafka/sta
 $(SYSTEMS)/%/stamp: e2e/systems/%/pom.xml $$(wildcard e2e/systems/%/*.java) | deps-systems
 	rm -rf $(@D)
 	mkdir -p $(@D)/classes
-	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(@D)/lib
+	mvn -B -q -f $< dependency:copy-dependencies -DincludeScope=runtime -DoutputDirectory="$(CURDIR)/$(@D)/lib"
 	javac --release 17 -encoding UTF-8 -nowarn -d $(@D)/classes -cp '$(@D)/lib/*' $(word 2,$^)
 	touch $@
 
@@ -147,5 +147,5 @@ $(MIGRATE)/%/stamp: e2e/migrate/pom.xml | deps-java
 	rm -rf $(@D)
 	mkdir -p $(@D)
 	mvn -B -q -f $< dependency:copy-dependencies -Dzookeeper.version=$* -Dslf4j.version=$(if $(filter 3.9.%,$*),2.0.13,1.7.36) \
-		-DincludeScope=runtime -DoutputDirectory=$(CURDIR)/$(@D)/lib
+		-DincludeScope=runtime -DoutputDirectory="$(CURDIR)/$(@D)/lib"
 	touch $@

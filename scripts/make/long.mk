@@ -131,4 +131,4 @@ ledger-sizes: ledger-build ## the ledger's restart, heap and catch-up at MEGABYT
 		./trial --ledger ./ledger --dir . --megabytes $$size || exit; done
 
 ledger-build:
-	$(GO) -C examples/ledger build -buildvcs=false -o $(CURDIR)/$(CACHE)/ledger/ . ./trial
+	$(GO) -C examples/ledger build -buildvcs=false -o "$(CURDIR)/$(CACHE)/ledger/" . ./trial

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -18,7 +20,10 @@ var errTimeout = errors.New("timed out")
 
 // overrides are the variables, besides GOPHERWOOD_*, with which a caller could change what a stage runs.
 var overrides = strings.Fields(`MAKEFLAGS MFLAGS MAKELEVEL MAKEOVERRIDES ARGS CELLS CHAOS_SECONDS CHAOS_SEED CHILDREN
-	FILES FUZZTIME KEEP KILLS MEGABYTES ONLY PACKAGES PARALLEL PART SEEDS SERVERS SIZE SKIP START TESTS`)
+	FILES FUZZTIME KEEP KILLS MEGABYTES ONLY PACKAGES PARALLEL PART SEEDS SERVERS SIZE SKIP START TESTS GORACE PYTEST_ADDOPTS`)
+
+// selectingFlag matches the words of GOFLAGS that would do the same.
+var selectingFlag = regexp.MustCompile(`(^|\s)--?(test\.)?(short|run|skip|list|count|exec|failfast|json|n)\b\S*`)
 
 // attempt is one execution of a stage.
 type attempt struct {
@@ -46,18 +51,27 @@ func (a *attempt) lack(what string) {
 	}
 }
 
-// prepare creates a log beside those of earlier attempts, and reports whether it could.
-func (a *attempt) prepare() bool {
+// prepare chooses the seeds, and creates the temporary directory, and a log beside those of earlier attempts.
+func (a *attempt) prepare(last record) error {
+	if n := a.stage.seeds; n > 0 {
+		a.FirstSeed = a.Revision.firstSeed() + a.stage.offset
+		if last.Outcome == failed || last.Outcome == passedOnRetry { // a fix has to pass the seeds that failed
+			a.FirstSeed = cmp.Or(last.FirstSeed, a.FirstSeed)
+		}
+		if a.Seeds = fmt.Sprint(a.FirstSeed); n > 1 {
+			a.Seeds += fmt.Sprint("-", a.FirstSeed+n-1)
+		}
+	}
 	err := os.MkdirAll(a.dir, 0o755)
 	for n := 1; err == nil || errors.Is(err, os.ErrExist); n++ {
 		path := filepath.Join(a.dir, fmt.Sprintf("%s.%d.log", a.Stage, n))
 		if a.log, err = os.OpenFile(path, os.O_WRONLY|os.O_APPEND|os.O_CREATE|os.O_EXCL, 0o644); err == nil {
-			a.Log = path
-			return true
+			a.Log, a.Outcome = path, started
+			a.TempDir, err = newTempDir()
+			break
 		}
 	}
-	a.end(notRun, err.Error())
-	return false
+	return err
 }
 
 func (a *attempt) execute(ctx context.Context) {
@@ -65,7 +79,9 @@ func (a *attempt) execute(ctx context.Context) {
 	defer cancel()
 	script, began := a.script(), time.Now()
 	fmt.Fprintf(a.log, "$ %s\n", script)
-	err := errors.Join(runScript(ctx, script, a.stage.pool, environment(), a.log), a.log.Close())
+	err := runScript(ctx, script, a.stage.pool, a.TempDir, a.log)
+	cleanUp(a.TempDir, a.log)
+	err = errors.Join(err, a.log.Close())
 	a.Duration = time.Since(began)
 
 	log, readErr := readLog(a.Log, a.stage.tests)
@@ -74,8 +90,10 @@ func (a *attempt) execute(ctx context.Context) {
 	case readErr != nil:
 		a.end(failed, readErr.Error())
 	case errors.Is(err, errTimeout):
-		a.end(failed, fmt.Sprintf("timed out after %v; on a slow machine, set GOPHERWOOD_TEST_TIMEOUT_SCALE", a.limit))
-	case err != nil && ctx.Err() != nil && len(log.failures) == 0:
+		timeout := fmt.Sprintf("timed out after %v in %s; on a slow machine, set GOPHERWOOD_TEST_TIMEOUT_SCALE",
+			a.limit, cmp.Or(log.current, "its command"))
+		a.end(failed, strings.Join(append(log.failures, timeout), ", "))
+	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)) && len(log.failures) == 0:
 		a.end(notRun, context.Cause(ctx).Error())
 	case len(log.failures) > 0:
 		a.end(failed, strings.Join(log.failures, ", "))
@@ -103,13 +121,9 @@ func (a *attempt) script() string {
 	}
 	export("TESTS", anchored(a.stage.tests))
 	export("SKIP", anchored(a.stage.skip))
-	if n := a.stage.seeds; n > 0 {
-		first := a.Revision.firstSeed() + a.stage.offset
-		export("START", fmt.Sprint(first))
-		export("SEEDS", fmt.Sprint(n))
-		if a.Seeds = fmt.Sprint(first); n > 1 {
-			a.Seeds += fmt.Sprint("-", first+n-1)
-		}
+	if a.stage.seeds > 0 {
+		export("START", fmt.Sprint(a.FirstSeed))
+		export("SEEDS", fmt.Sprint(a.stage.seeds))
 	}
 	if strings.Contains(a.stage.run, "$RESULTS") {
 		fmt.Fprintf(&exports, `export RESULTS="$PWD/%s"; `, a.dir)
@@ -123,5 +137,6 @@ func environment() []string {
 		return slices.Contains(overrides, name) ||
 			(strings.HasPrefix(name, "GOPHERWOOD_") && name != "GOPHERWOOD_TEST_TIMEOUT_SCALE")
 	})
+	kept = append(kept, "GOFLAGS="+selectingFlag.ReplaceAllString(os.Getenv("GOFLAGS"), ""))
 	return append(kept, "VERBOSE=1") // the Makefile then prints the result of every test
 }

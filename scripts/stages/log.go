@@ -27,13 +27,15 @@ var (
 
 // findings is what a stage's log says beyond the exit code.
 type findings struct {
-	passes, skips int      // of top-level tests
-	failures      []string // the names of top-level tests
-	missing       string   // the first missing prerequisite
-	empty         bool     // go test found no test to run in some package
-	unmatched     string   // says which tests should have run, and did not
-	note          string
-	excerpt       []string // the lines around failures, or else the last ones
+	passes, skips    int      // of top-level tests
+	failures         []string // the names of top-level tests
+	missing          string   // the first missing prerequisite
+	empty            bool     // go test found no test to run in some package
+	unmatched        string   // says which tests should have run, and did not
+	current          string   // the test that started or continued last
+	tested, untested bool     // some package has passed; some package has no test files
+	note             string
+	excerpt          []string // the lines around failures, or else the last ones
 }
 
 // readLog reads the output of a stage that has to pass a test for each of the patterns.
@@ -65,6 +67,8 @@ func readLog(path, patterns string) (found findings, err error) {
 		found.unmatched = "no test that ran matches " + strings.Join(wanted, ", ")
 	case found.empty:
 		found.unmatched = "a pattern matches no test"
+	case found.untested && !found.tested:
+		found.unmatched = "the packages have no tests"
 	case found.skips > 0 && found.passes == 0:
 		found.unmatched = "all tests were skipped"
 	}
@@ -75,6 +79,11 @@ func readLog(path, patterns string) (found findings, err error) {
 // add takes note of a line, and returns the name of the test or subtest that it reports as passed.
 func (f *findings) add(line string) (passedTest string) {
 	f.empty = f.empty || noTests.MatchString(line)
+	f.tested = f.tested || strings.HasPrefix(line, "ok ")
+	f.untested = f.untested || strings.HasSuffix(line, "[no test files]")
+	if words := strings.Fields(line); len(words) == 3 && words[0] == "===" {
+		f.current = words[2]
+	}
 	f.note = cmp.Or(f.note, secondAttempt.FindString(line))
 	if m := prerequisite.FindStringSubmatch(line); m != nil {
 		f.missing = cmp.Or(f.missing, m[1])

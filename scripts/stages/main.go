@@ -19,8 +19,12 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	ctx, stop := signal.NotifyContext(context.Background(),
+		os.Interrupt, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGPIPE)
 	defer stop()
+	defer context.AfterFunc(ctx, func() {
+		fmt.Fprintf(os.Stderr, "stages: stopping; the running stages have %v to clean up\n", stopLimit)
+	})()
 	if err := command(ctx, tiers(), os.Args[1:], os.Stdout); errors.Is(err, errNotPassed) {
 		os.Exit(1)
 	} else if err != nil {

@@ -1,35 +1,27 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
 	"syscall"
 
 	"gopherwood/internal/poll"
 )
 
-// supervisor runs the script $1 with the niceness $2. It terminates its process group if descriptor 3 is closed
-// before a line arrives, so that a stage does not outlive a runner that was killed.
-const supervisor = `ulimit -S -c 0; (read -r _ <&3 || kill -TERM 0) & exec nice -n "$2" sh -ec "$1" 3<&-`
+// supervisor runs the script $1 with the niceness $2. It terminates its process group when descriptor 3 is closed,
+// so that a stage does not outlive a runner that was killed.
+const supervisor = `ulimit -S -c 0; (read -r _ <&3; kill -TERM 0) & exec nice -n "$2" sh -ec "$1" 3<&-`
 
-// runScript runs a script with a process group and a temporary directory of its own, and removes both afterwards.
-// If the context ends first, it returns the cause.
-func runScript(ctx context.Context, script string, p pool, env []string, log *os.File) error {
-	tmp, err := os.MkdirTemp("", "") // a short name, because tests put sockets there
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err := os.RemoveAll(tmp); err != nil {
-			fmt.Fprintln(log, "stages:", err)
-		}
-	}()
-	if err := os.Chmod(tmp, os.ModeSticky|0o777); err != nil { // some tests run programs as other users
-		return err
-	}
+// runScript runs a script in a process group of its own. If the context ends first, it returns the cause.
+func runScript(ctx context.Context, script string, p pool, tmp string, log *os.File) error {
 	theirs, ours, err := os.Pipe()
 	if err != nil {
 		return err
@@ -42,7 +34,8 @@ func runScript(ctx context.Context, script string, p pool, env []string, log *os
 		niceness = "10"
 	}
 	cmd := exec.CommandContext(ctx, "sh", "-c", supervisor, "sh", script, niceness)
-	cmd.Env, cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = append(env, "TMPDIR="+tmp), log, log, []*os.File{theirs}
+	cmd.Env = append(environment(), "TMPDIR="+tmp, marker+tmp)
+	cmd.Stdout, cmd.Stderr, cmd.ExtraFiles = log, log, []*os.File{theirs}
 	cmd.SysProcAttr, cmd.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, stopLimit
 	signal := func(s syscall.Signal) error { return syscall.Kill(-cmd.Process.Pid, s) }
 	cmd.Cancel = func() error {
@@ -55,15 +48,48 @@ func runScript(ctx context.Context, script string, p pool, env []string, log *os
 		return err
 	}
 	defer signal(syscall.SIGKILL)
-	if err = cmd.Wait(); err == nil || ctx.Err() == nil {
-		return err
+	if err = cmd.Wait(); err == nil {
+		return nil
+	} else if ctx.Err() != nil {
+		err = context.Cause(ctx)
 	}
-	fmt.Fprintln(ours)
+	ours.Close()                                                                  // terminates the rest of the group
 	_ = poll.Options{Timeout: stopLimit}.Wait("the stage to stop", func() error { // what remains is killed
 		if signal(0) == nil {
 			return errors.New("some processes remain")
 		}
 		return nil
 	})
-	return context.Cause(ctx)
+	return err
+}
+
+// marker starts an environment variable that all processes of an attempt inherit. Its value is their TMPDIR.
+const marker = "STAGE_TMPDIR="
+
+// tempPrefix is short, because tests put sockets into the directory.
+const tempPrefix = "stage"
+
+func newTempDir() (string, error) {
+	dir, err := os.MkdirTemp("", tempPrefix)
+	if err != nil {
+		return "", err
+	}
+	return dir, os.Chmod(dir, os.ModeSticky|0o777) // some tests run programs as other users
+}
+
+// cleanUp removes an attempt's temporary directory. On Linux, it first kills the processes that left its process group.
+func cleanUp(tmp string, log io.Writer) {
+	if !strings.HasPrefix(filepath.Base(tmp), tempPrefix) {
+		return
+	}
+	processes, _ := os.ReadDir("/proc")
+	for _, process := range processes {
+		env, _ := os.ReadFile(filepath.Join("/proc", process.Name(), "environ"))
+		if pid, err := strconv.Atoi(process.Name()); err == nil && bytes.Contains(env, []byte(marker+tmp+"\x00")) {
+			_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended
+		}
+	}
+	if err := os.RemoveAll(tmp); err != nil {
+		fmt.Fprintln(log, "stages:", err)
+	}
 }

@@ -38,7 +38,7 @@ func (r *run) report(stages []stage) string {
 	for _, s := range stages {
 		last := r.results.of(s.name, r.revision)
 		result, took := string(last.Outcome), last.Duration.Round(time.Second).String()
-		if last.Log == "" {
+		if last.Duration == 0 {
 			took = fmt.Sprintf("~%dm", s.minutes)
 		}
 		if last.succeeded() && last.Revision != r.revision {
@@ -63,7 +63,7 @@ func (r *run) report(stages []stage) string {
 		}
 	}
 	also(stale, "passed at another revision")
-	for _, o := range []outcome{passedOnRetry, failed, notRun} {
+	for _, o := range []outcome{passedOnRetry, failed, started, notRun} {
 		also(counts[o], o)
 	}
 	also(len(r.stages)-len(stages), "not selected")
@@ -82,18 +82,30 @@ func (r *run) conclude() (verdict error) {
 		return err
 	}
 	fmt.Fprintf(r.out, "\n%sThe report of all stages is in %s.\n", r.report(r.selected), r.reportPath())
-	if slices.ContainsFunc(r.selected, func(s stage) bool { return !r.done[s.name] }) {
-		fmt.Fprintf(r.out, "Run make %s again to continue with the stages that have not passed.\n", r.name)
-		verdict = errNotPassed
-	}
+	var advice []string
 	for _, s := range r.selected {
-		if r.release && r.done[s.name] && r.results.of(s.name, r.revision).Outcome == passedOnRetry {
-			fmt.Fprintf(r.out, "%s passed only on a retry, which does not qualify. Fix the cause; "+
-				"if it was the machine, run make %s STAGES=%[1]s FRESH=1.\n", s.name, r.name)
-			verdict = errNotPassed
+		if text := r.advice(s); text != "" && !slices.Contains(advice, text) {
+			advice, verdict = append(advice, text), errNotPassed
+			fmt.Fprintln(r.out, text)
 		}
 	}
 	return verdict
+}
+
+// advice says what to do about a stage, or is empty if the stage counts as passed.
+func (r *run) advice(s stage) string {
+	switch last := r.results.of(s.name, r.revision); {
+	case last.Missing:
+		return "Provide the missing prerequisites, then repeat the command."
+	case r.release && last.Revision == r.revision && (last.Outcome == failed || last.Outcome == passedOnRetry):
+		return fmt.Sprintf("%s has failed at this commit, and a retry does not qualify. Commit a fix; "+
+			"if the machine was at fault, run make %s STAGES=%[1]s FRESH=1.", s.name, r.name)
+	case last.Outcome == failed:
+		return "Fix the failures, then repeat the command."
+	case !r.done[s.name] || last.Revision != r.revision:
+		return fmt.Sprintf("Repeat the command to continue. A BUDGET of %.0fm fits any one stage.", r.limit.Minutes())
+	}
+	return ""
 }
 
 func brief(text string) string {

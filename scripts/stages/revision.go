@@ -26,8 +26,8 @@ func currentRevision() (revision, error) {
 		return "", err
 	}
 	untracked, err := git("ls-files", "-z", "--others", "--exclude-standard")
-	if changes+untracked != "" {
-		commit += "+" + digest(changes, strings.Split(untracked, "\x00"))
+	if files := slices.DeleteFunc(strings.Split(untracked, "\x00"), isOutput); changes != "" || len(files) > 0 {
+		commit += "+" + digest(changes, files)
 	}
 	return revision(commit), err
 }
@@ -57,12 +57,18 @@ func sourceFiles() (files []string, err error) {
 		if entry.IsDir() && slices.Contains([]string{".cache", ".git", "dist", "gopherwood-data"}, name) {
 			return filepath.SkipDir
 		}
-		if entry.Type().IsRegular() {
+		if entry.Type().IsRegular() && !isOutput(name) {
 			files = append(files, name)
 		}
 		return nil
 	})
 	return files, err
+}
+
+// isOutput reports whether a file that git does not track is saved output, as from make ci | tee ci.log.
+func isOutput(name string) bool {
+	return !strings.Contains(name, "/") && !slices.Contains([]string{"Makefile", "VERSION"}, name) &&
+		slices.Contains([]string{"", ".log", ".out", ".err", ".txt"}, filepath.Ext(name))
 }
 
 func digest(changes string, files []string) string {

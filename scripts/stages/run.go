@@ -17,7 +17,7 @@ const stateDir = ".cache/stages"
 var (
 	errNotPassed = errors.New("not all stages have passed")
 	errBudget    = errors.New("the time budget ran out")
-	errModified  = errors.New("the sources changed during the run")
+	errModified  = errors.New("the sources changed during the run; see git status")
 )
 
 // run is one invocation of a tier. Only the goroutine that schedules the stages uses it.
@@ -61,7 +61,7 @@ func (t tier) run(ctx context.Context, o options, out io.Writer) (err error) {
 		ctx, cancel = context.WithTimeoutCause(ctx, o.budget, errBudget)
 		defer cancel()
 	}
-	if err := r.plan(o); err != nil {
+	if err := errors.Join(r.results.closeAbandoned(), r.plan(o)); err != nil {
 		return err
 	}
 	if err := r.schedule(ctx); err != nil {
@@ -74,7 +74,7 @@ func (t tier) run(ctx context.Context, o options, out io.Writer) (err error) {
 func (r *run) acquire() (*os.File, error) {
 	if r.release && !r.revision.isCommit() {
 		return nil, fmt.Errorf("make %s records its results under a commit, so it needs a git clone without changes; "+
-			"commit or remove what git status lists", r.name)
+			"clone the repository, or commit or remove what git status lists", r.name)
 	}
 	if err := os.MkdirAll(r.dir(), 0o755); err != nil {
 		return nil, err
@@ -101,6 +101,14 @@ func (r *run) plan(o options) error {
 		return slices.Index([]outcome{notRun, failed, passedOnRetry, passed}, r.results.of(s.name, r.revision).Outcome)
 	}
 	slices.SortStableFunc(r.pending, func(a, b stage) int { return cmp.Compare(rank(a), rank(b)) })
+	for _, s := range slices.Backward(r.selected) {
+		// What a stage has built or installed may have been deleted since. If it has not, this takes a moment.
+		if r.done[s.name] && s.seeds == 0 && slices.ContainsFunc(r.pending, func(p stage) bool { return p.dependsOn(s) }) {
+			s.minutes = 0
+			r.pending = slices.Insert(r.pending, 0, s)
+			delete(r.done, s.name)
+		}
+	}
 	fmt.Fprintf(r.out, "make %s at %s: %d to run, %d already passed\n", r.name, r.revision, len(r.pending), len(r.done))
 	return nil
 }
@@ -166,7 +174,14 @@ func (r *run) admit(ctx context.Context, a *attempt) bool {
 	case hasBudget && time.Until(deadline) < time.Duration(a.stage.minutes)*time.Minute:
 		a.end(notRun, "it does not fit into the rest of the time budget")
 	default:
-		return a.prepare()
+		err := a.prepare(r.results.of(a.Stage, r.revision))
+		if err == nil {
+			err = errors.Join(r.results.add(a.record), r.saveReport())
+		}
+		if err == nil {
+			return true
+		}
+		a.end(notRun, err.Error())
 	}
 	return false
 }
@@ -187,9 +202,10 @@ func (r *run) checkSources(a *attempt, stop context.CancelCauseFunc) {
 }
 
 func (r *run) finish(a *attempt) error {
-	last := r.results.of(a.Stage, a.Revision)
-	if a.succeeded() && last.Revision == a.Revision && last.Outcome == failed && !last.Missing {
-		a.end(passedOnRetry, "it failed in "+last.Log)
+	for _, earlier := range r.results.byStage[a.Stage] {
+		if a.succeeded() && earlier.Revision == a.Revision && earlier.Outcome == failed && !earlier.Missing {
+			a.end(passedOnRetry, "it failed in "+earlier.Log)
+		}
 	}
 	r.done[a.Stage] = a.succeeded()
 	r.printEnd(a)

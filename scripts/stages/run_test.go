@@ -104,6 +104,9 @@ func TestVerdicts(t *testing.T) {
 		"skipped pattern":   {stage{run: pass + skip, tests: "TestB"}, "", "failed: no test that ran matches TestB"},
 		"no tests":          {stage{run: "echo 'ok  \tp\t0.1s [no tests to run]'"}, "", "failed: a pattern matches no"},
 		"all skipped":       {stage{run: skip}, "", "failed: all tests were skipped"},
+		"no test files":     {stage{run: "echo '?  \tp\t[no test files]'"}, "", "failed: the packages have no tests"},
+		"edit":              {stage{run: "echo >a.go"}, "", "passed at another revision"},
+		"saved output":      {stage{run: "echo >ci.log"}, "", "passed$"},
 		"tool":              {stage{needs: "no-such-tool"}, "", "not run: .*no-such-tool"},
 		"tool in CI":        {stage{needs: "no-such-tool"}, "true", "failed: .*no-such-tool"},
 		"skip":              {stage{run: pass + missing + skip}, "", "not run: .*FUSE"},
@@ -111,12 +114,13 @@ func TestVerdicts(t *testing.T) {
 		"script":            {stage{run: missing + "exit 1"}, "", "not run: .*FUSE"},
 		"skip and crash":    {stage{run: missing + skip + "exit 1"}, "", "failed: exit status 1"},
 		"skip in pytest":    {stage{run: missing + "echo 'FAILED a.py::test_a'; exit 1"}, "", "failed: .*a.py::test_a"},
-		"caller's sizes":    {stage{run: `test -z "$SEEDS$GOPHERWOOD_E2E_BINARY"`}, "", "passed$"},
+		"caller's sizes":    {stage{run: `test -z "$SEEDS$GOFLAGS$GOPHERWOOD_E2E_BINARY"`}, "", "passed$"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			test.name = "a"
 			c := newCheckout(t, test.stage)
 			t.Setenv("CI", test.ci)
+			t.Setenv("GOFLAGS", "-short -run=TestA")
 			t.Setenv("SEEDS", "1")
 			t.Setenv("GOPHERWOOD_E2E_BINARY", "another")
 			if err := c.invoke(t.Context()); (err == nil) != (test.want == "passed$") {
@@ -141,7 +145,9 @@ func TestResumeAfterFailure(t *testing.T) {
 	c.expect(nil, "a b")
 	c.reports("a .* passed on retry: it failed in .*a.1.log")
 	c.expect(nil, "")
-	c.write("source", "changed")
+	c.expect(nil, "a b", "-stages", "b", "-fresh") // a makes sure that its output is still there
+	c.reports("a .* passed on retry")
+	c.write("source.go", "changed")
 	c.expect(nil, "", "-list")
 	c.expect(nil, "a b", "-stages", "b")
 	c.reports("a .* passed$", "c .* passed at another revision")
@@ -149,7 +155,7 @@ func TestResumeAfterFailure(t *testing.T) {
 
 func TestReleaseNeedsACommitAndFirstAttempts(t *testing.T) {
 	c := newCheckout(t, stage{name: "a", run: "test -e .cache/fixed"},
-		stage{name: "edit", run: "echo >>source"}, stage{name: "c"})
+		stage{name: "edit", run: "echo >>source.go"}, stage{name: "c"})
 	c.release = true
 	c.refuses("needs a git clone")
 	c.commit()
@@ -163,7 +169,7 @@ func TestReleaseNeedsACommitAndFirstAttempts(t *testing.T) {
 	c.refuses("without changes")
 	c.commit()
 	c.expect(nil, "c a", "-stages", "a c") // the stage without a verdict comes first
-	c.write("source", "modified")
+	c.write("source.go", "modified")
 	c.refuses("without changes")
 }
 
@@ -225,4 +231,34 @@ func TestPartsHaveConsecutiveSeeds(t *testing.T) {
 	first := revision("none").firstSeed()
 	c.expect(nil, fmt.Sprintf("sim-1 1/2 %d 10 sim-2 2/2 %d 10", first, first+10))
 	c.reports(fmt.Sprintf("sim-2 .* %d-%d ", first+10, first+19))
+}
+
+func TestFailedSeedsRunAgainAtTheNextCommit(t *testing.T) {
+	c := newCheckout(t, stage{name: "sim", seeds: 1, run: "echo $START >>.cache/ran; test -e fix.go"})
+	commit := func(file string) string {
+		c.write(file, "")
+		c.commit()
+		at, err := currentRevision()
+		must(t, err)
+		return fmt.Sprint("sim ", at.firstSeed())
+	}
+	failing := commit("bug.go")
+	c.expect(errNotPassed, failing)
+	commit("fix.go")
+	c.expect(nil, failing)
+	c.expect(nil, commit("feature.go"))
+}
+
+func TestFailureSurvivesAKilledRunner(t *testing.T) {
+	c := newCheckout(t, stage{name: "a", run: "test -e .cache/saved || " +
+		"{ echo '--- FAIL: TestA (0.00s)'; cp .cache/stages/tier/results.jsonl .cache/saved; }"})
+	c.expect(errNotPassed, "a")
+	c.write(".cache/stages/tier/results.jsonl", read(t, ".cache/saved"))
+	c.expect(nil, "a")
+	c.reports("a .* passed on retry")
+}
+
+func TestInvalidTables(t *testing.T) {
+	newCheckout(t, stage{name: "a", after: "b"}, stage{name: "b", after: "a"}).refuses("list b before a")
+	newCheckout(t, stage{name: "a"}, stage{name: "a"}).refuses("two stages named a")
 }

@@ -78,6 +78,22 @@ func (s stage) missing() string {
 	return ""
 }
 
+// validate refuses a table with which a run could hang, or mix up results.
+func (t tier) validate() error {
+	for i, s := range t.stages {
+		if slices.ContainsFunc(t.stages[:i], func(other stage) bool { return other.name == s.name }) {
+			return fmt.Errorf("table.go has two stages named %s", s.name)
+		}
+		for name := range strings.FieldsSeq(s.after) {
+			named := func(other stage) bool { return other.named(name) }
+			if !slices.ContainsFunc(t.stages[:i], named) || slices.ContainsFunc(t.stages[i:], named) {
+				return fmt.Errorf("table.go has to list %s before %s, which runs after it", name, s.name)
+			}
+		}
+	}
+	return nil
+}
+
 // selection returns the named stages and those that they depend on, or all if there are no names.
 func (t tier) selection(names []string) (selected []stage, err error) {
 	for _, name := range names {
@@ -92,7 +108,7 @@ func (t tier) selection(names []string) (selected []stage, err error) {
 		}
 	}
 	slices.Reverse(selected)
-	return selected, nil
+	return selected, t.validate()
 }
 
 // anchored turns patterns such as "TestFault.* TestUpgrade/0.2.0" into an expression for go test's -run and -skip.

@@ -31,7 +31,7 @@ func ciStages() []stage {
 	return slices.Concat(
 		[]stage{
 			{name: "install", minutes: 3, pool: waiting, run: "make ci-deps"},
-			{name: "build-program", minutes: 3, pool: background, run: "make e2e-program"},
+			{name: "build-program", minutes: 1, pool: background, run: "make e2e-program"},
 			{name: "build-releases", minutes: 3, pool: background, run: "make e2e-releases", needs: "history"},
 			{name: "check-scripts", minutes: 2, pool: background, run: "make -k lint actionlint"},
 			{name: "check-go", minutes: 4, pool: background, run: "make staticcheck"},

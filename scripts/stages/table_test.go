@@ -32,18 +32,10 @@ func matches(t *testing.T, expression string, patterns ...string) (all []string)
 func TestTableIsConsistent(t *testing.T) {
 	tests := matches(t, `(?m)^func (Test\w+)`, "e2e/*_test.go", "e2e/*/*_test.go")
 	for _, tier := range tiers() {
-		for i, s := range tier.stages {
+		must(t, tier.validate())
+		for _, s := range tier.stages {
 			if s.minutes < 1 || time.Duration(s.minutes)*time.Minute > stageLimit*3/4 {
 				t.Errorf("%s expects %d minutes; split it", s.name, s.minutes)
-			}
-			if slices.ContainsFunc(tier.stages[:i], func(other stage) bool { return other.name == s.name }) {
-				t.Errorf("two stages are named %s", s.name)
-			}
-			for name := range strings.FieldsSeq(s.after) {
-				named := func(other stage) bool { return other.named(name) }
-				if !slices.ContainsFunc(tier.stages[:i], named) || slices.ContainsFunc(tier.stages[i:], named) {
-					t.Errorf("%s is not listed after %s", s.name, name)
-				}
 			}
 			for pattern := range strings.FieldsSeq(s.tests + " " + s.skip) {
 				top, _, _ := strings.Cut(pattern, "/")

@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"gopherwood/internal/testenv"
 )
 
 // daemon starts a process that leaves its session and its parent and ignores SIGTERM, and prints its ID when it does.
@@ -51,6 +53,7 @@ func runs(pid int) bool {
 }
 
 func TestDaemonIsStopped(t *testing.T) {
+	testenv.NeedProgram(t, "setsid")
 	bystander := exec.CommandContext(t.Context(), "sleep", "60")
 	if err := bystander.Start(); err != nil {
 		t.Fatal(err)
@@ -73,6 +76,7 @@ func TestDaemonIsStopped(t *testing.T) {
 }
 
 func TestGroupOnly(t *testing.T) {
+	testenv.NeedProgram(t, "setsid")
 	pids, err := run(t, Job{}, daemon+"sleep 60 & echo $!", 2, func([]int, func()) {})
 	if !runs(pids[0]) {
 		t.Fatal("the daemon was stopped")
