@@ -41,7 +41,7 @@ ifneq ($(filter ci qualify,$(MAKECMDGOALS)),)
 .NOTPARALLEL: # one tier at a time, even with -j
 endif
 
-is_on = $(filter-out 0 no false,$($(1)))
+is_on = $(filter-out 0 no off false,$($(1)))
 
 docs: ## regenerate the reference pages and the benchmark chart
 	go test -pgo=off -count=1 -run '^TestReference$$' ./cmd/gopherwood -reference.write

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -45,7 +46,7 @@ func runScript(ctx context.Context, script string, p pool, tmp string, log *os.F
 		return signal(syscall.SIGTERM)
 	}
 	if err := cmd.Start(); err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
 	defer signal(syscall.SIGKILL)
 	if err = cmd.Wait(); err == nil {
