@@ -3,6 +3,7 @@ package lab
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -22,6 +23,8 @@ import (
 type Lab struct {
 	script, root, state string
 	network             *os.File
+	guard               *exec.Cmd // takes the lab down when alive is closed
+	alive               io.Closer
 }
 
 // Up starts the lab of a script in deploy/lab, with its state in a new temporary directory.
@@ -34,11 +37,25 @@ func Up(script string, args ...string) (*Lab, error) {
 	if l.state, err = os.MkdirTemp("", "lab"); err != nil {
 		return nil, err
 	}
+	if err := l.startGuard(); err != nil {
+		return nil, err
+	}
 	if err := l.up(args); err != nil {
 		l.Down()
 		return nil, err
 	}
 	return l, nil
+}
+
+// startGuard makes sure that the lab goes down even if the test is interrupted, times out or is killed.
+func (l *Lab) startGuard() (err error) {
+	const script = `trap '' HUP INT QUIT TERM PIPE; read -r _; "$0" down && rm -rf --one-file-system "$LAB_STATE"`
+	l.guard = exec.Command("sh", "-c", script, l.script)
+	l.guard.Env, l.guard.Stderr = l.Command().Env, os.Stderr
+	if l.alive, err = l.guard.StdinPipe(); err != nil {
+		return err
+	}
+	return l.guard.Start()
 }
 
 func (l *Lab) up(args []string) error {
@@ -96,9 +113,7 @@ func (l *Lab) Down() {
 	if l.network != nil {
 		_ = l.network.Close()
 	}
-	if _, err := l.Do(nil, "down"); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		return
+	if err := errors.Join(l.alive.Close(), l.guard.Wait()); err != nil {
+		fmt.Fprintln(os.Stderr, "the lab did not go down:", err)
 	}
-	_ = os.RemoveAll(l.state)
 }
