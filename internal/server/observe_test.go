@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
@@ -52,7 +53,10 @@ func TestSlowLog(t *testing.T) {
 	c.create("/a", "topsecret", zk.ModePersistent)
 	c.must(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
 	e.quiet()
-	s.Housekeep(0)
+	poll.NoError(t, "the read is logged", func() error {
+		s.Housekeep(0)
+		return poll.Expect(strings.Contains(log.String(), "op=get_data"), "the log has\n%s", log)
+	})
 	got := log.String()
 	for _, want := range []string{
 		`msg="slow request" took=\S+ op=create path=/a.* client=127\.0\.0\.1:\d+ session=` + hex(c.session) + ` xid=1 .*forward=1m40s sync=50s commit=2m\S+s`,
@@ -95,6 +99,7 @@ func TestUnobserved(t *testing.T) {
 	c.must(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
 	e.quiet()
 	s := e.members[0].server
+	poll.Until(t, "the read is counted", func() bool { return s.Account().Reads.Count() > 0 })
 	s.Housekeep(0)
 	a := s.Account()
 	if log.Len() > 0 || a.Stages != nil || s.observed.stages[metrics.StageApply].Count() > 0 {
@@ -129,13 +134,11 @@ func TestOpCounts(t *testing.T) {
 	}
 	s := e.members[0].server
 	for _, o := range ops {
-		// the reader counts a burst before it sends its replies
-		if n := s.stats.ops[slotOf(o.op)].Load(); n != 5 {
-			t.Errorf("%v: %d", o.op, n)
-		}
-		if n := s.observed.ops[slotOf(o.op)].Count(); n != 5 {
-			t.Errorf("%v: %d latencies", o.op, n)
-		}
+		// A writer that is still active may send the replies before the reader counts the burst.
+		poll.NoError(t, "the burst is counted", func() error {
+			count, latencies := s.stats.ops[slotOf(o.op)].Load(), s.observed.ops[slotOf(o.op)].Count()
+			return poll.Expect(count == 5 && latencies == 5, "%v: %d requests, %d latencies", o.op, count, latencies)
+		})
 	}
 }
 
