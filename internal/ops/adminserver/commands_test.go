@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"gopherwood/client"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/server"
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
@@ -47,9 +48,11 @@ func TestHandler(t *testing.T) {
 		{"/commands/nonsense", 200, `(?s)"error": "Unknown command: nonsense"`},
 		{"/nonsense", 404, ""},
 	} {
-		if w := m.ask("GET", tc.path, "", nil); w.Code != tc.code || !regexp.MustCompile(tc.want).MatchString(w.Body.String()) {
-			t.Errorf("%s: %d, without %s\n%s", tc.path, w.Code, tc.want, w.Body)
-		}
+		poll.NoError(t, tc.path+" matches", func() error { // a request may be counted after its reply
+			w := m.ask("GET", tc.path, "", nil)
+			ok := w.Code == tc.code && regexp.MustCompile(tc.want).MatchString(w.Body.String())
+			return poll.Expect(ok, "%d, without %s\n%s", w.Code, tc.want, w.Body)
+		})
 	}
 	for _, c := range commands {
 		for _, name := range c.names {

@@ -83,9 +83,10 @@ func TestRoleCounters(t *testing.T) {
 			"observer_sync_time_count": !votes, "election_time_count": votes,
 			"propagation_latency_count": true, "unavailable_time_count": true, "looking_count": true, "dbinittime_count": true,
 		} {
-			if got := r.metric(m, name); (got > 0) != counts {
-				t.Errorf("%s on the %s: %v", name, mode, got)
-			}
+			poll.NoError(t, "the batch is counted", func() error {
+				got := r.metric(m, name)
+				return poll.Expect((got > 0) == counts, "%s on the %s: %v", name, mode, got)
+			})
 		}
 		if got := r.word(m, "mntr"); strings.Contains(got, "zk_learners\t3\n") != leads {
 			t.Errorf("the learners of the %s", mode)
@@ -95,8 +96,11 @@ func TestRoleCounters(t *testing.T) {
 		}
 	}
 	for _, key := range []string{"1", "2", "3", "4"} {
-		if key != strconv.Itoa(int(leader.srv.Config().ID)) && r.metric(leader, `ack_latency_count{key="`+key+`"}`) == 0 {
-			t.Errorf("no acknowledgement of %s", key)
+		if key != strconv.Itoa(int(leader.srv.Config().ID)) {
+			poll.Until(t, "server "+key+" has acknowledged", func() bool {
+				name := `ack_latency_count{key="` + key + `"}` // absent until the first acknowledgement
+				return strings.Contains(leader.get("/metrics"), "\n"+name) && r.metric(leader, name) != 0
+			})
 		}
 	}
 	alone := newRig(t, 1, nil)
@@ -165,9 +169,10 @@ func TestNamespaces(t *testing.T) {
 		`write_per_namespace_count{key="app"}`: 3, `write_per_namespace_sum{key="app"}`: 4 + 5 + 6 + 1 + 6,
 		`read_per_namespace_count{key="app"}`: 2, `read_per_namespace_sum{key="app"}`: 4 + 5 + 68 + 6 + 1 + 68,
 	} {
-		if got := r.metric(m, name); got != want {
-			t.Errorf("%s is %v, not %v", name, got, want)
-		}
+		poll.NoError(t, "the requests are counted", func() error {
+			got := r.metric(m, name)
+			return poll.Expect(got == want, "%s is %v, not %v", name, got, want)
+		})
 	}
 	if got := r.word(m, "mntr"); !strings.Contains(got, "zk_cnt_app_write_per_namespace\t3\n") || strings.Contains(got, "zk_cnt__") {
 		t.Error("mntr has other namespaces")

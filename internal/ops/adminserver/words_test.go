@@ -34,9 +34,10 @@ func TestFourLetterWords(t *testing.T) {
 		"wchs": `^1 connections watching 1 paths\nTotal watches:1\n$`,
 		"dump": `^dump is not executed because it is not in the whitelist\.\n$`,
 	} {
-		if got := r.word(leader, word); !regexp.MustCompile(want).MatchString(got) {
-			t.Errorf("%s:\n%s", word, got)
-		}
+		poll.NoError(t, word+" matches", func() error { // a request may be counted after its reply
+			got := r.word(leader, word)
+			return poll.Expect(regexp.MustCompile(want).MatchString(got), "it says\n%s", got)
+		})
 	}
 	if got := r.word(r.follower(), "srvr"); !strings.Contains(got, "\nMode: follower\n") || strings.Contains(got, "Proposal") {
 		t.Errorf("another server:\n%s", got)
