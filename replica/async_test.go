@@ -117,6 +117,7 @@ func TestPromisesDuringALongRestoreAtTheStart(t *testing.T) {
 		loading, ready = ready, loading
 	}
 	loading.add(1)
+	ready.want(1, 1) // the other two may have committed before it has bootstrapped
 	loading.snapshot()
 	loading.r.Close()
 	loading.inMemory(false).db.restoring.shut(t)

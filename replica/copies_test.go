@@ -84,6 +84,7 @@ func TestStaleMajorityKeepsItsLogs(t *testing.T) {
 	servers := ensemble(t, 3)
 	servers[0].add(1)
 	servers[1].wantSum(1, 1)
+	servers[2].wantSum(1, 1) // the other two may have committed before it has bootstrapped
 	for _, s := range servers {
 		s.r.Close()
 	}

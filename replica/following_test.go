@@ -68,6 +68,7 @@ func TestFollowObserver(t *testing.T) {
 	}
 	at := slices.IndexFunc(servers, func(s *server) bool { return s != leader })
 	other := servers[at]
+	other.wantSum(51, 51) // it must have followed from the log before it loses its disk
 	if err := leader.r.Snapshot(within(t)); err != nil {
 		t.Fatal(err)
 	}

@@ -267,6 +267,7 @@ func TestServerWhoseLogIsGoneRejoinsAsAnother(t *testing.T) {
 	servers := ensemble(t, 3)
 	servers[0].add(1)
 	s := servers[1]
+	s.wantSum(1, 1) // the other two may have committed before it has bootstrapped
 	was := s.r.Status().RaftID
 	s.r.Close()
 	if err := os.Rename(filepath.Join(s.dir, "log"), filepath.Join(s.dir, "log.away")); err != nil {
