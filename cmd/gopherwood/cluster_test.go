@@ -70,6 +70,13 @@ func TestClusterCommands(t *testing.T) {
 	}
 	cluster(0, "transfer", "3", "--admin", addrs)
 	awaitLeader(ctx, t, "127.0.0.1:"+port["3"])
+	for _, id := range []string{"1", "2"} {
+		follower := &admin.Client{Addr: "127.0.0.1:" + port[id]}
+		poll.NoError(t, "server "+id+" knows the new leader", func() error {
+			status, err := follower.Status(ctx)
+			return poll.Expect(err == nil && status.Leader == 3, "%+v, %v", status, err)
+		})
+	}
 	if text := cluster(cliutil.ExitNotLeader, "transfer", "--admin", "127.0.0.1:"+port["1"]); !strings.Contains(text, "the leader, server 3,") {
 		t.Errorf("transfer asked of a follower: %s", text)
 	}

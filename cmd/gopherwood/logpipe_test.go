@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"gopherwood/internal/cli/clitest"
+	"gopherwood/internal/poll"
 	"gopherwood/internal/testenv"
 )
 
@@ -100,14 +100,10 @@ func TestLogPipeIsClosed(t *testing.T) {
 	r, w := fullPipe(t)
 	_ = r.Close()
 	server, client, admin := serveWithOutput(t, c, w)
-	response, err := http.Get("http://" + admin + "/metrics")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer response.Body.Close()
-	if text, _ := io.ReadAll(response.Body); !regexp.MustCompile(`\nlog_lines_dropped [1-9]`).Match(text) {
-		t.Error("the metrics count no dropped lines")
-	}
+	dropped := regexp.MustCompile(`\nlog_lines_dropped [1-9]`)
+	poll.Until(t, "the metrics count dropped lines", func() bool {
+		return dropped.MatchString(metricsOf(t, http.DefaultClient, "http://"+admin))
+	})
 	ls := startWithOutput(t, c, w, "ls", "--server", client, "/")
 	if err := ls.Wait(); ls.ProcessState.Sys().(syscall.WaitStatus).Signal() != syscall.SIGPIPE {
 		t.Errorf("a short command ended with %v, want SIGPIPE", err)
