@@ -19,6 +19,7 @@ import (
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/poll"
+	"gopherwood/internal/sock/socktest"
 )
 
 // guard is how long a test waits for what must happen before it calls it a failure. Nothing is asserted about times.
@@ -181,6 +182,16 @@ func dialRaw(t *testing.T, addr string) net.Conn {
 	t.Cleanup(func() { conn.Close() })
 	conn.SetDeadline(time.Now().Add(guard))
 	return conn
+}
+
+// freeAddr returns an address that no other test can take while nothing listens on it.
+func freeAddr(t *testing.T) string {
+	t.Helper()
+	port, err := socktest.FreePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return fmt.Sprintf("127.0.0.1:%d", port)
 }
 
 // dialGreeted opens a connection and greets as server 2 of the tests' cluster.

@@ -66,13 +66,9 @@ func TestSendToNobody(t *testing.T) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
 		}
 	})
-	gone, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone.Close()
-	a.SetPeers(map[uint16]string{1: a.addr(), 2: gone.Addr().String()})
-	a.log.wantLine(t, "cannot connect", "to=2", gone.Addr().String())
+	gone := freeAddr(t)
+	a.SetPeers(map[uint16]string{1: a.addr(), 2: gone})
+	a.log.wantLine(t, "cannot connect", "to=2", gone)
 	receive(t, dials, "dial")
 	for range 5 { // the tries between which a line could be logged
 		receive(t, dials, "dial")
@@ -107,7 +103,7 @@ func TestTooLongToSend(t *testing.T) {
 }
 
 func TestPeerRestartsUnderAnotherID(t *testing.T) {
-	a, b := start(t, 1, nil), start(t, 2, nil)
+	a, b := start(t, 1, nil), start(t, 2, func(c *Config, _ *recorder) { c.Listen = freeAddr(t) })
 	link(t, a, b)
 	a.wantEvents(t, "up 2 2-a2")
 	b.wantEvents(t, "up 1 1-a1") // a connection that is closed at once is never reported
