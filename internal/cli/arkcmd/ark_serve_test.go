@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"gopherwood/internal/sock/socktest"
 )
 
 func TestInvalidAddressesAreQuotedAsGiven(t *testing.T) {
@@ -41,7 +43,11 @@ func TestPackagedExamples(t *testing.T) {
 }
 
 func TestLocalServers(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	port, err := socktest.FreePort() // no other test takes it after the listener is closed
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(port))
 	if err != nil {
 		t.Fatal(err)
 	}
