@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"time"
 
 	"gopherwood/internal/poll"
 )
@@ -49,6 +50,9 @@ func runScript(ctx context.Context, script string, p pool, tmp string, log *os.F
 		return cmp.Or(context.Cause(ctx), err)
 	}
 	defer signal(syscall.SIGKILL)
+	if p == background { // only root may raise a priority, but the busiest stages need root too
+		defer time.AfterFunc(yieldLimit, func() { _ = syscall.Setpriority(syscall.PRIO_PGRP, cmd.Process.Pid, 0) }).Stop()
+	}
 	if err = cmd.Wait(); err == nil {
 		return nil
 	} else if ctx.Err() != nil {
