@@ -223,6 +223,9 @@ func (m *Memory) refuse(r *run, h *wire.RequestHeader) bool {
 	for v := m.verdict.Load(); v != nil && (v.short != 0 || m.data.Load() >= v.dataLimit); v = m.verdict.Load() {
 		r.release()
 		failed = m.firstToAdd(ops, v.short != 0)
+		if v.short == 0 && m.data.Load() < v.dataLimit { // firstToAdd has waited for a batch that freed memory
+			return false
+		}
 		if failed < 0 || v.short == 0 || !m.isBrief(v) || !m.srv.pause(memoryRetry) {
 			break
 		}

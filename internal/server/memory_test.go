@@ -134,7 +134,6 @@ func TestMemoryFullRefusesOnlyGrowth(t *testing.T) {
 	}
 	other.must(zk.OpCloseSession, nil)
 	c.must(zk.OpDelete, deleteReq("/filler"))
-	poll.Until(t, "the freed memory is counted", func() bool { return !e.memoryOf(0).IsFull() })
 	c.create("/new", "", zk.ModePersistent)
 }
 
