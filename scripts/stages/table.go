@@ -32,7 +32,7 @@ func ciStages() []stage {
 		[]stage{
 			{name: "install", minutes: 3, pool: waiting, run: "make ci-deps"},
 			{name: "build-program", minutes: 1, pool: background, run: "make e2e-program"},
-			{name: "build-releases", minutes: 3, pool: background, run: "make e2e-releases", needs: "history"},
+			{name: "build-releases", minutes: 6, pool: background, run: "make e2e-releases", needs: "history"},
 			{name: "check-scripts", minutes: 2, pool: background, run: "make -k lint actionlint"},
 			{name: "check-go", minutes: 4, pool: background, run: "make staticcheck"},
 			{name: "check-packaging", minutes: 2, pool: background, run: "make -k image-check packages-check"},
@@ -40,7 +40,7 @@ func ciStages() []stage {
 			{name: "unit-examples", minutes: 2, pool: background, run: "make examples"},
 			{name: "unit-planted", minutes: 3, pool: background,
 				run: "make planted SIMULATORS='./internal/sim ./internal/sim/ark'"},
-			{name: "build-race", minutes: 5, pool: background, run: "make race-build"},
+			{name: "build-race", minutes: 3, pool: background, run: "make race-build"},
 
 			{name: "e2e-python", minutes: 2, pool: waiting, run: "make python", after: "install build-program"},
 			e2e(stage{name: "differential", minutes: 2, after: "install"}, "./e2e/oracle"),
@@ -64,7 +64,7 @@ func ciStages() []stage {
 		[]stage{
 			{name: "unit-long", minutes: 3, run: "make norace"},
 			{name: "unit-race-slowest", minutes: 4, run: "make race-slowest", after: "build-race"},
-			{name: "unit-race-others", minutes: 5, run: "make race-others", after: "build-race"},
+			{name: "unit-race-others", minutes: 7, run: "make race-others", after: "build-race"},
 		},
 	)
 }
