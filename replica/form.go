@@ -176,8 +176,14 @@ func (r *Replica) survey(known map[uint16]peer.Probe, waited time.Duration) surv
 	if join != 0 {
 		return survey{peers: admission.PeersHaveLeader, ensemble: join}
 	}
-	silent := slices.ContainsFunc(r.cfg.Observers, func(server uint16) bool { return known[server].RaftID == 0 })
-	if silent && waited < absentTicks*r.cfg.Tick {
+	awaited := func(server uint16) bool {
+		patience := absentTicks * r.cfg.Tick
+		if r.transport.Connected(server) {
+			patience = silentTicks * r.cfg.Tick
+		}
+		return known[server].RaftID == 0 && waited < patience
+	}
+	if slices.ContainsFunc(r.cfg.Observers, awaited) {
 		return survey{} // an observer may be the one that has the data
 	}
 	if !exists && len(fresh) == r.cfg.voters() && !r.cfg.observes(r.cfg.ServerID) {

@@ -75,6 +75,8 @@ const (
 	backupElections = 5
 	// absentTicks is how long a server that may have an ensemble's data gets to answer before another ensemble begins.
 	absentTicks = 100
+	// silentTicks is the same for an observer that has accepted a connection, and so is known to be running.
+	silentTicks = 1000
 	// scanBytes is how much of a survivor's log is read at a time.
 	scanBytes = 4 << 20
 	// asidePoll is how often a server looks whether data that was set aside is still there.

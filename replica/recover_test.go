@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -387,6 +388,27 @@ func TestRebuiltEnsembleKeepsGrowingAfterAnEarlyAdd(t *testing.T) {
 	reconfigure(t, servers[:1], voting(1, 2))
 	servers[2].start()
 	servers[0].waitVoters(1, 2, 3)
+}
+
+// The voter reaches the observer at once, but the connection that carries the answer takes longer than absentTicks.
+func TestEmptyVoterWaitsForASlowObserver(t *testing.T) {
+	t.Parallel()
+	servers := restoredOn(t, 0)[:2]
+	var open atomic.Bool
+	servers[0].dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		if !open.Load() {
+			return nil, errors.New("the link is down")
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	servers[1].dir = t.TempDir()
+	for _, s := range servers {
+		s.peers, s.observers = map[uint16]string{1: s.peers[1], 2: s.peers[2]}, []uint16{1}
+		s.start()
+	}
+	time.Sleep(2 * absentTicks * servers[1].r.cfg.Tick)
+	open.Store(true)
+	servers[1].wantSum(1, 1)
 }
 
 func TestEmptyVoterJoinsARebuiltObserver(t *testing.T) {

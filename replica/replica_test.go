@@ -79,6 +79,7 @@ type server struct {
 	observers []uint16
 	joinable  bool
 	observer  Observer
+	dial      func(context.Context, string) (net.Conn, error)
 	sm        *sum
 	r         *Replica
 }
@@ -88,7 +89,7 @@ func (s *server) start() {
 	s.sm = &sum{}
 	r, err := Start(Config{
 		Dir: s.dir, ServerID: s.id, Peers: s.peers, Observers: s.observers, Joinable: s.joinable, Observer: s.observer,
-		Tick: 5 * time.Millisecond, SnapshotBytes: 64 << 10,
+		Tick: 5 * time.Millisecond, SnapshotBytes: 64 << 10, Dial: s.dial,
 		Logger: slog.New(slog.NewTextHandler(s.t.Output(), &slog.HandlerOptions{Level: slog.LevelInfo})).With("server", s.id),
 	}, s.sm)
 	if err != nil {

@@ -132,6 +132,9 @@ func (p *outbound) run() {
 			p.t.cfg.Dialled(p.server, err)
 		}
 		if err != nil {
+			if refusalOf(err) == RefusedInstance && p.doubted.IsZero() {
+				p.attempts = 1 // the peer is back, and may be just about to read this server's answer to its own call
+			}
 			p.logFailure(addr, err)
 			continue
 		}
