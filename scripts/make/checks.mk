@@ -1,7 +1,7 @@
 # The parts of make test and make ci.
 
 # Many tests wait for timeouts, so more packages are tested at once than there are CPUs.
-PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN) + 1)))
+PACKAGES_AT_ONCE ?= $(shell echo $$(($$(getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2) + 1)))
 # The race detector has nothing to find in these, and makes them ten times slower: they run in one goroutine, or test other processes.
 NO_RACE := . ./cmd/gopherwood-sim ./internal/sim ./internal/sim/ark ./internal/sim/history ./internal/sim/migration \
 	./internal/ark/namespace ./internal/ark/placement ./internal/ark/rebalance ./internal/ark/topology \
