@@ -81,6 +81,7 @@ func TestConflictsAreRestoredFromTheSameRemoval(t *testing.T) {
 		o := under("/d")
 		r := m.restore(c, o, ark.Conflict{Path: "/d/second", Reason: "exists"})
 		o.Into = "/old"
+		m.must(c.Chmod(m.ctx, "/", 0o777)) // for the user who runs the test
 		if _, err := c.Trash().Restore(m.ctx, o); !errors.As(err, new(*ark.AmbiguousError)) {
 			t.Fatalf("without a removal: %v", err)
 		}
@@ -142,6 +143,7 @@ func TestRestoreReplacesNothingAndFollowsNoLink(t *testing.T) {
 		m.restore(c, under("/d"), ark.Conflict{Path: "/d/f", Reason: "exists"}, ark.Conflict{Path: "/d/sub/g", Reason: "not_a_directory"})
 		o := under("/d")
 		o.Into = "/old"
+		m.must(c.Chmod(m.ctx, "/", 0o777)) // for the user who runs the test
 		m.restore(c, o)
 		m.has(c, "/d/f", []byte("/new"))
 		m.has(c, "/old/f", []byte("/d/f"))

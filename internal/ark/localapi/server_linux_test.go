@@ -455,14 +455,15 @@ func malformed(w *world) {
 
 func closing(w *world) {
 	a := w.listen(Config{})
-	p, _ := a.dial()
-	p.open("w", "/closing")
+	p, _ := a.dial() // as the user who runs the test
+	w.dir("/public", 0o777, 0, 0)
+	p.open("w", "/public/closing")
 	a.s.Close()
 	if _, err := os.Lstat(a.s.cfg.Socket); !p.isClosed() || !os.IsNotExist(err) {
 		w.Errorf("the connection or the socket is left: %v", err)
 	}
 	promptly.Until(w, "the connection is released", func() bool { return a.connections() == 0 })
-	w.lacks("/closing")
+	w.lacks("/public/closing")
 }
 
 func TestSocketTakeover(t *testing.T) {

@@ -109,7 +109,8 @@ func (op *operator) beginSharing(n int, timeout time.Duration) (peers []*peer) {
 	for i := range n {
 		peers = append(peers, op.newPeer(fmt.Sprint("p", i), op.NewRand(), timeout))
 	}
-	op.until("the shared directory is made", func() error { return peers[0].MkdirAll(op.ctx, sharedDir, 0o755) })
+	// A restore from the trash checks the permissions of the user who runs the simulator.
+	op.until("the shared directory is made", func() error { return peers[0].MkdirAll(op.ctx, sharedDir, 0o777) })
 	return peers
 }
 
