@@ -96,7 +96,7 @@ func TestRecoverKeepsTheWholeLogAndFencesOldMembers(t *testing.T) {
 			}
 			s.start()
 			s.wantSum(3, 2)
-			for _, o := range others {
+			for i, o := range others {
 				o.start()
 				o.waitStopped(ErrFenced)
 				if _, err := Start(Config{Dir: o.dir, ServerID: o.id, Peers: o.peers}, &sum{}); !errors.Is(err, ErrFenced) {
@@ -105,9 +105,11 @@ func TestRecoverKeepsTheWholeLogAndFencesOldMembers(t *testing.T) {
 				if err := Recover(o.dir, RestoreConfig{DryRun: true}, nil); !errors.Is(err, ErrDataLoss) {
 					t.Errorf("recovery from a fenced server: %v", err)
 				}
-				if foreign := s.r.Status().Foreign; !slices.Contains(foreign, o.id) {
-					t.Errorf("foreign servers: %d", foreign)
-				}
+				poll.Until(t, "the member that refused it lists it as foreign", func() bool {
+					return slices.ContainsFunc(append([]*server{s}, others[:i]...), func(m *server) bool {
+						return slices.Contains(m.r.Status().Foreign, o.id)
+					})
+				})
 				o.dir = t.TempDir()
 				o.start()
 				o.wantSum(3, 2)
