@@ -205,6 +205,26 @@ func TestFullDiskWaits(t *testing.T) {
 	}
 }
 
+// The engine reads each table's statistics in the background, and tries again at once until it has them.
+func TestFailedDiskIsNotReadInALoop(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		disk, table := filled(t)
+		counted := vfs.WithErrors(disk)
+		db := mustOpen(t, counted)
+		defer db.Close()
+		f, err := db.files.Open(table)
+		must(t, err)
+		defer f.Close()
+		time.Sleep(time.Second) // for the engine's own reads
+		db.Fail(syscall.EIO)
+		began, reads := time.Now(), counted.Count(vfs.OpRead)
+		_, err = f.ReadAt(make([]byte, 1), 0)
+		if !errors.Is(err, syscall.EIO) || time.Since(began) < retryPause || counted.Count(vfs.OpRead) != reads {
+			t.Errorf("%v after %v and %d reads of the disk", err, time.Since(began), counted.Count(vfs.OpRead)-reads)
+		}
+	})
+}
+
 // TestCloseDoesNotPause: the engine opens tables in the background, and Close waits for that.
 func TestCloseDoesNotPause(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {

@@ -1,6 +1,7 @@
 package database
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"io/fs"
@@ -66,11 +67,19 @@ func (f *files) Create(name string, _ enginefs.DiskWriteCategory) (enginefs.File
 	return created, nil
 }
 
+// pauseIfFailed returns the database's failure, after a pause: the engine retries its background reads at once and without
+// end, which would keep a core busy. Closing is no failure here, since Close would wait for the pause.
+func (f *files) pauseIfFailed() error {
+	err := f.db.Err()
+	if err == nil || errors.Is(err, errClosed) {
+		return nil
+	}
+	time.Sleep(retryPause)
+	return err
+}
+
 func (f *files) Open(name string, _ ...enginefs.OpenOption) (enginefs.File, error) {
-	if err := f.db.Err(); err != nil {
-		if !errors.Is(err, errClosed) { // Close would wait for the pause
-			time.Sleep(retryPause) // the file may never have been written, and the engine would retry at once
-		}
+	if err := cmp.Or(f.pauseIfFailed(), f.db.Err()); err != nil { // the file may never have been written
 		return nil, err
 	}
 	handle, err := f.fs.Open(name)
@@ -156,6 +165,9 @@ func (f *file) Read(b []byte) (int, error) {
 }
 
 func (f *file) ReadAt(b []byte, off int64) (int, error) {
+	if err := f.files.pauseIfFailed(); err != nil {
+		return 0, err
+	}
 	n, err := f.handle.ReadAt(b, off)
 	return n, f.files.note(err)
 }
