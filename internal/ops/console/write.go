@@ -100,6 +100,9 @@ func parseChange(r *http.Request) (*edit, error) {
 	if err := r.ParseMultipartForm(maxForm); err != nil && !errors.Is(err, http.ErrNotMultipart) {
 		return nil, trouble{status: http.StatusBadRequest, text: "Nothing was changed: incomplete form: " + err.Error()}
 	}
+	if r.MultipartForm != nil { // net/http removes only the files of the original request, not of a copy
+		defer func() { _ = r.MultipartForm.RemoveAll() }()
+	}
 	ch := &edit{do: r.PostFormValue("do"), path: r.PostFormValue("path"), name: r.PostFormValue("name")}
 	version, err := strconv.ParseInt(r.PostFormValue("version"), 10, 32)
 	if ch.version = int32(version); ch.do != "make" && (err != nil || version < 0) {
