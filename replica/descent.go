@@ -211,7 +211,8 @@ func (s *descent) watchSetAside(unread bool) {
 func (s *descent) compare(aside []asideLog, ours lineage.Lineage) {
 	var all []LeftBehind
 	for _, a := range aside {
-		if left, _, found := a.beyond(s.r.cfg.fs, ours); found {
+		left, v, found := a.beyond(s.r.cfg.fs, ours)
+		if found && (v.Relation == lineage.Newer || !a.precedesRejoin(s.r.cfg.fs, s.r.cfg.Dir)) {
 			left.ServerID = s.r.cfg.ServerID
 			all = append(all, left)
 		}

@@ -114,6 +114,14 @@ func (a asideLog) beyond(fsys vfs.FS, ours lineage.Lineage) (left LeftBehind, v 
 	return LeftBehind{Dir: a.dir, Amount: v.Amount(writes), Unexpected: v.Relation == lineage.Newer && !v.Consent}, v, true
 }
 
+// precedesRejoin reports whether the server in dataDir has since joined the log's own ensemble as a new member. A
+// quorum with all committed writes has admitted it then, so nothing is lost even if the log can't be read.
+func (a asideLog) precedesRejoin(fsys vfs.FS, dataDir string) bool {
+	was, _ := readIdentity(fsys, a.dir) // without both identities, the log is reported
+	is, _ := readIdentity(fsys, dataDir)
+	return was != nil && is != nil && is.formed() && was.ClusterID == is.ClusterID && was.RaftID != is.RaftID
+}
+
 // checkSetAside refuses to rebuild an ensemble from source beside data that source lacks, unless its loss is accepted.
 func (c *RestoreConfig) checkSetAside(source lineage.Lineage) error {
 	d := directory{fs: c.disk(), path: c.Dir}

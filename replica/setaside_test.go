@@ -204,3 +204,24 @@ func TestRollingBackIsNoConsentToLoseUnrelatedData(t *testing.T) {
 		t.Errorf("beside newer data: %v", err)
 	}
 }
+
+func TestUnreadableLogIsNotLeftBehindAfterARejoin(t *testing.T) {
+	t.Parallel()
+	servers := ensemble(t, 3)
+	s := servers[2]
+	s.add(1)
+	aside := s.setAside("old")
+	segments, _ := filepath.Glob(filepath.Join(aside, "log", "*.log"))
+	for _, name := range segments {
+		if err := os.WriteFile(name, bytes.Repeat([]byte("x"), 8192), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	unknown := filepath.Join(s.dir, "old-without-identity")
+	if err := os.CopyFS(filepath.Join(unknown, "log"), os.DirFS(filepath.Join(aside, "log"))); err != nil {
+		t.Fatal(err)
+	}
+	s.start()
+	s.wantSum(1, 1)
+	s.waitLeftBehind(LeftBehind{ServerID: s.id, Dir: unknown, Amount: "a log that can't be read"})
+}
