@@ -32,6 +32,8 @@ type Status struct {
 	// Forming is not empty while the server has not found its ensemble yet, or a majority has yet to join it after Seed. It
 	// says what the server waits for.
 	Forming string
+	// Initializing says that a forming server has found its ensemble, and waits only for its own disk.
+	Initializing bool
 	// SnapshotError is why the last attempt to write a snapshot failed; empty if it did not.
 	SnapshotError string
 	// DiskFull is true while writes wait for space.

@@ -37,6 +37,8 @@ type Status struct {
 	Total       int64   `json:"total,omitempty"`
 	LeftSeconds float64 `json:"left_seconds,omitempty"`
 
+	Initializing bool `json:"initializing,omitempty"` // see replica.Status
+
 	DiskFull      bool    `json:"disk_full,omitempty"`
 	SnapshotError string  `json:"snapshot_error,omitempty"`
 	Durable       bool    `json:"durable,omitempty"`           // the state is in a database
@@ -130,7 +132,7 @@ func StatusOf(r *replica.Replica) *Status {
 		LeftSeconds: p.Left.Seconds(), DiskFull: s.DiskFull, SnapshotError: s.SnapshotError, ClockMs: time.Now().UnixMilli(), Go: runtime.Version(),
 	}
 	out.Durable, out.Restoring, out.Stalled, out.Disputed = s.Durable, s.Restoring, s.Stalled, s.Disputed
-	out.Name, out.LagSeconds = r.Name(), s.ApplyLag.Seconds()
+	out.Name, out.LagSeconds, out.Initializing = r.Name(), s.ApplyLag.Seconds(), s.Initializing
 	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumConnected, s.WriteAge.Seconds(), s.CommitWait.Seconds()
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	out.OtherServices, out.FailedLogins = slices.Sorted(maps.Values(s.OtherServices)), s.FailedLogins

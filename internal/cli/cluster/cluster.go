@@ -170,7 +170,10 @@ func askStatus(ctx context.Context, cl *admin.Client) *answered {
 func toDoctor(all []*answered) []doctor.Member {
 	members := make([]doctor.Member, len(all))
 	for i, a := range all {
-		members[i] = doctor.Member{Addr: a.Addr, Status: a.Status, Problem: a.Error, At: a.at}
+		members[i] = doctor.Member{
+			Addr: a.Addr, Status: a.Status, Problem: a.Error, Cause: doctor.CauseOf(a.err), At: a.at,
+			Source: doctor.Remote{Client: a.client},
+		}
 	}
 	return members
 }

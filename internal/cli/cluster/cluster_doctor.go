@@ -9,6 +9,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	numbers "gopherwood/internal/member"
+	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/doctor"
 )
 
@@ -25,19 +26,12 @@ func (c *Client) doctor() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			report := &checkup{doctor.Examine(toDoctor(all)), all}
+			in := doctor.Input{Members: toDoctor(all), Missing: map[uint16]string{}}
+			in.Probe = func(m *adminserver.Migration) { ProbeUnwatched(ctx, m) }
 			for _, m := range missing {
-				report.Unexamined(toDoctor(all), numbers.Inside(m.Server), m.Reason)
+				in.Missing[numbers.Inside(m.Server)] = m.Reason
 			}
-			examineSettings(ctx, all, report.Report)
-			c.examineStandby(ctx, report)
-			examineSequences(ctx, report)
-			examineLogTime(ctx, report)
-			examineListings(ctx, report)
-			examineExposure(ctx, report)
-			examineResources(ctx, report)
-			examineHistory(ctx, report)
-			examineArk(ctx, report)
+			report := &checkup{doctor.Examine(ctx, in), all}
 			if err := c.Emit(cmd, report, report.writeText); err != nil {
 				return err
 			}

@@ -6,10 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"gopherwood/history/change"
 	"gopherwood/internal/cli/adminlookup"
 	"gopherwood/internal/cli/cliutil"
-	"gopherwood/internal/historywire"
 	numbers "gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
 	"gopherwood/internal/ops/doctor"
@@ -75,26 +73,4 @@ func askFound(ctx context.Context, found *adminlookup.Ensemble, server uint64, l
 	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
 	defer cancel()
 	return askStatus(ctx, &client), ""
-}
-
-// examineSettings compares the members' settings. Older releases and other services don't say.
-func examineSettings(ctx context.Context, all []*answered, report *doctor.Report) {
-	ctx, cancel := context.WithTimeout(ctx, cliutil.WordTimeout)
-	defer cancel()
-	settings := doctor.Settings{}
-	for _, a := range all {
-		if a.err != nil {
-			continue
-		}
-		var values adminserver.Settings
-		if a.client.Ask(ctx, http.MethodGet, adminserver.SettingsPath, nil, &values) == nil {
-			delete(values, adminserver.ServersKey)
-			settings.Add(a.Status.Server, values)
-		}
-		var history change.Status
-		if a.client.Ask(ctx, http.MethodGet, historywire.PathStatus, nil, &history) == nil {
-			settings.AddHistory(a.Status.Server, history)
-		}
-	}
-	report.Settings(settings)
 }

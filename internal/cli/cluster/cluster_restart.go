@@ -54,7 +54,8 @@ func (c *Client) awaitRestartable(ctx context.Context, plan restartPlan) (*docto
 			return last, nil
 		}
 		last = plan.examine(toDoctor(all))
-		examineSettings(ctx, all, last)
+		settings := doctor.Examine(ctx, doctor.Input{Members: toDoctor(all), Only: doctor.SettingsCheck})
+		last.Findings = append(last.Findings, settings.Findings...) // they are only warnings
 		if isConclusive(last, toDoctor(all)) {
 			return last, nil
 		}

@@ -65,39 +65,7 @@ func (m *MigrationClient) Status(ctx context.Context) (*adminserver.Migration, e
 	if all = slices.DeleteFunc(all, func(s *adminserver.Migration) bool { return s == nil }); len(all) == 0 {
 		return nil, cmp.Or(ctx.Err(), errors.Join(errs...))
 	}
-	return merge(all), nil
-}
-
-// addStandby adds to s what the other members know of the standby servers. One that does not answer has none.
-func (m *MigrationClient) addStandby(ctx context.Context, s *adminserver.Migration, others []*admin.Client) {
-	all := []*adminserver.Migration{s}
-	for _, cl := range others {
-		if o, err := m.AskShortly(ctx, cl); err == nil {
-			all = append(all, o)
-		}
-	}
-	merged := merge(all)
-	s.Standby, s.Refused = merged.Standby, merged.Refused
-}
-
-// merge adds to the leader's status what only the other members know: a standby stays with its member when another
-// one leads.
-func merge(all []*adminserver.Migration) *adminserver.Migration {
-	s := *all[max(0, slices.IndexFunc(all, func(s *adminserver.Migration) bool { return s.Leads }))]
-	s.Standby, s.Refused = nil, map[uint64]string{}
-	for _, o := range all {
-		if s.MayFollow {
-			s.Standby, s.Departed = append(s.Standby, o.Standby...), append(s.Departed, o.Departed...)
-		}
-		for id, why := range o.Refused {
-			s.Refused[id] = cmp.Or(s.Refused[id], why)
-		}
-	}
-	slices.SortFunc(s.Standby, func(a, b adminserver.Standby) int {
-		return cmp.Or(cmp.Compare(a.ID, b.ID), cmp.Compare(a.HeardMs, b.HeardMs))
-	})
-	s.Standby = slices.CompactFunc(s.Standby, func(a, b adminserver.Standby) bool { return a.ID == b.ID })
-	return &s
+	return adminserver.MergeMigrations(all), nil
 }
 
 // ProbeUnwatched asks, from this machine, the old servers that the leader can't reach, and adds those that lead to s.Rivals.

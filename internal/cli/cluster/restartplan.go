@@ -26,7 +26,7 @@ func (p restartPlan) examine(all []doctor.Member) *doctor.Report {
 	switch best := doctor.Best(all); {
 	case mixesEnsembles(all):
 		r.Add("error", 0, "correct --admin; gopherwood cluster doctor shows each server's ensemble", "the addresses belong to different ensembles")
-	case best == nil && p.mayBeAbsent && !slices.ContainsFunc(all, isWrongPort):
+	case best == nil && p.mayBeAbsent && !slices.ContainsFunc(all, isPresent):
 		r.Add("warning", 0, "that is expected before the first installation", "no server answers, so nothing was checked: %s", all[0].Problem)
 	case best == nil:
 		r.Add("error", 0, "check that the servers run, and that their admin ports can be reached from here", "no server answers: %s", all[0].Problem)
@@ -55,10 +55,8 @@ func mixesEnsembles(all []doctor.Member) bool {
 	return len(ensembles) > 1
 }
 
-// isWrongPort reports whether something has answered that is no admin port, or that speaks another protocol.
-func isWrongPort(m doctor.Member) bool {
-	return strings.Contains(m.Problem, "--admin takes") || strings.Contains(m.Problem, "HTTPS")
-}
+// isPresent reports whether something has answered at the address, although not with a status.
+func isPresent(m doctor.Member) bool { return m.Cause.IsPresent() }
 
 // examineVoters looks at the voters that view names.
 func (p restartPlan) examineVoters(r *doctor.Report, view *admin.Status, all []doctor.Member) {

@@ -52,7 +52,7 @@ func TestRestartPlan(t *testing.T) {
 		"two ensembles":                 {voters: 3, change: func(a answers) { a[2].Status.Ensemble = "other" }, refusal: "different ensembles"},
 		"an address is missing":         {voters: 3, change: func(a answers) { a[2] = a[1] }, refusal: "server 2 is not in --admin"},
 		"unknown IDs":                   {voters: 3, plan: keep(7, 8), refusal: "names none of the voters"},
-		"the client port":               {voters: 1, plan: restartPlan{mayBeAbsent: true}, change: func(a answers) { a[0] = doctor.Member{Problem: "--admin takes the admin ports"} }, refusal: "no server answers"},
+		"the client port":               {voters: 1, plan: restartPlan{mayBeAbsent: true}, change: func(a answers) { a[0] = doctor.Member{Cause: doctor.HungUp} }, refusal: "no server answers"},
 		"the first to restart is down":  {voters: 3, plan: descending(), change: func(a answers) { a[2].Status = nil }},
 		"a later one is down":           {voters: 3, plan: descending(), change: func(a answers) { a[1].Status = nil }, refusal: "while server 2 restarts, 1 healthy voters"},
 		"one of five is down":           {voters: 5, plan: descending(), change: func(a answers) { a[1].Status = nil }},

@@ -14,6 +14,9 @@ type LogTime struct {
 	AheadMs int64 `json:"ahead_ms"`
 }
 
+// LogTimeOf looks at a server.
+func LogTimeOf(o *Operator) LogTime { return LogTime{AheadMs: logTimeReport{o.srv}.aheadMs()} }
+
 // logTimeReport publishes a server's LogTime.
 type logTimeReport struct{ srv *server.Server }
 

@@ -13,6 +13,9 @@ import (
 // SequencesPath is where the admin port lists the highest sequence counters, as a JSON array of tree.Sequence.
 const SequencesPath = "/sequences"
 
+// SequencesOf returns a server's highest sequence counter, followed by any others that are high.
+func SequencesOf(o *Operator) []tree.Sequence { return sequenceReport{o.srv}.list() }
+
 // sequenceReport publishes a server's highest sequence counters. It is separate from the samples of mntr, whose names
 // can't hold a path.
 type sequenceReport struct{ srv *server.Server }

@@ -16,6 +16,7 @@ import (
 	"gopherwood/client"
 	"gopherwood/internal/member"
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/doctor"
 	"gopherwood/internal/server"
 )
 
@@ -25,6 +26,7 @@ type ensemble struct {
 	srv     *server.Server
 	figures poller[said]
 	clients poller[[]connection]
+	health  poller[doctor.Member] // from their admin ports, where those are accessible
 	rounds  rounds
 }
 
@@ -80,6 +82,7 @@ func (e *ensemble) init(op *adminserver.Operator, srv *server.Server) {
 	e.srv = srv
 	e.rounds.ctx, e.rounds.cancel = context.WithCancel(context.Background())
 	e.figures.rounds, e.clients.rounds = &e.rounds, &e.rounds
+	e.health.rounds, e.health.ask = &e.rounds, recordHealth
 	e.figures.ask = func(ctx context.Context, id uint64, addr string) (said, error) {
 		if id == srv.Config().ID {
 			return op.Figures(), nil

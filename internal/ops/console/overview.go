@@ -2,6 +2,7 @@ package console
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"net"
 	"net/http"
@@ -25,7 +26,8 @@ type overviewView struct {
 	Halted           bool // nobody leads
 	Errors, Warnings int
 	Findings         []doctor.Finding
-	Unknown          string // why it can't be said
+	Notes            []doctor.Finding // what could not be checked from this server
+	Unknown          string           // why it can't be said
 	Servers          []serverRow
 	Rate             float64                // requests a second of all that say it; -1: none does yet
 	Move             *adminserver.Migration // nil: none is under way
@@ -93,7 +95,7 @@ func (c *Console) overview(v *visit) (any, error) {
 	if m.State != "none" && (m.State != "leading" || m.MayFollow) || m.Blocked != "" || len(m.Rivals) > 0 {
 		view.Move = m
 	}
-	c.examine(v, view, own, now)
+	c.examine(v, view, own, m, now)
 	c.serverRows(v, view, own, now, earlier)
 	c.busiest(v, view)
 	view.History = c.historyReach()
@@ -102,7 +104,9 @@ func (c *Console) overview(v *visit) (any, error) {
 }
 
 // examine has the doctor look at what is known here of all members.
-func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, now map[uint64]answer[said]) {
+func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, move *adminserver.Migration,
+	now map[uint64]answer[said],
+) {
 	if !own.Leads { // only the leader knows how far the others are, but they say it themselves, all at about the same time
 		own.Last = newest(now)
 		for i := range own.Members {
@@ -112,48 +116,48 @@ func (c *Console) examine(v *visit, view *overviewView, own *admin.Status, now m
 			}
 		}
 	}
-	all := []doctor.Member{{Status: own, At: time.Now()}}
+	local := visibleSource{doctor.Local{Operator: c.Operator, History: c.History}, c.Server, v, move}
+	in := doctor.Input{Members: []doctor.Member{{Status: own, At: time.Now(), Source: local}}, ClientPorts: map[uint16]error{}}
+	recorded, _ := c.members.health.get(c.members.adminAddrs(now))
 	for i := range own.Members {
 		m := &own.Members[i]
-		if a, there := now[member.Number(m.Server)]; m.Server != own.Server && there && a.err == nil {
-			all = append(all, doctor.Member{Status: c.statusBy(a.what, m, own), At: a.at})
-		}
-	}
-	report := doctor.Examine(all)
-	for i := range own.Members {
-		m := &own.Members[i]
-		err := now[member.Number(m.Server)].err
-		if !m.Connected { // the doctor has said so
+		if slices.ContainsFunc(in.Members, func(o doctor.Member) bool { return o.Status.Server == m.Server }) {
 			continue
 		}
-		if silent, ok := errors.AsType[silence](err); ok {
-			report.Add("warning", m.Server, "check whether it is overloaded or blocked by a firewall", "%v", silent)
-		} else if errors.Is(err, errNotServing) {
-			report.Add("warning", m.Server, "if this persists, check its log", "%v", err)
+		figures, there := now[member.Number(m.Server)]
+		other := recorded[member.Number(m.Server)].what
+		if other.Status == nil && there && figures.err == nil {
+			other = doctor.Member{Status: c.statusBy(figures.what, m, own), At: figures.at, Source: doctor.Recording{}}
+		}
+		if other.Status != nil {
+			other.Source = visibleSource{other.Source, c.Server, v, nil}
+			in.Members = append(in.Members, other)
+		}
+		switch _, silent := errors.AsType[silence](figures.err); {
+		case !m.Connected: // that is a finding of its own
+		case (silent && !mayBeFirewalled(m)) || (other.Status == nil && errors.Is(figures.err, errNotServing)):
+			in.ClientPorts[m.Server] = figures.err
+		case other.Status == nil && there:
+			in.ClientPorts[m.Server] = fmt.Errorf("it is connected, but was not examined: %w", doctor.ErrNoAccess)
 		}
 	}
-	if m := view.Move; m != nil {
-		report.Standby(m)
-	}
-	report.Exposure(adminserver.ExposureOf(c.Operator), 0)
-	report.Resources(adminserver.ResourcesOf(c.Operator), own.Server)
-	report.Sequences(visibleSequences(c.Server, v))
-	report.LogTime(c.Server.LogTime().Ahead())
-	report.Listings(visibleListings(c, v))
-	if c.hasHistory() {
-		if status, err := c.History.Status(); err == nil { // else the server is starting, which the page says
-			report.History(status, own.Server, time.Now())
-		}
-	}
-	view.Findings, view.Halted = report.WorstFirst(), own.Leader == 0
-	for _, f := range view.Findings {
-		if f.Level == "error" {
+	view.Halted = own.Leader == 0
+	for _, f := range doctor.Examine(v.request.Context(), in).WorstFirst() {
+		switch f.Level {
+		case doctor.Note:
+			view.Notes = append(view.Notes, f)
+			continue
+		case "error":
 			view.Errors++
-		} else {
+		default:
 			view.Warnings++
 		}
+		view.Findings = append(view.Findings, f)
 	}
 }
+
+// mayBeFirewalled reports whether m is an observer that this server hears from. It need not accept connections.
+func mayBeFirewalled(m *admin.Member) bool { return m.Kind == "observer" && (m.Active || m.Measured) }
 
 // statusBy is as much of another member's account as its figures tell.
 func (c *Console) statusBy(f said, m *admin.Member, own *admin.Status) *admin.Status {
@@ -161,6 +165,7 @@ func (c *Console) statusBy(f said, m *admin.Member, own *admin.Status) *admin.St
 		Server: m.Server, RaftID: m.RaftID, Ensemble: own.Ensemble, Role: f["server_state"], Leader: own.Leader, Term: uint64(f.int("raft_term")), Applied: uint64(f.int("raft_applied_index")),
 		Commit: uint64(f.int("raft_commit_index")), LogBytes: f.int("raft_log_bytes"), DiskFull: f.int("disk_full") == 1, Phase: replica.Running.String(),
 		QuorumConnected: own.QuorumConnected && m.Connected, Disputed: f.int("raft_state_disputed") == 1,
+		Machine: own.Machine,
 	}
 	if s.Role == "looking" {
 		s.Leader = 0
@@ -217,7 +222,7 @@ func (c *Console) serverRows(v *visit, view *overviewView, own *admin.Status, no
 			r.State = "unreachable"
 		case !there:
 			r.Role, r.Note = "connected", "no response yet"
-		case silent || errors.Is(a.err, errNotServing):
+		case (silent && !mayBeFirewalled(m)) || errors.Is(a.err, errNotServing):
 			r.State = a.err.Error()
 		case a.err != nil:
 			r.Role, r.Note = "connected", a.err.Error()

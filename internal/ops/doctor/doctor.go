@@ -1,9 +1,9 @@
 // Package doctor finds what is wrong with an ensemble, and says what to do about it.
 //
-//	what the members said ─▶ Examine ─▶ Report ◀─ Report.Standby ◀─ what the leader says of a move from ZooKeeper
+//	each member's status and Source ─▶ Examine ─▶ the table in checks.go ─▶ Report
 //
-// "gopherwood cluster doctor" and the console show the same findings. The package asks nobody: the caller has the
-// answers, and says when they came.
+// "gopherwood cluster doctor", the console and the simulator all call Examine. The caller finds the members and asks
+// for their status; the package fetches the rest.
 package doctor
 
 import (
@@ -15,9 +15,12 @@ import (
 	"gopherwood/internal/member"
 )
 
+// Note is the level of a finding that says only what the caller has no access to. The others are "error" and "warning".
+const Note = "note"
+
 // Finding is something that is wrong.
 type Finding struct {
-	Level  string `json:"level"`            // "error" or "warning"
+	Level  string `json:"level"`            // "error", "warning" or Note
 	Server uint16 `json:"server,omitempty"` // 0: the ensemble
 	What   string `json:"what"`
 	Do     string `json:"do"` // what to do about it
@@ -42,6 +45,7 @@ type Report struct {
 	Findings []Finding `json:"findings"`
 
 	loginsFail bool // see logins
+	hasQuorum  bool // see orRecover
 }
 
 // Add adds a finding: what is wrong, as a format with its arguments, and what to do about it. Server 0 is the ensemble.

@@ -18,13 +18,13 @@ func TestZeroInJSON(t *testing.T) {
 			t.Errorf("%s, %v; want %s", b, err, want)
 		}
 	}
-	if b, err := json.Marshal(Examine(nil)); err != nil || string(b) != `{"healthy":true,"findings":[]}` {
+	if b, err := json.Marshal(examine(nil)); err != nil || string(b) != `{"healthy":true,"findings":[]}` {
 		t.Errorf("a report without findings: %s, %v", b, err)
 	}
 }
 
 func TestWorstFirst(t *testing.T) {
-	r := Examine(nil)
+	r := examine(nil)
 	r.Add("warning", 1, "wait", "%d behind", 5)
 	if !r.Healthy {
 		t.Error("a warning alone makes it unhealthy")

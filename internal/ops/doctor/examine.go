@@ -12,11 +12,14 @@ import (
 	"gopherwood/replica/admin"
 )
 
-// Member is one that was asked.
+// Member is one that was asked. Its Status may be made from less than a member's own: without ClockMs its clock is not
+// looked at, and only the leader's says of a member with Match 0 how far behind it is.
 type Member struct {
 	Addr    string
 	Status  *admin.Status // nil: it did not answer
-	Problem string        // why not
+	Problem string        // why not, for people
+	Cause   Cause         // why not, for decisions
+	Source  Source        // nil: only its status is examined
 	At      time.Time     // of the answer
 }
 
@@ -43,37 +46,35 @@ func knowsMore(a, b *admin.Status) bool {
 	return a.Leader != 0 && b.Leader == 0 || len(a.Members) > 0 && len(b.Members) == 0
 }
 
-// recoverRemedy is for an ensemble without a quorum.
-const recoverRemedy = "if a majority of the voters has lost its data permanently, stop all servers and rebuild the ensemble from a survivor: gopherwood cluster recover"
+// checkServers reports the servers that don't answer, and what the others say of themselves.
+func checkServers(e *exam) {
+	for i, m := range e.Members {
+		switch {
+		case m.Status != nil:
+			e.member(m.Status, m.At)
+			e.certificates(m.Status, m.At)
+		case (m.Cause == Unreachable || m.Cause == TimedOut) && onlyObserversAreSilent(e.Members):
+			e.Add("warning", 0, "if an observer accepts no connections from here, run this command on its host to examine it",
+				"%s was not examined (%s), but the leader reports that all observers that did not answer are up to date",
+				m.Addr, m.Problem)
+		case m.Cause == Unreachable && Best(e.Members) == nil && i == len(e.Members)-1:
+			e.Add("error", 0, e.orRecover(m.Cause.remedy()), "%s does not respond: %s", m.Addr, m.Problem)
+		default:
+			e.Add("error", 0, m.Cause.remedy(), "%s does not respond: %s", m.Addr, m.Problem)
+		}
+	}
+}
 
-// Examine looks at what the members said. A Status may be made from less than a member's own: without ClockMs its clock
-// is not looked at, and only the leader's says of a member with Match 0 how far behind it is.
-func Examine(all []Member) *Report {
-	r := &Report{Healthy: true, Findings: []Finding{}}
-	r.loginsFail = r.logins(all)
+// checkLineage reports several leaders or ensembles, and data that does not belong to this one.
+func checkLineage(e *exam) {
+	r, all := e.Report, e.Members
 	leaders := map[uint64][]uint16{} // by term
 	ensembles := map[string][]*admin.Status{}
-	for i := range all {
-		m := &all[i]
+	for _, m := range all {
 		s := m.Status
 		if s == nil {
-			do := "start it, or correct --admin"
-			if strings.Contains(m.Problem, "--admin-hosts") { // it runs, and has refused the name
-				do = "correct --admin"
-			} else if strings.Contains(m.Problem, "certificate has expired") || strings.Contains(m.Problem, "expired certificate") {
-				do = "renew the certificate or the CA that has expired; the server reloads its files by itself"
-			} else if strings.Contains(m.Problem, "HTTPS") {
-				do = "give its address as https://HOST:PORT"
-			} else if strings.Contains(m.Problem, "timed out") {
-				do = "check whether it is running, overloaded or behind a slow link, or correct --admin"
-			} else if Best(all) == nil && i == len(all)-1 {
-				do += "; " + recoverRemedy
-			}
-			r.Add("error", 0, do, "%s does not respond: %s", m.Addr, m.Problem)
 			continue
 		}
-		r.member(s, m.At)
-		r.certificates(s, m.At)
 		if s.Leads {
 			leaders[s.Term] = append(leaders[s.Term], s.Server)
 		}
@@ -92,12 +93,14 @@ func Examine(all []Member) *Report {
 	} else {
 		r.foreign(all, fenced)
 	}
-	r.slowness(all)
-	if m := Best(all); m != nil && !r.loginsFail {
-		r.ensemble(m.Status)
-		r.lists(m.Status)
+}
+
+// checkMembership reports missing members, and server lists that differ from the members.
+func checkMembership(e *exam) {
+	if m := Best(e.Members); m != nil && !e.loginsFail {
+		e.ensemble(m.Status)
+		e.lists(m.Status)
 	}
-	return r
 }
 
 // member looks at what a member said of itself at that time.
@@ -109,14 +112,14 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	case s.Forming != "" && s.Durable:
 		r.Add("error", s.Server, "check the paths of its database and data directory, and start the other servers; delete nothing: its log says how to recover", "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Role == "loading": // see below
-	case strings.HasPrefix(s.Forming, "writing "):
+	case s.Initializing:
 		r.Add("error", s.Server, "wait; if it lasts, check its storage", "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Forming != "":
-		r.Add("error", s.Server, "start the servers that it is waiting for, or correct its server list; "+recoverRemedy, "it has not joined an ensemble yet: %s", s.Forming)
+		r.Add("error", s.Server, r.orRecover("start the servers that it is waiting for, or correct its server list"), "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Leader == 0 && s.QuorumConnected:
 		r.Add("error", s.Server, "an election needs their disks: "+slowRemedy, "it has no leader, although a majority of the voters is connected")
 	case s.Leader == 0:
-		r.Add("error", s.Server, "make sure that a majority of the voters is running and reachable; "+recoverRemedy, "it has no leader")
+		r.Add("error", s.Server, r.orRecover("make sure that a majority of the voters is running and reachable"), "it has no leader")
 	}
 	if s.DiskFull {
 		r.Add("error", s.Server, "free space on its data directory's filesystem, or on its log directory's", "its disk is full; writes are blocked")
@@ -162,7 +165,7 @@ func (r *Report) ensemble(s *admin.Status) {
 	voters, there := 0, 0
 	var away []uint16
 	for _, m := range s.Members {
-		connected := connected(s, m)
+		connected := connected(s, m) || isCurrentObserver(s, m)
 		if m.Kind == "voter" {
 			voters++
 			if connected {
@@ -185,7 +188,7 @@ func (r *Report) ensemble(s *admin.Status) {
 	}
 	switch {
 	case voters > 0 && there <= voters/2 && !s.QuorumConnected:
-		r.Add("error", 0, fmt.Sprintf("start %s: writes are unavailable; %s", list(away), recoverRemedy), "%d of %d voters are connected: no quorum", there, voters)
+		r.Add("error", 0, r.orRecover("start "+list(away)+": writes are unavailable"), "%d of %d voters are connected: no quorum", there, voters)
 	case voters > 1 && there == voters/2+1 && len(away) > 0:
 		r.Add("warning", 0, fmt.Sprintf("start %s soon", list(away)), "%d of %d voters are connected: the loss of one more stops all writes", there, voters)
 	}

@@ -100,7 +100,7 @@ func TestExamine(t *testing.T) {
 	} {
 		s := leader()
 		c.change(s)
-		expect(t, c.name, Examine([]Member{{Addr: "x", Status: s, At: now}}), c.want...)
+		expect(t, c.name, examine([]Member{{Addr: "x", Status: s, At: now}}), c.want...)
 	}
 }
 
@@ -110,14 +110,14 @@ func TestExamineSeveral(t *testing.T) {
 	gone := Member{Addr: "z", Problem: "refused", At: now}
 	silent := Finding{"error", 0, "z does not respond: refused", "start it, or correct --admin"}
 	two.Status.Server = 2
-	expect(t, "two leaders", Examine([]Member{one, two}), Finding{"error", 0, "servers [1 2] are leaders in the same term, 3", "stop all of them"})
+	expect(t, "two leaders", examine([]Member{one, two}), Finding{"error", 0, "servers [1 2] are leaders in the same term, 3", "stop all of them"})
 	two.Status.Term = 4
-	expect(t, "a leader that does not know of the next", Examine([]Member{one, two}))
+	expect(t, "a leader that does not know of the next", examine([]Member{one, two}))
 	two.Status.Ensemble = "b"
-	expect(t, "two ensembles", Examine([]Member{one, two, gone}), silent, Finding{"error", 0, "the members belong to 2 different ensembles", "list the members of one"})
+	expect(t, "two ensembles", examine([]Member{one, two, gone}), silent, Finding{"error", 0, "the members belong to 2 different ensembles", "list the members of one"})
 	two.Status.Ensemble = "" // it has none yet
-	expect(t, "one ensemble", Examine([]Member{one, two}))
-	expect(t, "nobody", Examine([]Member{gone}), silent)
+	expect(t, "one ensemble", examine([]Member{one, two}))
+	expect(t, "nobody", examine([]Member{gone}), silent)
 }
 
 func TestBest(t *testing.T) {

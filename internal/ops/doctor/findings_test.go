@@ -29,7 +29,7 @@ func TestLeftBehind(t *testing.T) {
 		for _, s := range []*admin.Status{one, two} { // what two servers report is one finding
 			s.LeftBehind, s.Foreign = []admin.LeftBehind{c.left}, c.foreign
 		}
-		expect(t, name, Examine([]Member{{Addr: "x", Status: one, At: now}, {Addr: "y", Status: two, At: now}}), c.want...)
+		expect(t, name, examine([]Member{{Addr: "x", Status: one, At: now}, {Addr: "y", Status: two, At: now}}), c.want...)
 	}
 }
 
@@ -58,7 +58,7 @@ func TestSettings(t *testing.T) {
 		s.Add(3, c.third)
 		s.AddHistory(3, c.itsState)
 		r := &Report{Healthy: true}
-		r.Settings(s)
+		r.settings(s)
 		expect(t, name, r, c.want...)
 	}
 }
@@ -90,7 +90,7 @@ func TestUnexamined(t *testing.T) {
 		s := leader()
 		s.Members[1].Active, s.Members[2] = true, c.member
 		r := &Report{Healthy: true}
-		r.Unexamined([]Member{{Problem: "refused"}, {Status: s}}, 3, "refused\x1b")
+		r.unexamined([]Member{{Problem: "refused"}, {Status: s}}, 3, "refused\x1b")
 		expect(t, name, r, c.want)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"gopherwood/history/change"
 )
 
-// History warns if a server records no changes although it should, or if its size limit leaves little time for an undo.
-func (r *Report) History(s change.Status, server uint16, now time.Time) {
+// history warns if a server records no changes although it should, or if its size limit leaves little time for an undo.
+func (r *Report) history(s change.Status, server uint16, now time.Time) {
 	if s.Problem != "" {
 		r.Add("warning", server, "check the free space and the disk of its data directory; writes are not affected", "it cannot record history: %s", s.Problem)
 		return

@@ -28,7 +28,7 @@ func TestHistory(t *testing.T) {
 		"failing":                {change.Status{Enabled: true, Problem: "disk full"}, "cannot record history: disk full"},
 	} {
 		r := Report{Healthy: true}
-		r.History(c.status, 1, now)
+		r.history(c.status, 1, now)
 		if found := len(r.Findings) > 0; !r.Healthy || found != (c.want != "") || found && !strings.Contains(r.Findings[0].What, c.want) {
 			t.Errorf("%s: %+v, want %q", name, r, c.want)
 		}

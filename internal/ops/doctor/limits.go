@@ -3,6 +3,13 @@ package doctor
 import "time"
 
 const (
+	// fetchTimeout bounds one request. Ark's health takes longer, because its server asks the metadata leader.
+	fetchTimeout    = 5 * time.Second
+	arkFetchTimeout = 30 * time.Second
+
+	// maxReasonBytes bounds the response of /readyz.
+	maxReasonBytes = 2048
+
 	// maxHealthyLag is how many entries a member may be behind: some seconds of heavy load.
 	maxHealthyLag = 10_000
 

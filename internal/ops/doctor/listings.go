@@ -10,9 +10,9 @@ import (
 const shrinkListing = "delete the children that are no longer needed, or spread them over several parents (gopherwood du, ls and " +
 	"deleteall work at any size)"
 
-// Listings reports the znodes whose lists of children approach or exceed a limit. An empty path is one that the reader
+// listings reports the znodes whose lists of children approach or exceed a limit. An empty path is one that the reader
 // may not see.
-func (r *Report) Listings(all []tree.Width) {
+func (r *Report) listings(all []tree.Width) {
 	for _, w := range all {
 		node := "a znode that you are not authorized to see"
 		if w.Path != "" {

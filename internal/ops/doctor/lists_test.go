@@ -25,20 +25,20 @@ func TestListDifferences(t *testing.T) {
 		for c.d.ListOf = 1; c.d.ListOf <= c.in; c.d.ListOf++ {
 			s.Differences = append(s.Differences, c.d)
 		}
-		expect(t, name, Examine([]Member{{Status: s, At: now}}), c.want)
+		expect(t, name, examine([]Member{{Status: s, At: now}}), c.want)
 	}
 }
 
 func TestOldMemberIsReported(t *testing.T) {
 	s := leader()
 	s.Foreign = []uint64{4}
-	expect(t, "foreign", Examine([]Member{{Status: s, At: now}}), Finding{"warning", 4, "another ensemble", "without deleting it"})
+	expect(t, "foreign", examine([]Member{{Status: s, At: now}}), Finding{"warning", 4, "another ensemble", "without deleting it"})
 }
 
 func TestLostQuorumNamesOnlyRemediesThatWork(t *testing.T) {
 	survivor, empty := leader(), &admin.Status{Server: 2, Forming: "waiting"}
 	survivor.Leader, survivor.Leads, survivor.Members[1].Connected, survivor.Members[2].Connected = 0, false, false, false
-	r := Examine([]Member{{Status: empty, At: now}, {Status: survivor, At: now}})
+	r := examine([]Member{{Status: empty, At: now}, {Status: survivor, At: now}})
 	if worst := r.WorstFirst()[0]; worst.Server != 0 || !strings.Contains(worst.Do, "cluster recover") || strings.Contains(fmt.Sprint(r), "cluster remove") {
 		t.Errorf("%+v", r)
 	}

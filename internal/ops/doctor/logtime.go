@@ -2,8 +2,8 @@ package doctor
 
 import "time"
 
-// LogTime reports that writes get a time in the future.
-func (r *Report) LogTime(ahead time.Duration) {
+// logTime reports that writes get a time in the future.
+func (r *Report) logTime(ahead time.Duration) {
 	if ahead <= 0 {
 		return
 	}

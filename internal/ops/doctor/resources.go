@@ -13,8 +13,8 @@ import (
 	"gopherwood/replica/admin"
 )
 
-// Resources reports the limits that a server is near. Those of memory concern the ensemble, and are reported once.
-func (r *Report) Resources(res adminserver.Resources, server uint16) {
+// resources reports the limits that a server is near. Those of memory concern the ensemble, and are reported once.
+func (r *Report) resources(res adminserver.Resources, server uint16) {
 	r.memory(res)
 	const raise = "look for a client that leaks connections (/commands/cons on the admin port lists them), or raise "
 	switch c := res.Connections; {

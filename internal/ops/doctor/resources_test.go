@@ -23,7 +23,7 @@ func TestMemory(t *testing.T) {
 	} {
 		r := &Report{Healthy: true}
 		for _, asked := range []uint16{1, 2} { // what two servers report is one finding
-			r.Resources(adminserver.Resources{Memory: c.status}, asked)
+			r.resources(adminserver.Resources{Memory: c.status}, asked)
 		}
 		expect(t, name, r, c.want...)
 	}
@@ -41,14 +41,14 @@ func TestConnectionLimits(t *testing.T) {
 		"one address": {server.ConnectionLimits{Open: 60, Max: 100, MaxPerIP: 60, Crowded: "10.0.0.7\x1b"}, []Finding{{"warning", 2, "from 10.0.0.7\uFFFD in the last minute, at the limit of 60", "maxClientCnxns"}}},
 	} {
 		r := &Report{Healthy: true}
-		r.Resources(adminserver.Resources{Connections: c.limits}, 2)
+		r.resources(adminserver.Resources{Connections: c.limits}, 2)
 		expect(t, name, r, c.want...)
 	}
 }
 
 func TestUnusedLogDir(t *testing.T) {
 	r := &Report{Healthy: true}
-	r.Resources(adminserver.Resources{DataDir: "/data", UnusedLogDir: "/log disk"}, 2)
+	r.resources(adminserver.Resources{DataDir: "/data", UnusedLogDir: "/log disk"}, 2)
 	expect(t, "unused", r, Finding{"warning", 2, "still in dataDir", "cluster move-log --data-dir /data --to '/log disk'"})
 }
 
@@ -71,9 +71,9 @@ func TestCertificates(t *testing.T) {
 		for _, use := range []string{"clients", "members"} { // a file with two uses is one finding
 			s.Certificates = append(s.Certificates, replica.Certificate{Use: use, Kind: c.kind, Subject: "CN=x", File: "/x.pem", NotAfter: now.Add(c.left), Required: c.required})
 		}
-		expect(t, name, Examine([]Member{{Addr: "x", Status: s, At: now}}), c.want...)
+		expect(t, name, examine([]Member{{Addr: "x", Status: s, At: now}}), c.want...)
 	}
-	expect(t, "the admin port's has expired", Examine([]Member{{Addr: "x", Problem: "x509: certificate has expired or is not yet valid", At: now}}),
+	expect(t, "the admin port's has expired", examine([]Member{{Addr: "x", Cause: CertificateExpired, Problem: "x509: certificate has expired or is not yet valid", At: now}}),
 		Finding{"error", 0, "x does not respond", "renew the certificate"})
 }
 
@@ -83,5 +83,5 @@ func TestFailedLoginsReplaceTheUsualAdvice(t *testing.T) {
 	for i := range s.Members {
 		s.Members[i].Connected = false
 	}
-	expect(t, "logins", Examine([]Member{{Addr: "x", Status: s, At: now}}), Finding{"error", 1, "SASL login to server 2 fails: wrong password", "correct the JAAS files"})
+	expect(t, "logins", examine([]Member{{Addr: "x", Status: s, At: now}}), Finding{"error", 1, "SASL login to server 2 fails: wrong password", "correct the JAAS files"})
 }

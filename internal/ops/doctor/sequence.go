@@ -10,8 +10,8 @@ import (
 const resetSequence = "move the application to a new parent znode, or stop it and delete and recreate this one, which restarts " +
 	"the counter at 0; deleting only the children does not"
 
-// Sequences reports the counters that are high or exhausted. An empty path is one that the reader may not see.
-func (r *Report) Sequences(all []tree.Sequence) {
+// sequences reports the counters that are high or exhausted. An empty path is one that the reader may not see.
+func (r *Report) sequences(all []tree.Sequence) {
 	for _, seq := range all {
 		node := "a znode that you are not authorized to see"
 		if seq.Path != "" {

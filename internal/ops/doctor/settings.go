@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"gopherwood/history/change"
+	"gopherwood/internal/ops/adminserver"
 )
 
 // Settings are the values of settings that should not differ, by key and server.
@@ -33,8 +34,20 @@ func (s Settings) AddHistory(server uint16, h change.Status) {
 	}
 }
 
-// Settings warns of each one that differs between servers.
-func (r *Report) Settings(s Settings) {
+func checkSettings(e *exam) {
+	all := Settings{}
+	for m, values := range answers[adminserver.Settings](e, settingsRoute) {
+		all.Add(m.Status.Server, *values)
+	}
+	delete(all, adminserver.ServersKey)
+	for m, history := range answers[change.Status](e, historyRoute) {
+		all.AddHistory(m.Status.Server, *history)
+	}
+	e.settings(all)
+}
+
+// settings warns of each one that differs between servers.
+func (r *Report) settings(s Settings) {
 	for _, key := range slices.Sorted(maps.Keys(s)) {
 		servers := map[string][]uint16{}
 		for _, server := range slices.Sorted(maps.Keys(s[key])) {

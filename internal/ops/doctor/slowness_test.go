@@ -38,7 +38,7 @@ func TestSlowness(t *testing.T) {
 			}
 		}, true, "2: its network is slow: a round trip takes 300ms to server 1 and 300ms to server 3\n"},
 		"bootstrap": {func(s *admin.Status) {
-			*s = admin.Status{Server: s.Server, Forming: "writing its first Raft log to disk"}
+			*s = admin.Status{Server: s.Server, Forming: "writing its first Raft log to disk", Initializing: true}
 		}, false,
 			"1: it has not joined an ensemble yet: writing its first Raft log to disk\n2: it has not joined an ensemble yet: writing its first Raft log to disk\n"},
 		"clock":    {func(s *admin.Status) { s.Members[1].ClockOffsetSeconds = -28800 }, true, "2: its clock is 8h0m0s behind the ensemble's time\n"},
@@ -50,7 +50,7 @@ func TestSlowness(t *testing.T) {
 			c.change(s)
 			all = append(all, Member{Status: s})
 		}
-		r := Examine(all)
+		r := examine(all)
 		var got strings.Builder
 		for _, f := range r.Findings {
 			fmt.Fprintf(&got, "%d: %s\n", f.Server, f.What)

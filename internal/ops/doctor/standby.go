@@ -18,8 +18,31 @@ const ReachOldServer = "let the new servers reach its client port and its electi
 // startStandby is what to do about one that does not follow.
 const startStandby = `after a cutover by stopping, or if it finds no leader, give it the server.N lines in standbyLines of "gopherwood migrate status --json"; then start it. If you no longer need rollback: gopherwood migrate finish`
 
-// Blocked adds an error if the migration keeps a server's writes from succeeding. server is 0 for the whole ensemble.
-func (r *Report) Blocked(m *adminserver.Migration, server uint16) {
+// checkMigration combines what the members know of a migration from ZooKeeper.
+func checkMigration(e *exam) {
+	var all []*adminserver.Migration
+	for _, i := range e.bestFirst() {
+		if m, ok := e.responses[migrationRoute][i].value.(*adminserver.Migration); ok {
+			all = append(all, m)
+		}
+	}
+	if len(all) == 0 {
+		return
+	}
+	merged := adminserver.MergeMigrations(all)
+	if merged.Blocked == "" { // otherwise the others have the same cause
+		for m, own := range answers[adminserver.Migration](e, migrationRoute) {
+			e.blocked(own, m.Status.Server)
+		}
+	}
+	if e.Probe != nil {
+		e.Probe(merged)
+	}
+	e.standby(merged)
+}
+
+// blocked adds an error if the migration keeps a server's writes from succeeding. server is 0 for the whole ensemble.
+func (r *Report) blocked(m *adminserver.Migration, server uint16) {
 	switch {
 	case m.Blocked == "":
 	case m.State == "leading" || m.State == "none": // the start guard, whose reason has the remedy
@@ -31,10 +54,10 @@ func (r *Report) Blocked(m *adminserver.Migration, server uint16) {
 	}
 }
 
-// Standby looks at ZooKeepers that follow the ensemble. It takes the leader's account, to which the caller has added
+// standby looks at ZooKeepers that follow the ensemble. It takes the leader's account, to which the caller has added
 // those that follow over other members. Blocked writes and split brain are errors in any state.
-func (r *Report) Standby(m *adminserver.Migration) {
-	r.Blocked(m, 0)
+func (r *Report) standby(m *adminserver.Migration) {
+	r.blocked(m, 0)
 	remedy := StopRival
 	if !m.MayFollow {
 		remedy += ". If it is an unrelated one on a reused host, delete the file " + adminserver.OldServersFile + " in each data directory here"

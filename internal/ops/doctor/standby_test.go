@@ -31,8 +31,8 @@ func TestStandby(t *testing.T) {
 			Standby: []adminserver.Standby{{ID: 1, Follows: true, HeardMs: 400}, {ID: 2, Follows: true, Behind: 20, HeardMs: 400}},
 		}
 		c.change(m)
-		r := Examine(nil)
-		r.Standby(m)
+		r := examine(nil)
+		r.standby(m)
 		expect(t, c.name, r, c.want...)
 	}
 }

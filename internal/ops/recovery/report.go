@@ -76,6 +76,9 @@ func (r *Report) String() string {
 	return b.String() + nextSteps(r.Dir, *r.Server)
 }
 
+// IsArk reports whether a state machine is that of Ark's metadata servers.
+func IsArk(machine string) bool { return machine == arkMachine }
+
 // arkMachine is the state machine of Ark's metadata servers, as package replica records it.
 const arkMachine = "*masters.State"
 

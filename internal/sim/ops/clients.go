@@ -44,9 +44,23 @@ func connectWithoutQuorum(op *operator) {
 	}
 }
 
+// exhaustedPath is the znode whose sequence counter runs out.
+const exhaustedPath = "/queue"
+
+// deleteExhausted is the doctor's remedy for that.
+func (op *operator) deleteExhausted(ctx context.Context) error {
+	s, err := op.connect(ctx, 0, op.members.ids()...)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	_, err = s.DeleteAll(ctx, exhaustedPath, client.DeleteAllOptions{})
+	return err
+}
+
 // exhaustSequence restores a state in which a sequence counter is about to overflow, and uses it up.
 func exhaustSequence(op *operator) {
-	const parent, left = "/queue", 3
+	const parent, left = exhaustedPath, 3
 	op.awaitWrites() // or after a restore, clients may have seen far higher zxids than the ledger
 	op.takeBackup()
 	op.crash(op.members.ids()...)

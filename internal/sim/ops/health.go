@@ -43,10 +43,13 @@ func (w *world) awaitLeader() (leader *host) {
 func (w *world) examine(ids ...uint16) *doctor.Report {
 	var all []doctor.Member
 	for _, id := range ids {
-		status := w.hosts[id].status()
-		all = append(all, doctor.Member{Addr: clientAddr(id), Status: status, Problem: "no answer", At: time.Now()})
+		m := doctor.Member{Addr: clientAddr(id), Status: w.hosts[id].status(), Problem: "no answer", At: time.Now()}
+		if m.Status != nil {
+			m.Source = w.hosts[id].process.daemon.Health()
+		}
+		all = append(all, m)
 	}
-	return doctor.Examine(all)
+	return doctor.Examine(context.Background(), doctor.Input{Members: all})
 }
 
 // advises reports whether a remedy contains the text.
@@ -117,6 +120,10 @@ func (op *operator) follow(f doctor.Finding) {
 	if m := addCommand.FindStringSubmatch(f.Do); m != nil && op.manual {
 		op.Count("remedy: cluster add", f.What)
 		op.clusterAdd(uint16(m[1][0] - '0'))
+	}
+	if strings.Contains(f.Do, "delete and recreate") && f.Level == "error" {
+		op.Count("remedy: delete the parent", f.What)
+		_ = op.call(op.deleteExhausted) // after a failure, the doctor repeats the advice
 	}
 	if strings.Contains(f.Do, "to give it up, move it out of the data directory") && f.Level == "error" {
 		op.Count("remedy: give up old data", f.What)

@@ -137,7 +137,8 @@ func wrongFile(op *operator) {
 		_ = op.call(func(ctx context.Context) error { return leader.replica.TransferLeadershipTo(ctx, voters[0]) })
 	}
 	op.holdMembers(quietTime)
-	op.until(func() bool { return len(op.examine(op.members.ids()...).Findings) > 0 }, "the doctor reports the wrong list")
+	op.until(func() bool { return advises(op.examine(op.members.ids()...), "server list") },
+		"the doctor reports the wrong list")
 	op.roll(op.members, voters[:1])
 	op.stop(spare)
 }

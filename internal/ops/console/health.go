@@ -1,0 +1,90 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/http"
+	"strconv"
+	"time"
+
+	"gopherwood/history/change"
+	"gopherwood/internal/member"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/doctor"
+	"gopherwood/internal/server"
+	"gopherwood/internal/state/tree"
+	"gopherwood/replica/admin"
+)
+
+// adminAddrs returns the other members' admin addresses. One that has not named its port is tried on this server's.
+func (e *ensemble) adminAddrs(figures map[uint64]answer[said]) map[uint64]string {
+	self, all := e.srv.Config().ID, map[uint64]string{}
+	for id, l := range e.lines() {
+		from := figures[id]
+		if from.err != nil || from.what == nil {
+			from = figures[self]
+		}
+		host, _, _ := net.SplitHostPort(l.ClientAddr()) // a line need not have a client address
+		if port := from.what.int("admin_port"); port != 0 && id != self {
+			all[id] = net.JoinHostPort(cmp.Or(host, l.Host), strconv.FormatInt(port, 10))
+		}
+	}
+	return all
+}
+
+// recordHealth fetches what the health checks need from another member. It sends no credentials.
+func recordHealth(ctx context.Context, id uint64, addr string) (doctor.Member, error) {
+	transport := &http.Transport{DialContext: (&net.Dialer{Timeout: askTimeout}).DialContext, DisableKeepAlives: true}
+	client := &admin.Client{Addr: addr, HTTP: &http.Client{
+		Transport:     transport,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}}
+	status, err := client.Status(ctx)
+	if err != nil || member.Number(status.Server) != id {
+		return doctor.Member{}, doctor.ErrNoAccess
+	}
+	m := doctor.Member{Addr: addr, Status: status, At: time.Now()}
+	m.Source = doctor.Record(ctx, doctor.Remote{Client: client})
+	return m, nil
+}
+
+// visibleSource removes the paths that a visitor may not see from a source's responses.
+type visibleSource struct {
+	from doctor.Source
+	srv  *server.Server
+	v    *visit
+	move *adminserver.Migration // if not nil, it replaces the source's
+}
+
+// Fetch implements doctor.Source.
+func (s visibleSource) Fetch(ctx context.Context, path string, answer any) error {
+	if m, ok := answer.(*adminserver.Migration); ok && s.move != nil {
+		*m = *s.move
+		return nil
+	}
+	err := s.from.Fetch(ctx, path, answer)
+	switch a := answer.(type) {
+	case *[]tree.Sequence:
+		for i := range *a {
+			s.hide(&(*a)[i].Path)
+		}
+	case *[]tree.Width:
+		for i := range *a {
+			s.hide(&(*a)[i].Path)
+		}
+	case *change.Status:
+		if !s.v.allowed {
+			a.Excluded = nil
+		}
+	}
+	return err
+}
+
+func (s visibleSource) hide(path *string) {
+	s.srv.Read(func(t *tree.Tree) {
+		if !s.v.allowed || !s.v.sees(t, *path) {
+			*path = ""
+		}
+	})
+}

@@ -1,0 +1,44 @@
+package doctor
+
+import (
+	"slices"
+
+	"gopherwood/replica/admin"
+)
+
+// orRecover adds the last resort to a remedy, unless a quorum is known to exist.
+func (r *Report) orRecover(do string) string {
+	if r.hasQuorum {
+		return do
+	}
+	return do + "; if a majority of the voters has lost its data permanently, stop all servers and rebuild the ensemble " +
+		"from a survivor: gopherwood cluster recover"
+}
+
+// hasQuorum reports whether a majority of the voters serves, or at least runs with its data.
+func hasQuorum(all []Member) bool {
+	return slices.ContainsFunc(all, func(m Member) bool {
+		s := m.Status
+		if s == nil {
+			return false
+		}
+		voters, running := 0, 0
+		for _, v := range s.Members {
+			if v.Kind != "voter" {
+				continue
+			}
+			voters++
+			if (s.Leader != 0 && connected(s, v)) || hasAnswered(all, s.Ensemble, v) {
+				running++
+			}
+		}
+		return running > voters/2 || (s.Leader != 0 && s.QuorumConnected)
+	})
+}
+
+func hasAnswered(all []Member, ensemble string, voter admin.Member) bool {
+	return slices.ContainsFunc(all, func(m Member) bool {
+		s := m.Status
+		return s != nil && s.Ensemble == ensemble && s.Server == voter.Server && s.RaftID == voter.RaftID && s.Stopped == ""
+	})
+}

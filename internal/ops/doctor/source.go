@@ -1,0 +1,131 @@
+package doctor
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+
+	"gopherwood/history/change"
+	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/historyapi"
+	"gopherwood/internal/state/tree"
+	"gopherwood/replica/admin"
+)
+
+// Source fetches what the checks need from one server. It must be safe for concurrent use.
+type Source interface {
+	// Fetch stores the response of an admin route in answer, which points to that route's type. CauseOf classifies its
+	// errors.
+	Fetch(ctx context.Context, path string, answer any) error
+}
+
+// readiness is the response of /readyz.
+type readiness struct {
+	Ready  bool
+	Reason string // why not, in the server's words
+}
+
+// Remote is the Source of a server's admin port.
+type Remote struct{ Client *admin.Client }
+
+// Fetch implements Source.
+func (r Remote) Fetch(ctx context.Context, path string, answer any) error {
+	ready, ok := answer.(*readiness)
+	if !ok {
+		return r.Client.Ask(ctx, http.MethodGet, path, nil, answer)
+	}
+	base := strings.TrimSuffix(r.Client.Addr, "/")
+	if !strings.Contains(base, "://") {
+		base = "http://" + base
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, base+path, nil)
+	if err != nil {
+		return err
+	}
+	resp, err := cmp.Or(r.Client.HTTP, http.DefaultClient).Do(req)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusServiceUnavailable {
+		return &admin.Error{Status: resp.StatusCode, Text: path + " returned " + resp.Status}
+	}
+	text, err := io.ReadAll(io.LimitReader(resp.Body, maxReasonBytes))
+	*ready = readiness{resp.StatusCode == http.StatusOK, strings.TrimSpace(string(text))}
+	return err
+}
+
+// Local is the Source of a server in this process.
+type Local struct {
+	Operator *adminserver.Operator
+	History  *historyapi.API // nil: there is no history
+}
+
+// Fetch implements Source.
+func (l Local) Fetch(_ context.Context, path string, answer any) (err error) {
+	switch a := answer.(type) {
+	case *readiness:
+		a.Ready, a.Reason = l.Operator.Ready()
+	case *adminserver.Settings:
+		*a = adminserver.SettingsOf(l.Operator)
+	case *adminserver.Migration:
+		*a = *l.Operator.Migration()
+	case *adminserver.Exposure:
+		*a = adminserver.ExposureOf(l.Operator)
+	case *adminserver.Resources:
+		*a = adminserver.ResourcesOf(l.Operator)
+	case *adminserver.LogTime:
+		*a = adminserver.LogTimeOf(l.Operator)
+	case *[]tree.Sequence:
+		*a = adminserver.SequencesOf(l.Operator)
+	case *[]tree.Width:
+		*a = adminserver.WideListingsOf(l.Operator)
+	case *change.Status:
+		if l.History != nil {
+			*a, err = l.History.Status()
+		}
+	default:
+		err = &admin.Error{Status: http.StatusNotFound, Text: path + " is not served"}
+	}
+	return err
+}
+
+// Recording is a Source that repeats earlier responses, for a caller that must not wait. It returns ErrNoAccess for
+// those that it lacks.
+type Recording map[string]response
+
+// Record fetches the routes that the checks need from every server. It leaves out those that need credentials.
+func Record(ctx context.Context, from Source) Recording {
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	all := Recording{}
+	for _, r := range routesOf(checks()) {
+		if r.shared {
+			continue
+		}
+		wg.Go(func() {
+			got := r.fetch(ctx, from)
+			mu.Lock()
+			defer mu.Unlock()
+			if CauseOf(got.err) != Denied {
+				all[r.path] = got
+			}
+		})
+	}
+	wg.Wait()
+	return all
+}
+
+// Fetch implements Source.
+func (r Recording) Fetch(_ context.Context, path string, answer any) error {
+	got, ok := r[path]
+	if !ok || got.err != nil {
+		return cmp.Or(got.err, ErrNoAccess)
+	}
+	encoded, err := json.Marshal(got.value) // the caller gets a deep copy
+	return cmp.Or(err, json.Unmarshal(encoded, answer))
+}
