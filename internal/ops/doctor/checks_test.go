@@ -88,6 +88,16 @@ func TestNoRecoveryBesideAQuorum(t *testing.T) {
 	}
 }
 
+func TestFollowerWithABrokenLink(t *testing.T) {
+	one, three := leader(), leader()
+	one.QuorumConnected, one.Members[2].Connected = true, false
+	three.Server, three.Leads, three.CommitWaitSeconds = 3, false, 30
+	expect(t, "cut off", examine([]Member{{Status: one, At: now}, {Status: three, At: now}}),
+		Finding{"error", 3, "it has seen no write committed for 30s", "its link to the leader"},
+		Finding{"error", 3, "no connection to this voter", "it is running"},
+		Finding{"warning", 0, "2 of 3 voters", ""})
+}
+
 func TestObserverBehindAFirewall(t *testing.T) {
 	s := leader()
 	s.Members = []admin.Member{s.Members[0], {Server: 2, Kind: "observer", Connected: true, Active: true, Match: 100}}

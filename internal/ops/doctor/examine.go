@@ -98,7 +98,7 @@ func checkLineage(e *exam) {
 // checkMembership reports missing members, and server lists that differ from the members.
 func checkMembership(e *exam) {
 	if m := Best(e.Members); m != nil && !e.loginsFail {
-		e.ensemble(m.Status)
+		e.ensemble(m.Status, e.Members)
 		e.lists(m.Status)
 	}
 }
@@ -161,7 +161,7 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 }
 
 // ensemble looks at the members through the eyes of one of them.
-func (r *Report) ensemble(s *admin.Status) {
+func (r *Report) ensemble(s *admin.Status, all []Member) {
 	voters, there := 0, 0
 	var away []uint16
 	for _, m := range s.Members {
@@ -176,6 +176,9 @@ func (r *Report) ensemble(s *admin.Status) {
 		}
 		known := s.Leads || m.Match != 0 // how far the member is
 		switch lag := max(s.Last, s.Commit, m.Match) - m.Match; {
+		case !connected && m.Kind != "guest" && hasAnswered(all, s.Ensemble, m):
+			r.Add("error", m.Server, "it is running: check its log, and the network, firewalls and proxies between the two",
+				"server %d has no connection to this %s", member.Number(s.Server), m.Kind)
 		case !connected && m.Kind != "guest" && s.Leader == 0: // no command works
 			r.Add("error", m.Server, "start it with its data directory; with an empty one it has no vote", "server %d has no connection to this %s", member.Number(s.Server), m.Kind)
 		case !connected && m.Kind != "guest" && rejoining(s, m):

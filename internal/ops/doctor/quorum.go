@@ -36,9 +36,10 @@ func hasQuorum(all []Member) bool {
 	})
 }
 
-func hasAnswered(all []Member, ensemble string, voter admin.Member) bool {
+// hasAnswered reports whether a member runs with its data.
+func hasAnswered(all []Member, ensemble string, who admin.Member) bool {
 	return slices.ContainsFunc(all, func(m Member) bool {
 		s := m.Status
-		return s != nil && s.Ensemble == ensemble && s.Server == voter.Server && s.RaftID == voter.RaftID && s.Stopped == ""
+		return s != nil && s.Ensemble == ensemble && s.Server == who.Server && s.RaftID == who.RaftID && s.Stopped == ""
 	})
 }

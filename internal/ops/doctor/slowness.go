@@ -41,8 +41,24 @@ func (r *Report) slowness(all []Member) {
 			}
 		}
 	}
-	if i := slices.IndexFunc(views, func(s *admin.Status) bool { return s.Leader != 0 && seconds(s.CommitWaitSeconds) > maxCommitWait }); i >= 0 {
-		r.Add("error", 0, slowRemedy, "no write has been committed for %v", rounded(views[i].CommitWaitSeconds))
+	r.commitWaits(views)
+}
+
+// commitWaits reports writes that wait too long. They are one server's problem if a leader's own do not wait.
+func (r *Report) commitWaits(views []*admin.Status) {
+	commits := slices.ContainsFunc(views, func(s *admin.Status) bool {
+		return s.Leads && s.QuorumConnected && !s.Stalled && seconds(s.CommitWaitSeconds) < maxCommitWait/2
+	})
+	for _, s := range views {
+		switch {
+		case s.Leader == 0 || seconds(s.CommitWaitSeconds) <= maxCommitWait:
+		case commits:
+			r.Add("error", s.Server, "check its disk, and its link to the leader, also with full-sized packets",
+				"it has seen no write committed for %v", rounded(s.CommitWaitSeconds))
+		default:
+			r.Add("error", 0, slowRemedy, "no write has been committed for %v", rounded(s.CommitWaitSeconds))
+			return
+		}
 	}
 }
 
