@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -294,6 +295,15 @@ func (e *Ensemble) Connect() string {
 		addrs[i] = s.Addr()
 	}
 	return strings.Join(addrs, ",")
+}
+
+// PeerAddrs returns the addresses on which the servers connect to each other.
+func (e *Ensemble) PeerAddrs() (all []netip.AddrPort) {
+	for _, s := range e.Servers {
+		host := netip.MustParseAddr(s.Host)
+		all = append(all, netip.AddrPortFrom(host, uint16(s.PeerPort)), netip.AddrPortFrom(host, uint16(s.ElectionPort)))
+	}
+	return all
 }
 
 // Leader returns the server that says it leads, waiting for one; a standalone server counts.

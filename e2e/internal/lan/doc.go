@@ -1,6 +1,7 @@
 // Package lan is a local network for tests: hosts that are network namespaces of the kernel, with its own TCP, and between them a switch
 // that is this process. Every packet passes through it, so what happens to packets is decided here: they can be lost, late, doubled,
-// overtaken, throttled or cut off, for each direction of each pair of hosts.
+// overtaken, throttled or cut off, for each direction of each pair of hosts. A host can also lose selected TCP
+// packets (Host.Drop), and have a transparent proxy (Host.Sidecar).
 //
 //	┌ namespace ────────┐                               ┌ namespace ────────┐
 //	│ a server          │                               │ a server          │

@@ -1,6 +1,7 @@
 package lan
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -19,6 +20,28 @@ type Host struct {
 	lan  *LAN
 	ns   *os.File // its network namespace; nil for the test's own
 	tun  *os.File
+
+	// Guarded by lan.mu.
+
+	drop    Filter
+	sidecar *sidecar
+}
+
+// Drop loses the packets to and from the host that f selects. It replaces the previous filter; nil selects none.
+func (h *Host) Drop(f Filter) {
+	h.lan.mu.Lock()
+	defer h.lan.mu.Unlock()
+	h.drop = f
+}
+
+func (h *Host) drops(p Packet) bool { return h.drop != nil && h.drop(p) }
+
+// Close removes the host, whose processes must have ended. Its address can then be used again.
+func (h *Host) Close() error {
+	h.lan.mu.Lock()
+	delete(h.lan.hosts, h.addr)
+	h.lan.mu.Unlock()
+	return errors.Join(h.tun.Close(), h.ns.Close())
 }
 
 // Addr is the host's address.

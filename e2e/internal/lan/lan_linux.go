@@ -157,6 +157,17 @@ func (l *LAN) forward(from *Host, addr netip.Addr, packet []byte) {
 		l.mu.Unlock()
 		return
 	}
+	switch p, isTCP := parseTCP(packet); {
+	case isTCP && from.sidecar.intercepts(p):
+		l.mu.Unlock()
+		swapAddresses(packet)
+		from.take(packet)
+		return
+	case isTCP && (from.drops(p) || to.drops(p)):
+		l.stats.Lost++
+		l.mu.Unlock()
+		return
+	}
 	k := l.link(from.addr, addr)
 	now := time.Now()
 	if k.fair() && !k.last.After(now) {
