@@ -27,6 +27,10 @@ type bottle struct {
 	bulks sync.WaitGroup // of bulk
 	round int
 
+	observers  int
+	rawClients int           // on each host
+	think      time.Duration // see stage
+
 	rounds, ops, acked, unanswered, paths, undecided, expired, watchers, events int
 }
 
@@ -35,7 +39,7 @@ func address(last int) netip.Addr { return netip.AddrFrom4([4]byte{10, 73, 0, by
 // newBottle starts an ensemble.
 func newBottle(t *testing.T, seed uint64, servers int) *bottle {
 	t.Helper()
-	b := &bottle{T: t, seed: seed}
+	b := &bottle{T: t, seed: seed, rawClients: rawClients, think: maxThink}
 	var err error
 	if b.lan, err = lan.New(seed, address(254)); err != nil {
 		t.Fatal(err)

@@ -84,7 +84,7 @@ func (b *bottle) embark(s *stage) *crew {
 	r := rand.New(rand.NewPCG(b.seed, uint64(b.round)<<8))
 	random := func() *rand.Rand { return rand.New(rand.NewPCG(r.Uint64(), 0)) }
 	for i, host := range b.hosts {
-		for j := range rawClients {
+		for j := range b.rawClients {
 			one := newClient(s, fmt.Sprintf("client %d.%d", i, j), host, random())
 			c.clients = append(c.clients, one)
 			c.work.Go(one.run)
@@ -147,6 +147,11 @@ func (b *bottle) play(p Plan) {
 		b.Errorf("a fault could not be made: %v", err)
 	}
 	b.recover(c)
+	b.conclude(s, c)
+}
+
+// conclude ends a round's clients, and judges the servers' data and the history.
+func (b *bottle) conclude(s *stage, c *crew) {
 	h := b.disembark(s, c)
 	for _, server := range b.e.Servers {
 		log, err := s.reader(server.Addr(), here{})
@@ -162,7 +167,7 @@ func (b *bottle) play(p Plan) {
 
 // newStage makes a round's folder.
 func (b *bottle) newStage() *stage {
-	s := &stage{folder: fmt.Sprintf("/chaos-%d", b.round), begin: time.Now()}
+	s := &stage{folder: fmt.Sprintf("/chaos-%d", b.round), begin: time.Now(), think: b.think}
 	for _, server := range b.e.Servers {
 		s.addrs = append(s.addrs, server.Addr())
 	}

@@ -23,8 +23,9 @@ type stage struct {
 	// Constant.
 
 	folder string
-	addrs  []string  // of the servers, for clients
-	begin  time.Time // of the round; times of the history count from it
+	addrs  []string      // of the servers, for clients
+	begin  time.Time     // of the round; times of the history count from it
+	think  time.Duration // a client's longest pause
 
 	closing atomic.Bool  // clients shall close their sessions
 	over    atomic.Bool  // and no longer try to
@@ -84,7 +85,7 @@ func (c *client) run() {
 		}
 		c.work()
 		if !c.closing.Load() {
-			time.Sleep(time.Duration(c.rand.Int64N(int64(maxThink))))
+			time.Sleep(time.Duration(c.rand.Int64N(int64(c.think))))
 		}
 	}
 }

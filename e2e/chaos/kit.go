@@ -36,7 +36,7 @@ func (k *kit) run(from dialer) error {
 		o := k.draw()
 		k.do(conn, &o)
 		k.log.Ops = append(k.log.Ops, o)
-		time.Sleep(time.Duration(k.rand.Int64N(int64(maxThink))))
+		time.Sleep(time.Duration(k.rand.Int64N(int64(k.think))))
 	}
 	return nil
 }

@@ -55,3 +55,41 @@ const (
 	lockPaths  = 6
 	kitPaths   = 4
 )
+
+// Partial faults.
+const (
+	// partialLength is how long a fault lasts. progressLimit is how long a client that knows all servers may wait for a
+	// write meanwhile: syncLimit, an election, the client's own timeout, and an attempt on the faulty server.
+	partialLength = 40 * time.Second
+	progressLimit = 25 * time.Second
+	// noticeLimit is how long a server may be ready without completing a write. The manual promises 10 s.
+	noticeLimit = 15 * time.Second
+	// The shortened case cuts a leader off, which is noticed sooner.
+	shortLength      = 10 * time.Second
+	shortNoticeLimit = 6 * time.Second
+
+	// verdictMargin is how long a client's progress must stay the same after a verdict on health to contradict it.
+	// Progress is steady if no pause reaches steadyPause.
+	verdictMargin = 3 * time.Second
+	steadyPause   = time.Second
+	readyEvery    = time.Second
+	readyLimit    = 5 * time.Second
+	doctorEvery   = 6 * time.Second
+
+	// A large write takes several full packets.
+	smallWrite      = 16
+	largeWrite      = 5000
+	writerTimeout   = 10 * time.Second
+	writerDialLimit = writerTimeout / partialServers
+	writerPause     = 500 * time.Millisecond
+
+	// The load is light, so that many cases can run at once. maxParallel is what the network has addresses for.
+	partialServers    = 4
+	partialRawClients = 3
+	partialThink      = time.Second
+	defaultParallel   = 9
+	maxParallel       = 50
+
+	// maxPeerConnections is how many connections two servers keep between them.
+	maxPeerConnections = 4
+)

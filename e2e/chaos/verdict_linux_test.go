@@ -76,7 +76,7 @@ func (b *bottle) agree() {
 			}
 		}
 		same := len(slices.Compact(slices.Clone(states))) == 1
-		if same && votes == len(modes) {
+		if same && votes == len(modes)-b.observers {
 			return
 		}
 		if time.Now().After(end) {

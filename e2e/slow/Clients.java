@@ -97,7 +97,7 @@ public final class Clients {
     }
 
     /** Reports the state changes of one session. One that was never established cannot disconnect or expire. */
-    private static final class Session implements Watcher {
+    static final class Session implements Watcher {
         final CountDownLatch expired = new CountDownLatch(1);
         private final String name;
         private boolean established, connected;

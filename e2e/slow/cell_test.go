@@ -13,10 +13,16 @@ const (
 	stall     fault = "stall"
 	roundTrip fault = "rtt"
 	narrow    fault = "narrow"
+	outage    fault = "outage"
+	sidecar   fault = "sidecar"
+	blackHole fault = "mtu"
+	readHerd  fault = "herd-read"
+	listHerd  fault = "herd-list"
 )
 
-// isOfLinks says whether the links are slow, and not the disks.
-func (f fault) isOfLinks() bool { return f == roundTrip || f == narrow }
+func (f fault) isOfDisks() bool { return f == slowSync || f == stall }
+func (f fault) isHerd() bool    { return f == readHerd || f == listHerd }
+func (f fault) isOfLinks() bool { return !f.isOfDisks() && !f.isHerd() }
 
 // scope says which servers have the fault.
 type scope string
@@ -34,7 +40,7 @@ var roles = []string{"leader", "follower1", "follower2"}
 // cell is one experiment.
 type cell struct {
 	fault  fault
-	amount time.Duration // of a sync, the stall or a round trip
+	amount time.Duration // of a sync, the stall, an outage or a round trip
 	scope  scope
 	kill   bool          // the leader, at killAt
 	window time.Duration // how long to count
@@ -69,16 +75,29 @@ func allCells() []cell {
 	for _, s := range []scope{onLeader, onAll} {
 		cells = append(cells, cell{fault: narrow, scope: s, window: steadyWindow})
 	}
+	for d := time.Second; d <= longestOutage; d += time.Second {
+		cells = append(cells, cell{fault: outage, amount: d, scope: onAll, window: steadyWindow})
+	}
+	for _, f := range []fault{sidecar, blackHole} {
+		for _, s := range []scope{onLeader, onFollower} {
+			cells = append(cells, cell{fault: f, scope: s, window: steadyWindow})
+		}
+	}
+	for _, f := range []fault{readHerd, listHerd} {
+		cells = append(cells, cell{fault: f, scope: onLeader, window: herdWindow})
+	}
 	return cells
 }
 
 // String returns the cell's name, such as sync-1.5s-all-kill.
 func (c cell) String() string {
-	amount := fmt.Sprintf("%gs", c.amount.Seconds())
+	name := string(c.fault)
 	if c.fault == narrow {
-		amount = fmt.Sprintf("%dmbit", narrowMbits)
+		name += fmt.Sprintf("-%dmbit", narrowMbits)
+	} else if c.amount != 0 {
+		name += fmt.Sprintf("-%gs", c.amount.Seconds())
 	}
-	name := fmt.Sprintf("%s-%s-%s", c.fault, amount, c.scope)
+	name += "-" + string(c.scope)
 	if c.kill {
 		name += "-kill"
 	}

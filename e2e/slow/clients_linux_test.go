@@ -21,7 +21,7 @@ var smallJVM = []string{"-Xms16m", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredSt
 	"-Dorg.slf4j.simpleLogger.showDateTime=true", "-Dorg.slf4j.simpleLogger.dateTimeFormat=HH:mm:ss.SSS",
 	"-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"}
 
-// clients is a JVM that runs Clients.java.
+// clients is a JVM that runs Clients.java or Herd.java.
 type clients struct {
 	t       *testing.T
 	in      io.Writer
@@ -34,11 +34,15 @@ type clients struct {
 
 // startClients starts the JVM, without sessions. It ends with the test.
 func startClients(t *testing.T, classPath, connect, logDir string) *clients {
-	log, err := os.Create(filepath.Join(logDir, "clients.log"))
+	return startJVM(t, filepath.Join(logDir, "clients.log"), "-cp", classPath, "Clients", connect,
+		fmt.Sprint(writePause.Milliseconds()), fmt.Sprint(writeInterval.Milliseconds()))
+}
+
+func startJVM(t *testing.T, logPath string, args ...string) *clients {
+	log, err := os.Create(logPath)
 	must(t, err)
 	defer log.Close()
-	cmd := exec.Command("java", slices.Concat(smallJVM, []string{"-cp", classPath, "Clients", connect,
-		fmt.Sprint(writePause.Milliseconds()), fmt.Sprint(writeInterval.Milliseconds())})...)
+	cmd := exec.Command("java", slices.Concat(smallJVM, args)...)
 	cmd.Stderr = log
 	c := &clients{t: t, started: time.Now(), ended: make(chan struct{})}
 	c.in, err = cmd.StdinPipe()
@@ -59,10 +63,14 @@ func (c *clients) read(out io.Reader) {
 	defer close(c.ended)
 	for lines := bufio.NewScanner(out); lines.Scan(); {
 		client, what, _ := strings.Cut(lines.Text(), " ")
-		c.mu.Lock()
-		c.events = append(c.events, event{time.Since(c.started), client, what})
-		c.mu.Unlock()
+		c.note(client, what)
 	}
+}
+
+func (c *clients) note(client, what string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.events = append(c.events, event{time.Since(c.started), client, what})
 }
 
 // add starts a client of this kind at each server. The kind "writer" writes.
@@ -84,7 +92,7 @@ func (c *clients) await(kind string, servers int, what string) {
 	for _, role := range roles[:servers] {
 		client := kind + "-" + role
 		reported := func(e event) bool { return e.client == client && e.what == what }
-		poll.Until(c.t, client+" reports "+what+" before any fault", func() bool {
+		poll.Options{Timeout: startLimit}.Until(c.t, client+" reports "+what+" before any fault", func() bool {
 			return slices.ContainsFunc(c.since(c.started), reported)
 		})
 	}
@@ -94,7 +102,7 @@ func (c *clients) await(kind string, servers int, what string) {
 func (c *clients) since(zero time.Time) []event {
 	select {
 	case <-c.ended:
-		c.t.Fatal("the clients' JVM has ended: see clients.log")
+		c.t.Fatal("the clients' JVM has ended: see clients.log and herd.log")
 	default:
 	}
 	c.mu.Lock()

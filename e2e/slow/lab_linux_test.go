@@ -70,7 +70,8 @@ func newLab(t *testing.T) *lab {
 	libraries, err := ensemble.ClassPath()
 	must(t, err)
 	classes := t.TempDir()
-	if out, err := exec.Command("javac", "--release", "17", "-nowarn", "-d", classes, "-cp", libraries, "Clients.java").CombinedOutput(); err != nil {
+	javac := exec.Command("javac", "--release", "17", "-nowarn", "-d", classes, "-cp", libraries, "Clients.java", "Herd.java")
+	if out, err := javac.CombinedOutput(); err != nil {
 		t.Fatalf("javac: %v\n%s", err, out)
 	}
 	l := &lab{dir: filepath.Join(cache, "slow"), classPath: classes + ":" + libraries, starting: make(chan struct{}, maxStarting)}

@@ -18,6 +18,22 @@ const (
 	largeValue  = 1_000_000 // bytes; ZooKeeper accepts requests of up to 1 MiB
 )
 
+// Outages and the MTU black hole.
+const (
+	longestOutage  = 5 * time.Second
+	outageEvery    = 15 * time.Second
+	severalPackets = 3000 // bytes
+)
+
+// The herds. Each reply is just below the Java client's limit of 1 MiB.
+const (
+	readHerdSessions = 800
+	herdValue        = 900_000 // bytes
+	listHerdSessions = 400
+	herdChildren     = 100_000
+	herdWindow       = 40 * time.Second
+)
+
 // The schedule of a cell, from the start of the fault.
 const (
 	killAt       = 5 * time.Second
@@ -34,6 +50,9 @@ const (
 	writeMarginPercent = 15
 	writeMargin        = 3
 	disconnectMargin   = 1
+	// waitMarginPercent and waitMargin add up. The Java client sleeps for up to 2 s between two attempts to connect.
+	waitMarginPercent = 25
+	waitMargin        = 2 * time.Second
 )
 
 const (
@@ -41,6 +60,8 @@ const (
 	defaultParallel = 12
 	// maxStarting is how many of them start at once, which is when JVMs need the most CPU time.
 	maxStarting = 3
+	// startLimit is how long clients may take to get ready. A herd first creates its znodes.
+	startLimit = 3 * time.Minute
 	// warmUp is how long the clients work before the fault.
 	warmUp = 2 * time.Second
 )

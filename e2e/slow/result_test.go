@@ -15,7 +15,7 @@ import (
 type event struct {
 	at     time.Duration // since the start of the fault
 	client string        // its kind and its first server, such as idle-follower1
-	what   string        // connected, disconnected, expired or wrote
+	what   string        // connected, disconnected, expired, wrote or served
 }
 
 // result is what one target did in one cell.
@@ -30,6 +30,9 @@ type result struct {
 	NewSessions  int      // new clients that got a session
 	LongestWait  time.Duration
 	Exits        int // servers that ended without being killed
+
+	Served      int           // reads of a herd that succeeded, or 1 if a vanished server serves again
+	ServedAfter time.Duration // the last of them
 }
 
 // count adds up the events within the window.
@@ -41,6 +44,8 @@ func count(events []event, window time.Duration) result {
 		case e.at < 0 || e.at > window:
 		case e.what == "wrote":
 			r.Writes++
+		case e.what == "served":
+			r.Served, r.ServedAfter = r.Served+1, max(r.ServedAfter, e.at)
 		case e.what == "disconnected":
 			r.Disconnected = append(r.Disconnected, e.client)
 		case e.what == "expired":

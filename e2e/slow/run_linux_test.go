@@ -22,8 +22,10 @@ type run struct {
 	cell cell
 
 	servers []*ensemble.Server                 // in the order of roles
-	disks   map[*ensemble.Server]*baddisk.Disk // empty if the links are slow
+	disks   map[*ensemble.Server]*baddisk.Disk // empty unless they are slow
+	hosts   []ensemble.Host                    // in the order of the servers' IDs
 	clients *clients
+	herd    *clients // nil in other cells
 }
 
 // measure runs a cell, and replaces what dir holds with its result and logs.
@@ -56,6 +58,9 @@ func (l *lab) measure(t *testing.T, target ensemble.Target, c cell, dir string) 
 	sleepUntil(c.window)
 
 	events := r.clients.since(began)
+	if r.herd != nil {
+		events = append(events, r.herd.since(began)...)
+	}
 	res := count(events, c.window)
 	res.Version, res.Began = measured, began
 	for _, s := range survivors {
@@ -76,13 +81,20 @@ func (r *run) start(target ensemble.Target, dir string) {
 		Target: target, Servers: n, TickMs: 2000, InitLimit: 10, SyncLimit: 5, JavaArgs: smallJVM, Furnish: r.mount,
 		ReapMs: 60_000, MaxConnections: 60, // ZooKeeper's defaults
 	}
-	if r.cell.fault == narrow {
+	if r.cell.fault.isHerd() {
+		o.MaxConnections = 0
+	}
+	if r.cell.fault == narrow || r.cell.fault.isHerd() {
 		o.JavaArgs = slices.Concat(smallJVM, []string{"-Xmx512m"}) // ZooKeeper keeps its last 500 writes in memory
 	}
 	for range n {
 		o.Hosts = append(o.Hosts, r.lab.host(r.t, r.cell))
 	}
+	r.hosts = o.Hosts
 	e := ensemble.New(r.t, o)
+	if r.cell.fault == sidecar {
+		r.startSidecars(e)
+	}
 	r.t.Cleanup(func() { r.saveLogs(dir) })
 	r.t.Cleanup(r.healDisks) // before the servers are killed
 	must(r.t, e.StartAll())
@@ -94,6 +106,9 @@ func (r *run) start(target ensemble.Target, dir string) {
 	for _, s := range r.servers {
 		addrs = append(addrs, s.Addr())
 	}
+	if r.cell.fault.isHerd() {
+		r.startHerd(dir)
+	}
 	r.clients = startClients(r.t, r.lab.classPath, strings.Join(addrs, ","), dir)
 	r.clients.add("writer", n, writerTimeout)
 	r.clients.add("idle", n, idleTimeout)
@@ -103,7 +118,7 @@ func (r *run) start(target ensemble.Target, dir string) {
 
 // mount gives a server its disk.
 func (r *run) mount(s *ensemble.Server) error {
-	if r.cell.fault.isOfLinks() {
+	if !r.cell.fault.isOfDisks() {
 		mountMemory(r.t, s.DataDir())
 		return nil
 	}
@@ -132,6 +147,15 @@ func (r *run) beginFault() {
 			r.setLinks(s, lan.Weather{Delay: r.cell.amount / 2})
 		case narrow:
 			r.setLinks(s, lan.Weather{BytesPerSecond: narrowMbits * 1_000_000 / 8})
+		case outage:
+			r.interrupt(s)
+		case sidecar:
+			r.vanishAndReturn(s)
+		case blackHole:
+			r.loseLargePackets(s)
+		case readHerd, listHerd:
+			_, err := fmt.Fprintln(r.herd.in)
+			must(r.t, err)
 		}
 	}
 	if r.cell.fault == narrow {

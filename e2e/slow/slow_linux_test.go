@@ -56,10 +56,17 @@ func (l *lab) measureAll(t *testing.T, cells []cell, targets []ensemble.Target) 
 	var all sync.WaitGroup
 	for _, c := range slices.SortedStableFunc(slices.Values(cells), func(a, b cell) int { return cmp.Compare(b.window, a.window) }) {
 		for _, target := range targets {
+			name := fmt.Sprintf("%v/%s", c, target)
+			measure := func(t *testing.T) { l.measure(t, target, c, l.resultDir(target, c)) }
+			if c.fault.isHerd() { // it takes all the CPU time that it can get, so it runs alone
+				all.Wait()
+				t.Run(name, measure)
+				continue
+			}
 			running <- struct{}{}
 			all.Go(func() {
 				defer func() { <-running }()
-				t.Run(fmt.Sprintf("%v/%s", c, target), func(t *testing.T) { l.measure(t, target, c, l.resultDir(target, c)) })
+				t.Run(name, measure)
 			})
 		}
 	}

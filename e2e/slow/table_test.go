@@ -33,6 +33,9 @@ func (r row) worse() []string {
 		{"disconnects", len(r.ours.Disconnected)-len(r.excused()) > len(r.zk.Disconnected)+disconnectMargin},
 		{"expired", len(r.ours.Expired) > len(r.zk.Expired)},
 		{"new sessions", r.ours.NewSessions < r.zk.NewSessions},
+		{"wait for a session", r.ours.NewSessions == r.zk.NewSessions && isLonger(r.ours.LongestWait, r.zk.LongestWait)},
+		{"served", r.ours.Served < r.zk.Served},
+		{"wait until served", r.ours.Served == r.zk.Served && isLonger(r.ours.ServedAfter, r.zk.ServedAfter)},
 		{"exits", r.ours.Exits > r.zk.Exits},
 	} {
 		if c.worse {
@@ -41,6 +44,8 @@ func (r row) worse() []string {
 	}
 	return columns
 }
+
+func isLonger(ours, zk time.Duration) bool { return ours > zk*(100+waitMarginPercent)/100+waitMargin }
 
 func (r row) complete() bool { return r.ours != nil && r.zk != nil }
 
@@ -58,13 +63,18 @@ func (r row) verdict() string {
 
 func (r *result) columns() []string {
 	if r == nil {
-		return slices.Repeat([]string{"-"}, 5)
+		return slices.Repeat([]string{"-"}, 6)
 	}
-	sessions := fmt.Sprint(r.NewSessions)
-	if r.NewSessions > 0 {
-		sessions += fmt.Sprintf(" (%.1f s)", r.LongestWait.Seconds())
+	timed := func(n int, wait time.Duration) string {
+		if n == 0 {
+			return "0"
+		}
+		return fmt.Sprintf("%d (%.1f s)", n, wait.Seconds())
 	}
-	return []string{fmt.Sprint(r.Writes), fmt.Sprint(len(r.Disconnected)), fmt.Sprint(len(r.Expired)), sessions, fmt.Sprint(r.Exits)}
+	return []string{
+		fmt.Sprint(r.Writes), fmt.Sprint(len(r.Disconnected)), fmt.Sprint(len(r.Expired)),
+		timed(r.NewSessions, r.LongestWait), timed(r.Served, r.ServedAfter), fmt.Sprint(r.Exits),
+	}
 }
 
 // markdown returns the table with its notes.
@@ -72,8 +82,8 @@ func markdown(rows []row) string {
 	var table, notes strings.Builder
 	var versions []string
 	table.WriteString("Each column is Gopherwood / ZooKeeper.\n\n" +
-		"| Cell | Window | Writes | Disconnects | Expired | New sessions (longest wait) | Exits | Verdict |\n" +
-		"|---|---|---|---|---|---|---|---|\n")
+		"| Cell | Window | Writes | Disconnects | Expired | New sessions (longest wait) | Served | Exits | Verdict |\n" +
+		"|---|---|---|---|---|---|---|---|---|\n")
 	for _, r := range rows {
 		fmt.Fprintf(&table, "| %v | %.0f s |", r.cell, r.cell.window.Seconds())
 		zk := r.zk.columns()
@@ -90,8 +100,8 @@ func markdown(rows []row) string {
 			fmt.Fprintf(&notes, "- %v (%s): %s\n", r.cell, strings.Join(r.excused(), ", "), r.required.reason)
 		}
 	}
-	fmt.Fprintf(&table, "\nNoise margins: %d%% plus %d writes; %d disconnect; none for the other columns. Waits are not judged.\n",
-		writeMarginPercent, writeMargin, disconnectMargin)
+	fmt.Fprintf(&table, "\nNoise margins: %d%% plus %d writes; %d disconnect; %d%% plus %v of a wait; none otherwise.\n",
+		writeMarginPercent, writeMargin, disconnectMargin, waitMarginPercent, waitMargin)
 	fmt.Fprintf(&table, "\nMeasured: %s.\n", strings.Join(versions, "; "))
 	if notes.Len() > 0 {
 		fmt.Fprintf(&table, "\nDisconnects that are required so that a lock never has two holders:\n\n%s", &notes)
@@ -117,6 +127,10 @@ func TestVerdict(t *testing.T) {
 		}},
 		{"**worse: expired**", func(r *row) { r.ours.Expired = []string{"idle"} }},
 		{"**worse: new sessions, exits**", func(r *row) { r.ours.NewSessions, r.ours.Exits = 2, 1 }},
+		{"ok", func(r *row) { r.ours.LongestWait, r.zk.LongestWait = 4*time.Second, 2*time.Second }},
+		{"**worse: wait for a session**", func(r *row) { r.ours.LongestWait, r.zk.LongestWait = 5*time.Second, 2*time.Second }},
+		{"**worse: served**", func(r *row) { r.ours.Served, r.zk.Served = 799, 800 }},
+		{"**worse: wait until served**", func(r *row) { r.ours.ServedAfter = time.Minute }},
 		{"not compared", func(r *row) { r.zk = nil }},
 	} {
 		r := row{ours: new(zk), zk: new(zk), required: required{clients: []string{"idle"}}}
@@ -137,9 +151,10 @@ func TestCount(t *testing.T) {
 		{newClientsAt + time.Second, "new-leader", "connected"},
 		{newClientsAt + 2*time.Second, "new-leader", "disconnected"},
 		{newClientsAt + 3*time.Second, "new-leader", "connected"},
+		{5 * time.Second, "herd-leader", "served"},
 		{time.Hour, "writer-leader", "wrote"},
 	}, time.Minute)
-	if want := []string{"1", "2", "1", "1 (1.0 s)", "0"}; !slices.Equal(got.columns(), want) {
+	if want := []string{"1", "2", "1", "1 (1.0 s)", "1 (5.0 s)", "0"}; !slices.Equal(got.columns(), want) {
 		t.Errorf("counted %q, want %q", got.columns(), want)
 	}
 }

@@ -1,8 +1,8 @@
 # The long tests, at full size. make qualify runs all of them in parts, and some at a smaller size.
 
 .PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-ops sim-migration sim-ark sim-ark-fixed \
-	sim-ark-elastic planted fuzz fuzz-keep faults differential chaos slow huge-trees upgrade configs upstream \
-	systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-scaling ark-files \
+	sim-ark-elastic planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
+	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-scaling ark-files \
 	python-integration split-brain ledger-kills ledger-sizes ledger-build
 
 FIRST_SEED := $(or $(START),$(shell date +%s))
@@ -62,6 +62,10 @@ differential: $(JAVA)/classes.stamp ## compare the responses to random scripts w
 chaos: ## half an hour of failing networks, processes and disks under clients whose histories are judged; CHAOS_SECONDS, CHAOS_SEED (needs root)
 	GOPHERWOOD_CHAOS_SECONDS=$(or $(CHAOS_SECONDS),1800) GOPHERWOOD_CHAOS_SEED=$(or $(CHAOS_SEED),$(shell date +%s)) \
 		$(call e2e_test,4h,./e2e/chaos)
+
+chaos-partial: ## fail each port, direction, connection and packet size of each kind of server (needs root); CASES=regexp, PARALLEL
+	GOPHERWOOD_CHAOS_CASES='$(or $(value CASES),.)' GOPHERWOOD_CHAOS_PARALLEL='$(PARALLEL)' \
+		$(call e2e_test,3h,./e2e/chaos,TestPartial)
 
 slow: $(JAVA)/lib.stamp ## compare with ZooKeeper on slow disks and slow links (needs root); CELLS=regexp, ONLY=gopherwood reuses ZooKeeper's saved results, PARALLEL
 	GOPHERWOOD_SLOW_CELLS='$(value CELLS)' GOPHERWOOD_SLOW_TARGET='$(ONLY)' GOPHERWOOD_SLOW_PARALLEL='$(PARALLEL)' \

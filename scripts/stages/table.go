@@ -152,8 +152,13 @@ func faults() []stage {
 		times(2, stage{name: "chaos", minutes: 11, seeds: 1, needs: sandbox,
 			run: "make chaos CHAOS_SECONDS=600 CHAOS_SEED=$START"}),
 		[]stage{
-			{name: "slow-disks", minutes: 9, run: "make slow CELLS='^s'", needs: sandbox}, // sync and stall
-			{name: "slow-links", minutes: 4, run: "make slow CELLS='^[^s]'", needs: sandbox},
+			{name: "chaos-partial-leader", minutes: 4, run: "make chaos-partial CASES=^leader", needs: sandbox},
+			{name: "chaos-partial-follower", minutes: 4, run: "make chaos-partial CASES=^follower", needs: sandbox},
+			{name: "chaos-partial-observer", minutes: 4, run: "make chaos-partial CASES=^observer", needs: sandbox},
+			{name: "slow-disks", minutes: 9, run: "make slow CELLS='^(sync|stall)'", needs: sandbox},
+			{name: "slow-links", minutes: 4, run: "make slow CELLS='^(rtt|narrow)'", needs: sandbox},
+			{name: "slow-outages", minutes: 3, run: "make slow CELLS='^(outage|sidecar|mtu)'", needs: sandbox},
+			{name: "slow-herds", minutes: 5, run: "make slow CELLS=^herd", needs: sandbox},
 			{name: "huge-trees", minutes: 2, run: "make huge-trees CHILDREN=1000000"},
 			{name: "ledger-kills", minutes: 5, run: "make ledger-kills"},
 			{name: "ledger-sizes", minutes: 2, run: "make ledger-sizes MEGABYTES=500"},
