@@ -11,6 +11,8 @@ const (
 	reserveShare = 8
 	// bufferShare: Plan.Buffer is that fraction of the reserve.
 	bufferShare = 16
+	// socketShare: Plan.Sockets is that fraction of what the Go runtime leaves.
+	socketShare = 4
 
 	// rereadEvery is how often the limit is read again, as it can change while the process runs.
 	rereadEvery = 2 * time.Second

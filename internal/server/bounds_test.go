@@ -249,7 +249,7 @@ func TestClientThatNeverReads(t *testing.T) {
 		}
 	}
 	c.must(zk.OpPing, nil)
-	if n := s.outTotal.Load(); n != 0 {
+	if n := s.replies.total.Load(); n != 0 {
 		t.Errorf("%d bytes are still counted", n)
 	}
 }
@@ -276,29 +276,9 @@ func TestReaderThatReadsSlowly(t *testing.T) {
 		if got, _, _ := getReply(h, d); h.Xid != i || got != data {
 			t.Fatalf("reply %d: xid %d, %d bytes", i, h.Xid, len(got))
 		}
-		if total := s.outTotal.Load(); total > outHigh+2*int64(len(data)) {
+		if total := s.Load().OutBytes; total > outHigh+2*len(data) {
 			t.Fatalf("%d bytes wait", total)
 		}
-	}
-}
-
-// TestTotalBound: what waits for all clients together is bounded; who exceeds it is closed.
-func TestTotalBound(t *testing.T) {
-	e := newEnsemble(t, 1, func(c *Config) { c.MaxOutTotal = 200 << 10 })
-	setup := e.client(0)
-	setup.create("/big", strings.Repeat("d", 150<<10), zk.ModePersistent)
-	first := newClient(t, e.pipe(0))
-	first.connect()
-	first.send(zk.OpGetData, &wire.GetDataRequest{Path: "/big"})
-	for e.members[0].server.outTotal.Load() == 0 {
-		setup.must(zk.OpPing, nil)
-	}
-	second := newClient(t, e.pipe(0))
-	second.connect()
-	second.send(zk.OpGetData, &wire.GetDataRequest{Path: "/big"})
-	second.ended()
-	if h, _ := first.reply(); h.Err != zk.OK {
-		t.Error(h.Err)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"time"
 
-	"gopherwood/internal/planted"
 	"gopherwood/internal/server/metrics"
 	"gopherwood/internal/wire"
 	"gopherwood/replica"
@@ -22,8 +21,11 @@ func (c *conn) burst() (want int, err error) {
 	want, err = r.all()
 	r.release()
 	if r.received > 0 {
-		r.account()
-		c.flushWait()
+		if backlog := r.account(); backlog > c.srv.cfg.MaxOutBytes && err == nil {
+			err = r.drain() // replies to writes pile up too
+		} else {
+			c.flushWait()
+		}
 		if c.srv.rt == nil {
 			c.srv.stint.Piece()
 		}
@@ -138,80 +140,6 @@ func (r *run) request(frame []byte) error {
 	return nil
 }
 
-// read executes a read, or queues it behind what the session has under way.
-func (r *run) read(h *wire.RequestHeader, body []byte) error {
-	c := r.c
-	if !r.held {
-		if c.readLong && h.Type != zk.OpPing {
-			c.srv.memory.replies.await(longReply) // if there is no room even then, settleLocked decides
-		}
-		c.mu.Lock()
-		alive := c.waitLocked(waitRoom)
-		if alive && c.longReads && c.queue.reads >= maxLongReads {
-			alive = c.waitLocked(waitAlone)
-		}
-		if alive && h.Type == zk.OpPing && c.mayPingOvertakeLocked(r.startNs) {
-			c.answerPingLocked(h)
-			c.mu.Unlock()
-			return nil
-		}
-		if alive && c.queue.head != nil && !planted.ReadOvertakes.On() {
-			q := c.srv.newRequest(c, classRead, h, r.startNs)
-			q.auth, q.body = c.auth, append(q.body, body...)
-			c.pushLocked(q)
-			c.mu.Unlock()
-			return nil
-		}
-		c.mu.Unlock()
-		if !alive {
-			return errEnded
-		}
-		r.hold() // only this goroutine adds to the queue, so it is still empty
-	}
-	out := c.outLocked()
-	before := len(out.b)
-	out.b = c.execute(out.b, h.Type, c.xids.of(h), body, c.auth)
-	r.size.Add(int64(len(out.b) - before))
-	if c.looked > 0 {
-		path, _ := requestPath(h.Type, body)
-		r.seen.Add(&c.srv.stats.Read, path, c.looked)
-		c.looked = 0
-	}
-	c.longReads = c.wasLong(len(out.b) - before)
-	c.readLong = c.longReads
-	c.note(h.Type, h.Xid, r.startNs, 0)
-	r.ops.read()
-	r.lastOp, r.lastXid, r.lastBody = h.Type, h.Xid, body
-	r.reads++
-	r.left--
-	dead, high := c.dead, c.backlogLocked() > outHigh
-	if c.closing {
-		c.stop = true
-	}
-	if dead || high || r.left == 0 || c.longReads {
-		r.release()
-	}
-	if dead {
-		return errEnded
-	}
-	if high {
-		return r.drain()
-	}
-	return nil
-}
-
-// drain waits until the client has taken most of what is there for it.
-func (r *run) drain() error {
-	c := r.c
-	c.flushWait()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if !c.waitLocked(waitSent) {
-		return errEnded
-	}
-	return nil
-}
-
 // hold takes the tree's read lock and the connection's mu, in this order.
 func (r *run) hold() {
 	r.c.srv.treeMu.RLock()
@@ -230,8 +158,8 @@ func (r *run) release() {
 	r.held = false
 }
 
-// account adds the burst to the counters.
-func (r *run) account() {
+// account adds the burst to the counters, and returns the bytes of replies that wait for the client.
+func (r *run) account() (backlog int) {
 	s := r.c.srv
 	lat := time.Duration(s.now() - r.startNs)
 	s.stats.Received.Add(int64(r.received))
@@ -252,7 +180,9 @@ func (r *run) account() {
 		r.c.stats.maxLatNs = max(r.c.stats.maxLatNs, int64(lat))
 		r.c.stats.sumLatNs += int64(lat) * int64(r.reads)
 	}
+	backlog = r.c.backlogLocked() - r.c.eventBytes - r.c.newEventBytes
 	r.c.mu.Unlock()
+	return backlog
 }
 
 // enqueue puts a request that somebody else will answer into the queue, when there is room for it.
@@ -268,7 +198,7 @@ func (r *run) enqueue(h *wire.RequestHeader, q *request, size int) (taken bool, 
 		r.decided(h, zk.ErrThrottledOp, moreReplies)
 	default:
 		if err = c.srv.large.take(q, size); err == nil {
-			err = r.push(q)
+			err = r.push(q, size)
 		}
 		if err == nil {
 			return true, nil
@@ -280,7 +210,7 @@ func (r *run) enqueue(h *wire.RequestHeader, q *request, size int) (taken bool, 
 	return false, err
 }
 
-func (r *run) push(q *request) error {
+func (r *run) push(q *request, size int) error {
 	c := r.c
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -294,6 +224,9 @@ func (r *run) push(q *request) error {
 		return errEnded
 	}
 	c.pushLocked(q)
+	if q.class == classWrite {
+		c.queue.longestWrite = max(c.queue.longestWrite, size)
+	}
 	c.srv.outstanding.Add(1)
 	return nil
 }
@@ -378,21 +311,6 @@ func looksAtTree(op zk.OpCode) bool {
 		return true
 	}
 	return false
-}
-
-// barrierRead is a read that waits like a sync: it shows everything that was acknowledged to anybody before it was
-// sent.
-func (r *run) barrierRead(h *wire.RequestHeader, body []byte) error {
-	q := r.c.srv.newRequest(r.c, classSync, h, r.startNs)
-	q.auth, q.body = r.c.auth, append(q.body, body...)
-	if planted.BarrierReadNotAwaited.On() {
-		return r.read(h, body)
-	}
-	if taken, err := r.enqueue(h, q, len(body)); !taken {
-		return err
-	}
-	r.c.srv.migration.reach(r.c.session, q)
-	return nil
 }
 
 // auth adds an identity to the connection, at once: requests that were sent later have it, those before do not.

@@ -29,7 +29,6 @@ type conn struct {
 	nc       net.Conn
 	guard    *guard // nil: no TLS
 	onRead   func(uintptr) bool
-	onWrite  func(uintptr) bool
 	remote   netip.AddrPort // invalid for a connection that is no socket
 	handle   watch.Handle   // and slot in Server.conns
 	acceptNs int64
@@ -55,23 +54,19 @@ type conn struct {
 	sasl                *sasl.Exchange // nil before the client's first token
 	admitted            bool           // it has proved what Security.Enforce asks for
 
-	// owned by the writer (out.go)
-	wbuf []byte
-	wn   int
-	werr error
+	sender sender // owned by the writer (out.go)
 
 	// set in the handshake, constant after it
 	takesReadOnly bool // its client is content with reading
 	readOnly      bool // the server has no majority: reads alone
 	bornReadOnly  bool // and its session is known here only
 
-	readLong bool // the reader's own copy of longReads
-
 	xids    xids
 	dialect dialect // written by the reader before it executes or queues a request
 
 	// atomic
 	heard   atomic.Bool  // since the last report to the leader
+	blocked atomic.Bool  // the writer waits for room in the socket
 	movedNs atomic.Int64 // now() when another server took the session over; 0: none did
 
 	lease lease
@@ -89,14 +84,15 @@ type conn struct {
 	reason         string // why it was killed; "" if it was not
 	writing        bool   // somebody has the role of the writer
 	out            *outBuffer
-	inflight       int // bytes that the writer has taken
-	newEventBytes  int // events in out
-	eventBytes     int // events in what the writer has taken
-	counted        int // part of Server.outTotal
+	taken          *outBuffer // by the writer
+	newEventBytes  int        // events in out
+	eventBytes     int        // events in what the writer has taken
+	counted        int        // part of replyMemory.total
 	queue          queue
-	pieces         int     // of the write that it proposes, under way
-	longReads      bool    // the reply to its last read was long
-	steps          int     // nodes that the read being executed has visited without returning them
+	pieces         int  // of the write that it proposes, under way
+	longReads      bool // the reply to its last read was long
+	reading        reading
+	pollDue        bool    // the reader is to look for pings
 	looked         int     // bytes that its last read has seen of a node, as ZooKeeper counts them; 0: already counted
 	auth           []zk.ID // immutable slice, replaced when it grows
 	session        int64   // 0 before the session is there
@@ -129,17 +125,18 @@ const (
 type waitFor uint8
 
 const (
-	waitNothing waitFor = iota
-	waitSession         // state is open, or the last reply of a failed handshake is appended
-	waitRoom            // the queue has room again
-	waitTurn            // a turnstile lets it in
-	waitEnded           // the connection that it takes its session from has ended
-	waitNoSync          // no sync is in the queue
-	waitAlone           // nothing is in the queue
-	waitSent            // the backlog is small again
-	waitPiece           // one more piece of its write may be under way
-	waitEnd             // the last reply is sent
-	waitIdle            // everything is answered and sent
+	waitNothing     waitFor = iota
+	waitSession             // state is open, or the last reply of a failed handshake is appended
+	waitRoom                // the queue has room again
+	waitTurn                // a turnstile lets it in
+	waitEnded               // the connection that it takes its session from has ended
+	waitNoSync              // no sync is in the queue
+	waitAlone               // nothing is in the queue
+	waitAloneOrPoll         // that, or pollDue
+	waitSent                // the backlog is small again
+	waitPiece               // one more piece of its write may be under way
+	waitEnd                 // the last reply is sent
+	waitIdle                // everything is answered and sent
 )
 
 // connStats are what cons shows of a connection.
@@ -158,14 +155,15 @@ type connStats struct {
 
 func (s *Server) newConn(nc net.Conn, g *guard) *conn {
 	c := &conn{srv: s, nc: nc, guard: g, stream: nc, acceptNs: s.now(), handshakeLimit: s.cfg.HandshakeTimeout}
-	c.cond.L = &c.mu
+	c.cond.L, c.sender.c = &c.mu, c
 	c.random = uint64(c.acceptNs)<<1 | 1
 	if s.top == nil {
 		c.untilSample = math.MaxInt
 	}
 	if sc, ok := nc.(syscall.Conn); ok {
 		if raw, err := sc.SyscallConn(); err == nil {
-			c.raw, c.onRead, c.onWrite = raw, c.readReady, c.writeReady
+			c.raw, c.onRead = raw, c.readReady
+			c.sender.raw, c.sender.onWrite = raw, c.sender.writeReady
 		}
 	}
 	ip := "127.0.0.1"
@@ -270,8 +268,10 @@ func (c *conn) holdsLocked(w waitFor) bool {
 		return c.queue.syncs == 0
 	case waitAlone:
 		return c.queue.len == 0
+	case waitAloneOrPoll:
+		return c.queue.len == 0 || c.pollDue
 	case waitSent:
-		return !c.writing || c.backlogLocked() <= outHigh
+		return !c.writing || !c.srv.replies.exceedsShare(c.backlogLocked())
 	case waitPiece:
 		return c.pieces < maxPieces
 	case waitEnd:
@@ -398,9 +398,7 @@ func (c *conn) teardown() {
 	c.followers = nil
 	c.srv.inTotal.Add(-int64(c.queue.bytes))
 	c.queue = queue{}
-	c.out, c.lease.held = nil, nil
-	c.srv.outTotal.Add(-int64(c.counted))
-	c.counted = 0
+	c.dropOutputLocked()
 	c.mu.Unlock()
 	for _, f := range followers {
 		f.mu.Lock()

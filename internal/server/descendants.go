@@ -2,6 +2,7 @@ package server
 
 import (
 	"math"
+	"strings"
 
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
@@ -37,15 +38,16 @@ func (r *run) readCount(h *wire.RequestHeader, body []byte) (answered bool, err 
 			return true, errEnded
 		}
 	}
-	c.precounted = new(int32(min(c.countBelow(path), math.MaxInt32)))
+	body, path = r.detach(body), strings.Clone(path)
+	c.precounted = new(int32(min(c.countBelow(path, c.whileWaiting()), math.MaxInt32)))
 	defer func() { c.precounted = nil }()
 	return true, r.read(h, body)
 }
 
 // countBelow counts the nodes below path, whatever their ACLs. The caller holds no lock.
-func (c *conn) countBelow(path string) (n int64) {
+func (c *conn) countBelow(path string, stay func() bool) (n int64) {
 	q := tree.PageRequest{Path: path, Auth: []zk.ID{{Scheme: schemeSuper}}, From: tree.FirstPage(), Steps: maxPageSteps, Usage: true}
-	for more := true; more && !c.isDead(); {
+	for more := true; more && stay() && c.srv.gates.work.enter(stay); {
 		var large []string
 		c.srv.Read(func(t *tree.Tree) {
 			page, _ := tree.ListingsOf(t).Page(q, func(child *tree.PageChild) bool { // a node that is gone has none
@@ -56,9 +58,9 @@ func (c *conn) countBelow(path string) (n int64) {
 			})
 			more, q.From = page.More, page.Next
 		})
-		c.heard.Store(true) // its pings are not read meanwhile
+		c.srv.gates.work.leave()
 		for _, name := range large {
-			n += c.countBelow(zk.Join(path, name))
+			n += c.countBelow(zk.Join(path, name), stay)
 		}
 	}
 	return n
@@ -71,6 +73,6 @@ func (c *conn) descendants(path string, auth []zk.ID) (n int32, code zk.Code) {
 		return *c.precounted, code
 	}
 	n, code = c.srv.tree.AllChildrenNumber(path, auth)
-	c.steps += int(n)
+	c.reading.steps += int(n)
 	return n, code
 }

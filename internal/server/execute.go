@@ -1,31 +1,65 @@
 package server
 
 import (
+	"encoding/binary"
+
+	"gopherwood/internal/state/tree"
 	"gopherwood/internal/state/watch"
 	"gopherwood/internal/wire"
 	"gopherwood/zk"
 )
 
+// reading is the state of the read that a connection is executing.
+type reading struct {
+	mode    readMode
+	steps   int // nodes that it has visited without returning them
+	counted int // members of a multiRead that are in the metrics, also from an attempt that was too costly
+}
+
 // execute appends the reply to a read. The caller holds the tree's lock, for reading or writing, and the connection's
 // mu. Because the reply is appended, and the watch left, before the lock is let go, an event is never queued before the
 // reply that left its watch, nor after a read that shows what it tells of.
-func (c *conn) execute(b []byte, op zk.OpCode, xid int64, body []byte, auth []zk.ID) []byte {
-	zxid, code := c.srv.tree.LastZxid(), zk.OK
-	if op == zk.OpSetWatches || op == zk.OpSetWatches2 { // what was missed comes before the reply
+//
+// It returns the size of the reply, and false if the mode did not allow the read.
+func (c *conn) execute(op zk.OpCode, xid int64, body []byte, auth []zk.ID, mode readMode) (size int, done bool) {
+	if mode == readIfCheap && len(body) >= longReply {
+		return 0, false
+	}
+	out, zxid, code := c.outLocked(), c.srv.tree.LastZxid(), zk.OK
+	b, before, splices := out.b, out.size(), len(out.splices)
+	c.reading.mode, c.reading.steps = mode, 0
+	if isSetWatches(op) { // what was missed comes before the reply
 		b, code = c.setWatches(b, op, body)
-		return endFrame(c.xids.beginReply(b, xid, zxid, code))
+		out.b = endFrame(c.xids.beginReply(b, xid, zxid, code))
+		c.longReads = out.size()-before >= longReply || len(body) >= longReply
+		return out.size() - before, true
 	}
 	b, mark := c.xids.beginReply(b, xid, zxid, zk.OK)
-	b, code = c.result(b, op, body, auth)
-	if len(b)-mark > c.srv.cfg.MaxReplyBytes {
-		c.killLocked("it requested a reply that is too large")
-		return b[:mark]
+	out.b, code = c.result(b, op, body, auth)
+	if size = out.size() - before; code == zk.OK && size <= c.srv.cfg.MaxReplyBytes {
+		binary.BigEndian.PutUint32(out.b[mark:], uint32(size-wire.FrameHeaderSize))
+	} else {
+		out.b = out.b[:mark]
+		c.srv.replies.release(out.cut(splices))
+		switch code {
+		case codeCostly:
+			if mark == 0 { // a client that waits holds no buffer
+				c.out = nil
+				c.srv.freeOut(out)
+			}
+			return 0, false
+		case zk.OK:
+			c.killLocked("it requested a reply that is too large")
+		default:
+			out.b = endFrame(c.xids.beginReply(out.b, xid, zxid, code))
+		}
+		size = out.size() - before
 	}
-	if code != zk.OK {
-		return endFrame(c.xids.beginReply(b[:mark], xid, zxid, code))
-	}
-	return endFrame(b, mark)
+	c.longReads, c.reading.counted = c.reading.steps >= costlySteps || size >= longReply, 0
+	return size, true
 }
+
+func isSetWatches(op zk.OpCode) bool { return op == zk.OpSetWatches || op == zk.OpSetWatches2 }
 
 // result appends a read's record, or says why there is none.
 func (c *conn) result(b []byte, op zk.OpCode, body []byte, auth []zk.ID) ([]byte, zk.Code) {
@@ -75,10 +109,19 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 	case zk.OpGetData:
 		var data []byte
 		var stat zk.Stat
-		if data, stat, code = t.Get(path, auth); code == zk.OK {
-			b = wire.AppendStat(wire.AppendBuffer(b, data), &stat)
-			c.looked = statBytes + len(data)
+		if data, stat, code = t.Get(path, auth); code != zk.OK {
+			return b, code
 		}
+		if !tree.IsStable(data) {
+			b = wire.AppendBuffer(b, data)
+		} else if s := c.srv.replies.value(path, data, c.reading.mode); s != nil {
+			b = wire.AppendInt32(b, int32(len(data)))
+			c.out.insert(len(b), s)
+		} else {
+			return b, codeCostly
+		}
+		b = wire.AppendStat(b, &stat)
+		c.looked = statBytes + len(data)
 	case zk.OpExists:
 		var stat zk.Stat
 		if stat, code = t.Exists(path, auth); code == zk.OK {
@@ -90,7 +133,7 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 	default:
 		kind = watch.Child
 		var stat zk.Stat
-		if b, stat, code = c.children(b, path, auth); code == zk.OK && op == zk.OpGetChildren2 {
+		if b, stat, code = c.children(b, path, wire.ListAll, auth); code == zk.OK && op == zk.OpGetChildren2 {
 			b = wire.AppendStat(b, &stat)
 		}
 	}
@@ -98,30 +141,6 @@ func (c *conn) look(b []byte, op zk.OpCode, path string, leave bool, auth []zk.I
 		c.leave(path, kind)
 	}
 	return b, code
-}
-
-// children appends the vector of a node's children. One that is too long ends the connection.
-func (c *conn) children(b []byte, path string, auth []zk.ID) ([]byte, zk.Stat, zk.Code) {
-	if stat, exceeds := c.srv.overflows.exceeds(c.srv.tree, path, auth, c.srv.cfg.MaxReplyBytes); exceeds {
-		return b, stat, c.refuseListing(path, stat)
-	}
-	b, mark := wire.BeginVector(b)
-	n := 0
-	seen := statBytes
-	stat, code := c.srv.tree.Children(path, auth, func(name []byte) bool {
-		seen += len(name)
-		b = wire.AppendStringBytes(b, name)
-		n++
-		return len(b)-mark <= c.srv.cfg.MaxReplyBytes
-	})
-	if len(b)-mark > c.srv.cfg.MaxReplyBytes {
-		return b[:mark], stat, c.refuseListing(path, stat)
-	}
-	wire.EndVector(b, mark, n)
-	if code == zk.OK {
-		c.looked = seen
-	}
-	return b, stat, code
 }
 
 // ask executes the reads that have a path and nothing else.
@@ -139,12 +158,18 @@ func (c *conn) ask(b []byte, op zk.OpCode, path string, auth []zk.ID) ([]byte, z
 		return wire.AppendInt32(b, n), code
 	}
 	b, mark := wire.BeginVector(b)
-	n := 0
+	n, limit := 0, c.srv.cfg.MaxReplyBytes
+	if c.reading.mode == readIfCheap {
+		limit = longReply
+	}
 	t.Ephemerals(c.session, path, func(p string) bool {
 		b = wire.AppendString(b, p)
 		n++
-		return len(b)-mark <= c.srv.cfg.MaxReplyBytes
+		return len(b)-mark <= limit
 	})
+	if c.reading.mode == readIfCheap && len(b)-mark > limit {
+		return b, codeCostly
+	}
 	wire.EndVector(b, mark, n)
 	return b, zk.OK
 }
@@ -157,17 +182,29 @@ func (c *conn) multiRead(b []byte, d *wire.Decoder, auth []zk.ID) ([]byte, zk.Co
 	if d.Err() != nil {
 		return b, c.malformedLocked(zk.OpMultiRead, d.Err())
 	}
-	start := len(b)
+	start, shared := len(b), c.out.shared
 	for i := range r.Ops {
 		o := &r.Ops[i]
 		if !o.IsRead() {
 			return b, c.malformedLocked(zk.OpMultiRead, errReadsOnly)
 		}
-		if c.steps > maxMultiReadSteps {
+		if c.reading.steps > maxMultiReadSteps {
 			c.killLocked("its multiRead filters too many children")
 			return b, zk.OK
 		}
-		if b = c.readMember(b, o, auth); len(b)-start > c.srv.cfg.MaxReplyBytes || c.dead {
+		if c.reading.mode == readIfCheap && (len(b)-start >= longReply || c.reading.steps >= maxPageSteps) {
+			return b, codeCostly
+		}
+		var code zk.Code
+		if b, code = c.readMember(b, o, auth); code == codeCostly {
+			return b, code
+		}
+		if code == zk.OK && i >= c.reading.counted {
+			c.countLooked([]byte(o.Path))
+			c.reading.counted = i + 1
+		}
+		c.looked = 0
+		if len(b)-start+c.out.shared-shared > c.srv.cfg.MaxReplyBytes || c.dead {
 			return b, zk.OK
 		}
 	}

@@ -20,6 +20,7 @@ type inbox struct {
 	buf      []byte      // nil while the connection is idle
 	pooled   *readBuffer // where buf comes from; nil if it was made for a long frame
 	pos, end int
+	limited  bool // limitReceiveBuffer was called
 }
 
 func (in *inbox) bytes() []byte { return in.buf[in.pos:in.end] }
@@ -93,6 +94,9 @@ func (c *conn) fill(want int) error {
 	}
 	if n > 0 {
 		in.end += n
+		if in.end >= readBufferBytes && !in.limited && c.srv.memory.buffers.Load() != 0 {
+			c.limitReceiveBuffer()
+		}
 		c.srv.stats.RecvBytes.Add(int64(n))
 		return nil
 	}
@@ -100,6 +104,19 @@ func (c *conn) fill(want int) error {
 		err = io.EOF
 	}
 	return err
+}
+
+// limitReceiveBuffer is for a client that sends much under a memory limit. The kernel would grow its buffer to megabytes,
+// which fill up when the client is pushed back. Only a long link needs that much.
+func (c *conn) limitReceiveBuffer() {
+	c.in.limited = true
+	if raw := c.sender.raw; raw != nil {
+		_ = raw.Control(func(fd uintptr) { // the next read reports a closed socket
+			if sock.FlowOf(fd).RoundTrip < longLink {
+				sock.LimitReceived(fd, max(c.srv.replies.socketShare(), minReceiveBytes))
+			}
+		})
+	}
 }
 
 // readStream is fill's read where there is no descriptor to wait on. An empty inbox takes a buffer only when the

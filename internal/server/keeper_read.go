@@ -26,34 +26,21 @@ func (c *conn) keeperRead(b []byte, op zk.OpCode, d *wire.Decoder, auth []zk.ID)
 }
 
 func (c *conn) filteredList(b []byte, path string, filter wire.ListFilter, leave bool, auth []zk.ID) ([]byte, zk.Code) {
-	if filter == wire.ListAll {
-		return c.look(b, zk.OpGetChildren2, path, leave, auth)
-	}
 	if path == "" {
 		path = zk.Root
 	}
-	b, mark := wire.BeginVector(b)
-	n, seen := 0, statBytes
-	stat, code := tree.ChildrenOfKind(c.srv.tree, path, filter == wire.ListEphemeral, auth, func(name []byte) bool {
-		b, n, seen = wire.AppendStringBytes(b, name), n+1, seen+len(name)
-		return len(b)-mark <= c.srv.cfg.MaxReplyBytes
-	})
+	b, stat, code := c.children(b, path, filter, auth)
 	if code != zk.OK {
 		return b, code
 	}
-	if len(b)-mark > c.srv.cfg.MaxReplyBytes {
-		return b[:mark], c.refuseListing(path, stat)
-	}
-	wire.EndVector(b, mark, n)
-	c.steps += int(stat.NumChildren) - n
-	if c.looked = seen; leave {
+	if leave {
 		c.leave(path, watch.Child)
 	}
 	return wire.AppendStat(b, &stat), zk.OK
 }
 
 // readMember appends the result of one member of a multiRead.
-func (c *conn) readMember(b []byte, o *wire.Op, auth []zk.ID) []byte {
+func (c *conn) readMember(b []byte, o *wire.Op, auth []zk.ID) ([]byte, zk.Code) {
 	mark, h := len(b), wire.MultiHeader{Type: o.Type}
 	if o.Type == zk.OpFilteredList {
 		b, h.Err = c.filteredList(h.Append(b), o.Path, o.Filter, false, auth)
@@ -62,11 +49,10 @@ func (c *conn) readMember(b []byte, o *wire.Op, auth []zk.ID) []byte {
 	}
 	switch {
 	case h.Err == zk.OK:
-		c.countLooked([]byte(o.Path))
-		return b
+		return b, zk.OK
 	case c.dialect == dialectKeeper, o.Type != zk.OpGetData && o.Type != zk.OpGetChildren:
-		return h.Append(b[:mark]) // Keeper keeps the member's type, and sends no body
+		return h.Append(b[:mark]), h.Err // Keeper keeps the member's type, and sends no body
 	}
 	failure := wire.MultiResult{Type: zk.OpError, Err: h.Err}
-	return failure.Append(b[:mark])
+	return failure.Append(b[:mark]), h.Err
 }

@@ -30,8 +30,7 @@ const (
 	// whose events reach it does not read: it is closed. A client's own reads wait at outHigh already.
 	DefaultMaxOutBytes = 4 << 20
 
-	// DefaultMaxOutTotal bounds what waits to be sent on all connections together, counting those with more than
-	// outLarge. The connection that would exceed it is closed.
+	// DefaultMaxOutTotal is the budget for the memory of all unsent output. Beyond it, reads that need much more wait.
 	DefaultMaxOutTotal = 512 << 20
 
 	// DefaultMaxInTotal bounds the requests that all connections together have in memory: long ones that are being
@@ -45,7 +44,7 @@ const (
 	// (zookeeper.nio.sessionlessCnxnTimeout), and to its session unless the session's timeout is longer.
 	DefaultHandshakeTimeout = 10 * time.Second
 
-	// DefaultWriteTimeout bounds the time in which a client has to take writeChunk bytes. It is then closed.
+	// DefaultWriteTimeout is how long a client may take none of its output, unless its session timeout is longer.
 	DefaultWriteTimeout = 30 * time.Second
 
 	// DefaultElectionGrace: when no leader is known for longer than this, new connections are closed at once. Until
@@ -83,15 +82,6 @@ const (
 	maxIdentities    = 64
 	maxIdentityBytes = 16 << 10
 
-	// outHigh: a connection with more than this to send executes no further read until it is sent.
-	outHigh = 256 << 10
-
-	// outLarge: smaller backlogs are not counted in the total.
-	outLarge = 64 << 10
-
-	// writeChunk is how much of a backlog one blocking write takes.
-	writeChunk = 256 << 10
-
 	// headBytes is how much an idle connection of TLS reads before it takes a buffer.
 	headBytes = 8
 
@@ -109,12 +99,6 @@ const (
 	// their table.
 	maxForget = 1024
 
-	// longReply and maxLongReads: reads that wait behind a write are executed by the loop, while everybody else waits.
-	// A client whose last reply was as long as this may have so many in a row there; further ones its reader executes
-	// when the write is answered.
-	longReply    = 64 << 10
-	maxLongReads = 4
-
 	// impatience is the least time after which a client may have given up waiting for its session and gone to another
 	// server.
 	impatience = 100 * time.Millisecond
@@ -126,8 +110,6 @@ const (
 	// pingPollEvery is how often a reader that proposes pieces looks for a ping, and pingPollWait how long it waits for one.
 	pingPollEvery = 250 * time.Millisecond
 	pingPollWait  = 5 * time.Millisecond
-	// maxPingBytes is the size of a ping's frame with a 64-bit xid.
-	maxPingBytes = 16
 
 	// revalidateTries is how often a handshake asks the leader about its session, if there is an election meanwhile.
 	revalidateTries = 2
@@ -179,6 +161,59 @@ const (
 	// logBurst and logInterval: lines of one kind that clients can provoke, per interval; the rest is counted.
 	logBurst    = 10
 	logInterval = time.Second
+)
+
+// Bounds of output and of costly work.
+const (
+	// A connection with more than its share to send executes no further read. The share is from outLow to outHigh.
+	outLow  = 16 << 10
+	outHigh = 256 << 10
+	// outLarge: smaller backlogs are not counted in the total, and are sent without a turn at the gate.
+	outLarge = 64 << 10
+	// writeChunk is how much of a backlog is written in one turn.
+	writeChunk = 256 << 10
+	// maxPendingTLS bounds the encrypted bytes that wait for room in a socket.
+	maxPendingTLS = 2 * outLarge
+
+	// replyBuffers is the budget for output under a memory limit, as a multiple of Memory.buffers.
+	replyBuffers = 2
+	// overrunFactor is the multiple of the budget from which on clients that fall behind their events are closed.
+	overrunFactor = 2
+	// scarceWriteTimeout replaces the write timeout for a client whose unread replies hold memory that is needed.
+	scarceWriteTimeout = 2 * time.Second
+	// replyRetry is how often a goroutine that lacks memory for output tries again.
+	replyRetry = 5 * time.Millisecond
+
+	// longReply: a read is costly if its request, or the part of its reply that is not shared, is so long.
+	longReply = 64 << 10
+	// sharedBytes is the size above which a listing is shared, as a value is.
+	sharedBytes = 32 << 10
+	// maxUnsizedReads is the length of a queue up to which a getData joins it without a look at the znode's size. It
+	// does not apply under a memory limit.
+	maxUnsizedReads = 64
+
+	// The cache holds maxCachedListings, in a listingCacheShare-th of the budget and at most maxListingCacheBytes.
+	maxCachedListings    = 64
+	listingCacheShare    = 4
+	maxListingCacheBytes = 32 << 20
+	// listingSample is how many names a listing's size is estimated from, and maxListingGuess bounds what is allocated
+	// on that estimate.
+	listingSample   = 16
+	maxListingGuess = 16 << 20
+
+	// The kernel may hold maxSocketTotal unsent bytes, or less under a memory limit. They are divided among the
+	// connections, but into at least minSocketShares, of at least minSocketBytes each.
+	maxSocketTotal  = 256 << 20
+	minSocketShares = 64
+	minSocketBytes  = 8 << 10
+	// minReceiveBytes is the smallest receive buffer, and longLink the round trip from which on it is not limited.
+	minReceiveBytes = 64 << 10
+	longLink        = 5 * time.Millisecond
+
+	// waitPollEvery is how often a goroutine that waits for a gate, a write or a full socket attends to its client.
+	waitPollEvery = 500 * time.Millisecond
+	// maxHandshakeWait is how long a TLS handshake may wait for its turn, in addition to its timeout.
+	maxHandshakeWait = time.Minute
 )
 
 // Bounds of session leases.
@@ -273,7 +308,7 @@ const (
 	// viewPatience is how long the server waits for a snapshot that it has abandoned to end.
 	viewPatience = time.Minute
 
-	// bufferPatience is how long long requests and replies wait while none gets a buffer, and bufferRetry how often the first looks.
+	// bufferPatience is how long long requests wait while none gets a buffer, and bufferRetry how often the first looks.
 	bufferPatience = 5 * time.Second
 	bufferRetry    = time.Millisecond
 

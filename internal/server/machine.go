@@ -223,6 +223,7 @@ func (s *Server) applied(c *replica.Command, cmd *tree.Command, res *tree.Result
 		s.replay.ops.Add(int64(len(res.Ops)))
 	}
 	if len(res.Events) > 0 {
+		s.replies.changed(res.Events)
 		s.fire(res.Events)
 	}
 	if s.cfg.Changed != nil {

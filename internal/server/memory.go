@@ -40,7 +40,7 @@ type Memory struct {
 	refused atomic.Int64
 	writing atomic.Int64 // bytes of long writes that are proposed and not yet applied
 
-	requests, replies, writes bufferLine
+	requests, writes bufferLine
 
 	views openViews // guarded by treeMu
 
@@ -97,7 +97,6 @@ func (s MemoryStatus) IsHigh() bool {
 func (m *Memory) init(s *Server) {
 	m.srv, m.views.srv = s, s
 	m.requests.init(s, &s.inTotal, requestCopies)
-	m.replies.init(s, &s.outTotal, 1)
 	m.writes.init(s, &m.writing, writeCopies)
 }
 
@@ -151,7 +150,7 @@ func (m *Memory) tick() {
 	}
 	report, room := leadership.MemoryReport{DataLimit: plan.Data}, int64(0)
 	if plan.Limit != 0 {
-		report.Short = s.cfg.Memory.Live() >= plan.Heap
+		report.Short = s.cfg.Memory.Live()-s.replies.total.Load() >= plan.Heap // replies slow readers, not writers
 		room = max((plan.Heap-m.data.Load())/memoryBufferShare, minMemoryBuffers)
 	}
 	m.buffers.Store(room)

@@ -1,13 +1,8 @@
 package server
 
 import (
-	"cmp"
 	"errors"
 	"os"
-	"syscall"
-	"time"
-
-	"gopherwood/internal/sock"
 )
 
 // How replies and events leave. Whoever has one appends it to the connection's out-buffer under mu. Sending needs the
@@ -15,22 +10,9 @@ import (
 //
 //	the reader     after a run of requests; it may wait for the client to read
 //	a flusher      for what the loop appended in a batch; it never waits
-//	a writer       exists only while a client does not take what a flusher had for it
+//	a writer       takes over from a flusher what is large, needs encryption, or does not fit the socket
 //
 // Every write needs the session's lease. Without it the buffer is held, and the next flush resumes it (lease.go).
-type outBuffer struct {
-	b    []byte
-	sent int // bytes of b
-}
-
-func (p *pools) newOut() *outBuffer { return p.outs.Get().(*outBuffer) }
-
-func (p *pools) freeOut(o *outBuffer) {
-	if cap(o.b) <= pooledBytes {
-		o.b, o.sent = o.b[:0], 0
-		p.outs.Put(o)
-	}
-}
 
 // outLocked is the buffer to append to.
 func (c *conn) outLocked() *outBuffer {
@@ -41,28 +23,52 @@ func (c *conn) outLocked() *outBuffer {
 }
 
 // backlogLocked is how many bytes wait or are being sent.
-func (c *conn) backlogLocked() int {
-	if c.out == nil {
-		return c.inflight
+func (c *conn) backlogLocked() (n int) {
+	if c.out != nil {
+		n = c.out.size()
 	}
-	return c.inflight + len(c.out.b)
+	if c.taken != nil {
+		n += c.taken.size()
+	}
+	return n
 }
 
-// settleLocked counts a large backlog in the server's total, which is bounded. Who appends calls it after a run.
+// ownBytesLocked is the backlog without its shared segments.
+func (c *conn) ownBytesLocked() (n int) {
+	if c.out != nil {
+		n = len(c.out.b)
+	}
+	if c.taken != nil {
+		n += len(c.taken.b)
+	}
+	return n
+}
+
+// settleLocked counts a large backlog in the server's total. Who appends calls it after a run.
 func (c *conn) settleLocked() {
-	n := c.backlogLocked()
+	n := c.ownBytesLocked()
 	if n < outLarge {
 		n = 0
 	}
 	if n == c.counted {
 		return
 	}
-	total := c.srv.outTotal.Add(int64(n - c.counted))
-	grown := n > c.counted
+	c.srv.replies.total.Add(int64(n - c.counted))
 	c.counted = n
-	if room := c.srv.memory.buffers.Load(); grown && (total > c.srv.cfg.MaxOutTotal || room != 0 && total-int64(n) > 3*room) {
-		c.killLocked("too much output is buffered across all clients")
+	if c.newEventBytes > outLarge && c.blocked.Load() && c.srv.replies.isOverrun() { // events cannot be pushed back
+		c.killLocked("it is not reading its watch events, and their memory is needed")
 	}
+}
+
+// dropOutputLocked gives up all unsent output. A writer may still be reading what it has taken.
+func (c *conn) dropOutputLocked() {
+	for _, o := range []*outBuffer{c.out, c.taken} {
+		if o != nil {
+			c.srv.replies.release(o.splices)
+		}
+	}
+	c.out, c.taken, c.lease.held = nil, nil, nil
+	c.settleLocked()
 }
 
 // take makes the caller the writer, with what there is to send; nil: nothing, or another is the writer.
@@ -81,7 +87,7 @@ func (c *conn) take() *outBuffer {
 
 func (c *conn) takeLocked() *outBuffer {
 	o := c.out
-	c.out, c.inflight = nil, len(o.b)
+	c.out, c.taken = nil, o
 	c.eventBytes = c.newEventBytes
 	c.newEventBytes = 0
 	return o
@@ -89,20 +95,23 @@ func (c *conn) takeLocked() *outBuffer {
 
 // wrote says that o was sent: here is the next, or nil, and then the caller is not the writer any more.
 func (c *conn) wrote(o *outBuffer) *outBuffer {
-	c.srv.stats.SentBytes.Add(int64(len(o.b)))
-	c.srv.freeOut(o)
+	c.srv.stats.SentBytes.Add(int64(o.size()))
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.inflight, c.eventBytes, c.lease.starvedNs = 0, 0, 0
+	if c.taken != nil { // otherwise it was dropped
+		c.srv.replies.release(o.splices)
+	}
+	c.srv.freeOut(o)
+	c.taken, c.eventBytes, c.lease.starvedNs = nil, 0, 0
+	if c.counted > 0 {
+		c.settleLocked()
+	}
 	if c.out != nil && !c.dead {
 		next := c.takeLocked()
 		c.wakeLocked() // what is left may be little enough
 		return next
 	}
 	c.writing = false
-	if c.counted > 0 {
-		c.settleLocked()
-	}
 	c.wakeLocked()
 	return nil
 }
@@ -110,11 +119,11 @@ func (c *conn) wrote(o *outBuffer) *outBuffer {
 // flushNow sends what a client takes without waiting for it, and leaves the rest to a writer of its own.
 func (c *conn) flushNow() {
 	for o := c.take(); o != nil; o = c.wrote(o) {
-		if err := c.writeOnce(o); err != nil {
+		if err := c.sender.sendNow(o); err != nil {
 			c.writeFailed(o, err)
 			return
 		}
-		if o.sent < len(o.b) {
+		if !c.sender.isDone(o) {
 			c.srv.spawn(func() { c.writeRest(o) })
 			return
 		}
@@ -131,7 +140,7 @@ func (c *conn) flushWait() {
 // writeRest is the writer's work from o on.
 func (c *conn) writeRest(o *outBuffer) {
 	for ; o != nil; o = c.wrote(o) {
-		if err := c.writeAll(o); err != nil {
+		if err := c.sender.sendAll(o); err != nil {
 			c.writeFailed(o, err)
 			return
 		}
@@ -145,79 +154,12 @@ func (c *conn) writeFailed(o *outBuffer, err error) {
 		c.holdOutput(o)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		c.kill("it is not reading its responses")
+	case errors.Is(err, errHoldsMemory):
+		c.kill(err.Error())
 	case isHangUp(err):
 		c.srv.stats.Dropped.Add(1)
 		c.kill(reasonQuiet)
 	default:
 		c.kill("writing to it failed: " + err.Error())
 	}
-}
-
-// writeAll writes the rest of o in chunks, each with a deadline. A chunk that was taken is a sign of life.
-func (c *conn) writeAll(o *outBuffer) error {
-	err := c.writeOnce(o)
-	if err != nil || o.sent == len(o.b) {
-		return err
-	}
-	for err == nil && o.sent < len(o.b) {
-		err = c.writeNextChunk(o)
-	}
-	if c.raw == nil {
-		return err // every write has a deadline of its own
-	}
-	return cmp.Or(err, c.limitWrite(time.Time{})) // or writeOnce would fail from then on
-}
-
-func (c *conn) writeNextChunk(o *outBuffer) error {
-	if err := c.limitWrite(c.srv.clock().Add(c.srv.cfg.WriteTimeout)); err != nil {
-		return err
-	}
-	if !c.mayWrite() {
-		return errNoProof
-	}
-	n, err := c.stream.Write(o.b[o.sent:min(len(o.b), o.sent+writeChunk)])
-	if o.sent += n; err == nil {
-		c.heard.Store(true)
-	}
-	return err
-}
-
-// limitWrite sets a deadline for writes, or takes it back, unless the connection was killed meanwhile.
-func (c *conn) limitWrite(t time.Time) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.dead {
-		return os.ErrDeadlineExceeded
-	}
-	return c.nc.SetWriteDeadline(t)
-}
-
-// writeOnce writes as much of o as goes without waiting.
-func (c *conn) writeOnce(o *outBuffer) error {
-	if c.raw == nil {
-		return nil
-	}
-	if !c.mayWrite() {
-		return errNoProof
-	}
-	c.wbuf, c.wn, c.werr = o.b, o.sent, nil
-	if err := c.raw.Write(c.onWrite); err != nil {
-		return err
-	}
-	c.wbuf, o.sent = nil, c.wn
-	return c.werr
-}
-
-// writeReady is called by writeOnce with the descriptor.
-func (c *conn) writeReady(fd uintptr) bool {
-	for c.wn < len(c.wbuf) {
-		n, err := sock.Write(fd, c.wbuf[c.wn:])
-		if c.wn += n; err != nil {
-			if err != syscall.EAGAIN {
-				c.werr = err
-			}
-			break
-		}
-	}
-	return true
 }

@@ -25,38 +25,51 @@ func (c *conn) answerPingLocked(h *wire.RequestHeader) {
 	c.srv.stats.Sent.Add(1)
 }
 
-// pollPing answers the pings that come next on the connection, if they may overtake. The reader calls it between the pieces
-// of a write, which on slow disks take longer than a client waits for a ping. Any other request stays in the inbox.
+// pollPing answers the pings that the client has sent, if they may overtake. The reader calls it while it waits for a
+// write, which on slow disks takes longer than a client waits for a ping.
 func (r *run) pollPing() {
 	c := r.c
 	c.mu.Lock()
 	overdue := c.mayPingOvertakeLocked(c.srv.now())
 	c.mu.Unlock()
-	if !overdue || c.srv.rt != nil { // a simulated read cannot time out
+	if overdue {
+		c.answerPings()
+	}
+}
+
+// answerPings reads what fits the inbox, and answers the pings in it. Other requests stay there, but their bytes move.
+func (c *conn) answerPings() {
+	in := &c.in
+	if c.srv.rt != nil { // a simulated read cannot time out
 		return
 	}
-	if c.setReadDeadline(time.Now().Add(pingPollWait)) {
-		for len(c.in.bytes()) < maxPingBytes && c.fill(0) == nil { // the next read finds a broken connection, too
+	if (c.raw == nil || c.hasUnread()) && c.setReadDeadline(time.Now().Add(pingPollWait)) {
+		for len(in.bytes()) < readBufferBytes && c.fill(0) == nil { // the next read finds a broken connection, too
 		}
 		c.setReadDeadline(time.Time{})
 	}
 	defer c.flushNow()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for !c.dead && !c.closing {
-		frame, size, err := wire.SplitFrame(c.in.bytes(), c.srv.cfg.MaxFrame)
+	defer func(high int32) { c.xids.high = high }(c.xids.high)
+	kept, rest := in.buf[:in.pos], in.bytes()
+	for !c.dead && !c.closing && c.ownBytesLocked() <= c.srv.cfg.MaxOutBytes {
+		frame, size, err := wire.SplitFrame(rest, c.srv.cfg.MaxFrame)
 		if err != nil || frame == nil {
-			return
+			break
 		}
 		var h wire.RequestHeader
 		d := wire.NewDecoder(frame)
-		if c.xids.decode(&d, &h); d.Err() != nil || h.Type != zk.OpPing {
-			return
+		if c.xids.decode(&d, &h); d.Err() == nil && h.Type == zk.OpPing {
+			c.stats.received++
+			c.srv.stats.Received.Add(1)
+			c.answerPingLocked(&h)
+		} else {
+			kept = append(kept, rest[:size]...)
 		}
-		c.in.pos += size
-		r.received++
-		c.answerPingLocked(&h)
+		rest = rest[size:]
 	}
+	in.end = len(append(kept, rest...))
 }
 
 // setReadDeadline does nothing on a connection that is ending, whose deadline is there to wake the reader.

@@ -80,8 +80,7 @@ func (r *run) reconfig(h *wire.RequestHeader, body []byte) error {
 	}
 	get := wire.GetDataRequest{Path: leadership.ConfigPath}
 	r.hold()
-	out := c.outLocked()
-	out.b = c.execute(out.b, zk.OpGetData, c.xids.of(h), get.Append(nil), superAuth)
+	c.execute(zk.OpGetData, c.xids.of(h), get.Append(nil), superAuth, readAtAnyCost)
 	c.note(h.Type, h.Xid, r.startNs, 0)
 	r.release()
 	return nil

@@ -20,6 +20,9 @@ type request struct {
 	xid   int64
 	ready bool // classSync: the barrier was reached, but writes before it were not
 
+	barrierOnly bool // classSync: it has no reply, because the reader answers the read that it is for
+	expected    int  // the estimated size of a read's reply
+
 	startNs int64
 	auth    []zk.ID // classRead, and classSync if it is a read that waits for a barrier: the connection's identities when it came
 	large   int     // bytes in Server.large
@@ -39,7 +42,9 @@ type queue struct {
 	len        int
 	syncs      int
 	bytes      int // of bodies
-	reads      int // in a row, at the end
+
+	expected     int // the sum of request.expected
+	longestWrite int // in bytes, since the queue was last empty
 }
 
 func (q *queue) push(r *request) {
@@ -54,9 +59,7 @@ func (q *queue) push(r *request) {
 	if r.class == classSync {
 		q.syncs++
 	}
-	if q.reads++; r.class != classRead {
-		q.reads = 0
-	}
+	q.expected += r.expected
 }
 
 // pushLocked puts a request into the queue and counts its body.
@@ -70,8 +73,9 @@ func (c *conn) pushLocked(r *request) {
 func (q *queue) pop() *request {
 	r := q.head
 	if q.head = r.next; q.head == nil {
-		q.tail = nil
+		q.tail, q.longestWrite = nil, 0
 	}
+	q.expected -= r.expected
 	q.len--
 	q.bytes -= len(r.body)
 	if r.class == classSync {
@@ -167,6 +171,10 @@ func (c *conn) popLocked() {
 	if len(r.body) > 0 {
 		c.srv.inTotal.Add(-int64(len(r.body)))
 	}
+	if r.barrierOnly {
+		c.srv.freeRequest(r)
+		return
+	}
 	c.note(r.op, int32(r.xid), c.srv.loop.nowNs, c.srv.loop.since(r.startNs))
 	if !r.isTakeover() {
 		c.srv.loop.sent++
@@ -185,9 +193,9 @@ func (c *conn) drainLocked() {
 			if !r.ready {
 				return
 			}
-			switch r.op {
-			case opTakeover:
-			case zk.OpSync:
+			switch {
+			case r.op == opTakeover, r.barrierOnly:
+			case r.op == zk.OpSync:
 				c.answerSync(r)
 			default:
 				c.answerRead(r)
@@ -203,16 +211,13 @@ func (c *conn) drainLocked() {
 
 // answerRead executes a read that waited.
 func (c *conn) answerRead(r *request) {
-	out := c.outLocked()
-	before := len(out.b)
-	out.b = c.execute(out.b, r.op, r.xid, r.body, r.auth)
+	c.execute(r.op, r.xid, r.body, r.auth, readAtAnyCost)
 	if c.looked > 0 {
 		path, _ := requestPath(r.op, r.body)
 		c.countLooked(path)
 	}
-	c.longReads = c.wasLong(len(out.b) - before)
 	c.observeQueued(r, c.srv.loop.since(r.startNs))
-	if c.backlogLocked() > outHigh+c.srv.cfg.MaxReplyBytes {
+	if c.ownBytesLocked() > outHigh+c.srv.cfg.MaxReplyBytes { // the znodes have grown since the forecast
 		c.killLocked("the replies to its pending reads are too large in total")
 		return
 	}

@@ -61,6 +61,8 @@ type Server struct {
 	returns   returns
 	sequences sequenceGuard
 	overflows overflows
+	replies   replyMemory
+	gates     gates
 	registry  // what is open
 	pools
 
@@ -93,7 +95,6 @@ type Server struct {
 	movedTo      atomic.Pointer[string]           // see clientAddr
 	mechanisms   atomic.Pointer[[]sasl.Mechanism] // see SetSASL; nil: those of cfg
 	nextSession  atomic.Int64
-	outTotal     atomic.Int64 // bytes of large backlogs
 	inTotal      atomic.Int64 // bytes of long requests and of waiting reads
 	outstanding  atomic.Int64 // requests proposed or queued
 	lastSnapshot atomic.Pointer[snapshotTaken]
@@ -128,6 +129,7 @@ func New(cfg Config) (*Server, error) {
 	s.start = s.clock()
 	s.standing.time, s.outcomes.time = &s.runner, &s.runner
 	s.registry.init(&s.cfg)
+	s.replies.srv, s.replies.current = s, make(map[segmentKey]*segment)
 	s.pools.init(s.newFlush)
 	s.noisy = newLimiter(s.log, s.now)
 	s.auditUser = audit.ServerUser()

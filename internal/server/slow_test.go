@@ -140,7 +140,7 @@ func TestLongReadsBehindWrites(t *testing.T) {
 		c := e.piped(0)
 		c.create("/big", strings.Repeat("x", longReply), 0)
 		c.get("/big", false)
-		e.quiet()
+		synctest.Wait()
 		e.hold()
 		b := request1(1, zk.OpSetData, setReq("/", "1"))
 		const reads = 20
@@ -149,7 +149,7 @@ func TestLongReadsBehindWrites(t *testing.T) {
 		}
 		c.write(b)
 		synctest.Wait()
-		if waiting := e.members[0].server.conns()[0].queue.reads; waiting != maxLongReads {
+		if waiting := e.members[0].server.conns()[0].queue.len - 1; waiting != outHigh/longReply {
 			t.Errorf("%d reads wait behind the write", waiting)
 		}
 		e.release()
@@ -186,15 +186,20 @@ func TestTotalBoundInOneBatch(t *testing.T) {
 		e.add(proposal{from: e.members[0], w: waiterFunc(func() {
 			for _, c := range s.conns() {
 				c.mu.Lock()
-				held += c.backlogLocked()
+				held += c.ownBytesLocked()
 				c.mu.Unlock()
 			}
 		})})
 		e.step(clients+1, clients+1)
-		if held == 0 || held > limit+clients*size {
+		if held == 0 || held > size {
 			t.Errorf("%d bytes wait to be sent at the end of the batch", held)
 		}
 		e.release()
+		for _, c := range all {
+			for range 1 + reads {
+				c.reply()
+			}
+		}
 	})
 }
 

@@ -54,6 +54,7 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 	s.treeMu.Lock()
 	defer s.treeMu.Unlock()
 	s.memory.views.abandon() // or the old tree would stay beside the new one
+	s.replies.reset()
 	err = s.loadTree(r)
 	if s.lastZxid() > 0 {
 		clients = s.killAll("this server was lagging and installed a snapshot")
@@ -113,6 +114,7 @@ func (s *Server) replaced() {
 	s.mu.Lock()
 	clear(s.locals) // sessions of another history
 	s.mu.Unlock()
+	s.replies.reset()
 	s.lead.Restored()
 	if s.cfg.Changed != nil {
 		s.cfg.Changed(zk.Root, true)

@@ -49,7 +49,8 @@ func (c *conn) limitStall(timeoutMs int32) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.stallLimit, c.handshakeLimit = limit, max(s.cfg.HandshakeTimeout, ms(s.cfg.grant(timeoutMs)))
+	c.stallLimit = limit
+	c.handshakeLimit += max(0, ms(s.cfg.grant(timeoutMs))-s.cfg.HandshakeTimeout)
 	return nil
 }
 

@@ -16,8 +16,8 @@ import (
 )
 
 // TLS is taken off by the connection's reader, before the first frame: an accept loop never waits for a handshake. The
-// time for a handshake of ZooKeeper's (Config.HandshakeTimeout) covers that of TLS, too. From then on the connection
-// has no descriptor that others may use: its replies are sent by writers of their own, never by a flusher.
+// time for a handshake of ZooKeeper's (Config.HandshakeTimeout) covers that of TLS, too. From then on the
+// connection's replies are sent by writers of their own, never by a flusher.
 
 // aclSchemes are the schemes that ACLs may have on every server of an ensemble, whatever its configuration: what a
 // command does must not depend on which of the servers has a certificate. Security decides which of them are taken at a
@@ -85,12 +85,15 @@ func (c *conn) protect() error {
 
 // shakeHands is the TLS handshake. What was read so far belongs to it.
 func (c *conn) shakeHands() error {
-	under := sock.Unread(sock.Wrap(c.nc), append([]byte(nil), c.in.bytes()...))
+	under := newTLSSocket(c, sock.Wrap(c.nc), append([]byte(nil), c.in.bytes()...))
 	c.in.release(c.srv)
 	c.in.pos, c.in.end = 0, 0
 	t := c.guard.source.Server(under)
-	c.raw, c.stream = nil, t
-	if err := t.Handshake(); err != nil {
+	c.raw, c.stream, c.sender.tls = nil, t, under
+	err := t.Handshake()
+	under.leaveGates()
+	under.established = true
+	if err != nil {
 		return err
 	}
 	state := t.ConnectionState()

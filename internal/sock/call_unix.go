@@ -19,3 +19,9 @@ func call(f func(int, []byte) (int, error), fd uintptr, b []byte) (int, error) {
 		return max(n, 0), err
 	}
 }
+
+// FlowOf is not known here.
+func FlowOf(uintptr) Flow { return Flow{} }
+
+// LimitUnsent does nothing here.
+func LimitUnsent(uintptr, int) {}
