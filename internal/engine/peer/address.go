@@ -79,8 +79,8 @@ func digestOf(list map[uint16]string) (d listDigest) {
 	return d
 }
 
-// isOtherEnsemble reports whether a list has most of the peers that it names elsewhere than this server does.
-func (t *Transport) isOtherEnsemble(d listDigest) bool {
+// agreement is how many peers a list has at the same address as this server does, minus those that it has elsewhere.
+func (t *Transport) agreement(d listDigest) int {
 	balance := 0
 	for ; len(d) >= digestEntryBytes; d = d[digestEntryBytes:] {
 		server := binary.LittleEndian.Uint16([]byte(d[:2]))
@@ -93,5 +93,5 @@ func (t *Transport) isOtherEnsemble(d listDigest) bool {
 			balance--
 		}
 	}
-	return balance < 0
+	return balance
 }

@@ -3,15 +3,19 @@ package peer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
+	"sync"
 	"time"
+
+	"gopherwood/internal/sock"
 )
 
 // connect opens the main connection to the peer at addr. If the handshake fails on one route, another server may have that IP
 // address now, so the other route is tried too.
 func (p *outbound) connect(addr string) (net.Conn, error) {
 	byName := route{addr: addr}
-	conn, taken, err := p.dial(func() []route { return p.routes(addr) })
+	conn, taken, err := p.dialMain(func() []route { return p.routes(addr) })
 	if err != nil {
 		return nil, err
 	}
@@ -34,42 +38,119 @@ func (p *outbound) connect(addr string) (net.Conn, error) {
 }
 
 func (p *outbound) connectBy(r route) (net.Conn, error) {
-	conn, _, err := p.dial(func() []route { return []route{r} })
+	conn, _, err := p.dialMain(func() []route { return []route{r} })
 	if err != nil {
 		return nil, err
 	}
 	return p.shake(conn, r)
 }
 
-// dial opens a connection. If that hangs and the peer shows up meanwhile (retryNow), it starts over: the SYN went to a
-// machine that was down, and the kernel repeats it only after a second, in which the peer would hold an election without
-// hearing from this server.
-func (p *outbound) dial(routes func() []route) (net.Conn, route, error) {
+// dialMain opens a connection for run.
+func (p *outbound) dialMain(routes func() []route) (net.Conn, route, error) {
 	ctx, cancel := context.WithTimeout(p.ctx, dialTimeout)
 	defer cancel()
-	conn, taken, retry, err := p.dialUntilRetry(ctx, routes())
-	if retry {
-		defer p.retryNow() // the request still holds if this attempt fails
-	}
-	for retry && err != nil && ctx.Err() == nil {
-		conn, taken, retry, err = p.dialUntilRetry(ctx, routes())
-	}
-	return conn, taken, err
+	return p.dial(ctx, routes, min(time.Duration(p.attempts)*dialAgainAfter, backoffMax), p.retry)
 }
 
-func (p *outbound) dialUntilRetry(ctx context.Context, routes []route) (conn net.Conn, taken route, retry bool, err error) {
-	ctx, abandon := context.WithCancel(ctx)
-	retried := make(chan bool, 1)
-	watcher := time.AfterFunc(redialAfter, func() {
-		select {
-		case <-p.retry:
-			abandon()
-			retried <- true
-		case <-ctx.Done():
-			retried <- false
+// dialled is the outcome of one dial.
+type dialled struct {
+	conn  net.Conn
+	taken route
+	err   error
+}
+
+// dial opens a connection, or takes a reverse one. The kernel repeats a lost SYN only after a second or more, so while a
+// dial hangs, further ones run beside it: at intervals, and when retry says that the peer has shown up.
+func (p *outbound) dial(
+	ctx context.Context, routes func() []route, interval time.Duration, retry <-chan struct{},
+) (net.Conn, route, error) {
+	select {
+	case conn := <-p.reverse:
+		return conn, routes()[0], nil
+	default:
+	}
+	var attempts sync.WaitGroup
+	defer attempts.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	outcomes, decided := make(chan dialled), make(chan struct{})
+	defer close(decided)
+	for {
+		began := time.Now()
+		attempts.Go(func() {
+			conn, taken, err := p.t.dialFirst(ctx, routes())
+			select {
+			case outcomes <- dialled{conn, taken, err}:
+			case <-decided:
+				if err == nil {
+					conn.Close()
+				}
+			}
+		})
+		for next := time.After(interval); next != nil; {
+			select {
+			case d := <-outcomes:
+				return d.conn, d.taken, d.err
+			case conn := <-p.reverse:
+				return conn, routes()[0], nil
+			case <-retry:
+				defer p.retryNow() // the request still holds if this attempt fails
+				next, retry = time.After(redialAfter-time.Since(began)), nil
+			case <-next:
+				next = nil
+			}
 		}
-	})
-	conn, taken, err = p.t.dialFirst(ctx, routes)
-	abandon()
-	return conn, taken, !watcher.Stop() && <-retried, err
+	}
+}
+
+// openSide opens a connection beside the main one, up to its hello. It ends with ctx or release, or when the other side
+// takes nothing for the time stalled, to which a slow link adds.
+func (p *outbound) openSide(
+	ctx context.Context, r route, stalled time.Duration,
+) (_ net.Conn, release func(), _ error) {
+	began := time.Now()
+	tcp, err := p.dialSide(ctx, r)
+	if err != nil {
+		return nil, nil, err
+	}
+	tune(tcp, stalled+slowHandshakes*time.Since(began))
+	stop := context.AfterFunc(ctx, func() { tcp.Close() })
+	release = func() {
+		stop()
+		tcp.Close()
+	}
+	conn, err := p.t.secure(sock.Wrap(tcp), r.addr)
+	if err != nil {
+		release()
+		return nil, nil, err
+	}
+	return conn, release, nil
+}
+
+func (p *outbound) dialSide(ctx context.Context, r route) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, p.t.cfg.HandshakeTimeout)
+	defer cancel()
+	p.mu.Lock()
+	reversed := p.reversed
+	p.mu.Unlock()
+	if !reversed || !p.t.isObserver(p.server) {
+		conn, _, err := p.dial(ctx, func() []route { return []route{r} }, dialAgainAfter, nil)
+		return conn, err
+	}
+	select {
+	case conn := <-p.reverse:
+		return conn, nil
+	case <-ctx.Done():
+		return nil, fmt.Errorf("peer: wait for a reverse connection: %w", ctx.Err())
+	}
+}
+
+// answersAnew reports whether the peer answers on a new connection. The question changes nothing there.
+func (p *outbound) answersAnew(ctx context.Context) bool {
+	conn, release, err := p.openSide(ctx, p.whereabouts(), stalledTimeout)
+	if err != nil {
+		return false
+	}
+	defer release()
+	return greet(conn, versionQuery(p.t.cfg.ServerID, p.server), p.t.cfg.HandshakeTimeout) == nil
 }

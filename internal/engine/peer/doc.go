@@ -22,7 +22,8 @@
 // The messages of one connection arrive in the order of Send and without gaps; when it breaks, what it held is lost and
 // nobody sends it again: raft and the origin streams repeat what matters. Handler.PeerDown fires as soon as the other
 // process is gone, because the kernel closes its connections; finding out that a silent peer is dead is left to raft's
-// heartbeats.
+// heartbeats. A connection that stops delivering is replaced (receipt.go). An observer that cannot be dialled opens the
+// connections of both directions (reverse.go).
 //
 // The driver in package replica owns a Transport; the stepped core and the simulator use the types and the codec alone,
 // which have no goroutines, clock or I/O. The package decides nothing: a message for another raft id, from a removed

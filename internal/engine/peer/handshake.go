@@ -37,6 +37,7 @@ const (
 	purposeMessages purpose = 1
 	purposeSnapshot purpose = 2
 	purposeUrgent   purpose = 3 // only in an extended hello
+	purposeReverse  purpose = 4 // only in a hello with an instance
 )
 
 func (p purpose) String() string {
@@ -47,6 +48,8 @@ func (p purpose) String() string {
 		return "snapshot"
 	case purposeUrgent:
 		return "urgent messages"
+	case purposeReverse:
+		return "reverse connection"
 	}
 	return fmt.Sprintf("purpose %d", uint8(p))
 }
@@ -65,6 +68,21 @@ type hello struct {
 	instance Instance   // if it has an ID, the hello is extended, and has the following
 	unlisted bool       // the address that was dialled is not from the caller's configuration
 	list     listDigest // of that configuration
+}
+
+func (h hello) version() uint16 {
+	switch {
+	case !h.extended:
+		return greetingVersion
+	case h.instance.ID == 0:
+		return extendedVersion
+	}
+	return instanceVersion
+}
+
+func (h hello) hasKnownPurpose() bool {
+	return h.purpose == purposeMessages || h.purpose == purposeSnapshot || (h.purpose == purposeUrgent && h.extended) ||
+		(h.purpose == purposeReverse && h.version() == instanceVersion)
 }
 
 // identity is what a server is besides its server id.
@@ -213,7 +231,7 @@ func (h hello) check(server uint16, own identity) *RefusedError {
 		return &RefusedError{Refusal: r, Reason: fmt.Sprintf(format, args...)}
 	}
 	switch {
-	case h.purpose != purposeMessages && h.purpose != purposeSnapshot && (h.purpose != purposeUrgent || !h.extended):
+	case !h.hasKnownPurpose():
 		return refuse(RefusedPurpose, "unknown %v", h.purpose)
 	case h.to != server:
 		return refuse(RefusedServer, "this is server %d, not %d: the address of server %d is wrong", member.Number(server), member.Number(h.to), member.Number(h.to))

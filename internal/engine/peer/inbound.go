@@ -17,12 +17,14 @@ import (
 
 // inbound is the messages connection from one server. Owned by the goroutine that serves it.
 type inbound struct {
-	conn  net.Conn
-	hello hello
-	up    chan struct{} // closed after PeerUp
-	done  chan struct{} // closed after PeerDown
+	conn    net.Conn
+	hello   hello
+	reverse bool          // see reverse.go
+	up      chan struct{} // closed after PeerUp
+	done    chan struct{} // closed after PeerDown
 
 	delivered atomic.Uint64 // messages
+	renewed   atomic.Bool   // the same process has replaced the connection, so it is not down
 
 	// Guarded by Transport.mu.
 	ending bool
@@ -46,16 +48,21 @@ func (t *Transport) acceptLoop(l net.Listener) {
 			}
 			continue
 		}
-		if err := t.admit(conn); err != nil {
-			conn.Close()
-			t.logRefusal(conn, hello{}, err)
-			continue
-		}
-		t.wg.Go(func() {
-			defer t.dismiss(conn)
-			t.serveInbound(conn)
-		})
+		t.accept(conn)
 	}
+}
+
+// accept starts to serve a connection.
+func (t *Transport) accept(conn net.Conn) {
+	if err := t.admit(conn); err != nil {
+		conn.Close()
+		t.logRefusal(conn, hello{}, err)
+		return
+	}
+	t.wg.Go(func() {
+		defer t.dismiss(conn)
+		t.serveInbound(conn)
+	})
 }
 
 // admit notes an accepted connection, unless there are too many.
@@ -100,7 +107,7 @@ func (t *Transport) serveInbound(conn net.Conn) {
 	if taken {
 		return
 	}
-	tune(tcp, stalledTimeout)
+	tune(tcp, keepAliveIdle+keepAliveInterval)
 	h, err := t.receiveHello(unread)
 	if err == nil {
 		h, err = t.answerVersionQuery(conn, h)
@@ -113,7 +120,7 @@ func (t *Transport) serveInbound(conn net.Conn) {
 	if err == nil {
 		err = t.checkHello(h)
 	}
-	if err == nil {
+	if err == nil && h.purpose != purposeReverse {
 		err = t.checkInstance(h, remoteIP(tcp))
 	}
 	switch {
@@ -122,8 +129,11 @@ func (t *Transport) serveInbound(conn net.Conn) {
 		err = t.serveSnapshot(conn, h)
 	case h.purpose == purposeUrgent:
 		err = t.serveUrgent(conn, h)
+	case h.purpose == purposeReverse:
+		tune(tcp, t.cfg.SnapshotIdle)
+		err = t.serveReverse(conn, h)
 	default:
-		err = t.serveMessages(conn, h)
+		err = t.serveMessages(&inbound{conn: conn, hello: h, reverse: isReverse(tcp)})
 	}
 	if err == nil {
 		return
@@ -191,23 +201,27 @@ func (t *Transport) offer(conn net.Conn) (same net.Conn, taken bool) {
 const strangerBytes = 4
 
 // serveMessages delivers a peer's messages until the connection ends. An error is one of the handshake.
-func (t *Transport) serveMessages(conn net.Conn, h hello) error {
-	in := &inbound{conn: conn, hello: h, up: make(chan struct{}), done: make(chan struct{})}
+func (t *Transport) serveMessages(in *inbound) error {
+	conn, h := in.conn, in.hello
+	in.up, in.done = make(chan struct{}), make(chan struct{})
 	defer close(in.done)
 	old, refused := t.enter(in)
 	if refused != nil {
 		return refused
 	}
 	defer t.leave(in)
+	_, err := conn.Write(t.answer(h, nil))
+	if err == nil {
+		err = conn.SetDeadline(time.Time{})
+	}
 	if old != nil {
 		// The peer started again, or gave up a connection whose end has not arrived here.
+		same := h.instance.ID != 0 && h.instance == old.hello.instance && h.identity == old.hello.identity
+		old.renewed.Store(err == nil && same)
 		old.conn.Close()
 		<-old.done
 	}
-	if _, err := conn.Write(t.answer(h, nil)); err != nil {
-		return err
-	}
-	if err := conn.SetDeadline(time.Time{}); err != nil {
+	if err != nil {
 		return err
 	}
 	if local, ok := conn.LocalAddr().(*net.TCPAddr); ok {
@@ -219,8 +233,10 @@ func (t *Transport) serveMessages(conn net.Conn, h hello) error {
 	if p := (*t.peers.Load())[h.from]; p != nil {
 		p.retryNow()
 	}
-	err := t.deliver(conn, in)
-	t.endUrgent(in)
+	err = t.deliver(conn, in)
+	if t.endUrgent(in); in.renewed.Load() {
+		return nil
+	}
 	t.cfg.Handler.PeerDown(h.from, h.raftID)
 	level := slog.LevelInfo
 	if errors.Is(err, ErrMalformed) || errors.Is(err, errChecksum) {
@@ -233,6 +249,11 @@ func (t *Transport) serveMessages(conn net.Conn, h hello) error {
 // deliver reads messages until the connection ends or something on it is not a message.
 func (t *Transport) deliver(conn net.Conn, in *inbound) error {
 	r := newFrameReader(conn)
+	if in.hello.version() >= instanceVersion {
+		var stop func()
+		r.r, stop = withReceipts(conn)
+		defer stop()
+	}
 	if t.cfg.Receiving != nil {
 		r.receiving = func() { t.cfg.Receiving(in.hello.raftID) }
 	}
@@ -285,7 +306,10 @@ func (t *Transport) enter(in *inbound) (old *inbound, refused *RefusedError) {
 		return nil, refused
 	}
 	old = t.inbound[in.hello.from]
-	if old != nil && old.hello.raftID != in.hello.raftID && t.isMember(old.hello.raftID) && !t.isMember(in.hello.raftID) {
+	// A proxy may keep the connection of a server that has vanished, and whose successor now answers at its address.
+	p := (*t.peers.Load())[in.hello.from]
+	successor := p != nil && in.hello.instance.ID != 0 && p.connected() && p.hasAnswered(in.hello.instance.ID)
+	if old != nil && !successor && t.isMember(old.hello.raftID) && !t.isMember(in.hello.raftID) {
 		return nil, &RefusedError{Refusal: RefusedTwin, Reason: fmt.Sprintf("server %d is already connected, from %v; give each server a unique id, or wait a few seconds if it has just lost its disk",
 			member.Number(in.hello.from), old.conn.RemoteAddr())}
 	}

@@ -133,14 +133,14 @@ func (t *Transport) checkInstance(h hello, ip netip.Addr) error {
 		return nil
 	case p == nil && joining:
 		return nil
-	case p == nil && !h.unlisted && !t.isOtherEnsemble(h.list): // it was removed, or is yet to be added
+	case p == nil && !h.unlisted && t.agreement(h.list) >= 0: // it was removed, or is yet to be added
 		return nil
 	case p == nil:
 		return &RefusedError{RefusedInstance, fmt.Sprintf("server %d does not know server %d, whose list has other "+
 			"addresses, so that may be a copy; if it is to join, correct the lists, or start it with an empty data "+
 			"directory", member.Number(t.cfg.ServerID), member.Number(h.from))}
 	}
-	if t.instances.refuse(h, ip) { // only once: it restarts a dial, which a copy must not keep from completing
+	if t.instances.refuse(h, ip) { // only once, so that a copy does not set the pace of the dials
 		p.retryNow()
 	}
 	return &RefusedError{RefusedInstance, fmt.Sprintf("server %d expects server %d at %s, and has not reached "+

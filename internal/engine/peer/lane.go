@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"slices"
@@ -25,24 +26,27 @@ type lane struct {
 	t      *Transport
 	server uint16
 
-	mu      sync.Mutex
-	filled  sync.Cond // pending is no longer empty, or conn is another
-	conn    net.Conn  // after the handshake; nil while there is none
-	cause   error     // why the last conn ended
-	pending []byte    // frames
-	writing int       // bytes that the writer took from pending and has not written yet
-	spare   []byte
+	mu       sync.Mutex
+	filled   sync.Cond // pending is no longer empty, or conn is another
+	conn     net.Conn  // after the handshake; nil while there is none
+	receipts *receipts // of conn; nil if the peer sends none
+	cause    error     // why the last conn ended
+	pending  []byte    // frames
+	writing  int       // bytes that the writer took from pending and has not written yet
+	spare    []byte
 	// smallWrites counts, of the writes from large buffers, those in a row that were small.
 	smallWrites int
 }
 
 func (l *lane) init(t *Transport, server uint16) { l.t, l.server, l.filled.L = t, server, &l.mu }
 
-// attach makes conn the connection that send uses.
-func (l *lane) attach(conn net.Conn) {
+// attach makes conn the connection that send uses. version is that of its hello.
+func (l *lane) attach(conn net.Conn, version uint16) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.conn, l.cause = conn, nil
+	if l.conn, l.cause, l.receipts = conn, nil, nil; version >= instanceVersion {
+		l.receipts = newReceipts()
+	}
 }
 
 // end drops the connection, if there is one.
@@ -64,6 +68,9 @@ func (l *lane) send(m *Message) bool {
 	if size > frameHeaderBytes+MaxMessageBytes {
 		l.t.log.Error("peer: message is too long to be sent", "to", member.Number(l.server), "kind", m.Kind, "bytes", size)
 	} else if len(l.pending)+l.writing <= l.t.cfg.MaxPendingBytes {
+		if l.receipts != nil {
+			l.receipts.expect(size)
+		}
 		if before == 0 && l.writing == 0 && confirmsRead(m) {
 			l.pending = slices.Delete(l.pending, 0, sock.TryWrite(l.conn, l.pending))
 		}
@@ -114,13 +121,20 @@ func (l *lane) dropLocked(conn net.Conn, cause error) {
 	conn.Close()
 }
 
-// serve writes what is queued until the connection ends, and returns why it did.
-func (l *lane) serve(conn net.Conn) error {
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		l.watch(conn)
-	}()
+// serve writes what is queued until the connection ends, and returns why it did. For ask, see receipts.supervise.
+func (l *lane) serve(conn net.Conn, ask func(context.Context) bool) error {
+	ctx, cancel := context.WithCancel(l.t.ctx)
+	var watchers sync.WaitGroup
+	if r := l.receipts; r == nil {
+		watchers.Go(func() { l.watch(conn) })
+	} else {
+		watchers.Go(func() { l.drop(conn, r.read(conn)) })
+		watchers.Go(func() {
+			if err := r.supervise(ctx, max(l.t.cfg.HandshakeTimeout/2, stalledTimeout), ask); err != nil {
+				l.drop(conn, err)
+			}
+		})
+	}
 	for {
 		buf := l.take(conn)
 		if buf == nil {
@@ -131,7 +145,8 @@ func (l *lane) serve(conn net.Conn) error {
 		}
 		l.giveBack(buf)
 	}
-	<-ended
+	cancel()
+	watchers.Wait()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.cause

@@ -25,7 +25,7 @@ func withoutWriter(t *testing.T) (*lane, net.Conn) {
 	defer l.Close()
 	p := new(lane)
 	p.init(start(t, 1, nil).Transport, 2)
-	p.attach(sock.Wrap(dialRaw(t, l.Addr().String())))
+	p.attach(sock.Wrap(dialRaw(t, l.Addr().String())), extendedVersion)
 	other, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)
@@ -82,7 +82,7 @@ func TestWriterCompletesADirectWrite(t *testing.T) {
 		}
 	}
 	conn, ended := p.conn, make(chan error)
-	go func() { ended <- p.serve(conn) }()
+	go func() { ended <- p.serve(conn, nil) }()
 	defer func() {
 		p.end(ErrClosed)
 		<-ended

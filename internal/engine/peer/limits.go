@@ -41,7 +41,7 @@ const (
 	ownFrameBytes = 16 << 10
 	// defaultMaxInbound bounds the accepted connections, greeted or not.
 	defaultMaxInbound = 256
-	// defaultMaxSnapshots bounds the snapshot streams, in each direction.
+	// defaultMaxSnapshots bounds the snapshot streams that arrive, those to voters, and those to observers.
 	defaultMaxSnapshots = 2
 	// snapshotChunkBytes is the largest part of a snapshot that has its own checksum.
 	snapshotChunkBytes = 256 << 10
@@ -67,8 +67,21 @@ const (
 	slowHandshakes = 2
 	// progressEvery is how often Config.Receiving is told of one message.
 	progressEvery = 100 * time.Millisecond
-	// redialAfter is how long a dial runs before a sign of life from the peer restarts it.
+	// receiptEvery is the least time between two receipts. The sender waits for one for at least receiptPatience before
+	// it asks on a new connection, and for receiptGrace after the answer, since a paused process sends both at once.
+	receiptEvery    = 400 * time.Millisecond
+	receiptPatience = time.Second
+	receiptGrace    = 50 * time.Millisecond
+	// bulkBytes is more than heartbeats and reports add up to between two receipts.
+	bulkBytes = 8 << 10
+	// dialAgainAfter is how long a dial hangs before another one runs beside it. That grows to backoffMax while they fail.
+	dialAgainAfter = 100 * time.Millisecond
+	// redialAfter is how long a dial hangs before a sign of life from the peer starts another one.
 	redialAfter = 20 * time.Millisecond
+	// reverseAfter is how long an observer waits to be dialled, and reverseLifetime how long a reverse connection waits to
+	// be used. A proxy may hide that it has broken meanwhile.
+	reverseAfter    = time.Second
+	reverseLifetime = 10 * time.Second
 	// nameHeadStart is how long a dial by name runs before the peer's known IP address is dialled too.
 	nameHeadStart = 100 * time.Millisecond
 	// lastIPLifetime is how long after the start Config.LastIPs are dialled. It outlasts DNS caches; later, the addresses are

@@ -13,6 +13,7 @@ type Topic byte
 const (
 	TopicProgress Topic = 1 // how far the sender's log is, and its digests (package node)
 	TopicList     Topic = 2 // the sender's configured server list (package membership)
+	TopicBlocked  Topic = 3 // writes do not get through between a leader and a follower (package node)
 )
 
 // NewNotice returns a notice for a server.

@@ -19,11 +19,14 @@ import (
 // mu is taken before a lane's.
 type outbound struct {
 	// Constant.
-	t      *Transport
-	server uint16
-	ctx    context.Context // ends with stop
-	cancel context.CancelFunc
-	retry  chan struct{} // capacity 1: dial now and do not wait
+	t       *Transport
+	server  uint16
+	ctx     context.Context // ends with stop
+	cancel  context.CancelFunc
+	retry   chan struct{} // capacity 1: dial now and do not wait
+	reverse chan net.Conn // see reverse.go
+
+	reversing sync.Once // starts keepReverse
 
 	main, urgent lane // see urgent.go
 
@@ -39,6 +42,8 @@ type outbound struct {
 	version    uint16           // of the hello of the main connection
 	instance   uint64           // at its other end
 	answers    map[route]uint64 // see noteAnswer
+	reversed   bool             // the latest main connection was a reverse one
+	wasDialled bool             // some main connection was not
 
 	// Owned by run.
 	reads    uint16                // the version of the hello that the peer reads; 0: not known
@@ -52,6 +57,7 @@ type outbound struct {
 func newOutbound(t *Transport, server uint16, addr string) *outbound {
 	p := &outbound{t: t, server: server, addr: addr, lastIP: t.cfg.LastIPs[server], retry: make(chan struct{}, 1)}
 	p.answers, p.loggedAt = map[route]uint64{}, map[Refusal]time.Time{}
+	p.reverse = make(chan net.Conn)
 	p.main.init(t, server)
 	p.urgent.init(t, server)
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
@@ -207,7 +213,8 @@ func (p *outbound) shake(conn net.Conn, r route) (_ net.Conn, err error) {
 		conn.Close()
 		return nil, err
 	}
-	p.main.attach(conn)
+	p.main.attach(conn, p.reads)
+	p.reversed, p.wasDialled = isReverse(tcp), p.wasDialled || !isReverse(tcp)
 	p.greeted, p.found, p.lastIP = own, r, remoteIP(tcp)
 	p.version, p.instance = p.reads, instance
 	if r.addr == p.addr {
@@ -250,7 +257,7 @@ func (p *outbound) greet(conn net.Conn, r route, own identity) (instance uint64,
 	if a.extended && !p.t.cfg.Service.fits(a.service) {
 		return 0, refuseService(p.server, a.service, p.t.cfg.ServerID, p.t.cfg.Service)
 	}
-	if err == nil || (refusalOf(err) == RefusedInstance && a.instance != 0) {
+	if why := refusalOf(err); err == nil || ((why == RefusedInstance || why == RefusedTwin) && a.instance != 0) {
 		p.noteAnswer(r, a.instance)
 	}
 	if a.lineage != "" && p.t.cfg.Offered != nil && (err == nil || !r.ip.IsValid()) {
@@ -268,7 +275,7 @@ func (p *outbound) serve(conn net.Conn, r route) error {
 		defer urgent.Wait()
 		defer cancel()
 	}
-	return p.main.serve(conn)
+	return p.main.serve(conn, p.answersAnew)
 }
 
 // open notes a connection that stop has to close.

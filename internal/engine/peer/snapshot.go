@@ -36,9 +36,13 @@ func (t *Transport) SendSnapshot(ctx context.Context, to uint16, h SnapshotHeade
 	t.wg.Add(1)
 	t.mu.Unlock()
 	defer t.wg.Done()
+	slots := t.sending
+	if t.isObserver(to) {
+		slots = t.observing
+	}
 	select {
-	case t.sending <- struct{}{}:
-		defer func() { <-t.sending }()
+	case slots <- struct{}{}:
+		defer func() { <-slots }()
 	default:
 		return ErrSnapshotsBusy
 	}
@@ -62,20 +66,12 @@ func (t *Transport) dialAndSend(ctx context.Context, to uint16, h SnapshotHeader
 	if p == nil {
 		return errors.New("its address is not known")
 	}
-	dialCtx, cancel := context.WithTimeout(ctx, dialTimeout)
-	defer cancel()
 	r := p.whereabouts()
-	dialled, err := t.cfg.Dial(dialCtx, r.String())
+	conn, release, err := p.openSide(ctx, r, t.cfg.SnapshotIdle)
 	if err != nil {
 		return err
 	}
-	defer dialled.Close()
-	defer context.AfterFunc(ctx, func() { dialled.Close() })()
-	tune(dialled, t.cfg.SnapshotIdle)
-	conn, err := t.secure(dialled, r.addr)
-	if err != nil {
-		return err
-	}
+	defer release()
 	greeting := p.sideHello(purposeSnapshot, r)
 	if greeting.instance.ID == 0 && !p.mayDowngrade(r) {
 		return errOlderUnlisted

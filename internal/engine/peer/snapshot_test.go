@@ -294,6 +294,27 @@ func TestSnapshotsAreBounded(t *testing.T) {
 	}
 }
 
+func TestVoterDoesNotWaitForTheSnapshotsOfObservers(t *testing.T) {
+	gate, entered := make(chan struct{}), make(chan struct{}, defaultMaxSnapshots)
+	slow := func(_ *Config, r *recorder) {
+		r.snapshot = func(SnapshotHeader, io.Reader) error {
+			entered <- struct{}{}
+			<-gate
+			return nil
+		}
+	}
+	a := start(t, 1, observerIs(2))
+	link(t, a, start(t, 2, slow), start(t, 3, store(make(chan stored, 1))))
+	defer close(gate)
+	for range defaultMaxSnapshots {
+		go func() { _ = a.SendSnapshot(t.Context(), 2, SnapshotHeader{}, nil, 0, 0) }()
+		receive(t, entered, "snapshot")
+	}
+	if err := a.SendSnapshot(testContext(t), 3, SnapshotHeader{}, nil, 0, 0); err != nil {
+		t.Error(err)
+	}
+}
+
 // A stream that goes silent is given up by its receiver.
 func TestSnapshotGoesSilent(t *testing.T) {
 	snapshots := make(chan stored, 1)

@@ -31,7 +31,8 @@ type Handler interface {
 	// none.
 	PeerUp(serverID uint16, raftID member.ID)
 	// PeerDown says that the connection of the last PeerUp has ended, which for a process that died is at once. Every
-	// PeerUp is followed by one, also when this transport closes.
+	// PeerUp is followed by one, also when this transport closes, or by another PeerUp if the same process has replaced
+	// its connection.
 	PeerDown(serverID uint16, raftID member.ID)
 	// Snapshot takes a whole snapshot file that arrives on its own connection; its bytes were checked, and r ends with
 	// io.EOF only when all h.Size are there. It may take as long as it likes. nil says that the snapshot is stored
@@ -70,6 +71,8 @@ type Config struct {
 	// Listed are the addresses in this server's configuration, as opposed to those that its data remembers; nil: all
 	// are.
 	Listed map[uint16]string
+	// IsObserver, if not nil, reports whether a server, which may be this one, is not meant to vote. It must not block.
+	IsObserver func(server uint16) bool
 
 	// Listen is the host:port to accept peers on; Listener, if not nil, is used in its place and is the Transport's to
 	// close.
@@ -103,7 +106,7 @@ type Config struct {
 
 	MaxPendingBytes  int           // waiting for one peer; 0 means 64 MiB
 	MaxInbound       int           // accepted connections; 0 means 256
-	MaxSnapshots     int           // snapshot streams, in each direction; 0 means 2
+	MaxSnapshots     int           // snapshot streams arriving, to voters, and to observers; 0 means 2
 	WriteTimeout     time.Duration // of a write of up to 1 MiB; 0 means 10 s
 	HandshakeTimeout time.Duration // 0 means 5 s
 	SnapshotIdle     time.Duration // of a snapshot stream without progress; 0 means 30 s
@@ -155,20 +158,22 @@ var ErrClosed = errors.New("peer: transport is closed")
 
 // Transport connects one server with its peers. All its methods may be called from any goroutine.
 //
-// Goroutines: one accepts; each accepted connection has one; each peer has one that dials and writes, and while it is
-// connected one that waits for the connection's end, and both again for its urgent connection; each SendSnapshot has one that waits for the verdict. Close waits
-// for all of them.
+// Goroutines: one accepts; each accepted connection has one that reads, and one that writes receipts; each peer has one
+// that dials and writes, while it is connected one that reads receipts and one that misses them, and all three again for
+// its urgent connection; an observer has one per peer for reverse connections; each SendSnapshot has one that waits for
+// the verdict. Close waits for all of them.
 type Transport struct {
 	// Constant after New.
-	cfg      Config
-	log      *slog.Logger
-	ctx      context.Context // ends with Close
-	cancel   context.CancelFunc
-	wg       sync.WaitGroup // every goroutine, and every SendSnapshot
-	sending  chan struct{}  // a token for each snapshot being sent
-	storing  chan struct{}  // and received
-	created  time.Time
-	resolves bool // Config.Dial was nil
+	cfg       Config
+	log       *slog.Logger
+	ctx       context.Context // ends with Close
+	cancel    context.CancelFunc
+	wg        sync.WaitGroup // every goroutine, and every SendSnapshot
+	sending   chan struct{}  // a token for each snapshot being sent to a voter
+	observing chan struct{}  // or to an observer, for which no voter must wait
+	storing   chan struct{}  // or received
+	created   time.Time
+	resolves  bool // Config.Dial was nil
 
 	// Atomic. Written under mu; the map is replaced, never changed.
 	peers   atomic.Pointer[map[uint16]*outbound]
@@ -204,16 +209,17 @@ func New(cfg Config) (*Transport, error) {
 		}
 	}
 	t := &Transport{
-		cfg:      cfg,
-		log:      cfg.Logger,
-		listener: listener,
-		created:  time.Now(),
-		resolves: resolves,
-		sending:  make(chan struct{}, cfg.MaxSnapshots),
-		storing:  make(chan struct{}, cfg.MaxSnapshots),
-		accepted: map[net.Conn]struct{}{},
-		inbound:  map[uint16]*inbound{},
-		refusals: map[refusalKey]time.Time{},
+		cfg:       cfg,
+		log:       cfg.Logger,
+		listener:  listener,
+		created:   time.Now(),
+		resolves:  resolves,
+		sending:   make(chan struct{}, cfg.MaxSnapshots),
+		observing: make(chan struct{}, cfg.MaxSnapshots),
+		storing:   make(chan struct{}, cfg.MaxSnapshots),
+		accepted:  map[net.Conn]struct{}{},
+		inbound:   map[uint16]*inbound{},
+		refusals:  map[refusalKey]time.Time{},
 	}
 	t.instances.byServer = map[uint16]*claimants{}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
@@ -259,6 +265,10 @@ func (t *Transport) isMember(raftID member.ID) bool {
 	return members != nil && slices.Contains(*members, raftID)
 }
 
+func (t *Transport) isObserver(server uint16) bool {
+	return t.cfg.IsObserver != nil && t.cfg.IsObserver(server)
+}
+
 // hasMemberOn reports whether some incarnation of a server is a member.
 func (t *Transport) hasMemberOn(server uint16) bool {
 	members := t.members.Load()
@@ -299,6 +309,11 @@ func (t *Transport) SetPeers(peers map[uint16]string) {
 		t.wg.Go(p.run)
 	}
 	t.peers.Store(&next)
+	if t.isObserver(t.cfg.ServerID) {
+		for _, p := range next {
+			p.reversing.Do(func() { t.wg.Go(p.keepReverse) })
+		}
+	}
 	for server, p := range old {
 		if next[server] != p {
 			p.stop()

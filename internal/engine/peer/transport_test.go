@@ -17,12 +17,12 @@ import (
 	"gopherwood/internal/member"
 )
 
-// numbered takes the main connection.
+// numbered takes the main connection: it is a notice without a known topic.
 func numbered(n int) *Message {
-	return &Message{Kind: KindApp, From: id1, App: binary.LittleEndian.AppendUint32(nil, uint32(n))}
+	return &Message{Kind: KindApp, From: id1, App: binary.LittleEndian.AppendUint32([]byte{0}, uint32(n))}
 }
 
-func number(m *Message) int { return int(binary.LittleEndian.Uint32(m.App)) }
+func number(m *Message) int { return int(binary.LittleEndian.Uint32(m.App[1:])) }
 
 func TestMessagesArriveInOrder(t *testing.T) {
 	a, b, c := start(t, 1, nil), start(t, 2, nil), start(t, 3, nil)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"gopherwood/internal/member"
-	"gopherwood/internal/sock"
 )
 
 // On a saturated link, seconds of log entries wait in the buffers of a connection. Messages that decide whether a client keeps
@@ -14,8 +13,11 @@ import (
 // for both; without it, its messages take the main one.
 
 // IsUrgent reports whether m may overtake the messages that are not: it is a step of a ReadIndex, or a datagram of the state
-// machine. Notices are not, because they tell what has arrived before them.
-func (m *Message) IsUrgent() bool { return confirmsRead(m) || m.Kind == KindApp && !m.isNotice() }
+// machine. Notices are not, because they tell what has arrived before them, except the one about a blocked connection.
+func (m *Message) IsUrgent() bool {
+	_, blocked := m.Notice(TopicBlocked)
+	return confirmsRead(m) || (m.Kind == KindApp && !m.isNotice()) || blocked
+}
 
 // keepUrgent keeps the urgent connection open until ctx ends.
 func (p *outbound) keepUrgent(ctx context.Context, r route) {
@@ -29,9 +31,7 @@ func (p *outbound) keepUrgent(ctx context.Context, r route) {
 		if time.Since(began) >= stableAfter {
 			attempts = 1
 		}
-		select {
-		case <-time.After(backoff(attempts)):
-		case <-ctx.Done():
+		if !sleep(ctx, backoff(attempts)) {
 			return
 		}
 	}
@@ -39,27 +39,17 @@ func (p *outbound) keepUrgent(ctx context.Context, r route) {
 
 // serveUrgent connects, and writes until the connection or ctx ends.
 func (p *outbound) serveUrgent(ctx context.Context, r route) error {
-	dialCtx, cancel := context.WithTimeout(ctx, p.t.cfg.HandshakeTimeout)
-	defer cancel()
-	tcp, err := p.t.cfg.Dial(dialCtx, r.String())
+	conn, release, err := p.openSide(ctx, r, stalledTimeout)
 	if err != nil {
 		return err
 	}
-	began := time.Now()
-	tune(tcp, p.t.cfg.HandshakeTimeout)
-	plain := sock.Wrap(tcp)
-	defer plain.Close()
-	defer context.AfterFunc(ctx, func() { plain.Close() })()
-	conn, err := p.t.secure(plain, r.addr)
-	if err == nil {
-		err = greet(conn, p.sideHello(purposeUrgent, r), p.t.cfg.HandshakeTimeout)
-	}
-	if err != nil {
+	defer release()
+	h := p.sideHello(purposeUrgent, r)
+	if err := greet(conn, h, p.t.cfg.HandshakeTimeout); err != nil {
 		return err
 	}
-	tune(tcp, stalledTimeout+slowHandshakes*time.Since(began))
-	p.urgent.attach(conn)
-	return p.urgent.serve(conn)
+	p.urgent.attach(conn, h.version())
+	return p.urgent.serve(conn, p.answersAnew)
 }
 
 // serveUrgent delivers a peer's urgent messages until the connection ends. An error is one of the handshake.

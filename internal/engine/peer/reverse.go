@@ -1,0 +1,140 @@
+package peer
+
+import (
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"net/netip"
+	"strings"
+	"sync"
+	"time"
+
+	"gopherwood/internal/member"
+	"gopherwood/internal/sock"
+)
+
+// An observer behind a NAT or a firewall cannot be dialled. While a peer does not connect to it, it keeps one reverse
+// connection open to that peer, which takes it in place of its next dial. The roles are then swapped, and everything
+// proceeds as on a dialled connection, from TLS and the login on.
+
+// reverseConn is a reverse connection at either end.
+type reverseConn struct {
+	net.Conn
+	closed func()
+}
+
+func (c *reverseConn) Close() error {
+	defer c.closed()
+	return c.Conn.Close()
+}
+
+func isReverse(conn net.Conn) bool {
+	_, ok := conn.(*reverseConn)
+	return ok
+}
+
+// keepReverse is the observer's side. It runs until p is stopped.
+func (p *outbound) keepReverse() {
+	for sleep(p.ctx, reverseAfter) {
+		if !p.needsReverse() || !sleep(p.ctx, reverseAfter) {
+			continue
+		}
+		for p.needsReverse() {
+			err := p.openReverse()
+			if err == nil {
+				continue
+			}
+			level := slog.LevelDebug
+			if refusalOf(err) == RefusedInstance && p.t.tellRefusal(refusalKey{p.server, RefusedPurpose}) {
+				level = slog.LevelWarn
+			}
+			p.t.log.Log(p.ctx, level, "peer: no reverse connection; retrying", "to", member.Number(p.server), "err", err)
+			if !sleep(p.ctx, backoffMax) {
+				return
+			}
+		}
+	}
+}
+
+// needsReverse reports whether the peer supports reverse connections, and has not connected otherwise.
+func (p *outbound) needsReverse() bool {
+	t, r := p.t, route{addr: p.whereabouts().addr}
+	t.mu.Lock()
+	in := t.inbound[p.server]
+	t.mu.Unlock()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return (in == nil || in.reverse) && p.answers[r] != 0 && !p.reversed && t.isObserver(t.cfg.ServerID)
+}
+
+// openReverse returns once the peer has begun to use a new reverse connection, or has let it expire.
+func (p *outbound) openReverse() error {
+	t, r := p.t, route{addr: p.whereabouts().addr}
+	conn, release, err := p.openSide(p.ctx, r, t.cfg.SnapshotIdle)
+	if err != nil {
+		return err
+	}
+	first := make([]byte, 1)
+	if err = greet(conn, p.hello(instanceVersion, purposeReverse, r, *t.own.Load()), t.cfg.HandshakeTimeout); err == nil {
+		_ = conn.SetReadDeadline(time.Now().Add(reverseLifetime + stalledTimeout)) // or else the read fails too
+		if _, err = io.ReadFull(conn, first); err == nil {
+			t.accept(&reverseConn{sock.Unread(conn, first), release})
+			return nil
+		}
+	}
+	release()
+	return err
+}
+
+// serveReverse hands conn to the next dial of its sender, and returns when that has closed it. An error is one of the
+// handshake.
+func (t *Transport) serveReverse(conn net.Conn, h hello) error {
+	p := (*t.peers.Load())[h.from]
+	if why := t.doubtReverse(p, h, remoteIP(conn)); why != "" {
+		return &RefusedError{RefusedInstance, fmt.Sprintf("server %d cannot connect to server %d, and does not use that "+
+			"server's own connection instead, because %s", member.Number(t.cfg.ServerID), member.Number(h.from), why)}
+	}
+	if _, err := conn.Write(t.answer(h, nil)); err != nil {
+		return err
+	}
+	if err := conn.SetDeadline(time.Time{}); err != nil {
+		return err
+	}
+	closed := make(chan struct{})
+	if !p.connected() {
+		p.retryNow()
+	}
+	select {
+	case p.reverse <- &reverseConn{conn, sync.OnceFunc(func() { close(closed) })}:
+		<-closed
+	case <-time.After(reverseLifetime):
+	case <-p.ctx.Done():
+	}
+	return nil
+}
+
+// doubtReverse says why a reverse connection may be that of a copy (instance.go); "" if it is taken. No call back can
+// tell, so this goes by the caller's list, and by who has been there before.
+func (t *Transport) doubtReverse(p *outbound, h hello, ip netip.Addr) string {
+	if p == nil || !t.isObserver(h.from) {
+		return "it is not known as an observer; voters must be reachable"
+	}
+	trusted := h.clusterID == 0 || t.instances.wasAdmittedLast(h)
+	follows := t.instances.successorIP(h.from) == ip
+	moved := h.instance.Moving && !strings.Contains(string(h.list), string(digestEntry(h.from, p.address())))
+	foreign := moved || ((h.unlisted || h.instance.Moving) && t.agreement(h.list) <= 1) // its own entry proves nothing
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch {
+	case p.connected() && p.instance != h.instance.ID:
+		return "another server with that ID is connected; give each server a unique ID"
+	case trusted:
+	case foreign:
+		return "its server list has other addresses, so it may be a copy; correct the lists"
+	case p.wasDialled && !follows:
+		return "another server with that ID was reachable before, so it may be a copy; if it is none, " +
+			"start it with an empty data directory"
+	}
+	return ""
+}

@@ -1,0 +1,75 @@
+package peer
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"syscall"
+	"testing"
+
+	"gopherwood/internal/certs/certtest"
+)
+
+func observerIs(observer uint16) option {
+	return func(c *Config, _ *recorder) { c.IsObserver = func(server uint16) bool { return server == observer } }
+}
+
+func dialsAreDropped(c *Config, _ *recorder) {
+	c.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+		<-ctx.Done()
+		return nil, ctx.Err()
+	}
+}
+
+func dialsAreRefused(c *Config, _ *recorder) {
+	c.Dial = func(context.Context, string) (net.Conn, error) { return nil, syscall.ECONNREFUSED }
+}
+
+func TestObserverThatCanOnlyConnectOutwards(t *testing.T) {
+	t.Parallel()
+	ca := certtest.NewAuthority(t, "CA")
+	secured := options(withTLS(t, ca, ca, nil, nil), atStage(stageServerRequires, passwords(t, "secret", "secret")))
+	for name, c := range map[string]struct{ firewall, both option }{
+		"dropped":                       {dialsAreDropped, observerIs(2)},
+		"refused, with TLS and a login": {dialsAreRefused, options(observerIs(2), secured)},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			snapshots := make(chan stored, 1)
+			voter, observer := start(t, 1, options(c.both, c.firewall)), start(t, 2, options(c.both, store(snapshots)))
+			link(t, voter, observer)
+			wantDelivery(t, voter, observer, &Message{Kind: KindProbe})
+			wantDelivery(t, observer, voter, &Message{Kind: KindProbe})
+			guarded.Until(t, "the urgent connection", (*voter.peers.Load())[2].urgent.connected)
+			file := randomFile(3 * snapshotChunkBytes)
+			if err := voter.SendSnapshot(testContext(t), 2, SnapshotHeader{}, bytes.NewReader(file), int64(len(file)), 0); err != nil {
+				t.Fatal(err)
+			}
+			if got := receive(t, snapshots, "snapshot"); !bytes.Equal(got.file, file) {
+				t.Errorf("%d bytes, %v", len(got.file), got.err)
+			}
+		})
+	}
+}
+
+func TestReverseConnectionOfACopyIsRefused(t *testing.T) {
+	a, original := start(t, 1, observerIs(2)), start(t, 2, nil)
+	refused := func(what string, change func(*hello)) {
+		t.Helper()
+		h := hello{purpose: purposeReverse, from: 2, to: 1, identity: identity{clusterID: 0xc1}, extended: true}
+		h.instance = Instance{ID: 7, Previous: 7}
+		change(&h)
+		if err := greet(dialRaw(t, a.addr()), h, guard); refusalOf(err) != RefusedInstance {
+			t.Errorf("%s: %v", what, err)
+		}
+	}
+	a.SetPeers(map[uint16]string{2: freeAddr(t), 3: freeAddr(t)})
+	refused("a voter", func(h *hello) { h.from = 3 })
+	refused("at a remembered address", func(h *hello) { h.unlisted = true })
+	refused("with edited addresses", func(h *hello) { h.instance.Moving = true })
+	link(t, a, original)
+	refused("beside its original", func(h *hello) { h.clusterID = 0 })
+	original.Close()
+	guarded.Until(t, "disconnected", func() bool { return !a.Connected(2) })
+	refused("while its original restarts", func(*hello) {})
+}
