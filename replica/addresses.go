@@ -98,7 +98,7 @@ func (r *Replica) dialled(server uint16, err error) {
 	}
 	r.call(func() {
 		if r.node != nil {
-			r.node.PeerReachable()
+			r.node.PeerReachable(server)
 			r.lists.send()
 			r.dir.local.LastIPs = r.transport.LastIPs()
 			r.lists.save()

@@ -156,6 +156,7 @@ func (r *Replica) membersChanged(members []peer.Member) {
 		r.book.told = text
 		r.log.Info("ensemble membership changed", "members", text)
 	}
+	r.roles.Store(new(slices.Clone(members)))
 	r.lists.membersChanged()
 	r.book.members = nil
 	for _, m := range members {
@@ -175,10 +176,22 @@ func (r *Replica) membersChanged(members []peer.Member) {
 	r.followPort()
 }
 
+// isObserver is peer.Config.IsObserver. The membership goes before the list. A server that neither knows can only ask to
+// join.
+func (r *Replica) isObserver(server uint16) bool {
+	if members := r.roles.Load(); members != nil {
+		if i := slices.IndexFunc(*members, func(m peer.Member) bool { return m.ServerID == server }); i >= 0 {
+			return (*members)[i].Observer
+		}
+	}
+	_, listed := r.cfg.Peers[server]
+	return !listed || r.cfg.observes(server)
+}
+
 // askToJoin asks everybody to be let in: when this server is no member, and now and then when it has been without a
 // leader for long, for it may have been removed and not know. Only the leader acts on it.
 func (r *Replica) askToJoin() {
-	if r.node.Leadership().Leader != 0 {
+	if r.node.Leadership().Leader != 0 || r.node.GivesWay() {
 		r.leaderTick, r.warnedTick = r.tick, 0
 	}
 	r.warnOfNoQuorum()

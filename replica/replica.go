@@ -53,7 +53,9 @@ type Replica struct {
 	fencing   fencing
 	refusals  refusals
 	descent   descent
-	calm      atomic.Bool // node.Calm, for the writer of a snapshot
+	calm      atomic.Bool                   // node.Calm, for the writer of a snapshot
+	givesWay  atomic.Bool                   // see GivesWay
+	roles     atomic.Pointer[[]peer.Member] // the members, for isObserver
 
 	dir       directory       // the loop's, but for what its type allows others
 	transport *peer.Transport // constant once open has returned; nil when alone
@@ -207,7 +209,7 @@ func (r *Replica) open() error {
 		Handler: (*peerHandler)(r), Listen: r.cfg.Listen, Listener: r.cfg.Listener, Logger: r.log,
 		TLS: protect, Login: r.cfg.login, Strangers: r.cfg.Strangers, StrangerTimeout: r.cfg.StrangerTimeout, Dial: r.cfg.Dial, Foreign: r.fencing.refuse, Dialled: r.dialled,
 		Lineage: r.descent.offer, Offered: r.descent.heard, LastIPs: r.lastIPs(),
-		Instance: r.instance(), Listed: r.cfg.Peers,
+		Instance: r.instance(), Listed: r.cfg.Peers, IsObserver: r.isObserver,
 		Receiving: (*peerHandler)(r).receiving, HandshakeTimeout: max(r.cfg.SyncLimit, minPeerTimeout), WriteTimeout: 2 * max(r.cfg.SyncLimit, minPeerTimeout),
 	})
 	if err != nil {

@@ -125,7 +125,7 @@ func (r *Replica) sendSnapshot(m *pb.Message, open func() (vfs.File, error)) {
 	go func() {
 		defer r.tasks.Done()
 		err := r.streamSnapshot(m, open)
-		if err != nil {
+		if err != nil && !errors.Is(err, peer.ErrSnapshotsBusy) { // then it only waits for its turn
 			r.log.Warn("failed to send a snapshot to a member; will retry", "member", to.Number(), "index", index, "error", err)
 		}
 		r.call(func() {

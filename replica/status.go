@@ -46,6 +46,8 @@ type Status struct {
 	Stalled bool
 	// Disputed is true while this member's digest differs from the leader's, and no majority decides; see Digester.
 	Disputed bool
+	// Blocked says why this member's commands do not get through although heartbeats do, as with a wrong MTU; "" if they do.
+	Blocked string
 	// ApplyLag is, with AsyncApply, at least how long the oldest committed command has been waiting for the state machine.
 	ApplyLag time.Duration
 	// Lists compares the members with Config.Peers of this server and of those connected to it.
@@ -204,7 +206,7 @@ func statusOf(of *node.Status) Status {
 		LastIndex: of.LastIndex, SnapshotIndex: of.SnapshotIndex, LogBytes: of.LogBytes, TimeMs: of.TimeMs, Commands: of.Commands,
 		QuorumConnected: of.QuorumPresent, WriteAge: duration(of.WriteAgeMs), CommitWait: duration(of.CommitWaitMs),
 		Pending: of.Pending, Joint: of.Joint, Restoring: of.Restoring, Stalled: of.Stalled, Disputed: of.Disputed,
-		Members: make([]MemberStatus, 0, len(of.Members)),
+		Blocked: of.Blocked, Members: make([]MemberStatus, 0, len(of.Members)),
 	}
 	for _, m := range of.Members {
 		s.Members = append(s.Members, MemberStatus{
@@ -216,6 +218,10 @@ func statusOf(of *node.Status) Status {
 }
 
 func duration(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+// GivesWay reports whether this member is Status.Blocked while a majority is not, so that its clients had better use
+// another one. It reports no leader meanwhile. GivesWay never waits.
+func (r *Replica) GivesWay() bool { return r.givesWay.Load() }
 
 // ServerID is Config.ServerID.
 func (r *Replica) ServerID() uint16 { return r.cfg.ServerID }

@@ -142,3 +142,15 @@ func (c *contact) isLost(now time.Duration, madeNs int64, patience, maxLag time.
 	silence := c.silence(now, madeNs)
 	return silence > patience && (silence > maxLag || now-time.Duration(c.confirmedNs.Load()) > patience)
 }
+
+const reasonGivesWay = "this server's writes do not get through, and those of other servers do; " +
+	"the client should use another server"
+
+// givesWay is replica.Replica.GivesWay.
+func (c *contact) givesWay() bool {
+	if !c.srv.ready.Load() {
+		return false
+	}
+	r, ok := c.srv.rep.(interface{ GivesWay() bool })
+	return ok && r.GivesWay()
+}

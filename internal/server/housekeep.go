@@ -89,6 +89,9 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 		s.spawn(c.hangUp) // its reader may be blocked in a barrier or in Propose, which a kill does not interrupt
 	case c.state == stateOpen && c.readOnly:
 		c.inspectReadOnlyLocked(age, heard, away == 0)
+	case (c.state == stateOpen || c.stallLimit != 0) && !c.closing && away != 0 && s.contact.givesWay():
+		c.killLocked(reasonGivesWay)
+		s.spawn(c.hangUp) // its reader may be blocked in Propose
 	case c.state == stateOpen && c.takesReadOnly && s.IsReadOnly():
 		c.killLocked("there is no quorum; the client accepts a read-only server, and reconnects in read-only mode")
 	case c.state == stateOpen && c.movedNs.Load() != 0 && age-time.Duration(c.movedNs.Load()) > ms(c.timeoutMs):

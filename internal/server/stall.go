@@ -47,6 +47,10 @@ func (c *conn) limitStall(timeoutMs int32) error {
 		s.stats.Rejected.Add(1)
 		return c.refuse(reasonStalled)
 	}
+	if s.contact.givesWay() {
+		s.stats.Rejected.Add(1)
+		return c.refuse(reasonGivesWay)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.stallLimit = limit

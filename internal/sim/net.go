@@ -92,6 +92,11 @@ func (l *link) redial() {
 				to.node.PeerUp(id)
 			}
 		})
+		from.run(func() {
+			if from.node != nil {
+				from.node.PeerReachable(l.to.id)
+			}
+		})
 	})
 }
 

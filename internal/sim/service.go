@@ -196,6 +196,9 @@ func (sv *service) Propose(data []byte, w replica.Waiter) error {
 	return sv.propose(data, w)
 }
 
+// GivesWay is replica.Replica.GivesWay.
+func (sv *service) GivesWay() bool { return sv.p.node.GivesWay() }
+
 // TryPropose implements server.Replicator.
 func (sv *service) TryPropose(data []byte, w replica.Waiter) error {
 	if sv.window > 0 && sv.window+len(data) > sv.p.sim.sp.originWindow {

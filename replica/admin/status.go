@@ -45,6 +45,7 @@ type Status struct {
 	Restoring     bool    `json:"restoring,omitempty"`         // the member is loading a snapshot from the leader
 	Stalled       bool    `json:"stalled,omitempty"`           // its state machine makes no progress
 	Disputed      bool    `json:"disputed,omitempty"`          // its digest differs from the leader's
+	Blocked       string  `json:"blocked,omitempty"`           // why its writes do not get through
 	LagSeconds    float64 `json:"apply_lag_seconds,omitempty"` // replica.Status.ApplyLag
 	Stopped       string  `json:"stopped,omitempty"`           // the error that stopped the replica, if any
 
@@ -132,7 +133,7 @@ func StatusOf(r *replica.Replica) *Status {
 		LeftSeconds: p.Left.Seconds(), DiskFull: s.DiskFull, SnapshotError: s.SnapshotError, ClockMs: time.Now().UnixMilli(), Go: runtime.Version(),
 	}
 	out.Durable, out.Restoring, out.Stalled, out.Disputed = s.Durable, s.Restoring, s.Stalled, s.Disputed
-	out.Name, out.LagSeconds, out.Initializing = r.Name(), s.ApplyLag.Seconds(), s.Initializing
+	out.Name, out.LagSeconds, out.Initializing, out.Blocked = r.Name(), s.ApplyLag.Seconds(), s.Initializing, s.Blocked
 	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumConnected, s.WriteAge.Seconds(), s.CommitWait.Seconds()
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	out.OtherServices, out.FailedLogins = slices.Sorted(maps.Values(s.OtherServices)), s.FailedLogins

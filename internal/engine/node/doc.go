@@ -35,6 +35,7 @@
 // Members measure their disks (disk.go), and the round trips and clocks between them (link.go). Elections (ballot.go) and
 // a leader's timers (leading.go) adapt to that; the detection of a silent leader does not. A member whose own disk is
 // slow applies what the others have committed (ahead.go), and one whose clock is wrong uses theirs (clock.go).
+// A member whose heartbeats get through, but not its writes, gives way to those that do better (blocked.go).
 //
 // # Asynchronous apply
 //

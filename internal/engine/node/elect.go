@@ -80,14 +80,31 @@ func (n *Node) campaign() {
 
 // PeerUp says that messages from a member arrive again.
 func (n *Node) PeerUp(id member.ID) {
-	n.connected[id], n.reports.due = true, true
+	n.connected[id] = true
 	n.linkTo(id).reconnected()
-	if id == n.lead {
+	n.resume(id)
+}
+
+// PeerReachable says that a new connection carries the messages to a server. That may be later than PeerUp.
+func (n *Node) PeerReachable(server uint16) {
+	for _, m := range n.state.members {
+		if m.ServerID == server {
+			n.linkTo(m.RaftID).probe = position{}
+			n.blockage.reconnected(m.RaftID)
+			n.resume(m.RaftID)
+		}
+	}
+}
+
+// resume repeats what a member's previous connection may have lost. It needs a report before it votes or accepts entries.
+func (n *Node) resume(id member.ID) {
+	if n.reports.due = true; id == n.lead {
 		n.origin.rewind(n.origin.acked, n.ticks)
 		n.origin.patience = 0
 		n.retryBarrier()
 	}
-	if n.lead == 0 && !n.eager.armed && n.quorumConnected() {
+	soon := n.eager.armed && n.eager.at <= n.ticks+eagerStartTicks+n.electionRank()
+	if n.lead == 0 && !soon && n.quorumConnected() {
 		n.armEager(eagerStartTicks)
 	}
 }
@@ -108,17 +125,31 @@ func (n *Node) PeerDown(id member.ID) {
 		n.ballot.open = false
 		n.armEager(0) // it was about to lead
 	}
-	if id != n.lead || n.lead == 0 {
-		return
+	if id == n.lead && n.lead != 0 {
+		n.forgetLeader(0)
+		n.tryEager()
 	}
+}
+
+// noteCandidate takes a pre-vote. That of the leader shows that it has stepped down, as it does during an outage.
+// Its delayed heartbeats would otherwise have this member ignore all candidates for an election timeout.
+func (n *Node) noteCandidate(m *pb.Message) {
+	l := n.linkTo(member.ID(m.GetFrom()))
+	l.campaignTerm = max(l.campaignTerm, m.GetTerm())
+	if s := n.raw.BasicStatus(); s.Lead == m.GetFrom() && s.GetTerm() < m.GetTerm() {
+		n.forgetLeader(eagerStartTicks)
+	}
+}
+
+// forgetLeader lets this member vote at once, and campaign after delay ticks.
+func (n *Node) forgetLeader(delay uint64) {
 	if err := n.raw.ForgetLeader(); err != nil {
 		n.log.Debug("forget leader", "error", err)
 		return
 	}
 	n.leaderMayHaveChanged()
 	n.ballot.open = false
-	n.armEager(0)
-	n.tryEager()
+	n.armEager(delay)
 }
 
 // countercampaign answers a pre-vote of a member whose log is behind this one's: it can't win, so there is no need to

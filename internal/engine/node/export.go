@@ -16,11 +16,7 @@ type exports struct {
 	bytes     int64         // size of the last one; 0: unknown
 	err       error         // of the last one
 	retryTick uint64        // members get none before this tick
-	pausedFor member.ID     // if not 0, only this one has to wait
 }
-
-// pause puts off the exports to one member, or with 0 to all.
-func (e *exports) pause(untilTick uint64, to member.ID) { e.retryTick, e.pausedFor = untilTick, to }
 
 // RequestExport has Applier.Export called with the present state of a Durable machine, or a later one.
 func (n *Node) RequestExport() { n.exports.requested = true }
@@ -28,7 +24,7 @@ func (n *Node) RequestExport() { n.exports.requested = true }
 // exportTo queues Raft's request for a snapshot. The log after the checkpoint that m names is kept from now on.
 func (n *Node) exportTo(m *pb.Message) {
 	o := outgoingOf(m)
-	if e := &n.exports; n.ticks < e.retryTick && (e.pausedFor == 0 || e.pausedFor == o.to) || n.reports.from[o.to].busy {
+	if n.ticks < max(n.exports.retryTick, n.linkTo(o.to).exportTick) || n.reports.from[o.to].busy {
 		n.raw.ReportSnapshot(m.GetTo(), raft.SnapshotFailure) // Raft asks again
 		return
 	}
@@ -70,7 +66,7 @@ func (n *Node) Exported(s *Snapshot, bytes int64, err error) {
 		n.snapshotEnded(outgoingOf(m), raft.SnapshotFailure)
 	}
 	if len(s.Receivers) > 0 && s.Receivers[0].GetTerm() == n.term && !n.restoring { // a backup's error goes to its caller
-		e.pause(n.ticks+snapshotRetryTicks, 0)
+		e.retryTick = n.ticks + snapshotRetryTicks
 		e.err = err
 		n.log.Error("a member needs a copy of the state, but it could not be written", "index", s.Meta.GetIndex(), "error", err)
 	}
@@ -79,7 +75,7 @@ func (n *Node) Exported(s *Snapshot, bytes int64, err error) {
 // ExportRefused follows SnapshotSent if the receiver has said that it can't store the export. That is unlikely to change
 // soon, and each attempt reads the whole database.
 func (n *Node) ExportRefused(by member.ID, err error) {
-	n.exports.pause(n.ticks+exportRefusedTicks, by)
+	n.linkTo(by).exportTick = n.ticks + exportRefusedTicks
 	n.exports.err = err
 }
 

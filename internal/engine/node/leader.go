@@ -84,9 +84,12 @@ func (n *Node) isMute() bool {
 	return n.lead != 0 && n.lead != n.cfg.RaftID && n.ticks-max(n.toldLeader, n.leadTick) > 2*uint64(n.cfg.ElectionTicks)
 }
 
+// GivesWay reports whether this follower's writes do not get through, while those of a majority do (blocked.go).
+func (n *Node) GivesWay() bool { return n.blockage.givesWay() }
+
 // Leadership says who leads, as far as this replica knows.
 func (n *Node) Leadership() Leadership {
-	if n.isMute() {
+	if n.isMute() || n.GivesWay() {
 		return Leadership{Term: n.term}
 	}
 	mine := n.lead == n.cfg.RaftID && n.intake.ready
@@ -133,6 +136,8 @@ type Status struct {
 	Restoring, Stalled bool
 	// Disputed is true while this member's digest differs from the leader's, and no majority decides.
 	Disputed bool
+	// Blocked says why writes do not get through although heartbeats do; "" if they do.
+	Blocked string
 	// LagTicks is at least how long the oldest committed entry has been waiting for an Applier.
 	LagTicks uint64
 	// WriteAgeMs is how long the log write in flight has taken, and CommitWaitMs how long writes have been waiting without
@@ -155,7 +160,7 @@ func (n *Node) Status() Status {
 		Pending: int(n.origin.next - 1 - n.origin.acked), Joint: n.joint(), Restoring: n.restoring,
 		WriteAgeMs: n.writeAgeMs(), CommitWaitMs: n.msOf(n.ticks - n.commitWait.tick), QuorumPresent: n.QuorumPresent(),
 	}
-	st.Disputed = n.digests.reported
+	st.Disputed, st.Blocked = n.digests.reported, n.blockage.reason()
 	if q := n.queue; q != nil {
 		st.Applied, st.Commands, st.Pending, st.Stalled = q.finished.index, q.commands, int(n.origin.next-1-q.acked), q.stalled
 		st.LagTicks = n.ticks - q.lag.tick

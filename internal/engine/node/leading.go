@@ -43,7 +43,7 @@ func (n *Node) tickLeader() {
 	}
 	switch {
 	case n.lead != n.cfg.RaftID: // until the next Flush
-	case n.hasLostQuorum():
+	case n.hasLostQuorum() || n.blockage.stepsDown():
 		n.stepLocal(pb.MsgCheckQuorum) // clears what Raft knows of activity
 		n.stepLocal(pb.MsgCheckQuorum)
 	case n.ticks%timeout == 0 && n.isQuorumActive():

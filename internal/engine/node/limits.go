@@ -87,6 +87,13 @@ const (
 	// maxElectionDoublings bounds the backoff after failed terms, as Config.SyncLimitTicks does.
 	maxElectionDoublings = 16
 
+	// blockedConnections is how many connections in a row must have ended without progress for a link to be blocked.
+	blockedConnections = 2
+	// lastingConnectionTimeouts is after how many election timeouts a connection has lasted, and the count starts over.
+	lastingConnectionTimeouts = 10
+	// blockedNoticeTimeouts is for how many election timeouts a notice about that counts.
+	blockedNoticeTimeouts = 2
+
 	// MaxPriority bounds Config.Priority in both directions.
 	MaxPriority = 1000
 	// probationTimeouts is for how many election timeouts a voter must be fit before it gets leadership for its priority. That

@@ -33,6 +33,10 @@ type link struct {
 	samples                 int                   // how many of them are set
 	reading                 reading               // of its wall clock
 
+	campaignTerm uint64 // the highest that it has asked for votes in; it leads no earlier term any more
+	exportTick   uint64 // it gets no export before this tick
+	passage      passage
+
 	probe       position // after which the last large MsgApp to it began
 	probeSentMs int64
 }
@@ -57,7 +61,7 @@ func (n *Node) linkTo(id member.ID) *link {
 }
 
 // reconnected forgets what belongs to a member's previous connection, and perhaps to its previous process.
-func (l *link) reconnected() { l.theirSentMs, l.probe = 0, position{} }
+func (l *link) reconnected() { l.theirSentMs, l.probe, l.campaignTerm = 0, position{}, 0 }
 
 func (n *Node) timingFor(id member.ID) timing {
 	t := timing{sentMs: n.clock.monoMs + 1, wallMs: n.clock.wallMs, diskMs: n.diskMs(), nextWriteMs: n.nextWriteMs()}
@@ -87,6 +91,13 @@ func (n *Node) measure(from member.ID, t timing) {
 func (n *Node) isPresent(id member.ID) bool {
 	l := n.links[id]
 	return l != nil && n.connected[id] && n.ticks-l.heardTick <= missedReports*n.reportTicks()
+}
+
+// exchangesReports reports whether another member is present, and has shown that it hears this one.
+func (n *Node) exchangesReports(id member.ID) bool {
+	l := n.links[id]
+	return n.isPresent(id) && l.samples > 0 &&
+		n.clock.monoMs-l.echoedMs <= n.msOf((missedReports+1)*n.reportTicks())+l.roundTripMs()
 }
 
 // QuorumPresent reports whether this member and those that it hears from are a majority of the voters.

@@ -97,6 +97,7 @@ type Node struct {
 	eager         eager
 	ballot        ballot
 	leading       leading
+	blockage      blockage
 	disk          disk
 	ahead         ahead
 	links         map[member.ID]*link // looked up only
@@ -145,6 +146,7 @@ func New(cfg Config, log Log, state *State, sm StateMachine, host Host) (*Node, 
 		connected: make(map[member.ID]bool), answered: make(map[member.ID]uint64), links: make(map[member.ID]*link),
 		reports: reports{from: make(map[member.ID]report)}, durableCommit: hard.GetCommit(),
 	}
+	n.blockage.n = n
 	n.forks = forks{own: lastAnchor(log), peers: make(map[member.ID]comparison)}
 	n.snap.index, n.snap.bytes = n.applied.index, cfg.LoadedBytes
 	if m := cfg.Resume; m != nil {
@@ -220,6 +222,7 @@ func (n *Node) Tick() {
 	n.tickOrigin()
 	n.tickBarrier()
 	n.forgetSilentLeader()
+	n.blockage.tick()
 	n.leadershipChanged() // isMute is a matter of time
 	n.tryEager()
 	n.tickCalm()
@@ -253,6 +256,10 @@ func (n *Node) Deliver(m *peer.Message) {
 	}
 	if body, ok := m.Notice(peer.TopicProgress); ok {
 		n.receiveReport(m.From, body)
+		return
+	}
+	if body, ok := m.Notice(peer.TopicBlocked); ok {
+		n.blockage.receive(m.From, body)
 		return
 	}
 	if m.To != n.cfg.RaftID && m.Kind != peer.KindJoin {
@@ -299,6 +306,7 @@ func (n *Node) receiveRaft(m *peer.Message) {
 			return // as in askBarrier; the asker tries again. Otherwise raft itself waits
 		}
 	case pb.MsgPreVote:
+		n.noteCandidate(r)
 		n.asked = asked{r.GetFrom(), r.GetIndex()}
 		if n.behind(r) {
 			n.noteBehind(m.From)
@@ -315,7 +323,11 @@ func (n *Node) receiveRaft(m *peer.Message) {
 		if n.connected[m.From] {
 			n.answered[m.From] = n.ticks
 		}
-	case pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgTimeoutNow, pb.MsgReadIndexResp:
+	case pb.MsgHeartbeat:
+		if r.GetTerm() < n.linkTo(m.From).campaignTerm {
+			return // it was delayed on the urgent connection
+		}
+	case pb.MsgAppResp, pb.MsgTimeoutNow, pb.MsgReadIndexResp:
 	default:
 		n.refuse(m, "its type is not valid between members")
 		return

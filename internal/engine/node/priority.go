@@ -68,6 +68,9 @@ func (n *Node) reviewPreference(was member.ID) {
 
 // standsBack reports whether this member leaves the election to the others.
 func (n *Node) standsBack() bool {
+	if n.blockage.steppedDownWithin(standBackTimeouts) {
+		return true
+	}
 	if n.cfg.Priority >= 0 || planted.TieBreakerCampaigns.On() ||
 		n.ticks-n.leadTick > standBackTimeouts*uint64(n.cfg.ElectionTicks)+2*electionStepWrites*n.quorumWriteTicks() {
 		return false
@@ -252,6 +255,9 @@ func (n *Node) isFit(id member.ID) bool {
 	}
 	r, l, reached := n.reports.from[id], n.links[id], n.preference.older.index
 	if !n.isPresent(id) || n.ticks-l.answerTick > uint64(n.cfg.ElectionTicks) || r.busy || r.isolated || n.queue != nil && r.finished < reached {
+		return false
+	}
+	if slices.ContainsFunc(r.unreached, n.exchangesReports) { // it would cut off a voter that is being served
 		return false
 	}
 	if max(l.diskMs, r.lastWriteMs) > max(n.msOf(uint64(n.cfg.ElectionTicks))/fasterDiskFactor, 2*max(n.diskMs(), n.disk.lastMs)) {

@@ -27,8 +27,9 @@ type report struct {
 
 	// For priority.go.
 	priority    int
-	isolated    bool  // it does not hear a majority of the voters
-	lastWriteMs int64 // of its last log write, however long ago
+	isolated    bool        // it does not hear a majority of the voters, or has lately stepped down as blocked
+	lastWriteMs int64       // of its last log write, however long ago
+	unreached   []member.ID // voters that it does not exchange reports with
 }
 
 // The flags of a report.
@@ -36,6 +37,7 @@ const (
 	reportWantsCheck = 1
 	reportBusy       = 2
 	reportIsolated   = 4
+	reportUnreached  = 8 // the report ends with that list
 )
 
 func (r *report) append(b []byte) []byte {
@@ -48,6 +50,9 @@ func (r *report) append(b []byte) []byte {
 	}
 	if r.isolated {
 		flags |= reportIsolated
+	}
+	if len(r.unreached) > 0 {
+		flags |= reportUnreached
 	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.to))
 	for _, v := range []uint64{r.applied.index, r.applied.term, r.commit, r.witnessed, flags, uint64(len(r.digests))} {
@@ -62,7 +67,14 @@ func (r *report) append(b []byte) []byte {
 	for _, v := range []int64{r.timing.sentMs, r.timing.echoMs, r.timing.heldMs, r.timing.wallMs, r.timing.diskMs, r.timing.nextWriteMs} {
 		b = binary.AppendUvarint(b, uint64(max(v, 0)))
 	}
-	return binary.AppendUvarint(binary.AppendUvarint(b, uint64(r.priority+MaxPriority)), uint64(r.lastWriteMs))
+	b = binary.AppendUvarint(binary.AppendUvarint(b, uint64(r.priority+MaxPriority)), uint64(r.lastWriteMs))
+	if len(r.unreached) > 0 {
+		b = binary.AppendUvarint(b, uint64(len(r.unreached)))
+		for _, id := range r.unreached {
+			b = binary.LittleEndian.AppendUint64(b, uint64(id))
+		}
+	}
+	return b
 }
 
 // decodeReport ignores trailing bytes and unknown flags, which later versions may add.
@@ -89,6 +101,11 @@ func decodeReport(b []byte) (r report, ok bool) {
 	}
 	if r.isolated = flags&reportIsolated != 0; len(d.b) > 0 {
 		r.priority, r.lastWriteMs = int(min(d.uvarint(), 2*MaxPriority))-MaxPriority, int64(min(d.uvarint(), maxReportedMs))
+	}
+	if flags&reportUnreached != 0 {
+		for range min(d.count(8), maxReports) {
+			r.unreached = append(r.unreached, d.id())
+		}
 	}
 	return r, !d.bad
 }
@@ -139,15 +156,17 @@ func (n *Node) reportTicks() uint64 {
 	return uint64(min(n.cfg.ElectionTicks, reportHeartbeats*n.cfg.HeartbeatTicks))
 }
 
-// PeerReachable says that messages to some member are no longer dropped. That may be later than PeerUp, and the member
-// needs a report before it votes or accepts entries.
-func (n *Node) PeerReachable() { n.reports.due = true }
-
 func (n *Node) sendReports() {
 	n.reports.due, n.reports.sent, n.reports.finished = false, n.ahead.stored, n.Finished()
 	r := report{applied: n.ahead.stored, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own, anchor: n.forks.own}
 	r.finished, r.busy = n.Finished(), n.busy()
 	r.priority, r.isolated, r.lastWriteMs = n.cfg.Priority, !n.QuorumPresent(), n.disk.lastMs
+	r.isolated = r.isolated || n.blockage.steppedDownWithin(lastingTimeouts)
+	for id := range ids(n.confState.GetVoters()) {
+		if id != n.cfg.RaftID && !n.exchangesReports(id) {
+			r.unreached = append(r.unreached, id)
+		}
+	}
 	for _, m := range n.state.members {
 		if m.ServerID != n.cfg.RaftID.Server() {
 			r.to, r.witnessed, r.verdict = m.RaftID, n.reports.from[m.RaftID].applied.index, n.forks.verdict(m.RaftID)

@@ -343,7 +343,7 @@ func (n *Node) SnapshotSent(to member.ID, index uint64, ok bool) {
 	status := raft.SnapshotFinish
 	if !ok {
 		status = raft.SnapshotFailure
-		n.exports.pause(n.ticks+exportRetryTicks, 0)
+		n.linkTo(to).exportTick = n.ticks + exportRetryTicks
 	}
 	n.snapshotEnded(outgoing{to, index}, status)
 }

@@ -126,6 +126,8 @@ func (o *Operator) Ready() (ready bool, text string) {
 		return false, "shutting down"
 	case blocked != "":
 		return false, blocked
+	case st.Blocked != "":
+		return false, st.Blocked
 	case st.Stalled:
 		return false, "the server is not applying writes"
 	case serving && st.DiskFull:

@@ -116,6 +116,9 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 		r.Add("error", s.Server, "wait; if it lasts, check its storage", "it has not joined an ensemble yet: %s", s.Forming)
 	case s.Forming != "":
 		r.Add("error", s.Server, r.orRecover("start the servers that it is waiting for, or correct its server list"), "it has not joined an ensemble yet: %s", s.Forming)
+	case s.Blocked != "":
+		r.Add("error", s.Server, "test full-sized packets in both directions (ping -M do -s SIZE); it recovers by itself",
+			"%s", strings.Map(printable, s.Blocked))
 	case s.Leader == 0 && s.QuorumConnected:
 		r.Add("error", s.Server, "an election needs their disks: "+slowRemedy, "it has no leader, although a majority of the voters is connected")
 	case s.Leader == 0:

@@ -10,7 +10,7 @@ import (
 // starting, and for other services, where it need not mean that requests fail.
 func checkReadiness(e *exam) {
 	for m, r := range answers[readiness](e, readyRoute) {
-		if r.Ready {
+		if r.Ready || m.Status.Blocked != "" { // checkServers reports that
 			continue
 		}
 		level, s := "error", m.Status
