@@ -67,7 +67,7 @@ const (
 	slowHandshakes = 2
 	// progressEvery is how often Config.Receiving is told of one message.
 	progressEvery = 100 * time.Millisecond
-	// receiptEvery is the least time between two receipts. The sender waits for one for at least receiptPatience before
+	// receiptEvery is the least time between two receipts. The sender waits for one for about receiptPatience before
 	// it asks on a new connection, and for receiptGrace after the answer, since a paused process sends both at once.
 	receiptEvery    = 400 * time.Millisecond
 	receiptPatience = time.Second

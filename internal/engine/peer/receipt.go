@@ -131,9 +131,15 @@ func (r *receipts) take(received uint64) error {
 		return fmt.Errorf("%w: a receipt for %d bytes of %d", ErrMalformed, received, r.queued)
 	}
 	r.interrupt()
-	r.patience = max(receiptPatience, 2*time.Since(r.since))
-	if step := received - r.received; step >= bulkBytes && r.queued-received >= step {
-		r.patience = max(r.patience, stalledTimeout) // on a saturated link a new connection would repeat a long message
+	switch step, waited := received-r.received, time.Since(r.since); {
+	case step >= bulkBytes && r.queued-received >= step:
+		r.patience = stalledTimeout // on a saturated link a new connection would repeat a long message
+	case received == r.queued:
+		r.patience = min(max(receiptPatience, 2*waited), stalledTimeout) // round trips may be long
+	case waited > receiptPatience:
+		r.patience = receiptEvery + 2*receiptGrace // it may be from before an outage; otherwise the next one is on its way
+	default:
+		r.patience = receiptPatience
 	}
 	if r.received, r.since = received, time.Now(); received < r.queued {
 		r.overdue.Reset(r.patience)

@@ -116,6 +116,19 @@ func TestOnlyAConnectionThatIsWorseThanANewOneIsGivenUp(t *testing.T) {
 	}
 }
 
+func TestReceiptFromBeforeAnOutageDoesNotProlongIt(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		const outage = 2 * time.Second
+		r, began := newReceipts(), time.Now()
+		r.expect(10)
+		time.AfterFunc(outage, func() { _ = r.take(5) })
+		ask := func(ctx context.Context) bool { return sleep(ctx, outage-time.Since(began)) }
+		if err := r.supervise(t.Context(), stalledTimeout, ask); time.Since(began) >= outage+receiptPatience {
+			t.Errorf("%v after %v of virtual time", err, time.Since(began))
+		}
+	})
+}
+
 func TestReceiverThatPushesBackKeepsItsConnection(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
