@@ -27,7 +27,7 @@ type passage struct {
 	term        uint64
 	reached     uint64 // the last command or entry that has got through, while the next one waits
 	connections int    // that have ended meanwhile
-	suspectTick uint64 // when those became blockedConnections
+	suspectTick uint64 // when the first one ended
 	lastTick    uint64 // when the last one ended
 
 	noticeTerm  uint64 // of the other member's last notice
@@ -46,10 +46,11 @@ type blockage struct {
 func (b *blockage) progress(to member.ID) (reached uint64, waiting bool) {
 	n := b.n
 	if n.lead != n.cfg.RaftID {
-		return n.origin.acked, (n.lead == to || n.lead == 0) && n.origin.acked < n.origin.released
+		applies := !n.busy() && !n.backlogged()
+		return n.origin.acked, (n.lead == to || n.lead == 0) && applies && n.origin.acked < n.origin.released
 	}
 	n.raw.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
-		if member.ID(id) == to && p.State != tracker.StateSnapshot && !n.reports.from[to].busy {
+		if member.ID(id) == to && !n.reports.from[to].busy {
 			reached, waiting = p.Match, p.Match < n.lastEntry().index
 		}
 	})
@@ -63,8 +64,8 @@ func (b *blockage) reconnected(to member.ID) {
 	if !b.isStuck(to, p) {
 		p.term, p.reached, p.connections = n.term, reached, 0
 	}
-	if p.lastTick = n.ticks; waiting {
-		if p.connections++; p.connections == blockedConnections {
+	if p.lastTick = n.ticks; waiting && !b.sendsSnapshot(to) {
+		if p.connections++; p.connections == 1 {
 			p.suspectTick = n.ticks
 		}
 	}
@@ -80,7 +81,7 @@ func (b *blockage) isStuck(to member.ID, p *passage) bool {
 	return waiting && reached == p.reached
 }
 
-// cannotSend reports whether a further connection has had the time for that write too.
+// cannotSend reports whether enough have ended, and slow disks do not explain the wait.
 func (b *blockage) cannotSend(to member.ID) bool {
 	n, l := b.n, b.n.links[to]
 	if l == nil || l.passage.connections < blockedConnections || !b.isStuck(to, &l.passage) {
@@ -88,6 +89,10 @@ func (b *blockage) cannotSend(to member.ID) bool {
 	}
 	needed := b.timeout() + 2*max(n.quorumWriteTicks(), n.ticksOf(l.nextWriteMs+l.roundTripMs()))
 	return n.ticks-l.passage.suspectTick >= needed
+}
+
+func (b *blockage) sendsSnapshot(to member.ID) bool {
+	return slices.ContainsFunc(b.n.snap.out, func(o outgoing) bool { return o.to == to })
 }
 
 func (b *blockage) timeout() uint64 { return uint64(b.n.cfg.ElectionTicks) }
@@ -135,6 +140,9 @@ func (b *blockage) tick() {
 		if !slices.Contains(was, id) {
 			n.log.Warn("writes do not get through between this server and another, although heartbeats do; "+blockedRemedy,
 				"server", id.Number())
+		}
+		if b.sendsSnapshot(id) && b.cannotSend(id) { // its connection now lasts only because it carries no entries
+			n.links[id].passage.lastTick = n.ticks
 		}
 		switch {
 		case leads && b.hasMajority():
@@ -192,13 +200,17 @@ func (b *blockage) givesWay() bool {
 	})
 }
 
-const blockedRemedy = "check the MTU, proxies and firewalls between them"
+const blockedRemedy = "check their logs, and the MTU, proxies and firewalls between them"
 
 // reason is Status.Blocked.
 func (b *blockage) reason() string {
-	if len(b.blocked) == 0 || (b.n.lead == b.n.cfg.RaftID && !b.lacksMajority()) {
+	n, other := b.n, b.n.lead
+	switch {
+	case len(b.blocked) > 0 && (n.lead != n.cfg.RaftID || b.lacksMajority()):
+		other = b.blocked[0]
+	case !n.isMute(): // as when the link loses the large packets of a TLS handshake too
 		return ""
 	}
 	return fmt.Sprintf("writes do not get through between servers %d and %d, although heartbeats do; %s",
-		b.n.cfg.RaftID.Number(), b.blocked[0].Number(), blockedRemedy)
+		n.cfg.RaftID.Number(), other.Number(), blockedRemedy)
 }

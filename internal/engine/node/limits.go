@@ -88,7 +88,7 @@ const (
 	maxElectionDoublings = 16
 
 	// blockedConnections is how many connections in a row must have ended without progress for a link to be blocked.
-	blockedConnections = 2
+	blockedConnections = 3
 	// lastingConnectionTimeouts is after how many election timeouts a connection has lasted, and the count starts over.
 	lastingConnectionTimeouts = 10
 	// blockedNoticeTimeouts is for how many election timeouts a notice about that counts.

@@ -131,17 +131,22 @@ func (p *outbound) dialSide(ctx context.Context, r route) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, p.t.cfg.HandshakeTimeout)
 	defer cancel()
 	p.mu.Lock()
-	reversed := p.reversed
+	reversed, instance := p.reversed, p.instance
 	p.mu.Unlock()
 	if !reversed || !p.t.isObserver(p.server) {
 		conn, _, err := p.dial(ctx, func() []route { return []route{r} }, dialAgainAfter, nil)
 		return conn, err
 	}
-	select {
-	case conn := <-p.reverse:
-		return conn, nil
-	case <-ctx.Done():
-		return nil, fmt.Errorf("peer: wait for a reverse connection: %w", ctx.Err())
+	for {
+		select {
+		case conn := <-p.reverse:
+			if conn.instance == instance {
+				return conn, nil
+			}
+			conn.Close()
+		case <-ctx.Done():
+			return nil, fmt.Errorf("peer: wait for a reverse connection: %w", ctx.Err())
+		}
 	}
 }
 

@@ -231,7 +231,7 @@ func (t *Transport) serveMessages(in *inbound) error {
 	t.cfg.Handler.PeerUp(h.from, h.raftID)
 	close(in.up)
 	if p := (*t.peers.Load())[h.from]; p != nil {
-		p.retryNow()
+		p.showedUp()
 	}
 	err = t.deliver(conn, in)
 	if t.endUrgent(in); in.renewed.Load() {

@@ -141,7 +141,7 @@ func (t *Transport) checkInstance(h hello, ip netip.Addr) error {
 			"directory", member.Number(t.cfg.ServerID), member.Number(h.from))}
 	}
 	if t.instances.refuse(h, ip) { // only once, so that a copy does not set the pace of the dials
-		p.retryNow()
+		p.showedUp()
 	}
 	return &RefusedError{RefusedInstance, fmt.Sprintf("server %d expects server %d at %s, and has not reached "+
 		"the caller there, so that may be a copy, which must list only other copies; if the server has moved, stop "+

@@ -23,8 +23,8 @@ type outbound struct {
 	server  uint16
 	ctx     context.Context // ends with stop
 	cancel  context.CancelFunc
-	retry   chan struct{} // capacity 1: dial now and do not wait
-	reverse chan net.Conn // see reverse.go
+	retry   chan struct{}     // capacity 1: dial now and do not wait
+	reverse chan *reverseConn // see reverse.go
 
 	reversing sync.Once // starts keepReverse
 
@@ -39,6 +39,8 @@ type outbound struct {
 	stopped    bool
 	greeted    identity         // what the other side of the main connection was told
 	opening    net.Conn         // before and during the handshake
+	openedAt   time.Time        // of opening
+	handshake  time.Duration    // of the latest main connection; 0: not known
 	version    uint16           // of the hello of the main connection
 	instance   uint64           // at its other end
 	answers    map[route]uint64 // see noteAnswer
@@ -57,7 +59,7 @@ type outbound struct {
 func newOutbound(t *Transport, server uint16, addr string) *outbound {
 	p := &outbound{t: t, server: server, addr: addr, lastIP: t.cfg.LastIPs[server], retry: make(chan struct{}, 1)}
 	p.answers, p.loggedAt = map[route]uint64{}, map[Refusal]time.Time{}
-	p.reverse = make(chan net.Conn)
+	p.reverse = make(chan *reverseConn)
 	p.main.init(t, server)
 	p.urgent.init(t, server)
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
@@ -119,6 +121,18 @@ func (p *outbound) retryNow() {
 	case p.retry <- struct{}{}:
 	default:
 	}
+}
+
+// showedUp is retryNow for a peer that has just called. A handshake that has taken much longer than the last one is stuck
+// in a proxy, which was connecting while the peer was away.
+func (p *outbound) showedUp() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.opening != nil && p.handshake != 0 && time.Since(p.openedAt) > receiptPatience+slowHandshakes*p.handshake {
+		p.opening.Close()
+		p.handshake = 0 // the link may have become slow, so the next one is left alone
+	}
+	p.retryNow()
 }
 
 // run dials and writes until stop.
@@ -216,7 +230,7 @@ func (p *outbound) shake(conn net.Conn, r route) (_ net.Conn, err error) {
 	p.main.attach(conn, p.reads)
 	p.reversed, p.wasDialled = isReverse(tcp), p.wasDialled || !isReverse(tcp)
 	p.greeted, p.found, p.lastIP = own, r, remoteIP(tcp)
-	p.version, p.instance = p.reads, instance
+	p.version, p.instance, p.handshake = p.reads, instance, time.Since(began)
 	if r.addr == p.addr {
 		p.was = ""
 	}
@@ -285,7 +299,7 @@ func (p *outbound) open(conn net.Conn) bool {
 	if p.stopped {
 		return false
 	}
-	p.opening = conn
+	p.opening, p.openedAt = conn, time.Now()
 	return true
 }
 

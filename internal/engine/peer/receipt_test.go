@@ -167,3 +167,31 @@ func TestLostSYNIsRepeatedBesideTheFirst(t *testing.T) {
 	a.SetPeers(map[uint16]string{2: b.addr()})
 	wantDelivery(t, a, b, &Message{Kind: KindProbe})
 }
+
+func TestHandshakeThatHangsInAProxyEndsWhenThePeerCalls(t *testing.T) {
+	t.Parallel()
+	var away, hanging atomic.Bool
+	b := start(t, 2, nil)
+	a := start(t, 1, func(c *Config, _ *recorder) {
+		c.HandshakeTimeout = time.Hour
+		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			if !away.Load() {
+				return new(net.Dialer).DialContext(ctx, "tcp", addr)
+			}
+			near, _ := net.Pipe()
+			hanging.Store(true)
+			return near, nil
+		}
+	})
+	link(t, a, b)
+	p := (*a.peers.Load())[2]
+	guarded.Until(t, "the urgent connection", p.urgent.connected)
+	away.Store(true)
+	p.main.end(errSilent)
+	guarded.Until(t, "a hanging handshake", hanging.Load)
+	away.Store(false)
+	guarded.Until(t, "connected", func() bool {
+		(*b.peers.Load())[1].main.end(errSilent) // so that it calls
+		return a.Connected(2)
+	})
+}

@@ -21,7 +21,8 @@ import (
 // reverseConn is a reverse connection at either end.
 type reverseConn struct {
 	net.Conn
-	closed func()
+	closed   func()
+	instance uint64 // of the observer
 }
 
 func (c *reverseConn) Close() error {
@@ -65,7 +66,8 @@ func (p *outbound) needsReverse() bool {
 	t.mu.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return (in == nil || in.reverse) && p.answers[r] != 0 && !p.reversed && t.isObserver(t.cfg.ServerID)
+	supported := p.answers[r] != 0 || (p.connected() && p.version == instanceVersion)
+	return (in == nil || in.reverse) && supported && !p.reversed && t.isObserver(t.cfg.ServerID)
 }
 
 // openReverse returns once the peer has begun to use a new reverse connection, or has let it expire.
@@ -79,7 +81,7 @@ func (p *outbound) openReverse() error {
 	if err = greet(conn, p.hello(instanceVersion, purposeReverse, r, *t.own.Load()), t.cfg.HandshakeTimeout); err == nil {
 		_ = conn.SetReadDeadline(time.Now().Add(reverseLifetime + stalledTimeout)) // or else the read fails too
 		if _, err = io.ReadFull(conn, first); err == nil {
-			t.accept(&reverseConn{sock.Unread(conn, first), release})
+			t.accept(&reverseConn{sock.Unread(conn, first), release, t.cfg.Instance.ID})
 			return nil
 		}
 	}
@@ -103,10 +105,10 @@ func (t *Transport) serveReverse(conn net.Conn, h hello) error {
 	}
 	closed := make(chan struct{})
 	if !p.connected() {
-		p.retryNow()
+		p.showedUp()
 	}
 	select {
-	case p.reverse <- &reverseConn{conn, sync.OnceFunc(func() { close(closed) })}:
+	case p.reverse <- &reverseConn{conn, sync.OnceFunc(func() { close(closed) }), h.instance.ID}:
 		<-closed
 	case <-time.After(reverseLifetime):
 	case <-p.ctx.Done():

@@ -38,6 +38,7 @@ func TestObserverThatCanOnlyConnectOutwards(t *testing.T) {
 			snapshots := make(chan stored, 1)
 			voter, observer := start(t, 1, options(c.both, c.firewall)), start(t, 2, options(c.both, store(snapshots)))
 			link(t, voter, observer)
+			observer.SetAlternates(map[uint16][]string{1: {freeAddr(t)}}) // as when it learns the members
 			wantDelivery(t, voter, observer, &Message{Kind: KindProbe})
 			wantDelivery(t, observer, voter, &Message{Kind: KindProbe})
 			guarded.Until(t, "the urgent connection", (*voter.peers.Load())[2].urgent.connected)
