@@ -197,7 +197,7 @@ func (sv *service) Propose(data []byte, w replica.Waiter) error {
 }
 
 // GivesWay is replica.Replica.GivesWay.
-func (sv *service) GivesWay() bool { return sv.p.node.GivesWay() }
+func (sv *service) GivesWay() bool { return sv.p.node != nil && sv.p.node.GivesWay() }
 
 // TryPropose implements server.Replicator.
 func (sv *service) TryPropose(data []byte, w replica.Waiter) error {
