@@ -2,6 +2,7 @@ package tree
 
 import (
 	"encoding/binary"
+	"maps"
 	"net/netip"
 	"slices"
 	"strconv"
@@ -38,6 +39,8 @@ type aclTable struct {
 	free    []uint32
 	dropped []uint32 // lost their last node in this command: freed when the next starts, since its events name them
 	key     []byte   // scratch
+	bytes   int64    // memory of the lists that some node has
+	peak    int      // the most keys that byKey has had
 }
 
 type aclList struct {
@@ -83,15 +86,22 @@ func (a *aclTable) intern(acl []zk.ACL) uint32 {
 		a.lists = append(a.lists, l)
 	}
 	a.byKey[l.key] = l.id
+	a.peak = max(a.peak, len(a.byKey))
 	return l.id
 }
 
-func (a *aclTable) hold(id uint32) { a.lists[id].refs++ }
+func (a *aclTable) hold(id uint32) {
+	l := a.lists[id]
+	if l.refs++; l.refs == 1 {
+		a.bytes += ACLFootprint(l.list)
+	}
+}
 
 func (a *aclTable) drop(id uint32) {
 	l := a.lists[id]
 	l.refs--
 	if l.refs == 0 && id != openID {
+		a.bytes -= ACLFootprint(l.list)
 		a.dropped = append(a.dropped, id)
 	}
 }
@@ -106,6 +116,9 @@ func (a *aclTable) sweep() {
 		}
 	}
 	a.dropped = a.dropped[:0]
+	if a.peak > 4*maxScratch && len(a.byKey) < maxScratch { // a map keeps its largest size
+		a.byKey, a.peak = maps.Collect(maps.All(a.byKey)), 0
+	}
 }
 
 func appendACLKey(b []byte, acl []zk.ACL) []byte {

@@ -51,6 +51,14 @@ func (a *arena[T]) grow() uint32 {
 	return id
 }
 
+// truncate gives up the pages after that of element id.
+func (a *arena[T]) truncate(id uint32) {
+	if n := id/pageLen + 1; int(n) < len(a.pages) {
+		clear(a.pages[n:])
+		a.pages, a.epochs, a.next = a.pages[:n], a.epochs[:n], n*pageLen
+	}
+}
+
 // frozen is an arena as a View sees it.
 type frozen[T any] struct {
 	pages []*page[T]

@@ -12,7 +12,8 @@ const (
 	fineBlob    = 256      // above it there are 8 sizes to a doubling: at most an eighth is wasted
 	maxSlotted  = 32 << 10 // above it a blob has a chunk of its own
 	minChunk    = 16 << 10 // the first chunk of a class, so that a small tree stays small
-	maxChunk    = 1 << 20  // chunks of a class double up to here
+	maxChunk    = 1 << 20  // chunks grow with their class up to here
+	chunkShare  = 16       // a new chunk is about this fraction of its class
 	maxChunks   = 1 << 24  // what a record's place can say
 	maxSlots    = 1 << 16  // what a record's slot can say
 	fineClasses = fineBlob / classStep
@@ -35,25 +36,30 @@ type blobs struct {
 	bytes   int64 // memory of all chunks
 	used    int64 // of that, what blobs have
 	retired int64 // of that, what no node has any more, and a View keeps or has kept
+	vacant  int64 // memory of free slots
 }
 
 // chunk is one piece of memory. Of a chunk in slots: used + set bits of free = slots.
 type chunk struct {
-	buf   []byte
-	free  []uint64 // a bit for every slot: free
-	hint  int      // words of free below it are 0
-	size  uint32   // of a slot; 0 of a chunk of one blob
-	used  uint32
-	slots uint32
-	class uint8
+	buf    []byte
+	free   []uint64 // a bit for every slot: free
+	hint   int      // words of free below it are 0
+	size   uint32   // of a slot; 0 of a chunk of one blob
+	used   uint32
+	slots  uint32
+	class  uint8
+	closed bool // the compactor is emptying it, so it is not listed
 	// place in the class's list of chunks with a free slot
 	listed     bool
 	prev, next uint32
 }
 
+// vacant is the memory of the free slots.
+func (c *chunk) vacant() int64 { return int64(c.slots-c.used) * int64(c.size) }
+
 type class struct {
-	head   uint32 // first chunk with a free slot; 0: none
-	chunks uint32
+	head uint32 // first chunk with a free slot; 0: none
+	used int64  // memory of its blobs
 }
 
 func newBlobs() blobs { return blobs{chunks: make([]chunk, 1)} }
@@ -105,6 +111,8 @@ func (s *blobs) alloc(n int) (place, []byte) {
 		s.unlist(no)
 	}
 	s.used += int64(ch.size)
+	c.used += int64(ch.size)
+	s.vacant -= int64(ch.size)
 	off := slot * int(ch.size)
 	return place{chunk: no, slot: uint16(slot)}, ch.buf[off : off+n : off+n]
 }
@@ -126,6 +134,8 @@ func (s *blobs) release(p place) {
 	}
 	s.used -= s.cost(p)
 	ch := &s.chunks[p.chunk]
+	s.classes[ch.class].used -= int64(ch.size)
+	s.vacant += int64(ch.size)
 	ch.used--
 	if ch.used == 0 {
 		s.dropChunk(p.chunk)
@@ -134,7 +144,7 @@ func (s *blobs) release(p place) {
 	w := int(p.slot / 64)
 	ch.free[w] |= 1 << (p.slot % 64)
 	ch.hint = min(ch.hint, w)
-	if !ch.listed {
+	if !ch.listed && !ch.closed {
 		s.list(p.chunk)
 	}
 }
@@ -148,14 +158,19 @@ func (s *blobs) cost(p place) int64 {
 	return int64(s.chunks[p.chunk].size)
 }
 
+// chunkBytes is the size of a new chunk for class k, whose blobs take used bytes.
+func chunkBytes(k int, used int64) int {
+	size := classSize(k)
+	if used >= chunkShare*maxChunk {
+		return min(maxChunk, maxSlots*size)
+	}
+	n := max(minChunk, 1<<bits.Len64(uint64(used/chunkShare))/2)
+	return max(n/size, 4) * size
+}
+
 // growClass adds a chunk to class k.
 func (s *blobs) growClass(k int) {
-	c := &s.classes[k]
-	size := classSize(k)
-	n := maxChunk
-	if c.chunks < 6 {
-		n = max(minChunk<<c.chunks, 4*size)
-	}
+	size, n := classSize(k), chunkBytes(k, s.classes[k].used)
 	var buf []byte
 	if last := len(s.kept) - 1; n == maxChunk && last >= 0 {
 		buf, s.kept = s.kept[last], s.kept[:last]
@@ -170,7 +185,7 @@ func (s *blobs) growClass(k int) {
 	if r := slots % 64; r != 0 {
 		free[len(free)-1] = 1<<r - 1
 	}
-	c.chunks++
+	s.vacant += int64(slots * size)
 	s.list(s.addChunk(chunk{buf: buf, free: free, size: uint32(size), slots: uint32(slots), class: uint8(k)}))
 }
 
@@ -193,7 +208,7 @@ func (s *blobs) dropChunk(no uint32) {
 	ch := &s.chunks[no]
 	s.bytes -= int64(len(ch.buf))
 	if ch.size != 0 {
-		s.classes[ch.class].chunks--
+		s.vacant -= ch.vacant()
 		if ch.listed {
 			s.unlist(no)
 		}

@@ -65,7 +65,7 @@ func TestBlobsKeepWhatTheyGot(t *testing.T) {
 func TestChunksAreReused(t *testing.T) {
 	s := newBlobs()
 	var places []place
-	for range 200_000 {
+	for range 600_000 {
 		p, _ := s.alloc(40)
 		places = append(places, p)
 	}
@@ -76,7 +76,7 @@ func TestChunksAreReused(t *testing.T) {
 	if s.bytes != 0 || len(s.kept) == 0 {
 		t.Fatalf("%d bytes held, %d chunks kept", s.bytes, len(s.kept))
 	}
-	for range 100_000 {
+	for range 300_000 {
 		s.alloc(80)
 	}
 	if s.bytes > full*5/4 || len(s.chunks) > chunks+2 {

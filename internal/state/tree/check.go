@@ -124,14 +124,21 @@ func (c *checker) totals() error {
 // free counts the free records.
 func (c *checker) free() error {
 	t := c.t
-	n := 0
-	for id := t.freeNode; id != 0; id = t.nodes.at(id).next {
-		if t.nodes.at(id).kind() != freed {
-			return fmt.Errorf("record %d is on the free list and in use", id)
+	n, blank := 0, 0
+	for id := uint32(root); id < t.nodes.next; id++ {
+		vacant := t.vacant.in(id/pageLen)>>(id%pageLen)&1 != 0
+		if k := t.nodes.at(id).kind(); vacant != (k == freed) {
+			return fmt.Errorf("record %d has kind %d, but vacant is %v", id, k, vacant)
 		}
-		if n++; n > int(t.nodes.next) {
-			return fmt.Errorf("the free list has a ring")
+		if vacant {
+			n++
 		}
+		if t.nodes.pages[id/pageLen] == t.vacant.blank {
+			blank++
+		}
+	}
+	if v := &t.vacant; n != v.count || blank != v.released*pageLen {
+		return fmt.Errorf("%d freed and %d released records, but %d and %d counted", n, blank, v.count, v.released*pageLen)
 	}
 	if used := int(t.nodes.next) - 1 - n; used != t.sum.count {
 		return fmt.Errorf("%d records in use, %d nodes", used, t.sum.count)
@@ -244,21 +251,25 @@ func (c *checker) memory() error {
 			c.blobs[k.place] = 0
 		}
 	}
-	used, bytes := 0, int64(0)
+	used, bytes, vacant := 0, int64(0), int64(0)
 	for i := range s.chunks {
 		ch := &s.chunks[i]
 		used += int(ch.used)
 		bytes += int64(len(ch.buf))
+		vacant += ch.vacant()
 		free := 0
 		for _, w := range ch.free {
 			free += bits.OnesCount64(w)
 		}
-		if ch.size != 0 && (free+int(ch.used) != int(ch.slots) || ch.listed != (free > 0)) {
+		if ch.size != 0 && (free+int(ch.used) != int(ch.slots) || ch.listed != (free > 0 && !ch.closed)) {
 			return fmt.Errorf("chunk %d: %d used, %d free of %d, listed %v", i, ch.used, free, ch.slots, ch.listed)
 		}
 	}
 	if used != len(c.blobs) || bytes != s.bytes {
 		return fmt.Errorf("%d blobs taken, %d in use; %d bytes, counted %d", used, len(c.blobs), bytes, s.bytes)
+	}
+	if vacant != s.vacant {
+		return fmt.Errorf("%d bytes in free slots, counted %d", vacant, s.vacant)
 	}
 	for p, id := range c.blobs { // any order: the first fault found ends it
 		if ch := &s.chunks[p.chunk]; ch.size != 0 && ch.free[p.slot/64]>>(p.slot%64)&1 != 0 {

@@ -1,6 +1,9 @@
 package tree
 
-import "io"
+import (
+	"io"
+	"slices"
+)
 
 // Kept is the number of replaced blobs that were not given back yet.
 func (t *Tree) Kept() int { return len(t.kept) + len(t.reclaim) }
@@ -28,3 +31,9 @@ func (t *Tree) Gathering() int { return len(t.gathering) }
 
 // SetZxid makes the last transaction another one.
 func (t *Tree) SetZxid(zxid int64) { t.zxid = zxid }
+
+// Held is the memory of the chunks, the pages and the index.
+func (t *Tree) Held() int64 {
+	segments := len(slices.Compact(slices.Clone(t.index.dir)))
+	return (&compactor{t: t}).held() + int64(len(t.blobs.kept)*maxChunk+segments*segLen*8+len(t.reap.pages)*pageLen*16)
+}

@@ -7,6 +7,8 @@ import "math/bits"
 const (
 	segLen  = 1024
 	segFull = segLen * 13 / 16
+
+	segSparse = segLen / 4 // two halves with fewer entries each are merged
 )
 
 // index finds a record by the hash of its path: extendible hashing over segments with linear probing.
@@ -83,6 +85,31 @@ func (x *index) remove(tag, id uint32) {
 	s.slots[i] = 0
 	s.used--
 	x.used--
+	for s.used < segSparse && x.merge(s, tag) {
+	}
+}
+
+// merge undoes the split that made s, the segment of tag, if the other half is sparse too.
+func (x *index) merge(s *segment, tag uint32) bool {
+	if s.depth == 0 {
+		return false
+	}
+	n := 1 << (x.depth - s.depth)
+	first := (int(tag>>(32-x.depth)) &^ (n - 1)) ^ n
+	other := x.dir[first]
+	if other.depth != s.depth || other.used >= segSparse {
+		return false
+	}
+	for _, e := range other.slots {
+		if e != 0 {
+			s.put(uint32(e>>32), e)
+		}
+	}
+	for i := range n {
+		x.dir[first+i] = s
+	}
+	s.depth--
+	return true
 }
 
 // makeRoom splits s, the segment of tag; at the greatest depth it doubles it.

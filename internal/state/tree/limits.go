@@ -72,3 +72,14 @@ const (
 
 // maxSkewMs is how far a stamp may be behind an earlier one without counting as a step back. Results depend on it.
 const maxSkewMs = 2000
+
+// Bounds of compaction. No command's result depends on them. Work is measured in bytes copied.
+const (
+	// A step ends with the page in which it reaches compactStep, or maxCompactStep if the pass lags behind the writes.
+	compactStep    = 256 << 10
+	maxCompactStep = 32 << 20
+	// visitWork is the work of looking at one record.
+	visitWork = 32
+	// maxMovedChildren bounds the children of a znode whose record is moved, since each of them refers to it.
+	maxMovedChildren = 4096
+)

@@ -10,7 +10,7 @@ const (
 	ephemeral
 	container
 	ttl
-	freed // not a znode: the record is on the free list
+	freed // not a znode: the record is in Tree.vacant
 )
 
 // root is the record of "/". Record 0 stands for none.
@@ -30,7 +30,7 @@ type record struct {
 	aversion            int32
 	acl                 uint32 // in Tree.acls
 	parent              uint32 // 0 of the root
-	next, prev          uint32 // siblings; of a freed record, next is the next free one
+	next, prev          uint32 // siblings
 	child               uint32 // newest child; ephemeral: the session's next node
 	children            uint32 // number of them; ephemeral: the session's previous node
 	place               uint32 // kind<<24 | chunk of the blob
@@ -152,9 +152,8 @@ func (t *Tree) appendPath(b []byte, id uint32) []byte {
 
 // newRecord is a record to fill in; its content is garbage.
 func (t *Tree) newRecord() uint32 {
-	if id := t.freeNode; id != 0 {
-		t.freeNode = t.nodes.at(id).next
-		return id
+	if t.vacant.count > 0 {
+		return t.vacant.take(&t.nodes)
 	}
 	return t.nodes.grow()
 }
@@ -162,11 +161,11 @@ func (t *Tree) newRecord() uint32 {
 func (t *Tree) freeRecord(id uint32) {
 	r := t.nodes.edit(id)
 	counter := r.cversion
-	*r = record{next: t.freeNode, place: uint32(freed) << 24}
+	*r = record{place: uint32(freed) << 24}
 	if counter != 0 {
 		t.counters.changed(&t.nodes, id, counter)
 	}
-	t.freeNode = id
+	t.vacant.add(id)
 }
 
 // link makes id the newest child of parent.
@@ -227,14 +226,22 @@ func (t *Tree) releaseBlob(id uint32, p place) {
 	if p.chunk == 0 {
 		return
 	}
-	for _, v := range t.views {
-		if v.shows(id, p) {
-			t.kept = append(t.kept, keptBlob{id: id, place: p})
-			t.blobs.retired += t.blobs.cost(p)
-			return
-		}
+	if isShown(t.views, id, p) {
+		t.kept = append(t.kept, keptBlob{id: id, place: p})
+		t.blobs.retired += t.blobs.cost(p)
+		return
 	}
 	t.blobs.release(p)
+}
+
+// isShown reports whether record id has its blob at p in any of the views.
+func isShown(views []*View, id uint32, p place) bool {
+	for _, v := range views {
+		if v.shows(id, p) {
+			return true
+		}
+	}
+	return false
 }
 
 // keptBlob is the blob that record id had when a View was taken.

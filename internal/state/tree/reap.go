@@ -35,6 +35,7 @@ func (t *Tree) dropReap(id uint32) {
 		t.nodes.edit(last.id).owner = int64(i)
 	}
 	t.reap.len--
+	t.reap.truncate(t.reap.len + 2*pageLen)
 }
 
 // ownerValue is the owner that digest and snapshot know: a session, a TTL, or 0.

@@ -26,7 +26,7 @@ type Tree struct {
 
 	cow      cow
 	nodes    arena[record]
-	freeNode uint32 // first freed record
+	vacant   vacancies
 	blobs    blobs
 	index    index
 	acls     aclTable
@@ -44,6 +44,8 @@ type Tree struct {
 	follows   *following   // nil: nobody; see follow.go
 	standby   *standby     // nil: there is none; see standby.go
 	left      []*ask       // to be carried out by NextAsk
+
+	compactor compactor
 
 	views    []*View
 	kept     []keptBlob   // replaced blobs that a live View shows
