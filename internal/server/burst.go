@@ -257,9 +257,14 @@ func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replic
 	if err != nil {
 		return r.malformed(h, err)
 	}
-	if c.srv.sequences.refuse(r, h) || c.srv.memory.refuse(r, h) {
+	if c.srv.sequences.refuse(r, h) {
 		return nil
 	}
+	grant, refused := c.srv.memory.refuse(r, h)
+	if refused {
+		return nil
+	}
+	defer func() { c.srv.memory.locks.settle(grant, nil, nil) }() // unless it was proposed
 	if c.local && c.srv.cfg.LocalUpgrade && wantsEphemeral(&r.enc.cmd) {
 		if err := c.upgrade(); err != nil {
 			return err
@@ -277,12 +282,14 @@ func (r *run) propose(h *wire.RequestHeader, body []byte, do func([]byte, replic
 		c.lease.closed.Store(true)
 	}
 	q.writing, r.writing = r.writing, 0
+	q.grant = grant
 	if err := do(data, q); err != nil {
 		c.srv.memory.unreserve(&q.writing)
 		c.srv.large.give(q)
 		c.srv.finished(1)
 		return err
 	}
+	grant = nil
 	return nil
 }
 

@@ -291,8 +291,8 @@ const (
 
 // Bounds under a memory limit.
 const (
-	// memoryHighPercent is the share of the data's limit from which on there are warnings, and memoryWarnEvery how often
-	// the log repeats them.
+	// memoryHighPercent is the share of the data's or the heap's limit at which warnings begin, and memoryWarnEvery
+	// how often the log repeats them.
 	memoryHighPercent = 80
 	memoryWarnEvery   = time.Hour
 
@@ -322,6 +322,38 @@ const (
 
 	// smallValueBytes is the size up to which a value can be rewritten in a shortage.
 	smallValueBytes = 4 << 10
+
+	// The tree is compacted when it wastes half of its size plus idleSlack. Under a limit, that is lowered to a
+	// roomSlackShare-th of the room for more data, but not below minSlack plus a dataSlackShare-th of its size.
+	idleSlack      = 64 << 20
+	minSlack       = 2 << 20
+	roomSlackShare = 8
+	dataSlackShare = 64
+	// compactStepsPerTick is the number of compaction steps in a tick, besides the one after each batch.
+	compactStepsPerTick = 8
+
+	// Each pool of the lockReserve has a reservePoolShare-th of the data's limit, and at least minReservePool. One address
+	// and one session may use the given fractions of it.
+	reservePoolShare    = 512
+	minReservePool      = 1 << 20
+	reserveAddressShare = 2
+	reserveSessionShare = 16
+	// reserveEntryBytes is the memory in which the lockReserve records a charge.
+	reserveEntryBytes = 256
+	// maxCounterDigits and maxLockNoteBytes bound the persistent values that may use the lockReserve.
+	maxCounterDigits = 20
+	maxLockNoteBytes = 256
+
+	// watchDominance is the factor by which a connection has far more watches than another.
+	watchDominance = 4
+	// watchCopyShare is the fraction of its memory that the watch table copies when it grows.
+	watchCopyShare = 4
+	// maxCompactedWatches bounds the watches of a table that is compacted while the process is not in danger.
+	maxCompactedWatches = 64 << 10
+	// watchSettling is how long freed watches may take to show in the size of the heap.
+	watchSettling = 500 * time.Millisecond
+	// watchCapLasts is how long a session that was disconnected for its watches may have only half as many.
+	watchCapLasts = time.Minute
 )
 
 const (

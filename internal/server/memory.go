@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -40,7 +41,12 @@ type Memory struct {
 	refused atomic.Int64
 	writing atomic.Int64 // bytes of long writes that are proposed and not yet applied
 
+	compacting atomic.Bool // the tree may need more compaction steps
+
 	requests, writes bufferLine
+
+	locks   lockReserve
+	watches watchGuard
 
 	views openViews // guarded by treeMu
 
@@ -49,7 +55,8 @@ type Memory struct {
 	reports []memoryReport // the latest of each voter
 	own     memoryReport   // as it was last sent
 
-	// owned by the chores
+	logMu sync.Mutex
+	// guarded by logMu
 	logged   memoryLevel
 	loggedAt time.Duration
 }
@@ -66,6 +73,7 @@ type memoryVerdict struct {
 	lowest    uint16 // whose that is
 	short     uint16 // a server that is short of memory; 0: none
 	shortNs   int64  // since when there is one
+	high      uint16 // a server whose heap is near a shortage, or in one; 0: none
 }
 
 // MemoryStatus is a server's view of the memory limits. Sizes are in bytes, and servers are as in package replica.
@@ -75,6 +83,7 @@ type MemoryStatus struct {
 	DataLimit int64  `json:"data_limit"` // from which on they can't grow; 0: none
 	Lowest    uint16 `json:"lowest"`     // the server that has that limit
 	Short     uint16 `json:"short"`      // a server whose memory is used up by other things; 0: none
+	High      uint16 `json:"high"`       // a server that is near that; 0: none
 	Refused   int64  `json:"refused"`    // writes, by this server
 }
 
@@ -90,12 +99,17 @@ const (
 func (s MemoryStatus) IsFull() bool { return s.Short != 0 || s.DataLimit != 0 && s.Data >= s.DataLimit }
 
 // IsHigh reports whether that is near.
-func (s MemoryStatus) IsHigh() bool {
+func (s MemoryStatus) IsHigh() bool { return s.High != 0 || s.IsDataHigh() }
+
+// IsDataHigh reports whether it is near because of the znodes.
+func (s MemoryStatus) IsDataHigh() bool {
 	return s.DataLimit != 0 && s.Data >= s.DataLimit/100*memoryHighPercent
 }
 
 func (m *Memory) init(s *Server) {
 	m.srv, m.views.srv = s, s
+	m.watches = watchGuard{srv: s, capped: make(map[int64]watchCap)}
+	m.locks.used, m.locks.znodes = make(map[reserveAccount]int64), make(map[string]reserveCharge)
 	m.requests.init(s, &s.inTotal, requestCopies)
 	m.writes.init(s, &m.writing, writeCopies)
 }
@@ -110,7 +124,7 @@ func (m *Memory) Status() MemoryStatus {
 		s.Limit = limit.Plan().Limit
 	}
 	if v := m.verdict.Load(); v != nil {
-		if s.DataLimit, s.Lowest = v.dataLimit, v.lowest; v.short != 0 && !m.isBrief(v) {
+		if s.DataLimit, s.Lowest, s.High = v.dataLimit, v.lowest, v.high; v.short != 0 && !m.isBrief(v) {
 			s.Short = v.short
 		}
 	}
@@ -124,6 +138,19 @@ func (m *Memory) isBrief(v *memoryVerdict) bool { return m.srv.now()-v.shortNs <
 func (m *Memory) update(t *tree.Tree) {
 	m.data.Store(tree.Footprint(t))
 	m.views.check()
+	m.compact(t)
+}
+
+// compact does one step of compaction, under the tree's write lock. The less room there is, the less waste it tolerates.
+func (m *Memory) compact(t *tree.Tree) {
+	data := m.data.Load()
+	slack := idleSlack + data/2
+	if least := minSlack + data/dataSlackShare; m.own.High {
+		slack = least
+	} else if m.own.DataLimit != 0 {
+		slack = min(slack, max((m.own.DataLimit-data)/roomSlackShare, least))
+	}
+	m.compacting.Store(tree.Compact(t, slack))
 }
 
 // heard takes a datagram, on the loop goroutine.
@@ -141,6 +168,14 @@ func (m *Memory) heard(from uint64, data []byte) {
 // tick measures this server, and tells the others. It is called on the loop goroutine.
 func (m *Memory) tick() {
 	s := m.srv
+	for i := 0; i < compactStepsPerTick && (m.compacting.Load() || (i == 0 && m.own.High)); i++ {
+		s.treeMu.Lock()
+		m.compact(s.tree)
+		s.treeMu.Unlock()
+	}
+	if !m.isTight(m.verdict.Load()) {
+		m.locks.reset()
+	}
 	var plan memlimit.Plan
 	if s.cfg.Memory != nil {
 		plan = s.cfg.Memory.Plan()
@@ -150,7 +185,12 @@ func (m *Memory) tick() {
 	}
 	report, room := leadership.MemoryReport{DataLimit: plan.Data}, int64(0)
 	if plan.Limit != 0 {
-		report.Short = s.cfg.Memory.Live()-s.replies.total.Load() >= plan.Heap // replies slow readers, not writers
+		live := s.cfg.Memory.Live() - s.replies.total.Load() // replies slow readers, not writers
+		live = max(live, m.watches.heapNeeded(m.data.Load()))
+		if report.High = live >= plan.Heap/100*memoryHighPercent; report.High {
+			byWatches := m.watches.relieve(plan, live, m.data.Load())
+			report.Short = live >= plan.Heap && !byWatches
+		}
 		room = max((plan.Heap-m.data.Load())/memoryBufferShare, minMemoryBuffers)
 	}
 	m.buffers.Store(room)
@@ -179,8 +219,12 @@ func (m *Memory) judge() {
 		if r.DataLimit != 0 && (v.dataLimit == 0 || r.DataLimit < v.dataLimit || r.DataLimit == v.dataLimit && r.server < v.lowest) {
 			v.dataLimit, v.lowest = r.DataLimit, r.server
 		}
-		if r.Short && now-r.atNs < int64(2*memoryReportEvery) {
-			v.short, v.shortNs = r.server, now
+		switch {
+		case now-r.atNs >= int64(2*memoryReportEvery):
+		case r.Short:
+			v.short, v.shortNs, v.high = r.server, now, r.server
+		case r.High && v.high == 0:
+			v.high = r.server
 		}
 	}
 	if was := m.verdict.Load(); was != nil && was.short != 0 && v.short != 0 {
@@ -215,51 +259,43 @@ func (m *Memory) unreserve(bytes *int) {
 	}
 }
 
+// isTight reports whether the data may not grow under a verdict, which may be nil.
+func (m *Memory) isTight(v *memoryVerdict) bool {
+	return v != nil && (v.short != 0 || m.data.Load() >= v.dataLimit)
+}
+
 // refuse answers the write that r has just encoded if it must not be proposed, and reports whether it did. It first waits for
-// a brief shortage to pass.
-func (m *Memory) refuse(r *run, h *wire.RequestHeader) bool {
+// a brief shortage to pass. The caller settles the grant.
+func (m *Memory) refuse(r *run, h *wire.RequestHeader) (grant *reserveGrant, refused bool) {
 	ops, failed := r.enc.cmd.Ops, -1
-	for v := m.verdict.Load(); v != nil && (v.short != 0 || m.data.Load() >= v.dataLimit); v = m.verdict.Load() {
+	for v := m.verdict.Load(); m.isTight(v); v = m.verdict.Load() {
 		r.release()
-		failed = m.firstToAdd(ops, v.short != 0)
-		if v.short == 0 && m.data.Load() < v.dataLimit { // firstToAdd has waited for a batch that freed memory
-			return false
-		}
+		m.srv.Read(func(t *tree.Tree) {
+			if m.isTight(v) { // Read may have waited for a batch that freed memory
+				failed, grant = m.locks.admit(t, r.c, ops, v)
+			}
+		})
 		if failed < 0 || v.short == 0 || !m.isBrief(v) || !m.srv.pause(memoryRetry) {
 			break
 		}
 		failed = -1
 	}
 	if failed < 0 {
-		return false
+		return grant, false
 	}
+	m.warn(m.srv.Age()) // the chores may not have seen this level yet
 	m.refused.Add(1)
-	m.srv.noisy.warn("refused a write with QUOTAEXCEEDED: "+ErrMemoryFull.Error(), "client", r.c, "path", truncatePath(ops[failed].Path))
-	if h.Type == zk.OpMulti {
-		r.decidedWith(h, zk.OK, failedMulti(len(ops), failed, zk.ErrQuotaExceeded), moreReplies)
-	} else {
-		r.decided(h, zk.ErrQuotaExceeded, moreReplies)
+	code, name := zk.ErrQuotaExceeded, "QUOTAEXCEEDED"
+	if m.srv.cfg.MemorySystemError {
+		code, name = zk.ErrSystem, "SYSTEMERROR"
 	}
-	return true
-}
-
-// firstToAdd is the first operation that needs more memory, or -1. In a shortage that includes rewriting a large value,
-// because a snapshot in progress keeps the old one.
-func (m *Memory) firstToAdd(ops []tree.Op, short bool) (first int) {
-	m.srv.Read(func(t *tree.Tree) {
-		first = slices.IndexFunc(ops, func(op tree.Op) bool {
-			creates := isCreate(op.Code) || op.Code == zk.OpCreateTTL || op.Code == zk.OpCreateIfNotExists
-			if !creates && op.Code != zk.OpSetData {
-				return false
-			}
-			old, _, code := t.Get(op.Path, superAuth)
-			if code != zk.OK || creates && op.Mode.IsSequential() {
-				return creates
-			}
-			return len(op.Data) > len(old) || short && len(op.Data) > max(len(old)/2, smallValueBytes)
-		})
-	})
-	return first
+	m.srv.noisy.warn("refused a write with "+name+": "+ErrMemoryFull.Error(), "client", r.c, "path", truncatePath(ops[failed].Path))
+	if h.Type == zk.OpMulti {
+		r.decidedWith(h, zk.OK, failedMulti(len(ops), failed, code), moreReplies)
+	} else {
+		r.decided(h, code, moreReplies)
+	}
+	return nil, true
 }
 
 // Admit returns ErrMemoryFull unless there is room for that many more bytes.
@@ -274,6 +310,8 @@ func (m *Memory) Admit(bytes int64) error {
 
 // warn logs when the level changes, and repeats a warning now and then.
 func (m *Memory) warn(age time.Duration) {
+	m.logMu.Lock()
+	defer m.logMu.Unlock()
 	s, level := m.Status(), memoryAmple
 	if s.IsFull() {
 		level = memoryFull
@@ -283,14 +321,20 @@ func (m *Memory) warn(age time.Duration) {
 	if since := age - m.loggedAt; level == m.logged && (level == memoryAmple || since < memoryWarnEvery) || level < m.logged && since < memoryReportLasts {
 		return
 	}
+	was := m.logged
 	m.logged, m.loggedAt = level, age
-	log := m.srv.log.With("data_mib", s.Data>>20, "data_limit_mib", s.DataLimit>>20, "limited_by", member.Number(cmp.Or(s.Short, s.Lowest)))
-	switch level {
-	case memoryFull:
-		log.Error(ErrMemoryFull.Error())
-	case memoryHigh:
+	log := m.srv.log.With("data_mib", s.Data>>20, "data_limit_mib", s.DataLimit>>20, "limited_by", member.Number(cmp.Or(s.Short, s.High, s.Lowest)))
+	switch {
+	case level == memoryAmple:
+		log.Info("the data is well within the memory limit again")
+	case level == memoryFull && was != memoryAmple: // the warning was given
+	case s.IsDataHigh():
 		log.Warn("the data is approaching a server's memory limit, at which writes that add data are refused; delete znodes, or raise the limit")
 	default:
-		log.Info("the data is well within the memory limit again")
+		log.Warn("a server is approaching its memory limit, at which writes that add data are refused; " +
+			"look for clients with very many watches, or raise the limit")
+	}
+	if level == memoryFull {
+		log.Error(ErrMemoryFull.Error())
 	}
 }

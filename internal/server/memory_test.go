@@ -3,6 +3,7 @@ package server
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,11 +29,14 @@ const (
 var filler = strings.Repeat("x", 2*fakeRoom)
 
 // fakeMemory is a MemoryLimit that a test sets.
-type fakeMemory struct{ data, live atomic.Int64 }
+type fakeMemory struct{ data, live, limit atomic.Int64 }
 
 func (m *fakeMemory) Live() int64 { return m.live.Load() }
 
 func (m *fakeMemory) Plan() memlimit.Plan {
+	if limit := m.limit.Load(); limit != 0 {
+		return memlimit.PlanFor(limit)
+	}
 	if data := m.data.Load(); data != 0 {
 		return memlimit.Plan{Limit: 4 * fakeHeap, Runtime: 2 * fakeHeap, Heap: fakeHeap, Data: data}
 	}
@@ -87,17 +91,17 @@ func TestMemoryFullRefusesOnlyGrowth(t *testing.T) {
 		results []zk.Code // of a multi
 	}{
 		{zk.OpSetData, setReq("/a", "same"), zk.OK, nil},
-		{zk.OpCreate, createReq("/new", "", zk.ModePersistent), refused, nil},
+		{zk.OpCreate, createReq("/new", "x", zk.ModePersistent), refused, nil},
 		{zk.OpGetData, &wire.GetDataRequest{Path: "/a"}, zk.OK, nil},
 		{zk.OpSetData, setReq("/a", "longer"), refused, nil},
 		{zk.OpSetACL, &wire.SetACLRequest{Path: "/a", ACL: zk.OpenACL(), Version: -1}, zk.OK, nil},
-		{zk.OpCreate2, createReq("/new", "", zk.ModeEphemeral), refused, nil},
-		{zk.OpCreateContainer, createReq("/new", "", zk.ModeContainer), refused, nil},
+		{zk.OpCreate2, createReq("/new", filler, zk.ModeEphemeral), refused, nil},
+		{zk.OpCreateContainer, createReq("/new", filler, zk.ModeContainer), refused, nil},
 		{zk.OpCreate, createReq("/a", "", zk.ModePersistent), zk.ErrNodeExists, nil},
 		{zk.OpCreate, createReq("/a", "", zk.ModePersistentSequential), refused, nil},
 		{zk.OpSetData, setReq("/new", "x"), zk.ErrNoNode, nil},
 		{zk.OpMulti, multiOf(check, set("longer"), check), zk.OK, []zk.Code{zk.OK, refused, zk.ErrRuntimeInconsistency}},
-		{zk.OpMulti, multiOf(set("lost"), wire.Op{Type: zk.OpCreate, Path: "/new", ACL: zk.OpenACL()}), zk.OK, []zk.Code{zk.OK, refused}},
+		{zk.OpMulti, multiOf(set("lost"), wire.Op{Type: zk.OpCreate, Path: "/new", Data: []byte("x"), ACL: zk.OpenACL()}), zk.OK, []zk.Code{zk.OK, refused}},
 		{zk.OpMulti, multiOf(check, set("same")), zk.OK, []zk.Code{zk.OK, zk.OK}},
 		{zk.OpDelete, deleteReq("/b"), zk.OK, nil},
 		{zk.OpSetData, setReq("/a", "s"), zk.OK, nil},
@@ -134,7 +138,7 @@ func TestMemoryFullRefusesOnlyGrowth(t *testing.T) {
 	}
 	other.must(zk.OpCloseSession, nil)
 	c.must(zk.OpDelete, deleteReq("/filler"))
-	c.create("/new", "", zk.ModePersistent)
+	c.create("/new", "x", zk.ModePersistent)
 }
 
 func TestMemoryLimitsOfOtherServers(t *testing.T) {
@@ -152,7 +156,7 @@ func TestMemoryLimitsOfOtherServers(t *testing.T) {
 			e.client(0).create("/filler", filler, zk.ModePersistent)
 			e.quiet()
 			for i, want := range c.want {
-				e.client(i).wantCode(want, zk.OpCreate, createReq(fmt.Sprint("/", i), "", zk.ModePersistent))
+				e.client(i).wantCode(want, zk.OpCreate, createReq(fmt.Sprint("/", i), "x", zk.ModePersistent))
 				if s := e.memoryOf(i); s.Lowest != c.lowest[i] || s.IsFull() != (want == refused) {
 					t.Errorf("server %d: %+v", i+1, s)
 				}
@@ -182,7 +186,7 @@ func TestMemoryShortage(t *testing.T) {
 					memories[short].live.Store(fakeHeap)
 					e.measure()
 					began := time.Now()
-					c.send(zk.OpCreate, createReq(path, "", zk.ModePersistent))
+					c.send(zk.OpCreate, createReq(path, "x", zk.ModePersistent))
 					done := make(chan struct{})
 					go func() {
 						defer close(done)
@@ -214,7 +218,7 @@ func TestMemoryShortage(t *testing.T) {
 				c.must(zk.OpDelete, deleteReq("/brief"))
 				memories[short].live.Store(0)
 				e.measure()
-				c.create("/lasting", "", zk.ModePersistent)
+				c.create("/lasting", "x", zk.ModePersistent)
 			})
 		})
 	}
@@ -322,4 +326,44 @@ func TestBufferLine(t *testing.T) {
 			t.Error("got more than there is")
 		}
 	})
+}
+
+func TestMemoryWarnsOfTheHeap(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e, memories := withMemory(t, fakeRoom, fakeRoom, 0)
+		for _, live := range []int64{fakeHeap / 10 * 9, fakeHeap, fakeHeap / 2} {
+			memories[1].live.Store(live)
+			e.measure()
+			for i := range e.members {
+				if s := e.memoryOf(i); s.IsHigh() != (live > fakeHeap/2) || s.IsFull() {
+					t.Errorf("a heap of %d, on server %d: %+v", live, i+1, s)
+				}
+			}
+		}
+	})
+}
+
+func TestMemoryWarnsBeforeItRefusesWithSystemError(t *testing.T) {
+	var memory fakeMemory
+	var warned, late atomic.Bool
+	memory.data.Store(fakeRoom)
+	e := newEnsemble(t, 1, func(c *Config) {
+		c.Memory, c.MemorySystemError = &memory, true
+		c.Log = slog.New(slog.NewTextHandler(writerFunc(func(line []byte) (int, error) {
+			if strings.Contains(string(line), "approaching") {
+				warned.Store(true)
+			} else if strings.Contains(string(line), "refused") && !warned.Load() {
+				late.Store(true)
+			}
+			return len(line), nil
+		}), nil))
+	})
+	e.measure()
+	c := e.client(0)
+	c.create("/filler", filler, zk.ModePersistent)
+	e.quiet()
+	c.wantCode(zk.ErrSystem, zk.OpCreate, createReq("/a", "x", zk.ModePersistent))
+	if code := c.multiCode(createOp("/a", "x", zk.ModePersistent)); code != zk.ErrSystem || !warned.Load() || late.Load() {
+		t.Errorf("a multi: %v; warned %v, late %v", code, warned.Load(), late.Load())
+	}
 }

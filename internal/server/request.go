@@ -29,6 +29,8 @@ type request struct {
 	writing int     // bytes in Memory.writing
 	body    []byte  // classRead, classSync: the request's record; classUnknown: the reply's; the request owns it
 
+	grant *reserveGrant // of a write at the memory limit
+
 	// of an answer that is decided already (class classUnknown)
 	code zk.Code
 	last bool // the connection closes after it
@@ -109,6 +111,7 @@ func (r *request) Done(result any, err error) {
 	}
 	s.large.give(r)
 	s.memory.unreserve(&r.writing)
+	s.memory.locks.settle(r.grant, s.tree, result)
 	if err != nil {
 		s.finished(1)
 		c.kill(whyUnanswered(err))

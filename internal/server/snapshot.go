@@ -63,6 +63,7 @@ func (s *Server) restore(r io.Reader) (clients int, err error) {
 	s.sequences.update(s.tree)
 	s.keeper.update(s.tree)
 	s.logTime.update(s.tree)
+	s.memory.locks.reset()
 	s.memory.update(s.tree)
 	s.history.recording.restored()
 	s.replay.cover(s.replay.ops.Load())
@@ -114,6 +115,7 @@ func (s *Server) replaced() {
 	s.mu.Lock()
 	clear(s.locals) // sessions of another history
 	s.mu.Unlock()
+	s.memory.locks.reset()
 	s.replies.reset()
 	s.lead.Restored()
 	if s.cfg.Changed != nil {

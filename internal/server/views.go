@@ -44,6 +44,7 @@ func (o *openViews) open(t *tree.Tree) *boundedView {
 
 func (o *openViews) close(v *boundedView) {
 	v.Close()
+	o.srv.memory.compacting.Store(true)
 	o.all = slices.DeleteFunc(o.all, func(other *boundedView) bool { return other == v })
 }
 

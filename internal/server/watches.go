@@ -16,7 +16,10 @@ import (
 func (c *conn) leave(path string, k watch.Kind) {
 	s := c.srv
 	s.watchMu.Lock()
-	err := s.watches.Add(c.handle, path, k)
+	err := s.memory.watches.admitLocked(c)
+	if err == nil {
+		err = s.watches.Add(c.handle, path, k)
+	}
 	s.watchMu.Unlock()
 	if err != nil {
 		c.killLocked(err.Error())
@@ -27,7 +30,9 @@ func (c *conn) leave(path string, k watch.Kind) {
 func (s *Server) forgetWatches(c *conn) {
 	for more := !planted.WatchesOutliveTheirs.On(); more; {
 		s.watchMu.Lock()
-		more = s.watches.Forget(c.handle, maxForget)
+		if more = s.watches.Forget(c.handle, maxForget); more {
+			s.memory.watches.leavingNs = s.now() + int64(watchSettling)
+		}
 		s.watchMu.Unlock()
 	}
 }
@@ -138,6 +143,7 @@ const noZxid = -1
 func (s *Server) fire(events []tree.Event) {
 	for i := range events {
 		ev := &events[i]
+		s.memory.locks.observe(ev)
 		told := s.told(ev)
 		if len(told) == 0 {
 			continue

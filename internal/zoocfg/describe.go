@@ -99,6 +99,7 @@ var supported = []Section{
 		{"localSessionsUpgradingEnabled", "", "false", "Upgrade a local session to a global one when it creates an ephemeral znode."},
 	}},
 	{"Quotas and throttling", []KeyDoc{
+		{"memoryLimitError", "", "QUOTAEXCEEDED", "The error of writes that are refused at a memory limit. Set `SYSTEMERROR` if some clients do not know QUOTAEXCEEDED. Gopherwood only."},
 		{"enforceQuota", "", "false", "Reject writes that exceed a hard quota."},
 		{"globalOutstandingLimit", "", "no limit", "Above this many outstanding requests, stop reading from connections that have one."},
 		{"request_throttle_max_requests", "", "0", "Limit on writes and syncs in flight; others queue. 0 for no limit."},

@@ -122,6 +122,7 @@ var keys = map[string]setter{
 	"keeperExtensions":              boolean(func(c *Config, on bool) { c.KeeperExtensions = on }),
 	"readonlymode.enabled":          boolean(func(c *Config, on bool) { c.ReadOnlyMode = on }),
 	"peerType":                      setPeerType,
+	"memoryLimitError":              setMemoryLimitError,
 
 	"enforceQuota":                              boolean(func(c *Config, on bool) { c.EnforceQuota = on }),
 	"connection_throttle_tokens":                within(0, maxTokens, "of tokens, 0 for no limit", func(c *Config, n int64) { c.Throttle.Tokens = int(n) }),
@@ -373,3 +374,11 @@ func (c *Config) setServer(p property, number string) (bad string) {
 
 // minRetainSnapshots is what ZooKeeper makes of a lower autopurge.snapRetainCount.
 const minRetainSnapshots = 3
+
+func setMemoryLimitError(c *Config, v string) string {
+	c.MemorySystemError = strings.EqualFold(v, "SYSTEMERROR")
+	if !c.MemorySystemError && !strings.EqualFold(v, "QUOTAEXCEEDED") {
+		return "is neither QUOTAEXCEEDED nor SYSTEMERROR; give one of them"
+	}
+	return ""
+}

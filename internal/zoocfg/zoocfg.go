@@ -76,6 +76,7 @@ type Config struct {
 	HasMyID           bool          // there is one
 	EnforceQuota      bool
 	KeeperExtensions  bool
+	MemorySystemError bool // memoryLimitError is SYSTEMERROR
 	Throttle          Throttle
 	History           History
 	dynamicConfigFile string

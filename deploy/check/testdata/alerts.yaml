@@ -253,11 +253,16 @@ tests:
       - {series: 'memory_data_bytes{job="bad", instance="a"}', values: 80x20 81x40}
       - {series: 'memory_data_limit_bytes{job="bad", instance="a"}', values: 100x60}
       - {series: 'memory_full{job="bad", instance="a"}', values: 0x60}
+      - {series: 'memory_high{job="heap", instance="a"}', values: 0x20 1x40}
       - {series: 'memory_data_bytes{job="unlimited", instance="a"}', values: 81x60}
       - {series: 'memory_data_limit_bytes{job="unlimited", instance="a"}', values: 0x60}
     promql_expr_test:
       - {expr: *firing, eval_time: 9m}
-      - {expr: *firing, eval_time: 14m, exp_samples: [{labels: '{alertname="GopherwoodMemoryHigh", job="bad"}', value: 1}]}
+      - expr: *firing
+        eval_time: 14m
+        exp_samples:
+          - {labels: '{alertname="GopherwoodMemoryHigh", job="bad"}', value: 1}
+          - {labels: '{alertname="GopherwoodMemoryHigh", job="heap"}', value: 1}
 
   - name: GopherwoodMemoryFull # it replaces the warning
     interval: 15s

@@ -97,6 +97,8 @@ func (s *settings) serverConfig() server.Config {
 		Passwords: sessionPasswords[s.passwords], LocalSessions: f.LocalSessions, LocalUpgrade: f.LocalUpgrade, ReadOnly: s.readOnly, LinearizableReads: s.linear,
 		Reconfig: s.reconfig, StandaloneOff: f.StandaloneOff,
 		X509SuperUser: cmp.Or(s.tls.superUser, f.Secure.SuperUser), MaxTLSHandshakes: f.Secure.MaxHandshakes,
+		MemorySystemError: f.MemorySystemError,
+
 		EnforceQuota: f.EnforceQuota, KeeperExtensions: s.keeper, Throttle: throttle(&f.Throttle), HistoryExclude: s.history.Exclude,
 	}
 }

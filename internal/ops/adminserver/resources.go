@@ -43,6 +43,7 @@ func (r Resources) samples() []sample {
 		{"memory_limit_bytes", m.Limit, gauge, "Memory limit of this server's cgroup; 0 if there is none."},
 		{"memory_data_bytes", m.Data, gauge, "Memory that the znodes take."},
 		{"memory_data_limit_bytes", m.DataLimit, gauge, "Value of memory_data_bytes from which writes that add data are refused, by the lowest limit of this server and the voters; 0 if there is none."},
+		{"memory_high", boolean(m.IsHigh()), gauge, "1 while the znodes, or the heap of this server or a voter, are at 80% of their limit or more."},
 		{"memory_full", boolean(m.IsFull()), gauge, "1 while writes that add data are refused."},
 		{"memory_refused_writes_total", m.Refused, counter, "Writes that this server has refused near a memory limit."},
 		{"max_connections", c.Max, gauge, "Limit on client connections, by maxCnxns and the limit of open files."},

@@ -40,7 +40,7 @@ func TestMemoryFull(t *testing.T) {
 			t.Errorf("%v of %v bytes", data, most)
 		}
 	}
-	if _, err := c.Create(t.Context(), "/more", nil, client.CreateOptions{}); !errors.Is(err, zk.ErrQuotaExceeded) || r.metric(m, "memory_refused_writes_total") != 1 {
+	if _, err := c.Create(t.Context(), "/more", []byte("x"), client.CreateOptions{}); !errors.Is(err, zk.ErrQuotaExceeded) || r.metric(m, "memory_refused_writes_total") != 1 {
 		t.Errorf("create: %v", err)
 	}
 	if w := m.ask("POST", "/commands/restore", anyBody, bytes.NewReader(small)); w.Code != http.StatusRequestEntityTooLarge || !strings.Contains(w.Body.String(), "memory limit") {

@@ -37,6 +37,7 @@ func (r *Report) resources(res adminserver.Resources, server uint16) {
 
 func (r *Report) memory(res adminserver.Resources) {
 	const remedy = "delete znodes (gopherwood du shows where the data is), or raise the memory limit"
+	const heapRemedy = "raise its memory limit; look for slow snapshots, and for clients with very many watches"
 	add := func(level, do, what string, args ...any) {
 		if !slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Do == do && f.Level == level }) {
 			r.Add(level, 0, do, what, args...)
@@ -44,10 +45,12 @@ func (r *Report) memory(res adminserver.Resources) {
 	}
 	switch m := res.Memory; {
 	case m.Short != 0 && m.Data < m.DataLimit:
-		add("error", "raise its memory limit, or restart it, which compacts its data; look for clients with very many watches",
+		add("error", heapRemedy,
 			"server %d is near its memory limit with %d MiB of znodes, so writes that add data or rewrite large values are refused", member.Number(m.Short), m.Data>>20)
 	case m.IsFull():
 		add("error", remedy, "the znodes take %d MiB, and the memory limit of server %d allows %d MiB, so writes that add data are refused", m.Data>>20, member.Number(m.Lowest), m.DataLimit>>20)
+	case m.High != 0 && !m.IsDataHigh():
+		add("warning", heapRemedy, "server %d is approaching its memory limit with %d MiB of znodes", member.Number(m.High), m.Data>>20)
 	case m.IsHigh():
 		add("warning", remedy, "the znodes take %d MiB; at %d MiB, the memory limit of server %d will refuse writes that add data", m.Data>>20, m.DataLimit>>20, member.Number(m.Lowest))
 	}

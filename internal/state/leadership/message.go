@@ -17,7 +17,7 @@ import (
 //	| 4 | number uint64 | code int32          the leader's answer to it; AskAgain: not now, or not me
 //	| 5 | level                               raise the level now, if all support it; older leaders ignore it
 //	| 6 | number uint64 | session int64       a client is back; answered by a 4 if its session has its full timeout again. Older leaders ignore it
-//	| 7 | bytes int64 | short                 to every member: room for znodes under the sender's memory limit. Older versions ignore it
+//	| 7 | bytes int64 | short | high          to every member: room for znodes under the sender's memory limit. Older versions ignore it
 //	| 8 | number uint64 | session int64 …     a 6 for many sessions; answered by a 9. Older leaders ignore it
 //	| 9 | number uint64 | renewed …           a byte for each of them: 1 if it has its full timeout again
 //
@@ -83,13 +83,17 @@ func RevalidateMessage(number uint64, session int64) []byte {
 type MemoryReport struct {
 	DataLimit int64 // the highest tree.Footprint that it can hold
 	Short     bool  // it is short of memory, whatever the footprint is
+	High      bool  // it is near that; versions before 0.5.0 neither send nor read this
 }
 
 // Message is the datagram.
 func (r MemoryReport) Message() []byte {
-	b := append(binary.LittleEndian.AppendUint64([]byte{kindMemory}, uint64(r.DataLimit)), 0)
+	b := append(binary.LittleEndian.AppendUint64([]byte{kindMemory}, uint64(r.DataLimit)), 0, 0)
 	if r.Short {
 		b[9] = 1
+	}
+	if r.High {
+		b[10] = 1
 	}
 	return b
 }
@@ -100,6 +104,7 @@ func ParseMemoryReport(data []byte) (r MemoryReport, ok bool) {
 		return r, false
 	}
 	r = MemoryReport{DataLimit: int64(binary.LittleEndian.Uint64(data[1:])), Short: data[9] != 0}
+	r.High = len(data) > 10 && data[10] != 0
 	return r, r.DataLimit > 0
 }
 

@@ -1,6 +1,9 @@
 package watch
 
-// Bounds. A record takes some 70 bytes and a path its own bytes and some 60 more.
+// The approximate memory of a record, and of a path besides its name, each with its share of a map.
+const recordBytes, entryBytes = 64, 80
+
+// Bounds.
 const (
 	// DefaultPerWatcher is how many paths one watcher may watch unless Options says otherwise.
 	DefaultPerWatcher = 1 << 20

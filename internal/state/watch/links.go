@@ -20,6 +20,7 @@ func (t *Table) newEntry(name string) uint32 {
 	}
 	t.entries[p] = pathEntry{name: name}
 	t.paths[name] = p
+	t.nameBytes += int64(len(name))
 	return p
 }
 
@@ -44,6 +45,7 @@ func (t *Table) link(w Handle, p uint32, k Kind) {
 		t.records[o.first].prevOfWatcher = i
 	}
 	o.first = i
+	o.nameBytes += int64(len(e.name))
 	if o.count++; o.count == 1 {
 		t.watchers++
 	}
@@ -108,9 +110,11 @@ func (t *Table) unlink(r *record) {
 		t.watchers--
 	}
 	t.live--
+	o.nameBytes -= int64(len(e.name))
 	delete(t.keys, key(r.path, r.watcher))
 	if e.first == none {
 		delete(t.paths, e.name)
+		t.nameBytes -= int64(len(e.name))
 		*e = pathEntry{first: t.freeEntry}
 		t.freeEntry = r.path
 	}

@@ -142,6 +142,13 @@ func TestAgainstModel(t *testing.T) {
 					t.Fatalf("Trigger(%d, %s) reached %v, want %v", ev, p, got, want)
 				}
 			},
+			"compact": func(t *rapid.T) {
+				before, _ := tab.Bytes()
+				tab.Compact()
+				if used, spare := tab.Bytes(); used != before || spare != 0 || (used == 0) != (tab.live == 0) {
+					t.Fatalf("%d bytes used and %d spare; %d were used before", used, spare, before)
+				}
+			},
 			"": func(t *rapid.T) { checkAgainst(t, tab, m) },
 		})
 	})
@@ -166,7 +173,7 @@ func checkAgainst(t *rapid.T, tab *Table, m *model) {
 		t.Fatalf("table holds %v, model %v", seen, want)
 	}
 	for w := range Handle(5) {
-		if tab.Of(w) != owners[w] {
+		if tab.Of(w) != owners[w] || (tab.BytesOf(w) == 0) != (owners[w] == 0) {
 			t.Fatalf("Of(%d) = %d, want %d", w, tab.Of(w), owners[w])
 		}
 	}

@@ -61,6 +61,8 @@ type owner struct {
 	first uint32
 	count uint32
 	mark  uint64
+
+	nameBytes int64 // of its paths
 }
 
 // Table holds the watches of one server. Its owner guards it against concurrent use, Counts and Walk included.
@@ -83,6 +85,7 @@ type Table struct {
 	inData    int // records that ZooKeeper has in its data table
 	inChild   int // and in its child table
 	triggers  uint64
+	nameBytes int64 // of all entries
 }
 
 // New is an empty table.

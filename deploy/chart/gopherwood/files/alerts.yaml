@@ -164,12 +164,14 @@ groups:
             maxClientCnxns or the limit of open files.
 
       - alert: GopherwoodMemoryHigh
-        # A limit of 0 is none.
-        expr: max by (job) (memory_data_bytes / (memory_data_limit_bytes > 0)) > 0.8 unless on (job) memory_full == 1
+        # A limit of 0 is none. Versions before 0.5.0 lack memory_high.
+        expr: >-
+          (max by (job) (memory_data_bytes / (memory_data_limit_bytes > 0)) > 0.8 or max by (job) (memory_high) == 1)
+          unless on (job) memory_full == 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The znodes of {{ $labels.job }} take {{ $value | humanizePercentage }} of what the memory limit allows.
+          summary: A server of {{ $labels.job }} uses over 80% of what the memory limit allows.
           description: >-
             At 100% writes that add data are refused. Delete znodes ("gopherwood du" shows where the data is), or raise
             the memory limit of the server that "gopherwood cluster doctor" names.

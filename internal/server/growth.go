@@ -1,0 +1,69 @@
+package server
+
+import (
+	"gopherwood/internal/state/tree"
+	"gopherwood/zk"
+)
+
+// growth is what a write would do to the tree's memory if it succeeded now.
+type growth struct {
+	net   int64 // bytes added, less those freed
+	freed int64
+	large int64 // bytes of new values over smallValueBytes
+	steps []growthStep
+}
+
+// growthStep is an operation that adds memory or writes a large value.
+type growthStep struct {
+	op    int
+	bytes int64 // added
+	ends  bool  // its znode is ephemeral or a container
+}
+
+// growthOf follows the operations of a write in order. Writes in flight are unknown to it, so it judges a create of an
+// existing znode, which one of them may delete, like a setData. If creating is set, it judges a setData of a missing
+// znode like a create.
+func growthOf(t *tree.Tree, ops []tree.Op, creating bool) (g growth) {
+	sizes := make(map[string]int64) // after the operations so far; 0: deleted
+	for i := range ops {
+		op := &ops[i]
+		creates := isCreate(op.Code) || op.Code == zk.OpCreateTTL || op.Code == zk.OpCreateIfNotExists
+		deletes := op.Code == zk.OpDelete || op.Code == zk.OpRemoveRecursive
+		if !creates && !deletes && op.Code != zk.OpSetData {
+			continue
+		}
+		stat, code := t.Exists(op.Path, superAuth)
+		before, seen := sizes[op.Path]
+		if !seen && code == zk.OK {
+			before = tree.NodeFootprint(op.Path, int(stat.DataLength))
+		}
+		after, ends := tree.NodeFootprint(op.Path, len(op.Data)), stat.EphemeralOwner != 0
+		if creates {
+			ends = op.Mode.IsEphemeral() || op.Mode == zk.ModeContainer
+		}
+		switch {
+		case deletes:
+			after, sizes[op.Path] = 0, 0
+		case creates && op.Mode.IsSequential():
+			before, after = 0, after+sequenceDigits
+		case creates && before >= after, !creates && before == 0 && !creating:
+			continue // it changes nothing
+		default:
+			sizes[op.Path] = after
+		}
+		if acl := tree.ACLFootprint(op.ACL); acl > smallValueBytes { // ordinary ACLs are shared
+			after += acl
+		}
+		g.net, g.freed = g.net+after-before, g.freed+before
+		if len(op.Data) > smallValueBytes {
+			g.large += int64(len(op.Data))
+		}
+		if after > before || len(op.Data) > smallValueBytes {
+			g.steps = append(g.steps, growthStep{i, max(after-before, 0), ends})
+		}
+	}
+	return g
+}
+
+// sequenceDigits is the length of a sequential name's suffix.
+const sequenceDigits = 10
