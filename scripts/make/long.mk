@@ -3,7 +3,7 @@
 .PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-ops sim-migration sim-ark sim-ark-fixed \
 	sim-ark-elastic planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-scaling ark-files \
-	python-integration split-brain ledger-kills ledger-sizes ledger-build
+	churn python-integration split-brain ledger-kills ledger-sizes ledger-build
 
 FIRST_SEED := $(or $(START),$(shell date +%s))
 # $(call simulate,PACKAGE,FLAGS,SEEDS) runs a simulator's TestSeeds.
@@ -70,6 +70,9 @@ chaos-partial: ## fail each port, direction, connection and packet size of each 
 slow: $(JAVA)/lib.stamp ## compare with ZooKeeper on slow disks and slow links (needs root); CELLS=regexp, ONLY=gopherwood reuses ZooKeeper's saved results, PARALLEL
 	GOPHERWOOD_SLOW_CELLS='$(value CELLS)' GOPHERWOOD_SLOW_TARGET='$(ONLY)' GOPHERWOOD_SLOW_PARALLEL='$(PARALLEL)' \
 		$(call e2e_test,3h,./e2e/slow,TestTable)
+
+churn: ## create, resize and delete znodes under a memory limit of 256 MiB for CHURN_SECONDS (3600); needs root
+	GOPHERWOOD_E2E_CHURN_SECONDS=$(or $(CHURN_SECONDS),3600) $(call e2e_test,0,./e2e,TestMemoryChurn)
 
 huge-trees: ## list, count and delete CHILDREN ('1000000 10000000') children of one znode; time, memory and another client's latency (ten minutes, 8 GB of memory)
 	GOPHERWOOD_E2E_CHILDREN='$(or $(CHILDREN),1000000 10000000)' $(call e2e_test,60m,./e2e,TestHugeListing)

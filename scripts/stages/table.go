@@ -159,6 +159,7 @@ func faults() []stage {
 			{name: "slow-links", minutes: 4, run: "make slow CELLS='^(rtt|narrow)'", needs: sandbox},
 			{name: "slow-outages", minutes: 3, run: "make slow CELLS='^(outage|sidecar|mtu)'", needs: sandbox},
 			{name: "slow-herds", minutes: 5, run: "make slow CELLS=^herd", needs: sandbox},
+			{name: "churn", minutes: 5, run: "make churn CHURN_SECONDS=240", needs: "root"},
 			{name: "huge-trees", minutes: 2, run: "make huge-trees CHILDREN=1000000"},
 			{name: "ledger-kills", minutes: 5, run: "make ledger-kills"},
 			{name: "ledger-sizes", minutes: 2, run: "make ledger-sizes MEGABYTES=500"},
