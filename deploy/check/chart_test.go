@@ -3,6 +3,7 @@ package check
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/yaml"
 
 	"gopherwood/deploy/check/chart"
@@ -335,5 +337,28 @@ func TestVersion(t *testing.T) {
 	}
 	if want := "gopherwood:" + strings.TrimSpace(string(text)); o.StatefulSet.Spec.Template.Spec.Containers[0].Image != want {
 		t.Errorf("the chart's version and appVersion have to be %s, as VERSION says", want)
+	}
+}
+
+// Flux appends a revision to the chart's version.
+func TestVersionWithRevision(t *testing.T) {
+	folder := t.TempDir()
+	if err := os.CopyFS(folder, os.DirFS(chartFolder)); err != nil {
+		t.Fatal(err)
+	}
+	version := "1.0.0+" + strings.Repeat("a.", 40) + "1"
+	about := "apiVersion: v2\nname: gopherwood\nversion: " + version + "\nappVersion: " + version
+	if err := os.WriteFile(filepath.Join(folder, "Chart.yaml"), []byte(about), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	text, _, err := chart.Render(folder, common.ReleaseOptions{Name: "gopherwood", Namespace: "prod"}, nil)
+	found := regexp.MustCompile(`(?:helm.sh/chart|kubernetes.io/version): "?([^"\n]*)`).FindAllStringSubmatch(text, -1)
+	if err != nil || len(found) == 0 {
+		t.Fatalf("%d labels: %v", len(found), err)
+	}
+	for _, label := range found {
+		if problems := validation.IsValidLabelValue(label[1]); len(problems) > 0 {
+			t.Errorf("%s: %v", label[1], problems)
+		}
 	}
 }

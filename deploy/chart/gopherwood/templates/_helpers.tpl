@@ -31,9 +31,9 @@ app.kubernetes.io/instance: {{ .Release.Name }}
 
 {{- define "gopherwood.labels" -}}
 {{ include "gopherwood.selector" . }}
-app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/version: {{ include "gopherwood.labelValue" .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+helm.sh/chart: {{ include "gopherwood.labelValue" (printf "%s-%s" .Chart.Name .Chart.Version) }}
 {{- end }}
 
 {{- define "gopherwood.image" -}}
@@ -59,4 +59,9 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- range $n := until (int .Values.replicaCount) -}}
 {{- if $n }},{{ end }}{{ include "gopherwood.host" (dict "name" $name "server" $n) }}:8080
 {{- end -}}
+{{- end }}
+
+{{/* A version as a valid label value. Flux appends "+REVISION" to the chart's. */}}
+{{- define "gopherwood.labelValue" -}}
+{{ regexReplaceAll "[^-A-Za-z0-9_.]" . "_" | trunc 63 | trimAll "-_." }}
 {{- end }}
