@@ -53,3 +53,20 @@ func TestInitiator(t *testing.T) {
 		t.Errorf("after a refusal: %v", err)
 	}
 }
+
+// TestLoginKeyIgnoresTheVersion looks the key up as the library does for the KDC's reply.
+func TestLoginKeyIgnoresTheVersion(t *testing.T) {
+	const bob = "bob/client@" + realm
+	keys, err := ParseKeys(keytabOf(t, entry{bob, "old", 1}, entry{bob, "new", 2}), bob, noRealms)
+	if err != nil {
+		t.Fatal(err)
+	}
+	kt, etypes := keys.newest()
+	want, _, _ := keys.keytab.GetEncryptionKey(keys.name, realm, 2, etypes[0])
+	for _, version := range []int{0, 2, 3, 300} {
+		got, _, err := kt.GetEncryptionKey(keys.name, realm, version, etypes[0])
+		if err != nil || string(got.KeyValue) != string(want.KeyValue) {
+			t.Errorf("version %d does not give the newest key: %v", version, err)
+		}
+	}
+}

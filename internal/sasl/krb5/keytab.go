@@ -105,11 +105,19 @@ func (k *Keys) versions() (all []int) {
 }
 
 // newest has the keys of the highest version, and their encryption types. The library would choose by time stamps.
+//
+// The library also demands the version that the KDC names, which keytabs for Active Directory often have wrong. So the
+// keys are repeated under every likely version. A wrong key still fails to decrypt the KDC's reply.
 func (k *Keys) newest() (kt *keytab.Keytab, etypes []int32) {
 	kt, version := keytab.New(), slices.Max(k.versions())
 	for _, e := range k.keytab.Entries {
 		if int(e.KVNO) == version {
 			kt.Entries, etypes = append(kt.Entries, e), append(etypes, e.Key.KeyType)
+		}
+	}
+	for _, e := range kt.Entries {
+		for e.KVNO = 1; e.KVNO <= maxAssumedVersion; e.KVNO++ {
+			kt.Entries = append(kt.Entries, e)
 		}
 	}
 	return kt, etypes

@@ -19,6 +19,9 @@ const (
 	// maxListedPrincipals bounds those of a keytab that an error names.
 	maxListedPrincipals = 8
 
+	// maxAssumedVersion is the highest key version at the KDC for which a keytab with another version can log in.
+	maxAssumedVersion = 1024
+
 	// maxKeytabBytes bounds a keytab.
 	maxKeytabBytes = 1 << 20
 )
