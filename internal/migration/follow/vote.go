@@ -52,9 +52,21 @@ type voter struct {
 // pendingAck is a proposal that must be in the Raft log before it is acknowledged.
 type pendingAck struct {
 	zxid    int64
+	after   int64  // the zxid before it at ZooKeeper
 	ack     int64  // the zxid to acknowledge then; 0: none
 	command []byte // logs the proposal; proposed if nothing else has logged it by at
 	at      time.Time
+}
+
+// leavesGap reports whether a log in state s, at zxid, lacks transactions before p. The tree does not notice that at the
+// start of an epoch, and must keep applying logs as released versions do.
+func (p *pendingAck) leavesGap(s tree.Following, zxid int64) bool {
+	// A leader that has committed nothing yet gives its snapshot the zxid 0 of its epoch, which no transaction has. The log
+	// is complete once our leader's link has synchronized with that epoch.
+	if uint32(p.after) == 0 && s.Epoch >= p.after>>32 {
+		return false
+	}
+	return max(zxid, s.Proposed) < p.after
 }
 
 // errInDoubt ends a link that can't show whether the reconfig was committed.
@@ -176,7 +188,7 @@ func (v *voter) send() {
 		wait, propose := idle, []byte(nil)
 		if len(v.pending) > 0 {
 			wait = logPoll
-			if t := &v.pending[0]; t.command != nil && !v.e.Now().Before(t.at) {
+			if t := &v.pending[0]; t.command != nil && !v.e.Now().Before(t.at) && !t.leavesGap(s, zxid) {
 				propose, t.at = t.command, v.e.Now().Add(proposeAgain)
 			}
 		}
@@ -208,7 +220,7 @@ func (v *voter) Send(p *zab.Packet) {
 
 // Proposed implements zab.VoterHost.
 func (v *voter) Proposed(zxid int64, data []byte) {
-	c := pendingAck{zxid: zxid, ack: zxid, at: v.e.Now().Add(linkGrace)}
+	c := pendingAck{zxid: zxid, after: v.last, ack: zxid, at: v.e.Now().Add(linkGrace)}
 	change := false
 	if err := v.dec.Decode(&v.txn, data); err == nil {
 		change = v.txn.HandsOver(v.lines)

@@ -95,7 +95,7 @@ func (t *Tree) join(x *txn, c *Command) {
 }
 
 // propose keeps a transaction behind the one before it, in the place of what was proposed behind that. It is refused until all that
-// comes first is here.
+// comes first in its epoch is here. That earlier epochs are complete is for the sender to check.
 func (t *Tree) propose(x *txn, c *Command) {
 	f := t.follows
 	if f == nil || !f.joining || f.elected || f.wrong != 0 {
