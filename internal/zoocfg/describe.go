@@ -128,6 +128,7 @@ var supported = []Section{
 		{"quorum.auth.learner.saslLoginContext", "", "QuorumLearner", "JAAS section with this server's credentials."},
 		{"quorum.auth.server.saslLoginContext", "", "QuorumServer", "JAAS section with the users or the keytab for accepting servers."},
 		{"quorum.auth.kerberos.servicePrincipal", "", "zkquorum/localhost", "Service principal of the other servers; _HOST stands for the host in their server.N line."},
+		{"kerberos.canonicalizeHostNames", "", "false", "For Kerberos between servers, look up the real names of the hosts in server.N lines."},
 		{"sasl.serverconfig", "", "Server", "Section of the JAAS file to use."},
 		{"authProvider.*", "", "", "Accepts ZooKeeper's SASL, X.509, digest and IP provider classes; the SASL class enables the sasl scheme in ACLs. Other classes are ignored with a warning."},
 		{"sessionRequireClientSASLAuth", "", "false", "Require SASL authentication from every client."},

@@ -22,13 +22,17 @@ const (
 	whyStale       = "a closed connection's queued requests are always dropped"
 	whyTesting     = "it is for ZooKeeper's own tests"
 	whyWatchTables = "watches are in one indexed table that needs no cleaning"
+
+	// whyUnsupported begins the reason for a key whose effect in ZooKeeper an operator may rely on. It causes a warning.
+	whyUnsupported    = "it is not supported; "
+	whyObserverMaster = whyUnsupported + "the leader itself sends every write to every observer"
 )
 
 // meaningless are ZooKeeper's keys that mean nothing here, and why, as the end of the sentence "KEY is ignored: …". A key
 // that gets a meaning moves to keys. One line per key, sorted.
 var meaningless = map[string]string{
 	"admin.httpVersion":                          "the admin port is plain HTTP/1.1",
-	"audit.impl.class":                           "the server writes its audit log itself, in the form of Slf4jAuditLogger",
+	"audit.impl.class":                           whyUnsupported + "the audit log is always in the form of Slf4jAuditLogger",
 	"authProvider":                               "the authentication schemes are built in",
 	"autopurge.purgeInterval":                    whyPurge,
 	"bitHashCacheSize":                           whyWatchTables,
@@ -41,7 +45,7 @@ var meaningless = map[string]string{
 	"commitProcessor.maxReadBatchSize":           whyPipeline,
 	"commitProcessor.numWorkerThreads":           whyPipeline,
 	"commitProcessor.shutdownTimeout":            whyPipeline,
-	"configuration":                              whyTesting,
+	"configuration":                              "ZooKeeper does not read it either",
 	"connectToLearnerMasterLimit":                whyLearner,
 	"connectionDecreaseRatio":                    whyGuideName + "connection_throttle_decrease_ratio",
 	"connectionDropDecrease":                     whyGuideName + "connection_throttle_drop_decrease",
@@ -51,11 +55,11 @@ var meaningless = map[string]string{
 	"connectionTokenFillCount":                   whyGuideName + "connection_throttle_fill_count",
 	"connectionTokenFillTime":                    whyGuideName + "connection_throttle_fill_time",
 	"controllerPort":                             whyTesting,
-	"db.autocreate":                              "a member that lost its data rejoins as a learner, and votes only after catching up",
+	"db.autocreate":                              whyUnsupported + "a member that lost its data votes only after catching up, but if all servers are empty they start a new ensemble",
 	"digest.enabled":                             "the state's digest is always kept and compared",
 	"disableAutoWatchReset":                      whyClientSide,
 	"electionAlg":                                whyElection,
-	"emulate353TTLNodes":                         "TTL nodes are not encoded in an ephemeral owner here",
+	"emulate353TTLNodes":                         whyUnsupported + "a live migration cannot follow TTL nodes in the format of ZooKeeper 3.5.3",
 	"enableEagerACLCheck":                        "ACLs are checked when a write is applied, because the znode may change before that",
 	"extendedTypesEnabled":                       "TTL and container znodes are always enabled",
 	"fastleader.maxNotificationInterval":         whyElection,
@@ -76,7 +80,6 @@ var meaningless = map[string]string{
 	"jvm.pause.monitor":                                     whyJVM,
 	"jvm.pause.sleep.time.ms":                               whyJVM,
 	"jvm.pause.warn-threshold.ms":                           whyJVM,
-	"kerberos.canonicalizeHostNames":                        whyClientSide,
 	"kerberos.minReLoginTimeMs":                             "the server requests tickets with its keytab when it needs them",
 	"kinit":                                                 "the server requests tickets with its keytab when it needs them",
 	"leader.ackLoggingFrequency":                            whyLearner,
@@ -86,7 +89,7 @@ var meaningless = map[string]string{
 	"leader.maxTimeToWaitForEpoch":                          whyElection,
 	"leader.nodelay":                                        whyLearner,
 	"leaderConnectDelayDuringRetryMs":                       whyLearner,
-	"leaderServes":                                          "the leader always serves clients; reads bypass the loop that orders writes",
+	"leaderServes":                                          "the leader always serves clients, even if this is set to no; reads bypass the loop that orders writes",
 	"learner.asyncSending":                                  whyLearner,
 	"learner.closeSocketAsync":                              whyLearner,
 	"maxBatchSize":                                          whyFlush,
@@ -102,7 +105,7 @@ var meaningless = map[string]string{
 	"metricsProvider.maxQueueSize":                          "metrics are recorded without a queue",
 	"metricsProvider.numWorkerThreads":                      "metrics are recorded without worker threads",
 	"metricsProvider.workerShutdownTimeoutMs":               "metrics are recorded without worker threads",
-	"multiAddress.enabled":                                  "each member has one address; the first in a server line is used",
+	"multiAddress.enabled":                                  whyUnsupported + "only the first address in a server line is used, with no failover to the others",
 	"multiAddress.reachabilityCheckEnabled":                 "each member has one address",
 	"multiAddress.reachabilityCheckTimeoutMs":               "each member has one address",
 	"netty.advancedFlowControl.enabled":                     whyNetty,
@@ -114,9 +117,9 @@ var meaningless = map[string]string{
 	"observer.election.DelayMs":                             whyElection,
 	"observer.reconnectDelayMs":                             whyLearner,
 	"observer.syncEnabled":                                  "an observer always writes its own log",
-	"observerMaster.sizeLimit":                              whyLearner,
-	"observerMasterPort":                                    whyLearner,
-	"oraclePath":                                            "a two-member ensemble cannot tolerate a failure; add a third member",
+	"observerMaster.sizeLimit":                              whyObserverMaster,
+	"observerMasterPort":                                    whyObserverMaster,
+	"oraclePath":                                            whyUnsupported + "a two-member ensemble cannot tolerate a failure, so add a third member",
 	"pathStats.delay":                                       whyPathStats,
 	"pathStats.enabled":                                     whyPathStats,
 	"pathStats.initialDelay":                                whyPathStats,
@@ -139,7 +142,7 @@ var meaningless = map[string]string{
 	"sasl.client.username":                                  whyClientSide,
 	"sasl.clientconfig":                                     whyClientSide,
 	"serializeLastProcessedZxid.enabled":                    "a snapshot always holds its zxid",
-	"serverCnxnFactory":                                     whyNIO,
+	"serverCnxnFactory":                                     "one implementation serves both plain and TLS connections",
 	"snapCount":                                             whySnapshotDo,
 	"snapshot.compression.method":                           whySnapshotDo,
 	"snapshot.trust.empty":                                  "data on disk is always verified, and a member that lost data rejoins as a learner",
@@ -178,5 +181,5 @@ func Why(key string) (text string, remedy bool) {
 	if !ok {
 		return key + " is not supported and is ignored", true
 	}
-	return key + " is ignored: " + why, strings.HasPrefix(why, whyGuideName) || key == "oraclePath"
+	return key + " is ignored: " + why, strings.HasPrefix(why, whyGuideName) || strings.HasPrefix(why, whyUnsupported)
 }

@@ -154,3 +154,11 @@ func TestWhy(t *testing.T) {
 		}
 	}
 }
+
+func TestUnsupportedKeysWarn(t *testing.T) {
+	for _, key := range []string{"db.autocreate", "multiAddress.enabled", "observerMasterPort", "oraclePath"} {
+		if why, warns := Why(key); !warns {
+			t.Error(why)
+		}
+	}
+}

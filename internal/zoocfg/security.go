@@ -23,6 +23,7 @@ type Security struct {
 	DigestAlg      string      // DigestAuthenticationProvider.digestAlg; "" is SHA1
 	NoDigest       bool        // DigestAuthenticationProvider.enabled=false
 	SkipACL        bool        // skipACL=yes
+	CanonicalHosts bool        // kerberos.canonicalizeHostNames
 	RemoveHost     bool        // kerberos.removeHostFromPrincipal
 	RemoveRealm    bool        // kerberos.removeRealmFromPrincipal
 	NameRules      sasl.Rules  // security.auth_to_local
@@ -71,6 +72,7 @@ var securityKeys = map[string]setter{
 	"SASLAuthenticationProvider.superPassword": text(func(c *Config) *string { return &c.Security.SuperPassword }),
 	"DigestAuthenticationProvider.digestAlg":   text(func(c *Config) *string { return &c.Security.DigestAlg }),
 	"DigestAuthenticationProvider.enabled":     boolean(func(c *Config, on bool) { c.Security.NoDigest = !on }),
+	"kerberos.canonicalizeHostNames":           boolean(func(c *Config, on bool) { c.Security.CanonicalHosts = on }),
 	"kerberos.removeHostFromPrincipal":         exactly("true", "false", func(c *Config, on bool) { c.Security.RemoveHost = on }),
 	"kerberos.removeRealmFromPrincipal":        exactly("true", "false", func(c *Config, on bool) { c.Security.RemoveRealm = on }),
 	"letAnySaslUserDoX":                        text(func(c *Config) *string { return &c.Security.AnySASLUser }),

@@ -272,6 +272,9 @@ func (l *logins) readPeers() error {
 		return fmt.Errorf("quorum.auth.enableSasl needs a JAAS file with the sections %s and %s; name it with -D%s in SERVER_JVMFLAGS, or with --jaas", learner, server, jaasProperty)
 	}
 	l.peers = &peerauth.Secrets{ServicePrincipal: cmp.Or(l.s.file.Security.Quorum.ServicePrincipal, "zkquorum/localhost")}
+	if l.s.file.Security.CanonicalHosts {
+		l.peers.Resolver = net.DefaultResolver
+	}
 	for _, m := range l.s.members {
 		host, _, _ := net.SplitHostPort(m.PeerAddr) // it was checked
 		l.peers.Hosts = append(l.peers.Hosts, host)

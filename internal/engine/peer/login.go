@@ -7,8 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
-	"strings"
 	"time"
 )
 
@@ -36,8 +34,8 @@ type Login struct {
 type Credentials interface {
 	// Initiate begins a login to a host. It may block until ctx ends.
 	Initiate(ctx context.Context, host string) (Initiator, error)
-	// Accept begins to check a login. isMember reports whether a host name is that of a server of the ensemble.
-	Accept(isMember func(host string) bool) Acceptor
+	// Accept begins to check a login. members are the hosts of the other servers, as they are listed.
+	Accept(members []string) Acceptor
 }
 
 // Initiator is the dialling side of one login.
@@ -155,7 +153,7 @@ func (t *Transport) checkLogin(conn net.Conn) error {
 	if _, err := conn.Write(appendAnswer(0, "")); err != nil {
 		return err
 	}
-	side := t.cfg.Login.Credentials.Accept(t.isMemberHost)
+	side := t.cfg.Login.Credentials.Accept(t.memberHosts())
 	for range maxLoginSteps {
 		_, token, err := readLoginFrame(conn)
 		if err != nil {
@@ -176,17 +174,16 @@ func (t *Transport) checkLogin(conn net.Conn) error {
 	return errLoginSteps
 }
 
-// isMemberHost reports whether another server is listed under that host name.
-func (t *Transport) isMemberHost(name string) bool {
+// memberHosts returns the hosts under which the other servers are listed.
+func (t *Transport) memberHosts() (hosts []string) {
 	for _, p := range *t.peers.Load() {
-		if slices.ContainsFunc(p.candidates(), func(addr string) bool {
-			host, _, _ := net.SplitHostPort(addr)
-			return host != "" && strings.EqualFold(strings.TrimSuffix(host, "."), name)
-		}) {
-			return true
+		for _, addr := range p.candidates() {
+			if host, _, _ := net.SplitHostPort(addr); host != "" {
+				hosts = append(hosts, host)
+			}
 		}
 	}
-	return false
+	return hosts
 }
 
 func writeLoginFrame(conn net.Conn, status byte, token []byte) error {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -163,8 +164,8 @@ type impostor struct {
 	proof  string
 }
 
-func (i impostor) Accept(isMember func(string) bool) Acceptor {
-	return &impostorLogin{i, i.Credentials.Accept(isMember)}
+func (i impostor) Accept(members []string) Acceptor {
+	return &impostorLogin{i, i.Credentials.Accept(members)}
 }
 
 type impostorLogin struct {
@@ -298,14 +299,14 @@ func TestReplacedSecretsApplyToTheNextLogin(t *testing.T) {
 	}
 }
 
-func TestIsMemberHost(t *testing.T) {
+func TestMemberHosts(t *testing.T) {
 	a := start(t, 1, func(c *Config, _ *recorder) {
 		c.Dial = func(context.Context, string) (net.Conn, error) { return nil, net.ErrClosed }
 	})
 	a.SetPeers(map[uint16]string{2: "Zoo2.example.:2888", 3: ":2888"})
 	a.SetAlternates(map[uint16][]string{2: {"moved.example:2888"}})
-	for host, want := range map[string]bool{"zoo2.example": true, "moved.example": true, "zoo2": false, "": false} {
-		if got := a.isMemberHost(host); got != want {
+	for host, want := range map[string]bool{"Zoo2.example.": true, "moved.example": true, "zoo2": false, "": false} {
+		if got := slices.Contains(a.memberHosts(), host); got != want {
 			t.Errorf("%q: %t", host, got)
 		}
 	}

@@ -25,10 +25,16 @@ type Secrets struct {
 	// Who may log in here.
 	Mechanisms []sasl.Mechanism
 	Hosts      []string // whose Kerberos principals may, besides those of the current members
+
+	// Resolver finds the real names of hosts, for kerberos.canonicalizeHostNames; nil: names count as they are listed.
+	Resolver Resolver
 }
 
 // Credentials implements peer.Credentials with secrets that can be replaced.
-type Credentials struct{ secrets atomic.Pointer[Secrets] }
+type Credentials struct {
+	secrets atomic.Pointer[Secrets]
+	names   realNames
+}
 
 // Set applies to later logins. The secrets must not change afterwards.
 func (c *Credentials) Set(s *Secrets) {
@@ -42,7 +48,8 @@ func (c *Credentials) Set(s *Secrets) {
 func (c *Credentials) Initiate(ctx context.Context, host string) (peer.Initiator, error) {
 	s := c.secrets.Load()
 	if s.Initiator != nil {
-		return s.Initiator.Start(ctx, krb5.Target{Host: host, Principal: strings.Replace(s.ServicePrincipal, "/_HOST", "/"+canonical(host), 1)})
+		principal := strings.Replace(s.ServicePrincipal, "/_HOST", "/"+c.names.of(ctx, s.Resolver, host), 1)
+		return s.Initiator.Start(ctx, krb5.Target{Host: host, Principal: principal})
 	}
 	client, err := sasl.NewClient("SCRAM-SHA-256", s.User, s.Password)
 	return passwordLogin{client}, err
@@ -54,10 +61,10 @@ type passwordLogin struct{ *sasl.Client }
 func (passwordLogin) Refused() {}
 
 // Accept implements peer.Credentials.
-func (c *Credentials) Accept(isMember func(host string) bool) peer.Acceptor {
+func (c *Credentials) Accept(members []string) peer.Acceptor {
 	s := c.secrets.Load()
 	return &acceptor{sasl.NewExchange(s.Mechanisms), func(host string) bool {
-		return isMember(host) || slices.ContainsFunc(s.Hosts, func(listed string) bool { return canonical(listed) == host })
+		return c.names.includes(s.Resolver, slices.Concat(members, s.Hosts), host)
 	}}
 }
 

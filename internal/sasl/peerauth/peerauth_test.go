@@ -36,7 +36,7 @@ func TestWhoIsAuthorized(t *testing.T) {
 	} {
 		var credentials Credentials
 		credentials.Set(&Secrets{Mechanisms: []sasl.Mechanism{trusting(c.mechanism)}, Hosts: []string{"Listed.example."}})
-		answer, user, err := credentials.Accept(func(host string) bool { return host == "member.example" }).Step([]byte(c.user))
+		answer, user, err := credentials.Accept([]string{"Member.example."}).Step([]byte(c.user))
 		if c.admitted && (user != c.user || err != nil) ||
 			!c.admitted && (user != "" || answer != nil || !strings.Contains(fmt.Sprint(err), "with a host from the server list")) {
 			t.Errorf("%s: %q, %q, %v", c.user, answer, user, err)
