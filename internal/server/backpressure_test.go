@@ -258,6 +258,19 @@ func TestPausedReader(t *testing.T) {
 	})
 }
 
+// Output beyond a connection's share waits for its turn, even if the share is small. Short replies do not wait.
+func TestBulkOutputTakesTurns(t *testing.T) {
+	e := newEnsemble(t, 1, func(c *Config) { c.MaxOutTotal = outLow })
+	sends, c, value := &e.members[0].server.gates.sends, e.client(0), strings.Repeat("x", outLow)
+	c.create("/a", value, 0)
+	free := occupy(sends)
+	c.send(zk.OpGetData, &wire.GetDataRequest{Path: "/a"})
+	poll.Until(t, "the reply waits", func() bool { return waitingAt(sends) == 1 })
+	e.client(0).get("/", false)
+	free()
+	c.expectData(value)
+}
+
 func TestEventsDoNotKeepSessionAlive(t *testing.T) {
 	withAndWithoutTLS(t, func(t *testing.T, e *ensemble, s *Server) {
 		c := e.client(0)

@@ -168,7 +168,7 @@ const (
 	// A connection with more than its share to send executes no further read. The share is from outLow to outHigh.
 	outLow  = 16 << 10
 	outHigh = 256 << 10
-	// outLarge: smaller backlogs are not counted in the total, and are sent without a turn at the gate.
+	// outLarge: smaller backlogs are not counted in the total. Larger ones are always sent in turns.
 	outLarge = 64 << 10
 	// writeChunk is how much of a backlog is written in one turn.
 	writeChunk = 256 << 10

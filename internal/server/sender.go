@@ -68,12 +68,18 @@ func (s *sender) sendAll(o *outBuffer) error {
 
 func (s *sender) isDone(o *outBuffer) bool { return o.sent == o.size() && s.tls.pendingBytes() == 0 }
 
+// isBulk reports whether o needs turns at the gate. A small share cuts a long pipeline's replies into short buffers, and
+// its reader would otherwise send one after another without ever yielding.
+func (s *sender) isBulk(o *outBuffer) bool {
+	return o.size() > outLarge || s.c.srv.replies.exceedsShare(o.size())
+}
+
 // sendShort makes the first write of output that needs only one.
 func (s *sender) sendShort(o *outBuffer) error {
 	if s.unchecked += o.size(); s.unchecked > minSocketBytes {
 		s.updateShare()
 	}
-	if o.sent > 0 || o.shared > 0 || len(o.b) > min(max(s.share, minSocketBytes), outLarge) {
+	if o.sent > 0 || o.shared > 0 || len(o.b) > max(s.share, minSocketBytes) || s.isBulk(o) {
 		return nil
 	}
 	return s.write(o, o.b)
@@ -91,7 +97,7 @@ func (s *sender) updateShare() {
 // by a whole segment, so no write is longer than the share.
 func (s *sender) sendChunk(o *outBuffer) error {
 	c, srv := s.c, s.c.srv
-	if o.size() > outLarge {
+	if s.isBulk(o) {
 		if !srv.gates.sends.enter(c.keepWaiting) {
 			return net.ErrClosed
 		}
