@@ -24,6 +24,9 @@ func (n *Namespaces) find(name []byte) *Spread {
 		if s := (*known)[string(name)]; s != nil {
 			return s
 		}
+		if s := (*known)[otherNamespaces]; s != nil { // the table is full
+			return s
+		}
 	}
 	return n.add(string(name))
 }

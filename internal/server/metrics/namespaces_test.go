@@ -34,6 +34,10 @@ func TestNamespaces(t *testing.T) {
 	if len(got) != maxNamespaces+1 || got[otherNamespaces].Count != maxNamespaces+3 {
 		t.Errorf("%d namespaces, %d requests of others", len(got), got[otherNamespaces].Count)
 	}
+	name := []byte("another")
+	if n := testing.AllocsPerRun(10, func() { all.find(name) }); n > 0 {
+		t.Errorf("%v allocations for a namespace beyond the limit", n)
+	}
 }
 
 // TestMean: it lies between the extremes, also when they are of another moment than the sum.
