@@ -19,6 +19,7 @@ type verdict struct {
 	good            bool
 	text            string
 	unready         map[int]bool // the servers that the doctor says are not ready
+	blamed          map[int]bool // those for which it reports any error
 }
 
 func askReady(s *ensemble.Server) (v verdict) {
@@ -45,7 +46,7 @@ func askDoctor(e *ensemble.Ensemble) verdict {
 	}
 	cmd := exec.Command(program, "cluster", "doctor", "--json", "--admin", strings.Join(ports, ","))
 	cmd.Env = []string{} // no proxy and no credentials
-	v := verdict{asked: time.Now(), unready: map[int]bool{}}
+	v := verdict{asked: time.Now(), unready: map[int]bool{}, blamed: map[int]bool{}}
 	out, err := cmd.Output()
 	var report struct {
 		Findings []struct {
@@ -56,6 +57,7 @@ func askDoctor(e *ensemble.Ensemble) verdict {
 	v.answered, v.good, v.err = time.Now(), err == nil, json.Unmarshal(out, &report)
 	for _, f := range report.Findings {
 		v.text += fmt.Sprintf("\n%s: server %d: %s (%s)", f.Level, f.Server, f.What, f.Do)
+		v.blamed[f.Server] = v.blamed[f.Server] || f.Level == "error"
 		v.unready[f.Server] = v.unready[f.Server] || strings.HasPrefix(f.What, "it is not ready: ")
 	}
 	return v

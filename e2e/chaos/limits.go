@@ -90,6 +90,9 @@ const (
 	defaultParallel   = 9
 	maxParallel       = 50
 
+	// maxStarting is how many cases start at once. Polling many starting servers can overload the switch.
+	maxStarting = 2
+
 	// maxPeerConnections is how many connections two servers keep between them.
 	maxPeerConnections = 4
 )

@@ -47,7 +47,7 @@ func TestPartial(t *testing.T) {
 		free <- 1 + i*(partialServers+1)
 	}
 	var all sync.WaitGroup
-	matched := false
+	matched, starting := false, make(chan struct{}, maxStarting)
 	for i, c := range partialCases() {
 		if !pattern.MatchString(c.String()) {
 			continue
@@ -59,7 +59,11 @@ func TestPartial(t *testing.T) {
 			t.Run(c.String(), func(t *testing.T) {
 				b := &bottle{T: t, round: i, lan: network, rawClients: partialRawClients, think: partialThink}
 				r := &partialRun{bottle: b, c: c, length: poll.Scale(length), notice: poll.Scale(notice)}
-				r.start(first)
+				func() {
+					starting <- struct{}{}
+					defer func() { <-starting }()
+					r.start(first)
+				}()
 				r.run()
 			})
 		})
@@ -322,7 +326,10 @@ func (r *partialRun) wrongDiagnosis(v verdict, isLast bool) string {
 		return "it says unhealthy, although the ensemble should have recovered"
 	}
 	for i, s := range r.e.Servers {
-		if wrong := r.pinned[i].contradicts(v, v.good || !v.unready[s.ID], r.notice); wrong != "" && !r.isHidden(s) {
+		if v.blamed[s.ID] && !v.unready[s.ID] {
+			continue // an error such as a broken link is right whether or not its clients are served
+		}
+		if wrong := r.pinned[i].contradicts(v, !v.blamed[s.ID], r.notice); wrong != "" && !r.isHidden(s) {
 			return fmt.Sprintf("server %d %s", s.ID, wrong)
 		}
 	}
