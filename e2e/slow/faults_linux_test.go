@@ -64,7 +64,7 @@ func (r *run) startHerd(dir string) {
 		sessions, size, children = listHerdSessions, 0, herdChildren
 	}
 	r.herd = startJVM(r.t, filepath.Join(dir, "herd.log"), "-Xms3g", "-Xmx3g", "-cp", r.lab.classPath, "Herd",
-		r.servers[0].Addr(), fmt.Sprint(sessions), fmt.Sprint(writerTimeout.Milliseconds()), fmt.Sprint(size),
+		r.servers[0].Addr(), fmt.Sprint(sessions), fmt.Sprint(herdTimeout.Milliseconds()), fmt.Sprint(size),
 		fmt.Sprint(children))
 	r.herd.await("herd", 1, "ready")
 }

@@ -31,6 +31,7 @@ const (
 	herdValue        = 900_000 // bytes
 	listHerdSessions = 400
 	herdChildren     = 100_000
+	herdTimeout      = 2 * time.Minute // long enough that a busy JVM does not time out by itself
 	herdWindow       = 40 * time.Second
 )
 

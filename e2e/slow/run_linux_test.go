@@ -82,7 +82,7 @@ func (r *run) start(target ensemble.Target, dir string) {
 		ReapMs: 60_000, MaxConnections: 60, // ZooKeeper's defaults
 	}
 	if r.cell.fault.isHerd() {
-		o.MaxConnections = 0
+		o.MaxConnections, o.Config = 0, []string{fmt.Sprint("maxSessionTimeout=", herdTimeout.Milliseconds())}
 	}
 	if r.cell.fault == narrow || r.cell.fault.isHerd() {
 		o.JavaArgs = slices.Concat(smallJVM, []string{"-Xmx512m"}) // ZooKeeper keeps its last 500 writes in memory
