@@ -101,6 +101,7 @@ func (r *partialRun) start(firstAddress int) {
 	}
 	r.d, r.traffic, r.observers = &director{lan: r.lan}, map[lan.Connection]int{}, 1
 	o := ensemble.Options{Servers: partialServers, Observers: r.observers, TickMs: 2000, InitLimit: 10, SyncLimit: 5}
+	o.Prefix = []string{"nice"} // on a busy machine, the servers must not starve the switch
 	o.Furnish = func(s *ensemble.Server) error {
 		r.Cleanup(func() { must(r.T, unix.Unmount(s.DataDir(), unix.MNT_DETACH)) })
 		return unix.Mount("chaos", s.DataDir(), "tmpfs", 0, "")
