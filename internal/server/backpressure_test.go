@@ -223,7 +223,7 @@ func TestCostlyReadWaitsWithPings(t *testing.T) {
 		e.hold()
 		c.write(slices.Concat(request1(1, zk.OpCreate, createReq("/wide/first", "", 0)),
 			request1(2, zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/wide"}),
-			request1(3, zk.OpCreate, createReq("/wide/second", "", 0))))
+			request1(3, zk.OpCreate, createReq("/wide/second", largeValue(1)[:5*readBufferBytes], 0))))
 		c.must(zk.OpPing, nil)
 		e.release()
 		c.reply()
@@ -232,6 +232,10 @@ func TestCostlyReadWaitsWithPings(t *testing.T) {
 		c.must(zk.OpPing, nil)
 		if synctest.Wait(); !s.sessionConn(c.session).heard.Load() {
 			t.Error("the session of a waiting client is not kept alive")
+		}
+		s.sessionConn(c.session).heard.Store(false)
+		if time.Sleep(2 * waitPollEvery); s.sessionConn(c.session).heard.Load() {
+			t.Error("the session of a silent client is kept alive")
 		}
 		other.create("/other", "", 0)
 		other.must(zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/"})
@@ -299,11 +303,12 @@ func TestUnreadRepliesGiveWay(t *testing.T) {
 	hog.send(zk.OpMultiRead, &wire.MultiRequest{Ops: members})
 	poll.Until(t, "the budget is used up", s.replies.isFull)
 	c.create("/b", largeValue(2), 0)
+	c.send(zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/wide"})
+	c.expectChildren(costlySteps)
 	if c.get("/b", false); !s.replies.isFull() {
 		t.Fatal("a client was closed although nobody needed its memory")
 	}
-	c.send(zk.OpGetChildren, &wire.GetChildrenRequest{Path: "/wide"})
-	c.expectChildren(costlySteps)
+	c.must(zk.OpMultiRead, &wire.MultiRequest{Ops: members[:20]})
 	hog.ended()
 	paused.expectData(largeValue(1))
 }

@@ -1,6 +1,8 @@
 package server
 
 import (
+	"strings"
+
 	"gopherwood/internal/state/tree"
 	"gopherwood/zk"
 )
@@ -25,17 +27,28 @@ type growthStep struct {
 // znode like a create.
 func growthOf(t *tree.Tree, ops []tree.Op, creating bool) (g growth) {
 	sizes := make(map[string]int64) // after the operations so far; 0: deleted
+	removed := ""                   // the prefix of a subtree that was deleted
 	for i := range ops {
 		op := &ops[i]
 		creates := isCreate(op.Code) || op.Code == zk.OpCreateTTL || op.Code == zk.OpCreateIfNotExists
 		deletes := op.Code == zk.OpDelete || op.Code == zk.OpRemoveRecursive
+		if op.Code == zk.OpSetACL {
+			old, _, _ := t.ACL(op.Path, superAuth)
+			if added := tree.ACLFootprint(op.ACL) - tree.ACLFootprint(old); added > smallValueBytes {
+				g.net, g.steps = g.net+added, append(g.steps, growthStep{op: i, bytes: added})
+			}
+		}
 		if !creates && !deletes && op.Code != zk.OpSetData {
 			continue
 		}
 		stat, code := t.Exists(op.Path, superAuth)
 		before, seen := sizes[op.Path]
-		if !seen && code == zk.OK {
+		if !seen && code == zk.OK && (removed == "" || !strings.HasPrefix(op.Path, removed)) {
 			before = tree.NodeFootprint(op.Path, int(stat.DataLength))
+		}
+		if op.Code == zk.OpRemoveRecursive && len(ops) > 1 && g.freed == 0 { // so that nothing is counted twice
+			before += dataBelow(t, op.Path)
+			removed = op.Path + "/"
 		}
 		after, ends := tree.NodeFootprint(op.Path, len(op.Data)), stat.EphemeralOwner != 0
 		if creates {
@@ -63,6 +76,17 @@ func growthOf(t *tree.Tree, ops []tree.Op, creating bool) (g growth) {
 		}
 	}
 	return g
+}
+
+// dataBelow is the memory of a znode's descendants, as far as a bounded number of steps finds it.
+func dataBelow(t *tree.Tree, path string) (bytes int64) {
+	q := tree.PageRequest{Path: path, Auth: superAuth, From: tree.FirstPage(), Steps: maxPageSteps, Usage: true}
+	tree.ListingsOf(t).Page(q, func(child *tree.PageChild) bool {
+		stat, _ := child.Stat()
+		bytes += int64(stat.DataLength) + child.Below.Bytes + (1+child.Below.Nodes)*tree.NodeFootprint("/x", 0)
+		return true
+	})
+	return bytes
 }
 
 // sequenceDigits is the length of a sequential name's suffix.

@@ -58,6 +58,16 @@ func (in *inbox) makeRoom(s *Server, want int) error {
 	return nil
 }
 
+// mayReadAhead reports whether the inbox has room, or may grow, for more requests than the one that is being handled.
+func (in *inbox) mayReadAhead(s *Server) bool {
+	room := s.cfg.MaxInTotal
+	if buffers := s.memory.buffers.Load(); buffers != 0 {
+		room = min(room, buffers/requestCopies)
+	}
+	n := len(in.bytes())
+	return n < max(len(in.buf), readBufferBytes) || (n <= maxPending && s.inTotal.Load()+int64(2*n) <= room/2)
+}
+
 // acquire gives an idle inbox a buffer.
 func (in *inbox) acquire(s *Server) {
 	if in.buf == nil {

@@ -168,7 +168,7 @@ const (
 	// A connection with more than its share to send executes no further read. The share is from outLow to outHigh.
 	outLow  = 16 << 10
 	outHigh = 256 << 10
-	// outLarge: smaller backlogs are not counted in the total. Larger ones are always sent in turns.
+	// outLarge: larger backlogs are always sent in turns.
 	outLarge = 64 << 10
 	// writeChunk is how much of a backlog is written in one turn.
 	writeChunk = 256 << 10
@@ -346,6 +346,8 @@ const (
 
 	// watchDominance is the factor by which a connection has far more watches than another.
 	watchDominance = 4
+	// dataGrowthShare: writes are to blame once the data has outgrown the watches by this fraction of a shortage's margin.
+	dataGrowthShare = 8
 	// watchCopyShare is the fraction of its memory that the watch table copies when it grows.
 	watchCopyShare = 4
 	// maxCompactedWatches bounds the watches of a table that is compacted while the process is not in danger.

@@ -99,7 +99,7 @@ func (l *lockReserve) poolLocked(c *conn, op *tree.Op, step growthStep) (_ reser
 	switch {
 	case step.ends:
 		return poolLocks, len(op.Data) <= smallValueBytes
-	case op.Mode.IsSequential(): // an entry of a queue
+	case op.Code == zk.OpSetACL, op.Mode.IsSequential(): // the latter is an entry of a queue
 		return 0, false
 	case len(op.Data) <= maxCounterDigits && len(bytes.Trim(op.Data, "0123456789")) == 0:
 		return poolParents, true

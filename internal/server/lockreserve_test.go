@@ -112,3 +112,25 @@ func TestMemoryFullRefusesGrowthBehindACreate(t *testing.T) {
 	poll.Until(t, "the setData is refused", func() bool { return e.memoryOf(0).Refused == 1 })
 	e.release()
 }
+
+func TestGrowthOfSubtreesAndACLs(t *testing.T) {
+	e := newEnsemble(t, 1, nil)
+	e.client(0).multiCode(createOp("/a", "", 0), createOp("/a/b", "", 0), createOp("/a/b/c", filler, 0))
+	remove := tree.Op{Code: zk.OpRemoveRecursive, Path: "/a"}
+	create := func(path string) tree.Op { return tree.Op{Code: zk.OpCreate, Path: path, Data: []byte(filler)} }
+	acl := []zk.ACL{{Perms: zk.PermRead, ID: zk.ID{Scheme: "digest", ID: filler}}}
+	for name, c := range map[string]struct {
+		ops   []tree.Op
+		grows bool
+	}{
+		"a replaced subtree": {[]tree.Op{remove, create("/x")}, false},
+		"a doubled subtree":  {[]tree.Op{remove, create("/x"), create("/a/b/c")}, true},
+		"a large ACL":        {[]tree.Op{{Code: zk.OpSetACL, Path: "/a", ACL: acl}}, true},
+	} {
+		e.members[0].server.Read(func(x *tree.Tree) {
+			if g := growthOf(x, c.ops, false); (g.net > 0) != c.grows {
+				t.Errorf("%s: %+v", name, g)
+			}
+		})
+	}
+}

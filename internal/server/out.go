@@ -47,7 +47,7 @@ func (c *conn) ownBytesLocked() (n int) {
 // settleLocked counts a large backlog in the server's total. Who appends calls it after a run.
 func (c *conn) settleLocked() {
 	n := c.ownBytesLocked()
-	if n < outLarge {
+	if n < outLow {
 		n = 0
 	}
 	if n == c.counted {

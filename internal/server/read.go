@@ -159,12 +159,13 @@ func (r *run) answer(h *wire.RequestHeader, body []byte, mode readMode) bool {
 // the connection has ended.
 func (r *run) answerCostly(h *wire.RequestHeader, body []byte) bool {
 	c, s := r.c, r.c.srv
+	modest := s.replies.isFull() && forecast{c, s.tree}.fitsShare(h.Type, body)
 	r.release()
 	c.flushNow()
 	c.heard.Store(true)
 	body = r.detach(body)
 	stay := c.whileWaiting()
-	if !isSetWatches(h.Type) { // which needs little memory, and keeps a client from resuming its work
+	if !modest && !isSetWatches(h.Type) { // those need little memory, and must not wait for other clients to read
 		if !s.gates.reads.enter(stay) {
 			return false
 		}
@@ -202,14 +203,16 @@ func (r *run) awaitMemory(h *wire.RequestHeader, body []byte, stay func() bool) 
 	return false, true
 }
 
-// whileWaiting returns what the reader calls now and then while it waits for the server's resources. That keeps the
-// session alive, answers pings, and reports whether the connection is still open.
+// whileWaiting returns what the reader calls now and then while it waits for the server's resources. That answers pings,
+// and reports whether the connection is still open. It keeps the session alive only while pings cannot be read.
 func (c *conn) whileWaiting() func() bool {
-	nextNs := c.srv.now() + int64(minOverduePing)
+	nextNs, listens := c.srv.now()+int64(minOverduePing), false
 	return func() bool {
 		if now := c.srv.now(); now >= nextNs {
-			nextNs = now + int64(pingPollEvery)
-			c.answerPings()
+			nextNs, listens = now+int64(pingPollEvery), c.answerPings()
+		}
+		if listens {
+			return !c.isDead()
 		}
 		return c.keepWaiting()
 	}

@@ -48,7 +48,7 @@ type replyMemory struct {
 	srv *Server // constant
 
 	// atomic
-	total    atomic.Int64 // bytes of charged segments, and of connections' own buffers from outLarge on
+	total    atomic.Int64 // bytes of charged segments, and of connections' own buffers from outLow on
 	outdated atomic.Int64 // of those, values that the tree has replaced or deleted
 	values   atomic.Int32 // how many of current are values
 	waiting  atomic.Int32 // readers that wait for total to fall
@@ -183,6 +183,18 @@ func (m *replyMemory) reset() {
 	for _, s := range m.current {
 		m.outdateLocked(s)
 	}
+}
+
+// partOf is the part of the total that splices have. A segment is divided among those that refer to it.
+func (m *replyMemory) partOf(splices []splice) (bytes int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, s := range splices {
+		if s.charged.Load() {
+			bytes += int(s.cost()) / max(s.refs, 1)
+		}
+	}
+	return bytes
 }
 
 // release drops the references of splices.

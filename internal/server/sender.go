@@ -5,7 +5,6 @@ import (
 	"errors"
 	"net"
 	"os"
-	"slices"
 	"syscall"
 	"time"
 
@@ -205,14 +204,16 @@ func (s *sender) awaitRoom(o *outBuffer) error {
 	}
 }
 
-// holdsMemory reports whether the connection's output counts in the server's total.
+// holdsMemory reports whether the connection has more than its share of the server's total.
 func (s *sender) holdsMemory(o *outBuffer) bool {
-	c := s.c
+	c, replies := s.c, &s.c.srv.replies
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	charged := func(s splice) bool { return s.charged.Load() }
-	return c.counted > 0 || slices.ContainsFunc(o.splices, charged) ||
-		(c.out != nil && slices.ContainsFunc(c.out.splices, charged))
+	held := c.counted + replies.partOf(o.splices)
+	if c.out != nil {
+		held += replies.partOf(c.out.splices)
+	}
+	return replies.exceedsShare(held)
 }
 
 // sendToStream is sendAll for a connection within the process, where a finished write shows that the client reads.

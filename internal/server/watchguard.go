@@ -18,9 +18,11 @@ type watchGuard struct {
 	srv *Server // constant
 
 	// guarded by watchMu
-	capped    map[int64]watchCap // by session
-	settledNs int64              // until then the heap's measurement may include watches that are gone
-	leavingNs int64              // until then a closed connection is still giving up its watches
+	capped     map[int64]watchCap // by session
+	settledNs  int64              // until then the heap's measurement may include watches that are gone
+	leavingNs  int64              // until then a closed connection is still giving up its watches
+	shortNs    int64              // when the heap was last seen short
+	data, used int64              // bytes of the znodes and of the watches when that shortage began
 }
 
 // watchCap keeps a client that was closed from restoring all its watches.
@@ -74,6 +76,13 @@ func (g *watchGuard) choose(plan memlimit.Plan, live, data int64) (victims []wat
 	used, spare := s.watches.Bytes()
 	// Watches are to blame if they outweigh all else but the znodes, or if one client takes more than the znodes leave.
 	isCause = 2*(used+spare) >= live-data
+	if live >= plan.Heap {
+		if g.shortNs == 0 || now-g.shortNs > int64(memoryReportLasts) {
+			g.data, g.used = data, used
+		}
+		g.shortNs = now + 1
+		isCause = isCause && data-g.data < max(used-g.used, 0)+margin/dataGrowthShare // or else the data is growing
+	}
 	critical := isCause && live >= plan.Heap+margin // the process is about to be killed
 	// Compacting stalls the server, so it waits for watches that are about to go, and for a small table if it can.
 	switch small := s.watches.Counts().Records <= maxCompactedWatches; {

@@ -76,3 +76,21 @@ func TestMemoryUsedUpByWatches(t *testing.T) {
 		})
 	}
 }
+
+func TestWriterDoesNotGetWatchersDisconnected(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		plan := memlimit.PlanFor(16 << 20)
+		e, _ := withMemory(t, 0)
+		for k := range 3 {
+			c := e.piped(0)
+			for i := range 5 {
+				c.must(zk.OpSetWatches, halfMiBOfWatches(k, i))
+			}
+		}
+		g := &e.members[0].server.memory.watches
+		g.choose(plan, plan.Heap, 0)
+		if victims, isCause := g.choose(plan, plan.Heap+plan.Buffer(), plan.Buffer()); len(victims) > 0 || isCause {
+			t.Errorf("%d clients are closed; writes go on: %v", len(victims), isCause)
+		}
+	})
+}

@@ -174,6 +174,7 @@ func (s *blobs) growClass(k int) {
 	var buf []byte
 	if last := len(s.kept) - 1; n == maxChunk && last >= 0 {
 		buf, s.kept = s.kept[last], s.kept[:last]
+		s.kept[:last+1][last] = nil // or the chunk could never be collected
 	} else {
 		buf = make([]byte, n)
 	}
