@@ -21,13 +21,13 @@ func (p *partitioned) confirm() {
 }
 
 // TestLaggingServerKeepsIdleClient: no barrier is applied any more, and they are confirmed for a while. The session's
-// timeout is 10 s. The server counts in rounds, so it lets go up to two of them after a third of that.
+// timeout is 10 s. Without a confirmation the server lets go after half of that.
 func TestLaggingServerKeepsIdleClient(t *testing.T) {
 	const timeout = 10 * time.Second
 	for name, tc := range map[string]struct{ confirmedFor, keptFor, goneBy time.Duration }{
 		"always confirmed":   {timeout, timeout * 8 / 10, timeout - time.Millisecond},
-		"confirmations stop": {2 * time.Second, 2*time.Second + timeout/3, 3*time.Second + timeout/3},
-		"never confirmed":    {0, timeout / 3, time.Second + timeout/3},
+		"confirmations stop": {2 * time.Second, 2*time.Second + timeout/2, 2*time.Second + timeout/2},
+		"never confirmed":    {0, timeout / 2, timeout / 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			virtualtime.Test(t, func(t *testing.T) {

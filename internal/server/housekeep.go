@@ -106,12 +106,13 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 // patience is how long a connection's server may be out of touch with the ensemble. If it is cut off, the others elect a
 // leader who lets the session expire after its timeout. A client that is let go after a third of that has the rest to
 // find another server; and one that stops when it loses its connection, or hears nothing for two thirds, has stopped
-// before anybody else gets its locks. Short sessions wait a little longer, for an election to end; up to reportEvery of
-// it has always passed.
+// before anybody else gets its locks. Short sessions wait a little longer, for an election or a brief outage to end; up
+// to reportEvery of it has always passed.
 func (s *Server) patience(timeoutMs int32) time.Duration {
 	timeout := ms(timeoutMs)
 	if planted.HeldWhileCutOff.On() {
 		return leaderMissed + timeout
 	}
-	return min(max(timeout/3, leaderMissed+timeout/6)+s.reportEvery(), timeout*2/3)
+	outage := min(briefOutage, timeout/2) - s.reportEvery()/2 // so that the round at that time lets go
+	return min(max(max(timeout/3, leaderMissed+timeout/6)+s.reportEvery(), outage), timeout*2/3)
 }

@@ -140,6 +140,9 @@ const (
 	// leaderMissed is how long a leader has been silent, on average, when its followers notice it (replica.Config.Tick).
 	leaderMissed = 1500 * time.Millisecond
 
+	// briefOutage is how long a server without a quorum keeps a client, if that is at most half of its session timeout.
+	briefOutage = 5 * time.Second
+
 	// maxContacts bounds the housekeeper's probes in flight.
 	maxContacts = 128
 
