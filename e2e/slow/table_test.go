@@ -17,9 +17,19 @@ type row struct {
 
 // excused returns the clients whose disconnect was required and happened, and did not happen with ZooKeeper.
 func (r row) excused() []string {
-	return slices.DeleteFunc(slices.Clone(r.required.clients), func(client string) bool {
-		return !slices.Contains(r.ours.Disconnected, client) || slices.Contains(r.zk.Disconnected, client)
-	})
+	times := 1
+	if r.cell.fault == outage {
+		times = int(r.cell.window / outageEvery)
+	}
+	var all []string
+	used := map[string]int{}
+	for _, client := range r.ours.Disconnected {
+		used[client]++
+		if used[client] <= times && slices.Contains(r.required.clients, client) && !slices.Contains(r.zk.Disconnected, client) {
+			all = append(all, client)
+		}
+	}
+	return all
 }
 
 // worse returns the columns in which Gopherwood is worse than ZooKeeper beyond the margins.
@@ -124,6 +134,9 @@ func TestVerdict(t *testing.T) {
 		{"**worse: disconnects**", func(r *row) { r.ours.Disconnected = []string{"a", "b", "idle", "idle"} }},
 		{"**worse: disconnects**", func(r *row) {
 			r.ours.Disconnected, r.zk.Disconnected = []string{"a", "b", "idle"}, []string{"idle"}
+		}},
+		{"ok, with required disconnects", func(r *row) {
+			r.cell, r.ours.Disconnected = cell{fault: outage, window: steadyWindow}, slices.Repeat([]string{"idle"}, 4)
 		}},
 		{"**worse: expired**", func(r *row) { r.ours.Expired = []string{"idle"} }},
 		{"**worse: new sessions, exits**", func(r *row) { r.ours.NewSessions, r.ours.Exits = 2, 1 }},
