@@ -178,6 +178,9 @@ func (n *Node) Receiving(from member.ID) {
 	l.heardTick, l.answerTick = n.ticks, n.ticks
 	if s := n.raw.BasicStatus(); s.Lead == uint64(from) {
 		n.heardLeader = n.ticks
+		if n.clock.monoMs-n.origin.largeSentMs < queuedSyncLimits*n.msOf(uint64(n.cfg.SyncLimitTicks)) {
+			n.origin.progressTick = n.ticks // its commit may be queued too, and a copy would delay later commands
+		}
 		n.step(&pb.Message{Type: pb.MsgHeartbeat.Enum(), From: &s.Lead, To: &n.own, Term: s.Term}) // without a context it confirms no read
 	}
 }

@@ -127,7 +127,10 @@ func (n *Node) sendChunk(c *Chunk) bool {
 // knowing.
 func (n *Node) tickOrigin() {
 	o := &n.origin
-	if o.acked < o.sent && n.ticks-o.progressTick >= retransmitTicks<<o.patience && !n.inTransit(n.lead, o.largeSentMs) && !planted.NoResend.On() {
+	if n.inTransit(n.lead, o.largeSentMs) {
+		o.progressTick = n.ticks // the wait for its commit begins when it has arrived
+	}
+	if o.acked < o.sent && n.ticks-o.progressTick >= retransmitTicks<<o.patience && !planted.NoResend.On() {
 		o.rewind(o.acked, n.ticks)
 		o.patience = min(o.patience+1, maxPatience) // the way may only be slow, and what is sent twice makes it slower
 	}

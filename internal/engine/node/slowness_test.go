@@ -185,3 +185,20 @@ func TestOneWrongClockIsNotStamped(t *testing.T) {
 		}
 	}
 }
+
+func TestLargeCommandIsNotRepeatedWhileEntriesArrive(t *testing.T) {
+	c := newTimed(t, 3)
+	leader, follower, copies := c.leader(), c.followers()[0], 0
+	c.drop = func(m *peer.Message) bool {
+		copies += int(m.Origin.Count)
+		return m.Raft.GetType() == pb.MsgApp
+	}
+	follower.submit(strings.Repeat("x", largeMessageBytes))
+	for range 150 {
+		follower.node.Receiving(leader.id)
+		c.run(secondTicks / 10)
+	}
+	if copies != 1 {
+		t.Errorf("it was sent %d times", copies)
+	}
+}
