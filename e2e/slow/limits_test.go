@@ -16,6 +16,10 @@ const (
 const (
 	narrowMbits = 4         // per second, in each direction of a link
 	largeValue  = 1_000_000 // bytes; ZooKeeper accepts requests of up to 1 MiB
+	// New clients come in waves. The large writes commit in a cycle of several seconds, and one wave would measure only
+	// where in that cycle it has arrived.
+	narrowWaves = 5
+	waveEvery   = 2 * time.Second
 )
 
 // Outages and the MTU black hole.

@@ -7,4 +7,10 @@ type required struct {
 }
 
 // requiredDisconnects lists them by cell.
-var requiredDisconnects = map[string]required{}
+var requiredDisconnects = map[string]required{
+	"outage-5s-all": {
+		[]string{"idle-leader", "idle-follower1", "idle-follower2"},
+		"a server cannot tell an outage from its own isolation, so it must stop answering; it closes the connection " +
+			"after half of the session timeout of 10 s, so that the client can fail over before its locks pass on",
+	},
+}

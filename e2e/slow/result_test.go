@@ -40,6 +40,7 @@ func count(events []event, window time.Duration) result {
 	r := result{Window: window}
 	var admitted []string
 	for _, e := range events {
+		arrival, isNew := arrivalOf(e.client)
 		switch {
 		case e.at < 0 || e.at > window:
 		case e.what == "wrote":
@@ -50,13 +51,20 @@ func count(events []event, window time.Duration) result {
 			r.Disconnected = append(r.Disconnected, e.client)
 		case e.what == "expired":
 			r.Expired = append(r.Expired, e.client)
-		case strings.HasPrefix(e.client, "new-") && !slices.Contains(admitted, e.client):
+		case isNew && !slices.Contains(admitted, e.client):
 			admitted = append(admitted, e.client)
-			r.LongestWait = max(r.LongestWait, e.at-newClientsAt)
+			r.LongestWait = max(r.LongestWait, e.at-arrival)
 		}
 	}
 	r.NewSessions = len(admitted)
 	return r
+}
+
+// arrivalOf returns when a client starts, if it does so during the fault.
+func arrivalOf(client string) (at time.Duration, isNew bool) {
+	var wave time.Duration
+	_, err := fmt.Sscanf(client, "late%d-", &wave)
+	return newClientsAt + wave*waveEvery, err == nil || strings.HasPrefix(client, "new-")
 }
 
 const resultFile = "result.json"

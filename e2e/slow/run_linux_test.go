@@ -51,6 +51,10 @@ func (l *lab) measure(t *testing.T, target ensemble.Target, c cell, dir string) 
 	}
 	sleepUntil(newClientsAt)
 	r.clients.add("new", c.servers(), writerTimeout)
+	for wave := 1; c.fault == narrow && wave < narrowWaves; wave++ {
+		sleepUntil(newClientsAt + time.Duration(wave)*waveEvery)
+		r.clients.add(fmt.Sprint("late", wave), c.servers(), writerTimeout)
+	}
 	if c.fault == stall {
 		sleepUntil(c.amount)
 		r.healDisks()
