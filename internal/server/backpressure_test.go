@@ -156,6 +156,23 @@ func TestHerdSharesValues(t *testing.T) {
 	})
 }
 
+func TestOutdatedValuesDoNotDelayReadsOfOtherZnodes(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e, s, _ := underSmallLimit(t)
+		c, value := e.piped(0), largeValue(1)
+		c.create("/hot", value, 0)
+		c.create("/cold", value, 0)
+		for !s.replies.isFull() {
+			e.piped(0).send(zk.OpGetData, &wire.GetDataRequest{Path: "/hot"})
+			synctest.Wait()
+			c.must(zk.OpSetData, setReq("/hot", value))
+		}
+		if c.get("/cold", false); !s.replies.isFull() {
+			t.Error("the read has waited for the slow readers")
+		}
+	})
+}
+
 // A cached listing needs no turn at the gate, but each client has its own ACL check and watch.
 func TestSharedListing(t *testing.T) {
 	plain := (&wire.GetChildren2Request{Path: "/wide", Watch: true}).Append(nil)

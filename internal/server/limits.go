@@ -182,8 +182,10 @@ const (
 	replyBuffers = 2
 	// overrunFactor is the multiple of the budget from which on clients that fall behind their events are closed.
 	overrunFactor = 2
-	// scarceWriteTimeout replaces the write timeout for a client whose unread replies hold memory that is needed.
-	scarceWriteTimeout = 2 * time.Second
+	// scarceWriteTimeout replaces the write timeout for a client whose unread replies hold memory that the
+	// process needs, and awaitedWriteTimeout if other readers do. A slow reader reopens its window only every few seconds.
+	scarceWriteTimeout  = 2 * time.Second
+	awaitedWriteTimeout = 7 * time.Second
 	// replyRetry is how often a goroutine that lacks memory for output tries again.
 	replyRetry = 5 * time.Millisecond
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"gopherwood/internal/state/tree"
 	"gopherwood/internal/wire"
@@ -58,6 +59,7 @@ type replyMemory struct {
 	current     map[segmentKey]*segment // the latest segment of each key, while it has references
 	cached      []*segment              // listings, oldest first
 	cachedBytes int64
+	versions    map[string]int // how many outdated values each path has
 }
 
 // budget is the total from which on reads that need much memory wait.
@@ -73,14 +75,14 @@ func (m *replyMemory) isFull() bool { return m.total.Load() > m.budget() }
 // isOverrun reports whether output that cannot wait, such as events, has taken the total far beyond the budget.
 func (m *replyMemory) isOverrun() bool { return m.total.Load() > overrunFactor*m.budget() }
 
-// isNeeded reports whether unsent output holds memory that other clients, or the server, cannot do without.
-func (m *replyMemory) isNeeded() bool {
-	if !m.isFull() {
-		return false
-	}
-	if m.waiting.Load() > 0 {
-		return true
-	}
+// isNeeded reports whether the server, or other clients, cannot wait for output that has been stalled for so long.
+func (m *replyMemory) isNeeded(stalled time.Duration) bool {
+	return m.isFull() &&
+		((stalled >= scarceWriteTimeout && m.isScarce()) || (stalled >= awaitedWriteTimeout && m.waiting.Load() > 0))
+}
+
+// isScarce reports whether the process is running out of memory.
+func (m *replyMemory) isScarce() bool {
 	if limit := m.srv.cfg.Memory; limit != nil && limit.Plan().Limit != 0 {
 		return limit.Live() >= limit.Plan().Heap
 	}
@@ -104,13 +106,13 @@ func (m *replyMemory) socketShare() int {
 }
 
 // value returns a reference to a znode's stable data. The caller holds the tree's lock. In cheap mode the result is nil
-// if old values have used up the budget, because this one may become another of them.
+// if old values have used up the budget, and this one is likely to become another of them.
 func (m *replyMemory) value(path string, data []byte, mode readMode) *segment {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.current[segmentKey{path: path}]
 	if s == nil || &s.data[0] != &data[0] {
-		if mode == readIfCheap && m.isFull() && m.outdated.Load() > m.budget()/2 {
+		if mode == readIfCheap && m.isFull() && m.outdated.Load() > m.budget()/2 && (m.versions[path] > 0 || m.isScarce()) {
 			return nil
 		}
 		m.outdateLocked(s)
@@ -223,6 +225,9 @@ func (m *replyMemory) releaseLocked(s *segment) {
 	m.total.Add(-s.cost())
 	if !s.key.listing {
 		m.outdated.Add(-s.cost())
+		if m.versions[s.key.path]--; m.versions[s.key.path] == 0 {
+			delete(m.versions, s.key.path)
+		}
 	}
 }
 
@@ -237,6 +242,7 @@ func (m *replyMemory) outdateLocked(s *segment) {
 		m.values.Add(-1)
 		m.total.Add(s.cost())
 		m.outdated.Add(s.cost())
+		m.versions[s.key.path]++
 	} else if i := slices.Index(m.cached, s); i >= 0 {
 		m.uncacheLocked(i)
 	}

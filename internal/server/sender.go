@@ -198,7 +198,7 @@ func (s *sender) awaitRoom(o *outBuffer) error {
 		switch stalled := time.Duration(srv.now() - movedNs); {
 		case stalled > max(timeout, srv.cfg.WriteTimeout):
 			return os.ErrDeadlineExceeded
-		case stalled >= scarceWriteTimeout && !flow.WindowOpen && srv.replies.isNeeded() && s.holdsMemory(o):
+		case !flow.WindowOpen && srv.replies.isNeeded(stalled) && s.holdsMemory(o):
 			return errHoldsMemory
 		}
 	}

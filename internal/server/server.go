@@ -130,6 +130,7 @@ func New(cfg Config) (*Server, error) {
 	s.standing.time, s.outcomes.time = &s.runner, &s.runner
 	s.registry.init(&s.cfg)
 	s.replies.srv, s.replies.current = s, make(map[segmentKey]*segment)
+	s.replies.versions = make(map[string]int)
 	s.pools.init(s.newFlush)
 	s.noisy = newLimiter(s.log, s.now)
 	s.auditUser = audit.ServerUser()
