@@ -138,3 +138,6 @@ const minSegmentBytes, maxSegmentBytes = 16 << 20, 64 << 20
 func segmentBytesFor(snapshotBytes int64) int64 {
 	return min(max(cmp.Or(snapshotBytes, maxSegmentBytes), minSegmentBytes), maxSegmentBytes)
 }
+
+// linkTestEvery is the pause between two tests of a link with large packets.
+const linkTestEvery = 2 * time.Second

@@ -156,6 +156,7 @@ func (r *Replica) everyTick() {
 	}
 	l := r.node.Leadership()
 	r.fencing.tick()
+	r.linkTests.tick(r)
 	applied, term := r.node.Applied()
 	r.info.Store(&peer.Probe{
 		Established: applied > node.BootstrapIndex, ClusterID: r.dir.id.ClusterID, RaftID: r.dir.id.RaftID,

@@ -73,6 +73,7 @@ type Replica struct {
 	following following
 	hold      hold
 	diskWatch diskWatch
+	linkTests linkTests
 	shapedIn  uint64 // term of the last Reconfigure; 0: there was none. See reform
 	// leaderTick is the last tick at which a leader was known, as far as askToJoin has looked.
 	leaderTick uint64

@@ -19,7 +19,7 @@ import (
 // The leader decides, since it has a link to everybody:
 //
 //   - If it has a majority without the blocked followers, they give way: to their clients they have no leader.
-//   - If not, and the other voters are a majority that could do better, it steps down.
+//   - If not, and a follower reaches a majority without it, it steps down.
 //   - Otherwise nobody gives way, and the status says what is wrong.
 
 // passage is what is known of the writes on a link, in one term.
@@ -32,7 +32,7 @@ type passage struct {
 
 	noticeTerm  uint64 // of the other member's last notice
 	noticeUntil uint64 // tick until which that counts
-	giveWay     bool   // what it said
+	flags       uint64 // what it said
 }
 
 // blockage is a member's part in that.
@@ -97,10 +97,21 @@ func (b *blockage) sendsSnapshot(to member.ID) bool {
 
 func (b *blockage) timeout() uint64 { return uint64(b.n.cfg.ElectionTicks) }
 
-// hasNotice reports whether a member has lately said that its link to this one is blocked.
-func (b *blockage) hasNotice(from member.ID) bool {
+// notice returns the flags of a member's notice, if it has lately sent one.
+func (b *blockage) notice(from member.ID) (flags uint64, ok bool) {
 	l := b.n.links[from]
-	return l != nil && l.passage.noticeTerm == b.n.term && b.n.ticks < l.passage.noticeUntil
+	if l == nil || l.passage.noticeTerm != b.n.term || b.n.ticks >= l.passage.noticeUntil {
+		return 0, false
+	}
+	return l.passage.flags, true
+}
+
+// anySays reports whether the notice from some blocked link has a flag.
+func (b *blockage) anySays(flag uint64) bool {
+	return slices.ContainsFunc(b.blocked, func(id member.ID) bool {
+		flags, _ := b.notice(id)
+		return flags&flag != 0
+	})
 }
 
 // receive takes a notice (peer.TopicBlocked).
@@ -111,11 +122,16 @@ func (b *blockage) receive(from member.ID, body []byte) {
 		return
 	}
 	l := n.linkTo(from)
-	l.heardTick, l.passage.noticeTerm, l.passage.giveWay = n.ticks, term, flags&noticeGiveWay != 0
+	l.heardTick, l.passage.noticeTerm, l.passage.flags = n.ticks, term, flags
 	l.passage.noticeUntil = n.ticks + blockedNoticeTimeouts*b.timeout()
 }
 
-const noticeGiveWay = 1
+// The flags of a notice.
+const (
+	noticeGiveWay = 1 // from the leader
+	noticeAnswer  = 2 // the follower has no evidence of its own
+	noticeCanLead = 4 // the follower reaches a majority without the leader
+)
 
 func (b *blockage) notify(to member.ID, flags uint64) {
 	body := binary.AppendUvarint(binary.AppendUvarint(nil, b.n.term), flags)
@@ -132,72 +148,68 @@ func (b *blockage) tick() {
 	b.blocked = nil
 	for _, m := range n.state.members {
 		id := m.RaftID
-		if b.hasNotice(id) || ((leads || id == n.lead) && n.isPresent(id) && b.cannotSend(id)) {
+		flags, told := b.notice(id)
+		if (told && flags&noticeAnswer == 0) || ((leads || id == n.lead) && n.isPresent(id) && b.cannotSend(id)) {
 			b.blocked = append(b.blocked, id)
 		}
 	}
 	for _, id := range b.blocked {
 		if !slices.Contains(was, id) {
 			n.log.Warn("writes do not get through between this server and another, although heartbeats do; "+blockedRemedy,
-				"server", id.Number())
+				"peer", id.Number())
 		}
 		if b.sendsSnapshot(id) && b.cannotSend(id) { // its connection now lasts only because it carries no entries
 			n.links[id].passage.lastTick = n.ticks
 		}
-		switch {
-		case leads && b.hasMajority():
-			b.notify(id, noticeGiveWay)
-		case leads || b.cannotSend(id): // a follower does not repeat the leader's notice
-			b.notify(id, 0)
+		if slices.Contains(was, id) { // so the tests of the links have begun
+			b.notify(id, b.flagsFor(id))
 		}
 	}
 }
 
-// hasMajority reports whether the leader can commit with followers whose links are beyond suspicion.
-func (b *blockage) hasMajority() bool {
+func (b *blockage) flagsFor(to member.ID) (flags uint64) {
 	n := b.n
-	return n.majority(func(id member.ID) bool {
-		return id == n.cfg.RaftID ||
-			(n.isPresent(id) && !slices.Contains(b.blocked, id) && !b.isStuck(id, &n.links[id].passage))
-	})
+	if n.lead == n.cfg.RaftID {
+		sound := func(id member.ID) bool {
+			return id == n.cfg.RaftID || (b.serves(id) && !b.isStuck(id, &n.links[id].passage))
+		}
+		if n.majority(sound) {
+			return noticeGiveWay
+		}
+		return 0
+	}
+	if !b.cannotSend(to) {
+		flags |= noticeAnswer
+	}
+	others := func(id member.ID) bool { return id != to && n.reaches(id) }
+	if n.isVoter() && n.majority(others) && !b.steppedDownWithin(lastingTimeouts) {
+		flags |= noticeCanLead
+	}
+	return flags
+}
+
+// serves reports whether a member is this leader, or responds to it on a link that is not blocked.
+func (b *blockage) serves(id member.ID) bool {
+	n, l := b.n, b.n.links[id]
+	return id == n.cfg.RaftID || (l != nil && n.ticks-l.answerTick < 2*b.timeout() && !slices.Contains(b.blocked, id))
 }
 
 // lacksMajority reports whether blocked links keep the leader from committing.
-func (b *blockage) lacksMajority() bool {
-	n := b.n
-	return len(b.blocked) > 0 && !n.majority(func(id member.ID) bool {
-		return id == n.cfg.RaftID || (n.isPresent(id) && !slices.Contains(b.blocked, id))
-	})
-}
+func (b *blockage) lacksMajority() bool { return len(b.blocked) > 0 && !b.n.majority(b.serves) }
 
-// stepsDown reports whether the leader has to. A voter that has lately done so counts as isolated, so that the voters do
-// not take turns if all links are blocked.
+// stepsDown reports whether the leader has to.
 func (b *blockage) stepsDown() bool {
-	n := b.n
-	if !b.lacksMajority() {
+	if !b.lacksMajority() || !b.anySays(noticeCanLead) {
 		return false
 	}
-	fit := func(id member.ID) bool { return n.isPresent(id) && !n.reports.from[id].isolated }
-	for candidate := range ids(n.confState.GetVoters()) {
-		unreached := n.reports.from[candidate].unreached
-		if fit(candidate) && n.majority(func(id member.ID) bool { return fit(id) && !slices.Contains(unreached, id) }) {
-			n.log.Warn("this leader's writes do not reach a majority, and the other servers reach each other; stepping down")
-			b.steppedDown, b.blocked = n.ticks, nil
-			return true
-		}
-	}
-	return false
+	b.n.log.Warn("this leader's writes do not reach a majority, and the other servers reach each other; stepping down")
+	b.steppedDown, b.blocked = b.n.ticks, nil
+	return true
 }
 
 // steppedDownWithin takes a number of election timeouts.
 func (b *blockage) steppedDownWithin(timeouts uint64) bool {
 	return b.steppedDown != 0 && b.n.ticks-b.steppedDown < timeouts*b.timeout()
-}
-
-func (b *blockage) givesWay() bool {
-	return slices.ContainsFunc(b.blocked, func(id member.ID) bool {
-		return b.hasNotice(id) && b.n.links[id].passage.giveWay
-	})
 }
 
 const blockedRemedy = "check their logs, and the MTU, proxies and firewalls between them"

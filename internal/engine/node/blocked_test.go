@@ -16,10 +16,11 @@ var largeCommand = strings.Repeat("x", 3000)
 type blackHole struct {
 	*timed
 	stalled map[[2]*replica]int // for how many ticks
+	loses   func(from, to *replica) bool
 }
 
 func newBlackHole(c *timed, loses func(from, to *replica) bool) *blackHole {
-	h := &blackHole{c, map[[2]*replica]int{}}
+	h := &blackHole{c, map[[2]*replica]int{}, loses}
 	for _, m := range c.members {
 		m.node.cfg.SnapshotBytes = 1 << 30 // a snapshot would bypass the model
 	}
@@ -40,6 +41,9 @@ func (h *blackHole) run(seconds int) {
 				_ = from.node.Barrier(&result{})
 			}
 			for _, to := range h.members {
+				if tick%5 == 0 && to != from && from.node.MayTakeOver() {
+					from.node.LinkTested(to.id, !h.loses(from, to) && !h.loses(to, from))
+				}
 				if way := [2]*replica{from, to}; h.stalled[way] > secondTicks && !to.dead {
 					h.stalled[way] = 0
 					to.node.PeerUp(from.id)
@@ -105,19 +109,45 @@ func TestNobodyGivesWayWithoutABetterMajority(t *testing.T) {
 	}
 }
 
-func TestOnlyOneLeaderStepsDownWhenAllLinksAreBlocked(t *testing.T) {
+func TestLeaderStaysWhenAllLinksAreBlocked(t *testing.T) {
 	c := newTimed(t, 3)
 	h := newBlackHole(c, func(_, _ *replica) bool { return true })
 	for _, m := range c.members {
 		m.submit(largeCommand)
 	}
-	for range 50 {
-		h.run(1)
-		steppedDown := 0
-		for _, m := range c.members {
-			if steppedDown += int(min(m.node.blockage.steppedDown, 1)); steppedDown > 1 || m.node.GivesWay() {
-				t.Fatalf("%d have stepped down: %+v", steppedDown, m.node.Status())
-			}
+	h.run(30)
+	for _, m := range c.members {
+		if m.node.Elections() > 1 || m.node.GivesWay() || m.node.Status().Blocked == "" {
+			t.Errorf("%d elections: %+v", m.node.Elections(), m.node.Status())
+		}
+	}
+}
+
+func TestLeaderStepsDownWithOneBlockedAndOneDeafFollower(t *testing.T) {
+	c := newTimed(t, 3)
+	leader, f := c.leader(), c.followers()
+	h := newBlackHole(c, func(from, to *replica) bool { return from == leader && to == f[0] })
+	leader.submit(largeCommand)
+	h.run(10)
+	c.cut[[2]uint16{leader.id.Server(), f[1].id.Server()}] = true
+	r := f[0].submit(largeCommand)[0]
+	if h.run(8); r.times != 1 {
+		t.Errorf("%+v", f[0].node.Status())
+	}
+}
+
+func TestPreferredServerDoesNotLeadAcrossABlackHole(t *testing.T) {
+	for _, toLeader := range []bool{true, false} {
+		c := newTimed(t, 3)
+		leader, preferred, broken := c.leader(), c.followers()[0], true
+		h := newBlackHole(c, func(from, to *replica) bool { return broken && from == preferred && (to == leader) == toLeader })
+		preferred.node.cfg.Priority = 1
+		if h.run(20); c.leader() != leader {
+			t.Error("leadership has moved")
+		}
+		broken = false
+		if h.run(15); c.leader() != preferred {
+			t.Error("leadership has not moved after the repair")
 		}
 	}
 }

@@ -85,7 +85,7 @@ func (n *Node) isMute() bool {
 }
 
 // GivesWay reports whether this follower's writes do not get through, while those of a majority do (blocked.go).
-func (n *Node) GivesWay() bool { return n.blockage.givesWay() }
+func (n *Node) GivesWay() bool { return n.blockage.anySays(noticeGiveWay) }
 
 // Leadership says who leads, as far as this replica knows.
 func (n *Node) Leadership() Leadership {

@@ -36,6 +36,7 @@ type link struct {
 	campaignTerm uint64 // the highest that it has asked for votes in; it leads no earlier term any more
 	exportTick   uint64 // it gets no export before this tick
 	passage      passage
+	failsTest    bool // see LinkTested
 
 	probe       position // after which the last large MsgApp to it began
 	probeSentMs int64
@@ -98,6 +99,22 @@ func (n *Node) exchangesReports(id member.ID) bool {
 	l := n.links[id]
 	return n.isPresent(id) && l.samples > 0 &&
 		n.clock.monoMs-l.echoedMs <= n.msOf((missedReports+1)*n.reportTicks())+l.roundTripMs()
+}
+
+// MayTakeOver reports whether this follower could be asked to replace a running leader. The owner then tests its links.
+func (n *Node) MayTakeOver() bool {
+	return n.lead != n.cfg.RaftID && n.isVoter() &&
+		(len(n.blockage.blocked) > 0 || (n.lead != 0 && n.cfg.Priority > n.priorityOf(n.lead)))
+}
+
+// LinkTested says whether the link to a voter has carried large packets.
+func (n *Node) LinkTested(to member.ID, passed bool) {
+	n.linkTo(to).failsTest, n.reports.due = !passed, true
+}
+
+// reaches reports whether this member could lead another one.
+func (n *Node) reaches(id member.ID) bool {
+	return id == n.cfg.RaftID || (n.exchangesReports(id) && !n.links[id].failsTest)
 }
 
 // QuorumPresent reports whether this member and those that it hears from are a majority of the voters.

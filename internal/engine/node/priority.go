@@ -257,7 +257,10 @@ func (n *Node) isFit(id member.ID) bool {
 	if !n.isPresent(id) || n.ticks-l.answerTick > uint64(n.cfg.ElectionTicks) || r.busy || r.isolated || n.queue != nil && r.finished < reached {
 		return false
 	}
-	if slices.ContainsFunc(r.unreached, n.exchangesReports) { // it would cut off a voter that is being served
+	served := func(id member.ID) bool {
+		return id == n.cfg.RaftID || (n.exchangesReports(id) && !slices.Contains(n.blockage.blocked, id))
+	}
+	if slices.ContainsFunc(r.unreached, served) { // it would cut that voter off
 		return false
 	}
 	if max(l.diskMs, r.lastWriteMs) > max(n.msOf(uint64(n.cfg.ElectionTicks))/fasterDiskFactor, 2*max(n.diskMs(), n.disk.lastMs)) {

@@ -29,7 +29,7 @@ type report struct {
 	priority    int
 	isolated    bool        // it does not hear a majority of the voters, or has lately stepped down as blocked
 	lastWriteMs int64       // of its last log write, however long ago
-	unreached   []member.ID // voters that it does not exchange reports with
+	unreached   []member.ID // voters that it could not lead
 }
 
 // The flags of a report.
@@ -163,7 +163,7 @@ func (n *Node) sendReports() {
 	r.priority, r.isolated, r.lastWriteMs = n.cfg.Priority, !n.QuorumPresent(), n.disk.lastMs
 	r.isolated = r.isolated || n.blockage.steppedDownWithin(lastingTimeouts)
 	for id := range ids(n.confState.GetVoters()) {
-		if id != n.cfg.RaftID && !n.exchangesReports(id) {
+		if !n.reaches(id) {
 			r.unreached = append(r.unreached, id)
 		}
 	}

@@ -38,6 +38,7 @@ const (
 	purposeSnapshot purpose = 2
 	purposeUrgent   purpose = 3 // only in an extended hello
 	purposeReverse  purpose = 4 // only in a hello with an instance
+	purposeEcho     purpose = 5 // likewise
 )
 
 func (p purpose) String() string {
@@ -82,7 +83,7 @@ func (h hello) version() uint16 {
 
 func (h hello) hasKnownPurpose() bool {
 	return h.purpose == purposeMessages || h.purpose == purposeSnapshot || (h.purpose == purposeUrgent && h.extended) ||
-		(h.purpose == purposeReverse && h.version() == instanceVersion)
+		((h.purpose == purposeReverse || h.purpose == purposeEcho) && h.version() == instanceVersion)
 }
 
 // identity is what a server is besides its server id.

@@ -130,6 +130,8 @@ func (t *Transport) serveInbound(conn net.Conn) {
 		err = t.serveSnapshot(conn, h)
 	case h.purpose == purposeUrgent:
 		err = t.serveUrgent(conn, h)
+	case h.purpose == purposeEcho:
+		t.serveEcho(conn, h)
 	case h.purpose == purposeReverse:
 		tune(tcp, t.cfg.SnapshotIdle)
 		err = t.serveReverse(conn, h)

@@ -74,6 +74,8 @@ const (
 	receiptGrace    = 50 * time.Millisecond
 	// bulkBytes is more than heartbeats and reports add up to between two receipts.
 	bulkBytes = 8 << 10
+	// echoBytes is more than fits a jumbo frame.
+	echoBytes = 16 << 10
 	// dialAgainAfter is how long a dial hangs before another one runs beside it. That grows to backoffMax while they fail.
 	dialAgainAfter = 100 * time.Millisecond
 	// redialAfter is how long a dial hangs before a sign of life from the peer starts another one.

@@ -195,3 +195,27 @@ func TestHandshakeThatHangsInAProxyEndsWhenThePeerCalls(t *testing.T) {
 		return a.Connected(2)
 	})
 }
+
+// smallPackets is a connection whose large writes fail.
+type smallPackets struct{ net.Conn }
+
+func (c smallPackets) Write(b []byte) (int, error) {
+	if len(b) > 1400 {
+		return len(b), c.Close()
+	}
+	return c.Conn.Write(b)
+}
+
+func TestEchoFindsALinkThatLosesLargePackets(t *testing.T) {
+	a, b := start(t, 1, nil), start(t, 2, func(c *Config, _ *recorder) {
+		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, "tcp", addr)
+			return smallPackets{conn}, err
+		}
+	})
+	link(t, a, b)
+	if good, bad := a.LosesLargePackets(t.Context(), 2), b.LosesLargePackets(t.Context(), 1); good || !bad {
+		t.Errorf("the good link loses packets: %v; the bad one: %v", good, bad)
+	}
+	wantDelivery(t, b, a, &Message{Kind: KindProbe})
+}

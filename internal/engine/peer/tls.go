@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -107,6 +108,9 @@ func (t *Transport) encrypt(conn net.Conn, addr string) (net.Conn, error) {
 	}
 	c := t.cfg.TLS.Source.Client(conn, host)
 	if err := c.Handshake(); err != nil {
+		if failed, ok := errors.AsType[net.Error](err); ok && failed.Timeout() {
+			err = fmt.Errorf("%w; if that server is running, check the MTU: the handshake needs large packets", err)
+		}
 		return conn, &tlsError{err}
 	}
 	return c, nil
