@@ -23,22 +23,26 @@ const (
 // knownSeeds are the first seeds that find the bugs which take long to find, by the name of the subtest. They only save
 // time: if a change to the simulator makes one miss, the search starts at 1 and logs the seed to put here.
 var knownSeeds = map[string]uint64{
-	"config-early":          13,
-	"election-not-awaited":  9,
-	"ephemeral-left":        6,
-	"id-reused-after-wipe":  13,
-	"late-answer-dropped":   21,
-	"late-expiry":           10,
-	"leader-clock-trusted":  14,
-	"log-cut-at-corruption": 23,
-	"lost-wakeup":           31,
-	"moved-not-ended":       68,
-	"no-resend":             16,
-	"page-cache-believed":   12,
-	"resume-awaits-disk":    8,
-	"session-not-followed":  75,
-	"slow-link-is-silence":  26,
-	"tie-breaker-campaigns": 45,
+	"barrier-read-unawaited": 46,
+	"config-early":           13,
+	"election-not-awaited":   9,
+	"ephemeral-left":         10,
+	"id-reused-after-wipe":   22,
+	"late-answer-dropped":    21,
+	"late-expiry":            10,
+	"leader-clock-trusted":   14,
+	"log-cut-at-corruption":  33,
+	"lost-wakeup":            31,
+	"moved-not-ended":        68,
+	"no-resend":              20,
+	"page-cache-believed":    12,
+	"rearm-by-mzxid":         10,
+	"resume-awaits-disk":     8,
+	"session-not-followed":   160,
+	"slow-link-is-silence":   26,
+	"snapshot-state-ahead":   23,
+	"stale-read":             25,
+	"tie-breaker-campaigns":  45,
 }
 
 // isFoundByKnownSeed tries the bug's entry in knownSeeds, unless several starts are to measure how hard it is to find.
@@ -162,8 +166,9 @@ func TestShrink(t *testing.T) {
 	for _, bug := range []planted.Bug{planted.StaleRead, planted.LateExpiry} {
 		planted.Plant(string(bug))
 		s := search{bug: bug}
-		n, what := s.find(1)
-		k := Shrinking{Options: Options{Seed: uint64(n)}, Runs: 150}
+		from := knownSeeds[string(bug)]
+		n, what := s.find(from)
+		k := Shrinking{Options: Options{Seed: from + uint64(n) - 1}, Runs: 150}
 		script, r, err := k.Shrink()
 		if err != nil {
 			t.Fatal(err)
