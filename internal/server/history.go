@@ -32,6 +32,9 @@ func (h *History) Ensemble() (string, error) {
 		return *id, nil
 	}
 	s := h.srv
+	if h.Journal() != nil && s.caughtUp.Load() {
+		h.recording.caughtUp()
+	}
 	if !s.ready.Load() || !h.recording.isReadable() {
 		return "", errHistoryStarting
 	}
