@@ -195,7 +195,8 @@ func (r *Replica) survey(known map[uint16]peer.Probe, waited time.Duration) surv
 
 // admit stores that this server belongs to an ensemble, which takes several syncs, and then tells the others.
 func (r *Replica) admit(store func() error) error {
-	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming", Forming: "writing its first Raft log to disk", Initializing: true})
+	r.status.Store(&Status{RaftID: uint64(r.dir.id.RaftID), Role: "forming",
+		Forming: "writing its first Raft log to disk", Initializing: true})
 	if err := store(); err != nil {
 		return err
 	}

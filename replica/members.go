@@ -176,8 +176,8 @@ func (r *Replica) membersChanged(members []peer.Member) {
 	r.followPort()
 }
 
-// isObserver is peer.Config.IsObserver. The membership goes before the list. A server that neither knows can only ask to
-// join.
+// isObserver is peer.Config.IsObserver. The membership goes before the list. A server that neither knows can only ask
+// to join.
 func (r *Replica) isObserver(server uint16) bool {
 	if members := r.roles.Load(); members != nil {
 		if i := slices.IndexFunc(*members, func(m peer.Member) bool { return m.ServerID == server }); i >= 0 {

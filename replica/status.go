@@ -46,7 +46,8 @@ type Status struct {
 	Stalled bool
 	// Disputed is true while this member's digest differs from the leader's, and no majority decides; see Digester.
 	Disputed bool
-	// Blocked says why this member's commands do not get through although heartbeats do, as with a wrong MTU; "" if they do.
+	// Blocked says why this member's commands do not get through although heartbeats do, as with a wrong MTU; "" if
+	// they do.
 	Blocked string
 	// ApplyLag is, with AsyncApply, at least how long the oldest committed command has been waiting for the state machine.
 	ApplyLag time.Duration

@@ -23,8 +23,9 @@
 // The seed draws the plan and what clients do, but processes and the kernel have a will of their own: a seed gives the same faults at the
 // same times, not the same run. What failed is therefore also left behind as a file with the history.
 //
-// TestPartial enumerates its faults instead of drawing them: one port, direction, connection or packet size fails on one
-// server (partial_test.go). It also checks progress during the fault, and that /readyz and the doctor agree with it.
+// TestPartial enumerates its faults instead of drawing them: one port, direction, connection or packet size fails on
+// one server (partial_test.go). It also checks progress during the fault, and that /readyz and the doctor agree with
+// it.
 //
 // It needs Linux and root, and skips with the reason otherwise. See docs/testing.md for how to run it and what its faults are.
 package chaos

@@ -25,7 +25,8 @@ func (r row) excused() []string {
 	used := map[string]int{}
 	for _, client := range r.ours.Disconnected {
 		used[client]++
-		if used[client] <= times && slices.Contains(r.required.clients, client) && !slices.Contains(r.zk.Disconnected, client) {
+		if used[client] <= times && slices.Contains(r.required.clients, client) &&
+			!slices.Contains(r.zk.Disconnected, client) {
 			all = append(all, client)
 		}
 	}

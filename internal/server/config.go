@@ -96,7 +96,8 @@ type Config struct {
 	Journal        *journal.Journal // records the history; nil: none. The caller closes it after the server
 	HistoryExclude []string         // subtrees whose data it does not get
 
-	// MemorySystemError refuses writes at the memory limit with SYSTEMERROR instead of QUOTAEXCEEDED (memoryLimitError).
+	// MemorySystemError refuses writes at the memory limit with SYSTEMERROR instead of QUOTAEXCEEDED
+	// (memoryLimitError).
 	MemorySystemError bool
 
 	// KeeperExtensions offers ClickHouse Keeper's feature flags 0 to 4 and 64-bit xids (keeperExtensions).

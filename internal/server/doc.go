@@ -14,7 +14,8 @@
 // Replies come in the order of the requests, pings and failures too. A read is executed by its connection's reader if
 // nothing of the session is under way. Otherwise it waits in the connection's queue, and the loop executes it right
 // after the write in front of it was applied, before it applies the next: a pipeline [set, get, set] reads exactly what
-// the first set wrote. A write behind a sync, or behind a costly read (read.go), is not proposed before that is answered.
+// the first set wrote. A write behind a sync, or behind a costly read (read.go), is not proposed before that is
+// answered.
 //
 // # The order of events
 //

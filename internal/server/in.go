@@ -116,8 +116,8 @@ func (c *conn) fill(want int) error {
 	return err
 }
 
-// limitReceiveBuffer is for a client that sends much under a memory limit. The kernel would grow its buffer to megabytes,
-// which fill up when the client is pushed back. Only a long link needs that much.
+// limitReceiveBuffer is for a client that sends much under a memory limit. The kernel would grow its buffer to
+// megabytes, which fill up when the client is pushed back. Only a long link needs that much.
 func (c *conn) limitReceiveBuffer() {
 	c.in.limited = true
 	if raw := c.sender.raw; raw != nil {

@@ -183,7 +183,8 @@ const (
 	// overrunFactor is the multiple of the budget from which on clients that fall behind their events are closed.
 	overrunFactor = 2
 	// scarceWriteTimeout replaces the write timeout for a client whose unread replies hold memory that the
-	// process needs, and awaitedWriteTimeout if other readers do. A slow reader reopens its window only every few seconds.
+	// process needs, and awaitedWriteTimeout if other readers do. A slow reader reopens its window only every few
+	// seconds.
 	scarceWriteTimeout  = 2 * time.Second
 	awaitedWriteTimeout = 7 * time.Second
 	// replyRetry is how often a goroutine that lacks memory for output tries again.
@@ -313,7 +314,8 @@ const (
 	// viewPatience is how long the server waits for a snapshot that it has abandoned to end.
 	viewPatience = time.Minute
 
-	// bufferPatience is how long long requests wait while none gets a buffer, and bufferRetry how often the first looks.
+	// bufferPatience is how long long requests wait while none gets a buffer, and bufferRetry how often the first
+	// looks.
 	bufferPatience = 5 * time.Second
 	bufferRetry    = time.Millisecond
 
@@ -337,8 +339,8 @@ const (
 	// compactStepsPerTick is the number of compaction steps in a tick, besides the one after each batch.
 	compactStepsPerTick = 8
 
-	// Each pool of the lockReserve has a reservePoolShare-th of the data's limit, and at least minReservePool. One address
-	// and one session may use the given fractions of it.
+	// Each pool of the lockReserve has a reservePoolShare-th of the data's limit, and at least minReservePool. One
+	// address and one session may use the given fractions of it.
 	reservePoolShare    = 512
 	minReservePool      = 1 << 20
 	reserveAddressShare = 2
@@ -351,7 +353,8 @@ const (
 
 	// watchDominance is the factor by which a connection has far more watches than another.
 	watchDominance = 4
-	// dataGrowthShare: writes are to blame once the data has outgrown the watches by this fraction of a shortage's margin.
+	// dataGrowthShare: writes are to blame once the data has outgrown the watches by this fraction of a shortage's
+	// margin.
 	dataGrowthShare = 8
 	// watchCopyShare is the fraction of its memory that the watch table copies when it grows.
 	watchCopyShare = 4

@@ -11,8 +11,8 @@ import (
 	"gopherwood/zk"
 )
 
-// lockReserve is the memory that the locks and elections of this server's clients may use beyond the limit. A znode that
-// was created or enlarged with it is charged until it is deleted, or until the data is below the limit again.
+// lockReserve is the memory that the locks and elections of this server's clients may use beyond the limit. A znode
+// that was created or enlarged with it is charged until it is deleted, or until the data is below the limit again.
 type lockReserve struct {
 	inUse atomic.Bool // znodes may have entries
 
@@ -58,8 +58,8 @@ func accountsOf(c *conn, pool reservePool) [3]reserveAccount {
 	}
 }
 
-// admit decides on a write of c at the limit. It returns the operation to refuse or -1, and what the write has taken, if
-// anything. The caller holds the tree's lock.
+// admit decides on a write of c at the limit. It returns the operation to refuse or -1, and what the write has taken,
+// if anything. The caller holds the tree's lock.
 func (l *lockReserve) admit(t *tree.Tree, c *conn, ops []tree.Op, v *memoryVerdict) (failed int, _ *reserveGrant) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -141,7 +141,8 @@ func (m *Memory) update(t *tree.Tree) {
 	m.compact(t)
 }
 
-// compact does one step of compaction, under the tree's write lock. The less room there is, the less waste it tolerates.
+// compact does one step of compaction, under the tree's write lock. The less room there is, the less waste it
+// tolerates.
 func (m *Memory) compact(t *tree.Tree) {
 	data := m.data.Load()
 	slack := idleSlack + data/2
@@ -289,7 +290,8 @@ func (m *Memory) refuse(r *run, h *wire.RequestHeader) (grant *reserveGrant, ref
 	if m.srv.cfg.MemorySystemError {
 		code, name = zk.ErrSystem, "SYSTEMERROR"
 	}
-	m.srv.noisy.warn("refused a write with "+name+": "+ErrMemoryFull.Error(), "client", r.c, "path", truncatePath(ops[failed].Path))
+	m.srv.noisy.warn("refused a write with "+name+": "+ErrMemoryFull.Error(),
+		"client", r.c, "path", truncatePath(ops[failed].Path))
 	if h.Type == zk.OpMulti {
 		r.decidedWith(h, zk.OK, failedMulti(len(ops), failed, code), moreReplies)
 	} else {
@@ -323,7 +325,8 @@ func (m *Memory) warn(age time.Duration) {
 	}
 	was := m.logged
 	m.logged, m.loggedAt = level, age
-	log := m.srv.log.With("data_mib", s.Data>>20, "data_limit_mib", s.DataLimit>>20, "limited_by", member.Number(cmp.Or(s.Short, s.High, s.Lowest)))
+	log := m.srv.log.With("data_mib", s.Data>>20, "data_limit_mib", s.DataLimit>>20,
+		"limited_by", member.Number(cmp.Or(s.Short, s.High, s.Lowest)))
 	switch {
 	case level == memoryAmple:
 		log.Info("the data is well within the memory limit again")

@@ -155,8 +155,8 @@ func (r *run) answer(h *wire.RequestHeader, body []byte, mode readMode) bool {
 	return true
 }
 
-// answerCostly answers a read when there are a processor and memory for it, and returns with r held. It returns false if
-// the connection has ended.
+// answerCostly answers a read when there are a processor and memory for it, and returns with r held. It returns false
+// if the connection has ended.
 func (r *run) answerCostly(h *wire.RequestHeader, body []byte) bool {
 	c, s := r.c, r.c.srv
 	modest := s.replies.isFull() && forecast{c, s.tree}.fitsShare(h.Type, body)
@@ -203,8 +203,8 @@ func (r *run) awaitMemory(h *wire.RequestHeader, body []byte, stay func() bool) 
 	return false, true
 }
 
-// whileWaiting returns what the reader calls now and then while it waits for the server's resources. That answers pings,
-// and reports whether the connection is still open. It keeps the session alive only while pings cannot be read.
+// whileWaiting returns what the reader calls now and then while it waits for the server's resources. That answers
+// pings, and reports whether the connection is still open. It keeps the session alive only while pings cannot be read.
 func (c *conn) whileWaiting() func() bool {
 	nextNs, listens := c.srv.now()+int64(minOverduePing), false
 	return func() bool {

@@ -13,8 +13,8 @@ import (
 
 // sender writes a connection's output. Whoever has the role of the writer owns it.
 //
-// A write to a socket never blocks, with or without TLS. The sender waits for room separately, so it holds no gate while
-// it waits, and checks the lease after the wait.
+// A write to a socket never blocks, with or without TLS. The sender waits for room separately, so it holds no gate
+// while it waits, and checks the lease after the wait.
 type sender struct {
 	// constant after the TLS handshake
 	c       *conn
@@ -67,8 +67,8 @@ func (s *sender) sendAll(o *outBuffer) error {
 
 func (s *sender) isDone(o *outBuffer) bool { return o.sent == o.size() && s.tls.pendingBytes() == 0 }
 
-// isBulk reports whether o needs turns at the gate. A small share cuts a long pipeline's replies into short buffers, and
-// its reader would otherwise send one after another without ever yielding.
+// isBulk reports whether o needs turns at the gate. A small share cuts a long pipeline's replies into short buffers,
+// and its reader would otherwise send one after another without ever yielding.
 func (s *sender) isBulk(o *outBuffer) bool {
 	return o.size() > outLarge || s.c.srv.replies.exceedsShare(o.size())
 }

@@ -12,8 +12,8 @@ import (
 // tlsSocket is the connection beneath TLS.
 //
 // During the handshake it holds the work gate from each read until the next wait for the network, which is when
-// crypto/tls computes. Afterwards its writes never block: crypto/tls cannot resume one, so what the kernel does not take
-// is kept for the sender.
+// crypto/tls computes. Afterwards its writes never block: crypto/tls cannot resume one, so what the kernel does not
+// take is kept for the sender.
 type tlsSocket struct {
 	net.Conn
 	c *conn

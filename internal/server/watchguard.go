@@ -42,8 +42,8 @@ func (g *watchGuard) admitLocked(c *conn) error {
 	return nil
 }
 
-// heapNeeded is the heap that the watches need beside the data, including the copy that their table makes when it grows.
-// Unlike the measured heap, it does not lag behind a fast leak.
+// heapNeeded is the heap that the watches need beside the data, including the copy that their table makes when it
+// grows. Unlike the measured heap, it does not lag behind a fast leak.
 func (g *watchGuard) heapNeeded(data int64) int64 {
 	g.srv.watchMu.Lock()
 	defer g.srv.watchMu.Unlock()

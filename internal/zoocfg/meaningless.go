@@ -23,7 +23,8 @@ const (
 	whyTesting     = "it is for ZooKeeper's own tests"
 	whyWatchTables = "watches are in one indexed table that needs no cleaning"
 
-	// whyUnsupported begins the reason for a key whose effect in ZooKeeper an operator may rely on. It causes a warning.
+	// whyUnsupported begins the reason for a key whose effect in ZooKeeper an operator may rely on. It causes a
+	// warning.
 	whyUnsupported    = "it is not supported; "
 	whyObserverMaster = whyUnsupported + "the leader itself sends every write to every observer"
 )

@@ -67,8 +67,8 @@ func (f *files) Create(name string, _ enginefs.DiskWriteCategory) (enginefs.File
 	return created, nil
 }
 
-// pauseIfFailed returns the database's failure, after a pause: the engine retries its background reads at once and without
-// end, which would keep a core busy. Closing is no failure here, since Close would wait for the pause.
+// pauseIfFailed returns the database's failure, after a pause: the engine retries its background reads at once and
+// without end, which would keep a core busy. Closing is no failure here, since Close would wait for the pause.
 func (f *files) pauseIfFailed() error {
 	err := f.db.Err()
 	if err == nil || errors.Is(err, errClosed) {

@@ -12,9 +12,10 @@ import (
 	"gopherwood/internal/member"
 )
 
-// A link with a wrong MTU, or a broken proxy, carries heartbeats but no writes. The transport replaces a connection that
-// stops delivering, and never one that is only slow. So a link is blocked when the same write is still waiting after
-// several new connections. Its sender finds that out: a follower for its commands, and the leader for its entries.
+// A link with a wrong MTU, or a broken proxy, carries heartbeats but no writes. The transport replaces a connection
+// that stops delivering, and never one that is only slow. So a link is blocked when the same write is still waiting
+// after several new connections. Its sender finds that out: a follower for its commands, and the leader for its
+// entries.
 //
 // The leader decides, since it has a link to everybody:
 //

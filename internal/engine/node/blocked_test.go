@@ -140,7 +140,9 @@ func TestPreferredServerDoesNotLeadAcrossABlackHole(t *testing.T) {
 	for _, toLeader := range []bool{true, false} {
 		c := newTimed(t, 3)
 		leader, preferred, broken := c.leader(), c.followers()[0], true
-		h := newBlackHole(c, func(from, to *replica) bool { return broken && from == preferred && (to == leader) == toLeader })
+		h := newBlackHole(c, func(from, to *replica) bool {
+			return broken && from == preferred && (to == leader) == toLeader
+		})
 		preferred.node.cfg.Priority = 1
 		if h.run(20); c.leader() != leader {
 			t.Error("leadership has moved")

@@ -96,7 +96,8 @@ func (n *Node) PeerReachable(server uint16) {
 	}
 }
 
-// resume repeats what a member's previous connection may have lost. It needs a report before it votes or accepts entries.
+// resume repeats what a member's previous connection may have lost. It needs a report before it votes or accepts
+// entries.
 func (n *Node) resume(id member.ID) {
 	if n.reports.due = true; id == n.lead {
 		n.origin.rewind(n.origin.acked, n.ticks)

@@ -81,7 +81,8 @@ const (
 	missedReports    = 3
 	// largeMessageBytes is the size from which a message is not sent again while it may be in transit.
 	largeMessageBytes = 16 << 10
-	// queuedSyncLimits is for how many sync limits a large command is not sent again while the leader's entries are arriving.
+	// queuedSyncLimits is for how many sync limits a large command is not sent again while the leader's entries are
+	// arriving.
 	queuedSyncLimits = 3
 	// electionStepWrites is how many writes of a quorum one step of an election may take: the write that is in flight, that
 	// of the vote, and one to spare.

@@ -59,8 +59,8 @@ type dialled struct {
 	err   error
 }
 
-// dial opens a connection, or takes a reverse one. The kernel repeats a lost SYN only after a second or more, so while a
-// dial hangs, further ones run beside it: at intervals, and when retry says that the peer has shown up.
+// dial opens a connection, or takes a reverse one. The kernel repeats a lost SYN only after a second or more, so while
+// a dial hangs, further ones run beside it: at intervals, and when retry says that the peer has shown up.
 func (p *outbound) dial(
 	ctx context.Context, routes func() []route, interval time.Duration, retry <-chan struct{},
 ) (net.Conn, route, error) {

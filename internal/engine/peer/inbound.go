@@ -331,7 +331,7 @@ func (t *Transport) leave(in *inbound) {
 
 // logRefusal tells of a connection that was not taken, but not of each one of a row.
 func (t *Transport) logRefusal(conn net.Conn, h hello, err error) {
-	if err == io.EOF || sock.IsReset(err) || errors.Is(err, syscall.EPIPE) { // a peer that has abandoned its attempt, or a check of the port
+	if err == io.EOF || sock.IsReset(err) || errors.Is(err, syscall.EPIPE) { // an abandoned attempt, or a port check
 		t.log.Debug("peer: a connection was closed before its handshake", "addr", conn.RemoteAddr())
 		return
 	}

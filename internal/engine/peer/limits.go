@@ -76,12 +76,13 @@ const (
 	bulkBytes = 8 << 10
 	// echoBytes is more than fits a jumbo frame.
 	echoBytes = 16 << 10
-	// dialAgainAfter is how long a dial hangs before another one runs beside it. That grows to backoffMax while they fail.
+	// dialAgainAfter is how long a dial hangs before another one runs beside it. That grows to backoffMax while they
+	// fail.
 	dialAgainAfter = 100 * time.Millisecond
 	// redialAfter is how long a dial hangs before a sign of life from the peer starts another one.
 	redialAfter = 20 * time.Millisecond
-	// reverseAfter is how long an observer waits to be dialled, and reverseLifetime how long a reverse connection waits to
-	// be used. A proxy may hide that it has broken meanwhile.
+	// reverseAfter is how long an observer waits to be dialled, and reverseLifetime how long a reverse connection waits
+	// to be used. A proxy may hide that it has broken meanwhile.
 	reverseAfter    = time.Second
 	reverseLifetime = 10 * time.Second
 	// nameHeadStart is how long a dial by name runs before the peer's known IP address is dialled too.

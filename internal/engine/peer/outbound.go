@@ -123,8 +123,8 @@ func (p *outbound) retryNow() {
 	}
 }
 
-// showedUp is retryNow for a peer that has just called. A handshake that has taken much longer than the last one is stuck
-// in a proxy, which was connecting while the peer was away.
+// showedUp is retryNow for a peer that has just called. A handshake that has taken much longer than the last one is
+// stuck in a proxy, which was connecting while the peer was away.
 func (p *outbound) showedUp() {
 	p.mu.Lock()
 	defer p.mu.Unlock()

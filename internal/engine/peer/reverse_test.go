@@ -43,7 +43,8 @@ func TestObserverThatCanOnlyConnectOutwards(t *testing.T) {
 			wantDelivery(t, observer, voter, &Message{Kind: KindProbe})
 			guarded.Until(t, "the urgent connection", (*voter.peers.Load())[2].urgent.connected)
 			file := randomFile(3 * snapshotChunkBytes)
-			if err := voter.SendSnapshot(testContext(t), 2, SnapshotHeader{}, bytes.NewReader(file), int64(len(file)), 0); err != nil {
+			err := voter.SendSnapshot(testContext(t), 2, SnapshotHeader{}, bytes.NewReader(file), int64(len(file)), 0)
+			if err != nil {
 				t.Fatal(err)
 			}
 			if got := receive(t, snapshots, "snapshot"); !bytes.Equal(got.file, file) {

@@ -58,11 +58,11 @@ type pendingAck struct {
 	at      time.Time
 }
 
-// leavesGap reports whether a log in state s, at zxid, lacks transactions before p. The tree does not notice that at the
-// start of an epoch, and must keep applying logs as released versions do.
+// leavesGap reports whether a log in state s, at zxid, lacks transactions before p. The tree does not notice that at
+// the start of an epoch, and must keep applying logs as released versions do.
 func (p *pendingAck) leavesGap(s tree.Following, zxid int64) bool {
-	// A leader that has committed nothing yet gives its snapshot the zxid 0 of its epoch, which no transaction has. The log
-	// is complete once our leader's link has synchronized with that epoch.
+	// A leader that has committed nothing yet gives its snapshot the zxid 0 of its epoch, which no transaction has. The
+	// log is complete once our leader's link has synchronized with that epoch.
 	if uint32(p.after) == 0 && s.Epoch >= p.after>>32 {
 		return false
 	}

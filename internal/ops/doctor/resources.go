@@ -50,7 +50,8 @@ func (r *Report) memory(res adminserver.Resources) {
 	case m.IsFull():
 		add("error", remedy, "the znodes take %d MiB, and the memory limit of server %d allows %d MiB, so writes that add data are refused", m.Data>>20, member.Number(m.Lowest), m.DataLimit>>20)
 	case m.High != 0 && !m.IsDataHigh():
-		add("warning", heapRemedy, "server %d is approaching its memory limit with %d MiB of znodes", member.Number(m.High), m.Data>>20)
+		add("warning", heapRemedy, "server %d is approaching its memory limit with %d MiB of znodes",
+			member.Number(m.High), m.Data>>20)
 	case m.IsHigh():
 		add("warning", remedy, "the znodes take %d MiB; at %d MiB, the memory limit of server %d will refuse writes that add data", m.Data>>20, m.DataLimit>>20, member.Number(m.Lowest))
 	}

@@ -23,7 +23,8 @@ func Unasked(all []Member) (servers []uint16) {
 	return servers
 }
 
-// unexamined reports a member whose admin port was not found. That is an error unless a member that has answered hears from it.
+// unexamined reports a member whose admin port was not found. That is an error unless a member that has answered hears
+// from it.
 func (r *Report) unexamined(all []Member, server uint16, reason string) {
 	const do = "check that it is running, and add its admin port to --admin"
 	hears := func(o Member) bool {
