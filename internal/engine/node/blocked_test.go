@@ -148,7 +148,7 @@ func TestPreferredServerDoesNotLeadAcrossABlackHole(t *testing.T) {
 			t.Error("leadership has moved")
 		}
 		broken = false
-		if h.run(15); c.leader() != preferred {
+		if h.run(2); c.leader() != preferred { // its probation has gone on meanwhile
 			t.Error("leadership has not moved after the repair")
 		}
 	}

@@ -168,6 +168,7 @@ func (n *Node) tickPreference() {
 		p.older, p.newer = p.newer, commitSample{n.hard.GetCommit(), n.ticks}
 	}
 	n.extendTransfer()
+	served := func(id member.ID) bool { return id == n.cfg.RaftID || (n.exchangesReports(id) && n.blockage.serves(id)) }
 	best, bestPriority, highestFit := member.ID(0), n.cfg.Priority, n.cfg.Priority
 	for id := range ids(n.confState.GetVoters()) {
 		priority := n.priorityOf(id)
@@ -180,6 +181,9 @@ func (n *Node) tickPreference() {
 		}
 		if p.fitSince[id] == 0 {
 			p.fitSince[id] = n.ticks
+		}
+		if slices.ContainsFunc(n.reports.from[id].unreached, served) {
+			continue // it would cut that voter off; its probation goes on, since the voter may have just returned
 		}
 		highestFit = max(highestFit, priority)
 		if priority > bestPriority && n.ticks-p.fitSince[id] >= n.probationTicks() {
@@ -255,12 +259,6 @@ func (n *Node) isFit(id member.ID) bool {
 	}
 	r, l, reached := n.reports.from[id], n.links[id], n.preference.older.index
 	if !n.isPresent(id) || n.ticks-l.answerTick > uint64(n.cfg.ElectionTicks) || r.busy || r.isolated || n.queue != nil && r.finished < reached {
-		return false
-	}
-	served := func(id member.ID) bool {
-		return id == n.cfg.RaftID || (n.exchangesReports(id) && !slices.Contains(n.blockage.blocked, id))
-	}
-	if slices.ContainsFunc(r.unreached, served) { // it would cut that voter off
 		return false
 	}
 	if max(l.diskMs, r.lastWriteMs) > max(n.msOf(uint64(n.cfg.ElectionTicks))/fasterDiskFactor, 2*max(n.diskMs(), n.disk.lastMs)) {
