@@ -49,8 +49,9 @@ func TestMemoryUsedUpByWatches(t *testing.T) {
 				memories[1].limit.Store(plan.Limit)
 				memories[1].live.Store(c.live)
 				e.measure()
-				e.measure() // the heap has not been measured again yet
-				if v := e.members[0].server.memory.verdict.Load(); (v.short != 0) != c.short || v.high != 2 {
+				high := e.members[0].server.memory.verdict.Load().high // before a closed client's watches are freed
+				e.measure()                                            // the heap has not been measured again yet
+				if v := e.members[0].server.memory.verdict.Load(); (v.short != 0) != c.short || high != 2 {
 					t.Errorf("the leader's verdict: %+v", v)
 				}
 				for k, client := range clients {
