@@ -168,7 +168,9 @@ func (n *Node) tickPreference() {
 		p.older, p.newer = p.newer, commitSample{n.hard.GetCommit(), n.ticks}
 	}
 	n.extendTransfer()
-	served := func(id member.ID) bool { return id == n.cfg.RaftID || (n.exchangesReports(id) && n.blockage.serves(id)) }
+	served := func(id member.ID) bool {
+		return id == n.cfg.RaftID || (n.exchangesReports(id) && n.blockage.serves(id))
+	}
 	best, bestPriority, highestFit := member.ID(0), n.cfg.Priority, n.cfg.Priority
 	for id := range ids(n.confState.GetVoters()) {
 		priority := n.priorityOf(id)
