@@ -17,6 +17,7 @@ type ballot struct {
 	open     bool   // it has granted one since it last heard from a leader
 	unsent   int    // grants that wait for the disk
 	sentTick uint64 // of the last that was sent
+	granting bool   // it has taken a pre-vote whose grant the next Flush will show
 
 	// A member that can't win may ask again and again, so it is waited for once per term.
 	supportedIn uint64 // term that another member's pre-vote has opened the ballot for
@@ -62,8 +63,11 @@ func (n *Node) isOvertaken(m *pb.Message) bool {
 // awaitsElection reports whether the election that this member supports may still succeed.
 func (n *Node) awaitsElection() bool {
 	b := &n.ballot
-	if !b.open || planted.ElectionNotAwaited.On() {
+	if planted.ElectionNotAwaited.On() {
 		return false
+	}
+	if !b.open || b.granting {
+		return b.granting
 	}
 	wait := electionStepWrites * n.quorumWriteTicks()
 	if vote := member.ID(n.hard.GetVote()); n.priorityOf(vote) > n.cfg.Priority && vote != n.preference.lostLeader {
@@ -78,8 +82,12 @@ func (n *Node) awaitsElection() bool {
 
 // deferTo ends this member's pre-vote if it has crossed that of a better candidate: one with a longer log, or else a
 // higher priority or a lower id. On slow links and disks both would succeed, and the two would split the votes every time.
+// For the same reason, no pre-vote of its own begins before this one is answered.
 func (n *Node) deferTo(m *pb.Message) {
 	b, s := &n.ballot, n.raw.BasicStatus()
+	if n.lead == 0 && m.GetTerm() > max(b.supportedIn, s.GetTerm()) && !n.behind(m) {
+		b.granting = true
+	}
 	if s.RaftState != raft.StatePreCandidate || m.GetTerm() != s.GetTerm()+1 || b.deferredIn == m.GetTerm() {
 		return
 	}

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/raftlog"
@@ -71,7 +72,8 @@ func (n *Node) addCommitted(m *pb.Message) {
 }
 
 // learnCommitted takes a refusal's word for what is committed. Raft has no call for that: it gets it as a heartbeat,
-// and forgets at once whose.
+// and forgets at once whose. That ends a campaign, so a candidate that has won its pre-vote goes on instead: the others
+// may have voted for it, and would wait for an election timeout. If it loses, it learns from its next pre-vote.
 func (n *Node) learnCommitted(m *pb.Message) {
 	index := m.GetCommit()
 	if !m.GetReject() || n.lead != 0 || index <= n.hard.GetCommit() {
@@ -88,7 +90,7 @@ func (n *Node) learnCommitted(m *pb.Message) {
 		return // another entry: this one was not committed
 	}
 	status := n.raw.BasicStatus()
-	if index <= status.GetCommit() || status.Lead != 0 {
+	if index <= status.GetCommit() || status.Lead != 0 || status.RaftState == raft.StateCandidate {
 		return
 	}
 	n.log.Info("another member reports a higher commit index for this server's log", "from", m.GetFrom(), "committed", index)

@@ -404,6 +404,7 @@ func (n *Node) TellMembers() {
 
 // Flush drains raft: it emits every effect that the events since the last Flush have.
 func (n *Node) Flush() {
+	n.ballot.granting = false
 	if n.commitRaised { // a leader may be waiting to hear that a membership change is on this disk as committed
 		n.commitRaised = false
 		n.rememberCommitted()

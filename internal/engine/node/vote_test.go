@@ -1,6 +1,7 @@
 package node
 
 import (
+	"slices"
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -68,6 +69,59 @@ func TestCandidateAsksWhenItsOwnVoteIsDurable(t *testing.T) {
 	m.pending = nil
 	if asked := c.rafts(pb.MsgVote); len(asked) != 2 {
 		t.Errorf("%d members are asked for a vote when it is durable, want 2", len(asked))
+	}
+}
+
+// A voter with a longer log refuses the candidate, and names a commit index that the candidate has not heard of.
+func TestLateRefusalDoesNotEndAnElection(t *testing.T) {
+	for _, refusal := range []pb.MessageType{pb.MsgPreVoteResp, pb.MsgVoteResp} {
+		c := newCluster(t, 3)
+		c.tick(10)
+		l := c.leader()
+		followers := slices.DeleteFunc(slices.Clone(c.members), func(m *replica) bool { return m == l })
+		m, supporter := followers[0], followers[1]
+		l.submit("x")
+		l.work()
+		c.pass()
+		m.work()
+		m.node.forgetLeader(0)
+		m.node.campaign()
+		m.work()
+		last, term := m.node.lastEntry(), m.node.term+1
+		if m.node.hard.GetCommit() >= last.index {
+			t.Fatal("the candidate knows that its last entry is committed")
+		}
+		answer := func(from *replica, r *pb.Message) {
+			r.From, r.To, r.Term = &from.node.own, &m.node.own, &term
+			m.node.Deliver(&peer.Message{Kind: peer.KindRaft, From: from.id, To: m.id, Raft: r})
+			m.work()
+			m.work()
+		}
+		answer(supporter, &pb.Message{Type: pb.MsgPreVoteResp.Enum()})
+		answer(l, &pb.Message{Type: &refusal, Reject: new(true), Commit: &last.index, LogTerm: &last.term})
+		answer(supporter, &pb.Message{Type: pb.MsgVoteResp.Enum()})
+		if m.node.lead != m.id {
+			t.Errorf("after a refusal in a %v, the candidate does not lead with a majority of the votes", refusal)
+		}
+	}
+}
+
+// Both pre-votes would succeed, and the two candidates would split the votes.
+func TestNoCampaignBetweenAPreVoteAndItsGrant(t *testing.T) {
+	c := newCluster(t, 3)
+	first, second := c.members[0], c.members[1]
+	first.node.campaign()
+	first.node.Flush()
+	for _, v := range c.rafts(pb.MsgPreVote) {
+		if v.GetTo() == second.node.own {
+			second.node.Deliver(&peer.Message{Kind: peer.KindRaft, From: first.id, To: second.id, Raft: v})
+		}
+	}
+	second.node.eager = eager{armed: true}
+	second.node.Tick()
+	second.node.Flush()
+	if own := c.rafts(pb.MsgPreVote); len(own) != 0 {
+		t.Errorf("it campaigns against the candidate that it supports: %v", own)
 	}
 }
 
