@@ -1,6 +1,7 @@
 package node
 
 import (
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -207,9 +208,13 @@ func TestPreferredServerLeadsOnlyIfAllVotersReachIt(t *testing.T) {
 		c.drop = func(m *peer.Message) bool {
 			return m.From == f[direction].id && m.To.Server() == f[1-direction].id.Server()
 		}
-		f[0].node.cfg.Priority = 1
+		var log strings.Builder
+		leader.node.log, f[0].node.cfg.Priority = slog.New(slog.NewTextHandler(&log, nil)), 1
 		if c.run(60 * secondTicks); c.leader() != leader {
 			t.Errorf("direction %d: leadership has moved", direction)
+		}
+		if strings.Count(log.String(), "does not get leadership") != 1 {
+			t.Errorf("direction %d: the leader does not say why, once:\n%s", direction, &log)
 		}
 		c.kill(f[1])
 		if c.run(20 * secondTicks); c.leader() != f[0] {

@@ -97,6 +97,10 @@ const (
 	// blockedNoticeTimeouts is for how many election timeouts a notice about that counts.
 	blockedNoticeTimeouts = 2
 
+	// withheldLogTimeouts is how many election timeouts pass before the leader repeats why a preferred voter does not
+	// lead.
+	withheldLogTimeouts = 600
+
 	// MaxPriority bounds Config.Priority in both directions.
 	MaxPriority = 1000
 	// probationTimeouts is for how many election timeouts a voter must be fit before it gets leadership for its priority. That

@@ -24,6 +24,7 @@ type preference struct {
 	fitSince map[member.ID]uint64 // tick since which a voter with a higher priority has been fit; looked up only
 	older    commitSample         // a fit voter has reached this commit index
 	newer    commitSample         // the next older
+	toldTick uint64               // when it last logged why a preferred voter does not lead; 0: never
 
 	// Of the transfers that this member has begun, in any term.
 	givenTick uint64 // of the last; 0: none
@@ -184,7 +185,8 @@ func (n *Node) tickPreference() {
 		if p.fitSince[id] == 0 {
 			p.fitSince[id] = n.ticks
 		}
-		if slices.ContainsFunc(n.reports.from[id].unreached, served) {
+		if i := slices.IndexFunc(n.reports.from[id].unreached, served); i >= 0 {
+			n.explainWithheld(id, n.reports.from[id].unreached[i])
 			continue // it would cut that voter off; its probation goes on, since the voter may have just returned
 		}
 		highestFit = max(highestFit, priority)
@@ -205,6 +207,18 @@ func (n *Node) tickPreference() {
 		}
 		p.givenTick, p.fitSince = n.ticks, nil
 	}
+}
+
+// explainWithheld logs now and then that only a broken link keeps a preferred voter from leading.
+func (n *Node) explainWithheld(preferred, unreached member.ID) {
+	p := &n.preference
+	if n.ticks-p.fitSince[preferred] < 2*n.probationTicks() ||
+		(p.toldTick != 0 && n.ticks-p.toldTick < withheldLogTimeouts*uint64(n.cfg.ElectionTicks)) {
+		return
+	}
+	p.toldTick = n.ticks
+	n.log.Warn("a server with a higher priority does not get leadership, because it cannot reach another voter; "+
+		blockedRemedy, "preferred", preferred.Number(), "unreachable", unreached.Number())
 }
 
 // keepUpTicks is how long a fit voter may take to acknowledge what is committed. Distance alone makes none unfit.
