@@ -213,7 +213,7 @@ func (l *lists) apply() {
 	for _, id := range plan.IDs() {
 		target = append(target, peer.Member{ServerID: id, PeerAddr: plan[id].Addr, Observer: plan[id].Role == membership.Observer})
 	}
-	switch err := l.r.node.Reconfigure(target); {
+	switch err := l.r.proposeMembers(target); {
 	case err == nil:
 		l.obstacle = ""
 		l.r.log.Info("a majority of the voters has an edited server list; changing the members to match", "members", describe(target))

@@ -1,12 +1,15 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"path/filepath"
 	"slices"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
 	"gopherwood/internal/poll"
@@ -139,6 +142,31 @@ func TestObserverFollows(t *testing.T) {
 	if s := o.r.Status(); s.Role != "learner" || !slices.ContainsFunc(s.Members, func(m MemberStatus) bool { return m.ServerID == 4 && m.Observer }) {
 		t.Errorf("role %s, members %+v", s.Role, s.Members)
 	}
+}
+
+func TestObserverBehindAFirewallVotesOnlyOnceItIsReachable(t *testing.T) {
+	var open atomic.Bool
+	peers := map[uint16]string{1: freeAddr(t), 2: freeAddr(t)}
+	voter := &server{t: t, id: 1, dir: t.TempDir(), peers: peers, observers: []uint16{2}}
+	observer := &server{t: t, id: 2, dir: t.TempDir(), peers: peers, observers: []uint16{2}}
+	voter.dial = func(ctx context.Context, addr string) (net.Conn, error) {
+		if !open.Load() {
+			return nil, syscall.ECONNREFUSED
+		}
+		return new(net.Dialer).DialContext(ctx, "tcp", addr)
+	}
+	voter.start()
+	observer.start()
+	observer.add(7)
+	refusal := make(chan error, 1)
+	voter.r.BeginReconfigure(voting(1, 2), func(err error) { refusal <- err })
+	err := <-refusal
+	if _, absent := errors.AsType[*NotSyncedError](err); !absent || !errors.Is(err, unreachableError(2)) {
+		t.Fatalf("the promotion ends with %v", err)
+	}
+	open.Store(true)
+	poll.NoError(t, "it is promoted", func() error { return voter.r.Reconfigure(within(t), voting(1, 2)) })
+	observer.waitRole("follower")
 }
 
 // An observer that is removed goes on as a guest, whatever its own configuration says.

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"gopherwood/internal/engine/membership"
+	"gopherwood/internal/engine/peer"
+	"gopherwood/internal/member"
 )
 
 // Reconfigure makes target the ensemble, all of it, and waits until the change is complete: a server that is a member
@@ -117,12 +119,34 @@ func (r *Replica) BeginReconfigure(target []Member, done func(error)) {
 // reconfigure is node's on the loop goroutine. Once somebody has said who the members are, a restored server no longer
 // does so by itself (reform).
 func (r *Replica) reconfigure(target []Member) error {
-	err := r.node.Reconfigure(peerMembers(target))
+	err := r.proposeMembers(peerMembers(target))
 	if err == nil {
 		r.shapedIn = r.node.Leadership().Term
 	}
 	return r.explained(err)
 }
+
+// proposeMembers is node.Reconfigure, but makes no voter of a server that the leader cannot connect to.
+func (r *Replica) proposeMembers(target []peer.Member) error {
+	for _, m := range target {
+		votes := func(o peer.Member) bool { return o.ServerID == m.ServerID && !o.Learner }
+		promoted := !m.Observer && r.node.Leadership().Mine && !slices.ContainsFunc(r.node.State().Members(), votes)
+		if promoted && r.transport != nil && r.transport.ConnectsOnlyOutwards(m.ServerID) {
+			return unreachableError(m.ServerID)
+		}
+	}
+	return r.node.Reconfigure(target)
+}
+
+// unreachableError is the NotSyncedError of a server that can only connect outwards.
+type unreachableError uint16
+
+func (e unreachableError) Error() string {
+	return fmt.Sprintf("replica: server %d cannot vote, because the leader cannot connect to its peer port; "+
+		"open that port, or keep it as an observer", member.Number(uint16(e)))
+}
+
+func (e unreachableError) Unwrap() error { return &NotSyncedError{Servers: []uint16{uint16(e)}} }
 
 // ensemble is every server that is not a guest, once: as a voter if one of its incarnations is. Loop goroutine.
 func (r *Replica) ensemble() []Member {

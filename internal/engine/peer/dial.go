@@ -114,6 +114,11 @@ func (p *outbound) openSide(
 		return nil, nil, err
 	}
 	tune(tcp, stalled+slowHandshakes*time.Since(began))
+	return p.secureSide(ctx, tcp, r)
+}
+
+// secureSide is the rest of openSide, once tcp is connected.
+func (p *outbound) secureSide(ctx context.Context, tcp net.Conn, r route) (_ net.Conn, release func(), _ error) {
 	stop := context.AfterFunc(ctx, func() { tcp.Close() })
 	release = func() {
 		stop()

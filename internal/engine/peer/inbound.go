@@ -213,6 +213,9 @@ func (t *Transport) serveMessages(in *inbound) error {
 		return refused
 	}
 	defer t.leave(in)
+	if p := (*t.peers.Load())[h.from]; p != nil && !in.reverse {
+		p.dropUnusedReverse() // before the answer, after which the peer offers a new one
+	}
 	_, err := conn.Write(t.answer(h, nil))
 	if err == nil {
 		err = conn.SetDeadline(time.Time{})

@@ -45,7 +45,10 @@ type outbound struct {
 	instance   uint64           // at its other end
 	answers    map[route]uint64 // see noteAnswer
 	reversed   bool             // the latest main connection was a reverse one
-	wasDialled bool             // some main connection was not
+	direct     bool             // the peer has answered at its address since that connection was made
+	unused     context.Context  // ends with dropUnusedReverse
+	dropUnused context.CancelFunc
+	wasDialled bool // some main connection was not
 
 	// Owned by run.
 	reads    uint16                // the version of the hello that the peer reads; 0: not known
@@ -63,6 +66,7 @@ func newOutbound(t *Transport, server uint16, addr string) *outbound {
 	p.main.init(t, server)
 	p.urgent.init(t, server)
 	p.ctx, p.cancel = context.WithCancel(t.ctx)
+	p.unused, p.dropUnused = context.WithCancel(p.ctx)
 	return p
 }
 
@@ -229,6 +233,7 @@ func (p *outbound) shake(conn net.Conn, r route) (_ net.Conn, err error) {
 	}
 	p.main.attach(conn, p.reads)
 	p.reversed, p.wasDialled = isReverse(tcp), p.wasDialled || !isReverse(tcp)
+	p.direct = !p.reversed
 	p.greeted, p.found, p.lastIP = own, r, remoteIP(tcp)
 	p.version, p.instance, p.handshake = p.reads, instance, time.Since(began)
 	if r.addr == p.addr {
@@ -282,12 +287,17 @@ func (p *outbound) greet(conn net.Conn, r route, own identity) (instance uint64,
 
 // serve writes what is queued until the main connection ends, and returns why it did.
 func (p *outbound) serve(conn net.Conn, r route) error {
+	ctx, cancel := context.WithCancel(p.ctx)
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	defer cancel()
 	if p.reads != greetingVersion {
-		ctx, cancel := context.WithCancel(p.ctx)
-		var urgent sync.WaitGroup
-		urgent.Go(func() { p.keepUrgent(ctx, r) })
-		defer urgent.Wait()
-		defer cancel()
+		beside.Go(func() { p.keepUrgent(ctx, r) })
+	}
+	if p.reversed { // only this goroutine writes it
+		beside.Go(func() { p.awaitDirect(ctx) })
+	} else {
+		p.dropUnusedReverse()
 	}
 	return p.main.serve(conn, p.answersAnew)
 }

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"log/slog"
@@ -22,7 +23,32 @@ import (
 type reverseConn struct {
 	net.Conn
 	closed   func()
-	instance uint64 // of the observer
+	instance uint64      // of the observer
+	used     func() bool // called once bytes have arrived
+}
+
+func (c *reverseConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
+	if n > 0 {
+		c.used()
+	}
+	return n, err
+}
+
+// dropUnusedReverse closes the reverse connections with the peer on which nothing has arrived yet. Both ends call it
+// when the observer has replaced its main connection: a NAT that forgot that one has forgotten these too.
+func (p *outbound) dropUnusedReverse() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.dropUnused()
+	p.unused, p.dropUnused = context.WithCancel(p.ctx)
+}
+
+// closeIfUnused closes conn at the next dropUnusedReverse, unless used was called by then.
+func (p *outbound) closeIfUnused(conn net.Conn) (dropped <-chan struct{}, used func() bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.unused.Done(), sync.OnceValue(context.AfterFunc(p.unused, func() { conn.Close() }))
 }
 
 func (c *reverseConn) Close() error {
@@ -78,10 +104,12 @@ func (p *outbound) openReverse() error {
 		return err
 	}
 	first := make([]byte, 1)
+	_, used := p.closeIfUnused(conn)
+	defer used()
 	if err = greet(conn, p.hello(instanceVersion, purposeReverse, r, *t.own.Load()), t.cfg.HandshakeTimeout); err == nil {
 		_ = conn.SetReadDeadline(time.Now().Add(reverseLifetime + stalledTimeout)) // or else the read fails too
 		if _, err = io.ReadFull(conn, first); err == nil {
-			t.accept(&reverseConn{sock.Unread(conn, first), release, t.cfg.Instance.ID})
+			t.accept(&reverseConn{sock.Unread(conn, first), release, t.cfg.Instance.ID, used})
 			return nil
 		}
 	}
@@ -104,14 +132,16 @@ func (t *Transport) serveReverse(conn net.Conn, h hello) error {
 		return err
 	}
 	closed := make(chan struct{})
+	dropped, used := p.closeIfUnused(conn)
+	defer used()
 	if !p.connected() {
 		p.showedUp()
 	}
 	select {
-	case p.reverse <- &reverseConn{conn, sync.OnceFunc(func() { close(closed) }), h.instance.ID}:
+	case p.reverse <- &reverseConn{conn, sync.OnceFunc(func() { close(closed) }), h.instance.ID, used}:
 		<-closed
 	case <-time.After(reverseLifetime):
-	case <-p.ctx.Done():
+	case <-dropped: // also when p is stopped
 	}
 	return nil
 }
@@ -139,4 +169,45 @@ func (t *Transport) doubtReverse(p *outbound, h hello, ip netip.Addr) string {
 			"start it with an empty data directory"
 	}
 	return ""
+}
+
+// ConnectsOnlyOutwards reports whether a server is connected, but does not answer at its address. It must not become a
+// voter, whose reverse connections are refused.
+func (t *Transport) ConnectsOnlyOutwards(server uint16) bool {
+	p := (*t.peers.Load())[server]
+	if p == nil {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.connected() && !p.direct
+}
+
+// awaitDirect runs beside a reverse main connection, until the peer answers at its address. The cause may have been
+// temporary, such as a name that did not resolve yet.
+func (p *outbound) awaitDirect(ctx context.Context) {
+	for !p.answersDirectly(ctx) {
+		if !sleep(ctx, reverseAfter) {
+			return
+		}
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.direct = true
+}
+
+func (p *outbound) answersDirectly(ctx context.Context) bool {
+	r := route{addr: p.whereabouts().addr}
+	dialling, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	tcp, _, err := p.t.dialFirst(dialling, []route{r})
+	if err != nil {
+		return false
+	}
+	conn, release, err := p.secureSide(ctx, tcp, r)
+	if err != nil {
+		return false
+	}
+	defer release()
+	return greet(conn, versionQuery(p.t.cfg.ServerID, p.server), p.t.cfg.HandshakeTimeout) == nil
 }

@@ -3,6 +3,7 @@ package peer
 import (
 	"bytes"
 	"context"
+	"errors"
 	"net"
 	"syscall"
 	"testing"
@@ -51,6 +52,27 @@ func TestObserverThatCanOnlyConnectOutwards(t *testing.T) {
 				t.Errorf("%d bytes, %v", len(got.file), got.err)
 			}
 		})
+	}
+}
+
+// The unused reverse connection that the NAT has forgotten would hold both ends up until it expires.
+func TestObserverReturnsAfterItsNATForgetsItsConnections(t *testing.T) {
+	t.Parallel()
+	var nat sidecar
+	voter := start(t, 1, options(observerIs(2), dialsAreDropped))
+	observer := start(t, 2, options(observerIs(2), func(c *Config, _ *recorder) { c.Dial = nat.dial }))
+	link(t, voter, observer)
+	guarded.Until(t, "the urgent connection", (*voter.peers.Load())[2].urgent.connected)
+	if !voter.ConnectsOnlyOutwards(2) || observer.ConnectsOnlyOutwards(1) {
+		t.Error("the wrong server counts as unreachable")
+	}
+	unused := <-(*voter.peers.Load())[2].reverse
+	defer unused.Close()
+	nat.forget()
+	wantDelivery(t, observer, voter, &Message{Kind: KindProbe})
+	wantDelivery(t, voter, observer, &Message{Kind: KindProbe})
+	if _, err := unused.Write([]byte{0}); !errors.Is(err, net.ErrClosed) {
+		t.Errorf("a write to the forgotten connection: %v", err)
 	}
 }
 

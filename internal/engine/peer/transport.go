@@ -160,8 +160,8 @@ var ErrClosed = errors.New("peer: transport is closed")
 //
 // Goroutines: one accepts; each accepted connection has one that reads, and one that writes receipts; each peer has one
 // that dials and writes, while it is connected one that reads receipts and one that misses them, and all three again
-// for its urgent connection; an observer has one per peer for reverse connections; each SendSnapshot has one that waits
-// for the verdict. Close waits for all of them.
+// for its urgent connection; an observer has one per peer for reverse connections, and their other end one that keeps
+// dialling; each SendSnapshot has one that waits for the verdict. Close waits for all of them.
 type Transport struct {
 	// Constant after New.
 	cfg       Config
