@@ -34,6 +34,9 @@ func SettingsOf(o *Operator) Settings {
 		s[key] = fmt.Sprint(value)
 	}
 	s["linearizable-reads"] = fmt.Sprint(c.LinearizableReads)
+	if s["memoryLimitError"] = "QUOTAEXCEEDED"; c.MemorySystemError {
+		s["memoryLimitError"] = "SYSTEMERROR"
+	}
 	s[ServersKey] = o.srv.Account().Members.Config(0)
 	return s
 }

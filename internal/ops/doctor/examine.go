@@ -163,10 +163,12 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	}
 }
 
+const linkRemedy = "check its log, and the network, MTU, firewalls and proxies between the two"
+
 // ensemble looks at the members through the eyes of one of them.
 func (r *Report) ensemble(s *admin.Status, all []Member) {
 	voters, there := 0, 0
-	var away []uint16
+	var away, stopped []uint16
 	for _, m := range s.Members {
 		connected := connected(s, m) || isCurrentObserver(s, m)
 		if m.Kind == "voter" {
@@ -174,13 +176,15 @@ func (r *Report) ensemble(s *admin.Status, all []Member) {
 			if connected {
 				there++
 			} else if !rejoining(s, m) || s.Leader == 0 {
-				away = append(away, m.Server)
+				if away = append(away, m.Server); !hasAnswered(all, s.Ensemble, m) {
+					stopped = append(stopped, m.Server)
+				}
 			}
 		}
 		known := s.Leads || m.Match != 0 // how far the member is
 		switch lag := max(s.Last, s.Commit, m.Match) - m.Match; {
 		case !connected && m.Kind != "guest" && hasAnswered(all, s.Ensemble, m):
-			r.Add("error", m.Server, "it is running: check its log, and the network, firewalls and proxies between the two",
+			r.Add("error", m.Server, "it is running: "+linkRemedy,
 				"server %d has no connection to this %s", member.Number(s.Server), m.Kind)
 		case !connected && m.Kind != "guest" && s.Leader == 0: // no command works
 			r.Add("error", m.Server, "start it with its data directory; with an empty one it has no vote", "server %d has no connection to this %s", member.Number(s.Server), m.Kind)
@@ -192,11 +196,15 @@ func (r *Report) ensemble(s *admin.Status, all []Member) {
 			r.Add("warning", m.Server, "wait, or check its disk and network load", "it is %d entries behind the leader", lag)
 		}
 	}
+	do := "start " + list(stopped)
+	if len(stopped) == 0 {
+		do = "repair the links to " + list(away)
+	}
 	switch {
 	case voters > 0 && there <= voters/2 && !s.QuorumConnected:
-		r.Add("error", 0, r.orRecover("start "+list(away)+": writes are unavailable"), "%d of %d voters are connected: no quorum", there, voters)
+		r.Add("error", 0, r.orRecover(do+": writes are unavailable"), "%d of %d voters are connected: no quorum", there, voters)
 	case voters > 1 && there == voters/2+1 && len(away) > 0:
-		r.Add("warning", 0, fmt.Sprintf("start %s soon", list(away)), "%d of %d voters are connected: the loss of one more stops all writes", there, voters)
+		r.Add("warning", 0, do+" soon", "%d of %d voters are connected: the loss of one more stops all writes", there, voters)
 	}
 	if voters > 1 && voters%2 == 0 {
 		r.Add("warning", 0, "add or remove a voter", "%d voters tolerate no more failures than %d would", voters, voters-1)
