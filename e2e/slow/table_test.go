@@ -15,18 +15,20 @@ type row struct {
 	required required
 }
 
-// excused returns the clients whose disconnect was required and happened, and did not happen with ZooKeeper.
+// excused returns the required disconnects that happened, apart from as many as the same client had with ZooKeeper.
 func (r row) excused() []string {
 	times := 1
 	if r.cell.fault == outage {
 		times = int(r.cell.window / outageEvery)
 	}
 	var all []string
-	used := map[string]int{}
+	used, theirs := map[string]int{}, map[string]int{}
+	for _, client := range r.zk.Disconnected {
+		theirs[client]++
+	}
 	for _, client := range r.ours.Disconnected {
 		used[client]++
-		if used[client] <= times && slices.Contains(r.required.clients, client) &&
-			!slices.Contains(r.zk.Disconnected, client) {
+		if used[client] <= times && used[client] > theirs[client] && slices.Contains(r.required.clients, client) {
 			all = append(all, client)
 		}
 	}
@@ -138,6 +140,10 @@ func TestVerdict(t *testing.T) {
 		}},
 		{"ok, with required disconnects", func(r *row) {
 			r.cell, r.ours.Disconnected = cell{fault: outage, window: steadyWindow}, slices.Repeat([]string{"idle"}, 4)
+		}},
+		{"ok, with required disconnects", func(r *row) {
+			r.cell, r.ours.Disconnected = cell{fault: outage, window: steadyWindow}, slices.Repeat([]string{"idle"}, 4)
+			r.zk.Disconnected = []string{"idle"}
 		}},
 		{"**worse: expired**", func(r *row) { r.ours.Expired = []string{"idle"} }},
 		{"**worse: new sessions, exits**", func(r *row) { r.ours.NewSessions, r.ours.Exits = 2, 1 }},
