@@ -173,6 +173,75 @@ func TestOutdatedValuesDoNotDelayReadsOfOtherZnodes(t *testing.T) {
 	})
 }
 
+// The old values of slow readers use up the budget. Those readers wait, and others read the same znode at once.
+func TestSlowReadersDelayOnlyThemselves(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		e, s, _ := underSmallLimit(t)
+		prompt, slow, value := e.piped(0), e.piped(0), largeValue(1)
+		hot := &wire.GetDataRequest{Path: "/hot"}
+		prompt.create("/hot", value, 0)
+		prompt.get("/hot", false)
+		slow.send(zk.OpGetData, hot)
+		time.Sleep(2 * slowReading)
+		slow.expectData(value)
+		stall := func() {
+			e.piped(0).send(zk.OpGetData, hot)
+			synctest.Wait()
+			prompt.must(zk.OpSetData, setReq("/hot", value))
+		}
+		for !s.replies.isFull() {
+			stall()
+		}
+		slow.send(zk.OpGetData, hot)
+		if synctest.Wait(); s.replies.waiting.Load() != 1 {
+			t.Error("a client that is known to be slow does not wait")
+		}
+		began := time.Now()
+		e.piped(0).get("/hot", false)
+		for range 20 { // more than can be lent
+			stall()
+		}
+		for range 20 {
+			prompt.get("/hot", false)
+		}
+		if waited := time.Since(began); waited >= slowReading {
+			t.Errorf("other clients have waited for %v", waited)
+		}
+		if total, budget := s.replies.total.Load(), s.replies.budget(); total > budget+budget/lendingShare {
+			t.Errorf("replies take %d bytes of %d", total, budget)
+		}
+	})
+}
+
+// Unfinished requests hold all buffers. More of them wait, and one that arrives at once passes.
+func TestSlowSendersDelayOnlyThemselves(t *testing.T) {
+	testenv.LinuxOnly(t, "sock.Queued")
+	withAndWithoutTLS(t, func(t *testing.T, e *ensemble, s *Server) {
+		prompt, line := e.client(0), &s.memory.requests
+		prompt.create("/a", "", 0)
+		request, begun := request1(1, zk.OpSetData, setReq("/a", largeValue(1))), readBufferBytes+1
+		var slow []*rawClient
+		for len(line.front) == 0 {
+			slow = append(slow, e.client(0))
+			slow[len(slow)-1].write(request[:begun])
+			poll.Until(t, "the request has a buffer, or waits", func() bool {
+				return s.inTotal.Load() >= int64(len(slow)*len(request)) || len(line.front) > 0
+			})
+		}
+		prompt.must(zk.OpSetData, setReq("/a", largeValue(2)[:2*readBufferBytes-100]))
+		if len(line.front) == 0 {
+			t.Error("the line has moved")
+		}
+		for _, c := range slow {
+			c.write(request[begun:])
+			if h, _ := c.reply(); h.Err != zk.OK {
+				t.Errorf("a slow sender got %v", h.Err)
+			}
+		}
+		poll.Until(t, "the loan is returned", func() bool { return line.lent.Load() == 0 })
+	})
+}
+
 // A cached listing needs no turn at the gate, but each client has its own ACL check and watch.
 func TestSharedListing(t *testing.T) {
 	plain := (&wire.GetChildren2Request{Path: "/wide", Watch: true}).Append(nil)

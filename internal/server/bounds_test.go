@@ -185,7 +185,7 @@ func TestLengthAllocatesNothing(t *testing.T) {
 	in.acquire(s)
 	in.end = copy(in.buf, "\x00\x0f\xff\xff")
 	grow := func(want int) {
-		if err := in.makeRoom(s, want); err != nil {
+		if err := in.makeRoom(&conn{srv: s}, want); err != nil {
 			t.Fatal(err)
 		}
 	}

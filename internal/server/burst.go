@@ -235,7 +235,7 @@ func (r *run) push(q *request, size int) error {
 func (r *run) write(h *wire.RequestHeader, body []byte) error {
 	c := r.c
 	if !c.srv.memory.reserve(r, len(body)) {
-		return errTooMuchInput
+		return errEnded
 	}
 	defer c.srv.memory.unreserve(&r.writing) // unless it was proposed
 	if r.enc == nil {

@@ -54,6 +54,8 @@ type conn struct {
 	sasl                *sasl.Exchange // nil before the client's first token
 	admitted            bool           // it has proved what Security.Enforce asks for
 
+	pace readingPace // owned by the reader
+
 	sender sender // owned by the writer (out.go)
 
 	// set in the handshake, constant after it

@@ -59,18 +59,18 @@ func (f forecast) read(op zk.OpCode, body []byte) (size int) {
 	return f.member(op, path)
 }
 
-// fitsShare reports whether a read is of one value or listing, which fits the connection's own share of the memory.
-func (f forecast) fitsShare(op zk.OpCode, body []byte) bool {
-	d, size := wire.NewDecoder(body), 0
+// single estimates a read of one value or listing, however large. ok is false for any other read.
+func (f forecast) single(op zk.OpCode, body []byte) (size int, ok bool) {
+	d := wire.NewDecoder(body)
 	switch op {
 	case zk.OpGetData:
 		size = f.member(op, d.String())
 	case zk.OpGetChildren, zk.OpGetChildren2, zk.OpFilteredList:
 		size, _ = estimateListing(f.tree, d.String(), f.c.auth)
 	default:
-		return false
+		return 0, false
 	}
-	return !f.c.srv.replies.exceedsShare(f.c.backlogLocked() + size)
+	return size, true
 }
 
 func (f forecast) multiRead(d *wire.Decoder) (size int) {

@@ -97,7 +97,8 @@ func (s *Server) inspect(c *conn, age, away time.Duration, heard, slept bool) {
 	case c.state == stateOpen && c.movedNs.Load() != 0 && age-time.Duration(c.movedNs.Load()) > ms(c.timeoutMs):
 		c.killLocked(reasonQuiet) // nobody misses it
 	case c.state == stateOpen && !slept && s.contact.isLost(age, c.acceptNs, s.patience(c.timeoutMs), ms(c.timeoutMs)-2*s.reportEvery()):
-		c.killLocked("this server has had no contact with the ensemble for a third of the session timeout, or lags by all of it; the client can still fail over to another server")
+		c.killLocked("this server has had no contact with the ensemble for at least a third of the session timeout, " +
+			"or lags by all of it; the client can still fail over to another server")
 	case !slept && c.lease.isStarvedLocked(age, s.patience(c.timeoutMs)):
 		c.killLocked(reasonNoProof)
 	}

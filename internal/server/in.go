@@ -20,7 +20,8 @@ type inbox struct {
 	buf      []byte      // nil while the connection is idle
 	pooled   *readBuffer // where buf comes from; nil if it was made for a long frame
 	pos, end int
-	limited  bool // limitReceiveBuffer was called
+	lent     int64 // of buf, from Memory.requests
+	limited  bool  // limitReceiveBuffer was called
 }
 
 func (in *inbox) bytes() []byte { return in.buf[in.pos:in.end] }
@@ -30,7 +31,8 @@ var errTooMuchInput = errors.New("server: too many large requests are being rece
 
 // makeRoom moves what is left to the front. If the buffer is full of one unfinished frame of want bytes, it grows, by
 // no more than it holds: a length alone allocates nothing.
-func (in *inbox) makeRoom(s *Server, want int) error {
+func (in *inbox) makeRoom(c *conn, want int) error {
+	s := c.srv
 	in.end = copy(in.buf, in.buf[in.pos:in.end])
 	in.pos = 0
 	room := s.memory.buffers.Load()
@@ -41,20 +43,25 @@ func (in *inbox) makeRoom(s *Server, want int) error {
 	if in.buf == nil || in.end < len(in.buf) {
 		return nil
 	}
-	n := min(max(want, len(in.buf)+1), 2*len(in.buf))
+	n, lent := min(max(want, len(in.buf)+1), 2*len(in.buf)), int64(0)
 	if scarce { // all at once, or connections would wait for each other with half a request each
-		if n = max(n, want); in.pooled != nil && !s.memory.requests.await(int64(n)) {
-			return errTooMuchInput
+		switch n = max(n, want); {
+		case in.pooled == nil:
+		case s.memory.requests.borrow(c, int64(n)):
+			lent = int64(n)
+		case !s.memory.requests.await(c, int64(n)):
+			return errEnded
 		}
 	}
 	if s.inTotal.Add(int64(n)) > s.cfg.MaxInTotal {
 		s.inTotal.Add(-int64(n))
+		s.memory.requests.lent.Add(-lent)
 		return errTooMuchInput
 	}
 	longer := make([]byte, n)
 	copy(longer, in.buf)
 	in.release(s)
-	in.buf = longer
+	in.buf, in.lent = longer, lent
 	return nil
 }
 
@@ -83,13 +90,16 @@ func (in *inbox) release(s *Server) {
 	} else {
 		s.inTotal.Add(-int64(len(in.buf)))
 	}
-	in.buf, in.pooled = nil, nil
+	if in.lent != 0 {
+		s.memory.requests.lent.Add(-in.lent)
+	}
+	in.buf, in.pooled, in.lent = nil, nil, 0
 }
 
 // fill reads what has come, waiting for at least a byte. want is the size of the frame that is there in part, or 0.
 func (c *conn) fill(want int) error {
 	in := &c.in
-	err := in.makeRoom(c.srv, want)
+	err := in.makeRoom(c, want)
 	if err != nil {
 		return err
 	}

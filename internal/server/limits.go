@@ -180,6 +180,9 @@ const (
 
 	// replyBuffers is the budget for output under a memory limit, as a multiple of Memory.buffers.
 	replyBuffers = 2
+	// Beyond the budget, a lendingShare-th of it is lent to clients that took their latest backlog within slowReading.
+	lendingShare = 4
+	slowReading  = time.Second
 	// overrunFactor is the multiple of the budget from which on clients that fall behind their events are closed.
 	overrunFactor = 2
 	// scarceWriteTimeout replaces the write timeout for a client whose unread replies hold memory that the
@@ -314,10 +317,11 @@ const (
 	// viewPatience is how long the server waits for a snapshot that it has abandoned to end.
 	viewPatience = time.Minute
 
-	// bufferPatience is how long long requests wait while none gets a buffer, and bufferRetry how often the first
-	// looks.
-	bufferPatience = 5 * time.Second
-	bufferRetry    = time.Millisecond
+	// bufferRetry is how often the first of the long requests that wait for a buffer looks.
+	bufferRetry = time.Millisecond
+	// A request passes those if promptBytes more of it arrive within promptSending.
+	promptBytes   = 32 << 10
+	promptSending = 100 * time.Millisecond
 
 	// Long replies get a memoryBufferShare-th of the heap that the data leaves, and at least minMemoryBuffers.
 	memoryBufferShare = 6

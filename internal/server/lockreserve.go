@@ -59,16 +59,18 @@ func accountsOf(c *conn, pool reservePool) [3]reserveAccount {
 }
 
 // admit decides on a write of c at the limit. It returns the operation to refuse or -1, and what the write has taken,
-// if anything. The caller holds the tree's lock.
-func (l *lockReserve) admit(t *tree.Tree, c *conn, ops []tree.Op, v *memoryVerdict) (failed int, _ *reserveGrant) {
+// if anything. usedUp says that the refused operation could have used the reserve. The caller holds the tree's lock.
+func (l *lockReserve) admit(
+	t *tree.Tree, c *conn, ops []tree.Op, v *memoryVerdict,
+) (failed int, _ *reserveGrant, usedUp bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	g := growthOf(t, ops, l.pending > 0)
 	if v.short != 0 && g.large > g.freed/2 { // a snapshot in progress keeps the old values
-		return g.steps[0].op, nil
+		return g.steps[0].op, nil, false
 	}
 	if g.net <= 0 {
-		return -1, nil
+		return -1, nil, false
 	}
 	grant, failed := new(reserveGrant), -1
 	for _, step := range g.steps {
@@ -81,17 +83,17 @@ func (l *lockReserve) admit(t *tree.Tree, c *conn, ops []tree.Op, v *memoryVerdi
 			l.bookLocked(&charge, +1)
 			grant.charges, g.net = append(grant.charges, charge), g.net-step.bytes
 		} else if failed < 0 && step.bytes > 0 {
-			failed = step.op
+			failed, usedUp = step.op, ok
 		}
 	}
 	if g.net > 0 {
 		for i := range grant.charges {
 			l.bookLocked(&grant.charges[i], -1)
 		}
-		return failed, nil
+		return failed, nil, usedUp
 	}
 	l.pending++
-	return -1, grant
+	return -1, grant, false
 }
 
 // poolLocked returns the pool that an operation may use, if any.

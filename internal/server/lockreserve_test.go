@@ -94,7 +94,7 @@ func TestMemoryReserveOfAnAddress(t *testing.T) {
 		for session := range 3000 {
 			host := session / 1000
 			c := &conn{session: int64(session), remote: netip.MustParseAddrPort(fmt.Sprintf("127.0.0.%d:1", host+1))}
-			if failed, _ := s.memory.locks.admit(x, c, ops, s.memory.verdict.Load()); failed < 0 {
+			if failed, _, _ := s.memory.locks.admit(x, c, ops, s.memory.verdict.Load()); failed < 0 {
 				granted[host] += smallValueBytes
 			}
 		}

@@ -238,13 +238,13 @@ func (m *Memory) judge() {
 	}
 }
 
-// reserve waits until a write of n bytes may be under way, and counts it in r.writing. false: it has waited in vain.
+// reserve waits until a write of n bytes may be under way, and counts it in r.writing. false: the connection has ended.
 func (m *Memory) reserve(r *run, n int) bool {
 	if n <= smallValueBytes || m.buffers.Load() == 0 {
 		return true
 	}
 	r.release()
-	if !m.writes.await(int64(n)) {
+	if !m.writes.await(r.c, int64(n)) {
 		return false
 	}
 	r.writing = n
@@ -268,12 +268,12 @@ func (m *Memory) isTight(v *memoryVerdict) bool {
 // refuse answers the write that r has just encoded if it must not be proposed, and reports whether it did. It first waits for
 // a brief shortage to pass. The caller settles the grant.
 func (m *Memory) refuse(r *run, h *wire.RequestHeader) (grant *reserveGrant, refused bool) {
-	ops, failed := r.enc.cmd.Ops, -1
+	ops, failed, usedUp := r.enc.cmd.Ops, -1, false
 	for v := m.verdict.Load(); m.isTight(v); v = m.verdict.Load() {
 		r.release()
 		m.srv.Read(func(t *tree.Tree) {
 			if m.isTight(v) { // Read may have waited for a batch that freed memory
-				failed, grant = m.locks.admit(t, r.c, ops, v)
+				failed, grant, usedUp = m.locks.admit(t, r.c, ops, v)
 			}
 		})
 		if failed < 0 || v.short == 0 || !m.isBrief(v) || !m.srv.pause(memoryRetry) {
@@ -289,6 +289,9 @@ func (m *Memory) refuse(r *run, h *wire.RequestHeader) (grant *reserveGrant, ref
 	code, name := zk.ErrQuotaExceeded, "QUOTAEXCEEDED"
 	if m.srv.cfg.MemorySystemError {
 		code, name = zk.ErrSystem, "SYSTEMERROR"
+	}
+	if usedUp {
+		name += ", because this client has no room left in the reserve for locks"
 	}
 	m.srv.noisy.warn("refused a write with "+name+": "+ErrMemoryFull.Error(),
 		"client", r.c, "path", truncatePath(ops[failed].Path))

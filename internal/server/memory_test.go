@@ -307,23 +307,22 @@ func TestSnapshotIsAbandonedWhenItTakesTheMemory(t *testing.T) {
 func TestBufferLine(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		e, _ := withMemory(t, fakeHeap/2)
-		m := e.members[0].server.Memory()
+		s := e.members[0].server
+		m, c := s.Memory(), s.sessionConn(e.piped(0).session)
 		room := m.buffers.Load() / writeCopies
-		if !m.writes.await(2 * room) {
+		if !m.writes.await(c, 2*room) {
 			t.Error("a single buffer does not fit")
 		}
-		m.writing.Store(2 * room)
-		go func() { // slower than bufferPatience in all, but steadily
-			for range 4 {
-				time.Sleep(bufferPatience / 2)
-				m.writing.Add(-room / 3)
-			}
-		}()
-		if !m.writes.await(1) {
-			t.Error("gave up although buffers were being freed")
+		m.writing.Store(room)
+		time.AfterFunc(time.Minute, func() { m.writing.Add(-1) })
+		c.heard.Store(false)
+		if !m.writes.await(c, 1) || !c.heard.Load() {
+			t.Error("a waiting client has lost its connection, or its session is not kept alive")
 		}
-		if m.writes.await(room) {
-			t.Error("got more than there is")
+		time.AfterFunc(2*time.Minute, func() { c.heard.Store(false) })
+		time.AfterFunc(3*time.Minute, func() { c.kill(reasonQuiet) })
+		if m.writes.await(c, room) || c.heard.Load() {
+			t.Error("got more than there is, or the session is kept alive without end")
 		}
 	})
 }

@@ -32,16 +32,41 @@ const codeCostly zk.Code = math.MinInt32
 
 // read answers a read, or queues it behind what the session has in flight.
 func (r *run) read(h *wire.RequestHeader, body []byte) error {
-	c := r.c
 	if !r.held {
 		if done, err := r.queueRead(h, &body); done || err != nil {
 			return err
 		}
 		r.hold() // only this goroutine adds to the queue, so it is still empty
 	}
-	if !r.answer(h, body, readIfCheap) && !r.answerCostly(h, body) {
+	if !r.answer(h, body, readIfCheap) {
+		return r.readCostly(h, body)
+	}
+	return r.afterRead()
+}
+
+// readCostly begins with r held. If the memory for replies is used up, the read waits for it, unless the reply fits the
+// connection's share, or the client can borrow for it.
+func (r *run) readCostly(h *wire.RequestHeader, body []byte) error {
+	c, replies := r.c, &r.c.srv.replies
+	waits := !isSetWatches(h.Type) // those need little memory, and must not wait for other clients to read
+	if waits && replies.isFull() {
+		size, single := forecast{c, c.srv.tree}.single(h.Type, body)
+		if single && !replies.exceedsShare(c.backlogLocked()+size) {
+			waits = false
+		} else if single && replies.borrow(c.pace, size) {
+			waits = false
+			defer replies.lent.Add(-int64(size)) // afterRead waits until the client has taken it
+		}
+	}
+	if !r.answerCostly(h, body, waits) {
 		return errEnded
 	}
+	return r.afterRead()
+}
+
+// afterRead releases r if others should have a turn, and waits for a client that is behind.
+func (r *run) afterRead() error {
+	c := r.c
 	dead, high := c.dead, c.srv.replies.exceedsShare(c.backlogLocked())
 	if c.closing {
 		c.stop = true
@@ -157,15 +182,14 @@ func (r *run) answer(h *wire.RequestHeader, body []byte, mode readMode) bool {
 
 // answerCostly answers a read when there are a processor and memory for it, and returns with r held. It returns false
 // if the connection has ended.
-func (r *run) answerCostly(h *wire.RequestHeader, body []byte) bool {
+func (r *run) answerCostly(h *wire.RequestHeader, body []byte, waitsForMemory bool) bool {
 	c, s := r.c, r.c.srv
-	modest := s.replies.isFull() && forecast{c, s.tree}.fitsShare(h.Type, body)
 	r.release()
 	c.flushNow()
 	c.heard.Store(true)
 	body = r.detach(body)
 	stay := c.whileWaiting()
-	if !modest && !isSetWatches(h.Type) { // those need little memory, and must not wait for other clients to read
+	if waitsForMemory {
 		if !s.gates.reads.enter(stay) {
 			return false
 		}
@@ -232,12 +256,15 @@ func (r *run) detach(body []byte) []byte {
 
 // drain waits until the client has taken most of what is there for it.
 func (r *run) drain() error {
-	c := r.c
+	c, beganNs := r.c, r.c.srv.now()
 	c.flushWait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.waitLocked(waitSent) {
 		return errEnded
+	}
+	if c.pace = pacePrompt; time.Duration(c.srv.now()-beganNs) > slowReading {
+		c.pace = paceSlow
 	}
 	return nil
 }

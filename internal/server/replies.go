@@ -51,6 +51,7 @@ type replyMemory struct {
 	// atomic
 	total    atomic.Int64 // bytes of charged segments, and of connections' own buffers from outLow on
 	outdated atomic.Int64 // of those, values that the tree has replaced or deleted
+	lent     atomic.Int64 // bytes of replies that were admitted although total was over the budget
 	values   atomic.Int32 // how many of current are values
 	waiting  atomic.Int32 // readers that wait for total to fall
 
@@ -87,6 +88,32 @@ func (m *replyMemory) isScarce() bool {
 		return limit.Live() >= limit.Plan().Heap
 	}
 	return m.isOverrun()
+}
+
+// readingPace is how fast a client has taken its latest backlog.
+type readingPace uint8
+
+const (
+	paceUnknown readingPace = iota
+	pacePrompt
+	paceSlow
+)
+
+// borrow reports whether a reply may be admitted beyond the budget, and adds it to lent if so. That keeps slow readers
+// from delaying other clients. New clients may turn out to be slow, so they get only half of what can be lent.
+func (m *replyMemory) borrow(pace readingPace, size int) bool {
+	limit := m.budget() / lendingShare
+	switch pace {
+	case paceSlow:
+		return false
+	case paceUnknown:
+		limit /= 2
+	}
+	if m.lent.Add(int64(size))-int64(size) >= limit {
+		m.lent.Add(-int64(size))
+		return false
+	}
+	return true
 }
 
 // exceedsShare reports whether a connection with such a backlog must stop executing reads. All shares together are

@@ -25,3 +25,6 @@ func FlowOf(uintptr) Flow { return Flow{} }
 
 // LimitUnsent does nothing here.
 func LimitUnsent(uintptr, int) {}
+
+// Queued is not known here.
+func Queued(uintptr) int { return 0 }

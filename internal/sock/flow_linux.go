@@ -25,3 +25,9 @@ func FlowOf(fd uintptr) Flow {
 func LimitUnsent(fd uintptr, n int) {
 	_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT, n)
 }
+
+// Queued returns how many received bytes a socket holds, or 0 if the system does not report that.
+func Queued(fd uintptr) int {
+	n, _ := unix.IoctlGetInt(int(fd), unix.SIOCINQ)
+	return n
+}
