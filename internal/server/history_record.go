@@ -53,6 +53,16 @@ func (r *recording) next(c *replica.Command, stampMs int64) {
 		r.start(c.TimeMs, stampMs)
 	}
 	r.index, r.timeMs, r.stampMs = c.Index, c.TimeMs, stampMs
+	r.recorder.Room = r.room()
+}
+
+// room is the memory for an entry's records, or 0 without a limit. They copy the old values, so a short multi of
+// deletes could otherwise get every server killed, and again at each restart.
+func (r *recording) room() int64 {
+	if limit := r.srv.cfg.Memory; limit != nil && limit.Plan().Limit != 0 {
+		return max((limit.Plan().Heap-tree.Footprint(r.srv.tree))/recordCopies, minRecordRoom)
+	}
+	return 0
 }
 
 // wasRecorded reports whether an entry can be the one that the journal has at its index: it is not later than the journal's
@@ -102,7 +112,8 @@ func (r *recording) flush() {
 		b.After, b.FromMs = taken.Restart-1, r.stampMs
 	}
 	if taken.Lost {
-		r.srv.log.Warn("a transaction changed too much data to be recorded, so the history has a gap", "after", hex(b.After), "through", hex(b.Through))
+		r.srv.log.Warn("a transaction changed too much data to be recorded, so the history has a gap",
+			"after", hex(b.After), "through", hex(b.Through), "room_under_memory_limit", r.recorder.Room)
 	}
 	if taken.Lost || b.Through < b.After { // the latter: an empty tree was loaded from ZooKeeper
 		r.jump(r.stampMs)

@@ -129,6 +129,30 @@ func TestSnapshotInstallLeavesAGap(t *testing.T) {
 	lagging.expect(3, "4/d ")
 }
 
+// Recording a deletion copies the value, for which a server near its memory limit has no room.
+func TestLargeDeletionLeavesAGapUnderAMemoryLimit(t *testing.T) {
+	r, index := startRecorded(t, t.TempDir(), time.Now().Add(-time.Minute)), uint64(0)
+	r.cfg.Memory = new(smallLimit)
+	apply := func(ops ...tree.Op) {
+		index++
+		cmd := tree.Command{Kind: tree.KindMulti, Session: 1, Local: true, Ops: ops}
+		r.BeginBatch()
+		r.Apply(replica.Command{Index: index, TimeMs: r.beginMs + int64(index), Data: cmd.Append(nil)})
+		r.EndBatch()
+		r.journal.Step()
+	}
+	const values = 70
+	var deletes []tree.Op
+	for i := range values {
+		apply(tree.Op{Code: zk.OpCreate, Path: fmt.Sprint("/", i), Data: make([]byte, 1<<20), ACL: zk.OpenACL()})
+		deletes = append(deletes, tree.Op{Code: zk.OpDelete, Path: fmt.Sprint("/", i), Version: -1})
+	}
+	apply(deletes[10:]...)
+	apply(deletes[:10]...)
+	r.expect(values, "gap")
+	r.expect(values+1, fmt.Sprint(values+2, "/0 "))
+}
+
 func TestInterimACLsAdmitOnlyTheCaller(t *testing.T) {
 	address, alice := zk.ID{Scheme: "ip", ID: "10.0.0.7"}, zk.ID{Scheme: "digest", ID: "alice:HASH"}
 	readOnly := []zk.ACL{{Perms: zk.PermRead, ID: zk.WorldAnyone}}

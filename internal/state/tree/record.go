@@ -16,6 +16,7 @@ import (
 type Recorder struct {
 	Exclude []string // subtrees whose data is left out
 	Paused  bool     // nothing is recorded
+	Room    int64    // if not 0, it lowers the bytes that may be held between two Takes
 
 	out     changelog.Encoder
 	header  change.Transaction // of the last record
@@ -82,6 +83,10 @@ func causeOf(k Kind) change.Cause {
 
 func (r *Recorder) isOn() bool { return r != nil && !r.Paused && !r.lost }
 
+func (r *Recorder) isOverfull() bool {
+	return r.Len() > maxRecordedBytes || (r.Room != 0 && int64(r.Len()) > r.Room)
+}
+
 // begin notes node id, which is 0 if it is about to be created, and its parent, before a change. It returns nil if the
 // change is not recorded. Otherwise end must be called before the next begin.
 func (r *Recorder) begin(t *Tree, x *txn, op change.Op, path string, id, parent uint32) *pendingChange {
@@ -95,7 +100,7 @@ func (r *Recorder) begin(t *Tree, x *txn, op change.Op, path string, id, parent 
 			r.out.Begin(&r.header)
 		}
 	}
-	if r.tooLarge = r.Len() > maxRecordedBytes; r.tooLarge {
+	if r.tooLarge = r.isOverfull(); r.tooLarge {
 		return nil
 	}
 	p := &r.last
@@ -163,7 +168,7 @@ func (r *Recorder) commit() {
 		return
 	}
 	r.out.Finish()
-	if r.pending = false; r.Len() > maxRecordedBytes {
+	if r.pending = false; r.isOverfull() {
 		r.out, r.committed, r.lost = changelog.Encoder{}, changelog.Encoder{}, true
 	}
 }
