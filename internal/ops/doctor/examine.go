@@ -202,9 +202,11 @@ func (r *Report) ensemble(s *admin.Status, all []Member) {
 	}
 	switch {
 	case voters > 0 && there <= voters/2 && !s.QuorumConnected:
-		r.Add("error", 0, r.orRecover(do+": writes are unavailable"), "%d of %d voters are connected: no quorum", there, voters)
+		r.Add("error", 0, r.orRecover(do+": writes are unavailable"),
+			"%d of %d voters are connected: no quorum", there, voters)
 	case voters > 1 && there == voters/2+1 && len(away) > 0:
-		r.Add("warning", 0, do+" soon", "%d of %d voters are connected: the loss of one more stops all writes", there, voters)
+		r.Add("warning", 0, do+" soon",
+			"%d of %d voters are connected: the loss of one more stops all writes", there, voters)
 	}
 	if voters > 1 && voters%2 == 0 {
 		r.Add("warning", 0, "add or remove a voter", "%d voters tolerate no more failures than %d would", voters, voters-1)
