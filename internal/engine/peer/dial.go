@@ -75,6 +75,12 @@ func (p *outbound) dial(
 	defer cancel()
 	outcomes, decided := make(chan dialled), make(chan struct{})
 	defer close(decided)
+	asked := false
+	defer func() {
+		if asked {
+			p.retryNow() // the request still holds if this attempt fails
+		}
+	}()
 	for {
 		began := time.Now()
 		attempts.Go(func() {
@@ -87,15 +93,14 @@ func (p *outbound) dial(
 				}
 			}
 		})
-		for next := time.After(interval); next != nil; {
+		for next, sign := time.After(interval), retry; next != nil; {
 			select {
 			case d := <-outcomes:
 				return d.conn, d.taken, d.err
 			case conn := <-p.reverse:
 				return conn, routes()[0], nil
-			case <-retry:
-				defer p.retryNow() // the request still holds if this attempt fails
-				next, retry = time.After(redialAfter-time.Since(began)), nil
+			case <-sign:
+				next, sign, asked = time.After(redialAfter-time.Since(began)), nil, true
 			case <-next:
 				next = nil
 			}

@@ -90,6 +90,29 @@ func TestReplacementOfAVanishedServerIsAdmittedBehindProxies(t *testing.T) {
 	wantDelivery(t, b, a, &Message{Kind: KindProbe})
 }
 
+// A server that is late to connect after a restart of all cannot tell the others of writes that only it has.
+func TestEverySignOfLifeStartsADialBesideThoseThatHang(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var dials atomic.Int32
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		p := newOutbound(&Transport{ctx: ctx}, 2, "peer:1")
+		p.t.cfg.Dial = func(ctx context.Context, _ string) (net.Conn, error) {
+			dials.Add(1)
+			<-ctx.Done()
+			return nil, ctx.Err()
+		}
+		go func() { _, _, _ = p.dial(ctx, func() []route { return []route{{addr: p.addr}} }, time.Hour, p.retry) }()
+		for range 3 {
+			p.retryNow()
+			time.Sleep(2 * redialAfter)
+		}
+		if dials.Load() != 4 {
+			t.Errorf("%d dials after three signs of life", dials.Load())
+		}
+	})
+}
+
 func TestOnlyAConnectionThatIsWorseThanANewOneIsGivenUp(t *testing.T) {
 	const never, timeout = time.Hour, 5 * time.Second
 	for name, c := range map[string]struct {
