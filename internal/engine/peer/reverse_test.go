@@ -44,9 +44,14 @@ func TestObserverThatCanOnlyConnectOutwards(t *testing.T) {
 			wantDelivery(t, observer, voter, &Message{Kind: KindProbe})
 			guarded.Until(t, "the urgent connection", (*voter.peers.Load())[2].urgent.connected)
 			file := randomFile(3 * snapshotChunkBytes)
-			err := voter.SendSnapshot(testContext(t), 2, SnapshotHeader{}, bytes.NewReader(file), int64(len(file)), 0)
-			if err != nil {
-				t.Fatal(err)
+			send := func() error {
+				return voter.SendSnapshot(testContext(t), 2, SnapshotHeader{}, bytes.NewReader(file), int64(len(file)), 0)
+			}
+			// The observer closes the spare connection when its main one comes up, which the voter finds by using it.
+			if first := send(); first != nil {
+				if err := send(); err != nil {
+					t.Fatal(errors.Join(first, err))
+				}
 			}
 			if got := receive(t, snapshots, "snapshot"); !bytes.Equal(got.file, file) {
 				t.Errorf("%d bytes, %v", len(got.file), got.err)
