@@ -13,7 +13,7 @@ func freeBytes(dir string) (uint64, error) {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return 0, &os.PathError{Op: "statfs", Path: dir, Err: err}
 	}
-	return uint64(st.Bavail) * uint64(st.Bsize), nil
+	return uint64(st.Bavail) * blockBytes(&st), nil
 }
 
 func capacityBytes(dir string) (uint64, error) {
@@ -21,5 +21,5 @@ func capacityBytes(dir string) (uint64, error) {
 	if err := unix.Statfs(dir, &st); err != nil {
 		return 0, &os.PathError{Op: "statfs", Path: dir, Err: err}
 	}
-	return uint64(st.Blocks) * uint64(st.Bsize), nil
+	return uint64(st.Blocks) * blockBytes(&st), nil
 }

@@ -7,7 +7,6 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"syscall"
 
 	"gopherwood/internal/vfs"
 )
@@ -59,7 +58,7 @@ func (w *writer) sweepOnce() error {
 			continue
 		}
 		rewritten, err := w.rewrite(s, live[s])
-		if errors.Is(err, errUnread) || errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) {
+		if errors.Is(err, errUnread) || vfs.IsOutOfDescriptors(err) {
 			return fmt.Errorf("a history file is kept until it can be rewritten; to give it up, remove %s: %w",
 				w.path(s.name), err)
 		}
