@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"gopherwood/internal/certs"
+	"gopherwood/internal/engine/admission"
 	"gopherwood/internal/engine/background"
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/peer"
@@ -136,6 +137,7 @@ type Config struct {
 	sources []*certs.Source // see ReportCertificates
 
 	background *background.Flusher // see FlushIn
+	evidence   *admission.Evidence // nil: none
 }
 
 // RunAs is how the gopherwood program tells its own kinds of servers apart. Its argument can't be made outside this module.
@@ -146,6 +148,10 @@ func (c *Config) LogInWith(l *peer.Login) { c.login = l }
 
 // FitInto is how the gopherwood program bounds buffers under a memory limit. Its argument can't be made outside this module.
 func (c *Config) FitInto(p memlimit.Plan) { c.memory = p }
+
+// JoinOnly is how the gopherwood program keeps a server with an empty directory from bootstrapping an ensemble. Its
+// argument can't be made outside this module.
+func (c *Config) JoinOnly(e *admission.Evidence) { c.evidence = e }
 
 // FlushIn is how the gopherwood program flushes its databases while commands are applied. Its argument can't be made outside this module.
 func (c *Config) FlushIn(b *background.Flusher) { c.background = b }

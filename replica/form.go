@@ -99,6 +99,10 @@ func (r *Replica) waitsFor(known map[uint16]peer.Probe) {
 			why += " (to bootstrap without the data in " + aside + ", move that data elsewhere and restart)"
 		}
 		hint := recoverHint
+		if e := r.cfg.evidence; e != nil {
+			why = "its data directory is empty, but " + e.What + ", and no other server has a leader that could add it"
+			hint = e.Remedy
+		}
 		if r.database.hasState() {
 			why = "its database holds a state, but its data directory is empty, and no other server has a leader that could add it"
 			hint = "joining will overwrite the database, so copy it first if it may be the last copy; if all data directories are lost, pass its View to replica.Seed"

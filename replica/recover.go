@@ -36,6 +36,8 @@ type Survivor struct {
 	Loss string `json:"loss,omitempty"`
 	// Running says that its server was running, so that the log may have grown since. Only a dry run without a target allows that.
 	Running bool `json:"running,omitempty"`
+	// Ancestors is as in BackupInfo.
+	Ancestors string `json:"ancestors,omitempty"`
 }
 
 // Compare orders the survivors of one ensemble as a Raft election does. The greatest has every acknowledged write that

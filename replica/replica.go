@@ -184,8 +184,8 @@ func (r *Replica) open() error {
 	}
 	r.descent.open(r)
 	found := &r.dir.findings
-	found.aside = r.descent.setAside()
-	found.SetAside, found.Imported = found.aside != "", r.hold.needed()
+	found.aside, found.evidence = r.descent.setAside(), r.cfg.evidence
+	found.SetAside, found.Imported = found.aside != "" || found.evidence != nil, r.hold.needed()
 	if r.dir.id.first() && found.Marker == 0 && len(r.cfg.Peers) > 1 && !r.dir.local.Checked {
 		found.Peers = admission.PeersUnchecked
 	}

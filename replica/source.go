@@ -30,7 +30,6 @@ type source struct {
 	base         *pb.SnapshotMetadata // the newest snapshot
 	baseState    *node.State          // its replicas' part; nil if it has no file
 	predecessors []node.Predecessor
-	ancestors    string
 }
 
 // openSource keeps the survivor's server from starting meanwhile. A mere comparison also reads the log of one that runs.
@@ -121,11 +120,11 @@ func (s *source) whole() lineage.Lineage {
 	if !s.Time.IsZero() {
 		end.TimeMs = s.Time.UnixMilli()
 	}
-	return lineage.Of(s.ancestors, s.cluster, end)
+	return lineage.Of(s.Ancestors, s.cluster, end)
 }
 
 func (s *source) written() lineage.Lineage {
-	return lineage.Of(s.ancestors, s.cluster, endOfWrites(s.log))
+	return lineage.Of(s.Ancestors, s.cluster, endOfWrites(s.log))
 }
 
 func (s *source) close() error { return errors.Join(s.log.Close(), s.lock.Close()) }
@@ -133,7 +132,7 @@ func (s *source) close() error { return errors.Join(s.log.Close(), s.lock.Close(
 // readDirectory notes what the files beside the log say.
 func (s *source) readDirectory(d *directory, logPath string) error {
 	local, err := readLocal(d.fs, d.path)
-	s.Machine, s.Durable, s.ancestors = local.Machine, local.Durable, local.Ancestors
+	s.Machine, s.Durable, s.Ancestors = local.Machine, local.Durable, local.Ancestors
 	if err == nil {
 		s.predecessors, err = d.predecessors()
 	}

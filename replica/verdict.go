@@ -30,7 +30,8 @@ type findings struct {
 	log      error
 	database string
 	aside    string // where data was set aside
-	witness  error  // what other servers have said, for Peers and Fault
+	evidence *admission.Evidence
+	witness  error // what other servers have said, for Peers and Fault
 }
 
 // decide returns the verdict on what has been found so far. If the server must stop, the error says why.
@@ -120,6 +121,9 @@ func (d *directory) explain(reason admission.Reason, f *findings) error {
 	case admission.NoLogDisk, admission.WrongLogDir:
 		return d.logDisk.explain(f.log)
 	case admission.DataSetAside:
+		if f.evidence != nil {
+			return fmt.Errorf("%s is empty, but %s: %s", d.path, f.evidence.What, f.evidence.Remedy)
+		}
 		return errSetAside(d.path, f.aside)
 	case admission.SeveralEnsembles:
 		return fmt.Errorf("replica: %w; correct the list, or, if data was imported or restored on several servers, "+

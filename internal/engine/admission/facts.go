@@ -22,6 +22,11 @@ type Facts struct {
 	Repeated bool // the logs that earlier rejoins moved aside have reached their limit
 }
 
+// Evidence is what a service has found of an earlier ensemble outside the data directory. It counts as Facts.SetAside.
+type Evidence struct {
+	What, Remedy string // for people
+}
+
 // List says which other servers the configuration has.
 type List uint8
 
