@@ -31,8 +31,8 @@ internal/state:     leadership tree changelog timeline watch
 .:                  client/recipe client history/change internal/wire internal/locknode zk
 internal/ark:       admin transfer mount pki
 .:                  ark
-internal/ark:       localapi fusefs server filecache storage chunkstore client masters database fsck heartbeat routing settle wire
-internal/ark:       chain rebalance buffer namespace kv topology codec placement sum unixmode workerpool
+internal/ark:       localapi fusefs server filecache storage chunkstore backup client masters database fsck heartbeat routing settle wire
+internal/ark:       chain rebalance buffer namespace kv topology codec leaseclock placement sum unixmode workerpool
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background
 internal:           sasl/krb5 certs lease lineage sasl certs/keystore filewatch fstab idle member memlimit planted poll

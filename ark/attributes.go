@@ -13,7 +13,7 @@ import (
 )
 
 // Attributes are values to set on a file. A zero field leaves its attribute unchanged, or at its default in a new file.
-// Modes and owners are enforced by mounts and agents only.
+// The umask does not apply to Mode. Modes and owners are enforced by mounts and agents only.
 type Attributes struct {
 	Mode     *fs.FileMode // permission, setuid, setgid and sticky bits; others are ignored
 	UID, GID *uint32
@@ -56,7 +56,7 @@ func (c *Client) changeInode(ctx context.Context, op, name string, cmd *wire.Com
 	case !supported:
 		return pathError(op, name, ErrUpgradeNeeded)
 	}
-	cmd.Level = topology.LevelIntegrity
+	cmd.Level = max(cmd.Level, topology.LevelIntegrity)
 	return c.change(ctx, op, name, cmd)
 }
 

@@ -19,3 +19,8 @@ const (
 
 // pollEvery is the interval at which a method asks whether the servers have finished its work.
 const pollEvery = 200 * time.Millisecond
+
+const (
+	removalPause = 10 * time.Second // after which a process's next entry in the trash begins a new removal
+	removalBreak = 10 * time.Minute // after which that can't be the continuation of a stalled one
+)

@@ -1,6 +1,7 @@
 package ark
 
 import (
+	"cmp"
 	"context"
 	"io/fs"
 	"slices"
@@ -14,7 +15,7 @@ type Node struct {
 	Type         fs.FileMode // as fs.FileMode.Type returns it
 	Target       string      // of a symbolic link
 	Major, Minor uint32      // of a device
-	Attributes   Attributes  // the default mode is 0777 for a link, 0755 for a directory, and otherwise 0644
+	Attributes   Attributes  // the default mode is 0666, or 0777 for a directory, less the umask; 0777 for a link
 	Replace      bool        // atomically replace an existing entry, unless it is a directory
 }
 
@@ -24,16 +25,25 @@ func (c *Client) Mknod(ctx context.Context, name string, n Node) error {
 	if kind < 0 || n.Type.IsRegular() {
 		return pathError("create", name, fs.ErrInvalid)
 	}
-	if n.Attributes.Mode == nil {
-		n.Attributes.Mode = new(n.defaultMode())
-	}
-	return c.changeInode(ctx, "create", name, &wire.Command{
+	cmd := &wire.Command{
 		Op: wire.OpMknod, Set: n.Attributes.update(), Replace: n.Replace,
 		Node: &wire.Node{Kind: namespace.Kind(kind), Target: n.Target, Major: n.Major, Minor: n.Minor},
-	})
+	}
+	perm := filePerm
+	if n.Type == fs.ModeDir || n.Type == fs.ModeSymlink {
+		perm = dirPerm
+	}
+	if err := c.asCaller(ctx, cmd, perm); err != nil {
+		return pathError("create", name, err)
+	}
+	if cmd.Set = cmp.Or(cmd.Set, &namespace.Update{}); cmd.Set.Mode == nil { // the servers are not upgraded yet
+		cmd.Set.Mode = new(n.fixedMode())
+	}
+	return c.changeInode(ctx, "create", name, cmd)
 }
 
-func (n Node) defaultMode() fs.FileMode {
+// fixedMode is the default mode where no umask applies.
+func (n Node) fixedMode() uint32 {
 	switch n.Type {
 	case fs.ModeSymlink:
 		return 0o777

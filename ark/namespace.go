@@ -39,14 +39,22 @@ func (c *Client) change(ctx context.Context, op, name string, cmd *wire.Command)
 	return pathError(op, name, err)
 }
 
-// Mkdir creates a directory.
+// Mkdir creates a directory with the given permissions, before the umask.
 func (c *Client) Mkdir(ctx context.Context, name string, mode fs.FileMode) error {
-	return c.change(ctx, "mkdir", name, &wire.Command{Op: wire.OpMkdir, Mode: uint32(mode.Perm())})
+	return c.mkdir(ctx, name, mode, false)
 }
 
-// MkdirAll creates a directory and any missing parents. It returns nil if the directory already exists.
+// MkdirAll is like Mkdir, but also creates any missing parents. It returns nil if the directory already exists.
 func (c *Client) MkdirAll(ctx context.Context, name string, mode fs.FileMode) error {
-	return c.change(ctx, "mkdir", name, &wire.Command{Op: wire.OpMkdir, Mode: uint32(mode.Perm()), All: true})
+	return c.mkdir(ctx, name, mode, true)
+}
+
+func (c *Client) mkdir(ctx context.Context, name string, mode fs.FileMode, parents bool) error {
+	cmd := &wire.Command{Op: wire.OpMkdir, Mode: uint32(mode.Perm()), All: parents}
+	if err := c.asCaller(ctx, cmd, mode.Perm()); err != nil {
+		return pathError("mkdir", name, err)
+	}
+	return c.change(ctx, "mkdir", name, cmd)
 }
 
 // Remove removes a file or an empty directory.

@@ -37,9 +37,13 @@ func (c *Client) reader(ctx context.Context, name string) (*client.File, error) 
 }
 
 // Create creates an empty file, replacing any existing one, and opens it for reading and writing. The file is visible
-// immediately; use [Client.Put] to publish a file only when it is complete.
+// immediately; use [Client.Put] to publish a file only when it is complete. The umask applies to mode.
 func (c *Client) Create(ctx context.Context, name string, mode fs.FileMode) (*File, error) {
-	return c.opened(ctx, "create", name, &wire.Command{Op: wire.OpCreate, Mode: uint32(mode.Perm())})
+	cmd := &wire.Command{Op: wire.OpCreate, Mode: uint32(mode.Perm())}
+	if err := c.asCaller(ctx, cmd, mode.Perm()); err != nil {
+		return nil, pathError("create", name, err)
+	}
+	return c.opened(ctx, "create", name, cmd)
 }
 
 // Edit opens an existing file for reading and writing.
@@ -57,7 +61,7 @@ func (c *Client) opened(ctx context.Context, op, name string, cmd *wire.Command)
 }
 
 // OpenFile is like os.OpenFile. It supports O_RDONLY, O_WRONLY, O_RDWR, O_CREATE, O_EXCL, O_TRUNC and O_APPEND, and
-// rejects other flags. No umask applies. If several clients race with O_CREATE and O_EXCL, exactly one succeeds.
+// rejects other flags. If several clients race with O_CREATE and O_EXCL, exactly one succeeds.
 //
 // With O_APPEND, each Write reserves its own range at the end of the file, so appenders on different hosts never
 // overwrite each other. Such a Write is unbuffered and costs two metadata commands, so write records in batches.
@@ -117,7 +121,8 @@ func (c *Client) createNew(ctx context.Context, name string, perm fs.FileMode) (
 	if err != nil {
 		return nil, err
 	}
-	set := &namespace.Update{Mode: new(unixmode.Bits(perm))}
+	user := unixmode.Process()
+	set := &namespace.Update{Mode: new(unixmode.Bits(perm) &^ unixmode.Umask()), UID: &user.UID, GID: &user.GID}
 	core, _, err := c.core.Writer(ctx, &wire.Command{Op: wire.OpCreateAt, Dir: dir, Name: base, Node: &wire.Node{}, Set: set, Flags: wire.Opens})
 	return core, err
 }

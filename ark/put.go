@@ -13,7 +13,7 @@ import (
 )
 
 // WriteFile atomically creates or replaces the named file with data. Readers that have the old file open continue to
-// see its contents.
+// see its contents. A new file has mode 0666 before the umask; a replacement keeps the permissions and the owner.
 func (c *Client) WriteFile(ctx context.Context, name string, data []byte) error {
 	err := c.writeFile(ctx, name, data, func() bool { return true })
 	if errors.Is(err, ErrSession) || errors.Is(err, errRelocate) { // nothing was published, and data can be sent again
@@ -37,7 +37,7 @@ func (c *Client) writeFile(ctx context.Context, name string, data []byte, restar
 		return temp.Write(ctx, 0, chain.Change{Whole: true, Data: data})
 	})
 	if err == nil {
-		err = temp.Place(ctx, clean(name), int64(len(data)), nil)
+		err = c.place(ctx, temp, name, int64(len(data)), nil)
 	}
 	return pathError("write", name, err)
 }
@@ -79,7 +79,7 @@ func (c *Client) put(ctx context.Context, name string, r io.Reader, attrs Attrib
 		return cmp.Or(err, f.out.flush())
 	})
 	if err == nil {
-		err = temp.Place(ctx, clean(name), n, set)
+		err = c.place(ctx, temp, name, n, set)
 	}
 	var known *fs.PathError
 	if errors.As(err, &known) {

@@ -9,14 +9,18 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
+	"time"
 
 	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
 // RestoreOptions configures [Trash.Restore].
 type RestoreOptions struct {
-	// Without Removal, Since and All, Restore takes the only removal at or below Path, or else the last that removed Path itself.
+	// Without Removal, Since and All, Restore takes the last removal at or below Path if one process has made them all,
+	// or else the last that removed Path itself.
 	TrashFilter
 	// All restores every removal. Of several entries with one path, the newest gets it.
 	All bool
@@ -34,19 +38,35 @@ type RestoreReport struct {
 	Conflicts []Conflict `json:"conflicts"`
 	Others    []Removal  `json:"other_removals"` // at or below the path, which were not selected
 	Hidden    int64      `json:"hidden"`         // entries there that belong to other users
+	// Withheld counts those of them that are a part of the removal. Root or an administrator can restore them.
+	Withheld int64 `json:"withheld,omitempty"`
+	// Whole, after conflicts with the reason "earlier", is the removal that includes them. If other processes have
+	// removed them, WholeSince is the time that does.
+	Whole      string    `json:"whole_removal,omitempty"`
+	WholeSince time.Time `json:"whole_since,omitzero"`
 }
 
 // Conflict is an entry that was not restored as it was.
 type Conflict struct {
 	Path string `json:"path"` // at which it was to be restored
-	// Reason is "exists", "not_a_directory" (a name above it), "quota" or "permission", and the entry stays in the trash. Or it is
-	// "expired", or "attributes": the directory exists again, and keeps its new mode and owner.
+	// Reason is one of these:
+	//   - "exists", "not_a_directory" (a name above it is taken), "quota" or "permission": the entry stays in the
+	//     trash. A private directory also "exists" if the one in its place would show its files to others, and has to
+	//     stay so.
+	//   - "earlier": it stays there too. It was removed shortly before, perhaps as a part of the same
+	//     removal.
+	//   - "expired", "emptied" or "deleted_early": it has left the trash.
+	//   - "attributes": the directory exists again, and could not be given all the attributes that it had.
 	Reason string `json:"reason"`
 }
 
 var conflictReasons = map[namespace.Restored]string{
 	namespace.RestoredExists: "exists", namespace.RestoredNotDir: "not_a_directory", namespace.RestoredOverQuota: "quota",
 	namespace.RestoredGone: "expired", namespace.RestoredUnlike: "attributes",
+}
+
+var lossReasons = map[namespace.Fate]string{
+	namespace.FateExpired: "expired", namespace.FateEmptied: "emptied", namespace.FateEarly: "deleted_early",
 }
 
 // ErrNotInTrash means that no entry of the trash is selected. It matches fs.ErrNotExist.
@@ -64,14 +84,20 @@ type AmbiguousError struct{ Removals []Removal }
 
 // Error implements error.
 func (e *AmbiguousError) Error() string {
-	return fmt.Sprintf("%d processes have removed files there: choose with --removal or --since, or restore --all", len(e.Removals))
+	return fmt.Sprintf("there are %d removals to choose from: select with --removal or --since, or restore --all",
+		len(e.Removals))
 }
 
-// Restore puts entries back, with their contents and attributes. It replaces nothing, and merges directories that exist again. If
-// it is interrupted, it can be repeated. The report is valid even after an error.
+// Restore puts entries back, with their contents and attributes. It replaces nothing, and merges directories that exist
+// again. The result is complete only if the report has no conflicts and nothing is withheld. If it is interrupted, it
+// can be repeated. The report is valid even after an error.
 func (t Trash) Restore(ctx context.Context, o RestoreOptions) (*RestoreReport, error) {
 	o.Path = clean(o.Path)
-	r := &restoration{t: t, o: o, report: &RestoreReport{Conflicts: []Conflict{}}, tried: make(map[namespace.TrashID]bool)}
+	r := &restoration{
+		t: t, o: o, report: &RestoreReport{Conflicts: []Conflict{}, Others: []Removal{}},
+		tried: make(map[namespace.TrashID]bool), dirs: make(map[string]namespace.TrashID),
+		refused: make(map[string]bool),
+	}
 	if o.Into != "" && clean(o.Into) == "/" && o.Path != "/" {
 		return r.report, pathError("restore", o.Into, fs.ErrExist)
 	}
@@ -79,7 +105,7 @@ func (t Trash) Restore(ctx context.Context, o RestoreOptions) (*RestoreReport, e
 	if err == nil {
 		err = r.choose(ctx)
 	}
-	if r.report.Removal = r.o.Removal; err == nil {
+	if err == nil {
 		r.access, err = newRestoreAccess(ctx, t)
 	}
 	for r.again = true; r.again && err == nil; {
@@ -95,44 +121,15 @@ type restoration struct {
 	o      RestoreOptions
 	report *RestoreReport
 	access *restoreAccess
-	last   uint64                     // the newest entry when it began; it leaves alone what is removed later
-	tried  map[namespace.TrashID]bool // and still in the trash
-	again  bool                       // a tree has been split
-}
 
-// choose selects a removal if the options do not.
-func (r *restoration) choose(ctx context.Context) (err error) {
-	var all, others removals
-	var ofPath string
-	selected := false
-	r.report.Hidden, err = r.t.scan(ctx, r.o.Path, func(e *namespace.TrashEntry) error {
-		if r.last = max(r.last, e.ID.Seq); !namespace.IsWithin(e.Path, r.o.Path) {
-			return nil
-		}
-		if all.add(entryOf(e)); r.o.selects(e) {
-			selected = true
-		} else {
-			others.add(entryOf(e))
-		}
-		if e.Path == r.o.Path {
-			ofPath = removalID(&e.By)
-		}
-		return nil
-	})
-	switch r.report.Others = append([]Removal{}, others.all...); {
-	case err != nil:
-		return err
-	case !selected:
-		return ErrNotInTrash
-	case r.o.All || r.o.Removal != "" || !r.o.Since.IsZero():
-		return nil
-	case len(all.all) == 1:
-		ofPath = all.all[0].ID
-	case ofPath == "" || r.o.Into != "":
-		return &AmbiguousError{all.all}
-	}
-	r.o.Removal, r.report.Others = ofPath, slices.DeleteFunc(all.all, func(one Removal) bool { return one.ID == ofPath })
-	return nil
+	groups  removals
+	chosen  map[*removal]bool // it leaves alone what is removed later
+	earlier map[*removal]bool // that the chosen one may continue
+
+	tried   map[namespace.TrashID]bool   // and still in the trash, or reported as lost
+	dirs    map[string]namespace.TrashID // the entry from which each directory has its attributes
+	refused map[string]bool              // directories whose name is taken; nothing below them is restored
+	again   bool                         // a tree has been split
 }
 
 // pending is an entry that is to be restored.
@@ -141,6 +138,7 @@ type pending struct {
 	path     string
 	size     namespace.Usage
 	counting bool
+	dir      bool
 	by       *namespace.Process
 }
 
@@ -148,15 +146,22 @@ type pending struct {
 func (r *restoration) round(ctx context.Context) error {
 	var dirs, files []pending
 	spare := make(map[string]pending) // empty directories that are not selected, the newest of each path
-	_, err := r.t.scan(ctx, r.o.Path, func(e *namespace.TrashEntry) error {
-		p := pending{e.ID, e.Path, e.Size, e.Counting, e.By.Process}
-		switch selected := namespace.IsWithin(e.Path, r.o.Path) && r.o.selects(e); {
-		case r.tried[e.ID] || e.ID.Seq > r.last:
-		case selected && e.Kind == namespace.Dir:
+	_, err := r.t.scan(ctx, r.t.withRecords(r.o.Path), func(e *namespace.TrashEntry) error {
+		p, group := pending{e.ID, e.Path, e.Size, e.Counting, e.Kind == namespace.Dir, e.By.Process}, r.groups.of(e)
+		within := namespace.IsWithin(e.Path, r.o.Path)
+		switch selected := within && r.chosen[group] && !time.UnixMilli(e.By.At).Before(r.o.Since); {
+		case r.tried[e.ID] || e.Fate == namespace.FateRestored:
+		case e.Fate != namespace.FateKept:
+			if selected || (within && r.earlier[group] && e.Fate != namespace.FateEmptied) {
+				r.refuse(p, lossReasons[e.Fate])
+			}
+		case selected && p.dir:
 			dirs = append(dirs, p)
 		case selected:
 			files = append(files, p)
-		case e.Kind == namespace.Dir && !e.Tree && r.o.Into == "":
+		case within && r.earlier[group]:
+			r.refuse(p, "earlier")
+		case p.dir && !e.Tree && r.o.Into == "":
 			spare[e.Path] = p
 		}
 		return nil
@@ -164,68 +169,113 @@ func (r *restoration) round(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	parents, err := r.missingParents(ctx, spare, dirs, files)
+	parents, err := r.parents(ctx, spare, dirs, files)
 	if err != nil {
 		return err
 	}
 	dirs = append(dirs, parents...)
-	slices.SortFunc(dirs, func(a, b pending) int { return cmp.Or(cmp.Compare(a.path, b.path), b.id.Compare(a.id)) })
+	slices.SortFunc(dirs, func(a, b pending) int {
+		return cmp.Or(cmp.Compare(depthOf(a.path), depthOf(b.path)), cmp.Compare(a.path, b.path), b.id.Compare(a.id))
+	})
 	slices.Reverse(files)
 	r.again = false
 	return r.send(ctx, append(dirs, files...))
 }
 
-// missingParents returns the spare directories that the selected entries need.
-func (r *restoration) missingParents(ctx context.Context, spare map[string]pending, dirs, files []pending) (all []pending, err error) {
+func depthOf(p string) int { return strings.Count(p, "/") }
+
+// parents returns the spare directories that the selected entries need: those that are missing, and those that were
+// removed after them, whose attributes may have protected them.
+func (r *restoration) parents(
+	ctx context.Context, spare map[string]pending, dirs, files []pending,
+) (all []pending, err error) {
 	for _, d := range dirs {
 		delete(spare, d.path)
 	}
-	needed := make(map[string]pending)
+	contained := make(map[string]bool)
 	for _, p := range slices.Concat(dirs, files) {
 		for dir := path.Dir(p.path); dir != "/" && len(spare) > 0; dir = path.Dir(dir) {
 			if d, ok := spare[dir]; ok {
-				needed[dir] = d
+				contained[dir] = contained[dir] || d.id.Seq >= p.id.Seq
 			}
 		}
 	}
-	for _, dir := range slices.Sorted(maps.Keys(needed)) {
-		if _, err := r.t.c.Lstat(ctx, dir); errors.Is(err, fs.ErrNotExist) {
-			all = append(all, needed[dir])
+	for _, dir := range slices.Sorted(maps.Keys(contained)) {
+		_, restored := r.dirs[dir]
+		info, err := r.t.c.Lstat(ctx, dir)
+		if errors.Is(err, fs.ErrNotExist) || (err == nil && info.IsDir() && contained[dir] && !restored) {
+			all = append(all, spare[dir])
 		}
 	}
 	return all, ctx.Err()
 }
 
+func (r *restoration) target(p string) string {
+	if r.o.Into == "" {
+		return p
+	}
+	return rebase(p, r.o.Path, clean(r.o.Into))
+}
+
+// send restores entries in order. It learns the outcome for each level of directories before it sends what is in them.
 func (r *restoration) send(ctx context.Context, all []pending) error {
-	b := trashBatch{t: r.t, op: wire.OpRestore}
-	for _, p := range all {
-		to := p.path
-		if r.o.Into != "" {
-			to = rebase(p.path, r.o.Path, clean(r.o.Into))
+	adopting, plain := r.t.batch(wire.OpRestore), r.t.batch(wire.OpRestore)
+	if r.t.c.core.Level() >= topology.LevelRecovery && r.o.Into == "" {
+		adopting.cmd.Level, adopting.cmd.Replace, adopting.cmd.All = topology.LevelRecovery, true, r.access == nil
+	}
+	flush := func() error { return cmp.Or(adopting.flush(ctx), plain.flush(ctx)) }
+	for i, p := range all {
+		if i > 0 && all[i-1].dir && (!p.dir || depthOf(p.path) > depthOf(all[i-1].path) || p.path == all[i-1].path) {
+			if err := flush(); err != nil {
+				return err
+			}
 		}
-		if ok, err := r.access.permits(ctx, &p, to); err != nil {
+		reason, err := r.obstacle(ctx, &p)
+		if err != nil {
 			return err
-		} else if !ok {
-			r.refuse(p, to, "permission")
+		} else if reason != "" {
+			r.refuse(p, reason)
 			continue
 		}
-		if err := b.add(ctx, wire.TrashItem{ID: p.id, To: to}, func(outcome namespace.Restored) { r.note(p, to, outcome) }); err != nil {
+		b := plain
+		if newest, known := r.dirs[p.path]; p.dir && (!known || newest == p.id) {
+			b, r.dirs[p.path] = adopting, p.id
+		}
+		item := wire.TrashItem{ID: p.id, To: r.target(p.path)}
+		if err := b.add(ctx, item, func(o namespace.Restored) { r.note(p, o) }); err != nil {
 			return err
 		}
 	}
-	return b.flush(ctx)
+	return flush()
 }
 
-func (r *restoration) refuse(p pending, to, reason string) {
-	r.tried[p.id], r.report.Conflicts = true, append(r.report.Conflicts, Conflict{to, reason})
+// obstacle returns the reason for not sending an entry, or "".
+func (r *restoration) obstacle(ctx context.Context, p *pending) (string, error) {
+	for dir := path.Dir(p.path); dir != "/" && len(r.refused) > 0; dir = path.Dir(dir) {
+		if r.refused[dir] {
+			return "not_a_directory", nil
+		}
+	}
+	if ok, err := r.access.permits(ctx, p, r.target(p.path)); err != nil || ok {
+		return "", err
+	}
+	return "permission", nil
 }
 
-func (r *restoration) note(p pending, to string, outcome namespace.Restored) {
+func (r *restoration) refuse(p pending, reason string) {
+	r.tried[p.id], r.report.Conflicts = true, append(r.report.Conflicts, Conflict{r.target(p.path), reason})
+}
+
+func (r *restoration) note(p pending, outcome namespace.Restored) {
 	report := r.report
 	if reason := conflictReasons[outcome]; reason != "" {
-		r.refuse(p, to, reason)
+		r.refuse(p, reason)
 	}
 	switch outcome {
+	case namespace.RestoredExists:
+		if p.dir {
+			r.refused[p.path] = true
+		}
 	case namespace.RestoredSplit:
 		r.again = true
 	case namespace.RestoredWhole, namespace.RestoredMerged, namespace.RestoredUnlike:

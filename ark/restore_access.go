@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"math"
-	"os"
 	"path"
 
 	"gopherwood/internal/ark/namespace"
@@ -30,11 +29,8 @@ func newRestoreAccess(ctx context.Context, t Trash) (*restoreAccess, error) {
 	if err := t.c.core.Read(ctx, wire.KindTrash, q, page); err != nil || page.Privileged {
 		return nil, err
 	}
-	groups, _ := os.Getgroups() // without them, less is permitted
-	user := unixmode.User{UID: q.UID, GID: uint32(os.Getegid())}
-	for _, gid := range groups {
-		user.Groups = append(user.Groups, uint32(gid))
-	}
+	user := unixmode.Process()
+	user.UID = q.UID
 	return &restoreAccess{t.c, user, make(map[string]dirAccess)}, nil
 }
 

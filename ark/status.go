@@ -2,6 +2,7 @@ package ark
 
 import (
 	"context"
+	"time"
 
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -31,6 +32,42 @@ type Status struct {
 
 	// MetadataFull reports that no files can be created, because the disks of the metadata servers are full.
 	MetadataFull bool `json:"metadata_full,omitempty"`
+
+	Backup BackupStatus `json:"backup"`
+	// TrashLost is what the trash has ever deleted early, for writes that needed its space.
+	TrashLost TrashLoss `json:"trash_lost,omitzero"`
+	// TrashQuarantineEnd is until when the trash of restored metadata is kept, even if space is short.
+	TrashQuarantineEnd time.Time `json:"trash_quarantine_end,omitzero"`
+	// Strangers are running servers whose disks belong to another file system.
+	Strangers []uint16 `json:"strangers,omitempty"`
+}
+
+// BackupStatus describes the automatic backups of the metadata.
+type BackupStatus struct {
+	Time    time.Time `json:"time,omitzero"`     // of the newest; zero if no running server has one
+	Bytes   int64     `json:"bytes"`             // its size
+	Servers []uint16  `json:"servers,omitempty"` // that have it on a disk
+	// AgeMs is for how long the metadata may have had changes that no backup has. It stays low while nothing changes.
+	AgeMs   int64  `json:"age_ms"`
+	Problem string `json:"problem,omitempty"` // why backups are overdue, or reach too few servers
+	// UnusedTime is that of a backup on server UnusedOn, which is newer than the metadata that was restored.
+	UnusedTime time.Time `json:"unused_time,omitzero"`
+	UnusedOn   uint16    `json:"unused_on,omitempty"`
+}
+
+// TrashLoss sums up early deletions from the trash.
+type TrashLoss struct {
+	Files int64     `json:"files"`
+	Bytes int64     `json:"bytes"`
+	Last  time.Time `json:"last"`
+}
+
+// timeOf returns the zero time for 0.
+func timeOf(ms int64) time.Time {
+	if ms == 0 {
+		return time.Time{}
+	}
+	return time.UnixMilli(ms)
 }
 
 // ServerStatus reports the state of a storage server.
@@ -115,6 +152,13 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 		s.Chains.MinCopies = max(s.Chains.MinCopies, c.Min, 1)
 	}
 	s.Chains.Copies, s.MetadataFull = s.Settings.Copies, w.Cluster.MetadataFull
+	b, trash := &w.Backup, &w.TrashStatus
+	s.Backup = BackupStatus{
+		timeOf(b.Newest.TimeMs), b.Newest.Bytes, b.Servers, b.AgeMs, b.Problem, timeOf(b.Unused.TimeMs), b.UnusedOn,
+	}
+	s.Strangers = w.Strangers
+	s.TrashLost = TrashLoss{trash.Early.Files, trash.Early.Bytes, timeOf(trash.EarlyAtMs)}
+	s.TrashQuarantineEnd = timeOf(trash.QuarantineEndMs)
 	return s, nil
 }
 

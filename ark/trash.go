@@ -3,9 +3,6 @@ package ark
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
 	"os"
 	"path"
 	"slices"
@@ -55,50 +52,55 @@ type TrashEntry struct {
 	Counting bool  `json:"counting,omitempty"` // Files and Bytes are still incomplete
 }
 
-// Removal sums up the entries that one process has removed.
-type Removal struct {
-	ID    string    `json:"id"`
-	Path  string    `json:"path"` // the deepest that has all of them
-	First time.Time `json:"first"`
-	Last  time.Time `json:"last"`
-	Origin
-	Files    int64 `json:"files"`
-	Bytes    int64 `json:"bytes"`
-	Counting bool  `json:"counting,omitempty"`
-}
-
 // Walk calls visit for each entry, oldest first, until that fails. It returns the number of entries at or below the path that belong
 // to other users.
 func (t Trash) Walk(ctx context.Context, f TrashFilter, visit func(TrashEntry) error) (hidden int64, err error) {
-	return t.scan(ctx, clean(f.Path), func(e *namespace.TrashEntry) error {
-		if !f.selects(e) {
-			return nil
+	groups, _, err := t.group(ctx, f)
+	if err != nil {
+		return 0, err
+	}
+	selects := f.selector()
+	return t.scan(ctx, t.request(clean(f.Path)), func(e *namespace.TrashEntry) error {
+		if r := groups.of(e); r != nil && selects(e) { // or it was removed since
+			return visit(entryOf(e, r.id()))
 		}
-		return visit(entryOf(e))
+		return nil
 	})
 }
 
-// Removals groups the entries by the process that has removed them, oldest first. hidden is as for Walk.
+// Removals groups the entries into removals, oldest first. hidden is as for Walk.
 func (t Trash) Removals(ctx context.Context, f TrashFilter) (all []Removal, hidden int64, err error) {
-	var groups removals
-	hidden, err = t.Walk(ctx, f, func(e TrashEntry) error {
-		groups.add(e)
+	groups, hidden, err := t.group(ctx, f)
+	return summaries(groups.all), hidden, err
+}
+
+func (t Trash) group(ctx context.Context, f TrashFilter) (groups *removals, hidden int64, err error) {
+	groups, selects := &removals{}, f.selector()
+	hidden, err = t.scan(ctx, t.withRecords(clean(f.Path)), func(e *namespace.TrashEntry) error {
+		if selects(e) {
+			groups.add(e)
+		}
 		return nil
 	})
-	return groups.all, hidden, err
+	return groups, hidden, err
 }
 
 // Empty deletes entries for good, and returns how many files they had. Their space is free 30 seconds later. hidden is as for Walk.
 func (t Trash) Empty(ctx context.Context, f TrashFilter) (files, hidden int64, err error) {
-	top, b := clean(f.Path), trashBatch{t: t, op: wire.OpDropTrash}
+	top, b := clean(f.Path), t.batch(wire.OpDropTrash)
 	if err := t.splitAbove(ctx, top); err != nil {
 		return 0, 0, err
 	}
-	hidden, err = t.scan(ctx, top, func(e *namespace.TrashEntry) error {
-		if !f.selects(e) {
-			return nil
+	selects := f.selector()
+	hidden, err = t.scan(ctx, t.withRecords(top), func(e *namespace.TrashEntry) error {
+		switch {
+		case !selects(e):
+		case e.Fate == namespace.FateKept:
+			return b.add(ctx, wire.TrashItem{ID: e.ID}, func(namespace.Restored) { files += e.Size.Files })
+		case e.Fate == namespace.FateEarly && namespace.IsWithin(e.Path, top): // it is no longer listed then
+			return b.add(ctx, wire.TrashItem{ID: e.ID}, func(namespace.Restored) {})
 		}
-		return b.add(ctx, wire.TrashItem{ID: e.ID}, func(namespace.Restored) { files += e.Size.Files })
+		return nil
 	})
 	if err == nil {
 		err = b.flush(ctx)
@@ -110,9 +112,17 @@ func (t Trash) request(top string) *wire.TrashRequest {
 	return &wire.TrashRequest{FileSystem: t.c.core.Cluster().ID, Path: top, UID: t.uid}
 }
 
-// scan visits the entries at or below a path, and the directories above it.
-func (t Trash) scan(ctx context.Context, top string, visit func(*namespace.TrashEntry) error) (hidden int64, err error) {
+// withRecords is a request that also asks for what has left the trash.
+func (t Trash) withRecords(top string) *wire.TrashRequest {
 	q := t.request(top)
+	q.Records = true
+	return q
+}
+
+// scan visits the entries at or below a path, and the directories above it.
+func (t Trash) scan(
+	ctx context.Context, q *wire.TrashRequest, visit func(*namespace.TrashEntry) error,
+) (hidden int64, err error) {
 	for {
 		var page wire.TrashPage
 		if err := t.c.core.Read(ctx, wire.KindTrash, q, &page); err != nil {
@@ -131,17 +141,21 @@ func (t Trash) scan(ctx context.Context, top string, visit func(*namespace.Trash
 	}
 }
 
-// selects also accepts a tree that was removed whole, and may contain the path.
-func (f *TrashFilter) selects(e *namespace.TrashEntry) bool {
-	return (e.Tree || namespace.IsWithin(e.Path, clean(f.Path))) && (f.Removal == "" || f.Removal == removalID(&e.By)) && !time.UnixMilli(e.By.At).Before(f.Since)
+// selector returns a test of entries, which also accepts a tree that was removed whole and may contain the path.
+func (f *TrashFilter) selector() func(*namespace.TrashEntry) bool {
+	top, span := clean(f.Path), parseSpan(f.Removal)
+	return func(e *namespace.TrashEntry) bool {
+		return (e.Tree || namespace.IsWithin(e.Path, top)) && (f.Removal == "" || span.has(e)) &&
+			!time.UnixMilli(e.By.At).Before(f.Since)
+	}
 }
 
 // splitAbove splits the trees that may contain a path, until that has entries of its own.
 func (t Trash) splitAbove(ctx context.Context, top string) error {
 	for more := top != "/"; more; {
-		b := trashBatch{t: t, op: wire.OpRestore}
+		b := t.batch(wire.OpRestore)
 		more = false
-		_, err := t.scan(ctx, top, func(e *namespace.TrashEntry) error {
+		_, err := t.scan(ctx, t.request(top), func(e *namespace.TrashEntry) error {
 			if !e.Tree || namespace.IsWithin(e.Path, top) {
 				return nil
 			}
@@ -155,51 +169,28 @@ func (t Trash) splitAbove(ctx context.Context, top string) error {
 	return nil
 }
 
-func removalID(by *namespace.Remover) string {
-	b := binary.BigEndian.AppendUint64(nil, uint64(by.Session))
-	if by.Process != nil {
-		b = binary.BigEndian.AppendUint64(b, uint64(by.Process.UID)<<32|uint64(by.Process.PID))
-	}
-	sum := sha256.Sum256(b)
-	return hex.EncodeToString(sum[:6])
-}
-
-func entryOf(e *namespace.TrashEntry) TrashEntry {
+func entryOf(e *namespace.TrashEntry, removal string) TrashEntry {
 	return TrashEntry{
-		Path: e.Path, Time: time.UnixMilli(e.By.At), Removal: removalID(&e.By), Origin: Origin{uint64(e.By.Session), e.By.Client, (*Process)(e.By.Process)},
+		Path: e.Path, Time: time.UnixMilli(e.By.At), Removal: removal, Origin: originOf(e),
 		Dir: e.Kind == namespace.Dir, Files: e.Size.Files, Bytes: e.Size.Bytes, Counting: e.Counting,
 	}
 }
 
-// removals groups entries.
-type removals struct {
-	all   []Removal
-	index map[string]int
-}
-
-func (g *removals) add(e TrashEntry) {
-	i, known := g.index[e.Removal]
-	if !known {
-		if g.index == nil {
-			g.index = make(map[string]int)
-		}
-		i, g.all = len(g.all), append(g.all, Removal{ID: e.Removal, Path: e.Path, First: e.Time, Origin: e.Origin})
-		g.index[e.Removal] = i
-	}
-	r := &g.all[i]
-	for !namespace.IsWithin(e.Path, r.Path) {
-		r.Path = path.Dir(r.Path)
-	}
-	r.Last, r.Files, r.Bytes, r.Counting = e.Time, r.Files+e.Files, r.Bytes+e.Bytes, r.Counting || e.Counting
+func originOf(e *namespace.TrashEntry) Origin {
+	return Origin{uint64(e.By.Session), e.By.Client, (*Process)(e.By.Process)}
 }
 
 // trashBatch sends items in order, in as few commands as possible.
 type trashBatch struct {
 	t     Trash
-	op    wire.Op
+	cmd   wire.Command // without the items
 	items []wire.TrashItem
 	done  []func(namespace.Restored)
 	bytes int
+}
+
+func (t Trash) batch(op wire.Op) *trashBatch {
+	return &trashBatch{t: t, cmd: wire.Command{Op: op, Level: topology.LevelSharing}}
 }
 
 func (b *trashBatch) add(ctx context.Context, item wire.TrashItem, done func(namespace.Restored)) (err error) {
@@ -215,7 +206,9 @@ func (b *trashBatch) flush(ctx context.Context) error {
 	for b.bytes = 0; len(b.items) > 0; {
 		items, done := b.items, b.done
 		b.items, b.done = nil, nil
-		d, err := b.t.c.core.Do(ctx, &wire.Command{Op: b.op, Level: topology.LevelSharing, Items: items})
+		cmd := b.cmd
+		cmd.Items = items
+		d, err := b.t.c.core.Do(ctx, &cmd)
 		if err != nil {
 			return err
 		}

@@ -67,6 +67,29 @@ groups:
           summary: '{{ $value }} chains of {{ $labels.job }} cannot be healed or moved: {{ $labels.cause }}.'
           description: '"gopherwood ark rebalance" shows the remedy.'
 
+      - alert: ArkBackupOverdue
+        expr: max by (job) (ark_backup_age_seconds) and on (job) max by (job) (ark_backup_failing) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Metadata backups of {{ $labels.job }} are failing; the last one is {{ $value | humanizeDuration }} old.'
+          description: '"gopherwood ark status" shows why. Without the metadata, no file can be recovered from the disks.'
+
+      - alert: ArkForeignServers
+        expr: max by (job) (ark_foreign_servers) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $value }} servers of {{ $labels.job }} have the disks of another file system.'
+          description: 'If the metadata servers have lost their data, see "gopherwood ark recover". Otherwise stop those servers.'
+
+      - alert: ArkTrashDeletedEarly
+        expr: time() - max by (job) (ark_trash_deleted_early_timestamp_seconds > 0) < 3600
+        labels: {severity: warning}
+        annotations:
+          summary: 'The trash of {{ $labels.job }} has deleted entries early, because writes needed their space.'
+          description: '"gopherwood ark trash list" shows which removals are affected. Add disks, or remove files.'
+
       - alert: ArkServerFilesDeleted
         expr: max by (job, server) (ark_server_deleted_files) > 0
         labels: {severity: critical}

@@ -54,7 +54,10 @@ func Examine(s *ark.Status) []Finding {
 	for _, one := range s.Servers {
 		f.server(s, one)
 	}
-	f.add(s.MetadataFull, Error, "remove files, or make room beside their --data-dir", "the disks of the metadata servers are full, so no files can be created")
+	f.add(s.MetadataFull, Error, "remove files and empty the trash, or make room beside their --data-dir",
+		"the disks of the metadata servers are full, so no files can be created")
+	f.backups(s)
+	f.trash(s)
 	f.blocked(s)
 	f.suspended(s.Settings)
 	f.add(checked.OrphanedChunks > 0, Warning, "gopherwood ark fsck --salvage keeps them, and --delete-orphans frees their space now",
@@ -76,7 +79,40 @@ func Unused(s *ark.Status, d ark.DiskStatus) bool {
 }
 
 func (f *findings) bootstrap(s *ark.Status) {
-	f.add(s.Waits != "", Error, "start the remaining servers", "no data can be stored yet: %q", s.Waits)
+	f.add(len(s.Strangers) > 0, Error,
+		"if the metadata servers have lost their data, stop them and see gopherwood ark recover; otherwise stop "+
+			"those servers",
+		"servers %v have the disks of another file system", s.Strangers)
+	f.add(s.Waits != "" && len(s.Strangers) == 0, Error, "start the remaining servers", "no data can be stored yet: %q",
+		s.Waits)
+}
+
+func (f *findings) backups(s *ark.Status) {
+	state := "there is no backup of the metadata"
+	if !s.Backup.Time.IsZero() {
+		state = fmt.Sprintf("the last backup of the metadata is %s old, on servers %v", Roughly(s.Backup.AgeMs),
+			s.Backup.Servers)
+	}
+	f.add(s.Backup.Problem != "", Warning, "correct that; until then, take backups with gopherwood cluster backup",
+		"%s: %q", state, s.Backup.Problem)
+	f.add(s.Backup.UnusedOn != 0, Warning,
+		"to use it instead, and lose the changes since the recovery, stop the metadata servers, move their master "+
+			"directories aside, and run gopherwood cluster restore with that file",
+		"server %d has a backup of %s, with changes that the restored metadata lacks",
+		s.Backup.UnusedOn, s.Backup.UnusedTime.UTC().Format(time.RFC3339))
+}
+
+func (f *findings) trash(s *ark.Status) {
+	lost := s.TrashLost
+	f.add(!lost.Last.IsZero() && time.Since(lost.Last).Abs() < earlyDeletionShown, Warning,
+		"gopherwood ark trash list shows which removals are affected; add disks, or remove files",
+		"the trash has deleted entries early because writes needed their space, "+
+			"last at %s (%d files and %.1f MiB so far)",
+		lost.Last.Format(time.RFC3339), lost.Files, float64(lost.Bytes)/(1<<20))
+	f.add(!s.TrashQuarantineEnd.IsZero(), Warning,
+		"it may have files that were in use again: gopherwood ark trash restore brings them back, and trash empty "+
+			"frees their space",
+		"the trash of the restored metadata is in quarantine until %s", s.TrashQuarantineEnd.Format(time.RFC3339))
 }
 
 // upgrade is silent during a bootstrap or a restore, whose own finding names the servers that it waits for.
@@ -153,7 +189,8 @@ func (f *findings) disk(all *ark.Status, t ark.Target, d ark.DiskStatus) {
 	if Retired(d) {
 		return
 	}
-	f.add(d.Full, level, "add a server or a disk, remove files (their space is free after 30 seconds), or move its replicas away with gopherwood ark drain", "%s is full", disk)
+	f.add(d.Full, level, "add a server or a disk, remove files or empty the trash (their space is free after 30 "+
+		"seconds), or move its replicas away with gopherwood ark drain", "%s is full", disk)
 	f.add(d.CorruptChunks > 0, Error, "they are repaired when an intact replica is reachable; gopherwood ark fsck lists the files", "%s has %d corrupt chunks", disk, d.CorruptChunks)
 	f.add(d.Warning != "", Warning, "it is refilled from the other replicas, if there are any; if the right disk is just not mounted, mount it and restart the server", "%s lost its data: %q", disk, d.Warning)
 	f.add(d.QuarantinedBytes > 0, Warning, "gopherwood ark fsck lists the files that need them, and those that have lost their names; --salvage recovers both", "%s keeps %d bytes in quarantine that a resync displaced", disk, d.QuarantinedBytes)

@@ -21,3 +21,6 @@ const (
 	// silentClientMs is when a client counts as silent. A live one is heard from every 10 seconds.
 	silentClientMs = 15_000
 )
+
+// earlyDeletionShown is for how long the status warns of an early deletion from the trash.
+const earlyDeletionShown = 24 * time.Hour

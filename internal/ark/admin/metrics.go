@@ -138,6 +138,15 @@ func (e emitter) cluster(s *wire.Status) {
 	e.emit("sessions", int64(s.Sessions), "Connected clients.")
 	e.emit("trash_files", s.Trash.Files, "Files and directories in the trash.")
 	e.emit("trash_bytes", s.Trash.Bytes, "Their lengths.")
+	e.emit("trash_deleted_early_files_total", s.TrashStatus.Early.Files,
+		"Files that the trash has deleted early, for their space.")
+	e.emit("trash_deleted_early_timestamp_seconds", s.TrashStatus.EarlyAtMs/1000, "When it last did; 0 if never.")
+	e.emit("backup_age_seconds", s.Backup.AgeMs/1000,
+		"For how long the metadata may have had changes that no backup has.")
+	e.emit("backup_servers", int64(len(s.Backup.Servers)), "Running servers that have the newest metadata backup.")
+	e.emit("backup_failing", flag(s.Backup.Problem != ""),
+		"1 while metadata backups are overdue, or reach too few servers.")
+	e.emit("foreign_servers", int64(len(s.Strangers)), "Running servers whose disks belong to another file system.")
 	e.emit("damaged_files", s.Checked.Damaged, "Files with missing or corrupt data at the last check.")
 	e.emit("orphaned_bytes", s.Checked.OrphanBytes, "Data without a file at the last check.")
 	e.emit("gc_deferred_files", int64(s.Deferred), "Deleted files whose space cannot be reclaimed until a chain is writable.")

@@ -113,6 +113,7 @@ const (
 	Busy            // too many requests wait for this chunk: retry
 	Late            // the request is older than the chunk's record of requests: whether it was applied is unknown
 	Expired         // the writer's lease has expired: it was not applied, and no earlier attempt will be
+	NoSpace         // for Write.Full: it was not applied. The host translates this; it is not sent
 )
 
 // Answer is the response to a client.
@@ -136,6 +137,7 @@ type Write struct {
 	// Trim marks the change as part of that truncation. It is skipped if there is no chunk, or if a writer that knew of
 	// the truncation has written the chunk. So it is idempotent, however late it arrives, and needs no Request.
 	Trim bool
+	Full bool // a disk of the chain is full, so only an earlier attempt can succeed
 }
 
 // Read is a client's request for a chunk's committed version.

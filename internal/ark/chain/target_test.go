@@ -191,7 +191,8 @@ func (h *host) Send(m *Message) {
 
 func (h *host) Answer(from any, a Answer) {
 	h.answer = a
-	h.log = append(h.log, fmt.Sprintf("%v: %s", from, [...]string{"ok", "moved", "busy", "late", "expired"}[a.Outcome]))
+	names := [...]string{"ok", "moved", "busy", "late", "expired", "no space"}
+	h.log = append(h.log, fmt.Sprintf("%v: %s", from, names[a.Outcome]))
 }
 
 // TestCommitOrder: a write is forwarded while it is written, and commits from tail to head once it is durable
@@ -495,5 +496,20 @@ func BenchmarkResync(b *testing.B) {
 	l.run()
 	if r := l.targets[2].Report(); r.SyncedIn != 3 {
 		b.Fatalf("its copy is whole in version %d", r.SyncedIn)
+	}
+}
+
+// A write that was applied before the disk became full must not be reported as refused.
+func TestRetryOnAFullChain(t *testing.T) {
+	l := newTestChain(t, topology.Serving, topology.Serving)
+	l.write(1, 1, "a")
+	l.run()
+	applied := l.answer
+	for i, want := range []Outcome{applied.Outcome, NoSpace} {
+		request := Request{Client: 1, Seq: uint64(1 + i), IssuedAt: l.time()}
+		l.request(Write{Request: request, Chain: l.chain.Version, Chunk: "a", Full: true})
+		if l.run(); l.answer.Outcome != want {
+			t.Errorf("request %d: %+v, want outcome %v", request.Seq, l.answer, want)
+		}
 	}
 }

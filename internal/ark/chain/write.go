@@ -52,6 +52,10 @@ func (t *Target) accept(c *chunk, w Write) {
 		t.host.Answer(w.From, Answer{Outcome: Late, Time: max(t.clusterTime, last.Since, last.At+1)})
 		return
 	}
+	if w.Full {
+		t.host.Answer(w.From, Answer{Outcome: NoSpace})
+		return
+	}
 	r := last.next(Version{t.chain.Version, t.seq + 1}, w.Request, w.Change.Remove, t.clusterTime, t.clusterTime-t.times.Retention*microseconds)
 	t.start(c, r, w)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/tidwall/btree"
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/vfs"
@@ -38,8 +39,9 @@ func classOf(n int64) int { return max(0, bits.Len64(uint64(n-1))-bits.Len64(sma
 // blocks is the block allocator of a disk. Guarded by mu, except for the files, which have their own locks. mu is never
 // held during I/O, because Disk.mu is held while waiting for it.
 type blocks struct {
-	fs  vfs.FS
-	dir string
+	fs     vfs.FS
+	dir    string
+	budget *semaphore.Weighted // see Config.Handles
 
 	reclaim func()        // closes allowed
 	allowed chan struct{} // closed when space may be returned to the file system
@@ -73,7 +75,7 @@ type class struct {
 }
 
 // openBlocks opens the files that exist. It changes none.
-func openBlocks(fs vfs.FS, dir string) (*blocks, error) {
+func openBlocks(fs vfs.FS, dir string, budget *semaphore.Weighted) (*blocks, error) {
 	if err := fs.MkdirAll(dir); err != nil {
 		return nil, err
 	}
@@ -81,7 +83,10 @@ func openBlocks(fs vfs.FS, dir string) (*blocks, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := &blocks{fs: fs, dir: dir, allowed: make(chan struct{}), full: make(chan struct{}, 1), stopped: make(chan struct{})}
+	b := &blocks{
+		fs: fs, dir: dir, budget: budget,
+		allowed: make(chan struct{}), full: make(chan struct{}, 1), stopped: make(chan struct{}),
+	}
 	b.reclaim = sync.OnceFunc(func() { close(b.allowed) })
 	b.stop = sync.OnceFunc(func() { close(b.stopped) })
 	for i := range b.class {
@@ -229,11 +234,13 @@ func (b *blocks) file(p place) (f *blockFile, off int64, err error) {
 }
 
 func (b *blocks) addFile(c *class) error {
-	f, err := openBlockFile(b.fs, path.Join(b.dir, c.fileName(len(c.files))), c.size)
-	if err == nil {
-		c.files = append(c.files, f)
-	}
-	return err
+	return vfs.AwaitDescriptor(func() error {
+		f, err := openBlockFile(b.fs, path.Join(b.dir, c.fileName(len(c.files))), c.size, b.budget)
+		if err == nil {
+			c.files = append(c.files, f)
+		}
+		return err
+	})
 }
 
 // follows reports whether next comes directly after p, in the same file.

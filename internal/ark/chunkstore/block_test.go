@@ -13,7 +13,7 @@ func TestBlocks(t *testing.T) {
 	for seed := range uint64(20) {
 		r := rand.New(rand.NewPCG(seed, 1))
 		fs := vfs.NewMem(seed)
-		b, err := openBlocks(fs, "/b")
+		b, err := openBlocks(fs, "/b", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -43,7 +43,7 @@ func TestBlocks(t *testing.T) {
 				t.Fatalf("seed %d, step %d: block %d is new, and there were never more than %d in use", seed, step, p.number(), most[p.class()])
 			}
 			if r.IntN(500) == 0 {
-				if b, err = openBlocks(fs, "/b"); err != nil {
+				if b, err = openBlocks(fs, "/b", nil); err != nil {
 					t.Fatal(err)
 				}
 				var claimed usedBlocks

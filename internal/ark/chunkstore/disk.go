@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"gopherwood/internal/ark/chain"
 	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/topology"
@@ -17,9 +19,12 @@ import (
 
 // Config describes a disk.
 type Config struct {
-	Dir      string
-	FS       vfs.FS          // nil: the OS's
-	Cache    *database.Cache // nil: a small one
+	Dir   string
+	FS    vfs.FS          // nil: the OS's
+	Cache *database.Cache // nil: a small one
+	// Handles bounds the handles that files of blocks open beyond their first, with two descriptors each. nil: no
+	// bound.
+	Handles  *semaphore.Weighted
 	Logger   *slog.Logger
 	Progress *slog.Logger // for the progress of a conversion; default: Logger
 	// Lost is called for a chunk that is found to be corrupt, possibly more than once. It must not block.

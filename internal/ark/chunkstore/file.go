@@ -7,59 +7,57 @@ import (
 	"path"
 	"syscall"
 
-	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/vfs"
 )
 
-// blockFile is a file of blocks. Each of its handles does one operation at a time.
+// blockFile is a file of blocks.
 type blockFile struct {
-	fs           vfs.FS
-	name         string
-	block        int64
-	readers      chan vfs.File // like handles, for reads
-	batchReaders chan vfs.File // likewise; fewer, as the kernel limits the requests that all of them may have in flight
-	sums         sumFile
-	direct       bool
-	handles      chan vfs.File // idle handles for writes; a nil one is not opened yet
+	name    string
+	block   int64
+	sums    sumFile
+	direct  bool
+	handles *handles
 
 	mu   ioLock
 	size int64 // of the file; guarded by mu
 }
 
-func openBlockFile(fs vfs.FS, name string, block int64) (*blockFile, error) {
-	f := &blockFile{fs: fs, name: name, block: block, mu: newIOLock(), handles: make(chan vfs.File, writesAtOnce), readers: make(chan vfs.File, readsAtOnce)}
-	f.batchReaders = make(chan vfs.File, batchesAtOnce)
+func openBlockFile(fs vfs.FS, name string, block int64, budget *semaphore.Weighted) (*blockFile, error) {
 	first, direct, err := fs.OpenLog(name, true)
 	if err != nil {
 		return nil, err
 	}
-	f.direct = direct
+	f := &blockFile{name: name, block: block, direct: direct, mu: newIOLock()}
 	if f.size, err = first.Size(); err == nil {
 		err = fs.SyncDir(path.Dir(name))
 	}
 	if err != nil {
 		return nil, errors.Join(err, first.Close())
 	}
-	f.handles <- first
-	for range writesAtOnce - 1 {
-		f.handles <- nil
-	}
-	for range readsAtOnce {
-		f.readers <- nil
-	}
-	for range batchesAtOnce {
-		f.batchReaders <- nil
-	}
+	f.handles = newHandles(first, f.reopen(fs), budget)
 	f.sums.open(fs, name)
 	return f, nil
 }
 
+// reopen returns a function that opens another handle. OpenLog falls back to the page cache when it gets only one of
+// the two descriptors that it needs, and a write to such a handle would not be durable.
+func (f *blockFile) reopen(fs vfs.FS) func() (vfs.File, error) {
+	return func() (vfs.File, error) {
+		h, direct, err := fs.OpenLog(f.name, false)
+		if err == nil && f.direct && !direct {
+			return nil, errors.Join(syscall.EMFILE, h.Close())
+		}
+		return h, err
+	}
+}
+
 // with runs do with a handle for writing.
-func (f *blockFile) with(do func(vfs.File) error) error { return f.lend(f.handles, do) }
+func (f *blockFile) with(do func(vfs.File) error) error { return f.handles.lend(&f.handles.writes, do) }
 
 func (f *blockFile) read(data []byte, off int64) error {
-	return f.lend(f.readers, func(h vfs.File) error {
+	return f.handles.lend(&f.handles.reads, func(h vfs.File) error {
 		_, err := vfs.Fetch(h, data, off)
 		return err
 	})
@@ -70,23 +68,10 @@ func (f *blockFile) readAll(reads []vfs.Read) error {
 	if len(reads) == 1 {
 		return f.read(reads[0].Bytes, reads[0].Offset)
 	}
-	return f.lend(f.batchReaders, func(h vfs.File) error {
+	return f.handles.lend(&f.handles.batches, func(h vfs.File) error {
 		vfs.FetchAll(h, reads, func() {})
 		return nil
 	})
-}
-
-func (f *blockFile) lend(handles chan vfs.File, do func(vfs.File) error) error {
-	h := <-handles
-	defer func() { handles <- h }()
-	if h == nil {
-		one, _, err := f.fs.OpenLog(f.name, false)
-		if err != nil {
-			return err
-		}
-		h = one
-	}
-	return do(h)
 }
 
 // write returns when the data are durable. A direct handle needs no sync, as it is opened with O_DSYNC.
@@ -155,15 +140,7 @@ func (f *blockFile) shrink(needed func() int64) (done bool, err error) {
 // close waits for I/O in flight, and closes the handles.
 func (f *blockFile) close() error {
 	defer f.sums.close()
-	var g errgroup.Group // the kernel takes tens of milliseconds for each handle with asynchronous I/O
-	for _, handles := range []chan vfs.File{f.handles, f.readers, f.batchReaders} {
-		for range cap(handles) {
-			if h := <-handles; h != nil {
-				g.Go(h.Close)
-			}
-		}
-	}
-	return g.Wait()
+	return f.handles.close()
 }
 
 // ioLock is a mutex that is held during I/O. Unlike with sync.Mutex, simulated time passes while a goroutine waits for it.

@@ -52,7 +52,7 @@ func sampleChanges() []*change {
 
 // machineOf is a table that has been read from a log.
 func machineOf(t *testing.T) machine {
-	b, err := openBlocks(vfs.NewMem(1), "/b")
+	b, err := openBlocks(vfs.NewMem(1), "/b", nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"slices"
 	"strings"
 	"syscall"
 
+	"gopherwood/internal/ark/backup"
 	"gopherwood/internal/ark/database"
 	"gopherwood/internal/vfs"
 )
@@ -37,9 +39,10 @@ type identityFile struct {
 const ScrubFile = "scrub.json"
 
 const (
-	identityName = "disk.json"
-	tableDir     = "table"
-	format       = 5 // has the table in a database
+	identityName     = "disk.json"
+	tableDir         = "table"
+	maxIdentityBytes = 4096
+	format           = 5 // has the table in a database
 )
 
 // FormatElastic is the format that records deleted targets; see [Disk.Delete].
@@ -60,6 +63,27 @@ func CheckRoom(fsys vfs.FS, dir string) error {
 
 // IdentityFile is the file that makes a directory a disk.
 func IdentityFile(dir string) string { return path.Join(dir, identityName) }
+
+// PeekIdentity returns the identity of a disk that need not be open; zero if it has none that can be read.
+func PeekIdentity(fsys vfs.FS, dir string) Identity {
+	var file identityFile
+	b, err := vfs.ReadFile(vfs.ReadOnly(fsys), IdentityFile(dir), maxIdentityBytes)
+	if err != nil || json.Unmarshal(b, &file) != nil {
+		return Identity{}
+	}
+	return file.Identity
+}
+
+// CheckStopped returns a vfs.ErrLocked if a server has the disk in a directory open.
+func CheckStopped(fsys vfs.FS, dir string) error {
+	lock, err := vfs.ReadOnly(fsys).Lock(path.Join(dir, tableDir, "LOCK"), "")
+	if err == nil {
+		return lock.Close()
+	} else if errors.Is(err, vfs.ErrLocked) {
+		return err
+	}
+	return nil // it may never have been opened
+}
 
 // ReplicaIdentity is the file that every data directory of package replica has (docs/format/identity.md).
 func ReplicaIdentity(dir string) string { return path.Join(dir, "identity") }
@@ -86,7 +110,7 @@ func (d *Disk) readIdentity() error {
 	if err != nil {
 		return err
 	}
-	b := make([]byte, min(size, 4096))
+	b := make([]byte, min(size, maxIdentityBytes))
 	if _, err := f.ReadAt(b, 0); err != nil && size > 0 {
 		return fmt.Errorf("open a disk: %w", err)
 	}
@@ -121,7 +145,8 @@ func (d *Disk) checkEmpty() error {
 		return err
 	}
 	for _, n := range names {
-		if n != tableDir && !isSetAside(n) && n != "blocks" && n != identityName+".new" && n != "lost+found" && !strings.HasPrefix(n, ScrubFile) {
+		own := []string{tableDir, "blocks", backup.DirName, identityName + ".new", "lost+found"}
+		if !slices.Contains(own, n) && !isSetAside(n) && !strings.HasPrefix(n, ScrubFile) {
 			return ConfigError{fmt.Errorf("%s contains %q and is not an Ark disk: specify an empty directory", d.cfg.Dir, n)}
 		}
 	}

@@ -83,7 +83,7 @@ func (d *Disk) openTable(ctx context.Context) (err error) {
 	rc.FlushIn(&background.Flusher{Flush: d.checkpoint}) // a single member applies nothing that is not in its log
 	if d.r, err = replica.Start(rc, machine{d}); err == nil {
 		if err = d.r.Sync(ctx); err == nil {
-			d.blocks, err = openBlocks(d.fs, path.Join(d.cfg.Dir, "blocks"))
+			d.blocks, err = openBlocks(d.fs, path.Join(d.cfg.Dir, "blocks"), d.cfg.Handles)
 		}
 		if err != nil {
 			err = errors.Join(cmp.Or(d.r.Err(), err), d.r.Close())

@@ -20,6 +20,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/ark/leaseclock"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/topology"
@@ -37,7 +38,7 @@ type Config struct {
 
 	Purpose string // of a mount or an agent, for the list of clients
 
-	LeaseClock func() time.Time // measures the leases of delegations; nil: time.Now. For tests
+	LeaseClock func() time.Time // measures the leases of delegations; nil: a leaseclock.Clock. For tests
 
 	Inherited routing.Identity // of the client that this one replaces
 }
@@ -108,7 +109,7 @@ func New(cfg Config) (*Client, error) {
 	}
 	cfg.Timeout = min(cmp.Or(cfg.Timeout, defaultTimeout), Forever)
 	if cfg.LeaseClock == nil {
-		cfg.LeaseClock = time.Now
+		cfg.LeaseClock = leaseclock.New().Now
 	}
 	c := &Client{cfg: cfg, commandChannels: make(chan *channel, maxCommands), sessionSem: make(chan struct{}, 1)}
 	d := &wire.Dialer{Dial: cfg.Dial}

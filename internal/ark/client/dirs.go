@@ -109,7 +109,9 @@ func (ds *Dirs) begin(cmd *wire.Command) (end func([]namespace.Attr, error)) {
 	defer ds.mu.Unlock()
 	if ds.wantsDelegationLocked(cmd) {
 		ds.holder.CompareAndSwap(0, newHolder())
-		cmd.Flags |= wire.Delegate
+		if cmd.Flags |= wire.Delegate; ds.c.Level() >= topology.LevelRecovery {
+			cmd.Level = topology.LevelRecovery
+		}
 	}
 	cmd.Holder = ds.currentHolder()
 	from, to := ds.held[cmd.Dir], ds.held[cmd.ToDir]

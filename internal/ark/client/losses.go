@@ -69,10 +69,12 @@ func (ds *Dirs) checkName(dir namespace.Inode, name string) error {
 	return nil
 }
 
-// checkChange waits for the changes that precede a command. It fails if one was lost in the same directory, or for a rename in
-// any: that may publish the directory.
+// checkChange waits for the changes that precede a command. It fails if one was lost in the same directory. A rename
+// may publish any directory, and a file that is opened or truncated may be guarded by a marker anywhere, so these fail
+// for every loss.
 func (ds *Dirs) checkChange(ctx context.Context, cmd *wire.Command) (err error) {
-	if cmd.Dir == 0 {
+	anywhere := cmd.Op == wire.OpRenameAt || rewrites(cmd)
+	if cmd.Dir == 0 && !anywhere {
 		return nil
 	}
 	if err := ds.c.deferred.flush(ctx); err != nil {
@@ -81,9 +83,12 @@ func (ds *Dirs) checkChange(ctx context.Context, cmd *wire.Command) (err error) 
 	ds.mu.Lock()
 	defer ds.mu.Unlock()
 	for dir, l := range ds.losses {
-		if dir == 0 || dir == cmd.Dir || cmd.Op == wire.OpRenameAt {
+		if dir == 0 || dir == cmd.Dir || anywhere {
 			err = cmp.Or(err, l.tell())
 		}
 	}
 	return err
 }
+
+// rewrites reports whether a command begins to change a file that exists.
+func rewrites(cmd *wire.Command) bool { return cmd.Op == wire.OpOpen || cmd.Op == wire.OpTruncate }

@@ -109,6 +109,11 @@ func (c *Client) send(ctx context.Context, s *session, cmd *wire.Command) (*wire
 	if s.ended.Load() {
 		return nil, ErrSession
 	}
+	if c.dirs.lost != nil && rewrites(cmd) {
+		if err := c.dirs.checkChange(ctx, cmd); err != nil {
+			return nil, err
+		}
+	}
 	if d, sent, err := c.deferred.precede(ctx, s, cmd); sent {
 		return d, err
 	} else if err != nil {
@@ -173,7 +178,7 @@ func (c *Client) addressed(cmd *wire.Command) *wire.Command {
 			cmd.Level = topology.LevelSmallFiles
 		}
 		if f.Level >= topology.LevelSharing && (cmd.By != nil || cmd.Op == wire.OpBatch) {
-			cmd.Level = topology.LevelSharing
+			cmd.Level = max(cmd.Level, topology.LevelSharing)
 		}
 	}
 	return cmd

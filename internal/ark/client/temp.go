@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
@@ -58,8 +57,8 @@ func (c *Client) takeTemp() (*File, int) {
 	return c.file(a, s, true), 0
 }
 
-// Place publishes an unnamed file at path with its length and, unless set is nil, its attributes. It closes the file.
-func (f *File) Place(ctx context.Context, path string, length int64, set *namespace.Update) error {
+// Place publishes an unnamed file, and closes it. cmd has its Path and Length, and may have attributes.
+func (f *File) Place(ctx context.Context, cmd *wire.Command) error {
 	if err := ctx.Err(); err != nil { // the cancellation may be why the input ended
 		return err
 	}
@@ -67,9 +66,8 @@ func (f *File) Place(ctx context.Context, path string, length int64, set *namesp
 	if s == nil {
 		return errors.New("the file is closed")
 	}
-	cmd := &wire.Command{Op: wire.OpLinkTemp, Inode: f.id, Path: path, Length: length}
-	if set != nil {
-		cmd.Set, cmd.Level = set, topology.LevelIntegrity
+	if cmd.Op, cmd.Inode = wire.OpLinkTemp, f.id; cmd.Set != nil {
+		cmd.Level = max(cmd.Level, topology.LevelIntegrity)
 	}
 	_, err := f.c.doInSession(ctx, s, cmd)
 	if err == nil {

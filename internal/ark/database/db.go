@@ -1,10 +1,13 @@
 package database
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -208,6 +211,27 @@ func (db *DB) StartFlush() <-chan struct{} {
 	done, err := db.engine.AsyncFlush()
 	db.Fail(err)
 	return done
+}
+
+// Compact rewrites the tables without what was deleted, one part of the keys at a time, so that it needs little space.
+func (db *DB) Compact(ctx context.Context) error {
+	if !db.acquire() {
+		return db.Err()
+	}
+	defer db.release()
+	levels, err := db.engine.SSTables()
+	if db.failRead(err); err != nil {
+		return err
+	}
+	bounds := [][]byte{{}}
+	for _, t := range levels[len(levels)-1] {
+		bounds = append(bounds, t.Largest.UserKey)
+	}
+	bounds = slices.CompactFunc(append(bounds, []byte{math.MaxUint8}), bytes.Equal)
+	for i := 1; i < len(bounds) && err == nil; i++ {
+		err = db.engine.Compact(ctx, bounds[i-1], bounds[i], false)
+	}
+	return err
 }
 
 // Bytes returns the disk space that the database's tables take. Unlike the engine's metrics, it does not wait for a

@@ -40,7 +40,7 @@ func (f *files) note(err error) error {
 // table, when the disk is full or the directory has been deleted. The open files still serve reads then.
 func (f *files) change(name string, repeatable bool, do func() error) error {
 	for f.db.Err() == nil {
-		err := f.note(do())
+		err := f.note(vfs.AwaitDescriptor(do))
 		transient := f.patient.Load() && (errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.ENOENT))
 		table := strings.HasSuffix(name, tableSuffix)
 		if !transient || !table && !repeatable {
@@ -82,7 +82,11 @@ func (f *files) Open(name string, _ ...enginefs.OpenOption) (enginefs.File, erro
 	if err := cmp.Or(f.pauseIfFailed(), f.db.Err()); err != nil { // the file may never have been written
 		return nil, err
 	}
-	handle, err := f.fs.Open(name)
+	var handle vfs.File
+	err := vfs.AwaitDescriptor(func() (err error) {
+		handle, err = f.fs.Open(name)
+		return err
+	})
 	if f.note(err) != nil {
 		return nil, err
 	}

@@ -49,7 +49,7 @@ type Cache struct {
 	ahead, streams atomic.Int64 // read-ahead bytes, and the number of handles that have any
 	written        event        // a write-back has ended
 	closed         atomic.Bool
-	full           atomic.Bool // the last write-back has found no space
+	full           atomic.Bool // the last write-back to a chain has found no space
 
 	mu      sync.Mutex // guards the fields below, and file.handles
 	files   map[namespace.Inode]*file

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"math"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -21,6 +22,7 @@ import (
 	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/poll"
 	"gopherwood/internal/sock/socktest"
+	"gopherwood/internal/vfs"
 	"gopherwood/internal/virtualtime"
 )
 
@@ -39,11 +41,14 @@ type cluster struct {
 	network socktest.SlowNetwork
 }
 
-func inMemory(t *testing.T, chunkBytes uint32, test func(*cluster)) {
+func inMemory(t *testing.T, chunkBytes uint32, test func(*cluster), adjust ...func(*server.Config)) {
 	virtualtime.Test(t, func(t *testing.T) {
 		c := &cluster{T: t, ctx: t.Context()}
 		c.Cluster = arktest.Start(t, arktest.Options{Network: &c.network, Config: func(cfg *server.Config) {
 			cfg.Env.ChunkBytes = chunkBytes
+			for _, f := range adjust {
+				f(cfg)
+			}
 		}})
 		test(c)
 	})
@@ -192,6 +197,38 @@ func TestFailedWriteBack(t *testing.T) {
 		}
 		c.empty(cache)
 	})
+}
+
+// A small file needs no disk, so its success does not show that there is space again.
+func TestWriteFailsAfterASmallFileOnAFullDisk(t *testing.T) {
+	inMemory(t, 4*chunk, func(c *cluster) {
+		cache, large := c.cache(roomy), make([]byte, 2*chunk)
+		first, small, last := c.create(cache, "first"), c.create(cache, "small"), c.create(cache, "last")
+		write := func(id namespace.Inode, data []byte) (written, synced error) {
+			h := c.open(cache, id, writes)
+			defer h.Close()
+			return h.Write(c.ctx, data, 0), h.Sync(c.ctx)
+		}
+		c.Disks[0].SetCapacity(arktest.DiskBytes / 8) // less than the reserve
+		time.Sleep(3 * time.Second)                   // the server notices
+		c.fails(errors.Join(write(first, large)), client.ErrNoSpace)
+		c.must(errors.Join(write(small, []byte("inline"))))
+		written, _ := write(last, large)
+		c.fails(written, client.ErrNoSpace)
+	}, func(cfg *server.Config) {
+		disk := roomyMetadata{cfg.Env.FS(cfg.Dir)}
+		cfg.Env.FS = func(string) vfs.FS { return disk }
+	})
+}
+
+// roomyMetadata is a disk on which the metadata always has room for inline data.
+type roomyMetadata struct{ vfs.FS }
+
+func (d roomyMetadata) Free(dir string) (uint64, error) {
+	if strings.HasSuffix(dir, server.MasterDirName) {
+		return 1 << 40, nil
+	}
+	return d.FS.Free(dir)
 }
 
 // Each process that has inherited a descriptor syncs it when it exits.

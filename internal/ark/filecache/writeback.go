@@ -141,7 +141,9 @@ func (w *writeBack) send(index uint32, b, before *batch) {
 		if !b.reported && err == nil {
 			err = f.core.Buffered().Write(c.ctx, index, change)
 		}
-		c.full.Store(errors.Is(err, client.ErrNoSpace))
+		if full := errors.Is(err, client.ErrNoSpace); full || (err == nil && !b.reported) { // inline data need no disk
+			c.full.Store(full)
+		}
 		if err == nil && len(change.Pieces) > 0 {
 			buffer.Put(change.Data)
 		}

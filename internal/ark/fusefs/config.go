@@ -13,7 +13,7 @@ type Config struct {
 	CacheTimeout time.Duration // for which names and attributes are cached; 0: not at all
 	Subdir       string        // the directory that is mounted; empty: the root
 	ReadOnly     bool
-	DirSync      bool            // no change of a directory is deferred
+	DeferChanges bool            // removals and plain creations may return before they are durable
 	Owner        *unixmode.Owner // shown as the owner of root's files; nil shows root
 	Logger       *slog.Logger
 }

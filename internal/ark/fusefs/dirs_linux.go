@@ -3,6 +3,7 @@ package fusefs
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sort"
 	"sync"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/hanwen/go-fuse/v2/fuse"
 
+	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
@@ -21,6 +23,8 @@ type dirs struct{ m *mount }
 // listing is an open directory. It holds one page of entries, and a cursor for each page before it. An offset is a
 // position in the listing: "." and ".." are 0 and 1, and the names follow in order.
 type listing struct {
+	dir namespace.Attr // when it was opened; zero for the root
+
 	mu        sync.Mutex
 	start     uint64            // position of the page
 	page      *wire.QueryResult // nil if there is none
@@ -46,17 +50,30 @@ const (
 )
 
 func (d dirs) OpenDir(cancel <-chan struct{}, in *fuse.OpenIn, out *fuse.OpenOut) fuse.Status {
-	status := fuse.OK
+	status, l := fuse.OK, &listing{}
 	if node(&in.InHeader) != namespace.Root { // the root has no path to check, and df and unmounting open it during an outage
 		status = d.m.serve(cancel, &in.InHeader, func(ctx context.Context) error {
-			_, _, err := d.m.verify(ctx, &in.InHeader, nil, false)
+			v, _, err := d.m.verify(ctx, &in.InHeader, nil, false)
+			if err == nil {
+				l.dir = v.attr
+			}
 			return err
 		})
 	}
 	if status.Ok() {
-		out.Fh = d.m.listing.add(&listing{})
+		out.Fh = d.m.listing.add(l)
 	}
 	return status
+}
+
+// removed returns the attributes of a directory that no longer exists, if it is still open here.
+func (d dirs) removed(id namespace.Inode) (a namespace.Attr, open bool) {
+	l, open := d.m.listing.find(func(l *listing) bool { return l.dir.ID == id })
+	if open {
+		a = l.dir
+		a.Nlink = 0
+	}
+	return a, open
 }
 
 func (d dirs) ReleaseDir(in *fuse.ReleaseIn) { d.m.listing.remove(in.Fh) }
@@ -94,13 +111,14 @@ func (d dirs) list(cancel <-chan struct{}, in *fuse.ReadIn, need detail, add fun
 		if in.Offset == 0 {
 			l.page, l.starts = nil, nil
 		}
-		if err := d.seek(ctx, l, node(&in.InHeader), max(in.Offset, dots), need); err != nil {
-			return err
+		err := d.seek(ctx, l, node(&in.InHeader), max(in.Offset, dots), need)
+		if err == nil && need == withAttrs && len(l.attrs) == 0 && in.Offset < l.end() {
+			err = d.fetchAttrs(ctx, l)
 		}
-		if need == withAttrs && len(l.attrs) == 0 && in.Offset < l.end() {
-			if err := d.fetchAttrs(ctx, l); err != nil {
-				return err
-			}
+		if errors.Is(err, client.ErrStale) { // another host has removed it, so it has no more entries
+			return nil
+		} else if err != nil {
+			return err
 		}
 		for at, more := in.Offset, true; more && at < l.end(); at++ {
 			e, a := l.entry(at)

@@ -67,7 +67,7 @@ func New(c *client.Client, cfg Config) (*FS, error) {
 	m.inodes.limit, m.paths.inodes, m.point.m = int(spare/inodeCacheShare), &m.inodes, m
 	m.point.space.Store(&cachedSpace{})
 	m.cache = filecache.New(c, filecache.Config{Dirty: spare / dirtyShare, Ahead: spare / aheadShare, Logger: cfg.Logger, Path: m.inodes.path})
-	if !cfg.DirSync {
+	if cfg.DeferChanges {
 		c.Dirs().Defer(m.noteLost)
 	}
 	return &FS{names{m}, dirs{m}, files{m}, locks{m}, xattrs{m}, unsupported{fuse.NewDefaultRawFileSystem()}, m}, nil
@@ -170,6 +170,17 @@ func (t *table[T]) get(n uint64) T {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	return t.all[n]
+}
+
+func (t *table[T]) find(matches func(T) bool) (v T, found bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, one := range t.all {
+		if matches(one) {
+			return one, true
+		}
+	}
+	return v, false
 }
 
 func (t *table[T]) len() int {

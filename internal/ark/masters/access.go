@@ -27,7 +27,7 @@ func stamp(s *State, c *wire.Command, from *wire.Peer) {
 	if c.Op == wire.OpOpenSession || c.Client != nil || from.Role == wire.RoleReader || c.By == nil && lacksPeer(s, c.Session) {
 		c.Peer = from
 	}
-	if f.Policy.TrashMs != 0 && operations[c.Op].effect >= usesFiles {
+	if f.Policy.TrashMs != 0 && f.Level < topology.LevelRecovery && operations[c.Op].effect >= usesFiles {
 		c.Clock = s.clock.now().UnixMilli()
 	}
 }

@@ -3,6 +3,7 @@ package masters
 import (
 	"time"
 
+	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
@@ -50,14 +51,23 @@ func (m *Master) admit(c *wire.Command) error {
 		return errRestored
 	case c.Level > s.cluster.Level: // this server may only be lagging
 		return wire.Refused(wire.NotReady, "the request needs feature level %d, and the cluster is at %d: upgrade all servers", c.Level, s.cluster.Level)
-	case s.cluster.MetadataFull && operations[c.Op].effect == addsFiles && s.trash().Totals().Entries > 0:
-		return wire.Refused(wire.NotReady, "the disks of the metadata servers are full, and the trash is being deleted")
+	case s.cluster.MetadataFull && operations[c.Op].effect == addsFiles && awaitsTrash(l, s.trash().Totals()):
+		return wire.Refused(wire.NotReady, "the disks of the metadata servers are full, and the trash may free space")
 	case c.Op == wire.OpSetQuota && s.dirNames().Pending():
 		return errNaming
 	case c.MakesFile() && time.Since(s.unwritableAt) < failoverWait && !allWritable(&s.cluster):
 		return wire.Refused(wire.NotReady, "chains are failing over") // a new file would use only the chains that recover first
 	}
 	return nil
+}
+
+// awaitsTrash reports whether a creation on full metadata disks is to be sent again. Only the leader can tell whether
+// the trash helps, so other servers pass it on to that; l is nil there.
+func awaitsTrash(l *leader, all namespace.TrashTotals) bool {
+	if l == nil {
+		return all.Entries+all.Records > 0
+	}
+	return l.trash.space.mayHelpCreation(all)
 }
 
 // rejectForeign refuses a request that is meant for another file system.
@@ -70,8 +80,8 @@ func (m *Master) rejectForeign(id uint64) error {
 
 // requireOwn is like rejectForeign, but also refuses the request while this cluster is still bootstrapping.
 func (m *Master) requireOwn(id uint64) error {
-	if f, _ := m.state.currentCluster(); id != 0 && f.ID == 0 {
-		return wire.Refused(wire.NotReady, "this server has no file system yet")
+	if f, _ := m.state.currentCluster(); f.ID == 0 {
+		return wire.Refused(wire.NotReady, "this server has no file system yet: see gopherwood ark status")
 	}
 	return m.rejectForeign(id)
 }

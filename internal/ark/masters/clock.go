@@ -43,6 +43,15 @@ func (c *Clock) now() time.Time {
 	return local
 }
 
+// credible returns a recorded time, or zero if that is in the future. The clock was wrong then, so a period counts from
+// its correction.
+func (c *Clock) credible(recorded time.Time) time.Time {
+	if recorded.Sub(c.now()) > clockJump {
+		return time.Time{}
+	}
+	return recorded
+}
+
 // HasPassed reports whether a period has elapsed since a time, with enough certainty to delete data. A clock jump
 // restarts the period. After startup, the clock has up to clockProbation to be corrected.
 func (c *Clock) HasPassed(since time.Time, period time.Duration) bool {

@@ -72,7 +72,8 @@ func (l *leader) beginEpoch() {
 		return
 	}
 	s := l.m.state
-	epoch := newest.nextEpoch(s)
+	before, _ := s.currentCluster()
+	epoch, source := newest.nextEpoch(s), wire.StoredBackup{Epoch: before.Epoch, Index: l.m.r.Status().Applied}
 	if _, err := l.call(l.term.Context(), &wire.Command{Op: wire.OpNewEpoch, ID: l.ensemble.id, Epoch: epoch, Level: level}); err != nil {
 		return
 	}
@@ -82,7 +83,7 @@ func (l *leader) beginEpoch() {
 	defer l.mu.Unlock()
 	l.coordinator, l.base, l.newest.deferred = topology.NewCoordinator(Times, l.now()), f.Chains, false
 	l.baseChanges, _ = s.changesAndSkipped()
-	l.newest.epoch = epoch
+	l.newest.epoch, l.backups.source = epoch, source
 	clear(l.reported)
 	l.coordinator.SetEvict(l.leases.evict())
 	l.coordinator.MinCopies = l.m.cfg.MinCopies

@@ -18,9 +18,11 @@ type serverReport struct {
 	rack    string
 	role    wire.Role
 
-	metadataLow   bool
-	metadataTight bool
-	certificates  []wire.CertificateProblem
+	metadataLow     bool
+	metadataTight   bool
+	metadataMissing uint64
+	certificates    []wire.CertificateProblem
+	backup          wire.StoredBackup
 }
 
 func (s *serverReport) up() bool { return s != nil && time.Since(s.at) < SilentAfter }
@@ -40,10 +42,14 @@ func (l *leader) recordHeartbeat(p *wire.Heartbeat, role wire.Role) ([]bool, err
 	if p.CopiesAtMs > l.copiesAtMs {
 		l.copies, l.copiesAtMs = p.Copies, p.CopiesAtMs
 	}
+	l.backups.noteReported(p.Server, p.Backup)
 	if l.noteFull(&f, p); p.Starved {
-		l.trash.starved.Store(true)
+		l.trash.space.chunks.waits.Store(true)
 	}
-	l.seen[p.Server] = &serverReport{time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, role, p.MetadataLow, p.MetadataTight, p.Certificates}
+	l.seen[p.Server] = &serverReport{
+		time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, role,
+		p.MetadataLow, p.MetadataTight, p.MetadataMissing, p.Certificates, p.Backup,
+	}
 	if l.rolledBack.Load() {
 		return nil, errRestored
 	}
@@ -67,6 +73,9 @@ func (l *leader) noteFull(f *topology.Cluster, p *wire.Heartbeat) {
 		slot := topology.SlotOf(p.Server, uint8(i))
 		if d.Full == l.isFull(topology.Member{Target: topology.TargetOf(0, slot)}) {
 			continue
+		}
+		if !d.Full {
+			l.trash.space.noteRoom(slot)
 		}
 		for k := range f.Chains {
 			if f.Chains[k].ReceivesWrites(topology.TargetOf(uint32(k), slot)) {
@@ -93,7 +102,9 @@ func (l *leader) heartbeatResponse(p *wire.Heartbeat, heard []bool) (a *wire.Hea
 	defer l.mu.Unlock()
 	f, _ := l.m.state.currentCluster()
 	l.coordinator.Policy = l.settings(&f)
-	a = &wire.HeartbeatResponse{ExtraLeaseMs: l.leases.granted, Reclaimable: l.trash.reclaimable()}
+	a = &wire.HeartbeatResponse{
+		ExtraLeaseMs: l.leases.granted, Reclaimable: l.trash.space.mayHelpWrites(l.m.state.trashTotals()),
+	}
 	a.Changes, _ = l.m.state.changesAndSkipped()
 	if a.Time, ok = l.issueTime(); !ok || l.rolledBack.Load() {
 		return nil, false

@@ -27,6 +27,7 @@ type leader struct {
 	checks   *checks
 	sweeper  sweeper
 	trash    trashKeeper
+	backups  backups
 	reaper   reaper
 	mover    *mover
 
@@ -59,7 +60,7 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 		seen: make(map[uint16]*serverReport), marks: make(map[uint64]uint64), unsaved: make(map[uint64]uint64), lastReportSet: rand.Uint64N(1 << 62),
 		reported: make(map[topology.TargetID]bool),
 	}
-	l.checks, l.sweeper.l, l.trash.l, l.reaper.l, l.mover = newChecks(l), l, l, l, newMover(l)
+	l.checks, l.sweeper.l, l.trash.l, l.backups.l, l.reaper.l, l.mover = newChecks(l), l, l, l, l, newMover(l)
 	m.state.mu.RLock()
 	defer m.state.mu.RUnlock()
 	l.lastIssued, l.base, l.baseChanges = m.state.reservedUntil, m.state.cluster.Chains, m.state.lineage.Changes
@@ -92,6 +93,7 @@ func (m *Master) lead(term *replica.Term) {
 	l.propose(&wire.Command{Op: wire.OpReserveTime}) // the first command of a term skips identifiers
 	tasks.Go(func() { l.sweeper.run(ctx) })
 	tasks.Go(func() { l.trash.run(ctx) })
+	tasks.Go(func() { l.backups.run(ctx) })
 	tasks.Go(func() { runCounter(ctx, l) })
 	tasks.Go(func() { settler{l.peers, l}.run(ctx) })
 	tasks.Go(func() { l.checks.run(ctx) })
@@ -113,6 +115,7 @@ func (m *Master) lead(term *replica.Term) {
 func (l *leader) maintain() {
 	l.extendClock()
 	switch f, _ := l.m.state.currentCluster(); {
+	case f.ID == 0 && l.hasLostFileSystem():
 	case f.ID == 0:
 		l.propose(&wire.Command{Op: wire.OpBootstrap, ID: rand.Uint64N(1<<63-1) + 1})
 	case l.rolledBack.Load():

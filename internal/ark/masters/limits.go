@@ -126,10 +126,38 @@ const (
 	countBatch    = 1000                 // entries that one command counts
 	nameBatch     = 2000                 // entries that one command visits to name directories
 
-	trashScan      = 4096             // entries that one page of the trash reads
-	trashFreeShare = 10               // the trash makes way while less than 1/trashFreeShare of the space is free
-	reclaimPause   = 2 * time.Second  // after its data were collected, before it makes way again
-	reclaimTime    = 10 * time.Second // after that, for which writes to a full chain still wait
+	trashScan     = 4096      // entries that one page of the trash reads
+	minRecordTime = time.Hour // for which the record of an entry outlasts its period, which it also doubles
+
+	minTrashMargin = 8 << 20  // that an early drop frees beyond a shortage
+	marginShare    = 10_000   // or this fraction of the disk
+	maxMarginShare = 20       // up to which it doubles while the shortage returns
+	recordBytes    = 32       // that a file takes in the database, without inline data
+	maxSmallFile   = 64 << 10 // the largest file that is dropped for its records
+	spaceNoise     = 1 << 20  // a smaller change of the free space is no effect of a drop
+	planRest       = 10       // the pause after a search that has found nothing to drop, as a multiple of its duration
+
+	reclaimPause = 2 * time.Second  // after which the collection of a drop is no longer watched
+	refuseTime   = time.Second      // for which calls get ENOSPC before the trash is searched again
+	reclaimTime  = 40 * time.Second // for which they wait for freed space; btrfs commits every 30 s
+	settleTime   = 20 * time.Second // without a change, after which a drop has had all its effect
+	lateFreeTime = 10 * time.Minute // after which a drop without any effect is repeated
+
+	compactEvery = 2 * time.Second // between checks whether a full metadata disk can regain space
+	compactRest  = 4               // the pause after that, as a multiple of its duration
+
+	backupEvery   = time.Minute      // at most, while the metadata change
+	backupRest    = 55               // or this multiple of the time that a backup takes: under 2 % of a server's time
+	backupRefresh = time.Hour        // at least, without a change
+	backupOverdue = 15 * time.Minute // or three intervals: the age at which the status warns
+	backupCheck   = 2 * time.Second  // between checks whether one is due
+	backupHolders = 3                // storage-only servers that get it, and as many metadata servers
+	backupTries   = 3                // that fail in a row before the status warns
+	backupPiece   = 1 << 20
+	backupTimeout = 30 * time.Second // for a piece, and for each 100 MiB that are verified after the last
+
+	strangerWait = 300 * time.Millisecond // after a start, for running servers of an earlier file system to be heard
+	strangerTime = time.Minute            // for which the status names one, and a tenth of which it delays a bootstrap
 
 	maxEvicted  = 1024    // sessions whose clients are refused a new one
 	listedLocks = 16      // of a file, in the description of a session

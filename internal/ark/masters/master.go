@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -68,6 +69,7 @@ type Master struct {
 	updates   updates
 	members   members
 	obstacles obstacles
+	strangers strangers
 }
 
 // Start starts a metadata server.
@@ -95,6 +97,7 @@ func Start(cfg Config) (*Master, error) {
 		return nil, err
 	}
 	m := &Master{cfg: cfg, state: NewState(database.Config{FS: cfg.FS, Dir: path.Join(cfg.Replica.Dir, database.DirName), Cache: cfg.Cache, Logger: cfg.Logger})}
+	m.strangers.since = time.Now()
 	m.state.storage.replaceable = len(cfg.Replica.Peers) > 1
 	m.state.chunkBytes = cmp.Or(cfg.ChunkBytes, ChunkBytes)
 	m.state.clusterChanged = cfg.ClusterChanged
@@ -107,6 +110,7 @@ func Start(cfg Config) (*Master, error) {
 	}
 	m.obstacles = obstacles{m, newPeers(m)}
 	m.done.Go(m.pollMembers)
+	m.done.Go(func() { regainSpace(m) })
 	m.done.Go(func() {
 		for term := range m.r.Terms() {
 			m.lead(term)
@@ -124,9 +128,19 @@ func (m *Master) startReplica() (*replica.Replica, error) {
 	if err == nil {
 		st.db.WaitForSpace(true)
 	} else if errors.Is(err, replica.ErrDatabaseMismatch) { // without the remedies for programmers
-		err = fmt.Errorf(`%s is missing, or does not belong to the log beside it; put the right one back, or move %s aside and restore a backup with "gopherwood cluster restore"`, st.cfg.Dir, cfg.Dir)
+		err = fmt.Errorf(`%s is missing, or does not belong to the log beside it; put the right one back, `+
+			`or rebuild the metadata with "gopherwood ark recover"`, st.cfg.Dir)
 	}
-	return r, err
+	return r, withRunbook(err)
+}
+
+// withRunbook completes an error of package replica, whose remedies name the commands for other services.
+func withRunbook(err error) error {
+	if err == nil || !strings.Contains(err.Error(), "cluster recover") {
+		return err
+	}
+	return fmt.Errorf(`%w. For Ark, run "gopherwood ark recover" with the server's --data-dir and --disk `+
+		`in place of "cluster recover"`, err)
 }
 
 // Replica returns the underlying Raft replica, for administration.
@@ -139,7 +153,7 @@ func (m *Master) MetadataBytes() uint64 { return m.state.storage.bytes.Load() }
 func (m *Master) DatabaseFailed() <-chan struct{} { return m.state.storage.db.Failed() }
 
 // Err returns the error that has stopped the server, or nil.
-func (m *Master) Err() error { return cmp.Or(m.state.Err(), m.r.Err()) }
+func (m *Master) Err() error { return cmp.Or(m.state.Err(), withRunbook(m.r.Err())) }
 
 // Status returns the cluster's status on the leader, and nil elsewhere. It is not confirmed by a quorum.
 func (m *Master) Status() *wire.Status {
@@ -354,15 +368,18 @@ func (m *Master) leader() (*leader, error) {
 
 // serveHeartbeat records a storage server's heartbeat, and replies with leases and instructions for its targets.
 func (m *Master) serveHeartbeat(r *wire.Request) error {
-	l, err := m.leader()
-	if err != nil {
-		return err
-	}
 	p := &wire.Heartbeat{}
 	if err := r.Decode(p); err != nil {
 		return err
 	}
-	if err := m.rejectForeign(p.FileSystem); err != nil {
+	if f, _ := m.state.currentCluster(); p.FileSystem != 0 && p.FileSystem != f.ID {
+		m.strangers.note(p.Server, p.FileSystem)
+	}
+	l, err := m.leader()
+	if err == nil {
+		err = m.requireOwn(p.FileSystem)
+	}
+	if err != nil {
 		return err
 	}
 	heard, err := l.recordHeartbeat(p, r.Peer.Role)

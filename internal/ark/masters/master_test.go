@@ -34,6 +34,7 @@ func startMaster(t *testing.T) (*Master, *wire.Link) {
 		l.Close()
 		s.Close()
 	})
+	poll.Until(t, "the file system is created", func() bool { return m.requireOwn(0) == nil })
 	return m, link
 }
 

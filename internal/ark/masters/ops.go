@@ -48,6 +48,7 @@ const (
 	buffered  = topology.LevelBuffered
 	small     = topology.LevelSmallFiles
 	sharing   = topology.LevelSharing
+	recovery  = topology.LevelRecovery
 
 	reader = wire.RoleReader
 	writer = wire.RoleWriter
@@ -120,7 +121,7 @@ var operations = map[wire.Op]operation{
 	wire.OpNameDirs: {fromLeader, server, sharing, nil, txn.nameDirs, noFiles},
 
 	// ops_trash.go
-	wire.OpRestore:   {fromSession, writer, sharing, checkItems, txn.restore, changesFiles},
+	wire.OpRestore:   {fromSession | fromLeader, writer, sharing, checkItems, txn.restore, changesFiles},
 	wire.OpDropTrash: {fromSession | fromLeader, admin, sharing, checkItems, txn.dropTrash, noFiles},
 
 	// ops_gc.go

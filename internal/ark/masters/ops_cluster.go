@@ -48,21 +48,22 @@ func (t txn) addTables(c *wire.Command) *wire.Result {
 		if c.Count == 0 {
 			err = t.cluster.Bootstrap(c.Tables[i])
 		} else {
-			err = t.cluster.Extend(c.Tables[i], t.minVersion(t.now), c.All)
+			err = t.cluster.Extend(c.Tables[i], t.minVersion(t.logged()), c.All)
 		}
 	}
 	return &wire.Result{Text: errorText(err)}
 }
 
 func (t txn) updateChain(c *wire.Command) *wire.Result {
-	if t.cluster.UpdateChain(*c.Chain, t.minVersion(t.now)) && !c.Chain.Writable() {
+	if t.cluster.UpdateChain(*c.Chain, t.minVersion(t.logged())) && !c.Chain.Writable() {
 		t.unwritableAt = time.Now()
 	}
 	return &wire.Result{}
 }
 
 func (t txn) updateChains(c *wire.Command) *wire.Result {
-	if t.cluster.UpdateChains(c.Next, t.minVersion(t.now)) && slices.ContainsFunc(c.Next, func(c topology.Chain) bool { return !c.Writable() }) {
+	if t.cluster.UpdateChains(c.Next, t.minVersion(t.logged())) &&
+		slices.ContainsFunc(c.Next, func(c topology.Chain) bool { return !c.Writable() }) {
 		t.unwritableAt = time.Now()
 	}
 	return &wire.Result{}

@@ -41,11 +41,8 @@ func (t txn) createInode(c *wire.Command) (namespace.Inode, error) {
 	}
 	_, err = t.names.Set(t.now, a.ID, func(a *namespace.Attr) {
 		a.Accessed, a.HasAccessed = t.now, true
-		if c.Set.Apply(a); dir.Mode&namespace.Setgid != 0 {
-			if a.GID = dir.GID; a.Kind == namespace.Dir {
-				a.Mode |= namespace.Setgid
-			}
-		}
+		c.Set.Apply(a)
+		inheritGroup(a, &dir)
 	})
 	return a.ID, err
 }

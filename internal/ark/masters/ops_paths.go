@@ -11,11 +11,12 @@ import (
 
 var errNoDisks = errors.New("the file system has no disks yet: gopherwood ark status shows what it is waiting for")
 
-func (t txn) mkdir(c *wire.Command) *wire.Result { return reply(t.makeDirs(c.Path, c.Mode, c.All)) }
+func (t txn) mkdir(c *wire.Command) *wire.Result { return reply(t.makeDirs(c)) }
 
-// makeDirs creates a directory. With parents it also creates those, and accepts a directory that exists.
-func (t txn) makeDirs(p string, mode uint32, parents bool) (namespace.Attr, error) {
-	if p = strings.Trim(p, "/"); p == "" {
+// makeDirs creates a directory. With All it also creates its parents, and accepts a directory that exists.
+func (t txn) makeDirs(c *wire.Command) (namespace.Attr, error) {
+	p, parents := strings.Trim(c.Path, "/"), c.All
+	if p == "" {
 		a, _ := t.names.Stat(namespace.Root) // it always exists
 		if !parents {
 			return a, namespace.Exists
@@ -34,7 +35,11 @@ func (t txn) makeDirs(p string, mode uint32, parents bool) (namespace.Attr, erro
 		}
 		switch {
 		case errors.Is(err, namespace.NotFound) && (last || parents):
-			if a, err = t.names.Make(t.now, at, name, namespace.Attr{Kind: namespace.Dir, Mode: mode}); err != nil {
+			a, err = t.names.Make(t.now, at, name, namespace.Attr{Kind: namespace.Dir, Mode: c.Mode})
+			if err == nil && c.Flags&wire.Owned != 0 {
+				a, err = t.own(c, a.ID, at)
+			}
+			if err != nil {
 				return a, err
 			}
 		case err != nil:
@@ -63,7 +68,7 @@ func (t txn) createFiles(c *wire.Command, named bool) *wire.Result {
 	for range min(max(c.Count, 1), MaxTempFiles) {
 		a, err := t.names.CreateTemp(t.now, sessionOf(c), namespace.Attr{Mode: c.Mode, Layout: t.layout()})
 		if id := a.ID; err == nil && named {
-			if a, err = t.giveName(id, c.Path); err != nil {
+			if a, err = t.giveName(id, c); err != nil {
 				_ = t.names.Close(sessionOf(c), id) // it is open, so this cannot fail
 			}
 		}
@@ -77,28 +82,36 @@ func (t txn) createFiles(c *wire.Command, named bool) *wire.Result {
 	return d
 }
 
-// giveName links a temporary file at a path, in place of any file that is there.
-func (t txn) giveName(id namespace.Inode, p string) (namespace.Attr, error) {
-	dir, name, err := t.parent(p)
+// giveName links a temporary file at a command's path, in place of any file that is there.
+func (t txn) giveName(id namespace.Inode, c *wire.Command) (namespace.Attr, error) {
+	dir, name, err := t.parent(c.Path)
 	if err != nil {
 		return namespace.Attr{}, err
 	}
-	return t.names.LinkReplace(t.now, id, dir, name)
+	a, err := t.names.LinkReplace(t.now, id, dir, name)
+	if err == nil && c.Flags&wire.Owned != 0 {
+		return t.own(c, id, dir)
+	}
+	return a, err
 }
 
 // linkTemp gives a completely written temporary file its name and length, and closes it.
 func (t txn) linkTemp(c *wire.Command) *wire.Result {
-	if t.quotas().Len() > 0 {
-		if dir, name, _ := t.parent(c.Path); t.quotas().AdmitFile(dir, name, c.Length) != nil {
-			return reply(namespace.Attr{}, namespace.OverQuota)
-		}
+	dir, name, err := t.parent(c.Path)
+	if t.quotas().Len() > 0 && t.quotas().AdmitFile(dir, name, c.Length) != nil {
+		return reply(namespace.Attr{}, namespace.OverQuota)
 	}
-	if _, err := t.giveName(c.Inode, c.Path); err != nil {
+	var old namespace.Attr
+	if err == nil {
+		old, _ = t.names.Lookup(dir, name) // there may be none
+		_, err = t.names.LinkReplace(t.now, c.Inode, dir, name)
+	}
+	if err != nil {
 		return reply(namespace.Attr{}, err)
 	}
 	a, err := t.names.Extend(t.now, c.Inode, c.Length, 0)
 	if err == nil && c.Set != nil {
-		a, err = t.names.Set(t.now, c.Inode, c.Set.Apply)
+		a, err = t.own(keepingAccess(c, &old), c.Inode, dir)
 	}
 	if err == nil {
 		err = t.names.Close(sessionOf(c), c.Inode)
@@ -135,7 +148,7 @@ func (t txn) mknod(c *wire.Command) *wire.Result {
 	if err != nil {
 		return reply(a, err)
 	}
-	return reply(t.names.Set(t.now, a.ID, c.Set.Apply))
+	return reply(t.own(c, a.ID, dir))
 }
 
 // link gives an inode another name.

@@ -45,7 +45,7 @@ func (t txn) newEpoch(c *wire.Command) *wire.Result {
 
 // advanceGeneration tells clients that the data of files may have changed although their attributes have not.
 func (t txn) advanceGeneration() {
-	t.lineage.Generation = max(t.lineage.Generation+1, uint64(t.now), t.cluster.Epoch*1000)
+	t.lineage.Generation = max(t.lineage.Generation+1, uint64(t.logged()), t.cluster.Epoch*1000)
 }
 
 func (t txn) setWatermarks(c *wire.Command) *wire.Result {
@@ -75,7 +75,7 @@ func (t txn) recordOrphans(c *wire.Command) *wire.Result {
 
 // adoptOrphans makes files in lostAndFound of orphaned chunks.
 func (t txn) adoptOrphans(c *wire.Command) *wire.Result {
-	dir, err := t.makeDirs(lostAndFound, 0o700, true)
+	dir, err := t.makeDirs(&wire.Command{Path: lostAndFound, Mode: 0o700, All: true})
 	if err != nil {
 		return &wire.Result{Text: fmt.Sprintf("%s: %v", lostAndFound, err)}
 	}

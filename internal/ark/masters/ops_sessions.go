@@ -16,13 +16,13 @@ func (t txn) openSession(c *wire.Command) *wire.Result {
 		return &wire.Result{NoSession: true, Evicted: true}
 	}
 	t.lastSession++
-	t.sessions[t.lastSession], t.lastActive[t.lastSession] = &session{ID: t.lastSession, Seen: t.now}, time.Now()
-	t.sessions[t.lastSession].describe(c, t.now)
-	return &wire.Result{Session: t.lastSession, Time: t.now * microseconds, Lease: t.renew(t.lastSession)}
+	t.sessions[t.lastSession], t.lastActive[t.lastSession] = &session{ID: t.lastSession, Seen: t.logged()}, time.Now()
+	t.sessions[t.lastSession].describe(c, t.logged())
+	return &wire.Result{Session: t.lastSession, Time: t.logged() * microseconds, Lease: t.renew(t.lastSession)}
 }
 
 func (t txn) keepAlive(c *wire.Command) *wire.Result {
-	return &wire.Result{Time: t.now * microseconds, Lease: t.renew(c.Session)}
+	return &wire.Result{Time: t.logged() * microseconds, Lease: t.renew(c.Session)}
 }
 
 // renew extends a session's write lease, and returns its end; 0 below topology.LevelPOSIX.
@@ -31,7 +31,7 @@ func (t txn) renew(id uint64) int64 {
 	if s == nil || t.cluster.Level < topology.LevelPOSIX {
 		return 0
 	}
-	s.Lease = max(s.Lease, max(t.reservedUntil, t.now*microseconds)+writeLease.Microseconds())
+	s.Lease = max(s.Lease, max(t.reservedUntil, t.logged()*microseconds)+writeLease.Microseconds())
 	return s.Lease
 }
 
@@ -54,7 +54,7 @@ func (t txn) updateOpenFiles(c *wire.Command) *wire.Result {
 		_ = contents.Close(s, id) // likewise
 	}
 	d := t.describe(c, nil, c.Inode)
-	d.Time, d.Lease = t.now*microseconds, t.renew(c.Session)
+	d.Time, d.Lease = t.logged()*microseconds, t.renew(c.Session)
 	return d
 }
 

@@ -17,6 +17,9 @@ func (t txn) removerOf(c *wire.Command) *namespace.Remover {
 		return nil
 	}
 	by := &namespace.Remover{At: cmp.Or(c.Clock, t.now), Session: sessionOf(c), Client: s.label(), Process: c.By}
+	if t.cluster.Level >= recovery { // so that it can be compared with change times
+		by.At = t.now
+	}
 	if by.Process == nil && s.Client != nil {
 		by.Process = &s.Client.Process
 	}
@@ -25,6 +28,9 @@ func (t txn) removerOf(c *wire.Command) *namespace.Remover {
 
 func (t txn) restore(c *wire.Command) *wire.Result {
 	r, d := namespace.Restorer{Trash: t.trash(), Now: t.now, Work: purgeDirBatch}, &wire.Result{}
+	if c.Level >= recovery {
+		r.Adopts, r.Privileged = c.Replace, c.All
+	}
 	for _, item := range c.Items {
 		if item.To == "" {
 			d.Restored = append(d.Restored, r.Split(item.ID))
@@ -37,7 +43,16 @@ func (t txn) restore(c *wire.Command) *wire.Result {
 
 func (t txn) dropTrash(c *wire.Command) *wire.Result {
 	for _, item := range c.Items {
-		t.trash().Drop(item.ID, c.All && c.Session == 0)
+		switch {
+		case c.Session != 0:
+			if !t.trash().Retire(t.now, item.ID, false, namespace.FateEmptied) {
+				t.trash().Drop(item.ID, false)
+			}
+		case c.Fate != namespace.FateKept:
+			t.trash().Retire(t.now, item.ID, c.All, c.Fate)
+		default:
+			t.trash().Drop(item.ID, c.All)
+		}
 	}
 	return &wire.Result{}
 }

@@ -18,6 +18,8 @@ type view struct{ *value }
 const (
 	// format is the highest snapshot format. A snapshot uses the lowest that can hold it: its feature level plus one.
 	format = int(topology.MaxLevel) + 1
+	// databaseFormat is the lowest of a database: that of the first release that has one.
+	databaseFormat = int(topology.LevelSharing) + 1
 	// dumpFormat is the first that has the namespace as a dump of its database.
 	dumpFormat = int(topology.LevelDatabase) + 1
 )
@@ -92,6 +94,15 @@ func (v view) WriteTo(w io.Writer) (int64, error) {
 
 // Close implements replica.View.
 func (v view) Close() { v.release() }
+
+// FileSystemOf returns the ID of the file system in a snapshot, of which it reads the beginning.
+func FileSystemOf(snapshot io.Reader) (uint64, error) {
+	var h snapshotHeader
+	if err := codec.NewReader(snapshot).Read(&h); err != nil {
+		return 0, fmt.Errorf("masters: invalid snapshot header: %w", err)
+	}
+	return h.Cluster.ID, h.checkFormat()
+}
 
 // Restore implements replica.StateMachine. Readers see the old state until it returns.
 func (s *State) Restore(r io.Reader) error {

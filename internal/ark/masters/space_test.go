@@ -37,31 +37,3 @@ func TestSpaceOf(t *testing.T) {
 		}
 	}
 }
-
-// A disk returns the space of deleted chunks some seconds later. The trash must not make way again meanwhile.
-func TestTrashMakesWayOnce(t *testing.T) {
-	roomy := wire.DiskState{Free: ReserveBytes + 1000, Used: 1000}
-	full := wire.DiskState{Free: ReserveBytes - 10, Used: 1000, Full: true}
-	releasing := wire.DiskState{Free: ReserveBytes - 10, Releasing: 210, Used: 800, Full: true}
-	for name, tt := range map[string]struct {
-		first          wire.DiskState
-		others         int
-		starved, short bool
-	}{
-		"the cluster is full":                {first: full, others: 2, short: true},
-		"it is releasing enough":             {first: releasing, others: 2},
-		"and a write still waits":            {first: releasing, others: 2, starved: true},
-		"one disk of many is full":           {first: full, others: 5},
-		"and a write waits for it":           {first: full, others: 5, starved: true, short: true},
-		"and it is releasing for that write": {first: releasing, others: 5, starved: true},
-	} {
-		f := topology.Cluster{Policy: topology.Policy{Copies: 3}, Servers: []topology.Server{{ID: 1}}}
-		heard := map[uint16]*serverReport{1: {disks: []wire.DiskState{tt.first}}}
-		for i := range uint16(tt.others) {
-			f.Servers, heard[i+2] = append(f.Servers, topology.Server{ID: i + 2}), &serverReport{disks: []wire.DiskState{roomy}}
-		}
-		if got := missingSpace(&f, heard, tt.starved); got > 0 != tt.short {
-			t.Errorf("%s: %d bytes are to be freed", name, got)
-		}
-	}
-}

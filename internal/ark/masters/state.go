@@ -118,7 +118,7 @@ func (s *State) Apply(c replica.Command) any {
 	before, recalls := s.cluster, s.delegations().Recalls()
 	s.uptime.tick()
 	s.storage.unflushed++
-	d := s.applyOnce(c.TimeMs, &cmd)
+	d := newTxn(s, &c).applyOnce(&cmd)
 	if s.cluster.Rev != before.Rev {
 		if s.clusterChanged != nil {
 			s.clusterChanged(before, s.cluster)
@@ -133,9 +133,10 @@ func (s *State) Apply(c replica.Command) any {
 }
 
 // applyOnce applies a command, unless it is a duplicate on its channel.
-func (s *State) applyOnce(now int64, c *wire.Command) any {
+func (t txn) applyOnce(c *wire.Command) any {
+	s, now := t.State, t.logged()
 	if c.Session == 0 {
-		return txn{s, now}.do(c)
+		return t.do(c)
 	}
 	v := s.sessions[c.Session]
 	if v == nil || v.Evicted || v.Ended && c.Op != wire.OpCloseSession || !v.admits(c) {
@@ -153,7 +154,7 @@ func (s *State) applyOnce(now int64, c *wire.Command) any {
 		return o
 	}
 	v.describe(c, now)
-	d := txn{s, now}.do(c)
+	d := t.do(c)
 	if v.Last == nil {
 		v.Last = make(map[uint32]lastCommand)
 	}

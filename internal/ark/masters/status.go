@@ -22,6 +22,7 @@ func (l *leader) status() *wire.Status {
 	s.Trash, s.Inodes = trash.Size, s.Inodes-int(trash.Size.Files-trash.Entries) // the entries of its trees have names
 	s.Removed = max(0, namespace.GarbageOf(state.names).Len()-deferred)
 	state.mu.RUnlock()
+	s.TrashStatus, s.Backup, s.Strangers = l.trashStatus(), l.backups.status(), l.strangers(strangerTime)
 	s.Movement, s.Cluster.Servers = l.mover.movement(s.Cluster.Rev), l.listed(s.Cluster.Servers)
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -66,7 +66,7 @@ func (st *storage) open() (*database.DB, error) {
 	case !errors.Is(err, database.ErrCorrupt):
 		return db, err
 	case !st.replaceable:
-		return nil, fmt.Errorf(`%v; check the disk, and recover from another metadata server if there is one, or restore a backup with "gopherwood cluster restore"`, err)
+		return nil, fmt.Errorf(`%v; check the disk, and rebuild the metadata with "gopherwood ark recover"`, err)
 	}
 	aside, failed := database.SetAside(st.cfg.FS, st.cfg.Dir)
 	if failed != nil {
@@ -134,7 +134,7 @@ func (s *State) save() error {
 	}
 	st, b := &s.storage, s.storage.db.NewBatch()
 	h := s.header()
-	h.Format = format // unlike a snapshot, the database need not suit other versions
+	h.Format = max(h.Format, databaseFormat)
 	b.Set(headerKey, codec.Append(nil, h))
 	b.Set(markKey, st.mark)
 	for id := range st.sessions {

@@ -21,9 +21,10 @@ func trashPage(trash namespace.Trash, q *wire.TrashRequest) *wire.TrashPage {
 	for e := range trash.After(q.After) {
 		switch below := namespace.IsWithin(e.Path, q.Path); {
 		case !below && (e.Kind != namespace.Dir || !namespace.IsWithin(q.Path, e.Path)):
+		case e.Fate != namespace.FateKept && !q.Records, q.By != nil && q.By.ProcessID() != e.By.ProcessID():
 		case concerns(&e, q.UID):
 			page.Entries, bytes = append(page.Entries, e), bytes+len(e.Path)
-		case below || e.Tree:
+		case (below || e.Tree) && e.Fate == namespace.FateKept:
 			page.Hidden++
 		}
 		if scanned++; scanned == trashScan || bytes >= wire.MaxCommandBytes {
@@ -37,4 +38,21 @@ func trashPage(trash namespace.Trash, q *wire.TrashRequest) *wire.TrashPage {
 // concerns reports whether a user has removed an entry, or owns it or the directory that it was in.
 func concerns(e *namespace.TrashEntry, uid uint32) bool {
 	return uid == 0 || uid == e.UID || uid == e.Dir.UID || e.By.Process != nil && uid == e.By.Process.UID
+}
+
+func (s *State) trashTotals() namespace.TrashTotals {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.trash().Totals()
+}
+
+// trashStatus says what the trash has lost, and what it keeps in quarantine.
+func (l *leader) trashStatus() wire.TrashStatus {
+	f, _ := l.m.state.currentCluster()
+	all := l.m.state.trashTotals()
+	s := wire.TrashStatus{Early: all.Early, EarlyAtMs: all.EarlyAt}
+	if end := l.quarantineEnd(f.Epoch); !end.IsZero() && l.trash.quarantined.Load() {
+		s.QuarantineEndMs = end.UnixMilli()
+	}
+	return s
 }

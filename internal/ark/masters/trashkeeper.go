@@ -1,8 +1,8 @@
 package masters
 
 import (
+	"cmp"
 	"context"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -11,19 +11,23 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// trashKeeper drops the oldest entries of the trash when their time is over, or space is short.
+// trashKeeper drops the entries of the trash when their time is over, or earlier for a write that waits for their space
+// (trashspace.go).
 //
-// It drops only what it has known to be there for Config.KeepRemoved. Their readers have pinned them by then, so they are collected
-// at once. A write to a full chain waits meanwhile; see wire.HeartbeatResponse.Reclaimable.
+// It drops only what it has known to be there for Config.KeepRemoved. Their readers have pinned them by then, so they
+// are collected at once.
 type trashKeeper struct {
-	l       *leader
-	epoch   uint64
-	seen    []trashMark // oldest first; at most the first is old enough
-	dropped namespace.TrashID
-	owed    int64 // bytes still to be freed for the last shortage
+	l           *leader
+	space       trashSpace
+	quarantined atomic.Bool // an entry is in quarantine
 
-	freeing atomic.Pointer[time.Time] // when dropped data were last seen to await collection; nil: never
-	starved atomic.Bool               // a storage server has a write waiting
+	epoch      uint64
+	quarantine bool              // the entries from before the epoch are kept
+	seen       []trashMark       // oldest first; at most the first is old enough
+	aged       uint64            // the last sequence number that is old enough
+	expired    namespace.TrashID // up to which there are only records, and entries in quarantine
+	held       namespace.TrashID // up to which no entry is in quarantine
+	forgotten  namespace.TrashID // up to which there are only entries in quarantine
 }
 
 type trashMark struct {
@@ -43,97 +47,118 @@ func (k *trashKeeper) step(ctx context.Context) bool {
 	v := k.l.m.state.read()
 	defer v.release()
 	if k.epoch != v.cluster.Epoch {
-		k.epoch, k.seen, k.dropped = v.cluster.Epoch, nil, namespace.TrashID{}
+		k.seen = nil
 	}
-	if k.freedWithin(reclaimTime) && namespace.GarbageOf(v.names).HasExpired() && k.l.sweeper.deferred.Load() == 0 {
-		k.freeing.Store(new(time.Now()))
+	quarantine := !k.l.quarantineEnd(v.cluster.Epoch).IsZero()
+	if k.epoch != v.cluster.Epoch || k.quarantine != quarantine {
+		var start namespace.TrashID
+		k.epoch, k.quarantine, k.expired, k.held, k.forgotten = v.cluster.Epoch, quarantine, start, start, start
 	}
-	if k.owed <= 0 {
-		k.owed = k.shortage(v)
-	}
-	short := k.owed > 0 || v.cluster.MetadataFull
-	items, frees := k.choose(v)
-	if len(items) < wire.MaxItems {
-		k.owed = 0
-	}
-	if len(items) == 0 {
+	k.quarantined.Store(quarantine && k.holdsAny(v))
+	k.age(v.trash().Totals().Last)
+	if k.space.isCollecting(v) { // further garbage would keep that from ending
 		return false
 	}
-	if _, err := k.l.call(ctx, &wire.Command{Op: wire.OpDropTrash, Level: sharing, Items: items, All: true}); err != nil {
-		return false
+	if acted, again := k.space.relieve(ctx, k, v); acted {
+		return again
 	}
-	if k.dropped = items[len(items)-1].ID; frees {
-		k.freeing.Store(new(time.Now()))
-	}
-	if short {
-		k.l.m.cfg.Logger.Warn("space is short: the oldest entries of the trash are deleted early", "entries", len(items), "left", v.trash().Totals().Entries-int64(len(items)))
-	}
-	return len(items) == wire.MaxItems && !v.cluster.MetadataFull // the database shrinks only later
+	more := k.expire(ctx, v)
+	return k.forget(ctx, v) || more
 }
 
-func (k *trashKeeper) freedWithin(d time.Duration) bool {
-	at := k.freeing.Load()
-	return at != nil && time.Since(*at) < d
-}
-
-func hasData(all namespace.TrashTotals) bool { return all.Frees > 0 || all.Counting > 0 }
-
-// reclaimable returns wire.HeartbeatResponse.Reclaimable.
-func (k *trashKeeper) reclaimable() bool {
-	s := k.l.m.state
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	return hasData(s.trash().Totals()) || k.freedWithin(reclaimTime)
-}
-
-// shortage returns the bytes to free.
-func (k *trashKeeper) shortage(v *value) int64 {
-	starved := k.starved.Swap(false)
-	if !hasData(v.trash().Totals()) || k.freedWithin(reclaimPause) { // the heartbeats may not show that yet
-		return 0
-	}
-	k.l.mu.Lock()
-	defer k.l.mu.Unlock()
-	return missingSpace(&v.cluster, k.l.seen, starved)
-}
-
-// missingSpace returns the bytes to free beyond those that the disks are releasing, however long they take for that. One full disk
-// counts only if a write is starved: new files avoid it anyway.
-func missingSpace(f *topology.Cluster, seen map[uint16]*serverReport, starved bool) int64 {
-	space := spaceOf(f, seen)
-	low := int64(space.Total / trashFreeShare)
-	if missing := low - int64(space.Free); missing > 0 || starved && anyStaysFull(seen) {
-		return max(missing, 0) + low/2 + 1
-	}
-	return 0
-}
-
-func anyStaysFull(seen map[uint16]*serverReport) bool {
-	for _, s := range seen {
-		if slices.ContainsFunc(s.disks, func(d wire.DiskState) bool { return d.Full && d.Free+d.Releasing < ReserveBytes }) {
-			return true
+// expire drops a batch of entries whose time is over.
+func (k *trashKeeper) expire(ctx context.Context, v *value) (more bool) {
+	period := time.Duration(v.cluster.Policy.TrashMs) * time.Millisecond
+	return k.sweep(ctx, v, &k.expired, namespace.FateExpired, func(e *namespace.TrashEntry) (drop, pass bool) {
+		if !k.mayDrop(e) {
+			return false, true
 		}
+		return period > 0 && e.ID.Seq <= k.aged && k.isOlder(e, period), false
+	})
+}
+
+// forget deletes a batch of records that no restore needs any more. Those of early drops stay to be shown.
+func (k *trashKeeper) forget(ctx context.Context, v *value) (more bool) {
+	all := v.trash().Totals()
+	period := time.Duration(cmp.Or(v.cluster.Policy.TrashMs, topology.DefaultTrashMs)) * time.Millisecond
+	judge := func(e *namespace.TrashEntry) (drop, pass bool) {
+		if e.Fate == namespace.FateKept {
+			return false, !k.mayDrop(e)
+		}
+		unneeded := all.Entries == 0 && e.Fate != namespace.FateEarly
+		return unneeded || k.isOlder(e, period+max(period, minRecordTime)), false
+	}
+	return all.Records > 0 && k.sweep(ctx, v, &k.forgotten, namespace.FateKept, judge)
+}
+
+// sweep drops entries from a position on, up to the first one that judge neither drops nor passes. It advances the
+// position.
+func (k *trashKeeper) sweep(
+	ctx context.Context, v *value, at *namespace.TrashID, fate namespace.Fate,
+	judge func(*namespace.TrashEntry) (drop, pass bool),
+) (more bool) {
+	var items []wire.TrashItem
+	next := *at
+	for e := range v.trash().After(next) {
+		drop, pass := judge(&e)
+		if !drop && !pass {
+			break
+		}
+		if next = e.ID; drop {
+			if items = append(items, wire.TrashItem{ID: e.ID}); len(items) == wire.MaxItems {
+				break
+			}
+		}
+	}
+	if v.names.Err() != nil || (len(items) > 0 && k.drop(ctx, v, items, fate) != nil) {
+		return false
+	}
+	*at = next
+	return len(items) == wire.MaxItems
+}
+
+func (k *trashKeeper) drop(ctx context.Context, v *value, items []wire.TrashItem, fate namespace.Fate) error {
+	c := &wire.Command{Op: wire.OpDropTrash, Level: sharing, Items: items, All: true}
+	if v.cluster.Level >= recovery {
+		c.Level, c.Fate = recovery, fate
+	}
+	_, err := k.l.call(ctx, c)
+	return err
+}
+
+// mayDrop is false for a record, and for an entry in quarantine. A restored backup has files in its trash that may have
+// been put back and extended afterward.
+func (k *trashKeeper) mayDrop(e *namespace.TrashEntry) bool {
+	return e.Fate == namespace.FateKept && (!k.quarantine || !predates(e, k.epoch))
+}
+
+// holdsAny reports whether the trash has an entry from before the epoch.
+func (k *trashKeeper) holdsAny(v *value) bool {
+	for e := range v.trash().After(k.held) {
+		if e.Fate == namespace.FateKept || !predates(&e, k.epoch) {
+			return predates(&e, k.epoch)
+		}
+		k.held = e.ID
 	}
 	return false
 }
 
-// choose returns the entries to drop now, and whether they have data.
-func (k *trashKeeper) choose(v *value) (items []wire.TrashItem, frees bool) {
-	aged := k.age(v.trash().Totals().Last)
-	for e := range v.trash().After(k.dropped) {
-		if len(items) == wire.MaxItems || e.ID.Seq > aged || k.owed <= 0 && !v.cluster.MetadataFull && !k.isOver(&e, v.cluster.Policy.TrashMs) {
-			break
-		}
-		if k.owed -= e.Frees; e.Counting {
-			k.owed = 0 // it may be enough
-		}
-		items, frees = append(items, wire.TrashItem{ID: e.ID}), frees || e.Frees > 0 || e.Counting
-	}
-	return items, frees
+// predates reports whether an entry is from before an epoch, whose sessions all have higher numbers.
+func predates(e *namespace.TrashEntry, epoch uint64) bool {
+	return uint64(e.By.Session) < epoch<<topology.EpochShift
 }
 
-// age returns the last sequence number that was seen Config.KeepRemoved ago.
-func (k *trashKeeper) age(last uint64) uint64 {
+// quarantineEnd returns until when the trash from before an epoch is kept; zero if that has passed.
+func (l *leader) quarantineEnd(epoch uint64) time.Time {
+	began, period := time.Unix(int64(epoch), 0), l.m.cfg.Quarantine
+	if epoch == 0 || l.m.state.clock.HasPassed(l.m.state.clock.credible(began), period) {
+		return time.Time{}
+	}
+	return began.Add(period)
+}
+
+// age notes the last sequence number, and finds the one that was seen Config.KeepRemoved ago.
+func (k *trashKeeper) age(last uint64) {
 	keep := k.l.m.cfg.KeepRemoved
 	for len(k.seen) > 1 && time.Since(k.seen[1].at) >= keep {
 		k.seen = k.seen[1:]
@@ -141,17 +166,13 @@ func (k *trashKeeper) age(last uint64) uint64 {
 	if n := len(k.seen); n == 0 || k.seen[n-1].last != last {
 		k.seen = append(k.seen, trashMark{last, time.Now()})
 	}
-	if time.Since(k.seen[0].at) < keep {
-		return 0
+	if k.aged = 0; time.Since(k.seen[0].at) >= keep {
+		k.aged = k.seen[0].last
 	}
-	return k.seen[0].last
 }
 
-// isOver reports whether an entry has been kept long enough. While the trash is off, none has.
-func (k *trashKeeper) isOver(e *namespace.TrashEntry, keepMs int64) bool {
-	clock, since := &k.l.m.state.clock, time.UnixMilli(e.By.At)
-	if since.Sub(clock.now()) > clockJump { // the clock was wrong, so the period counts from its correction
-		since = time.Time{}
-	}
-	return keepMs > 0 && clock.HasPassed(since, time.Duration(keepMs)*time.Millisecond)
+// isOlder reports whether an entry was removed longer ago than a period.
+func (k *trashKeeper) isOlder(e *namespace.TrashEntry, period time.Duration) bool {
+	clock := &k.l.m.state.clock
+	return clock.HasPassed(clock.credible(time.UnixMilli(e.By.At)), period)
 }

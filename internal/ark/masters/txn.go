@@ -1,20 +1,37 @@
 package masters
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
+	"gopherwood/replica"
 )
 
 // txn applies one committed command, with the state locked. Handlers must be deterministic. Nothing is rolled back, so one
 // that fails must leave the state consistent.
 type txn struct {
 	*State
-	now int64 // the log's time, in milliseconds
+	now   int64 // for the times of files, in milliseconds
+	ahead int64 // by which a wrong clock has left the log's time ahead of that
 }
+
+// newTxn takes the times of files from the leader's clock, which recovers from having been ahead. Earlier feature
+// levels take the log's time, which then stands still.
+func newTxn(s *State, c *replica.Command) txn {
+	recovers := s.cluster.Level >= topology.LevelRecovery
+	if namespace.RecoveryOf(s.names).Enable(recovers); !recovers {
+		return txn{State: s, now: c.TimeMs}
+	}
+	now := cmp.Or(c.ClockMs, c.TimeMs)
+	return txn{s, now, c.TimeMs - now}
+}
+
+// logged returns the log's time, which never steps back. Leases, versions and identifiers go by it.
+func (t txn) logged() int64 { return t.now + t.ahead }
 
 // do runs a command's handler, and the bookkeeping that its row asks for.
 func (t txn) do(c *wire.Command) *wire.Result {
@@ -53,14 +70,18 @@ func (t txn) noteUse(c *wire.Command, d *wire.Result) {
 	if c.Flags&wire.Buffered != 0 && len(d.Files) > 0 {
 		t.contents().Buffer(sessionOf(c), d.Files[0].ID)
 	}
-	logged := (t.now + 1) * microseconds
+	logged := (t.logged() + 1) * microseconds
 	t.lineage.WrittenBy = max(t.lineage.WrittenBy, logged, min(c.Time, max(t.reservedUntil, logged)+maxWriterLead.Microseconds()))
 	if c.Level >= topology.LevelBuffered {
 		d.After = t.lineage.WrittenBy + 1
 	}
 }
 
-func (t txn) contents() namespace.Contents { return t.contentsAt(t.now) }
+func (t txn) contents() namespace.Contents {
+	c := t.contentsAt(t.logged())
+	c.Now = t.now
+	return c
+}
 
 // contentsAt gives access to the lengths and written ranges of files. Readers may pass any time.
 func (v *value) contentsAt(now int64) namespace.Contents {

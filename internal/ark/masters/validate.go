@@ -16,7 +16,7 @@ func validate(c *wire.Command) error {
 	if op.from&fromAnyone == 0 && (op.from&fromSession == 0 || c.Session == 0) {
 		return errUnsupported(c)
 	}
-	c.Term, c.Peer, c.Clock = 0, nil, 0
+	c.Term, c.Peer, c.Clock, c.Fate = 0, nil, 0, 0
 	if c.Op == wire.OpCloseSession {
 		c.ID, c.Until = c.Session, 0
 	}
@@ -53,6 +53,8 @@ func levelOf(c *wire.Command) uint16 { return max(operations[c.Op].level, levelO
 
 func levelOfFields(c *wire.Command) uint16 {
 	switch {
+	case c.Flags >= wire.Owned, c.Fate != 0, c.Op == wire.OpRestore && (c.All || c.Replace):
+		return topology.LevelRecovery
 	case c.By != nil, c.Client != nil, c.Quota != nil, c.Items != nil, c.Peer != nil, c.Clock != 0:
 		return topology.LevelSharing
 	case c.Flags >= wire.Delegate, c.Data != nil, c.Holder != 0, c.Batch != nil, c.At != 0, c.Edit != nil && c.Edit.NoInline != nil:

@@ -28,6 +28,7 @@ var (
 	// switches are Ark's options without a value.
 	switches = map[string]Setting{
 		"ro": {"read-only", "true"}, "rw": {"read-only", "false"}, "allow_other": {"allow-other", "true"},
+		"defer_changes": {"defer-changes", "true"},
 	}
 	// valued are Ark's options with a value, and an example of each.
 	valued = map[string]string{
@@ -45,7 +46,7 @@ func ParseOptions(list string) (Options, error) {
 		name = strings.ReplaceAll(name, "-", "_")
 		switch {
 		case !isKnown(option):
-			return o, fmt.Errorf("unknown mount option %q; Ark's options are ro, allow_other, %s",
+			return o, fmt.Errorf("unknown mount option %q; Ark's options are ro, allow_other, defer_changes, %s",
 				option, strings.Join(slices.Sorted(maps.Keys(valued)), ", "))
 		case name == "remount":
 			return o, fmt.Errorf("mount option %q is not supported; unmount, and mount again with the new options", name)

@@ -160,8 +160,8 @@ func (t *Tree) Set(now int64, id Inode, change func(a *Attr)) (Attr, error) {
 	}
 	a := old
 	change(&a)
-	old.Mode, old.UID, old.GID, old.Modified, old.Changed = a.Mode, a.UID, a.GID, a.Modified, now
-	old.ModifiedNs = a.ModifiedNs
+	old.Mode, old.UID, old.GID, old.Changed = a.Mode, a.UID, a.GID, t.nextCtime(old.Changed, now)
+	old.Modified, old.ModifiedNs = a.Modified, a.ModifiedNs
 	old.Accessed, old.AccessedNs, old.HasAccessed = a.Accessed, a.AccessedNs, a.HasAccessed
 	t.edit(id, func(a *Attr) { *a = old })
 	return old, nil

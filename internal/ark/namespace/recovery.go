@@ -20,6 +20,10 @@ func (r Recovery) Last() Inode { return r.t.totals.Last }
 // Skip leaves all inode numbers up to to unused.
 func (r Recovery) Skip(to Inode) { r.t.totals.Last = max(r.t.totals.Last, to) }
 
+// Enable sets whether the tree behaves as from topology.LevelRecovery on: change times rise although the time has
+// stepped back, and the trash keeps records, and restores nothing where more users could read it.
+func (r Recovery) Enable(on bool) { r.t.recovers = on }
+
 // Seal sets [Attr.Sealed] of a file that exists.
 func (r Recovery) Seal(id Inode, sealed bool) { r.t.edit(id, func(a *Attr) { a.Sealed = sealed }) }
 

@@ -11,7 +11,7 @@ type Restored uint8
 // The outcomes. With the first three, the entry has left the trash.
 const (
 	RestoredWhole Restored = iota
-	// RestoredMerged means that the directory exists again, and RestoredUnlike that it has another mode or owner.
+	// RestoredMerged means that the directory exists again, and RestoredUnlike that it lacks attributes that it had.
 	RestoredMerged
 	RestoredUnlike
 	// RestoredSplit means that the entries of the tree have become entries of the trash, and RestoredAgain that some are left.
@@ -28,12 +28,15 @@ type Restorer struct {
 	Trash Trash
 	Now   int64
 	Work  int // entries of trees that it may still split off
+	// Adopts gives a directory that exists again the attributes of the removed one. That of another user needs
+	// Privileged.
+	Adopts, Privileged bool
 }
 
 // Restore links an entry at a clean, absolute path other than the root. A tree that can't be linked whole is split.
 func (r *Restorer) Restore(id TrashID, to string) Restored {
 	t := r.Trash.t
-	e, found := r.Trash.get(id)
+	e, found := r.Trash.kept(id)
 	if !found {
 		return RestoredGone
 	}
@@ -48,17 +51,12 @@ func (r *Restorer) Restore(id TrashID, to string) Restored {
 	there, err := t.Lookup(dir, name)
 	switch exists := err == nil; {
 	case exists && there.ID == e.Inode:
-		r.Trash.Drop(id, false)
-		return RestoredWhole
 	case exists && (there.Kind != Dir || e.Kind != Dir):
 		return RestoredExists
-	case e.Tree && (exists || QuotasOf(t).MustCount(e.Inode, dir)):
-		return r.Split(id)
 	case exists:
-		if r.Trash.Drop(id, false); there.owner() != n.owner() {
-			return RestoredUnlike
-		}
-		return RestoredMerged
+		return r.merge(&e, &n, there.ID)
+	case e.Tree && QuotasOf(t).MustCount(e.Inode, dir):
+		return r.Split(id)
 	case QuotasOf(t).admitInode(e.Inode, 0, dir, name) != nil:
 		return RestoredOverQuota
 	case e.Kind == Dir && !e.Tree:
@@ -66,7 +64,7 @@ func (r *Restorer) Restore(id TrashID, to string) Restored {
 	default:
 		t.addEntry(r.Now, dir, name, e.Inode)
 	}
-	r.Trash.Drop(id, false)
+	r.Trash.Retire(r.Now, id, false, FateRestored)
 	return RestoredWhole
 }
 
@@ -115,7 +113,7 @@ func (r *Restorer) remake(old *inode, dir Inode, name string) {
 // Split turns the entries of a tree into entries of the trash, as if they had been removed one by one.
 func (r *Restorer) Split(id TrashID) Restored {
 	t := r.Trash.t
-	e, found := r.Trash.get(id)
+	e, found := r.Trash.kept(id)
 	switch {
 	case !found:
 		return RestoredGone

@@ -66,13 +66,21 @@ func (t *Tree) update(id Inode, change func(n *inode)) {
 	if !found { // the database has failed
 		return
 	}
-	before, length := n.membership(), n.Length
+	before, length, changed := n.membership(), n.Length, n.Changed
 	change(&n)
-	n.expired = n.expired && n.isGarbage()
+	n.expired, n.Changed = n.expired && n.isGarbage(), t.nextCtime(changed, n.Changed)
 	t.store.Set(key(inodeTable, id), n.encode())
 	if t.index(id, before, n.membership()); n.Length != length && n.isCounted() {
 		CountsOf(t).resized(&n, n.Length-length)
 	}
+}
+
+// nextCtime returns the change time that follows the last one of an inode. Clients order its attributes by that.
+func (t *Tree) nextCtime(last, now int64) int64 {
+	if t.recovers && now < last {
+		return last + 1
+	}
+	return now
 }
 
 // edit is update for the attributes.

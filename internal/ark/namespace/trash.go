@@ -35,6 +35,20 @@ type Remover struct {
 	Process *Process `cbor:"4,keyasint,omitempty"` // nil: the client does not tell
 }
 
+// ProcessID identifies the process that has removed something.
+type ProcessID struct {
+	Session  Session
+	UID, PID uint32
+}
+
+// ProcessID returns the remover's process.
+func (r *Remover) ProcessID() ProcessID {
+	if r.Process == nil {
+		return ProcessID{Session: r.Session}
+	}
+	return ProcessID{r.Session, r.Process.UID, r.Process.PID}
+}
+
 // Owner is the mode and the owner of an inode.
 type Owner struct {
 	_              struct{} `cbor:",toarray"`
@@ -43,7 +57,20 @@ type Owner struct {
 
 func (a *Attr) owner() Owner { return Owner{Mode: a.Mode, UID: a.UID, GID: a.GID} }
 
-// TrashEntry is a name that was removed or replaced. It keeps its inode from being collected.
+// Fate says why an entry has left the trash.
+type Fate uint8
+
+// The fates.
+const (
+	FateKept Fate = iota // it has not
+	FateExpired
+	FateEmptied
+	FateEarly // it was deleted before its time, for its space
+	FateRestored
+)
+
+// TrashEntry is a name that was removed or replaced. It keeps its inode from being collected. With a Fate it is only a
+// record, by which a restore knows what its removal lacks.
 type TrashEntry struct {
 	ID    TrashID `cbor:"1,keyasint"`
 	Path  string  `cbor:"2,keyasint"`
@@ -58,15 +85,23 @@ type TrashEntry struct {
 	Tree     bool   `cbor:"10,keyasint,omitempty"` // it is a directory that still has its entries
 	Counting bool   `cbor:"11,keyasint,omitempty"` // Size and Frees of that tree are not known yet
 	SplitTo  string `cbor:"12,keyasint,omitempty"` // the last name that was split from it
+
+	// These need topology.LevelRecovery.
+	Changed int64 `cbor:"13,keyasint,omitempty"` // the inode's last change before the removal; 0: unknown
+	Fate    Fate  `cbor:"14,keyasint,omitempty"`
 }
 
-// TrashTotals are the sums over all entries.
+// TrashTotals are the sums over all entries without a Fate.
 type TrashTotals struct {
 	Last     uint64 `cbor:"1,keyasint,omitempty"` // the highest Seq or Part
 	Entries  int64  `cbor:"2,keyasint,omitempty"`
 	Size     Usage  `cbor:"3,keyasint,omitzero"`
 	Frees    int64  `cbor:"4,keyasint,omitempty"`
 	Counting int    `cbor:"5,keyasint,omitempty"`
+
+	Records int64 `cbor:"6,keyasint,omitempty"` // the entries with a Fate
+	Early   Usage `cbor:"7,keyasint,omitzero"`  // all that has ever had FateEarly
+	EarlyAt int64 `cbor:"8,keyasint,omitempty"` // when that last happened, in milliseconds
 }
 
 // Trash has what was removed from a tree while a [Remover] was set. It needs [DirNames.Complete].
@@ -81,10 +116,10 @@ func (tr Trash) SetRemover(by *Remover) { tr.t.remover = by }
 // Totals returns the sums over all entries.
 func (tr Trash) Totals() TrashTotals { return tr.t.totals.Trash }
 
-// After yields the entries after an ID, oldest first.
+// After yields the entries after an ID, with the records, oldest first.
 func (tr Trash) After(id TrashID) iter.Seq[TrashEntry] {
 	return func(yield func(TrashEntry) bool) {
-		if tr.Totals().Entries == 0 { // see Tree.indexed
+		if all := tr.Totals(); all.Entries+all.Records == 0 { // see Tree.indexed
 			return
 		}
 		for _, value := range tr.t.store.Scan(rest(append(id.key(), 0))) {
@@ -94,6 +129,12 @@ func (tr Trash) After(id TrashID) iter.Seq[TrashEntry] {
 			}
 		}
 	}
+}
+
+// kept returns an entry that has not left the trash.
+func (tr Trash) kept(id TrashID) (TrashEntry, bool) {
+	e, found := tr.get(id)
+	return e, found && e.Fate == FateKept
 }
 
 func (tr Trash) get(id TrashID) (e TrashEntry, found bool) {
@@ -119,7 +160,15 @@ func (t *Tree) discard(now int64, dir Inode, name string, id Inode, p string) {
 		return
 	}
 	t.totals.Trash.Last++
-	TrashOf(t).keep(now, dir, name, TrashEntry{ID: TrashID{Seq: t.totals.Trash.Last}, Path: p, By: *t.remover, Inode: id})
+	e := TrashEntry{ID: TrashID{Seq: t.totals.Trash.Last}, Path: p, By: *t.remover, Inode: id}
+	if t.recovers {
+		// The removal itself changes a file that has other names, and a directory that it empties.
+		n, _ := t.get(id)
+		if n.Changed <= now && n.trashed == 0 && (n.Kind != Dir || n.entries > 0) {
+			e.Changed = n.Changed
+		}
+	}
+	TrashOf(t).keep(now, dir, name, e)
 }
 
 // keep moves an entry of a directory to the trash.
@@ -160,15 +209,87 @@ func (tr Trash) total(e *TrashEntry, sign int64) {
 	}
 }
 
-// Drop deletes an entry, if it exists. expired means that the removal is so long ago that no reader can still pin the inode.
+// Drop deletes an entry or a record, if it exists. expired means that the removal is so long ago that no reader can
+// still pin the inode.
 func (tr Trash) Drop(id TrashID, expired bool) {
-	if e, found := tr.get(id); found {
-		tr.delete(&e)
-		tr.t.update(e.Inode, func(n *inode) {
-			n.trashed--
-			n.expired = expired && n.isGarbage()
-		})
+	switch e, found := tr.get(id); {
+	case !found:
+	case e.Fate != FateKept:
+		tr.t.store.Delete(id.key())
+		tr.t.totals.Trash.Records--
+	default:
+		tr.release(&e, expired)
 	}
+}
+
+// Retire is Drop that leaves a record, from topology.LevelRecovery on. It reports whether the entry was still kept.
+func (tr Trash) Retire(now int64, id TrashID, expired bool, fate Fate) bool {
+	e, found := tr.kept(id)
+	if !found {
+		return false
+	}
+	if tr.release(&e, expired); !tr.t.recovers {
+		return true
+	}
+	e.Fate, e.Inode, e.Frees, e.SplitTo = fate, 0, 0, ""
+	tr.t.store.Set(id.key(), codec.Append(nil, e))
+	all := &tr.t.totals.Trash
+	if all.Records++; fate == FateEarly {
+		all.Early, all.EarlyAt = all.Early.plus(e.Size), now
+	}
+	return true
+}
+
+func (tr Trash) release(e *TrashEntry, expired bool) {
+	tr.delete(e)
+	tr.t.update(e.Inode, func(n *inode) {
+		n.trashed--
+		n.expired = expired && n.isGarbage()
+	})
+}
+
+// TrashedFile is an inode that an entry of the trash keeps.
+type TrashedFile struct {
+	Attr         // with its Holes
+	Names uint32 // in directories and in the trash; its space is free when all are gone
+
+	XattrBytes int64 // of its extended attributes
+}
+
+// Files yields the inodes of an entry, once for each of their names in it. It omits directories without extended
+// attributes.
+func (tr Trash) Files(e *TrashEntry) iter.Seq[TrashedFile] {
+	return func(yield func(TrashedFile) bool) { tr.walk(e.Inode, yield) }
+}
+
+func (tr Trash) walk(id Inode, yield func(TrashedFile) bool) bool {
+	n, _ := tr.t.get(id)
+	for after := ""; n.entries > 0; {
+		page := tr.t.entriesAfter(id, after, walkPage)
+		for _, e := range page {
+			if after = e.Name; !tr.walk(e.ID, yield) {
+				return false
+			}
+		}
+		if len(page) < walkPage {
+			break
+		}
+	}
+	f := TrashedFile{Attr: n.Attr, Names: n.Nlink + uint32(n.trashed)}
+	switch {
+	case n.Kind == File:
+		Contents{Tree: tr.t}.Describe(&f.Attr)
+	case n.Kind == Dir && n.Xattrs == 0:
+		return true
+	case n.Kind == Dir:
+		f.Names = 1
+	}
+	if n.Xattrs > 0 {
+		for _, x := range XattrsOf(tr.t).All(id) {
+			f.XattrBytes += int64(len(x.Name) + len(x.Value))
+		}
+	}
+	return yield(f)
 }
 
 // Uncounted returns a tree whose size is not known, or 0.
@@ -187,7 +308,7 @@ func (tr Trash) Counted(dir Inode) {
 	}
 	var id TrashID
 	tr.t.fail(codec.Decode(value, &id))
-	if e, found := tr.get(id); found {
+	if e, found := tr.kept(id); found {
 		tr.delete(&e)
 		tr.insert(e)
 	}

@@ -27,6 +27,8 @@ type Tree struct {
 	quotas  cached[Quota]
 	remover *Remover // nil: removals are final
 
+	recovers bool // see Recovery.Enable
+
 	purged Entry // the last that PurgeDir has removed, so that it need not skip the deleted records before it again
 }
 

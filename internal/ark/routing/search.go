@@ -94,7 +94,8 @@ func (u *noResponseError) Error() string {
 	text := fmt.Sprint("no metadata server responded: ", u.last)
 	switch timedOut := errors.Is(u.last, context.DeadlineExceeded) || errors.Is(u.last, wire.ErrSilent); {
 	case timedOut && u.first && !errors.Is(u.last, wire.ErrNotSent): // an HTTP server waits for the end of the line
-		return text + "; if that is an admin port, use the server's main port"
+		return text + "; if that is an admin port, use the server's main port; " +
+			"otherwise see gopherwood cluster doctor"
 	case timedOut || errors.Is(u.last, u.ended):
 		return text
 	}

@@ -35,6 +35,7 @@ var roles = map[wire.Kind]wire.Role{
 	wire.KindFetch:     wire.RoleServer,
 	wire.KindRelease:   wire.RoleServer,
 	wire.KindIdentify:  wire.RoleServer,
+	wire.KindBackup:    wire.RoleServer,
 }
 
 func (s *Server) authorizeRequest(r *wire.Request) error {

@@ -29,8 +29,9 @@ var lowestRoles = map[wire.Role]string{
 		OpMkdir OpCreate OpCreateTemp OpLinkTemp OpOpen OpExtend OpClose OpRemove OpRename OpMknod OpLink OpSetAttr OpCreateAt OpLinkAt OpUnlinkAt
 		OpRenameAt OpSync OpReserveAppend OpTruncate OpFinishTruncate OpRecoverLength OpSetXattr OpRemoveXattr OpDiscardUnsynced OpWriteInline
 		OpBatch OpRestore`,
-	wire.RoleAdmin:  `KindCheck KindManage OpSetQuota OpDropTrash OpEvict`,
-	wire.RoleServer: `KindHeartbeat KindForward KindPurge KindList KindFetch KindRelease KindIdentify OpRegisterServer`,
+	wire.RoleAdmin: `KindCheck KindManage OpSetQuota OpDropTrash OpEvict`,
+	wire.RoleServer: `KindHeartbeat KindForward KindPurge KindList KindFetch KindRelease KindIdentify KindBackup
+		OpRegisterServer`,
 	nobody: `OpDeferredCreate OpDeferredUnlink OpRelease
 		OpBootstrap OpCreateTables OpUpdateChain OpReserveTime OpPurgeDir OpDeleteInodes OpUpgrade OpNewEpoch OpSetWatermarks OpRecordWritten
 		OpRecordOrphans OpAdoptOrphans OpExtendLeases OpUpdateChains OpConfigure OpAddTables OpMarkForGC OpInvalidateCaches OpBeginMove

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chunkstore"
-	"gopherwood/internal/vfs"
 )
 
 // roomTimeout is how long a start waits for a disk's answer to checkRoom. One that hangs is checked when it is opened.
@@ -16,11 +15,7 @@ const roomTimeout = 2 * time.Second
 func checkRoom(cfg *Config) (err error) {
 	results := make(chan error, len(cfg.Disks))
 	for _, dir := range cfg.Disks {
-		fsys := vfs.OS()
-		if cfg.Env.FS != nil {
-			fsys = cfg.Env.FS(dir)
-		}
-		go func() { results <- chunkstore.CheckRoom(fsys, dir) }()
+		go func() { results <- chunkstore.CheckRoom(cfg.Env.fs(dir), dir) }()
 	}
 	late := time.After(roomTimeout)
 	for range cfg.Disks {

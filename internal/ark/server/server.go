@@ -19,6 +19,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"gopherwood/internal/ark/database"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
@@ -81,6 +83,13 @@ func (e *Env) listen(addr string) (net.Listener, error) {
 	return net.Listen("tcp", addr)
 }
 
+func (e *Env) fs(dir string) vfs.FS {
+	if e.FS != nil {
+		return e.FS(dir)
+	}
+	return vfs.OS()
+}
+
 // checkMounted is storage.Config.CheckMounted.
 func (e *Env) checkMounted() func(dir string) error {
 	if e.FS != nil {
@@ -92,6 +101,7 @@ func (e *Env) checkMounted() func(dir string) error {
 // Server is a running server.
 type Server struct {
 	cfg        Config
+	budget     descriptorBudget
 	cache      *database.Cache
 	closeCache func()
 	wire       *wire.Server
@@ -125,7 +135,7 @@ func Open(cfg Config) (*Server, error) {
 		cfg.Logger = slog.Default()
 	}
 	if len(cfg.Disks) == 0 {
-		cfg.Disks = []string{defaultDisk(cfg.Dir)}
+		cfg.Disks = []string{DefaultDisk(cfg.Dir)}
 	}
 	if err := topology.CheckRack(cfg.Rack); err != nil {
 		return nil, err
@@ -143,10 +153,16 @@ func Open(cfg Config) (*Server, error) {
 	if err := checkRoom(&cfg); err != nil {
 		return nil, err
 	}
-	s := &Server{cfg: cfg, cache: database.NewCache(cmp.Or(cfg.CacheBytes, database.DefaultCacheBytes), 1+len(cfg.Disks))}
-	s.closeCache = sync.OnceFunc(s.cache.Close)
-	err := s.start(isMaster)
+	budget, err := budgetDescriptors(sock.FileLimit(), len(cfg.Disks))
 	if err != nil {
+		return nil, err
+	}
+	s := &Server{
+		cfg: cfg, budget: budget,
+		cache: database.NewCache(cmp.Or(cfg.CacheBytes, database.DefaultCacheBytes), 1+len(cfg.Disks)),
+	}
+	s.closeCache = sync.OnceFunc(s.cache.Close)
+	if err := s.start(isMaster); err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
 	return s, nil
@@ -177,8 +193,10 @@ func (s *Server) start(isMaster bool) (err error) {
 		all = append(all, s.cfg.Masters[id])
 	}
 	s.router = routing.New(all, dialer)
-	s.wire = &wire.Server{Serve: s.serve, Admit: s.admit, TLS: s.source, Logger: s.cfg.Logger, MaxConns: sock.FileLimit() / 2} // the rest is for disks, the log and other ports
-	s.tasks.Go(func() { _ = s.wire.Listen(s.listen) })                                                                         // it ends when the listener is closed
+	s.wire = &wire.Server{
+		Serve: s.serve, Admit: s.admit, TLS: s.source, Logger: s.cfg.Logger, MaxConns: s.budget.connections,
+	}
+	s.tasks.Go(func() { _ = s.wire.Listen(s.listen) }) // it ends when the listener is closed
 	following, end := context.WithCancel(context.Background())
 	s.cancel = end
 	s.tasks.Go(func() { s.router.Run(following) })
@@ -207,9 +225,10 @@ func (s *Server) Join(ctx context.Context) error {
 	disks, err := storage.Start(ctx, storage.Config{
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, MasterDir: masterDir, Router: s.router, Logger: s.cfg.Logger,
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, MetadataBytes: metadataBytes,
-		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{defaultDisk(s.cfg.Dir)}),
+		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{DefaultDisk(s.cfg.Dir)}),
 		CheckMounted: s.cfg.Env.checkMounted(), Certificates: s.source, Cache: s.cache, CachedRows: s.cfg.Env.CachedRows,
 		CheckpointBytes: s.cfg.Env.CheckpointBytes, AwaitMember: awaitMember,
+		Handles: semaphore.NewWeighted(int64(s.budget.handles)),
 	})
 	if err != nil {
 		return cmp.Or(s.Err(), err)
@@ -218,11 +237,12 @@ func (s *Server) Join(ctx context.Context) error {
 	return nil
 }
 
-func defaultDisk(dataDir string) string { return filepath.Join(dataDir, "disk") }
+// DefaultDisk returns the directory of the disk of a server without Config.Disks.
+func DefaultDisk(dataDir string) string { return filepath.Join(dataDir, "disk") }
 
 // unlistedDir returns the directory of the default disk, if that exists and is not among Config.Disks.
 func (s *Server) unlistedDir() string {
-	dir := defaultDisk(s.cfg.Dir)
+	dir := DefaultDisk(s.cfg.Dir)
 	own, err := os.Stat(filepath.Join(dir, "disk.json"))
 	listed := func(d string) bool {
 		other, err := os.Stat(filepath.Join(d, "disk.json"))
@@ -234,7 +254,7 @@ func (s *Server) unlistedDir() string {
 	return dir
 }
 
-func (s *Server) masterDir() string { return filepath.Join(s.cfg.Dir, "master") }
+func (s *Server) masterDir() string { return filepath.Join(s.cfg.Dir, MasterDirName) }
 
 func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	peers := make(map[uint16]string, len(s.cfg.Masters))
@@ -260,10 +280,7 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 		Dial:             env.Dial,
 	}
 	rc.RunAs(peer.Service{Program: "ark", Name: s.cfg.ClusterName})
-	var fsys vfs.FS
-	if env.FS != nil {
-		fsys = env.FS(s.cfg.Dir)
-	}
+	rc.JoinOnly(findOldData(&s.cfg))
 	if env.Listen != nil {
 		if rc.Listener, err = env.Listen(listen); err != nil {
 			return nil, err
@@ -275,7 +292,8 @@ func (s *Server) startMaster(dialer *wire.Dialer) (*masters.Master, error) {
 	return masters.Start(masters.Config{
 		Replica: rc, MinCopies: s.cfg.MinCopies, Quarantine: s.cfg.Quarantine, ChunkBytes: env.ChunkBytes, ChainsPerDisk: env.ChainsPerDisk,
 		KeepRemoved: env.KeepRemoved, Trash: env.Trash, Servers: s.cfg.Servers, Copies: s.cfg.Copies, Dialer: dialer, Logger: s.cfg.Logger,
-		ClusterChanged: env.ClusterChanged, FS: fsys, Cache: s.cache, Addr: s.cfg.Addr, Masters: s.cfg.Masters,
+		ClusterChanged: env.ClusterChanged, FS: env.fs(s.cfg.Dir), Cache: s.cache,
+		Addr: s.cfg.Addr, Masters: s.cfg.Masters,
 	})
 }
 

@@ -57,17 +57,20 @@ type disk struct {
 	counters  counters
 	wave      waveSize
 	yield     yield
+	backups   backupDisk
 }
 
 var errHung = errors.New("it does not complete reads or writes")
 
 func newDisk(s *Server, dir string) *disk {
-	return &disk{
+	d := &disk{
 		digests: semaphore.NewWeighted(1),
 		s:       s, dir: dir, fs: vfs.Watch(s.cfg.FS(dir)), log: s.cfg.Logger.With("dir", dir), corrupt: make(chan struct{}, 1), discards: make(chan struct{}, 1),
 		reads:  semaphore.NewWeighted(max(readBytes/int64(len(s.cfg.Dirs)), chunkstore.MaxChunkBytes)),
 		copies: semaphore.NewWeighted(copiesAtOnce), urgent: semaphore.NewWeighted(copiesAtOnce), checks: semaphore.NewWeighted(checksAtOnce),
 	}
+	d.backups.d, d.backups.pieces = d, make(chan backupPiece, 1)
+	return d
 }
 
 // open opens the disk, or marks it as failed.
@@ -79,7 +82,7 @@ func (d *disk) open(ctx context.Context) {
 		}
 		opened, err = chunkstore.Open(ctx, chunkstore.Config{
 			Dir: d.dir, FS: d.fs, Cache: d.s.cfg.Cache, Logger: quiet(d.log), Progress: d.log, Lost: d.onCorrupt,
-			CachedRows: d.s.cfg.CachedRows, CheckpointBytes: d.s.cfg.CheckpointBytes,
+			CachedRows: d.s.cfg.CachedRows, CheckpointBytes: d.s.cfg.CheckpointBytes, Handles: d.s.cfg.Handles,
 		})
 		if err == nil {
 			d.noteFree(opened.Free())
@@ -261,7 +264,7 @@ func (d *disk) state() wire.DiskState {
 		r.Free = d.s.metadata.leftOn(r.Capacity, free)
 		r.Full = r.Free < masters.ReserveBytes
 		if d.s.reclaimable.Load() {
-			r.Releasing = d.releasing.Load()
+			r.Releasing = d.releasing.Load() + d.backups.spare.Load()
 		}
 	}
 	if w := d.warning.Load(); w != nil {

@@ -109,8 +109,12 @@ func (h *heartbeater) beat(timeout time.Duration) bool {
 
 // newHeartbeat returns a heartbeat without the targets' reports.
 func (s *Server) newHeartbeat() *wire.Heartbeat {
-	p := &wire.Heartbeat{Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay(), Deleted: s.deleted.list(), Rack: s.cfg.Rack, MetadataLow: s.metadata.low.Load(), MetadataTight: s.metadata.tight.Load()}
-	p.Starved = s.starved.Swap(false)
+	missing := s.metadata.missing.Load()
+	p := &wire.Heartbeat{
+		Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay(),
+		Deleted: s.deleted.list(), Rack: s.cfg.Rack, Starved: s.starved.Swap(false), Backup: s.backups.newest(),
+		MetadataLow: missing > 0, MetadataMissing: missing, MetadataTight: s.metadata.tight.Load(),
+	}
 	for _, problem := range certs.Problems(certs.Expiries(s.cfg.Certificates), time.Now()) {
 		p.Certificates = append(p.Certificates, wire.CertificateProblem(problem))
 	}

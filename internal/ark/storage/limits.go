@@ -80,7 +80,14 @@ const (
 	checksAtOnce = 2                      // such pages in progress on one disk
 	expireEvery  = time.Hour              // between checks for expired quarantined chunks
 
-	goneAfter      = 2 * time.Second // a server that was told to stop sends no more heartbeats by then
-	twinCheckEvery = 5 * time.Second // see twins.watch
-	quorumLogDelay = 3 * time.Second // at startup, before logging that the metadata servers have no quorum
+	backupShare      = 10                       // backups of the metadata take up to this fraction of a disk
+	roomyBytes       = 2 * masters.ReserveBytes // with less free space, a disk keeps only the required ones
+	backupCheckEvery = time.Second
+	backupListEvery  = 30 * time.Second
+	backupAbandoned  = time.Minute // without a further piece, after which an incomplete one is deleted
+
+	goneAfter       = 2 * time.Second // a server that was told to stop sends no more heartbeats by then
+	twinCheckEvery  = 5 * time.Second // see twins.watch
+	announceTimeout = time.Second     // see announceStranger
+	quorumLogDelay  = 3 * time.Second // at startup, before logging that the metadata servers have no quorum
 )

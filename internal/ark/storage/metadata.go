@@ -11,8 +11,8 @@ import (
 type metadataSpace struct {
 	capacity atomic.Uint64
 	reserve  atomic.Uint64 // for copies of its database, beyond the fixed reserves
-	low      atomic.Bool
-	tight    atomic.Bool // too low for inline data
+	missing  atomic.Uint64 // of those reserves
+	tight    atomic.Bool   // too low for inline data
 }
 
 func (m *metadataSpace) watch(s *Server) {
@@ -23,12 +23,15 @@ func (m *metadataSpace) watch(s *Server) {
 		free, err := fsys.Free(s.cfg.MasterDir)
 		m.capacity.Store(capacity)
 		m.reserve.Store(reserve)
-		m.low.Store(err == nil && free < masters.MetadataReserveBytes+reserve)
+		if err != nil {
+			free = unknownSpace
+		}
+		m.missing.Store(max(free, masters.MetadataReserveBytes+reserve) - free)
 		need := masters.InlineReserveBytes + 2*reserve
 		if m.tight.Load() { // so that a compaction does not flip it
 			need += need / 8
 		}
-		m.tight.Store(err == nil && free < need)
+		m.tight.Store(free < need)
 	}
 }
 

@@ -30,6 +30,7 @@ func (r *registration) join(ctx context.Context) error {
 	}
 	s.fileSystem = f.ID
 	if err := r.checkOwner(&f); err != nil {
+		r.announceStranger(ctx)
 		return err
 	}
 	if err := r.arrange(&f); err != nil {
@@ -109,11 +110,27 @@ func (r *registration) checkOwner(f *topology.Cluster) error {
 	return nil
 }
 
+// announceStranger tells the metadata servers that this server has the disks of another file system. They may be
+// serving an empty one in its place.
+func (r *registration) announceStranger(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, announceTimeout)
+	defer cancel()
+	for _, d := range r.s.disks {
+		if id := d.identity.Load(); id != nil && id.FileSystem != 0 && id.FileSystem != r.s.fileSystem {
+			p := &wire.Heartbeat{Server: r.s.cfg.Server, FileSystem: id.FileSystem}
+			_ = r.s.cfg.Router.CallLeader(ctx, wire.KindHeartbeat, p, nil) // it is refused
+			return
+		}
+	}
+}
+
 func (d *disk) checkOwner(fileSystem uint64, server uint16) error {
 	switch id := d.Identity(); {
 	case id.FileSystem == 0:
 	case id.FileSystem != fileSystem:
-		return fmt.Errorf("the disk in %s belongs to another file system; start this server with that file system's metadata servers (if they have lost their data, restore their backup into DATA-DIR/master), or specify an empty directory", d.dir)
+		return fmt.Errorf("the disk in %s belongs to another file system; start this server with that file system's "+
+			"metadata servers (if they have lost their data, see gopherwood ark recover), or specify an empty "+
+			"directory", d.dir)
 	case id.Server != server:
 		return fmt.Errorf("the disk in %s belongs to server %d, but this is server %d: start it with that ID, or specify an empty directory", d.dir, id.Server, server)
 	}

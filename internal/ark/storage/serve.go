@@ -45,6 +45,8 @@ func (s *Server) Serve(r *wire.Request) {
 		err = inspector{s}.fetch(r)
 	case wire.KindRelease:
 		err = inspector{s}.release(r)
+	case wire.KindBackup:
+		err = s.backups.serve(r)
 	case wire.KindIdentify:
 		s.twins.identified.Add(1)
 		r.Reply(&wire.Identity{FileSystem: s.fileSystem, Server: s.cfg.Server}, nil, nil)
@@ -77,17 +79,10 @@ func (s *Server) write(r *wire.Request) error {
 	if s.foreign(w.FileSystem) {
 		return wire.ErrForeign
 	}
-	t := s.targets.forClients(w.Chain)
-	switch {
-	case t == nil:
-		r.Reply(&wire.WriteResponse{Answer: moved}, nil, nil)
-	case !w.Change.Remove && t.full.Load() && s.reclaimable.Load():
-		s.starved.Store(true)
-		r.Reply(&wire.WriteResponse{Answer: chain.Answer{Outcome: chain.Busy}}, nil, nil)
-	case !w.Change.Remove && t.full.Load():
-		r.Reply(&wire.WriteResponse{NoSpace: true}, nil, nil)
-	default:
+	if t := s.targets.forClients(w.Chain); t != nil {
 		t.write(r, w)
+	} else {
+		r.Reply(&wire.WriteResponse{Answer: moved}, nil, nil)
 	}
 	return nil
 }

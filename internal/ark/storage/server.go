@@ -15,6 +15,7 @@ import (
 
 	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/database"
+	"gopherwood/internal/ark/leaseclock"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/workerpool"
@@ -44,10 +45,11 @@ type Config struct {
 	// Nil: it has none.
 	AwaitMember func(context.Context) error
 
-	MetadataBytes   func() uint64   // the size of the database in MasterDir; may be nil
-	Cache           *database.Cache // for the chunk tables; nil: a small one each
-	CachedRows      int             // see chunkstore.Config
-	CheckpointBytes int64           // likewise
+	MetadataBytes   func() uint64       // the size of the database in MasterDir; may be nil
+	Cache           *database.Cache     // for the chunk tables; nil: a small one each
+	CachedRows      int                 // see chunkstore.Config
+	CheckpointBytes int64               // likewise
+	Handles         *semaphore.Weighted // likewise
 
 	ScrubRate  int64         // bytes per second that the scrub reads from each disk; 0: DefaultScrubRate, negative: no scrub
 	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
@@ -56,7 +58,7 @@ type Config struct {
 // Server is the storage service for one server's disks. It is safe for concurrent use.
 type Server struct {
 	cfg         Config
-	began       time.Time
+	clock       *leaseclock.Clock
 	fileSystem  uint64
 	disks       []*disk             // by place
 	writeBudget *semaphore.Weighted // for clients' writes
@@ -67,6 +69,7 @@ type Server struct {
 	metadata    metadataSpace
 	shares      shares
 	twins       twins
+	backups     backups
 	trips       roundTrips
 	deleted     deletedFiles
 	replaced    atomic.Pointer[error]  // by another process with this server's ID
@@ -83,11 +86,13 @@ func newServer(cfg Config) *Server {
 		cfg.FS = func(string) vfs.FS { return vfs.OS() }
 	}
 	cfg.ScrubRate, cfg.Quarantine = cmp.Or(cfg.ScrubRate, DefaultScrubRate), cmp.Or(cfg.Quarantine, masters.DefaultQuarantine)
-	s := &Server{cfg: cfg, began: time.Now(), writeBudget: semaphore.NewWeighted(writeBytes), pool: workerpool.New()}
+	s := &Server{
+		cfg: cfg, clock: leaseclock.New(), writeBudget: semaphore.NewWeighted(writeBytes), pool: workerpool.New(),
+	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.heartbeater.s, s.heartbeater.wakeup = s, make(chan struct{}, 1)
-	s.twins.s = s
-	s.seq.Store(uint64(s.began.UnixNano()))
+	s.twins.s, s.backups.s = s, s
+	s.seq.Store(uint64(time.Now().UnixNano()))
 	return s
 }
 
@@ -114,6 +119,7 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 		s.tasks.Go((&repairer{d: d}).run)
 		s.tasks.Go((&scrubber{d: d}).run)
 		s.tasks.Go(d.expire)
+		s.tasks.Go(d.backups.run)
 		s.tasks.Go(func() { s.deleted.watch(s, d.fs, d.needed, chunkstore.VitalFiles(d.dir)...) })
 	}
 	if dir := s.cfg.MasterDir; dir != "" {
@@ -150,7 +156,7 @@ func (s *Server) openDisks(ctx context.Context) error {
 }
 
 // now returns the targets' clock, in milliseconds.
-func (s *Server) now() int64 { return time.Since(s.began).Milliseconds() + 1 }
+func (s *Server) now() int64 { return s.clock.Elapsed().Milliseconds() + 1 }
 
 // sleep returns false if the server stops first.
 func (s *Server) sleep(d time.Duration) bool { return sleep(s.ctx, d) }

@@ -17,8 +17,14 @@ type clientWrite struct {
 func (t *target) write(r *wire.Request, q *wire.WriteRequest) {
 	w := &clientWrite{WriteRequest: q}
 	t.request(q.Chunk, func(a chain.Answer) {
-		if w.response.Answer = a; t.broken() {
+		switch w.response.Answer = a; {
+		case t.broken():
 			w.response = wire.WriteResponse{Answer: moved}
+		case a.Outcome == chain.NoSpace && t.s.reclaimable.Load():
+			t.s.starved.Store(true)
+			w.response = wire.WriteResponse{Answer: chain.Answer{Outcome: chain.Busy}}
+		case a.Outcome == chain.NoSpace:
+			w.response = wire.WriteResponse{NoSpace: true}
 		}
 		r.Reply(&w.response, nil, nil)
 	}, func(_ *chain.Target, now int64, from any) {
@@ -45,7 +51,7 @@ func (t *target) submit(now int64, w *clientWrite) {
 	}
 	t.core.Write(now, chain.Write{ // its Chain is a chain version, whereas w.Chain is an ID
 		Request: w.Request, Chain: max(w.Version, t.chain.Version), Chunk: w.Chunk, Change: w.Change, IfVersion: w.IfVersion, From: w.call,
-		Truncations: w.Truncations, Expires: w.Expires,
+		Truncations: w.Truncations, Expires: w.Expires, Full: !w.Change.Remove && t.full.Load(),
 	})
 }
 

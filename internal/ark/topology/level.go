@@ -26,7 +26,10 @@ const (
 	LevelSmallFiles
 	// LevelSharing adds the trash, quotas, descriptions and eviction of clients, and the setting that requires roles.
 	LevelSharing
+	// LevelRecovery adds automatic backups, records of what the trash has lost, attributes for merged directories,
+	// owners for files that are created by path, and file times that follow a corrected clock.
+	LevelRecovery
 
 	// MaxLevel is the highest level that this version supports.
-	MaxLevel = LevelSharing
+	MaxLevel = LevelRecovery
 )

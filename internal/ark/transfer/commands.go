@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/unixmode"
 )
 
 var (
@@ -18,8 +19,8 @@ var (
 	errLinkSlash = fmt.Errorf("a symbolic link is %w; omit the trailing slash to name the link", syscall.ENOTDIR)
 )
 
-// CopyFile copies the data and the permissions of one file within Ark. The destination is the name of the copy, or a
-// directory for it; missing directories above it are created.
+// CopyFile copies one file within Ark, with the permissions that cp(1) would give it. The destination is the name of
+// the copy, or a directory for it; missing directories above it are created.
 func CopyFile(ctx context.Context, client *ark.Client, from, to string) error {
 	from, err := resolveFile(ctx, client, from)
 	if err != nil {
@@ -50,9 +51,16 @@ func CopyFile(ctx context.Context, client *ark.Client, from, to string) error {
 	if old != nil && old.id == source.id {
 		return sameFile(from, to)
 	}
-	_, err = client.PutWith(ctx, to, f, ark.Attributes{Mode: new(source.mode.Perm())})
+	var attrs ark.Attributes // a file that is replaced keeps its own
+	if target, err := client.Lstat(ctx, to); err != nil || !target.Mode().IsRegular() {
+		attrs.Mode = new(source.mode.Perm() &^ fs.FileMode(unixmode.Umask()))
+	}
+	_, err = client.PutWith(ctx, to, f, attrs)
 	return err
 }
+
+// dirMode is that of mkdir(1). Only an upgraded cluster would apply the umask by itself.
+func dirMode() fs.FileMode { return fs.ModePerm &^ fs.FileMode(unixmode.Umask()) }
 
 // Move renames a file or a directory. The destination is its new name, or a directory for it.
 func Move(ctx context.Context, client *ark.Client, from, to string) error {
@@ -128,7 +136,7 @@ func MkdirAll(ctx context.Context, client *ark.Client, name string) error {
 	if err != nil {
 		return err
 	}
-	return client.MkdirAll(ctx, name, 0o755)
+	return client.MkdirAll(ctx, name, dirMode())
 }
 
 // resolveEntry is resolve for a directory entry that is to be removed or renamed.

@@ -32,7 +32,7 @@ func Put(ctx context.Context, client *ark.Client, sources []string, to string, s
 	if err != nil {
 		return err
 	}
-	d := &arkDestination{client: client, stdin: stdin, dataOnly: !supported}
+	d := &arkDestination{client: client, stdin: stdin, dataOnly: !supported, user: unixmode.Process()}
 	return d.put(ctx, sources, to, o)
 }
 
@@ -40,6 +40,7 @@ func Put(ctx context.Context, client *ark.Client, sources []string, to string, s
 type arkDestination struct {
 	client   *ark.Client
 	stdin    io.Reader
+	user     unixmode.User
 	dataOnly bool // the cluster stores only directories, regular files and their permissions
 	report   *report
 	progress *Progress
@@ -119,7 +120,7 @@ func makeParents(ctx context.Context, client *ark.Client, name string) error {
 	dir := path.Dir(path.Clean("/" + name))
 	_, err := client.Stat(ctx, dir)
 	if errors.Is(err, fs.ErrNotExist) {
-		return client.MkdirAll(ctx, dir, 0o755)
+		return client.MkdirAll(ctx, dir, dirMode())
 	}
 	return err
 }
@@ -211,7 +212,17 @@ func (d *arkDestination) attributes(m metadata) ark.Attributes {
 	if d.dataOnly {
 		return ark.Attributes{Mode: new(m.mode.Perm())}
 	}
-	return ark.Attributes{Mode: &m.mode, UID: &m.uid, GID: &m.gid, ModTime: m.modified}
+	a := ark.Attributes{Mode: &m.mode, UID: &m.uid, GID: &m.gid, ModTime: m.modified}
+	if d.user.UID == 0 {
+		return a
+	}
+	if m.uid != d.user.UID { // like cp -a, which may not give files away
+		a.UID, m.mode = &d.user.UID, m.mode&^fs.ModeSetuid
+	}
+	if !d.user.InGroup(m.gid) {
+		a.GID, m.mode = nil, m.mode&^fs.ModeSetgid
+	}
+	return a
 }
 
 func notDirectory(l location) error {

@@ -61,7 +61,7 @@ const (
 	// These need topology.LevelSharing.
 
 	OpSetQuota  // sets the Quota of the directory at Path
-	OpRestore   // takes Items out of the trash
+	OpRestore   // takes Items out of the trash; Replace and All are namespace.Restorer's Adopts and Privileged
 	OpDropTrash // deletes Items of the trash; All, from the leader: no reader can still pin them
 	OpEvict     // refuses all further commands of session ID, which the leader then fences and closes
 )
@@ -83,6 +83,15 @@ const (
 	Buffered
 	// Delegate, with OpCreateAt and OpUnlinkAt, asks that Dir be delegated to Holder. It needs topology.LevelSmallFiles.
 	Delegate
+
+	// These need topology.LevelRecovery. They modify the commands that create by path.
+
+	// Owned gives each new inode the attributes in Set, also with OpMkdir and OpCreate.
+	Owned
+	// InheritsGroup lets a setgid directory pass on its group, in place of that in Set.
+	InheritsGroup
+	// KeepsAccess, with OpLinkTemp, takes the permissions and the owner of a regular file that it replaces.
+	KeepsAccess
 )
 
 // Operations of servers and of the metadata leader.
@@ -204,6 +213,9 @@ type Command struct {
 
 	Peer  *Peer `cbor:"53,keyasint,omitempty"` // to OpOpenSession, to a command with Client, and to all of a reader
 	Clock int64 `cbor:"54,keyasint,omitempty"` // the servers' time in milliseconds, while the trash is on
+
+	// This needs topology.LevelRecovery.
+	Fate namespace.Fate `cbor:"55,keyasint,omitempty"` // with the leader's OpDropTrash; none: Items are records
 }
 
 // MakesFile reports whether the command creates regular files, which need chains assigned.

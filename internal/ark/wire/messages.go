@@ -55,6 +55,7 @@ const (
 	KindIdentify Kind = 39 // nothing → Identity
 	KindTrim     Kind = 40 // TrimRequest → TrimResponse
 	KindReads    Kind = 41 // ReadsRequest → ReadsResponse, with data
+	KindBackup   Kind = 42 // BackupPiece, with data → nothing
 )
 
 // Identity identifies the server at an address.
@@ -173,6 +174,9 @@ type Heartbeat struct {
 
 	MetadataTight bool `cbor:"16,keyasint,omitempty"` // its metadata disk has no room for inline data
 	Starved       bool `cbor:"17,keyasint,omitempty"` // a write is waiting for the space of the trash
+
+	MetadataMissing uint64       `cbor:"18,keyasint,omitempty"` // with MetadataLow: the bytes that it lacks
+	Backup          StoredBackup `cbor:"19,keyasint,omitzero"`  // the newest on its disks
 }
 
 // CertificateProblem is a certs.Problem.
@@ -250,6 +254,9 @@ type Status struct {
 	Checked      CheckSummary              `cbor:"12,keyasint,omitzero"`  // the last comparison of the namespace with the disks
 	Movement     Movement                  `cbor:"13,keyasint,omitzero"`
 	Trash        namespace.Usage           `cbor:"14,keyasint,omitzero"`
+	TrashStatus  TrashStatus               `cbor:"15,keyasint,omitzero"`
+	Backup       BackupStatus              `cbor:"16,keyasint,omitzero"`
+	Strangers    []uint16                  `cbor:"17,keyasint,omitempty"` // servers of another file system
 }
 
 // ServerState is what a server has last reported about itself.

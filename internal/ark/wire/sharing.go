@@ -19,6 +19,10 @@ type TrashRequest struct {
 	Path       string            `cbor:"2,keyasint"`
 	After      namespace.TrashID `cbor:"3,keyasint"`
 	UID        uint32            `cbor:"4,keyasint,omitempty"` // of the caller, who sees only its own unless that is 0
+
+	// Servers below topology.LevelRecovery ignore these.
+	Records bool               `cbor:"5,keyasint,omitempty"` // asks also for the entries that have left the trash
+	By      *namespace.Remover `cbor:"6,keyasint,omitempty"` // asks only for the entries of its session and process
 }
 
 // TrashPage is the response to a [TrashRequest]. It may have no entries although there are more.
@@ -28,6 +32,13 @@ type TrashPage struct {
 	Next    *namespace.TrashID     `cbor:"3,keyasint,omitempty"` // After of the next page; nil: there is none
 
 	Privileged bool `cbor:"4,keyasint,omitempty"` // the client is root or an administrator
+}
+
+// TrashStatus is a part of the [Status].
+type TrashStatus struct {
+	Early           namespace.Usage `cbor:"1,keyasint,omitzero"` // as in namespace.TrashTotals
+	EarlyAtMs       int64           `cbor:"2,keyasint,omitempty"`
+	QuarantineEndMs int64           `cbor:"3,keyasint,omitempty"` // of the entries from a restored backup; 0: none
 }
 
 // TrashItem names an entry of the trash in a command.

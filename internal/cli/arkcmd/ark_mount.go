@@ -31,6 +31,7 @@ type mountFlags struct {
 	debugAddress   string
 	metricsAddress string
 	subdir         string
+	deferChanges   bool
 
 	kernelFlags []string // from options
 }
@@ -66,6 +67,8 @@ could not be written back. A background mount waits for servers that are late, a
 	f.StringVar(&m.debugAddress, "debug-address", "", "serve Go profiles at /debug/pprof/ on this loopback address, such as 127.0.0.1:6060")
 	f.StringVar(&m.metricsAddress, "metrics-address", "", "serve Prometheus metrics at /metrics on this host:port, without TLS, such as :9409")
 	f.StringVar(&m.subdir, "subdir", "", "mount this directory of the file system instead of its root; it is not a security boundary")
+	f.BoolVar(&m.deferChanges, "defer-changes", false,
+		"let unlink and plain creates return before they are durable; faster, but an outage of this host can lose them")
 	f.BoolVar(&m.spawned, "spawned", false, "")
 	f.Lookup("spawned").Hidden = true
 	f.StringVar(&m.replaces, "replaces", "", "")
@@ -98,6 +101,9 @@ func (m *mountFlags) check(f *pflag.FlagSet) error {
 	}
 	if f.Changed("subdir") && m.subdir == "" {
 		return cliutil.Usagef("--subdir is empty; give a directory, or / for the root")
+	}
+	if m.deferChanges && (slices.Contains(m.kernelFlags, "dirsync") || slices.Contains(m.kernelFlags, "sync")) {
+		return cliutil.Usagef("--defer-changes contradicts the mount options sync and dirsync; omit one of them")
 	}
 	if m.logFile != "" && !m.background {
 		return cliutil.Usagef("--log-file needs --background; in the foreground the log goes to standard error")

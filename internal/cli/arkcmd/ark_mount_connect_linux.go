@@ -6,7 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"net"
-	"slices"
 	"time"
 
 	"gopherwood/internal/ark/client"
@@ -29,8 +28,7 @@ func (m *mountFlags) newCluster(dir string, log *slog.Logger) (c *mountedCluster
 		return nil, err
 	}
 	settings := fusefs.Config{Memory: int64(m.memory), CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Owner: shownOwner(), Logger: log}
-	settings.Subdir = m.subdir
-	settings.DirSync = slices.Contains(m.kernelFlags, "dirsync") || slices.Contains(m.kernelFlags, "sync")
+	settings.Subdir, settings.DeferChanges = m.subdir, m.deferChanges
 	if c.fs, err = fusefs.New(c.client, settings); err != nil {
 		closeSession(c.client)
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -77,6 +78,12 @@ func (s arkStatus) write(w io.Writer) error {
 	}
 	if err := s.writeDisks(w); err != nil {
 		return err
+	}
+	if b := s.Backup; len(b.Servers) > 0 {
+		fmt.Fprintf(w, "metadata backup: %s old, on servers %v; %s as of %s\n",
+			arkadmin.Roughly(b.AgeMs), b.Servers, bytesOf(uint64(b.Bytes)), b.Time.Format(time.RFC3339))
+	} else if b.AgeMs > 0 {
+		fmt.Fprintln(w, "metadata backup: none yet")
 	}
 	return writeFindings(w, s.Findings)
 }

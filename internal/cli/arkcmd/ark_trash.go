@@ -18,13 +18,16 @@ config --trash" sets. It does not keep data that was overwritten or truncated in
 A user sees what they have removed, what they own, and what was in their directories. Root sees all, and so
 does a certificate with the role admin. Paths are those in Ark, not in a mount.`
 
-const arkTrashListHelp = `Each line is a removal: all that one process has removed at or below PATH. --files lists the entries instead.
-A directory that "gopherwood ark rm -r" has removed is one entry.`
+const arkTrashListHelp = `Each line is a removal: what one process has removed at or below PATH in one go. The versions
+of a file that was replaced are separate removals. --files lists the entries instead. A directory that "gopherwood ark
+rm -r" has removed is one entry.`
 
-const arkTrashRestoreHelp = `It restores the only removal at or below PATH, or else the last one that removed PATH itself. Nothing is
-replaced: directories that exist again are merged, and an entry whose name is taken stays in the trash and is
-named as a conflict. The exit code is then 4, and --into with the same --removal restores those elsewhere. An
-interrupted restore can be repeated with the same --removal.`
+const arkTrashRestoreHelp = `It restores the last removal at or below PATH if one process has made them all, or else the
+last one that removed PATH itself. Nothing is replaced: a directory that exists again is merged and gets its attributes
+back, and an entry whose name is taken stays in the trash.
+
+The exit code is 4 unless everything is back, and the output names the rest. --into with the same --removal
+restores conflicts elsewhere. An interrupted restore can be repeated.`
 
 func newArkTrashCmd() *cobra.Command {
 	cmd := &cobra.Command{Use: "trash", Short: "List, restore or delete removed files", Long: arkTrashHelp}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"time"
 
 	"gopherwood/ark"
@@ -31,11 +32,21 @@ func (l removalList) write(w io.Writer) error {
 
 func writeRemovals(w io.Writer, all []ark.Removal) error {
 	t := newTable(w, "REMOVAL", "BEGAN", "TOOK", "FILES", "SIZE", "UID", "PROCESS", "CLIENT", "PATH")
+	var lost strings.Builder
 	for _, r := range all {
 		uid, program := processCells(r.Process)
 		t.row(r.ID, r.First.Format(time.RFC3339), max(0, r.Last.Sub(r.First)).Round(time.Second), countOf(r.Files, r.Counting), bytesOf(uint64(r.Bytes)), uid, program, r.Client, r.Path)
+		if r.LostFiles > 0 {
+			fmt.Fprintf(&lost,
+				"warning: %d more files of removal %s, with %s, were deleted early because their space was needed\n",
+				r.LostFiles, r.ID, bytesOf(uint64(r.LostBytes)))
+		}
 	}
-	return t.flush()
+	if err := t.flush(); err != nil {
+		return err
+	}
+	_, err := io.WriteString(w, lost.String())
+	return err
 }
 
 func countOf(files int64, counting bool) string {
@@ -73,11 +84,14 @@ func (s *arkShell) listEntries(ctx context.Context, to io.Writer, t ark.Trash, f
 
 var conflictTexts = map[string]string{
 	"exists":          "conflict: the name is taken",
-	"not_a_directory": "conflict: a name above it is not a directory",
+	"not_a_directory": "conflict: a name above it is taken",
 	"quota":           "conflict: a quota would be exceeded",
 	"permission":      "conflict: you may not write to its directory",
-	"expired":         "conflict: it has just left the trash",
-	"attributes":      "merged: the directory keeps its new mode and owner",
+	"earlier":         "left: it was removed shortly before",
+	"expired":         "lost: its time in the trash was over",
+	"emptied":         "lost: it was emptied from the trash",
+	"deleted_early":   "lost: it was deleted early, because its space was needed",
+	"attributes":      "merged: the directory lacks some of its earlier attributes",
 }
 
 // reportRestore prints what a restore has done, even if it has failed, and returns the command's error.
@@ -87,18 +101,40 @@ func (s *arkShell) reportRestore(w io.Writer, r *ark.RestoreReport, failure erro
 		return cmp.Or(s.emit(w, l, l.write), error(cliutil.UsageError{Err: failure}))
 	}
 	err := s.emit(w, r, func(w io.Writer) error { return writeRestore(w, r, failure) })
-	if slices.ContainsFunc(r.Conflicts, func(c ark.Conflict) bool { return c.Reason != "attributes" }) {
-		err = cmp.Or(err, conflictsError(r))
-	}
-	return cmp.Or(failure, err)
+	return cmp.Or(failure, err, incompleteError(r))
 }
 
-func conflictsError(r *ark.RestoreReport) error {
+// incompleteError returns nil if a restore has brought back all that was selected.
+func incompleteError(r *ark.RestoreReport) error {
+	has := func(reasons ...string) bool {
+		return slices.ContainsFunc(r.Conflicts, func(c ark.Conflict) bool { return slices.Contains(reasons, c.Reason) })
+	}
+	var problems []string
+	add := func(when bool, format string, args ...any) {
+		if when {
+			problems = append(problems, fmt.Sprintf(format, args...))
+		}
+	}
 	flags := "--into NEWPATH"
 	if r.Removal != "" {
 		flags = "--removal " + r.Removal + " " + flags
 	}
-	return &cliutil.CodeError{Code: cliutil.ExitExists, Err: fmt.Errorf("some entries were not restored; to put them elsewhere, repeat the command with %s", flags)}
+	add(has("exists", "not_a_directory", "quota", "permission"),
+		"some entries were not restored; to put them elsewhere, repeat the command with %s", flags)
+	whole := "--removal " + r.Whole
+	if !r.WholeSince.IsZero() {
+		whole = "--since " + r.WholeSince.Format(time.RFC3339Nano)
+	}
+	add(has("earlier"), "some entries may belong to this removal; to restore them too, repeat the command with %s",
+		whole)
+	add(has("expired", "emptied", "deleted_early"), "some entries are no longer in the trash, and are lost")
+	add(has("attributes"), "some directories exist again, and lack attributes that they had")
+	add(r.Withheld > 0, "%d entries of this removal belong to other users; root or an administrator can restore them",
+		r.Withheld)
+	if len(problems) == 0 {
+		return nil
+	}
+	return &cliutil.CodeError{Code: cliutil.ExitExists, Err: errors.New(strings.Join(problems, ". Also, "))}
 }
 
 func writeRestore(w io.Writer, r *ark.RestoreReport, failure error) error {

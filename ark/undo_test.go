@@ -1,0 +1,179 @@
+package ark_test
+
+import (
+	"errors"
+	"io/fs"
+	"slices"
+	"testing"
+	"time"
+
+	"gopherwood/ark"
+)
+
+// slowly runs steps with a moment between them, as real time has.
+func slowly(steps ...func()) {
+	for _, step := range steps {
+		step()
+		time.Sleep(5 * time.Millisecond)
+	}
+}
+
+func (m *memoryCluster) remove(c *ark.Client, names ...string) {
+	m.Helper()
+	for _, name := range names {
+		m.must(c.Remove(m.ctx, name))
+		time.Sleep(time.Millisecond)
+	}
+}
+
+func (m *memoryCluster) lists(c *ark.Client, dir string, want ...string) {
+	m.Helper()
+	if got, err := fs.Glob(c.FS(dir), "*"); err != nil || !slices.Equal(got, want) {
+		m.Fatalf("%s has %q, want %q: %v", dir, got, want, err)
+	}
+}
+
+// Each client is a process of its own.
+func TestRestoreOfEmptiedDirectoriesNamesTheFiles(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		helper := m.patientClient()
+		m.plant(c, "/d/a")
+		m.remove(helper, "/d/a")
+		m.remove(c, "/d")
+		r := m.restore(c, under("/d"), ark.Conflict{Path: "/d/a", Reason: "earlier"})
+		m.restore(c, ark.RestoreOptions{TrashFilter: ark.TrashFilter{Path: "/d", Since: r.WholeSince}})
+		m.lists(c, "/d", "a")
+	})
+}
+
+func TestRestoreMixesNoVersions(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		for _, tt := range []struct {
+			dir        string
+			removesDir bool
+			pause      time.Duration
+			doubtful   bool
+		}{
+			{"/at-once", true, 0, false}, {"/later", false, 11 * time.Second, false}, {"/unclear", false, 0, true},
+		} {
+			old, latest := []string{tt.dir + "/old1", tt.dir + "/old2"}, []string{tt.dir + "/new1", tt.dir + "/new2"}
+			for _, version := range [][]string{old, latest} {
+				slowly(func() { m.plant(c, version...) }, func() { time.Sleep(tt.pause) },
+					func() { m.remove(c, version...) })
+				if tt.removesDir {
+					m.remove(c, tt.dir)
+				}
+			}
+			var conflicts []ark.Conflict
+			for _, name := range old {
+				if tt.doubtful {
+					conflicts = append(conflicts, ark.Conflict{Path: name, Reason: "earlier"})
+				}
+			}
+			r := m.restore(c, under(tt.dir), conflicts...)
+			m.lists(c, tt.dir, "new1", "new2")
+			if _, err := c.Trash().Restore(m.ctx, under(tt.dir)); !errors.As(err, new(*ark.AmbiguousError)) ||
+				len(r.Others) != 1 {
+				t.Fatalf("%s: a repeated restore: %v; others: %+v", tt.dir, err, r.Others)
+			}
+			o := under(tt.dir)
+			o.Removal, o.Into = r.Others[0].ID, tt.dir+"/earlier"
+			m.restore(c, o)
+			m.lists(c, o.Into, "old1", "old2")
+		}
+	})
+}
+
+func TestStalledRemovalIsNamed(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		m.plant(c, "/d/a", "/d/b")
+		slowly(func() { m.remove(c, "/d/a") }, func() { time.Sleep(11 * time.Second) },
+			func() { m.remove(c, "/d/b", "/d") })
+		o := under("/d")
+		o.Removal = m.restore(c, o, ark.Conflict{Path: "/d/a", Reason: "earlier"}).Whole
+		m.restore(c, o)
+		m.lists(c, "/d", "a", "b")
+	})
+}
+
+func TestVersionsOfAFileCanBeChosen(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		m.plant(c, "/d/other")
+		versions := []string{"first", "second", "third", "current"}
+		for _, v := range versions {
+			slowly(func() { m.must(c.WriteFile(m.ctx, "/d/f", []byte(v))) })
+		}
+		var ids []string
+		_, err := c.Trash().Walk(m.ctx, ark.TrashFilter{}, func(e ark.TrashEntry) error {
+			ids = append(ids, e.Removal)
+			return nil
+		})
+		if m.must(err); len(ids) != 3 {
+			t.Fatal(ids)
+		}
+		for _, i := range []int{1, 2, 0} {
+			o := under("/d/f")
+			o.Removal, o.Into = ids[i], "/d/"+versions[i]
+			m.restore(c, o)
+			m.has(c, o.Into, []byte(versions[i]))
+		}
+	})
+}
+
+func TestRestoreNamesWhatHasLeftTheTrash(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		_, err := c.Admin().Configure(m.ctx, ark.Change{Trash: new(10 * time.Second)})
+		m.must(err)
+		m.plant(c, "/d/a", "/d/b", "/d/c")
+		slowly(func() { m.remove(c, "/d/a") }, func() { time.Sleep(8 * time.Second) },
+			func() { m.remove(c, "/d/b", "/d/c", "/d") })
+		_, _, err = c.Trash().Empty(m.ctx, ark.TrashFilter{Path: "/d/b"})
+		m.must(err)
+		time.Sleep(4 * time.Second)
+		m.restore(c, under("/d"), ark.Conflict{Path: "/d/a", Reason: "expired"},
+			ark.Conflict{Path: "/d/b", Reason: "emptied"})
+		m.lists(c, "/d", "c")
+	})
+}
+
+func TestMergedDirectoryGetsItsAttributesBack(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		for dir, path := range map[string]string{"/whole": "/whole", "/part": "/part/f"} {
+			m.plant(c, dir+"/f")
+			m.must(c.Chmod(m.ctx, dir, fs.ModeSetgid|0o750))
+			m.must(c.Setxattr(m.ctx, dir, "user.study", []byte("7"), 0))
+			_, err := c.Quotas().Set(m.ctx, dir, ark.Limits{Files: new(int64(9))})
+			m.must(err)
+			m.must(c.RemoveAll(m.ctx, dir))
+			m.plant(c, dir+"/log")
+			m.must(c.Chmod(m.ctx, dir, 0o755))
+			m.restore(c, under(path))
+			m.lists(c, dir, "f", "log")
+			time.Sleep(time.Second)
+			info, statErr := c.Stat(m.ctx, dir)
+			value, xattrErr := c.Getxattr(m.ctx, dir, "user.study")
+			quotas, err := c.Quotas().Of(m.ctx, dir)
+			m.must(errors.Join(statErr, xattrErr, err))
+			if info.Mode() != fs.ModeDir|fs.ModeSetgid|0o750 || string(value) != "7" || len(quotas) != 1 ||
+				quotas[0].Files != 2 {
+				t.Errorf("%s: mode %v, attribute %q, quotas %+v", dir, info.Mode(), value, quotas)
+			}
+		}
+	})
+}
+
+func TestNothingIsRestoredIntoAMorePublicDirectory(t *testing.T) {
+	withTrash(t, func(m *memoryCluster, c *ark.Client) {
+		m.plant(c, "/d/sub/f")
+		m.must(c.Chmod(m.ctx, "/d", 0o700))
+		m.remove(c, "/d/sub/f", "/d/sub", "/d")
+		m.must(c.Mknod(m.ctx, "/public",
+			ark.Node{Type: fs.ModeDir, Attributes: ark.Attributes{Mode: new(fs.FileMode(0o777))}}))
+		o := under("/d")
+		o.Into = "/public"
+		m.restore(c, o, ark.Conflict{Path: "/public", Reason: "exists"},
+			ark.Conflict{Path: "/public/sub", Reason: "not_a_directory"},
+			ark.Conflict{Path: "/public/sub/f", Reason: "not_a_directory"})
+		m.lists(c, "/public")
+	})
+}

@@ -1,0 +1,73 @@
+package server
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"gopherwood/internal/ark/backup"
+	"gopherwood/internal/ark/chunkstore"
+	"gopherwood/internal/engine/admission"
+	"gopherwood/internal/vfs"
+)
+
+// MasterDirName is the directory of the metadata in a server's data directory.
+const MasterDirName = "master"
+
+const oldDataRemedy = `if no metadata server has its data any more, or only a minority, ` +
+	`run "gopherwood ark recover"; to create an empty file system instead, move that data elsewhere`
+
+// findOldData returns evidence that a file system has existed here, or nil. A metadata server that has lost its own
+// directory then helps to bootstrap no empty one. It does not wait for a disk that hangs.
+func findOldData(cfg *Config) *admission.Evidence {
+	found := make(chan string, 1+len(cfg.Disks))
+	go func() { found <- strayMetadata(cfg.Env.fs(cfg.Dir), cfg.Dir) }()
+	for _, dir := range cfg.Disks {
+		go func() { found <- usedDisk(cfg.Env.fs(dir), dir) }()
+	}
+	late := time.After(roomTimeout)
+	for range cap(found) {
+		select {
+		case what := <-found:
+			if what != "" {
+				return &admission.Evidence{What: what, Remedy: oldDataRemedy}
+			}
+		case <-late:
+			return nil
+		}
+	}
+	return nil
+}
+
+func usedDisk(fsys vfs.FS, dir string) string {
+	if chunkstore.PeekIdentity(fsys, dir).FileSystem != 0 {
+		return fmt.Sprintf("the disk in %s belongs to a file system", dir)
+	}
+	if names, _ := fsys.List(filepath.Join(dir, backup.DirName)); len(names) > 0 {
+		return fmt.Sprintf("the disk in %s has backups of a file system", dir)
+	}
+	return ""
+}
+
+// strayMetadata finds metadata that was moved aside, or restored to the wrong place.
+func strayMetadata(fsys vfs.FS, dataDir string) string {
+	places := []string{dataDir}
+	names, _ := fsys.List(dataDir) // it may not exist yet
+	for _, name := range names {
+		if dir := filepath.Join(dataDir, name); name != MasterDirName && isSetAside(name) {
+			places = append(places, dir, filepath.Join(dir, MasterDirName))
+		}
+	}
+	for _, dir := range places {
+		if _, err := fsys.Stat(chunkstore.ReplicaIdentity(dir)); err == nil {
+			return fmt.Sprintf("%s holds metadata", dir)
+		}
+	}
+	return ""
+}
+
+// isSetAside reports whether a name in a data directory is one under which metadata is commonly kept.
+func isSetAside(name string) bool {
+	return strings.HasPrefix(name, MasterDirName) || strings.HasPrefix(name, "old")
+}

@@ -1,0 +1,5 @@
+//go:build !unix
+
+package unixmode
+
+const initialUmask = 0o022
