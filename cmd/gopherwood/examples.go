@@ -185,6 +185,9 @@ tar c logs | gopherwood ark put - /archive/logs.tar`,
 	"gopherwood ark mkdir":  `gopherwood ark mkdir /archive/2026/12`,
 	"gopherwood ark status": `gopherwood ark status --check --servers a:7400,b:7400`,
 	"gopherwood ark fsck":   `gopherwood ark fsck --quick`,
+	"gopherwood ark recover": `
+gopherwood ark recover --data-dir /srv/ark --dry-run
+gopherwood ark recover --data-dir /srv/ark --allow-data-loss`,
 	"gopherwood ark promote": `
 # list what would be lost, then accept it
 gopherwood ark promote
@@ -217,7 +220,7 @@ gopherwood ark trash list --since 2h
 gopherwood ark trash list /data --files`,
 	"gopherwood ark trash restore": `
 gopherwood ark trash restore /data
-gopherwood ark trash restore /data --removal 5f0c2a9e41d7 --into /old`,
+gopherwood ark trash restore /data --removal 5f0c2a9e41d7-12-40 --into /old`,
 	"gopherwood ark trash empty": `
 gopherwood ark trash empty /scratch`,
 	"gopherwood ark quota": `

@@ -40,7 +40,8 @@ clients read and write it directly on the storage servers.
 
 ` + arkHelp,
 	}
-	cmd.AddCommand(newArkServeCmd(), dev.NewArkCommand(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd())
+	cmd.AddCommand(newArkServeCmd(), dev.NewArkCommand(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd(),
+		newArkRecoverCmd())
 	cmd.AddCommand(newArkDrainCmd(), newArkRemoveCmd(), newArkRebalanceCmd(), newArkMaintenanceCmd(), newArkConfigCmd())
 	cmd.AddCommand(newArkTrashCmd(), newArkQuotaCmd(), newArkClientsCmd(), newArkEvictCmd(), newArkCertsCmd())
 	mountCmd, _ := newArkMountCmd()

@@ -9,6 +9,7 @@ import (
 	arkadmin "gopherwood/internal/ark/admin"
 	"gopherwood/internal/historywire"
 	"gopherwood/internal/ops/adminserver"
+	"gopherwood/internal/ops/recovery"
 	"gopherwood/internal/state/tree"
 )
 
@@ -99,6 +100,9 @@ type exam struct {
 // Examine fetches what the checks need, and runs them. A check that could not run is a finding.
 func Examine(ctx context.Context, in Input) *Report {
 	e := &exam{Input: in, Report: &Report{Healthy: true, Findings: []Finding{}, hasQuorum: hasQuorum(in.Members)}}
+	e.isArk = slices.ContainsFunc(in.Members, func(m Member) bool {
+		return m.Status != nil && recovery.IsArk(m.Status.Machine)
+	})
 	chosen := slices.DeleteFunc(checks(), func(c check) bool { return in.Only != "" && c.name != in.Only })
 	routes := routesOf(chosen)
 	e.fetch(ctx, routes)

@@ -46,6 +46,7 @@ type Report struct {
 
 	loginsFail bool // see logins
 	hasQuorum  bool // see orRecover
+	isArk      bool
 }
 
 // Add adds a finding: what is wrong, as a format with its arguments, and what to do about it. Server 0 is the ensemble.

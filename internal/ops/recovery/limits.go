@@ -10,3 +10,6 @@ const (
 	// concurrentBackups is how close together two complete backups of one ensemble are if the older may be written last.
 	concurrentBackups = time.Second
 )
+
+// maxSearchDepth is how far below a given directory RecoverArk looks for metadata and backups.
+const maxSearchDepth = 6
