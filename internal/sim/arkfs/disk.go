@@ -28,6 +28,9 @@ type disk struct {
 	hung   atomic.Bool
 	full   atomic.Bool // other data have taken its free space
 
+	// room, if positive, is the bytes of chunks beyond which the disk is full. Deleting some ends that.
+	room atomic.Int64
+
 	slow    atomic.Int64 // a time.Duration that is added to each access
 	stallIn atomic.Int32 // if positive, the syncs of its database stall from the one with this number on
 	damaged atomic.Bool  // the current action has tampered with its database

@@ -21,6 +21,9 @@
 // The action "buffer" writes through that cache while a mishap (mishapTable) makes part of the write-back fail, fills a disk,
 // kills the client, or stops the whole cluster for minutes. The writer keeps its own record of every byte.
 //
+// The action "together" combines deferred changes, quotas, the trash and a disk that fills up, undoes removals, and
+// then restores metadata whose trash has files that are in use again.
+//
 // Most runs give the embedded databases (the namespace and the chunk tables) tiny caches and frequent checkpoints, so that
 // rows are saved, evicted and read again, and power cuts fall into flushes and compactions. The actions
 // "damaged-namespace" and "damaged-table" tamper with the files of one database (damageTable).
@@ -53,6 +56,11 @@
 //   - A small file has the same contents inline, while it moves to its chunk, and afterwards, also for released readers.
 //   - Names are linearizable while a client defers changes, is cut off, and has a drifting clock. A change that is lost has no
 //     effect, and is reported by the directory's sync and by the file's close.
+//
+// Of the trash:
+//
+//   - A restore brings back or names every file of the last removal, and none of an earlier version.
+//   - The trash of restored metadata outlasts its period.
 //
 // Of buffered writers:
 //

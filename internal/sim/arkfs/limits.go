@@ -119,6 +119,8 @@ const (
 	nameRounds      = 3
 	holderSteps     = 24
 	intruderSteps   = 5
+	// jobFiles are in each version of a dataset, and pressureWriters write while a disk is full.
+	jobFiles, pressureWriters = 6, 3
 	// nameCount is how many names the clients compete for, and maxFreeze bounds the time for which the first is cut off.
 	nameCount = 4
 	maxFreeze = 6 * time.Second

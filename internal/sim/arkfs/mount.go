@@ -79,6 +79,9 @@ func (m *mount) Free(dir string) (uint64, error) {
 	if m.disk.full.Load() {
 		return masters.ReserveBytes / 2, nil
 	}
+	if room, s := m.disk.room.Load(), m.process.server.Load(); room > 0 && s != nil && s.Storage() != nil {
+		return uint64(masters.ReserveBytes + room - storedOn(s, m.disk)), nil
+	}
 	return m.FS.Free(dir)
 }
 

@@ -16,12 +16,14 @@ import (
 
 // Options select a run. What they leave open is drawn from the seed.
 type Options struct {
-	Seed      uint64
-	Actions   []string // in order: names from actionTable or operationTable, shareAction, bufferAction or teamAction; "OPERATION+INTERRUPTION" also fixes the latter
-	Elastic   bool     // the first action that is drawn is an operation
-	Sharing   bool     // the action that is drawn, after any operation, is shareAction
-	Buffering bool     // it is bufferAction
-	NoFaults  bool     // no background faults, only those that are part of an action
+	Seed uint64
+	// Actions are, in order, names from actionTable or operationTable, or shareAction, bufferAction, teamAction or
+	// togetherAction. "OPERATION+INTERRUPTION" also fixes the latter.
+	Actions   []string
+	Elastic   bool // the first action that is drawn is an operation
+	Sharing   bool // the action that is drawn, after any operation, is shareAction
+	Buffering bool // it is bufferAction
+	NoFaults  bool // no background faults, only those that are part of an action
 }
 
 // Run simulates one cluster. It replaces crypto/rand's source, so t must not be parallel.
@@ -66,6 +68,8 @@ func (o Options) draw() []string {
 		return []string{bufferAction}
 	case o.Seed%sharingOneIn == 1:
 		return []string{teamAction, ""}
+	case o.Seed%(2*sharingOneIn) == 2:
+		return []string{togetherAction}
 	case o.Seed%sharingOneIn == 0:
 		return []string{shareAction, ""}
 	default:
@@ -157,6 +161,9 @@ func (op *operator) choose(name string) action {
 	}
 	if name == teamAction {
 		return action{name, shareWithTeam}
+	}
+	if name == togetherAction {
+		return action{name, combineFeatures}
 	}
 	suitable := slices.DeleteFunc(slices.Clone(actionTable), func(a action) bool { return name != "" && a.name != name })
 	if len(suitable) == 0 {

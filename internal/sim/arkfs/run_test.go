@@ -145,6 +145,13 @@ func TestTeam(t *testing.T) {
 	mustPass(t, Options{Seed: 1, Actions: []string{teamAction}})
 }
 
+// TestTogether combines deferral, quotas, the trash, a full disk and restores; -arkfs.actions together runs more seeds.
+func TestTogether(t *testing.T) {
+	testenv.Long(t)
+	skipUnderRace(t)
+	mustPass(t, Options{Seed: 1, Actions: []string{togetherAction}})
+}
+
 // TestBuffering runs each mishap of buffered writers once; -arkfs.buffering runs more seeds.
 func TestBuffering(t *testing.T) {
 	testenv.Long(t)

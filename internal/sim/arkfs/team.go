@@ -23,15 +23,20 @@ const teamAction = "team"
 
 // shareWithTeam runs the workloads of the trash, quotas and eviction, with a trash that keeps everything.
 func shareWithTeam(op *operator) {
-	setTrash := func(d time.Duration) {
-		op.until("the trash is set", func() error {
-			_, err := op.own.client.Admin().Configure(op.ctx, ark.Change{Trash: &d})
-			return err
-		})
-	}
-	setTrash(time.Hour)
+	op.setTrash(time.Hour)
 	op.shareFiles([]workload{{"quotas", useQuotas}, {"trash", restoreTree}, {"evict", evictLockHolder}})
-	setTrash(max(0, op.trash))
+	op.setTrash(max(0, op.trash))
+	op.emptyTrash()
+}
+
+func (op *operator) setTrash(d time.Duration) {
+	op.until("the trash is set", func() error {
+		_, err := op.own.client.Admin().Configure(op.ctx, ark.Change{Trash: &d})
+		return err
+	})
+}
+
+func (op *operator) emptyTrash() {
 	op.until("the trash is emptied", func() error {
 		_, _, err := op.own.client.Trash().Empty(op.ctx, ark.TrashFilter{})
 		return err
