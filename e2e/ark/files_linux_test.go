@@ -59,6 +59,7 @@ func (m *measurement) run(last bool) {
 	m.restartFollower()
 	m.fsck()
 	m.backup()
+	m.automaticBackups()
 	m.catchUp()
 	m.Run("mount", m.list)
 	m.restartTerminated() // last, because it adds many files
@@ -235,6 +236,29 @@ func (m *measurement) backup() {
 	m.row("backup", "%s, %s, from server %d", since(began), size(info.Size()), s.ID)
 	m.memory("backup")
 	m.must(os.Remove(name))
+}
+
+// automaticBackups changes the namespace steadily, and measures how old the backup gets in two rounds.
+func (m *measurement) automaticBackups() {
+	if m.short {
+		return
+	}
+	c, last := m.dial(), m.status().Backup.Time
+	var oldest time.Duration
+	for rounds, end := 0, time.Now().Add(phaseLimit); rounds < 3; time.Sleep(time.Second) {
+		m.must(c.Mkdir(m.Context(), "/changed", 0o755), c.Remove(m.Context(), "/changed"))
+		b := m.status().Backup
+		if rounds > 0 {
+			oldest = max(oldest, time.Duration(b.AgeMs)*time.Millisecond)
+		}
+		if !b.Time.Equal(last) {
+			rounds, last = rounds+1, b.Time
+		}
+		if time.Now().After(end) || b.Problem != "" {
+			m.Fatalf("after %d backups: %+v", rounds, b)
+		}
+	}
+	m.row("automatic backup", "at most %.0f s old", oldest.Seconds())
 }
 
 // catchUp deletes a follower's metadata, and waits until it has a copy again.

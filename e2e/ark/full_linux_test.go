@@ -11,6 +11,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/e2e/internal/ensemble"
+	arkmasters "gopherwood/internal/ark/masters"
 	"gopherwood/internal/testenv"
 )
 
@@ -61,8 +62,13 @@ func TestFullDisk(t *testing.T) {
 		t.Errorf("%d files were removed, and the trash has %d; %v", half, st.TrashFiles, err)
 	}
 	more := f.fillUp(c, files)
-	if st, err := c.Status(t.Context()); err != nil || st.TrashFiles > 0 || more < half-1 {
-		t.Errorf("%d files were removed, there was room for %d, and the trash still has %d; %v", half, more, st.TrashFiles, err)
+	st, err := c.Status(t.Context())
+	f.must(err)
+	// The last write overshoots the reserve. The trash keeps what is too little to make up for that.
+	if free := st.Servers[0].Disks[0].FreeBytes; free+uint64(st.TrashBytes) >= arkmasters.ReserveBytes ||
+		more < half-1 {
+		t.Errorf("%d files were removed, there was room for %d, and the trash still has %d beside %d free bytes",
+			half, more, st.TrashFiles, free)
 	}
 	for i := half; i < files; i++ {
 		f.has(c, i)

@@ -92,12 +92,18 @@ func (f *fleet) in(t *testing.T) *fleet {
 // mount mounts the file system on a new directory until the test ends.
 func (f *fleet) mount(flags ...string) *mount {
 	f.Helper()
+	return f.mountOn(func(start func() error) error { return start() }, flags...)
+}
+
+// mountOn is mount with a process that enter starts, such as on another host.
+func (f *fleet) mountOn(enter func(func() error) error, flags ...string) *mount {
+	f.Helper()
 	m := &mount{dir: publicDir(f.T)}
 	m.Server = ensemble.Programs(f.T, 1, func(*ensemble.Ensemble, *ensemble.Server) []string {
 		return append([]string{"ark", "mount", "--servers", f.Connect(), m.dir}, flags...)
 	}).Servers[0]
 	m.ID = firstMountID + int(mounts.Add(1)) // names its log
-	f.must(m.Start())
+	f.must(enter(m.Start))
 	if deadline, ok := f.Deadline(); ok { // logs the mount's goroutines, and ends the calls that hang in it
 		watchdog := time.AfterFunc(time.Until(deadline)-watchdogLead, func() { _ = m.Signal(syscall.SIGQUIT) })
 		f.Cleanup(func() { watchdog.Stop() })

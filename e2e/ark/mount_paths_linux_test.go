@@ -31,6 +31,7 @@ func TestMountPaths(t *testing.T) {
 		for part, run := range map[string]func(f *fleet, here, there string){
 			"Changed": changedPaths, "MovedDirectory": movedDirectory, "RenamedDirectory": renamedDirectory,
 			"ReplacedFile": replacedInLoop, "SwappedDirectory": swappedInLoop, "ReplacedLink": replacedLink,
+			"RemovedDirectory": removedDirectory,
 		} {
 			t.Run(name+"/"+part, func(t *testing.T) { run(f.in(t), m.path(name+part), other.path(name+part)) })
 		}
@@ -142,6 +143,20 @@ func renamedDirectory(f *fleet, here, there string) {
 		f.must(plant(there+"/next", text), os.Rename(there+"/next/file", there+"/after/file"))
 		f.expect(here+"/after/file", []byte(text))
 	}
+}
+
+// removedDirectory lists a directory that another host has removed since it was opened, as find does.
+func removedDirectory(f *fleet, here, there string) {
+	f.must(plant(there+"/gone", "old"))
+	dir := f.open(here+"/gone", unix.O_DIRECTORY)
+	f.must(os.RemoveAll(there + "/gone"))
+	var st unix.Statx_t
+	f.must(unix.Statx(int(dir.Fd()), "", unix.AT_EMPTY_PATH|unix.AT_STATX_FORCE_SYNC, unix.STATX_BASIC_STATS, &st))
+	if names, err := dir.Readdirnames(-1); len(names) > 0 || (err != nil && !errors.Is(err, unix.ENOENT)) {
+		f.Errorf("it has %q: %v", names, err)
+	}
+	f.must(plant(there+"/gone", "new"))
+	f.expect(here+"/gone/file", []byte("new"))
 }
 
 func replacedInLoop(f *fleet, here, there string) {

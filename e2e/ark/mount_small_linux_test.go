@@ -18,10 +18,14 @@ import (
 	"gopherwood/internal/ark/namespace"
 )
 
+const deferring = "--defer-changes"
+
 // TestMountSmallFiles checks inline data and deferred changes.
 func TestMountSmallFiles(t *testing.T) {
 	needFUSE(t)
-	f, a, b := startMounted(t)
+	f := newFleet(t, 3)
+	f.start()
+	a, b := f.mount(deferring), f.mount(deferring)
 	for _, part := range []struct {
 		name string
 		run  func(f *fleet, a, b *mount)
@@ -157,14 +161,14 @@ func dirSync(f *fleet, a, _ *mount) {
 		attempt++
 		return deferred(a, fmt.Sprint("async", attempt)), ""
 	})
-	if deferred(f.mount("-o", "dirsync"), "dirsync") {
+	if deferred(f.mount(), "default") || deferred(f.mount("-o", "dirsync"), "dirsync") {
 		f.Error("a removal has returned while no server was running")
 	}
 }
 
 // frozenHolder stops a mount just after it has deferred changes. Either they are there, or it reports them as lost.
 func frozenHolder(f *fleet, _, b *mount) {
-	a := f.mount()
+	a := f.mount(deferring)
 	f.busyDir(a, "frozen")
 	dir, file := f.open(a.path("frozen"), os.O_RDONLY), f.open(a.path("frozen/new"), os.O_WRONLY|os.O_CREATE)
 	f.must(a.Signal(syscall.SIGSTOP))
@@ -184,7 +188,7 @@ func frozenHolder(f *fleet, _, b *mount) {
 
 // unreportedLoss unmounts after a removal was lost, and no fsync has reported that.
 func unreportedLoss(f *fleet, _, b *mount) {
-	a, attempt := f.mount(), 0
+	a, attempt := f.mount(deferring), 0
 	f.until("a removal is lost", func() (bool, string) { // it may be committed before the mount stops
 		attempt++
 		dir := fmt.Sprint("lost", attempt)
@@ -203,7 +207,7 @@ func unreportedLoss(f *fleet, _, b *mount) {
 
 // callsAfterALoss goes on like a program that does not know that its new file was lost.
 func callsAfterALoss(f *fleet, _, b *mount) {
-	a, attempt := f.mount(), 0
+	a, attempt := f.mount(deferring), 0
 	a.mayFail = true
 	f.until("a creation is lost", func() (bool, string) {
 		attempt++
@@ -263,7 +267,7 @@ func exclusiveRaces(f *fleet, _, b *mount) {
 		},
 	}
 	for round := range mountSize(f.T, "RACES", 2, 12) {
-		a, dir := f.mount(), fmt.Sprint("race", round)
+		a, dir := f.mount(deferring), fmt.Sprint("race", round)
 		f.busyDir(a, dir)
 		var winners [raceNames]atomic.Int32
 		var g errgroup.Group

@@ -45,6 +45,13 @@ func TestUpgrade(t *testing.T) {
 		u.verify()
 		u.restore()
 	})
+	t.Run("0.4.0", func(t *testing.T) {
+		u := startRelease(t, ensemble.Released, topology.LevelSharing)
+		u.old.cluster(0, "", "backup", "backup", "--admin", u.Servers[0].AdminURL())
+		u.rollWithoutConversion()
+		u.verify()
+		u.restore()
+	})
 }
 
 // upgrade is a cluster that begins with a release.
@@ -138,6 +145,25 @@ func (u *upgrade) roll() {
 		u.killAfter(s, startKillWindow)
 		u.resume(s)
 	}
+}
+
+// rollWithoutConversion upgrades all servers under load. The first one is downgraded with its data on the way.
+func (u *upgrade) rollWithoutConversion() {
+	u.load.run(u.Context())
+	defer u.load.end()
+	u.load.again(u.nextRoundTrip)
+	restart := func(i int, version ensemble.Target) {
+		u.must(u.Servers[i].Terminate(), u.Servers[i].Use(version))
+		u.resume(u.Servers[i])
+	}
+	restart(0, ensemble.Gopherwood)
+	restart(1, ensemble.Gopherwood)
+	restart(0, u.release)
+	restart(2, ensemble.Gopherwood)
+	restart(0, ensemble.Gopherwood)
+	u.awaitStatus(u.look, "the level rises, and backups begin", func(s *ark.Status) bool {
+		return s.FeatureLevel == int(topology.MaxLevel) && len(s.Backup.Servers) == len(u.Servers)
+	})
 }
 
 // killsEach is how often a server is killed after a start, in each step.

@@ -186,6 +186,7 @@ func ark() []stage {
 				run: "GOPHERWOOD_MOUNT_OPERATIONS=5000 GOPHERWOOD_MOUNT_MIB=64"},
 			stage{name: "crashes", minutes: 6, tests: "TestMountOutage TestMountCrashes",
 				run: "GOPHERWOOD_MOUNT_OUTAGE_SECONDS=300 GOPHERWOOD_MOUNT_CRASHES=60"},
+			stage{name: "cuts", minutes: 4, tests: "TestMountCuts"},
 			stage{name: "no-space", minutes: 4, tests: "TestMountNoSpace", run: "GOPHERWOOD_MOUNT_FAILURES=50"},
 			stage{name: "sharing", minutes: 5, tests: "TestMountSharing TestMountPaths",
 				run: "GOPHERWOOD_MOUNT_ROWS=200 GOPHERWOOD_MOUNT_RECORDS=500 GOPHERWOOD_MOUNT_VERSIONS=500"},

@@ -74,7 +74,7 @@ func compare() error {
 			return err
 		}
 	}
-	if slices.Contains(o.only, onlyArk) && (o.profiles == "" || o.mount) {
+	if slices.ContainsFunc(o.only, isArk) && (o.profiles == "" || o.mount) {
 		o.program, err = ensemble.Binary(ensemble.Gopherwood) // while its modules can be fetched
 		if err == nil {
 			o.program, err = executable(o.program)

@@ -93,7 +93,7 @@ func (r report) line(m mountable, w *workload) []string {
 	if slices.Max(others) > noisyCPUs {
 		noisy = " !"
 	}
-	if m.name == onlyArk || m.name == arkBaseline {
+	if isArk(m.name) {
 		peers = r.versusPeers(m.name, w)
 	}
 	if rate := r.rate(arkBaseline, w.name); m.name == onlyArk && rate > 0 {

@@ -80,6 +80,8 @@ func (s *schedule) plan(ctx context.Context, dir string) error {
 		switch m.name {
 		case onlyArk:
 			j.Program, j.Profiles, version = s.program, s.profiles, s.program
+		case arkDeferred:
+			j.Program, version = s.program, s.program+" with --defer-changes"
 		case arkBaseline:
 			j.Program, version = s.baseline, s.baseline+"; batch-go uses this tree's client"
 		case onlySeaweed:
@@ -111,7 +113,11 @@ func firstLine(program string, args ...string) (string, error) {
 	return line, err
 }
 
-func (j job) isArk() bool { return j.System == onlyArk || j.System == arkBaseline }
+func (j job) isArk() bool { return isArk(j.System) }
+
+func isArk(system string) bool {
+	return system == onlyArk || system == arkDeferred || system == arkBaseline
+}
 
 // with returns the job with those of the read-only or the other workloads that its system can run.
 func (j job) with(rows []workload, readOnly bool) job {
