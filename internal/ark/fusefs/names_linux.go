@@ -82,7 +82,7 @@ func (n names) GetAttr(cancel <-chan struct{}, in *fuse.GetAttrIn, out *fuse.Att
 		if i := n.m.inodes.get(node(&in.InHeader)); errors.Is(err, client.ErrStale) && i.attr.ID != 0 && i.attr.Nlink == 0 {
 			a, err = i.attr, nil // removed by this mount, but still open or a working directory
 		} else if errors.Is(err, client.ErrStale) {
-			if last, open := (dirs{n.m}).removed(node(&in.InHeader)); open { // the kernel can't retry an fstat
+			if last, open := dirs(n).removed(node(&in.InHeader)); open { // the kernel can't retry an fstat
 				n.m.fill(&last, &out.Attr)
 				return nil
 			}
