@@ -59,9 +59,13 @@ func TestRebuiltServerStartsBesideTheSameData(t *testing.T) {
 	t.Parallel()
 	servers := ensemble(t, 3)
 	rebuilt, other := servers[0], servers[1]
+	servers[2].wantSum(0, 0)
+	rebuilt.wantSum(0, 0)
+	other.wantSum(0, 0)
+	servers[2].r.Close() // so that the write commits only once it is on both disks
 	rebuilt.add(1)
 	other.wantSum(1, 1)
-	for _, s := range servers {
+	for _, s := range servers[:2] {
 		s.r.Close()
 	}
 	if err := Recover(rebuilt.setAside("old"), RestoreConfig{Dir: rebuilt.dir, ServerID: 1, Keep: []string{"old"}}, &sum{}); err != nil {
