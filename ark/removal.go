@@ -86,10 +86,19 @@ type removal struct {
 	span
 	paths    map[uint64]bool // hashes, while it is the last of its process
 	restored bool            // in part at least
+	numbered bool            // its process has others, or it has entries from topology.LevelRecovery on
 	hasFiles bool            // regular ones, or trees
 	// continues is the process's previous removal, if the two may have been meant as one.
 	continues *removal
 	paused    bool // before its first entry
+}
+
+// id is that of the process alone if version 0.4.0 may have listed the same removal under it.
+func (r *removal) id() string {
+	if r.numbered {
+		return r.span.id()
+	}
+	return r.process
 }
 
 // isListed is false if all of it has expired, was emptied or has been restored.
@@ -131,6 +140,7 @@ func (g *removals) add(e *namespace.TrashEntry) {
 		r.Path = path.Dir(r.Path)
 	}
 	r.Last, r.last, r.paths[maphash.String(pathSeed, e.Path)] = at, e.ID.Seq, true
+	r.numbered = r.numbered || e.Changed != 0
 	r.hasFiles = r.hasFiles || e.Kind == namespace.File || e.Tree
 	switch e.Fate {
 	case namespace.FateKept:
@@ -164,7 +174,7 @@ func (r *removal) successor(e *namespace.TrashEntry) *removal {
 		paths:   make(map[uint64]bool), continues: continues, paused: continues != nil && at.Sub(r.Last) > removalPause,
 	}
 	if r != nil {
-		r.paths = nil
+		r.paths, r.numbered, next.numbered = nil, true, true
 	}
 	return next
 }
