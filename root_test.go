@@ -32,7 +32,7 @@ internal/state:     leadership tree changelog timeline watch
 internal/ark:       admin transfer mount pki
 .:                  ark
 internal/ark:       localapi fusefs server filecache storage chunkstore backup client masters database fsck heartbeat routing settle wire
-internal/ark:       chain rebalance buffer namespace kv topology codec leaseclock placement sum unixmode workerpool
+internal/ark:       chain detector rebalance buffer namespace kv topology codec leaseclock placement sum unixmode workerpool
 .:                  replica/admin replica internal/sasl/peerauth
 internal/engine:    node peer membership admission raftlog background
 internal:           sasl/krb5 certs lease lineage sasl certs/keystore filewatch fstab idle member memlimit planted poll
@@ -45,7 +45,7 @@ var programs = []string{"cmd", "e2e", "examples", "scripts"}
 // pure packages decide things; they are stepped, so that a simulation can replay them. The same inputs have to give the same
 // outputs: no clock, no sockets, no files, no goroutines, no randomness that the caller did not give.
 var pure = []string{"internal/state/tree", "internal/state/watch", "internal/state/changelog", "internal/state/timeline", "internal/engine/node", "internal/engine/membership", "internal/state/leadership", "internal/migration/zab", "internal/lease", "internal/discovery/catalog", "internal/ops/lockstate",
-	"internal/engine/admission",
+	"internal/engine/admission", "internal/ark/detector",
 	"internal/ark/placement", "internal/ark/rebalance", "internal/ark/topology", "internal/ark/chain", "internal/ark/namespace", "examples/fsmaster/core"}
 
 // Imports that a pure package does without, and functions that reach for the clock or the global random source.

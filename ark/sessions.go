@@ -19,6 +19,7 @@ type Session struct {
 	Address     string `json:"address"`
 	Certificate string `json:"certificate,omitempty"` // its common name
 	Role        string `json:"role,omitempty"`        // of the certificate
+	Key         string `json:"key,omitempty"`         // identifies the certificate for [Admin.Deny]
 	IdleMs      int64  `json:"idle_ms"`               // since it was last heard from; a live client is every 10 seconds
 	Evicted     bool   `json:"evicted,omitempty"`     // and about to be closed
 
@@ -124,7 +125,7 @@ func (s Sessions) list(ctx context.Context, id uint64) ([]Session, error) {
 func sessionOf(w *wire.SessionInfo) Session {
 	s := Session{
 		ID: w.ID, Address: w.Peer.Address, Certificate: w.Peer.Certificate, Role: w.Peer.Role.String(), IdleMs: w.IdleMs, Evicted: w.Evicted,
-		ReadRate: w.ReadRate, WriteRate: w.WriteRate, Reading: w.Reading, Writing: w.Writing, Locks: w.Locks,
+		Key: w.Peer.Key, ReadRate: w.ReadRate, WriteRate: w.WriteRate, Reading: w.Reading, Writing: w.Writing, Locks: w.Locks,
 	}
 	if c := w.Client; c != nil {
 		s.Host, s.Process, s.Purpose, s.ReadBytes, s.WrittenBytes = c.Host, (*Process)(&c.Process), c.Purpose, c.Read, c.Written

@@ -40,6 +40,14 @@ type Status struct {
 	TrashQuarantineEnd time.Time `json:"trash_quarantine_end,omitzero"`
 	// Strangers are running servers whose disks belong to another file system.
 	Strangers []uint16 `json:"strangers,omitempty"`
+
+	// Faults are what the failure detector has found wrong with servers that are running.
+	Faults []Fault `json:"faults,omitempty"`
+	// MetadataServers are the voters of the Raft group. Leaders before 0.5.0 do not report them.
+	MetadataServers []MetadataServer `json:"metadata_servers,omitempty"`
+	InlineBytes     int64            `json:"inline_bytes"` // the data of small files, which the metadata servers store
+	// ClientCertificates are the expiring certificates of up to eight clients, by address.
+	ClientCertificates map[string]CertificateProblem `json:"client_certificates,omitempty"`
 }
 
 // BackupStatus describes the automatic backups of the metadata.
@@ -84,6 +92,9 @@ type ServerStatus struct {
 	Rack         string   `json:"rack,omitempty"`
 
 	CertificateProblems []CertificateProblem `json:"certificate_problems,omitempty"`
+
+	Running     bool `json:"running,omitempty"`      // it responds to the leader, although its heartbeats do not arrive
+	MetadataLow bool `json:"metadata_low,omitempty"` // the disk of its metadata is nearly full
 }
 
 // CertificateProblem reports that a server's TLS certificate, or a CA that the server trusts, has expired or will
@@ -114,6 +125,7 @@ type DiskStatus struct {
 	HealInMs    int64  `json:"heal_in_ms,omitempty"`  // the remaining grace period, while the disk is down
 	Unreachable bool   `json:"unreachable,omitempty"` // Bad describes the network or the server's address, not the disk
 	Incoming    int    `json:"incoming"`              // new replicas that are being filled; they count as neither serving nor behind
+	SyncMs      int64  `json:"sync_ms"`               // the median duration of its last syncs
 }
 
 // ChainStatus counts the replication chains by health. Each file is striped over many chains.
@@ -135,6 +147,11 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	if err := c.core.Lead(ctx, wire.KindStatus, nil, w); err != nil {
 		return nil, err
 	}
+	return StatusOf(w), nil
+}
+
+// StatusOf is for Gopherwood's own servers, which have the leader's status without asking for it.
+func StatusOf(w *wire.Status) *Status {
 	h := w.Health()
 	s := &Status{
 		Leader: w.Leader, Waits: w.Waits, Servers: []ServerStatus{}, Files: w.Inodes, Clients: w.Sessions, Removed: w.Removed,
@@ -159,11 +176,13 @@ func (c *Client) Status(ctx context.Context) (*Status, error) {
 	s.Strangers = w.Strangers
 	s.TrashLost = TrashLoss{trash.Early.Files, trash.Early.Bytes, timeOf(trash.EarlyAtMs)}
 	s.TrashQuarantineEnd = timeOf(trash.QuarantineEndMs)
-	return s, nil
+	s.addFaults(w)
+	return s
 }
 
 func serverStatus(s topology.Server, seen wire.ServerState, health map[topology.Slot]wire.DiskHealth, healInMs map[topology.Slot]int64) ServerStatus {
 	o := ServerStatus{ID: s.ID, Addr: s.Addr, AgoMs: seen.AgoMs, FeatureLevel: int(s.Level), DeletedFiles: seen.Deleted, Rack: s.Rack}
+	o.Running, o.MetadataLow = seen.Running, seen.MetadataLow
 	for _, p := range seen.Certificates {
 		o.CertificateProblems = append(o.CertificateProblems, CertificateProblem(p))
 	}
@@ -184,6 +203,9 @@ func serverStatus(s topology.Server, seen wire.ServerState, health map[topology.
 			Serving: h.Intact, Behind: h.Behind, CorruptChunks: h.CorruptChunks, QuarantinedBytes: d.Quarantined,
 			CapacityBytes: d.Capacity, StoredBytes: d.Stored, Mode: mode, Lost: usage.Lost, HealInMs: healInMs[slot], Incoming: h.Incoming, Unreachable: d.Unreachable,
 		})
+		if i < len(seen.SyncMs) {
+			o.Disks[i].SyncMs = max(0, seen.SyncMs[i])
+		}
 	}
 	return o
 }

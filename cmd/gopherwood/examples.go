@@ -235,4 +235,8 @@ gopherwood ark clients
 gopherwood ark clients 29467711478307`,
 	"gopherwood ark evict": `
 gopherwood ark evict 29467711478307`,
+	"gopherwood ark deny": `
+gopherwood ark deny certs/writer-alice.pem
+gopherwood ark deny 29467711478307
+gopherwood ark deny --cancel certs/writer-alice.pem`,
 }

@@ -39,7 +39,7 @@ var sections = map[string][]struct{ title, commands string }{
 		{"Files", "mount agent put get cat ls stat cp mv rm mkdir"},
 		{"Operations", "status fsck promote recover"},
 		{"Scaling and data movement", "drain remove rebalance maintenance config"},
-		{"Sharing", "trash quota certs clients evict"},
+		{"Sharing", "trash quota certs clients evict deny"},
 	},
 }
 

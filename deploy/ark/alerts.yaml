@@ -51,6 +51,32 @@ groups:
           summary: '{{ $value }} chains of {{ $labels.job }} lack a replica.'
           description: '"gopherwood ark status" shows why. Do not stop any other server meanwhile.'
 
+      # This covers every error of "gopherwood ark status" that has no rule of its own, also those of later versions.
+      - alert: ArkUnhealthy
+        expr: >-
+          max by (job, kind) (ark_findings{level="error",
+          kind!~"unavailable|read_only|damaged_files|degraded|foreign_servers|files_deleted|server_down|disk_failed|disk_full|certificate"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.job }} has an error of the kind {{ $labels.kind }}.'
+          description: '"gopherwood ark status" names the server, and shows the remedy. Do not stop any other server meanwhile.'
+      - alert: ArkImpaired
+        expr: >-
+          max by (job, kind) (max_over_time(ark_findings{level="warning",
+          kind=~"slow_disk|slow_server|unreachable|client_unreachable|client_certificate|reload_refused|metadata_disk_low|small_files"}[2m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }} has a warning of the kind {{ $labels.kind }}.'
+          description: '"gopherwood ark status" names the server, disk or client, and shows the remedy.'
+      - alert: ArkUpgradeUnfinished
+        expr: max by (job) (ark_upgrade_waiting_servers) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'The upgrade of {{ $labels.job }} is waiting for {{ $value }} servers.'
+          description: '"gopherwood ark status" lists them. Start them with the new version.'
       - alert: ArkMassOutage
         expr: max by (job) (ark_chains_blocked{cause="mass_outage"}) > 0
         for: 1m

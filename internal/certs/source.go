@@ -47,6 +47,8 @@ type Options struct {
 	Fixed bool
 	// DialOnly: no connections are accepted, so that there need not be a key.
 	DialOnly bool
+	// Revoke: connections end when the other side's CA is no longer trusted, or its key is denied; see Source.Deny.
+	Revoke bool
 	// Log is told of changes. Nil: slog.Default().
 	Log *slog.Logger
 }
@@ -71,6 +73,9 @@ type Source struct {
 	files []string
 
 	material atomic.Pointer[material]
+	live     liveConns
+	vet      atomic.Pointer[Vet]
+	refused  atomic.Pointer[refusal] // of the present files; nil if they are in use
 
 	loading sync.Mutex       // held while the files are read
 	stamps  filewatch.Stamps // guarded by loading
@@ -85,6 +90,7 @@ type material struct {
 	server   *tls.Config // nil for DialOnly
 	client   *tls.Config
 	expiries []Expiry
+	trusted  []*x509.Certificate
 }
 
 // Open reads the files. The error is one sentence that names the setting, the file and the remedy.
@@ -137,6 +143,7 @@ func (s *Source) watch() {
 			s.warnOfExpiries(s.material.Load())
 		case <-tick.C:
 			s.refresh()
+			s.endDenied()
 		case <-s.quit:
 			return
 		}
@@ -148,10 +155,11 @@ func (s *Source) watch() {
 func (s *Source) refresh() {
 	s.loading.Lock()
 	defer s.loading.Unlock()
-	if !s.stamps.Changed() {
+	changed, refused := s.stamps.Changed(), s.refused.Load()
+	if !changed && (refused == nil || time.Since(refused.at) < vetAgain) {
 		return
 	}
-	if err := s.reloadLocked(); err != nil {
+	if err := s.reloadLocked(); err != nil && changed {
 		s.log.Error("TLS: the changed files cannot be used; keeping the previous certificates", "for", s.opts.Name, "error", err)
 	}
 }
@@ -167,10 +175,15 @@ func (s *Source) reloadLocked() error {
 	s.stamps = s.look()
 	m, err := s.load()
 	if err != nil {
+		s.refused.Store(nil)
+		return err
+	}
+	if err := s.approve(m); err != nil {
 		return err
 	}
 	s.material.Store(m)
 	s.log.Info("TLS: certificates reloaded; new connections use them", append([]any{"for", s.opts.Name}, m.describe()...)...)
+	s.endConns(s.check)
 	return nil
 }
 
@@ -205,7 +218,7 @@ func (s *Source) load() (*material, error) {
 			return nil, err
 		}
 	}
-	m := &material{client: &tls.Config{Certificates: own, RootCAs: roots}, expiries: expiriesOf(o, chain, trusted)}
+	m := &material{client: &tls.Config{Certificates: own, RootCAs: roots}, expiries: expiriesOf(o, chain, trusted), trusted: trusted}
 	if err := o.Suites.apply(m.client, o.Versions); err != nil {
 		return nil, err
 	}
@@ -285,7 +298,9 @@ func (s *Source) Describe() []any { return s.material.Load().describe() }
 // and wait for a peer that does not read.) Its handshake is made by the first Read or Write, or by Handshake.
 type Conn struct {
 	*tls.Conn
-	under net.Conn
+	under   net.Conn
+	source  *Source
+	dialled bool
 }
 
 // Close closes the connection beneath.
@@ -293,7 +308,7 @@ func (c *Conn) Close() error { return c.under.Close() }
 
 // Server is the accepting side of TLS on nc.
 func (s *Source) Server(nc net.Conn) *Conn {
-	return &Conn{tls.Server(nc, s.material.Load().server), nc}
+	return &Conn{tls.Server(nc, s.material.Load().server), nc, s, false}
 }
 
 // Client is the dialling side of TLS on nc, to host, which is a name or an address without its port.
@@ -313,7 +328,7 @@ func (s *Source) Client(nc net.Conn, host string) *Conn {
 			return nil
 		}
 	}
-	return &Conn{tls.Client(nc, config), nc}
+	return &Conn{tls.Client(nc, config), nc, s, true}
 }
 
 // NeedsClients says whether whoever connects has to show a certificate.

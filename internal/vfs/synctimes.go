@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"slices"
 	"sync"
 	"time"
 )
@@ -9,9 +10,11 @@ import (
 // syncWindow.
 type syncTimes struct {
 	mu                sync.Mutex
-	last              time.Duration // of the latest sync; it does not expire, as an idle disk has not become faster
-	window            int64         // the present one
-	current, previous time.Duration // the slowest in that window, and in the one before
+	last              time.Duration            // of the latest sync; it does not expire, as an idle disk has not become faster
+	window            int64                    // the present one
+	current, previous time.Duration            // the slowest in that window, and in the one before
+	recent            [typicalOf]time.Duration // the last syncs, newest first
+	ended             time.Duration            // when the last one did
 }
 
 func (s *syncTimes) add(now, took time.Duration) {
@@ -19,6 +22,19 @@ func (s *syncTimes) add(now, took time.Duration) {
 	defer s.mu.Unlock()
 	s.advanceLocked(now)
 	s.last, s.current = took, max(s.current, took)
+	copy(s.recent[1:], s.recent[:])
+	s.recent[0], s.ended = took, now
+}
+
+// typicalOf is how many syncs the typical one is the median of.
+const typicalOf = 5
+
+func (s *syncTimes) typical(now time.Duration) (median, idle time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	sorted := s.recent
+	slices.Sort(sorted[:])
+	return sorted[typicalOf/2], now - s.ended
 }
 
 func (s *syncTimes) slowest(now time.Duration) time.Duration {

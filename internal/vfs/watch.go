@@ -40,6 +40,12 @@ func (w *Watched) Stalled() time.Duration { return max(w.reads.stalled(), w.writ
 // one. Outstanding operations do not count. SyncTime never waits for the disk.
 func (w *Watched) SyncTime() time.Duration { return w.syncs.slowest(time.Since(w.writes.epoch)) }
 
+// TypicalSync returns the median duration of the last few syncs, which one stall does not raise, and the time since the
+// last one.
+func (w *Watched) TypicalSync() (median, idle time.Duration) {
+	return w.syncs.typical(time.Since(w.writes.epoch))
+}
+
 // timeSync records the duration of an operation that has made something durable.
 func (w *Watched) timeSync(op pendingOp) {
 	now := time.Since(w.writes.epoch)

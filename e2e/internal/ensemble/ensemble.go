@@ -97,7 +97,7 @@ func New(t testing.TB, o Options) *Ensemble {
 			}
 		}
 		if o.Hosts != nil {
-			s.Host, s.enter = o.Hosts[id-1].Address(), o.Hosts[id-1].Enter
+			s.Place(o.Hosts[id-1])
 		}
 		e.Servers = append(e.Servers, s)
 	}

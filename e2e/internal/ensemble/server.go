@@ -42,6 +42,9 @@ type Server struct {
 	ended chan struct{} // closed when the process has been waited for
 }
 
+// Place makes the server run on a host.
+func (s *Server) Place(h Host) { s.Host, s.enter = h.Address(), h.Enter }
+
 // Addr is where clients connect.
 func (s *Server) Addr() string { return fmt.Sprintf("%s:%d", s.Host, s.ClientPort) }
 

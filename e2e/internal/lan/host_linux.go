@@ -24,6 +24,8 @@ type Host struct {
 	// Guarded by lan.mu.
 
 	drop    Filter
+	late    Filter
+	delay   time.Duration
 	sidecar *sidecar
 }
 
@@ -32,6 +34,21 @@ func (h *Host) Drop(f Filter) {
 	h.lan.mu.Lock()
 	defer h.lan.mu.Unlock()
 	h.drop = f
+}
+
+// Delay delays the packets to and from the host that f selects, regardless of the weather. It replaces the previous
+// filter; nil selects none.
+func (h *Host) Delay(f Filter, d time.Duration) {
+	h.lan.mu.Lock()
+	defer h.lan.mu.Unlock()
+	h.late, h.delay = f, d
+}
+
+func (h *Host) delayOf(p Packet) time.Duration {
+	if h.late != nil && h.late(p) {
+		return h.delay
+	}
+	return 0
 }
 
 func (h *Host) drops(p Packet) bool { return h.drop != nil && h.drop(p) }

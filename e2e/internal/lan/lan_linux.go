@@ -157,6 +157,7 @@ func (l *LAN) forward(from *Host, addr netip.Addr, packet []byte) {
 		l.mu.Unlock()
 		return
 	}
+	var delay time.Duration
 	switch p, isTCP := parseTCP(packet); {
 	case isTCP && from.sidecar.intercepts(p):
 		l.mu.Unlock()
@@ -167,10 +168,12 @@ func (l *LAN) forward(from *Host, addr netip.Addr, packet []byte) {
 		l.stats.Lost++
 		l.mu.Unlock()
 		return
+	case isTCP:
+		delay = from.delayOf(p) + to.delayOf(p)
 	}
 	k := l.link(from.addr, addr)
 	now := time.Now()
-	if k.fair() && !k.last.After(now) {
+	if delay == 0 && k.fair() && !k.last.After(now) {
 		l.stats.Passed++
 		l.mu.Unlock()
 		to.take(packet)
@@ -185,7 +188,7 @@ func (l *LAN) forward(from *Host, addr netip.Addr, packet []byte) {
 	l.stats.Doubled += int64(len(arrivals) - 1)
 	for _, at := range arrivals {
 		l.stats.Late++
-		heap.Push(&l.queue, &parcel{at: at, order: l.stats.Late, to: to, packet: append([]byte(nil), packet...)})
+		heap.Push(&l.queue, &parcel{at: at.Add(delay), order: l.stats.Late, to: to, packet: append([]byte(nil), packet...)})
 	}
 	select {
 	case l.wake <- struct{}{}:

@@ -16,6 +16,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
@@ -68,12 +69,33 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.URL.Path != "/healthz" && r.URL.Path != "/readyz" {
 		if _, err := h.authorize(r, wire.RoleReader); err != nil {
 			w.Header().Set("Content-Type", "application/json")
+			w.Header().Set("Connection", "close") // the client may have a better certificate by its next attempt
 			w.WriteHeader(http.StatusForbidden)
 			_ = json.NewEncoder(w).Encode(replicaadmin.Error{Text: err.Error()}) // the client has gone
 			return
 		}
+		if r.TLS != nil {
+			ctx, cancel := context.WithCancel(r.Context())
+			defer cancel()
+			go h.endIfWithdrawn(ctx, cancel, r)
+			r = r.WithContext(ctx)
+		}
 	}
 	h.mux.ServeHTTP(w, r)
+}
+
+// endIfWithdrawn ends a long request, such as a page that updates itself, when its certificate loses its access.
+func (h *Handler) endIfWithdrawn(ctx context.Context, end func(), r *http.Request) {
+	for tick := time.Tick(certs.WatchInterval); ; {
+		select {
+		case <-tick:
+		case <-ctx.Done():
+			return
+		}
+		if _, err := h.authorize(r, wire.RoleReader); errors.Is(err, wire.ErrForbidden) {
+			end()
+		}
+	}
 }
 
 func (h *Handler) authorize(r *http.Request, need wire.Role) (wire.Peer, error) {
@@ -84,6 +106,11 @@ func (h *Handler) authorize(r *http.Request, need wire.Role) (wire.Peer, error) 
 	p := wire.NewPeer(r.RemoteAddr, chain)
 	if h.s.Config().TLS != nil && len(chain) == 0 {
 		return p, errors.New("this server uses TLS: connect with HTTPS and a client certificate (--tls-cert, --tls-key, --tls-ca)")
+	}
+	for _, source := range h.s.Certificates() {
+		if verified := slices.Concat(r.TLS.VerifiedChains...); len(verified) > 0 && !source.Trusts(verified) {
+			return p, wire.Refused(wire.Forbidden, "permission denied: the CA of this certificate is no longer trusted")
+		}
 	}
 	return p, h.s.Authorize(&p, need)
 }
@@ -127,7 +154,7 @@ func (h *Handler) examine(ctx context.Context) Health {
 	} else {
 		f := findings{h.noStatus()}
 		for _, p := range certs.Problems(certs.Expiries(h.s.Certificates()...), time.Now()) { // it may be the cause
-			f.certificate(h.s.Config().ID, ark.CertificateProblem(p))
+			f.certificate(fmt.Sprint("server ", h.s.Config().ID), ark.CertificateProblem(p))
 		}
 		health.Findings = f
 	}
@@ -163,12 +190,13 @@ func (h *Handler) leaderResponds() bool {
 func (h *Handler) noStatus() Finding {
 	if h.leaderResponds() {
 		return Finding{
-			Level: Warning, What: "the metadata leader is slow: it answers heartbeats, but has not reported the cluster's status in time",
-			Do: "check the metadata servers' load, disks and links",
+			Level: Warning, Kind: "slow_leader",
+			What: "the metadata leader is slow: it answers heartbeats, but has not reported the cluster's status in time",
+			Do:   "check the metadata servers' load, disks and links",
 		}
 	}
 	return Finding{
-		Level: Error, What: "no metadata leader responds, so no file can be read or written",
+		Level: Error, Kind: "no_leader", What: "no metadata leader responds, so no file can be read or written",
 		Do: "start a majority of the servers in --masters, or all of them in a new cluster; if they are running, check their disks and links",
 	}
 }

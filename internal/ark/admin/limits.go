@@ -24,3 +24,10 @@ const (
 
 // earlyDeletionShown is for how long the status warns of an early deletion from the trash.
 const earlyDeletionShown = 24 * time.Hour
+
+const (
+	// slowDiskMs is from when a metadata server's disk counts as slow, or all data disks do.
+	slowDiskMs = 500
+	// maxCertificateBytes is how much of a file is searched for a certificate.
+	maxCertificateBytes = 4 << 20
+)

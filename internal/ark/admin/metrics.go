@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"gopherwood/ark"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/server"
@@ -55,6 +56,7 @@ func (c collector) Collect(to chan<- prometheus.Metric) {
 	if cluster != nil {
 		e.cluster(cluster)
 		e.movement(cluster)
+		e.findings(Examine(ark.StatusOf(cluster)))
 		for _, q := range masters.Quotas(c.s.Master()) {
 			e.quota(q)
 		}
@@ -69,6 +71,7 @@ func MetricCatalog(to chan<- prometheus.Metric) {
 	e.disk(0, storage.DiskStats{})
 	e.cluster(&wire.Status{Cluster: topology.Cluster{Servers: make([]topology.Server, 1)}, Seen: make([]wire.ServerState, 1)})
 	e.movement(&wire.Status{})
+	e.findings([]Finding{{}})
 	e.quota(wire.QuotaInfo{Use: namespace.QuotaUse{Quota: namespace.Quota{Limit: namespace.Usage{Bytes: 1, Files: 1}}}})
 }
 
@@ -108,6 +111,7 @@ func (e emitter) disk(index int, d storage.DiskStats) {
 	e.labels = prometheus.Labels{"disk": strconv.Itoa(index), "dir": strings.ToValidUTF8(d.Dir, "?")}
 	if e.emit("disk_up", flag(d.State.Bad == ""), "0 if the disk has failed or hangs."); d.State.Bad == "" {
 		e.emit("disk_free_bytes", int64(d.State.Free), "Free space.")
+		e.emit("disk_sync_milliseconds", d.SyncMs, "Median duration of its last syncs.")
 		e.emit("disk_capacity_bytes", int64(d.State.Capacity), "Size of the disk's file system.")
 	}
 	e.emit("disk_full", flag(d.State.Full), "1 if writes are refused for lack of space.")
@@ -155,6 +159,17 @@ func (e emitter) cluster(s *wire.Status) {
 		server := emitter{e.to, prometheus.Labels{"server": strconv.Itoa(int(one.ID))}}
 		server.emit("server_up", flag(!Down(s.Seen[i].AgoMs)), "0 if the server sends no heartbeats.")
 		server.emit("server_deleted_files", int64(len(s.Seen[i].Deleted)), "Files that the server needs at its next start, and that have been deleted.")
+	}
+}
+
+func (e emitter) findings(all []Finding) {
+	counts := make(map[Finding]int64)
+	for _, f := range all {
+		counts[Finding{Level: f.Level, Kind: f.Kind}]++
+	}
+	for f, n := range counts {
+		e.labels = prometheus.Labels{"level": f.Level, "kind": f.Kind}
+		e.emit("findings", n, "Errors and warnings that ark status shows. Kinds without any are absent.")
 	}
 }
 

@@ -93,7 +93,7 @@ func TestPageDuringRepair(t *testing.T) {
 		Running: []ark.Move{{Chain: 7, Reason: "heal", From: "4:0", To: "1:1", Bytes: 8 << 30, CopiedBytes: 2 << 30}},
 		Queued:  5, LeftBytes: 46 << 30, DoneBytes: 2 << 30, Rate: 100 << 20, LeftMs: 3_720_000, Blocked: []ark.Blocked{{Cause: "no_space", Chains: 2}},
 	}
-	pageShows(t, getPage(pageOf(s, Finding{Error, "server 4 is down", "start it"}), "/ui/"),
+	pageShows(t, getPage(pageOf(s, Finding{Error, "server_down", "server 4 is down", "start it"}), "/ui/"),
 		"Unhealthy: 1 error server 4 is down start it", "Capacity 4.0 TiB 3.0 TiB free", "Servers up 3 of 4", "Disks working 6 of 8",
 		"18 of 24 Degraded 6 Read-only 1 Unavailable 0 Fewest replicas 1 of 3", "Self-healing after 5 min Bandwidth for moves 100 MiB/s",
 		"Rebalancing paused", "until 2030-01-02 03:04:05 UTC", "Running 1 Queued 5", "about 1 h 2 min", "7 heal 4:0 1:1 2.0 GiB of 8.0 GiB",
@@ -133,7 +133,7 @@ func TestPageShowsTextAsText(t *testing.T) {
 	}
 	for status, also := range map[*ark.Status]string{s: "refilling: " + shown, nil: "D" + shown} {
 		w := getPage(pageMux(func(context.Context) Health {
-			return Health{status, []Finding{{Error, "W" + text, "F" + text}}, []ark.Session{{Host: text, Address: text, Certificate: text, Purpose: text}, {Process: &ark.Process{Program: text}}}}
+			return Health{status, []Finding{{Error, "K", "W" + text, "F" + text}}, []ark.Session{{Host: text, Address: text, Certificate: text, Purpose: text}, {Process: &ark.Process{Program: text}}}}
 		}, own), "/ui/")
 		pageShows(t, w, "A"+shown, "R"+shown, "W"+shown, "F"+shown, "failed: "+shown, also)
 		if body := w.Body.String(); strings.Contains(body, "<img src=x") || strings.ContainsAny(body, "\r\u202e") {

@@ -135,6 +135,11 @@ func (v *pageView) addServer(s ark.ServerStatus) (disks []diskRow) {
 	var modes []string
 	for i, d := range s.Disks {
 		disk := newDiskRow(ark.Target{Server: s.ID, Disk: i}, d, down)
+		for _, f := range v.Faults {
+			if slow := strings.HasPrefix(f.Kind, "slow_"); slow && f.Server == s.ID && (f.Disk == i || f.Disk == ark.AllDisks) && disk.State == "ok" {
+				disk.State, disk.Severity = "slow", poor
+			}
+		}
 		disks, modes = append(disks, disk), append(modes, d.Mode)
 		row.Severity, row.Stored, row.Incoming = max(row.Severity, disk.Severity), row.Stored+d.StoredBytes, row.Incoming+d.Incoming
 		if d.Mode == "removed" {
@@ -186,7 +191,8 @@ func newDiskRow(name ark.Target, d ark.DiskStatus, down bool) diskRow {
 		outage = bad
 	}
 	note(down, outage, "down")
-	note(!down && d.Bad != "", outage, "failed: "+d.Bad)
+	note(!down && d.Bad != "" && !d.Unreachable, outage, "failed: "+d.Bad)
+	note(!down && d.Unreachable, outage, "unreachable: "+d.Bad)
 	note(d.Lost, outage, "lost")
 	note(d.HealInMs > 0, outage, "self-healing in "+timeSpan(d.HealInMs))
 	if row.working {

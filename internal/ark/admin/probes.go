@@ -68,6 +68,8 @@ func readiness(f topology.Cluster, id uint16, stats storage.Stats) error {
 		return errors.New("no healthy disk")
 	case stats.HeartbeatAge > masters.SilentAfter:
 		return errors.New("no metadata leader responds")
+	case stats.Unready != "":
+		return errors.New(stats.Unready)
 	case len(f.Tables) == 0:
 		return errors.New("the cluster is waiting for more servers")
 	case behind > 0:

@@ -35,7 +35,7 @@ func (s *resync) endListing(now int64) {
 // begin adds a chunk to those in flight.
 func (s *resync) begin(c *chunk) {
 	s.open = append(s.open, c)
-	c.resyncIndex = len(s.open)
+	c.resyncIndex, c.compares = len(s.open), 0
 }
 
 // done removes a chunk from those in flight, if it is among them.
@@ -111,7 +111,8 @@ func (t *Target) resendCompares() {
 		t.sendRange()
 	}
 	for _, c := range t.resync.open {
-		if t.now-c.comparedAt >= t.times.Resend {
+		if t.now-c.comparedAt >= t.resendAfter(c.compares) {
+			c.compares++
 			t.compare(c)
 		}
 	}

@@ -147,6 +147,7 @@ type chunk struct {
 	verifiedIn  uint64 // chain version in which this target, while syncing, first compared or received it
 	syncedIn    uint64 // chain version in which the syncing successor confirmed that it has it
 	comparedAt  int64  // when Compare or Copy was last sent
+	compares    int    // how often it was resent
 	resyncIndex int    // in resync.open, from 1
 	writes      []Write
 	reads       []Read

@@ -167,7 +167,7 @@ func (t *Target) advance(c *chunk) {
 		v.waitingSince = t.now
 	}
 	switch {
-	case v.sent == 0 || t.now-v.sent >= min(t.times.Resend<<min(v.tries, 5), t.times.SuccessorTimeout/2): // back off, so as not to overload a slow successor
+	case v.sent == 0 || t.now-v.sent >= t.resendAfter(v.tries):
 		m := &Message{Kind: Update, To: next.Target, Chunk: c.id, Record: v.Record, Base: v.base, Change: v.change, Safe: safe}
 		if next.State == topology.Syncing {
 			m.Change = t.changeForSyncing(c)
@@ -179,6 +179,11 @@ func (t *Target) advance(c *chunk) {
 		v.notified = true
 		t.send(&Message{Kind: Safe, To: next.Target, Chunk: c.id, Record: Record{Version: v.Version}})
 	}
+}
+
+// resendAfter backs off, so as not to overload a slow successor.
+func (t *Target) resendAfter(tries int) int64 {
+	return min(t.times.Resend<<min(tries, 5), t.times.SuccessorTimeout/2)
 }
 
 // hold leaves a version pending while the chain is read-only: the members that are offline count as current, and may

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math/rand/v2"
 	"slices"
 	"sync/atomic"
 
@@ -77,7 +76,7 @@ func (c *Client) readRangesOnce(ctx context.Context, ranges []Range) {
 			if one := &pieces[len(pieces)-1]; loaded {
 				one.done, one.err = true, one.readAlone(ctx)
 			} else if !a.Inline {
-				replicas.assign(one, nil)
+				replicas.assign(one, int(n), nil)
 			}
 			p, off = p[n:], off+n
 		}
@@ -131,53 +130,6 @@ func (c *Client) sendBatches(ctx context.Context, pieces []piece) {
 	_ = g.Wait() // the results are in the pieces
 }
 
-// replicaChooser assigns pieces to replicas, by one version of the topology.
-type replicaChooser struct {
-	c       *Client
-	cluster topology.Cluster
-	healthy map[uint16]bool // by server
-}
-
-func (c *Client) replicas() replicaChooser {
-	return replicaChooser{c, c.Cluster(), make(map[uint16]bool)}
-}
-
-// assign gives a piece a random serving replica on a responsive server, and reports whether there is one. It takes one
-// on a preferred server if it can; prefer may be nil.
-func (r *replicaChooser) assign(p *piece, prefer func(server uint16) bool) bool {
-	l := p.file.layout
-	if int(l.Table) >= len(r.cluster.Tables) {
-		return false
-	}
-	table := r.cluster.Tables[l.Table].Chains
-	p.chain, p.target = &r.cluster.Chains[table[l.Chain(uint64(p.index), len(table))]], 0
-	candidates := 0
-	for _, m := range p.chain.Members {
-		server := m.Target.Slot().Server()
-		if m.State != topology.Serving || m.Fenced || !r.isHealthy(server) {
-			continue
-		}
-		if prefer != nil && prefer(server) {
-			p.target = m.Target
-			break
-		}
-		if candidates++; rand.N(candidates) == 0 {
-			p.target = m.Target
-		}
-	}
-	return p.target != 0
-}
-
-func (r *replicaChooser) isHealthy(server uint16) bool {
-	healthy, known := r.healthy[server]
-	if !known {
-		link := r.c.router.Server(server)
-		healthy = link != nil && !link.Suspect()
-		r.healthy[server] = healthy
-	}
-	return healthy
-}
-
 // readBatch reads pieces from the server of their targets. It asks again for postponed ones while there is progress.
 func (c *Client) readBatch(ctx context.Context, pieces []*piece) {
 	for len(pieces) > 0 && c.askServer(ctx, pieces) > 0 {
@@ -206,6 +158,9 @@ func (c *Client) askServer(parent context.Context, pieces []*piece) (delivered i
 	}
 	one := wire.WithIdleTimeout(ctx, c.readAttemptTime()+link.Delay())
 	defer one.Cancel()
+	measured := c.router.Reads.Begin(pieces[0].target.Slot().Server(), bytes)
+	defer func() { measured.End(delivered == bytes) }()
+	c.hedge(measured, one, *pieces[0].chain, pieces[0].target)
 	var answer wire.ReadsResponse
 	invalid := func(r wire.PieceResult) bool { return r.Piece < 0 || r.Piece >= len(pieces) }
 	_, err = link.Scatter(one, wire.KindReads, q, &answer, bytes, func() (into [][]byte) {

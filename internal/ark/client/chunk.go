@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"math/rand/v2"
-	"slices"
 	"time"
 
 	"gopherwood/internal/ark/chain"
@@ -21,6 +19,7 @@ var (
 	errReadOnly  = errors.New("only one replica is up to date, and a write needs two: start the missing servers, see gopherwood ark status")
 	errShort     = errors.New("the write starts beyond the end of the chunk")
 	errEvicted   = errors.New("the replica was removed from its chain")
+	errSlow      = errors.New("the replica was much slower than the others")
 	errChecksum  = errors.New("the data was corrupted in transit: check the network and the memory of both machines")
 	errLate      = errors.New("the write expired in transit: the network must carry a chunk within two minutes")
 	errExpired   = errors.New("the write lease expired in transit: the network must carry a chunk within 40 seconds")
@@ -115,6 +114,7 @@ func (c *Client) write(parent context.Context, f *File, index uint32, w *wire.Wr
 		default:
 			return writeErrorOf(&answer)
 		}
+		r.chain, _ = c.chain(f.layout, index)
 		if err := r.backoff(ctx, changed, err); err != nil {
 			return err
 		}
@@ -198,14 +198,20 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 		)
 		if err := r.attempt(ctx, &c.downloads, len(p), func() int {
 			at, changed = c.chain(f.layout, index)
-			t, q.Chain, q.Version = c.pickReplica(at, avoid, suspect), at.ID, at.Version
-			limit := idleLimit
-			if link := c.router.Server(t.Slot().Server()); link != nil {
-				limit += link.Delay()
+			t, q.Chain, q.Version = c.pickReplica(at, len(p), avoid, suspect), at.ID, at.Version
+			link := c.router.Server(t.Slot().Server())
+			if link == nil {
+				err = errNoReplica
+				return 0
 			}
-			one := wire.WithIdleTimeout(ctx, limit)
+			one := wire.WithIdleTimeout(ctx, idleLimit+link.Delay())
 			defer one.Cancel()
-			if n, err = c.callWhileServing(one, one.CancelCause, t, wire.KindRead, q, nil, &answer, p); err != nil {
+			measured := c.router.Reads.Begin(t.Slot().Server(), len(p))
+			if r.last == nil && suspect == 0 {
+				c.hedge(measured, one, at, t)
+			}
+			n, err = c.callWhileServing(one, one.CancelCause, t, wire.KindRead, q, nil, &answer, p)
+			if measured.End(err == nil && answer.Outcome == chain.OK); err != nil {
 				return 0
 			}
 			return n
@@ -213,6 +219,7 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 			return 0, false, err
 		}
 		c.observeTime(answer.Time)
+		r.chain = at
 		switch {
 		case t == 0 && len(damaged) > 0 && len(damaged) == len(avoid):
 			return 0, false, ErrDamaged
@@ -247,19 +254,3 @@ func (c *Client) read(parent context.Context, f *File, index uint32, off int64, 
 
 // readAttemptTime is how long a read waits for one replica. A short Config.Timeout must leave time for another.
 func (c *Client) readAttemptTime() time.Duration { return min(readTry, c.cfg.Timeout/2) }
-
-// pickReplica returns a random serving target that is not in avoid, or 0. Unresponsive servers and suspect are chosen last.
-func (c *Client) pickReplica(at topology.Chain, avoid []topology.TargetID, suspect topology.TargetID) topology.TargetID {
-	var last topology.TargetID
-	for _, i := range rand.Perm(len(at.Members)) {
-		m := at.Members[i]
-		if m.State != topology.Serving || m.Fenced || slices.Contains(avoid, m.Target) {
-			continue
-		}
-		if link := c.router.Server(m.Target.Slot().Server()); link != nil && !link.Suspect() && m.Target != suspect {
-			return m.Target
-		}
-		last = m.Target
-	}
-	return last
-}

@@ -36,7 +36,8 @@ type Config struct {
 	Timeout time.Duration
 	Dial    func(ctx context.Context, addr string) (net.Conn, error)
 
-	Purpose string // of a mount or an agent, for the list of clients
+	Purpose string       // of a mount or an agent, for the list of clients
+	Logger  *slog.Logger // is told of long waits and of reloaded certificates; may be nil
 
 	LeaseClock func() time.Time // measures the leases of delegations; nil: a leaseclock.Clock. For tests
 
@@ -59,6 +60,7 @@ type Client struct {
 	tasks           sync.WaitGroup
 	sessionSem      chan struct{} // semaphore, held while a session is being created
 	identity        identity
+	refresher       refresher
 	holds           holds
 	dirs            Dirs
 	deferred        queue
@@ -112,16 +114,17 @@ func New(cfg Config) (*Client, error) {
 		cfg.LeaseClock = leaseclock.New().Now
 	}
 	c := &Client{cfg: cfg, commandChannels: make(chan *channel, maxCommands), sessionSem: make(chan struct{}, 1)}
-	d := &wire.Dialer{Dial: cfg.Dial}
+	d, log := &wire.Dialer{Dial: cfg.Dial}, cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	if cfg.TLS != nil {
 		var err error
-		if c.source, err = wire.Certs(cfg.TLS.CertFile, cfg.TLS.KeyFile, cfg.TLS.CAFile, slog.New(slog.DiscardHandler)); err != nil {
+		if c.source, err = wire.Certs(cfg.TLS.CertFile, cfg.TLS.KeyFile, cfg.TLS.CAFile, log); err != nil {
 			return nil, fmt.Errorf("ark: %w", err)
 		}
 		d.TLS = c.source
 	}
 	c.router = routing.New(cfg.Servers, d)
 	c.router.Inherit(cfg.Inherited)
+	c.router.LogWaits(log)
 	c.ctx, c.end = context.WithCancel(context.Background())
 	c.identity.init(cfg.Purpose)
 	c.holds.init(c)
@@ -149,6 +152,7 @@ func (c *Client) Connect(ctx context.Context) error {
 	}
 	c.started.Do(func() {
 		c.background(func() { c.router.Run(c.ctx) })
+		c.background(func() { c.router.Observe(c.ctx, 0, nil) })
 		c.background(c.holds.run)
 	})
 	return nil

@@ -131,7 +131,7 @@ func (c *Client) readCombined(ctx context.Context, f *File, index uint32, off in
 		return f.readAlone(ctx, index, off, p, 0)
 	}
 	one, replicas := &piece{file: f, index: index, off: off}, c.replicas()
-	if replicas.cluster.Level < topology.LevelBatched || !replicas.assign(one, reads.isOpen) {
+	if replicas.cluster.Level < topology.LevelBatched || !replicas.assign(one, len(p), reads.isOpen) {
 		return f.readAlone(ctx, index, off, p, 0)
 	}
 	one.data = buffer.Get(len(p)) // the batch may outlast this call

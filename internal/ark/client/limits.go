@@ -57,7 +57,10 @@ const (
 
 	slowAttempts = 3               // an operation survives this many failed attempts, however slow
 	readTry      = 2 * time.Second // without progress, before another replica is asked
+	lastResort   = 1e6             // is added to the cost of a replica that is only to be tried after the others
+	batchBonus   = 3               // divides the cost of a server for which a batch is being gathered
 	firstWait    = 5 * time.Millisecond
-	longWait     = 200 * time.Millisecond
+	longWait     = 200 * time.Millisecond // between attempts, and between refreshes of the topology for all of them
+	longestWait  = time.Second            // between attempts that have failed for several seconds
 	lockPoll     = 100 * time.Millisecond // maximum interval for polling a lock
 )

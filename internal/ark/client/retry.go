@@ -6,9 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
@@ -19,6 +23,8 @@ type retry struct {
 	spent time.Duration // on failed attempts and pauses
 	wait  time.Duration
 	last  error
+	chain topology.Chain // of the last attempt
+	began time.Time      // of the first
 }
 
 // attempt runs try when the window has room for n bytes. try returns how many it has delivered. It should look up the
@@ -29,6 +35,9 @@ func (r *retry) attempt(ctx *wire.IdleContext, w *window, n int, try func() int)
 		return r.timedOut()
 	}
 	start := time.Now()
+	if r.began.IsZero() {
+		r.began = start
+	}
 	w.release(p, try())
 	r.spent += min(time.Since(start), r.c.cfg.Timeout/slowAttempts)
 	return nil
@@ -41,8 +50,9 @@ func (r *retry) backoff(ctx context.Context, changed <-chan struct{}, why error)
 		r.last = why
 	}
 	start := time.Now()
-	r.wait = min(max(2*r.wait, firstWait), longWait)
-	if r.wait == longWait && errors.Is(r.c.router.Refresh(ctx), routing.ErrReplaced) { // other errors leave the topology unchanged
+	r.logWait()
+	r.wait = min(max(2*r.wait, firstWait), max(longWait, r.spent/8), longestWait)
+	if r.wait >= longWait && errors.Is(r.c.refresher.refresh(ctx, r.c.router), routing.ErrReplaced) { // other errors leave the topology unchanged
 		return routing.ErrReplaced
 	}
 	select {
@@ -62,4 +72,45 @@ func (r *retry) timedOut() error {
 		return ErrClosed
 	}
 	return fmt.Errorf("%w (%w)", ErrUnknown, cmp.Or(r.last, errNoReplica))
+}
+
+// logWait names the servers of the chain that can't be reached or don't serve; if there are none, all of them.
+func (r *retry) logWait() {
+	if time.Since(r.began) < time.Second {
+		return
+	}
+	f := r.c.Cluster()
+	var all, missing []string
+	for _, m := range r.chain.Members {
+		s, _ := f.Server(m.Target.Slot().Server())
+		link := r.c.router.Link(s.Addr)
+		if all = append(all, routing.Name(s)); m.State != topology.Serving || link.Suspect() || link.DialFailed(time.Second) {
+			missing = append(missing, routing.Name(s))
+		}
+	}
+	if len(missing) == 0 {
+		missing = all
+	}
+	slices.Sort(missing)
+	r.c.router.NoteWait(strings.Join(missing, ", "), time.Since(r.began), cmp.Or(r.last, errNoReplica))
+}
+
+// refresher lets all waiting operations of a client share the refreshes of the topology.
+type refresher struct {
+	running  atomic.Bool
+	ended    atomic.Pointer[time.Time]
+	replaced atomic.Bool // the last refresh has returned routing.ErrReplaced
+}
+
+// refresh refreshes the topology, unless another operation is doing that or has just done it.
+func (f *refresher) refresh(ctx context.Context, router *routing.Router) error {
+	if at := f.ended.Load(); (at == nil || time.Since(*at) >= longWait) && f.running.CompareAndSwap(false, true) {
+		f.replaced.Store(errors.Is(router.Refresh(ctx), routing.ErrReplaced))
+		f.ended.Store(new(time.Now()))
+		f.running.Store(false)
+	}
+	if f.replaced.Load() {
+		return routing.ErrReplaced
+	}
+	return nil
 }

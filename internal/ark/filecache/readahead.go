@@ -14,11 +14,12 @@ import (
 type stream struct {
 	f *file
 
-	mu        sync.Mutex // guards the fields below, and the blocks' counters
-	next      int64      // where the last read ended
-	run       int64      // bytes in sequence
-	requested int64      // blocks have been requested up to here
-	last      time.Time
+	mu        sync.Mutex       // guards the fields below, and the blocks' counters
+	next      int64            // where the last read ended
+	run       int64            // bytes in sequence
+	requested int64            // blocks have been requested up to here
+	last      time.Time        // of the last read, or when a block last arrived
+	arriving  int              // requests in flight
 	blocks    map[int64]*block // by offset
 	edits     [2]uint64        // file.edits and Attr.Edits before the blocks were requested
 }
@@ -123,11 +124,13 @@ func (s *stream) fillLocked(length int64) {
 			c.streams.Add(1)
 		}
 		c.ahead.Add(int64(cap(b.data)))
+		s.arriving++
 		go func() {
 			b.err = s.f.read(c.ctx, b.data, at)
 			close(b.done)
 			s.mu.Lock()
 			defer s.mu.Unlock()
+			s.last, s.arriving = time.Now(), s.arriving-1
 			s.releaseLocked(b)
 		}()
 	}
@@ -183,11 +186,11 @@ func (s *stream) drop() {
 	s.dropLocked()
 }
 
-// expire drops the blocks of a reader that has paused.
+// expire drops the blocks of a reader that has paused. One that waits for a slow link has not.
 func (s *stream) expire() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(s.blocks) > 0 && time.Since(s.last) > aheadIdle {
+	if len(s.blocks) > 0 && s.arriving == 0 && time.Since(s.last) > aheadIdle {
 		s.dropLocked()
 	}
 }

@@ -2,8 +2,8 @@
 //
 // The leader gives a disk whose targets are all steady the number of a report set (see
 // [topology.Coordinator.RegisterReportSet]). The disk then sends that number in place of its targets' reports, and a
-// response that repeats it renews all their leases. The reports are sent again when one has changed, the leader has
-// withdrawn the number, or a heartbeat has failed.
+// response that repeats it renews all their leases. The reports are sent again when one has changed, or when the
+// leader does not repeat the number.
 package heartbeat
 
 import (
@@ -13,9 +13,6 @@ import (
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
-
-// refreshMs is the interval for resending reports in which only sizes and chunk versions have changed.
-const refreshMs = 2000
 
 // Sender composes a server's heartbeats. Several may be in flight. The zero value is ready for use.
 type Sender struct {
@@ -34,7 +31,7 @@ type reportSet struct {
 // Beat is one heartbeat.
 type Beat struct {
 	Request *wire.Heartbeat
-	disks   []reportSet // number is the one that was sent, if any
+	disks   []*reportSet // number is the one that was sent, if any; nil for a disk whose reports were left out
 }
 
 // Grant is the leader's answer for one target: a lease, counted from when the heartbeat was sent.
@@ -46,27 +43,23 @@ type Grant struct {
 }
 
 // Compose adds the reports, or their report set numbers, to p. reports are by disk, in the same order each time, and
-// empty for an unavailable disk. now is in milliseconds.
-func (s *Sender) Compose(now int64, p *wire.Heartbeat, reports [][]topology.Report) *Beat {
+// empty for an unavailable disk. now is in milliseconds. A brief heartbeat has no reports, and renews only the leases
+// of the disks with a number.
+func (s *Sender) Compose(now int64, p *wire.Heartbeat, reports [][]topology.Report, brief bool) *Beat {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	b := &Beat{Request: p, disks: make([]reportSet, len(reports))}
+	b := &Beat{Request: p, disks: make([]*reportSet, len(reports))}
 	for i, all := range reports {
 		r := s.reportSets[i]
-		if r.number != 0 && (slices.Equal(all, r.reports) || now-r.at < refreshMs && slices.EqualFunc(all, r.reports, topology.Report.SameAs)) {
-			b.disks[i], p.Disks[i].ReportSet = r, r.number
-		} else {
-			b.disks[i], p.Reports = reportSet{at: now, reports: all}, append(p.Reports, all...)
+		fresh := brief || now-r.at < refreshMs
+		switch {
+		case r.number != 0 && (slices.Equal(all, r.reports) || (fresh && slices.EqualFunc(all, r.reports, topology.Report.SameAs))):
+			b.disks[i], p.Disks[i].ReportSet = &r, r.number
+		case !brief:
+			b.disks[i], p.Reports = &reportSet{at: now, reports: all}, append(p.Reports, all...)
 		}
 	}
 	return b
-}
-
-// Failed records that a heartbeat got no response. The next one has all reports, as a new leader needs them.
-func (s *Sender) Failed() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	clear(s.reportSets[:])
 }
 
 // HandleResponse handles the response to a heartbeat. again reports that the next one should follow at once: the leader
@@ -80,6 +73,7 @@ func (s *Sender) HandleResponse(b *Beat, a *wire.HeartbeatResponse) (grants []Gr
 			number = a.ReportSets[i]
 		}
 		switch {
+		case sent == nil:
 		case sent.number == 0:
 			s.reportSets[i] = reportSet{number, sent.at, sent.reports, a.Full}
 		case sent.number == number:

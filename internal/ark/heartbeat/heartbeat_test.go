@@ -10,7 +10,7 @@ import (
 var target = topology.TargetOf(3, topology.SlotOf(1, 0))
 
 func compose(s *Sender, now int64, r topology.Report) *Beat {
-	return s.Compose(now, &wire.Heartbeat{Disks: make([]wire.DiskState, 1)}, [][]topology.Report{{r}})
+	return s.Compose(now, &wire.Heartbeat{Disks: make([]wire.DiskState, 1)}, [][]topology.Report{{r}}, false)
 }
 
 func enrolled() (*Sender, topology.Report) {
@@ -29,7 +29,7 @@ func TestReportsAreSentWhenTheyMatter(t *testing.T) {
 		"written":         {refreshMs - 1, func(_ *Sender, r *topology.Report) { r.Bytes, r.Fresh.Stored[1] = 9, 9 }, 0},
 		"written earlier": {refreshMs, func(_ *Sender, r *topology.Report) { r.Bytes = 9 }, 1},
 		"corrupt":         {1, func(_ *Sender, r *topology.Report) { r.Corrupt = 1 }, 1},
-		"no answer":       {1, func(s *Sender, _ *topology.Report) { s.Failed() }, 1},
+		"no answer":       {1, func(s *Sender, r *topology.Report) { compose(s, 1, *r) }, 0},
 	} {
 		s, r := enrolled()
 		tt.change(s, &r)
@@ -55,7 +55,7 @@ func TestChainsGoToTheRightTarget(t *testing.T) {
 	chain := topology.Chain{ID: 3, Version: 6, Members: []topology.Member{{Target: target}}}
 	for want, named := range map[topology.TargetID][]topology.TargetID{target: nil, other: {other}} {
 		s := &Sender{}
-		b := s.Compose(0, &wire.Heartbeat{Disks: make([]wire.DiskState, 2)}, [][]topology.Report{{{Target: target}}, {{Target: other}}})
+		b := s.Compose(0, &wire.Heartbeat{Disks: make([]wire.DiskState, 2)}, [][]topology.Report{{{Target: target}}, {{Target: other}}}, false)
 		if grants, again := s.HandleResponse(b, &wire.HeartbeatResponse{Chains: []topology.Chain{chain}, For: named}); !again || len(grants) != 1 || grants[0].Report.Target != want {
 			t.Errorf("for %x: %+v", want, grants)
 		}

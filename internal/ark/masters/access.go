@@ -25,7 +25,9 @@ func stamp(s *State, c *wire.Command, from *wire.Peer) {
 		return
 	}
 	if c.Op == wire.OpOpenSession || c.Client != nil || from.Role == wire.RoleReader || c.By == nil && lacksPeer(s, c.Session) {
-		c.Peer = from
+		if c.Peer = new(*from); f.Level < topology.LevelRecovery {
+			c.Peer.Key = ""
+		}
 	}
 	if f.Policy.TrashMs != 0 && f.Level < topology.LevelRecovery && operations[c.Op].effect >= usesFiles {
 		c.Clock = s.clock.now().UnixMilli()
@@ -103,7 +105,7 @@ func checkSharing(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wir
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, s := range servers {
-		if seen := l.seen[s.ID]; seen == nil || seen.role != wire.RoleServer {
+		if seen := l.seen[s.ID]; seen == nil || seen.peer.Role != wire.RoleServer {
 			return refuse("server %d would be locked out: restart it with a certificate that has the role server, or remove it", s.ID)
 		}
 	}

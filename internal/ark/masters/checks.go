@@ -203,10 +203,22 @@ func (c *checks) check(ctx context.Context, o fsck.Options) (wire.CheckReport, e
 	if s.Deleted+s.Salvaged > 0 {
 		c.l.m.cfg.Logger.Info("chunks released from quarantine", "deleted", s.Deleted, "salvaged", s.Salvaged)
 	}
+	err = cmp.Or(err, c.record(ctx, s))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.summary = *s
 	return r, err
+}
+
+// record commits the result of a check if its problems differ from the recorded ones, so that a failover keeps them.
+func (c *checks) record(ctx context.Context, s *wire.CheckSummary) error {
+	c.state.mu.RLock()
+	old, level := c.state.lineage.Checked, c.state.cluster.Level
+	c.state.mu.RUnlock()
+	if level < topology.LevelRecovery || (s.Damaged == old.Damaged && s.OrphanChunks == old.OrphanChunks) {
+		return nil
+	}
+	return c.Do(ctx, &wire.Command{Op: wire.OpRecordCheck, Level: topology.LevelRecovery, Checked: s})
 }
 
 // invalidateCaches makes clients drop their cached data, even after a check that was cancelled.

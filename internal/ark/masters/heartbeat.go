@@ -16,7 +16,8 @@ type serverReport struct {
 	delayMs int64
 	deleted []string
 	rack    string
-	role    wire.Role
+	peer    wire.Peer
+	syncMs  []int64
 
 	metadataLow     bool
 	metadataTight   bool
@@ -31,7 +32,7 @@ func (s *serverReport) up() bool { return s != nil && time.Since(s.at) < SilentA
 func (l *leader) mayBeUp(id uint16) bool { return l.seen[id].up() || time.Since(l.began) < SilentAfter }
 
 // recordHeartbeat records a heartbeat, and returns for each of its reports whether it may be answered.
-func (l *leader) recordHeartbeat(p *wire.Heartbeat, role wire.Role) ([]bool, error) {
+func (l *leader) recordHeartbeat(p *wire.Heartbeat, from *wire.Peer) ([]bool, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	f, _ := l.m.state.currentCluster()
@@ -47,13 +48,13 @@ func (l *leader) recordHeartbeat(p *wire.Heartbeat, role wire.Role) ([]bool, err
 		l.trash.space.chunks.waits.Store(true)
 	}
 	l.seen[p.Server] = &serverReport{
-		time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, role,
+		time.Now(), p.Disks, p.Level, p.DelayMs, p.Deleted, p.Rack, *from, p.Vitals.SyncMs,
 		p.MetadataLow, p.MetadataTight, p.MetadataMissing, p.Certificates, p.Backup,
 	}
-	if l.rolledBack.Load() {
+	now := l.now()
+	if l.faults.detector.Heard(now, p.Server, p.Vitals); l.rolledBack.Load() {
 		return nil, errRestored
 	}
-	now := l.now()
 	for i, d := range p.Disks {
 		l.coordinator.RenewReportSet(now, topology.SlotOf(p.Server, uint8(i)), d.ReportSet)
 		if d.Mark > l.marks[d.Disk] && d.Disk != 0 {
@@ -105,6 +106,7 @@ func (l *leader) heartbeatResponse(p *wire.Heartbeat, heard []bool) (a *wire.Hea
 	a = &wire.HeartbeatResponse{
 		ExtraLeaseMs: l.leases.granted, Reclaimable: l.trash.space.mayHelpWrites(l.m.state.trashTotals()),
 	}
+	a.Unready = l.unready(p.Server)
 	a.Changes, _ = l.m.state.changesAndSkipped()
 	if a.Time, ok = l.issueTime(); !ok || l.rolledBack.Load() {
 		return nil, false
@@ -126,6 +128,17 @@ func (l *leader) heartbeatResponse(p *wire.Heartbeat, heard []bool) (a *wire.Hea
 		a.ReportSets = l.reportSets(&f, p, heard)
 	}
 	return a, true
+}
+
+// unready returns why a rolling restart must not continue after a server; empty if it may. l.mu is held.
+func (l *leader) unready(id uint16) string {
+	switch {
+	case l.group.isLeftOut(id):
+		return "its metadata is not up to date: check its Raft port and its --data-dir"
+	case l.faults.verdict.Exclusion.Server == id:
+		return "it is excluded from its chains: see gopherwood ark status"
+	}
+	return ""
 }
 
 // answerReport adds the response for one target. l.mu is held.

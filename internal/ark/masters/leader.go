@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/codec"
+	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 	"gopherwood/replica"
@@ -30,12 +31,14 @@ type leader struct {
 	backups  backups
 	reaper   reaper
 	mover    *mover
+	group    group
 
 	// rolledBack is set when the state is older than the disks. Nothing is decided until a new epoch has begun.
 	rolledBack atomic.Bool
 
 	mu            sync.Mutex // guards the following fields
 	coordinator   *topology.Coordinator
+	faults        faults
 	base          []topology.Chain           // the chains when the coordinator was created
 	baseChanges   uint64                     // likewise; see lineage
 	reported      map[topology.TargetID]bool // to this coordinator, which itself forgets targets that have left their chains
@@ -61,8 +64,14 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 		reported: make(map[topology.TargetID]bool),
 	}
 	l.checks, l.sweeper.l, l.trash.l, l.backups.l, l.reaper.l, l.mover = newChecks(l), l, l, l, l, newMover(l)
+	l.group.l = l
+	l.faults = faults{detector: detector.New(DetectorTimes, m.cfg.Replica.ServerID, 0), certificates: make(map[string]clientCertificate)}
+	for range len(m.state.observations) { // they are left from an earlier term
+		<-m.state.observations
+	}
 	m.state.mu.RLock()
 	defer m.state.mu.RUnlock()
+	l.checks.summary = m.state.lineage.Checked
 	l.lastIssued, l.base, l.baseChanges = m.state.reservedUntil, m.state.cluster.Chains, m.state.lineage.Changes
 	l.leases = leases{agreed: m.state.extraLeaseMs, granted: m.state.extraLeaseMs, needed: l.began}
 	l.coordinator.SetEvict(l.leases.evict())
@@ -98,6 +107,7 @@ func (m *Master) lead(term *replica.Term) {
 	tasks.Go(func() { settler{l.peers, l}.run(ctx) })
 	tasks.Go(func() { l.checks.run(ctx) })
 	tasks.Go(func() { l.mover.run(ctx) })
+	tasks.Go(func() { l.group.run(ctx) })
 	tasks.Go(func() { newMonitor(l).run(ctx) })
 	for maintained := (time.Time{}); m.state.Err() == nil; {
 		l.decide()
@@ -189,6 +199,7 @@ func (l *leader) decide() {
 	f, _ := l.m.state.currentCluster()
 	l.coordinator.Elastic, l.coordinator.Policy = f.Level >= topology.LevelElastic, l.settings(&f)
 	now := l.now()
+	l.faults.update(l, &f, now)
 	l.coordinator.ExpireReportSets(now)
 	if f.Level >= topology.LevelIntegrity {
 		l.coordinator.MinCopies = l.m.cfg.MinCopies

@@ -3,12 +3,16 @@ package masters
 import (
 	"time"
 
+	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
 
 // Times are the coordinator's timeouts. A storage server's lease lasts half of Evict from its heartbeat.
-var Times = topology.Times{Evict: 600, HoldOff: 5000, Gather: 1500}
+var Times = topology.Times{Evict: 600, Gather: 1500}
+
+// DetectorTimes are the failure detector's timeouts.
+var DetectorTimes = detector.Times{Settle: 1000, HoldOff: 5000, MaxPatience: 2 * MaxLease.Milliseconds()}
 
 const (
 	// ChunkBytes is the default chunk size.
@@ -52,6 +56,16 @@ const (
 	// maxWriterLead is how far the time of a reported write may be ahead of cluster time. Clients and storage servers that
 	// outlive a restore keep the time of the lost history, which each of its failovers has advanced by up to clockAhead.
 	maxWriterLead = 10 * time.Minute
+
+	groupEvery       = 250 * time.Millisecond // between the leader's looks at the Raft group
+	raftSilence      = 2 * time.Second        // after which a metadata server counts as left out of that group
+	raftLag          = 15 * time.Second       // likewise, for which it has lacked a committed entry
+	handoverPause    = 5 * time.Second        // between handovers of a leader that suspects itself; it doubles each time
+	maxHandoverPause = 20 * time.Minute
+	handoverTimeout  = 2 * time.Second
+	activeClient     = 15 * time.Second // for which a client that has reported traffic counts as active
+	maxObservations  = 4096             // that wait for the failure detector
+	maxNamedClients  = 8                // hosts that the status names for one problem
 
 	membersEvery = 2 * time.Second  // refreshes the list of metadata servers for clients
 	outagePause  = 15 * time.Second // a longer gap between commands restarts the session timeouts

@@ -6,6 +6,7 @@ import (
 	"gopherwood/internal/ark/fsck"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/planted"
 )
 
@@ -28,6 +29,9 @@ type lineage struct {
 	Restores   []fsck.Restore `cbor:"9,keyasint,omitempty"`  // those whose differences are not yet accepted; copy on write
 	Generation uint64         `cbor:"10,keyasint,omitempty"` // see wire.QueryResult
 	TermBegan  int64          `cbor:"11,keyasint,omitempty"` // WrittenBy at the start of Term
+
+	// Checked is the result of the last check that has found something new. It needs topology.LevelRecovery.
+	Checked wire.CheckSummary `cbor:"12,keyasint,omitzero"`
 }
 
 // changesAndSkipped returns the lineage's Changes and Skipped.

@@ -56,6 +56,10 @@ func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, er
 	if err := c.prepare(m.l.m.state.clock.now()); err != nil {
 		return nil, err
 	}
+	var err error
+	if c.edit.Denied, err = changeDenials(m.l, &f, q, by); err != nil {
+		return nil, err
+	}
 	c.after.Apply(&c.edit)
 	c.after.Rev = f.Rev // the chains are the same
 	s := m.surveyor.survey(c.after)
@@ -72,6 +76,7 @@ func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, er
 		if _, err := m.l.call(ctx, &wire.Command{Op: wire.OpConfigure, Level: f.Level, Edit: &c.edit}); err != nil {
 			return nil, wire.Refused(wire.NotReady, "the metadata servers are temporarily unavailable: %v", err)
 		}
+		auditDenial(m.l.m.cfg.Logger, q, by)
 		m.l.m.cfg.Logger.Info("an operator has changed disks or settings", "by", by, "disks", len(c.edit.Modes), "mode", q.Mode, "settings", changedSettings(f.Settings(), s.policy))
 	}
 	return m.estimate(s, plan, c.notes(s, m.l.m.r.Status().Members)), nil

@@ -70,6 +70,7 @@ type Master struct {
 	members   members
 	obstacles obstacles
 	strangers strangers
+	handovers handovers
 }
 
 // Start starts a metadata server.
@@ -201,6 +202,8 @@ func (m *Master) Serve(r *wire.Request) {
 		err = serveQuotas(m, r)
 	case wire.KindClients:
 		err = serveClients(m, r)
+	case wire.KindObserve:
+		err = serveObserve(m, r)
 	case wire.KindCommand:
 		err = m.serveCommand(r)
 	case wire.KindWatch:
@@ -382,7 +385,7 @@ func (m *Master) serveHeartbeat(r *wire.Request) error {
 	if err != nil {
 		return err
 	}
-	heard, err := l.recordHeartbeat(p, r.Peer.Role)
+	heard, err := l.recordHeartbeat(p, r.Peer)
 	if err != nil {
 		return err
 	}

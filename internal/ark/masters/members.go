@@ -3,11 +3,15 @@ package masters
 import (
 	"sync/atomic"
 
+	"gopherwood/internal/ark/detector"
 	"gopherwood/replica"
 )
 
 // members caches the IDs of the metadata servers, so that readers don't wait for the replica.
-type members struct{ ids atomic.Pointer[[]uint16] }
+type members struct {
+	ids  atomic.Pointer[[]uint16]
+	slow atomic.Pointer[[]detector.Complaint]
+}
 
 func (m *members) get() []uint16 {
 	if ids := m.ids.Load(); ids != nil {
@@ -30,6 +34,26 @@ func (m *members) update(all []replica.MemberStatus) {
 
 func (m *Master) pollMembers() {
 	for pause := maintainEvery; sleep(m.ctx, pause); pause = min(2*pause, membersEvery) {
-		m.members.update(m.r.Status().Members)
+		all := m.r.Status().Members
+		m.members.update(all)
+		m.members.slow.Store(new(slowMembers(all, m.r.ServerID())))
 	}
+}
+
+func slowMembers(all []replica.MemberStatus, self uint16) []detector.Complaint {
+	trips := make(map[uint16]int64)
+	for _, one := range all {
+		if one.Measured && !one.Learner && one.ServerID != self {
+			trips[one.ServerID] = one.RoundTrip.Milliseconds()
+		}
+	}
+	return detector.SlowRoundTrips(detector.SlowRaft, trips)
+}
+
+// Complaints returns what this server has observed of the other metadata servers.
+func Complaints(m *Master) []detector.Complaint {
+	if slow := m.members.slow.Load(); slow != nil {
+		return *slow
+	}
+	return nil
 }

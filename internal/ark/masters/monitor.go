@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
+	"slices"
 
+	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
@@ -25,6 +27,7 @@ func (m *monitor) run(ctx context.Context) {
 		for i, server := range s.Cluster.Servers {
 			m.server(server, s.Seen[i])
 		}
+		m.faults(s)
 		warning := ""
 		switch {
 		case h.Unavailable > 0:
@@ -48,8 +51,31 @@ func (m *monitor) server(s topology.Server, seen wire.ServerState) {
 		if s.UsageOf(i).Mode == topology.Removed {
 			continue
 		}
-		warning := cmp.Or(when(d.Bad != "", "a disk has failed"), when(d.Warning != "", "a disk has lost its data"), when(d.Full, "a disk is full"))
+		warning := cmp.Or(when(d.Bad != "" && !d.Unreachable, "a disk has failed"), when(d.Unreachable, "a disk can't be reached"),
+			when(d.Warning != "", "a disk has lost its data"), when(d.Full, "a disk is full"))
 		m.note(slot, warning, "a disk is healthy again", "id", s.ID, "disk", i, "detail", cmp.Or(d.Bad, d.Warning))
+	}
+}
+
+// faults logs what the failure detector has found, and the metadata servers that are left out.
+func (m *monitor) faults(s *wire.Status) {
+	found := make(map[uint16]detector.Fault)
+	for _, f := range slices.Backward(s.Faults) {
+		found[f.Server] = f
+	}
+	type topic struct {
+		name string
+		id   uint16
+	}
+	for _, one := range s.Cluster.Servers {
+		f, faulty := found[one.ID]
+		warning := cmp.Or(when(f.Excluded, "a server is excluded from its chains"), when(f.Avoid, "new files avoid a server or a disk"),
+			when(faulty, "a server has a faulty link"))
+		m.note(topic{"fault", one.ID}, warning, "a server is no longer suspected", "id", one.ID, "detail", when(faulty, f.String()))
+	}
+	for _, v := range s.Metadata {
+		m.note(topic{"group", v.ID}, when(v.Silent || v.Behind, "a metadata server is left out of the Raft group"),
+			"a metadata server is back in the Raft group", "id", v.ID)
 	}
 }
 

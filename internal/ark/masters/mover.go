@@ -30,7 +30,8 @@ type mover struct {
 }
 
 func newMover(l *leader) *mover {
-	m := &mover{l: l, sem: make(chan struct{}, 1), reach: reachability{l: l, probes: make(map[uint16]probe)}}
+	m := &mover{l: l, sem: make(chan struct{}, 1)}
+	m.reach.l, m.reach.probes, m.reach.silent = l, make(map[uint16]probe), make(map[uint16]probe)
 	m.surveyor = surveyor{l: l, reach: &m.reach, since: make(map[topology.Slot]time.Time), filled: make(map[topology.Slot]time.Time)}
 	return m
 }

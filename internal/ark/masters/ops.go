@@ -148,4 +148,5 @@ var operations = map[wire.Op]operation{
 	wire.OpRecordOrphans:    {fromLeader, server, integrity, nil, txn.recordOrphans, noFiles},
 	wire.OpAdoptOrphans:     {fromLeader, server, integrity, nil, txn.adoptOrphans, noFiles},
 	wire.OpInvalidateCaches: {fromLeader, server, buffered, nil, txn.invalidateCaches, noFiles},
+	wire.OpRecordCheck:      {fromLeader, server, recovery, nil, txn.recordCheck, noFiles},
 }

@@ -73,6 +73,12 @@ func (t txn) recordOrphans(c *wire.Command) *wire.Result {
 	return &wire.Result{}
 }
 
+// recordCheck keeps the result of a check for the next leader.
+func (t txn) recordCheck(c *wire.Command) *wire.Result {
+	t.lineage.Checked = *c.Checked
+	return &wire.Result{}
+}
+
 // adoptOrphans makes files in lostAndFound of orphaned chunks.
 func (t txn) adoptOrphans(c *wire.Command) *wire.Result {
 	dir, err := t.makeDirs(&wire.Command{Path: lostAndFound, Mode: 0o700, All: true})

@@ -12,14 +12,15 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// reachability probes servers without replicas at their advertised addresses. Heartbeats don't show that a server is
-// reachable, and an unreachable member delays the writes of its chain.
+// reachability checks who answers at a server's advertised address: before the server gets its first replica, and when
+// its heartbeats have stopped. It evicts nobody; that is up to the failure detector.
 type reachability struct {
 	l     *leader
 	tasks sync.WaitGroup
 
 	mu     sync.Mutex
-	probes map[uint16]probe // guarded by mu
+	probes map[uint16]probe // of servers without replicas; guarded by mu
+	silent map[uint16]probe // of those without heartbeats; likewise
 }
 
 type probe struct {
@@ -40,10 +41,27 @@ func (r *reachability) check(s topology.Server) bool {
 	}
 	if !p.ok && !p.running && time.Since(p.at) > probeEvery {
 		p.running = true
-		r.tasks.Go(func() { r.probe(s) })
+		r.tasks.Go(func() { r.probe(s, r.probes) })
 	}
 	r.probes[s.ID] = p
 	return p.ok
+}
+
+// watch keeps probing a server that sends no heartbeats.
+func (r *reachability) watch(s topology.Server) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p := r.silent[s.ID]; !p.running && time.Since(p.at) > probeEvery && s.Addr != "" {
+		r.silent[s.ID] = probe{ok: p.ok, at: p.at, running: true}
+		r.tasks.Go(func() { r.probe(s, r.silent) })
+	}
+}
+
+// isRunning reports whether a server without heartbeats has just responded.
+func (r *reachability) isRunning(id uint16) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.silent[id].ok && time.Since(r.silent[id].at) < 2*probeEvery
 }
 
 // forget drops a server's result, so that it is probed again if it ever runs without replicas.
@@ -55,7 +73,7 @@ func (r *reachability) forget(id uint16) {
 	}
 }
 
-func (r *reachability) probe(s topology.Server) {
+func (r *reachability) probe(s topology.Server, results map[uint16]probe) {
 	ctx, cancel := context.WithTimeout(r.l.term.Context(), requestTimeout)
 	defer cancel()
 	var id wire.Identity
@@ -75,7 +93,7 @@ func (r *reachability) probe(s topology.Server) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.probes[s.ID] = p
+	results[s.ID] = p
 }
 
 // explain returns a server's disks, with the unreachable ones marked as failed. The leader's mu is held.
@@ -89,8 +107,8 @@ func (r *reachability) explain(s topology.Server, disks []wire.DiskState) []wire
 		case d.Bad != "":
 		case p.err != nil && p.addr == s.Addr:
 			d.Bad, d.Unreachable = fmt.Sprintf("the metadata leader can't reach its server at %s: %v", s.Addr, p.err), true
-		case r.l.coordinator.Unreachable(r.l.now(), topology.SlotOf(s.ID, uint8(i))):
-			d.Bad, d.Unreachable = "its heartbeats arrive, but it does not respond to other servers", true
+		case r.l.faults.isExcluded(topology.SlotOf(s.ID, uint8(i))):
+			d.Bad, d.Unreachable = "its heartbeats arrive, but it does not respond to others", true
 		}
 	}
 	return disks

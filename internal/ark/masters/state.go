@@ -38,6 +38,8 @@ type State struct {
 	clock   Clock
 	leader  atomic.Uint32 // the leader's server ID; 0: unknown
 	halted  atomic.Pointer[error]
+
+	observations chan []byte // for the leader; see Message
 }
 
 // value is the replicated part of State.
@@ -86,7 +88,8 @@ type lastCommand struct {
 func NewState(cfg database.Config) *State {
 	return &State{
 		chunkBytes: ChunkBytes, changed: make(chan struct{}), recalled: make(chan struct{}), lastActive: make(map[uint64]time.Time),
-		storage: storage{cfg: cfg, turn: make(chan struct{}, 1), sessions: make(map[uint64]bool)},
+		observations: make(chan []byte, maxObservations),
+		storage:      storage{cfg: cfg, turn: make(chan struct{}, 1), sessions: make(map[uint64]bool)},
 	}
 }
 

@@ -21,12 +21,14 @@ func (l *leader) status() *wire.Status {
 	trash := state.trash().Totals()
 	s.Trash, s.Inodes = trash.Size, s.Inodes-int(trash.Size.Files-trash.Entries) // the entries of its trees have names
 	s.Removed = max(0, namespace.GarbageOf(state.names).Len()-deferred)
+	s.InlineBytes = state.contentsAt(0).Inline().Bytes()
 	state.mu.RUnlock()
 	s.TrashStatus, s.Backup, s.Strangers = l.trashStatus(), l.backups.status(), l.strangers(strangerTime)
 	s.Movement, s.Cluster.Servers = l.mover.movement(s.Cluster.Rev), l.listed(s.Cluster.Servers)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	s.UpgradeWaits = l.upgradeWaits
+	s.UpgradeWaits, s.Metadata = l.upgradeWaits, l.group.voters
+	l.faults.describe(s)
 	switch {
 	case l.rolledBack.Load() && len(l.upgradeWaits) > 0:
 		s.Waits = fmt.Sprintf("the metadata was restored; start servers %v with this version to reconcile it with the disks", l.upgradeWaits)
@@ -38,8 +40,12 @@ func (l *leader) status() *wire.Status {
 	for _, one := range s.Cluster.Servers {
 		seen := wire.ServerState{AgoMs: -1}
 		if o := l.seen[one.ID]; o != nil {
-			seen = wire.ServerState{AgoMs: time.Since(o.at).Milliseconds(), Disks: l.mover.reach.explain(one, o.disks), Deleted: o.deleted, Certificates: o.certificates}
+			seen = wire.ServerState{
+				AgoMs: time.Since(o.at).Milliseconds(), Disks: l.mover.reach.explain(one, o.disks), Deleted: o.deleted,
+				Certificates: o.certificates, MetadataLow: o.metadataLow, SyncMs: o.syncMs,
+			}
 		}
+		seen.Running = !l.seen[one.ID].up() && l.mover.reach.isRunning(one.ID)
 		s.Seen = append(s.Seen, seen)
 	}
 	for i := range s.Cluster.Chains {

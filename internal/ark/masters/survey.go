@@ -26,10 +26,11 @@ type survey struct {
 type diskState struct {
 	rebalance.Disk
 	topology.Usage
-	down  time.Duration // how long it has been down
-	rack  string        // as its server reports it
-	inUse bool
-	full  bool // the value that Usage.Full should have
+	down    time.Duration // how long it has been down
+	rack    string        // as its server reports it
+	inUse   bool
+	full    bool // the value that Usage.Full should have
+	avoided bool // likewise for Usage.Avoided
 }
 
 // disk returns the state of a disk. One that its server no longer lists is lost.
@@ -106,20 +107,24 @@ func (v *surveyor) survey(f topology.Cluster) *survey {
 	s := &survey{cluster: f, policy: policy, at: time.Now(), nowMs: v.l.m.state.clock.now().UnixMilli(), disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse))}
 	s.metadataLow, s.noInline = v.metadataLow(), f.Level >= topology.LevelSmallFiles && v.noInline(policy.Copies)
 	for _, server := range f.Servers {
-		used, unreachable := false, make([]bool, len(server.Disks))
+		used, unreachable, avoided := false, make([]bool, len(server.Disks)), make([]bool, len(server.Disks))
 		v.l.mu.Lock()
-		seen, now := v.l.seen[server.ID], v.l.now()
+		seen := v.l.seen[server.ID]
 		for i := range server.Disks {
 			slot := topology.SlotOf(server.ID, uint8(i))
-			used, unreachable[i] = used || v.inUse[slot], v.l.coordinator.Unreachable(now, slot)
+			used, unreachable[i], avoided[i] = used || v.inUse[slot], v.l.faults.isDown(slot), v.l.faults.isAvoided(slot)
 		}
 		v.l.mu.Unlock()
 		if used || server.IsRemoved() || !seen.up() {
 			v.reach.forget(server.ID)
 		}
+		if used && !seen.up() {
+			v.reach.watch(server)
+		}
 		up := seen.up() && (used || server.IsRemoved() || v.reach.check(server))
 		for i := range server.Disks {
 			d := v.disk(&server, i, seen, up && !unreachable[i])
+			d.avoided = avoided[i]
 			s.index[d.Slot], s.disks = len(s.disks), append(s.disks, d)
 		}
 	}
@@ -258,6 +263,14 @@ func (s *survey) edit() *topology.Edit {
 	}
 	if s.cluster.Level >= topology.LevelBuffered {
 		s.editSpace(e)
+	}
+	for _, d := range s.disks {
+		if d.avoided != d.Avoided && s.cluster.Level >= topology.LevelRecovery {
+			if e.Avoided == nil {
+				e.Avoided = make(map[topology.Slot]bool)
+			}
+			e.Avoided[d.Slot] = d.avoided
+		}
 	}
 	if p := s.cluster.Policy; p.MaintenanceUntilMs != 0 && !s.inMaintenance() {
 		p.MaintenanceUntilMs, e.Policy = 0, &p

@@ -53,7 +53,8 @@ func levelOf(c *wire.Command) uint16 { return max(operations[c.Op].level, levelO
 
 func levelOfFields(c *wire.Command) uint16 {
 	switch {
-	case c.Flags >= wire.Owned, c.Fate != 0, c.Op == wire.OpRestore && (c.All || c.Replace):
+	case c.Flags >= wire.Owned, c.Fate != 0, c.Op == wire.OpRestore && (c.All || c.Replace), c.Checked != nil,
+		c.Edit != nil && (c.Edit.Avoided != nil || c.Edit.Denied != nil):
 		return topology.LevelRecovery
 	case c.By != nil, c.Client != nil, c.Quota != nil, c.Items != nil, c.Peer != nil, c.Clock != 0:
 		return topology.LevelSharing

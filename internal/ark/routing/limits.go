@@ -9,5 +9,37 @@ const (
 	leadHedge         = 100 * time.Millisecond // the same for the leader: well within a lease, and followers refuse cheaply
 	minBackoff        = 20 * time.Millisecond  // after all metadata servers have been tried; doubles each time
 	maxBackoff        = 500 * time.Millisecond // limit of that backoff
+	leadBackoff       = 200 * time.Millisecond // the same for the leader, which a server must find well within a failover
+	maxHedges         = 4                      // requests of a process for which other metadata servers are being asked
 	pollTime          = 10 * time.Second       // after which a metadata server responds although the topology is unchanged
+)
+
+// The estimates of Speeds.
+const (
+	requestBytes = 32 << 10 // a request costs as much as transferring so many bytes
+	slowFactor   = 2        // by which a slow request exceeds the usual time
+	// An estimate is trusted for this multiple of the last request's duration, doubled for each slow request in a row.
+	trustFactor        = 4
+	minTrust, maxTrust = time.Second, time.Minute
+	recentSpeed        = 30 * time.Second // for which an estimate counts toward the usual speed
+
+	hedgeFactor = 3                      // a read is late after this multiple of the time that other servers would need
+	minHedge    = 200 * time.Millisecond // and no sooner than this
+	hedgeEvery  = 20                     // completed reads earn one hedge
+	hedgeBurst  = 8                      // hedges that can be saved up
+)
+
+// The observations of a Router.
+const (
+	observeEvery = 500 * time.Millisecond // between looks at the links
+	repeatEvery  = 3 * time.Second        // between repeats of an observation; well below detector.ObservationLife
+	eagerTime    = 15 * time.Second       // after a change, it is repeated at every other look: the leader may change
+
+	neighbors    = 3           // servers that each server probes
+	probeEvery   = time.Second // between pings
+	redialEvery  = 3           // every so many probes also use a new connection, which a firewall may treat differently
+	redialTries  = 2           // of those that must fail in a row
+	keptTrips    = 3           // round trips, of which the shortest counts
+	waitLogAfter = 5 * time.Second
+	waitLogPause = 30 * time.Second // between log lines about the same wait
 )

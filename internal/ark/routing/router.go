@@ -15,11 +15,17 @@ import (
 
 // Router is a process's view of the cluster. It is safe for concurrent use.
 type Router struct {
-	seeds     []string
-	masters   atomic.Pointer[addresses]
-	dialer    *wire.Dialer
-	preferred atomic.Uint32 // index of the metadata server that responded last
-	leader    atomic.Uint32 // index of the last known leader
+	seeds      []string
+	masters    atomic.Pointer[addresses]
+	dialer     *wire.Dialer
+	preferred  atomic.Uint32 // index of the metadata server that responded last
+	leader     atomic.Uint32 // index of the last known leader
+	leaderAddr atomic.Pointer[string]
+	hedges     chan struct{} // semaphore
+
+	// Reads and Uploads have the speeds of the storage servers, for reads and for transfers between servers.
+	Reads, Uploads Speeds
+	waits          waitLog
 
 	mu      sync.Mutex // guards the fields below
 	links   map[linkKey]*wire.Link
@@ -36,7 +42,10 @@ type linkKey struct {
 
 // New returns a router with the addresses of some metadata servers. It learns the others from them.
 func New(masters []string, d *wire.Dialer) *Router {
-	c := &Router{seeds: masters, dialer: d, links: make(map[linkKey]*wire.Link), changed: make(chan struct{}), serving: make(map[topology.TargetID]servingContext)}
+	c := &Router{
+		seeds: masters, dialer: d, links: make(map[linkKey]*wire.Link), changed: make(chan struct{}),
+		serving: make(map[topology.TargetID]servingContext), hedges: make(chan struct{}, maxHedges),
+	}
 	c.masters.Store(&addresses{masters, masters})
 	return c
 }
@@ -98,7 +107,9 @@ func (c *Router) merge(n topology.Cluster) {
 				go c.links[linkKey{addr: s.Addr}].Probe() // it may be partitioned, or only have lost one disk
 			}
 		}
-		c.cluster.Merge(n)
+		if c.cluster.Merge(n); n.Denied != nil && c.dialer.TLS != nil {
+			c.dialer.TLS.Deny(n.Denied.Keys())
+		}
 		c.cancelNotServingLocked()
 		close(c.changed)
 		c.changed = make(chan struct{})
@@ -190,5 +201,14 @@ func (c *Router) FollowLeader() { c.preferred.Store(c.leader.Load()) }
 
 // CallLeader is Call for requests that only the metadata leader serves.
 func (c *Router) CallLeader(ctx context.Context, k wire.Kind, v, answer any) error {
-	return search{router: c, preferred: &c.leader, hedgeAfter: leadHedge, kind: k, request: v}.run(ctx, c.leader.Load(), answer)
+	s := search{router: c, preferred: &c.leader, hedgeAfter: leadHedge, forLeader: true, kind: k, request: v}
+	return s.run(ctx, c.leader.Load(), answer)
+}
+
+// Leader returns the address that has last answered CallLeader; empty if there is none.
+func (c *Router) Leader() string {
+	if addr := c.leaderAddr.Load(); addr != nil {
+		return *addr
+	}
+	return ""
 }

@@ -21,6 +21,7 @@ type search struct {
 	router     *Router
 	preferred  *atomic.Uint32 // the server to ask first next time
 	hedgeAfter time.Duration
+	forLeader  bool // only the leader serves the request
 	kind       wire.Kind
 	request    any
 	waiting    []string // servers that the enclosing searches are waiting for
@@ -31,6 +32,13 @@ func (s search) run(ctx context.Context, first uint32, answer any) error {
 	known := s.router.masters.Load()
 	masters := known.all
 	count, wait, timeout := uint32(len(masters)), minBackoff, attemptTimeout
+	began, longest := time.Now(), maxBackoff
+	if s.forLeader {
+		longest = leadBackoff
+	}
+	if len(s.waiting) > 0 { // the first server may only be slow
+		wait = leadBackoff
+	}
 	var last error
 	var foreign []string // in this round
 	for n := uint32(0); ; n++ {
@@ -65,10 +73,13 @@ func (s search) run(ctx context.Context, first uint32, answer any) error {
 		if (n+1)%count > 0 && ctx.Err() == nil {
 			continue
 		}
+		if last != nil && len(s.waiting) == 0 {
+			s.router.NoteWait("the metadata servers", time.Since(began), last)
+		}
 		select {
 		case <-time.After(wait):
 			known = s.router.masters.Load()
-			masters, count, foreign, wait = known.all, uint32(len(known.all)), nil, min(2*wait, maxBackoff)
+			masters, count, foreign, wait = known.all, uint32(len(known.all)), nil, min(2*wait, longest)
 		case <-ctx.Done():
 			f, _ := s.router.Cluster()
 			return &noResponseError{last: last, ended: ctx.Err(), first: f.Rev == 0}
@@ -132,7 +143,9 @@ func (s search) ask(ctx context.Context, i uint32, addr string, timeout time.Dur
 	hedgeWon := !timer.Stop() && <-won
 	switch {
 	case err == nil:
-		s.preferred.Store(i)
+		if s.preferred.Store(i); s.forLeader && s.router.Leader() != addr {
+			s.router.leaderAddr.Store(&addr)
+		}
 	case !hedgeWon:
 		return err
 	case answer != nil:
@@ -147,6 +160,14 @@ func (s search) hedge(request *wire.IdleContext, i uint32, addr string, answer a
 	for request.Idle() < s.hedgeAfter {
 		select {
 		case <-time.After(s.hedgeAfter - request.Idle()):
+		case <-request.Done():
+			return false
+		}
+	}
+	if len(s.waiting) == 0 && !s.forLeader { // if all servers are slow, hedges hold the budget, and so add little load
+		select {
+		case s.router.hedges <- struct{}{}:
+			defer func() { <-s.router.hedges }()
 		case <-request.Done():
 			return false
 		}

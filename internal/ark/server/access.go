@@ -18,6 +18,7 @@ var roles = map[wire.Kind]wire.Role{
 	wire.KindTrash:   wire.RoleReader,
 	wire.KindQuotas:  wire.RoleReader,
 	wire.KindClients: wire.RoleReader,
+	wire.KindObserve: wire.RoleReader,
 	wire.KindRead:    wire.RoleReader,
 	wire.KindReads:   wire.RoleReader,
 
@@ -46,8 +47,11 @@ func (s *Server) authorizeRequest(r *wire.Request) error {
 	return s.Authorize(r.Peer, need)
 }
 
-// Authorize refuses a peer that lacks a role. Without TLS, everybody has all.
+// Authorize refuses a peer whose certificate is denied, or lacks a role. Without TLS, everybody has all roles.
 func (s *Server) Authorize(p *wire.Peer, need wire.Role) error {
+	if s.source != nil && s.source.Denies(p.Key) {
+		return wire.ErrDenied
+	}
 	if p.Role != wire.NoRole || s.cfg.TLS == nil {
 		return p.Require(need)
 	}
@@ -71,6 +75,9 @@ func (s *Server) Authorize(p *wire.Peer, need wire.Role) error {
 // authorizeMember checks the certificate of a Raft connection.
 func (s *Server) authorizeMember(chain []*x509.Certificate) error {
 	p := wire.NewPeer("", chain)
+	if s.members.Denies(p.Key) {
+		return wire.ErrDenied
+	}
 	if m := s.started.Load(); p.Role == wire.NoRole && m != nil && masters.RequiresRoles(m) {
 		return wire.ErrNoRole
 	}

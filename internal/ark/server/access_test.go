@@ -23,7 +23,7 @@ import (
 
 // lowestRoles lists every request and every command, by the lowest role that may send it.
 var lowestRoles = map[wire.Role]string{
-	wire.RoleReader: `KindQuery KindLookups KindCommand KindWatch KindStatus KindStatFS KindTrash KindQuotas KindClients KindRead KindReads
+	wire.RoleReader: `KindQuery KindLookups KindCommand KindWatch KindStatus KindStatFS KindTrash KindQuotas KindClients KindObserve KindRead KindReads
 		OpOpenSession OpKeepAlive OpUpdateOpenFiles OpCloseSession OpSetLock`,
 	wire.RoleWriter: `KindRenew KindWrite KindTrim
 		OpMkdir OpCreate OpCreateTemp OpLinkTemp OpOpen OpExtend OpClose OpRemove OpRename OpMknod OpLink OpSetAttr OpCreateAt OpLinkAt OpUnlinkAt
@@ -35,7 +35,7 @@ var lowestRoles = map[wire.Role]string{
 	nobody: `OpDeferredCreate OpDeferredUnlink OpRelease
 		OpBootstrap OpCreateTables OpUpdateChain OpReserveTime OpPurgeDir OpDeleteInodes OpUpgrade OpNewEpoch OpSetWatermarks OpRecordWritten
 		OpRecordOrphans OpAdoptOrphans OpExtendLeases OpUpdateChains OpConfigure OpAddTables OpMarkForGC OpInvalidateCaches OpBeginMove
-		OpFinishMove OpRecall OpRevoke OpNameDirs OpCount`,
+		OpFinishMove OpRecall OpRevoke OpNameDirs OpCount OpRecordCheck`,
 }
 
 // nobody may send a command by itself: it is part of a batch, or a metadata server proposes it.

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/ark/database"
+	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/storage"
@@ -187,6 +188,7 @@ func (s *Server) start(isMaster bool) (err error) {
 			return err
 		}
 		s.started.Store(s.master)
+		denyAll(s.Certificates(), masters.Denials(s.master))
 	}
 	var all []string
 	for _, id := range slices.Sorted(maps.Keys(s.cfg.Masters)) {
@@ -200,6 +202,7 @@ func (s *Server) start(isMaster bool) (err error) {
 	following, end := context.WithCancel(context.Background())
 	s.cancel = end
 	s.tasks.Go(func() { s.router.Run(following) })
+	guardCertificates(following, s)
 	return nil
 }
 
@@ -209,9 +212,11 @@ func (s *Server) Join(ctx context.Context) error {
 	defer cancel()
 	var masterDir string
 	var metadataBytes func() uint64
+	var complaints func() []detector.Complaint
 	var awaitMember func(context.Context) error
 	if s.master != nil {
 		masterDir, metadataBytes, awaitMember = s.masterDir(), s.master.MetadataBytes, s.master.Replica().Sync
+		complaints = func() []detector.Complaint { return masters.Complaints(s.master) }
 		go func() { // the disks may be waiting for this metadata server, so give up if it stops
 			select {
 			case <-s.master.Replica().Done():
@@ -227,7 +232,7 @@ func (s *Server) Join(ctx context.Context) error {
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, MetadataBytes: metadataBytes,
 		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{DefaultDisk(s.cfg.Dir)}),
 		CheckMounted: s.cfg.Env.checkMounted(), Certificates: s.source, Cache: s.cache, CachedRows: s.cfg.Env.CachedRows,
-		CheckpointBytes: s.cfg.Env.CheckpointBytes, AwaitMember: awaitMember,
+		CheckpointBytes: s.cfg.Env.CheckpointBytes, AwaitMember: awaitMember, Complaints: complaints,
 		Handles: semaphore.NewWeighted(int64(s.budget.handles)),
 	})
 	if err != nil {
@@ -304,7 +309,7 @@ func (s *Server) memberTLS() (_ *peer.TLS, err error) {
 		return nil, nil
 	}
 	s.members, err = certs.Open(certs.Options{
-		Name: "members", Log: s.cfg.Logger, CheckClientName: true,
+		Name: "members", Log: s.cfg.Logger, CheckClientName: true, Revoke: true,
 		Key:   certs.Store{Setting: "the certificate", File: t.CertFile, KeyFile: t.KeyFile},
 		Trust: certs.Store{Setting: "the CA certificates", File: t.CAFile},
 	})

@@ -48,7 +48,7 @@ type disk struct {
 	failed    atomic.Pointer[error] // permanently
 	hung      atomic.Bool           // temporarily
 	absent    atomic.Bool           // its directory held no disk at the start
-	probing   atomic.Bool           // see responds
+	probing   atomic.Bool           // see probe
 	free      atomic.Uint64
 	releasing atomic.Uint64                       // measured before free, so that no space is missing from their sum
 	capacity  atomic.Uint64                       // 0: unknown
@@ -146,13 +146,18 @@ func (d *disk) responds() bool {
 	if d.identity.Load() == nil || d.Err() != nil {
 		return false
 	}
+	d.probe()
+	return d.fs.Stalled() < hungAfter
+}
+
+// probe starts a sync, unless the last one is still running.
+func (d *disk) probe() {
 	if d.probing.CompareAndSwap(false, true) {
 		go func() {
 			defer d.probing.Store(false)
 			_ = d.fs.SyncDir(d.dir) // only its duration matters
 		}()
 	}
-	return d.fs.Stalled() < hungAfter
 }
 
 // syncTime returns the disk's recent sync latency. Only completed syncs count, so a sudden hang does not raise it.
@@ -200,6 +205,7 @@ func (d *disk) watch() {
 		d.fail(err)
 		return
 	}
+	d.remeasure()
 	stalled, limit := d.fs.Stalled(), d.hangLimit()
 	switch hung := stalled >= limit; {
 	case hung == d.hung.Swap(hung):

@@ -1,9 +1,10 @@
 package storage
 
 import (
-	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/heartbeat"
@@ -14,16 +15,24 @@ import (
 	"gopherwood/internal/planted"
 )
 
-// heartbeater periodically reports the targets' state to the metadata leader. A response renews their leases, counted
-// from when the report was sent.
+// heartbeater reports the targets' state to the metadata leader. A response renews their leases, counted from when the
+// report was sent.
 type heartbeater struct {
-	s      *Server
-	sender heartbeat.Sender
-	wakeup chan struct{}
+	*heartbeat.Loop
+	s       *Server
+	process uint64
+	traffic traffic
+	unready atomic.Pointer[string] // see wire.HeartbeatResponse
 }
 
-// trigger has the next heartbeat sent early.
-func (h *heartbeater) trigger() { wake(h.wakeup) }
+func (h *heartbeater) init(s *Server) {
+	h.s, h.process = s, rand.Uint64()|1
+	h.unready.Store(new(""))
+	h.Loop = heartbeat.NewLoop(heartbeat.Config{
+		Router: s.cfg.Router, Now: s.now, Collect: h.collect,
+		Lease: time.Duration(times.Lease) * time.Millisecond, MaxLease: masters.MaxLease,
+	})
+}
 
 func wake(c chan struct{}) {
 	select {
@@ -32,46 +41,10 @@ func wake(c chan struct{}) {
 	}
 }
 
-func (h *heartbeater) run() {
-	s := h.s
-	clock := time.NewTicker(heartbeatInterval)
-	defer clock.Stop()
-	usual, patient := make(chan struct{}, maxHeartbeatsInFlight), make(chan struct{}, 1)
-	start := func(slots chan struct{}, timeout time.Duration) bool {
-		select {
-		case slots <- struct{}{}:
-			s.tasks.Go(func() {
-				again := h.beat(timeout)
-				if <-slots; again {
-					h.trigger()
-				}
-			})
-			return true
-		default: // too many are in flight
-			return false
-		}
-	}
-	for {
-		if !start(patient, 2*masters.MaxLease) { // one may outlast its lease, to detect that leases are too short
-			start(usual, s.trips.lease())
-		}
-		wakeup := h.wakeup
-		if !s.sleep(minHeartbeatGap) || len(usual) > 0 { // don't add load to a slow leader
-			wakeup = nil
-		}
-		select {
-		case <-clock.C:
-		case <-wakeup:
-		case <-s.ctx.Done():
-			return
-		}
-	}
-}
-
-// beat sends one heartbeat, and reports whether the next should follow at once.
-func (h *heartbeater) beat(timeout time.Duration) bool {
+func (h *heartbeater) collect() (*wire.Heartbeat, [][]topology.Report, heartbeat.Handler) {
 	s := h.s
 	p, reports, targets := s.newHeartbeat(), make([][]topology.Report, len(s.disks)), make([][]*target, len(s.disks))
+	p.Vitals = h.vitals()
 	for i, d := range s.disks {
 		if d.unavailable() == nil {
 			targets[i] = d.targets()
@@ -80,43 +53,43 @@ func (h *heartbeater) beat(timeout time.Duration) bool {
 			reports[i] = append(reports[i], t.report())
 		}
 	}
-	sent := s.now()
-	b := h.sender.Compose(sent, p, reports)
-	ctx, cancel := context.WithTimeout(s.ctx, timeout)
-	defer cancel()
-	a := &wire.HeartbeatResponse{}
-	if s.cfg.Router.CallLeader(ctx, wire.KindHeartbeat, p, a) != nil {
-		h.sender.Failed()
-		return false // the next one may be answered
+	return p, reports, func(sent int64, a *wire.HeartbeatResponse, grants []heartbeat.Grant) {
+		h.handle(a)
+		for _, g := range grants {
+			// A target that was deleted and opened again meanwhile has not sent this report.
+			if t := s.targets.usable(g.Report.Target); t != nil && slices.Contains(targets[t.id.Slot().Disk()], t) {
+				t.renewLease(sent+a.ExtraLeaseMs, g, a.Time)
+			}
+		}
 	}
-	s.trips.add(sent, s.now(), a.ExtraLeaseMs)
+}
+
+// handle takes what a response says beside the leases.
+func (h *heartbeater) handle(a *wire.HeartbeatResponse) {
+	s := h.s
 	s.checkMarks(a.Marks)
 	s.reclaimable.Store(a.Reclaimable)
+	h.unready.Store(new(a.Unready))
 	for _, d := range s.disks {
 		if d.unavailable() == nil {
 			d.Witness(a.Changes)
 		}
 	}
-	grants, again := h.sender.HandleResponse(b, a)
-	for _, g := range grants {
-		// A target that was deleted and opened again meanwhile has not sent this report.
-		if t := s.targets.usable(g.Report.Target); t != nil && slices.Contains(targets[t.id.Slot().Disk()], t) {
-			t.renewLease(sent+a.ExtraLeaseMs, g, a.Time)
-		}
-	}
-	return again
 }
 
 // newHeartbeat returns a heartbeat without the targets' reports.
 func (s *Server) newHeartbeat() *wire.Heartbeat {
 	missing := s.metadata.missing.Load()
 	p := &wire.Heartbeat{
-		Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel, DelayMs: s.trips.delay(),
+		Server: s.cfg.Server, FileSystem: s.fileSystem, Level: topology.MaxLevel,
 		Deleted: s.deleted.list(), Rack: s.cfg.Rack, Starved: s.starved.Swap(false), Backup: s.backups.newest(),
 		MetadataLow: missing > 0, MetadataMissing: missing, MetadataTight: s.metadata.tight.Load(),
 	}
 	for _, problem := range certs.Problems(certs.Expiries(s.cfg.Certificates), time.Now()) {
 		p.Certificates = append(p.Certificates, wire.CertificateProblem(problem))
+	}
+	if err := s.cfg.Certificates.Refused(); err != nil {
+		p.Certificates = append(p.Certificates, wire.CertificateProblem{Text: wire.RefusedReload + err.Error()})
 	}
 	for _, d := range s.disks {
 		if p.Disks = append(p.Disks, d.state()); d.Err() != nil {

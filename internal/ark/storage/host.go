@@ -111,7 +111,11 @@ func (h host) Send(m *chain.Message) {
 	case m.Change.Whole && !m.Change.Remove && m.Change.Data == nil && (m.Kind == chain.Copy || m.Kind == chain.Update):
 		h.transfer(m, func(ctx context.Context) { h.sendStored(ctx, link, p) })
 	case wire.IsBulk(len(m.Change.Data)):
-		h.transfer(m, func(ctx context.Context) { _, _ = link.Call(ctx, wire.KindForward, p, m.Change.Data, nil, nil) })
+		h.transfer(m, func(ctx context.Context) {
+			measured := h.s.cfg.Router.Uploads.Begin(m.To.Slot().Server(), len(m.Change.Data))
+			_, err := link.Call(ctx, wire.KindForward, p, m.Change.Data, nil, nil)
+			measured.End(err == nil)
+		})
 	default:
 		link.Post(wire.KindForward, p, m.Change.Data)
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/heartbeat"
 	"gopherwood/internal/ark/masters"
 )
 
@@ -17,11 +18,10 @@ const RetryTime = time.Minute
 const DefaultScrubRate = 16 << 20
 
 const (
-	tick                  = 50 * time.Millisecond // of targets
-	heartbeatInterval     = 60 * time.Millisecond // between heartbeats to the metadata leader
-	minHeartbeatGap       = 5 * time.Millisecond  // the minimum between them, when a chain has changed
-	tripWindow            = 500                   // milliseconds over which their round-trip time is measured
-	maxHeartbeatsInFlight = 40                    // heartbeats without a response
+	tick              = 50 * time.Millisecond // of targets
+	heartbeatInterval = heartbeat.Interval
+	trafficMemory     = 2000                   // milliseconds over which the traffic in a heartbeat is averaged
+	remeasureAfter    = 500 * time.Millisecond // without a sync, after which a slow disk is probed
 
 	capacityEvery = 100                    // the capacity is measured once per this many measurements of the free space
 	paceStep      = 100 * time.Millisecond // the longest sleep of a rate-limited move, and how far it may run ahead of its rate

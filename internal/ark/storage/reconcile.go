@@ -73,7 +73,7 @@ func (w *reconciler) reconcile(f *topology.Cluster) {
 			w.open(id)
 		}
 		if t := w.d.s.targets.get(id); t != nil && t.knownChain().Version < c.Version {
-			w.d.s.heartbeater.trigger()
+			w.d.s.heartbeater.Trigger()
 		}
 	}
 	w.rev = f.Rev

@@ -15,6 +15,7 @@ import (
 
 	"gopherwood/internal/ark/chunkstore"
 	"gopherwood/internal/ark/database"
+	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/leaseclock"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
@@ -45,11 +46,12 @@ type Config struct {
 	// Nil: it has none.
 	AwaitMember func(context.Context) error
 
-	MetadataBytes   func() uint64       // the size of the database in MasterDir; may be nil
-	Cache           *database.Cache     // for the chunk tables; nil: a small one each
-	CachedRows      int                 // see chunkstore.Config
-	CheckpointBytes int64               // likewise
-	Handles         *semaphore.Weighted // likewise
+	Complaints      func() []detector.Complaint // those of its metadata server; may be nil
+	MetadataBytes   func() uint64               // the size of the database in MasterDir; may be nil
+	Cache           *database.Cache             // for the chunk tables; nil: a small one each
+	CachedRows      int                         // see chunkstore.Config
+	CheckpointBytes int64                       // likewise
+	Handles         *semaphore.Weighted         // likewise
 
 	ScrubRate  int64         // bytes per second that the scrub reads from each disk; 0: DefaultScrubRate, negative: no scrub
 	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
@@ -70,7 +72,6 @@ type Server struct {
 	shares      shares
 	twins       twins
 	backups     backups
-	trips       roundTrips
 	deleted     deletedFiles
 	replaced    atomic.Pointer[error]  // by another process with this server's ID
 	arrived     atomic.Pointer[string] // see Arrived
@@ -90,7 +91,7 @@ func newServer(cfg Config) *Server {
 		cfg: cfg, clock: leaseclock.New(), writeBudget: semaphore.NewWeighted(writeBytes), pool: workerpool.New(),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
-	s.heartbeater.s, s.heartbeater.wakeup = s, make(chan struct{}, 1)
+	s.heartbeater.init(s)
 	s.twins.s, s.backups.s = s, s
 	s.seq.Store(uint64(time.Now().UnixNano()))
 	return s
@@ -133,7 +134,8 @@ func Start(ctx context.Context, cfg Config) (*Server, error) {
 	s.tasks.Go(r.renew)
 	s.tasks.Go(s.twins.watch)
 	s.tasks.Go(s.tickLoop)
-	s.tasks.Go(s.heartbeater.run)
+	s.tasks.Go(func() { s.heartbeater.Run(s.ctx) })
+	s.tasks.Go(func() { s.cfg.Router.Observe(s.ctx, s.cfg.Server, s.cfg.Complaints) })
 	return s, nil
 }
 

@@ -19,13 +19,15 @@ type counters struct {
 // Stats are a server's disk statistics.
 type Stats struct {
 	HeartbeatAge time.Duration // since the last one that the metadata leader has answered
+	Unready      string        // why the leader considers the server not ready
 	Disks        []DiskStats   // by place
 }
 
 // DiskStats describes a disk. Totals count from the start of the server.
 type DiskStats struct {
-	Dir   string
-	State wire.DiskState
+	Dir    string
+	State  wire.DiskState
+	SyncMs int64 // of a typical sync; negative while it is out of service
 	chunkstore.Summary
 	Replicas int // of chains, without those that are being added or deleted
 	Serving  int // those that are up to date
@@ -39,12 +41,13 @@ type DiskStats struct {
 
 // Stats returns the current statistics. It never waits for a disk.
 func (s *Server) Stats() Stats {
-	all := Stats{HeartbeatAge: s.trips.age(s.now())}
+	all := Stats{HeartbeatAge: s.heartbeater.Age(), Unready: *s.heartbeater.unready.Load()}
 	f, _ := s.cfg.Router.Cluster()
 	for _, d := range s.disks {
 		c := &d.counters
 		one := DiskStats{
-			Dir: d.dir, State: d.state(), ReadBytes: c.read.Load(), WrittenBytes: c.written.Load(), ScrubbedBytes: c.scrubbed.Load(),
+			Dir: d.dir, State: d.state(), SyncMs: d.typicalSyncMs(),
+			ReadBytes: c.read.Load(), WrittenBytes: c.written.Load(), ScrubbedBytes: c.scrubbed.Load(),
 			Corruptions: c.corruptions.Load(), Repairs: c.repairs.Load(), ScrubCompleted: c.scrubbedAt.Load(), MovedBytes: c.moved.Load(),
 		}
 		if d.Disk != nil {

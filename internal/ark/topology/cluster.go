@@ -57,6 +57,9 @@ type Cluster struct {
 	Masters []uint16 `cbor:"11,keyasint,omitempty"`
 	// NoInline means that the metadata servers accept no further inline data. It needs LevelSmallFiles.
 	NoInline bool `cbor:"12,keyasint,omitempty"`
+	// Denied is nil if no certificate has ever been denied, or in an update that does not change the list. It needs
+	// LevelRecovery.
+	Denied *Denials `cbor:"13,keyasint,omitempty"`
 }
 
 // The reasons to refuse a server.
@@ -204,6 +207,9 @@ func (f *Cluster) Extend(chains [][]Slot, version uint64, restored bool) error {
 // ChangesSince returns the servers, tables and chains that changed after a revision.
 func (f *Cluster) ChangesSince(rev uint64) Cluster {
 	n := Cluster{ID: f.ID, Rev: f.Rev, Level: f.Level, Epoch: f.Epoch, Policy: f.Policy, MetadataFull: f.MetadataFull, NoInline: f.NoInline}
+	if f.Denied != nil && f.Denied.Rev > rev {
+		n.Denied = f.Denied
+	}
 	for _, s := range f.Servers {
 		if s.Rev > rev {
 			n.Servers = append(n.Servers, s)
@@ -247,5 +253,9 @@ func (f *Cluster) Merge(n Cluster) {
 			chains = append(chains, c)
 		}
 	}
-	*f = Cluster{ID: n.ID, Rev: n.Rev, Level: n.Level, Epoch: n.Epoch, Policy: n.Policy, MetadataFull: n.MetadataFull, NoInline: n.NoInline, Servers: servers, Tables: append(slices.Clip(f.Tables), tables...), Chains: chains}
+	*f = Cluster{
+		ID: n.ID, Rev: n.Rev, Level: n.Level, Epoch: n.Epoch, Policy: n.Policy, MetadataFull: n.MetadataFull,
+		NoInline: n.NoInline, Denied: cmp.Or(n.Denied, f.Denied), Servers: servers,
+		Tables: append(slices.Clip(f.Tables), tables...), Chains: chains,
+	}
 }

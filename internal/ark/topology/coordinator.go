@@ -28,9 +28,6 @@ type Times struct {
 	// Evict is how long a target may be silent before the chain continues without it. Its read lease lasts half of that
 	// from the leader's last response, so clock rates may differ by a factor of two.
 	Evict int64
-	// HoldOff is how long a target stays out if the leader can reach it but its predecessor cannot. It doubles each
-	// time, up to a factor of 32.
-	HoldOff int64
 	// Gather is how long a chain that has lost all serving members waits for the others once one is back.
 	Gather int64
 }
@@ -52,14 +49,16 @@ type Coordinator struct {
 	// Policy is the cluster's, with the defaults filled in.
 	Policy Policy
 
-	times            Times
-	began            int64
-	targets          map[TargetID]*targetState
-	proposed         map[uint32]uint64         // by chain: version
-	replicas         map[uint32][]*targetState // by chain, members or not
-	reportSets       map[Slot]*reportSet
-	unreachableUntil map[Slot]int64 // see Unreachable
-	steady           []bool         // by chain
+	times      Times
+	began      int64
+	targets    map[TargetID]*targetState
+	proposed   map[uint32]uint64         // by chain: version
+	replicas   map[uint32][]*targetState // by chain, members or not
+	reportSets map[Slot]*reportSet
+	steady     []bool // by chain
+	patience   int64  // see SetPatience
+	exclusion  Exclusion
+	stalls     []Stall
 }
 
 // targetState is a target's last report, and the leader's state for it.
@@ -68,7 +67,7 @@ type targetState struct {
 	at           int64
 	since        int64 // first report of this process
 	ignoredUntil int64 // its reports are ignored until then
-	holdOffs     int   // how often that has happened
+	excluded     bool  // likewise, while the exclusion applies to it
 
 	reportSet *reportSet // that replaces its reports
 	outdated  bool       // its report set was renewed after this report, so it may have stored more
@@ -78,12 +77,21 @@ type targetState struct {
 func NewCoordinator(times Times, now int64) *Coordinator {
 	return &Coordinator{
 		times: times, began: now, targets: make(map[TargetID]*targetState), proposed: make(map[uint32]uint64),
-		replicas: make(map[uint32][]*targetState), reportSets: make(map[Slot]*reportSet), unreachableUntil: make(map[Slot]int64),
+		replicas: make(map[uint32][]*targetState), reportSets: make(map[Slot]*reportSet),
 	}
 }
 
 // SetEvict changes [Times.Evict]. It may be lowered only when all longer leases are over.
 func (j *Coordinator) SetEvict(ms int64) { j.times.Evict = ms }
+
+// SetPatience keeps silent targets in their chains for ms, if that is longer than [Times.Evict]. Leases do not depend
+// on it, so it may change at any time.
+func (j *Coordinator) SetPatience(ms int64) { j.patience = ms }
+
+// timeout returns for how long a target that is not ignored may be silent.
+func (j *Coordinator) timeout() int64 { return max(j.times.Evict, j.patience) }
+
+func (h *targetState) ignored(now int64) bool { return h.excluded || now < h.ignoredUntil }
 
 // Observe records a report, and returns whether the leader may respond to it. All times are from one monotonic clock.
 func (j *Coordinator) Observe(now int64, r Report) bool {
@@ -102,8 +110,8 @@ func (j *Coordinator) Observe(now int64, r Report) bool {
 	}
 	switch {
 	case r.Disk != h.Disk || r.Incarnation != h.Incarnation:
-		h.since, h.ignoredUntil = now, 0 // the hold-off applied to the previous process
-	case now < h.ignoredUntil:
+		h.since, h.ignoredUntil = now, 0 // that applied to the previous process
+	case h.ignored(now):
 		return false
 	}
 	h.Report, h.at, h.outdated = r, now, false
@@ -129,7 +137,8 @@ func (j *Coordinator) Decide(now int64, c *Chain) (next Chain, changed bool) {
 	if j.Steady(c.ID) || j.changePending(c) {
 		return Chain{}, false
 	}
-	j.handleUnresponsive(now, c)
+	j.applyExclusion(now, c)
+	j.noteStall(now, c)
 	if next = j.nextVersion(c); j.Elastic {
 		j.adopt(now, &next)
 	}
@@ -213,9 +222,13 @@ func (j *Coordinator) Confirmed(now int64, m Member) bool {
 func (j *Coordinator) isLive(now int64, m Member) bool {
 	h := j.targets[m.Target]
 	if h == nil {
-		return now-j.began <= j.times.Evict
+		return now-j.began <= j.timeout()
 	}
-	return now-h.lastSeen() <= j.times.Evict && h.Disk == m.Disk && h.Incarnation == m.Incarnation
+	timeout := j.timeout()
+	if h.ignored(now) {
+		timeout = j.times.Evict
+	}
+	return now-h.lastSeen() <= timeout && h.Disk == m.Disk && h.Incarnation == m.Incarnation
 }
 
 // goneAt returns the time by which a member that is not live had certainly stopped serving.
@@ -243,7 +256,8 @@ func (j *Coordinator) admit(now int64, c *Chain) {
 		if m.WasLast = m.WasLast && !writable; m.State == Syncing {
 			syncing = m
 		}
-		if m.State >= Last && j.recentReport(now, *m) != nil && (next == nil || m.resyncPriority() < next.resyncPriority()) {
+		h := j.recentReport(now, *m)
+		if m.State >= Last && h != nil && !h.excluded && (next == nil || m.resyncPriority() < next.resyncPriority()) {
 			next = m
 		}
 	}
@@ -269,34 +283,4 @@ func (m *Member) resyncPriority() int {
 		return 1
 	}
 	return 0
-}
-
-// Unreachable reports whether other servers have repeatedly failed to reach a disk, although its heartbeats arrive.
-func (j *Coordinator) Unreachable(now int64, disk Slot) bool { return now < j.unreachableUntil[disk] }
-
-// handleUnresponsive starts to ignore a target that its predecessor can't reach, so that it is evicted once its lease
-// has expired.
-func (j *Coordinator) handleUnresponsive(now int64, c *Chain) {
-	for i, m := range c.Members {
-		h := j.targets[m.Target]
-		if h == nil || h.Unresponsive == 0 || h.Chain != c.Version || !j.isLive(now, m) || c.Successor(m.Target).Target != h.Unresponsive {
-			continue
-		}
-		s := j.targets[h.Unresponsive]
-		if s == nil || now < s.ignoredUntil || !j.isLive(now, c.Members[i+1]) || s.Unresponsive != 0 { // the fault is further downstream
-			continue
-		}
-		if now-s.ignoredUntil > j.times.HoldOff<<6 {
-			s.holdOffs = 0 // that was long ago
-		}
-		j.dropReportSet(s.Target.Slot())
-		s.ignoredUntil = now + j.times.Evict + j.times.HoldOff<<min(s.holdOffs, 5)
-		if s.holdOffs++; s.holdOffs > 1 {
-			j.unreachableUntil[s.Target.Slot()] = s.ignoredUntil + 2*j.times.HoldOff
-		}
-		if planted.EvictedEarly.On() {
-			s.at = now - j.times.Evict - 1
-		}
-		return
-	}
 }

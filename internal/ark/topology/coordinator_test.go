@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-var times = Times{Evict: 100, HoldOff: 1000}
+var times = Times{Evict: 100}
 
 // rig is a chain and its coordinator. Processes report every 10 ms, as long as they are up.
 type rig struct {
@@ -158,26 +158,6 @@ func TestOneAtATime(t *testing.T) {
 	r.want("1 serving, 2 serving, 3 syncing")
 }
 
-// TestUnreachable: a target that reaches the leader, but that its predecessor cannot reach, gets no more leases. It is
-// evicted when its lease expires, and for longer each time.
-func TestUnreachable(t *testing.T) {
-	r := newRig(t, 3)
-	r.run(50)
-	r.up[1].Unresponsive, r.up[2].Unresponsive = 2, 3 // the first waits because the second does
-	r.run(20)
-	if r.asked[3] || !r.asked[2] {
-		t.Errorf("answered: %v", r.asked)
-	}
-	r.want("1 serving, 2 serving, 3 serving")
-	r.run(100)
-	r.want("1 serving, 2 serving, 3 out")
-	r.up[1].Unresponsive, r.up[2].Unresponsive = 0, 0
-	r.run(900)
-	r.want("1 serving, 2 serving, 3 out")
-	r.run(200)
-	r.want("1 serving, 2 serving, 3 syncing")
-}
-
 // TestNoLeaseWhileChangeIsPending: the old version is not confirmed while a change is proposed.
 func TestNoLeaseWhileChangeIsPending(t *testing.T) {
 	r := newRig(t, 2)
@@ -215,27 +195,5 @@ func TestNeighbours(t *testing.T) {
 	}
 	if c.Members = slices.Delete(c.Members, 0, 2); c.Head() != 0 {
 		t.Errorf("the head is %d, and nobody serves", c.Head())
-	}
-}
-
-// TestHoldOffEndsOnRestart: an unreachable target stays out for a while, unless its process restarts.
-func TestHoldOffEndsOnRestart(t *testing.T) {
-	for _, again := range []bool{false, true} {
-		r := newRig(t, 2)
-		r.run(50)
-		r.up[1].Unresponsive = 2
-		r.run(20)
-		r.up[1].Unresponsive = 0
-		r.run(200)
-		r.want("1 serving, 2 out")
-		if again {
-			r.up[2].Incarnation++
-		}
-		r.run(200)
-		if again {
-			r.want("1 serving, 2 syncing")
-		} else {
-			r.want("1 serving, 2 out")
-		}
 	}
 }

@@ -27,7 +27,8 @@ const (
 	// LevelSharing adds the trash, quotas, descriptions and eviction of clients, and the setting that requires roles.
 	LevelSharing
 	// LevelRecovery adds automatic backups, records of what the trash has lost, attributes for merged directories,
-	// owners for files that are created by path, and file times that follow a corrected clock.
+	// owners for files that are created by path, file times that follow a corrected clock, observations for the failure
+	// detector, avoided disks, denied certificates, and the stored result of the last check.
 	LevelRecovery
 
 	// MaxLevel is the highest level that this version supports.

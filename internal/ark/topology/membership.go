@@ -160,10 +160,7 @@ func (j *Coordinator) adopt(now int64, c *Chain) {
 		if c.index(h.Target) >= 0 {
 			return false
 		}
-		if now-h.lastSeen() > j.times.Evict {
-			if h.holdOffs > 0 && now-h.ignoredUntil <= j.times.HoldOff<<6 { // the next hold-off is to be longer
-				return false
-			}
+		if h.excluded = false; now-h.lastSeen() > j.times.Evict {
 			j.dropReportSet(h.Target.Slot())
 			delete(j.targets, h.Target)
 			return true

@@ -41,7 +41,7 @@ func newCluster(t *testing.T, copies uint16) *cluster {
 }
 
 func (c *cluster) elect() {
-	c.j = NewCoordinator(Times{Evict: 100, HoldOff: 1000, Gather: 200}, c.now)
+	c.j = NewCoordinator(Times{Evict: 100, Gather: 200}, c.now)
 	c.j.MinCopies, c.j.Elastic = 2, true
 }
 
@@ -216,16 +216,6 @@ func TestQuarantineOutlastsARestart(t *testing.T) {
 	c.want("2 serving, 3 serving, 4 serving")
 }
 
-func TestUnreachableDiskIsAvoided(t *testing.T) {
-	c := newCluster(t, 3)
-	c.up[on(2)].Unresponsive, c.slow[on(3)] = on(3), true
-	for _, want := range []bool{false, true, true} {
-		if c.run(1000); c.j.Unreachable(c.now, SlotOf(3, 0)) != want || c.j.Unreachable(c.now, SlotOf(2, 0)) {
-			t.Errorf("at %d ms: want %v", c.now, want)
-		}
-	}
-}
-
 func TestNoReplicaIsDiscardedBelowTheReplicationFactor(t *testing.T) {
 	c := newCluster(t, 1)
 	c.j.Policy.Copies, c.start(on(2)).Fresh.Served = 3, 1
@@ -321,7 +311,7 @@ func TestReportSets(t *testing.T) {
 func TestModesOutlastRestarts(t *testing.T) {
 	c := newCluster(t, 1)
 	c.f.Apply(&Edit{Racks: map[uint16]string{5: "r"}, Modes: map[Slot]Mode{SlotOf(5, 0): Draining, SlotOf(5, 1): Draining, SlotOf(6, 0): Removed, SlotOf(6, 1): Removed}})
-	for id, want := range map[uint16]string{5: "r [{draining false false} {draining false false} {draining false false}]", 6: " [{removed false false} {active false false} {active false false}]"} {
+	for id, want := range map[uint16]string{5: "r [{draining false false false} {draining false false false} {draining false false false}]", 6: " [{removed false false false} {active false false false} {active false false false}]"} {
 		s, _ := c.f.Server(id)
 		if _, err := c.f.Join(Server{ID: id, Disks: []uint64{s.Disks[0], 0, 0}, Level: LevelElastic}); err != nil {
 			t.Fatal(err)

@@ -60,6 +60,8 @@ type Usage struct {
 	Mode Mode `cbor:"1,keyasint,omitempty"`
 	Lost bool `cbor:"2,keyasint,omitempty"` // it has been down for longer than Policy.HealAfterMs
 	Full bool `cbor:"3,keyasint,omitempty"` // new files avoid its chains; needs LevelBuffered
+	// Avoided means that new files avoid its chains, because it is slow or can't be reached. It needs LevelRecovery.
+	Avoided bool `cbor:"4,keyasint,omitempty"`
 }
 
 // UsageOf returns the usage of one of the server's disks.
@@ -100,10 +102,17 @@ func (s *Server) inherit(old *Server, staysRemoved bool) {
 }
 
 // IsFull reports whether any disk that a chain writes to is full.
-func (f *Cluster) IsFull(c *Chain) bool {
+func (f *Cluster) IsFull(c *Chain) bool { return f.writesTo(c, func(u Usage) bool { return u.Full }) }
+
+// IsAvoided reports whether any disk that a chain writes to is avoided.
+func (f *Cluster) IsAvoided(c *Chain) bool {
+	return f.writesTo(c, func(u Usage) bool { return u.Avoided })
+}
+
+func (f *Cluster) writesTo(c *Chain, matches func(Usage) bool) bool {
 	return slices.ContainsFunc(c.Members, func(m Member) bool {
 		s, _ := f.Server(m.Target.Slot().Server())
-		return m.State <= Syncing && s.UsageOf(int(m.Target.Slot().Disk())).Full
+		return m.State <= Syncing && matches(s.UsageOf(int(m.Target.Slot().Disk())))
 	})
 }
 
@@ -120,11 +129,16 @@ type Edit struct {
 	MetadataFull *bool         `cbor:"6,keyasint,omitempty"`
 
 	NoInline *bool `cbor:"7,keyasint,omitempty"` // it needs LevelSmallFiles
+
+	// These need LevelRecovery.
+	Avoided map[Slot]bool `cbor:"8,keyasint,omitempty"`
+	Denied  *Denials      `cbor:"9,keyasint,omitempty"` // replaces the list
 }
 
 // IsZero reports whether the edit mentions nothing.
 func (e *Edit) IsZero() bool {
-	return e.Policy == nil && e.MetadataFull == nil && e.NoInline == nil && len(e.Racks)+len(e.Modes)+len(e.Lost)+len(e.Full) == 0
+	return e.Policy == nil && e.MetadataFull == nil && e.NoInline == nil && e.Denied == nil &&
+		len(e.Racks)+len(e.Modes)+len(e.Lost)+len(e.Full)+len(e.Avoided) == 0
 }
 
 // Apply applies an edit. Servers and disks that don't exist are ignored.
@@ -138,6 +152,9 @@ func (f *Cluster) Apply(e *Edit) {
 	}
 	if e.NoInline != nil {
 		f.NoInline = *e.NoInline
+	}
+	if e.Denied != nil {
+		f.Denied = &Denials{f.Rev, e.Denied.List}
 	}
 	f.Servers = slices.Clone(f.Servers)
 	for i := range f.Servers {
@@ -157,6 +174,9 @@ func (f *Cluster) Apply(e *Edit) {
 			}
 			if full, ok := e.Full[slot]; ok {
 				usage[d].Full = full
+			}
+			if avoided, ok := e.Avoided[slot]; ok {
+				usage[d].Avoided = avoided
 			}
 			if usage[d] != s.UsageOf(d) {
 				s.Rev = f.Rev

@@ -32,7 +32,7 @@ func (j *Coordinator) RegisterReportSet(now int64, f *Cluster, reports []Report,
 	r := &reportSet{number: number}
 	for _, report := range reports {
 		h, id := j.targets[report.Target], int(report.Target.Chain())
-		if h == nil || now < h.ignoredUntil || !h.SameAs(report) || id >= len(f.Chains) {
+		if h == nil || h.ignored(now) || !h.SameAs(report) || id >= len(f.Chains) {
 			return 0
 		}
 		c := &f.Chains[id]
@@ -92,7 +92,7 @@ func (j *Coordinator) DropReportSets(c *Chain) {
 // ExpireReportSets invalidates the report sets of silent disks. Call it before each round of [Coordinator.Decide].
 func (j *Coordinator) ExpireReportSets(now int64) {
 	for disk, r := range j.reportSets {
-		if now-r.at > j.times.Evict/2 {
+		if now-r.at > j.timeout()/2 {
 			j.dropReportSet(disk)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 // file), and the CA certificates.
 func Certs(cert, key, authorities string, log *slog.Logger) (*certs.Source, error) {
 	source, err := certs.Open(certs.Options{
-		Name: "the file system", Log: log,
+		Name: "the file system", Log: log, Revoke: true,
 		Key:   certs.Store{Setting: "the certificate", File: cert, KeyFile: key},
 		Trust: certs.Store{Setting: "the CA certificates", File: authorities},
 	})

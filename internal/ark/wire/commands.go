@@ -136,6 +136,10 @@ const (
 
 	OpNameDirs // continues to record the names of directories
 	OpCount    // continues to count the usage of the directory Inode; any metadata server may propose it
+
+	// This needs topology.LevelRecovery.
+
+	OpRecordCheck // records Checked
 )
 
 // Command is a change to the replicated metadata.
@@ -214,8 +218,9 @@ type Command struct {
 	Peer  *Peer `cbor:"53,keyasint,omitempty"` // to OpOpenSession, to a command with Client, and to all of a reader
 	Clock int64 `cbor:"54,keyasint,omitempty"` // the servers' time in milliseconds, while the trash is on
 
-	// This needs topology.LevelRecovery.
-	Fate namespace.Fate `cbor:"55,keyasint,omitempty"` // with the leader's OpDropTrash; none: Items are records
+	// These need topology.LevelRecovery.
+	Checked *CheckSummary  `cbor:"56,keyasint,omitempty"`
+	Fate    namespace.Fate `cbor:"55,keyasint,omitempty"` // with the leader's OpDropTrash; none: Items are records
 }
 
 // MakesFile reports whether the command creates regular files, which need chains assigned.

@@ -173,7 +173,7 @@ func (l *Link) Probe() {
 	ctx := WithIdleTimeout(context.Background(), probeTime+l.Delay())
 	defer ctx.Cancel()
 	// The first sample may still report bytes from before the start.
-	if since := start.Add(sampleEvery); !l.ping(ctx) && !l.monitor.lastAlive.after(since).After(since) {
+	if since := start.Add(sampleEvery); l.Ping(ctx) != nil && !l.monitor.lastAlive.after(since).After(since) {
 		l.interrupt(ErrSilent)
 	}
 }
@@ -186,10 +186,33 @@ func (l *Link) Suspect() bool {
 	return !at.IsZero() && time.Since(at) < suspectTime && !l.monitor.lastAlive.after(at).After(at)
 }
 
-// ping reports whether the server responds. A refusal from a server that does not know pings counts too.
-func (l *Link) ping(ctx context.Context) bool {
-	_, err := l.Call(ctx, kindPing, nil, nil, nil, nil)
-	return isResponse(err)
+// DialFailed reports whether an attempt to connect has failed within d.
+func (l *Link) DialFailed(d time.Duration) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.dialErr != nil && time.Since(l.dialErrAt) < d
+}
+
+// Waiting returns the age of the oldest request in flight.
+func (l *Link) Waiting() time.Duration { return l.monitor.oldest() }
+
+// RoundTrip returns the last measured round trip.
+func (l *Link) RoundTrip() time.Duration { return time.Duration(l.roundTrip.Load()) }
+
+// Ping returns nil if the server responds. A refusal from a server that does not know pings counts too.
+func (l *Link) Ping(ctx context.Context) error {
+	if _, err := l.Call(ctx, kindPing, nil, nil, nil, nil); !isResponse(err) {
+		return err
+	}
+	l.monitor.lastAlive.Mark()
+	return nil
+}
+
+// IsUnreachable reports whether an error means that a server was silent, or accepted no connection. One that refuses
+// a certificate, or has an expired one, has been reached.
+func IsUnreachable(err error) bool {
+	op, _ := errors.AsType[*net.OpError](err)
+	return errors.Is(err, ErrSilent) || (op != nil && op.Op == "dial")
 }
 
 func (l *Link) interrupt(cause error) {

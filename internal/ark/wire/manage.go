@@ -17,6 +17,10 @@ type ManageRequest struct {
 	MaintenanceMs *int64 `cbor:"9,keyasint,omitempty"`  // from now on; 0 ends it
 	TrashMs       *int64 `cbor:"10,keyasint,omitempty"` // 0 turns the trash off
 	Roles         *bool  `cbor:"11,keyasint,omitempty"`
+
+	// Deny denies a certificate, and Allow is the key of a denial to cancel. They need topology.LevelRecovery.
+	Deny  *topology.Denial `cbor:"12,keyasint,omitempty"`
+	Allow string           `cbor:"13,keyasint,omitempty"`
 }
 
 // DiskRef names a disk, or all disks of a server.

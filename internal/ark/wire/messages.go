@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/topology"
 )
@@ -41,6 +42,7 @@ const (
 	KindTrash     Kind = 26 // TrashRequest → TrashPage: like KindQuery, as are the next two
 	KindQuotas    Kind = 27 // SpaceRequest → []QuotaInfo: those that apply to Dir, or all
 	KindClients   Kind = 28 // ClientsRequest → []SessionInfo
+	KindObserve   Kind = 29 // Observation → nothing: any metadata server passes it on to the leader
 )
 
 // Requests to storage servers.
@@ -175,9 +177,13 @@ type Heartbeat struct {
 	MetadataTight bool `cbor:"16,keyasint,omitempty"` // its metadata disk has no room for inline data
 	Starved       bool `cbor:"17,keyasint,omitempty"` // a write is waiting for the space of the trash
 
-	MetadataMissing uint64       `cbor:"18,keyasint,omitempty"` // with MetadataLow: the bytes that it lacks
-	Backup          StoredBackup `cbor:"19,keyasint,omitzero"`  // the newest on its disks
+	MetadataMissing uint64          `cbor:"18,keyasint,omitempty"` // with MetadataLow: the bytes that it lacks
+	Backup          StoredBackup    `cbor:"19,keyasint,omitzero"`  // the newest on its disks
+	Vitals          detector.Vitals `cbor:"20,keyasint,omitzero"`
 }
+
+// RefusedReload begins the text of a CertificateProblem about changed files that a server does not use.
+const RefusedReload = "it keeps its previous certificates: "
 
 // CertificateProblem is a certs.Problem.
 type CertificateProblem struct {
@@ -226,7 +232,8 @@ type HeartbeatResponse struct {
 	// targets of a disk that has sent this number count as Unchanged.
 	ReportSets []uint64 `cbor:"10,keyasint,omitempty"`
 
-	Reclaimable bool `cbor:"11,keyasint,omitempty"` // the trash can free space, so writes to a full chain are to wait
+	Reclaimable bool   `cbor:"11,keyasint,omitempty"` // the trash can free space, so writes to a full chain are to wait
+	Unready     string `cbor:"12,keyasint,omitempty"` // why the server is not ready, although it runs
 }
 
 // WatchRequest asks for the topology changes after a revision.
@@ -257,6 +264,12 @@ type Status struct {
 	TrashStatus  TrashStatus               `cbor:"15,keyasint,omitzero"`
 	Backup       BackupStatus              `cbor:"16,keyasint,omitzero"`
 	Strangers    []uint16                  `cbor:"17,keyasint,omitempty"` // servers of another file system
+
+	Faults      []detector.Fault `cbor:"18,keyasint,omitempty"`
+	Metadata    []MetadataServer `cbor:"19,keyasint,omitempty"` // the voters
+	InlineBytes int64            `cbor:"20,keyasint,omitempty"`
+	// ClientCertificates are the problems of clients' certificates, by host.
+	ClientCertificates map[string]CertificateProblem `cbor:"21,keyasint,omitempty"`
 }
 
 // ServerState is what a server has last reported about itself.
@@ -266,6 +279,9 @@ type ServerState struct {
 
 	Deleted      []string             `cbor:"3,keyasint,omitempty"` // as in Heartbeat
 	Certificates []CertificateProblem `cbor:"4,keyasint,omitempty"` // likewise
+	MetadataLow  bool                 `cbor:"5,keyasint,omitempty"` // likewise
+	SyncMs       []int64              `cbor:"6,keyasint,omitempty"` // as in detector.Vitals
+	Running      bool                 `cbor:"7,keyasint,omitempty"` // it responds to the leader, although no heartbeat arrives
 }
 
 // ErrForeign refuses a request with the ID of another file system.

@@ -64,6 +64,15 @@ func (m *monitor) end(t *transfer) {
 	delete(m.transfers, t)
 }
 
+func (m *monitor) oldest() (age time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for t := range m.transfers {
+		age = max(age, time.Since(t.start))
+	}
+	return age
+}
+
 // interrupt ends the epoch of all current transfers.
 func (m *monitor) interrupt(cause error) {
 	m.mu.Lock()
@@ -133,7 +142,7 @@ func (m *monitor) pingLocked() {
 		}
 		m.pinging, m.pingedAt = true, time.Now()
 		go func() {
-			m.link.ping(context.Background()) // a transfer itself, so silence ends it
+			_ = m.link.Ping(context.Background()) // a transfer itself, so silence ends it
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			m.pinging = false

@@ -49,6 +49,7 @@ type Peer struct {
 	Address     string `cbor:"1,keyasint,omitempty"` // without the port
 	Certificate string `cbor:"2,keyasint,omitempty"` // its common name, or else its subject; empty without TLS
 	Role        Role   `cbor:"3,keyasint,omitempty"`
+	Key         string `cbor:"4,keyasint,omitempty"` // see certs.KeyID; it is logged from topology.LevelRecovery on
 }
 
 // NewPeer describes who has connected from host:port with a verified chain of certificates, which may be empty.
@@ -61,7 +62,7 @@ func NewPeer(addr string, chain []*x509.Certificate) Peer {
 		if p.Certificate, p.Role = chain[0].Subject.CommonName, RoleOf(chain[0]); p.Certificate == "" {
 			p.Certificate = certs.Subject(chain[0])
 		}
-		p.Certificate = p.Certificate[:min(len(p.Certificate), MaxLabel)]
+		p.Certificate, p.Key = p.Certificate[:min(len(p.Certificate), MaxLabel)], certs.KeyID(chain[0])
 	}
 	return p
 }
@@ -84,3 +85,6 @@ func (p *Peer) Require(need Role) error {
 
 // ErrNoRole refuses a certificate without a role in a cluster that requires roles.
 var ErrNoRole = Refused(Forbidden, "permission denied: the cluster requires a certificate with a role; an administrator can make one with gopherwood ark certs")
+
+// ErrDenied refuses a certificate that an operator has denied.
+var ErrDenied = Refused(Forbidden, "permission denied: an operator has denied this certificate; ask for a new one")

@@ -28,7 +28,7 @@ func (h *hostFlags) runAgent(cmd *cobra.Command) error {
 	defer signals.Release()
 	log, _ := cliutil.NewLogger(h.logLevel, "text") // check has seen the error
 	defer h.limitMemory()()
-	c, err := h.newClient("agent", routing.Identity{})
+	c, err := h.newClient("agent", routing.Identity{}, log)
 	if err != nil {
 		return err
 	}
@@ -60,12 +60,15 @@ func (h *hostFlags) limitMemory() (stop func()) {
 	return governor.StartGC(uint64(h.memory) / garbageShare).Stop
 }
 
-func (h *hostFlags) newClient(purpose string, inherited routing.Identity) (*client.Client, error) {
+func (h *hostFlags) newClient(purpose string, inherited routing.Identity, log *slog.Logger) (*client.Client, error) {
 	config, err := h.config()
 	if err != nil {
 		return nil, err
 	}
-	return client.New(client.Config{Servers: config.Servers, TLS: (*client.TLS)(config.TLS), Timeout: cmp.Or(h.timeout, client.Forever), Purpose: purpose, Inherited: inherited})
+	return client.New(client.Config{
+		Servers: config.Servers, TLS: (*client.TLS)(config.TLS), Timeout: cmp.Or(h.timeout, client.Forever),
+		Purpose: purpose, Inherited: inherited, Logger: log,
+	})
 }
 
 // closeSession ends the session, which would otherwise expire.

@@ -11,15 +11,16 @@ import (
 
 	"gopherwood/ark"
 	arkadmin "gopherwood/internal/ark/admin"
+	"gopherwood/internal/cli/cliutil"
 )
 
-const arkClientsHelp = `With an ID it also lists that client's open files and locks. READING counts the files that have been open
+const arkClientsHelp = `With an ID it also lists that client's key, open files and locks. READING counts the files that have been open
 for a few seconds. Clients report their traffic every 5 seconds; those older than 0.4.0 report nothing, and
 appear only while they write or keep a file open.`
 
 const arkEvictHelp = `The client's writes are fenced first, and then its locks are released and its files closed. What it has not
 written back is lost, and its calls fail until it is started or mounted again. This takes a few seconds, or up
-to a minute soon after another eviction. It does not revoke a certificate.`
+to a minute soon after another eviction. To keep it out, use "ark deny".`
 
 // sessionArgs parses up to one client ID, and at least least.
 func sessionArgs(id *uint64, least int) cobra.PositionalArgs {
@@ -42,7 +43,7 @@ func newArkClientsCmd() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			return s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeSessions(w, all) })
+			return s.emit(cmd.OutOrStdout(), all, func(w io.Writer) error { return writeSessions(w, all, id != 0) })
 		})
 }
 
@@ -68,15 +69,21 @@ func newArkEvictCmd() *cobra.Command {
 		})
 }
 
-func writeSessions(w io.Writer, all []ark.Session) error {
+func writeSessions(w io.Writer, all []ark.Session, detailed bool) error {
 	t := newTable(w, "ID", "HOST", "ADDRESS", "CERTIFICATE", "ROLE", "UID", "PROCESS", "READING", "WRITING", "LOCKS", "READ", "WRITTEN", "STATE", "PURPOSE")
 	for _, s := range all {
 		uid, program := processCells(s.Process)
 		t.row(s.ID, s.Host, s.Address, s.Certificate, s.Role, uid, program, s.Reading, s.Writing, s.Locks,
 			trafficOf(s.ReadBytes, s.ReadRate), trafficOf(s.WrittenBytes, s.WriteRate), arkadmin.SessionState(s), s.Purpose)
 	}
-	if err := t.flush(); err != nil || len(all) != 1 || len(all[0].Files) == 0 {
+	if err := t.flush(); err != nil || len(all) != 1 {
 		return err
+	}
+	if detailed && all[0].Key != "" {
+		fmt.Fprintf(w, "\nkey of its certificate: %s\n", cliutil.Printable(all[0].Key))
+	}
+	if len(all[0].Files) == 0 {
+		return nil
 	}
 	fmt.Fprintln(w)
 	t = newTable(w, "INODE", "OPEN", "LOCKS", "PATH")

@@ -24,7 +24,7 @@ type mountedCluster struct {
 
 func (m *mountFlags) newCluster(dir string, log *slog.Logger) (c *mountedCluster, err error) {
 	c = &mountedCluster{}
-	if c.client, err = m.newClient("mount "+dir, m.inherited); err != nil {
+	if c.client, err = m.newClient("mount "+dir, m.inherited, log); err != nil {
 		return nil, err
 	}
 	settings := fusefs.Config{Memory: int64(m.memory), CacheTimeout: m.cacheTimeout, ReadOnly: m.readOnly, Owner: shownOwner(), Logger: log}

@@ -3,6 +3,7 @@ package ark
 import (
 	"slices"
 
+	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/planted"
 )
@@ -17,10 +18,11 @@ type masters struct {
 }
 
 type master struct {
-	judge  *topology.Coordinator
-	speed  float64          // of its clock
-	ahead  int64            // of its wall clock
-	chains []topology.Chain // as it knew them when it was deposed
+	judge    *topology.Coordinator
+	detector *detector.Detector
+	speed    float64          // of its clock
+	ahead    int64            // of its wall clock
+	chains   []topology.Chain // as it knew them when it was deposed
 }
 
 func (m *masters) begin(w *world) {
@@ -39,6 +41,7 @@ func (m *masters) elect() {
 	w.Leaders++
 	l := &master{speed: 0.8 + 0.4*w.r.Float64(), ahead: w.between(0, 200)}
 	l.judge = topology.NewCoordinator(masterTimes, l.clock(w))
+	l.detector = detector.New(detectorTimes, 0, l.clock(w))
 	l.judge.MinCopies = w.minCopies
 	m.leader = l
 }
@@ -91,6 +94,13 @@ func (m *masters) decide() {
 	if l == nil {
 		return
 	}
+	now, view := l.clock(m.w), detector.View{}
+	for i := range m.w.nodes {
+		view.Servers = append(view.Servers, uint16(i+1))
+	}
+	l.detector.Stalled(now, l.judge.TakeStalls())
+	l.judge.SetPatience(l.detector.Patience(now, view))
+	l.judge.Exclude(l.detector.Step(now, view).Exclusion)
 	for i := range m.w.chains {
 		next, changed := l.judge.Decide(l.clock(m.w), &m.w.chains[i])
 		if !changed {
@@ -128,6 +138,7 @@ func (m *masters) heard(reports []topology.Report, reply func([]answer)) {
 	}
 	var may []topology.TargetID
 	for _, r := range reports {
+		l.detector.Heard(l.clock(w), r.Target.Slot().Server(), detector.Vitals{Process: r.Disk<<32 + r.Incarnation})
 		if r.Unresponsive != 0 {
 			w.note("target %d waits for %d", r.Target, r.Unresponsive)
 		}

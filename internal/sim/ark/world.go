@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"gopherwood/internal/ark/chain"
+	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/placement"
 	"gopherwood/internal/ark/topology"
 )
@@ -21,7 +22,10 @@ const (
 	resend = 15
 )
 
-var masterTimes = topology.Times{Evict: evict, HoldOff: 100}
+var (
+	masterTimes   = topology.Times{Evict: evict}
+	detectorTimes = detector.Times{Settle: 30, HoldOff: 100, MaxPatience: 2 * evict}
+)
 
 type world struct {
 	r         *rand.Rand
@@ -179,9 +183,12 @@ func Run(seed uint64, traced bool) (violation string, trace []string, stats Stat
 	return w.bad, w.trace, w.Stats
 }
 
-func targetOf(chain, node int) topology.TargetID { return topology.TargetID(chain*100 + node + 1) }
-func nodeOf(t topology.TargetID) int             { return int(t-1) % 100 }
-func chainOf(t topology.TargetID) int            { return int(t-1) / 100 }
+func targetOf(chain, node int) topology.TargetID {
+	return topology.TargetOf(uint32(chain), topology.SlotOf(uint16(node+1), 0))
+}
+
+func nodeOf(t topology.TargetID) int  { return int(t.Slot().Server()) - 1 }
+func chainOf(t topology.TargetID) int { return int(t.Chain()) }
 
 // breakSomething does so, again and again until the calm.
 func (w *world) breakSomething() {

@@ -97,6 +97,10 @@ const (
 	lastHeartbeat = 200 * time.Millisecond
 	// evictedWithin is how long after a fault a server may be evicted for it.
 	evictedWithin = 2*masters.MaxLease + reportWithin
+	// progressWithin bounds a write while a server is half broken, and namedWithin the time until the status says so.
+	progressWithin, namedWithin = 10 * time.Second, 20 * time.Second
+	// calmTime is how long the failure detector needs to take complaints about a server that has returned.
+	calmTime = 3 * time.Second
 	// auditEvery is the time between audits of the disks, until deletedWithin after a replica has been retired.
 	auditEvery    = 500 * time.Millisecond
 	deletedWithin = 200 * time.Millisecond

@@ -194,4 +194,5 @@ var actionTable = []action{
 	{"collect", collectGarbage},
 	{"damaged-namespace", damageNamespace},
 	{"damaged-table", damageChunkTable},
+	{"half-broken", breakHalf},
 }

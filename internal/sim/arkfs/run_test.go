@@ -109,6 +109,9 @@ func expectedKinds() []string {
 		kinds = slices.Clone(bufferingVariants)
 	} else {
 		kinds = slices.Concat(variants, databaseVariants(), sharingVariants, bufferingVariants, teamVariants)
+		for _, f := range halfFaultTable {
+			kinds = append(kinds, "fault: "+f.name)
+		}
 		for _, a := range actionTable {
 			kinds = append(kinds, "action: "+a.name)
 		}
@@ -161,6 +164,12 @@ func TestBuffering(t *testing.T) {
 			mustPass(t, Options{Seed: 1, Actions: []string{bufferAction + "+" + m.name}, NoFaults: true})
 		})
 	}
+}
+
+// TestHalfBroken breaks parts of servers; -arkfs.actions half-broken runs more seeds.
+func TestHalfBroken(t *testing.T) {
+	skipUnderRace(t)
+	mustPass(t, Options{Seed: 1, Actions: []string{"half-broken", "half-broken"}})
 }
 
 // TestDamagedDatabases damages each kind of database once.

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"gopherwood/internal/ark/routing"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
@@ -20,19 +22,19 @@ type cluster struct {
 	Config
 	network  *bubble.Network
 	metadata []*metadataServer
-	storage  []*storageServer // by ID, from 1
-	router   *routing.Router  // the topology, shared by all storage servers
+	storage  []*storageServer // by ID, from 1; restartAll replaces them with mu held
+	mu       sync.Mutex
+	router   *routing.Router // the topology, shared by all storage servers
 
 	ctx    context.Context
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
 
 	// What the storage servers are to do.
-	writing           atomic.Bool // report new writes on every target
-	withoutReportSets atomic.Bool // send per-target reports in every heartbeat
+	writing atomic.Bool // report new writes on every target
 
 	// What they have done, all together.
-	reports      atomic.Int64 // per-target reports sent
+	reports      atomic.Int64 // per-target reports answered
 	inventories  atomic.Int64 // inventory requests answered
 	routedChains atomic.Int64 // chains received in routing updates
 }
@@ -70,7 +72,7 @@ func (c *cluster) bootstrap() error {
 		return err
 	}
 	for id := range uint16(c.Servers) {
-		s := newStorageServer(c, id+1)
+		s := newStorageServer(c, id+1, nil)
 		c.storage = append(c.storage, s)
 		if err := s.start(c.topology().ID); err != nil {
 			return fmt.Errorf("server %d: %w", s.id, err)
@@ -99,14 +101,41 @@ func (c *cluster) close() {
 	time.Sleep(time.Minute) // for the goroutines that only end with a timeout
 }
 
+func (c *cluster) server(id uint16) *storageServer {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.storage[id-1]
+}
+
+// restartAll kills all servers, and starts them again at the same moment.
+func (c *cluster) restartAll() error {
+	for _, m := range c.metadata {
+		m.stop()
+	}
+	for i, s := range c.storage {
+		s.kill()
+		c.mu.Lock()
+		c.storage[i] = newStorageServer(c, s.id, s.replicas)
+		c.mu.Unlock()
+	}
+	var all errgroup.Group
+	for _, m := range c.metadata {
+		all.Go(func() error { return m.start(c.network, c.Servers) })
+	}
+	for _, s := range c.storage {
+		all.Go(func() error { return s.start(c.topology().ID) })
+	}
+	return all.Wait()
+}
+
 // placeReplicas tells the storage servers of their chains in each routing update.
 func (c *cluster) placeReplicas() {
 	for rev := uint64(0); ; {
 		f, changed := c.router.Cluster()
 		for _, chain := range f.ChangesSince(rev).Chains {
 			for _, m := range chain.Members {
-				if s := c.storage[m.Target.Slot().Server()-1]; s.replicas.place(m, chain.Version) {
-					s.hurry()
+				if s := c.server(m.Target.Slot().Server()); s.replicas.place(m, chain.Version) {
+					s.loop.Trigger()
 				}
 			}
 		}

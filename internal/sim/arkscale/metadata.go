@@ -21,6 +21,8 @@ type metadataServer struct {
 	id   uint16
 	disk *vfs.Mem
 
+	cpu processor
+
 	requests       atomic.Int64 // served, without those of Raft
 	received, sent atomic.Int64 // bytes, with those of Raft
 
@@ -56,7 +58,7 @@ func (m *metadataServer) open(sockets *bubble.Endpoint, servers int) error {
 	if err != nil {
 		return err
 	}
-	stopServing := serve(countedListener{sockets.Listen(metadataAddress(m.id)), m}, func(r *wire.Request) {
+	stopServing := serve(chargedListener{countedListener{sockets.Listen(metadataAddress(m.id)), m}, &m.cpu}, func(r *wire.Request) {
 		m.requests.Add(1)
 		master.Serve(r)
 	})

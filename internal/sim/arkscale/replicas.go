@@ -30,6 +30,20 @@ func newReplicas(disks []uint64) *replicas {
 	return r
 }
 
+// reopen makes the targets forget what a restart loses, and returns the numbers of the disks.
+func (r *replicas) reopen() (numbers []uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for disk, targets := range r.disks {
+		numbers = append(numbers, r.rooms[disk].Disk)
+		for i := range targets {
+			t := &targets[i]
+			t.Incarnation, t.Chain, t.SyncedIn, t.wholeAt = t.Incarnation+1, 0, 0, time.Time{}
+		}
+	}
+	return numbers
+}
+
 // place opens the target of a member if it is new, and says whether it has yet to hear of that version of its chain.
 func (r *replicas) place(m topology.Member, version uint64) bool {
 	r.mu.Lock()

@@ -4,16 +4,18 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"testing/synctest"
 	"time"
 
+	"gopherwood/internal/ark/heartbeat"
 	"gopherwood/internal/ark/topology"
 )
 
 // Config describes a run.
 type Config struct {
 	Servers, Disks int           // storage servers, at least 4, and disks of each
-	Window         time.Duration // for which steady states are measured; the baseline for a fifth of it
+	Window         time.Duration // for which steady states are measured
 	Profiler       *Profiler     // nil: CPU time is not measured
 }
 
@@ -23,7 +25,10 @@ type Result struct {
 
 	Idle         Phase
 	Writing      Phase // every replica is written between any two heartbeats
-	Baseline     Phase // idle, with per-target reports in every heartbeat
+	ShortPause   Phase // from a pause of the leader, until all servers have their leases again
+	LongPause    Phase // likewise
+	Restart      Phase // from a restart of all servers, until all chains are fully replicated
+	Recovered    Phase // idle again
 	LeaderChange Phase // of the new leader, from the moment the old one loses power
 	Failover     Phase // from the moment a storage server is killed
 	Healing      Phase // from the first new replica until all chains are fully replicated
@@ -53,7 +58,7 @@ type Phase struct {
 func Run(cfg Config) (*Result, error) {
 	s := &scenario{cluster: newCluster(cfg)}
 	defer s.close()
-	for _, step := range []func() error{s.bootstrap, s.steadyStates, s.changeLeader, s.killServer} {
+	for _, step := range []func() error{s.bootstrap, s.steadyStates, s.overloads, s.changeLeader, s.killServer} {
 		if err := step(); err != nil {
 			return nil, err
 		}
@@ -83,13 +88,60 @@ func (s *scenario) steadyStates() error {
 		return err
 	}
 	s.writing.Store(true)
-	if err := s.measure(&r.Writing, "writing", wait(s.Window)); err != nil {
+	defer s.writing.Store(false)
+	return s.measure(&r.Writing, "writing", wait(s.Window))
+}
+
+// overloads pauses the leader and restarts all servers, while replicas are being written.
+func (s *scenario) overloads() error {
+	r, leader := &s.result, s.leader()
+	if leader == nil {
+		return errNoLeader
+	}
+	s.writing.Store(true)
+	err := s.measure(&r.ShortPause, "short-pause", func() error {
+		time.Sleep(time.Until(leader.cpu.occupy(shortPause)))
+		return s.awaitLeases()
+	})
+	if err != nil {
 		return err
 	}
-	s.writing.Store(false)
-	s.withoutReportSets.Store(true)
-	defer s.withoutReportSets.Store(false)
-	return s.measure(&r.Baseline, "baseline", wait(s.Window/5))
+	err = s.measure(&r.LongPause, "long-pause", func() error {
+		s.network.PowerOff(leader.id)
+		time.Sleep(longPause)
+		s.network.PowerOn(leader.id)
+		return s.awaitLeases()
+	})
+	if s.writing.Store(false); err != nil {
+		return err
+	}
+	err = s.measure(&r.Restart, "restart", func() error {
+		rev := s.topology().Rev
+		if err := s.restartAll(); err != nil {
+			return err
+		}
+		return s.await("all chains have restarted", func(f *topology.Cluster) bool {
+			return replicated(f) && len(f.ChangesSince(rev).Chains) == len(f.Chains)
+		})
+	})
+	if err = errors.Join(err, s.awaitIdle()); err != nil {
+		return err
+	}
+	time.Sleep(leasesShrink)
+	return s.measure(&r.Recovered, "recovered", wait(failoverTime))
+}
+
+// awaitLeases waits until every server has had its heartbeats answered promptly for a second.
+func (s *scenario) awaitLeases() error {
+	for began, calm := time.Now(), time.Now(); time.Since(calm) < time.Second; time.Sleep(heartbeat.Interval) {
+		if slices.ContainsFunc(s.storage, func(o *storageServer) bool { return o.loop.Age() > lease }) {
+			calm = time.Now()
+		}
+		if time.Since(began) > maxWait {
+			return errors.New("heartbeats are still late")
+		}
+	}
+	return nil
 }
 
 func (s *scenario) changeLeader() error {

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"sync"
 	"time"
 
+	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/heartbeat"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
@@ -21,25 +23,33 @@ type storageServer struct {
 	id       uint16
 	sockets  *bubble.Endpoint
 	router   *routing.Router // finds the leader; the topology is in cluster.router
-	sender   heartbeat.Sender
+	loop     *heartbeat.Loop
 	replicas *replicas
-	news     chan struct{} // has the next heartbeat sent early
 
 	ctx    context.Context
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
 }
 
-func newStorageServer(c *cluster, id uint16) *storageServer {
-	s := &storageServer{cluster: c, id: id, sockets: c.network.Endpoint(bubble.ClientHost, nil), news: make(chan struct{}, 1)}
+// newStorageServer returns a process that is not started yet. disks are those of an earlier one, or nil.
+func newStorageServer(c *cluster, id uint16, disks *replicas) *storageServer {
+	s := &storageServer{cluster: c, id: id, sockets: c.network.Endpoint(bubble.ClientHost, nil), replicas: disks}
 	s.router = routing.New(metadataAddresses(), &wire.Dialer{Dial: s.sockets.Dial})
 	s.ctx, s.cancel = context.WithCancel(c.ctx)
+	began, process := time.Now(), rand.Uint64()
+	s.loop = heartbeat.NewLoop(heartbeat.Config{
+		Router: s.router, Now: func() int64 { return time.Since(began).Milliseconds() }, Lease: lease, MaxLease: masters.MaxLease,
+		Collect: func() (*wire.Heartbeat, [][]topology.Report, heartbeat.Handler) { return s.collect(process) },
+	})
 	return s
 }
 
 // start registers the server and has it run until it is killed.
 func (s *storageServer) start(fileSystem uint64) error {
 	me := topology.Server{ID: s.id, Addr: fmt.Sprintf("storage%d:7400", s.id), Level: topology.MaxLevel, Disks: make([]uint64, s.cluster.Disks)}
+	if s.replicas != nil {
+		me.Disks = s.replicas.reopen()
+	}
 	done := &wire.Result{}
 	if err := s.router.Call(s.ctx, wire.KindCommand, &wire.Command{Op: wire.OpRegisterServer, Server: &me}, done); err != nil {
 		return err
@@ -47,11 +57,13 @@ func (s *storageServer) start(fileSystem uint64) error {
 	if done.Text != "" {
 		return errors.New(done.Text)
 	}
-	s.replicas = newReplicas(done.Disks)
+	if s.replicas == nil {
+		s.replicas = newReplicas(done.Disks)
+	}
 	stopServing := serve(s.sockets.Listen(me.Addr), s.serve)
 	s.tasks.Go(func() {
 		defer stopServing()
-		s.sendHeartbeats(fileSystem)
+		s.loop.Run(s.ctx)
 	})
 	for first := range 2 {
 		s.tasks.Go(func() { s.poll(fileSystem, first) })
@@ -102,54 +114,14 @@ func (s *storageServer) poll(fileSystem uint64, at int) {
 	}
 }
 
-func (s *storageServer) hurry() {
-	select {
-	case s.news <- struct{}{}:
-	default:
+func (s *storageServer) collect(process uint64) (*wire.Heartbeat, [][]topology.Report, heartbeat.Handler) {
+	disks, reports := s.replicas.report(s.cluster.writing.Load())
+	p := &wire.Heartbeat{
+		Server: s.id, FileSystem: s.cluster.topology().ID, Level: topology.MaxLevel, Disks: disks,
+		Vitals: detector.Vitals{Process: process, SyncMs: make([]int64, len(disks))},
 	}
-}
-
-// sendHeartbeats keeps the schedule of package storage: one heartbeat may wait for long, and further ones for a lease.
-func (s *storageServer) sendHeartbeats(fileSystem uint64) {
-	clock := time.NewTicker(beatEvery)
-	defer clock.Stop()
-	patient := make(chan struct{}, 1)
-	for s.ctx.Err() == nil {
-		select {
-		case patient <- struct{}{}:
-			s.tasks.Go(func() {
-				s.beat(fileSystem, 2*masters.MaxLease)
-				<-patient
-			})
-		default:
-			s.tasks.Go(func() { s.beat(fileSystem, lease) })
-		}
-		time.Sleep(beatGap)
-		select {
-		case <-clock.C:
-		case <-s.news:
-		case <-s.ctx.Done():
-		}
-	}
-}
-
-func (s *storageServer) beat(fileSystem uint64, timeout time.Duration) {
-	rooms, reports := s.replicas.report(s.cluster.writing.Load())
-	pulse := &wire.Heartbeat{Server: s.id, FileSystem: fileSystem, Level: topology.MaxLevel, Disks: rooms}
-	if s.cluster.withoutReportSets.Load() {
-		s.sender.Failed()
-	}
-	beat := s.sender.Compose(time.Now().UnixMilli(), pulse, reports)
-	s.cluster.reports.Add(int64(len(pulse.Reports)))
-	ctx, cancel := context.WithTimeout(s.ctx, timeout)
-	defer cancel()
-	heard := &wire.HeartbeatResponse{}
-	if s.router.CallLeader(ctx, wire.KindHeartbeat, pulse, heard) != nil {
-		s.sender.Failed()
-		return
-	}
-	grants, again := s.sender.HandleResponse(beat, heard)
-	if s.replicas.take(grants); again {
-		s.hurry()
+	return p, reports, func(_ int64, _ *wire.HeartbeatResponse, grants []heartbeat.Grant) {
+		s.cluster.reports.Add(int64(len(p.Reports)))
+		s.replicas.take(grants)
 	}
 }

@@ -14,6 +14,7 @@ type conn struct {
 	owner    *Endpoint
 	peer     *conn
 	from, to uint16 // the route: who dialled whom
+	port     int    // that was dialled
 
 	in       []segment
 	err      error // why this end is closed
@@ -53,7 +54,7 @@ func (c *conn) Read(b []byte) (int, error) {
 		if !wake.IsZero() && !wake.After(now) {
 			return 0, os.ErrDeadlineExceeded
 		}
-		if len(c.in) > 0 && !c.owner.net.stalledLocked(c.from, c.to) {
+		if len(c.in) > 0 && !c.owner.net.stalledLocked(c.from, c.to, c.port) {
 			due := c.in[0].due
 			if !due.After(now) {
 				return c.takeLocked(b)

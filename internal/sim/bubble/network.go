@@ -27,6 +27,7 @@ type Network struct {
 	delay     [MaxHosts + 1]time.Duration               // added to all that the host sends or receives
 	slow      [MaxHosts + 1][MaxHosts + 1]time.Duration // added to each direction of the route
 	dark      [MaxHosts + 1]bool                        // without power: not even resets are sent
+	firewalls []*func(from, to uint16, port int) bool
 }
 
 // Endpoint owns the sockets of one process.
@@ -100,6 +101,16 @@ func (n *Network) Block(match func(from, to uint16) bool) (undo func()) {
 	return func() { n.change(func() { add(-1) }) }
 }
 
+// BlockPorts stalls the connections between two hosts for which match is true, also those of clients.
+func (n *Network) BlockPorts(match func(from, to uint16, port int) bool) (undo func()) {
+	n.change(func() { n.firewalls = append(n.firewalls, &match) })
+	return func() {
+		n.change(func() {
+			n.firewalls = slices.DeleteFunc(n.firewalls, func(f *func(uint16, uint16, int) bool) bool { return f == &match })
+		})
+	}
+}
+
 // Isolate separates some servers from the others. Clients still reach all.
 func (n *Network) Isolate(ids ...uint16) (undo func()) {
 	return n.Block(func(from, to uint16) bool { return slices.Contains(ids, from) != slices.Contains(ids, to) })
@@ -127,7 +138,12 @@ func (n *Network) DropInFlight(host uint16) {
 	})
 }
 
-func (n *Network) stalledLocked(from, to uint16) bool {
+func (n *Network) stalledLocked(from, to uint16, port int) bool {
+	for _, blocks := range n.firewalls {
+		if from != to && (*blocks)(from, to, port) {
+			return true
+		}
+	}
 	return n.blocked[from][to] > 0 || n.dark[from] || n.dark[to]
 }
 
@@ -137,7 +153,7 @@ func (n *Network) Expire() (sent int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, c := range n.conns {
-		if c.err != nil || !n.stalledLocked(c.from, c.to) { // a closed end must not lose its end of stream: no reset would follow
+		if c.err != nil || !n.stalledLocked(c.from, c.to, c.port) { // a closed end must not lose its end of stream: no reset would follow
 			c.stalled = 0
 			continue
 		}
@@ -180,13 +196,14 @@ func (e *Endpoint) connect(addr string) (net.Conn, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	l := n.listeners[addr]
-	if l != nil && n.stalledLocked(e.host, l.owner.host) {
+	if l != nil && n.stalledLocked(e.host, l.owner.host, l.port) {
 		return nil, nil
 	}
 	if e.closed || l == nil || l.closed || l.owner.closed {
 		return nil, &net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}
 	}
 	near, far := newConnPair(e, l.owner)
+	near.port, far.port = l.port, l.port
 	n.conns = append(n.conns, near, far)
 	l.backlog = append(l.backlog, far)
 	l.ready.Signal()

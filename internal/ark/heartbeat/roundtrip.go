@@ -1,4 +1,4 @@
-package storage
+package heartbeat
 
 import (
 	"sync"
@@ -30,11 +30,11 @@ func (r *roundTrips) delay() int64 {
 	return r.last
 }
 
-// lease returns the current lease duration, which is also how long a response is worth waiting for.
-func (r *roundTrips) lease() time.Duration {
+// extension returns by how much the lease is longer than usual.
+func (r *roundTrips) extension() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return time.Duration(times.Lease+r.extraLease) * time.Millisecond
+	return time.Duration(r.extraLease) * time.Millisecond
 }
 
 func (r *roundTrips) age(now int64) time.Duration {

@@ -1,0 +1,135 @@
+// Package detector is Ark's failure detector. It pools what servers and clients observe, and decides which server to
+// act against. The metadata leader has one [Detector] for its term.
+//
+//   - Silence (silence.go): a server without heartbeats is evicted. The timeout grows when most servers, or the
+//     leader's own, are late, because the cause is then probably the leader.
+//   - Broken links (links.go): the live server that the complaints have in common is excluded from its chains. At most
+//     one is excluded at a time.
+//   - Slowness (slow.go): new files avoid a server or a disk that stays much slower than the others. It is not evicted.
+//
+// A leader that is itself the suspect is told to step down.
+//
+// A Detector is a deterministic state machine: it has no clock, goroutine or connection. Times are in milliseconds.
+package detector
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"gopherwood/internal/ark/topology"
+)
+
+// Times are the timeouts that a simulation scales.
+type Times struct {
+	// Settle is how long a complaint must last before it counts, so that those with the same cause are seen together.
+	Settle int64
+	// HoldOff is the least time for which a server is excluded. It doubles for each repeat.
+	HoldOff int64
+	// MaxPatience bounds Detector.Patience.
+	MaxPatience int64
+}
+
+// Detector is the state of the failure detector.
+type Detector struct {
+	times   Times
+	self    uint16
+	began   int64
+	servers map[uint16]*server
+
+	observers     map[Observer]*observation
+	stalls        map[topology.Stall]span
+	excluded      exclusionState
+	lastExclusion exclusionState // it may have ended
+	slow          map[backoffKey]*slowness
+	backoffs      map[backoffKey]*backoff
+}
+
+// New returns the detector of a leader whose term has just begun.
+func New(times Times, self uint16, now int64) *Detector {
+	return &Detector{
+		times: times, self: self, began: now, servers: make(map[uint16]*server),
+		observers: make(map[Observer]*observation), stalls: make(map[topology.Stall]span),
+		slow: make(map[backoffKey]*slowness), backoffs: make(map[backoffKey]*backoff),
+	}
+}
+
+// View is what the detector needs to know of the cluster.
+type View struct {
+	Servers     []uint16 // that have replicas, in order
+	ClientHosts []string // that have recently transferred data
+}
+
+// Verdict is what the leader is to do.
+type Verdict struct {
+	Exclusion topology.Exclusion
+	// Down are the disks that get no new replicas, and that count as down for self-healing.
+	Down []topology.Exclusion
+	// StepDown means that the leader is the suspect.
+	StepDown bool
+	Faults   []Fault // new files avoid the disks of those with Avoid
+}
+
+// Step judges what has been observed. It is to be called several times per Times.Settle.
+func (d *Detector) Step(now int64, v View) Verdict {
+	maps.DeleteFunc(d.observers, func(_ Observer, t *observation) bool { return now-t.at > ObservationLife })
+	var verdict Verdict
+	d.checkLinks(now, v, &verdict)
+	d.checkSpeed(now, v, &verdict)
+	return verdict
+}
+
+// span is the time for which something has been observed.
+type span struct{ since, last int64 }
+
+// backoff is the backoff of the actions against one server or disk.
+type backoff struct {
+	repeats int
+	until   int64 // the last action lasts at least until then
+	ended   int64 // when it was last in force
+}
+
+type backoffKey struct {
+	kind   Kind
+	server uint16
+	disk   int
+}
+
+// beginBackoff begins an action. It lasts at least for least, doubled for each recent repeat.
+func (d *Detector) beginBackoff(now int64, k backoffKey, least int64) *backoff {
+	p := d.backoffs[k]
+	if p == nil || now-p.ended > least<<(maxDoublings+1) {
+		p = &backoff{}
+		d.backoffs[k] = p
+	}
+	p.until, p.ended = now+least<<min(p.repeats, maxDoublings), now
+	p.repeats++
+	return p
+}
+
+// reset forgets the actions against a server that has restarted, which may have repaired it.
+func (d *Detector) reset(id uint16) {
+	maps.DeleteFunc(d.backoffs, func(k backoffKey, _ *backoff) bool { return k.server == id })
+	maps.DeleteFunc(d.slow, func(k backoffKey, _ *slowness) bool { return k.server == id })
+	maps.DeleteFunc(d.stalls, func(s topology.Stall, _ span) bool { return s.From.Server() == id || s.To.Server() == id })
+	if d.excluded.Server == id {
+		d.excluded = exclusionState{}
+	}
+	if d.lastExclusion.Server == id {
+		d.lastExclusion = exclusionState{}
+	}
+}
+
+// sortedSet sorts a list, and drops its duplicates.
+func sortedSet[T cmp.Ordered](all []T) []T {
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// median returns the lower median of a list, which it sorts; 0 if that is empty.
+func median(all []int64) int64 {
+	if slices.Sort(all); len(all) == 0 {
+		return 0
+	}
+	return all[(len(all)-1)/2]
+}

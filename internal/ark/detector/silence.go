@@ -1,0 +1,102 @@
+package detector
+
+import "slices"
+
+// Vitals are what a heartbeat tells the detector.
+type Vitals struct {
+	Process uint64 `cbor:"1,keyasint,omitempty"` // changes with each start; 0: unknown
+	// Received and Sent are the file data that it has recently transferred, in bytes per second.
+	Received int64 `cbor:"2,keyasint,omitempty"`
+	Sent     int64 `cbor:"3,keyasint,omitempty"`
+	// UploadRate is the bytes per second of its fastest link to another server, and UploadMs the duration of the last
+	// transfer on it; 0 if they are unknown.
+	UploadRate int64 `cbor:"4,keyasint,omitempty"`
+	UploadMs   int64 `cbor:"6,keyasint,omitempty"`
+	// SyncMs is, by disk, the duration of a typical sync; negative for a disk that is out of service.
+	SyncMs []int64 `cbor:"5,keyasint,omitempty"`
+}
+
+// server is what is known of a server that has sent a heartbeat.
+type server struct {
+	Vitals
+	heard    int64
+	returned int64 // when it was last heard after a restart or a long silence
+
+	window           int64 // of gapMemory
+	gap, previousGap int64 // the longest between two heartbeats in that window, and in the one before
+}
+
+// Heard records a heartbeat.
+func (d *Detector) Heard(now int64, id uint16, v Vitals) {
+	s := d.servers[id]
+	if s == nil {
+		s = &server{Vitals: v, heard: d.began, returned: d.began - returnGrace*d.times.Settle}
+		d.servers[id] = s
+	}
+	gap := now - s.heard
+	if s.Process != v.Process {
+		d.reset(id)
+	}
+	if s.Process != v.Process || gap > d.times.Settle {
+		s.returned = now
+	}
+	if s.age(now); s.Process == v.Process && v.Process != 0 && gap <= d.times.MaxPatience { // it was late, not down
+		s.gap = max(s.gap, gap)
+	}
+	s.Vitals, s.heard = v, now
+}
+
+func (s *server) age(now int64) {
+	switch window := now / gapMemory; {
+	case window == s.window+1:
+		s.window, s.gap, s.previousGap = window, 0, s.gap
+	case window > s.window:
+		s.window, s.gap, s.previousGap = window, 0, 0
+	}
+}
+
+// Patience returns for how long a server may be silent, if leases do not require more. It is a multiple of the longest
+// recent gap in the heartbeats of the leader's own server, or of most others; a present silence counts as a gap.
+func (d *Detector) Patience(now int64, v View) int64 {
+	var gaps []int64
+	var usual int64
+	for _, id := range v.Servers {
+		s := d.servers[id]
+		gap := now - d.began
+		if s != nil {
+			gap = now - s.heard
+		}
+		if gap > d.times.MaxPatience {
+			continue // it is down
+		}
+		if s != nil {
+			s.age(now)
+			gap = max(gap, s.gap, s.previousGap)
+		}
+		if id != d.self {
+			gaps = append(gaps, gap)
+		} else if s != nil {
+			usual = gap
+		}
+	}
+	if len(gaps) >= 2 {
+		usual = max(usual, median(gaps))
+	}
+	return min(gapFactor*usual, d.times.MaxPatience)
+}
+
+// isLive reports whether a server's heartbeats arrive.
+func (d *Detector) isLive(now int64, id uint16) bool {
+	s := d.servers[id]
+	return s != nil && now-s.heard <= d.times.Settle
+}
+
+// isSteady reports whether a server has been live for so long that complaints are about its present state.
+func (d *Detector) isSteady(now int64, id uint16) bool {
+	return d.isLive(now, id) && now-d.servers[id].returned >= returnGrace*d.times.Settle
+}
+
+// live returns the servers of a view whose heartbeats arrive.
+func (d *Detector) live(now int64, v View) []uint16 {
+	return slices.DeleteFunc(slices.Clone(v.Servers), func(id uint16) bool { return !d.isLive(now, id) })
+}

@@ -1,0 +1,105 @@
+package masters
+
+import (
+	"cmp"
+	"log/slog"
+	"slices"
+
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/certs"
+)
+
+// changeDenials returns the list of denied certificates after a request; nil if that does not change it.
+func changeDenials(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wire.Peer) (*topology.Denials, error) {
+	key, list := q.Allow, f.Denied.All()
+	if q.Deny != nil {
+		key = q.Deny.Key
+	}
+	i := slices.IndexFunc(list, func(d topology.Denial) bool { return d.Key == key })
+	switch {
+	case q.Deny == nil && q.Allow == "":
+		return nil, nil
+	case f.Level < topology.LevelRecovery:
+		return nil, refuse("this needs all servers upgraded: gopherwood ark status lists those that are not")
+	case by.Key == "":
+		return nil, refuse("the cluster does not use TLS, so it checks no certificates: see gopherwood ark certs")
+	case !certs.IsKeyID(key):
+		return nil, refuse("%q is not the key of a certificate: see gopherwood ark clients", key)
+	case (q.Deny != nil) == (i >= 0): // it has been done
+		return nil, nil
+	case q.Deny == nil:
+		return &topology.Denials{List: slices.Delete(list, i, i+1)}, nil
+	case key == by.Key:
+		return nil, refuse("that is the certificate of this command: use another one with the role admin")
+	case len(list) >= topology.MaxDenials:
+		return nil, refuse("%d certificates are denied, which is the limit: replace the CA, or cancel the denials of "+
+			"expired ones", len(list))
+	}
+	name, err := checkDeniedServers(l, f, key)
+	name = cmp.Or(q.Deny.Name[:min(len(q.Deny.Name), wire.MaxLabel)], name, l.m.state.certificateName(key))
+	return &topology.Denials{List: append(list, topology.Denial{Key: key, Name: name, AtMs: l.m.state.clock.now().UnixMilli()})}, err
+}
+
+// checkDeniedServers refuses to deny a key if the servers that use it are needed for the quorum, or have the last
+// replica of a chain. It returns the name of their certificate.
+func checkDeniedServers(l *leader, f *topology.Cluster, key string) (name string, err error) {
+	denied := append(f.Denied.Keys(), key)
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var users []uint16
+	for _, s := range f.Servers {
+		if seen := l.seen[s.ID]; seen != nil && seen.peer.Key == key {
+			users, name = append(users, s.ID), seen.peer.Certificate
+		}
+	}
+	remains := func(id uint16) bool { return l.seen[id].up() && !slices.Contains(denied, l.seen[id].peer.Key) }
+	voters, unknown := 0, false
+	for _, v := range l.group.voters {
+		if remains(v.ID) && !l.group.isLeftOut(v.ID) {
+			voters++
+		}
+		unknown = unknown || (l.seen[v.ID] == nil && !v.Silent) // it votes, with a key that no heartbeat has shown
+	}
+	if (len(users) > 0 || unknown) && 2*voters <= len(l.group.voters) {
+		return "", refuse("only %d of %d metadata servers would remain, which is no quorum: first give servers %v new "+
+			"certificates and restart them one at a time, and start any that are down", voters, len(l.group.voters), users)
+	}
+	for i := range f.Chains {
+		c := &f.Chains[i]
+		serving := func(in func(uint16) bool) bool {
+			return c.Count(func(m topology.Member) bool { return m.State == topology.Serving && in(m.Target.Slot().Server()) }) > 0
+		}
+		if serving(func(id uint16) bool { return slices.Contains(users, id) }) && !serving(remains) {
+			return "", refuse("servers %v have the last replicas of some data: first give them new certificates, and "+
+				"restart them one at a time", users)
+		}
+	}
+	return name, nil
+}
+
+// certificateName returns the name of a connected client's certificate; empty if none has the key.
+func (s *State) certificateName(key string) string {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	for _, one := range s.sessions {
+		if one.Peer.Key == key {
+			return one.Peer.Certificate
+		}
+	}
+	return ""
+}
+
+func auditDenial(log *slog.Logger, q *wire.ManageRequest, by *wire.Peer) {
+	if q.Deny != nil {
+		log.Warn("an operator has denied a certificate", "by", by, "key", q.Deny.Key)
+	} else if q.Allow != "" {
+		log.Warn("an operator has cancelled the denial of a certificate", "by", by, "key", q.Allow)
+	}
+}
+
+// Denials returns the denied certificates according to this server's state.
+func Denials(m *Master) *topology.Denials {
+	f, _ := m.state.currentCluster()
+	return f.Denied
+}

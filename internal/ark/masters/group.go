@@ -1,0 +1,94 @@
+package masters
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"gopherwood/internal/ark/wire"
+	"gopherwood/replica"
+)
+
+// group watches the Raft group for the leader, and hands over the leadership when the failure detector suspects it.
+type group struct {
+	l       *leader
+	members map[uint16]*memberProgress // only run uses it
+	voters  []wire.MetadataServer      // guarded by the leader's mu; copied on write
+}
+
+type memberProgress struct {
+	heard    time.Time
+	target   uint64    // the commit index at caughtUp
+	caughtUp time.Time // when it had reached the target before
+}
+
+func (g *group) run(ctx context.Context) {
+	g.members = make(map[uint16]*memberProgress)
+	for l := g.l; ; {
+		voters, hosts := g.survey(l.m.r.Status()), l.m.state.activeClientHosts()
+		l.mu.Lock()
+		if l.faults.view.ClientHosts = hosts; len(voters) > 0 {
+			g.voters = voters
+		}
+		suspected := l.faults.verdict.StepDown
+		l.mu.Unlock()
+		if suspected && len(voters) > 1 {
+			l.m.handovers.try(ctx, l.m)
+		}
+		if !sleep(ctx, groupEvery) {
+			return
+		}
+	}
+}
+
+func (g *group) survey(s replica.Status) (voters []wire.MetadataServer) {
+	now := time.Now()
+	for _, m := range s.Members {
+		if m.Learner || !s.Leadership.Mine {
+			continue
+		}
+		p, self := g.members[m.ServerID], m.ServerID == g.l.m.r.ServerID()
+		if p == nil {
+			p = &memberProgress{heard: now}
+			g.members[m.ServerID] = p
+		}
+		if m.Active || self {
+			p.heard = now
+		}
+		if m.Match >= p.target || self {
+			p.target, p.caughtUp = s.Commit, now
+		}
+		voters = append(voters, wire.MetadataServer{
+			ID: m.ServerID, Silent: now.Sub(p.heard) > raftSilence, Behind: now.Sub(p.caughtUp) > raftLag,
+			DiskMs: m.DiskLatency.Milliseconds(),
+		})
+	}
+	return voters
+}
+
+// isLeftOut reports whether a server is a voter that does not follow the log. The leader's mu is held.
+func (g *group) isLeftOut(id uint16) bool {
+	return slices.ContainsFunc(g.voters, func(v wire.MetadataServer) bool { return v.ID == id && (v.Silent || v.Behind) })
+}
+
+// handovers is the backoff of a server's attempts to hand over its leadership. It outlasts terms, because the next
+// leader may be no better. The goroutine of the present term uses it.
+type handovers struct {
+	last  time.Time
+	pause time.Duration
+}
+
+func (h *handovers) try(ctx context.Context, m *Master) {
+	since := time.Since(h.last)
+	if since < h.pause {
+		return
+	}
+	if h.pause = min(max(2*h.pause, handoverPause), maxHandoverPause); since > 2*h.pause+time.Minute {
+		h.pause = handoverPause
+	}
+	h.last = time.Now()
+	m.cfg.Logger.Warn("handing over the metadata leadership, because this server is unreachable or slow for others")
+	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
+	defer cancel()
+	_ = m.r.TransferLeadership(ctx) // if it fails, the suspicion remains, and the status shows it
+}

@@ -1,0 +1,208 @@
+package routing
+
+import (
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"gopherwood/internal/ark/detector"
+)
+
+// Speeds estimates how long each server would take for a request, from the bytes in flight and the recent requests.
+// It is safe for concurrent use, and the zero value is ready.
+type Speeds struct {
+	mu      sync.Mutex
+	servers map[uint16]*speed
+	usual   float64 // the moving average of all paces
+	debt    int     // completed requests that the recent hedges have yet to be earned by
+}
+
+// speed is the estimate for one server. A pace is in seconds for each byte in flight.
+type speed struct {
+	inFlight int       // bytes, with requestBytes for each request
+	progress time.Time // when a request last ended, or the first in flight began
+	pace     float64
+	took     time.Duration // by the last request
+	ended    time.Time     // when that ended
+	strikes  int           // slow requests in a row, each begun after the one before
+	struck   time.Time
+}
+
+// isStale reports whether the server is due for a new measurement. One that is slow gets no other requests.
+func (s *speed) isStale(now time.Time) bool {
+	return now.Sub(s.ended) > min(max(trustFactor*s.took<<min(s.strikes, 8), minTrust), maxTrust)
+}
+
+// current returns the pace, including what the requests in flight show.
+func (s *speed) current(now time.Time) float64 {
+	if s.inFlight == 0 {
+		return s.pace
+	}
+	return max(s.pace, now.Sub(s.progress).Seconds()/float64(s.inFlight))
+}
+
+// Cost ranks a server for a request of n bytes; lower is better. Servers of about equal cost come in random order.
+func (s *Speeds) Cost(server uint16, n int) float64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	pace, bytes := s.usual, n+requestBytes
+	if one, now := s.servers[server], time.Now(); one != nil && (one.inFlight > 0 || !one.isStale(now)) {
+		if pace, bytes = one.current(now), bytes+one.inFlight; one.pace == 0 {
+			pace = max(pace, s.usual)
+		}
+	}
+	return float64(bytes) * (pace + s.usual/2 + 1e-15) * (1 + rand.Float64()/4)
+}
+
+// Request is a request whose duration is being measured.
+type Request struct {
+	s      *Speeds
+	server uint16
+	bytes  int
+	shared int // the server's bytes in flight at its start
+	start  time.Time
+	timer  *time.Timer // see Hedge; guarded by s.mu
+	ended  bool        // likewise
+}
+
+// Begin records the start of a request of n bytes. The caller must call End.
+func (s *Speeds) Begin(server uint16, n int) *Request {
+	r := &Request{s: s, server: server, bytes: n + requestBytes, start: time.Now()}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	one := s.servers[server]
+	if one == nil {
+		if one = (&speed{}); s.servers == nil {
+			s.servers = make(map[uint16]*speed)
+		}
+		s.servers[server] = one
+	}
+	if one.inFlight == 0 {
+		one.progress = r.start
+	}
+	one.inFlight += r.bytes
+	r.shared = one.inFlight
+	return r
+}
+
+// End records the end of a request. One that was not served can only show that the server is slower than estimated.
+func (r *Request) End(served bool) {
+	s, now := r.s, time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r.ended = true; r.timer != nil {
+		r.timer.Stop()
+	}
+	one, took := s.servers[r.server], now.Sub(r.start)
+	pace := took.Seconds() / float64(max(r.shared, one.inFlight))
+	one.inFlight, one.progress = one.inFlight-r.bytes, now
+	if !served && pace < max(one.pace, s.usual) {
+		return
+	}
+	switch slow := s.usual > 0 && pace >= slowFactor*s.usual; {
+	case !slow:
+		one.strikes = 0
+	case r.start.After(one.struck):
+		one.strikes, one.struck = one.strikes+1, now
+	}
+	if one.isStale(r.start) || !served {
+		one.pace = pace
+	}
+	one.pace, one.took, one.ended = (one.pace+pace)/2, took, now
+	if !served {
+		return
+	}
+	if s.debt = max(0, s.debt-1); s.usual == 0 {
+		s.usual = pace
+	}
+	s.usual += (min(pace, 4*s.usual) - s.usual) / 8 // an outlier must not move it far
+}
+
+// Hedge calls giveUp if the request takes much longer than other servers would, another replica is available, and the
+// budget allows it. Uniform slowness therefore repeats no request, and anything else at most one in hedgeEvery.
+func (r *Request) Hedge(hasAlternative func() bool, giveUp func()) {
+	r.s.mu.Lock()
+	defer r.s.mu.Unlock()
+	r.timer = time.AfterFunc(minHedge, func() {
+		if hasAlternative() && r.isLate() {
+			giveUp()
+		}
+	})
+}
+
+// isLate spends a hedge if the request is late. Otherwise it schedules the next check.
+func (r *Request) isLate() bool {
+	s, now := r.s, time.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if r.ended {
+		return false
+	}
+	others := s.medianLocked(now, r.server, func(o *speed) float64 { return o.current(now) * float64(o.inFlight+r.bytes) })
+	if others > 0 && now.Sub(r.start).Seconds() > hedgeFactor*others && s.debt < hedgeBurst*hedgeEvery {
+		s.debt += hedgeEvery
+		return true
+	}
+	r.timer.Reset(max(minHedge, now.Sub(r.start)/4))
+	return false
+}
+
+// medianLocked returns the median of a value over the recently measured servers but one; 0 if there are none.
+func (s *Speeds) medianLocked(now time.Time, except uint16, value func(*speed) float64) float64 {
+	var all []float64
+	for id, one := range s.servers {
+		if id != except && one.pace > 0 && now.Sub(one.ended) < recentSpeed {
+			all = append(all, value(one))
+		}
+	}
+	if slices.Sort(all); len(all) == 0 {
+		return 0
+	}
+	return all[(len(all)-1)/2]
+}
+
+// Rate returns the bytes per second of the fastest server, and how long its last request took. Both are 0 unless two
+// servers have just been measured: a single one may be slow itself.
+func (s *Speeds) Rate() (rate int64, took time.Duration) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now, measured := time.Now(), 0
+	for _, one := range s.servers {
+		if one.pace == 0 || now.Sub(one.ended) > recentSpeed/3 {
+			continue
+		}
+		if measured++; int64(1/one.pace) > rate {
+			rate, took = int64(1/one.pace), one.took
+		}
+	}
+	if measured < 2 {
+		return 0, 0
+	}
+	return rate, took
+}
+
+// complaints returns complaints of a kind about the servers that are much slower than the others.
+func (s *Speeds) complaints(kind detector.Kind) (all []detector.Complaint) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	now := time.Now()
+	for _, id := range slices.Sorted(maps.Keys(s.servers)) {
+		one := s.servers[id]
+		took := one.took
+		if one.inFlight > 0 {
+			took = max(took, now.Sub(one.progress))
+		} else if one.strikes < 2 || one.isStale(now) {
+			continue
+		}
+		if took.Milliseconds() < detector.SlowRequest {
+			continue
+		}
+		usual := s.medianLocked(now, id, func(o *speed) float64 { return o.current(now) })
+		if pace := one.current(now); usual > 0 && pace >= slowFactor*usual {
+			all = append(all, detector.Complaint{Kind: kind, Server: id, Rate: int64(1 / pace), Usual: int64(1 / usual)})
+		}
+	}
+	return all
+}

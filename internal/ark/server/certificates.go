@@ -1,0 +1,77 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/ark/topology"
+	"gopherwood/internal/ark/wire"
+	"gopherwood/internal/certs"
+)
+
+// vetTimeout bounds the connections with which changed certificates are tried.
+const vetTimeout = 5 * time.Second
+
+// guardCertificates applies denials to the Raft connections too, and vets changed files, until ctx ends.
+func guardCertificates(ctx context.Context, s *Server) {
+	for _, source := range s.Certificates() {
+		source.VetReloads(func(candidate *certs.Source) error { return vetCertificates(ctx, s, source, candidate) })
+	}
+	if s.members == nil {
+		return
+	}
+	s.tasks.Go(func() {
+		for applied := (*topology.Denials)(nil); ctx.Err() == nil; {
+			f, changed := s.router.Cluster()
+			if f.Denied != applied {
+				applied = f.Denied
+				denyAll([]*certs.Source{s.members}, applied)
+			}
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		}
+	})
+}
+
+func denyAll(sources []*certs.Source, d *topology.Denials) {
+	for _, source := range sources {
+		source.Deny(d.Keys())
+	}
+}
+
+// vetCertificates refuses changed files with which the server would no longer reach a quorum of the metadata servers.
+// It tries them on new connections. Files that do no worse than the present ones are accepted.
+func vetCertificates(ctx context.Context, s *Server, present, candidate *certs.Source) error {
+	addrs := s.router.Identity().Masters
+	reached := countReached(ctx, s, addrs, candidate)
+	if 2*reached > len(addrs) || reached >= countReached(ctx, s, addrs, present) {
+		return nil
+	}
+	return fmt.Errorf("with the changed files it would reach only %d of %d metadata servers; to replace a CA, first add "+
+		"the new one on all servers, then replace the certificates, and remove the old one last", reached, len(addrs))
+}
+
+// countReached counts the metadata servers that a source can connect to. This server would present the same files.
+func countReached(ctx context.Context, s *Server, addrs []string, source *certs.Source) int {
+	ctx, cancel := context.WithTimeout(ctx, vetTimeout)
+	defer cancel()
+	var reached atomic.Int32
+	var all sync.WaitGroup
+	for _, addr := range addrs {
+		all.Go(func() {
+			link := wire.NewLink(addr, &wire.Dialer{TLS: source, Dial: s.cfg.Env.Dial})
+			defer link.Close()
+			own := s.master != nil && (addr == s.cfg.Addr || addr == s.cfg.Masters[s.cfg.ID])
+			if (own && source.TrustsItself()) || (!own && link.Ping(ctx) == nil) {
+				reached.Add(1)
+			}
+		})
+	}
+	all.Wait()
+	return int(reached.Load())
+}

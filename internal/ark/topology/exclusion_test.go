@@ -1,0 +1,61 @@
+package topology
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestOnlyTheLastStallCounts(t *testing.T) {
+	c := newCluster(t, 3)
+	c.up[on(1)].Unresponsive, c.up[on(2)].Unresponsive = on(2), on(3)
+	c.run(50)
+	if stalls := slices.Compact(c.j.TakeStalls()); !slices.Equal(stalls, []Stall{{on(2).Slot(), on(3).Slot()}}) {
+		t.Errorf("%v", stalls)
+	}
+	c.want("1 serving, 2 serving, 3 serving")
+}
+
+func TestExcludedHeadIsEvictedAfterItsLease(t *testing.T) {
+	c := newCluster(t, 3)
+	c.run(50)
+	c.j.SetPatience(5000)
+	c.j.Exclude(Exclusion{Server: 1, Disk: AllDisks})
+	c.run(50)
+	c.want("1 serving, 2 serving, 3 serving")
+	c.run(1000)
+	c.want("2 serving, 3 serving, 1 out")
+	c.j.Exclude(Exclusion{})
+	c.run(200)
+	c.want("2 serving, 3 serving, 1 serving")
+}
+
+func TestExclusionIsNoWiderThanItsScope(t *testing.T) {
+	for _, e := range []Exclusion{{Server: 1, Disk: 1}, {Server: 1, Disk: AllDisks, Peer: 4}} {
+		c := newCluster(t, 3)
+		c.j.Exclude(e)
+		c.run(1000)
+		c.want("1 serving, 2 serving, 3 serving")
+	}
+}
+
+func TestLastReplicaIsNeverExcluded(t *testing.T) {
+	c := newCluster(t, 2)
+	c.run(50)
+	c.j.Exclude(Exclusion{Server: 2, Disk: AllDisks})
+	c.run(500)
+	c.want("1 serving, 2 last")
+	c.stop(on(1))
+	c.run(1000)
+	c.want("2 serving, 1 last")
+}
+
+func TestPatienceDelaysAnEviction(t *testing.T) {
+	c := newCluster(t, 3)
+	c.run(50)
+	c.j.SetPatience(500)
+	c.stop(on(3))
+	c.run(400)
+	c.want("1 serving, 2 serving, 3 serving")
+	c.run(200)
+	c.want("1 serving, 2 serving, 3 out")
+}
