@@ -23,12 +23,14 @@ import (
 	"gopherwood/e2e/internal/ensemble"
 	"gopherwood/e2e/internal/lan"
 	"gopherwood/internal/ark/admin"
+	"gopherwood/internal/poll"
 )
 
 const (
 	halfBrokenServers = 4
 	halfBrokenAtOnce  = 3 // clusters
 	halfBrokenFor     = 12 * time.Second
+	halfBrokenNamed   = 40 * time.Second
 	halfBrokenBytes   = 100 << 10
 	halfBrokenDelay   = 300 * time.Millisecond
 	halfBrokenRate    = 200_000 // bytes per second between two hosts
@@ -84,9 +86,12 @@ var halfFaults = []halfFault{
 		in := p.inbound(p.main)
 		p.host.Drop(func(k lan.Packet) bool { return in(k) && k.Opens })
 	}},
-	{"main-in-large-packets", false, "server N (does not acknowledge|can't be reached)", func(p *fragileServer) {
+	{"main-in-large-packets", false, "server N can't be reached", func(p *fragileServer) {
 		in := p.inbound(p.main)
 		p.host.Drop(func(k lan.Packet) bool { return in(k) && k.IsLarge() })
+	}},
+	{"out-large-packets", false, "server N (can't reach|.*heartbeats do not reach)", func(p *fragileServer) {
+		p.host.Drop(func(k lan.Packet) bool { return k.From.Addr() == p.host.Addr() && k.IsLarge() })
 	}},
 	{"main-in-late", false, "server N is slow", func(p *fragileServer) { p.host.Delay(p.inbound(p.main), halfBrokenDelay) }},
 	{"main-out-late", false, "server N is slow", func(p *fragileServer) { p.host.Delay(p.outbound(p.main), halfBrokenDelay) }},
@@ -206,7 +211,7 @@ func (w *fragileFleet) try(fault halfFault, role string) {
 	began, finding := time.Now(), ""
 	names := regexp.MustCompile(strings.ReplaceAll(fault.names, "N", fmt.Sprint(p.ID)))
 	fault.begin(p)
-	w.until("the status names the cause", func() (bool, string) {
+	isNamed := func() (bool, string) {
 		ctx, cancel := context.WithTimeout(w.Context(), 2*time.Second)
 		defer cancel()
 		s, err := c.Status(ctx)
@@ -214,10 +219,15 @@ func (w *fragileFleet) try(fault halfFault, role string) {
 			return false, err.Error()
 		}
 		all := admin.Examine(s)
-		if i := slices.IndexFunc(all, func(f admin.Finding) bool { return names.MatchString(f.What) }); i >= 0 {
+		i := slices.IndexFunc(all, func(f admin.Finding) bool { return names.MatchString(f.What) })
+		if i >= 0 {
 			finding = all[i].Level + ": " + all[i].What
 		}
-		return finding != "", fmt.Sprintf("%+v", all)
+		return i >= 0, fmt.Sprintf("%+v", all)
+	}
+	poll.Options{Timeout: halfBrokenNamed, Interval: lookEvery}.NoError(w, "the status names the cause", func() error {
+		ok, how := isNamed()
+		return poll.Expect(ok, "%s", how)
 	})
 	named := time.Since(began)
 	time.Sleep(halfBrokenFor - named)
@@ -225,6 +235,7 @@ func (w *fragileFleet) try(fault halfFault, role string) {
 		return !slices.ContainsFunc(s.Servers, func(o ark.ServerStatus) bool { return int(o.ID) != p.ID && o.Behind > 0 }) &&
 			!slices.ContainsFunc(s.Faults, func(f ark.Fault) bool { return int(f.Server) != p.ID && f.Excluded })
 	})
+	w.until("the status still names the cause", isNamed)
 	longest, files := stop()
 	if p.repair(); strings.HasSuffix(fault.name, "disk-dead") {
 		p.Kill()

@@ -11,6 +11,30 @@ tests:
     promql_expr_test:
       - {expr: &firing 'count by (alertname, job) (ALERTS{alertstate="firing"})', eval_time: 90m, exp_samples: [{labels: '{alertname="ArkSilent", job="bad"}', value: 1}]}
 
+  - name: ArkUnhealthy
+    interval: 1m
+    input_series:
+      - {series: 'ark_findings{job="bad", level="error", kind="metadata_server"}', values: 1x95}
+      - {series: 'ark_findings{job="good", level="warning", kind="trash"}', values: 1x95}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkUnhealthy", job="bad"}', value: 1}]}
+
+  - name: ArkImpaired
+    interval: 1m
+    input_series:
+      - {series: 'ark_findings{job="bad", level="warning", kind="slow_disk"}', values: 1x95}
+      - {series: 'ark_findings{job="good", level="warning", kind="slow_disk"}', values: _x84 1x2 stale}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkImpaired", job="bad"}', value: 1}]}
+
+  - name: ArkUpgradeUnfinished
+    interval: 1m
+    input_series:
+      - {series: 'ark_upgrade_waiting_servers{job="bad"}', values: 1x95}
+      - {series: 'ark_upgrade_waiting_servers{job="good"}', values: 0x60 1x34}
+    promql_expr_test:
+      - {expr: *firing, eval_time: 90m, exp_samples: [{labels: '{alertname="ArkUpgradeUnfinished", job="bad"}', value: 1}]}
+
   - name: ArkNoLeader
     interval: 1m
     input_series:

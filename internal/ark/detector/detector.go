@@ -42,6 +42,8 @@ type Detector struct {
 	excluded      exclusionState
 	lastExclusion exclusionState // it may have ended
 	slow          map[backoffKey]*slowness
+	test          SpeedTest // the last one
+	testUntil     int64
 	backoffs      map[backoffKey]*backoff
 }
 
@@ -66,8 +68,9 @@ type Verdict struct {
 	// Down are the disks that get no new replicas, and that count as down for self-healing.
 	Down []topology.Exclusion
 	// StepDown means that the leader is the suspect.
-	StepDown bool
-	Faults   []Fault // new files avoid the disks of those with Avoid
+	StepDown  bool
+	SpeedTest *SpeedTest // nil: none is wanted
+	Faults    []Fault    // new files avoid the disks of those with Avoid
 }
 
 // Step judges what has been observed. It is to be called several times per Times.Settle.

@@ -40,10 +40,8 @@ func (f Fault) String() string {
 		return fmt.Sprintf("%s does not acknowledge the writes of %s in time", who, f.observers())
 	case SlowDisk:
 		return fmt.Sprintf("%s is slow: a sync takes %d ms", who, f.Ms)
-	case SlowUpload:
-		return fmt.Sprintf("%s is slow: it receives data much more slowly than the other servers", who)
-	case SlowDownload:
-		return fmt.Sprintf("%s is slow: it sends data much more slowly than the other servers", who)
+	case SlowUpload, SlowDownload: // a full queue in one direction delays the other too
+		return fmt.Sprintf("%s is slow: it transfers data much more slowly than the other servers", who)
 	case SlowResponse:
 		return fmt.Sprintf("%s is slow: the round trip to its main port is much longer than to the other servers", who)
 	case SlowRaft:

@@ -6,6 +6,8 @@ const (
 	ObservationLife = 8000
 	// SlowSync is the least duration of the syncs of a slow disk, and SlowRequest that of the requests to a slow server.
 	SlowSync, SlowRequest = 250, 100
+	// MaxTestBytes bounds SpeedTest.Bytes.
+	MaxTestBytes = 4 << 20
 	// MaxComplaints bounds those of an observation.
 	MaxComplaints = 1024
 
@@ -28,5 +30,9 @@ const (
 	idleRatio          = 4         // by which a server that readers avoid sends less than the others
 	busyRatio          = 3         // a server is busy, not slow, if it transfers this fraction of the usual rate
 	busyRate           = 1_000_000 // bytes per second, from which a long round trip may be due to load
-	maxSlowVotes       = 6         // servers whose complaints of slowness suffice in any cluster
+	maxSlowVotes       = 3         // servers whose complaints of slowness suffice in any cluster: all that probe it
+
+	testFor      = 15_000 // from the last sign of slowness
+	testMs       = 200    // that a transfer of a speed test should take on the slow link
+	minTestBytes = 128 << 10
 )

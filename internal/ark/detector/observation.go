@@ -26,6 +26,7 @@ type Complaint struct {
 	Kind   Kind   `cbor:"1,keyasint"`
 	Server uint16 `cbor:"2,keyasint"`
 	// For SlowUpload and SlowDownload: the bytes per second of a request to this server, and to a typical other one.
+	// Without Usual, the complaint only leads to a SpeedTest.
 	Rate  int64 `cbor:"3,keyasint,omitempty"`
 	Usual int64 `cbor:"4,keyasint,omitempty"`
 }

@@ -9,7 +9,7 @@ type Vitals struct {
 	Received int64 `cbor:"2,keyasint,omitempty"`
 	Sent     int64 `cbor:"3,keyasint,omitempty"`
 	// UploadRate is the bytes per second of its fastest link to another server, and UploadMs the duration of the last
-	// transfer on it; 0 if they are unknown.
+	// transfer on it; 0 if they are unknown. UploadMs is also 0 if it has used only one link.
 	UploadRate int64 `cbor:"4,keyasint,omitempty"`
 	UploadMs   int64 `cbor:"6,keyasint,omitempty"`
 	// SyncMs is, by disk, the duration of a typical sync; negative for a disk that is out of service.

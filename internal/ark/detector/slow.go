@@ -17,6 +17,7 @@ type slowness struct {
 
 func (d *Detector) checkSpeed(now int64, v View, verdict *Verdict) {
 	live := d.live(now, v)
+	verdict.SpeedTest = d.planTest(now, live)
 	evidence := make(map[backoffKey]bool)
 	for _, f := range slices.Concat(d.slowDisks(live), d.slowServers(v, live)) {
 		k, lasts := backoffKey{f.Kind, f.Server, f.Disk}, int64(slowAfter)
@@ -97,8 +98,7 @@ func (d *Detector) slowServers(v View, live []uint16) (faults []Fault) {
 				faults = append(faults, *f)
 			}
 		}
-		if s := d.servers[id]; s.UploadMs >= SlowRequest && slowRatio*s.UploadRate <= usual.UploadRate &&
-			busyRatio*(s.Sent+s.Received) < usual.UploadRate {
+		if d.servers[id].sendsSlowly(usual) {
 			faults = append(faults, Fault{Kind: SlowDownload, Server: id, Disk: topology.AllDisks, Avoid: true})
 		}
 		if len(faults) > before {
@@ -120,14 +120,24 @@ func (d *Detector) usualVitals(live []uint16) Vitals {
 			uploads = append(uploads, s.UploadRate)
 		}
 	}
-	return Vitals{Received: median(received), Sent: median(sent), UploadRate: median(uploads)}
+	usual := Vitals{Received: median(received), Sent: median(sent)}
+	if slices.Sort(uploads); len(uploads) > 0 { // the upper median, as both ends of a slow link may be among few
+		usual.UploadRate = uploads[len(uploads)/2]
+	}
+	return usual
+}
+
+// sendsSlowly reports whether all of a server's links to other servers are slow, although it is not busy.
+func (s *server) sendsSlowly(usual Vitals) bool {
+	return s.UploadMs >= SlowRequest && slowRatio*s.UploadRate <= usual.UploadRate &&
+		busyRatio*(s.Sent+s.Received) < usual.UploadRate
 }
 
 // confirms reports whether a server's own traffic supports a complaint. Requests also wait for the busiest of equally
 // fast servers, but that one transfers no less than the others can.
 func (s *server) confirms(c Complaint, usual Vitals) bool {
 	lags := func(own, others int64) bool {
-		return (c.Usual/slowRatio >= c.Rate && busyRatio*own < c.Usual) || idleRatio*own < others
+		return c.Usual > 0 && ((c.Usual/slowRatio >= c.Rate && busyRatio*own < c.Usual) || idleRatio*own < others)
 	}
 	switch c.Kind {
 	case SlowUpload:

@@ -106,7 +106,7 @@ func (l *leader) heartbeatResponse(p *wire.Heartbeat, heard []bool) (a *wire.Hea
 	a = &wire.HeartbeatResponse{
 		ExtraLeaseMs: l.leases.granted, Reclaimable: l.trash.space.mayHelpWrites(l.m.state.trashTotals()),
 	}
-	a.Unready = l.unready(p.Server)
+	a.Unready, a.SpeedTest = l.unready(p.Server), l.faults.verdict.SpeedTest
 	a.Changes, _ = l.m.state.changesAndSkipped()
 	if a.Time, ok = l.issueTime(); !ok || l.rolledBack.Load() {
 		return nil, false

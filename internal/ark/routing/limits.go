@@ -23,6 +23,8 @@ const (
 	minTrust, maxTrust = time.Second, time.Minute
 	recentSpeed        = 30 * time.Second // for which an estimate counts toward the usual speed
 
+	sameRound = 3 * time.Second // within which the measurements of several servers count as simultaneous
+
 	hedgeFactor = 3                      // a read is late after this multiple of the time that other servers would need
 	minHedge    = 200 * time.Millisecond // and no sooner than this
 	hedgeEvery  = 20                     // completed reads earn one hedge
@@ -35,11 +37,14 @@ const (
 	repeatEvery  = 3 * time.Second        // between repeats of an observation; well below detector.ObservationLife
 	eagerTime    = 15 * time.Second       // after a change, it is repeated at every other look: the leader may change
 
-	neighbors    = 3           // servers that each server probes
-	probeEvery   = time.Second // between pings
-	redialEvery  = 3           // every so many probes also use a new connection, which a firewall may treat differently
-	redialTries  = 2           // of those that must fail in a row
-	keptTrips    = 3           // round trips, of which the shortest counts
+	neighbors    = 3                       // servers that each server probes
+	probeEvery   = time.Second             // between pings
+	redialEvery  = 2                       // every so many probes also use a new connection
+	redialTime   = 1500 * time.Millisecond // for that, beyond the round trips; it allows for one lost SYN
+	redialTries  = 2                       // of those that must fail in a row
+	keptTrips    = 3                       // round trips, of which the shortest counts
+	testTimeout  = 5 * time.Second         // for a speed test
+	testRest     = 8                       // the pause after it, as a multiple of its duration
 	waitLogAfter = 5 * time.Second
 	waitLogPause = 30 * time.Second // between log lines about the same wait
 )

@@ -60,3 +60,14 @@ func (c *Router) Inherit(id Identity) {
 	c.cluster.ID = id.FileSystem
 	c.setMembers(id.Masters)
 }
+
+// leaveAvoided makes Call start with another metadata server if the preferred one has been found slow or unreachable.
+func (c *Router) leaveAvoided(changed []topology.Server) {
+	all, i := c.masters.Load().all, c.preferred.Load()
+	for _, s := range changed {
+		avoided := len(s.Usage) > 0 && !slices.ContainsFunc(s.Usage, func(u topology.Usage) bool { return !u.Avoided })
+		if avoided && int(i) < len(all) && all[i] == s.Addr {
+			c.preferred.CompareAndSwap(i, (i+1)%uint32(len(all)))
+		}
+	}
+}

@@ -56,11 +56,19 @@ func (c *Router) Observe(ctx context.Context, server uint16, more func() []detec
 	}
 }
 
+// SetSpeedTest passes on the failure detector's present request, which may be nil. A server that is named in it, or
+// whose neighbor is, measures its links to all its neighbors.
+func (c *Router) SetSpeedTest(t *detector.SpeedTest) { c.speedTest.Store(t) }
+
 var errNoResponse = errors.New("it has not responded yet")
 
 // adjustProbers probes the neighbors, and each server whose link has failed until it responds again.
 func (o *observer) adjustProbers(ctx context.Context, f *topology.Cluster) {
 	wanted := neighborsOf(f, o.who.Server)
+	var testBytes int64
+	if test := o.router.speedTest.Load(); test != nil && (test.Covers(o.who.Server) || slices.ContainsFunc(wanted, test.Covers)) {
+		testBytes = min(test.Bytes, detector.MaxTestBytes)
+	}
 	for _, s := range f.Servers {
 		link, p := o.router.existingLink(s.Addr), o.probers[s.ID]
 		silent := link != nil && link.Suspect()
@@ -71,6 +79,9 @@ func (o *observer) adjustProbers(ctx context.Context, f *topology.Cluster) {
 			delete(o.probers, s.ID)
 		} else if p == nil && needed {
 			o.startProber(ctx, s, silent)
+		}
+		if p != nil {
+			p.testBytes.Store(testBytes)
 		}
 		if link != nil && link.Waiting() >= waitLogAfter {
 			o.router.NoteWait(Name(s), link.Waiting(), errNoResponse)
@@ -83,7 +94,7 @@ func Name(s topology.Server) string { return fmt.Sprintf("server %d at %s", s.ID
 
 func (o *observer) startProber(ctx context.Context, s topology.Server, silent bool) {
 	ctx, stop := context.WithCancel(ctx)
-	p := &prober{addr: s.Addr, stop: stop}
+	p := &prober{id: s.ID, addr: s.Addr, stop: stop}
 	if o.probers[s.ID] = p; silent {
 		p.err = wire.ErrSilent
 	}

@@ -2,8 +2,10 @@ package routing
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"gopherwood/internal/ark/wire"
@@ -11,8 +13,11 @@ import (
 
 // prober pings one server.
 type prober struct {
-	addr string
-	stop context.CancelFunc
+	id        uint16
+	addr      string
+	testBytes atomic.Int64 // of each speed test; 0: none is wanted
+	nextTest  time.Time    // only run uses it
+	stop      context.CancelFunc
 
 	mu      sync.Mutex
 	err     error   // of the last ping; nil if the server was reached
@@ -23,12 +28,15 @@ type prober struct {
 func (p *prober) run(ctx context.Context, c *Router) {
 	link := c.Link(p.addr)
 	for round := 0; ctx.Err() == nil; round++ {
-		var redial sync.WaitGroup
-		if round%redialEvery == 0 || p.redials > 0 { // only this goroutine's redials change it
-			redial.Go(func() { p.redial(ctx, c.dialer) })
+		err := link.Ping(ctx)
+		p.note(err, link.RoundTrip())
+		due := round%redialEvery == 0 || p.redials > 0 // only this goroutine changes it
+		if err == nil && due && !p.redial(ctx, c.dialer, link.Delay()) && p.redials < redialTries {
+			continue
 		}
-		p.note(link.Ping(ctx), link.RoundTrip())
-		redial.Wait()
+		if n := p.testBytes.Load(); n > 0 && err == nil && p.redials == 0 && time.Now().After(p.nextTest) {
+			p.test(ctx, c, int(n))
+		}
 		select {
 		case <-time.After(probeEvery):
 		case <-ctx.Done():
@@ -49,15 +57,28 @@ func (p *prober) note(err error, trip time.Duration) {
 	}
 }
 
-func (p *prober) redial(ctx context.Context, d *wire.Dialer) {
-	link := wire.NewLink(p.addr, d)
+// redial sends a large ping on a new connection. A firewall may refuse only those, and a path lose only large packets.
+func (p *prober) redial(ctx context.Context, d *wire.Dialer, delay time.Duration) (ok bool) {
+	link, limited := wire.NewLink(p.addr, d), wire.WithIdleTimeout(ctx, redialTime+delay)
 	defer link.Close()
-	failed := wire.IsUnreachable(link.Ping(ctx))
+	defer limited.Cancel()
+	err := link.PingLarge(limited)
+	ok = !wire.IsUnreachable(err) && !errors.Is(err, context.DeadlineExceeded)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.redials++; !failed {
+	if p.redials++; ok {
 		p.redials = 0
 	}
+	return ok
+}
+
+// test measures the link with n bytes. It then leaves the link alone for much longer than that has taken.
+func (p *prober) test(ctx context.Context, c *Router, n int) {
+	ctx, cancel := context.WithTimeout(ctx, testTimeout)
+	defer cancel()
+	began, measured := time.Now(), c.Uploads.Begin(p.id, n)
+	measured.End(c.link(linkKey{addr: p.addr, background: true}).PingWith(ctx, make([]byte, n)) == nil)
+	p.nextTest = time.Now().Add(testRest * time.Since(began))
 }
 
 // finding is what a prober has found.

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"gopherwood/internal/ark/detector"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
 )
@@ -25,6 +26,7 @@ type Router struct {
 
 	// Reads and Uploads have the speeds of the storage servers, for reads and for transfers between servers.
 	Reads, Uploads Speeds
+	speedTest      atomic.Pointer[detector.SpeedTest]
 	waits          waitLog
 
 	mu      sync.Mutex // guards the fields below
@@ -111,6 +113,7 @@ func (c *Router) merge(n topology.Cluster) {
 			c.dialer.TLS.Deny(n.Denied.Keys())
 		}
 		c.cancelNotServingLocked()
+		c.leaveAvoided(n.Servers)
 		close(c.changed)
 		c.changed = make(chan struct{})
 	}

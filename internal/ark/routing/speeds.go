@@ -163,27 +163,33 @@ func (s *Speeds) medianLocked(now time.Time, except uint16, value func(*speed) f
 	return all[(len(all)-1)/2]
 }
 
-// Rate returns the bytes per second of the fastest server, and how long its last request took. Both are 0 unless two
-// servers have just been measured: a single one may be slow itself.
-func (s *Speeds) Rate() (rate int64, took time.Duration) {
+// Rate returns the bytes per second of the fastest of the servers that were measured last, and for how many
+// milliseconds its last request has run. That is 0 if there is only one, which may be slow itself.
+func (s *Speeds) Rate() (rate, ms int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, measured := time.Now(), 0
+	since, measured := time.Now().Add(-recentSpeed), 0
 	for _, one := range s.servers {
-		if one.pace == 0 || now.Sub(one.ended) > recentSpeed/3 {
+		if one.ended.Add(-sameRound).After(since) {
+			since = one.ended.Add(-sameRound)
+		}
+	}
+	for _, one := range s.servers {
+		if one.pace == 0 || one.ended.Before(since) {
 			continue
 		}
 		if measured++; int64(1/one.pace) > rate {
-			rate, took = int64(1/one.pace), one.took
+			rate, ms = int64(1/one.pace), one.took.Milliseconds()
 		}
 	}
 	if measured < 2 {
-		return 0, 0
+		return rate, 0
 	}
-	return rate, took
+	return rate, ms
 }
 
-// complaints returns complaints of a kind about the servers that are much slower than the others.
+// complaints returns complaints of a kind about the servers that are much slower than the others, and about a slow one
+// that can't be compared.
 func (s *Speeds) complaints(kind detector.Kind) (all []detector.Complaint) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -193,15 +199,19 @@ func (s *Speeds) complaints(kind detector.Kind) (all []detector.Complaint) {
 		took := one.took
 		if one.inFlight > 0 {
 			took = max(took, now.Sub(one.progress))
-		} else if one.strikes < 2 || one.isStale(now) {
+		} else if now.Sub(one.ended) > min((testRest+2)*took+probeEvery, recentSpeed) && one.isStale(now) {
 			continue
 		}
 		if took.Milliseconds() < detector.SlowRequest {
 			continue
 		}
-		usual := s.medianLocked(now, id, func(o *speed) float64 { return o.current(now) })
-		if pace := one.current(now); usual > 0 && pace >= slowFactor*usual {
-			all = append(all, detector.Complaint{Kind: kind, Server: id, Rate: int64(1 / pace), Usual: int64(1 / usual)})
+		usual, pace := s.medianLocked(now, id, func(o *speed) float64 { return o.current(now) }), one.current(now)
+		switch c := (detector.Complaint{Kind: kind, Server: id, Rate: int64(1 / pace)}); {
+		case usual == 0 && kind == detector.SlowUpload:
+			all = append(all, c)
+		case usual > 0 && pace >= slowFactor*usual && (one.inFlight > 0 || one.strikes >= 2 || kind == detector.SlowUpload):
+			c.Usual = int64(1 / usual)
+			all = append(all, c)
 		}
 	}
 	return all

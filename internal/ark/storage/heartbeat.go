@@ -70,6 +70,7 @@ func (h *heartbeater) handle(a *wire.HeartbeatResponse) {
 	s.checkMarks(a.Marks)
 	s.reclaimable.Store(a.Reclaimable)
 	h.unready.Store(new(a.Unready))
+	s.cfg.Router.SetSpeedTest(a.SpeedTest)
 	for _, d := range s.disks {
 		if d.unavailable() == nil {
 			d.Witness(a.Changes)

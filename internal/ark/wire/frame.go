@@ -152,5 +152,5 @@ func Refused(c Code, format string, args ...any) *Refusal {
 const (
 	kindResponse Kind = 1
 	kindRefusal  Kind = 2
-	kindPing     Kind = 3 // no payload; handled by Server itself
+	kindPing     Kind = 3 // its record and data are ignored; handled by Server itself
 )

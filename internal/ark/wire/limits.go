@@ -43,6 +43,8 @@ const (
 	writeBytes  = 16 << 10 // write size where the kernel does not report progress
 	stepBytes   = 4 << 10  // least data that must arrive within stallTimeout
 
+	largePingBytes = 9000 // the MTU of jumbo frames
+
 	sampleEvery   = 100 * time.Millisecond  // the progress of requests in flight
 	pingEvery     = 200 * time.Millisecond  // while a request has waited that long
 	silenceLimit  = 2500 * time.Millisecond // without a sign of life, after which all requests of a link fail

@@ -200,8 +200,18 @@ func (l *Link) Waiting() time.Duration { return l.monitor.oldest() }
 func (l *Link) RoundTrip() time.Duration { return time.Duration(l.roundTrip.Load()) }
 
 // Ping returns nil if the server responds. A refusal from a server that does not know pings counts too.
-func (l *Link) Ping(ctx context.Context) error {
-	if _, err := l.Call(ctx, kindPing, nil, nil, nil, nil); !isResponse(err) {
+func (l *Link) Ping(ctx context.Context) error { return l.ping(ctx, nil, nil) }
+
+// PingLarge is Ping with a request that fills the largest packets, which a path with a wrong MTU loses.
+func (l *Link) PingLarge(ctx context.Context) error {
+	return l.ping(ctx, make([]byte, largePingBytes), nil)
+}
+
+// PingWith is Ping with data, which the server discards.
+func (l *Link) PingWith(ctx context.Context, data []byte) error { return l.ping(ctx, nil, data) }
+
+func (l *Link) ping(ctx context.Context, padding any, data []byte) error {
+	if _, err := l.Call(ctx, kindPing, padding, data, nil, nil); !isResponse(err) {
 		return err
 	}
 	l.monitor.lastAlive.Mark()

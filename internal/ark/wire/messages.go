@@ -232,8 +232,9 @@ type HeartbeatResponse struct {
 	// targets of a disk that has sent this number count as Unchanged.
 	ReportSets []uint64 `cbor:"10,keyasint,omitempty"`
 
-	Reclaimable bool   `cbor:"11,keyasint,omitempty"` // the trash can free space, so writes to a full chain are to wait
-	Unready     string `cbor:"12,keyasint,omitempty"` // why the server is not ready, although it runs
+	Reclaimable bool                `cbor:"11,keyasint,omitempty"` // the trash can free space, so writes to a full chain are to wait
+	Unready     string              `cbor:"12,keyasint,omitempty"` // why the server is not ready, although it runs
+	SpeedTest   *detector.SpeedTest `cbor:"13,keyasint,omitempty"`
 }
 
 // WatchRequest asks for the topology changes after a revision.

@@ -201,7 +201,10 @@ func (s *Server) readRequests(in *reader, out *outbox, peer *Peer) error {
 		if err != nil {
 			return err
 		}
-		if f.kind == kindPing && f.data == 0 {
+		if f.kind == kindPing {
+			if _, err := in.Discard(f.data); err != nil {
+				return err
+			}
 			out.add(kindResponse, f.number, nil, nil)
 			continue
 		}

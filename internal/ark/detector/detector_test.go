@@ -1,0 +1,294 @@
+package detector
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"gopherwood/internal/ark/topology"
+)
+
+// rig steps a detector on server 1. Servers send heartbeats, and observers repeat their complaints, every 100 ms.
+type rig struct {
+	*testing.T
+	d          *Detector
+	now        int64
+	view       View
+	vitals     map[uint16]*Vitals // nil: silent
+	complaints map[Observer][]Complaint
+	stalls     []topology.Stall
+	verdict    Verdict
+}
+
+func newRig(t *testing.T, servers uint16) *rig {
+	r := &rig{
+		T: t, d: New(Times{Settle: 1000, HoldOff: 5000, MaxPatience: 4800}, 1, 0),
+		vitals: map[uint16]*Vitals{}, complaints: map[Observer][]Complaint{},
+	}
+	for id := uint16(1); id <= servers; id++ {
+		r.view.Servers, r.vitals[id] = append(r.view.Servers, id), &Vitals{Process: 1, SyncMs: []int64{2, 2}}
+	}
+	r.run(5000)
+	return r
+}
+
+func (r *rig) run(ms int64) {
+	for end := r.now + ms; r.now < end; r.now += 100 {
+		for id, v := range r.vitals {
+			if v != nil {
+				r.d.Heard(r.now, id, *v)
+			}
+		}
+		for o, all := range r.complaints {
+			r.d.Observe(r.now, o, all)
+		}
+		r.d.Stalled(r.now, r.stalls)
+		r.verdict = r.d.Step(r.now, r.view)
+	}
+}
+
+func (r *rig) complain(o Observer, c Complaint) { r.complaints[o] = append(r.complaints[o], c) }
+
+func (r *rig) cut(to uint16, from ...uint16) {
+	for _, id := range from {
+		r.complain(Observer{Server: id}, Complaint{Kind: Unreachable, Server: to})
+	}
+}
+
+func (r *rig) clientMisses(host string, servers ...uint16) {
+	for _, id := range servers {
+		r.complain(Observer{Host: host, Process: 1}, Complaint{Kind: Unreachable, Server: id})
+	}
+}
+
+func (r *rig) stall(from, to uint16, disk uint8) {
+	r.stalls = append(r.stalls, topology.Stall{From: topology.SlotOf(from, 0), To: topology.SlotOf(to, disk)})
+}
+
+func (r *rig) repair() {
+	for o := range r.complaints {
+		r.complaints[o] = nil
+	}
+	r.stalls = nil
+}
+
+func (r *rig) wantExcluded(want topology.Exclusion) {
+	r.Helper()
+	if r.verdict.Exclusion != want {
+		r.Errorf("at %d ms: %+v, want %+v", r.now, r.verdict, want)
+	}
+}
+
+func (r *rig) wantFaults(want string) {
+	r.Helper()
+	if got := strings.Trim(fmt.Sprint(r.verdict.Faults), "[]"); !strings.Contains(got, want) || (want == "") != (got == "") {
+		r.Errorf("at %d ms: %q, want %q", r.now, got, want)
+	}
+}
+
+func whole(id uint16) topology.Exclusion {
+	return topology.Exclusion{Server: id, Disk: topology.AllDisks}
+}
+
+var nobody topology.Exclusion
+
+func TestThePartyInCommonIsExcluded(t *testing.T) {
+	for name, tt := range map[string]struct {
+		fault func(*rig)
+		want  topology.Exclusion
+		text  string
+	}{
+		"closed port":                {func(r *rig) { r.cut(4, 2, 3) }, whole(4), "server 4 can't be reached by server 2, server 3"},
+		"a head that reaches nobody": {func(r *rig) { r.stall(2, 3, 0); r.stall(2, 4, 0); r.cut(5, 2) }, whole(2), "server 2 can't reach"},
+		"one disk": {
+			func(r *rig) { r.stall(2, 4, 1); r.stall(3, 4, 1) }, topology.Exclusion{Server: 4, Disk: 1}, "disk 1 of server 4 does not acknowledge",
+		},
+		"one link": {
+			func(r *rig) { r.stall(2, 4, 0); r.stall(4, 2, 0); r.cut(2, 4); r.cut(4, 2) },
+			topology.Exclusion{Server: 4, Disk: topology.AllDisks, Peer: 2}, "server 4 can't be reached by server 2",
+		},
+		"one link that nothing needs": {func(r *rig) { r.cut(4, 2) }, nobody, "server 4 can't be reached by server 2"},
+		"one client":                  {func(r *rig) { r.clientMisses("a", 4) }, nobody, `by the client at "a"`},
+		"most clients": {
+			func(r *rig) {
+				r.view.ClientHosts = []string{"a", "b", "c"}
+				r.clientMisses("a", 4)
+				r.clientMisses("b", 4)
+			}, whole(4), `"b"`,
+		},
+		"few clients": {
+			func(r *rig) { r.view.ClientHosts = []string{"c", "d"}; r.clientMisses("a", 4); r.clientMisses("b", 4) }, nobody, `"b"`,
+		},
+		"clients that miss several servers": {func(r *rig) { r.clientMisses("a", 3, 4); r.clientMisses("b", 3, 4) }, nobody, `"b"`},
+		"processes of one host": {func(r *rig) {
+			for pid := range uint64(5) {
+				r.complain(Observer{Host: "a", Process: pid}, Complaint{Kind: Unreachable, Server: 4})
+			}
+		}, nobody, `"a"`},
+		"everybody": {func(r *rig) {
+			for id := uint16(1); id <= 5; id++ {
+				r.cut(id, 1, 2, 3, 4, 5)
+			}
+		}, nobody, "can't"},
+		"a dead server": {func(r *rig) { r.vitals[4] = nil; r.cut(4, 2, 3) }, nobody, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 5)
+			tt.fault(r)
+			r.run(900)
+			r.wantExcluded(nobody)
+			r.run(60_000)
+			r.wantExcluded(tt.want)
+			r.wantFaults(tt.text)
+		})
+	}
+}
+
+func TestOneServerAtATime(t *testing.T) {
+	r := newRig(t, 7)
+	r.cut(4, 1, 2)
+	r.run(2000)
+	r.cut(5, 1, 2, 3)
+	r.run(60_000)
+	r.wantExcluded(whole(4))
+	r.wantFaults("server 5 can't be reached")
+	r.view.Servers = slices.Delete(r.view.Servers, 3, 4) // its replicas have been recreated elsewhere
+	r.run(200)
+	if r.wantExcluded(whole(5)); !slices.Contains(r.verdict.Down, whole(4)) {
+		t.Errorf("server 4 may get replicas again: %+v", r.verdict)
+	}
+}
+
+func TestExclusionsBackOffUntilARestart(t *testing.T) {
+	r := newRig(t, 4)
+	excludedFor := func() int64 {
+		for r.cut(4, 2, 3); r.verdict.Exclusion == nobody; {
+			r.run(100)
+		}
+		began := r.now
+		for r.repair(); r.verdict.Exclusion != nobody; {
+			r.run(100)
+		}
+		return r.now - began
+	}
+	got := []int64{excludedFor(), excludedFor(), excludedFor()}
+	r.vitals[4].Process++
+	if got = append(got, excludedFor()); !slices.Equal(got, []int64{5000, 10_000, 20_000, 5000}) {
+		t.Error(got)
+	}
+}
+
+func TestComplaintsAboutAnAbsenceDoNotCountAfterIt(t *testing.T) {
+	r := newRig(t, 4)
+	r.vitals[4] = nil
+	r.cut(4, 1, 2, 3)
+	r.run(10_000)
+	r.vitals[4] = &Vitals{Process: 2}
+	r.run(2500)
+	r.wantExcluded(nobody)
+}
+
+func TestLeaderSuspectsItselfFirst(t *testing.T) {
+	r := newRig(t, 5)
+	for id := uint16(2); id <= 5; id++ {
+		r.vitals[id] = nil
+	}
+	r.run(2500)
+	r.cut(1, 2, 3)
+	r.run(1100)
+	if patience := r.d.Patience(r.now, r.view); !r.verdict.StepDown || patience <= 3600 {
+		t.Errorf("%+v; patience %d ms", r.verdict, patience)
+	}
+}
+
+func TestPatienceFollowsMostServers(t *testing.T) {
+	for name, tt := range map[string]struct {
+		late    []uint16
+		restart bool
+		patient bool
+	}{
+		"one":               {[]uint16{2}, false, false},
+		"half":              {[]uint16{2, 3}, false, false},
+		"most":              {[]uint16{2, 3, 4}, false, true},
+		"the leader's own":  {[]uint16{1}, false, true},
+		"a rolling restart": {[]uint16{2, 3, 4, 5}, true, false},
+	} {
+		r := newRig(t, 5)
+		for _, id := range tt.late {
+			v := r.vitals[id]
+			r.vitals[id] = nil
+			if r.run(1000); tt.restart {
+				v.Process++
+			}
+			r.vitals[id] = v
+			r.run(500)
+		}
+		if got := r.d.Patience(r.now, r.view); (got > 600) != tt.patient {
+			t.Errorf("%s: %d ms", name, got)
+		}
+		if r.run(2 * gapMemory); r.d.Patience(r.now, r.view) > 600 {
+			t.Errorf("%s: it stays patient", name)
+		}
+	}
+}
+
+func TestOneSlowLinkIsTestedFromBothEnds(t *testing.T) {
+	for usual, tested := range map[int64]bool{100_000_000: true, 12_000_000: false} {
+		r := newRig(t, 4)
+		for _, v := range r.vitals {
+			v.UploadRate = usual
+		}
+		r.complain(Observer{Server: 3}, Complaint{Kind: SlowUpload, Server: 4, Rate: 10_000_000})
+		r.run(10_000)
+		r.wantFaults("")
+		if test := r.verdict.SpeedTest; (test != nil) != tested || (tested && fmt.Sprint(*test) != "{[4 3] 2000000}") {
+			t.Errorf("beside links of %d: %+v", usual, test)
+		}
+		r.repair()
+		if r.run(testFor + 100); r.verdict.SpeedTest != nil {
+			t.Error("the test goes on")
+		}
+	}
+}
+
+func TestOnlyLastingAndUnusualSlownessCounts(t *testing.T) {
+	slowUploads := func(r *rig, received int64) {
+		for id, v := range r.vitals {
+			if v.Received = 800_000; id != 1 && id != 4 {
+				r.complain(Observer{Server: id}, Complaint{Kind: SlowUpload, Server: 4, Rate: 500_000, Usual: 6_000_000})
+			}
+		}
+		r.vitals[4].Received = received
+	}
+	for name, tt := range map[string]struct {
+		fault func(*rig)
+		text  string
+	}{
+		"one disk": {func(r *rig) { r.vitals[4].SyncMs = []int64{2, 800} }, "disk 1 of server 4 is slow"},
+		"all disks": {func(r *rig) {
+			for _, v := range r.vitals {
+				v.SyncMs = []int64{800, 2000}
+			}
+		}, ""},
+		"a slow link":       {func(r *rig) { slowUploads(r, 800_000) }, "server 4 is slow: it transfers"},
+		"the busiest link":  {func(r *rig) { slowUploads(r, 8_000_000) }, ""},
+		"one server's word": {func(r *rig) { r.complain(Observer{Server: 2}, Complaint{Kind: SlowResponse, Server: 4}) }, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newRig(t, 5)
+			tt.fault(r)
+			r.run(1900)
+			r.wantFaults("")
+			r.run(5000)
+			r.wantFaults(tt.text)
+			r.wantExcluded(nobody)
+			r.repair()
+			for _, v := range r.vitals {
+				v.SyncMs = nil
+			}
+			r.run(slowHold)
+			r.wantFaults("")
+		})
+	}
+}

@@ -1,0 +1,49 @@
+package detector
+
+import (
+	"cmp"
+	"slices"
+)
+
+// SpeedTest asks the servers around some servers to measure their links. A single slow link does not show which end is
+// at fault, and an avoided server gets no transfers that would show its recovery.
+type SpeedTest struct {
+	Servers []uint16 `cbor:"1,keyasint"`
+	Bytes   int64    `cbor:"2,keyasint"` // of each transfer
+}
+
+// Covers reports whether a server is being tested.
+func (t *SpeedTest) Covers(id uint16) bool { return slices.Contains(t.Servers, id) }
+
+// planTest returns the test of the slowest link, if that is much slower than the usual one, or nil.
+func (d *Detector) planTest(now int64, live []uint16) *SpeedTest {
+	usual := d.usualVitals(live)
+	var slowest []uint16
+	var rate int64
+	consider := func(its int64, ends ...uint16) {
+		if slowest == nil || its < rate {
+			slowest, rate = slices.DeleteFunc(ends, func(id uint16) bool { return id == 0 }), its
+		}
+	}
+	d.eachObserver(func(o Observer, complaints []lasting) {
+		for _, one := range complaints {
+			c := one.Complaint
+			c.Usual = cmp.Or(c.Usual, usual.UploadRate)
+			if (c.Kind == SlowUpload || c.Kind == SlowDownload) && d.isLive(now, c.Server) && d.servers[c.Server].confirms(c, usual) {
+				consider(c.Rate, c.Server, o.Server)
+			}
+		}
+	})
+	for _, id := range live {
+		if s := d.servers[id]; s.sendsSlowly(usual) {
+			consider(s.UploadRate, id)
+		}
+	}
+	if slowest != nil {
+		d.test, d.testUntil = SpeedTest{slowest, min(max(rate/1000*testMs, minTestBytes), MaxTestBytes)}, now+testFor
+	}
+	if now >= d.testUntil {
+		return nil
+	}
+	return new(d.test)
+}

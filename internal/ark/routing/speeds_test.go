@@ -1,0 +1,73 @@
+package routing
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"gopherwood/internal/ark/detector"
+	"gopherwood/internal/virtualtime"
+)
+
+// readFor reads from the cheapest of three servers, with four readers. It returns the reads of each, and the hedges.
+func readFor(s *Speeds, length time.Duration, latency func(server uint16) time.Duration) (reads [3]int64, hedges int64) {
+	var readers sync.WaitGroup
+	for range 4 {
+		readers.Go(func() {
+			for end := time.Now().Add(length); time.Now().Before(end); {
+				best, lowest := uint16(0), s.Cost(0, 1000)
+				for id := uint16(1); id < 3; id++ {
+					if cost := s.Cost(id, 1000); cost < lowest {
+						best, lowest = id, cost
+					}
+				}
+				r, late := s.Begin(best, 1000), make(chan struct{})
+				r.Hedge(func() bool { return true }, func() { close(late) })
+				atomic.AddInt64(&reads[best], 1)
+				select {
+				case <-time.After(latency(best)):
+					r.End(true)
+				case <-late:
+					r.End(false)
+					atomic.AddInt64(&hedges, 1)
+				}
+			}
+		})
+	}
+	readers.Wait()
+	return reads, hedges
+}
+
+func TestReadsLeaveASlowServerAndReturn(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s, fast := &Speeds{}, func(uint16) time.Duration { return 20 * time.Millisecond }
+		even := func(when string) {
+			if reads, hedges := readFor(s, 10*time.Second, fast); min(reads[0], reads[1], reads[2]) < 400 || hedges > 0 {
+				t.Errorf("%s: %v, %d hedges", when, reads, hedges)
+			}
+			if all := s.complaints(detector.SlowDownload); len(all) > 0 {
+				t.Errorf("%s: %+v", when, all)
+			}
+		}
+		even("before")
+		reads, hedges := readFor(s, time.Minute, func(id uint16) time.Duration { return []time.Duration{20, 20, 5000}[id] * time.Millisecond })
+		all := s.complaints(detector.SlowDownload)
+		if reads[2] > 20 || hedges != reads[2] || reads[0]+reads[1] < 11_000 || len(all) != 1 || all[0].Server != 2 {
+			t.Errorf("%v, %d hedges, %+v", reads, hedges, all)
+		}
+		readFor(s, maxTrust, fast)
+		even("after")
+	})
+}
+
+func TestUniformSlownessStaysWithinTheBudget(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		s := &Speeds{}
+		readFor(s, time.Second, func(uint16) time.Duration { return time.Millisecond })
+		reads, hedges := readFor(s, 5*time.Minute, func(uint16) time.Duration { return 3 * time.Second })
+		if hedges > hedgeBurst || len(s.complaints(detector.SlowDownload)) > 0 {
+			t.Errorf("%v, %d hedges, %+v", reads, hedges, s.complaints(detector.SlowDownload))
+		}
+	})
+}
