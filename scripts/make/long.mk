@@ -2,7 +2,7 @@
 
 .PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-ops sim-migration sim-ark sim-ark-fixed \
 	sim-ark-elastic planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
-	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-scaling ark-files \
+	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
 	churn python-integration split-brain ledger-kills ledger-sizes ledger-build
 
 FIRST_SEED := $(or $(START),$(shell date +%s))
@@ -115,6 +115,9 @@ ark-mount: $(CACHE)/fstools/stamp ## test Ark's mount with pjdfstest, fsx, fio, 
 	@scripts/deps ark-mount
 	PATH="$(abspath $(CACHE))/fstools/bin:$$PATH" GOPHERWOOD_MOUNT=$(or $(SIZE),full) \
 		$(call e2e_test,3h,./e2e/ark,TestMount)
+
+ark-half-broken: ## break each port, direction and disk of Ark's leader, a follower and a storage server; report the pauses (six minutes; needs root)
+	GOPHERWOOD_MOUNT=full $(call e2e_test,30m,./e2e/ark,TestHalfBroken)
 
 ark-scaling: ## take Ark from three servers to six to four under load, with and without kills; report data moved, balance and latency (11 minutes, 10 GB of disk)
 	GOPHERWOOD_E2E_MIB=768 $(call e2e_test,60m,./e2e/ark,TestScaling)

@@ -176,6 +176,7 @@ func ark() []stage {
 			stage{name: "upgrade", minutes: 6, tests: "TestUpgrade", after: "build-releases"},
 			stage{name: "others", minutes: 9}),
 		[]stage{
+			{name: "ark-half-broken", minutes: 6, run: "make ark-half-broken", needs: sandbox},
 			{name: "ark-scaling", minutes: 11, run: "make ark-scaling" + seeded, seeds: 1},
 			{name: "ark-files", minutes: 7, run: "make ark-files FILES=1000000", needs: sandbox},
 			{name: "mount-install", minutes: 2, run: "make .cache/fstools/stamp", needs: "cargo"},

@@ -146,16 +146,16 @@ func (d *disk) responds() bool {
 	if d.identity.Load() == nil || d.Err() != nil {
 		return false
 	}
-	d.probe()
+	d.probe(func() error { return d.fs.SyncDir(d.dir) })
 	return d.fs.Stalled() < hungAfter
 }
 
-// probe starts a sync, unless the last one is still running.
-func (d *disk) probe() {
+// probe runs sync in the background, unless the last probe is still running.
+func (d *disk) probe(sync func() error) {
 	if d.probing.CompareAndSwap(false, true) {
 		go func() {
 			defer d.probing.Store(false)
-			_ = d.fs.SyncDir(d.dir) // only its duration matters
+			_ = sync() // only its duration matters
 		}()
 	}
 }

@@ -1,10 +1,13 @@
 package storage
 
 import (
+	"errors"
 	"math"
+	"path/filepath"
 	"sync"
 
 	"gopherwood/internal/ark/detector"
+	"gopherwood/internal/vfs"
 )
 
 // vitals returns what the failure detector learns from a heartbeat.
@@ -55,6 +58,20 @@ func (d *disk) typicalSyncMs() int64 {
 func (d *disk) remeasure() {
 	typical, idle := d.fs.TypicalSync()
 	if typical.Milliseconds() >= detector.SlowSync && idle >= remeasureAfter && d.fs.Stalled() == 0 {
-		d.probe()
+		d.probe(d.writeProbe)
 	}
+}
+
+// probeFile exists only during a probe.
+const probeFile = "probe"
+
+// writeProbe makes a page durable. Some file systems don't reach the disk for a sync without a change.
+func (d *disk) writeProbe() error {
+	name := filepath.Join(d.dir, probeFile)
+	f, err := d.fs.Create(name)
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(make([]byte, vfs.SectorSize))
+	return errors.Join(err, f.Sync(), f.Close(), d.fs.Remove(name))
 }

@@ -31,9 +31,10 @@ type disk struct {
 	// room, if positive, is the bytes of chunks beyond which the disk is full. Deleting some ends that.
 	room atomic.Int64
 
-	slow    atomic.Int64 // a time.Duration that is added to each access
-	stallIn atomic.Int32 // if positive, the syncs of its database stall from the one with this number on
-	damaged atomic.Bool  // the current action has tampered with its database
+	slow     atomic.Int64 // a time.Duration that is added to each access
+	slowSync atomic.Int64 // likewise, to each sync of data and logs
+	stallIn  atomic.Int32 // if positive, the syncs of its database stall from the one with this number on
+	damaged  atomic.Bool  // the current action has tampered with its database
 }
 
 func (d *disk) isBad() bool { return d.failed.Load() || d.hung.Load() }

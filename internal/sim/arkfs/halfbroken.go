@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"gopherwood/ark"
+	"gopherwood/internal/ark/admin"
 	"gopherwood/internal/sim/bubble"
 )
 
@@ -63,8 +64,8 @@ var halfFaultTable = []halfFault{
 		name: "slow disk", harmless: true,
 		begin: func(_ *operator, h, _ *host) func() {
 			d := h.mounted()[0]
-			d.slow.Store(int64(300 * time.Millisecond))
-			return func() { d.slow.Store(0) }
+			d.slowSync.Store(int64(300 * time.Millisecond))
+			return func() { d.slowSync.Store(0) }
 		},
 		named: func(s *ark.Status, h, _ uint16) bool { return hasFault(s, h, "slow_disk") },
 	}, {
@@ -105,9 +106,14 @@ func breakHalf(op *operator) {
 		s, err := op.own.client.Status(ctx)
 		cancel()
 		named = err == nil && fault.named(s, h.id, other.id) && othersServe(s, h.id, other.id, fault.name == "broken link")
-		if op.Wait(reportWithin / 2); !named && time.Since(began) > namedWithin {
-			op.Fatalf("the status does not name the fault, or a healthy server is evicted: %+v, %v", s, err)
+		if !named && time.Since(began) > namedWithin {
+			op.Must(err, "get the status")
+			op.Fatalf("the status does not name the fault, or a healthy server is evicted: %+v", admin.Examine(s))
 		}
+		if !named && fault.harmless { // only writes show that a disk is slow
+			op.writeNewFile()
+		}
+		op.Wait(reportWithin / 2)
 	}
 	if now := op.topology(); fault.harmless && len(now.ChangesSince(before.Rev).Chains) > 0 {
 		op.Fatalf("a chain has changed: %s", describe(&now.ChangesSince(before.Rev).Chains[0]))

@@ -27,7 +27,7 @@ type mount struct {
 func (m *mount) OpenLog(name string, create bool) (vfs.File, bool, error) {
 	f, direct, err := m.FS.OpenLog(name, create)
 	if err == nil && !strings.Contains(strings.ToLower(name), "watermark") {
-		f = &mountedFile{File: f, mount: m, blocks: strings.Contains(name, "/blocks/")}
+		f = &mountedFile{File: f, mount: m, blocks: strings.Contains(name, "/blocks/"), direct: direct}
 	}
 	return f, direct, err
 }
@@ -37,6 +37,8 @@ func (m *mount) Create(name string) (vfs.File, error) {
 	f, err := m.FS.Create(name)
 	if err == nil && (isTable(name) || isManifest(name)) {
 		f = &databaseFile{f, m}
+	} else if err == nil && path.Base(name) == "probe" {
+		f = &mountedFile{File: f, mount: m}
 	}
 	return f, err
 }
@@ -100,6 +102,7 @@ type mountedFile struct {
 	vfs.File
 	mount  *mount
 	blocks bool // a block file; otherwise a log segment
+	direct bool
 }
 
 // ReadAt implements vfs.File.
@@ -120,8 +123,17 @@ func (f *mountedFile) WriteAt(b []byte, off int64) (int, error) {
 	if err := f.mount.access(); err != nil {
 		return 0, err
 	}
+	if f.direct {
+		time.Sleep(time.Duration(f.mount.disk.slowSync.Load()))
+	}
 	defer time.Sleep(f.mount.latency) // a power cut may fall between the write and its sync
 	return f.File.WriteAt(b, off)
+}
+
+// Sync implements vfs.File.
+func (f *mountedFile) Sync() error {
+	time.Sleep(time.Duration(f.mount.disk.slowSync.Load()))
+	return f.File.Sync()
 }
 
 // databaseFile is a table or the manifest of a database.
