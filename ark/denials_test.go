@@ -62,7 +62,9 @@ func (c *securedCluster) trust(name string, cas ...*certtest.Authority) {
 }
 
 func (c *securedCluster) dialAs(name string, notAfter time.Time) *ark.Client {
-	config := ark.Config{Servers: c.Addrs(), Dial: c.network.DialSlow, TLS: c.issue(name, c.ca, notAfter), Timeout: 5 * time.Second}
+	config := ark.Config{
+		Servers: c.Addrs(), Dial: c.network.DialSlow, TLS: c.issue(name, c.ca, notAfter), Timeout: 5 * time.Second,
+	}
 	client, err := ark.Dial(c.Context(), config)
 	c.must(err)
 	c.Cleanup(func() { client.Close() })
@@ -77,7 +79,9 @@ func (c *securedCluster) deny(name string) error {
 func (c *securedCluster) awaitFinding(text string) {
 	c.Helper()
 	awaitStatus(c, c.client, "a finding has "+text, func(s *ark.Status) bool {
-		return slices.ContainsFunc(admin.Examine(s), func(f admin.Finding) bool { return strings.Contains(f.What, text) })
+		return slices.ContainsFunc(admin.Examine(s), func(f admin.Finding) bool {
+			return strings.Contains(f.What, text)
+		})
 	})
 }
 
@@ -99,7 +103,8 @@ func TestDeniedClient(t *testing.T) {
 		}
 		c.stopAll()
 		c.startAll()
-		if all, err := c.client.Admin().Denials(c.Context()); err != nil || len(all) != 1 || all[0].Name != "alice" || reads(alice) == nil {
+		if all, err := c.client.Admin().Denials(c.Context()); err != nil || len(all) != 1 || all[0].Name != "alice" ||
+			reads(alice) == nil {
 			c.Errorf("after a restart: %+v, %v", all, err)
 		}
 		denied := ark.DenialOf(c.pairs["alice"].Cert)
@@ -119,10 +124,12 @@ func TestDenialKeepsTheQuorum(t *testing.T) {
 		c.must(err)
 		c.must(c.deny(fmt.Sprint(s.Leader)))
 		awaitStatus(c, c.client, "it is cut off", func(now *ark.Status) bool {
-			return now.Leader != s.Leader && now.MetadataServers[s.Leader-1].Silent && now.Servers[s.Leader-1].Serving == 0
+			return now.Leader != s.Leader && now.MetadataServers[s.Leader-1].Silent &&
+				now.Servers[s.Leader-1].Serving == 0
 		})
 		for name, why := range map[string]string{fmt.Sprint(s.Leader%3 + 1): "no quorum", "admin": "of this command"} {
-			if refused, ok := errors.AsType[*ark.RefusedError](c.deny(name)); !ok || !strings.Contains(refused.Reason, why) {
+			if refused, ok := errors.AsType[*ark.RefusedError](c.deny(name)); !ok ||
+				!strings.Contains(refused.Reason, why) {
 				c.Errorf("%s: %v", name, refused)
 			}
 		}
@@ -134,7 +141,8 @@ func TestDenialKeepsTheQuorum(t *testing.T) {
 
 func TestReplacedCA(t *testing.T) {
 	withSecuredCluster(t, func(c *securedCluster) {
-		alice, next, names := c.dialAs("alice", time.Time{}), certtest.NewAuthority(c, "next"), []string{"1", "2", "3", "admin"}
+		alice, next := c.dialAs("alice", time.Time{}), certtest.NewAuthority(c, "next")
+		names := []string{"1", "2", "3", "admin"}
 		each := func(step func(name string)) {
 			for _, name := range names {
 				step(name)

@@ -125,7 +125,8 @@ func (s Sessions) list(ctx context.Context, id uint64) ([]Session, error) {
 func sessionOf(w *wire.SessionInfo) Session {
 	s := Session{
 		ID: w.ID, Address: w.Peer.Address, Certificate: w.Peer.Certificate, Role: w.Peer.Role.String(), IdleMs: w.IdleMs, Evicted: w.Evicted,
-		Key: w.Peer.Key, ReadRate: w.ReadRate, WriteRate: w.WriteRate, Reading: w.Reading, Writing: w.Writing, Locks: w.Locks,
+		Key: w.Peer.Key, ReadRate: w.ReadRate, WriteRate: w.WriteRate, Reading: w.Reading, Writing: w.Writing,
+		Locks: w.Locks,
 	}
 	if c := w.Client; c != nil {
 		s.Host, s.Process, s.Purpose, s.ReadBytes, s.WrittenBytes = c.Host, (*Process)(&c.Process), c.Purpose, c.Read, c.Written

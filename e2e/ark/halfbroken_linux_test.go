@@ -81,7 +81,8 @@ var failingDisk = baddisk.Trouble{FailReads: true, FailWrites: true, FailSyncs: 
 
 var halfFaults = []halfFault{
 	{"main-in-dead", false, "server N can't be reached", func(p *fragileServer) { p.host.Drop(p.inbound(p.main)) }},
-	{"main-out-dead", false, "server N .*heartbeats do not reach", func(p *fragileServer) { p.host.Drop(p.outbound(p.main)) }},
+	{"main-out-dead", false, "server N .*heartbeats do not reach",
+		func(p *fragileServer) { p.host.Drop(p.outbound(p.main)) }},
 	{"main-in-new-connections", false, "server N can't be reached", func(p *fragileServer) {
 		in := p.inbound(p.main)
 		p.host.Drop(func(k lan.Packet) bool { return in(k) && k.Opens })
@@ -93,16 +94,22 @@ var halfFaults = []halfFault{
 	{"out-large-packets", false, "server N (can't reach|.*heartbeats do not reach)", func(p *fragileServer) {
 		p.host.Drop(func(k lan.Packet) bool { return k.From.Addr() == p.host.Addr() && k.IsLarge() })
 	}},
-	{"main-in-late", false, "server N is slow", func(p *fragileServer) { p.host.Delay(p.inbound(p.main), halfBrokenDelay) }},
-	{"main-out-late", false, "server N is slow", func(p *fragileServer) { p.host.Delay(p.outbound(p.main), halfBrokenDelay) }},
+	{"main-in-late", false, "server N is slow",
+		func(p *fragileServer) { p.host.Delay(p.inbound(p.main), halfBrokenDelay) }},
+	{"main-out-late", false, "server N is slow",
+		func(p *fragileServer) { p.host.Delay(p.outbound(p.main), halfBrokenDelay) }},
 	{"link-in-throttled", false, "server N is slow", func(p *fragileServer) { p.throttle(halfBrokenRate, 0) }},
 	{"link-out-throttled", false, "server N is slow", func(p *fragileServer) { p.throttle(0, halfBrokenRate) }},
 	{"raft-in-dead", true, "server N .*Raft port", func(p *fragileServer) { p.host.Drop(p.inbound(p.raft)) }},
 	{"raft-out-dead", true, "server N .*Raft port", func(p *fragileServer) { p.host.Drop(p.outbound(p.raft)) }},
-	{"raft-in-late", true, "server N .*Raft port", func(p *fragileServer) { p.host.Delay(p.inbound(p.raft), halfBrokenDelay) }},
-	{"raft-out-late", true, "server N .*Raft port", func(p *fragileServer) { p.host.Delay(p.outbound(p.raft), halfBrokenDelay) }},
-	{"data-disk-dead", false, "server N (has failed|at .* is down)", func(p *fragileServer) { p.data.Set(failingDisk) }},
-	{"data-disk-hung", false, "server N has failed", func(p *fragileServer) { p.data.Set(baddisk.Trouble{Hang: true}) }},
+	{"raft-in-late", true, "server N .*Raft port",
+		func(p *fragileServer) { p.host.Delay(p.inbound(p.raft), halfBrokenDelay) }},
+	{"raft-out-late", true, "server N .*Raft port",
+		func(p *fragileServer) { p.host.Delay(p.outbound(p.raft), halfBrokenDelay) }},
+	{"data-disk-dead", false, "server N (has failed|at .* is down)",
+		func(p *fragileServer) { p.data.Set(failingDisk) }},
+	{"data-disk-hung", false, "server N has failed",
+		func(p *fragileServer) { p.data.Set(baddisk.Trouble{Hang: true}) }},
 	{"data-disk-slow", false, "server N is slow: a sync", func(p *fragileServer) {
 		p.data.Set(baddisk.Trouble{Slow: 800 * time.Millisecond})
 	}},
@@ -134,7 +141,8 @@ func TestHalfBroken(t *testing.T) {
 	for _, fault := range halfFaults {
 		for _, role := range []string{"leader", "follower", "storage"} {
 			name, first := fault.name+"_"+role, hosts
-			if (fault.metadata && role == "storage") || (!all && name != "main-in-dead_leader" && name != "data-disk-slow_storage") {
+			if (fault.metadata && role == "storage") ||
+				(!all && name != "main-in-dead_leader" && name != "data-disk-slow_storage") {
 				continue
 			}
 			hosts += halfBrokenServers
@@ -182,16 +190,20 @@ func newFragileFleet(t *testing.T, network *lan.LAN, here netip.Addr, firstHost 
 		var data, metadata string
 		p.data, data = mount(i+1, "data")
 		p.metadata, metadata = mount(i+1, "metadata")
-		flags = append(flags, []string{"--data-dir", metadata, "--disk", data, "--wait-for", fmt.Sprint(halfBrokenServers)})
+		flags = append(flags,
+			[]string{"--data-dir", metadata, "--disk", data, "--wait-for", fmt.Sprint(halfBrokenServers)})
 	}
-	w.fleet = &fleet{T: t, Ensemble: ensemble.Programs(t, halfBrokenServers, func(e *ensemble.Ensemble, s *ensemble.Server) []string {
-		for i, one := range e.Servers {
-			one.Place(w.members[i].host)
-		}
-		return serveArgs(e, s, flags[s.ID-1]...)
-	})}
+	w.fleet = &fleet{T: t,
+		Ensemble: ensemble.Programs(t, halfBrokenServers, func(e *ensemble.Ensemble, s *ensemble.Server) []string {
+			for i, one := range e.Servers {
+				one.Place(w.members[i].host)
+			}
+			return serveArgs(e, s, flags[s.ID-1]...)
+		})}
 	for i, p := range w.members {
-		p.Server, p.others = w.Servers[i], slices.DeleteFunc(slices.Clone(addrs), func(a netip.Addr) bool { return a == p.host.Addr() })
+		p.Server, p.others = w.Servers[i], slices.DeleteFunc(slices.Clone(addrs), func(a netip.Addr) bool {
+			return a == p.host.Addr()
+		})
 		for _, s := range w.Servers {
 			p.main, p.raft = append(p.main, uint16(s.ClientPort)), append(p.raft, uint16(s.PeerPort))
 		}
@@ -205,7 +217,8 @@ func (w *fragileFleet) try(fault halfFault, role string) {
 	c := w.dial()
 	s, err := c.Status(w.Context())
 	w.must(err)
-	p := w.members[map[string]int{"leader": int(s.Leader) - 1, "follower": int(s.Leader) % maxMasters, "storage": maxMasters}[role]]
+	roles := map[string]int{"leader": int(s.Leader) - 1, "follower": int(s.Leader) % maxMasters, "storage": maxMasters}
+	p := w.members[roles[role]]
 	stop := w.load()
 	time.Sleep(time.Second)
 	began, finding := time.Now(), ""
@@ -232,7 +245,8 @@ func (w *fragileFleet) try(fault halfFault, role string) {
 	named := time.Since(began)
 	time.Sleep(halfBrokenFor - named)
 	w.awaitStatus(c, "no healthy server is evicted or blamed", func(s *ark.Status) bool {
-		return !slices.ContainsFunc(s.Servers, func(o ark.ServerStatus) bool { return int(o.ID) != p.ID && o.Behind > 0 }) &&
+		return !slices.ContainsFunc(s.Servers,
+			func(o ark.ServerStatus) bool { return int(o.ID) != p.ID && o.Behind > 0 }) &&
 			!slices.ContainsFunc(s.Faults, func(f ark.Fault) bool { return int(f.Server) != p.ID && f.Excluded })
 	})
 	w.until("the status still names the cause", isNamed)

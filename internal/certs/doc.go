@@ -7,7 +7,8 @@
 //
 // The files are PEM, and with package keystore PKCS #12 or Java's JKS, too; what they hold decides which. Names of
 // settings, defaults and rules are those of ZooKeeper's X509Util, ClientX509Util and QuorumX509Util. A connection keeps
-// the material that it began with, unless Options.Revoke ends it. Session tickets from before a change are not accepted.
+// the material that it began with, unless Options.Revoke ends it. Session tickets from before a change are not
+// accepted.
 //
 // Subject is a certificate's identity as Java writes it, which is what ACLs of the scheme x509 hold.
 //

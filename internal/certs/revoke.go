@@ -11,7 +11,8 @@ import (
 	"weak"
 )
 
-// KeyID identifies a certificate's public key. Unlike a fingerprint, it can't be changed by whoever has the certificate.
+// KeyID identifies a certificate's public key. Unlike a fingerprint, it can't be changed by whoever has the
+// certificate.
 func KeyID(c *x509.Certificate) string {
 	sum := sha256.Sum256(c.RawSubjectPublicKeyInfo)
 	return hex.EncodeToString(sum[:keyIDBytes])
@@ -89,10 +90,11 @@ func (s *Source) Denies(key string) bool {
 // verified. Their expiry does not matter.
 func (s *Source) Trusts(chain []*x509.Certificate) bool {
 	trusted := s.material.Load().trusted
-	return slices.ContainsFunc(chain, func(c *x509.Certificate) bool { return slices.ContainsFunc(trusted, c.Equal) }) ||
-		slices.ContainsFunc(chain, func(c *x509.Certificate) bool {
-			return slices.ContainsFunc(trusted, func(ca *x509.Certificate) bool { return c.CheckSignatureFrom(ca) == nil })
+	return slices.ContainsFunc(chain, func(c *x509.Certificate) bool {
+		return slices.ContainsFunc(trusted, func(ca *x509.Certificate) bool {
+			return c.Equal(ca) || c.CheckSignatureFrom(ca) == nil
 		})
+	})
 }
 
 func (s *Source) check(c liveConn) error {

@@ -218,7 +218,10 @@ func (s *Source) load() (*material, error) {
 			return nil, err
 		}
 	}
-	m := &material{client: &tls.Config{Certificates: own, RootCAs: roots}, expiries: expiriesOf(o, chain, trusted), trusted: trusted}
+	m := &material{
+		client: &tls.Config{Certificates: own, RootCAs: roots}, trusted: trusted,
+		expiries: expiriesOf(o, chain, trusted),
+	}
 	if err := o.Suites.apply(m.client, o.Versions); err != nil {
 		return nil, err
 	}

@@ -40,21 +40,21 @@ func (w *Watched) Stalled() time.Duration { return max(w.reads.stalled(), w.writ
 // one. Outstanding operations do not count. SyncTime never waits for the disk.
 func (w *Watched) SyncTime() time.Duration { return w.syncs.slowest(time.Since(w.writes.epoch)) }
 
-// TypicalSync returns the median duration of the last few syncs, which one stall does not raise, and the time since the
-// last one.
-func (w *Watched) TypicalSync() (median, idle time.Duration) {
+// TypicalSync returns the second longest of the last few syncs of files, which one stall does not raise, and the time
+// since the last one.
+func (w *Watched) TypicalSync() (took, idle time.Duration) {
 	return w.syncs.typical(time.Since(w.writes.epoch))
 }
 
 // timeSync records the duration of an operation that has made something durable.
-func (w *Watched) timeSync(op pendingOp) {
+func (w *Watched) timeSync(op pendingOp, ofFile bool) {
 	now := time.Since(w.writes.epoch)
-	w.syncs.add(now, now-op.start)
+	w.syncs.add(now, now-op.start, ofFile)
 }
 
 // endSync ends a sync of a file, or a direct write.
 func (w *Watched) endSync(op pendingOp) {
-	w.timeSync(op)
+	w.timeSync(op, true)
 	op.endWithProgress()
 }
 
@@ -114,7 +114,7 @@ func (w *Watched) Stat(name string) (int64, error) {
 func (w *Watched) SyncDir(dir string) error {
 	op := w.writes.begin()
 	defer op.end()
-	defer w.timeSync(op)
+	defer w.timeSync(op, false)
 	return w.fs.SyncDir(dir)
 }
 

@@ -188,7 +188,8 @@ func (l *LAN) forward(from *Host, addr netip.Addr, packet []byte) {
 	l.stats.Doubled += int64(len(arrivals) - 1)
 	for _, at := range arrivals {
 		l.stats.Late++
-		heap.Push(&l.queue, &parcel{at: at.Add(delay), order: l.stats.Late, to: to, packet: append([]byte(nil), packet...)})
+		heap.Push(&l.queue,
+			&parcel{at: at.Add(delay), order: l.stats.Late, to: to, packet: append([]byte(nil), packet...)})
 	}
 	select {
 	case l.wake <- struct{}{}:

@@ -191,8 +191,9 @@ func (h *Handler) noStatus() Finding {
 	if h.leaderResponds() {
 		return Finding{
 			Level: Warning, Kind: "slow_leader",
-			What: "the metadata leader is slow: it answers heartbeats, but has not reported the cluster's status in time",
-			Do:   "check the metadata servers' load, disks and links",
+			What: "the metadata leader is slow: it answers heartbeats, " +
+				"but has not reported the cluster's status in time",
+			Do: "check the metadata servers' load, disks and links",
 		}
 	}
 	return Finding{

@@ -33,7 +33,9 @@ func ChangeDenial(ctx context.Context, c *ark.Client, which string, cancel bool)
 	case err != nil:
 		return d, err
 	case i < 0:
-		return d, &ark.RefusedError{Reason: fmt.Sprintf("key %s is not denied: gopherwood ark deny lists those that are", d.Key)}
+		return d, &ark.RefusedError{
+			Reason: fmt.Sprintf("key %s is not denied: gopherwood ark deny lists those that are", d.Key),
+		}
 	case cancel:
 		return all[i], c.Admin().CancelDenial(ctx, d.Key)
 	}
@@ -50,7 +52,8 @@ func findCertificate(ctx context.Context, c *ark.Client, which string) (ark.Deni
 	}
 	s, err := c.Sessions().Get(ctx, id)
 	if err == nil && s.Key == "" {
-		err = fmt.Errorf("client %d has no certificate, or has connected before the upgrade: name the certificate's file", id)
+		err = fmt.Errorf("client %d has no certificate, or has connected before the upgrade: "+
+			"name the certificate's file", id)
 	}
 	return ark.Denial{Key: s.Key, Name: s.Certificate}, err
 }
@@ -58,7 +61,8 @@ func findCertificate(ctx context.Context, c *ark.Client, which string) (ark.Deni
 func readCertificate(name string) (ark.Denial, error) {
 	f, err := os.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return ark.Denial{}, fmt.Errorf("%q is no file, client ID or key of 32 hexadecimal digits: see gopherwood ark clients", name)
+		return ark.Denial{}, fmt.Errorf("%q is no file, client ID or key of 32 hexadecimal digits: "+
+			"see gopherwood ark clients", name)
 	} else if err != nil {
 		return ark.Denial{}, err
 	}

@@ -42,12 +42,16 @@ func (f *findings) add(when bool, kind, level, do, what string, args ...any) {
 func Examine(s *ark.Status) []Finding {
 	f, c, checked := findings{}, s.Chains, s.LastCheck
 	f.bootstrap(s)
-	f.add(checked.DamagedFiles > 0, "damaged_files", Error, "gopherwood ark fsck lists them", "%d files have missing or corrupt data", checked.DamagedFiles)
-	f.add(c.Waiting > 0, "unavailable", Error, "start their servers with their original disks; if that is impossible or does not help, see gopherwood ark promote",
+	f.add(checked.DamagedFiles > 0, "damaged_files", Error, "gopherwood ark fsck lists them",
+		"%d files have missing or corrupt data", checked.DamagedFiles)
+	f.add(c.Waiting > 0, "unavailable", Error, "start their servers with their original disks; if that is impossible "+
+		"or does not help, see gopherwood ark promote",
 		"%d of %d chains are unavailable", c.Waiting, c.All)
-	f.add(c.ReadOnly > 0, "read_only", Error, "start the missing servers, with empty disks if necessary", "%d of %d chains have one replica left, and are read-only", c.ReadOnly, c.All)
+	f.add(c.ReadOnly > 0, "read_only", Error, "start the missing servers, with empty disks if necessary",
+		"%d of %d chains have one replica left, and are read-only", c.ReadOnly, c.All)
 	if slices.ContainsFunc(s.Servers, func(one ark.ServerStatus) bool { return one.Behind > 0 }) {
-		f.add(c.Fewer > c.ReadOnly, "degraded", Error, "start missing servers, replace failed disks, and stop no other server until the resync has ended",
+		f.add(c.Fewer > c.ReadOnly, "degraded", Error,
+			"start missing servers, replace failed disks, and stop no other server until the resync has ended",
 			"%d of %d chains have fewer than %d intact replicas", c.Fewer, c.All, c.Copies)
 	} else { // no replica is missing that was ever complete
 		f.add(c.Fewer > c.ReadOnly, "degraded", Warning, "gopherwood ark rebalance --wait returns when they have",
@@ -59,13 +63,15 @@ func Examine(s *ark.Status) []Finding {
 		f.server(s, one)
 	}
 	f.clientCertificates(s)
-	f.add(s.MetadataFull, "metadata_full", Error, "remove files and empty the trash, or make room beside their --data-dir",
+	f.add(s.MetadataFull, "metadata_full", Error,
+		"remove files and empty the trash, or make room beside their --data-dir",
 		"the disks of the metadata servers are full, so no files can be created")
 	f.backups(s)
 	f.trash(s)
 	f.blocked(s)
 	f.suspended(s.Settings)
-	f.add(checked.OrphanedChunks > 0, "orphans", Warning, "gopherwood ark fsck --salvage keeps them, and --delete-orphans frees their space now",
+	f.add(checked.OrphanedChunks > 0, "orphans", Warning,
+		"gopherwood ark fsck --salvage keeps them, and --delete-orphans frees their space now",
 		"%d orphaned chunks will be deleted after %s", checked.OrphanedChunks, checked.OrphansExpire.Format(time.RFC3339))
 	f.upgrade(s)
 	slices.SortStableFunc(f, func(a, b Finding) int { return cmp.Compare(a.Level, b.Level) })
@@ -88,7 +94,8 @@ func (f *findings) bootstrap(s *ark.Status) {
 		"if the metadata servers have lost their data, stop them and see gopherwood ark recover; otherwise stop "+
 			"those servers",
 		"servers %v have the disks of another file system", s.Strangers)
-	f.add(s.Waits != "" && len(s.Strangers) == 0, "not_bootstrapped", Error, "start the remaining servers", "no data can be stored yet: %q",
+	f.add(s.Waits != "" && len(s.Strangers) == 0, "not_bootstrapped", Error, "start the remaining servers",
+		"no data can be stored yet: %q",
 		s.Waits)
 }
 
@@ -98,7 +105,8 @@ func (f *findings) backups(s *ark.Status) {
 		state = fmt.Sprintf("the last backup of the metadata is %s old, on servers %v", Roughly(s.Backup.AgeMs),
 			s.Backup.Servers)
 	}
-	f.add(s.Backup.Problem != "", "backup", Warning, "correct that; until then, take backups with gopherwood cluster backup",
+	f.add(s.Backup.Problem != "", "backup", Warning,
+		"correct that; until then, take backups with gopherwood cluster backup",
 		"%s: %q", state, s.Backup.Problem)
 	f.add(s.Backup.UnusedOn != 0, "unused_backup", Warning,
 		"to use it instead, and lose the changes since the recovery, stop the metadata servers, move their master "+
@@ -126,7 +134,8 @@ func (f *findings) upgrade(s *ark.Status) {
 	if s.FeatureLevel < int(topology.LevelElastic) {
 		missing = "no data is rebalanced or healed, and stale disks and missing data may go undetected"
 	}
-	f.add(len(s.UpgradeWaits) > 0 && s.Waits == "", "upgrade", Warning, "back up the metadata and start them with this version, after which there is no downgrade; until then "+missing,
+	f.add(len(s.UpgradeWaits) > 0 && s.Waits == "", "upgrade", Warning,
+		"back up the metadata and start them with this version, after which there is no downgrade; until then "+missing,
 		"the upgrade is waiting for servers %v", s.UpgradeWaits)
 }
 
@@ -151,7 +160,9 @@ func (f *findings) server(all *ark.Status, s ark.ServerStatus) {
 		return
 	}
 	for _, name := range s.DeletedFiles {
-		f.add(true, "files_deleted", Error, "do not stop any server yet: take a metadata backup, and copy out data that has no other replica; then restart the affected servers one at a time, with the affected directory set aside, and wait for each one's /readyz",
+		f.add(true, "files_deleted", Error, "do not stop any server yet: take a metadata backup, and copy out data "+
+			"that has no other replica; then restart the affected servers one at a time, with the affected directory "+
+			"set aside, and wait for each one's /readyz",
 			"server %d has lost %q while running, so data stored there will not survive a restart", s.ID, name)
 	}
 	for i, d := range s.Disks {
@@ -168,7 +179,8 @@ func (f *findings) downServer(all *ark.Status, s ark.ServerStatus) {
 		down = fmt.Sprintf("server %d has not started since the metadata servers moved", s.ID)
 	}
 	if s.Running {
-		down = fmt.Sprintf("server %d at %q is running, but its heartbeats do not reach the leader, server %d", s.ID, s.Addr, all.Leader)
+		down = fmt.Sprintf("server %d at %q is running, but its heartbeats do not reach the leader, server %d", s.ID,
+			s.Addr, all.Leader)
 		start = "check the firewall and the routes from it to the main port of the metadata servers, and its log"
 	}
 	switch {
@@ -177,12 +189,14 @@ func (f *findings) downServer(all *ark.Status, s ark.ServerStatus) {
 	case all.Chains.All == 0:
 		f.add(true, "server_down", Warning, start, "%s", down)
 	case !slices.ContainsFunc(s.Disks, func(d ark.DiskStatus) bool { return d.Mode != Removed }):
-		f.add(true, "server_down", Error, fmt.Sprintf("start it, or take it out of the Raft group with gopherwood cluster remove %d", s.ID),
+		f.add(true, "server_down", Error,
+			fmt.Sprintf("start it, or take it out of the Raft group with gopherwood cluster remove %d", s.ID),
 			"%s; its disks are removed, but it is still a metadata server", down)
 	case slices.ContainsFunc(all.MetadataServers, func(m ark.MetadataServer) bool { return m.ID == s.ID }):
 		f.add(true, "server_down", Error, start, "%s; it has no replicas, but it is a metadata server", down)
 	default:
-		f.add(true, "server_down", Warning, fmt.Sprintf("start it, or run gopherwood ark remove %d if it will not return", s.ID), "%s; it has no replicas", down)
+		f.add(true, "server_down", Warning, fmt.Sprintf("start it, or run gopherwood ark remove %d if it will not "+
+			"return", s.ID), "%s; it has no replicas", down)
 	}
 }
 
@@ -200,18 +214,25 @@ func (f *findings) disk(all *ark.Status, t ark.Target, d ark.DiskStatus) {
 	case d.Unreachable && slices.ContainsFunc(all.Faults, excluded): // the fault has a finding of its own
 	case all.Chains.All > 0 && d.Serving+d.Behind == 0:
 		level = Warning
-		f.add(d.Bad != "", failed, level, replace+"; or run gopherwood ark remove "+t.String(), "%s has failed: %q; it has no replicas", disk, d.Bad)
+		f.add(d.Bad != "", failed, level, replace+"; or run gopherwood ark remove "+t.String(),
+			"%s has failed: %q; it has no replicas", disk, d.Bad)
 	default:
 		f.add(d.Bad != "", failed, level, replace, "%s has failed: %q%s", disk, d.Bad, healing(all, d))
 	}
 	if Retired(d) {
 		return
 	}
-	f.add(d.Full, "disk_full", level, "add a server or a disk, remove files or empty the trash (their space is free after 30 "+
-		"seconds), or move its replicas away with gopherwood ark drain", "%s is full", disk)
-	f.add(d.CorruptChunks > 0, "corrupt_chunks", Error, "they are repaired when an intact replica is reachable; gopherwood ark fsck lists the files", "%s has %d corrupt chunks", disk, d.CorruptChunks)
-	f.add(d.Warning != "", "disk_refilling", Warning, "it is refilled from the other replicas, if there are any; if the right disk is just not mounted, mount it and restart the server", "%s lost its data: %q", disk, d.Warning)
-	f.add(d.QuarantinedBytes > 0, "orphans", Warning, "gopherwood ark fsck lists the files that need them, and those that have lost their names; --salvage recovers both", "%s keeps %d bytes in quarantine that a resync displaced", disk, d.QuarantinedBytes)
-	f.add(Unused(all, d) && d.Bad == "" && !d.Full && all.Movement.Settled && len(Suspensions(all.Settings)) == 0, "disk_unused", Warning,
+	f.add(d.Full, "disk_full", level,
+		"add a server or a disk, remove files or empty the trash (their space is free after 30 "+
+			"seconds), or move its replicas away with gopherwood ark drain", "%s is full", disk)
+	f.add(d.CorruptChunks > 0, "corrupt_chunks", Error, "they are repaired when an intact replica is reachable; "+
+		"gopherwood ark fsck lists the files", "%s has %d corrupt chunks", disk, d.CorruptChunks)
+	f.add(d.Warning != "", "disk_refilling", Warning, "it is refilled from the other replicas, if there are any; if "+
+		"the right disk is just not mounted, mount it and restart the server", "%s lost its data: %q", disk, d.Warning)
+	f.add(d.QuarantinedBytes > 0, "orphans", Warning, "gopherwood ark fsck lists the files that need them, and those "+
+		"that have lost their names; --salvage recovers both", "%s keeps %d bytes in quarantine that a resync "+
+		"displaced", disk, d.QuarantinedBytes)
+	f.add(Unused(all, d) && d.Bad == "" && !d.Full && all.Movement.Settled && len(Suspensions(all.Settings)) == 0,
+		"disk_unused", Warning,
 		"disks get replicas in proportion to their capacity; check that the right file system is mounted, and has free space", "%s is unused", disk)
 }

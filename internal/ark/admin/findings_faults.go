@@ -11,12 +11,15 @@ import (
 
 // faultRemedies has the kind of finding and the remedy for each kind of fault.
 var faultRemedies = map[string]struct{ kind, do string }{
-	"unreachable": {"unreachable", "check the firewall and the routes to its main port, and its --address and --listen"},
-	"isolated":    {"unreachable", "check the firewall, the routes and the MTU between it and the other servers' main ports"},
-	"stalled":     {"unreachable", "check its disks and its log, and whether large packets reach it"},
-	"slow_link":   {"slow_server", "check its network link and its load, or move its replicas away with gopherwood ark drain"},
-	"slow_raft":   {"slow_server", "check the network path to the port after its main one"},
-	"slow_disk":   {"slow_disk", "check the drive, or move its replicas away with gopherwood ark drain"},
+	"unreachable": {"unreachable",
+		"check the firewall and the routes to its main port, and its --address and --listen"},
+	"isolated": {"unreachable",
+		"check the firewall, the routes and the MTU between it and the other servers' main ports"},
+	"stalled": {"unreachable", "check its disks and its log, and whether large packets reach it"},
+	"slow_link": {"slow_server",
+		"check its network link and its load, or move its replicas away with gopherwood ark drain"},
+	"slow_raft": {"slow_server", "check the network path to the port after its main one"},
+	"slow_disk": {"slow_disk", "check the drive, or move its replicas away with gopherwood ark drain"},
 }
 
 // faults adds what the failure detector has found.
@@ -33,7 +36,8 @@ func (f *findings) faults(s *ark.Status) {
 		case one.Excluded:
 			level, effect = Error, "; it is excluded from its chains"+healing(s, disksOf(s, one)...)
 		case broken && one.Avoided && hasReplicas(s, one):
-			level, effect = Error, "; it is not excluded, because other servers have faults too, so writes to its chains wait"
+			level, effect = Error, "; it is not excluded, because other servers have faults too, so writes to its "+
+				"chains wait"
 		case broken && len(one.Servers) == 0:
 			remedy.kind, effect = "client_unreachable", ", whose writes to its chains wait"
 			remedy.do = "check the firewall and the routes between those hosts and the server's main port"
@@ -105,12 +109,14 @@ func (f *findings) metadata(s *ark.Status) {
 		}
 		const left = "metadata server %d %s, so only %d of %d have the metadata and the small files"
 		f.add(m.Silent, "metadata_server", Error,
-			"stop no other metadata server; check that it runs, and the firewall for its Raft port, which follows its main port",
+			"stop no other metadata server; check that it runs, and the firewall for its Raft port, which follows "+
+				"its main port",
 			left, m.ID, "does not respond on its Raft port", following, len(s.MetadataServers))
 		f.add(m.Behind && !m.Silent, "metadata_server", Error,
 			"stop no other metadata server; check the disk of its --data-dir, its Raft port and its log",
 			left, m.ID, "has fallen behind", following, len(s.MetadataServers))
-		f.add(m.DiskMs >= slowDiskMs && !m.Silent, "slow_disk", Warning, "check the drive and the load of its --data-dir",
+		f.add(m.DiskMs >= slowDiskMs && !m.Silent, "slow_disk", Warning,
+			"check the drive and the load of its --data-dir",
 			"the metadata disk of server %d is slow: a recent sync took %d ms", m.ID, m.DiskMs)
 		f.add(i >= 0 && s.Servers[i].MetadataLow && !s.MetadataFull, "metadata_disk_low", Warning,
 			"make room beside its --data-dir; no files can be created once half of the metadata servers are that full",

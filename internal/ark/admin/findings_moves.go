@@ -57,7 +57,8 @@ func (f *findings) blocked(s *ark.Status) {
 		if !known {
 			cause.why, cause.do = fmt.Sprintf("%q", b.Cause), "run this command with the version of the metadata leader"
 		}
-		f.add(b.Chains > 0, "moves_blocked", Warning, cause.do, "moves of %d chains are blocked: %s", b.Chains, cause.why)
+		f.add(b.Chains > 0, "moves_blocked", Warning, cause.do, "moves of %d chains are blocked: %s", b.Chains,
+			cause.why)
 	}
 }
 
@@ -70,14 +71,16 @@ func (f *findings) gracePeriod(s *ark.Status) {
 			}
 		}
 	}
-	f.add(len(down) > 0, "server_down", Warning, "gopherwood ark status lists them; start their servers, or run gopherwood ark remove on those that will not return",
+	f.add(len(down) > 0, "server_down", Warning, "gopherwood ark status lists them; start their servers, or run "+
+		"gopherwood ark remove on those that will not return",
 		"%d disks are down%s", len(down), healing(s, down...))
 }
 
 func (f *findings) suspended(s ark.Settings) {
 	f.add(!s.MaintenanceUntil.IsZero(), "moves_suspended", Warning, "gopherwood ark maintenance off ends it now",
 		"maintenance mode suspends self-healing and rebalancing until %s", s.MaintenanceUntil.Format(time.RFC3339))
-	f.add(s.RebalancingPaused, "moves_suspended", Warning, "gopherwood ark rebalance --resume resumes it", "rebalancing is paused, so new disks do not get their share")
+	f.add(s.RebalancingPaused, "moves_suspended", Warning, "gopherwood ark rebalance --resume resumes it",
+		"rebalancing is paused, so new disks do not get their share")
 }
 
 // healing returns a clause about what happens to the replicas of disks that are down; empty if that is unknown.

@@ -45,7 +45,8 @@ func TestExamine(t *testing.T) {
 		"lost":              {disk: disk{Mode: Active, Behind: 18, Lost: true}, down: true, want: []string{degraded, down + "it counts as lost"}},
 		"dead and removing": {disk: disk{Mode: Removing, Behind: 18, HealInMs: 5}, down: true, want: []string{degraded, down + "it is being drained"}},
 		"healed":            {disk: disk{Mode: Active, Lost: true}, down: true, want: []string{`warning: server 4 at "h" is down; it has no replicas…ark remove 4`}},
-		"metadata server":   {disk: disk{Mode: Removed}, down: true, want: []string{`error: server 4 at "h" is down; its disks are removed…cluster remove 4`}},
+		"metadata server": {disk: disk{Mode: Removed}, down: true,
+			want: []string{`error: server 4 at "h" is down; its disks are removed…cluster remove 4`}},
 		"no spare": {
 			disk: disk{Mode: Active, Behind: 18, HealInMs: 5}, down: true, change: func(s *ark.Status) { s.Servers = s.Servers[1:] },
 			want: []string{degraded, down + "too few servers"},

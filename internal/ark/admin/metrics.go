@@ -111,7 +111,7 @@ func (e emitter) disk(index int, d storage.DiskStats) {
 	e.labels = prometheus.Labels{"disk": strconv.Itoa(index), "dir": strings.ToValidUTF8(d.Dir, "?")}
 	if e.emit("disk_up", flag(d.State.Bad == ""), "0 if the disk has failed or hangs."); d.State.Bad == "" {
 		e.emit("disk_free_bytes", int64(d.State.Free), "Free space.")
-		e.emit("disk_sync_milliseconds", d.SyncMs, "Median duration of its last syncs.")
+		e.emit("disk_sync_milliseconds", d.SyncMs, "Second longest of its last five syncs.")
 		e.emit("disk_capacity_bytes", int64(d.State.Capacity), "Size of the disk's file system.")
 	}
 	e.emit("disk_full", flag(d.State.Full), "1 if writes are refused for lack of space.")

@@ -133,7 +133,8 @@ func TestPageShowsTextAsText(t *testing.T) {
 	}
 	for status, also := range map[*ark.Status]string{s: "refilling: " + shown, nil: "D" + shown} {
 		w := getPage(pageMux(func(context.Context) Health {
-			return Health{status, []Finding{{Error, "K", "W" + text, "F" + text}}, []ark.Session{{Host: text, Address: text, Certificate: text, Purpose: text}, {Process: &ark.Process{Program: text}}}}
+			return Health{status, []Finding{{Error, "K", "W" + text, "F" + text}}, []ark.Session{{Host: text,
+				Address: text, Certificate: text, Purpose: text}, {Process: &ark.Process{Program: text}}}}
 		}, own), "/ui/")
 		pageShows(t, w, "A"+shown, "R"+shown, "W"+shown, "F"+shown, "failed: "+shown, also)
 		if body := w.Body.String(); strings.Contains(body, "<img src=x") || strings.ContainsAny(body, "\r\u202e") {

@@ -136,7 +136,8 @@ func (v *pageView) addServer(s ark.ServerStatus) (disks []diskRow) {
 	for i, d := range s.Disks {
 		disk := newDiskRow(ark.Target{Server: s.ID, Disk: i}, d, down)
 		for _, f := range v.Faults {
-			if slow := strings.HasPrefix(f.Kind, "slow_"); slow && f.Server == s.ID && (f.Disk == i || f.Disk == ark.AllDisks) && disk.State == "ok" {
+			if slow := strings.HasPrefix(f.Kind, "slow_"); slow && f.Server == s.ID &&
+				(f.Disk == i || f.Disk == ark.AllDisks) && disk.State == "ok" {
 				disk.State, disk.Severity = "slow", poor
 			}
 		}

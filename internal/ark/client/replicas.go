@@ -18,7 +18,9 @@ func (c *Client) isResponsive(t topology.TargetID) bool {
 
 // pickReplica returns the serving target that should be the first to deliver n bytes and is not in avoid, or 0.
 // Unresponsive servers and suspect are chosen last.
-func (c *Client) pickReplica(at topology.Chain, n int, avoid []topology.TargetID, suspect topology.TargetID) (best topology.TargetID) {
+func (c *Client) pickReplica(
+	at topology.Chain, n int, avoid []topology.TargetID, suspect topology.TargetID,
+) (best topology.TargetID) {
 	lowest := math.Inf(1)
 	for _, m := range at.Members {
 		if !servesReads(m) || slices.Contains(avoid, m.Target) {

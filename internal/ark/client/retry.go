@@ -52,7 +52,8 @@ func (r *retry) backoff(ctx context.Context, changed <-chan struct{}, why error)
 	start := time.Now()
 	r.logWait()
 	r.wait = min(max(2*r.wait, firstWait), max(longWait, r.spent/8), longestWait)
-	if r.wait >= longWait && errors.Is(r.c.refresher.refresh(ctx, r.c.router), routing.ErrReplaced) { // other errors leave the topology unchanged
+	// Other errors leave the topology unchanged.
+	if r.wait >= longWait && errors.Is(r.c.refresher.refresh(ctx, r.c.router), routing.ErrReplaced) {
 		return routing.ErrReplaced
 	}
 	select {
@@ -84,7 +85,8 @@ func (r *retry) logWait() {
 	for _, m := range r.chain.Members {
 		s, _ := f.Server(m.Target.Slot().Server())
 		link := r.c.router.Link(s.Addr)
-		if all = append(all, routing.Name(s)); m.State != topology.Serving || link.Suspect() || link.DialFailed(time.Second) {
+		if all = append(all, routing.Name(s)); m.State != topology.Serving || link.Suspect() ||
+			link.DialFailed(time.Second) {
 			missing = append(missing, routing.Name(s))
 		}
 	}

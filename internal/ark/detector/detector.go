@@ -114,7 +114,9 @@ func (d *Detector) beginBackoff(now int64, k backoffKey, least int64) *backoff {
 func (d *Detector) reset(id uint16) {
 	maps.DeleteFunc(d.backoffs, func(k backoffKey, _ *backoff) bool { return k.server == id })
 	maps.DeleteFunc(d.slow, func(k backoffKey, _ *slowness) bool { return k.server == id })
-	maps.DeleteFunc(d.stalls, func(s topology.Stall, _ span) bool { return s.From.Server() == id || s.To.Server() == id })
+	maps.DeleteFunc(d.stalls, func(s topology.Stall, _ span) bool {
+		return s.From.Server() == id || s.To.Server() == id
+	})
 	if d.excluded.Server == id {
 		d.excluded = exclusionState{}
 	}

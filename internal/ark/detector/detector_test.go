@@ -82,7 +82,8 @@ func (r *rig) wantExcluded(want topology.Exclusion) {
 
 func (r *rig) wantFaults(want string) {
 	r.Helper()
-	if got := strings.Trim(fmt.Sprint(r.verdict.Faults), "[]"); !strings.Contains(got, want) || (want == "") != (got == "") {
+	if got := strings.Trim(fmt.Sprint(r.verdict.Faults), "[]"); !strings.Contains(got, want) ||
+		(want == "") != (got == "") {
 		r.Errorf("at %d ms: %q, want %q", r.now, got, want)
 	}
 }
@@ -99,10 +100,13 @@ func TestThePartyInCommonIsExcluded(t *testing.T) {
 		want  topology.Exclusion
 		text  string
 	}{
-		"closed port":                {func(r *rig) { r.cut(4, 2, 3) }, whole(4), "server 4 can't be reached by server 2, server 3"},
-		"a head that reaches nobody": {func(r *rig) { r.stall(2, 3, 0); r.stall(2, 4, 0); r.cut(5, 2) }, whole(2), "server 2 can't reach"},
+		"closed port": {func(r *rig) { r.cut(4, 2, 3) }, whole(4),
+			"server 4 can't be reached by server 2, server 3"},
+		"a head that reaches nobody": {func(r *rig) { r.stall(2, 3, 0); r.stall(2, 4, 0); r.cut(5, 2) }, whole(2),
+			"server 2 can't reach"},
 		"one disk": {
-			func(r *rig) { r.stall(2, 4, 1); r.stall(3, 4, 1) }, topology.Exclusion{Server: 4, Disk: 1}, "disk 1 of server 4 does not acknowledge",
+			func(r *rig) { r.stall(2, 4, 1); r.stall(3, 4, 1) },
+			topology.Exclusion{Server: 4, Disk: 1}, "disk 1 of server 4 does not acknowledge",
 		},
 		"one link": {
 			func(r *rig) { r.stall(2, 4, 0); r.stall(4, 2, 0); r.cut(2, 4); r.cut(4, 2) },
@@ -118,9 +122,14 @@ func TestThePartyInCommonIsExcluded(t *testing.T) {
 			}, whole(4), `"b"`,
 		},
 		"few clients": {
-			func(r *rig) { r.view.ClientHosts = []string{"c", "d"}; r.clientMisses("a", 4); r.clientMisses("b", 4) }, nobody, `"b"`,
+			func(r *rig) {
+				r.view.ClientHosts = []string{"c", "d"}
+				r.clientMisses("a", 4)
+				r.clientMisses("b", 4)
+			}, nobody, `"b"`,
 		},
-		"clients that miss several servers": {func(r *rig) { r.clientMisses("a", 3, 4); r.clientMisses("b", 3, 4) }, nobody, `"b"`},
+		"clients that miss several servers": {func(r *rig) { r.clientMisses("a", 3, 4); r.clientMisses("b", 3, 4) },
+			nobody, `"b"`},
 		"processes of one host": {func(r *rig) {
 			for pid := range uint64(5) {
 				r.complain(Observer{Host: "a", Process: pid}, Complaint{Kind: Unreachable, Server: 4})
@@ -256,7 +265,8 @@ func TestOnlyLastingAndUnusualSlownessCounts(t *testing.T) {
 	slowUploads := func(r *rig, received int64) {
 		for id, v := range r.vitals {
 			if v.Received = 800_000; id != 1 && id != 4 {
-				r.complain(Observer{Server: id}, Complaint{Kind: SlowUpload, Server: 4, Rate: 500_000, Usual: 6_000_000})
+				r.complain(Observer{Server: id},
+					Complaint{Kind: SlowUpload, Server: 4, Rate: 500_000, Usual: 6_000_000})
 			}
 		}
 		r.vitals[4].Received = received
@@ -271,9 +281,11 @@ func TestOnlyLastingAndUnusualSlownessCounts(t *testing.T) {
 				v.SyncMs = []int64{800, 2000}
 			}
 		}, ""},
-		"a slow link":       {func(r *rig) { slowUploads(r, 800_000) }, "server 4 is slow: it transfers"},
-		"the busiest link":  {func(r *rig) { slowUploads(r, 8_000_000) }, ""},
-		"one server's word": {func(r *rig) { r.complain(Observer{Server: 2}, Complaint{Kind: SlowResponse, Server: 4}) }, ""},
+		"a slow link":      {func(r *rig) { slowUploads(r, 800_000) }, "server 4 is slow: it transfers"},
+		"the busiest link": {func(r *rig) { slowUploads(r, 8_000_000) }, ""},
+		"one server's word": {func(r *rig) {
+			r.complain(Observer{Server: 2}, Complaint{Kind: SlowResponse, Server: 4})
+		}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, 5)

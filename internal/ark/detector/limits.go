@@ -4,7 +4,8 @@ package detector
 const (
 	// ObservationLife is how long an observation counts unless it is repeated.
 	ObservationLife = 8000
-	// SlowSync is the least duration of the syncs of a slow disk, and SlowRequest that of the requests to a slow server.
+	// SlowSync is the least duration of the syncs of a slow disk, and SlowRequest that of the requests to a slow
+	// server.
 	SlowSync, SlowRequest = 250, 100
 	// MaxTestBytes bounds SpeedTest.Bytes.
 	MaxTestBytes = 4 << 20

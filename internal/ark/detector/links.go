@@ -263,7 +263,8 @@ func (d *Detector) act(now int64, v View, faulty []suspect) {
 		case !slices.Contains(v.Servers, s.id) || !d.isLive(now, s.id):
 		case e.Peer != 0 && !s.stalled: // one server's complaint counts only if it holds up writes
 		case c.Server == 0 || outranks:
-			*c = exclusionState{e, s.fault(), d.beginBackoff(now, backoffKey{kind: Unreachable, server: s.id}, d.times.HoldOff), true}
+			*c = exclusionState{e, s.fault(),
+				d.beginBackoff(now, backoffKey{kind: Unreachable, server: s.id}, d.times.HoldOff), true}
 			c.fault.Excluded = true
 			d.lastExclusion = *c
 			return

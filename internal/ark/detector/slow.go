@@ -70,11 +70,13 @@ func (d *Detector) slowServers(v View, live []uint16) (faults []Fault) {
 	votes := make(map[Complaint]*Fault)
 	d.eachObserver(func(w Observer, complaints []lasting) {
 		for _, c := range complaints {
-			if _, isLive := slices.BinarySearch(live, c.Server); !isLive || !d.servers[c.Server].confirms(c.Complaint, usual) {
+			if _, isLive := slices.BinarySearch(live, c.Server); !isLive ||
+				!d.servers[c.Server].confirms(c.Complaint, usual) {
 				continue
 			}
 			k := Complaint{Kind: c.Kind, Server: c.Server}
-			f := cmp.Or(votes[k], &Fault{Kind: c.Kind, Server: c.Server, Disk: topology.AllDisks, Avoid: c.Kind != SlowRaft})
+			f := cmp.Or(votes[k],
+				&Fault{Kind: c.Kind, Server: c.Server, Disk: topology.AllDisks, Avoid: c.Kind != SlowRaft})
 			if votes[k] = f; w.Server != 0 {
 				f.Servers = append(f.Servers, w.Server)
 			} else {
@@ -150,7 +152,8 @@ func (s *server) confirms(c Complaint, usual Vitals) bool {
 	return c.Kind == SlowRaft
 }
 
-// SlowRoundTrips returns complaints of a kind about the servers whose round trip is much longer than that of the others.
+// SlowRoundTrips returns complaints of a kind about the servers whose round trip is much longer than that of the
+// others.
 func SlowRoundTrips(kind Kind, ms map[uint16]int64) (all []Complaint) {
 	limit := max(SlowRequest, slowRatio*median(slices.Collect(maps.Values(ms))))
 	for _, id := range slices.Sorted(maps.Keys(ms)) {

@@ -29,7 +29,8 @@ func (d *Detector) planTest(now int64, live []uint16) *SpeedTest {
 		for _, one := range complaints {
 			c := one.Complaint
 			c.Usual = cmp.Or(c.Usual, usual.UploadRate)
-			if (c.Kind == SlowUpload || c.Kind == SlowDownload) && d.isLive(now, c.Server) && d.servers[c.Server].confirms(c, usual) {
+			if (c.Kind == SlowUpload || c.Kind == SlowDownload) && d.isLive(now, c.Server) &&
+				d.servers[c.Server].confirms(c, usual) {
 				consider(c.Rate, c.Server, o.Server)
 			}
 		}

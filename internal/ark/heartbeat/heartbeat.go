@@ -53,7 +53,8 @@ func (s *Sender) Compose(now int64, p *wire.Heartbeat, reports [][]topology.Repo
 		r := s.reportSets[i]
 		fresh := brief || now-r.at < refreshMs
 		switch {
-		case r.number != 0 && (slices.Equal(all, r.reports) || (fresh && slices.EqualFunc(all, r.reports, topology.Report.SameAs))):
+		case r.number != 0 &&
+			(slices.Equal(all, r.reports) || (fresh && slices.EqualFunc(all, r.reports, topology.Report.SameAs))):
 			b.disks[i], p.Disks[i].ReportSet = &r, r.number
 		case !brief:
 			b.disks[i], p.Reports = &reportSet{at: now, reports: all}, append(p.Reports, all...)

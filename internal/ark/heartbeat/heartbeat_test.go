@@ -55,7 +55,8 @@ func TestChainsGoToTheRightTarget(t *testing.T) {
 	chain := topology.Chain{ID: 3, Version: 6, Members: []topology.Member{{Target: target}}}
 	for want, named := range map[topology.TargetID][]topology.TargetID{target: nil, other: {other}} {
 		s := &Sender{}
-		b := s.Compose(0, &wire.Heartbeat{Disks: make([]wire.DiskState, 2)}, [][]topology.Report{{{Target: target}}, {{Target: other}}}, false)
+		b := s.Compose(0, &wire.Heartbeat{Disks: make([]wire.DiskState, 2)},
+			[][]topology.Report{{{Target: target}}, {{Target: other}}}, false)
 		if grants, again := s.HandleResponse(b, &wire.HeartbeatResponse{Chains: []topology.Chain{chain}, For: named}); !again || len(grants) != 1 || grants[0].Report.Target != want {
 			t.Errorf("for %x: %+v", want, grants)
 		}

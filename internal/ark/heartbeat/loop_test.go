@@ -57,7 +57,8 @@ func TestDelayAddsNoLoad(t *testing.T) {
 		usualRequests, usualReports := measure(time.Millisecond)
 		for _, d := range []time.Duration{150, 500, 2000, 1} {
 			n, m := measure(d * time.Millisecond)
-			if n > usualRequests*21/20 || m > usualReports*21/20 || m == 0 || loop.Age() > 2*d*time.Millisecond+Interval {
+			if n > usualRequests*21/20 || m > usualReports*21/20 || m == 0 ||
+				loop.Age() > 2*d*time.Millisecond+Interval {
 				t.Errorf("%d ms: %d requests and %d reports, against %d and %d", d, n, m, usualRequests, usualReports)
 			}
 		}

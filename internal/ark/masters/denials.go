@@ -38,7 +38,8 @@ func changeDenials(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wi
 	}
 	name, err := checkDeniedServers(l, f, key)
 	name = cmp.Or(q.Deny.Name[:min(len(q.Deny.Name), wire.MaxLabel)], name, l.m.state.certificateName(key))
-	return &topology.Denials{List: append(list, topology.Denial{Key: key, Name: name, AtMs: l.m.state.clock.now().UnixMilli()})}, err
+	list = append(list, topology.Denial{Key: key, Name: name, AtMs: l.m.state.clock.now().UnixMilli()})
+	return &topology.Denials{List: list}, err
 }
 
 // checkDeniedServers refuses to deny a key if the servers that use it are needed for the quorum, or have the last
@@ -63,12 +64,15 @@ func checkDeniedServers(l *leader, f *topology.Cluster, key string) (name string
 	}
 	if (len(users) > 0 || unknown) && 2*voters <= len(l.group.voters) {
 		return "", refuse("only %d of %d metadata servers would remain, which is no quorum: first give servers %v new "+
-			"certificates and restart them one at a time, and start any that are down", voters, len(l.group.voters), users)
+			"certificates and restart them one at a time, and start any that are down",
+			voters, len(l.group.voters), users)
 	}
 	for i := range f.Chains {
 		c := &f.Chains[i]
 		serving := func(in func(uint16) bool) bool {
-			return c.Count(func(m topology.Member) bool { return m.State == topology.Serving && in(m.Target.Slot().Server()) }) > 0
+			return c.Count(func(m topology.Member) bool {
+				return m.State == topology.Serving && in(m.Target.Slot().Server())
+			}) > 0
 		}
 		if serving(func(id uint16) bool { return slices.Contains(users, id) }) && !serving(remains) {
 			return "", refuse("servers %v have the last replicas of some data: first give them new certificates, and "+

@@ -19,7 +19,8 @@ func TestReturningReplicaIsNoRollback(t *testing.T) {
 	l.coordinator.Elastic = true
 	report := func(server uint16, r topology.Report) error {
 		r.Target = topology.TargetOf(0, topology.SlotOf(server, 0))
-		_, err := l.recordHeartbeat(&wire.Heartbeat{Server: server, Level: topology.MaxLevel, Reports: []topology.Report{r}}, &wire.Peer{})
+		_, err := l.recordHeartbeat(&wire.Heartbeat{Server: server, Level: topology.MaxLevel,
+			Reports: []topology.Report{r}}, &wire.Peer{})
 		return err
 	}
 	if err := report(1, topology.Report{Chain: 10}); err != nil {

@@ -42,7 +42,9 @@ func (s *faults) update(l *leader, f *topology.Cluster, now int64) {
 	l.coordinator.SetPatience(s.detector.Patience(now, s.view))
 	if time.Since(s.stepped) >= maintainEvery {
 		s.stepped, s.verdict = time.Now(), s.detector.Step(now, s.view)
-		maps.DeleteFunc(s.certificates, func(_ string, c clientCertificate) bool { return now-c.at > detector.ObservationLife })
+		maps.DeleteFunc(s.certificates, func(_ string, c clientCertificate) bool {
+			return now-c.at > detector.ObservationLife
+		})
 	}
 	l.coordinator.Exclude(s.verdict.Exclusion)
 }

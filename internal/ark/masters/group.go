@@ -68,7 +68,9 @@ func (g *group) survey(s replica.Status) (voters []wire.MetadataServer) {
 
 // isLeftOut reports whether a server is a voter that does not follow the log. The leader's mu is held.
 func (g *group) isLeftOut(id uint16) bool {
-	return slices.ContainsFunc(g.voters, func(v wire.MetadataServer) bool { return v.ID == id && (v.Silent || v.Behind) })
+	return slices.ContainsFunc(g.voters, func(v wire.MetadataServer) bool {
+		return v.ID == id && (v.Silent || v.Behind)
+	})
 }
 
 // handovers is the backoff of a server's attempts to hand over its leadership. It outlasts terms, because the next

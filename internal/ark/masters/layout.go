@@ -7,7 +7,8 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
-// layouts caches the choices for new files while some chains are unwritable, full or avoided. It depends only on the topology.
+// layouts caches the choices for new files while some chains are unwritable, full or avoided. It depends only on the
+// topology.
 type layouts struct {
 	rev     uint64             // of the topology that the choices are for
 	choices []namespace.Layout // empty: every chain is usable, or none
@@ -41,7 +42,8 @@ func allWritable(f *topology.Cluster) bool {
 
 // writableLayouts leaves out the full chains and the avoided ones too, unless there are no others.
 func writableLayouts(f *topology.Cluster) []namespace.Layout {
-	if all := layoutsOn(f, func(c *topology.Chain) bool { return c.Writable() && !f.IsFull(c) && !f.IsAvoided(c) }); len(all) > 0 {
+	preferred := func(c *topology.Chain) bool { return c.Writable() && !f.IsFull(c) && !f.IsAvoided(c) }
+	if all := layoutsOn(f, preferred); len(all) > 0 {
 		return all
 	}
 	if all := layoutsOn(f, func(c *topology.Chain) bool { return c.Writable() && !f.IsFull(c) }); len(all) > 0 {

@@ -65,7 +65,8 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 	}
 	l.checks, l.sweeper.l, l.trash.l, l.backups.l, l.reaper.l, l.mover = newChecks(l), l, l, l, l, newMover(l)
 	l.group.l = l
-	l.faults = faults{detector: detector.New(DetectorTimes, m.cfg.Replica.ServerID, 0), certificates: make(map[string]clientCertificate)}
+	l.faults = faults{detector: detector.New(DetectorTimes, m.cfg.Replica.ServerID, 0),
+		certificates: make(map[string]clientCertificate)}
 	for range len(m.state.observations) { // they are left from an earlier term
 		<-m.state.observations
 	}

@@ -60,7 +60,7 @@ const (
 	groupEvery       = 250 * time.Millisecond // between the leader's looks at the Raft group
 	raftSilence      = 2 * time.Second        // after which a metadata server counts as left out of that group
 	raftLag          = 15 * time.Second       // likewise, for which it has lacked a committed entry
-	handoverPause    = 5 * time.Second        // between handovers of a leader that suspects itself; it doubles each time
+	handoverPause    = 5 * time.Second        // between handovers of a leader that suspects itself; it doubles
 	maxHandoverPause = 20 * time.Minute
 	handoverTimeout  = 2 * time.Second
 	activeClient     = 15 * time.Second // for which a client that has reported traffic counts as active

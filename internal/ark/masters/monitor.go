@@ -51,7 +51,8 @@ func (m *monitor) server(s topology.Server, seen wire.ServerState) {
 		if s.UsageOf(i).Mode == topology.Removed {
 			continue
 		}
-		warning := cmp.Or(when(d.Bad != "" && !d.Unreachable, "a disk has failed"), when(d.Unreachable, "a disk can't be reached"),
+		warning := cmp.Or(when(d.Bad != "" && !d.Unreachable, "a disk has failed"),
+			when(d.Unreachable, "a disk can't be reached"),
 			when(d.Warning != "", "a disk has lost its data"), when(d.Full, "a disk is full"))
 		m.note(slot, warning, "a disk is healthy again", "id", s.ID, "disk", i, "detail", cmp.Or(d.Bad, d.Warning))
 	}
@@ -69,9 +70,11 @@ func (m *monitor) faults(s *wire.Status) {
 	}
 	for _, one := range s.Cluster.Servers {
 		f, faulty := found[one.ID]
-		warning := cmp.Or(when(f.Excluded, "a server is excluded from its chains"), when(f.Avoid, "new files avoid a server or a disk"),
+		warning := cmp.Or(when(f.Excluded, "a server is excluded from its chains"),
+			when(f.Avoid, "new files avoid a server or a disk"),
 			when(faulty, "a server has a faulty link"))
-		m.note(topic{"fault", one.ID}, warning, "a server is no longer suspected", "id", one.ID, "detail", when(faulty, f.String()))
+		m.note(topic{"fault", one.ID}, warning, "a server is no longer suspected", "id", one.ID, "detail",
+			when(faulty, f.String()))
 	}
 	for _, v := range s.Metadata {
 		m.note(topic{"group", v.ID}, when(v.Silent || v.Behind, "a metadata server is left out of the Raft group"),

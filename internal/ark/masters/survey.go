@@ -112,7 +112,8 @@ func (v *surveyor) survey(f topology.Cluster) *survey {
 		seen := v.l.seen[server.ID]
 		for i := range server.Disks {
 			slot := topology.SlotOf(server.ID, uint8(i))
-			used, unreachable[i], avoided[i] = used || v.inUse[slot], v.l.faults.isDown(slot), v.l.faults.isAvoided(slot)
+			used = used || v.inUse[slot]
+			unreachable[i], avoided[i] = v.l.faults.isDown(slot), v.l.faults.isAvoided(slot)
 		}
 		v.l.mu.Unlock()
 		if used || server.IsRemoved() || !seen.up() {

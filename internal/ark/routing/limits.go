@@ -9,7 +9,7 @@ const (
 	leadHedge         = 100 * time.Millisecond // the same for the leader: well within a lease, and followers refuse cheaply
 	minBackoff        = 20 * time.Millisecond  // after all metadata servers have been tried; doubles each time
 	maxBackoff        = 500 * time.Millisecond // limit of that backoff
-	leadBackoff       = 200 * time.Millisecond // the same for the leader, which a server must find well within a failover
+	leadBackoff       = 200 * time.Millisecond // the same for the leader, which must be found well within a failover
 	maxHedges         = 4                      // requests of a process for which other metadata servers are being asked
 	pollTime          = 10 * time.Second       // after which a metadata server responds although the topology is unchanged
 )

@@ -66,7 +66,8 @@ var errNoResponse = errors.New("it has not responded yet")
 func (o *observer) adjustProbers(ctx context.Context, f *topology.Cluster) {
 	wanted := neighborsOf(f, o.who.Server)
 	var testBytes int64
-	if test := o.router.speedTest.Load(); test != nil && (test.Covers(o.who.Server) || slices.ContainsFunc(wanted, test.Covers)) {
+	if test := o.router.speedTest.Load(); test != nil &&
+		(test.Covers(o.who.Server) || slices.ContainsFunc(wanted, test.Covers)) {
 		testBytes = min(test.Bytes, detector.MaxTestBytes)
 	}
 	for _, s := range f.Servers {
@@ -103,7 +104,9 @@ func (o *observer) startProber(ctx context.Context, s topology.Server, silent bo
 
 // isGone reports whether all disks of a server are lost or removed.
 func isGone(s *topology.Server) bool {
-	return len(s.Usage) > 0 && !slices.ContainsFunc(s.Usage, func(u topology.Usage) bool { return !u.Lost && u.Mode != topology.Removed })
+	return len(s.Usage) > 0 && !slices.ContainsFunc(s.Usage, func(u topology.Usage) bool {
+		return !u.Lost && u.Mode != topology.Removed
+	})
 }
 
 // neighborsOf returns the servers after one, in a ring. Each server therefore has several observers.
@@ -159,7 +162,8 @@ func (o *observer) send(ctx context.Context, next wire.Observation) {
 		interval = 2 * observeEvery
 	}
 	empty := len(next.Complaints) == 0 && next.Certificate.Text == ""
-	if o.delivering.Load() || time.Since(o.sent) < interval-observeEvery/2 || (empty && (o.changed.IsZero() || !o.sent.IsZero())) {
+	if o.delivering.Load() || time.Since(o.sent) < interval-observeEvery/2 ||
+		(empty && (o.changed.IsZero() || !o.sent.IsZero())) {
 		return
 	}
 	o.sent = time.Now()

@@ -91,7 +91,9 @@ type finding struct {
 func (p *prober) finding() finding {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	f := finding{unreachable: p.err != nil || p.redials >= redialTries, measured: len(p.trips) == keptTrips && p.redials == 0}
+	f := finding{
+		unreachable: p.err != nil || p.redials >= redialTries, measured: len(p.trips) == keptTrips && p.redials == 0,
+	}
 	if f.measured {
 		f.tripMs = slices.Min(p.trips)
 	}

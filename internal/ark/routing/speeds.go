@@ -140,7 +140,9 @@ func (r *Request) isLate() bool {
 	if r.ended {
 		return false
 	}
-	others := s.medianLocked(now, r.server, func(o *speed) float64 { return o.current(now) * float64(o.inFlight+r.bytes) })
+	others := s.medianLocked(now, r.server, func(o *speed) float64 {
+		return o.current(now) * float64(o.inFlight+r.bytes)
+	})
 	if others > 0 && now.Sub(r.start).Seconds() > hedgeFactor*others && s.debt < hedgeBurst*hedgeEvery {
 		s.debt += hedgeEvery
 		return true
@@ -209,7 +211,8 @@ func (s *Speeds) complaints(kind detector.Kind) (all []detector.Complaint) {
 		switch c := (detector.Complaint{Kind: kind, Server: id, Rate: int64(1 / pace)}); {
 		case usual == 0 && kind == detector.SlowUpload:
 			all = append(all, c)
-		case usual > 0 && pace >= slowFactor*usual && (one.inFlight > 0 || one.strikes >= 2 || kind == detector.SlowUpload):
+		case usual > 0 && pace >= slowFactor*usual &&
+			(one.inFlight > 0 || one.strikes >= 2 || kind == detector.SlowUpload):
 			c.Usual = int64(1 / usual)
 			all = append(all, c)
 		}

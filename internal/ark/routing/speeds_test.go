@@ -11,7 +11,7 @@ import (
 )
 
 // readFor reads from the cheapest of three servers, with four readers. It returns the reads of each, and the hedges.
-func readFor(s *Speeds, length time.Duration, latency func(server uint16) time.Duration) (reads [3]int64, hedges int64) {
+func readFor(s *Speeds, length time.Duration, latency func(uint16) time.Duration) (reads [3]int64, hedges int64) {
 	var readers sync.WaitGroup
 	for range 4 {
 		readers.Go(func() {
@@ -43,7 +43,8 @@ func TestReadsLeaveASlowServerAndReturn(t *testing.T) {
 	virtualtime.Test(t, func(t *testing.T) {
 		s, fast := &Speeds{}, func(uint16) time.Duration { return 20 * time.Millisecond }
 		even := func(when string) {
-			if reads, hedges := readFor(s, 10*time.Second, fast); min(reads[0], reads[1], reads[2]) < 400 || hedges > 0 {
+			if reads, hedges := readFor(s, 10*time.Second, fast); min(reads[0], reads[1], reads[2]) < 400 ||
+				hedges > 0 {
 				t.Errorf("%s: %v, %d hedges", when, reads, hedges)
 			}
 			if all := s.complaints(detector.SlowDownload); len(all) > 0 {
@@ -51,7 +52,8 @@ func TestReadsLeaveASlowServerAndReturn(t *testing.T) {
 			}
 		}
 		even("before")
-		reads, hedges := readFor(s, time.Minute, func(id uint16) time.Duration { return []time.Duration{20, 20, 5000}[id] * time.Millisecond })
+		reads, hedges := readFor(s, time.Minute,
+			func(id uint16) time.Duration { return []time.Duration{20, 20, 5000}[id] * time.Millisecond })
 		all := s.complaints(detector.SlowDownload)
 		if reads[2] > 20 || hedges != reads[2] || reads[0]+reads[1] < 11_000 || len(all) != 1 || all[0].Server != 2 {
 			t.Errorf("%v, %d hedges, %+v", reads, hedges, all)

@@ -23,7 +23,8 @@ import (
 
 // lowestRoles lists every request and every command, by the lowest role that may send it.
 var lowestRoles = map[wire.Role]string{
-	wire.RoleReader: `KindQuery KindLookups KindCommand KindWatch KindStatus KindStatFS KindTrash KindQuotas KindClients KindObserve KindRead KindReads
+	wire.RoleReader: `KindQuery KindLookups KindCommand KindWatch KindStatus KindStatFS KindTrash KindQuotas KindClients
+		KindObserve KindRead KindReads
 		OpOpenSession OpKeepAlive OpUpdateOpenFiles OpCloseSession OpSetLock`,
 	wire.RoleWriter: `KindRenew KindWrite KindTrim
 		OpMkdir OpCreate OpCreateTemp OpLinkTemp OpOpen OpExtend OpClose OpRemove OpRename OpMknod OpLink OpSetAttr OpCreateAt OpLinkAt OpUnlinkAt

@@ -52,8 +52,9 @@ func vetCertificates(ctx context.Context, s *Server, present, candidate *certs.S
 	if 2*reached > len(addrs) || reached >= countReached(ctx, s, addrs, present) {
 		return nil
 	}
-	return fmt.Errorf("with the changed files it would reach only %d of %d metadata servers; to replace a CA, first add "+
-		"the new one on all servers, then replace the certificates, and remove the old one last", reached, len(addrs))
+	return fmt.Errorf("with the changed files it would reach only %d of %d metadata servers; to replace a CA, first "+
+		"add the new one on all servers, then replace the certificates, and remove the old one last",
+		reached, len(addrs))
 }
 
 // countReached counts the metadata servers that a source can connect to. This server would present the same files.

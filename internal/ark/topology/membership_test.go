@@ -311,7 +311,10 @@ func TestReportSets(t *testing.T) {
 func TestModesOutlastRestarts(t *testing.T) {
 	c := newCluster(t, 1)
 	c.f.Apply(&Edit{Racks: map[uint16]string{5: "r"}, Modes: map[Slot]Mode{SlotOf(5, 0): Draining, SlotOf(5, 1): Draining, SlotOf(6, 0): Removed, SlotOf(6, 1): Removed}})
-	for id, want := range map[uint16]string{5: "r [{draining false false false} {draining false false false} {draining false false false}]", 6: " [{removed false false false} {active false false false} {active false false false}]"} {
+	for id, want := range map[uint16]string{
+		5: "r [{draining false false false} {draining false false false} {draining false false false}]",
+		6: " [{removed false false false} {active false false false} {active false false false}]",
+	} {
 		s, _ := c.f.Server(id)
 		if _, err := c.f.Join(Server{ID: id, Disks: []uint64{s.Disks[0], 0, 0}, Level: LevelElastic}); err != nil {
 			t.Fatal(err)

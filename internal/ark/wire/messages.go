@@ -282,7 +282,7 @@ type ServerState struct {
 	Certificates []CertificateProblem `cbor:"4,keyasint,omitempty"` // likewise
 	MetadataLow  bool                 `cbor:"5,keyasint,omitempty"` // likewise
 	SyncMs       []int64              `cbor:"6,keyasint,omitempty"` // as in detector.Vitals
-	Running      bool                 `cbor:"7,keyasint,omitempty"` // it responds to the leader, although no heartbeat arrives
+	Running      bool                 `cbor:"7,keyasint,omitempty"` // it responds, but no heartbeat arrives
 }
 
 // ErrForeign refuses a request with the ID of another file system.

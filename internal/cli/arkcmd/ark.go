@@ -43,7 +43,8 @@ clients read and write it directly on the storage servers.
 	cmd.AddCommand(newArkServeCmd(), dev.NewArkCommand(), newArkStatusCmd(), newArkFsckCmd(), newArkPromoteCmd(),
 		newArkRecoverCmd())
 	cmd.AddCommand(newArkDrainCmd(), newArkRemoveCmd(), newArkRebalanceCmd(), newArkMaintenanceCmd(), newArkConfigCmd())
-	cmd.AddCommand(newArkTrashCmd(), newArkQuotaCmd(), newArkClientsCmd(), newArkEvictCmd(), newArkDenyCmd(), newArkCertsCmd())
+	cmd.AddCommand(newArkTrashCmd(), newArkQuotaCmd(), newArkClientsCmd(), newArkEvictCmd(), newArkDenyCmd(),
+		newArkCertsCmd())
 	mountCmd, _ := newArkMountCmd()
 	cmd.AddCommand(mountCmd, newArkAgentCmd())
 	cmd.AddCommand(arkFileCommands()...)

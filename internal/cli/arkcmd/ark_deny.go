@@ -28,7 +28,8 @@ func newArkDenyCmd() *cobra.Command {
 		}
 		return cobra.MaximumNArgs(1)(cmd, args)
 	}
-	cmd := s.adminCommand("deny [FILE | CLIENT | KEY]", "Withdraw a certificate's access, or list the denied ones", arkDenyHelp, args,
+	cmd := s.adminCommand("deny [FILE | CLIENT | KEY]", "Withdraw a certificate's access, or list the denied ones",
+		arkDenyHelp, args,
 		func(ctx context.Context, cmd *cobra.Command, c *ark.Client, args []string) error {
 			if len(args) == 0 {
 				all, err := c.Admin().Denials(ctx)

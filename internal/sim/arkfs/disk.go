@@ -32,7 +32,7 @@ type disk struct {
 	room atomic.Int64
 
 	slow     atomic.Int64 // a time.Duration that is added to each access
-	slowSync atomic.Int64 // likewise, to each sync of data and logs
+	slowSync atomic.Int64 // likewise, to each sync of data, logs and databases
 	stallIn  atomic.Int32 // if positive, the syncs of its database stall from the one with this number on
 	damaged  atomic.Bool  // the current action has tampered with its database
 }

@@ -28,7 +28,9 @@ func firewall(match func(h, other, from, to uint16, port int) bool) func(*operat
 }
 
 func hasFault(s *ark.Status, id uint16, kinds ...string) bool {
-	return slices.ContainsFunc(s.Faults, func(f ark.Fault) bool { return f.Server == id && slices.Contains(kinds, f.Kind) })
+	return slices.ContainsFunc(s.Faults, func(f ark.Fault) bool {
+		return f.Server == id && slices.Contains(kinds, f.Kind)
+	})
 }
 
 func isSilent(s *ark.Status, id uint16) bool {
@@ -55,10 +57,14 @@ var halfFaultTable = []halfFault{
 			})
 		},
 	}, {
-		name:  "closed Raft port",
-		begin: firewall(func(h, _, from, to uint16, port int) bool { return port == raftPort && (from == h || to == h) }),
+		name: "closed Raft port",
+		begin: firewall(func(h, _, from, to uint16, port int) bool {
+			return port == raftPort && (from == h || to == h)
+		}),
 		named: func(s *ark.Status, h, _ uint16) bool {
-			return h > metadataServers || slices.ContainsFunc(s.MetadataServers, func(m ark.MetadataServer) bool { return m.ID == h && m.Silent })
+			return h > metadataServers || slices.ContainsFunc(s.MetadataServers, func(m ark.MetadataServer) bool {
+				return m.ID == h && m.Silent
+			})
 		},
 	}, {
 		name: "slow disk", harmless: true,
@@ -71,13 +77,17 @@ var halfFaultTable = []halfFault{
 	}, {
 		name: "slow link",
 		begin: func(op *operator, h, _ *host) func() {
-			return op.Net.SlowLinks(200*time.Millisecond, func(from, to uint16) bool { return (from == h.id) != (to == h.id) })
+			return op.Net.SlowLinks(200*time.Millisecond, func(from, to uint16) bool {
+				return (from == h.id) != (to == h.id)
+			})
 		},
 		named: func(s *ark.Status, h, _ uint16) bool { return hasFault(s, h, "slow_link", "slow_raft") },
 	}, {
 		name: "pause of all heartbeats", harmless: true,
 		begin: func(op *operator, _, _ *host) func() {
-			undo := op.Net.BlockPorts(func(from, _ uint16, port int) bool { return from != bubble.ClientHost && port == mainPort })
+			undo := op.Net.BlockPorts(func(from, _ uint16, port int) bool {
+				return from != bubble.ClientHost && port == mainPort
+			})
 			op.Wait(time.Second + bubble.UpTo(op.Rand, time.Second))
 			undo()
 			return func() {}
@@ -105,7 +115,8 @@ func breakHalf(op *operator) {
 		ctx, cancel := context.WithTimeout(op.ctx, statusTimeout)
 		s, err := op.own.client.Status(ctx)
 		cancel()
-		named = err == nil && fault.named(s, h.id, other.id) && othersServe(s, h.id, other.id, fault.name == "broken link")
+		named = err == nil && fault.named(s, h.id, other.id) &&
+			othersServe(s, h.id, other.id, fault.name == "broken link")
 		if !named && time.Since(began) > namedWithin {
 			op.Must(err, "get the status")
 			op.Fatalf("the status does not name the fault, or a healthy server is evicted: %+v", admin.Examine(s))

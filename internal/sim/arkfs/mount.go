@@ -167,5 +167,6 @@ func (f *databaseFile) Sync() error {
 	if err := m.access(); err != nil {
 		return err
 	}
+	time.Sleep(time.Duration(m.disk.slowSync.Load()))
 	return f.File.Sync()
 }

@@ -18,6 +18,7 @@ const (
 	// heartbeats: 0.22 CPUs with report sets, and 5.7 with all reports.
 	readCost = 30 * time.Microsecond
 	byteCost = 53 * time.Nanosecond
+	sendCost = 15 * time.Nanosecond // for each byte that it sends, which fits routing updates
 
 	// A leader's requests wait for shortPause, and then it is cut off for longPause, which leads to an election.
 	shortPause, longPause = time.Second, 3 * time.Second

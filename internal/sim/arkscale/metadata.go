@@ -58,10 +58,11 @@ func (m *metadataServer) open(sockets *bubble.Endpoint, servers int) error {
 	if err != nil {
 		return err
 	}
-	stopServing := serve(chargedListener{countedListener{sockets.Listen(metadataAddress(m.id)), m}, &m.cpu}, func(r *wire.Request) {
-		m.requests.Add(1)
-		master.Serve(r)
-	})
+	stopServing := serve(chargedListener{countedListener{sockets.Listen(metadataAddress(m.id)), m}, &m.cpu},
+		func(r *wire.Request) {
+			m.requests.Add(1)
+			master.Serve(r)
+		})
 	m.master, m.stop = master, func() {
 		sockets.Close()
 		stopServing()

@@ -23,7 +23,7 @@ func (p *processor) occupy(work time.Duration) time.Time {
 	return p.free
 }
 
-// chargedListener makes everything that its connections receive take time.
+// chargedListener makes everything that its connections receive and send take time.
 type chargedListener struct {
 	net.Listener
 	cpu *processor
@@ -50,4 +50,10 @@ func (c chargedConn) Read(b []byte) (int, error) {
 		time.Sleep(time.Until(c.cpu.occupy(readCost + time.Duration(n)*byteCost)))
 	}
 	return n, err
+}
+
+// Write implements net.Conn. It delays what is read next, as its caller may hold a mutex.
+func (c chargedConn) Write(b []byte) (int, error) {
+	c.cpu.occupy(time.Duration(len(b)) * sendCost)
+	return c.Conn.Write(b)
 }

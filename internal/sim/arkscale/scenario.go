@@ -83,7 +83,7 @@ func wait(d time.Duration) func() error {
 func (s *scenario) steadyStates() error {
 	r := &s.result
 	r.Chains = len(s.topology().Chains)
-	time.Sleep(s.Window) // the last background check may have been put off
+	time.Sleep(leasesShrink) // which also lets the last background check pass
 	if err := s.measure(&r.Idle, "idle", wait(s.Window)); err != nil {
 		return err
 	}

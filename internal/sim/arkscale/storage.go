@@ -38,8 +38,9 @@ func newStorageServer(c *cluster, id uint16, disks *replicas) *storageServer {
 	s.ctx, s.cancel = context.WithCancel(c.ctx)
 	began, process := time.Now(), rand.Uint64()
 	s.loop = heartbeat.NewLoop(heartbeat.Config{
-		Router: s.router, Now: func() int64 { return time.Since(began).Milliseconds() }, Lease: lease, MaxLease: masters.MaxLease,
-		Collect: func() (*wire.Heartbeat, [][]topology.Report, heartbeat.Handler) { return s.collect(process) },
+		Router: s.router, Now: func() int64 { return time.Since(began).Milliseconds() }, Lease: lease,
+		MaxLease: masters.MaxLease,
+		Collect:  func() (*wire.Heartbeat, [][]topology.Report, heartbeat.Handler) { return s.collect(process) },
 	})
 	return s
 }

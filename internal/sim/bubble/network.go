@@ -106,7 +106,8 @@ func (n *Network) BlockPorts(match func(from, to uint16, port int) bool) (undo f
 	n.change(func() { n.firewalls = append(n.firewalls, &match) })
 	return func() {
 		n.change(func() {
-			n.firewalls = slices.DeleteFunc(n.firewalls, func(f *func(uint16, uint16, int) bool) bool { return f == &match })
+			n.firewalls = slices.DeleteFunc(n.firewalls,
+				func(f *func(uint16, uint16, int) bool) bool { return f == &match })
 		})
 	}
 }
@@ -153,7 +154,8 @@ func (n *Network) Expire() (sent int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, c := range n.conns {
-		if c.err != nil || !n.stalledLocked(c.from, c.to, c.port) { // a closed end must not lose its end of stream: no reset would follow
+		// A closed end must not lose its end of stream: no reset would follow.
+		if c.err != nil || !n.stalledLocked(c.from, c.to, c.port) {
 			c.stalled = 0
 			continue
 		}
