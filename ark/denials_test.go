@@ -2,6 +2,7 @@ package ark_test
 
 import (
 	"context"
+	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"gopherwood/ark"
 	"gopherwood/internal/ark/admin"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/certs/certtest"
 	"gopherwood/replica"
 )
@@ -177,5 +179,60 @@ func TestExpiryCutsNothingOff(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		c.must(alice.Mkdir(c.Context(), "/dir", 0o755))
 		c.awaitFinding("CN=alice")
+	})
+}
+
+func TestDenialNoticesAServerThatHasJustDied(t *testing.T) {
+	withSecuredCluster(t, func(c *securedCluster) {
+		s, err := c.client.Status(c.Context())
+		c.must(err)
+		dead := s.Leader%3 + 1
+		c.Stop(int(dead) - 1)
+		if err := c.deny(fmt.Sprint(dead%3 + 1)); err == nil || !strings.Contains(err.Error(), "no quorum") {
+			c.Error(err)
+		}
+		c.writeAndRead()
+	})
+}
+
+func TestUnsuitableCertificateIsNotLoaded(t *testing.T) {
+	withSecuredCluster(t, func(c *securedCluster) {
+		reader := pkix.Name{CommonName: "r", OrganizationalUnit: []string{wire.RolePrefix + "reader"}}
+		c.issue("bob", c.ca, time.Time{})
+		c.must(c.deny("bob"))
+		for why, pair := range map[string]*certtest.Pair{
+			"is not valid for": c.ca.Issue(c, certtest.Leaf{Name: "other", Hosts: []string{"other.invalid"}}),
+			"has the role":     c.ca.Issue(c, certtest.Leaf{Subject: reader.ToRDNSequence()}),
+			"has expired":      c.ca.Issue(c, certtest.Leaf{Name: "old", NotAfter: time.Now().Add(-time.Minute)}),
+			"has been denied":  c.pairs["bob"],
+		} {
+			for _, config := range c.Configs {
+				c.must(os.Rename(pair.File(c, c.dir, "new.pem"), config.TLS.CertFile))
+			}
+			c.awaitFinding(why)
+			c.must(reads(c.dialAs("alice", time.Time{})))
+		}
+		certtest.Write(c, c.Configs[1].TLS.CertFile, []byte("junk"))
+		c.awaitFinding("2.pem")
+	})
+}
+
+func TestLastTwoStepsOfReplacingACAInTheWrongOrder(t *testing.T) {
+	withSecuredCluster(t, func(c *securedCluster) {
+		next, servers := certtest.NewAuthority(c, "next"), []string{"1", "2", "3"}
+		for _, name := range append(servers, "admin") {
+			c.trust(name, c.ca, next)
+		}
+		time.Sleep(3 * time.Second)
+		c.issue("admin", next, time.Time{})
+		for _, name := range servers {
+			c.trust(name, next)
+		}
+		c.awaitFinding("it keeps its previous certificates")
+		for _, name := range servers {
+			c.issue(name, next, time.Time{})
+		}
+		awaitStatus(c, c.client, "it is healthy", func(s *ark.Status) bool { return len(admin.Examine(s)) == 0 })
+		c.writeAndRead()
 	})
 }

@@ -109,7 +109,7 @@ func Open(o Options) (*Source, error) {
 	slices.Sort(s.files)
 	s.files = slices.Compact(s.files)
 	s.stamps = s.look()
-	m, err := s.load()
+	m, err := s.load(nil)
 	if err != nil {
 		return nil, err
 	}
@@ -173,14 +173,19 @@ func (s *Source) Reload() error {
 
 func (s *Source) reloadLocked() error {
 	s.stamps = s.look()
-	m, err := s.load()
+	m, err := s.load(nil)
+	if err == nil {
+		if err = s.approve(m); err != nil {
+			s.adoptCertificate(m)
+		}
+	}
 	if err != nil {
-		s.refused.Store(nil)
+		if s.vet.Load() != nil {
+			s.refused.Store(&refusal{err, time.Now()})
+		}
 		return err
 	}
-	if err := s.approve(m); err != nil {
-		return err
-	}
+	s.refused.Store(nil)
 	s.material.Store(m)
 	s.log.Info("TLS: certificates reloaded; new connections use them", append([]any{"for", s.opts.Name}, m.describe()...)...)
 	s.endConns(s.check)
@@ -195,8 +200,8 @@ func (s *Source) look() (all filewatch.Stamps) {
 	return all
 }
 
-// load reads the files and makes the configurations.
-func (s *Source) load() (*material, error) {
+// load reads the files and makes the configurations. If cas is not nil, its CAs replace those of the files.
+func (s *Source) load(cas *material) (*material, error) {
 	o := &s.opts
 	var own []tls.Certificate
 	var chain, trusted []*x509.Certificate
@@ -212,7 +217,9 @@ func (s *Source) load() (*material, error) {
 		s.warnOfValidity(pair.Leaf)
 	}
 	var roots *x509.CertPool
-	if o.Trust.given() {
+	if cas != nil {
+		roots, trusted = cas.client.RootCAs, cas.trusted
+	} else if o.Trust.given() {
 		var err error
 		if roots, trusted, err = o.Trust.authorities(o.KeyStores); err != nil {
 			return nil, err

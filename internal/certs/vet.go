@@ -2,6 +2,8 @@ package certs
 
 import (
 	"crypto/x509"
+	"errors"
+	"fmt"
 	"time"
 )
 
@@ -16,7 +18,7 @@ type refusal struct {
 // VetReloads sets the source's Vet. Files that it refuses are tried again every few seconds.
 func (s *Source) VetReloads(v Vet) { s.vet.Store(&v) }
 
-// Refused returns why the Vet refuses the present files, or nil. s may be nil.
+// Refused returns why a source with a Vet does not use the present files, or nil. s may be nil.
 func (s *Source) Refused() error {
 	if s == nil {
 		return nil
@@ -32,12 +34,8 @@ func (s *Source) approve(m *material) error {
 		candidate := &Source{opts: s.opts, log: s.log}
 		candidate.material.Store(m)
 		candidate.live.denied.Store(s.live.denied.Load())
-		if err := (*vet)(candidate); err != nil {
-			s.refused.Store(&refusal{err, time.Now()})
-			return err
-		}
+		return (*vet)(candidate)
 	}
-	s.refused.Store(nil)
 	return nil
 }
 
@@ -52,4 +50,47 @@ func (s *Source) TrustsItself() bool {
 		}
 	}
 	return len(chain) > 0 && s.Trusts(chain) && !s.Denies(KeyID(chain[0]))
+}
+
+// Own returns the source's own certificate; nil if it has none.
+func (s *Source) Own() *x509.Certificate { return s.material.Load().leaf() }
+
+// CheckOwn returns why others would not accept the source's own certificate from a server on a host, apart from its
+// issuer.
+func (s *Source) CheckOwn(host string) error {
+	switch own, now := s.Own(), time.Now(); {
+	case own == nil:
+		return errors.New("there is no certificate")
+	case s.names(own, host) != nil:
+		return fmt.Errorf("the certificate %s is %w %s", Subject(own), ErrWrongHost, host)
+	case s.Denies(KeyID(own)):
+		return fmt.Errorf("the certificate %s has been denied", Subject(own))
+	case now.After(own.NotAfter) || now.Before(own.NotBefore):
+		return fmt.Errorf("the certificate %s has expired, or is not valid yet", Subject(own))
+	}
+	return nil
+}
+
+// ErrWrongHost is matched by the error of CheckOwn for a certificate that does not name the host.
+var ErrWrongHost = errors.New("not valid for")
+
+func (m *material) leaf() *x509.Certificate {
+	if len(m.client.Certificates) == 0 {
+		return nil
+	}
+	return m.client.Certificates[0].Leaf
+}
+
+// adoptCertificate uses the certificate of refused files with the previous CAs, if the Vet accepts that. Servers whose
+// files all have only a new CA would otherwise wait for each other forever.
+func (s *Source) adoptCertificate(refused *material) {
+	present := s.material.Load()
+	if refused.leaf().Equal(present.leaf()) {
+		return
+	}
+	if m, err := s.load(present); err == nil && s.approve(m) == nil {
+		s.material.Store(m)
+		s.log.Info("TLS: new connections use the new certificate, with the previous CAs",
+			append([]any{"for", s.opts.Name}, m.describe()...)...)
+	}
 }

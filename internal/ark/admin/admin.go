@@ -145,11 +145,8 @@ func (h *Handler) examine(ctx context.Context) Health {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	var health Health
-	c, err := h.dial(ctx)
-	if err == nil {
-		health.Status, err = c.Status(ctx)
-	}
-	if err == nil {
+	var err error
+	if health.Status, err = h.status(ctx); err == nil {
 		health.Findings = Examine(health.Status)
 	} else {
 		f := findings{h.noStatus()}
@@ -159,6 +156,20 @@ func (h *Handler) examine(ctx context.Context) Health {
 		health.Findings = f
 	}
 	return health
+}
+
+// status asks the leader. If that is this server, it needs no connection, which may be what is broken.
+func (h *Handler) status(ctx context.Context) (*ark.Status, error) {
+	if m := h.s.Master(); m != nil {
+		if own := m.Status(); own != nil && m.Replica().Sync(ctx) == nil {
+			return ark.StatusOf(own), nil
+		}
+	}
+	c, err := h.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return c.Status(ctx)
 }
 
 // examineForPage is examine with a short timeout if the leader is absent, as the page also shows this server's own
@@ -197,8 +208,9 @@ func (h *Handler) noStatus() Finding {
 		}
 	}
 	return Finding{
-		Level: Error, Kind: "no_leader", What: "no metadata leader responds, so no file can be read or written",
-		Do: "start a majority of the servers in --masters, or all of them in a new cluster; if they are running, check their disks and links",
+		Level: Error, Kind: "no_leader",
+		What: "no metadata leader responds to this server, and without one no file can be read or written",
+		Do:   "start a majority of the servers in --masters, or all of them in a new cluster; if they are running, check their disks and links",
 	}
 }
 

@@ -71,7 +71,7 @@ func readCertificate(name string) (ark.Denial, error) {
 	if err != nil {
 		return ark.Denial{}, err
 	}
-	isCA := false
+	isCA, found := false, ark.Denial{}
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if block.Type != "CERTIFICATE" {
 			continue
@@ -80,9 +80,17 @@ func readCertificate(name string) (ark.Denial, error) {
 		if err != nil {
 			return ark.Denial{}, fmt.Errorf("%q: %w", name, err)
 		}
-		if isCA = cert.IsCA; !isCA {
-			return ark.DenialOf(cert), nil
+		switch one := ark.DenialOf(cert); {
+		case cert.IsCA:
+			isCA = true
+		case found.Key != "" && found.Key != one.Key:
+			return ark.Denial{}, fmt.Errorf("%q has several certificates: deny each from a file of its own", name)
+		default:
+			found = one
 		}
+	}
+	if found.Key != "" {
+		return found, nil
 	}
 	if isCA {
 		return ark.Denial{}, fmt.Errorf("%q is a CA: to withdraw that, remove it from the servers' --tls-ca", name)

@@ -147,9 +147,13 @@ func (f *findings) certificate(whose string, p ark.CertificateProblem) {
 	kind, remedy := "certificate", certs.Remedy
 	if strings.HasPrefix(p.Text, wire.RefusedReload) {
 		kind, remedy = "reload_refused", "correct the files; the server tries them again every few seconds"
+	} else if isUnusable(p) {
+		remedy = "replace its certificate file: see gopherwood ark certs, and gopherwood ark deny"
 	}
 	f.add(true, kind, level, remedy, "%s: %s", whose, text[1:len(text)-1])
 }
+
+func isUnusable(p ark.CertificateProblem) bool { return strings.HasPrefix(p.Text, wire.Unusable) }
 
 func (f *findings) server(all *ark.Status, s ark.ServerStatus) {
 	for _, p := range s.CertificateProblems {
@@ -182,6 +186,9 @@ func (f *findings) downServer(all *ark.Status, s ark.ServerStatus) {
 		down = fmt.Sprintf("server %d at %q is running, but its heartbeats do not reach the leader, server %d", s.ID,
 			s.Addr, all.Leader)
 		start = "check the firewall and the routes from it to the main port of the metadata servers, and its log"
+	}
+	if slices.ContainsFunc(s.CertificateProblems, isUnusable) {
+		start = "replace its certificate file, and start it if it has stopped"
 	}
 	switch {
 	case s.Serving+s.Behind > 0:

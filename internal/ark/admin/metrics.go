@@ -80,12 +80,14 @@ type emitter struct {
 	labels prometheus.Labels
 }
 
-func (e emitter) emit(name string, value int64, help string) {
+func (e emitter) emit(name string, value int64, help string) { e.emitFloat(name, float64(value), help) }
+
+func (e emitter) emitFloat(name string, value float64, help string) {
 	kind := prometheus.GaugeValue
 	if strings.HasSuffix(name, "_total") {
 		kind = prometheus.CounterValue
 	}
-	e.to <- prometheus.MustNewConstMetric(prometheus.NewDesc("ark_"+name, help, nil, e.labels), kind, float64(value))
+	e.to <- prometheus.MustNewConstMetric(prometheus.NewDesc("ark_"+name, help, nil, e.labels), kind, value)
 }
 
 func flag(b bool) int64 {
@@ -111,7 +113,7 @@ func (e emitter) disk(index int, d storage.DiskStats) {
 	e.labels = prometheus.Labels{"disk": strconv.Itoa(index), "dir": strings.ToValidUTF8(d.Dir, "?")}
 	if e.emit("disk_up", flag(d.State.Bad == ""), "0 if the disk has failed or hangs."); d.State.Bad == "" {
 		e.emit("disk_free_bytes", int64(d.State.Free), "Free space.")
-		e.emit("disk_sync_milliseconds", d.SyncMs, "Second longest of its last five syncs.")
+		e.emitFloat("disk_sync_seconds", float64(d.SyncMs)/1000, "Second longest of its last five syncs.")
 		e.emit("disk_capacity_bytes", int64(d.State.Capacity), "Size of the disk's file system.")
 	}
 	e.emit("disk_full", flag(d.State.Full), "1 if writes are refused for lack of space.")

@@ -76,7 +76,7 @@ type Verdict struct {
 // Step judges what has been observed. It is to be called several times per Times.Settle.
 func (d *Detector) Step(now int64, v View) Verdict {
 	maps.DeleteFunc(d.observers, func(_ Observer, t *observation) bool { return now-t.at > ObservationLife })
-	var verdict Verdict
+	verdict := Verdict{StepDown: d.missesItself(now, v)}
 	d.checkLinks(now, v, &verdict)
 	d.checkSpeed(now, v, &verdict)
 	return verdict

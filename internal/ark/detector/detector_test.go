@@ -304,3 +304,31 @@ func TestOnlyLastingAndUnusualSlownessCounts(t *testing.T) {
 		})
 	}
 }
+
+func TestLeaderThatMissesOnlyItselfStepsDown(t *testing.T) {
+	for silent, want := range map[uint16]bool{1: true, 2: false} {
+		r := newRig(t, 3)
+		for id := range silent {
+			r.vitals[id+1] = nil
+		}
+		if r.run(2000); r.verdict.StepDown {
+			t.Error("it steps down at once")
+		}
+		if r.run(4000); r.verdict.StepDown != want {
+			t.Errorf("with %d silent servers: %+v", silent, r.verdict)
+		}
+	}
+}
+
+func TestSilentServerThatStillComplains(t *testing.T) {
+	r := newRig(t, 3)
+	r.vitals[2] = nil
+	r.cut(1, 2)
+	if r.run(3000); !r.d.StillComplains(r.now, 2) {
+		t.Error("it is not known to run")
+	}
+	delete(r.complaints, Observer{Server: 2})
+	if r.run(5000); r.d.StillComplains(r.now, 2) {
+		t.Error("it still counts as running")
+	}
+}

@@ -61,11 +61,7 @@ func (d *Detector) Patience(now int64, v View) int64 {
 	var gaps []int64
 	var usual int64
 	for _, id := range v.Servers {
-		s := d.servers[id]
-		gap := now - d.began
-		if s != nil {
-			gap = now - s.heard
-		}
+		s, gap := d.servers[id], now-d.lastHeard(id)
 		if gap > d.times.MaxPatience {
 			continue // it is down
 		}
@@ -99,4 +95,24 @@ func (d *Detector) isSteady(now int64, id uint16) bool {
 // live returns the servers of a view whose heartbeats arrive.
 func (d *Detector) live(now int64, v View) []uint16 {
 	return slices.DeleteFunc(slices.Clone(v.Servers), func(id uint16) bool { return !d.isLive(now, id) })
+}
+
+// StillComplains reports whether a server's complaints have kept arriving, by way of others, since its last heartbeat.
+func (d *Detector) StillComplains(now int64, id uint16) bool {
+	o := d.observers[Observer{Server: id}]
+	return o != nil && o.at-d.lastHeard(id) > d.times.Settle && now-o.at <= ObservationLife/2
+}
+
+// missesItself reports whether the heartbeats of the leader's own server have stopped, while most others arrive.
+func (d *Detector) missesItself(now int64, v View) bool {
+	return now-d.lastHeard(d.self) > max(returnGrace*d.times.Settle, d.settleUnderLoad(now, v)) &&
+		slices.Contains(v.Servers, d.self) && 2*len(d.live(now, v)) > len(v.Servers)
+}
+
+// lastHeard returns the time of a server's last heartbeat, or else the beginning of the term.
+func (d *Detector) lastHeard(id uint16) int64 {
+	if s := d.servers[id]; s != nil {
+		return s.heard
+	}
+	return d.began
 }

@@ -36,15 +36,22 @@ func changeDenials(l *leader, f *topology.Cluster, q *wire.ManageRequest, by *wi
 		return nil, refuse("%d certificates are denied, which is the limit: replace the CA, or cancel the denials of "+
 			"expired ones", len(list))
 	}
-	name, err := checkDeniedServers(l, f, key)
+	name, isServer, err := checkDeniedServers(l, f, key)
+	if isServer && err == nil { // a server that has just died is not known to be down yet
+		if !sleep(l.term.Context(), max(SilentAfter, raftSilence)+2*groupEvery) {
+			return nil, wire.Refused(wire.NotReady, "the metadata leader has changed")
+		}
+		current, _ := l.m.state.currentCluster()
+		name, _, err = checkDeniedServers(l, &current, key)
+	}
 	name = cmp.Or(q.Deny.Name[:min(len(q.Deny.Name), wire.MaxLabel)], name, l.m.state.certificateName(key))
 	list = append(list, topology.Denial{Key: key, Name: name, AtMs: l.m.state.clock.now().UnixMilli()})
 	return &topology.Denials{List: list}, err
 }
 
 // checkDeniedServers refuses to deny a key if the servers that use it are needed for the quorum, or have the last
-// replica of a chain. It returns the name of their certificate.
-func checkDeniedServers(l *leader, f *topology.Cluster, key string) (name string, err error) {
+// replica of a chain. It returns the name of their certificate, and whether any server may use it.
+func checkDeniedServers(l *leader, f *topology.Cluster, key string) (name string, isServer bool, err error) {
 	denied := append(f.Denied.Keys(), key)
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,7 +70,7 @@ func checkDeniedServers(l *leader, f *topology.Cluster, key string) (name string
 		unknown = unknown || (l.seen[v.ID] == nil && !v.Silent) // it votes, with a key that no heartbeat has shown
 	}
 	if (len(users) > 0 || unknown) && 2*voters <= len(l.group.voters) {
-		return "", refuse("only %d of %d metadata servers would remain, which is no quorum: first give servers %v new "+
+		return "", true, refuse("only %d of %d metadata servers would remain, which is no quorum: first give servers %v new "+
 			"certificates and restart them one at a time, and start any that are down",
 			voters, len(l.group.voters), users)
 	}
@@ -75,11 +82,11 @@ func checkDeniedServers(l *leader, f *topology.Cluster, key string) (name string
 			}) > 0
 		}
 		if serving(func(id uint16) bool { return slices.Contains(users, id) }) && !serving(remains) {
-			return "", refuse("servers %v have the last replicas of some data: first give them new certificates, and "+
+			return "", true, refuse("servers %v have the last replicas of some data: first give them new certificates, and "+
 				"restart them one at a time", users)
 		}
 	}
-	return name, nil
+	return name, len(users) > 0 || unknown, nil
 }
 
 // certificateName returns the name of a connected client's certificate; empty if none has the key.

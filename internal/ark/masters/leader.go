@@ -23,6 +23,7 @@ type leader struct {
 	m        *Master
 	term     *replica.Term
 	began    time.Time
+	awake    awakeClock
 	ensemble *ensemble
 	peers    *peers
 	checks   *checks
@@ -64,7 +65,7 @@ func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {
 		reported: make(map[topology.TargetID]bool),
 	}
 	l.checks, l.sweeper.l, l.trash.l, l.backups.l, l.reaper.l, l.mover = newChecks(l), l, l, l, l, newMover(l)
-	l.group.l = l
+	l.group.l, l.awake.read = l, l.began
 	l.faults = faults{detector: detector.New(DetectorTimes, m.cfg.Replica.ServerID, 0),
 		certificates: make(map[string]clientCertificate)}
 	for range len(m.state.observations) { // they are left from an earlier term
@@ -152,8 +153,8 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// now returns the coordinator's time: milliseconds since this leader began.
-func (l *leader) now() int64 { return time.Since(l.began).Milliseconds() }
+// now returns the coordinator's time: milliseconds for which this leader has been running.
+func (l *leader) now() int64 { return l.awake.now().Milliseconds() }
 
 // propose proposes a command without waiting. It has no effect if it is committed in another term.
 func (l *leader) propose(c *wire.Command) {

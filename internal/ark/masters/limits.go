@@ -57,6 +57,7 @@ const (
 	// outlive a restore keep the time of the lost history, which each of its failovers has advanced by up to clockAhead.
 	maxWriterLead = 10 * time.Minute
 
+	maxTick          = time.Second            // a longer time between two readings of the leader's clock is a pause
 	groupEvery       = 250 * time.Millisecond // between the leader's looks at the Raft group
 	raftSilence      = 2 * time.Second        // after which a metadata server counts as left out of that group
 	raftLag          = 15 * time.Second       // likewise, for which it has lacked a committed entry

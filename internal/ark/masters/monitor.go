@@ -22,6 +22,9 @@ func newMonitor(l *leader) *monitor { return &monitor{l, l.m.cfg.Logger, make(ma
 
 func (m *monitor) run(ctx context.Context) {
 	for wait := SilentAfter; sleep(ctx, wait); wait = SilentAfter / 2 {
+		if m.l.awake.resumedWithin(SilentAfter) {
+			continue // all servers still seem silent
+		}
 		s := m.l.status()
 		h := s.Health()
 		for i, server := range s.Cluster.Servers {

@@ -44,8 +44,14 @@ func (l *leader) status() *wire.Status {
 				AgoMs: time.Since(o.at).Milliseconds(), Disks: l.mover.reach.explain(one, o.disks), Deleted: o.deleted,
 				Certificates: o.certificates, MetadataLow: o.metadataLow, SyncMs: o.syncMs,
 			}
+			if !o.up() && slices.Contains(s.Cluster.Denied.Keys(), o.peer.Key) {
+				seen.Certificates = []wire.CertificateProblem{
+					{Text: wire.Unusable + "its certificate has been denied", Fatal: true},
+				}
+			}
 		}
-		seen.Running = !l.seen[one.ID].up() && l.mover.reach.isRunning(one.ID)
+		seen.Running = !l.seen[one.ID].up() &&
+			(l.mover.reach.isRunning(one.ID) || l.faults.detector.StillComplains(l.now(), one.ID))
 		s.Seen = append(s.Seen, seen)
 	}
 	for i := range s.Cluster.Chains {

@@ -45,6 +45,8 @@ const (
 	keptTrips    = 3                       // round trips, of which the shortest counts
 	testTimeout  = 5 * time.Second         // for a speed test
 	testRest     = 8                       // the pause after it, as a multiple of its duration
+	suspectWait  = 2 * time.Second         // of a request, after which its server is probed
+	doubtEvery   = 4 * time.Second         // at most, so that an overload causes few probes
 	waitLogAfter = 5 * time.Second
 	waitLogPause = 30 * time.Second // between log lines about the same wait
 )

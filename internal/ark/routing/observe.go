@@ -25,6 +25,8 @@ type observer struct {
 	probers map[uint16]*prober
 	tasks   sync.WaitGroup
 
+	lastDoubt time.Time // when a server was last probed because a request has waited for it
+
 	last       wire.Observation
 	changed    time.Time
 	sent       time.Time
@@ -74,6 +76,9 @@ func (o *observer) adjustProbers(ctx context.Context, f *topology.Cluster) {
 		link, p := o.router.existingLink(s.Addr), o.probers[s.ID]
 		silent := link != nil && link.Suspect()
 		troubled := silent || (link != nil && link.DialFailed(observeEvery)) || (p != nil && !p.finding().measured)
+		if p == nil && link != nil && link.Waiting() >= suspectWait && time.Since(o.lastDoubt) >= doubtEvery {
+			troubled, o.lastDoubt = true, time.Now() // small pings may be all that gets through
+		}
 		needed := slices.Contains(wanted, s.ID) || (troubled && s.ID != o.who.Server && !isGone(&s))
 		if p != nil && (!needed || p.addr != s.Addr) {
 			p.stop()

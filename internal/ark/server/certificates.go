@@ -2,7 +2,10 @@ package server
 
 import (
 	"context"
+	"crypto/x509"
+	"errors"
 	"fmt"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -44,9 +47,13 @@ func denyAll(sources []*certs.Source, d *topology.Denials) {
 	}
 }
 
-// vetCertificates refuses changed files with which the server would no longer reach a quorum of the metadata servers.
-// It tries them on new connections. Files that do no worse than the present ones are accepted.
+// vetCertificates refuses changed files with a certificate that others would not accept from this server, or with which
+// it would no longer reach a quorum of the metadata servers. It tries them on new connections.
+// Files that do no worse than the present ones are accepted.
 func vetCertificates(ctx context.Context, s *Server, present, candidate *certs.Source) error {
+	if err := checkOwn(candidate, s.cfg.Addr); err != nil && checkOwn(present, s.cfg.Addr) == nil {
+		return err
+	}
 	addrs := s.router.Identity().Masters
 	reached := countReached(ctx, s, addrs, candidate)
 	if 2*reached > len(addrs) || reached >= countReached(ctx, s, addrs, present) {
@@ -75,4 +82,31 @@ func countReached(ctx context.Context, s *Server, addrs []string, source *certs.
 	}
 	all.Wait()
 	return int(reached.Load())
+}
+
+// checkOwn returns why a source's certificate does not suit the server at an address.
+func checkOwn(source *certs.Source, addr string) error {
+	host, _, _ := net.SplitHostPort(addr) // it has been validated
+	if err := source.CheckOwn(host); err != nil {
+		return err
+	}
+	self := wire.NewPeer(addr, []*x509.Certificate{source.Own()})
+	return self.Require(wire.RoleServer)
+}
+
+// certificateProblems returns what is wrong with the certificates of the server at an address. source may be nil.
+func certificateProblems(source *certs.Source, addr string) (all []wire.CertificateProblem) {
+	if source == nil {
+		return nil
+	}
+	for _, problem := range certs.Problems(certs.Expiries(source), time.Now()) {
+		all = append(all, wire.CertificateProblem(problem))
+	}
+	if err := checkOwn(source, addr); errors.Is(err, certs.ErrWrongHost) {
+		all = append(all, wire.CertificateProblem{Text: wire.Unusable + err.Error(), Fatal: true})
+	}
+	if err := source.Refused(); err != nil {
+		all = append(all, wire.CertificateProblem{Text: wire.RefusedReload + err.Error()})
+	}
+	return all
 }

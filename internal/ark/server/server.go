@@ -231,8 +231,9 @@ func (s *Server) Join(ctx context.Context) error {
 		Server: s.cfg.ID, Addr: s.cfg.Addr, Dirs: s.cfg.Disks, MasterDir: masterDir, Router: s.router, Logger: s.cfg.Logger,
 		FS: s.cfg.Env.FS, ScrubRate: s.cfg.ScrubRate, Quarantine: s.cfg.Quarantine, Rack: s.cfg.Rack, MetadataBytes: metadataBytes,
 		UnlistedDir: s.unlistedDir(), DefaultDir: slices.Equal(s.cfg.Disks, []string{DefaultDisk(s.cfg.Dir)}),
-		CheckMounted: s.cfg.Env.checkMounted(), Certificates: s.source, Cache: s.cache, CachedRows: s.cfg.Env.CachedRows,
-		CheckpointBytes: s.cfg.Env.CheckpointBytes, AwaitMember: awaitMember, Complaints: complaints,
+		CheckMounted: s.cfg.Env.checkMounted(), Cache: s.cache, CachedRows: s.cfg.Env.CachedRows,
+		CertificateProblems: func() []wire.CertificateProblem { return certificateProblems(s.source, s.cfg.Addr) },
+		CheckpointBytes:     s.cfg.Env.CheckpointBytes, AwaitMember: awaitMember, Complaints: complaints,
 		Handles: semaphore.NewWeighted(int64(s.budget.handles)),
 	})
 	if err != nil {

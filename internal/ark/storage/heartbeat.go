@@ -11,7 +11,6 @@ import (
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/ark/wire"
-	"gopherwood/internal/certs"
 	"gopherwood/internal/planted"
 )
 
@@ -86,11 +85,8 @@ func (s *Server) newHeartbeat() *wire.Heartbeat {
 		Deleted: s.deleted.list(), Rack: s.cfg.Rack, Starved: s.starved.Swap(false), Backup: s.backups.newest(),
 		MetadataLow: missing > 0, MetadataMissing: missing, MetadataTight: s.metadata.tight.Load(),
 	}
-	for _, problem := range certs.Problems(certs.Expiries(s.cfg.Certificates), time.Now()) {
-		p.Certificates = append(p.Certificates, wire.CertificateProblem(problem))
-	}
-	if err := s.cfg.Certificates.Refused(); err != nil {
-		p.Certificates = append(p.Certificates, wire.CertificateProblem{Text: wire.RefusedReload + err.Error()})
+	if s.cfg.CertificateProblems != nil {
+		p.Certificates = s.cfg.CertificateProblems()
 	}
 	for _, d := range s.disks {
 		if p.Disks = append(p.Disks, d.state()); d.Err() != nil {

@@ -19,19 +19,19 @@ import (
 	"gopherwood/internal/ark/leaseclock"
 	"gopherwood/internal/ark/masters"
 	"gopherwood/internal/ark/routing"
+	"gopherwood/internal/ark/wire"
 	"gopherwood/internal/ark/workerpool"
-	"gopherwood/internal/certs"
 	"gopherwood/internal/vfs"
 )
 
 // Config describes a server.
 type Config struct {
-	Server       uint16
-	Addr         string        // advertised address
-	Rack         string        // its failure domain; may be empty
-	Certificates *certs.Source // whose expiry it reports; nil: none
-	Dirs         []string      // a directory on each disk
-	DefaultDir   bool          // Dirs is only the default disk's
+	Server              uint16
+	Addr                string                           // advertised address
+	Rack                string                           // its failure domain; may be empty
+	CertificateProblems func() []wire.CertificateProblem // for its heartbeats; nil: none
+	Dirs                []string                         // a directory on each disk
+	DefaultDir          bool                             // Dirs is only the default disk's
 	// UnlistedDir is the default disk's directory, if that holds a disk and is not among Dirs.
 	UnlistedDir string
 	MasterDir   string // of this server's metadata, if it has any

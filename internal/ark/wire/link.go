@@ -202,10 +202,10 @@ func (l *Link) RoundTrip() time.Duration { return time.Duration(l.roundTrip.Load
 // Ping returns nil if the server responds. A refusal from a server that does not know pings counts too.
 func (l *Link) Ping(ctx context.Context) error { return l.ping(ctx, nil, nil) }
 
-// PingLarge is Ping with a request that fills the largest packets, which a path with a wrong MTU loses.
-func (l *Link) PingLarge(ctx context.Context) error {
-	return l.ping(ctx, make([]byte, largePingBytes), nil)
-}
+// PingLarge is Ping with a request and a response that fill the largest packets, which a path with a wrong MTU loses.
+func (l *Link) PingLarge(ctx context.Context) error { return l.ping(ctx, largePing[:], nil) }
+
+var largePing [largePingBytes]byte
 
 // PingWith is Ping with data, which the server discards.
 func (l *Link) PingWith(ctx context.Context, data []byte) error { return l.ping(ctx, nil, data) }

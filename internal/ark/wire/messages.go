@@ -185,6 +185,9 @@ type Heartbeat struct {
 // RefusedReload begins the text of a CertificateProblem about changed files that a server does not use.
 const RefusedReload = "it keeps its previous certificates: "
 
+// Unusable begins the text of a CertificateProblem about a certificate that is denied, or is for another host.
+const Unusable = "others refuse it: "
+
 // CertificateProblem is a certs.Problem.
 type CertificateProblem struct {
 	Text  string `cbor:"1,keyasint"`

@@ -205,7 +205,11 @@ func (s *Server) readRequests(in *reader, out *outbox, peer *Peer) error {
 			if _, err := in.Discard(f.data); err != nil {
 				return err
 			}
-			out.add(kindResponse, f.number, nil, nil)
+			var padding any
+			if len(f.record) >= largePingBytes { // see Link.PingLarge
+				padding = largePing[:]
+			}
+			out.add(kindResponse, f.number, padding, nil)
 			continue
 		}
 		room := func() {}
