@@ -28,7 +28,6 @@ const (
 	moveTime     = 2500 * time.Millisecond // to fill a new replica; other resyncs end at once
 
 	healAfter    = 5 * time.Second
-	leasesShrink = 35 * time.Second // after which extended leases are back to normal
 	failoverTime = 3 * time.Second  // that is measured after a server has died, or the leader
 	quietTime    = 4 * time.Second  // without reports or inventory requests, after which the cluster is idle
 	maxWait      = 10 * time.Minute // for any condition

@@ -44,13 +44,13 @@ func check(t *testing.T, cfg Config, r *Result) {
 	if p := r.Idle; p.Reports != 0 || p.RoutedChains != 0 || p.Requests < servers*beats(p) || p.Requests > servers*(beats(p)+3)+polls {
 		t.Errorf("want one heartbeat per server and interval, and no reports or routing updates: %+v", p)
 	}
-	if p := r.Recovered; p.Reports != 0 || p.Requests > servers*(beats(p)+5) {
+	if p := r.Recovered; p.Reports != 0 || p.Requests < servers*beats(p) || p.Requests > servers*(beats(p)+5) {
 		t.Errorf("want the idle load again: %+v", p)
 	}
 	if p := r.Writing; p.Reports == 0 || p.Reports > replicas*beats(p)/10 {
 		t.Errorf("want reports, but in under a tenth of the heartbeats: %+v", p)
 	}
-	for _, p := range []Phase{r.Idle, r.Writing, r.ShortPause, r.LongPause, r.Recovered, r.LeaderChange} {
+	for _, p := range []Phase{r.Idle, r.Writing, r.ShortPause, r.LongPause, r.Settling, r.Recovered, r.LeaderChange} {
 		if p.ChangedChains != 0 {
 			t.Errorf("chains have changed although no storage server has failed: %+v", p)
 		}
@@ -105,8 +105,8 @@ func TestMeasure(t *testing.T) {
 		r := run(t, Config{Servers: servers, Disks: 16, Window: *window, Profiler: profiler})
 		fmt.Printf("\n%d simulated servers, %d chains; the metadata leader, per second of virtual time:\n", servers, r.Chains)
 		fmt.Printf("%-14s %8s %9s %11s %9s %9s %9s %7s\n", "phase", "seconds", "requests", "inventories", "reports", "kB in", "kB out", "CPU ms")
-		for _, p := range []Phase{r.Idle, r.Writing, r.ShortPause, r.LongPause, r.Restart, r.Recovered, r.LeaderChange,
-			r.Failover, r.Healing} {
+		for _, p := range []Phase{r.Idle, r.Writing, r.ShortPause, r.LongPause, r.Restart, r.Settling, r.Recovered,
+			r.LeaderChange, r.Failover, r.Healing} {
 			s := p.Duration.Seconds()
 			fmt.Printf("%-14s %8.1f %9.0f %11.0f %9.0f %9.0f %9.0f %7.1f\n", p.Name, s, float64(p.Requests)/s, float64(p.Inventories)/s,
 				float64(p.Reports)/s, float64(p.Received)/s/1000, float64(p.Sent)/s/1000, p.CPU.Seconds()*1000/s)

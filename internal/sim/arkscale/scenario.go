@@ -28,6 +28,7 @@ type Result struct {
 	ShortPause   Phase // from a pause of the leader, until all servers have their leases again
 	LongPause    Phase // likewise
 	Restart      Phase // from a restart of all servers, until all chains are fully replicated
+	Settling     Phase // from then until the leases are back to normal
 	Recovered    Phase // idle again
 	LeaderChange Phase // of the new leader, from the moment the old one loses power
 	Failover     Phase // from the moment a storage server is killed
@@ -83,7 +84,10 @@ func wait(d time.Duration) func() error {
 func (s *scenario) steadyStates() error {
 	r := &s.result
 	r.Chains = len(s.topology().Chains)
-	time.Sleep(leasesShrink) // which also lets the last background check pass
+	if err := s.awaitUsualLeases(); err != nil {
+		return err
+	}
+	time.Sleep(s.Window) // the last background check may have been put off
 	if err := s.measure(&r.Idle, "idle", wait(s.Window)); err != nil {
 		return err
 	}
@@ -124,10 +128,12 @@ func (s *scenario) overloads() error {
 			return replicated(f) && len(f.ChangesSince(rev).Chains) == len(f.Chains)
 		})
 	})
-	if err = errors.Join(err, s.awaitIdle()); err != nil {
+	if err != nil {
 		return err
 	}
-	time.Sleep(leasesShrink)
+	if err = s.measure(&r.Settling, "settling", s.awaitUsualLeases); err != nil {
+		return err
+	}
 	return s.measure(&r.Recovered, "recovered", wait(failoverTime))
 }
 
@@ -144,6 +150,25 @@ func (s *scenario) awaitLeases() error {
 	return nil
 }
 
+// awaitUsualLeases waits until the cluster is idle, and heartbeats have their usual interval. Longer leases stretch it.
+func (s *scenario) awaitUsualLeases() error {
+	if err := s.awaitIdle(); err != nil {
+		return err
+	}
+	for began := time.Now(); time.Since(began) < maxWait; {
+		leader := s.leader()
+		if leader == nil {
+			return errNoLeader
+		}
+		before := leader.requests.Load()
+		time.Sleep(time.Second)
+		if leader.requests.Load()-before >= int64(s.Servers)*int64(time.Second/heartbeat.Interval) {
+			return nil
+		}
+	}
+	return errors.New("the leases are still extended")
+}
+
 func (s *scenario) changeLeader() error {
 	if err := s.awaitIdle(); err != nil {
 		return err
@@ -157,7 +182,7 @@ func (s *scenario) changeLeader() error {
 	if err := old.start(s.network, s.Servers); err != nil {
 		return err
 	}
-	return s.awaitIdle()
+	return s.awaitUsualLeases()
 }
 
 func (s *scenario) killServer() error {
