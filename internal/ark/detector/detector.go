@@ -26,7 +26,7 @@ type Times struct {
 	Settle int64
 	// HoldOff is the least time for which a server is excluded. It doubles for each repeat.
 	HoldOff int64
-	// MaxPatience bounds Detector.Patience.
+	// MaxPatience bounds Detector.Patience. Twice as much applies while the leader is accused.
 	MaxPatience int64
 }
 

@@ -332,3 +332,13 @@ func TestSilentServerThatStillComplains(t *testing.T) {
 		t.Error("it still counts as running")
 	}
 }
+
+func TestAccusedLeaderEvictsNobodyBeforeItsHandover(t *testing.T) {
+	r := newRig(t, 3)
+	r.vitals[2], r.vitals[3] = nil, nil
+	r.run(4000)
+	r.cut(1, 2, 3)
+	if r.run(3000); r.d.Patience(r.now, r.view) <= 7000 || !r.verdict.StepDown {
+		t.Errorf("patience %d, %+v", r.d.Patience(r.now, r.view), r.verdict)
+	}
+}

@@ -162,7 +162,7 @@ func (d *Detector) suspects(now int64, v View) (all []suspect) {
 // settleUnderLoad is how long complaints must last while heartbeats are late everywhere. Servers that can't reach the
 // leader are silent too, so their silence must not delay its handover.
 func (d *Detector) settleUnderLoad(now int64, v View) int64 {
-	return d.Patience(now, View{Servers: d.live(now, v)})
+	return d.usualSilence(now, View{Servers: d.live(now, v)})
 }
 
 // compare orders suspects. Of the two ends of one broken link, it prefers the one that is already excluded, then one

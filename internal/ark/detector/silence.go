@@ -57,7 +57,24 @@ func (s *server) age(now int64) {
 
 // Patience returns for how long a server may be silent, if leases do not require more. It is a multiple of the longest
 // recent gap in the heartbeats of the leader's own server, or of most others; a present silence counts as a gap.
+// While several servers complain that they can't reach the leader, it is long enough for a handover.
 func (d *Detector) Patience(now int64, v View) int64 {
+	accusers := 0
+	for _, id := range v.Servers {
+		if o := d.observers[Observer{Server: id}]; o != nil && slices.ContainsFunc(o.complaints, d.isAboutLeader) {
+			accusers++
+		}
+	}
+	if accusers >= 2 {
+		return 2 * d.times.MaxPatience
+	}
+	return d.usualSilence(now, v)
+}
+
+func (d *Detector) isAboutLeader(c lasting) bool { return c.Kind == Unreachable && c.Server == d.self }
+
+// usualSilence is Patience without regard to complaints.
+func (d *Detector) usualSilence(now int64, v View) int64 {
 	var gaps []int64
 	var usual int64
 	for _, id := range v.Servers {

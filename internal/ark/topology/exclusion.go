@@ -37,16 +37,13 @@ func (j *Coordinator) Exclude(e Exclusion) {
 func (j *Coordinator) applyExclusion(now int64, c *Chain) {
 	e := j.exclusion
 	isPeer := func(m Member) bool { return m.Target.Slot().Server() == e.Peer && m.State <= Syncing }
-	remains := func(m Member) bool {
-		return m.State == Serving && m.Target.Slot().Server() != e.Server && j.Confirmed(now, m)
-	}
 	for _, m := range c.Members {
 		h := j.targets[m.Target]
 		if h == nil {
 			continue
 		}
 		excluded := e.Covers(m.Target.Slot()) && (e.Peer == 0 || slices.ContainsFunc(c.Members, isPeer)) &&
-			slices.ContainsFunc(c.Members, remains)
+			slices.ContainsFunc(c.Members, func(o Member) bool { return j.canReplace(now, c, o, h) })
 		if excluded && !h.excluded {
 			if j.dropReportSet(m.Target.Slot()); planted.EvictedEarly.On() {
 				h.at = now - j.times.Evict - 1
@@ -54,6 +51,19 @@ func (j *Coordinator) applyExclusion(now int64, c *Chain) {
 		}
 		h.excluded = excluded
 	}
+}
+
+// canReplace reports whether a chain can do without the excluded target h, thanks to member m. In a read-only chain, m
+// may be waiting for a resync although it has every write; that resync never ends if h is unreachable.
+func (j *Coordinator) canReplace(now int64, c *Chain, m Member, h *targetState) bool {
+	if m.Target.Slot().Server() == j.exclusion.Server || !j.Confirmed(now, m) {
+		return false
+	}
+	if m.State == Syncing {
+		m.interrupt()
+	}
+	other := j.targets[m.Target]
+	return m.State == Serving || (c.Restored == 0 && c.current(m, other) && !other.Fresh.behind(h.Fresh))
 }
 
 // Stall is a replica that waits for the next one in its chain, although both send heartbeats.

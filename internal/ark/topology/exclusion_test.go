@@ -59,3 +59,26 @@ func TestPatienceDelaysAnEviction(t *testing.T) {
 	c.run(200)
 	c.want("1 serving, 2 serving, 3 out")
 }
+
+// A leader whose port is closed may evict all others before it steps down.
+func TestUnreachableOnlyServingReplicaYieldsToCurrentOnes(t *testing.T) {
+	for _, rolledBack := range []bool{false, true} {
+		c := newCluster(t, 3)
+		c.run(50)
+		second, third := c.stop(on(2)), c.stop(on(3))
+		c.run(500)
+		c.want("1 serving, 2 last, 3 last")
+		if rolledBack {
+			c.up[on(1)].Fresh.Committed[0], c.up[on(1)].Fresh.Stored[0] = 1, 1
+		}
+		c.up[on(2)], c.up[on(3)] = second, third
+		c.j.Exclude(Exclusion{Server: 1, Disk: AllDisks})
+		for range 100 { // no resync from server 1 ends
+			c.slow[on(2)], c.slow[on(3)] = c.chain().Head() == on(1), c.chain().Head() == on(1)
+			c.run(10)
+		}
+		if m, _ := c.chain().Member(on(1)); (m.State == Serving) != rolledBack || c.chain().Writable() == rolledBack {
+			t.Errorf("rolled back %v: %+v", rolledBack, c.chain())
+		}
+	}
+}
