@@ -368,7 +368,10 @@ func TestBatchFailover(t *testing.T) {
 			}},
 			{"hung disk", func() func() {
 				b.seeking[2].hung.Store(true)
-				return func() { b.seeking[2].hung.Store(false) }
+				return func() {
+					b.seeking[2].hung.Store(false)
+					time.Sleep(time.Second) // until its reads have ended, which would delay the next stop
+				}
 			}},
 			{"dead server", func() func() {
 				b.down.Store(b.Configs[2].Addr, true)

@@ -101,14 +101,14 @@ func (r *Request) End(served bool) {
 	if !served && pace < max(one.pace, s.usual) {
 		return
 	}
+	if one.isStale(r.start) || !served { // before a strike extends the trust in the old estimate
+		one.pace = pace
+	}
 	switch slow := s.usual > 0 && pace >= slowFactor*s.usual; {
 	case !slow:
 		one.strikes = 0
 	case r.start.After(one.struck):
 		one.strikes, one.struck = one.strikes+1, now
-	}
-	if one.isStale(r.start) || !served {
-		one.pace = pace
 	}
 	one.pace, one.took, one.ended = (one.pace+pace)/2, took, now
 	if !served {

@@ -193,7 +193,7 @@ func (l *Link) DialFailed(d time.Duration) bool {
 	return l.dialErr != nil && time.Since(l.dialErrAt) < d
 }
 
-// Waiting returns the age of the oldest request in flight.
+// Waiting returns for how long a request has been in flight without any data moving on the link.
 func (l *Link) Waiting() time.Duration { return l.monitor.oldest() }
 
 // RoundTrip returns the last measured round trip.

@@ -25,6 +25,7 @@ type monitor struct {
 	silence   time.Duration // counted in samples, so that a pause of this process is not blamed on the server
 	pinging   bool
 	pingedAt  time.Time
+	movedAt   time.Time // when a sample last found that data had moved
 }
 
 // transfer is a request in flight.
@@ -70,7 +71,7 @@ func (m *monitor) oldest() (age time.Duration) {
 	for t := range m.transfers {
 		age = max(age, time.Since(t.start))
 	}
-	return age
+	return min(age, time.Since(m.movedAt))
 }
 
 // interrupt ends the epoch of all current transfers.
@@ -107,7 +108,7 @@ func (m *monitor) sampleLocked(grace time.Duration) {
 	for t := range m.transfers {
 		a := inactive
 		if t.moved() {
-			a, dataMoved = moving, true
+			a, dataMoved, m.movedAt = moving, true, time.Now()
 		} else if alive && (t.upload || t.answered.Load()) {
 			a = waiting
 		}
