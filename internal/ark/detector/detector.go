@@ -5,7 +5,7 @@
 //     leader's own, are late, because the cause is then probably the leader.
 //   - Broken links (links.go): the live server that the complaints have in common is excluded from its chains. At most
 //     one is excluded at a time.
-//   - Slowness (slow.go): new files avoid a server or a disk that stays much slower than the others. It is not evicted.
+//   - Slowness (slow.go): new files avoid a server or a disk that stays much slower than the others.
 //
 // A leader that is itself the suspect is told to step down.
 //
