@@ -210,7 +210,8 @@ func (h *Handler) noStatus() Finding {
 	return Finding{
 		Level: Error, Kind: "no_leader",
 		What: "no metadata leader responds to this server, and without one no file can be read or written",
-		Do:   "start a majority of the servers in --masters, or all of them in a new cluster; if they are running, check their disks and links",
+		Do: "start a majority of the servers in --masters, or all of them in a new cluster; " +
+			"if they are running, check their disks and links",
 	}
 }
 

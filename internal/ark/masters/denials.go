@@ -70,8 +70,8 @@ func checkDeniedServers(l *leader, f *topology.Cluster, key string) (name string
 		unknown = unknown || (l.seen[v.ID] == nil && !v.Silent) // it votes, with a key that no heartbeat has shown
 	}
 	if (len(users) > 0 || unknown) && 2*voters <= len(l.group.voters) {
-		return "", true, refuse("only %d of %d metadata servers would remain, which is no quorum: first give servers %v new "+
-			"certificates and restart them one at a time, and start any that are down",
+		return "", true, refuse("only %d of %d metadata servers would remain, which is no quorum: "+
+			"first give servers %v new certificates and restart them one at a time, and start any that are down",
 			voters, len(l.group.voters), users)
 	}
 	for i := range f.Chains {
@@ -82,8 +82,8 @@ func checkDeniedServers(l *leader, f *topology.Cluster, key string) (name string
 			}) > 0
 		}
 		if serving(func(id uint16) bool { return slices.Contains(users, id) }) && !serving(remains) {
-			return "", true, refuse("servers %v have the last replicas of some data: first give them new certificates, and "+
-				"restart them one at a time", users)
+			return "", true, refuse("servers %v have the last replicas of some data: "+
+				"first give them new certificates, and restart them one at a time", users)
 		}
 	}
 	return name, len(users) > 0 || unknown, nil
