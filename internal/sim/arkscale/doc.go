@@ -10,44 +10,49 @@
 // calls, and exclude background garbage collection. Memory is by how much the live heap and the stacks shrink when the
 // leader is stopped, before any other server can notice.
 //
-// Work takes no virtual time, so the simulation shows how much there is, not whether a given machine keeps up with it.
+// A metadata server has one CPU, which serves its main port in order. Each read from a connection and each byte
+// received or sent takes virtual time, fitted to the measured CPU time. Raft, the leader's own tasks and the probes
+// between storage servers are not charged. Self-healing begins after 5 s, so an overload also causes moves.
 //
 // # Results
 //
 // "make sim-ark-scale" simulates servers with 16 disks each and 24 replicas per disk. A new replica is complete after
-// 2.5 s, and there are no clients or files. The figures are from one run on the machine of docs/reference/benchmarks.md.
+// 2.5 s, and there are no clients or files. The figures are from one run on the machine of
+// docs/reference/benchmarks.md, with -arkscale.window 5s.
 //
 // The leader's load per second of virtual time: requests served, per-replica reports received, check requests sent,
 // traffic and CPU time.
 //
-//	Servers  State                        Requests  Reports    Checks  MB in  MB out  CPU ms
-//	18       Idle                         302       0          0       0.25   0.08    35
-//	         Every replica being written  302       3,500      0       0.57   0.14    39
-//	         A server dies, first 3 s     306       4,400      2,200   0.68   0.44    180
-//	         Healing, 2.7 s               356       16,000     2,500   1.7    1.4     240
-//	         New leader, first 3 s        636       23,000     2,300   8.9    0.28    120
-//	         Baseline                     306       116,000    0       10     1.1     430
-//	180      Idle                         3,018     0          0       2.4    0.68    220
-//	         Every replica being written  3,017     35,000     0       5.7    1.3     380
-//	         A server dies, first 3 s     3,218     12,000     0       3.8    2.9     430
-//	         Healing, 2.7 s               3,827     53,000     25,000  8.1    11      1,450
-//	         New leader, first 3 s        6,761     265,000    23,000  109    2.6     1,480
-//	         Baseline                     3,050     1,150,000  0       105    11      5,670
+//	Servers  State                        Requests  Reports  Checks  MB in  MB out  CPU ms
+//	18       Idle                         303       0        0       0.25   0.07    18
+//	         Every replica being written  299       4,100    0       0.64   0.14    38
+//	         Leader paused for 1 s        188       3,400    0       0.47   0.09    15
+//	         Leader cut off for 3 s       208       3,400    1,700   0.52   1.7     100
+//	         New leader, first 3 s        216       2,300    2,300   0.42   0.16    87
+//	         A server dies, first 3 s     306       4,400    2,200   0.68   0.48    120
+//	         Healing, 2.7 s               346       11,000   2,400   1.4    1.4     230
+//	180      Idle                         3,028     0        0       2.5    0.65    180
+//	         Every replica being written  2,894     41,000   0       6.3    1.3     370
+//	         Leader paused for 1 s        1,969     28,000   0       4.3    0.87    240
+//	         Leader cut off for 3 s       2,030     25,000   17,000  5.0    2.6     800
 //
-// Its memory (not its resident size), and the time to fail over the dead server's 384 replicas:
+// Its memory when idle (not its resident size), and the time from a restart of all servers until all chains are fully
+// replicated:
 //
-//	Servers  Chains  Memory, idle  After healing  Failover
-//	18       2,304   6 MiB         7 MiB          0.56 s
-//	180      23,040  52 MiB        59 MiB         0.58 s
+//	Servers  Chains  Memory  Restart
+//	18       2,304   7 MiB   0.5 s
+//	180      23,040  61 MiB  3 s, and 40 s in another run
 //
 // Notes:
 //
-//   - The baseline is the same idle cluster with a report for every replica in every heartbeat.
-//   - The new leader is measured from the moment the old one loses power. No replica is evicted. Until there is a leader,
-//     storage servers retry their heartbeats with all reports, which causes most of that traffic.
+//   - A pause is measured until all heartbeats have been answered promptly for a second.
+//   - After a restart, each server fetches the whole topology twice. With 180 servers that can keep the leader busy for
+//     longer than its patience, so chains change several times. Such a run takes over 10 minutes of CPU time.
+//   - An overload extends the leases, and with them the failover time, until 30 s after its end. With the usual leases,
+//     the 384 replicas of one of 18 servers fail over in 0.58 s.
+//   - The new leader is measured from the moment the old one loses power. No replica is evicted.
 //   - A topology change starts a background check, which sends one request to each replica. Checks are spaced out, so one
 //     may fall into the failover or into the healing.
 //   - Bytes include Raft's messages; requests do not.
 //   - A CPU sample is 10 ms. CPU time excludes TLS.
-//   - The failover times show timeouts only.
 package arkscale
