@@ -38,6 +38,7 @@ func TestPromote(t *testing.T) {
 	f.replaceDisks(f.Servers[:2]...)
 	f.awaitHTTP(first, "/readyz", http.StatusServiceUnavailable)
 	f.checkMetrics("ark_chains_unavailable 24")
+	f.checkMetrics(`ark_findings{kind="unavailable",level="error"} 1`)
 	s.prints(0, `missing      /late\x1b`, "promote")
 	s.prints(11, "unavailable  /early", "fsck")
 	s.prints(0, "1 files are affected", "promote", "--apply")
@@ -66,7 +67,8 @@ func (f *fleet) checkMetrics(sample string) {
 	rules, err := os.ReadFile("../../deploy/ark/alerts.yaml")
 	f.must(err)
 	for _, want := range append(regexp.MustCompile(`ark_\w+`).FindAllString(string(rules), -1), sample) {
-		if !strings.HasPrefix(want, "ark_tls_") && !regexp.MustCompile(`(?m)^`+want+`\b`).MatchString(all.String()) {
+		optional := strings.HasPrefix(want, "ark_tls_") || want == "ark_findings" // a healthy cluster has none
+		if !optional && !regexp.MustCompile(`(?m)^`+want+`\b`).MatchString(all.String()) {
 			f.Errorf("no server has %s", want)
 		}
 	}
