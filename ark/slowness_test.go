@@ -264,6 +264,10 @@ func TestHealthTellsSlowFromDown(t *testing.T) {
 		}
 		c.startAll()
 		c.awaitHealthy()
+		if c.Servers[0].Master().Status() != nil { // a leader needs no connection for the status
+			c.must(c.Servers[0].Master().Replica().TransferLeadership(c.Context()))
+			time.Sleep(5 * time.Second)
+		}
 		hangs.Store(true)
 		shows(admin.HealthPath, "leader is slow")
 		shows("/ui/", "<h1>The metadata leader is slow")
