@@ -1,6 +1,6 @@
 # Packages, and what they lay on a machine. e2e/systemd and e2e/packages install them.
 
-.PHONY: install uninstall packages packages-check packages-test
+.PHONY: install uninstall packages packages-check packages-test wheels
 check: packages-check
 
 export PREFIX ?= /usr/local
@@ -19,6 +19,10 @@ uninstall: ## remove what install has laid there, but neither settings nor data
 packages: ## pack it for Debian, Fedora and their relatives, on amd64 and arm64, into dist/
 	rm -f dist/gopherwood*.deb dist/gopherwood*.rpm
 	packaging/pack dist amd64 arm64
+
+wheels: $(CACHE)/python/stamp ## build the Python package's wheels into dist/: a pure one, and with the program for Linux (ARCHES='amd64 arm64')
+	rm -f dist/gopherwood_ark-*.whl
+	PYTHON=$(CACHE)/python/bin/python packaging/wheels dist $(or $(ARCHES),amd64 arm64)
 
 packages-check: ## look at what the packages hold: scripts, units, manual
 	@scripts/deps packages-check

@@ -20,7 +20,7 @@ jobs:
           - stages: build-program upstream differential configs clickhouse systems names console
           - stages: build-program migrate upgrade
           - stages: build-program faults chaos slow churn huge-trees ledger split-brain
-          - stages: build-program ark mount python-integration
+          - stages: build-program ark mount python
           - stages: deploy-lint docker packages kubernetes
     uses: ./.github/workflows/stages.yml
     with:

@@ -44,8 +44,9 @@ def free_port():
 
 
 class Process:
-    def __init__(self, *args):
-        self.command = ["setpriv", "--pdeathsig", "KILL", binary(), "ark", *map(str, args), "--log-level", "error"]
+    def __init__(self, *args, program=None):
+        self.command = ["setpriv", "--pdeathsig", "KILL", program or binary(), "ark", *map(str, args)]
+        self.command += ["--log-level", "error"]
         self.process = None
 
     def start(self):
@@ -55,6 +56,11 @@ class Process:
         if self.process:
             self.process.kill()
             self.process.wait()
+
+    def stop(self):
+        """Stop it in order, and return its exit code."""
+        self.process.terminate()
+        return self.process.wait(PATIENCE)
 
     def restart(self):
         self.kill()
@@ -78,9 +84,9 @@ class Process:
 
 
 class Agent(Process):
-    def __init__(self, cluster, path, *args, command="agent"):
+    def __init__(self, cluster, path, *args, command="agent", program=None):
         self.socket = str(path)
-        super().__init__(command, "--servers", cluster.addresses, "--socket", path, *args)
+        super().__init__(command, "--servers", cluster.addresses, "--socket", path, *args, program=program)
 
     def start(self):
         super().start()

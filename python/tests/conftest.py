@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 from cluster import Agent, Cluster
-from gopherwood_ark import ArkFileSystem, _channel, _client, _discovery
+from gopherwood_ark import ArkFileSystem, _channel, _client, _discovery, _pool
 
 _numbers = itertools.count()
 
@@ -34,6 +34,7 @@ def sockets(monkeypatch):
         monkeypatch.setattr(_discovery, "_USER_DIRECTORY", directory)
         monkeypatch.setattr(_discovery, "_SYSTEM_DIRECTORY", f"{directory}/system")
         monkeypatch.setattr(_client, "_reached", set())
+        monkeypatch.setattr(_pool, "_pools", {})
         monkeypatch.delenv(_discovery.VARIABLE, raising=False)
         yield Path(directory)
     ArkFileSystem.clear_instance_cache()

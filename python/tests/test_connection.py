@@ -2,17 +2,20 @@
 
 import errno
 import gc
+import itertools
 import multiprocessing
 import operator
 import os
+import resource
 import signal
 import threading
+import time
 from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager, suppress
 
 import pytest
 from cluster import PATIENCE, Agent, Cluster, FakeAgent, wait_until
-from gopherwood_ark import ArkDataset, ArkFileSystem, _channel
+from gopherwood_ark import ArkDataset, ArkFileSystem, _channel, _pool
 
 
 @pytest.fixture
@@ -33,12 +36,20 @@ def forked(action):
         child.kill()
 
 
+def call_is_waiting():
+    return any(channel._awaits_response and not channel.closed for channel in list(_channel._channels))
+
+
+def interrupt():
+    raise KeyboardInterrupt
+
+
 @contextmanager
-def inside_a_call(agent, connection, handler):
+def inside_a_call(agent, handler):
     """Run a signal handler while the block waits for the agent."""
 
-    def interrupt():
-        wait_until(lambda: connection._holder)
+    def send_signal():
+        wait_until(call_is_waiting)
         signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
 
     def handle(*_):
@@ -48,7 +59,7 @@ def inside_a_call(agent, connection, handler):
     old = signal.signal(signal.SIGUSR1, handle)
     try:
         with agent.frozen(), ThreadPoolExecutor() as pool:
-            pool.submit(interrupt)
+            pool.submit(send_signal)
             yield
     finally:
         signal.signal(signal.SIGUSR1, old)
@@ -65,10 +76,9 @@ def test_reads_wait_for_a_restart(agent, fs, root, path):
 
 def test_read_in_progress_is_repeated(agent, fs, path):
     with ThreadPoolExecutor(1) as pool:
-        connection = pool.submit(fs._client.connection).result()
         with agent.frozen():
             data = pool.submit(fs.cat, path)
-            wait_until(lambda: connection._holder)
+            wait_until(call_is_waiting)
             agent.restart()
         assert data.result() == b"data"
 
@@ -134,11 +144,8 @@ def test_restart_fails_writers(agent, fs, root, path):
 
 
 def test_keyboard_interrupt(agent, fs, root, path):
-    def interrupt():
-        raise KeyboardInterrupt
-
     with fs.open(path) as f:
-        with pytest.raises(KeyboardInterrupt), inside_a_call(agent, fs._client.connection(), interrupt):
+        with pytest.raises(KeyboardInterrupt), inside_a_call(agent, interrupt):
             fs.info(root)
         assert (fs.info(path)["type"], f.read()) == ("file", b"data")
 
@@ -151,7 +158,7 @@ def test_signal_handler_and_finalizers_inside_a_call(agent, fs, root, path):
             files.clear()
         fs.pipe(f"{root}/checkpoint", b"saved")
 
-    with inside_a_call(agent, fs._client.connection(), handler):
+    with inside_a_call(agent, handler):
         assert fs.cat(path) == b"data"
     assert fs.cat(f"{root}/*") == {path: b"data", f"{root}/checkpoint": b"saved"}
 
@@ -162,15 +169,142 @@ def test_forgotten_files_are_closed(fs, path, requests):
     assert [head["op"] for head in requests] == ["open", "read", "close", "stat"]
 
 
-def test_connections_end_with_their_threads(fs, path):
+def connections():
     gc.collect()
-    before = set(os.listdir("/proc/self/fd"))
-    with ThreadPoolExecutor(8) as pool:
-        assert set(pool.map(fs.cat, [path] * 100)) == {b"data"}
-        f = pool.submit(fs.open, path).result()
-    assert f.read() == b"data"
-    f.close()
-    assert set(os.listdir("/proc/self/fd")) <= before
+    return sum(not channel.closed for channel in list(_channel._channels))
+
+
+def test_connections_do_not_depend_on_threads_or_files(fs, root):
+    before, files = connections(), []
+    with ExitStack() as threads:
+        for i in range(100):  # each thread gets its own file system object
+            thread = threads.enter_context(ThreadPoolExecutor(1))
+            files.append(thread.submit(lambda i=i: ArkFileSystem().open(f"{root}/{i}", "wb")).result())
+    assert connections() <= before + 1
+    for f in files:
+        f.close()
+    assert len(fs.ls(root)) == 100
+
+
+@pytest.mark.parametrize("named", [False, True])
+def test_limit_is_reported_at_once(agent, fs, path, monkeypatch, named):
+    if not named:
+        monkeypatch.delenv("GOPHERWOOD_ARK_SOCKET")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+    held = list(_pool._pools.values())  # their connections stay open, but cannot be used
+    monkeypatch.setattr(_pool, "_pools", {})
+    with suppress(ConnectionError):
+        while True:
+            held.append(_channel.Channel(agent.socket, trusted_only=False))
+    with pytest.raises(ConnectionError, match=r"connections.*limit") as caught:
+        ArkFileSystem(timeout=1e6).cat(path)
+    assert caught.value.errno == errno.EMFILE
+
+
+@pytest.mark.parametrize("mode", ["wb", "ab"])
+@pytest.mark.parametrize("exception", [KeyboardInterrupt, TimeoutError])
+def test_interrupt_harms_only_its_call(agent, fs, root, path, mode, exception):
+    def handler():
+        raise exception
+
+    large = bytearray(b"L" * (2 << 20))
+    with fs.open(f"{root}/out", mode, block_size=4) as out, fs.open(path) as f:
+        out.write(b"first")
+        calls = [lambda: fs.cat(path), f.read, lambda: fs.open(path), lambda: out.write(b"second")]
+        for call in [*calls, lambda: out.write(large)]:
+            fs.cat(path), out.write(b"<  >")  # so that there is a connection with a buffer, and nothing is pending
+            with pytest.raises(exception) as caught, inside_a_call(agent, handler):
+                call()
+        large[0] = 0
+        out.write(b"last")
+        assert f.read() == b"data"
+    del caught
+    assert fs.cat(f"{root}/out").replace(b"<  >", b"") == b"firstsecond" + b"L" * len(large) + b"last"
+
+
+def test_signal_handler_uses_the_interrupted_file(agent, fs, root):
+    with fs.open(f"{root}/log", "ab") as log:
+        log.write(b"1")
+        log.flush()
+        log.write(b"2")
+        with inside_a_call(agent, lambda: log.write(b"3")):
+            log.flush()
+        log.write(b"4")
+        with inside_a_call(agent, lambda: (log.write(b"5"), log.flush())):
+            log.flush()
+    assert fs.cat(f"{root}/log") == b"12345"
+
+
+def test_appenders_continue_after_orderly_stops(agent, fs, root):
+    done = threading.Event()
+
+    def append(number):
+        with fs.open(f"{root}/log", "a") as log:
+            for step in itertools.count():
+                log.write(f"{number} {step}\n")
+                log.flush()
+                if done.wait(0.001):
+                    return step + 1
+
+    with ThreadPoolExecutor(3) as pool, fs.open(f"{root}/idle", "ab") as idle:
+        idle.write(b"before")
+        idle.flush()
+        counts = pool.map(append, range(3))
+        try:
+            for _ in range(3):
+                time.sleep(0.1)
+                assert agent.stop() == 0
+                agent.start()
+        finally:
+            done.set()
+        counts = list(counts)
+        idle.write(b" after")
+    lines = [line.split() for line in fs.read_text(f"{root}/log").splitlines()]
+    for number, count in enumerate(counts):
+        assert [int(step) for who, step in lines if who == str(number)] == list(range(count))
+    assert fs.cat(f"{root}/idle") == b"before after"
+
+
+def test_appender_reports_a_crash_and_continues(agent, fs, path):
+    with fs.open(path, "ab") as log:
+        log.write(b"1")
+        log.flush()
+        agent.restart()
+        log.write(b"2")
+        with pytest.raises(ConnectionError, match="may be missing") as caught:
+            log.flush()
+        log.write(b"3")
+    assert caught.value.filename == path
+    assert fs.cat(path) in (b"data123", b"data23")
+
+
+def test_stop_fails_only_if_a_new_file_is_lost(agent, fs, root, path):
+    with fs.open(f"{root}/small", "wb") as small:
+        small.write(b"still in this process")
+        assert agent.stop() == 0
+        agent.start()
+    large = fs.open(path, "wb", block_size=1)
+    large.write(b"sent")
+    assert agent.stop() == 1
+    agent.start()
+    with pytest.raises(ConnectionError, match="nothing was published"):
+        large.close()
+    assert fs.cat(f"{root}/*") == {path: b"data", f"{root}/small": b"still in this process"}
+
+
+def test_stop_fails_if_the_servers_are_gone(sockets, tmp_path):
+    with Cluster(tmp_path, 1) as cluster:
+        cluster.run("mkdir", "/d")
+        with Agent(cluster, sockets / "a.sock", "--timeout", "1s") as agent:
+            log = ArkFileSystem(timeout=0.1).open("/d/log", "ab")
+            log.write(b"1")
+            log.flush()
+            cluster.close()
+            log.write(b"2")
+            log.flush()
+            assert agent.stop() == 1
+            with pytest.raises(ConnectionError, match="may be missing"):
+                log.close()
 
 
 def test_child_leaves_the_parents_files_alone(fs, root, path):
@@ -208,9 +342,8 @@ def test_fork_while_another_thread_is_in_a_call(agent, fs, path):
         assert f.read() == fs.cat(path) == b"data"
 
     with fs.open(path) as f, ThreadPoolExecutor() as pool, agent.frozen():
-        connection = fs._client.connection()
         data = pool.submit(f.read)
-        wait_until(lambda: connection._holder)
+        wait_until(call_is_waiting)
         with forked(child):
             assert data.result() == b"data"
 

@@ -12,7 +12,7 @@ FOREVER = 1e6  # as a timeout: the call must not wait for it
 
 def chosen(fs):
     fs.ls("/")
-    return fs._client.connection().channel.path
+    return fs._client.read(lambda channel: channel.path)
 
 
 def test_none(sockets):

@@ -2,6 +2,7 @@
 
 import errno
 import os
+import pickle
 import stat
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -19,7 +20,7 @@ def test_forms_of_a_path(fs, root):
     forms += [PurePosixPath(root, "f"), os.fsencode(f"{root}/f")]
     assert fs.cat_ranges(forms, None, None) == [b"x"] * len(forms)
     assert {fs.info(form)["name"] for form in forms} == {f"{root}/f"}
-    assert fsspec.core.url_to_fs(forms[0]) == (fs, f"{root}/f")
+    assert fsspec.core.url_to_fs(forms[0])[1] == f"{root}/f"
     assert root in fs.ls("ark://", detail=False)
 
 
@@ -35,6 +36,18 @@ def test_names_stay_as_they_are(fs, root, name):
     fs.mv(path, path + "2")
     fs.rm(path + "2")
     assert fs.ls(root, detail=False) == [f"{root}/a1b"]
+
+
+def test_only_urls_imply_auto_mkdir(fs, root):
+    by_url, path = fsspec.core.url_to_fs(f"ark://{root}/a/b/f")
+    by_url.pipe(path, b"x")
+    pickle.loads(pickle.dumps(by_url)).touch(f"{root}/c/f")
+    by_url.mv(path, f"{root}/d/f")
+    fsspec.filesystem("ark", **by_url.storage_options).cp(f"{root}/d/f", f"{root}/e/f")
+    assert fs.find(root) == [f"{root}/{name}/f" for name in "cde"]
+    for other in (fs, fsspec.core.url_to_fs("ark://", auto_mkdir=False)[0]):
+        with pytest.raises(FileNotFoundError):
+            other.touch(f"{root}/missing/f")
 
 
 def test_nul(fs):

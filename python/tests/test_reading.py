@@ -1,4 +1,3 @@
-import errno
 import io
 import pickle
 import random
@@ -7,7 +6,7 @@ import sys
 
 import fsspec
 import pytest
-from gopherwood_ark import ArkDataset, ArkFile, _entries, _handles, _limits
+from gopherwood_ark import ArkDataset, ArkFile, _handles, _limits
 
 DATA = random.Random(1).randbytes(3 << 20)
 
@@ -99,7 +98,7 @@ def test_more_than_the_buffer_holds(small_buffer, fs, path):
     ends = [start + rng.choice([0, 10, 100_000, 256 << 10, 700_000]) for start in starts]
     assert fs.cat_ranges([path] * 200, starts, ends) == [DATA[s:e] for s, e in zip(starts, ends, strict=True)]
     assert fs.cat(path) == DATA
-    assert fs._client.connection().channel.capacity == 256 << 10
+    assert fs._client.read(lambda channel: channel.capacity) == 256 << 10
 
 
 def test_large_file(fs, root):
@@ -160,47 +159,6 @@ def test_open_file_outlives_its_name(fs, path):
 def test_fsspec_caches(path, tmp_path, cache):
     with fsspec.open(f"{cache}::ark://{path}", **{cache: {"cache_storage": str(tmp_path)}}) as f:
         assert f.read() == DATA
-
-
-def test_dataset(fs, root):
-    fs.mkdir(f"{root}/d")
-    fs.pipe({f"{root}/b.x": b"b", f"{root}/a.x": b"a", f"{root}/d/c.y": b"c"})
-    assert list(ArkDataset(f"ark://{root}")) == [b"a", b"b", b"c"]
-    assert list(ArkDataset(f"{root}/*")) == [b"a", b"b"]
-    assert list(ArkDataset(f"{root}/**/*.y")) == list(ArkDataset(f"{root}/d/c.y")) == [b"c"]
-    assert len(ArkDataset([])) == 0
-    dataset = ArkDataset([f"ark:/{root}/b.x", f"{root}/a.x"], lambda path, data: (path, data), fs)
-    assert dataset.__getitems__([-1, 0, 0]) == [(f"{root}/a.x", b"a"), (f"{root}/b.x", b"b"), (f"{root}/b.x", b"b")]
-    with pytest.raises(IndexError):
-        dataset[2]
-    fs.rm(f"{root}/a.x")
-    for call in (lambda: dataset[1], lambda: ArkDataset(f"{root}/none"), lambda: ArkDataset(f"{root}/*.none")):
-        with pytest.raises(FileNotFoundError):
-            call()
-
-
-def test_dataset_omits_no_directory(fs, root, monkeypatch):
-    fs.makedirs(f"{root}/a/private")
-    fs.pipe({f"{root}/a/1": b"1", f"{root}/a/private/2": b"2"})
-    entries = _entries.entries
-
-    def forbid(client, directory):  # the tests may run as root, who can read everything
-        if directory.endswith(b"/private"):
-            raise PermissionError(errno.EACCES, "Permission denied")
-        return entries(client, directory)
-
-    monkeypatch.setattr(_entries, "entries", forbid)
-    assert fs.find(root) == [f"{root}/a/1"]
-    for paths in (root, f"{root}/**/*"):
-        with pytest.raises(PermissionError):
-            ArkDataset(paths, fs=fs)
-
-
-def test_dataset_with_links(fs, links):
-    with pytest.raises(FileNotFoundError, match="broken"):
-        ArkDataset(links)
-    fs.rm(f"{links}/broken")
-    assert list(ArkDataset(links)) == [b"data"]
 
 
 def test_fsspec_finds_the_package(path):

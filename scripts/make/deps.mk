@@ -83,7 +83,20 @@ $(CACHE)/clickhouse/stamp: e2e/clickhouse/requirements.txt | deps-python
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check -r $<
 	touch $@
 
-$(CACHE)/python/package.stamp $(CACHE)/python-integration/package.stamp: %/package.stamp: %/stamp python/pyproject.toml python/src/gopherwood_ark $(wildcard python/src/gopherwood_ark/*.py)
+# The oldest and the newest supported Python. The oldest also gets the oldest supported fsspec.
+PYTHON_VERSIONS := python-oldest python-newest
+$(CACHE)/python-oldest/stamp: PYTHON = 3.10
+$(CACHE)/python-oldest/stamp: FSSPEC = fsspec==2024.12.0
+$(CACHE)/python-newest/stamp: PYTHON = 3.15
+$(PYTHON_VERSIONS:%=$(CACHE)/%/stamp): python/tests/requirements.txt
+	@command -v micromamba >/dev/null || { echo "missing prerequisite: micromamba, to install Python $(PYTHON)"; exit 1; }
+	rm -rf $(@D)
+	micromamba create -q -y -p "$(abspath $(@D))" -c conda-forge python=$(PYTHON) pip
+	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check \
+		$$(grep -E '^(flit_core|pytest|wheel)=' $<) $(or $(FSSPEC),$$(grep ^fsspec= $<))
+	touch $@
+
+$(patsubst %,$(CACHE)/%/package.stamp,python python-integration $(PYTHON_VERSIONS)): %/package.stamp: %/stamp python/pyproject.toml python/src/gopherwood_ark $(wildcard python/src/gopherwood_ark/*.py)
 	$(@D)/bin/python -m pip install --quiet --disable-pip-version-check --no-build-isolation --no-deps --force-reinstall ./python
 	touch $@
 

@@ -3,7 +3,7 @@
 .PHONY: sim-faults sim-apply sim-degraded sim-stalls sim-priority sim-ops sim-migration sim-ark sim-ark-fixed \
 	sim-ark-elastic planted fuzz fuzz-keep faults differential chaos chaos-partial slow huge-trees upgrade configs \
 	upstream systems clickhouse names console migrate migrate-round-trips ark ark-mount ark-half-broken ark-scaling ark-files \
-	churn python-integration split-brain ledger-kills ledger-sizes ledger-build
+	churn python-integration python-versions split-brain ledger-kills ledger-sizes ledger-build
 
 FIRST_SEED := $(or $(START),$(shell date +%s))
 # $(call simulate,PACKAGE,FLAGS,SEEDS) runs a simulator's TestSeeds.
@@ -126,9 +126,14 @@ ark-files: ## measure Ark's memory, restarts, fsck, backup and catch-up with FIL
 	GOPHERWOOD_E2E_FILES='$(or $(FILES),1000000 10000000)' GOPHERWOOD_E2E_KEEP='$(abspath $(or $(KEEP),$(GOPHERWOOD_E2E_KEEP)))' \
 		$(call e2e_test,0,./e2e/ark,TestManyFiles)
 
-python-integration: e2e-program $(CACHE)/python-integration/package.stamp ## test the Python package with pandas, PyArrow, datasets, and a DataLoader under kills (needs FUSE and micromamba)
+python-integration: e2e-program $(CACHE)/python-integration/package.stamp ## test the Python package with pandas, PyArrow, zarr and other libraries, and PyTorch under kills (needs FUSE and micromamba)
 	@scripts/deps python-integration
 	$(call PYTEST,python-integration) python/tests/integration
+
+python-versions: e2e-program $(PYTHON_VERSIONS:%=$(CACHE)/%/package.stamp) ## test the Python package on the oldest and the newest Python, with SEEDS (20) random runs, and on an agent of 0.4.0 (needs micromamba)
+	released=$$($(GO) run ./e2e/internal/prebuild gopherwood-released) && \
+		GOPHERWOOD_RELEASED_BINARY=$$released $(call PYTEST,python-oldest) python/tests
+	START=$(FIRST_SEED) SEEDS=$(or $(SEEDS),20) $(call PYTEST,python-newest) python/tests
 
 split-brain: ## pause the active master of a service: with an election and a journal, with fencing, with Raft inside (half a minute)
 	go run ./examples/fsmaster/splitbrain

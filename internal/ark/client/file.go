@@ -23,7 +23,8 @@ type File struct {
 	locks  Locks
 	number uint64 // within the client
 
-	created *creation // nil unless it was created in a delegated directory
+	created   *creation // nil unless it was created in a delegated directory
+	firstRoom *int64    // in its quotas when Client.Writer opened it; nil is unlimited
 
 	unpinned  atomic.Bool
 	buffered  atomic.Bool             // the metadata servers know that writes are buffered; see Buffered
@@ -31,6 +32,7 @@ type File struct {
 	abandoned atomic.Bool             // it has stopped writing without a full report
 	writer    atomic.Pointer[session] // the session that has it open for writing, or nil
 	allowed   atomic.Int64            // the length up to which quotas are known to allow writes
+	credit    atomic.Int64            // the same, counting the file that it will replace
 	inline    atomic.Pointer[inlineData]
 	gate      *semaphore.Weighted // held shared by writes and reports, exclusively to change truncations
 
@@ -85,6 +87,7 @@ func (c *Client) Writer(ctx context.Context, cmd *wire.Command) (*File, []namesp
 	}
 	f := c.file(d.Files[0], s, false)
 	f.buffered.Store(buffered)
+	f.firstRoom = d.Room
 	f.allow(d.Files[0].Length, d.Room)
 	if err := f.CatchUp(ctx); err != nil {
 		f.Release()

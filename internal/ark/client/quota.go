@@ -20,8 +20,16 @@ func (f *File) allow(length int64, room *int64) {
 	}
 }
 
+// WillReplace lets a new file without a name also use the room of the file that it is to replace. Linking it checks the
+// quotas again.
+func (f *File) WillReplace(length int64) {
+	if f.firstRoom != nil {
+		f.credit.Store(*f.firstRoom + min(length, math.MaxInt64-*f.firstRoom))
+	}
+}
+
 // Allows reports whether Admit would succeed without asking.
-func (f *File) Allows(end int64) bool { return end <= f.allowed.Load() }
+func (f *File) Allows(end int64) bool { return end <= f.allowed.Load() || end <= f.credit.Load() }
 
 // Admit precedes a write up to an offset, and returns ErrQuota if that does not fit. It may call sync, which must report all that
 // has been written.

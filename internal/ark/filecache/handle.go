@@ -50,6 +50,9 @@ func (h *Handle) Reported() namespace.Attr { return h.f.core.Reported() }
 // Preload is [client.File.Preload].
 func (h *Handle) Preload(r *wire.QueryResult) { h.f.core.Preload(r) }
 
+// WillReplace is [client.File.WillReplace].
+func (h *Handle) WillReplace(length int64) { h.f.core.WillReplace(length) }
+
 // Unchanged reports whether only this cache has changed the file's data since Attr.Edits was edits.
 func (h *Handle) Unchanged(edits uint64) bool { return h.f.unchanged(edits) }
 

@@ -126,7 +126,7 @@ func (w *world) listen(cfg Config) *api {
 	w.must(err)
 	w.Cleanup(func() {
 		a.cut.Store(false)
-		a.s.Close()
+		_ = a.s.Close(w.Context()) // which has ended, so it does not wait
 		c.Close()
 	})
 	return a
@@ -135,15 +135,16 @@ func (w *world) listen(cfg Config) *api {
 func (a *api) connections() int {
 	a.s.users.mu.Lock()
 	defer a.s.users.mu.Unlock()
-	return a.s.users.connections
+	return len(a.s.users.conns)
 }
 
 // program is a client of the protocol, as docs/format/ark-local-api.md describes it.
 type program struct {
 	*world
 	socket *net.UnixConn
-	user   *user // nil unless it is from api.as
-	fd     int   // of the buffer
+	user   *user  // nil unless it is from api.as
+	key    string // likewise
+	fd     int    // of the buffer
 	buffer []byte
 }
 
@@ -170,6 +171,8 @@ type reply struct {
 	Offsets, Sizes []int
 	Need           int64
 	Handle         uint64
+	Kinds          string
+	Appended       map[uint64]int64
 
 	names []string
 }
@@ -209,15 +212,11 @@ func (a *api) as(who caller) *program {
 		a.must(err, f.Close())
 	}
 	p := a.program(ends[0])
-	p.user, err = a.s.users.join(who.UID)
-	a.must(err)
 	who.owner = a.s.cfg.Owner
-	c := newConn(a.s, ends[1].(*net.UnixConn), who, p.user)
-	go func() {
-		defer c.release()
-		defer ends[1].Close()
-		c.run()
-	}()
+	c := &conn{s: a.s, socket: ends[1].(*net.UnixConn), caller: who}
+	a.must(a.s.users.join(c))
+	p.user, p.key = c.user, c.handles.key
+	go a.s.serveAdmitted(c)
 	p.setBuffer(4 * chunkBytes)
 	return p
 }

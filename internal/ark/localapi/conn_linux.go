@@ -23,7 +23,8 @@ type conn struct {
 	caller  caller
 	user    *user
 	buffer  sharedBuffer
-	handles handles
+	handles *handles
+	idle    chan struct{} // is closed when it has served its last request
 }
 
 // operation is a kind of request.
@@ -47,18 +48,19 @@ var operations = map[string]operation{
 	"unlink": {1, true, serveUnlink},
 	"rmdir":  {1, true, serveRmdir},
 	"rename": {2, true, serveRename},
+
+	"put":         {anyNames, true, servePut},
+	"unlink_all":  {anyNames, true, serveUnlinkAll},
+	"remove_tree": {1, true, serveRemoveTree},
 }
 
 var errReadOnly = refuse(syscall.EROFS, "the mount or agent is read-only")
 
-func newConn(s *Server, socket *net.UnixConn, who caller, u *user) *conn {
-	return &conn{s: s, socket: socket, caller: who, user: u, buffer: sharedBuffer{quota: u.bufferBytes}, handles: handles{quota: u.handles}}
-}
-
+// release discards new files, and writes back appended data.
 func (c *conn) release() {
 	c.buffer.release()
 	c.handles.closeAll()
-	c.s.users.leave(c.user)
+	c.s.users.leave(c)
 }
 
 // remover returns wire.Command.By.
@@ -72,6 +74,7 @@ func (c *conn) remover() *namespace.Process {
 
 // run serves requests until the connection ends.
 func (c *conn) run() {
+	defer close(c.idle)
 	for {
 		var lengths [lengthsBytes]byte
 		if c.socket.SetDeadline(time.Time{}) != nil {
@@ -102,10 +105,13 @@ func (c *conn) exchange(lengths [lengthsBytes]byte) error {
 	if err := c.dispatch(ctx, q, r); err != nil {
 		r = &response{failure: failureOf(err)}
 	}
-	if ctx.Err() != nil && r.fd == nil { // the outcome is unknown, as after a crash
-		return ctx.Err()
+	if err = ctx.Err(); err == nil || r.fd != nil { // otherwise the outcome is unknown, as after a crash
+		err = c.send(r)
 	}
-	return c.send(r)
+	if err != nil && r.undo != nil {
+		r.undo()
+	}
+	return err
 }
 
 func (c *conn) dispatch(ctx context.Context, q *request, r *response) error {

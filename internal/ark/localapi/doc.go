@@ -5,6 +5,9 @@
 // requests, so consistency is close-to-open. Changes name their directory by its inode, so that a caller can't redirect
 // them after the check.
 //
+// Open files belong to one connection, but the caller's others may use them. So it can abandon a request by closing a
+// connection, without harm to its files.
+//
 // The server creates and seals the shared memory, and accepts no descriptors. A caller therefore can't make it fault, or
 // make it wait for a file system of the caller's choice.
 package localapi

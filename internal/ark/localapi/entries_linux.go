@@ -7,6 +7,7 @@ import (
 	"path"
 	"syscall"
 
+	"gopherwood/internal/ark/client"
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/unixmode"
 	"gopherwood/internal/ark/wire"
@@ -15,27 +16,61 @@ import (
 // entry is a name in a directory that the caller may search.
 type entry struct {
 	c        *conn
+	path     string
 	dir      namespace.Attr
 	name     string
 	existing *namespace.Attr // nil if the name is free
 }
 
 func findEntry(ctx context.Context, c *conn, p string) (*entry, error) {
-	dir, name := path.Split(clean(p))
-	parent, err := c.lookup(ctx, wire.Query{Path: dir, Special: true}, 0)
-	switch {
-	case err != nil:
-		return nil, err
-	case parent.Attr.Kind != namespace.Dir:
-		return nil, syscall.ENOTDIR
-	}
-	if name != "" { // otherwise it is the root, which exists
-		if err := c.caller.check(&parent.Attr, unixmode.Search); err != nil {
-			return nil, err
+	entries, errs := findEntries(ctx, c, []string{p})
+	return entries[0], errs[0]
+}
+
+// findEntries looks up the directories of some paths, and then their names.
+func findEntries(ctx context.Context, c *conn, paths []string) ([]*entry, []error) {
+	entries, errs := make([]*entry, len(paths)), make([]error, len(paths))
+	var parents, names []client.Lookup
+	parentOf := make(map[string]int)
+	for i, p := range paths {
+		e := &entry{c: c, path: clean(p)}
+		_, e.name = path.Split(e.path)
+		entries[i] = e
+		if _, known := parentOf[path.Dir(e.path)]; !known {
+			parentOf[path.Dir(e.path)] = len(parents)
+			parents = append(parents, client.Lookup{Query: wire.Query{Path: path.Dir(e.path), Special: true, Guards: true}})
 		}
 	}
-	e := &entry{c: c, dir: parent.Attr, name: name}
-	return e, e.refresh(ctx)
+	c.s.client.LookupAll(ctx, parents)
+	var found []int
+	for i, e := range entries {
+		if errs[i] = e.enter(&parents[parentOf[path.Dir(e.path)]]); errs[i] == nil {
+			found, names = append(found, i), append(names, client.Lookup{Query: wire.Query{Inode: e.dir.ID, Name: e.name}})
+		}
+	}
+	c.s.client.LookupAll(ctx, names)
+	for k, i := range found {
+		if l := &names[k]; l.Err == nil {
+			entries[i].existing = &l.Result.Attr
+		} else if !errors.Is(l.Err, fs.ErrNotExist) {
+			errs[i] = l.Err
+		}
+	}
+	return entries, errs
+}
+
+// enter takes the lookup of the entry's directory.
+func (e *entry) enter(parent *client.Lookup) error {
+	if err := e.c.caller.checkLookup(parent, 0); err != nil {
+		return err
+	}
+	switch e.dir = parent.Result.Attr; {
+	case e.dir.Kind != namespace.Dir:
+		return syscall.ENOTDIR
+	case e.name == "": // it is the root, which exists
+		return nil
+	}
+	return e.c.caller.check(&e.dir, unixmode.Search)
 }
 
 func (e *entry) refresh(ctx context.Context) error {
@@ -104,12 +139,18 @@ func serveRmdir(ctx context.Context, c *conn, q *request, _ *response) error {
 
 func remove(ctx context.Context, c *conn, p string, flags wire.Flags) error {
 	e, err := findEntry(ctx, c, p)
-	if err == nil {
-		err = e.checkRemoval()
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		_, err = c.s.client.Change(ctx, &wire.Command{Op: wire.OpUnlinkAt, Dir: e.dir.ID, Name: e.name, Flags: flags, By: c.remover()})
+	return e.remove(ctx, flags)
+}
+
+func (e *entry) remove(ctx context.Context, flags wire.Flags) error {
+	if err := e.checkRemoval(); err != nil {
+		return err
 	}
+	cmd := &wire.Command{Op: wire.OpUnlinkAt, Dir: e.dir.ID, Name: e.name, Flags: flags, By: e.c.remover()}
+	_, err := e.c.s.client.Change(ctx, cmd)
 	return err
 }
 

@@ -3,7 +3,8 @@ package localapi
 import "time"
 
 const (
-	version = 1
+	version  = 1
+	revision = 2 // counts additions that older callers can ignore
 
 	maxItems      = 1024 // paths or ranges of a request, and entries of a listing
 	maxHeadBytes  = 256 << 10
@@ -12,18 +13,23 @@ const (
 	maxBufferBytes  = 64 << 20
 	maxConnections  = 4096
 	userBufferBytes = 4 << 30
-	userConnections = 512
+	userConnections = 1024
 	userHandles     = 4096
 	userRequests    = 32 // in progress; further ones wait
 
 	dirtyShare = 8 // write-back gets this fraction of Config.Memory
 
-	writeStep = 1 << 20 // bytes that enter the write-back cache at a time
-	nameTries = 8       // while other clients create and remove the same name
+	writeStep     = 1 << 20  // bytes that enter the write-back cache at a time
+	appendStep    = 16 << 20 // bytes that are appended without those of other writers between them
+	changesAtOnce = 32       // of one request
+	nameTries     = 8        // while other clients create and remove the same name
 
 	ioTimeout   = time.Minute            // for the rest of a request, and for a response
 	watchEvery  = 250 * time.Millisecond // between checks whether the caller of a slow request has gone
 	acceptPause = 100 * time.Millisecond // after a failure
+
+	drainTimeout    = 5 * time.Second // for the requests in progress at a stop
+	farewellTimeout = time.Second
 
 	maxSocketPath = 107 // of sockaddr_un
 	maxLabelBytes = 32  // of a default socket's name

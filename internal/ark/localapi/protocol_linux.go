@@ -16,6 +16,8 @@ type greeting struct {
 	FileSystem uint64   `json:"file_system,string"`
 	Servers    []string `json:"servers"`
 	ReadOnly   bool     `json:"read_only,omitempty"`
+	Revision   int      `json:"revision"`
+	Key        string   `json:"key"`
 }
 
 type request struct {
@@ -30,6 +32,10 @@ type request struct {
 	Perm     uint32  `json:"perm"`
 	Commit   bool    `json:"commit"`
 	NoAttrs  bool    `json:"no_attrs"`
+	Kinds    bool    `json:"kinds"`
+	Owner    string  `json:"owner"`
+	Offset   *int64  `json:"offset"`
+	Sizes    []int   `json:"sizes"`
 
 	names []string
 }
@@ -43,9 +49,11 @@ type response struct {
 	Sizes   []int         `json:"sizes,omitempty"`
 	Need    int64         `json:"need,omitempty"`
 	Handle  uint64        `json:"handle,omitempty"`
+	Kinds   string        `json:"kinds,omitempty"`
 
 	names []string
-	fd    *int // is passed and closed
+	fd    *int   // is passed and closed
+	undo  func() // is called if the response is not sent; may be nil
 }
 
 type failure struct {

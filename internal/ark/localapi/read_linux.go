@@ -4,6 +4,7 @@ import (
 	"context"
 	"math"
 	"slices"
+	"strconv"
 	"syscall"
 
 	"gopherwood/internal/ark/client"
@@ -38,15 +39,33 @@ func (c *conn) lookup(ctx context.Context, q wire.Query, need uint32) (*wire.Que
 
 func serveList(ctx context.Context, c *conn, q *request, r *response) error {
 	page := wire.Query{Path: q.names[0], List: true, After: q.names[1], Count: maxItems, NamesOnly: q.NoAttrs}
+	page.NamesOnly = page.NamesOnly || q.Kinds
 	list, err := c.lookup(ctx, page, unixmode.Read|unixmode.Search)
 	if err != nil {
 		return err
 	}
 	r.names, r.More = list.Names, len(list.Names) == maxItems
+	if q.Kinds {
+		r.Kinds = kindsOf(list)
+		return nil
+	}
 	for i := range list.Attrs {
 		r.Attrs = append(r.Attrs, c.caller.describe(&list.Attrs[i]))
 	}
 	return nil
+}
+
+// kindsOf has a hexadecimal digit for each entry: the file type of its st_mode.
+func kindsOf(list *wire.QueryResult) string {
+	kinds := list.Kinds
+	for i := range list.Attrs { // an older server ignores NamesOnly
+		kinds = append(kinds, list.Attrs[i].Kind)
+	}
+	digits := make([]byte, 0, len(kinds))
+	for _, kind := range kinds {
+		digits = strconv.AppendUint(digits, uint64(kind.TypeBits()>>12), 16)
+	}
+	return string(digits)
 }
 
 // openReaders is client.Client.Readers for the caller.
@@ -68,7 +87,7 @@ func serveRead(ctx context.Context, c *conn, q *request, r *response) error {
 		c.readRanges(ctx, files, q, r)
 		return nil
 	}
-	h, err := handleAs[reader](&c.handles, q.Handle)
+	h, err := handleAs[reader](c, q)
 	if err == nil {
 		c.readRanges(ctx, []client.Opened{{File: h.file}}, q, r)
 	}

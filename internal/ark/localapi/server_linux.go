@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"sync"
 	"syscall"
 	"time"
 
@@ -36,9 +37,13 @@ type Server struct {
 	client   *client.Client
 	cache    *filecache.Cache // for writes; not a mount's, which would take them for changes that its kernel has seen
 	listener *net.UnixListener
-	ctx      context.Context // ends the connections
+	ctx      context.Context // ends the requests
 	cancel   context.CancelFunc
 	users    users
+
+	closing  sync.Once
+	closeErr error
+	stopped  chan struct{} // is closed when Close has dealt with the open files
 }
 
 // Listen starts a server.
@@ -52,16 +57,10 @@ func Listen(c *client.Client, cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("cannot listen on %q: %v", cfg.Socket, err)
 	}
 	s := &Server{cfg: cfg, client: c, listener: l, cache: filecache.New(c, filecache.Config{Dirty: cfg.Memory / dirtyShare, Logger: cfg.Logger})}
+	s.stopped = make(chan struct{})
 	s.ctx, s.cancel = context.WithCancel(c.Context())
 	go s.accept()
 	return s, nil
-}
-
-// Close removes the socket, and ends all connections. It does not wait for the servers: open files are released when they
-// respond, or when the client is closed.
-func (s *Server) Close() {
-	_ = s.listener.Close() // it fails only if it is closed
-	s.cancel()
 }
 
 func (s *Server) accept() {
@@ -86,13 +85,24 @@ func (s *Server) serve(socket *net.UnixConn) {
 		_, _ = socket.Write(encodeFrame(failureOf(err), nil)) // it fits into the socket's buffer
 		return
 	}
-	defer c.release()
-	defer socket.Close() // before release, which may wait for the servers
-	defer context.AfterFunc(s.ctx, func() { socket.Close() })()
-	hello := greeting{version, s.client.Identity().FileSystem, s.cfg.Servers, s.cfg.ReadOnly}
-	if _, err := socket.Write(encodeFrame(hello, nil)); err == nil {
-		c.run()
+	hello := greeting{version, s.client.Identity().FileSystem, s.cfg.Servers, s.cfg.ReadOnly, revision, c.handles.key}
+	_, _ = socket.Write(encodeFrame(hello, nil)) // if it fails, the first read does too
+	s.serveAdmitted(c)
+}
+
+// serveAdmitted serves requests, and then releases the connection.
+func (s *Server) serveAdmitted(c *conn) {
+	c.run()
+	if s.users.isStopped() {
+		<-s.stopped
+	} else {
+		for _, path := range c.unfinished() {
+			s.cfg.Logger.Warn("discarded a new file, because its program has ended without closing it",
+				"path", path, "pid", c.caller.pid)
+		}
 	}
+	_ = c.socket.Close() // before release, which may wait for the servers
+	c.release()
 }
 
 // admit identifies the caller of a connection.
@@ -105,11 +115,8 @@ func (s *Server) admit(socket *net.UnixConn) (*conn, error) {
 		return nil, refuse(syscall.EACCES, "the local API serves only user %d: start it with --allow-other", os.Geteuid())
 	}
 	who.owner = s.cfg.Owner
-	u, err := s.users.join(who.UID)
-	if err != nil {
-		return nil, err
-	}
-	return newConn(s, socket, who, u), nil
+	c := &conn{s: s, socket: socket, caller: who}
+	return c, s.users.join(c)
 }
 
 // ready waits until the cluster can be used.

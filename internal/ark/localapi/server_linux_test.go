@@ -33,6 +33,8 @@ func TestLocalAPI(t *testing.T) {
 		{"RealCredentials", realCredentials}, {"Reading", reading}, {"Writing", writing}, {"Names", naming}, {"LongPath", longPath},
 		{"CloseToOpen", closeToOpen}, {"Disconnect", disconnect}, {"Outage", outage}, {"SealedBuffer", sealedBuffer},
 		{"Limits", limits}, {"Connections", connectionLimits}, {"Malformed", malformed}, {"Close", closing},
+		{"SharedHandles", sharedHandles}, {"WriteBackAtStop", writeBackAtStop}, {"GiveUpAtStop", giveUpAtStop},
+		{"Bulk", bulk}, {"RemoveTree", removeTree},
 	} {
 		t.Run(part.name, func(t *testing.T) { part.run(&world{t, shared.network, shared.admin}) })
 	}
@@ -364,15 +366,16 @@ func limits(w *world) {
 
 func connectionLimits(w *world) {
 	a := w.listen(Config{})
-	var joined []*user
+	var joined []*conn
 	join := func(id uint32) {
-		u, err := a.s.users.join(id)
-		w.must(err)
-		joined = append(joined, u)
+		c := &conn{}
+		c.caller.UID = id
+		w.must(a.s.users.join(c))
+		joined = append(joined, c)
 	}
 	leaveAll := func() {
-		for _, u := range joined {
-			a.s.users.leave(u)
+		for _, c := range joined {
+			a.s.users.leave(c)
 		}
 		joined = nil
 	}
@@ -458,7 +461,7 @@ func closing(w *world) {
 	p, _ := a.dial() // as the user who runs the test
 	w.dir("/public", 0o777, 0, 0)
 	p.open("w", "/public/closing")
-	a.s.Close()
+	w.must(a.s.Close(w.Context()))
 	if _, err := os.Lstat(a.s.cfg.Socket); !p.isClosed() || !os.IsNotExist(err) {
 		w.Errorf("the connection or the socket is left: %v", err)
 	}

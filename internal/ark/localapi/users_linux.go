@@ -1,17 +1,20 @@
 package localapi
 
 import (
+	"maps"
+	"slices"
 	"sync"
 	"syscall"
 
 	"golang.org/x/sync/semaphore"
 )
 
-// users bounds what each user's connections hold, so that one user can't starve the others.
+// users has the connections. It bounds what those of each user hold, so that one user can't starve the others.
 type users struct {
-	mu          sync.Mutex
-	connections int
-	byID        map[uint32]*user
+	mu      sync.Mutex
+	conns   map[string]*conn // by the key of their handles
+	byID    map[uint32]*user
+	stopped bool
 }
 
 type user struct {
@@ -21,33 +24,57 @@ type user struct {
 	bufferBytes, handles, requests *semaphore.Weighted
 }
 
-// join counts a connection. The caller must call leave.
-func (s *users) join(id uint32) (*user, error) {
+// join registers a connection, and gives it its user's quotas. The caller must call leave.
+func (s *users) join(c *conn) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	id := c.caller.UID
 	u := s.byID[id]
 	switch {
+	case s.stopped:
+		return refuse(syscall.ESHUTDOWN, "the mount or agent is stopping")
 	case u != nil && u.connections == userConnections:
-		return nil, refuse(syscall.EMFILE, "user %d has %d connections to the local API, which is the limit: use fewer processes and threads", id, userConnections)
-	case s.connections == maxConnections:
-		return nil, refuse(syscall.ENFILE, "the local API has %d connections, which is the limit: start another agent", maxConnections)
+		return refuse(syscall.EMFILE, "user %d has %d connections to the local API, which is the limit: use fewer processes and threads", id, userConnections)
+	case len(s.conns) == maxConnections:
+		return refuse(syscall.ENFILE, "the local API has %d connections, which is the limit: start another agent", maxConnections)
 	case u == nil:
 		u = &user{id, 0, semaphore.NewWeighted(userBufferBytes), semaphore.NewWeighted(userHandles), semaphore.NewWeighted(userRequests)}
 	}
 	if s.byID == nil {
-		s.byID = make(map[uint32]*user)
+		s.byID, s.conns = make(map[uint32]*user), make(map[string]*conn)
 	}
-	s.byID[id] = u
-	s.connections++
+	c.user, c.buffer.quota, c.handles, c.idle = u, u.bufferBytes, newHandles(u.handles), make(chan struct{})
+	s.byID[id], s.conns[c.handles.key] = u, c
 	u.connections++
-	return u, nil
+	return nil
 }
 
-func (s *users) leave(u *user) {
+func (s *users) leave(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.connections--
-	if u.connections--; u.connections == 0 {
-		delete(s.byID, u.id)
+	delete(s.conns, c.handles.key)
+	if c.user.connections--; c.user.connections == 0 {
+		delete(s.byID, c.user.id)
 	}
+}
+
+// find returns the connection that has a key, or nil.
+func (s *users) find(key string) *conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.conns[key]
+}
+
+// stop refuses further connections, and returns the present ones.
+func (s *users) stop() []*conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopped = true
+	return slices.Collect(maps.Values(s.conns))
+}
+
+func (s *users) isStopped() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.stopped
 }

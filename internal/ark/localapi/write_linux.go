@@ -5,7 +5,10 @@ import (
 	"errors"
 	"io/fs"
 	"slices"
+	"sync/atomic"
 	"syscall"
+
+	"golang.org/x/sync/semaphore"
 
 	"gopherwood/internal/ark/filecache"
 	"gopherwood/internal/ark/namespace"
@@ -19,29 +22,40 @@ type writer struct {
 	file      *filecache.Handle
 	entry     *entry // where commit links it; nil for an appender
 	exclusive bool
-	offset    int64
-	failed    error // of a write; the file would have a gap
+
+	busy   *semaphore.Weighted // is held by a request; an abandoned one may overlap with the next
+	offset atomic.Int64        // the bytes that it has accepted; changed while busy
+	failed error               // guarded by busy: it is closed, or a new file would have a gap
 }
 
+func newWriter(e *entry) *writer { return &writer{entry: e, busy: semaphore.NewWeighted(1)} }
+
 func (w *writer) attr() namespace.Attr { return w.file.Attr() }
-func (w *writer) close()               { w.file.Close() }
+
+func (w *writer) close() {
+	_ = w.busy.Acquire(context.Background(), 1) // it cannot fail
+	w.failed = errOwnerClosed
+	w.busy.Release(1)
+	w.file.Close()
+}
 
 // openUnnamed creates a file that gets its name at commit.
-func openUnnamed(ctx context.Context, c *conn, q *request) (handle, error) {
-	e, err := findEntry(ctx, c, q.names[0])
-	if err != nil {
-		return nil, err
-	}
-	w := &writer{entry: e, exclusive: q.Mode == "x"}
+func openUnnamed(ctx context.Context, e *entry, q *request) (w *writer, err error) {
+	w = newWriter(e)
+	w.exclusive = q.Mode == "x"
 	if err := w.checkName(); err != nil {
 		return nil, err
 	}
-	cmd := e.creation(namespace.File, q.Perm)
+	cmd, how := e.creation(namespace.File, q.Perm), filecache.Access{Writes: true}
 	cmd.Name, cmd.Flags = "", wire.Opens
-	if old := e.existing; old != nil && old.Kind == namespace.File { // like writing in place, which the caller may do
+	old := e.existing
+	replaces := old != nil && old.Kind == namespace.File
+	if replaces { // like writing in place, which the caller may do
 		*cmd.Set.Mode, *cmd.Set.UID, *cmd.Set.GID = old.Mode&uint32(fs.ModePerm), old.UID, old.GID
 	}
-	w.file, _, err = c.s.cache.Create(ctx, cmd, filecache.Access{Writes: true})
+	if w.file, _, err = e.c.s.cache.Create(ctx, cmd, how); err == nil && replaces {
+		w.file.WillReplace(old.Length)
+	}
 	return w, err
 }
 
@@ -61,7 +75,7 @@ func (w *writer) checkName() error {
 
 // openAppender opens a file for appending, and creates it if it is missing.
 func openAppender(ctx context.Context, c *conn, q *request) (handle, error) {
-	w, how := &writer{}, filecache.Access{Writes: true, Appends: true}
+	w, how := newWriter(nil), filecache.Access{Writes: true, Appends: true}
 	for try := 1; ; try++ {
 		found, err := c.lookup(ctx, wire.Query{Path: q.names[0]}, unixmode.Write)
 		if err == nil {
@@ -93,27 +107,57 @@ func appendTo(ctx context.Context, c *conn, a *namespace.Attr, how filecache.Acc
 }
 
 func serveWrite(ctx context.Context, c *conn, q *request, _ *response) error {
-	w, err := handleAs[*writer](&c.handles, q.Handle)
+	w, err := handleAs[*writer](c, q)
 	if err != nil {
 		return err
 	}
 	if q.Bytes < 0 || q.Bytes > len(c.buffer.bytes) {
 		return refuse(syscall.EINVAL, "the buffer has %d bytes, not %d", len(c.buffer.bytes), q.Bytes)
 	}
-	if w.entry == nil && w.failed == nil {
-		w.failed = dropPrivileges(ctx, c, w.attr().ID)
+	return w.write(ctx, c, c.buffer.bytes[:q.Bytes], q.Offset)
+}
+
+// write accepts data. If their offset in the handle's stream is given, it skips what an abandoned request has written.
+func (w *writer) write(ctx context.Context, c *conn, data []byte, offset *int64) error {
+	if err := w.busy.Acquire(ctx, 1); err != nil {
+		return err
 	}
-	for part := range slices.Chunk(c.buffer.bytes[:q.Bytes], writeStep) {
-		switch {
-		case w.failed != nil:
-		case w.entry == nil:
-			w.failed = w.file.Append(ctx, part)
-		default:
-			w.failed = w.file.Write(ctx, part, w.offset)
-			w.offset += int64(len(part))
+	defer w.busy.Release(1)
+	if w.failed != nil {
+		return w.failed
+	}
+	if have := w.offset.Load(); offset != nil && (*offset < 0 || *offset > have) {
+		return refuse(syscall.EINVAL, "writing is sequential, and the handle has %d bytes, not %d", have, *offset)
+	} else if offset != nil {
+		data = data[min(have-*offset, int64(len(data))):]
+	}
+	if w.entry == nil && len(data) > 0 {
+		return w.append(ctx, c, data)
+	}
+	for part := range slices.Chunk(data, writeStep) {
+		if err := w.file.Write(ctx, part, w.offset.Load()); err != nil {
+			if ctx.Err() == nil {
+				w.failed = err
+			}
+			return err
 		}
+		w.offset.Add(int64(len(part)))
 	}
-	return w.failed
+	return nil
+}
+
+// append may be repeated after a refusal, such as that of a quota. A failed write-back is permanent.
+func (w *writer) append(ctx context.Context, c *conn, data []byte) error {
+	if err := dropPrivileges(ctx, c, w.attr().ID); err != nil {
+		return err
+	}
+	for part := range slices.Chunk(data, appendStep) {
+		if err := w.file.Append(ctx, part); err != nil {
+			return err
+		}
+		w.offset.Add(int64(len(part)))
+	}
+	return nil
 }
 
 // dropPrivileges clears the setuid and setgid bits before a write, as the kernel would.
@@ -130,6 +174,10 @@ func dropPrivileges(ctx context.Context, c *conn, id namespace.Inode) error {
 
 // commit makes the data durable, and gives an unnamed file its name.
 func (w *writer) commit(ctx context.Context) error {
+	if err := w.busy.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer w.busy.Release(1)
 	if w.failed != nil {
 		return w.failed
 	}

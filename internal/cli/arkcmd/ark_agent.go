@@ -54,7 +54,10 @@ func newArkAgentCmd() *cobra.Command {
 		Use:   "agent",
 		Short: "Serve the local API to Python programs, without a mount (Linux)",
 		Long: `Serve the local API, through which Ark's Python package reads and writes. A mount serves it too; an agent needs
-neither FUSE nor privileges. It runs until SIGINT, SIGTERM or SIGHUP.
+neither FUSE nor privileges.
+
+SIGINT, SIGTERM or SIGHUP writes back all data and stops it; a second SIGINT or SIGTERM stops waiting for the servers.
+The exit code is 1 if data could not be written back, or if a program was in the middle of writing a new file.
 
 ` + arkServersHelp,
 		Args: cliutil.UsageArgs(cobra.NoArgs),

@@ -32,7 +32,11 @@ func (h *hostFlags) runAgent(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	defer closeSession(c)
+	defer func() {
+		if signals.GiveUp.Err() == nil { // it waits for the servers too
+			closeSession(c)
+		}
+	}()
 	contact, stop := context.WithTimeout(signals.Stop, cmp.Or(h.timeout, client.DialTime))
 	defer stop()
 	if err := c.Connect(contact); err != nil {
@@ -46,11 +50,10 @@ func (h *hostFlags) runAgent(cmd *cobra.Command) error {
 	if err != nil {
 		return fmt.Errorf("%w; choose another --socket", err)
 	}
-	defer api.Close()
 	fmt.Fprintf(logqueue.For(cmd.OutOrStdout()), "serving %s on %s; Ctrl-C stops it\n",
 		cliutil.Escaped(h.servers), cliutil.Escaped(cfg.Socket))
 	<-signals.Stop.Done()
-	return nil
+	return api.Close(signals.GiveUp)
 }
 
 // limitMemory applies --memory until stop is called.

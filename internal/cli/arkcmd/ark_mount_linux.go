@@ -70,8 +70,10 @@ func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, c
 	} else if err != nil {
 		return err
 	}
+	closeAPI := func() error { return nil }
 	if api, err := m.serveAPI(cluster, dir, log); err == nil {
-		defer api.Close()
+		closeAPI = func() error { return api.Close(signals.GiveUp) }
+		defer func() { _ = closeAPI() }() // after an early failure, which is the one to report
 	} else if m.socket != "" && m.replaces == "" {
 		return err
 	} else {
@@ -87,7 +89,8 @@ func (m *mountFlags) mountAndServe(cmd *cobra.Command, signals *mount.Signals, c
 		abort()
 		return errors.Join(err, mounted.Wait(stop, signals.GiveUp))
 	}
-	err = cluster.serve(stop, signals.GiveUp, mounted, log)
+	defer context.AfterFunc(stop, func() { _ = closeAPI() })() // both write back at the same time
+	err = errors.Join(cluster.serve(stop, signals.GiveUp, mounted, log), closeAPI())
 	if m.spawned && err != nil { // the log is shared, so it needs the time and the mount point
 		logqueue.Flush() // makes room in a full queue
 		log.Error(cliutil.Explain(err))

@@ -93,7 +93,7 @@ func (f *devFlags) runArk(cmd *cobra.Command, mountPoint string) error {
 	case ready && mountPoint != "":
 		err = e.runMount(signals, mountPoint, f.level)
 	case ready && runtime.GOOS == "linux":
-		e.runAgent(waiting, f.level)
+		err = e.runAgent(waiting, signals.GiveUp, f.level)
 	case !ready && signals.Stop.Err() == nil:
 		err = errors.New("all servers have exited; their messages above say why")
 	}

@@ -2,6 +2,7 @@ package dev
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"path/filepath"
@@ -58,9 +59,13 @@ func (e *devEnsemble) runMount(signals *mount.Signals, dir, level string) error 
 	return nil
 }
 
-// runAgent runs ark agent. The cluster is of use without it.
-func (e *devEnsemble) runAgent(stop context.Context, level string) {
-	if _ = e.runClient(stop, context.Background(), "agent", level); stop.Err() == nil {
+// runAgent runs ark agent. The cluster is of use without it, so it fails only if it has lost data at a stop.
+func (e *devEnsemble) runAgent(stop, giveUp context.Context, level string) error {
+	err := e.runClient(stop, giveUp, "agent", level)
+	if stop.Err() == nil {
 		e.out.printf("the agent has exited; the servers keep running\n")
+	} else if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() {
+		return fmt.Errorf("the agent failed (%v)", err)
 	}
+	return nil
 }

@@ -4,6 +4,7 @@ import errno
 import json
 import mmap
 import os
+import select
 import socket
 import struct
 import weakref
@@ -12,7 +13,7 @@ from contextlib import suppress
 from typing import Any
 
 from . import _limits
-from ._errors import LostError, NotSentError, UnreachableError, from_failure, path_error
+from ._errors import LimitError, LostError, NotSentError, UnreachableError, from_failure, path_error
 
 Head = dict[str, Any]
 
@@ -34,7 +35,7 @@ class Channel:
 
     def __init__(self, path: str, *, trusted_only: bool) -> None:
         self.path = path
-        self._pid = os.getpid()
+        self._awaits_response = False
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
         self.closed = False
         _channels.add(self)
@@ -42,8 +43,14 @@ class Channel:
             greeting = self._connect(trusted_only)
         except OSError as error:
             self.close()
+            if error.errno in (errno.EMFILE, errno.ENFILE):
+                raise LimitError(error.errno, f"{path}: {error.strerror}") from None
+            if isinstance(error, TimeoutError) and error.args != ("timed out",):  # a signal handler has raised it
+                raise
             reason = "no response" if isinstance(error, TimeoutError) else error.strerror or str(error)
             raise UnreachableError(errno.ENOTCONN, f"{path}: {reason}") from None
+        self.revision = int(greeting.get("revision", 1))
+        self.key = str(greeting.get("key", ""))
         self.file_system = int(greeting.get("file_system", 0))
         self.servers = ",".join(greeting.get("servers") or ())
         self.read_only = bool(greeting.get("read_only"))
@@ -65,13 +72,38 @@ class Channel:
         return greeting
 
     @property
-    def inherited(self) -> bool:
-        """Whether the channel belongs to the process that this one was forked from."""
-        return self._pid != os.getpid()
+    def reusable(self) -> bool:
+        return not self.closed and not self._awaits_response
+
+    def check_open(self) -> None:
+        if not self.reusable:
+            raise self.not_sent()
+
+    def not_sent(self) -> NotSentError:
+        return NotSentError(errno.ECONNRESET, f"{self.path}: the connection was lost")
+
+    def ended(self) -> bool:
+        """Report whether either side has closed the connection."""
+        if self.closed:
+            return True
+        poll = select.poll()
+        poll.register(self._socket, 0)  # it always reports a hangup
+        return bool(poll.poll(0))
+
+    def farewell(self) -> Head:
+        """Return the frame that a mount or agent has left on an idle connection as it stopped, or nothing."""
+        try:
+            frame = self._socket.recv(_limits.MAX_FAREWELL_BYTES, socket.MSG_PEEK | socket.MSG_DONTWAIT)
+            head: Head = json.loads(frame[_LENGTHS.size :])
+        except (OSError, ValueError):
+            return {}
+        return head
 
     def request(self, head: Head, names: Sequence[bytes] = ()) -> Head:
         """Return the head of the response, with its names under "names"."""
         response = self._exchange(head, names)
+        if response.get("errno") == errno.ENOTCONN and "owner" in head:
+            raise self.not_sent()
         if response.get("errno"):
             raise from_failure(response, *names[: 2 if head["op"] == "rename" else 1])
         return response
@@ -112,10 +144,14 @@ class Channel:
         if len(tail) > _limits.MAX_NAMES_BYTES:
             raise path_error(errno.ENAMETOOLONG, names[0])
         failure: type[LostError] = NotSentError
+        self.check_open()
         try:
+            self._awaits_response = True
             self._socket.sendall(_LENGTHS.pack(len(text), len(tail)) + text + tail, socket.MSG_NOSIGNAL)
             failure = LostError
-            return self._receive(b"" if descriptors is None else self._receive_descriptor(descriptors))
+            response = self._receive(b"" if descriptors is None else self._receive_descriptor(descriptors))
+            self._awaits_response = False
+            return response
         except BaseException as error:
             self.close()  # or the next request would get this one's response
             if isinstance(error, ConnectionError):

@@ -2,16 +2,15 @@
 
 import errno
 import os
-import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
 from typing import TypeVar
 
 from . import _discovery, _limits
 from ._channel import Channel, Head
-from ._connection import Connection
 from ._errors import LostError, NotSentError, StartingError, UnreachableError, unknown_outcome
+from ._pool import Owner, Pool, pool_of
 
 T = TypeVar("T")
 
@@ -21,30 +20,17 @@ _reached: set[str | None] = set()
 
 
 class Client:
-    """Gives each thread a connection. It has no lock that a fork could leave held."""
+    """Finds a connection for each call. It has no lock that a fork could leave held."""
 
     def __init__(self, socket: str | None, timeout: float) -> None:
         self.file_system = 0  # is pinned by the first connection
         self._socket = socket
         self._timeout = timeout
         self._discovered: str | None = None
-        self._local = threading.local()
 
     def identify(self) -> int:
         """Return the ID of the file system, and connect if it is not pinned yet."""
-        return self.file_system or self.retry(lambda: self.connection().channel.file_system)
-
-    def connection(self, *, writable: bool = False) -> Connection:
-        """Return the thread's connection, or make one attempt to replace it."""
-        connection: Connection | None = getattr(self._local, "connection", None)
-        if (
-            connection is None
-            or connection.channel.closed
-            or connection.reentered
-            or (writable and connection.channel.read_only)  # the writable one may have been restarting
-        ):
-            connection = self._local.connection = Connection(self._connect())
-        return connection
+        return self.file_system or self.read(lambda channel: channel.file_system)
 
     def retry(self, attempt: Callable[[], T]) -> T:
         """Repeat something harmless until a connection lasts for it, or the timeout has passed."""
@@ -64,58 +50,73 @@ class Client:
                     raise ConnectionError(errno.ENOTCONN, message) from None
             time.sleep(_limits.RETRY_SECONDS)
 
+    def use(self, action: Callable[[Channel], T], *, writable: bool = False) -> T:
+        """Make one attempt at an action, which has a connection and its buffer to itself."""
+        pool, channel = self._take(writable)
+        return pool.use(channel, action)
+
     def read(self, action: Callable[[Channel], T]) -> T:
         """Run an action that changes nothing."""
-        return self.retry(lambda: self.connection().use(action))
+        return self.retry(lambda: self.use(action))
 
-    def change(self, head: Head, *names: bytes) -> None:
+    def change(self, head: Head, *names: bytes) -> Head:
         """Send a request at most once."""
+        return self.retry(lambda: self.use(lambda channel: request_once(channel, head, names), writable=True))
 
-        def attempt() -> None:
-            connection = self.connection(writable=True)
-            try:
-                connection.use(lambda channel: channel.request(head, names))
-            except NotSentError:
-                raise
-            except LostError:
-                raise unknown_outcome(head["op"], names[0]) from None
-
-        self.retry(attempt)
+    def owner(self, *, writes: bool) -> Owner:
+        """Make one attempt to get the connection that is to keep a file open."""
+        pool, channel = self._take(writes)
+        return pool.owner(channel, writes=writes)
 
     def _named_socket(self) -> str | None:
         return self._socket or os.environ.get(_discovery.VARIABLE) or None
 
-    def _connect(self) -> Channel:
+    def _take(self, writable: bool) -> tuple[Pool, Channel]:
         path = self._named_socket()
-        channel = _connect_to(path) if path else self._discover()
+        pool, channel = self._connect_to(path) if path else self._discover(writable)
         self.file_system = self.file_system or channel.file_system
         if channel.file_system != self.file_system:
-            channel.close()
             raise ConnectionError(
                 errno.ESTALE,
                 f"{channel.path} now serves file system {channel.file_system}, not {self.file_system}."
                 " To use it, call ArkFileSystem.clear_instance_cache() and create a new ArkFileSystem.",
             )
         _reached.add(path)
-        return channel
+        return pool, channel
 
-    def _discover(self) -> Channel:
+    def _connect_to(self, path: str) -> tuple[Pool, Channel]:
+        pool = pool_of(path, trusted_only=False)
+        try:
+            channel = pool.take()
+            while channel.file_system != self.file_system and channel.ended():  # it is from before a restart
+                channel = pool.take()
+        except UnreachableError as error:
+            message = f"cannot use a mount or agent of Ark at {error.strerror}. {_discovery.HOW_TO_START}"
+            raise UnreachableError(errno.ENOTCONN, message) from None
+        if not channel.file_system:
+            raise StartingError(errno.ENOTCONN, f"{path} has not reached its servers, {channel.servers}")
+        return pool, channel
+
+    def _discover(self, writable: bool) -> tuple[Pool, Channel]:
         if self._discovered:
+            pool = pool_of(self._discovered, trusted_only=True)
             with suppress(UnreachableError):
-                channel = Channel(self._discovered, trusted_only=True)
-                if channel.file_system == self.file_system and not channel.read_only:
-                    return channel
+                channel = pool.take()
+                # The writable one may have been restarting.
+                if channel.file_system == self.file_system and not (writable and channel.read_only):
+                    return pool, channel
         channel = _discovery.discover(self.file_system)
         self._discovered = channel.path
-        return channel
+        pool = pool_of(channel.path, trusted_only=True)
+        pool.drop_one()
+        return pool, channel
 
 
-def _connect_to(path: str) -> Channel:
+def request_once(channel: Channel, head: Head, names: Sequence[bytes], subject: bytes | None = None) -> Head:
+    """Send a change. If the connection is lost afterward, the error is not one that Client.retry repeats."""
     try:
-        channel = Channel(path, trusted_only=False)
-    except UnreachableError as error:
-        message = f"cannot use a mount or agent of Ark at {error.strerror}. {_discovery.HOW_TO_START}"
-        raise UnreachableError(errno.ENOTCONN, message) from None
-    if not channel.file_system:
-        raise StartingError(errno.ENOTCONN, f"{path} has not reached its servers, {channel.servers}")
-    return channel
+        return channel.request(head, names)
+    except NotSentError:
+        raise
+    except LostError:
+        raise unknown_outcome(head["op"], subject or names[0]) from None

@@ -5,7 +5,7 @@ import os
 import stat
 
 from ._channel import Channel
-from ._errors import StartingError, UnreachableError
+from ._errors import LimitError, StartingError, UnreachableError
 
 VARIABLE = "GOPHERWOOD_ARK_SOCKET"
 HOW_TO_START = (
@@ -21,16 +21,23 @@ def discover(file_system: int) -> Channel:
     """Connect to a process that serves the given file system or, if that is 0, the only one there is."""
     live: list[Channel] = []
     notes: list[str] = []
+    limit = None
     for path in _sockets(notes):
         try:
             live.append(Channel(path, trusted_only=True))
         except UnreachableError as error:
             notes.append(str(error.strerror))
+        except LimitError as error:
+            limit = error
     if not file_system:
+        if limit:  # it may serve another file system than the others
+            raise limit
         _check_unambiguous(live)
     suitable = [channel for channel in live if channel.file_system and file_system in (0, channel.file_system)]
     if suitable:
         return min(suitable, key=lambda channel: channel.read_only)
+    if limit:
+        raise limit
 
     notes += [_describe(channel) for channel in live]
     message = (

@@ -1,6 +1,5 @@
 """Attributes and names."""
 
-import errno
 import os
 import posixpath
 import stat
@@ -77,12 +76,11 @@ def kind_of(client: Client, name: bytes, *, follow: bool = True) -> int | None:
         raise
 
 
-def _pages(client: Client, directory: bytes, *, no_attrs: bool) -> Iterator[tuple[list[bytes], Sequence[Head]]]:
-    prefix, after = directory.rstrip(b"/") + b"/", b""
-    head = {"op": "list", "no_attrs": no_attrs}
+def _pages(client: Client, directory: bytes, **options: bool) -> Iterator[Head]:
+    after = b""
     while True:
-        page = client.read(partial(Channel.request, head=head, names=[directory, after]))
-        yield [prefix + name for name in page["names"]], page.get("attrs", ())
+        page = client.read(partial(Channel.request, head={"op": "list", **options}, names=[directory, after]))
+        yield page
         if not page.get("more"):
             return
         after = page["names"][-1]
@@ -90,13 +88,24 @@ def _pages(client: Client, directory: bytes, *, no_attrs: bool) -> Iterator[tupl
 
 def entries(client: Client, directory: bytes) -> Iterator[tuple[bytes, Head]]:
     """Yield the path and the attributes of each entry. Links are not followed."""
-    for paths, attrs in _pages(client, directory, no_attrs=False):
-        yield from zip(paths, attrs, strict=True)
+    prefix = directory.rstrip(b"/") + b"/"
+    for page in _pages(client, directory):
+        yield from zip([prefix + name for name in page["names"]], page.get("attrs", ()), strict=True)
+
+
+def kind_pages(client: Client, directory: bytes) -> Iterator[tuple[list[bytes], Iterator[int]]]:
+    """Yield some names at a time, with their S_IFMT bits. Links are not followed."""
+    for page in _pages(client, directory, kinds=True):
+        if "attrs" in page:  # from a mount or agent of 0.4.0
+            yield page["names"], (stat.S_IFMT(attrs["mode"]) for attrs in page["attrs"])
+        else:
+            yield page["names"], (int(digit, 16) << 12 for digit in page.get("kinds", ""))
 
 
 def list_paths(client: Client, directory: bytes) -> list[str]:
     """Return the path of each entry, without fetching attributes."""
-    return [os.fsdecode(path) for paths, _ in _pages(client, directory, no_attrs=True) for path in paths]
+    prefix = directory.rstrip(b"/") + b"/"
+    return [os.fsdecode(prefix + name) for page in _pages(client, directory, no_attrs=True) for name in page["names"]]
 
 
 def list_directory(client: Client, directory: bytes) -> list[Info]:
@@ -124,16 +133,3 @@ def ensure_directory(client: Client, name: bytes) -> None:
     except FileExistsError:
         if kind_of(client, name) != stat.S_IFDIR:
             raise
-
-
-def remove_tree(client: Client, directory: bytes, depth: int | None) -> None:
-    """Remove a directory and depth levels below it, without following links."""
-    if directory == b"/":
-        raise OSError(errno.EBUSY, "the root cannot be removed; name its entries", "/")
-    for name, attrs in entries(client, directory) if depth != 0 else ():
-        with suppress(FileNotFoundError):  # another client has removed it
-            if stat.S_ISDIR(attrs["mode"]):
-                remove_tree(client, name, None if depth is None else depth - 1)
-            else:
-                client.change({"op": "unlink"}, name)
-    client.change({"op": "rmdir"}, directory)

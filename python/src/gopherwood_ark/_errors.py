@@ -26,6 +26,14 @@ class NotSentError(LostError):
     """The connection ended before the request was sent."""
 
 
+class HandleLostError(ConnectionError):
+    """The mount or agent that had a file open has gone."""
+
+
+class LimitError(ConnectionError):
+    """A mount or agent refuses further connections."""
+
+
 def path_error(number: int, name: bytes | str | None, message: str = "", name2: bytes | None = None) -> OSError:
     """Return the subclass of OSError that belongs to an errno."""
     text = os.strerror(number)

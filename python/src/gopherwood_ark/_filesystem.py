@@ -10,21 +10,31 @@ from datetime import datetime, timezone
 from glob import has_magic
 from itertools import takewhile
 from pathlib import PurePosixPath
+from types import SimpleNamespace
 from typing import Any
 
 from fsspec import AbstractFileSystem
 from fsspec.callbacks import DEFAULT_CALLBACK
 from fsspec.compression import compr
 from fsspec.core import get_compression
+from fsspec.implementations.local import LocalFileSystem
 
-from . import _batch, _entries, _limits
+from . import _batch, _bulk, _entries, _limits, _transfer
 from ._client import Client
+from ._compression import wrap_codecs
 from ._entries import Info
 from ._errors import ABSENT, path_error
 from ._file import ArkFile
 from ._paths import Path, encode, encode_all, normalize
 from ._reader import Reader
-from ._writer import Compressor, Writer
+from ._writer import ArkTransaction, Writer
+
+# The option that a URL implies. It is not auto_mkdir itself, as fsspec fails if the caller gives that another value.
+_FROM_URL = "from_url"
+
+
+def _shared_attribute(name: str) -> Any:
+    return property(lambda fs: getattr(fs._shared, name), lambda fs, value: setattr(fs._shared, name, value))
 
 
 class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
@@ -36,12 +46,21 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
     Args:
         socket: The socket of the mount or agent. By default it is $GOPHERWOOD_ARK_SOCKET, or else it is discovered.
         timeout: For how many seconds to reconnect after the mount or agent has gone.
-        auto_mkdir: Whether writing a file creates its missing parent directories.
+        auto_mkdir: Whether writing a file creates its missing parent directories. That is the default only for an
+            instance that fsspec makes for a URL.
     """
 
     protocol = "ark"
     root_marker = "/"
     blocksize = _limits.BLOCK_BYTES
+    transaction_type = ArkTransaction
+
+    _options: dict[str, Any]
+
+    def __new__(cls, *args: Any, **options: Any) -> "ArkFileSystem":
+        fs: ArkFileSystem = super().__new__(cls)
+        fs._options = options  # __init__ cannot tell which were given
+        return fs
 
     def __init__(
         self,
@@ -50,9 +69,22 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         auto_mkdir: bool = False,
         **kwargs: Any,
     ) -> None:
+        self._shared = SimpleNamespace()
         super().__init__(**kwargs)
         self.auto_mkdir = auto_mkdir
         self._client = Client(os.path.abspath(os.fsdecode(socket)) if socket else None, float(timeout))
+        if self._options.get(_FROM_URL):
+            self.auto_mkdir = auto_mkdir or "auto_mkdir" not in self._options
+            plain = type(self)(**{key: value for key, value in self._options.items() if key != _FROM_URL})
+            self._shared = plain._shared
+
+    # URLs take part in the transaction of the instance with the same options.
+    _intrans = _shared_attribute("_intrans")
+    _transaction = _shared_attribute("_transaction")
+
+    @staticmethod
+    def _get_kwargs_from_urls(path: str) -> dict[str, Any]:
+        return {_FROM_URL: True}
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _restore, (type(self), self.storage_args, self.storage_options, self._client.file_system)
@@ -131,6 +163,11 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """A path that exists means itself, whatever characters it has."""
         return has_magic(path) and not self.lexists(path)
 
+    def _patterns_among(self, paths: list[str]) -> set[str]:
+        magic = [p for p in paths if has_magic(p)]
+        found = _entries.stat_all(self._client, encode_all(magic), follow=False)
+        return {p for p, result in zip(magic, found, strict=True) if isinstance(result, OSError)}
+
     def _matches(self, pattern: str, maxdepth: int | None = None) -> dict[str, Info]:
         matches: dict[str, Info] = self.glob(pattern, maxdepth=maxdepth, detail=True)
         if not matches:
@@ -173,9 +210,7 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
     def _files_to_read(self, given: list[str], recursive: bool, maxdepth: int | None) -> list[str]:
         if not recursive and not has_magic("".join(given)):
             return given
-        magic = [p for p in given if has_magic(p)]
-        found = _entries.stat_all(self._client, encode_all(magic), follow=False)
-        patterns = {p for p, result in zip(magic, found, strict=True) if isinstance(result, OSError)}
+        patterns = self._patterns_among(given)
         paths: list[str] = []
         for path in given:
             matches = self.glob(path, maxdepth=maxdepth, detail=True) if path in patterns else {}
@@ -200,7 +235,9 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """Open a file. See ArkFile for when its data are published."""
         if "b" in mode and "r" not in mode and (method := get_compression(normalize(path), compression)):
             file = super().open(path, mode, block_size, **kwargs)
-            return Compressor(compr[method](file, mode=mode[0]), file)
+            stream = compr[method](file, mode=mode[0])
+            stream.owns_file = True
+            return stream
         return super().open(path, mode, block_size, cache_options, compression, **kwargs)
 
     def _open(
@@ -217,6 +254,12 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
             return Reader(self, path, size, kwargs.get("cache_type"), cache_options)
         if mode not in ("wb", "xb", "ab"):
             raise NotImplementedError(f"the mode is r, w, x or a, not {mode!r}; to update a file, use a mount")
+        wrap_codecs()
+        try:
+            return Writer(self, path, mode, size, autocommit)
+        except FileNotFoundError:
+            if not self.auto_mkdir:
+                raise
         self._prepare_parent(path)
         return Writer(self, path, mode, size, autocommit)
 
@@ -254,6 +297,48 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         with suppress(FileExistsError):
             self.pipe_file(path, b"", "overwrite" if truncate else "create")
 
+    # Copying
+
+    def pipe(self, path: Path | dict[Any, Any], value: Any = None, **kwargs: Any) -> None:
+        """Write one file, or those of a dict. Small ones are batched; the last is published after all others."""
+        _transfer.pipe(self, path.items() if isinstance(path, dict) else [(path, value)], **kwargs)
+
+    def put(
+        self,
+        lpath: Any,
+        rpath: Any,
+        recursive: bool = False,
+        callback: Any = DEFAULT_CALLBACK,
+        maxdepth: int | None = None,
+        **kwargs: Any,
+    ) -> None:
+        pairs = _transfer.plan(LocalFileSystem(), lpath, self, rpath, recursive, maxdepth)
+        _transfer.put(self, pairs, callback, **kwargs)
+
+    def get(
+        self,
+        rpath: Any,
+        lpath: Any,
+        recursive: bool = False,
+        callback: Any = DEFAULT_CALLBACK,
+        maxdepth: int | None = None,
+        **kwargs: Any,
+    ) -> None:
+        pairs = _transfer.plan(self, rpath, LocalFileSystem(), lpath, recursive, maxdepth)
+        _transfer.get(self, pairs, callback, **kwargs)
+
+    def copy(
+        self,
+        path1: Any,
+        path2: Any,
+        recursive: bool = False,
+        maxdepth: int | None = None,
+        on_error: str | None = None,
+        **kwargs: Any,
+    ) -> None:
+        pairs = _transfer.plan(self, path1, self, path2, recursive, maxdepth)
+        _transfer.copy(self, pairs, missing_ok=recursive if on_error is None else on_error != "raise", **kwargs)
+
     # Changing names
 
     def mkdir(self, path: Path, create_parents: bool = True, **kwargs: Any) -> None:
@@ -278,14 +363,23 @@ class ArkFileSystem(AbstractFileSystem):  # type: ignore[misc]
         """Remove files, or with recursive also directories. Links are removed, not followed."""
         if maxdepth is not None and maxdepth < 1:
             raise ValueError("maxdepth must be at least 1")
-        targets: set[str] = set()
-        for given in map(normalize, _listed(path)):
-            targets.update(self._matches(given, maxdepth) if self._is_pattern(given) else [given])
-        for target in sorted(targets, reverse=True):  # children first
-            if recursive and self._kind(target, follow=False) == stat.S_IFDIR:
-                _entries.remove_tree(self._client, encode(target), maxdepth)
+        given = [normalize(p) for p in _listed(path)]
+        patterns = self._patterns_among(given)
+        targets = {match for p in given for match in (self._matches(p, maxdepth) if p in patterns else [p])}
+        names = encode_all(sorted(targets, reverse=True))  # children first
+        found = _entries.stat_all(self._client, names, follow=False) if recursive or len(names) != 1 else [{"mode": 0}]
+        files: list[bytes] = []
+        for name, attrs in zip(names, found, strict=True):
+            if not isinstance(attrs, OSError) and not stat.S_ISDIR(attrs["mode"]):
+                files.append(name)
+                continue
+            _bulk.unlink_all(self._client, files)
+            files = []
+            if recursive and not isinstance(attrs, OSError):
+                _bulk.remove_tree(self._client, name, maxdepth)
             else:
-                self.rm_file(target)
+                self.rm_file(name)
+        _bulk.unlink_all(self._client, files)
 
     def mv(
         self,

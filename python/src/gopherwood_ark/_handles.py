@@ -4,48 +4,128 @@ import errno
 import io
 import os
 from collections.abc import Callable
+from contextlib import suppress
 from functools import partial
 from typing import TypeVar
 
 from ._channel import Channel, Head
-from ._client import Client
-from ._connection import Connection
+from ._client import Client, request_once
 from ._entries import permissions
-from ._errors import LostError, NotSentError, from_failure, path_error, unknown_outcome
+from ._errors import HandleLostError, LostError, NotSentError, UnreachableError, from_failure, path_error
 from ._limits import MAX_BUFFER_BYTES
+from ._pool import Owner
 
 T = TypeVar("T")
 
 
-def _open(client: Client, name: bytes, head: Head) -> tuple[Connection, int, Head]:
-    connection = client.connection(writable=head["mode"] != "r")
-    response = connection.use(lambda channel: channel.request({"op": "open", **head}, [name]))
-    return connection, response["handle"], response["attrs"][0]
+class Handle:
+    """An open file. It lives as long as the connection that owns it, and any thread may use it."""
+
+    _number = 0  # 0 unless it may be open
+
+    def __init__(self, client: Client, name: bytes, head: Head) -> None:
+        self._client, self.name = client, name
+        self.attrs: Head = client.retry(partial(self._open, head))
+
+    def _open(self, head: Head) -> Head:
+        self.release_later()
+        self._owner: Owner = self._client.owner(writes=head["mode"] != "r")
+        if self._owner.shared:  # known in advance, so that it is closed even if this call is interrupted
+            self._number = next(self._owner.numbers)
+        try:
+            response = self._attempt(lambda channel: channel.request({"op": "open", **head, **self.id}, [self.name]))
+        except (HandleLostError, NotSentError):
+            self._owner.pool.retire(self._owner)  # a successor may be serving already
+            raise self._owner.channel.not_sent() from None
+        except OSError as error:
+            if error.errno and not isinstance(error, ConnectionError):
+                self._number = 0
+            raise
+        self._number = response["handle"]
+        attrs: Head = response["attrs"][0]
+        return attrs
+
+    @property
+    def id(self) -> Head:
+        """The fields by which a request refers to it."""
+        return {"handle": self._number, "owner": self._owner.channel.key}
+
+    @property
+    def appended(self) -> int | None:
+        """After HandleLostError: how many of its bytes the mount or agent made durable as it stopped, if it did."""
+        count: int | None = self._owner.channel.farewell().get("appended", {}).get(str(self._number))
+        return count
+
+    def call(self, action: Callable[[Channel], T]) -> T:
+        """Run an action that may be repeated. Raise HandleLostError if the owner has ended."""
+        return self._client.retry(partial(self._attempt, action))
+
+    def _attempt(self, action: Callable[[Channel], T]) -> T:
+        owner = self._owner
+        try:
+            if not owner.shared:
+                return owner.use_directly(action)
+            owner.channel.check_open()
+            return owner.pool.use(owner.pool.take(), action)
+        except (LostError, UnreachableError):
+            if owner.ended:
+                raise HandleLostError from None
+            raise
+
+    def commit(self) -> None:
+        """Close it, and make its data durable."""
+
+        def request(channel: Channel) -> None:
+            try:
+                request_once(channel, {"op": "close", "commit": True, **self.id}, (), self.name)
+            except OSError as error:
+                if error.errno and not isinstance(error, LostError):  # it is closed all the same
+                    self._number = 0
+                raise
+            self._number = 0
+
+        self.call(request)
+
+    def release_later(self) -> None:
+        """Close it without commit, before the next request."""
+        number, self._number = self._number, 0
+        if number:
+            self._owner.release_later(number)
+
+    def release(self) -> None:
+        """Close it without commit."""
+        if self._number:
+            self.release_later()
+            with suppress(ConnectionError, RuntimeError):  # it is closed with its owner, or by a later call
+                self._attempt(self._owner.close_unwanted)
+
+    __del__ = release_later
+
+
+def open_for_writing(client: Client, name: bytes, mode: str) -> Handle:
+    return Handle(client, name, {"mode": mode, "perm": permissions(0o666)})
 
 
 class ReadHandle:
-    """A file that is open for reading. It reopens itself after a lost connection or a fork."""
+    """A file that is open for reading. It reopens itself after a restart of the mount or agent, or a fork."""
 
     def __init__(self, client: Client, name: bytes, inode: int | None = None) -> None:
         self._client, self._name, self._inode = client, name, inode
-        self._opened: tuple[Connection, int] | None = None
-        self.attrs = client.retry(self._reopen)
+        self._handle: Handle | None = self._reopen()
+        self.attrs = self._handle.attrs
         self._inode = self.attrs["ino"]
         self.size: int = self.attrs.get("size", 0)
 
-    def _reopen(self) -> Head:
-        stale = path_error(errno.ESTALE, self._name, "the file was replaced or removed; open it again")
+    def _reopen(self) -> Handle:
         try:
-            connection, number, attrs = _open(self._client, self._name, {"mode": "r"})
+            handle = Handle(self._client, self._name, {"mode": "r"})
+            if self._inode in (None, handle.attrs["ino"]):
+                return handle
+            handle.release()
         except (FileNotFoundError, NotADirectoryError, IsADirectoryError):
             if self._inode is None:
                 raise
-            raise stale from None
-        if self._inode not in (None, attrs["ino"]):
-            connection.release(number)
-            raise stale
-        self._opened = connection, number
-        return attrs
+        raise path_error(errno.ESTALE, self._name, "the file was replaced or removed; open it again")
 
     def read(self, start: int, end: int) -> bytes:
         end = min(end, self.size)
@@ -75,10 +155,10 @@ class ReadHandle:
     def _read_part(self, start: int, end: int, take: Callable[[memoryview], T]) -> T:
         """Read as much of a range as the buffer holds."""
 
-        def request(number: int, channel: Channel) -> T:
+        def request(handle: Handle, channel: Channel) -> T:
             channel.reserve(end - start)
             stop = min(end, start + channel.capacity)
-            response = channel.request({"op": "read", "handle": number, "starts": [start], "ends": [stop]})
+            response = channel.request({"op": "read", "starts": [start], "ends": [stop], **handle.id})
             if failures := response.get("errors"):
                 raise from_failure(failures[0], self._name)
             offset, size = response["offsets"][0], response["sizes"][0]
@@ -86,81 +166,17 @@ class ReadHandle:
                 return take(part)
 
         def attempt() -> T:
-            if self._opened and self._opened[0].channel.closed:
-                self._reopen()
-            if not self._opened:
+            if not (handle := self._handle):
                 raise ValueError("I/O operation on closed file")
-            connection, number = self._opened
-            return connection.use(partial(request, number))
+            try:
+                return handle.call(partial(request, handle))
+            except HandleLostError:
+                self._handle = self._reopen()
+                raise LostError(errno.ECONNRESET, "the connection was lost", os.fsdecode(self._name)) from None
 
         return self._client.retry(attempt)
 
     def close(self) -> None:
-        opened, self._opened = self._opened, None
-        if opened:
-            opened[0].release(opened[1])
-
-    def __del__(self) -> None:
-        if self._opened:
-            self._opened[0].release_later(self._opened[1])
-
-
-class WriteHandle:
-    """A file that is open for writing. It lives as long as its connection, and only commit publishes it."""
-
-    _open = False
-
-    def __init__(self, client: Client, name: bytes, mode: str) -> None:
-        self._name = name
-        self.appends = mode == "a"
-        head = {"mode": mode, "perm": permissions(0o666)}
-        self._connection, self._number, self.attrs = client.retry(lambda: _open(client, name, head))
-        self._open = True
-
-    @property
-    def inherited(self) -> bool:
-        return self._connection.channel.inherited
-
-    def write(self, data: memoryview) -> None:
-        def request(channel: Channel) -> int:
-            channel.reserve(len(data))
-            count = min(len(data), channel.capacity)
-            channel.buffer[:count] = data[:count]
-            channel.request({"op": "write", "handle": self._number, "bytes": count})
-            return count
-
-        while data:
-            try:
-                data = data[self._connection.use(request) :]
-            except OSError as error:
-                raise self._explain(error) from None
-
-    def commit(self) -> None:
-        def request(channel: Channel) -> None:
-            self._open = False
-            channel.request({"op": "close", "handle": self._number, "commit": True})
-
-        try:
-            self._connection.use(request)
-        except OSError as error:
-            if isinstance(error, LostError) and not isinstance(error, NotSentError):
-                raise unknown_outcome("close", self._name) from None
-            raise self._explain(error) from None
-
-    def discard(self) -> None:
-        if self._open:
-            self._open = False
-            self._connection.release(self._number)
-
-    def __del__(self) -> None:
-        if self._open:
-            self._connection.release_later(self._number)
-
-    def _explain(self, error: OSError) -> OSError:
-        path = os.fsdecode(self._name)
-        if isinstance(error, LostError):
-            outcome = "some of the data may be missing" if self.appends else "nothing was published; write it again"
-            return ConnectionResetError(errno.ECONNRESET, f"the connection to Ark was lost, so {outcome}", path)
-        if error.errno:
-            error.filename = path
-        return error
+        handle, self._handle = self._handle, None
+        if handle:
+            handle.release()

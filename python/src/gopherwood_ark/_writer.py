@@ -1,183 +1,216 @@
 """Files that are open for writing, and when they are published."""
 
-import dis
+import atexit
 import errno
-import inspect
+import gc
 import io
+import logging
 import os
 import sys
 import threading
 import warnings
-from typing import TYPE_CHECKING, Any
+import weakref
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from fsspec.transaction import Transaction
 
 from ._errors import path_error
+from ._exits import Exit, exit_by, leaving_exception
 from ._file import ArkFile
-from ._handles import WriteHandle
-from ._limits import DIRECT_BYTES
+from ._upload import Upload
 
 if TYPE_CHECKING:
     from _typeshed import ReadableBuffer
 
     from ._filesystem import ArkFileSystem
 
-_CALLS_EXIT_FOR_EXCEPTION = dis.opmap.get("WITH_EXCEPT_START")
+# Without any configuration, its warnings go to standard error. Unlike those of the warnings module, they are rarely
+# switched off, and cannot replace the exception that a program is handling.
+_log = logging.getLogger("gopherwood_ark")
 
-
-def _leaving_with_block() -> bool:
-    """Report whether a caller is leaving a with block by an exception.
-
-    fsspec.open and io.TextIOWrapper call only close, without the exception. sys.exc_info alone would not tell that from
-    a deliberate close in an except clause.
-    """
-    frame = inspect.currentframe()
-    while frame and frame.f_code.co_code[frame.f_lasti] != _CALLS_EXIT_FOR_EXCEPTION:
-        frame = frame.f_back
-    return frame is not None
+_writers: "weakref.WeakSet[Writer]" = weakref.WeakSet()
 
 
 class Writer(ArkFile):
-    loc: int
+    """Whatever drops data says so, with an exception or in the log. Only discard is silent."""
+
     closed: bool
+    _finished = True  # committed or discarded
 
     def __init__(self, fs: "ArkFileSystem", path: str, mode: str, block_size: int, autocommit: bool) -> None:
-        self._handle = WriteHandle(fs._client, os.fsencode(path), mode[0])
-        self._lock = threading.RLock()
-        self._pending = bytearray()
-        self._failed = False  # data are missing
-        self._finished = False  # committed or discarded
-        self._collected = False
-        self._exception_at_open = sys.exc_info()[1]
-        super().__init__(fs, path, mode, block_size, autocommit or self._handle.appends)
-        if self._handle.appends:
-            self.loc = self._handle.attrs.get("size", 0)
+        self._upload = Upload(fs._client, os.fsencode(path), mode[0], block_size)
+        self._ending = threading.RLock()
+        self._collected = False  # the finalizer of a wrapper is closing it
+        self._complete_at: int | None = None  # a length at which the finalizer may publish it
+        self._handled_at_open = sys.exc_info()[1]
+        super().__init__(fs, path, mode, block_size, autocommit or self._upload.appends)
+        self._finished = False
+        _track(self)
+
+    @property
+    def loc(self) -> int:
+        return self._upload.position
+
+    @loc.setter
+    def loc(self, _: int) -> None:
+        """Ignore the base class."""
 
     def write(self, data: "ReadableBuffer") -> int:
         self._checkClosed()
         view = memoryview(data)
-        if self._collected or not view.nbytes:
+        if not view.nbytes or (self._collected and (self._upload.inherited or not self._upload.appends)):
             return view.nbytes
-        view = view.cast("B")
-        if self._handle.inherited:
+        if self._upload.inherited:
             raise path_error(errno.EBADF, self.path, "only the process that opened a file can write to it")
-        with self._lock:
-            self._check_intact()
-            if len(view) >= DIRECT_BYTES:
-                self._send(view)
-            else:
-                self._pending += view
-                if len(self._pending) >= self.blocksize:
-                    self._send()
-            self.loc += len(view)
-        return len(view)
+        self._upload.write(view.cast("B"))
+        return view.nbytes
 
     def flush(self, force: bool = False) -> None:
         self._checkClosed()
-        if self._handle.appends and not self._collected and not self._handle.inherited:
-            with self._lock:
-                self._send()
-
-    def _check_intact(self) -> None:
-        if self._failed:
-            raise path_error(errno.EIO, self.path, "an earlier write failed or was interrupted; write the file again")
-
-    def _send(self, more: memoryview | None = None) -> None:
-        self._check_intact()
-        self._failed = True  # whatever interrupts this
-        pending, self._pending = self._pending, bytearray()
-        self._handle.write(memoryview(pending))
-        if more:
-            self._handle.write(more)
-        self._failed = False
+        if self._upload.appends and not self._collected and not self._upload.inherited:
+            self._upload.flush()
 
     def close(self) -> None:
+        if self._collected:
+            self.__del__()
+        else:
+            self._close(None if self.closed else leaving_exception(self._handled_at_open))
+
+    def __exit__(self, _kind: object, exception: BaseException | None, _traceback: object) -> None:
+        self._close(exception)
+
+    def _close(self, exception: BaseException | None) -> None:
         if self.closed:
             return
-        if self._collected or self._handle.inherited:
-            self.__del__()
-        elif not self._handle.appends and self._aborted():
+        if self._upload.inherited:
             self.discard()
+        elif self._abandon_for(exception):
+            pass
         elif self.autocommit:
             self.commit()
         else:
-            with self._lock:
-                self.closed = True
-                self._send()
+            self.closed = True
+            self._upload.flush()
 
-    def _aborted(self) -> bool:
-        exception = sys.exc_info()[1]
-        return exception is not None and exception is not self._exception_at_open and _leaving_with_block()
-
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        if kind and not self.closed and not self._handle.appends:
-            self.discard()
-        self.close()
+    def _abandon_for(self, exception: BaseException | None) -> bool:
+        """Discard the file if the exception that leaves its with block calls for that, and report whether it does."""
+        if self._upload.appends or self._finished or (how := exit_by(exception)) is Exit.FINISHED:
+            return False
+        if how is Exit.FAILED:
+            self._drop(f"{type(exception).__name__} has left its with block")
+        elif self.fs.lexists(self.path):
+            self._drop("an exit from a signal handler may have cut it short")
+        return self._finished
 
     def commit(self) -> None:
         """Publish the file, unless it has been discarded."""
-        if self._finished or self._handle.inherited:
+        if self._finished or self._upload.inherited:
             return
-        with self._lock:
+        with self._ending:
             if self._finished:
                 return
             try:
-                self._send()
-                self._handle.commit()
-            finally:
-                self.discard()
+                self._upload.commit()
+            except BaseException as error:
+                if isinstance(error, OSError) and error.errno:  # it names the file
+                    self.discard()
+                elif not self._upload.appends:  # an appender stays open, and its finalizer tries again
+                    self.discard()
+                    _log.warning("%r may not have been published, because its close was interrupted", self._url)
+                raise
+            self.discard()
 
     def discard(self) -> None:
         """Close the file without publishing it."""
         self.closed = self._finished = True
-        self._pending, self._exception_at_open = bytearray(), None
-        self._handle.discard()
+        self._handled_at_open = None
+        self._upload.discard()
+
+    def _drop(self, reason: str) -> None:
+        _log.warning("%r was discarded, because %s; any previous version stays", self._url, reason)
+        self.discard()
+
+    @property
+    def _url(self) -> str:
+        return f"ark://{self.path}"
+
+    def _mark_complete(self) -> None:
+        """Let the finalizer publish the file, unless more is written to it."""
+        if not self._collected and exit_by(leaving_exception(self._handled_at_open)) is Exit.FINISHED:
+            self._complete_at = self.loc
 
     def _dealloc_warn(self, _wrapper: object) -> None:
         """The io module's wrappers call this before they close the file because they are being collected."""
         self._collected = True
 
     def __del__(self) -> None:
-        # A finalizer cannot know whether the file is complete: the exception that ended its writer may be long gone.
-        if self.closed:
+        if self._finished or self._upload.inherited:
             return
-        self.closed = self._finished = True
-        if not self._handle.inherited:
-            outcome = "its last data may be lost" if self._handle.appends else "it was discarded"
-            warnings.warn(f"ark://{self.path} was not closed, so {outcome}", RuntimeWarning, stacklevel=2)
+        if self._upload.appends or (self._complete_at == self.loc and self.autocommit):
+            self._save()
+            return
+        # A finalizer cannot know whether the file is complete: the exception that ended its writer may be long gone.
+        reason = "its transaction was not completed" if self.closed else "it was not closed"
+        _log.warning("%r was discarded, because %s; any previous version stays", self._url, reason)
+        was_closed, self.closed, self._finished = self.closed, True, True
+        if not was_closed:
+            message = f"{self._url} was not closed, so it was discarded"
+            warnings.warn(message, RuntimeWarning, stacklevel=2)
+
+    def _save(self) -> None:
+        """Commit for a program that has not. An appender stays usable: the finalizer of its wrapper may come later."""
+        self._finished = not self._upload.appends
+        try:
+            self._upload.commit()
+        except OSError as error:
+            _log.warning("the last data of %r may be lost: %s", self._url, error.strerror)
+            self.discard()
+
+    def _at_exit(self) -> None:
+        """Do what finalizers cannot be relied on for."""
+        if self._finished or self._upload.inherited:
+            return
+        if self._upload.appends:
+            for wrapper in gc.get_referrers(self):
+                if isinstance(wrapper, io.IOBase):
+                    with suppress(OSError, ValueError):  # _save reports it
+                        wrapper.flush()
+            self._save()
+        elif self._complete_at == self.loc and self.autocommit:
+            self._save()
+        else:
+            _log.warning("%r is still open as the program ends; it is discarded unless it is closed now", self._url)
 
     def __hash__(self) -> int:
         return id(self)
 
 
-class Compressor(io.BufferedIOBase):
-    """Closes a file along with the stream that compresses into it, which fsspec leaves to the garbage collector."""
+class ArkTransaction(Transaction):  # type: ignore[misc]
+    """Applies the rules of a file's with block to that of a transaction."""
 
-    def __init__(self, stream: Any, file: Writer) -> None:
-        self._stream, self._file = stream, file
+    def __exit__(self, _kind: object, exception: BaseException | None, _traceback: object) -> None:
+        try:
+            for file in self.files:
+                if isinstance(file, Writer):
+                    file._abandon_for(exception)
+        finally:
+            super().__exit__(type(exception) if exit_by(exception) is Exit.FAILED else None, None, None)
 
-    def writable(self) -> bool:
-        return True
 
-    def write(self, data: "ReadableBuffer") -> int:
-        return int(self._stream.write(data))
+_exit_hook_pid = 0
 
-    def tell(self) -> int:
-        return int(self._stream.tell())
 
-    def flush(self) -> None:
-        self._stream.flush()
+def _track(writer: Writer) -> None:
+    global _exit_hook_pid
+    _writers.add(writer)
+    if _exit_hook_pid != os.getpid() and (util := sys.modules.get("multiprocessing.util")):
+        _exit_hook_pid = os.getpid()
+        if sys.modules["multiprocessing"].parent_process():  # its children skip atexit
+            util.Finalize(None, _at_exit, exitpriority=-1)
 
-    @property
-    def closed(self) -> bool:
-        return bool(self._file.closed)
 
-    def close(self) -> None:
-        if not self.closed:
-            with self._file:
-                self._stream.close()
-
-    def _dealloc_warn(self, wrapper: object) -> None:
-        self._file._dealloc_warn(wrapper)
-
-    def __del__(self) -> None:
-        self._dealloc_warn(self)
-        self.close()
+@atexit.register
+def _at_exit() -> None:
+    for writer in list(_writers):
+        writer._at_exit()

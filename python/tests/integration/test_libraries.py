@@ -1,14 +1,18 @@
-"""pandas, PyArrow and Hugging Face datasets, through ark:// URLs."""
+"""pandas, PyArrow, Hugging Face datasets, zarr, xarray and webdataset, through ark:// URLs."""
 
 import socket
 
 import datasets
+import fsspec
 import numpy as np
 import pandas as pd
 import pyarrow as pa
 import pyarrow.dataset
 import pyarrow.parquet as pq
 import pytest
+import webdataset
+import xarray
+import zarr
 
 FRAME = pd.DataFrame({"id": range(1000), "group": [i % 3 for i in range(1000)], "text": [f"é{i}" for i in range(1000)]})
 
@@ -98,3 +102,36 @@ def test_load_dataset(url, kind, streaming):
 def test_save_to_disk(url):
     datasets.Dataset.from_pandas(FRAME).save_to_disk(f"{url}/saved", num_shards=2)
     assert list(datasets.load_from_disk(f"{url}/saved")) == FRAME.to_dict("records")
+
+
+def test_many_partitions(url):
+    frame = pd.DataFrame({"id": range(3000), "day": [i % 600 for i in range(3000)]})
+    frame.to_parquet(f"{url}/new/table", partition_cols=["day"])
+    assert sorted(pd.read_parquet(f"{url}/new/table")["id"]) == list(range(3000))
+
+
+def test_zarr(url):
+    values = np.arange(10_000).reshape(100, 100)
+    for factor in (1, 2):
+        array = zarr.create_array(f"{url}/new/a.zarr", shape=(100, 100), chunks=(30, 30), dtype="i8", overwrite=True)
+        array[:] = values * factor
+    array[40:50] = 0
+    values[40:50] = 0
+    np.testing.assert_array_equal(zarr.open_array(f"{url}/new/a.zarr", mode="r")[:], values * 2)
+
+
+@pytest.mark.filterwarnings("ignore:Consolidated metadata")
+def test_xarray(url):
+    weather = xarray.Dataset({"t": (("day", "place"), np.arange(12.0).reshape(4, 3))}, {"day": np.arange(4)})
+    weather.isel(day=slice(2)).to_zarr(f"{url}/new/w.zarr")
+    weather.isel(day=slice(2, 4)).to_zarr(f"{url}/new/w.zarr", append_dim="day")
+    xarray.testing.assert_identical(xarray.open_zarr(f"{url}/new/w.zarr", chunks=None).load(), weather)
+
+
+def test_webdataset(url, monkeypatch):
+    monkeypatch.setitem(webdataset.gopen_schemes, "ark", lambda url, mode, *_, **__: fsspec.open(url, mode).open())
+    with webdataset.ShardWriter(f"{url}/new/%d.tar", maxcount=10, verbose=0) as shards:
+        for i in range(30):
+            shards.write({"__key__": str(i), "txt": str(i)})
+    samples = webdataset.WebDataset(f"{url}/new/{{0..2}}.tar", shardshuffle=False)
+    assert [int(sample["txt"]) for sample in samples] == list(range(30))

@@ -8,9 +8,11 @@ from concurrent.futures import ThreadPoolExecutor
 import fsspec
 import pytest
 import torch
+import torch.distributed as dist
+import torch.distributed.checkpoint as dcp
 from cluster import Mount
 from gopherwood_ark import ArkDataset
-from torch.utils.data import DataLoader
+from torch.utils.data import DataLoader, Subset
 
 SAMPLES, BATCH, WORKERS, EPOCHS = 1024, 16, 4, 3
 
@@ -80,3 +82,32 @@ def test_checkpoint(cluster, agent, root):
         agent.restart()
         torch.testing.assert_close(torch.load(f), state, rtol=0, atol=0)
     torch.testing.assert_close(torch.load(agent.directory / root[1:] / "model.pt"), state, rtol=0, atol=0)
+
+
+class Normalized(ArkDataset):
+    def __getitem__(self, index):
+        return super().__getitem__(index)[0] / 255
+
+
+def test_loader_uses_the_subclass(fs, root, requests):
+    fs.pipe({f"{root}/{i}": bytes([255]) for i in range(8)})
+    dataset = Subset(Normalized(root) + Normalized(root), range(4, 12))
+    requests.clear()
+    assert [batch.tolist() for batch in DataLoader(dataset, 8)] == [[1.0] * 8]
+    assert len(requests) == 2
+
+
+def save_and_load(rank, rendezvous, url):
+    os.environ["GLOO_SOCKET_IFNAME"] = "lo"
+    dist.init_process_group("gloo", f"file://{rendezvous}", world_size=2, rank=rank)
+    for step in range(2):  # the second replaces the first
+        dcp.save({f"shard{rank}": torch.full([1 << 20], float(rank + step))}, checkpoint_id=url)
+    state = {f"shard{i}": torch.zeros(1 << 20) for i in range(2)}
+    dcp.load(state, checkpoint_id=url)
+    assert [set(tensor.tolist()) for tensor in state.values()] == [{1.0}, {2.0}]
+    dist.destroy_process_group()
+
+
+def test_distributed_checkpoint(fs, root, tmp_path):
+    torch.multiprocessing.spawn(save_and_load, (tmp_path / "rendezvous", f"ark:/{root}/run/step"), nprocs=2)
+    assert len(fs.glob(f"{root}/run/step/*.distcp")) == 2

@@ -1,0 +1,127 @@
+package localapi
+
+import (
+	"context"
+	"os"
+	"slices"
+	"sync/atomic"
+	"syscall"
+
+	"golang.org/x/sync/errgroup"
+
+	"gopherwood/internal/ark/namespace"
+	"gopherwood/internal/ark/unixmode"
+	"gopherwood/internal/ark/wire"
+)
+
+// changeAll makes a change for each path, several at a time so that they share commits. It starts no more after a failure.
+// The last one waits for all others, so it can mark them as complete.
+func changeAll(ctx context.Context, c *conn, paths []string, r *response, change func(int, *entry) error) {
+	entries, errs := findEntries(ctx, c, paths)
+	var failed atomic.Bool
+	var g errgroup.Group
+	g.SetLimit(changesAtOnce)
+	for i, e := range entries {
+		if i == len(entries)-1 {
+			_ = g.Wait() // errors go to errs
+		}
+		switch {
+		case failed.Load():
+			errs[i] = syscall.ECANCELED
+		case errs[i] != nil:
+			failed.Store(true)
+		default:
+			g.Go(func() error {
+				if errs[i] = change(i, e); errs[i] != nil {
+					failed.Store(true)
+				}
+				return nil
+			})
+		}
+	}
+	_ = g.Wait()
+	for i, err := range errs {
+		if err != nil {
+			r.fail(i, err)
+		}
+	}
+}
+
+// servePut publishes whole files, whose data follow each other in the buffer.
+func servePut(ctx context.Context, c *conn, q *request, r *response) error {
+	if (q.Mode != "w" && q.Mode != "x") || len(q.Sizes) != len(q.names) {
+		return refuse(syscall.EINVAL, "put needs the mode w or x, and a size for each path")
+	}
+	data, rest := make([][]byte, len(q.Sizes)), c.buffer.bytes
+	for i, size := range q.Sizes {
+		if size < 0 || size > len(rest) {
+			return refuse(syscall.EINVAL, "the sizes do not fit into the buffer of %d bytes", len(c.buffer.bytes))
+		}
+		data[i], rest = rest[:size], rest[size:]
+	}
+	changeAll(ctx, c, q.names, r, func(i int, e *entry) error {
+		w, err := openUnnamed(ctx, e, q)
+		if err != nil {
+			return err
+		}
+		defer w.close()
+		if err := w.write(ctx, c, data[i], nil); err != nil {
+			return err
+		}
+		return w.commit(ctx)
+	})
+	return nil
+}
+
+func serveUnlinkAll(ctx context.Context, c *conn, q *request, r *response) error {
+	changeAll(ctx, c, q.names, r, func(_ int, e *entry) error { return e.remove(ctx, 0) })
+	return nil
+}
+
+var errRemoveSingly = refuse(syscall.ENOTSUP, "this user has to remove the entries of the directory first")
+
+// serveRemoveTree removes a directory with its contents in one command.
+//
+// Between the check and that command, the caller could move a protected directory into the tree. So this is only for root
+// and for this process's own user, who could send the command themselves.
+func serveRemoveTree(ctx context.Context, c *conn, q *request, _ *response) error {
+	e, err := findEntry(ctx, c, q.names[0])
+	if err == nil {
+		err = e.checkRemoval()
+	}
+	switch {
+	case err != nil:
+		return err
+	case e.existing.Kind != namespace.Dir:
+		return syscall.ENOTDIR
+	case c.caller.UID != 0 && (int(c.caller.UID) != os.Geteuid() || !mayEmpty(ctx, c, e.existing)):
+		return errRemoveSingly
+	}
+	_, err = c.s.client.Do(ctx, &wire.Command{Op: wire.OpRemove, Path: e.path, All: true, By: c.remover()})
+	return err
+}
+
+// mayEmpty reports whether the caller certainly may remove everything below a directory.
+func mayEmpty(ctx context.Context, c *conn, top *namespace.Attr) bool {
+	for dirs := []namespace.Attr{*top}; len(dirs) > 0; {
+		dir := dirs[len(dirs)-1]
+		dirs = dirs[:len(dirs)-1]
+		sticky := dir.Mode&syscall.S_ISVTX != 0 && !c.caller.owns(&dir)
+		if sticky || c.caller.check(&dir, unixmode.Read|unixmode.Write|unixmode.Search) != nil {
+			return false
+		}
+		for after, more := "", dir.Subdirs > 0; more; {
+			page, err := c.s.client.Ask(ctx, &wire.Query{Inode: dir.ID, List: true, After: after, Count: maxItems})
+			if err != nil {
+				return false
+			}
+			if more = len(page.Names) == maxItems; more {
+				after = page.Names[maxItems-1]
+			}
+			dirs = append(dirs, slices.DeleteFunc(page.Attrs, func(a namespace.Attr) bool {
+				return a.Kind != namespace.Dir
+			})...)
+		}
+	}
+	return true
+}

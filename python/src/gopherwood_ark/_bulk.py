@@ -1,0 +1,93 @@
+"""Changing many paths with few requests."""
+
+import errno
+import stat
+from collections.abc import Iterable, Sequence
+from contextlib import suppress
+from functools import partial
+
+from . import _entries, _limits
+from ._channel import Channel, Head
+from ._client import Client, request_once
+from ._errors import from_failure
+
+File = tuple[bytes, bytes | memoryview]  # a path and its contents
+
+
+def is_supported(client: Client) -> bool:
+    """Report whether the mount or agent has the requests that this module needs. That of 0.4.0 does not."""
+    return client.retry(lambda: client.use(lambda channel: channel.revision >= _limits.REVISION, writable=True))
+
+
+def put_all(client: Client, files: Sequence[File], mode: str) -> None:
+    """Publish small files, the last one after all others. Their paths must differ."""
+    head = {"op": "put", "mode": mode, "perm": _entries.permissions(0o666)}
+
+    def request(rest: Sequence[File], channel: Channel) -> int:
+        channel.reserve(sum(len(data) for _, data in rest))
+        sizes: list[int] = []
+        used = 0
+        names = _entries.next_batch([name for name, _ in rest], 0)
+        for _, data in rest[: len(names)]:
+            if used + len(data) > channel.capacity:
+                break
+            channel.buffer[used : used + len(data)] = data
+            sizes.append(len(data))
+            used += len(data)
+        _raise_first(request_once(channel, {**head, "sizes": sizes}, names[: len(sizes)]), names)
+        return len(sizes)
+
+    while files:
+        files = files[client.retry(partial(client.use, partial(request, files), writable=True)) :]
+
+
+def unlink_all(client: Client, names: Sequence[bytes], *, missing_ok: bool = False) -> None:
+    """Remove files and links."""
+    batched = len(names) > 1 and is_supported(client)
+    start = 0
+    while batch := _entries.next_batch(names, start, _limits.MAX_ITEMS if batched else 1):
+        start += len(batch)
+        while batch:
+            batch = _unlink_some(client, batch, missing_ok)
+
+
+def _unlink_some(client: Client, names: Sequence[bytes], missing_ok: bool) -> list[bytes]:
+    """Return the names that a tolerated failure has kept from being tried."""
+    try:
+        response = client.change({"op": "unlink_all" if len(names) > 1 else "unlink"}, *names)
+    except FileNotFoundError:
+        if not missing_ok:
+            raise
+        return []
+    _raise_first(response, names, [errno.ENOENT] if missing_ok else [])
+    return [names[item["index"]] for item in response.get("errors", ()) if item["errno"] == errno.ECANCELED]
+
+
+def _raise_first(response: Head, names: Sequence[bytes], tolerated: Iterable[int] = ()) -> None:
+    for failure in response.get("errors", ()):
+        if failure["errno"] not in (errno.ECANCELED, *tolerated):
+            raise from_failure(failure, names[failure["index"]])
+
+
+def remove_tree(client: Client, directory: bytes, depth: int | None) -> None:
+    """Remove a directory and depth levels below it, without following links."""
+    if directory == b"/":
+        raise OSError(errno.EBUSY, "the root cannot be removed; name its entries", "/")
+    if depth is None:
+        try:
+            client.change({"op": "remove_tree"}, directory)
+            return
+        except OSError as error:
+            if error.errno not in (errno.ENOTSUP, errno.ENOSYS, errno.EACCES, errno.EPERM):
+                raise
+    _remove_entry_by_entry(client, directory, depth)
+
+
+def _remove_entry_by_entry(client: Client, directory: bytes, depth: int | None) -> None:
+    for names, kinds in _entries.kind_pages(client, directory) if depth != 0 else ():
+        paths = [(directory + b"/" + name, kind) for name, kind in zip(names, kinds, strict=True)]
+        unlink_all(client, [path for path, kind in paths if kind != stat.S_IFDIR], missing_ok=True)
+        for path in (path for path, kind in paths if kind == stat.S_IFDIR):
+            with suppress(FileNotFoundError):  # another client has removed it
+                _remove_entry_by_entry(client, path, None if depth is None else depth - 1)
+    client.change({"op": "rmdir"}, directory)

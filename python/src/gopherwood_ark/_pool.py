@@ -1,0 +1,139 @@
+"""The connections of this process to one mount or agent."""
+
+import os
+import threading
+from collections import deque
+from collections.abc import Callable
+from contextlib import suppress
+from itertools import count
+from typing import TypeVar
+
+from . import _limits
+from ._channel import Channel
+from ._errors import LostError
+
+T = TypeVar("T")
+
+
+class Owner:
+    """The connection that keeps files open.
+
+    Requests for those files go through other connections, so an interrupted call can close its own. A mount or agent of
+    0.4.0 does not allow that, and gets them all through this one.
+    """
+
+    def __init__(self, pool: "Pool", channel: Channel) -> None:
+        self.pool = pool
+        self.channel = channel
+        self.shared = channel.revision >= _limits.REVISION
+        self.numbers = count(1)  # for handles
+        self._unwanted: deque[int] = deque()  # handles
+        self._lock = threading.RLock()
+        self._busy = False
+
+    def use_directly(self, action: Callable[[Channel], T]) -> T:
+        if self.ended:  # after a fork, the lock may be held for ever
+            raise self.channel.not_sent()
+        with self._lock:
+            if self._busy:
+                raise RuntimeError("to use open files in a signal handler, upgrade Ark's mount or agent")
+            try:
+                self._busy = True
+                self.close_unwanted(self.channel)
+                return action(self.channel)
+            finally:
+                self._busy = False
+
+    def release_later(self, handle: int) -> None:
+        """Close a handle without commit, before the next request. This never waits."""
+        self._unwanted.append(handle)
+
+    def close_unwanted(self, channel: Channel) -> None:
+        while self._unwanted:
+            try:
+                handle = self._unwanted.popleft()
+            except IndexError:  # another thread was faster
+                return
+            try:
+                channel.request({"op": "close", "handle": handle, "owner": self.channel.key})
+            except OSError as error:
+                if not error.errno:  # a signal handler has raised it
+                    raise
+            channel.check_open()
+
+    @property
+    def ended(self) -> bool:
+        return self.channel.ended()
+
+
+class Pool:
+    """Lends a connection to each call. It has no lock, so signal handlers, finalizers and forked children can use it."""
+
+    def __init__(self, path: str, *, trusted_only: bool) -> None:
+        self._path, self._trusted_only = path, trusted_only
+        self._idle: deque[Channel] = deque(maxlen=_limits.MAX_IDLE_CONNECTIONS)  # it closes those that it drops
+        self._owners: dict[bool, Owner] = {}  # by whether they have an older agent's writers
+
+    def take(self) -> Channel:
+        """Return an idle connection, or make one attempt to connect."""
+        with suppress(IndexError):
+            return self._idle.pop()
+        return Channel(self._path, trusted_only=self._trusted_only)
+
+    def give_back(self, channel: Channel) -> None:
+        if channel.reusable:
+            self._idle.append(channel)
+
+    def drop_one(self) -> None:
+        """Make room for a connection that was made elsewhere."""
+        with suppress(IndexError):
+            self._idle.pop()
+
+    def use(self, channel: Channel, action: Callable[[Channel], T]) -> T:
+        """Run an action on a connection that was taken, and give it back."""
+        try:
+            if (owner := self._owners.get(False)) and owner.shared:
+                owner.close_unwanted(channel)
+            return action(channel)
+        except LostError:
+            self._idle.clear()  # they are probably lost too
+            raise
+        finally:
+            self.give_back(channel)
+
+    def owner(self, channel: Channel, *, writes: bool) -> Owner:
+        """Return the owner for a file. The connection that was taken becomes the owner if there is none."""
+        kind = writes and channel.revision < _limits.REVISION
+        owner = self._owners.get(kind)
+        if owner and not owner.ended:
+            self.give_back(channel)
+            return owner
+        if not owner:
+            return self._owners.setdefault(kind, Owner(self, channel))
+        self._owners[kind] = owner = Owner(self, channel)
+        return owner
+
+    def retire(self, owner: Owner) -> None:
+        """Give an owner no further files."""
+        self._owners = {kind: other for kind, other in self._owners.copy().items() if other is not owner}
+
+    def forget(self) -> None:
+        self._idle.clear()
+        self._owners.clear()
+
+
+# These belong to the process, because fsspec makes a file system object for each thread, and keeps it for ever.
+_pools: dict[tuple[object, ...], Pool] = {}
+
+
+def pool_of(path: str, *, trusted_only: bool) -> Pool:
+    key = path, trusted_only, os.geteuid(), os.getegid()  # a connection keeps its credentials
+    return _pools.get(key) or _pools.setdefault(key, Pool(path, trusted_only=trusted_only))
+
+
+def _forget_inherited() -> None:
+    for pool in _pools.values():
+        pool.forget()
+
+
+os.register_at_fork(after_in_child=_forget_inherited)

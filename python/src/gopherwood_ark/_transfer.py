@@ -1,0 +1,224 @@
+"""Copying to, from and within Ark. Small files travel in batches."""
+
+import errno
+import os
+import posixpath
+import stat
+from collections.abc import Callable, Iterable, Iterator
+from glob import has_magic
+from typing import TYPE_CHECKING, Any
+
+from fsspec import AbstractFileSystem
+from fsspec.utils import other_paths
+
+from . import _batch, _bulk, _entries
+from ._errors import path_error
+from ._limits import MAX_BUFFER_BYTES, MAX_ITEMS, SMALL_FILE_BYTES
+from ._paths import encode, encode_all, normalize
+
+if TYPE_CHECKING:
+    from ._filesystem import ArkFileSystem
+
+Pairs = list[tuple[str, str]]  # sources and their targets
+
+
+def plan(
+    origin: AbstractFileSystem, source: Any, destination: AbstractFileSystem, target: Any, recursive: bool, depth: Any
+) -> Pairs:
+    """Pair sources with targets by fsspec's rules, except that a path that exists is never a glob pattern."""
+    if depth is not None and depth < 1:
+        raise ValueError("maxdepth must be at least 1")
+    single = _is_single(source)
+    given = [origin._strip_protocol(os.fsdecode(path)) for path in ([source] if single else source)]
+    named = None if _is_single(target) else [destination._strip_protocol(os.fsdecode(path)) for path in target]
+    if named is not None and not single:
+        return list(zip(given, named, strict=True))
+    patterns = {path for path in given if has_magic(path) and not origin.lexists(path)}
+    found: dict[str, bool] = {}  # whether each is a directory
+    for path in given:
+        expanded = _expand(origin, path, path in patterns, recursive, depth)
+        if not expanded and path not in patterns:
+            raise path_error(errno.ENOENT, path)
+        found |= expanded
+    if not found:
+        raise path_error(errno.ENOENT, given[0] if given else None)
+    skips_directories = single and (not recursive or depth is not None)
+    sources = sorted(path for path, is_directory in found.items() if not (is_directory and skips_directories))
+    if named is not None or not sources:
+        return list(zip(sources, named or [], strict=True))
+    top = destination._strip_protocol(os.fsdecode(target))
+    if patterns or not single:
+        keeps_name = single and len(sources) == 1
+    else:
+        into = os.fsdecode(target).endswith("/") or destination.isdir(top)
+        keeps_name = into and not os.fsdecode(source).endswith("/")
+    return list(zip(sources, other_paths(sources, top, exists=keeps_name, flatten=not single), strict=True))
+
+
+def _expand(fs: AbstractFileSystem, path: str, is_pattern: bool, recursive: bool, depth: Any) -> dict[str, bool]:
+    if is_pattern:
+        infos = fs.glob(path, maxdepth=depth, detail=True)
+        for match in list(infos) if recursive and depth != 1 else ():
+            if _is_directory(fs, match, infos[match]):
+                infos |= fs.find(match, maxdepth=depth and depth - 1, withdirs=True, detail=True)
+    elif recursive:
+        infos = fs.find(path, maxdepth=depth, withdirs=True, detail=True)
+    else:
+        return {path: fs.isdir(path)}
+    return {name: _is_directory(fs, name, info) for name, info in infos.items()}
+
+
+def _is_directory(fs: AbstractFileSystem, path: str, info: dict[str, Any]) -> bool:
+    return bool(info.get("type") == "directory" or (info.get("islink") and fs.isdir(path)))
+
+
+def _is_single(path: object) -> bool:
+    return isinstance(path, str | bytes | os.PathLike)
+
+
+class Publisher:
+    """Collects small files, and publishes them in batches. Whatever else it is given is done in turn."""
+
+    def __init__(self, fs: "ArkFileSystem", mode: str, *, makes_parents: bool) -> None:
+        self._fs, self._mode, self._makes_parents = fs, "x" if mode == "create" else "w", makes_parents
+        self.batches = not fs._intrans and _bulk.is_supported(fs._client)
+        self._files: dict[bytes, bytes | memoryview] = {}
+        self._bytes = 0
+        self._parents: set[bytes] = set()
+
+    def add(self, path: str, data: bytes | memoryview) -> None:
+        name = encode(path)
+        if name in self._files or len(self._files) == MAX_ITEMS or self._bytes + len(data) > MAX_BUFFER_BYTES:
+            self.flush()
+        if self._makes_parents:
+            self.make_directory(posixpath.dirname(name))
+        self._files[name] = data
+        self._bytes += len(data)
+
+    def make_directory(self, name: bytes) -> None:
+        if name not in self._parents:
+            _entries.ensure_directory(self._fs._client, name)
+            self._parents.add(name)
+
+    def flush(self) -> None:
+        files, self._files, self._bytes = list(self._files.items()), {}, 0
+        _bulk.put_all(self._fs._client, files, self._mode)
+
+    def __enter__(self) -> "Publisher":
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is None or issubclass(kind, Exception):  # the files before a failure are complete
+            self.flush()
+
+
+def pipe(fs: "ArkFileSystem", files: Iterable[tuple[Any, Any]], **options: Any) -> None:
+    with Publisher(fs, options.get("mode", "overwrite"), makes_parents=fs.auto_mkdir) as publisher:
+        batches = publisher.batches and options.keys() <= {"mode"} and _is_inherited(fs, "pipe_file")
+        for path, value in files:
+            if batches and isinstance(value, bytes) and len(value) <= SMALL_FILE_BYTES:
+                publisher.add(path, value)
+            else:
+                publisher.flush()
+                fs.pipe_file(normalize(path), value, **options)
+
+
+def put(fs: "ArkFileSystem", pairs: Pairs, callback: Any, **options: Any) -> None:
+    with Publisher(fs, options.get("mode", "overwrite"), makes_parents=True) as publisher:
+        batches = publisher.batches and _is_inherited(fs, "put_file")
+        for source, target, progress in _with_progress(pairs, callback):
+            status = os.stat(source)
+            if batches and stat.S_ISDIR(status.st_mode):
+                publisher.make_directory(encode(target))
+            elif batches and stat.S_ISREG(status.st_mode) and (data := _read_small(source, status)) is not None:
+                publisher.add(target, data)
+                _report(progress, data)
+            else:
+                publisher.flush()
+                fs.put_file(source, target, callback=progress, **options)
+
+
+def _read_small(path: str, status: os.stat_result) -> bytes | None:
+    if status.st_size > SMALL_FILE_BYTES:
+        return None
+    with open(path, "rb") as file:
+        data = file.read(status.st_size + 1)
+    return data if len(data) <= status.st_size else None  # it is growing, or in /proc
+
+
+def get(fs: "ArkFileSystem", pairs: Pairs, callback: Any, **options: Any) -> None:
+    contents = _small_contents(fs, pairs if _is_inherited(fs, "get_file") and not options else [])
+    parents = set()
+    for source, target, progress in _with_progress(pairs, callback):
+        if (data := next(contents, None)) is None:
+            fs.get_file(source, target, callback=progress, **options)
+            continue
+        if (parent := os.path.dirname(target)) not in parents:
+            os.makedirs(parent, exist_ok=True)
+            parents.add(parent)
+        with open(target, "wb") as file:
+            file.write(data)
+        _report(progress, data)
+
+
+def copy(fs: "ArkFileSystem", pairs: Pairs, *, missing_ok: bool, **options: Any) -> None:
+    with Publisher(fs, "overwrite", makes_parents=fs.auto_mkdir) as publisher:
+        independent = {source for source, _ in pairs}.isdisjoint(target for _, target in pairs)
+        batches = publisher.batches and independent and _is_inherited(fs, "cp_file")
+        contents = _small_contents(fs, pairs if batches else [])
+        for source, target in pairs:
+            if (data := next(contents, None)) is not None:
+                publisher.add(target, data)
+                continue
+            publisher.flush()
+            try:
+                fs.cp_file(source, target, **options)
+            except FileNotFoundError:
+                if not missing_ok or fs.exists(source):  # a missing target directory is never ignored
+                    raise
+
+
+def _small_contents(fs: "ArkFileSystem", pairs: Pairs) -> Iterator[bytes | None]:
+    """Yield the contents of each source, or None unless it is a small file that can be read."""
+    for names, sizes in _sized_batches(fs, encode_all([source for source, _ in pairs])):
+        small = [name for name, size in zip(names, sizes, strict=True) if size is not None]
+        results = iter(_batch.read_each(fs._client, small))
+        for size in sizes:
+            data = None if size is None else next(results)
+            yield data if isinstance(data, bytes) else None
+
+
+def _sized_batches(fs: "ArkFileSystem", names: list[bytes]) -> Iterator[tuple[list[bytes], list[int | None]]]:
+    """Group paths so that their small files fit into a buffer. Only those have a size."""
+    for start in range(0, len(names), MAX_ITEMS):
+        batch: list[bytes] = []
+        sizes: list[int | None] = []
+        total, page = 0, names[start : start + MAX_ITEMS]
+        for name, attrs in zip(page, _entries.stat_all(fs._client, page), strict=True):
+            regular = not isinstance(attrs, OSError) and stat.S_ISREG(attrs["mode"])
+            size = attrs["size"] if regular and attrs["size"] <= SMALL_FILE_BYTES else None  # type: ignore[index]
+            if total + (size or 0) > MAX_BUFFER_BYTES:
+                yield batch, sizes
+                batch, sizes, total = [], [], 0
+            batch.append(name)
+            sizes.append(size)
+            total += size or 0
+        yield batch, sizes
+
+
+def _with_progress(pairs: Pairs, callback: Any) -> Iterator[tuple[str, str, Any]]:
+    callback.set_size(len(pairs))
+    for source, target in callback.wrap(pairs):
+        with callback.branched(source, target) as child:
+            yield source, target, child
+
+
+def _report(progress: Any, data: bytes) -> None:
+    progress.set_size(len(data))
+    progress.relative_update(len(data))
+
+
+def _is_inherited(fs: "ArkFileSystem", method: str) -> bool:
+    """A batch would bypass a method that a subclass has overridden."""
+    defined: Callable[..., object] = getattr(type(fs), method)
+    return defined.__module__.startswith(("gopherwood_ark.", "fsspec."))
