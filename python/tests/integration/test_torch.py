@@ -2,8 +2,11 @@
 
 import os
 import random
+import subprocess
+import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import fsspec
 import pytest
@@ -111,3 +114,10 @@ def save_and_load(rank, rendezvous, url):
 def test_distributed_checkpoint(fs, root, tmp_path):
     torch.multiprocessing.spawn(save_and_load, (tmp_path / "rendezvous", f"ark:/{root}/run/step"), nprocs=2)
     assert len(fs.glob(f"{root}/run/step/*.distcp")) == 2
+
+
+def test_the_guides_training_loop(fs, tmp_path):
+    guide = (Path(__file__).parents[3] / "docs/ark/python.md").read_text()
+    (tmp_path / "train.py").write_text(guide.split("```python\n")[1].split("```")[0])
+    first, resumed = (subprocess.check_output([sys.executable, tmp_path / "train.py"]).split() for _ in range(2))
+    assert float(resumed[-1]) < float(first[3])
