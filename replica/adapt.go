@@ -29,14 +29,15 @@ type machine struct {
 	r        *Replica
 
 	// running is the method of the user's that is being called, empty for none: whose a panic is.
-	running     string
-	index, term uint64        // of the last command
-	applied     bool          // in this batch
-	broken      bool          // it has panicked, and may hold its own locks
-	batchBegan  time.Duration // on published.now
-	commands    commandGuard
-	held        []heldOutcome // until EndBatch
-	members     []Member      // used again for each call
+	running    string
+	applying   applying
+	term       uint64        // of the last command
+	applied    bool          // in this batch
+	broken     bool          // it has panicked, and may hold its own locks
+	batchBegan time.Duration // on published.now
+	commands   commandGuard
+	held       []heldOutcome // until EndBatch
+	members    []Member      // used again for each call
 }
 
 // heldOutcome is a result for Do or Sync.
@@ -72,8 +73,10 @@ func (m *machine) core() node.StateMachine {
 }
 
 func (m *machine) Apply(c node.Command) any {
-	m.running, m.index, m.term, m.applied = "Apply", c.Index, c.Term, true
+	m.running, m.term, m.applied = "Apply", c.Term, true
+	m.applying.begin(&c)
 	result := m.commands.apply(m.sm, Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
+	m.applying.end()
 	m.running = ""
 	return result
 }
@@ -280,6 +283,9 @@ type MachineError struct {
 	Err     error  // what the method returned; nil if it panicked
 	Panic   any    // what it panicked with
 	Stack   []byte // where
+
+	// Command is the one that Apply panicked on, for ReadLog and RestoreConfig.Skip.
+	Command CommandID
 }
 
 // Error names the state machine, the method and the place.
@@ -295,7 +301,7 @@ func (e *MachineError) Error() string {
 	}
 	remedy := "the log is intact, so fix the state machine and start it again"
 	if e.Method == "Apply" {
-		remedy = "the command is in the log and is applied again at the next start, so fix the state machine on every member first"
+		remedy = e.Command.remedy()
 	}
 	return fmt.Sprintf("%s: %v; %s\n%s", s, e.Panic, remedy, e.Stack)
 }
@@ -315,7 +321,9 @@ func (m *machine) guard(err *error) {
 	}
 	e := &MachineError{Machine: m.name, Method: m.running, Panic: v, Stack: debug.Stack()}
 	if m.running == "Apply" {
-		e.Index, e.Term = m.index, m.term
+		e.Command = m.applying.current()
+		e.Index, e.Term = e.Command.Index, m.term
+		m.applying.end()
 	}
 	m.running, m.broken, *err = "", true, e
 }

@@ -16,15 +16,16 @@ var ErrTooLarge = fmt.Errorf("replica: a command is larger than %d bytes", MaxCo
 
 // proposals is where Propose puts commands until the loop takes them: the chunk being filled and those that are full.
 type proposals struct {
-	mu     sync.Mutex
-	room   sync.Cond // window has shrunk, or closed
-	open   *node.Chunk
-	full   []*node.Chunk
-	free   []*node.Chunk
-	window int    // bytes proposed and not yet applied
-	count  uint64 // of commands, ever
-	passes []pass // barriers that the loop has not taken yet
-	closed bool
+	mu      sync.Mutex
+	room    sync.Cond // window has shrunk, or closed
+	open    *node.Chunk
+	full    []*node.Chunk
+	free    []*node.Chunk
+	window  int    // bytes proposed and not yet applied
+	count   uint64 // of commands, ever
+	passes  []pass // barriers that the loop has not taken yet
+	closed  bool
+	refusal error // of new commands; not nil if closed
 
 	observed bool      // constant: first is kept
 	first    time.Time // when the oldest command of full and open came
@@ -56,15 +57,15 @@ func (r *Replica) enqueue(ctx context.Context, data []byte, w Waiter) error {
 	}
 	p := &r.proposals
 	p.mu.Lock()
-	if p.window > 0 && p.window+len(data) > node.MaxOriginBytes && !p.closed {
+	if p.window > 0 && p.window+len(data) > node.MaxOriginBytes && p.refusal == nil {
 		if err := p.waitLocked(ctx, len(data)); err != nil {
 			p.mu.Unlock()
 			return err
 		}
 	}
-	if p.closed {
+	if err := p.refusal; err != nil {
 		p.mu.Unlock()
-		return ErrClosed
+		return err
 	}
 	if p.open == nil {
 		if p.observed && len(p.full) == 0 {
@@ -102,7 +103,7 @@ func (p *proposals) waitLocked(ctx context.Context, size int) error {
 		defer p.mu.Unlock()
 		p.room.Broadcast()
 	})()
-	for p.window > 0 && p.window+size > node.MaxOriginBytes && !p.closed {
+	for p.window > 0 && p.window+size > node.MaxOriginBytes && p.refusal == nil {
 		if err := ctx.Err(); err != nil {
 			return fmt.Errorf("%w: %w", ErrBusy, err)
 		}
@@ -111,12 +112,29 @@ func (p *proposals) waitLocked(ctx context.Context, size int) error {
 	return nil
 }
 
-// close refuses all commands from now on, also those that wait for room.
+// refuse ends the acceptance of commands, also of those that wait for room.
+func (p *proposals) refuse(why error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.refusal == nil {
+		p.refusal = why
+	}
+	p.room.Broadcast()
+}
+
+// close also refuses barriers.
 func (p *proposals) close() {
+	p.refuse(ErrClosed)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true
-	p.room.Broadcast()
+}
+
+// idle reports whether all commands have been applied.
+func (p *proposals) idle() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.window == 0
 }
 
 func (p *proposals) take() *node.Chunk {

@@ -36,6 +36,8 @@ type BackupInfo struct {
 	Stale    bool `json:"stale,omitempty"`
 	// Ancestors are the ensembles that its own was rebuilt from, in the form of docs/format/lineage.md.
 	Ancestors string `json:"ancestors,omitempty"`
+	// Name is the Config.Name of the server that made it. Backups of versions up to 0.4.0 have none.
+	Name string `json:"name,omitempty"`
 }
 
 // ErrNoQuorum says that a member can't confirm that its state is current.
@@ -160,6 +162,7 @@ func (r *Replica) describeBackup(f vfs.File) (BackupInfo, error) {
 	defer s.Close()
 	return BackupInfo{
 		Index: s.Meta().GetIndex(), Term: s.Meta().GetTerm(), Ensemble: fmt.Sprintf("%016x", r.dir.id.ClusterID), Server: r.cfg.ServerID,
+		Name:    r.cfg.Name,
 		Machine: r.machine.name, Time: time.Now().UTC().Truncate(time.Millisecond), Size: size, Ancestors: r.descent.own().Ancestors().String(),
 	}, nil
 }

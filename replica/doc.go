@@ -101,7 +101,8 @@
 //
 // A command has up to MaxCommandBytes, 4 MiB; a server has up to 8 MiB of commands under way, then Propose waits; an
 // ensemble has up to 64 members, of which up to 16 may be guests; up to 65536 barriers wait at a time. The log is cut
-// at snapshots, so the data directory holds about twice the state, and 256 MiB more while a member is away. That of a
+// at snapshots, so the data directory holds two snapshots and the log since the older one, plus spare segments: up to about
+// 260 MiB for a small state with the default Config.SnapshotBytes, and 256 MiB more while a member is away. That of a
 // Durable state machine holds the log, and one copy of the state while that is being sent or restored. The other bounds are in limits.go.
 //
 // # Goroutines
@@ -109,8 +110,8 @@
 // One loop goroutine per Replica owns the stepped core (internal/engine/node) and calls the state machine's Apply, View, Tick,
 // Message, LeaderChanged and every Waiter; with AsyncApply a second goroutine makes those calls.
 // Beside them run one goroutine that writes the log, one that prepares log
-// segments, one for each snapshot that is being written, sent, received or loaded, one that watches the disk, and those
-// of the transport. All end before Close returns.
+// segments, one for each snapshot that is being written, sent, received or loaded, one that watches the disk, one that
+// watches Apply, and those of the transport. All end before Close returns.
 //
 // # Identity
 //

@@ -79,6 +79,7 @@ func (d *directory) neverFormed() bool {
 type beginning struct {
 	source       func() lineage.Lineage                        // where the data are from, once state has run; nil: nowhere
 	index, term  uint64                                        // of the snapshot
+	currentTerm  uint64                                        // after which its first leader is elected, if that is above term
 	replicas     *node.State                                   // the replicas' part of it
 	state        func(io.Writer) error                         // writes the state machine's; nil: the empty state at node.BootstrapIndex
 	entries      func(write func(*raftlog.Record) error) error // what follows it; nil: nothing
@@ -129,10 +130,17 @@ func (d *directory) fill(b *beginning) (err error) {
 	} else {
 		err = d.writeFirst(first, b.replicas.Refound(d.id.RaftID), b.state)
 	}
-	if err != nil || b.entries == nil {
+	if err == nil && b.entries != nil {
+		err = b.entries(d.write)
+	}
+	if err != nil || b.currentTerm <= b.term {
 		return err
 	}
-	return b.entries(d.write)
+	last, err := d.log.LastIndex()
+	if err != nil {
+		return err
+	}
+	return d.write(&raftlog.Record{HardState: &pb.HardState{Term: &b.currentTerm, Vote: new(uint64(0)), Commit: &last}})
 }
 
 // writeFirst writes a log that begins with a snapshot.

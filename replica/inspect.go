@@ -2,8 +2,10 @@ package replica
 
 import (
 	"context"
+	"errors"
 
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/vfs"
 )
 
 // LogEntry is an entry of the log, taken apart for people.
@@ -45,19 +47,33 @@ func (r *Replica) Log(ctx context.Context, index uint64, limit int) (Log, error)
 			a.err = errNotFormed
 			return a
 		}
-		var entries []node.Entry
-		entries, a.log.First, a.log.Last, a.err = r.node.Log(index, limit)
-		for _, e := range entries {
-			x := LogEntry{Index: e.Index, Term: e.Term, Kind: string(e.Kind), TimeMs: e.TimeMs, Bytes: e.Bytes, Members: e.Members}
-			for _, c := range e.Commands {
-				x.Commands = append(x.Commands, LogCommand{Origin: uint64(c.Origin), Number: c.Number, Data: c.Data})
-			}
-			a.log.Entries = append(a.log.Entries, x)
-		}
+		a.log, a.err = logOf(r.node.Log(index, limit))
 		return a
 	})
 	if err != nil {
 		return Log{}, err
 	}
 	return a.log, a.err
+}
+
+// ReadLog is Replica.Log for a data directory. Its server need not run, and nothing is changed.
+func ReadLog(dir string, index uint64, limit int) (_ Log, err error) {
+	s, err := peekSource(vfs.OS(), dir)
+	if err != nil {
+		return Log{}, err
+	}
+	defer func() { err = errors.Join(err, s.close()) }()
+	return logOf(node.ReadLog(s.log, index, max(1, min(limit, MaxLogEntries))))
+}
+
+func logOf(entries []node.Entry, first, last uint64, err error) (Log, error) {
+	log := Log{First: first, Last: last}
+	for _, e := range entries {
+		x := LogEntry{Index: e.Index, Term: e.Term, Kind: string(e.Kind), TimeMs: e.TimeMs, Bytes: e.Bytes, Members: e.Members}
+		for _, c := range e.Commands {
+			x.Commands = append(x.Commands, LogCommand{Origin: uint64(c.Origin), Number: c.Number, Data: c.Data})
+		}
+		log.Entries = append(log.Entries, x)
+	}
+	return log, err
 }

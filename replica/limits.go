@@ -35,6 +35,14 @@ const (
 	minPeerTimeout = 5 * time.Second
 	// defaultApplyTimeout is Config.ApplyTimeout.
 	defaultApplyTimeout = 5 * time.Second
+	// applyChecks is how often in Config.ApplyTimeout the command in Apply is looked at.
+	applyChecks = 4
+	// maxTimeAhead is how far the log's time may be ahead of the clock before it counts as wrong. Less heals by itself.
+	maxTimeAhead = 5 * time.Second
+	// MaxTermFloor bounds RestoreConfig.TermFloor, so that terms remain positive as an int64.
+	MaxTermFloor = 1 << 62
+	// maxNamedCopies bounds the copies of a skipped command that an error lists.
+	maxNamedCopies = 20
 	// Status waits statusPatience for a loop that is in the state machine, and statusTimeout for one that is busy otherwise.
 	statusPatience = 100 * time.Millisecond
 	statusTimeout  = time.Second

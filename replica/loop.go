@@ -141,6 +141,7 @@ func (r *Replica) everyTick() {
 		r.fatal(err)
 	}
 	r.calm.Store(r.node.Calm())
+	r.logTime.tick(r.node.TimeAheadMs(), r.log)
 	r.givesWay.Store(r.node.GivesWay())
 	r.node.Refresh(r.freshness.interval(&r.cfg, r.timing.now.Sub(r.published.base)).Milliseconds())
 	r.watchTerm()

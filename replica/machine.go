@@ -15,7 +15,8 @@ type Command struct {
 	// change nothing.
 	Term uint64
 	// TimeMs is the time to use in place of a clock: stamped by the leader, milliseconds since the Unix epoch. It never
-	// decreases along the log, and is the same on every member.
+	// decreases along the log, and is the same on every member. After a clock that was ahead it stands still (see
+	// Replica.TimeAhead), so do not let leases depend on it.
 	TimeMs int64
 	// Origin is who proposed it: server id << 48 | the start of its process; Replica.Origin says this server's own.
 	Origin uint64
@@ -40,7 +41,8 @@ type Command struct {
 //
 // A state machine that panics in one of its methods stops its replica, whose Err is a *MachineError with the method,
 // the index and the reason. What was committed is in the log, so nothing is lost, and a corrected program goes on from
-// there. Correct it on every member before the command is applied again, or the members' states differ.
+// there. Correct it on every member before the command is applied again, or the members' states differ. Until then,
+// ReadLog shows the command, and Recover can rebuild the ensemble without it.
 type StateMachine interface {
 	// Apply applies one command and returns its result, which is given, on the server that proposed it, to the Waiter
 	// before the next Apply; Do returns it. A command that can't be carried out is no failure: it changes nothing, on

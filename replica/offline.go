@@ -6,6 +6,8 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"runtime/debug"
+	"slices"
 
 	"gopherwood/internal/engine/node"
 	"gopherwood/internal/engine/raftlog"
@@ -54,7 +56,7 @@ func (d *directory) replay(sm *reader) (index uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	index, err = node.Replay(d.log, state, sm)
+	index, err = sm.replay(d.log, state)
 	if err != nil {
 		return 0, fmt.Errorf("replica: %w", err)
 	}
@@ -129,8 +131,10 @@ func ReadBackup(backup io.Reader, sm StateMachine) (BackupInfo, error) {
 
 // reader is a state machine of the user's as the stepped core knows one, for a state that is only read.
 type reader struct {
-	sm      StateMachine
-	batcher Batcher
+	sm       StateMachine
+	batcher  Batcher
+	skips    []CommandID
+	applying node.Command // its Number is 0 outside Apply
 }
 
 func newReader(sm StateMachine) *reader {
@@ -162,9 +166,28 @@ func (r *reader) load(snapshot io.Reader) (*node.State, error) {
 	return state, err
 }
 
+// replay is node.Replay, in which a panic of Apply becomes a *MachineError.
+func (r *reader) replay(log node.Log, state *node.State) (last uint64, err error) {
+	defer func() {
+		if c := r.applying; c.Number != 0 {
+			err = &MachineError{
+				Machine: fmt.Sprintf("%T", r.sm), Method: "Apply", Index: c.Index, Term: c.Term, Command: idOf(&c),
+				Panic: recover(), Stack: debug.Stack(),
+			}
+		}
+	}()
+	return node.Replay(log, state, r)
+}
+
 // Apply implements node.StateMachine.
 func (r *reader) Apply(c node.Command) any {
-	return r.sm.Apply(Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
+	if slices.Contains(r.skips, idOf(&c)) {
+		return nil
+	}
+	r.applying = c
+	result := r.sm.Apply(Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
+	r.applying.Number = 0
+	return result
 }
 
 // View implements node.StateMachine. Nobody writes a snapshot of a state that is only read.

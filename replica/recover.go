@@ -38,6 +38,8 @@ type Survivor struct {
 	Running bool `json:"running,omitempty"`
 	// Ancestors is as in BackupInfo.
 	Ancestors string `json:"ancestors,omitempty"`
+	// Name is the Config.Name of its last start.
+	Name string `json:"name,omitempty"`
 }
 
 // Compare orders the survivors of one ensemble as a Raft election does. The greatest has every acknowledged write that
@@ -62,6 +64,8 @@ func Survey(from string, c RestoreConfig) (Survivor, error) {
 // The new state has the survivor's whole log, including entries that it did not know to be committed: any of them may
 // have been acknowledged. Writes that reached only the lost servers are gone.
 //
+// With c.Skip it leaves out commands that the state machine cannot apply. A Durable one's database must not have applied them.
+//
 // sm is an empty state machine, which replays the log. With nil the log is copied, and the first start replays it;
 // c.Change can't be used then.
 //
@@ -83,7 +87,10 @@ func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
 	if s.Loss != "" && !c.AllowDataLoss {
 		return fmt.Errorf("replica: recover from %s: %w: %s", from, ErrDataLoss, s.Loss)
 	}
-	if err := s.suits(sm); err != nil {
+	if err = s.skip(c.Skip, c.AllowDataLoss); err == nil {
+		err = s.suits(sm)
+	}
+	if err != nil {
 		return fmt.Errorf("replica: recover from %s: %w", from, err)
 	}
 	descent := c.descent(s.whole())
@@ -92,8 +99,9 @@ func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
 		return err
 	}
 	defer d.release()
+	d.name = cmp.Or(d.name, s.Name)
 	if d.machine, d.durable = s.Machine, s.Durable; sm == nil || durable != nil {
-		err = s.copyTo(d, descent)
+		err = s.copyTo(d, &c, descent)
 	} else {
 		err = s.replayTo(d, &c, sm, descent)
 	}
@@ -101,6 +109,9 @@ func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
 		return fmt.Errorf("replica: recover from %s: %w", from, err)
 	}
 	c.Logger.Info("ensemble recovered", "from", from, "dir", c.Dir, "index", s.Index, "dry_run", c.DryRun)
+	if len(c.Skip) > 0 {
+		c.Logger.Warn("commands were skipped; "+SkipWarning, "commands", c.Skip)
+	}
 	return nil
 }
 
@@ -121,7 +132,11 @@ func (s *source) suits(sm StateMachine) error {
 	if err != nil || stored.NeedsInstall() {
 		return err
 	}
-	_, err = stored.Resume(s.log)
+	at, err := stored.Resume(s.log)
+	if at != nil && at.Index() > s.unchangedUpTo() {
+		return fmt.Errorf("its database is at index %d, and so has applied a command that is to be skipped; "+
+			"use another survivor, or restore a backup", at.Index())
+	}
 	if mismatch, ok := errors.AsType[*node.MarkError](err); ok {
 		return fmt.Errorf("%w: %s; %s", ErrDatabaseMismatch, mismatch.Reason, databaseHint)
 	}
@@ -136,7 +151,9 @@ func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine, desce
 	}
 	replicas, err := loadNewest(s.log, newReader(sm))
 	if err == nil {
-		_, err = node.Replay(log, replicas, newReader(sm))
+		reader := newReader(sm)
+		reader.skips = s.skipped
+		_, err = reader.replay(log, replicas)
 	}
 	if err != nil {
 		return err
@@ -155,10 +172,13 @@ func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine, desce
 	}
 	if c.Change != nil {
 		state = changed(state, func(r io.Reader, w io.Writer) error {
-			return c.Change(BackupInfo{Index: s.Index, Term: s.Term, Ensemble: s.Ensemble, Server: s.Server, Machine: s.Machine, Time: s.Time}, r, w)
+			return c.Change(BackupInfo{Index: s.Index, Term: s.Term, Ensemble: s.Ensemble, Server: s.Server, Machine: s.Machine, Time: s.Time, Name: s.Name}, r, w)
 		})
 	}
-	return d.begins(&beginning{source: descent, replicas: replicas, index: s.Index, term: s.currentTerm, state: state})
+	return d.begins(&beginning{
+		source: descent, replicas: replicas, index: s.Index, term: s.currentTerm, state: state,
+		currentTerm: c.termAfter(s.currentTerm, s.Time),
+	})
 }
 
 // shortLog is for a planted bug.
@@ -186,9 +206,13 @@ func changed(state func(io.Writer) error, change func(io.Reader, io.Writer) erro
 }
 
 // copyTo begins d with the newest snapshot and the entries after it.
-func (s *source) copyTo(d *directory, descent func() lineage.Lineage) error {
+func (s *source) copyTo(d *directory, c *RestoreConfig, descent func() lineage.Lineage) error {
 	b := &beginning{source: descent, index: s.base.GetIndex(), term: s.base.GetTerm()}
+	b.currentTerm = c.termAfter(s.currentTerm, s.Time)
 	b.predecessors = append(s.predecessors, node.Predecessor{Ensemble: s.cluster, Index: s.Index})
+	for i := range b.predecessors {
+		b.predecessors[i].Index = min(b.predecessors[i].Index, s.unchangedUpTo())
+	}
 	if b.index > node.BootstrapIndex {
 		f, err := s.log.OpenSnapshot(b.index)
 		if err != nil {

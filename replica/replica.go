@@ -48,6 +48,7 @@ type Replica struct {
 	viewEpoch atomic.Uint64 // a view's writer gives up when it changes
 	progress  progress
 	freshness freshness
+	logTime   logTime
 	meters    meters
 	terms     terms
 	fencing   fencing
@@ -126,6 +127,7 @@ func Start(cfg Config, sm StateMachine) (*Replica, error) {
 	r.tasks.Add(1)
 	go r.run()
 	r.tasks.Go(r.refuseAtStop)
+	r.tasks.Go(r.watchApply)
 	return r, nil
 }
 
@@ -336,7 +338,7 @@ func (r *Replica) nodeConfig() node.Config {
 	cfg := node.Config{
 		RaftID: r.dir.id.RaftID, Ensemble: r.dir.id.ClusterID, SnapshotBytes: r.cfg.SnapshotBytes, Logger: r.log,
 		ApplyTimeoutTicks: r.cfg.applyTimeoutTicks(), Interrupted: r.stopping, Priority: r.cfg.Priority,
-		InflightBytes: r.cfg.memory.Buffer(),
+		InflightBytes: r.cfg.memory.Buffer(), Application: node.Application{Version: r.cfg.Version, Name: r.cfg.Name},
 	}
 	r.cfg.timers(&cfg)
 	if r.applier != nil {
@@ -450,16 +452,6 @@ func (r *Replica) Close() error {
 	})
 	<-r.stopped
 	return nil
-}
-
-// Shutdown hands leadership over, if this member leads and another can, and then closes. ctx bounds the handing over.
-func (r *Replica) Shutdown(ctx context.Context) error {
-	if len(r.Status().Members) > 1 {
-		if err := r.TransferLeadership(ctx); err != nil && !errors.Is(err, ErrNotLeader) {
-			r.log.Warn("leadership transfer failed; the other servers will elect a leader", "error", err)
-		}
-	}
-	return r.Close()
 }
 
 // Origin is the id of this server's origin stream: the Command.Origin of its own commands. It may still change until

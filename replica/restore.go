@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"time"
 
 	"gopherwood/internal/engine/membership"
 	"gopherwood/internal/engine/node"
@@ -30,6 +32,17 @@ type RestoreConfig struct {
 	// LogDirs are where Recover and Survey look first for a survivor's Raft log, if it had a Config.LogDir that is now
 	// mounted elsewhere. The new directory's log is in Dir until its first start.
 	LogDirs []string
+
+	// Name is the Config.Name that the new directory belongs to, for a deliberate copy under another name. Default: that of the
+	// source. A server with a different name refuses the directory.
+	Name string
+	// TermFloor is below every Term.Number of the new ensemble, up to MaxTermFloor. For Seed, set it to the highest fencing
+	// token that the service has used so far. Terms are also above the milliseconds since the Unix epoch, and above those of
+	// the source.
+	TermFloor uint64
+	// Skip are commands that Recover leaves out, because the state machine panics or hangs on them. That needs AllowDataLoss:
+	// later commands may get other results than their clients were told.
+	Skip []CommandID
 
 	// Change, if not nil, reads the state in the backup, as the state machine's View wrote it, and writes the state that
 	// takes its place: with what your clients have to find changed after a step back in time.
@@ -75,16 +88,42 @@ func (c *RestoreConfig) disk() vfs.FS {
 	return c.fs
 }
 
+func (c *RestoreConfig) validate(what string) error {
+	switch err := peer.CheckName(c.Name); {
+	case err != nil:
+		return fmt.Errorf("the name %w", err)
+	case c.TermFloor > MaxTermFloor:
+		return fmt.Errorf("TermFloor is %d, and the limit is %d", c.TermFloor, uint64(MaxTermFloor))
+	case len(c.Skip) > 0 && what != "recover":
+		return errors.New("only Recover can skip commands")
+	}
+	return nil
+}
+
+// termAfter returns the term at which a new ensemble begins, if its source was in a term at some time. Terms are fencing
+// tokens, so it is above all that the source can have reached since.
+func (c *RestoreConfig) termAfter(term uint64, then time.Time) uint64 {
+	now := time.Now()
+	if term < uint64(now.UnixMilli()*lineage.TermsPerMs) && then.Before(now) {
+		then = time.Time{} // the term may be later than that time, and the clock is enough
+	}
+	return max(c.TermFloor, uint64(lineage.Floor(int64(term), lineage.TermsPerMs, then, now)))
+}
+
 // take makes the directory that c names this process's own, sees that nothing is in it, and marks it as
 // incomplete until begins has succeeded. source is nil for data that is from no ensemble.
 func (c *RestoreConfig) take(what string, source func() lineage.Lineage) (*directory, error) {
 	if (c.Dir == "" || c.ServerID == 0) && !c.DryRun {
 		return nil, fmt.Errorf("replica: %s: Dir and ServerID are required", what)
 	}
+	if err := c.validate(what); err != nil {
+		return nil, fmt.Errorf("replica: %s: %w", what, err)
+	}
 	if c.Logger == nil {
 		c.Logger = slog.Default()
 	}
 	d := &directory{fs: c.disk(), path: c.Dir, server: c.ServerID, alone: true, dryRun: c.DryRun, logger: c.Logger}
+	d.name = c.Name
 	if c.Dir == "" {
 		return d, nil
 	}
@@ -121,12 +160,13 @@ func (c *RestoreConfig) take(what string, source func() lineage.Lineage) (*direc
 // Put a Durable state machine's database aside too, on every server. The restored server fails to start with
 // ErrDatabaseMismatch if its database is newer than the backup, or another ensemble's. Those of the others are overwritten.
 //
-// Indexes, terms and time stamps go on from those of the backup. Servers of the former ensemble hold a history that this
+// Indexes and time stamps go on from those of the backup, so indexes repeat. Terms continue above all that the former ensemble
+// can have reached, provided that this machine's clock is right. Servers of the former ensemble hold a history that this
 // one left: they stop with ErrFenced when they reach it. So does the restored server, at its first start, if the former
 // ensemble still has a quorum, or a server holds newer data. Such data in a subdirectory of c.Dir whose name begins with "old" is
 // ErrDataLoss. An interrupted Restore leaves a directory that Start refuses and Restore accepts.
 func Restore(c RestoreConfig, backup io.Reader) (BackupInfo, error) {
-	return restore(c, backup, raftlog.Identity{}, "")
+	return restore(c, backup, raftlog.Identity{}, localState{})
 }
 
 // RestoreFile is Restore from a backup file, or from a snapshot file that a server has retained (Config.RetainSnapshots).
@@ -139,18 +179,19 @@ func RestoreFile(c RestoreConfig, name string) (BackupInfo, error) {
 	defer f.Close()
 	owner, _ := raftlog.Owner(c.disk(), filepath.Dir(name)) // zero outside a log directory
 	local, _ := readLocal(vfs.ReadOnly(c.disk()), filepath.Join(name, "..", ".."))
-	return restore(c, f, owner, local.Ancestors)
+	return restore(c, f, owner, local)
 }
 
-// restore goes by owner and its ancestors if the file does not say whose it is.
-func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity, ancestors string) (BackupInfo, error) {
+// restore goes by owner and its local state if the file does not say whose it is.
+func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity, local localState) (BackupInfo, error) {
 	info, s, err := readBackup(backup)
 	if err != nil {
 		return BackupInfo{}, err
 	}
 	defer s.Close()
 	if cluster, server := splitOwner(owner); info.Ensemble == "" && cluster != 0 {
-		info.Ensemble, info.Server, info.Ancestors = fmt.Sprintf("%016x", cluster), server, ancestors
+		info.Ensemble, info.Server = fmt.Sprintf("%016x", cluster), server
+		info.Ancestors, info.Name = local.Ancestors, local.Name
 	}
 	old, err := strconv.ParseUint(info.Ensemble, 16, 64)
 	if err != nil {
@@ -183,7 +224,11 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity, ancestor
 	if d.machine = info.Machine; info.Time.IsZero() {
 		info.Time = timeOf(replicas.TimeMs())
 	}
-	err = d.begins(&beginning{source: source, replicas: replicas, index: s.Meta().GetIndex(), term: s.Meta().GetTerm(), state: state})
+	d.name = cmp.Or(d.name, info.Name)
+	err = d.begins(&beginning{
+		source: source, replicas: replicas, index: info.Index, term: info.Term, state: state,
+		currentTerm: c.termAfter(info.Term, info.Time),
+	})
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("replica: restore: %w", err)
 	}
@@ -193,7 +238,7 @@ func restore(c RestoreConfig, backup io.Reader, owner raftlog.Identity, ancestor
 
 // Seed makes a data directory whose state machine begins with a state of your own, for a server that is not running:
 // one that has moved here from another service, say. state writes what the state machine's Restore will read. Seed one
-// server, and start the others with empty directories.
+// server, and start the others with empty directories. If the service hands out fencing tokens, set c.TermFloor.
 //
 // If Config.Peers names other voters, the server applies no command and reports no leader until a majority of the
 // configured voters has joined it; Status.Forming says what it waits for. So if several servers were seeded, at most one of
@@ -204,7 +249,9 @@ func Seed(c RestoreConfig, state func(io.Writer) error) error {
 		return err
 	}
 	defer d.release()
-	if err := d.begins(&beginning{replicas: &node.State{}, index: node.BootstrapIndex + 1, term: node.BootstrapTerm, state: state}); err != nil {
+	b := &beginning{replicas: &node.State{}, index: node.BootstrapIndex + 1, state: state}
+	b.term = c.termAfter(node.BootstrapTerm, time.Time{}) // in the snapshot, so that a restore of that file keeps the floor
+	if err := d.begins(b); err != nil {
 		return fmt.Errorf("replica: seed: %w", err)
 	}
 	c.Logger.Info("data directory seeded with its initial state", "dir", c.Dir, "server", member.Number(c.ServerID))

@@ -30,6 +30,7 @@ type source struct {
 	base         *pb.SnapshotMetadata // the newest snapshot
 	baseState    *node.State          // its replicas' part; nil if it has no file
 	predecessors []node.Predecessor
+	skipped      []CommandID
 }
 
 // openSource keeps the survivor's server from starting meanwhile. A mere comparison also reads the log of one that runs.
@@ -132,7 +133,7 @@ func (s *source) close() error { return errors.Join(s.log.Close(), s.lock.Close(
 // readDirectory notes what the files beside the log say.
 func (s *source) readDirectory(d *directory, logPath string) error {
 	local, err := readLocal(d.fs, d.path)
-	s.Machine, s.Durable, s.Ancestors = local.Machine, local.Durable, local.Ancestors
+	s.Machine, s.Durable, s.Ancestors, s.Name = local.Machine, local.Durable, local.Ancestors, local.Name
 	if err == nil {
 		s.predecessors, err = d.predecessors()
 	}
@@ -175,6 +176,7 @@ func (s *source) readLog() error {
 
 // scan reads the entries after the snapshot, as another ensemble can have them, and notes the time of the last command.
 func (s *source) scan(visit func([]*pb.Entry) error) error {
+	rewrite := s.newRewriter()
 	for next := s.base.GetIndex() + 1; next <= s.Index; {
 		entries, err := s.log.Entries(next, s.Index+1, scanBytes)
 		if err != nil {
@@ -186,6 +188,7 @@ func (s *source) scan(visit func([]*pb.Entry) error) error {
 			if portable[i], timeMs = node.Portable(e); timeMs != 0 {
 				s.Time = timeOf(timeMs)
 			}
+			portable[i] = rewrite(portable[i])
 		}
 		if err := visit(portable); err != nil {
 			return err

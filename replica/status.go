@@ -44,6 +44,10 @@ type Status struct {
 	Restoring bool
 	// Stalled is true while the state machine has made no progress for Config.ApplyTimeout.
 	Stalled bool
+	// StalledCommand is the command that Apply has not returned from for that long; the zero value if there is none.
+	StalledCommand CommandID
+	// TimeAhead is Replica.TimeAhead.
+	TimeAhead time.Duration
 	// Disputed is true while this member's digest differs from the leader's, and no majority decides; see Digester.
 	Disputed bool
 	// Blocked says why this member's commands do not get through although heartbeats do, as with a wrong MTU; "" if
@@ -109,6 +113,12 @@ type MemberStatus struct {
 
 	Priority int // its Config.Priority, as it has last reported it to the member that was asked
 
+	// Version and Name are from its Config, likewise. Announced says that they are current: it has reported them since it last
+	// connected. Members with a release of this package before 0.5.0 report 0 and "".
+	Version   uint64
+	Name      string
+	Announced bool
+
 	// Measured says that the next three are known. Every member knows them of itself, and of the members that it hears
 	// from, except those of versions up to 0.3.0.
 	Measured    bool
@@ -123,6 +133,7 @@ func (r *Replica) Status() Status {
 	s := r.currentStatus()
 	s.OtherServices, s.FailedLogins = r.refusals.otherServices(), r.refusals.failedLogins()
 	s.LeftBehind, s.Ancestors = r.descent.leftBehind(), r.descent.own().Ancestors().String()
+	s.TimeAhead, s.StalledCommand = r.TimeAhead(), r.machine.applying.stalledCommand()
 	s.Leadership.Mine = s.Leadership.Mine && !r.terms.isExpired()
 	if s.RaftID == 0 && r.ctx.Err() == nil {
 		if f := r.status.Load(); f != nil {
@@ -212,6 +223,7 @@ func statusOf(of *node.Status) Status {
 	for _, m := range of.Members {
 		s.Members = append(s.Members, MemberStatus{
 			Member: memberOf(m.Member), Connected: m.Connected, Match: m.Match, Active: m.Active, Priority: m.Priority,
+			Version: m.Application.Version, Name: m.Application.Name, Announced: m.Announced,
 			Measured: m.Measured, DiskLatency: duration(m.DiskLatencyMs), RoundTrip: duration(m.RoundTripMs), ClockOffset: duration(m.ClockOffsetMs),
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"net/url"
 	"regexp"
 	"strconv"
+	"time"
 
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
@@ -79,14 +80,21 @@ func parseMove(query url.Values, c *command) error {
 	return errors.Join(errs...)
 }
 
-// upgrade enables this program's version. It cannot be undone, so it is guarded like the admin routes.
+// upgrade enables the version that all members support. It cannot be undone, so it is guarded like the admin routes.
 func (s *service) upgrade(w http.ResponseWriter, req *http.Request) {
 	if req.Header.Get(admin.Header) == "" || !admin.FromOwner(req) {
 		http.Error(w, "send this from the server's machine, as root or the server's user, with the header "+admin.Header,
 			http.StatusForbidden)
 		return
 	}
-	s.propose(w, req, &command{Op: "upgrade", Since: 1, Version: s.store.release.version})
+	ctx, cancel := context.WithTimeout(req.Context(), 10*time.Second)
+	defer cancel()
+	version, err := s.replica.SupportedVersion(ctx)
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
+	s.propose(w, req, &command{Op: "upgrade", Since: 1, Version: version})
 }
 
 func (s *service) propose(w http.ResponseWriter, req *http.Request, c *command) {

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/vfs"
 
 	"example.org/ledger/client"
+
 	"gopherwood/replica"
 	"gopherwood/replica/admin"
 )
@@ -20,7 +21,7 @@ import (
 func startServer(t *testing.T, raftDir string, fs vfs.FS) (addr string, stop func()) {
 	s, err := openStore(fs, "db", current)
 	check(t, err)
-	r, err := replica.Start(replica.Config{Dir: raftDir, ServerID: 1, Logger: slog.New(slog.DiscardHandler)}, s)
+	r, err := replica.Start(replica.Config{Dir: raftDir, ServerID: 1, Version: current.version, Logger: slog.New(slog.DiscardHandler)}, s)
 	check(t, err)
 	server := httptest.NewServer((&service{r, s}).handler())
 	return server.Listener.Addr().String(), func() {

@@ -49,7 +49,8 @@ func run(id uint, dir, addr, peerList string) error {
 	if err != nil {
 		return err
 	}
-	r, err := replica.Start(replica.Config{Dir: filepath.Join(dir, "raft"), ServerID: uint16(id), Peers: peers}, s)
+	config := replica.Config{Dir: filepath.Join(dir, "raft"), Version: current.version, ServerID: uint16(id), Peers: peers}
+	r, err := replica.Start(config, s)
 	if err != nil {
 		return errors.Join(err, s.Close())
 	}

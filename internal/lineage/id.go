@@ -14,10 +14,6 @@ const (
 	maxStamp     = 1<<(familyShift-stampShift) - 1
 )
 
-// ZxidsPerMs is more transactions than any ensemble applies in a millisecond. A rebuilt ensemble's zxids derive from the clock at this
-// rate. They stay below 2^53, which JSON and Prometheus represent exactly, until 2109.
-const ZxidsPerMs = 2048
-
 // Successor returns the ID of an ensemble that replaces old. It is later than old whatever the clock says.
 func Successor(old uint64, nowMs int64, random uint64) uint64 {
 	stamp := min(max(uint64(max(0, nowMs-stampEpochMs)/stampUnitMs), stampOf(old)+1), maxStamp)

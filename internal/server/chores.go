@@ -19,7 +19,6 @@ func (c *chores) round(age time.Duration) {
 	s := c.srv
 	s.history.housekeep()
 	s.keeper.housekeep()
-	s.logTime.housekeep()
 	s.replay.housekeep(s, age)
 	s.slow.Write(s.log)
 	s.sequences.warn(s.log, age)

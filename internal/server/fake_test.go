@@ -8,6 +8,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"gopherwood/internal/member"
 	"gopherwood/internal/state/leadership"
@@ -289,6 +290,7 @@ func (m *replicator) Propose(data []byte, w replica.Waiter) error {
 }
 
 func (m *replicator) TryPropose(data []byte, w replica.Waiter) error { return m.Propose(data, w) }
+func (m *replicator) TimeAhead() time.Duration                       { return 0 }
 func (m *replicator) ReadIndex(w replica.Waiter)                     { m.add(proposal{from: m, w: w}) }
 func (m *replicator) Origin() uint64                                 { return uint64(member.MakeID(uint16(m.id), 99)) }
 

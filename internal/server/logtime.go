@@ -9,20 +9,15 @@ import (
 	"gopherwood/replica"
 )
 
-// LogTime compares the log's time with the clock. If a wrong clock has put the log's time ahead, all writes get that one
-// stamp until the ensemble reaches tree.LevelClock. The leader requests the level only then, so that other ensembles
-// can still be downgraded.
+// LogTime corrects the stamps of writes. If a wrong clock has put the log's time ahead, all writes get that one stamp until
+// the ensemble reaches tree.LevelClock. The leader requests the level only then, so that other ensembles can still be
+// downgraded.
 type LogTime struct {
 	srv *Server // constant
 
 	// atomic
-	logMs     atomic.Int64 // the highest Command.TimeMs that is known
 	tickMs    atomic.Int64 // the clock at the last tick; 0: there was none
 	corrected atomic.Bool  // the tree has reached the level
-
-	// owned by the chores
-	asked  bool // the replica has told the time of the snapshot that the server started from
-	warned bool
 }
 
 // LogTime returns the server's comparison of the log's time with the clock.
@@ -31,11 +26,10 @@ func (s *Server) LogTime() *LogTime { return &s.logTime }
 // Ahead is how far the stamps of new writes are ahead of the clock. It is 0 within the tolerance for skew, and once they
 // are corrected.
 func (l *LogTime) Ahead() time.Duration {
-	tickMs := l.tickMs.Load()
-	if aheadMs := l.logMs.Load() - tickMs; tickMs != 0 && aheadMs > maxLogAheadMs && !l.corrected.Load() {
-		return ms(min(aheadMs, maxDurationMs))
+	if l.corrected.Load() {
+		return 0
 	}
-	return 0
+	return l.srv.rep.TimeAhead()
 }
 
 // NowMs is the clock that the leader would stamp, to within a tick.
@@ -56,9 +50,6 @@ func envOf(t *tree.Tree, c *replica.Command) tree.Env {
 // applied is called on the loop goroutine after each command. A leader that reacts here, and not at the next tick, proposes
 // the level before the first session after a restart can write.
 func (l *LogTime) applied(c *replica.Command, lead *leadership.Leader) {
-	if c.TimeMs > l.logMs.Load() {
-		l.logMs.Store(c.TimeMs)
-	}
 	if c.ClockMs != 0 && c.TimeMs-c.ClockMs > maxLogAheadMs && l.srv.ready.Load() {
 		lead.CorrectTime()
 	}
@@ -73,25 +64,7 @@ func (l *LogTime) update(t *tree.Tree) {
 
 // tick is called on the loop goroutine.
 func (l *LogTime) tick(nowMs int64, lead *leadership.Leader) {
-	if l.tickMs.Store(nowMs); l.Ahead() > 0 && l.srv.ready.Load() {
+	if l.tickMs.Store(nowMs); l.srv.ready.Load() && l.Ahead() > 0 {
 		lead.CorrectTime()
 	}
-}
-
-// housekeep finds out the log's time if no command has followed the snapshot, and logs when it is ahead.
-func (l *LogTime) housekeep() {
-	s := l.srv
-	if !s.caughtUp.Load() {
-		return
-	}
-	if !l.asked && l.logMs.Load() == 0 {
-		l.logMs.CompareAndSwap(0, s.rep.Status().TimeMs)
-	}
-	l.asked = true
-	ahead := l.Ahead()
-	if ahead > 0 && !l.warned {
-		s.log.Warn("the log's time is ahead of the clock, because a clock was or is wrong; new writes get that time until "+
-			"all servers are running and support the correction", "ahead", ahead.Round(time.Second))
-	}
-	l.warned = ahead > 0
 }

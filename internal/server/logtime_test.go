@@ -25,13 +25,16 @@ func createCommand(path string) tree.Command {
 
 var raiseToClock = tree.Command{Kind: tree.KindLevel, Level: tree.LevelClock}
 
+// dayAhead is a replica whose log time is a day ahead.
+type dayAhead struct{ Replicator }
+
+func (dayAhead) TimeAhead() time.Duration { return 24 * time.Hour }
+
 func TestLogTimeIsAheadUntilTheLevel(t *testing.T) {
 	r := startRecorded(t, t.TempDir(), time.Now())
-	r.stamped(1, 0, createCommand("/a"))
-	for nowMs, want := range map[int64]time.Duration{r.beginMs: 24 * time.Hour, r.beginMs + 24*3600_000 - maxLogAheadMs: 0} {
-		if r.Tick(nowMs); r.LogTime().Ahead() != want {
-			t.Errorf("ahead by %v, want %v", r.LogTime().Ahead(), want)
-		}
+	r.rep = dayAhead{r.rep}
+	if r.stamped(1, 0, createCommand("/a")); r.LogTime().Ahead() != 24*time.Hour {
+		t.Errorf("ahead by %v, want a day", r.LogTime().Ahead())
 	}
 	r.stamped(2, 0, raiseToClock)
 	if r.Tick(r.beginMs); r.LogTime().Ahead() != 0 {

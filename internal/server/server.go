@@ -41,6 +41,8 @@ type Replicator interface {
 	Origin() uint64
 	// Status is an account for people. It must not be called on the loop goroutine.
 	Status() replica.Status
+	// TimeAhead is how far the log's time is ahead of the clock. It never blocks.
+	TimeAhead() time.Duration
 }
 
 // ErrServerClosed is returned by Serve after Drain or Close.

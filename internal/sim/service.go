@@ -281,6 +281,9 @@ func (sv *service) call(do func()) {
 	sv.p.at(sv.callAt-s.now, do)
 }
 
+// TimeAhead implements server.Replicator. The simulated server corrects its stamps after the next command.
+func (*service) TimeAhead() time.Duration { return 0 }
+
 // ReadIndex implements server.Replicator.
 func (sv *service) ReadIndex(w replica.Waiter) {
 	if sv.over {

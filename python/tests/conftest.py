@@ -34,6 +34,7 @@ def sockets(monkeypatch):
         monkeypatch.setattr(_discovery, "_USER_DIRECTORY", directory)
         monkeypatch.setattr(_discovery, "_SYSTEM_DIRECTORY", f"{directory}/system")
         monkeypatch.setattr(_client, "_reached", set())
+        monkeypatch.setattr(_channel, "_abandoned", {})
         monkeypatch.setattr(_pool, "_pools", {})
         monkeypatch.delenv(_discovery.VARIABLE, raising=False)
         yield Path(directory)
@@ -81,9 +82,9 @@ def requests(monkeypatch):
     """The heads of the requests that are sent from now on."""
     heads, request = [], _channel.Channel.request
 
-    def record(channel, head, names=()):
+    def record(channel, head, *args, **kwargs):
         heads.append(head)
-        return request(channel, head, names)
+        return request(channel, head, *args, **kwargs)
 
     monkeypatch.setattr(_channel.Channel, "request", record)
     return heads

@@ -15,7 +15,7 @@ from contextlib import ExitStack, contextmanager, suppress
 
 import pytest
 from cluster import PATIENCE, Agent, Cluster, FakeAgent, wait_until
-from gopherwood_ark import ArkDataset, ArkFileSystem, _channel, _pool
+from gopherwood_ark import ArkDataset, ArkFileSystem, _bulk, _channel, _pool
 
 
 @pytest.fixture
@@ -37,7 +37,8 @@ def forked(action):
 
 
 def call_is_waiting():
-    return any(channel._awaits_response and not channel.closed for channel in list(_channel._channels))
+    channels = set(_channel._channels) - _channel._abandoned.keys()
+    return any(channel._awaits_response and not channel.closed for channel in channels)
 
 
 def interrupt():
@@ -220,6 +221,19 @@ def test_interrupt_harms_only_its_call(agent, fs, root, path, mode, exception):
         assert f.read() == b"data"
     del caught
     assert fs.cat(f"{root}/out").replace(b"<  >", b"") == b"firstsecond" + b"L" * len(large) + b"last"
+
+
+@pytest.mark.parametrize("change", ["pipe", "rm"])
+def test_interrupted_change_does_not_undo_a_later_one(agent, fs, root, change):
+    files = {f"{root}/{i}": b"old" for i in range(200)}
+    fs.pipe(files)
+    with pytest.raises(KeyboardInterrupt), inside_a_call(agent, interrupt):
+        fs.pipe(files) if change == "pipe" else _bulk.unlink_all(fs._client, list(map(os.fsencode, files)))
+    (abandoned,) = _channel._abandoned
+    with fs.open(f"{root}/199", "wb") as f:
+        f.write(b"new")
+    wait_until(abandoned.ended)
+    assert fs.cat(f"{root}/199") == b"new"
 
 
 def test_signal_handler_uses_the_interrupted_file(agent, fs, root):

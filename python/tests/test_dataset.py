@@ -179,3 +179,4 @@ def test_sum_is_read_in_batches(numbers, requests):
     requests.clear()
     assert dataset.__getitems__([7, 0, 8, 4, 3]) == [13, 0, "x", 10, 3]
     assert len(requests) == 2
+    assert (ArkDataset(numbers) + ArkDataset(numbers)).paths[5] == f"{numbers}/1"

@@ -90,6 +90,8 @@ class Side:
         self.fs.rm_file(self.top + p)
 
     def rm(self, p):
+        if not self.is_ark and os.path.islink(self.top + p):  # older versions fail for a link to a directory
+            return self.rm_file(p)
         self.fs.rm(self.top + p, recursive=True)
 
     def mv(self, p, q):
@@ -130,7 +132,8 @@ class Generator:
     def reading(self):
         rng, p = self.rng, self.path()
         here = self.local.top + p
-        choices = [("tests", p), ("info", p), ("ls", p), ("find", p), ("read", p, rng.randrange(200), rng.choice(SIZES))]
+        choices = [("tests", p), ("info", p), ("ls", p), ("find", p)]
+        choices += [("read", p, rng.randrange(200), rng.choice(SIZES))]
         choices += [("cat", p, rng.choice([None, 3, -50]), rng.choice([None, 70, -1]))]
         choices += [("glob", f"{self.home}/{rng.choice(['*', '*/a*', '**/?', '[ab]/**'])}")]
         return rng.choice(choices + [("samples", p)] * os.path.isdir(here))

@@ -152,7 +152,7 @@ def test_closed_compressor_publishes(fs, path, compression, mode):
     ids=["temporary", "cycle", "failure", "exit", "child"],
 )
 def test_appended_data_are_never_dropped(fs, path, how, program):
-    assert "ark:" not in run(program.format(how), path)
+    assert path not in run(program.format(how), path)
     assert fs.cat(path) == b"oldnew\n"
 
 
@@ -160,6 +160,12 @@ def run(program, path):
     prelude = "import fsspec, gc, multiprocessing, os, sys; fs = fsspec.filesystem('ark'); path = sys.argv[1]\n"
     command = [sys.executable, "-Wignore", "-c", prelude + program, path]
     return subprocess.run(command, capture_output=True, text=True).stderr
+
+
+@pytest.mark.skipif(sys.version_info >= (3, 12), reason="gzip then loses the end of a local file too")
+def test_unclosed_compressed_appender(fs, root):
+    run("def cycle(): pass\nlog = fs.open(path, 'at', compression='gzip')\nlog.write('new')", f"{root}/log")
+    assert gzip.decompress(fs.cat(f"{root}/log")) == b"new"
 
 
 def test_generator_that_is_suspended_at_exit(fs, path):

@@ -36,6 +36,8 @@ func (h *handler) metrics(w http.ResponseWriter, _ *http.Request) {
 	b.one("gauge", "server_list_differences", "Differences between this server's configured server list and the actual membership.", len(own))
 	b.members("connected", "1 if this server is connected to the member.", s.Members, func(m Member) any { return bit(m.Connected) })
 	b.one("gauge", "commit_wait_seconds", "How long commands have been waiting without any being committed.", s.CommitWaitSeconds)
+	b.one("gauge", "log_time_ahead_seconds", "How far the log's time is ahead of the clock, after a wrong clock.",
+		s.TimeAheadSeconds)
 	measured := slices.DeleteFunc(slices.Clone(s.Members), func(m Member) bool { return !m.Measured })
 	b.members("disk_latency_seconds", "Slowest write to a member's Raft log in the last 10 to 20 s.", measured, func(m Member) any { return m.DiskSeconds })
 	b.members("round_trip_seconds", "Round-trip time from this server to a member.", measured, func(m Member) any { return m.RoundTripSeconds })

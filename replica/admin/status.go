@@ -53,6 +53,9 @@ type Status struct {
 	WriteAgeSeconds   float64 `json:"write_age_seconds,omitempty"`
 	CommitWaitSeconds float64 `json:"commit_wait_seconds,omitempty"`
 
+	StalledCommand   replica.CommandID `json:"stalled_command,omitzero"` // for this and the next field, see replica.Status
+	TimeAheadSeconds float64           `json:"time_ahead_seconds,omitempty"`
+
 	ClockMs int64    `json:"clock_ms"` // this server's clock at the time of the request
 	Go      string   `json:"go"`
 	Members []Member `json:"members"`
@@ -117,6 +120,10 @@ type Member struct {
 
 	Priority int `json:"priority,omitempty"` // its leadership priority
 
+	Announced bool   `json:"announced,omitempty"` // for this and the next two fields, see replica.MemberStatus
+	Version   uint64 `json:"version,omitempty"`
+	Name      string `json:"name,omitempty"`
+
 	Measured           bool    `json:"measured,omitempty"` // for this and the next three fields, see replica.MemberStatus
 	DiskSeconds        float64 `json:"disk_latency_seconds,omitempty"`
 	RoundTripSeconds   float64 `json:"round_trip_seconds,omitempty"`
@@ -137,6 +144,7 @@ func StatusOf(r *replica.Replica) *Status {
 	out.QuorumConnected, out.WriteAgeSeconds, out.CommitWaitSeconds = s.QuorumConnected, s.WriteAge.Seconds(), s.CommitWait.Seconds()
 	out.Differences, out.Foreign = differencesOf(s.Lists), member.Numbers(s.Foreign)
 	out.OtherServices, out.FailedLogins = slices.Sorted(maps.Values(s.OtherServices)), s.FailedLogins
+	out.StalledCommand, out.TimeAheadSeconds = s.StalledCommand, s.TimeAhead.Seconds()
 	out.Ancestors, out.Certificates = s.Ancestors, r.Certificates()
 	for _, l := range s.LeftBehind {
 		out.LeftBehind = append(out.LeftBehind, LeftBehind{member.Number(l.ServerID), l.Dir, l.Amount, l.Unexpected})
@@ -158,6 +166,7 @@ func StatusOf(r *replica.Replica) *Status {
 		out.Members = append(out.Members, Member{
 			Server: m.ServerID, RaftID: hex(m.RaftID), Kind: kind, PeerAddr: m.PeerAddr, ClientAddr: m.ClientAddr,
 			Connected: m.Connected, Active: m.Active, Match: m.Match, Priority: m.Priority,
+			Announced: m.Announced, Version: m.Version, Name: m.Name,
 			Measured: m.Measured, DiskSeconds: m.DiskLatency.Seconds(), RoundTripSeconds: m.RoundTrip.Seconds(), ClockOffsetSeconds: m.ClockOffset.Seconds(),
 		})
 	}

@@ -20,6 +20,7 @@ func convergence(t *testing.T, k *Kit) error {
 	oneSim.Lock()
 	defer oneSim.Unlock()
 	var instances []replica.StateMachine // of the present simulation
+	var term uint64                      // the highest that has been applied in it
 	own := &sim.Own{
 		New: func() node.StateMachine {
 			sm, err := k.fresh()
@@ -27,9 +28,9 @@ func convergence(t *testing.T, k *Kit) error {
 				panic(err) // the simulation's violation
 			}
 			instances = append(instances, sm)
-			return k.adapt(sm)
+			return k.adapt(sm, &term)
 		},
-		Command: func(r *rand.Rand) []byte { return k.Command(r) },
+		Command: func(r *rand.Rand) []byte { return k.command(r, term) },
 		Result:  func(result any) uint64 { return uint64(printOf(result)) },
 	}
 	var sum sim.Stats
@@ -38,7 +39,7 @@ func convergence(t *testing.T, k *Kit) error {
 		for _, sm := range instances {
 			release(sm)
 		}
-		instances = nil
+		instances, term = nil, 0
 		if r.Violation != "" {
 			return k.failure("does not converge: seed %d: %s\n%s", seed, r.Violation, r)
 		}
@@ -49,9 +50,13 @@ func convergence(t *testing.T, k *Kit) error {
 }
 
 // adapter is a state machine as the simulator knows one.
-type adapter struct{ sm replica.StateMachine }
+type adapter struct {
+	sm   replica.StateMachine
+	term *uint64 // is raised to that of each command
+}
 
 func (a adapter) Apply(c node.Command) any {
+	*a.term = max(*a.term, c.Term)
 	return a.sm.Apply(replica.Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
 }
 
@@ -113,10 +118,10 @@ type digesting struct {
 }
 
 // adapt returns sm as the simulator takes it.
-func (k *Kit) adapt(sm replica.StateMachine) node.StateMachine {
-	var m batchingMachine = adapter{sm}
+func (k *Kit) adapt(sm replica.StateMachine, term *uint64) node.StateMachine {
+	var m batchingMachine = adapter{sm, term}
 	if isDurable(sm) {
-		m = &durableAdapter{adapter: adapter{sm}, k: k}
+		m = &durableAdapter{adapter: adapter{sm, term}, k: k}
 	}
 	if d, ok := sm.(replica.Digester); ok {
 		return digesting{m, d}

@@ -53,6 +53,7 @@ import (
 	"os"
 	"runtime/debug"
 	"testing"
+	"time"
 
 	"gopherwood/internal/member"
 	"gopherwood/replica"
@@ -64,6 +65,9 @@ type Kit struct {
 	New func() replica.StateMachine
 	// Command makes a command as clients would send it, by r alone.
 	Command func(r *rand.Rand) []byte
+	// LeaderCommand, if not nil, makes a command that a leader decides on, such as an expiry, and that carries its
+	// Term.Number. It makes a quarter of the commands. Most get the term in which they are applied, and some an earlier one.
+	LeaderCommand func(r *rand.Rand, term uint64) []byte
 	// Commands is how many are applied outside of the simulation. Default 2000.
 	Commands int
 	// Seeds is how many simulations there are. Default 20.
@@ -79,6 +83,7 @@ type Kit struct {
 const (
 	defaultCommands = 2000
 	defaultSeeds    = 20
+	wrongClockEvery = 200 // entries
 )
 
 func (k *Kit) validate() error {
@@ -165,19 +170,36 @@ func (k *Kit) guard(doing string, f func() error) (err error) {
 func (k *Kit) commands() []replica.Command {
 	r := rand.New(rand.NewPCG(k.Seed, 1))
 	commands := make([]replica.Command, k.Commands)
-	index, term, ms := uint64(2), uint64(2), int64(1_700_000_000_000)
+	index, term, ms, clockMs := uint64(2), uint64(2), int64(0), int64(1_700_000_000_000)
 	for i := range commands {
-		if r.IntN(4) == 0 { // the next entry
+		next := r.IntN(4) == 0
+		if next { // the next entry
 			index++
-			ms += r.Int64N(2000)
+			clockMs += r.Int64N(2000)
 		}
 		if r.IntN(200) == 0 { // an election
 			index++
 			term += 1 + r.Uint64N(3)
 		}
-		commands[i] = replica.Command{Index: index, Term: term, TimeMs: ms, ClockMs: ms, Origin: uint64(member.MakeID(uint16(1+r.Uint64N(3)), 7)), Data: k.Command(r)}
+		if next && index%wrongClockEvery == 0 { // a clock goes two hours ahead, and later comes back
+			clockMs += (int64(index/wrongClockEvery%2)*2 - 1) * 2 * time.Hour.Milliseconds()
+		}
+		ms = max(ms, clockMs)
+		origin := uint64(member.MakeID(uint16(1+r.Uint64N(3)), 7))
+		commands[i] = replica.Command{Index: index, Term: term, TimeMs: ms, ClockMs: clockMs, Origin: origin, Data: k.command(r, term)}
 	}
 	return commands
+}
+
+// command makes one while a leader is in a term.
+func (k *Kit) command(r *rand.Rand, term uint64) []byte {
+	if k.LeaderCommand == nil || r.IntN(4) != 0 {
+		return k.Command(r)
+	}
+	if r.IntN(8) == 0 && term > 0 { // of a deposed leader
+		term--
+	}
+	return k.LeaderCommand(r, term)
 }
 
 // apply applies a command within a batch of its own.

@@ -265,7 +265,9 @@ func serverArg(text string) (uint16, error) {
 }
 
 func (c *Client) members() *cobra.Command {
-	return c.command("members", "List the members with their roles and replication lag", "Only the leader knows the lag; include it in --admin.", cobra.NoArgs,
+	return c.command("members", "List the members with their roles, replication lag and versions",
+		"Only the leader knows the lag; include it in --admin. VERSION is the highest one of the service's commands that a\n"+
+			"member supports, or 0 if it does not say.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			all, err := c.askEach(ctx)
 			if err != nil {
@@ -285,7 +287,7 @@ func writeMembers(w io.Writer, s *admin.Status) error {
 		return err
 	}
 	t := tabwriter.NewWriter(w, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(t, "SERVER\tKIND\tROLE\tSTATE\tLAG\tADDRESS")
+	fmt.Fprintln(t, "SERVER\tKIND\tROLE\tSTATE\tLAG\tADDRESS\tVERSION\tPRIORITY\tNAME")
 	for _, m := range s.Members {
 		role, state, lag := "follower", "away", "-"
 		switch {
@@ -300,7 +302,12 @@ func writeMembers(w io.Writer, s *admin.Status) error {
 		if s.Leads {
 			lag = strconv.FormatUint(s.Last-min(s.Last, m.Match), 10)
 		}
-		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\n", numbers.Number(m.Server), m.Kind, role, state, lag, cliutil.OrDash(m.PeerAddr))
+		version := "-"
+		if m.Announced {
+			version = strconv.FormatUint(m.Version, 10)
+		}
+		fmt.Fprintf(t, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\n", numbers.Number(m.Server), m.Kind, role, state, lag,
+			cliutil.OrDash(m.PeerAddr), version, m.Priority, cliutil.OrDash(cliutil.Escaped(m.Name)))
 	}
 	if err := t.Flush(); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 
 	"gopherwood/internal/cli/cliutil"
 	"gopherwood/internal/ops/recovery"
+	"gopherwood/replica"
 )
 
 const recoverHelp = `Recover from permanent quorum loss, using a surviving server's data directory.
@@ -25,6 +26,11 @@ Old servers that return with their data are fenced. If a majority of the voters 
 recover: start those, and the others with empty directories. This works for any service that embeds package
 replica. If the service keeps its state in a database, the recovered server needs the chosen survivor's;
 Ark's is verified and copied.
+
+If a command makes every server panic or hang, the best remedy is a corrected release, which loses nothing.
+Otherwise take the command's ID from a server's log, look at it with "gopherwood cluster log dump", and
+recover from the data directories of all servers with --skip-command ID --allow-data-loss. Later commands may
+then get other results than their clients were told. Keep the client from sending the command again.
 
 Exit codes: 0 success, 1 other failure, 2 usage error, 10 known data loss without --allow-data-loss.`
 
@@ -50,6 +56,20 @@ func newRecoverCmd() *cobra.Command {
 	}
 	f.declare(cmd, "the ID of the server that will use it (default: DIR/myid, or that of the only survivor)")
 	cmd.Flags().StringArrayVar(&f.LogDirs, "data-log-dir", nil, "a survivor's dataLogDir, if it is no longer at the path that the server used; repeatable")
-	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false, "use a survivor that is corrupt, fenced or an old copy, and leave newer data behind")
+	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false, "use a survivor that is corrupt, fenced or an old copy, leave newer data behind, and skip commands")
+	cmd.Flags().Var(commandIDs{&f.Skip}, "skip-command", "leave out the command with this ID; repeatable; needs --allow-data-loss")
 	return cmd
+}
+
+// commandIDs is a repeatable flag.
+type commandIDs struct{ all *[]replica.CommandID }
+
+func (commandIDs) Type() string   { return "id" }
+func (commandIDs) String() string { return "" }
+
+func (f commandIDs) Set(text string) error {
+	var id replica.CommandID
+	err := id.UnmarshalText([]byte(text))
+	*f.all = append(*f.all, id)
+	return err
 }

@@ -107,6 +107,7 @@ func (n *Node) applySegment(c *Command, s *segment) error {
 		if number < want && !planted.OriginDuplicate.On() {
 			continue
 		}
+		c.Number = number
 		var result any
 		switch {
 		case n.queue != nil:

@@ -50,6 +50,9 @@ func (n *Node) nowMs() int64 {
 	return n.clock.wallMs
 }
 
+// TimeAheadMs is how far the log's time is ahead of the ensemble's. It is usually negative.
+func (n *Node) TimeAheadMs() int64 { return n.state.timeMs - n.nowMs() }
+
 // readingOf is a member's wall clock now. A reading expires once it is so imprecise that it would agree with wrong clocks.
 func (n *Node) readingOf(id member.ID) (r reading, known bool) {
 	if id == n.cfg.RaftID {

@@ -37,6 +37,8 @@ type Config struct {
 	KeepBytes int64
 	// Priority says how much this member is preferred as the leader (priority.go). Default 0.
 	Priority int
+	// Application is announced to the other members.
+	Application Application
 	// Hold keeps the node from taking commands and barriers for as long as no other member has voted; see Populate.
 	Hold bool
 	// Applier, if not nil, runs the state machine beside the node.

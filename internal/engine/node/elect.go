@@ -81,6 +81,7 @@ func (n *Node) campaign() {
 // PeerUp says that messages from a member arrive again.
 func (n *Node) PeerUp(id member.ID) {
 	n.connected[id] = true
+	n.reports.disconnected(id)
 	n.linkTo(id).reconnected()
 	n.resume(id)
 }

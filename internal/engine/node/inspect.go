@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
 
@@ -50,14 +51,19 @@ type Entry struct {
 // Log reads up to limit entries from index on, or from the first one that there is, for people. first and last are what
 // the log holds.
 func (n *Node) Log(index uint64, limit int) (entries []Entry, first, last uint64, err error) {
-	if first, err = n.storage.FirstIndex(); err == nil {
-		last, err = n.storage.LastIndex()
+	return ReadLog(n.storage, index, limit)
+}
+
+// ReadLog is Node.Log without a node.
+func ReadLog(log raft.Storage, index uint64, limit int) (entries []Entry, first, last uint64, err error) {
+	if first, err = log.FirstIndex(); err == nil {
+		last, err = log.LastIndex()
 	}
 	index = max(index, first)
 	if err != nil || index > last {
 		return nil, first, last, err
 	}
-	raw, err := n.storage.Entries(index, min(last+1, index+uint64(limit)), maxInspectBytes)
+	raw, err := log.Entries(index, min(last+1, index+uint64(limit)), maxInspectBytes)
 	if err != nil {
 		return nil, first, last, fmt.Errorf("node: read the log at %d: %w", index, err)
 	}

@@ -206,6 +206,7 @@ func (s *step) applyTo(sm StateMachine, proceed func() bool) (result any, applie
 	for ; applied < s.count && proceed(); applied++ {
 		size, k := binary.Uvarint(rest)
 		c.Data, rest = slices.Clip(rest[k:k+int(size)]), rest[k+int(size):]
+		c.Number = s.number + applied
 		result = sm.Apply(c)
 	}
 	return result, applied

@@ -106,7 +106,9 @@ type MemberStatus struct {
 	Match     uint64 // index up to which its log is known to agree with the leader's
 	Active    bool   // answered within the last election timeout
 
-	Priority int // as it has reported it
+	Priority    int         // as it has reported it
+	Application Application // likewise
+	Announced   bool        // since it last connected
 
 	// Measured says that the next three are known: on every member, for itself and for those that report to it.
 	Measured      bool
@@ -172,6 +174,7 @@ func (n *Node) Status() Status {
 			ms.Connected = ms.Connected && (ms.Active || n.heardOf(m.RaftID)) // a frozen process keeps its sockets open
 		}
 		ms.Priority = n.priorityOf(m.RaftID)
+		ms.Application, ms.Announced = n.applicationOf(m.RaftID)
 		n.describeTiming(&ms)
 		st.Members = append(st.Members, ms)
 	}

@@ -14,6 +14,7 @@ type Command struct {
 	Term   uint64    // of that entry
 	TimeMs int64     // the leader's stamp, milliseconds since the Unix epoch; never decreases along the log
 	Origin member.ID // of the stream that it came in: the server that proposed it, and the start of its process
+	Number uint64    // in that stream
 	Data   []byte    // as proposed; valid during Apply only
 
 	ClockMs int64 // the leader's clock; less than TimeMs while that is ahead because of a wrong clock

@@ -30,14 +30,24 @@ type report struct {
 	isolated    bool        // it does not hear a majority of the voters, or has lately stepped down as blocked
 	lastWriteMs int64       // of its last log write, however long ago
 	unreached   []member.ID // voters that it could not lead
+
+	application Application
+	current     bool // the report came over the present connection, so the sender cannot have restarted since
+}
+
+// Application describes the service that embeds a member.
+type Application struct {
+	Version uint64
+	Name    string
 }
 
 // The flags of a report.
 const (
-	reportWantsCheck = 1
-	reportBusy       = 2
-	reportIsolated   = 4
-	reportUnreached  = 8 // the report ends with that list
+	reportWantsCheck  = 1
+	reportBusy        = 2
+	reportIsolated    = 4
+	reportUnreached   = 8  // that list follows the priority
+	reportApplication = 16 // the report ends with it
 )
 
 func (r *report) append(b []byte) []byte {
@@ -53,6 +63,9 @@ func (r *report) append(b []byte) []byte {
 	}
 	if len(r.unreached) > 0 {
 		flags |= reportUnreached
+	}
+	if r.application != (Application{}) {
+		flags |= reportApplication
 	}
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.to))
 	for _, v := range []uint64{r.applied.index, r.applied.term, r.commit, r.witnessed, flags, uint64(len(r.digests))} {
@@ -73,6 +86,9 @@ func (r *report) append(b []byte) []byte {
 		for _, id := range r.unreached {
 			b = binary.LittleEndian.AppendUint64(b, uint64(id))
 		}
+	}
+	if a := r.application; flags&reportApplication != 0 {
+		b = append(binary.AppendUvarint(binary.AppendUvarint(b, a.Version), uint64(len(a.Name))), a.Name...)
 	}
 	return b
 }
@@ -103,9 +119,15 @@ func decodeReport(b []byte) (r report, ok bool) {
 		r.priority, r.lastWriteMs = int(min(d.uvarint(), 2*MaxPriority))-MaxPriority, int64(min(d.uvarint(), maxReportedMs))
 	}
 	if flags&reportUnreached != 0 {
-		for range min(d.count(8), maxReports) {
-			r.unreached = append(r.unreached, d.id())
+		for i := range d.count(8) {
+			if id := d.id(); i < maxReports {
+				r.unreached = append(r.unreached, id)
+			}
 		}
+	}
+	if flags&reportApplication != 0 {
+		r.application = Application{d.uvarint(), string(d.take(d.uvarint()))}
+		d.bad = d.bad || peer.CheckName(r.application.Name) != nil
 	}
 	return r, !d.bad
 }
@@ -127,9 +149,26 @@ func (rs *reports) add(from member.ID, r report) {
 	if r.applied.index < was.applied.index { // it has restarted, and is replaying its log
 		r.applied = was.applied
 	}
-	if known || len(rs.from) < maxReports {
+	if r.current = true; known || len(rs.from) < maxReports {
 		rs.from[from] = r
 	}
+}
+
+// disconnected notes that a member may restart, with another release.
+func (rs *reports) disconnected(id member.ID) {
+	if r, known := rs.from[id]; known {
+		r.current = false
+		rs.from[id] = r
+	}
+}
+
+// applicationOf returns what a member has last announced, and whether that still holds.
+func (n *Node) applicationOf(id member.ID) (a Application, current bool) {
+	if id == n.cfg.RaftID {
+		return n.cfg.Application, true
+	}
+	r := n.reports.from[id]
+	return r.application, r.current && n.connected[id]
 }
 
 // forgetReport drops what a member has reported, as it belongs to another history.
@@ -159,7 +198,7 @@ func (n *Node) reportTicks() uint64 {
 func (n *Node) sendReports() {
 	n.reports.due, n.reports.sent, n.reports.finished = false, n.ahead.stored, n.Finished()
 	r := report{applied: n.ahead.stored, commit: n.durableCommit, wantsCheck: n.digests.wantsCheck(), digests: n.digests.own, anchor: n.forks.own}
-	r.finished, r.busy = n.Finished(), n.busy()
+	r.finished, r.busy, r.application = n.Finished(), n.busy(), n.cfg.Application
 	r.priority, r.isolated, r.lastWriteMs = n.cfg.Priority, !n.QuorumPresent(), n.disk.lastMs
 	r.isolated = r.isolated || n.blockage.steppedDownWithin(lastingTimeouts)
 	for id := range ids(n.confState.GetVoters()) {

@@ -12,6 +12,7 @@ import (
 	"gopherwood/internal/member"
 	"gopherwood/internal/memlimit"
 	"gopherwood/internal/server"
+	"gopherwood/internal/state/tree"
 	"gopherwood/replica"
 )
 
@@ -71,6 +72,7 @@ func (c *Config) replicaConfig(srv *server.Server) replica.Config {
 	r.FitInto(c.memoryPlan())
 	r.LogInWith(c.Peers.Login)
 	r.ReportCertificates(c.Certificates()...)
+	r.Version = tree.MaxLevel
 	r.RunAs(peer.Service{Program: "gopherwood", Name: c.EnsembleName})
 	if !c.Server.Unobserved {
 		r.Observer = srv

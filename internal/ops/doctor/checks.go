@@ -39,6 +39,7 @@ func checks() []check {
 		eachAnswer(logTimeRoute, func(e *exam, _ *Member, t adminserver.LogTime) {
 			e.logTime(time.Duration(t.AheadMs) * time.Millisecond)
 		}),
+		{"time ahead", nil, checkTimeAhead},
 		eachAnswer(listingsRoute, func(e *exam, _ *Member, all []tree.Width) { e.listings(all) }),
 		{"exposure", []*route{exposureRoute}, checkExposure},
 		eachAnswer(resourcesRoute, func(e *exam, m *Member, r adminserver.Resources) { e.resources(r, m.Status.Server) }),

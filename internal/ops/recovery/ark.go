@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -27,7 +28,8 @@ func (o *Options) recoverArk(from string, c replica.RestoreConfig) error {
 	if c.Dir != "" && database.HasRecords(fsys, target) { // it may be the last copy
 		return fmt.Errorf("%s already holds a database; move it aside first, or specify another directory", target)
 	}
-	if s, err := replica.Survey(from, check); err != nil || s.Running { // its files change
+	survivor, err := replica.Survey(from, check)
+	if err != nil || survivor.Running { // its files change
 		return err
 	}
 	cfg := database.Config{FS: fsys, Dir: source, Logger: c.Logger, ReadOnly: true}
@@ -37,12 +39,13 @@ func (o *Options) recoverArk(from string, c replica.RestoreConfig) error {
 	state := masters.NewState(cfg)
 	defer state.Close() // nothing was written to it
 	switch err := replica.Recover(from, check, state); {
-	case errors.Is(err, replica.ErrDatabaseMismatch):
+	case errors.Is(err, replica.ErrDatabaseMismatch) && len(c.Skip) == 0:
+		c.Name = cmp.Or(c.Name, survivor.Name)
 		return seedFrom(state, from, c)
 	case err != nil || c.DryRun:
 		return err
 	}
-	err := database.Copy(fsys, source, target)
+	err = database.Copy(fsys, source, target)
 	if err == nil {
 		err = replica.Recover(from, c, nil)
 	}

@@ -14,18 +14,8 @@ import (
 )
 
 // zxidFloor returns a zxid above all that an ensemble can have given out which was at zxid at the time then.
-//
-// It comes from the wall clock, because the state alone can't tell of earlier rebuilds: the same backup may be restored
-// twice, or an older one after a newer one. The state decides only where it is ahead of the clock.
 func zxidFloor(zxid int64, then, now time.Time) int64 {
-	clock, since := now.UnixMilli()*lineage.ZxidsPerMs, int64(0)
-	if !then.IsZero() {
-		since = max(0, now.Sub(then).Milliseconds()) * lineage.ZxidsPerMs
-	}
-	if zxid >= clock {
-		since += 1 << 32 // the clock can't be trusted
-	}
-	return max(clock, zxid+since)
+	return lineage.Floor(zxid, lineage.ZxidsPerMs, then, now)
 }
 
 // newHistory is a replica.RestoreConfig.Change that applies tree.BeginHistory, and describes the tree in s.

@@ -56,7 +56,7 @@ func Recover(o Options, sources []string) (*Report, error) {
 
 // survey ranks the survivors.
 func survey(o *Options, sources []string) (*Report, error) {
-	report := &Report{DryRun: o.DryRun}
+	report := &Report{DryRun: o.DryRun, Skipped: o.Skip}
 	for _, dir := range sources {
 		if o.Dir != "" && topInside(dir, o.Dir) != "" {
 			return nil, fmt.Errorf("--data-dir %s is, or is inside, the survivor %s, which stays unchanged; move the survivor aside first, or specify another directory", o.Dir, dir)

@@ -30,6 +30,8 @@ type Options struct {
 	AllowDataLoss bool
 	RollsBack     bool // AllowDataLoss, for later writes of the same ensemble only
 	Tree          tree.Options
+	Name          string              // replica.RestoreConfig.Name
+	Skip          []replica.CommandID // replica.RestoreConfig.Skip
 }
 
 // myIDFile is where a server with a zoo.cfg finds its number.
@@ -47,6 +49,7 @@ func (o *Options) config(sources ...string) replica.RestoreConfig {
 	c := replica.RestoreConfig{
 		Dir: o.Dir, LogDirs: o.LogDirs, ServerID: o.ServerID, Keep: []string{myIDFile, database.DirName}, DryRun: o.DryRun, AllowDataLoss: o.AllowDataLoss, Logger: slog.New(slog.DiscardHandler),
 	}
+	c.Name, c.Skip = o.Name, o.Skip
 	if c.KeepOn(o.disk()); o.RollsBack {
 		c.RollBack()
 	}

@@ -21,6 +21,8 @@ type Report struct {
 	DryRun    bool         `json:"dry_run"`
 	// LeftBehind is as in Summary.
 	LeftBehind []string `json:"left_behind,omitempty"`
+	// Skipped are the commands that the new ensemble lacks on request.
+	Skipped []replica.CommandID `json:"skipped,omitempty"`
 }
 
 // Survivor is a replica.Survivor with the server's number as people know it.
@@ -61,6 +63,12 @@ func (r *Report) String() string {
 	var b strings.Builder
 	best := r.Survivors[0]
 	fmt.Fprintf(&b, "%s\nSource: %q, ensemble %s, with its whole log up to index %d.\n", r.Table(), best.Dir, best.Ensemble, best.Index)
+	if best.Name != "" {
+		fmt.Fprintf(&b, "Service: %q.\n", best.Name)
+	}
+	if len(r.Skipped) > 0 {
+		fmt.Fprintf(&b, "warning: the commands %v are skipped; %s. The source still has them.\n", r.Skipped, replica.SkipWarning)
+	}
 	if t := r.Tree; t != nil {
 		fmt.Fprintf(&b, "State: %d znodes, last zxid %s. All sessions (%d) end, and their ephemeral nodes are deleted.\n", t.Znodes, t.LastZxid, t.SessionsEnded)
 	}

@@ -23,6 +23,9 @@ type Summary struct {
 // State is like "the state of the coordination service, ensemble 0123456789abcdef, at index 7: 5 znodes, zxid 0x4".
 func (s *Summary) State() string {
 	text := "the state of " + cmp.Or(ServiceName(s.Machine), "a snapshot")
+	if s.Name != "" {
+		text += fmt.Sprintf(" named %q", s.Name)
+	}
 	if s.Ensemble != "" {
 		text += ", ensemble " + s.Ensemble + ","
 	}

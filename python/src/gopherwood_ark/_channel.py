@@ -24,6 +24,7 @@ _RECEIVE_BYTES = 64 << 10
 
 _encode_head = json.JSONEncoder(separators=(",", ":")).encode
 _channels: "weakref.WeakSet[Channel]" = weakref.WeakSet()
+_abandoned: dict["Channel", Sequence[bytes]] = {}  # whose call was interrupted while it changed those paths
 
 
 class Channel:
@@ -99,9 +100,14 @@ class Channel:
             return {}
         return head
 
-    def request(self, head: Head, names: Sequence[bytes] = ()) -> Head:
-        """Return the head of the response, with its names under "names"."""
-        response = self._exchange(head, names)
+    def request(self, head: Head, names: Sequence[bytes] = (), changes: Sequence[bytes] = ()) -> Head:
+        """Return the head of the response, with its names under "names".
+
+        A change goes on after an interrupt. Later changes of the same paths wait for it, so that it cannot undo them.
+        """
+        if changes and _abandoned:
+            _await_abandoned(changes)
+        response = self._exchange(head, names, changes=changes)
         if response.get("errno") == errno.ENOTCONN and "owner" in head:
             raise self.not_sent()
         if response.get("errno"):
@@ -139,21 +145,27 @@ class Channel:
         # each batch to the kernel, and the page faults cost several times as much as copying the next one.
         bytes(min(size, _limits.MAX_UNTRIMMED_BYTES))
 
-    def _exchange(self, head: Head, names: Sequence[bytes], descriptors: list[int] | None = None) -> Head:
+    def _exchange(
+        self, head: Head, names: Sequence[bytes], descriptors: list[int] | None = None, changes: Sequence[bytes] = ()
+    ) -> Head:
         text, tail = _encode_head(head).encode(), b"\0".join([*names, b""])
         if len(tail) > _limits.MAX_NAMES_BYTES:
             raise path_error(errno.ENAMETOOLONG, names[0])
         failure: type[LostError] = NotSentError
         self.check_open()
+        self._awaits_response = True  # or the next request would get this one's response
         try:
-            self._awaits_response = True
             self._socket.sendall(_LENGTHS.pack(len(text), len(tail)) + text + tail, socket.MSG_NOSIGNAL)
             failure = LostError
             response = self._receive(b"" if descriptors is None else self._receive_descriptor(descriptors))
             self._awaits_response = False
             return response
         except BaseException as error:
-            self.close()  # or the next request would get this one's response
+            if changes and not isinstance(error, ConnectionError):
+                self._awaits_response, _abandoned[self] = True, changes
+                self._socket.shutdown(socket.SHUT_WR)  # the server finishes it, and then closes the connection
+                raise
+            self.close()
             if isinstance(error, ConnectionError):
                 raise failure(errno.ECONNRESET, f"{self.path}: the connection was lost") from None
             raise
@@ -194,7 +206,23 @@ class Channel:
     __del__ = close
 
 
+def _await_abandoned(paths: Sequence[bytes]) -> None:
+    for channel, others in _abandoned.copy().items():
+        if channel.ended() or _is_below(paths, others) or _is_below(others, paths):
+            with suppress(ConnectionError):
+                while channel._socket.recv(_RECEIVE_BYTES):
+                    pass
+            _abandoned.pop(channel, None)
+
+
+def _is_below(paths: Sequence[bytes], tops: Sequence[bytes]) -> bool:
+    """Report whether any of some paths is one of the others, or below it."""
+    prefixes = tuple(top + b"/" for top in tops)
+    return any((path + b"/").startswith(prefixes) for path in paths)
+
+
 def _close_inherited() -> None:
+    _abandoned.clear()
     for channel in list(_channels):
         channel.close()
 

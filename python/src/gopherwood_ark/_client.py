@@ -115,7 +115,7 @@ class Client:
 def request_once(channel: Channel, head: Head, names: Sequence[bytes], subject: bytes | None = None) -> Head:
     """Send a change. If the connection is lost afterward, the error is not one that Client.retry repeats."""
     try:
-        return channel.request(head, names)
+        return channel.request(head, names, [subject] if subject else names)
     except NotSentError:
         raise
     except LostError:

@@ -83,11 +83,8 @@ class ArkDataset(Generic[T]):
     def __getitems__(self, indices: Iterable[SupportsIndex]) -> list[T]:
         names = self.__paths.names(indices)
         dataset, files = _prefetched.get((None, {}))
-        items: list[Any]
-        if dataset is self and all(name in files for name in names):
-            items = [files[name] for name in names]
-        else:
-            items = _batch.read_all(self.fs._client, names)
+        known = dataset is self and all(name in files for name in names)
+        items: list[Any] = [files[name] for name in names] if known else _batch.read_all(self.fs._client, names)
         if self.transform is None:
             return items
         return [self.transform(os.fsdecode(name), data) for name, data in zip(names, items, strict=True)]
@@ -124,6 +121,10 @@ class Concatenation:
 
     def __len__(self) -> int:
         return self.cumulative_sizes[-1]
+
+    @cached_property
+    def paths(self) -> Sequence[str]:
+        return PathList((b"", os.fsencode(path)) for dataset in self.datasets for path in dataset.paths)
 
     def __add__(self, other: Any) -> "Concatenation":
         return Concatenation([*self.datasets, other])

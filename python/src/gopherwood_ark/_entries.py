@@ -127,7 +127,8 @@ def ensure_directory(client: Client, name: bytes) -> None:
     if kind == stat.S_IFDIR:
         return
     if kind is None and kind_of(client, posixpath.dirname(name)) is None:
-        ensure_directory(client, posixpath.dirname(name))
+        with suppress(FileExistsError):  # a broken link
+            ensure_directory(client, posixpath.dirname(name))
     try:
         make_directory(client, name)
     except FileExistsError:

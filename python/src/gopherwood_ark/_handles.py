@@ -10,7 +10,6 @@ from typing import TypeVar
 
 from ._channel import Channel, Head
 from ._client import Client, request_once
-from ._entries import permissions
 from ._errors import HandleLostError, LostError, NotSentError, UnreachableError, from_failure, path_error
 from ._limits import MAX_BUFFER_BYTES
 from ._pool import Owner
@@ -32,8 +31,10 @@ class Handle:
         self._owner: Owner = self._client.owner(writes=head["mode"] != "r")
         if self._owner.shared:  # known in advance, so that it is closed even if this call is interrupted
             self._number = next(self._owner.numbers)
+        changes = [] if head["mode"] == "r" else [self.name]
+        request = partial(Channel.request, head={"op": "open", **head, **self.id}, names=[self.name], changes=changes)
         try:
-            response = self._attempt(lambda channel: channel.request({"op": "open", **head, **self.id}, [self.name]))
+            response = self._attempt(request)
         except (HandleLostError, NotSentError):
             self._owner.pool.retire(self._owner)  # a successor may be serving already
             raise self._owner.channel.not_sent() from None
@@ -100,10 +101,6 @@ class Handle:
                 self._attempt(self._owner.close_unwanted)
 
     __del__ = release_later
-
-
-def open_for_writing(client: Client, name: bytes, mode: str) -> Handle:
-    return Handle(client, name, {"mode": mode, "perm": permissions(0o666)})
 
 
 class ReadHandle:

@@ -87,7 +87,8 @@ def list_files(client: Client, path: str, *, is_pattern: bool) -> PathList:
     if not is_pattern and stat.S_ISREG(_entries.stat_one(client, os.fsencode(path))["mode"]):
         return PathList([(b"", os.fsencode(path))])
     if not (files := PathList(_walk(client, _Selection(path, is_pattern=is_pattern)))):
-        raise FileNotFoundError(errno.ENOENT, "No files found", path)
+        hint = " (a pattern needs ** to enter the directories that it matches)" if is_pattern else ""
+        raise FileNotFoundError(errno.ENOENT, f"No files found{hint}", path)
     return files
 
 

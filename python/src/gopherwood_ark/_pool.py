@@ -67,7 +67,7 @@ class Owner:
 
 
 class Pool:
-    """Lends a connection to each call. It has no lock, so signal handlers, finalizers and forked children can use it."""
+    """Lends a connection to each call. It has no lock, so signal handlers, finalizers and forks can use it."""
 
     def __init__(self, path: str, *, trusted_only: bool) -> None:
         self._path, self._trusted_only = path, trusted_only

@@ -10,8 +10,9 @@ from typing import NamedTuple
 
 from ._channel import Channel
 from ._client import Client
+from ._entries import permissions
 from ._errors import HandleLostError, path_error
-from ._handles import Handle, open_for_writing
+from ._handles import Handle
 from ._limits import DIRECT_BYTES
 
 
@@ -40,7 +41,7 @@ class Upload:
     def __init__(self, client: Client, name: bytes, mode: str, block_size: int) -> None:
         self.appends = mode == "a"
         self._name, self._block_size = name, block_size
-        self._open = partial(open_for_writing, client, name, mode)
+        self._open = partial(Handle, client, name, {"mode": mode, "perm": permissions(0o666)})
         handle = self._open()
         self._state = _State(handle, 0, handle.attrs.get("size", 0), bytearray())
         self._pid = os.getpid()

@@ -41,7 +41,7 @@ class Writer(ArkFile):
     def __init__(self, fs: "ArkFileSystem", path: str, mode: str, block_size: int, autocommit: bool) -> None:
         self._upload = Upload(fs._client, os.fsencode(path), mode[0], block_size)
         self._ending = threading.RLock()
-        self._collected = False  # the finalizer of a wrapper is closing it
+        self._collected = False  # its finalizer, or that of a wrapper, has begun
         self._complete_at: int | None = None  # a length at which the finalizer may publish it
         self._handled_at_open = sys.exc_info()[1]
         super().__init__(fs, path, mode, block_size, autocommit or self._upload.appends)
@@ -57,18 +57,22 @@ class Writer(ArkFile):
         """Ignore the base class."""
 
     def write(self, data: "ReadableBuffer") -> int:
-        self._checkClosed()
         view = memoryview(data)
-        if not view.nbytes or (self._collected and (self._upload.inherited or not self._upload.appends)):
+        if self._collected and (self._finished or self._upload.inherited or not self._upload.appends):
             return view.nbytes
+        self._checkClosed()
+        if not view.nbytes:
+            return 0
         if self._upload.inherited:
             raise path_error(errno.EBADF, self.path, "only the process that opened a file can write to it")
         self._upload.write(view.cast("B"))
         return view.nbytes
 
     def flush(self, force: bool = False) -> None:
+        if self._collected:
+            return
         self._checkClosed()
-        if self._upload.appends and not self._collected and not self._upload.inherited:
+        if self._upload.appends and not self._upload.inherited:
             self._upload.flush()
 
     def close(self) -> None:
@@ -153,7 +157,8 @@ class Writer(ArkFile):
         # A finalizer cannot know whether the file is complete: the exception that ended its writer may be long gone.
         reason = "its transaction was not completed" if self.closed else "it was not closed"
         _log.warning("%r was discarded, because %s; any previous version stays", self._url, reason)
-        was_closed, self.closed, self._finished = self.closed, True, True
+        was_closed = self.closed
+        self.closed = self._finished = self._collected = True
         if not was_closed:
             message = f"{self._url} was not closed, so it was discarded"
             warnings.warn(message, RuntimeWarning, stacklevel=2)
@@ -172,15 +177,17 @@ class Writer(ArkFile):
         if self._finished or self._upload.inherited:
             return
         if self._upload.appends:
+            self._collected = True  # so that only _save waits for the mount or agent
             for wrapper in gc.get_referrers(self):
                 if isinstance(wrapper, io.IOBase):
                     with suppress(OSError, ValueError):  # _save reports it
                         wrapper.flush()
+            self._collected = False
             self._save()
         elif self._complete_at == self.loc and self.autocommit:
             self._save()
         else:
-            _log.warning("%r is still open as the program ends; it is discarded unless it is closed now", self._url)
+            _log.warning("%r is still open as the program ends; it is published only if it is closed now", self._url)
 
     def __hash__(self) -> int:
         return id(self)

@@ -1,0 +1,108 @@
+package replica
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"gopherwood/internal/engine/node"
+	"gopherwood/internal/member"
+)
+
+// CommandID names a command in the log. It is the same on all members, and says nothing of the command's contents.
+type CommandID struct {
+	Index  uint64 // of its entry
+	Server uint16 // that has proposed it
+	Number uint64 // among the commands of that server since its start
+}
+
+func idOf(c *node.Command) CommandID { return CommandID{c.Index, c.Origin.Server(), c.Number} }
+
+// ID returns the ID of one of the entry's commands.
+func (e *LogEntry) ID(c LogCommand) CommandID {
+	return CommandID{e.Index, member.ID(c.Origin).Server(), c.Number}
+}
+
+// String returns the form INDEX:SERVER:NUMBER.
+func (id CommandID) String() string {
+	return fmt.Sprintf("%d:%d:%d", id.Index, member.Number(id.Server), id.Number)
+}
+
+// MarshalText implements encoding.TextMarshaler.
+func (id CommandID) MarshalText() ([]byte, error) { return []byte(id.String()), nil }
+
+// UnmarshalText reads what String returns.
+func (id *CommandID) UnmarshalText(text []byte) error {
+	if parts := strings.Split(string(text), ":"); len(parts) == 3 {
+		index, indexErr := strconv.ParseUint(parts[0], 10, 64)
+		server, ok := member.ParseNumber(parts[1])
+		number, numberErr := strconv.ParseUint(parts[2], 10, 64)
+		if indexErr == nil && ok && numberErr == nil {
+			*id = CommandID{index, member.Inside(server), number}
+			return nil
+		}
+	}
+	return fmt.Errorf("a command's ID has the form INDEX:SERVER:NUMBER, as in the server's log, not %q", text)
+}
+
+// remedy is for a command that cannot be applied. Commands may hold secrets, so no message has their data.
+func (id CommandID) remedy() string {
+	return fmt.Sprintf(`the command is in the log and is applied again at the next start, so fix the state machine on every `+
+		`member first. To see it, run "gopherwood cluster log dump --data-dir DIR --command %v"; to rebuild the ensemble `+
+		`without it, see "gopherwood cluster recover --help"`, id)
+}
+
+// applying tells other goroutines which command is in Apply.
+type applying struct {
+	index, origin atomic.Uint64
+	number        atomic.Uint64             // 0: none
+	stalled       atomic.Pointer[CommandID] // that has been there for Config.ApplyTimeout
+}
+
+func (a *applying) begin(c *node.Command) {
+	if a.index.Load() != c.Index {
+		a.index.Store(c.Index)
+	}
+	if a.origin.Load() != uint64(c.Origin) {
+		a.origin.Store(uint64(c.Origin))
+	}
+	a.number.Store(c.Number)
+}
+
+func (a *applying) end() { a.number.Store(0) }
+
+// current may mix two commands, unless Apply has not returned in the meantime.
+func (a *applying) current() CommandID {
+	return CommandID{a.index.Load(), member.ID(a.origin.Load()).Server(), a.number.Load()}
+}
+
+// stalledCommand returns the zero value if there is none.
+func (a *applying) stalledCommand() CommandID {
+	if id := a.stalled.Load(); id != nil && *id == a.current() {
+		return *id
+	}
+	return CommandID{}
+}
+
+// watchApply reports a command that hangs, until the replica stops. The loop cannot do that, as it may be the one to hang.
+func (r *Replica) watchApply() {
+	a := &r.machine.applying
+	ticker := time.NewTicker(max(r.cfg.ApplyTimeout/applyChecks, r.cfg.Tick))
+	defer ticker.Stop()
+	for last, checks := (CommandID{}), 0; ; checks++ {
+		select {
+		case <-ticker.C:
+		case <-r.ctx.Done():
+			return
+		}
+		if id := a.current(); id != last || id.Number == 0 {
+			last, checks = id, 0
+		} else if checks == applyChecks {
+			a.stalled.Store(&id)
+			r.log.Error("the state machine has not returned from a command. If that happens on every member, "+id.remedy(),
+				"command", id.String(), "after", r.cfg.ApplyTimeout, "machine", r.machine.name)
+		}
+	}
+}

@@ -1,0 +1,58 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// Shutdown stops the replica in order. It refuses new commands, with an error that is both ErrBusy and ErrClosed. It hands
+// leadership over, if this member leads and another can, and waits for the results of the commands that it has accepted.
+// Then it closes.
+//
+// When ctx ends, the remaining commands get ErrClosed. If ctx has no deadline, Shutdown also stops waiting after
+// Config.SyncLimit without a quorum.
+func (r *Replica) Shutdown(ctx context.Context) error {
+	r.proposals.refuse(shutdownError{})
+	if len(r.Status().Members) > 1 {
+		if err := r.TransferLeadership(ctx); err != nil && !errors.Is(err, ErrNotLeader) {
+			r.log.Warn("leadership transfer failed; the other servers will elect a leader", "error", err)
+		}
+	}
+	if !r.finishCommands(ctx) && !r.stopping() {
+		r.log.Warn("stopping before all accepted commands were applied; their outcome is unknown")
+	}
+	return r.Close()
+}
+
+// finishCommands reports whether all commands have got their results.
+func (r *Replica) finishCommands(ctx context.Context) bool {
+	if r.proposals.idle() && !r.published.inBatch.Load() { // a batch may yet have to deliver its results
+		return true
+	}
+	_, bounded := ctx.Deadline()
+	for lastQuorum := time.Now(); bounded || time.Since(lastQuorum) < r.cfg.SyncLimit; {
+		type state struct{ idle, quorum bool }
+		s, err := ask(ctx, r, func() state { return state{r.proposals.idle(), r.node != nil && r.node.QuorumPresent()} })
+		if err != nil || s.idle {
+			return err == nil
+		}
+		if s.quorum {
+			lastQuorum = time.Now()
+		}
+		select {
+		case <-time.After(r.cfg.Tick):
+		case <-ctx.Done():
+		}
+	}
+	return false
+}
+
+// shutdownError refuses a command from Shutdown on.
+type shutdownError struct{}
+
+func (shutdownError) Error() string {
+	return "replica: this server is shutting down, and the command was not proposed; use another one"
+}
+
+func (shutdownError) Is(target error) bool { return target == ErrBusy || target == ErrClosed }
