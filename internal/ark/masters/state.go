@@ -100,7 +100,12 @@ func (s *State) LeaderChanged(l replica.Leadership) {
 
 // Apply implements replica.StateMachine. It runs the command's handler from the operations table, under the lock that
 // BeginBatch took. The result is a *wire.Result, or the *obstacle that has kept the command from being applied.
-func (s *State) Apply(c replica.Command) any {
+func (s *State) Apply(c replica.Command) (result any) {
+	defer func() {
+		if result == nil {
+			s.abandonBatch()
+		}
+	}()
 	if err := s.Err(); err != nil {
 		return &wire.Result{Text: err.Error()}
 	}

@@ -120,6 +120,13 @@ func (s *State) EndBatch() {
 	}
 }
 
+// abandonBatch takes the place of EndBatch after a panic, so that the server can close. The state is neither served nor saved.
+func (s *State) abandonBatch() {
+	s.halted.CompareAndSwap(nil, new(errors.New("the metadata state machine has panicked")))
+	s.mu.Unlock()
+	<-s.storage.turn
+}
+
 func (st *storage) awaitLog(ctx context.Context) error {
 	if st.background.AwaitLog == nil { // there is no replica
 		return nil
