@@ -75,7 +75,7 @@ func (m *machine) core() node.StateMachine {
 func (m *machine) Apply(c node.Command) any {
 	m.running, m.term, m.applied = "Apply", c.Term, true
 	m.applying.begin(&c)
-	result := m.commands.apply(m.sm, Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
+	result := m.commands.apply(m.sm, commandOf(&c))
 	m.applying.end()
 	m.running = ""
 	return result
@@ -177,6 +177,12 @@ func (m *machine) MembersChanged(members []peer.Member, joint bool) {
 	m.running = "MembersChanged"
 	m.watcher.MembersChanged(m.members, joint)
 	m.running = ""
+}
+
+func commandOf(c *node.Command) Command {
+	return Command{
+		Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data,
+	}
 }
 
 func leadershipOf(l node.Leadership) Leadership {

@@ -49,9 +49,10 @@ func (id *CommandID) UnmarshalText(text []byte) error {
 
 // remedy is for a command that cannot be applied. Commands may hold secrets, so no message has their data.
 func (id CommandID) remedy() string {
-	return fmt.Sprintf(`the command is in the log and is applied again at the next start, so fix the state machine on every `+
-		`member first. To see it, run "gopherwood cluster log dump --data-dir DIR --command %v"; to rebuild the ensemble `+
-		`without it, see "gopherwood cluster recover --help"`, id)
+	return fmt.Sprintf("the command is in the log and is applied again at the next start, "+
+		"so fix the state machine on every member first. "+
+		`To see it, run "gopherwood cluster log dump --data-dir DIR --command %v"; `+
+		`to rebuild the ensemble without it, see "gopherwood cluster recover --help"`, id)
 }
 
 // applying tells other goroutines which command is in Apply.
@@ -86,7 +87,8 @@ func (a *applying) stalledCommand() CommandID {
 	return CommandID{}
 }
 
-// watchApply reports a command that hangs, until the replica stops. The loop cannot do that, as it may be the one to hang.
+// watchApply reports a command that hangs, until the replica stops. The loop cannot do that, as it may be the one to
+// hang.
 func (r *Replica) watchApply() {
 	a := &r.machine.applying
 	ticker := time.NewTicker(max(r.cfg.ApplyTimeout/applyChecks, r.cfg.Tick))
@@ -101,8 +103,8 @@ func (r *Replica) watchApply() {
 			last, checks = id, 0
 		} else if checks == applyChecks {
 			a.stalled.Store(&id)
-			r.log.Error("the state machine has not returned from a command. If that happens on every member, "+id.remedy(),
-				"command", id.String(), "after", r.cfg.ApplyTimeout, "machine", r.machine.name)
+			r.log.Error("the state machine has not returned from a command. If that happens on every member, "+
+				id.remedy(), "command", id.String(), "after", r.cfg.ApplyTimeout, "machine", r.machine.name)
 		}
 	}
 }

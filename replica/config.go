@@ -61,8 +61,8 @@ type Config struct {
 	// Name names the service, such as "orders-prod": up to 128 bytes of printable text. Servers with different names never
 	// connect, and refuse each other's data directories, so a wrong port or path does no harm. A server without a name joins any.
 	Name string
-	// Version is the highest version of your commands and snapshots that this release supports. Members announce it; see
-	// SupportedVersion. Default 0.
+	// Version is the highest version of your commands and snapshots that this release supports. Members announce it;
+	// see SupportedVersion. Default 0.
 	Version uint64
 	// Peers are all servers of the ensemble with the addresses that members talk on, this one included. Empty: this
 	// server alone. The members follow it: once a majority of the voters has restarted with the same edited list, and

@@ -79,7 +79,7 @@ func (d *directory) neverFormed() bool {
 type beginning struct {
 	source       func() lineage.Lineage                        // where the data are from, once state has run; nil: nowhere
 	index, term  uint64                                        // of the snapshot
-	currentTerm  uint64                                        // after which its first leader is elected, if that is above term
+	currentTerm  uint64                                        // of its hard state, if above term
 	replicas     *node.State                                   // the replicas' part of it
 	state        func(io.Writer) error                         // writes the state machine's; nil: the empty state at node.BootstrapIndex
 	entries      func(write func(*raftlog.Record) error) error // what follows it; nil: nothing

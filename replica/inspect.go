@@ -69,7 +69,8 @@ func ReadLog(dir string, index uint64, limit int) (_ Log, err error) {
 func logOf(entries []node.Entry, first, last uint64, err error) (Log, error) {
 	log := Log{First: first, Last: last}
 	for _, e := range entries {
-		x := LogEntry{Index: e.Index, Term: e.Term, Kind: string(e.Kind), TimeMs: e.TimeMs, Bytes: e.Bytes, Members: e.Members}
+		x := LogEntry{Index: e.Index, Term: e.Term, Kind: string(e.Kind), TimeMs: e.TimeMs}
+		x.Bytes, x.Members = e.Bytes, e.Members
 		for _, c := range e.Commands {
 			x.Commands = append(x.Commands, LogCommand{Origin: uint64(c.Origin), Number: c.Number, Data: c.Data})
 		}

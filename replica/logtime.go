@@ -13,8 +13,8 @@ type logTime struct {
 	warned bool         // the loop's
 }
 
-// TimeAhead is how far Command.TimeMs is ahead of the ensemble's clock, after a clock was wrong. TimeMs stands still for that
-// long. It is 0 up to 5 s. TimeAhead never waits.
+// TimeAhead is how far Command.TimeMs is ahead of the ensemble's clock, after a clock was wrong. TimeMs stands still
+// for that long. It is 0 up to 5 s. TimeAhead never waits.
 func (r *Replica) TimeAhead() time.Duration { return time.Duration(r.logTime.ahead.Load()) }
 
 // tick is called on the loop goroutine.
@@ -25,8 +25,9 @@ func (l *logTime) tick(aheadMs int64, log *slog.Logger) {
 	}
 	l.ahead.Store(int64(ahead))
 	if ahead > 0 && !l.warned {
-		log.Warn("the log's time is ahead of the clock, because a clock was or is wrong; it stands still until the clock "+
-			`reaches it. Check the clocks; "gopherwood cluster doctor" says what is affected`, "ahead", ahead.Round(time.Second))
+		log.Warn("the log's time is ahead of the clock, because a clock was or is wrong; "+
+			"it stands still until the clock reaches it. Check the clocks; "+
+			`"gopherwood cluster doctor" says what is affected`, "ahead", ahead.Round(time.Second))
 	}
 	l.warned = ahead > 0 || (l.warned && aheadMs > 0)
 }

@@ -185,7 +185,7 @@ func (r *reader) Apply(c node.Command) any {
 		return nil
 	}
 	r.applying = c
-	result := r.sm.Apply(Command{Index: c.Index, Term: c.Term, TimeMs: c.TimeMs, ClockMs: c.ClockMs, Origin: uint64(c.Origin), Data: c.Data})
+	result := r.sm.Apply(commandOf(&c))
 	r.applying.Number = 0
 	return result
 }

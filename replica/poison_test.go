@@ -63,7 +63,8 @@ func TestPoisonCommandsAreSkippedWithConsent(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if entry := log.Entries[0]; entry.ID(entry.Commands[1]) != first || string(entry.Commands[1].Data) != poison {
+			entry := log.Entries[0]
+			if entry.ID(entry.Commands[1]) != first || string(entry.Commands[1].Data) != poison {
 				t.Errorf("%v is not the second command of %+v", first, entry)
 			}
 
@@ -76,10 +77,12 @@ func TestPoisonCommandsAreSkippedWithConsent(t *testing.T) {
 				}
 				return Recover(from, c, nil)
 			}
-			if err := recoverWithout(false, first); !errors.Is(err, ErrDataLoss) || !strings.Contains(err.Error(), second.String()) {
+			err = recoverWithout(false, first)
+			if !errors.Is(err, ErrDataLoss) || !strings.Contains(err.Error(), second.String()) {
 				t.Errorf("without consent: %v", err)
 			}
-			for _, wrong := range []CommandID{{first.Index - 1, 1, 1}, {first.Index, 2, first.Number}, {first.Index + 9, 1, 1}} {
+			at := first.Index
+			for _, wrong := range []CommandID{{at - 1, 1, 1}, {at, 2, first.Number}, {at + 9, 1, 1}} {
 				if recoverWithout(true, wrong) == nil {
 					t.Errorf("%v was skipped", wrong)
 				}

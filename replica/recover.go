@@ -64,7 +64,8 @@ func Survey(from string, c RestoreConfig) (Survivor, error) {
 // The new state has the survivor's whole log, including entries that it did not know to be committed: any of them may
 // have been acknowledged. Writes that reached only the lost servers are gone.
 //
-// With c.Skip it leaves out commands that the state machine cannot apply. A Durable one's database must not have applied them.
+// With c.Skip it leaves out commands that the state machine cannot apply. A Durable one's database must not have
+// applied them.
 //
 // sm is an empty state machine, which replays the log. With nil the log is copied, and the first start replays it;
 // c.Change can't be used then.
@@ -172,7 +173,10 @@ func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine, desce
 	}
 	if c.Change != nil {
 		state = changed(state, func(r io.Reader, w io.Writer) error {
-			return c.Change(BackupInfo{Index: s.Index, Term: s.Term, Ensemble: s.Ensemble, Server: s.Server, Machine: s.Machine, Time: s.Time, Name: s.Name}, r, w)
+			return c.Change(BackupInfo{
+				Index: s.Index, Term: s.Term, Ensemble: s.Ensemble, Server: s.Server, Machine: s.Machine, Time: s.Time,
+				Name: s.Name,
+			}, r, w)
 		})
 	}
 	return d.begins(&beginning{

@@ -33,15 +33,15 @@ type RestoreConfig struct {
 	// mounted elsewhere. The new directory's log is in Dir until its first start.
 	LogDirs []string
 
-	// Name is the Config.Name that the new directory belongs to, for a deliberate copy under another name. Default: that of the
-	// source. A server with a different name refuses the directory.
+	// Name is the Config.Name that the new directory belongs to, for a deliberate copy under another name. Default:
+	// that of the source. A server with a different name refuses the directory.
 	Name string
-	// TermFloor is below every Term.Number of the new ensemble, up to MaxTermFloor. For Seed, set it to the highest fencing
-	// token that the service has used so far. Terms are also above the milliseconds since the Unix epoch, and above those of
-	// the source.
+	// TermFloor is below every Term.Number of the new ensemble, up to MaxTermFloor. For Seed, set it to the highest
+	// fencing token that the service has used so far. Terms are also above the milliseconds since the Unix epoch, and
+	// above those of the source.
 	TermFloor uint64
-	// Skip are commands that Recover leaves out, because the state machine panics or hangs on them. That needs AllowDataLoss:
-	// later commands may get other results than their clients were told.
+	// Skip are commands that Recover leaves out, because the state machine panics or hangs on them. That needs
+	// AllowDataLoss: later commands may get other results than their clients were told.
 	Skip []CommandID
 
 	// Change, if not nil, reads the state in the backup, as the state machine's View wrote it, and writes the state that
@@ -100,8 +100,8 @@ func (c *RestoreConfig) validate(what string) error {
 	return nil
 }
 
-// termAfter returns the term at which a new ensemble begins, if its source was in a term at some time. Terms are fencing
-// tokens, so it is above all that the source can have reached since.
+// termAfter returns the term at which a new ensemble begins, if its source was in a term at some time. Terms are
+// fencing tokens, so it is above all that the source can have reached since.
 func (c *RestoreConfig) termAfter(term uint64, then time.Time) uint64 {
 	now := time.Now()
 	if term < uint64(now.UnixMilli()*lineage.TermsPerMs) && then.Before(now) {
@@ -160,11 +160,11 @@ func (c *RestoreConfig) take(what string, source func() lineage.Lineage) (*direc
 // Put a Durable state machine's database aside too, on every server. The restored server fails to start with
 // ErrDatabaseMismatch if its database is newer than the backup, or another ensemble's. Those of the others are overwritten.
 //
-// Indexes and time stamps go on from those of the backup, so indexes repeat. Terms continue above all that the former ensemble
-// can have reached, provided that this machine's clock is right. Servers of the former ensemble hold a history that this
-// one left: they stop with ErrFenced when they reach it. So does the restored server, at its first start, if the former
-// ensemble still has a quorum, or a server holds newer data. Such data in a subdirectory of c.Dir whose name begins with "old" is
-// ErrDataLoss. An interrupted Restore leaves a directory that Start refuses and Restore accepts.
+// Indexes and time stamps go on from those of the backup, so indexes repeat. Terms continue above all that the former
+// ensemble can have reached, provided that this machine's clock is right. Servers of the former ensemble hold a history
+// that this one left: they stop with ErrFenced when they reach it. So does the restored server, at its first start, if
+// the former ensemble still has a quorum, or a server holds newer data. Such data in a subdirectory of c.Dir whose name
+// begins with "old" is ErrDataLoss. An interrupted Restore leaves a directory that Start refuses and Restore accepts.
 func Restore(c RestoreConfig, backup io.Reader) (BackupInfo, error) {
 	return restore(c, backup, raftlog.Identity{}, localState{})
 }
@@ -250,7 +250,8 @@ func Seed(c RestoreConfig, state func(io.Writer) error) error {
 	}
 	defer d.release()
 	b := &beginning{replicas: &node.State{}, index: node.BootstrapIndex + 1, state: state}
-	b.term = c.termAfter(node.BootstrapTerm, time.Time{}) // in the snapshot, so that a restore of that file keeps the floor
+	// The snapshot has the term, so that a restore of that file keeps the floor.
+	b.term = c.termAfter(node.BootstrapTerm, time.Time{})
 	if err := d.begins(b); err != nil {
 		return fmt.Errorf("replica: seed: %w", err)
 	}

@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Shutdown stops the replica in order. It refuses new commands, with an error that is both ErrBusy and ErrClosed. It hands
-// leadership over, if this member leads and another can, and waits for the results of the commands that it has accepted.
-// Then it closes.
+// Shutdown stops the replica in order. It refuses new commands, with an error that is both ErrBusy and ErrClosed. It
+// hands leadership over, if this member leads and another can, and waits for the results of the commands that it has
+// accepted. Then it closes.
 //
 // When ctx ends, the remaining commands get ErrClosed. If ctx has no deadline, Shutdown also stops waiting after
 // Config.SyncLimit without a quorum.
@@ -33,7 +33,9 @@ func (r *Replica) finishCommands(ctx context.Context) bool {
 	_, bounded := ctx.Deadline()
 	for lastQuorum := time.Now(); bounded || time.Since(lastQuorum) < r.cfg.SyncLimit; {
 		type state struct{ idle, quorum bool }
-		s, err := ask(ctx, r, func() state { return state{r.proposals.idle(), r.node != nil && r.node.QuorumPresent()} })
+		s, err := ask(ctx, r, func() state {
+			return state{r.proposals.idle(), r.node != nil && r.node.QuorumPresent()}
+		})
 		if err != nil || s.idle {
 			return err == nil
 		}

@@ -89,5 +89,6 @@ func (s *source) newRewriter() func(*pb.Entry) *pb.Entry {
 	if len(s.skipped) == 0 {
 		return func(e *pb.Entry) *pb.Entry { return e }
 	}
-	return node.NewOmitter(s.baseState, func(c node.Command) bool { return slices.Contains(s.skipped, idOf(&c)) }).Rewrite
+	omits := func(c node.Command) bool { return slices.Contains(s.skipped, idOf(&c)) }
+	return node.NewOmitter(s.baseState, omits).Rewrite
 }

@@ -113,8 +113,8 @@ type MemberStatus struct {
 
 	Priority int // its Config.Priority, as it has last reported it to the member that was asked
 
-	// Version and Name are from its Config, likewise. Announced says that they are current: it has reported them since it last
-	// connected. Members with a release of this package before 0.5.0 report 0 and "".
+	// Version and Name are from its Config, likewise. Announced says that they are current: it has reported them since
+	// it last connected. Members with a release of this package before 0.5.0 report 0 and "".
 	Version   uint64
 	Name      string
 	Announced bool

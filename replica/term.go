@@ -14,8 +14,8 @@ import (
 // Term is a term in which this member leads.
 type Term struct {
 	// Number is raft's. A command that only this term's leader may give carries it, and Apply compares it with
-	// Command.Term. It is a fencing token: each leader's is higher, also after Restore, Recover or Seed. Those continue above the
-	// milliseconds since the Unix epoch, so it needs 64 bits.
+	// Command.Term. It is a fencing token: each leader's is higher, also after Restore, Recover or Seed. Those continue
+	// above the milliseconds since the Unix epoch, so it needs 64 bits.
 	Number uint64
 	ctx    context.Context
 	cancel context.CancelCauseFunc

@@ -116,8 +116,9 @@ func (d *directory) explain(reason admission.Reason, f *findings) error {
 			"configured; list all of them, or use another directory; %s", d.path, recoverHint)
 	case admission.OtherService:
 		if d.id.first() && lineage.IsRebuilt(d.id.ClusterID) {
-			return fmt.Errorf("replica: the data in %s was restored or recovered from service %q, and this is %q; check the source. "+
-				"If it is meant to be a copy, make it again with --rename, or with RestoreConfig.Name", d.path, d.local.Name, d.name)
+			return fmt.Errorf("replica: the data in %s was restored or recovered from service %q, and this is %q; "+
+				"check the source. For a deliberate copy, make it again with --rename, or with RestoreConfig.Name",
+				d.path, d.local.Name, d.name)
 		}
 		return fmt.Errorf("replica: the data in %s belongs to service %q, and this is %q; check the data directory. "+
 			"To change the name, start once without one", d.path, d.local.Name, d.name)

@@ -11,9 +11,9 @@ import (
 // SupportedVersion returns the lowest Config.Version of all members, including observers and guests. Call it before a
 // command that enables what older releases do not understand.
 //
-// It needs a quorum, and waits for up to two election timeouts for members that this one does not hear from. Then it returns a
-// *NotSyncedError that names them, as they may come back with any release. Observers may not hear each other; the leader
-// hears all.
+// It needs a quorum, and waits for up to two election timeouts for members that this one does not hear from. Then it
+// returns a *NotSyncedError that names them, as they may come back with any release. Observers may not hear each other;
+// the leader hears all.
 func (r *Replica) SupportedVersion(ctx context.Context) (uint64, error) {
 	if err := r.Sync(ctx); err != nil { // so that the members are the present ones
 		return 0, err

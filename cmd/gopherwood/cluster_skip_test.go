@@ -30,12 +30,14 @@ func TestOperatorSkipsAPoisonCommand(t *testing.T) {
 	cluster := func(code int, want string, args ...string) {
 		t.Helper()
 		got := run(t.Context(), "", append([]string{"cluster"}, args...)...)
-		if words := strings.Join(strings.Fields(got.out+got.err), " "); got.code != code || !strings.Contains(words, want) {
+		words := strings.Join(strings.Fields(got.out+got.err), " ")
+		if got.code != code || !strings.Contains(words, want) {
 			t.Errorf("%v: %+v; want code %d and %q", args, got, code, want)
 		}
 	}
 	start := func(dir, name string) *replica.Replica {
-		config := replica.Config{Dir: dir, ServerID: 1, Name: name, Version: 3, Priority: 7, Logger: slog.New(slog.DiscardHandler)}
+		config := replica.Config{Dir: dir, ServerID: 1, Name: name, Version: 3, Priority: 7}
+		config.Logger = slog.New(slog.DiscardHandler)
 		r, err := replica.Start(config, &fragile{})
 		if err != nil {
 			t.Fatal(err)

@@ -21,7 +21,8 @@ import (
 func startServer(t *testing.T, raftDir string, fs vfs.FS) (addr string, stop func()) {
 	s, err := openStore(fs, "db", current)
 	check(t, err)
-	r, err := replica.Start(replica.Config{Dir: raftDir, ServerID: 1, Version: current.version, Logger: slog.New(slog.DiscardHandler)}, s)
+	config := replica.Config{Dir: raftDir, ServerID: 1, Version: current.version, Logger: slog.New(slog.DiscardHandler)}
+	r, err := replica.Start(config, s)
 	check(t, err)
 	server := httptest.NewServer((&service{r, s}).handler())
 	return server.Listener.Addr().String(), func() {

@@ -49,7 +49,8 @@ func run(id uint, dir, addr, peerList string) error {
 	if err != nil {
 		return err
 	}
-	config := replica.Config{Dir: filepath.Join(dir, "raft"), Version: current.version, ServerID: uint16(id), Peers: peers}
+	config := replica.Config{Dir: filepath.Join(dir, "raft"), ServerID: uint16(id), Peers: peers}
+	config.Version = current.version
 	r, err := replica.Start(config, s)
 	if err != nil {
 		return errors.Join(err, s.Close())

@@ -1,5 +1,5 @@
-// Command registry shows what replaces ZooKeeper's sessions, ephemeral nodes and watches in a service on package replica.
-// docs/guides/replica-leases.md explains it.
+// Command registry shows what replaces ZooKeeper's sessions, ephemeral nodes and watches in a service on package
+// replica. docs/guides/replica-leases.md explains it.
 //
 //	registry --id 1 --dir /tmp/r1 --http :8001 --peers 1=:7001,2=:7002,3=:7003    and 2 and 3 likewise
 //	curl -X POST 'localhost:8001/leases?ttl=10s'                   prints the lease's ID

@@ -30,7 +30,8 @@ func TestConforms(t *testing.T) {
 		New: func() replica.StateMachine { return newMachine() },
 		Command: func(r *rand.Rand) []byte {
 			op := []string{"grant", "renew", "create", "revoke", "upgrade", "unknown"}[r.IntN(6)]
-			return encode(command{Version: r.Uint64N(2), Op: op, Key: fmt.Sprint(r.IntN(9)), Lease: anyLease(r), TTL: time.Second})
+			key := fmt.Sprint(r.IntN(9))
+			return encode(command{Version: r.Uint64N(2), Op: op, Key: key, Lease: anyLease(r), TTL: time.Second})
 		},
 		LeaderCommand: func(r *rand.Rand, term uint64) []byte {
 			return encode(command{Op: "expire", Lease: anyLease(r), Term: term, Renewals: r.Uint64N(2)})

@@ -9,9 +9,9 @@ import (
 	"gopherwood/replica"
 )
 
-// LogTime corrects the stamps of writes. If a wrong clock has put the log's time ahead, all writes get that one stamp until
-// the ensemble reaches tree.LevelClock. The leader requests the level only then, so that other ensembles can still be
-// downgraded.
+// LogTime corrects the stamps of writes. If a wrong clock has put the log's time ahead, all writes get that one stamp
+// until the ensemble reaches tree.LevelClock. The leader requests the level only then, so that other ensembles can
+// still be downgraded.
 type LogTime struct {
 	srv *Server // constant
 

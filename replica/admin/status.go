@@ -53,7 +53,8 @@ type Status struct {
 	WriteAgeSeconds   float64 `json:"write_age_seconds,omitempty"`
 	CommitWaitSeconds float64 `json:"commit_wait_seconds,omitempty"`
 
-	StalledCommand   replica.CommandID `json:"stalled_command,omitzero"` // for this and the next field, see replica.Status
+	// For these two, see replica.Status.
+	StalledCommand   replica.CommandID `json:"stalled_command,omitzero"`
 	TimeAheadSeconds float64           `json:"time_ahead_seconds,omitempty"`
 
 	ClockMs int64    `json:"clock_ms"` // this server's clock at the time of the request

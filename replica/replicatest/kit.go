@@ -66,7 +66,8 @@ type Kit struct {
 	// Command makes a command as clients would send it, by r alone.
 	Command func(r *rand.Rand) []byte
 	// LeaderCommand, if not nil, makes a command that a leader decides on, such as an expiry, and that carries its
-	// Term.Number. It makes a quarter of the commands. Most get the term in which they are applied, and some an earlier one.
+	// Term.Number. It makes a quarter of the commands. Most get the term in which they are applied, and some an earlier
+	// one.
 	LeaderCommand func(r *rand.Rand, term uint64) []byte
 	// Commands is how many are applied outside of the simulation. Default 2000.
 	Commands int
@@ -186,7 +187,8 @@ func (k *Kit) commands() []replica.Command {
 		}
 		ms = max(ms, clockMs)
 		origin := uint64(member.MakeID(uint16(1+r.Uint64N(3)), 7))
-		commands[i] = replica.Command{Index: index, Term: term, TimeMs: ms, ClockMs: clockMs, Origin: origin, Data: k.command(r, term)}
+		commands[i] = replica.Command{Index: index, Term: term, TimeMs: ms, ClockMs: clockMs, Origin: origin}
+		commands[i].Data = k.command(r, term)
 	}
 	return commands
 }

@@ -14,8 +14,8 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// changeAll makes a change for each path, several at a time so that they share commits. It starts no more after a failure.
-// The last one waits for all others, so it can mark them as complete.
+// changeAll makes a change for each path, several at a time so that they share commits. It starts no more after a
+// failure. The last one waits for all others, so it can mark them as complete.
 func changeAll(ctx context.Context, c *conn, paths []string, r *response, change func(int, *entry) error) {
 	entries, errs := findEntries(ctx, c, paths)
 	var failed atomic.Bool
@@ -82,8 +82,8 @@ var errRemoveSingly = refuse(syscall.ENOTSUP, "this user has to remove the entri
 
 // serveRemoveTree removes a directory with its contents in one command.
 //
-// Between the check and that command, the caller could move a protected directory into the tree. So this is only for root
-// and for this process's own user, who could send the command themselves.
+// Between the check and that command, the caller could move a protected directory into the tree. So this is only for
+// root and for this process's own user, who could send the command themselves.
 func serveRemoveTree(ctx context.Context, c *conn, q *request, _ *response) error {
 	e, err := findEntry(ctx, c, q.names[0])
 	if err == nil {

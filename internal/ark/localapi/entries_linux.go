@@ -38,14 +38,16 @@ func findEntries(ctx context.Context, c *conn, paths []string) ([]*entry, []erro
 		entries[i] = e
 		if _, known := parentOf[path.Dir(e.path)]; !known {
 			parentOf[path.Dir(e.path)] = len(parents)
-			parents = append(parents, client.Lookup{Query: wire.Query{Path: path.Dir(e.path), Special: true, Guards: true}})
+			q := wire.Query{Path: path.Dir(e.path), Special: true, Guards: true}
+			parents = append(parents, client.Lookup{Query: q})
 		}
 	}
 	c.s.client.LookupAll(ctx, parents)
 	var found []int
 	for i, e := range entries {
 		if errs[i] = e.enter(&parents[parentOf[path.Dir(e.path)]]); errs[i] == nil {
-			found, names = append(found, i), append(names, client.Lookup{Query: wire.Query{Inode: e.dir.ID, Name: e.name}})
+			found = append(found, i)
+			names = append(names, client.Lookup{Query: wire.Query{Inode: e.dir.ID, Name: e.name}})
 		}
 	}
 	c.s.client.LookupAll(ctx, names)

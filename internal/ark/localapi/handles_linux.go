@@ -25,8 +25,8 @@ type reader struct{ file *client.File }
 func (r reader) attr() namespace.Attr { return r.file.Attr() }
 func (r reader) close()               { r.file.Release() }
 
-// handles are the files that stay open as long as one connection, their owner. The same user's other connections can use
-// them if they know the key.
+// handles are the files that stay open as long as one connection, their owner. The same user's other connections can
+// use them if they know the key.
 type handles struct {
 	quota  *semaphore.Weighted
 	key    string

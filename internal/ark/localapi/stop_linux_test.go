@@ -8,7 +8,8 @@ import (
 
 func (p *program) writeAt(want syscall.Errno, owner *program, handle uint64, offset int, data string) {
 	p.Helper()
-	p.expect(want, head{"op": "write", "owner": owner.key, "handle": handle, "offset": offset, "bytes": copy(p.buffer, data)})
+	n := copy(p.buffer, data)
+	p.expect(want, head{"op": "write", "owner": owner.key, "handle": handle, "offset": offset, "bytes": n})
 }
 
 func sharedHandles(w *world) {

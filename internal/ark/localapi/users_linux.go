@@ -34,9 +34,11 @@ func (s *users) join(c *conn) error {
 	case s.stopped:
 		return refuse(syscall.ESHUTDOWN, "the mount or agent is stopping")
 	case u != nil && u.connections == userConnections:
-		return refuse(syscall.EMFILE, "user %d has %d connections to the local API, which is the limit: use fewer processes and threads", id, userConnections)
+		return refuse(syscall.EMFILE, "user %d has %d connections to the local API, which is the limit: "+
+			"use fewer processes and threads", id, userConnections)
 	case len(s.conns) == maxConnections:
-		return refuse(syscall.ENFILE, "the local API has %d connections, which is the limit: start another agent", maxConnections)
+		return refuse(syscall.ENFILE, "the local API has %d connections, which is the limit: "+
+			"start another agent", maxConnections)
 	case u == nil:
 		u = &user{id, 0, semaphore.NewWeighted(userBufferBytes), semaphore.NewWeighted(userHandles), semaphore.NewWeighted(userRequests)}
 	}

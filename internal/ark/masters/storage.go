@@ -120,7 +120,8 @@ func (s *State) EndBatch() {
 	}
 }
 
-// abandonBatch takes the place of EndBatch after a panic, so that the server can close. The state is neither served nor saved.
+// abandonBatch takes the place of EndBatch after a panic, so that the server can close. The state is neither served nor
+// saved.
 func (s *State) abandonBatch() {
 	s.halted.CompareAndSwap(nil, new(errors.New("the metadata state machine has panicked")))
 	s.mu.Unlock()

@@ -266,8 +266,8 @@ func serverArg(text string) (uint16, error) {
 
 func (c *Client) members() *cobra.Command {
 	return c.command("members", "List the members with their roles, replication lag and versions",
-		"Only the leader knows the lag; include it in --admin. VERSION is the highest one of the service's commands that a\n"+
-			"member supports, or 0 if it does not say.", cobra.NoArgs,
+		"Only the leader knows the lag; include it in --admin. VERSION is the highest one of the service's\n"+
+			"commands that a member supports, or 0 if it does not say.", cobra.NoArgs,
 		func(ctx context.Context, cmd *cobra.Command, _ []string) error {
 			all, err := c.askEach(ctx)
 			if err != nil {

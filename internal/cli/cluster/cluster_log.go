@@ -19,9 +19,9 @@ import (
 // maxShownBytes bounds a command's bytes in a line.
 const maxShownBytes = 60
 
-const logDumpHelp = `Reads from the first member in --admin, or from the --data-dir of a server, which need not run. Prints each
-entry followed by its commands; --command prints one of them in full. Entries before the last snapshot may
-have been compacted. The output can contain secrets.`
+const logDumpHelp = `Reads from the first member in --admin, or from the --data-dir of a server, which need not run.
+Prints each entry followed by its commands; --command prints one of them in full. Entries before the last
+snapshot may have been compacted. The output can contain secrets.`
 
 // logReader returns up to count entries from an index on.
 type logReader func(from uint64, count int) (*replica.Log, error)
@@ -95,12 +95,13 @@ func (read logReader) command(id replica.CommandID) (*replica.Log, error) {
 	}
 	for i := range part.Entries {
 		e := &part.Entries[i]
-		if e.Commands = slices.DeleteFunc(e.Commands, func(c replica.LogCommand) bool { return e.ID(c) != id }); len(e.Commands) > 0 {
+		e.Commands = slices.DeleteFunc(e.Commands, func(c replica.LogCommand) bool { return e.ID(c) != id })
+		if len(e.Commands) > 0 {
 			return part, nil
 		}
 	}
-	return nil, fmt.Errorf("this log has the entries from %d to %d, but no command %v; check the ID, or try another member",
-		part.First, part.Last, id)
+	return nil, fmt.Errorf("this log has the entries from %d to %d, but no command %v; "+
+		"check the ID, or try another member", part.First, part.Last, id)
 }
 
 func writeLog(w io.Writer, part *replica.Log, maxBytes int) error {

@@ -56,8 +56,10 @@ func newRecoverCmd() *cobra.Command {
 	}
 	f.declare(cmd, "the ID of the server that will use it (default: DIR/myid, or that of the only survivor)")
 	cmd.Flags().StringArrayVar(&f.LogDirs, "data-log-dir", nil, "a survivor's dataLogDir, if it is no longer at the path that the server used; repeatable")
-	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false, "use a survivor that is corrupt, fenced or an old copy, leave newer data behind, and skip commands")
-	cmd.Flags().Var(commandIDs{&f.Skip}, "skip-command", "leave out the command with this ID; repeatable; needs --allow-data-loss")
+	cmd.Flags().BoolVar(&f.AllowDataLoss, "allow-data-loss", false,
+		"use a survivor that is corrupt, fenced or an old copy, leave newer data behind, and skip commands")
+	cmd.Flags().Var(commandIDs{&f.Skip}, "skip-command",
+		"leave out the command with this ID; repeatable; needs --allow-data-loss")
 	return cmd
 }
 

@@ -54,7 +54,8 @@ func (f *rebuildFlags) declare(cmd *cobra.Command, idUsage string) {
 	flags.StringVar(&f.Dir, "data-dir", "", "data directory to create; it may contain only myid, the source, and entries named old*")
 	flags.Uint16Var(&f.id, "id", 0, idUsage)
 	cliutil.Range(flags, "id", 0, numbers.MaxNumber)
-	flags.StringVar(&f.Name, "rename", "", "the name of the service that will use it, if that differs from the source's")
+	flags.StringVar(&f.Name, "rename", "",
+		"the name of the service that will use it, if that differs from the source's")
 	flags.BoolVar(&f.DryRun, "dry-run", false, "verify and describe the source, and write nothing")
 	flags.BoolVar(&f.json, "json", false, "print JSON")
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return cliutil.UsageError{Err: err} })

@@ -133,8 +133,9 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	}
 	switch {
 	case s.StalledCommand.Number != 0:
-		r.Add("error", s.Server, "check its database and disk, and take a goroutine dump. If all members hang on this command, "+
-			`see it with "gopherwood cluster log dump --command ID", and read "gopherwood cluster recover --help"`,
+		r.Add("error", s.Server, "check its database and disk, and take a goroutine dump. "+
+			`If all members hang on this command, see it with "gopherwood cluster log dump --command ID", `+
+			`and read "gopherwood cluster recover --help"`,
 			"its state machine is not making progress, at index %d, in command %v", s.Applied, s.StalledCommand)
 	case s.Stalled:
 		r.Add("error", s.Server, "check its database and disk, and take a goroutine dump; restart it if it does not recover", "its state machine is not making progress, at index %d", s.Applied)

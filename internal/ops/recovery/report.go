@@ -67,7 +67,8 @@ func (r *Report) String() string {
 		fmt.Fprintf(&b, "Service: %q.\n", best.Name)
 	}
 	if len(r.Skipped) > 0 {
-		fmt.Fprintf(&b, "warning: the commands %v are skipped; %s. The source still has them.\n", r.Skipped, replica.SkipWarning)
+		fmt.Fprintf(&b, "warning: the commands %v are skipped; %s. The source still has them.\n",
+			r.Skipped, replica.SkipWarning)
 	}
 	if t := r.Tree; t != nil {
 		fmt.Fprintf(&b, "State: %d znodes, last zxid %s. All sessions (%d) end, and their ephemeral nodes are deleted.\n", t.Znodes, t.LastZxid, t.SessionsEnded)
