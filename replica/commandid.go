@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -16,18 +17,20 @@ type CommandID struct {
 	Index  uint64 // of its entry
 	Server uint16 // that has proposed it
 	Number uint64 // among the commands of that server since its start
+	Tag    uint16 // of the ensemble. A recovery can renumber commands, so it refuses the IDs from before another one
 }
 
-func idOf(c *node.Command) CommandID { return CommandID{c.Index, c.Origin.Server(), c.Number} }
-
-// ID returns the ID of one of the entry's commands.
-func (e *LogEntry) ID(c LogCommand) CommandID {
-	return CommandID{e.Index, member.ID(c.Origin).Server(), c.Number}
+func idOf(c *node.Command, ensemble uint64) CommandID {
+	return CommandID{c.Index, c.Origin.Server(), c.Number, tagOf(ensemble)}
 }
 
-// String returns the form INDEX:SERVER:NUMBER.
+func tagOf(ensemble uint64) uint16 {
+	return uint16(ensemble ^ ensemble>>16 ^ ensemble>>32 ^ ensemble>>48)
+}
+
+// String returns the form INDEX:SERVER:NUMBER:TAG.
 func (id CommandID) String() string {
-	return fmt.Sprintf("%d:%d:%d", id.Index, member.Number(id.Server), id.Number)
+	return fmt.Sprintf("%d:%d:%d:%04x", id.Index, member.Number(id.Server), id.Number, id.Tag)
 }
 
 // MarshalText implements encoding.TextMarshaler.
@@ -35,28 +38,30 @@ func (id CommandID) MarshalText() ([]byte, error) { return []byte(id.String()), 
 
 // UnmarshalText reads what String returns.
 func (id *CommandID) UnmarshalText(text []byte) error {
-	if parts := strings.Split(string(text), ":"); len(parts) == 3 {
+	if parts := strings.Split(string(text), ":"); len(parts) == 4 {
 		index, indexErr := strconv.ParseUint(parts[0], 10, 64)
 		server, ok := member.ParseNumber(parts[1])
 		number, numberErr := strconv.ParseUint(parts[2], 10, 64)
-		if indexErr == nil && ok && numberErr == nil {
-			*id = CommandID{index, member.Inside(server), number}
+		tag, tagErr := strconv.ParseUint(parts[3], 16, 16)
+		if ok && errors.Join(indexErr, numberErr, tagErr) == nil {
+			*id = CommandID{index, member.Inside(server), number, uint16(tag)}
 			return nil
 		}
 	}
-	return fmt.Errorf("a command's ID has the form INDEX:SERVER:NUMBER, as in the server's log, not %q", text)
+	return fmt.Errorf("a command's ID looks like 1042:2:57:9f3a, as in the server's log, not %q", text)
 }
 
 // remedy is for a command that cannot be applied. Commands may hold secrets, so no message has their data.
 func (id CommandID) remedy() string {
 	return fmt.Sprintf("the command is in the log and is applied again at the next start, "+
-		"so fix the state machine on every member first. "+
-		`To see it, run "gopherwood cluster log dump --data-dir DIR --command %v"; `+
-		`to rebuild the ensemble without it, see "gopherwood cluster recover --help"`, id)
+		"so fix or upgrade the state machine. "+
+		`To see the command, run "gopherwood cluster log dump --data-dir DIR --command %v". If it stops every member `+
+		`and there is no fix, "gopherwood cluster recover --help" says how to rebuild the ensemble without it`, id)
 }
 
 // applying tells other goroutines which command is in Apply.
 type applying struct {
+	ensemble      atomic.Uint64
 	index, origin atomic.Uint64
 	number        atomic.Uint64             // 0: none
 	stalled       atomic.Pointer[CommandID] // that has been there for Config.ApplyTimeout
@@ -76,7 +81,8 @@ func (a *applying) end() { a.number.Store(0) }
 
 // current may mix two commands, unless Apply has not returned in the meantime.
 func (a *applying) current() CommandID {
-	return CommandID{a.index.Load(), member.ID(a.origin.Load()).Server(), a.number.Load()}
+	c := node.Command{Index: a.index.Load(), Origin: member.ID(a.origin.Load()), Number: a.number.Load()}
+	return idOf(&c, a.ensemble.Load())
 }
 
 // stalledCommand returns the zero value if there is none.
@@ -103,8 +109,8 @@ func (r *Replica) watchApply() {
 			last, checks = id, 0
 		} else if checks == applyChecks {
 			a.stalled.Store(&id)
-			r.log.Error("the state machine has not returned from a command. If that happens on every member, "+
-				id.remedy(), "command", id.String(), "after", r.cfg.ApplyTimeout, "machine", r.machine.name)
+			r.log.Error("the state machine has not returned from a command; "+id.remedy(),
+				"command", id.String(), "after", r.cfg.ApplyTimeout, "machine", r.machine.name)
 		}
 	}
 }

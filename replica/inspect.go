@@ -27,6 +27,7 @@ type LogCommand struct {
 	Origin uint64 // who proposed it; see Command
 	Number uint64 // in that stream
 	Data   []byte
+	ID     CommandID `json:",omitzero"`
 }
 
 // Log is a part of the log.
@@ -47,7 +48,8 @@ func (r *Replica) Log(ctx context.Context, index uint64, limit int) (Log, error)
 			a.err = errNotFormed
 			return a
 		}
-		a.log, a.err = logOf(r.node.Log(index, limit))
+		entries, first, last, err := r.node.Log(index, limit)
+		a.log, a.err = Log{first, last, entriesOf(entries, r.dir.id.ClusterID)}, err
 		return a
 	})
 	if err != nil {
@@ -63,18 +65,19 @@ func ReadLog(dir string, index uint64, limit int) (_ Log, err error) {
 		return Log{}, err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
-	return logOf(node.ReadLog(s.log, index, max(1, min(limit, MaxLogEntries))))
+	entries, first, last, err := node.ReadLog(s.log, index, max(1, min(limit, MaxLogEntries)))
+	return Log{first, last, entriesOf(entries, s.cluster)}, err
 }
 
-func logOf(entries []node.Entry, first, last uint64, err error) (Log, error) {
-	log := Log{First: first, Last: last}
+func entriesOf(entries []node.Entry, ensemble uint64) (all []LogEntry) {
 	for _, e := range entries {
 		x := LogEntry{Index: e.Index, Term: e.Term, Kind: string(e.Kind), TimeMs: e.TimeMs}
 		x.Bytes, x.Members = e.Bytes, e.Members
 		for _, c := range e.Commands {
-			x.Commands = append(x.Commands, LogCommand{Origin: uint64(c.Origin), Number: c.Number, Data: c.Data})
+			id := idOf(&node.Command{Index: e.Index, Origin: c.Origin, Number: c.Number}, ensemble)
+			x.Commands = append(x.Commands, LogCommand{uint64(c.Origin), c.Number, c.Data, id})
 		}
-		log.Entries = append(log.Entries, x)
+		all = append(all, x)
 	}
-	return log, err
+	return all
 }

@@ -56,6 +56,7 @@ func (d *directory) replay(sm *reader) (index uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
+	sm.ensemble = d.id.ClusterID
 	index, err = sm.replay(d.log, state)
 	if err != nil {
 		return 0, fmt.Errorf("replica: %w", err)
@@ -133,6 +134,7 @@ func ReadBackup(backup io.Reader, sm StateMachine) (BackupInfo, error) {
 type reader struct {
 	sm       StateMachine
 	batcher  Batcher
+	ensemble uint64 // of the log that is replayed
 	skips    []CommandID
 	applying node.Command // its Number is 0 outside Apply
 }
@@ -171,8 +173,8 @@ func (r *reader) replay(log node.Log, state *node.State) (last uint64, err error
 	defer func() {
 		if c := r.applying; c.Number != 0 {
 			err = &MachineError{
-				Machine: fmt.Sprintf("%T", r.sm), Method: "Apply", Index: c.Index, Term: c.Term, Command: idOf(&c),
-				Panic: recover(), Stack: debug.Stack(),
+				Machine: fmt.Sprintf("%T", r.sm), Method: "Apply", Index: c.Index, Term: c.Term,
+				Command: idOf(&c, r.ensemble), Panic: recover(), Stack: debug.Stack(),
 			}
 		}
 	}()
@@ -181,7 +183,7 @@ func (r *reader) replay(log node.Log, state *node.State) (last uint64, err error
 
 // Apply implements node.StateMachine.
 func (r *reader) Apply(c node.Command) any {
-	if slices.Contains(r.skips, idOf(&c)) {
+	if slices.Contains(r.skips, idOf(&c, r.ensemble)) {
 		return nil
 	}
 	r.applying = c

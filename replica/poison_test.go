@@ -64,7 +64,7 @@ func TestPoisonCommandsAreSkippedWithConsent(t *testing.T) {
 				t.Fatal(err)
 			}
 			entry := log.Entries[0]
-			if entry.ID(entry.Commands[1]) != first || string(entry.Commands[1].Data) != poison {
+			if entry.Commands[1].ID != first || string(entry.Commands[1].Data) != poison {
 				t.Errorf("%v is not the second command of %+v", first, entry)
 			}
 
@@ -81,8 +81,10 @@ func TestPoisonCommandsAreSkippedWithConsent(t *testing.T) {
 			if !errors.Is(err, ErrDataLoss) || !strings.Contains(err.Error(), second.String()) {
 				t.Errorf("without consent: %v", err)
 			}
-			at := first.Index
-			for _, wrong := range []CommandID{{at - 1, 1, 1}, {at, 2, first.Number}, {at + 9, 1, 1}} {
+			at, n, tag := first.Index, first.Number, first.Tag
+			for _, wrong := range []CommandID{
+				{at - 1, 1, 1, tag}, {at, 2, n, tag}, {at + 9, 1, 1, tag}, {at, 1, n, tag + 1},
+			} {
 				if recoverWithout(true, wrong) == nil {
 					t.Errorf("%v was skipped", wrong)
 				}
@@ -111,7 +113,7 @@ func TestPoisonCommandsAreSkippedWithConsent(t *testing.T) {
 func TestDatabaseThatHasAppliedASkippedCommandIsRefused(t *testing.T) {
 	s := storeEnsemble(t, 1)[0].start()
 	s.add(1, 2, 4)
-	id := CommandID{s.r.Status().Applied - 1, 1, 2}
+	id := CommandID{s.r.Status().Applied - 1, 1, 2, tagOf(s.r.Status().Ensemble)}
 	s.r.Close()
 	c := RestoreConfig{Dir: t.TempDir(), ServerID: 1, Skip: []CommandID{id}, AllowDataLoss: true, Logger: s.cfg.Logger}
 	if err := Recover(s.cfg.Dir, c, s.db); err == nil || !strings.Contains(err.Error(), "has applied") {
@@ -149,7 +151,7 @@ func TestCommandThatHangsIsNamed(t *testing.T) {
 		s, log := storeEnsemble(t, 1)[0].inMemory(async), &logBuffer{}
 		s.cfg.ApplyTimeout, s.cfg.Logger = 40*time.Millisecond, slog.New(slog.NewTextHandler(log, nil))
 		s.start().add(1)
-		want := CommandID{s.r.Status().Applied + 1, 1, 2}
+		want := CommandID{s.r.Status().Applied + 1, 1, 2, tagOf(s.r.Status().Ensemble)}
 		s.db.applying.shut(t)
 		s.proposeTogether(number(2))
 		poll.Until(t, "the command is named", func() bool {

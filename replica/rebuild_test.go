@@ -71,13 +71,15 @@ func TestTermsRiseAcrossRebuilds(t *testing.T) {
 				s.add(1)
 			}
 		}
-		s.rebuild(RestoreConfig{TermFloor: floor}, func(_ string, c RestoreConfig) error {
-			return Seed(c, func(w io.Writer) error {
-				_, err := w.Write(make([]byte, 16))
-				return err
+		for range 2 {
+			s.rebuild(RestoreConfig{TermFloor: floor}, func(_ string, c RestoreConfig) error {
+				return Seed(c, func(w io.Writer) error {
+					_, err := w.Write(make([]byte, 16))
+					return err
+				})
 			})
-		})
-		elect("seeded")
+			elect("seeded")
+		}
 		oldest := s.backup()
 		elect("restarted")
 		for _, how := range []string{"backup", "copied", "backup", "replayed", "backup", "snapshot", "backup"} {

@@ -88,7 +88,7 @@ func Recover(from string, c RestoreConfig, sm StateMachine) (err error) {
 	if s.Loss != "" && !c.AllowDataLoss {
 		return fmt.Errorf("replica: recover from %s: %w: %s", from, ErrDataLoss, s.Loss)
 	}
-	if err = s.skip(c.Skip, c.AllowDataLoss); err == nil {
+	if err = s.skip(&c); err == nil {
 		err = s.suits(sm)
 	}
 	if err != nil {
@@ -153,7 +153,7 @@ func (s *source) replayTo(d *directory, c *RestoreConfig, sm StateMachine, desce
 	replicas, err := loadNewest(s.log, newReader(sm))
 	if err == nil {
 		reader := newReader(sm)
-		reader.skips = s.skipped
+		reader.ensemble, reader.skips = s.cluster, s.skipped
 		_, err = reader.replay(log, replicas)
 	}
 	if err != nil {

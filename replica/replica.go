@@ -293,6 +293,7 @@ func (r *Replica) awaitAdmission() (admission.Verdict, error) {
 // start makes the node out of the log.
 func (r *Replica) start(v admission.Verdict) error {
 	cfg := r.nodeConfig()
+	r.machine.applying.ensemble.Store(cfg.Ensemble)
 	cfg.Hold = v.Action != admission.Serve
 	state, err := r.load(&cfg)
 	if err != nil {

@@ -43,6 +43,8 @@ type RestoreConfig struct {
 	// Skip are commands that Recover leaves out, because the state machine panics or hangs on them. That needs
 	// AllowDataLoss: later commands may get other results than their clients were told.
 	Skip []CommandID
+	// Skipping, if not nil, is called for each of them, also in a dry run and without consent.
+	Skipping func(Skipped)
 
 	// Change, if not nil, reads the state in the backup, as the state machine's View wrote it, and writes the state that
 	// takes its place: with what your clients have to find changed after a step back in time.
@@ -107,7 +109,11 @@ func (c *RestoreConfig) termAfter(term uint64, then time.Time) uint64 {
 	if term < uint64(now.UnixMilli()*lineage.TermsPerMs) && then.Before(now) {
 		then = time.Time{} // the term may be later than that time, and the clock is enough
 	}
-	return max(c.TermFloor, uint64(lineage.Floor(int64(term), lineage.TermsPerMs, then, now)))
+	next := uint64(lineage.Floor(int64(term), lineage.TermsPerMs, then, now))
+	if c.TermFloor > next { // the same floor may be given again
+		next = c.TermFloor + uint64(max(0, now.UnixMilli())*lineage.TermsPerMs)
+	}
+	return next
 }
 
 // take makes the directory that c names this process's own, sees that nothing is in it, and marks it as

@@ -11,7 +11,8 @@ import (
 // accepted. Then it closes.
 //
 // When ctx ends, the remaining commands get ErrClosed. If ctx has no deadline, Shutdown also stops waiting after
-// Config.SyncLimit without a quorum.
+// Config.SyncLimit without a quorum. Like Close, it waits for a call of the state machine that has begun, even after
+// ctx has ended.
 func (r *Replica) Shutdown(ctx context.Context) error {
 	r.proposals.refuse(shutdownError{})
 	if len(r.Status().Members) > 1 {

@@ -1,72 +1,95 @@
 package replica
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
+	"strings"
+	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"gopherwood/internal/engine/node"
+	"gopherwood/internal/timetext"
 )
 
 // SkipWarning is what the operator consents to with RestoreConfig.Skip.
 const SkipWarning = "later commands may get other results than their clients were told, " +
 	"because they are applied without the skipped ones"
 
+// Skipped describes a command that Recover leaves out.
+type Skipped struct {
+	ID    CommandID `json:"id"`
+	Bytes int       `json:"bytes"`
+	Time  time.Time `json:"time"`
+	// Copies are the first later commands with the same data that are not skipped, such as a client's retries.
+	Copies []CommandID `json:"copies,omitempty"`
+}
+
+// String is a sentence without the command's data.
+func (s Skipped) String() string {
+	text := fmt.Sprintf("command %v has %d bytes, and is from %s", s.ID, s.Bytes, timetext.Both(s.Time))
+	if len(s.Copies) > 0 {
+		text += fmt.Sprintf("; the later commands %v have the same data, "+
+			"and probably have to be skipped in the same run", s.Copies)
+	}
+	return text
+}
+
 // skip makes the source leave commands out, after checking that the log would apply them.
-func (s *source) skip(ids []CommandID, consent bool) error {
-	if len(ids) == 0 {
+func (s *source) skip(c *RestoreConfig) error {
+	if len(c.Skip) == 0 {
 		return nil
 	}
-	found, copies := make(map[CommandID][]byte), []CommandID(nil)
+	found, err := s.find(c.Skip)
+	if err != nil {
+		return err
+	}
+	for _, id := range c.Skip {
+		if !slices.ContainsFunc(found, func(one Skipped) bool { return one.ID == id }) {
+			return s.notSkippable(id)
+		}
+	}
+	var described []string
+	for _, one := range found {
+		if described = append(described, one.String()); c.Skipping != nil {
+			c.Skipping(one)
+		}
+	}
+	if !c.AllowDataLoss {
+		return fmt.Errorf("%w: %s (%s). To proceed, add --allow-data-loss",
+			ErrDataLoss, SkipWarning, strings.Join(described, "; "))
+	}
+	s.skipped = c.Skip
+	return nil
+}
+
+// find returns those of some commands that the log would apply.
+func (s *source) find(ids []CommandID) (found []Skipped, err error) {
+	lastWith := make(map[string]int) // by data: the place in found
 	search := node.NewOmitter(s.baseState, func(c node.Command) bool {
-		if id := idOf(&c); slices.Contains(ids, id) {
-			found[id] = slices.Clone(c.Data)
-		} else if len(copies) < maxNamedCopies && isAmong(c.Data, found) {
-			copies = append(copies, id)
+		id := idOf(&c, s.cluster)
+		if slices.Contains(ids, id) {
+			lastWith[string(c.Data)] = len(found)
+			found = append(found, Skipped{ID: id, Bytes: len(c.Data), Time: timeOf(c.TimeMs)})
+		} else if i, same := lastWith[string(c.Data)]; same && len(found[i].Copies) < maxNamedCopies {
+			found[i].Copies = append(found[i].Copies, id)
 		}
 		return false
 	})
-	err := s.scan(func(entries []*pb.Entry) error {
+	err = s.scan(func(entries []*pb.Entry) error {
 		for _, e := range entries {
 			search.Rewrite(e)
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	for _, id := range ids {
-		if _, ok := found[id]; !ok {
-			return s.notSkippable(id)
-		}
-	}
-	if !consent {
-		return fmt.Errorf("%w: without the commands %v, %s%s. To proceed, add --allow-data-loss",
-			ErrDataLoss, ids, SkipWarning, describeCopies(copies))
-	}
-	s.skipped = ids
-	return nil
-}
-
-func isAmong(data []byte, commands map[CommandID][]byte) bool {
-	for _, other := range commands {
-		if bytes.Equal(data, other) {
-			return true
-		}
-	}
-	return false
-}
-
-func describeCopies(ids []CommandID) string {
-	if len(ids) == 0 {
-		return ""
-	}
-	return fmt.Sprintf(". The later commands %v have the same data, and may have to be skipped too", ids)
+	return found, err
 }
 
 func (s *source) notSkippable(id CommandID) error {
+	if id.Tag != tagOf(s.cluster) {
+		return fmt.Errorf("command %v is from another ensemble, or from before a recovery; "+
+			"take the ID from the latest error in the server's log, or start again from the original directory", id)
+	}
 	if id.Index <= s.base.GetIndex() {
 		return fmt.Errorf("command %v cannot be skipped: this server has applied everything up to index %d for good; "+
 			"use another survivor, or restore a backup", id, s.base.GetIndex())
@@ -89,6 +112,6 @@ func (s *source) newRewriter() func(*pb.Entry) *pb.Entry {
 	if len(s.skipped) == 0 {
 		return func(e *pb.Entry) *pb.Entry { return e }
 	}
-	omits := func(c node.Command) bool { return slices.Contains(s.skipped, idOf(&c)) }
+	omits := func(c node.Command) bool { return slices.Contains(s.skipped, idOf(&c, s.cluster)) }
 	return node.NewOmitter(s.baseState, omits).Rewrite
 }

@@ -56,10 +56,11 @@ func TestOperatorSkipsAPoisonCommand(t *testing.T) {
 	}
 	id := failure.Command.String()
 
-	cluster(0, `"harmless"`, "log", "dump", "--data-dir", old)
+	cluster(0, "103 bytes", "recover", old, "--dry-run", "--skip-command", id)
+	cluster(0, "ID "+id, "log", "dump", "--data-dir", old)
 	cluster(0, poison, "log", "dump", "--data-dir", old, "--command", id)
-	cluster(1, "no command 99:1:1", "log", "dump", "--data-dir", old, "--command", "99:1:1")
-	cluster(cliutil.ExitUsage, "INDEX:SERVER:NUMBER", "recover", old, "--dry-run", "--skip-command", "5")
+	cluster(1, "no command 99:1:1:0001", "log", "dump", "--data-dir", old, "--command", "99:1:1:0001")
+	cluster(cliutil.ExitUsage, "looks like", "recover", old, "--dry-run", "--skip-command", "5")
 	skip := []string{"recover", old, "--data-dir", rebuilt, "--skip-command", id, "--rename", "copy"}
 	cluster(10, "other results", skip...)
 	cluster(0, "other results", append(skip, "--allow-data-loss")...)

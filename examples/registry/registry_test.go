@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -24,20 +25,22 @@ func encode(cmd command) []byte {
 	return data
 }
 
+func anyLease(r *rand.Rand) string { return revision{2 + r.Uint64N(2), r.Uint64N(30)}.String() }
+
+func clientCommand(r *rand.Rand) []byte {
+	op := []string{"grant", "renew", "create", "revoke", "upgrade", "unknown"}[r.IntN(6)]
+	key := fmt.Sprint(r.IntN(9))
+	return encode(command{Version: r.Uint64N(2), Op: op, Key: key, Lease: anyLease(r), TTL: time.Second})
+}
+
 func TestConforms(t *testing.T) {
-	anyLease := func(r *rand.Rand) string { return revision{2 + r.Uint64N(2), r.Uint64N(30)}.String() }
 	replicatest.Test(t, replicatest.Kit{
-		New: func() replica.StateMachine { return newMachine() },
-		Command: func(r *rand.Rand) []byte {
-			op := []string{"grant", "renew", "create", "revoke", "upgrade", "unknown"}[r.IntN(6)]
-			key := fmt.Sprint(r.IntN(9))
-			return encode(command{Version: r.Uint64N(2), Op: op, Key: key, Lease: anyLease(r), TTL: time.Second})
-		},
+		New:     func() replica.StateMachine { return newMachine() },
+		Command: clientCommand, // func(r *rand.Rand) []byte, with math/rand/v2
 		LeaderCommand: func(r *rand.Rand, term uint64) []byte {
 			return encode(command{Op: "expire", Lease: anyLease(r), Term: term, Renewals: r.Uint64N(2)})
 		},
-		Commands: 500,
-		Seeds:    2,
+		Seeds: 2, // simulations; the default is 20
 	})
 }
 
@@ -85,12 +88,20 @@ func TestKeyEndsWithItsLease(t *testing.T) {
 }
 
 func TestTokensRiseAcrossARestore(t *testing.T) {
-	ctx, s := t.Context(), start(t, t.TempDir())
-	s.hold(ctx, "first", time.Hour)
+	const lastEpoch = 1 << 50
+	dir, initial := t.TempDir(), newMachine().state
+	c := replica.RestoreConfig{Dir: dir, ServerID: 1, Name: "registry", TermFloor: lastEpoch}
+	err := replica.Seed(c, func(w io.Writer) error { // it writes what Restore reads
+		return json.NewEncoder(w).Encode(initial)
+	})
+	ctx, s := t.Context(), start(t, must(dir, err))
+	if _, first := s.hold(ctx, "first", time.Hour); first.Term <= lastEpoch {
+		t.Errorf("the first token is %v", first)
+	}
 	var backup bytes.Buffer
 	must(s.r.Backup(ctx, &backup))
 	_, before := s.hold(ctx, "lock", time.Hour)
-	c := replica.RestoreConfig{Dir: t.TempDir(), ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
+	c = replica.RestoreConfig{Dir: t.TempDir(), ServerID: 1, Logger: slog.New(slog.DiscardHandler)}
 	must(replica.Restore(c, &backup))
 	if _, after := start(t, c.Dir).hold(ctx, "lock", time.Hour); after.Term <= before.Term {
 		t.Errorf("the token has gone from %v to %v", before, after)

@@ -26,7 +26,7 @@ func (s *Server) LogTime() *LogTime { return &s.logTime }
 // Ahead is how far the stamps of new writes are ahead of the clock. It is 0 within the tolerance for skew, and once they
 // are corrected.
 func (l *LogTime) Ahead() time.Duration {
-	if l.corrected.Load() {
+	if l.corrected.Load() || !l.srv.ready.Load() {
 		return 0
 	}
 	return l.srv.rep.TimeAhead()
@@ -64,7 +64,7 @@ func (l *LogTime) update(t *tree.Tree) {
 
 // tick is called on the loop goroutine.
 func (l *LogTime) tick(nowMs int64, lead *leadership.Leader) {
-	if l.tickMs.Store(nowMs); l.srv.ready.Load() && l.Ahead() > 0 {
+	if l.tickMs.Store(nowMs); l.Ahead() > 0 {
 		lead.CorrectTime()
 	}
 }

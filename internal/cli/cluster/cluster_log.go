@@ -6,7 +6,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -63,7 +62,7 @@ func (c *Client) logDump() *cobra.Command {
 	cmd.Flags().Uint64Var(&from, "from", 0, "index of the first entry (default: show the end of the log)")
 	cmd.Flags().IntVarP(&count, "count", "n", 20, "number of entries")
 	cmd.Flags().StringVar(&dir, "data-dir", "", "read this data directory instead of asking a member")
-	cmd.Flags().Var(commandIDs{&ids}, "command", "print only the command with this ID, INDEX:SERVER:NUMBER")
+	cmd.Flags().Var(commandIDs{&ids}, "command", "print only the command with this ID")
 	return cmd
 }
 
@@ -95,7 +94,7 @@ func (read logReader) command(id replica.CommandID) (*replica.Log, error) {
 	}
 	for i := range part.Entries {
 		e := &part.Entries[i]
-		e.Commands = slices.DeleteFunc(e.Commands, func(c replica.LogCommand) bool { return e.ID(c) != id })
+		e.Commands = slices.DeleteFunc(e.Commands, func(c replica.LogCommand) bool { return c.ID != id })
 		if len(e.Commands) > 0 {
 			return part, nil
 		}
@@ -118,7 +117,13 @@ func writeLog(w io.Writer, part *replica.Log, maxBytes int) error {
 			if len(shown) > maxBytes {
 				shown, more = shown[:maxBytes], " …"
 			}
-			if _, err := fmt.Fprintf(w, "    server %d, number %d: %s%s (%d bytes)\n", numbers.ID(cmd.Origin).Number(), cmd.Number, strconv.Quote(string(shown)), more, len(cmd.Data)); err != nil {
+			id := ""
+			if cmd.ID.Number != 0 { // older servers do not send it
+				id = ", ID " + cmd.ID.String()
+			}
+			_, err := fmt.Fprintf(w, "    server %d, number %d: %q%s (%d bytes)%s\n",
+				numbers.ID(cmd.Origin).Number(), cmd.Number, shown, more, len(cmd.Data), id)
+			if err != nil {
 				return err
 			}
 		}

@@ -29,8 +29,9 @@ Ark's is verified and copied.
 
 If a command makes every server panic or hang, the best remedy is a corrected release, which loses nothing.
 Otherwise take the command's ID from a server's log, look at it with "gopherwood cluster log dump", and
-recover from the data directories of all servers with --skip-command ID --allow-data-loss. Later commands may
-then get other results than their clients were told. Keep the client from sending the command again.
+add --skip-command ID to the steps above, and --allow-data-loss to step 3. The dry run lists later copies of
+the command; skip those in the same run. Later commands may get other results than their clients were told.
+Keep the client from sending the command again.
 
 Exit codes: 0 success, 1 other failure, 2 usage error, 10 known data loss without --allow-data-loss.`
 

@@ -34,6 +34,11 @@ func Recover(o Options, sources []string) (*Report, error) {
 		}
 	}
 	c := o.config(sources...)
+	c.Skipping = func(s replica.Skipped) { // several passes may report it
+		if !slices.ContainsFunc(report.Skipped, func(known replica.Skipped) bool { return known.ID == s.ID }) {
+			report.Skipped = append(report.Skipped, s)
+		}
+	}
 	r := &replayer{tree: tree.New(o.Tree), lastWrite: best.Time, ours: best.Machine != ""}
 	c.AmendEnd(func(end *lineage.Point) { end.Zxid = r.lastZxid })
 	err = errOtherService
@@ -56,7 +61,7 @@ func Recover(o Options, sources []string) (*Report, error) {
 
 // survey ranks the survivors.
 func survey(o *Options, sources []string) (*Report, error) {
-	report := &Report{DryRun: o.DryRun, Skipped: o.Skip}
+	report := &Report{DryRun: o.DryRun}
 	for _, dir := range sources {
 		if o.Dir != "" && topInside(dir, o.Dir) != "" {
 			return nil, fmt.Errorf("--data-dir %s is, or is inside, the survivor %s, which stays unchanged; move the survivor aside first, or specify another directory", o.Dir, dir)

@@ -22,7 +22,7 @@ type Report struct {
 	// LeftBehind is as in Summary.
 	LeftBehind []string `json:"left_behind,omitempty"`
 	// Skipped are the commands that the new ensemble lacks on request.
-	Skipped []replica.CommandID `json:"skipped,omitempty"`
+	Skipped []replica.Skipped `json:"skipped,omitempty"`
 }
 
 // Survivor is a replica.Survivor with the server's number as people know it.
@@ -66,9 +66,12 @@ func (r *Report) String() string {
 	if best.Name != "" {
 		fmt.Fprintf(&b, "Service: %q.\n", best.Name)
 	}
+	for _, s := range r.Skipped {
+		fmt.Fprintf(&b, "Skipped: %v.\n", s)
+	}
 	if len(r.Skipped) > 0 {
-		fmt.Fprintf(&b, "warning: the commands %v are skipped; %s. The source still has them.\n",
-			r.Skipped, replica.SkipWarning)
+		fmt.Fprintf(&b, "warning: %s. The source still has those.\n", replica.SkipWarning)
+
 	}
 	if t := r.Tree; t != nil {
 		fmt.Fprintf(&b, "State: %d znodes, last zxid %s. All sessions (%d) end, and their ephemeral nodes are deleted.\n", t.Znodes, t.LastZxid, t.SessionsEnded)

@@ -20,7 +20,7 @@ func idOf(t *testing.T, dir string, data []byte) []replica.CommandID {
 	for _, e := range log.Entries {
 		for _, c := range e.Commands {
 			if slices.Equal(c.Data, data) {
-				return []replica.CommandID{e.ID(c)}
+				return []replica.CommandID{c.ID}
 			}
 		}
 	}
