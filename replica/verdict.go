@@ -117,7 +117,8 @@ func (d *directory) explain(reason admission.Reason, f *findings) error {
 	case admission.OtherService:
 		if d.id.first() && lineage.IsRebuilt(d.id.ClusterID) {
 			return fmt.Errorf("replica: the data in %s was restored or recovered from service %q, and this is %q; "+
-				"check the source. For a deliberate copy, make it again with --rename, or with RestoreConfig.Name",
+				"check the source. For a deliberate copy, make it again with --rename or RestoreConfig.Name, "+
+				"or start once without a name",
 				d.path, d.local.Name, d.name)
 		}
 		return fmt.Errorf("replica: the data in %s belongs to service %q, and this is %q; check the data directory. "+
