@@ -105,15 +105,7 @@ func (c *RestoreConfig) validate(what string) error {
 // termAfter returns the term at which a new ensemble begins, if its source was in a term at some time. Terms are
 // fencing tokens, so it is above all that the source can have reached since.
 func (c *RestoreConfig) termAfter(term uint64, then time.Time) uint64 {
-	now := time.Now()
-	if term < uint64(now.UnixMilli()*lineage.TermsPerMs) && then.Before(now) {
-		then = time.Time{} // the term may be later than that time, and the clock is enough
-	}
-	next := uint64(lineage.Floor(int64(term), lineage.TermsPerMs, then, now))
-	if c.TermFloor > next { // the same floor may be given again
-		next = c.TermFloor + uint64(max(0, now.UnixMilli())*lineage.TermsPerMs)
-	}
-	return next
+	return lineage.TermFloor(term, c.TermFloor, then, time.Now())
 }
 
 // take makes the directory that c names this process's own, sees that nothing is in it, and marks it as

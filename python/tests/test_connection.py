@@ -249,6 +249,36 @@ def test_signal_handler_uses_the_interrupted_file(agent, fs, root):
     assert fs.cat(f"{root}/log") == b"12345"
 
 
+@pytest.mark.parametrize("block_size", [1, 1000], ids=["committing", "sending"])
+def test_signal_handler_closes_a_file_that_is_being_closed(agent, fs, path, block_size):
+    f = fs.open(path, "wb", block_size=block_size)
+    f.write(b"new")
+    with inside_a_call(agent, f.close), suppress(OSError):  # its request may find the file closed
+        f.close()
+    assert fs.cat(path) == b"new"
+
+
+def test_signal_handler_flushes_between_any_two_steps(fs, root):
+    count, flushing = 100_000, []
+
+    def flush(*_):
+        if not flushing:
+            flushing.append(True)
+            log.flush()
+            flushing.clear()
+
+    with fs.open(f"{root}/log", "ab", block_size=5000) as log:
+        old = signal.signal(signal.SIGALRM, flush)
+        signal.setitimer(signal.ITIMER_REAL, 0.002, 0.002)
+        try:
+            for i in range(count):
+                log.write(b"%d\n" % i)
+        finally:
+            signal.setitimer(signal.ITIMER_REAL, 0)
+            signal.signal(signal.SIGALRM, old)
+    assert fs.cat(f"{root}/log") == b"".join(b"%d\n" % i for i in range(count))
+
+
 def test_appenders_continue_after_orderly_stops(agent, fs, root):
     done = threading.Event()
 

@@ -46,3 +46,17 @@ def test_stop_is_reported_to_an_appender(agent, fs, root):
         with pytest.raises(ConnectionError, match="may be missing"):
             log.flush()
     assert fs.cat(f"{root}/log") in (b"2", b"12")
+
+
+def test_open_files_survive_a_rollback(cluster, agent, fs, root):
+    agent.stop()
+    with Agent(cluster, agent.socket) as new, fs.open(f"{root}/log", "ab") as log:
+        fs.pipe(f"{root}/f", b"2")
+        with fs.open(f"{root}/f") as f:
+            log.write(b"1")
+            log.flush()
+            new.stop()
+            agent.start()
+            assert fs.exists(root)
+            log.write(f.read())
+    assert fs.cat(f"{root}/log") == b"12"

@@ -106,7 +106,7 @@ class Channel:
         A change goes on after an interrupt. Later changes of the same paths wait for it, so that it cannot undo them.
         """
         if changes and _abandoned:
-            _await_abandoned(changes)
+            await_abandoned(changes)
         response = self._exchange(head, names, changes=changes)
         if response.get("errno") == errno.ENOTCONN and "owner" in head:
             raise self.not_sent()
@@ -206,7 +206,8 @@ class Channel:
     __del__ = close
 
 
-def _await_abandoned(paths: Sequence[bytes]) -> None:
+def await_abandoned(paths: Sequence[bytes]) -> None:
+    """Wait for the interrupted changes that concern some paths."""
     for channel, others in _abandoned.copy().items():
         if channel.ended() or _is_below(paths, others) or _is_below(others, paths):
             with suppress(ConnectionError):

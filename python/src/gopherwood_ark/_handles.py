@@ -8,7 +8,7 @@ from contextlib import suppress
 from functools import partial
 from typing import TypeVar
 
-from ._channel import Channel, Head
+from ._channel import Channel, Head, await_abandoned
 from ._client import Client, request_once
 from ._errors import HandleLostError, LostError, NotSentError, UnreachableError, from_failure, path_error
 from ._limits import MAX_BUFFER_BYTES
@@ -31,8 +31,9 @@ class Handle:
         self._owner: Owner = self._client.owner(writes=head["mode"] != "r")
         if self._owner.shared:  # known in advance, so that it is closed even if this call is interrupted
             self._number = next(self._owner.numbers)
-        changes = [] if head["mode"] == "r" else [self.name]
-        request = partial(Channel.request, head={"op": "open", **head, **self.id}, names=[self.name], changes=changes)
+        if head["mode"] != "r":
+            await_abandoned([self.name])
+        request = partial(Channel.request, head={"op": "open", **head, **self.id}, names=[self.name])
         try:
             response = self._attempt(request)
         except (HandleLostError, NotSentError):
@@ -67,7 +68,10 @@ class Handle:
             if not owner.shared:
                 return owner.use_directly(action)
             owner.channel.check_open()
-            return owner.pool.use(owner.pool.take(), action)
+            channel = owner.pool.take()
+            if channel.revision < owner.channel.revision:  # an older successor would not know that it is one
+                raise channel.not_sent()
+            return owner.pool.use(channel, action)
         except (LostError, UnreachableError):
             if owner.ended:
                 raise HandleLostError from None

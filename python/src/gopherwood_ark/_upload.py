@@ -2,7 +2,7 @@
 
 import errno
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from threading import RLock
@@ -15,6 +15,8 @@ from ._errors import HandleLostError, path_error
 from ._handles import Handle
 from ._limits import DIRECT_BYTES
 
+_Pending = bytearray | memoryview
+
 
 class _State(NamedTuple):
     """It is replaced as a whole, so that an interrupt or a signal handler finds it consistent."""
@@ -22,7 +24,7 @@ class _State(NamedTuple):
     handle: Handle | None  # None: the file has to be opened again
     sent: int  # bytes that the handle is known to have
     position: int  # in the file, after those
-    pending: bytearray | memoryview  # the bytes that follow; a view belongs to the write that is in progress
+    pending: _Pending  # the bytes that follow; a view belongs to the write that is in progress
 
     def after(self, count: int) -> "_State":
         return _State(self.handle, self.sent + count, self.position + count, self.pending[count:] or bytearray())
@@ -47,6 +49,7 @@ class Upload:
         self._pid = os.getpid()
         self._lock = RLock()
         self._busy = False  # in a call that may wait; only a signal handler or a finalizer sees that
+        self._ended = False  # a new file is discarded or being committed, and must not be opened again
         self._lost = False  # an appender has to report that a mount or agent has died with its data
         self.failure: OSError | None = None  # why a new file is incomplete
 
@@ -64,27 +67,37 @@ class Upload:
         with self._lock:
             pending = self._state.pending
             room = min(self._block_size - len(pending), DIRECT_BYTES)
-            if len(data) < room and isinstance(pending, bytearray) and not self._busy and not self.failure:
-                pending += data
-                return
+            if len(data) < room and isinstance(pending, bytearray) and not (self._busy or self.failure):  # noqa: SIM102
+                if self._state.pending is pending:  # a signal handler may have flushed it during those calls
+                    pending += data
+                    return
             with self._call():
                 if len(data) >= DIRECT_BYTES:
                     self._send_all()
                 self._write_through(data)
 
     def _write_through(self, data: memoryview) -> None:
-        state = self._state
         try:
-            self._state = state._replace(pending=bytearray().join([state.pending, data]) if state.pending else data)
+            self._set_pending(lambda pending: bytearray().join([pending, data]) if pending else data)
             self._send_all()
         except OSError as error:
             if error.errno and not (self.appends and isinstance(error, ConnectionError)):  # it was refused
-                pending = self._state.pending
-                self._state = self._state._replace(pending=pending[: max(0, len(pending) - len(data))])
+                self._set_pending(lambda pending: pending[: max(0, len(pending) - len(data))])
             raise
         finally:
             if isinstance(self._state.pending, memoryview):
-                self._state = self._state._replace(pending=bytearray(self._state.pending))
+                self._set_pending(bytearray)
+
+    def _set_pending(self, change: Callable[[_Pending], _Pending]) -> None:
+        while not self._swap(state := self._state, state._replace(pending=change(state.pending))):
+            pass
+
+    def _swap(self, old: _State, new: _State) -> bool:
+        """Replace the state, unless a signal handler has gone further since it was read."""
+        if self._state is not old:
+            return False
+        self._state = new
+        return True
 
     def flush(self) -> None:
         with self._lock, self._call():
@@ -96,21 +109,25 @@ class Upload:
             while True:
                 self._send_all()
                 state = self._state
-                if not state.handle:
-                    if self.appends:
-                        return
+                if self._ended or (self.appends and not state.handle and not state.pending):
+                    return
+                if state.pending or not state.handle:
                     self._send(state)
                     continue
-                self._state = state.without_handle()
+                closing = state.without_handle()
+                if self._state is not state:
+                    continue
+                self._state, self._ended = closing, not self.appends
                 try:
                     return state.handle.commit()
                 except HandleLostError:
-                    self._state = self._recovered(state, state.handle)
+                    self._ended = False
+                    self._state = self._recovered(state._replace(pending=self._state.pending), state.handle)
                 finally:
                     state.handle.release_later()
 
     def discard(self) -> None:
-        state = self._state
+        state, self._ended = self._state, True
         self.failure = self.failure or OSError(errno.EBADF, "the file was discarded")
         self._state = _State(None, 0, self.position, bytearray())
         if state.handle:
@@ -153,6 +170,8 @@ class Upload:
             channel.request({"op": "write", "bytes": count, "offset": state.sent, **handle.id})
             return count
 
+        if self._ended:
+            raise ValueError("I/O operation on closed file")
         if not state.handle:
             new = state._replace(handle=self._open())
         else:
@@ -160,8 +179,7 @@ class Upload:
                 new = state.after(state.handle.call(partial(request, state.handle)))
             except HandleLostError:
                 new = self._recovered(state, state.handle)
-        if self._state is state:  # otherwise a signal handler has gone further
-            self._state = new
+        self._swap(state, new)
 
     def _recovered(self, state: _State, lost: Handle) -> _State:
         """Return the state after the mount or agent has gone."""

@@ -119,7 +119,9 @@ class Writer(ArkFile):
             except BaseException as error:
                 if isinstance(error, OSError) and error.errno:  # it names the file
                     self.discard()
-                elif not self._upload.appends:  # an appender stays open, and its finalizer tries again
+                elif self._upload.appends:  # it stays open, and its finalizer sends what is left
+                    _log.warning("the last data of %r may not be durable, because its close was interrupted", self._url)
+                else:
                     self.discard()
                     _log.warning("%r may not have been published, because its close was interrupted", self._url)
                 raise
