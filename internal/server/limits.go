@@ -294,8 +294,6 @@ const (
 const (
 	// maxLogAheadMs is how far the log's time may be ahead of the clock before it counts as wrong. Less heals by itself.
 	maxLogAheadMs = 5000
-	// maxDurationMs is about the most that a time.Duration holds.
-	maxDurationMs = 9e12
 )
 
 // Bounds under a memory limit.

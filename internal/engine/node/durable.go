@@ -120,7 +120,9 @@ func (s *Stored) resume(log Log, base *pb.SnapshotMetadata) (*Mark, error) {
 			return nil, &MarkError{fmt.Sprintf("it belongs to ensemble %016x, and the log to %016x", m.ensemble, s.Ensemble)}
 		}
 		if !s.inherits(m) {
-			return nil, &MarkError{fmt.Sprintf("it is at index %d, beyond the log that was recovered", m.index)}
+			return nil, &MarkError{fmt.Sprintf("it is at index %d, beyond the log that was recovered or beyond a "+
+				"command that was skipped; in that case recover without skipping it, or from another survivor",
+				m.index)}
 		}
 		m.conf = base.GetConfState() // a recovered log has no membership changes
 		m.state.members = bootstrapState(m.conf).members

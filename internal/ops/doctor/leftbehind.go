@@ -39,5 +39,6 @@ func (r *Report) leftBehind(all []Member) (servers []uint64) {
 
 func getBack(dir string) string {
 	return fmt.Sprintf(`to read that data, serve a copy: "gopherwood cluster recover %s --data-dir left-behind --allow-data-loss"; `+
-		`to go back to it, and lose the writes since, set the data aside on all servers and recover from it`, dir)
+		`to go back to it, and lose the writes since, set the data aside on all servers and recover from it `+
+		`(a service with its own database also needs that of the same time)`, dir)
 }

@@ -71,7 +71,9 @@ func (r *Report) String() string {
 	}
 	if len(r.Skipped) > 0 {
 		fmt.Fprintf(&b, "warning: %s. The source still has those.\n", replica.SkipWarning)
-
+		if best.Durable && best.Machine != arkMachine {
+			b.WriteString("The recovered server refuses a database that has already applied a skipped command.\n")
+		}
 	}
 	if t := r.Tree; t != nil {
 		fmt.Fprintf(&b, "State: %d znodes, last zxid %s. All sessions (%d) end, and their ephemeral nodes are deleted.\n", t.Znodes, t.LastZxid, t.SessionsEnded)
