@@ -229,6 +229,20 @@ func TestADigestMakesTheOrderOfASnapshotFree(t *testing.T) {
 	Test(t, k)
 }
 
+func TestAStateThatShrinksIsNoIgnoredWriteError(t *testing.T) {
+	k := kit("")
+	if err := k.validate(); err != nil {
+		t.Fatal(err)
+	}
+	earlier, err := json.Marshal(contents{Last: strings.Repeat("x", 1000)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := k.failing(newPrices(""), earlier); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // verdict is what Test says, as an error.
 func verdict(t *testing.T, k Kit) error {
 	if err := k.validate(); err != nil {

@@ -192,12 +192,13 @@ func (k *Kit) failing(sm replica.StateMachine, snap []byte) error {
 		return err
 	}
 	defer v.Close()
+	w := &brokenWriter{left: len(snap) / 2} // snap is of an earlier state, so the view may fit
 	err = k.guard("View.WriteTo", func() error {
-		_, err := v.WriteTo(&brokenWriter{left: len(snap) / 2})
+		_, err := v.WriteTo(w)
 		return err
 	})
-	if len(snap) > 0 && err == nil {
-		return k.failure("ignores write errors while writing its view: a truncated snapshot would be accepted as complete")
+	if w.failed && err == nil {
+		return k.failure("ignores write errors while writing its view: WriteTo returned nil after a failed write")
 	}
 	half := io.MultiReader(bytes.NewReader(snap[:len(snap)/2]), iotest.ErrReader(errPlanted))
 	empty, err := k.fresh()
@@ -212,12 +213,16 @@ func (k *Kit) failing(sm replica.StateMachine, snap []byte) error {
 }
 
 // brokenWriter takes so many bytes.
-type brokenWriter struct{ left int }
+type brokenWriter struct {
+	left   int
+	failed bool
+}
 
 func (w *brokenWriter) Write(b []byte) (int, error) {
 	n := min(w.left, len(b))
 	w.left -= n
 	if n < len(b) {
+		w.failed = true
 		return n, errPlanted
 	}
 	return n, nil
