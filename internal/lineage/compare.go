@@ -95,11 +95,12 @@ func (v Verdict) Amount(writes int) string {
 	case end.Zxid > v.Fork.Zxid && v.Fork.Zxid != 0:
 		what = count(uint64(end.Zxid-v.Fork.Zxid), "newer transaction", "newer transactions")
 	case end.Index > v.Fork.Index && v.Fork.Index != 0:
-		what = count(end.Index-v.Fork.Index, "newer batch of writes", "newer batches of writes")
+		what = count(end.Index-v.Fork.Index, "newer batch of writes or other log entry",
+			"newer batches of writes or other log entries")
 	}
 	what += fmt.Sprintf(" of ensemble %016x", v.Theirs.Ensemble)
 	if v.Fork.TimeMs != 0 && v.Fork.TimeMs < end.TimeMs {
-		what += ", from " + timetext.Both(time.UnixMilli(v.Fork.TimeMs))
+		what += ", after " + timetext.Both(time.UnixMilli(v.Fork.TimeMs))
 	}
 	if end.TimeMs != 0 {
 		what += ", up to " + timetext.Both(time.UnixMilli(end.TimeMs))
