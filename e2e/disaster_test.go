@@ -30,6 +30,7 @@ func TestRunbook(t *testing.T) {
 		{"quorum-follower-survives", quorumLoss{from: target()}.run},
 		{"quorum-follower-killed", quorumLoss{from: target(), killSurvivor: true, earlyReturn: true}.run},
 		{"quorum-leader-killed", quorumLoss{from: target(), killSurvivor: true, survivorLeads: true}.run},
+		{"skip-command", commandSkipped},
 		{"everything", everythingLost},
 		{"point-in-time", pointInTime},
 		{"deleted-znodes", znodesDeleted},

@@ -35,6 +35,9 @@ var (
 	stepRecover        = step{"Recover from quorum loss", 2}
 	stepStart          = step{"Recover from quorum loss", 3}
 	stepDoctor         = step{"Recover from quorum loss", 4}
+	stepShowCommand    = step{"Skip a command", 1}
+	stepCheckSkip      = step{"Skip a command", 2}
+	stepSkip           = step{"Skip a command", 3}
 	stepCheckBackup    = step{"Restore from a backup", 1}
 	stepRestore        = step{"Restore from a backup", 2}
 	stepGoBack         = step{"Go back", 1}
