@@ -215,7 +215,8 @@ func (r *Replica) describeDirectory(s *Status) {
 func statusOf(of *node.Status) Status {
 	s := Status{
 		RaftID: uint64(of.RaftID), Origin: uint64(of.Origin), Leadership: leadershipOf(of.Leadership), Role: of.Role, Applied: of.Applied, Commit: of.Commit,
-		LastIndex: of.LastIndex, SnapshotIndex: of.SnapshotIndex, LogBytes: of.LogBytes, TimeMs: of.TimeMs, Commands: of.Commands,
+		LastIndex:     max(of.LastIndex, of.Commit), // a quorum of other disks may be ahead of this one
+		SnapshotIndex: of.SnapshotIndex, LogBytes: of.LogBytes, TimeMs: of.TimeMs, Commands: of.Commands,
 		QuorumConnected: of.QuorumPresent, WriteAge: duration(of.WriteAgeMs), CommitWait: duration(of.CommitWaitMs),
 		Pending: of.Pending, Joint: of.Joint, Restoring: of.Restoring, Stalled: of.Stalled, Disputed: of.Disputed,
 		Blocked: of.Blocked, Members: make([]MemberStatus, 0, len(of.Members)),

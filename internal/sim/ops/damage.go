@@ -2,6 +2,7 @@ package ops
 
 import (
 	"bytes"
+	"context"
 	"time"
 
 	"gopherwood/internal/sim/bubble"
@@ -76,7 +77,10 @@ func (op *operator) startOldCopy(id uint16) {
 	op.settle()
 	r := op.hosts[id].process.replica
 	commit := r.Status().Commit // it may have applied that from the other members' disks
-	op.until(func() bool { return r.Status().LastIndex >= commit }, "server %d has stored the writes", id)
+	op.until(func() bool {
+		stored, err := r.Log(context.Background(), commit, 1)
+		return err == nil && stored.Last >= commit
+	}, "server %d has stored the writes", id)
 	op.Wait(2 * time.Second) // members report their progress once a second
 	op.crash(id)
 	op.Pause(2 * time.Second)
