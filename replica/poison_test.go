@@ -27,6 +27,15 @@ func (s *storeServer) awaitPanic() *MachineError {
 	return e
 }
 
+// lastIndex returns the index of the last acknowledged command of a standalone server. Status.Applied would not do:
+// with AsyncApply, the loop learns that a batch has ended only after Do has returned.
+func (s *storeServer) lastIndex() uint64 {
+	s.t.Helper()
+	got := make(chan uint64, 1)
+	s.r.call(func() { got <- s.r.loopStatus().Commit }, nil)
+	return receive(s.t, got)
+}
+
 // proposeTogether puts commands into one entry.
 func (s *storeServer) proposeTogether(commands ...[]byte) {
 	defer s.holdLoop()()
@@ -113,7 +122,7 @@ func TestPoisonCommandsAreSkippedWithConsent(t *testing.T) {
 func TestDatabaseThatHasAppliedASkippedCommandIsRefused(t *testing.T) {
 	s := storeEnsemble(t, 1)[0].start()
 	s.add(1, 2, 4)
-	id := CommandID{s.r.Status().Applied - 1, 1, 2, tagOf(s.r.Status().Ensemble)}
+	id := CommandID{s.lastIndex() - 1, 1, 2, tagOf(s.r.Status().Ensemble)}
 	s.r.Close()
 	c := RestoreConfig{Dir: t.TempDir(), ServerID: 1, Skip: []CommandID{id}, AllowDataLoss: true, Logger: s.cfg.Logger}
 	if err := Recover(s.cfg.Dir, c, s.db); err == nil || !strings.Contains(err.Error(), "has applied") {
@@ -151,7 +160,7 @@ func TestCommandThatHangsIsNamed(t *testing.T) {
 		s, log := storeEnsemble(t, 1)[0].inMemory(async), &logBuffer{}
 		s.cfg.ApplyTimeout, s.cfg.Logger = 40*time.Millisecond, slog.New(slog.NewTextHandler(log, nil))
 		s.start().add(1)
-		want := CommandID{s.r.Status().Applied + 1, 1, 2, tagOf(s.r.Status().Ensemble)}
+		want := CommandID{s.lastIndex() + 1, 1, 2, tagOf(s.r.Status().Ensemble)}
 		s.db.applying.shut(t)
 		s.proposeTogether(number(2))
 		poll.Until(t, "the command is named", func() bool {
