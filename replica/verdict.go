@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -90,6 +91,16 @@ func (d *directory) enforce(f *findings) (admission.Verdict, error) {
 
 // explain gives the cause and the remedy for a verdict that refuses or distrusts a directory.
 func (d *directory) explain(reason admission.Reason, f *findings) error {
+	err := cmp.Or(d.explainHistory(reason, f), d.explainIdentity(reason), d.explainLog(reason, f),
+		d.explainDatabase(reason, f))
+	if err == nil {
+		panic(fmt.Sprintf("replica: there is no explanation for %q", reason))
+	}
+	return err
+}
+
+// explainHistory covers what has happened to the directory. Like the next three, it returns nil for other reasons.
+func (d *directory) explainHistory(reason admission.Reason, f *findings) error {
 	switch reason {
 	case admission.RolledBack:
 		return fmt.Errorf("replica: %w: %w; start it again, and it moves its log aside and rejoins as a new member "+
@@ -101,6 +112,21 @@ func (d *directory) explain(reason admission.Reason, f *findings) error {
 			"was interrupted; run the same command again", d.path)
 	case admission.Fenced:
 		return d.explainFence(f.marker)
+	case admission.DataSetAside:
+		if f.evidence != nil {
+			return fmt.Errorf("%s is empty, but %s: %s", d.path, f.evidence.What, f.evidence.Remedy)
+		}
+		return errSetAside(d.path, f.aside)
+	case admission.SeveralEnsembles:
+		return fmt.Errorf("replica: %w; correct the list, or, if data was imported or restored on several servers, "+
+			"keep one server's data and restart the others with empty data directories", f.witness)
+	}
+	return nil
+}
+
+// explainIdentity covers a directory that belongs to another server, service or configuration.
+func (d *directory) explainIdentity(reason admission.Reason) error {
+	switch reason {
 	case admission.NoIdentity:
 		return fmt.Errorf("replica: %s contains a Raft log, but its identity file %q is missing; restore that file "+
 			"too, or move the directory away to start with an empty one; %s", d.path, identityFile, recoverHint)
@@ -125,16 +151,15 @@ func (d *directory) explain(reason admission.Reason, f *findings) error {
 			"To change the name, start once without one", d.path, d.local.Name, d.name)
 	case admission.WasDurable:
 		return errDurableHidden(d.path, d.local.Machine, d.machine)
+	}
+	return nil
+}
+
+// explainLog covers a Raft log that cannot be used.
+func (d *directory) explainLog(reason admission.Reason, f *findings) error {
+	switch reason {
 	case admission.NoLogDisk, admission.WrongLogDir:
 		return d.logDisk.explain(f.log)
-	case admission.DataSetAside:
-		if f.evidence != nil {
-			return fmt.Errorf("%s is empty, but %s: %s", d.path, f.evidence.What, f.evidence.Remedy)
-		}
-		return errSetAside(d.path, f.aside)
-	case admission.SeveralEnsembles:
-		return fmt.Errorf("replica: %w; correct the list, or, if data was imported or restored on several servers, "+
-			"keep one server's data and restart the others with empty data directories", f.witness)
 	case admission.OnlyLogStale:
 		return fmt.Errorf("replica: the log in %s can't be trusted: %s; list the other servers, and it rejoins "+
 			"them; %s", d.path, f.marker.text, recoverHint)
@@ -151,6 +176,13 @@ func (d *directory) explain(reason admission.Reason, f *findings) error {
 	case admission.OnlyLogMissing:
 		return fmt.Errorf("replica: the log in %s is missing; put it back, rebuild the directory (gopherwood cluster "+
 			"restore, gopherwood cluster recover), or empty %s to start without data", d.logPath(), d.path)
+	}
+	return nil
+}
+
+// explainDatabase covers a database that does not match the log.
+func (d *directory) explainDatabase(reason admission.Reason, f *findings) error {
+	switch reason {
 	case admission.DatabaseWithoutLog:
 		return fmt.Errorf("replica: %w: the database holds a state, but %s has no Raft log; %s",
 			ErrDatabaseMismatch, d.path, databaseHint)
@@ -162,7 +194,7 @@ func (d *directory) explain(reason admission.Reason, f *findings) error {
 			`former one back or run "gopherwood cluster recover" on that; if only the database is left, pass its `+
 			"View to replica.Seed", ErrDatabaseMismatch, d.path, f.database)
 	}
-	panic(fmt.Sprintf("replica: there is no explanation for %q", reason))
+	return nil
 }
 
 // explainFence gives the cause and the remedy for a fence, at once and at each later start.
