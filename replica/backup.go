@@ -38,6 +38,9 @@ type BackupInfo struct {
 	Ancestors string `json:"ancestors,omitempty"`
 	// Name is the Config.Name of the server that made it. Backups of versions up to 0.4.0 have none.
 	Name string `json:"name,omitempty"`
+	// Began is when the backup was asked for, and Time when its state had been written. It may lack the commands in
+	// between. Backups of versions up to 0.4.0 have no Began.
+	Began time.Time `json:"began,omitzero"`
 }
 
 // ErrNoQuorum says that a member can't confirm that its state is current.
@@ -47,18 +50,19 @@ var ErrNoQuorum = errors.New("this server has no quorum, so its state may lack a
 // preferably a follower: it writes a snapshot, as it does now and then anyway, and copies the file; for a Durable state
 // machine that file is temporary. Commands do not wait for it. After some seconds without a leader it fails with ErrNoQuorum; see Recover and BackupStale.
 func (r *Replica) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
+	began := time.Now()
 	if !planted.BackupWithoutQuorum.On() {
 		if err := r.syncOrGiveUp(ctx); err != nil {
 			return BackupInfo{}, err
 		}
 	}
-	return r.backup(ctx, w, BackupInfo{Complete: true})
+	return r.backup(ctx, w, BackupInfo{Complete: true, Began: began})
 }
 
 // BackupStale is Backup without a quorum. It holds what this member has applied, which may lack acknowledged commands,
 // even some that are in its own log.
 func (r *Replica) BackupStale(ctx context.Context, w io.Writer) (BackupInfo, error) {
-	return r.backup(ctx, w, BackupInfo{Stale: true})
+	return r.backup(ctx, w, BackupInfo{Stale: true, Began: time.Now()})
 }
 
 // syncOrGiveUp is Sync that waits out an election, a slow one too, or a member's catching up, but not the loss of the
@@ -83,7 +87,7 @@ func (r *Replica) syncOrGiveUp(ctx context.Context) error {
 	}
 }
 
-// backup writes the state as of now. Of promise, Complete and Stale count.
+// backup writes the state as of now. Of promise, Complete, Stale and Began count.
 func (r *Replica) backup(ctx context.Context, w io.Writer, promise BackupInfo) (BackupInfo, error) {
 	f, err := r.openBackup(ctx)
 	if errors.Is(err, ErrClosed) {
@@ -98,6 +102,7 @@ func (r *Replica) backup(ctx context.Context, w io.Writer, promise BackupInfo) (
 		return BackupInfo{}, fmt.Errorf("replica: backup: %w", err)
 	}
 	info.Complete, info.Stale = promise.Complete, promise.Stale
+	info.Began = promise.Began.UTC().Truncate(time.Millisecond)
 	head, err := json.Marshal(info)
 	if err != nil {
 		return BackupInfo{}, fmt.Errorf("replica: backup: %w", err)

@@ -117,3 +117,21 @@ func TestRebuiltDirectoryKeepsItsName(t *testing.T) {
 	s.rebuild(RestoreConfig{}, restoring(bytes.Replace(backup, []byte(`,"name":"staging"`), nil, 1))) // as from 0.4.0
 	s.start().want(1, 1)
 }
+
+func TestBackupHasWhatPrecedesItsBeginning(t *testing.T) {
+	s := storeEnsemble(t, 1)[0].inMemory(true).start()
+	s.add(1)
+	s.db.writing.shut(t)
+	done := make(chan BackupInfo, 1)
+	go func() {
+		info, _ := s.r.Backup(within(t), &bytes.Buffer{})
+		done <- info
+	}()
+	s.db.writing.await(t)
+	missing := time.Now()
+	s.add(2)
+	s.db.writing.open()
+	if info := receive(t, done); info.Began.IsZero() || info.Began.After(missing) || info.Began.After(info.Time) {
+		t.Errorf("a command from %v is not in %+v", missing, info)
+	}
+}

@@ -94,7 +94,8 @@ func readArkBackup(path string, named bool) *ArkSource {
 	one := &ArkSource{Path: path, Backup: true, named: named}
 	c := (&Options{DryRun: true}).config()
 	c.Change = func(info replica.BackupInfo, state io.Reader, _ io.Writer) (err error) {
-		if one.Time, one.Index = info.Time, info.Index; info.Machine != "" && !IsArk(info.Machine) {
+		one.Time, one.Index = cmp.Or(info.Began, info.Time), info.Index
+		if info.Machine != "" && !IsArk(info.Machine) {
 			return fmt.Errorf("it is a backup of %s", ServiceName(info.Machine))
 		}
 		one.lineage = lineageOf(info)

@@ -109,7 +109,12 @@ func ServiceName(machine string) string {
 
 // DescribeRestore says what Restore has done, and the next steps.
 func DescribeRestore(o Options, info *Summary) string {
-	text := fmt.Sprintf("Source: %s.\nMissing: all writes after %s.\n", info.State(), bothZones(info.Time)) + DescribeLeftBehind(info.LeftBehind)
+	earlier := "those that were made while the backup was being taken"
+	if !info.Began.IsZero() {
+		earlier = "those after " + stamp(info.Began) + ", when the backup began"
+	}
+	text := fmt.Sprintf("Source: %s.\nMissing: all writes after %s, and possibly %s.\n",
+		info.State(), bothZones(info.Time), earlier) + DescribeLeftBehind(info.LeftBehind)
 	if info.Stale {
 		text += "warning: the backup was taken with --allow-stale, so earlier writes may be missing, too.\n"
 	}
