@@ -34,8 +34,8 @@ type proposals struct {
 // Propose appends a command to this server's origin stream. It is applied exactly once, in the order of the Propose
 // calls, and then w (nil if nobody waits) is told; any member takes commands, whoever leads. The bytes are copied.
 // Propose blocks while too much is under way, as it is without a leader sooner or later; it fails only when the replica
-// is closed (ErrClosed) or the command too large (ErrTooLarge). It must not be called from the state machine or from a
-// Waiter (TryPropose may).
+// is closed or shutting down (ErrClosed) or the command too large (ErrTooLarge). It must not be called from the state
+// machine or from a Waiter (TryPropose may).
 func (r *Replica) Propose(data []byte, w Waiter) error {
 	return r.enqueue(context.Background(), data, w)
 }
@@ -292,6 +292,7 @@ func (w *waiter) afterStop() outcome {
 //   - ErrOutcomeUnknown: ctx ended after it was sent (the error is ctx.Err(), too), or the result was lost in a
 //     snapshot. The command may be applied, or be applied later.
 //   - ErrClosed: the replica has stopped. As above, if the command was under way.
+//   - Both ErrBusy and ErrClosed: Shutdown has begun, and the command was not proposed. Use another server.
 //   - ErrTooLarge: nothing was done.
 //
 // A change of leader is no reason to try again: the replica does that itself.

@@ -119,6 +119,9 @@ func (r *Report) member(s *admin.Status, at time.Time) {
 	case s.Blocked != "":
 		r.Add("error", s.Server, "test full-sized packets in both directions (ping -M do -s SIZE); it recovers by itself",
 			"%s", strings.Map(printable, s.Blocked))
+	case s.Leader == 0 && s.QuorumConnected && len(s.Members) == 1:
+		r.Add("error", s.Server, "after a recovery or a restore, wait for a few seconds; if it lasts, check its disk",
+			"it is the only voter, and has not elected itself yet")
 	case s.Leader == 0 && s.QuorumConnected:
 		r.Add("error", s.Server, "an election needs their disks: "+slowRemedy, "it has no leader, although a majority of the voters is connected")
 	case s.Leader == 0:
