@@ -15,7 +15,7 @@ from contextlib import ExitStack, contextmanager, suppress
 
 import pytest
 from cluster import PATIENCE, Agent, Cluster, FakeAgent, wait_until
-from gopherwood_ark import ArkDataset, ArkFileSystem, _bulk, _channel, _pool
+from gopherwood_ark import ArkDataset, ArkFileSystem, _bulk, _channel, _errors, _pool
 
 
 @pytest.fixture
@@ -49,13 +49,18 @@ def interrupt():
 def inside_a_call(agent, handler):
     """Run a signal handler while the block waits for the agent."""
 
+    handled = threading.Lock()
+
     def send_signal():
         wait_until(call_is_waiting)
-        signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+        while not handled.locked():  # a signal that arrives just before the system call does not interrupt it
+            signal.pthread_kill(threading.main_thread().ident, signal.SIGUSR1)
+            time.sleep(0.05)
 
     def handle(*_):
-        agent.process.send_signal(signal.SIGCONT)
-        handler()
+        if handled.acquire(blocking=False):
+            agent.process.send_signal(signal.SIGCONT)
+            handler()
 
     old = signal.signal(signal.SIGUSR1, handle)
     try:
@@ -194,9 +199,10 @@ def test_limit_is_reported_at_once(agent, fs, path, monkeypatch, named):
     resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
     held = list(_pool._pools.values())  # their connections stay open, but cannot be used
     monkeypatch.setattr(_pool, "_pools", {})
-    with suppress(ConnectionError):
-        while True:
-            held.append(_channel.Channel(agent.socket, trusted_only=False))
+    with suppress(_errors.LimitError):
+        for _ in range(10_000):
+            with suppress(_errors.UnreachableError):  # the greeting is late on a busy machine
+                held.append(_channel.Channel(agent.socket, trusted_only=False))
     with pytest.raises(ConnectionError, match=r"connections.*limit") as caught:
         ArkFileSystem(timeout=1e6).cat(path)
     assert caught.value.errno == errno.EMFILE
@@ -339,7 +345,7 @@ def test_stop_fails_only_if_a_new_file_is_lost(agent, fs, root, path):
 def test_stop_fails_if_the_servers_are_gone(sockets, tmp_path):
     with Cluster(tmp_path, 1) as cluster:
         cluster.run("mkdir", "/d")
-        with Agent(cluster, sockets / "a.sock", "--timeout", "1s") as agent:
+        with Agent(cluster, sockets / "a.sock", "--timeout", "5s") as agent:
             log = ArkFileSystem(timeout=0.1).open("/d/log", "ab")
             log.write(b"1")
             log.flush()

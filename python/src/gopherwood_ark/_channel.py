@@ -203,7 +203,8 @@ class Channel:
             with suppress(BufferError):  # a view is left, as in a thread that a fork has not copied
                 self.buffer.close()
 
-    __del__ = close
+    def __del__(self) -> None:
+        self.close()
 
 
 def await_abandoned(paths: Sequence[bytes]) -> None:
