@@ -13,6 +13,13 @@ func commandSkipped(t *testing.T, book *runbook) {
 	makeLeader(t, in.Servers, s)
 	writes := in.load.acknowledged()
 	conn := goConnect(t, s.Addr(), nil)
+	before, err := clusterCommand(t, in.Servers[:1], "log", "dump", "-n", "1", "--json")
+	noError(t, err)
+	from := regexp.MustCompile(`"Index":(\d+)`).FindStringSubmatch(before)
+	if from == nil {
+		t.Fatalf("the dump has no entry:\n%s", before)
+	}
+
 	goCreate(t, conn, "/poison", 0)
 	zxid := goCreate(t, conn, "/later", 0)
 	conn.Close()
@@ -29,7 +36,7 @@ func commandSkipped(t *testing.T, book *runbook) {
 		}
 		return string(out)
 	}
-	dump := run(`gopherwood cluster log dump --data-dir "$DATA" -n 1000`)
+	dump := run(`gopherwood cluster log dump --data-dir "$DATA" -n 1000 --from ` + from[1])
 	found := regexp.MustCompile(`/poison.*, ID (\S+)`).FindStringSubmatch(dump)
 	if found == nil {
 		t.Fatalf("the command is not in the dump:\n%s", dump)

@@ -74,10 +74,10 @@ func TestSupportedVersionFollowsARollingUpgrade(t *testing.T) {
 		t.Helper()
 		poll.Until(t, "all have announced their versions", func() bool {
 			got, err := asked.r.SupportedVersion(within(t))
-			if err == nil && got != want {
+			if err == nil && got > want {
 				t.Fatalf("the version is %d, want %d", got, want)
 			}
-			return err == nil
+			return err == nil && got == want // a restart may not have been noticed yet
 		})
 	}
 	restart := func(s *storeServer, version uint64) {
@@ -90,9 +90,10 @@ func TestSupportedVersionFollowsARollingUpgrade(t *testing.T) {
 		restart(s, 2)
 	}
 	wantVersion(2)
-	if m := asked.r.Status().Members[2]; m.Version != 2 || m.Name != "jobs" || !m.Announced {
-		t.Errorf("%+v", m)
-	}
+	poll.Until(t, "the status shows the version and the name", func() bool {
+		m := asked.r.Status().Members[2]
+		return m.Version == 2 && m.Name == "jobs" && m.Announced
+	})
 
 	servers[2].r.Close()
 	poll.Until(t, "the stopped member is named", func() bool {

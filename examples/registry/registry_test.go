@@ -55,13 +55,18 @@ func start(t *testing.T, dir string) *service {
 	s := &service{m: newMachine()}
 	config := replica.Config{Dir: dir, ServerID: 1, Version: version, Logger: slog.New(slog.DiscardHandler)}
 	s.r = must(replica.Start(config, s.m))
+	t.Cleanup(func() { s.r.Close() })
+	return s
+}
+
+// startLeader starts the leader's task, without which no lease ends.
+func (s *service) startLeader(t *testing.T) {
 	var leader sync.WaitGroup
 	leader.Go(s.lead)
 	t.Cleanup(func() {
 		s.r.Close()
 		leader.Wait()
 	})
-	return s
 }
 
 func (s *service) hold(ctx context.Context, key string, ttl time.Duration) (lease string, token revision) {
@@ -72,7 +77,8 @@ func (s *service) hold(ctx context.Context, key string, ttl time.Duration) (leas
 func TestKeyEndsWithItsLease(t *testing.T) {
 	ctx, s := t.Context(), start(t, t.TempDir())
 	kept, _ := s.hold(ctx, "kept", time.Hour)
-	_, token := s.hold(ctx, "lost", 2*time.Second)
+	_, token := s.hold(ctx, "lost", 100*time.Millisecond)
+	s.startLeader(t)
 	if e := must(s.read(ctx, "lost", token.String())); e != (entry{}) {
 		t.Errorf("the blocking read has returned %+v", e)
 	}
