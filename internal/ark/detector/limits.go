@@ -33,6 +33,8 @@ const (
 	busyRate           = 1_000_000 // bytes per second, from which a long round trip may be due to load
 	maxSlowVotes       = 3         // servers whose complaints of slowness suffice in any cluster: all that probe it
 
+	sameRound = 3000 // within which the rates of several servers count as simultaneous
+
 	testFor      = 15_000 // from the last sign of slowness
 	testMs       = 200    // that a transfer of a speed test should take on the slow link
 	minTestBytes = 128 << 10

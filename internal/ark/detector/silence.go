@@ -10,8 +10,9 @@ type Vitals struct {
 	Sent     int64 `cbor:"3,keyasint,omitempty"`
 	// UploadRate is the bytes per second of its fastest link to another server, and UploadMs the duration of the last
 	// transfer on it; 0 if they are unknown. UploadMs is also 0 if it has used only one link.
-	UploadRate int64 `cbor:"4,keyasint,omitempty"`
-	UploadMs   int64 `cbor:"6,keyasint,omitempty"`
+	UploadRate  int64 `cbor:"4,keyasint,omitempty"`
+	UploadMs    int64 `cbor:"6,keyasint,omitempty"`
+	UploadAgeMs int64 `cbor:"7,keyasint,omitempty"` // of that transfer
 	// SyncMs is, by disk, the duration of a typical sync; negative for a disk that is out of service.
 	SyncMs []int64 `cbor:"5,keyasint,omitempty"`
 }

@@ -3,6 +3,7 @@ package detector
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 
 	"gopherwood/internal/ark/topology"
@@ -66,7 +67,7 @@ func (d *Detector) slowDisks(live []uint16) (faults []Fault) {
 
 // slowServers returns the servers whose links are slow, unless those are half of all.
 func (d *Detector) slowServers(v View, live []uint16) (faults []Fault) {
-	usual := d.usualVitals(live)
+	usual := d.usualVitals(live, math.MaxInt64)
 	votes := make(map[Complaint]*Fault)
 	d.eachObserver(func(w Observer, complaints []lasting) {
 		for _, c := range complaints {
@@ -100,7 +101,9 @@ func (d *Detector) slowServers(v View, live []uint16) (faults []Fault) {
 				faults = append(faults, *f)
 			}
 		}
-		if d.servers[id].sendsSlowly(usual) {
+		// Earlier rates may be from before the whole network became slow. They are only a reason for a speed test.
+		if s := d.servers[id]; s.sendsSlowly(usual) &&
+			s.sendsSlowly(d.usualVitals(live, s.UploadAgeMs+s.UploadMs+sameRound)) {
 			faults = append(faults, Fault{Kind: SlowDownload, Server: id, Disk: topology.AllDisks, Avoid: true})
 		}
 		if len(faults) > before {
@@ -113,12 +116,13 @@ func (d *Detector) slowServers(v View, live []uint16) (faults []Fault) {
 	return faults
 }
 
-// usualVitals returns the medians of the servers' rates.
-func (d *Detector) usualVitals(live []uint16) Vitals {
+// usualVitals returns the medians of the servers' rates, without older uploads than maxAge.
+func (d *Detector) usualVitals(live []uint16, maxAge int64) Vitals {
 	var received, sent, uploads []int64
 	for _, id := range live {
 		s := d.servers[id]
-		if received, sent = append(received, s.Received), append(sent, s.Sent); s.UploadRate > 0 {
+		received, sent = append(received, s.Received), append(sent, s.Sent)
+		if s.UploadRate > 0 && s.UploadAgeMs <= maxAge {
 			uploads = append(uploads, s.UploadRate)
 		}
 	}

@@ -2,6 +2,7 @@ package detector
 
 import (
 	"cmp"
+	"math"
 	"slices"
 )
 
@@ -17,7 +18,7 @@ func (t *SpeedTest) Covers(id uint16) bool { return slices.Contains(t.Servers, i
 
 // planTest returns the test of the slowest link, if that is much slower than the usual one, or nil.
 func (d *Detector) planTest(now int64, live []uint16) *SpeedTest {
-	usual := d.usualVitals(live)
+	usual := d.usualVitals(live, math.MaxInt64)
 	var slowest []uint16
 	var rate int64
 	consider := func(its int64, ends ...uint16) {

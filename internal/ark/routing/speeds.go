@@ -140,7 +140,7 @@ func (r *Request) isLate() bool {
 	if r.ended {
 		return false
 	}
-	others := s.medianLocked(now, r.server, func(o *speed) float64 {
+	others := s.medianLocked(now.Add(-recentSpeed), r.server, func(o *speed) float64 {
 		return o.current(now) * float64(o.inFlight+r.bytes)
 	})
 	if others > 0 && now.Sub(r.start).Seconds() > hedgeFactor*others && s.debt < hedgeBurst*hedgeEvery {
@@ -151,11 +151,12 @@ func (r *Request) isLate() bool {
 	return false
 }
 
-// medianLocked returns the median of a value over the recently measured servers but one; 0 if there are none.
-func (s *Speeds) medianLocked(now time.Time, except uint16, value func(*speed) float64) float64 {
+// medianLocked returns the median of a value over the servers but one that were measured since a time; 0 if there are
+// none.
+func (s *Speeds) medianLocked(since time.Time, except uint16, value func(*speed) float64) float64 {
 	var all []float64
 	for id, one := range s.servers {
-		if id != except && one.pace > 0 && now.Sub(one.ended) < recentSpeed {
+		if id != except && one.pace > 0 && one.ended.After(since) {
 			all = append(all, value(one))
 		}
 	}
@@ -165,9 +166,10 @@ func (s *Speeds) medianLocked(now time.Time, except uint16, value func(*speed) f
 	return all[(len(all)-1)/2]
 }
 
-// Rate returns the bytes per second of the fastest of the servers that were measured last, and for how many
-// milliseconds its last request has run. That is 0 if there is only one, which may be slow itself.
-func (s *Speeds) Rate() (rate, ms int64) {
+// Rate returns the bytes per second of the fastest of the servers that were measured last, for how many milliseconds
+// its last request has run, and how many have passed since. The second is 0 if there is only one, which may be slow
+// itself.
+func (s *Speeds) Rate() (rate, ms, ageMs int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	since, measured := time.Now().Add(-recentSpeed), 0
@@ -181,13 +183,13 @@ func (s *Speeds) Rate() (rate, ms int64) {
 			continue
 		}
 		if measured++; int64(1/one.pace) > rate {
-			rate, ms = int64(1/one.pace), one.took.Milliseconds()
+			rate, ms, ageMs = int64(1/one.pace), one.took.Milliseconds(), time.Since(one.ended).Milliseconds()
 		}
 	}
 	if measured < 2 {
-		return rate, 0
+		return rate, 0, ageMs
 	}
-	return rate, ms
+	return rate, ms, ageMs
 }
 
 // complaints returns complaints of a kind about the servers that are much slower than the others, and about a slow one
@@ -198,16 +200,20 @@ func (s *Speeds) complaints(kind detector.Kind) (all []detector.Complaint) {
 	now := time.Now()
 	for _, id := range slices.Sorted(maps.Keys(s.servers)) {
 		one := s.servers[id]
-		took := one.took
+		took, began := one.took, one.ended.Add(-one.took)
 		if one.inFlight > 0 {
-			took = max(took, now.Sub(one.progress))
+			if waited := now.Sub(one.progress); waited > took {
+				took, began = waited, one.progress
+			}
 		} else if now.Sub(one.ended) > min((testRest+2)*took+probeEvery, recentSpeed) && one.isStale(now) {
 			continue
 		}
 		if took.Milliseconds() < detector.SlowRequest {
 			continue
 		}
-		usual, pace := s.medianLocked(now, id, func(o *speed) float64 { return o.current(now) }), one.current(now)
+		// Earlier measurements may be from before the whole network became slow.
+		usual := s.medianLocked(began.Add(-sameRound), id, func(o *speed) float64 { return o.current(now) })
+		pace := one.current(now)
 		switch c := (detector.Complaint{Kind: kind, Server: id, Rate: int64(1 / pace)}); {
 		case usual == 0 && kind == detector.SlowUpload:
 			all = append(all, c)

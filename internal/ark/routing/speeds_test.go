@@ -73,3 +73,23 @@ func TestUniformSlownessStaysWithinTheBudget(t *testing.T) {
 		}
 	})
 }
+
+func TestServerIsComparedOnlyWithRecentMeasurements(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
+		var s Speeds
+		upload := func(server uint16, took time.Duration) {
+			r := s.Begin(server, 1<<20)
+			time.Sleep(took)
+			r.End(true)
+		}
+		for pause, compared := range map[time.Duration]bool{time.Second: true, 10 * time.Second: false} {
+			s = Speeds{}
+			upload(1, time.Millisecond)
+			time.Sleep(pause)
+			upload(2, time.Second)
+			if got := s.complaints(detector.SlowUpload); len(got) != 1 || (got[0].Usual > 0) != compared {
+				t.Errorf("after a pause of %v: %+v", pause, got)
+			}
+		}
+	})
+}

@@ -19,7 +19,7 @@ func (h *heartbeater) vitals() detector.Vitals {
 		v.SyncMs = append(v.SyncMs, d.typicalSyncMs())
 	}
 	v.Received, v.Sent = h.traffic.rates(h.s.now(), received, sent)
-	v.UploadRate, v.UploadMs = h.s.cfg.Router.Uploads.Rate()
+	v.UploadRate, v.UploadMs, v.UploadAgeMs = h.s.cfg.Router.Uploads.Rate()
 	return v
 }
 
