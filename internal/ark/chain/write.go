@@ -199,27 +199,32 @@ func (t *Target) hold(c *chunk) {
 	}
 }
 
-// InTransit tells the target, several times per Times.Resend, that a version's data are still on their way toward the
-// tail. They are not resent meanwhile, and during the first attempt the successor does not count as silent.
-func (t *Target) InTransit(now int64, id ChunkID, version Version) {
+// InTransit tells the target, several times per Times.Resend, that the host is still sending a version, and whether its
+// data have moved lately. It is not resent meanwhile, so a pause on a congested link does not end the first attempt.
+// During that attempt, a successor that receives data does not count as silent.
+func (t *Target) InTransit(now int64, id ChunkID, version Version, moving bool) {
 	t.now = now
 	c := t.chunks[id]
 	if c == nil || c.pending == nil || c.pending.Version != version || c.pending.sent == 0 {
 		return
 	}
+	if c.pending.sent = now; c.pending.tries <= 1 {
+		t.keepWaiting(c, moving)
+	}
+}
+
+// keepWaiting has the predecessor wait for a pending version, too, until the successor counts as silent.
+func (t *Target) keepWaiting(c *chunk, progress bool) {
 	v := c.pending
-	v.sent = now
-	if v.tries > 1 {
-		return
+	if progress && v.waitingSince > 0 {
+		v.waitingSince = t.now
 	}
-	if v.waitingSince > 0 {
-		v.waitingSince = now
+	if progress && t.resync != nil {
+		t.resync.heard = t.now
 	}
-	if t.resync != nil {
-		t.resync.heard = now
-	}
-	if predecessor := t.chain.Predecessor(t.id); predecessor != 0 && v.safe && t.chain.Min > 0 { // Min: all members know the message
-		t.send(&Message{Kind: Slow, To: predecessor, Chunk: id, Record: Record{Version: version}})
+	predecessor, silent := t.chain.Predecessor(t.id), t.now-v.waitingSince > t.times.SuccessorTimeout
+	if predecessor != 0 && v.safe && (progress || !silent) && t.chain.Min > 0 { // Min: all members know the message
+		t.send(&Message{Kind: Slow, To: predecessor, Chunk: c.id, Record: Record{Version: v.Version}})
 	}
 }
 
@@ -381,7 +386,10 @@ func (t *Target) fromSuccessor(c *chunk, m *Message) {
 			t.advance(c)
 		}
 	case Slow:
-		t.InTransit(t.now, c.id, v)
+		if p := c.pending; p != nil && p.Version == v && p.sent > 0 { // whichever attempt has delivered it
+			p.sent = t.now
+			t.keepWaiting(c, true)
+		}
 	case Same, Differs:
 		if t.resync != nil && c.pending == nil && c.committed.Version == v {
 			t.handleCompareResult(c, m.Kind == Same)

@@ -43,10 +43,14 @@ func (t *target) noteTransfers(now int64) {
 	}
 	t.noted = now
 	for k, ctx := range t.sending {
-		if k.chain == t.chain.Version && ctx.MovedWithin(transitWindow) {
-			t.lastTransit = now
-			t.core.InTransit(now, k.chunk, k.version)
+		if k.chain != t.chain.Version {
+			continue
 		}
+		moving := ctx.MovedWithin(transitWindow)
+		if moving {
+			t.lastTransit = now
+		}
+		t.core.InTransit(now, k.chunk, k.version, moving)
 	}
 }
 
