@@ -53,8 +53,8 @@ func GiveUpAfter(c *net.TCPConn, d time.Duration) error {
 	return errors.Join(failed, err)
 }
 
-// Traffic returns two counters without a unit: sent changes when the peer acknowledges data, and received when data
-// arrive, in order or not. ok is false if the system does not report them for c.
+// Traffic returns two counters: sent grows by a little more than the bytes that the peer acknowledges, and received
+// changes when data arrive, in order or not. ok is false if the system does not report them for c.
 func Traffic(c net.Conn) (sent, received uint64, ok bool) {
 	tcp, isTCP := c.(*net.TCPConn)
 	if !isTCP {

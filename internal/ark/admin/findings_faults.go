@@ -124,7 +124,7 @@ func (f *findings) metadata(s *ark.Status) {
 	}
 	voters := len(s.MetadataServers)
 	f.add(s.InlineBytes > 0 && voters > 0 && voters < s.Chains.Copies, "small_files", Warning,
-		"add metadata servers, or write those files again",
+		"run gopherwood ark rebalance --small-files, and empty the trash; or add metadata servers",
 		"small files with %d bytes have only %d replicas, on the metadata servers", s.InlineBytes, voters)
 }
 

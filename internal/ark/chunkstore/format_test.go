@@ -163,7 +163,9 @@ func TestFormat5(t *testing.T) {
 		&change{Kind: commit, Target: quarantined.target, Chunk: quarantined.chunk, Version: first.Item.Record.Version},
 		patches[0])
 	m.NoteVerified(first.Target, first.Chunk, 3)
-	if err := errors.Join(m.SetIdentity(Identity{FileSystem: 5, Disk: 3, Server: 1}), m.Upgrade(FormatPOSIX), m.NoteCopies(2, 1000)); err != nil {
+	id := Identity{FileSystem: 5, Disk: 3, Server: 1}
+	cluster := &topology.Cluster{Policy: topology.Policy{Copies: 2, CopiesAtMs: 1000}}
+	if err := errors.Join(m.SetIdentity(id), m.Upgrade(FormatPOSIX), m.NoteTopology(cluster)); err != nil {
 		t.Fatal(err)
 	}
 	identity, err := vfs.ReadFile(m.fs, IdentityFile("/d"), 4096)

@@ -12,6 +12,7 @@ import (
 
 	"gopherwood/internal/ark/backup"
 	"gopherwood/internal/ark/database"
+	"gopherwood/internal/ark/topology"
 	"gopherwood/internal/vfs"
 )
 
@@ -26,6 +27,8 @@ type Identity struct {
 	// In format 3: the last change of the replication factor; see topology.Policy.
 	Copies     int   `json:"copies,omitempty"`
 	CopiesAtMs int64 `json:"copies_at_ms,omitempty"`
+	// PlainChains lets restored metadata recreate its chain tables; see topology.Cluster.PlainChains.
+	PlainChains int `json:"plain_chains,omitempty"`
 }
 
 // identityFile is disk.json. A disk is converted to format 5 by itself, but gets the features of formats 2 to 4 only when its
@@ -163,14 +166,18 @@ func (d *Disk) Identity() Identity { return d.id }
 // SetIdentity stores the disk's identity. It must be called before other goroutines use the disk.
 func (d *Disk) SetIdentity(id Identity) error {
 	id.Format, id.Copies, id.CopiesAtMs = max(d.id.Format, 1), d.id.Copies, d.id.CopiesAtMs
+	id.PlainChains = d.id.PlainChains
 	return d.writeIdentity(id)
 }
 
-// NoteCopies records a change of the replication factor, unless it has a later one. It is called like [Disk.Upgrade].
-func (d *Disk) NoteCopies(copies int, atMs int64) error {
+// NoteTopology records what older metadata must not undo after a restore. It is called like [Disk.Upgrade].
+func (d *Disk) NoteTopology(f *topology.Cluster) error {
 	id := d.id
-	if atMs > id.CopiesAtMs {
-		id.Copies, id.CopiesAtMs = copies, atMs
+	if f.Policy.CopiesAtMs > id.CopiesAtMs {
+		id.Copies, id.CopiesAtMs = f.Policy.Copies, f.Policy.CopiesAtMs
+	}
+	if id.PlainChains == 0 {
+		id.PlainChains = f.PlainChains()
 	}
 	return d.writeIdentity(id)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"testing"
 
 	"gopherwood/internal/ark/chain"
@@ -36,7 +37,7 @@ func (c crowded) Call(_ context.Context, t topology.TargetID, _ wire.Kind, v any
 
 // TestBatchEndsEarly: every chunk is counted once, and a file beyond the lowered end is not taken for an orphan.
 func TestBatchEndsEarly(t *testing.T) {
-	const orphans = batchListed/2 + 5000 // of two replicas each
+	const orphans = minListed/2 + 5000 // of two replicas each
 	f := newFake(t)
 	f.put("before", chunkBytes)
 	namespace.RecoveryOf(f.Names).Skip(2 + orphans)
@@ -71,7 +72,7 @@ func (p batchCounter) Call(ctx context.Context, t topology.TargetID, k wire.Kind
 func TestMoreAffectedFilesThanAreKept(t *testing.T) {
 	f := newFake(t)
 	for i := range 5 {
-		f.file(fmt.Sprint(9-i), batchChunks*chunkBytes) // a batch of its own, without chunks
+		f.file(fmt.Sprint(9-i), minBatchChunks*chunkBytes) // a batch of its own, without chunks
 	}
 	r, err := run(t.Context(), f, f.View, Options{}, 2)
 	var paths string
@@ -111,5 +112,64 @@ func TestFailedDatabase(t *testing.T) {
 		if !errors.Is(err, io.ErrClosedPipe) || len(f.purged)+len(f.commands)+f.released+f.written > 0 {
 			t.Errorf("failed %s the check: %v; purged %v, released %d, %d commands", when, err, f.purged, f.released, len(f.commands))
 		}
+	}
+}
+
+// counting is a fake with many chains, on each of which every inode from 2 to last has a chunk.
+type counting struct {
+	*fake
+	last             namespace.Inode
+	requests, listed atomic.Int64
+}
+
+func (c *counting) Call(
+	_ context.Context, t topology.TargetID, _ wire.Kind, v any, _ []byte, answer any, _ []byte,
+) (int, error) {
+	q, a := v.(*wire.ListRequest), answer.(*wire.Inventory)
+	from, _ := wire.SplitChunkID(q.From + "\x00\x00\x00\x00")
+	for id := max(from, 2); id <= c.last && wire.ChunkID(id, 0) < q.To; id++ {
+		a.Chunks = append(a.Chunks, chain.Listed{Chunk: wire.ChunkID(id, t.Chain()), Length: chunkBytes})
+	}
+	a.Current = true
+	c.requests.Add(1)
+	c.listed.Add(int64(len(a.Chunks)))
+	return 0, nil
+}
+
+func withChains(t *testing.T, n uint32) *counting {
+	c := &counting{fake: newFake(t)}
+	for id := uint32(chains); id < n; id++ {
+		members := []topology.Member{{Target: replicaOf(id, 1)}, {Target: replicaOf(id, 2)}}
+		c.Topology.Chains = append(c.Topology.Chains, topology.Chain{ID: id, Members: members})
+	}
+	return c
+}
+
+func TestRequestsDoNotGrowWithDataTimesChains(t *testing.T) {
+	const files, chunks = 200, 2000
+	for _, n := range []uint32{1000, 4000} {
+		c := withChains(t, n)
+		for i := range files {
+			c.file(fmt.Sprint(i), chunks*chunkBytes)
+			sparse := c.file(fmt.Sprint("sparse", i), 0)
+			if err := (namespace.Contents{Tree: c.Names}).Truncate(sparse, 1e9*chunkBytes, 0, 0); err != nil {
+				t.Fatal(err)
+			}
+		}
+		_, err := Run(t.Context(), c, c.View, Options{})
+		if most := 2 * (files*chunks/chunksPerChain + 2*int64(n)); err != nil || c.requests.Load() > most {
+			t.Errorf("%d chains: %d requests, want at most %d; %v", n, c.requests.Load(), most, err)
+		}
+	}
+}
+
+func TestManyOrphansAreNotListedAgainAndAgain(t *testing.T) {
+	const n, orphans = 100, 2 * minListed / (2 * 100)
+	c := withChains(t, n)
+	namespace.RecoveryOf(c.Names).Skip(1 + orphans)
+	c.last = 1 + orphans
+	r, err := Run(t.Context(), c, c.View, Options{})
+	if err != nil || r.Summary.OrphanChunks != n*orphans || c.listed.Load() > 3*r.Summary.Chunks {
+		t.Errorf("%d chunks were listed for %+v, %v", c.listed.Load(), r.Summary, err)
 	}
 }

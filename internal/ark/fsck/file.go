@@ -1,6 +1,7 @@
 package fsck
 
 import (
+	"bytes"
 	"context"
 	"slices"
 
@@ -74,7 +75,8 @@ func (f *file) record(at location, n int64) {
 
 func (f *file) check(ctx context.Context) error {
 	if f.Inline { // the database's checksums protect it
-		if at := f.locate(0); f.present(at) && f.overwritten(at, f.chunks[at].newest()) { // released clients read that chunk
+		at := f.locate(0) // released clients read that chunk
+		if f.present(at) && f.overwritten(at, f.chunks[at].newest()) && !f.wasOnlyMoved(ctx, at) {
 			f.scan.problems[f.ID] = wire.FileProblem{Problem: wire.Overwritten, Chunks: 1}
 		}
 		return nil
@@ -112,6 +114,19 @@ func (f *file) check(ctx context.Context) error {
 	}
 	f.releaseQuarantined()
 	return nil
+}
+
+// wasOnlyMoved reports whether the chunk of an inline file has the same data.
+func (f *file) wasOnlyMoved(ctx context.Context, at location) bool {
+	l, want := f.chunks[at].newest(), namespace.Contents{Tree: f.scan.Names}.Inline().Read(f.ID)
+	if l.Length != int64(len(want)) {
+		return false
+	}
+	head := f.scan.cluster.CurrentTopology().Chains[at.chain].Head()
+	got, answer := make([]byte, l.Length), &wire.FetchResponse{}
+	q := &wire.FetchRequest{Target: head, Chunk: l.Chunk, Version: l.Version, Bytes: len(got)}
+	_, err := f.scan.call(ctx, head, wire.KindFetch, q, nil, answer, got)
+	return err == nil && answer.OK && bytes.Equal(got, want)
 }
 
 // overwritten reports whether a chunk within the length was written between a backup and its restore.

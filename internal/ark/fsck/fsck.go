@@ -103,10 +103,12 @@ func run(ctx context.Context, c Cluster, v View, o Options, keep int) (wire.Chec
 			return wire.CheckReport{}, err
 		}
 		if len(s.problems) >= keep {
-			s.resolvePaths()
+			s.resolvePaths(ctx)
 		}
 	}
-	s.resolvePaths()
+	if s.resolvePaths(ctx); ctx.Err() != nil {
+		return wire.CheckReport{}, ctx.Err()
+	}
 	s.report.Summary.Unchecked, s.report.Summary.AtMs = int64(len(s.unchecked)), time.Now().UnixMilli()
 	return s.report, v.Names.Err()
 }
@@ -114,31 +116,54 @@ func run(ctx context.Context, c Cluster, v View, o Options, keep int) (wire.Chec
 // rest is called before each batch. It returns false if ctx ends first.
 func (s *scan) rest(ctx context.Context) bool {
 	if s.Rest > 0 && !s.batchBegan.IsZero() {
+		longest := maxRest * time.Duration(s.batchChunks()) / minBatchChunks
 		select {
-		case <-time.After(min(time.Duration(s.Rest)*time.Since(s.batchBegan), maxRest)):
+		case <-time.After(min(time.Duration(s.Rest)*time.Since(s.batchBegan), longest)):
 		case <-ctx.Done():
 			return false
 		}
 	}
 	s.batchBegan = time.Now()
-	return true
+	return ctx.Err() == nil
+}
+
+// batchChunks returns the size of a batch. Each takes a request to every replica, so it grows with the chains, and the
+// requests for some data don't.
+func (s *scan) batchChunks() int64 {
+	return min(max(minBatchChunks, chunksPerChain*int64(len(s.Topology.Chains))), maxBatchChunks)
 }
 
 // nextFiles returns a batch of files, starting at an inode number, and the number at which the next one starts.
-func (s *scan) nextFiles(from namespace.Inode) (files []namespace.StoredFile, to namespace.Inode) {
-	tree, chunks := namespace.RecoveryOf(s.Names), int64(0)
+func (s *scan) nextFiles(ctx context.Context, from namespace.Inode) (files []namespace.StoredFile, to namespace.Inode) {
+	tree, room := namespace.RecoveryOf(s.Names), s.batchChunks()
 	for a := range tree.Files(from) {
-		if chunks >= batchChunks {
+		if room <= 0 || ctx.Err() != nil {
 			return files, a.ID
 		}
-		files, chunks = append(files, a), chunks+1+a.Length/int64(a.Layout.ChunkBytes)
+		files, room = append(files, a), room-chunksOf(&a)
 	}
 	return files, tree.Last() + 1
 }
 
+// chunksOf estimates the chunks of a file, which is at least 1.
+func chunksOf(a *namespace.StoredFile) int64 {
+	size := int64(a.Layout.ChunkBytes)
+	byLength := 1 + a.Length/size
+	if !a.Mapped || byLength == 1 {
+		return byLength
+	}
+	written := int64(1)
+	for r := range a.Within(namespace.Range{End: a.Length}) {
+		if written += 1 + (r.End-r.Start)/size; written >= byLength {
+			return byLength
+		}
+	}
+	return written
+}
+
 // compare checks the files, and finds the orphans, in a range of inode numbers. It returns the end of that range.
 func (s *scan) compare(ctx context.Context, from namespace.Inode) (namespace.Inode, error) {
-	files, to := s.nextFiles(from)
+	files, to := s.nextFiles(ctx, from)
 	if err := s.Names.Err(); err != nil { // the chunks of unread files would pass for orphans
 		return 0, err
 	}
@@ -152,6 +177,9 @@ func (s *scan) compare(ctx context.Context, from namespace.Inode) (namespace.Ino
 // check compares files with the inventory of a batch, as far as that reaches.
 func (s *scan) check(ctx context.Context, files []namespace.StoredFile, b *batch) error {
 	for i := 0; i < len(files) && files[i].ID < b.to; i++ {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		a := &files[i]
 		if a.Nlink > 0 {
 			s.report.Summary.Files++
@@ -183,7 +211,7 @@ func (s *scan) check(ctx context.Context, files []namespace.StoredFile, b *batch
 }
 
 // resolvePaths puts the paths of the affected files into the report, and forgets them. It reads all directories.
-func (s *scan) resolvePaths() {
+func (s *scan) resolvePaths(ctx context.Context) {
 	if len(s.problems) == 0 {
 		return
 	}
@@ -191,12 +219,15 @@ func (s *scan) resolvePaths() {
 	r := &s.report
 	affected := func(id namespace.Inode) bool {
 		if s.problems[id].Problem == 0 {
-			return false
+			return ctx.Err() != nil // which ends the walk
 		}
 		a, _ := s.Names.Stat(id) // it has been checked
 		return s.cluster.Named(id, a.Truncations)
 	}
 	for id, path := range namespace.RecoveryOf(s.Names).Paths(affected) {
+		if ctx.Err() != nil {
+			return
+		}
 		p := s.problems[id]
 		p.Path = path
 		if r.Summary.Affected++; p.Problem.Rank() >= wire.Corrupt {

@@ -127,7 +127,7 @@ func TestProblems(t *testing.T) {
 	f := newFake(t)
 	f.put("empty", 0)
 	f.put("healthy", 400, 0, 1, 2, 3)
-	sparse := f.file("sparse", (batchChunks+2)*chunkBytes, batchChunks+1) // the next file is in another batch
+	sparse := f.file("sparse", (minBatchChunks+2)*chunkBytes, minBatchChunks+1) // the next file is in another batch
 	f.put("gap", 300, 0, 2)
 	f.store(f.put("short", 100), 0, chain.Listed{Length: 99}, 1, 2)
 	f.store(f.put("corrupt", 200, 0), 1, chain.Listed{Corrupt: true}, 1, 2)
@@ -139,7 +139,8 @@ func TestProblems(t *testing.T) {
 	if r.Summary.Files != 8 || r.Summary.Damaged != 4 || r.Summary.OrphanChunks != 0 {
 		t.Errorf("%+v", r.Summary)
 	}
-	want := []wire.FileRange{{Inode: sparse, Range: namespace.Range{Start: (batchChunks + 1) * chunkBytes, End: (batchChunks + 2) * chunkBytes}}}
+	last := namespace.Range{Start: (minBatchChunks + 1) * chunkBytes, End: (minBatchChunks + 2) * chunkBytes}
+	want := []wire.FileRange{{Inode: sparse, Range: last}}
 	if len(f.commands) != 1 || !slices.Equal(f.commands[0].Files, want) {
 		t.Errorf("recorded: %+v", f.commands)
 	}
@@ -222,15 +223,18 @@ func TestOrphans(t *testing.T) {
 	f := newFake(t)
 	namespace.RecoveryOf(f.Names).Skip(20)
 	f.store(10, 4, chain.Listed{At: 5, Length: 30}, 1, 2)
+	for server := range uint16(2) { // a truncation has emptied it
+		f.disks[replicaOf(2, server+1)] = []chain.Listed{{Chunk: wire.ChunkID(10, 5), At: 5}}
+	}
 	f.store(11, 0, chain.Listed{At: 9}, 1, 2)
 	f.store(21, 0, chain.Listed{}, 1, 2) // of a file that is newer than the view
 	if r := f.run(Options{}); len(r.Orphans) != 2 || r.Summary.OrphanBytes != 130 || f.purged != nil {
 		t.Errorf("%+v, purged %v", r, f.purged)
 	}
-	if f.run(Options{ExpiredBefore: 7}); !slices.Equal(f.purged, []namespace.Inode{10}) {
+	if f.run(Options{ExpiredBefore: 7}); !slices.Equal(f.purged, []namespace.Inode{10, 10}) {
 		t.Errorf("expired: %v", f.purged)
 	}
-	if f.run(Options{DeleteOrphans: true}); len(f.purged) != 2 {
+	if f.run(Options{DeleteOrphans: true}); len(f.purged) != 3 {
 		t.Errorf("deleted: %v", f.purged)
 	}
 	f.run(Options{Salvage: true})

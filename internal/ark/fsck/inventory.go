@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -17,8 +18,9 @@ import (
 
 // batch is the disks' inventory for a range of inodes.
 type batch struct {
-	to       namespace.Inode // its end, which is lowered if there are too many chunks
-	listed   int             // so far
+	to       namespace.Inode   // its end, which is lowered if there are too many chunks
+	listed   []namespace.Inode // one for each replica of a chunk so far
+	limit    int               // of those
 	inodes   map[namespace.Inode]map[location]*chunk
 	replicas map[uint32]int   // by chain: how many have listed their chunks
 	servedAt map[uint32]int64 // by chain: see wire.Inventory
@@ -52,13 +54,15 @@ func (c *chunk) newest() (l chain.Listed) {
 // new disks.
 func (s *scan) collect(ctx context.Context, from, to namespace.Inode) (*batch, error) {
 	b := &batch{to: to, inodes: make(map[namespace.Inode]map[location]*chunk), replicas: make(map[uint32]int), servedAt: make(map[uint32]int64)}
+	b.limit = max(minListed, int(s.batchChunks())*(s.Topology.Settings().Copies+1))
 	for asked := make(map[topology.TargetID]bool); ; {
 		var g errgroup.Group
-		g.SetLimit(listsAtOnce)
+		g.SetLimit(s.listsAtOnce())
 		before := len(asked)
 		for _, c := range s.cluster.CurrentTopology().Chains[:len(s.Topology.Chains)] {
 			for _, m := range c.Members {
-				if !asked[m.Target] && (s.Sources == nil && m.Joining == 0 || s.Sources[c.ID] == m.Target) {
+				wanted := (s.Sources == nil && m.Joining == 0) || s.Sources[c.ID] == m.Target
+				if wanted && !asked[m.Target] && ctx.Err() == nil {
 					asked[m.Target] = true
 					g.Go(func() error {
 						return s.listReplica(ctx, b, &wire.ListRequest{Target: m.Target, From: wire.ChunkPrefix(from), Verify: s.Verify})
@@ -71,6 +75,15 @@ func (s *scan) collect(ctx context.Context, from, to namespace.Inode) (*batch, e
 			return b, err
 		}
 	}
+}
+
+// listsAtOnce returns how many replicas are asked at a time: about one of each server, or of each disk that must read.
+func (s *scan) listsAtOnce() int {
+	n := len(s.Topology.Servers)
+	if s.Verify {
+		n = s.Topology.DiskCount()
+	}
+	return max(n, minListsAtOnce)
 }
 
 // cut drops what was listed before the end of a batch was lowered. The next batch lists it again.
@@ -90,14 +103,20 @@ func (s *scan) cut(b *batch) {
 	}
 }
 
-// end returns the name at which the listing of a target is to end, if it continues at next.
-func (s *scan) end(b *batch, next chain.ChunkID) chain.ChunkID {
+// halve lowers the end of a batch that has too many chunks, as after a restore that has left many orphans. A file is
+// not split. s.mu is held.
+func (s *scan) halve(b *batch) {
+	slices.Sort(b.listed)
+	b.to = min(b.to, b.listed[len(b.listed)/2]+1)
+	kept, _ := slices.BinarySearch(b.listed, b.to)
+	b.listed, b.limit = b.listed[:kept], max(b.limit, kept+kept/2)
+	s.cut(b)
+}
+
+// end returns the name at which the listing of a target is to end.
+func (s *scan) end(b *batch) chain.ChunkID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if b.listed >= batchListed && len(next) >= wire.ChunkIDBytes {
-		id, _ := wire.SplitChunkID(next[:wire.ChunkIDBytes])
-		b.to = min(b.to, id+1) // a file is not split
-	}
 	return wire.ChunkPrefix(b.to)
 }
 
@@ -154,7 +173,7 @@ func (b *batch) add(t topology.TargetID, all *wire.Inventory) (quarantined int64
 func (s *scan) list(ctx context.Context, b *batch, q *wire.ListRequest) (*wire.Inventory, error) {
 	all := &wire.Inventory{}
 	for q.From != "" {
-		if q.To = s.end(b, q.From); q.From >= q.To {
+		if q.To = s.end(b); q.From >= q.To {
 			break
 		}
 		page, err := s.page(ctx, q)
@@ -191,13 +210,19 @@ func (s *scan) count(b *batch, page *wire.Inventory) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	total := &s.report.Summary
-	b.listed += len(page.Chunks)
 	total.Repaired += int64(page.Repaired)
 	for _, l := range page.Chunks {
 		if l.Quarantined == 0 {
 			total.Chunks++
 			total.Bytes += l.Length
 		}
+		if len(l.Chunk) == wire.ChunkIDBytes {
+			id, _ := wire.SplitChunkID(l.Chunk)
+			b.listed = append(b.listed, id)
+		}
+	}
+	if len(b.listed) > b.limit {
+		s.halve(b)
 	}
 	if s.Progress != nil {
 		s.Progress(*total)

@@ -109,9 +109,11 @@ func (s *scan) rebuild(o wire.Orphan, chunks map[location]*chunk) (namespace.Att
 	a := namespace.Attr{ID: o.Inode, Modified: o.At / 1000}
 	places := slices.Collect(maps.Keys(chunks))
 	for at, c := range chunks {
-		a.Length = max(a.Length, int64(at.index)*int64(s.ChunkBytes)+max(c.newest().Length, c.newest().Pending))
+		if n := max(c.newest().Length, c.newest().Pending); n > 0 { // a truncation leaves empty chunks
+			a.Length = max(a.Length, int64(at.index)*int64(s.ChunkBytes)+n)
+		}
 	}
-	for table, t := range s.Topology.Tables {
+	for table, t := range slices.Backward(s.Topology.Tables) {
 		n, position := len(t.Chains), slices.Index(t.Chains, places[0].chain)
 		for stripe := uint32(min(n, namespace.MaxStripe)); position >= 0 && stripe > 0; stripe-- {
 			first := (position + n - int(places[0].index%stripe)) % n

@@ -1,6 +1,7 @@
 package fsck
 
 import (
+	"slices"
 	"testing"
 
 	"gopherwood/internal/ark/chain"
@@ -60,4 +61,19 @@ func TestInlineFileThatHasGrownSinceTheBackup(t *testing.T) {
 		f.storeAt(id, 0, writtenAt, 4)
 	}
 	f.run(Options{}, "/grown overwritten 0")
+}
+
+func TestInlineFileThatWasMovedSinceTheBackup(t *testing.T) {
+	f := newFake(t)
+	f.Restores = []Restore{{Epoch: 5, BackupAt: 100}}
+	for name, fill := range map[string]byte{"moved": 0, "edited": 1} { // the fake's chunks have zeros
+		id, all := f.file(name, 0), []namespace.Range{{End: chunkBytes}}
+		_, _ = f.Names.Open(1, id)
+		err := namespace.Contents{Tree: f.Names}.Inline().Write(1, id, 0, all, slices.Repeat([]byte{fill}, chunkBytes))
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.storeAt(id, 0, 101, 4)
+	}
+	f.run(Options{}, "/edited overwritten 0")
 }

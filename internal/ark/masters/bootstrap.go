@@ -25,23 +25,32 @@ func (l *leader) bootstrap() {
 	if l.upgrade(); !l.levelSettled() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(l.term.Context(), requestTimeout)
-	defer cancel()
-	var tables [][][]topology.Slot
-	for disk := range topology.MaxDisks {
-		if t := l.newTable(servers, uint8(disk)); t != nil {
-			tables = append(tables, t)
-		}
+	c, chains, err := l.firstChains(servers)
+	if err == nil {
+		ctx, cancel := context.WithTimeout(l.term.Context(), requestTimeout)
+		defer cancel()
+		_, err = l.call(ctx, c)
 	}
+	if err != nil {
+		l.m.cfg.Logger.Warn("the first chains were not created; trying again", "err", err)
+		sleep(l.term.Context(), bootstrapPause)
+		return
+	}
+	l.m.cfg.Logger.Info("new chains created", "chains", chains, "copies", l.m.cfg.Copies)
+}
+
+// firstChains returns the command that creates the first chains, and their number.
+func (l *leader) firstChains(servers []topology.Server) (*wire.Command, int, error) {
+	tables, err := plainTables(servers, l.m.cfg.ChainsPerDisk, l.m.cfg.Copies, rand.New(rand.NewPCG(rand.Uint64(), 1)))
 	all := slices.Concat(tables...)
-	c := &wire.Command{Op: wire.OpCreateTables, Chains: all}
-	if now, _ := l.m.state.currentCluster(); now.Level >= topology.LevelElastic {
-		l.adjustPlacement(servers, all)
-		c = &wire.Command{Op: wire.OpAddTables, Level: topology.LevelElastic, Tables: tables}
+	f, _ := l.m.state.currentCluster()
+	if err != nil || f.Level < topology.LevelElastic {
+		return &wire.Command{Op: wire.OpCreateTables, Chains: all}, len(all), err
 	}
-	if _, err := l.call(ctx, c); err == nil {
-		l.m.cfg.Logger.Info("new chains created", "chains", len(all), "copies", l.m.cfg.Copies)
+	if l.adjustPlacement(servers, all); f.Level >= topology.LevelStriping {
+		tables = [][][]topology.Slot{rebalance.Sequence(all)}
 	}
+	return &wire.Command{Op: wire.OpAddTables, Level: topology.LevelElastic, Tables: tables}, len(all), nil
 }
 
 // firstServers returns the servers that get the first chains, and whether they are ready for them.
@@ -116,28 +125,33 @@ func (l *leader) adjustPlacement(servers []topology.Server, chains [][]topology.
 	}
 }
 
-// newTable spreads chains over the disks that have the given index on their servers. It returns nil if there are too few.
-func (l *leader) newTable(servers []topology.Server, disk uint8) (chains [][]topology.Slot) {
-	var slots []topology.Slot
-	for _, s := range servers {
-		if int(disk) < len(s.Disks) {
-			slots = append(slots, topology.SlotOf(s.ID, disk))
+// plainTables spreads chains over the disks that have the same index on their servers, for each index that enough have.
+// The search takes seconds in a large cluster, so indexes with as many disks share its result, in another order.
+func plainTables(servers []topology.Server, perDisk, copies int, r *rand.Rand) (tables [][][]topology.Slot, err error) {
+	var design placement.Table
+	for disk, before := 0, 0; ; disk++ {
+		var slots []topology.Slot
+		for _, s := range servers {
+			if disk < len(s.Disks) {
+				slots = append(slots, topology.SlotOf(s.ID, uint8(disk)))
+			}
 		}
-	}
-	if len(slots) < l.m.cfg.Copies {
-		return nil
-	}
-	t, _, err := placement.New(len(slots), (l.m.cfg.ChainsPerDisk*len(slots)+l.m.cfg.Copies-1)/l.m.cfg.Copies, l.m.cfg.Copies, rand.New(rand.NewPCG(rand.Uint64(), 1)))
-	if err != nil {
-		l.m.cfg.Logger.Error("cannot create chains", "err", err)
-		return nil
-	}
-	for _, c := range t {
-		var one []topology.Slot
-		for _, d := range c {
-			one = append(one, slots[d])
+		if len(slots) < copies && disk > 0 {
+			return tables, nil
 		}
-		chains = append(chains, one)
+		if len(slots) != before || disk == 0 {
+			if design, _, err = placement.New(len(slots), (perDisk*len(slots)+copies-1)/copies, copies, r); err != nil {
+				return nil, err
+			}
+		}
+		before = len(slots)
+		r.Shuffle(len(slots), func(i, j int) { slots[i], slots[j] = slots[j], slots[i] })
+		chains := make([][]topology.Slot, len(design))
+		for i, members := range design {
+			for _, d := range members {
+				chains[i] = append(chains[i], slots[d])
+			}
+		}
+		tables = append(tables, chains)
 	}
-	return chains
 }

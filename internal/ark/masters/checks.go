@@ -3,6 +3,7 @@ package masters
 import (
 	"cmp"
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 )
 
 // checks compares the namespace with the disks (package fsck), for operators and in the background, one at a time.
+// An operator's check cancels the one in the background.
 type checks struct {
 	*peers
 	l     *leader
@@ -21,6 +23,7 @@ type checks struct {
 	mu      sync.Mutex // guards the following fields, and the reports of jobs
 	jobs    map[uint64]*job
 	summary wire.CheckSummary
+	preempt context.CancelFunc // ends the last background check
 }
 
 // job is an operator's check.
@@ -34,7 +37,9 @@ type job struct {
 }
 
 func newChecks(l *leader) *checks {
-	return &checks{peers: l.peers, l: l, queue: make(chan *job, maxChecks), jobs: make(map[uint64]*job)}
+	return &checks{
+		peers: l.peers, l: l, queue: make(chan *job, maxChecks), jobs: make(map[uint64]*job), preempt: func() {},
+	}
 }
 
 func (c *checks) last() wire.CheckSummary {
@@ -94,6 +99,7 @@ func (c *checks) job(q wire.CheckRequest, by *wire.Peer) (*job, error) {
 	}
 	c.jobs[q.ID] = j
 	c.queue <- j
+	c.preempt()
 	return j, nil
 }
 
@@ -137,12 +143,28 @@ func (c *checks) run(ctx context.Context) {
 		if !possible || began.Before(earliest) || t == checked && began.Before(latest) {
 			continue
 		}
-		r, err := c.check(ctx, fsck.Options{Rest: checkRest})
+		r, err := c.checkInBackground(ctx)
+		if errors.Is(err, context.Canceled) {
+			continue // it begins again after the operators' checks
+		}
 		checked, earliest, latest = t, time.Now().Add(checkDuty*time.Since(began)), time.Now().Add(checkEvery)
 		if s := r.Summary; err != nil || s.Affected+s.OrphanChunks+s.Quarantined+s.Unchecked > 0 {
 			latest = time.Now().Add(min(max(recheckEvery, recheckDuty*time.Since(began)), checkEvery))
 		}
 	}
+}
+
+// checkInBackground returns context.Canceled as soon as an operator's check is queued.
+func (c *checks) checkInBackground(ctx context.Context) (wire.CheckReport, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	c.mu.Lock()
+	if c.preempt = cancel; len(c.queue) > 0 {
+		cancel()
+	}
+	c.mu.Unlock()
+	r, err := c.check(ctx, fsck.Options{Rest: checkRest})
+	return r, cmp.Or(ctx.Err(), err)
 }
 
 func (c *checks) serve(j *job) {

@@ -37,11 +37,15 @@ func (l *leader) detectRollback(f *topology.Cluster, p *wire.Heartbeat) {
 		ahead = true // the new epoch would reuse this number
 	}
 	l.newest.inode, l.newest.level = max(l.newest.inode, p.Inode), max(l.newest.level, p.DiskLevel)
+	if p.PlainChains > 0 {
+		l.onDisks.plainChains = max(l.onDisks.plainChains, min(p.PlainChains, placement.MaxChains))
+		l.newest.level = max(l.newest.level, topology.LevelStriping)
+	}
 	for _, r := range p.Reports {
 		id := int(r.Target.Chain())
 		if id >= len(f.Chains) {
 			if r.Fresh.Served > 0 && id < placement.MaxChains {
-				l.chainsOnDisks = max(l.chainsOnDisks, id+1)
+				l.onDisks.chains = max(l.onDisks.chains, id+1)
 			}
 			if r.Fresh.Served > f.Epoch<<topology.EpochShift { // since the last restore
 				ahead, l.newest.version = true, max(l.newest.version, r.Fresh.Served)

@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"cmp"
 	"context"
 
 	"gopherwood/internal/ark/namespace"
@@ -10,10 +11,11 @@ import (
 	"gopherwood/internal/ark/wire"
 )
 
-// grow adds a chain table when there are too few chains for the disks, and reports whether one is due.
+// grow adds a chain table when there are too few chains for the disks or none has them all, and reports whether one is
+// due.
 //
-// A table's size depends only on the number of existing chains. So when a restore has lost tables whose replicas are
-// still on the disks, they are recreated with the same chains, and their files can be salvaged.
+// A table depends only on the earlier ones. So when a restore has lost tables whose replicas are still on the disks,
+// they are recreated with the same chains, and their files can be salvaged.
 func (l *leader) grow(ctx context.Context, s *survey, stable bool) (due bool) {
 	var disks []rebalance.Disk
 	active := 0
@@ -24,23 +26,55 @@ func (l *leader) grow(ctx context.Context, s *survey, stable bool) (due bool) {
 	}
 	have := len(s.cluster.Chains)
 	l.mu.Lock()
-	forgotten := l.chainsOnDisks > have
+	lost := l.onDisks
 	l.mu.Unlock()
-	size := min(have, namespace.MaxStripe)
-	scarce := 2*have*s.policy.Copies < active*l.m.cfg.ChainsPerDisk && !s.policy.Paused && !s.inMaintenance() && !s.awaitsDisk()
-	if !forgotten && !scarce || have+size > placement.MaxChains {
+	forgotten := max(lost.chains, lost.plainChains) > have
+	scarce := 2*have*s.policy.Copies < active*l.m.cfg.ChainsPerDisk &&
+		!s.policy.Paused && !s.inMaintenance() && !s.awaitsDisk()
+	c, size := nextTable(&s.cluster, lost)
+	if c == nil || (size > 0 && ((!forgotten && !scarce) || have+size > placement.MaxChains)) {
 		return false
 	}
 	if !stable {
 		return true
 	}
-	table := rebalance.Place(disks, size, s.policy.Copies)
-	if table == nil {
-		return false
+	if size > 0 {
+		table := rebalance.Place(disks, size, s.policy.Copies)
+		if table == nil {
+			return false
+		}
+		c.Tables, c.All = [][][]topology.Slot{table}, forgotten
 	}
-	_, err := l.call(ctx, &wire.Command{Op: wire.OpAddTables, Level: topology.LevelElastic, Count: have, Tables: [][][]topology.Slot{table}, All: forgotten})
-	if err == nil {
+	switch _, err := l.call(ctx, c); {
+	case err != nil:
+	case size > 0:
 		l.m.cfg.Logger.Info("new chains created", "chains", size, "copies", s.policy.Copies)
+	default:
+		l.m.cfg.Logger.Info("new files are striped over all disks", "chains", have)
 	}
 	return true
+}
+
+// tableEvidence is what the disks show of tables that a restore may have lost.
+type tableEvidence struct {
+	chains      int // that have existed
+	plainChains int // see topology.Cluster.PlainChains
+}
+
+// nextTable returns the command for the next table, and how many new chains that needs. It returns nil if a lost table
+// needs a higher feature level.
+func nextTable(f *topology.Cluster, lost tableEvidence) (c *wire.Command, chains int) {
+	have := len(f.Chains)
+	if f.Level < topology.LevelStriping && lost.plainChains != 0 && have >= lost.plainChains {
+		return nil, 0
+	}
+	if f.Level < topology.LevelStriping || (f.PlainChains() == 0 && have < cmp.Or(lost.plainChains, lost.chains)) {
+		c = &wire.Command{Op: wire.OpAddTables, Level: topology.LevelElastic, Count: have}
+		return c, min(have, namespace.MaxStripe)
+	}
+	c = &wire.Command{Op: wire.OpStripe, Level: topology.LevelStriping, Count: have}
+	if !f.Striped() {
+		return c, 0
+	}
+	return c, max(min(have, namespace.MaxStripe), have/growthShare)
 }

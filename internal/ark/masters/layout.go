@@ -1,6 +1,7 @@
 package masters
 
 import (
+	"math/bits"
 	"slices"
 
 	"gopherwood/internal/ark/namespace"
@@ -20,9 +21,15 @@ func (s *State) layout() namespace.Layout {
 		s.layouts = layouts{s.cluster.Rev, writableLayouts(&s.cluster)}
 	}
 	if n := uint64(len(s.layouts.choices)); n > 0 {
-		l := s.layouts.choices[s.files%n]
+		l := s.layouts.choices[s.pick(n)]
 		l.ChunkBytes = s.chunkBytes
 		return l
+	}
+	if n := uint64(len(s.cluster.Chains)); isStriped(&s.cluster) {
+		return namespace.Layout{
+			Table: uint32(len(s.cluster.Tables) - 1), ChunkBytes: s.chunkBytes,
+			First: uint32(s.pick(n)), Stripe: uint32(min(n, namespace.MaxStripe)),
+		}
 	}
 	if s.cluster.Level >= topology.LevelElastic { // tables differ in size, and each chain should get an equal share
 		first, table := int(s.files%uint64(len(s.cluster.Chains))), 0
@@ -34,6 +41,20 @@ func (s *State) layout() namespace.Layout {
 	table := s.files % uint64(len(s.cluster.Tables))
 	chains := uint64(len(s.cluster.Tables[table].Chains))
 	return namespace.Layout{Table: uint32(table), ChunkBytes: s.chunkBytes, First: uint32(s.files / uint64(len(s.cluster.Tables)) % chains), Stripe: uint32(min(chains, namespace.MaxStripe))}
+}
+
+// isStriped reports whether new files get the table of all chains.
+func isStriped(f *topology.Cluster) bool { return f.Level >= topology.LevelStriping && f.Striped() }
+
+// pick chooses one of n starting points for the next file. Consecutive ones would send the files of a job to the same
+// chains. Multiples of the golden ratio are far apart, and cover the range evenly for any number of files.
+func (s *State) pick(n uint64) uint64 {
+	if !isStriped(&s.cluster) {
+		return s.files % n
+	}
+	const goldenRatio = 0x9E3779B97F4A7C15 // its fractional part, in units of 2^-64
+	scaled, _ := bits.Mul64(s.files*goldenRatio, n)
+	return scaled
 }
 
 func allWritable(f *topology.Cluster) bool {
@@ -60,6 +81,9 @@ func layoutsOn(f *topology.Cluster, usable func(*topology.Chain) bool) (all []na
 	}
 	var longest uint32
 	for table, t := range f.Tables {
+		if isStriped(f) && table < len(f.Tables)-1 {
+			continue
+		}
 		n, run := len(t.Chains), 0
 		for i := 2*n - 1; i >= 0; i-- { // twice, as a run may wrap around
 			if run++; !usable(&f.Chains[t.Chains[i%n]]) {

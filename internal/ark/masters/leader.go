@@ -55,7 +55,7 @@ type leader struct {
 	lastReportSet uint64 // the last ID offered to the coordinator
 	copies        int    // the latest replication factor that storage servers have reported
 	copiesAtMs    int64
-	chainsOnDisks int // how many chains have existed, according to the disks
+	onDisks       tableEvidence
 }
 
 func newLeader(m *Master, term *replica.Term, e *ensemble) *leader {

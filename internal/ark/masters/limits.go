@@ -47,6 +47,7 @@ const (
 
 	copies        = 3  // default replication factor, given enough servers
 	chainsPerDisk = 24 // enough to spread the load of a lost disk, and to fill new ones
+	growthShare   = 4  // a table adds at least this fraction of the chains, which bounds the size of all tables
 
 	decideEvery   = 20 * time.Millisecond
 	maintainEvery = 100 * time.Millisecond // checks for expired sessions and new servers
@@ -56,6 +57,8 @@ const (
 	// maxWriterLead is how far the time of a reported write may be ahead of cluster time. Clients and storage servers that
 	// outlive a restore keep the time of the lost history, which each of its failovers has advanced by up to clockAhead.
 	maxWriterLead = 10 * time.Minute
+
+	bootstrapPause = time.Second // after a failure
 
 	maxTick          = time.Second            // a longer time between two readings of the leader's clock is a pause
 	groupEvery       = 250 * time.Millisecond // between the leader's looks at the Raft group

@@ -66,6 +66,10 @@ func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, er
 	if slices.ContainsFunc(s.disks, func(d diskState) bool { return !d.Up && d.Leave == 0 && !d.inUse && d.down < SilentAfter }) && c.moves() {
 		return nil, wire.Refused(wire.NotReady, "a server is just joining")
 	}
+	if c.Inline != nil { // it takes effect with this command
+		c.edit.NoInline, c.after.NoInline = new(s.noInline != ""), s.noInline != ""
+		s.policy.InlineLimit = c.after.InlineLimit()
+	}
 	plan := rebalance.Make(m.surveyor.planInput(s))
 	if err := c.feasible(s, plan.Stuck, m.l.m.state.trashTotals().Frees); err != nil {
 		return nil, err
@@ -83,11 +87,12 @@ func (m *mover) manage(q *wire.ManageRequest, by *wire.Peer) (*wire.Estimate, er
 }
 
 func (m *mover) estimate(s *survey, plan rebalance.Plan, notes []string) *wire.Estimate {
-	var moving []running
+	var moving []wire.RunningMove
 	for i := range s.cluster.Chains {
 		if joiner, ok := s.cluster.Chains[i].Joiner(); ok && !s.shouldCancel(&s.cluster.Chains[i], joiner) {
 			bytes, copied := m.l.sizes(&s.cluster.Chains[i])
-			moving = append(moving, running{wire.RunningMove{To: joiner.Target.Slot(), Bytes: bytes, Copied: copied}, source(&s.cluster.Chains[i])})
+			moving = append(moving,
+				wire.RunningMove{Chain: uint32(i), To: joiner.Target.Slot(), Bytes: bytes, Copied: copied})
 		}
 	}
 	e := &wire.Estimate{Moves: len(moving) + len(plan.Moves), Policy: s.policy, Notes: notes}
@@ -146,12 +151,22 @@ func (c *change) policy(now time.Time) (topology.Policy, error) {
 		return p, refuse("the grace period must be from %v to %v", ms(topology.MinHealAfterMs), ms(topology.MaxHealAfterMs))
 	case c.MoveRate != 0 && (c.MoveRate < topology.MinMoveRate || c.MoveRate > topology.MaxMoveRate):
 		return p, refuse("the bandwidth limit must be from %d KiB to %d GiB per second", topology.MinMoveRate>>10, topology.MaxMoveRate>>30)
+	case (c.Inline != nil || c.DefaultRate) && c.before.Level < topology.LevelStriping:
+		return p, refuse("this needs all servers upgraded: gopherwood ark status lists those that are not")
+	case c.Inline != nil && (*c.Inline < -1 || *c.Inline > topology.MaxInline):
+		return p, refuse("the inline size must be from 0 to %d KiB", topology.MaxInline>>10)
 	case c.MaintenanceMs != nil && (*c.MaintenanceMs < 0 || *c.MaintenanceMs > topology.MaxMaintenanceMs):
 		return p, refuse("the maintenance mode lasts for up to %v; it can be extended", ms(topology.MaxMaintenanceMs))
 	}
 	p.Copies, p.HealAfterMs, p.MoveRate = cmp.Or(c.Copies, p.Copies), cmp.Or(c.HealAfterMs, p.HealAfterMs), cmp.Or(c.MoveRate, p.MoveRate)
 	if c.Copies != 0 && c.Copies != copies {
 		p.CopiesAtMs = max(now.UnixMilli(), p.CopiesAtMs+1)
+	}
+	if c.DefaultRate {
+		p.MoveRate = 0
+	}
+	if c.Inline != nil {
+		p.Inline = *c.Inline
 	}
 	if c.Paused != nil {
 		p.Paused = *c.Paused
@@ -227,6 +242,9 @@ func (c *change) notes(s *survey, metadata []replica.MemberStatus) (notes []stri
 	}
 	if c.Roles != nil && *c.Roles {
 		notes = append(notes, "clients whose certificate has no role are refused; gopherwood ark clients shows them")
+	}
+	if c.Inline != nil && *c.Inline > 0 && s.noInline != "" {
+		notes = append(notes, "small files go to the storage servers for now, because "+s.noInline)
 	}
 	if c.Copies == 2 {
 		notes = append(notes, "with two replicas, one failure stops writes unless the metadata servers run with --min-copies 1")

@@ -125,7 +125,7 @@ func (m *mover) record(ctx context.Context, s *survey, e *topology.Edit) {
 		log.Warn("the disks of the metadata servers are full: no files can be created until some are removed")
 	}
 	if e.NoInline != nil && *e.NoInline {
-		log.Info("new small files go to the storage servers, which is slower: the metadata servers have no room for their data, or are fewer than the replicas")
+		log.Info("new small files go to the storage servers", "reason", s.noInline)
 	}
 	for slot := range e.Modes {
 		log.Info("a disk is empty, and has been removed from the cluster", "id", slot.Server(), "disk", slot.Disk())

@@ -49,6 +49,7 @@ const (
 	small     = topology.LevelSmallFiles
 	sharing   = topology.LevelSharing
 	recovery  = topology.LevelRecovery
+	striping  = topology.LevelStriping
 
 	reader = wire.RoleReader
 	writer = wire.RoleWriter
@@ -134,12 +135,14 @@ var operations = map[wire.Op]operation{
 	wire.OpBootstrap:      {fromLeader, server, initial, nil, txn.bootstrap, noFiles},
 	wire.OpCreateTables:   {fromLeader, server, initial, nil, txn.createTables, noFiles},
 	wire.OpAddTables:      {fromLeader, server, elastic, nil, txn.addTables, noFiles},
-	wire.OpUpdateChain:    {fromLeader, server, initial, nil, txn.updateChain, noFiles},
-	wire.OpUpdateChains:   {fromLeader, server, elastic, nil, txn.updateChains, noFiles},
-	wire.OpConfigure:      {fromLeader, server, elastic, nil, txn.configure, noFiles},
-	wire.OpReserveTime:    {fromLeader, server, initial, nil, txn.reserveTime, noFiles},
-	wire.OpExtendLeases:   {fromLeader, server, integrity, nil, txn.extendLeases, noFiles},
-	wire.OpUpgrade:        {fromLeader, server, integrity, nil, txn.upgrade, noFiles},
+	wire.OpStripe:         {fromLeader, server, striping, nil, txn.stripe, noFiles},
+
+	wire.OpUpdateChain:  {fromLeader, server, initial, nil, txn.updateChain, noFiles},
+	wire.OpUpdateChains: {fromLeader, server, elastic, nil, txn.updateChains, noFiles},
+	wire.OpConfigure:    {fromLeader, server, elastic, nil, txn.configure, noFiles},
+	wire.OpReserveTime:  {fromLeader, server, initial, nil, txn.reserveTime, noFiles},
+	wire.OpExtendLeases: {fromLeader, server, integrity, nil, txn.extendLeases, noFiles},
+	wire.OpUpgrade:      {fromLeader, server, integrity, nil, txn.upgrade, noFiles},
 
 	// ops_recovery.go
 	wire.OpNewEpoch:         {fromLeader, server, integrity, nil, txn.newEpoch, noFiles},

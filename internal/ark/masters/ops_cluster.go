@@ -54,6 +54,18 @@ func (t txn) addTables(c *wire.Command) *wire.Result {
 	return &wire.Result{Text: errorText(err)}
 }
 
+func (t txn) stripe(c *wire.Command) *wire.Result {
+	var err error
+	switch striped := t.cluster.Striped(); {
+	case len(t.cluster.Chains) != c.Count: // a retry of a command that has been applied
+	case striped && len(c.Tables) == 1:
+		err = t.cluster.ExtendStriped(c.Tables[0], t.minVersion(t.logged()), c.All)
+	case !striped:
+		t.cluster.Stripe()
+	}
+	return &wire.Result{Text: errorText(err)}
+}
+
 func (t txn) updateChain(c *wire.Command) *wire.Result {
 	if t.cluster.UpdateChain(*c.Chain, t.minVersion(t.logged())) && !c.Chain.Writable() {
 		t.unwritableAt = time.Now()

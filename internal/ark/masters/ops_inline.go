@@ -1,16 +1,19 @@
 package masters
 
 import (
+	"slices"
+
 	"gopherwood/internal/ark/namespace"
 	"gopherwood/internal/ark/wire"
 )
 
 // writeInline is a write and a sync in one, for a small file.
 func (t txn) writeInline(c *wire.Command) *wire.Result {
+	beyondLimit := func(r namespace.Range) bool { return r.End > t.cluster.InlineLimit() }
 	before, err := t.pins().Stat(c.Inode)
 	switch {
 	case err != nil:
-	case t.cluster.NoInline:
+	case t.cluster.NoInline, slices.ContainsFunc(c.Written, beyondLimit):
 		err = namespace.NotInline
 	default:
 		err = t.contents().Inline().Write(sessionOf(c), c.Inode, c.Truncations, c.Written, c.Data)

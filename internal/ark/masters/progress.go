@@ -33,9 +33,7 @@ var stuckCauses = map[rebalance.Obstacle]string{rebalance.NoServer: wire.CauseSe
 
 func (m *meter) measure(s *survey, d *moveDispatcher, plan *rebalance.Plan) *progress {
 	p := &progress{rev: s.cluster.Rev}
-	for _, r := range d.running {
-		p.Running = append(p.Running, r.RunningMove)
-	}
+	p.Running = d.running
 	var queued []rebalance.Move
 	for _, move := range plan.Moves {
 		if d.holdCause(move, &s.cluster.Chains[move.Chain]) == "" {
@@ -56,7 +54,7 @@ func (m *meter) measure(s *survey, d *moveDispatcher, plan *rebalance.Plan) *pro
 		return p
 	}
 	p.DoneBytes, p.Rate = m.add(s, p.Running)
-	if p.Rate > 0 {
+	if p.Rate*int64(rateWindow/time.Second) >= ChunkBytes { // less only shows that the first chunks are in transit
 		p.LeftMs = max(p.LeftMs, int64(float64(p.LeftBytes)*1000/float64(p.Rate)))
 	}
 	return p
@@ -86,20 +84,30 @@ func (m *meter) add(s *survey, running []wire.RunningMove) (done, rate int64) {
 	return m.done, rate
 }
 
-// remaining returns the bytes left to copy, and how long the busiest server needs for them at the bandwidth limit.
-func remaining(s *survey, running []running, queued []rebalance.Move) (bytes, ms int64) {
-	in, out := make(map[uint16]int64), make(map[uint16]int64)
+// remaining returns the bytes left to copy, and how long the busiest server or disk needs for them at its limit.
+func remaining(s *survey, running []wire.RunningMove, queued []rebalance.Move) (bytes, ms int64) {
+	in, out := make(map[topology.Slot]int64), make(map[topology.Slot]int64)
 	var most int64
-	add := func(from, to topology.Slot, n int64) {
-		in[to.Server()] += n
-		out[from.Server()] += n
-		bytes, most = bytes+n, max(most, in[to.Server()], out[from.Server()])
+	charge := func(sums map[topology.Slot]int64, disk topology.Slot, n int64) {
+		if !s.policy.PerDisk {
+			disk = topology.SlotOf(disk.Server(), 0)
+		}
+		sums[disk] += n
+		most = max(most, sums[disk])
+	}
+	add := func(chain uint32, to topology.Slot, n int64) {
+		bytes += n
+		charge(in, to, n)
+		sources := s.cluster.Sources(&s.cluster.Chains[chain])
+		for _, from := range sources {
+			charge(out, from.Target.Slot(), n/int64(len(sources)))
+		}
 	}
 	for _, r := range running {
-		add(r.source, r.To, r.Bytes-r.Copied)
+		add(r.Chain, r.To, r.Bytes-r.Copied)
 	}
 	for _, m := range queued {
-		add(source(&s.cluster.Chains[m.Chain]), m.To, m.Bytes)
+		add(m.Chain, m.To, m.Bytes)
 	}
 	return bytes, int64(float64(most) * 1000 / float64(s.policy.MoveRate))
 }

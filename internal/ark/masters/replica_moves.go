@@ -15,7 +15,7 @@ type moveDispatcher struct {
 
 	stable, awaited, outage bool // stable: no recent disk change; see survey for the others
 
-	running   []running
+	running   []wire.RunningMove
 	in, out   map[load]int
 	repairing bool // a move that adds redundancy is queued
 	blocked   map[string]map[uint32]bool
@@ -25,11 +25,6 @@ type moveDispatcher struct {
 	cancelled bool
 	filled    []topology.Slot // disks that cancelled moves have filled
 	behind    bool            // a chain can't be rebalanced before a resync has ended
-}
-
-type running struct {
-	wire.RunningMove
-	source topology.Slot
 }
 
 // load counts a disk's moves. Those that add redundancy don't wait for the others.
@@ -52,14 +47,6 @@ func (d *moveDispatcher) block(cause string, chain uint32) {
 		d.blocked[cause] = make(map[uint32]bool)
 	}
 	d.blocked[cause][chain] = true
-}
-
-// source returns the disk that a new replica is copied from.
-func source(c *topology.Chain) topology.Slot {
-	if n := c.Serving(); n > 0 {
-		return c.Members[n-1].Target.Slot()
-	}
-	return 0
 }
 
 // change asks the coordinator for the next version of a chain, and reports whether there is one.
@@ -104,9 +91,21 @@ func (d *moveDispatcher) review() {
 func isBehind(m topology.Member) bool { return m.Stays() && m.State != topology.Serving }
 
 func (d *moveDispatcher) count(c *topology.Chain, m wire.RunningMove) {
-	d.running = append(d.running, running{m, source(c)})
+	d.running = append(d.running, m)
 	d.in[load{m.To, repairs(m.Reason)}]++
-	d.out[load{source(c), repairs(m.Reason)}]++
+	for _, from := range d.s.cluster.Sources(c) {
+		d.out[load{from.Target.Slot(), repairs(m.Reason)}]++
+	}
+}
+
+// isBusy reports whether the destination or the sources of a move have no capacity for it.
+func (d *moveDispatcher) isBusy(c *topology.Chain, m rebalance.Move) bool {
+	sources, out := d.s.cluster.Sources(c), 0
+	for _, from := range sources {
+		out += d.out[load{from.Target.Slot(), repairs(m.Reason)}]
+	}
+	n := max(len(sources), 1) // each has a share of each of its moves
+	return d.in[load{m.To, repairs(m.Reason)}] >= movesPerDisk || out >= movesPerDisk*n*n
 }
 
 func (d *moveDispatcher) reviewOutgoing(c *topology.Chain) {
@@ -182,7 +181,7 @@ func (d *moveDispatcher) start(m rebalance.Move) bool {
 	if m.Reason >= topology.Spread && (!d.stable || d.repairing || slices.ContainsFunc(c.Members, isBehind)) || d.leaving[c.ID] {
 		return false
 	}
-	if m.To != 0 && (d.in[load{m.To, repairs(m.Reason)}] >= movesPerDisk || d.out[load{source(c), repairs(m.Reason)}] >= movesPerDisk) {
+	if m.To != 0 && d.isBusy(c, m) {
 		d.repairing = d.repairing || repairs(m.Reason)
 		return false
 	}

@@ -19,8 +19,8 @@ type survey struct {
 	disks   []diskState // in topology order
 	index   map[topology.Slot]int
 
-	metadataLow bool // disk space is low on so many metadata servers that the rest are no quorum
-	noInline    bool // the value that Cluster.NoInline should have
+	metadataLow bool   // disk space is low on so many metadata servers that the rest are no quorum
+	noInline    string // why Cluster.NoInline should be set; empty if it should not
 }
 
 type diskState struct {
@@ -105,7 +105,7 @@ func (v *surveyor) survey(f topology.Cluster) *survey {
 	policy := v.l.settings(&f)
 	v.l.mu.Unlock()
 	s := &survey{cluster: f, policy: policy, at: time.Now(), nowMs: v.l.m.state.clock.now().UnixMilli(), disks: make([]diskState, 0, len(v.inUse)), index: make(map[topology.Slot]int, len(v.inUse))}
-	s.metadataLow, s.noInline = v.metadataLow(), f.Level >= topology.LevelSmallFiles && v.noInline(policy.Copies)
+	s.metadataLow, s.noInline = v.metadataLow(), v.noInline(&f, policy.Copies)
 	for _, server := range f.Servers {
 		used, unreachable, avoided := false, make([]bool, len(server.Disks)), make([]bool, len(server.Disks))
 		v.l.mu.Lock()
@@ -144,15 +144,31 @@ func (v *surveyor) metadataLow() bool {
 	return low > 0 && 2*low >= len(all)
 }
 
-// noInline reports whether the metadata servers are too full for inline data, or too few to replace a chain.
-func (v *surveyor) noInline(copies int) bool {
+// noInline returns why the metadata servers are to accept no inline data, or "".
+func (v *surveyor) noInline(f *topology.Cluster, copies int) string {
 	state := v.l.m.state.read()
 	defer state.release()
 	v.l.mu.Lock()
 	defer v.l.mu.Unlock()
-	all := v.l.m.members.get()
-	return state.contentsAt(0).Inline().Bytes() >= MaxInlineBytes || max(len(all), len(v.l.m.cfg.Replica.Peers), 1) < copies ||
-		slices.ContainsFunc(all, func(id uint16) bool { return v.l.seen[id] != nil && v.l.seen[id].metadataTight })
+	voters, listed := v.l.m.members.get(), v.l.m.cfg.Replica.Peers
+	isTight := func(id uint16) bool { return v.l.seen[id] != nil && v.l.seen[id].metadataTight }
+	onlyStores := func(s topology.Server) bool {
+		_, isListed := listed[s.ID]
+		return !isListed && !slices.Contains(voters, s.ID) && !s.IsRemoved()
+	}
+	switch {
+	case f.Level < topology.LevelSmallFiles:
+	case f.Policy.Inline < 0:
+		return "the inline size is 0"
+	case cmp.Or(len(voters), len(listed), 1) < copies:
+		return "there are fewer metadata servers than replicas"
+	case state.contentsAt(0).Inline().Bytes() >= MaxInlineBytes || slices.ContainsFunc(voters, isTight):
+		return "the metadata servers have no room for their data"
+	case f.Level >= topology.LevelStriping && f.Policy.Inline == 0 && len(voters) > 0 &&
+		slices.ContainsFunc(f.Servers, onlyStores):
+		return "the cluster has further storage servers; see gopherwood ark config --inline-size"
+	}
+	return ""
 }
 
 func (v *surveyor) disk(server *topology.Server, i int, seen *serverReport, up bool) diskState {
@@ -292,8 +308,8 @@ func (s *survey) editSpace(e *topology.Edit) {
 	if s.metadataLow != s.cluster.MetadataFull {
 		e.MetadataFull = &s.metadataLow
 	}
-	if s.noInline != s.cluster.NoInline {
-		e.NoInline = &s.noInline
+	if refused := s.noInline != ""; refused != s.cluster.NoInline {
+		e.NoInline = &refused
 	}
 }
 

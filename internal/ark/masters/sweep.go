@@ -230,15 +230,15 @@ func (s *sweeper) purge(ctx context.Context, f *topology.Cluster, files []namesp
 	return purged
 }
 
-// chainsOf returns the chains that may have chunks of a file. Only a sealed one has none beyond its length.
+// chainsOf returns the chains that may have chunks of a removed file.
 func chainsOf(f *topology.Cluster, a *namespace.Attr) (chains []uint32) {
 	unrestored := uint64(a.ID) > f.Epoch<<namespace.EpochShift // a restore may have lost writes
 	if a.Kind != namespace.File || a.Inline && a.Moving == 0 && a.Truncations == 0 && unrestored {
 		return nil
 	}
 	table, n := f.Tables[a.Layout.Table].Chains, uint64(a.Layout.Stripe)
-	if size := uint64(a.Layout.ChunkBytes); a.Sealed && unrestored {
-		n = min(n, (uint64(a.Length)+size-1)/size)
+	if size := uint64(a.Layout.ChunkBytes); unrestored && (a.Sealed || f.Level >= topology.LevelStriping) {
+		n = min(n, (uint64(a.Extent())+size-1)/size)
 	}
 	for i := range n {
 		chains = append(chains, table[a.Layout.Chain(i, len(table))])

@@ -86,7 +86,10 @@ func (t txn) contents() namespace.Contents {
 // contentsAt gives access to the lengths and written ranges of files. Readers may pass any time.
 func (v *value) contentsAt(now int64) namespace.Contents {
 	stamp := max(uint64(now), v.cluster.Epoch*1000) * microseconds
-	return namespace.Contents{Tree: v.names, Now: now, Stamp: stamp, Epoch: v.cluster.Epoch}
+	return namespace.Contents{
+		Tree: v.names, Now: now, Stamp: stamp, Epoch: v.cluster.Epoch,
+		Reaches: v.cluster.Level >= topology.LevelStriping,
+	}
 }
 
 func (v *value) written() namespace.Written { return namespace.WrittenOf(v.names) }

@@ -53,6 +53,8 @@ func levelOf(c *wire.Command) uint16 { return max(operations[c.Op].level, levelO
 
 func levelOfFields(c *wire.Command) uint16 {
 	switch {
+	case c.Edit != nil && c.Edit.Policy != nil && c.Edit.Policy.Inline != 0:
+		return topology.LevelStriping
 	case c.Flags >= wire.Owned, c.Fate != 0, c.Op == wire.OpRestore && (c.All || c.Replace), c.Checked != nil,
 		c.Edit != nil && (c.Edit.Avoided != nil || c.Edit.Denied != nil):
 		return topology.LevelRecovery

@@ -37,6 +37,7 @@ func (c Contents) trimExcess(id Inode, writers uint32) {
 	if a, err := c.file(id, 0); err == nil && a.Excess && a.Writers() <= writers && a.Recover == 0 && (a.Nlink+a.Open > 0 || c.Tree.inTrash(id)) {
 		WrittenOf(c.Tree).Truncate(id, a.Length)
 		c.Tree.edit(id, func(a *Attr) {
+			c.extendReach(a, a.MaxLength())
 			a.Excess, a.Truncations, a.TrimTo, a.Edits, a.Mapped = false, c.next(a.Truncations), a.MaxLength(), c.next(a.Edits), true
 		})
 	}

@@ -18,6 +18,18 @@ type Contents struct {
 	// those of a restored tree must not repeat.
 	Stamp uint64
 	Epoch uint64 // of the last restore, in seconds; stamps are in microseconds, and later
+	// Reaches means that Attr.Reach is recorded.
+	Reaches bool
+}
+
+// extendReach records that a file may keep chunks up to an offset. It must precede a change of Attr.Truncations.
+func (c Contents) extendReach(a *Attr, to int64) {
+	if a.Truncations != 0 && a.Reach == 0 { // an earlier version has truncated it
+		to = a.MaxLength()
+	}
+	if c.Reaches {
+		a.Reach = max(a.Reach, to, 1)
+	}
 }
 
 func (c Contents) next(counter uint64) uint64 { return max(counter+1, c.Stamp) }
@@ -109,6 +121,9 @@ func (c Contents) Truncate(id Inode, length, reach int64, own uint32) error {
 	}
 	WrittenOf(c.Tree).Truncate(id, length)
 	c.Tree.edit(id, func(a *Attr) {
+		if length < max(reach, a.Length) {
+			c.extendReach(a, reach)
+		}
 		if length < reach {
 			a.Truncations, a.TrimTo = c.next(a.Truncations), reach
 		} else if length < a.Length {
@@ -136,7 +151,11 @@ func (c Contents) FinishTruncate(id Inode, truncations uint64) error {
 
 // Abandon records that a session, which is about to close a file, may not have reported all its writes.
 func (c Contents) Abandon(s Session, id Inode) {
-	if a, err := c.file(id, 0); err == nil && (a.Nlink > 0 || a.Open > 1 || c.Tree.inTrash(id)) {
+	a, err := c.file(id, 0)
+	if err == nil && c.Reaches { // a write may still be in flight
+		c.Tree.edit(id, func(a *Attr) { c.extendReach(a, a.MaxLength()) })
+	}
+	if err == nil && (a.Nlink > 0 || a.Open > 1 || c.Tree.inTrash(id)) {
 		o, _ := c.Tree.opened.Get(Opened{Session: s, ID: id})
 		c.Tree.edit(id, func(a *Attr) {
 			if a.Edits = c.next(a.Edits); o.Buffered && !planted.GapsMeasured.On() {

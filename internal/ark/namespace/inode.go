@@ -105,6 +105,10 @@ type Attr struct {
 	Inline bool   `cbor:"33,keyasint,omitempty"` // the data are in the metadata, and not in chunks
 	Moving uint64 `cbor:"34,keyasint,omitempty"` // if not 0, identifies the move of those data to a chunk
 
+	// Reach, if not 0, is an offset beyond which the file has no chunks but those within its length. It is recorded
+	// when a truncation or a failed writer leaves such chunks. It needs topology.LevelStriping.
+	Reach int64 `cbor:"35,keyasint,omitempty"`
+
 	// These are only in replies.
 
 	Subdirs uint32 `cbor:"29,keyasint,omitempty"` // of a directory
@@ -116,6 +120,17 @@ func (a *Attr) Writers() uint32 { return a.Open - a.Readers }
 
 // Unsettled reports whether the chunks must be trimmed or measured before the file may be extended.
 func (a *Attr) Unsettled() bool { return a.TrimTo != 0 || a.Recover != 0 }
+
+// Extent returns an offset beyond which a file without writers has no chunks, unless it was restored from a backup.
+func (a *Attr) Extent() int64 {
+	switch {
+	case a.Sealed:
+		return a.Length
+	case !a.Mapped || a.Excess || a.Unsettled() || (a.Truncations != 0 && a.Reach == 0):
+		return a.MaxLength()
+	}
+	return max(a.Length, a.Reserved, a.Reach)
+}
 
 // MaxLength returns the file's maximum length: chunk indexes have 32 bits.
 func (a *Attr) MaxLength() int64 { return int64(a.Layout.ChunkBytes) << 32 }

@@ -1,5 +1,7 @@
 package namespace
 
+import "gopherwood/internal/ark/topology"
+
 const (
 	// MaxName and MaxTarget bound the bytes of a name and of a symbolic link's target, as on Linux.
 	MaxName   = 255
@@ -24,7 +26,7 @@ const (
 	// MaxLocks bounds a file's locked ranges.
 	MaxLocks = 1 << 16
 	// MaxInline bounds a file's inline data.
-	MaxInline = 16 << 10
+	MaxInline = topology.MaxInline
 	// MaxQuotas bounds the directories with a quota.
 	MaxQuotas = 10_000
 	// MaxKeptPath bounds the path of what goes to the trash, to four times what a system call accepts.

@@ -130,6 +130,7 @@ func (n *inode) numbers(f *fields) {
 	number(f, &n.moreLinks)
 	number(f, &n.used.Bytes)
 	number(f, &n.used.Files)
+	number(f, &n.Reach)
 	if f.decoding && lock != (AppendLock{}) {
 		n.AppendLock = new(lock)
 	}

@@ -14,5 +14,7 @@ const (
 	extraCopyPenalty = 0.5
 	tieBreak         = 1e-4 // weight of the bytes among disks with equal replica counts
 
+	sequenceSample = 512 // chains among which Sequence chooses the next
+
 	onSameServer = 1 << 20 // see layout.crowding
 )

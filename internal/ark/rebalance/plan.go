@@ -116,7 +116,7 @@ func Place(disks []Disk, chains, copies int) [][]topology.Slot {
 			placed[i] = append(placed[i], c.planned[(first+k)%len(c.planned)].Slot)
 		}
 	}
-	return placed
+	return Sequence(placed)
 }
 
 // difference returns the moves that take a chain from where it is to where it should be. A replica is replaced within

@@ -34,7 +34,8 @@ func (p *prober) run(ctx context.Context, c *Router) {
 		if err == nil && due && !p.redial(ctx, c.dialer, link.Delay()) && p.redials < redialTries {
 			continue
 		}
-		if n := p.testBytes.Load(); n > 0 && err == nil && p.redials == 0 && time.Now().After(p.nextTest) {
+		if n := p.testBytes.Load(); n > 0 && err == nil && p.redials == 0 && time.Now().After(p.nextTest) &&
+			!c.Uploads.isCurrent(p.id) {
 			p.test(ctx, c, int(n))
 		}
 		select {

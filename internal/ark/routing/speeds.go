@@ -43,6 +43,14 @@ func (s *speed) current(now time.Time) float64 {
 	return max(s.pace, now.Sub(s.progress).Seconds()/float64(s.inFlight))
 }
 
+// isCurrent reports whether requests are measuring a server, or just have.
+func (s *Speeds) isCurrent(server uint16) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	one := s.servers[server]
+	return one != nil && (one.inFlight > 0 || time.Since(one.ended) < probeEvery)
+}
+
 // Cost ranks a server for a request of n bytes; lower is better. Servers of about equal cost come in random order.
 func (s *Speeds) Cost(server uint16, n int) float64 {
 	s.mu.Lock()

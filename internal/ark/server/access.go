@@ -37,6 +37,7 @@ var roles = map[wire.Kind]wire.Role{
 	wire.KindRelease:   wire.RoleServer,
 	wire.KindIdentify:  wire.RoleServer,
 	wire.KindBackup:    wire.RoleServer,
+	wire.KindCopy:      wire.RoleServer,
 }
 
 func (s *Server) authorizeRequest(r *wire.Request) error {

@@ -31,12 +31,13 @@ var lowestRoles = map[wire.Role]string{
 		OpRenameAt OpSync OpReserveAppend OpTruncate OpFinishTruncate OpRecoverLength OpSetXattr OpRemoveXattr OpDiscardUnsynced OpWriteInline
 		OpBatch OpRestore`,
 	wire.RoleAdmin: `KindCheck KindManage OpSetQuota OpDropTrash OpEvict`,
-	wire.RoleServer: `KindHeartbeat KindForward KindPurge KindList KindFetch KindRelease KindIdentify KindBackup
+	wire.RoleServer: `KindHeartbeat KindCopy KindForward KindPurge KindList KindFetch KindRelease KindIdentify
+		KindBackup
 		OpRegisterServer`,
 	nobody: `OpDeferredCreate OpDeferredUnlink OpRelease
 		OpBootstrap OpCreateTables OpUpdateChain OpReserveTime OpPurgeDir OpDeleteInodes OpUpgrade OpNewEpoch OpSetWatermarks OpRecordWritten
 		OpRecordOrphans OpAdoptOrphans OpExtendLeases OpUpdateChains OpConfigure OpAddTables OpMarkForGC OpInvalidateCaches OpBeginMove
-		OpFinishMove OpRecall OpRevoke OpNameDirs OpCount OpRecordCheck`,
+		OpFinishMove OpRecall OpRevoke OpNameDirs OpCount OpRecordCheck OpStripe`,
 }
 
 // nobody may send a command by itself: it is part of a batch, or a metadata server proposes it.

@@ -95,7 +95,8 @@ func (s *Server) newHeartbeat() *wire.Heartbeat {
 		sum := d.Summary()
 		p.Changes = max(p.Changes, sum.Witnessed)
 		p.DiskLevel = max(p.DiskLevel, d.level())
-		if id := d.identity.Load(); id.CopiesAtMs > p.CopiesAtMs {
+		id := d.identity.Load()
+		if p.PlainChains = max(p.PlainChains, id.PlainChains); id.CopiesAtMs > p.CopiesAtMs {
 			p.Copies, p.CopiesAtMs = id.Copies, id.CopiesAtMs
 		}
 		if sum.Highest != "" {

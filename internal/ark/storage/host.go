@@ -109,7 +109,7 @@ func (h host) Send(m *chain.Message) {
 	p := &wire.ForwardRequest{Message: *m, Sum: sum.All(m.Change.Offset, len(m.Change.Data), m.Change.Sums)}
 	switch {
 	case m.Change.Whole && !m.Change.Remove && m.Change.Data == nil && (m.Kind == chain.Copy || m.Kind == chain.Update):
-		h.transfer(m, func(ctx context.Context) { h.sendStored(ctx, link, p) })
+		h.transfer(m, func(ctx context.Context) { h.sendStored(ctx, link, &p.Message) })
 	case wire.IsBulk(len(m.Change.Data)):
 		h.transfer(m, func(ctx context.Context) {
 			measured := h.s.cfg.Router.Uploads.Begin(m.To.Slot().Server(), len(m.Change.Data))

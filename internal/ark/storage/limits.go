@@ -14,7 +14,7 @@ var times = chain.Times{Lease: masters.Times.Evict / 2, Resend: 500, SuccessorTi
 // RetryTime is for how long a client may retry a request.
 const RetryTime = time.Minute
 
-// DefaultScrubRate is how many bytes per second the scrub reads from each disk.
+// DefaultScrubRate is how many bytes per second the scrub reads from each disk, unless that is too slow for its size.
 const DefaultScrubRate = 16 << 20
 
 const (
@@ -39,11 +39,13 @@ const (
 
 	fileCheckInterval = time.Second // see deletedFiles
 
-	writeBytes   = 256 << 20 // of clients' data in flight to disks
-	readBytes    = 256 << 20 // of data in flight to clients
-	copiesAtOnce = 8         // whole chunks in flight from a disk for resyncs, and as many for clients' writes
-	callTimeout  = 30 * time.Second
-	purgesAtOnce = 64 // chunks of one request that are being removed, or trimmed
+	writeBytes    = 256 << 20 // of clients' data in flight to disks
+	readBytes     = 256 << 20 // of data in flight to clients
+	copiesAtOnce  = 8         // whole chunks in flight from a disk for resyncs, and as many for clients' writes
+	copiesPerMove = 12        // in flight from all replicas of a chain
+	maxDelegated  = 256       // copies; fewer than a connection may leave unanswered
+	callTimeout   = 30 * time.Second
+	purgesAtOnce  = 64 // chunks of one request that are being removed, or trimmed
 
 	batchTime = time.Second   // after which a batch of reads is answered with the pieces that are ready
 	waveTime  = batchTime / 5 // a longer wave may miss the response
@@ -64,6 +66,8 @@ const (
 	scrubPause       = 30 * time.Second   // the minimum pause before a pass
 	scrubDuty        = 20                 // the pause as a multiple of the last pass's duration
 	scrubEvery       = 7 * 24 * time.Hour // but a pass begins at least this often
+	scrubPass        = 4 * 24 * time.Hour // that the pauses within a pass add up to at most, by default
+	scrubRest        = 3                  // while a disk has clients, a pause as a multiple of the last read
 	seekBytes        = 128 << 10          // a smaller chunk counts as this size for the scrub rate
 	saveScrubEvery   = time.Minute
 	maxPositionBytes = 4096

@@ -11,35 +11,56 @@ import (
 	"gopherwood/internal/ark/topology"
 )
 
-// shares counts the moves that share a server's bandwidth, and a disk's time. Only senders wait: the routing information
-// tells them the share of each move at both ends.
+// shares counts the streams that share a server's bandwidth, and a disk's time. A move has one from each of its
+// sources. Only senders wait: the routing information tells them the share of each stream at both ends.
 type shares struct {
 	mu              sync.Mutex
 	rev             uint64 // of the topology that the other fields were computed from
-	rate            int64
-	out, in         map[uint16]int64 // moves by server
+	policy          topology.Policy
+	out, in         map[uint16]int64 // streams by server
 	diskOut, diskIn map[topology.Slot]int64
 }
 
-// between returns the most bytes per second of one move between two disks, and how many moves share the busier disk.
-func (s *shares) between(router *routing.Router, from, to topology.Slot) (limit float64, moves int64) {
+// share is what one stream gets.
+type share struct {
+	limit    float64 // bytes per second
+	ofServer float64 // likewise, if the rate applied to each server; a disk's clients use the same network
+	streams  int64   // that share the busier disk
+}
+
+// between returns the share of a stream between two disks.
+func (s *shares) between(router *routing.Router, from, to topology.Slot) share {
 	f, _ := router.Cluster()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.rev < f.Rev || s.rate == 0 {
-		s.rev, s.rate, s.out, s.in = f.Rev, f.Settings().MoveRate, make(map[uint16]int64), make(map[uint16]int64)
-		s.diskOut, s.diskIn = make(map[topology.Slot]int64), make(map[topology.Slot]int64)
-		for i := range f.Chains {
-			if m, ok := f.Chains[i].Joiner(); ok && m.State == topology.Syncing {
-				source, dest := f.Chains[i].Predecessor(m.Target).Slot(), m.Target.Slot()
-				s.out[source.Server()]++
-				s.in[dest.Server()]++
-				s.diskOut[source]++
-				s.diskIn[dest]++
-			}
+	if s.rev < f.Rev || s.out == nil {
+		s.count(&f)
+	}
+	rate := float64(s.policy.MoveRate)
+	one := share{streams: max(s.diskOut[from], s.diskIn[to], 1)}
+	one.ofServer = rate / float64(max(s.out[from.Server()], s.in[to.Server()], 1))
+	if one.limit = one.ofServer; s.policy.PerDisk {
+		one.limit = rate / float64(one.streams)
+	}
+	return one
+}
+
+func (s *shares) count(f *topology.Cluster) {
+	s.rev, s.policy, s.out, s.in = f.Rev, f.Settings(), make(map[uint16]int64), make(map[uint16]int64)
+	s.diskOut, s.diskIn = make(map[topology.Slot]int64), make(map[topology.Slot]int64)
+	for i := range f.Chains {
+		m, ok := f.Chains[i].Joiner()
+		if !ok || m.State != topology.Syncing {
+			continue
+		}
+		for _, source := range f.Sources(&f.Chains[i]) {
+			from, to := source.Target.Slot(), m.Target.Slot()
+			s.out[from.Server()]++
+			s.in[to.Server()]++
+			s.diskOut[from]++
+			s.diskIn[to]++
 		}
 	}
-	return float64(s.rate) / float64(max(s.out[from.Server()], s.in[to.Server()], 1)), max(s.diskOut[from], s.diskIn[to], 1)
 }
 
 // pacer is a token bucket for the copies of one move. It begins empty, so that many small moves keep the limit too.

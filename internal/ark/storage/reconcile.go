@@ -42,7 +42,8 @@ func (w *reconciler) run() {
 	for {
 		f, changed := d.s.cfg.Router.Cluster()
 		if f.Level >= topology.LevelIntegrity {
-			if err := cmp.Or(d.Upgrade(min(int(f.Level)+1, chunkstore.FormatPOSIX)), d.NoteCopies(f.Policy.Copies, f.Policy.CopiesAtMs)); err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
+			err := cmp.Or(d.Upgrade(min(int(f.Level)+1, chunkstore.FormatPOSIX)), d.NoteTopology(&f))
+			if err != nil && !errors.Is(err, syscall.ENOSPC) { // a full disk gets another chance
 				d.fail(err)
 				return
 			}

@@ -63,17 +63,43 @@ func (s *scrubber) scrub(t *target) bool {
 		if len(next) == 0 {
 			return true
 		}
+		began := time.Now()
 		t.verify(next[0].Chunk)
 		d.counters.scrubbed.Add(next[0].Length)
 		s.at.Chunk = []byte(after(next[0].Chunk))
 		if time.Since(s.saved) > saveScrubEvery {
 			s.save()
 		}
-		if !d.s.sleep(time.Duration(max(next[0].Length, seekBytes) * int64(time.Second) / d.s.cfg.ScrubRate)) {
+		pace := scrubPace{d.s.cfg.ScrubRate, d.Summary().Stored, d.yield.hasClients(d.s.now())}
+		if !d.s.sleep(pace.pause(next[0].Length, time.Since(began))) {
 			break
 		}
 	}
 	return false
+}
+
+// scrubPace is what decides the speed of a disk's scrub.
+type scrubPace struct {
+	rate    int64 // as configured
+	stored  chunkstore.Usage
+	clients bool // are using the disk
+}
+
+// pause returns how long to wait after reading a chunk. By default, a large disk is read fast enough for a pass to end
+// before the next is due, unless that would take much of its time from clients.
+func (p scrubPace) pause(bytes int64, took time.Duration) time.Duration {
+	at := func(rate int64) time.Duration {
+		return time.Duration(max(bytes, seekBytes) * int64(time.Second) / rate)
+	}
+	if p.rate > 0 {
+		return at(p.rate)
+	}
+	work := max(p.stored.Bytes, p.stored.Chunks*seekBytes)
+	pause := at(max(DefaultScrubRate, work/int64(scrubPass.Seconds())))
+	if p.clients {
+		pause = max(pause, min(scrubRest*took, at(DefaultScrubRate)))
+	}
+	return pause
 }
 
 func (s *scrubber) file() string { return path.Join(s.d.dir, chunkstore.ScrubFile) }

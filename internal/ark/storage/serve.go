@@ -35,6 +35,8 @@ func (s *Server) Serve(r *wire.Request) {
 		err = serveReads(s, r)
 	case wire.KindForward:
 		err = s.receive(r)
+	case wire.KindCopy:
+		err = serveCopy(s, r)
 	case wire.KindPurge:
 		err = s.purge(r)
 	case wire.KindTrim:

@@ -53,7 +53,7 @@ type Config struct {
 	CheckpointBytes int64                       // likewise
 	Handles         *semaphore.Weighted         // likewise
 
-	ScrubRate  int64         // bytes per second that the scrub reads from each disk; 0: DefaultScrubRate, negative: no scrub
+	ScrubRate  int64         // bytes per second that the scrub reads from each disk; 0: see scrubPace, negative: none
 	Quarantine time.Duration // how long chunks are kept that a resync has displaced; 0: masters.DefaultQuarantine
 }
 
@@ -70,6 +70,7 @@ type Server struct {
 	heartbeater heartbeater
 	metadata    metadataSpace
 	shares      shares
+	delegated   *semaphore.Weighted // copies that other replicas are sending for this server
 	twins       twins
 	backups     backups
 	deleted     deletedFiles
@@ -86,9 +87,10 @@ func newServer(cfg Config) *Server {
 	if cfg.FS == nil {
 		cfg.FS = func(string) vfs.FS { return vfs.OS() }
 	}
-	cfg.ScrubRate, cfg.Quarantine = cmp.Or(cfg.ScrubRate, DefaultScrubRate), cmp.Or(cfg.Quarantine, masters.DefaultQuarantine)
+	cfg.Quarantine = cmp.Or(cfg.Quarantine, masters.DefaultQuarantine)
 	s := &Server{
 		cfg: cfg, clock: leaseclock.New(), writeBudget: semaphore.NewWeighted(writeBytes), pool: workerpool.New(),
+		delegated: semaphore.NewWeighted(maxDelegated),
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.heartbeater.init(s)

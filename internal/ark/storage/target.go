@@ -15,11 +15,12 @@ import (
 
 // target is a chain.Target with the state that its host needs.
 type target struct {
-	s    *Server
-	id   topology.TargetID
-	disk *disk
-	full atomic.Bool // a disk of its chain is full
-	pace *pacer
+	s       *Server
+	id      topology.TargetID
+	disk    *disk
+	full    atomic.Bool // a disk of its chain is full
+	pace    *pacer
+	sources *sources
 
 	mu          sync.Mutex // guards what follows
 	core        *chain.Target
@@ -47,7 +48,7 @@ type call struct {
 // newTarget opens a target with its state on disk.
 func newTarget(s *Server, id topology.TargetID) *target {
 	t := &target{
-		s: s, id: id, disk: s.disks[id.Slot().Disk()], pace: newPacer(),
+		s: s, id: id, disk: s.disks[id.Slot().Disk()], pace: newPacer(), sources: newSources(),
 		calls: make(map[*call]struct{}), sending: make(map[transfer]*wire.IdleContext), paused: make(map[chain.ChunkID]time.Time),
 		irreparable: make(map[chain.ChunkID]chain.Version),
 	}
@@ -119,8 +120,10 @@ func (t *target) renewLease(sent int64, g heartbeat.Grant, time int64) {
 		if f.Level >= topology.LevelDatabase {
 			t.core.AllowRanges()
 		}
-		for _, ctx := range t.sending {
-			ctx.Cancel() // the successor refuses messages of an old chain version
+		for k, ctx := range t.sending {
+			if k.chain < t.chain.Version { // the successor refuses such messages
+				ctx.Cancel()
+			}
 		}
 	}
 	if t.chain.ReceivesWrites(t.id) {

@@ -26,22 +26,27 @@ func (y *yield) noteCopy(bytes int64, took time.Duration) {
 	y.bytes, y.seconds = y.bytes*copyMemory+float64(bytes), y.seconds*copyMemory+took.Seconds()*weight
 }
 
-// rate returns the bytes per second of one of a disk's moves, which is at most limit.
-func (y *yield) rate(now int64, limit float64, moves int64, healing bool) float64 {
-	if last := y.lastClient.Load(); last == 0 || now-last > clientsIdleAfter {
-		return limit
+func (y *yield) hasClients(now int64) bool {
+	last := y.lastClient.Load()
+	return last != 0 && now-last <= clientsIdleAfter
+}
+
+// rate returns the bytes per second of one of a disk's streams, which is at most its limit.
+func (y *yield) rate(now int64, s share, healing bool) float64 {
+	if !y.hasClients(now) {
+		return s.limit
 	}
 	y.mu.Lock()
 	defer y.mu.Unlock()
-	duty, floor := moveDuty, limit*moveFloor
+	duty, floor := moveDuty, s.ofServer*moveFloor
 	if healing {
-		duty, floor = healDuty, limit*healFloor
+		duty, floor = healDuty, s.ofServer*healFloor
 	}
 	switch {
 	case y.bytes == 0:
-		return limit * duty
+		return s.ofServer * duty
 	case y.seconds == 0:
-		return limit
+		return s.limit
 	}
-	return min(limit, max(floor, y.bytes/y.seconds*duty/float64(moves)))
+	return min(s.limit, max(floor, y.bytes/y.seconds*duty/float64(s.streams)))
 }

@@ -32,7 +32,8 @@ func TestYieldRate(t *testing.T) {
 		{"many moves", busy(1), now, 1000, moveFloor, healFloor},
 	} {
 		for healing, want := range map[bool]float64{false: tt.move, true: tt.heal} {
-			if got := tt.y.rate(tt.at, limit, tt.moves, healing) / limit; !(math.Abs(got-want) <= want/100) {
+			got := tt.y.rate(tt.at, share{limit, limit, tt.moves}, healing) / limit
+			if !(math.Abs(got-want) <= want/100) {
 				t.Errorf("%s, healing %t: %.4f of the limit, want %.4f", tt.name, healing, got, want)
 			}
 		}
@@ -40,12 +41,12 @@ func TestYieldRate(t *testing.T) {
 
 	y := &yield{}
 	y.noteClient(now)
-	move, heal := y.rate(now, limit, 1, false), y.rate(now, limit, 1, true)
+	move, heal := y.rate(now, share{limit, limit, 1}, false), y.rate(now, share{limit, limit, 1}, true)
 	if !(move >= limit*moveFloor && move < heal && heal >= limit*healFloor && heal <= limit) {
 		t.Errorf("before the first copy: %.0f for a move and %.0f for healing, with a limit of %d", move, heal, limit)
 	}
 	y.noteCopy(minMoveBytes, 0)
-	if got := y.rate(now, limit, 1, false); !(got > 0 && got <= limit) {
+	if got := y.rate(now, share{limit, limit, 1}, false); !(got > 0 && got <= limit) {
 		t.Errorf("after a copy that took no time: %v", got)
 	}
 
@@ -53,7 +54,7 @@ func TestYieldRate(t *testing.T) {
 	for range 200 {
 		y.noteCopy(fullCopyBytes, time.Microsecond)
 	}
-	if got := y.rate(now, limit, 1, false); got != limit {
+	if got := y.rate(now, share{limit, limit, 1}, false); got != limit {
 		t.Errorf("%.0f long after copies have become fast, want %d", got, limit)
 	}
 }

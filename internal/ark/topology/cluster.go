@@ -32,7 +32,7 @@ type Server struct {
 	Usage []Usage `cbor:"7,keyasint,omitempty"` // by disk; empty: all are active
 }
 
-// Table is a list of chains for the chunks of files. It never changes.
+// Table is a list of chains for the chunks of files. It never changes. See [Cluster.Striped].
 type Table struct {
 	Chains []uint32 `cbor:"1,keyasint"`
 	Rev    uint64   `cbor:"2,keyasint"`
@@ -139,6 +139,14 @@ func (f *Cluster) Server(id uint16) (Server, bool) {
 		return Server{}, false
 	}
 	return f.Servers[i], true
+}
+
+// DiskCount returns how many disks all servers have.
+func (f *Cluster) DiskCount() (n int) {
+	for i := range f.Servers {
+		n += len(f.Servers[i].Disks)
+	}
+	return n
 }
 
 // InUse reports whether a disk is in any chain.

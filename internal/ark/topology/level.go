@@ -30,7 +30,10 @@ const (
 	// owners for files that are created by path, file times that follow a corrected clock, observations for the failure
 	// detector, avoided disks, denied certificates, and the stored result of the last check.
 	LevelRecovery
+	// LevelStriping adds tables of all chains, copies from every replica, a move rate for each disk, the inline size,
+	// and the record of how far a file's chunks reach.
+	LevelStriping
 
 	// MaxLevel is the highest level that this version supports.
-	MaxLevel = LevelRecovery
+	MaxLevel = LevelStriping
 )

@@ -26,6 +26,15 @@ func (c *Chain) Joiner() (Member, bool) {
 	return Member{}, false
 }
 
+// Sources returns the members that a new replica of a chain is copied from.
+func (f *Cluster) Sources(c *Chain) []Member {
+	n := c.Serving()
+	if f.Level < LevelStriping {
+		return c.Members[max(0, n-1):n]
+	}
+	return c.Members[:n]
+}
+
 // edit proposes the next version of a chain, unless one is proposed already.
 func (j *Coordinator) edit(c *Chain, change func(next *Chain)) (Chain, bool) {
 	if j.changePending(c) || c.Restored != 0 {

@@ -24,6 +24,22 @@ type Policy struct {
 
 	TrashMs int64 `cbor:"7,keyasint,omitempty"` // for which the trash keeps what is removed; 0: it is off
 	Roles   bool  `cbor:"8,keyasint,omitempty"` // certificates without a role are refused
+
+	// Inline is the size up to which new files are kept in the metadata; negative: none are. It needs LevelStriping.
+	Inline int64 `cbor:"9,keyasint,omitempty"`
+
+	// These are only in the result of [Cluster.Settings].
+
+	PerDisk     bool  `cbor:"10,keyasint,omitempty"` // MoveRate applies to each disk
+	InlineLimit int64 `cbor:"11,keyasint,omitempty"` // see [Cluster.InlineLimit]
+}
+
+// InlineLimit returns the size up to which the metadata servers now accept a file's data; 0 if they accept none.
+func (f *Cluster) InlineLimit() int64 {
+	if f.Level < LevelSmallFiles || f.NoInline || f.Policy.Inline < 0 {
+		return 0
+	}
+	return cmp.Or(f.Policy.Inline, MaxInline)
 }
 
 // Settings is the policy with the defaults filled in.
@@ -32,6 +48,7 @@ func (f *Cluster) Settings() Policy {
 	if p.Copies == 0 && len(f.Chains) > 0 {
 		p.Copies = f.Chains[0].ReplicationFactor()
 	}
+	p.PerDisk, p.InlineLimit = p.MoveRate == 0 && f.Level >= LevelStriping, f.InlineLimit()
 	p.HealAfterMs, p.MoveRate = cmp.Or(p.HealAfterMs, DefaultHealAfterMs), cmp.Or(p.MoveRate, DefaultMoveRate)
 	return p
 }

@@ -140,6 +140,11 @@ const (
 	// This needs topology.LevelRecovery.
 
 	OpRecordCheck // records Checked
+
+	// This needs topology.LevelStriping.
+
+	OpStripe // is OpAddTables for at most one table, and makes a table of all chains instead
+
 )
 
 // Command is a change to the replicated metadata.

@@ -47,6 +47,7 @@ type IdleContext struct {
 	grace  time.Duration // for congestion
 	behind *Progress     // counts as this context's progress
 	shared *Progress     // is told of this context's progress
+	sent   func()        // see WhenSent
 }
 
 type idleKey struct{}
@@ -116,6 +117,27 @@ func (c *IdleContext) ReportTo(p *Progress) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.shared = p
+}
+
+// WhenSent has f called if the data of a bulk upload are found to have reached the server before its response. It
+// replaces the previous function, and must not block.
+func (c *IdleContext) WhenSent(f func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.sent = f
+}
+
+// reportSent may be called on nil.
+func (c *IdleContext) reportSent() {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	f := c.sent
+	c.mu.Unlock()
+	if f != nil {
+		f()
+	}
 }
 
 func (c *IdleContext) idleLocked() time.Duration { return time.Since(c.behind.after(c.last)) - c.grace }

@@ -68,6 +68,10 @@ func (c *lane) call(ctx context.Context, t *transfer, k Kind, v any, data []byte
 		}
 	}()
 	c.last++
+	if t.upload && c.kernelCounts {
+		sent, _, _ := sock.Traffic(c.conn.raw)
+		t.sentAt.Store(sent + uint64(len(data)))
+	}
 	if err := c.send(k, c.last, v, data); err != nil {
 		return 0, err
 	}

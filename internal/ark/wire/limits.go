@@ -36,7 +36,8 @@ const (
 
 	copyBytes   = 16 << 10 // most data that are copied to be batched with other frames
 	headBytes   = 512      // that are allocated for a frame without its data
-	lanes       = 4        // connections per link for bulk requests
+	minLanes    = 4        // connections per link for bulk requests
+	maxLanes    = 32
 	maxInFlight = 512      // unanswered requests per connection
 	queueBytes  = 32 << 20 // of unsent responses, above which a connection's requests are not read
 	readBytes   = 64 << 10 // read buffer size

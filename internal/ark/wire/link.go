@@ -28,10 +28,11 @@ func IsBulk(n int) bool { return n > SmallBytes }
 type Link struct {
 	addr    string
 	dialer  *Dialer
-	lanes   chan *lane // idle lanes; a nil element is not connected
-	control sharedSlot // for calls without data, which must not queue behind data
-	writes  sharedSlot // for calls that send small data, and all small posts
-	reads   sharedSlot // for calls that receive small data, which must not queue behind writes
+	lanes   chan *lane   // idle lanes; a nil element is not connected
+	width   atomic.Int32 // all lanes
+	control sharedSlot   // for calls without data, which must not queue behind data
+	writes  sharedSlot   // for calls that send small data, and all small posts
+	reads   sharedSlot   // for calls that receive small data, which must not queue behind writes
 	monitor monitor
 
 	roundTrip atomic.Int64 // nanoseconds; 0 until a request has waited long enough for a ping
@@ -52,16 +53,27 @@ type sharedSlot struct {
 
 // NewLink returns a link to an address.
 func NewLink(addr string, d *Dialer) *Link {
-	l := &Link{addr: addr, dialer: d, lanes: make(chan *lane, lanes), busy: make(map[*lane]struct{})}
+	l := &Link{addr: addr, dialer: d, lanes: make(chan *lane, maxLanes), busy: make(map[*lane]struct{})}
 	for _, slot := range []*sharedSlot{&l.control, &l.writes, &l.reads} {
 		slot.dialing = make(chan struct{}, 1)
 	}
 	l.monitor.link, l.monitor.transfers = l, make(map[*transfer]struct{})
 	l.monitor.epoch, l.monitor.endEpoch = context.WithCancelCause(context.Background())
-	for range lanes {
-		l.lanes <- nil
-	}
+	l.Widen(minLanes)
 	return l
+}
+
+// Widen lets the link have at least n bulk requests in flight, up to maxLanes.
+func (l *Link) Widen(n int) {
+	for n = min(n, maxLanes); ; {
+		have := l.width.Load()
+		if int(have) >= n {
+			return
+		}
+		if l.width.CompareAndSwap(have, have+1) {
+			l.lanes <- nil
+		}
+	}
 }
 
 // Call sends a request and waits for the response, whose record goes to answer and whose data to into. After an error
@@ -337,7 +349,7 @@ func (l *Link) connectShared(slot *sharedSlot) (*shared, error) {
 }
 
 func (l *Link) closeIdle() {
-	for range lanes {
+	for range l.width.Load() {
 		select {
 		case c := <-l.lanes:
 			if c != nil {

@@ -21,6 +21,10 @@ type ManageRequest struct {
 	// Deny denies a certificate, and Allow is the key of a denial to cancel. They need topology.LevelRecovery.
 	Deny  *topology.Denial `cbor:"12,keyasint,omitempty"`
 	Allow string           `cbor:"13,keyasint,omitempty"`
+
+	// These need topology.LevelStriping.
+	DefaultRate bool   `cbor:"14,keyasint,omitempty"` // resets the move rate
+	Inline      *int64 `cbor:"15,keyasint,omitempty"` // as in topology.Policy
 }
 
 // DiskRef names a disk, or all disks of a server.

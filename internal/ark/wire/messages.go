@@ -58,6 +58,7 @@ const (
 	KindTrim     Kind = 40 // TrimRequest → TrimResponse
 	KindReads    Kind = 41 // ReadsRequest → ReadsResponse, with data
 	KindBackup   Kind = 42 // BackupPiece, with data → nothing
+	KindCopy     Kind = 43 // CopyRequest → nothing; needs topology.LevelStriping
 )
 
 // Identity identifies the server at an address.
@@ -144,6 +145,14 @@ type ForwardRequest struct {
 	Sum     uint32        `cbor:"2,keyasint,omitempty"` // of the data
 }
 
+// CopyRequest asks a replica to send a chain.Copy on behalf of another, with the data of its own.
+type CopyRequest struct {
+	Source  topology.TargetID `cbor:"1,keyasint"`
+	Message chain.Message     `cbor:"2,keyasint"`
+	Healing bool              `cbor:"3,keyasint,omitempty"` // the copy restores redundancy
+	WaitMs  int64             `cbor:"4,keyasint,omitempty"` // for its turn, at most
+}
+
 // PurgeRequest asks a chain's head to remove all chunks of some files.
 type PurgeRequest struct {
 	Chain  uint32            `cbor:"1,keyasint,omitempty"`
@@ -180,6 +189,8 @@ type Heartbeat struct {
 	MetadataMissing uint64          `cbor:"18,keyasint,omitempty"` // with MetadataLow: the bytes that it lacks
 	Backup          StoredBackup    `cbor:"19,keyasint,omitzero"`  // the newest on its disks
 	Vitals          detector.Vitals `cbor:"20,keyasint,omitzero"`
+
+	PlainChains int `cbor:"21,keyasint,omitempty"` // as its disks have recorded; see topology.Cluster.PlainChains
 }
 
 // RefusedReload begins the text of a CertificateProblem about changed files that a server does not use.

@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"gopherwood/internal/sock"
 )
 
 // monitor samples the progress of a link's requests, pings the server while they wait, and interrupts the link when the
@@ -38,7 +40,8 @@ type transfer struct {
 
 	lane     atomic.Pointer[lane] // nil while it waits for one
 	shared   atomic.Pointer[shared]
-	answered atomic.Bool // on a lane: the answer has begun to arrive
+	answered atomic.Bool   // on a lane: the answer has begun to arrive
+	sentAt   atomic.Uint64 // the lane's count of bytes at which the server has all data; 0: unknown
 
 	// Guarded by monitor.mu.
 	sampled bool
@@ -112,7 +115,9 @@ func (m *monitor) sampleLocked(grace time.Duration) {
 		} else if alive && (t.upload || t.answered.Load()) {
 			a = waiting
 		}
-		t.idle.report(a, grace)
+		if t.idle.report(a, grace); t.hasArrived() {
+			t.idle.reportSent()
+		}
 		if t.lane.Load() != nil {
 			onLanes = max(onLanes, a)
 		}
@@ -168,6 +173,16 @@ func (t *transfer) moved() bool {
 	moved := t.sampled && traffic != t.traffic
 	t.sampled, t.traffic = true, traffic
 	return moved
+}
+
+// hasArrived reports, once, that the server's kernel has acknowledged the data of an upload.
+func (t *transfer) hasArrived() bool {
+	at := t.sentAt.Load()
+	if at == 0 {
+		return false
+	}
+	sent, _, _ := sock.Traffic(t.lane.Load().conn.raw)
+	return sent >= at && t.sentAt.Swap(0) != 0
 }
 
 // explain replaces the error of an interrupted transfer with the reason for the interrupt.

@@ -34,7 +34,7 @@ func TestSlowTransfersDoNotTimeOut(t *testing.T) {
 	for _, size := range []struct{ up, down int }{{300_000, 0}, {100, 300_000}, {SmallBytes, 0}, {100, SmallBytes}} {
 		overSlowLink(t, func(t *testing.T, l *Link, _ *socktest.SlowNetwork) {
 			var wg sync.WaitGroup
-			for range lanes + 1 {
+			for range minLanes + 1 {
 				wg.Go(func() {
 					ctx := WithIdleTimeout(t.Context(), time.Second)
 					defer ctx.Cancel()
@@ -61,7 +61,7 @@ func TestWriteWaitsWhileServerIsAlive(t *testing.T) {
 			cut := time.Now().Add(2 * stallTimeout)
 			time.AfterFunc(2*stallTimeout, func() { network.Cut.Store(true) })
 			var wg sync.WaitGroup
-			for range lanes + 1 {
+			for range minLanes + 1 {
 				wg.Go(func() {
 					ctx := WithIdleTimeout(t.Context(), 5*time.Second)
 					defer ctx.Cancel()
